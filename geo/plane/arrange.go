@@ -5,38 +5,41 @@ import (
 	"strconv"
 )
 
-// Line is a chain of points. An area's line is closed, its last point is its first, and it may cross itself or others: it surrounds what it goes
-// round, be it once or more often. Several lines may belong to one area, which has the points that an odd number of them surround.
+// A Line is a polyline. A line that belongs to an area must be closed, and may cross itself and
+// other lines. It encloses the points around which its winding number is not zero. An area contains
+// the points that an odd number of its lines enclose.
 type Line struct {
 	Points []Point
-	Area   int32 // whose border this is, or NoArea
+	Area   int32 // the area that the line bounds, or NoArea
 }
 
-// NoArea marks a line that surrounds nothing.
+// NoArea marks a line that does not bound an area.
 const NoArea = -1
 
-// Arrangement is what lines divide the plane into. No two edges cross, overlap, or are equal; two edges meet only at points of both.
+// An Arrangement is the subdivision of the plane by a set of lines into points, edges and faces.
+// Edges meet only at their endpoints, and no two edges are equal.
 type Arrangement struct {
-	Points []Point // ascending, each once
-	Edges  []Edge  // by From, then To
-	Faces  []Face  // the first is the outer one, which has no end
+	Points []Point // sorted and distinct
+	Edges  []Edge  // sorted by From, then by To
+	Faces  []Face  // Faces[0] is the unbounded outer face
 }
 
-// Edge is a straight border between two faces.
+// An Edge is a straight border between two faces.
 type Edge struct {
-	From, To    int32   // points; From is less than To
-	Left, Right int32   // faces, seen from From to To; the same, if the edge ends inside one
-	Lines       []int32 // numbers of all lines that run along it, ascending; not to be changed
+	From, To    int32   // indexes of points; From is less than To
+	Left, Right int32   // indexes of faces, looking from From to To; may be equal
+	Lines       []int32 // sorted indexes of the input lines along the edge; read-only
 }
 
-// Face is an open, connected part of the plane without edges.
+// A Face is a connected part of the plane between the edges.
 type Face struct {
-	Areas []int32 // that cover it, ascending; not to be changed
-	Size  float64 // in square units; 0 for the outer one
+	Areas []int32 // the sorted areas that cover the face; read-only
+	Size  float64 // in square units; 0 for the outer face
 }
 
-// Arrange divides the plane by lines. Where they meet between points of the grid, they move by at most half a unit in x and in y, so that
-// they meet on it. Lines without two different points are left out. The error is a *CrowdedError.
+// Arrange computes the arrangement of lines. Intersections are rounded to the grid, which moves a
+// line by at most half a unit in x and y. Lines without two distinct points are ignored. Arrange
+// returns a *CrowdedError if the lines intersect too often.
 func Arrange(lines []Line) (*Arrangement, error) {
 	for i, l := range lines {
 		if l.Area != NoArea && len(l.Points) > 0 && l.Points[0] != l.Points[len(l.Points)-1] {
@@ -54,7 +57,7 @@ func Arrange(lines []Line) (*Arrangement, error) {
 	for i := range a.Edges {
 		e := &a.Edges[i]
 		for k := range e.Lines {
-			e.Lines[k] /= 2 // as in a segment
+			e.Lines[k] /= 2 // drop the direction bit of segment.line
 		}
 		e.Lines = slices.Compact(e.Lines)
 	}
@@ -73,7 +76,8 @@ func (a *Arrangement) CompareEdges(e, f *Edge) int {
 	return -Orient(a.Points[e.From], a.Points[e.To], a.Points[p])
 }
 
-// buildEdges makes edges of segments that do not cross. Their Lines are those of the segments, each as often as it runs there.
+// buildEdges creates the points and edges of sorted segments that do not cross. Equal segments
+// become one edge, whose Lines hold the line field of each segment.
 func buildEdges(segments []segment) *Arrangement {
 	edgeCount := 0
 	endpoints := make([]uint64, 0, 2*len(segments))
@@ -94,6 +98,7 @@ func buildEdges(segments []segment) *Arrangement {
 		lines[i] = s.line
 		if i > 0 && s.sameEndpoints(segments[i-1]) {
 			last := &a.Edges[len(a.Edges)-1]
+			// The edges' Lines are consecutive parts of lines, so this appends lines[i].
 			last.Lines = last.Lines[:len(last.Lines)+1]
 			continue
 		}

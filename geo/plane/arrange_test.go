@@ -12,10 +12,11 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// On a small grid every degeneracy occurs.
+// smallGrid is a grid size at which every degenerate case occurs.
 const smallGrid = 8
 
-// randomLines returns random lines: a few polygons, most of which cross themselves, and chains; or many triangles, most of which do not meet.
+// randomLines usually returns a few polylines and polygons, most of which cross themselves.
+// Sometimes it returns many triangles, most of which are disjoint.
 func randomLines(r *rand.Rand, size int32) []Line {
 	if r.IntN(16) == 0 {
 		return randomTriangles(r, size)
@@ -51,7 +52,8 @@ func mustArrange(t testing.TB, lines []Line) *Arrangement {
 	return a
 }
 
-// forRandomArrangements tries random lines, and names the seed of a failure.
+// forRandomArrangements calls check for count random arrangements, and prints the seed of a
+// failure.
 func forRandomArrangements(t *testing.T, count int, check func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement)) {
 	t.Helper()
 	for seed := range uint64(count) {
@@ -63,7 +65,8 @@ func forRandomArrangements(t *testing.T, count int, check func(t *testing.T, r *
 	}
 }
 
-// planarityViolation says what is wrong with points and edges.
+// planarityViolation describes the first invariant that the points and edges violate, or returns
+// "".
 func planarityViolation(a *Arrangement) string {
 	if !slices.IsSortedFunc(a.Points, Point.Compare) || len(slices.Compact(slices.Clone(a.Points))) != len(a.Points) {
 		return "points are not ascending"
@@ -114,7 +117,7 @@ func checkPlanar(t *testing.T, a *Arrangement) {
 	}
 }
 
-// The whole plane is no different.
+// TestArrangeFarApart uses coordinates from the entire plane, where products can overflow.
 func TestArrangeFarApart(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(300)) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -159,16 +162,16 @@ func countComponents(a *Arrangement) int {
 	return count
 }
 
-// probe is a place beside an edge, nearer to it than anything else is on a small grid.
+// A probe is a location so close to an edge that nothing else on a small grid is between them.
 type probe struct{ x, y float64 }
 
 func probeBeside(p, q Point, side float64) probe {
-	const offset, middle = 1e-4, 0.5123 // right above or below no point
+	const offset, middle = 1e-4, 0.5123 // not exactly 0.5, so that no grid point is directly above or below
 	dx, dy := float64(q.X-p.X), float64(q.Y-p.Y)
 	return probe{float64(p.X) + dx*middle - side*offset*dy, float64(p.Y) + dy*middle + side*offset*dx}
 }
 
-// distanceAbove says whether an edge is right below a spot, and how far.
+// distanceAbove reports whether s is directly above the edge pq, and by how much.
 func (s probe) distanceAbove(p, q Point) (distance float64, isAbove bool) {
 	if q.X < p.X {
 		p, q = q, p
@@ -180,7 +183,8 @@ func (s probe) distanceAbove(p, q Point) (distance float64, isAbove bool) {
 	return s.y - y, y < s.y
 }
 
-// areasAt returns the areas that have a spot: an odd number of their lines go round it, which run below it more often in one direction than in the other.
+// areasAt returns the areas that contain s. It computes each line's winding number from the edges
+// below s.
 func areasAt(lines []Line, s probe) (areas []int32) {
 	odd := map[int32]bool{}
 	for _, l := range lines {
@@ -202,7 +206,7 @@ func areasAt(lines []Line, s probe) (areas []int32) {
 	return areas
 }
 
-// faceAt returns the face that has a spot: the one above the next edge below it.
+// faceAt returns the face that contains s, which is the face above the nearest edge below s.
 func faceAt(a *Arrangement, s probe) (face int32) {
 	least := 1e9
 	for _, e := range a.Edges {
@@ -237,7 +241,8 @@ func TestFacesMatchRayCasting(t *testing.T) {
 	}
 }
 
-// An area has what its line goes round twice, but for a hole in that.
+// TestFacesWithinLoops checks that an area contains the points that its line winds around twice,
+// except for a hole.
 func TestFacesWithinLoops(t *testing.T) {
 	loops := []Point{{0, 0}, {9, 0}, {9, 9}, {0, 9}, {0, 2}, {6, 2}, {6, 6}, {2, 6}, {2, 0}, {0, 0}}
 	hole := []Point{{3, 3}, {4, 3}, {4, 4}, {3, 4}, {3, 3}}
@@ -249,7 +254,8 @@ func TestFacesWithinLoops(t *testing.T) {
 	}
 }
 
-// isMovedBySnapping says whether a line has to bend to get to points.
+// isMovedBySnapping reports whether a line passes through the pixel of a point that is not exactly
+// on it.
 func isMovedBySnapping(l Line, points []Point) bool {
 	for i := 1; i < len(l.Points); i++ {
 		s := newSegment(l.Points[i-1], l.Points[i], 0)
@@ -260,7 +266,7 @@ func isMovedBySnapping(l Line, points []Point) bool {
 	return false
 }
 
-// Neither the order of lines nor their direction matters.
+// TestArrangeSameInAnyOrder checks that neither the order nor the direction of the lines matters.
 func TestArrangeSameInAnyOrder(t *testing.T) {
 	forRandomArrangements(t, testsize.Fewer(2000), func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement) {
 		other := slices.Clone(lines)

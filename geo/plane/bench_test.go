@@ -7,8 +7,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// gridCountry returns the rings of side·side regions with parts edges on each of four sides: each border twice, once from each neighbour. Of
-// so many borders in 100 the second copy is not quite the same.
+// gridCountry returns the rings of side×side regions. Each border appears twice, once for each
+// neighbor. For unequalPercent of the borders, the second copy differs slightly.
 func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 	r := rand.New(rand.NewPCG(3, 0))
 	const width = 1_000_000
@@ -62,7 +62,7 @@ func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 	return lines
 }
 
-// ponds returns small squares, which touch little else.
+// ponds returns small squares that rarely touch anything else.
 func ponds(count, side int) (lines []Line) {
 	r := rand.New(rand.NewPCG(5, 0))
 	for range count {

@@ -2,14 +2,16 @@ package plane
 
 import "slices"
 
-// Arc is a border between two labels, from one point where more of them meet to the next one, or closed.
+// An Arc is a border between faces with two different labels. It runs between two junctions, or is
+// closed.
 type Arc struct {
 	Points      []Point
 	Left, Right int32
 }
 
-// Borders returns the arcs between faces with different labels, by their first points. An arc begins at the lesser of its ends; a closed one,
-// on which no other arc ends, at its least point, towards the lesser of the two next to it.
+// Borders returns the arcs between faces with different labels, sorted by their first points. label
+// holds each face's label. An open arc starts at its smaller endpoint. A closed arc without a
+// junction starts at its smallest point, toward the smaller of the two adjacent points.
 func (a *Arrangement) Borders(label []int32) []Arc {
 	adjacency := a.buildAdjacency(func(e *Edge) bool { return label[e.Left] != label[e.Right] })
 	var arcs []Arc
@@ -27,10 +29,11 @@ func (a *Arrangement) Borders(label []int32) []Arc {
 			if len(outgoing) != 2 {
 				break
 			}
-			h = outgoing[0] ^ outgoing[1] ^ h.twin() // the other one
+			h = outgoing[0] ^ outgoing[1] ^ h.twin() // the half-edge other than the one that leads back
 		}
 		arcs = append(arcs, arc)
 	}
+	// Trace the arcs that start at junctions first. The remaining edges form closed arcs.
 	for _, closed := range []bool{false, true} {
 		for p := range a.Points {
 			for _, h := range adjacency.outgoing(int32(p)) {

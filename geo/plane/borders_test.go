@@ -8,7 +8,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// borderEdges returns the edges between different labels, directed so that the lesser label is to the left.
+// borderEdges returns the edges between different labels, directed so that the smaller label is on
+// the left.
 func borderEdges(a *Arrangement, label []int32) (all [][2]Point) {
 	for _, e := range a.Edges {
 		from, to := a.Points[e.From], a.Points[e.To]
@@ -29,7 +30,7 @@ func TestBordersJoinEdgesBetweenJunctions(t *testing.T) {
 			label[i] = r.Int32N(4) - 1
 		}
 		want := borderEdges(a, label)
-		degree := map[Point]int{} // how many edges end at a point
+		degree := map[Point]int{} // the number of edges at each point
 		for _, e := range want {
 			degree[e[0]]++
 			degree[e[1]]++

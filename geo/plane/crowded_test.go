@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// Who scribbles on the map, or draws very many areas over each other, is named.
+// TestArrangeCrowded checks that a random scribble and too many overlapping areas are rejected, and
+// that the error names the scribble.
 func TestArrangeCrowded(t *testing.T) {
 	r := rand.New(rand.NewPCG(4, 0))
 	lines := gridCountry(10, 10, 0)

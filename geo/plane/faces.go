@@ -7,31 +7,31 @@ import (
 	"slices"
 )
 
-// faceFinder finds the faces of an arrangement from west to east.
+// A faceFinder finds the faces of an arrangement, sweeping from west to east.
 type faceFinder struct {
 	*Arrangement
 	lines        []Line
 	adjacency    *adjacencyList
-	next         []halfEdge // along the border of the face to the left of a half
-	left         []int32    // of each half the face to its left, or -1
-	doubledAreas []uint64   // of each face twice what it covers, modulo 1<<64
-	tree         *rtree     // of the edges, if there is more than one component
+	next         []halfEdge // the next half-edge around the face on a half-edge's left
+	left         []int32    // the face on each half-edge's left, or -1 if not known yet
+	doubledAreas []uint64   // twice each face's area, modulo 1<<64
+	tree         *rtree     // an index of the edges, built only if there are several components
 	near         []int32    // a buffer
 
-	enclosures   []*enclosure          // of each face
-	interned     map[string]*enclosure // by the bytes of turns
-	windingCount int                   // how many turns are in them
-	windings     []winding             // buffers
+	enclosures   []*enclosure          // one per face
+	interned     map[string]*enclosure // keyed by the encoded windings
+	windingCount int                   // the total length of the interned windings
+	windings     []winding             // a buffer, like key
 	key          []byte
 }
 
-// enclosure are the lines of areas that go round a face, by their numbers.
+// An enclosure lists the lines that wind around a face, sorted by line.
 type enclosure struct {
 	windings []winding
-	areas    []int32 // that an odd number of them belong to, ascending
+	areas    []int32 // the sorted areas with an odd number of lines in windings
 }
 
-// winding is how often a line goes round, counter-clockwise.
+// A winding records how many times a line winds counterclockwise around a face.
 type winding struct{ line, count int32 }
 
 func newFaceFinder(a *Arrangement, lines []Line) *faceFinder {
@@ -49,8 +49,12 @@ func newFaceFinder(a *Arrangement, lines []Line) *faceFinder {
 	return f
 }
 
-// findFaces goes around every border that is new at a point, from the topmost edge down. If even the face above that one is new, this is the
-// westmost point of a component, which lies in the face to the west of it. Every other new face lies below an edge whose other side is known.
+// findFaces assigns a face to each side of every edge. At each point, from west to east, it visits
+// the half-edges from top to bottom, and traces each boundary that has no face yet.
+//
+// If the topmost half-edge has no face, the point is the westernmost of a connected component, and
+// that boundary belongs to the face that contains the component. Any other new boundary is a new
+// face below an edge whose upper face is known.
 func (f *faceFinder) findFaces() error {
 	f.addFace(&enclosure{})
 	limit := maxIntersections(len(f.Edges))
@@ -80,7 +84,7 @@ func (f *faceFinder) findFaces() error {
 	return nil
 }
 
-// addFace returns a new face.
+// addFace adds a face and returns its index.
 func (f *faceFinder) addFace(enclosed *enclosure) int32 {
 	f.Faces = append(f.Faces, Face{Areas: enclosed.areas})
 	f.enclosures = append(f.enclosures, enclosed)
@@ -88,7 +92,8 @@ func (f *faceFinder) addFace(enclosed *enclosure) int32 {
 	return int32(len(f.Faces) - 1)
 }
 
-// assignBoundary notes that a border belongs to a face.
+// assignBoundary assigns the cycle of half-edges that contains h to a face, and adds its signed
+// area.
 func (f *faceFinder) assignBoundary(h halfEdge, face int32) {
 	for ; f.left[h] < 0; h = f.next[h] {
 		f.left[h] = face
@@ -97,7 +102,8 @@ func (f *faceFinder) assignBoundary(h halfEdge, face int32) {
 	}
 }
 
-// containingFace returns the face in which a point lies whose edges all lead east: that above the next edge below.
+// containingFace returns the face that contains point p, whose edges must all lead east. That is
+// the face above the nearest edge below p.
 func (f *faceFinder) containingFace(p int32) int32 {
 	if p == 0 {
 		return 0
@@ -124,11 +130,12 @@ func (f *faceFinder) containingFace(p int32) int32 {
 	return f.left[2*best]
 }
 
-// enclosureAcross returns what goes round the face to the right of a half: what goes round that to its left, but that each line which runs along the half goes round
-// it once less, and each that runs back once more.
+// enclosureAcross derives the enclosure of the face on the right of h from the face on its left.
+// The winding number decreases by one for each line that runs along h, and increases by one for
+// each line that runs against it.
 func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 	f.windings = append(f.windings[:0], f.enclosures[f.left[h]].windings...)
-	for _, l := range f.Edges[h/2].Lines { // as in a segment
+	for _, l := range f.Edges[h/2].Lines { // encoded like segment.line
 		t := winding{l / 2, 1}
 		if f.lines[t.line].Area == NoArea {
 			continue
@@ -156,7 +163,7 @@ func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 	return shared
 }
 
-// oddAreas returns those to which an odd number of the lines in turns belong.
+// oddAreas returns the sorted areas that have an odd number of lines in f.windings.
 func (f *faceFinder) oddAreas() (areas []int32) {
 	for _, t := range f.windings {
 		area := f.lines[t.line].Area

@@ -2,7 +2,7 @@ package plane
 
 import "slices"
 
-// halfEdge is an edge with a direction: twice its number, and one more from To to From.
+// A halfEdge is a directed edge: twice the edge's index, plus 1 if it runs from To to From.
 type halfEdge int32
 
 func (h halfEdge) twin() halfEdge { return h ^ 1 }
@@ -16,9 +16,9 @@ func (a *Arrangement) start(h halfEdge) int32 {
 
 func (a *Arrangement) end(h halfEdge) int32 { return a.start(h.twin()) }
 
-// adjacencyList are the halves that leave each point.
+// An adjacencyList holds the half-edges that leave each point.
 type adjacencyList struct {
-	offsets   []int32 // of each point, and one more
+	offsets   []int32 // point p has halfEdges[offsets[p]:offsets[p+1]]
 	halfEdges []halfEdge
 }
 
@@ -26,10 +26,13 @@ func (s *adjacencyList) outgoing(point int32) []halfEdge {
 	return s.halfEdges[s.offsets[point]:s.offsets[point+1]]
 }
 
-// buildAdjacency returns the halves of some edges around each point, by their other ends.
+// buildAdjacency returns the adjacency list of the edges for which include is true. Each point's
+// half-edges are sorted by their other endpoint.
 func (a *Arrangement) buildAdjacency(include func(*Edge) bool) *adjacencyList {
 	s := &adjacencyList{offsets: make([]int32, len(a.Points)+2)}
-	next := s.offsets[1:] // where the next half of a point belongs: at last, where those of the point after it begin
+	// This is a counting sort. next[p] is the position for p's next half-edge, so it ends up as the
+	// offset of point p+1.
+	next := s.offsets[1:]
 	for i := range a.Edges {
 		if e := &a.Edges[i]; include(e) {
 			next[e.From+1]++
@@ -40,7 +43,7 @@ func (a *Arrangement) buildAdjacency(include func(*Edge) bool) *adjacencyList {
 		next[i] += next[i-1]
 	}
 	s.halfEdges = make([]halfEdge, next[len(next)-1])
-	for direction := halfEdge(1); direction >= 0; direction-- { // first to the lesser points
+	for direction := halfEdge(1); direction >= 0; direction-- { // half-edges to smaller points come first
 		for i := range a.Edges {
 			if e := &a.Edges[i]; include(e) {
 				h := halfEdge(2*i) + direction
@@ -54,7 +57,8 @@ func (a *Arrangement) buildAdjacency(include func(*Edge) bool) *adjacencyList {
 	return s
 }
 
-// sortByAngle orders the halves around each point against the clock, from straight down on: those to greater points come first.
+// sortByAngle sorts each point's half-edges counterclockwise, starting just after straight down.
+// Half-edges to larger points therefore come first.
 func (s *adjacencyList) sortByAngle(a *Arrangement) {
 	for p := range a.Points {
 		slices.SortFunc(s.outgoing(int32(p)), func(g, h halfEdge) int {

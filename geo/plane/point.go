@@ -13,9 +13,9 @@ import (
 	"slices"
 )
 
-// The plane's ends. The same meridian is at MinX and MaxX.
+// The bounds of the plane. MinX and MaxX are the same meridian.
 const (
-	Unit = 1e7 // of a degree
+	Unit = 1e7 // grid units per degree
 	MaxX = 180 * Unit
 	MinX = -MaxX
 	MaxY = 90 * Unit
@@ -28,15 +28,15 @@ const UnitMetres = 6371008.8 * math.Pi / 180 / Unit
 // LonScale returns the length of a unit of longitude at latitude y, in units of latitude.
 func LonScale(y float64) float64 { return math.Cos(y / Unit * math.Pi / 180) }
 
-// Point is a place on the grid, in units.
+// A Point is a location on the grid. X is its longitude and Y its latitude, in grid units.
 type Point struct{ X, Y int32 }
 
-// At returns the point next to a place in degrees, which lies on the plane.
+// At returns the grid point nearest to a longitude and latitude, which must be in range.
 func At(lon, lat float64) Point {
 	return Point{int32(math.Round(lon * Unit)), int32(math.Round(lat * Unit))}
 }
 
-// LonLat returns a place in degrees.
+// LonLat returns the point's longitude and latitude in degrees.
 func (p Point) LonLat() (lon, lat float64) { return float64(p.X) / Unit, float64(p.Y) / Unit }
 
 // Less orders points from west to east, and from south to north.
@@ -45,7 +45,8 @@ func (p Point) Less(q Point) bool { return p.key() < q.key() }
 // Compare returns -1, 0 or 1 in the order of Less.
 func (p Point) Compare(q Point) int { return cmp.Compare(p.key(), q.key()) }
 
-// key is a number in the order of Less.
+// key returns an integer that sorts like Less. Flipping the sign bits makes unsigned order match
+// signed order.
 func (p Point) key() uint64 { return uint64(uint32(p.X)^1<<31)<<32 | uint64(uint32(p.Y)^1<<31) }
 
 func pointFromKey(key uint64) Point {
@@ -70,7 +71,7 @@ func (p Point) ZOrder() uint64 {
 	return spreadBits(uint32(p.X)^1<<31) | spreadBits(uint32(p.Y)^1<<31)<<1
 }
 
-// spreadBits puts a zero before each bit.
+// spreadBits moves bit i of its argument to bit 2i.
 func spreadBits(bits uint32) uint64 {
 	v := uint64(bits)
 	v = (v | v<<16) & 0x0000ffff0000ffff
@@ -80,11 +81,13 @@ func spreadBits(bits uint32) uint64 {
 	return (v | v<<1) & 0x5555555555555555
 }
 
-// Orient says where c lies, seen along a line from a to b: 1 to the left, -1 to the right, 0 on it. It is exact.
+// Orient returns 1 if c is left of the line from a to b, -1 if it is right of it, and 0 if it is on
+// it. The result is exact.
 func Orient(a, b, c Point) int {
 	abx, aby := int64(b.X)-int64(a.X), int64(b.Y)-int64(a.Y)
 	acx, acy := int64(c.X)-int64(a.X), int64(c.Y)-int64(a.Y)
 	const small = 1 << 31 // products of two such numbers, and their difference, are below 1<<63
+	// The first test is a shortcut for non-negative differences.
 	if abx|aby|acx|acy >= 0 && abx|aby|acx|acy < small || abs(abx) < small && abs(aby) < small && abs(acx) < small && abs(acy) < small {
 		return sign(abx*acy - aby*acx)
 	}
@@ -114,13 +117,14 @@ func sign(v int64) int {
 	return 0
 }
 
-// Box is a rectangle with its borders. The zero value is the point 0, 0; Nowhere has no point.
+// A Box is a rectangle that includes its border. The zero value contains the point 0, 0. Use
+// Nowhere for an empty box.
 type Box struct{ Min, Max Point }
 
-// Nowhere is the box to which points are added.
+// Nowhere is the empty box. Add points to it to get their bounding box.
 var Nowhere = Box{Point{math.MaxInt32, math.MaxInt32}, Point{math.MinInt32, math.MinInt32}}
 
-// Add returns the box that has these points, too.
+// Add returns the smallest box that contains b and the points.
 func (b Box) Add(points ...Point) Box {
 	for _, p := range points {
 		b.Min = Point{min(b.Min.X, p.X), min(b.Min.Y, p.Y)}
@@ -145,12 +149,12 @@ func Enclose(boxes []Box, n int) []Box {
 	return level
 }
 
-// Meets says whether two boxes have a point in common.
+// Meets reports whether two boxes share a point.
 func (b Box) Meets(c Box) bool {
 	return b.Min.X <= c.Max.X && c.Min.X <= b.Max.X && b.Min.Y <= c.Max.Y && c.Min.Y <= b.Max.Y
 }
 
-// Has says whether a point is in the box.
+// Has reports whether p is in the box or on its border.
 func (b Box) Has(p Point) bool {
 	return b.Min.X <= p.X && p.X <= b.Max.X && b.Min.Y <= p.Y && p.Y <= b.Max.Y
 }

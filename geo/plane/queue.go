@@ -4,7 +4,7 @@ package plane
 // allocate for each entry. The zero value is empty.
 type Queue[T any] []Entry[T]
 
-// An Entry is a value in a Queue. The lowest Priority comes first, and among equal ones, the lowest
+// An Entry is a value in a Queue. Entries are sorted by ascending Priority, and then by ascending
 // Order.
 type Entry[T any] struct {
 	Value    T

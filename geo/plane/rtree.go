@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// fanout is how many boxes have a common one above them.
+// fanout is the number of children of an rtree node.
 const fanout = 8
 
-// rtree finds boxes: a packed R-tree (Kamel & Faloutsos 1993) over boxes along a Z curve, so that boxes near each other stand near each other.
+// An rtree is a packed R-tree (Kamel and Faloutsos 1993). Its leaves are sorted along a Z-order
+// curve, so that nearby boxes usually share a parent.
 type rtree struct {
-	order  []int32 // the number of the box at each place of the lowest level
-	levels [][]Box // the lowest first; a box has those from fan times its place on of the level below
+	order  []int32 // the input index of each leaf
+	levels [][]Box // the leaves first; the children of box i start at i*fanout
 }
 
 func newRTree(boxes []Box) *rtree {
@@ -20,7 +21,7 @@ func newRTree(boxes []Box) *rtree {
 		bounds = bounds.Add(b.Min, b.Max)
 	}
 	shift := max(0, bits.Len64(uint64(max(int64(bounds.Max.X)-int64(bounds.Min.X), int64(bounds.Max.Y)-int64(bounds.Min.Y))))-16)
-	keys := make([]uint64, len(boxes)) // the place on the curve above the number
+	keys := make([]uint64, len(boxes)) // the Z-order code in the high half, the index in the low half
 	for i, b := range boxes {
 		x := (int64(b.Min.X)+int64(b.Max.X))/2 - int64(bounds.Min.X)
 		y := (int64(b.Min.Y)+int64(b.Max.Y))/2 - int64(bounds.Min.Y)
@@ -41,7 +42,7 @@ func newRTree(boxes []Box) *rtree {
 	return t
 }
 
-// appendIntersecting appends the numbers of the boxes that meet one.
+// appendIntersecting appends the indexes of the boxes that intersect b.
 func (t *rtree) appendIntersecting(found []int32, b Box) []int32 {
 	return t.descend(found, b, len(t.levels)-1, 0)
 }

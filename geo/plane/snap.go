@@ -6,14 +6,16 @@ import (
 	"slices"
 )
 
-// Snap rounding (Hobby 1999; Guibas & Marimont 1998): a pixel is hot, if a segment ends in it, or two cross there. A segment becomes the chain
-// of the hot pixels that it passes. Then no two segments cross, and none passes a point that is not its own, as long as the questions which
-// pixels are hot and which segments pass them are answered exactly.
+// This file implements snap rounding (Hobby 1999; Guibas and Marimont 1998). A pixel is hot if it
+// contains an endpoint or an intersection. Each segment is replaced by a path through the centers
+// of the hot pixels that it intersects. Afterward, no segments cross, and no segment passes through
+// a point other than its endpoints. This guarantee requires exact arithmetic.
 
-// CrowdedError says that lines meet, or areas lie over each other, too often: what they divide the plane into would be out of proportion.
+// A CrowdedError reports that lines intersect, or areas overlap, so often that the arrangement
+// would be far larger than its input.
 type CrowdedError struct {
-	Line int32 // the one that does it most
-	At   Point // one of the places
+	Line int32 // the line with the most intersections
+	At   Point // one of the intersections
 }
 
 func (e *CrowdedError) Error() string {
@@ -22,19 +24,21 @@ func (e *CrowdedError) Error() string {
 		"for example at %.7f, %.7f", e.Line, lon, lat)
 }
 
-// maxIntersections is how often so many segments may meet. When neighbours have drawn their border each for himself, it is about twice a segment.
+// maxIntersections returns the limit for a number of segments. A border that was digitized
+// separately for both neighbors has about two intersections per segment.
 func maxIntersections(segments int) int { return 1<<20 + 16*segments }
 
-// maxPairsPerIntersection is how many pairs of near segments there may be for each of these meetings.
+// maxPairsPerIntersection limits the pairs of segments whose boxes intersect, relative to
+// maxIntersections.
 const maxPairsPerIntersection = 64
 
-// cut says that a segment passes a hot pixel between its ends.
+// A cut is a hot pixel that a segment passes through between its endpoints.
 type cut struct {
 	segment int32
 	at      Point
 }
 
-// snapper finds the cuts of segments, of which no two are equal.
+// A snapper finds the cuts of a set of distinct segments.
 type snapper struct {
 	segments  []segment
 	tree      *rtree
@@ -49,7 +53,7 @@ func (s *snapper) maybeCut(i int32, p Point) {
 	}
 }
 
-// findCuts returns the cuts by segment, and along it.
+// findCuts returns the cuts, sorted by segment and then by their position along it.
 func (s *snapper) findCuts() ([]cut, error) {
 	limit, pairs := maxIntersections(len(s.segments)), 0
 	for _, i := range s.tree.order {
@@ -80,7 +84,7 @@ func (s *snapper) findCuts() ([]cut, error) {
 	return slices.Compact(s.cuts), nil
 }
 
-// cutAtNeighbors cuts a segment at the ends of others, and where it crosses them.
+// cutAtNeighbors cuts segment i at the endpoints of other segments, and where it crosses them.
 func (s *snapper) cutAtNeighbors(i int32) {
 	current := &s.segments[i]
 	s.near = s.tree.appendIntersecting(s.near[:0], current.box())
@@ -97,7 +101,8 @@ func (s *snapper) cutAtNeighbors(i int32) {
 	}
 }
 
-// crowdedError names the line with the most cuts, or that of segment i.
+// crowdedError returns an error for the line with the most cuts, or for the line of segment i if
+// there are no cuts.
 func (s *snapper) crowdedError(i int32) error {
 	worst, cuts := &CrowdedError{s.segments[i].line / 2, s.segments[i].from}, map[int32]int{}
 	for _, c := range s.cuts {
@@ -109,7 +114,7 @@ func (s *snapper) crowdedError(i int32) error {
 	return worst
 }
 
-// segmentsOf returns the segments of lines.
+// segmentsOf returns the segments of lines, except those of length zero.
 func segmentsOf(lines []Line) []segment {
 	count := 0
 	for _, l := range lines {
@@ -126,7 +131,8 @@ func segmentsOf(lines []Line) []segment {
 	return all
 }
 
-// snapRound returns what becomes of segments, ascending. Those with the same ends stay, and stand next to each other.
+// snapRound splits segments at their cuts, and returns the sorted result. Duplicates are retained,
+// and are adjacent.
 func snapRound(segments []segment) ([]segment, error) {
 	slices.SortFunc(segments, segment.compare)
 	distinct := slices.CompactFunc(slices.Clone(segments), segment.sameEndpoints)
@@ -139,7 +145,7 @@ func snapRound(segments []segment) ([]segment, error) {
 		return segments, err
 	}
 	snapped := make([]segment, 0, len(segments)+len(cuts))
-	number := int32(0) // among the distinct ones
+	number := int32(0) // the index of s in distinct
 	for i, s := range segments {
 		if i > 0 && !s.sameEndpoints(segments[i-1]) {
 			for len(cuts) > 0 && cuts[0].segment == number {

@@ -10,12 +10,15 @@ import (
 
 func fraction(a, b int64) *big.Rat { return big.NewRat(a, b) }
 
-// interval is the part of a way from 0 to 1 on which a coordinate is within half a unit of a whole number, its lower end included.
+// An interval is a range of the parameter t, from 0 to 1, along a segment. Each end is open or
+// closed.
 type interval struct {
 	from, to         *big.Rat
 	openFrom, openTo bool
 }
 
+// restrictToPixel narrows the interval to where a coordinate that goes from start to end is in
+// [at-0.5, at+0.5).
 func (s *interval) restrictToPixel(start, end, at int32) {
 	low := new(big.Rat).Sub(fraction(2*int64(at)-1, 2), fraction(int64(start), 1))
 	high := new(big.Rat).Add(low, fraction(1, 1))
@@ -38,7 +41,7 @@ func (s *interval) restrictToPixel(start, end, at int32) {
 	}
 }
 
-// intersectsPixelExactly is what segment.passes says, by fractions.
+// intersectsPixelExactly implements segment.intersectsPixel with rational numbers.
 func intersectsPixelExactly(s segment, p Point) bool {
 	inside := interval{from: fraction(0, 1), to: fraction(1, 1)}
 	inside.restrictToPixel(s.from.X, s.to.X, p.X)
@@ -47,7 +50,8 @@ func intersectsPixelExactly(s segment, p Point) bool {
 	return order < 0 || order == 0 && !inside.openFrom && !inside.openTo
 }
 
-// randomPoint returns a point of a small grid, of the whole plane, or of a corner of it.
+// randomPoint returns a point on a small grid (mode 0), anywhere on the plane (mode 1), or near a
+// corner of the plane (mode 2).
 func randomPoint(r *rand.Rand, mode int) Point {
 	switch mode {
 	case 0:
@@ -85,7 +89,8 @@ func TestIntersectsPixelMatchesRationals(t *testing.T) {
 	}
 }
 
-// Where two segments cross, both pass the pixel; and it is the pixel of the exact point.
+// TestCrossingIsOnBothSegments checks that crossing is symmetric, and returns a pixel that both
+// segments intersect.
 func TestCrossingIsOnBothSegments(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 0))
 	count := 0
