@@ -59,8 +59,9 @@ func forRandomArrangements(t *testing.T, count int, check func(t *testing.T, r *
 	for seed := range uint64(count) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		lines := randomLines(r, 2+int32(seed%(smallGrid-1)))
-		if check(t, r, lines, mustArrange(t, lines)); t.Failed() {
-			t.Fatalf("seed %d: %v", seed, lines)
+		check(t, r, lines, mustArrange(t, lines))
+		if t.Failed() {
+			t.Fatalf("failed for seed %d with lines %v", seed, lines)
 		}
 	}
 }
@@ -102,7 +103,7 @@ func TestArrangementIsPlanar(t *testing.T) {
 		"points are not ascending": {Points: []Point{{0, 0}, {0, 0}}},
 	} {
 		if got := planarityViolation(a); got != want {
-			t.Errorf("planar(%v) = %q, want %q", a, got, want)
+			t.Errorf("planarityViolation(%v) = %q, want %q", a, got, want)
 		}
 	}
 }
@@ -110,10 +111,10 @@ func TestArrangementIsPlanar(t *testing.T) {
 func checkPlanar(t *testing.T, a *Arrangement) {
 	t.Helper()
 	if violation := planarityViolation(a); violation != "" {
-		t.Error(violation)
+		t.Errorf("planarityViolation = %q, want none", violation)
 	}
 	if got, want := len(a.Points)-len(a.Edges)+len(a.Faces), 1+countComponents(a); got != want {
-		t.Errorf("points - edges + faces = %d, want %d, as Euler says", got, want)
+		t.Errorf("points - edges + faces = %d, want %d (Euler's formula)", got, want)
 	}
 }
 
@@ -134,11 +135,11 @@ func TestArrangeFarApart(t *testing.T) {
 		checkPlanar(t, a)
 		for _, f := range a.Faces[1:] {
 			if f.Size <= 0 || f.Size > 2*MaxX*2*MaxY {
-				t.Errorf("a face has %g square units", f.Size)
+				t.Errorf("face size = %g, want it positive and at most the size of the plane", f.Size)
 			}
 		}
 		if t.Failed() {
-			t.Fatalf("seed %d", seed)
+			t.Fatalf("failed for seed %d", seed)
 		}
 	}
 }
@@ -237,7 +238,7 @@ func TestFacesMatchRayCasting(t *testing.T) {
 		}
 	})
 	if unmoved < testsize.Fewer(400) {
-		t.Errorf("only %d drawings stayed as they were", unmoved)
+		t.Errorf("only %d inputs were unchanged by snapping, too few to check the areas", unmoved)
 	}
 }
 

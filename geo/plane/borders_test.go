@@ -41,17 +41,17 @@ func TestBordersJoinEdgesBetweenJunctions(t *testing.T) {
 			last := len(arc.Points) - 1
 			first, end := arc.Points[0], arc.Points[last]
 			if end.Less(first) || i > 0 && first.Less(arcs[i-1].Points[0]) {
-				t.Errorf("%v does not begin at the lesser end, or before another one", arc)
+				t.Errorf("arc %v does not start at its smaller endpoint, or is out of order", arc)
 			}
 			if degree[first] == 2 && (first != end || slices.MinFunc(arc.Points, Point.Compare) != first) || degree[end] == 2 && first != end {
-				t.Errorf("%v does not end where others do, nor at its least point", arc)
+				t.Errorf("arc %v neither ends at junctions nor is a loop from its smallest point", arc)
 			}
 			if first == end && arc.Points[last-1].Less(arc.Points[1]) {
-				t.Errorf("%v begins towards the greater point", arc)
+				t.Errorf("closed arc %v starts toward the larger neighbor, want the smaller", arc)
 			}
 			for j, p := range arc.Points[1:] {
 				if j+1 < last && degree[p] != 2 {
-					t.Errorf("%v goes on where others end", arc)
+					t.Errorf("arc %v continues through a junction", arc)
 				}
 				edge := [2]Point{arc.Points[j], p}
 				if arc.Left > arc.Right {
@@ -64,7 +64,7 @@ func TestBordersJoinEdgesBetweenJunctions(t *testing.T) {
 		slices.SortFunc(got, order)
 		slices.SortFunc(want, order)
 		if !slices.Equal(got, want) {
-			t.Errorf("edges %v, want %v", got, want)
+			t.Errorf("the arcs have the edges %v, want %v", got, want)
 		}
 	})
 }

@@ -22,16 +22,16 @@ func TestArrangeCrowded(t *testing.T) {
 	scribble.Points = append(scribble.Points, scribble.Points[0])
 	var crowded *CrowdedError
 	if _, err := Arrange(append(lines, scribble)); !errors.As(err, &crowded) || crowded.Line != scribbleIndex {
-		t.Errorf("a scribble: %v, want an error about line %d", err, scribbleIndex)
+		t.Errorf("Arrange with a scribble = %v, want a CrowdedError for line %d", err, scribbleIndex)
 	}
 	var squares []Line
 	for i := range int32(2000) {
 		squares = append(squares, Line{[]Point{{-i, -i}, {i + 1, -i}, {i + 1, i + 1}, {-i, i + 1}, {-i, -i}}, i})
 	}
 	if _, err := Arrange(squares); !errors.As(err, &crowded) {
-		t.Errorf("2000 areas over each other: %v, want an error", err)
+		t.Errorf("Arrange with 2000 nested areas = %v, want a CrowdedError", err)
 	}
 	if _, err := Arrange(squares[:testsize.Fewer(1000)]); err != nil {
-		t.Error(err)
+		t.Errorf("Arrange with at most 1000 nested areas = %v, want no error", err)
 	}
 }

@@ -146,7 +146,10 @@ func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 		i, found := slices.BinarySearchFunc(f.windings, t, func(a, b winding) int { return cmp.Compare(a.line, b.line) })
 		if !found {
 			f.windings = slices.Insert(f.windings, i, t)
-		} else if f.windings[i].count += t.count; f.windings[i].count == 0 {
+			continue
+		}
+		f.windings[i].count += t.count
+		if f.windings[i].count == 0 {
 			f.windings = slices.Delete(f.windings, i, i+1)
 		}
 	}

@@ -20,7 +20,9 @@ func newRTree(boxes []Box) *rtree {
 	for _, b := range boxes {
 		bounds = bounds.Add(b.Min, b.Max)
 	}
-	shift := max(0, bits.Len64(uint64(max(int64(bounds.Max.X)-int64(bounds.Min.X), int64(bounds.Max.Y)-int64(bounds.Min.Y))))-16)
+	// Scale the centers to 16 bits per axis.
+	extent := max(int64(bounds.Max.X)-int64(bounds.Min.X), int64(bounds.Max.Y)-int64(bounds.Min.Y))
+	shift := max(0, bits.Len64(uint64(extent))-16)
 	keys := make([]uint64, len(boxes)) // the Z-order code in the high half, the index in the low half
 	for i, b := range boxes {
 		x := (int64(b.Min.X)+int64(b.Max.X))/2 - int64(bounds.Min.X)

@@ -58,7 +58,8 @@ func (s *snapper) findCuts() ([]cut, error) {
 	limit, pairs := maxIntersections(len(s.segments)), 0
 	for _, i := range s.tree.order {
 		s.cutAtNeighbors(i)
-		if pairs += len(s.near); len(s.cuts) > limit || pairs/maxPairsPerIntersection > limit {
+		pairs += len(s.near)
+		if len(s.cuts) > limit || pairs/maxPairsPerIntersection > limit {
 			return nil, s.crowdedError(i)
 		}
 	}
@@ -107,7 +108,8 @@ func (s *snapper) crowdedError(i int32) error {
 	worst, cuts := &CrowdedError{s.segments[i].line / 2, s.segments[i].from}, map[int32]int{}
 	for _, c := range s.cuts {
 		line := s.segments[c.segment].line / 2
-		if cuts[line]++; cuts[line] > cuts[worst.Line] {
+		cuts[line]++
+		if cuts[line] > cuts[worst.Line] {
 			worst.Line, worst.At = line, c.at
 		}
 	}

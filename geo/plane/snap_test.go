@@ -33,10 +33,12 @@ func (s *interval) restrictToPixel(start, end, at int32) {
 	case -1:
 		low, high, openLow, openHigh = high, low, openHigh, openLow
 	}
-	if low.Quo(low, delta); low.Cmp(s.from) > 0 || low.Cmp(s.from) == 0 && openLow {
+	low.Quo(low, delta)
+	if low.Cmp(s.from) > 0 || low.Cmp(s.from) == 0 && openLow {
 		s.from, s.openFrom = low, openLow
 	}
-	if high.Quo(high, delta); high.Cmp(s.to) < 0 || high.Cmp(s.to) == 0 && openHigh {
+	high.Quo(high, delta)
+	if high.Cmp(s.to) < 0 || high.Cmp(s.to) == 0 && openHigh {
 		s.to, s.openTo = high, openHigh
 	}
 }
@@ -78,14 +80,14 @@ func TestIntersectsPixelMatchesRationals(t *testing.T) {
 		}
 		got, want := s.intersectsPixel(p), intersectsPixelExactly(s, p)
 		if got != want {
-			t.Fatalf("%v passes %v: %v, want %v", s, p, got, want)
+			t.Fatalf("%v.intersectsPixel(%v) = %v, want %v", s, p, got, want)
 		}
 		if want {
 			count++
 		}
 	}
 	if count < testsize.Fewer(5000) {
-		t.Errorf("only %d pixels were passed", count)
+		t.Errorf("only %d cases intersected their pixel, too few for a meaningful test", count)
 	}
 }
 
@@ -102,10 +104,10 @@ func TestCrossingIsOnBothSegments(t *testing.T) {
 		count++
 		got := a.crossing(&b)
 		if other := b.crossing(&a); got != other || !intersectsPixelExactly(a, got) || !intersectsPixelExactly(b, got) {
-			t.Fatalf("%v and %v cross at %v or %v", a, b, got, other)
+			t.Fatalf("crossing of %v and %v = %v, and %v when swapped; want one pixel on both segments", a, b, got, other)
 		}
 	}
 	if count < testsize.Fewer(5000) {
-		t.Errorf("only %d pairs crossed", count)
+		t.Errorf("only %d pairs crossed, too few for a meaningful test", count)
 	}
 }
