@@ -36,25 +36,25 @@ func New(points []plane.Point) *Triangulation {
 		Twin:   make([]int32, 0, 6*len(points)),
 		Out:    slices.Repeat([]int32{None}, len(points)),
 	}
-	middle, order := fromMiddle(points)
-	line := 2 // so many of the first points lie on one line
-	for line < len(order) && cross(points[order[0]], points[order[1]], points[order[line]]) == 0 {
-		line++
+	center, order := insertionOrder(points)
+	collinear := 2 // so many of the first points lie on one line
+	for collinear < len(order) && cross(points[order[0]], points[order[1]], points[order[collinear]]) == 0 {
+		collinear++
 	}
-	if line >= len(order) {
+	if collinear >= len(order) {
 		return t
 	}
-	h := newHull(t, middle)
-	h.begin(order[:line], order[line])
-	for _, p := range order[line+1:] {
-		h.add(p)
+	h := newHull(t, center)
+	h.addFirstTriangles(order[:collinear], order[collinear])
+	for _, p := range order[collinear+1:] {
+		h.addPoint(p)
 	}
-	t.leave()
+	t.assignOutgoingEdges()
 	return t
 }
 
-// leave finds a half-edge that begins at each point. While the hull grows, only its points have one.
-func (t *Triangulation) leave() {
+// assignOutgoingEdges finds a half-edge that begins at each point. While the hull grows, only its points have one.
+func (t *Triangulation) assignOutgoingEdges() {
 	for e, p := range t.From {
 		if t.Out[p] == None || t.Twin[t.Out[p]] != None || t.From[t.Out[p]] != p {
 			t.Out[p] = int32(e)
@@ -70,8 +70,8 @@ func Next(e int32) int32 {
 	return e + 1
 }
 
-// before returns the half-edge that leads to the beginning of e.
-func before(e int32) int32 {
+// previous returns the half-edge that leads to the beginning of e.
+func previous(e int32) int32 {
 	if e%3 == 0 {
 		return e + 2
 	}
@@ -82,7 +82,7 @@ func before(e int32) int32 {
 func (t *Triangulation) Neighbors(p int32) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for e := t.Out[p]; e != None && yield(t.From[Next(e)]); {
-			last := before(e)
+			last := previous(e)
 			if e = t.Twin[last]; e == None {
 				yield(t.From[last])
 			}
@@ -93,19 +93,19 @@ func (t *Triangulation) Neighbors(p int32) iter.Seq[int32] {
 	}
 }
 
-// triangle adds one, given its corners and the twins of its edges, and returns its first edge.
-func (t *Triangulation) triangle(a, b, c, ab, bc, ca int32) int32 {
+// addTriangle adds one, given its corners and the twins of its edges, and returns its first edge.
+func (t *Triangulation) addTriangle(a, b, c, ab, bc, ca int32) int32 {
 	e := int32(len(t.From))
 	t.From = append(t.From, a, b, c)
 	t.Twin = append(t.Twin, None, None, None)
-	t.join(e, ab)
-	t.join(e+1, bc)
-	t.join(e+2, ca)
+	t.setTwin(e, ab)
+	t.setTwin(e+1, bc)
+	t.setTwin(e+2, ca)
 	return e
 }
 
-// join makes two half-edges twins, or puts the first one on the hull.
-func (t *Triangulation) join(e, twin int32) {
+// setTwin makes two half-edges twins, or puts the first one on the hull.
+func (t *Triangulation) setTwin(e, twin int32) {
 	t.Twin[e] = twin
 	if twin != None {
 		t.Twin[twin] = e
@@ -114,83 +114,83 @@ func (t *Triangulation) join(e, twin int32) {
 	}
 }
 
-// settle flips edges until every circle is empty again, after a corner p was joined with the far ends of edge e. An edge between the
+// legalize flips edges until every circle is empty again, after a corner p was joined with the far ends of edge e. An edge between the
 // triangles u, v, p and v, u, q becomes one from p to q if q lies in the circle of the first. todo is memory to use.
-func (t *Triangulation) settle(e int32, todo []int32) []int32 {
-	for todo = append(todo[:0], e); len(todo) > 0; {
-		e := todo[len(todo)-1]
-		todo = todo[:len(todo)-1]
+func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
+	for stack = append(stack[:0], e); len(stack) > 0; {
+		e := stack[len(stack)-1]
+		stack = stack[:len(stack)-1]
 		f := t.Twin[e]
 		if f == None {
 			continue
 		}
-		toU, toV := before(e), before(f) // from p to u, from q to v
+		toU, toV := previous(e), previous(f) // from p to u, from q to v
 		p, q := t.From[toU], t.From[toV]
 		if !inCircle(t.Points[t.From[e]], t.Points[t.From[f]], t.Points[p], t.Points[q]) {
 			continue
 		}
 		t.From[e], t.From[f] = q, p // now e leads from q to v, f from p to u
-		t.join(e, t.Twin[toV])
-		t.join(f, t.Twin[toU])
-		t.join(toU, toV) // from p to q, and back
-		todo = append(todo, e, Next(f))
+		t.setTwin(e, t.Twin[toV])
+		t.setTwin(f, t.Twin[toU])
+		t.setTwin(toU, toV) // from p to q, and back
+		stack = append(stack, e, Next(f))
 	}
-	return todo
+	return stack
 }
 
-// fromMiddle returns a point amid all others, and the numbers of the points by their distance from it, each place once.
-func fromMiddle(points []plane.Point) (plane.Point, []int32) {
-	middle := plane.Nowhere.Add(points...).Middle()
-	all := make([]far, len(points))
+// insertionOrder returns a point amid all others, and the numbers of the points by their distance from it, each place once.
+func insertionOrder(points []plane.Point) (plane.Point, []int32) {
+	center := plane.Nowhere.Add(points...).Middle()
+	sorted := make([]rankedPoint, len(points))
 	for i, p := range points {
-		all[i] = far{square(middle, p), int32(i)}
+		sorted[i] = rankedPoint{squaredDistance(center, p), int32(i)}
 	}
-	all = byDistance(all)
-	for start, end := 0, 0; start < len(all); start = end {
-		for end = start + 1; end < len(all) && all[end].square == all[start].square; end++ {
+	sorted = sortByDistance(sorted)
+	for start, end := 0, 0; start < len(sorted); start = end {
+		for end = start + 1; end < len(sorted) && sorted[end].squaredDistance == sorted[start].squaredDistance; end++ {
 		}
 		if end > start+1 {
-			slices.SortFunc(all[start:end], func(a, b far) int {
+			slices.SortFunc(sorted[start:end], func(a, b rankedPoint) int {
 				return cmp.Or(points[a.point].Compare(points[b.point]), cmp.Compare(a.point, b.point))
 			})
 		}
 	}
-	order := make([]int32, 0, len(all))
-	for i, f := range all {
-		if i == 0 || points[f.point] != points[all[i-1].point] {
+	order := make([]int32, 0, len(sorted))
+	for i, f := range sorted {
+		if i == 0 || points[f.point] != points[sorted[i-1].point] {
 			order = append(order, f.point)
 		}
 	}
-	return middle, order
+	return center, order
 }
 
-// far is a point and the square of its distance.
-type far struct {
-	square uint64
-	point  int32
+// rankedPoint is a point and the square of its distance.
+type rankedPoint struct {
+	squaredDistance uint64
+	point           int32
 }
 
-// byDistance sorts by digits of 11 bits, the least one first.
-func byDistance(all []far) []far {
-	const digit = 11
-	most, other := uint64(0), make([]far, len(all))
-	for _, f := range all {
-		most = max(most, f.square)
+// sortByDistance sorts by digits of 11 bits, the least one first.
+func sortByDistance(points []rankedPoint) []rankedPoint {
+	const digitBits = 11
+	largest, scratch := uint64(0), make([]rankedPoint, len(points))
+	for _, f := range points {
+		largest = max(largest, f.squaredDistance)
 	}
-	for shift := 0; shift < bits.Len64(most); shift += digit {
-		var ends [1<<digit + 1]int32
-		for _, f := range all {
-			ends[f.square>>shift&(1<<digit-1)+1]++
+	for shift := 0; shift < bits.Len64(largest); shift += digitBits {
+		var offsets [1<<digitBits + 1]int32
+		for _, f := range points {
+			offsets[f.squaredDistance>>shift&(1<<digitBits-1)+1]++
 		}
-		for i := range 1 << digit {
-			ends[i+1] += ends[i]
+		for i := range 1 << digitBits {
+			offsets[i+1] += offsets[i]
 		}
-		for _, f := range all {
-			d := f.square >> shift & (1<<digit - 1)
-			other[ends[d]] = f
-			ends[d]++
+		for _, f := range points {
+			d := f.squaredDistance >> shift & (1<<digitBits - 1)
+			scratch[offsets[d]] = f
+			offsets[d]++
 		}
-		all, other = other, all
+		points, scratch = scratch, points
 	}
-	return all
+	return points
 }

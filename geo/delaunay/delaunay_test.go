@@ -12,8 +12,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// scatter returns points in a box; a small one has many equal ones, on lines and on circles.
-func scatter(r *rand.Rand, n int, width, height uint32) []plane.Point {
+// randomPoints returns points in a box; a small one has many equal ones, on lines and on circles.
+func randomPoints(r *rand.Rand, n int, width, height uint32) []plane.Point {
 	points := make([]plane.Point, n)
 	for i := range points {
 		points[i] = plane.Point{X: int32(int64(r.Uint32N(width+1)) - int64(width/2)), Y: int32(int64(r.Uint32N(height+1)) - int64(height/2))}
@@ -21,8 +21,8 @@ func scatter(r *rand.Rand, n int, width, height uint32) []plane.Point {
 	return points
 }
 
-// det is the determinant that has the sign of inCircle (Guibas & Stolfi 1985), without any limit.
-func det(a, b, c, p plane.Point) int {
+// inCircleSign is the determinant that has the sign of inCircle (Guibas & Stolfi 1985), without any limit.
+func inCircleSign(a, b, c, p plane.Point) int {
 	row := func(q plane.Point) (x, y, s *big.Int) {
 		x, y = big.NewInt(int64(q.X)-int64(p.X)), big.NewInt(int64(q.Y)-int64(p.Y))
 		s = new(big.Int).Add(new(big.Int).Mul(x, x), new(big.Int).Mul(y, y))
@@ -41,11 +41,11 @@ func det(a, b, c, p plane.Point) int {
 	return sum.Sign()
 }
 
-// wrong says what is wrong with a triangulation. inCircle is what says whether a circle is empty.
-func wrong(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool) string {
+// findViolation says what is wrong with a triangulation. inCircle is what says whether a circle is empty.
+func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool) string {
 	triangles, area, hull := len(t.From)/3, new(big.Int), 0
 	for e := range int32(len(t.From)) {
-		a, b, c := t.Points[t.From[e]], t.Points[t.From[Next(e)]], t.Points[t.From[before(e)]]
+		a, b, c := t.Points[t.From[e]], t.Points[t.From[Next(e)]], t.Points[t.From[previous(e)]]
 		if plane.Orient(a, b, c) <= 0 {
 			return fmt.Sprintf("triangle %d is %v %v %v", e/3, a, b, c)
 		}
@@ -59,13 +59,13 @@ func wrong(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool) string 
 		if t.Twin[f] != e || t.From[f] != t.From[Next(e)] || t.From[Next(f)] != t.From[e] {
 			return fmt.Sprintf("half-edge %d has the twin %d", e, f)
 		}
-		if inCircle(a, b, c, t.Points[t.From[before(f)]]) {
-			return fmt.Sprintf("the circle of triangle %d has point %d", e/3, t.From[before(f)])
+		if inCircle(a, b, c, t.Points[t.From[previous(f)]]) {
+			return fmt.Sprintf("the circle of triangle %d has point %d", e/3, t.From[previous(f)])
 		}
 	}
-	places, used := slices.Clone(t.Points), 0
-	slices.SortFunc(places, plane.Point.Compare)
-	places = slices.Compact(places)
+	distinct, used := slices.Clone(t.Points), 0
+	slices.SortFunc(distinct, plane.Point.Compare)
+	distinct = slices.Compact(distinct)
 	for p, e := range t.Out {
 		if e != None {
 			if used++; t.From[e] != int32(p) {
@@ -81,35 +81,35 @@ func wrong(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool) string 
 	switch {
 	case area.Sign() != 0:
 		return "the triangles do not fill the hull"
-	case triangles > 0 && (used != len(places) || triangles != 2*len(places)-2-hull):
-		return fmt.Sprintf("%d triangles, %d edges on the hull and %d of %d points used", triangles, hull, used, len(places))
-	case triangles == 0 && !oneLine(places):
+	case triangles > 0 && (used != len(distinct) || triangles != 2*len(distinct)-2-hull):
+		return fmt.Sprintf("%d triangles, %d edges on the hull and %d of %d points used", triangles, hull, used, len(distinct))
+	case triangles == 0 && !areCollinear(distinct):
 		return "no triangle"
 	}
 	return ""
 }
 
-func oneLine(places []plane.Point) bool {
-	return len(places) < 3 || !slices.ContainsFunc(places, func(p plane.Point) bool { return plane.Orient(places[0], places[1], p) != 0 })
+func areCollinear(distinct []plane.Point) bool {
+	return len(distinct) < 3 || !slices.ContainsFunc(distinct, func(p plane.Point) bool { return plane.Orient(distinct[0], distinct[1], p) != 0 })
 }
 
-func exactly(a, b, c, p plane.Point) bool { return det(a, b, c, p) > 0 }
+func exactInCircle(a, b, c, p plane.Point) bool { return inCircleSign(a, b, c, p) > 0 }
 
 func TestCirclesAreEmpty(t *testing.T) {
 	for _, box := range [][2]uint32{{1, 1}, {2, 3}, {8, 8}, {40, 0}, {40, 1}, {1000, 1000}, {1 << 20, 1 << 20}, {3_600_000_000, 1_800_000_000}} {
 		for seed := range uint64(testsize.Fewer(300)) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			points := scatter(r, r.IntN(60), box[0], box[1])
-			if problem := wrong(New(points), exactly); problem != "" {
+			points := randomPoints(r, r.IntN(60), box[0], box[1])
+			if problem := findViolation(New(points), exactInCircle); problem != "" {
 				t.Fatalf("seed %d, box %d: %s", seed, box, problem)
 			}
 		}
 	}
-	points := scatter(rand.New(rand.NewPCG(1, 1)), 20_000, 5_000_000, 200)
-	if problem := wrong(New(points), inCircle); problem != "" {
+	points := randomPoints(rand.New(rand.NewPCG(1, 1)), 20_000, 5_000_000, 200)
+	if problem := findViolation(New(points), inCircle); problem != "" {
 		t.Error(problem)
 	}
-	if wrong(New(points), func(a, b, c, p plane.Point) bool { return !exactly(a, b, c, p) }) == "" {
+	if findViolation(New(points), func(a, b, c, p plane.Point) bool { return !exactInCircle(a, b, c, p) }) == "" {
 		t.Error("a wrong triangulation passes")
 	}
 }
@@ -119,7 +119,7 @@ func TestInCircleIsExact(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(20_000)) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		width := uint32(1) << (1 + r.IntN(31))
-		p := scatter(r, 4, min(width, 3_600_000_000), min(width, 1_800_000_000))
+		p := randomPoints(r, 4, min(width, 3_600_000_000), min(width, 1_800_000_000))
 		if seed%2 == 0 { // a rectangle, turned, has its corners on one circle
 			x, y := p[0].X/4, p[0].Y/4
 			p = []plane.Point{{X: x, Y: y}, {X: -y, Y: x}, {X: -x, Y: -y}, {X: y + int32(seed/2%3) - 1, Y: -x}}
@@ -127,7 +127,7 @@ func TestInCircleIsExact(t *testing.T) {
 		if plane.Orient(p[0], p[1], p[2]) < 0 {
 			p[0], p[1] = p[1], p[0]
 		}
-		if got, want := inCircle(p[0], p[1], p[2], p[3]), exactly(p[0], p[1], p[2], p[3]); got != want {
+		if got, want := inCircle(p[0], p[1], p[2], p[3]), exactInCircle(p[0], p[1], p[2], p[3]); got != want {
 			t.Fatalf("seed %d: inCircle(%v) = %v, want %v", seed, p, got, want)
 		}
 	}
@@ -137,7 +137,7 @@ func TestInCircleIsExact(t *testing.T) {
 func TestCellsFillTheBox(t *testing.T) {
 	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 3))
-		points := scatter(r, 3+r.IntN(60), 1000, 1000)
+		points := randomPoints(r, 3+r.IntN(60), 1000, 1000)
 		box := plane.Box{Min: plane.Point{X: -3000, Y: -700}, Max: plane.Point{X: 300, Y: 2000}}
 		triangles, area := New(points), int64(0)
 		for p := range points {
@@ -145,7 +145,7 @@ func TestCellsFillTheBox(t *testing.T) {
 			for i, corner := range cell {
 				area += cross(cell[0], cell[i], cell[(i+1)%len(cell)])
 				for _, q := range points {
-					if near, nearest := math.Sqrt(float64(square(corner, points[p]))), math.Sqrt(float64(square(corner, q))); near > nearest+2 {
+					if toOwn, toOther := math.Sqrt(float64(squaredDistance(corner, points[p]))), math.Sqrt(float64(squaredDistance(corner, q))); toOwn > toOther+2 {
 						t.Fatalf("seed %d: %v is in the cell of %v, and nearer to %v", seed, corner, points[p], q)
 					}
 				}
@@ -158,7 +158,7 @@ func TestCellsFillTheBox(t *testing.T) {
 }
 
 func BenchmarkNew(b *testing.B) {
-	points := scatter(rand.New(rand.NewPCG(1, 1)), 100_000, 10_000_000, 10_000_000)
+	points := randomPoints(rand.New(rand.NewPCG(1, 1)), 100_000, 10_000_000, 10_000_000)
 	for b.Loop() {
 		New(points)
 	}

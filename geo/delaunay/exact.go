@@ -16,8 +16,8 @@ func cross(a, b, c plane.Point) int64 {
 	return abx*acy - aby*acx
 }
 
-// square returns the square of a distance.
-func square(a, b plane.Point) uint64 {
+// squaredDistance returns the square of a distance.
+func squaredDistance(a, b plane.Point) uint64 {
 	x, y := int64(a.X)-int64(b.X), int64(a.Y)-int64(b.Y)
 	return uint64(x*x) + uint64(y*y)
 }
@@ -27,25 +27,25 @@ func square(a, b plane.Point) uint64 {
 // It does if the sum of three products, one for each corner, is positive: the square of the corner's distance from p by the triangle
 // between p and the other two.
 func inCircle(a, b, c, p plane.Point) bool {
-	sa, sb, sc := square(a, p), square(b, p), square(c, p)
+	sa, sb, sc := squaredDistance(a, p), squaredDistance(b, p), squaredDistance(c, p)
 	ta, tb, tc := cross(p, b, c), cross(p, c, a), cross(p, a, b)
 	pa, pb, pc := float64(sa)*float64(ta), float64(sb)*float64(tb), float64(sc)*float64(tc)
-	const rounding = 1e-15 // five roundings at most, each by 1.1e-16
-	if sum, doubt := pa+pb+pc, rounding*(math.Abs(pa)+math.Abs(pb)+math.Abs(pc)); sum > doubt || sum < -doubt {
+	const relativeError = 1e-15 // five roundings at most, each by 1.1e-16
+	if sum, doubt := pa+pb+pc, relativeError*(math.Abs(pa)+math.Abs(pb)+math.Abs(pc)); sum > doubt || sum < -doubt {
 		return sum > 0
 	}
-	var sum wide
-	sum.add(sa, ta)
-	sum.add(sb, tb)
-	sum.add(sc, tc)
+	var sum int192
+	sum.addProduct(sa, ta)
+	sum.addProduct(sb, tb)
+	sum.addProduct(sc, tc)
 	return sum.positive()
 }
 
-// wide is a number of 192 bits, the lowest first.
-type wide [3]uint64
+// int192 is a number of 192 bits, the lowest first.
+type int192 [3]uint64
 
-// add adds a·b.
-func (w *wide) add(a uint64, b int64) {
+// addProduct adds a·b.
+func (w *int192) addProduct(a uint64, b int64) {
 	var carry uint64
 	if b >= 0 {
 		high, low := bits.Mul64(a, uint64(b))
@@ -60,4 +60,4 @@ func (w *wide) add(a uint64, b int64) {
 	w[2] -= carry
 }
 
-func (w *wide) positive() bool { return int64(w[2]) >= 0 && *w != wide{} }
+func (w *int192) positive() bool { return int64(w[2]) >= 0 && *w != int192{} }

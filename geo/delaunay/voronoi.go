@@ -12,16 +12,16 @@ func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 	if t.Out[p] == None {
 		return nil
 	}
-	at := t.Points[p]
-	west, south := float64(box.Min.X)-float64(at.X), float64(box.Min.Y)-float64(at.Y)
-	east, north := float64(box.Max.X)-float64(at.X), float64(box.Max.Y)-float64(at.Y)
-	cell, other := []corner{{west, south}, {east, south}, {east, north}, {west, north}}, []corner(nil)
+	site := t.Points[p]
+	west, south := float64(box.Min.X)-float64(site.X), float64(box.Min.Y)-float64(site.Y)
+	east, north := float64(box.Max.X)-float64(site.X), float64(box.Max.Y)-float64(site.Y)
+	cell, scratch := []corner{{west, south}, {east, south}, {east, north}, {west, north}}, []corner(nil)
 	for q := range t.Neighbors(p) {
-		cell, other = nearer(other[:0], cell, float64(t.Points[q].X)-float64(at.X), float64(t.Points[q].Y)-float64(at.Y)), cell
+		cell, scratch = clipToBisector(scratch[:0], cell, float64(t.Points[q].X)-float64(site.X), float64(t.Points[q].Y)-float64(site.Y)), cell
 	}
 	var rounded []plane.Point
 	for _, c := range cell {
-		next := plane.Point{X: int32(math.Round(c.x + float64(at.X))), Y: int32(math.Round(c.y + float64(at.Y)))}
+		next := plane.Point{X: int32(math.Round(c.x + float64(site.X))), Y: int32(math.Round(c.y + float64(site.Y)))}
 		if n := len(rounded); n == 0 || rounded[n-1] != next && rounded[0] != next {
 			rounded = append(rounded, next)
 		}
@@ -35,19 +35,19 @@ func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 // corner is a place, seen from the cell's point.
 type corner struct{ x, y float64 }
 
-// nearer appends what lies nearer to 0, 0 than to x, y of a convex shape.
-func nearer(to, shape []corner, x, y float64) []corner {
+// clipToBisector appends what lies nearer to 0, 0 than to x, y of a convex shape.
+func clipToBisector(dst, polygon []corner, x, y float64) []corner {
 	beyond := func(c corner) float64 { return c.x*x + c.y*y - (x*x+y*y)/2 }
-	for i, b := range shape {
-		a := shape[(i+len(shape)-1)%len(shape)]
+	for i, b := range polygon {
+		a := polygon[(i+len(polygon)-1)%len(polygon)]
 		da, db := beyond(a), beyond(b)
 		if da < 0 && db > 0 || da > 0 && db < 0 {
-			share := da / (da - db)
-			to = append(to, corner{a.x + share*(b.x-a.x), a.y + share*(b.y-a.y)})
+			t := da / (da - db)
+			dst = append(dst, corner{a.x + t*(b.x-a.x), a.y + t*(b.y-a.y)})
 		}
 		if db <= 0 {
-			to = append(to, b)
+			dst = append(dst, b)
 		}
 	}
-	return to
+	return dst
 }

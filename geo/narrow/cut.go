@@ -9,24 +9,24 @@ import (
 	"dongne/geo/source"
 )
 
-// smoothings is how often a line between clusters is smoothed.
-const smoothings = 8
+// smoothingPasses is how often a line between clusters is smoothed.
+const smoothingPasses = 8
 
-// crowd is the buildings of a plot, and the clusters in which they stand.
-type crowd struct {
+// buildingClusters is the buildings of a plot, and the clusters in which they stand.
+type buildingClusters struct {
 	*delaunay.Triangulation         // on the flat map
 	clusters                []int32 // of each point
-	flat                    flat
+	projection              localProjection
 	box                     plane.Box
-	done                    []bool // of half-edges that a line has crossed
+	crossed                 []bool // of half-edges that a line has crossed
 }
 
-// newCrowd gathers buildings in a box, in clusters of so many people at least.
-func newCrowd(buildings []source.Building, box plane.Box, people float64) *crowd {
-	f := flatAt((float64(box.Min.Y) + float64(box.Max.Y)) / 2)
+// newBuildingClusters gathers buildings in a box, in clusters of so many people at least.
+func newBuildingClusters(buildings []source.Building, box plane.Box, minWeight float64) *buildingClusters {
+	f := projectionAt((float64(box.Min.Y) + float64(box.Max.Y)) / 2)
 	sites := slices.Clone(buildings)
 	for i := range sites {
-		sites[i].Point = f.from(sites[i].Point)
+		sites[i].Point = f.project(sites[i].Point)
 	}
 	slices.SortFunc(sites, func(a, b source.Building) int { return a.Point.Compare(b.Point) })
 	var points []plane.Point
@@ -38,45 +38,45 @@ func newCrowd(buildings []source.Building, box plane.Box, people float64) *crowd
 		}
 		points, weights = append(points, s.Point), append(weights, s.Weight)
 	}
-	t, box := delaunay.New(points), plane.Box{Min: f.from(box.Min), Max: f.from(box.Max)}
-	return &crowd{Triangulation: t, clusters: gather(t, weights, people), flat: f, box: box, done: make([]bool, len(t.From))}
+	t, box := delaunay.New(points), plane.Box{Min: f.project(box.Min), Max: f.project(box.Max)}
+	return &buildingClusters{Triangulation: t, clusters: clusterPoints(t, weights, minWeight), projection: f, box: box, crossed: make([]bool, len(t.From))}
 }
 
-// flat is a map on which a unit is as long to the east as to the north.
-type flat struct{ narrower float64 }
+// localProjection is a map on which a unit is as long to the east as to the north.
+type localProjection struct{ lonScale float64 }
 
-// flatAt returns the one for places so far north. Next to a pole it is no longer true, but still finite.
-func flatAt(y float64) flat { return flat{max(plane.LonScale(y), 0.01)} }
+// projectionAt returns the one for places so far north. Next to a pole it is no longer true, but still finite.
+func projectionAt(y float64) localProjection { return localProjection{max(plane.LonScale(y), 0.01)} }
 
-func (f flat) from(p plane.Point) plane.Point {
-	return plane.Point{X: int32(math.Round(float64(p.X) * f.narrower)), Y: p.Y}
+func (f localProjection) project(p plane.Point) plane.Point {
+	return plane.Point{X: int32(math.Round(float64(p.X) * f.lonScale)), Y: p.Y}
 }
 
-func (f flat) to(p plane.Point) plane.Point {
-	return plane.Point{X: int32(math.Round(float64(p.X) / f.narrower)), Y: p.Y}
+func (f localProjection) unproject(p plane.Point) plane.Point {
+	return plane.Point{X: int32(math.Round(float64(p.X) / f.lonScale)), Y: p.Y}
 }
 
-// lines returns the lines half-way between clusters. They end where three clusters meet, and at the box.
-func (t *crowd) lines() (lines [][]plane.Point) {
+// dividingLines returns the lines half-way between clusters. They end where three clusters meet, and at the box.
+func (t *buildingClusters) dividingLines() (lines [][]plane.Point) {
 	for e := range int32(len(t.From)) {
-		if t.Twin[e] == delaunay.None && t.apart(e) && !t.done[e] {
-			lines = append(lines, t.follow(e, []plane.Point{t.away(e)}))
+		if t.Twin[e] == delaunay.None && t.spansClusters(e) && !t.crossed[e] {
+			lines = append(lines, t.traceLine(e, []plane.Point{t.exitPoint(e)}))
 		}
 	}
 	for e := range int32(len(t.From)) {
-		if t.meet(e) && !t.done[e] {
-			lines = append(lines, t.follow(t.Twin[e], []plane.Point{t.centre(e)}))
+		if t.isJunction(e) && !t.crossed[e] {
+			lines = append(lines, t.traceLine(t.Twin[e], []plane.Point{t.centroid(e)}))
 		}
 	}
 	for e := range int32(len(t.From)) { // around a cluster inside another one
-		if t.apart(e) && !t.done[e] {
-			lines = append(lines, t.follow(e, nil))
+		if t.spansClusters(e) && !t.crossed[e] {
+			lines = append(lines, t.traceLine(e, nil))
 		}
 	}
 	for _, line := range lines {
 		smooth(line)
 		for i, p := range line {
-			line[i] = t.flat.to(p)
+			line[i] = t.projection.unproject(p)
 		}
 	}
 	return lines
@@ -84,7 +84,7 @@ func (t *crowd) lines() (lines [][]plane.Point) {
 
 // smooth moves each point of a line, but its ends, towards those beside it. This ends the zigzag between the buildings.
 func smooth(line []plane.Point) {
-	for range smoothings {
+	for range smoothingPasses {
 		last := line[0]
 		for i := 1; i < len(line)-1; i++ {
 			p, next := line[i], line[i+1]
@@ -95,58 +95,58 @@ func smooth(line []plane.Point) {
 	}
 }
 
-// follow appends the rest of a line that enters a triangle by an edge.
-func (t *crowd) follow(first int32, line []plane.Point) []plane.Point {
+// traceLine appends the rest of a line that enters a triangle by an edge.
+func (t *buildingClusters) traceLine(first int32, line []plane.Point) []plane.Point {
 	for e := first; ; {
-		t.cross(e)
-		if line = append(line, t.middle(e)); t.meet(e) {
-			return append(line, t.centre(e))
+		t.markCrossed(e)
+		if line = append(line, t.midpoint(e)); t.isJunction(e) {
+			return append(line, t.centroid(e))
 		}
 		out := delaunay.Next(e)
-		if !t.apart(out) {
+		if !t.spansClusters(out) {
 			out = delaunay.Next(out)
 		}
-		t.cross(out)
+		t.markCrossed(out)
 		if e = t.Twin[out]; e == delaunay.None {
-			return append(line, t.middle(out), t.away(out))
+			return append(line, t.midpoint(out), t.exitPoint(out))
 		}
 		if e == first {
-			return append(line, t.middle(e))
+			return append(line, t.midpoint(e))
 		}
 	}
 }
 
-func (t *crowd) cross(e int32) {
-	if t.done[e] = true; t.Twin[e] != delaunay.None {
-		t.done[t.Twin[e]] = true
+func (t *buildingClusters) markCrossed(e int32) {
+	if t.crossed[e] = true; t.Twin[e] != delaunay.None {
+		t.crossed[t.Twin[e]] = true
 	}
 }
 
-// apart says whether an edge joins two clusters.
-func (t *crowd) apart(e int32) bool {
+// spansClusters says whether an edge joins two clusters.
+func (t *buildingClusters) spansClusters(e int32) bool {
 	return t.clusters[t.From[e]] != t.clusters[t.From[delaunay.Next(e)]]
 }
 
-// meet says whether the triangle of an edge joins three.
-func (t *crowd) meet(e int32) bool {
-	return t.apart(e) && t.apart(delaunay.Next(e)) && t.apart(delaunay.Next(delaunay.Next(e)))
+// isJunction says whether the triangle of an edge joins three.
+func (t *buildingClusters) isJunction(e int32) bool {
+	return t.spansClusters(e) && t.spansClusters(delaunay.Next(e)) && t.spansClusters(delaunay.Next(delaunay.Next(e)))
 }
 
 // corner returns the point at which a half-edge starts.
-func (t *crowd) corner(e int32) plane.Point { return t.Points[t.From[e]] }
+func (t *buildingClusters) corner(e int32) plane.Point { return t.Points[t.From[e]] }
 
-func (t *crowd) middle(e int32) plane.Point {
+func (t *buildingClusters) midpoint(e int32) plane.Point {
 	return plane.Midpoint(t.corner(e), t.corner(delaunay.Next(e)))
 }
 
-func (t *crowd) centre(e int32) plane.Point {
+func (t *buildingClusters) centroid(e int32) plane.Point {
 	first := e - e%3
 	return plane.Centroid(t.corner(first), t.corner(first+1), t.corner(first+2))
 }
 
-// away returns where the line across an edge of the hull, away from all points, leaves the box.
-func (t *crowd) away(e int32) plane.Point {
-	a, b, m := t.corner(e), t.corner(delaunay.Next(e)), t.middle(e)
+// exitPoint returns where the line across an edge of the hull, away from all points, leaves the box.
+func (t *buildingClusters) exitPoint(e int32) plane.Point {
+	a, b, m := t.corner(e), t.corner(delaunay.Next(e)), t.midpoint(e)
 	dx, dy, steps := float64(b.Y)-float64(a.Y), float64(a.X)-float64(b.X), math.Inf(1)
 	for _, side := range [][2]float64{{float64(t.box.Max.X) - float64(m.X), dx}, {float64(t.box.Min.X) - float64(m.X), dx},
 		{float64(t.box.Max.Y) - float64(m.Y), dy}, {float64(t.box.Min.Y) - float64(m.Y), dy}} {

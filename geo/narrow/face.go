@@ -13,56 +13,56 @@ import (
 // none is the number of no region, plot or bridge.
 const none = -1
 
-// fence is a straight piece of a border whose sides are known.
-type fence struct {
+// borderSegment is a straight piece of a border whose sides are known.
+type borderSegment struct {
 	ends        [2]plane.Point
 	left, right int32
 }
 
-// sides returns on which side of the fences each face lies. They are the first lines of the arrangement, and surround all land.
-func sides(a *plane.Arrangement, fences []fence) []int32 {
-	parts, labels := newSets(len(a.Faces)), slices.Repeat([]int32{none}, len(a.Faces))
+// labelFaces returns on which side of the fences each face lies. They are the first lines of the arrangement, and surround all land.
+func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
+	groups, labels := newDisjointSets(len(a.Faces)), slices.Repeat([]int32{none}, len(a.Faces))
 	for _, e := range a.Edges {
-		if int(e.Lines[0]) >= len(fences) {
-			parts.join(e.Left, e.Right)
+		if int(e.Lines[0]) >= len(borders) {
+			groups.union(e.Left, e.Right)
 		}
 	}
-	for _, crowded := range []bool{true, false} { // where fences came to lie on one another, others know better
+	for _, overlapping := range []bool{true, false} { // where fences came to lie on one another, others know better
 		for _, e := range a.Edges {
-			if int(e.Lines[0]) >= len(fences) || crowded != (len(e.Lines) > 1 && int(e.Lines[1]) < len(fences)) {
+			if int(e.Lines[0]) >= len(borders) || overlapping != (len(e.Lines) > 1 && int(e.Lines[1]) < len(borders)) {
 				continue
 			}
-			f := &fences[e.Lines[0]]
+			f := &borders[e.Lines[0]]
 			left, right := f.left, f.right
-			if from, to := a.Points[e.From], a.Points[e.To]; along(f.ends[0], f.ends[1], from, to) < 0 {
+			if from, to := a.Points[e.From], a.Points[e.To]; dotProduct(f.ends[0], f.ends[1], from, to) < 0 {
 				left, right = right, left
 			}
-			labels[parts.root(e.Left)], labels[parts.root(e.Right)] = left, right
+			labels[groups.root(e.Left)], labels[groups.root(e.Right)] = left, right
 		}
 	}
 	for i := range labels {
-		labels[i] = labels[parts.root(int32(i))]
+		labels[i] = labels[groups.root(int32(i))]
 	}
 	return labels
 }
 
-// along is positive if the way from a to b leads in the direction from c to d, negative if it leads back.
-func along(a, b, c, d plane.Point) float64 {
+// dotProduct is positive if the way from a to b leads in the direction from c to d, negative if it leads back.
+func dotProduct(a, b, c, d plane.Point) float64 {
 	return (float64(b.X)-float64(a.X))*(float64(d.X)-float64(c.X)) + (float64(b.Y)-float64(a.Y))*(float64(d.Y)-float64(c.Y))
 }
 
-// sets are numbers that belong together. Each leads to another one of its set, up to the root.
-type sets []int32
+// disjointSets are numbers that belong together. Each leads to another one of its set, up to the root.
+type disjointSets []int32
 
-func newSets(n int) sets {
-	s := make(sets, n)
+func newDisjointSets(n int) disjointSets {
+	s := make(disjointSets, n)
 	for i := range s {
 		s[i] = int32(i)
 	}
 	return s
 }
 
-func (s sets) root(i int32) int32 {
+func (s disjointSets) root(i int32) int32 {
 	for s[i] != i {
 		s[i] = s[s[i]]
 		i = s[i]
@@ -70,8 +70,8 @@ func (s sets) root(i int32) int32 {
 	return i
 }
 
-// join makes a's root that of b, too.
-func (s sets) join(a, b int32) { s[s.root(b)] = s.root(a) }
+// union makes a's root that of b, too.
+func (s disjointSets) union(a, b int32) { s[s.root(b)] = s.root(a) }
 
 // facesAt returns the face that has each building; on a border, the one to its right, or above it. A line sweeps from west to east, and knows the
 // edges that it crosses.
@@ -91,7 +91,7 @@ func facesAt(a *plane.Arrangement, buildings []source.Building) []int32 {
 	slices.SortFunc(order, func(i, j int) int { return cmp.Compare(buildings[i].X, buildings[j].X) })
 	faces := make([]int32, len(buildings))
 	for _, i := range order {
-		faces[i] = s.face(buildings[i].Point)
+		faces[i] = s.advanceTo(buildings[i].Point)
 	}
 	return faces
 }
@@ -102,8 +102,8 @@ type sweep struct {
 	crossed      []*plane.Edge // from south to north
 }
 
-// face returns the one that has a point which is not to the west of the last one.
-func (s *sweep) face(p plane.Point) int32 {
+// advanceTo returns the one that has a point which is not to the west of the last one.
+func (s *sweep) advanceTo(p plane.Point) int32 {
 	for len(s.ends) > 0 {
 		end, start := s.Points[s.ends[0].To].X, int32(math.MaxInt32)
 		if len(s.starts) > 0 {

@@ -26,23 +26,23 @@ func TestFacesAt(t *testing.T) {
 			buildings[i].Point = plane.Point{X: r.Int32N(size+3) - 1, Y: r.Int32N(size+3) - 1}
 		}
 		for i, got := range facesAt(a, buildings) {
-			if want := faceRight(a, buildings[i].Point); got != want {
+			if want := naiveFaceAt(a, buildings[i].Point); got != want {
 				t.Fatalf("seed %d: %v is in face %d, want %d", seed, buildings[i].Point, got, want)
 			}
 		}
 	}
 }
 
-// faceRight looks for the next edge below a place that is a bit to the right of a point, and a bit less above it.
-func faceRight(a *plane.Arrangement, p plane.Point) (face int32) {
+// naiveFaceAt looks for the next edge below a place that is a bit to the right of a point, and a bit less above it.
+func naiveFaceAt(a *plane.Arrangement, p plane.Point) (face int32) {
 	const right, above = 1e-4, 1e-6
-	x, y, most := float64(p.X)+right, float64(p.Y)+above, -1e9
+	x, y, highest := float64(p.X)+right, float64(p.Y)+above, -1e9
 	for _, e := range a.Edges {
 		from, to := a.Points[e.From], a.Points[e.To]
 		if float64(from.X) < x && x < float64(to.X) {
-			at := float64(from.Y) + (x-float64(from.X))*float64(to.Y-from.Y)/float64(to.X-from.X)
-			if at < y && at > most {
-				most, face = at, e.Left
+			edgeY := float64(from.Y) + (x-float64(from.X))*float64(to.Y-from.Y)/float64(to.X-from.X)
+			if edgeY < y && edgeY > highest {
+				highest, face = edgeY, e.Left
 			}
 		}
 	}

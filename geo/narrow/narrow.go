@@ -20,12 +20,12 @@ const Layer = "block"
 
 // A neighbourhood has at least one of so many parts of the people of its region, and of those of a region on the mean.
 const (
-	partsMax  = 8
-	partsMean = 4
+	regionDivisor = 8
+	meanDivisor   = 4
 )
 
-// weightMax is the most that a building may weigh.
-const weightMax = 1e12
+// maxWeight is the most that a building may weigh.
+const maxWeight = 1e12
 
 // Options say how fine to divide.
 type Options struct {
@@ -36,62 +36,62 @@ type Options struct {
 // can walk to the others without leaving it, and without crossing a barrier but by a bridge; those that weigh nothing do not count.
 func Divide(c *region.Coverage, barriers []source.Barrier, buildings []source.Building, o Options) (*region.Coverage, []dataset.Picture, error) {
 	for _, b := range buildings {
-		if !(b.Weight >= 0 && b.Weight <= weightMax) {
+		if !(b.Weight >= 0 && b.Weight <= maxWeight) {
 			return nil, nil, fmt.Errorf("a building at %v has the invalid weight %v", b.Point, b.Weight)
 		}
 	}
-	people := least(c, buildings, o)
+	minPeople := minPopulations(c, buildings, o)
 	p, err := newPlots(c, barriers, buildings)
 	if err != nil {
 		return nil, nil, err
 	}
-	l, err := p.cut(people)
+	l, err := p.cutBetweenClusters(minPeople)
 	if err != nil {
 		return nil, nil, err
 	}
-	s := stages{window: window(c, buildings), barriers: barriers, buildings: buildings}
-	s.begin(c)
-	if err := s.clusters(p, people); err != nil {
+	s := stagePictures{window: chooseWindow(c, buildings), barriers: barriers, buildings: buildings}
+	s.addInput(c)
+	if err := s.addClusters(p, minPeople); err != nil {
 		return nil, nil, err
 	}
-	if err := s.pieces(l); err != nil {
+	if err := s.addPieces(l); err != nil {
 		return nil, nil, err
 	}
-	l.settle(people)
+	l.mergeSmallPieces(minPeople)
 	divided, err := l.coverage(c)
 	if err != nil {
 		return nil, nil, err
 	}
-	s.end(c, divided)
+	s.addBlocks(c, divided)
 	return divided, s.pictures, nil
 }
 
-// least returns how many people a neighbourhood has at least, for each region.
-func least(c *region.Coverage, buildings []source.Building, o Options) []float64 {
-	all, sum, lived := make([]float64, len(c.Layers()[0].Regions)), 0.0, 0.0
+// minPopulations returns how many people a neighbourhood has at least, for each region.
+func minPopulations(c *region.Coverage, buildings []source.Building, o Options) []float64 {
+	populations, sum, populated := make([]float64, len(c.Layers()[0].Regions)), 0.0, 0.0
 	for _, b := range buildings {
 		if r := c.Locate(b.Point); r != region.None {
-			all[r] += b.Weight
+			populations[r] += b.Weight
 		}
 	}
-	for _, people := range all {
+	for _, people := range populations {
 		if sum += people; people > 0 {
-			lived++
+			populated++
 		}
 	}
-	for i, people := range all {
-		if all[i] = o.People; o.People <= 0 {
-			all[i] = max(people/partsMax, sum/max(lived, 1)/partsMean)
+	for i, people := range populations {
+		if populations[i] = o.People; o.People <= 0 {
+			populations[i] = max(people/regionDivisor, sum/max(populated, 1)/meanDivisor)
 		}
 	}
-	return all
+	return populations
 }
 
-// numbered returns so many regions.
-func numbered(n int) []region.Region {
-	all := make([]region.Region, n)
-	for i := range all {
-		all[i] = region.Region{ID: fmt.Sprintf("%09d", i), Parent: region.None}
+// numberedRegions returns so many regions.
+func numberedRegions(n int) []region.Region {
+	regions := make([]region.Region, n)
+	for i := range regions {
+		regions[i] = region.Region{ID: fmt.Sprintf("%09d", i), Parent: region.None}
 	}
-	return all
+	return regions
 }

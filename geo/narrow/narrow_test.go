@@ -39,7 +39,7 @@ func arrange(t *testing.T, lines []plane.Line) (*plane.Arrangement, *region.Cove
 	for i := range labels {
 		labels[i] = int32(i) - 1
 	}
-	c, err := outline.Coverage(a, labels, region.Layer{Regions: numbered(len(labels) - 1)})
+	c, err := outline.Coverage(a, labels, region.Layer{Regions: numberedRegions(len(labels) - 1)})
 	testcheck.NoError(t, err)
 	return a, c
 }
@@ -52,29 +52,29 @@ func randomTown(t *testing.T, r *rand.Rand) town {
 	for range r.IntN(3) {
 		lines = append(lines, plane.Line{Points: []plane.Point{{Y: r.Int32N(side)}, point(), {X: side, Y: r.Int32N(side)}}, Area: plane.NoArea})
 	}
-	var made town
-	_, made.Coverage = arrange(t, lines)
+	var sample town
+	_, sample.Coverage = arrange(t, lines)
 	for range r.IntN(8) {
 		line := []plane.Point{point(), point(), point(), point()}[:2+r.IntN(3)]
 		if r.IntN(3) == 0 {
 			line = append(line, line[0])
 		}
-		made.barriers = append(made.barriers, source.Barrier{Kind: "river", Points: line})
+		sample.barriers = append(sample.barriers, source.Barrier{Kind: "river", Points: line})
 		if at := line[0]; r.IntN(2) == 0 { // a bridge over the middle of its first part
 			x, y := (at.X+line[1].X)/2, (at.Y+line[1].Y)/2
 			over := []plane.Point{{X: x - 500, Y: y - 900}, {X: x + 500, Y: y + 900}}
-			made.barriers = append(made.barriers, source.Barrier{Kind: "road", Bridge: true, Points: over})
+			sample.barriers = append(sample.barriers, source.Barrier{Kind: "road", Bridge: true, Points: over})
 		}
 	}
 	for range r.IntN(150) {
-		made.buildings = append(made.buildings, source.Building{Point: point(), Weight: float64(r.IntN(20))})
+		sample.buildings = append(sample.buildings, source.Building{Point: point(), Weight: float64(r.IntN(20))})
 	}
-	return made
+	return sample
 }
 
-// separated returns a building to which there is no way from another one of its neighbourhood: within it, and over no barrier but by a bridge.
+// findUnreachable returns a building to which there is no way from another one of its neighbourhood: within it, and over no barrier but by a bridge.
 // The search goes from face to face of an arrangement of its own.
-func (o town) separated(t *testing.T, divided *region.Coverage) string {
+func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 	t.Helper()
 	var lines []plane.Line
 	for _, b := range o.barriers {
@@ -86,70 +86,70 @@ func (o town) separated(t *testing.T, divided *region.Coverage) string {
 		}
 	}
 	a, faces := arrange(t, lines)
-	steps := o.steps(a)
+	adjacent := o.walkableNeighbors(a)
 	reached := map[int32][]bool{} // from the first building of each neighbourhood
 	for _, b := range o.buildings {
-		cell, face := divided.Locate(b.Point), faces.Locate(b.Point)+1
+		block, face := divided.Locate(b.Point), faces.Locate(b.Point)+1
 		if b.Weight == 0 {
 			continue
 		}
-		if !slices.Equal(a.Faces[face].Areas, []int32{cell}) {
-			return fmt.Sprintf("the building at %v lies in %d, not in %v", b.Point, cell, a.Faces[face].Areas)
+		if !slices.Equal(a.Faces[face].Areas, []int32{block}) {
+			return fmt.Sprintf("the building at %v lies in %d, not in %v", b.Point, block, a.Faces[face].Areas)
 		}
-		if reached[cell] == nil {
-			reached[cell] = make([]bool, len(a.Faces))
-			for todo := []int32{face}; len(todo) > 0; todo = todo[1:] {
-				if next := todo[0]; !reached[cell][next] {
-					reached[cell][next] = true
-					todo = append(todo, steps[next]...)
+		if reached[block] == nil {
+			reached[block] = make([]bool, len(a.Faces))
+			for queue := []int32{face}; len(queue) > 0; queue = queue[1:] {
+				if next := queue[0]; !reached[block][next] {
+					reached[block][next] = true
+					queue = append(queue, adjacent[next]...)
 				}
 			}
 		}
-		if !reached[cell][face] {
-			return fmt.Sprintf("no way to the building at %v in %s", b.Point, divided.Layers()[0].Regions[cell].ID)
+		if !reached[block][face] {
+			return fmt.Sprintf("no way to the building at %v in %s", b.Point, divided.Layers()[0].Regions[block].ID)
 		}
 	}
 	return ""
 }
 
-// steps returns to which faces one can go from each, without leaving the neighbourhood.
-func (o town) steps(a *plane.Arrangement) [][]int32 {
-	steps, onBridge := make([][]int32, len(a.Faces)), map[int32][]int32{}
-	tie := func(f, g int32) {
+// walkableNeighbors returns to which faces one can go from each, without leaving the neighbourhood.
+func (o town) walkableNeighbors(a *plane.Arrangement) [][]int32 {
+	adjacent, onBridge := make([][]int32, len(a.Faces)), map[int32][]int32{}
+	connect := func(f, g int32) {
 		if slices.Equal(a.Faces[f].Areas, a.Faces[g].Areas) {
-			steps[f], steps[g] = append(steps[f], g), append(steps[g], f)
+			adjacent[f], adjacent[g] = append(adjacent[f], g), append(adjacent[g], f)
 		}
 	}
 	for _, e := range a.Edges {
 		if slices.ContainsFunc(e.Lines, func(line int32) bool { return int(line) < len(o.barriers) && !o.barriers[line].Bridge }) {
 			continue
 		}
-		tie(e.Left, e.Right)
+		connect(e.Left, e.Right)
 		for _, line := range e.Lines {
 			if int(line) < len(o.barriers) {
 				for _, f := range onBridge[line] {
-					tie(f, e.Left)
-					tie(f, e.Right)
+					connect(f, e.Left)
+					connect(f, e.Right)
 				}
 				onBridge[line] = append(onBridge[line], e.Left, e.Right)
 			}
 		}
 	}
-	return steps
+	return adjacent
 }
 
-func TestNoWayIsClosed(t *testing.T) {
+func TestBlocksAreWalkable(t *testing.T) {
 	caught := 0
 	for seed := range uint64(testsize.Fewer(150)) {
-		made := randomTown(t, rand.New(rand.NewPCG(seed, 1)))
-		divided, _, err := Divide(made.Coverage, made.barriers, made.buildings, Options{People: 100})
+		sample := randomTown(t, rand.New(rand.NewPCG(seed, 1)))
+		divided, _, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if problem := made.separated(t, divided); problem != "" {
+		if problem := sample.findUnreachable(t, divided); problem != "" {
 			t.Errorf("seed %d: %s", seed, problem)
 		}
-		if open, _, err := Divide(made.Coverage, nil, made.buildings, Options{People: 100}); err != nil || made.separated(t, open) != "" {
+		if unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings, Options{People: 100}); err != nil || sample.findUnreachable(t, unrestricted) != "" {
 			caught++
 		}
 	}
@@ -162,34 +162,34 @@ func TestNoWayIsClosed(t *testing.T) {
 func TestNoGapAndNoOverlap(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(60)) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		made := randomTown(t, r)
-		divided, _, err := Divide(made.Coverage, made.barriers, made.buildings, Options{People: 100})
+		sample := randomTown(t, r)
+		divided, _, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		for range 300 {
 			p := plane.Point{X: r.Int32N(side+200) - 100, Y: r.Int32N(side+200) - 100}
-			if got, want := divided.Above(1, divided.Locate(p)), made.Locate(p); got != want && made.ToBorder(p) > 0.03 {
+			if got, want := divided.Above(1, divided.Locate(p)), sample.Locate(p); got != want && sample.ToBorder(p) > 0.03 {
 				t.Errorf("seed %d: %v is in a neighbourhood of region %d, want %d", seed, p, got, want)
 			}
 		}
-		areas := make([]float64, len(made.Layers()[0].Regions))
+		areas := make([]float64, len(sample.Layers()[0].Regions))
 		for i, block := range divided.Layers()[0].Regions {
 			areas[block.Parent] += divided.Facts(0, int32(i)).Area
 		}
 		for i, area := range areas {
-			if want := made.Facts(0, int32(i)).Area; math.Abs(area-want) > 1e-3*want+1 {
+			if want := sample.Facts(0, int32(i)).Area; math.Abs(area-want) > 1e-3*want+1 {
 				t.Errorf("seed %d: the neighbourhoods of region %d have %f m², want %f", seed, i, area, want)
 			}
 		}
 	}
 }
 
-func TestDeterministic(t *testing.T) {
+func TestDivideIsDeterministic(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(64)) {
-		made := randomTown(t, rand.New(rand.NewPCG(seed, 3)))
+		sample := randomTown(t, rand.New(rand.NewPCG(seed, 3)))
 		encode := func() []byte {
-			divided, pictures, err := Divide(made.Coverage, made.barriers, made.buildings, Options{People: 100})
+			divided, pictures, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
@@ -201,10 +201,10 @@ func TestDeterministic(t *testing.T) {
 	}
 }
 
-func TestPictures(t *testing.T) {
-	made := randomTown(t, rand.New(rand.NewPCG(7, 4)))
-	made.Layers()[0].Regions[0].Name = "<script>&\x01"
-	_, pictures, err := Divide(made.Coverage, made.barriers, made.buildings, Options{})
+func TestPicturesEscapeRegionNames(t *testing.T) {
+	sample := randomTown(t, rand.New(rand.NewPCG(7, 4)))
+	sample.Layers()[0].Regions[0].Name = "<script>&\x01"
+	_, pictures, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{})
 	testcheck.NoError(t, err)
 	for _, p := range pictures {
 		for d := xml.NewDecoder(strings.NewReader(p.SVG)); ; {
@@ -219,13 +219,13 @@ func TestPictures(t *testing.T) {
 	}
 }
 
-func TestWeight(t *testing.T) {
-	made := randomTown(t, rand.New(rand.NewPCG(1, 5)))
-	if _, _, err := Divide(made.Coverage, []source.Barrier{{}}, nil, Options{}); err != nil {
+func TestDivideValidatesWeights(t *testing.T) {
+	sample := randomTown(t, rand.New(rand.NewPCG(1, 5)))
+	if _, _, err := Divide(sample.Coverage, []source.Barrier{{}}, nil, Options{}); err != nil {
 		t.Errorf("without buildings: %v", err)
 	}
 	for _, weight := range []float64{-1, math.NaN(), math.Inf(1)} {
-		if _, _, err := Divide(made.Coverage, nil, []source.Building{{Weight: weight}}, Options{}); err == nil {
+		if _, _, err := Divide(sample.Coverage, nil, []source.Building{{Weight: weight}}, Options{}); err == nil {
 			t.Errorf("a weight of %v is taken", weight)
 		}
 	}

@@ -12,42 +12,42 @@ import (
 )
 
 const (
-	wide, high = 1200, 800 // pixels
-	colours    = 7
-	gapMin     = 10 // tenths of a pixel between two points of a line
+	pictureWidth, pictureHeight = 1200, 800 // pixels
+	colorCount                  = 7
+	minPointGap                 = 10 // tenths of a pixel between two points of a line
 )
 
 // picture is an SVG in the making.
 type picture struct {
 	strings.Builder
-	window plane.Box
-	pixel  float64 // in units of latitude
-	zoom   int     // at which borders have as many points as can be seen
-	flat   flat
+	window     plane.Box
+	pixel      float64 // in units of latitude
+	zoom       int     // at which borders have as many points as can be seen
+	projection localProjection
 }
 
 func newPicture(window plane.Box) *picture {
-	p := &picture{window: window, pixel: (float64(window.Max.Y) - float64(window.Min.Y)) / high}
+	p := &picture{window: window, pixel: (float64(window.Max.Y) - float64(window.Min.Y)) / pictureHeight}
 	p.zoom = outline.ZoomOf(p.pixel * plane.UnitMetres)
-	p.flat = flat{wide * p.pixel / (float64(window.Max.X) - float64(window.Min.X))}
-	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d"><style>%s</style>`, wide, high, style)
-	fmt.Fprintf(p, `<rect width="%d" height="%d" fill="var(--paper)"/>`, wide, high)
+	p.projection = localProjection{pictureWidth * p.pixel / (float64(window.Max.X) - float64(window.Min.X))}
+	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d"><style>%s</style>`, pictureWidth, pictureHeight, style)
+	fmt.Fprintf(p, `<rect width="%d" height="%d" fill="var(--paper)"/>`, pictureWidth, pictureHeight)
 	return p
 }
 
-// at returns where a point is, in pixels.
-func (p *picture) at(q plane.Point) (x, y float64) {
-	return (float64(q.X) - float64(p.window.Min.X)) * p.flat.narrower / p.pixel, (float64(p.window.Max.Y) - float64(q.Y)) / p.pixel
+// toPixels returns where a point is, in pixels.
+func (p *picture) toPixels(q plane.Point) (x, y float64) {
+	return (float64(q.X) - float64(p.window.Min.X)) * p.projection.lonScale / p.pixel, (float64(p.window.Max.Y) - float64(q.Y)) / p.pixel
 }
 
-// path draws lines; those that the window does not show are left out.
-func (p *picture) path(class string, lines ...[]plane.Point) {
-	if d := p.steps(lines...); d != "" {
+// drawPath draws lines; those that the window does not show are left out.
+func (p *picture) drawPath(class string, lines ...[]plane.Point) {
+	if d := p.pathData(lines...); d != "" {
 		fmt.Fprintf(p, `<path class="%s" d="%s"/>`, class, d)
 	}
 }
 
-func (p *picture) steps(lines ...[]plane.Point) string {
+func (p *picture) pathData(lines ...[]plane.Point) string {
 	var d strings.Builder
 	for _, line := range lines {
 		if !p.window.Meets(plane.Nowhere.Add(line...)) {
@@ -55,18 +55,18 @@ func (p *picture) steps(lines ...[]plane.Point) string {
 		}
 		closed, lastX, lastY := line[0] == line[len(line)-1], 0, 0
 		for i, q := range line {
-			fx, fy := p.at(q)
+			fx, fy := p.toPixels(q)
 			x, y := int(math.Round(fx*10)), int(math.Round(fy*10))
 			dx, dy, last := x-lastX, y-lastY, i == len(line)-1
 			switch {
 			case i == 0:
-				d.WriteString("M" + tenth(x) + " " + tenth(y))
+				d.WriteString("M" + formatTenths(x) + " " + formatTenths(y))
 			case last && closed:
 				d.WriteString("z")
-			case max(dx, -dx)+max(dy, -dy) < gapMin && !last:
+			case max(dx, -dx)+max(dy, -dy) < minPointGap && !last:
 				continue
 			default:
-				d.WriteString("l" + tenth(dx) + " " + tenth(dy))
+				d.WriteString("l" + formatTenths(dx) + " " + formatTenths(dy))
 			}
 			lastX, lastY = x, y
 		}
@@ -74,31 +74,31 @@ func (p *picture) steps(lines ...[]plane.Point) string {
 	return d.String()
 }
 
-func tenth(n int) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(n)/10), ".0") }
+func formatTenths(n int) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(n)/10), ".0") }
 
-// regions draws those of the finest layer, each in a colour that its neighbours do not have.
-func (p *picture) regions(c *region.Coverage) {
-	paint := map[int32]int{}
+// drawRegions draws those of the finest layer, each in a colour that its neighbours do not have.
+func (p *picture) drawRegions(c *region.Coverage) {
+	colorOf := map[int32]int{}
 	for r := range c.Within(0, p.window) {
-		var used [colours]int
+		var used [colorCount]int
 		for _, n := range c.Neighbors(0, r) {
-			if colour, ok := paint[n.Region]; ok {
-				used[colour]++
+			if color, ok := colorOf[n.Region]; ok {
+				used[color]++
 			}
 		}
-		best := int(r) % colours
-		for i := range colours {
-			if j := (int(r) + i) % colours; used[j] < used[best] {
+		best := int(r) % colorCount
+		for i := range colorCount {
+			if j := (int(r) + i) % colorCount; used[j] < used[best] {
 				best = j
 			}
 		}
-		paint[r] = best
-		p.path(fmt.Sprintf("edge c%d", best), c.Rings(0, r, p.zoom)...)
+		colorOf[r] = best
+		p.drawPath(fmt.Sprintf("edge c%d", best), c.Rings(0, r, p.zoom)...)
 	}
 }
 
-// borders draws those of the regions of the finest layer.
-func (p *picture) borders(c *region.Coverage) {
+// drawBorders draws those of the regions of the finest layer.
+func (p *picture) drawBorders(c *region.Coverage) {
 	var lines [][]plane.Point
 	for i := range int32(c.Arcs()) {
 		arc := c.Arc(i)
@@ -110,25 +110,25 @@ func (p *picture) borders(c *region.Coverage) {
 		}
 		lines = append(lines, line)
 	}
-	p.path("border", lines...)
+	p.drawPath("border", lines...)
 }
 
-// names writes those of the regions that are large enough.
-func (p *picture) names(c *region.Coverage) {
+// drawNames writes those of the regions that are large enough.
+func (p *picture) drawNames(c *region.Coverage) {
 	for r := range c.Within(0, p.window) {
 		f, name := c.Facts(0, r), c.Region(0, r).Name
-		left, _ := p.at(f.Box.Min)
-		right, _ := p.at(f.Box.Max)
-		if x, y := p.at(f.Label); right-left > namePixels && p.window.Has(f.Label) {
-			fmt.Fprintf(p, `<text x="%.0f" y="%.0f">%s</text>`, x, y, escape(name))
+		left, _ := p.toPixels(f.Box.Min)
+		right, _ := p.toPixels(f.Box.Max)
+		if x, y := p.toPixels(f.Label); right-left > minLabeledWidth && p.window.Has(f.Label) {
+			fmt.Fprintf(p, `<text x="%.0f" y="%.0f">%s</text>`, x, y, escapeXML(name))
 		}
 	}
 }
 
-const namePixels = 60 // width of a region that has its name written on it
+const minLabeledWidth = 60 // width of a region that has its name written on it
 
-// escape makes text of XML; control characters cannot be in it.
-func escape(s string) string {
+// escapeXML makes text of XML; control characters cannot be in it.
+func escapeXML(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0xfffe || r == 0xffff {
 			return -1
@@ -138,8 +138,8 @@ func escape(s string) string {
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(s)
 }
 
-// done returns the picture.
-func (p *picture) done(name string) dataset.Picture {
+// finish returns the picture.
+func (p *picture) finish(name string) dataset.Picture {
 	p.WriteString("</svg>")
 	return dataset.Picture{Name: name, SVG: p.String()}
 }

@@ -6,19 +6,19 @@ import (
 	"dongne/geo/plane"
 )
 
-// land is the pieces into which barriers and the lines between clusters divide the regions. A piece is a set of faces.
-type land struct {
+// pieceMap is the pieces into which barriers and the lines between clusters divide the regions. A piece is a set of faces.
+type pieceMap struct {
 	*plane.Arrangement
-	sets
+	disjointSets
 	pieces []piece // by their roots
 }
 
 type piece struct {
-	region int32 // or none
-	people float64
-	size   float64        // square metres
-	rim    float64        // metres
-	next   map[int32]link // pieces of the same region
+	region    int32 // or none
+	people    float64
+	area      float64        // square metres
+	perimeter float64        // metres
+	links     map[int32]link // pieces of the same region
 }
 
 // link is what two pieces have between them.
@@ -27,20 +27,20 @@ type link struct {
 	bridge       bool    // over it
 }
 
-// open makes one piece of what nothing divides.
-func (l *land) open(ways []way, open []bool) {
+// unionConnectedFaces makes one piece of what nothing divides.
+func (l *pieceMap) unionConnectedFaces(edgeKinds []edgeKind, open []bool) {
 	for i, e := range l.Edges {
-		if open[i] && !ways[i].barrier && l.pieces[e.Left].region == l.pieces[e.Right].region {
-			l.join(min(l.root(e.Left), l.root(e.Right)), max(l.root(e.Left), l.root(e.Right)))
+		if open[i] && !edgeKinds[i].barrier && l.pieces[e.Left].region == l.pieces[e.Right].region {
+			l.union(min(l.root(e.Left), l.root(e.Right)), max(l.root(e.Left), l.root(e.Right)))
 		}
 	}
 }
 
-// link finds out which pieces are next to each other, and how long their borders are.
-func (l *land) link(ways []way) {
+// measurePieces finds out which pieces are next to each other, and how long their borders are.
+func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 	bridges := map[int32]map[int32]bool{} // → pieces where one can get on it
 	for i, e := range l.Edges {
-		a, b, w := l.root(e.Left), l.root(e.Right), ways[i]
+		a, b, w := l.root(e.Left), l.root(e.Right), edgeKinds[i]
 		if w.bridge != none && !w.barrier {
 			if bridges[w.bridge] == nil {
 				bridges[w.bridge] = map[int32]bool{}
@@ -50,44 +50,44 @@ func (l *land) link(ways []way) {
 		if a == b {
 			continue
 		}
-		long := metres(l.Points[e.From], l.Points[e.To])
-		l.pieces[a].rim, l.pieces[b].rim = l.pieces[a].rim+long, l.pieces[b].rim+long
+		length := distanceMeters(l.Points[e.From], l.Points[e.To])
+		l.pieces[a].perimeter, l.pieces[b].perimeter = l.pieces[a].perimeter+length, l.pieces[b].perimeter+length
 		switch {
 		case l.pieces[a].region != l.pieces[b].region:
 		case w.barrier:
-			l.tie(a, b, link{closed: long})
+			l.addLink(a, b, link{closed: length})
 		default:
-			l.tie(a, b, link{open: long})
+			l.addLink(a, b, link{open: length})
 		}
 	}
-	for _, on := range bridges {
-		for a := range on {
-			for b := range l.pieces[a].next {
-				if on[b] {
-					l.tie(a, b, link{bridge: true})
+	for _, connected := range bridges {
+		for a := range connected {
+			for b := range l.pieces[a].links {
+				if connected[b] {
+					l.addLink(a, b, link{bridge: true})
 				}
 			}
 		}
 	}
-	narrower := make([]float64, len(l.Faces))
+	lonScale := make([]float64, len(l.Faces))
 	for _, e := range l.Edges {
-		narrower[e.Left] = flatAt(float64(l.Points[e.From].Y)).narrower
-		narrower[e.Right] = narrower[e.Left]
+		lonScale[e.Left] = projectionAt(float64(l.Points[e.From].Y)).lonScale
+		lonScale[e.Right] = lonScale[e.Left]
 	}
 	for i, f := range l.Faces {
-		l.pieces[l.root(int32(i))].size += f.Size * narrower[i] * plane.UnitMetres * plane.UnitMetres
+		l.pieces[l.root(int32(i))].area += f.Size * lonScale[i] * plane.UnitMetres * plane.UnitMetres
 	}
 }
 
-// tie adds to what is between two pieces.
-func (l *land) tie(a, b int32, more link) {
-	sum := l.pieces[a].next[b]
-	sum = link{sum.open + more.open, sum.closed + more.closed, sum.bridge || more.bridge}
-	l.pieces[a].next[b], l.pieces[b].next[a] = sum, sum
+// addLink adds to what is between two pieces.
+func (l *pieceMap) addLink(a, b int32, added link) {
+	sum := l.pieces[a].links[b]
+	sum = link{sum.open + added.open, sum.closed + added.closed, sum.bridge || added.bridge}
+	l.pieces[a].links[b], l.pieces[b].links[a] = sum, sum
 }
 
-// metres is how far two places next to each other are apart.
-func metres(a, b plane.Point) float64 {
-	narrower := flatAt((float64(a.Y) + float64(b.Y)) / 2).narrower
-	return math.Hypot((float64(a.X)-float64(b.X))*narrower, float64(a.Y)-float64(b.Y)) * plane.UnitMetres
+// distanceMeters is how far two places next to each other are apart.
+func distanceMeters(a, b plane.Point) float64 {
+	lonScale := projectionAt((float64(a.Y) + float64(b.Y)) / 2).lonScale
+	return math.Hypot((float64(a.X)-float64(b.X))*lonScale, float64(a.Y)-float64(b.Y)) * plane.UnitMetres
 }

@@ -15,28 +15,28 @@ import (
 // buildingsShown is how many buildings a picture has, about. They are those around where most people live.
 const buildingsShown = 700
 
-// stages makes a picture of each stage.
-type stages struct {
+// stagePictures makes a picture of each stage.
+type stagePictures struct {
 	window    plane.Box
 	barriers  []source.Barrier
 	buildings []source.Building
 	pictures  []dataset.Picture
 }
 
-// begin shows what there is.
-func (s *stages) begin(c *region.Coverage) {
+// addInput shows what there is.
+func (s *stagePictures) addInput(c *region.Coverage) {
 	p := newPicture(s.window)
-	p.borders(c)
-	s.ways(p)
-	s.dots(p)
-	p.names(c)
-	s.pictures = append(s.pictures, p.done("buildings"))
+	p.drawBorders(c)
+	s.drawBarriers(p)
+	s.drawBuildings(p)
+	p.drawNames(c)
+	s.pictures = append(s.pictures, p.finish("buildings"))
 }
 
-// clusters shows, for each building, the land that is nearer to it than to the others of its plot, in the colour of its cluster.
-func (s *stages) clusters(plots *plots, people []float64) error {
-	p, boxes := newPicture(s.window), boxesOf(plots.Arrangement)
-	c, shown, err := s.shown(plots.Arrangement, func(face int32) int32 {
+// addClusters shows, for each building, the land that is nearer to it than to the others of its plot, in the colour of its cluster.
+func (s *stagePictures) addClusters(plots *plots, minPeople []float64) error {
+	p, boxes := newPicture(s.window), faceBoxes(plots.Arrangement)
+	c, shown, err := s.visibleCoverage(plots.Arrangement, func(face int32) int32 {
 		if plots.regions[face] == none {
 			return none
 		}
@@ -50,33 +50,33 @@ func (s *stages) clusters(plots *plots, people []float64) error {
 			continue
 		}
 		shape := c.Rings(0, int32(i), p.zoom)
-		p.path(fmt.Sprintf("c%d", i%colours), shape...)
-		fmt.Fprintf(p, `<clipPath id="p%d"><path d="%s"/></clipPath><g clip-path="url(#p%[1]d)">`, i, p.steps(shape...))
-		crowd, number := newCrowd(plots.buildings[plot], boxes[plot], people[plots.regions[plot]]), map[int32]int{}
-		for site, cluster := range crowd.clusters {
-			if _, ok := number[cluster]; !ok {
-				number[cluster] = len(number)
+		p.drawPath(fmt.Sprintf("c%d", i%colorCount), shape...)
+		fmt.Fprintf(p, `<clipPath id="p%d"><path d="%s"/></clipPath><g clip-path="url(#p%[1]d)">`, i, p.pathData(shape...))
+		clustered, colorIndex := newBuildingClusters(plots.buildings[plot], boxes[plot], minPeople[plots.regions[plot]]), map[int32]int{}
+		for site, cluster := range clustered.clusters {
+			if _, ok := colorIndex[cluster]; !ok {
+				colorIndex[cluster] = len(colorIndex)
 			}
-			cell := crowd.Cell(int32(site), crowd.box)
+			cell := clustered.Cell(int32(site), clustered.box)
 			for j, corner := range cell {
-				cell[j] = crowd.flat.to(corner)
+				cell[j] = clustered.projection.unproject(corner)
 			}
 			if len(cell) > 0 {
-				p.path(fmt.Sprintf("cell c%d", (i+number[cluster])%colours), append(cell, cell[0]))
+				p.drawPath(fmt.Sprintf("cell c%d", (i+colorIndex[cluster])%colorCount), append(cell, cell[0]))
 			}
 		}
 		p.WriteString("</g>")
 	}
-	p.borders(c)
-	s.ways(p)
-	s.dots(p)
-	s.pictures = append(s.pictures, p.done("clusters"))
+	p.drawBorders(c)
+	s.drawBarriers(p)
+	s.drawBuildings(p)
+	s.pictures = append(s.pictures, p.finish("clusters"))
 	return nil
 }
 
-// pieces shows what is left of the plots when lines between the clusters have cut them.
-func (s *stages) pieces(l *land) error {
-	c, _, err := s.shown(l.Arrangement, func(face int32) int32 {
+// addPieces shows what is left of the plots when lines between the clusters have cut them.
+func (s *stagePictures) addPieces(l *pieceMap) error {
+	c, _, err := s.visibleCoverage(l.Arrangement, func(face int32) int32 {
 		if root := l.root(face); l.pieces[root].region != none {
 			return root
 		}
@@ -86,45 +86,45 @@ func (s *stages) pieces(l *land) error {
 		return err
 	}
 	p := newPicture(s.window)
-	p.regions(c)
-	s.ways(p)
-	s.dots(p)
-	s.pictures = append(s.pictures, p.done("pieces"))
+	p.drawRegions(c)
+	s.drawBarriers(p)
+	s.drawBuildings(p)
+	s.pictures = append(s.pictures, p.finish("pieces"))
 	return nil
 }
 
-// shown returns the coverage of the faces in the window, and which set of faces each region of it is. Those of the set none are left out.
-func (s *stages) shown(a *plane.Arrangement, set func(face int32) int32) (*region.Coverage, []int32, error) {
+// visibleCoverage returns the coverage of the faces in the window, and which set of faces each region of it is. Those of the set none are left out.
+func (s *stagePictures) visibleCoverage(a *plane.Arrangement, groupOf func(face int32) int32) (*region.Coverage, []int32, error) {
 	labels, number := make([]int32, len(a.Faces)), map[int32]int32{}
-	var sets []int32
-	for i, box := range boxesOf(a) {
-		of := set(int32(i))
-		if labels[i] = none; of == none || !box.Meets(s.window) {
+	var groups []int32
+	for i, box := range faceBoxes(a) {
+		group := groupOf(int32(i))
+		if labels[i] = none; group == none || !box.Meets(s.window) {
 			continue
 		}
-		if _, ok := number[of]; !ok {
-			number[of] = int32(len(sets))
-			sets = append(sets, of)
+		if _, ok := number[group]; !ok {
+			number[group] = int32(len(groups))
+			groups = append(groups, group)
 		}
-		labels[i] = number[of]
+		labels[i] = number[group]
 	}
-	c, err := outline.Coverage(a, labels, region.Layer{Regions: numbered(len(sets))})
-	return c, sets, err
+	c, err := outline.Coverage(a, labels, region.Layer{Regions: numberedRegions(len(groups))})
+	return c, groups, err
 }
 
-// end shows the neighbourhoods.
-func (s *stages) end(c, divided *region.Coverage) {
+// addBlocks shows the neighbourhoods.
+func (s *stagePictures) addBlocks(c, divided *region.Coverage) {
 	p := newPicture(s.window)
-	p.regions(divided)
-	s.ways(p)
-	p.borders(c)
-	s.dots(p)
-	p.names(c)
-	s.pictures = append(s.pictures, p.done("blocks"))
+	p.drawRegions(divided)
+	s.drawBarriers(p)
+	p.drawBorders(c)
+	s.drawBuildings(p)
+	p.drawNames(c)
+	s.pictures = append(s.pictures, p.finish("blocks"))
 }
 
-// ways draws barriers, and bridges over them.
-func (s *stages) ways(p *picture) {
+// drawBarriers draws barriers, and bridges over them.
+func (s *stagePictures) drawBarriers(p *picture) {
 	lines := map[string][][]plane.Point{}
 	for _, b := range s.barriers {
 		if len(b.Points) == 0 {
@@ -142,51 +142,51 @@ func (s *stages) ways(p *picture) {
 		lines[class] = append(lines[class], b.Points)
 	}
 	for _, class := range []string{"green", "other", "stream", "river", "railway"} {
-		p.path(class, lines[class]...)
+		p.drawPath(class, lines[class]...)
 	}
 	for _, class := range []string{"road", "bridge"} {
-		p.path("case", lines[class]...)
-		p.path("road", lines[class]...)
+		p.drawPath("case", lines[class]...)
+		p.drawPath("road", lines[class]...)
 	}
 }
 
-func (s *stages) dots(p *picture) {
+func (s *stagePictures) drawBuildings(p *picture) {
 	for _, b := range s.buildings {
 		if p.window.Has(b.Point) {
-			x, y := p.at(b.Point)
+			x, y := p.toPixels(b.Point)
 			fmt.Fprintf(p, `<circle cx="%.1f" cy="%.1f" r="%.1f"/>`, x, y, min(1+0.3*math.Sqrt(b.Weight), 6))
 		}
 	}
 }
 
-// window returns what pictures show: some buildings around the middle of those of the region with most people; all land if nobody lives there.
-func window(c *region.Coverage, buildings []source.Building) plane.Box {
-	type crowd struct{ people, x, y float64 }
-	all, most := make([]crowd, len(c.Layers()[0].Regions)), crowd{}
+// chooseWindow returns what pictures show: some buildings around the middle of those of the region with most people; all land if nobody lives there.
+func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
+	type weightedSum struct{ people, x, y float64 }
+	sums, largest := make([]weightedSum, len(c.Layers()[0].Regions)), weightedSum{}
 	for _, b := range buildings {
 		if r := c.Locate(b.Point); r != region.None {
-			all[r] = crowd{all[r].people + b.Weight, all[r].x + b.Weight*float64(b.X), all[r].y + b.Weight*float64(b.Y)}
+			sums[r] = weightedSum{sums[r].people + b.Weight, sums[r].x + b.Weight*float64(b.X), sums[r].y + b.Weight*float64(b.Y)}
 		}
 	}
-	for _, r := range all {
-		if r.people > most.people {
-			most = r
+	for _, r := range sums {
+		if r.people > largest.people {
+			largest = r
 		}
 	}
-	if most.people == 0 {
+	if largest.people == 0 {
 		return c.Box()
 	}
-	x, y := most.x/most.people, most.y/most.people
-	f := flatAt(y)
-	far := make([]float64, len(buildings))
+	x, y := largest.x/largest.people, largest.y/largest.people
+	f := projectionAt(y)
+	scales := make([]float64, len(buildings))
 	for i, b := range buildings {
-		far[i] = max(math.Abs(float64(b.X)-x)*f.narrower/wide, math.Abs(float64(b.Y)-y)/high)
+		scales[i] = max(math.Abs(float64(b.X)-x)*f.lonScale/pictureWidth, math.Abs(float64(b.Y)-y)/pictureHeight)
 	}
-	slices.Sort(far)
-	half := max(far[min(len(far), buildingsShown)-1], 1)
-	dx, dy := half*wide/f.narrower, half*high
-	grid := func(x, y float64) plane.Point {
+	slices.Sort(scales)
+	scale := max(scales[min(len(scales), buildingsShown)-1], 1)
+	dx, dy := scale*pictureWidth/f.lonScale, scale*pictureHeight
+	clampToPlane := func(x, y float64) plane.Point {
 		return plane.Point{X: int32(min(max(x, plane.MinX), plane.MaxX)), Y: int32(min(max(y, plane.MinY), plane.MaxY))}
 	}
-	return plane.Box{Min: grid(x-dx, y-dy), Max: grid(x+dx, y+dy)}
+	return plane.Box{Min: clampToPlane(x-dx, y-dy), Max: clampToPlane(x+dx, y+dy)}
 }

@@ -17,16 +17,16 @@ import (
 
 const (
 	tilePixels    = 512        // across the tile that shows the world at zoom 0
-	metresOfWorld = 40075016.7 // along the equator
+	equatorMeters = 40075016.7 // along the equator
 )
 
-// pixel returns its width at a zoom, as a share of the world's.
-func pixel(zoom int) float64 { return math.Ldexp(1./tilePixels, -zoom) }
+// pixelWidth returns its width at a zoom, as a share of the world's.
+func pixelWidth(zoom int) float64 { return math.Ldexp(1./tilePixels, -zoom) }
 
 // ZoomOf returns the least zoom at which half a pixel is no more than this, or region.ZoomMax: borders are mostly not farther off.
-func ZoomOf(metres float64) int {
+func ZoomOf(meters float64) int {
 	zoom := 0
-	for zoom < region.ZoomMax && pixel(zoom)*metresOfWorld/2 > metres {
+	for zoom < region.ZoomMax && pixelWidth(zoom)*equatorMeters/2 > meters {
 		zoom++
 	}
 	return zoom
@@ -35,10 +35,10 @@ func ZoomOf(metres float64) int {
 // Zooms returns for every point of every arc the least zoom at which it is shown, up to region.ZoomMax; both ends are always shown, and so
 // are four points of a closed arc. The arcs meet only at their ends, as those of plane.Arrangement.Borders.
 func Zooms(arcs []plane.Arc) [][]uint8 {
-	o, zooms := gather(arcs)
+	o, zooms := newSimplifier(arcs)
 	for zoom := region.ZoomMax - 1; zoom >= 0; zoom-- {
-		o.simplify(pixel(zoom) * (plane.MaxX - plane.MinX))
-		o.pack(uint8(zoom + 1))
+		o.simplify(pixelWidth(zoom) * (plane.MaxX - plane.MinX))
+		o.compact(uint8(zoom + 1))
 	}
 	return zooms
 }
@@ -55,57 +55,57 @@ func Coverage(a *plane.Arrangement, owners []int32, layers ...region.Layer) (*re
 	return region.New(arcs, layers)
 }
 
-// outlines are the points of all arcs that are still shown, one arc after the other.
-type outlines struct {
-	points []plane.Point // or gone
-	zooms  []*uint8      // of each point, where its zoom is to be noted
-	ends   []int32       // of each arc, behind its last point
-	lines  map[line]bool // arcs of which only the ends are left
+// simplifier are the points of all arcs that are still shown, one arc after the other.
+type simplifier struct {
+	points       []plane.Point  // or gone
+	zooms        []*uint8       // of each point, where its zoom is to be noted
+	ends         []int32        // of each arc, behind its last point
+	straightArcs map[chord]bool // arcs of which only the ends are left
 
-	tree         *tree
-	sizes        []float32             // of each point's triangle; 0 for the ends of arcs
-	before, next []int32               // points
-	queue        plane.Queue[struct{}] // of points, whose numbers are the Order, by size
+	tree       *pointTree
+	areas      []float32             // of each point's triangle; 0 for the ends of arcs
+	prev, next []int32               // points
+	queue      plane.Queue[struct{}] // of points, whose numbers are the Order, by size
 }
 
-type line [2]plane.Point // the lesser one first
+type chord [2]plane.Point // the lesser one first
 
-func lineOf(a, b plane.Point) line {
+func chordOf(a, b plane.Point) chord {
 	if b.Less(a) {
 		a, b = b, a
 	}
-	return line{a, b}
+	return chord{a, b}
 }
 
-// gone stands for a point that is no longer shown. It lies outside the plane, so in no triangle.
-var gone = plane.Point{X: math.MinInt32, Y: math.MinInt32}
+// removedPoint stands for a point that is no longer shown. It lies outside the plane, so in no triangle.
+var removedPoint = plane.Point{X: math.MinInt32, Y: math.MinInt32}
 
-func gather(arcs []plane.Arc) (*outlines, [][]uint8) {
+func newSimplifier(arcs []plane.Arc) (*simplifier, [][]uint8) {
 	count := 0
 	for _, a := range arcs {
 		count += len(a.Points)
 	}
-	all, zooms := make([]uint8, count), make([][]uint8, len(arcs))
+	storage, zooms := make([]uint8, count), make([][]uint8, len(arcs))
 	for i, a := range arcs {
-		zooms[i], all = all[:len(a.Points):len(a.Points)], all[len(a.Points):]
+		zooms[i], storage = storage[:len(a.Points):len(a.Points)], storage[len(a.Points):]
 	}
-	o := &outlines{points: make([]plane.Point, 0, count), zooms: make([]*uint8, 0, count), lines: map[line]bool{},
-		sizes: make([]float32, count), before: make([]int32, count), next: make([]int32, count)}
-	for _, i := range nearby(arcs) {
+	o := &simplifier{points: make([]plane.Point, 0, count), zooms: make([]*uint8, 0, count), straightArcs: map[chord]bool{},
+		areas: make([]float32, count), prev: make([]int32, count), next: make([]int32, count)}
+	for _, i := range sortByZOrder(arcs) {
 		for j, p := range arcs[i].Points {
 			o.points, o.zooms = append(o.points, p), append(o.zooms, &zooms[i][j])
 		}
 		o.ends = append(o.ends, int32(len(o.points)))
 		if p := arcs[i].Points; len(p) == 2 {
-			o.lines[lineOf(p[0], p[1])] = true
+			o.straightArcs[chordOf(p[0], p[1])] = true
 		}
 	}
 	return o, zooms
 }
 
 // simplify takes away what does not show with pixels of this width in units: triangles of less than half a pixel.
-func (o *outlines) simplify(pixel float64) {
-	o.tree = newTree(o.points)
+func (o *simplifier) simplify(pixel float64) {
+	o.tree = newPointTree(o.points)
 	limit := float32(pixel * pixel / 2)
 	start := int32(0)
 	for _, end := range o.ends {
@@ -116,65 +116,65 @@ func (o *outlines) simplify(pixel float64) {
 	}
 }
 
-func (o *outlines) simplifyArc(first, last int32, limit float32) {
-	least := int32(2)
+func (o *simplifier) simplifyArc(first, last int32, limit float32) {
+	minPoints := int32(2)
 	if o.points[first] == o.points[last] {
-		least = 4
+		minPoints = 4
 	}
 	o.queue = o.queue[:0]
 	for i := first + 1; i < last; i++ {
-		o.before[i], o.next[i] = i-1, i+1
-		o.weigh(i, limit)
+		o.prev[i], o.next[i] = i-1, i+1
+		o.updateArea(i, limit)
 	}
-	for left := last - first + 1; left > least && len(o.queue) > 0; {
+	for remaining := last - first + 1; remaining > minPoints && len(o.queue) > 0; {
 		smallest := o.queue.Pop()
 		i := int32(smallest.Order)
-		if o.points[i] == gone || o.sizes[i] != float32(smallest.Priority) {
+		if o.points[i] == removedPoint || o.areas[i] != float32(smallest.Priority) {
 			continue
 		}
-		before, next := o.before[i], o.next[i]
-		a, b, c := o.points[before], o.points[i], o.points[next]
-		if left == 3 && o.lines[lineOf(a, c)] || o.tree.meets(newTriangle(a, b, c)) {
+		prev, next := o.prev[i], o.next[i]
+		a, b, c := o.points[prev], o.points[i], o.points[next]
+		if remaining == 3 && o.straightArcs[chordOf(a, c)] || o.tree.hasPointIn(newTriangle(a, b, c)) {
 			continue
 		}
-		o.points[i] = gone
-		if left--; left == 2 {
-			o.lines[lineOf(a, c)] = true
+		o.points[i] = removedPoint
+		if remaining--; remaining == 2 {
+			o.straightArcs[chordOf(a, c)] = true
 		}
-		if before != first {
-			o.next[before] = next
-			o.weigh(before, limit)
+		if prev != first {
+			o.next[prev] = next
+			o.updateArea(prev, limit)
 		}
 		if next != last {
-			o.before[next] = before
-			o.weigh(next, limit)
+			o.prev[next] = prev
+			o.updateArea(next, limit)
 		}
 	}
 }
 
-// weigh queues a point if its triangle is below the limit.
-func (o *outlines) weigh(i int32, limit float32) {
-	size := mercator(o.points[o.before[i]], o.points[i], o.points[o.next[i]])
-	o.sizes[i] = size
-	if size < limit {
-		o.queue.Push(struct{}{}, float64(size), int64(i))
+// updateArea queues a point if its triangle is below the limit.
+func (o *simplifier) updateArea(i int32, limit float32) {
+	area := mercatorArea(o.points[o.prev[i]], o.points[i], o.points[o.next[i]])
+	o.areas[i] = area
+	if area < limit {
+		o.queue.Push(struct{}{}, float64(area), int64(i))
 	}
 }
 
-// mercator returns the area of a triangle on Mercator's plane, where it is larger the farther it is from the equator.
-func mercator(a, b, c plane.Point) float32 {
+// mercatorArea returns the area of a triangle on Mercator's plane, where it is larger the farther it is from the equator.
+func mercatorArea(a, b, c plane.Point) float32 {
 	abx, aby := float64(b.X)-float64(a.X), float64(b.Y)-float64(a.Y)
 	acx, acy := float64(c.X)-float64(a.X), float64(c.Y)-float64(a.Y)
-	double := math.Abs(float64(abx*acy) - float64(aby*acx)) // rounded between, so that it is the same on every machine
-	return float32(double / 2 / math.Cos(float64(b.Y)*(math.Pi/180/plane.Unit)))
+	doubled := math.Abs(float64(abx*acy) - float64(aby*acx)) // rounded between, so that it is the same on every machine
+	return float32(doubled / 2 / math.Cos(float64(b.Y)*(math.Pi/180/plane.Unit)))
 }
 
-// pack notes the zoom of the points that went, and closes the gaps.
-func (o *outlines) pack(zoom uint8) {
+// compact notes the zoom of the points that went, and closes the gaps.
+func (o *simplifier) compact(zoom uint8) {
 	start, kept := int32(0), 0
 	for arc, end := range o.ends {
 		for i := start; i < end; i++ {
-			if o.points[i] == gone {
+			if o.points[i] == removedPoint {
 				*o.zooms[i] = zoom
 				continue
 			}

@@ -16,9 +16,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// shown returns the points of arcs at a zoom.
-func shown(arcs []plane.Arc, zooms [][]uint8, zoom int) []plane.Arc {
-	var at []plane.Arc
+// arcsAtZoom returns the points of arcs at a zoom.
+func arcsAtZoom(arcs []plane.Arc, zooms [][]uint8, zoom int) []plane.Arc {
+	var simplified []plane.Arc
 	for i, a := range arcs {
 		var points []plane.Point
 		for j, p := range a.Points {
@@ -26,14 +26,14 @@ func shown(arcs []plane.Arc, zooms [][]uint8, zoom int) []plane.Arc {
 				points = append(points, p)
 			}
 		}
-		at = append(at, plane.Arc{Points: points})
+		simplified = append(simplified, plane.Arc{Points: points})
 	}
-	return at
+	return simplified
 }
 
-// check returns what is wrong with simplified arcs that had these faces.
-func check(faces []face, arcs []plane.Arc) error {
-	if err := planar(arcs); err != nil {
+// checkTopology returns what is wrong with simplified arcs that had these faces.
+func checkTopology(faces []face, arcs []plane.Arc) error {
+	if err := checkPlanar(arcs); err != nil {
 		return err
 	}
 	if got := facesOf(arcs); !reflect.DeepEqual(faces, got) {
@@ -42,14 +42,14 @@ func check(faces []face, arcs []plane.Arc) error {
 	return nil
 }
 
-func TestNothingIsLost(t *testing.T) {
-	tangles := testsize.Fewer(100)
+func TestSimplificationPreservesTopology(t *testing.T) {
+	cases := testsize.Fewer(100)
 	removed, caught := 0, 0
-	for seed := range uint64(tangles) {
-		arcs := tangle(rand.New(rand.NewPCG(seed, 1)))
+	for seed := range uint64(cases) {
+		arcs := randomArcs(rand.New(rand.NewPCG(seed, 1)))
 		zooms, faces := outline.Zooms(arcs), facesOf(arcs)
 		for zoom := range region.ZoomMax + 1 {
-			if err := check(faces, shown(arcs, zooms, zoom)); err != nil {
+			if err := checkTopology(faces, arcsAtZoom(arcs, zooms, zoom)); err != nil {
 				t.Fatalf("seed %d, zoom %d: %v", seed, zoom, err)
 			}
 		}
@@ -65,68 +65,68 @@ func TestNothingIsLost(t *testing.T) {
 				zooms[i][j] = 1
 			}
 		}
-		if check(faces, shown(arcs, zooms, 0)) != nil {
+		if checkTopology(faces, arcsAtZoom(arcs, zooms, 0)) != nil {
 			caught++
 		}
 	}
-	if removed < 10*tangles || caught < tangles/2 {
-		t.Errorf("%d points removed, and %d of %d tangles noticed that only ends were left", removed, caught, tangles)
+	if removed < 10*cases || caught < cases/2 {
+		t.Errorf("%d points removed, and %d of %d tangles noticed that only ends were left", removed, caught, cases)
 	}
 }
 
 func TestZoomOf(t *testing.T) {
 	for _, c := range []struct {
-		metres float64
+		meters float64
 		want   int
 	}{{0, region.ZoomMax}, {-1, region.ZoomMax}, {1, region.ZoomMax}, {2.5, 14}, {100, 9}, {30_000, 1}, {40_000, 0}, {1e9, 0}} {
-		if got := outline.ZoomOf(c.metres); got != c.want {
-			t.Errorf("ZoomOf(%v) = %d, want %d", c.metres, got, c.want)
+		if got := outline.ZoomOf(c.meters); got != c.want {
+			t.Errorf("ZoomOf(%v) = %d, want %d", c.meters, got, c.want)
 		}
 	}
 }
 
 // At every zoom, nearly all of a border is within half a pixel of what is shown, and none of it two away; that takes few points.
-func TestPrecision(t *testing.T) {
+func TestSimplifiedBordersStayClose(t *testing.T) {
 	arcs, _ := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), max(2, testsize.Fewer(4)), 200)
 	zooms := outline.Zooms(arcs)
-	points, far := 0, 0
+	points, overHalfPixel := 0, 0
 	for zoom := range region.ZoomMax + 1 {
 		pixel := 360 * plane.Unit / 512 / math.Exp2(float64(zoom))
-		for i, a := range shown(arcs, zooms, zoom) {
+		for i, a := range arcsAtZoom(arcs, zooms, zoom) {
 			points += len(a.Points)
 			for _, p := range arcs[i].Points {
-				off := distance(p, a.Points) / pixel
-				if off >= 2 {
-					t.Fatalf("zoom %d: %v is %.2f pixels away from what is shown", zoom, p, off)
+				offPixels := distance(p, a.Points) / pixel
+				if offPixels >= 2 {
+					t.Fatalf("zoom %d: %v is %.2f pixels away from what is shown", zoom, p, offPixels)
 				}
-				if off > 0.5 {
-					far++
+				if offPixels > 0.5 {
+					overHalfPixel++
 				}
 			}
 		}
 	}
-	all := len(arcs) * 200 * (region.ZoomMax + 1)
-	if points > all*2/3 || far > all/200 {
-		t.Errorf("of %d points %d are shown, and %d are more than half a pixel away", all, points, far)
+	total := len(arcs) * 200 * (region.ZoomMax + 1)
+	if points > total*2/3 || overHalfPixel > total/200 {
+		t.Errorf("of %d points %d are shown, and %d are more than half a pixel away", total, points, overHalfPixel)
 	}
 }
 
 // distance returns how far a point is from a line, on Mercator's plane.
 func distance(p plane.Point, line []plane.Point) float64 {
-	narrow := math.Cos(float64(p.Y) / plane.Unit * math.Pi / 180)
+	lonScale := math.Cos(float64(p.Y) / plane.Unit * math.Pi / 180)
 	least := math.Inf(1)
 	for i, b := range line[1:] {
-		ax, ay := float64(line[i].X-p.X), float64(line[i].Y-p.Y)/narrow
-		dx, dy := float64(b.X-p.X)-ax, float64(b.Y-p.Y)/narrow-ay
+		ax, ay := float64(line[i].X-p.X), float64(line[i].Y-p.Y)/lonScale
+		dx, dy := float64(b.X-p.X)-ax, float64(b.Y-p.Y)/lonScale-ay
 		along := max(0, min(1, -(ax*dx+ay*dy)/(dx*dx+dy*dy)))
 		least = min(least, math.Hypot(ax+along*dx, ay+along*dy))
 	}
 	return least
 }
 
-func TestClosed(t *testing.T) {
+func TestClosedArcKeepsFourPoints(t *testing.T) {
 	square := plane.Arc{Points: []plane.Point{{X: 0, Y: 0}, {X: 9, Y: 0}, {X: 9, Y: 9}, {X: 0, Y: 9}, {X: 0, Y: 0}}}
-	if got := len(shown([]plane.Arc{square}, outline.Zooms([]plane.Arc{square}), 0)[0].Points); got != 4 {
+	if got := len(arcsAtZoom([]plane.Arc{square}, outline.Zooms([]plane.Arc{square}), 0)[0].Points); got != 4 {
 		t.Errorf("a small island has %d points at zoom 0, want 4", got)
 	}
 	if got := outline.Zooms(nil); len(got) != 0 {

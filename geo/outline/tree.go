@@ -7,41 +7,41 @@ import (
 	"dongne/geo/plane"
 )
 
-const fan = 8 // points or boxes in a box
+const fanout = 8 // points or boxes in a box
 
-// tree finds points. The first level has the boxes of the first eight points, of the next eight, and so on; each other level those of
+// pointTree finds points. The first level has the boxes of the first eight points, of the next eight, and so on; each other level those of
 // eight boxes below. Points that follow each other should be near each other.
-type tree struct {
+type pointTree struct {
 	points []plane.Point // those that are taken away later are still in the boxes
 	levels [][]plane.Box
 }
 
-func newTree(points []plane.Point) *tree {
-	boxes := make([]plane.Box, 0, len(points)/fan+1)
-	for some := range slices.Chunk(points, fan) {
-		boxes = append(boxes, plane.Nowhere.Add(some...))
+func newPointTree(points []plane.Point) *pointTree {
+	boxes := make([]plane.Box, 0, len(points)/fanout+1)
+	for chunk := range slices.Chunk(points, fanout) {
+		boxes = append(boxes, plane.Nowhere.Add(chunk...))
 	}
-	t := &tree{points, [][]plane.Box{boxes}}
-	for len(boxes) > fan {
-		boxes = plane.Enclose(boxes, fan)
+	t := &pointTree{points, [][]plane.Box{boxes}}
+	for len(boxes) > fanout {
+		boxes = plane.Enclose(boxes, fanout)
 		t.levels = append(t.levels, boxes)
 	}
 	return t
 }
 
-// meets says whether any point but its corners is in or on a triangle.
-func (t *tree) meets(triangle *triangle) bool {
+// hasPointIn says whether any point but its corners is in or on a triangle.
+func (t *pointTree) hasPointIn(triangle *triangle) bool {
 	top := len(t.levels) - 1
-	return t.meetsBelow(triangle, top, 0, len(t.levels[top]))
+	return t.subtreeHasPointIn(triangle, top, 0, len(t.levels[top]))
 }
 
-func (t *tree) meetsBelow(triangle *triangle, level, from, to int) bool {
+func (t *pointTree) subtreeHasPointIn(triangle *triangle, level, from, to int) bool {
 	if level < 0 {
-		return slices.ContainsFunc(t.points[from:min(to, len(t.points))], triangle.has)
+		return slices.ContainsFunc(t.points[from:min(to, len(t.points))], triangle.contains)
 	}
 	boxes := t.levels[level]
 	for i := from; i < min(to, len(boxes)); i++ {
-		if boxes[i].Meets(triangle.box) && t.meetsBelow(triangle, level-1, i*fan, (i+1)*fan) {
+		if boxes[i].Meets(triangle.box) && t.subtreeHasPointIn(triangle, level-1, i*fanout, (i+1)*fanout) {
 			return true
 		}
 	}
@@ -61,15 +61,15 @@ func newTriangle(a, b, c plane.Point) *triangle {
 	return &triangle{a, b, c, plane.Nowhere.Add(a, b, c)}
 }
 
-// has says whether a point other than the corners is in the triangle or on it.
-func (t *triangle) has(p plane.Point) bool {
+// contains says whether a point other than the corners is in the triangle or on it.
+func (t *triangle) contains(p plane.Point) bool {
 	return t.box.Has(p) && p != t.a && p != t.b && p != t.c &&
 		plane.Orient(t.a, t.b, p) >= 0 && plane.Orient(t.b, t.c, p) >= 0 && plane.Orient(t.c, t.a, p) >= 0
 }
 
-// nearby returns the numbers of the arcs in Z-order of their middle points, so that consecutive
+// sortByZOrder returns the numbers of the arcs in Z-order of their middle points, so that consecutive
 // arcs are usually close to each other.
-func nearby(arcs []plane.Arc) []int {
+func sortByZOrder(arcs []plane.Arc) []int {
 	order, codes := make([]int, len(arcs)), make([]uint64, len(arcs))
 	for i, a := range arcs {
 		order[i], codes[i] = i, a.Points[len(a.Points)/2].ZOrder()

@@ -10,8 +10,8 @@ import (
 
 type edge struct{ a, b plane.Point }
 
-// conflict says whether two edges have more in common than one end of both.
-func conflict(e, f edge) bool {
+// edgesConflict says whether two edges have more in common than one end of both.
+func edgesConflict(e, f edge) bool {
 	within := func(e edge, p plane.Point) bool {
 		return p != e.a && p != e.b && plane.Orient(e.a, e.b, p) == 0 && plane.Nowhere.Add(e.a, e.b).Has(p)
 	}
@@ -19,7 +19,7 @@ func conflict(e, f edge) bool {
 		plane.Orient(e.a, e.b, f.a)*plane.Orient(e.a, e.b, f.b) < 0 && plane.Orient(f.a, f.b, e.a)*plane.Orient(f.a, f.b, e.b) < 0
 }
 
-func planar(arcs []plane.Arc) error {
+func checkPlanar(arcs []plane.Arc) error {
 	var edges []edge
 	for _, a := range arcs {
 		for i := 1; i < len(a.Points); i++ {
@@ -28,7 +28,7 @@ func planar(arcs []plane.Arc) error {
 				return fmt.Errorf("an edge without length at %v", e.a)
 			}
 			for _, f := range edges {
-				if conflict(e, f) {
+				if edgesConflict(e, f) {
 					return fmt.Errorf("%v meets %v", e, f)
 				}
 			}
@@ -38,31 +38,31 @@ func planar(arcs []plane.Arc) error {
 	return nil
 }
 
-// tangle returns random arcs that meet only at their ends.
-func tangle(r *rand.Rand) []plane.Arc {
+// randomArcs returns random arcs that meet only at their ends.
+func randomArcs(r *rand.Rand) []plane.Arc {
 	scale, size := int32(1)<<(4+r.IntN(18)), 6+r.Int32N(12)
 	edges, degrees := []edge{}, map[plane.Point]int{}
 	point := func() plane.Point { return plane.Point{X: r.Int32N(size) * scale, Y: r.Int32N(size) * scale} }
 	for range 1500 {
 		e := edge{a: point()}
 		e.b = plane.Point{X: e.a.X + (r.Int32N(7)-3)*scale, Y: e.a.Y + (r.Int32N(7)-3)*scale}
-		most := 2 // edges at a point, mostly
+		maxDegree := 2 // edges at a point, mostly
 		if r.IntN(10) == 0 {
-			most = 4
+			maxDegree = 4
 		}
-		if e.a == e.b || max(degrees[e.a], degrees[e.b]) >= most || slices.ContainsFunc(edges, func(f edge) bool { return conflict(e, f) }) {
+		if e.a == e.b || max(degrees[e.a], degrees[e.b]) >= maxDegree || slices.ContainsFunc(edges, func(f edge) bool { return edgesConflict(e, f) }) {
 			continue
 		}
 		edges = append(edges, e)
 		degrees[e.a]++
 		degrees[e.b]++
 	}
-	return join(edges, degrees)
+	return joinEdges(edges, degrees)
 }
 
-// join makes arcs of edges: between points where not exactly two of them meet, then closed ones of what is left.
-func join(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
-	take := func(from plane.Point) (plane.Point, bool) {
+// joinEdges makes arcs of edges: between points where not exactly two of them meet, then closed ones of what is left.
+func joinEdges(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
+	removeEdgeAt := func(from plane.Point) (plane.Point, bool) {
 		i := slices.IndexFunc(edges, func(e edge) bool { return e.a == from || e.b == from })
 		if i < 0 {
 			return from, false
@@ -74,14 +74,14 @@ func join(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
 		}
 		return e.a, true
 	}
-	follow := func(from plane.Point) bool {
-		next, ok := take(from)
+	traceArc := func(from plane.Point) bool {
+		next, ok := removeEdgeAt(from)
 		if !ok {
 			return false
 		}
 		points := []plane.Point{from, next}
 		for next != from && degrees[next] == 2 {
-			next, _ = take(next)
+			next, _ = removeEdgeAt(next)
 			points = append(points, next)
 		}
 		arcs = append(arcs, plane.Arc{Points: points})
@@ -89,12 +89,12 @@ func join(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
 	}
 	for _, e := range slices.Clone(edges) {
 		for _, p := range []plane.Point{e.a, e.b} {
-			for degrees[p] != 2 && follow(p) {
+			for degrees[p] != 2 && traceArc(p) {
 			}
 		}
 	}
 	for len(edges) > 0 {
-		follow(edges[0].a)
+		traceArc(edges[0].a)
 	}
 	return arcs
 }
@@ -118,14 +118,14 @@ func facesOf(arcs []plane.Arc) (faces []face) {
 			continue
 		}
 		f, ring := face{}, []plane.Point{}
-		for at := start; !walked[at]; at = turn(arcs, at) {
+		for at := start; !walked[at]; at = nextArc(arcs, at) {
 			walked[at] = true
 			f.Arcs = append(f.Arcs, at)
-			ring = append(ring, walk(arcs, at)...)
+			ring = append(ring, directedPoints(arcs, at)...)
 		}
-		f.Outside = area(ring) <= 0
+		f.Outside = doubledArea(ring) <= 0
 		for j, a := range arcs {
-			if !slices.Contains(ring, a.Points[0]) && odd(ring, a.Points[0]) {
+			if !slices.Contains(ring, a.Points[0]) && ringContains(ring, a.Points[0]) {
 				f.Within = append(f.Within, j)
 			}
 		}
@@ -134,8 +134,8 @@ func facesOf(arcs []plane.Arc) (faces []face) {
 	return faces
 }
 
-// walk returns the points of an arc, or of ^i backwards.
-func walk(arcs []plane.Arc, i int) []plane.Point {
+// directedPoints returns the points of an arc, or of ^i backwards.
+func directedPoints(arcs []plane.Arc, i int) []plane.Point {
 	if i >= 0 {
 		return arcs[i].Points
 	}
@@ -144,44 +144,44 @@ func walk(arcs []plane.Arc, i int) []plane.Point {
 	return points
 }
 
-// turn returns the arc that goes on leftmost at the end of another one: the next one clockwise after the way back.
-func turn(arcs []plane.Arc, i int) int {
-	points := walk(arcs, i)
+// nextArc returns the arc that goes on leftmost at the end of another one: the next one clockwise after the way back.
+func nextArc(arcs []plane.Arc, i int) int {
+	points := directedPoints(arcs, i)
 	node, back := points[len(points)-1], points[len(points)-2]
 	best, bestNext := ^i, back
 	for j := range arcs {
-		for _, way := range []int{j, ^j} {
-			p := walk(arcs, way)
-			if p[0] == node && way != ^i && (best == ^i || clockwise(node, back, p[1], bestNext)) {
-				best, bestNext = way, p[1]
+		for _, directed := range []int{j, ^j} {
+			p := directedPoints(arcs, directed)
+			if p[0] == node && directed != ^i && (best == ^i || comesFirstClockwise(node, back, p[1], bestNext)) {
+				best, bestNext = directed, p[1]
 			}
 		}
 	}
 	return best
 }
 
-// clockwise says whether, turning clockwise around a point from a start, p comes before q.
-func clockwise(around, start, p, q plane.Point) bool {
+// comesFirstClockwise says whether, turning clockwise around a point from a start, p comes before q.
+func comesFirstClockwise(center, start, p, q plane.Point) bool {
 	left := func(p plane.Point) bool { // on the half that comes second
-		o := plane.Orient(around, start, p)
+		o := plane.Orient(center, start, p)
 		return o > 0
 	}
 	if left(p) != left(q) {
 		return left(q)
 	}
-	return plane.Orient(around, p, q) < 0
+	return plane.Orient(center, p, q) < 0
 }
 
-func area(ring []plane.Point) (double int64) {
+func doubledArea(ring []plane.Point) (sum int64) {
 	for i, p := range ring {
 		q := ring[(i+1)%len(ring)]
-		double += int64(p.X)*int64(q.Y) - int64(q.X)*int64(p.Y)
+		sum += int64(p.X)*int64(q.Y) - int64(q.X)*int64(p.Y)
 	}
-	return double
+	return sum
 }
 
-// odd says whether a ring surrounds a point an odd number of times.
-func odd(ring []plane.Point, p plane.Point) (inside bool) {
+// ringContains says whether a ring surrounds a point an odd number of times.
+func ringContains(ring []plane.Point, p plane.Point) (inside bool) {
 	for i, a := range ring {
 		b := ring[(i+1)%len(ring)]
 		if a.Y > b.Y {
