@@ -17,18 +17,20 @@ import (
 	"dongne/geo/plane"
 )
 
-// None is the number of no half-edge.
+// None is the index that means "no half-edge".
 const None = -1
 
-// Triangulation is triangles between points. Half-edge e belongs to triangle e/3, whose corners follow one another counter-clockwise.
+// A Triangulation is a half-edge mesh. Half-edge e belongs to triangle e/3, whose corners are in
+// counterclockwise order.
 type Triangulation struct {
 	Points []plane.Point
-	From   []int32 // of each half-edge the point where it begins
-	Twin   []int32 // the same edge seen from the other triangle, or None on the hull
-	Out    []int32 // of each point a half-edge that begins there, the one on the hull if there is one; None: in no triangle
+	From   []int32 // the starting point of each half-edge
+	Twin   []int32 // the opposite half-edge in the adjacent triangle, or None on the hull
+	Out    []int32 // a half-edge from each point, on the hull if possible; None if the point is unused
 }
 
-// New joins points on the plane. Of equal points only the first one gets triangles, and there are none if all points lie on one line.
+// New triangulates points. Among equal points, only the first is used. If all points are collinear,
+// there are no triangles.
 func New(points []plane.Point) *Triangulation {
 	t := &Triangulation{
 		Points: points,
@@ -37,7 +39,7 @@ func New(points []plane.Point) *Triangulation {
 		Out:    slices.Repeat([]int32{None}, len(points)),
 	}
 	center, order := insertionOrder(points)
-	collinear := 2 // so many of the first points lie on one line
+	collinear := 2 // the number of leading points that are collinear
 	for collinear < len(order) && cross(points[order[0]], points[order[1]], points[order[collinear]]) == 0 {
 		collinear++
 	}
@@ -53,7 +55,8 @@ func New(points []plane.Point) *Triangulation {
 	return t
 }
 
-// assignOutgoingEdges finds a half-edge that begins at each point. While the hull grows, only its points have one.
+// assignOutgoingEdges completes Out. While the hull grows, Out is valid only for points on the
+// hull.
 func (t *Triangulation) assignOutgoingEdges() {
 	for e, p := range t.From {
 		if t.Out[p] == None || t.Twin[t.Out[p]] != None || t.From[t.Out[p]] != p {
@@ -70,7 +73,7 @@ func Next(e int32) int32 {
 	return e + 1
 }
 
-// previous returns the half-edge that leads to the beginning of e.
+// previous returns the half-edge that precedes e in the same triangle.
 func previous(e int32) int32 {
 	if e%3 == 0 {
 		return e + 2
@@ -78,7 +81,7 @@ func previous(e int32) int32 {
 	return e - 1
 }
 
-// Neighbors returns the points with which a point shares an edge, counter-clockwise.
+// Neighbors iterates counterclockwise over the points that share an edge with p.
 func (t *Triangulation) Neighbors(p int32) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for e := t.Out[p]; e != None && yield(t.From[Next(e)]); {
@@ -93,7 +96,8 @@ func (t *Triangulation) Neighbors(p int32) iter.Seq[int32] {
 	}
 }
 
-// addTriangle adds one, given its corners and the twins of its edges, and returns its first edge.
+// addTriangle adds the triangle a, b, c, given the twins of its three half-edges. It returns its
+// first half-edge.
 func (t *Triangulation) addTriangle(a, b, c, ab, bc, ca int32) int32 {
 	e := int32(len(t.From))
 	t.From = append(t.From, a, b, c)
@@ -104,7 +108,7 @@ func (t *Triangulation) addTriangle(a, b, c, ab, bc, ca int32) int32 {
 	return e
 }
 
-// setTwin makes two half-edges twins, or puts the first one on the hull.
+// setTwin makes two half-edges twins. If twin is None, it records e as a hull edge.
 func (t *Triangulation) setTwin(e, twin int32) {
 	t.Twin[e] = twin
 	if twin != None {
@@ -114,8 +118,10 @@ func (t *Triangulation) setTwin(e, twin int32) {
 	}
 }
 
-// legalize flips edges until every circle is empty again, after a corner p was joined with the far ends of edge e. An edge between the
-// triangles u, v, p and v, u, q becomes one from p to q if q lies in the circle of the first. todo is memory to use.
+// legalize flips edges until all circumcircles are empty again, after a point p was connected to
+// the endpoints u and v of half-edge e. The edge between the triangles u, v, p and v, u, q is
+// replaced by the edge pq if q is inside the first triangle's circumcircle. stack is a buffer,
+// which is returned for reuse.
 func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
 	for stack = append(stack[:0], e); len(stack) > 0; {
 		e := stack[len(stack)-1]
@@ -138,7 +144,8 @@ func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
 	return stack
 }
 
-// insertionOrder returns a point amid all others, and the numbers of the points by their distance from it, each place once.
+// insertionOrder returns the center of the points' bounding box, and the indexes of the distinct
+// points by ascending distance from it.
 func insertionOrder(points []plane.Point) (plane.Point, []int32) {
 	center := plane.Nowhere.Add(points...).Middle()
 	sorted := make([]rankedPoint, len(points))
@@ -146,6 +153,7 @@ func insertionOrder(points []plane.Point) (plane.Point, []int32) {
 		sorted[i] = rankedPoint{squaredDistance(center, p), int32(i)}
 	}
 	sorted = sortByDistance(sorted)
+	// Sort each run of equal distances by position, so that duplicates are adjacent.
 	for start, end := 0, 0; start < len(sorted); start = end {
 		for end = start + 1; end < len(sorted) && sorted[end].squaredDistance == sorted[start].squaredDistance; end++ {
 		}
@@ -164,13 +172,14 @@ func insertionOrder(points []plane.Point) (plane.Point, []int32) {
 	return center, order
 }
 
-// rankedPoint is a point and the square of its distance.
+// A rankedPoint is a point's index with its squared distance from the center.
 type rankedPoint struct {
 	squaredDistance uint64
 	point           int32
 }
 
-// sortByDistance sorts by digits of 11 bits, the least one first.
+// sortByDistance is an LSD radix sort with 11-bit digits. The result may or may not share memory
+// with its argument.
 func sortByDistance(points []rankedPoint) []rankedPoint {
 	const digitBits = 11
 	largest, scratch := uint64(0), make([]rankedPoint, len(points))

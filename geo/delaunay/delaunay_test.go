@@ -12,7 +12,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// randomPoints returns points in a box; a small one has many equal ones, on lines and on circles.
+// randomPoints returns points in a box. In a small box, many are equal, collinear or cocircular.
 func randomPoints(r *rand.Rand, n int, width, height uint32) []plane.Point {
 	points := make([]plane.Point, n)
 	for i := range points {
@@ -21,7 +21,8 @@ func randomPoints(r *rand.Rand, n int, width, height uint32) []plane.Point {
 	return points
 }
 
-// inCircleSign is the determinant that has the sign of inCircle (Guibas & Stolfi 1985), without any limit.
+// inCircleSign returns the sign of the in-circle determinant (Guibas and Stolfi 1985), computed
+// with arbitrary precision.
 func inCircleSign(a, b, c, p plane.Point) int {
 	row := func(q plane.Point) (x, y, s *big.Int) {
 		x, y = big.NewInt(int64(q.X)-int64(p.X)), big.NewInt(int64(q.Y)-int64(p.Y))
@@ -41,7 +42,8 @@ func inCircleSign(a, b, c, p plane.Point) int {
 	return sum.Sign()
 }
 
-// findViolation says what is wrong with a triangulation. inCircle is what says whether a circle is empty.
+// findViolation describes why t is not a Delaunay triangulation according to the predicate
+// inCircle, or returns "".
 func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool) string {
 	triangles, area, hull := len(t.From)/3, new(big.Int), 0
 	for e := range int32(len(t.From)) {
@@ -73,7 +75,7 @@ func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool)
 			}
 		}
 	}
-	for e := range int32(len(t.From)) { // the triangles fill the hull once
+	for e := range int32(len(t.From)) { // the triangles' areas must add up to the hull's
 		if e%3 == 0 {
 			area.Sub(area, big.NewInt(cross(t.Points[t.From[e]], t.Points[t.From[e+1]], t.Points[t.From[e+2]])))
 		}
@@ -114,13 +116,14 @@ func TestCirclesAreEmpty(t *testing.T) {
 	}
 }
 
-// Corners of the plane, and places next to a circle, are where rounding would tell.
+// TestInCircleIsExact uses huge coordinates and nearly cocircular points, where rounding errors
+// would change the result.
 func TestInCircleIsExact(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(20_000)) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		width := uint32(1) << (1 + r.IntN(31))
 		p := randomPoints(r, 4, min(width, 3_600_000_000), min(width, 1_800_000_000))
-		if seed%2 == 0 { // a rectangle, turned, has its corners on one circle
+		if seed%2 == 0 { // the corners of a rotated square are cocircular
 			x, y := p[0].X/4, p[0].Y/4
 			p = []plane.Point{{X: x, Y: y}, {X: -y, Y: x}, {X: -x, Y: -y}, {X: y + int32(seed/2%3) - 1, Y: -x}}
 		}
@@ -133,7 +136,8 @@ func TestInCircleIsExact(t *testing.T) {
 	}
 }
 
-// Cells fill a box, and each place of it is in the cell of the nearest point.
+// TestCellsFillTheBox checks that the Voronoi cells cover a box, and that no corner of a cell is
+// closer to another point.
 func TestCellsFillTheBox(t *testing.T) {
 	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 3))

@@ -7,30 +7,33 @@ import (
 	"dongne/geo/plane"
 )
 
-// The plane is 3.6e9 units wide and 1.8e9 high. So twice the area of a triangle is below 1<<63, and the square of a distance below 1<<64.
+// The plane is 3.6e9 units wide and 1.8e9 units high, so twice a triangle's area fits in an int64,
+// and a squared distance fits in a uint64.
 
-// cross returns twice the area of a triangle; it is negative if its corners follow one another clockwise.
+// cross returns twice the signed area of a triangle, which is negative if its corners are
+// clockwise.
 func cross(a, b, c plane.Point) int64 {
 	abx, aby := int64(b.X)-int64(a.X), int64(b.Y)-int64(a.Y)
 	acx, acy := int64(c.X)-int64(a.X), int64(c.Y)-int64(a.Y)
 	return abx*acy - aby*acx
 }
 
-// squaredDistance returns the square of a distance.
 func squaredDistance(a, b plane.Point) uint64 {
 	x, y := int64(a.X)-int64(b.X), int64(a.Y)-int64(b.Y)
 	return uint64(x*x) + uint64(y*y)
 }
 
-// inCircle says whether p lies inside the circle through the corners a, b, c of a triangle, which follow one another counter-clockwise.
+// inCircle reports whether p is strictly inside the circumcircle of the counterclockwise triangle
+// a, b, c.
 //
-// It does if the sum of three products, one for each corner, is positive: the square of the corner's distance from p by the triangle
-// between p and the other two.
+// That is the case if a sum of three products is positive. Each product multiplies a corner's
+// squared distance from p by the signed area of the triangle between p and the other two corners.
+// The sum is computed with floats first, and exactly only if it is too close to zero.
 func inCircle(a, b, c, p plane.Point) bool {
 	sa, sb, sc := squaredDistance(a, p), squaredDistance(b, p), squaredDistance(c, p)
 	ta, tb, tc := cross(p, b, c), cross(p, c, a), cross(p, a, b)
 	pa, pb, pc := float64(sa)*float64(ta), float64(sb)*float64(tb), float64(sc)*float64(tc)
-	const relativeError = 1e-15 // five roundings at most, each by 1.1e-16
+	const relativeError = 1e-15 // at most five roundings of 1.1e-16 each
 	if sum, doubt := pa+pb+pc, relativeError*(math.Abs(pa)+math.Abs(pb)+math.Abs(pc)); sum > doubt || sum < -doubt {
 		return sum > 0
 	}
@@ -41,10 +44,10 @@ func inCircle(a, b, c, p plane.Point) bool {
 	return sum.positive()
 }
 
-// int192 is a number of 192 bits, the lowest first.
+// An int192 is a two's complement integer, the least significant word first.
 type int192 [3]uint64
 
-// addProduct adds a·b.
+// addProduct adds a·b to w.
 func (w *int192) addProduct(a uint64, b int64) {
 	var carry uint64
 	if b >= 0 {

@@ -7,13 +7,14 @@ import (
 	"dongne/geo/plane"
 )
 
-// hull is the border of a triangulation in the making. Each of its points has its edge in Out.
+// A hull is the convex hull of a triangulation under construction. For each point on it, Out holds
+// the hull edge that starts there.
 type hull struct {
 	*Triangulation
-	next, prev []int32 // of a point on the hull, counter-clockwise; next is None for others
+	next, prev []int32 // the counterclockwise order of the hull; next is None for other points
 	center     plane.Point
-	buckets    []int32 // points that were on the hull, by their direction from the middle
-	stack      []int32 // of settle
+	buckets    []int32 // current or former hull points, by their angle from the center
+	stack      []int32 // a buffer for legalize
 }
 
 func newHull(t *Triangulation, center plane.Point) *hull {
@@ -27,7 +28,7 @@ func newHull(t *Triangulation, center plane.Point) *hull {
 	}
 }
 
-// addFirstTriangles joins points of one line with one beside it.
+// addFirstTriangles connects collinear points with an apex that is not on their line.
 func (h *hull) addFirstTriangles(collinear []int32, apex int32) {
 	collinear = slices.Clone(collinear)
 	slices.SortFunc(collinear, func(a, b int32) int { return h.Points[a].Compare(h.Points[b]) })
@@ -44,15 +45,16 @@ func (h *hull) addFirstTriangles(collinear []int32, apex int32) {
 	h.buckets[h.angleBucket(apex)] = apex
 }
 
-// link makes b the one after a.
+// link makes b follow a on the hull.
 func (h *hull) link(a, b int32) { h.next[a], h.prev[b] = b, a }
 
-// addPoint joins a point outside with all that it sees of the hull.
+// addPoint connects a point outside the hull to all hull edges that are visible from it.
 func (h *hull) addPoint(p int32) {
 	bucket := h.angleBucket(p)
 	a := h.findVisibleEdge(p, bucket)
 	b := h.next[a]
 	h.stack = h.legalize(h.addTriangle(b, a, p, h.Out[a], None, None), h.stack)
+	// Continue along the hull in both directions while the edges are visible.
 	for c := h.next[b]; h.isVisible(p, b, c); b, c = c, h.next[c] {
 		h.stack = h.legalize(h.addTriangle(c, b, p, h.Out[b], h.Out[p], None), h.stack)
 		h.next[b] = None
@@ -66,10 +68,11 @@ func (h *hull) addPoint(p int32) {
 	h.buckets[bucket] = p
 }
 
-// isVisible says whether p lies outside of the hull's edge from a to b.
+// isVisible reports whether p is on the outer side of the hull edge from a to b.
 func (h *hull) isVisible(p, a, b int32) bool { return cross(h.Points[a], h.Points[b], h.Points[p]) < 0 }
 
-// findVisibleEdge returns where an edge begins that p sees, which lies between p and the middle once that is inside.
+// findVisibleEdge returns the starting point of a hull edge that is visible from p. It searches in
+// both directions from a hull point at a similar angle.
 func (h *hull) findVisibleEdge(p int32, bucket int) int32 {
 	for h.buckets[bucket] == None || h.next[h.buckets[bucket]] == None {
 		bucket = (bucket + 1) % len(h.buckets)
@@ -84,13 +87,13 @@ func (h *hull) findVisibleEdge(p int32, bucket int) int32 {
 	}
 }
 
-// angleBucket returns a number for the direction of a point, seen from the middle; it grows counter-clockwise.
+// angleBucket returns the bucket for a point's counterclockwise angle from the center.
 func (h *hull) angleBucket(p int32) int {
 	x, y := float64(h.Points[p].X)-float64(h.center.X), float64(h.Points[p].Y)-float64(h.center.Y)
 	if x == 0 && y == 0 {
 		return 0
 	}
-	pseudoAngle := 1 - x/(math.Abs(x)+math.Abs(y)) // 0 to 2 for half a turn
+	pseudoAngle := 1 - x/(math.Abs(x)+math.Abs(y)) // grows from 0 to 2 over 180°
 	if y < 0 {
 		pseudoAngle = 4 - pseudoAngle
 	}

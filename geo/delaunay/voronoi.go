@@ -6,8 +6,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// Cell returns the corners of the part of a box that is nearer to a point than to any other, counter-clockwise; nil if there is none, or the
-// point is in no triangle. Corners are rounded to the grid.
+// Cell returns the Voronoi cell of point p, clipped to box. The corners are counterclockwise and
+// rounded to the grid. It returns nil if the clipped cell is empty, or p is in no triangle.
 func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 	if t.Out[p] == None {
 		return nil
@@ -32,10 +32,11 @@ func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 	return rounded
 }
 
-// corner is a place, seen from the cell's point.
+// A corner is a vertex of a cell, relative to the cell's point.
 type corner struct{ x, y float64 }
 
-// clipToBisector appends what lies nearer to 0, 0 than to x, y of a convex shape.
+// clipToBisector appends to dst the part of a convex polygon that is closer to the origin than to
+// x, y.
 func clipToBisector(dst, polygon []corner, x, y float64) []corner {
 	beyond := func(c corner) float64 { return c.x*x + c.y*y - (x*x+y*y)/2 }
 	for i, b := range polygon {

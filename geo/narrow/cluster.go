@@ -5,22 +5,23 @@ import (
 	"dongne/geo/plane"
 )
 
-// cluster is buildings that belong together.
+// A cluster is a group of nearby buildings.
 type cluster struct {
-	x, y, weight float64        // its middle
-	adjacent     map[int32]bool // clusters next to it
-	merges       int            // how often it has grown
-	mergedInto   int32          // the cluster that it became a part of, or none
+	x, y, weight float64 // its weighted centroid and total weight
+	adjacent     map[int32]bool
+	merges       int   // the number of merges that formed it
+	mergedInto   int32 // none while the cluster still exists
 }
 
-// mergeCandidate is two clusters that may become one.
+// A mergeCandidate is a pair of adjacent clusters.
 type mergeCandidate struct {
 	a, b   int32
-	merges int // of both, when the cost was computed
+	merges int // the sum of their merges when queued; detects stale entries
 }
 
-// clusterPoints returns for each point the number of its cluster. Those next to each other are joined, first the pair that makes the least
-// difference to how far buildings are from the middle of their cluster (Ward 1963), until each has so many people.
+// clusterPoints returns the cluster of each point. It merges adjacent clusters until each has at
+// least minWeight. It always picks the pair that least increases the squared distances from the
+// buildings to their centroids (Ward 1963).
 func clusterPoints(t *delaunay.Triangulation, weights []float64, minWeight float64) []int32 {
 	nodes := make([]cluster, len(weights))
 	var queue plane.Queue[mergeCandidate]

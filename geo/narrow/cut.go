@@ -9,19 +9,20 @@ import (
 	"dongne/geo/source"
 )
 
-// smoothingPasses is how often a line between clusters is smoothed.
+// smoothingPasses is the number of times that a line between clusters is smoothed.
 const smoothingPasses = 8
 
-// buildingClusters is the buildings of a plot, and the clusters in which they stand.
+// buildingClusters holds the triangulated buildings of one plot, and their clusters.
 type buildingClusters struct {
-	*delaunay.Triangulation         // on the flat map
-	clusters                []int32 // of each point
+	*delaunay.Triangulation         // in projected coordinates
+	clusters                []int32 // the cluster of each point
 	projection              localProjection
 	box                     plane.Box
-	crossed                 []bool // of half-edges that a line has crossed
+	crossed                 []bool // whether a dividing line already crosses each half-edge
 }
 
-// newBuildingClusters gathers buildings in a box, in clusters of so many people at least.
+// newBuildingClusters groups the buildings in a box into clusters of at least minWeight. Buildings
+// at the same point are combined.
 func newBuildingClusters(buildings []source.Building, box plane.Box, minWeight float64) *buildingClusters {
 	f := projectionAt((float64(box.Min.Y) + float64(box.Max.Y)) / 2)
 	sites := slices.Clone(buildings)
@@ -42,10 +43,12 @@ func newBuildingClusters(buildings []source.Building, box plane.Box, minWeight f
 	return &buildingClusters{Triangulation: t, clusters: clusterPoints(t, weights, minWeight), projection: f, box: box, crossed: make([]bool, len(t.From))}
 }
 
-// localProjection is a map on which a unit is as long to the east as to the north.
+// A localProjection is an equirectangular projection, in which a unit has the same length in x and
+// y.
 type localProjection struct{ lonScale float64 }
 
-// projectionAt returns the one for places so far north. Next to a pole it is no longer true, but still finite.
+// projectionAt returns the projection for latitude y. The scale is bounded, so that coordinates
+// stay finite near a pole.
 func projectionAt(y float64) localProjection { return localProjection{max(plane.LonScale(y), 0.01)} }
 
 func (f localProjection) project(p plane.Point) plane.Point {
@@ -56,19 +59,23 @@ func (f localProjection) unproject(p plane.Point) plane.Point {
 	return plane.Point{X: int32(math.Round(float64(p.X) / f.lonScale)), Y: p.Y}
 }
 
-// dividingLines returns the lines half-way between clusters. They end where three clusters meet, and at the box.
+// dividingLines returns the lines halfway between the clusters. Each line is closed, or ends at the
+// box or where three clusters meet.
 func (t *buildingClusters) dividingLines() (lines [][]plane.Point) {
+	// Trace the lines that enter through the convex hull.
 	for e := range int32(len(t.From)) {
 		if t.Twin[e] == delaunay.None && t.spansClusters(e) && !t.crossed[e] {
 			lines = append(lines, t.traceLine(e, []plane.Point{t.exitPoint(e)}))
 		}
 	}
+	// Trace the lines between junctions.
 	for e := range int32(len(t.From)) {
 		if t.isJunction(e) && !t.crossed[e] {
 			lines = append(lines, t.traceLine(t.Twin[e], []plane.Point{t.centroid(e)}))
 		}
 	}
-	for e := range int32(len(t.From)) { // around a cluster inside another one
+	// The remaining lines are loops around a cluster that is inside another.
+	for e := range int32(len(t.From)) {
 		if t.spansClusters(e) && !t.crossed[e] {
 			lines = append(lines, t.traceLine(e, nil))
 		}
@@ -82,7 +89,8 @@ func (t *buildingClusters) dividingLines() (lines [][]plane.Point) {
 	return lines
 }
 
-// smooth moves each point of a line, but its ends, towards those beside it. This ends the zigzag between the buildings.
+// smooth moves each interior point of a line toward its neighbors, which removes the zigzag between
+// buildings.
 func smooth(line []plane.Point) {
 	for range smoothingPasses {
 		last := line[0]
@@ -95,7 +103,8 @@ func smooth(line []plane.Point) {
 	}
 }
 
-// traceLine appends the rest of a line that enters a triangle by an edge.
+// traceLine appends the rest of a dividing line that enters a triangle through the half-edge first.
+// The line passes through the midpoints of the edges between clusters.
 func (t *buildingClusters) traceLine(first int32, line []plane.Point) []plane.Point {
 	for e := first; ; {
 		t.markCrossed(e)
@@ -122,12 +131,12 @@ func (t *buildingClusters) markCrossed(e int32) {
 	}
 }
 
-// spansClusters says whether an edge joins two clusters.
+// spansClusters reports whether the endpoints of a half-edge are in different clusters.
 func (t *buildingClusters) spansClusters(e int32) bool {
 	return t.clusters[t.From[e]] != t.clusters[t.From[delaunay.Next(e)]]
 }
 
-// isJunction says whether the triangle of an edge joins three.
+// isJunction reports whether the corners of e's triangle are in three different clusters.
 func (t *buildingClusters) isJunction(e int32) bool {
 	return t.spansClusters(e) && t.spansClusters(delaunay.Next(e)) && t.spansClusters(delaunay.Next(delaunay.Next(e)))
 }
@@ -144,7 +153,8 @@ func (t *buildingClusters) centroid(e int32) plane.Point {
 	return plane.Centroid(t.corner(first), t.corner(first+1), t.corner(first+2))
 }
 
-// exitPoint returns where the line across an edge of the hull, away from all points, leaves the box.
+// exitPoint returns where the perpendicular bisector of a hull edge leaves the box, on the side
+// away from the buildings.
 func (t *buildingClusters) exitPoint(e int32) plane.Point {
 	a, b, m := t.corner(e), t.corner(delaunay.Next(e)), t.midpoint(e)
 	dx, dy, steps := float64(b.Y)-float64(a.Y), float64(a.X)-float64(b.X), math.Inf(1)

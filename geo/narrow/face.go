@@ -10,24 +10,28 @@ import (
 	"dongne/geo/source"
 )
 
-// none is the number of no region, plot or bridge.
+// none is the index that means "no region", "no plot" or "no bridge".
 const none = -1
 
-// borderSegment is a straight piece of a border whose sides are known.
+// A borderSegment is a straight part of a border, with the labels of the areas on its two sides.
 type borderSegment struct {
 	ends        [2]plane.Point
 	left, right int32
 }
 
-// labelFaces returns on which side of the fences each face lies. They are the first lines of the arrangement, and surround all land.
+// labelFaces returns the label of the area that contains each face. borders must be the first lines
+// of the arrangement, and must enclose all land.
 func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 	groups, labels := newDisjointSets(len(a.Faces)), slices.Repeat([]int32{none}, len(a.Faces))
+	// Faces that only other lines separate are in the same area.
 	for _, e := range a.Edges {
 		if int(e.Lines[0]) >= len(borders) {
 			groups.union(e.Left, e.Right)
 		}
 	}
-	for _, overlapping := range []bool{true, false} { // where fences came to lie on one another, others know better
+	// If snapping made several borders overlap, their labels are unreliable. Apply those first, so
+	// that the other edges overwrite them.
+	for _, overlapping := range []bool{true, false} {
 		for _, e := range a.Edges {
 			if int(e.Lines[0]) >= len(borders) || overlapping != (len(e.Lines) > 1 && int(e.Lines[1]) < len(borders)) {
 				continue
@@ -46,12 +50,14 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 	return labels
 }
 
-// dotProduct is positive if the way from a to b leads in the direction from c to d, negative if it leads back.
+// dotProduct returns the dot product of the vectors ab and cd. It is negative if they point in
+// opposite directions.
 func dotProduct(a, b, c, d plane.Point) float64 {
 	return (float64(b.X)-float64(a.X))*(float64(d.X)-float64(c.X)) + (float64(b.Y)-float64(a.Y))*(float64(d.Y)-float64(c.Y))
 }
 
-// disjointSets are numbers that belong together. Each leads to another one of its set, up to the root.
+// disjointSets is a union-find structure. It holds each element's parent, and a root is its own
+// parent.
 type disjointSets []int32
 
 func newDisjointSets(n int) disjointSets {
@@ -70,11 +76,11 @@ func (s disjointSets) root(i int32) int32 {
 	return i
 }
 
-// union makes a's root that of b, too.
+// union merges the sets of a and b. The root of a remains the root.
 func (s disjointSets) union(a, b int32) { s[s.root(b)] = s.root(a) }
 
-// facesAt returns the face that has each building; on a border, the one to its right, or above it. A line sweeps from west to east, and knows the
-// edges that it crosses.
+// facesAt returns the face that contains each building. A building on an edge is in the face east
+// of it, or north of it if the edge is horizontal. It sweeps a vertical line from west to east.
 func facesAt(a *plane.Arrangement, buildings []source.Building) []int32 {
 	s := sweep{Arrangement: a}
 	for i := range a.Edges {
@@ -96,13 +102,15 @@ func facesAt(a *plane.Arrangement, buildings []source.Building) []int32 {
 	return faces
 }
 
+// A sweep tracks the edges that a vertical line crosses as it moves east.
 type sweep struct {
 	*plane.Arrangement
-	starts, ends []*plane.Edge // still to come, from west to east
-	crossed      []*plane.Edge // from south to north
+	starts, ends []*plane.Edge // the edges that have not started or not ended yet, from west to east
+	crossed      []*plane.Edge // sorted from south to north
 }
 
-// advanceTo returns the one that has a point which is not to the west of the last one.
+// advanceTo moves the line to p, and returns the face that contains p. p must not be west of the
+// previous point.
 func (s *sweep) advanceTo(p plane.Point) int32 {
 	for len(s.ends) > 0 {
 		end, start := s.Points[s.ends[0].To].X, int32(math.MaxInt32)
@@ -123,7 +131,8 @@ func (s *sweep) advanceTo(p plane.Point) int32 {
 	above := sort.Search(len(s.crossed), func(i int) bool {
 		from, to := s.Points[s.crossed[i].From], s.Points[s.crossed[i].To]
 		side := plane.Orient(from, to, p)
-		return side < 0 || side == 0 && to.Y > from.Y // it rises, so that its lower side is to the right
+		// A point on a rising edge is in the face below, which is east of it.
+		return side < 0 || side == 0 && to.Y > from.Y
 	})
 	if above == 0 {
 		return 0

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// On a small grid, where many edges begin and end above each other, a building is in the face to its right, or above it.
+// TestFacesAt compares facesAt with a naive search on a small grid, where many edges start and end
+// at the same x.
 func TestFacesAt(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(2000)) {
 		r, size := rand.New(rand.NewPCG(seed, 6)), 1+int32(seed%8)
@@ -33,7 +34,8 @@ func TestFacesAt(t *testing.T) {
 	}
 }
 
-// naiveFaceAt looks for the next edge below a place that is a bit to the right of a point, and a bit less above it.
+// naiveFaceAt moves p slightly east and even more slightly north, and returns the face above the
+// nearest edge below it.
 func naiveFaceAt(a *plane.Arrangement, p plane.Point) (face int32) {
 	const right, above = 1e-4, 1e-6
 	x, y, highest := float64(p.X)+right, float64(p.Y)+above, -1e9

@@ -11,12 +11,13 @@ import (
 )
 
 const (
-	bridgeMeters   = 10.0 // a bridge is worth as much as so long an open border
-	minWidthMeters = 25.0 // what is narrower than this on the mean is no place to live
+	bridgeMeters   = 10.0 // a bridge counts as an open border of this length
+	minWidthMeters = 25.0 // a piece with a smaller average width is merged
 )
 
-// mergeSmallPieces makes neighbourhoods of pieces: those with few people, or too thin, become part of the one with which they have the longest open
-// border. Where nobody lives and nobody comes, the longest border of any kind decides.
+// mergeSmallPieces merges each piece that is too thin or has too few people into the neighbor with
+// which it shares the longest open border. It then merges the remaining unpopulated pieces across
+// their longest border of any kind. minPeople holds the target for each region.
 func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
 	isSmall := func(p *piece) bool { return p.people < minPeople[p.region]/2 || 2*p.area < minWidthMeters*p.perimeter }
 	l.mergeRepeatedly(isSmall, func(b link) float64 {
@@ -28,8 +29,8 @@ func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
 	l.mergeRepeatedly(func(p *piece) bool { return p.people == 0 }, func(b link) float64 { return b.open + b.closed })
 }
 
-// mergeRepeatedly joins pieces, the smallest first, with the neighbour that is worth most, until none is left that is small and has a neighbour that
-// is worth something.
+// mergeRepeatedly merges small pieces, the least populous first, into the neighbor whose link has
+// the highest score. It stops when no small piece has a link with a positive score.
 func (l *pieceMap) mergeRepeatedly(isSmall func(p *piece) bool, score func(b link) float64) {
 	for changed := true; changed; {
 		changed = false
@@ -51,7 +52,7 @@ func (l *pieceMap) mergeRepeatedly(isSmall func(p *piece) bool, score func(b lin
 	}
 }
 
-// byPopulation returns the pieces of regions, those with the fewest people first.
+// byPopulation returns the pieces that are in a region, sorted by ascending population.
 func (l *pieceMap) byPopulation() (pieces []int32) {
 	for i := range l.pieces {
 		if l.root(int32(i)) == int32(i) && l.pieces[i].region != none {
@@ -65,7 +66,7 @@ func (l *pieceMap) byPopulation() (pieces []int32) {
 	return pieces
 }
 
-// merge makes a piece a part of another one.
+// merge merges piece i into another piece.
 func (l *pieceMap) merge(i, into int32) {
 	p, q := &l.pieces[i], &l.pieces[into]
 	between := q.links[i]
@@ -80,12 +81,14 @@ func (l *pieceMap) merge(i, into int32) {
 	l.disjointSets.union(into, i)
 }
 
-// coverage returns c with a layer of neighbourhoods before its own.
+// coverage returns c with a new first layer, in which each piece is a block. A region's blocks are
+// numbered by descending population.
 func (l *pieceMap) coverage(c *region.Coverage) (*region.Coverage, error) {
-	piecesOf := map[int32][]int32{} // region → pieces
+	piecesOf := map[int32][]int32{} // by region
 	for _, i := range slices.Backward(l.byPopulation()) {
 		r := l.pieces[i].region
-		if l.pieces[i].people == 0 && len(piecesOf[r]) > 0 { // an island where nobody lives
+		// An unpopulated island joins the region's first block.
+		if l.pieces[i].people == 0 && len(piecesOf[r]) > 0 {
 			l.union(piecesOf[r][0], i)
 			continue
 		}

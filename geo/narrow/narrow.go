@@ -18,22 +18,24 @@ import (
 // Layer is the name of the layer that Divide adds.
 const Layer = "block"
 
-// A neighbourhood has at least one of so many parts of the people of its region, and of those of a region on the mean.
+// By default, a block should have at least an eighth of its region's population, and at least a
+// quarter of the mean population of the populated regions.
 const (
 	regionDivisor = 8
 	meanDivisor   = 4
 )
 
-// maxWeight is the most that a building may weigh.
+// maxWeight is the largest valid weight of a building.
 const maxWeight = 1e12
 
-// Options say how fine to divide.
+// Options control the size of the blocks.
 type Options struct {
-	People float64 // weight of the buildings of a neighbourhood, at least, if nothing stands in the way; 0: as the regions have it
+	People float64 // a block's minimum weight, unless barriers prevent it; 0 selects the default
 }
 
-// Divide puts a finer layer before those of a coverage, and returns pictures of how it came about. From each building of a neighbourhood one
-// can walk to the others without leaving it, and without crossing a barrier but by a bridge; those that weigh nothing do not count.
+// Divide returns c with a new first layer of blocks, and a picture of each stage. Within a block, a
+// person can walk between any two buildings with a positive weight, crossing barriers only by
+// bridge. Divide fails if a weight is invalid, or the lines intersect too often.
 func Divide(c *region.Coverage, barriers []source.Barrier, buildings []source.Building, o Options) (*region.Coverage, []dataset.Picture, error) {
 	for _, b := range buildings {
 		if !(b.Weight >= 0 && b.Weight <= maxWeight) {
@@ -66,7 +68,7 @@ func Divide(c *region.Coverage, barriers []source.Barrier, buildings []source.Bu
 	return divided, s.pictures, nil
 }
 
-// minPopulations returns how many people a neighbourhood has at least, for each region.
+// minPopulations returns the minimum population of a block for each region.
 func minPopulations(c *region.Coverage, buildings []source.Building, o Options) []float64 {
 	populations, sum, populated := make([]float64, len(c.Layers()[0].Regions)), 0.0, 0.0
 	for _, b := range buildings {
@@ -87,7 +89,7 @@ func minPopulations(c *region.Coverage, buildings []source.Building, o Options) 
 	return populations
 }
 
-// numberedRegions returns so many regions.
+// numberedRegions returns n placeholder regions with ascending IDs.
 func numberedRegions(n int) []region.Region {
 	regions := make([]region.Region, n)
 	for i := range regions {

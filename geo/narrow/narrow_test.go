@@ -21,7 +21,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// town is a square of land, about a kilometre wide.
+// A town is a square of land that is about a kilometer wide.
 type town struct {
 	*region.Coverage
 	barriers  []source.Barrier
@@ -60,7 +60,7 @@ func randomTown(t *testing.T, r *rand.Rand) town {
 			line = append(line, line[0])
 		}
 		sample.barriers = append(sample.barriers, source.Barrier{Kind: "river", Points: line})
-		if at := line[0]; r.IntN(2) == 0 { // a bridge over the middle of its first part
+		if at := line[0]; r.IntN(2) == 0 { // add a bridge across the first segment
 			x, y := (at.X+line[1].X)/2, (at.Y+line[1].Y)/2
 			over := []plane.Point{{X: x - 500, Y: y - 900}, {X: x + 500, Y: y + 900}}
 			sample.barriers = append(sample.barriers, source.Barrier{Kind: "road", Bridge: true, Points: over})
@@ -72,8 +72,9 @@ func randomTown(t *testing.T, r *rand.Rand) town {
 	return sample
 }
 
-// findUnreachable returns a building to which there is no way from another one of its neighbourhood: within it, and over no barrier but by a bridge.
-// The search goes from face to face of an arrangement of its own.
+// findUnreachable describes a building that cannot be reached from the first building of its block,
+// or returns "". A path must stay in the block, and may cross barriers only by bridge. The search
+// uses its own arrangement, so it is independent of Divide.
 func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 	t.Helper()
 	var lines []plane.Line
@@ -87,7 +88,7 @@ func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 	}
 	a, faces := arrange(t, lines)
 	adjacent := o.walkableNeighbors(a)
-	reached := map[int32][]bool{} // from the first building of each neighbourhood
+	reached := map[int32][]bool{} // the faces reachable from each block's first building
 	for _, b := range o.buildings {
 		block, face := divided.Locate(b.Point), faces.Locate(b.Point)+1
 		if b.Weight == 0 {
@@ -112,7 +113,8 @@ func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 	return ""
 }
 
-// walkableNeighbors returns to which faces one can go from each, without leaving the neighbourhood.
+// walkableNeighbors returns, for each face, the faces of the same block that a person can reach in
+// one step.
 func (o town) walkableNeighbors(a *plane.Arrangement) [][]int32 {
 	adjacent, onBridge := make([][]int32, len(a.Faces)), map[int32][]int32{}
 	connect := func(f, g int32) {
@@ -149,6 +151,7 @@ func TestBlocksAreWalkable(t *testing.T) {
 		if problem := sample.findUnreachable(t, divided); problem != "" {
 			t.Errorf("seed %d: %s", seed, problem)
 		}
+		// As a control, blocks that were built without the barriers must often fail the check.
 		if unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings, Options{People: 100}); err != nil || sample.findUnreachable(t, unrestricted) != "" {
 			caught++
 		}
@@ -158,7 +161,7 @@ func TestBlocksAreWalkable(t *testing.T) {
 	}
 }
 
-// Neighbourhoods fill their region, and lie in no other one.
+// TestNoGapAndNoOverlap checks that the blocks of a region cover exactly that region.
 func TestNoGapAndNoOverlap(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(60)) {
 		r := rand.New(rand.NewPCG(seed, 2))

@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	pictureWidth, pictureHeight = 1200, 800 // pixels
+	pictureWidth, pictureHeight = 1200, 800 // in pixels
 	colorCount                  = 7
-	minPointGap                 = 10 // tenths of a pixel between two points of a line
+	minPointGap                 = 10 // in tenths of a pixel; closer points of a line are skipped
 )
 
-// picture is an SVG in the making.
+// A picture is an SVG under construction.
 type picture struct {
 	strings.Builder
 	window     plane.Box
-	pixel      float64 // in units of latitude
-	zoom       int     // at which borders have as many points as can be seen
+	pixel      float64 // the size of a pixel, in units of latitude
+	zoom       int     // the zoom level whose detail matches the pixel size
 	projection localProjection
 }
 
@@ -35,18 +35,20 @@ func newPicture(window plane.Box) *picture {
 	return p
 }
 
-// toPixels returns where a point is, in pixels.
+// toPixels converts a point to picture coordinates.
 func (p *picture) toPixels(q plane.Point) (x, y float64) {
 	return (float64(q.X) - float64(p.window.Min.X)) * p.projection.lonScale / p.pixel, (float64(p.window.Max.Y) - float64(q.Y)) / p.pixel
 }
 
-// drawPath draws lines; those that the window does not show are left out.
+// drawPath draws the lines that are visible in the window, with a CSS class.
 func (p *picture) drawPath(class string, lines ...[]plane.Point) {
 	if d := p.pathData(lines...); d != "" {
 		fmt.Fprintf(p, `<path class="%s" d="%s"/>`, class, d)
 	}
 }
 
+// pathData returns the d attribute of an SVG path. It computes in tenths of a pixel, so that
+// relative steps do not accumulate rounding errors.
 func (p *picture) pathData(lines ...[]plane.Point) string {
 	var d strings.Builder
 	for _, line := range lines {
@@ -76,7 +78,8 @@ func (p *picture) pathData(lines ...[]plane.Point) string {
 
 func formatTenths(n int) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(n)/10), ".0") }
 
-// drawRegions draws those of the finest layer, each in a colour that its neighbours do not have.
+// drawRegions fills each region of the finest layer with the color that is rarest among its
+// neighbors.
 func (p *picture) drawRegions(c *region.Coverage) {
 	colorOf := map[int32]int{}
 	for r := range c.Within(0, p.window) {
@@ -97,7 +100,7 @@ func (p *picture) drawRegions(c *region.Coverage) {
 	}
 }
 
-// drawBorders draws those of the regions of the finest layer.
+// drawBorders draws the borders of the finest layer.
 func (p *picture) drawBorders(c *region.Coverage) {
 	var lines [][]plane.Point
 	for i := range int32(c.Arcs()) {
@@ -113,7 +116,7 @@ func (p *picture) drawBorders(c *region.Coverage) {
 	p.drawPath("border", lines...)
 }
 
-// drawNames writes those of the regions that are large enough.
+// drawNames labels the regions that are wide enough.
 func (p *picture) drawNames(c *region.Coverage) {
 	for r := range c.Within(0, p.window) {
 		f, name := c.Facts(0, r), c.Region(0, r).Name
@@ -125,9 +128,9 @@ func (p *picture) drawNames(c *region.Coverage) {
 	}
 }
 
-const minLabeledWidth = 60 // width of a region that has its name written on it
+const minLabeledWidth = 60 // in pixels
 
-// escapeXML makes text of XML; control characters cannot be in it.
+// escapeXML escapes text for XML, and removes the characters that XML does not allow.
 func escapeXML(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0xfffe || r == 0xffff {
@@ -138,7 +141,7 @@ func escapeXML(s string) string {
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(s)
 }
 
-// finish returns the picture.
+// finish closes the SVG and returns it.
 func (p *picture) finish(name string) dataset.Picture {
 	p.WriteString("</svg>")
 	return dataset.Picture{Name: name, SVG: p.String()}

@@ -6,28 +6,30 @@ import (
 	"dongne/geo/plane"
 )
 
-// pieceMap is the pieces into which barriers and the lines between clusters divide the regions. A piece is a set of faces.
+// A pieceMap holds the pieces into which barriers and the lines between clusters divide the
+// regions. A piece is a set of faces.
 type pieceMap struct {
 	*plane.Arrangement
 	disjointSets
-	pieces []piece // by their roots
+	pieces []piece // indexed by the root face of each set
 }
 
 type piece struct {
 	region    int32 // or none
 	people    float64
-	area      float64        // square metres
-	perimeter float64        // metres
-	links     map[int32]link // pieces of the same region
+	area      float64        // in square meters
+	perimeter float64        // in meters
+	links     map[int32]link // to adjacent pieces of the same region
 }
 
-// link is what two pieces have between them.
+// A link describes the border between two pieces.
 type link struct {
-	open, closed float64 // metres of their border
-	bridge       bool    // over it
+	open, closed float64 // its meters without and with a barrier
+	bridge       bool    // a bridge connects the pieces
 }
 
-// unionConnectedFaces makes one piece of what nothing divides.
+// unionConnectedFaces merges adjacent faces of the same region, unless a barrier or a line between
+// clusters separates them. open is false for the edges of such lines.
 func (l *pieceMap) unionConnectedFaces(edgeKinds []edgeKind, open []bool) {
 	for i, e := range l.Edges {
 		if open[i] && !edgeKinds[i].barrier && l.pieces[e.Left].region == l.pieces[e.Right].region {
@@ -36,9 +38,9 @@ func (l *pieceMap) unionConnectedFaces(edgeKinds []edgeKind, open []bool) {
 	}
 }
 
-// measurePieces finds out which pieces are next to each other, and how long their borders are.
+// measurePieces computes each piece's area and perimeter, and its links to adjacent pieces.
 func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
-	bridges := map[int32]map[int32]bool{} // → pieces where one can get on it
+	bridges := map[int32]map[int32]bool{} // the pieces from which each bridge can be entered
 	for i, e := range l.Edges {
 		a, b, w := l.root(e.Left), l.root(e.Right), edgeKinds[i]
 		if w.bridge != none && !w.barrier {
@@ -79,14 +81,14 @@ func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 	}
 }
 
-// addLink adds to what is between two pieces.
+// addLink adds a part of a border to the link between pieces a and b.
 func (l *pieceMap) addLink(a, b int32, added link) {
 	sum := l.pieces[a].links[b]
 	sum = link{sum.open + added.open, sum.closed + added.closed, sum.bridge || added.bridge}
 	l.pieces[a].links[b], l.pieces[b].links[a] = sum, sum
 }
 
-// distanceMeters is how far two places next to each other are apart.
+// distanceMeters returns the distance between two nearby points.
 func distanceMeters(a, b plane.Point) float64 {
 	lonScale := projectionAt((float64(a.Y) + float64(b.Y)) / 2).lonScale
 	return math.Hypot((float64(a.X)-float64(b.X))*lonScale, float64(a.Y)-float64(b.Y)) * plane.UnitMetres

@@ -8,18 +8,18 @@ import (
 	"dongne/geo/source"
 )
 
-// plots are the parts into which barriers divide the regions: each is a face.
+// plots are the parts into which barriers divide the regions. Each plot is one face.
 type plots struct {
 	*plane.Arrangement
-	regions   []int32             // in which each lies, or none
-	buildings [][]source.Building // of each
-	edgeKinds []edgeKind          // an edge each
+	regions   []int32             // the region of each plot, or none
+	buildings [][]source.Building // the buildings in each plot
+	edgeKinds []edgeKind          // one per edge
 }
 
-// edgeKind says what runs along an edge.
+// An edgeKind records whether a barrier or a bridge runs along an edge.
 type edgeKind struct {
 	barrier bool
-	bridge  int32 // its number, or none
+	bridge  int32 // the bridge's index among the barriers, or none
 }
 
 func newPlots(c *region.Coverage, barriers []source.Barrier, buildings []source.Building) (*plots, error) {
@@ -58,7 +58,8 @@ func newPlots(c *region.Coverage, barriers []source.Barrier, buildings []source.
 	return p, nil
 }
 
-// cutBetweenClusters divides the plots between clusters that have so many people, at least, in each region.
+// cutBetweenClusters clusters the buildings of each populous plot, and cuts the plot between the
+// clusters. minPeople holds the minimum population of a cluster for each region.
 func (p *plots) cutBetweenClusters(minPeople []float64) (*pieceMap, error) {
 	borders, lines := make([]borderSegment, len(p.Edges)), make([]plane.Line, len(p.Edges))
 	for i, e := range p.Edges {
@@ -66,7 +67,7 @@ func (p *plots) cutBetweenClusters(minPeople []float64) (*pieceMap, error) {
 		lines[i] = plane.Line{Points: borders[i].ends[:], Area: plane.NoArea}
 	}
 	boxes := faceBoxes(p.Arrangement)
-	var cutPlots []int32 // of each line between clusters its plot
+	var cutPlots []int32 // the plot that each dividing line cuts
 	for plot, buildings := range p.buildings {
 		if len(buildings) == 0 || totalWeight(buildings) < 2*minPeople[p.regions[plot]] {
 			continue
@@ -87,7 +88,8 @@ func (p *plots) cutBetweenClusters(minPeople []float64) (*pieceMap, error) {
 	return l, nil
 }
 
-// newPieceMap returns those of an arrangement of all edges, and behind them of the lines between clusters, each of which cuts one plot.
+// newPieceMap returns the pieces of an arrangement whose lines are the edges of the plots, followed
+// by the dividing lines.
 func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPlots []int32) *pieceMap {
 	plotOf := labelFaces(a, borders)
 	edgeKinds, open := make([]edgeKind, len(a.Edges)), make([]bool, len(a.Edges))
@@ -95,7 +97,8 @@ func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPl
 		edgeKinds[i].bridge, open[i] = none, true
 		for _, line := range e.Lines {
 			if cut := int(line) - len(borders); cut >= 0 {
-				open[i] = open[i] && cutPlots[cut] != plotOf[e.Left] // those of other plots may lead through this one
+				// Ignore another plot's line that passes through this plot.
+				open[i] = open[i] && cutPlots[cut] != plotOf[e.Left]
 			} else {
 				edgeKinds[i] = edgeKind{edgeKinds[i].barrier || p.edgeKinds[line].barrier, max(edgeKinds[i].bridge, p.edgeKinds[line].bridge)}
 			}
@@ -113,7 +116,7 @@ func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPl
 	return l
 }
 
-// faceBoxes returns where each face is.
+// faceBoxes returns the bounding box of each face.
 func faceBoxes(a *plane.Arrangement) []plane.Box {
 	boxes := slices.Repeat([]plane.Box{plane.Nowhere}, len(a.Faces))
 	for _, e := range a.Edges {

@@ -12,10 +12,10 @@ import (
 	"dongne/geo/source"
 )
 
-// buildingsShown is how many buildings a picture has, about. They are those around where most people live.
+// buildingsShown is the approximate number of buildings in a picture.
 const buildingsShown = 700
 
-// stagePictures makes a picture of each stage.
+// stagePictures draws one picture for each stage of Divide.
 type stagePictures struct {
 	window    plane.Box
 	barriers  []source.Barrier
@@ -23,7 +23,7 @@ type stagePictures struct {
 	pictures  []dataset.Picture
 }
 
-// addInput shows what there is.
+// addInput draws the regions, barriers and buildings.
 func (s *stagePictures) addInput(c *region.Coverage) {
 	p := newPicture(s.window)
 	p.drawBorders(c)
@@ -33,7 +33,7 @@ func (s *stagePictures) addInput(c *region.Coverage) {
 	s.pictures = append(s.pictures, p.finish("buildings"))
 }
 
-// addClusters shows, for each building, the land that is nearer to it than to the others of its plot, in the colour of its cluster.
+// addClusters draws each building's Voronoi cell, clipped to its plot, in the color of its cluster.
 func (s *stagePictures) addClusters(plots *plots, minPeople []float64) error {
 	p, boxes := newPicture(s.window), faceBoxes(plots.Arrangement)
 	c, shown, err := s.visibleCoverage(plots.Arrangement, func(face int32) int32 {
@@ -74,7 +74,7 @@ func (s *stagePictures) addClusters(plots *plots, minPeople []float64) error {
 	return nil
 }
 
-// addPieces shows what is left of the plots when lines between the clusters have cut them.
+// addPieces draws the pieces that result from cutting the plots between the clusters.
 func (s *stagePictures) addPieces(l *pieceMap) error {
 	c, _, err := s.visibleCoverage(l.Arrangement, func(face int32) int32 {
 		if root := l.root(face); l.pieces[root].region != none {
@@ -93,7 +93,8 @@ func (s *stagePictures) addPieces(l *pieceMap) error {
 	return nil
 }
 
-// visibleCoverage returns the coverage of the faces in the window, and which set of faces each region of it is. Those of the set none are left out.
+// visibleCoverage returns a coverage of the faces in the window, with one region per group of
+// faces. It also returns each region's group. Faces whose group is none are omitted.
 func (s *stagePictures) visibleCoverage(a *plane.Arrangement, groupOf func(face int32) int32) (*region.Coverage, []int32, error) {
 	labels, number := make([]int32, len(a.Faces)), map[int32]int32{}
 	var groups []int32
@@ -112,7 +113,7 @@ func (s *stagePictures) visibleCoverage(a *plane.Arrangement, groupOf func(face 
 	return c, groups, err
 }
 
-// addBlocks shows the neighbourhoods.
+// addBlocks draws the final blocks.
 func (s *stagePictures) addBlocks(c, divided *region.Coverage) {
 	p := newPicture(s.window)
 	p.drawRegions(divided)
@@ -123,7 +124,7 @@ func (s *stagePictures) addBlocks(c, divided *region.Coverage) {
 	s.pictures = append(s.pictures, p.finish("blocks"))
 }
 
-// drawBarriers draws barriers, and bridges over them.
+// drawBarriers draws the barriers and bridges.
 func (s *stagePictures) drawBarriers(p *picture) {
 	lines := map[string][][]plane.Point{}
 	for _, b := range s.barriers {
@@ -159,7 +160,9 @@ func (s *stagePictures) drawBuildings(p *picture) {
 	}
 }
 
-// chooseWindow returns what pictures show: some buildings around the middle of those of the region with most people; all land if nobody lives there.
+// chooseWindow returns the area that the pictures show. It is centered on the population of the
+// most populous region, and contains about buildingsShown buildings. If no region is populated, it
+// is the entire coverage.
 func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
 	type weightedSum struct{ people, x, y float64 }
 	sums, largest := make([]weightedSum, len(c.Layers()[0].Regions)), weightedSum{}
@@ -178,6 +181,7 @@ func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
 	}
 	x, y := largest.x/largest.people, largest.y/largest.people
 	f := projectionAt(y)
+	// Each scale is the smallest size of the window that still contains one building.
 	scales := make([]float64, len(buildings))
 	for i, b := range buildings {
 		scales[i] = max(math.Abs(float64(b.X)-x)*f.lonScale/pictureWidth, math.Abs(float64(b.Y)-y)/pictureHeight)

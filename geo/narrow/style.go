@@ -1,6 +1,7 @@
 package narrow
 
-// style has the colours for light and dark; c0 to c6 are those of neighbours.
+// style is the CSS of the pictures, for light and dark mode. The classes c0 to c6 distinguish
+// adjacent areas.
 const style = `
 svg{--paper:#f8f3ea;--ink:#2c241c;--soft:#6b5f53;--water:#7fb2cc;--road:#fffdf8;--case:#cbb99f;--rail:#8d8073;--green:#a9c68d;--dot:#6b4a32;
 --c0:#f2c9a0;--c1:#cfdcae;--c2:#f0dd9c;--c3:#bcd8d2;--c4:#eebfb1;--c5:#d5c8e2;--c6:#dccdb6}

@@ -16,14 +16,16 @@ import (
 )
 
 const (
-	tilePixels    = 512        // across the tile that shows the world at zoom 0
-	equatorMeters = 40075016.7 // along the equator
+	tilePixels    = 512 // the width of the single tile at zoom level 0
+	equatorMeters = 40075016.7
 )
 
-// pixelWidth returns its width at a zoom, as a share of the world's.
+// pixelWidth returns the width of a pixel at a zoom level, as a fraction of the equator.
 func pixelWidth(zoom int) float64 { return math.Ldexp(1./tilePixels, -zoom) }
 
-// ZoomOf returns the least zoom at which half a pixel is no more than this, or region.ZoomMax: borders are mostly not farther off.
+// ZoomOf returns the lowest zoom level at which half a pixel is at most the given length, or
+// region.ZoomMax if there is none. At that level, nearly all of a simplified border is within that
+// distance of the original.
 func ZoomOf(meters float64) int {
 	zoom := 0
 	for zoom < region.ZoomMax && pixelWidth(zoom)*equatorMeters/2 > meters {
@@ -32,8 +34,9 @@ func ZoomOf(meters float64) int {
 	return zoom
 }
 
-// Zooms returns for every point of every arc the least zoom at which it is shown, up to region.ZoomMax; both ends are always shown, and so
-// are four points of a closed arc. The arcs meet only at their ends, as those of plane.Arrangement.Borders.
+// Zooms returns the lowest zoom level at which each point of each arc is shown, up to
+// region.ZoomMax. Endpoints are always shown, and so are four points of a closed arc. The arcs must
+// meet only at their endpoints, like the result of plane.Arrangement.Borders.
 func Zooms(arcs []plane.Arc) [][]uint8 {
 	o, zooms := newSimplifier(arcs)
 	for zoom := region.ZoomMax - 1; zoom >= 0; zoom-- {
@@ -55,20 +58,20 @@ func Coverage(a *plane.Arrangement, owners []int32, layers ...region.Layer) (*re
 	return region.New(arcs, layers)
 }
 
-// simplifier are the points of all arcs that are still shown, one arc after the other.
+// A simplifier holds the remaining points of all arcs, concatenated.
 type simplifier struct {
-	points       []plane.Point  // or gone
-	zooms        []*uint8       // of each point, where its zoom is to be noted
-	ends         []int32        // of each arc, behind its last point
-	straightArcs map[chord]bool // arcs of which only the ends are left
+	points       []plane.Point  // a removed point is set to removedPoint until the next compact
+	zooms        []*uint8       // where to store each point's zoom level
+	ends         []int32        // the end offset of each arc in points
+	straightArcs map[chord]bool // the arcs that have only their endpoints left
 
 	tree       *pointTree
-	areas      []float32             // of each point's triangle; 0 for the ends of arcs
-	prev, next []int32               // points
-	queue      plane.Queue[struct{}] // of points, whose numbers are the Order, by size
+	areas      []float32             // the area of each point's triangle; 0 for endpoints
+	prev, next []int32               // each point's remaining neighbors in its arc
+	queue      plane.Queue[struct{}] // Priority is the area, and Order is the point's index
 }
 
-type chord [2]plane.Point // the lesser one first
+type chord [2]plane.Point // the smaller point first
 
 func chordOf(a, b plane.Point) chord {
 	if b.Less(a) {
@@ -77,7 +80,7 @@ func chordOf(a, b plane.Point) chord {
 	return chord{a, b}
 }
 
-// removedPoint stands for a point that is no longer shown. It lies outside the plane, so in no triangle.
+// removedPoint marks a point that was removed. It is outside the plane, so no triangle contains it.
 var removedPoint = plane.Point{X: math.MinInt32, Y: math.MinInt32}
 
 func newSimplifier(arcs []plane.Arc) (*simplifier, [][]uint8) {
@@ -103,7 +106,8 @@ func newSimplifier(arcs []plane.Arc) (*simplifier, [][]uint8) {
 	return o, zooms
 }
 
-// simplify takes away what does not show with pixels of this width in units: triangles of less than half a pixel.
+// simplify removes the points whose triangles cover less than half a pixel. pixel is a pixel's
+// width in grid units.
 func (o *simplifier) simplify(pixel float64) {
 	o.tree = newPointTree(o.points)
 	limit := float32(pixel * pixel / 2)
@@ -116,6 +120,8 @@ func (o *simplifier) simplify(pixel float64) {
 	}
 }
 
+// simplifyArc removes points between first and last, the smallest triangle first, until all
+// remaining triangles reach limit or are blocked by other points.
 func (o *simplifier) simplifyArc(first, last int32, limit float32) {
 	minPoints := int32(2)
 	if o.points[first] == o.points[last] {
@@ -129,11 +135,13 @@ func (o *simplifier) simplifyArc(first, last int32, limit float32) {
 	for remaining := last - first + 1; remaining > minPoints && len(o.queue) > 0; {
 		smallest := o.queue.Pop()
 		i := int32(smallest.Order)
+		// Skip stale queue entries.
 		if o.points[i] == removedPoint || o.areas[i] != float32(smallest.Priority) {
 			continue
 		}
 		prev, next := o.prev[i], o.next[i]
 		a, b, c := o.points[prev], o.points[i], o.points[next]
+		// Two arcs between the same endpoints must not both become straight.
 		if remaining == 3 && o.straightArcs[chordOf(a, c)] || o.tree.hasPointIn(newTriangle(a, b, c)) {
 			continue
 		}
@@ -152,7 +160,7 @@ func (o *simplifier) simplifyArc(first, last int32, limit float32) {
 	}
 }
 
-// updateArea queues a point if its triangle is below the limit.
+// updateArea computes the area of point i's triangle, and queues the point if it is below limit.
 func (o *simplifier) updateArea(i int32, limit float32) {
 	area := mercatorArea(o.points[o.prev[i]], o.points[i], o.points[o.next[i]])
 	o.areas[i] = area
@@ -161,15 +169,17 @@ func (o *simplifier) updateArea(i int32, limit float32) {
 	}
 }
 
-// mercatorArea returns the area of a triangle on Mercator's plane, where it is larger the farther it is from the equator.
+// mercatorArea returns a triangle's area in the Mercator projection, which enlarges it toward the
+// poles.
 func mercatorArea(a, b, c plane.Point) float32 {
 	abx, aby := float64(b.X)-float64(a.X), float64(b.Y)-float64(a.Y)
 	acx, acy := float64(c.X)-float64(a.X), float64(c.Y)-float64(a.Y)
-	doubled := math.Abs(float64(abx*acy) - float64(aby*acx)) // rounded between, so that it is the same on every machine
+	// The conversions prevent a fused multiply-add, so every CPU gets the same result.
+	doubled := math.Abs(float64(abx*acy) - float64(aby*acx))
 	return float32(doubled / 2 / math.Cos(float64(b.Y)*(math.Pi/180/plane.Unit)))
 }
 
-// compact notes the zoom of the points that went, and closes the gaps.
+// compact assigns zoom to the removed points, and deletes them from the slices.
 func (o *simplifier) compact(zoom uint8) {
 	start, kept := int32(0), 0
 	for arc, end := range o.ends {

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// arcsAtZoom returns the points of arcs at a zoom.
+// arcsAtZoom returns the arcs with only the points that are shown at a zoom level.
 func arcsAtZoom(arcs []plane.Arc, zooms [][]uint8, zoom int) []plane.Arc {
 	var simplified []plane.Arc
 	for i, a := range arcs {
@@ -31,7 +31,7 @@ func arcsAtZoom(arcs []plane.Arc, zooms [][]uint8, zoom int) []plane.Arc {
 	return simplified
 }
 
-// checkTopology returns what is wrong with simplified arcs that had these faces.
+// checkTopology returns an error if simplified arcs intersect, or no longer form the given faces.
 func checkTopology(faces []face, arcs []plane.Arc) error {
 	if err := checkPlanar(arcs); err != nil {
 		return err
@@ -65,6 +65,7 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 				zooms[i][j] = 1
 			}
 		}
+		// As a control, removing all interior points must usually break the topology.
 		if checkTopology(faces, arcsAtZoom(arcs, zooms, 0)) != nil {
 			caught++
 		}
@@ -85,7 +86,8 @@ func TestZoomOf(t *testing.T) {
 	}
 }
 
-// At every zoom, nearly all of a border is within half a pixel of what is shown, and none of it two away; that takes few points.
+// TestSimplifiedBordersStayClose checks that at every zoom level nearly all points are within half
+// a pixel of the simplified border, all are within two pixels, and many points are removed.
 func TestSimplifiedBordersStayClose(t *testing.T) {
 	arcs, _ := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), max(2, testsize.Fewer(4)), 200)
 	zooms := outline.Zooms(arcs)
@@ -111,7 +113,7 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 	}
 }
 
-// distance returns how far a point is from a line, on Mercator's plane.
+// distance returns the distance from p to a polyline in the Mercator projection.
 func distance(p plane.Point, line []plane.Point) float64 {
 	lonScale := math.Cos(float64(p.Y) / plane.Unit * math.Pi / 180)
 	least := math.Inf(1)

@@ -10,7 +10,7 @@ import (
 
 type edge struct{ a, b plane.Point }
 
-// edgesConflict says whether two edges have more in common than one end of both.
+// edgesConflict reports whether two edges share anything other than one common endpoint.
 func edgesConflict(e, f edge) bool {
 	within := func(e edge, p plane.Point) bool {
 		return p != e.a && p != e.b && plane.Orient(e.a, e.b, p) == 0 && plane.Nowhere.Add(e.a, e.b).Has(p)
@@ -38,7 +38,7 @@ func checkPlanar(arcs []plane.Arc) error {
 	return nil
 }
 
-// randomArcs returns random arcs that meet only at their ends.
+// randomArcs returns random arcs that meet only at their endpoints.
 func randomArcs(r *rand.Rand) []plane.Arc {
 	scale, size := int32(1)<<(4+r.IntN(18)), 6+r.Int32N(12)
 	edges, degrees := []edge{}, map[plane.Point]int{}
@@ -46,7 +46,7 @@ func randomArcs(r *rand.Rand) []plane.Arc {
 	for range 1500 {
 		e := edge{a: point()}
 		e.b = plane.Point{X: e.a.X + (r.Int32N(7)-3)*scale, Y: e.a.Y + (r.Int32N(7)-3)*scale}
-		maxDegree := 2 // edges at a point, mostly
+		maxDegree := 2
 		if r.IntN(10) == 0 {
 			maxDegree = 4
 		}
@@ -60,7 +60,8 @@ func randomArcs(r *rand.Rand) []plane.Arc {
 	return joinEdges(edges, degrees)
 }
 
-// joinEdges makes arcs of edges: between points where not exactly two of them meet, then closed ones of what is left.
+// joinEdges joins edges into arcs between points whose degree is not 2. The remaining edges become
+// closed arcs.
 func joinEdges(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
 	removeEdgeAt := func(from plane.Point) (plane.Point, bool) {
 		i := slices.IndexFunc(edges, func(e edge) bool { return e.a == from || e.b == from })
@@ -99,11 +100,11 @@ func joinEdges(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
 	return arcs
 }
 
-// face is what a walk along arcs with its face to the left passes.
+// A face describes one boundary cycle, which has the face on its left.
 type face struct {
-	Arcs    []int // ^i: arc i backwards
-	Outside bool  // the walk is around everything there, or along lines that surround nothing
-	Within  []int // arcs inside it
+	Arcs    []int // ^i means arc i in reverse
+	Outside bool  // the cycle is an outer boundary, or encloses no area
+	Within  []int // the arcs inside the cycle
 }
 
 // facesOf returns all faces of an arrangement.
@@ -134,7 +135,7 @@ func facesOf(arcs []plane.Arc) (faces []face) {
 	return faces
 }
 
-// directedPoints returns the points of an arc, or of ^i backwards.
+// directedPoints returns the points of arc i, or of arc ^i in reverse if i is negative.
 func directedPoints(arcs []plane.Arc, i int) []plane.Point {
 	if i >= 0 {
 		return arcs[i].Points
@@ -144,7 +145,7 @@ func directedPoints(arcs []plane.Arc, i int) []plane.Point {
 	return points
 }
 
-// nextArc returns the arc that goes on leftmost at the end of another one: the next one clockwise after the way back.
+// nextArc returns the arc that makes the sharpest left turn at the end of arc i.
 func nextArc(arcs []plane.Arc, i int) int {
 	points := directedPoints(arcs, i)
 	node, back := points[len(points)-1], points[len(points)-2]
@@ -160,9 +161,10 @@ func nextArc(arcs []plane.Arc, i int) int {
 	return best
 }
 
-// comesFirstClockwise says whether, turning clockwise around a point from a start, p comes before q.
+// comesFirstClockwise reports whether a ray from center that rotates clockwise from start reaches p
+// before q.
 func comesFirstClockwise(center, start, p, q plane.Point) bool {
-	left := func(p plane.Point) bool { // on the half that comes second
+	left := func(p plane.Point) bool { // the ray reaches the left half last
 		o := plane.Orient(center, start, p)
 		return o > 0
 	}
@@ -180,7 +182,7 @@ func doubledArea(ring []plane.Point) (sum int64) {
 	return sum
 }
 
-// ringContains says whether a ring surrounds a point an odd number of times.
+// ringContains reports whether p is inside a ring, by the even-odd rule.
 func ringContains(ring []plane.Point, p plane.Point) (inside bool) {
 	for i, a := range ring {
 		b := ring[(i+1)%len(ring)]

@@ -7,12 +7,13 @@ import (
 	"dongne/geo/plane"
 )
 
-const fanout = 8 // points or boxes in a box
+const fanout = 8 // the number of points or boxes in a box
 
-// pointTree finds points. The first level has the boxes of the first eight points, of the next eight, and so on; each other level those of
-// eight boxes below. Points that follow each other should be near each other.
+// A pointTree is a packed R-tree of points. Each box of the first level encloses fanout consecutive
+// points, and each other box encloses fanout boxes of the level below. It is efficient if
+// consecutive points are close together.
 type pointTree struct {
-	points []plane.Point // those that are taken away later are still in the boxes
+	points []plane.Point // removing a point does not shrink the boxes
 	levels [][]plane.Box
 }
 
@@ -29,7 +30,8 @@ func newPointTree(points []plane.Point) *pointTree {
 	return t
 }
 
-// hasPointIn says whether any point but its corners is in or on a triangle.
+// hasPointIn reports whether any point other than the triangle's corners is inside it or on its
+// border.
 func (t *pointTree) hasPointIn(triangle *triangle) bool {
 	top := len(t.levels) - 1
 	return t.subtreeHasPointIn(triangle, top, 0, len(t.levels[top]))
@@ -48,7 +50,7 @@ func (t *pointTree) subtreeHasPointIn(triangle *triangle, level, from, to int) b
 	return false
 }
 
-// triangle has its corners counter-clockwise.
+// A triangle has its corners in counterclockwise order.
 type triangle struct {
 	a, b, c plane.Point
 	box     plane.Box
@@ -61,7 +63,7 @@ func newTriangle(a, b, c plane.Point) *triangle {
 	return &triangle{a, b, c, plane.Nowhere.Add(a, b, c)}
 }
 
-// contains says whether a point other than the corners is in the triangle or on it.
+// contains reports whether p is inside the triangle or on its border, and is not a corner.
 func (t *triangle) contains(p plane.Point) bool {
 	return t.box.Has(p) && p != t.a && p != t.b && p != t.c &&
 		plane.Orient(t.a, t.b, p) >= 0 && plane.Orient(t.b, t.c, p) >= 0 && plane.Orient(t.c, t.a, p) >= 0
