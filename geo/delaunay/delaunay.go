@@ -86,7 +86,8 @@ func (t *Triangulation) Neighbors(p int32) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for e := t.Out[p]; e != None && yield(t.From[Next(e)]); {
 			last := previous(e)
-			if e = t.Twin[last]; e == None {
+			e = t.Twin[last]
+			if e == None { // the hull ends the fan of triangles
 				yield(t.From[last])
 			}
 			if e == t.Out[p] {

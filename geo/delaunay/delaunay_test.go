@@ -49,7 +49,7 @@ func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool)
 	for e := range int32(len(t.From)) {
 		a, b, c := t.Points[t.From[e]], t.Points[t.From[Next(e)]], t.Points[t.From[previous(e)]]
 		if plane.Orient(a, b, c) <= 0 {
-			return fmt.Sprintf("triangle %d is %v %v %v", e/3, a, b, c)
+			return fmt.Sprintf("triangle %d is not counterclockwise: %v %v %v", e/3, a, b, c)
 		}
 		f := t.Twin[e]
 		if f == None {
@@ -59,10 +59,10 @@ func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool)
 			continue
 		}
 		if t.Twin[f] != e || t.From[f] != t.From[Next(e)] || t.From[Next(f)] != t.From[e] {
-			return fmt.Sprintf("half-edge %d has the twin %d", e, f)
+			return fmt.Sprintf("half-edge %d has the inconsistent twin %d", e, f)
 		}
 		if inCircle(a, b, c, t.Points[t.From[previous(f)]]) {
-			return fmt.Sprintf("the circle of triangle %d has point %d", e/3, t.From[previous(f)])
+			return fmt.Sprintf("the circumcircle of triangle %d contains point %d", e/3, t.From[previous(f)])
 		}
 	}
 	distinct, used := slices.Clone(t.Points), 0
@@ -70,7 +70,8 @@ func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool)
 	distinct = slices.Compact(distinct)
 	for p, e := range t.Out {
 		if e != None {
-			if used++; t.From[e] != int32(p) {
+			used++
+			if t.From[e] != int32(p) {
 				return fmt.Sprintf("half-edge %d does not begin at point %d", e, p)
 			}
 		}
@@ -86,7 +87,7 @@ func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool)
 	case triangles > 0 && (used != len(distinct) || triangles != 2*len(distinct)-2-hull):
 		return fmt.Sprintf("%d triangles, %d edges on the hull and %d of %d points used", triangles, hull, used, len(distinct))
 	case triangles == 0 && !areCollinear(distinct):
-		return "no triangle"
+		return "no triangles, although the points are not collinear"
 	}
 	return ""
 }
@@ -109,10 +110,10 @@ func TestCirclesAreEmpty(t *testing.T) {
 	}
 	points := randomPoints(rand.New(rand.NewPCG(1, 1)), 20_000, 5_000_000, 200)
 	if problem := findViolation(New(points), inCircle); problem != "" {
-		t.Error(problem)
+		t.Errorf("New with 20,000 points in a thin box: %s", problem)
 	}
 	if findViolation(New(points), func(a, b, c, p plane.Point) bool { return !exactInCircle(a, b, c, p) }) == "" {
-		t.Error("a wrong triangulation passes")
+		t.Error("findViolation with an inverted predicate found nothing, want a violation")
 	}
 }
 
@@ -150,7 +151,7 @@ func TestCellsFillTheBox(t *testing.T) {
 				area += cross(cell[0], cell[i], cell[(i+1)%len(cell)])
 				for _, q := range points {
 					if toOwn, toOther := math.Sqrt(float64(squaredDistance(corner, points[p]))), math.Sqrt(float64(squaredDistance(corner, q))); toOwn > toOther+2 {
-						t.Fatalf("seed %d: %v is in the cell of %v, and nearer to %v", seed, corner, points[p], q)
+						t.Fatalf("seed %d: %v is a corner of the cell of %v, but is closer to %v", seed, corner, points[p], q)
 					}
 				}
 			}

@@ -34,8 +34,10 @@ func inCircle(a, b, c, p plane.Point) bool {
 	ta, tb, tc := cross(p, b, c), cross(p, c, a), cross(p, a, b)
 	pa, pb, pc := float64(sa)*float64(ta), float64(sb)*float64(tb), float64(sc)*float64(tc)
 	const relativeError = 1e-15 // at most five roundings of 1.1e-16 each
-	if sum, doubt := pa+pb+pc, relativeError*(math.Abs(pa)+math.Abs(pb)+math.Abs(pc)); sum > doubt || sum < -doubt {
-		return sum > 0
+	estimate := pa + pb + pc
+	errorBound := relativeError * (math.Abs(pa) + math.Abs(pb) + math.Abs(pc))
+	if estimate > errorBound || estimate < -errorBound {
+		return estimate > 0
 	}
 	var sum int192
 	sum.addProduct(sa, ta)

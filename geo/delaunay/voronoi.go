@@ -17,7 +17,9 @@ func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 	east, north := float64(box.Max.X)-float64(site.X), float64(box.Max.Y)-float64(site.Y)
 	cell, scratch := []corner{{west, south}, {east, south}, {east, north}, {west, north}}, []corner(nil)
 	for q := range t.Neighbors(p) {
-		cell, scratch = clipToBisector(scratch[:0], cell, float64(t.Points[q].X)-float64(site.X), float64(t.Points[q].Y)-float64(site.Y)), cell
+		dx := float64(t.Points[q].X) - float64(site.X)
+		dy := float64(t.Points[q].Y) - float64(site.Y)
+		cell, scratch = clipToBisector(scratch[:0], cell, dx, dy), cell
 	}
 	var rounded []plane.Point
 	for _, c := range cell {

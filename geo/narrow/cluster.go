@@ -52,8 +52,11 @@ func clusterPoints(t *delaunay.Triangulation, weights []float64, minWeight float
 			continue
 		}
 		sum := a.weight + b.weight
-		a.x, a.y, a.weight = (a.x*a.weight+b.x*b.weight)/sum, (a.y*a.weight+b.y*b.weight)/sum, sum
-		a.merges, b.mergedInto = a.merges+b.merges+1, next.a
+		a.x = (a.x*a.weight + b.x*b.weight) / sum
+		a.y = (a.y*a.weight + b.y*b.weight) / sum
+		a.weight = sum
+		a.merges += b.merges + 1
+		b.mergedInto = next.a
 		for n := range b.adjacent {
 			delete(nodes[n].adjacent, next.b)
 			if n != next.a {

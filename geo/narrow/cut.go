@@ -108,7 +108,8 @@ func smooth(line []plane.Point) {
 func (t *buildingClusters) traceLine(first int32, line []plane.Point) []plane.Point {
 	for e := first; ; {
 		t.markCrossed(e)
-		if line = append(line, t.midpoint(e)); t.isJunction(e) {
+		line = append(line, t.midpoint(e))
+		if t.isJunction(e) {
 			return append(line, t.centroid(e))
 		}
 		out := delaunay.Next(e)
@@ -116,7 +117,8 @@ func (t *buildingClusters) traceLine(first int32, line []plane.Point) []plane.Po
 			out = delaunay.Next(out)
 		}
 		t.markCrossed(out)
-		if e = t.Twin[out]; e == delaunay.None {
+		e = t.Twin[out]
+		if e == delaunay.None {
 			return append(line, t.midpoint(out), t.exitPoint(out))
 		}
 		if e == first {
@@ -126,7 +128,8 @@ func (t *buildingClusters) traceLine(first int32, line []plane.Point) []plane.Po
 }
 
 func (t *buildingClusters) markCrossed(e int32) {
-	if t.crossed[e] = true; t.Twin[e] != delaunay.None {
+	t.crossed[e] = true
+	if t.Twin[e] != delaunay.None {
 		t.crossed[t.Twin[e]] = true
 	}
 }
@@ -157,11 +160,16 @@ func (t *buildingClusters) centroid(e int32) plane.Point {
 // away from the buildings.
 func (t *buildingClusters) exitPoint(e int32) plane.Point {
 	a, b, m := t.corner(e), t.corner(delaunay.Next(e)), t.midpoint(e)
-	dx, dy, steps := float64(b.Y)-float64(a.Y), float64(a.X)-float64(b.X), math.Inf(1)
-	for _, side := range [][2]float64{{float64(t.box.Max.X) - float64(m.X), dx}, {float64(t.box.Min.X) - float64(m.X), dx},
-		{float64(t.box.Max.Y) - float64(m.Y), dy}, {float64(t.box.Min.Y) - float64(m.Y), dy}} {
-		if s := side[0] / side[1]; side[0]*side[1] > 0 {
-			steps = min(steps, s)
+	dx, dy := float64(b.Y)-float64(a.Y), float64(a.X)-float64(b.X) // the outward normal
+	steps := math.Inf(1)
+	for _, side := range []struct{ distance, step float64 }{
+		{float64(t.box.Max.X) - float64(m.X), dx},
+		{float64(t.box.Min.X) - float64(m.X), dx},
+		{float64(t.box.Max.Y) - float64(m.Y), dy},
+		{float64(t.box.Min.Y) - float64(m.Y), dy},
+	} {
+		if side.distance*side.step > 0 { // the side is ahead
+			steps = min(steps, side.distance/side.step)
 		}
 	}
 	if math.IsInf(steps, 1) {

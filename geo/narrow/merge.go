@@ -70,7 +70,9 @@ func (l *pieceMap) byPopulation() (pieces []int32) {
 func (l *pieceMap) merge(i, into int32) {
 	p, q := &l.pieces[i], &l.pieces[into]
 	between := q.links[i]
-	q.people, q.area, q.perimeter = q.people+p.people, q.area+p.area, q.perimeter+p.perimeter-2*(between.open+between.closed)
+	q.people += p.people
+	q.area += p.area
+	q.perimeter = q.perimeter + p.perimeter - 2*(between.open+between.closed)
 	for j, b := range p.links {
 		delete(l.pieces[j].links, i)
 		if j != into {
@@ -102,7 +104,8 @@ func (l *pieceMap) coverage(c *region.Coverage) (*region.Coverage, error) {
 			if len(piecesOf[r]) > 1 {
 				block.Name += " " + strconv.Itoa(n+1)
 			}
-			layer.Regions, roots[block.ID] = append(layer.Regions, block), root
+			layer.Regions = append(layer.Regions, block)
+			roots[block.ID] = root
 		}
 	}
 	slices.SortFunc(layer.Regions, func(a, b region.Region) int { return cmp.Compare(a.ID, b.ID) })

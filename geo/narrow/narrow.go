@@ -77,12 +77,14 @@ func minPopulations(c *region.Coverage, buildings []source.Building, o Options) 
 		}
 	}
 	for _, people := range populations {
-		if sum += people; people > 0 {
+		sum += people
+		if people > 0 {
 			populated++
 		}
 	}
 	for i, people := range populations {
-		if populations[i] = o.People; o.People <= 0 {
+		populations[i] = o.People
+		if o.People <= 0 {
 			populations[i] = max(people/regionDivisor, sum/max(populated, 1)/meanDivisor)
 		}
 	}

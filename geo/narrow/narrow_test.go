@@ -95,7 +95,7 @@ func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 			continue
 		}
 		if !slices.Equal(a.Faces[face].Areas, []int32{block}) {
-			return fmt.Sprintf("the building at %v lies in %d, not in %v", b.Point, block, a.Faces[face].Areas)
+			return fmt.Sprintf("the building at %v is in block %d, but its face is in %v", b.Point, block, a.Faces[face].Areas)
 		}
 		if reached[block] == nil {
 			reached[block] = make([]bool, len(a.Faces))
@@ -107,7 +107,7 @@ func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 			}
 		}
 		if !reached[block][face] {
-			return fmt.Sprintf("no way to the building at %v in %s", b.Point, divided.Layers()[0].Regions[block].ID)
+			return fmt.Sprintf("the building at %v in block %s is unreachable", b.Point, divided.Layers()[0].Regions[block].ID)
 		}
 	}
 	return ""
@@ -157,7 +157,7 @@ func TestBlocksAreWalkable(t *testing.T) {
 		}
 	}
 	if caught < testsize.Fewer(50) {
-		t.Errorf("only %d towns without their barriers are found to be wrong", caught)
+		t.Errorf("the control failed for only %d towns, want at least a third of them", caught)
 	}
 }
 
@@ -173,7 +173,7 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 		for range 300 {
 			p := plane.Point{X: r.Int32N(side+200) - 100, Y: r.Int32N(side+200) - 100}
 			if got, want := divided.Above(1, divided.Locate(p)), sample.Locate(p); got != want && sample.ToBorder(p) > 0.03 {
-				t.Errorf("seed %d: %v is in a neighbourhood of region %d, want %d", seed, p, got, want)
+				t.Errorf("seed %d: %v is in a block of region %d, want %d", seed, p, got, want)
 			}
 		}
 		areas := make([]float64, len(sample.Layers()[0].Regions))
@@ -182,7 +182,7 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 		}
 		for i, area := range areas {
 			if want := sample.Facts(0, int32(i)).Area; math.Abs(area-want) > 1e-3*want+1 {
-				t.Errorf("seed %d: the neighbourhoods of region %d have %f m², want %f", seed, i, area, want)
+				t.Errorf("seed %d: the blocks of region %d have %f m², want %f", seed, i, area, want)
 			}
 		}
 	}
@@ -199,7 +199,7 @@ func TestDivideIsDeterministic(t *testing.T) {
 			return dataset.Encode(&dataset.Dataset{Coverage: divided, Pictures: pictures})
 		}
 		if first := encode(); !bytes.Equal(first, encode()) {
-			t.Errorf("seed %d: two runs differ", seed)
+			t.Errorf("seed %d: two calls of Divide returned different datasets", seed)
 		}
 	}
 }
@@ -216,7 +216,7 @@ func TestPicturesEscapeRegionNames(t *testing.T) {
 				break
 			}
 			if start, ok := token.(xml.StartElement); err != nil || ok && start.Name.Local == "script" {
-				t.Fatalf("%s: %v %v", p.Name, start, err)
+				t.Fatalf("picture %s: got element %v and error %v, want valid XML without a script", p.Name, start, err)
 			}
 		}
 	}
@@ -225,11 +225,11 @@ func TestPicturesEscapeRegionNames(t *testing.T) {
 func TestDivideValidatesWeights(t *testing.T) {
 	sample := randomTown(t, rand.New(rand.NewPCG(1, 5)))
 	if _, _, err := Divide(sample.Coverage, []source.Barrier{{}}, nil, Options{}); err != nil {
-		t.Errorf("without buildings: %v", err)
+		t.Errorf("Divide without buildings = %v, want no error", err)
 	}
 	for _, weight := range []float64{-1, math.NaN(), math.Inf(1)} {
 		if _, _, err := Divide(sample.Coverage, nil, []source.Building{{Weight: weight}}, Options{}); err == nil {
-			t.Errorf("a weight of %v is taken", weight)
+			t.Errorf("Divide with the weight %v succeeded, want an error", weight)
 		}
 	}
 }

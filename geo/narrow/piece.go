@@ -53,7 +53,8 @@ func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 			continue
 		}
 		length := distanceMeters(l.Points[e.From], l.Points[e.To])
-		l.pieces[a].perimeter, l.pieces[b].perimeter = l.pieces[a].perimeter+length, l.pieces[b].perimeter+length
+		l.pieces[a].perimeter += length
+		l.pieces[b].perimeter += length
 		switch {
 		case l.pieces[a].region != l.pieces[b].region:
 		case w.barrier:

@@ -43,10 +43,13 @@ func newPlots(c *region.Coverage, barriers []source.Barrier, buildings []source.
 	for i, e := range a.Edges {
 		p.edgeKinds[i].bridge = none
 		for _, line := range e.Lines {
-			if i, b := &p.edgeKinds[i], int(line)-len(borders); b >= 0 && barriers[b].Bridge {
-				i.bridge = int32(b)
-			} else if b >= 0 {
-				i.barrier = true
+			barrier := int(line) - len(borders)
+			switch {
+			case barrier < 0: // a region's border
+			case barriers[barrier].Bridge:
+				p.edgeKinds[i].bridge = int32(barrier)
+			default:
+				p.edgeKinds[i].barrier = true
 			}
 		}
 	}
@@ -73,7 +76,8 @@ func (p *plots) cutBetweenClusters(minPeople []float64) (*pieceMap, error) {
 			continue
 		}
 		for _, line := range newBuildingClusters(buildings, boxes[plot], minPeople[p.regions[plot]]).dividingLines() {
-			lines, cutPlots = append(lines, plane.Line{Points: line, Area: plane.NoArea}), append(cutPlots, int32(plot))
+			lines = append(lines, plane.Line{Points: line, Area: plane.NoArea})
+			cutPlots = append(cutPlots, int32(plot))
 		}
 	}
 	a, err := plane.Arrange(lines)

@@ -100,7 +100,8 @@ func (s *stagePictures) visibleCoverage(a *plane.Arrangement, groupOf func(face 
 	var groups []int32
 	for i, box := range faceBoxes(a) {
 		group := groupOf(int32(i))
-		if labels[i] = none; group == none || !box.Meets(s.window) {
+		labels[i] = none
+		if group == none || !box.Meets(s.window) {
 			continue
 		}
 		if _, ok := number[group]; !ok {

@@ -146,7 +146,8 @@ func (o *simplifier) simplifyArc(first, last int32, limit float32) {
 			continue
 		}
 		o.points[i] = removedPoint
-		if remaining--; remaining == 2 {
+		remaining--
+		if remaining == 2 {
 			o.straightArcs[chordOf(a, c)] = true
 		}
 		if prev != first {

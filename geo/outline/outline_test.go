@@ -37,7 +37,7 @@ func checkTopology(faces []face, arcs []plane.Arc) error {
 		return err
 	}
 	if got := facesOf(arcs); !reflect.DeepEqual(faces, got) {
-		return errors.New("other faces: " + cmp.Diff(faces, got))
+		return errors.New("faces changed (-want +got):\n" + cmp.Diff(faces, got))
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 		for i := range zooms {
 			last := len(zooms[i]) - 1
 			if zooms[i][0] != 0 || zooms[i][last] != 0 {
-				t.Fatalf("seed %d: an end is not always shown", seed)
+				t.Fatalf("seed %d: an endpoint has a zoom level above 0", seed)
 			}
 			for j := 1; j < last; j++ {
 				if zooms[i][j] > 0 {
@@ -71,7 +71,7 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 		}
 	}
 	if removed < 10*cases || caught < cases/2 {
-		t.Errorf("%d points removed, and %d of %d tangles noticed that only ends were left", removed, caught, cases)
+		t.Errorf("removed %d points, and the control failed in %d of %d cases; want at least 10 points per case and half of the cases", removed, caught, cases)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 			for _, p := range arcs[i].Points {
 				offPixels := distance(p, a.Points) / pixel
 				if offPixels >= 2 {
-					t.Fatalf("zoom %d: %v is %.2f pixels away from what is shown", zoom, p, offPixels)
+					t.Fatalf("zoom %d: %v is %.2f pixels from the simplified border, want less than 2", zoom, p, offPixels)
 				}
 				if offPixels > 0.5 {
 					overHalfPixel++
@@ -109,7 +109,7 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 	}
 	total := len(arcs) * 200 * (region.ZoomMax + 1)
 	if points > total*2/3 || overHalfPixel > total/200 {
-		t.Errorf("of %d points %d are shown, and %d are more than half a pixel away", total, points, overHalfPixel)
+		t.Errorf("of %d points, %d are shown and %d are over half a pixel away; want at most 2/3 and 1/200", total, points, overHalfPixel)
 	}
 }
 
@@ -132,6 +132,6 @@ func TestClosedArcKeepsFourPoints(t *testing.T) {
 		t.Errorf("a small island has %d points at zoom 0, want 4", got)
 	}
 	if got := outline.Zooms(nil); len(got) != 0 {
-		t.Errorf("Zooms(nil) = %v", got)
+		t.Errorf("Zooms(nil) = %v, want no arcs", got)
 	}
 }
