@@ -12,21 +12,21 @@ import (
 
 // Coverage is regions and where they are. It does not change, and may be used by many goroutines.
 type Coverage struct {
-	layers []Layer
-	above  [][]int32 // of each layer behind the first: region of the finest layer → region
-	points []plane.Point
-	box    plane.Box // of all points
-	zooms  []uint8
-	arcs   []arc // and one more, where the points end
-	shapes [][]shape
-	cells  cells
-	tree   tree
+	layers    []Layer
+	ancestors [][]int32 // of each layer behind the first: region of the finest layer → region
+	points    []plane.Point
+	box       plane.Box // of all points
+	zooms     []uint8
+	arcs      []packedArc // and one more, where the points end
+	shapes    [][]shape
+	grid      lookupGrid
+	borders   borderTree
 }
 
-type arc struct {
+type packedArc struct {
 	first       uint32 // of its points
 	left, right int32
-	metres      float32
+	meters      float32
 }
 
 // shape is where a region is.
@@ -35,68 +35,68 @@ type shape struct {
 	facts    Facts
 }
 
-// pointsMax is of all arcs together.
-const pointsMax = 1 << 30
+// maxPoints is of all arcs together.
+const maxPoints = 1 << 30
 
 // New returns the coverage of arcs that do not cross. The layers are kept.
 func New(arcs []Arc, layers []Layer) (*Coverage, error) {
 	c := &Coverage{layers: layers}
-	if err := errors.Join(c.link(), c.take(arcs)); err != nil {
+	if err := errors.Join(c.computeAncestors(), c.packArcs(arcs)); err != nil {
 		return nil, err
 	}
 	var err error
-	if c.cells, err = newCells(c); err != nil {
+	if c.grid, err = buildGrid(c); err != nil {
 		return nil, err
 	}
-	moments := c.moments()
+	moments := c.arcMoments()
 	for layer := range layers {
-		shapes, err := c.trace(layer, moments)
+		shapes, err := c.traceShapes(layer, moments)
 		if err != nil {
 			return nil, err
 		}
 		for i := range shapes {
-			c.describe(layer, int32(i), &shapes[i], moments)
+			c.computeFacts(layer, int32(i), &shapes[i], moments)
 		}
 		c.shapes = append(c.shapes, shapes)
 	}
-	c.tree = newTree(c)
+	c.borders = newBorderTree(c)
 	return c, nil
 }
 
-// link finds out in which region of each layer every region of the finest one lies.
-func (c *Coverage) link() error {
+// computeAncestors finds out in which region of each layer every region of the finest one lies.
+func (c *Coverage) computeAncestors() error {
 	if len(c.layers) == 0 {
 		return errors.New("region: a coverage needs at least one layer")
 	}
 	for i, l := range c.layers {
-		up := 0 // regions of the next layer
+		parentCount := 0 // regions of the next layer
 		if i+1 < len(c.layers) {
-			up = len(c.layers[i+1].Regions)
+			parentCount = len(c.layers[i+1].Regions)
 		}
 		for j, r := range l.Regions {
 			switch {
 			case j > 0 && r.ID <= l.Regions[j-1].ID:
 				return fmt.Errorf("region: %s %q is out of order after %q", l.Name, r.ID, l.Regions[j-1].ID)
-			case r.Parent < None || int(r.Parent) >= up:
+			case r.Parent < None || int(r.Parent) >= parentCount:
 				return fmt.Errorf("region: %s %q has the invalid parent %d (of %d regions)",
-					l.Name, r.ID, r.Parent, up)
+					l.Name, r.ID, r.Parent, parentCount)
 			}
 		}
 	}
 	for i := range c.layers[1:] {
-		above := slices.Repeat([]int32{None}, len(c.layers[0].Regions))
-		for finest := range above {
+		ancestors := slices.Repeat([]int32{None}, len(c.layers[0].Regions))
+		for finest := range ancestors {
 			if r := c.Above(i, int32(finest)); r != None {
-				above[finest] = c.Region(i, r).Parent
+				ancestors[finest] = c.Region(i, r).Parent
 			}
 		}
-		c.above = append(c.above, above)
+		c.ancestors = append(c.ancestors, ancestors)
 	}
 	return nil
 }
 
-// take copies the arcs into few pieces of memory.
-func (c *Coverage) take(arcs []Arc) error {
+// packArcs copies the arcs into few pieces of memory.
+func (c *Coverage) packArcs(arcs []Arc) error {
 	total, regions := 0, int32(len(c.layers[0].Regions))
 	for i, a := range arcs {
 		if len(a.Points) < 2 || len(a.Points) != len(a.Zooms) {
@@ -108,15 +108,15 @@ func (c *Coverage) take(arcs []Arc) error {
 		}
 		total += len(a.Points)
 	}
-	if total > pointsMax {
-		return fmt.Errorf("region: the borders have %d points; the limit is %d", total, pointsMax)
+	if total > maxPoints {
+		return fmt.Errorf("region: the borders have %d points; the limit is %d", total, maxPoints)
 	}
-	c.points, c.zooms, c.arcs = make([]plane.Point, 0, total), make([]uint8, 0, total), make([]arc, 0, len(arcs)+1)
+	c.points, c.zooms, c.arcs = make([]plane.Point, 0, total), make([]uint8, 0, total), make([]packedArc, 0, len(arcs)+1)
 	for _, a := range arcs {
-		c.arcs = append(c.arcs, arc{uint32(len(c.points)), a.Left, a.Right, float32(length(a.Points))})
+		c.arcs = append(c.arcs, packedArc{uint32(len(c.points)), a.Left, a.Right, float32(lengthMeters(a.Points))})
 		c.points, c.zooms = append(c.points, a.Points...), append(c.zooms, a.Zooms...)
 	}
-	c.arcs = append(c.arcs, arc{first: uint32(total)})
+	c.arcs = append(c.arcs, packedArc{first: uint32(total)})
 	c.box = plane.Nowhere.Add(c.points...)
 	return nil
 }
@@ -140,7 +140,7 @@ func (c *Coverage) Above(layer int, finest int32) int32 {
 	if layer == 0 || finest == None {
 		return finest
 	}
-	return c.above[layer-1][finest]
+	return c.ancestors[layer-1][finest]
 }
 
 // Locate returns the region of the finest layer to which a point belongs, or None. A point on a border belongs to the region to its
@@ -149,7 +149,7 @@ func (c *Coverage) Locate(p plane.Point) int32 {
 	if p.X == plane.MaxX {
 		p.X = plane.MinX // the same meridian
 	}
-	return c.cells.find(c.points, plane.Point{X: p.X, Y: min(p.Y, plane.MaxY-1)}) // nothing is above the pole
+	return c.grid.locate(c.points, plane.Point{X: p.X, Y: min(p.Y, plane.MaxY-1)}) // nothing is above the pole
 }
 
 // Facts returns what can be said of a region's shape.
@@ -211,11 +211,11 @@ func (c *Coverage) Within(layer int, box plane.Box) iter.Seq[int32] {
 	}
 }
 
-func length(points []plane.Point) (metres float64) {
+func lengthMeters(points []plane.Point) (meters float64) {
 	for i, p := range points[1:] {
 		q := points[i]
 		dx, dy := float64(p.X)-float64(q.X), float64(p.Y)-float64(q.Y)
-		metres += math.Hypot(dx*plane.LonScale((float64(p.Y)+float64(q.Y))/2), dy) * plane.UnitMetres
+		meters += math.Hypot(dx*plane.LonScale((float64(p.Y)+float64(q.Y))/2), dy) * plane.UnitMetres
 	}
-	return metres
+	return meters
 }

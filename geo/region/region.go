@@ -67,15 +67,15 @@ type Facts struct {
 // Alike says whether a region of two editions has about the same shape: its area and its middle changed by less than a tenth of its size. When an office
 // draws a map anew, all borders move a little, and some by a house or a field.
 func (f *Facts) Alike(o *Facts) bool {
-	const share = 0.1
+	const tolerance = 0.1
 	lon, lat := f.Centroid.LonLat()
 	lon2, lat2 := o.Centroid.LonLat()
-	east := math.Abs(lon - lon2)
-	moved := math.Hypot(min(east, 360-east)*math.Cos(lat*math.Pi/180), lat-lat2) * metresPerDegree
-	return math.Abs(f.Area-o.Area) <= share*f.Area && moved <= share*math.Sqrt(f.Area)
+	lonDelta := math.Abs(lon - lon2)
+	moved := math.Hypot(min(lonDelta, 360-lonDelta)*math.Cos(lat*math.Pi/180), lat-lat2) * metersPerDegree
+	return math.Abs(f.Area-o.Area) <= tolerance*f.Area && moved <= tolerance*math.Sqrt(f.Area)
 }
 
-const metresPerDegree = 6371008.8 * math.Pi / 180 // on a ball of the Earth's mean radius
+const metersPerDegree = 6371008.8 * math.Pi / 180 // on a ball of the Earth's mean radius
 
 // Near is a region and how far it is.
 type Near struct {

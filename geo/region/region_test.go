@@ -14,8 +14,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// quilt is a field of crooked patches, each of which belongs to a region, or to none.
-type quilt struct {
+// patchGrid is a field of crooked patches, each of which belongs to a region, or to none.
+type patchGrid struct {
 	columns, rows int
 	owners        []int32 // of the patches
 	corners       []plane.Point
@@ -23,33 +23,33 @@ type quilt struct {
 	*region.Coverage
 }
 
-func (q *quilt) corner(x, y int) plane.Point { return q.corners[y*(q.columns+1)+x] }
+func (q *patchGrid) corner(x, y int) plane.Point { return q.corners[y*(q.columns+1)+x] }
 
-func (q *quilt) owner(x, y int) int32 {
+func (q *patchGrid) owner(x, y int) int32 {
 	if x < 0 || y < 0 || x >= q.columns || y >= q.rows {
 		return region.None
 	}
 	return q.owners[y*q.columns+x]
 }
 
-// newQuilt makes one up. Corners lie up to a quarter of a patch from where they would in a grid, so no two edges cross.
-func newQuilt(t *testing.T, luck *rand.Rand, columns, rows, regions int, width int32) *quilt {
+// newPatchGrid makes one up. Corners lie up to a quarter of a patch from where they would in a grid, so no two edges cross.
+func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, width int32) *patchGrid {
 	t.Helper()
-	q := &quilt{columns: columns, rows: rows}
+	q := &patchGrid{columns: columns, rows: rows}
 	for y := range rows + 1 {
 		for x := range columns + 1 {
-			off := func() int32 { return luck.Int32N(width/2+1) - width/4 }
-			q.corners = append(q.corners, plane.Point{X: int32(x-columns/2)*width + off(), Y: int32(y-rows/2)*width + off()})
+			jitter := func() int32 { return rng.Int32N(width/2+1) - width/4 }
+			q.corners = append(q.corners, plane.Point{X: int32(x-columns/2)*width + jitter(), Y: int32(y-rows/2)*width + jitter()})
 		}
 	}
 	for range columns * rows {
-		q.owners = append(q.owners, luck.Int32N(int32(regions)+1)-1)
+		q.owners = append(q.owners, rng.Int32N(int32(regions)+1)-1)
 	}
-	border := func(a, b plane.Point, left, right int32) {
+	addBorder := func(a, b plane.Point, left, right int32) {
 		if left == right {
 			return
 		}
-		if luck.IntN(2) == 0 {
+		if rng.IntN(2) == 0 {
 			a, b, left, right = b, a, right, left
 		}
 		q.arcs = append(q.arcs, region.Arc{Points: []plane.Point{a, b}, Zooms: []uint8{0, 0}, Left: left, Right: right})
@@ -57,15 +57,15 @@ func newQuilt(t *testing.T, luck *rand.Rand, columns, rows, regions int, width i
 	for y := range rows + 1 {
 		for x := range columns + 1 {
 			if x < columns {
-				border(q.corner(x, y), q.corner(x+1, y), q.owner(x, y), q.owner(x, y-1))
+				addBorder(q.corner(x, y), q.corner(x+1, y), q.owner(x, y), q.owner(x, y-1))
 			}
 			if y < rows {
-				border(q.corner(x, y), q.corner(x, y+1), q.owner(x-1, y), q.owner(x, y))
+				addBorder(q.corner(x, y), q.corner(x, y+1), q.owner(x-1, y), q.owner(x, y))
 			}
 		}
 	}
-	q.join(luck)
-	luck.Shuffle(len(q.arcs), func(i, j int) { q.arcs[i], q.arcs[j] = q.arcs[j], q.arcs[i] })
+	q.joinArcs(rng)
+	rng.Shuffle(len(q.arcs), func(i, j int) { q.arcs[i], q.arcs[j] = q.arcs[j], q.arcs[i] })
 	layers := []region.Layer{{Name: "patch"}, {Name: "half"}}
 	for i := range regions {
 		layers[0].Regions = append(layers[0].Regions, region.Region{ID: fmt.Sprintf("p%03d", i), Parent: int32(i % 3)})
@@ -83,43 +83,43 @@ func newQuilt(t *testing.T, luck *rand.Rand, columns, rows, regions int, width i
 	return q
 }
 
-// join makes longer arcs of those that go on from one to the next, and leaves some.
-func (q *quilt) join(luck *rand.Rand) {
-	at := map[plane.Point][]int{}
+// joinArcs makes longer arcs of those that go on from one to the next, and leaves some.
+func (q *patchGrid) joinArcs(rng *rand.Rand) {
+	arcsAt := map[plane.Point][]int{}
 	for i, a := range q.arcs {
-		at[a.Points[0]] = append(at[a.Points[0]], i)
-		at[a.Points[1]] = append(at[a.Points[1]], i)
+		arcsAt[a.Points[0]] = append(arcsAt[a.Points[0]], i)
+		arcsAt[a.Points[1]] = append(arcsAt[a.Points[1]], i)
 	}
-	gone := make([]bool, len(q.arcs))
+	merged := make([]bool, len(q.arcs))
 	for i := range q.arcs {
-		for a := &q.arcs[i]; !gone[i]; {
+		for a := &q.arcs[i]; !merged[i]; {
 			end := a.Points[len(a.Points)-1]
 			next := -1
-			for _, j := range at[end] {
+			for _, j := range arcsAt[end] {
 				b := q.arcs[j]
-				if j != i && !gone[j] && len(b.Points) == 2 && b.Points[0] == end && a.Left == b.Left && a.Right == b.Right && len(at[end]) == 2 {
+				if j != i && !merged[j] && len(b.Points) == 2 && b.Points[0] == end && a.Left == b.Left && a.Right == b.Right && len(arcsAt[end]) == 2 {
 					next = j
 				}
 			}
-			if next < 0 || luck.IntN(10) == 0 || end == a.Points[0] {
+			if next < 0 || rng.IntN(10) == 0 || end == a.Points[0] {
 				break
 			}
-			gone[next] = true
+			merged[next] = true
 			a.Points, a.Zooms = append(a.Points, q.arcs[next].Points[1]), append(a.Zooms, 0)
 		}
 	}
 	kept := q.arcs[:0]
 	for i, a := range q.arcs {
-		if !gone[i] {
+		if !merged[i] {
 			kept = append(kept, a)
 		}
 	}
 	q.arcs = kept
 }
 
-// locate finds the region of a point with fractions: that which an odd number of borders have between it and the far west, seen from a point a
+// locateExactly finds the region of a point with fractions: that which an odd number of borders have between it and the far west, seen from a point a
 // little to the right and a much smaller bit above. There must be only one.
-func (q *quilt) locate(t *testing.T, p plane.Point) int32 {
+func (q *patchGrid) locateExactly(t *testing.T, p plane.Point) int32 {
 	t.Helper()
 	odd := map[int32]bool{}
 	for _, a := range q.arcs {
@@ -140,8 +140,8 @@ func (q *quilt) locate(t *testing.T, p plane.Point) int32 {
 		}
 	}
 	found := int32(region.None)
-	for r, is := range odd {
-		if r != region.None && is {
+	for r, isOdd := range odd {
+		if r != region.None && isOdd {
 			if found != region.None {
 				t.Fatalf("%v belongs to regions %d and %d", p, r, found)
 			}
@@ -151,21 +151,21 @@ func (q *quilt) locate(t *testing.T, p plane.Point) int32 {
 	return found
 }
 
-// each runs a test on many quilts of all sizes.
-func each(t *testing.T, test func(t *testing.T, luck *rand.Rand, q *quilt)) {
+// forRandomGrids runs a test on many quilts of all sizes.
+func forRandomGrids(t *testing.T, test func(t *testing.T, rng *rand.Rand, q *patchGrid)) {
 	for _, seed := range testsize.Seeds(t, 5, 500) {
-		luck := rand.New(rand.NewPCG(seed, 0))
-		width := []int32{4, 8, 100, 1e4, 1e6, 5e7}[luck.IntN(6)]
-		q := newQuilt(t, luck, 1+luck.IntN(12), 1+luck.IntN(12), 1+luck.IntN(9), width)
-		if test(t, luck, q); t.Failed() {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		width := []int32{4, 8, 100, 1e4, 1e6, 5e7}[rng.IntN(6)]
+		q := newPatchGrid(t, rng, 1+rng.IntN(12), 1+rng.IntN(12), 1+rng.IntN(9), width)
+		if test(t, rng, q); t.Failed() {
 			t.Fatalf("DONGNE_SEED=%d", seed)
 		}
 	}
 }
 
-// TestLocate asks for all corners and middles of edges, what lies next to them, and places in between. DONGNE_SEEDS says how many times.
-func TestLocate(t *testing.T) {
-	each(t, func(t *testing.T, luck *rand.Rand, q *quilt) {
+// TestLocateMatchesRayCasting asks for all corners and middles of edges, what lies next to them, and places in between. DONGNE_SEEDS says how many times.
+func TestLocateMatchesRayCasting(t *testing.T) {
+	forRandomGrids(t, func(t *testing.T, rng *rand.Rand, q *patchGrid) {
 		var points []plane.Point
 		for _, a := range q.arcs {
 			for i, b := range a.Points[1:] {
@@ -174,33 +174,33 @@ func TestLocate(t *testing.T) {
 			}
 		}
 		for _, p := range points {
-			points = append(points, plane.Point{X: p.X + luck.Int32N(3) - 1, Y: p.Y + luck.Int32N(3) - 1})
+			points = append(points, plane.Point{X: p.X + rng.Int32N(3) - 1, Y: p.Y + rng.Int32N(3) - 1})
 		}
 		for _, c := range q.corners {
-			points = append(points, plane.Point{X: c.X/2 + luck.Int32N(9), Y: c.Y/3 + luck.Int32N(9)})
+			points = append(points, plane.Point{X: c.X/2 + rng.Int32N(9), Y: c.Y/3 + rng.Int32N(9)})
 		}
 		points = append(points, plane.Point{X: math.MinInt32, Y: 0}, plane.Point{X: math.MaxInt32, Y: math.MaxInt32})
-		luck.Shuffle(len(points), func(i, j int) { points[i], points[j] = points[j], points[i] })
+		rng.Shuffle(len(points), func(i, j int) { points[i], points[j] = points[j], points[i] })
 		for _, p := range points[:min(len(points), 500)] {
-			if got, want := q.Locate(p), q.locate(t, p); got != want {
+			if got, want := q.Locate(p), q.locateExactly(t, p); got != want {
 				t.Fatalf("Locate(%v) = %d, want %d", p, got, want)
 			}
 		}
 	})
 }
 
-// TestShapes: the polygons of a region have its patches, and no ring comes to a point twice.
-func TestShapes(t *testing.T) {
-	each(t, func(t *testing.T, _ *rand.Rand, q *quilt) {
+// TestPolygonsCoverTheirPatches: the polygons of a region have its patches, and no ring comes to a point twice.
+func TestPolygonsCoverTheirPatches(t *testing.T) {
+	forRandomGrids(t, func(t *testing.T, _ *rand.Rand, q *patchGrid) {
 		for layer, l := range q.Layers() {
 			for r := range int32(len(l.Regions)) {
 				size, want := 0.0, 0.0
 				for _, p := range q.Polygons(layer, r) {
 					for i, ring := range p {
 						points := q.AppendRing(nil, ring, region.ZoomMax)
-						one := doubled(points)
-						if size += one; one > 0 != (i == 0) {
-							t.Errorf("ring %d of a polygon has the area %v", i, one)
+						ringArea := doubledRingArea(points)
+						if size += ringArea; ringArea > 0 != (i == 0) {
+							t.Errorf("ring %d of a polygon has the area %v", i, ringArea)
 						}
 						slices.SortFunc(points, plane.Point.Compare)
 						if len(slices.Compact(slices.Clone(points))) != len(points)-1 {
@@ -210,10 +210,10 @@ func TestShapes(t *testing.T) {
 				}
 				for i, owner := range q.owners {
 					if x, y := i%q.columns, i/q.columns; owner != region.None && q.Above(layer, owner) == r {
-						want += doubled([]plane.Point{q.corner(x, y), q.corner(x+1, y), q.corner(x+1, y+1), q.corner(x, y+1), q.corner(x, y)})
+						want += doubledRingArea([]plane.Point{q.corner(x, y), q.corner(x+1, y), q.corner(x+1, y+1), q.corner(x, y+1), q.corner(x, y)})
 					}
 				}
-				if !about(size, want) {
+				if !nearlyEqual(size, want) {
 					t.Errorf("region %d of layer %d has the area %v, want %v", r, layer, size, want)
 				}
 				if f := q.Facts(layer, r); want > 0 && f.Area <= 0 {
@@ -224,51 +224,51 @@ func TestShapes(t *testing.T) {
 	})
 }
 
-func doubled(ring []plane.Point) (size float64) {
+func doubledRingArea(ring []plane.Point) (size float64) {
 	for i, b := range ring[1:] {
 		size += float64(int64(ring[i].X)*int64(b.Y) - int64(b.X)*int64(ring[i].Y))
 	}
 	return size
 }
 
-// TestNear compares distances with those to every border.
-func TestNear(t *testing.T) {
-	each(t, func(t *testing.T, luck *rand.Rand, q *quilt) {
+// TestNearMatchesBruteForce compares distances with those to every border.
+func TestNearMatchesBruteForce(t *testing.T) {
+	forRandomGrids(t, func(t *testing.T, rng *rand.Rand, q *patchGrid) {
 		for range 20 {
-			p := q.corners[luck.IntN(len(q.corners))]
-			if luck.IntN(4) > 0 {
-				p = plane.Point{X: p.X/2 + luck.Int32N(5), Y: p.Y/2 + luck.Int32N(5)}
+			p := q.corners[rng.IntN(len(q.corners))]
+			if rng.IntN(4) > 0 {
+				p = plane.Point{X: p.X/2 + rng.Int32N(5), Y: p.Y/2 + rng.Int32N(5)}
 			}
-			least := map[int32]float64{} // of each region
-			border, on := math.Inf(1), false
+			distances := map[int32]float64{} // of each region
+			border, onBorder := math.Inf(1), false
 			for _, a := range q.arcs {
 				for i, b := range a.Points[1:] {
 					a0 := a.Points[i]
-					on = on || plane.Orient(a0, b, p) == 0 && plane.Nowhere.Add(a0, b).Has(p)
-					d := metres(p, a0, b)
+					onBorder = onBorder || plane.Orient(a0, b, p) == 0 && plane.Nowhere.Add(a0, b).Has(p)
+					d := metersToEdge(p, a0, b)
 					border = min(border, d)
 					for _, r := range []int32{a.Left, a.Right} {
-						if known, ok := least[r]; r != region.None && (!ok || d < known) {
-							least[r] = d
+						if known, ok := distances[r]; r != region.None && (!ok || d < known) {
+							distances[r] = d
 						}
 					}
 				}
 			}
-			if got := q.ToBorder(p); got == 0 != on || !about(got, border) {
-				t.Fatalf("ToBorder(%v) = %v, want %v, on it: %v", p, got, border, on)
+			if got := q.ToBorder(p); got == 0 != onBorder || !nearlyEqual(got, border) {
+				t.Fatalf("ToBorder(%v) = %v, want %v, on it: %v", p, got, border, onBorder)
 			}
 			if r := q.Locate(p); r != region.None {
-				least[r] = 0
+				distances[r] = 0
 			}
 			reach := border * 3
 			got := q.Near(0, p, reach)
 			for i, n := range got {
-				if !about(n.Metres, least[n.Region]) || i > 0 && n.Metres < got[i-1].Metres {
-					t.Fatalf("Near(%v) has %+v, want %v", p, got, least)
+				if !nearlyEqual(n.Metres, distances[n.Region]) || i > 0 && n.Metres < got[i-1].Metres {
+					t.Fatalf("Near(%v) has %+v, want %v", p, got, distances)
 				}
-				delete(least, n.Region)
+				delete(distances, n.Region)
 			}
-			for r, d := range least {
+			for r, d := range distances {
 				if d < reach*0.999 {
 					t.Fatalf("Near(%v, %v) lacks region %d at %v", p, reach, r, d)
 				}
@@ -277,23 +277,23 @@ func TestNear(t *testing.T) {
 	})
 }
 
-// about allows for rounding.
-func about(a, b float64) bool { return a == b || math.Abs(a-b) <= 1e-6+1e-6*max(a, b) }
+// nearlyEqual allows for rounding.
+func nearlyEqual(a, b float64) bool { return a == b || math.Abs(a-b) <= 1e-6+1e-6*max(a, b) }
 
-// metres is the distance to an edge on the plane that touches the earth at p.
-func metres(p, a, b plane.Point) float64 {
+// metersToEdge is the distance to an edge on the plane that touches the earth at p.
+func metersToEdge(p, a, b plane.Point) float64 {
 	const unit = 6371008.8 * math.Pi / 180 / plane.Unit
-	narrow := math.Cos(float64(p.Y) / plane.Unit * math.Pi / 180)
-	ax, ay := (float64(a.X)-float64(p.X))*narrow, float64(a.Y)-float64(p.Y)
-	bx, by := (float64(b.X)-float64(p.X))*narrow, float64(b.Y)-float64(p.Y)
+	lonScale := math.Cos(float64(p.Y) / plane.Unit * math.Pi / 180)
+	ax, ay := (float64(a.X)-float64(p.X))*lonScale, float64(a.Y)-float64(p.Y)
+	bx, by := (float64(b.X)-float64(p.X))*lonScale, float64(b.Y)-float64(p.Y)
 	along := -(ax*(bx-ax) + ay*(by-ay)) / ((bx-ax)*(bx-ax) + (by-ay)*(by-ay))
 	along = max(0, min(1, along))
 	return math.Hypot(ax+along*(bx-ax), ay+along*(by-ay)) * unit
 }
 
-// TestNeighbors: who shares a border is a neighbour of the other, with the same length.
-func TestNeighbors(t *testing.T) {
-	each(t, func(t *testing.T, _ *rand.Rand, q *quilt) {
+// TestNeighborsAreSymmetric: who shares a border is a neighbour of the other, with the same length.
+func TestNeighborsAreSymmetric(t *testing.T) {
+	forRandomGrids(t, func(t *testing.T, _ *rand.Rand, q *patchGrid) {
 		for layer, l := range q.Layers() {
 			want := map[[2]int32]bool{}
 			for _, a := range q.arcs {
@@ -307,9 +307,9 @@ func TestNeighbors(t *testing.T) {
 					shared[[2]int32{r, n.Region}] = n.Metres
 				}
 			}
-			for pair, m := range shared {
-				if !want[pair] || !about(m, shared[[2]int32{pair[1], pair[0]}]) || m <= 0 {
-					t.Errorf("%v share %v m", pair, m)
+			for pair, length := range shared {
+				if !want[pair] || !nearlyEqual(length, shared[[2]int32{pair[1], pair[0]}]) || length <= 0 {
+					t.Errorf("%v share %v m", pair, length)
 				}
 			}
 			if len(shared) != len(want) {
@@ -319,7 +319,7 @@ func TestNeighbors(t *testing.T) {
 	})
 }
 
-func TestOpen(t *testing.T) {
+func TestUnclosedBorderIsRejected(t *testing.T) {
 	arcs := []region.Arc{
 		{Points: []plane.Point{{X: 0, Y: 0}, {X: 9, Y: 0}, {X: 9, Y: 9}}, Zooms: []uint8{0, 0, 0}, Left: 0, Right: region.None},
 		{Points: []plane.Point{{X: 9, Y: 9}, {X: 0, Y: 1}}, Zooms: []uint8{0, 0}, Left: 0, Right: region.None},
@@ -334,11 +334,11 @@ func TestOpen(t *testing.T) {
 
 // TestCentroidAcrossAntimeridian: the middle of islands on both sides is between them, not on the other side of the Earth.
 func TestCentroidAcrossAntimeridian(t *testing.T) {
-	square := func(west, east int32) region.Arc {
+	squareArc := func(west, east int32) region.Arc {
 		corners := []plane.Point{{X: west}, {X: east}, {X: east, Y: 1e7}, {X: west, Y: 1e7}, {X: west}}
 		return region.Arc{Points: corners, Zooms: make([]uint8, 5), Left: 0, Right: region.None}
 	}
-	c, err := region.New([]region.Arc{square(plane.MaxX-3e7, plane.MaxX), square(plane.MinX, plane.MinX+1e7)}, []region.Layer{{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}})
+	c, err := region.New([]region.Arc{squareArc(plane.MaxX-3e7, plane.MaxX), squareArc(plane.MinX, plane.MinX+1e7)}, []region.Layer{{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}})
 	testcheck.NoError(t, err)
 	if lon, lat := c.Facts(0, 0).Centroid.LonLat(); lon != 179 || lat != 0.5 {
 		t.Errorf("the middle is %v, %v; want 179, 0.5", lon, lat)

@@ -8,17 +8,17 @@ import (
 	"dongne/geo/plane"
 )
 
-// half is an arc as the border of the region to its left.
-type half struct {
-	region int32
-	from   plane.Point
-	arc    int32 // as in a Ring
-	done   bool
+// halfArc is an arc as the border of the region to its left.
+type halfArc struct {
+	region  int32
+	from    plane.Point
+	arc     int32 // as in a Ring
+	visited bool
 }
 
-// trace finds the shapes of a layer's regions.
-func (c *Coverage) trace(layer int, moments []moment) ([]shape, error) {
-	var halves []half
+// traceShapes finds the shapes of a layer's regions.
+func (c *Coverage) traceShapes(layer int, moments []moment) ([]shape, error) {
+	var halfArcs []halfArc
 	for i := range int32(c.Arcs()) {
 		left, right := c.sides(layer, i)
 		if left == right {
@@ -26,61 +26,61 @@ func (c *Coverage) trace(layer int, moments []moment) ([]shape, error) {
 		}
 		points := c.Arc(i).Points
 		if left != None {
-			halves = append(halves, half{left, points[0], i, false})
+			halfArcs = append(halfArcs, halfArc{left, points[0], i, false})
 		}
 		if right != None {
-			halves = append(halves, half{right, points[len(points)-1], ^i, false})
+			halfArcs = append(halfArcs, halfArc{right, points[len(points)-1], ^i, false})
 		}
 	}
-	slices.SortStableFunc(halves, func(a, b half) int { return cmp.Or(cmp.Compare(a.region, b.region), a.from.Compare(b.from)) })
+	slices.SortStableFunc(halfArcs, func(a, b halfArc) int { return cmp.Or(cmp.Compare(a.region, b.region), a.from.Compare(b.from)) })
 	shapes := make([]shape, len(c.layers[layer].Regions))
-	for len(halves) > 0 {
-		region, n := halves[0].region, 1
-		for n < len(halves) && halves[n].region == region {
+	for len(halfArcs) > 0 {
+		region, n := halfArcs[0].region, 1
+		for n < len(halfArcs) && halfArcs[n].region == region {
 			n++
 		}
-		rings, closed := c.rings(halves[:n])
+		rings, closed := c.traceRings(halfArcs[:n])
 		if !closed {
 			return nil, fmt.Errorf("region: the border of %s %q does not close",
 				c.layers[layer].Name, c.Region(layer, region).ID)
 		}
-		shapes[region].polygons = c.polygons(rings, moments)
-		halves = halves[n:]
+		shapes[region].polygons = c.assemblePolygons(rings, moments)
+		halfArcs = halfArcs[n:]
 	}
 	return shapes, nil
 }
 
-// rings follows the halves of one region, and cuts where they come to a point again.
-func (c *Coverage) rings(halves []half) (rings []Ring, closed bool) {
-	for i := range halves {
-		path := []*half(nil)
-		for h := &halves[i]; !h.done; {
-			h.done = true
+// traceRings follows the halves of one region, and cuts where they come to a point again.
+func (c *Coverage) traceRings(halfArcs []halfArc) (rings []Ring, closed bool) {
+	for i := range halfArcs {
+		path := []*halfArc(nil)
+		for h := &halfArcs[i]; !h.visited; {
+			h.visited = true
 			path = append(path, h)
-			var several bool
-			if h, several = c.next(halves, h); h == nil {
+			var atJunction bool
+			if h, atJunction = c.nextHalfArc(halfArcs, h); h == nil {
 				return nil, false
 			}
-			if again := len(path) - 1; several {
+			if again := len(path) - 1; atJunction {
 				for again >= 0 && path[again].from != h.from {
 					again--
 				}
 				if again >= 0 {
-					rings, path = append(rings, ring(path[again:])), path[:again]
+					rings, path = append(rings, ringOf(path[again:])), path[:again]
 				}
 			}
 		}
 		if len(path) > 0 {
-			if path[0].from != c.end(path[len(path)-1]) {
+			if path[0].from != c.lastPoint(path[len(path)-1]) {
 				return nil, false
 			}
-			rings = append(rings, ring(path))
+			rings = append(rings, ringOf(path))
 		}
 	}
 	return rings, true
 }
 
-func ring(path []*half) Ring {
+func ringOf(path []*halfArc) Ring {
 	r := make(Ring, len(path))
 	for i, h := range path {
 		r[i] = h.arc
@@ -88,25 +88,25 @@ func ring(path []*half) Ring {
 	return r
 }
 
-// next returns the half that goes on where h ends: the first one clockwise from h, so that the region lies between them. nil: none does.
-func (c *Coverage) next(halves []half, h *half) (next *half, several bool) {
-	at, before := c.end(h), c.second(&half{arc: ^h.arc})
-	i, there := slices.BinarySearchFunc(halves, at, func(h half, p plane.Point) int { return h.from.Compare(p) })
-	if !there {
+// nextHalfArc returns the half that goes on where h ends: the first one clockwise from h, so that the region lies between them. nil: none does.
+func (c *Coverage) nextHalfArc(halfArcs []halfArc, h *halfArc) (next *halfArc, atJunction bool) {
+	end, previous := c.lastPoint(h), c.secondPoint(&halfArc{arc: ^h.arc})
+	i, found := slices.BinarySearchFunc(halfArcs, end, func(h halfArc, p plane.Point) int { return h.from.Compare(p) })
+	if !found {
 		return nil, false
 	}
-	next = &halves[i]
-	for i++; i < len(halves) && halves[i].from == at; i++ {
-		several = true
-		if clockwise(at, before, c.second(&halves[i]), c.second(next)) {
-			next = &halves[i]
+	next = &halfArcs[i]
+	for i++; i < len(halfArcs) && halfArcs[i].from == end; i++ {
+		atJunction = true
+		if comesFirstClockwise(end, previous, c.secondPoint(&halfArcs[i]), c.secondPoint(next)) {
+			next = &halfArcs[i]
 		}
 	}
-	return next, several
+	return next, atJunction
 }
 
-// end returns the last point.
-func (c *Coverage) end(h *half) plane.Point {
+// lastPoint returns the last point.
+func (c *Coverage) lastPoint(h *halfArc) plane.Point {
 	if h.arc < 0 {
 		return c.Arc(^h.arc).Points[0]
 	}
@@ -114,8 +114,8 @@ func (c *Coverage) end(h *half) plane.Point {
 	return points[len(points)-1]
 }
 
-// second returns the point behind the first one.
-func (c *Coverage) second(h *half) plane.Point {
+// secondPoint returns the point behind the first one.
+func (c *Coverage) secondPoint(h *halfArc) plane.Point {
 	if h.arc < 0 {
 		points := c.Arc(^h.arc).Points
 		return points[len(points)-2]
@@ -123,48 +123,48 @@ func (c *Coverage) second(h *half) plane.Point {
 	return c.Arc(h.arc).Points[1]
 }
 
-// clockwise says whether, turning clockwise around a middle from a first direction, one comes to p before q.
-func clockwise(middle, first, p, q plane.Point) bool {
-	sideP, sideQ := plane.Orient(middle, first, p), plane.Orient(middle, first, q)
+// comesFirstClockwise says whether, turning clockwise around a middle from a first direction, one comes to p before q.
+func comesFirstClockwise(center, start, p, q plane.Point) bool {
+	sideP, sideQ := plane.Orient(center, start, p), plane.Orient(center, start, q)
 	if sideP != sideQ {
 		return sideP < sideQ // right, straight on, left
 	}
-	return plane.Orient(middle, p, q) < 0
+	return plane.Orient(center, p, q) < 0
 }
 
-// sized is a ring, how much it surrounds, and where.
-type sized struct {
+// measuredRing is a ring, how much it surrounds, and where.
+type measuredRing struct {
 	ring Ring
 	size float64 // negative: it is a hole
 	box  plane.Box
 }
 
-// polygons puts holes into the shells in which they are.
-func (c *Coverage) polygons(rings []Ring, moments []moment) (polygons []Polygon) {
-	all := make([]sized, len(rings))
+// assemblePolygons puts holes into the shells in which they are.
+func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []Polygon) {
+	measured := make([]measuredRing, len(rings))
 	for i, r := range rings {
-		sum := sumOf(moments, r)
-		all[i] = sized{r, sum.twice(), sum.corners}
+		sum := sumMoments(moments, r)
+		measured[i] = measuredRing{r, sum.doubledArea(), sum.box}
 	}
-	slices.SortStableFunc(all, func(a, b sized) int { return cmp.Compare(b.size, a.size) }) // the holes come last
-	for _, r := range all {
+	slices.SortStableFunc(measured, func(a, b measuredRing) int { return cmp.Compare(b.size, a.size) }) // the holes come last
+	for _, r := range measured {
 		if r.size > 0 {
 			polygons = append(polygons, Polygon{r.ring})
 			continue
 		}
-		in, hole := 0, c.Arc(max(r.ring[0], ^r.ring[0])).Points
-		for i := len(polygons) - 1; i > 0 && in == 0; i-- { // the smallest shell that has it, or the largest
-			if all[i].box.Has(hole[0]) && surrounds(c.AppendRing(nil, polygons[i][0], ZoomMax), hole[0], hole[1]) {
-				in = i
+		shell, hole := 0, c.Arc(max(r.ring[0], ^r.ring[0])).Points
+		for i := len(polygons) - 1; i > 0 && shell == 0; i-- { // the smallest shell that has it, or the largest
+			if measured[i].box.Has(hole[0]) && containsMidpoint(c.AppendRing(nil, polygons[i][0], ZoomMax), hole[0], hole[1]) {
+				shell = i
 			}
 		}
-		polygons[in] = append(polygons[in], r.ring)
+		polygons[shell] = append(polygons[shell], r.ring)
 	}
 	return polygons
 }
 
-// surrounds says whether the middle between two points lies in a ring that does not go through it.
-func surrounds(ring []plane.Point, p, q plane.Point) (in bool) {
+// containsMidpoint says whether the middle between two points lies in a ring that does not go through it.
+func containsMidpoint(ring []plane.Point, p, q plane.Point) (inside bool) {
 	x, y := int64(p.X)+int64(q.X), int64(p.Y)+int64(q.Y) // doubled
 	for i, b := range ring[1:] {
 		a := ring[i]
@@ -174,8 +174,8 @@ func surrounds(ring []plane.Point, p, q plane.Point) (in bool) {
 		}
 		side := plane.CompareProducts(x-2*int64(a.X), by-ay, -ay, 2*(int64(b.X)-int64(a.X)))
 		if side > 0 == (by > ay) {
-			in = !in
+			inside = !inside
 		}
 	}
-	return in
+	return inside
 }

@@ -13,10 +13,10 @@ func Trace(borders []plane.Arc, count int) ([][][]plane.Point, error) {
 		arcs[i] = Arc{Points: b.Points, Zooms: zooms, Left: b.Left, Right: b.Right}
 	}
 	c := &Coverage{layers: []Layer{{Regions: make([]Region, count)}}}
-	if err := c.take(arcs); err != nil {
+	if err := c.packArcs(arcs); err != nil {
 		return nil, err
 	}
-	shapes, err := c.trace(0, c.moments())
+	shapes, err := c.traceShapes(0, c.arcMoments())
 	if err != nil {
 		return nil, err
 	}

@@ -13,9 +13,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestCrowded: a file of a megabyte whose regions all meet in one point would need gigabytes.
-func TestCrowded(t *testing.T) {
-	star := func(rays int) error {
+// TestTooDenseBordersAreRejected: a file of a megabyte whose regions all meet in one point would need gigabytes.
+func TestTooDenseBordersAreRejected(t *testing.T) {
+	buildPie := func(rays int) error {
 		var arcs []region.Arc
 		layers := []region.Layer{{Name: "slice"}}
 		rim := func(i int) plane.Point {
@@ -31,26 +31,26 @@ func TestCrowded(t *testing.T) {
 		_, err := region.New(arcs, layers)
 		return err
 	}
-	if err := star(300); err != nil {
+	if err := buildPie(300); err != nil {
 		t.Error(err)
 	}
-	if err := star(3000); err == nil || !strings.Contains(err.Error(), "too many borders run close to each other, for example at 12") {
+	if err := buildPie(3000); err == nil || !strings.Contains(err.Error(), "too many borders run close to each other, for example at 12") {
 		t.Errorf("3,000 regions that meet in one point: %v", err)
 	}
 }
 
-// TestLakes: what it takes to find out in which of many islands each lake lies grows with their number, not with its square.
-func TestLakes(t *testing.T) {
+// TestHoleAssignmentIsNotQuadratic: what it takes to find out in which of many islands each lake lies grows with their number, not with its square.
+func TestHoleAssignmentIsNotQuadratic(t *testing.T) {
 	const islands = 1000
 	var arcs []region.Arc
-	square := func(x, width int32, left, right int32) {
+	addSquare := func(x, width int32, left, right int32) {
 		a, b := plane.Point{X: x, Y: -width}, plane.Point{X: x + 2*width, Y: width}
 		ring := []plane.Point{a, {X: b.X, Y: a.Y}, b, {X: a.X, Y: b.Y}, a}
 		arcs = append(arcs, region.Arc{Points: ring, Zooms: make([]uint8, len(ring)), Left: left, Right: right})
 	}
 	for i := range int32(islands) {
-		square(1000*i, 400, 0, region.None)
-		square(1000*i+200, 100, region.None, 0)
+		addSquare(1000*i, 400, 0, region.None)
+		addSquare(1000*i+200, 100, region.None, 0)
 	}
 	layers := []region.Layer{{Name: "land", Regions: []region.Region{{ID: "a", Parent: region.None}}}}
 	allocations := testing.AllocsPerRun(1, func() {

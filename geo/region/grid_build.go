@@ -1,0 +1,274 @@
+package region
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"dongne/geo/plane"
+)
+
+const (
+	maxTopLevelCells = 1 << 18 // of the first grid
+	maxWallsPerCell  = 16      // of a cell; one with more gets finer cells
+	minWallsPerList  = 1 << 14 // that rows have together: large pieces of memory fit what is in them
+	spanBufferSize   = 1 << 14
+
+	// Where many borders run close to each other for long, cells become many and full. Land as it is has one or two pieces of borders in cells for
+	// each point.
+	basePieceBudget     = 1 << 20
+	pieceBudgetPerPoint = 8 // more than that
+)
+
+// gridBuilder makes cells.
+type gridBuilder struct {
+	*Coverage
+	lookupGrid
+	pieceBudget  int // how many more pieces of borders may be in cells
+	err          error
+	pendingWalls []wall // those of the present row, and of the rows that have the same ones
+	spanBuffer   []span // memory for those that the cells of a row pass on; never grows
+}
+
+// block is a grid within the grid.
+type block struct {
+	x, y          uint32 // its corner
+	columns, rows uint32
+	shift         uint
+	first         uint32 // of its cells
+}
+
+// piece is a wall of a cell of a block.
+type piece struct {
+	cell uint32
+	wall
+}
+
+// span is heights at which a region lies.
+type span struct {
+	low, high uint32
+	region    int32
+}
+
+func buildGrid(c *Coverage) (lookupGrid, error) {
+	box := c.box
+	if len(c.points) == 0 {
+		return lookupGrid{cells: []uint32{0}, walls: make([][]wall, 1), columns: 1}, nil
+	}
+	m := &gridBuilder{Coverage: c, pieceBudget: basePieceBudget + pieceBudgetPerPoint*len(c.points), spanBuffer: make([]span, 0, spanBufferSize)}
+	m.min, m.width, m.height = box.Min, uint32(box.Max.X)-uint32(box.Min.X), uint32(box.Max.Y)-uint32(box.Min.Y)
+	for most := uint64(min(maxTopLevelCells, 4*len(c.points))); uint64(m.width>>m.shift+1)*uint64(m.height>>m.shift+1) > most; {
+		m.shift++
+	}
+	m.columns = m.width>>m.shift + 1
+	top := &block{columns: m.columns, rows: m.height>>m.shift + 1, shift: m.shift}
+	m.cells, m.walls = make([]uint32, top.columns*top.rows), make([][]wall, top.rows)
+	var pieces []piece
+	first := 0 // of the rows that have the same walls
+	for row, edges := range m.edgesByRow(top) {
+		pieces = pieces[:0]
+		low := uint32(row) << m.shift
+		for _, edge := range edges {
+			w := m.wallOf(edge, m.arcOf(edge))
+			from, to := max(w.low, low), min(w.low+w.count, low+1<<m.shift)
+			w.low, w.count = from, to-from
+			pieces = m.appendPieces(pieces, top, w)
+		}
+		m.spanBuffer = m.spanBuffer[:0]
+		m.fillRow(top, uint32(row), pieces, []span{{low, low + 1<<m.shift, None}})
+		if len(m.pendingWalls) >= minWallsPerList || row == len(m.walls)-1 {
+			for shared := slices.Clone(m.pendingWalls); first <= row; first++ {
+				m.walls[first] = shared
+			}
+			m.pendingWalls = m.pendingWalls[:0]
+		}
+	}
+	return m.lookupGrid, m.err
+}
+
+// arcOf returns the arc of an edge.
+func (m *gridBuilder) arcOf(edge uint32) *packedArc {
+	i, exact := slices.BinarySearchFunc(m.arcs, edge, func(a packedArc, edge uint32) int { return cmp.Compare(a.first, edge) })
+	if !exact {
+		i--
+	}
+	return &m.arcs[i]
+}
+
+// edgesByRow returns the edges that count in each row of a block, by their first points.
+func (m *gridBuilder) edgesByRow(b *block) [][]uint32 {
+	rows, counts := make([][]uint32, b.rows), make([]uint32, b.rows+1)
+	forEachEdgeInRow := func(f func(row, edge uint32)) {
+		for i := range m.Arcs() {
+			a := &m.arcs[i]
+			for e := a.first; e+1 < m.arcs[i+1].first; e++ {
+				if w := m.wallOf(e, a); w.count > 0 {
+					for row := w.low >> b.shift; row <= (w.low+w.count-1)>>b.shift; row++ {
+						f(row, e)
+					}
+				}
+			}
+		}
+	}
+	total := 0
+	forEachEdgeInRow(func(row, _ uint32) { counts[row]++; total++ })
+	storage := make([]uint32, total)
+	for row := range rows {
+		rows[row], storage = storage[:0:counts[row]], storage[counts[row]:]
+	}
+	forEachEdgeInRow(func(row, e uint32) { rows[row] = append(rows[row], e) })
+	return rows
+}
+
+// wallOf returns an edge of an arc at all of its heights.
+func (m *gridBuilder) wallOf(edge uint32, a *packedArc) wall {
+	from, to, east := m.points[edge], m.points[edge+1], a.right
+	if from.Y > to.Y {
+		from, to, east = to, from, a.left
+	}
+	return wall{uint32(from.Y) - uint32(m.min.Y), uint32(to.Y) - uint32(from.Y), edge, east}
+}
+
+// edgeVector returns an edge, the lower end first, from the grid's corner.
+func (m *gridBuilder) edgeVector(edge uint32) (x, y, dx, dy int64) {
+	a, b := m.endpointsByY(edge)
+	return int64(a.X) - int64(m.min.X), int64(a.Y) - int64(m.min.Y), int64(b.X) - int64(a.X), int64(b.Y) - int64(a.Y)
+}
+
+// appendPieces appends the pieces of a wall in the cells of a block that has all of it.
+func (m *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
+	x, y, dx, dy := m.edgeVector(w.edge)
+	for low, end := w.low, w.low+w.count; low < end; {
+		row := (low - b.y) >> b.shift
+		high := min(end, b.y+(row+1)<<b.shift)
+		for low < high {
+			// The wall counts for whoever is at least this far to the east.
+			firstX := x + ceilDiv((int64(low)-y)*dx, dy)
+			column := uint32(firstX-int64(b.x)) >> b.shift
+			next := int64(high) // the height at which it comes to another column
+			if west := int64(b.x + column<<b.shift); dx > 0 {
+				next = y - ceilDiv(-(west+1<<b.shift-1-x)*dy, dx) + 1
+			} else if dx < 0 {
+				next = y + ceilDiv((x-west+1)*dy, -dx)
+			}
+			until := uint32(min(next, int64(high)))
+			pieces = append(pieces, piece{row*b.columns + column, wall{low, until - low, w.edge, w.eastRegion}})
+			low = until
+		}
+	}
+	return pieces
+}
+
+// ceilDiv divides, and rounds up. b is positive.
+func ceilDiv(a, b int64) int64 {
+	if a > 0 {
+		return (a + b - 1) / b
+	}
+	return a / b
+}
+
+// fillRow makes the cells of a row from its pieces and from what lies west of it, and returns what lies at its eastern end.
+func (m *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span) (east []span) {
+	slices.SortFunc(pieces, func(p, q piece) int { return cmp.Compare(p.cell, q.cell) })
+	for cell := row * b.columns; cell < (row+1)*b.columns; cell++ {
+		n := 0
+		for n < len(pieces) && pieces[n].cell == cell {
+			n++
+		}
+		if n == 0 && len(spans) == 1 {
+			m.cells[b.first+cell] = uint32(spans[0].region+1) << 2 // cellRegion
+			continue
+		}
+		spans = m.fillCell(b, cell, pieces[:n], spans)
+		pieces = pieces[n:]
+	}
+	return spans
+}
+
+// fillSubgrid makes the cells of a block within a cell.
+func (m *gridBuilder) fillSubgrid(b *block, pieces []piece, west []span) (east []span) {
+	var subPieces []piece
+	for _, p := range pieces {
+		subPieces = m.appendPieces(subPieces, b, p.wall)
+	}
+	slices.SortFunc(subPieces, func(p, q piece) int { return cmp.Compare(p.cell, q.cell) })
+	for row := range b.rows {
+		n := 0
+		for n < len(subPieces) && subPieces[n].cell < (row+1)*b.columns {
+			n++
+		}
+		for _, s := range m.fillRow(b, row, subPieces[:n], clipSpans(west, b.y+row<<b.shift, b.y+(row+1)<<b.shift)) {
+			east = appendSpan(east, s)
+		}
+		subPieces = subPieces[n:]
+	}
+	return east
+}
+
+// clipSpans returns the parts of spans at some heights.
+func clipSpans(spans []span, low, high uint32) (part []span) {
+	for _, s := range spans {
+		if s.low < high && low < s.high {
+			part = append(part, span{max(s.low, low), min(s.high, high), s.region})
+		}
+	}
+	return part
+}
+
+func appendSpan(spans []span, s span) []span {
+	if last := len(spans) - 1; last >= 0 && spans[last].region == s.region {
+		spans[last].high = s.high
+		return spans
+	}
+	return append(spans, s)
+}
+
+func (m *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []span) (east []span) {
+	x, y := b.x+cell%b.columns<<b.shift, b.y+cell/b.columns<<b.shift
+	if m.pieceBudget -= len(pieces); m.pieceBudget < 0 {
+		if m.err == nil {
+			lon, lat := plane.Point{X: m.min.X + int32(x), Y: m.min.Y + int32(y)}.LonLat()
+			m.err = fmt.Errorf("region: too many borders run close to each other, for example at %.7f, %.7f", lon, lat)
+		}
+		return west
+	}
+	if len(pieces) > maxWallsPerCell && b.shift >= subgridBits {
+		subgrid := &block{x, y, 1 << subgridBits, 1 << subgridBits, b.shift - subgridBits, uint32(len(m.cells))}
+		m.cells = append(m.cells, make([]uint32, subgrid.columns*subgrid.rows)...)
+		m.cells[b.first+cell] = subgrid.first<<2 | cellSubgrid
+		return m.fillSubgrid(subgrid, pieces, west)
+	}
+	m.sortEastToWest(pieces)
+	first := len(m.pendingWalls)
+	m.cells[b.first+cell] = uint32(first)<<2 | cellWalls
+	for _, p := range pieces {
+		m.pendingWalls = append(m.pendingWalls, p.wall)
+	}
+	for _, s := range west {
+		m.pendingWalls = append(m.pendingWalls, wall{s.low, s.high - s.low, noEdge, s.region})
+	}
+	return m.spansAfterWalls(m.pendingWalls[first:], west[0].low, west[len(west)-1].high)
+}
+
+// spansAfterWalls returns what lies behind walls, the easternmost of which is first.
+func (m *gridBuilder) spansAfterWalls(walls []wall, low, high uint32) []span {
+	spans := m.spanBuffer[len(m.spanBuffer):]
+	for low < high {
+		until := high
+		for _, w := range walls {
+			if low-w.low < w.count {
+				until = min(until, w.low+w.count)
+				spans = appendSpan(spans, span{low, until, w.eastRegion})
+				break
+			}
+			if w.low > low {
+				until = min(until, w.low)
+			}
+		}
+		low = until
+	}
+	if cap(spans) == cap(m.spanBuffer)-len(m.spanBuffer) { // otherwise they needed new memory
+		m.spanBuffer = m.spanBuffer[:len(m.spanBuffer)+len(spans)]
+	}
+	return slices.Clip(spans)
+}
