@@ -8,19 +8,20 @@ import (
 	"dongne/geo/plane"
 )
 
-// borderTree finds the borders near a place. Its leaves are short runs of edges of one arc, sorted along a curve that keeps near what is near
-// (Z-order: Morton 1966); above them are boxes of eight each.
+// A borderTree is a packed R-tree that finds the borders near a point. Each leaf is a short run of
+// edges of one arc. The leaves are sorted in Z-order (Morton 1966), so that nearby leaves usually
+// share a parent.
 type borderTree struct {
 	leaves       []leaf
-	boxes        [][]plane.Box // of eight leaves each, then of eight of those, …, the last of all
-	regionLeaves []leaf        // those of each region of the finest layer, one region after the other
-	offsets      []uint32      // of own, of each region, and the end
+	boxes        [][]plane.Box // the inner levels, from the parents of the leaves to the root
+	regionLeaves []leaf        // copies of the leaves, grouped by region of the finest layer
+	offsets      []uint32      // region r has regionLeaves[offsets[r]:offsets[r+1]]
 }
 
 type leaf struct {
 	box   plane.Box
 	arc   int32
-	first uint32 // point
+	first uint32 // the index of its first point
 	edges uint32
 }
 
@@ -57,7 +58,7 @@ func newBorderTree(c *Coverage) (t borderTree) {
 	return t
 }
 
-// groupByRegion gives the regions their leaves: whoever is in a region comes to its border first.
+// groupByRegion fills regionLeaves and offsets with a counting sort.
 func (t *borderTree) groupByRegion(c *Coverage) {
 	t.offsets = make([]uint32, len(c.layers[0].Regions)+2)
 	forEachSide := func(f func(region int32, l leaf)) {
@@ -75,31 +76,32 @@ func (t *borderTree) groupByRegion(c *Coverage) {
 		t.offsets[i+1] += t.offsets[i]
 	}
 	t.regionLeaves = make([]leaf, t.offsets[len(t.offsets)-1])
-	forEachSide(func(r int32, l leaf) { // firsts[r+1] goes from the first to the end
+	forEachSide(func(r int32, l leaf) { // offsets[r+1] advances from the start of region r to its end
 		t.regionLeaves[t.offsets[r+1]] = l
 		t.offsets[r+1]++
 	})
 }
 
-// queryPoint is where somebody looks for borders. What is near is measured on the plane that touches the earth there.
+// A queryPoint is the origin of a distance search. Distances are measured in the tangent plane at
+// that point, in units of latitude.
 type queryPoint struct {
 	x, y, lonScale float64
 	original       plane.Point
-	wrapped        bool // seen from another side of the antimeridian: at is not there
+	wrapped        bool // x was moved by 360°, and no longer matches original
 }
 
 func newQueryPoint(p plane.Point) queryPoint {
 	return queryPoint{float64(p.X), float64(p.Y), plane.LonScale(float64(p.Y)), p, false}
 }
 
-// squaredDistanceToBox returns the square of the distance, in square units of latitude.
+// squaredDistanceToBox returns 0 if the point is inside b.
 func (v *queryPoint) squaredDistanceToBox(b *plane.Box) float64 {
 	dx := max(float64(b.Min.X)-v.x, v.x-float64(b.Max.X), 0) * v.lonScale
 	dy := max(float64(b.Min.Y)-v.y, v.y-float64(b.Max.Y), 0)
 	return dx*dx + dy*dy
 }
 
-// squaredDistanceToEdge returns the same for an edge; 0 only if the place lies on it.
+// squaredDistanceToEdge returns 0 only if the point is exactly on the edge ab.
 func (v *queryPoint) squaredDistanceToEdge(a, b plane.Point) float64 {
 	ax, ay := (float64(a.X)-v.x)*v.lonScale, float64(a.Y)-v.y
 	dx, dy := (float64(b.X)-float64(a.X))*v.lonScale, float64(b.Y)-float64(a.Y)
@@ -116,12 +118,13 @@ func (v *queryPoint) squaredDistanceToEdge(a, b plane.Point) float64 {
 	return squared
 }
 
-// isSeam says whether an edge is an end of the plane, and no border: the land goes on behind the antimeridian, and behind a pole.
+// isSeam reports whether an edge runs along the antimeridian or a pole. Such an edge is not a real
+// border, because the land continues beyond it.
 func isSeam(a, b plane.Point) bool {
 	return a.X == b.X && (a.X == plane.MaxX || a.X == plane.MinX) || a.Y == b.Y && (a.Y == plane.MaxY || a.Y == -plane.MaxY)
 }
 
-// squaredDistanceToLeaf returns the same for the nearest edge of a leaf.
+// squaredDistanceToLeaf returns the squared distance to a leaf's nearest edge that is not a seam.
 func (c *Coverage) squaredDistanceToLeaf(v *queryPoint, l *leaf) float64 {
 	minSquared := math.Inf(1)
 	for i := l.first; i < l.first+l.edges; i++ {
@@ -132,16 +135,17 @@ func (c *Coverage) squaredDistanceToLeaf(v *queryPoint, l *leaf) float64 {
 	return minSquared
 }
 
-// pendingNode is a box or leaf that is still to be looked at.
+// A pendingNode is a box or leaf that search has not visited yet.
 type pendingNode struct {
 	squared float64
-	level   int // of boxes; -1: a leaf
+	level   int // an index of boxes, or -1 for a leaf
 	number  int
 }
 
-const maxPendingNodes = 16 * fanout // levels are at most 16
+const maxPendingNodes = 16 * fanout // the tree has at most 16 levels
 
-// search calls visit for the leaves that are within so many square units, near ones first, roughly. It returns how far to look from then on.
+// search calls visit for each leaf whose squared distance is at most limit, roughly the nearest
+// first. visit returns the limit for the rest of the search.
 func (c *Coverage) search(v *queryPoint, limit float64, visit func(l *leaf, squared float64) (limit float64)) {
 	var stack [maxPendingNodes]pendingNode
 	n := 0
@@ -168,7 +172,8 @@ func (c *Coverage) search(v *queryPoint, limit float64, visit func(l *leaf, squa
 				continue
 			}
 			slot := n
-			for ; slot > from && stack[slot-1].squared < squared; slot-- { // the nearest is looked at first
+			// Insert so that the nearest child is on top.
+			for ; slot > from && stack[slot-1].squared < squared; slot-- {
 				stack[slot] = stack[slot-1]
 			}
 			stack[slot] = pendingNode{squared, node.level - 1, i}

@@ -10,35 +10,38 @@ import (
 	"dongne/geo/plane"
 )
 
-// Coverage is regions and where they are. It does not change, and may be used by many goroutines.
+// A Coverage holds layers of regions and their geometry. It is immutable and safe for concurrent
+// use.
 type Coverage struct {
 	layers    []Layer
-	ancestors [][]int32 // of each layer behind the first: region of the finest layer → region
+	ancestors [][]int32 // ancestors[layer-1][r] contains the finest region r
 	points    []plane.Point
-	box       plane.Box // of all points
+	box       plane.Box // the bounding box of all points
 	zooms     []uint8
-	arcs      []packedArc // and one more, where the points end
+	arcs      []packedArc // ends with a sentinel that marks the end of the points
 	shapes    [][]shape
 	grid      lookupGrid
 	borders   borderTree
 }
 
 type packedArc struct {
-	first       uint32 // of its points
+	first       uint32 // the index of its first point
 	left, right int32
 	meters      float32
 }
 
-// shape is where a region is.
+// A shape is the geometry of a region.
 type shape struct {
 	polygons []Polygon
 	facts    Facts
 }
 
-// maxPoints is of all arcs together.
+// maxPoints limits the points of all arcs together.
 const maxPoints = 1 << 30
 
-// New returns the coverage of arcs that do not cross. The layers are kept.
+// New builds a coverage from arcs, which must not cross. It retains layers. It fails if the layers
+// or arcs are invalid, if a region's border does not close, or if the borders are too dense to
+// index.
 func New(arcs []Arc, layers []Layer) (*Coverage, error) {
 	c := &Coverage{layers: layers}
 	if err := errors.Join(c.computeAncestors(), c.packArcs(arcs)); err != nil {
@@ -63,13 +66,14 @@ func New(arcs []Arc, layers []Layer) (*Coverage, error) {
 	return c, nil
 }
 
-// computeAncestors finds out in which region of each layer every region of the finest one lies.
+// computeAncestors validates the layers, and records which region of each layer contains each of
+// the finest regions.
 func (c *Coverage) computeAncestors() error {
 	if len(c.layers) == 0 {
 		return errors.New("region: a coverage needs at least one layer")
 	}
 	for i, l := range c.layers {
-		parentCount := 0 // regions of the next layer
+		parentCount := 0
 		if i+1 < len(c.layers) {
 			parentCount = len(c.layers[i+1].Regions)
 		}
@@ -95,7 +99,7 @@ func (c *Coverage) computeAncestors() error {
 	return nil
 }
 
-// packArcs copies the arcs into few pieces of memory.
+// packArcs validates the arcs, and copies them into a few large slices.
 func (c *Coverage) packArcs(arcs []Arc) error {
 	total, regions := 0, int32(len(c.layers[0].Regions))
 	for i, a := range arcs {
@@ -121,7 +125,7 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 	return nil
 }
 
-// Layers returns all layers, the finest first. They are not to be changed.
+// Layers returns all layers, the finest first. The caller must not change them.
 func (c *Coverage) Layers() []Layer { return c.layers }
 
 // LayerNumber returns the number of the layer with that name, or -1.
@@ -135,7 +139,7 @@ func (c *Coverage) Region(layer int, number int32) *Region { return &c.layers[la
 // Box returns the box around all regions.
 func (c *Coverage) Box() plane.Box { return c.box }
 
-// Above returns the region of a layer that has a region of the finest one, or None.
+// Above returns the region of a layer that contains a region of the finest layer, or None.
 func (c *Coverage) Above(layer int, finest int32) int32 {
 	if layer == 0 || finest == None {
 		return finest
@@ -143,16 +147,17 @@ func (c *Coverage) Above(layer int, finest int32) int32 {
 	return c.ancestors[layer-1][finest]
 }
 
-// Locate returns the region of the finest layer to which a point belongs, or None. A point on a border belongs to the region to its
-// right, or above it.
+// Locate returns the region of the finest layer that contains p, or None. A point on a border
+// belongs to the region east of it, or north of it if the border runs east to west.
 func (c *Coverage) Locate(p plane.Point) int32 {
 	if p.X == plane.MaxX {
 		p.X = plane.MinX // the same meridian
 	}
-	return c.grid.locate(c.points, plane.Point{X: p.X, Y: min(p.Y, plane.MaxY-1)}) // nothing is above the pole
+	// No region is north of the pole.
+	return c.grid.locate(c.points, plane.Point{X: p.X, Y: min(p.Y, plane.MaxY-1)})
 }
 
-// Facts returns what can be said of a region's shape.
+// Facts returns the measurements of a region's shape.
 func (c *Coverage) Facts(layer int, region int32) *Facts { return &c.shapes[layer][region].facts }
 
 // Polygons returns a region's shape.
@@ -160,10 +165,10 @@ func (c *Coverage) Polygons(layer int, region int32) []Polygon {
 	return c.shapes[layer][region].polygons
 }
 
-// Arcs returns how many arcs there are.
+// Arcs returns the number of arcs.
 func (c *Coverage) Arcs() int { return len(c.arcs) - 1 }
 
-// Arc returns one. It is not to be changed.
+// Arc returns arc i. The caller must not change its slices.
 func (c *Coverage) Arc(i int32) Arc {
 	a, end := &c.arcs[i], c.arcs[i+1].first
 	return Arc{c.points[a.first:end:end], c.zooms[a.first:end:end], a.left, a.right}
@@ -174,12 +179,13 @@ func (c *Coverage) sides(layer int, i int32) (left, right int32) {
 	return c.Above(layer, c.arcs[i].left), c.Above(layer, c.arcs[i].right)
 }
 
-// AppendRing appends the points of a ring at a zoom; the last one is the first.
+// AppendRing appends the points of a ring that are shown at a zoom level, and repeats the first
+// point at the end.
 func (c *Coverage) AppendRing(points []plane.Point, r Ring, zoom int) []plane.Point {
 	first := len(points)
 	for _, i := range r {
 		a := c.Arc(max(i, ^i))
-		last := len(a.Points) - 1 // where the next arc begins
+		last := len(a.Points) - 1 // omitted, because the next arc starts there
 		for j := range last {
 			if i < 0 {
 				j = last - j

@@ -7,16 +7,17 @@ import (
 	"dongne/geo/plane"
 )
 
-// moment is what an arc adds to the area and the centre of what lies to its left.
+// A moment is an arc's contribution to the area and centroid of the region on its left. Summed over
+// closed rings, these terms give the shoelace formula.
 type moment struct {
-	area       float64 // square metres on the ellipsoid
-	exactArea2 int64   // twice that on the plane, in square units, but for multiples of 1<<64
-	roughArea2 float64 // the same, rounded
-	x, y       float64 // six times its centre, from the corner of all, by its area on the plane
+	area       float64 // square meters on the ellipsoid
+	exactArea2 int64   // twice the planar area in square units, modulo 1<<64
+	roughArea2 float64 // twice the planar area, with rounding errors
+	x, y       float64 // 6 × planar area × centroid, relative to the coverage's corner
 	box        plane.Box
 }
 
-// arcMoments returns that of every arc.
+// arcMoments returns the moment of each arc.
 func (c *Coverage) arcMoments() []moment {
 	moments := make([]moment, c.Arcs())
 	origin := c.box.Min
@@ -38,7 +39,7 @@ func (c *Coverage) arcMoments() []moment {
 	return moments
 }
 
-// WGS 84.
+// The WGS 84 ellipsoid.
 const (
 	equatorRadiusMeters = 6378137
 	flattening          = 1 / 298.257223563
@@ -46,15 +47,15 @@ const (
 
 var eccentricity = math.Sqrt(flattening * (2 - flattening))
 
-// bandArea returns the area between the equator and a point's latitude, in square metres for each unit of longitude (J. P. Snyder, Map
-// Projections: A Working Manual, 1987, 3-12).
+// bandArea returns the area between the equator and p's latitude, in square meters per unit of
+// longitude (J. P. Snyder, Map Projections: A Working Manual, 1987, equation 3-12).
 func bandArea(p plane.Point) float64 {
 	e, sin := eccentricity, math.Sin(float64(p.Y)/plane.Unit*math.Pi/180)
 	q := (1 - e*e) * (sin/(1-e*e*sin*sin) + math.Atanh(e*sin)/e)
 	return q * equatorRadiusMeters * equatorRadiusMeters / 2 * math.Pi / 180 / plane.Unit
 }
 
-// add adds another moment, or takes it away.
+// add adds o to m if forward is true, and subtracts it otherwise.
 func (m *moment) add(o *moment, forward bool) {
 	sign := 1.0
 	if forward {
@@ -67,7 +68,7 @@ func (m *moment) add(o *moment, forward bool) {
 	m.box = m.box.Add(o.box.Min, o.box.Max)
 }
 
-// sumMoments returns the moment of arcs, as they are in a Ring.
+// sumMoments returns the total moment of a list of directed arcs.
 func sumMoments(moments []moment, arcs Ring) moment {
 	sum := moment{box: plane.Nowhere}
 	for _, i := range arcs {
@@ -76,13 +77,15 @@ func sumMoments(moments []moment, arcs Ring) moment {
 	return sum
 }
 
-// doubledArea returns the size of whole rings. That of tiny ones is exact; that of most of the plane does not fit into an int64.
+// doubledArea returns twice the planar area of closed rings. exactArea2 is exact for tiny rings but
+// overflows for huge ones, so roughArea2 determines how often it has wrapped around.
 func (m *moment) doubledArea() float64 {
 	const wrap = 1 << 64
 	return float64(m.exactArea2) + wrap*math.Round((m.roughArea2-float64(m.exactArea2))/wrap)
 }
 
-// clampToBox returns the point of a box that is next to a place: that of a tiny region may be wrong by rounding.
+// clampToBox returns the point of b that is nearest to x, y. Rounding errors can put the centroid
+// of a tiny region outside its box.
 func clampToBox(b plane.Box, x, y float64) plane.Point {
 	return plane.Point{
 		X: int32(math.Round(min(max(x, float64(b.Min.X)), float64(b.Max.X)))),
@@ -90,13 +93,15 @@ func clampToBox(b plane.Box, x, y float64) plane.Point {
 	}
 }
 
-// computeFacts works out the facts of a region's shape.
+// computeFacts sets s.facts.
 func (c *Coverage) computeFacts(layer int, region int32, s *shape, moments []moment) {
 	sum := sumMoments(moments, slices.Concat(slices.Concat(s.polygons...)...))
 	s.facts = Facts{Box: sum.box, Area: sum.area}
 	if len(s.polygons) > 0 {
 		s.facts.Centroid = c.centroid(s, moments, sum)
-		for _, pixels := range [...]float64{labelPixels, math.Inf(1)} { // with few points the border may be on another side of the place
+		// A label found for the simplified border may be outside the real one. In that case, retry
+		// with all points.
+		for _, pixels := range [...]float64{labelPixels, math.Inf(1)} {
 			if s.facts.Label = c.findLabel(s, pixels); c.Above(layer, c.Locate(s.facts.Label)) == region {
 				break
 			}
@@ -104,8 +109,8 @@ func (c *Coverage) computeFacts(layer int, region int32, s *shape, moments []mom
 	}
 }
 
-// centroid returns the middle of a region whose moment is sum. Of one on both sides of the antimeridian, what lies west of Greenwich is taken for the
-// continuation of the east.
+// centroid returns the centroid of a shape whose total moment is sum. If the shape touches the
+// antimeridian on both sides, its polygons in the western hemisphere are shifted 360° east first.
 func (c *Coverage) centroid(s *shape, moments []moment, sum moment) plane.Point {
 	sixTimesArea := 3 * sum.doubledArea()
 	x, y := sum.x, float64(c.box.Min.Y)+sum.y/sixTimesArea

@@ -6,37 +6,39 @@ import (
 	"dongne/geo/plane"
 )
 
-// lookupGrid find the region of a point. It is the one to the right of the next border to the left of the point, on a line from there to the west. A
-// border counts at the heights from its lower end up to its upper end, without that: so exactly one region has a point on a border.
+// A lookupGrid finds the region that contains a point. It casts a ray from the point to the west,
+// and returns the region on the east side of the first border that the ray hits. An edge includes
+// its lower endpoint and excludes its upper one, so a point on a border is in exactly one region.
 //
-// A grid of cells has, for each cell, its region, or the borders to which such a line first comes within the cell, or finer cells. All
-// numbers are whole, and every comparison is exact.
+// Each cell holds a single region, the list of walls that a ray can hit within the cell, or a finer
+// subgrid. All arithmetic uses integers and is exact.
 type lookupGrid struct {
-	min           plane.Point // the grid's corner
+	min           plane.Point // the southwest corner
 	width, height uint32
 	shift         uint // a cell is 1<<shift units wide and high
 	columns       uint32
-	cells         []uint32 // value<<2, and what it is
-	walls         [][]wall // of each row; rows next to each other may have the same ones
+	cells         []uint32 // each is value<<2 | kind; subgrids follow the top-level cells
+	walls         [][]wall // one list per top-level row; adjacent rows may share a list
 }
 
-// What is in a cell.
+// The kinds of cells, and the meanings of their values.
 const (
 	cellRegion  = iota // +1; 0: none
-	cellWalls          // the first of some of the row's, the easternmost first
-	cellSubgrid        // the first of finer cells
+	cellWalls          // the index of the cell's first wall; walls are sorted from east to west
+	cellSubgrid        // the index of the subgrid's first cell
 )
 
-// wall is a border within a cell, at some heights. The last ones of a cell have no edge: there a line gets to the cell's western end.
+// A wall is the part of an edge that is within a cell. A cell's last walls have no edge. They hold
+// the regions along the cell's west side, for rays that hit nothing else.
 type wall struct {
-	low, count uint32 // heights, from the grid's corner
-	edge       uint32 // its first point, or noEdge
-	eastRegion int32  // region
+	low, count uint32 // covers low <= y < low+count, relative to the grid's corner
+	edge       uint32 // the index of the edge's first point, or noEdge
+	eastRegion int32
 }
 
 const (
 	noEdge      = math.MaxUint32
-	subgridBits = 2 // bits
+	subgridBits = 2 // a subgrid has 4×4 cells
 )
 
 func (g *lookupGrid) locate(points []plane.Point, p plane.Point) int32 {
@@ -54,13 +56,15 @@ func (g *lookupGrid) locate(points []plane.Point, p plane.Point) int32 {
 	}
 	for i := cell >> 2; ; i++ {
 		w := &walls[i]
+		// If dy is below w.low, the unsigned difference wraps around and fails the test.
 		if dy-w.low < w.count && (w.edge == noEdge || passesWestOf(points[w.edge], points[w.edge+1], p)) {
 			return w.eastRegion
 		}
 	}
 }
 
-// passesWestOf says whether the line through a and b, which is not level, lies to the left of p, or on it. The products are below 1<<63.
+// passesWestOf reports whether the line through a and b passes west of p, or through it. The line
+// must not be horizontal. The products fit in an int64.
 func passesWestOf(a, b, p plane.Point) bool {
 	dx, dy := int64(b.X)-int64(a.X), int64(b.Y)-int64(a.Y)
 	left, right := (int64(p.Y)-int64(a.Y))*dx, (int64(p.X)-int64(a.X))*dy

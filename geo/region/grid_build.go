@@ -9,42 +9,42 @@ import (
 )
 
 const (
-	maxTopLevelCells = 1 << 18 // of the first grid
-	maxWallsPerCell  = 16      // of a cell; one with more gets finer cells
-	minWallsPerList  = 1 << 14 // that rows have together: large pieces of memory fit what is in them
+	maxTopLevelCells = 1 << 18
+	maxWallsPerCell  = 16      // a cell with more gets a subgrid, if it is large enough
+	minWallsPerList  = 1 << 14 // rows share a list, because large allocations waste less memory
 	spanBufferSize   = 1 << 14
 
-	// Where many borders run close to each other for long, cells become many and full. Land as it is has one or two pieces of borders in cells for
-	// each point.
+	// Long borders that run close together need many full cells, so the number of pieces is
+	// limited. Real data has one or two pieces per point.
 	basePieceBudget     = 1 << 20
-	pieceBudgetPerPoint = 8 // more than that
+	pieceBudgetPerPoint = 8
 )
 
-// gridBuilder makes cells.
+// A gridBuilder builds a lookupGrid row by row, and each row from west to east.
 type gridBuilder struct {
 	*Coverage
 	lookupGrid
-	pieceBudget  int // how many more pieces of borders may be in cells
+	pieceBudget  int // the number of pieces that may still be added
 	err          error
-	pendingWalls []wall // those of the present row, and of the rows that have the same ones
-	spanBuffer   []span // memory for those that the cells of a row pass on; never grows
+	pendingWalls []wall // the walls of the current row, and of the rows that share its list
+	spanBuffer   []span // backs the results of spansAfterWalls within a row; never grows
 }
 
-// block is a grid within the grid.
+// A block is a rectangle of cells: the top-level grid or a subgrid.
 type block struct {
-	x, y          uint32 // its corner
+	x, y          uint32 // its southwest corner, relative to the grid's
 	columns, rows uint32
 	shift         uint
-	first         uint32 // of its cells
+	first         uint32 // the index of its first cell
 }
 
-// piece is a wall of a cell of a block.
+// A piece is a wall together with the index of its cell within a block.
 type piece struct {
 	cell uint32
 	wall
 }
 
-// span is heights at which a region lies.
+// A span is a range of y coordinates on a vertical line, and the region there.
 type span struct {
 	low, high uint32
 	region    int32
@@ -64,7 +64,7 @@ func buildGrid(c *Coverage) (lookupGrid, error) {
 	top := &block{columns: m.columns, rows: m.height>>m.shift + 1, shift: m.shift}
 	m.cells, m.walls = make([]uint32, top.columns*top.rows), make([][]wall, top.rows)
 	var pieces []piece
-	first := 0 // of the rows that have the same walls
+	first := 0 // the first row that has no list of walls yet
 	for row, edges := range m.edgesByRow(top) {
 		pieces = pieces[:0]
 		low := uint32(row) << m.shift
@@ -86,7 +86,7 @@ func buildGrid(c *Coverage) (lookupGrid, error) {
 	return m.lookupGrid, m.err
 }
 
-// arcOf returns the arc of an edge.
+// arcOf returns the arc that contains an edge.
 func (m *gridBuilder) arcOf(edge uint32) *packedArc {
 	i, exact := slices.BinarySearchFunc(m.arcs, edge, func(a packedArc, edge uint32) int { return cmp.Compare(a.first, edge) })
 	if !exact {
@@ -95,7 +95,8 @@ func (m *gridBuilder) arcOf(edge uint32) *packedArc {
 	return &m.arcs[i]
 }
 
-// edgesByRow returns the edges that count in each row of a block, by their first points.
+// edgesByRow returns the edges that overlap each row of a block. An edge is identified by the index
+// of its first point.
 func (m *gridBuilder) edgesByRow(b *block) [][]uint32 {
 	rows, counts := make([][]uint32, b.rows), make([]uint32, b.rows+1)
 	forEachEdgeInRow := func(f func(row, edge uint32)) {
@@ -120,7 +121,7 @@ func (m *gridBuilder) edgesByRow(b *block) [][]uint32 {
 	return rows
 }
 
-// wallOf returns an edge of an arc at all of its heights.
+// wallOf returns the wall for the entire height of an edge of arc a.
 func (m *gridBuilder) wallOf(edge uint32, a *packedArc) wall {
 	from, to, east := m.points[edge], m.points[edge+1], a.right
 	if from.Y > to.Y {
@@ -129,23 +130,25 @@ func (m *gridBuilder) wallOf(edge uint32, a *packedArc) wall {
 	return wall{uint32(from.Y) - uint32(m.min.Y), uint32(to.Y) - uint32(from.Y), edge, east}
 }
 
-// edgeVector returns an edge, the lower end first, from the grid's corner.
+// edgeVector returns an edge's lower endpoint, relative to the grid's corner, and the offset to its
+// upper endpoint.
 func (m *gridBuilder) edgeVector(edge uint32) (x, y, dx, dy int64) {
 	a, b := m.endpointsByY(edge)
 	return int64(a.X) - int64(m.min.X), int64(a.Y) - int64(m.min.Y), int64(b.X) - int64(a.X), int64(b.Y) - int64(a.Y)
 }
 
-// appendPieces appends the pieces of a wall in the cells of a block that has all of it.
+// appendPieces splits a wall at the cell boundaries of a block, and appends the pieces. The wall
+// must be inside the block.
 func (m *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 	x, y, dx, dy := m.edgeVector(w.edge)
 	for low, end := w.low, w.low+w.count; low < end; {
 		row := (low - b.y) >> b.shift
 		high := min(end, b.y+(row+1)<<b.shift)
 		for low < high {
-			// The wall counts for whoever is at least this far to the east.
+			// At height low, the wall is hit by rays that start at this x or east of it.
 			firstX := x + ceilDiv((int64(low)-y)*dx, dy)
 			column := uint32(firstX-int64(b.x)) >> b.shift
-			next := int64(high) // the height at which it comes to another column
+			next := int64(high) // the y at which the wall enters another column
 			if west := int64(b.x + column<<b.shift); dx > 0 {
 				next = y - ceilDiv(-(west+1<<b.shift-1-x)*dy, dx) + 1
 			} else if dx < 0 {
@@ -159,7 +162,7 @@ func (m *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 	return pieces
 }
 
-// ceilDiv divides, and rounds up. b is positive.
+// ceilDiv returns a/b, rounded up. b must be positive.
 func ceilDiv(a, b int64) int64 {
 	if a > 0 {
 		return (a + b - 1) / b
@@ -167,7 +170,8 @@ func ceilDiv(a, b int64) int64 {
 	return a / b
 }
 
-// fillRow makes the cells of a row from its pieces and from what lies west of it, and returns what lies at its eastern end.
+// fillRow builds the cells of one row of a block. spans are the regions along the row's west side.
+// It returns the regions along its east side.
 func (m *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span) (east []span) {
 	slices.SortFunc(pieces, func(p, q piece) int { return cmp.Compare(p.cell, q.cell) })
 	for cell := row * b.columns; cell < (row+1)*b.columns; cell++ {
@@ -185,7 +189,8 @@ func (m *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span
 	return spans
 }
 
-// fillSubgrid makes the cells of a block within a cell.
+// fillSubgrid builds the subgrid b from the pieces of its parent cell. Like fillRow, it takes the
+// regions along the west side and returns those along the east side.
 func (m *gridBuilder) fillSubgrid(b *block, pieces []piece, west []span) (east []span) {
 	var subPieces []piece
 	for _, p := range pieces {
@@ -205,7 +210,7 @@ func (m *gridBuilder) fillSubgrid(b *block, pieces []piece, west []span) (east [
 	return east
 }
 
-// clipSpans returns the parts of spans at some heights.
+// clipSpans returns the parts of spans between low and high.
 func clipSpans(spans []span, low, high uint32) (part []span) {
 	for _, s := range spans {
 		if s.low < high && low < s.high {
@@ -215,6 +220,7 @@ func clipSpans(spans []span, low, high uint32) (part []span) {
 	return part
 }
 
+// appendSpan appends s, or extends the last span if it has the same region.
 func appendSpan(spans []span, s span) []span {
 	if last := len(spans) - 1; last >= 0 && spans[last].region == s.region {
 		spans[last].high = s.high
@@ -223,6 +229,8 @@ func appendSpan(spans []span, s span) []span {
 	return append(spans, s)
 }
 
+// fillCell builds one cell as a list of walls or as a subgrid, and returns the regions along its
+// east side.
 func (m *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []span) (east []span) {
 	x, y := b.x+cell%b.columns<<b.shift, b.y+cell/b.columns<<b.shift
 	if m.pieceBudget -= len(pieces); m.pieceBudget < 0 {
@@ -250,7 +258,8 @@ func (m *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []spa
 	return m.spansAfterWalls(m.pendingWalls[first:], west[0].low, west[len(west)-1].high)
 }
 
-// spansAfterWalls returns what lies behind walls, the easternmost of which is first.
+// spansAfterWalls returns the regions along a cell's east side from low to high. At each y, the
+// first wall that covers y determines the region, because walls are sorted from east to west.
 func (m *gridBuilder) spansAfterWalls(walls []wall, low, high uint32) []span {
 	spans := m.spanBuffer[len(m.spanBuffer):]
 	for low < high {
@@ -267,7 +276,8 @@ func (m *gridBuilder) spansAfterWalls(walls []wall, low, high uint32) []span {
 		}
 		low = until
 	}
-	if cap(spans) == cap(m.spanBuffer)-len(m.spanBuffer) { // otherwise they needed new memory
+	// The spans are still in the buffer, so reserve their space.
+	if cap(spans) == cap(m.spanBuffer)-len(m.spanBuffer) {
 		m.spanBuffer = m.spanBuffer[:len(m.spanBuffer)+len(spans)]
 	}
 	return slices.Clip(spans)

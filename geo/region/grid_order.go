@@ -7,7 +7,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// sortEastToWest puts the easternmost piece first: no piece lies east of one before it. As they do not cross there is always one that is next.
+// sortEastToWest sorts pieces so that none is east of an earlier one. isEastOf is only a partial
+// order, so this is a topological sort. It has no cycles, because edges do not cross.
 func (m *gridBuilder) sortEastToWest(pieces []piece) {
 	for i := range pieces {
 		rest := pieces[i:]
@@ -20,14 +21,16 @@ func (m *gridBuilder) sortEastToWest(pieces []piece) {
 	}
 }
 
-// isEastOf says whether v lies east of w where they have a height in common.
+// isEastOf reports whether v and w overlap vertically, and v is east of w there.
 func (m *gridBuilder) isEastOf(v, w *wall) bool {
 	if v.edge == w.edge || v.low >= w.low+w.count || w.low >= v.low+v.count {
 		return false
 	}
 	a, b := m.endpointsByY(v.edge)
 	c, d := m.endpointsByY(w.edge)
-	if a.Y < c.Y { // then where the second begins tells, or else where it ends
+	// Test the edge that starts higher against the other edge. If its lower endpoint is on that
+	// edge, its upper endpoint decides.
+	if a.Y < c.Y {
 		return cmp.Or(plane.Orient(a, b, c), plane.Orient(a, b, d)) > 0
 	}
 	return cmp.Or(plane.Orient(c, d, a), plane.Orient(c, d, b)) < 0

@@ -6,24 +6,25 @@ import (
 	"dongne/geo/plane"
 )
 
-// labelCell is one in which the label may lie.
+// A labelCell is a square in which findLabel searches.
 type labelCell struct {
-	x, y, half float64 // its middle, and half of its width
-	distance   float64 // from its middle to the border; negative outside
+	x, y, half float64 // its center, and half its width
+	distance   float64 // from its center to the border; negative outside the polygon
 }
 
-// maxDistance is how far from the border any place in it can be.
+// maxDistance returns an upper bound for the distance from any point of the cell to the border.
 func (s *labelCell) maxDistance() float64 { return s.distance + s.half*math.Sqrt2 }
 
 const (
-	labelPixels    = 100 // of a region, as it is looked at for its label
+	labelPixels    = 100 // the border is simplified for drawing the region this wide
 	maxLabelSteps  = 200
-	labelTolerance = 0.05 // of the distance to the border
+	labelTolerance = 0.05 // relative to the best possible distance
 )
 
-// findLabel returns the place in a shape's largest polygon that is about the farthest from its border (D. Garcia-Castellanos and U. Lombardo,
-// Poles of Inaccessibility, 2007), by cutting squares into four where one may be better (V. Agafonkin, polylabel, 2016). The border
-// is taken as it looks when the region is so many pixels wide.
+// findLabel returns a point in the shape's largest polygon that is approximately the farthest from
+// its border (D. Garcia-Castellanos and U. Lombardo, Poles of Inaccessibility, 2007). It subdivides
+// the cells that may contain a better point (V. Agafonkin, polylabel, 2016). It uses the border as
+// simplified for drawing the region the given number of pixels wide.
 func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	width := max(float64(s.facts.Box.Max.X)-float64(s.facts.Box.Min.X), float64(s.facts.Box.Max.Y)-float64(s.facts.Box.Min.Y), 1)
 	zoom := int(min(max(math.Ceil(math.Log2(360*plane.Unit/width*pixels/512)), 0), ZoomMax))
@@ -40,7 +41,7 @@ func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	best := newCell(float64(s.facts.Centroid.X), float64(s.facts.Centroid.Y), 0)
 	middleX, middleY := (float64(box.Min.X)+float64(box.Max.X))/2, (float64(box.Min.Y)+float64(box.Max.Y))/2
 	half := max((float64(box.Max.X)-float64(box.Min.X))*lonScale, float64(box.Max.Y)-float64(box.Min.Y), 1) / 2
-	var queue plane.Queue[labelCell] // the most promising one first
+	var queue plane.Queue[labelCell] // the most promising cell first
 	push := func(s labelCell) { queue.Push(s, -s.maxDistance(), 0) }
 	push(newCell(middleX, middleY, half))
 	for range maxLabelSteps {
@@ -59,17 +60,20 @@ func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	return plane.Point{X: int32(math.Round(best.x)), Y: int32(math.Round(best.y))}
 }
 
-// signedDistance returns how far a place is from the border of a polygon; negative outside.
+// signedDistance returns the distance from x, y to a polygon's border. It is negative outside the
+// polygon.
 func signedDistance(rings [][]plane.Point, x, y, lonScale float64) float64 {
 	minSquared, inside := math.Inf(1), false
 	for _, ring := range rings {
 		ax, ay := (float64(ring[0].X)-x)*lonScale, float64(ring[0].Y)-y
 		for _, b := range ring[1:] {
 			bx, by := (float64(b.X)-x)*lonScale, float64(b.Y)-y
+			// Even-odd rule: count the edges that cross the ray to the west.
 			if ay > 0 != (by > 0) && ax < ay*(ax-bx)/(ay-by) {
 				inside = !inside
 			}
 			dx, dy := bx-ax, by-ay
+			// Find the point of the edge that is nearest to x, y.
 			t := 0.0
 			if dx != 0 || dy != 0 {
 				t = max(0, min(1, -(ax*dx+ay*dy)/(dx*dx+dy*dy)))

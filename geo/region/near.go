@@ -8,11 +8,12 @@ import (
 	"dongne/geo/plane"
 )
 
-// ToBorder returns how far the next border of the finest layer is, in metres; 0: the point is on it. A coverage without borders: +Inf.
+// ToBorder returns the distance in meters from p to the nearest border of the finest layer. It
+// returns 0 if p is on a border, and +Inf if there are no borders.
 func (c *Coverage) ToBorder(p plane.Point) float64 {
 	v, minSquared := newQueryPoint(p), math.Inf(1)
 	measure := func() {
-		if r := c.Locate(p); r != None { // there is nothing nearer than its own border
+		if r := c.Locate(p); r != None { // the nearest border is one of this region's
 			minSquared = min(minSquared, c.squaredDistanceToOwnBorder(&v, r))
 			return
 		}
@@ -27,7 +28,8 @@ func (c *Coverage) ToBorder(p plane.Point) float64 {
 	return math.Sqrt(minSquared) * plane.UnitMetres
 }
 
-// squaredDistanceToOwnBorder returns the square of the distance to a region's border.
+// squaredDistanceToOwnBorder returns the squared distance to the border of region r. It checks the
+// leaf with the nearest box first, which rules out most other leaves.
 func (c *Coverage) squaredDistanceToOwnBorder(v *queryPoint, r int32) float64 {
 	leaves := c.borders.regionLeaves[c.borders.offsets[r]:c.borders.offsets[r+1]]
 	nearest, squared := 0, math.Inf(1)
@@ -45,7 +47,9 @@ func (c *Coverage) squaredDistanceToOwnBorder(v *queryPoint, r int32) float64 {
 	return minSquared
 }
 
-// wrapAround goes to where the same place is on the other side of the antimeridian, if that is nearer than what is looked for.
+// wrapAround moves the query point by 360°, so that a second search finds borders across the
+// antimeridian. It does so, and returns true, only once and only if the antimeridian is within the
+// squared distance.
 func (v *queryPoint) wrapAround(squared float64) bool {
 	toAntimeridian := (plane.MaxX - math.Abs(v.x)) * v.lonScale
 	if v.wrapped || toAntimeridian*toAntimeridian >= squared {
@@ -56,7 +60,8 @@ func (v *queryPoint) wrapAround(squared float64) bool {
 	return true
 }
 
-// Near returns the regions of a layer at most so many metres away, the nearest first; 0 metres: the one that has the point.
+// Near returns the regions of a layer within the given distance of p, the nearest first. The region
+// that contains p has the distance 0.
 func (c *Coverage) Near(layer int, p plane.Point, meters float64) []Near {
 	squaredDistances := map[int32]float64{}
 	if r := c.Above(layer, c.Locate(p)); r != None {
@@ -86,7 +91,8 @@ func (c *Coverage) Near(layer int, p plane.Point, meters float64) []Near {
 	return near
 }
 
-// Neighbors returns the regions with a border in common, and its length, the longest first.
+// Neighbors returns the regions that share a border with a region, and the length of each shared
+// border, the longest first.
 func (c *Coverage) Neighbors(layer int, region int32) []Near {
 	meters := map[int32]float64{}
 	for _, p := range c.Polygons(layer, region) {
@@ -94,6 +100,7 @@ func (c *Coverage) Neighbors(layer int, region int32) []Near {
 			for _, i := range ring {
 				i = max(i, ^i)
 				left, right := c.sides(layer, i)
+				// One side is region itself, so the sum yields the other side.
 				if other := left + right - region; other != None {
 					meters[other] += float64(c.arcs[i].meters)
 				}

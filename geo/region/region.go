@@ -14,17 +14,17 @@ import (
 	"dongne/geo/plane"
 )
 
-// None is the number of no region.
+// None is the region number that means "no region".
 const None = -1
 
-// ZoomMax is the zoom from which on every point of a border is shown.
+// ZoomMax is the zoom level at which every point of a border is shown.
 const ZoomMax = 15
 
-// Layer is one way to divide the land. The first layer of a coverage is the finest one; each region of it lies within one region, or
-// none, of the next.
+// A Layer is one subdivision of the land. A coverage's first layer is the finest. Each region is
+// within at most one region of the next layer.
 type Layer struct {
 	Name    string   // such as neighbourhood
-	Regions []Region // by ID; a region's number is its index here
+	Regions []Region // sorted by ID; a region's number is its index
 }
 
 // Find returns the number of the region with that ID, or None.
@@ -36,36 +36,39 @@ func (l *Layer) Find(id string) int32 {
 	return int32(i)
 }
 
-// Region is what its source says of a region.
+// A Region holds a region's attributes from the source file.
 type Region struct {
 	ID, Name   string
 	Parent     int32  // number in the next layer, or None
 	Properties string // a JSON object, or empty
 }
 
-// Arc is a border between two regions of the finest layer, as it is shown. It runs between points where more regions meet, or is closed.
+// An Arc is a border between two regions of the finest layer. It runs between two junctions, or is
+// closed.
 type Arc struct {
 	Points      []plane.Point
-	Zooms       []uint8 // of each point the least zoom at which it is needed; 0 for both ends
+	Zooms       []uint8 // the lowest zoom level at which each point is shown; 0 for the endpoints
 	Left, Right int32   // regions, or None
 }
 
-// Ring is a closed border: numbers of arcs, one after the other; ^i is arc i from its end to its beginning. Its region lies to the left.
+// A Ring is a closed border, as a sequence of arc indexes. ^i means arc i in reverse. The ring's
+// region is on its left.
 type Ring []int32
 
-// Polygon is a shell and its holes.
+// A Polygon is a shell followed by its holes.
 type Polygon []Ring
 
-// Facts are what can be said of a region's shape.
+// Facts are the measurements of a region's shape.
 type Facts struct {
 	Box      plane.Box
-	Area     float64     // square metres
-	Centroid plane.Point // which may lie outside
-	Label    plane.Point // within, far from every border
+	Area     float64     // in square meters
+	Centroid plane.Point // may be outside the region
+	Label    plane.Point // an interior point far from the borders
 }
 
-// Alike says whether a region of two editions has about the same shape: its area and its middle changed by less than a tenth of its size. When an office
-// draws a map anew, all borders move a little, and some by a house or a field.
+// Alike reports whether two versions of a region have roughly the same shape. The area may change
+// by a tenth, and the centroid may move by a tenth of the area's square root. The tolerance is
+// needed because all borders move a little when a map is redrawn, some by a house or a field.
 func (f *Facts) Alike(o *Facts) bool {
 	const tolerance = 0.1
 	lon, lat := f.Centroid.LonLat()
@@ -75,9 +78,9 @@ func (f *Facts) Alike(o *Facts) bool {
 	return math.Abs(f.Area-o.Area) <= tolerance*f.Area && moved <= tolerance*math.Sqrt(f.Area)
 }
 
-const metersPerDegree = 6371008.8 * math.Pi / 180 // on a ball of the Earth's mean radius
+const metersPerDegree = 6371008.8 * math.Pi / 180 // on a sphere with the Earth's mean radius
 
-// Near is a region and how far it is.
+// A Near is a region with its distance, or, for Neighbors, with the length of the shared border.
 type Near struct {
 	Region int32
 	Metres float64

@@ -14,10 +14,11 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// patchGrid is a field of crooked patches, each of which belongs to a region, or to none.
+// A patchGrid is a grid of irregular quadrilaterals, each of which belongs to a random region or to
+// none.
 type patchGrid struct {
 	columns, rows int
-	owners        []int32 // of the patches
+	owners        []int32 // the region of each patch
 	corners       []plane.Point
 	arcs          []region.Arc
 	*region.Coverage
@@ -32,7 +33,8 @@ func (q *patchGrid) owner(x, y int) int32 {
 	return q.owners[y*q.columns+x]
 }
 
-// newPatchGrid makes one up. Corners lie up to a quarter of a patch from where they would in a grid, so no two edges cross.
+// newPatchGrid returns a random patchGrid. Each corner is displaced by at most a quarter of a
+// patch, so no edges cross.
 func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, width int32) *patchGrid {
 	t.Helper()
 	q := &patchGrid{columns: columns, rows: rows}
@@ -83,7 +85,7 @@ func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, widt
 	return q
 }
 
-// joinArcs makes longer arcs of those that go on from one to the next, and leaves some.
+// joinArcs concatenates most arcs that continue each other, and randomly leaves some separate.
 func (q *patchGrid) joinArcs(rng *rand.Rand) {
 	arcsAt := map[plane.Point][]int{}
 	for i, a := range q.arcs {
@@ -117,8 +119,9 @@ func (q *patchGrid) joinArcs(rng *rand.Rand) {
 	q.arcs = kept
 }
 
-// locateExactly finds the region of a point with fractions: that which an odd number of borders have between it and the far west, seen from a point a
-// little to the right and a much smaller bit above. There must be only one.
+// locateExactly finds the region of p by ray casting with rational numbers. A point on a border
+// counts as slightly east of it, or even more slightly north. It fails the test if two regions
+// contain p.
 func (q *patchGrid) locateExactly(t *testing.T, p plane.Point) int32 {
 	t.Helper()
 	odd := map[int32]bool{}
@@ -151,7 +154,7 @@ func (q *patchGrid) locateExactly(t *testing.T, p plane.Point) int32 {
 	return found
 }
 
-// forRandomGrids runs a test on many quilts of all sizes.
+// forRandomGrids runs test on random grids of many sizes.
 func forRandomGrids(t *testing.T, test func(t *testing.T, rng *rand.Rand, q *patchGrid)) {
 	for _, seed := range testsize.Seeds(t, 5, 500) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -163,7 +166,8 @@ func forRandomGrids(t *testing.T, test func(t *testing.T, rng *rand.Rand, q *pat
 	}
 }
 
-// TestLocateMatchesRayCasting asks for all corners and middles of edges, what lies next to them, and places in between. DONGNE_SEEDS says how many times.
+// TestLocateMatchesRayCasting checks vertices, edge midpoints, points next to those, and other
+// points. DONGNE_SEEDS sets the number of grids.
 func TestLocateMatchesRayCasting(t *testing.T) {
 	forRandomGrids(t, func(t *testing.T, rng *rand.Rand, q *patchGrid) {
 		var points []plane.Point
@@ -189,7 +193,8 @@ func TestLocateMatchesRayCasting(t *testing.T) {
 	})
 }
 
-// TestPolygonsCoverTheirPatches: the polygons of a region have its patches, and no ring comes to a point twice.
+// TestPolygonsCoverTheirPatches checks the area of each region, the direction of each ring, and
+// that no ring touches itself.
 func TestPolygonsCoverTheirPatches(t *testing.T) {
 	forRandomGrids(t, func(t *testing.T, _ *rand.Rand, q *patchGrid) {
 		for layer, l := range q.Layers() {
@@ -231,7 +236,7 @@ func doubledRingArea(ring []plane.Point) (size float64) {
 	return size
 }
 
-// TestNearMatchesBruteForce compares distances with those to every border.
+// TestNearMatchesBruteForce compares ToBorder and Near with the distances to all edges.
 func TestNearMatchesBruteForce(t *testing.T) {
 	forRandomGrids(t, func(t *testing.T, rng *rand.Rand, q *patchGrid) {
 		for range 20 {
@@ -239,7 +244,7 @@ func TestNearMatchesBruteForce(t *testing.T) {
 			if rng.IntN(4) > 0 {
 				p = plane.Point{X: p.X/2 + rng.Int32N(5), Y: p.Y/2 + rng.Int32N(5)}
 			}
-			distances := map[int32]float64{} // of each region
+			distances := map[int32]float64{} // by region
 			border, onBorder := math.Inf(1), false
 			for _, a := range q.arcs {
 				for i, b := range a.Points[1:] {
@@ -277,10 +282,9 @@ func TestNearMatchesBruteForce(t *testing.T) {
 	})
 }
 
-// nearlyEqual allows for rounding.
 func nearlyEqual(a, b float64) bool { return a == b || math.Abs(a-b) <= 1e-6+1e-6*max(a, b) }
 
-// metersToEdge is the distance to an edge on the plane that touches the earth at p.
+// metersToEdge returns the distance from p to the edge ab, in the tangent plane at p.
 func metersToEdge(p, a, b plane.Point) float64 {
 	const unit = 6371008.8 * math.Pi / 180 / plane.Unit
 	lonScale := math.Cos(float64(p.Y) / plane.Unit * math.Pi / 180)
@@ -291,7 +295,8 @@ func metersToEdge(p, a, b plane.Point) float64 {
 	return math.Hypot(ax+along*(bx-ax), ay+along*(by-ay)) * unit
 }
 
-// TestNeighborsAreSymmetric: who shares a border is a neighbour of the other, with the same length.
+// TestNeighborsAreSymmetric checks that two regions with a shared border list each other, with the
+// same length.
 func TestNeighborsAreSymmetric(t *testing.T) {
 	forRandomGrids(t, func(t *testing.T, _ *rand.Rand, q *patchGrid) {
 		for layer, l := range q.Layers() {
@@ -332,7 +337,8 @@ func TestUnclosedBorderIsRejected(t *testing.T) {
 	}
 }
 
-// TestCentroidAcrossAntimeridian: the middle of islands on both sides is between them, not on the other side of the Earth.
+// TestCentroidAcrossAntimeridian checks that the centroid of islands on both sides of the
+// antimeridian is between them, and not on the other side of the Earth.
 func TestCentroidAcrossAntimeridian(t *testing.T) {
 	squareArc := func(west, east int32) region.Arc {
 		corners := []plane.Point{{X: west}, {X: east}, {X: east, Y: 1e7}, {X: west, Y: 1e7}, {X: west}}

@@ -8,15 +8,16 @@ import (
 	"dongne/geo/plane"
 )
 
-// halfArc is an arc as the border of the region to its left.
+// A halfArc is a directed arc that bounds the region on its left.
 type halfArc struct {
 	region  int32
 	from    plane.Point
-	arc     int32 // as in a Ring
+	arc     int32 // encoded as in a Ring
 	visited bool
 }
 
-// traceShapes finds the shapes of a layer's regions.
+// traceShapes assembles the polygons of a layer's regions from the arcs. It fails if a region's
+// border does not close.
 func (c *Coverage) traceShapes(layer int, moments []moment) ([]shape, error) {
 	var halfArcs []halfArc
 	for i := range int32(c.Arcs()) {
@@ -50,7 +51,9 @@ func (c *Coverage) traceShapes(layer int, moments []moment) ([]shape, error) {
 	return shapes, nil
 }
 
-// traceRings follows the halves of one region, and cuts where they come to a point again.
+// traceRings joins one region's half-arcs, sorted by starting point, into rings. When a path
+// returns to a junction that it has visited, that loop becomes a separate ring. closed is false if
+// a path has no continuation.
 func (c *Coverage) traceRings(halfArcs []halfArc) (rings []Ring, closed bool) {
 	for i := range halfArcs {
 		path := []*halfArc(nil)
@@ -88,7 +91,8 @@ func ringOf(path []*halfArc) Ring {
 	return r
 }
 
-// nextHalfArc returns the half that goes on where h ends: the first one clockwise from h, so that the region lies between them. nil: none does.
+// nextHalfArc returns the half-arc that continues h, or nil if there is none. At a junction, it
+// picks the first one clockwise from h, so that the region is between the two.
 func (c *Coverage) nextHalfArc(halfArcs []halfArc, h *halfArc) (next *halfArc, atJunction bool) {
 	end, previous := c.lastPoint(h), c.secondPoint(&halfArc{arc: ^h.arc})
 	i, found := slices.BinarySearchFunc(halfArcs, end, func(h halfArc, p plane.Point) int { return h.from.Compare(p) })
@@ -105,7 +109,6 @@ func (c *Coverage) nextHalfArc(halfArcs []halfArc, h *halfArc) (next *halfArc, a
 	return next, atJunction
 }
 
-// lastPoint returns the last point.
 func (c *Coverage) lastPoint(h *halfArc) plane.Point {
 	if h.arc < 0 {
 		return c.Arc(^h.arc).Points[0]
@@ -114,7 +117,6 @@ func (c *Coverage) lastPoint(h *halfArc) plane.Point {
 	return points[len(points)-1]
 }
 
-// secondPoint returns the point behind the first one.
 func (c *Coverage) secondPoint(h *halfArc) plane.Point {
 	if h.arc < 0 {
 		points := c.Arc(^h.arc).Points
@@ -123,23 +125,25 @@ func (c *Coverage) secondPoint(h *halfArc) plane.Point {
 	return c.Arc(h.arc).Points[1]
 }
 
-// comesFirstClockwise says whether, turning clockwise around a middle from a first direction, one comes to p before q.
+// comesFirstClockwise reports whether a ray from center that rotates clockwise from start reaches p
+// before q.
 func comesFirstClockwise(center, start, p, q plane.Point) bool {
 	sideP, sideQ := plane.Orient(center, start, p), plane.Orient(center, start, q)
 	if sideP != sideQ {
-		return sideP < sideQ // right, straight on, left
+		return sideP < sideQ // the order is right, collinear, left
 	}
 	return plane.Orient(center, p, q) < 0
 }
 
-// measuredRing is a ring, how much it surrounds, and where.
+// A measuredRing is a ring with its signed area and bounding box.
 type measuredRing struct {
 	ring Ring
-	size float64 // negative: it is a hole
+	size float64 // negative for a hole
 	box  plane.Box
 }
 
-// assemblePolygons puts holes into the shells in which they are.
+// assemblePolygons assigns each hole to the shell that contains it. The largest polygon comes
+// first.
 func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []Polygon) {
 	measured := make([]measuredRing, len(rings))
 	for i, r := range rings {
@@ -153,7 +157,8 @@ func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []
 			continue
 		}
 		shell, hole := 0, c.Arc(max(r.ring[0], ^r.ring[0])).Points
-		for i := len(polygons) - 1; i > 0 && shell == 0; i-- { // the smallest shell that has it, or the largest
+		// Find the smallest shell that contains the hole. The largest shell needs no test.
+		for i := len(polygons) - 1; i > 0 && shell == 0; i-- {
 			if measured[i].box.Has(hole[0]) && containsMidpoint(c.AppendRing(nil, polygons[i][0], ZoomMax), hole[0], hole[1]) {
 				shell = i
 			}
@@ -163,9 +168,10 @@ func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []
 	return polygons
 }
 
-// containsMidpoint says whether the middle between two points lies in a ring that does not go through it.
+// containsMidpoint reports whether the midpoint of p and q is inside a ring. The midpoint must not
+// be on the ring.
 func containsMidpoint(ring []plane.Point, p, q plane.Point) (inside bool) {
-	x, y := int64(p.X)+int64(q.X), int64(p.Y)+int64(q.Y) // doubled
+	x, y := int64(p.X)+int64(q.X), int64(p.Y)+int64(q.Y) // all coordinates are doubled, to stay integers
 	for i, b := range ring[1:] {
 		a := ring[i]
 		ay, by := 2*int64(a.Y)-y, 2*int64(b.Y)-y

@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestTooDenseBordersAreRejected: a file of a megabyte whose regions all meet in one point would need gigabytes.
+// TestTooDenseBordersAreRejected uses regions that all meet in one point. Without a limit, a 1 MB
+// file of them would need gigabytes.
 func TestTooDenseBordersAreRejected(t *testing.T) {
 	buildPie := func(rays int) error {
 		var arcs []region.Arc
@@ -39,7 +40,8 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 	}
 }
 
-// TestHoleAssignmentIsNotQuadratic: what it takes to find out in which of many islands each lake lies grows with their number, not with its square.
+// TestHoleAssignmentIsNotQuadratic assigns a lake to each of many islands, and counts the
+// allocations.
 func TestHoleAssignmentIsNotQuadratic(t *testing.T) {
 	const islands = 1000
 	var arcs []region.Arc
