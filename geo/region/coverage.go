@@ -115,7 +115,9 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 	if total > maxPoints {
 		return fmt.Errorf("region: the borders have %d points; the limit is %d", total, maxPoints)
 	}
-	c.points, c.zooms, c.arcs = make([]plane.Point, 0, total), make([]uint8, 0, total), make([]packedArc, 0, len(arcs)+1)
+	c.points = make([]plane.Point, 0, total)
+	c.zooms = make([]uint8, 0, total)
+	c.arcs = make([]packedArc, 0, len(arcs)+1)
 	for _, a := range arcs {
 		c.arcs = append(c.arcs, packedArc{uint32(len(c.points)), a.Left, a.Right, float32(lengthMeters(a.Points))})
 		c.points, c.zooms = append(c.points, a.Points...), append(c.zooms, a.Zooms...)

@@ -33,7 +33,9 @@ func (c *Coverage) arcMoments() []moment {
 			cross := px*qy - qx*py
 			m.exactArea2 += int64(p.X)*int64(q.Y) - int64(q.X)*int64(p.Y)
 			m.roughArea2 += cross
-			m.x, m.y, previousBand = m.x+(px+qx)*cross, m.y+(py+qy)*cross, currentBand
+			m.x += (px + qx) * cross
+			m.y += (py + qy) * cross
+			previousBand = currentBand
 		}
 	}
 	return moments
@@ -64,7 +66,10 @@ func (m *moment) add(o *moment, forward bool) {
 		m.exactArea2 -= o.exactArea2
 		sign = -1
 	}
-	m.area, m.roughArea2, m.x, m.y = m.area+sign*o.area, m.roughArea2+sign*o.roughArea2, m.x+sign*o.x, m.y+sign*o.y
+	m.area += sign * o.area
+	m.roughArea2 += sign * o.roughArea2
+	m.x += sign * o.x
+	m.y += sign * o.y
 	m.box = m.box.Add(o.box.Min, o.box.Max)
 }
 
@@ -102,7 +107,8 @@ func (c *Coverage) computeFacts(layer int, region int32, s *shape, moments []mom
 		// A label found for the simplified border may be outside the real one. In that case, retry
 		// with all points.
 		for _, pixels := range [...]float64{labelPixels, math.Inf(1)} {
-			if s.facts.Label = c.findLabel(s, pixels); c.Above(layer, c.Locate(s.facts.Label)) == region {
+			s.facts.Label = c.findLabel(s, pixels)
+			if c.Above(layer, c.Locate(s.facts.Label)) == region {
 				break
 			}
 		}
@@ -123,7 +129,8 @@ func (c *Coverage) centroid(s *shape, moments []moment, sum moment) plane.Point 
 			x += fullTurn * 3 * part.doubledArea()
 		}
 	}
-	if x = float64(c.box.Min.X) + x/sixTimesArea; x > plane.MaxX {
+	x = float64(c.box.Min.X) + x/sixTimesArea
+	if x > plane.MaxX {
 		x -= fullTurn
 	}
 	return clampToBox(sum.box, x, y)

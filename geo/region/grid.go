@@ -23,7 +23,7 @@ type lookupGrid struct {
 
 // The kinds of cells, and the meanings of their values.
 const (
-	cellRegion  = iota // +1; 0: none
+	cellRegion  = iota // the region + 1, or 0 for no region
 	cellWalls          // the index of the cell's first wall; walls are sorted from east to west
 	cellSubgrid        // the index of the subgrid's first cell
 )
@@ -49,7 +49,9 @@ func (g *lookupGrid) locate(points []plane.Point, p plane.Point) int32 {
 	walls, cell := g.walls[dy>>g.shift], g.cells[dy>>g.shift*g.columns+dx>>g.shift]
 	for shift := g.shift; cell&3 == cellSubgrid; {
 		shift -= subgridBits
-		cell = g.cells[cell>>2+dy>>shift&(1<<subgridBits-1)<<subgridBits+dx>>shift&(1<<subgridBits-1)]
+		const mask = 1<<subgridBits - 1
+		row, column := dy>>shift&mask, dx>>shift&mask
+		cell = g.cells[cell>>2+row<<subgridBits+column]
 	}
 	if cell&3 == cellRegion {
 		return int32(cell>>2) - 1

@@ -56,8 +56,12 @@ func buildGrid(c *Coverage) (lookupGrid, error) {
 		return lookupGrid{cells: []uint32{0}, walls: make([][]wall, 1), columns: 1}, nil
 	}
 	m := &gridBuilder{Coverage: c, pieceBudget: basePieceBudget + pieceBudgetPerPoint*len(c.points), spanBuffer: make([]span, 0, spanBufferSize)}
-	m.min, m.width, m.height = box.Min, uint32(box.Max.X)-uint32(box.Min.X), uint32(box.Max.Y)-uint32(box.Min.Y)
-	for most := uint64(min(maxTopLevelCells, 4*len(c.points))); uint64(m.width>>m.shift+1)*uint64(m.height>>m.shift+1) > most; {
+	m.min = box.Min
+	m.width = uint32(box.Max.X) - uint32(box.Min.X)
+	m.height = uint32(box.Max.Y) - uint32(box.Min.Y)
+	// Choose the smallest cell size that stays within the limit.
+	maxCells := uint64(min(maxTopLevelCells, 4*len(c.points)))
+	for uint64(m.width>>m.shift+1)*uint64(m.height>>m.shift+1) > maxCells {
 		m.shift++
 	}
 	m.columns = m.width>>m.shift + 1
@@ -232,8 +236,10 @@ func appendSpan(spans []span, s span) []span {
 // fillCell builds one cell as a list of walls or as a subgrid, and returns the regions along its
 // east side.
 func (m *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []span) (east []span) {
-	x, y := b.x+cell%b.columns<<b.shift, b.y+cell/b.columns<<b.shift
-	if m.pieceBudget -= len(pieces); m.pieceBudget < 0 {
+	x := b.x + (cell%b.columns)<<b.shift
+	y := b.y + (cell/b.columns)<<b.shift
+	m.pieceBudget -= len(pieces)
+	if m.pieceBudget < 0 {
 		if m.err == nil {
 			lon, lat := plane.Point{X: m.min.X + int32(x), Y: m.min.Y + int32(y)}.LonLat()
 			m.err = fmt.Errorf("region: too many borders run close to each other, for example at %.7f, %.7f", lon, lat)

@@ -22,7 +22,8 @@ func (c *Coverage) ToBorder(p plane.Point) float64 {
 			return minSquared
 		})
 	}
-	if measure(); v.wrapAround(minSquared) {
+	measure()
+	if v.wrapAround(minSquared) {
 		measure()
 	}
 	return math.Sqrt(minSquared) * plane.UnitMetres

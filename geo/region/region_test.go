@@ -160,8 +160,9 @@ func forRandomGrids(t *testing.T, test func(t *testing.T, rng *rand.Rand, q *pat
 		rng := rand.New(rand.NewPCG(seed, 0))
 		width := []int32{4, 8, 100, 1e4, 1e6, 5e7}[rng.IntN(6)]
 		q := newPatchGrid(t, rng, 1+rng.IntN(12), 1+rng.IntN(12), 1+rng.IntN(9), width)
-		if test(t, rng, q); t.Failed() {
-			t.Fatalf("DONGNE_SEED=%d", seed)
+		test(t, rng, q)
+		if t.Failed() {
+			t.Fatalf("replay with DONGNE_SEED=%d", seed)
 		}
 	}
 }
@@ -204,12 +205,13 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 					for i, ring := range p {
 						points := q.AppendRing(nil, ring, region.ZoomMax)
 						ringArea := doubledRingArea(points)
-						if size += ringArea; ringArea > 0 != (i == 0) {
-							t.Errorf("ring %d of a polygon has the area %v", i, ringArea)
+						size += ringArea
+						if (ringArea > 0) != (i == 0) {
+							t.Errorf("ring %d has the signed area %v, want it positive only for the shell", i, ringArea)
 						}
 						slices.SortFunc(points, plane.Point.Compare)
 						if len(slices.Compact(slices.Clone(points))) != len(points)-1 {
-							t.Errorf("a ring comes to a point twice: %v", points)
+							t.Errorf("ring visits a point twice: %v", points)
 						}
 					}
 				}
@@ -222,7 +224,7 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 					t.Errorf("region %d of layer %d has the area %v, want %v", r, layer, size, want)
 				}
 				if f := q.Facts(layer, r); want > 0 && f.Area <= 0 {
-					t.Errorf("%v square metres", f.Area)
+					t.Errorf("Facts.Area = %v, want a positive area", f.Area)
 				}
 			}
 		}
@@ -260,7 +262,7 @@ func TestNearMatchesBruteForce(t *testing.T) {
 				}
 			}
 			if got := q.ToBorder(p); got == 0 != onBorder || !nearlyEqual(got, border) {
-				t.Fatalf("ToBorder(%v) = %v, want %v, on it: %v", p, got, border, onBorder)
+				t.Fatalf("ToBorder(%v) = %v, want %v (on a border: %v)", p, got, border, onBorder)
 			}
 			if r := q.Locate(p); r != region.None {
 				distances[r] = 0
@@ -269,13 +271,13 @@ func TestNearMatchesBruteForce(t *testing.T) {
 			got := q.Near(0, p, reach)
 			for i, n := range got {
 				if !nearlyEqual(n.Metres, distances[n.Region]) || i > 0 && n.Metres < got[i-1].Metres {
-					t.Fatalf("Near(%v) has %+v, want %v", p, got, distances)
+					t.Fatalf("Near(%v) = %+v, want these distances in ascending order: %v", p, got, distances)
 				}
 				delete(distances, n.Region)
 			}
 			for r, d := range distances {
 				if d < reach*0.999 {
-					t.Fatalf("Near(%v, %v) lacks region %d at %v", p, reach, r, d)
+					t.Fatalf("Near(%v, %v) omits region %d, which is %v m away", p, reach, r, d)
 				}
 			}
 		}
@@ -314,11 +316,11 @@ func TestNeighborsAreSymmetric(t *testing.T) {
 			}
 			for pair, length := range shared {
 				if !want[pair] || !nearlyEqual(length, shared[[2]int32{pair[1], pair[0]}]) || length <= 0 {
-					t.Errorf("%v share %v m", pair, length)
+					t.Errorf("Neighbors: regions %v share %v m, want adjacent regions with the same positive length both ways", pair, length)
 				}
 			}
 			if len(shared) != len(want) {
-				t.Errorf("layer %d has %d neighbours, want %d", layer, len(shared), len(want))
+				t.Errorf("layer %d has %d pairs of neighbors, want %d", layer, len(shared), len(want))
 			}
 		}
 	})
@@ -332,7 +334,7 @@ func TestUnclosedBorderIsRejected(t *testing.T) {
 	layers := []region.Layer{{Name: "town", Regions: []region.Region{{ID: "a", Parent: region.None}}}}
 	for _, arcs := range [][]region.Arc{arcs, arcs[:1], arcs[1:]} {
 		if _, err := region.New(arcs, layers); err == nil || err.Error() != `region: the border of town "a" does not close` {
-			t.Error(err)
+			t.Errorf("New(%v) = %v, want an error that the border does not close", arcs, err)
 		}
 	}
 }
@@ -347,6 +349,6 @@ func TestCentroidAcrossAntimeridian(t *testing.T) {
 	c, err := region.New([]region.Arc{squareArc(plane.MaxX-3e7, plane.MaxX), squareArc(plane.MinX, plane.MinX+1e7)}, []region.Layer{{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}})
 	testcheck.NoError(t, err)
 	if lon, lat := c.Facts(0, 0).Centroid.LonLat(); lon != 179 || lat != 0.5 {
-		t.Errorf("the middle is %v, %v; want 179, 0.5", lon, lat)
+		t.Errorf("Centroid = %v, %v; want 179, 0.5", lon, lat)
 	}
 }

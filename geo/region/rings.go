@@ -61,16 +61,20 @@ func (c *Coverage) traceRings(halfArcs []halfArc) (rings []Ring, closed bool) {
 			h.visited = true
 			path = append(path, h)
 			var atJunction bool
-			if h, atJunction = c.nextHalfArc(halfArcs, h); h == nil {
+			h, atJunction = c.nextHalfArc(halfArcs, h)
+			if h == nil {
 				return nil, false
 			}
-			if again := len(path) - 1; atJunction {
-				for again >= 0 && path[again].from != h.from {
-					again--
-				}
-				if again >= 0 {
-					rings, path = append(rings, ringOf(path[again:])), path[:again]
-				}
+			if !atJunction {
+				continue
+			}
+			loopStart := len(path) - 1
+			for loopStart >= 0 && path[loopStart].from != h.from {
+				loopStart--
+			}
+			if loopStart >= 0 {
+				rings = append(rings, ringOf(path[loopStart:]))
+				path = path[:loopStart]
 			}
 		}
 		if len(path) > 0 {

@@ -33,10 +33,10 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 		return err
 	}
 	if err := buildPie(300); err != nil {
-		t.Error(err)
+		t.Errorf("New with 300 regions that meet in one point = %v, want no error", err)
 	}
 	if err := buildPie(3000); err == nil || !strings.Contains(err.Error(), "too many borders run close to each other, for example at 12") {
-		t.Errorf("3,000 regions that meet in one point: %v", err)
+		t.Errorf("New with 3,000 regions that meet in one point = %v, want an error about close borders", err)
 	}
 }
 
@@ -60,11 +60,11 @@ func TestHoleAssignmentIsNotQuadratic(t *testing.T) {
 		testcheck.NoError(t, err)
 		for _, p := range c.Polygons(0, 0) {
 			if len(p) != 2 || ^p[1][0] != p[0][0]+1 {
-				t.Fatalf("a lake lies in another island: %v", p)
+				t.Fatalf("polygon = %v, want an island and its own lake", p)
 			}
 		}
 	})
 	if allocations > 100*islands {
-		t.Errorf("%v allocations for %d islands", allocations, islands)
+		t.Errorf("New made %v allocations for %d islands, want at most 100 per island", allocations, islands)
 	}
 }
