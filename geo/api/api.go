@@ -40,10 +40,10 @@ var ErrorMappings = []serve.ErrorMapping{
 var Streams = []string{"POST /datasets"}
 
 type handlers struct {
-	archive *archive.Archive
-	page    serve.Handler
-	tiles   *tileCache
-	last    comparison
+	archive  *archive.Archive
+	page     serve.Handler
+	tiles    *tileCache
+	lastDiff diffCache
 }
 
 // Routes returns the route table. The handler page serves the map.
@@ -122,11 +122,11 @@ func Demo(a *archive.Archive) (archive.Run, error) {
 		return archive.Run{}, serve.Problem(http.StatusConflict, "not-empty",
 			"the demo dataset can be built only if no dataset exists or is being built")
 	}
-	from, to := io.Pipe()
+	reader, writer := io.Pipe()
 	go func() {
 		o := demo.Options{Seed: country.DemoSeed, Regions: country.DemoRegions, Buildings: demoBuildings}
-		to.CloseWithError(demo.Write(to, o))
+		writer.CloseWithError(demo.Write(writer, o))
 	}()
-	defer from.Close() // stops the writer if Add fails
-	return a.Add(from, archive.Options{Source: "demo", Activate: true})
+	defer reader.Close() // stops the writer if Add fails
+	return a.Add(reader, archive.Options{Source: "demo", Activate: true})
 }

@@ -11,93 +11,93 @@ import (
 	"dongne/internal/serve"
 )
 
-// pointsMax is of one request.
-const pointsMax = 10_000
+// maxBatchPoints is of one request.
+const maxBatchPoints = 10_000
 
-// batch is what a request with many points is read into, and its answer. It is reused.
-type batch struct {
-	body   bytes.Buffer
-	answer []byte
-	points []plane.Point
+// batchBuffers is what a request with many points is read into, and its answer. It is reused.
+type batchBuffers struct {
+	body     bytes.Buffer
+	response []byte
+	points   []plane.Point
 }
 
-var batches = sync.Pool{New: func() any { return new(batch) }}
+var batchPool = sync.Pool{New: func() any { return new(batchBuffers) }}
 
 func (h *handlers) batch(w http.ResponseWriter, r *http.Request) error {
-	b := batches.Get().(*batch)
-	defer batches.Put(b)
+	b := batchPool.Get().(*batchBuffers)
+	defer batchPool.Put(b)
 	b.body.Reset()
 	if _, err := b.body.ReadFrom(r.Body); err != nil {
 		return err
 	}
-	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	switch kind {
+	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	switch mediaType {
 	case typeJSON[0]:
 		if r.URL.RawQuery != "" {
 			return serve.Invalid("layers and at",
 				"with a JSON body, send options in the body and not in the URL")
 		}
-		return h.object(w, b)
+		return h.batchJSON(w, b)
 	case typeLines[0]:
-		return h.lines(w, r, b)
+		return h.batchNDJSON(w, r, b)
 	}
-	return serve.Problem(http.StatusUnsupportedMediaType, "content-type", "Content-Type is %q; want %s or %s", kind, typeJSON[0], typeLines[0])
+	return serve.Problem(http.StatusUnsupportedMediaType, "content-type", "Content-Type is %q; want %s or %s", mediaType, typeJSON[0], typeLines[0])
 }
 
-// object answers points that are in one JSON object.
-func (h *handlers) object(w http.ResponseWriter, b *batch) (err error) {
-	var asked options
-	if b.points, asked, err = readObject(b.body.Bytes(), b.points[:0]); err != nil {
+// batchJSON answers points that are in one JSON object.
+func (h *handlers) batchJSON(w http.ResponseWriter, b *batchBuffers) (err error) {
+	var opts batchOptions
+	if b.points, opts, err = parseBatch(b.body.Bytes(), b.points[:0]); err != nil {
 		return err
 	}
-	edition, err := h.archive.View().On(asked.At)
+	edition, err := h.archive.View().On(opts.At)
 	if err != nil {
 		return err
 	}
-	q := question{Edition: edition, near: asked.Near}
-	if !(q.near >= 0 && q.near <= nearMax) {
-		return serve.Invalid("near_m", "%v is not a number from 0 to %d", q.near, nearMax)
+	q := query{Edition: edition, nearMeters: opts.Near}
+	if !(q.nearMeters >= 0 && q.nearMeters <= maxNearMeters) {
+		return serve.Invalid("near_m", "%v is not a number from 0 to %d", q.nearMeters, maxNearMeters)
 	}
-	layers := q.layersOf(asked.Layers)
+	layers := q.layersOf(opts.Layers)
 	if q.err != nil {
 		return q.err
 	}
-	b.answer = append(b.answer[:0], `{"items":`...)
-	b.answer = plane.AppendArray(b.answer, b.points, func(buf []byte, p plane.Point) []byte {
-		return q.appendItem(buf, p, layers)
+	b.response = append(b.response[:0], `{"items":`...)
+	b.response = plane.AppendArray(b.response, b.points, func(buf []byte, p plane.Point) []byte {
+		return q.appendBatchItem(buf, p, layers)
 	})
-	b.answer = append(b.answer, `,"layers":`...)
-	b.answer = plane.AppendArray(b.answer, layers, func(buf []byte, layer int) []byte {
-		return appendText(buf, q.Coverage.Layers()[layer].Name)
+	b.response = append(b.response, `,"layers":`...)
+	b.response = plane.AppendArray(b.response, layers, func(buf []byte, layer int) []byte {
+		return appendJSONString(buf, q.Coverage.Layers()[layer].Name)
 	})
-	b.answer = append(appendText(append(b.answer, `,"version":`...), q.Version), "}\n"...)
-	return send(w, typeJSON, b.answer)
+	b.response = append(appendJSONString(append(b.response, `,"version":`...), q.Version), "}\n"...)
+	return send(w, typeJSON, b.response)
 }
 
-// lines answers points that stand on a line each, line by line.
-func (h *handlers) lines(w http.ResponseWriter, r *http.Request, b *batch) error {
-	q, err := h.ask(r, "layers", "near_m")
+// batchNDJSON answers points that stand on a line each, line by line.
+func (h *handlers) batchNDJSON(w http.ResponseWriter, r *http.Request, b *batchBuffers) error {
+	q, err := h.parseQuery(r, "layers", "near_m")
 	if err != nil {
 		return err
 	}
 	layers := q.layers()
-	q.near = q.number("near_m", 0, 0, nearMax)
+	q.nearMeters = q.number("near_m", 0, 0, maxNearMeters)
 	if q.err != nil {
 		return q.err
 	}
-	if b.points, err = readLines(b.body.Bytes(), b.points[:0]); err != nil {
+	if b.points, err = parseNDJSON(b.body.Bytes(), b.points[:0]); err != nil {
 		return err
 	}
-	b.answer = b.answer[:0]
+	b.response = b.response[:0]
 	for _, p := range b.points {
-		b.answer = append(q.appendItem(b.answer, p, layers), '\n')
+		b.response = append(q.appendBatchItem(b.response, p, layers), '\n')
 	}
 	w.Header().Set("Dataset-Version", q.Version)
-	return send(w, typeLines, b.answer)
+	return send(w, typeLines, b.response)
 }
 
-// appendItem appends where a point lies.
-func (q *question) appendItem(buf []byte, p plane.Point, layers []int) []byte {
+// appendBatchItem appends where a point lies.
+func (q *query) appendBatchItem(buf []byte, p plane.Point, layers []int) []byte {
 	buf = append(buf, `{"ids":[`...)
 	if finest := q.locate(p); finest != region.None {
 		for i, layer := range layers {
@@ -107,7 +107,7 @@ func (q *question) appendItem(buf []byte, p plane.Point, layers []int) []byte {
 			if number := q.Coverage.Above(layer, finest); number == region.None {
 				buf = append(buf, "null"...)
 			} else {
-				buf = appendText(buf, q.Coverage.Region(layer, number).ID)
+				buf = appendJSONString(buf, q.Coverage.Region(layer, number).ID)
 			}
 		}
 	}

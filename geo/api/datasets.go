@@ -208,7 +208,7 @@ func (h *handlers) diff(w http.ResponseWriter, r *http.Request) error {
 	if notModified(w, r, `"`+from+"-"+to+`"`, "no-cache") {
 		return nil
 	}
-	body, err := h.last.get(r.Context(), h.archive, from, to)
+	body, err := h.lastDiff.get(r.Context(), h.archive, from, to)
 	if err != nil {
 		return err
 	}
@@ -225,16 +225,16 @@ func findPrevious(entries []archive.Entry, version, day string) (previous string
 	return previous
 }
 
-// A comparison caches the most recent diff. Comparing two countries takes about a second, so only
+// A diffCache caches the most recent diff. Comparing two countries takes about a second, so only
 // one diff is computed at a time, which leaves the other CPUs for lookups.
-type comparison struct {
+type diffCache struct {
 	mu       sync.Mutex
 	from, to string
 	body     []byte
 }
 
 // get returns the diff between two versions as JSON.
-func (c *comparison) get(ctx context.Context, a *archive.Archive, from, to string) ([]byte, error) {
+func (c *diffCache) get(ctx context.Context, a *archive.Archive, from, to string) ([]byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if from != c.from || to != c.to {

@@ -20,9 +20,9 @@ import (
 // OGC API Features, part 1: core and GeoJSON.
 
 const (
-	itemsUsual = 10
-	crs84      = "http://www.opengis.net/def/crs/OGC/1.3/CRS84"
-	gregorian  = "http://www.opengis.net/def/uom/ISO-8601/0/Gregorian"
+	defaultItemLimit = 10
+	crs84            = "http://www.opengis.net/def/crs/OGC/1.3/CRS84"
+	gregorian        = "http://www.opengis.net/def/uom/ISO-8601/0/Gregorian"
 )
 
 type link struct {
@@ -33,12 +33,12 @@ type link struct {
 }
 
 // linkTo makes a link to a path of this service, at the address by which the client knows it: many clients do not take a relative one.
-func linkTo(r *http.Request, path, rel, kind, title string) link {
-	return link{address(r) + path, rel, kind, title}
+func linkTo(r *http.Request, path, rel, mediaType, title string) link {
+	return link{baseURL(r) + path, rel, mediaType, title}
 }
 
-// address is where a client reaches this service.
-func address(r *http.Request) string {
+// baseURL is where a client reaches this service.
+func baseURL(r *http.Request) string {
 	scheme, host, prefix := "http", r.Host, ""
 	if serve.Proxied(r) {
 		scheme = cmp.Or(r.Header.Get("X-Forwarded-Proto"), scheme)
@@ -91,14 +91,14 @@ type collection struct {
 	Links    []link   `json:"links"`
 }
 
-func (q question) collection(r *http.Request, entries []archive.Entry, layer int) collection {
+func (q query) describeCollection(r *http.Request, entries []archive.Entry, layer int) collection {
 	name := q.Coverage.Layers()[layer].Name
 	path := "/collections/" + url.PathEscape(name)
 	c := collection{ID: name, Title: name, ItemType: "feature", CRS: []string{crs84}, Links: []link{
 		linkTo(r, path, "self", typeJSON[0], ""), linkTo(r, path+"/items", "items", typeGeoJSON[0], name)}}
 	c.Extent.Spatial.Bbox, c.Extent.Spatial.CRS = [][4]float64{bounds(q.Coverage)}, crs84
-	begins := entries[0].ValidFrom + "T00:00:00Z"
-	c.Extent.Temporal.Interval, c.Extent.Temporal.TRS = [][2]*string{{&begins, nil}}, gregorian
+	start := entries[0].ValidFrom + "T00:00:00Z"
+	c.Extent.Temporal.Interval, c.Extent.Temporal.TRS = [][2]*string{{&start, nil}}, gregorian
 	return c
 }
 
@@ -111,7 +111,7 @@ func bounds(c *region.Coverage) [4]float64 {
 
 func (h *handlers) collections(w http.ResponseWriter, r *http.Request) error {
 	view := h.archive.View()
-	answer := struct {
+	response := struct {
 		Links       []link       `json:"links"`
 		Collections []collection `json:"collections"`
 	}{[]link{linkTo(r, "/collections", "self", typeJSON[0], "")}, []collection{}}
@@ -121,10 +121,10 @@ func (h *handlers) collections(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err == nil {
 		for layer := range edition.Coverage.Layers() {
-			answer.Collections = append(answer.Collections, question{Edition: edition}.collection(r, view.Entries, layer))
+			response.Collections = append(response.Collections, query{Edition: edition}.describeCollection(r, view.Entries, layer))
 		}
 	}
-	return serve.JSON(w, http.StatusOK, answer)
+	return serve.JSON(w, http.StatusOK, response)
 }
 
 func (h *handlers) collection(w http.ResponseWriter, r *http.Request) error {
@@ -137,7 +137,7 @@ func (h *handlers) collection(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusOK, question{Edition: edition}.collection(r, view.Entries, layer))
+	return serve.JSON(w, http.StatusOK, query{Edition: edition}.describeCollection(r, view.Entries, layer))
 }
 
 func pathLayer(r *http.Request, c *region.Coverage) (int, error) {
@@ -145,10 +145,10 @@ func pathLayer(r *http.Request, c *region.Coverage) (int, error) {
 	if i := c.LayerNumber(name); i >= 0 {
 		return i, nil
 	}
-	return 0, noLayer(c, name)
+	return 0, unknownLayerError(c, name)
 }
 
-func noLayer(c *region.Coverage, name string) error {
+func unknownLayerError(c *region.Coverage, name string) error {
 	return serve.Problem(http.StatusNotFound, "unknown",
 		"unknown layer %.100q; available: %s", name, strings.Join(layerNames(c), ", "))
 }
@@ -159,7 +159,7 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	view := h.archive.View()
-	day, err := dayOf(values.Get("datetime"), view.Today)
+	day, err := parseDatetime(values.Get("datetime"), view.Today)
 	if err != nil {
 		return err
 	}
@@ -167,48 +167,48 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	q := question{Values: values, Edition: edition}
+	q := query{Values: values, Edition: edition}
 	layer, err := pathLayer(r, q.Coverage)
 	if err != nil {
 		return err
 	}
-	boxes, err := boxesOf(q.Get("bbox"))
+	boxes, err := parseBBox(q.Get("bbox"))
 	if err != nil {
 		return err
 	}
-	first := q.place()
+	first := q.cursorOffset()
 	if q.err != nil {
 		return q.err
 	}
-	limit := itemsUsual
+	limit := defaultItemLimit
 	if text := q.Get("limit"); text != "" {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 1 {
 			return serve.Invalid("limit", "%.100q is not a positive integer", text)
 		}
 	}
-	return q.sendItems(w, r, layer, boxes, first, min(limit, regionsMax))
+	return q.sendItems(w, r, layer, boxes, first, min(limit, maxRegionLimit))
 }
 
-func (q question) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, first, limit int) error {
+func (q query) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, first, limit int) error {
 	var matched []int32
 	for number := range int32(len(q.Coverage.Layers()[layer].Regions)) {
 		if slices.ContainsFunc(boxes, q.Coverage.Facts(layer, number).Box.Meets) {
 			matched = append(matched, number)
 		}
 	}
-	numbers, next := page(q, matched, first, limit)
+	numbers, next := paginate(q, matched, first, limit)
 	path := "/collections/" + url.PathEscape(r.PathValue("layer"))
 	links := []link{linkTo(r, path+"/items?"+q.Encode(), "self", typeGeoJSON[0], ""), linkTo(r, path, "collection", typeJSON[0], "")}
 	if next != "" {
 		q.Set("cursor", next)
 		links = append(links, linkTo(r, path+"/items?"+q.Encode(), "next", typeGeoJSON[0], ""))
 	}
-	shown, err := marshal(links)
+	linksJSON, err := marshal(links)
 	if err != nil {
 		return err
 	}
 	body := fmt.Appendf(nil, `{"type":"FeatureCollection","links":%s,"numberMatched":%d,"numberReturned":%d,"version":"%s","features":[`,
-		shown, len(matched), len(numbers), q.Version)
+		linksJSON, len(matched), len(numbers), q.Version)
 	for i, number := range numbers {
 		if i > 0 {
 			body = append(body, ',')
@@ -217,32 +217,32 @@ func (q question) sendItems(w http.ResponseWriter, r *http.Request, layer int, b
 			return err
 		}
 	}
-	return sendTagged(w, r, typeGeoJSON, append(body, "]}\n"...))
+	return sendWithETag(w, r, typeGeoJSON, append(body, "]}\n"...))
 }
 
-// dayOf returns the last day of an interval such as 2026-01-01/2026-02-01 or 2026-01-01/.., whose end is then today or, if it begins later, its
+// parseDatetime returns the last day of an interval such as 2026-01-01/2026-02-01 or 2026-01-01/.., whose end is then today or, if it begins later, its
 // beginning. What is no interval stays as it is.
-func dayOf(interval, today string) (string, error) {
+func parseDatetime(interval, today string) (string, error) {
 	from, to, ok := strings.Cut(interval, "/")
 	if !ok {
 		return from, nil
 	}
-	open := func(end string) bool { return end == "" || end == ".." }
-	_, noDay := time.Parse(time.DateOnly, from)
-	_, noTime := time.Parse(time.RFC3339, from)
+	isOpen := func(end string) bool { return end == "" || end == ".." }
+	_, dateErr := time.Parse(time.DateOnly, from)
+	_, timeErr := time.Parse(time.RFC3339, from)
 	switch {
-	case !open(from) && noDay != nil && noTime != nil:
+	case !isOpen(from) && dateErr != nil && timeErr != nil:
 		return "", fmt.Errorf("%q: %w", from, archive.ErrDay)
-	case !open(to):
+	case !isOpen(to):
 		return to, nil
-	case !open(from):
+	case !isOpen(from):
 		return max(from, today), nil
 	}
 	return today, nil
 }
 
-// boxesOf reads west,south,east,north; behind the south and the north there may be heights. Across the antimeridian it is two boxes.
-func boxesOf(text string) ([]plane.Box, error) {
+// parseBBox reads west,south,east,north; behind the south and the north there may be heights. Across the antimeridian it is two boxes.
+func parseBBox(text string) ([]plane.Box, error) {
 	box := func(west, south, east, north int32) plane.Box {
 		return plane.Box{Min: plane.Point{X: west, Y: south}, Max: plane.Point{X: east, Y: north}}
 	}
@@ -253,15 +253,15 @@ func boxesOf(text string) ([]plane.Box, error) {
 	if len(parts) == 6 {
 		parts = []string{parts[0], parts[1], parts[3], parts[4]}
 	}
-	var ends [4]int32
+	var sides [4]int32
 	for i, part := range parts {
-		units, ok := coordinate(part, float64(180-i%2*90))
-		if !ok || len(parts) != len(ends) {
+		units, ok := parseCoordinate(part, float64(180-i%2*90))
+		if !ok || len(parts) != len(sides) {
 			return nil, serve.Invalid("bbox", "%.100q is invalid; want west,south,east,north in degrees", text)
 		}
-		ends[i] = int32(units)
+		sides[i] = int32(units)
 	}
-	west, south, east, north := ends[0], ends[1], ends[2], ends[3]
+	west, south, east, north := sides[0], sides[1], sides[2], sides[3]
 	switch {
 	case south > north:
 		return nil, serve.Invalid("bbox", "south must not be greater than north")

@@ -11,120 +11,120 @@ import (
 	"dongne/internal/serve"
 )
 
-// options is what a batch says beside its points.
-type options struct {
+// batchOptions is what a batch says beside its points.
+type batchOptions struct {
 	Layers []string `json:"layers"`
 	At     string   `json:"at"`
 	Near   float64  `json:"near_m"`
 }
 
-// readObject reads {"points":[[lon,lat],…],…}. What is not written as it nearly always is, is read again by code that is slow and can say what is
+// parseBatch reads {"points":[[lon,lat],…],…}. What is not written as it nearly always is, is read again by code that is slow and can say what is
 // wrong.
-func readObject(text []byte, points []plane.Point) ([]plane.Point, options, error) {
-	points, asked, ok := readQuickly(text, points)
+func parseBatch(text []byte, points []plane.Point) ([]plane.Point, batchOptions, error) {
+	points, opts, ok := parseBatchFast(text, points)
 	if !ok {
 		var err error
-		if points, asked, err = readCarefully(text, points[:0]); err != nil {
-			return points, asked, err
+		if points, opts, err = parseBatchSlow(text, points[:0]); err != nil {
+			return points, opts, err
 		}
 	}
-	return points, asked, checkCount(len(points))
+	return points, opts, checkCount(len(points))
 }
 
-// readQuickly reads the points, nearly all of it, by hand, and the rest as any other body.
-func readQuickly(text []byte, points []plane.Point) ([]plane.Point, options, bool) {
-	var asked struct {
+// parseBatchFast reads the points, nearly all of it, by hand, and the rest as any other body.
+func parseBatchFast(text []byte, points []plane.Point) ([]plane.Point, batchOptions, bool) {
+	var opts struct {
 		Points *struct{} `json:"points"`
-		options
+		batchOptions
 	}
-	from := pointsAt(text)
-	points, to := readArray(text, from, points)
-	if to == wrong {
-		return points, asked.options, false
+	from := findPointsValue(text)
+	points, to := scanPoints(text, from, points)
+	if to == noMatch {
+		return points, opts.batchOptions, false
 	}
-	err := serve.Unmarshal(slices.Concat(text[:from], []byte("null"), text[to:]), &asked)
-	return points, asked.options, err == nil
+	err := serve.Unmarshal(slices.Concat(text[:from], []byte("null"), text[to:]), &opts)
+	return points, opts.batchOptions, err == nil
 }
 
-func readCarefully(text []byte, points []plane.Point) ([]plane.Point, options, error) {
-	var asked struct {
+func parseBatchSlow(text []byte, points []plane.Point) ([]plane.Point, batchOptions, error) {
+	var opts struct {
 		Points [][]*float64 `json:"points"`
-		options
+		batchOptions
 	}
-	if err := serve.Unmarshal(text, &asked); err != nil {
-		return points, asked.options, err
+	if err := serve.Unmarshal(text, &opts); err != nil {
+		return points, opts.batchOptions, err
 	}
-	if asked.Points == nil {
-		return points, asked.options, invalidPoint("points", "want an array of points such as [127.1,37.5]")
+	if opts.Points == nil {
+		return points, opts.batchOptions, invalidPoint("points", "want an array of points such as [127.1,37.5]")
 	}
-	for i, pair := range asked.Points {
-		p, problem := pointOf(pair)
+	for i, pair := range opts.Points {
+		p, problem := validatePoint(pair)
 		if problem != "" {
-			return points, asked.options, invalidPoint(fmt.Sprintf("points[%d]", i), problem)
+			return points, opts.batchOptions, invalidPoint(fmt.Sprintf("points[%d]", i), problem)
 		}
 		points = append(points, p)
 	}
-	return points, asked.options, nil
+	return points, opts.batchOptions, nil
 }
 
-// pointsAt returns where the value of the key "points" of an object begins, or wrong.
-func pointsAt(text []byte) int {
+// findPointsValue returns where the value of the key "points" of an object begins, or wrong.
+func findPointsValue(text []byte) int {
 	depth := 0
-	for at := 0; at < len(text); at++ {
-		switch text[at] {
+	for pos := 0; pos < len(text); pos++ {
+		switch text[pos] {
 		case '{', '[':
 			depth++
 		case '}', ']':
 			depth--
 		case '"':
-			from := at + 1
-			for at++; at < len(text) && text[at] != '"'; at++ {
-				if text[at] == '\\' {
-					at++
+			from := pos + 1
+			for pos++; pos < len(text) && text[pos] != '"'; pos++ {
+				if text[pos] == '\\' {
+					pos++
 				}
 			}
-			if depth == 1 && string(text[from:min(at, len(text))]) == "points" {
-				if value := sign(text, at+1, ':'); value != wrong { // else it is a value itself
+			if depth == 1 && string(text[from:min(pos, len(text))]) == "points" {
+				if value := scanByte(text, pos+1, ':'); value != noMatch { // else it is a value itself
 					return value
 				}
 			}
 		}
 	}
-	return wrong
+	return noMatch
 }
 
-// readArray reads an array of points.
-func readArray(text []byte, at int, points []plane.Point) ([]plane.Point, int) {
-	at = sign(text, at, '[')
-	if end := sign(text, at, ']'); end != wrong {
+// scanPoints reads an array of points.
+func scanPoints(text []byte, pos int, points []plane.Point) ([]plane.Point, int) {
+	pos = scanByte(text, pos, '[')
+	if end := scanByte(text, pos, ']'); end != noMatch {
 		return points, end
 	}
-	for at != wrong {
+	for pos != noMatch {
 		var p plane.Point
-		p, at = pair(text, at)
+		p, pos = scanPoint(text, pos)
 		points = append(points, p)
-		if end := sign(text, at, ']'); end != wrong {
+		if end := scanByte(text, pos, ']'); end != noMatch {
 			return points, end
 		}
-		at = sign(text, at, ',')
+		pos = scanByte(text, pos, ',')
 	}
-	return points, wrong
+	return points, noMatch
 }
 
-// readLines reads a point a line: [lon,lat], or an object with lon and lat.
-func readLines(text []byte, points []plane.Point) ([]plane.Point, error) {
+// parseNDJSON reads a point a line: [lon,lat], or an object with lon and lat.
+func parseNDJSON(text []byte, points []plane.Point) ([]plane.Point, error) {
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
-		p, end := pair(line, 0)
-		if space(line, end) == len(line) {
+		p, end := scanPoint(line, 0)
+		if skipSpace(line, end) == len(line) {
 			points = append(points, p)
 			continue
 		}
 		if line = bytes.TrimSpace(line); len(line) == 0 {
 			continue
 		}
-		p, problem := pointOfLine(line)
+		p, problem := parseLineSlow(line)
 		if problem != "" {
 			return points, invalidPoint(fmt.Sprintf("line %d", number), problem)
 		}
@@ -133,30 +133,30 @@ func readLines(text []byte, points []plane.Point) ([]plane.Point, error) {
 	return points, checkCount(len(points))
 }
 
-// pointOfLine reads a line that is not as nearly always.
-func pointOfLine(line []byte) (p plane.Point, problem string) {
+// parseLineSlow reads a line that is not as nearly always.
+func parseLineSlow(line []byte) (p plane.Point, problem string) {
 	if line[0] == '[' {
 		var pair []*float64
 		if err := serve.Unmarshal(line, &pair); err != nil {
 			return p, serve.Detail(err)
 		}
-		return pointOf(pair)
+		return validatePoint(pair)
 	}
 	if line[0] != '{' {
 		return p, `want [127.1,37.5] or {"lon":127.1,"lat":37.5}`
 	}
-	var place struct {
+	var object struct {
 		Lon *float64 `json:"lon"`
 		Lat *float64 `json:"lat"`
 	}
-	if err := serve.Unmarshal(line, &place); err != nil {
+	if err := serve.Unmarshal(line, &object); err != nil {
 		return p, serve.Detail(err)
 	}
-	return pointOf([]*float64{place.Lon, place.Lat})
+	return validatePoint([]*float64{object.Lon, object.Lat})
 }
 
-// pointOf returns the point of two coordinates, or what is wrong with them.
-func pointOf(pair []*float64) (p plane.Point, problem string) {
+// validatePoint returns the point of two coordinates, or what is wrong with them.
+func validatePoint(pair []*float64) (p plane.Point, problem string) {
 	switch {
 	case len(pair) != 2 || pair[0] == nil || pair[1] == nil:
 		return p, "want two numbers, longitude and latitude"
@@ -173,9 +173,9 @@ func invalidPoint(where, problem string) error {
 }
 
 func checkCount(points int) error {
-	if points > pointsMax {
+	if points > maxBatchPoints {
 		return serve.Problem(http.StatusRequestEntityTooLarge, "too-many-points",
-			"the request has %d points; the limit is %d", points, pointsMax)
+			"the request has %d points; the limit is %d", points, maxBatchPoints)
 	}
 	return nil
 }

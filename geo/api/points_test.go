@@ -19,8 +19,8 @@ var anyPoint = rapid.Custom(func(t *rapid.T) plane.Point {
 	return plane.Point{X: rapid.Int32Range(plane.MinX, plane.MaxX).Draw(t, "x"), Y: rapid.Int32Range(plane.MinY, plane.MaxY).Draw(t, "y")}
 })
 
-// TestPoints: what programs write is read quickly, and as they mean it.
-func TestPoints(t *testing.T) {
+// TestTypicalBatchesUseFastParser: what programs write is read quickly, and as they mean it.
+func TestTypicalBatchesUseFastParser(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		points := rapid.SliceOfN(anyPoint, 0, 20).Draw(t, "points")
 		var pairs, lines []string
@@ -31,88 +31,88 @@ func TestPoints(t *testing.T) {
 		}
 		space := rapid.SampledFrom([]string{"", " ", "\n\t"}).Draw(t, "space")
 		text := strings.ReplaceAll(`{"at":"x", "points":[`+strings.Join(pairs, ",")+`],"layers":["points","]"]}`, ",", space+","+space)
-		got, asked, ok := readQuickly([]byte(text), nil)
+		got, opts, ok := parseBatchFast([]byte(text), nil)
 		diff := cmp.Diff(points, got, cmpopts.EquateEmpty())
-		if !ok || diff != "" || asked.At != "x" || len(asked.Layers) != 2 {
-			t.Fatalf("%s: quickly: %v, %+v (-want +got):\n%s", text, ok, asked, diff)
+		if !ok || diff != "" || opts.At != "x" || len(opts.Layers) != 2 {
+			t.Fatalf("%s: quickly: %v, %+v (-want +got):\n%s", text, ok, opts, diff)
 		}
-		got, err := readLines([]byte(strings.Join(lines, "")), nil)
+		got, err := parseNDJSON([]byte(strings.Join(lines, "")), nil)
 		if diff := cmp.Diff(points, got, cmpopts.EquateEmpty()); err != nil || diff != "" {
 			t.Fatalf("%v: %v (-want +got):\n%s", lines, err, diff)
 		}
 	})
 }
 
-// TestQuickIsCareful: what is read quickly would be read the same carefully, also of texts in which something is wrong.
-func TestQuickIsCareful(t *testing.T) {
+// TestFastParserMatchesSlowParser: what is read quickly would be read the same carefully, also of texts in which something is wrong.
+func TestFastParserMatchesSlowParser(t *testing.T) {
 	const text = `{"points":[[127.1,37.5],[-0.25,10],[0,-90]],"layers":["a"],"at":""}`
-	quick := 0
+	accepted := 0
 	rapid.Check(t, func(t *rapid.T) {
 		mutant := []byte(text)
 		for range rapid.IntRange(0, 3).Draw(t, "changes") {
 			at := rapid.IntRange(0, len(mutant)-1).Draw(t, "at")
 			mutant[at] = rapid.SampledFrom([]byte(`{}[]",:.0159-+e \n`)).Draw(t, "byte")
 		}
-		got, asked, ok := readQuickly(mutant, nil)
+		got, opts, ok := parseBatchFast(mutant, nil)
 		if !ok {
 			return
 		}
-		quick++
-		want, wanted, err := readCarefully(mutant, nil)
-		if diff := cmp.Diff(want, got) + cmp.Diff(wanted, asked); err != nil || diff != "" {
+		accepted++
+		want, wantOpts, err := parseBatchSlow(mutant, nil)
+		if diff := cmp.Diff(want, got) + cmp.Diff(wantOpts, opts); err != nil || diff != "" {
 			t.Fatalf("%s: carefully: %v (-carefully +quickly):\n%s", mutant, err, diff)
 		}
 	})
-	if quick == 0 {
+	if accepted == 0 {
 		t.Error("nothing was read quickly")
 	}
 }
 
-func TestWrongPoints(t *testing.T) {
+func TestInvalidPointsAreExplained(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"points":[[1,2],[1]]}`:                  "points[1]: want two numbers, longitude and latitude",
-		`{"points":[[1,null]]}`:                   "points[0]: want two numbers, longitude and latitude",
-		`{"points":[[37.5,127.1]]}`:               "points[0]: latitude 127.1 is not between -90 and 90; longitude comes first",
-		`{"points":[[1,2],[200,0]]}`:              "points[1]: longitude 200 is not between -180 and 180",
-		`{}`:                                      "points: want an array of points such as [127.1,37.5]",
-		`{"points":[[1,2]],"points":[]}`:          `"points" appears more than once`,
-		`{"points":[[1,"2"]]}`:                    `"points[0][1]": want a number, got string`,
-		`{"points":[[1,2]],"layer":"a"}`:          `"layer" is not a known field`,
-		`{"points":[[01,2]]}`:                     "invalid character '1' after array element, at byte 13",
-		`{"points":[` + many("[1,2]", ",") + `]}`: "the request has 10001 points; the limit is 10000",
+		`{"points":[[1,2],[1]]}`:                     "points[1]: want two numbers, longitude and latitude",
+		`{"points":[[1,null]]}`:                      "points[0]: want two numbers, longitude and latitude",
+		`{"points":[[37.5,127.1]]}`:                  "points[0]: latitude 127.1 is not between -90 and 90; longitude comes first",
+		`{"points":[[1,2],[200,0]]}`:                 "points[1]: longitude 200 is not between -180 and 180",
+		`{}`:                                         "points: want an array of points such as [127.1,37.5]",
+		`{"points":[[1,2]],"points":[]}`:             `"points" appears more than once`,
+		`{"points":[[1,"2"]]}`:                       `"points[0][1]": want a number, got string`,
+		`{"points":[[1,2]],"layer":"a"}`:             `"layer" is not a known field`,
+		`{"points":[[01,2]]}`:                        "invalid character '1' after array element, at byte 13",
+		`{"points":[` + tooMany("[1,2]", ",") + `]}`: "the request has 10001 points; the limit is 10000",
 	} {
-		if _, _, err := readObject([]byte(text), nil); err == nil || !strings.Contains(serve.Detail(err), want) {
+		if _, _, err := parseBatch([]byte(text), nil); err == nil || !strings.Contains(serve.Detail(err), want) {
 			t.Errorf("%.60s: %v, want %s", text, err, want)
 		}
 	}
 	for text, want := range map[string]string{
-		"[1,2]\n\n[1]\n":           "line 3: want two numbers, longitude and latitude",
-		"{\"lon\":1}":              "line 1: want two numbers, longitude and latitude",
-		"[1,2]\r\n{\"lat\":1,x}":   "line 2: invalid character 'x'",
-		"[1,2] [3,4]":              "line 1: invalid character '[' after top-level value",
-		many("[1,2]", "\n") + "\n": "the request has 10001 points; the limit is 10000",
+		"[1,2]\n\n[1]\n":              "line 3: want two numbers, longitude and latitude",
+		"{\"lon\":1}":                 "line 1: want two numbers, longitude and latitude",
+		"[1,2]\r\n{\"lat\":1,x}":      "line 2: invalid character 'x'",
+		"[1,2] [3,4]":                 "line 1: invalid character '[' after top-level value",
+		tooMany("[1,2]", "\n") + "\n": "the request has 10001 points; the limit is 10000",
 	} {
-		if _, err := readLines([]byte(text), nil); err == nil || !strings.Contains(serve.Detail(err), want) {
+		if _, err := parseNDJSON([]byte(text), nil); err == nil || !strings.Contains(serve.Detail(err), want) {
 			t.Errorf("%.60q: %v, want %s", text, err, want)
 		}
 	}
-	if got, err := readLines([]byte("{\"lon\":127.1,\"lat\":37.5}\n  \n[1e2,-1]"), nil); err != nil || !cmp.Equal(got, []plane.Point{plane.At(127.1, 37.5), plane.At(100, -1)}) {
+	if got, err := parseNDJSON([]byte("{\"lon\":127.1,\"lat\":37.5}\n  \n[1e2,-1]"), nil); err != nil || !cmp.Equal(got, []plane.Point{plane.At(127.1, 37.5), plane.At(100, -1)}) {
 		t.Errorf("as objects, and with an exponent: %v, %v", got, err)
 	}
 }
 
-func many(text, separator string) string {
-	return strings.Repeat(text+separator, pointsMax) + text
+func tooMany(text, separator string) string {
+	return strings.Repeat(text+separator, maxBatchPoints) + text
 }
 
-func TestCoordinate(t *testing.T) {
+func TestParseCoordinate(t *testing.T) {
 	for text, want := range map[string]int{"127.1": 1271000000, "-0.00000015": -2, "0.00000014": 1, "180": plane.MaxX, "1e2": 100 * plane.Unit, "+5": 5 * plane.Unit, ".5": plane.Unit / 2} {
-		if got, ok := coordinate(text, 180); !ok || got != want {
+		if got, ok := parseCoordinate(text, 180); !ok || got != want {
 			t.Errorf("coordinate(%q) = %d, %v, want %d", text, got, ok, want)
 		}
 	}
 	for _, text := range []string{"", "x", "180.0000001", "-181", "NaN", "Inf", "1 ", "127,1", "9999999999999999999999"} {
-		if got, ok := coordinate(text, 180); ok {
+		if got, ok := parseCoordinate(text, 180); ok {
 			t.Errorf("coordinate(%q) = %d", text, got)
 		}
 	}

@@ -14,92 +14,92 @@ import (
 )
 
 const (
-	regionsUsual, regionsMax = 100, 1000 // of one answer
-	queryMax                 = 200       // characters
-	depthMax                 = 10
-	kmUsual, kmMax           = 1, 500
+	defaultRegionLimit, maxRegionLimit = 100, 1000 // of one answer
+	maxQueryChars                      = 200       // characters
+	maxNeighborDepth                   = 10
+	defaultRadiusKm, maxRadiusKm       = 1, 500
 )
 
-// place is the region of a coarser layer in which another one lies.
-type place struct {
-	Layer  string `json:"layer"`
-	ID     string `json:"id"`
-	Name   string `json:"name"`
-	Parent *place `json:"parent"`
+// ancestor is the region of a coarser layer in which another one lies.
+type ancestor struct {
+	Layer  string    `json:"layer"`
+	ID     string    `json:"id"`
+	Name   string    `json:"name"`
+	Parent *ancestor `json:"parent"`
 }
 
-// parent returns where a region lies; nil: in none.
-func (q question) parent(layer int, number int32) *place {
-	up := q.Coverage.Region(layer, number).Parent
-	if up == region.None {
+// ancestorsOf returns where a region lies; nil: in none.
+func (q query) ancestorsOf(layer int, number int32) *ancestor {
+	parentNumber := q.Coverage.Region(layer, number).Parent
+	if parentNumber == region.None {
 		return nil
 	}
-	parent := q.Coverage.Region(layer+1, up)
-	return &place{q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.parent(layer+1, up)}
+	parent := q.Coverage.Region(layer+1, parentNumber)
+	return &ancestor{q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.ancestorsOf(layer+1, parentNumber)}
 }
 
-// listed is a region in a list.
-type listed struct {
-	Layer     string   `json:"layer"`
-	ID        string   `json:"id"`
-	Name      string   `json:"name"`
-	Parent    *place   `json:"parent"`
-	Lon       float64  `json:"lon"`
-	Lat       float64  `json:"lat"`
-	Area      float64  `json:"area_km2"`
-	Neighbors []string `json:"neighbors"`
-	Weight    *float64 `json:"weight,omitempty"`
+// regionItem is a region in a list.
+type regionItem struct {
+	Layer     string    `json:"layer"`
+	ID        string    `json:"id"`
+	Name      string    `json:"name"`
+	Parent    *ancestor `json:"parent"`
+	Lon       float64   `json:"lon"`
+	Lat       float64   `json:"lat"`
+	Area      float64   `json:"area_km2"`
+	Neighbors []string  `json:"neighbors"`
+	Weight    *float64  `json:"weight,omitempty"`
 }
 
-func (q question) listed(layer int, number int32) listed {
+func (q query) describeRegion(layer int, number int32) regionItem {
 	l, facts := &q.Coverage.Layers()[layer], q.Coverage.Facts(layer, number)
 	r := &l.Regions[number]
-	item := listed{Layer: l.Name, ID: r.ID, Name: r.Name, Parent: q.parent(layer, number), Area: km2(facts.Area), Neighbors: []string{}}
+	item := regionItem{Layer: l.Name, ID: r.ID, Name: r.Name, Parent: q.ancestorsOf(layer, number), Area: km2(facts.Area), Neighbors: []string{}}
 	item.Lon, item.Lat = facts.Label.LonLat()
 	for _, n := range q.Coverage.Neighbors(layer, number) {
 		item.Neighbors = append(item.Neighbors, l.Regions[n.Region].ID)
 	}
-	var said struct{ Weight *float64 }
-	if json.Unmarshal([]byte(r.Properties), &said) == nil { // what is no number says nothing
-		item.Weight = said.Weight
+	var properties struct{ Weight *float64 }
+	if json.Unmarshal([]byte(r.Properties), &properties) == nil { // what is no number says nothing
+		item.Weight = properties.Weight
 	}
 	return item
 }
 
-func km2(metres2 float64) float64 { return round(metres2/1e6, 6) }
+func km2(squareMeters float64) float64 { return round(squareMeters/1e6, 6) }
 
 func (h *handlers) regions(w http.ResponseWriter, r *http.Request) error {
-	q, err := h.ask(r, "layer", "q", "parent", "limit", "cursor")
+	q, err := h.parseQuery(r, "layer", "q", "parent", "limit", "cursor")
 	if err != nil {
 		return err
 	}
 	layer := q.layer()
 	limit := q.limit(r)
-	first := q.place()
+	first := q.cursorOffset()
 	if q.err != nil {
 		return q.err
 	}
-	if n := utf8.RuneCountInString(q.Get("q")); n > queryMax {
-		return serve.Invalid("q", "the query has %d characters; the limit is %d", n, queryMax)
+	if n := utf8.RuneCountInString(q.Get("q")); n > maxQueryChars {
+		return serve.Invalid("q", "the query has %d characters; the limit is %d", n, maxQueryChars)
 	}
-	numbers, next := page(q, q.matching(layer), first, limit)
-	answer := struct {
-		Items   []listed `json:"items"`
-		Next    string   `json:"next,omitempty"`
-		Version string   `json:"version"`
-	}{[]listed{}, next, q.Version}
+	numbers, next := paginate(q, q.matchingRegions(layer), first, limit)
+	response := struct {
+		Items   []regionItem `json:"items"`
+		Next    string       `json:"next,omitempty"`
+		Version string       `json:"version"`
+	}{[]regionItem{}, next, q.Version}
 	for _, number := range numbers {
-		answer.Items = append(answer.Items, q.listed(layer, number))
+		response.Items = append(response.Items, q.describeRegion(layer, number))
 	}
-	return sendJSON(w, r, answer)
+	return sendJSON(w, r, response)
 }
 
-// matching returns the regions of a layer that lie in parent and answer q, those that do best first.
-func (q question) matching(layer int) (numbers []int32) {
-	words := wordsOf(q.Get("q"))
+// matchingRegions returns the regions of a layer that lie in parent and answer q, those that do best first.
+func (q query) matchingRegions(layer int) (numbers []int32) {
+	words := parseWords(q.Get("q"))
 	scores := map[int32]int{}
 	for number := range int32(len(q.Coverage.Layers()[layer].Regions)) {
-		if parent := q.Get("parent"); parent != "" && !q.within(layer, number, parent) {
+		if parent := q.Get("parent"); parent != "" && !q.hasAncestor(layer, number, parent) {
 			continue
 		}
 		if len(words) > 0 {
@@ -113,8 +113,8 @@ func (q question) matching(layer int) (numbers []int32) {
 	return numbers
 }
 
-// within says whether a region lies in one of a coarser layer.
-func (q question) within(layer int, number int32, id string) bool {
+// hasAncestor says whether a region lies in one of a coarser layer.
+func (q query) hasAncestor(layer int, number int32, id string) bool {
 	for _, l := range q.Coverage.Layers()[layer:] {
 		if number == region.None {
 			return false
@@ -128,28 +128,28 @@ func (q question) within(layer int, number int32, id string) bool {
 	return false
 }
 
-// word is what somebody typed: the last one may go on.
-type word []*text.Pattern
+// queryWord is what somebody typed: the last one may go on.
+type queryWord []*text.Pattern
 
-func wordsOf(typed string) (words []word) {
+func parseWords(typed string) (words []queryWord) {
 	folded := text.Fold(nil, typed)
 	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
-		one := string(folded[start:end])
-		words = append(words, word{text.Compile(one, text.Parts), text.Compile(one, text.Prefix)})
+		word := string(folded[start:end])
+		words = append(words, queryWord{text.Compile(word, text.Parts), text.Compile(word, text.Prefix)})
 	}
 	return words
 }
 
 // score says how well a region answers all words, each by its own name or by that of a region in which it lies; 0: not at all.
-func (q question) score(layer int, number int32, words []word) (score int) {
+func (q query) score(layer int, number int32, words []queryWord) (score int) {
 	for _, w := range words {
 		best := 0
-		for i, at := layer, number; i < len(q.Coverage.Layers()) && at != region.None; i++ {
-			r := q.Coverage.Region(i, at)
+		for i, current := layer, number; i < len(q.Coverage.Layers()) && current != region.None; i++ {
+			r := q.Coverage.Region(i, current)
 			if class := int(w.match(r.Name)); class > 0 {
 				best = max(best, 2*class-min(i-layer, 1))
 			}
-			at = r.Parent
+			current = r.Parent
 		}
 		if best == 0 {
 			return 0
@@ -159,7 +159,7 @@ func (q question) score(layer int, number int32, words []word) (score int) {
 	return score
 }
 
-func (w word) match(name string) (best text.Class) {
+func (w queryWord) match(name string) (best text.Class) {
 	folded := text.Fold(nil, name)
 	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
 		for _, pattern := range w {
@@ -179,58 +179,58 @@ type neighbor struct {
 }
 
 func (h *handlers) neighbors(w http.ResponseWriter, r *http.Request) error {
-	q, err := h.ask(r, "layer", "depth")
+	q, err := h.parseQuery(r, "layer", "depth")
 	if err != nil {
 		return err
 	}
-	depth := q.number("depth", 1, 1, depthMax)
+	depth := q.number("depth", 1, 1, maxNeighborDepth)
 	if depth != math.Trunc(depth) {
 		q.fail(serve.Invalid("depth", "%v is not an integer", depth))
 	}
-	layer, number := q.named(r)
+	layer, number := q.regionFromPath(r)
 	if q.err != nil {
 		return q.err
 	}
 	return sendJSON(w, r, struct {
 		Items   []neighbor `json:"items"`
 		Version string     `json:"version"`
-	}{q.around(layer, number, int(depth)), q.Version})
+	}{q.neighborsWithin(layer, number, int(depth)), q.Version})
 }
 
-// around returns the neighbours of a region, then theirs, and so on.
-func (q question) around(layer int, number int32, depth int) []neighbor {
+// neighborsWithin returns the neighbours of a region, then theirs, and so on.
+func (q query) neighborsWithin(layer int, number int32, depth int) []neighbor {
 	regions := q.Coverage.Layers()[layer].Regions
 	all, seen := []neighbor{}, map[int32]bool{number: true}
-	last := []neighbor{{number: number}}
-	for step := 1; step <= depth && len(last) > 0; step++ {
-		metres := map[int32]float64{}
-		for _, from := range last {
+	frontier := []neighbor{{number: number}}
+	for step := 1; step <= depth && len(frontier) > 0; step++ {
+		meters := map[int32]float64{}
+		for _, from := range frontier {
 			for _, n := range q.Coverage.Neighbors(layer, from.number) {
 				if !seen[n.Region] {
-					metres[n.Region] += n.Metres
+					meters[n.Region] += n.Metres
 				}
 			}
 		}
-		last = nil
-		for n, m := range metres {
+		frontier = nil
+		for n, m := range meters {
 			seen[n] = true
-			last = append(last, neighbor{regions[n].ID, regions[n].Name, step, round(m, 1), n})
+			frontier = append(frontier, neighbor{regions[n].ID, regions[n].Name, step, round(m, 1), n})
 		}
-		slices.SortFunc(last, func(a, b neighbor) int {
+		slices.SortFunc(frontier, func(a, b neighbor) int {
 			return cmp.Or(cmp.Compare(b.Border, a.Border), cmp.Compare(a.number, b.number))
 		})
-		all = append(all, last...)
+		all = append(all, frontier...)
 	}
 	return all
 }
 
 func (h *handlers) near(w http.ResponseWriter, r *http.Request) error {
-	q, err := h.ask(r, "lon", "lat", "km", "layer", "limit")
+	q, err := h.parseQuery(r, "lon", "lat", "km", "layer", "limit")
 	if err != nil {
 		return err
 	}
 	p := q.point()
-	km := q.number("km", kmUsual, 0, kmMax)
+	km := q.number("km", defaultRadiusKm, 0, maxRadiusKm)
 	layer := q.layer()
 	limit := q.limit(r)
 	if q.err != nil {

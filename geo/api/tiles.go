@@ -70,7 +70,7 @@ func (h *handlers) encodeTile(k tileKey) ([]byte, error) {
 		}
 	}
 	if len(layers) == 0 {
-		return nil, noLayer(d.Coverage, k.layer)
+		return nil, unknownLayerError(d.Coverage, k.layer)
 	}
 	return tile.Encode(d.Coverage, layers, k.z, k.x, k.y)
 }
@@ -107,7 +107,7 @@ func parseTileKey(r *http.Request) (tileKey, error) {
 }
 
 func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
-	q, err := h.ask(r)
+	q, err := h.parseQuery(r)
 	if err != nil {
 		return err
 	}
@@ -132,11 +132,11 @@ func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
 		Name:     "dongne geo",
 		Version:  "1.0.0",
 		Dataset:  q.Version,
-		Tiles:    []string{address(r) + "/tiles/" + q.Version + "/" + allLayers + "/{z}/{x}/{y}.mvt"},
+		Tiles:    []string{baseURL(r) + "/tiles/" + q.Version + "/" + allLayers + "/{z}/{x}/{y}.mvt"},
 		ZoomMax:  region.ZoomMax,
 		Bounds:   box,
 		Center: [3]float64{
-			round((box[0]+box[2])/2, digitsMax), round((box[1]+box[3])/2, digitsMax), 9,
+			round((box[0]+box[2])/2, gridDecimals), round((box[1]+box[3])/2, gridDecimals), 9,
 		},
 	}
 	fields := map[string]string{"id": "text", "name": "text", "parent": "text, the ID of the parent region"}

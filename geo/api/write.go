@@ -24,17 +24,17 @@ var (
 	noStore     = []string{"no-store"}
 )
 
-// buffers are reused for what is answered all the time.
-var buffers = sync.Pool{New: func() any { return new([]byte) }}
+// lookupBuffers are reused for what is answered all the time.
+var lookupBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// countedBytes is the size up to which net/http says by itself how long an answer is.
-const countedBytes = 2048
+// maxAutoLengthBytes is the size up to which net/http says by itself how long an answer is.
+const maxAutoLengthBytes = 2048
 
 // send writes an answer.
-func send(w http.ResponseWriter, kind []string, body []byte) error {
+func send(w http.ResponseWriter, contentType []string, body []byte) error {
 	header := w.Header()
-	header["Content-Type"] = kind
-	if len(body) > countedBytes {
+	header["Content-Type"] = contentType
+	if len(body) > maxAutoLengthBytes {
 		header["Content-Length"] = []string{strconv.Itoa(len(body))}
 	}
 	if header["Cache-Control"] == nil {
@@ -44,13 +44,13 @@ func send(w http.ResponseWriter, kind []string, body []byte) error {
 	return err
 }
 
-// sendTagged writes an answer that clients may keep, if they ask each time whether it is still right.
-func sendTagged(w http.ResponseWriter, r *http.Request, kind []string, body []byte) error {
+// sendWithETag writes an answer that clients may keep, if they ask each time whether it is still right.
+func sendWithETag(w http.ResponseWriter, r *http.Request, contentType []string, body []byte) error {
 	sum := sha256.Sum256(body)
 	if notModified(w, r, `"`+hex.EncodeToString(sum[:8])+`"`, "no-cache") {
 		return nil
 	}
-	return send(w, kind, body)
+	return send(w, contentType, body)
 }
 
 func sendJSON(w http.ResponseWriter, r *http.Request, v any) error {
@@ -58,7 +58,7 @@ func sendJSON(w http.ResponseWriter, r *http.Request, v any) error {
 	if err != nil {
 		return err
 	}
-	return sendTagged(w, r, typeJSON, append(body, '\n'))
+	return sendWithETag(w, r, typeJSON, append(body, '\n'))
 }
 
 // marshal returns JSON in which <, > and & are not disguised.
@@ -72,9 +72,9 @@ func marshal(v any) ([]byte, error) {
 
 // notModified sets the entity tag and Cache-Control. If the client already has that tag, it responds
 // with 304 and returns true (RFC 9110, section 13.1.2).
-func notModified(w http.ResponseWriter, r *http.Request, tag, keep string) bool {
+func notModified(w http.ResponseWriter, r *http.Request, tag, cacheControl string) bool {
 	header := w.Header()
-	header["Etag"], header["Cache-Control"] = []string{tag}, []string{keep}
+	header["Etag"], header["Cache-Control"] = []string{tag}, []string{cacheControl}
 	for _, tags := range r.Header["If-None-Match"] {
 		if tags == "*" || strings.Contains(tags, strings.TrimPrefix(tag, "W/")) {
 			w.WriteHeader(http.StatusNotModified)
@@ -84,8 +84,8 @@ func notModified(w http.ResponseWriter, r *http.Request, tag, keep string) bool 
 	return false
 }
 
-// appendText appends a JSON string.
-func appendText(buf []byte, s string) []byte {
+// appendJSONString appends a JSON string.
+func appendJSONString(buf []byte, s string) []byte {
 	plain := utf8.ValidString(s)
 	for i := 0; plain && i < len(s); i++ {
 		plain = s[i] >= 0x20 && s[i] != '"' && s[i] != '\\'
@@ -100,12 +100,12 @@ func appendText(buf []byte, s string) []byte {
 	return append(buf, text...)
 }
 
-// appendMetres appends a length to the tenth of a metre; null if it is infinite.
-func appendMetres(buf []byte, metres float64) []byte {
-	if math.IsInf(metres, 1) {
+// appendMeters appends a length to the tenth of a metre; null if it is infinite.
+func appendMeters(buf []byte, meters float64) []byte {
+	if math.IsInf(meters, 1) {
 		return append(buf, "null"...)
 	}
-	tenths := int64(math.Round(metres * 10))
+	tenths := int64(math.Round(meters * 10))
 	return append(strconv.AppendInt(buf, tenths/10, 10), '.', byte('0'+tenths%10))
 }
 
@@ -115,8 +115,8 @@ func round(v float64, digits int) float64 {
 	return math.Round(v*unit) / unit
 }
 
-// at returns a point as GeoJSON has it.
-func at(p plane.Point) [2]float64 {
+// geoJSONPosition returns a point as GeoJSON has it.
+func geoJSONPosition(p plane.Point) [2]float64 {
 	lon, lat := p.LonLat()
 	return [2]float64{lon, lat}
 }

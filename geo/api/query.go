@@ -14,11 +14,11 @@ import (
 	"dongne/internal/serve"
 )
 
-// question is what a request asks, of the land as it is or was on a day. All of its answer comes from one edition.
-type question struct {
+// query is what a request asks, of the land as it is or was on a day. All of its answer comes from one edition.
+type query struct {
 	url.Values
 	*archive.Edition
-	near float64 // metres: a point without a region gets one that is no farther away
+	nearMeters float64 // metres: a point without a region gets one that is no farther away
 
 	// err is the error of the first invalid parameter. The methods that read parameters set it, and
 	// their results must not be used until it was checked.
@@ -26,28 +26,28 @@ type question struct {
 }
 
 // fail sets q.err, unless it is set already.
-func (q *question) fail(err error) {
+func (q *query) fail(err error) {
 	if q.err == nil {
 		q.err = err
 	}
 }
 
-const nearMax = 10_000 // metres
+const maxNearMeters = 10_000 // metres
 
 // locate returns the finest region that has a point, or else the nearest, if the question wants one.
-func (q *question) locate(p plane.Point) int32 {
+func (q *query) locate(p plane.Point) int32 {
 	finest := q.Coverage.Locate(p)
-	if finest == region.None && q.near > 0 {
-		if near := q.Coverage.Near(0, p, q.near); len(near) > 0 {
+	if finest == region.None && q.nearMeters > 0 {
+		if near := q.Coverage.Near(0, p, q.nearMeters); len(near) > 0 {
 			return near[0].Region
 		}
 	}
 	return finest
 }
 
-// ask reads a request's parameters, which are known and at.
-func (h *handlers) ask(r *http.Request, known ...string) (q question, err error) {
-	if q.Values, err = serve.Parameters(r, append(known, "at")); err != nil {
+// parseQuery reads a request's parameters, which are known and at.
+func (h *handlers) parseQuery(r *http.Request, allowed ...string) (q query, err error) {
+	if q.Values, err = serve.Parameters(r, append(allowed, "at")); err != nil {
 		return q, err
 	}
 	q.Edition, err = h.archive.View().On(q.Get("at"))
@@ -55,12 +55,12 @@ func (h *handlers) ask(r *http.Request, known ...string) (q question, err error)
 }
 
 // point reads lon and lat.
-func (q *question) point() plane.Point {
-	x, ok := coordinate(q.Get("lon"), 180)
+func (q *query) point() plane.Point {
+	x, ok := parseCoordinate(q.Get("lon"), 180)
 	if !ok {
 		q.fail(serve.Invalid("lon", "%.100q is not a longitude from -180 to 180", q.Get("lon")))
 	}
-	y, ok := coordinate(q.Get("lat"), 90)
+	y, ok := parseCoordinate(q.Get("lat"), 90)
 	if !ok {
 		q.fail(serve.Invalid("lat", "%.100q is not a latitude from -90 to 90", q.Get("lat")))
 	}
@@ -68,37 +68,37 @@ func (q *question) point() plane.Point {
 }
 
 // number reads a number from least to most, or returns usual if the parameter is absent.
-func (q *question) number(name string, usual, least, most float64) float64 {
+func (q *query) number(name string, fallback, low, high float64) float64 {
 	if !q.Has(name) {
-		return usual
+		return fallback
 	}
-	v, err := decimal(q.Get(name))
-	if err != nil || !(v >= least && v <= most) {
-		q.fail(serve.Invalid(name, "%.100q is not a number from %v to %v", q.Get(name), least, most))
+	v, err := parseDecimal(q.Get(name))
+	if err != nil || !(v >= low && v <= high) {
+		q.fail(serve.Invalid(name, "%.100q is not a number from %v to %v", q.Get(name), low, high))
 	}
 	return v
 }
 
 // limit reads the page size of a list of regions.
-func (q *question) limit(r *http.Request) int {
-	limit, err := serve.Limit(r, regionsUsual, regionsMax)
+func (q *query) limit(r *http.Request) int {
+	limit, err := serve.Limit(r, defaultRegionLimit, maxRegionLimit)
 	q.fail(err)
 	return limit
 }
 
-// usualLayer is the one about which people ask, if there is one of this name.
-const usualLayer = "neighbourhood"
+// defaultLayer is the one about which people ask, if there is one of this name.
+const defaultLayer = "neighbourhood"
 
-// layer reads the parameter layer. The default is usualLayer, or else the finest layer.
-func (q *question) layer() int {
+// layer reads the parameter layer. The default is defaultLayer, or else the finest layer.
+func (q *query) layer() int {
 	if name := q.Get("layer"); name != "" {
 		return q.findLayer("layer", name)
 	}
-	return max(q.Coverage.LayerNumber(usualLayer), 0)
+	return max(q.Coverage.LayerNumber(defaultLayer), 0)
 }
 
 // layersOf returns the layers with these names, or all layers if there are no names.
-func (q *question) layersOf(names []string) (layers []int) {
+func (q *query) layersOf(names []string) (layers []int) {
 	if len(names) == 0 {
 		return q.allLayers()
 	}
@@ -108,7 +108,7 @@ func (q *question) layersOf(names []string) (layers []int) {
 	return layers
 }
 
-func (q question) allLayers() []int {
+func (q query) allLayers() []int {
 	layers := make([]int, len(q.Coverage.Layers()))
 	for i := range layers {
 		layers[i] = i
@@ -117,11 +117,11 @@ func (q question) allLayers() []int {
 }
 
 // layers reads names with commas between them.
-func (q *question) layers() []int {
+func (q *query) layers() []int {
 	return q.layersOf(strings.FieldsFunc(q.Get("layers"), func(r rune) bool { return r == ',' }))
 }
 
-func (q *question) findLayer(parameter, name string) int {
+func (q *query) findLayer(parameter, name string) int {
 	layer := q.Coverage.LayerNumber(name)
 	if layer < 0 && q.err == nil {
 		q.err = serve.Invalid(parameter, "unknown layer %.100q; available: %s",
@@ -137,8 +137,8 @@ func layerNames(c *region.Coverage) (names []string) {
 	return names
 }
 
-// named finds the region that a request's path names: of the layer that is asked for, or of the finest that has it.
-func (q *question) named(r *http.Request) (layer int, number int32) {
+// regionFromPath finds the region that a request's path names: of the layer that is asked for, or of the finest that has it.
+func (q *query) regionFromPath(r *http.Request) (layer int, number int32) {
 	id, name := r.PathValue("id"), cmp.Or(r.PathValue("layer"), q.Get("layer"))
 	for i, l := range q.Coverage.Layers() {
 		if name != "" && name != l.Name {
@@ -153,15 +153,15 @@ func (q *question) named(r *http.Request) (layer int, number int32) {
 	return 0, 0
 }
 
-// place is where a page of a list goes on: an index, in the list of one version.
-func (q *question) place() int {
+// cursorOffset is where a page of a list goes on: an index, in the list of one version.
+func (q *query) cursorOffset() int {
 	text := q.Get("cursor")
 	if text == "" {
 		return 0
 	}
 	version, index, ok := strings.Cut(text, ".")
-	at, err := strconv.Atoi(index)
-	if !ok || err != nil || at < 0 {
+	offset, err := strconv.Atoi(index)
+	if !ok || err != nil || offset < 0 {
 		q.fail(serve.Problem(http.StatusBadRequest, "cursor-invalid",
 			"cursor: %.100q is not a valid cursor", text))
 	}
@@ -169,15 +169,15 @@ func (q *question) place() int {
 		q.fail(serve.Problem(http.StatusGone, "cursor-forgotten",
 			"the dataset has changed since the first page; start again without a cursor"))
 	}
-	return at
+	return offset
 }
 
-// page returns what part of a list a page has, and the cursor of the next one, which is empty at the end.
-func page[T any](q question, all []T, at, limit int) (items []T, next string) {
-	at = min(at, len(all))
-	end := min(at+limit, len(all))
+// paginate returns what part of a list a page has, and the cursor of the next one, which is empty at the end.
+func paginate[T any](q query, all []T, offset, limit int) (items []T, next string) {
+	offset = min(offset, len(all))
+	end := min(offset+limit, len(all))
 	if end < len(all) {
 		next = fmt.Sprintf("%s.%d", q.Version, end)
 	}
-	return all[at:end], next
+	return all[offset:end], next
 }
