@@ -11,10 +11,10 @@ import (
 	"dongne/internal/serve"
 )
 
-// maxBatchPoints is of one request.
+// maxBatchPoints is the number of points that one batch request may have.
 const maxBatchPoints = 10_000
 
-// batchBuffers is what a request with many points is read into, and its answer. It is reused.
+// batchBuffers holds the reusable memory of a batch request.
 type batchBuffers struct {
 	body     bytes.Buffer
 	response []byte
@@ -23,6 +23,7 @@ type batchBuffers struct {
 
 var batchPool = sync.Pool{New: func() any { return new(batchBuffers) }}
 
+// batch looks up many points, which are sent as one JSON object or as NDJSON.
 func (h *handlers) batch(w http.ResponseWriter, r *http.Request) error {
 	b := batchPool.Get().(*batchBuffers)
 	defer batchPool.Put(b)
@@ -44,7 +45,7 @@ func (h *handlers) batch(w http.ResponseWriter, r *http.Request) error {
 	return serve.Problem(http.StatusUnsupportedMediaType, "content-type", "Content-Type is %q; want %s or %s", mediaType, typeJSON[0], typeLines[0])
 }
 
-// batchJSON answers points that are in one JSON object.
+// batchJSON serves a batch request whose body is one JSON object.
 func (h *handlers) batchJSON(w http.ResponseWriter, b *batchBuffers) (err error) {
 	var opts batchOptions
 	if b.points, opts, err = parseBatch(b.body.Bytes(), b.points[:0]); err != nil {
@@ -74,7 +75,8 @@ func (h *handlers) batchJSON(w http.ResponseWriter, b *batchBuffers) (err error)
 	return send(w, typeJSON, b.response)
 }
 
-// batchNDJSON answers points that stand on a line each, line by line.
+// batchNDJSON serves a batch request with one point per line, and responds with one result per
+// line.
 func (h *handlers) batchNDJSON(w http.ResponseWriter, r *http.Request, b *batchBuffers) error {
 	q, err := h.parseQuery(r, "layers", "near_m")
 	if err != nil {
@@ -96,7 +98,8 @@ func (h *handlers) batchNDJSON(w http.ResponseWriter, r *http.Request, b *batchB
 	return send(w, typeLines, b.response)
 }
 
-// appendBatchItem appends where a point lies.
+// appendBatchItem appends the result for one point: its region ID in each layer, and its distance
+// from the nearest border.
 func (q *query) appendBatchItem(buf []byte, p plane.Point, layers []int) []byte {
 	buf = append(buf, `{"ids":[`...)
 	if finest := q.locate(p); finest != region.None {

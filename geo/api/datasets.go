@@ -225,8 +225,8 @@ func findPrevious(entries []archive.Entry, version, day string) (previous string
 	return previous
 }
 
-// A diffCache caches the most recent diff. Comparing two countries takes about a second, so only
-// one diff is computed at a time, which leaves the other CPUs for lookups.
+// A diffCache holds the most recent diff. Comparing two countries takes about a second, so only one
+// diff is computed at a time, which leaves the other CPUs for lookups.
 type diffCache struct {
 	mu       sync.Mutex
 	from, to string

@@ -10,7 +10,7 @@ import (
 	"dongne/geo/tile"
 )
 
-// standardProperties are what every feature has; what the source says of a region comes behind them.
+// standardProperties are the properties of every feature. The source file's properties follow them.
 type standardProperties struct {
 	Layer    string     `json:"layer"`
 	ID       string     `json:"id"`
@@ -24,12 +24,14 @@ type standardProperties struct {
 	Version  string     `json:"version"`
 }
 
-// reservedProperties are the names of those, which no source can take.
+// reservedProperties are the names of standardProperties. A source property with one of these names
+// is omitted.
 var reservedProperties = []string{"layer", "id", "name", "parent", "area_km2", "centroid", "label", "valid_from", "valid_to", "version"}
 
-const maxToleranceMeters = 1e6 // metres
+const maxToleranceMeters = 1e6
 
-// appendFeature appends a region as a GeoJSON feature, whose shape is at most so many metres off.
+// appendFeature appends a region as a GeoJSON feature. Its shape is simplified to the given
+// tolerance in meters.
 func (q query) appendFeature(buf []byte, layer int, number int32, tolerance float64) ([]byte, error) {
 	r, facts := q.Coverage.Region(layer, number), q.Coverage.Facts(layer, number)
 	standard := standardProperties{Layer: q.Coverage.Layers()[layer].Name, ID: r.ID, Name: r.Name, Parent: q.ancestorsOf(layer, number), Area: km2(facts.Area),
@@ -44,6 +46,7 @@ func (q query) appendFeature(buf []byte, layer int, number int32, tolerance floa
 	}
 	buf = appendJSONString(append(buf, `{"type":"Feature","id":`...), r.ID)
 	buf = tile.GeoJSON(append(buf, `,"geometry":`...), q.Coverage, layer, number, outline.ZoomOf(tolerance))
+	// Omit the closing brace, so that the source properties can follow.
 	buf = append(append(buf, `,"properties":`...), encoded[:len(encoded)-1]...)
 	if r.Properties != "" {
 		var sourceProperties map[string]json.RawMessage
@@ -59,6 +62,7 @@ func (q query) appendFeature(buf []byte, layer int, number int32, tolerance floa
 	return append(buf, "}}"...), nil
 }
 
+// region responds with one region as a GeoJSON feature.
 func (h *handlers) region(w http.ResponseWriter, r *http.Request) error {
 	allowed := []string{"tolerance"}
 	if r.PathValue("layer") == "" {

@@ -17,7 +17,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// OGC API Features, part 1: core and GeoJSON.
+// This file implements OGC API Features, part 1, with the conformance classes Core and GeoJSON.
 
 const (
 	defaultItemLimit = 10
@@ -32,12 +32,13 @@ type link struct {
 	Title string `json:"title,omitempty"`
 }
 
-// linkTo makes a link to a path of this service, at the address by which the client knows it: many clients do not take a relative one.
+// linkTo returns an absolute link to a path of this service, because many clients do not accept
+// relative links.
 func linkTo(r *http.Request, path, rel, mediaType, title string) link {
 	return link{baseURL(r) + path, rel, mediaType, title}
 }
 
-// baseURL is where a client reaches this service.
+// baseURL returns the URL at which the client reached this service, also through a proxy.
 func baseURL(r *http.Request) string {
 	scheme, host, prefix := "http", r.Host, ""
 	if serve.Proxied(r) {
@@ -48,7 +49,7 @@ func baseURL(r *http.Request) string {
 	return scheme + "://" + host + prefix
 }
 
-// home shows people the map, and programs where everything is.
+// home serves the map to browsers, and the OGC landing page to clients that accept only JSON.
 func (h *handlers) home(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Vary", "Accept")
 	accepted := r.Header.Get("Accept")
@@ -102,7 +103,7 @@ func (q query) describeCollection(r *http.Request, entries []archive.Entry, laye
 	return c
 }
 
-// bounds returns west, south, east and north of all land.
+// bounds returns a coverage's bounding box as west, south, east and north.
 func bounds(c *region.Coverage) [4]float64 {
 	west, south := c.Box().Min.LonLat()
 	east, north := c.Box().Max.LonLat()
@@ -153,6 +154,7 @@ func unknownLayerError(c *region.Coverage, name string) error {
 		"unknown layer %.100q; available: %s", name, strings.Join(layerNames(c), ", "))
 }
 
+// items responds with a page of a layer's regions as a GeoJSON FeatureCollection.
 func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 	values, err := serve.Parameters(r, []string{"bbox", "datetime", "limit", "cursor"})
 	if err != nil {
@@ -220,8 +222,9 @@ func (q query) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxe
 	return sendWithETag(w, r, typeGeoJSON, append(body, "]}\n"...))
 }
 
-// parseDatetime returns the last day of an interval such as 2026-01-01/2026-02-01 or 2026-01-01/.., whose end is then today or, if it begins later, its
-// beginning. What is no interval stays as it is.
+// parseDatetime returns the date that a datetime parameter selects. For an interval such as
+// 2026-01-01/2026-02-01, that is its end. For an open interval such as 2026-01-01/.., it is today,
+// or the start if that is later. A value that is not an interval is returned unchanged.
 func parseDatetime(interval, today string) (string, error) {
 	from, to, ok := strings.Cut(interval, "/")
 	if !ok {
@@ -241,7 +244,8 @@ func parseDatetime(interval, today string) (string, error) {
 	return today, nil
 }
 
-// parseBBox reads west,south,east,north; behind the south and the north there may be heights. Across the antimeridian it is two boxes.
+// parseBBox parses west,south,east,north. It ignores the heights in the six-number form. It returns
+// two boxes if the area crosses the antimeridian, and the entire plane if text is empty.
 func parseBBox(text string) ([]plane.Box, error) {
 	box := func(west, south, east, north int32) plane.Box {
 		return plane.Box{Min: plane.Point{X: west, Y: south}, Max: plane.Point{X: east, Y: north}}
@@ -255,6 +259,7 @@ func parseBBox(text string) ([]plane.Box, error) {
 	}
 	var sides [4]int32
 	for i, part := range parts {
+		// The limit alternates between 180 for a longitude and 90 for a latitude.
 		units, ok := parseCoordinate(part, float64(180-i%2*90))
 		if !ok || len(parts) != len(sides) {
 			return nil, serve.Invalid("bbox", "%.100q is invalid; want west,south,east,north in degrees", text)

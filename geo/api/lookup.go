@@ -9,7 +9,8 @@ import (
 	"dongne/geo/region"
 )
 
-// lookup is asked more than anything else, so its parameters are read and its answer is written by hand.
+// lookup finds the regions of one point. It is the most frequent request, so it has a fast path
+// without net/url and encoding/json.
 func (h *handlers) lookup(w http.ResponseWriter, r *http.Request) error {
 	p, ok := parsePlainQuery(r.URL.RawQuery)
 	if !ok {
@@ -23,7 +24,8 @@ func (h *handlers) lookup(w http.ResponseWriter, r *http.Request) error {
 	return q.sendLookup(w, p, q.allLayers())
 }
 
-// parsePlainQuery reads lon=…&lat=…, if there is nothing else, and nothing wrong.
+// parsePlainQuery parses a query that consists of exactly lon=…&lat=…. ok is false for any other
+// query.
 func parsePlainQuery(query string) (p plane.Point, ok bool) {
 	x, y, _ := strings.Cut(query, "&")
 	x, okX := strings.CutPrefix(x, "lon=")
@@ -34,6 +36,7 @@ func parsePlainQuery(query string) (p plane.Point, ok bool) {
 	return p, ok && okX && okY && endX == len(x) && endY == len(y)
 }
 
+// lookupWithOptions is the general path of lookup, which also reports invalid parameters.
 func (h *handlers) lookupWithOptions(w http.ResponseWriter, r *http.Request) error {
 	q, err := h.parseQuery(r, "lon", "lat", "layers", "near_m")
 	if err != nil {

@@ -11,15 +11,15 @@ import (
 	"dongne/internal/serve"
 )
 
-// batchOptions is what a batch says beside its points.
+// batchOptions are the fields of a JSON batch request other than its points.
 type batchOptions struct {
 	Layers []string `json:"layers"`
 	At     string   `json:"at"`
 	Near   float64  `json:"near_m"`
 }
 
-// parseBatch reads {"points":[[lon,lat],…],…}. What is not written as it nearly always is, is read again by code that is slow and can say what is
-// wrong.
+// parseBatch parses {"points":[[lon,lat],…],…}. If the fast parser rejects the text, the slow
+// parser reads it again, and either accepts it or explains the error.
 func parseBatch(text []byte, points []plane.Point) ([]plane.Point, batchOptions, error) {
 	points, opts, ok := parseBatchFast(text, points)
 	if !ok {
@@ -31,7 +31,8 @@ func parseBatch(text []byte, points []plane.Point) ([]plane.Point, batchOptions,
 	return points, opts, checkCount(len(points))
 }
 
-// parseBatchFast reads the points, nearly all of it, by hand, and the rest as any other body.
+// parseBatchFast scans the array of points by hand, because it is nearly the entire body. It then
+// replaces the array with null, and decodes the rest with serve.Unmarshal.
 func parseBatchFast(text []byte, points []plane.Point) ([]plane.Point, batchOptions, bool) {
 	var opts struct {
 		Points *struct{} `json:"points"`
@@ -67,7 +68,7 @@ func parseBatchSlow(text []byte, points []plane.Point) ([]plane.Point, batchOpti
 	return points, opts.batchOptions, nil
 }
 
-// findPointsValue returns where the value of the key "points" of an object begins, or wrong.
+// findPointsValue returns the position of the value of the top-level key "points", or noMatch.
 func findPointsValue(text []byte) int {
 	depth := 0
 	for pos := 0; pos < len(text); pos++ {
@@ -84,7 +85,8 @@ func findPointsValue(text []byte) int {
 				}
 			}
 			if depth == 1 && string(text[from:min(pos, len(text))]) == "points" {
-				if value := scanByte(text, pos+1, ':'); value != noMatch { // else it is a value itself
+				// Without a colon, the string is a value.
+				if value := scanByte(text, pos+1, ':'); value != noMatch {
 					return value
 				}
 			}
@@ -93,7 +95,7 @@ func findPointsValue(text []byte) int {
 	return noMatch
 }
 
-// scanPoints reads an array of points.
+// scanPoints reads an array of points, and appends them to points.
 func scanPoints(text []byte, pos int, points []plane.Point) ([]plane.Point, int) {
 	pos = scanByte(text, pos, '[')
 	if end := scanByte(text, pos, ']'); end != noMatch {
@@ -111,7 +113,8 @@ func scanPoints(text []byte, pos int, points []plane.Point) ([]plane.Point, int)
 	return points, noMatch
 }
 
-// parseNDJSON reads a point a line: [lon,lat], or an object with lon and lat.
+// parseNDJSON parses one point per line, either [lon,lat] or an object with lon and lat. It skips
+// empty lines.
 func parseNDJSON(text []byte, points []plane.Point) ([]plane.Point, error) {
 	number := 0
 	for line := range bytes.Lines(text) {
@@ -133,7 +136,8 @@ func parseNDJSON(text []byte, points []plane.Point) ([]plane.Point, error) {
 	return points, checkCount(len(points))
 }
 
-// parseLineSlow reads a line that is not as nearly always.
+// parseLineSlow parses a line that scanPoint rejected. It returns the point, or a description of
+// the problem.
 func parseLineSlow(line []byte) (p plane.Point, problem string) {
 	if line[0] == '[' {
 		var pair []*float64
@@ -155,7 +159,7 @@ func parseLineSlow(line []byte) (p plane.Point, problem string) {
 	return validatePoint([]*float64{object.Lon, object.Lat})
 }
 
-// validatePoint returns the point of two coordinates, or what is wrong with them.
+// validatePoint returns the point for a longitude and latitude, or a description of the problem.
 func validatePoint(pair []*float64) (p plane.Point, problem string) {
 	switch {
 	case len(pair) != 2 || pair[0] == nil || pair[1] == nil:

@@ -19,7 +19,7 @@ var anyPoint = rapid.Custom(func(t *rapid.T) plane.Point {
 	return plane.Point{X: rapid.Int32Range(plane.MinX, plane.MaxX).Draw(t, "x"), Y: rapid.Int32Range(plane.MinY, plane.MaxY).Draw(t, "y")}
 })
 
-// TestTypicalBatchesUseFastParser: what programs write is read quickly, and as they mean it.
+// TestTypicalBatchesUseFastParser checks that typical JSON and NDJSON bodies are parsed exactly.
 func TestTypicalBatchesUseFastParser(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		points := rapid.SliceOfN(anyPoint, 0, 20).Draw(t, "points")
@@ -43,7 +43,8 @@ func TestTypicalBatchesUseFastParser(t *testing.T) {
 	})
 }
 
-// TestFastParserMatchesSlowParser: what is read quickly would be read the same carefully, also of texts in which something is wrong.
+// TestFastParserMatchesSlowParser mutates a valid body. If the fast parser accepts the result, the
+// slow parser must return the same.
 func TestFastParserMatchesSlowParser(t *testing.T) {
 	const text = `{"points":[[127.1,37.5],[-0.25,10],[0,-90]],"layers":["a"],"at":""}`
 	accepted := 0

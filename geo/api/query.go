@@ -14,11 +14,12 @@ import (
 	"dongne/internal/serve"
 )
 
-// query is what a request asks, of the land as it is or was on a day. All of its answer comes from one edition.
+// A query holds a request's parameters and the dataset for the requested date. The entire response
+// is computed from that one dataset.
 type query struct {
 	url.Values
 	*archive.Edition
-	nearMeters float64 // metres: a point without a region gets one that is no farther away
+	nearMeters float64 // a point outside all regions gets the nearest one within this distance
 
 	// err is the error of the first invalid parameter. The methods that read parameters set it, and
 	// their results must not be used until it was checked.
@@ -32,9 +33,10 @@ func (q *query) fail(err error) {
 	}
 }
 
-const maxNearMeters = 10_000 // metres
+const maxNearMeters = 10_000
 
-// locate returns the finest region that has a point, or else the nearest, if the question wants one.
+// locate returns the finest region that contains p. If there is none, it returns the nearest region
+// within q.nearMeters, or region.None.
 func (q *query) locate(p plane.Point) int32 {
 	finest := q.Coverage.Locate(p)
 	if finest == region.None && q.nearMeters > 0 {
@@ -45,7 +47,8 @@ func (q *query) locate(p plane.Point) int32 {
 	return finest
 }
 
-// parseQuery reads a request's parameters, which are known and at.
+// parseQuery reads a request's parameters, and selects the dataset for the parameter "at". It fails
+// if the request has any other parameter that is not allowed.
 func (h *handlers) parseQuery(r *http.Request, allowed ...string) (q query, err error) {
 	if q.Values, err = serve.Parameters(r, append(allowed, "at")); err != nil {
 		return q, err
@@ -54,7 +57,7 @@ func (h *handlers) parseQuery(r *http.Request, allowed ...string) (q query, err 
 	return q, err
 }
 
-// point reads lon and lat.
+// point reads the parameters lon and lat.
 func (q *query) point() plane.Point {
 	x, ok := parseCoordinate(q.Get("lon"), 180)
 	if !ok {
@@ -67,7 +70,8 @@ func (q *query) point() plane.Point {
 	return plane.Point{X: int32(x), Y: int32(y)}
 }
 
-// number reads a number from least to most, or returns usual if the parameter is absent.
+// number reads a parameter that must be between low and high. It returns fallback if the parameter
+// is absent.
 func (q *query) number(name string, fallback, low, high float64) float64 {
 	if !q.Has(name) {
 		return fallback
@@ -86,7 +90,7 @@ func (q *query) limit(r *http.Request) int {
 	return limit
 }
 
-// defaultLayer is the one about which people ask, if there is one of this name.
+// defaultLayer is the layer that a request without a layer refers to, if the dataset has it.
 const defaultLayer = "neighbourhood"
 
 // layer reads the parameter layer. The default is defaultLayer, or else the finest layer.
@@ -116,7 +120,7 @@ func (q query) allLayers() []int {
 	return layers
 }
 
-// layers reads names with commas between them.
+// layers reads the parameter layers, a comma-separated list of names.
 func (q *query) layers() []int {
 	return q.layersOf(strings.FieldsFunc(q.Get("layers"), func(r rune) bool { return r == ',' }))
 }
@@ -137,7 +141,8 @@ func layerNames(c *region.Coverage) (names []string) {
 	return names
 }
 
-// regionFromPath finds the region that a request's path names: of the layer that is asked for, or of the finest that has it.
+// regionFromPath finds the region whose ID is in the request's path. It searches the requested
+// layer, or else all layers from the finest.
 func (q *query) regionFromPath(r *http.Request) (layer int, number int32) {
 	id, name := r.PathValue("id"), cmp.Or(r.PathValue("layer"), q.Get("layer"))
 	for i, l := range q.Coverage.Layers() {
@@ -153,7 +158,8 @@ func (q *query) regionFromPath(r *http.Request) (layer int, number int32) {
 	return 0, 0
 }
 
-// cursorOffset is where a page of a list goes on: an index, in the list of one version.
+// cursorOffset reads the parameter cursor, which has the form VERSION.OFFSET. A cursor is valid
+// only for its version.
 func (q *query) cursorOffset() int {
 	text := q.Get("cursor")
 	if text == "" {
@@ -172,7 +178,8 @@ func (q *query) cursorOffset() int {
 	return offset
 }
 
-// paginate returns what part of a list a page has, and the cursor of the next one, which is empty at the end.
+// paginate returns one page of a list, and the cursor of the next page, which is empty after the
+// last page.
 func paginate[T any](q query, all []T, offset, limit int) (items []T, next string) {
 	offset = min(offset, len(all))
 	end := min(offset+limit, len(all))

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	defaultRegionLimit, maxRegionLimit = 100, 1000 // of one answer
-	maxQueryChars                      = 200       // characters
+	defaultRegionLimit, maxRegionLimit = 100, 1000 // per page
+	maxQueryChars                      = 200
 	maxNeighborDepth                   = 10
 	defaultRadiusKm, maxRadiusKm       = 1, 500
 )
 
-// ancestor is the region of a coarser layer in which another one lies.
+// An ancestor is a region of a coarser layer that contains another region.
 type ancestor struct {
 	Layer  string    `json:"layer"`
 	ID     string    `json:"id"`
@@ -28,7 +28,7 @@ type ancestor struct {
 	Parent *ancestor `json:"parent"`
 }
 
-// ancestorsOf returns where a region lies; nil: in none.
+// ancestorsOf returns the chain of a region's ancestors, or nil if it has no parent.
 func (q query) ancestorsOf(layer int, number int32) *ancestor {
 	parentNumber := q.Coverage.Region(layer, number).Parent
 	if parentNumber == region.None {
@@ -38,7 +38,7 @@ func (q query) ancestorsOf(layer int, number int32) *ancestor {
 	return &ancestor{q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.ancestorsOf(layer+1, parentNumber)}
 }
 
-// regionItem is a region in a list.
+// A regionItem is a region in the response of GET /regions.
 type regionItem struct {
 	Layer     string    `json:"layer"`
 	ID        string    `json:"id"`
@@ -60,7 +60,7 @@ func (q query) describeRegion(layer int, number int32) regionItem {
 		item.Neighbors = append(item.Neighbors, l.Regions[n.Region].ID)
 	}
 	var properties struct{ Weight *float64 }
-	if json.Unmarshal([]byte(r.Properties), &properties) == nil { // what is no number says nothing
+	if json.Unmarshal([]byte(r.Properties), &properties) == nil { // ignore a weight that is not a number
 		item.Weight = properties.Weight
 	}
 	return item
@@ -68,6 +68,7 @@ func (q query) describeRegion(layer int, number int32) regionItem {
 
 func km2(squareMeters float64) float64 { return round(squareMeters/1e6, 6) }
 
+// regions responds with a page of a layer's regions, optionally filtered by name and parent.
 func (h *handlers) regions(w http.ResponseWriter, r *http.Request) error {
 	q, err := h.parseQuery(r, "layer", "q", "parent", "limit", "cursor")
 	if err != nil {
@@ -94,7 +95,8 @@ func (h *handlers) regions(w http.ResponseWriter, r *http.Request) error {
 	return sendJSON(w, r, response)
 }
 
-// matchingRegions returns the regions of a layer that lie in parent and answer q, those that do best first.
+// matchingRegions returns the regions of a layer that match the parameters parent and q, the best
+// matches first.
 func (q query) matchingRegions(layer int) (numbers []int32) {
 	words := parseWords(q.Get("q"))
 	scores := map[int32]int{}
@@ -113,7 +115,7 @@ func (q query) matchingRegions(layer int) (numbers []int32) {
 	return numbers
 }
 
-// hasAncestor says whether a region lies in one of a coarser layer.
+// hasAncestor reports whether a region is inside a region with the given ID in any coarser layer.
 func (q query) hasAncestor(layer int, number int32, id string) bool {
 	for _, l := range q.Coverage.Layers()[layer:] {
 		if number == region.None {
@@ -128,7 +130,8 @@ func (q query) hasAncestor(layer int, number int32, id string) bool {
 	return false
 }
 
-// queryWord is what somebody typed: the last one may go on.
+// A queryWord holds the patterns for one word of a search. The word may be incomplete, because the
+// user may still be typing.
 type queryWord []*text.Pattern
 
 func parseWords(typed string) (words []queryWord) {
@@ -140,7 +143,8 @@ func parseWords(typed string) (words []queryWord) {
 	return words
 }
 
-// score says how well a region answers all words, each by its own name or by that of a region in which it lies; 0: not at all.
+// score returns how well a region matches the words, or 0 if any word does not match. A word may
+// match the region's own name or, for one point less, an ancestor's name.
 func (q query) score(layer int, number int32, words []queryWord) (score int) {
 	for _, w := range words {
 		best := 0
@@ -159,6 +163,7 @@ func (q query) score(layer int, number int32, words []queryWord) (score int) {
 	return score
 }
 
+// match returns the best match of w with any word of a name.
 func (w queryWord) match(name string) (best text.Class) {
 	folded := text.Fold(nil, name)
 	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
@@ -169,7 +174,7 @@ func (w queryWord) match(name string) (best text.Class) {
 	return best
 }
 
-// neighbor is a region some steps away.
+// A neighbor is a region that is Depth borders away from the requested region.
 type neighbor struct {
 	ID     string  `json:"id"`
 	Name   string  `json:"name"`
@@ -197,7 +202,8 @@ func (h *handlers) neighbors(w http.ResponseWriter, r *http.Request) error {
 	}{q.neighborsWithin(layer, number, int(depth)), q.Version})
 }
 
-// neighborsWithin returns the neighbours of a region, then theirs, and so on.
+// neighborsWithin returns the regions up to depth borders away, in breadth-first order. Each level
+// is sorted by the length of its border with the previous level, the longest first.
 func (q query) neighborsWithin(layer int, number int32, depth int) []neighbor {
 	regions := q.Coverage.Layers()[layer].Regions
 	all, seen := []neighbor{}, map[int32]bool{number: true}
@@ -224,6 +230,7 @@ func (q query) neighborsWithin(layer int, number int32, depth int) []neighbor {
 	return all
 }
 
+// near responds with the regions within a radius of a point, the nearest first.
 func (h *handlers) near(w http.ResponseWriter, r *http.Request) error {
 	q, err := h.parseQuery(r, "lon", "lat", "km", "layer", "limit")
 	if err != nil {

@@ -8,11 +8,12 @@ import (
 	"dongne/geo/plane"
 )
 
-// The functions of this file read JSON from a place of a text on, and return where what they read ends. That is wrong if something else is
-// there; from wrong on everything is wrong.
+// The scanning functions in this file start at a position in a text, and return the position after
+// the token that they read. They return noMatch if the token is not there, or if they are given
+// noMatch, so a sequence of calls needs only one check at the end.
 const noMatch = -1
 
-// skipSpace returns where white space ends.
+// skipSpace returns the position after any white space.
 func skipSpace[T string | []byte](text T, pos int) int {
 	for pos >= 0 && pos < len(text) && (text[pos] == ' ' || text[pos] == '\n' || text[pos] == '\r' || text[pos] == '\t') {
 		pos++
@@ -20,7 +21,7 @@ func skipSpace[T string | []byte](text T, pos int) int {
 	return pos
 }
 
-// scanByte reads a character, perhaps after white space.
+// scanByte reads optional white space, followed by the byte c.
 func scanByte(text []byte, pos int, c byte) int {
 	if pos = skipSpace(text, pos); pos < 0 || pos >= len(text) || text[pos] != c {
 		return noMatch
@@ -28,10 +29,11 @@ func scanByte(text []byte, pos int, c byte) int {
 	return pos + 1
 }
 
-// gridDecimals is how many digits a coordinate has behind its point on the grid: plane.Unit is 1 with as many zeros.
+// gridDecimals is the number of decimal places that the grid stores; plane.Unit is 10^gridDecimals.
 const gridDecimals = 7
 
-// scanDegrees reads a number without an exponent, perhaps after white space, and rounds it to the grid.
+// scanDegrees reads optional white space and a JSON number, and rounds it to grid units. The number
+// must have at most three digits before the point, and no exponent.
 func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 	pos = skipSpace(text, pos)
 	negative := pos >= 0 && pos < len(text) && text[pos] == '-'
@@ -60,6 +62,7 @@ func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 			return 0, noMatch
 		}
 	}
+	// Setting bit 0x20 converts E to e.
 	if pos < len(text) && text[pos]|0x20 == 'e' {
 		return 0, noMatch
 	}
@@ -72,7 +75,8 @@ func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 	return units, pos
 }
 
-// scanPoint reads [lon,lat], perhaps after white space; what is not on Earth is wrong.
+// scanPoint reads optional white space and [lon,lat]. It returns noMatch if a coordinate is out of
+// range.
 func scanPoint(text []byte, pos int) (plane.Point, int) {
 	x, pos := scanDegrees(text, scanByte(text, pos, '['))
 	y, pos := scanDegrees(text, scanByte(text, pos, ','))
@@ -83,12 +87,12 @@ func scanPoint(text []byte, pos int) (plane.Point, int) {
 	return p, scanByte(text, pos, ']')
 }
 
-// pointFromUnits returns the point of two coordinates in units, if it is on Earth.
+// pointFromUnits returns a point, and whether its coordinates are in range.
 func pointFromUnits(x, y int) (plane.Point, bool) {
 	return plane.Point{X: int32(x), Y: int32(y)}, x >= plane.MinX && x <= plane.MaxX && y >= plane.MinY && y <= plane.MaxY
 }
 
-// parseDecimal reads a number. Go would also take 1_0 and 0x1p3.
+// parseDecimal is like strconv.ParseFloat, but rejects Go syntax such as 1_0 and 0x1p3.
 func parseDecimal(text string) (float64, error) {
 	if strings.ContainsAny(text, "_xX") {
 		return 0, strconv.ErrSyntax
@@ -96,7 +100,8 @@ func parseDecimal(text string) (float64, error) {
 	return strconv.ParseFloat(text, 64)
 }
 
-// parseCoordinate reads a number of degrees however it is written; ok is false if it is none, or beyond most.
+// parseCoordinate converts degrees in any decimal notation to grid units. ok is false if text is
+// not a number, or its absolute value exceeds limit.
 func parseCoordinate(text string, limit float64) (units int, ok bool) {
 	units, end := scanDegrees(text, 0)
 	if end != len(text) {

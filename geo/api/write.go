@@ -15,7 +15,7 @@ import (
 	"dongne/geo/plane"
 )
 
-// Media types, as headers have them.
+// Header values, as slices that can be assigned to an http.Header without allocating.
 var (
 	typeJSON    = []string{"application/json"}
 	typeLines   = []string{"application/x-ndjson"}
@@ -24,13 +24,13 @@ var (
 	noStore     = []string{"no-store"}
 )
 
-// lookupBuffers are reused for what is answered all the time.
+// lookupBuffers holds reusable buffers for lookup responses.
 var lookupBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// maxAutoLengthBytes is the size up to which net/http says by itself how long an answer is.
+// maxAutoLengthBytes is the body size up to which net/http sets Content-Length itself.
 const maxAutoLengthBytes = 2048
 
-// send writes an answer.
+// send writes a response. It forbids caching unless Cache-Control is already set.
 func send(w http.ResponseWriter, contentType []string, body []byte) error {
 	header := w.Header()
 	header["Content-Type"] = contentType
@@ -44,7 +44,7 @@ func send(w http.ResponseWriter, contentType []string, body []byte) error {
 	return err
 }
 
-// sendWithETag writes an answer that clients may keep, if they ask each time whether it is still right.
+// sendWithETag writes a response that clients may cache, but must revalidate before each use.
 func sendWithETag(w http.ResponseWriter, r *http.Request, contentType []string, body []byte) error {
 	sum := sha256.Sum256(body)
 	if notModified(w, r, `"`+hex.EncodeToString(sum[:8])+`"`, "no-cache") {
@@ -61,7 +61,7 @@ func sendJSON(w http.ResponseWriter, r *http.Request, v any) error {
 	return sendWithETag(w, r, typeJSON, append(body, '\n'))
 }
 
-// marshal returns JSON in which <, > and & are not disguised.
+// marshal is like json.Marshal, but does not escape <, > and &.
 func marshal(v any) ([]byte, error) {
 	var body bytes.Buffer
 	out := json.NewEncoder(&body)
@@ -84,7 +84,6 @@ func notModified(w http.ResponseWriter, r *http.Request, tag, cacheControl strin
 	return false
 }
 
-// appendJSONString appends a JSON string.
 func appendJSONString(buf []byte, s string) []byte {
 	plain := utf8.ValidString(s)
 	for i := 0; plain && i < len(s); i++ {
@@ -100,7 +99,7 @@ func appendJSONString(buf []byte, s string) []byte {
 	return append(buf, text...)
 }
 
-// appendMeters appends a length to the tenth of a metre; null if it is infinite.
+// appendMeters appends a length with one decimal place, or null if it is infinite.
 func appendMeters(buf []byte, meters float64) []byte {
 	if math.IsInf(meters, 1) {
 		return append(buf, "null"...)
@@ -109,13 +108,13 @@ func appendMeters(buf []byte, meters float64) []byte {
 	return append(strconv.AppendInt(buf, tenths/10, 10), '.', byte('0'+tenths%10))
 }
 
-// round returns a number with so many digits behind its point.
+// round rounds v to the given number of decimal places.
 func round(v float64, digits int) float64 {
 	unit := math.Pow10(digits)
 	return math.Round(v*unit) / unit
 }
 
-// geoJSONPosition returns a point as GeoJSON has it.
+// geoJSONPosition returns a point as longitude and latitude.
 func geoJSONPosition(p plane.Point) [2]float64 {
 	lon, lat := p.LonLat()
 	return [2]float64{lon, lat}
