@@ -37,7 +37,8 @@ func (q query) appendFeature(buf []byte, layer int, number int32, tolerance floa
 	standard := standardProperties{Layer: q.Coverage.Layers()[layer].Name, ID: r.ID, Name: r.Name, Parent: q.ancestorsOf(layer, number), Area: km2(facts.Area),
 		Centroid: geoJSONPosition(facts.Centroid), Label: geoJSONPosition(facts.Label), Version: q.Version}
 	from, to := q.Valid(layer, number)
-	if standard.From = from; to != "" {
+	standard.From = from
+	if to != "" {
 		standard.To = &to
 	}
 	encoded, err := marshal(standard)

@@ -78,7 +78,8 @@ func (q query) appendLookup(buf []byte, p plane.Point, layers []int) []byte {
 		buf = appendJSONString(append(buf, `,"id":`...), l.Regions[number].ID)
 		buf = appendJSONString(append(buf, `,"name":`...), l.Regions[number].Name)
 		buf = appendJSONString(append(buf, `,"valid_from":`...), from)
-		if buf = append(buf, `,"valid_to":`...); to == "" {
+		buf = append(buf, `,"valid_to":`...)
+		if to == "" {
 			buf = append(buf, "null}"...)
 		} else {
 			buf = append(appendJSONString(buf, to), '}')

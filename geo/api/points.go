@@ -124,7 +124,8 @@ func parseNDJSON(text []byte, points []plane.Point) ([]plane.Point, error) {
 			points = append(points, p)
 			continue
 		}
-		if line = bytes.TrimSpace(line); len(line) == 0 {
+		line = bytes.TrimSpace(line)
+		if len(line) == 0 {
 			continue
 		}
 		p, problem := parseLineSlow(line)

@@ -34,11 +34,11 @@ func TestTypicalBatchesUseFastParser(t *testing.T) {
 		got, opts, ok := parseBatchFast([]byte(text), nil)
 		diff := cmp.Diff(points, got, cmpopts.EquateEmpty())
 		if !ok || diff != "" || opts.At != "x" || len(opts.Layers) != 2 {
-			t.Fatalf("%s: quickly: %v, %+v (-want +got):\n%s", text, ok, opts, diff)
+			t.Fatalf("parseBatchFast(%s): ok %v, options %+v, points (-want +got):\n%s", text, ok, opts, diff)
 		}
 		got, err := parseNDJSON([]byte(strings.Join(lines, "")), nil)
 		if diff := cmp.Diff(points, got, cmpopts.EquateEmpty()); err != nil || diff != "" {
-			t.Fatalf("%v: %v (-want +got):\n%s", lines, err, diff)
+			t.Fatalf("parseNDJSON(%q): error %v, points (-want +got):\n%s", lines, err, diff)
 		}
 	})
 }
@@ -61,11 +61,11 @@ func TestFastParserMatchesSlowParser(t *testing.T) {
 		accepted++
 		want, wantOpts, err := parseBatchSlow(mutant, nil)
 		if diff := cmp.Diff(want, got) + cmp.Diff(wantOpts, opts); err != nil || diff != "" {
-			t.Fatalf("%s: carefully: %v (-carefully +quickly):\n%s", mutant, err, diff)
+			t.Fatalf("parseBatchSlow(%s): error %v, mismatch (-slow +fast):\n%s", mutant, err, diff)
 		}
 	})
 	if accepted == 0 {
-		t.Error("nothing was read quickly")
+		t.Error("parseBatchFast accepted no input, so nothing was compared")
 	}
 }
 
@@ -83,7 +83,7 @@ func TestInvalidPointsAreExplained(t *testing.T) {
 		`{"points":[` + tooMany("[1,2]", ",") + `]}`: "the request has 10001 points; the limit is 10000",
 	} {
 		if _, _, err := parseBatch([]byte(text), nil); err == nil || !strings.Contains(serve.Detail(err), want) {
-			t.Errorf("%.60s: %v, want %s", text, err, want)
+			t.Errorf("parseBatch(%.60s) = %v, want %s", text, err, want)
 		}
 	}
 	for text, want := range map[string]string{
@@ -94,11 +94,11 @@ func TestInvalidPointsAreExplained(t *testing.T) {
 		tooMany("[1,2]", "\n") + "\n": "the request has 10001 points; the limit is 10000",
 	} {
 		if _, err := parseNDJSON([]byte(text), nil); err == nil || !strings.Contains(serve.Detail(err), want) {
-			t.Errorf("%.60q: %v, want %s", text, err, want)
+			t.Errorf("parseNDJSON(%.60q) = %v, want %s", text, err, want)
 		}
 	}
 	if got, err := parseNDJSON([]byte("{\"lon\":127.1,\"lat\":37.5}\n  \n[1e2,-1]"), nil); err != nil || !cmp.Equal(got, []plane.Point{plane.At(127.1, 37.5), plane.At(100, -1)}) {
-		t.Errorf("as objects, and with an exponent: %v, %v", got, err)
+		t.Errorf("parseNDJSON with an object and an exponent = %v, %v; want two points", got, err)
 	}
 }
 
@@ -109,12 +109,12 @@ func tooMany(text, separator string) string {
 func TestParseCoordinate(t *testing.T) {
 	for text, want := range map[string]int{"127.1": 1271000000, "-0.00000015": -2, "0.00000014": 1, "180": plane.MaxX, "1e2": 100 * plane.Unit, "+5": 5 * plane.Unit, ".5": plane.Unit / 2} {
 		if got, ok := parseCoordinate(text, 180); !ok || got != want {
-			t.Errorf("coordinate(%q) = %d, %v, want %d", text, got, ok, want)
+			t.Errorf("parseCoordinate(%q) = %d, %v, want %d", text, got, ok, want)
 		}
 	}
 	for _, text := range []string{"", "x", "180.0000001", "-181", "NaN", "Inf", "1 ", "127,1", "9999999999999999999999"} {
 		if got, ok := parseCoordinate(text, 180); ok {
-			t.Errorf("coordinate(%q) = %d", text, got)
+			t.Errorf("parseCoordinate(%q) = %d, want it rejected", text, got)
 		}
 	}
 }

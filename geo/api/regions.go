@@ -105,7 +105,8 @@ func (q query) matchingRegions(layer int) (numbers []int32) {
 			continue
 		}
 		if len(words) > 0 {
-			if scores[number] = q.score(layer, number, words); scores[number] == 0 {
+			scores[number] = q.score(layer, number, words)
+			if scores[number] == 0 {
 				continue
 			}
 		}

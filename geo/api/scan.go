@@ -23,7 +23,8 @@ func skipSpace[T string | []byte](text T, pos int) int {
 
 // scanByte reads optional white space, followed by the byte c.
 func scanByte(text []byte, pos int, c byte) int {
-	if pos = skipSpace(text, pos); pos < 0 || pos >= len(text) || text[pos] != c {
+	pos = skipSpace(text, pos)
+	if pos < 0 || pos >= len(text) || text[pos] != c {
 		return noMatch
 	}
 	return pos + 1

@@ -43,7 +43,7 @@ func TestTilesAreBounded(t *testing.T) {
 		cache.put(k, make([]byte, size))
 		cache.put(k, nil) // another request encoded it too
 		if tile, ok := cache.get(k); !ok || len(tile) != size {
-			t.Fatalf("tile %d is not there", x)
+			t.Fatalf("get after put did not return tile %d", x)
 		}
 	}
 	bytes := 0
@@ -51,6 +51,6 @@ func TestTilesAreBounded(t *testing.T) {
 		bytes += len(tile) + tileOverheadBytes
 	}
 	if bytes != cache.bytes || bytes > maxTileCacheBytes || bytes < maxTileCacheBytes/2 {
-		t.Errorf("%d bytes are cached, and %d counted; at most %d", bytes, cache.bytes, maxTileCacheBytes)
+		t.Errorf("the cache holds %d bytes and counts %d; want them equal, and between half of %d and that limit", bytes, cache.bytes, maxTileCacheBytes)
 	}
 }
