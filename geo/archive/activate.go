@@ -16,19 +16,19 @@ import (
 // After an error the timeline is unchanged. The one exception is a disk failure in the last step,
 // after which the version may be active at the next start.
 func (a *Archive) Activate(version string, force bool) error {
-	a.change.Lock()
-	defer a.change.Unlock()
-	d, err := a.usable(version)
+	a.changeMu.Lock()
+	defer a.changeMu.Unlock()
+	d, err := a.loadVerified(version)
 	if err != nil {
 		return err
 	}
 	if _, err := time.Parse(time.DateOnly, d.ValidFrom); err != nil {
 		return fmt.Errorf("archive: activate version %s: start date %q: %w", version, d.ValidFrom, ErrDay)
 	}
-	before := inForce(a.timelines).Entries
-	entries := put(before, Entry{version, d.ValidFrom})
+	before := currentTimeline(a.timelines).Entries
+	entries := withEntry(before, Entry{version, d.ValidFrom})
 	if slices.Equal(entries, before) {
-		a.view.Store(a.look(a.timelines)) // its file may have been damaged until now
+		a.view.Store(a.newView(a.timelines)) // its file may have been damaged until now
 		return nil
 	}
 	if len(entries) > maxEntries {
@@ -39,7 +39,7 @@ func (a *Archive) Activate(version string, force bool) error {
 			return fmt.Errorf("archive: activate version %s: %w", version, err)
 		}
 	}
-	return a.replace(append(a.timelines, timeline{version, entries}))
+	return a.replaceTimelines(append(a.timelines, timeline{version, entries}))
 }
 
 // checkChanges returns ErrChanges if a dataset's repairs affect too much land, or if it differs too
@@ -51,7 +51,7 @@ func (a *Archive) checkChanges(d *dataset.Dataset) error {
 			ErrChanges, r, 100*a.MaxRepaired)
 	}
 	v := a.View()
-	i := on(v.Entries, d.ValidFrom)
+	i := entryOn(v.Entries, d.ValidFrom)
 	if i < 0 {
 		return nil
 	}
@@ -79,8 +79,8 @@ func (a *Archive) checkChanges(d *dataset.Dataset) error {
 // Rollback undoes the last change to the timeline. It returns ErrRollback unless that change
 // activated or withdrew the given version.
 func (a *Archive) Rollback(version string) error {
-	a.change.Lock()
-	defer a.change.Unlock()
+	a.changeMu.Lock()
+	defer a.changeMu.Unlock()
 	last := len(a.timelines) - 1
 	switch {
 	case last < 0 || a.timelines[last].Activated != version:
@@ -90,25 +90,25 @@ func (a *Archive) Rollback(version string) error {
 		return fmt.Errorf("archive: roll back version %s: %w: there is no earlier timeline",
 			version, ErrRollback)
 	}
-	return a.restore(a.timelines[:last])
+	return a.replaceIfReadable(a.timelines[:last])
 }
 
-// restore is like replace, but fails if the dataset that would be active today cannot be read.
-func (a *Archive) restore(timelines []timeline) error {
-	entries := inForce(timelines).Entries
-	if i := on(entries, a.View().Today); i >= 0 {
-		if _, err := a.usable(entries[i].Version); err != nil {
+// replaceIfReadable is like replace, but fails if the dataset that would be active today cannot be read.
+func (a *Archive) replaceIfReadable(timelines []timeline) error {
+	entries := currentTimeline(timelines).Entries
+	if i := entryOn(entries, a.View().Today); i >= 0 {
+		if _, err := a.loadVerified(entries[i].Version); err != nil {
 			return err
 		}
 	}
-	return a.replace(timelines)
+	return a.replaceTimelines(timelines)
 }
 
-// replace makes the last of timelines the current one, first on disk and then for all readers.
-func (a *Archive) replace(timelines []timeline) error {
+// replaceTimelines makes the last of timelines the current one, first on disk and then for all readers.
+func (a *Archive) replaceTimelines(timelines []timeline) error {
 	timelines = slices.Clone(timelines[max(0, len(timelines)-maxTimelines):])
-	v := a.look(timelines)
-	if err := a.save(timelineName, timelines); err != nil {
+	v := a.newView(timelines)
+	if err := a.saveJSON(timelineName, timelines); err != nil {
 		return fmt.Errorf("archive: change the timeline: %w", err)
 	}
 	a.timelines = timelines

@@ -84,42 +84,42 @@ type Config struct {
 // An Archive stores datasets in a directory. Its methods may be called concurrently.
 type Archive struct {
 	Config
-	lock    io.Closer
-	ctx     context.Context // canceled by Close
-	cancel  context.CancelFunc
-	working sync.WaitGroup
-	wake    chan struct{} // signals that a run is queued
+	lock       io.Closer
+	ctx        context.Context // canceled by Close
+	cancel     context.CancelFunc
+	background sync.WaitGroup
+	wake       chan struct{} // signals that a run is queued
 
 	view   atomic.Pointer[View]
-	loaded shelf[*dataset.Dataset]
+	loaded lruCache[*dataset.Dataset]
 
-	change    sync.Mutex // held while the timeline changes; lock it before mu
+	changeMu  sync.Mutex // held while the timeline changes; lock it before mu
 	timelines []timeline // the last one is current; guarded by change
 
-	saving sync.Mutex // held while runs are written; lock it before mu
+	saveMu sync.Mutex // held while runs are written; lock it before mu
 
-	mu      sync.Mutex        // guards the following fields
-	known   map[string]*known // by version; nil if the file should exist but cannot be read
-	damaged map[string]string // the error of each damaged file
-	runs    []*Run            // newest first
-	last    int               // the highest run number
-	coming  int               // the number of uploads in progress
+	mu            sync.Mutex              // guards the following fields
+	versions      map[string]*versionInfo // by version; nil if the file should exist but cannot be read
+	damaged       map[string]string       // the error of each damaged file
+	runs          []*Run                  // newest first
+	lastRunID     int                     // the highest run number
+	activeUploads int                     // the number of uploads in progress
 }
 
-// known holds the metadata of a version, which stays in memory.
-type known struct {
+// versionInfo holds the metadata of a version, which stays in memory.
+type versionInfo struct {
 	*dataset.Summary
 	bytes int
 }
 
 const (
-	versionsDir  = "versions"
-	uploadsDir   = "uploads"
-	suffix       = ".geo"
-	timelineName = "timeline.json"
-	runsName     = "runs.json"
-	maxTimelines = 20
-	maxEntries   = 1000
+	versionsDir   = "versions"
+	uploadsDir    = "uploads"
+	datasetSuffix = ".geo"
+	timelineName  = "timeline.json"
+	runsName      = "runs.json"
+	maxTimelines  = 20
+	maxEntries    = 1000
 )
 
 // MaxLoaded is the number of datasets that an archive holds in memory: the active one, and the
@@ -130,11 +130,11 @@ const MaxLoaded = 3
 // It skips damaged files; see [Archive.Damaged].
 func Open(c Config) (*Archive, error) {
 	a := &Archive{
-		Config:  c,
-		wake:    make(chan struct{}, 1),
-		loaded:  shelf[*dataset.Dataset]{size: MaxLoaded - 1},
-		known:   map[string]*known{},
-		damaged: map[string]string{},
+		Config:   c,
+		wake:     make(chan struct{}, 1),
+		loaded:   lruCache[*dataset.Dataset]{size: MaxLoaded - 1},
+		versions: map[string]*versionInfo{},
+		damaged:  map[string]string{},
 	}
 	if a.Now == nil {
 		a.Now = time.Now
@@ -146,8 +146,8 @@ func Open(c Config) (*Archive, error) {
 		return nil, fmt.Errorf("archive: open %s: %w", c.Dir, err)
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	a.working.Go(func() { a.processRuns(a.ctx) })
-	a.working.Go(func() { a.watch(a.ctx) })
+	a.background.Go(func() { a.processRuns(a.ctx) })
+	a.background.Go(func() { a.runTicks(a.ctx) })
 	return a, nil
 }
 
@@ -167,37 +167,37 @@ func (a *Archive) open() (err error) {
 			a.lock.Close()
 		}
 	}()
-	err = errors.Join(a.load(timelineName, &a.timelines), a.load(runsName, &a.runs), a.clean())
+	err = errors.Join(a.loadJSON(timelineName, &a.timelines), a.loadJSON(runsName, &a.runs), a.removeLeftovers())
 	if err != nil {
 		return err
 	}
-	for _, e := range inForce(a.timelines).Entries {
-		a.known[e.Version] = nil // so that a missing file is reported as damaged
+	for _, e := range currentTimeline(a.timelines).Entries {
+		a.versions[e.Version] = nil // so that a missing file is reported as damaged
 	}
 	err = a.inspectAll(nil)
-	a.view.Store(a.look(a.timelines))
+	a.view.Store(a.newView(a.timelines))
 	return err
 }
 
-// clean removes temporary files and the uploads of finished runs. It also sets a.last.
-func (a *Archive) clean() error {
+// removeLeftovers removes temporary files and the uploads of finished runs. It also sets a.last.
+func (a *Archive) removeLeftovers() error {
 	waiting := map[string]bool{}
 	for _, r := range a.runs {
 		number, _ := strconv.Atoi(r.ID)
-		a.last = max(a.last, number)
+		a.lastRunID = max(a.lastRunID, number)
 		waiting[r.ID] = r.State == Running
 	}
 	return errors.Join(
-		sweep(a.Dir, isUnfinished),
-		sweep(filepath.Join(a.Dir, versionsDir), isUnfinished),
-		sweep(filepath.Join(a.Dir, uploadsDir), func(name string) bool { return !waiting[name] }),
+		removeFiles(a.Dir, isTemporary),
+		removeFiles(filepath.Join(a.Dir, versionsDir), isTemporary),
+		removeFiles(filepath.Join(a.Dir, uploadsDir), func(name string) bool { return !waiting[name] }),
 	)
 }
 
 // Close stops the background work. An unfinished run restarts after the next Open.
 func (a *Archive) Close() error {
 	a.cancel()
-	a.working.Wait()
+	a.background.Wait()
 	return a.lock.Close()
 }
 

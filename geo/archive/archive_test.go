@@ -22,9 +22,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// strips builds a data set of a text: a line has the id, the name and the width of a region, and the regions lie side by side, from west to east
+// buildStrips builds a data set of a text: a line has the id, the name and the width of a region, and the regions lie side by side, from west to east
 // in the order of their ids.
-func strips(_ context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
+func buildStrips(_ context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
 	const top = plane.Unit / 10
 	var (
 		x       int32
@@ -82,10 +82,10 @@ func compareAreas(_ context.Context, previous, next string) (Comparison, error) 
 	return Comparison{Changed: moved / all}, nil
 }
 
-func open(t *testing.T, dir string, set ...func(*Config)) *Archive {
+func openArchive(t *testing.T, dir string, configure ...func(*Config)) *Archive {
 	t.Helper()
-	c := Config{Dir: dir, Build: strips, Compare: compareAreas, MaxChanged: 0.2, Now: func() time.Time { return time.Now().UTC() }}
-	for _, s := range set {
+	c := Config{Dir: dir, Build: buildStrips, Compare: compareAreas, MaxChanged: 0.2, Now: func() time.Time { return time.Now().UTC() }}
+	for _, s := range configure {
 		s(&c)
 	}
 	a, err := Open(c)
@@ -109,8 +109,8 @@ func wantNoUploads(t *testing.T, a *Archive) {
 	}
 }
 
-// built has a text built and activated, and returns the run when it has ended. The test is one of synctest.
-func built(t *testing.T, a *Archive, text string, o Options) Run {
+// buildAndActivate has a text built and activated, and returns the run when it has ended. The test is one of synctest.
+func buildAndActivate(t *testing.T, a *Archive, text string, o Options) Run {
 	t.Helper()
 	o.Activate = true
 	r, err := a.Add(strings.NewReader(text), o)
@@ -122,8 +122,8 @@ func built(t *testing.T, a *Archive, text string, o Options) Run {
 	return r
 }
 
-// wantOn fails unless this version holds at a time; an empty one: none.
-func wantOn(t *testing.T, a *Archive, at, version string) *Edition {
+// wantActive fails unless this version holds at a time; an empty one: none.
+func wantActive(t *testing.T, a *Archive, at, version string) *Edition {
 	t.Helper()
 	e, err := a.View().On(at)
 	if version == "" {
@@ -140,22 +140,22 @@ func wantOn(t *testing.T, a *Archive, at, version string) *Edition {
 
 // Time begins on 2000-01-01 in every test of synctest.
 
-func TestTimeline(t *testing.T) {
+func TestTimelineSelectsVersionByDate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		a := open(t, dir)
-		wantOn(t, a, "", "")
-		first := built(t, a, "a 가동 100\nb 나동 100\nc 다동 100\n", Options{ValidFrom: "1998-01-01"})
-		second := built(t, a, "a 가동 100\nb 나동 110\nc 다동 90\n", Options{ValidFrom: "1999-01-01"})
-		third := built(t, a, "a 가동 100\nb 너동 110\nc 다동 90\n", Options{})
-		future := built(t, a, "a 가동 100\nb 너동 110\n", Options{ValidFrom: "2000-01-03", Force: true})
+		a := openArchive(t, dir)
+		wantActive(t, a, "", "")
+		first := buildAndActivate(t, a, "a 가동 100\nb 나동 100\nc 다동 100\n", Options{ValidFrom: "1998-01-01"})
+		second := buildAndActivate(t, a, "a 가동 100\nb 나동 110\nc 다동 90\n", Options{ValidFrom: "1999-01-01"})
+		third := buildAndActivate(t, a, "a 가동 100\nb 너동 110\nc 다동 90\n", Options{})
+		future := buildAndActivate(t, a, "a 가동 100\nb 너동 110\n", Options{ValidFrom: "2000-01-03", Force: true})
 		check := func() {
 			t.Helper()
 			for at, version := range map[string]string{
 				"1997-12-31": "", "1998-01-01": first.Version, "1998-12-31": first.Version, "1999-06-01": second.Version, "": third.Version,
 				"2000-01-01": third.Version, "1999-01-01T00:00:00Z": second.Version, "2000-01-03": future.Version, "2026-01-01": future.Version,
 			} {
-				wantOn(t, a, at, version)
+				wantActive(t, a, at, version)
 			}
 		}
 		check()
@@ -163,7 +163,7 @@ func TestTimeline(t *testing.T) {
 			t.Errorf("yesterday: %v", err)
 		}
 		want := [][2]string{{"1998-01-01", ""}, {"2000-01-01", ""}, {"1999-01-01", "2000-01-03"}} // of a, b, c
-		e := wantOn(t, a, "", third.Version)
+		e := wantActive(t, a, "", third.Version)
 		for i, w := range want {
 			if from, to := e.Valid(0, int32(i)); from != w[0] || to != w[1] {
 				t.Errorf("region %d: from %q to %q, want %q", i, from, to, w)
@@ -173,37 +173,37 @@ func TestTimeline(t *testing.T) {
 			t.Errorf("from %q to %q", e.From, e.To)
 		}
 		testcheck.NoError(t, a.Close())
-		a = open(t, dir)
+		a = openArchive(t, dir)
 		check()
 		time.Sleep(2*24*time.Hour - time.Second)
-		wantOn(t, a, "", third.Version)
+		wantActive(t, a, "", third.Version)
 		time.Sleep(time.Second)
 		synctest.Wait()
-		wantOn(t, a, "", future.Version)
+		wantActive(t, a, "", future.Version)
 	})
 }
 
-func TestActivate(t *testing.T) {
+func TestActivateAndRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		a := open(t, dir)
+		a := openArchive(t, dir)
 		wantError(t, a.Rollback(""), ErrRollback)
-		first := built(t, a, "a 가동 100\nb 나동 100\n", Options{})
+		first := buildAndActivate(t, a, "a 가동 100\nb 나동 100\n", Options{})
 		wantError(t, a.Rollback(first.Version), ErrRollback)
-		second := built(t, a, "a 가동 150\nb 나동 50\n", Options{})
+		second := buildAndActivate(t, a, "a 가동 150\nb 나동 50\n", Options{})
 		if second.State != Refused || second.Version == "" || !strings.Contains(second.Error, "25.0 %") {
 			t.Fatalf("%+v, want it refused", second)
 		}
-		wantOn(t, a, "", first.Version)
+		wantActive(t, a, "", first.Version)
 		wantError(t, a.Activate(second.Version, false), ErrChanges)
 		testcheck.NoError(t, a.Activate(second.Version, true))
-		wantOn(t, a, "", second.Version)
+		wantActive(t, a, "", second.Version)
 		wantError(t, a.Rollback(first.Version), ErrRollback)
 		testcheck.NoError(t, a.Close())
-		a = open(t, dir)
-		wantOn(t, a, "", second.Version)
+		a = openArchive(t, dir)
+		wantActive(t, a, "", second.Version)
 		testcheck.NoError(t, a.Rollback(second.Version))
-		wantOn(t, a, "", first.Version)
+		wantActive(t, a, "", first.Version)
 		for _, version := range []string{"", "../../timeline", "0123456789ab"} {
 			wantError(t, a.Activate(version, true), ErrAbsent)
 			if _, err := a.Dataset(version); !errors.Is(err, ErrAbsent) {
@@ -221,14 +221,14 @@ func TestActivate(t *testing.T) {
 	})
 }
 
-// TestRuns: one that fails, one with a bug, and what is remembered of them.
-func TestRuns(t *testing.T) {
+// TestRunProgressFailureAndPruning: one that fails, one with a bug, and what is remembered of them.
+func TestRunProgressFailureAndPruning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		a := open(t, dir, func(c *Config) {
+		a := openArchive(t, dir, func(c *Config) {
 			c.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
 				time.Sleep(time.Second)
-				return strips(ctx, file, o, func(stage string, share float64) {
+				return buildStrips(ctx, file, o, func(stage string, share float64) {
 					progress(stage, share)
 					time.Sleep(2 * time.Second)
 				})
@@ -244,13 +244,13 @@ func TestRuns(t *testing.T) {
 		if r, _ = a.Run(r.ID); r.State != Done || r.Stage != "" || r.EndedAt.Sub(r.StartedAt) != 5*time.Second || len(r.Stages) != 3 {
 			t.Errorf("ended: %+v", r)
 		}
-		wantOn(t, a, "", "") // it was not to be activated
+		wantActive(t, a, "", "") // it was not to be activated
 		a.Build = func(context.Context, io.Reader, Options, func(string, float64)) (*dataset.Dataset, error) {
 			panic("oh")
 		}
-		bug := built(t, a, "?", Options{})
-		a.Build = strips
-		bad := built(t, a, "?", Options{})
+		bug := buildAndActivate(t, a, "?", Options{})
+		a.Build = buildStrips
+		bad := buildAndActivate(t, a, "?", Options{})
 		if bug.State != Failed || !strings.Contains(bug.Error, "oh") || bad.State != Failed || bad.Stage != "read" {
 			t.Errorf("%+v, %+v", bug, bad)
 		}
@@ -259,7 +259,7 @@ func TestRuns(t *testing.T) {
 			a.runs = slices.Insert(a.runs, 0, &Run{State: Failed})
 		}
 		a.mu.Unlock()
-		built(t, a, "?", Options{})
+		buildAndActivate(t, a, "?", Options{})
 		if _, err := a.Run(r.ID); !errors.Is(err, ErrAbsent) || len(a.Runs()) != maxRuns || len(a.Versions()) != 0 {
 			t.Errorf("a run of long ago: %v; %d runs, versions %v", err, len(a.Runs()), a.Versions())
 		}
@@ -277,8 +277,8 @@ func TestInterrupted(t *testing.T) {
 				return nil, ctx.Err()
 			}
 		}
-		a := open(t, dir, stuck)
-		for range waitingMax {
+		a := openArchive(t, dir, stuck)
+		for range maxPendingRuns {
 			if _, err := a.Add(strings.NewReader("a 가동 100\n"), Options{Activate: true}); err != nil {
 				t.Fatal(err)
 			}
@@ -289,25 +289,25 @@ func TestInterrupted(t *testing.T) {
 		for range maxAttempts + 1 {
 			synctest.Wait()
 			testcheck.NoError(t, a.Close())
-			a = open(t, dir, stuck)
+			a = openArchive(t, dir, stuck)
 		}
 		synctest.Wait()
 		testcheck.NoError(t, a.Close())
-		a = open(t, dir)
+		a = openArchive(t, dir)
 		synctest.Wait()
 		for _, r := range a.Runs() {
 			if r.State != Done || r.Attempts != 1 {
 				t.Errorf("%+v", r)
 			}
 		}
-		wantOn(t, a, "", a.Runs()[0].Version)
+		wantActive(t, a, "", a.Runs()[0].Version)
 	})
 }
 
-// TestEndIsKept: whoever sees that a run has ended finds it so after a crash, too.
-func TestEndIsKept(t *testing.T) {
+// TestFinishedRunIsDurable: whoever sees that a run has ended finds it so after a crash, too.
+func TestFinishedRunIsDurable(t *testing.T) {
 	dir := t.TempDir()
-	a := open(t, dir)
+	a := openArchive(t, dir)
 	for i := range 10 {
 		r, err := a.Add(strings.NewReader(fmt.Sprintf("a 가동 %d\n", 100+i)),
 			Options{ValidFrom: "1999-01-01", Activate: true})
@@ -315,9 +315,9 @@ func TestEndIsKept(t *testing.T) {
 			runtime.Gosched()
 		}
 		testcheck.NoError(t, err)
-		var kept []Run
-		if err := a.load(runsName, &kept); err != nil || kept[0].State != Done {
-			t.Fatalf("%+v, %v; on the disk %+v", r, err, kept[0])
+		var saved []Run
+		if err := a.loadJSON(runsName, &saved); err != nil || saved[0].State != Done {
+			t.Fatalf("%+v, %v; on the disk %+v", r, err, saved[0])
 		}
 	}
 }

@@ -14,10 +14,10 @@ type Comparison struct {
 // Diff compares two versions without loading them into this process. It returns ErrAbsent,
 // dataset.ErrDamaged or ErrMemory if it cannot.
 func (a *Archive) Diff(ctx context.Context, from, to string) (Comparison, error) {
-	a.change.Lock()
+	a.changeMu.Lock()
 	fromPath, fromErr := a.verifyFile(from)
 	toPath, toErr := a.verifyFile(to)
-	a.change.Unlock()
+	a.changeMu.Unlock()
 	if err := errors.Join(fromErr, toErr); err != nil {
 		return Comparison{}, err
 	}
@@ -28,7 +28,7 @@ func (a *Archive) Diff(ctx context.Context, from, to string) (Comparison, error)
 // version cannot be read.
 func (a *Archive) StartDate(version string) (string, error) {
 	a.mu.Lock()
-	k := a.known[version]
+	k := a.versions[version]
 	a.mu.Unlock()
 	if k != nil {
 		return k.ValidFrom, nil
@@ -43,22 +43,22 @@ func (a *Archive) StartDate(version string) (string, error) {
 // previousFile returns the path of the dataset that is active on a day, or else of the first
 // dataset in the timeline. It returns "" if the timeline is empty.
 func (a *Archive) previousFile(day string) (string, error) {
-	a.change.Lock()
-	defer a.change.Unlock()
+	a.changeMu.Lock()
+	defer a.changeMu.Unlock()
 	entries := a.View().Entries
 	if len(entries) == 0 {
 		return "", nil
 	}
-	return a.verifyFile(entries[max(0, on(entries, day))].Version)
+	return a.verifyFile(entries[max(0, entryOn(entries, day))].Version)
 }
 
 // verifyFile checks the file of a version and returns its path. If the active dataset's file is
 // damaged, it is first rewritten from memory. The caller holds a.change.
 func (a *Archive) verifyFile(version string) (string, error) {
-	err := a.inspect(version)
-	active := a.View().present
+	err := a.inspectVersion(version)
+	active := a.View().active
 	if err != nil && active != nil && active.Version == version {
-		_, err = a.keep(active.Dataset)
+		_, err = a.storeLocked(active.Dataset)
 	}
 	return a.path(version), err
 }

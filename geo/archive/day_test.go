@@ -9,20 +9,20 @@ import (
 	"dongne/geo/dataset"
 )
 
-// TestFirstDay: a data set holds from the day that is asked for, or else from its own, or else from today.
-func TestFirstDay(t *testing.T) {
-	for _, test := range []struct{ asked, own, want string }{
+// TestStartDatePrecedence: a data set holds from the day that is asked for, or else from its own, or else from today.
+func TestStartDatePrecedence(t *testing.T) {
+	for _, test := range []struct{ requested, own, want string }{
 		{"1998-01-01", "1999-01-01", "1998-01-01"}, {"", "1999-01-01", "1999-01-01"}, {"1998-01-01", "", "1998-01-01"}, {"", "", "2000-01-01"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			a := open(t, t.TempDir(), func(c *Config) {
+			a := openArchive(t, t.TempDir(), func(c *Config) {
 				c.Build = func(ctx context.Context, file io.Reader, _ Options, progress func(string, float64)) (*dataset.Dataset, error) {
-					return strips(ctx, file, Options{ValidFrom: test.own}, progress)
+					return buildStrips(ctx, file, Options{ValidFrom: test.own}, progress)
 				}
 			})
-			r := built(t, a, "a 가동 100\n", Options{ValidFrom: test.asked})
-			if e := wantOn(t, a, "", r.Version); e.From != test.want || e.ValidFrom != test.want || r.Options.ValidFrom != test.want {
-				t.Errorf("asked for %q, of %q: %+v, from %s on; want %s", test.asked, test.own, r, e.From, test.want)
+			r := buildAndActivate(t, a, "a 가동 100\n", Options{ValidFrom: test.requested})
+			if e := wantActive(t, a, "", r.Version); e.From != test.want || e.ValidFrom != test.want || r.Options.ValidFrom != test.want {
+				t.Errorf("asked for %q, of %q: %+v, from %s on; want %s", test.requested, test.own, r, e.From, test.want)
 			}
 		})
 	}

@@ -17,25 +17,25 @@ import (
 )
 
 const (
-	unfinished = ".tmp"     // ends the name of a file that is not yet whole
-	before     = ".before"  // ends the name of a file that was replaced
-	damaged    = ".damaged" // ends the name of a file that was put aside
+	tempSuffix    = ".tmp"     // ends the name of a file that is not yet whole
+	backupSuffix  = ".before"  // ends the name of a file that was replaced
+	damagedSuffix = ".damaged" // ends the name of a file that was put aside
 )
 
-func isUnfinished(name string) bool { return strings.HasSuffix(name, unfinished) }
+func isTemporary(name string) bool { return strings.HasSuffix(name, tempSuffix) }
 
-// full returns ErrFull for every error that means that.
-func full(err error) error {
+// mapDiskFull returns ErrFull for every error that means that.
+func mapDiskFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return ErrFull
 	}
 	return err
 }
 
-// write atomically replaces the file at path with data. rename is as in disk.Options.
-func write(path string, data io.Reader, rename func(temporary, path string) error) error {
-	options := disk.Options{Suffix: unfinished, Perm: 0o666, Rename: rename}
-	return full(disk.Write(path, options, func(f *os.File) error {
+// writeFile atomically replaces the file at path with data. rename is as in disk.Options.
+func writeFile(path string, data io.Reader, rename func(temporary, path string) error) error {
+	options := disk.Options{Suffix: tempSuffix, Perm: 0o666, Rename: rename}
+	return mapDiskFull(disk.Write(path, options, func(f *os.File) error {
 		_, err := io.Copy(f, data)
 		return err
 	}))
@@ -43,61 +43,61 @@ func write(path string, data io.Reader, rename func(temporary, path string) erro
 
 // renameWithBackup is os.Rename, but keeps the replaced file under the suffix before.
 func renameWithBackup(temporary, path string) error {
-	if err := os.Rename(path, path+before); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Rename(path, path+backupSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return os.Rename(temporary, path)
 }
 
-// sweep removes files from a directory.
-func sweep(dir string, gone func(name string) bool) error {
+// removeFiles removes files from a directory.
+func removeFiles(dir string, shouldRemove func(name string) bool) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if !e.IsDir() && gone(e.Name()) {
+		if !e.IsDir() && shouldRemove(e.Name()) {
 			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
 		}
 	}
 	return err
 }
 
-// sealed is a JSON file with a checksum.
-type sealed struct {
+// checksummedFile is a JSON file with a checksum.
+type checksummedFile struct {
 	Sum     string          `json:"crc32c"` // of the content, 8 hexadecimal digits
 	Content json.RawMessage `json:"content"`
 }
 
-func sumOf(data []byte) string {
+func checksumOf(data []byte) string {
 	return fmt.Sprintf("%08x", wire.Checksum(data))
 }
 
-// save replaces a JSON file.
-func (a *Archive) save(name string, content any) error {
+// saveJSON replaces a JSON file.
+func (a *Archive) saveJSON(name string, content any) error {
 	data, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
-	if data, err = json.Marshal(sealed{sumOf(data), data}); err != nil {
+	if data, err = json.Marshal(checksummedFile{checksumOf(data), data}); err != nil {
 		return err
 	}
-	return write(filepath.Join(a.Dir, name), bytes.NewReader(data), renameWithBackup)
+	return writeFile(filepath.Join(a.Dir, name), bytes.NewReader(data), renameWithBackup)
 }
 
-// load reads a JSON file. One that is damaged is put aside, and the one before it counts.
-func (a *Archive) load(name string, content any) error {
+// loadJSON reads a JSON file. One that is damaged is put aside, and the one before it counts.
+func (a *Archive) loadJSON(name string, content any) error {
 	path := filepath.Join(a.Dir, name)
-	for _, file := range []string{path, path + before} {
+	for _, file := range []string{path, path + backupSuffix} {
 		data, err := os.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) { // not yet, or not between two renames
 			continue
 		} else if err != nil {
 			return err
 		}
-		var s sealed
-		if err := json.Unmarshal(data, &s); err == nil && sumOf(s.Content) == s.Sum {
+		var s checksummedFile
+		if err := json.Unmarshal(data, &s); err == nil && checksumOf(s.Content) == s.Sum {
 			return json.Unmarshal(s.Content, content)
 		}
-		a.note(filepath.Base(file), errors.New("checksum mismatch; using the previous copy if there is one"))
-		if err := os.Rename(file, file+damaged); err != nil {
+		a.recordDamage(filepath.Base(file), errors.New("checksum mismatch; using the previous copy if there is one"))
+		if err := os.Rename(file, file+damagedSuffix); err != nil {
 			return err
 		}
 	}

@@ -17,8 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// fill takes all the room that a disk has left, and returns what gives it back.
-func fill(t *testing.T, dir string) (free func()) {
+// fillDisk takes all the room that a disk has left, and returns what gives it back.
+func fillDisk(t *testing.T, dir string) (free func()) {
 	t.Helper()
 	path := filepath.Join(dir, "filler")
 	if err := os.WriteFile(path, make([]byte, 2<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
@@ -37,41 +37,41 @@ func TestFullDisk(t *testing.T) {
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	synctest.Test(t, func(t *testing.T) {
-		a := open(t, dir)
-		old := built(t, a, "a 가동 100\n", Options{}).Version
-		next := built(t, a, "a 가동 200\n", Options{}) // refused, for too much changes
-		free := fill(t, dir)
+		a := openArchive(t, dir)
+		old := buildAndActivate(t, a, "a 가동 100\n", Options{}).Version
+		next := buildAndActivate(t, a, "a 가동 200\n", Options{}) // refused, for too much changes
+		free := fillDisk(t, dir)
 		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrFull) {
 			t.Errorf("a file was taken: %+v, %v", r, err)
 		}
 		wantError(t, a.Activate(next.Version, true), ErrFull)
-		wantOn(t, a, "", old)
+		wantActive(t, a, "", old)
 		free()
 		a.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
-			free = fill(t, dir)
-			return strips(ctx, file, o, progress)
+			free = fillDisk(t, dir)
+			return buildStrips(ctx, file, o, progress)
 		}
-		r := built(t, a, "a 가동 102\n", Options{})
+		r := buildAndActivate(t, a, "a 가동 102\n", Options{})
 		if r.State != Failed || !strings.Contains(r.Error, ErrFull.Error()) {
 			t.Errorf("built on a full disk: %+v", r)
 		}
-		wantOn(t, a, "", old)
+		wantActive(t, a, "", old)
 		testcheck.NoError(t, a.Close())
-		a = open(t, dir) // the disk is still full, and does not know that the run has ended
-		wantOn(t, a, "", old)
+		a = openArchive(t, dir) // the disk is still full, and does not know that the run has ended
+		wantActive(t, a, "", old)
 		testcheck.NoError(t, a.Close())
 		free()
-		a = open(t, dir)
+		a = openArchive(t, dir)
 		synctest.Wait()
 		if r, err := a.Run(r.ID); err != nil || r.State != Done {
 			t.Errorf("with room: %+v, %v", r, err)
 		} else {
-			wantOn(t, a, "", r.Version)
+			wantActive(t, a, "", r.Version)
 		}
 		testcheck.NoError(t, a.Activate(next.Version, true))
-		wantOn(t, a, "", next.Version)
-		unused := built(t, a, "b 가동 100\n", Options{}).Version // refused
-		fill(t, dir)
+		wantActive(t, a, "", next.Version)
+		unused := buildAndActivate(t, a, "b 가동 100\n", Options{}).Version // refused
+		fillDisk(t, dir)
 		if err := a.Delete(unused); err != nil {
 			t.Errorf("no room is made: %v", err)
 		}

@@ -10,18 +10,18 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestRemove: what holds can only be withdrawn, what does not can be deleted, and a restart changes nothing of that.
-func TestRemove(t *testing.T) {
+// TestWithdrawAndDelete: what holds can only be withdrawn, what does not can be deleted, and a restart changes nothing of that.
+func TestWithdrawAndDelete(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		a := open(t, dir)
-		first := built(t, a, "a 가동 100\n", Options{ValidFrom: "1998-01-01"}).Version
-		second := built(t, a, "a 나동 100\n", Options{ValidFrom: "1999-01-01"}).Version
-		future := built(t, a, "a 다동 100\n", Options{ValidFrom: "2000-06-01"}).Version
+		a := openArchive(t, dir)
+		first := buildAndActivate(t, a, "a 가동 100\n", Options{ValidFrom: "1998-01-01"}).Version
+		second := buildAndActivate(t, a, "a 나동 100\n", Options{ValidFrom: "1999-01-01"}).Version
+		future := buildAndActivate(t, a, "a 다동 100\n", Options{ValidFrom: "2000-06-01"}).Version
 		want := func(now, later string) {
 			t.Helper()
-			wantOn(t, a, "", now)
-			wantOn(t, a, "2000-06-01", later)
+			wantActive(t, a, "", now)
+			wantActive(t, a, "2000-06-01", later)
 		}
 		wantError(t, a.Delete(second), ErrTimeline)
 		testcheck.NoError(t, a.Withdraw(second))
@@ -38,23 +38,23 @@ func TestRemove(t *testing.T) {
 		wantError(t, a.Delete(future), ErrAbsent)
 		wantError(t, a.Activate(future, true), ErrAbsent)
 		wantError(t, a.Delete("../runs"), ErrAbsent)
-		wantError(t, a.lose(future, fs.ErrNotExist), ErrAbsent) // someone was about to read it
+		wantError(t, a.markUnreadable(future, fs.ErrNotExist), ErrAbsent) // someone was about to read it
 		if len(a.Damaged()) > 0 {
 			t.Errorf("damaged: %v", a.Damaged())
 		}
 		testcheck.NoError(t, a.Close())
-		a = open(t, dir)
+		a = openArchive(t, dir)
 		want(second, second)
 		if _, err := os.Stat(a.path(future)); err == nil || len(a.Versions()) != 2 || len(a.Damaged()) > 0 {
 			t.Errorf("%+v, damaged %v; the file: %v", a.Versions(), a.Damaged(), err)
 		}
 
-		wrong := built(t, a, "a 라동 100\n", Options{ValidFrom: "1999-01-01"}).Version
+		wrong := buildAndActivate(t, a, "a 라동 100\n", Options{ValidFrom: "1999-01-01"}).Version
 		testcheck.NoError(t, a.Rollback(wrong))
 		testcheck.NoError(t, a.Delete(wrong))
 		testcheck.NoError(t, a.Close())
-		flip(t, filepath.Join(dir, timelineName))
-		a = open(t, dir)
+		flipBit(t, filepath.Join(dir, timelineName))
+		a = openArchive(t, dir)
 		want(second, second) // the timeline that was before has no deleted version, either
 	})
 }

@@ -67,9 +67,9 @@ type Stage struct {
 }
 
 const (
-	maxRuns     = 100 // older runs are deleted
-	waitingMax  = 8   // the limit for unfinished runs and uploads together
-	maxAttempts = 3
+	maxRuns        = 100 // older runs are deleted
+	maxPendingRuns = 8   // the limit for unfinished runs and uploads together
+	maxAttempts    = 3
 )
 
 // Runs returns the most recent runs, newest first.

@@ -30,8 +30,8 @@ func ParseSchedule(text string) (Schedule, error) {
 	return Schedule{t.Hour(), t.Minute(), true}, nil
 }
 
-// due says whether such a time has come since the last run, or whether there was none yet.
-func (s Schedule) due(last, now time.Time) bool {
+// isDue says whether such a time has come since the last run, or whether there was none yet.
+func (s Schedule) isDue(last, now time.Time) bool {
 	latest := time.Date(now.Year(), now.Month(), now.Day(), s.hour, s.minute, 0, 0, now.Location())
 	if latest.After(now) {
 		latest = latest.AddDate(0, 0, -1)
@@ -39,8 +39,8 @@ func (s Schedule) due(last, now time.Time) bool {
 	return s.daily && last.Before(latest)
 }
 
-// watch does what is due, once a minute.
-func (a *Archive) watch(ctx context.Context) {
+// runTicks does what is due, once a minute.
+func (a *Archive) runTicks(ctx context.Context) {
 	for ctx.Err() == nil {
 		a.tick(a.Now())
 		now := a.Now()
@@ -50,24 +50,24 @@ func (a *Archive) watch(ctx context.Context) {
 
 // tick: another day may have another edition, and is an occasion to look after the files.
 func (a *Archive) tick(now time.Time) {
-	a.loaded.sweep()
+	a.loaded.evictIdle()
 	if now.Format(time.DateOnly) != a.View().Today {
-		a.change.Lock()
-		if err := a.inspectAll(a.View().present); err != nil {
+		a.changeMu.Lock()
+		if err := a.inspectAll(a.View().active); err != nil {
 			a.Logger.Error("cannot check the dataset files", "dir", a.Dir, "error", err)
 		}
-		a.view.Store(a.look(a.timelines))
-		a.change.Unlock()
+		a.view.Store(a.newView(a.timelines))
+		a.changeMu.Unlock()
 	}
-	if a.Schedule.due(a.lastScheduled().StartedAt, now) {
-		a.scheduled(now)
+	if a.Schedule.isDue(a.lastScheduledRun().StartedAt, now) {
+		a.startScheduledRun(now)
 	}
 }
 
-// scheduled builds the newest file of the source. That there is none, or that it is not taken, is a run, too.
-func (a *Archive) scheduled(now time.Time) {
+// startScheduledRun builds the newest file of the source. That there is none, or that it is not taken, is a run, too.
+func (a *Archive) startScheduledRun(now time.Time) {
 	o := Options{Scheduled: true, Activate: true}
-	path, err := newest(a.Source)
+	path, err := newestFile(a.Source)
 	if err == nil {
 		o.Source = filepath.Base(path)
 		err = a.addFile(path, o)
@@ -76,15 +76,15 @@ func (a *Archive) scheduled(now time.Time) {
 		return
 	}
 	a.mu.Lock()
-	a.last++
-	r := Run{ID: strconv.Itoa(a.last), State: Failed, Error: err.Error(), StartedAt: now, EndedAt: now, Options: o}
+	a.lastRunID++
+	r := Run{ID: strconv.Itoa(a.lastRunID), State: Failed, Error: err.Error(), StartedAt: now, EndedAt: now, Options: o}
 	a.mu.Unlock()
 	a.Logger.Error("scheduled run failed", "run", r.ID, "source", a.Source, "error", err)
-	a.enter(r)
+	a.recordRun(r)
 }
 
-// lastScheduled returns the last run of the schedule; the zero value: there was none.
-func (a *Archive) lastScheduled() Run {
+// lastScheduledRun returns the last run of the schedule; the zero value: there was none.
+func (a *Archive) lastScheduledRun() Run {
 	for _, r := range a.Runs() {
 		if r.Options.Scheduled {
 			return r
@@ -103,8 +103,8 @@ func (a *Archive) addFile(path string, o Options) error {
 	return err
 }
 
-// newest returns the file of a folder that was written last.
-func newest(dir string) (path string, err error) {
+// newestFile returns the file of a folder that was written last.
+func newestFile(dir string) (path string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return "", err

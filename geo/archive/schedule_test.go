@@ -24,7 +24,7 @@ func TestParseSchedule(t *testing.T) {
 	}
 }
 
-func TestDue(t *testing.T) {
+func TestIsDue(t *testing.T) {
 	at := func(text string) time.Time {
 		when, err := time.Parse("2 15:04", text)
 		testcheck.NoError(t, err)
@@ -37,19 +37,19 @@ func TestDue(t *testing.T) {
 		{"1 04:00", "1 04:00", false}, {"1 04:00", "2 03:59", false}, {"1 04:00", "2 04:00", true}, {"1 12:00", "2 04:00", true},
 		{"1 03:59", "1 04:00", true}, {"1 04:00", "9 01:00", true}, {"2 04:00", "1 12:00", false},
 	} {
-		if got := (Schedule{4, 0, true}).due(at(test.last), at(test.now)); got != test.want {
+		if got := (Schedule{4, 0, true}).isDue(at(test.last), at(test.now)); got != test.want {
 			t.Errorf("last %s, now %s: %v", test.last, test.now, got)
 		}
 	}
-	if (Schedule{}).due(time.Time{}, at("1 04:00")) {
+	if (Schedule{}).isDue(time.Time{}, at("1 04:00")) {
 		t.Error("no schedule, and due")
 	}
 }
 
-func TestSchedule(t *testing.T) {
+func TestScheduleBuildsNewestFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, source := t.TempDir(), t.TempDir()
-		put := func(name, text string, age time.Duration) {
+		writeSource := func(name, text string, age time.Duration) {
 			t.Helper()
 			path, when := filepath.Join(source, name), time.Now().Add(-age)
 			testcheck.NoError(t, os.WriteFile(path, []byte(text), 0o600))
@@ -70,12 +70,12 @@ func TestSchedule(t *testing.T) {
 			}
 			return all[0]
 		}
-		put("old.txt", "a 가동 100\n", time.Hour)
-		put("new.txt", "a 가동 101\n", 0)
-		put(".hidden", "?", -time.Hour)
-		a = open(t, dir, daily)
+		writeSource("old.txt", "a 가동 100\n", time.Hour)
+		writeSource("new.txt", "a 가동 101\n", 0)
+		writeSource(".hidden", "?", -time.Hour)
+		a = openArchive(t, dir, daily)
 		first := want(1, Done, false, "new.txt") // there was none yet
-		wantOn(t, a, "", first.Version)
+		wantActive(t, a, "", first.Version)
 		time.Sleep(4*time.Hour - time.Second)
 		want(1, Done, false, "new.txt")
 		time.Sleep(time.Second)
@@ -83,23 +83,23 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("%+v, want version %s", r, first.Version)
 		}
 		wantNoUploads(t, a)
-		put("old.txt", "a 가동 102\n", 0)
+		writeSource("old.txt", "a 가동 102\n", 0)
 		time.Sleep(24 * time.Hour)
 		second := want(3, Done, false, "old.txt")
-		if e := wantOn(t, a, "", second.Version); e.From != "2000-01-02" {
+		if e := wantActive(t, a, "", second.Version); e.From != "2000-01-02" {
 			t.Errorf("from %s on", e.From)
 		}
 		testcheck.NoError(t, a.Close())
-		put("old.txt", "a 가동 999\n", 0)
+		writeSource("old.txt", "a 가동 999\n", 0)
 		time.Sleep(30 * 24 * time.Hour)
-		a = open(t, dir, daily) // once for all that it missed
+		a = openArchive(t, dir, daily) // once for all that it missed
 		want(4, Refused, false, "old.txt")
-		wantOn(t, a, "", second.Version)
+		wantActive(t, a, "", second.Version)
 		testcheck.NoError(t, os.RemoveAll(source))
 		time.Sleep(24 * time.Hour)
 		if r := want(5, Failed, false, ""); !strings.Contains(r.Error, source) {
 			t.Errorf("%+v", r)
 		}
-		wantOn(t, a, "", second.Version)
+		wantActive(t, a, "", second.Version)
 	})
 }

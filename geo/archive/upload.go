@@ -36,53 +36,53 @@ func (a *Archive) add(file io.Reader, o Options) (Run, error) {
 	if _, err := time.Parse(time.DateOnly, o.ValidFrom); err != nil && o.ValidFrom != "" {
 		return Run{}, fmt.Errorf("%q: %w", o.ValidFrom, ErrDay)
 	}
-	id, err := a.announce()
+	id, err := a.reserveRunID()
 	if err != nil {
 		return Run{}, err
 	}
 	defer func() {
 		a.mu.Lock()
-		a.coming--
+		a.activeUploads--
 		a.mu.Unlock()
 	}()
-	u := &upload{from: file, said: o, sum: sha256.New()}
-	if err := write(a.uploaded(id), u, nil); err != nil {
+	u := &uploadReader{from: file, declared: o, sum: sha256.New()}
+	if err := writeFile(a.uploadPath(id), u, nil); err != nil {
 		return Run{}, err
 	}
 	o.Bytes, o.SHA256 = u.bytes, u.digest()
 	r := Run{ID: id, State: Running, Stage: "waiting", StartedAt: now, Options: o}
-	if last := a.lastScheduled(); o.Scheduled && last.Options.SHA256 == o.SHA256 && (last.State == Done || last.State == Refused) {
+	if last := a.lastScheduledRun(); o.Scheduled && last.Options.SHA256 == o.SHA256 && (last.State == Done || last.State == Refused) {
 		r.State, r.Stage, r.Unchanged, r.Version, r.EndedAt = Done, "", true, last.Version, now
 	}
-	err = a.enter(r)
+	err = a.recordRun(r)
 	if err != nil || r.State != Running {
-		os.Remove(a.uploaded(id)) // or at the next start
+		os.Remove(a.uploadPath(id)) // or at the next start
 	}
 	return r, err
 }
 
-func (a *Archive) uploaded(id string) string { return filepath.Join(a.Dir, uploadsDir, id) }
+func (a *Archive) uploadPath(id string) string { return filepath.Join(a.Dir, uploadsDir, id) }
 
-// announce returns the number of a new run, if there is room for one.
-func (a *Archive) announce() (id string, err error) {
+// reserveRunID returns the number of a new run, if there is room for one.
+func (a *Archive) reserveRunID() (id string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	waiting := a.coming
+	waiting := a.activeUploads
 	for _, r := range a.runs {
 		if r.State == Running {
 			waiting++
 		}
 	}
-	if waiting >= waitingMax {
+	if waiting >= maxPendingRuns {
 		return "", ErrBusy
 	}
-	a.coming++
-	a.last++
-	return strconv.Itoa(a.last), nil
+	a.activeUploads++
+	a.lastRunID++
+	return strconv.Itoa(a.lastRunID), nil
 }
 
-// enter makes a run known, durably.
-func (a *Archive) enter(r Run) error {
+// recordRun makes a run known, durably.
+func (a *Archive) recordRun(r Run) error {
 	a.mu.Lock()
 	a.runs = slices.Insert(a.runs, 0, &r)
 	a.mu.Unlock()
@@ -96,17 +96,17 @@ func (a *Archive) enter(r Run) error {
 	return nil
 }
 
-// upload reads a file from its sender. It fails in the end if that is not the file of which the sender spoke.
-type upload struct {
-	from  io.Reader
-	said  Options
-	bytes int64
-	sum   hash.Hash
+// uploadReader reads a file from its sender. It fails in the end if that is not the file of which the sender spoke.
+type uploadReader struct {
+	from     io.Reader
+	declared Options
+	bytes    int64
+	sum      hash.Hash
 }
 
-func (u *upload) digest() string { return hex.EncodeToString(u.sum.Sum(nil)) }
+func (u *uploadReader) digest() string { return hex.EncodeToString(u.sum.Sum(nil)) }
 
-func (u *upload) Read(p []byte) (int, error) {
+func (u *uploadReader) Read(p []byte) (int, error) {
 	n, err := u.from.Read(p)
 	u.sum.Write(p[:n])
 	u.bytes += int64(n)
@@ -114,20 +114,20 @@ func (u *upload) Read(p []byte) (int, error) {
 	case u.bytes > UploadBytesMax:
 		return n, fmt.Errorf("%w: more than %d bytes", ErrLarge, UploadBytesMax)
 	case err == io.EOF:
-		return n, cmp.Or(u.check(), err)
+		return n, cmp.Or(u.verify(), err)
 	case err != nil:
 		return n, fmt.Errorf("%w: after %d bytes: %w", ErrUpload, u.bytes, err)
 	}
 	return n, nil
 }
 
-func (u *upload) check() error {
+func (u *uploadReader) verify() error {
 	switch {
 	case u.bytes == 0:
 		return fmt.Errorf("%w: it is empty", ErrUpload)
-	case u.said.Bytes > 0 && u.said.Bytes != u.bytes:
-		return fmt.Errorf("%w: received %d of %d bytes", ErrUpload, u.bytes, u.said.Bytes)
-	case u.said.SHA256 != "" && !strings.EqualFold(u.said.SHA256, u.digest()):
+	case u.declared.Bytes > 0 && u.declared.Bytes != u.bytes:
+		return fmt.Errorf("%w: received %d of %d bytes", ErrUpload, u.bytes, u.declared.Bytes)
+	case u.declared.SHA256 != "" && !strings.EqualFold(u.declared.SHA256, u.digest()):
 		return fmt.Errorf("%w: its SHA-256 is %s, which does not match the digest", ErrUpload, u.digest())
 	}
 	return nil

@@ -32,13 +32,13 @@ func (a *Archive) Versions() []Version {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	all := []Version{}
-	for _, k := range a.known {
-		if k == nil {
+	for _, info := range a.versions {
+		if info == nil {
 			continue
 		}
-		v := Version{Version: k.Version, ValidFrom: k.ValidFrom, Regions: k.Layers[0].Regions, Bytes: k.bytes,
-			Active: view.present != nil && view.present.Version == k.Version, Undo: view.undo == k.Version}
-		for _, l := range k.Layers {
+		v := Version{Version: info.Version, ValidFrom: info.ValidFrom, Regions: info.Layers[0].Regions, Bytes: info.bytes,
+			Active: view.active != nil && view.active.Version == info.Version, Undo: view.undo == info.Version}
+		for _, l := range info.Layers {
 			v.Layers = append(v.Layers, l.Name)
 		}
 		for _, r := range a.runs {
@@ -55,48 +55,48 @@ func (a *Archive) Versions() []Version {
 }
 
 func (a *Archive) path(version string) string {
-	return filepath.Join(a.Dir, versionsDir, version+suffix)
+	return filepath.Join(a.Dir, versionsDir, version+datasetSuffix)
 }
 
 // Dataset returns that of a version, whether it ever held or not: ErrAbsent, dataset.ErrDamaged.
 func (a *Archive) Dataset(version string) (*dataset.Dataset, error) {
-	if v := a.View(); v != nil && v.present != nil && v.present.Version == version {
-		return v.present.Dataset, nil
+	if v := a.View(); v != nil && v.active != nil && v.active.Version == version {
+		return v.active.Dataset, nil
 	}
-	if !a.knows(version) {
+	if !a.hasVersion(version) {
 		return nil, fmt.Errorf("archive: version %q: %w", version, ErrAbsent)
 	}
 	return a.loaded.get(version, func() (*dataset.Dataset, error) {
 		data, err := os.ReadFile(a.path(version))
 		if err != nil {
-			return nil, a.lose(version, err)
+			return nil, a.markUnreadable(version, err)
 		}
 		d, err := dataset.Decode(data)
 		if err != nil {
-			return nil, a.lose(version, err)
+			return nil, a.markUnreadable(version, err)
 		}
 		return d, nil
 	})
 }
 
-// usable returns the data set of a version that is to hold. Its file was checked when it became known, and is again whenever it is read; so one that
+// loadVerified returns the data set of a version that is to hold. Its file was checked when it became known, and is again whenever it is read; so one that
 // is still in memory costs nothing.
-func (a *Archive) usable(version string) (*dataset.Dataset, error) {
+func (a *Archive) loadVerified(version string) (*dataset.Dataset, error) {
 	a.mu.Lock()
-	whole := a.known[version] != nil
+	isReadable := a.versions[version] != nil
 	a.mu.Unlock()
-	if !whole { // until now
-		if err := a.inspect(version); err != nil {
+	if !isReadable { // until now
+		if err := a.inspectVersion(version); err != nil {
 			return nil, err
 		}
 	}
 	return a.Dataset(version)
 }
 
-func (a *Archive) knows(version string) bool {
+func (a *Archive) hasVersion(version string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, ok := a.known[version]
+	_, ok := a.versions[version]
 	return ok
 }
 
@@ -104,25 +104,25 @@ func isVersion(name string) bool {
 	return len(name) == 12 && strings.Trim(name, "0123456789abcdef") == ""
 }
 
-// inspect checks the file of a version, and learns what it is. The caller has locked change, as it might be deleted meanwhile.
-func (a *Archive) inspect(version string) error {
-	var k *known
+// inspectVersion checks the file of a version, and learns what it is. The caller has locked change, as it might be deleted meanwhile.
+func (a *Archive) inspectVersion(version string) error {
+	var k *versionInfo
 	err := fs.ErrNotExist
 	if isVersion(version) {
-		k, err = a.learn(version)
+		k, err = a.readVersionInfo(version)
 	}
 	if err != nil {
-		return a.lose(version, err)
+		return a.markUnreadable(version, err)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.known[version] = k
-	delete(a.damaged, version+suffix)
+	a.versions[version] = k
+	delete(a.damaged, version+datasetSuffix)
 	return nil
 }
 
-// learn reads what a version is, and all of its file.
-func (a *Archive) learn(version string) (*known, error) {
+// readVersionInfo reads what a version is, and all of its file.
+func (a *Archive) readVersionInfo(version string) (*versionInfo, error) {
 	f, err := os.Open(a.path(version))
 	if err != nil {
 		return nil, err
@@ -136,28 +136,28 @@ func (a *Archive) learn(version string) (*known, error) {
 	if err == nil && s.Version != version {
 		err = fmt.Errorf("%w: the file contains version %s", dataset.ErrDamaged, s.Version)
 	}
-	return &known{s, int(info.Size())}, err
+	return &versionInfo{s, int(info.Size())}, err
 }
 
-// lose notes that a version cannot be read, if there should be one. The present one is in memory, and holds on.
-func (a *Archive) lose(version string, err error) error {
+// markUnreadable notes that a version cannot be read, if there should be one. The present one is in memory, and holds on.
+func (a *Archive) markUnreadable(version string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		if !a.knows(version) {
+		if !a.hasVersion(version) {
 			return fmt.Errorf("archive: version %q: %w", version, ErrAbsent)
 		}
 		err = fmt.Errorf("%w: its file is missing", dataset.ErrDamaged)
 	}
-	a.note(version+suffix, err)
-	if v := a.View(); v == nil || v.present == nil || v.present.Version != version {
+	a.recordDamage(version+datasetSuffix, err)
+	if v := a.View(); v == nil || v.active == nil || v.active.Version != version {
 		a.mu.Lock()
-		a.known[version] = nil
+		a.versions[version] = nil
 		a.mu.Unlock()
 	}
 	return fmt.Errorf("archive: version %s: %w", version, err)
 }
 
-// note remembers damage, and says so once.
-func (a *Archive) note(file string, err error) {
+// recordDamage remembers damage, and says so once.
+func (a *Archive) recordDamage(file string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.damaged[file] != err.Error() {
@@ -167,21 +167,21 @@ func (a *Archive) note(file string, err error) {
 }
 
 // inspectAll checks the files of all versions. That of the present one is written anew, from memory, if it is damaged.
-func (a *Archive) inspectAll(present *Edition) error {
+func (a *Archive) inspectAll(active *Edition) error {
 	files, err := os.ReadDir(filepath.Join(a.Dir, versionsDir))
 	a.mu.Lock()
-	versions := slices.Collect(maps.Keys(a.known))
+	versions := slices.Collect(maps.Keys(a.versions))
 	a.mu.Unlock()
 	for _, f := range files {
-		if version := strings.TrimSuffix(f.Name(), suffix); isVersion(version) {
+		if version := strings.TrimSuffix(f.Name(), datasetSuffix); isVersion(version) {
 			versions = append(versions, version)
 		}
 	}
 	slices.Sort(versions)
 	for _, version := range slices.Compact(versions) {
-		if a.inspect(version) != nil && present != nil && present.Version == version {
-			_, failed := a.keep(present.Dataset)
-			err = errors.Join(err, failed)
+		if a.inspectVersion(version) != nil && active != nil && active.Version == version {
+			_, storeErr := a.storeLocked(active.Dataset)
+			err = errors.Join(err, storeErr)
 		}
 	}
 	return err
@@ -189,18 +189,18 @@ func (a *Archive) inspectAll(present *Edition) error {
 
 // store writes the file of a data set, and returns its version. It does not need to be read again if it is wanted soon.
 func (a *Archive) store(d *dataset.Dataset) (version string, err error) {
-	a.change.Lock()
-	defer a.change.Unlock()
-	return a.keep(d)
+	a.changeMu.Lock()
+	defer a.changeMu.Unlock()
+	return a.storeLocked(d)
 }
 
-// keep is store for those who have locked change.
-func (a *Archive) keep(d *dataset.Dataset) (version string, err error) {
-	file, named := dataset.Encode(d), *d
-	named.Version = dataset.VersionOf(file)
-	if err := write(a.path(named.Version), bytes.NewReader(file), nil); err != nil {
-		return "", fmt.Errorf("archive: store version %s: %w", named.Version, err)
+// storeLocked is store for those who have locked change.
+func (a *Archive) storeLocked(d *dataset.Dataset) (version string, err error) {
+	file, stored := dataset.Encode(d), *d
+	stored.Version = dataset.VersionOf(file)
+	if err := writeFile(a.path(stored.Version), bytes.NewReader(file), nil); err != nil {
+		return "", fmt.Errorf("archive: store version %s: %w", stored.Version, err)
 	}
-	a.loaded.get(named.Version, func() (*dataset.Dataset, error) { return &named, nil })
-	return named.Version, a.inspect(named.Version)
+	a.loaded.get(stored.Version, func() (*dataset.Dataset, error) { return &stored, nil })
+	return stored.Version, a.inspectVersion(stored.Version)
 }

@@ -12,17 +12,17 @@ type View struct {
 	Today   string  // the day for which Present was chosen
 	Entries []Entry // by ValidFrom; of versions that can be read. They are not to be changed
 
-	archive *Archive
-	zone    *time.Location
-	marks   [][]dataset.Mark // of each entry
-	at      int              // of the present one; -1: there is none
-	present *Edition
-	undo    string          // the version that Rollback takes; empty: none
-	spans   shelf[[][]span] // of past versions
+	archive     *Archive
+	zone        *time.Location
+	marks       [][]dataset.Mark // of each entry
+	activeIndex int              // of the present one; -1: there is none
+	active      *Edition
+	undo        string             // the version that Rollback takes; empty: none
+	spans       lruCache[[][]span] // of past versions
 }
 
-// spansMax is how many past versions have their spans kept, of 4 bytes a region.
-const spansMax = 16
+// maxCachedSpans is how many past versions have their spans kept, of 4 bytes a region.
+const maxCachedSpans = 16
 
 // Edition is a data set in its time.
 type Edition struct {
@@ -38,11 +38,11 @@ type span struct{ first, last uint16 }
 // Valid returns the first day on which a region was as it is, and the first on which it is not any more; empty if no end is known.
 func (e *Edition) Valid(layer int, region int32) (from, to string) {
 	s := e.spans[layer][region]
-	return e.entries[s.first].ValidFrom, end(e.entries, int(s.last))
+	return e.entries[s.first].ValidFrom, endDate(e.entries, int(s.last))
 }
 
-// end returns the first day on which an entry does not hold any more.
-func end(entries []Entry, i int) string {
+// endDate returns the first day on which an entry does not hold any more.
+func endDate(entries []Entry, i int) string {
 	if i+1 == len(entries) {
 		return ""
 	}
@@ -55,26 +55,26 @@ func (a *Archive) View() *View { return a.view.Load() }
 // On returns what holds at a time: a day such as 2026-01-31, a time as in RFC 3339, or nothing for the present, which costs nothing. A past
 // edition is read from the disk, unless it was asked for just now.
 func (v *View) On(at string) (*Edition, error) {
-	i := v.at
+	i := v.activeIndex
 	if at != "" {
-		day, err := v.day(at)
+		day, err := v.parseDate(at)
 		if err != nil {
 			return nil, err
 		}
-		i = on(v.Entries, day)
+		i = entryOn(v.Entries, day)
 	}
 	switch {
 	case i < 0 && len(v.Entries) > 0:
 		return nil, fmt.Errorf("%w: the first dataset starts on %s", ErrNone, v.Entries[0].ValidFrom)
 	case i < 0:
 		return nil, ErrNone
-	case i == v.at:
-		return v.present, nil
+	case i == v.activeIndex:
+		return v.active, nil
 	}
-	return v.edition(i)
+	return v.loadEdition(i)
 }
 
-func (v *View) day(at string) (string, error) {
+func (v *View) parseDate(at string) (string, error) {
 	if _, err := time.Parse(time.DateOnly, at); err == nil {
 		return at, nil
 	}
@@ -85,21 +85,21 @@ func (v *View) day(at string) (string, error) {
 	return t.In(v.zone).Format(time.DateOnly), nil
 }
 
-// edition reads the one of an entry.
-func (v *View) edition(i int) (*Edition, error) {
+// loadEdition reads the one of an entry.
+func (v *View) loadEdition(i int) (*Edition, error) {
 	d, err := v.archive.Dataset(v.Entries[i].Version)
 	if err != nil {
 		return nil, err
 	}
 	spans, err := v.spans.get(d.Version, func() ([][]span, error) { return v.spansOf(i, d), nil })
-	return &Edition{d, v.Entries[i].ValidFrom, end(v.Entries, i), v.Entries, spans}, err
+	return &Edition{d, v.Entries[i].ValidFrom, endDate(v.Entries, i), v.Entries, spans}, err
 }
 
 func (v *View) spansOf(i int, d *dataset.Dataset) (all [][]span) {
 	for layer, l := range d.Coverage.Layers() {
 		spans := make([]span, len(l.Regions))
 		for number := range spans {
-			first, last := stretch(v.marks, i, d.Mark(layer, int32(number)))
+			first, last := unchangedRange(v.marks, i, d.Mark(layer, int32(number)))
 			spans[number] = span{uint16(first), uint16(last)}
 		}
 		all = append(all, spans)
@@ -107,26 +107,26 @@ func (v *View) spansOf(i int, d *dataset.Dataset) (all [][]span) {
 	return all
 }
 
-// look returns the view of the last timeline at this moment. An entry that cannot be read is left out: the one before it holds on.
-func (a *Archive) look(timelines []timeline) *View {
-	now, last := a.Now(), inForce(timelines)
+// newView returns the view of the last timeline at this moment. An entry that cannot be read is left out: the one before it holds on.
+func (a *Archive) newView(timelines []timeline) *View {
+	now, last := a.Now(), currentTimeline(timelines)
 	for {
-		v := &View{Today: now.Format(time.DateOnly), archive: a, zone: now.Location(), spans: shelf[[][]span]{size: spansMax}}
+		v := &View{Today: now.Format(time.DateOnly), archive: a, zone: now.Location(), spans: lruCache[[][]span]{size: maxCachedSpans}}
 		if len(timelines) > 1 {
 			v.undo = last.Activated
 		}
 		a.mu.Lock()
 		for _, e := range last.Entries {
-			if k := a.known[e.Version]; k != nil {
+			if k := a.versions[e.Version]; k != nil {
 				v.Entries, v.marks = append(v.Entries, e), append(v.marks, k.Marks)
 			}
 		}
 		a.mu.Unlock()
-		if v.at = on(v.Entries, v.Today); v.at < 0 {
+		if v.activeIndex = entryOn(v.Entries, v.Today); v.activeIndex < 0 {
 			return v
 		}
 		var err error
-		if v.present, err = v.edition(v.at); err == nil {
+		if v.active, err = v.loadEdition(v.activeIndex); err == nil {
 			return v
 		} // and the version is known no more
 	}

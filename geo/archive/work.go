@@ -62,7 +62,7 @@ func (a *Archive) executeRun(ctx context.Context, r *Run) {
 		}
 	})
 	if saved {
-		os.Remove(a.uploaded(r.ID)) // if this fails, the next start removes it
+		os.Remove(a.uploadPath(r.ID)) // if this fails, the next start removes it
 	}
 	level := slog.LevelInfo
 	if r.State != Done {
@@ -77,8 +77,8 @@ func (a *Archive) executeRun(ctx context.Context, r *Run) {
 // after the write. Otherwise a client could see a finished run and activate another version, and
 // after a crash the run would restart and undo that.
 func (a *Archive) updateRun(r *Run, change func(*Run)) bool {
-	a.saving.Lock()
-	defer a.saving.Unlock()
+	a.saveMu.Lock()
+	defer a.saveMu.Unlock()
 	changed := r.clone()
 	change(&changed)
 	all := a.Runs()
@@ -87,7 +87,7 @@ func (a *Archive) updateRun(r *Run, change func(*Run)) bool {
 			all[i] = changed
 		}
 	}
-	err := a.save(runsName, all)
+	err := a.saveJSON(runsName, all)
 	if err != nil {
 		a.Logger.Error("cannot save the runs", "error", err)
 	}
@@ -99,9 +99,9 @@ func (a *Archive) updateRun(r *Run, change func(*Run)) bool {
 
 // saveRuns writes all runs to disk.
 func (a *Archive) saveRuns() error {
-	a.saving.Lock()
-	defer a.saving.Unlock()
-	return a.save(runsName, a.Runs())
+	a.saveMu.Lock()
+	defer a.saveMu.Unlock()
+	return a.saveJSON(runsName, a.Runs())
 }
 
 // buildRun builds and stores the dataset of a run, and activates it if that was requested.
@@ -112,7 +112,7 @@ func (a *Archive) buildRun(ctx context.Context, r *Run) (err error) {
 			err = fmt.Errorf("internal error: %v", p)
 		}
 	}()
-	f, err := os.Open(a.uploaded(r.ID))
+	f, err := os.Open(a.uploadPath(r.ID))
 	if err != nil {
 		return err
 	}
@@ -166,8 +166,8 @@ func (a *Archive) trackProgress(r *Run) func(stage string, share float64) {
 // pruneRuns deletes the oldest runs. It also deletes their datasets, unless they are in the current
 // timeline or in an earlier one that a rollback could restore.
 func (a *Archive) pruneRuns() {
-	a.change.Lock()
-	defer a.change.Unlock()
+	a.changeMu.Lock()
+	defer a.changeMu.Unlock()
 	needed := map[string]bool{}
 	for _, t := range a.timelines {
 		for _, e := range t.Entries {
@@ -176,14 +176,14 @@ func (a *Archive) pruneRuns() {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	gone := a.runs[min(maxRuns, len(a.runs)):]
-	a.runs = slices.Clone(a.runs[:len(a.runs)-len(gone)])
+	pruned := a.runs[min(maxRuns, len(a.runs)):]
+	a.runs = slices.Clone(a.runs[:len(a.runs)-len(pruned)])
 	for _, r := range a.runs {
 		needed[r.Version] = true
 	}
-	for _, r := range gone {
+	for _, r := range pruned {
 		if !needed[r.Version] {
-			a.drop(r.Version) // if this fails, the dataset stays listed and can be deleted by hand
+			a.removeVersion(r.Version) // if this fails, the dataset stays listed and can be deleted by hand
 		}
 	}
 }
