@@ -93,7 +93,8 @@ func (a *Archive) Rollback(version string) error {
 	return a.replaceIfReadable(a.timelines[:last])
 }
 
-// replaceIfReadable is like replace, but fails if the dataset that would be active today cannot be read.
+// replaceIfReadable is like replaceTimelines, but fails if the dataset that would be active today
+// cannot be read.
 func (a *Archive) replaceIfReadable(timelines []timeline) error {
 	entries := currentTimeline(timelines).Entries
 	if i := entryOn(entries, a.View().Today); i >= 0 {

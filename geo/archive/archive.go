@@ -179,7 +179,8 @@ func (a *Archive) open() (err error) {
 	return err
 }
 
-// removeLeftovers removes temporary files and the uploads of finished runs. It also sets a.last.
+// removeLeftovers removes temporary files and the uploads of finished runs. It also sets
+// a.lastRunID.
 func (a *Archive) removeLeftovers() error {
 	waiting := map[string]bool{}
 	for _, r := range a.runs {

@@ -22,8 +22,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// buildStrips builds a data set of a text: a line has the id, the name and the width of a region, and the regions lie side by side, from west to east
-// in the order of their ids.
+// buildStrips is a fake Config.Build. Each line of the file has a region's ID, name and width. The
+// regions are adjacent strips from west to east, and must be sorted by ID.
 func buildStrips(_ context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
 	const top = plane.Unit / 10
 	var (
@@ -90,7 +90,7 @@ func openArchive(t *testing.T, dir string, configure ...func(*Config)) *Archive 
 	}
 	a, err := Open(c)
 	testcheck.NoError(t, err)
-	t.Cleanup(func() { a.Close() }) // a second time, usually
+	t.Cleanup(func() { a.Close() }) // most tests have already closed it
 	return a
 }
 
@@ -109,7 +109,8 @@ func wantNoUploads(t *testing.T, a *Archive) {
 	}
 }
 
-// buildAndActivate has a text built and activated, and returns the run when it has ended. The test is one of synctest.
+// buildAndActivate uploads a text with Activate set, and returns the finished run. It must be
+// called within synctest.Test.
 func buildAndActivate(t *testing.T, a *Archive, text string, o Options) Run {
 	t.Helper()
 	o.Activate = true
@@ -122,7 +123,8 @@ func buildAndActivate(t *testing.T, a *Archive, text string, o Options) Run {
 	return r
 }
 
-// wantActive fails unless this version holds at a time; an empty one: none.
+// wantActive fails the test unless version is active at a time. An empty time means now, and an
+// empty version means that no dataset is active.
 func wantActive(t *testing.T, a *Archive, at, version string) *Edition {
 	t.Helper()
 	e, err := a.View().On(at)
@@ -138,7 +140,7 @@ func wantActive(t *testing.T, a *Archive, at, version string) *Edition {
 	return e
 }
 
-// Time begins on 2000-01-01 in every test of synctest.
+// The fake clock of synctest starts on 2000-01-01.
 
 func TestTimelineSelectsVersionByDate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -162,7 +164,8 @@ func TestTimelineSelectsVersionByDate(t *testing.T) {
 		if _, err := a.View().On("yesterday"); !errors.Is(err, ErrDay) {
 			t.Errorf("yesterday: %v", err)
 		}
-		want := [][2]string{{"1998-01-01", ""}, {"2000-01-01", ""}, {"1999-01-01", "2000-01-03"}} // of a, b, c
+		// The validity of a, b and c.
+		want := [][2]string{{"1998-01-01", ""}, {"2000-01-01", ""}, {"1999-01-01", "2000-01-03"}}
 		e := wantActive(t, a, "", third.Version)
 		for i, w := range want {
 			if from, to := e.Valid(0, int32(i)); from != w[0] || to != w[1] {
@@ -221,7 +224,8 @@ func TestActivateAndRollback(t *testing.T) {
 	})
 }
 
-// TestRunProgressFailureAndPruning: one that fails, one with a bug, and what is remembered of them.
+// TestRunProgressFailureAndPruning follows a slow run, a panicking run and a failing run, and then
+// checks that old runs are deleted.
 func TestRunProgressFailureAndPruning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -244,7 +248,7 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		if r, _ = a.Run(r.ID); r.State != Done || r.Stage != "" || r.EndedAt.Sub(r.StartedAt) != 5*time.Second || len(r.Stages) != 3 {
 			t.Errorf("ended: %+v", r)
 		}
-		wantActive(t, a, "", "") // it was not to be activated
+		wantActive(t, a, "", "") // Activate was not set
 		a.Build = func(context.Context, io.Reader, Options, func(string, float64)) (*dataset.Dataset, error) {
 			panic("oh")
 		}
@@ -267,7 +271,8 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 	})
 }
 
-// TestInterrupted: a run goes on after a restart, and one that ends the process every time is given up.
+// TestInterrupted checks that queued runs resume after a restart, and that clean shutdowns do not
+// count as attempts.
 func TestInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -304,7 +309,7 @@ func TestInterrupted(t *testing.T) {
 	})
 }
 
-// TestFinishedRunIsDurable: whoever sees that a run has ended finds it so after a crash, too.
+// TestFinishedRunIsDurable checks that a run's final state is on disk before any caller can see it.
 func TestFinishedRunIsDurable(t *testing.T) {
 	dir := t.TempDir()
 	a := openArchive(t, dir)

@@ -5,19 +5,21 @@ import (
 	"sync"
 )
 
-// lruCache keeps the few things that were used last. One is made at a time, and whoever wants another one waits.
+// An lruCache holds a few recently used values. It loads only one value at a time, and all other
+// callers wait meanwhile.
 type lruCache[T any] struct {
 	size  int
 	mu    sync.Mutex
-	items []cacheItem[T] // the one used last comes last
+	items []cacheItem[T] // the most recently used last
 }
 
 type cacheItem[T any] struct {
 	key   string
 	value T
-	idle  bool // since the last call of sweep
+	idle  bool // not used since the last evictIdle
 }
 
+// get returns the value for key, and calls load if it is not cached. Errors are not cached.
 func (s *lruCache[T]) get(key string, load func() (T, error)) (T, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -27,7 +29,7 @@ func (s *lruCache[T]) get(key string, load func() (T, error)) (T, error) {
 		s.items = append(slices.Delete(s.items, i, i+1), cacheItem[T]{key, it.value, false})
 		return it.value, nil
 	}
-	if len(s.items) == s.size { // before another takes memory
+	if len(s.items) == s.size { // evict first, to limit the peak memory
 		s.items = slices.Delete(s.items, 0, 1)
 	}
 	value, err := load()
@@ -37,7 +39,7 @@ func (s *lruCache[T]) get(key string, load func() (T, error)) (T, error) {
 	return value, err
 }
 
-// evictIdle forgets what was not used since the last call.
+// evictIdle removes the values that were not used since its previous call.
 func (s *lruCache[T]) evictIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -53,7 +53,7 @@ func (a *Archive) previousFile(day string) (string, error) {
 }
 
 // verifyFile checks the file of a version and returns its path. If the active dataset's file is
-// damaged, it is first rewritten from memory. The caller holds a.change.
+// damaged, it is first rewritten from memory. The caller holds a.changeMu.
 func (a *Archive) verifyFile(version string) (string, error) {
 	err := a.inspectVersion(version)
 	active := a.View().active

@@ -17,7 +17,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// flipBit changes a bit of a file in its middle, and returns what the file was.
+// flipBit flips a bit in the middle of a file, and returns the original contents.
 func flipBit(t *testing.T, path string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(path)
@@ -28,7 +28,8 @@ func flipBit(t *testing.T, path string) []byte {
 	return data
 }
 
-// TestDamagedDatasetIsNeverServed: one bit of a version's file is another one.
+// TestDamagedDatasetIsNeverServed flips one bit in the files of an inactive, a past and the active
+// dataset.
 func TestDamagedDatasetIsNeverServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -39,7 +40,7 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		testcheck.NoError(t, a.Rollback(other))
 		testcheck.NoError(t, a.Close())
 
-		// It serves.
+		// Damage while the archive is open.
 		a = openArchive(t, dir)
 		flipBit(t, a.path(other))
 		if err := a.Activate(other, true); !errors.Is(err, dataset.ErrDamaged) || a.Damaged()[other+datasetSuffix] == "" {
@@ -59,7 +60,7 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		}
 		testcheck.NoError(t, a.Close())
 
-		// It starts.
+		// Damage while the archive is closed. The second flip repairs the past version.
 		flipBit(t, a.path(past))
 		flipBit(t, a.path(present))
 		a = openArchive(t, dir)
@@ -81,7 +82,8 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 	})
 }
 
-// TestDamagedTimelineFallsBackToBackup flips bits of timeline.json, and cuts it: what was before the last activation holds.
+// TestDamagedTimelineFallsBackToBackup corrupts and truncates timeline.json. The timeline from
+// before the last activation must then apply.
 func TestDamagedTimelineFallsBackToBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

@@ -9,7 +9,8 @@ import (
 	"dongne/geo/dataset"
 )
 
-// TestStartDatePrecedence: a data set holds from the day that is asked for, or else from its own, or else from today.
+// TestStartDatePrecedence checks that the requested start date wins over the dataset's own, and
+// that the default is today.
 func TestStartDatePrecedence(t *testing.T) {
 	for _, test := range []struct{ requested, own, want string }{
 		{"1998-01-01", "1999-01-01", "1998-01-01"}, {"", "1999-01-01", "1999-01-01"}, {"1998-01-01", "", "1998-01-01"}, {"", "", "2000-01-01"},

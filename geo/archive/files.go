@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	tempSuffix    = ".tmp"     // ends the name of a file that is not yet whole
-	backupSuffix  = ".before"  // ends the name of a file that was replaced
-	damagedSuffix = ".damaged" // ends the name of a file that was put aside
+	tempSuffix    = ".tmp"     // a file that is being written
+	backupSuffix  = ".before"  // the previous copy of a file
+	damagedSuffix = ".damaged" // a damaged file that was set aside
 )
 
 func isTemporary(name string) bool { return strings.HasSuffix(name, tempSuffix) }
 
-// mapDiskFull returns ErrFull for every error that means that.
+// mapDiskFull returns ErrFull if err means that the disk or the quota is full, and otherwise err.
 func mapDiskFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return ErrFull
@@ -41,7 +41,7 @@ func writeFile(path string, data io.Reader, rename func(temporary, path string) 
 	}))
 }
 
-// renameWithBackup is os.Rename, but keeps the replaced file under the suffix before.
+// renameWithBackup is like os.Rename, but retains the replaced file with backupSuffix.
 func renameWithBackup(temporary, path string) error {
 	if err := os.Rename(path, path+backupSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -49,7 +49,7 @@ func renameWithBackup(temporary, path string) error {
 	return os.Rename(temporary, path)
 }
 
-// removeFiles removes files from a directory.
+// removeFiles removes the matching files from a directory.
 func removeFiles(dir string, shouldRemove func(name string) bool) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -60,7 +60,7 @@ func removeFiles(dir string, shouldRemove func(name string) bool) error {
 	return err
 }
 
-// checksummedFile is a JSON file with a checksum.
+// A checksummedFile is the envelope of the archive's JSON files.
 type checksummedFile struct {
 	Sum     string          `json:"crc32c"` // of the content, 8 hexadecimal digits
 	Content json.RawMessage `json:"content"`
@@ -70,7 +70,7 @@ func checksumOf(data []byte) string {
 	return fmt.Sprintf("%08x", wire.Checksum(data))
 }
 
-// saveJSON replaces a JSON file.
+// saveJSON atomically replaces a JSON file, and retains the previous copy.
 func (a *Archive) saveJSON(name string, content any) error {
 	data, err := json.Marshal(content)
 	if err != nil {
@@ -82,12 +82,13 @@ func (a *Archive) saveJSON(name string, content any) error {
 	return writeFile(filepath.Join(a.Dir, name), bytes.NewReader(data), renameWithBackup)
 }
 
-// loadJSON reads a JSON file. One that is damaged is put aside, and the one before it counts.
+// loadJSON reads a JSON file into content. If the file is missing or damaged, it reads the previous
+// copy. It sets damaged files aside, and leaves content unchanged if there is no valid copy.
 func (a *Archive) loadJSON(name string, content any) error {
 	path := filepath.Join(a.Dir, name)
 	for _, file := range []string{path, path + backupSuffix} {
 		data, err := os.ReadFile(file)
-		if errors.Is(err, fs.ErrNotExist) { // not yet, or not between two renames
+		if errors.Is(err, fs.ErrNotExist) { // never written, or a crash between the two renames
 			continue
 		} else if err != nil {
 			return err

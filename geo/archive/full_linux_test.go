@@ -17,7 +17,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// fillDisk takes all the room that a disk has left, and returns what gives it back.
+// fillDisk uses up the free space in dir, and returns a function that frees it.
 func fillDisk(t *testing.T, dir string) (free func()) {
 	t.Helper()
 	path := filepath.Join(dir, "filler")
@@ -29,7 +29,8 @@ func fillDisk(t *testing.T, dir string) (free func()) {
 	}
 }
 
-// TestFullDisk: without room no file is taken, no run ends well and nothing is activated; what held holds on, and with room all goes on.
+// TestFullDisk checks that uploads, builds and activations fail on a full disk, that the active
+// dataset is unaffected, and that everything works again once there is space.
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
@@ -39,7 +40,8 @@ func TestFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := openArchive(t, dir)
 		old := buildAndActivate(t, a, "a 가동 100\n", Options{}).Version
-		next := buildAndActivate(t, a, "a 가동 200\n", Options{}) // refused, for too much changes
+		// Not activated, because it changes too much.
+		next := buildAndActivate(t, a, "a 가동 200\n", Options{})
 		free := fillDisk(t, dir)
 		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrFull) {
 			t.Errorf("a file was taken: %+v, %v", r, err)
@@ -57,7 +59,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		wantActive(t, a, "", old)
 		testcheck.NoError(t, a.Close())
-		a = openArchive(t, dir) // the disk is still full, and does not know that the run has ended
+		a = openArchive(t, dir) // the disk is still full, so the run's failure was not saved
 		wantActive(t, a, "", old)
 		testcheck.NoError(t, a.Close())
 		free()
@@ -70,7 +72,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		testcheck.NoError(t, a.Activate(next.Version, true))
 		wantActive(t, a, "", next.Version)
-		unused := buildAndActivate(t, a, "b 가동 100\n", Options{}).Version // refused
+		unused := buildAndActivate(t, a, "b 가동 100\n", Options{}).Version // not activated
 		fillDisk(t, dir)
 		if err := a.Delete(unused); err != nil {
 			t.Errorf("no room is made: %v", err)

@@ -11,8 +11,9 @@ import (
 	"dongne/internal/disk"
 )
 
-// Withdraw takes a version out of the timeline: what holds before its first day holds on. Rollback undoes that, too. It is refused if nothing would
-// hold today any more (ErrTimeline).
+// Withdraw removes a version from the timeline, so that the preceding version stays active longer.
+// Rollback can undo that. Withdraw returns ErrTimeline if the version is not in the timeline, or if
+// no dataset would be active today.
 func (a *Archive) Withdraw(version string) error {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()
@@ -28,14 +29,16 @@ func (a *Archive) Withdraw(version string) error {
 	return a.replaceIfReadable(append(a.timelines, timeline{version, entries}))
 }
 
-// Delete removes a version that holds on no day; one that does is refused (ErrTimeline). What was before that cannot be rolled back to any more.
+// Delete deletes a version's file. It returns ErrTimeline if the version is in the current
+// timeline. Earlier timelines, up to the last one that contains the version, can no longer be
+// restored by Rollback.
 func (a *Archive) Delete(version string) error {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()
 	if !a.hasVersion(version) {
 		return fmt.Errorf("archive: delete version %q: %w", version, ErrAbsent)
 	}
-	obsolete := 0 // timelines, up to the last one that has it
+	obsolete := 0 // the number of timelines up to the last one with the version
 	for i, t := range a.timelines {
 		if slices.ContainsFunc(t.Entries, func(e Entry) bool { return e.Version == version }) {
 			obsolete = i + 1
@@ -45,7 +48,8 @@ func (a *Archive) Delete(version string) error {
 		return fmt.Errorf("archive: delete version %s: %w: it is still in use; withdraw it first",
 			version, ErrTimeline)
 	}
-	// Where no timeline has it, this is for timeline.json.before alone, and a full disk is no hindrance.
+	// If no timeline contains the version, this write only replaces timeline.json.before, which
+	// might. An error is then ignored, so that Delete can free space on a full disk.
 	if err := a.replaceTimelines(a.timelines[obsolete:]); err != nil && obsolete > 0 {
 		return err
 	}
@@ -61,7 +65,9 @@ func (a *Archive) Delete(version string) error {
 	return nil
 }
 
-// removeVersion removes a version. The caller has locked change, and mu: whoever misses the file meanwhile asks then whether it should be there.
+// removeVersion deletes a version's file and metadata. The caller holds a.changeMu and a.mu. A
+// reader that finds the file missing then waits for a.mu, and sees that the version is gone rather
+// than damaged.
 func (a *Archive) removeVersion(version string) error {
 	if err := os.Remove(a.path(version)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestWithdrawAndDelete: what holds can only be withdrawn, what does not can be deleted, and a restart changes nothing of that.
+// TestWithdrawAndDelete checks that a version must be withdrawn before it is deleted, and that both
+// changes survive a restart.
 func TestWithdrawAndDelete(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -27,7 +28,7 @@ func TestWithdrawAndDelete(t *testing.T) {
 		testcheck.NoError(t, a.Withdraw(second))
 		want(first, future)
 		wantError(t, a.Withdraw(second), ErrTimeline)
-		wantError(t, a.Withdraw(first), ErrTimeline) // nothing would hold
+		wantError(t, a.Withdraw(first), ErrTimeline) // no dataset would be active today
 		testcheck.NoError(t, a.Rollback(second))
 		want(second, future)
 
@@ -38,7 +39,8 @@ func TestWithdrawAndDelete(t *testing.T) {
 		wantError(t, a.Delete(future), ErrAbsent)
 		wantError(t, a.Activate(future, true), ErrAbsent)
 		wantError(t, a.Delete("../runs"), ErrAbsent)
-		wantError(t, a.markUnreadable(future, fs.ErrNotExist), ErrAbsent) // someone was about to read it
+		// A reader raced with the deletion.
+		wantError(t, a.markUnreadable(future, fs.ErrNotExist), ErrAbsent)
 		if len(a.Damaged()) > 0 {
 			t.Errorf("damaged: %v", a.Damaged())
 		}
@@ -55,6 +57,6 @@ func TestWithdrawAndDelete(t *testing.T) {
 		testcheck.NoError(t, a.Close())
 		flipBit(t, filepath.Join(dir, timelineName))
 		a = openArchive(t, dir)
-		want(second, second) // the timeline that was before has no deleted version, either
+		want(second, second) // the backup of the timeline has no deleted version either
 	})
 }

@@ -12,13 +12,13 @@ import (
 	"dongne/internal/wait"
 )
 
-// Schedule is a time of the day. The zero value is no time at all.
+// A Schedule is a daily time. The zero value means never.
 type Schedule struct {
 	hour, minute int
 	daily        bool
 }
 
-// ParseSchedule reads a text such as daily@04:00. An empty one: never.
+// ParseSchedule parses a text such as daily@04:00. An empty text means never.
 func ParseSchedule(text string) (Schedule, error) {
 	if text == "" {
 		return Schedule{}, nil
@@ -30,7 +30,8 @@ func ParseSchedule(text string) (Schedule, error) {
 	return Schedule{t.Hour(), t.Minute(), true}, nil
 }
 
-// isDue says whether such a time has come since the last run, or whether there was none yet.
+// isDue reports whether the scheduled time has passed since the last run. last is zero if there was
+// none.
 func (s Schedule) isDue(last, now time.Time) bool {
 	latest := time.Date(now.Year(), now.Month(), now.Day(), s.hour, s.minute, 0, 0, now.Location())
 	if latest.After(now) {
@@ -39,7 +40,7 @@ func (s Schedule) isDue(last, now time.Time) bool {
 	return s.daily && last.Before(latest)
 }
 
-// runTicks does what is due, once a minute.
+// runTicks calls tick at the start of every minute, until ctx is done.
 func (a *Archive) runTicks(ctx context.Context) {
 	for ctx.Err() == nil {
 		a.tick(a.Now())
@@ -48,7 +49,8 @@ func (a *Archive) runTicks(ctx context.Context) {
 	}
 }
 
-// tick: another day may have another edition, and is an occasion to look after the files.
+// tick evicts idle datasets, and starts a scheduled run if one is due. When the date changes, it
+// also verifies all files, and selects the dataset for the new day.
 func (a *Archive) tick(now time.Time) {
 	a.loaded.evictIdle()
 	if now.Format(time.DateOnly) != a.View().Today {
@@ -64,7 +66,8 @@ func (a *Archive) tick(now time.Time) {
 	}
 }
 
-// startScheduledRun builds the newest file of the source. That there is none, or that it is not taken, is a run, too.
+// startScheduledRun queues a run for the newest file in a.Source. If there is no file, or Add
+// fails, it records a failed run.
 func (a *Archive) startScheduledRun(now time.Time) {
 	o := Options{Scheduled: true, Activate: true}
 	path, err := newestFile(a.Source)
@@ -83,7 +86,7 @@ func (a *Archive) startScheduledRun(now time.Time) {
 	a.recordRun(r)
 }
 
-// lastScheduledRun returns the last run of the schedule; the zero value: there was none.
+// lastScheduledRun returns the most recent scheduled run, or the zero Run.
 func (a *Archive) lastScheduledRun() Run {
 	for _, r := range a.Runs() {
 		if r.Options.Scheduled {
@@ -103,7 +106,7 @@ func (a *Archive) addFile(path string, o Options) error {
 	return err
 }
 
-// newestFile returns the file of a folder that was written last.
+// newestFile returns the most recently modified regular file in dir, ignoring hidden files.
 func newestFile(dir string) (path string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -113,7 +116,7 @@ func newestFile(dir string) (path string, err error) {
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil || !info.Mode().IsRegular() || strings.HasPrefix(e.Name(), ".") {
-			continue // or is gone by now
+			continue // Info fails if the file was just deleted
 		}
 		if !info.ModTime().Before(latest) {
 			path, latest = filepath.Join(dir, e.Name()), info.ModTime()

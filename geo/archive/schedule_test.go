@@ -59,7 +59,7 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 			c.Source = source
 			c.Schedule, _ = ParseSchedule("daily@04:00")
 		}
-		// want checks the last run and how many there are.
+		// want checks the number of runs, and the most recent run.
 		var a *Archive
 		want := func(runs int, state State, unchanged bool, file string) Run {
 			t.Helper()
@@ -74,7 +74,7 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 		writeSource("new.txt", "a 가동 101\n", 0)
 		writeSource(".hidden", "?", -time.Hour)
 		a = openArchive(t, dir, daily)
-		first := want(1, Done, false, "new.txt") // there was none yet
+		first := want(1, Done, false, "new.txt") // the first run starts immediately
 		wantActive(t, a, "", first.Version)
 		time.Sleep(4*time.Hour - time.Second)
 		want(1, Done, false, "new.txt")
@@ -92,7 +92,7 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 		testcheck.NoError(t, a.Close())
 		writeSource("old.txt", "a 가동 999\n", 0)
 		time.Sleep(30 * 24 * time.Hour)
-		a = openArchive(t, dir, daily) // once for all that it missed
+		a = openArchive(t, dir, daily) // one run makes up for all missed days
 		want(4, Refused, false, "old.txt")
 		wantActive(t, a, "", second.Version)
 		testcheck.NoError(t, os.RemoveAll(source))

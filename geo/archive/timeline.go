@@ -9,19 +9,19 @@ import (
 	"dongne/geo/dataset"
 )
 
-// Entry says from which day on a version holds, until that of the next entry.
+// An Entry makes a version active from a date until the next entry's date.
 type Entry struct {
 	Version   string `json:"version"`
 	ValidFrom string `json:"valid_from"`
 }
 
-// timeline is all entries, and which version was activated or withdrawn to make it so.
+// A timeline is a list of entries, and the version whose activation or withdrawal produced it.
 type timeline struct {
 	Activated string  `json:"activated"`
-	Entries   []Entry `json:"entries"` // by ValidFrom, each day once
+	Entries   []Entry `json:"entries"` // sorted by ValidFrom, which is unique
 }
 
-// currentTimeline returns the last timeline; the zero value: there is none.
+// currentTimeline returns the last timeline, or an empty one if there is none.
 func currentTimeline(timelines []timeline) (last timeline) {
 	if len(timelines) > 0 {
 		last = timelines[len(timelines)-1]
@@ -31,7 +31,8 @@ func currentTimeline(timelines []timeline) (last timeline) {
 
 func compareStartDate(e Entry, day string) int { return strings.Compare(e.ValidFrom, day) }
 
-// withEntry returns the entries with one more, which replaces that of the same day.
+// withEntry returns a copy of entries that includes e. It replaces an entry with the same start
+// date.
 func withEntry(entries []Entry, e Entry) []Entry {
 	i, same := slices.BinarySearchFunc(entries, e.ValidFrom, compareStartDate)
 	after := entries[i:]
@@ -41,13 +42,13 @@ func withEntry(entries []Entry, e Entry) []Entry {
 	return slices.Concat(entries[:i], []Entry{e}, after)
 }
 
-// entryOn returns which entry holds on a day; -1: none.
+// entryOn returns the index of the entry that is active on a day, or -1.
 func entryOn(entries []Entry, day string) int {
 	return sort.Search(len(entries), func(i int) bool { return entries[i].ValidFrom > day }) - 1
 }
 
-// unchangedRange returns the first and the last of the editions, next to each other around the one at i, that have the same region. Each edition is the
-// marks of its regions, by key.
+// unchangedRange returns the longest range of consecutive editions around i in which the region
+// with mark m is unchanged. Each edition is a list of marks, sorted by key.
 func unchangedRange(editions [][]dataset.Mark, i int, m dataset.Mark) (first, last int) {
 	hasRegion := func(edition []dataset.Mark) bool {
 		j, found := slices.BinarySearchFunc(edition, m.Key, func(n dataset.Mark, key uint64) int { return cmp.Compare(n.Key, key) })

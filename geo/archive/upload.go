@@ -17,12 +17,14 @@ import (
 	"dongne/internal/wait"
 )
 
-// UploadBytesMax is the size of the largest file that a data set is built of.
+// UploadBytesMax is the size limit of an upload.
 const UploadBytesMax = 1 << 30
 
-// Add takes a file to build a data set of. It returns as soon as the file is on the disk; from then on the run comes to its end, whatever happens
-// to the process. A file is refused that ends early or is not what the options say (ErrUpload), that is too large (ErrLarge), that comes while too
-// many runs wait (ErrBusy), or for which the disk has no room (ErrFull).
+// Add saves a file, and queues a run that builds a dataset from it. Once Add returns, the file is
+// on disk, and the run will finish even if the process restarts.
+//
+// Add returns ErrUpload if the file is truncated or does not match o, ErrLarge if it exceeds
+// UploadBytesMax, ErrBusy if too many runs are queued, and ErrFull if the disk is full.
 func (a *Archive) Add(file io.Reader, o Options) (Run, error) {
 	r, err := a.add(file, o)
 	if err != nil {
@@ -56,14 +58,14 @@ func (a *Archive) add(file io.Reader, o Options) (Run, error) {
 	}
 	err = a.recordRun(r)
 	if err != nil || r.State != Running {
-		os.Remove(a.uploadPath(id)) // or at the next start
+		os.Remove(a.uploadPath(id)) // if this fails, the next start removes it
 	}
 	return r, err
 }
 
 func (a *Archive) uploadPath(id string) string { return filepath.Join(a.Dir, uploadsDir, id) }
 
-// reserveRunID returns the number of a new run, if there is room for one.
+// reserveRunID returns the ID for a new run and counts it in a.activeUploads, or returns ErrBusy.
 func (a *Archive) reserveRunID() (id string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -81,7 +83,8 @@ func (a *Archive) reserveRunID() (id string, err error) {
 	return strconv.Itoa(a.lastRunID), nil
 }
 
-// recordRun makes a run known, durably.
+// recordRun adds a run to the list, saves the list, and wakes the worker. If saving fails, the run
+// is removed again.
 func (a *Archive) recordRun(r Run) error {
 	a.mu.Lock()
 	a.runs = slices.Insert(a.runs, 0, &r)
@@ -96,7 +99,8 @@ func (a *Archive) recordRun(r Run) error {
 	return nil
 }
 
-// uploadReader reads a file from its sender. It fails in the end if that is not the file of which the sender spoke.
+// An uploadReader hashes an upload while it is read. Instead of io.EOF, it returns ErrUpload if the
+// size or digest differs from what the client declared.
 type uploadReader struct {
 	from     io.Reader
 	declared Options

@@ -14,19 +14,19 @@ import (
 	"dongne/geo/dataset"
 )
 
-// Version is a data set that can be activated.
+// A Version describes a stored dataset.
 type Version struct {
 	Version   string   `json:"version"`
 	ValidFrom string   `json:"valid_from"`
-	Active    bool     `json:"active"`  // it holds at present
+	Active    bool     `json:"active"`  // it is active today
 	Undo      bool     `json:"undo"`    // it was activated or withdrawn last, and can be rolled back
-	Regions   int      `json:"regions"` // of the finest layer
+	Regions   int      `json:"regions"` // the number of regions in the finest layer
 	Layers    []string `json:"layers"`
 	Bytes     int      `json:"bytes"`
-	Run       string   `json:"run,omitempty"` // that made it
+	Run       string   `json:"run,omitempty"` // the ID of the run that built it
 }
 
-// Versions returns all that can be read, the one with the latest first day first.
+// Versions returns all readable versions, the latest start date first.
 func (a *Archive) Versions() []Version {
 	view := a.View()
 	a.mu.Lock()
@@ -58,7 +58,8 @@ func (a *Archive) path(version string) string {
 	return filepath.Join(a.Dir, versionsDir, version+datasetSuffix)
 }
 
-// Dataset returns that of a version, whether it ever held or not: ErrAbsent, dataset.ErrDamaged.
+// Dataset returns the dataset of a version, which need not be in the timeline. It returns ErrAbsent
+// or dataset.ErrDamaged if it cannot.
 func (a *Archive) Dataset(version string) (*dataset.Dataset, error) {
 	if v := a.View(); v != nil && v.active != nil && v.active.Version == version {
 		return v.active.Dataset, nil
@@ -79,13 +80,14 @@ func (a *Archive) Dataset(version string) (*dataset.Dataset, error) {
 	})
 }
 
-// loadVerified returns the data set of a version that is to hold. Its file was checked when it became known, and is again whenever it is read; so one that
-// is still in memory costs nothing.
+// loadVerified is like Dataset, but first rechecks a file that was marked as damaged, because it
+// may have been repaired. Other files were verified when they were found, and are verified whenever
+// they are read.
 func (a *Archive) loadVerified(version string) (*dataset.Dataset, error) {
 	a.mu.Lock()
 	isReadable := a.versions[version] != nil
 	a.mu.Unlock()
-	if !isReadable { // until now
+	if !isReadable {
 		if err := a.inspectVersion(version); err != nil {
 			return nil, err
 		}
@@ -104,7 +106,8 @@ func isVersion(name string) bool {
 	return len(name) == 12 && strings.Trim(name, "0123456789abcdef") == ""
 }
 
-// inspectVersion checks the file of a version, and learns what it is. The caller has locked change, as it might be deleted meanwhile.
+// inspectVersion verifies a version's file, and records either its metadata or the damage. The
+// caller holds a.changeMu, so that the version cannot be deleted meanwhile.
 func (a *Archive) inspectVersion(version string) error {
 	var k *versionInfo
 	err := fs.ErrNotExist
@@ -121,7 +124,7 @@ func (a *Archive) inspectVersion(version string) error {
 	return nil
 }
 
-// readVersionInfo reads what a version is, and all of its file.
+// readVersionInfo verifies a version's entire file, and returns its metadata.
 func (a *Archive) readVersionInfo(version string) (*versionInfo, error) {
 	f, err := os.Open(a.path(version))
 	if err != nil {
@@ -139,7 +142,9 @@ func (a *Archive) readVersionInfo(version string) (*versionInfo, error) {
 	return &versionInfo{s, int(info.Size())}, err
 }
 
-// markUnreadable notes that a version cannot be read, if there should be one. The present one is in memory, and holds on.
+// markUnreadable records that reading a version failed with err, and returns the error for the
+// caller. That is ErrAbsent if the version is not supposed to exist. The active version stays
+// usable, because it is in memory.
 func (a *Archive) markUnreadable(version string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		if !a.hasVersion(version) {
@@ -156,7 +161,7 @@ func (a *Archive) markUnreadable(version string, err error) error {
 	return fmt.Errorf("archive: version %s: %w", version, err)
 }
 
-// recordDamage remembers damage, and says so once.
+// recordDamage records a damaged file, and logs each distinct error once.
 func (a *Archive) recordDamage(file string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -166,7 +171,8 @@ func (a *Archive) recordDamage(file string, err error) {
 	}
 }
 
-// inspectAll checks the files of all versions. That of the present one is written anew, from memory, if it is damaged.
+// inspectAll verifies the files of all versions. If the file of the active edition is damaged, it
+// is rewritten from memory.
 func (a *Archive) inspectAll(active *Edition) error {
 	files, err := os.ReadDir(filepath.Join(a.Dir, versionsDir))
 	a.mu.Lock()
@@ -187,14 +193,15 @@ func (a *Archive) inspectAll(active *Edition) error {
 	return err
 }
 
-// store writes the file of a data set, and returns its version. It does not need to be read again if it is wanted soon.
+// store writes a dataset's file and returns its version. It also caches the dataset, which is
+// usually activated next.
 func (a *Archive) store(d *dataset.Dataset) (version string, err error) {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()
 	return a.storeLocked(d)
 }
 
-// storeLocked is store for those who have locked change.
+// storeLocked is like store, but the caller holds a.changeMu.
 func (a *Archive) storeLocked(d *dataset.Dataset) (version string, err error) {
 	file, stored := dataset.Encode(d), *d
 	stored.Version = dataset.VersionOf(file)

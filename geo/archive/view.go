@@ -7,41 +7,43 @@ import (
 	"dongne/geo/dataset"
 )
 
-// View is what holds when, as it is at one moment. It does not change: whoever answers a question with one view never mixes two versions.
+// A View is an immutable snapshot of the timeline. A response that is computed from one View never
+// mixes two versions.
 type View struct {
-	Today   string  // the day for which Present was chosen
-	Entries []Entry // by ValidFrom; of versions that can be read. They are not to be changed
+	Today   string  // the date on which the view was created
+	Entries []Entry // the readable entries, sorted by ValidFrom; read-only
 
 	archive     *Archive
 	zone        *time.Location
-	marks       [][]dataset.Mark // of each entry
-	activeIndex int              // of the present one; -1: there is none
+	marks       [][]dataset.Mark // one list per entry
+	activeIndex int              // the entry that is active today, or -1
 	active      *Edition
-	undo        string             // the version that Rollback takes; empty: none
-	spans       lruCache[[][]span] // of past versions
+	undo        string             // the version that Rollback accepts, or ""
+	spans       lruCache[[][]span] // by version
 }
 
-// maxCachedSpans is how many past versions have their spans kept, of 4 bytes a region.
+// maxCachedSpans is the number of versions whose spans a View caches. They need 4 bytes per region.
 const maxCachedSpans = 16
 
-// Edition is a data set in its time.
+// An Edition is a dataset together with its period in the timeline.
 type Edition struct {
 	*dataset.Dataset
-	From, To string // the first day, and the first one on which it does not hold any more; To is empty if no end is known
+	From, To string // the first day and the day after the last; To is "" if there is no end
 	entries  []Entry
 	spans    [][]span
 }
 
-// span is the entries over which a region did not change.
+// A span is the range of timeline entries in which a region is unchanged.
 type span struct{ first, last uint16 }
 
-// Valid returns the first day on which a region was as it is, and the first on which it is not any more; empty if no end is known.
+// Valid returns the period in which a region is unchanged. to is exclusive, and is "" if there is
+// no end.
 func (e *Edition) Valid(layer int, region int32) (from, to string) {
 	s := e.spans[layer][region]
 	return e.entries[s.first].ValidFrom, endDate(e.entries, int(s.last))
 }
 
-// endDate returns the first day on which an entry does not hold any more.
+// endDate returns the start date of the entry after i, or "" if i is the last.
 func endDate(entries []Entry, i int) string {
 	if i+1 == len(entries) {
 		return ""
@@ -49,11 +51,12 @@ func endDate(entries []Entry, i int) string {
 	return entries[i+1].ValidFrom
 }
 
-// View returns what holds when. It costs nothing.
+// View returns the current snapshot of the timeline. It is a single atomic load.
 func (a *Archive) View() *View { return a.view.Load() }
 
-// On returns what holds at a time: a day such as 2026-01-31, a time as in RFC 3339, or nothing for the present, which costs nothing. A past
-// edition is read from the disk, unless it was asked for just now.
+// On returns the edition that is active at a time, which is a date such as 2026-01-31, an RFC 3339
+// time, or "" for today. It returns ErrDay if the time is invalid, and ErrNone if no dataset is
+// active then. Today's edition is in memory. Any other is read from disk unless it is cached.
 func (v *View) On(at string) (*Edition, error) {
 	i := v.activeIndex
 	if at != "" {
@@ -85,7 +88,7 @@ func (v *View) parseDate(at string) (string, error) {
 	return t.In(v.zone).Format(time.DateOnly), nil
 }
 
-// loadEdition reads the one of an entry.
+// loadEdition returns the edition of entry i.
 func (v *View) loadEdition(i int) (*Edition, error) {
 	d, err := v.archive.Dataset(v.Entries[i].Version)
 	if err != nil {
@@ -107,7 +110,8 @@ func (v *View) spansOf(i int, d *dataset.Dataset) (all [][]span) {
 	return all
 }
 
-// newView returns the view of the last timeline at this moment. An entry that cannot be read is left out: the one before it holds on.
+// newView returns a view of the last timeline for the current date. It omits unreadable entries, so
+// that the preceding version stays active.
 func (a *Archive) newView(timelines []timeline) *View {
 	now, last := a.Now(), currentTimeline(timelines)
 	for {
