@@ -105,7 +105,7 @@ func wantError(t *testing.T, err, want error) {
 func wantNoUploads(t *testing.T, a *Archive) {
 	t.Helper()
 	if files, err := os.ReadDir(filepath.Join(a.Dir, uploadsDir)); err != nil || len(files) > 0 {
-		t.Errorf("uploads left: %v, %v", files, err)
+		t.Errorf("ReadDir(uploads) = %v, %v; want it empty", files, err)
 	}
 }
 
@@ -118,7 +118,7 @@ func buildAndActivate(t *testing.T, a *Archive, text string, o Options) Run {
 	testcheck.NoError(t, err)
 	synctest.Wait()
 	if r, err = a.Run(r.ID); err != nil || r.State == Running {
-		t.Fatalf("%+v, %v", r, err)
+		t.Fatalf("Run = %+v, %v; want a finished run", r, err)
 	}
 	return r
 }
@@ -162,18 +162,18 @@ func TestTimelineSelectsVersionByDate(t *testing.T) {
 		}
 		check()
 		if _, err := a.View().On("yesterday"); !errors.Is(err, ErrDay) {
-			t.Errorf("yesterday: %v", err)
+			t.Errorf("On(yesterday) = %v, want ErrInvalidDate", err)
 		}
 		// The validity of a, b and c.
 		want := [][2]string{{"1998-01-01", ""}, {"2000-01-01", ""}, {"1999-01-01", "2000-01-03"}}
 		e := wantActive(t, a, "", third.Version)
 		for i, w := range want {
 			if from, to := e.Valid(0, int32(i)); from != w[0] || to != w[1] {
-				t.Errorf("region %d: from %q to %q, want %q", i, from, to, w)
+				t.Errorf("Valid(region %d) = %q, %q; want %q", i, from, to, w)
 			}
 		}
 		if e.From != "2000-01-01" || e.To != "2000-01-03" {
-			t.Errorf("from %q to %q", e.From, e.To)
+			t.Errorf("the edition is active from %q to %q, want 2000-01-01 to 2000-01-03", e.From, e.To)
 		}
 		testcheck.NoError(t, a.Close())
 		a = openArchive(t, dir)
@@ -195,7 +195,7 @@ func TestActivateAndRollback(t *testing.T) {
 		wantError(t, a.Rollback(first.Version), ErrRollback)
 		second := buildAndActivate(t, a, "a 가동 150\nb 나동 50\n", Options{})
 		if second.State != Refused || second.Version == "" || !strings.Contains(second.Error, "25.0 %") {
-			t.Fatalf("%+v, want it refused", second)
+			t.Fatalf("run = %+v, want it refused because 25 %% of the land changed", second)
 		}
 		wantActive(t, a, "", first.Version)
 		wantError(t, a.Activate(second.Version, false), ErrChanges)
@@ -210,16 +210,16 @@ func TestActivateAndRollback(t *testing.T) {
 		for _, version := range []string{"", "../../timeline", "0123456789ab"} {
 			wantError(t, a.Activate(version, true), ErrAbsent)
 			if _, err := a.Dataset(version); !errors.Is(err, ErrAbsent) {
-				t.Errorf("Dataset(%q) = %v", version, err)
+				t.Errorf("Dataset(%q) = %v, want ErrNotFound", version, err)
 			}
 		}
 		all := a.Versions()
 		if len(all) != 2 || len(a.Damaged()) > 0 {
-			t.Fatalf("%+v; damaged: %v", all, a.Damaged())
+			t.Fatalf("Versions = %+v, Damaged = %v; want two versions and no damage", all, a.Damaged())
 		}
 		i := slices.IndexFunc(all, func(v Version) bool { return v.Active })
 		if i < 0 || all[i].Version != first.Version || all[i].Run != first.ID || all[i].Regions != 2 || all[i].Bytes == 0 {
-			t.Errorf("%+v", all)
+			t.Errorf("Versions = %+v, want the first run's version active, with two regions", all)
 		}
 	})
 }
@@ -242,11 +242,11 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		testcheck.NoError(t, err)
 		time.Sleep(4 * time.Second)
 		if r, _ = a.Run(r.ID); r.State != Running || r.Stage != "arrange" || r.Share != 0.5 || !slices.Equal(r.Stages, []Stage{{"read", 2000}}) {
-			t.Errorf("under way: %+v", r)
+			t.Errorf("run after 4 s = %+v, want it halfway in the stage arrange", r)
 		}
 		time.Sleep(time.Minute)
 		if r, _ = a.Run(r.ID); r.State != Done || r.Stage != "" || r.EndedAt.Sub(r.StartedAt) != 5*time.Second || len(r.Stages) != 3 {
-			t.Errorf("ended: %+v", r)
+			t.Errorf("run after a minute = %+v, want it done after 5 s and three stages", r)
 		}
 		wantActive(t, a, "", "") // Activate was not set
 		a.Build = func(context.Context, io.Reader, Options, func(string, float64)) (*dataset.Dataset, error) {
@@ -256,7 +256,7 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		a.Build = buildStrips
 		bad := buildAndActivate(t, a, "?", Options{})
 		if bug.State != Failed || !strings.Contains(bug.Error, "oh") || bad.State != Failed || bad.Stage != "read" {
-			t.Errorf("%+v, %+v", bug, bad)
+			t.Errorf("runs = %+v and %+v; want one failed by the panic, and one failed in the stage read", bug, bad)
 		}
 		a.mu.Lock()
 		for range maxRuns {
@@ -265,7 +265,7 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		a.mu.Unlock()
 		buildAndActivate(t, a, "?", Options{})
 		if _, err := a.Run(r.ID); !errors.Is(err, ErrAbsent) || len(a.Runs()) != maxRuns || len(a.Versions()) != 0 {
-			t.Errorf("a run of long ago: %v; %d runs, versions %v", err, len(a.Runs()), a.Versions())
+			t.Errorf("Run(oldest) = %v, with %d runs and the versions %v; want ErrNotFound, maxRuns runs and no version", err, len(a.Runs()), a.Versions())
 		}
 		wantNoUploads(t, a)
 	})
@@ -289,7 +289,7 @@ func TestInterrupted(t *testing.T) {
 			}
 		}
 		if _, err := a.Add(strings.NewReader("a"), Options{}); !errors.Is(err, ErrBusy) {
-			t.Errorf("one more: %v", err)
+			t.Errorf("Add with a full queue = %v, want ErrBusy", err)
 		}
 		for range maxAttempts + 1 {
 			synctest.Wait()
@@ -302,7 +302,7 @@ func TestInterrupted(t *testing.T) {
 		synctest.Wait()
 		for _, r := range a.Runs() {
 			if r.State != Done || r.Attempts != 1 {
-				t.Errorf("%+v", r)
+				t.Errorf("run = %+v, want it done after one attempt", r)
 			}
 		}
 		wantActive(t, a, "", a.Runs()[0].Version)
@@ -322,7 +322,7 @@ func TestFinishedRunIsDurable(t *testing.T) {
 		testcheck.NoError(t, err)
 		var saved []Run
 		if err := a.loadJSON(runsName, &saved); err != nil || saved[0].State != Done {
-			t.Fatalf("%+v, %v; on the disk %+v", r, err, saved[0])
+			t.Fatalf("run %+v is visible, but loading the runs returned %v and %+v; want it saved as done", r, err, saved[0])
 		}
 	}
 }

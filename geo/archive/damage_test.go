@@ -44,11 +44,11 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		a = openArchive(t, dir)
 		flipBit(t, a.path(other))
 		if err := a.Activate(other, true); !errors.Is(err, dataset.ErrDamaged) || a.Damaged()[other+datasetSuffix] == "" {
-			t.Errorf("activated: %v; damaged: %v", err, a.Damaged())
+			t.Errorf("Activate of a damaged version = %v, Damaged = %v; want ErrDamaged and the file listed", err, a.Damaged())
 		}
 		flipBit(t, a.path(past))
 		if _, err := a.View().On("1999-01-01"); !errors.Is(err, dataset.ErrDamaged) {
-			t.Errorf("the past: %v", err)
+			t.Errorf("On(a damaged past version) = %v, want ErrDamaged", err)
 		}
 		intact := flipBit(t, a.path(present))
 		wantActive(t, a, "", present)
@@ -56,7 +56,7 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		synctest.Wait()
 		wantActive(t, a, "", present)
 		if data, err := os.ReadFile(a.path(present)); err != nil || !bytes.Equal(data, intact) || len(a.Damaged()) != 2 {
-			t.Errorf("not written anew the next day: %v; damaged: %v", err, a.Damaged())
+			t.Errorf("a day later: ReadFile error %v, Damaged = %v; want the active file rewritten and two others listed", err, a.Damaged())
 		}
 		testcheck.NoError(t, a.Close())
 
@@ -65,18 +65,18 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		flipBit(t, a.path(present))
 		a = openArchive(t, dir)
 		if e := wantActive(t, a, "", past); e.To != "" || a.Damaged()[present+datasetSuffix] == "" {
-			t.Errorf("until %s; damaged: %v", e.To, a.Damaged())
+			t.Errorf("the past version is active until %q, Damaged = %v; want no end, and the newer file listed", e.To, a.Damaged())
 		}
 		testcheck.NoError(t, a.Close())
 		testcheck.NoError(t, os.Remove(a.path(past)))
 		a = openArchive(t, dir)
 		wantActive(t, a, "", "")
 		if len(a.Damaged()) != 3 {
-			t.Errorf("damaged: %v", a.Damaged())
+			t.Errorf("Damaged = %v, want three files", a.Damaged())
 		}
 		again := buildAndActivate(t, a, "a 가동 101\n", Options{ValidFrom: "2000-01-01"})
 		if again.Version != present {
-			t.Errorf("%+v, want version %s", again, present)
+			t.Errorf("rebuilt run = %+v, want version %s", again, present)
 		}
 		wantActive(t, a, "", present)
 	})
@@ -103,7 +103,7 @@ func TestDamagedTimelineFallsBackToBackup(t *testing.T) {
 			a := openArchive(t, dir)
 			wantActive(t, a, "", want)
 			if (len(a.Damaged()) > 0) != (want == before) {
-				t.Errorf("damaged: %v", a.Damaged())
+				t.Errorf("Damaged = %v, want an entry only if the timeline was corrupted", a.Damaged())
 			}
 			testcheck.NoError(t, a.Close())
 		}
@@ -127,32 +127,32 @@ func TestInvalidUploadIsDiscarded(t *testing.T) {
 			o    Options
 			text string
 		}{
-			"shorter than said": {Options{Bytes: int64(len(text)) + 1}, text},
-			"longer than said":  {Options{Bytes: int64(len(text)) - 1}, text},
-			"another digest":    {Options{SHA256: strings.Repeat("0", 64)}, text},
-			"empty":             {Options{}, ""},
+			"shorter than declared": {Options{Bytes: int64(len(text)) + 1}, text},
+			"longer than declared":  {Options{Bytes: int64(len(text)) - 1}, text},
+			"another digest":        {Options{SHA256: strings.Repeat("0", 64)}, text},
+			"empty":                 {Options{}, ""},
 		} {
 			if r, err := a.Add(strings.NewReader(test.text), test.o); !errors.Is(err, ErrUpload) {
-				t.Errorf("%s: %+v, %v", name, r, err)
+				t.Errorf("%s: Add = %+v, %v; want ErrUpload", name, r, err)
 			}
 		}
 		broken := iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader(text)))
 		if _, err := a.Add(broken, Options{}); !errors.Is(err, ErrUpload) || !errors.Is(err, iotest.ErrTimeout) {
-			t.Errorf("broken off: %v", err)
+			t.Errorf("Add with a failing reader = %v, want ErrUpload that wraps the reader's error", err)
 		}
 		if _, err := a.Add(strings.NewReader(text), Options{ValidFrom: "tomorrow"}); !errors.Is(err, ErrDay) {
-			t.Errorf("from tomorrow on: %v", err)
+			t.Errorf("Add with an invalid start date = %v, want ErrInvalidDate", err)
 		}
 		if _, err := (&uploadReader{from: strings.NewReader(text), sum: sha256.New(), bytes: UploadBytesMax}).Read(make([]byte, 1)); !errors.Is(err, ErrLarge) {
-			t.Errorf("too large: %v", err)
+			t.Errorf("Read beyond the size limit = %v, want ErrTooLarge", err)
 		}
 		if files, err := os.ReadDir(filepath.Join(dir, uploadsDir)); err != nil || len(files) > 0 || len(a.Runs()) != 1 {
-			t.Errorf("left: %v, %v, %+v", files, err, a.Runs())
+			t.Errorf("uploads = %v, %v; runs = %+v; want no uploads and only the first run", files, err, a.Runs())
 		}
 		wantActive(t, a, "", version)
 		digest := a.Runs()[0].Options.SHA256
 		if r := buildAndActivate(t, a, text, Options{Bytes: int64(len(text)), SHA256: strings.ToUpper(digest)}); r.State != Done || r.Version != version {
-			t.Errorf("as said: %+v", r)
+			t.Errorf("run with the correct size and digest = %+v, want it done with the same version", r)
 		}
 	})
 }
@@ -162,6 +162,6 @@ func TestSecondOpenIsRejected(t *testing.T) {
 	a := openArchive(t, dir)
 	defer a.Close()
 	if b, err := Open(Config{Dir: dir}); err == nil || !strings.Contains(fmt.Sprint(err), "another process") {
-		t.Errorf("opened twice: %v, %v", b, err)
+		t.Errorf("second Open = %v, %v; want an error about another process", b, err)
 	}
 }

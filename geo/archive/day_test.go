@@ -23,7 +23,7 @@ func TestStartDatePrecedence(t *testing.T) {
 			})
 			r := buildAndActivate(t, a, "a 가동 100\n", Options{ValidFrom: test.requested})
 			if e := wantActive(t, a, "", r.Version); e.From != test.want || e.ValidFrom != test.want || r.Options.ValidFrom != test.want {
-				t.Errorf("asked for %q, of %q: %+v, from %s on; want %s", test.requested, test.own, r, e.From, test.want)
+				t.Errorf("requested %q, dataset's own %q: run %+v is active from %s, want %s", test.requested, test.own, r, e.From, test.want)
 			}
 		})
 	}

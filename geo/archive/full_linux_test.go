@@ -22,7 +22,7 @@ func fillDisk(t *testing.T, dir string) (free func()) {
 	t.Helper()
 	path := filepath.Join(dir, "filler")
 	if err := os.WriteFile(path, make([]byte, 2<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("the disk is not full: %v", err)
+		t.Fatalf("WriteFile = %v, want ENOSPC", err)
 	}
 	return func() {
 		testcheck.NoError(t, os.Remove(path))
@@ -34,7 +34,7 @@ func fillDisk(t *testing.T, dir string) (free func()) {
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("cannot mount a small tmpfs (%v); as root one can: go test -run TestFullDisk -exec sudo ./geo/archive", err)
+		t.Skipf("cannot mount a small tmpfs (%v); run it as root: go test -run TestFullDisk -exec sudo ./geo/archive", err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	synctest.Test(t, func(t *testing.T) {
@@ -44,7 +44,7 @@ func TestFullDisk(t *testing.T) {
 		next := buildAndActivate(t, a, "a 가동 200\n", Options{})
 		free := fillDisk(t, dir)
 		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrFull) {
-			t.Errorf("a file was taken: %+v, %v", r, err)
+			t.Errorf("Add on a full disk = %+v, %v; want ErrDiskFull", r, err)
 		}
 		wantError(t, a.Activate(next.Version, true), ErrFull)
 		wantActive(t, a, "", old)
@@ -55,7 +55,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		r := buildAndActivate(t, a, "a 가동 102\n", Options{})
 		if r.State != Failed || !strings.Contains(r.Error, ErrFull.Error()) {
-			t.Errorf("built on a full disk: %+v", r)
+			t.Errorf("run on a full disk = %+v, want it failed with ErrDiskFull", r)
 		}
 		wantActive(t, a, "", old)
 		testcheck.NoError(t, a.Close())
@@ -66,7 +66,7 @@ func TestFullDisk(t *testing.T) {
 		a = openArchive(t, dir)
 		synctest.Wait()
 		if r, err := a.Run(r.ID); err != nil || r.State != Done {
-			t.Errorf("with room: %+v, %v", r, err)
+			t.Errorf("run after freeing space = %+v, %v; want it done", r, err)
 		} else {
 			wantActive(t, a, "", r.Version)
 		}
@@ -75,7 +75,7 @@ func TestFullDisk(t *testing.T) {
 		unused := buildAndActivate(t, a, "b 가동 100\n", Options{}).Version // not activated
 		fillDisk(t, dir)
 		if err := a.Delete(unused); err != nil {
-			t.Errorf("no room is made: %v", err)
+			t.Errorf("Delete on a full disk = %v, want no error", err)
 		}
 	})
 }

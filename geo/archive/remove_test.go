@@ -42,13 +42,13 @@ func TestWithdrawAndDelete(t *testing.T) {
 		// A reader raced with the deletion.
 		wantError(t, a.markUnreadable(future, fs.ErrNotExist), ErrAbsent)
 		if len(a.Damaged()) > 0 {
-			t.Errorf("damaged: %v", a.Damaged())
+			t.Errorf("Damaged = %v, want nothing", a.Damaged())
 		}
 		testcheck.NoError(t, a.Close())
 		a = openArchive(t, dir)
 		want(second, second)
 		if _, err := os.Stat(a.path(future)); err == nil || len(a.Versions()) != 2 || len(a.Damaged()) > 0 {
-			t.Errorf("%+v, damaged %v; the file: %v", a.Versions(), a.Damaged(), err)
+			t.Errorf("Versions = %+v, Damaged = %v, Stat = %v; want two versions, no damage and no file", a.Versions(), a.Damaged(), err)
 		}
 
 		wrong := buildAndActivate(t, a, "a 라동 100\n", Options{ValidFrom: "1999-01-01"}).Version

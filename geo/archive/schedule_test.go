@@ -14,12 +14,12 @@ import (
 func TestParseSchedule(t *testing.T) {
 	for text, want := range map[string]Schedule{"": {}, "daily@04:00": {4, 0, true}, "daily@23:59": {23, 59, true}} {
 		if s, err := ParseSchedule(text); err != nil || s != want {
-			t.Errorf("%q: %v, %v", text, s, err)
+			t.Errorf("ParseSchedule(%q) = %v, %v; want %v", text, s, err, want)
 		}
 	}
 	for _, text := range []string{"daily", "04:00", "daily@24:00", "daily@04:00 ", "hourly@04:00"} {
 		if s, err := ParseSchedule(text); err == nil {
-			t.Errorf("%q: %v", text, s)
+			t.Errorf("ParseSchedule(%q) = %v, want an error", text, s)
 		}
 	}
 }
@@ -38,11 +38,11 @@ func TestIsDue(t *testing.T) {
 		{"1 03:59", "1 04:00", true}, {"1 04:00", "9 01:00", true}, {"2 04:00", "1 12:00", false},
 	} {
 		if got := (Schedule{4, 0, true}).isDue(at(test.last), at(test.now)); got != test.want {
-			t.Errorf("last %s, now %s: %v", test.last, test.now, got)
+			t.Errorf("isDue(%s, %s) = %v, want %v", test.last, test.now, got, test.want)
 		}
 	}
 	if (Schedule{}).isDue(time.Time{}, at("1 04:00")) {
-		t.Error("no schedule, and due")
+		t.Error("isDue of the zero Schedule = true, want false")
 	}
 }
 
@@ -80,14 +80,14 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 		want(1, Done, false, "new.txt")
 		time.Sleep(time.Second)
 		if r := want(2, Done, true, "new.txt"); r.Version != first.Version {
-			t.Errorf("%+v, want version %s", r, first.Version)
+			t.Errorf("unchanged run = %+v, want version %s", r, first.Version)
 		}
 		wantNoUploads(t, a)
 		writeSource("old.txt", "a 가동 102\n", 0)
 		time.Sleep(24 * time.Hour)
 		second := want(3, Done, false, "old.txt")
 		if e := wantActive(t, a, "", second.Version); e.From != "2000-01-02" {
-			t.Errorf("from %s on", e.From)
+			t.Errorf("the second version is active from %s, want 2000-01-02", e.From)
 		}
 		testcheck.NoError(t, a.Close())
 		writeSource("old.txt", "a 가동 999\n", 0)
@@ -98,7 +98,7 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 		testcheck.NoError(t, os.RemoveAll(source))
 		time.Sleep(24 * time.Hour)
 		if r := want(5, Failed, false, ""); !strings.Contains(r.Error, source) {
-			t.Errorf("%+v", r)
+			t.Errorf("run = %+v, want an error that names the missing directory", r)
 		}
 		wantActive(t, a, "", second.Version)
 	})

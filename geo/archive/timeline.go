@@ -54,9 +54,12 @@ func unchangedRange(editions [][]dataset.Mark, i int, m dataset.Mark) (first, la
 		j, found := slices.BinarySearchFunc(edition, m.Key, func(n dataset.Mark, key uint64) int { return cmp.Compare(n.Key, key) })
 		return found && edition[j].Alike(&m.Facts)
 	}
-	for first = i; first > 0 && hasRegion(editions[first-1]); first-- {
+	first, last = i, i
+	for first > 0 && hasRegion(editions[first-1]) {
+		first--
 	}
-	for last = i; last+1 < len(editions) && hasRegion(editions[last+1]); last++ {
+	for last+1 < len(editions) && hasRegion(editions[last+1]) {
+		last++
 	}
 	return first, last
 }

@@ -53,8 +53,11 @@ func (a *Archive) add(file io.Reader, o Options) (Run, error) {
 	}
 	o.Bytes, o.SHA256 = u.bytes, u.digest()
 	r := Run{ID: id, State: Running, Stage: "waiting", StartedAt: now, Options: o}
-	if last := a.lastScheduledRun(); o.Scheduled && last.Options.SHA256 == o.SHA256 && (last.State == Done || last.State == Refused) {
-		r.State, r.Stage, r.Unchanged, r.Version, r.EndedAt = Done, "", true, last.Version, now
+	last := a.lastScheduledRun()
+	alreadyBuilt := last.Options.SHA256 == o.SHA256 && (last.State == Done || last.State == Refused)
+	if o.Scheduled && alreadyBuilt {
+		r.State, r.Stage, r.EndedAt = Done, "", now
+		r.Unchanged, r.Version = true, last.Version
 	}
 	err = a.recordRun(r)
 	if err != nil || r.State != Running {

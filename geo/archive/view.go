@@ -126,12 +126,15 @@ func (a *Archive) newView(timelines []timeline) *View {
 			}
 		}
 		a.mu.Unlock()
-		if v.activeIndex = entryOn(v.Entries, v.Today); v.activeIndex < 0 {
+		v.activeIndex = entryOn(v.Entries, v.Today)
+		if v.activeIndex < 0 {
 			return v
 		}
 		var err error
-		if v.active, err = v.loadEdition(v.activeIndex); err == nil {
+		v.active, err = v.loadEdition(v.activeIndex)
+		if err == nil {
 			return v
-		} // and the version is known no more
+		}
+		// The failure marked the version as unreadable, so the next attempt omits it.
 	}
 }
