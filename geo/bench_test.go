@@ -48,13 +48,13 @@ func BenchmarkHTTP(b *testing.B) {
 		b.Run("batch/"+name, func(b *testing.B) {
 			body := []byte(`{"layers":` + layers + `,"points":[[` + strings.Join(places, "],[") + `]]}`)
 			b.ReportAllocs()
-			began := testsize.CPUTime(b)
+			startCPU := testsize.CPUTime(b)
 			for b.Loop() {
 				r := httptest.NewRequest("POST", "http://localhost/lookup:batch", bytes.NewReader(body))
 				r.Header.Set("Content-Type", "application/json")
 				handler.ServeHTTP(nullWriter{http.Header{}}, r)
 			}
-			b.ReportMetric(float64(b.N*len(places))/(testsize.CPUTime(b)-began).Seconds(), "points/cpu-s")
+			b.ReportMetric(float64(b.N*len(places))/(testsize.CPUTime(b)-startCPU).Seconds(), "points/cpu-s")
 		})
 	}
 }
@@ -78,12 +78,12 @@ func benchLoopback(b *testing.B, address string, urls []string) {
 		b.Fatal(err)
 	}
 	defer conn.Close()
-	answer := make([]byte, 4096)
+	response := make([]byte, 4096)
 	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 	for i := 0; b.Loop(); i++ {
 		fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", urls[i%len(urls)])
-		if n, err := conn.Read(answer); err != nil || string(answer[9:12]) != "200" {
-			b.Fatalf("%v: %s", err, answer[:n])
+		if n, err := conn.Read(response); err != nil || string(response[9:12]) != "200" {
+			b.Fatalf("%v: %s", err, response[:n])
 		}
 	}
 }

@@ -19,12 +19,12 @@ func TestBrokenUpload(t *testing.T) {
 		files, _ := os.ReadDir(filepath.Join(dir, "uploads"))
 		return len(files)
 	}
-	for _, length := range []int64{-1, int64(len(first))} {
+	for _, length := range []int64{-1, int64(len(firstEdition))} {
 		body, sender := io.Pipe()
 		request := g.Request("POST", "/datasets", body)
 		request.ContentLength = length
 		go g.Send(request)
-		io.WriteString(sender, first[:len(first)/2])
+		io.WriteString(sender, firstEdition[:len(firstEdition)/2])
 		testwait.Eventually(t, "the upload starts", func() bool { return uploads() == 1 })
 		sender.CloseWithError(io.ErrUnexpectedEOF)
 		testwait.Eventually(t, "the upload is removed", func() bool { return uploads() == 0 })
@@ -33,20 +33,20 @@ func TestBrokenUpload(t *testing.T) {
 }
 
 // If the active dataset is damaged, the previous one is served until it is uploaded again.
-func TestDamaged(t *testing.T) {
+func TestPreviousDatasetReplacesDamagedOne(t *testing.T) {
 	const lookup, activate = "/lookup?lon=127.05&lat=37.05", "valid_from=2026-02-01&activate=true"
 	dir := t.TempDir()
-	var old, now string
+	var old, current string
 	t.Run("before", func(t *testing.T) {
 		g := start(t, dir)
-		old = g.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
-		now = g.publish(activate, seconds, archive.Done)
+		old = g.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
+		current = g.publish(activate, secondEdition, archive.Done)
 	})
-	testcheck.NoError(t, os.Truncate(filepath.Join(dir, "versions", now+".geo"), 100))
+	testcheck.NoError(t, os.Truncate(filepath.Join(dir, "versions", current+".geo"), 100))
 	g := start(t, dir)
 	g.Get(lookup).WantText(old)
-	g.Get("/datasets").WantText(`"damaged":{"` + now + `.geo":`)
-	g.Post("/datasets/"+now+"/activate", nil).WantProblem(500, "damaged")
-	g.publish(activate, seconds, archive.Done)
-	g.Get(lookup).WantText(now)
+	g.Get("/datasets").WantText(`"damaged":{"` + current + `.geo":`)
+	g.Post("/datasets/"+current+"/activate", nil).WantProblem(500, "damaged")
+	g.publish(activate, secondEdition, archive.Done)
+	g.Get(lookup).WantText(current)
 }

@@ -29,8 +29,8 @@ func TestContract(t *testing.T) { servetest.Routes(t, openapi, service(nil).Rout
 // newHandler returns a geo on the data in dir, with some extra routes. It is always 2026-03-01.
 func newHandler(t testing.TB, dir string, extra map[string]serve.Handler) http.Handler {
 	t.Helper()
-	set := map[string]string{"DATA_DIR": dir, "CHANGE_MAX": "60"}
-	getenv := serve.Env(vars, func(name string) string { return set[name] })
+	settings := map[string]string{"DATA_DIR": dir, "CHANGE_MAX": "60"}
+	getenv := serve.Env(vars, func(name string) string { return settings[name] })
 	config := readConfig(serve.NewSettings(getenv), io.Discard)
 	workers := worker.Pool{InProcess: true}
 	config.Build, config.Compare = workers.Build, workers.Compare
@@ -91,18 +91,18 @@ func demoFile(t testing.TB, o demo.Options) string {
 
 // Three squares side by side, and a fourth above the first; the second edition has other borders and names.
 const (
-	first = `{"type":"Feature","properties":{"id":"a","name":"역삼동","district":"강남구","province":"서울특별시","people":7},"geometry":{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}
+	firstEdition = `{"type":"Feature","properties":{"id":"a","name":"역삼동","district":"강남구","province":"서울특별시","people":7},"geometry":{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}
 {"type":"Feature","properties":{"id":"b","name":"삼성동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]}}
 {"type":"Feature","properties":{"id":"c","name":"잠실동","district":"송파구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127.2,37],[127.3,37],[127.3,37.1],[127.2,37.1],[127.2,37]]]}}
 {"type":"Feature","properties":{"id":"d","name":"논현동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127,37.1],[127.1,37.1],[127.1,37.2],[127,37.2],[127,37.1]]]}}
 `
-	seconds = `{"type":"Feature","properties":{"id":"a","name":"역삼동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}
+	secondEdition = `{"type":"Feature","properties":{"id":"a","name":"역삼동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}
 {"type":"Feature","properties":{"id":"b","name":"삼성1동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127.1,37],[127.3,37],[127.3,37.1],[127.1,37.1],[127.1,37]]]}}
 {"type":"Feature","properties":{"id":"d","name":"논현동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127,37.1],[127.1,37.1],[127.1,37.2],[127,37.2],[127,37.1]]]}}
 `
 )
 
-func TestUploads(t *testing.T) {
+func TestUploadValidation(t *testing.T) {
 	g := start(t, t.TempDir())
 	file := "code,name,WKT\n1,\xc0\xf0\xe1\xe0\xf2,\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n"
 	g.publish("activate=true", file, archive.Failed)
@@ -129,11 +129,11 @@ func TestUploads(t *testing.T) {
 // URL names the ID property.
 func TestUploadKeepsIDs(t *testing.T) {
 	g := start(t, t.TempDir())
-	g.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
-	recoded := strings.Replace(first, `"id":"a"`, `"id":"z"`, 1)
+	g.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
+	recoded := strings.Replace(firstEdition, `"id":"a"`, `"id":"z"`, 1)
 	g.publish("valid_from=2026-02-01&activate=true", recoded, archive.Done)
 	g.Get("/lookup?lon=127.05&lat=37.05").WantText(`"id":"z"`)
-	otherKey := strings.ReplaceAll(first, `"id":`, `"code":`)
+	otherKey := strings.ReplaceAll(firstEdition, `"id":`, `"code":`)
 	g.publish("valid_from=2026-02-15&activate=true", otherKey, archive.Done)
 	g.Get("/lookup?lon=127.05&lat=37.05").WantText(`"id":"z"`)
 	g.publish("valid_from=2026-03-01&activate=true&id=code", otherKey, archive.Done)
@@ -143,8 +143,8 @@ func TestUploadKeepsIDs(t *testing.T) {
 // All settings are validated before the data directory is created.
 func TestInvalidSettings(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	set := map[string]string{"DATA_DIR": dir, "DEMO": "1", "SCHEDULE": "daily@04:00", "REPAIR_MAX": "101"}
-	err := run(t.Context(), serve.Env(vars, func(name string) string { return set[name] }), io.Discard)
+	settings := map[string]string{"DATA_DIR": dir, "DEMO": "1", "SCHEDULE": "daily@04:00", "REPAIR_MAX": "101"}
+	err := run(t.Context(), serve.Env(vars, func(name string) string { return settings[name] }), io.Discard)
 	for _, name := range []string{"DEMO", "SOURCE", "REPAIR_MAX"} {
 		if _, statErr := os.Stat(dir); statErr == nil || !strings.Contains(fmt.Sprint(err), name) {
 			t.Errorf("got %v, and %v for the directory; want an error about %s", err, statErr, name)
@@ -152,8 +152,8 @@ func TestInvalidSettings(t *testing.T) {
 	}
 }
 
-// TestStory goes from an empty service to a second dataset and back.
-func TestStory(t *testing.T) {
+// TestDatasetLifecycle goes from an empty service to a second dataset and back.
+func TestDatasetLifecycle(t *testing.T) {
 	g := start(t, t.TempDir())
 	g.check("", []step{
 		{"/", 200, "<html"},
@@ -162,17 +162,17 @@ func TestStory(t *testing.T) {
 		{"/tiles.json", 404, `"no-dataset"`},
 		{"/datasets", 200, `{"items":[],"timeline":[],"runs":[]}`},
 	})
-	old := g.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
+	old := g.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
 	onlyOld := `{"items":[{"version":"` + old + `","valid_from":"2026-01-01"}]}`
 
-	now := g.publish("valid_from=2026-02-01", seconds, archive.Done)
-	path := "/datasets/" + now
+	newer := g.publish("valid_from=2026-02-01", secondEdition, archive.Done)
+	path := "/datasets/" + newer
 	g.Get(path + "/diff?from=" + old).Want(200).WantText(`"removed":[{"id":"c","name":"잠실동"}]`)
 	g.Get(path + "/diff").Want(200).WantText(`{"from":"` + old + `"`)
-	g.Get(path+"/diff?from="+old, "If-None-Match", `"`+old+"-"+now+`"`).Want(304)
+	g.Get(path+"/diff?from="+old, "If-None-Match", `"`+old+"-"+newer+`"`).Want(304)
 	g.Post("/datasets/"+old+"/rollback", nil).WantProblem(409, "not-activated-last")
-	g.Post(path+"/activate", nil).Want(200).WantText(`{"version":"` + now + `","valid_from":"2026-02-01"}`)
-	g.check(now, []step{
+	g.Post(path+"/activate", nil).Want(200).WantText(`{"version":"` + newer + `","valid_from":"2026-02-01"}`)
+	g.check(newer, []step{
 		{"/lookup?lon=127.25&lat=37.05&layers=neighbourhood", 200, `"id":"b","name":"삼성1동","valid_from":"2026-02-01","valid_to":null}`},
 		{"/lookup?lon=127.25&lat=37.05&layers=neighbourhood&at=2026-01-31", 200, `"id":"c","name":"잠실동","valid_from":"2026-01-01","valid_to":"2026-02-01"}`},
 		{"/lookup?lon=127.05&lat=37.15&layers=neighbourhood", 200, `"id":"d","name":"논현동","valid_from":"2026-01-01","valid_to":null}`},
@@ -186,10 +186,10 @@ func TestStory(t *testing.T) {
 	g.Post(path+"/rollback", nil).WantBody(onlyOld)
 	g.Get("/lookup?lon=127.25&lat=37.05&layers=neighbourhood").WantText(`"id":"c"`)
 
-	far := g.publish("valid_from=2026-03-01&activate=true", strings.ReplaceAll(first, "127", "12"), archive.Refused)
-	path = "/datasets/" + far
+	moved := g.publish("valid_from=2026-03-01&activate=true", strings.ReplaceAll(firstEdition, "127", "12"), archive.Refused)
+	path = "/datasets/" + moved
 	g.Post(path+"/activate", `{}`).WantProblem(409, "too-many-changes")
-	g.Post(path+"/activate", `{"force":true}`).Want(200).WantText(far)
+	g.Post(path+"/activate", `{"force":true}`).Want(200).WantText(moved)
 	g.Post(path+"/withdraw", nil).WantBody(onlyOld)
 	g.Delete(path).WantBody(onlyOld)
 	g.Get(path+"/report").WantProblem(404, "unknown")
@@ -197,8 +197,8 @@ func TestStory(t *testing.T) {
 
 func TestQueries(t *testing.T) {
 	g := start(t, t.TempDir())
-	version := g.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
-	g.check(version, questions)
+	version := g.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
+	g.check(version, querySteps)
 	g.Get("/", "Accept", "application/json").Want(200).WantText(`"rel":"service-desc"`)
 
 	const tile = "/tiles/neighbourhood/10/873/398.mvt"
@@ -225,20 +225,20 @@ func TestQueries(t *testing.T) {
 	for _, path := range []string{"/tiles.json", tile, "/lookup?lon=127&lat=37", "/collections", "/regions/nowhere"} {
 		other.Get(path).WantHeader("Access-Control-Allow-Origin", "*")
 	}
-	other.Post("/datasets", first).Want(403)
+	other.Post("/datasets", firstEdition).Want(403)
 }
 
-// TestRepairs: a data set of which much land was repaired needs force, also the first one.
-func TestRepairs(t *testing.T) {
+// TestLargeRepairsNeedForce: a data set of which much land was repaired needs force, also the first one.
+func TestLargeRepairsNeedForce(t *testing.T) {
 	g := start(t, t.TempDir())
-	over := strings.Replace(first, "[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]", "[[[127,37],[127.2,37],[127.2,37.1],[127,37.1],[127,37]]]", 1)
-	path := "/datasets/" + g.publish("activate=true", over, archive.Refused)
+	overlapping := strings.Replace(firstEdition, "[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]", "[[[127,37],[127.2,37],[127.2,37.1],[127,37.1],[127,37]]]", 1)
+	path := "/datasets/" + g.publish("activate=true", overlapping, archive.Refused)
 	g.Get(path + "/report").WantText(`"share":0.25`)
 	g.Post(path+"/activate", `{}`).Want(409).WantText(`the largest in \"b\" (overlap, 98.7 km²); REPAIR_MAX allows`)
 	g.Post(path+"/activate", `{"force":true}`).Want(200)
 }
 
-var questions = []step{
+var querySteps = []step{
 	{"/lookup?lon=127.05&lat=37.05", 200, `{"lon":127.05,"lat":37.05,"regions":[{"layer":"neighbourhood","id":"a","name":"역삼동","valid_from":"2026-01-01","valid_to":null},{"layer":"district",`},
 	{"/lookup?lon=127.05&lat=37.05", 200, `"on_border":false,"version":"VERSION"}`},
 	{"/lookup?lon=127.1&lat=37.05&layers=neighbourhood", 200, `"id":"b","name":"삼성동","valid_from":"2026-01-01","valid_to":null}],"border_m":0.0,"on_border":true`},
@@ -294,9 +294,9 @@ var questions = []step{
 	{"/runs/99", 404, `"unknown"`},
 }
 
-// TestStored: the folder of an earlier version answers as it did there. It has two editions of a small country with faults, the first one with blocks, and
+// TestStoredDataOfEarlierRelease: the folder of an earlier version answers as it did there. It has two editions of a small country with faults, the first one with blocks, and
 // a data set that holds on no day.
-func TestStored(t *testing.T) {
+func TestStoredDataOfEarlierRelease(t *testing.T) {
 	g := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
 	g.check("", []step{
 		{"/lookup?lon=127.7276502&lat=36.3807449", 200, `{"lon":127.7276502,"lat":36.3807449,"regions":[` +

@@ -35,7 +35,7 @@ func startLimited(t *testing.T) (p *servetest.Process, version string) {
 		Env:    []string{"DATA_DIR=" + t.TempDir(), "GOMAXPROCS=2"},
 	}
 	p.Start(t)
-	return p, geo{p.Client(t)}.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
+	return p, geo{p.Client(t)}.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
 }
 
 // compressRepeated returns a small gzip file that expands to prefix and then many copies of unit.
@@ -67,7 +67,7 @@ func TestOutOfMemory(t *testing.T) {
 		t.Errorf("got %+v, want one failed attempt with an error like %q", run, want)
 	}
 
-	renamed := strings.Replace(first, "역삼동", "역삼1동", 1)
+	renamed := strings.Replace(firstEdition, "역삼동", "역삼1동", 1)
 	next := g.publish("valid_from=2026-02-01&activate=true", renamed, archive.Done)
 	g.Get("/datasets/" + next + "/diff").Want(200).WantText(`{"from":"` + version + `"`)
 	g.Get(lookupPath).Want(200).WantText(next)

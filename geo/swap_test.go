@@ -46,14 +46,14 @@ func TestSwaps(t *testing.T) {
 	}
 
 	valid := map[query][]string{}
-	learn := func() {
+	recordValidResponses := func() {
 		for _, q := range queries {
 			valid[q] = append(valid[q], send(q))
 		}
 	}
-	learn()
+	recordValidResponses()
 	g.Post(path+"/rollback", nil).Want(200)
-	learn()
+	recordValidResponses()
 
 	var clients sync.WaitGroup
 	defer clients.Wait()

@@ -30,8 +30,8 @@ func File(ctx context.Context, file io.Reader, bytes int64, o source.Options, va
 
 // Files makes the data set of files that are levels of the same land, such as neighbourhoods and districts, or of one file.
 func Files(ctx context.Context, files []convert.File, bytes int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
-	if len(files) > convert.FilesMax {
-		return nil, fmt.Errorf("build: got %d files; the limit is %d", len(files), convert.FilesMax)
+	if len(files) > convert.MaxFiles {
+		return nil, fmt.Errorf("build: got %d files; the limit is %d", len(files), convert.MaxFiles)
 	}
 	layers, err := o.Levels()
 	if err != nil {
@@ -132,8 +132,8 @@ func (r *reader) features(text *bufio.Reader, f convert.File) error {
 		defer table.Close()
 		f.CRS, text = table.CRS, bufio.NewReader(table)
 	}
-	if len(r.files) == convert.FilesMax {
-		return fmt.Errorf("build: the input has more than %d files", convert.FilesMax)
+	if len(r.files) == convert.MaxFiles {
+		return fmt.Errorf("build: the input has more than %d files", convert.MaxFiles)
 	}
 	o := r.Options
 	o.CRS = cmp.Or(o.CRS, f.CRS)

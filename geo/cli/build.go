@@ -26,9 +26,9 @@ const findingsShown = 3 // per kind
 
 // buildFile builds a dataset and prints its report.
 func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	flags, f := flag.NewFlagSet("build", flag.ContinueOnError), input{}
-	f.in(flags)
-	flags.StringVar(&f.validFrom, "valid-from", "",
+	flags, in := flag.NewFlagSet("build", flag.ContinueOnError), input{}
+	in.addFlags(flags)
+	flags.StringVar(&in.validFrom, "valid-from", "",
 		"first `date` on which the dataset is valid, such as 2026-01-31; if unset, today")
 	out := flags.String("out", "", "write the dataset to this `file`; if unset, only print the report")
 	previous := flags.String("previous", "",
@@ -37,28 +37,28 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 	if err != nil {
 		return terminal.Failed, err
 	}
-	if _, err := time.Parse(time.DateOnly, f.validFrom); err != nil && f.validFrom != "" {
-		return terminal.Failed, fmt.Errorf("-valid-from %s: want a date such as 2026-01-31", f.validFrom)
+	if _, err := time.Parse(time.DateOnly, in.validFrom); err != nil && in.validFrom != "" {
+		return terminal.Failed, fmt.Errorf("-valid-from %s: want a date such as 2026-01-31", in.validFrom)
 	}
-	f.names = append(f.names, rest...)
-	began := c.Now()
-	d, err := open(ctx, c, f)
+	in.names = append(in.names, rest...)
+	start := c.Now()
+	d, err := buildInput(ctx, c, in)
 	if err != nil {
 		return terminal.Failed, err
 	}
 	if *previous != "" {
-		d, err = keepIDs(d, *previous, f.Options)
+		d, err = keepIDs(d, *previous, in.Options)
 		if err != nil {
 			return terminal.Failed, fmt.Errorf("-previous %s: %w", *previous, err)
 		}
 	}
-	d.ValidFrom = cmp.Or(f.validFrom, d.ValidFrom) // a built dataset already has a start date
+	d.ValidFrom = cmp.Or(in.validFrom, d.ValidFrom) // a built dataset already has a start date
 	var layers []string
 	for _, l := range d.Coverage.Layers() {
 		layers = append(layers, l.Name+" "+terminal.Grouped(int64(len(l.Regions))))
 	}
 	fmt.Fprintf(c.Stderr, "%s; built in %v\n",
-		strings.Join(layers, ", "), c.Now().Sub(began).Round(10*time.Millisecond))
+		strings.Join(layers, ", "), c.Now().Sub(start).Round(10*time.Millisecond))
 	code := printReport(c, &d.Report)
 	if *out == "" {
 		return code, nil
@@ -119,18 +119,18 @@ func printReport(c *terminal.Command, r *source.Report) (code int) {
 	return code
 }
 
-// narrow writes a dataset's blocks as GeoJSON, and optionally a picture of each stage.
-func narrow(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	flags, f := flag.NewFlagSet("narrow", flag.ContinueOnError), input{}
-	f.in(flags)
+// writeBlocks writes a dataset's blocks as GeoJSON, and optionally a picture of each stage.
+func writeBlocks(ctx context.Context, c *terminal.Command, args []string) (int, error) {
+	flags, in := flag.NewFlagSet("narrow", flag.ContinueOnError), input{}
+	in.addFlags(flags)
 	out := flags.String("out", "", "write the blocks to this `file`; if unset, to standard output")
 	pictures := flags.String("pictures", "", "write an SVG picture of each stage to this `directory`")
 	rest, err := c.Parse(flags, args)
 	if err != nil {
 		return terminal.Failed, err
 	}
-	f.names = append(f.names, rest...)
-	d, err := open(ctx, c, f)
+	in.names = append(in.names, rest...)
+	d, err := buildInput(ctx, c, in)
 	if err != nil {
 		return terminal.Failed, err
 	}
@@ -157,19 +157,19 @@ func narrow(ctx context.Context, c *terminal.Command, args []string) (int, error
 }
 
 // writeFeatures writes the regions of the finest layer, one feature per line.
-func writeFeatures(to *bufio.Writer, c *region.Coverage) error {
+func writeFeatures(w *bufio.Writer, c *region.Coverage) error {
 	for number, r := range c.Layers()[0].Regions {
 		fields := map[string]string{"id": r.ID, "name": r.Name}
-		for i, up := 1, r.Parent; up != region.None; i++ {
+		for i, parent := 1, r.Parent; parent != region.None; i++ {
 			l := c.Layers()[i]
-			fields[l.Name], up = l.Regions[up].ID, l.Regions[up].Parent
+			fields[l.Name], parent = l.Regions[parent].ID, l.Regions[parent].Parent
 		}
 		properties, err := json.Marshal(fields)
 		if err != nil {
 			return err
 		}
 		geometry := tile.GeoJSON(nil, c, 0, int32(number), region.ZoomMax)
-		fmt.Fprintf(to, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", properties, geometry)
+		fmt.Fprintf(w, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", properties, geometry)
 	}
-	return to.Flush()
+	return w.Flush()
 }

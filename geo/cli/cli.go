@@ -39,7 +39,7 @@ lookup queries the service at GEO_URL (default http://127.0.0.1:8083), unless -i
 
 // Commands are those that have something to do with data sets or a running geo.
 var Commands = terminal.Set{Service: "geo", Port: 8083, Usage: usage, Funcs: map[string]terminal.Func{
-	"generate": generate, "build": buildFile, "narrow": narrow, "lookup": lookup, "diff": compare}}
+	"generate": generate, "build": buildFile, "narrow": writeBlocks, "lookup": lookup, "diff": compareFiles}}
 
 // input is which files make a data set, and how they are to be read.
 type input struct {
@@ -48,17 +48,17 @@ type input struct {
 	source.Options
 }
 
-// in adds the flag that names a file, and flags.
-func (in *input) in(set *flag.FlagSet) {
+// addFlags adds the flag that names a file, and flags.
+func (in *input) addFlags(set *flag.FlagSet) {
 	set.Func("in", "read borders from this `file`; repeat the flag for several levels", func(name string) error {
 		in.names = append(in.names, name)
 		return nil
 	})
-	in.flags(set)
+	in.addFormatFlags(set)
 }
 
-// flags adds those that say how it is to be read.
-func (in *input) flags(set *flag.FlagSet) {
+// addFormatFlags adds those that say how it is to be read.
+func (in *input) addFormatFlags(set *flag.FlagSet) {
 	set.StringVar(&in.ID, "id", "", "`property` that holds a region's ID; if unset, it is guessed")
 	set.StringVar(&in.Name, "name", "", "`property` that holds a region's name; if unset, it is guessed")
 	set.StringVar(&in.CRS, "crs", "",
@@ -79,15 +79,15 @@ func (in *input) setEncoding(name string) error {
 	return in.Encoding.Set(name)
 }
 
-const barEvery = 100 * time.Millisecond
+const progressInterval = 100 * time.Millisecond
 
-// open makes the data set of files, and shows how far it is.
-func open(ctx context.Context, c *terminal.Command, in input) (*dataset.Dataset, error) {
+// buildInput makes the data set of files, and shows how far it is.
+func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Dataset, error) {
 	if len(in.names) == 0 {
 		return nil, errors.New("no input file; name a file, or use - for standard input")
 	}
 	var files []convert.File
-	bytes := int64(0)
+	totalBytes := int64(0)
 	defer func() {
 		for _, f := range files {
 			f.Close()
@@ -98,21 +98,21 @@ func open(ctx context.Context, c *terminal.Command, in input) (*dataset.Dataset,
 		if err != nil {
 			return nil, err
 		}
-		files, bytes = append(files, f), bytes+size
+		files, totalBytes = append(files, f), totalBytes+size
 	}
-	began, shown := c.Now(), time.Time{}
+	start, lastShown := c.Now(), time.Time{}
 	defer c.Clear()
-	return build.Files(ctx, files, bytes, in.Options, cmp.Or(in.validFrom, began.Format(time.DateOnly)), func(stage string, share float64) {
-		if now := c.Now(); c.Progress && now.Sub(shown) >= barEvery {
-			shown = now
+	return build.Files(ctx, files, totalBytes, in.Options, cmp.Or(in.validFrom, start.Format(time.DateOnly)), func(stage string, share float64) {
+		if now := c.Now(); c.Progress && now.Sub(lastShown) >= progressInterval {
+			lastShown = now
 			c.Clear()
-			fmt.Fprint(c.Stderr, terminal.Share(max(share, 0.001), now.Sub(began), stage, true))
+			fmt.Fprint(c.Stderr, terminal.Share(max(share, 0.001), now.Sub(start), stage, true))
 		}
 	})
 }
 
 // openFile opens one, of so many bytes or 0 if that is not known.
-func openFile(c *terminal.Command, name string, encoding charset.Encoding) (f convert.File, bytes int64, err error) {
+func openFile(c *terminal.Command, name string, encoding charset.Encoding) (f convert.File, size int64, err error) {
 	if name == "-" {
 		return convert.File{ReadCloser: io.NopCloser(c.Stdin)}, 0, nil
 	}
@@ -124,8 +124,8 @@ func openFile(c *terminal.Command, name string, encoding charset.Encoding) (f co
 	if err != nil {
 		return f, 0, err
 	}
-	if about, err := opened.Stat(); err == nil {
-		bytes = about.Size()
+	if info, err := opened.Stat(); err == nil {
+		size = info.Size()
 	}
-	return convert.File{ReadCloser: opened, Name: filepath.Base(name)}, bytes, nil
+	return convert.File{ReadCloser: opened, Name: filepath.Base(name)}, size, nil
 }

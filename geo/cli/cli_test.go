@@ -18,17 +18,17 @@ import (
 // run runs a command in a folder.
 func run(t *testing.T, url, stdin, line string) (code int, stdout, stderr string) {
 	t.Helper()
-	var out, said bytes.Buffer
+	var out, errOut bytes.Buffer
 	handled, code := Commands.Run(t.Context(), strings.Fields(line), func(name string) string { return map[string]string{"GEO_URL": url}[name] },
-		strings.NewReader(stdin), &out, &said)
+		strings.NewReader(stdin), &out, &errOut)
 	if !handled {
 		t.Fatalf("%s is not handled", line)
 	}
-	return code, out.String(), said.String()
+	return code, out.String(), errOut.String()
 }
 
-// want runs a command without a service, and checks its exit code and parts of its output.
-func want(t *testing.T, stdin, line string, wantCode int, parts ...string) (stdout string) {
+// wantRun runs a command without a service, and checks its exit code and parts of its output.
+func wantRun(t *testing.T, stdin, line string, wantCode int, parts ...string) (stdout string) {
 	t.Helper()
 	code, stdout, stderr := run(t, "", stdin, line)
 	missing := func(part string) bool { return !strings.Contains(stdout+stderr, part) }
@@ -43,57 +43,57 @@ func writeFile(t *testing.T, name, text string) {
 	testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 }
 
-// TestFiles generates a country, builds a dataset, compares it with another, and looks up points.
-func TestFiles(t *testing.T) {
+// TestGenerateBuildDiffAndLookup generates a country, builds a dataset, compares it with another, and looks up points.
+func TestGenerateBuildDiffAndLookup(t *testing.T) {
 	t.Chdir(t.TempDir())
-	country := want(t, "", "generate -regions 8 -buildings 100", terminal.Good, `"district"`)
-	want(t, country, "build -in - -out a.geo -valid-from 2026-01-01", terminal.Good,
+	country := wantRun(t, "", "generate -regions 8 -buildings 100", terminal.Good, `"district"`)
+	wantRun(t, country, "build -in - -out a.geo -valid-from 2026-01-01", terminal.Good,
 		", neighbourhood 8, ", "a.geo: version ")
-	want(t, "", "build -in a.geo -out later.geo -valid-from 2026-02-01", terminal.Good)
+	wantRun(t, "", "build -in a.geo -out later.geo -valid-from 2026-02-01", terminal.Good)
 	if later, err := os.ReadFile("later.geo"); !bytes.Contains(later, []byte("2026-02-01")) {
 		t.Errorf("later.geo does not have its first day: %v", err)
 	}
 
 	writeFile(t, "b.geojson", strings.Replace(country, `"name":"`, `"name":"새`, 1))
-	want(t, "", "diff -name name a.geo b.geojson", terminal.Poor, `"from":"`) // -name is only for b
-	want(t, "", "diff -json=false a.geo b.geojson", terminal.Poor, "1 renamed\n")
-	want(t, "", "diff a.geo a.geo", terminal.Good)
+	wantRun(t, "", "diff -name name a.geo b.geojson", terminal.Poor, `"from":"`) // -name is only for b
+	wantRun(t, "", "diff -json=false a.geo b.geojson", terminal.Poor, "1 renamed\n")
+	wantRun(t, "", "diff a.geo a.geo", terminal.Good)
 
-	blocks := want(t, "", "narrow -in a.geo -pictures .", terminal.Good)
+	blocks := wantRun(t, "", "narrow -in a.geo -pictures .", terminal.Good)
 	if pictures, _ := filepath.Glob("*.svg"); len(pictures) == 0 || strings.Count(blocks, "\n") < 8 {
 		t.Errorf("narrow wrote the pictures %q and %.1000s", pictures, blocks)
 	}
 	_, coordinates, _ := strings.Cut(country, "[[[")
 	corner, _, _ := strings.Cut(strings.TrimLeft(coordinates, "["), "]")
-	want(t, corner+"\n0,0\n", "lookup -in a.geo -", terminal.Poor, corner+"\t", "\t0.0 m\n0,0\t-\t-\t")
+	wantRun(t, corner+"\n0,0\n", "lookup -in a.geo -", terminal.Poor, corner+"\t", "\t0.0 m\n0,0\t-\t-\t")
 }
 
-// TestLevels: files are levels of the same land, wherever their names stand.
-func TestLevels(t *testing.T) {
+// TestFileOrderDoesNotMatter: files are levels of the same land, wherever their names stand.
+func TestFileOrderDoesNotMatter(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "fine.json", `{"type":"Polygon","id":"a","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}{"type":"Polygon","id":"b","coordinates":[[[0,0],[1,1],[0,1],[0,0]]]}`)
 	writeFile(t, "all.json", `{"type":"Polygon","id":"c","coordinates":[[[0,0],[1,0],[1,1],[0,1],[0,0]]]}`)
 	for _, line := range []string{"build fine.json all.json", "build all.json -in fine.json", "build -in fine.json -in all.json"} {
-		want(t, "", line+" -layers dong,gu", terminal.Good, "dong 2, gu 1; built in")
+		wantRun(t, "", line+" -layers dong,gu", terminal.Good, "dong 2, gu 1; built in")
 	}
 }
 
-func TestLookup(t *testing.T) {
-	var asked []string
+func TestLookupQueriesService(t *testing.T) {
+	var requests []string
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked = append(asked, r.URL.String())
+		requests = append(requests, r.URL.String())
 		fmt.Fprint(w, `{"regions":[{"layer":"neighbourhood","id":"a","name":"역삼동"},{"layer":"district","id":"g","name":"강남구"}],"border_m":132.4}`)
 	}))
 	defer service.Close()
-	code, out, said := run(t, service.URL, "", "lookup -73.9,40.7 -at 2026-01-01")
-	if code != terminal.Good || out != "-73.9,40.7\t강남구 역삼동\ta\t132.4 m\n" || said != "" || len(asked) != 1 || asked[0] != "/lookup?at=2026-01-01&lat=40.7&lon=-73.9" {
-		t.Errorf("code %d: %s%s; asked %q", code, out, said, asked)
+	code, out, errOut := run(t, service.URL, "", "lookup -73.9,40.7 -at 2026-01-01")
+	if code != terminal.Good || out != "-73.9,40.7\t강남구 역삼동\ta\t132.4 m\n" || errOut != "" || len(requests) != 1 || requests[0] != "/lookup?at=2026-01-01&lat=40.7&lon=-73.9" {
+		t.Errorf("code %d: %s%s; asked %q", code, out, errOut, requests)
 	}
 }
 
-func TestWrong(t *testing.T) {
+func TestInvalidCommandLinesFail(t *testing.T) {
 	for _, line := range []string{"build", "build x", "build -in none.geojson", "build -in - -valid-from today", "generate x", "generate -regions 0", "lookup",
 		"lookup 127.1", "lookup 37,127", "diff a", "narrow -in none", "diff none none"} {
-		want(t, "", line, terminal.Failed, "geo: ")
+		wantRun(t, "", line, terminal.Failed, "geo: ")
 	}
 }

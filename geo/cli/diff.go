@@ -15,10 +15,10 @@ import (
 
 const changesShown = 10 // of each kind
 
-// compare says what changed from one file to another. As with diff, 1 is that something did.
-func compare(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	flags, f := flag.NewFlagSet("diff", flag.ContinueOnError), input{}
-	f.flags(flags)
+// compareFiles says what changed from one file to another. As with diff, 1 is that something did.
+func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int, error) {
+	flags, in := flag.NewFlagSet("diff", flag.ContinueOnError), input{}
+	in.addFormatFlags(flags)
 	asJSON := flags.Bool("json", !c.People,
 		"print the full result as JSON, including the areas that moved between regions; "+
 			"the default if standard output is not a terminal")
@@ -29,22 +29,22 @@ func compare(ctx context.Context, c *terminal.Command, args []string) (int, erro
 	if len(names) != 2 {
 		return terminal.Failed, errors.New("diff requires two files: geo diff OLD NEW")
 	}
-	var both [2]*region.Coverage
+	var coverages [2]*region.Coverage
 	for i, name := range names {
-		f.names = []string{name}
-		d, err := open(ctx, c, f)
+		in.names = []string{name}
+		d, err := buildInput(ctx, c, in)
 		if errors.Is(err, build.ErrFinished) && name != "-" { // the options are for the other one
-			d, err = open(ctx, c, input{names: []string{name}})
+			d, err = buildInput(ctx, c, input{names: []string{name}})
 		}
 		if err != nil {
 			return terminal.Failed, fmt.Errorf("%s: %w", name, err)
 		}
-		both[i] = d.Coverage
+		coverages[i] = d.Coverage
 	}
-	d := diff.Compare(both[0], both[1])
+	d := diff.Compare(coverages[0], coverages[1])
 	code := terminal.Good
 	for i := range d.Layers {
-		if changes := changesOf(&d.Layers[i]); len(changes) > 0 {
+		if changes := groupChanges(&d.Layers[i]); len(changes) > 0 {
 			code = terminal.Poor
 		}
 	}
@@ -54,22 +54,22 @@ func compare(ctx context.Context, c *terminal.Command, args []string) (int, erro
 		return code, out.Encode(d)
 	}
 	for i := range d.Layers {
-		show(c, &d.Layers[i])
+		printLayerDiff(c, &d.Layers[i])
 	}
 	return code, nil
 }
 
-// change is a kind of it, and which regions it happened to.
-type change struct {
+// changeGroup is a kind of it, and which regions it happened to.
+type changeGroup struct {
 	kind    string
 	regions []string
 }
 
-// changesOf returns those that there are.
-func changesOf(l *diff.Layer) (all []change) {
+// groupChanges returns those that there are.
+func groupChanges(l *diff.Layer) (groups []changeGroup) {
 	add := func(kind string, regions []string) {
 		if len(regions) > 0 {
-			all = append(all, change{kind, regions})
+			groups = append(groups, changeGroup{kind, regions})
 		}
 	}
 	places := func(list []diff.Place) (regions []string) {
@@ -94,13 +94,13 @@ func changesOf(l *diff.Layer) (all []change) {
 	add("recoded", changes(l.Recoded))
 	add("moved", changes(l.Moved))
 	add("reshaped", reshaped)
-	return all
+	return groups
 }
 
-// show says what changed in a layer.
-func show(c *terminal.Command, l *diff.Layer) {
+// printLayerDiff says what changed in a layer.
+func printLayerDiff(c *terminal.Command, l *diff.Layer) {
 	fmt.Fprintf(c.Stdout, "%s: %.2f %% of the land was reassigned\n", l.Name, 100*l.Changed)
-	for _, change := range changesOf(l) {
+	for _, change := range groupChanges(l) {
 		fmt.Fprintf(c.Stdout, "%8s %s\n", terminal.Grouped(int64(len(change.regions))), change.kind)
 		for i, text := range change.regions {
 			if i == changesShown {

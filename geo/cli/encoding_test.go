@@ -11,7 +11,7 @@ func TestTextEncodings(t *testing.T) {
 		`{"type":"Feature",` + "\n" + `"properties":{"code":1,"name":"NAME"},` +
 			`"geometry":{"type":"Polygon","coordinates":[[[1,1],[2,1],[2,2],[1,2],[1,1]]]}}`,
 	} {
-		for _, test := range []struct{ mark, name, flags, want string }{
+		for _, test := range []struct{ prefix, name, flags, want string }{
 			{"", "\xbb\xf5\xba\xfb\xb5\xbf", "", "\t새빛동\t"},
 			{"\ufeff", "Köln", "", "\tKöln\t"},
 			{"", "K\xf6ln", "", "line 2: unknown encoding"},
@@ -20,7 +20,7 @@ func TestTextEncodings(t *testing.T) {
 			{"", "\xb1\xb1\xbe\xa9", "-encoding gbk", "iconv -f GBK -t UTF-8"},
 			{"SQLite format 3\x00", "\xff", "", "a GeoPackage"},
 		} {
-			text := test.mark + strings.Replace(file, "NAME", test.name, 1)
+			text := test.prefix + strings.Replace(file, "NAME", test.name, 1)
 			_, stdout, stderr := run(t, "", text, "lookup -in - "+test.flags+" 1.5,1.5")
 			if !strings.Contains(stdout+stderr, test.want) {
 				t.Errorf("%q %s: %s%s; want %s", text, test.flags, stdout, stderr, test.want)

@@ -17,16 +17,16 @@ import (
 	"dongne/internal/terminal"
 )
 
-// found is where a point lies.
-type found struct {
+// lookupResult is where a point lies.
+type lookupResult struct {
 	Regions []struct{ ID, Name string }
 	Border  *float64 `json:"border_m"`
 }
 
 // lookup says where points lie.
 func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	flags, f := flag.NewFlagSet("lookup", flag.ContinueOnError), input{}
-	f.in(flags)
+	flags, in := flag.NewFlagSet("lookup", flag.ContinueOnError), input{}
+	in.addFlags(flags)
 	at := flags.String("at", "", "use the dataset that is active on this `date`; if unset, today")
 	points, err := c.Parse(flags, args)
 	if err != nil {
@@ -35,16 +35,16 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 	if len(points) == 0 {
 		return terminal.Failed, errors.New("no point given; want LON,LAT such as 127.1,37.5")
 	}
-	if *at != "" && len(f.names) > 0 {
+	if *at != "" && len(in.names) > 0 {
 		return terminal.Failed, errors.New("-at cannot be combined with -in, because a file has no history")
 	}
-	ask := service(ctx, c, *at)
-	if len(f.names) > 0 {
-		d, err := open(ctx, c, f)
+	find := remoteLookup(ctx, c, *at)
+	if len(in.names) > 0 {
+		d, err := buildInput(ctx, c, in)
 		if err != nil {
 			return terminal.Failed, err
 		}
-		ask = func(lon, lat float64) (found, error) { return locate(d, plane.At(lon, lat)), nil }
+		find = func(lon, lat float64) (lookupResult, error) { return locate(d, plane.At(lon, lat)), nil }
 	}
 	lines := bufio.NewScanner(strings.NewReader(strings.Join(points, "\n")))
 	if len(points) == 1 && points[0] == "-" {
@@ -56,26 +56,26 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 		if err != nil {
 			return terminal.Failed, err
 		}
-		answer, err := ask(lon, lat)
+		result, err := find(lon, lat)
 		if err != nil {
 			return terminal.Failed, err
 		}
-		if len(answer.Regions) == 0 {
+		if len(result.Regions) == 0 {
 			code = terminal.Poor
 		}
-		if _, err := fmt.Fprintln(c.Stdout, answer.sentence(lines.Text())); err != nil {
+		if _, err := fmt.Fprintln(c.Stdout, result.format(lines.Text())); err != nil {
 			return terminal.Failed, err
 		}
 	}
 	return code, lines.Err()
 }
 
-// service asks the geo that runs.
-func service(ctx context.Context, c *terminal.Command, at string) func(lon, lat float64) (found, error) {
-	return func(lon, lat float64) (answer found, err error) {
-		asked := url.Values{"lon": {fmt.Sprint(lon)}, "lat": {fmt.Sprint(lat)}, "at": {at}}
-		err = c.Ask(ctx, http.MethodGet, "/lookup?"+asked.Encode(), nil, nil, &answer)
-		return answer, err
+// remoteLookup asks the geo that runs.
+func remoteLookup(ctx context.Context, c *terminal.Command, at string) func(lon, lat float64) (lookupResult, error) {
+	return func(lon, lat float64) (result lookupResult, err error) {
+		query := url.Values{"lon": {fmt.Sprint(lon)}, "lat": {fmt.Sprint(lat)}, "at": {at}}
+		err = c.Ask(ctx, http.MethodGet, "/lookup?"+query.Encode(), nil, nil, &result)
+		return result, err
 	}
 }
 
@@ -90,23 +90,23 @@ func parsePoint(text string) (lon, lat float64, err error) {
 }
 
 // locate asks a data set.
-func locate(d *dataset.Dataset, p plane.Point) (answer found) {
-	metres := d.Coverage.ToBorder(p)
-	answer.Border = &metres
+func locate(d *dataset.Dataset, p plane.Point) (result lookupResult) {
+	meters := d.Coverage.ToBorder(p)
+	result.Border = &meters
 	number := d.Coverage.Locate(p)
 	for _, l := range d.Coverage.Layers() {
 		if number == region.None {
 			break
 		}
 		r := &l.Regions[number]
-		answer.Regions = append(answer.Regions, struct{ ID, Name string }{r.ID, r.Name})
+		result.Regions = append(result.Regions, struct{ ID, Name string }{r.ID, r.Name})
 		number = r.Parent
 	}
-	return answer
+	return result
 }
 
-// sentence says it with tabs between: the point, the names from the coarsest on, the id of the finest, and how far its border is.
-func (f found) sentence(point string) string {
+// format says it with tabs between: the point, the names from the coarsest on, the id of the finest, and how far its border is.
+func (f lookupResult) format(point string) string {
 	names, id, border := "-", "-", "-"
 	for i, r := range f.Regions {
 		if i == 0 {

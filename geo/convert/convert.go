@@ -90,24 +90,24 @@ func readSibling(files fs.FS, base, extension string) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// FilesMax is the maximum number of border files in one dataset.
-const FilesMax = 8
+// MaxFiles is the maximum number of border files in one dataset.
+const MaxFiles = 8
 
 // Archive calls each for every border file in a ZIP archive. It converts shapefiles to GeoJSON, and
 // passes other files on unchanged. It first copies the archive to a temporary file, because the
 // list of files is at the end.
-func Archive(from io.Reader, declared charset.Encoding, each func(File) error) error {
+func Archive(from io.Reader, declared charset.Encoding, visit func(File) error) error {
 	temp, err := os.CreateTemp("", "geo-*.zip")
 	if err != nil {
 		return err
 	}
 	defer temp.Close()
 	os.Remove(temp.Name()) // the space is freed when the file is closed
-	bytes, err := io.Copy(temp, from)
+	size, err := io.Copy(temp, from)
 	if err != nil {
 		return err
 	}
-	files, err := zip.NewReader(temp, bytes)
+	files, err := zip.NewReader(temp, size)
 	if err != nil {
 		return fmt.Errorf("read the ZIP archive: %w", err)
 	}
@@ -116,16 +116,16 @@ func Archive(from io.Reader, declared charset.Encoding, each func(File) error) e
 	switch {
 	case len(names) == 0:
 		return noBordersError(files)
-	case len(names) > FilesMax:
+	case len(names) > MaxFiles:
 		return fmt.Errorf("the ZIP archive has %d border files, but the limit is %d: %.1000s",
-			len(names), FilesMax, strings.Join(names, ", "))
+			len(names), MaxFiles, strings.Join(names, ", "))
 	}
 	for _, name := range names {
-		f, err := open(files, name, declared)
+		f, err := openBorderFile(files, name, declared)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(each(f), f.Close()); err != nil {
+		if err := errors.Join(visit(f), f.Close()); err != nil {
 			return err
 		}
 	}
@@ -164,7 +164,7 @@ func borderFiles(files *zip.Reader) (names []string) {
 	return names
 }
 
-func open(files fs.FS, name string, declared charset.Encoding) (File, error) {
+func openBorderFile(files fs.FS, name string, declared charset.Encoding) (File, error) {
 	if strings.EqualFold(path.Ext(name), ".shp") {
 		return Shapefile(files, name, declared)
 	}
@@ -172,14 +172,14 @@ func open(files fs.FS, name string, declared charset.Encoding) (File, error) {
 	return File{ReadCloser: f, Name: path.Base(name)}, err
 }
 
-// piped reads a function's output. Close waits for the function, which may have files open.
-type piped struct {
+// pipeReader reads a function's output. Close waits for the function, which may have files open.
+type pipeReader struct {
 	*io.PipeReader
 	done chan struct{}
 }
 
 // Close implements io.Closer.
-func (p piped) Close() error {
+func (p pipeReader) Close() error {
 	err := p.PipeReader.Close()
 	<-p.done
 	return err
@@ -197,5 +197,5 @@ func pipe(write func(to io.Writer) error) io.ReadCloser {
 		}
 		to.CloseWithError(err)
 	}()
-	return piped{from, done}
+	return pipeReader{from, done}
 }

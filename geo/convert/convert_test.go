@@ -18,11 +18,11 @@ import (
 	"dongne/internal/testsize"
 )
 
-// shapes returns a .shp: each shape has rings of x and y in turn, and kind 5, or 15 with heights behind.
-func shapes(kind uint32, all ...[][]float64) []byte {
+// shpFile returns a .shp: each shape has rings of x and y in turn, and kind 5, or 15 with heights behind.
+func shpFile(kind uint32, shapes ...[][]float64) []byte {
 	b := make([]byte, 100)
 	binary.BigEndian.PutUint32(b, 9994)
-	for i, rings := range all {
+	for i, rings := range shapes {
 		shape := binary.LittleEndian.AppendUint32(nil, kind)
 		shape = append(shape, make([]byte, 32)...) // a box that nobody reads
 		points := 0
@@ -31,10 +31,10 @@ func shapes(kind uint32, all ...[][]float64) []byte {
 		}
 		shape = binary.LittleEndian.AppendUint32(shape, uint32(len(rings)))
 		shape = binary.LittleEndian.AppendUint32(shape, uint32(points))
-		begin := 0
+		start := 0
 		for _, r := range rings {
-			shape = binary.LittleEndian.AppendUint32(shape, uint32(begin))
-			begin += len(r) / 2
+			shape = binary.LittleEndian.AppendUint32(shape, uint32(start))
+			start += len(r) / 2
 		}
 		for _, r := range rings {
 			shape, _ = binary.Append(shape, binary.LittleEndian, r)
@@ -49,8 +49,8 @@ func shapes(kind uint32, all ...[][]float64) []byte {
 	return b
 }
 
-// rows returns a .dbf with the columns NAME, of 10 bytes, and NO, a number.
-func rows(names ...string) []byte {
+// dbfFile returns a .dbf with the columns NAME, of 10 bytes, and NO, a number.
+func dbfFile(names ...string) []byte {
 	b := make([]byte, 32)
 	binary.LittleEndian.PutUint32(b[4:], uint32(len(names)))
 	binary.LittleEndian.PutUint16(b[8:], 97)
@@ -87,8 +87,8 @@ func read(f convert.File, err error) (string, error) {
 	return string(text), errors.Join(err, f.Close())
 }
 
-// unpack returns the files of borders in an archive, one after the other.
-func unpack(archive io.Reader) (all string, err error) {
+// readArchive returns the files of borders in an archive, one after the other.
+func readArchive(archive io.Reader) (all string, err error) {
 	err = convert.Archive(archive, charset.Encoding{}, func(f convert.File) error {
 		text, err := io.ReadAll(f)
 		all += string(text)
@@ -101,8 +101,8 @@ func unpack(archive io.Reader) (all string, err error) {
 func TestShapefile(t *testing.T) {
 	for _, kind := range []uint32{5, 15} {
 		f, err := convert.Shapefile(fstest.MapFS{
-			"a.SHP": {Data: shapes(kind, [][]float64{hole, square, island})},
-			"A.DBF": {Data: rows("새빛동")},
+			"a.SHP": {Data: shpFile(kind, [][]float64{hole, square, island})},
+			"A.DBF": {Data: dbfFile("새빛동")},
 			"a.prj": {Data: []byte("EPSG:5186\n")},
 		}, "a.SHP", charset.Encoding{})
 		if got, err := read(f, err); got != village || err != nil || f.CRS != "EPSG:5186" {
@@ -112,7 +112,7 @@ func TestShapefile(t *testing.T) {
 }
 
 func TestPointsAndLines(t *testing.T) {
-	points := shapes(3, [][]float64{{1, 2, 3, 4}, {5, 6}})
+	points := shpFile(3, [][]float64{{1, 2, 3, 4}, {5, 6}})
 	lines := bytes.Clone(points)
 	points[108] = 8                                // the kind: several points
 	copy(points[108+36:], []byte{3, 0, 0, 0})      // their number
@@ -121,15 +121,15 @@ func TestPointsAndLines(t *testing.T) {
 		`"MultiLineString","coordinates":[[[1,2],[3,4]],[[5,6]]]}`: lines,
 		`"MultiPoint","coordinates":[[1,2],[3,4],[5,6]]}`:          points,
 	} {
-		got, err := unpack(packed("a.shp", string(shp), "a.dbf", string(rows("a"))))
+		got, err := readArchive(zipFile("a.shp", string(shp), "a.dbf", string(dbfFile("a"))))
 		if !strings.Contains(got, want) {
 			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
 	}
 }
 
-// packed returns a ZIP archive of files, given as pairs of name and content.
-func packed(files ...string) io.Reader {
+// zipFile returns a ZIP archive of files, given as pairs of name and content.
+func zipFile(files ...string) io.Reader {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
 	for file := range slices.Chunk(files, 2) {
@@ -141,39 +141,39 @@ func packed(files ...string) io.Reader {
 }
 
 func TestArchive(t *testing.T) {
-	shp, dbf := string(shapes(5, [][]float64{square, hole, island})), string(rows("새빛동"))
+	shp, dbf := string(shpFile(5, [][]float64{square, hole, island})), string(dbfFile("새빛동"))
 	for name, archive := range map[string]io.Reader{
-		"a shapefile in a folder": packed("x/", "", "x/읍면동.shp", shp, "x/읍면동.dbf", dbf, "x/읍면동.prj", "", "__MACOSX/x/._읍면동.shp", "x", "readme.json", "{}"),
-		"GeoJSON":                 packed("borders.geojson", village, "README.txt", "x", "codes.csv", "x"),
+		"a shapefile in a folder": zipFile("x/", "", "x/읍면동.shp", shp, "x/읍면동.dbf", dbf, "x/읍면동.prj", "", "__MACOSX/x/._읍면동.shp", "x", "readme.json", "{}"),
+		"GeoJSON":                 zipFile("borders.geojson", village, "README.txt", "x", "codes.csv", "x"),
 	} {
-		if got, err := unpack(archive); got != village || err != nil {
+		if got, err := readArchive(archive); got != village || err != nil {
 			t.Errorf("%s: %v\n%s", name, err, got)
 		}
 	}
-	two, err := unpack(packed("a.shp", shp, "a.dbf", dbf, "b.shp", shp, "b.dbf", dbf))
+	two, err := readArchive(zipFile("a.shp", shp, "a.dbf", dbf, "b.shp", shp, "b.dbf", dbf))
 	if two != village+village || err != nil {
 		t.Errorf("two shapefiles: %v\n%s", err, two)
 	}
 	for want, archive := range map[string]io.Reader{
-		"no shapefile, GeoJSON or CSV":        packed("README.txt", "x"),
-		"has 9 border files":                  packed(strings.Fields(strings.Repeat("a.json {} ", 9))...),
-		"cannot open the .dbf":                packed("a.shp", shp),
+		"no shapefile, GeoJSON or CSV":        zipFile("README.txt", "x"),
+		"has 9 border files":                  zipFile(strings.Fields(strings.Repeat("a.json {} ", 9))...),
+		"cannot open the .dbf":                zipFile("a.shp", shp),
 		"zip":                                 strings.NewReader("PK\x03\x04 and no end"),
-		"the .shp is not a valid shapefile":   packed("a.shp", "x", "a.dbf", dbf),
-		"shape 1: the .shp is truncated":      packed("a.shp", shp[:150], "a.dbf", dbf),
-		"the table has fewer rows":            packed("a.shp", shp, "a.dbf", dbf[:97]),
-		"the header of the .dbf is truncated": packed("a.shp", shp, "a.dbf", dbf[:40]),
+		"the .shp is not a valid shapefile":   zipFile("a.shp", "x", "a.dbf", dbf),
+		"shape 1: the .shp is truncated":      zipFile("a.shp", shp[:150], "a.dbf", dbf),
+		"the table has fewer rows":            zipFile("a.shp", shp, "a.dbf", dbf[:97]),
+		"the header of the .dbf is truncated": zipFile("a.shp", shp, "a.dbf", dbf[:40]),
 	} {
-		if _, err := unpack(archive); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := readArchive(archive); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
 }
 
-// TestDamaged: whatever is wrong with a shapefile, there is an answer.
-func TestDamaged(t *testing.T) {
+// TestDamagedShapefileDoesNotPanic: whatever is wrong with a shapefile, there is an answer.
+func TestDamagedShapefileDoesNotPanic(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	shp, dbf := shapes(5, [][]float64{square, hole, island}), rows("새빛동")
+	shp, dbf := shpFile(5, [][]float64{square, hole, island}), dbfFile("새빛동")
 	for range testsize.Fewer(2000) {
 		a, b := bytes.Clone(shp), bytes.Clone(dbf)
 		a[random.IntN(len(a))] = byte(random.Uint32())
@@ -217,8 +217,8 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestTableAsTyped: geometries may begin below the first row, go over several lines, and have spaces as web pages do.
-func TestTableAsTyped(t *testing.T) {
+// TestTableAcceptsHandEditedGeometries: geometries may begin below the first row, go over several lines, and have spaces as web pages do.
+func TestTableAcceptsHandEditedGeometries(t *testing.T) {
 	const text = "name,geom\n가동,\n나동,\"POLYGON\u00a0((0 0,\n 1\u00a00, 1 1))\"\n"
 	const want = `{"type":"Feature","properties":{"name":"가동"},"geometry":null}` + "\n" +
 		`{"type":"Feature","properties":{"name":"나동"},"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1]]]}}` + "\n"

@@ -14,19 +14,19 @@ import (
 	"dongne/internal/table"
 )
 
-// wkt is the beginning of a geometry as text (OGC 06-103r4, section 7), with the SRID that PostGIS writes before it, and Z or M for more than two numbers a point.
-var wkt = regexp.MustCompile(`(?is)^(?:SRID=(\d+);\s*)?(POINT|LINESTRING|POLYGON|MULTIPOINT|MULTILINESTRING|MULTIPOLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*(\(.*\)|EMPTY)$`)
+// wktPattern is the beginning of a geometry as text (OGC 06-103r4, section 7), with the SRID that PostGIS writes before it, and Z or M for more than two numbers a point.
+var wktPattern = regexp.MustCompile(`(?is)^(?:SRID=(\d+);\s*)?(POINT|LINESTRING|POLYGON|MULTIPOINT|MULTILINESTRING|MULTIPOLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*(\(.*\)|EMPTY)$`)
 
 // HasWKT says whether a text may be a table with geometries. JSON is none, whatever its properties say.
 func HasWKT(sample []byte) bool {
 	sample = bytes.TrimLeft(sample, "\x1e \t\r\n")
-	return !bytes.HasPrefix(sample, []byte("{")) && hasWKT.Match(sample)
+	return !bytes.HasPrefix(sample, []byte("{")) && wktStartPattern.Match(sample)
 }
 
-var hasWKT = regexp.MustCompile(`(?i)(POINT|LINESTRING|POLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*\(`)
+var wktStartPattern = regexp.MustCompile(`(?i)(POINT|LINESTRING|POLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*\(`)
 
-// aheadMax is how many rows may come before the first one with a geometry.
-const aheadMax = 1000
+// maxLookaheadRows is how many rows may come before the first one with a geometry.
+const maxLookaheadRows = 1000
 
 // Table opens a table with a column of geometries. The system is that of the first one, if it says which.
 func Table(text io.Reader) (File, error) {
@@ -34,28 +34,28 @@ func Table(text io.Reader) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	if slices.ContainsFunc(rows.Header, wkt.MatchString) {
+	if slices.ContainsFunc(rows.Header, wktPattern.MatchString) {
 		return File{}, errors.New("the CSV file has no header, or its rows have more cells than the header")
 	}
-	var ahead [][]string
+	var buffered [][]string
 	var lines []int
-	at, crs := -1, ""
-	for at < 0 {
+	column, crs := -1, ""
+	for column < 0 {
 		values, line, err := rows.Next()
 		switch {
 		case err != nil && err != io.EOF:
 			return File{}, err
 		case err == io.EOF && len(lines) == 0:
 			return File{}, errors.New("the CSV file has a header but no rows")
-		case err == io.EOF || len(lines) == aheadMax:
+		case err == io.EOF || len(lines) == maxLookaheadRows:
 			return File{}, fmt.Errorf("lines %d to %d: no column has a geometry such as POLYGON ((127 37, …))", lines[0], lines[len(lines)-1])
 		}
-		at, crs = geometryIn(values)
-		ahead, lines = append(ahead, slices.Clone(values)), append(lines, line)
+		column, crs = findGeometry(values)
+		buffered, lines = append(buffered, slices.Clone(values)), append(lines, line)
 	}
 	return File{CRS: crs, IsUTF8: true, ReadCloser: pipe(func(to io.Writer) error {
-		for i, values := range ahead {
-			if err := writeRow(to, rows.Header, values, at); err != nil {
+		for i, values := range buffered {
+			if err := writeRow(to, rows.Header, values, column); err != nil {
 				return fmt.Errorf("line %d: %w", lines[i], err)
 			}
 		}
@@ -67,17 +67,17 @@ func Table(text io.Reader) (File, error) {
 			if err != nil {
 				return err
 			}
-			if err := writeRow(to, rows.Header, values, at); err != nil {
+			if err := writeRow(to, rows.Header, values, column); err != nil {
 				return fmt.Errorf("line %d: %w", line, err)
 			}
 		}
 	})}, nil
 }
 
-// geometryIn returns which value of a row is a geometry, or -1, and its system if it says which.
-func geometryIn(row []string) (at int, crs string) {
+// findGeometry returns which value of a row is a geometry, or -1, and its system if it says which.
+func findGeometry(row []string) (column int, crs string) {
 	for i, value := range row {
-		if m := wkt.FindStringSubmatch(strings.TrimSpace(value)); m != nil && m[1] != "" {
+		if m := wktPattern.FindStringSubmatch(strings.TrimSpace(value)); m != nil && m[1] != "" {
 			return i, "EPSG:" + m[1]
 		} else if m != nil {
 			return i, ""
@@ -87,32 +87,32 @@ func geometryIn(row []string) (at int, crs string) {
 }
 
 // writeRow writes a row as a feature, of which the column at is the geometry.
-func writeRow(to io.Writer, header, values []string, at int) error {
+func writeRow(to io.Writer, header, values []string, column int) error {
 	properties := make(map[string]string, len(values))
 	for i, value := range values {
-		if i != at && header[i] != "" {
+		if i != column && header[i] != "" {
 			properties[header[i]] = strings.TrimSpace(value)
 		}
 	}
-	said, err := json.Marshal(properties)
+	propertiesJSON, err := json.Marshal(properties)
 	if err != nil {
 		return err
 	}
-	geometry, err := geometryOf(values[at])
+	geometry, err := wktToGeoJSON(values[column])
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(to, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", said, geometry)
+	_, err = fmt.Fprintf(to, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", propertiesJSON, geometry)
 	return err
 }
 
-var kinds = map[string]string{"POINT": "Point", "LINESTRING": "LineString", "POLYGON": "Polygon", "MULTIPOINT": "MultiPoint",
+var geoJSONTypes = map[string]string{"POINT": "Point", "LINESTRING": "LineString", "POLYGON": "Polygon", "MULTIPOINT": "MultiPoint",
 	"MULTILINESTRING": "MultiLineString", "MULTIPOLYGON": "MultiPolygon"}
 
-// geometryOf returns a geometry as GeoJSON: brackets in place of parentheses, and each point in its own.
-func geometryOf(text string) (string, error) {
+// wktToGeoJSON returns a geometry as GeoJSON: brackets in place of parentheses, and each point in its own.
+func wktToGeoJSON(text string) (string, error) {
 	text = strings.TrimSpace(text)
-	m := wkt.FindStringSubmatch(text)
+	m := wktPattern.FindStringSubmatch(text)
 	if m == nil && text != "" {
 		return "", fmt.Errorf("invalid geometry %.100q; want WKT such as POLYGON ((127 37, …))", text)
 	}
@@ -123,7 +123,7 @@ func geometryOf(text string) (string, error) {
 	for rest := m[3]; rest != ""; {
 		end := strings.IndexAny(rest, "(),")
 		if point := strings.Fields(rest[:end]); len(point) > 0 {
-			if !isPlace(point) {
+			if !isPosition(point) {
 				return "", fmt.Errorf("invalid position %.100q; want coordinates such as 127.5 37",
 					strings.TrimSpace(rest[:end]))
 			}
@@ -132,15 +132,15 @@ func geometryOf(text string) (string, error) {
 		b.WriteByte(map[byte]byte{'(': '[', ')': ']', ',': ','}[rest[end]])
 		rest = rest[end+1:]
 	}
-	coordinates, kind := b.String(), kinds[strings.ToUpper(m[2])]
+	coordinates, kind := b.String(), geoJSONTypes[strings.ToUpper(m[2])]
 	if kind == "Point" {
 		coordinates = coordinates[1 : len(coordinates)-1]
 	}
 	return fmt.Sprintf(`{"type":%q,"coordinates":%s}`, kind, coordinates), nil
 }
 
-// isPlace says whether a point has two numbers or more. With a comma within it 127,5 is none.
-func isPlace(point []string) bool {
+// isPosition says whether a point has two numbers or more. With a comma within it 127,5 is none.
+func isPosition(point []string) bool {
 	return len(point) > 1 && !slices.ContainsFunc(point, func(number string) bool {
 		_, err := strconv.ParseFloat(number, 64)
 		return err != nil && !errors.Is(err, strconv.ErrRange)

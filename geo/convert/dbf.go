@@ -13,8 +13,8 @@ import (
 	"dongne/internal/charset"
 )
 
-// rows is a dBASE file (.dbf): rows of texts of fixed length.
-type rows struct {
+// dbfTable is a dBASE file (.dbf): rows of texts of fixed length.
+type dbfTable struct {
 	from    *bufio.Reader
 	columns []column
 	row     []byte
@@ -24,53 +24,53 @@ type rows struct {
 }
 
 type column struct {
-	name   []byte // as it is in the file
-	key    []byte // the name as JSON; see setEncoding
-	number bool
-	length int
+	name      []byte // as it is in the file
+	key       []byte // the name as JSON; see setEncoding
+	isNumeric bool
+	length    int
 }
 
 // Where things are in a .dbf (dBASE III, as ESRI's description of shapefiles asks for).
 const (
-	tableHead        = 32 // bytes, and of each column's description
-	languageDriverAt = 29
-	nameBytes        = 10 // of a column, at most
-	columnEnd        = 0x0d
+	descriptorBytes      = 32 // bytes, and of each column's description
+	languageDriverOffset = 29
+	maxColumnNameBytes   = 10 // of a column, at most
+	descriptorTerminator = 0x0d
 )
 
 // openTable reads the header of a .dbf.
-func openTable(file io.Reader) (*rows, error) {
-	t := &rows{from: bufio.NewReaderSize(file, 1<<16)}
-	head := make([]byte, tableHead)
+func openTable(file io.Reader) (*dbfTable, error) {
+	t := &dbfTable{from: bufio.NewReaderSize(file, 1<<16)}
+	head := make([]byte, descriptorBytes)
 	if _, err := io.ReadFull(t.from, head); err != nil {
 		return nil, errors.New("the header of the .dbf is truncated")
 	}
 	headBytes, rowBytes := int(binary.LittleEndian.Uint16(head[8:])), int(binary.LittleEndian.Uint16(head[10:]))
-	described := make([]byte, max(0, headBytes-tableHead))
-	if _, err := io.ReadFull(t.from, described); err != nil {
+	descriptors := make([]byte, max(0, headBytes-descriptorBytes))
+	if _, err := io.ReadFull(t.from, descriptors); err != nil {
 		return nil, errors.New("the header of the .dbf is truncated")
 	}
-	used := 1 // whether the row is deleted
-	for d := described; len(d) >= tableHead && d[0] != columnEnd; d = d[tableHead:] {
+	usedBytes := 1 // whether the row is deleted
+	for d := descriptors; len(d) >= descriptorBytes && d[0] != descriptorTerminator; d = d[descriptorBytes:] {
 		name, _, _ := bytes.Cut(d[:11], []byte{0})
-		t.columns = append(t.columns, column{name: name, number: d[11] == 'N' || d[11] == 'F', length: int(d[16])})
-		used += int(d[16])
+		t.columns = append(t.columns, column{name: name, isNumeric: d[11] == 'N' || d[11] == 'F', length: int(d[16])})
+		usedBytes += int(d[16])
 	}
-	if len(t.columns) == 0 || used > rowBytes {
+	if len(t.columns) == 0 || usedBytes > rowBytes {
 		return nil, errors.New("the .dbf is not a valid dBASE table")
 	}
 	t.row = make([]byte, rowBytes)
-	t.languageDriver = head[languageDriverAt]
+	t.languageDriver = head[languageDriverOffset]
 	return t, nil
 }
 
 // setEncoding selects the encoding of the rows, and decodes the names of the columns.
-func (t *rows) setEncoding(encoding charset.Encoding) error {
+func (t *dbfTable) setEncoding(encoding charset.Encoding) error {
 	t.encoding = encoding
 	for i := range t.columns {
 		c := &t.columns[i]
 		var err error
-		if c.key, err = t.appendText(nil, c.name, len(c.name) >= nameBytes); err != nil {
+		if c.key, err = t.appendText(nil, c.name, len(c.name) >= maxColumnNameBytes); err != nil {
 			return fmt.Errorf("the name of column %d of the .dbf: %w", i+1, err)
 		}
 	}
@@ -78,20 +78,20 @@ func (t *rows) setEncoding(encoding charset.Encoding) error {
 }
 
 // values returns the columns and their values in the current row, without padding.
-func (t *rows) values(yield func(*column, []byte) bool) {
-	at := 1
+func (t *dbfTable) values(yield func(*column, []byte) bool) {
+	offset := 1
 	for i := range t.columns {
 		c := &t.columns[i]
-		value, _, _ := bytes.Cut(t.row[at:at+c.length], []byte{0}) // C programs leave garbage after it
+		value, _, _ := bytes.Cut(t.row[offset:offset+c.length], []byte{0}) // C programs leave garbage after it
 		if !yield(c, bytes.TrimRight(value, " ")) {
 			return
 		}
-		at += c.length
+		offset += c.length
 	}
 }
 
 // appendRow adds the next row as an object of JSON.
-func (t *rows) appendRow(line []byte) ([]byte, error) {
+func (t *dbfTable) appendRow(line []byte) ([]byte, error) {
 	if _, err := io.ReadFull(t.from, t.row); err != nil {
 		return nil, errors.New("the table has fewer rows than the .shp has shapes")
 	}
@@ -101,7 +101,7 @@ func (t *rows) appendRow(line []byte) ([]byte, error) {
 			line = append(line, ',')
 		}
 		line = append(append(line, c.key...), ':')
-		if number := bytes.TrimLeft(text, " "); c.number && json.Valid(number) {
+		if number := bytes.TrimLeft(text, " "); c.isNumeric && json.Valid(number) {
 			line = append(line, number...)
 			continue
 		}
@@ -118,7 +118,7 @@ func (t *rows) appendRow(line []byte) ([]byte, error) {
 // Programs cut a value to the width of its column, even within a character. That remnant is
 // dropped if the value fills its column, or if its other characters show that the encoding is
 // right. Otherwise it is more likely a letter of another encoding, as in Café.
-func (t *rows) appendText(line, text []byte, fillsColumn bool) ([]byte, error) {
+func (t *dbfTable) appendText(line, text []byte, fillsColumn bool) ([]byte, error) {
 	decoded, rest := t.encoding.Decode(nil, text)
 	hasMultibyte := utf8.RuneCount(decoded) < len(decoded)
 	isCut := t.encoding.IsIncomplete(rest) && (fillsColumn || hasMultibyte)

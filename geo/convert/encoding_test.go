@@ -49,10 +49,10 @@ func TestShapefileEncodings(t *testing.T) {
 		if test.option != "" {
 			testcheck.NoError(t, option.Set(test.option))
 		}
-		dbf := rows("Plain", test.name)
+		dbf := dbfFile("Plain", test.name)
 		dbf[29] = test.driver
 		files := fstest.MapFS{
-			"a.shp": {Data: shapes(5, [][]float64{square}, [][]float64{island})},
+			"a.shp": {Data: shpFile(5, [][]float64{square}, [][]float64{island})},
 			"a.dbf": {Data: dbf},
 			"a.cpg": {Data: []byte(test.cpg)},
 		}
@@ -72,7 +72,7 @@ func TestArchiveNames(t *testing.T) {
 		"\xc0\xbe\xb8\xe9\xb5\xbf": "읍면동.shp",
 		"\x95\x5c\x8e\xa6":         "%95%5C%8E%A6.shp", // 表示 in Shift JIS
 	} {
-		archive := packed(stored+".shp", string(shapes(5, [][]float64{square})), stored+".dbf", string(rows("a")))
+		archive := zipFile(stored+".shp", string(shpFile(5, [][]float64{square})), stored+".dbf", string(dbfFile("a")))
 		got := ""
 		err := convert.Archive(archive, charset.Encoding{}, func(f convert.File) error {
 			got = f.Name

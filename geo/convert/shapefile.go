@@ -28,7 +28,7 @@ const (
 	headerBytes     = 100
 	magicNumber     = 9994
 	boxBytes        = 32 // the bounding box, which follows the kind of all shapes but points
-	shapeBytesMax   = 512 << 20
+	maxShapeBytes   = 512 << 20
 	pointBytes      = 16
 	recordHeadBytes = 8
 )
@@ -77,22 +77,22 @@ func readShape(from io.Reader, b *bytes.Buffer) error {
 		if n == 0 {
 			return io.EOF
 		}
-		return errCut
+		return errTruncated
 	}
 	size := 2 * int64(binary.BigEndian.Uint32(head[4:])) // it is in words
-	if size < 4 || size > shapeBytesMax {
+	if size < 4 || size > maxShapeBytes {
 		return fmt.Errorf("invalid record length of %d bytes", size)
 	}
 	b.Reset()
 	if _, err := io.CopyN(b, from, size); err != nil {
-		return errCut
+		return errTruncated
 	}
 	return nil
 }
 
-var errCut = errors.New("the .shp is truncated")
+var errTruncated = errors.New("the .shp is truncated")
 
-var errShape = errors.New("the record is too short for its number of parts and points")
+var errShortRecord = errors.New("the record is too short for its number of parts and points")
 
 // appendShape appends a shape as a GeoJSON geometry.
 func appendShape(line, shape []byte) ([]byte, error) {
@@ -126,7 +126,7 @@ func appendShape(line, shape []byte) ([]byte, error) {
 		return nil, fmt.Errorf("shape type %d is not supported", stored)
 	}
 	if r.Err() != nil {
-		return nil, errShape
+		return nil, errShortRecord
 	}
 	return append(line, '}'), nil
 }
