@@ -17,14 +17,15 @@ import (
 	"dongne/internal/testsize"
 )
 
-// nullWriter is a ResponseWriter that costs next to nothing.
+// A nullWriter is a ResponseWriter that discards the response.
 type nullWriter struct{ header http.Header }
 
 func (w nullWriter) Header() http.Header         { return w.header }
 func (w nullWriter) Write(p []byte) (int, error) { return len(p), nil }
 func (w nullWriter) WriteHeader(int)             {}
 
-// BenchmarkHTTP is the cost of questions beside that of a handler that does nothing: in the process alone, and over a connection.
+// BenchmarkHTTP compares lookups with an empty handler, both in process and over a loopback
+// connection. It also measures tiles and batches.
 func BenchmarkHTTP(b *testing.B) {
 	handler := benchService(b)
 	places := make([]string, 1024)
@@ -71,7 +72,7 @@ func benchRequests(b *testing.B, handler http.Handler, urls []string) {
 	}
 }
 
-// benchLoopback asks over one connection, with a client that does as little as possible.
+// benchLoopback sends requests over one connection, with a minimal client.
 func benchLoopback(b *testing.B, address string, urls []string) {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
@@ -88,7 +89,7 @@ func benchLoopback(b *testing.B, address string, urls []string) {
 	}
 }
 
-// benchService returns a geo with the demo country, and a route that does nothing.
+// benchService returns geo's handler with the demo country and an empty route.
 func benchService(b *testing.B) http.Handler {
 	empty := func(http.ResponseWriter, *http.Request) error { return nil }
 	handler := newHandler(b, b.TempDir(), map[string]serve.Handler{"GET /empty": empty})

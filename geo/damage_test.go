@@ -11,7 +11,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// An upload that breaks off leaves nothing behind, whether its length was announced or not.
+// TestBrokenUpload checks that an interrupted upload leaves no file and no run, with or without a
+// Content-Length.
 func TestBrokenUpload(t *testing.T) {
 	dir := t.TempDir()
 	g := start(t, dir)

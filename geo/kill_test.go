@@ -18,23 +18,25 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// publisher sends one country again and again, in which region r0001 has another name each time, until its geo is killed.
+// A publisher repeatedly uploads and activates the demo country. Region r0001 has a different name
+// in each upload, which identifies the dataset.
 type publisher struct {
 	*servetest.Process
 	file         string
 	sent         int
-	allowedNames []string    // names, one of which is in force
-	known        [][2]string // the last names and their versions
-	pending      archive.Run // was acknowledged, and may go on
-	pendingName  string      // in it
+	allowedNames []string    // the active dataset must have one of these names
+	known        [][2]string // the name and version of each recent dataset
+	pending      archive.Run // an acknowledged run that may not have finished
+	pendingName  string      // the name in the pending run's dataset
 }
 
 const (
-	maxKnown  = 10    // of the last data sets; geo forgets old ones
-	firstName = "새빛동" // of r0001, as demo has it
+	maxKnown  = 10    // geo deletes old datasets
+	firstName = "새빛동" // the original name of r0001
 )
 
-// send makes a request and reads its answer; false: there is none, as geo was killed.
+// send sends a request and decodes the response. It returns false if there is no response, because
+// geo was killed.
 func (p *publisher) send(t *testing.T, method, path, body string, into any) bool {
 	reply, err := p.Client(t).Try(method, path, body)
 	if err != nil {
@@ -46,7 +48,7 @@ func (p *publisher) send(t *testing.T, method, path, body string, into any) bool
 	return true
 }
 
-// publishOne uploads a data set, or activates one of the last; false: geo was killed.
+// publishOne uploads a new dataset, or activates a recent one. It returns false if geo was killed.
 func (p *publisher) publishOne(t *testing.T, rng *rand.Rand) bool {
 	if n := len(p.known); n > 0 && rng.IntN(2) == 0 {
 		earlier := p.known[rng.IntN(n)]
@@ -67,7 +69,8 @@ func (p *publisher) publishOne(t *testing.T, rng *rand.Rand) bool {
 	return p.awaitPendingRun(t)
 }
 
-// awaitPendingRun waits for the end of the run that was acknowledged last, and then its data set is in force; false: geo was killed.
+// awaitPendingRun waits until the pending run has activated its dataset. It returns false if geo
+// was killed.
 func (p *publisher) awaitPendingRun(t *testing.T) bool {
 	for ; p.pending.State == archive.Running && !t.Failed(); <-time.After(time.Millisecond) {
 		if !p.send(t, "GET", "/runs/"+p.pending.ID, "", &p.pending) {
@@ -84,7 +87,8 @@ func (p *publisher) awaitPendingRun(t *testing.T) bool {
 	return true
 }
 
-// checkActive fails unless what is in force is what may be.
+// checkActive fails the test unless the active dataset has an allowed name, and the matching
+// version.
 func (p *publisher) checkActive(t *testing.T) {
 	t.Helper()
 	var region struct {
@@ -112,12 +116,12 @@ func (p *publisher) awaitAllRuns(t *testing.T) {
 	})
 }
 
-// maxKills bounds what DONGNE_KILLS wants: each time takes half a second.
+// maxKills limits DONGNE_KILLS, because each kill takes half a second.
 const maxKills = 200
 
-// TestKilled: geo is killed at random moments of uploads, builds and activations. After each start
-// what was in force is so, or what was about to be; every upload that was acknowledged comes into
-// force in the end. DONGNE_KILLS says how often (3), DONGNE_SEED which luck.
+// TestKilled kills geo at random moments during uploads, builds and activations. After each
+// restart, the old or the new dataset must be active, and every acknowledged upload must eventually
+// become active. DONGNE_KILLS sets the number of kills (default 3), and DONGNE_SEED the seed.
 func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Number(t, "DONGNE_KILLS", 3), maxKills), testsize.Seed(t)
 	rng, timing := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
@@ -137,7 +141,8 @@ func TestKilled(t *testing.T) {
 			for p.publishOne(t, rng) {
 			}
 		}()
-		<-time.After(time.Duration(timing.IntN(200)) * time.Millisecond) // at no moment in particular
+		// A random delay, not a wait for an event.
+		<-time.After(time.Duration(timing.IntN(200)) * time.Millisecond)
 		p.Kill()
 		<-killed
 		p.Start(t)

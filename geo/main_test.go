@@ -26,7 +26,8 @@ func TestMain(m *testing.M) { servetest.Main(m, main) }
 
 func TestContract(t *testing.T) { servetest.Routes(t, openapi, service(nil).Routes) }
 
-// newHandler returns a geo on the data in dir, with some extra routes. It is always 2026-03-01.
+// newHandler returns geo's handler for the data in dir, with extra routes. Its clock is fixed at
+// 2026-03-01.
 func newHandler(t testing.TB, dir string, extra map[string]serve.Handler) http.Handler {
 	t.Helper()
 	settings := map[string]string{"DATA_DIR": dir, "CHANGE_MAX": "60"}
@@ -66,14 +67,14 @@ func (g geo) publish(query, file string, want archive.State, headers ...string) 
 	return run.Version
 }
 
-// A step is a GET request, and the status and a part of the body of its response.
+// A step is a GET request with the expected status and a substring of the expected body.
 type step struct {
 	path   string
 	status int
 	want   string
 }
 
-// check runs steps, in which VERSION stands for version.
+// check runs steps, after replacing VERSION in them with version.
 func (g geo) check(version string, steps []step) {
 	g.T.Helper()
 	fill := strings.NewReplacer("VERSION", version).Replace
@@ -89,7 +90,8 @@ func demoFile(t testing.TB, o demo.Options) string {
 	return file.String()
 }
 
-// Three squares side by side, and a fourth above the first; the second edition has other borders and names.
+// firstEdition has three adjacent squares, and a fourth north of the first. In secondEdition, b is
+// renamed and absorbs c.
 const (
 	firstEdition = `{"type":"Feature","properties":{"id":"a","name":"역삼동","district":"강남구","province":"서울특별시","people":7},"geometry":{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}
 {"type":"Feature","properties":{"id":"b","name":"삼성동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]}}
@@ -152,7 +154,8 @@ func TestInvalidSettings(t *testing.T) {
 	}
 }
 
-// TestDatasetLifecycle goes from an empty service to a second dataset and back.
+// TestDatasetLifecycle starts with an empty service, activates two datasets, rolls back, and then
+// forces, withdraws and deletes a third.
 func TestDatasetLifecycle(t *testing.T) {
 	g := start(t, t.TempDir())
 	g.check("", []step{
@@ -228,7 +231,7 @@ func TestQueries(t *testing.T) {
 	other.Post("/datasets", firstEdition).Want(403)
 }
 
-// TestLargeRepairsNeedForce: a data set of which much land was repaired needs force, also the first one.
+// TestLargeRepairsNeedForce checks that REPAIR_MAX applies even to the first dataset.
 func TestLargeRepairsNeedForce(t *testing.T) {
 	g := start(t, t.TempDir())
 	overlapping := strings.Replace(firstEdition, "[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]", "[[[127,37],[127.2,37],[127.2,37.1],[127,37.1],[127,37]]]", 1)
@@ -294,8 +297,9 @@ var querySteps = []step{
 	{"/runs/99", 404, `"unknown"`},
 }
 
-// TestStoredDataOfEarlierRelease: the folder of an earlier version answers as it did there. It has two editions of a small country with faults, the first one with blocks, and
-// a data set that holds on no day.
+// TestStoredDataOfEarlierRelease checks that an earlier release's data directory produces the same
+// responses as it did then. It has two editions of a small country with defects, the first with
+// blocks, and one dataset that is not in the timeline.
 func TestStoredDataOfEarlierRelease(t *testing.T) {
 	g := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
 	g.check("", []step{

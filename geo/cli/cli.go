@@ -37,18 +37,18 @@ are read as levels of the same territory, such as neighborhoods and districts.
 lookup queries the service at GEO_URL (default http://127.0.0.1:8083), unless -in names a file.
 `
 
-// Commands are those that have something to do with data sets or a running geo.
+// Commands are geo's subcommands.
 var Commands = terminal.Set{Service: "geo", Port: 8083, Usage: usage, Funcs: map[string]terminal.Func{
 	"generate": generate, "build": buildFile, "narrow": writeBlocks, "lookup": lookup, "diff": compareFiles}}
 
-// input is which files make a data set, and how they are to be read.
+// An input specifies the files of a dataset, and how to read them.
 type input struct {
-	names     []string // more than one are levels of the same land
-	validFrom string   // empty: today
+	names     []string // several files are levels of the same territory
+	validFrom string   // empty means today
 	source.Options
 }
 
-// addFlags adds the flag that names a file, and flags.
+// addFlags defines -in, and the flags of addFormatFlags.
 func (in *input) addFlags(set *flag.FlagSet) {
 	set.Func("in", "read borders from this `file`; repeat the flag for several levels", func(name string) error {
 		in.names = append(in.names, name)
@@ -57,7 +57,7 @@ func (in *input) addFlags(set *flag.FlagSet) {
 	in.addFormatFlags(set)
 }
 
-// addFormatFlags adds those that say how it is to be read.
+// addFormatFlags defines the flags that control how files are read.
 func (in *input) addFormatFlags(set *flag.FlagSet) {
 	set.StringVar(&in.ID, "id", "", "`property` that holds a region's ID; if unset, it is guessed")
 	set.StringVar(&in.Name, "name", "", "`property` that holds a region's name; if unset, it is guessed")
@@ -81,7 +81,7 @@ func (in *input) setEncoding(name string) error {
 
 const progressInterval = 100 * time.Millisecond
 
-// buildInput makes the data set of files, and shows how far it is.
+// buildInput builds a dataset from the input files, and shows a progress bar.
 func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Dataset, error) {
 	if len(in.names) == 0 {
 		return nil, errors.New("no input file; name a file, or use - for standard input")
@@ -111,7 +111,7 @@ func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Da
 	})
 }
 
-// openFile opens one, of so many bytes or 0 if that is not known.
+// openFile opens an input file, or standard input for "-". size is 0 if it is unknown.
 func openFile(c *terminal.Command, name string, encoding charset.Encoding) (f convert.File, size int64, err error) {
 	if name == "-" {
 		return convert.File{ReadCloser: io.NopCloser(c.Stdin)}, 0, nil

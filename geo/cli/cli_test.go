@@ -15,7 +15,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// run runs a command in a folder.
+// run runs a command line with GEO_URL set to url.
 func run(t *testing.T, url, stdin, line string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errOut bytes.Buffer
@@ -68,7 +68,7 @@ func TestGenerateBuildDiffAndLookup(t *testing.T) {
 	wantRun(t, corner+"\n0,0\n", "lookup -in a.geo -", terminal.Poor, corner+"\t", "\t0.0 m\n0,0\t-\t-\t")
 }
 
-// TestFileOrderDoesNotMatter: files are levels of the same land, wherever their names stand.
+// TestFileOrderDoesNotMatter passes two levels as arguments and with -in, in different orders.
 func TestFileOrderDoesNotMatter(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "fine.json", `{"type":"Polygon","id":"a","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}{"type":"Polygon","id":"b","coordinates":[[[0,0],[1,1],[0,1],[0,0]]]}`)

@@ -13,9 +13,10 @@ import (
 	"dongne/internal/terminal"
 )
 
-const changesShown = 10 // of each kind
+const changesShown = 10 // per kind
 
-// compareFiles says what changed from one file to another. As with diff, 1 is that something did.
+// compareFiles prints the changes between two files. Like diff(1), it exits with 1 if there are
+// any.
 func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags, in := flag.NewFlagSet("diff", flag.ContinueOnError), input{}
 	in.addFormatFlags(flags)
@@ -33,7 +34,7 @@ func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int,
 	for i, name := range names {
 		in.names = []string{name}
 		d, err := buildInput(ctx, c, in)
-		if errors.Is(err, build.ErrFinished) && name != "-" { // the options are for the other one
+		if errors.Is(err, build.ErrFinished) && name != "-" { // the options are meant for the other file
 			d, err = buildInput(ctx, c, input{names: []string{name}})
 		}
 		if err != nil {
@@ -59,13 +60,13 @@ func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int,
 	return code, nil
 }
 
-// changeGroup is a kind of it, and which regions it happened to.
+// A changeGroup lists the regions that have one kind of change.
 type changeGroup struct {
 	kind    string
 	regions []string
 }
 
-// groupChanges returns those that there are.
+// groupChanges returns the non-empty groups of changes in a layer.
 func groupChanges(l *diff.Layer) (groups []changeGroup) {
 	add := func(kind string, regions []string) {
 		if len(regions) > 0 {
@@ -97,7 +98,7 @@ func groupChanges(l *diff.Layer) (groups []changeGroup) {
 	return groups
 }
 
-// printLayerDiff says what changed in a layer.
+// printLayerDiff prints the count and the first examples of each kind of change.
 func printLayerDiff(c *terminal.Command, l *diff.Layer) {
 	fmt.Fprintf(c.Stdout, "%s: %.2f %% of the land was reassigned\n", l.Name, 100*l.Changed)
 	for _, change := range groupChanges(l) {

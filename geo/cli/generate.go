@@ -13,7 +13,7 @@ import (
 	"dongne/internal/terminal"
 )
 
-// generate writes what package demo makes up, until all is written or nobody reads on.
+// generate writes a synthetic country. A closed pipe, as with head(1), is not an error.
 func generate(_ context.Context, c *terminal.Command, args []string) (int, error) {
 	flags := flag.NewFlagSet("generate", flag.ContinueOnError)
 	var o demo.Options
@@ -28,7 +28,7 @@ func generate(_ context.Context, c *terminal.Command, args []string) (int, error
 	if len(rest) > 0 {
 		return terminal.Failed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
 	}
-	signal.Ignore(syscall.SIGPIPE) // the error of the write says it
+	signal.Ignore(syscall.SIGPIPE) // so that Write returns EPIPE instead
 	if err := demo.Write(c.Stdout, o); !errors.Is(err, syscall.EPIPE) {
 		return terminal.Good, err
 	}

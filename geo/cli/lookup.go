@@ -17,13 +17,13 @@ import (
 	"dongne/internal/terminal"
 )
 
-// lookupResult is where a point lies.
+// A lookupResult holds the regions that contain a point, the finest first.
 type lookupResult struct {
 	Regions []struct{ ID, Name string }
 	Border  *float64 `json:"border_m"`
 }
 
-// lookup says where points lie.
+// lookup prints the regions of each point. It returns terminal.Poor if a point is in no region.
 func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags, in := flag.NewFlagSet("lookup", flag.ContinueOnError), input{}
 	in.addFlags(flags)
@@ -70,7 +70,7 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 	return code, lines.Err()
 }
 
-// remoteLookup asks the geo that runs.
+// remoteLookup returns a function that looks up a point in the running service.
 func remoteLookup(ctx context.Context, c *terminal.Command, at string) func(lon, lat float64) (lookupResult, error) {
 	return func(lon, lat float64) (result lookupResult, err error) {
 		query := url.Values{"lon": {fmt.Sprint(lon)}, "lat": {fmt.Sprint(lat)}, "at": {at}}
@@ -89,7 +89,7 @@ func parsePoint(text string) (lon, lat float64, err error) {
 	return lon, lat, nil
 }
 
-// locate asks a data set.
+// locate looks up a point in a local dataset.
 func locate(d *dataset.Dataset, p plane.Point) (result lookupResult) {
 	meters := d.Coverage.ToBorder(p)
 	result.Border = &meters
@@ -105,7 +105,8 @@ func locate(d *dataset.Dataset, p plane.Point) (result lookupResult) {
 	return result
 }
 
-// format says it with tabs between: the point, the names from the coarsest on, the id of the finest, and how far its border is.
+// format returns four tab-separated fields: the point, the region names from coarsest to finest,
+// the finest region's ID, and the distance to the border.
 func (f lookupResult) format(point string) string {
 	names, id, border := "-", "-", "-"
 	for i, r := range f.Regions {

@@ -93,8 +93,8 @@ func readSibling(files fs.FS, base, extension string) (string, error) {
 // MaxFiles is the maximum number of border files in one dataset.
 const MaxFiles = 8
 
-// Archive calls each for every border file in a ZIP archive. It converts shapefiles to GeoJSON, and
-// passes other files on unchanged. It first copies the archive to a temporary file, because the
+// Archive calls visit for every border file in a ZIP archive. It converts shapefiles to GeoJSON,
+// and passes other files on unchanged. It first copies the archive to a temporary file, because the
 // list of files is at the end.
 func Archive(from io.Reader, declared charset.Encoding, visit func(File) error) error {
 	temp, err := os.CreateTemp("", "geo-*.zip")
@@ -172,7 +172,8 @@ func openBorderFile(files fs.FS, name string, declared charset.Encoding) (File, 
 	return File{ReadCloser: f, Name: path.Base(name)}, err
 }
 
-// pipeReader reads a function's output. Close waits for the function, which may have files open.
+// A pipeReader reads a goroutine's output. Close waits for the goroutine, which may have files
+// open.
 type pipeReader struct {
 	*io.PipeReader
 	done chan struct{}
@@ -185,6 +186,7 @@ func (p pipeReader) Close() error {
 	return err
 }
 
+// pipe runs write in a goroutine, and returns a reader for its output and its error.
 func pipe(write func(to io.Writer) error) io.ReadCloser {
 	from, to := io.Pipe()
 	done := make(chan struct{})

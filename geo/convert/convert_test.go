@@ -18,13 +18,14 @@ import (
 	"dongne/internal/testsize"
 )
 
-// shpFile returns a .shp: each shape has rings of x and y in turn, and kind 5, or 15 with heights behind.
+// shpFile returns a .shp file. Each shape is a list of parts, and each part alternates x and y.
+// kind is the shape type, such as 5 for polygons or 15 for polygons with heights.
 func shpFile(kind uint32, shapes ...[][]float64) []byte {
 	b := make([]byte, 100)
 	binary.BigEndian.PutUint32(b, 9994)
 	for i, rings := range shapes {
 		shape := binary.LittleEndian.AppendUint32(nil, kind)
-		shape = append(shape, make([]byte, 32)...) // a box that nobody reads
+		shape = append(shape, make([]byte, 32)...) // the bounding box, which is ignored
 		points := 0
 		for _, r := range rings {
 			points += len(r) / 2
@@ -49,7 +50,7 @@ func shpFile(kind uint32, shapes ...[][]float64) []byte {
 	return b
 }
 
-// dbfFile returns a .dbf with the columns NAME, of 10 bytes, and NO, a number.
+// dbfFile returns a .dbf file with the 10-byte text column NAME and the numeric column NO.
 func dbfFile(names ...string) []byte {
 	b := make([]byte, 32)
 	binary.LittleEndian.PutUint32(b[4:], uint32(len(names)))
@@ -87,7 +88,7 @@ func read(f convert.File, err error) (string, error) {
 	return string(text), errors.Join(err, f.Close())
 }
 
-// readArchive returns the files of borders in an archive, one after the other.
+// readArchive returns the concatenated border files of a ZIP archive.
 func readArchive(archive io.Reader) (all string, err error) {
 	err = convert.Archive(archive, charset.Encoding{}, func(f convert.File) error {
 		text, err := io.ReadAll(f)
@@ -97,7 +98,8 @@ func readArchive(archive io.Reader) (all string, err error) {
 	return all, err
 }
 
-// The files next to a shapefile are found in any case, and heights are ignored.
+// TestShapefile checks that sibling files are found regardless of case, and that heights are
+// ignored.
 func TestShapefile(t *testing.T) {
 	for _, kind := range []uint32{5, 15} {
 		f, err := convert.Shapefile(fstest.MapFS{
@@ -114,9 +116,9 @@ func TestShapefile(t *testing.T) {
 func TestPointsAndLines(t *testing.T) {
 	points := shpFile(3, [][]float64{{1, 2, 3, 4}, {5, 6}})
 	lines := bytes.Clone(points)
-	points[108] = 8                                // the kind: several points
-	copy(points[108+36:], []byte{3, 0, 0, 0})      // their number
-	copy(points[108+40:], lines[len(lines)-3*16:]) // and their coordinates
+	points[108] = 8                                // change the shape type to MultiPoint
+	copy(points[108+36:], []byte{3, 0, 0, 0})      // the number of points
+	copy(points[108+40:], lines[len(lines)-3*16:]) // the coordinates
 	for want, shp := range map[string][]byte{
 		`"MultiLineString","coordinates":[[[1,2],[3,4]],[[5,6]]]}`: lines,
 		`"MultiPoint","coordinates":[[1,2],[3,4],[5,6]]}`:          points,
@@ -170,7 +172,6 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// TestDamagedShapefileDoesNotPanic: whatever is wrong with a shapefile, there is an answer.
 func TestDamagedShapefileDoesNotPanic(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	shp, dbf := shpFile(5, [][]float64{square, hole, island}), dbfFile("새빛동")
@@ -186,9 +187,10 @@ func TestTable(t *testing.T) {
 	want := strings.Replace(village, `"NO":1`, `"NO":"1"`, 1)
 	const wkt = "MULTIPOLYGON Z (((0 0 5, 4 0 5, 4 4 5, 0 4 5, 0 0 5), (1 1, 1 2, 2 2, 2 1, 1 1)), ((9 9, 10 10, 9 10, 9 9)))"
 	for name, text := range map[string]string{
-		"commas":     "NAME,NO,geom\n새빛동,1,\"" + wkt + "\"\n",
-		"CR CR LF":   "NAME,NO,geom\r\r\n새빛동,1,\"" + wkt + "\"\r\r\n",
-		"semicolons": "행정동 경계\n\nNAME;geom;NO\n새빛동;SRID=5186;" + "\n", // an SRID needs quotes there
+		"commas":   "NAME,NO,geom\n새빛동,1,\"" + wkt + "\"\n",
+		"CR CR LF": "NAME,NO,geom\r\r\n새빛동,1,\"" + wkt + "\"\r\r\n",
+		// The unquoted SRID is split at its semicolon.
+		"semicolons": "행정동 경계\n\nNAME;geom;NO\n새빛동;SRID=5186;" + "\n",
 		"tabs":       "NAME\tgeom\tNO\n새빛동\tSRID=5186;" + strings.ToLower(wkt) + "\t1\n",
 	} {
 		f, err := convert.Table(strings.NewReader(text))
@@ -217,7 +219,8 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestTableAcceptsHandEditedGeometries: geometries may begin below the first row, go over several lines, and have spaces as web pages do.
+// TestTableAcceptsHandEditedGeometries uses an empty first geometry, a line break and non-breaking
+// spaces.
 func TestTableAcceptsHandEditedGeometries(t *testing.T) {
 	const text = "name,geom\n가동,\n나동,\"POLYGON\u00a0((0 0,\n 1\u00a00, 1 1))\"\n"
 	const want = `{"type":"Feature","properties":{"name":"가동"},"geometry":null}` + "\n" +

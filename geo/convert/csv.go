@@ -14,10 +14,12 @@ import (
 	"dongne/internal/table"
 )
 
-// wktPattern is the beginning of a geometry as text (OGC 06-103r4, section 7), with the SRID that PostGIS writes before it, and Z or M for more than two numbers a point.
+// wktPattern matches a WKT geometry (OGC 06-103r4, section 7), with an optional SRID prefix from
+// PostGIS and an optional Z or M suffix. Its groups are the SRID, the type and the coordinates.
 var wktPattern = regexp.MustCompile(`(?is)^(?:SRID=(\d+);\s*)?(POINT|LINESTRING|POLYGON|MULTIPOINT|MULTILINESTRING|MULTIPOLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*(\(.*\)|EMPTY)$`)
 
-// HasWKT says whether a text may be a table with geometries. JSON is none, whatever its properties say.
+// HasWKT reports whether the start of a file looks like CSV with WKT geometries. It is always false
+// for JSON.
 func HasWKT(sample []byte) bool {
 	sample = bytes.TrimLeft(sample, "\x1e \t\r\n")
 	return !bytes.HasPrefix(sample, []byte("{")) && wktStartPattern.Match(sample)
@@ -25,10 +27,11 @@ func HasWKT(sample []byte) bool {
 
 var wktStartPattern = regexp.MustCompile(`(?i)(POINT|LINESTRING|POLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*\(`)
 
-// maxLookaheadRows is how many rows may come before the first one with a geometry.
+// maxLookaheadRows is the number of rows that Table searches for the first geometry.
 const maxLookaheadRows = 1000
 
-// Table opens a table with a column of geometries. The system is that of the first one, if it says which.
+// Table converts a CSV file with a WKT column. The first geometry determines the column and, if it
+// has an SRID, the coordinate system.
 func Table(text io.Reader) (File, error) {
 	rows, err := table.New(text)
 	if err != nil {
@@ -74,7 +77,8 @@ func Table(text io.Reader) (File, error) {
 	})}, nil
 }
 
-// findGeometry returns which value of a row is a geometry, or -1, and its system if it says which.
+// findGeometry returns the index of a row's first geometry, or -1. crs is set if the geometry has
+// an SRID.
 func findGeometry(row []string) (column int, crs string) {
 	for i, value := range row {
 		if m := wktPattern.FindStringSubmatch(strings.TrimSpace(value)); m != nil && m[1] != "" {
@@ -86,7 +90,7 @@ func findGeometry(row []string) (column int, crs string) {
 	return -1, ""
 }
 
-// writeRow writes a row as a feature, of which the column at is the geometry.
+// writeRow writes a row as a GeoJSON feature. column is the index of the geometry.
 func writeRow(to io.Writer, header, values []string, column int) error {
 	properties := make(map[string]string, len(values))
 	for i, value := range values {
@@ -109,7 +113,8 @@ func writeRow(to io.Writer, header, values []string, column int) error {
 var geoJSONTypes = map[string]string{"POINT": "Point", "LINESTRING": "LineString", "POLYGON": "Polygon", "MULTIPOINT": "MultiPoint",
 	"MULTILINESTRING": "MultiLineString", "MULTIPOLYGON": "MultiPolygon"}
 
-// wktToGeoJSON returns a geometry as GeoJSON: brackets in place of parentheses, and each point in its own.
+// wktToGeoJSON converts a WKT geometry. It replaces parentheses with brackets, and encloses each
+// position in brackets. An empty geometry becomes null.
 func wktToGeoJSON(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	m := wktPattern.FindStringSubmatch(text)
@@ -139,7 +144,8 @@ func wktToGeoJSON(text string) (string, error) {
 	return fmt.Sprintf(`{"type":%q,"coordinates":%s}`, kind, coordinates), nil
 }
 
-// isPosition says whether a point has two numbers or more. With a comma within it 127,5 is none.
+// isPosition reports whether the fields are two or more numbers. This rejects decimal commas, as in
+// 127,5.
 func isPosition(point []string) bool {
 	return len(point) > 1 && !slices.ContainsFunc(point, func(number string) bool {
 		_, err := strconv.ParseFloat(number, 64)

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/charset"
 )
 
-// dbfTable is a dBASE file (.dbf): rows of texts of fixed length.
+// A dbfTable reads a dBASE file (.dbf), which consists of fixed-width rows of text.
 type dbfTable struct {
 	from    *bufio.Reader
 	columns []column
@@ -24,17 +24,17 @@ type dbfTable struct {
 }
 
 type column struct {
-	name      []byte // as it is in the file
+	name      []byte // in the file's encoding
 	key       []byte // the name as JSON; see setEncoding
 	isNumeric bool
 	length    int
 }
 
-// Where things are in a .dbf (dBASE III, as ESRI's description of shapefiles asks for).
+// The layout of a .dbf file. ESRI's shapefile specification requires dBASE III.
 const (
-	descriptorBytes      = 32 // bytes, and of each column's description
+	descriptorBytes      = 32 // the size of the file's header, and of each column descriptor
 	languageDriverOffset = 29
-	maxColumnNameBytes   = 10 // of a column, at most
+	maxColumnNameBytes   = 10
 	descriptorTerminator = 0x0d
 )
 
@@ -50,8 +50,10 @@ func openTable(file io.Reader) (*dbfTable, error) {
 	if _, err := io.ReadFull(t.from, descriptors); err != nil {
 		return nil, errors.New("the header of the .dbf is truncated")
 	}
-	usedBytes := 1 // whether the row is deleted
+	usedBytes := 1 // each row starts with a deletion flag
 	for d := descriptors; len(d) >= descriptorBytes && d[0] != descriptorTerminator; d = d[descriptorBytes:] {
+		// A descriptor has the name in bytes 0 to 10, the type in byte 11, and the width in byte
+		// 16.
 		name, _, _ := bytes.Cut(d[:11], []byte{0})
 		t.columns = append(t.columns, column{name: name, isNumeric: d[11] == 'N' || d[11] == 'F', length: int(d[16])})
 		usedBytes += int(d[16])
@@ -77,7 +79,7 @@ func (t *dbfTable) setEncoding(encoding charset.Encoding) error {
 	return nil
 }
 
-// values returns the columns and their values in the current row, without padding.
+// values iterates over the columns and their values in the current row, without padding.
 func (t *dbfTable) values(yield func(*column, []byte) bool) {
 	offset := 1
 	for i := range t.columns {
@@ -90,7 +92,7 @@ func (t *dbfTable) values(yield func(*column, []byte) bool) {
 	}
 }
 
-// appendRow adds the next row as an object of JSON.
+// appendRow reads the next row, and appends it as a JSON object.
 func (t *dbfTable) appendRow(line []byte) ([]byte, error) {
 	if _, err := io.ReadFull(t.from, t.row); err != nil {
 		return nil, errors.New("the table has fewer rows than the .shp has shapes")

@@ -67,11 +67,11 @@ func tableEncoding(files fs.FS, base string, declared charset.Encoding) (charset
 	if !declared.IsDeclared() {
 		declared = tableLabel(cpg, t.languageDriver)
 	}
-	if strings.HasPrefix(declared.String(), "utf-16") { // the format has no room for it
+	if strings.HasPrefix(declared.String(), "utf-16") { // a .dbf cannot hold UTF-16
 		declared = charset.Encoding{}
 	}
 	sample := charset.Sample{Declared: declared}
-	var uncertain error // about the first value that is not UTF-8
+	var uncertain error // describes the first value that is not UTF-8
 	add := func(text []byte, row, column int) {
 		sample.Add(text)
 		if uncertain == nil && !utf8.Valid(text) {

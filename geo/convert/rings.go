@@ -2,17 +2,19 @@ package convert
 
 import "math"
 
-// Shells run counter-clockwise, holes clockwise. Which hole belongs to which shell a shapefile does not say.
+// A shapefile does not record which shell a hole belongs to. Here, shells are counterclockwise and
+// holes are clockwise, because appendShape has reversed them.
 
-// ring is one with what is needed to find its shell.
+// A ring is a list of points with its signed area and bounding box.
 type ring struct {
 	points     []point
-	area       float64 // of what it surrounds; less than 0: it runs clockwise, as holes do
+	area       float64 // negative for a hole
 	minX, minY float64
 	maxX, maxY float64
 }
 
-// polygonsOf puts each hole behind the smallest shell that surrounds it. One that no shell surrounds is a shell that runs the wrong way.
+// polygonsOf assigns each hole to the smallest shell that contains it. A hole outside all shells is
+// treated as a shell with the wrong direction.
 func polygonsOf(parts [][]point) [][][]point {
 	var shells, holes []ring
 	for _, points := range parts {
@@ -68,7 +70,8 @@ func (r ring) surrounds(hole ring) bool {
 	return votes > 2
 }
 
-// contains counts the edges that a ray from p to the east crosses.
+// contains reports whether p is inside the ring. It counts the edges that a ray from p to the east
+// crosses.
 func (r ring) contains(p point) (inside bool) {
 	a := r.points[len(r.points)-1]
 	for _, b := range r.points {

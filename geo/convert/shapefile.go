@@ -15,15 +15,15 @@ import (
 	"dongne/internal/wire"
 )
 
-// The kinds of shapes, and where the parts of one are (ESRI Shapefile Technical Description, 1998). Those with heights or measures have them behind
-// what the plain ones have.
+// Shape types and sizes from the ESRI Shapefile Technical Description (1998). Types with heights or
+// measures store them after the fields of the plain type.
 const (
 	shapeNone       = 0
 	shapePoint      = 1
 	shapeLines      = 3
 	shapePolygons   = 5
 	shapePoints     = 8
-	withHeights     = 10 // is added to the kind
+	withHeights     = 10 // added to a plain type
 	withMeasures    = 20
 	headerBytes     = 100
 	magicNumber     = 9994
@@ -70,7 +70,8 @@ func writeShapes(to io.Writer, shapes, rows io.Reader, encoding charset.Encoding
 	}
 }
 
-// readShape puts the next record, without its head, in place of what is in b.
+// readShape replaces the contents of b with the next record, without its header. It returns io.EOF
+// after the last record.
 func readShape(from io.Reader, b *bytes.Buffer) error {
 	var head [recordHeadBytes]byte
 	if n, err := io.ReadFull(from, head[:]); err != nil {
@@ -79,7 +80,7 @@ func readShape(from io.Reader, b *bytes.Buffer) error {
 		}
 		return errTruncated
 	}
-	size := 2 * int64(binary.BigEndian.Uint32(head[4:])) // it is in words
+	size := 2 * int64(binary.BigEndian.Uint32(head[4:])) // the length is in 16-bit words
 	if size < 4 || size > maxShapeBytes {
 		return fmt.Errorf("invalid record length of %d bytes", size)
 	}
