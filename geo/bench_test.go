@@ -84,7 +84,7 @@ func benchLoopback(b *testing.B, address string, urls []string) {
 	for i := 0; b.Loop(); i++ {
 		fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", urls[i%len(urls)])
 		if n, err := conn.Read(response); err != nil || string(response[9:12]) != "200" {
-			b.Fatalf("%v: %s", err, response[:n])
+			b.Fatalf("Read: error %v, response %s; want status 200", err, response[:n])
 		}
 	}
 }

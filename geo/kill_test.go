@@ -43,7 +43,7 @@ func (p *publisher) send(t *testing.T, method, path, body string, into any) bool
 		return false
 	}
 	if err := json.Unmarshal([]byte(reply.Body), into); err != nil || reply.Status/100 != 2 {
-		t.Errorf("%v: %v", reply, err)
+		t.Errorf("got %v and the decoding error %v, want a 2xx JSON response", reply, err)
 	}
 	return true
 }
@@ -81,7 +81,7 @@ func (p *publisher) awaitPendingRun(t *testing.T) bool {
 		p.allowedNames, p.known = []string{p.pendingName}, append(p.known, [2]string{p.pendingName, p.pending.Version})
 		p.known = p.known[max(0, len(p.known)-maxKnown):]
 	} else if p.pending.ID != "" {
-		t.Errorf("%+v", p.pending)
+		t.Errorf("run = %+v, want it done", p.pending)
 	}
 	p.pending = archive.Run{}
 	return true
@@ -95,12 +95,12 @@ func (p *publisher) checkActive(t *testing.T) {
 		Properties struct{ Name, Version string }
 	}
 	if !p.send(t, "GET", "/regions/r0001?tolerance=1000", "", &region) {
-		t.Fatal("no answer")
+		t.Fatal("GET /regions/r0001 got no response")
 	}
 	active := region.Properties
 	i := slices.IndexFunc(p.known, func(k [2]string) bool { return k[0] == active.Name })
 	if !slices.Contains(p.allowedNames, active.Name) || i >= 0 && p.known[i][1] != active.Version {
-		t.Fatalf("%+v is in force, want one of %v; versions: %v", active, p.allowedNames, p.known)
+		t.Fatalf("the active dataset is %+v, want one of %v; versions: %v", active, p.allowedNames, p.known)
 	}
 }
 
@@ -110,7 +110,7 @@ func (p *publisher) awaitAllRuns(t *testing.T) {
 	testwait.Eventually(t, "all runs end", func() bool {
 		reply := p.Client(t).Get("/datasets").Want(200)
 		if strings.Contains(reply.Body, `"damaged"`) {
-			t.Fatal(reply)
+			t.Fatalf("got %v, want no damaged files", reply)
 		}
 		return !strings.Contains(reply.Body, `"state":"running"`)
 	})

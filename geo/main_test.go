@@ -149,7 +149,7 @@ func TestInvalidSettings(t *testing.T) {
 	err := run(t.Context(), serve.Env(vars, func(name string) string { return settings[name] }), io.Discard)
 	for _, name := range []string{"DEMO", "SOURCE", "REPAIR_MAX"} {
 		if _, statErr := os.Stat(dir); statErr == nil || !strings.Contains(fmt.Sprint(err), name) {
-			t.Errorf("got %v, and %v for the directory; want an error about %s", err, statErr, name)
+			t.Errorf("run = %v, Stat(DATA_DIR) = %v; want an error about %s and no directory", err, statErr, name)
 		}
 	}
 }
@@ -321,7 +321,7 @@ func TestStoredDataOfEarlierRelease(t *testing.T) {
 	} {
 		tile := g.Get("/tiles/" + version + "/all/9/437/200.mvt").Body
 		if got := fmt.Sprintf("%x", sha256.Sum256([]byte(tile))); got != want {
-			t.Errorf("a tile of %s: %d bytes with the SHA-256 %s, want %s", version, len(tile), got, want)
+			t.Errorf("the tile of %s has %d bytes with the SHA-256 %s, want %s", version, len(tile), got, want)
 		}
 	}
 }

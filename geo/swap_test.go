@@ -40,7 +40,7 @@ func TestSwaps(t *testing.T) {
 	send := func(q query) string {
 		reply, err := g.Try(q.method, q.path, q.body, "Content-Type", q.contentType)
 		if reply.Status != 200 {
-			t.Errorf("%v: %v", reply, err)
+			t.Errorf("got %v and the error %v, want status 200", reply, err)
 		}
 		return reply.Header.Get("Dataset-Version") + reply.Header.Get("ETag") + reply.Body
 	}

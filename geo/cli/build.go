@@ -162,7 +162,8 @@ func writeFeatures(w *bufio.Writer, c *region.Coverage) error {
 		fields := map[string]string{"id": r.ID, "name": r.Name}
 		for i, parent := 1, r.Parent; parent != region.None; i++ {
 			l := c.Layers()[i]
-			fields[l.Name], parent = l.Regions[parent].ID, l.Regions[parent].Parent
+			fields[l.Name] = l.Regions[parent].ID
+			parent = l.Regions[parent].Parent
 		}
 		properties, err := json.Marshal(fields)
 		if err != nil {

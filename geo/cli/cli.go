@@ -98,17 +98,20 @@ func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Da
 		if err != nil {
 			return nil, err
 		}
-		files, totalBytes = append(files, f), totalBytes+size
+		files = append(files, f)
+		totalBytes += size
 	}
 	start, lastShown := c.Now(), time.Time{}
 	defer c.Clear()
-	return build.Files(ctx, files, totalBytes, in.Options, cmp.Or(in.validFrom, start.Format(time.DateOnly)), func(stage string, share float64) {
+	showProgress := func(stage string, share float64) {
 		if now := c.Now(); c.Progress && now.Sub(lastShown) >= progressInterval {
 			lastShown = now
 			c.Clear()
 			fmt.Fprint(c.Stderr, terminal.Share(max(share, 0.001), now.Sub(start), stage, true))
 		}
-	})
+	}
+	validFrom := cmp.Or(in.validFrom, start.Format(time.DateOnly))
+	return build.Files(ctx, files, totalBytes, in.Options, validFrom, showProgress)
 }
 
 // openFile opens an input file, or standard input for "-". size is 0 if it is unknown.

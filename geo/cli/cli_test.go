@@ -22,7 +22,7 @@ func run(t *testing.T, url, stdin, line string) (code int, stdout, stderr string
 	handled, code := Commands.Run(t.Context(), strings.Fields(line), func(name string) string { return map[string]string{"GEO_URL": url}[name] },
 		strings.NewReader(stdin), &out, &errOut)
 	if !handled {
-		t.Fatalf("%s is not handled", line)
+		t.Fatalf("Run(%s) did not recognize the command", line)
 	}
 	return code, out.String(), errOut.String()
 }
@@ -51,7 +51,7 @@ func TestGenerateBuildDiffAndLookup(t *testing.T) {
 		", neighbourhood 8, ", "a.geo: version ")
 	wantRun(t, "", "build -in a.geo -out later.geo -valid-from 2026-02-01", terminal.Good)
 	if later, err := os.ReadFile("later.geo"); !bytes.Contains(later, []byte("2026-02-01")) {
-		t.Errorf("later.geo does not have its first day: %v", err)
+		t.Errorf("later.geo does not contain the start date 2026-02-01 (ReadFile error: %v)", err)
 	}
 
 	writeFile(t, "b.geojson", strings.Replace(country, `"name":"`, `"name":"새`, 1))
@@ -61,7 +61,7 @@ func TestGenerateBuildDiffAndLookup(t *testing.T) {
 
 	blocks := wantRun(t, "", "narrow -in a.geo -pictures .", terminal.Good)
 	if pictures, _ := filepath.Glob("*.svg"); len(pictures) == 0 || strings.Count(blocks, "\n") < 8 {
-		t.Errorf("narrow wrote the pictures %q and %.1000s", pictures, blocks)
+		t.Errorf("narrow wrote the pictures %q and the blocks %.1000s; want some pictures and at least 8 blocks", pictures, blocks)
 	}
 	_, coordinates, _ := strings.Cut(country, "[[[")
 	corner, _, _ := strings.Cut(strings.TrimLeft(coordinates, "["), "]")
@@ -87,7 +87,7 @@ func TestLookupQueriesService(t *testing.T) {
 	defer service.Close()
 	code, out, errOut := run(t, service.URL, "", "lookup -73.9,40.7 -at 2026-01-01")
 	if code != terminal.Good || out != "-73.9,40.7\t강남구 역삼동\ta\t132.4 m\n" || errOut != "" || len(requests) != 1 || requests[0] != "/lookup?at=2026-01-01&lat=40.7&lon=-73.9" {
-		t.Errorf("code %d: %s%s; asked %q", code, out, errOut, requests)
+		t.Errorf("lookup: code %d, stdout %q, stderr %q, requests %q; want success with one line and one request", code, out, errOut, requests)
 	}
 }
 

@@ -108,7 +108,7 @@ func TestShapefile(t *testing.T) {
 			"a.prj": {Data: []byte("EPSG:5186\n")},
 		}, "a.SHP", charset.Encoding{})
 		if got, err := read(f, err); got != village || err != nil || f.CRS != "EPSG:5186" {
-			t.Errorf("kind %d: %v, CRS %q\n%s, want\n%s", kind, err, f.CRS, got, village)
+			t.Errorf("Shapefile of type %d: error %v, CRS %q, got\n%s, want\n%s", kind, err, f.CRS, got, village)
 		}
 	}
 }
@@ -149,12 +149,12 @@ func TestArchive(t *testing.T) {
 		"GeoJSON":                 zipFile("borders.geojson", village, "README.txt", "x", "codes.csv", "x"),
 	} {
 		if got, err := readArchive(archive); got != village || err != nil {
-			t.Errorf("%s: %v\n%s", name, err, got)
+			t.Errorf("%s: Archive returned %v and\n%s, want the village", name, err, got)
 		}
 	}
 	two, err := readArchive(zipFile("a.shp", shp, "a.dbf", dbf, "b.shp", shp, "b.dbf", dbf))
 	if two != village+village || err != nil {
-		t.Errorf("two shapefiles: %v\n%s", err, two)
+		t.Errorf("Archive with two shapefiles returned %v and\n%s, want the village twice", err, two)
 	}
 	for want, archive := range map[string]io.Reader{
 		"no shapefile, GeoJSON or CSV":        zipFile("README.txt", "x"),
@@ -167,7 +167,7 @@ func TestArchive(t *testing.T) {
 		"the header of the .dbf is truncated": zipFile("a.shp", shp, "a.dbf", dbf[:40]),
 	} {
 		if _, err := readArchive(archive); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %s", err, want)
+			t.Errorf("Archive = %v, want an error that contains %s", err, want)
 		}
 	}
 }
@@ -198,10 +198,10 @@ func TestTable(t *testing.T) {
 		switch {
 		case name == "semicolons":
 			if err == nil || !strings.Contains(err.Error(), "no column has a geometry") {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: Table = %v, want an error that no column has a geometry", name, err)
 			}
 		case got != want || err != nil || (f.CRS == "EPSG:5186") != (name == "tabs"):
-			t.Errorf("%s: %v, %s\n%s, want\n%s", name, err, f.CRS, got, want)
+			t.Errorf("%s: Table returned error %v, CRS %q and\n%s, want\n%s", name, err, f.CRS, got, want)
 		}
 	}
 	for want, text := range map[string]string{
@@ -214,7 +214,7 @@ func TestTable(t *testing.T) {
 		`lines 2 to 3: no column has a geometry such as POLY`:               "a,b\nx,1\ny,POINT\n",
 	} {
 		if _, err := read(convert.Table(strings.NewReader(text))); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %s", err, want)
+			t.Errorf("Table = %v, want an error that contains %s", err, want)
 		}
 	}
 }
@@ -226,9 +226,9 @@ func TestTableAcceptsHandEditedGeometries(t *testing.T) {
 	const want = `{"type":"Feature","properties":{"name":"가동"},"geometry":null}` + "\n" +
 		`{"type":"Feature","properties":{"name":"나동"},"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1]]]}}` + "\n"
 	if got, err := read(convert.Table(strings.NewReader(text))); got != want || err != nil {
-		t.Errorf("%v\n%s, want\n%s", err, got, want)
+		t.Errorf("Table returned error %v and\n%s, want\n%s", err, got, want)
 	}
 	if !convert.HasWKT([]byte(text)) || convert.HasWKT([]byte(`{"centre":"POINT (1 2)"}`)) {
-		t.Error("JSON is taken as a table, or a table is not")
+		t.Error("HasWKT must be true for the CSV file and false for JSON")
 	}
 }

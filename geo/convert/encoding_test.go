@@ -61,7 +61,7 @@ func TestShapefileEncodings(t *testing.T) {
 			got = err.Error()
 		}
 		if !strings.Contains(got, test.want) {
-			t.Errorf("%#v: got %s", test, got)
+			t.Errorf("Shapefile for %#v returned %s", test, got)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func TestArchiveNames(t *testing.T) {
 			return err
 		})
 		if got != want || err != nil {
-			t.Errorf("%q: name %q, %v; want %q", stored, got, err, want)
+			t.Errorf("Archive with the stored name %q: got name %q and error %v, want %q", stored, got, err, want)
 		}
 	}
 }

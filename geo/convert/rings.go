@@ -31,7 +31,9 @@ func polygonsOf(parts [][]point) [][][]point {
 	for _, h := range holes {
 		best := -1
 		for i, s := range shells {
-			if s.minX <= h.minX && s.minY <= h.minY && s.maxX >= h.maxX && s.maxY >= h.maxY && (best < 0 || s.area < shells[best].area) && s.surrounds(h) {
+			fits := s.minX <= h.minX && s.minY <= h.minY && s.maxX >= h.maxX && s.maxY >= h.maxY
+			isSmaller := best < 0 || s.area < shells[best].area
+			if fits && isSmaller && s.surrounds(h) {
 				best = i
 			}
 		}
@@ -51,7 +53,8 @@ func ringOf(points []point) ring {
 	}
 	origin, a := points[0], points[len(points)-1] // a nearby origin preserves precision
 	for _, b := range points {
-		r.minX, r.minY, r.maxX, r.maxY = min(r.minX, b.x), min(r.minY, b.y), max(r.maxX, b.x), max(r.maxY, b.y)
+		r.minX, r.maxX = min(r.minX, b.x), max(r.maxX, b.x)
+		r.minY, r.maxY = min(r.minY, b.y), max(r.maxY, b.y)
 		r.area += ((a.x-origin.x)*(b.y-origin.y) - (b.x-origin.x)*(a.y-origin.y)) / 2
 		a = b
 	}

@@ -25,7 +25,7 @@ func TestDivideMemory(t *testing.T) {
 	}
 	for _, test := range tests {
 		if got := divideMemory(test.available, test.used, test.perProcess); got != test.want {
-			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
+			t.Errorf("%s: divideMemory = %+v, want %+v", test.name, got, test.want)
 		}
 	}
 }
@@ -41,6 +41,6 @@ func TestCheckCapacity(t *testing.T) {
 	d.Pictures = []dataset.Picture{{Name: "large", SVG: strings.Repeat(" ", 4<<20)}}
 	err = checkCapacity(dataset.Encode(d), 24<<20)
 	if !errors.Is(err, archive.ErrMemory) || !strings.Contains(err.Error(), "24 MiB are available") {
-		t.Errorf("got %v, want ErrMemory with the capacity", err)
+		t.Errorf("checkCapacity = %v, want ErrMemory with the capacity", err)
 	}
 }
