@@ -28,30 +28,30 @@ type Progress func(stage string, share float64)
 
 // Build builds a dataset that starts on validFrom, and adds its repairs to found, which becomes the
 // dataset's report. If data has buildings, the regions are also split into blocks.
-func Build(ctx context.Context, data *source.Data, found *source.Report, validFrom string,
+func Build(ctx context.Context, data *source.Data, report *source.Report, validFrom string,
 	progress Progress) (*dataset.Dataset, error) {
 	if len(data.Regions) == 0 {
-		why := "" // the reason why the first feature was dropped
-		i := slices.IndexFunc(found.Findings, func(f source.Finding) bool { return f.Refused })
+		reason := "" // the reason why the first feature was dropped
+		i := slices.IndexFunc(report.Findings, func(f source.Finding) bool { return f.Refused })
 		if i >= 0 {
-			why = " (" + found.Findings[i].Detail + ")"
+			reason = " (" + report.Findings[i].Detail + ")"
 		}
-		return nil, fmt.Errorf("build: the input has no regions%s", why)
+		return nil, fmt.Errorf("build: the input has no regions%s", reason)
 	}
 	regions := slices.Clone(data.Regions)
 	slices.SortStableFunc(regions, func(a, b source.Region) int {
 		return strings.Compare(a.Places[0].ID, b.Places[0].ID)
 	})
 	progress("arrange", 0)
-	land, err := arrange(regions)
+	land, err := arrangeRegions(regions)
 	if err != nil || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
 	progress("divide", 0.4)
-	owners := land.divide(regions, found)
-	regions, owners = landed(regions, owners, found)
+	owners := land.assignFaces(regions, report)
+	regions, owners = dropEmptyRegions(regions, owners, report)
 	progress("simplify", 0.5)
-	c, err := outline.Coverage(land.Arrangement, owners, layers(data.Layers, regions, found)...)
+	c, err := outline.Coverage(land.Arrangement, owners, buildLayers(data.Layers, regions, report)...)
 	if err != nil || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
@@ -69,8 +69,8 @@ func Build(ctx context.Context, data *source.Data, found *source.Report, validFr
 		}
 	}
 	progress("check", 0.95)
-	d.Report = *found
-	d.Report.Repaired.Share = shareOf(d.Coverage, found.Repaired.Area)
+	d.Report = *report
+	d.Report.Repaired.Share = shareOf(d.Coverage, report.Repaired.Area)
 	return d, checkLabels(d.Coverage)
 }
 
@@ -90,11 +90,11 @@ func splitIntoBlocks(c *region.Coverage,
 // shareOf returns an area as a fraction of all land. The result is capped at 1, because several
 // repairs may affect the same land. It is rounded, because it is part of the version's hash.
 func shareOf(c *region.Coverage, squareMeters int64) float64 {
-	all := 0.0
+	totalArea := 0.0
 	for i := range c.Layers()[0].Regions {
-		all += c.Facts(0, int32(i)).Area
+		totalArea += c.Facts(0, int32(i)).Area
 	}
-	return min(math.Round(1e6*float64(squareMeters)/max(all, 1))/1e6, 1)
+	return min(math.Round(1e6*float64(squareMeters)/max(totalArea, 1))/1e6, 1)
 }
 
 // tinySquareMeters is the area up to which a region may contain no grid point.
@@ -106,9 +106,9 @@ func checkLabels(c *region.Coverage) error {
 	for layer, l := range c.Layers() {
 		for i, r := range l.Regions {
 			f := c.Facts(layer, int32(i))
-			if at := c.Above(layer, c.Locate(f.Label)); at != int32(i) && f.Area > tinySquareMeters {
+			if located := c.Above(layer, c.Locate(f.Label)); located != int32(i) && f.Area > tinySquareMeters {
 				return fmt.Errorf("build: internal error: the label of %s %q is in region %d, not %d",
-					l.Name, r.ID, at, i)
+					l.Name, r.ID, located, i)
 			}
 		}
 	}

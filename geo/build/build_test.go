@@ -20,24 +20,24 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// built makes the data set of a file.
-func built(t testing.TB, file string) *dataset.Dataset {
+// mustBuild makes the data set of a file.
+func mustBuild(t testing.TB, file string) *dataset.Dataset {
 	t.Helper()
 	d, err := build.File(t.Context(), strings.NewReader(file), int64(len(file)), source.Options{}, "2026-01-01", func(string, float64) {})
 	testcheck.NoError(t, err)
 	return d
 }
 
-// made is the demo country of so many regions.
-func made(t testing.TB, regions int) *dataset.Dataset {
+// buildDemo is the demo country of so many regions.
+func buildDemo(t testing.TB, regions int) *dataset.Dataset {
 	t.Helper()
 	var file bytes.Buffer
 	testcheck.NoError(t, demo.Write(&file, demo.Options{Seed: 1, Regions: regions, Faults: true}))
-	return built(t, file.String())
+	return mustBuild(t, file.String())
 }
 
-// square is a feature of the town of that id, with corners in hundredths of degrees.
-func square(id string, corners ...int) string {
+// polygonFeature is a feature of the town of that id, with corners in hundredths of degrees.
+func polygonFeature(id string, corners ...int) string {
 	var points []string
 	for i := 0; i < len(corners); i += 2 {
 		points = append(points, fmt.Sprintf("[%v,%v]", float64(corners[i])/100, float64(corners[i+1])/100))
@@ -45,30 +45,30 @@ func square(id string, corners ...int) string {
 	return fmt.Sprintf(`{"type":"Feature","properties":{"id":%q},"geometry":{"type":"Polygon","coordinates":[[%s,%s]]}}`+"\n", id, strings.Join(points, ","), points[0])
 }
 
-// TestFaults: what regions that do not fit together become, drawn as letters, from the south-west.
-func TestFaults(t *testing.T) {
-	left, right := square("a", 0, 0, 2, 0, 2, 4, 0, 4), square("b", 2, 0, 4, 0, 4, 4, 2, 4)
-	large := square("a", 0, 0, 4, 0, 4, 4, 0, 4)
+// TestOverlapsAndGapsAreResolved: what regions that do not fit together become, drawn as letters, from the south-west.
+func TestOverlapsAndGapsAreResolved(t *testing.T) {
+	left, right := polygonFeature("a", 0, 0, 2, 0, 2, 4, 0, 4), polygonFeature("b", 2, 0, 4, 0, 4, 4, 2, 4)
+	large := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4)
 	holed := strings.Replace(large, "]]}}", "],[[0.01,0.01],[0.01,0.03],[0.03,0.03],[0.03,0.01],[0.01,0.01]]]}}", 1)
 	named := func(features string) string { // and another region, by which ids are told from names
-		return strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`, `"id":"b","name":"B"`).Replace(features + square("b", 8, 8, 9, 8, 9, 9))
+		return strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`, `"id":"b","name":"B"`).Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
 	}
 	for _, test := range []struct{ name, file, want, kinds string }{
 		{"side by side", left + right, "aabb aabb aabb aabb", ""},
-		{"a corner on one side only", left + square("b", 2, 0, 4, 0, 4, 2, 2, 2) + square("c", 2, 2, 4, 2, 4, 4, 2, 4), "aabb aabb aacc aacc", ""},
-		{"a town on top of a county", square("a", 0, 0, 4, 0, 4, 4, 0, 4) + square("b", 1, 1, 3, 1, 3, 3, 1, 3), "aaaa abba abba aaaa", "overlap"},
-		{"a ring around the world", square("z", -9000, -4000, 9000, -4000, 9000, 4000, -9000, 4000) + left + right, "aabb aabb aabb aabb", "overlap"},
+		{"a corner on one side only", left + polygonFeature("b", 2, 0, 4, 0, 4, 2, 2, 2) + polygonFeature("c", 2, 2, 4, 2, 4, 4, 2, 4), "aabb aabb aacc aacc", ""},
+		{"a town on top of a county", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4) + polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "aaaa abba abba aaaa", "overlap"},
+		{"a ring around the world", polygonFeature("z", -9000, -4000, 9000, -4000, 9000, 4000, -9000, 4000) + left + right, "aabb aabb aabb aabb", "overlap"},
 		{"with two markers", left + right + `{"type":"MultiPoint","coordinates":[[0.01,0.01],[0.01,0.02]]}`, "aabb aabb aabb aabb", ""},
-		{"the same twice", left + square("c", 0, 0, 2, 0, 2, 4, 0, 4), "aa.. aa.. aa.. aa..", "no-land overlap"},
-		{"a lake", square("a", 0, 0, 4, 0, 4, 1, 0, 1) + square("b", 0, 1, 1, 1, 1, 3, 0, 3) + square("c", 3, 1, 4, 1, 4, 3, 3, 3) + square("d", 0, 3, 4, 3, 4, 4, 0, 4), "aaaa b..c b..c dddd", ""},
+		{"the same twice", left + polygonFeature("c", 0, 0, 2, 0, 2, 4, 0, 4), "aa.. aa.. aa.. aa..", "no-land overlap"},
+		{"a lake", polygonFeature("a", 0, 0, 4, 0, 4, 1, 0, 1) + polygonFeature("b", 0, 1, 1, 1, 1, 3, 0, 3) + polygonFeature("c", 3, 1, 4, 1, 4, 3, 3, 3) + polygonFeature("d", 0, 3, 4, 3, 4, 4, 0, 4), "aaaa b..c b..c dddd", ""},
 		{"nearly side by side", left + `{"type":"Feature","properties":{"id":"b"},"geometry":{"type":"Polygon","coordinates":[[[0.02,0],[0.04,0],[0.04,0.04],[0.02,0.04],[0.02001,0.02],[0.02,0]]]}}`,
 			"aabb aabb aabb aabb", "gap"},
-		{"a region in two parts that overlap", named(square("a", 0, 0, 3, 0, 3, 3, 0, 3) + square("a", 1, 1, 4, 1, 4, 4, 1, 4)), "aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
-		{"in two parts, one nearly within the other", named(square("a", 0, 0, 4, 0, 4, 4, 3, 4, 3, 3, 0, 3) + square("a", 1, 1, 2, 1, 2, 2, 2, 4, 1, 4, 1, 2)), "aaaa aaaa aaaa .a.a", "duplicate-id overlapping-parts shell-in-shell"},
+		{"a region in two parts that overlap", named(polygonFeature("a", 0, 0, 3, 0, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 4, 1, 4, 4, 1, 4)), "aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
+		{"in two parts, one nearly within the other", named(polygonFeature("a", 0, 0, 4, 0, 4, 4, 3, 4, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 2, 1, 2, 2, 2, 4, 1, 4, 1, 2)), "aaaa aaaa aaaa .a.a", "duplicate-id overlapping-parts shell-in-shell"},
 		{"once with a hole", named(holed + large), "aaaa aaaa aaaa aaaa", "duplicate-id"},
-		{"a ring that goes round some land twice", square("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), ".aaa aaaa aaaa aaaa", "self-intersection spike"},
+		{"a ring that goes round some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), ".aaa aaaa aaaa aaaa", "self-intersection spike"},
 	} {
-		d := built(t, test.file)
+		d := mustBuild(t, test.file)
 		var got strings.Builder
 		for y := range 4 {
 			for x := range 4 {
@@ -87,25 +87,25 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestRepaired: which share of the land repairs took or gave, and where most.
-func TestRepaired(t *testing.T) {
-	large, beside := square("a", 0, 0, 4, 0, 4, 4, 0, 4), square("b", 4, 0, 8, 0, 8, 4, 4, 4)
-	with := func(text string) string { return strings.Replace(large, "]]}}", "],"+text+"]}}", 1) }
-	many := square("a", 0, 0, 200, 0, 200, 2, 0, 2) + square("z", 0, 1, 50, 1, 50, 2, 0, 2)
+// TestRepairedShareIsReported: which share of the land repairs took or gave, and where most.
+func TestRepairedShareIsReported(t *testing.T) {
+	large, adjacent := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4), polygonFeature("b", 4, 0, 8, 0, 8, 4, 4, 4)
+	withHole := func(text string) string { return strings.Replace(large, "]]}}", "],"+text+"]}}", 1) }
+	manyOverlaps := polygonFeature("a", 0, 0, 200, 0, 200, 2, 0, 2) + polygonFeature("z", 0, 1, 50, 1, 50, 2, 0, 2)
 	for i := range 150 { // more than are listed, and before the largest
-		many += square(fmt.Sprint("b", i), i, 0, i+1, 0, i+1, 1, i, 1)
+		manyOverlaps += polygonFeature(fmt.Sprint("b", i), i, 0, i+1, 0, i+1, 1, i, 1)
 	}
 	for _, test := range []struct{ name, file, want string }{
-		{"side by side", large + beside, "0.00"},
-		{"a town on top of a county", large + square("b", 1, 1, 3, 1, 3, 3, 1, 3), "0.25 overlap a"},
-		{"a gap", large + strings.Replace(beside, "[0.04,0.04],", "[0.04,0.04],[0.0402,0.02],", 1), "0.00 gap b"},
-		{"a hole that is all", beside + with("[[0,0],[0,0.04],[0.04,0.04],[0.04,0],[0,0]]"), "0.50 hole-equals-shell a"},
-		{"a hole around it", with("[[-1,-1],[-1,1],[1,1],[1,-1],[-1,-1]]"), "1.00 hole-outside a"},
-		{"many overlaps", many, "0.50 overlap a"},
-		{"land that is given twice", strings.ReplaceAll(large+square("a", 1, 1, 3, 1, 3, 5, 1, 5)+beside, `"id"`, `"name":"A","id"`), "0.00"},
-		{"a ring that goes round some land twice", square("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), "0.00"},
+		{"side by side", large + adjacent, "0.00"},
+		{"a town on top of a county", large + polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "0.25 overlap a"},
+		{"a gap", large + strings.Replace(adjacent, "[0.04,0.04],", "[0.04,0.04],[0.0402,0.02],", 1), "0.00 gap b"},
+		{"a hole that is all", adjacent + withHole("[[0,0],[0,0.04],[0.04,0.04],[0.04,0],[0,0]]"), "0.50 hole-equals-shell a"},
+		{"a hole around it", withHole("[[-1,-1],[-1,1],[1,1],[1,-1],[-1,-1]]"), "1.00 hole-outside a"},
+		{"many overlaps", manyOverlaps, "0.50 overlap a"},
+		{"land that is given twice", strings.ReplaceAll(large+polygonFeature("a", 1, 1, 3, 1, 3, 5, 1, 5)+adjacent, `"id"`, `"name":"A","id"`), "0.00"},
+		{"a ring that goes round some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), "0.00"},
 	} {
-		r := built(t, test.file).Report.Repaired
+		r := mustBuild(t, test.file).Report.Repaired
 		got := fmt.Sprintf("%.2f", r.Share)
 		if len(r.Largest) > 0 {
 			got += " " + r.Largest[0].Kind + " " + r.Largest[0].Feature
@@ -116,66 +116,66 @@ func TestRepaired(t *testing.T) {
 	}
 }
 
-// TestCountry asks the demo country, faults and all, for the region of every point of every border, of the middle of every edge, and of places
+// TestLookupsInDemoCountryAreExact asks the demo country, faults and all, for the region of every point of every border, of the middle of every edge, and of places
 // between. By exact arithmetic with that region's own polygons, as they are served, it is the only one that has the point. DONGNE_SEEDS says how
 // many thousand points (2); to ask for all of 3,500 regions takes some minutes: DONGNE_SEEDS=10000.
-func TestCountry(t *testing.T) {
+func TestLookupsInDemoCountryAreExact(t *testing.T) {
 	thousands := testsize.Number(t, "DONGNE_SEEDS", 2)
 	regions := min(3500, 20*thousands)
-	c := made(t, regions).Coverage
-	luck := rand.New(rand.NewPCG(1, 1))
+	c := buildDemo(t, regions).Coverage
+	rng := rand.New(rand.NewPCG(1, 1))
 	check := func(p plane.Point) {
 		if got, want := c.Locate(p), locateExactly(t, c, p); got != want {
 			t.Fatalf("Locate(%v) = %d, want %d", p, got, want)
 		}
 	}
-	left, all := thousands*1000, 0
+	budget, borderPoints := thousands*1000, 0
 	for i := range int32(c.Arcs()) {
-		all += 2 * len(c.Arc(i).Points)
+		borderPoints += 2 * len(c.Arc(i).Points)
 	}
 	for i := range int32(c.Arcs()) {
 		points := c.Arc(i).Points
 		for j, p := range points {
 			q := points[max(j-1, 0)]
-			if luck.IntN(all) < left {
+			if rng.IntN(borderPoints) < budget {
 				check(p)
 				check(plane.Midpoint(p, q))
 			}
 		}
 	}
-	for range max(left-all, left/10) {
-		box := c.Facts(0, luck.Int32N(int32(len(c.Layers()[0].Regions)))).Box
-		check(plane.Point{X: box.Min.X + luck.Int32N(box.Max.X-box.Min.X+2) - 1, Y: box.Min.Y + luck.Int32N(box.Max.Y-box.Min.Y+2) - 1})
+	for range max(budget-borderPoints, budget/10) {
+		box := c.Facts(0, rng.Int32N(int32(len(c.Layers()[0].Regions)))).Box
+		check(plane.Point{X: box.Min.X + rng.Int32N(box.Max.X-box.Min.X+2) - 1, Y: box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+2) - 1})
 	}
-	t.Logf("%d regions, %d points of borders and middles between them", len(c.Layers()[0].Regions), all)
+	t.Logf("%d regions, %d points of borders and middles between them", len(c.Layers()[0].Regions), borderPoints)
 }
 
 // locateExactly finds the region of a point by counting ring crossings, and fails if there are two.
 func locateExactly(t *testing.T, c *region.Coverage, p plane.Point) int32 {
-	found := int32(region.None)
+	owner := int32(region.None)
 	for r := range c.Within(0, plane.Box{Min: p, Max: p}) {
 		odd := false
 		for _, ring := range c.Rings(0, r, region.ZoomMax) {
 			for i, b := range ring[1:] {
-				if (ring[i].Y <= p.Y) != (b.Y <= p.Y) && west(ring[i], b, p) {
+				if (ring[i].Y <= p.Y) != (b.Y <= p.Y) && passesWestOf(ring[i], b, p) {
 					odd = !odd
 				}
 			}
 		}
-		if odd && found != region.None {
-			t.Fatalf("%v belongs to regions %d and %d", p, found, r)
+		if odd && owner != region.None {
+			t.Fatalf("%v belongs to regions %d and %d", p, owner, r)
 		}
 		if odd {
-			found = r
+			owner = r
 		}
 	}
-	return found
+	return owner
 }
 
-// west says whether a line has a point at or to the left of p, at its height.
-func west(a, b, p plane.Point) bool {
-	number := func(v, minus int32) *big.Int { return new(big.Int).Sub(big.NewInt(int64(v)), big.NewInt(int64(minus))) }
-	x := new(big.Rat).SetFrac(number(p.Y, a.Y), number(b.Y, a.Y))
-	x.Mul(x, new(big.Rat).SetInt(number(b.X, a.X)))
-	return x.Cmp(new(big.Rat).SetInt(number(p.X, a.X))) <= 0
+// passesWestOf says whether a line has a point at or to the left of p, at its height.
+func passesWestOf(a, b, p plane.Point) bool {
+	difference := func(v, minus int32) *big.Int { return new(big.Int).Sub(big.NewInt(int64(v)), big.NewInt(int64(minus))) }
+	x := new(big.Rat).SetFrac(difference(p.Y, a.Y), difference(b.Y, a.Y))
+	x.Mul(x, new(big.Rat).SetInt(difference(b.X, a.X)))
+	return x.Cmp(new(big.Rat).SetInt(difference(p.X, a.X))) <= 0
 }

@@ -16,20 +16,20 @@ import (
 	"dongne/internal/charset"
 )
 
-// reading is which part of the time goes into reading a file.
-const reading = 0.25
+// readingShare is which part of the time goes into reading a file.
+const readingShare = 0.25
 
-// ErrFinished: there are options for a file that needs none.
-var ErrFinished = errors.New("build: the file is already a built dataset; " +
+// ErrAlreadyBuilt: there are options for a file that needs none.
+var ErrAlreadyBuilt = errors.New("build: the file is already a built dataset; " +
 	"omit the options id, name, layers and crs")
 
 // File makes the data set of a file, of so many bytes or 0 if that is not known, which may be packed with gzip. A data set itself stays as it is.
-func File(ctx context.Context, file io.Reader, bytes int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
-	return Files(ctx, []convert.File{{ReadCloser: io.NopCloser(file)}}, bytes, o, validFrom, progress)
+func File(ctx context.Context, file io.Reader, size int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
+	return Files(ctx, []convert.File{{ReadCloser: io.NopCloser(file)}}, size, o, validFrom, progress)
 }
 
 // Files makes the data set of files that are levels of the same land, such as neighbourhoods and districts, or of one file.
-func Files(ctx context.Context, files []convert.File, bytes int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
+func Files(ctx context.Context, files []convert.File, size int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
 	if len(files) > convert.MaxFiles {
 		return nil, fmt.Errorf("build: got %d files; the limit is %d", len(files), convert.MaxFiles)
 	}
@@ -37,48 +37,48 @@ func Files(ctx context.Context, files []convert.File, bytes int64, o source.Opti
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{ctx: ctx, Options: o, layers: layers, bytes: bytes, progress: progress}
+	r := &inputReader{ctx: ctx, Options: o, layers: layers, size: size, progress: progress}
 	for _, f := range files {
-		if err := r.file(f); err != nil && len(files) > 1 {
+		if err := r.readFile(f); err != nil && len(files) > 1 {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		} else if err != nil {
 			return nil, err
 		}
 	}
-	if r.finished != nil && len(files) > 1 {
+	if r.prebuilt != nil && len(files) > 1 {
 		return nil, errors.New("build: a built dataset cannot be combined with other files")
 	}
-	if r.finished != nil {
-		return r.finished, nil
+	if r.prebuilt != nil {
+		return r.prebuilt, nil
 	}
-	var found source.Report
-	data, err := r.join(&found)
+	var report source.Report
+	data, err := r.combine(&report)
 	if err != nil {
 		return nil, err
 	}
-	return Build(ctx, data, &found, validFrom, func(stage string, share float64) { progress(stage, reading+(1-reading)*share) })
+	return Build(ctx, data, &report, validFrom, func(stage string, share float64) { progress(stage, readingShare+(1-readingShare)*share) })
 }
 
-// reader reads the files of a data set.
-type reader struct {
+// inputReader reads the files of a data set.
+type inputReader struct {
 	ctx context.Context
 	source.Options
-	layers      []source.Level // of Options
-	read, bytes int64
-	progress    Progress
-	finished    *dataset.Dataset // one that is built already
-	files       []scanned
+	layers          []source.Level // of Options
+	bytesRead, size int64
+	progress        Progress
+	prebuilt        *dataset.Dataset // one that is built already
+	files           []scannedFile
 }
 
-// scanned is a file that is read.
-type scanned struct {
+// scannedFile is a file that is read.
+type scannedFile struct {
 	name string
 	sets []*source.Set // more than one: the objects of a Topology
 }
 
-// file reads one, of whatever form it is.
-func (r *reader) file(f convert.File) error {
-	text := bufio.NewReaderSize(&counter{r, f}, 1<<16)
+// readFile reads one, of whatever form it is.
+func (r *inputReader) readFile(f convert.File) error {
+	text := bufio.NewReaderSize(&progressReader{r, f}, 1<<16)
 	if head, _ := text.Peek(2); string(head) == "\x1f\x8b" {
 		z, err := gzip.NewReader(text)
 		if err != nil {
@@ -90,16 +90,16 @@ func (r *reader) file(f convert.File) error {
 	switch {
 	case string(head) == dataset.Magic:
 		if r.Options != (source.Options{Encoding: r.Encoding}) {
-			return ErrFinished
+			return ErrAlreadyBuilt
 		}
 		data, err := io.ReadAll(text)
 		if err == nil {
-			r.finished, err = dataset.Decode(data)
+			r.prebuilt, err = dataset.Decode(data)
 		}
 		return err
 	case strings.HasPrefix(string(head), zipMagic):
 		return convert.Archive(text, r.Encoding, func(f convert.File) error {
-			if err := r.features(bufio.NewReaderSize(f, 1<<16), f); err != nil {
+			if err := r.readFeatures(bufio.NewReaderSize(f, 1<<16), f); err != nil {
 				return fmt.Errorf("%s: %w", f.Name, err)
 			}
 			return nil
@@ -108,11 +108,11 @@ func (r *reader) file(f convert.File) error {
 		return errors.New("build: a .shp file has no region names; " +
 			"put the .shp, .dbf and .prj files in one ZIP archive")
 	}
-	return r.features(text, f)
+	return r.readFeatures(text, f)
 }
 
-// features reads GeoJSON, TopoJSON or a table.
-func (r *reader) features(text *bufio.Reader, f convert.File) error {
+// readFeatures reads GeoJSON, TopoJSON or a table.
+func (r *inputReader) readFeatures(text *bufio.Reader, f convert.File) error {
 	head, _ := text.Peek(512)
 	if err := source.CheckFormat(head); err != nil { // before its bytes are taken for text
 		return fmt.Errorf("build: %w", err)
@@ -137,43 +137,43 @@ func (r *reader) features(text *bufio.Reader, f convert.File) error {
 	}
 	o := r.Options
 	o.CRS = cmp.Or(o.CRS, f.CRS)
-	if !byProperties(r.layers) {
+	if !allNameProperties(r.layers) {
 		o.Layers = ""
 	}
-	var before []*source.Set
+	var earlier []*source.Set
 	if len(r.files) > 0 {
-		before = r.files[0].sets
+		earlier = r.files[0].sets
 	}
-	sets, err := source.Scan(text, o, before)
-	r.files = append(r.files, scanned{f.Name, sets})
+	sets, err := source.Scan(text, o, earlier)
+	r.files = append(r.files, scannedFile{f.Name, sets})
 	return err
 }
 
-// share returns how much is read, of all that there is to do.
-func (r *reader) share() float64 {
-	if r.bytes == 0 {
+// progressShare returns how much is read, of all that there is to do.
+func (r *inputReader) progressShare() float64 {
+	if r.size == 0 {
 		return 0
 	}
-	return reading * min(float64(r.read)/float64(r.bytes), 1)
+	return readingShare * min(float64(r.bytesRead)/float64(r.size), 1)
 }
 
-// join makes one Data of what is read.
-func (r *reader) join(found *source.Report) (*source.Data, error) {
+// combine makes one Data of what is read.
+func (r *inputReader) combine(report *source.Report) (*source.Data, error) {
 	if len(r.files) > 1 || len(r.files[0].sets) > 1 {
-		r.progress("join", reading)
+		r.progress("join", readingShare)
 	}
 	if len(r.files) == 1 {
-		return joinObjects(r.files[0].sets, r.Options, r.layers, found)
+		return joinObjects(r.files[0].sets, r.Options, r.layers, report)
 	}
-	var all []*source.Set
+	var sets []*source.Set
 	for _, f := range r.files {
 		for _, s := range f.sets[1:] {
-			found.Add(s.SkippedFinding(f.sets[0]))
+			report.Add(s.SkippedFinding(f.sets[0]))
 		}
 		f.sets[0].Name = f.name
-		all = append(all, f.sets[0])
+		sets = append(sets, f.sets[0])
 	}
-	return joinFiles(all, r.Options, r.layers, found)
+	return joinFiles(sets, r.Options, r.layers, report)
 }
 
 const (
@@ -181,19 +181,19 @@ const (
 	shapeMagic = "\x00\x00\x27\x0a"
 )
 
-// counter reports the progress of reading, and fails when the context is canceled.
-type counter struct {
-	*reader
+// progressReader reports the progress of reading, and fails when the context is canceled.
+type progressReader struct {
+	*inputReader
 	from io.Reader
 }
 
 // Read implements io.Reader.
-func (c *counter) Read(p []byte) (int, error) {
+func (c *progressReader) Read(p []byte) (int, error) {
 	if err := c.ctx.Err(); err != nil {
 		return 0, err
 	}
 	n, err := c.from.Read(p)
-	c.read += int64(n)
-	c.progress("read", c.share())
+	c.bytesRead += int64(n)
+	c.progress("read", c.progressShare())
 	return n, err
 }

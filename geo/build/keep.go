@@ -100,7 +100,7 @@ func (m *matcher) hasSameKey(before, after *source.Report) bool {
 	if key == "" || strings.EqualFold(key, "id") && countsFromOne(m.regions) {
 		return false
 	}
-	if oldKey, found := before.GuessedKey(m.before.name()); found {
+	if oldKey, ok := before.GuessedKey(m.before.name()); ok {
 		return strings.EqualFold(oldKey, key)
 	}
 	// The options specified the previous key. A region stores only the properties that no layer uses.

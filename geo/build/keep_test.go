@@ -22,7 +22,7 @@ import (
 
 // strip returns a feature that extends from west to east, in hundredths of a degree.
 func strip(west, east int, properties string) string {
-	feature := square("", west, 0, east, 0, east, 4, west, 4)
+	feature := polygonFeature("", west, 0, east, 0, east, 4, west, 4)
 	return strings.Replace(feature, `"id":""`, properties, 1)
 }
 
@@ -68,7 +68,7 @@ func TestIDsIgnoreOrder(t *testing.T) {
 			for row, feature := range shuffled(random, features) {
 				file += strings.Replace(feature, "ROW", fmt.Sprint(row), 1)
 			}
-			results[i] = describeRegions(built(t, file))
+			results[i] = describeRegions(mustBuild(t, file))
 		}
 		if diff := cmp.Diff(results[0], results[1]); diff != "" {
 			t.Fatalf("seed %d:\n%s\n%s", seed, diff, strings.Join(features, ""))
@@ -76,27 +76,27 @@ func TestIDsIgnoreOrder(t *testing.T) {
 	}
 }
 
-func TestBlockIDs(t *testing.T) {
+func TestBlockIDsAreStable(t *testing.T) {
 	var file bytes.Buffer
 	testcheck.NoError(t, demo.Write(&file, demo.Options{Seed: 1, Regions: 12, Buildings: 1500}))
-	first := built(t, file.String())
+	first := mustBuild(t, file.String())
 	if got := first.Coverage.Layers()[0].Name; got != "block" {
 		t.Fatalf("the finest layer is %s, want block", got)
 	}
 	lines := shuffled(rand.New(rand.NewPCG(1, 0)), slices.Collect(strings.Lines(file.String())))
 	reordered := strings.Join(lines, "")
-	if diff := cmp.Diff(describeRegions(first), describeRegions(built(t, reordered))); diff != "" {
+	if diff := cmp.Diff(describeRegions(first), describeRegions(mustBuild(t, reordered))); diff != "" {
 		t.Errorf("after shuffling:\n%s", diff)
 	}
 	reordered = strings.ReplaceAll(reordered, `"r0`, `"x0`)
-	recoded := built(t, reordered)
+	recoded := mustBuild(t, reordered)
 	kept, err := build.KeepIDs(recoded, first, source.Options{})
 	testcheck.NoError(t, err)
 	if diff := cmp.Diff(describeRegions(recoded), describeRegions(kept)); diff != "" {
 		t.Errorf("with new codes in the same property:\n%s", diff)
 	}
 	key, _ := first.Report.GuessedKey("neighbourhood")
-	recoded = built(t, strings.ReplaceAll(reordered, `"`+key+`":`, `"code":`))
+	recoded = mustBuild(t, strings.ReplaceAll(reordered, `"`+key+`":`, `"code":`))
 	kept, err = build.KeepIDs(recoded, first, source.Options{})
 	testcheck.NoError(t, err)
 	if diff := cmp.Diff(describeRegions(first), describeRegions(kept)); diff != "" || kept == recoded {
@@ -180,7 +180,7 @@ func TestKeepIDs(t *testing.T) {
 			strip(0, 4, `"id":"a","district":"Zz"`) + strip(4, 8, `"id":"b","district":"Z"`)}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			d := built(t, test.files[0])
+			d := mustBuild(t, test.files[0])
 			for _, file := range test.files[1:] {
 				next, err := build.File(t.Context(), strings.NewReader(file), 0, test.options,
 					"2026-01-01", func(string, float64) {})

@@ -9,21 +9,21 @@ import (
 	"dongne/geo/source"
 )
 
-// usualLayers are the names of levels that have no better ones, the finest first.
-var usualLayers = []string{"neighbourhood", "district", "province", "country"}
+// defaultLayers are the names of levels that have no better ones, the finest first.
+var defaultLayers = []string{"neighbourhood", "district", "province", "country"}
 
 const (
-	restShare      = 0.1 // of a region's land: if no finer region has that much, it is one itself there
-	straddleShare  = 0.9 // of a region's land that the one in which it lies has as a rule
-	uncoveredLeast = 1e4 // square metres that are worth a word
+	minRestShare            = 0.1 // of a region's land: if no finer region has that much, it is one itself there
+	minParentShare          = 0.9 // of a region's land that the one in which it lies has as a rule
+	minReportedSquareMeters = 1e4 // square metres that are worth a word
 )
 
 // level is one way to divide the land, as a file or an object of a Topology has it.
 type level struct {
 	*source.Data
-	set   *source.Set
-	found source.Report
-	over  *overlay // with the next level
+	set     *source.Set
+	report  source.Report
+	overlap *overlay // with the next level
 }
 
 // readLevel makes the Data of a set that is the i-th level, the finest first.
@@ -36,18 +36,18 @@ func readLevel(s *source.Set, i int, o source.Options, layers []source.Level) (*
 	}
 	l := &level{set: s}
 	var err error
-	l.Data, err = s.Data(o, &l.found)
+	l.Data, err = s.Data(o, &l.report)
 	return l, err
 }
 
-// under lays a level under a coarser one, and returns why it is none, or "".
-func (l *level) under(coarse *level, whole bool) (problem string) {
+// overlayWith lays a level under a coarser one, and returns why it is none, or "".
+func (l *level) overlayWith(coarse *level, requireMutual bool) (problem string) {
 	over, err := newOverlay(l.Regions, coarse.Regions)
 	if err != nil {
 		return err.Error()
 	}
-	l.over = over
-	return over.problem(whole)
+	l.overlap = over
+	return over.checkLevels(requireMutual)
 }
 
 // isNameless says whether nothing tells what a level's regions are: such as the outline of all land.
@@ -57,43 +57,43 @@ func (l *level) isNameless() bool {
 
 // joinFiles makes one Data of files that are levels of the same land. Those without regions add barriers and buildings.
 func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
-	found *source.Report) (*source.Data, error) {
+	report *source.Report) (*source.Data, error) {
 	slices.SortStableFunc(files, func(a, b *source.Set) int { // not by their number: the finest may be those of one town
 		return cmp.Or(-cmp.Compare(min(a.Regions(), 1), min(b.Regions(), 1)), cmp.Compare(a.Size(), b.Size()))
 	})
-	regions := 0
-	for regions < len(files) && files[regions].Regions() > 0 {
-		regions++
+	levelCount := 0
+	for levelCount < len(files) && files[levelCount].Regions() > 0 {
+		levelCount++
 	}
-	if len(layers) > 0 && len(layers) != regions {
-		return nil, countError(regions, layers)
+	if len(layers) > 0 && len(layers) != levelCount {
+		return nil, countError(levelCount, layers)
 	}
-	var all, others []*level
+	var levels, withoutRegions []*level
 	for i, s := range files {
 		l, err := readLevel(s, i, o, layers)
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", s.Name, err)
-		case i >= regions:
-			found.Merge(&l.found)
-			others = append(others, l)
+		case i >= levelCount:
+			report.Merge(&l.report)
+			withoutRegions = append(withoutRegions, l)
 			continue
 		case i > 0:
-			if problem := all[i-1].under(l, false); problem != "" {
+			if problem := levels[i-1].overlayWith(l, false); problem != "" {
 				return nil, fmt.Errorf("build: %s and %s are not levels of the same territory: %s",
 					files[i-1].Name, s.Name, problem)
 			}
 		}
-		all = append(all, l)
+		levels = append(levels, l)
 	}
-	if regions == 0 {
+	if levelCount == 0 {
 		return &source.Data{}, nil
 	}
-	data, err := join(all, layers, found)
+	data, err := joinLevels(levels, layers, report)
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range slices.Concat(all[1:], others) {
+	for _, l := range slices.Concat(levels[1:], withoutRegions) {
 		data.Barriers, data.Buildings = append(data.Barriers, l.Barriers...), append(data.Buildings, l.Buildings...)
 	}
 	return data, nil
@@ -101,35 +101,35 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 
 // joinObjects does the same with the objects of a Topology, but leaves out what is no level. If layers name properties the largest object has them all.
 func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
-	found *source.Report) (*source.Data, error) {
-	if len(layers) > 0 && byProperties(layers) {
+	report *source.Report) (*source.Data, error) {
+	if len(layers) > 0 && allNameProperties(layers) {
 		for _, s := range objects[1:] {
-			found.Add(s.SkippedFinding(objects[0]))
+			report.Add(s.SkippedFinding(objects[0]))
 		}
-		return objects[0].Data(o, found)
+		return objects[0].Data(o, report)
 	}
 	slices.SortStableFunc(objects, func(a, b *source.Set) int { return b.Regions() - a.Regions() })
-	var all []*level
+	var levels []*level
 	for i, s := range objects {
 		if i > 0 && s.Regions() == 0 {
-			found.Add(s.SkippedFinding(objects[0]))
+			report.Add(s.SkippedFinding(objects[0]))
 			continue
 		}
 		l, err := readLevel(s, i, o, layers)
 		switch {
 		case i == 0 && err != nil:
 			return nil, err
-		case i > 0 && (err != nil || l.isNameless() || all[len(all)-1].under(l, true) != ""):
-			found.Add(s.SkippedFinding(objects[0]))
+		case i > 0 && (err != nil || l.isNameless() || levels[len(levels)-1].overlayWith(l, true) != ""):
+			report.Add(s.SkippedFinding(objects[0]))
 		default:
-			all = append(all, l)
+			levels = append(levels, l)
 		}
 	}
-	return join(all, layers, found)
+	return joinLevels(levels, layers, report)
 }
 
-// byProperties says whether layers name the properties that have their ids.
-func byProperties(layers []source.Level) bool {
+// allNameProperties says whether layers name the properties that have their ids.
+func allNameProperties(layers []source.Level) bool {
 	return !slices.ContainsFunc(layers, func(l source.Level) bool { return l.Layers == "" })
 }
 
@@ -139,44 +139,44 @@ func countError(levels int, layers []source.Level) error {
 		"such as neighbourhood=adm_cd:adm_nm,district=sgg", len(layers), levels)
 }
 
-// join makes one Data of levels, the finest first.
-func join(all []*level, layers []source.Level, found *source.Report) (*source.Data, error) {
-	if len(all) == 1 && len(layers) == 0 {
-		found.Merge(&all[0].found)
-		return all[0].Data, nil
+// joinLevels makes one Data of levels, the finest first.
+func joinLevels(levels []*level, layers []source.Level, report *source.Report) (*source.Data, error) {
+	if len(levels) == 1 && len(layers) == 0 {
+		report.Merge(&levels[0].report)
+		return levels[0].Data, nil
 	}
-	names, err := namesOf(all, layers)
+	names, err := layerNames(levels, layers)
 	if err != nil {
 		return nil, err
 	}
 	var guessed []string
-	for i, l := range all {
-		l.found.Drop("guessed")
-		found.Merge(&l.found)
+	for i, l := range levels {
+		l.report.Drop("guessed")
+		report.Merge(&l.report)
 		guessed = append(guessed, l.set.Keys(names[i])+" of "+cmp.Or(l.set.Name, "the file"))
 	}
-	found.Add(source.Finding{Kind: "guessed", Detail: "the layers are " + strings.Join(guessed, ", ")})
-	coarse, added := &source.Data{}, false
-	for i, l := range slices.Backward(all) {
+	report.Add(source.Finding{Kind: "guessed", Detail: "the layers are " + strings.Join(guessed, ", ")})
+	coarse, addedRest := &source.Data{}, false
+	for i, l := range slices.Backward(levels) {
 		if l.Layers[0] = names[i]; len(layers) > 0 {
 			l.Layers = l.Layers[:1]
 		}
-		if added {
-			if l.over, err = newOverlay(l.Regions, coarse.Regions); err != nil {
+		if addedRest {
+			if l.overlap, err = newOverlay(l.Regions, coarse.Regions); err != nil {
 				return nil, err
 			}
 		}
-		l.nest(coarse, found)
-		added = l.addRest(coarse, found)
+		l.attachParents(coarse, report)
+		addedRest = l.addRestRegions(coarse, report)
 		coarse = l.Data
 	}
 	return coarse, nil
 }
 
-// namesOf returns the layers' names: those that are asked for, or what files, objects or properties are called, or the usual ones.
-func namesOf(all []*level, layers []source.Level) (names []string, err error) {
-	if len(layers) > 0 && len(layers) != len(all) {
-		return nil, countError(len(all), layers)
+// layerNames returns the layers' names: those that are asked for, or what files, objects or properties are called, or the usual ones.
+func layerNames(levels []*level, layers []source.Level) (names []string, err error) {
+	if len(layers) > 0 && len(layers) != len(levels) {
+		return nil, countError(len(levels), layers)
 	}
 	for _, l := range layers {
 		names = append(names, l.Name)
@@ -184,22 +184,22 @@ func namesOf(all []*level, layers []source.Level) (names []string, err error) {
 	if len(layers) > 0 {
 		return names, nil
 	}
-	next := usualLayers[0]
-	for _, l := range all {
+	next := defaultLayers[0]
+	for _, l := range levels {
 		name := source.LayerOf(l.set.Name)
-		if name == "" && l.Layers[0] != usualLayers[0] { // by the name of a property
+		if name == "" && l.Layers[0] != defaultLayers[0] { // by the name of a property
 			name = l.Layers[0]
 		}
 		names = append(names, cmp.Or(name, next))
-		next = usualLayers[min(rank(names[len(names)-1])+1, len(usualLayers)-1)]
+		next = defaultLayers[min(layerRank(names[len(names)-1])+1, len(defaultLayers)-1)]
 	}
 	for i := range names[1:] {
-		if rank(names[i]) >= rank(names[i+1]) {
-			if len(all) > len(usualLayers) {
+		if layerRank(names[i]) >= layerRank(names[i+1]) {
+			if len(levels) > len(defaultLayers) {
 				return nil, fmt.Errorf("build: cannot guess the names of %d levels; "+
-					"set layers, such as block,neighbourhood,district", len(all))
+					"set layers, such as block,neighbourhood,district", len(levels))
 			}
-			return usualLayers[:len(all)], nil
+			return defaultLayers[:len(levels)], nil
 		}
 	}
 	return names, nil

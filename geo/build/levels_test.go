@@ -19,16 +19,16 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// dongs are four towns in a row; the first two are in gu 11, the others in gu 12.
+// neighborhoods are four towns in a row; the first two are in gu 11, the others in gu 12.
 var (
-	dongs = square("1101", 0, 0, 1, 0, 1, 2, 0, 2) + square("1102", 1, 0, 2, 0, 2, 2, 1, 2) +
-		square("1201", 2, 0, 3, 0, 3, 2, 2, 2) + square("1202", 3, 0, 4, 0, 4, 2, 3, 2)
-	gus  = square("11", 0, 0, 2, 0, 2, 2, 0, 2) + square("12", 2, 0, 4, 0, 4, 2, 2, 2)
-	sido = square("1", 0, 0, 4, 0, 4, 2, 0, 2)
+	neighborhoods = polygonFeature("1101", 0, 0, 1, 0, 1, 2, 0, 2) + polygonFeature("1102", 1, 0, 2, 0, 2, 2, 1, 2) +
+		polygonFeature("1201", 2, 0, 3, 0, 3, 2, 2, 2) + polygonFeature("1202", 3, 0, 4, 0, 4, 2, 3, 2)
+	districts = polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 2, 2)
+	province  = polygonFeature("1", 0, 0, 4, 0, 4, 2, 0, 2)
 )
 
-// files makes a data set of files, whose names and texts are given in turn.
-func files(t *testing.T, layers string, namesAndTexts ...string) (*dataset.Dataset, error) {
+// buildFiles makes a data set of files, whose names and texts are given in turn.
+func buildFiles(t *testing.T, layers string, namesAndTexts ...string) (*dataset.Dataset, error) {
 	var all []convert.File
 	for i := 0; i < len(namesAndTexts); i += 2 {
 		all = append(all, convert.File{ReadCloser: io.NopCloser(strings.NewReader(namesAndTexts[i+1])), Name: namesAndTexts[i]})
@@ -36,21 +36,21 @@ func files(t *testing.T, layers string, namesAndTexts ...string) (*dataset.Datas
 	return build.Files(t.Context(), all, 0, source.Options{Layers: layers}, "2026-01-01", func(string, float64) {})
 }
 
-// places says which layers there are, in what the middle of each square of the lower row lies, and what was found.
-func places(d *dataset.Dataset) string {
+// describePlaces says which layers there are, in what the middle of each square of the lower row lies, and what was found.
+func describePlaces(d *dataset.Dataset) string {
 	var names, row []string
 	for _, l := range d.Coverage.Layers() {
 		names = append(names, l.Name)
 	}
 	for x := range 6 {
-		var in []string
+		var ids []string
 		finest := d.Coverage.Locate(plane.At(float64(x)/100+.005, .005))
 		for i, l := range d.Coverage.Layers() {
 			if r := d.Coverage.Above(i, finest); r != region.None {
-				in = append(in, l.Regions[r].ID)
+				ids = append(ids, l.Regions[r].ID)
 			}
 		}
-		row = append(row, strings.Join(in, "<"))
+		row = append(row, strings.Join(ids, "<"))
 	}
 	d.Report.Drop("guessed")
 	return strings.TrimSpace(strings.Join(names, ",") + ": " + strings.TrimSpace(strings.Join(row, " ")) + "; " + strings.Join(d.Report.Kinds(), " "))
@@ -59,15 +59,15 @@ func places(d *dataset.Dataset) string {
 // wantPlaces builds a dataset from files, and compares its places with want.
 func wantPlaces(t *testing.T, name, want, layers string, namesAndTexts ...string) {
 	t.Helper()
-	d, err := files(t, layers, namesAndTexts...)
+	d, err := buildFiles(t, layers, namesAndTexts...)
 	if err != nil {
 		t.Errorf("%s: %v", name, err)
-	} else if diff := cmp.Diff(want, places(d)); diff != "" {
+	} else if diff := cmp.Diff(want, describePlaces(d)); diff != "" {
 		t.Errorf("%s (-want +got):\n%s\n%v", name, diff, d.Report.Findings)
 	}
 }
 
-func TestLevels(t *testing.T) {
+func TestFilesAreCombinedAsLevels(t *testing.T) {
 	const all = "1101<11<1 1102<11<1 1201<12<1 1202<12<1;"
 	river := `{"type":"Feature","properties":{"waterway":"river"},"geometry":{"type":"LineString","coordinates":[[0,0.01],[0.04,0.01]]}}`
 	houses := `{"type":"Feature","properties":{"weight":9999},"geometry":{"type":"MultiPoint","coordinates":[[0.005,0.005],[0.005,0.015]]}}`
@@ -77,59 +77,59 @@ func TestLevels(t *testing.T) {
 		files  []string
 		want   string
 	}{
-		{"in any order", "", []string{"a", sido, "b", dongs, "c", gus}, "neighbourhood,district,province: " + all},
-		{"names of files", "", []string{"sigungu_2026.json", gus, "skorea-provinces.json", sido}, "district,province: 11<1 11<1 12<1 12<1;"},
-		{"names that are asked for", "town, county,state", []string{"sigungu.json", gus, "dong", dongs, "c", sido}, "town,county,state: " + all},
-		{"and properties", "town=id,county", []string{"a", gus, "b", dongs}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
-		{"a coarser layer by properties", "", []string{"a", dongs, "b", strings.ReplaceAll(gus, `"id"`, `"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
-		{"of the finest regions, too", "", []string{"a", strings.ReplaceAll(dongs, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", gus}, "neighbourhood,district,province: " + all},
-		{"borders that do not match", "", []string{"a", dongs, "b", square("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) + square("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1)},
+		{"in any order", "", []string{"a", province, "b", neighborhoods, "c", districts}, "neighbourhood,district,province: " + all},
+		{"names of files", "", []string{"sigungu_2026.json", districts, "skorea-provinces.json", province}, "district,province: 11<1 11<1 12<1 12<1;"},
+		{"names that are asked for", "town, county,state", []string{"sigungu.json", districts, "dong", neighborhoods, "c", province}, "town,county,state: " + all},
+		{"and properties", "town=id,county", []string{"a", districts, "b", neighborhoods}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
+		{"a coarser layer by properties", "", []string{"a", neighborhoods, "b", strings.ReplaceAll(districts, `"id"`, `"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
+		{"of the finest regions, too", "", []string{"a", strings.ReplaceAll(neighborhoods, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", districts}, "neighbourhood,district,province: " + all},
+		{"borders that do not match", "", []string{"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1)},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; straddles"},
-		{"land says otherwise than an id", "", []string{"a", strings.ReplaceAll(dongs, "1201", "1103"), "b", gus},
+		{"land says otherwise than an id", "", []string{"a", strings.ReplaceAll(neighborhoods, "1201", "1103"), "b", districts},
 			"neighbourhood,district: 1101<11 1102<11 1103<12 1202<12; parent-code"},
-		{"an island that only the finer level has", "", []string{"a", dongs + square("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", gus},
+		{"an island that only the finer level has", "", []string{"a", neighborhoods + polygonFeature("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  1203<12; parent-code"},
-		{"the same without codes", "", []string{"a", dongs + square("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", gus},
+		{"the same without codes", "", []string{"a", neighborhoods + polygonFeature("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  x; no-parent"},
-		{"a district without neighbourhoods", "", []string{"a", dongs, "b", gus + square("13", 4, 0, 5, 0, 5, 2, 4, 2), "c", square("1", 0, 0, 6, 0, 6, 2, 0, 2)},
+		{"a district without neighbourhoods", "", []string{"a", neighborhoods, "b", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "c", polygonFeature("1", 0, 0, 6, 0, 6, 2, 0, 2)},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<12<1 1202<12<1 13<13<1 1<1<1; uncovered"},
-		{"neighbourhoods of one district alone", "", []string{"a", gus + square("13", 4, 0, 5, 0, 5, 2, 4, 2), "b", dongs[:strings.Index(dongs, "1201")-strings.Index(dongs, "1101")]},
+		{"neighbourhoods of one district alone", "", []string{"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "b", neighborhoods[:strings.Index(neighborhoods, "1201")-strings.Index(neighborhoods, "1101")]},
 			"neighbourhood,district: 1101<11 1102<11 12<12 12<12 13<13; uncovered"},
-		{"districts of one town alone", "", []string{"a", square("11", 0, 0, 2, 0, 2, 2, 0, 2), "b", dongs + square("13", 4, 0, 5, 0, 5, 9, 4, 9), "c", square("1", 0, 0, 5, 0, 5, 9, 0, 9)},
+		{"districts of one town alone", "", []string{"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2), "b", neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9), "c", polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9)},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<1<1 1202<1<1 13<1<1; uncovered"},
-		{"some land without them", "", []string{"a", dongs, "b", square("11", 0, 0, 2, 0, 2, 2, 0, 2) + square("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2)},
+		{"some land without them", "", []string{"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2)},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; uncovered"},
-		{"with a river and houses", "", []string{"a", dongs, "river", river, "houses", houses, "b", gus},
+		{"with a river and houses", "", []string{"a", neighborhoods, "river", river, "houses", houses, "b", districts},
 			"block,neighbourhood,district: 1101-1<1101<11 1102-1<1102<11 1201-1<1201<12 1202-1<1202<12;"},
 	} {
 		wantPlaces(t, test.name, test.want, test.layers, test.files...)
 	}
 }
 
-// TestNoLevels: files that do not fit together are refused.
-func TestNoLevels(t *testing.T) {
-	east := strings.NewReplacer("[0.", "[1.", "[0,", "[1,").Replace(dongs)
+// TestIncompatibleFilesAreRejected: files that do not fit together are refused.
+func TestIncompatibleFilesAreRejected(t *testing.T) {
+	east := strings.NewReplacer("[0.", "[1.", "[0,", "[1,").Replace(neighborhoods)
 	for want, test := range map[string][]string{
 		"a and b are not levels of the same territory: they do not cover each other": {"", "a",
-			dongs, "b", east[:strings.LastIndex(east[:len(east)-1], "\n")]},
-		"they have a similar number of regions in the same area (4 and 4)": {"", "a", dongs, "b", dongs},
-		"layers: got names for 3 levels, but the input has 2":              {"a,b,c", "a", dongs, "b", gus},
-		"layers: got names for 2 levels, but the input has 1":              {"a,b", "a", dongs},
+			neighborhoods, "b", east[:strings.LastIndex(east[:len(east)-1], "\n")]},
+		"they have a similar number of regions in the same area (4 and 4)": {"", "a", neighborhoods, "b", neighborhoods},
+		"layers: got names for 3 levels, but the input has 2":              {"a,b,c", "a", neighborhoods, "b", districts},
+		"layers: got names for 2 levels, but the input has 1":              {"a,b", "a", neighborhoods},
 		`layers: "a,a"`:     {"a,a", "a", "not even JSON"},
-		"b: source: line 1": {"", "a", dongs, "b", "["},
+		"b: source: line 1": {"", "a", neighborhoods, "b", "["},
 		"got 9 files; the limit is 8": append([]string{""},
 			strings.Split(strings.Repeat("a,b,", 9)+"a", ",")[:18]...),
-		"a built dataset cannot be combined": {"", "a", dongs, "b", string(dataset.Encode(built(t, gus)))},
+		"a built dataset cannot be combined": {"", "a", neighborhoods, "b", string(dataset.Encode(mustBuild(t, districts)))},
 	} {
-		if _, err := files(t, test[0], test[1:]...); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := buildFiles(t, test[0], test[1:]...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
 }
 
-// TestWrongLine: of a table that is converted on the way, an error names the line of the table.
-func TestWrongLine(t *testing.T) {
-	_, err := files(t, "", "a.csv", "id,geom\n1,\"POLYGON ((0 0, 1 0, 1 1))\"\n2,here\n")
+// TestCSVErrorNamesOriginalLine: of a table that is converted on the way, an error names the line of the table.
+func TestCSVErrorNamesOriginalLine(t *testing.T) {
+	_, err := buildFiles(t, "", "a.csv", "id,geom\n1,\"POLYGON ((0 0, 1 0, 1 1))\"\n2,here\n")
 	if err == nil || !strings.HasPrefix(err.Error(), `source: read: line 3: invalid geometry "here"`) {
 		t.Error(err)
 	}
@@ -141,8 +141,8 @@ func topology(namesAndTexts ...string) string {
 	for i := 0; i < len(namesAndTexts); i += 2 {
 		var geometries []string
 		for line := range strings.Lines(namesAndTexts[i+1]) {
-			about, ring, _ := strings.Cut(strings.TrimSuffix(strings.TrimSpace(line), "]}}"), `,"geometry":{"type":"Polygon","coordinates":[`)
-			_, properties, _ := strings.Cut(about, `"properties":`)
+			head, ring, _ := strings.Cut(strings.TrimSuffix(strings.TrimSpace(line), "]}}"), `,"geometry":{"type":"Polygon","coordinates":[`)
+			_, properties, _ := strings.Cut(head, `"properties":`)
 			geometries = append(geometries, fmt.Sprintf(`{"type":"Polygon","properties":%s,"arcs":[[%d]]}`, properties, len(arcs)))
 			arcs = append(arcs, ring)
 		}
@@ -151,29 +151,29 @@ func topology(namesAndTexts ...string) string {
 	return fmt.Sprintf(`{"type":"Topology","objects":{%s},"arcs":[%s]}`, strings.Join(objects, ","), strings.Join(arcs, ","))
 }
 
-// TestObjects: those of a Topology are levels if they are; others are left out, as the same land without names is.
-func TestObjects(t *testing.T) {
-	outline := strings.Replace(sido, `"id":"1"`, "", 1)
-	lakes := square("l1", 0, 0, 1, 0, 0, 1) + square("l2", 3, 0, 4, 0, 4, 1)
+// TestTopoJSONObjectsAreLevels: those of a Topology are levels if they are; others are left out, as the same land without names is.
+func TestTopoJSONObjectsAreLevels(t *testing.T) {
+	outline := strings.Replace(province, `"id":"1"`, "", 1)
+	lakes := polygonFeature("l1", 0, 0, 1, 0, 0, 1) + polygonFeature("l2", 3, 0, 4, 0, 4, 1)
 	for _, test := range []struct{ name, layers, file, want string }{
-		{"levels", "", topology("provinces", sido, "municipalities", gus), "district,province: 11<1 11<1 12<1 12<1;"},
-		{"one that is none", "", topology("land", outline, "a", dongs, "b", gus, "lakes", lakes), "neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; layer"},
-		{"only one", "", topology("a", dongs, "land", outline), "neighbourhood: 1101 1102 1201 1202; layer"},
-		{"names", "x,y", topology("a", dongs, "b", gus), "x,y: 1101<11 1102<11 1201<12 1202<12;"},
-		{"properties of the largest", "x=id", topology("a", dongs, "b", gus), "x: 1101 1102 1201 1202; layer"},
+		{"levels", "", topology("provinces", province, "municipalities", districts), "district,province: 11<1 11<1 12<1 12<1;"},
+		{"one that is none", "", topology("land", outline, "a", neighborhoods, "b", districts, "lakes", lakes), "neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; layer"},
+		{"only one", "", topology("a", neighborhoods, "land", outline), "neighbourhood: 1101 1102 1201 1202; layer"},
+		{"names", "x,y", topology("a", neighborhoods, "b", districts), "x,y: 1101<11 1102<11 1201<12 1202<12;"},
+		{"properties of the largest", "x=id", topology("a", neighborhoods, "b", districts), "x: 1101 1102 1201 1202; layer"},
 	} {
 		wantPlaces(t, test.name, test.want, test.layers, "", test.file)
 	}
 }
 
-// TestArchive: a ZIP archive may have several files, also tables. An error names the one that is wrong.
-func TestArchive(t *testing.T) {
+// TestZIPArchiveWithSeveralLevels: a ZIP archive may have several files, also tables. An error names the one that is wrong.
+func TestZIPArchiveWithSeveralLevels(t *testing.T) {
 	const dong = "id,geom\n1101,\"POLYGON ((0 0, 1 0, 1 2, 0 2))\"\n1102,\"POLYGON ((1 0, 2 0, 2 2, 1 2))\"\n"
-	d := built(t, zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id;geom\n11;POLYGON ((0 0, 2 0, 2 2, 0 2))\n"))
-	if got := places(d); !strings.HasPrefix(got, "neighbourhood,district: 1101<11 ") {
+	d := mustBuild(t, zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id;geom\n11;POLYGON ((0 0, 2 0, 2 2, 0 2))\n"))
+	if got := describePlaces(d); !strings.HasPrefix(got, "neighbourhood,district: 1101<11 ") {
 		t.Error(got)
 	}
-	_, err := files(t, "", "", zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id\n11\n"))
+	_, err := buildFiles(t, "", "", zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id\n11\n"))
 	if err == nil || !strings.HasPrefix(err.Error(), "sigungu.csv: ") {
 		t.Error(err)
 	}

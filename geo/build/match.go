@@ -69,7 +69,7 @@ func (m *matcher) rules() []rule {
 }
 
 func findRegion[K comparable](numbers map[K]int32, key K) int32 {
-	if n, found := numbers[key]; found {
+	if n, ok := numbers[key]; ok {
 		return n
 	}
 	return region.None

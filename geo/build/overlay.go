@@ -19,7 +19,7 @@ type overlay struct {
 // newOverlay lays two levels over each other.
 func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 	all := slices.Concat(fine, coarse)
-	l, err := arrange(all)
+	l, err := arrangeRegions(all)
 	if err != nil {
 		return nil, err
 	}
@@ -27,59 +27,59 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 	for i := range o.shares {
 		o.shares[i] = map[int32]float64{}
 	}
-	sizes := l.sizes(len(all))
+	sizes := l.regionSizes(len(all))
 	for i, f := range l.Faces {
 		if len(f.Areas) == 0 {
 			continue
 		}
-		first, _ := slices.BinarySearch(f.Areas, int32(len(fine)))
-		below, above, size := owner(f.Areas[:first], all, sizes), owner(f.Areas[first:], all, sizes), l.squareMetres(int32(i))
-		if above != region.None {
-			above -= int32(len(fine))
-			o.sizes[above] += size
+		split, _ := slices.BinarySearch(f.Areas, int32(len(fine)))
+		fineOwner, coarseOwner, size := faceOwner(f.Areas[:split], all, sizes), faceOwner(f.Areas[split:], all, sizes), l.squareMeters(int32(i))
+		if coarseOwner != region.None {
+			coarseOwner -= int32(len(fine))
+			o.sizes[coarseOwner] += size
 		}
-		if below != region.None {
-			o.shares[below][above] += size
+		if fineOwner != region.None {
+			o.shares[fineOwner][coarseOwner] += size
 		} else {
-			o.uncovered[above] += size
+			o.uncovered[coarseOwner] += size
 		}
 	}
 	return o, nil
 }
 
-// owner returns to which of some regions a face belongs.
-func owner(some []int32, regions []source.Region, sizes []float64) int32 {
-	if r := smallest(some, regions, sizes, false); r != region.None {
+// faceOwner returns to which of some regions a face belongs.
+func faceOwner(candidates []int32, regions []source.Region, sizes []float64) int32 {
+	if r := smallestRegion(candidates, regions, sizes, false); r != region.None {
 		return r
 	}
-	return smallest(some, regions, sizes, true)
+	return smallestRegion(candidates, regions, sizes, true)
 }
 
-// most returns the coarser region that has most of a finer one, and its share of what coarser ones have; None: none has any.
-func (o *overlay) most(fine int) (up int32, share float64) {
-	up, all := region.None, 0.0
+// mainParent returns the coarser region that has most of a finer one, and its share of what coarser ones have; None: none has any.
+func (o *overlay) mainParent(fine int) (parent int32, share float64) {
+	parent, total := region.None, 0.0
 	for _, r := range slices.Sorted(maps.Keys(o.shares[fine])) {
 		size := o.shares[fine][r]
 		if r == region.None || size == 0 {
 			continue
 		}
-		if all += size; up == region.None || size > o.shares[fine][up] {
-			up = r
+		if total += size; parent == region.None || size > o.shares[fine][parent] {
+			parent = r
 		}
 	}
-	if up == region.None {
-		return up, 0
+	if parent == region.None {
+		return parent, 0
 	}
-	return up, o.shares[fine][up] / all
+	return parent, o.shares[fine][parent] / total
 }
 
 const (
-	moreRegions = 1.05 // times as many as the next level has there, at least: else they are two editions of one
-	commonShare = 0.5  // of its land, at least, that a level has in common with the next one
+	minRegionRatio = 1.05 // times as many as the next level has there, at least: else they are two editions of one
+	minCommonShare = 0.5  // of its land, at least, that a level has in common with the next one
 )
 
-// problem says why two levels are none, or "": one has to have most of the land of the other one, and if they are to be whole, each of the other.
-func (o *overlay) problem(whole bool) string {
+// checkLevels says why two levels are none, or "": one has to have most of the land of the other one, and if they are to be whole, each of the other.
+func (o *overlay) checkLevels(requireMutual bool) string {
 	within, fine, uncovered, coarse, covered := 0.0, 0.0, 0.0, 0.0, 0
 	for _, shares := range o.shares {
 		for _, up := range slices.Sorted(maps.Keys(shares)) {
@@ -89,15 +89,15 @@ func (o *overlay) problem(whole bool) string {
 		}
 	}
 	for i, size := range o.sizes {
-		if uncovered, coarse = uncovered+o.uncovered[i], coarse+size; o.uncovered[i] < (1-commonShare)*size {
+		if uncovered, coarse = uncovered+o.uncovered[i], coarse+size; o.uncovered[i] < (1-minCommonShare)*size {
 			covered++
 		}
 	}
-	inside, around := within >= commonShare*fine, coarse-uncovered >= commonShare*coarse
+	inside, around := within >= minCommonShare*fine, coarse-uncovered >= minCommonShare*coarse
 	switch {
-	case !inside && !around || whole && !(inside && around):
+	case !inside && !around || requireMutual && !(inside && around):
 		return "they do not cover each other"
-	case float64(len(o.shares)) < moreRegions*float64(covered):
+	case float64(len(o.shares)) < minRegionRatio*float64(covered):
 		return fmt.Sprintf("they have a similar number of regions in the same area (%d and %d)",
 			len(o.shares), covered)
 	}

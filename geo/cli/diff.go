@@ -34,7 +34,7 @@ func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int,
 	for i, name := range names {
 		in.names = []string{name}
 		d, err := buildInput(ctx, c, in)
-		if errors.Is(err, build.ErrFinished) && name != "-" { // the options are meant for the other file
+		if errors.Is(err, build.ErrAlreadyBuilt) && name != "-" { // the options are meant for the other file
 			d, err = buildInput(ctx, c, input{names: []string{name}})
 		}
 		if err != nil {

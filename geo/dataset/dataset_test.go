@@ -18,8 +18,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// small returns two squares side by side, a third in the first of them, and what lies around all.
-func small(t *testing.T) *Dataset {
+// smallDataset returns two squares side by side, a third in the first of them, and what lies around all.
+func smallDataset(t *testing.T) *Dataset {
 	t.Helper()
 	const unit = plane.Unit / 100
 	arc := func(left, right int32, points ...plane.Point) region.Arc {
@@ -65,15 +65,15 @@ func contentsOf(d *Dataset) contents {
 	return c
 }
 
-func TestEncode(t *testing.T) {
-	d := small(t)
+func TestEncodeRoundTrips(t *testing.T) {
+	d := smallDataset(t)
 	file := Encode(d)
-	back, err := Decode(file)
+	decoded, err := Decode(file)
 	testcheck.NoError(t, err)
-	if diff := cmp.Diff(contentsOf(d), contentsOf(back), cmp.AllowUnexported(source.Finding{})); diff != "" {
+	if diff := cmp.Diff(contentsOf(d), contentsOf(decoded), cmp.AllowUnexported(source.Finding{})); diff != "" {
 		t.Errorf("Decode(Encode(d)) mismatch (-want +got)\n%s", diff)
 	}
-	if string(Encode(back)) != string(file) {
+	if string(Encode(decoded)) != string(file) {
 		t.Error("encoded again, it is another file")
 	}
 	s, err := Inspect(bytes.NewReader(file), len(file))
@@ -82,14 +82,14 @@ func TestEncode(t *testing.T) {
 		t.Errorf("Inspect = %+v", s)
 	}
 	for _, r := range []struct{ layer, number int }{{0, 0}, {0, 1}, {0, 2}, {1, 0}} {
-		if m := back.Mark(r.layer, int32(r.number)); !slices.Contains(s.Marks, m) {
+		if m := decoded.Mark(r.layer, int32(r.number)); !slices.Contains(s.Marks, m) {
 			t.Errorf("region %v: no mark %+v in %+v", r, m, s.Marks)
 		}
 	}
 }
 
-// TestVersion: whatever differs, so does the version.
-func TestVersion(t *testing.T) {
+// TestEveryChangeChangesVersion: whatever differs, so does the version.
+func TestEveryChangeChangesVersion(t *testing.T) {
 	seen := map[string]string{}
 	for name, change := range map[string]func(*Dataset){
 		"nothing":  func(*Dataset) {},
@@ -99,7 +99,7 @@ func TestVersion(t *testing.T) {
 		"pictures": func(d *Dataset) { d.Pictures = nil },
 		"zoom":     func(d *Dataset) { d.Coverage.Arc(1).Zooms[1]-- },
 	} {
-		d := small(t)
+		d := smallDataset(t)
 		change(d)
 		version := VersionOf(Encode(d))
 		if other, ok := seen[version]; ok || len(version) != 12 {
@@ -109,10 +109,10 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// TestDamage flips every bit of a file, and cuts it at every byte: it is refused.
-func TestDamage(t *testing.T) {
-	file := Encode(small(t))
-	try := func(data []byte, format string, args ...any) {
+// TestDamagedFileIsRejected flips every bit of a file, and cuts it at every byte: it is refused.
+func TestDamagedFileIsRejected(t *testing.T) {
+	file := Encode(smallDataset(t))
+	wantDamaged := func(data []byte, format string, args ...any) {
 		t.Helper()
 		if d, err := Decode(data); d != nil || !errors.Is(err, ErrDamaged) {
 			t.Fatalf("%s: %v, %v", fmt.Sprintf(format, args...), d, err)
@@ -122,15 +122,15 @@ func TestDamage(t *testing.T) {
 		}
 	}
 	for at := range file {
-		try(file[:at], "cut at byte %d", at)
+		wantDamaged(file[:at], "cut at byte %d", at)
 		for bit := range 8 {
 			file[at] ^= 1 << bit
-			try(file, "bit %d of byte %d", bit, at)
+			wantDamaged(file, "bit %d of byte %d", bit, at)
 			file[at] ^= 1 << bit
 		}
 	}
-	try(append(file, 0), "one byte more")
-	at := strings.Index(string(file), "pictures") + sectionBytes
+	wantDamaged(append(file, 0), "one byte more")
+	at := strings.Index(string(file), "pictures") + sectionHeaderBytes
 	file[at+2] ^= 1
 	want := fmt.Sprintf(`section "pictures", bytes %d to %d,`, at, len(file))
 	if _, err := Decode(file); !strings.Contains(fmt.Sprint(err), want) {
@@ -138,33 +138,33 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestForged: contents that nobody wrote, under sums that are right, are refused or read, and nothing else happens.
-func TestForged(t *testing.T) {
-	file, luck, refused := Encode(small(t)), rand.New(rand.NewPCG(1, 1)), 0
+// TestInvalidContentWithValidChecksums: contents that nobody wrote, under sums that are right, are refused or read, and nothing else happens.
+func TestInvalidContentWithValidChecksums(t *testing.T) {
+	file, rng, rejected := Encode(smallDataset(t)), rand.New(rand.NewPCG(1, 1)), 0
 	tries := testsize.Fewer(5_000)
 	for range tries {
-		_, sections, err := open(bytes.NewReader(file), len(file), len(names))
+		_, sections, err := readSections(bytes.NewReader(file), len(file), len(sectionNames))
 		testcheck.NoError(t, err)
-		var contents [len(names)][]byte
+		var contents [len(sectionNames)][]byte
 		for i := range sections {
 			contents[i] = sections[i].Next(sections[i].Len())
 		}
-		c := &contents[luck.IntN(len(contents))]
-		switch at := luck.IntN(len(*c)); luck.IntN(3) {
+		c := &contents[rng.IntN(len(contents))]
+		switch at := rng.IntN(len(*c)); rng.IntN(3) {
 		case 0:
-			(*c)[at] ^= 1 << luck.IntN(8)
+			(*c)[at] ^= 1 << rng.IntN(8)
 		case 1:
 			*c = (*c)[:at]
 		case 2:
-			*c = slices.Insert(*c, at, slices.Repeat([]byte{255}, luck.IntN(11))...)
+			*c = slices.Insert(*c, at, slices.Repeat([]byte{255}, rng.IntN(11))...)
 		}
-		if _, err := Decode(seal(contents)); errors.Is(err, ErrDamaged) {
-			refused++
+		if _, err := Decode(assembleFile(contents)); errors.Is(err, ErrDamaged) {
+			rejected++
 		} else if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if refused < tries/5 {
-		t.Errorf("%d of %d were refused", refused, tries)
+	if rejected < tries/5 {
+		t.Errorf("%d of %d were refused", rejected, tries)
 	}
 }

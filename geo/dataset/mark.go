@@ -42,7 +42,7 @@ func appendMarks(b []byte, marks []Mark) []byte {
 	return b
 }
 
-func readMarks(r reader, count int) []Mark {
+func readMarks(r sectionReader, count int) []Mark {
 	if r.Len() != markBytes*count {
 		r.Failf("%d bytes for %d regions", r.Len(), count)
 		return nil

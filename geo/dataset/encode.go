@@ -36,7 +36,7 @@ func Encode(d *Dataset) []byte {
 	for _, p := range d.Pictures {
 		pictures = wire.AppendString(wire.AppendString(pictures, p.Name), p.SVG)
 	}
-	return seal([...][]byte{about, appendMarks(nil, marks), regions, appendArcs(nil, d.Coverage), report, pictures})
+	return assembleFile([...][]byte{about, appendMarks(nil, marks), regions, appendArcs(nil, d.Coverage), report, pictures})
 }
 
 func appendArcs(b []byte, c *region.Coverage) []byte {
@@ -61,14 +61,14 @@ func appendArcs(b []byte, c *region.Coverage) []byte {
 
 // Inspect checks all sums of a file of so many bytes, and returns what it says in short.
 func Inspect(file io.Reader, size int) (*Summary, error) {
-	version, sections, err := open(file, size, 2)
+	version, sections, err := readSections(file, size, 2)
 	if err != nil {
 		return nil, err
 	}
 	return summarize(version, sections[0], sections[1])
 }
 
-func summarize(version string, about, marks reader) (*Summary, error) {
+func summarize(version string, about, marks sectionReader) (*Summary, error) {
 	s := &Summary{Version: version, ValidFrom: about.Text()}
 	regions := 0
 	for range about.Count(2) {
@@ -80,7 +80,7 @@ func summarize(version string, about, marks reader) (*Summary, error) {
 		about.Failf("no layers")
 	}
 	s.Marks = readMarks(marks, regions)
-	if err := cmp.Or(about.end(), marks.end()); err != nil {
+	if err := cmp.Or(about.finish(), marks.finish()); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -88,25 +88,25 @@ func summarize(version string, about, marks reader) (*Summary, error) {
 
 // Decode returns the data set of a file, or ErrDamaged and where the damage is.
 func Decode(file []byte) (*Dataset, error) {
-	version, sections, err := open(bytes.NewReader(file), len(file), len(names))
+	version, sections, err := readSections(bytes.NewReader(file), len(file), len(sectionNames))
 	if err != nil {
 		return nil, err
 	}
-	about, err := summarize(version, sections[0], sections[1])
+	summary, err := summarize(version, sections[0], sections[1])
 	if err != nil {
 		return nil, err
 	}
-	d := &Dataset{Version: version, ValidFrom: about.ValidFrom}
+	d := &Dataset{Version: version, ValidFrom: summary.ValidFrom}
 	regions, borders, findings, pictures := sections[2], sections[3], sections[4], sections[5]
-	layers := readLayers(regions, about.Layers)
-	arcs := readArcs(borders, about.Layers[0].Regions)
+	layers := readLayers(regions, summary.Layers)
+	arcs := readArcs(borders, summary.Layers[0].Regions)
 	if err := json.Unmarshal(findings.Next(findings.Len()), &d.Report); err != nil {
 		findings.FailAt(0, "%w", err)
 	}
 	for range pictures.Count(2) {
 		d.Pictures = append(d.Pictures, Picture{pictures.Text(), pictures.Text()})
 	}
-	if err := cmp.Or(regions.end(), borders.end(), findings.end(), pictures.end()); err != nil {
+	if err := cmp.Or(regions.finish(), borders.finish(), findings.finish(), pictures.finish()); err != nil {
 		return nil, err
 	}
 	d.Coverage, err = region.New(arcs, layers)
@@ -116,15 +116,15 @@ func Decode(file []byte) (*Dataset, error) {
 	return d, nil
 }
 
-func readLayers(r reader, about []Layer) []region.Layer {
-	const leastBytes = 4 // of a region
-	layers := make([]region.Layer, len(about))
-	for i, l := range about {
+func readLayers(r sectionReader, summaries []Layer) []region.Layer {
+	const minRegionBytes = 4 // of a region
+	layers := make([]region.Layer, len(summaries))
+	for i, l := range summaries {
 		parents := 0
-		if i+1 < len(about) {
-			parents = about[i+1].Regions
+		if i+1 < len(summaries) {
+			parents = summaries[i+1].Regions
 		}
-		if l.Regions > r.Len()/leastBytes {
+		if l.Regions > r.Len()/minRegionBytes {
 			r.Failf("too short for %d regions of the layer %q", l.Regions, l.Name)
 			break
 		}
@@ -141,11 +141,11 @@ func readLayers(r reader, about []Layer) []region.Layer {
 	return layers
 }
 
-func readArcs(r reader, regions int) []region.Arc {
-	const arcBytes, pointBytes = 3, 3 // at the least
-	total := r.Count(pointBytes)
+func readArcs(r sectionReader, regions int) []region.Arc {
+	const minArcBytes, minPointBytes = 3, 3 // at the least
+	total := r.Count(minPointBytes)
 	points, zooms := make([]plane.Point, total), make([]uint8, total) // one piece of memory for all
-	arcs := make([]region.Arc, r.Count(arcBytes))
+	arcs := make([]region.Arc, r.Count(minArcBytes))
 	var x, y int64
 	for i := range arcs {
 		left, right, n := r.Below(regions+1), r.Below(regions+1), r.Below(len(points)+1)
