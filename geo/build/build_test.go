@@ -20,7 +20,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// mustBuild makes the data set of a file.
+// mustBuild builds a dataset from the text of a file.
 func mustBuild(t testing.TB, file string) *dataset.Dataset {
 	t.Helper()
 	d, err := build.File(t.Context(), strings.NewReader(file), int64(len(file)), source.Options{}, "2026-01-01", func(string, float64) {})
@@ -28,7 +28,7 @@ func mustBuild(t testing.TB, file string) *dataset.Dataset {
 	return d
 }
 
-// buildDemo is the demo country of so many regions.
+// buildDemo builds the demo country with defects and the given number of regions.
 func buildDemo(t testing.TB, regions int) *dataset.Dataset {
 	t.Helper()
 	var file bytes.Buffer
@@ -36,7 +36,8 @@ func buildDemo(t testing.TB, regions int) *dataset.Dataset {
 	return mustBuild(t, file.String())
 }
 
-// polygonFeature is a feature of the town of that id, with corners in hundredths of degrees.
+// polygonFeature returns a GeoJSON line for a polygon. corners alternates x and y, in hundredths of
+// a degree.
 func polygonFeature(id string, corners ...int) string {
 	var points []string
 	for i := 0; i < len(corners); i += 2 {
@@ -45,12 +46,13 @@ func polygonFeature(id string, corners ...int) string {
 	return fmt.Sprintf(`{"type":"Feature","properties":{"id":%q},"geometry":{"type":"Polygon","coordinates":[[%s,%s]]}}`+"\n", id, strings.Join(points, ","), points[0])
 }
 
-// TestOverlapsAndGapsAreResolved: what regions that do not fit together become, drawn as letters, from the south-west.
+// TestOverlapsAndGapsAreResolved samples a 4×4 grid of points. want lists the region ID at each
+// point, row by row from the southwest, with a dot for no region.
 func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	left, right := polygonFeature("a", 0, 0, 2, 0, 2, 4, 0, 4), polygonFeature("b", 2, 0, 4, 0, 4, 4, 2, 4)
 	large := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4)
 	holed := strings.Replace(large, "]]}}", "],[[0.01,0.01],[0.01,0.03],[0.03,0.03],[0.03,0.01],[0.01,0.01]]]}}", 1)
-	named := func(features string) string { // and another region, by which ids are told from names
+	named := func(features string) string { // adds a second region, so that IDs and names can be told apart
 		return strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`, `"id":"b","name":"B"`).Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
 	}
 	for _, test := range []struct{ name, file, want, kinds string }{
@@ -87,12 +89,13 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	}
 }
 
-// TestRepairedShareIsReported: which share of the land repairs took or gave, and where most.
+// TestRepairedShareIsReported checks the share of the land that repairs affected, and the kind and
+// region of the largest repair.
 func TestRepairedShareIsReported(t *testing.T) {
 	large, adjacent := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4), polygonFeature("b", 4, 0, 8, 0, 8, 4, 4, 4)
 	withHole := func(text string) string { return strings.Replace(large, "]]}}", "],"+text+"]}}", 1) }
 	manyOverlaps := polygonFeature("a", 0, 0, 200, 0, 200, 2, 0, 2) + polygonFeature("z", 0, 1, 50, 1, 50, 2, 0, 2)
-	for i := range 150 { // more than are listed, and before the largest
+	for i := range 150 { // more findings than a report lists, all before the largest
 		manyOverlaps += polygonFeature(fmt.Sprint("b", i), i, 0, i+1, 0, i+1, 1, i, 1)
 	}
 	for _, test := range []struct{ name, file, want string }{
@@ -116,9 +119,10 @@ func TestRepairedShareIsReported(t *testing.T) {
 	}
 }
 
-// TestLookupsInDemoCountryAreExact asks the demo country, faults and all, for the region of every point of every border, of the middle of every edge, and of places
-// between. By exact arithmetic with that region's own polygons, as they are served, it is the only one that has the point. DONGNE_SEEDS says how
-// many thousand points (2); to ask for all of 3,500 regions takes some minutes: DONGNE_SEEDS=10000.
+// TestLookupsInDemoCountryAreExact looks up border vertices, edge midpoints and random points in
+// the demo country with defects. It compares each result with exact ray casting against the
+// regions' polygons. DONGNE_SEEDS is the number of points in thousands (default 2).
+// DONGNE_SEEDS=10000 checks every vertex of 3,500 regions, which takes a few minutes.
 func TestLookupsInDemoCountryAreExact(t *testing.T) {
 	thousands := testsize.Number(t, "DONGNE_SEEDS", 2)
 	regions := min(3500, 20*thousands)
@@ -172,7 +176,7 @@ func locateExactly(t *testing.T, c *region.Coverage, p plane.Point) int32 {
 	return owner
 }
 
-// passesWestOf says whether a line has a point at or to the left of p, at its height.
+// passesWestOf reports whether the line ab passes west of p, or through it.
 func passesWestOf(a, b, p plane.Point) bool {
 	difference := func(v, minus int32) *big.Int { return new(big.Int).Sub(big.NewInt(int64(v)), big.NewInt(int64(minus))) }
 	x := new(big.Rat).SetFrac(difference(p.Y, a.Y), difference(b.Y, a.Y))

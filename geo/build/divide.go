@@ -10,18 +10,19 @@ import (
 	"dongne/geo/source"
 )
 
-// maxGapMeters is how wide a gap between regions is on average, at most, that comes from lines that were drawn twice.
+// maxGapMeters is the largest average width of a gap that is closed. Such gaps appear when a border
+// is digitized separately for both regions.
 const maxGapMeters = 20
 
-// landMap is an arrangement of the regions' borders. The areas of its faces are regions.
+// A landMap is an arrangement of the regions' borders. The Areas of its faces are region indexes.
 type landMap struct {
 	*plane.Arrangement
-	faceEdges []int32 // of each face one
+	faceEdges []int32 // one edge of each face
 }
 
 func arrangeRegions(regions []source.Region) (*landMap, error) {
 	var lines []plane.Line
-	var regionOf []int32 // of each polygon, its region
+	var regionOf []int32 // by polygon
 	for i, r := range regions {
 		for _, polygon := range r.Polygons {
 			for _, ring := range polygon {
@@ -39,7 +40,7 @@ func arrangeRegions(regions []source.Region) (*landMap, error) {
 		for k, polygon := range f.Areas {
 			covering[k] = regionOf[polygon]
 		}
-		a.Faces[i].Areas = slices.Compact(covering) // several polygons of a region may have the face
+		a.Faces[i].Areas = slices.Compact(covering) // several polygons of a region may cover the face
 	}
 	l := &landMap{Arrangement: a}
 	l.faceEdges = make([]int32, len(l.Faces))
@@ -58,14 +59,15 @@ func (l *landMap) squareMeters(face int32) float64 {
 	return l.Faces[face].Size * plane.UnitMetres * plane.UnitMetres * scale
 }
 
-// assignFaces gives every face to one region, or none. Where regions overlap the smaller one has the land: so a town that is drawn on top of a county is
-// not lost, and a ring that is drawn wrongly around everything takes nothing away.
+// assignFaces returns the region that owns each face, or region.None. Where regions overlap, the
+// smaller one wins. A town that is drawn on top of a county is therefore preserved, and a defective
+// ring around everything takes no land from other regions.
 func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (owners []int32) {
 	sizes := l.regionSizes(len(regions))
 	owners = make([]int32, len(l.Faces))
-	overlaps := map[[2]int32]float64{} // square metres
-	var pairs [][2]int32               // in order
-	firstFace := map[[2]int32]int32{}  // face
+	overlaps := map[[2]int32]float64{} // square meters, by winner and loser
+	var pairs [][2]int32               // the keys of overlaps, in a deterministic order
+	firstFace := map[[2]int32]int32{}
 	for i, f := range l.Faces {
 		owners[i] = smallestRegion(f.Areas, regions, sizes, false)
 		for _, r := range f.Areas {
@@ -90,6 +92,7 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 		})
 	}
 	l.closeGaps(regions, owners, report)
+	// Regions with Rest set get the faces that are still unowned.
 	for i, f := range l.Faces {
 		if owners[i] == region.None {
 			owners[i] = smallestRegion(f.Areas, regions, sizes, true)
@@ -98,7 +101,7 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 	return owners
 }
 
-// regionSizes returns how large each region is, in square units.
+// regionSizes returns each region's area in square units.
 func (l *landMap) regionSizes(regions int) []float64 {
 	sizes := make([]float64, regions)
 	for _, f := range l.Faces {
@@ -109,7 +112,7 @@ func (l *landMap) regionSizes(regions int) []float64 {
 	return sizes
 }
 
-// smallestRegion returns the smallest of some regions, of those that have the rest or of the others; None: there is none.
+// smallestRegion returns the smallest candidate whose Rest field equals rest, or region.None.
 func smallestRegion(candidates []int32, regions []source.Region, sizes []float64, rest bool) int32 {
 	best := int32(region.None)
 	for _, r := range candidates {
@@ -120,16 +123,16 @@ func smallestRegion(candidates []int32, regions []source.Region, sizes []float64
 	return best
 }
 
-// gap is a face that no region has, with land around it.
+// A gap is a bounded face that belongs to no region.
 type gap struct {
 	face         int32
-	borderMeters map[int32]float64 // of border with each region, or with other gaps
+	borderMeters map[int32]float64 // by adjacent face; nil once the gap is closed
 }
 
-// closeGaps gives narrow gaps to the region with the longest border.
+// closeGaps assigns each narrow gap to the region with which it shares the longest border.
 func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *source.Report) {
 	gaps := l.findGaps(owners)
-	for changed := true; changed; { // a gap may have only other gaps beside it at first
+	for changed := true; changed; { // at first, a gap may border only other gaps
 		changed = false
 		for i, g := range gaps {
 			if g.borderMeters == nil {
@@ -149,6 +152,7 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 				}
 			}
 			size := l.squareMeters(g.face)
+			// Twice the area divided by the perimeter approximates the width of a thin shape.
 			if longest == region.None || 2*size/perimeter > maxGapMeters {
 				continue
 			}

@@ -16,19 +16,21 @@ import (
 	"dongne/internal/charset"
 )
 
-// readingShare is which part of the time goes into reading a file.
+// readingShare is the fraction of the progress bar that reading the files takes.
 const readingShare = 0.25
 
-// ErrAlreadyBuilt: there are options for a file that needs none.
+// ErrAlreadyBuilt means that options were given for a file that is a built dataset.
 var ErrAlreadyBuilt = errors.New("build: the file is already a built dataset; " +
 	"omit the options id, name, layers and crs")
 
-// File makes the data set of a file, of so many bytes or 0 if that is not known, which may be packed with gzip. A data set itself stays as it is.
+// File builds a dataset from one file, which may be gzip-compressed. size is used for progress, and
+// is 0 if unknown. A built dataset is returned unchanged.
 func File(ctx context.Context, file io.Reader, size int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
 	return Files(ctx, []convert.File{{ReadCloser: io.NopCloser(file)}}, size, o, validFrom, progress)
 }
 
-// Files makes the data set of files that are levels of the same land, such as neighbourhoods and districts, or of one file.
+// Files is like File, but accepts several files that are levels of the same territory, such as
+// neighborhoods and districts. size is their total size.
 func Files(ctx context.Context, files []convert.File, size int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
 	if len(files) > convert.MaxFiles {
 		return nil, fmt.Errorf("build: got %d files; the limit is %d", len(files), convert.MaxFiles)
@@ -59,24 +61,24 @@ func Files(ctx context.Context, files []convert.File, size int64, o source.Optio
 	return Build(ctx, data, &report, validFrom, func(stage string, share float64) { progress(stage, readingShare+(1-readingShare)*share) })
 }
 
-// inputReader reads the files of a data set.
+// An inputReader reads the input files of a dataset.
 type inputReader struct {
 	ctx context.Context
 	source.Options
-	layers          []source.Level // of Options
+	layers          []source.Level // parsed from Options
 	bytesRead, size int64
 	progress        Progress
-	prebuilt        *dataset.Dataset // one that is built already
+	prebuilt        *dataset.Dataset // set if the input is a built dataset
 	files           []scannedFile
 }
 
-// scannedFile is a file that is read.
+// A scannedFile holds the features of one file.
 type scannedFile struct {
 	name string
-	sets []*source.Set // more than one: the objects of a Topology
+	sets []*source.Set // one per TopoJSON object
 }
 
-// readFile reads one, of whatever form it is.
+// readFile detects the format of a file, and reads it.
 func (r *inputReader) readFile(f convert.File) error {
 	text := bufio.NewReaderSize(&progressReader{r, f}, 1<<16)
 	if head, _ := text.Peek(2); string(head) == "\x1f\x8b" {
@@ -111,10 +113,11 @@ func (r *inputReader) readFile(f convert.File) error {
 	return r.readFeatures(text, f)
 }
 
-// readFeatures reads GeoJSON, TopoJSON or a table.
+// readFeatures reads GeoJSON, TopoJSON or CSV.
 func (r *inputReader) readFeatures(text *bufio.Reader, f convert.File) error {
 	head, _ := text.Peek(512)
-	if err := source.CheckFormat(head); err != nil { // before its bytes are taken for text
+	// Check before decoding, which would fail on binary data.
+	if err := source.CheckFormat(head); err != nil {
 		return fmt.Errorf("build: %w", err)
 	}
 	if !f.IsUTF8 {
@@ -149,7 +152,7 @@ func (r *inputReader) readFeatures(text *bufio.Reader, f convert.File) error {
 	return err
 }
 
-// progressShare returns how much is read, of all that there is to do.
+// progressShare returns the completed fraction of the entire build.
 func (r *inputReader) progressShare() float64 {
 	if r.size == 0 {
 		return 0
@@ -157,7 +160,7 @@ func (r *inputReader) progressShare() float64 {
 	return readingShare * min(float64(r.bytesRead)/float64(r.size), 1)
 }
 
-// combine makes one Data of what is read.
+// combine merges all files that were read into one source.Data.
 func (r *inputReader) combine(report *source.Report) (*source.Data, error) {
 	if len(r.files) > 1 || len(r.files[0].sets) > 1 {
 		r.progress("join", readingShare)
@@ -181,7 +184,7 @@ const (
 	shapeMagic = "\x00\x00\x27\x0a"
 )
 
-// progressReader reports the progress of reading, and fails when the context is canceled.
+// A progressReader reports the progress of reading, and fails when the context is canceled.
 type progressReader struct {
 	*inputReader
 	from io.Reader

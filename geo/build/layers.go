@@ -9,7 +9,7 @@ import (
 	"dongne/geo/source"
 )
 
-// dropEmptyRegions leaves out the regions that have no land, and numbers the others anew.
+// dropEmptyRegions removes the regions that own no face, and renumbers the others in owners.
 func dropEmptyRegions(regions []source.Region, owners []int32, report *source.Report) ([]source.Region, []int32) {
 	hasLand := make([]bool, len(regions))
 	for _, r := range owners {
@@ -36,7 +36,8 @@ func dropEmptyRegions(regions []source.Region, owners []int32, report *source.Re
 	return kept, owners
 }
 
-// buildLayers returns the regions and what they lie in.
+// buildLayers returns one layer per name. The first holds regions, and the others hold their
+// distinct ancestors.
 func buildLayers(names []string, regions []source.Region, report *source.Report) []region.Layer {
 	layers := make([]region.Layer, len(names))
 	for i, name := range names {

@@ -9,7 +9,7 @@ import (
 	"dongne/geo/source"
 )
 
-// defaultLayers are the names of levels that have no better ones, the finest first.
+// defaultLayers are the default names of levels, the finest first.
 var defaultLayers = []string{"neighbourhood", "district", "province", "country"}
 
 const (
@@ -18,15 +18,15 @@ const (
 	minReportedSquareMeters = 1e4 // square metres that are worth a word
 )
 
-// level is one way to divide the land, as a file or an object of a Topology has it.
+// A level is one administrative level, read from a file or a TopoJSON object.
 type level struct {
 	*source.Data
 	set     *source.Set
 	report  source.Report
-	overlap *overlay // with the next level
+	overlap *overlay // with the next coarser level
 }
 
-// readLevel makes the Data of a set that is the i-th level, the finest first.
+// readLevel interprets a set as level i, where 0 is the finest.
 func readLevel(s *source.Set, i int, o source.Options, layers []source.Level) (*level, error) {
 	if i < len(layers) {
 		o = layers[i].Options
@@ -40,7 +40,8 @@ func readLevel(s *source.Set, i int, o source.Options, layers []source.Level) (*
 	return l, err
 }
 
-// overlayWith lays a level under a coarser one, and returns why it is none, or "".
+// overlayWith computes the overlay with a coarser level. It returns why the two are not levels of
+// the same territory, or "".
 func (l *level) overlayWith(coarse *level, requireMutual bool) (problem string) {
 	over, err := newOverlay(l.Regions, coarse.Regions)
 	if err != nil {
@@ -50,15 +51,19 @@ func (l *level) overlayWith(coarse *level, requireMutual bool) (problem string) 
 	return over.checkLevels(requireMutual)
 }
 
-// isNameless says whether nothing tells what a level's regions are: such as the outline of all land.
+// isNameless reports whether none of the level's regions has an ID or name, as in an outline of all
+// land.
 func (l *level) isNameless() bool {
 	return !slices.ContainsFunc(l.Regions, func(r source.Region) bool { return !strings.HasPrefix(r.Places[0].ID, source.Nameless) })
 }
 
-// joinFiles makes one Data of files that are levels of the same land. Those without regions add barriers and buildings.
+// joinFiles combines files that are levels of the same territory. Files without regions contribute
+// only barriers and buildings.
 func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 	report *source.Report) (*source.Data, error) {
-	slices.SortStableFunc(files, func(a, b *source.Set) int { // not by their number: the finest may be those of one town
+	// Sort by the size of the regions, with files without regions last. The number of regions is
+	// misleading, because the finest level may cover only one town.
+	slices.SortStableFunc(files, func(a, b *source.Set) int {
 		return cmp.Or(-cmp.Compare(min(a.Regions(), 1), min(b.Regions(), 1)), cmp.Compare(a.Size(), b.Size()))
 	})
 	levelCount := 0
@@ -99,7 +104,8 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 	return data, nil
 }
 
-// joinObjects does the same with the objects of a Topology, but leaves out what is no level. If layers name properties the largest object has them all.
+// joinObjects is like joinFiles for the objects of a TopoJSON file, but skips objects that are not
+// levels. If layers name their properties, it reads only the largest object.
 func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	report *source.Report) (*source.Data, error) {
 	if len(layers) > 0 && allNameProperties(layers) {
@@ -128,7 +134,7 @@ func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	return joinLevels(levels, layers, report)
 }
 
-// allNameProperties says whether layers name the properties that have their ids.
+// allNameProperties reports whether every layer specifies the property that holds its IDs.
 func allNameProperties(layers []source.Level) bool {
 	return !slices.ContainsFunc(layers, func(l source.Level) bool { return l.Layers == "" })
 }
@@ -139,7 +145,7 @@ func countError(levels int, layers []source.Level) error {
 		"such as neighbourhood=adm_cd:adm_nm,district=sgg", len(layers), levels)
 }
 
-// joinLevels makes one Data of levels, the finest first.
+// joinLevels combines levels, which are sorted from finest to coarsest.
 func joinLevels(levels []*level, layers []source.Level, report *source.Report) (*source.Data, error) {
 	if len(levels) == 1 && len(layers) == 0 {
 		report.Merge(&levels[0].report)
@@ -161,6 +167,7 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 		if l.Layers[0] = names[i]; len(layers) > 0 {
 			l.Layers = l.Layers[:1]
 		}
+		// The overlay is stale if the coarser level gained regions.
 		if addedRest {
 			if l.overlap, err = newOverlay(l.Regions, coarse.Regions); err != nil {
 				return nil, err
@@ -173,7 +180,8 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 	return coarse, nil
 }
 
-// layerNames returns the layers' names: those that are asked for, or what files, objects or properties are called, or the usual ones.
+// layerNames returns the names that layers specifies. Otherwise it guesses them from the names of
+// files, objects and properties, and falls back to defaultLayers if the guesses are out of order.
 func layerNames(levels []*level, layers []source.Level) (names []string, err error) {
 	if len(layers) > 0 && len(layers) != len(levels) {
 		return nil, countError(len(levels), layers)
@@ -187,7 +195,7 @@ func layerNames(levels []*level, layers []source.Level) (names []string, err err
 	next := defaultLayers[0]
 	for _, l := range levels {
 		name := source.LayerOf(l.set.Name)
-		if name == "" && l.Layers[0] != defaultLayers[0] { // by the name of a property
+		if name == "" && l.Layers[0] != defaultLayers[0] { // a property's name identified the layer
 			name = l.Layers[0]
 		}
 		names = append(names, cmp.Or(name, next))

@@ -19,7 +19,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// neighborhoods are four towns in a row; the first two are in gu 11, the others in gu 12.
+// Four neighborhoods form a row. The first two are in district 11, and the others in district 12.
 var (
 	neighborhoods = polygonFeature("1101", 0, 0, 1, 0, 1, 2, 0, 2) + polygonFeature("1102", 1, 0, 2, 0, 2, 2, 1, 2) +
 		polygonFeature("1201", 2, 0, 3, 0, 3, 2, 2, 2) + polygonFeature("1202", 3, 0, 4, 0, 4, 2, 3, 2)
@@ -27,7 +27,7 @@ var (
 	province  = polygonFeature("1", 0, 0, 4, 0, 4, 2, 0, 2)
 )
 
-// buildFiles makes a data set of files, whose names and texts are given in turn.
+// buildFiles builds a dataset from alternating file names and contents.
 func buildFiles(t *testing.T, layers string, namesAndTexts ...string) (*dataset.Dataset, error) {
 	var all []convert.File
 	for i := 0; i < len(namesAndTexts); i += 2 {
@@ -36,7 +36,8 @@ func buildFiles(t *testing.T, layers string, namesAndTexts ...string) (*dataset.
 	return build.Files(t.Context(), all, 0, source.Options{Layers: layers}, "2026-01-01", func(string, float64) {})
 }
 
-// describePlaces says which layers there are, in what the middle of each square of the lower row lies, and what was found.
+// describePlaces returns the layer names, the regions at six points along the bottom row, and the
+// kinds of findings. A point's regions are written as child<parent.
 func describePlaces(d *dataset.Dataset) string {
 	var names, row []string
 	for _, l := range d.Coverage.Layers() {
@@ -106,7 +107,6 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 	}
 }
 
-// TestIncompatibleFilesAreRejected: files that do not fit together are refused.
 func TestIncompatibleFilesAreRejected(t *testing.T) {
 	east := strings.NewReplacer("[0.", "[1.", "[0,", "[1,").Replace(neighborhoods)
 	for want, test := range map[string][]string{
@@ -127,7 +127,8 @@ func TestIncompatibleFilesAreRejected(t *testing.T) {
 	}
 }
 
-// TestCSVErrorNamesOriginalLine: of a table that is converted on the way, an error names the line of the table.
+// TestCSVErrorNamesOriginalLine checks that an error refers to the CSV file, and not to the GeoJSON
+// that it is converted to.
 func TestCSVErrorNamesOriginalLine(t *testing.T) {
 	_, err := buildFiles(t, "", "a.csv", "id,geom\n1,\"POLYGON ((0 0, 1 0, 1 1))\"\n2,here\n")
 	if err == nil || !strings.HasPrefix(err.Error(), `source: read: line 3: invalid geometry "here"`) {
@@ -135,7 +136,8 @@ func TestCSVErrorNamesOriginalLine(t *testing.T) {
 	}
 }
 
-// topology is a Topology without arcs that are shared: an object for each name and text.
+// topology converts alternating names and GeoJSON texts to a TopoJSON file with one object each. No
+// arcs are shared.
 func topology(namesAndTexts ...string) string {
 	var objects, arcs []string
 	for i := 0; i < len(namesAndTexts); i += 2 {
@@ -151,7 +153,8 @@ func topology(namesAndTexts ...string) string {
 	return fmt.Sprintf(`{"type":"Topology","objects":{%s},"arcs":[%s]}`, strings.Join(objects, ","), strings.Join(arcs, ","))
 }
 
-// TestTopoJSONObjectsAreLevels: those of a Topology are levels if they are; others are left out, as the same land without names is.
+// TestTopoJSONObjectsAreLevels also checks that other objects, such as lakes or a nameless outline,
+// are skipped.
 func TestTopoJSONObjectsAreLevels(t *testing.T) {
 	outline := strings.Replace(province, `"id":"1"`, "", 1)
 	lakes := polygonFeature("l1", 0, 0, 1, 0, 0, 1) + polygonFeature("l2", 3, 0, 4, 0, 4, 1)
@@ -166,7 +169,7 @@ func TestTopoJSONObjectsAreLevels(t *testing.T) {
 	}
 }
 
-// TestZIPArchiveWithSeveralLevels: a ZIP archive may have several files, also tables. An error names the one that is wrong.
+// TestZIPArchiveWithSeveralLevels also checks that an error names the invalid file.
 func TestZIPArchiveWithSeveralLevels(t *testing.T) {
 	const dong = "id,geom\n1101,\"POLYGON ((0 0, 1 0, 1 2, 0 2))\"\n1102,\"POLYGON ((1 0, 2 0, 2 2, 1 2))\"\n"
 	d := mustBuild(t, zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id;geom\n11;POLYGON ((0 0, 2 0, 2 2, 0 2))\n"))
@@ -179,7 +182,7 @@ func TestZIPArchiveWithSeveralLevels(t *testing.T) {
 	}
 }
 
-// zipped returns a ZIP archive of files, whose names and texts are given in turn.
+// zipped returns a ZIP archive of alternating file names and contents.
 func zipped(t *testing.T, namesAndTexts ...string) string {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)

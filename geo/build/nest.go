@@ -8,7 +8,7 @@ import (
 	"dongne/geo/source"
 )
 
-// layerRank says how coarse a layer is, by its name.
+// layerRank returns a layer's index in defaultLayers. An unknown name ranks as the coarsest.
 func layerRank(layer string) int {
 	if i := slices.Index(defaultLayers, layer); i >= 0 {
 		return i
@@ -16,7 +16,8 @@ func layerRank(layer string) int {
 	return len(defaultLayers)
 }
 
-// attachParents puts the regions of a level into those of the next one. Coarser layers that only properties name stay.
+// attachParents appends each region's ancestors in coarse to its Places. It retains the level's own
+// layers from properties if they are coarser than all layers of coarse.
 func (l *level) attachParents(coarse *source.Data, report *source.Report) {
 	layers := append(l.Layers[:1:1], coarse.Layers...)
 	var retained []int
@@ -32,7 +33,7 @@ func (l *level) attachParents(coarse *source.Data, report *source.Report) {
 		if parents != nil && parents[i] != region.None {
 			places = append(places, coarse.Regions[parents[i]].Places...)
 		}
-		places = places[:1+len(coarse.Layers)] // without a parent, there are none
+		places = places[:1+len(coarse.Layers)] // a region without a parent gets empty places
 		for _, k := range retained {
 			places = append(places, r.Places[k])
 		}
@@ -41,8 +42,8 @@ func (l *level) attachParents(coarse *source.Data, report *source.Report) {
 	l.Layers = layers
 }
 
-// findParents returns in which region of the next level each region lies, or None: the one that has most of its land, or if none has any, the one with whose
-// id its own begins.
+// findParents returns each region's parent in coarse, or region.None. The parent is the region that
+// covers most of its land or, if none covers any, the region whose ID is a prefix of its ID.
 func (l *level) findParents(coarse *source.Data, report *source.Report) []int32 {
 	if len(coarse.Regions) == 0 {
 		return nil
@@ -77,7 +78,9 @@ func (l *level) findParents(coarse *source.Data, report *source.Report) []int32 
 	return parents
 }
 
-// parentsByIDPrefix returns the coarser region with whose id that of each region begins; nil if that is not so for all, or only by chance, as the land of most shows.
+// parentsByIDPrefix returns, for each region, the coarser region whose ID is the longest prefix of
+// its ID. It returns nil if a region has none, or if the overlay contradicts most results, which
+// means that the prefixes are a coincidence.
 func (l *level) parentsByIDPrefix(coarse []source.Region) []int32 {
 	number := map[string]int32{}
 	for i, r := range coarse {
@@ -102,7 +105,8 @@ func (l *level) parentsByIDPrefix(coarse []source.Region) []int32 {
 	return parents
 }
 
-// addRestRegions adds regions for land that only the next level has, and says whether there are any. Less of it is reported.
+// addRestRegions adds a region for each coarser region that this level leaves largely uncovered,
+// and reports whether it added any. Smaller uncovered areas only get a finding.
 func (l *level) addRestRegions(coarse *source.Data, report *source.Report) (added bool) {
 	taken, hasChildren := map[string]bool{}, map[string]bool{}
 	for _, r := range l.Regions {

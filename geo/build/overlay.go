@@ -9,14 +9,14 @@ import (
 	"dongne/geo/source"
 )
 
-// overlay says how much land, in square metres, the regions of two levels have in common.
+// An overlay holds the areas, in square meters, that the regions of two levels share.
 type overlay struct {
-	shares    []map[int32]float64 // of each finer region, by coarser one or region.None
-	uncovered []float64           // of each coarser region, what no finer one has
-	sizes     []float64           // of each coarser region
+	shares    []map[int32]float64 // for each finer region, by coarser region or region.None
+	uncovered []float64           // each coarser region's area outside all finer regions
+	sizes     []float64           // each coarser region's total area
 }
 
-// newOverlay lays two levels over each other.
+// newOverlay intersects the regions of two levels.
 func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 	all := slices.Concat(fine, coarse)
 	l, err := arrangeRegions(all)
@@ -47,7 +47,7 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 	return o, nil
 }
 
-// faceOwner returns to which of some regions a face belongs.
+// faceOwner returns the candidate that assignFaces would choose, or region.None.
 func faceOwner(candidates []int32, regions []source.Region, sizes []float64) int32 {
 	if r := smallestRegion(candidates, regions, sizes, false); r != region.None {
 		return r
@@ -55,7 +55,8 @@ func faceOwner(candidates []int32, regions []source.Region, sizes []float64) int
 	return smallestRegion(candidates, regions, sizes, true)
 }
 
-// mainParent returns the coarser region that has most of a finer one, and its share of what coarser ones have; None: none has any.
+// mainParent returns the coarser region that covers most of a finer region, or region.None. share
+// is relative to the part of the finer region that any coarser region covers.
 func (o *overlay) mainParent(fine int) (parent int32, share float64) {
 	parent, total := region.None, 0.0
 	for _, r := range slices.Sorted(maps.Keys(o.shares[fine])) {
@@ -78,7 +79,8 @@ const (
 	minCommonShare = 0.5  // of its land, at least, that a level has in common with the next one
 )
 
-// checkLevels says why two levels are none, or "": one has to have most of the land of the other one, and if they are to be whole, each of the other.
+// checkLevels returns why the two inputs are not levels of the same territory, or "". One must
+// cover most of the other. If requireMutual is set, each must cover most of the other.
 func (o *overlay) checkLevels(requireMutual bool) string {
 	within, fine, uncovered, coarse, covered := 0.0, 0.0, 0.0, 0.0, 0
 	for _, shares := range o.shares {

@@ -39,38 +39,39 @@ import (
 	"dongne/geo/source"
 )
 
-// ErrDamaged: the bytes are not those that were written.
+// ErrDamaged means that a file is not a valid dataset, usually because it changed after it was
+// written.
 var ErrDamaged = errors.New("the dataset is damaged")
 
-// Dataset is one edition of the land. It does not change.
+// A Dataset is one immutable version of all regions.
 type Dataset struct {
-	Version   string // of its contents, 12 hexadecimal digits; the same input makes the same data set. Encode does not read it
-	ValidFrom string // the first day on which it holds, as 2026-01-31
+	Version   string // 12 hexadecimal digits of the file's hash; Encode ignores it
+	ValidFrom string // the start date, such as 2026-01-31
 	Coverage  *region.Coverage
 	Report    source.Report
-	Pictures  []Picture // of the stages of package narrow
+	Pictures  []Picture // the stages of creating blocks, if there are any
 }
 
-// Picture is an SVG.
+// A Picture is a named SVG image.
 type Picture struct{ Name, SVG string }
 
-// Summary is what a data set is, without its land.
+// A Summary is a dataset's metadata, without its geometry.
 type Summary struct {
 	Version   string
 	ValidFrom string
 	Layers    []Layer
-	Marks     []Mark // of all regions, by Key
+	Marks     []Mark // one per region, sorted by Key
 }
 
-// Layer is the name of a layer and how many regions it has.
+// A Layer is a layer's name and number of regions.
 type Layer struct {
 	Name    string
 	Regions int
 }
 
-// Mark is what tells whether a region has changed from one data set to another: it has not, if both have a mark of the same key whose facts are
-// alike.
+// A Mark is a region's fingerprint. A region is unchanged between two datasets if both have a mark
+// with the same Key, and the two Facts are alike.
 type Mark struct {
-	Key          uint64 // of the layer, the region's id and name, and the ids of all in which it lies
-	region.Facts        // without Label
+	Key          uint64 // a hash of the layer's name, the region's ID and name, and its ancestors' IDs
+	region.Facts        // Label is not set
 }

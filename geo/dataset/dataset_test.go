@@ -18,7 +18,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// smallDataset returns two squares side by side, a third in the first of them, and what lies around all.
+// smallDataset returns two adjacent squares, a triangle inside the first, and a district that
+// contains both squares.
 func smallDataset(t *testing.T) *Dataset {
 	t.Helper()
 	const unit = plane.Unit / 100
@@ -48,7 +49,7 @@ func smallDataset(t *testing.T) *Dataset {
 	return d
 }
 
-// contents is all of a data set that is written.
+// contents holds all fields of a dataset that Encode stores.
 type contents struct {
 	Version, ValidFrom string
 	Layers             []region.Layer
@@ -88,7 +89,6 @@ func TestEncodeRoundTrips(t *testing.T) {
 	}
 }
 
-// TestEveryChangeChangesVersion: whatever differs, so does the version.
 func TestEveryChangeChangesVersion(t *testing.T) {
 	seen := map[string]string{}
 	for name, change := range map[string]func(*Dataset){
@@ -109,7 +109,7 @@ func TestEveryChangeChangesVersion(t *testing.T) {
 	}
 }
 
-// TestDamagedFileIsRejected flips every bit of a file, and cuts it at every byte: it is refused.
+// TestDamagedFileIsRejected flips every bit of a file, and truncates it at every byte.
 func TestDamagedFileIsRejected(t *testing.T) {
 	file := Encode(smallDataset(t))
 	wantDamaged := func(data []byte, format string, args ...any) {
@@ -138,7 +138,8 @@ func TestDamagedFileIsRejected(t *testing.T) {
 	}
 }
 
-// TestInvalidContentWithValidChecksums: contents that nobody wrote, under sums that are right, are refused or read, and nothing else happens.
+// TestInvalidContentWithValidChecksums corrupts a section and recomputes the checksums. Decode must
+// succeed or return ErrDamaged, and never panic.
 func TestInvalidContentWithValidChecksums(t *testing.T) {
 	file, rng, rejected := Encode(smallDataset(t)), rand.New(rand.NewPCG(1, 1)), 0
 	tries := testsize.Fewer(5_000)

@@ -14,7 +14,7 @@ import (
 	"dongne/internal/wire"
 )
 
-// Encode returns a data set as a file.
+// Encode returns the file that stores a dataset.
 func Encode(d *Dataset) []byte {
 	report, err := json.Marshal(d.Report)
 	if err != nil {
@@ -59,7 +59,8 @@ func appendArcs(b []byte, c *region.Coverage) []byte {
 	return b
 }
 
-// Inspect checks all sums of a file of so many bytes, and returns what it says in short.
+// Inspect verifies all checksums of a file of the given size, and returns its summary. It returns
+// ErrDamaged if the file is invalid.
 func Inspect(file io.Reader, size int) (*Summary, error) {
 	version, sections, err := readSections(file, size, 2)
 	if err != nil {
@@ -86,7 +87,8 @@ func summarize(version string, about, marks sectionReader) (*Summary, error) {
 	return s, nil
 }
 
-// Decode returns the data set of a file, or ErrDamaged and where the damage is.
+// Decode parses a dataset file. If the file is invalid, it returns ErrDamaged with the position of
+// the damage.
 func Decode(file []byte) (*Dataset, error) {
 	version, sections, err := readSections(bytes.NewReader(file), len(file), len(sectionNames))
 	if err != nil {
@@ -117,7 +119,7 @@ func Decode(file []byte) (*Dataset, error) {
 }
 
 func readLayers(r sectionReader, summaries []Layer) []region.Layer {
-	const minRegionBytes = 4 // of a region
+	const minRegionBytes = 4
 	layers := make([]region.Layer, len(summaries))
 	for i, l := range summaries {
 		parents := 0
@@ -142,9 +144,9 @@ func readLayers(r sectionReader, summaries []Layer) []region.Layer {
 }
 
 func readArcs(r sectionReader, regions int) []region.Arc {
-	const minArcBytes, minPointBytes = 3, 3 // at the least
+	const minArcBytes, minPointBytes = 3, 3
 	total := r.Count(minPointBytes)
-	points, zooms := make([]plane.Point, total), make([]uint8, total) // one piece of memory for all
+	points, zooms := make([]plane.Point, total), make([]uint8, total) // shared by all arcs
 	arcs := make([]region.Arc, r.Count(minArcBytes))
 	var x, y int64
 	for i := range arcs {

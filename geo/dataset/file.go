@@ -15,19 +15,19 @@ import (
 )
 
 const (
-	Magic              = "dongneG1" // how every file begins
+	Magic              = "dongneG1" // the start of every dataset file
 	headerBytes        = len(Magic) + sha256.Size
-	sectionNameBytes   = 8 // of a section
+	sectionNameBytes   = 8
 	sectionHeaderBytes = sectionNameBytes + 8 + 4
-	versionBytes       = 6 // of the SHA-256
+	versionBytes       = 6 // the prefix of the SHA-256 that is the version
 )
 
 var sectionNames = [...]string{"about", "marks", "regions", "arcs", "report", "pictures"}
 
-// VersionOf returns the version of a whole file.
+// VersionOf returns the version in a file's header, without verifying the file.
 func VersionOf(file []byte) string { return hex.EncodeToString(file[len(Magic):][:versionBytes]) }
 
-// assembleFile makes a file of the contents of its sections.
+// assembleFile adds the headers and checksums to the contents of the sections.
 func assembleFile(contents [len(sectionNames)][]byte) []byte {
 	size := headerBytes
 	for _, content := range contents {
@@ -46,13 +46,14 @@ func assembleFile(contents [len(sectionNames)][]byte) []byte {
 	return file
 }
 
-// readSections checks all sums of a file of so many bytes, and returns its first sections, as many as are wanted. The others do not take memory.
+// readSections verifies all checksums of a file of the given size. It returns the contents of only
+// the first wanted sections, so the others need no memory.
 func readSections(file io.Reader, size, wanted int) (version string, sections [len(sectionNames)]sectionReader, err error) {
 	header, sum := make([]byte, headerBytes), sha256.New()
 	if _, err := io.ReadFull(file, header); err != nil || string(header[:len(Magic)]) != Magic {
 		return "", sections, fmt.Errorf("%w: it does not start with %q", ErrDamaged, Magic)
 	}
-	file = io.TeeReader(io.LimitReader(file, int64(size-headerBytes)), sum) // it may have grown
+	file = io.TeeReader(io.LimitReader(file, int64(size-headerBytes)), sum) // the file may have grown
 	offset := headerBytes
 	for i, name := range sectionNames {
 		sectionHeader := make([]byte, sectionHeaderBytes)
@@ -89,7 +90,7 @@ func readSections(file io.Reader, size, wanted int) (version string, sections [l
 type sectionReader struct {
 	*wire.Reader
 	name  string
-	start int // in the file
+	start int // the section's offset in the file
 }
 
 // finish returns the first error as ErrDamaged, with its position in the file. Unread bytes are an error.

@@ -11,11 +11,11 @@ import (
 	"dongne/internal/wire"
 )
 
-// Mark returns that of a region.
+// Mark returns a region's mark.
 func (d *Dataset) Mark(layer int, number int32) Mark {
 	layers, facts := d.Coverage.Layers(), d.Coverage.Facts(layer, number)
 	r := layers[layer].Regions[number]
-	var buf [256]byte // what is longer takes memory
+	var buf [256]byte // avoids an allocation for most keys
 	key := wire.AppendString(wire.AppendString(wire.AppendString(buf[:0], layers[layer].Name), r.ID), r.Name)
 	for layer++; r.Parent != region.None; layer++ {
 		r = layers[layer].Regions[r.Parent]
@@ -28,6 +28,7 @@ func (d *Dataset) Mark(layer int, number int32) Mark {
 	return Mark{sum, region.Facts{Box: facts.Box, Area: facts.Area, Centroid: facts.Centroid}}
 }
 
+// markBytes is the size of an encoded mark: the key, three points, and the area.
 const markBytes = 8 + 3*8 + 8
 
 func appendMarks(b []byte, marks []Mark) []byte {
