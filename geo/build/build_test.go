@@ -61,14 +61,14 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 		{"a town on top of a county", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4) + polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "aaaa abba abba aaaa", "overlap"},
 		{"a ring around the world", polygonFeature("z", -9000, -4000, 9000, -4000, 9000, 4000, -9000, 4000) + left + right, "aabb aabb aabb aabb", "overlap"},
 		{"with two markers", left + right + `{"type":"MultiPoint","coordinates":[[0.01,0.01],[0.01,0.02]]}`, "aabb aabb aabb aabb", ""},
-		{"the same twice", left + polygonFeature("c", 0, 0, 2, 0, 2, 4, 0, 4), "aa.. aa.. aa.. aa..", "no-land overlap"},
+		{"two regions with the same shape", left + polygonFeature("c", 0, 0, 2, 0, 2, 4, 0, 4), "aa.. aa.. aa.. aa..", "no-land overlap"},
 		{"a lake", polygonFeature("a", 0, 0, 4, 0, 4, 1, 0, 1) + polygonFeature("b", 0, 1, 1, 1, 1, 3, 0, 3) + polygonFeature("c", 3, 1, 4, 1, 4, 3, 3, 3) + polygonFeature("d", 0, 3, 4, 3, 4, 4, 0, 4), "aaaa b..c b..c dddd", ""},
 		{"nearly side by side", left + `{"type":"Feature","properties":{"id":"b"},"geometry":{"type":"Polygon","coordinates":[[[0.02,0],[0.04,0],[0.04,0.04],[0.02,0.04],[0.02001,0.02],[0.02,0]]]}}`,
 			"aabb aabb aabb aabb", "gap"},
 		{"a region in two parts that overlap", named(polygonFeature("a", 0, 0, 3, 0, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 4, 1, 4, 4, 1, 4)), "aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
 		{"in two parts, one nearly within the other", named(polygonFeature("a", 0, 0, 4, 0, 4, 4, 3, 4, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 2, 1, 2, 2, 2, 4, 1, 4, 1, 2)), "aaaa aaaa aaaa .a.a", "duplicate-id overlapping-parts shell-in-shell"},
 		{"once with a hole", named(holed + large), "aaaa aaaa aaaa aaaa", "duplicate-id"},
-		{"a ring that goes round some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), ".aaa aaaa aaaa aaaa", "self-intersection spike"},
+		{"a ring that encloses some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), ".aaa aaaa aaaa aaaa", "self-intersection spike"},
 	} {
 		d := mustBuild(t, test.file)
 		var got strings.Builder
@@ -102,11 +102,11 @@ func TestRepairedShareIsReported(t *testing.T) {
 		{"side by side", large + adjacent, "0.00"},
 		{"a town on top of a county", large + polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "0.25 overlap a"},
 		{"a gap", large + strings.Replace(adjacent, "[0.04,0.04],", "[0.04,0.04],[0.0402,0.02],", 1), "0.00 gap b"},
-		{"a hole that is all", adjacent + withHole("[[0,0],[0,0.04],[0.04,0.04],[0.04,0],[0,0]]"), "0.50 hole-equals-shell a"},
-		{"a hole around it", withHole("[[-1,-1],[-1,1],[1,1],[1,-1],[-1,-1]]"), "1.00 hole-outside a"},
+		{"a hole that equals its shell", adjacent + withHole("[[0,0],[0,0.04],[0.04,0.04],[0.04,0],[0,0]]"), "0.50 hole-equals-shell a"},
+		{"a hole around its shell", withHole("[[-1,-1],[-1,1],[1,1],[1,-1],[-1,-1]]"), "1.00 hole-outside a"},
 		{"many overlaps", manyOverlaps, "0.50 overlap a"},
-		{"land that is given twice", strings.ReplaceAll(large+polygonFeature("a", 1, 1, 3, 1, 3, 5, 1, 5)+adjacent, `"id"`, `"name":"A","id"`), "0.00"},
-		{"a ring that goes round some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), "0.00"},
+		{"overlapping parts of one region", strings.ReplaceAll(large+polygonFeature("a", 1, 1, 3, 1, 3, 5, 1, 5)+adjacent, `"id"`, `"name":"A","id"`), "0.00"},
+		{"a ring that encloses some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), "0.00"},
 	} {
 		r := mustBuild(t, test.file).Report.Repaired
 		got := fmt.Sprintf("%.2f", r.Share)
@@ -114,7 +114,7 @@ func TestRepairedShareIsReported(t *testing.T) {
 			got += " " + r.Largest[0].Kind + " " + r.Largest[0].Feature
 		}
 		if got != test.want {
-			t.Errorf("%s: %s, want %s", test.name, got, test.want)
+			t.Errorf("%s: Repaired = %s, want %s", test.name, got, test.want)
 		}
 	}
 }
@@ -151,7 +151,7 @@ func TestLookupsInDemoCountryAreExact(t *testing.T) {
 		box := c.Facts(0, rng.Int32N(int32(len(c.Layers()[0].Regions)))).Box
 		check(plane.Point{X: box.Min.X + rng.Int32N(box.Max.X-box.Min.X+2) - 1, Y: box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+2) - 1})
 	}
-	t.Logf("%d regions, %d points of borders and middles between them", len(c.Layers()[0].Regions), borderPoints)
+	t.Logf("%d regions, %d border vertices and midpoints", len(c.Layers()[0].Regions), borderPoints)
 }
 
 // locateExactly finds the region of a point by counting ring crossings, and fails if there are two.

@@ -73,7 +73,8 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 		for _, r := range f.Areas {
 			if pair := [2]int32{owners[i], r}; r != owners[i] && !regions[r].Rest {
 				if _, known := firstFace[pair]; !known {
-					firstFace[pair], pairs = int32(i), append(pairs, pair)
+					firstFace[pair] = int32(i)
+					pairs = append(pairs, pair)
 				}
 				overlaps[pair] += l.squareMeters(int32(i))
 			}
@@ -156,7 +157,9 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 			if longest == region.None || 2*size/perimeter > maxGapMeters {
 				continue
 			}
-			owners[g.face], gaps[i].borderMeters, changed = longest, nil, true
+			owners[g.face] = longest
+			gaps[i].borderMeters = nil
+			changed = true
 			lon, lat := l.pointOn(g.face).LonLat()
 			report.Add(source.Finding{
 				Kind:    "gap",
@@ -172,7 +175,7 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 }
 
 func (l *landMap) findGaps(owners []int32) (gaps []gap) {
-	number := make([]int32, len(l.Faces)) // +1
+	number := make([]int32, len(l.Faces)) // each face's index in gaps + 1, or 0
 	for i := range l.Faces[1:] {
 		if face := int32(i + 1); owners[face] == region.None {
 			gaps = append(gaps, gap{face, map[int32]float64{}})

@@ -71,7 +71,7 @@ func TestIDsIgnoreOrder(t *testing.T) {
 			results[i] = describeRegions(mustBuild(t, file))
 		}
 		if diff := cmp.Diff(results[0], results[1]); diff != "" {
-			t.Fatalf("seed %d:\n%s\n%s", seed, diff, strings.Join(features, ""))
+			t.Fatalf("seed %d: the regions depend on the order of the file:\n%s\n%s", seed, diff, strings.Join(features, ""))
 		}
 	}
 }
@@ -86,21 +86,21 @@ func TestBlockIDsAreStable(t *testing.T) {
 	lines := shuffled(rand.New(rand.NewPCG(1, 0)), slices.Collect(strings.Lines(file.String())))
 	reordered := strings.Join(lines, "")
 	if diff := cmp.Diff(describeRegions(first), describeRegions(mustBuild(t, reordered))); diff != "" {
-		t.Errorf("after shuffling:\n%s", diff)
+		t.Errorf("regions after shuffling the file (-want +got):\n%s", diff)
 	}
 	reordered = strings.ReplaceAll(reordered, `"r0`, `"x0`)
 	recoded := mustBuild(t, reordered)
 	kept, err := build.KeepIDs(recoded, first, source.Options{})
 	testcheck.NoError(t, err)
 	if diff := cmp.Diff(describeRegions(recoded), describeRegions(kept)); diff != "" {
-		t.Errorf("with new codes in the same property:\n%s", diff)
+		t.Errorf("KeepIDs with new codes in the same property (-want +got):\n%s", diff)
 	}
 	key, _ := first.Report.GuessedKey("neighbourhood")
 	recoded = mustBuild(t, strings.ReplaceAll(reordered, `"`+key+`":`, `"code":`))
 	kept, err = build.KeepIDs(recoded, first, source.Options{})
 	testcheck.NoError(t, err)
 	if diff := cmp.Diff(describeRegions(first), describeRegions(kept)); diff != "" || kept == recoded {
-		t.Errorf("with codes in another property (unmodified: %v):\n%s", kept == recoded, diff)
+		t.Errorf("KeepIDs with codes in another property (returned its argument: %v) (-want +got):\n%s", kept == recoded, diff)
 	}
 }
 

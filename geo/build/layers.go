@@ -20,7 +20,8 @@ func dropEmptyRegions(regions []source.Region, owners []int32, report *source.Re
 	var kept []source.Region
 	number := make([]int32, len(regions))
 	for i, r := range regions {
-		if number[i] = int32(len(kept)); hasLand[i] {
+		number[i] = int32(len(kept))
+		if hasLand[i] {
 			kept = append(kept, r)
 			continue
 		}

@@ -13,9 +13,12 @@ import (
 var defaultLayers = []string{"neighbourhood", "district", "province", "country"}
 
 const (
-	minRestShare            = 0.1 // of a region's land: if no finer region has that much, it is one itself there
-	minParentShare          = 0.9 // of a region's land that the one in which it lies has as a rule
-	minReportedSquareMeters = 1e4 // square metres that are worth a word
+	// If finer regions leave this share of a region uncovered, that land becomes a finer region.
+	minRestShare = 0.1
+	// A region with a smaller share of its land in its parent is reported.
+	minParentShare = 0.9
+	// Less uncovered land than this is not reported.
+	minReportedSquareMeters = 1e4
 )
 
 // A level is one administrative level, read from a file or a TopoJSON object.
@@ -164,7 +167,8 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 	report.Add(source.Finding{Kind: "guessed", Detail: "the layers are " + strings.Join(guessed, ", ")})
 	coarse, addedRest := &source.Data{}, false
 	for i, l := range slices.Backward(levels) {
-		if l.Layers[0] = names[i]; len(layers) > 0 {
+		l.Layers[0] = names[i]
+		if len(layers) > 0 {
 			l.Layers = l.Layers[:1]
 		}
 		// The overlay is stale if the coarser level gained regions.

@@ -62,7 +62,7 @@ func wantPlaces(t *testing.T, name, want, layers string, namesAndTexts ...string
 	t.Helper()
 	d, err := buildFiles(t, layers, namesAndTexts...)
 	if err != nil {
-		t.Errorf("%s: %v", name, err)
+		t.Errorf("%s: Files = %v, want no error", name, err)
 	} else if diff := cmp.Diff(want, describePlaces(d)); diff != "" {
 		t.Errorf("%s (-want +got):\n%s\n%v", name, diff, d.Report.Findings)
 	}
@@ -80,25 +80,25 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 	}{
 		{"in any order", "", []string{"a", province, "b", neighborhoods, "c", districts}, "neighbourhood,district,province: " + all},
 		{"names of files", "", []string{"sigungu_2026.json", districts, "skorea-provinces.json", province}, "district,province: 11<1 11<1 12<1 12<1;"},
-		{"names that are asked for", "town, county,state", []string{"sigungu.json", districts, "dong", neighborhoods, "c", province}, "town,county,state: " + all},
-		{"and properties", "town=id,county", []string{"a", districts, "b", neighborhoods}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
+		{"explicit layer names", "town, county,state", []string{"sigungu.json", districts, "dong", neighborhoods, "c", province}, "town,county,state: " + all},
+		{"explicit names and properties", "town=id,county", []string{"a", districts, "b", neighborhoods}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
 		{"a coarser layer by properties", "", []string{"a", neighborhoods, "b", strings.ReplaceAll(districts, `"id"`, `"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
-		{"of the finest regions, too", "", []string{"a", strings.ReplaceAll(neighborhoods, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", districts}, "neighbourhood,district,province: " + all},
+		{"a coarser layer by the finest level's properties", "", []string{"a", strings.ReplaceAll(neighborhoods, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", districts}, "neighbourhood,district,province: " + all},
 		{"borders that do not match", "", []string{"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1)},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; straddles"},
-		{"land says otherwise than an id", "", []string{"a", strings.ReplaceAll(neighborhoods, "1201", "1103"), "b", districts},
+		{"location contradicts the ID prefix", "", []string{"a", strings.ReplaceAll(neighborhoods, "1201", "1103"), "b", districts},
 			"neighbourhood,district: 1101<11 1102<11 1103<12 1202<12; parent-code"},
 		{"an island that only the finer level has", "", []string{"a", neighborhoods + polygonFeature("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  1203<12; parent-code"},
-		{"the same without codes", "", []string{"a", neighborhoods + polygonFeature("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts},
+		{"such an island without an ID prefix", "", []string{"a", neighborhoods + polygonFeature("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  x; no-parent"},
 		{"a district without neighbourhoods", "", []string{"a", neighborhoods, "b", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "c", polygonFeature("1", 0, 0, 6, 0, 6, 2, 0, 2)},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<12<1 1202<12<1 13<13<1 1<1<1; uncovered"},
-		{"neighbourhoods of one district alone", "", []string{"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "b", neighborhoods[:strings.Index(neighborhoods, "1201")-strings.Index(neighborhoods, "1101")]},
+		{"neighborhoods for only one district", "", []string{"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "b", neighborhoods[:strings.Index(neighborhoods, "1201")-strings.Index(neighborhoods, "1101")]},
 			"neighbourhood,district: 1101<11 1102<11 12<12 12<12 13<13; uncovered"},
-		{"districts of one town alone", "", []string{"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2), "b", neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9), "c", polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9)},
+		{"districts for only one town", "", []string{"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2), "b", neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9), "c", polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9)},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<1<1 1202<1<1 13<1<1; uncovered"},
-		{"some land without them", "", []string{"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2)},
+		{"a small area without neighborhoods", "", []string{"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2)},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; uncovered"},
 		{"with a river and houses", "", []string{"a", neighborhoods, "river", river, "houses", houses, "b", districts},
 			"block,neighbourhood,district: 1101-1<1101<11 1102-1<1102<11 1201-1<1201<12 1202-1<1202<12;"},
@@ -122,7 +122,7 @@ func TestIncompatibleFilesAreRejected(t *testing.T) {
 		"a built dataset cannot be combined": {"", "a", neighborhoods, "b", string(dataset.Encode(mustBuild(t, districts)))},
 	} {
 		if _, err := buildFiles(t, test[0], test[1:]...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %s", err, want)
+			t.Errorf("Files = %v, want an error that contains %s", err, want)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func TestIncompatibleFilesAreRejected(t *testing.T) {
 func TestCSVErrorNamesOriginalLine(t *testing.T) {
 	_, err := buildFiles(t, "", "a.csv", "id,geom\n1,\"POLYGON ((0 0, 1 0, 1 1))\"\n2,here\n")
 	if err == nil || !strings.HasPrefix(err.Error(), `source: read: line 3: invalid geometry "here"`) {
-		t.Error(err)
+		t.Errorf("Files = %v, want an invalid geometry in line 3", err)
 	}
 }
 
@@ -160,7 +160,7 @@ func TestTopoJSONObjectsAreLevels(t *testing.T) {
 	lakes := polygonFeature("l1", 0, 0, 1, 0, 0, 1) + polygonFeature("l2", 3, 0, 4, 0, 4, 1)
 	for _, test := range []struct{ name, layers, file, want string }{
 		{"levels", "", topology("provinces", province, "municipalities", districts), "district,province: 11<1 11<1 12<1 12<1;"},
-		{"one that is none", "", topology("land", outline, "a", neighborhoods, "b", districts, "lakes", lakes), "neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; layer"},
+		{"objects that are not levels", "", topology("land", outline, "a", neighborhoods, "b", districts, "lakes", lakes), "neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; layer"},
 		{"only one", "", topology("a", neighborhoods, "land", outline), "neighbourhood: 1101 1102 1201 1202; layer"},
 		{"names", "x,y", topology("a", neighborhoods, "b", districts), "x,y: 1101<11 1102<11 1201<12 1202<12;"},
 		{"properties of the largest", "x=id", topology("a", neighborhoods, "b", districts), "x: 1101 1102 1201 1202; layer"},
@@ -174,11 +174,11 @@ func TestZIPArchiveWithSeveralLevels(t *testing.T) {
 	const dong = "id,geom\n1101,\"POLYGON ((0 0, 1 0, 1 2, 0 2))\"\n1102,\"POLYGON ((1 0, 2 0, 2 2, 1 2))\"\n"
 	d := mustBuild(t, zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id;geom\n11;POLYGON ((0 0, 2 0, 2 2, 0 2))\n"))
 	if got := describePlaces(d); !strings.HasPrefix(got, "neighbourhood,district: 1101<11 ") {
-		t.Error(got)
+		t.Errorf("places = %s, want neighborhood 1101 in district 11", got)
 	}
 	_, err := buildFiles(t, "", "", zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id\n11\n"))
 	if err == nil || !strings.HasPrefix(err.Error(), "sigungu.csv: ") {
-		t.Error(err)
+		t.Errorf("Files = %v, want an error that starts with sigungu.csv", err)
 	}
 }
 

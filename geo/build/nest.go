@@ -110,7 +110,8 @@ func (l *level) parentsByIDPrefix(coarse []source.Region) []int32 {
 func (l *level) addRestRegions(coarse *source.Data, report *source.Report) (added bool) {
 	taken, hasChildren := map[string]bool{}, map[string]bool{}
 	for _, r := range l.Regions {
-		if taken[r.Places[0].ID] = true; len(coarse.Regions) > 0 {
+		taken[r.Places[0].ID] = true
+		if len(coarse.Regions) > 0 {
 			hasChildren[r.Places[1].ID] = true
 		}
 	}

@@ -33,7 +33,9 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 			continue
 		}
 		split, _ := slices.BinarySearch(f.Areas, int32(len(fine)))
-		fineOwner, coarseOwner, size := faceOwner(f.Areas[:split], all, sizes), faceOwner(f.Areas[split:], all, sizes), l.squareMeters(int32(i))
+		fineOwner := faceOwner(f.Areas[:split], all, sizes)
+		coarseOwner := faceOwner(f.Areas[split:], all, sizes)
+		size := l.squareMeters(int32(i))
 		if coarseOwner != region.None {
 			coarseOwner -= int32(len(fine))
 			o.sizes[coarseOwner] += size
@@ -64,7 +66,8 @@ func (o *overlay) mainParent(fine int) (parent int32, share float64) {
 		if r == region.None || size == 0 {
 			continue
 		}
-		if total += size; parent == region.None || size > o.shares[fine][parent] {
+		total += size
+		if parent == region.None || size > o.shares[fine][parent] {
 			parent = r
 		}
 	}
@@ -75,29 +78,38 @@ func (o *overlay) mainParent(fine int) (parent int32, share float64) {
 }
 
 const (
-	minRegionRatio = 1.05 // times as many as the next level has there, at least: else they are two editions of one
-	minCommonShare = 0.5  // of its land, at least, that a level has in common with the next one
+	// A level needs this many times as many regions as the next coarser level has in the same area.
+	// Otherwise the two are versions of the same level.
+	minRegionRatio = 1.05
+	// A level must share this fraction of its land with the next level.
+	minCommonShare = 0.5
 )
 
 // checkLevels returns why the two inputs are not levels of the same territory, or "". One must
 // cover most of the other. If requireMutual is set, each must cover most of the other.
 func (o *overlay) checkLevels(requireMutual bool) string {
-	within, fine, uncovered, coarse, covered := 0.0, 0.0, 0.0, 0.0, 0
+	var fineArea, fineAreaInCoarse float64
 	for _, shares := range o.shares {
-		for _, up := range slices.Sorted(maps.Keys(shares)) {
-			if fine += shares[up]; up != region.None {
-				within += shares[up]
+		for _, parent := range slices.Sorted(maps.Keys(shares)) {
+			fineArea += shares[parent]
+			if parent != region.None {
+				fineAreaInCoarse += shares[parent]
 			}
 		}
 	}
+	var coarseArea, uncoveredArea float64
+	covered := 0 // the coarser regions that are mostly covered
 	for i, size := range o.sizes {
-		if uncovered, coarse = uncovered+o.uncovered[i], coarse+size; o.uncovered[i] < (1-minCommonShare)*size {
+		coarseArea += size
+		uncoveredArea += o.uncovered[i]
+		if o.uncovered[i] < (1-minCommonShare)*size {
 			covered++
 		}
 	}
-	inside, around := within >= minCommonShare*fine, coarse-uncovered >= minCommonShare*coarse
+	coversFine := fineAreaInCoarse >= minCommonShare*fineArea
+	coversCoarse := coarseArea-uncoveredArea >= minCommonShare*coarseArea
 	switch {
-	case !inside && !around || requireMutual && !(inside && around):
+	case !coversFine && !coversCoarse || requireMutual && !(coversFine && coversCoarse):
 		return "they do not cover each other"
 	case float64(len(o.shares)) < minRegionRatio*float64(covered):
 		return fmt.Sprintf("they have a similar number of regions in the same area (%d and %d)",

@@ -75,16 +75,16 @@ func TestEncodeRoundTrips(t *testing.T) {
 		t.Errorf("Decode(Encode(d)) mismatch (-want +got)\n%s", diff)
 	}
 	if string(Encode(decoded)) != string(file) {
-		t.Error("encoded again, it is another file")
+		t.Error("Encode(Decode(file)) differs from file")
 	}
 	s, err := Inspect(bytes.NewReader(file), len(file))
 	testcheck.NoError(t, err)
 	if s.Version != d.Version || s.ValidFrom != d.ValidFrom || !slices.Equal(s.Layers, []Layer{{"neighbourhood", 3}, {"district", 1}}) {
-		t.Errorf("Inspect = %+v", s)
+		t.Errorf("Inspect = %+v, want the dataset's version, start date and layers", s)
 	}
 	for _, r := range []struct{ layer, number int }{{0, 0}, {0, 1}, {0, 2}, {1, 0}} {
 		if m := decoded.Mark(r.layer, int32(r.number)); !slices.Contains(s.Marks, m) {
-			t.Errorf("region %v: no mark %+v in %+v", r, m, s.Marks)
+			t.Errorf("region %v: mark %+v is missing from Inspect's marks %+v", r, m, s.Marks)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestEveryChangeChangesVersion(t *testing.T) {
 		change(d)
 		version := VersionOf(Encode(d))
 		if other, ok := seen[version]; ok || len(version) != 12 {
-			t.Errorf("%s and %s: %q", name, other, version)
+			t.Errorf("changes %q and %q have the version %q, want distinct 12-digit versions", name, other, version)
 		}
 		seen[version] = name
 	}
@@ -115,10 +115,10 @@ func TestDamagedFileIsRejected(t *testing.T) {
 	wantDamaged := func(data []byte, format string, args ...any) {
 		t.Helper()
 		if d, err := Decode(data); d != nil || !errors.Is(err, ErrDamaged) {
-			t.Fatalf("%s: %v, %v", fmt.Sprintf(format, args...), d, err)
+			t.Fatalf("%s: Decode = %v, %v; want ErrDamaged", fmt.Sprintf(format, args...), d, err)
 		}
 		if s, err := Inspect(bytes.NewReader(data), len(data)); s != nil || !errors.Is(err, ErrDamaged) {
-			t.Fatalf("%s, inspected: %v, %v", fmt.Sprintf(format, args...), s, err)
+			t.Fatalf("%s: Inspect = %v, %v; want ErrDamaged", fmt.Sprintf(format, args...), s, err)
 		}
 	}
 	for at := range file {
@@ -134,7 +134,7 @@ func TestDamagedFileIsRejected(t *testing.T) {
 	file[at+2] ^= 1
 	want := fmt.Sprintf(`section "pictures", bytes %d to %d,`, at, len(file))
 	if _, err := Decode(file); !strings.Contains(fmt.Sprint(err), want) {
-		t.Errorf("%v, want it to say %s", err, want)
+		t.Errorf("Decode = %v, want an error that contains %s", err, want)
 	}
 }
 
@@ -166,6 +166,6 @@ func TestInvalidContentWithValidChecksums(t *testing.T) {
 		}
 	}
 	if rejected < tries/5 {
-		t.Errorf("%d of %d were refused", rejected, tries)
+		t.Errorf("Decode rejected %d of %d files, want at least a fifth", rejected, tries)
 	}
 }

@@ -61,7 +61,8 @@ func readSections(file io.Reader, size, wanted int) (version string, sections [l
 			return "", sections, fmt.Errorf("%w: no section %q at byte %d", ErrDamaged, name, offset)
 		}
 		length := binary.LittleEndian.Uint64(sectionHeader[sectionNameBytes:])
-		if offset += sectionHeaderBytes; length > uint64(size-offset) {
+		offset += sectionHeaderBytes
+		if length > uint64(size-offset) {
 			return "", sections, fmt.Errorf("%w: section %q at byte %d should have %d bytes, "+
 				"but the file ends at byte %d",
 				ErrDamaged, name, offset, length, size)
@@ -72,7 +73,8 @@ func readSections(file io.Reader, size, wanted int) (version string, sections [l
 			content.Grow(int(length))
 			dst = io.MultiWriter(crc, content)
 		}
-		if _, err := io.CopyN(dst, file, int64(length)); err != nil || crc.Sum32() != binary.LittleEndian.Uint32(sectionHeader[sectionNameBytes+8:]) {
+		wantCRC := binary.LittleEndian.Uint32(sectionHeader[sectionNameBytes+8:])
+		if _, err := io.CopyN(dst, file, int64(length)); err != nil || crc.Sum32() != wantCRC {
 			return "", sections, fmt.Errorf("%w: section %q, bytes %d to %d, fails its checksum",
 				ErrDamaged, name, offset, offset+int(length))
 		}
