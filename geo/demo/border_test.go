@@ -12,82 +12,82 @@ import (
 // edge is a step of a ring, its region to the left.
 type edge struct{ from, to plane.Point }
 
-func (e edge) back() edge { return edge{e.to, e.from} }
+func (e edge) reversed() edge { return edge{e.to, e.from} }
 
 func (e edge) box() plane.Box { return plane.Nowhere.Add(e.from, e.to) }
 
-// border is what is wrong with the borders of some regions, and how many of each kind there are.
-type border struct {
+// borderReport is what is wrong with the borders of some regions, and how many of each kind there are.
+type borderReport struct {
 	problems             []string
 	inner, outer, halves int // halves: of edges that have a point on one side only
 }
 
-func (b *border) wrong(format string, args ...any) {
+func (b *borderReport) addProblem(format string, args ...any) {
 	b.problems = append(b.problems, fmt.Sprintf(format, args...))
 }
 
-// check looks at every edge: beyond it is the same edge of one neighbour, or two halves of it, or nobody. No two cross or touch but at
+// checkBorders looks at every edge: beyond it is the same edge of one neighbour, or two halves of it, or nobody. No two cross or touch but at
 // their ends.
-func check(regions []line) (b border) {
+func checkBorders(regions []parsedFeature) (b borderReport) {
 	owner := map[edge]string{}
 	for _, r := range regions {
 		for _, shape := range r.shapes {
 			for i, ring := range shape {
 				if ring[0] != ring[len(ring)-1] || len(ring) < 4 {
-					b.wrong("%s: a ring that is open, or has %d points", r.ID, len(ring))
+					b.addProblem("%s: a ring that is open, or has %d points", r.ID, len(ring))
 				}
-				if size(ring) > 0 != (i == 0) {
-					b.wrong("%s: ring %d turns the wrong way", r.ID, i)
+				if doubledArea(ring) > 0 != (i == 0) {
+					b.addProblem("%s: ring %d turns the wrong way", r.ID, i)
 				}
 				for j := range ring[1:] {
 					e := edge{ring[j], ring[j+1]}
 					if owner[e] != "" || e.from == e.to {
-						b.wrong("%s has an edge twice, or of no length: %v; so has %q", r.ID, e, owner[e])
+						b.addProblem("%s has an edge twice, or of no length: %v; so has %q", r.ID, e, owner[e])
 					}
 					owner[e] = r.ID
 				}
 			}
 		}
 	}
-	lonely := map[edge]bool{}
+	unmatched := map[edge]bool{}
 	for e := range owner {
-		if other := owner[e.back()]; other != "" {
+		if other := owner[e.reversed()]; other != "" {
 			if b.inner++; other == owner[e] {
-				b.wrong("%s lies on both sides of %v", other, e)
+				b.addProblem("%s lies on both sides of %v", other, e)
 			}
 		} else {
-			lonely[e] = true
+			unmatched[e] = true
 		}
 	}
-	for e := range lonely {
-		middle := plane.Point{X: e.from.X + (e.to.X-e.from.X)/2, Y: e.from.Y + (e.to.Y-e.from.Y)/2}
-		if halves := [...]edge{{e.to, middle}, {middle, e.from}}; lonely[halves[0]] && lonely[halves[1]] {
-			delete(lonely, e)
-			delete(lonely, halves[0])
-			delete(lonely, halves[1])
+	for e := range unmatched {
+		center := plane.Point{X: e.from.X + (e.to.X-e.from.X)/2, Y: e.from.Y + (e.to.Y-e.from.Y)/2}
+		if halves := [...]edge{{e.to, center}, {center, e.from}}; unmatched[halves[0]] && unmatched[halves[1]] {
+			delete(unmatched, e)
+			delete(unmatched, halves[0])
+			delete(unmatched, halves[1])
 			delete(owner, e)
 			b.halves += 2
 		}
 	}
-	land := boxed(regions)
-	for e := range lonely {
+	land := indexRings(regions)
+	for e := range unmatched {
 		b.outer++
-		if r := land.beyond(e); r != "" && r != owner[e] {
-			b.wrong("%s and %s do not have the same border at %v", owner[e], r, e)
+		if r := land.regionRightOf(e); r != "" && r != owner[e] {
+			b.addProblem("%s and %s do not have the same border at %v", owner[e], r, e)
 		}
 	}
 	var edges []edge
 	for e := range owner {
-		if e.from.Less(e.to) || owner[e.back()] == "" {
+		if e.from.Less(e.to) || owner[e.reversed()] == "" {
 			edges = append(edges, e)
 		}
 	}
-	b.cross(edges)
+	b.checkCrossings(edges)
 	return b
 }
 
-// size is twice the area, above 0 if the ring is counter-clockwise.
-func size(ring []plane.Point) (size float64) {
+// doubledArea is twice the area, above 0 if the ring is counter-clockwise.
+func doubledArea(ring []plane.Point) (size float64) {
 	for i, p := range ring[1:] {
 		q := ring[i]
 		size += float64(q.X-ring[0].X)*float64(p.Y-ring[0].Y) - float64(p.X-ring[0].X)*float64(q.Y-ring[0].Y)
@@ -95,24 +95,24 @@ func size(ring []plane.Point) (size float64) {
 	return size
 }
 
-// ground is rings, region by region.
-type ground []struct {
+// ringIndex is rings, region by region.
+type ringIndex []struct {
 	region string
 	ring   []plane.Point
 	box    plane.Box
 }
 
-func boxed(regions []line) (l ground) {
+func indexRings(regions []parsedFeature) (l ringIndex) {
 	for _, r := range regions {
 		for _, ring := range r.rings() {
-			l = append(l, ground{{r.ID, ring, plane.Nowhere.Add(ring...)}}...)
+			l = append(l, ringIndex{{r.ID, ring, plane.Nowhere.Add(ring...)}}...)
 		}
 	}
 	return l
 }
 
-// beyond returns who has the land to the right of an edge's middle, a little farther away than a gap is wide.
-func (l ground) beyond(e edge) string {
+// regionRightOf returns who has the land to the right of an edge's middle, a little farther away than a gap is wide.
+func (l ringIndex) regionRightOf(e edge) string {
 	dx, dy := float64(e.to.X-e.from.X), float64(e.to.Y-e.from.Y)
 	x, y := float64(e.from.X)+dx/2+dy/50, float64(e.from.Y)+dy/2-dx/50
 	inside := map[string]bool{}
@@ -135,29 +135,29 @@ func (l ground) beyond(e edge) string {
 	return ""
 }
 
-// cross finds edges that have more in common than an end.
-func (b *border) cross(edges []edge) {
+// checkCrossings finds edges that have more in common than an end.
+func (b *borderReport) checkCrossings(edges []edge) {
 	slices.SortFunc(edges, func(a, b edge) int {
 		return cmp.Or(a.box().Min.Compare(b.box().Min), a.box().Max.Compare(b.box().Max), a.from.Compare(b.from))
 	})
-	var open []edge // that may reach the next one
+	var active []edge // that may reach the next one
 	for _, e := range edges {
-		open = slices.DeleteFunc(open, func(o edge) bool { return o.box().Max.X < e.box().Min.X })
-		for _, o := range open {
-			if o.box().Meets(e.box()) && meet(o, e) {
-				b.wrong("%v and %v cross", o, e)
+		active = slices.DeleteFunc(active, func(o edge) bool { return o.box().Max.X < e.box().Min.X })
+		for _, o := range active {
+			if o.box().Meets(e.box()) && edgesConflict(o, e) {
+				b.addProblem("%v and %v cross", o, e)
 			}
 		}
-		open = append(open, e)
+		active = append(active, e)
 	}
 }
 
-// meet says whether two edges, whose boxes meet, have more in common than an end.
-func meet(a, b edge) bool {
+// edgesConflict says whether two edges, whose boxes meet, have more in common than an end.
+func edgesConflict(a, b edge) bool {
 	from, to := plane.Orient(a.from, a.to, b.from), plane.Orient(a.from, a.to, b.to)
 	if from == 0 && to == 0 { // on one line: they overlap, or share one point, which then is an end of both
-		low, high := a.box(), b.box()
-		return !(a.to == b.from || a.from == b.to || a.from == b.from || a.to == b.to) || low == high
+		boxA, boxB := a.box(), b.box()
+		return !(a.to == b.from || a.from == b.to || a.from == b.from || a.to == b.to) || boxA == boxB
 	}
 	if from*to > 0 || plane.Orient(b.from, b.to, a.from)*plane.Orient(b.from, b.to, a.to) > 0 {
 		return false
@@ -165,11 +165,11 @@ func meet(a, b edge) bool {
 	return a.from != b.from && a.from != b.to && a.to != b.from && a.to != b.to
 }
 
-// TestBorders: regions fit together, whatever the seed and their number.
-func TestBorders(t *testing.T) {
+// TestRegionsFitTogether: regions fit together, whatever the seed and their number.
+func TestRegionsFitTogether(t *testing.T) {
 	for seed, regions := range []int{120, 60, 30, 10, 5, 3, 2, 1} {
-		_, all := read(t, write(t, Options{Seed: uint64(seed), Regions: regions}))
-		b := check(all)
+		_, all := parseFeatures(t, generate(t, Options{Seed: uint64(seed), Regions: regions}))
+		b := checkBorders(all)
 		for _, p := range b.problems[:min(len(b.problems), 5)] {
 			t.Errorf("seed %d, %d regions: %s", seed, regions, p)
 		}
@@ -179,25 +179,25 @@ func TestBorders(t *testing.T) {
 	}
 }
 
-// TestCheck: what is wrong is found.
-func TestCheck(t *testing.T) {
-	square := func(id string, x, y int32, more ...plane.Point) line {
+// TestCheckBordersFindsDefects: what is wrong is found.
+func TestCheckBordersFindsDefects(t *testing.T) {
+	square := func(id string, x, y int32, more ...plane.Point) parsedFeature {
 		ring := append([]plane.Point{{X: x, Y: y}, {X: x + 100, Y: y}, {X: x + 100, Y: y + 100}, {X: x, Y: y + 100}}, more...)
-		return line{ID: id, shapes: [][][]plane.Point{{append(ring, ring[0])}}}
+		return parsedFeature{ID: id, shapes: [][][]plane.Point{{append(ring, ring[0])}}}
 	}
 	for name, c := range map[string]struct {
-		regions []line
+		regions []parsedFeature
 		bad     bool
 	}{
-		"neighbours": {[]line{square("a", 0, 0), square("b", 100, 0)}, false},
-		"a junction": {[]line{square("a", 0, 0), square("b", 100, 0, plane.Point{X: 100, Y: 50})}, false},
-		"a gap":      {[]line{square("a", 0, 0), square("b", 100, 0, plane.Point{X: 101, Y: 50})}, true},
-		"an overlap": {[]line{square("a", 0, 0), square("b", 99, 0)}, true},
-		"the same":   {[]line{square("a", 0, 0), square("b", 0, 0)}, true},
-		"a spike":    {[]line{square("a", 0, 0, plane.Point{X: 0, Y: 50}, plane.Point{X: 50, Y: 50}, plane.Point{X: 0, Y: 50})}, true},
-		"a crossing": {[]line{square("a", 0, 0, plane.Point{X: 150, Y: 50})}, true},
+		"neighbours": {[]parsedFeature{square("a", 0, 0), square("b", 100, 0)}, false},
+		"a junction": {[]parsedFeature{square("a", 0, 0), square("b", 100, 0, plane.Point{X: 100, Y: 50})}, false},
+		"a gap":      {[]parsedFeature{square("a", 0, 0), square("b", 100, 0, plane.Point{X: 101, Y: 50})}, true},
+		"an overlap": {[]parsedFeature{square("a", 0, 0), square("b", 99, 0)}, true},
+		"the same":   {[]parsedFeature{square("a", 0, 0), square("b", 0, 0)}, true},
+		"a spike":    {[]parsedFeature{square("a", 0, 0, plane.Point{X: 0, Y: 50}, plane.Point{X: 50, Y: 50}, plane.Point{X: 0, Y: 50})}, true},
+		"a crossing": {[]parsedFeature{square("a", 0, 0, plane.Point{X: 150, Y: 50})}, true},
 	} {
-		if b := check(c.regions); len(b.problems) > 0 != c.bad {
+		if b := checkBorders(c.regions); len(b.problems) > 0 != c.bad {
 			t.Errorf("%s: %q", name, b.problems)
 		}
 	}

@@ -21,62 +21,62 @@ import (
 
 // The most that can be asked for.
 const (
-	RegionsMax   = 16_000 // beyond, some districts of different provinces have one name
-	BuildingsMax = 10_000_000
+	MaxRegions   = 16_000 // beyond, some districts of different provinces have one name
+	MaxBuildings = 10_000_000
 )
 
 // Options say what to write.
 type Options struct {
 	Seed      uint64
-	Regions   int  // neighbourhoods: 1 to RegionsMax; they have about 200 points each
-	Buildings int  // 0 to BuildingsMax
+	Regions   int  // neighbourhoods: 1 to MaxRegions; they have about 200 points each
+	Buildings int  // 0 to MaxBuildings
 	Faults    bool // some neighbourhoods have a fault that real data has; their property "fault" says which
 }
 
-// Streams of luck, so that none depends on how much another takes. Those of borders begin at luckOfBorders.
+// Streams of luck, so that none depends on how much another takes. Those of borders begin at borderStreams.
 const (
-	luckOfSea = iota + 100
-	luckOfEnclaves
-	luckOfShapes
-	luckOfRivers
-	luckOfStreams
-	luckOfWays
-	luckOfParks
-	luckOfBuildings
-	luckOfFaults
-	luckOfBorders = 1 << 63
+	seaStream = iota + 100
+	enclaveStream
+	shapeStream
+	riverStream
+	tributaryStream
+	routeStream
+	parkStream
+	buildingStream
+	faultStream
+	borderStreams = 1 << 63
 )
 
 // Write writes the country.
 func Write(w io.Writer, o Options) error {
 	switch {
-	case o.Regions < 1 || o.Regions > RegionsMax:
-		return fmt.Errorf("demo: cannot generate %d regions; want 1 to %d", o.Regions, RegionsMax)
-	case o.Buildings < 0 || o.Buildings > BuildingsMax:
-		return fmt.Errorf("demo: cannot generate %d buildings; want 0 to %d", o.Buildings, BuildingsMax)
+	case o.Regions < 1 || o.Regions > MaxRegions:
+		return fmt.Errorf("demo: cannot generate %d regions; want 1 to %d", o.Regions, MaxRegions)
+	case o.Buildings < 0 || o.Buildings > MaxBuildings:
+		return fmt.Errorf("demo: cannot generate %d buildings; want 0 to %d", o.Buildings, MaxBuildings)
 	}
 	out := bufio.NewWriterSize(w, 1<<16)
 	var line []byte
 	write := func(f *feature) error {
-		line = f.append(line[:0])
+		line = f.appendJSON(line[:0])
 		_, err := out.Write(line)
 		return err
 	}
 	l := newLand(o.Seed, o.Regions)
 	regions := l.regions()
 	if o.Faults {
-		regions = plant(l.luck(luckOfFaults), regions)
+		regions = injectFaults(l.newRNG(faultStream), regions)
 	}
-	rivers, wet := l.rivers()
-	for _, all := range [][]feature{regions, rivers, l.streams(wet), l.ways(wet), l.parks()} {
-		for i := range all {
-			if err := write(&all[i]); err != nil {
+	rivers, riverBorders := l.rivers()
+	for _, features := range [][]feature{regions, rivers, l.streams(riverBorders), l.routes(riverBorders), l.parks()} {
+		for i := range features {
+			if err := write(&features[i]); err != nil {
 				return err
 			}
 		}
 	}
-	for at, people := range l.buildings(o.Buildings) {
-		if err := write(&feature{kind: "building", weight: people, line: []plane.Point{grid(at)}}); err != nil {
+	for location, people := range l.buildings(o.Buildings) {
+		if err := write(&feature{kind: "building", weight: people, line: []plane.Point{toGrid(location)}}); err != nil {
 			return err
 		}
 	}
@@ -85,7 +85,7 @@ func Write(w io.Writer, o Options) error {
 
 func (l *land) regions() []feature {
 	all := make([]feature, len(l.places))
-	for i, shape := range l.shape() {
+	for i, shape := range l.placePolygons() {
 		p := &l.places[i]
 		all[i] = feature{id: p.ID, name: p.Name, district: p.District, province: p.Province, weight: int(p.People), polygons: shape}
 	}

@@ -14,8 +14,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// line is a feature as others read it.
-type line struct {
+// parsedFeature is a feature as others read it.
+type parsedFeature struct {
 	ID         string
 	Properties struct {
 		ID, Name, District, Province, Fault, Kind string
@@ -29,18 +29,18 @@ type line struct {
 	shapes [][][]plane.Point // of a region
 }
 
-func write(t *testing.T, o Options) []byte {
+func generate(t *testing.T, o Options) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	testcheck.NoError(t, Write(&out, o))
 	return out.Bytes()
 }
 
-// read returns all features, and those of them that are regions.
-func read(t *testing.T, text []byte) (all, regions []line) {
+// parseFeatures returns all features, and those of them that are regions.
+func parseFeatures(t *testing.T, text []byte) (all, regions []parsedFeature) {
 	t.Helper()
 	for row := range bytes.Lines(text) {
-		var l line
+		var l parsedFeature
 		if err := json.Unmarshal(row, &l); err != nil {
 			t.Fatalf("%.200s: %v", row, err)
 		}
@@ -69,25 +69,25 @@ func read(t *testing.T, text []byte) (all, regions []line) {
 	return all, regions
 }
 
-func (l *line) rings() [][]plane.Point { return slices.Concat(l.shapes...) }
+func (l *parsedFeature) rings() [][]plane.Point { return slices.Concat(l.shapes...) }
 
-// TestAlwaysTheSame: whoever changes this sum changes what others measured. Other processors round a little differently.
-func TestAlwaysTheSame(t *testing.T) {
+// TestOutputIsStable: whoever changes this sum changes what others measured. Other processors round a little differently.
+func TestOutputIsStable(t *testing.T) {
 	o := Options{Seed: 1, Regions: 300, Buildings: 1000}
-	text := write(t, o)
+	text := generate(t, o)
 	if got, want := fmt.Sprintf("%x", sha256.Sum256(text))[:12], "18cf003bf1dc"; got != want && runtime.GOARCH == "amd64" {
 		t.Errorf("the sum is %s, want %s", got, want)
 	}
-	small := func(seed uint64) []byte { return write(t, Options{Seed: seed, Regions: 10, Buildings: 10}) }
+	small := func(seed uint64) []byte { return generate(t, Options{Seed: seed, Regions: 10, Buildings: 10}) }
 	if first := small(1); !bytes.Equal(first, small(1)) || bytes.Equal(first, small(2)) {
 		t.Error("the country does not depend on exactly the seed")
 	}
 }
 
-// TestContents: the country has all that a country has.
-func TestContents(t *testing.T) {
+// TestCountryHasAllKindsOfFeatures: the country has all that a country has.
+func TestCountryHasAllKindsOfFeatures(t *testing.T) {
 	const neighbourhoods, buildings = 600, 5000
-	all, regions := read(t, write(t, Options{Seed: 1, Regions: neighbourhoods, Buildings: buildings}))
+	all, regions := parseFeatures(t, generate(t, Options{Seed: 1, Regions: neighbourhoods, Buildings: buildings}))
 	kinds, points, islands, holes := map[string]int{}, 0, 0, 0
 	for _, l := range all {
 		kind := l.Properties.Kind
@@ -116,21 +116,21 @@ func TestContents(t *testing.T) {
 	}
 }
 
-func TestOptions(t *testing.T) {
-	for _, o := range []Options{{}, {Regions: RegionsMax + 1}, {Regions: 1, Buildings: -1}} {
+func TestInvalidOptionsAreRejected(t *testing.T) {
+	for _, o := range []Options{{}, {Regions: MaxRegions + 1}, {Regions: 1, Buildings: -1}} {
 		if err := Write(io.Discard, o); err == nil {
 			t.Errorf("%+v: no error", o)
 		}
 	}
 }
 
-// TestFaults: each fault is there once; all else is as without them.
-func TestFaults(t *testing.T) {
+// TestEachFaultIsInjectedOnce: each fault is there once; all else is as without them.
+func TestEachFaultIsInjectedOnce(t *testing.T) {
 	o := Options{Seed: 3, Regions: 40}
-	want := bytes.SplitAfter(write(t, o), []byte("\n"))
+	want := bytes.SplitAfter(generate(t, o), []byte("\n"))
 	o.Faults = true
-	text := write(t, o)
-	all, _ := read(t, text)
+	text := generate(t, o)
+	all, _ := parseFeatures(t, text)
 	found := map[string]int{}
 	for i, row := range bytes.SplitAfter(text, []byte("\n")) {
 		if i == len(all) { // after the last one

@@ -19,17 +19,17 @@ type feature struct {
 	line     []plane.Point // without polygons; of one point: that point
 }
 
-func (f *feature) append(b []byte) []byte {
+func (f *feature) appendJSON(b []byte) []byte {
 	b = append(b, `{"type":"Feature",`...)
 	if f.id != "" {
-		b = append(quote(append(b, `"id":`...), f.id), ',')
+		b = append(appendQuoted(append(b, `"id":`...), f.id), ',')
 	}
 	b = append(b, `"properties":{`...)
 	for _, p := range [...][2]string{
 		{"id", f.id}, {"name", f.name}, {"district", f.district}, {"province", f.province}, {"fault", f.fault}, {"kind", f.kind},
 	} {
 		if p[1] != "" {
-			b = append(quote(append(quote(b, p[0]), ':'), p[1]), ',')
+			b = append(appendQuoted(append(appendQuoted(b, p[0]), ':'), p[1]), ',')
 		}
 	}
 	if f.bridge {
@@ -58,5 +58,5 @@ func (f *feature) append(b []byte) []byte {
 
 func appendPolygon(b []byte, p polygon) []byte { return plane.AppendArray(b, p, plane.AppendLine) }
 
-// quote writes a text that needs no escapes.
-func quote(b []byte, text string) []byte { return append(append(append(b, '"'), text...), '"') }
+// appendQuoted writes a text that needs no escapes.
+func appendQuoted(b []byte, text string) []byte { return append(append(append(b, '"'), text...), '"') }

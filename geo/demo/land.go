@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	nearKm     = 3.2  // the places of the sea that bound the land are at least so far from all neighbourhoods
-	farKm      = 15.0 // and at most so far
-	seaKm      = 3.0  // between two of them
-	bayKm      = 21.0 // from one bay to the next
-	stepKm     = 0.06 // steps of a border are about as long, or longer
-	doublings  = 6    // a border has at most 1<<doublings steps
-	borderPart = 0.5  // how far it may wander on the way to a site
+	minSeaDistanceKm = 3.2  // the places of the sea that bound the land are at least so far from all neighbourhoods
+	maxSeaDistanceKm = 15.0 // and at most so far
+	seaSpacingKm     = 3.0  // between two of them
+	baySpacingKm     = 21.0 // from one bay to the next
+	minStepKm        = 0.06 // steps of a border are about as long, or longer
+	maxSubdivisions  = 6    // a border has at most 1<<doublings steps
+	maxWander        = 0.5  // how far it may wander on the way to a site
 )
 
 // sea is no neighbourhood.
@@ -38,25 +38,25 @@ func newLand(seed uint64, regions int) *land {
 	for i, p := range l.places {
 		l.sites, l.owner = append(l.sites, country.Site{Point: p.Point}), append(l.owner, i)
 	}
-	for _, p := range shore(l.luck(luckOfSea), l.places) {
+	for _, p := range seaSites(l.newRNG(seaStream), l.places) {
 		l.sites, l.owner = append(l.sites, country.Site{Point: p}), append(l.owner, sea)
 	}
 	l.cells = country.Cells(l.sites)
 	return l
 }
 
-// luck returns a stream of the seed.
-func (l *land) luck(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(l.seed, stream)) }
+// newRNG returns a stream of the seed.
+func (l *land) newRNG(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(l.seed, stream)) }
 
-func grid(p country.Point) plane.Point { return plane.At(p.LonLat()) }
+func toGrid(p country.Point) plane.Point { return plane.At(p.LonLat()) }
 
-// between returns the point at a part of the way.
-func between(a, b country.Point, part float64) country.Point {
-	return country.Point{X: a.X + part*(b.X-a.X), Y: a.Y + part*(b.Y-a.Y)}
+// interpolate returns the point at a part of the way.
+func interpolate(a, b country.Point, fraction float64) country.Point {
+	return country.Point{X: a.X + fraction*(b.X-a.X), Y: a.Y + fraction*(b.Y-a.Y)}
 }
 
-// behind returns the cell at a side, which may be counted beyond both ends.
-func (l *land) behind(cell, side int) int {
+// neighborAt returns the cell at a side, which may be counted beyond both ends.
+func (l *land) neighborAt(cell, side int) int {
 	n := len(l.cells[cell])
 	return l.cells[cell][(side+n)%n].Behind
 }
@@ -64,7 +64,7 @@ func (l *land) behind(cell, side int) int {
 // corner returns where a side begins. It is computed from the three sites that are as far from it, in their order, so that all
 // three cells have the same.
 func (l *land) corner(cell, side int) country.Point {
-	i, j, k := cell, l.behind(cell, side-1), l.behind(cell, side)
+	i, j, k := cell, l.neighborAt(cell, side-1), l.neighborAt(cell, side)
 	i, j = min(i, j), max(i, j)
 	j, k = min(j, k), max(j, k)
 	i, j = min(i, j), max(i, j)
@@ -76,7 +76,7 @@ func (l *land) corner(cell, side int) country.Point {
 
 // arc returns a cell's border at a side, counter-clockwise around it. Both cells have the same points. One point: it is too short to be seen.
 func (l *land) arc(cell, side int) []plane.Point {
-	other := l.behind(cell, side)
+	other := l.neighborAt(cell, side)
 	key := [2]int{min(cell, other), max(cell, other)}
 	arc, ok := l.arcs[key]
 	if !ok {
@@ -84,46 +84,46 @@ func (l *land) arc(cell, side int) []plane.Point {
 		if cell > other {
 			from, to = to, from
 		}
-		arc = l.wander(key, from, to)
+		arc = l.roughBorder(key, from, to)
 		l.arcs[key] = arc
 	}
 	if cell > other {
-		return turned(arc)
+		return reversedRing(arc)
 	}
 	return arc
 }
 
-// wander returns a line between two corners of two cells, from the first one's view counter-clockwise.
-func (l *land) wander(cells [2]int, from, to country.Point) []plane.Point {
-	arc := []plane.Point{grid(from)}
-	if arc[0] == grid(to) {
+// roughBorder returns a line between two corners of two cells, from the first one's view counter-clockwise.
+func (l *land) roughBorder(cells [2]int, from, to country.Point) []plane.Point {
+	arc := []plane.Point{toGrid(from)}
+	if arc[0] == toGrid(to) {
 		return arc
 	}
-	length, luck := from.Km(to), l.luck(luckOfBorders+uint64(cells[0])<<32+uint64(cells[1]))
+	length, rng := from.Km(to), l.newRNG(borderStreams+uint64(cells[0])<<32+uint64(cells[1]))
 	dx, dy := (to.X-from.X)/length, (to.Y-from.Y)/length
-	site, steps := l.sites[cells[0]], 0
+	site, subdivisions := l.sites[cells[0]], 0
 	foot := ((site.X-from.X)*dx + (site.Y-from.Y)*dy) / length // the other site is its image in the line
-	high := math.Abs((site.X-from.X)*dy - (site.Y-from.Y)*dx)
-	for steps < doublings && length > stepKm*float64(int(2)<<steps) {
-		steps++
+	siteDistance := math.Abs((site.X-from.X)*dy - (site.Y-from.Y)*dx)
+	for subdivisions < maxSubdivisions && length > minStepKm*float64(int(2)<<subdivisions) {
+		subdivisions++
 	}
-	rough := 0.5
+	roughness := 0.5
 	if l.owner[cells[1]] == sea {
-		rough = 0.65
+		roughness = 0.65
 	}
-	for i, height := range fractal(luck, steps, rough) {
-		t := float64(i) / float64(int(1)<<steps)
+	for i, height := range fractal(rng, subdivisions, roughness) {
+		t := float64(i) / float64(int(1)<<subdivisions)
 		limit := length * 1.6 * t * (1 - t)
 		if foot > 0 {
-			limit = min(limit, borderPart*high*t/foot)
+			limit = min(limit, maxWander*siteDistance*t/foot)
 		}
 		if foot < 1 {
-			limit = min(limit, borderPart*high*(1-t)/(1-foot))
+			limit = min(limit, maxWander*siteDistance*(1-t)/(1-foot))
 		}
 		height *= limit
-		p := grid(country.Point{X: from.X + t*length*dx - height*dy, Y: from.Y + t*length*dy + height*dx})
+		p := toGrid(country.Point{X: from.X + t*length*dx - height*dy, Y: from.Y + t*length*dy + height*dx})
 		if t == 1 {
-			p = grid(to)
+			p = toGrid(to)
 		}
 		if p != arc[len(arc)-1] {
 			arc = append(arc, p)
@@ -134,14 +134,14 @@ func (l *land) wander(cells [2]int, from, to country.Point) []plane.Point {
 
 // fractal returns 1<<doublings + 1 heights between -1 and 1, the first and the last of which are 0 (midpoint displacement: A. Fournier,
 // D. Fussell, L. Carpenter, Computer rendering of stochastic models, 1982).
-func fractal(luck *rand.Rand, doublings int, rough float64) []float64 {
-	heights := make([]float64, 1<<doublings+1)
+func fractal(rng *rand.Rand, subdivisions int, roughness float64) []float64 {
+	heights := make([]float64, 1<<subdivisions+1)
 	spread := 1.5
 	for step := len(heights) - 1; step > 1; step /= 2 {
 		for i := step / 2; i < len(heights); i += step {
-			heights[i] = (heights[i-step/2]+heights[i+step/2])/2 + spread*(2*luck.Float64()-1)
+			heights[i] = (heights[i-step/2]+heights[i+step/2])/2 + spread*(2*rng.Float64()-1)
 		}
-		spread *= rough
+		spread *= roughness
 	}
 	for i, h := range heights {
 		heights[i] = h / (1 + math.Abs(h))
@@ -149,48 +149,48 @@ func fractal(luck *rand.Rand, doublings int, rough float64) []float64 {
 	return heights
 }
 
-// shore returns places of the sea, and of lakes, as close to the land as they come.
-func shore(luck *rand.Rand, places []country.Place) []country.Point {
+// seaSites returns places of the sea, and of lakes, as close to the land as they come.
+func seaSites(rng *rand.Rand, places []country.Place) []country.Point {
 	const reach = 8 // steps of the grid; what is farther away does not matter
 	low, high := country.Point{X: math.Inf(1), Y: math.Inf(1)}, country.Point{X: math.Inf(-1), Y: math.Inf(-1)}
 	for _, p := range places {
 		low, high = country.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, country.Point{X: max(high.X, p.X), Y: max(high.Y, p.Y)}
 	}
-	width, height := int((high.X-low.X)/seaKm)+2*reach+2, int((high.Y-low.Y)/seaKm)+2*reach+2
-	points, away := make([]country.Point, width*height), make([]float64, width*height) // away: km to the nearest neighbourhood
+	width, height := int((high.X-low.X)/seaSpacingKm)+2*reach+2, int((high.Y-low.Y)/seaSpacingKm)+2*reach+2
+	points, distanceKm := make([]country.Point, width*height), make([]float64, width*height) // away: km to the nearest neighbourhood
 	for i := range points {
-		x, y := float64(i%width-reach)+0.7*luck.Float64(), float64(i/width-reach)+0.7*luck.Float64()
-		points[i] = country.Point{X: low.X + seaKm*x, Y: low.Y + seaKm*y}
-		away[i] = math.Inf(1)
+		x, y := float64(i%width-reach)+0.7*rng.Float64(), float64(i/width-reach)+0.7*rng.Float64()
+		points[i] = country.Point{X: low.X + seaSpacingKm*x, Y: low.Y + seaSpacingKm*y}
+		distanceKm[i] = math.Inf(1)
 	}
 	for _, p := range places {
-		column, row := int((p.X-low.X)/seaKm), int((p.Y-low.Y)/seaKm)
+		column, row := int((p.X-low.X)/seaSpacingKm), int((p.Y-low.Y)/seaSpacingKm)
 		for y := row; y <= row+2*reach; y++ {
 			for x := column; x <= column+2*reach; x++ {
-				away[y*width+x] = min(away[y*width+x], p.Km(points[y*width+x]))
+				distanceKm[y*width+x] = min(distanceKm[y*width+x], p.Km(points[y*width+x]))
 			}
 		}
 	}
-	wet := make([]bool, len(points))
-	for i, high := range rolling(luck, width, height, int(bayKm/seaKm)) {
-		wet[i] = away[i] > nearKm+(farKm-nearKm)*high*high*(0.5+luck.Float64())
+	isWater := make([]bool, len(points))
+	for i, noise := range valueNoise(rng, width, height, int(baySpacingKm/seaSpacingKm)) {
+		isWater[i] = distanceKm[i] > minSeaDistanceKm+(maxSeaDistanceKm-minSeaDistanceKm)*noise*noise*(0.5+rng.Float64())
 	}
-	open := flood(wet, width)
-	var found []country.Point
+	isOpenSea := floodFill(isWater, width)
+	var sites []country.Point
 	for i, p := range points {
-		if (open[i] || away[i] > farKm) && away[i] < farKm+2*seaKm {
-			found = append(found, p)
+		if (isOpenSea[i] || distanceKm[i] > maxSeaDistanceKm) && distanceKm[i] < maxSeaDistanceKm+2*seaSpacingKm {
+			sites = append(sites, p)
 		}
 	}
-	return found
+	return sites
 }
 
-// rolling returns heights from 0 to 1 on a map, which change smoothly from one multiple of a step to the next (value noise).
-func rolling(luck *rand.Rand, width, height, step int) []float64 {
+// valueNoise returns heights from 0 to 1 on a map, which change smoothly from one multiple of a step to the next (value noise).
+func valueNoise(rng *rand.Rand, width, height, step int) []float64 {
 	columns := width/step + 2
-	tops, heights := make([]float64, columns*(height/step+2)), make([]float64, width*height)
-	for i := range tops {
-		tops[i] = luck.Float64()
+	lattice, heights := make([]float64, columns*(height/step+2)), make([]float64, width*height)
+	for i := range lattice {
+		lattice[i] = rng.Float64()
 	}
 	smooth := func(a, b float64, at int) float64 {
 		t := float64(at%step) / float64(step)
@@ -198,29 +198,29 @@ func rolling(luck *rand.Rand, width, height, step int) []float64 {
 	}
 	for i := range heights {
 		x, y := i%width, i/width
-		top := tops[y/step*columns+x/step:]
-		heights[i] = smooth(smooth(top[0], top[1], x), smooth(top[columns], top[columns+1], x), y)
+		corners := lattice[y/step*columns+x/step:]
+		heights[i] = smooth(smooth(corners[0], corners[1], x), smooth(corners[columns], corners[columns+1], x), y)
 	}
 	return heights
 }
 
-// flood returns what of a wet map the sea reaches, which begins at its first corner.
-func flood(wet []bool, width int) []bool {
-	open := make([]bool, len(wet))
-	for todo := []int{0}; len(todo) > 0; {
-		i := todo[len(todo)-1]
-		todo = todo[:len(todo)-1]
-		if i < 0 || i >= len(wet) || !wet[i] || open[i] {
+// floodFill returns what of a wet map the sea reaches, which begins at its first corner.
+func floodFill(isWater []bool, width int) []bool {
+	reached := make([]bool, len(isWater))
+	for stack := []int{0}; len(stack) > 0; {
+		i := stack[len(stack)-1]
+		stack = stack[:len(stack)-1]
+		if i < 0 || i >= len(isWater) || !isWater[i] || reached[i] {
 			continue
 		}
-		open[i] = true
-		todo = append(todo, i-width, i+width)
+		reached[i] = true
+		stack = append(stack, i-width, i+width)
 		if i%width > 0 {
-			todo = append(todo, i-1)
+			stack = append(stack, i-1)
 		}
 		if i%width < width-1 {
-			todo = append(todo, i+1)
+			stack = append(stack, i+1)
 		}
 	}
-	return open
+	return reached
 }

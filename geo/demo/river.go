@@ -3,17 +3,17 @@ package demo
 import "dongne/geo/plane"
 
 const (
-	riverOf  = 150.0 // so many parts of the land have as much rain as makes a river
-	mouthOf  = 12    // one of so many corners of the coast is a mouth
-	streamOf = 3     // one of so many neighbourhoods at a river has a stream
+	riverRainDivisor = 150.0 // so many parts of the land have as much rain as makes a river
+	mouthOneIn       = 12    // one of so many corners of the coast is a mouth
+	streamOneIn      = 3     // one of so many neighbourhoods at a river has a stream
 )
 
 // channel is a border along which water may flow.
 type channel struct{ cell, side int }
 
 // rivers flow along borders, from the hills to the sea. wet has the pairs of cells between them.
-func (l *land) rivers() (rivers []feature, wet map[[2]int]bool) {
-	luck, number, channels := l.luck(luckOfRivers), map[plane.Point]int{}, map[[2]int]channel{}
+func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
+	rng, number, channels := l.newRNG(riverStream), map[plane.Point]int{}, map[[2]int]channel{}
 	var graph [][]link
 	var rain []float64
 	var mouths []int
@@ -31,52 +31,52 @@ func (l *land) rivers() (rivers []feature, wet map[[2]int]bool) {
 			from, to := node(arc[0]), node(arc[len(arc)-1])
 			switch {
 			case l.owner[c.Behind] == sea:
-				if luck.IntN(mouthOf) == 0 {
+				if rng.IntN(mouthOneIn) == 0 {
 					mouths = append(mouths, from)
 				}
 			case c.Behind > i && from != to:
 				km := l.corner(i, s).Km(l.corner(i, s+1))
-				way := km * (0.5 + 2*luck.Float64())
-				graph[from], graph[to] = append(graph[from], link{to, way}), append(graph[to], link{from, way})
+				cost := km * (0.5 + 2*rng.Float64())
+				graph[from], graph[to] = append(graph[from], link{to, cost}), append(graph[to], link{from, cost})
 				rain[from], rain[to] = rain[from]+km*km, rain[to]+km*km
 				channels[[2]int{from, to}], channels[[2]int{to, from}] = channel{i, s}, channel{i, s}
 			}
 		}
 	}
-	wet = map[[2]int]bool{}
-	all := 0.0
+	riverBorders = map[[2]int]bool{}
+	totalRain := 0.0
 	for _, r := range rain {
-		all += r
+		totalRain += r
 	}
-	for _, chain := range newTree(graph, mouths).chains(rain, all/riverOf) {
+	for _, chain := range shortestPaths(graph, mouths).chains(rain, totalRain/riverRainDivisor) {
 		var line []plane.Point
 		for i, to := range chain[1:] {
 			c := channels[[2]int{chain[i], to}]
-			other := l.behind(c.cell, c.side)
-			wet[[2]int{c.cell, other}], wet[[2]int{other, c.cell}] = true, true
+			other := l.neighborAt(c.cell, c.side)
+			riverBorders[[2]int{c.cell, other}], riverBorders[[2]int{other, c.cell}] = true, true
 			arc := l.arc(c.cell, c.side)
 			if number[arc[0]] == to {
-				arc = turned(arc)
+				arc = reversedRing(arc)
 			}
 			line = append(line[:max(len(line)-1, 0)], arc...)
 		}
 		rivers = append(rivers, feature{kind: "river", line: line})
 	}
-	return rivers, wet
+	return rivers, riverBorders
 }
 
 // streams flow through neighbourhoods into a river. Each has two bridges.
-func (l *land) streams(wet map[[2]int]bool) (all []feature) {
-	luck := l.luck(luckOfStreams)
+func (l *land) streams(riverBorders map[[2]int]bool) (all []feature) {
+	rng := l.newRNG(tributaryStream)
 	for i := range l.places {
 		for s, c := range l.cells[i] {
-			if !wet[[2]int{i, c.Behind}] {
+			if !riverBorders[[2]int{i, c.Behind}] {
 				continue
 			}
-			if luck.IntN(streamOf) == 0 {
+			if rng.IntN(streamOneIn) == 0 {
 				spring, side := l.corner(i, s+1+len(l.cells[i])/2), l.corner(i, s)
-				mouth := l.gate(i, s, 0.1)
-				line := curve(grid(spring), grid(between(l.sites[i].Point, side, 0.2)), mouth.border[mouth.at])
+				mouth := l.gateAt(i, s, 0.1)
+				line := curve(toGrid(spring), toGrid(interpolate(l.sites[i].Point, side, 0.2)), mouth.border[mouth.index])
 				all = append(all, feature{kind: "stream", line: line}, bridge(line, len(line)/3), bridge(line, len(line)*3/4))
 			}
 			break

@@ -10,67 +10,67 @@ import (
 )
 
 const (
-	enclaveOf  = 120 // one of so many neighbourhoods lies within another one
-	exclaveOf  = 150 // one of so many has a part of a neighbour within
-	lakeOf     = 60  // one of so many has a lake
-	nookKm     = 0.1 // radius of the smallest lake, and of the smallest such part
-	junctionOf = 4   // one of so many has a point on its border that the neighbour does not have
-	islandOf   = 3   // one of so many places of the sea that bound the land has an island
+	enclaveOneIn    = 120 // one of so many neighbourhoods lies within another one
+	exclaveOneIn    = 150 // one of so many has a part of a neighbour within
+	lakeOneIn       = 60  // one of so many has a lake
+	minHoleRadiusKm = 0.1 // radius of the smallest lake, and of the smallest such part
+	junctionOneIn   = 4   // one of so many has a point on its border that the neighbour does not have
+	islandOneIn     = 3   // one of so many places of the sea that bound the land has an island
 )
 
 // polygon is a shell, counter-clockwise, and holes, clockwise. All are closed.
 type polygon [][]plane.Point
 
-// shape returns the polygons of all places.
-func (l *land) shape() [][]polygon {
-	luck, around := l.luck(luckOfShapes), l.enclose()
+// placePolygons returns the polygons of all places.
+func (l *land) placePolygons() [][]polygon {
+	rng, absorbed := l.newRNG(shapeStream), l.chooseEnclaves()
 	shapes := make([][]polygon, len(l.places))
 	for i := range shapes {
 		if l.owner[i] == i {
-			shapes[i] = []polygon{{l.outline(append(around[i], i)...)}}
+			shapes[i] = []polygon{{l.outline(append(absorbed[i], i)...)}}
 		}
 	}
-	for i, a := range l.owner[:len(shapes)] {
-		if a != i {
-			core := blob(luck, l.sites[i].Point, l.room(i))
+	for i, host := range l.owner[:len(shapes)] {
+		if host != i {
+			core := blob(rng, l.sites[i].Point, l.freeRadius(i))
 			shapes[i] = []polygon{{core}}
-			shapes[a][0] = append(shapes[a][0], turned(core))
+			shapes[host][0] = append(shapes[host][0], reversedRing(core))
 		}
 	}
 	for i := range shapes {
-		l.adorn(luck, i, shapes)
+		l.maybeAddHole(rng, i, shapes)
 	}
-	coast := func(c country.Corner) bool { return c.Behind >= 0 && l.owner[c.Behind] != sea }
+	facesLand := func(c country.Corner) bool { return c.Behind >= 0 && l.owner[c.Behind] != sea }
 	for i := len(l.places); i < len(l.cells); i++ {
-		if at := slices.IndexFunc(l.cells[i], coast); at >= 0 && luck.IntN(islandOf) == 0 {
-			of := l.owner[l.cells[i][at].Behind]
-			shapes[of] = append(shapes[of], polygon{blob(luck, l.sites[i].Point, l.room(i)*(0.2+0.8*luck.Float64()))})
+		if at := slices.IndexFunc(l.cells[i], facesLand); at >= 0 && rng.IntN(islandOneIn) == 0 {
+			owner := l.owner[l.cells[i][at].Behind]
+			shapes[owner] = append(shapes[owner], polygon{blob(rng, l.sites[i].Point, l.freeRadius(i)*(0.2+0.8*rng.Float64()))})
 		}
 	}
 	for i := range shapes {
-		if luck.IntN(junctionOf) == 0 {
-			shapes[i][0][0] = junction(luck, shapes[i][0][0])
+		if rng.IntN(junctionOneIn) == 0 {
+			shapes[i][0][0] = addJunction(rng, shapes[i][0][0])
 		}
 	}
 	return shapes
 }
 
-// enclose gives the outer land of some places to a neighbour, and returns whose land a place got.
-func (l *land) enclose() map[int][]int {
-	luck, around := l.luck(luckOfEnclaves), map[int][]int{}
+// chooseEnclaves gives the outer land of some places to a neighbour, and returns whose land a place got.
+func (l *land) chooseEnclaves() map[int][]int {
+	rng, absorbed := l.newRNG(enclaveStream), map[int][]int{}
 	taken := map[int]bool{}
 	for i, cell := range l.cells[:len(l.places)] {
 		free := !slices.ContainsFunc(cell, func(c country.Corner) bool { return l.owner[c.Behind] == sea || taken[c.Behind] })
-		if luck.IntN(enclaveOf) > 0 || !free {
+		if rng.IntN(enclaveOneIn) > 0 || !free {
 			continue
 		}
-		a := cell[luck.IntN(len(cell))].Behind
-		l.owner[i], around[a] = a, []int{i}
+		host := cell[rng.IntN(len(cell))].Behind
+		l.owner[i], absorbed[host] = host, []int{i}
 		for _, c := range cell {
 			taken[c.Behind] = true
 		}
 	}
-	return around
+	return absorbed
 }
 
 // outline returns the border around cells of one place.
@@ -97,55 +97,55 @@ func (l *land) outline(cells ...int) []plane.Point {
 	}
 }
 
-// adorn gives a place a lake, or a part of it to a neighbour.
-func (l *land) adorn(luck *rand.Rand, i int, shapes [][]polygon) {
-	lake, away := luck.IntN(lakeOf) == 0, luck.IntN(exclaveOf) == 0
-	if l.owner[i] != i || !lake && !away {
+// maybeAddHole gives a place a lake, or a part of it to a neighbour.
+func (l *land) maybeAddHole(rng *rand.Rand, i int, shapes [][]polygon) {
+	lake, exclave := rng.IntN(lakeOneIn) == 0, rng.IntN(exclaveOneIn) == 0
+	if l.owner[i] != i || !lake && !exclave {
 		return
 	}
-	side := luck.IntN(len(l.cells[i]))
-	middle, radius := l.nook(i, side)
-	if radius < nookKm {
+	side := rng.IntN(len(l.cells[i]))
+	center, radius := l.freeCircle(i, side)
+	if radius < minHoleRadiusKm {
 		return
 	}
-	hole := blob(luck, middle, radius)
-	shapes[i][0] = append(shapes[i][0], turned(hole))
+	hole := blob(rng, center, radius)
+	shapes[i][0] = append(shapes[i][0], reversedRing(hole))
 	if lake {
-		shapes[i] = append(shapes[i], polygon{blob(luck, middle, radius*0.4)}) // an island in it: no lake's border is so near to its middle
-	} else if of := l.owner[l.behind(i, side)]; of != sea && of != i {
-		shapes[of] = append(shapes[of], polygon{hole})
+		shapes[i] = append(shapes[i], polygon{blob(rng, center, radius*0.4)}) // an island in it: no lake's border is so near to its middle
+	} else if owner := l.owner[l.neighborAt(i, side)]; owner != sea && owner != i {
+		shapes[owner] = append(shapes[owner], polygon{hole})
 	}
 }
 
-// room is the radius of a circle around a cell's site that no border enters.
-func (l *land) room(cell int) float64 {
+// freeRadius is the radius of a circle around a cell's site that no border enters.
+func (l *land) freeRadius(cell int) float64 {
 	nearest := math.Inf(1)
 	for _, c := range l.cells[cell] {
 		if c.Behind >= 0 {
 			nearest = min(nearest, l.sites[cell].Km(l.sites[c.Behind].Point)/2)
 		}
 	}
-	return nearest * (1 - borderPart) * 0.9
+	return nearest * (1 - maxWander) * 0.9
 }
 
-// nook returns a circle between a cell's site and a side, which no border enters.
-func (l *land) nook(cell, side int) (middle country.Point, radius float64) {
-	a, part := l.sites[cell].Point, (1-borderPart)*0.95
-	b, c := between(a, l.corner(cell, side), part), between(a, l.corner(cell, side+1), part)
+// freeCircle returns a circle between a cell's site and a side, which no border enters.
+func (l *land) freeCircle(cell, side int) (center country.Point, radius float64) {
+	a, fraction := l.sites[cell].Point, (1-maxWander)*0.95
+	b, c := interpolate(a, l.corner(cell, side), fraction), interpolate(a, l.corner(cell, side+1), fraction)
 	ab, bc, ca := a.Km(b), b.Km(c), c.Km(a)
-	around := ab + bc + ca
-	middle = country.Point{X: (a.X*bc + b.X*ca + c.X*ab) / around, Y: (a.Y*bc + b.Y*ca + c.Y*ab) / around}
-	return middle, math.Abs((b.X-a.X)*(c.Y-a.Y)-(b.Y-a.Y)*(c.X-a.X)) / around // of the incircle
+	perimeter := ab + bc + ca
+	center = country.Point{X: (a.X*bc + b.X*ca + c.X*ab) / perimeter, Y: (a.Y*bc + b.Y*ca + c.Y*ab) / perimeter}
+	return center, math.Abs((b.X-a.X)*(c.Y-a.Y)-(b.Y-a.Y)*(c.X-a.X)) / perimeter // of the incircle
 }
 
 // blob returns a ring within a circle, around its middle.
-func blob(luck *rand.Rand, middle country.Point, radius float64) []plane.Point {
+func blob(rng *rand.Rand, center country.Point, radius float64) []plane.Point {
 	var ring []plane.Point
-	heights := fractal(luck, 6, 0.75)
+	heights := fractal(rng, 6, 0.75)
 	for i, h := range heights {
 		angle := 2 * math.Pi * float64(i) / float64(len(heights)-1)
 		r := radius * (0.7 + 0.3*h)
-		p := grid(country.Point{X: middle.X + r*math.Cos(angle), Y: middle.Y + r*math.Sin(angle)})
+		p := toGrid(country.Point{X: center.X + r*math.Cos(angle), Y: center.Y + r*math.Sin(angle)})
 		if len(ring) == 0 || p != ring[len(ring)-1] {
 			ring = append(ring, p)
 		}
@@ -154,15 +154,15 @@ func blob(luck *rand.Rand, middle country.Point, radius float64) []plane.Point {
 	return ring
 }
 
-func turned(ring []plane.Point) []plane.Point {
+func reversedRing(ring []plane.Point) []plane.Point {
 	ring = slices.Clone(ring)
 	slices.Reverse(ring)
 	return ring
 }
 
-// junction adds the middle of a side, where it is on the grid.
-func junction(luck *rand.Rand, ring []plane.Point) []plane.Point {
-	for i := 1 + luck.IntN(len(ring)-1); i < len(ring); i++ {
+// addJunction adds the middle of a side, where it is on the grid.
+func addJunction(rng *rand.Rand, ring []plane.Point) []plane.Point {
+	for i := 1 + rng.IntN(len(ring)-1); i < len(ring); i++ {
 		a, b := ring[i-1], ring[i]
 		if dx, dy := b.X-a.X, b.Y-a.Y; dx%2 == 0 && dy%2 == 0 {
 			return slices.Insert(ring, i, plane.Point{X: a.X + dx/2, Y: a.Y + dy/2})

@@ -13,32 +13,32 @@ type link struct {
 	km float64
 }
 
-// tree has the shortest ways from the nodes of a graph to the nearest of some roots.
-type tree struct {
-	up    []int // the next node on the way; -1: none
-	order []int // all nodes that a way leads from, the nearest first
+// pathTree has the shortest ways from the nodes of a graph to the nearest of some roots.
+type pathTree struct {
+	parent []int // the next node on the way; -1: none
+	order  []int // all nodes that a way leads from, the nearest first
 }
 
-// newTree finds them (E. W. Dijkstra, A note on two problems in connexion with graphs, 1959).
-func newTree(graph [][]link, roots []int) tree {
-	t := tree{up: slices.Repeat([]int{-1}, len(graph))}
+// shortestPaths finds them (E. W. Dijkstra, A note on two problems in connexion with graphs, 1959).
+func shortestPaths(graph [][]link, roots []int) pathTree {
+	t := pathTree{parent: slices.Repeat([]int{-1}, len(graph))}
 	km := slices.Repeat([]float64{math.Inf(1)}, len(graph))
-	var next plane.Queue[int]
+	var queue plane.Queue[int]
 	for _, r := range roots {
 		km[r] = 0
-		next.Push(r, 0, int64(r))
+		queue.Push(r, 0, int64(r))
 	}
-	for len(next) > 0 {
-		nearest := next.Pop()
-		at := nearest.Value
-		if nearest.Priority > km[at] {
+	for len(queue) > 0 {
+		nearest := queue.Pop()
+		node := nearest.Value
+		if nearest.Priority > km[node] {
 			continue
 		}
-		t.order = append(t.order, at)
-		for _, l := range graph[at] {
-			if far := km[at] + l.km; far < km[l.to] {
-				km[l.to], t.up[l.to] = far, at
-				next.Push(l.to, far, int64(l.to))
+		t.order = append(t.order, node)
+		for _, l := range graph[node] {
+			if distance := km[node] + l.km; distance < km[l.to] {
+				km[l.to], t.parent[l.to] = distance, node
+				queue.Push(l.to, distance, int64(l.to))
 			}
 		}
 	}
@@ -47,27 +47,27 @@ func newTree(graph [][]link, roots []int) tree {
 
 // chains returns the ways on which at least so much comes together of what begins at each node. Each way begins at such a node that has
 // no other before it, and ends at a root or at another way.
-func (t tree) chains(begins []float64, least float64) [][]int {
-	flow, fed := slices.Clone(begins), make([]bool, len(begins))
+func (t pathTree) chains(supply []float64, minFlow float64) [][]int {
+	flow, hasInflow := slices.Clone(supply), make([]bool, len(supply))
 	for _, n := range slices.Backward(t.order) {
-		if up := t.up[n]; up >= 0 {
-			flow[up] += flow[n]
-			fed[up] = fed[up] || flow[n] >= least
+		if parent := t.parent[n]; parent >= 0 {
+			flow[parent] += flow[n]
+			hasInflow[parent] = hasInflow[parent] || flow[n] >= minFlow
 		}
 	}
-	var all [][]int
-	done := make([]bool, len(begins))
+	var chains [][]int
+	done := make([]bool, len(supply))
 	for _, n := range slices.Backward(t.order) { // the longest first
-		if flow[n] < least || fed[n] || t.up[n] < 0 {
+		if flow[n] < minFlow || hasInflow[n] || t.parent[n] < 0 {
 			continue
 		}
 		chain := []int{n}
-		for !done[n] && t.up[n] >= 0 {
+		for !done[n] && t.parent[n] >= 0 {
 			done[n] = true
-			n = t.up[n]
+			n = t.parent[n]
 			chain = append(chain, n)
 		}
-		all = append(all, chain)
+		chains = append(chains, chain)
 	}
-	return all
+	return chains
 }

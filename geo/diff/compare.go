@@ -7,23 +7,23 @@ import (
 )
 
 const (
-	leastMetres2 = 1     // less land is not worth a word: borders move by up to a centimetre when they are laid over each other
-	recodedShare = 0.999 // of a region before, and after, that both have, if it only has another id
-	namedShare   = 0.5   // the same, if it has kept its name, too
-	redrawnLeast = 20    // regions, before anything can be said of most
-	redrawn      = 3     // times as much as most: that much a region must have changed where all have, to be worth a word
+	minSquareMeters         = 1     // less land is not worth a word: borders move by up to a centimetre when they are laid over each other
+	minRecodedShare         = 0.999 // of a region before, and after, that both have, if it only has another id
+	minRecodedShareSameName = 0.5   // the same, if it has kept its name, too
+	minRegionsForRedraw     = 20    // regions, before anything can be said of most
+	redrawFactor            = 3     // times as much as most: that much a region must have changed where all have, to be worth a word
 )
 
-// view is a layer of a coverage, or nothing.
-type view struct {
+// layerView is a layer of a coverage, or nothing.
+type layerView struct {
 	*region.Coverage
 	layer   int // -1: there is none of that name
 	regions []region.Region
 	numbers map[string]int32 // by id
 }
 
-func newView(c *region.Coverage, name string) *view {
-	v := &view{Coverage: c, layer: c.LayerNumber(name), numbers: map[string]int32{}}
+func newLayerView(c *region.Coverage, name string) *layerView {
+	v := &layerView{Coverage: c, layer: c.LayerNumber(name), numbers: map[string]int32{}}
 	if v.layer >= 0 {
 		v.regions = c.Layers()[v.layer].Regions
 	}
@@ -34,41 +34,41 @@ func newView(c *region.Coverage, name string) *view {
 }
 
 // above returns the region that has one of the finest layer, or None.
-func (v *view) above(finest int32) int32 {
+func (v *layerView) above(finest int32) int32 {
 	if v.layer < 0 {
 		return region.None
 	}
 	return v.Above(v.layer, finest)
 }
 
-func (v *view) place(number int32) Place {
+func (v *layerView) place(number int32) Place {
 	if number == region.None {
 		return Place{}
 	}
 	return Place{v.regions[number].ID, v.regions[number].Name}
 }
 
-func (v *view) parent(number int32) string {
-	if up := v.regions[number].Parent; up != region.None {
-		return v.Region(v.layer+1, up).ID
+func (v *layerView) parent(number int32) string {
+	if parent := v.regions[number].Parent; parent != region.None {
+		return v.Region(v.layer+1, parent).ID
 	}
 	return ""
 }
 
-func (v *view) area(number int32) float64 { return v.Facts(v.layer, number).Area }
+func (v *layerView) area(number int32) float64 { return v.Facts(v.layer, number).Area }
 
-// raise returns the pieces of a coarser layer, ascending.
-func raise(pieces []piece, before, after *view) (raised []piece) {
+// aggregatePieces returns the pieces of a coarser layer, ascending.
+func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) {
 	for _, p := range pieces {
 		if p.before, p.after = before.above(p.before), after.above(p.after); p.before != region.None || p.after != region.None {
-			raised = append(raised, p)
+			mapped = append(mapped, p)
 		}
 	}
-	slices.SortStableFunc(raised, piece.compare)
-	sums := raised[:0]
-	for _, p := range raised {
+	slices.SortStableFunc(mapped, piece.compare)
+	sums := mapped[:0]
+	for _, p := range mapped {
 		if last := len(sums) - 1; last >= 0 && p.compare(sums[last]) == 0 {
-			sums[last].metres2 += p.metres2
+			sums[last].squareMeters += p.squareMeters
 		} else {
 			sums = append(sums, p)
 		}
@@ -76,56 +76,56 @@ func raise(pieces []piece, before, after *view) (raised []piece) {
 	return sums
 }
 
-// compare says what changed in a layer. The parents that were recoded are known.
-func compare(before, after *view, pieces []piece, parents map[string]string) Layer {
+// compareLayer says what changed in a layer. The parents that were recoded are known.
+func compareLayer(before, after *layerView, pieces []piece, recodedParents map[string]string) Layer {
 	l := Layer{Added: []Place{}, Removed: []Place{}, Renamed: []Change{}, Recoded: []Change{}, Moved: []Change{}, Reshaped: []Shape{},
 		Crosswalk: []Share{}} // lists, also in JSON
-	pieces = raise(pieces, before, after)
+	pieces = aggregatePieces(pieces, before, after)
 	kept := make([]float64, len(before.regions)) // square metres
 	recoded := map[string]bool{}                 // ids before and after
 	for _, p := range pieces {
 		if p.before == region.None || p.after == region.None {
 			continue
 		}
-		was, is := before.place(p.before), after.place(p.after)
-		_, stays := after.numbers[was.ID]
-		_, old := before.numbers[is.ID]
+		oldPlace, newPlace := before.place(p.before), after.place(p.after)
+		_, stillExists := after.numbers[oldPlace.ID]
+		_, existed := before.numbers[newPlace.ID]
 		switch {
-		case was.ID == is.ID:
-			kept[p.before] = p.metres2
-		case !stays && !old && p.metres2 > shareOf(was, is)*max(before.area(p.before), after.area(p.after)):
-			l.Recoded = append(l.Recoded, Change{is, was.ID, is.ID})
-			recoded[was.ID], recoded[is.ID] = true, true
+		case oldPlace.ID == newPlace.ID:
+			kept[p.before] = p.squareMeters
+		case !stillExists && !existed && p.squareMeters > requiredShare(oldPlace, newPlace)*max(before.area(p.before), after.area(p.after)):
+			l.Recoded = append(l.Recoded, Change{newPlace, oldPlace.ID, newPlace.ID})
+			recoded[oldPlace.ID], recoded[newPlace.ID] = true, true
 		}
 	}
 	for i, r := range before.regions {
-		if now, stays := after.numbers[r.ID]; stays {
-			l.follow(before, after, int32(i), now, kept[i], parents)
+		if newNumber, stillExists := after.numbers[r.ID]; stillExists {
+			l.compareRegion(before, after, int32(i), newNumber, kept[i], recodedParents)
 		} else if !recoded[r.ID] {
 			l.Removed = append(l.Removed, Place{r.ID, r.Name})
 		}
 	}
 	for _, r := range after.regions {
-		if _, old := before.numbers[r.ID]; !old && !recoded[r.ID] {
+		if _, existed := before.numbers[r.ID]; !existed && !recoded[r.ID] {
 			l.Added = append(l.Added, Place{r.ID, r.Name})
 		}
 	}
 	l.dropRedrawn()
-	l.walk(before, after, pieces, kept)
+	l.buildCrosswalk(before, after, pieces, kept)
 	return l
 }
 
-// shareOf is how much land two regions must have in common to be one with a new id.
-func shareOf(was, is Place) float64 {
-	if was.Name != "" && was.Name == is.Name {
-		return namedShare
+// requiredShare is how much land two regions must have in common to be one with a new id.
+func requiredShare(oldPlace, newPlace Place) float64 {
+	if oldPlace.Name != "" && oldPlace.Name == newPlace.Name {
+		return minRecodedShareSameName
 	}
-	return recodedShare
+	return minRecodedShare
 }
 
 // dropRedrawn leaves regions out that changed no more than most: so it is when an office draws its map anew, or another one does.
 func (l *Layer) dropRedrawn() {
-	if l.both < redrawnLeast || 2*len(l.Reshaped) <= l.both {
+	if l.common < minRegionsForRedraw || 2*len(l.Reshaped) <= l.common {
 		return
 	}
 	shares := make([]float64, len(l.Reshaped))
@@ -133,43 +133,43 @@ func (l *Layer) dropRedrawn() {
 		shares[i] = s.changed
 	}
 	slices.Sort(shares)
-	usual := shares[len(shares)/2]
-	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool { return s.changed <= redrawn*usual })
+	median := shares[len(shares)/2]
+	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool { return s.changed <= redrawFactor*median })
 }
 
-// follow says what changed about a region that has kept its id, and so many square metres.
-func (l *Layer) follow(before, after *view, was, is int32, kept float64, parents map[string]string) {
-	place := after.place(is)
-	if name := before.place(was).Name; name != place.Name {
+// compareRegion says what changed about a region that has kept its id, and so many square metres.
+func (l *Layer) compareRegion(before, after *layerView, oldNumber, newNumber int32, kept float64, recodedParents map[string]string) {
+	place := after.place(newNumber)
+	if name := before.place(oldNumber).Name; name != place.Name {
 		l.Renamed = append(l.Renamed, Change{place, name, place.Name})
 	}
-	from, to := before.parent(was), after.parent(is)
-	if from != to && (from == "" || parents[from] != to) {
+	from, to := before.parent(oldNumber), after.parent(newNumber)
+	if from != to && (from == "" || recodedParents[from] != to) {
 		l.Moved = append(l.Moved, Change{place, from, to})
 	}
-	l.both++
-	if x, y := before.area(was), after.area(is); max(x, y)-kept >= leastMetres2 {
+	l.common++
+	if x, y := before.area(oldNumber), after.area(newNumber); max(x, y)-kept >= minSquareMeters {
 		l.Reshaped = append(l.Reshaped, Shape{place, x, y, 1 - kept/max(x, y)})
 	}
 }
 
-// walk makes the crosswalk, and counts the land that changed hands.
-func (l *Layer) walk(before, after *view, pieces []piece, kept []float64) {
-	changed, all := 0.0, 0.0
+// buildCrosswalk makes the crosswalk, and counts the land that changed hands.
+func (l *Layer) buildCrosswalk(before, after *layerView, pieces []piece, kept []float64) {
+	changed, total := 0.0, 0.0
 	for _, p := range pieces {
 		from, to := before.place(p.before).ID, after.place(p.after).ID
-		all += p.metres2
+		total += p.squareMeters
 		if from != to {
-			changed += p.metres2
+			changed += p.squareMeters
 		}
-		if p.metres2 < leastMetres2 || from == to && before.area(p.before)-kept[p.before] < leastMetres2 {
+		if p.squareMeters < minSquareMeters || from == to && before.area(p.before)-kept[p.before] < minSquareMeters {
 			continue
 		}
-		s := Share{From: from, To: to, Metres2: p.metres2}
+		s := Share{From: from, To: to, SquareMeters: p.squareMeters}
 		if p.before != region.None {
-			s.Share = min(1, p.metres2/before.area(p.before))
+			s.Share = min(1, p.squareMeters/before.area(p.before))
 		}
 		l.Crosswalk = append(l.Crosswalk, s)
 	}
-	l.Changed = changed / max(all, leastMetres2)
+	l.Changed = changed / max(total, minSquareMeters)
 }

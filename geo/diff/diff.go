@@ -28,7 +28,7 @@ type Layer struct {
 	// Crosswalk has the land of every region that did not keep all of it, and land that had no region.
 	Crosswalk []Share `json:"crosswalk"`
 
-	both int // regions that are there before and after
+	common int // regions that are there before and after
 }
 
 // Place is a region.
@@ -55,34 +55,34 @@ type Shape struct {
 
 // Share is land that went from one region to another. An empty id is no region.
 type Share struct {
-	From    string  `json:"from"`
-	To      string  `json:"to"`
-	Share   float64 `json:"share"` // of the area of From; 0 without one
-	Metres2 float64 `json:"metres2"`
+	From         string  `json:"from"`
+	To           string  `json:"to"`
+	Share        float64 `json:"share"` // of the area of From; 0 without one
+	SquareMeters float64 `json:"metres2"`
 }
 
-// usualLayer is the one by which people know where they are.
-const usualLayer = "neighbourhood"
+// defaultLayer is the one by which people know where they are.
+const defaultLayer = "neighbourhood"
 
 // Compare says what changed from a to b.
 func Compare(a, b *region.Coverage) *Diff {
 	d, pieces := &Diff{}, overlay(a, b)
-	common, usual := false, false
+	hasCommonLayer, hasDefaultLayer := false, false
 	var recoded map[string]string // from the ids of the layer above to its new ones
 	for _, name := range slices.Backward(layerNames(a, b)) {
-		before, after := newView(a, name), newView(b, name)
-		l := compare(before, after, pieces, recoded)
+		before, after := newLayerView(a, name), newLayerView(b, name)
+		l := compareLayer(before, after, pieces, recoded)
 		l.Name, recoded = name, map[string]string{}
 		for _, r := range l.Recoded {
 			recoded[r.From] = r.To
 		}
 		d.Layers = append(d.Layers, l)
-		if before.layer >= 0 && after.layer >= 0 && !usual {
-			d.Changed, common, usual = l.Changed, true, name == usualLayer
+		if before.layer >= 0 && after.layer >= 0 && !hasDefaultLayer {
+			d.Changed, hasCommonLayer, hasDefaultLayer = l.Changed, true, name == defaultLayer
 		}
 	}
-	if !common { // the layer may only have another name
-		l := compare(newView(a, a.Layers()[0].Name), newView(b, b.Layers()[0].Name), pieces, nil)
+	if !hasCommonLayer { // the layer may only have another name
+		l := compareLayer(newLayerView(a, a.Layers()[0].Name), newLayerView(b, b.Layers()[0].Name), pieces, nil)
 		d.Changed = l.Changed
 	}
 	slices.Reverse(d.Layers)
@@ -94,12 +94,12 @@ func layerNames(a, b *region.Coverage) (names []string) {
 	for _, l := range a.Layers() {
 		names = append(names, l.Name)
 	}
-	at := len(names)
+	insertAt := len(names)
 	for _, l := range slices.Backward(b.Layers()) {
 		if i := slices.Index(names, l.Name); i >= 0 {
-			at = i
+			insertAt = i
 		} else {
-			names = slices.Insert(names, at, l.Name)
+			names = slices.Insert(names, insertAt, l.Name)
 		}
 	}
 	return names

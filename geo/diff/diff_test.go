@@ -75,8 +75,8 @@ func squares(picture string, l region.Layer) (lines []plane.Line) {
 	return lines
 }
 
-// square is the area of one.
-var square = math.Pow(width/plane.Unit*math.Pi/180*6371008.8, 2)
+// squareArea is the area of one.
+var squareArea = math.Pow(width/plane.Unit*math.Pi/180*6371008.8, 2)
 
 func TestCompare(t *testing.T) {
 	before := draw(t, "aabb\naabb\ncddd\ncdee", "neighbourhood: a=Apple<x b=Berry<x c=Cherry<x d=Date<y e=Elder<y", "district: x=X y=Y")
@@ -89,10 +89,10 @@ func TestCompare(t *testing.T) {
 		Renamed:  []Change{{Place{"b", "Blueberry"}, "Berry", "Blueberry"}},
 		Recoded:  []Change{{Place{"g", "Elder"}, "e", "g"}},
 		Moved:    []Change{{Place{"c", "Cherry"}, "x", "z"}, {Place{"d", "Date"}, "y", "x"}},
-		Reshaped: []Shape{{Place: Place{"c", "Cherry"}, Before: 2 * square, After: 4 * square}, {Place: Place{"d", "Date"}, Before: 4 * square, After: square}},
+		Reshaped: []Shape{{Place: Place{"c", "Cherry"}, Before: 2 * squareArea, After: 4 * squareArea}, {Place: Place{"d", "Date"}, Before: 4 * squareArea, After: squareArea}},
 		Crosswalk: []Share{
-			{"d", "c", 0.5, 2 * square}, {"d", "d", 0.25, square}, {"d", "f", 0.25, square},
-			{"e", "g", 1, 2 * square},
+			{"d", "c", 0.5, 2 * squareArea}, {"d", "d", 0.25, squareArea}, {"d", "f", 0.25, squareArea},
+			{"e", "g", 1, 2 * squareArea},
 		},
 	}, {
 		Name:     "district",
@@ -102,10 +102,10 @@ func TestCompare(t *testing.T) {
 		Renamed:  []Change{},
 		Recoded:  []Change{},
 		Moved:    []Change{},
-		Reshaped: []Shape{{Place: Place{"x", "X"}, Before: 10 * square, After: 9 * square}},
+		Reshaped: []Shape{{Place: Place{"x", "X"}, Before: 10 * squareArea, After: 9 * squareArea}},
 		Crosswalk: []Share{
-			{"x", "x", 0.8, 8 * square}, {"x", "z", 0.2, 2 * square},
-			{"y", "x", 1. / 6, square}, {"y", "z", 5. / 6, 5 * square},
+			{"x", "x", 0.8, 8 * squareArea}, {"x", "z", 0.2, 2 * squareArea},
+			{"y", "x", 1. / 6, squareArea}, {"y", "z", 5. / 6, 5 * squareArea},
 		},
 	}}}
 	if diff := cmp.Diff(want, Compare(before, after), cmpopts.EquateApprox(0.01, 0), cmpopts.IgnoreUnexported(Layer{}, Shape{})); diff != "" {
@@ -160,7 +160,7 @@ func TestCompareRecodedParent(t *testing.T) {
 }
 
 // Random pictures are compared square by square.
-func TestCrosswalk(t *testing.T) {
+func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 	const side, letters = 6, " abcd"
 	for seed := range uint64(testsize.Fewer(200)) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -181,7 +181,7 @@ func TestCrosswalk(t *testing.T) {
 		delete(count, [2]string{})
 		var want []Share
 		for key, n := range count {
-			s := Share{key[0], key[1], n / size[key[0]], n * square}
+			s := Share{key[0], key[1], n / size[key[0]], n * squareArea}
 			if s.From == "" {
 				s.Share = 0
 			}

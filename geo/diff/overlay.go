@@ -12,7 +12,7 @@ import (
 // piece is the land that belongs to one region of the finest layer before, and to one after; either may be region.None.
 type piece struct {
 	before, after int32
-	metres2       float64
+	squareMeters  float64
 }
 
 func (p piece) compare(q piece) int {
@@ -21,34 +21,34 @@ func (p piece) compare(q piece) int {
 
 // overlay returns the pieces, ascending. Only regions that are not where they were have to be laid over each other.
 func overlay(a, b *region.Coverage) []piece {
-	befores, afters := a.Layers()[0].Regions, b.Layers()[0].Regions
+	oldRegions, newRegions := a.Layers()[0].Regions, b.Layers()[0].Regions
 	var pieces []piece
 	var lines []plane.Line
-	stays := make([]bool, len(afters))
-	for i, r := range befores {
+	stillExists := make([]bool, len(newRegions))
+	for i, r := range oldRegions {
 		j, facts := b.Layers()[0].Find(r.ID), a.Facts(0, int32(i))
-		if j == region.None || !same(facts, b.Facts(0, j)) {
+		if j == region.None || !sameShape(facts, b.Facts(0, j)) {
 			lines = appendRings(lines, a, int32(i), int32(i))
 			continue
 		}
-		stays[j] = true
+		stillExists[j] = true
 		if facts.Area > 0 { // it has land
 			pieces = append(pieces, piece{int32(i), j, facts.Area})
 		}
 	}
-	for j := range afters {
-		if !stays[j] {
-			lines = appendRings(lines, b, int32(j), int32(len(befores)+j))
+	for j := range newRegions {
+		if !stillExists[j] {
+			lines = appendRings(lines, b, int32(j), int32(len(oldRegions)+j))
 		}
 	}
-	pieces = append(pieces, cross(lines, int32(len(befores)))...)
+	pieces = append(pieces, intersectRegions(lines, int32(len(oldRegions)))...)
 	slices.SortFunc(pieces, piece.compare)
-	measure(pieces, a, b)
+	scaleToSquareMeters(pieces, a, b)
 	return pieces
 }
 
-// same says whether two shapes are the same, but for what comes from the order in which numbers were added.
-func same(a, b *region.Facts) bool {
+// sameShape says whether two shapes are the same, but for what comes from the order in which numbers were added.
+func sameShape(a, b *region.Facts) bool {
 	return a.Box == b.Box && math.Abs(a.Area-b.Area) <= 1e-9*a.Area && math.Abs(float64(a.Centroid.X)-float64(b.Centroid.X)) <= 1 &&
 		math.Abs(float64(a.Centroid.Y)-float64(b.Centroid.Y)) <= 1
 }
@@ -61,20 +61,20 @@ func appendRings(lines []plane.Line, c *region.Coverage, number, area int32) []p
 	return lines
 }
 
-// cross returns who has the land before and after, in square units. The areas of lines are regions before, and from first on those after.
-func cross(lines []plane.Line, first int32) (pieces []piece) {
+// intersectRegions returns who has the land before and after, in square units. The areas of lines are regions before, and from first on those after.
+func intersectRegions(lines []plane.Line, firstNew int32) (pieces []piece) {
 	a, err := plane.Arrange(lines)
 	if err != nil { // the borders have so little in common that nothing counts as kept
-		return apart(lines, first)
+		return disjointPieces(lines, firstNew)
 	}
 	sizes := map[[2]int32]float64{}
 	for _, f := range a.Faces {
 		key := [2]int32{region.None, region.None}
 		for _, area := range f.Areas {
-			if area < first {
+			if area < firstNew {
 				key[0] = area
 			} else {
-				key[1] = area - first
+				key[1] = area - firstNew
 			}
 		}
 		sizes[key] += f.Size
@@ -86,36 +86,36 @@ func cross(lines []plane.Line, first int32) (pieces []piece) {
 	return pieces
 }
 
-// apart returns pieces for regions that have no land in common.
-func apart(lines []plane.Line, first int32) (pieces []piece) {
+// disjointPieces returns pieces for regions that have no land in common.
+func disjointPieces(lines []plane.Line, firstNew int32) (pieces []piece) {
 	for i, l := range lines {
 		switch {
 		case i > 0 && l.Area == lines[i-1].Area:
-		case l.Area < first:
+		case l.Area < firstNew:
 			pieces = append(pieces, piece{l.Area, region.None, 1})
 		default:
-			pieces = append(pieces, piece{region.None, l.Area - first, 1})
+			pieces = append(pieces, piece{region.None, l.Area - firstNew, 1})
 		}
 	}
 	return pieces
 }
 
-// measure turns the pieces' sizes, in any unit, into square metres: each is a share of its region before, or after if there was none.
-func measure(pieces []piece, a, b *region.Coverage) {
+// scaleToSquareMeters turns the pieces' sizes, in any unit, into square metres: each is a share of its region before, or after if there was none.
+func scaleToSquareMeters(pieces []piece, a, b *region.Coverage) {
 	before, after := make([]float64, len(a.Layers()[0].Regions)), make([]float64, len(b.Layers()[0].Regions))
 	for _, p := range pieces {
 		if p.before != region.None {
-			before[p.before] += p.metres2
+			before[p.before] += p.squareMeters
 		}
 		if p.after != region.None {
-			after[p.after] += p.metres2
+			after[p.after] += p.squareMeters
 		}
 	}
 	for i := range pieces {
 		if p := &pieces[i]; p.before != region.None {
-			p.metres2 *= a.Facts(0, p.before).Area / before[p.before]
+			p.squareMeters *= a.Facts(0, p.before).Area / before[p.before]
 		} else {
-			p.metres2 *= b.Facts(0, p.after).Area / after[p.after]
+			p.squareMeters *= b.Facts(0, p.after).Area / after[p.after]
 		}
 	}
 }

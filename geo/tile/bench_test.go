@@ -10,9 +10,9 @@ import (
 
 // A country of 3,481 regions and 580 in holes, with 820,000 points.
 func BenchmarkEncode(b *testing.B) {
-	c := country(59, 100)
+	c := testCountry(59, 100)
 	for _, z := range []int{5, 8, 10, 14} {
-		x, y, _ := at(130, 37.5, z)
+		x, y, _ := tileAt(130, 37.5, z)
 		b.Run(fmt.Sprint("z", z), func(b *testing.B) {
 			size := 0
 			defer testsize.ReportCPU(b, testsize.CPUTime(b))
@@ -25,7 +25,7 @@ func BenchmarkEncode(b *testing.B) {
 }
 
 func BenchmarkGeoJSON(b *testing.B) {
-	c := country(10, 5000)
+	c := testCountry(10, 5000)
 	var buf []byte
 	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 	for b.Loop() {

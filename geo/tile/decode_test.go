@@ -29,7 +29,7 @@ type field struct {
 	bytes  []byte
 }
 
-func fields(message []byte) (all []field, err error) {
+func parseFields(message []byte) (all []field, err error) {
 	next := func() uint64 {
 		v, n := binary.Uvarint(message)
 		if n <= 0 {
@@ -57,7 +57,7 @@ func fields(message []byte) (all []field, err error) {
 	return all, err
 }
 
-func numbers(packed []byte) (all []uint64, err error) {
+func parsePacked(packed []byte) (all []uint64, err error) {
 	for len(packed) > 0 {
 		v, n := binary.Uvarint(packed)
 		if n <= 0 || v>>32 != 0 {
@@ -69,7 +69,7 @@ func numbers(packed []byte) (all []uint64, err error) {
 }
 
 func decode(tile []byte) (layers []mvtLayer, err error) {
-	messages, err := fields(tile)
+	messages, err := parseFields(tile)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func decode(tile []byte) (layers []mvtLayer, err error) {
 }
 
 func decodeLayer(message []byte) (l mvtLayer, err error) {
-	all, err := fields(message)
+	all, err := parseFields(message)
 	if err != nil {
 		return l, err
 	}
@@ -103,7 +103,7 @@ func decodeLayer(message []byte) (l mvtLayer, err error) {
 		case 3:
 			keys = append(keys, string(f.bytes))
 		case 4:
-			value, err := fields(f.bytes)
+			value, err := parseFields(f.bytes)
 			if err != nil || len(value) != 1 || value[0].number != 1 {
 				return l, fmt.Errorf("a value that is no text: %v", err)
 			}
@@ -128,7 +128,7 @@ func decodeLayer(message []byte) (l mvtLayer, err error) {
 }
 
 func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err error) {
-	all, err := fields(message)
+	all, err := parseFields(message)
 	f.attributes = map[string]string{}
 	kind := uint64(0)
 	for _, part := range all {
@@ -136,7 +136,7 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 		case 1:
 			f.id = part.value
 		case 2:
-			tags, err := numbers(part.bytes)
+			tags, err := parsePacked(part.bytes)
 			if err != nil || len(tags)%2 != 0 {
 				return f, fmt.Errorf("%d tags: %v", len(tags), err)
 			}
@@ -162,36 +162,36 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 
 // decodeRings takes MoveTo, LineTo and ClosePath in turn.
 func decodeRings(packed []byte) (rings [][]point, err error) {
-	all, err := numbers(packed)
+	words, err := parsePacked(packed)
 	if err != nil {
 		return nil, err
 	}
-	at := point{}
-	take := func(command, least int) (points []point) {
-		if len(all) == 0 || int(all[0]&7) != command || int(all[0]>>3) < least || len(all) < 1+2*int(all[0]>>3) {
-			err = fmt.Errorf("no command %d with at least %d points in %v", command, least, all[:min(9, len(all))])
+	cursor := point{}
+	readCommand := func(command, minPoints int) (points []point) {
+		if len(words) == 0 || int(words[0]&7) != command || int(words[0]>>3) < minPoints || len(words) < 1+2*int(words[0]>>3) {
+			err = fmt.Errorf("no command %d with at least %d points in %v", command, minPoints, words[:min(9, len(words))])
 			return nil
 		}
-		count := int(all[0] >> 3)
+		count := int(words[0] >> 3)
 		for i := range count {
-			x, y := all[1+2*i], all[2+2*i]
-			at.x += int(int32(uint32(x)>>1) ^ -int32(x&1))
-			at.y += int(int32(uint32(y)>>1) ^ -int32(y&1))
-			points = append(points, at)
+			x, y := words[1+2*i], words[2+2*i]
+			cursor.x += int(int32(uint32(x)>>1) ^ -int32(x&1))
+			cursor.y += int(int32(uint32(y)>>1) ^ -int32(y&1))
+			points = append(points, cursor)
 		}
-		all = all[1+2*count:]
+		words = words[1+2*count:]
 		return points
 	}
-	for len(all) > 0 && err == nil {
-		ring := take(1, 1)
+	for len(words) > 0 && err == nil {
+		ring := readCommand(1, 1)
 		if len(ring) != 1 {
 			return nil, fmt.Errorf("a ring begins %d times: %v", len(ring), err)
 		}
-		ring = append(ring, take(2, 2)...)
-		if len(all) == 0 || all[0] != 7|1<<3 {
+		ring = append(ring, readCommand(2, 2)...)
+		if len(words) == 0 || words[0] != 7|1<<3 {
 			return nil, fmt.Errorf("a ring is not closed: %v", err)
 		}
-		all = all[1:]
+		words = words[1:]
 		rings = append(rings, ring)
 	}
 	return rings, err

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// parse returns the polygons of a geometry.
-func parse(t *testing.T, text []byte) (polygons [][][]plane.Point) {
+// parseGeometry returns the polygons of a geometry.
+func parseGeometry(t *testing.T, text []byte) (polygons [][][]plane.Point) {
 	t.Helper()
 	var g struct {
 		Type        string
@@ -50,17 +50,17 @@ func parse(t *testing.T, text []byte) (polygons [][][]plane.Point) {
 }
 
 // The texts have the rings that the coverage has at each zoom; usually they have fewer points (testsize.Fewer).
-func TestGeoJSON(t *testing.T) {
-	c := land()
-	needless := regexp.MustCompile(`\.\d*0[],]|\.[],]|\.\d{8}`)
+func TestGeoJSONMatchesCoverage(t *testing.T) {
+	c := sharedCountry()
+	extraDigits := regexp.MustCompile(`\.\d*0[],]|\.[],]|\.\d{8}`)
 	for layer, l := range c.Layers() {
 		for i := range l.Regions {
 			for _, zoom := range []int{i % region.ZoomMax, region.ZoomMax} {
 				text := tile.GeoJSON(nil, c, layer, int32(i), zoom)
-				if bad := needless.Find(text); bad != nil {
+				if bad := extraDigits.Find(text); bad != nil {
 					t.Fatalf("%s %d: needless digits in %q", l.Name, i, bad)
 				}
-				got := parse(t, text)
+				got := parseGeometry(t, text)
 				var want [][][]plane.Point
 				for _, polygon := range c.Polygons(layer, int32(i)) {
 					var rings [][]plane.Point

@@ -42,7 +42,7 @@ func (g *grid) unproject(x, y int64) plane.Point {
 // project returns the nearest tile coordinate of a location, which may be far outside of the tile.
 func (g *grid) project(p plane.Point) (x, y int64) {
 	x = int64(math.Floor((0.5+float64(p.X)/(360*plane.Unit))*g.size + 0.5))
-	y = int64(math.Floor((0.5-north(p.Y))*g.size + 0.5))
+	y = int64(math.Floor((0.5-mercatorY(p.Y))*g.size + 0.5))
 	return x - g.x, y - g.y
 }
 

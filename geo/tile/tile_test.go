@@ -19,11 +19,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// country returns a made-up coverage of two layers: a square country, whose lakes belong to its first region, and the sea around it, up to the
+// testCountry returns a made-up coverage of two layers: a square country, whose lakes belong to its first region, and the sea around it, up to the
 // plane's ends. Four regions in a square are a district; the sea and regions in holes are in none. The last region has no land.
-func country(side, points int) *region.Coverage {
+func testCountry(side, points int) *region.Coverage {
 	arcs, sea := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), side, points)
-	shown := make([]region.Arc, len(arcs))
+	simplified := make([]region.Arc, len(arcs))
 	for i, zooms := range outline.Zooms(arcs) {
 		a := region.Arc{Points: arcs[i].Points, Zooms: zooms, Left: arcs[i].Left, Right: arcs[i].Right}
 		switch {
@@ -34,11 +34,11 @@ func country(side, points int) *region.Coverage {
 		case a.Right == region.None:
 			a.Right = int32(sea)
 		}
-		shown[i] = a
+		simplified[i] = a
 	}
 	corner := func(x, y int32) plane.Point { return plane.Point{X: x * plane.MaxX, Y: y * plane.MaxY} }
 	frame := []plane.Point{corner(-1, -1), corner(1, -1), corner(1, 1), corner(-1, 1), corner(-1, -1)}
-	shown = append(shown, region.Arc{Points: frame, Zooms: make([]uint8, 5), Left: int32(sea), Right: region.None})
+	simplified = append(simplified, region.Arc{Points: frame, Zooms: make([]uint8, 5), Left: int32(sea), Right: region.None})
 	layers := []region.Layer{{Name: "neighbourhood"}, {Name: "district"}}
 	for i := range sea + 2 {
 		r := region.Region{ID: fmt.Sprintf("r%05d", i), Name: fmt.Sprint("동", i%100), Parent: region.None}
@@ -50,31 +50,31 @@ func country(side, points int) *region.Coverage {
 	for i := range (side + 1) / 2 * ((side + 1) / 2) {
 		layers[1].Regions = append(layers[1].Regions, region.Region{ID: fmt.Sprintf("d%05d", i), Name: "구", Parent: region.None})
 	}
-	c, err := region.New(shown, layers)
+	c, err := region.New(simplified, layers)
 	if err != nil {
 		panic(err)
 	}
 	return c
 }
 
-var land = sync.OnceValue(func() *region.Coverage { return country(20, testsize.Fewer(100)) })
+var sharedCountry = sync.OnceValue(func() *region.Coverage { return testCountry(20, testsize.Fewer(100)) })
 
 const (
-	least = -64
-	most  = 4096 + 64
+	bufferMin = -64
+	bufferMax = 4096 + 64
 )
 
-// area returns twice the area, positive if the ring is clockwise on a screen.
-func area(ring []point) (double int) {
+// doubledArea returns twice the area, positive if the ring is clockwise on a screen.
+func doubledArea(ring []point) (sum int) {
 	for i, p := range ring {
 		q := ring[(i+1)%len(ring)]
-		double += p.x*q.y - q.x*p.y
+		sum += p.x*q.y - q.x*p.y
 	}
-	return double
+	return sum
 }
 
-// at returns the tile that has a place, and where it is there.
-func at(lon, lat float64, z int) (x, y int, inside point) {
+// tileAt returns the tile that has a place, and where it is there.
+func tileAt(lon, lat float64, z int) (x, y int, inside point) {
 	size := math.Exp2(float64(z))
 	across := (lon + 180) / 360 * size
 	down := (1 - math.Asinh(math.Tan(lat*math.Pi/180))/math.Pi) / 2 * size
@@ -88,7 +88,7 @@ func encode(t testing.TB, c *region.Coverage, layers []int, z, x, y int) []byte 
 	return data
 }
 
-func get(t *testing.T, c *region.Coverage, z, x, y int) []mvtLayer {
+func decodedTile(t *testing.T, c *region.Coverage, z, x, y int) []mvtLayer {
 	t.Helper()
 	layers, err := decode(encode(t, c, []int{0, 1}, z, x, y))
 	if err != nil {
@@ -99,33 +99,33 @@ func get(t *testing.T, c *region.Coverage, z, x, y int) []mvtLayer {
 
 type edge struct{ from, to point }
 
-// edges returns the edges of a layer that are not along the buffer's end, and how often each comes. Where a region is narrower than the
+// countEdges returns the edges of a layer that are not along the buffer's end, and how often each comes. Where a region is narrower than the
 // grid, its edges there and back are none. Each ring is judged on the way.
-func edges(t *testing.T, l *mvtLayer) map[edge]int {
+func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 	t.Helper()
 	all := map[edge]int{}
 	for _, f := range l.features {
-		found := map[edge]int{}
+		counts := map[edge]int{}
 		for i, ring := range f.rings {
-			if size := area(ring); size == 0 || i == 0 && size < 0 {
+			if size := doubledArea(ring); size == 0 || i == 0 && size < 0 {
 				t.Fatalf("%s %d: ring %d has the area %d", l.name, f.id, i, size)
 			}
 			for j, p := range ring {
 				q := ring[(j+1)%len(ring)]
-				if p == q || min(p.x, p.y, q.x, q.y) < least || max(p.x, p.y, q.x, q.y) > most {
+				if p == q || min(p.x, p.y, q.x, q.y) < bufferMin || max(p.x, p.y, q.x, q.y) > bufferMax {
 					t.Fatalf("%s %d: ring %d goes from %v to %v", l.name, f.id, i, p, q)
 				}
-				if p.x == q.x && (p.x == least || p.x == most) || p.y == q.y && (p.y == least || p.y == most) {
+				if p.x == q.x && (p.x == bufferMin || p.x == bufferMax) || p.y == q.y && (p.y == bufferMin || p.y == bufferMax) {
 					continue
 				}
-				if found[edge{q, p}] > 0 {
-					found[edge{q, p}]--
+				if counts[edge{q, p}] > 0 {
+					counts[edge{q, p}]--
 				} else {
-					found[edge{p, q}]++
+					counts[edge{p, q}]++
 				}
 			}
 		}
-		for e, n := range found {
+		for e, n := range counts {
 			if n > 0 {
 				all[e] += n
 			}
@@ -135,14 +135,14 @@ func edges(t *testing.T, l *mvtLayer) map[edge]int {
 }
 
 // Every edge of a region is one of its neighbour's, too. The sea ends beyond these tiles.
-func TestNeighboursMatch(t *testing.T) {
-	c := land()
+func TestNeighborsMatch(t *testing.T) {
+	c := sharedCountry()
 	r := rand.New(rand.NewPCG(3, 4))
 	for z := 3; z < 20; z++ {
 		for range testsize.Fewer(5) {
-			x, y, _ := at(127.5+5*r.Float64(), 35+5*r.Float64(), z)
-			layers := get(t, c, z, x, y)
-			found := edges(t, &layers[0])
+			x, y, _ := tileAt(127.5+5*r.Float64(), 35+5*r.Float64(), z)
+			layers := decodedTile(t, c, z, x, y)
+			found := countEdges(t, &layers[0])
 			for e, n := range found {
 				if n != 1 || found[edge{e.to, e.from}] != 1 {
 					t.Fatalf("tile %d/%d/%d: %v comes %d times, and %d times back", z, x, y, e, n, found[edge{e.to, e.from}])
@@ -154,19 +154,19 @@ func TestNeighboursMatch(t *testing.T) {
 
 // Where the buffers of two tiles overlap, both have the same edges.
 func TestTilesMatch(t *testing.T) {
-	c := land()
+	c := sharedCountry()
 	r := rand.New(rand.NewPCG(5, 6))
 	compared := 0
 	for z := range 20 {
 		for range testsize.Fewer(5) {
-			x, y, _ := at(127.5+5*r.Float64(), 35+5*r.Float64(), z)
-			here := get(t, c, z, x, y)
-			for _, way := range []point{{1, 0}, {0, 1}, {1, 1}} {
-				next := get(t, c, z, (x+way.x)%(1<<z), y+way.y)
+			x, y, _ := tileAt(127.5+5*r.Float64(), 35+5*r.Float64(), z)
+			here := decodedTile(t, c, z, x, y)
+			for _, offset := range []point{{1, 0}, {0, 1}, {1, 1}} {
+				next := decodedTile(t, c, z, (x+offset.x)%(1<<z), y+offset.y)
 				for i := range min(len(here), len(next)) {
-					want := overlap(edges(t, &here[i]), way, point{})
-					if diff := cmp.Diff(want, overlap(edges(t, &next[i]), way, way)); diff != "" {
-						t.Fatalf("tile %d/%d/%d and %v: %s", z, x, y, way, diff)
+					want := edgesInOverlap(countEdges(t, &here[i]), offset, point{})
+					if diff := cmp.Diff(want, edgesInOverlap(countEdges(t, &next[i]), offset, offset)); diff != "" {
+						t.Fatalf("tile %d/%d/%d and %v: %s", z, x, y, offset, diff)
 					}
 					compared += len(want)
 				}
@@ -190,14 +190,14 @@ func TestAntimeridian(t *testing.T) {
 	}, []region.Layer{{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}})
 	testcheck.NoError(t, err)
 	for z := range 23 {
-		_, y, _ := at(180, 5, z)
+		_, y, _ := tileAt(180, 5, z)
 		var found [2]map[edge]int
 		for i, x := range []int{1<<z - 1, 0} {
 			layers, err := decode(encode(t, c, []int{0}, z, x, y))
 			if err != nil || len(layers) != 1 || len(layers[0].features) != 1 {
 				t.Fatalf("tile %d/%d/%d has %v, %v", z, x, y, layers, err)
 			}
-			found[i] = overlap(edges(t, &layers[0]), point{1, 0}, point{i, 0})
+			found[i] = edgesInOverlap(countEdges(t, &layers[0]), point{1, 0}, point{i, 0})
 		}
 		if diff := cmp.Diff(found[0], found[1]); diff != "" || len(found[0]) < 2 {
 			t.Errorf("zoom %d: the tiles have %d edges in common, and differ by %s", z, len(found[0]), diff)
@@ -205,18 +205,18 @@ func TestAntimeridian(t *testing.T) {
 	}
 }
 
-// overlap returns the edges where a tile and the one that is so many tiles further overlap, but for those along the end of one's buffer.
+// edgesInOverlap returns the edges where a tile and the one that is so many tiles further overlap, but for those along the end of one's buffer.
 // They are of the tile that is moved by so many.
-func overlap(edges map[edge]int, further, moved point) map[edge]int {
+func edgesInOverlap(edges map[edge]int, neighbor, origin point) map[edge]int {
 	found := map[edge]int{}
-	west, north := least+4096*further.x, least+4096*further.y
+	west, north := bufferMin+4096*neighbor.x, bufferMin+4096*neighbor.y
 	for e, n := range edges {
 		for _, p := range []*point{&e.from, &e.to} {
-			p.x, p.y = p.x+4096*moved.x, p.y+4096*moved.y
+			p.x, p.y = p.x+4096*origin.x, p.y+4096*origin.y
 		}
 		box := [4]int{min(e.from.x, e.to.x), min(e.from.y, e.to.y), max(e.from.x, e.to.x), max(e.from.y, e.to.y)}
-		alongX, alongY := box[0] == box[2] && (box[0] == west || box[0] == most), box[1] == box[3] && (box[1] == north || box[1] == most)
-		if box[0] >= west && box[1] >= north && box[2] <= most && box[3] <= most && !alongX && !alongY {
+		alongX, alongY := box[0] == box[2] && (box[0] == west || box[0] == bufferMax), box[1] == box[3] && (box[1] == north || box[1] == bufferMax)
+		if box[0] >= west && box[1] >= north && box[2] <= bufferMax && box[3] <= bufferMax && !alongX && !alongY {
 			found[e] = n
 		}
 	}
@@ -224,41 +224,41 @@ func overlap(edges map[edge]int, further, moved point) map[edge]int {
 }
 
 // A place that is not near a border is in the shape of its region, and in no other.
-func TestPlaces(t *testing.T) {
-	c := land()
+func TestTilesAgreeWithLocate(t *testing.T) {
+	c := sharedCountry()
 	r := rand.New(rand.NewPCG(7, 8))
-	judged := 0
+	checked := 0
 	for i := range 100 {
 		z := i % 20
 		lon, lat, width := 127+6*r.Float64(), 34.5+6*r.Float64(), 360/math.Exp2(float64(z))
-		x, y, _ := at(lon, lat, z)
-		layers := get(t, c, z, x, y)
+		x, y, _ := tileAt(lon, lat, z)
+		layers := decodedTile(t, c, z, x, y)
 		for range 50 {
 			lon, lat := lon+width*(r.Float64()-0.5), max(-80, min(80, lat+width*(r.Float64()-0.5)))
-			px, py, inside := at(lon, lat, z)
+			px, py, inside := tileAt(lon, lat, z)
 			place, pixel := plane.At(lon, lat), 40075017/512/math.Exp2(float64(z))
 			if px != x || py != y || c.ToBorder(place) < 2*pixel {
 				continue
 			}
-			judged++
+			checked++
 			for number, l := range c.Layers() {
 				want := []uint64(nil)
 				if region := c.Above(number, c.Locate(place)); region >= 0 {
 					want = []uint64{uint64(region) + 1}
 				}
-				if got := has(layers, l.Name, inside); !slices.Equal(got, want) {
+				if got := featuresAt(layers, l.Name, inside); !slices.Equal(got, want) {
 					t.Fatalf("tile %d/%d/%d: %v is in %s %v, want %v", z, x, y, inside, l.Name, got, want)
 				}
 			}
 		}
 	}
-	if judged < 500 {
-		t.Errorf("only %d places were judged", judged)
+	if checked < 500 {
+		t.Errorf("only %d places were judged", checked)
 	}
 }
 
-// has returns the features of a layer that have a point.
-func has(layers []mvtLayer, name string, p point) (ids []uint64) {
+// featuresAt returns the features of a layer that have a point.
+func featuresAt(layers []mvtLayer, name string, p point) (ids []uint64) {
 	for _, l := range layers {
 		for _, f := range l.features {
 			in := false
@@ -279,8 +279,8 @@ func has(layers []mvtLayer, name string, p point) (ids []uint64) {
 }
 
 func TestAttributes(t *testing.T) {
-	c := land()
-	for i, l := range get(t, c, 5, 27, 12) {
+	c := sharedCountry()
+	for i, l := range decodedTile(t, c, 5, 27, 12) {
 		want := c.Layers()[i]
 		if l.name != want.Name {
 			t.Errorf("layer %d is %q, want %q", i, l.name, want.Name)
@@ -302,8 +302,8 @@ func TestAttributes(t *testing.T) {
 }
 
 // The decoder that judges all of this takes no damaged tile.
-func TestDecoder(t *testing.T) {
-	good := encode(t, land(), []int{1}, 10, 880, 400)
+func TestDecoderRejectsInvalidTiles(t *testing.T) {
+	good := encode(t, sharedCountry(), []int{1}, 10, 880, 400)
 	if len(good) < 100 {
 		t.Fatalf("a tile of %d bytes says nothing", len(good))
 	}

@@ -49,12 +49,12 @@ func checkRings(rings [][]point) error {
 }
 
 func TestPolygonsAreValid(t *testing.T) {
-	c := land()
+	c := sharedCountry()
 	r := rand.New(rand.NewPCG(9, 10))
 	for i := range 48 {
 		z := i % 16
-		x, y, _ := at(127.5+5*r.Float64(), 35+5*r.Float64(), z)
-		for _, layer := range get(t, c, z, x, y) {
+		x, y, _ := tileAt(127.5+5*r.Float64(), 35+5*r.Float64(), z)
+		for _, layer := range decodedTile(t, c, z, x, y) {
 			for _, f := range layer.features {
 				if err := checkRings(f.rings); err != nil {
 					t.Fatalf("tile %d/%d/%d, %s %d: %v", z, x, y, layer.name, f.id, err)
@@ -79,7 +79,7 @@ func TestClippingDividesRegion(t *testing.T) {
 	layers, err := decode(encode(t, c, []int{0}, 3, 4, 3))
 	testcheck.NoError(t, err)
 	rings := layers[0].features[0].rings
-	if len(rings) != 2 || area(rings[0]) <= 0 || area(rings[1]) <= 0 {
+	if len(rings) != 2 || doubledArea(rings[0]) <= 0 || doubledArea(rings[1]) <= 0 {
 		t.Errorf("got the rings %v, want two shells", rings)
 	}
 	testcheck.NoError(t, checkRings(rings))

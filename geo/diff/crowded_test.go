@@ -10,7 +10,7 @@ import (
 )
 
 // Borders that cross too often to be laid over each other have nothing in common.
-func TestCrossCrowded(t *testing.T) {
+func TestOverlayOfCrowdedBordersSharesNothing(t *testing.T) {
 	const strips = 1200
 	var lines []plane.Line
 	for i := range int32(2 * strips) {
@@ -21,7 +21,7 @@ func TestCrossCrowded(t *testing.T) {
 		corners := []plane.Point{box.Min, {X: box.Max.X, Y: box.Min.Y}, box.Max, {X: box.Min.X, Y: box.Max.Y}, box.Min}
 		lines = append(lines, plane.Line{Points: corners, Area: i})
 	}
-	pieces := cross(lines, strips)
+	pieces := intersectRegions(lines, strips)
 	if len(pieces) != 2*strips {
 		t.Errorf("%d pieces, want %d", len(pieces), 2*strips)
 	}

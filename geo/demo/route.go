@@ -1,0 +1,135 @@
+package demo
+
+import (
+	"math"
+	"math/rand/v2"
+
+	"dongne/geo/plane"
+	"dongne/internal/country"
+)
+
+const (
+	halfBridgeKm  = 0.1 // half the length of a bridge
+	curveSteps    = 5   // steps of a curve from one of its points to the next
+	overpassOneIn = 3   // one of so many neighbourhoods has a bridge over a road or a railway
+	stationOneIn  = 3   // one of so many districts has a railway
+	minGatePoints = 8   // points of a border through which a way may lead
+)
+
+// gate is a point of a border.
+type gate struct {
+	border []plane.Point
+	index  int
+}
+
+// gateAt returns the one that is on the straight way between the sites of two cells, or a part of the border before it.
+func (l *land) gateAt(cell, side int, offset float64) gate {
+	arc, from, to, site := l.arc(cell, side), l.corner(cell, side), l.corner(cell, side+1), l.sites[cell]
+	fraction := ((site.X-from.X)*(to.X-from.X)+(site.Y-from.Y)*(to.Y-from.Y))/(from.Km(to)*from.Km(to)) - offset
+	return gate{arc, int(min(max(fraction, 0.1), 0.9) * float64(len(arc)-1))}
+}
+
+// network is how roads or railways run: by one place in every neighbourhood, and one on every border.
+type network struct {
+	kind       string
+	hubOffset  float64   // how far from a neighbourhood's site, as a part of the way to its first corner
+	gateOffset float64   // how far beside the straight way, as a part of a border
+	terminals  []float64 // 1 for each neighbourhood that has one
+	roots      []int     // neighbourhoods to which ways lead from all ends
+}
+
+// routes returns roads and railways between the districts, and bridges.
+func (l *land) routes(riverBorders map[[2]int]bool) []feature {
+	rng, n := l.newRNG(routeStream), len(l.places)
+	districts, stations := make([]float64, n), make([]float64, n)
+	for i, p := range l.places {
+		if i == 0 || p.District != l.places[i-1].District {
+			districts[i] = 1
+			if rng.IntN(stationOneIn) == 0 {
+				stations[i] = 1
+			}
+		}
+	}
+	roads := l.buildNetwork(rng, network{"road", 0, 0, districts, []int{0, n / 6}}, riverBorders)
+	return append(roads, l.buildNetwork(rng, network{"railway", 0.3, 0.2, stations, []int{n / 10}}, riverBorders)...)
+}
+
+// buildNetwork returns the ways of a network. No two share a part.
+func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int]bool) (all []feature) {
+	graph, gates := make([][]link, len(l.places)), map[[2]int]gate{}
+	for i := range graph {
+		for s, c := range l.cells[i] {
+			if c.Behind > i && l.owner[c.Behind] != sea && len(l.arc(i, s)) >= minGatePoints {
+				km := l.sites[i].Km(l.sites[c.Behind].Point) * (1 + rng.Float64())
+				graph[i], graph[c.Behind] = append(graph[i], link{c.Behind, km}), append(graph[c.Behind], link{i, km})
+				gates[[2]int{i, c.Behind}] = l.gateAt(i, s, net.gateOffset)
+			}
+		}
+	}
+	hub := func(i int) plane.Point { return toGrid(interpolate(l.sites[i].Point, l.corner(i, 0), net.hubOffset)) }
+	for _, root := range net.roots {
+		for _, chain := range shortestPaths(graph, []int{root}).chains(net.terminals, 1) {
+			stops := []plane.Point{hub(chain[0])}
+			for i, to := range chain[1:] {
+				key := [2]int{min(chain[i], to), max(chain[i], to)}
+				g, free := gates[key]
+				if !free { // there is a way already
+					all = append(all, routeFeatures(rng, net.kind, stops)...)
+					stops = []plane.Point{hub(to)}
+					continue
+				}
+				delete(gates, key)
+				stops = append(stops, g.border[g.index], hub(to))
+				if riverBorders[key] {
+					all = append(all, bridge(g.border, g.index))
+				}
+			}
+			all = append(all, routeFeatures(rng, net.kind, stops)...)
+		}
+	}
+	return all
+}
+
+// routeFeatures returns a line by some stops, every other of which is on a border, and bridges over it.
+func routeFeatures(rng *rand.Rand, kind string, stops []plane.Point) []feature {
+	if len(stops) < 2 {
+		return nil
+	}
+	line := curve(stops...)
+	all := []feature{{kind: kind, line: line}}
+	for at := curveSteps / 2; at < len(line); at += 2 * curveSteps {
+		if rng.IntN(overpassOneIn) == 0 {
+			all = append(all, bridge(line, at))
+		}
+	}
+	return all
+}
+
+// bridge returns a road across a line.
+func bridge(line []plane.Point, at int) feature {
+	a, b := line[max(at-1, 0)], line[min(at+1, len(line)-1)]
+	dx, dy := float64(b.X-a.X)*country.KmPerLon, float64(b.Y-a.Y)*country.KmPerLat
+	fraction := halfBridgeKm * plane.Unit / math.Hypot(dx, dy)
+	x, y := int32(-dy*fraction/country.KmPerLon), int32(dx*fraction/country.KmPerLat)
+	p := line[at]
+	return feature{kind: "road", bridge: true, line: []plane.Point{{X: p.X - x, Y: p.Y - y}, p, {X: p.X + x, Y: p.Y + y}}}
+}
+
+// curve returns a smooth line through points (E. Catmull, R. Rom, A class of local interpolating splines, 1974).
+func curve(points ...plane.Point) []plane.Point {
+	line := points[:1:1]
+	for i := range points[1:] {
+		a, b, c, d := points[max(i-1, 0)], points[i], points[i+1], points[min(i+2, len(points)-1)]
+		for step := 1; step <= curveSteps; step++ {
+			t := float64(step) / curveSteps
+			spline := func(a, b, c, d int32) int32 {
+				p, q, r, s := float64(a), float64(b), float64(c), float64(d)
+				return int32(math.Round(q + t*(r-p+t*(2*p-5*q+4*r-s+t*(3*(q-r)+s-p)))/2))
+			}
+			if p := (plane.Point{X: spline(a.X, b.X, c.X, d.X), Y: spline(a.Y, b.Y, c.Y, d.Y)}); p != line[len(line)-1] {
+				line = append(line, p)
+			}
+		}
+	}
+	return line
+}
