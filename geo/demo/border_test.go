@@ -9,25 +9,25 @@ import (
 	"dongne/geo/plane"
 )
 
-// edge is a step of a ring, its region to the left.
+// An edge is a directed segment of a ring, with its region on the left.
 type edge struct{ from, to plane.Point }
 
 func (e edge) reversed() edge { return edge{e.to, e.from} }
 
 func (e edge) box() plane.Box { return plane.Nowhere.Add(e.from, e.to) }
 
-// borderReport is what is wrong with the borders of some regions, and how many of each kind there are.
+// A borderReport lists the defects in the borders of some regions, and counts the kinds of edges.
 type borderReport struct {
 	problems             []string
-	inner, outer, halves int // halves: of edges that have a point on one side only
+	inner, outer, halves int // halves counts edges that are half of a neighbor's edge
 }
 
 func (b *borderReport) addProblem(format string, args ...any) {
 	b.problems = append(b.problems, fmt.Sprintf(format, args...))
 }
 
-// checkBorders looks at every edge: beyond it is the same edge of one neighbour, or two halves of it, or nobody. No two cross or touch but at
-// their ends.
+// checkBorders checks that across each edge there is the same edge of one neighbor, two halves of
+// it, or no region. It also checks that edges meet only at their endpoints.
 func checkBorders(regions []parsedFeature) (b borderReport) {
 	owner := map[edge]string{}
 	for _, r := range regions {
@@ -86,7 +86,7 @@ func checkBorders(regions []parsedFeature) (b borderReport) {
 	return b
 }
 
-// doubledArea is twice the area, above 0 if the ring is counter-clockwise.
+// doubledArea returns twice a ring's area, which is positive if the ring is counterclockwise.
 func doubledArea(ring []plane.Point) (size float64) {
 	for i, p := range ring[1:] {
 		q := ring[i]
@@ -95,7 +95,7 @@ func doubledArea(ring []plane.Point) (size float64) {
 	return size
 }
 
-// ringIndex is rings, region by region.
+// A ringIndex lists all rings with their regions and bounding boxes.
 type ringIndex []struct {
 	region string
 	ring   []plane.Point
@@ -111,7 +111,8 @@ func indexRings(regions []parsedFeature) (l ringIndex) {
 	return l
 }
 
-// regionRightOf returns who has the land to the right of an edge's middle, a little farther away than a gap is wide.
+// regionRightOf returns the region just to the right of an edge's midpoint, or "". It probes far
+// enough to skip a small gap.
 func (l ringIndex) regionRightOf(e edge) string {
 	dx, dy := float64(e.to.X-e.from.X), float64(e.to.Y-e.from.Y)
 	x, y := float64(e.from.X)+dx/2+dy/50, float64(e.from.Y)+dy/2-dx/50
@@ -135,12 +136,12 @@ func (l ringIndex) regionRightOf(e edge) string {
 	return ""
 }
 
-// checkCrossings finds edges that have more in common than an end.
+// checkCrossings reports the edges that share more than an endpoint. It sweeps from west to east.
 func (b *borderReport) checkCrossings(edges []edge) {
 	slices.SortFunc(edges, func(a, b edge) int {
 		return cmp.Or(a.box().Min.Compare(b.box().Min), a.box().Max.Compare(b.box().Max), a.from.Compare(b.from))
 	})
-	var active []edge // that may reach the next one
+	var active []edge // the edges whose boxes reach the sweep line
 	for _, e := range edges {
 		active = slices.DeleteFunc(active, func(o edge) bool { return o.box().Max.X < e.box().Min.X })
 		for _, o := range active {
@@ -152,10 +153,10 @@ func (b *borderReport) checkCrossings(edges []edge) {
 	}
 }
 
-// edgesConflict says whether two edges, whose boxes meet, have more in common than an end.
+// edgesConflict reports whether two edges share more than an endpoint. Their boxes must intersect.
 func edgesConflict(a, b edge) bool {
 	from, to := plane.Orient(a.from, a.to, b.from), plane.Orient(a.from, a.to, b.to)
-	if from == 0 && to == 0 { // on one line: they overlap, or share one point, which then is an end of both
+	if from == 0 && to == 0 { // collinear edges overlap, or share only an endpoint
 		boxA, boxB := a.box(), b.box()
 		return !(a.to == b.from || a.from == b.to || a.from == b.from || a.to == b.to) || boxA == boxB
 	}
@@ -165,7 +166,6 @@ func edgesConflict(a, b edge) bool {
 	return a.from != b.from && a.from != b.to && a.to != b.from && a.to != b.to
 }
 
-// TestRegionsFitTogether: regions fit together, whatever the seed and their number.
 func TestRegionsFitTogether(t *testing.T) {
 	for seed, regions := range []int{120, 60, 30, 10, 5, 3, 2, 1} {
 		_, all := parseFeatures(t, generate(t, Options{Seed: uint64(seed), Regions: regions}))
@@ -179,7 +179,6 @@ func TestRegionsFitTogether(t *testing.T) {
 	}
 }
 
-// TestCheckBordersFindsDefects: what is wrong is found.
 func TestCheckBordersFindsDefects(t *testing.T) {
 	square := func(id string, x, y int32, more ...plane.Point) parsedFeature {
 		ring := append([]plane.Point{{X: x, Y: y}, {X: x + 100, Y: y}, {X: x + 100, Y: y + 100}, {X: x, Y: y + 100}}, more...)

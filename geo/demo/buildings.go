@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	parkOneIn         = 5   // one of so many neighbourhoods has a park
-	hillOneIn         = 12  // one of so many of those in the countryside has a hill at its border
-	minHillDistanceKm = 1.5 // from a hill's middle to the nearest neighbourhood, at least
-	maxClusters       = 4   // of buildings, in a neighbourhood
-	clusterSpread     = 0.6 // spread of a cluster, as a part of the room around the middle
-	maxTries          = 10  // to find a place for a building in its cluster
+	parkOneIn         = 5   // one in this many neighborhoods has a park
+	hillOneIn         = 12  // one in this many rural neighborhoods has a hill on its border
+	minHillDistanceKm = 1.5 // from a hill's center to the nearest neighborhood
+	maxClusters       = 4   // clusters of buildings per neighborhood
+	clusterSpread     = 0.6 // a cluster's standard deviation, as a fraction of freeRadius
+	maxTries          = 10  // after this many tries, a building is placed near the site
 )
 
-// parks returns parks, and hills that lie across borders.
+// parks returns the parks, and the forested hills that span borders.
 func (l *land) parks() (all []feature) {
 	rng := l.newRNG(parkStream)
 	for i, p := range l.places {
@@ -37,7 +37,8 @@ func (l *land) parks() (all []feature) {
 	return all
 }
 
-// buildings returns n of them, in clusters, where people live, and how many live there.
+// buildings yields the location and population of n buildings. Each neighborhood gets a share that
+// is proportional to its population.
 func (l *land) buildings(n int) iter.Seq2[country.Point, int] {
 	return func(yield func(country.Point, int) bool) {
 		rng, totalPeople, earlierPeople := l.newRNG(buildingStream), 0.0, 0.0
@@ -57,7 +58,7 @@ func (l *land) buildings(n int) iter.Seq2[country.Point, int] {
 	}
 }
 
-// clusterCenters returns the middles of a neighbourhood's clusters.
+// clusterCenters returns random centers for the clusters of neighborhood i.
 func (l *land) clusterCenters(rng *rand.Rand, i int) []country.Point {
 	centers := make([]country.Point, 1+rng.IntN(maxClusters))
 	for c := range centers {
@@ -68,7 +69,8 @@ func (l *land) clusterCenters(rng *rand.Rand, i int) []country.Point {
 	return centers
 }
 
-// pointNear returns a dry place around a cluster's middle; where there is none, nearer and nearer to the neighbourhood's.
+// pointNear returns a random inland point of neighborhood i near center. After each failed try, it
+// moves closer to the neighborhood's site.
 func (l *land) pointNear(rng *rand.Rand, i int, center country.Point) country.Point {
 	for spread, try := l.freeRadius(i)*clusterSpread, 0.0; ; try++ {
 		at := interpolate(center, l.sites[i].Point, min(try/maxTries, 1))
@@ -79,7 +81,7 @@ func (l *land) pointNear(rng *rand.Rand, i int, center country.Point) country.Po
 	}
 }
 
-// isInland says whether a point is in a cell, and far from the sea.
+// isInland reports whether p is in a cell and not close to the sea.
 func (l *land) isInland(cell int, p country.Point) bool {
 	for _, c := range l.cells[cell] {
 		factor := 1.0

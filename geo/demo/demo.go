@@ -19,21 +19,22 @@ import (
 	"dongne/geo/plane"
 )
 
-// The most that can be asked for.
+// Limits for Options.
 const (
-	MaxRegions   = 16_000 // beyond, some districts of different provinces have one name
+	MaxRegions   = 16_000 // with more, districts of different provinces share names
 	MaxBuildings = 10_000_000
 )
 
-// Options say what to write.
+// Options specify the country to generate.
 type Options struct {
 	Seed      uint64
-	Regions   int  // neighbourhoods: 1 to MaxRegions; they have about 200 points each
+	Regions   int  // 1 to MaxRegions neighborhoods, with about 200 points each
 	Buildings int  // 0 to MaxBuildings
-	Faults    bool // some neighbourhoods have a fault that real data has; their property "fault" says which
+	Faults    bool // add defects that real data has; the property "fault" names each
 }
 
-// Streams of luck, so that none depends on how much another takes. Those of borders begin at borderStreams.
+// Each part of the country has its own random stream, so that changing one part does not affect the
+// others. Each border's stream is derived from borderStreams.
 const (
 	seaStream = iota + 100
 	enclaveStream
@@ -47,7 +48,7 @@ const (
 	borderStreams = 1 << 63
 )
 
-// Write writes the country.
+// Write writes the country to w. It fails if an option is out of range.
 func Write(w io.Writer, o Options) error {
 	switch {
 	case o.Regions < 1 || o.Regions > MaxRegions:

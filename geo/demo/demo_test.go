@@ -14,7 +14,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// parsedFeature is a feature as others read it.
+// A parsedFeature is a line of the output, as a client would decode it.
 type parsedFeature struct {
 	ID         string
 	Properties struct {
@@ -26,7 +26,7 @@ type parsedFeature struct {
 		Type        string
 		Coordinates json.RawMessage
 	}
-	shapes [][][]plane.Point // of a region
+	shapes [][][]plane.Point // set only for regions
 }
 
 func generate(t *testing.T, o Options) []byte {
@@ -36,7 +36,7 @@ func generate(t *testing.T, o Options) []byte {
 	return out.Bytes()
 }
 
-// parseFeatures returns all features, and those of them that are regions.
+// parseFeatures returns all features, and separately the regions among them.
 func parseFeatures(t *testing.T, text []byte) (all, regions []parsedFeature) {
 	t.Helper()
 	for row := range bytes.Lines(text) {
@@ -71,7 +71,8 @@ func parseFeatures(t *testing.T, text []byte) (all, regions []parsedFeature) {
 
 func (l *parsedFeature) rings() [][]plane.Point { return slices.Concat(l.shapes...) }
 
-// TestOutputIsStable: whoever changes this sum changes what others measured. Other processors round a little differently.
+// TestOutputIsStable pins the output's hash, because benchmark results depend on the data. It
+// checks the hash only on amd64, because other CPUs round slightly differently.
 func TestOutputIsStable(t *testing.T) {
 	o := Options{Seed: 1, Regions: 300, Buildings: 1000}
 	text := generate(t, o)
@@ -84,7 +85,6 @@ func TestOutputIsStable(t *testing.T) {
 	}
 }
 
-// TestCountryHasAllKindsOfFeatures: the country has all that a country has.
 func TestCountryHasAllKindsOfFeatures(t *testing.T) {
 	const neighbourhoods, buildings = 600, 5000
 	all, regions := parseFeatures(t, generate(t, Options{Seed: 1, Regions: neighbourhoods, Buildings: buildings}))
@@ -124,7 +124,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 	}
 }
 
-// TestEachFaultIsInjectedOnce: each fault is there once; all else is as without them.
+// TestEachFaultIsInjectedOnce also checks that all other lines are unchanged.
 func TestEachFaultIsInjectedOnce(t *testing.T) {
 	o := Options{Seed: 3, Regions: 40}
 	want := bytes.SplitAfter(generate(t, o), []byte("\n"))
@@ -133,7 +133,7 @@ func TestEachFaultIsInjectedOnce(t *testing.T) {
 	all, _ := parseFeatures(t, text)
 	found := map[string]int{}
 	for i, row := range bytes.SplitAfter(text, []byte("\n")) {
-		if i == len(all) { // after the last one
+		if i == len(all) { // the empty string after the last newline
 			break
 		}
 		if fault := all[i].Properties.Fault; fault != "" {

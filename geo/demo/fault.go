@@ -8,7 +8,8 @@ import (
 	"dongne/internal/nfc"
 )
 
-// faults are what real data has, by name. Each is planted in a feature whose first ring has at least four different points.
+// faults are the defects that occur in real data. Each inject function needs a feature whose first
+// ring has at least four distinct points.
 var faults = []struct {
 	name   string
 	inject func(rng *rand.Rand, f *feature)
@@ -28,7 +29,7 @@ var faults = []struct {
 		at, ring := 1+rng.IntN(len(*f.shell())-4), *f.shell()
 		ring[at], ring[at+2] = ring[at+2], ring[at]
 	}},
-	{"moved-vertex", func(rng *rand.Rand, f *feature) { // a gap or an overlap
+	{"moved-vertex", func(rng *rand.Rand, f *feature) { // creates a gap or an overlap
 		(*f.shell())[1+rng.IntN(len(*f.shell())-2)].X += 1000
 	}},
 	{"short-ring", func(_ *rand.Rand, f *feature) { f.addHole((*f.shell())[:2]) }},
@@ -54,14 +55,15 @@ var faults = []struct {
 		}
 	}},
 	{"decomposed-name", func(_ *rand.Rand, f *feature) { f.name = nfc.Divide(f.name) }},
-	{"duplicate-id", func(*rand.Rand, *feature) {}}, // plant writes it twice
+	{"duplicate-id", func(*rand.Rand, *feature) {}}, // injectFaults duplicates the feature
 }
 
 func (f *feature) shell() *[]plane.Point { return &f.polygons[0][0] }
 
 func (f *feature) addHole(ring []plane.Point) { f.polygons[0] = append(f.polygons[0], ring) }
 
-// injectFaults gives each fault to another region, evenly over the country, as long as there are enough.
+// injectFaults gives each fault to a different region, spread evenly over the list. If there are
+// too few regions, it omits the last faults.
 func injectFaults(rng *rand.Rand, regions []feature) []feature {
 	for i := min(len(faults), len(regions)) - 1; i >= 0; i-- {
 		at, fault := i*len(regions)/len(faults), faults[i]

@@ -6,17 +6,17 @@ import (
 	"dongne/geo/plane"
 )
 
-// feature is a line of the output. It is a region, if it has an id; else something of a kind.
+// A feature is one line of the output. It is a region if it has an id, and otherwise has a kind.
 type feature struct {
 	id, name, district, province string
-	fault                        string // that it has
+	fault                        string // the name of the injected fault, if any
 
 	kind   string
 	bridge bool
 	weight int
 
 	polygons []polygon
-	line     []plane.Point // without polygons; of one point: that point
+	line     []plane.Point // used if there are no polygons; a single point is a Point
 }
 
 func (f *feature) appendJSON(b []byte) []byte {
@@ -58,5 +58,5 @@ func (f *feature) appendJSON(b []byte) []byte {
 
 func appendPolygon(b []byte, p polygon) []byte { return plane.AppendArray(b, p, plane.AppendLine) }
 
-// appendQuoted writes a text that needs no escapes.
+// appendQuoted appends a JSON string. The text must not need escaping.
 func appendQuoted(b []byte, text string) []byte { return append(append(append(b, '"'), text...), '"') }

@@ -9,27 +9,28 @@ import (
 )
 
 const (
-	minSeaDistanceKm = 3.2  // the places of the sea that bound the land are at least so far from all neighbourhoods
-	maxSeaDistanceKm = 15.0 // and at most so far
-	seaSpacingKm     = 3.0  // between two of them
-	baySpacingKm     = 21.0 // from one bay to the next
-	minStepKm        = 0.06 // steps of a border are about as long, or longer
-	maxSubdivisions  = 6    // a border has at most 1<<doublings steps
-	maxWander        = 0.5  // how far it may wander on the way to a site
+	minSeaDistanceKm = 3.2  // from a sea site to the nearest neighborhood
+	maxSeaDistanceKm = 15.0 // the same, as an upper bound
+	seaSpacingKm     = 3.0  // between adjacent sea sites
+	baySpacingKm     = 21.0 // between adjacent bays
+	minStepKm        = 0.06 // the approximate minimum length of a border's edges
+	maxSubdivisions  = 6    // a border has at most 1<<maxSubdivisions edges
+	maxWander        = 0.5  // the fraction of the distance to a site that a border may deviate
 )
 
-// sea is no neighbourhood.
+// sea is the owner of the cells that belong to no neighborhood.
 const sea = -1
 
-// land is a country and the cells into which it is divided: those of its places, followed by those of the sea around it. Borders are lines
-// that wander between two cells, but stay in the triangles of their ends and the two sites, which no other border enters. So no two
-// cross.
+// A land is a country divided into Voronoi cells: one for each place, followed by those of the
+// surrounding sea. The border between two cells is a rough line that stays within the two triangles
+// formed by its endpoints and the cells' sites. No other border enters those triangles, so borders
+// never cross.
 type land struct {
 	seed   uint64
 	places []country.Place
 	sites  []country.Site
 	cells  [][]country.Corner
-	owner  []int // cell → place that has it, or sea
+	owner  []int // the place that owns each cell, or sea
 	arcs   map[[2]int][]plane.Point
 }
 
@@ -45,24 +46,24 @@ func newLand(seed uint64, regions int) *land {
 	return l
 }
 
-// newRNG returns a stream of the seed.
+// newRNG returns the generator for one random stream.
 func (l *land) newRNG(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(l.seed, stream)) }
 
 func toGrid(p country.Point) plane.Point { return plane.At(p.LonLat()) }
 
-// interpolate returns the point at a part of the way.
+// interpolate returns the point at a fraction of the way from a to b.
 func interpolate(a, b country.Point, fraction float64) country.Point {
 	return country.Point{X: a.X + fraction*(b.X-a.X), Y: a.Y + fraction*(b.Y-a.Y)}
 }
 
-// neighborAt returns the cell at a side, which may be counted beyond both ends.
+// neighborAt returns the cell across a side of a cell. The side's index wraps around.
 func (l *land) neighborAt(cell, side int) int {
 	n := len(l.cells[cell])
 	return l.cells[cell][(side+n)%n].Behind
 }
 
-// corner returns where a side begins. It is computed from the three sites that are as far from it, in their order, so that all
-// three cells have the same.
+// corner returns the point where a side starts, which is the circumcenter of three sites. It sorts
+// the sites first, so that all three cells get exactly the same result.
 func (l *land) corner(cell, side int) country.Point {
 	i, j, k := cell, l.neighborAt(cell, side-1), l.neighborAt(cell, side)
 	i, j = min(i, j), max(i, j)
@@ -74,7 +75,8 @@ func (l *land) corner(cell, side int) country.Point {
 	return country.Point{X: a.X + (cy*b2-by*c2)/area, Y: a.Y + (bx*c2-cx*b2)/area}
 }
 
-// arc returns a cell's border at a side, counter-clockwise around it. Both cells have the same points. One point: it is too short to be seen.
+// arc returns the border along one side of a cell, counterclockwise around the cell. Both adjacent
+// cells get the same points. A border that is too short for the grid has only one point.
 func (l *land) arc(cell, side int) []plane.Point {
 	other := l.neighborAt(cell, side)
 	key := [2]int{min(cell, other), max(cell, other)}
@@ -93,7 +95,8 @@ func (l *land) arc(cell, side int) []plane.Point {
 	return arc
 }
 
-// roughBorder returns a line between two corners of two cells, from the first one's view counter-clockwise.
+// roughBorder returns a fractal line between two corners, counterclockwise around the first of the
+// two cells.
 func (l *land) roughBorder(cells [2]int, from, to country.Point) []plane.Point {
 	arc := []plane.Point{toGrid(from)}
 	if arc[0] == toGrid(to) {
@@ -102,7 +105,9 @@ func (l *land) roughBorder(cells [2]int, from, to country.Point) []plane.Point {
 	length, rng := from.Km(to), l.newRNG(borderStreams+uint64(cells[0])<<32+uint64(cells[1]))
 	dx, dy := (to.X-from.X)/length, (to.Y-from.Y)/length
 	site, subdivisions := l.sites[cells[0]], 0
-	foot := ((site.X-from.X)*dx + (site.Y-from.Y)*dy) / length // the other site is its image in the line
+	// The perpendicular from the site meets the line at the fraction foot, and has the length
+	// siteDistance. The other site is its mirror image.
+	foot := ((site.X-from.X)*dx + (site.Y-from.Y)*dy) / length
 	siteDistance := math.Abs((site.X-from.X)*dy - (site.Y-from.Y)*dx)
 	for subdivisions < maxSubdivisions && length > minStepKm*float64(int(2)<<subdivisions) {
 		subdivisions++
@@ -132,8 +137,9 @@ func (l *land) roughBorder(cells [2]int, from, to country.Point) []plane.Point {
 	return arc
 }
 
-// fractal returns 1<<doublings + 1 heights between -1 and 1, the first and the last of which are 0 (midpoint displacement: A. Fournier,
-// D. Fussell, L. Carpenter, Computer rendering of stochastic models, 1982).
+// fractal returns 2^subdivisions + 1 heights between -1 and 1. The first and the last are 0. It
+// uses midpoint displacement (A. Fournier, D. Fussell and L. Carpenter, Computer rendering of
+// stochastic models, 1982).
 func fractal(rng *rand.Rand, subdivisions int, roughness float64) []float64 {
 	heights := make([]float64, 1<<subdivisions+1)
 	spread := 1.5
@@ -149,15 +155,17 @@ func fractal(rng *rand.Rand, subdivisions int, roughness float64) []float64 {
 	return heights
 }
 
-// seaSites returns places of the sea, and of lakes, as close to the land as they come.
+// seaSites returns the sites of the sea and lake cells that bound the land. It selects them from a
+// jittered grid around the places.
 func seaSites(rng *rand.Rand, places []country.Place) []country.Point {
-	const reach = 8 // steps of the grid; what is farther away does not matter
+	const reach = 8 // in grid steps; places farther away are ignored
 	low, high := country.Point{X: math.Inf(1), Y: math.Inf(1)}, country.Point{X: math.Inf(-1), Y: math.Inf(-1)}
 	for _, p := range places {
 		low, high = country.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, country.Point{X: max(high.X, p.X), Y: max(high.Y, p.Y)}
 	}
 	width, height := int((high.X-low.X)/seaSpacingKm)+2*reach+2, int((high.Y-low.Y)/seaSpacingKm)+2*reach+2
-	points, distanceKm := make([]country.Point, width*height), make([]float64, width*height) // away: km to the nearest neighbourhood
+	// To the nearest neighborhood.
+	points, distanceKm := make([]country.Point, width*height), make([]float64, width*height)
 	for i := range points {
 		x, y := float64(i%width-reach)+0.7*rng.Float64(), float64(i/width-reach)+0.7*rng.Float64()
 		points[i] = country.Point{X: low.X + seaSpacingKm*x, Y: low.Y + seaSpacingKm*y}
@@ -185,7 +193,8 @@ func seaSites(rng *rand.Rand, places []country.Place) []country.Point {
 	return sites
 }
 
-// valueNoise returns heights from 0 to 1 on a map, which change smoothly from one multiple of a step to the next (value noise).
+// valueNoise returns a grid of values from 0 to 1. It interpolates smoothly between random values
+// that are step cells apart.
 func valueNoise(rng *rand.Rand, width, height, step int) []float64 {
 	columns := width/step + 2
 	lattice, heights := make([]float64, columns*(height/step+2)), make([]float64, width*height)
@@ -204,7 +213,7 @@ func valueNoise(rng *rand.Rand, width, height, step int) []float64 {
 	return heights
 }
 
-// floodFill returns what of a wet map the sea reaches, which begins at its first corner.
+// floodFill returns the water cells that are connected to the first cell of the grid.
 func floodFill(isWater []bool, width int) []bool {
 	reached := make([]bool, len(isWater))
 	for stack := []int{0}; len(stack) > 0; {

@@ -3,15 +3,17 @@ package demo
 import "dongne/geo/plane"
 
 const (
-	riverRainDivisor = 150.0 // so many parts of the land have as much rain as makes a river
-	mouthOneIn       = 12    // one of so many corners of the coast is a mouth
-	streamOneIn      = 3     // one of so many neighbourhoods at a river has a stream
+	riverRainDivisor = 150.0 // a river carries at least the total rain divided by this
+	mouthOneIn       = 12    // one in this many corners of the coast is a river mouth
+	streamOneIn      = 3     // one in this many neighborhoods on a river has a stream
 )
 
-// channel is a border along which water may flow.
+// A channel is a border along which a river may flow.
 type channel struct{ cell, side int }
 
-// rivers flow along borders, from the hills to the sea. wet has the pairs of cells between them.
+// rivers returns rivers that follow borders to the sea. Rain falls on each corner and takes the
+// shortest path to a mouth, and the paths with enough rain become rivers. riverBorders holds the
+// pairs of cells that a river separates.
 func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
 	rng, number, channels := l.newRNG(riverStream), map[plane.Point]int{}, map[[2]int]channel{}
 	var graph [][]link
@@ -65,7 +67,7 @@ func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
 	return rivers, riverBorders
 }
 
-// streams flow through neighbourhoods into a river. Each has two bridges.
+// streams returns streams that flow through a neighborhood into a river. Each has two bridges.
 func (l *land) streams(riverBorders map[[2]int]bool) (all []feature) {
 	rng := l.newRNG(tributaryStream)
 	for i := range l.places {

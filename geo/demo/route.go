@@ -9,36 +9,38 @@ import (
 )
 
 const (
-	halfBridgeKm  = 0.1 // half the length of a bridge
-	curveSteps    = 5   // steps of a curve from one of its points to the next
-	overpassOneIn = 3   // one of so many neighbourhoods has a bridge over a road or a railway
-	stationOneIn  = 3   // one of so many districts has a railway
-	minGatePoints = 8   // points of a border through which a way may lead
+	halfBridgeKm  = 0.1
+	curveSteps    = 5 // the segments of a curve between two control points
+	overpassOneIn = 3 // one in this many neighborhoods on a route has a bridge over it
+	stationOneIn  = 3 // one in this many districts has a railway station
+	minGatePoints = 8 // a route crosses only borders with this many points
 )
 
-// gate is a point of a border.
+// A gate is the point at which a route crosses a border.
 type gate struct {
 	border []plane.Point
 	index  int
 }
 
-// gateAt returns the one that is on the straight way between the sites of two cells, or a part of the border before it.
+// gateAt returns the gate on one side of a cell. It is on the straight line between the two sites,
+// moved back by offset times the border's length.
 func (l *land) gateAt(cell, side int, offset float64) gate {
 	arc, from, to, site := l.arc(cell, side), l.corner(cell, side), l.corner(cell, side+1), l.sites[cell]
 	fraction := ((site.X-from.X)*(to.X-from.X)+(site.Y-from.Y)*(to.Y-from.Y))/(from.Km(to)*from.Km(to)) - offset
 	return gate{arc, int(min(max(fraction, 0.1), 0.9) * float64(len(arc)-1))}
 }
 
-// network is how roads or railways run: by one place in every neighbourhood, and one on every border.
+// A network describes the roads or the railways. A route passes through one hub in each
+// neighborhood, and one gate on each border.
 type network struct {
 	kind       string
-	hubOffset  float64   // how far from a neighbourhood's site, as a part of the way to its first corner
-	gateOffset float64   // how far beside the straight way, as a part of a border
-	terminals  []float64 // 1 for each neighbourhood that has one
-	roots      []int     // neighbourhoods to which ways lead from all ends
+	hubOffset  float64   // the fraction of the way from the site to the cell's first corner
+	gateOffset float64   // the offset for gateAt
+	terminals  []float64 // 1 for each neighborhood where a route starts, else 0
+	roots      []int     // the neighborhoods that all terminals are connected to
 }
 
-// routes returns roads and railways between the districts, and bridges.
+// routes returns the roads and railways between districts, and their bridges.
 func (l *land) routes(riverBorders map[[2]int]bool) []feature {
 	rng, n := l.newRNG(routeStream), len(l.places)
 	districts, stations := make([]float64, n), make([]float64, n)
@@ -54,7 +56,7 @@ func (l *land) routes(riverBorders map[[2]int]bool) []feature {
 	return append(roads, l.buildNetwork(rng, network{"railway", 0.3, 0.2, stations, []int{n / 10}}, riverBorders)...)
 }
 
-// buildNetwork returns the ways of a network. No two share a part.
+// buildNetwork returns the routes of a network, with bridges. No border is crossed twice.
 func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int]bool) (all []feature) {
 	graph, gates := make([][]link, len(l.places)), map[[2]int]gate{}
 	for i := range graph {
@@ -73,7 +75,7 @@ func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int
 			for i, to := range chain[1:] {
 				key := [2]int{min(chain[i], to), max(chain[i], to)}
 				g, free := gates[key]
-				if !free { // there is a way already
+				if !free { // an earlier route already crosses this border
 					all = append(all, routeFeatures(rng, net.kind, stops)...)
 					stops = []plane.Point{hub(to)}
 					continue
@@ -90,7 +92,8 @@ func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int
 	return all
 }
 
-// routeFeatures returns a line by some stops, every other of which is on a border, and bridges over it.
+// routeFeatures returns a curve through stops, which alternate between hubs and gates, and some
+// bridges over it.
 func routeFeatures(rng *rand.Rand, kind string, stops []plane.Point) []feature {
 	if len(stops) < 2 {
 		return nil
@@ -105,7 +108,7 @@ func routeFeatures(rng *rand.Rand, kind string, stops []plane.Point) []feature {
 	return all
 }
 
-// bridge returns a road across a line.
+// bridge returns a short road that crosses a line at a right angle, at the point with index at.
 func bridge(line []plane.Point, at int) feature {
 	a, b := line[max(at-1, 0)], line[min(at+1, len(line)-1)]
 	dx, dy := float64(b.X-a.X)*country.KmPerLon, float64(b.Y-a.Y)*country.KmPerLat
@@ -115,7 +118,8 @@ func bridge(line []plane.Point, at int) feature {
 	return feature{kind: "road", bridge: true, line: []plane.Point{{X: p.X - x, Y: p.Y - y}, p, {X: p.X + x, Y: p.Y + y}}}
 }
 
-// curve returns a smooth line through points (E. Catmull, R. Rom, A class of local interpolating splines, 1974).
+// curve returns a Catmull-Rom spline through points (E. Catmull and R. Rom, A class of local
+// interpolating splines, 1974).
 func curve(points ...plane.Point) []plane.Point {
 	line := points[:1:1]
 	for i := range points[1:] {

@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	enclaveOneIn    = 120 // one of so many neighbourhoods lies within another one
-	exclaveOneIn    = 150 // one of so many has a part of a neighbour within
-	lakeOneIn       = 60  // one of so many has a lake
-	minHoleRadiusKm = 0.1 // radius of the smallest lake, and of the smallest such part
-	junctionOneIn   = 4   // one of so many has a point on its border that the neighbour does not have
-	islandOneIn     = 3   // one of so many places of the sea that bound the land has an island
+	enclaveOneIn    = 120 // one in this many neighborhoods is inside another
+	exclaveOneIn    = 150 // one in this many contains an exclave of a neighbor
+	lakeOneIn       = 60  // one in this many has a lake
+	minHoleRadiusKm = 0.1 // for lakes and exclaves
+	junctionOneIn   = 4   // one in this many has a border vertex that its neighbor lacks
+	islandOneIn     = 3   // one in this many coastal sea cells has an island
 )
 
-// polygon is a shell, counter-clockwise, and holes, clockwise. All are closed.
+// A polygon is a counterclockwise shell followed by clockwise holes. All rings are closed.
 type polygon [][]plane.Point
 
-// placePolygons returns the polygons of all places.
+// placePolygons returns the polygons of each place.
 func (l *land) placePolygons() [][]polygon {
 	rng, absorbed := l.newRNG(shapeStream), l.chooseEnclaves()
 	shapes := make([][]polygon, len(l.places))
@@ -30,6 +30,7 @@ func (l *land) placePolygons() [][]polygon {
 			shapes[i] = []polygon{{l.outline(append(absorbed[i], i)...)}}
 		}
 	}
+	// An enclave is a hole in its host.
 	for i, host := range l.owner[:len(shapes)] {
 		if host != i {
 			core := blob(rng, l.sites[i].Point, l.freeRadius(i))
@@ -55,7 +56,8 @@ func (l *land) placePolygons() [][]polygon {
 	return shapes
 }
 
-// chooseEnclaves gives the outer land of some places to a neighbour, and returns whose land a place got.
+// chooseEnclaves turns some places into enclaves by giving their cells to a neighbor. It returns
+// the extra cells of each such neighbor.
 func (l *land) chooseEnclaves() map[int][]int {
 	rng, absorbed := l.newRNG(enclaveStream), map[int][]int{}
 	taken := map[int]bool{}
@@ -73,7 +75,7 @@ func (l *land) chooseEnclaves() map[int][]int {
 	return absorbed
 }
 
-// outline returns the border around cells of one place.
+// outline returns the ring around adjacent cells that have the same owner.
 func (l *land) outline(cells ...int) []plane.Point {
 	next := map[plane.Point][]plane.Point{}
 	var first plane.Point
@@ -97,7 +99,7 @@ func (l *land) outline(cells ...int) []plane.Point {
 	}
 }
 
-// maybeAddHole gives a place a lake, or a part of it to a neighbour.
+// maybeAddHole sometimes gives place i a lake, or an exclave of a neighbor.
 func (l *land) maybeAddHole(rng *rand.Rand, i int, shapes [][]polygon) {
 	lake, exclave := rng.IntN(lakeOneIn) == 0, rng.IntN(exclaveOneIn) == 0
 	if l.owner[i] != i || !lake && !exclave {
@@ -111,13 +113,14 @@ func (l *land) maybeAddHole(rng *rand.Rand, i int, shapes [][]polygon) {
 	hole := blob(rng, center, radius)
 	shapes[i][0] = append(shapes[i][0], reversedRing(hole))
 	if lake {
-		shapes[i] = append(shapes[i], polygon{blob(rng, center, radius*0.4)}) // an island in it: no lake's border is so near to its middle
+		// An island; the lake's radius is at least 0.4.
+		shapes[i] = append(shapes[i], polygon{blob(rng, center, radius*0.4)})
 	} else if owner := l.owner[l.neighborAt(i, side)]; owner != sea && owner != i {
 		shapes[owner] = append(shapes[owner], polygon{hole})
 	}
 }
 
-// freeRadius is the radius of a circle around a cell's site that no border enters.
+// freeRadius returns the radius of a circle around a cell's site that no border enters.
 func (l *land) freeRadius(cell int) float64 {
 	nearest := math.Inf(1)
 	for _, c := range l.cells[cell] {
@@ -128,17 +131,18 @@ func (l *land) freeRadius(cell int) float64 {
 	return nearest * (1 - maxWander) * 0.9
 }
 
-// freeCircle returns a circle between a cell's site and a side, which no border enters.
+// freeCircle returns a circle between a cell's site and one side that no border enters. It is the
+// incircle of a triangle.
 func (l *land) freeCircle(cell, side int) (center country.Point, radius float64) {
 	a, fraction := l.sites[cell].Point, (1-maxWander)*0.95
 	b, c := interpolate(a, l.corner(cell, side), fraction), interpolate(a, l.corner(cell, side+1), fraction)
 	ab, bc, ca := a.Km(b), b.Km(c), c.Km(a)
 	perimeter := ab + bc + ca
 	center = country.Point{X: (a.X*bc + b.X*ca + c.X*ab) / perimeter, Y: (a.Y*bc + b.Y*ca + c.Y*ab) / perimeter}
-	return center, math.Abs((b.X-a.X)*(c.Y-a.Y)-(b.Y-a.Y)*(c.X-a.X)) / perimeter // of the incircle
+	return center, math.Abs((b.X-a.X)*(c.Y-a.Y)-(b.Y-a.Y)*(c.X-a.X)) / perimeter
 }
 
-// blob returns a ring within a circle, around its middle.
+// blob returns an irregular ring around center, between 0.4 and 1 times radius away from it.
 func blob(rng *rand.Rand, center country.Point, radius float64) []plane.Point {
 	var ring []plane.Point
 	heights := fractal(rng, 6, 0.75)
@@ -160,7 +164,7 @@ func reversedRing(ring []plane.Point) []plane.Point {
 	return ring
 }
 
-// addJunction adds the middle of a side, where it is on the grid.
+// addJunction inserts the midpoint of a random edge whose midpoint is exactly on the grid.
 func addJunction(rng *rand.Rand, ring []plane.Point) []plane.Point {
 	for i := 1 + rng.IntN(len(ring)-1); i < len(ring); i++ {
 		a, b := ring[i-1], ring[i]

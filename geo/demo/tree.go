@@ -7,19 +7,20 @@ import (
 	"dongne/geo/plane"
 )
 
-// link is a way to a node of a graph.
+// A link is a weighted edge of a graph.
 type link struct {
 	to int
 	km float64
 }
 
-// pathTree has the shortest ways from the nodes of a graph to the nearest of some roots.
+// A pathTree holds the shortest path from each node of a graph to the nearest root.
 type pathTree struct {
-	parent []int // the next node on the way; -1: none
-	order  []int // all nodes that a way leads from, the nearest first
+	parent []int // the next node on the path, or -1
+	order  []int // the reachable nodes, by ascending distance
 }
 
-// shortestPaths finds them (E. W. Dijkstra, A note on two problems in connexion with graphs, 1959).
+// shortestPaths runs Dijkstra's algorithm (E. W. Dijkstra, A note on two problems in connexion with
+// graphs, 1959).
 func shortestPaths(graph [][]link, roots []int) pathTree {
 	t := pathTree{parent: slices.Repeat([]int{-1}, len(graph))}
 	km := slices.Repeat([]float64{math.Inf(1)}, len(graph))
@@ -45,8 +46,9 @@ func shortestPaths(graph [][]link, roots []int) pathTree {
 	return t
 }
 
-// chains returns the ways on which at least so much comes together of what begins at each node. Each way begins at such a node that has
-// no other before it, and ends at a root or at another way.
+// chains lets each node's supply flow toward its root, and returns the paths that carry at least
+// minFlow. Each path starts at the first node with that much flow, and ends at a root or where it
+// joins an earlier path.
 func (t pathTree) chains(supply []float64, minFlow float64) [][]int {
 	flow, hasInflow := slices.Clone(supply), make([]bool, len(supply))
 	for _, n := range slices.Backward(t.order) {
@@ -57,7 +59,7 @@ func (t pathTree) chains(supply []float64, minFlow float64) [][]int {
 	}
 	var chains [][]int
 	done := make([]bool, len(supply))
-	for _, n := range slices.Backward(t.order) { // the longest first
+	for _, n := range slices.Backward(t.order) { // the farthest nodes first
 		if flow[n] < minFlow || hasInflow[n] || t.parent[n] < 0 {
 			continue
 		}

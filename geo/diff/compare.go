@@ -14,12 +14,12 @@ const (
 	redrawFactor            = 3     // times as much as most: that much a region must have changed where all have, to be worth a word
 )
 
-// layerView is a layer of a coverage, or nothing.
+// A layerView is one layer of a coverage. It is empty if the coverage has no such layer.
 type layerView struct {
 	*region.Coverage
-	layer   int // -1: there is none of that name
+	layer   int // -1 if there is no such layer
 	regions []region.Region
-	numbers map[string]int32 // by id
+	numbers map[string]int32 // by ID
 }
 
 func newLayerView(c *region.Coverage, name string) *layerView {
@@ -33,7 +33,8 @@ func newLayerView(c *region.Coverage, name string) *layerView {
 	return v
 }
 
-// above returns the region that has one of the finest layer, or None.
+// above returns the region of this layer that contains a region of the finest layer, or
+// region.None.
 func (v *layerView) above(finest int32) int32 {
 	if v.layer < 0 {
 		return region.None
@@ -57,7 +58,8 @@ func (v *layerView) parent(number int32) string {
 
 func (v *layerView) area(number int32) float64 { return v.Facts(v.layer, number).Area }
 
-// aggregatePieces returns the pieces of a coarser layer, ascending.
+// aggregatePieces converts pieces of the finest layers to the given layers, and sums equal pairs.
+// The result is sorted.
 func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) {
 	for _, p := range pieces {
 		if p.before, p.after = before.above(p.before), after.above(p.after); p.before != region.None || p.after != region.None {
@@ -76,13 +78,14 @@ func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) 
 	return sums
 }
 
-// compareLayer says what changed in a layer. The parents that were recoded are known.
+// compareLayer returns the changes in one layer. recodedParents maps the old IDs of recoded regions
+// in the next coarser layer to their new IDs.
 func compareLayer(before, after *layerView, pieces []piece, recodedParents map[string]string) Layer {
 	l := Layer{Added: []Place{}, Removed: []Place{}, Renamed: []Change{}, Recoded: []Change{}, Moved: []Change{}, Reshaped: []Shape{},
-		Crosswalk: []Share{}} // lists, also in JSON
+		Crosswalk: []Share{}} // empty rather than nil, so that JSON has no null
 	pieces = aggregatePieces(pieces, before, after)
-	kept := make([]float64, len(before.regions)) // square metres
-	recoded := map[string]bool{}                 // ids before and after
+	kept := make([]float64, len(before.regions)) // the square meters that each region keeps
+	recoded := map[string]bool{}                 // both the old and the new IDs
 	for _, p := range pieces {
 		if p.before == region.None || p.after == region.None {
 			continue
@@ -115,7 +118,8 @@ func compareLayer(before, after *layerView, pieces []piece, recodedParents map[s
 	return l
 }
 
-// requiredShare is how much land two regions must have in common to be one with a new id.
+// requiredShare returns the share of land that two regions must have in common to count as one
+// recoded region.
 func requiredShare(oldPlace, newPlace Place) float64 {
 	if oldPlace.Name != "" && oldPlace.Name == newPlace.Name {
 		return minRecodedShareSameName
@@ -123,7 +127,9 @@ func requiredShare(oldPlace, newPlace Place) float64 {
 	return minRecodedShare
 }
 
-// dropRedrawn leaves regions out that changed no more than most: so it is when an office draws its map anew, or another one does.
+// dropRedrawn shortens Reshaped if most regions changed shape, as happens when a map is redrawn or
+// comes from another agency. It keeps only the regions that changed by more than redrawFactor times
+// the median.
 func (l *Layer) dropRedrawn() {
 	if l.common < minRegionsForRedraw || 2*len(l.Reshaped) <= l.common {
 		return
@@ -137,7 +143,8 @@ func (l *Layer) dropRedrawn() {
 	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool { return s.changed <= redrawFactor*median })
 }
 
-// compareRegion says what changed about a region that has kept its id, and so many square metres.
+// compareRegion records the changes of a region whose ID exists in both layers. kept is the area
+// that it has in both.
 func (l *Layer) compareRegion(before, after *layerView, oldNumber, newNumber int32, kept float64, recodedParents map[string]string) {
 	place := after.place(newNumber)
 	if name := before.place(oldNumber).Name; name != place.Name {
@@ -153,7 +160,7 @@ func (l *Layer) compareRegion(before, after *layerView, oldNumber, newNumber int
 	}
 }
 
-// buildCrosswalk makes the crosswalk, and counts the land that changed hands.
+// buildCrosswalk sets l.Crosswalk and l.Changed.
 func (l *Layer) buildCrosswalk(before, after *layerView, pieces []piece, kept []float64) {
 	changed, total := 0.0, 0.0
 	for _, p := range pieces {

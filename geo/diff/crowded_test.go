@@ -9,7 +9,7 @@ import (
 	"dongne/geo/region"
 )
 
-// Borders that cross too often to be laid over each other have nothing in common.
+// If borders cross too often to compute their overlay, no land counts as shared.
 func TestOverlayOfCrowdedBordersSharesNothing(t *testing.T) {
 	const strips = 1200
 	var lines []plane.Line

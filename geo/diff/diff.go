@@ -8,67 +8,71 @@ import (
 	"dongne/geo/region"
 )
 
-// Diff is what changed.
+// A Diff describes the changes between two coverages.
 type Diff struct {
-	Changed float64 `json:"changed"` // of the layer neighbourhood, or else of the finest one that both have, or else of the finest of each
-	Layers  []Layer `json:"layers"`  // the finest first
+	// Changed is the share of the land that was reassigned. It refers to the layer neighbourhood,
+	// or else the finest layer that both coverages have, or else the finest layer of each.
+	Changed float64 `json:"changed"`
+	Layers  []Layer `json:"layers"` // the finest first
 }
 
-// Layer is what changed in one layer. Regions are the same if they have the same id. All lists are by the id before, or after if there is none.
+// A Layer describes the changes in one layer. Regions are matched by ID. All lists are sorted by
+// the old ID, or by the new ID if there is no old one.
 type Layer struct {
 	Name     string   `json:"layer"`
-	Changed  float64  `json:"changed"` // share of the land that does not belong to the same region before and after, and to one at least once
+	Changed  float64  `json:"changed"` // the share of the land in either version whose region changed
 	Added    []Place  `json:"added"`
 	Removed  []Place  `json:"removed"`
 	Renamed  []Change `json:"renamed"`
-	Recoded  []Change `json:"recoded"`  // they are where another one was, whose id is gone: neither added nor removed
-	Moved    []Change `json:"moved"`    // between parents; a parent that was only recoded is the same
-	Reshaped []Shape  `json:"reshaped"` // where most regions were, those that changed far more than most
+	Recoded  []Change `json:"recoded"`  // same place, new ID; not listed as added or removed
+	Moved    []Change `json:"moved"`    // to another parent; a recoded parent does not count
+	Reshaped []Shape  `json:"reshaped"` // if most regions changed shape, only the outliers
 
-	// Crosswalk has the land of every region that did not keep all of it, and land that had no region.
+	// Crosswalk lists where the land of each region went, unless the region kept all of it. It also
+	// lists land that had no region before.
 	Crosswalk []Share `json:"crosswalk"`
 
-	common int // regions that are there before and after
+	common int // the number of regions in both versions
 }
 
-// Place is a region.
+// A Place identifies a region.
 type Place struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 }
 
-// Change is a region, as it is called now, and what was changed.
+// A Change is a region, with its new ID and name, and the old and new value of what changed.
 type Change struct {
 	Place
-	From string `json:"from"` // a name, or an id
+	From string `json:"from"` // a name or an ID
 	To   string `json:"to"`
 }
 
-// Shape is a region that got or lost land.
+// A Shape is a region that gained or lost land, with its areas in square meters.
 type Shape struct {
 	Place
 	Before float64 `json:"before_metres2"`
 	After  float64 `json:"after_metres2"`
 
-	changed float64 // share of the land that it did not keep
+	changed float64 // the share of its land that changed
 }
 
-// Share is land that went from one region to another. An empty id is no region.
+// A Share is land that went from one region to another. An empty ID means no region.
 type Share struct {
 	From         string  `json:"from"`
 	To           string  `json:"to"`
-	Share        float64 `json:"share"` // of the area of From; 0 without one
+	Share        float64 `json:"share"` // relative to the area of From; 0 if From is empty
 	SquareMeters float64 `json:"metres2"`
 }
 
-// defaultLayer is the one by which people know where they are.
+// defaultLayer is the layer that matters most to users.
 const defaultLayer = "neighbourhood"
 
-// Compare says what changed from a to b.
+// Compare returns the changes from a to b.
 func Compare(a, b *region.Coverage) *Diff {
 	d, pieces := &Diff{}, overlay(a, b)
 	hasCommonLayer, hasDefaultLayer := false, false
-	var recoded map[string]string // from the ids of the layer above to its new ones
+	var recoded map[string]string // old to new IDs in the next coarser layer
 	for _, name := range slices.Backward(layerNames(a, b)) {
 		before, after := newLayerView(a, name), newLayerView(b, name)
 		l := compareLayer(before, after, pieces, recoded)
@@ -81,7 +85,7 @@ func Compare(a, b *region.Coverage) *Diff {
 			d.Changed, hasCommonLayer, hasDefaultLayer = l.Changed, true, name == defaultLayer
 		}
 	}
-	if !hasCommonLayer { // the layer may only have another name
+	if !hasCommonLayer { // the layer may just have been renamed
 		l := compareLayer(newLayerView(a, a.Layers()[0].Name), newLayerView(b, b.Layers()[0].Name), pieces, nil)
 		d.Changed = l.Changed
 	}
@@ -89,7 +93,7 @@ func Compare(a, b *region.Coverage) *Diff {
 	return d
 }
 
-// layerNames returns the names of all layers, the finest first.
+// layerNames returns the union of both coverages' layer names, the finest first.
 func layerNames(a, b *region.Coverage) (names []string) {
 	for _, l := range a.Layers() {
 		names = append(names, l.Name)

@@ -19,11 +19,12 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// width is that of a square of a drawing, about 11 m.
+// width is the side of one square in a picture, about 11 m.
 const width = 1000
 
-// draw returns the coverage of a picture: each letter is a region of the finest layer, a space is none. The layers are as
-// "neighbourhood: a=Apple<x b=Berry<x", with a name and the id of the parent.
+// draw builds a coverage from a picture, in which each letter is a square of the finest region with
+// that ID, and a space is no region. Each layer is written like "neighbourhood: a=Apple<x
+// b=Berry<x", where a is an ID, Apple a name, and x the parent's ID.
 func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 	t.Helper()
 	var all []region.Layer
@@ -75,7 +76,7 @@ func squares(picture string, l region.Layer) (lines []plane.Line) {
 	return lines
 }
 
-// squareArea is the area of one.
+// squareArea is the area of one square, in square meters.
 var squareArea = math.Pow(width/plane.Unit*math.Pi/180*6371008.8, 2)
 
 func TestCompare(t *testing.T) {
@@ -113,7 +114,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// TestCompareRenamedLayer: a layer may get another name without any land changing hands.
+// TestCompareRenamedLayer checks that renaming a layer does not count as reassigning land.
 func TestCompareRenamedLayer(t *testing.T) {
 	before := draw(t, "aabb", "neighbourhood: a b")
 	for want, after := range map[float64]*region.Coverage{
@@ -137,7 +138,8 @@ func TestCompareSame(t *testing.T) {
 	}
 }
 
-// A province with a new code changes nothing below it.
+// TestCompareRecodedParent checks that a province's new ID does not count as a move of its
+// children.
 func TestCompareRecodedParent(t *testing.T) {
 	before := draw(t, "ab", "neighbourhood: a<x b<x", "province: x")
 	after := draw(t, "ab", "block: a<c b<c", "neighbourhood: c<y", "province: y")
@@ -159,7 +161,7 @@ func TestCompareRecodedParent(t *testing.T) {
 	}
 }
 
-// Random pictures are compared square by square.
+// TestCrosswalkMatchesCountedSquares compares random pictures square by square.
 func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 	const side, letters = 6, " abcd"
 	for seed := range uint64(testsize.Fewer(200)) {
@@ -197,8 +199,9 @@ func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 	}
 }
 
-// When all borders are drawn anew, only what changed far more than the rest is worth a word; and a region with a new id and its old name, about where it
-// was, is the same one.
+// TestCompareRedrawn changes every border slightly. Only the region that changed far more must be
+// listed as reshaped. A region with a new ID, its old name and roughly its old place must be listed
+// as recoded.
 func TestCompareRedrawn(t *testing.T) {
 	names := "neighbourhood:"
 	var rows []string
@@ -208,7 +211,7 @@ func TestCompareRedrawn(t *testing.T) {
 	}
 	before := draw(t, strings.Join(rows, "\n"), names)
 	for i, row := range rows {
-		rows[i] = " " + row[1:] // each has a house less
+		rows[i] = " " + row[1:] // every region loses one square
 	}
 	rows[3] = "dddddddddd          "
 	after := draw(t, strings.ReplaceAll(strings.Join(rows, "\n"), "y", "z"), strings.Replace(names, "y=y동", "z=y동", 1))

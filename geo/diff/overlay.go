@@ -9,7 +9,8 @@ import (
 	"dongne/geo/region"
 )
 
-// piece is the land that belongs to one region of the finest layer before, and to one after; either may be region.None.
+// A piece is the land that belongs to one region before and to one region after. Either may be
+// region.None.
 type piece struct {
 	before, after int32
 	squareMeters  float64
@@ -19,7 +20,8 @@ func (p piece) compare(q piece) int {
 	return cmp.Or(cmp.Compare(p.before, q.before), cmp.Compare(p.after, q.after))
 }
 
-// overlay returns the pieces, ascending. Only regions that are not where they were have to be laid over each other.
+// overlay returns the sorted pieces of the finest layers. It intersects only the regions whose
+// shapes changed.
 func overlay(a, b *region.Coverage) []piece {
 	oldRegions, newRegions := a.Layers()[0].Regions, b.Layers()[0].Regions
 	var pieces []piece
@@ -32,7 +34,7 @@ func overlay(a, b *region.Coverage) []piece {
 			continue
 		}
 		stillExists[j] = true
-		if facts.Area > 0 { // it has land
+		if facts.Area > 0 {
 			pieces = append(pieces, piece{int32(i), j, facts.Area})
 		}
 	}
@@ -47,13 +49,13 @@ func overlay(a, b *region.Coverage) []piece {
 	return pieces
 }
 
-// sameShape says whether two shapes are the same, but for what comes from the order in which numbers were added.
+// sameShape reports whether two shapes have equal measurements, apart from rounding errors.
 func sameShape(a, b *region.Facts) bool {
 	return a.Box == b.Box && math.Abs(a.Area-b.Area) <= 1e-9*a.Area && math.Abs(float64(a.Centroid.X)-float64(b.Centroid.X)) <= 1 &&
 		math.Abs(float64(a.Centroid.Y)-float64(b.Centroid.Y)) <= 1
 }
 
-// appendRings appends a region's rings.
+// appendRings appends a region's rings as lines of the given area.
 func appendRings(lines []plane.Line, c *region.Coverage, number, area int32) []plane.Line {
 	for _, ring := range c.Rings(0, number, region.ZoomMax) {
 		lines = append(lines, plane.Line{Points: ring, Area: area})
@@ -61,10 +63,11 @@ func appendRings(lines []plane.Line, c *region.Coverage, number, area int32) []p
 	return lines
 }
 
-// intersectRegions returns who has the land before and after, in square units. The areas of lines are regions before, and from first on those after.
+// intersectRegions returns the pieces of an overlay, with their sizes in square units. Areas below
+// firstNew are old regions, and the others are new regions plus firstNew.
 func intersectRegions(lines []plane.Line, firstNew int32) (pieces []piece) {
 	a, err := plane.Arrange(lines)
-	if err != nil { // the borders have so little in common that nothing counts as kept
+	if err != nil { // the borders cross too often, so assume that nothing is shared
 		return disjointPieces(lines, firstNew)
 	}
 	sizes := map[[2]int32]float64{}
@@ -86,7 +89,7 @@ func intersectRegions(lines []plane.Line, firstNew int32) (pieces []piece) {
 	return pieces
 }
 
-// disjointPieces returns pieces for regions that have no land in common.
+// disjointPieces returns one piece per region, as if no old and new regions overlapped.
 func disjointPieces(lines []plane.Line, firstNew int32) (pieces []piece) {
 	for i, l := range lines {
 		switch {
@@ -100,7 +103,9 @@ func disjointPieces(lines []plane.Line, firstNew int32) (pieces []piece) {
 	return pieces
 }
 
-// scaleToSquareMeters turns the pieces' sizes, in any unit, into square metres: each is a share of its region before, or after if there was none.
+// scaleToSquareMeters converts the pieces' sizes from any unit to square meters. It divides each
+// old region's area among its pieces in proportion to their sizes. A piece without an old region is
+// scaled by its new region.
 func scaleToSquareMeters(pieces []piece, a, b *region.Coverage) {
 	before, after := make([]float64, len(a.Layers()[0].Regions)), make([]float64, len(b.Layers()[0].Regions))
 	for _, p := range pieces {

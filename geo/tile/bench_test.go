@@ -8,7 +8,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// A country of 3,481 regions and 580 in holes, with 820,000 points.
+// BenchmarkEncode uses a country with 3,481 regions, 580 more in holes, and 820,000 points.
 func BenchmarkEncode(b *testing.B) {
 	c := testCountry(59, 100)
 	for _, z := range []int{5, 8, 10, 14} {

@@ -6,15 +6,15 @@ import (
 	"fmt"
 )
 
-// A decoder of vector tiles that shares nothing with the encoder, and takes no tile that is not as the specification has it
-// (Mapbox Vector Tile 2.1, sections 4.1 to 4.4).
+// This file is a strict decoder for vector tiles that shares no code with the encoder (Mapbox
+// Vector Tile 2.1, sections 4.1 to 4.4).
 
 type point struct{ x, y int }
 
 type mvtFeature struct {
 	id         uint64
 	attributes map[string]string
-	rings      [][]point // without the last point; shells clockwise on a screen, each followed by its holes
+	rings      [][]point // open rings; each shell is clockwise on screen and followed by its holes
 }
 
 type mvtLayer struct {
@@ -22,7 +22,7 @@ type mvtLayer struct {
 	features []mvtFeature
 }
 
-// field is one of a message: a number, or bytes.
+// A field is a Protocol Buffers field, which holds a varint or bytes.
 type field struct {
 	number uint64
 	value  uint64
@@ -160,7 +160,8 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 	return f, err
 }
 
-// decodeRings takes MoveTo, LineTo and ClosePath in turn.
+// decodeRings decodes a polygon geometry. Each ring is a MoveTo (command 1), a LineTo (2) and a
+// ClosePath (7). A command integer has the count above its lowest three bits.
 func decodeRings(packed []byte) (rings [][]point, err error) {
 	words, err := parsePacked(packed)
 	if err != nil {
@@ -175,6 +176,7 @@ func decodeRings(packed []byte) (rings [][]point, err error) {
 		count := int(words[0] >> 3)
 		for i := range count {
 			x, y := words[1+2*i], words[2+2*i]
+			// Undo the zigzag encoding.
 			cursor.x += int(int32(uint32(x)>>1) ^ -int32(x&1))
 			cursor.y += int(int32(uint32(y)>>1) ^ -int32(y&1))
 			points = append(points, cursor)

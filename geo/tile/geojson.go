@@ -8,8 +8,8 @@ import (
 	"dongne/geo/region"
 )
 
-// GeoJSON appends the geometry of a region, as its borders are shown at a zoom: a Polygon or a MultiPolygon (RFC 7946), whose shells run
-// counter-clockwise and whose holes run clockwise; null, if it has no land.
+// GeoJSON appends a region's geometry, simplified for a zoom level. It is a Polygon or MultiPolygon
+// (RFC 7946) with counterclockwise shells and clockwise holes, or null if the region has no land.
 func GeoJSON(buf []byte, c *region.Coverage, layer int, number int32, zoom int) []byte {
 	var points []plane.Point
 	appendRing := func(buf []byte, ring region.Ring) []byte {

@@ -49,7 +49,8 @@ func parseGeometry(t *testing.T, text []byte) (polygons [][][]plane.Point) {
 	return polygons
 }
 
-// The texts have the rings that the coverage has at each zoom; usually they have fewer points (testsize.Fewer).
+// TestGeoJSONMatchesCoverage checks each region's rings at two zoom levels, their direction, and
+// the format of the numbers.
 func TestGeoJSONMatchesCoverage(t *testing.T) {
 	c := sharedCountry()
 	extraDigits := regexp.MustCompile(`\.\d*0[],]|\.[],]|\.\d{8}`)
@@ -87,7 +88,7 @@ func TestGeoJSONMatchesCoverage(t *testing.T) {
 	}
 }
 
-// counterClockwise looks at the ring's least point, which lies on its hull.
+// counterClockwise reports whether a ring turns left at its smallest point, which is always convex.
 func counterClockwise(ring []plane.Point) bool {
 	ring = ring[1:]
 	i := slices.Index(ring, slices.MinFunc(ring, plane.Point.Compare))

@@ -7,14 +7,15 @@ import (
 )
 
 const (
-	maxLatitude = 89 * plane.Unit // where the map has no end; all tiles end at 85.05°
-	tableStep   = 1 << 19         // units of latitude: so few that three derivatives are exact to 2 mm
+	maxLatitude = 89 * plane.Unit // the projection is infinite at 90°; tiles end at 85.05°
+	tableStep   = 1 << 19         // in units of latitude; small enough for an error below 2 mm
 )
 
-// taylorSeries is the first terms of Taylor's series of Mercator's projection around a latitude.
+// A taylorSeries holds the first four Taylor coefficients of the Mercator projection at a latitude.
 type taylorSeries [4]float64
 
-// mercatorTable has them for every step from the south on, as logarithms take ten times as long.
+// mercatorTable has a series for every tableStep from south to north. Evaluating the logarithm
+// directly takes ten times as long.
 var mercatorTable = func() []taylorSeries {
 	all := make([]taylorSeries, 2*int(maxLatitude)/tableStep+2)
 	for i := range all {
@@ -24,7 +25,8 @@ var mercatorTable = func() []taylorSeries {
 	return all
 }()
 
-// mercatorY returns how far a latitude is from the equator on Mercator's map, as a share of the map's width.
+// mercatorY returns a latitude's distance north of the equator in the Mercator projection, as a
+// fraction of the map's width.
 func mercatorY(y int32) float64 {
 	fromSouth := int(max(-maxLatitude, min(maxLatitude, y))) + maxLatitude
 	i := (fromSouth + tableStep/2) / tableStep

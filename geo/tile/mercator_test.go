@@ -7,7 +7,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// North is exact to 2 mm along the equator, wherever tiles are.
+// TestMercatorYIsAccurate allows an error of 2 mm at the equator's scale, at all latitudes that
+// tiles cover.
 func TestMercatorYIsAccurate(t *testing.T) {
 	for y := int32(-85.1 * plane.Unit); y < 85.1*plane.Unit; y += 99_991 {
 		want := math.Asinh(math.Tan(float64(y)*(math.Pi/180/plane.Unit))) / (2 * math.Pi)

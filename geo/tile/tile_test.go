@@ -19,8 +19,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// testCountry returns a made-up coverage of two layers: a square country, whose lakes belong to its first region, and the sea around it, up to the
-// plane's ends. Four regions in a square are a district; the sea and regions in holes are in none. The last region has no land.
+// testCountry returns a synthetic coverage with two layers. It has a square country, whose lakes
+// belong to its first region, and a sea region that fills the rest of the plane. Each 2×2 group of
+// regions is a district. The sea and the regions in holes have no district. The last region has no
+// land.
 func testCountry(side, points int) *region.Coverage {
 	arcs, sea := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), side, points)
 	simplified := make([]region.Arc, len(arcs))
@@ -64,7 +66,7 @@ const (
 	bufferMax = 4096 + 64
 )
 
-// doubledArea returns twice the area, positive if the ring is clockwise on a screen.
+// doubledArea returns twice a ring's area, which is positive if the ring is clockwise on screen.
 func doubledArea(ring []point) (sum int) {
 	for i, p := range ring {
 		q := ring[(i+1)%len(ring)]
@@ -73,7 +75,7 @@ func doubledArea(ring []point) (sum int) {
 	return sum
 }
 
-// tileAt returns the tile that has a place, and where it is there.
+// tileAt returns the tile that contains a location, and the location's coordinates in that tile.
 func tileAt(lon, lat float64, z int) (x, y int, inside point) {
 	size := math.Exp2(float64(z))
 	across := (lon + 180) / 360 * size
@@ -99,8 +101,9 @@ func decodedTile(t *testing.T, c *region.Coverage, z, x, y int) []mvtLayer {
 
 type edge struct{ from, to point }
 
-// countEdges returns the edges of a layer that are not along the buffer's end, and how often each comes. Where a region is narrower than the
-// grid, its edges there and back are none. Each ring is judged on the way.
+// countEdges counts each directed edge of a layer, except those along the buffer's boundary.
+// Opposite edges of one feature cancel, which happens where it is narrower than a unit. It also
+// validates each ring.
 func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 	t.Helper()
 	all := map[edge]int{}
@@ -134,7 +137,8 @@ func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 	return all
 }
 
-// Every edge of a region is one of its neighbour's, too. The sea ends beyond these tiles.
+// TestNeighborsMatch checks that every edge of a region is also an edge of its neighbor. The sea's
+// outer border is outside these tiles.
 func TestNeighborsMatch(t *testing.T) {
 	c := sharedCountry()
 	r := rand.New(rand.NewPCG(3, 4))
@@ -152,7 +156,7 @@ func TestNeighborsMatch(t *testing.T) {
 	}
 }
 
-// Where the buffers of two tiles overlap, both have the same edges.
+// TestTilesMatch checks that two tiles have the same edges where their buffers overlap.
 func TestTilesMatch(t *testing.T) {
 	c := sharedCountry()
 	r := rand.New(rand.NewPCG(5, 6))
@@ -178,7 +182,8 @@ func TestTilesMatch(t *testing.T) {
 	}
 }
 
-// An island goes across the antimeridian: the tiles on both sides have all of it in their buffers, and so has the only tile of zoom 0.
+// TestAntimeridian uses an island that spans the antimeridian. The tiles on both sides must have
+// the same edges in their buffers, even at zoom 0, where they are the same tile.
 func TestAntimeridian(t *testing.T) {
 	west, east := int32(plane.MaxX), int32(plane.MinX)
 	part := func(a, b, c plane.Point) region.Arc {
@@ -205,8 +210,9 @@ func TestAntimeridian(t *testing.T) {
 	}
 }
 
-// edgesInOverlap returns the edges where a tile and the one that is so many tiles further overlap, but for those along the end of one's buffer.
-// They are of the tile that is moved by so many.
+// edgesInOverlap returns the edges in the area where a tile overlaps the tile at the offset
+// neighbor, except those along a buffer's boundary. edges belong to the tile at the offset origin,
+// and are translated to the first tile's coordinates.
 func edgesInOverlap(edges map[edge]int, neighbor, origin point) map[edge]int {
 	found := map[edge]int{}
 	west, north := bufferMin+4096*neighbor.x, bufferMin+4096*neighbor.y
@@ -223,7 +229,8 @@ func edgesInOverlap(edges map[edge]int, neighbor, origin point) map[edge]int {
 	return found
 }
 
-// A place that is not near a border is in the shape of its region, and in no other.
+// TestTilesAgreeWithLocate checks that a point away from the borders is in its region's polygon,
+// and in no other.
 func TestTilesAgreeWithLocate(t *testing.T) {
 	c := sharedCountry()
 	r := rand.New(rand.NewPCG(7, 8))
@@ -257,7 +264,7 @@ func TestTilesAgreeWithLocate(t *testing.T) {
 	}
 }
 
-// featuresAt returns the features of a layer that have a point.
+// featuresAt returns the IDs of the features of a layer that contain p.
 func featuresAt(layers []mvtLayer, name string, p point) (ids []uint64) {
 	for _, l := range layers {
 		for _, f := range l.features {
@@ -301,7 +308,7 @@ func TestAttributes(t *testing.T) {
 	}
 }
 
-// The decoder that judges all of this takes no damaged tile.
+// TestDecoderRejectsInvalidTiles checks the test decoder that the other tests rely on.
 func TestDecoderRejectsInvalidTiles(t *testing.T) {
 	good := encode(t, sharedCountry(), []int{1}, 10, 880, 400)
 	if len(good) < 100 {

@@ -64,7 +64,7 @@ func TestPolygonsAreValid(t *testing.T) {
 	}
 }
 
-// The tile shows only the two arms of a region that is shaped like a U.
+// TestClippingDividesRegion uses a tile that shows only the two arms of a U-shaped region.
 func TestClippingDividesRegion(t *testing.T) {
 	var points []plane.Point
 	for _, p := range [][2]float64{
