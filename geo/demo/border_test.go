@@ -34,15 +34,15 @@ func checkBorders(regions []parsedFeature) (b borderReport) {
 		for _, shape := range r.shapes {
 			for i, ring := range shape {
 				if ring[0] != ring[len(ring)-1] || len(ring) < 4 {
-					b.addProblem("%s: a ring that is open, or has %d points", r.ID, len(ring))
+					b.addProblem("%s: a ring of %d points is open or too short", r.ID, len(ring))
 				}
 				if doubledArea(ring) > 0 != (i == 0) {
-					b.addProblem("%s: ring %d turns the wrong way", r.ID, i)
+					b.addProblem("%s: ring %d has the wrong direction", r.ID, i)
 				}
 				for j := range ring[1:] {
 					e := edge{ring[j], ring[j+1]}
 					if owner[e] != "" || e.from == e.to {
-						b.addProblem("%s has an edge twice, or of no length: %v; so has %q", r.ID, e, owner[e])
+						b.addProblem("%s has the empty or duplicate edge %v (first seen in %q)", r.ID, e, owner[e])
 					}
 					owner[e] = r.ID
 				}
@@ -52,7 +52,8 @@ func checkBorders(regions []parsedFeature) (b borderReport) {
 	unmatched := map[edge]bool{}
 	for e := range owner {
 		if other := owner[e.reversed()]; other != "" {
-			if b.inner++; other == owner[e] {
+			b.inner++
+			if other == owner[e] {
 				b.addProblem("%s lies on both sides of %v", other, e)
 			}
 		} else {
@@ -174,7 +175,7 @@ func TestRegionsFitTogether(t *testing.T) {
 			t.Errorf("seed %d, %d regions: %s", seed, regions, p)
 		}
 		if regions == 120 && (b.halves < 20 || b.inner < 2*b.outer || b.outer < 1000) {
-			t.Errorf("%d inner edges, %d outer ones, %d that are halves of others", b.inner, b.outer, b.halves)
+			t.Errorf("got %d inner edges, %d outer edges and %d halves; want at least twice as many inner as outer, 1000 outer and 20 halves", b.inner, b.outer, b.halves)
 		}
 	}
 }
@@ -197,7 +198,7 @@ func TestCheckBordersFindsDefects(t *testing.T) {
 		"a crossing": {[]parsedFeature{square("a", 0, 0, plane.Point{X: 150, Y: 50})}, true},
 	} {
 		if b := checkBorders(c.regions); len(b.problems) > 0 != c.bad {
-			t.Errorf("%s: %q", name, b.problems)
+			t.Errorf("%s: checkBorders found %q; want problems: %t", name, b.problems, c.bad)
 		}
 	}
 }

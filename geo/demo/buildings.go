@@ -50,7 +50,9 @@ func (l *land) buildings(n int) iter.Seq2[country.Point, int] {
 			earlierPeople += p.People
 			centers := l.clusterCenters(rng, i)
 			for range count {
-				if !yield(l.pointNear(rng, i, centers[rng.IntN(len(centers))]), 1+int(4*math.Exp(1.2*rng.NormFloat64()))) {
+				location := l.pointNear(rng, i, centers[rng.IntN(len(centers))])
+				people := 1 + int(4*math.Exp(1.2*rng.NormFloat64())) // log-normal
+				if !yield(location, people) {
 					return
 				}
 			}

@@ -42,7 +42,7 @@ func parseFeatures(t *testing.T, text []byte) (all, regions []parsedFeature) {
 	for row := range bytes.Lines(text) {
 		var l parsedFeature
 		if err := json.Unmarshal(row, &l); err != nil {
-			t.Fatalf("%.200s: %v", row, err)
+			t.Fatalf("Unmarshal(%.200s) = %v, want valid JSON", row, err)
 		}
 		if l.ID != "" {
 			var shapes [][][][2]float64
@@ -77,11 +77,11 @@ func TestOutputIsStable(t *testing.T) {
 	o := Options{Seed: 1, Regions: 300, Buildings: 1000}
 	text := generate(t, o)
 	if got, want := fmt.Sprintf("%x", sha256.Sum256(text))[:12], "18cf003bf1dc"; got != want && runtime.GOARCH == "amd64" {
-		t.Errorf("the sum is %s, want %s", got, want)
+		t.Errorf("SHA-256 of the output = %s, want %s", got, want)
 	}
 	small := func(seed uint64) []byte { return generate(t, Options{Seed: seed, Regions: 10, Buildings: 10}) }
 	if first := small(1); !bytes.Equal(first, small(1)) || bytes.Equal(first, small(2)) {
-		t.Error("the country does not depend on exactly the seed")
+		t.Error("Write must return the same output for the same seed, and another output for another seed")
 	}
 }
 
@@ -94,8 +94,9 @@ func TestCountryHasAllKindsOfFeatures(t *testing.T) {
 		if l.Properties.Bridge {
 			kind = "bridge"
 		}
-		if kinds[kind]++; kind == "building" && l.Properties.Weight < 1 {
-			t.Fatalf("a building of the weight %d", l.Properties.Weight)
+		kinds[kind]++
+		if kind == "building" && l.Properties.Weight < 1 {
+			t.Fatalf("a building has the weight %d, want at least 1", l.Properties.Weight)
 		}
 	}
 	for _, r := range regions {
@@ -107,11 +108,11 @@ func TestCountryHasAllKindsOfFeatures(t *testing.T) {
 	}
 	mean := points / neighbourhoods
 	if len(regions) != neighbourhoods || mean < 180 || mean > 240 || islands < 50 || holes < 5 || kinds["building"] != buildings {
-		t.Errorf("%d regions, %d points, %d islands, %d holes, %d buildings", len(regions), points, islands, holes, kinds["building"])
+		t.Errorf("got %d regions, %d points, %d islands, %d holes and %d buildings; want 600 regions of 180 to 240 points, at least 50 islands and 5 holes, and 5000 buildings", len(regions), points, islands, holes, kinds["building"])
 	}
 	for _, kind := range []string{"river", "stream", "road", "railway", "bridge", "park", "forest"} {
 		if kinds[kind] < 5 {
-			t.Errorf("%d of the kind %s", kinds[kind], kind)
+			t.Errorf("got %d features of the kind %s, want at least 5", kinds[kind], kind)
 		}
 	}
 }
@@ -119,7 +120,7 @@ func TestCountryHasAllKindsOfFeatures(t *testing.T) {
 func TestInvalidOptionsAreRejected(t *testing.T) {
 	for _, o := range []Options{{}, {Regions: MaxRegions + 1}, {Regions: 1, Buildings: -1}} {
 		if err := Write(io.Discard, o); err == nil {
-			t.Errorf("%+v: no error", o)
+			t.Errorf("Write(%+v) succeeded, want an error", o)
 		}
 	}
 }
@@ -139,12 +140,12 @@ func TestEachFaultIsInjectedOnce(t *testing.T) {
 		if fault := all[i].Properties.Fault; fault != "" {
 			found[fault]++
 		} else if !slices.ContainsFunc(want, func(w []byte) bool { return bytes.Equal(w, row) }) {
-			t.Errorf("another line without a fault: %.100s", row)
+			t.Errorf("a line changed although it has no fault: %.100s", row)
 		}
 	}
 	for _, f := range faults {
 		if n := found[f.name]; n != 1 && (f.name != "duplicate-id" || n != 2) {
-			t.Errorf("%d times %s", n, f.name)
+			t.Errorf("%d features have the fault %s, want 1 (or 2 for duplicate-id)", n, f.name)
 		}
 	}
 }

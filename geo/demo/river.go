@@ -23,7 +23,9 @@ func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
 		n, ok := number[p]
 		if !ok {
 			n = len(graph)
-			number[p], graph, rain = n, append(graph, nil), append(rain, 0)
+			number[p] = n
+			graph = append(graph, nil)
+			rain = append(rain, 0)
 		}
 		return n
 	}

@@ -93,7 +93,8 @@ func (l *land) outline(cells ...int) []plane.Point {
 	ring := []plane.Point{first}
 	for {
 		arc := next[ring[len(ring)-1]]
-		if ring = append(ring, arc[1:]...); arc[len(arc)-1] == first {
+		ring = append(ring, arc[1:]...)
+		if arc[len(arc)-1] == first {
 			return ring
 		}
 	}

@@ -7,11 +7,17 @@ import (
 )
 
 const (
-	minSquareMeters         = 1     // less land is not worth a word: borders move by up to a centimetre when they are laid over each other
-	minRecodedShare         = 0.999 // of a region before, and after, that both have, if it only has another id
-	minRecodedShareSameName = 0.5   // the same, if it has kept its name, too
-	minRegionsForRedraw     = 20    // regions, before anything can be said of most
-	redrawFactor            = 3     // times as much as most: that much a region must have changed where all have, to be worth a word
+	// Smaller changes are ignored, because an overlay moves borders by up to a centimeter.
+	minSquareMeters = 1
+
+	// A removed and an added region are one region with a new ID if they share this much of their
+	// land. Less is enough if they have the same name.
+	minRecodedShare         = 0.999
+	minRecodedShareSameName = 0.5
+
+	// See dropRedrawn.
+	minRegionsForRedraw = 20
+	redrawFactor        = 3
 )
 
 // A layerView is one layer of a coverage. It is empty if the coverage has no such layer.
@@ -62,7 +68,8 @@ func (v *layerView) area(number int32) float64 { return v.Facts(v.layer, number)
 // The result is sorted.
 func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) {
 	for _, p := range pieces {
-		if p.before, p.after = before.above(p.before), after.above(p.after); p.before != region.None || p.after != region.None {
+		p.before, p.after = before.above(p.before), after.above(p.after)
+		if p.before != region.None || p.after != region.None {
 			mapped = append(mapped, p)
 		}
 	}

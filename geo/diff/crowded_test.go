@@ -23,11 +23,11 @@ func TestOverlayOfCrowdedBordersSharesNothing(t *testing.T) {
 	}
 	pieces := intersectRegions(lines, strips)
 	if len(pieces) != 2*strips {
-		t.Errorf("%d pieces, want %d", len(pieces), 2*strips)
+		t.Errorf("intersectRegions returned %d pieces, want %d", len(pieces), 2*strips)
 	}
 	for _, p := range pieces {
 		if p.before != region.None && p.after != region.None {
-			t.Fatalf("%v has land in common", p)
+			t.Fatalf("piece %v is in both coverages, want it in only one", p)
 		}
 	}
 }

@@ -82,7 +82,9 @@ func Compare(a, b *region.Coverage) *Diff {
 		}
 		d.Layers = append(d.Layers, l)
 		if before.layer >= 0 && after.layer >= 0 && !hasDefaultLayer {
-			d.Changed, hasCommonLayer, hasDefaultLayer = l.Changed, true, name == defaultLayer
+			d.Changed = l.Changed
+			hasCommonLayer = true
+			hasDefaultLayer = name == defaultLayer
 		}
 	}
 	if !hasCommonLayer { // the layer may just have been renamed

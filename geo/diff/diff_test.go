@@ -123,7 +123,7 @@ func TestCompareRenamedLayer(t *testing.T) {
 		1:    draw(t, "ccdd", "district: c=C d=D"),
 	} {
 		if d := Compare(before, after); math.Abs(d.Changed-want) > 0.001 || len(d.Layers) < 2 {
-			t.Errorf("changed %v, want %v; layers %+v", d.Changed, want, d.Layers)
+			t.Errorf("Compare: Changed = %v, want %v, and at least two layers in %+v", d.Changed, want, d.Layers)
 		}
 	}
 }
@@ -154,10 +154,10 @@ func TestCompareRecodedParent(t *testing.T) {
 	after = draw(t, "ab", "neighbourhood: a<y b<y", "province: y")
 	d = Compare(before, after)
 	if l := d.Layers[0]; len(l.Moved) > 0 || d.Changed != 0 {
-		t.Errorf("moved %v, changed %v", l.Moved, d.Changed)
+		t.Errorf("Moved = %v, Changed = %v; want no changes", l.Moved, d.Changed)
 	}
 	if got, want := d.Layers[1].Recoded, []Change{{Place{ID: "y"}, "x", "y"}}; !slices.Equal(got, want) {
-		t.Errorf("recoded %v, want %v", got, want)
+		t.Errorf("Recoded = %v, want %v", got, want)
 	}
 }
 
@@ -217,9 +217,9 @@ func TestCompareRedrawn(t *testing.T) {
 	after := draw(t, strings.ReplaceAll(strings.Join(rows, "\n"), "y", "z"), strings.Replace(names, "y=y동", "z=y동", 1))
 	l := Compare(before, after).Layers[0]
 	if len(l.Reshaped) != 1 || l.Reshaped[0].ID != "d" {
-		t.Errorf("reshaped: %v", l.Reshaped)
+		t.Errorf("Reshaped = %v, want only d", l.Reshaped)
 	}
 	if want := []Change{{Place{"z", "y동"}, "y", "z"}}; !slices.Equal(l.Recoded, want) || len(l.Added)+len(l.Removed) > 0 {
-		t.Errorf("recoded: %v, added %v, removed %v", l.Recoded, l.Added, l.Removed)
+		t.Errorf("Recoded = %v, Added = %v, Removed = %v; want only y recoded to z", l.Recoded, l.Added, l.Removed)
 	}
 }

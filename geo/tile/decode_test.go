@@ -33,7 +33,7 @@ func parseFields(message []byte) (all []field, err error) {
 	next := func() uint64 {
 		v, n := binary.Uvarint(message)
 		if n <= 0 {
-			err = errors.New("a message is cut off")
+			err = errors.New("truncated message")
 			return 0
 		}
 		message = message[n:]
@@ -61,7 +61,7 @@ func parsePacked(packed []byte) (all []uint64, err error) {
 	for len(packed) > 0 {
 		v, n := binary.Uvarint(packed)
 		if n <= 0 || v>>32 != 0 {
-			return nil, errors.New("a bad packed number")
+			return nil, errors.New("invalid packed varint")
 		}
 		all, packed = append(all, v), packed[n:]
 	}
@@ -75,7 +75,7 @@ func decode(tile []byte) (layers []mvtLayer, err error) {
 	}
 	for _, m := range messages {
 		if m.number != 3 {
-			return nil, fmt.Errorf("field %d in a tile", m.number)
+			return nil, fmt.Errorf("unexpected field %d in a tile", m.number)
 		}
 		l, err := decodeLayer(m.bytes)
 		if err != nil {
@@ -105,7 +105,7 @@ func decodeLayer(message []byte) (l mvtLayer, err error) {
 		case 4:
 			value, err := parseFields(f.bytes)
 			if err != nil || len(value) != 1 || value[0].number != 1 {
-				return l, fmt.Errorf("a value that is no text: %v", err)
+				return l, fmt.Errorf("a value is not a single string (error: %v)", err)
 			}
 			values = append(values, string(value[0].bytes))
 		case 5:
@@ -115,7 +115,7 @@ func decodeLayer(message []byte) (l mvtLayer, err error) {
 		}
 	}
 	if extent != 4096 || version != 2 || l.name == "" || len(features) == 0 {
-		return l, fmt.Errorf("extent %d, version %d, %d features", extent, version, len(features))
+		return l, fmt.Errorf("got extent %d, version %d and %d features; want 4096, 2, a name and at least one feature", extent, version, len(features))
 	}
 	for _, f := range features {
 		feature, err := decodeFeature(f, keys, values)
@@ -138,11 +138,11 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 		case 2:
 			tags, err := parsePacked(part.bytes)
 			if err != nil || len(tags)%2 != 0 {
-				return f, fmt.Errorf("%d tags: %v", len(tags), err)
+				return f, fmt.Errorf("got %d tags and the error %v, want an even number", len(tags), err)
 			}
 			for i := 0; i < len(tags); i += 2 {
 				if tags[i] >= uint64(len(keys)) || tags[i+1] >= uint64(len(values)) {
-					return f, fmt.Errorf("tag %d=%d of %d keys and %d values", tags[i], tags[i+1], len(keys), len(values))
+					return f, fmt.Errorf("tag %d=%d is out of range for %d keys and %d values", tags[i], tags[i+1], len(keys), len(values))
 				}
 				f.attributes[keys[tags[i]]] = values[tags[i+1]]
 			}
@@ -155,7 +155,7 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 		}
 	}
 	if kind != 3 || len(f.rings) == 0 {
-		err = errors.Join(err, fmt.Errorf("type %d with %d rings", kind, len(f.rings)))
+		err = errors.Join(err, fmt.Errorf("got geometry type %d with %d rings, want a polygon (3) with rings", kind, len(f.rings)))
 	}
 	return f, err
 }
@@ -187,7 +187,7 @@ func decodeRings(packed []byte) (rings [][]point, err error) {
 	for len(words) > 0 && err == nil {
 		ring := readCommand(1, 1)
 		if len(ring) != 1 {
-			return nil, fmt.Errorf("a ring begins %d times: %v", len(ring), err)
+			return nil, fmt.Errorf("MoveTo has %d points (error: %v), want 1", len(ring), err)
 		}
 		ring = append(ring, readCommand(2, 2)...)
 		if len(words) == 0 || words[0] != 7|1<<3 {

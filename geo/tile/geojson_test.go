@@ -23,7 +23,7 @@ func parseGeometry(t *testing.T, text []byte) (polygons [][][]plane.Point) {
 		Coordinates json.RawMessage
 	}
 	if err := json.Unmarshal(text, &g); err != nil {
-		t.Fatalf("%v in %s", err, text)
+		t.Fatalf("Unmarshal = %v for %s", err, text)
 	}
 	var numbers [][][][2]float64
 	switch g.Type {
@@ -32,7 +32,7 @@ func parseGeometry(t *testing.T, text []byte) (polygons [][][]plane.Point) {
 		testcheck.NoError(t, json.Unmarshal(g.Coordinates, &numbers[0]))
 	case "MultiPolygon":
 		if err := json.Unmarshal(g.Coordinates, &numbers); err != nil || len(numbers) < 2 {
-			t.Fatalf("%d polygons: %v", len(numbers), err)
+			t.Fatalf("a MultiPolygon has %d polygons (error: %v), want at least 2", len(numbers), err)
 		}
 	}
 	for _, polygon := range numbers {
@@ -59,7 +59,7 @@ func TestGeoJSONMatchesCoverage(t *testing.T) {
 			for _, zoom := range []int{i % region.ZoomMax, region.ZoomMax} {
 				text := tile.GeoJSON(nil, c, layer, int32(i), zoom)
 				if bad := extraDigits.Find(text); bad != nil {
-					t.Fatalf("%s %d: needless digits in %q", l.Name, i, bad)
+					t.Fatalf("%s %d: a number has a trailing zero or too many decimals: %q", l.Name, i, bad)
 				}
 				got := parseGeometry(t, text)
 				var want [][][]plane.Point
@@ -76,7 +76,7 @@ func TestGeoJSONMatchesCoverage(t *testing.T) {
 				for _, polygon := range got {
 					for j, ring := range polygon {
 						if len(ring) < 4 || ring[0] != ring[len(ring)-1] || counterClockwise(ring) != (j == 0) {
-							t.Fatalf("%s %d at zoom %d: ring %d is not as it should be: %v", l.Name, i, zoom, j, ring)
+							t.Fatalf("%s %d at zoom %d: ring %d is too short, open or in the wrong direction: %v", l.Name, i, zoom, j, ring)
 						}
 					}
 				}
@@ -84,7 +84,7 @@ func TestGeoJSONMatchesCoverage(t *testing.T) {
 		}
 	}
 	if got := string(tile.GeoJSON([]byte("x"), c, 0, int32(len(c.Layers()[0].Regions)-1), 0)); got != "xnull" {
-		t.Errorf("a region without land is %s", got)
+		t.Errorf("GeoJSON of a region without land = %s, want xnull", got)
 	}
 }
 

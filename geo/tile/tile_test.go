@@ -111,12 +111,12 @@ func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 		counts := map[edge]int{}
 		for i, ring := range f.rings {
 			if size := doubledArea(ring); size == 0 || i == 0 && size < 0 {
-				t.Fatalf("%s %d: ring %d has the area %d", l.name, f.id, i, size)
+				t.Fatalf("%s %d: ring %d has the area %d, want it nonzero, and positive for the first ring", l.name, f.id, i, size)
 			}
 			for j, p := range ring {
 				q := ring[(j+1)%len(ring)]
 				if p == q || min(p.x, p.y, q.x, q.y) < bufferMin || max(p.x, p.y, q.x, q.y) > bufferMax {
-					t.Fatalf("%s %d: ring %d goes from %v to %v", l.name, f.id, i, p, q)
+					t.Fatalf("%s %d: ring %d has the empty or out-of-range edge %v to %v", l.name, f.id, i, p, q)
 				}
 				if p.x == q.x && (p.x == bufferMin || p.x == bufferMax) || p.y == q.y && (p.y == bufferMin || p.y == bufferMax) {
 					continue
@@ -149,7 +149,7 @@ func TestNeighborsMatch(t *testing.T) {
 			found := countEdges(t, &layers[0])
 			for e, n := range found {
 				if n != 1 || found[edge{e.to, e.from}] != 1 {
-					t.Fatalf("tile %d/%d/%d: %v comes %d times, and %d times back", z, x, y, e, n, found[edge{e.to, e.from}])
+					t.Fatalf("tile %d/%d/%d: edge %v occurs %d times and its reverse %d times, want once each", z, x, y, e, n, found[edge{e.to, e.from}])
 				}
 			}
 		}
@@ -170,7 +170,7 @@ func TestTilesMatch(t *testing.T) {
 				for i := range min(len(here), len(next)) {
 					want := edgesInOverlap(countEdges(t, &here[i]), offset, point{})
 					if diff := cmp.Diff(want, edgesInOverlap(countEdges(t, &next[i]), offset, offset)); diff != "" {
-						t.Fatalf("tile %d/%d/%d and %v: %s", z, x, y, offset, diff)
+						t.Fatalf("tile %d/%d/%d and its neighbor at offset %v have different edges:\n%s", z, x, y, offset, diff)
 					}
 					compared += len(want)
 				}
@@ -178,7 +178,7 @@ func TestTilesMatch(t *testing.T) {
 		}
 	}
 	if compared < testsize.Fewer(1000) {
-		t.Errorf("only %d edges were compared", compared)
+		t.Errorf("only %d edges were compared, too few for a meaningful test", compared)
 	}
 }
 
@@ -200,12 +200,12 @@ func TestAntimeridian(t *testing.T) {
 		for i, x := range []int{1<<z - 1, 0} {
 			layers, err := decode(encode(t, c, []int{0}, z, x, y))
 			if err != nil || len(layers) != 1 || len(layers[0].features) != 1 {
-				t.Fatalf("tile %d/%d/%d has %v, %v", z, x, y, layers, err)
+				t.Fatalf("tile %d/%d/%d = %v, %v; want one layer with one feature", z, x, y, layers, err)
 			}
 			found[i] = edgesInOverlap(countEdges(t, &layers[0]), point{1, 0}, point{i, 0})
 		}
 		if diff := cmp.Diff(found[0], found[1]); diff != "" || len(found[0]) < 2 {
-			t.Errorf("zoom %d: the tiles have %d edges in common, and differ by %s", z, len(found[0]), diff)
+			t.Errorf("zoom %d: got %d edges, want at least 2 and no difference between the tiles:\n%s", z, len(found[0]), diff)
 		}
 	}
 }
@@ -220,9 +220,12 @@ func edgesInOverlap(edges map[edge]int, neighbor, origin point) map[edge]int {
 		for _, p := range []*point{&e.from, &e.to} {
 			p.x, p.y = p.x+4096*origin.x, p.y+4096*origin.y
 		}
-		box := [4]int{min(e.from.x, e.to.x), min(e.from.y, e.to.y), max(e.from.x, e.to.x), max(e.from.y, e.to.y)}
-		alongX, alongY := box[0] == box[2] && (box[0] == west || box[0] == bufferMax), box[1] == box[3] && (box[1] == north || box[1] == bufferMax)
-		if box[0] >= west && box[1] >= north && box[2] <= bufferMax && box[3] <= bufferMax && !alongX && !alongY {
+		minX, maxX := min(e.from.x, e.to.x), max(e.from.x, e.to.x)
+		minY, maxY := min(e.from.y, e.to.y), max(e.from.y, e.to.y)
+		onVerticalSide := minX == maxX && (minX == west || minX == bufferMax)
+		onHorizontalSide := minY == maxY && (minY == north || minY == bufferMax)
+		inside := minX >= west && minY >= north && maxX <= bufferMax && maxY <= bufferMax
+		if inside && !onVerticalSide && !onHorizontalSide {
 			found[e] = n
 		}
 	}
@@ -260,7 +263,7 @@ func TestTilesAgreeWithLocate(t *testing.T) {
 		}
 	}
 	if checked < 500 {
-		t.Errorf("only %d places were judged", checked)
+		t.Errorf("only %d points were checked, want at least 500", checked)
 	}
 }
 
@@ -304,7 +307,7 @@ func TestAttributes(t *testing.T) {
 		}
 	}
 	if got := encode(t, c, []int{1}, 5, 3, 3); len(got) > 0 {
-		t.Errorf("a tile without land has %d bytes", len(got))
+		t.Errorf("a tile without land has %d bytes, want 0", len(got))
 	}
 }
 
@@ -312,11 +315,11 @@ func TestAttributes(t *testing.T) {
 func TestDecoderRejectsInvalidTiles(t *testing.T) {
 	good := encode(t, sharedCountry(), []int{1}, 10, 880, 400)
 	if len(good) < 100 {
-		t.Fatalf("a tile of %d bytes says nothing", len(good))
+		t.Fatalf("the sample tile has %d bytes, want at least 100", len(good))
 	}
 	for size := 1; size < len(good); size++ {
 		if _, err := decode(good[:size]); err == nil {
-			t.Fatalf("%d of %d bytes are a tile", size, len(good))
+			t.Fatalf("decode accepted the first %d of %d bytes, want an error", size, len(good))
 		}
 	}
 	for _, commands := range []string{
@@ -324,7 +327,7 @@ func TestDecoderRejectsInvalidTiles(t *testing.T) {
 		"\x09\x00\x00\x12\x02\x00\x00\x02", "\x12\x02\x00\x00\x02\x0f",
 	} {
 		if rings, err := decodeRings([]byte(commands)); err == nil {
-			t.Errorf("%q is %v", commands, rings)
+			t.Errorf("decodeRings(%q) = %v, want an error", commands, rings)
 		}
 	}
 }
