@@ -119,7 +119,7 @@ func TestUploadValidation(t *testing.T) {
 	g.Post("/demo", nil).WantProblem(409, "not-empty")
 
 	large := httptest.NewRequest("POST", "http://127.0.0.1/datasets", strings.NewReader("x"))
-	large.ContentLength = archive.UploadBytesMax + 1
+	large.ContentLength = archive.MaxUploadBytes + 1
 	response := httptest.NewRecorder()
 	newHandler(t, t.TempDir(), nil).ServeHTTP(response, large)
 	if response.Code != 413 || !strings.Contains(response.Body.String(), "the limit is 1073741824") {

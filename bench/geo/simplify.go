@@ -31,7 +31,7 @@ func (b *benchmark) simplify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	drawn := [2][]orb.MultiPolygon{b.country.draw(region.ZoomMax), b.country.draw(simplifyZoom)}
+	drawn := [2][]orb.MultiPolygon{b.country.draw(region.MaxZoom), b.country.draw(simplifyZoom)}
 	share := float64(corners(drawn[1])) / float64(corners(drawn[0]))
 	var source []orb.MultiPolygon
 	for _, s := range shapes {

@@ -22,16 +22,16 @@ const Write = "geo:write"
 
 // ErrorMappings maps the archive's errors to HTTP responses.
 var ErrorMappings = []serve.ErrorMapping{
-	serve.MapError(archive.ErrNone, http.StatusNotFound, "no-dataset"),
-	serve.MapError(archive.ErrDay, http.StatusBadRequest, "day-invalid"),
-	serve.MapError(archive.ErrAbsent, http.StatusNotFound, "unknown"),
-	serve.MapError(archive.ErrChanges, http.StatusConflict, "too-many-changes"),
+	serve.MapError(archive.ErrNoDataset, http.StatusNotFound, "no-dataset"),
+	serve.MapError(archive.ErrInvalidDate, http.StatusBadRequest, "day-invalid"),
+	serve.MapError(archive.ErrNotFound, http.StatusNotFound, "unknown"),
+	serve.MapError(archive.ErrTooManyChanges, http.StatusConflict, "too-many-changes"),
 	serve.MapError(archive.ErrRollback, http.StatusConflict, "not-activated-last"),
 	serve.MapError(archive.ErrTimeline, http.StatusConflict, "timeline"),
 	serve.MapError(archive.ErrUpload, http.StatusBadRequest, "upload-incomplete"),
-	serve.MapError(archive.ErrLarge, http.StatusRequestEntityTooLarge, "upload-too-large"),
+	serve.MapError(archive.ErrTooLarge, http.StatusRequestEntityTooLarge, "upload-too-large"),
 	serve.MapError(archive.ErrBusy, http.StatusTooManyRequests, "busy"),
-	serve.MapError(archive.ErrFull, http.StatusInsufficientStorage, "disk-full"),
+	serve.MapError(archive.ErrDiskFull, http.StatusInsufficientStorage, "disk-full"),
 	serve.MapError(archive.ErrMemory, http.StatusInsufficientStorage, "out-of-memory"),
 	serve.MapError(dataset.ErrDamaged, http.StatusInternalServerError, "damaged"),
 }

@@ -76,12 +76,12 @@ func (h *handlers) upload(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	o.Bytes = max(r.ContentLength, 0)
-	if o.Bytes > archive.UploadBytesMax {
+	if o.Bytes > archive.MaxUploadBytes {
 		return fmt.Errorf("%w: it has %d bytes, but the limit is %d (1 GiB); compress it with gzip, "+
 			"or run \"geo build FILE -out land.geo\" and upload land.geo",
-			archive.ErrLarge, o.Bytes, archive.UploadBytesMax)
+			archive.ErrTooLarge, o.Bytes, archive.MaxUploadBytes)
 	}
-	serve.LimitBody(r, archive.UploadBytesMax+1) // the archive enforces the limit
+	serve.LimitBody(r, archive.MaxUploadBytes+1) // the archive enforces the limit
 	run, err := h.archive.Add(r.Body, o)
 	return sendRun(w, http.StatusAccepted, run, err)
 }

@@ -117,7 +117,7 @@ func (h *handlers) collections(w http.ResponseWriter, r *http.Request) error {
 		Collections []collection `json:"collections"`
 	}{[]link{linkTo(r, "/collections", "self", typeJSON[0], "")}, []collection{}}
 	edition, err := view.On("")
-	if err != nil && !errors.Is(err, archive.ErrNone) {
+	if err != nil && !errors.Is(err, archive.ErrNoDataset) {
 		return err
 	}
 	if err == nil {
@@ -194,7 +194,7 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 func (q query) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, first, limit int) error {
 	var matched []int32
 	for number := range int32(len(q.Coverage.Layers()[layer].Regions)) {
-		if slices.ContainsFunc(boxes, q.Coverage.Facts(layer, number).Box.Meets) {
+		if slices.ContainsFunc(boxes, q.Coverage.Facts(layer, number).Box.Intersects) {
 			matched = append(matched, number)
 		}
 	}
@@ -235,7 +235,7 @@ func parseDatetime(interval, today string) (string, error) {
 	_, timeErr := time.Parse(time.RFC3339, from)
 	switch {
 	case !isOpen(from) && dateErr != nil && timeErr != nil:
-		return "", fmt.Errorf("%q: %w", from, archive.ErrDay)
+		return "", fmt.Errorf("%q: %w", from, archive.ErrInvalidDate)
 	case !isOpen(to):
 		return to, nil
 	case !isOpen(from):

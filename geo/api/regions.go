@@ -214,7 +214,7 @@ func (q query) neighborsWithin(layer int, number int32, depth int) []neighbor {
 		for _, from := range frontier {
 			for _, n := range q.Coverage.Neighbors(layer, from.number) {
 				if !seen[n.Region] {
-					meters[n.Region] += n.Metres
+					meters[n.Region] += n.Meters
 				}
 			}
 		}
@@ -253,7 +253,7 @@ func (h *handlers) near(w http.ResponseWriter, r *http.Request) error {
 	found := q.Coverage.Near(layer, p, km*1000)
 	for _, n := range found[:min(limit, len(found))] {
 		r := q.Coverage.Region(layer, n.Region)
-		items = append(items, near{r.ID, r.Name, round(n.Metres/1000, 4)})
+		items = append(items, near{r.ID, r.Name, round(n.Meters/1000, 4)})
 	}
 	return serve.JSON(w, http.StatusOK, struct {
 		Items   []near `json:"items"`

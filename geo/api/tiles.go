@@ -133,7 +133,7 @@ func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
 		Version:  "1.0.0",
 		Dataset:  q.Version,
 		Tiles:    []string{baseURL(r) + "/tiles/" + q.Version + "/" + allLayers + "/{z}/{x}/{y}.mvt"},
-		ZoomMax:  region.ZoomMax,
+		ZoomMax:  region.MaxZoom,
 		Bounds:   box,
 		Center: [3]float64{
 			round((box[0]+box[2])/2, gridDecimals), round((box[1]+box[3])/2, gridDecimals), 9,

@@ -10,7 +10,7 @@ import (
 )
 
 // Activate adds a version to the timeline at its start date, and replaces any version with the same
-// start date. Unless force is set, it returns ErrChanges if the version exceeds Config.MaxChanged
+// start date. Unless force is set, it returns ErrTooManyChanges if the version exceeds Config.MaxChanged
 // or Config.MaxRepaired, and ErrMemory if there is not enough memory to check that.
 //
 // After an error the timeline is unchanged. The one exception is a disk failure in the last step,
@@ -23,7 +23,7 @@ func (a *Archive) Activate(version string, force bool) error {
 		return err
 	}
 	if _, err := time.Parse(time.DateOnly, d.ValidFrom); err != nil {
-		return fmt.Errorf("archive: activate version %s: start date %q: %w", version, d.ValidFrom, ErrDay)
+		return fmt.Errorf("archive: activate version %s: start date %q: %w", version, d.ValidFrom, ErrInvalidDate)
 	}
 	before := currentTimeline(a.timelines).Entries
 	entries := withEntry(before, Entry{version, d.ValidFrom})
@@ -42,13 +42,13 @@ func (a *Archive) Activate(version string, force bool) error {
 	return a.replaceTimelines(append(a.timelines, timeline{version, entries}))
 }
 
-// checkChanges returns ErrChanges if a dataset's repairs affect too much land, or if it differs too
+// checkChanges returns ErrTooManyChanges if a dataset's repairs affect too much land, or if it differs too
 // much from the dataset that is active on its start date. The caller holds a.change.
 func (a *Archive) checkChanges(d *dataset.Dataset) error {
 	if r := d.Report.Repaired; r.Share > a.MaxRepaired {
 		return fmt.Errorf("%w: %v; REPAIR_MAX allows %.0f %%; "+
 			"fix the defects that the report lists, or force the activation",
-			ErrChanges, r, 100*a.MaxRepaired)
+			ErrTooManyChanges, r, 100*a.MaxRepaired)
 	}
 	v := a.View()
 	i := entryOn(v.Entries, d.ValidFrom)
@@ -71,7 +71,7 @@ func (a *Archive) checkChanges(d *dataset.Dataset) error {
 	if changes.Changed > a.MaxChanged {
 		return fmt.Errorf("%w: %.1f %% of the land would be reassigned compared with version %s; "+
 			"CHANGE_MAX allows %.1f %%; check the diff, and force the activation if it is correct",
-			ErrChanges, 100*changes.Changed, previous, 100*a.MaxChanged)
+			ErrTooManyChanges, 100*changes.Changed, previous, 100*a.MaxChanged)
 	}
 	return nil
 }

@@ -39,26 +39,26 @@ import (
 )
 
 var (
-	// ErrNone means that no dataset is active on the requested date.
-	ErrNone = errors.New("no dataset is active on this date")
-	// ErrDay means that a date is invalid.
-	ErrDay = errors.New("want a date such as 2026-01-31 or a time such as 2026-01-31T09:00:00Z")
-	// ErrAbsent means that a version or a run does not exist.
-	ErrAbsent = errors.New("not found")
-	// ErrChanges means that a dataset reassigns too much land, or that its repairs affect too much.
-	ErrChanges = errors.New("too many changes")
+	// ErrNoDataset means that no dataset is active on the requested date.
+	ErrNoDataset = errors.New("no dataset is active on this date")
+	// ErrInvalidDate means that a date is invalid.
+	ErrInvalidDate = errors.New("want a date such as 2026-01-31 or a time such as 2026-01-31T09:00:00Z")
+	// ErrNotFound means that a version or a run does not exist.
+	ErrNotFound = errors.New("not found")
+	// ErrTooManyChanges means that a dataset reassigns too much land, or that its repairs affect too much.
+	ErrTooManyChanges = errors.New("too many changes")
 	// ErrRollback means that a change was not the last one, or that there is no earlier timeline.
 	ErrRollback = errors.New("cannot be undone")
 	// ErrTimeline means that the timeline does not allow a dataset to be withdrawn or deleted.
 	ErrTimeline = errors.New("conflict with the timeline")
 	// ErrUpload means that an upload is truncated or does not match its digest.
 	ErrUpload = errors.New("the upload is incomplete or corrupt")
-	// ErrLarge means that an upload exceeds UploadBytesMax.
-	ErrLarge = errors.New("the upload is too large")
+	// ErrTooLarge means that an upload exceeds MaxUploadBytes.
+	ErrTooLarge = errors.New("the upload is too large")
 	// ErrBusy means that the queue of runs is full.
 	ErrBusy = errors.New("too many runs are queued; try again later")
-	// ErrFull means that the disk has no space left.
-	ErrFull = errors.New("the disk is full")
+	// ErrDiskFull means that the disk has no space left.
+	ErrDiskFull = errors.New("the disk is full")
 	// ErrMemory means that a build or a comparison needs more memory than is available.
 	ErrMemory = errors.New("out of memory")
 )

@@ -129,7 +129,7 @@ func wantActive(t *testing.T, a *Archive, at, version string) *Edition {
 	t.Helper()
 	e, err := a.View().On(at)
 	if version == "" {
-		if !errors.Is(err, ErrNone) {
+		if !errors.Is(err, ErrNoDataset) {
 			t.Fatalf("On(%q) = %v, %v, want none", at, e, err)
 		}
 		return nil
@@ -161,7 +161,7 @@ func TestTimelineSelectsVersionByDate(t *testing.T) {
 			}
 		}
 		check()
-		if _, err := a.View().On("yesterday"); !errors.Is(err, ErrDay) {
+		if _, err := a.View().On("yesterday"); !errors.Is(err, ErrInvalidDate) {
 			t.Errorf("On(yesterday) = %v, want ErrInvalidDate", err)
 		}
 		// The validity of a, b and c.
@@ -198,7 +198,7 @@ func TestActivateAndRollback(t *testing.T) {
 			t.Fatalf("run = %+v, want it refused because 25 %% of the land changed", second)
 		}
 		wantActive(t, a, "", first.Version)
-		wantError(t, a.Activate(second.Version, false), ErrChanges)
+		wantError(t, a.Activate(second.Version, false), ErrTooManyChanges)
 		testcheck.NoError(t, a.Activate(second.Version, true))
 		wantActive(t, a, "", second.Version)
 		wantError(t, a.Rollback(first.Version), ErrRollback)
@@ -208,8 +208,8 @@ func TestActivateAndRollback(t *testing.T) {
 		testcheck.NoError(t, a.Rollback(second.Version))
 		wantActive(t, a, "", first.Version)
 		for _, version := range []string{"", "../../timeline", "0123456789ab"} {
-			wantError(t, a.Activate(version, true), ErrAbsent)
-			if _, err := a.Dataset(version); !errors.Is(err, ErrAbsent) {
+			wantError(t, a.Activate(version, true), ErrNotFound)
+			if _, err := a.Dataset(version); !errors.Is(err, ErrNotFound) {
 				t.Errorf("Dataset(%q) = %v, want ErrNotFound", version, err)
 			}
 		}
@@ -264,7 +264,7 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		}
 		a.mu.Unlock()
 		buildAndActivate(t, a, "?", Options{})
-		if _, err := a.Run(r.ID); !errors.Is(err, ErrAbsent) || len(a.Runs()) != maxRuns || len(a.Versions()) != 0 {
+		if _, err := a.Run(r.ID); !errors.Is(err, ErrNotFound) || len(a.Runs()) != maxRuns || len(a.Versions()) != 0 {
 			t.Errorf("Run(oldest) = %v, with %d runs and the versions %v; want ErrNotFound, maxRuns runs and no version", err, len(a.Runs()), a.Versions())
 		}
 		wantNoUploads(t, a)

@@ -11,7 +11,7 @@ type Comparison struct {
 	Diff    []byte  // all changes, as JSON
 }
 
-// Diff compares two versions without loading them into this process. It returns ErrAbsent,
+// Diff compares two versions without loading them into this process. It returns ErrNotFound,
 // dataset.ErrDamaged or ErrMemory if it cannot.
 func (a *Archive) Diff(ctx context.Context, from, to string) (Comparison, error) {
 	a.changeMu.Lock()
@@ -24,7 +24,7 @@ func (a *Archive) Diff(ctx context.Context, from, to string) (Comparison, error)
 	return a.Compare(ctx, fromPath, toPath)
 }
 
-// StartDate returns the first day of a version. It returns ErrAbsent or dataset.ErrDamaged if the
+// StartDate returns the first day of a version. It returns ErrNotFound or dataset.ErrDamaged if the
 // version cannot be read.
 func (a *Archive) StartDate(version string) (string, error) {
 	a.mu.Lock()

@@ -140,10 +140,10 @@ func TestInvalidUploadIsDiscarded(t *testing.T) {
 		if _, err := a.Add(broken, Options{}); !errors.Is(err, ErrUpload) || !errors.Is(err, iotest.ErrTimeout) {
 			t.Errorf("Add with a failing reader = %v, want ErrUpload that wraps the reader's error", err)
 		}
-		if _, err := a.Add(strings.NewReader(text), Options{ValidFrom: "tomorrow"}); !errors.Is(err, ErrDay) {
+		if _, err := a.Add(strings.NewReader(text), Options{ValidFrom: "tomorrow"}); !errors.Is(err, ErrInvalidDate) {
 			t.Errorf("Add with an invalid start date = %v, want ErrInvalidDate", err)
 		}
-		if _, err := (&uploadReader{from: strings.NewReader(text), sum: sha256.New(), bytes: UploadBytesMax}).Read(make([]byte, 1)); !errors.Is(err, ErrLarge) {
+		if _, err := (&uploadReader{from: strings.NewReader(text), sum: sha256.New(), bytes: MaxUploadBytes}).Read(make([]byte, 1)); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("Read beyond the size limit = %v, want ErrTooLarge", err)
 		}
 		if files, err := os.ReadDir(filepath.Join(dir, uploadsDir)); err != nil || len(files) > 0 || len(a.Runs()) != 1 {

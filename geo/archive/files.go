@@ -24,10 +24,10 @@ const (
 
 func isTemporary(name string) bool { return strings.HasSuffix(name, tempSuffix) }
 
-// mapDiskFull returns ErrFull if err means that the disk or the quota is full, and otherwise err.
+// mapDiskFull returns ErrDiskFull if err means that the disk or the quota is full, and otherwise err.
 func mapDiskFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return ErrFull
+		return ErrDiskFull
 	}
 	return err
 }

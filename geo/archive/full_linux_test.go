@@ -43,10 +43,10 @@ func TestFullDisk(t *testing.T) {
 		// Not activated, because it changes too much.
 		next := buildAndActivate(t, a, "a 가동 200\n", Options{})
 		free := fillDisk(t, dir)
-		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrFull) {
+		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrDiskFull) {
 			t.Errorf("Add on a full disk = %+v, %v; want ErrDiskFull", r, err)
 		}
-		wantError(t, a.Activate(next.Version, true), ErrFull)
+		wantError(t, a.Activate(next.Version, true), ErrDiskFull)
 		wantActive(t, a, "", old)
 		free()
 		a.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
@@ -54,7 +54,7 @@ func TestFullDisk(t *testing.T) {
 			return buildStrips(ctx, file, o, progress)
 		}
 		r := buildAndActivate(t, a, "a 가동 102\n", Options{})
-		if r.State != Failed || !strings.Contains(r.Error, ErrFull.Error()) {
+		if r.State != Failed || !strings.Contains(r.Error, ErrDiskFull.Error()) {
 			t.Errorf("run on a full disk = %+v, want it failed with ErrDiskFull", r)
 		}
 		wantActive(t, a, "", old)

@@ -36,7 +36,7 @@ func (a *Archive) Delete(version string) error {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()
 	if !a.hasVersion(version) {
-		return fmt.Errorf("archive: delete version %q: %w", version, ErrAbsent)
+		return fmt.Errorf("archive: delete version %q: %w", version, ErrNotFound)
 	}
 	obsolete := 0 // the number of timelines up to the last one with the version
 	for i, t := range a.timelines {

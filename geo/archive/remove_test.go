@@ -36,11 +36,11 @@ func TestWithdrawAndDelete(t *testing.T) {
 		want(second, second)
 		testcheck.NoError(t, a.Delete(future))
 		wantError(t, a.Rollback(future), ErrRollback)
-		wantError(t, a.Delete(future), ErrAbsent)
-		wantError(t, a.Activate(future, true), ErrAbsent)
-		wantError(t, a.Delete("../runs"), ErrAbsent)
+		wantError(t, a.Delete(future), ErrNotFound)
+		wantError(t, a.Activate(future, true), ErrNotFound)
+		wantError(t, a.Delete("../runs"), ErrNotFound)
 		// A reader raced with the deletion.
-		wantError(t, a.markUnreadable(future, fs.ErrNotExist), ErrAbsent)
+		wantError(t, a.markUnreadable(future, fs.ErrNotExist), ErrNotFound)
 		if len(a.Damaged()) > 0 {
 			t.Errorf("Damaged = %v, want nothing", a.Damaged())
 		}

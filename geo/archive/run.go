@@ -83,7 +83,7 @@ func (a *Archive) Runs() []Run {
 	return all
 }
 
-// Run returns the run with an ID, or ErrAbsent.
+// Run returns the run with an ID, or ErrNotFound.
 func (a *Archive) Run(id string) (Run, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -92,7 +92,7 @@ func (a *Archive) Run(id string) (Run, error) {
 			return r.clone(), nil
 		}
 	}
-	return Run{}, fmt.Errorf("archive: run %q: %w", id, ErrAbsent)
+	return Run{}, fmt.Errorf("archive: run %q: %w", id, ErrNotFound)
 }
 
 func (r *Run) clone() Run {

@@ -17,14 +17,14 @@ import (
 	"dongne/internal/wait"
 )
 
-// UploadBytesMax is the size limit of an upload.
-const UploadBytesMax = 1 << 30
+// MaxUploadBytes is the size limit of an upload.
+const MaxUploadBytes = 1 << 30
 
 // Add saves a file, and queues a run that builds a dataset from it. Once Add returns, the file is
 // on disk, and the run will finish even if the process restarts.
 //
-// Add returns ErrUpload if the file is truncated or does not match o, ErrLarge if it exceeds
-// UploadBytesMax, ErrBusy if too many runs are queued, and ErrFull if the disk is full.
+// Add returns ErrUpload if the file is truncated or does not match o, ErrTooLarge if it exceeds
+// MaxUploadBytes, ErrBusy if too many runs are queued, and ErrDiskFull if the disk is full.
 func (a *Archive) Add(file io.Reader, o Options) (Run, error) {
 	r, err := a.add(file, o)
 	if err != nil {
@@ -36,7 +36,7 @@ func (a *Archive) Add(file io.Reader, o Options) (Run, error) {
 func (a *Archive) add(file io.Reader, o Options) (Run, error) {
 	now := a.Now()
 	if _, err := time.Parse(time.DateOnly, o.ValidFrom); err != nil && o.ValidFrom != "" {
-		return Run{}, fmt.Errorf("%q: %w", o.ValidFrom, ErrDay)
+		return Run{}, fmt.Errorf("%q: %w", o.ValidFrom, ErrInvalidDate)
 	}
 	id, err := a.reserveRunID()
 	if err != nil {
@@ -118,8 +118,8 @@ func (u *uploadReader) Read(p []byte) (int, error) {
 	u.sum.Write(p[:n])
 	u.bytes += int64(n)
 	switch {
-	case u.bytes > UploadBytesMax:
-		return n, fmt.Errorf("%w: more than %d bytes", ErrLarge, UploadBytesMax)
+	case u.bytes > MaxUploadBytes:
+		return n, fmt.Errorf("%w: more than %d bytes", ErrTooLarge, MaxUploadBytes)
 	case err == io.EOF:
 		return n, cmp.Or(u.verify(), err)
 	case err != nil:

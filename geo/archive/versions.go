@@ -58,14 +58,14 @@ func (a *Archive) path(version string) string {
 	return filepath.Join(a.Dir, versionsDir, version+datasetSuffix)
 }
 
-// Dataset returns the dataset of a version, which need not be in the timeline. It returns ErrAbsent
+// Dataset returns the dataset of a version, which need not be in the timeline. It returns ErrNotFound
 // or dataset.ErrDamaged if it cannot.
 func (a *Archive) Dataset(version string) (*dataset.Dataset, error) {
 	if v := a.View(); v != nil && v.active != nil && v.active.Version == version {
 		return v.active.Dataset, nil
 	}
 	if !a.hasVersion(version) {
-		return nil, fmt.Errorf("archive: version %q: %w", version, ErrAbsent)
+		return nil, fmt.Errorf("archive: version %q: %w", version, ErrNotFound)
 	}
 	return a.loaded.get(version, func() (*dataset.Dataset, error) {
 		data, err := os.ReadFile(a.path(version))
@@ -143,12 +143,12 @@ func (a *Archive) readVersionInfo(version string) (*versionInfo, error) {
 }
 
 // markUnreadable records that reading a version failed with err, and returns the error for the
-// caller. That is ErrAbsent if the version is not supposed to exist. The active version stays
+// caller. That is ErrNotFound if the version is not supposed to exist. The active version stays
 // usable, because it is in memory.
 func (a *Archive) markUnreadable(version string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		if !a.hasVersion(version) {
-			return fmt.Errorf("archive: version %q: %w", version, ErrAbsent)
+			return fmt.Errorf("archive: version %q: %w", version, ErrNotFound)
 		}
 		err = fmt.Errorf("%w: its file is missing", dataset.ErrDamaged)
 	}

@@ -55,7 +55,7 @@ func endDate(entries []Entry, i int) string {
 func (a *Archive) View() *View { return a.view.Load() }
 
 // On returns the edition that is active at a time, which is a date such as 2026-01-31, an RFC 3339
-// time, or "" for today. It returns ErrDay if the time is invalid, and ErrNone if no dataset is
+// time, or "" for today. It returns ErrInvalidDate if the time is invalid, and ErrNoDataset if no dataset is
 // active then. Today's edition is in memory. Any other is read from disk unless it is cached.
 func (v *View) On(at string) (*Edition, error) {
 	i := v.activeIndex
@@ -68,9 +68,9 @@ func (v *View) On(at string) (*Edition, error) {
 	}
 	switch {
 	case i < 0 && len(v.Entries) > 0:
-		return nil, fmt.Errorf("%w: the first dataset starts on %s", ErrNone, v.Entries[0].ValidFrom)
+		return nil, fmt.Errorf("%w: the first dataset starts on %s", ErrNoDataset, v.Entries[0].ValidFrom)
 	case i < 0:
-		return nil, ErrNone
+		return nil, ErrNoDataset
 	case i == v.activeIndex:
 		return v.active, nil
 	}
@@ -83,7 +83,7 @@ func (v *View) parseDate(at string) (string, error) {
 	}
 	t, err := time.Parse(time.RFC3339, at)
 	if err != nil {
-		return "", fmt.Errorf("%q: %w", at, ErrDay)
+		return "", fmt.Errorf("%q: %w", at, ErrInvalidDate)
 	}
 	return t.In(v.zone).Format(time.DateOnly), nil
 }

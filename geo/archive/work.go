@@ -57,7 +57,7 @@ func (a *Archive) executeRun(ctx context.Context, r *Run) {
 		if err != nil {
 			r.State, r.Error = Failed, err.Error()
 		}
-		if errors.Is(err, ErrChanges) {
+		if errors.Is(err, ErrTooManyChanges) {
 			r.State = Refused
 		}
 	})

@@ -159,7 +159,7 @@ func locateExactly(t *testing.T, c *region.Coverage, p plane.Point) int32 {
 	owner := int32(region.None)
 	for r := range c.Within(0, plane.Box{Min: p, Max: p}) {
 		odd := false
-		for _, ring := range c.Rings(0, r, region.ZoomMax) {
+		for _, ring := range c.Rings(0, r, region.MaxZoom) {
 			for i, b := range ring[1:] {
 				if (ring[i].Y <= p.Y) != (b.Y <= p.Y) && passesWestOf(ring[i], b, p) {
 					odd = !odd

@@ -56,7 +56,7 @@ func (l *landMap) pointOn(face int32) plane.Point { return l.Points[l.Edges[l.fa
 // squareMeters returns the area of a face.
 func (l *landMap) squareMeters(face int32) float64 {
 	scale := plane.LonScale(float64(l.pointOn(face).Y))
-	return l.Faces[face].Size * plane.UnitMetres * plane.UnitMetres * scale
+	return l.Faces[face].Size * plane.UnitMeters * plane.UnitMeters * scale
 }
 
 // assignFaces returns the region that owns each face, or region.None. Where regions overlap, the
@@ -187,7 +187,7 @@ func (l *landMap) findGaps(owners []int32) (gaps []gap) {
 			if n := number[side[0]]; n > 0 && e.Left != e.Right {
 				p, q := l.Points[e.From], l.Points[e.To]
 				dx, dy := float64(q.X)-float64(p.X), float64(q.Y)-float64(p.Y)
-				gaps[n-1].borderMeters[side[1]] += math.Hypot(dx*plane.LonScale(float64(p.Y)), dy) * plane.UnitMetres
+				gaps[n-1].borderMeters[side[1]] += math.Hypot(dx*plane.LonScale(float64(p.Y)), dy) * plane.UnitMeters
 			}
 		}
 	}

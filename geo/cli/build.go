@@ -169,7 +169,7 @@ func writeFeatures(w *bufio.Writer, c *region.Coverage) error {
 		if err != nil {
 			return err
 		}
-		geometry := tile.GeoJSON(nil, c, 0, int32(number), region.ZoomMax)
+		geometry := tile.GeoJSON(nil, c, 0, int32(number), region.MaxZoom)
 		fmt.Fprintf(w, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", properties, geometry)
 	}
 	return w.Flush()

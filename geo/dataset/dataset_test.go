@@ -28,7 +28,7 @@ func smallDataset(t *testing.T) *Dataset {
 			points[i] = plane.Point{X: 127*plane.Unit + unit*points[i].X, Y: 37*plane.Unit + unit*points[i].Y}
 		}
 		zooms := make([]uint8, len(points))
-		zooms[1] = region.ZoomMax * uint8(min(1, len(points)-2))
+		zooms[1] = region.MaxZoom * uint8(min(1, len(points)-2))
 		return region.Arc{Points: points, Zooms: zooms, Left: left, Right: right}
 	}
 	c, err := region.New([]region.Arc{

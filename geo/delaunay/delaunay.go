@@ -148,7 +148,7 @@ func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
 // insertionOrder returns the center of the points' bounding box, and the indexes of the distinct
 // points by ascending distance from it.
 func insertionOrder(points []plane.Point) (plane.Point, []int32) {
-	center := plane.Nowhere.Add(points...).Middle()
+	center := plane.EmptyBox.Add(points...).Middle()
 	sorted := make([]rankedPoint, len(points))
 	for i, p := range points {
 		sorted[i] = rankedPoint{squaredDistance(center, p), int32(i)}

@@ -14,7 +14,7 @@ type edge struct{ from, to plane.Point }
 
 func (e edge) reversed() edge { return edge{e.to, e.from} }
 
-func (e edge) box() plane.Box { return plane.Nowhere.Add(e.from, e.to) }
+func (e edge) box() plane.Box { return plane.EmptyBox.Add(e.from, e.to) }
 
 // A borderReport lists the defects in the borders of some regions, and counts the kinds of edges.
 type borderReport struct {
@@ -106,7 +106,7 @@ type ringIndex []struct {
 func indexRings(regions []parsedFeature) (l ringIndex) {
 	for _, r := range regions {
 		for _, ring := range r.rings() {
-			l = append(l, ringIndex{{r.ID, ring, plane.Nowhere.Add(ring...)}}...)
+			l = append(l, ringIndex{{r.ID, ring, plane.EmptyBox.Add(ring...)}}...)
 		}
 	}
 	return l
@@ -119,7 +119,7 @@ func (l ringIndex) regionRightOf(e edge) string {
 	x, y := float64(e.from.X)+dx/2+dy/50, float64(e.from.Y)+dy/2-dx/50
 	inside := map[string]bool{}
 	for _, r := range l {
-		if !r.box.Has(plane.Point{X: int32(x), Y: int32(y)}) {
+		if !r.box.Contains(plane.Point{X: int32(x), Y: int32(y)}) {
 			continue
 		}
 		for i, p := range r.ring[1:] {
@@ -146,7 +146,7 @@ func (b *borderReport) checkCrossings(edges []edge) {
 	for _, e := range edges {
 		active = slices.DeleteFunc(active, func(o edge) bool { return o.box().Max.X < e.box().Min.X })
 		for _, o := range active {
-			if o.box().Meets(e.box()) && edgesConflict(o, e) {
+			if o.box().Intersects(e.box()) && edgesConflict(o, e) {
 				b.addProblem("%v and %v cross", o, e)
 			}
 		}

@@ -57,7 +57,7 @@ func sameShape(a, b *region.Facts) bool {
 
 // appendRings appends a region's rings as lines of the given area.
 func appendRings(lines []plane.Line, c *region.Coverage, number, area int32) []plane.Line {
-	for _, ring := range c.Rings(0, number, region.ZoomMax) {
+	for _, ring := range c.Rings(0, number, region.MaxZoom) {
 		lines = append(lines, plane.Line{Points: ring, Area: area})
 	}
 	return lines

@@ -82,7 +82,7 @@ func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 		lines = append(lines, plane.Line{Points: b.Points, Area: plane.NoArea})
 	}
 	for i := range divided.Layers()[0].Regions {
-		for _, ring := range divided.Rings(0, int32(i), region.ZoomMax) {
+		for _, ring := range divided.Rings(0, int32(i), region.MaxZoom) {
 			lines = append(lines, plane.Line{Points: ring, Area: int32(i)})
 		}
 	}

@@ -28,7 +28,7 @@ type picture struct {
 
 func newPicture(window plane.Box) *picture {
 	p := &picture{window: window, pixel: (float64(window.Max.Y) - float64(window.Min.Y)) / pictureHeight}
-	p.zoom = outline.ZoomOf(p.pixel * plane.UnitMetres)
+	p.zoom = outline.ZoomOf(p.pixel * plane.UnitMeters)
 	p.projection = localProjection{pictureWidth * p.pixel / (float64(window.Max.X) - float64(window.Min.X))}
 	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d"><style>%s</style>`, pictureWidth, pictureHeight, style)
 	fmt.Fprintf(p, `<rect width="%d" height="%d" fill="var(--paper)"/>`, pictureWidth, pictureHeight)
@@ -52,7 +52,7 @@ func (p *picture) drawPath(class string, lines ...[]plane.Point) {
 func (p *picture) pathData(lines ...[]plane.Point) string {
 	var d strings.Builder
 	for _, line := range lines {
-		if !p.window.Meets(plane.Nowhere.Add(line...)) {
+		if !p.window.Intersects(plane.EmptyBox.Add(line...)) {
 			continue
 		}
 		closed, lastX, lastY := line[0] == line[len(line)-1], 0, 0
@@ -122,7 +122,7 @@ func (p *picture) drawNames(c *region.Coverage) {
 		f, name := c.Facts(0, r), c.Region(0, r).Name
 		left, _ := p.toPixels(f.Box.Min)
 		right, _ := p.toPixels(f.Box.Max)
-		if x, y := p.toPixels(f.Label); right-left > minLabeledWidth && p.window.Has(f.Label) {
+		if x, y := p.toPixels(f.Label); right-left > minLabeledWidth && p.window.Contains(f.Label) {
 			fmt.Fprintf(p, `<text x="%.0f" y="%.0f">%s</text>`, x, y, escapeXML(name))
 		}
 	}

@@ -78,7 +78,7 @@ func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 		lonScale[e.Right] = lonScale[e.Left]
 	}
 	for i, f := range l.Faces {
-		l.pieces[l.root(int32(i))].area += f.Size * lonScale[i] * plane.UnitMetres * plane.UnitMetres
+		l.pieces[l.root(int32(i))].area += f.Size * lonScale[i] * plane.UnitMeters * plane.UnitMeters
 	}
 }
 
@@ -92,5 +92,5 @@ func (l *pieceMap) addLink(a, b int32, added link) {
 // distanceMeters returns the distance between two nearby points.
 func distanceMeters(a, b plane.Point) float64 {
 	lonScale := projectionAt((float64(a.Y) + float64(b.Y)) / 2).lonScale
-	return math.Hypot((float64(a.X)-float64(b.X))*lonScale, float64(a.Y)-float64(b.Y)) * plane.UnitMetres
+	return math.Hypot((float64(a.X)-float64(b.X))*lonScale, float64(a.Y)-float64(b.Y)) * plane.UnitMeters
 }

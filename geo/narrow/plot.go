@@ -122,7 +122,7 @@ func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPl
 
 // faceBoxes returns the bounding box of each face.
 func faceBoxes(a *plane.Arrangement) []plane.Box {
-	boxes := slices.Repeat([]plane.Box{plane.Nowhere}, len(a.Faces))
+	boxes := slices.Repeat([]plane.Box{plane.EmptyBox}, len(a.Faces))
 	for _, e := range a.Edges {
 		from, to := a.Points[e.From], a.Points[e.To]
 		boxes[e.Left], boxes[e.Right] = boxes[e.Left].Add(from, to), boxes[e.Right].Add(from, to)

@@ -101,7 +101,7 @@ func (s *stagePictures) visibleCoverage(a *plane.Arrangement, groupOf func(face 
 	for i, box := range faceBoxes(a) {
 		group := groupOf(int32(i))
 		labels[i] = none
-		if group == none || !box.Meets(s.window) {
+		if group == none || !box.Intersects(s.window) {
 			continue
 		}
 		if _, ok := number[group]; !ok {
@@ -154,7 +154,7 @@ func (s *stagePictures) drawBarriers(p *picture) {
 
 func (s *stagePictures) drawBuildings(p *picture) {
 	for _, b := range s.buildings {
-		if p.window.Has(b.Point) {
+		if p.window.Contains(b.Point) {
 			x, y := p.toPixels(b.Point)
 			fmt.Fprintf(p, `<circle cx="%.1f" cy="%.1f" r="%.1f"/>`, x, y, min(1+0.3*math.Sqrt(b.Weight), 6))
 		}

@@ -28,7 +28,7 @@ func pixelWidth(zoom int) float64 { return math.Ldexp(1./tilePixels, -zoom) }
 // distance of the original.
 func ZoomOf(meters float64) int {
 	zoom := 0
-	for zoom < region.ZoomMax && pixelWidth(zoom)*equatorMeters/2 > meters {
+	for zoom < region.MaxZoom && pixelWidth(zoom)*equatorMeters/2 > meters {
 		zoom++
 	}
 	return zoom
@@ -39,7 +39,7 @@ func ZoomOf(meters float64) int {
 // meet only at their endpoints, like the result of plane.Arrangement.Borders.
 func Zooms(arcs []plane.Arc) [][]uint8 {
 	o, zooms := newSimplifier(arcs)
-	for zoom := region.ZoomMax - 1; zoom >= 0; zoom-- {
+	for zoom := region.MaxZoom - 1; zoom >= 0; zoom-- {
 		o.simplify(pixelWidth(zoom) * (plane.MaxX - plane.MinX))
 		o.compact(uint8(zoom + 1))
 	}

@@ -48,7 +48,7 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 	for seed := range uint64(cases) {
 		arcs := randomArcs(rand.New(rand.NewPCG(seed, 1)))
 		zooms, faces := outline.Zooms(arcs), facesOf(arcs)
-		for zoom := range region.ZoomMax + 1 {
+		for zoom := range region.MaxZoom + 1 {
 			if err := checkTopology(faces, arcsAtZoom(arcs, zooms, zoom)); err != nil {
 				t.Fatalf("seed %d, zoom %d: %v", seed, zoom, err)
 			}
@@ -79,7 +79,7 @@ func TestZoomOf(t *testing.T) {
 	for _, c := range []struct {
 		meters float64
 		want   int
-	}{{0, region.ZoomMax}, {-1, region.ZoomMax}, {1, region.ZoomMax}, {2.5, 14}, {100, 9}, {30_000, 1}, {40_000, 0}, {1e9, 0}} {
+	}{{0, region.MaxZoom}, {-1, region.MaxZoom}, {1, region.MaxZoom}, {2.5, 14}, {100, 9}, {30_000, 1}, {40_000, 0}, {1e9, 0}} {
 		if got := outline.ZoomOf(c.meters); got != c.want {
 			t.Errorf("ZoomOf(%v) = %d, want %d", c.meters, got, c.want)
 		}
@@ -92,7 +92,7 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 	arcs, _ := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), max(2, testsize.Fewer(4)), 200)
 	zooms := outline.Zooms(arcs)
 	points, overHalfPixel := 0, 0
-	for zoom := range region.ZoomMax + 1 {
+	for zoom := range region.MaxZoom + 1 {
 		pixel := 360 * plane.Unit / 512 / math.Exp2(float64(zoom))
 		for i, a := range arcsAtZoom(arcs, zooms, zoom) {
 			points += len(a.Points)
@@ -107,7 +107,7 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 			}
 		}
 	}
-	total := len(arcs) * 200 * (region.ZoomMax + 1)
+	total := len(arcs) * 200 * (region.MaxZoom + 1)
 	if points > total*2/3 || overHalfPixel > total/200 {
 		t.Errorf("of %d points, %d are shown and %d are over half a pixel away; want at most 2/3 and 1/200", total, points, overHalfPixel)
 	}

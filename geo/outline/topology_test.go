@@ -13,7 +13,7 @@ type edge struct{ a, b plane.Point }
 // edgesConflict reports whether two edges share anything other than one common endpoint.
 func edgesConflict(e, f edge) bool {
 	within := func(e edge, p plane.Point) bool {
-		return p != e.a && p != e.b && plane.Orient(e.a, e.b, p) == 0 && plane.Nowhere.Add(e.a, e.b).Has(p)
+		return p != e.a && p != e.b && plane.Orient(e.a, e.b, p) == 0 && plane.EmptyBox.Add(e.a, e.b).Contains(p)
 	}
 	return e == f || e == edge{f.b, f.a} || within(e, f.a) || within(e, f.b) || within(f, e.a) || within(f, e.b) ||
 		plane.Orient(e.a, e.b, f.a)*plane.Orient(e.a, e.b, f.b) < 0 && plane.Orient(f.a, f.b, e.a)*plane.Orient(f.a, f.b, e.b) < 0

@@ -20,7 +20,7 @@ type pointTree struct {
 func newPointTree(points []plane.Point) *pointTree {
 	boxes := make([]plane.Box, 0, len(points)/fanout+1)
 	for chunk := range slices.Chunk(points, fanout) {
-		boxes = append(boxes, plane.Nowhere.Add(chunk...))
+		boxes = append(boxes, plane.EmptyBox.Add(chunk...))
 	}
 	t := &pointTree{points, [][]plane.Box{boxes}}
 	for len(boxes) > fanout {
@@ -43,7 +43,7 @@ func (t *pointTree) subtreeHasPointIn(triangle *triangle, level, from, to int) b
 	}
 	boxes := t.levels[level]
 	for i := from; i < min(to, len(boxes)); i++ {
-		if boxes[i].Meets(triangle.box) && t.subtreeHasPointIn(triangle, level-1, i*fanout, (i+1)*fanout) {
+		if boxes[i].Intersects(triangle.box) && t.subtreeHasPointIn(triangle, level-1, i*fanout, (i+1)*fanout) {
 			return true
 		}
 	}
@@ -60,12 +60,12 @@ func newTriangle(a, b, c plane.Point) *triangle {
 	if plane.Orient(a, b, c) < 0 {
 		a, c = c, a
 	}
-	return &triangle{a, b, c, plane.Nowhere.Add(a, b, c)}
+	return &triangle{a, b, c, plane.EmptyBox.Add(a, b, c)}
 }
 
 // contains reports whether p is inside the triangle or on its border, and is not a corner.
 func (t *triangle) contains(p plane.Point) bool {
-	return t.box.Has(p) && p != t.a && p != t.b && p != t.c &&
+	return t.box.Contains(p) && p != t.a && p != t.b && p != t.c &&
 		plane.Orient(t.a, t.b, p) >= 0 && plane.Orient(t.b, t.c, p) >= 0 && plane.Orient(t.c, t.a, p) >= 0
 }
 

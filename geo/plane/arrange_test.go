@@ -79,7 +79,7 @@ func planarityViolation(a *Arrangement) string {
 		}
 		s := segment{from: a.Points[e.From], to: a.Points[e.To]}
 		for p, at := range a.Points {
-			if int32(p) != e.From && int32(p) != e.To && Orient(s.from, s.to, at) == 0 && s.box().Has(at) {
+			if int32(p) != e.From && int32(p) != e.To && Orient(s.from, s.to, at) == 0 && s.box().Contains(at) {
 				return "a point lies on an edge"
 			}
 		}

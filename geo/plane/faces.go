@@ -111,7 +111,7 @@ func (f *faceFinder) containingFace(p int32) int32 {
 	if f.tree == nil {
 		boxes := make([]Box, len(f.Edges))
 		for i, e := range f.Edges {
-			boxes[i] = Nowhere.Add(f.Points[e.From], f.Points[e.To])
+			boxes[i] = EmptyBox.Add(f.Points[e.From], f.Points[e.To])
 		}
 		f.tree = newRTree(boxes)
 	}

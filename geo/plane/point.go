@@ -22,8 +22,8 @@ const (
 	MinY = -MaxY
 )
 
-// UnitMetres is the length of a unit of latitude, on a sphere with the Earth's mean radius.
-const UnitMetres = 6371008.8 * math.Pi / 180 / Unit
+// UnitMeters is the length of a unit of latitude, on a sphere with the Earth's mean radius.
+const UnitMeters = 6371008.8 * math.Pi / 180 / Unit
 
 // LonScale returns the length of a unit of longitude at latitude y, in units of latitude.
 func LonScale(y float64) float64 { return math.Cos(y / Unit * math.Pi / 180) }
@@ -121,8 +121,8 @@ func sign(v int64) int {
 // Nowhere for an empty box.
 type Box struct{ Min, Max Point }
 
-// Nowhere is the empty box. Add points to it to get their bounding box.
-var Nowhere = Box{Point{math.MaxInt32, math.MaxInt32}, Point{math.MinInt32, math.MinInt32}}
+// EmptyBox is the empty box. Add points to it to get their bounding box.
+var EmptyBox = Box{Point{math.MaxInt32, math.MaxInt32}, Point{math.MinInt32, math.MinInt32}}
 
 // Add returns the smallest box that contains b and the points.
 func (b Box) Add(points ...Point) Box {
@@ -140,7 +140,7 @@ func (b Box) Middle() Point { return Midpoint(b.Min, b.Max) }
 func Enclose(boxes []Box, n int) []Box {
 	level := make([]Box, 0, len(boxes)/n+1)
 	for run := range slices.Chunk(boxes, n) {
-		bounds := Nowhere
+		bounds := EmptyBox
 		for _, b := range run {
 			bounds = bounds.Add(b.Min, b.Max)
 		}
@@ -149,12 +149,12 @@ func Enclose(boxes []Box, n int) []Box {
 	return level
 }
 
-// Meets reports whether two boxes share a point.
-func (b Box) Meets(c Box) bool {
+// Intersects reports whether two boxes share a point.
+func (b Box) Intersects(c Box) bool {
 	return b.Min.X <= c.Max.X && c.Min.X <= b.Max.X && b.Min.Y <= c.Max.Y && c.Min.Y <= b.Max.Y
 }
 
-// Has reports whether p is in the box or on its border.
-func (b Box) Has(p Point) bool {
+// Contains reports whether p is in the box or on its border.
+func (b Box) Contains(p Point) bool {
 	return b.Min.X <= p.X && p.X <= b.Max.X && b.Min.Y <= p.Y && p.Y <= b.Max.Y
 }

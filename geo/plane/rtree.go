@@ -16,7 +16,7 @@ type rtree struct {
 }
 
 func newRTree(boxes []Box) *rtree {
-	bounds := Nowhere
+	bounds := EmptyBox
 	for _, b := range boxes {
 		bounds = bounds.Add(b.Min, b.Max)
 	}
@@ -53,7 +53,7 @@ func (t *rtree) descend(found []int32, b Box, level, from int) []int32 {
 	boxes := t.levels[level]
 	for i := from; i < min(from+fanout, len(boxes)); i++ {
 		switch {
-		case !boxes[i].Meets(b):
+		case !boxes[i].Intersects(b):
 		case level == 0:
 			found = append(found, t.order[i])
 		default:

@@ -32,7 +32,7 @@ func (s segment) compare(t segment) int {
 	return cmp.Compare(s.line, t.line)
 }
 
-func (s *segment) box() Box { return Nowhere.Add(s.from, s.to) }
+func (s *segment) box() Box { return EmptyBox.Add(s.from, s.to) }
 
 // descends reports whether the segment goes south from its first point.
 func (s *segment) descends() bool { return s.to.Y < s.from.Y }
@@ -40,7 +40,7 @@ func (s *segment) descends() bool { return s.to.Y < s.from.Y }
 // intersectsPixel reports whether the segment passes through the pixel of p. A pixel is the unit
 // square centered on a point, including only its left and bottom sides.
 func (s *segment) intersectsPixel(p Point) bool {
-	if !s.box().Has(p) {
+	if !s.box().Contains(p) {
 		return false
 	}
 	// Compare the distance from p to the line with the distance from p to the pixel's outermost

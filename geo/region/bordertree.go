@@ -39,7 +39,7 @@ func newBorderTree(c *Coverage) (t borderTree) {
 	for i := range int32(c.Arcs()) {
 		for first, end := c.arcs[i].first, c.arcs[i+1].first-1; first < end; {
 			edges := min(edgesPerLeaf, end-first)
-			t.leaves = append(t.leaves, leaf{plane.Nowhere.Add(c.points[first : first+edges+1]...), i, first, edges})
+			t.leaves = append(t.leaves, leaf{plane.EmptyBox.Add(c.points[first : first+edges+1]...), i, first, edges})
 			first += edges
 		}
 	}
@@ -110,7 +110,7 @@ func (v *queryPoint) squaredDistanceToEdge(a, b plane.Point) float64 {
 	ax, ay = ax+along*dx, ay+along*dy
 	squared := ax*ax + ay*ay
 	if squared < 1 {
-		if !v.wrapped && plane.Orient(a, b, v.original) == 0 && (plane.Nowhere.Add(a, b)).Has(v.original) {
+		if !v.wrapped && plane.Orient(a, b, v.original) == 0 && (plane.EmptyBox.Add(a, b)).Contains(v.original) {
 			return 0
 		}
 		return max(squared, math.SmallestNonzeroFloat32)

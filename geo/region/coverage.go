@@ -123,7 +123,7 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 		c.points, c.zooms = append(c.points, a.Points...), append(c.zooms, a.Zooms...)
 	}
 	c.arcs = append(c.arcs, packedArc{first: uint32(total)})
-	c.box = plane.Nowhere.Add(c.points...)
+	c.box = plane.EmptyBox.Add(c.points...)
 	return nil
 }
 
@@ -212,7 +212,7 @@ func (c *Coverage) Rings(layer int, region int32, zoom int) (rings [][]plane.Poi
 func (c *Coverage) Within(layer int, box plane.Box) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for i := range c.shapes[layer] {
-			if c.shapes[layer][i].facts.Box.Meets(box) && !yield(int32(i)) {
+			if c.shapes[layer][i].facts.Box.Intersects(box) && !yield(int32(i)) {
 				return
 			}
 		}
@@ -223,7 +223,7 @@ func lengthMeters(points []plane.Point) (meters float64) {
 	for i, p := range points[1:] {
 		q := points[i]
 		dx, dy := float64(p.X)-float64(q.X), float64(p.Y)-float64(q.Y)
-		meters += math.Hypot(dx*plane.LonScale((float64(p.Y)+float64(q.Y))/2), dy) * plane.UnitMetres
+		meters += math.Hypot(dx*plane.LonScale((float64(p.Y)+float64(q.Y))/2), dy) * plane.UnitMeters
 	}
 	return meters
 }

@@ -23,7 +23,7 @@ func (c *Coverage) arcMoments() []moment {
 	origin := c.box.Min
 	for i := range moments {
 		points, m := c.Arc(int32(i)).Points, &moments[i]
-		m.box = plane.Nowhere.Add(points...)
+		m.box = plane.EmptyBox.Add(points...)
 		previousBand := bandArea(points[0])
 		for j, q := range points[1:] {
 			p, currentBand := points[j], bandArea(q)
@@ -75,7 +75,7 @@ func (m *moment) add(o *moment, forward bool) {
 
 // sumMoments returns the total moment of a list of directed arcs.
 func sumMoments(moments []moment, arcs Ring) moment {
-	sum := moment{box: plane.Nowhere}
+	sum := moment{box: plane.EmptyBox}
 	for _, i := range arcs {
 		sum.add(&moments[max(i, ^i)], i >= 0)
 	}

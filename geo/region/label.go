@@ -27,10 +27,10 @@ const (
 // simplified for drawing the region the given number of pixels wide.
 func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	width := max(float64(s.facts.Box.Max.X)-float64(s.facts.Box.Min.X), float64(s.facts.Box.Max.Y)-float64(s.facts.Box.Min.Y), 1)
-	zoom := int(min(max(math.Ceil(math.Log2(360*plane.Unit/width*pixels/512)), 0), ZoomMax))
+	zoom := int(min(max(math.Ceil(math.Log2(360*plane.Unit/width*pixels/512)), 0), MaxZoom))
 	lonScale := plane.LonScale(float64(s.facts.Centroid.Y))
 	var rings [][]plane.Point
-	box := plane.Nowhere
+	box := plane.EmptyBox
 	for _, r := range s.polygons[0] {
 		rings = append(rings, c.AppendRing(nil, r, zoom))
 		box = box.Add(rings[len(rings)-1]...)

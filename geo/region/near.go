@@ -26,7 +26,7 @@ func (c *Coverage) ToBorder(p plane.Point) float64 {
 	if v.wrapAround(minSquared) {
 		measure()
 	}
-	return math.Sqrt(minSquared) * plane.UnitMetres
+	return math.Sqrt(minSquared) * plane.UnitMeters
 }
 
 // squaredDistanceToOwnBorder returns the squared distance to the border of region r. It checks the
@@ -68,7 +68,7 @@ func (c *Coverage) Near(layer int, p plane.Point, meters float64) []Near {
 	if r := c.Above(layer, c.Locate(p)); r != None {
 		squaredDistances[r] = 0
 	}
-	limit := meters / plane.UnitMetres
+	limit := meters / plane.UnitMeters
 	limit *= limit
 	v := newQueryPoint(p)
 	recordLeaf := func(l *leaf, squared float64) float64 {
@@ -86,9 +86,9 @@ func (c *Coverage) Near(layer int, p plane.Point, meters float64) []Near {
 	}
 	near := make([]Near, 0, len(squaredDistances))
 	for r, squared := range squaredDistances {
-		near = append(near, Near{r, math.Sqrt(squared) * plane.UnitMetres})
+		near = append(near, Near{r, math.Sqrt(squared) * plane.UnitMeters})
 	}
-	slices.SortFunc(near, func(a, b Near) int { return cmp.Or(cmp.Compare(a.Metres, b.Metres), cmp.Compare(a.Region, b.Region)) })
+	slices.SortFunc(near, func(a, b Near) int { return cmp.Or(cmp.Compare(a.Meters, b.Meters), cmp.Compare(a.Region, b.Region)) })
 	return near
 }
 
@@ -112,6 +112,6 @@ func (c *Coverage) Neighbors(layer int, region int32) []Near {
 	for r, m := range meters {
 		near = append(near, Near{r, m})
 	}
-	slices.SortFunc(near, func(a, b Near) int { return cmp.Or(cmp.Compare(b.Metres, a.Metres), cmp.Compare(a.Region, b.Region)) })
+	slices.SortFunc(near, func(a, b Near) int { return cmp.Or(cmp.Compare(b.Meters, a.Meters), cmp.Compare(a.Region, b.Region)) })
 	return near
 }

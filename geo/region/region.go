@@ -17,8 +17,8 @@ import (
 // None is the region number that means "no region".
 const None = -1
 
-// ZoomMax is the zoom level at which every point of a border is shown.
-const ZoomMax = 15
+// MaxZoom is the zoom level at which every point of a border is shown.
+const MaxZoom = 15
 
 // A Layer is one subdivision of the land. A coverage's first layer is the finest. Each region is
 // within at most one region of the next layer.
@@ -83,5 +83,5 @@ const metersPerDegree = 6371008.8 * math.Pi / 180 // on a sphere with the Earth'
 // A Near is a region with its distance, or, for Neighbors, with the length of the shared border.
 type Near struct {
 	Region int32
-	Metres float64
+	Meters float64
 }

@@ -203,7 +203,7 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 				size, want := 0.0, 0.0
 				for _, p := range q.Polygons(layer, r) {
 					for i, ring := range p {
-						points := q.AppendRing(nil, ring, region.ZoomMax)
+						points := q.AppendRing(nil, ring, region.MaxZoom)
 						ringArea := doubledRingArea(points)
 						size += ringArea
 						if (ringArea > 0) != (i == 0) {
@@ -251,7 +251,7 @@ func TestNearMatchesBruteForce(t *testing.T) {
 			for _, a := range q.arcs {
 				for i, b := range a.Points[1:] {
 					a0 := a.Points[i]
-					onBorder = onBorder || plane.Orient(a0, b, p) == 0 && plane.Nowhere.Add(a0, b).Has(p)
+					onBorder = onBorder || plane.Orient(a0, b, p) == 0 && plane.EmptyBox.Add(a0, b).Contains(p)
 					d := metersToEdge(p, a0, b)
 					border = min(border, d)
 					for _, r := range []int32{a.Left, a.Right} {
@@ -270,7 +270,7 @@ func TestNearMatchesBruteForce(t *testing.T) {
 			reach := border * 3
 			got := q.Near(0, p, reach)
 			for i, n := range got {
-				if !nearlyEqual(n.Metres, distances[n.Region]) || i > 0 && n.Metres < got[i-1].Metres {
+				if !nearlyEqual(n.Meters, distances[n.Region]) || i > 0 && n.Meters < got[i-1].Meters {
 					t.Fatalf("Near(%v) = %+v, want these distances in ascending order: %v", p, got, distances)
 				}
 				delete(distances, n.Region)
@@ -311,7 +311,7 @@ func TestNeighborsAreSymmetric(t *testing.T) {
 			shared := map[[2]int32]float64{}
 			for r := range int32(len(l.Regions)) {
 				for _, n := range q.Neighbors(layer, r) {
-					shared[[2]int32{r, n.Region}] = n.Metres
+					shared[[2]int32{r, n.Region}] = n.Meters
 				}
 			}
 			for pair, length := range shared {

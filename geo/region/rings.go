@@ -163,7 +163,7 @@ func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []
 		shell, hole := 0, c.Arc(max(r.ring[0], ^r.ring[0])).Points
 		// Find the smallest shell that contains the hole. The largest shell needs no test.
 		for i := len(polygons) - 1; i > 0 && shell == 0; i-- {
-			if measured[i].box.Has(hole[0]) && containsMidpoint(c.AppendRing(nil, polygons[i][0], ZoomMax), hole[0], hole[1]) {
+			if measured[i].box.Contains(hole[0]) && containsMidpoint(c.AppendRing(nil, polygons[i][0], MaxZoom), hole[0], hole[1]) {
 				shell = i
 			}
 		}

@@ -23,7 +23,7 @@ func Trace(borders []plane.Arc, count int) ([][][]plane.Point, error) {
 	c.shapes = [][]shape{shapes}
 	rings := make([][][]plane.Point, count)
 	for i := range rings {
-		rings[i] = c.Rings(0, int32(i), ZoomMax)
+		rings[i] = c.Rings(0, int32(i), MaxZoom)
 	}
 	return rings, nil
 }

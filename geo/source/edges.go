@@ -44,7 +44,7 @@ func (e *edgeIndex) reset(rings []outline) {
 	boxes := slices.Grow(e.storage[:0], 2*n+64)
 	e.storage = boxes
 	for i := range n {
-		boxes = append(boxes, plane.Nowhere.Add(e.points[i*edgesPerRun:min(i*edgesPerRun+edgesPerRun+1, len(e.points))]...))
+		boxes = append(boxes, plane.EmptyBox.Add(e.points[i*edgesPerRun:min(i*edgesPerRun+edgesPerRun+1, len(e.points))]...))
 	}
 	e.boxes = append(e.boxes[:0], boxes)
 	for below := boxes; len(below) > 1; {
@@ -79,7 +79,7 @@ func (e *edgeIndex) forEachContact(visit func(i, k int, crosses bool)) {
 // compareSubtrees finds the contacts between the edges in boxes a and b of a level.
 func (e *edgeIndex) compareSubtrees(level, a, b int, visit func(i, k int, crosses bool)) {
 	e.budget--
-	if e.budget < 0 || !e.boxes[level][a].Meets(e.boxes[level][b]) {
+	if e.budget < 0 || !e.boxes[level][a].Intersects(e.boxes[level][b]) {
 		return
 	}
 	if level == 0 {
@@ -101,12 +101,12 @@ func (e *edgeIndex) compareRuns(a, b int, visit func(i, k int, crosses bool)) {
 	box, last := e.boxes[0][b], len(e.points)-1
 	for i := a * edgesPerRun; i < min(a*edgesPerRun+edgesPerRun, last); i++ {
 		p, q := e.points[i], e.points[i+1]
-		if e.ringOf[i] != e.ringOf[i+1] || !segmentBox(p, q).Meets(box) {
+		if e.ringOf[i] != e.ringOf[i+1] || !segmentBox(p, q).Intersects(box) {
 			continue
 		}
 		for k := max(b*edgesPerRun, i+1); k < min(b*edgesPerRun+edgesPerRun, last); k++ {
 			s, t := e.points[k], e.points[k+1]
-			if e.ringOf[k] != e.ringOf[k+1] || !segmentBox(p, q).Meets(segmentBox(s, t)) || e.areAdjacent(i, k) {
+			if e.ringOf[k] != e.ringOf[k+1] || !segmentBox(p, q).Intersects(segmentBox(s, t)) || e.areAdjacent(i, k) {
 				continue
 			}
 			// A product is negative if one edge's endpoints are on opposite sides of the other edge.
@@ -166,7 +166,7 @@ func (e *edgeIndex) subtreeWinding(level, i int, p plane.Point, from, to int) (w
 		}
 		side := plane.Orient(a, b, p)
 		switch up := b.Y > p.Y; {
-		case side == 0 && segmentBox(a, b).Has(p):
+		case side == 0 && segmentBox(a, b).Contains(p):
 			onBorder = true
 		case up && a.Y <= p.Y && side > 0:
 			winding++

@@ -31,7 +31,7 @@ func checkInvariants(data *source.Data) error {
 			for i := range n {
 				a, b, c := ring[i], ring[i+1], ring[(i+2)%n]
 				straight := plane.Orient(a, b, c) == 0
-				if a == b || straight && !plane.Nowhere.Add(a, c).Has(b) {
+				if a == b || straight && !plane.EmptyBox.Add(a, c).Contains(b) {
 					return fmt.Errorf("ring %v has a spike or a point twice: %v", ring, b)
 				}
 			}

@@ -52,7 +52,7 @@ func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 // reportDroppedHole reports a dropped hole with its area, because that land changes its owner.
 func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detail string) {
 	finding := f.finding(kind, &hole.points[0], detail)
-	finding.Area = int64(hole.size * plane.UnitMetres * plane.UnitMetres * plane.LonScale(float64(hole.box.Middle().Y)))
+	finding.Area = int64(hole.size * plane.UnitMeters * plane.UnitMeters * plane.LonScale(float64(hole.box.Middle().Y)))
 	r.report.Add(finding)
 }
 
@@ -95,7 +95,7 @@ func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer i
 		for _, k := range active {
 			outer := &rings[k]
 			relevant := (o.polygon == outer.polygon) == o.hole && (outer.hole || !o.hole)
-			fits := outer.size > o.size && outer.box.Has(o.box.Min) && outer.box.Has(o.box.Max)
+			fits := outer.size > o.size && outer.box.Contains(o.box.Min) && outer.box.Contains(o.box.Max)
 			if relevant && fits && e.isInside(o, outer) {
 				visit(i, k)
 			}
@@ -158,7 +158,7 @@ func intersectionPoint(a, b, c, d plane.Point) plane.Point {
 	cdx, cdy := float64(d.X)-float64(c.X), float64(d.Y)-float64(c.Y)
 	determinant := abx*cdy - aby*cdx
 	if determinant == 0 {
-		if segmentBox(a, b).Has(c) {
+		if segmentBox(a, b).Contains(c) {
 			return c
 		}
 		return d

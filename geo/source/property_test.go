@@ -105,7 +105,9 @@ func TestValidDataRoundTrips(t *testing.T) {
 // meets reports whether edges ab and cd share a point: an endpoint is on the other edge, or they
 // cross.
 func meets(a, b, c, d plane.Point) bool {
-	on := func(p, a, b plane.Point) bool { return plane.Orient(a, b, p) == 0 && plane.Nowhere.Add(a, b).Has(p) }
+	on := func(p, a, b plane.Point) bool {
+		return plane.Orient(a, b, p) == 0 && plane.EmptyBox.Add(a, b).Contains(p)
+	}
 	return on(a, c, d) || on(b, c, d) || on(c, a, b) || on(d, a, b) ||
 		plane.Orient(a, b, c)*plane.Orient(a, b, d) < 0 && plane.Orient(c, d, a)*plane.Orient(c, d, b) < 0
 }

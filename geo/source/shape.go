@@ -84,7 +84,7 @@ func (r *reader) newOutline(f *feature, points []plane.Point, polygon int, hole 
 			r.addFinding(f, "winding", &points[0], "a ring runs the wrong way round: turned")
 		}
 	}
-	return outline{points: points, polygon: polygon, hole: hole, size: math.Abs(signedArea(points)), box: plane.Nowhere.Add(points...)}
+	return outline{points: points, polygon: polygon, hole: hole, size: math.Abs(signedArea(points)), box: plane.EmptyBox.Add(points...)}
 }
 
 // signedArea returns a ring's approximate area in square grid units. It is negative if the ring is

@@ -56,7 +56,7 @@ func TestGeoJSONMatchesCoverage(t *testing.T) {
 	extraDigits := regexp.MustCompile(`\.\d*0[],]|\.[],]|\.\d{8}`)
 	for layer, l := range c.Layers() {
 		for i := range l.Regions {
-			for _, zoom := range []int{i % region.ZoomMax, region.ZoomMax} {
+			for _, zoom := range []int{i % region.MaxZoom, region.MaxZoom} {
 				text := tile.GeoJSON(nil, c, layer, int32(i), zoom)
 				if bad := extraDigits.Find(text); bad != nil {
 					t.Fatalf("%s %d: a number has a trailing zero or too many decimals: %q", l.Name, i, bad)

@@ -18,13 +18,13 @@ type sheet struct {
 
 // newSheet returns the sheet for a tile. The column x may be just outside of the world.
 func newSheet(c *region.Coverage, z, x, y int) *sheet {
-	zoom := uint8(min(z, region.ZoomMax))
+	zoom := uint8(min(z, region.MaxZoom))
 	return &sheet{grid: newGrid(z, x, y), coverage: c, zoom: zoom, arcs: map[int32][]plane.Point{}}
 }
 
 // drawRegion returns the closed rings of a region, rounded and clipped. They may be invalid.
 func (s *sheet) drawRegion(layer int, number int32) (rings [][]plane.Point) {
-	if !s.box.Meets(s.coverage.Facts(layer, number).Box) {
+	if !s.box.Intersects(s.coverage.Facts(layer, number).Box) {
 		return nil
 	}
 	for _, polygon := range s.coverage.Polygons(layer, number) {

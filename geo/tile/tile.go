@@ -51,7 +51,7 @@ type feature struct {
 // a dataset is built, and the polygons are traced from those faces. Arranging the entire layer
 // together repairs a border in the same way for the regions on both of its sides.
 func drawLayer(c *region.Coverage, layer int, sheets []*sheet) ([]feature, error) {
-	box := plane.Nowhere
+	box := plane.EmptyBox
 	for _, s := range sheets {
 		box = box.Add(s.box.Min, s.box.Max)
 	}

@@ -44,7 +44,7 @@ func buildDataset(ctx context.Context, r request, file io.Reader,
 	d, err := build.File(ctx, file, r.Upload.Bytes, options, r.Upload.ValidFrom, progress)
 	if errors.Is(err, syscall.EFBIG) { // see limitProcess
 		return nil, fmt.Errorf("build: the gzip file contains a ZIP archive of more than %d MiB; "+
-			"upload the ZIP archive itself", archive.UploadBytesMax>>20)
+			"upload the ZIP archive itself", archive.MaxUploadBytes>>20)
 	}
 	if err != nil {
 		return nil, err

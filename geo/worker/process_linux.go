@@ -23,7 +23,7 @@ func limitProcess(budgetBytes int64) error {
 	if err := lowerLimit(syscall.RLIMIT_DATA, uint64(budgetBytes)+uint64(overhead)); err != nil {
 		return err
 	}
-	return lowerLimit(syscall.RLIMIT_FSIZE, archive.UploadBytesMax)
+	return lowerLimit(syscall.RLIMIT_FSIZE, archive.MaxUploadBytes)
 }
 
 // lowerLimit sets a soft resource limit, unless it is already lower.
