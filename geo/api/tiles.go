@@ -123,8 +123,8 @@ func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
 		Dataset  string     `json:"dataset"`
 		Tiles    []string   `json:"tiles"`
 		Layers   []layer    `json:"vector_layers"`
-		ZoomMin  int        `json:"minzoom"`
-		ZoomMax  int        `json:"maxzoom"`
+		MinZoom  int        `json:"minzoom"`
+		MaxZoom  int        `json:"maxzoom"`
 		Bounds   [4]float64 `json:"bounds"`
 		Center   [3]float64 `json:"center"`
 	}{
@@ -133,7 +133,7 @@ func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
 		Version:  "1.0.0",
 		Dataset:  q.Version,
 		Tiles:    []string{baseURL(r) + "/tiles/" + q.Version + "/" + allLayers + "/{z}/{x}/{y}.mvt"},
-		ZoomMax:  region.MaxZoom,
+		MaxZoom:  region.MaxZoom,
 		Bounds:   box,
 		Center: [3]float64{
 			round((box[0]+box[2])/2, gridDecimals), round((box[1]+box[3])/2, gridDecimals), 9,

@@ -24,7 +24,7 @@ const (
 func pixelWidth(zoom int) float64 { return math.Ldexp(1./tilePixels, -zoom) }
 
 // ZoomOf returns the lowest zoom level at which half a pixel is at most the given length, or
-// region.ZoomMax if there is none. At that level, nearly all of a simplified border is within that
+// region.MaxZoom if there is none. At that level, nearly all of a simplified border is within that
 // distance of the original.
 func ZoomOf(meters float64) int {
 	zoom := 0
@@ -35,7 +35,7 @@ func ZoomOf(meters float64) int {
 }
 
 // Zooms returns the lowest zoom level at which each point of each arc is shown, up to
-// region.ZoomMax. Endpoints are always shown, and so are four points of a closed arc. The arcs must
+// region.MaxZoom. Endpoints are always shown, and so are four points of a closed arc. The arcs must
 // meet only at their endpoints, like the result of plane.Arrangement.Borders.
 func Zooms(arcs []plane.Arc) [][]uint8 {
 	o, zooms := newSimplifier(arcs)

@@ -118,7 +118,7 @@ func sign(v int64) int {
 }
 
 // A Box is a rectangle that includes its border. The zero value contains the point 0, 0. Use
-// Nowhere for an empty box.
+// EmptyBox for an empty box.
 type Box struct{ Min, Max Point }
 
 // EmptyBox is the empty box. Add points to it to get their bounding box.
