@@ -237,6 +237,11 @@ func TestLargeRepairsNeedForce(t *testing.T) {
 	overlapping := strings.Replace(firstEdition, "[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]", "[[[127,37],[127.2,37],[127.2,37.1],[127,37.1],[127,37]]]", 1)
 	path := "/datasets/" + g.publish("activate=true", overlapping, archive.Refused)
 	g.Get(path + "/report").WantText(`"share":0.25`)
+	report := g.Get(path + "/report").Body
+	const sentence = `98.7 km² overlap \"a\" and were assigned to it, because it is smaller`
+	if strings.Count(report, sentence) != 2 {
+		t.Errorf("report = %s, want %s in both findings and repaired.largest", report, sentence)
+	}
 	g.Post(path+"/activate", `{}`).Want(409).WantText(`the largest in \"b\" (overlap, 98.7 km²); REPAIR_MAX allows`)
 	g.Post(path+"/activate", `{"force":true}`).Want(200)
 }
@@ -333,6 +338,7 @@ func TestStoredRepairs(t *testing.T) {
 		{"/lookup?lon=127.7276502&lat=36.3807449&layers=neighbourhood", 200,
 			`"id":"r0003","name":"돌실동","valid_from":"2026-01-01","valid_to":null}],"border_m":489.6,`},
 		{"/datasets/VERSION/report", 200, `"repaired":{"area_m2":47623781,"share":0.077581,`},
+		{"/datasets/VERSION/report", 200, `which is smaller and has them"`}, // stored as a sentence
 		{"/runs/1", 200, `"version":"VERSION"`},
 	})
 }

@@ -1324,6 +1324,7 @@ components:
           type: number
         detail:
           type: string
+          description: The defect and its repair. The wording may change, so use `kind` in programs.
         refused:
           type: boolean
           description: Whether the feature was dropped.

@@ -160,7 +160,10 @@ func (h *handlers) report(w http.ResponseWriter, r *http.Request) error {
 		Findings []source.Finding `json:"findings"`
 		Repaired source.Repaired  `json:"repaired,omitzero"`
 		Pictures []string         `json:"pictures"`
-	}{map[string]int{}, append([]source.Finding{}, d.Report.Findings...), d.Report.Repaired, []string{}}
+	}{map[string]int{}, source.WithTexts(d.Report.Findings), d.Report.Repaired, []string{}}
+	if len(response.Repaired.Largest) > 0 {
+		response.Repaired.Largest = source.WithTexts(response.Repaired.Largest)
+	}
 	maps.Copy(response.Counts, d.Report.Counts)
 	for _, p := range d.Pictures {
 		response.Pictures = append(response.Pictures, p.Name)

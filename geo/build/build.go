@@ -34,7 +34,7 @@ func Build(ctx context.Context, data *source.Data, report *source.Report, validF
 		reason := "" // the reason why the first feature was dropped
 		i := slices.IndexFunc(report.Findings, func(f source.Finding) bool { return f.Refused })
 		if i >= 0 {
-			reason = " (" + report.Findings[i].Detail + ")"
+			reason = " (" + report.Findings[i].Text() + ")"
 		}
 		return nil, fmt.Errorf("build: the input has no regions%s", reason)
 	}

@@ -1,7 +1,6 @@
 package build
 
 import (
-	"fmt"
 	"math"
 	"slices"
 
@@ -88,7 +87,7 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 			Lon:     lon,
 			Lat:     lat,
 			Area:    int64(overlaps[pair]),
-			Detail: fmt.Sprintf("%s also belong to %q, which is smaller and has them",
+			Detail: source.Message("lost-overlap",
 				source.FormatArea(overlaps[pair]), regions[pair[0]].Places[0].ID),
 		})
 	}
@@ -167,8 +166,7 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 				Lon:     lon,
 				Lat:     lat,
 				Area:    int64(size),
-				Detail: fmt.Sprintf("%s between regions belonged to none; this one has the longest border with them",
-					source.FormatArea(size)),
+				Detail:  source.Message("closed-gap", source.FormatArea(size)),
 			})
 		}
 	}

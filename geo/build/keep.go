@@ -144,6 +144,7 @@ func (m *matcher) assignIDs(report *source.Report) {
 	for i := range m.regions {
 		r, label := &m.regions[i], m.after.facts(int32(i)).Label
 		idInFile, finding := r.ID, source.Finding{}
+		var code, keyCode string // of the message; keyCode applies if the file's key is overridden
 		value, derived := source.CutDerivedID(idInFile)
 		mayReuseID := (m.explicit || m.sameKey) && !derived && !keptIDs[r.ID]
 		switch {
@@ -154,23 +155,23 @@ func (m *matcher) assignIDs(report *source.Report) {
 				r.Name = old.Name
 			}
 			finding.Kind = "id-kept"
-			finding.Detail = "keeps its ID from the previous dataset"
+			code, keyCode = "kept-id", "kept-id-over-key"
 		case oldIDs[r.ID] && !mayReuseID:
 			r.ID = source.DeriveID(r.ID, label, taken)
 			finding.Kind = "id-taken"
-			finding.Detail = "is a different place in the previous dataset, so it gets a derived ID"
+			code, keyCode = "replaced-taken-id", "replaced-taken-key"
 		}
 		if r.ID == idInFile {
 			continue
 		}
 		finding.Feature = r.ID
 		finding.Lon, finding.Lat = label.LonLat()
-		finding.Detail = fmt.Sprintf("%s %q %s", m.after.name(), idInFile, finding.Detail)
 		isVariant := derived && strings.HasPrefix(r.ID, value)
 		if !m.blocks && !isVariant {
 			r.Properties = withSourceID(r.Properties, idInFile)
-			finding.Detail += "; to use the file's IDs, set the option id or layers"
+			code = keyCode
 		}
+		finding.Detail = source.Message(code, m.after.name(), idInFile)
 		report.Add(finding)
 	}
 }

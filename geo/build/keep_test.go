@@ -190,6 +190,11 @@ func TestKeepIDs(t *testing.T) {
 				d, err = dataset.Decode(dataset.Encode(next))
 				testcheck.NoError(t, err)
 			}
+			for _, f := range d.Report.Findings {
+				if text := f.Text(); text == f.Detail || strings.Contains(text, "%!") {
+					t.Errorf("Text of %q = %q, want a code that is shown as a sentence", f.Detail, text)
+				}
+			}
 			got, counts := idsAlongStrips(d), d.Report.Counts
 			if got != test.want || counts["id-kept"] != test.kept || counts["id-taken"] != test.taken {
 				t.Errorf("got %s with %v; want %s, %d kept and %d taken",

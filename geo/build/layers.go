@@ -2,7 +2,6 @@ package build
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"dongne/geo/region"
@@ -27,7 +26,7 @@ func dropEmptyRegions(regions []source.Region, owners []int32, report *source.Re
 		}
 		lon, lat := r.Polygons[0][0][0].LonLat()
 		report.Add(source.Finding{Kind: "no-land", Feature: r.Places[0].ID, Lon: lon, Lat: lat, Refused: true,
-			Detail: "all that it surrounds belongs to smaller regions, or is nothing; left out"})
+			Detail: source.Message("dropped-without-land")})
 	}
 	for i, r := range owners {
 		if r != region.None {
@@ -81,8 +80,7 @@ func setParent(layer, next *region.Layer, r *source.Region, i int, report *sourc
 			Feature: r.Places[0].ID,
 			Lon:     lon,
 			Lat:     lat,
-			Detail: fmt.Sprintf("%s %q is already in %q, but this feature puts it in %q; "+
-				"the first parent is used",
+			Detail: source.Message("second-parent",
 				layer.Name, layer.Regions[number].ID, next.Regions[*current].ID, next.Regions[parent].ID),
 		})
 	}

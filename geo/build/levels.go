@@ -162,9 +162,13 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 	for i, l := range levels {
 		l.report.Drop("guessed")
 		report.Merge(&l.report)
-		guessed = append(guessed, l.set.Keys(names[i])+" of "+cmp.Or(l.set.Name, "the file"))
+		keys := l.set.Keys(names[i])
+		if l.set.Name != "" {
+			keys += " of " + l.set.Name // this syntax is stored, and GuessedKey parses it
+		}
+		guessed = append(guessed, keys)
 	}
-	report.Add(source.Finding{Kind: "guessed", Detail: "the layers are " + strings.Join(guessed, ", ")})
+	report.Add(source.Finding{Kind: "guessed", Detail: source.Message("guessed-layers", strings.Join(guessed, ", "))})
 	coarse, addedRest := &source.Data{}, false
 	for i, l := range slices.Backward(levels) {
 		l.Layers[0] = names[i]

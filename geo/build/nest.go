@@ -52,26 +52,28 @@ func (l *level) findParents(coarse *source.Data, report *source.Report) []int32 
 	name := func(parent int32) string { return coarse.Layers[0] + " " + coarse.Regions[parent].Places[0].ID }
 	for i, r := range l.Regions {
 		parent, share := l.overlap.mainParent(i)
-		addFinding := func(kind, format string, args ...any) {
+		percent := fmt.Sprintf("%.0f", 100*share)
+		addFinding := func(kind, detail string) {
 			lon, lat := r.Polygons[0][0][0].LonLat()
 			report.Add(source.Finding{
 				Kind:    kind,
 				Feature: r.Places[0].ID,
 				Lon:     lon,
 				Lat:     lat,
-				Detail:  fmt.Sprintf(format, args...),
+				Detail:  detail,
 			})
 		}
 		switch {
 		case parent == region.None && byPrefix != nil:
 			parent = byPrefix[i]
-			addFinding("parent-code", "it has no land in any %s: by its id it lies in %s", coarse.Layers[0], name(parent))
+			addFinding("parent-code", source.Message("parent-by-id", coarse.Layers[0], name(parent)))
 		case parent == region.None:
-			addFinding("no-parent", "it has no land in any %s", coarse.Layers[0])
+			addFinding("no-parent", source.Message("without-parent", coarse.Layers[0]))
 		case byPrefix != nil && byPrefix[i] != parent:
-			addFinding("parent-code", "its id is one of %s, but %.0f %% of its land lies in %s: the latter", name(byPrefix[i]), 100*share, name(parent))
+			addFinding("parent-code",
+				source.Message("parent-by-land", name(byPrefix[i]), percent, name(parent)))
 		case share < minParentShare:
-			addFinding("straddles", "%.0f %% of its land lies in %s: taken as all of it", 100*share, name(parent))
+			addFinding("straddles", source.Message("parent-by-majority", percent, name(parent)))
 		}
 		parents[i] = parent
 	}
@@ -121,7 +123,7 @@ func (l *level) addRestRegions(coarse *source.Data, report *source.Report) (adde
 		f := source.Finding{Kind: "uncovered", Feature: place.ID, Lon: lon, Lat: lat}
 		switch {
 		case size > 0 && size >= minRestShare*l.overlap.sizes[i]:
-			f.Detail = fmt.Sprintf("%s of %s are in no %s: there it is one itself",
+			f.Detail = source.Message("added-uncovered-land",
 				source.FormatArea(size), place.Name, l.Layers[0])
 			if taken[place.ID] {
 				place.ID = coarse.Layers[0] + " " + place.ID
@@ -131,10 +133,11 @@ func (l *level) addRestRegions(coarse *source.Data, report *source.Report) (adde
 			l.Regions = append(l.Regions, source.Region{Places: places, Properties: parent.Properties, Polygons: parent.Polygons, Rest: true})
 			added = true
 		case !hasChildren[place.ID]:
-			f.Refused, f.Detail = true, fmt.Sprintf("no %s has most of its land in %s: left out", l.Layers[0], place.Name)
+			f.Refused = true
+			f.Detail = source.Message("dropped-without-children", place.Name, l.Layers[0])
 		case size >= minReportedSquareMeters:
 			f.Area = int64(size)
-			f.Detail = fmt.Sprintf("%s of %s are in no %s: left out",
+			f.Detail = source.Message("dropped-uncovered-land",
 				source.FormatArea(size), place.Name, l.Layers[0])
 		default:
 			continue

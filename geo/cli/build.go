@@ -103,7 +103,7 @@ func printReport(c *terminal.Command, r *source.Report) (code int) {
 				continue
 			}
 			shown++
-			where, text := f.Feature, f.Detail
+			where, text := f.Feature, f.Text()
 			if f.Lon != 0 || f.Lat != 0 { // 0,0 means that the finding has no location
 				where += fmt.Sprintf(" at %v,%v", f.Lon, f.Lat)
 			}

@@ -16,15 +16,15 @@ import (
 func (r *reader) normalizedText(s *regionFeature, name string) string {
 	text := propertyText(s.fields, name)
 	if strings.ContainsRune(text, '\ufffd') {
-		r.addRegionFinding(s, "encoding", fmt.Sprintf("%q has U+FFFD: an earlier conversion lost characters", text))
+		r.addRegionFinding(s, "encoding", Message("lost-characters", text))
 	}
 	if repaired, ok := charset.Reread(text); ok {
-		r.addRegionFinding(s, "encoding", fmt.Sprintf("%q was read as Latin-1: it is %q", text, repaired))
+		r.addRegionFinding(s, "encoding", Message("repaired-latin1", text, repaired))
 		text = repaired
 	}
 	composed := nfc.String(text)
 	if composed != text {
-		r.addRegionFinding(s, "decomposed", fmt.Sprintf("%q is written with separate marks or letters: composed", composed))
+		r.addRegionFinding(s, "decomposed", Message("composed-characters", composed))
 	}
 	return composed
 }

@@ -46,7 +46,7 @@ func (r *reader) addFinding(f *feature, kind string, location *plane.Point, deta
 
 // rejectFeature reports why a feature is dropped.
 func (r *reader) rejectFeature(f *feature, kind, detail string) {
-	finding := f.finding(kind, nil, detail+": left out")
+	finding := f.finding(kind, nil, detail)
 	finding.Refused = true
 	r.report.Add(finding)
 }
@@ -88,19 +88,19 @@ func (r *reader) addFeature(f *feature) {
 	r.repairOutOfRange(f)
 	fields, invalid := parseFields(f.properties)
 	if invalid > 0 {
-		r.addFinding(f, "property", nil, fmt.Sprintf("%d properties are no JSON: left out", invalid))
+		r.addFinding(f, "property", nil, Message("ignored-invalid-properties", invalid))
 	}
 	if f.tooDeep {
-		r.addFinding(f, "depth", nil, "nested too deep: what is there is left out")
+		r.addFinding(f, "depth", nil, Message("ignored-deep-values"))
 	}
 	if f.badPositions > 0 {
-		r.addFinding(f, "coordinate", nil, fmt.Sprintf("%d positions are no numbers: left out", f.badPositions))
+		r.addFinding(f, "coordinate", nil, Message("removed-invalid-positions", f.badPositions))
 	}
 	if _, ok := f.firstPoint(); !ok && f.badPositions > 0 {
-		r.rejectEmpty(f, fields, "no place, as its positions are no numbers")
+		r.rejectEmpty(f, fields, Message("dropped-invalid-geometry"))
 		return
 	} else if !ok {
-		r.rejectEmpty(f, fields, "no place")
+		r.rejectEmpty(f, fields, Message("dropped-without-geometry"))
 		return
 	}
 	kind, bridge := barrierOf(fields)
@@ -109,20 +109,20 @@ func (r *reader) addFeature(f *feature) {
 		switch g.kind {
 		case "Point", "MultiPoint":
 			if isLabel(fields) {
-				r.addFinding(f, "label", nil, "a point with a name is no building: left out")
+				r.addFinding(f, "label", nil, Message("ignored-named-point"))
 			} else {
 				r.addBuildings(g, weightOf(fields))
 			}
 		case "LineString", "MultiLineString":
 			if kind == "" {
-				r.rejectFeature(f, "line", "a line that is not known as a barrier")
+				r.rejectFeature(f, "line", Message("dropped-line"))
 			} else {
 				r.addBarriers(g, kind, bridge)
 			}
 		case "Polygon", "MultiPolygon":
 			polygons = append(polygons, g.parts...)
 		default:
-			r.rejectFeature(f, "geometry", fmt.Sprintf("no geometry is called %.20q", g.kind))
+			r.rejectFeature(f, "geometry", Message("dropped-unknown-type", fmt.Sprintf("%.20s", g.kind)))
 		}
 	}
 	if polygons != nil {
@@ -144,7 +144,7 @@ func (r *reader) addPolygonFeature(f *feature, outlines []outline, fields []fiel
 	hasRegionID := r.idProperty != "" && propertyText(fields, r.idProperty) != ""
 	switch {
 	case len(outlines) == 0:
-		r.rejectEmpty(f, fields, "no ring is left")
+		r.rejectEmpty(f, fields, Message("dropped-without-rings"))
 	case !hasRegionID && slices.Contains(areaBarrierKinds, kind):
 		for _, o := range outlines {
 			r.data.Barriers = append(r.data.Barriers, Barrier{Kind: kind, Bridge: bridge, Points: o.points})
@@ -152,7 +152,7 @@ func (r *reader) addPolygonFeature(f *feature, outlines []outline, fields []fiel
 	case !hasRegionID && buildingTag != "" && buildingTag != "no":
 		r.data.Buildings = append(r.data.Buildings, Building{outlines[0].box.Middle(), weightOf(fields)})
 	case !hasRegionID && isOtherOSMArea(fields):
-		r.rejectFeature(f, "thing", "a polygon that is neither a region nor a barrier")
+		r.rejectFeature(f, "thing", Message("dropped-other-polygon"))
 	default:
 		r.regionFeatures = append(r.regionFeatures, r.retainFeature(f, fields, outlines))
 	}
@@ -243,10 +243,10 @@ func (r *reader) repairOutOfRange(f *feature) {
 		}
 	}
 	if swapped {
-		r.addFinding(f, "swapped", nil, "latitude before longitude: swapped")
+		r.addFinding(f, "swapped", nil, Message("swapped-axes"))
 	} else {
 		r.outOfRangeCount++
-		r.addFinding(f, "outside", nil, fmt.Sprintf("%d positions are not on Earth, such as %v: left out", invalid, r.lastOutOfRange))
+		r.addFinding(f, "outside", nil, Message("removed-out-of-range", invalid, r.lastOutOfRange))
 	}
 }
 

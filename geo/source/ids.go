@@ -2,7 +2,6 @@ package source
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -142,11 +141,10 @@ func (r *reader) deriveIDs(regions [][]*regionFeature) {
 		case id == "":
 			place.ID = DeriveID(namelessBase, center, taken)
 			place.Name = place.ID
-			r.addRegionFinding(s, "no-id", "the region has no ID or name; its ID is derived from its location")
+			r.addRegionFinding(s, "no-id", Message("derived-id"))
 		case uses[id] > 1 && s.largestRing().size <= minOwnedShare*areas[id]:
 			place.ID = DeriveID(id, center, taken)
-			r.addRegionFinding(s, "duplicate-id", fmt.Sprintf(
-				"%d regions have the ID %q; this one's location is appended to it", uses[id], id))
+			r.addRegionFinding(s, "duplicate-id", Message("suffixed-id", uses[id], id))
 		}
 	}
 }

@@ -35,12 +35,12 @@ func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 			o.dropped = true
 			continue
 		case !o.hole && depth[i] > 0:
-			r.addFinding(f, "shell-in-shell", &o.points[0], "a polygon lies on another one of the region: united")
+			r.addFinding(f, "shell-in-shell", &o.points[0], Message("merged-nested-polygons"))
 			continue
 		case o.hole && !slices.ContainsFunc(shells[o.polygon], within):
-			kind, detail = "hole-outside", "a hole lies around its polygon: left out"
+			kind, detail = "hole-outside", Message("removed-hole-around-shell")
 		case o.hole && depth[i] > 0:
-			kind, detail = "hole-in-hole", "a hole lies in another one: left out"
+			kind, detail = "hole-in-hole", Message("removed-nested-hole")
 		default:
 			continue
 		}
@@ -68,7 +68,7 @@ func (r *reader) convertHolesToIslands(f *feature, rings []outline, shells map[i
 		}
 		// A negative number cannot collide with an existing polygon.
 		o.hole, o.polygon = false, -1-i
-		r.addFinding(f, "hole-outside", &o.points[0], "a hole lies outside its polygon: taken as an island")
+		r.addFinding(f, "hole-outside", &o.points[0], Message("hole-became-island"))
 	}
 }
 
@@ -135,14 +135,14 @@ func (r *reader) reportContacts(f *feature, rings []outline) {
 	e := &r.edges
 	e.forEachContact(func(i, k int, crosses bool) {
 		a, b := &rings[e.ringOf[i]], &rings[e.ringOf[k]]
-		kind, detail := "self-intersection", "a ring meets itself: kept"
+		kind, detail := "self-intersection", Message("kept-self-intersection")
 		switch {
 		case a.dropped || b.dropped || a.polygon != b.polygon && !crosses:
 			return
 		case a.polygon != b.polygon:
-			kind, detail = "overlapping-parts", "polygons of the region overlap: united"
+			kind, detail = "overlapping-parts", Message("merged-overlapping-polygons")
 		case a != b:
-			kind, detail = "touching-hole", "a hole touches or crosses another ring of its polygon: kept"
+			kind, detail = "touching-hole", Message("kept-touching-hole")
 		}
 		if !reported[kind] {
 			reported[kind] = true

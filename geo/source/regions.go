@@ -3,7 +3,6 @@ package source
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -29,7 +28,7 @@ func (r *reader) buildRegions(keys []layerKey, o Options) error {
 		sortFeatures(r.regionFeatures)
 		if keys == nil {
 			keys = columnsOf(r.regionFeatures).guessLayers(o)
-			r.report.Add(Finding{Kind: "guessed", Detail: "the layers are " + formatKeys(keys)})
+			r.report.Add(Finding{Kind: "guessed", Detail: Message("guessed-layers", formatKeys(keys))})
 		}
 	}
 	r.keys = keys
@@ -108,8 +107,7 @@ func (r *reader) reconcileParents(level int, idsAreNames bool) {
 		case idsAreNames && s.places[level+1].ID != "":
 			place.ID = s.places[level+1].ID + " " + place.ID
 		case s.places[level+1].ID != first[place.ID][1].ID:
-			r.addRegionFinding(s, "parents", fmt.Sprintf(
-				"this feature puts %s in %q, but another puts it in %q, which is used",
+			r.addRegionFinding(s, "parents", Message("conflicting-parents",
 				place.ID, s.places[level+1].ID, first[place.ID][1].ID))
 			copy(s.places[level:], first[place.ID])
 		}
@@ -128,7 +126,7 @@ func (r *reader) addRegion(parts []*regionFeature, keys []layerKey) {
 			}
 		}
 		r.addRegionFinding(s, "duplicate-id",
-			fmt.Sprintf("%d features are %s: taken as its parts", len(parts), s.places[0].ID))
+			Message("merged-features", len(parts), s.places[0].ID))
 		s.outlines = r.repairNesting(&feature{number: s.number}, outlines)
 	}
 	if len(s.outlines) == 0 {
@@ -198,8 +196,7 @@ func (r *reader) reportSwapped() {
 				Feature: region.Places[0].ID,
 				Lon:     lon,
 				Lat:     lat,
-				Detail: "the region is far from the other regions, but would be near them " +
-					"if longitude and latitude were swapped; it is not changed",
+				Detail:  Message("axes-look-swapped"),
 			})
 		}
 	}

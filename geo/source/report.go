@@ -22,7 +22,7 @@ type Finding struct {
 	Feature string   `json:"feature,omitempty"`
 	Lon     float64  `json:"lon"`
 	Lat     float64  `json:"lat"`
-	Detail  string   `json:"detail"`            // the defect and its repair
+	Detail  string   `json:"detail"`            // the result of Message; show it with Text
 	Refused bool     `json:"refused,omitempty"` // the feature was dropped
 	Area    int64    `json:"area_m2,omitempty"` // the square meters that the repair added or removed
 	_       struct{} // requires keyed literals
@@ -61,7 +61,8 @@ func (r Repaired) String() string {
 		FormatArea(float64(r.Area)), 100*r.Share, strings.Join(largest, ", "))
 }
 
-// FormatArea returns an area in m² or km².
+// FormatArea returns an area in m² or km². Findings store the result, so changing the format changes
+// the version that a file builds to.
 func FormatArea(squareMeters float64) string {
 	if squareMeters >= 1e5 {
 		return fmt.Sprintf("%.1f km²", squareMeters/1e6)

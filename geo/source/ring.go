@@ -1,8 +1,6 @@
 package source
 
 import (
-	"fmt"
-
 	"dongne/geo/plane"
 )
 
@@ -24,17 +22,17 @@ func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.P
 	if n > 1 && positions[0] == positions[n-1] {
 		positions = positions[:n-1]
 	} else if n > 2 {
-		r.addFinding(f, "unclosed-ring", &end, "a ring does not end where it begins: closed")
+		r.addFinding(f, "unclosed-ring", &end, Message("closed-ring"))
 	}
 	if len(positions) < 3 {
-		r.addFinding(f, "short-ring", &location, "a ring of less than three points: left out")
+		r.addFinding(f, "short-ring", &location, Message("removed-short-ring"))
 		return nil
 	}
 	parts := [][]position{positions}
 	if !isWithinMap(positions) {
 		parts = splitAtAntimeridian(unwrapLongitudes(positions))
 		if parts == nil {
-			r.addFinding(f, "antimeridian", &location, "a ring winds round the Earth more than once: left out")
+			r.addFinding(f, "antimeridian", &location, Message("removed-spiral"))
 			return nil
 		}
 	}
@@ -51,15 +49,15 @@ func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.P
 		}
 	}
 	if defects.duplicates > 0 {
-		r.addFinding(f, "duplicate-vertex", &defects.lastDuplicate, fmt.Sprintf("points equal to the one before: %d, left out", defects.duplicates))
+		r.addFinding(f, "duplicate-vertex", &defects.lastDuplicate, Message("removed-repeated-points", defects.duplicates))
 	}
 	switch {
 	case rings == nil:
-		r.addFinding(f, "zero-area", &location, fmt.Sprintf("a ring of %d points surrounds nothing: left out", len(positions)))
+		r.addFinding(f, "zero-area", &location, Message("removed-empty-ring", len(positions)))
 	case len(parts) > 1:
-		r.addFinding(f, "antimeridian", &rings[0][0], "a ring across the antimeridian: cut there")
+		r.addFinding(f, "antimeridian", &rings[0][0], Message("split-at-antimeridian"))
 	case defects.spikes > 0:
-		r.addFinding(f, "spike", &defects.lastSpike, fmt.Sprintf("points to which the ring goes only to come back: %d, left out", defects.spikes))
+		r.addFinding(f, "spike", &defects.lastSpike, Message("removed-spikes", defects.spikes))
 	}
 	return rings
 }

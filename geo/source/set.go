@@ -116,9 +116,8 @@ func (s *Set) SkippedFinding(read *Set) Finding {
 
 func skippedFinding(name string, features int, read string, readFeatures int) Finding {
 	return Finding{
-		Kind: "layer",
-		Detail: fmt.Sprintf("the object %q with %d features is left out; %q has %d",
-			name, features, read, readFeatures),
+		Kind:   "layer",
+		Detail: Message("skipped-object", features, name, read, readFeatures),
 	}
 }
 

@@ -26,7 +26,7 @@ func (r *reader) repairPolygons(f *feature, polygons [][][]position) []outline {
 	for i, polygon := range polygons {
 		if k := slices.IndexFunc(polygon, encirclesOnlyPole); k >= 0 && len(polygon) > 1 {
 			location := polygon[k][0].point()
-			r.addFinding(f, "pole", &location, "a ring round nothing but a pole: left out, as the land goes on there")
+			r.addFinding(f, "pole", &location, Message("removed-polar-ring"))
 			polygon = slices.Delete(polygon, k, k+1)
 		}
 		for k, positions := range polygon {
@@ -59,7 +59,7 @@ func (r *reader) repairNesting(f *feature, rings []outline) []outline {
 	}
 	r.reportContacts(f, rings)
 	if r.edges.budget < 0 {
-		r.addFinding(f, "tangled", nil, "its rings meet too often to be told apart: left out")
+		r.addFinding(f, "tangled", nil, Message("dropped-tangled"))
 		return nil
 	}
 	rings = slices.DeleteFunc(rings, outline.isDropped)
@@ -81,7 +81,7 @@ func (r *reader) newOutline(f *feature, points []plane.Point, polygon int, hole 
 	if isCounterclockwise(points) == hole {
 		slices.Reverse(points)
 		if r.objects == nil { // TopoJSON does not specify a direction
-			r.addFinding(f, "winding", &points[0], "a ring runs the wrong way round: turned")
+			r.addFinding(f, "winding", &points[0], Message("reversed-ring"))
 		}
 	}
 	return outline{points: points, polygon: polygon, hole: hole, size: math.Abs(signedArea(points)), box: plane.EmptyBox.Add(points...)}
@@ -123,9 +123,9 @@ func (r *reader) dropDuplicateRings(f *feature, rings []outline) {
 		seen[k] = o.hole
 		o.dropped = repeated
 		if repeated && o.hole && !wasHole {
-			r.reportDroppedHole(f, "hole-equals-shell", o, "a hole is all of its polygon: left out")
+			r.reportDroppedHole(f, "hole-equals-shell", o, Message("removed-hole-equal-to-shell"))
 		} else if repeated {
-			r.addFinding(f, "repeated-ring", &o.points[0], "a ring is there twice: left out once")
+			r.addFinding(f, "repeated-ring", &o.points[0], Message("removed-duplicate-ring"))
 		}
 	}
 }

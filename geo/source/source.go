@@ -4,8 +4,8 @@
 // Each defective ring or feature is repaired or dropped, and recorded as a [Finding] in a [Report].
 // A bad ring never claims land outside its region, and never prevents other features from being
 // read. Reading fails only if the file as a whole is unusable, for example because it is not JSON
-// or exceeds a limit. The report is stored in the dataset, so changing the text of a finding
-// changes the version that a file builds to.
+// or exceeds a limit. The report is stored in the dataset, with codes instead of sentences; see
+// [Message].
 //
 // Polygons become regions, lines become barriers, and points become buildings. A polygon is a
 // barrier instead if its properties describe a river, a park or a similar area, unless it has the
