@@ -43,7 +43,7 @@ func (a *Archive) Activate(version string, force bool) error {
 }
 
 // checkChanges returns ErrTooManyChanges if a dataset's repairs affect too much land, or if it differs too
-// much from the dataset that is active on its start date. The caller holds a.change.
+// much from the dataset that is active on its start date. The caller holds a.changeMu.
 func (a *Archive) checkChanges(d *dataset.Dataset) error {
 	if r := d.Report.Repaired; r.Share > a.MaxRepaired {
 		return fmt.Errorf("%w: %v; REPAIR_MAX allows %.0f %%; "+

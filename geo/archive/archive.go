@@ -94,7 +94,7 @@ type Archive struct {
 	loaded lruCache[*dataset.Dataset]
 
 	changeMu  sync.Mutex // held while the timeline changes; lock it before mu
-	timelines []timeline // the last one is current; guarded by change
+	timelines []timeline // the last one is current; guarded by changeMu
 
 	saveMu sync.Mutex // held while runs are written; lock it before mu
 

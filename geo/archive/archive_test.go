@@ -164,7 +164,7 @@ func TestTimelineSelectsVersionByDate(t *testing.T) {
 		if _, err := a.View().On("yesterday"); !errors.Is(err, ErrInvalidDate) {
 			t.Errorf("On(yesterday) = %v, want ErrInvalidDate", err)
 		}
-		// The validity of a, b and c.
+		// These are the periods in which regions a, b and c are unchanged.
 		want := [][2]string{{"1998-01-01", ""}, {"2000-01-01", ""}, {"1999-01-01", "2000-01-03"}}
 		e := wantActive(t, a, "", third.Version)
 		for i, w := range want {

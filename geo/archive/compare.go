@@ -28,10 +28,10 @@ func (a *Archive) Diff(ctx context.Context, from, to string) (Comparison, error)
 // version cannot be read.
 func (a *Archive) StartDate(version string) (string, error) {
 	a.mu.Lock()
-	k := a.versions[version]
+	info := a.versions[version]
 	a.mu.Unlock()
-	if k != nil {
-		return k.ValidFrom, nil
+	if info != nil {
+		return info.ValidFrom, nil
 	}
 	d, err := a.Dataset(version)
 	if err != nil {

@@ -62,7 +62,7 @@ func removeFiles(dir string, shouldRemove func(name string) bool) error {
 
 // A checksummedFile is the envelope of the archive's JSON files.
 type checksummedFile struct {
-	Sum     string          `json:"crc32c"` // of the content, 8 hexadecimal digits
+	Sum     string          `json:"crc32c"` // the content's CRC-32C, as 8 hexadecimal digits
 	Content json.RawMessage `json:"content"`
 }
 

@@ -109,17 +109,17 @@ func isVersion(name string) bool {
 // inspectVersion verifies a version's file, and records either its metadata or the damage. The
 // caller holds a.changeMu, so that the version cannot be deleted meanwhile.
 func (a *Archive) inspectVersion(version string) error {
-	var k *versionInfo
+	var info *versionInfo
 	err := fs.ErrNotExist
 	if isVersion(version) {
-		k, err = a.readVersionInfo(version)
+		info, err = a.readVersionInfo(version)
 	}
 	if err != nil {
 		return a.markUnreadable(version, err)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.versions[version] = k
+	a.versions[version] = info
 	delete(a.damaged, version+datasetSuffix)
 	return nil
 }

@@ -121,8 +121,8 @@ func (a *Archive) newView(timelines []timeline) *View {
 		}
 		a.mu.Lock()
 		for _, e := range last.Entries {
-			if k := a.versions[e.Version]; k != nil {
-				v.Entries, v.marks = append(v.Entries, e), append(v.marks, k.Marks)
+			if info := a.versions[e.Version]; info != nil {
+				v.Entries, v.marks = append(v.Entries, e), append(v.marks, info.Marks)
 			}
 		}
 		a.mu.Unlock()

@@ -164,7 +164,7 @@ func seaSites(rng *rand.Rand, places []country.Place) []country.Point {
 		low, high = country.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, country.Point{X: max(high.X, p.X), Y: max(high.Y, p.Y)}
 	}
 	width, height := int((high.X-low.X)/seaSpacingKm)+2*reach+2, int((high.Y-low.Y)/seaSpacingKm)+2*reach+2
-	// To the nearest neighborhood.
+	// distanceKm holds each point's distance to the nearest neighborhood.
 	points, distanceKm := make([]country.Point, width*height), make([]float64, width*height)
 	for i := range points {
 		x, y := float64(i%width-reach)+0.7*rng.Float64(), float64(i/width-reach)+0.7*rng.Float64()

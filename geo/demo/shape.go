@@ -114,7 +114,7 @@ func (l *land) maybeAddHole(rng *rand.Rand, i int, shapes [][]polygon) {
 	hole := blob(rng, center, radius)
 	shapes[i][0] = append(shapes[i][0], reversedRing(hole))
 	if lake {
-		// An island; the lake's radius is at least 0.4.
+		// Add an island. It fits, because the shore is at least 0.4*radius from the center.
 		shapes[i] = append(shapes[i], polygon{blob(rng, center, radius*0.4)})
 	} else if owner := l.owner[l.neighborAt(i, side)]; owner != sea && owner != i {
 		shapes[owner] = append(shapes[owner], polygon{hole})

@@ -15,7 +15,7 @@ type pieceMap struct {
 }
 
 type piece struct {
-	region    int32 // or none
+	region    int32 // the region's number, or none
 	people    float64
 	area      float64        // in square meters
 	perimeter float64        // in meters

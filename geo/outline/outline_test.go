@@ -116,14 +116,14 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 // distance returns the distance from p to a polyline in the Mercator projection.
 func distance(p plane.Point, line []plane.Point) float64 {
 	lonScale := math.Cos(float64(p.Y) / plane.Unit * math.Pi / 180)
-	least := math.Inf(1)
+	nearest := math.Inf(1)
 	for i, b := range line[1:] {
 		ax, ay := float64(line[i].X-p.X), float64(line[i].Y-p.Y)/lonScale
 		dx, dy := float64(b.X-p.X)-ax, float64(b.Y-p.Y)/lonScale-ay
 		along := max(0, min(1, -(ax*dx+ay*dy)/(dx*dx+dy*dy)))
-		least = min(least, math.Hypot(ax+along*dx, ay+along*dy))
+		nearest = min(nearest, math.Hypot(ax+along*dx, ay+along*dy))
 	}
-	return least
+	return nearest
 }
 
 func TestClosedArcKeepsFourPoints(t *testing.T) {

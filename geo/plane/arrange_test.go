@@ -209,10 +209,10 @@ func areasAt(lines []Line, s probe) (areas []int32) {
 
 // faceAt returns the face that contains s, which is the face above the nearest edge below s.
 func faceAt(a *Arrangement, s probe) (face int32) {
-	least := 1e9
+	nearest := 1e9
 	for _, e := range a.Edges {
-		if distance, isAbove := s.distanceAbove(a.Points[e.From], a.Points[e.To]); isAbove && distance < least {
-			least, face = distance, e.Left
+		if distance, isAbove := s.distanceAbove(a.Points[e.From], a.Points[e.To]); isAbove && distance < nearest {
+			nearest, face = distance, e.Left
 		}
 	}
 	return face

@@ -50,64 +50,66 @@ type span struct {
 	region    int32
 }
 
+// buildGrid builds the lookup grid for c. It fails if the borders exceed the piece budget.
 func buildGrid(c *Coverage) (lookupGrid, error) {
 	box := c.box
 	if len(c.points) == 0 {
 		return lookupGrid{cells: []uint32{0}, walls: make([][]wall, 1), columns: 1}, nil
 	}
-	m := &gridBuilder{Coverage: c, pieceBudget: basePieceBudget + pieceBudgetPerPoint*len(c.points), spanBuffer: make([]span, 0, spanBufferSize)}
-	m.min = box.Min
-	m.width = uint32(box.Max.X) - uint32(box.Min.X)
-	m.height = uint32(box.Max.Y) - uint32(box.Min.Y)
+	g := &gridBuilder{Coverage: c, pieceBudget: basePieceBudget + pieceBudgetPerPoint*len(c.points), spanBuffer: make([]span, 0, spanBufferSize)}
+	g.min = box.Min
+	g.width = uint32(box.Max.X) - uint32(box.Min.X)
+	g.height = uint32(box.Max.Y) - uint32(box.Min.Y)
 	// Choose the smallest cell size that stays within the limit.
 	maxCells := uint64(min(maxTopLevelCells, 4*len(c.points)))
-	for uint64(m.width>>m.shift+1)*uint64(m.height>>m.shift+1) > maxCells {
-		m.shift++
+	for uint64(g.width>>g.shift+1)*uint64(g.height>>g.shift+1) > maxCells {
+		g.shift++
 	}
-	m.columns = m.width>>m.shift + 1
-	top := &block{columns: m.columns, rows: m.height>>m.shift + 1, shift: m.shift}
-	m.cells, m.walls = make([]uint32, top.columns*top.rows), make([][]wall, top.rows)
+	g.columns = g.width>>g.shift + 1
+	top := &block{columns: g.columns, rows: g.height>>g.shift + 1, shift: g.shift}
+	g.cells, g.walls = make([]uint32, top.columns*top.rows), make([][]wall, top.rows)
 	var pieces []piece
 	first := 0 // the first row that has no list of walls yet
-	for row, edges := range m.edgesByRow(top) {
+	for row, edges := range g.edgesByRow(top) {
 		pieces = pieces[:0]
-		low := uint32(row) << m.shift
+		low := uint32(row) << g.shift
 		for _, edge := range edges {
-			w := m.wallOf(edge, m.arcOf(edge))
-			from, to := max(w.low, low), min(w.low+w.count, low+1<<m.shift)
+			w := g.wallOf(edge, g.arcOf(edge))
+			from, to := max(w.low, low), min(w.low+w.count, low+1<<g.shift)
 			w.low, w.count = from, to-from
-			pieces = m.appendPieces(pieces, top, w)
+			pieces = g.appendPieces(pieces, top, w)
 		}
-		m.spanBuffer = m.spanBuffer[:0]
-		m.fillRow(top, uint32(row), pieces, []span{{low, low + 1<<m.shift, None}})
-		if len(m.pendingWalls) >= minWallsPerList || row == len(m.walls)-1 {
-			for shared := slices.Clone(m.pendingWalls); first <= row; first++ {
-				m.walls[first] = shared
+		g.spanBuffer = g.spanBuffer[:0]
+		g.fillRow(top, uint32(row), pieces, []span{{low, low + 1<<g.shift, None}})
+		// Once enough walls are pending, all rows since first get one shared copy.
+		if len(g.pendingWalls) >= minWallsPerList || row == len(g.walls)-1 {
+			for shared := slices.Clone(g.pendingWalls); first <= row; first++ {
+				g.walls[first] = shared
 			}
-			m.pendingWalls = m.pendingWalls[:0]
+			g.pendingWalls = g.pendingWalls[:0]
 		}
 	}
-	return m.lookupGrid, m.err
+	return g.lookupGrid, g.err
 }
 
 // arcOf returns the arc that contains an edge.
-func (m *gridBuilder) arcOf(edge uint32) *packedArc {
-	i, exact := slices.BinarySearchFunc(m.arcs, edge, func(a packedArc, edge uint32) int { return cmp.Compare(a.first, edge) })
+func (g *gridBuilder) arcOf(edge uint32) *packedArc {
+	i, exact := slices.BinarySearchFunc(g.arcs, edge, func(a packedArc, edge uint32) int { return cmp.Compare(a.first, edge) })
 	if !exact {
 		i--
 	}
-	return &m.arcs[i]
+	return &g.arcs[i]
 }
 
 // edgesByRow returns the edges that overlap each row of a block. An edge is identified by the index
 // of its first point.
-func (m *gridBuilder) edgesByRow(b *block) [][]uint32 {
+func (g *gridBuilder) edgesByRow(b *block) [][]uint32 {
 	rows, counts := make([][]uint32, b.rows), make([]uint32, b.rows+1)
 	forEachEdgeInRow := func(f func(row, edge uint32)) {
-		for i := range m.Arcs() {
-			a := &m.arcs[i]
-			for e := a.first; e+1 < m.arcs[i+1].first; e++ {
-				if w := m.wallOf(e, a); w.count > 0 {
+		for i := range g.Arcs() {
+			a := &g.arcs[i]
+			for e := a.first; e+1 < g.arcs[i+1].first; e++ {
+				if w := g.wallOf(e, a); w.count > 0 {
 					for row := w.low >> b.shift; row <= (w.low+w.count-1)>>b.shift; row++ {
 						f(row, e)
 					}
@@ -115,6 +117,7 @@ func (m *gridBuilder) edgesByRow(b *block) [][]uint32 {
 			}
 		}
 	}
+	// The first pass counts the edges, so that all rows can share one allocation.
 	total := 0
 	forEachEdgeInRow(func(row, _ uint32) { counts[row]++; total++ })
 	storage := make([]uint32, total)
@@ -126,25 +129,25 @@ func (m *gridBuilder) edgesByRow(b *block) [][]uint32 {
 }
 
 // wallOf returns the wall for the entire height of an edge of arc a.
-func (m *gridBuilder) wallOf(edge uint32, a *packedArc) wall {
-	from, to, east := m.points[edge], m.points[edge+1], a.right
+func (g *gridBuilder) wallOf(edge uint32, a *packedArc) wall {
+	from, to, east := g.points[edge], g.points[edge+1], a.right
 	if from.Y > to.Y {
 		from, to, east = to, from, a.left
 	}
-	return wall{uint32(from.Y) - uint32(m.min.Y), uint32(to.Y) - uint32(from.Y), edge, east}
+	return wall{uint32(from.Y) - uint32(g.min.Y), uint32(to.Y) - uint32(from.Y), edge, east}
 }
 
 // edgeVector returns an edge's lower endpoint, relative to the grid's corner, and the offset to its
 // upper endpoint.
-func (m *gridBuilder) edgeVector(edge uint32) (x, y, dx, dy int64) {
-	a, b := m.endpointsByY(edge)
-	return int64(a.X) - int64(m.min.X), int64(a.Y) - int64(m.min.Y), int64(b.X) - int64(a.X), int64(b.Y) - int64(a.Y)
+func (g *gridBuilder) edgeVector(edge uint32) (x, y, dx, dy int64) {
+	a, b := g.endpointsByY(edge)
+	return int64(a.X) - int64(g.min.X), int64(a.Y) - int64(g.min.Y), int64(b.X) - int64(a.X), int64(b.Y) - int64(a.Y)
 }
 
 // appendPieces splits a wall at the cell boundaries of a block, and appends the pieces. The wall
 // must be inside the block.
-func (m *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
-	x, y, dx, dy := m.edgeVector(w.edge)
+func (g *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
+	x, y, dx, dy := g.edgeVector(w.edge)
 	for low, end := w.low, w.low+w.count; low < end; {
 		row := (low - b.y) >> b.shift
 		high := min(end, b.y+(row+1)<<b.shift)
@@ -176,7 +179,7 @@ func ceilDiv(a, b int64) int64 {
 
 // fillRow builds the cells of one row of a block. spans are the regions along the row's west side.
 // It returns the regions along its east side.
-func (m *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span) (east []span) {
+func (g *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span) (east []span) {
 	slices.SortFunc(pieces, func(p, q piece) int { return cmp.Compare(p.cell, q.cell) })
 	for cell := row * b.columns; cell < (row+1)*b.columns; cell++ {
 		n := 0
@@ -184,10 +187,10 @@ func (m *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span
 			n++
 		}
 		if n == 0 && len(spans) == 1 {
-			m.cells[b.first+cell] = uint32(spans[0].region+1) << 2 // cellRegion
+			g.cells[b.first+cell] = uint32(spans[0].region+1) << 2 // cellRegion
 			continue
 		}
-		spans = m.fillCell(b, cell, pieces[:n], spans)
+		spans = g.fillCell(b, cell, pieces[:n], spans)
 		pieces = pieces[n:]
 	}
 	return spans
@@ -195,10 +198,10 @@ func (m *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span
 
 // fillSubgrid builds the subgrid b from the pieces of its parent cell. Like fillRow, it takes the
 // regions along the west side and returns those along the east side.
-func (m *gridBuilder) fillSubgrid(b *block, pieces []piece, west []span) (east []span) {
+func (g *gridBuilder) fillSubgrid(b *block, pieces []piece, west []span) (east []span) {
 	var subPieces []piece
 	for _, p := range pieces {
-		subPieces = m.appendPieces(subPieces, b, p.wall)
+		subPieces = g.appendPieces(subPieces, b, p.wall)
 	}
 	slices.SortFunc(subPieces, func(p, q piece) int { return cmp.Compare(p.cell, q.cell) })
 	for row := range b.rows {
@@ -206,7 +209,7 @@ func (m *gridBuilder) fillSubgrid(b *block, pieces []piece, west []span) (east [
 		for n < len(subPieces) && subPieces[n].cell < (row+1)*b.columns {
 			n++
 		}
-		for _, s := range m.fillRow(b, row, subPieces[:n], clipSpans(west, b.y+row<<b.shift, b.y+(row+1)<<b.shift)) {
+		for _, s := range g.fillRow(b, row, subPieces[:n], clipSpans(west, b.y+row<<b.shift, b.y+(row+1)<<b.shift)) {
 			east = appendSpan(east, s)
 		}
 		subPieces = subPieces[n:]
@@ -235,43 +238,43 @@ func appendSpan(spans []span, s span) []span {
 
 // fillCell builds one cell as a list of walls or as a subgrid, and returns the regions along its
 // east side.
-func (m *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []span) (east []span) {
+func (g *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []span) (east []span) {
 	x := b.x + (cell%b.columns)<<b.shift
 	y := b.y + (cell/b.columns)<<b.shift
-	m.pieceBudget -= len(pieces)
-	if m.pieceBudget < 0 {
-		if m.err == nil {
-			lon, lat := plane.Point{X: m.min.X + int32(x), Y: m.min.Y + int32(y)}.LonLat()
-			m.err = fmt.Errorf("region: too many borders run close to each other, for example at %.7f, %.7f", lon, lat)
+	g.pieceBudget -= len(pieces)
+	if g.pieceBudget < 0 {
+		if g.err == nil {
+			lon, lat := plane.Point{X: g.min.X + int32(x), Y: g.min.Y + int32(y)}.LonLat()
+			g.err = fmt.Errorf("region: too many borders run close to each other, for example at %.7f, %.7f", lon, lat)
 		}
 		return west
 	}
 	if len(pieces) > maxWallsPerCell && b.shift >= subgridBits {
-		subgrid := &block{x, y, 1 << subgridBits, 1 << subgridBits, b.shift - subgridBits, uint32(len(m.cells))}
-		m.cells = append(m.cells, make([]uint32, subgrid.columns*subgrid.rows)...)
-		m.cells[b.first+cell] = subgrid.first<<2 | cellSubgrid
-		return m.fillSubgrid(subgrid, pieces, west)
+		subgrid := &block{x, y, 1 << subgridBits, 1 << subgridBits, b.shift - subgridBits, uint32(len(g.cells))}
+		g.cells = append(g.cells, make([]uint32, subgrid.columns*subgrid.rows)...)
+		g.cells[b.first+cell] = subgrid.first<<2 | cellSubgrid
+		return g.fillSubgrid(subgrid, pieces, west)
 	}
-	m.sortEastToWest(pieces)
-	first := len(m.pendingWalls)
-	m.cells[b.first+cell] = uint32(first)<<2 | cellWalls
+	g.sortEastToWest(pieces)
+	first := len(g.pendingWalls)
+	g.cells[b.first+cell] = uint32(first)<<2 | cellWalls
 	for _, p := range pieces {
-		m.pendingWalls = append(m.pendingWalls, p.wall)
+		g.pendingWalls = append(g.pendingWalls, p.wall)
 	}
 	for _, s := range west {
-		m.pendingWalls = append(m.pendingWalls, wall{s.low, s.high - s.low, noEdge, s.region})
+		g.pendingWalls = append(g.pendingWalls, wall{s.low, s.high - s.low, noEdge, s.region})
 	}
-	return m.spansAfterWalls(m.pendingWalls[first:], west[0].low, west[len(west)-1].high)
+	return g.spansAfterWalls(g.pendingWalls[first:], west[0].low, west[len(west)-1].high)
 }
 
 // spansAfterWalls returns the regions along a cell's east side from low to high. At each y, the
 // first wall that covers y determines the region, because walls are sorted from east to west.
-func (m *gridBuilder) spansAfterWalls(walls []wall, low, high uint32) []span {
-	spans := m.spanBuffer[len(m.spanBuffer):]
+func (g *gridBuilder) spansAfterWalls(walls []wall, low, high uint32) []span {
+	spans := g.spanBuffer[len(g.spanBuffer):]
 	for low < high {
 		until := high
 		for _, w := range walls {
-			if low-w.low < w.count {
+			if low-w.low < w.count { // w covers low; the difference wraps around below w.low
 				until = min(until, w.low+w.count)
 				spans = appendSpan(spans, span{low, until, w.eastRegion})
 				break
@@ -282,9 +285,9 @@ func (m *gridBuilder) spansAfterWalls(walls []wall, low, high uint32) []span {
 		}
 		low = until
 	}
-	// The spans are still in the buffer, so reserve their space.
-	if cap(spans) == cap(m.spanBuffer)-len(m.spanBuffer) {
-		m.spanBuffer = m.spanBuffer[:len(m.spanBuffer)+len(spans)]
+	// Reserve the space in the buffer, unless append had to move the spans elsewhere.
+	if cap(spans) == cap(g.spanBuffer)-len(g.spanBuffer) {
+		g.spanBuffer = g.spanBuffer[:len(g.spanBuffer)+len(spans)]
 	}
 	return slices.Clip(spans)
 }

@@ -9,11 +9,11 @@ import (
 
 // sortEastToWest sorts pieces so that none is east of an earlier one. isEastOf is only a partial
 // order, so this is a topological sort. It has no cycles, because edges do not cross.
-func (m *gridBuilder) sortEastToWest(pieces []piece) {
+func (g *gridBuilder) sortEastToWest(pieces []piece) {
 	for i := range pieces {
 		rest := pieces[i:]
 		next := slices.IndexFunc(rest, func(p piece) bool {
-			return !slices.ContainsFunc(rest, func(q piece) bool { return m.isEastOf(&q.wall, &p.wall) })
+			return !slices.ContainsFunc(rest, func(q piece) bool { return g.isEastOf(&q.wall, &p.wall) })
 		})
 		if next > 0 {
 			rest[0], rest[next] = rest[next], rest[0]
@@ -22,12 +22,12 @@ func (m *gridBuilder) sortEastToWest(pieces []piece) {
 }
 
 // isEastOf reports whether v and w overlap vertically, and v is east of w there.
-func (m *gridBuilder) isEastOf(v, w *wall) bool {
+func (g *gridBuilder) isEastOf(v, w *wall) bool {
 	if v.edge == w.edge || v.low >= w.low+w.count || w.low >= v.low+v.count {
 		return false
 	}
-	a, b := m.endpointsByY(v.edge)
-	c, d := m.endpointsByY(w.edge)
+	a, b := g.endpointsByY(v.edge)
+	c, d := g.endpointsByY(w.edge)
 	// Test the edge that starts higher against the other edge. If its lower endpoint is on that
 	// edge, its upper endpoint decides.
 	if a.Y < c.Y {
@@ -36,8 +36,8 @@ func (m *gridBuilder) isEastOf(v, w *wall) bool {
 	return cmp.Or(plane.Orient(c, d, a), plane.Orient(c, d, b)) < 0
 }
 
-func (m *gridBuilder) endpointsByY(edge uint32) (low, high plane.Point) {
-	low, high = m.points[edge], m.points[edge+1]
+func (g *gridBuilder) endpointsByY(edge uint32) (low, high plane.Point) {
+	low, high = g.points[edge], g.points[edge+1]
 	if low.Y > high.Y {
 		return high, low
 	}

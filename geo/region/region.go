@@ -48,7 +48,7 @@ type Region struct {
 type Arc struct {
 	Points      []plane.Point
 	Zooms       []uint8 // the lowest zoom level at which each point is shown; 0 for the endpoints
-	Left, Right int32   // regions, or None
+	Left, Right int32   // region numbers, or None
 }
 
 // A Ring is a closed border, as a sequence of arc indexes. ^i means arc i in reverse. The ring's

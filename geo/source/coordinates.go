@@ -65,7 +65,7 @@ func (c *coordinateParser) readArray(depth int) (height int) {
 	case next != '[':
 		return c.readPosition()
 	}
-	for again := true; again; again = c.nextElement(']') {
+	for more := true; more; more = c.nextElement(']') {
 		if c.peek() != '[' || depth == heightMultiPolygon {
 			c.tooDeep = c.tooDeep || depth == heightMultiPolygon
 			c.bad++
@@ -107,7 +107,7 @@ func (c *coordinateParser) readPosition() int {
 }
 
 func (c *coordinateParser) readArcRefs() int {
-	for again := true; again; again = c.nextElement(']') {
+	for more := true; more; more = c.nextElement(']') {
 		if n, ok := c.readCoordinate(); ok {
 			c.positions = append(c.positions, position{x: n})
 		} else {

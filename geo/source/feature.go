@@ -140,7 +140,7 @@ func (r *reader) addPolygonFeature(f *feature, outlines []outline, fields []fiel
 		r.points += len(o.points)
 	}
 	buildingTag := propertyText(fields, "building")
-	// Overrides all other properties.
+	// A polygon with the ID property is a region, whatever its other properties are.
 	hasRegionID := r.idProperty != "" && propertyText(fields, r.idProperty) != ""
 	switch {
 	case len(outlines) == 0:

@@ -93,14 +93,14 @@ func (c columns) countMatching(name string, match func(value string) bool) (n in
 // firstPresent returns the first of the space-separated properties that nearly all features have,
 // or else the most common one that more than half have. It also returns its number of values.
 func (c columns) firstPresent(names string) (name string, values int) {
-	most := len(c.regionFeatures) / 2
+	maxFilled := len(c.regionFeatures) / 2
 	for lower := range strings.FieldsSeq(names) {
 		next := c.byLower[lower]
-		if next == "" || 10*most >= 9*len(c.regionFeatures) {
+		if next == "" || 10*maxFilled >= 9*len(c.regionFeatures) {
 			continue
 		}
-		if filled, n := c.count(next); filled > most {
-			name, values, most = next, n, filled
+		if filled, n := c.count(next); filled > maxFilled {
+			name, values, maxFilled = next, n, filled
 		}
 	}
 	return name, values

@@ -123,11 +123,11 @@ func (f *ringDefects) dropVertex(a, b, c plane.Point) bool {
 // isCounterclockwise reports whether a cleaned ring turns left at its smallest vertex, which is
 // always convex.
 func isCounterclockwise(ring []plane.Point) bool {
-	n, least := len(ring)-1, 0
+	n, smallest := len(ring)-1, 0
 	for i := range n {
-		if ring[i].Less(ring[least]) {
-			least = i
+		if ring[i].Less(ring[smallest]) {
+			smallest = i
 		}
 	}
-	return plane.Orient(ring[(least+n-1)%n], ring[least], ring[(least+1)%n]) > 0
+	return plane.Orient(ring[(smallest+n-1)%n], ring[smallest], ring[(smallest+1)%n]) > 0
 }

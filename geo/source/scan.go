@@ -145,7 +145,7 @@ func (s *scanner) forEachMember(visit func(name []byte)) {
 		s.pos++
 		return
 	}
-	for again := true; again; again = s.nextElement('}') {
+	for more := true; more; more = s.nextElement('}') {
 		if s.peek() != '"' {
 			s.failUnexpected("a name")
 			return
@@ -169,7 +169,7 @@ func (s *scanner) forEachElement(visit func()) {
 		s.pos++
 		return
 	}
-	for again := true; again; again = s.nextElement(']') {
+	for more := true; more; more = s.nextElement(']') {
 		visit()
 	}
 }

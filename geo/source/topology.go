@@ -102,7 +102,7 @@ func (r *reader) objectReader(name string) *reader {
 		return nil
 	}
 	target := newReader(r.scanner, r.limitUsage)
-	// non-nil objects indicate TopoJSON.
+	// A non-nil objects field tells the new reader that its input is TopoJSON.
 	target.idProperty, target.system, target.objects = r.idProperty, r.system, []topoObject{}
 	r.otherObjects = append(r.otherObjects, &Set{name, target})
 	return target

@@ -48,7 +48,7 @@ func parseWKT(text string) (*System, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Japan uses Bessel too, with other origins.
+	// Japan's systems use the Bessel ellipsoid too, so check for a Korean origin.
 	korean := math.Abs(e.radius-bessel.radius) < 1 && o.lon > 124*degree && o.lon < 132*degree && o.lat == 38*degree
 	if !strings.EqualFold(projection.text, "Transverse_Mercator") || !isGRS80 && !korean {
 		return nil, fmt.Errorf("%q is not supported (%s on %s); use a Korean system, UTM or degrees, "+

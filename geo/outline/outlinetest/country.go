@@ -78,6 +78,6 @@ func island(r *rand.Rand, corner plane.Point, width, points int) []plane.Point {
 		radius := (0.1 + 0.05*r.Float64()) * float64(width)
 		line[i] = plane.Point{X: corner.X + int32(width/2) + int32(cos*radius), Y: corner.Y + int32(width/2) + int32(sin*radius)}
 	}
-	least := slices.Index(line, slices.MinFunc(line, plane.Point.Compare))
-	return slices.Concat(line[least:], line[:least], line[least:least+1])
+	smallest := slices.Index(line, slices.MinFunc(line, plane.Point.Compare))
+	return slices.Concat(line[smallest:], line[:smallest], line[smallest:smallest+1])
 }
