@@ -56,7 +56,9 @@ func (q query) appendFeature(buf []byte, layer int, number int32, tolerance floa
 		}
 		for _, name := range slices.Sorted(maps.Keys(sourceProperties)) {
 			if !slices.Contains(reservedProperties, name) {
-				buf = append(append(appendJSONString(append(buf, ','), name), ':'), sourceProperties[name]...)
+				buf = appendJSONString(append(buf, ','), name)
+				buf = append(buf, ':')
+				buf = append(buf, sourceProperties[name]...)
 			}
 		}
 	}

@@ -241,11 +241,13 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		r, err := a.Add(strings.NewReader("a 가동 100\n"), Options{Source: "a.txt"})
 		testcheck.NoError(t, err)
 		time.Sleep(4 * time.Second)
-		if r, _ = a.Run(r.ID); r.State != Running || r.Stage != "arrange" || r.Share != 0.5 || !slices.Equal(r.Stages, []Stage{{"read", 2000}}) {
+		r, _ = a.Run(r.ID)
+		if r.State != Running || r.Stage != "arrange" || r.Share != 0.5 || !slices.Equal(r.Stages, []Stage{{"read", 2000}}) {
 			t.Errorf("run after 4 s = %+v, want it halfway in the stage arrange", r)
 		}
 		time.Sleep(time.Minute)
-		if r, _ = a.Run(r.ID); r.State != Done || r.Stage != "" || r.EndedAt.Sub(r.StartedAt) != 5*time.Second || len(r.Stages) != 3 {
+		r, _ = a.Run(r.ID)
+		if r.State != Done || r.Stage != "" || r.EndedAt.Sub(r.StartedAt) != 5*time.Second || len(r.Stages) != 3 {
 			t.Errorf("run after a minute = %+v, want it done after 5 s and three stages", r)
 		}
 		wantActive(t, a, "", "") // Activate was not set

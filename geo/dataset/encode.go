@@ -21,20 +21,25 @@ func Encode(d *Dataset) []byte {
 		panic("dataset: cannot encode the report: " + err.Error())
 	}
 	layers := d.Coverage.Layers()
-	about := binary.AppendUvarint(wire.AppendString(nil, d.ValidFrom), uint64(len(layers)))
+	about := wire.AppendString(nil, d.ValidFrom)
+	about = binary.AppendUvarint(about, uint64(len(layers)))
 	var marks []Mark
 	var regions []byte
 	for i, l := range layers {
-		about = binary.AppendUvarint(wire.AppendString(about, l.Name), uint64(len(l.Regions)))
+		about = wire.AppendString(about, l.Name)
+		about = binary.AppendUvarint(about, uint64(len(l.Regions)))
 		for number, r := range l.Regions {
 			marks = append(marks, d.Mark(i, int32(number)))
-			regions = wire.AppendString(wire.AppendString(regions, r.ID), r.Name)
-			regions = wire.AppendString(binary.AppendUvarint(regions, uint64(r.Parent+1)), r.Properties)
+			regions = wire.AppendString(regions, r.ID)
+			regions = wire.AppendString(regions, r.Name)
+			regions = binary.AppendUvarint(regions, uint64(r.Parent+1))
+			regions = wire.AppendString(regions, r.Properties)
 		}
 	}
 	pictures := binary.AppendUvarint(nil, uint64(len(d.Pictures)))
 	for _, p := range d.Pictures {
-		pictures = wire.AppendString(wire.AppendString(pictures, p.Name), p.SVG)
+		pictures = wire.AppendString(pictures, p.Name)
+		pictures = wire.AppendString(pictures, p.SVG)
 	}
 	return assembleFile([...][]byte{about, appendMarks(nil, marks), regions, appendArcs(nil, d.Coverage), report, pictures})
 }
@@ -44,14 +49,17 @@ func appendArcs(b []byte, c *region.Coverage) []byte {
 	for i := range c.Arcs() {
 		points += len(c.Arc(int32(i)).Points)
 	}
-	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(points)), uint64(c.Arcs()))
+	b = binary.AppendUvarint(b, uint64(points))
+	b = binary.AppendUvarint(b, uint64(c.Arcs()))
 	var last plane.Point
 	for i := range c.Arcs() {
 		a := c.Arc(int32(i))
-		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(a.Left+1)), uint64(a.Right+1))
+		b = binary.AppendUvarint(b, uint64(a.Left+1))
+		b = binary.AppendUvarint(b, uint64(a.Right+1))
 		b = binary.AppendUvarint(b, uint64(len(a.Points)))
 		for j, p := range a.Points {
-			b = binary.AppendVarint(binary.AppendVarint(b, int64(p.X)-int64(last.X)), int64(p.Y)-int64(last.Y))
+			b = binary.AppendVarint(b, int64(p.X)-int64(last.X))
+			b = binary.AppendVarint(b, int64(p.Y)-int64(last.Y))
 			b = append(b, a.Zooms[j])
 			last = p
 		}

@@ -16,7 +16,9 @@ func (d *Dataset) Mark(layer int, number int32) Mark {
 	layers, facts := d.Coverage.Layers(), d.Coverage.Facts(layer, number)
 	r := layers[layer].Regions[number]
 	var buf [256]byte // avoids an allocation for most keys
-	key := wire.AppendString(wire.AppendString(wire.AppendString(buf[:0], layers[layer].Name), r.ID), r.Name)
+	key := wire.AppendString(buf[:0], layers[layer].Name)
+	key = wire.AppendString(key, r.ID)
+	key = wire.AppendString(key, r.Name)
 	for layer++; r.Parent != region.None; layer++ {
 		r = layers[layer].Regions[r.Parent]
 		key = wire.AppendString(key, r.ID)
@@ -36,7 +38,8 @@ func appendMarks(b []byte, marks []Mark) []byte {
 	for _, m := range marks {
 		b = binary.LittleEndian.AppendUint64(b, m.Key)
 		for _, p := range []plane.Point{m.Box.Min, m.Box.Max, m.Centroid} {
-			b = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(b, uint32(p.X)), uint32(p.Y))
+			b = binary.LittleEndian.AppendUint32(b, uint32(p.X))
+			b = binary.LittleEndian.AppendUint32(b, uint32(p.Y))
 		}
 		b = binary.LittleEndian.AppendUint64(b, math.Float64bits(m.Area))
 	}

@@ -146,7 +146,7 @@ func TestBlocksAreWalkable(t *testing.T) {
 		sample := randomTown(t, rand.New(rand.NewPCG(seed, 1)))
 		divided, _, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
 		if err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
+			t.Fatalf("seed %d: Divide = %v, want no error", seed, err)
 		}
 		if problem := sample.findUnreachable(t, divided); problem != "" {
 			t.Errorf("seed %d: %s", seed, problem)
@@ -168,7 +168,7 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 		sample := randomTown(t, r)
 		divided, _, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
 		if err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
+			t.Fatalf("seed %d: Divide = %v, want no error", seed, err)
 		}
 		for range 300 {
 			p := plane.Point{X: r.Int32N(side+200) - 100, Y: r.Int32N(side+200) - 100}
@@ -194,7 +194,7 @@ func TestDivideIsDeterministic(t *testing.T) {
 		encode := func() []byte {
 			divided, pictures, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
 			if err != nil {
-				t.Fatalf("seed %d: %v", seed, err)
+				t.Fatalf("seed %d: Divide = %v, want no error", seed, err)
 			}
 			return dataset.Encode(&dataset.Dataset{Coverage: divided, Pictures: pictures})
 		}

@@ -155,7 +155,8 @@ func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 	}
 	f.key = f.key[:0]
 	for _, t := range f.windings {
-		f.key = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(f.key, uint32(t.line)), uint32(t.count))
+		f.key = binary.LittleEndian.AppendUint32(f.key, uint32(t.line))
+		f.key = binary.LittleEndian.AppendUint32(f.key, uint32(t.count))
 	}
 	shared, found := f.interned[string(f.key)]
 	if !found {

@@ -156,10 +156,12 @@ func (g *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 			firstX := x + ceilDiv((int64(low)-y)*dx, dy)
 			column := uint32(firstX-int64(b.x)) >> b.shift
 			next := int64(high) // the y at which the wall enters another column
-			if west := int64(b.x + column<<b.shift); dx > 0 {
-				next = y - ceilDiv(-(west+1<<b.shift-1-x)*dy, dx) + 1
+			westX := int64(b.x + column<<b.shift)
+			eastX := westX + 1<<b.shift - 1
+			if dx > 0 {
+				next = y - ceilDiv(-(eastX-x)*dy, dx) + 1
 			} else if dx < 0 {
-				next = y + ceilDiv((x-west+1)*dy, -dx)
+				next = y + ceilDiv((x-westX+1)*dy, -dx)
 			}
 			until := uint32(min(next, int64(high)))
 			pieces = append(pieces, piece{row*b.columns + column, wall{low, until - low, w.edge, w.eastRegion}})
@@ -209,7 +211,8 @@ func (g *gridBuilder) fillSubgrid(b *block, pieces []piece, west []span) (east [
 		for n < len(subPieces) && subPieces[n].cell < (row+1)*b.columns {
 			n++
 		}
-		for _, s := range g.fillRow(b, row, subPieces[:n], clipSpans(west, b.y+row<<b.shift, b.y+(row+1)<<b.shift)) {
+		rowWest := clipSpans(west, b.y+row<<b.shift, b.y+(row+1)<<b.shift)
+		for _, s := range g.fillRow(b, row, subPieces[:n], rowWest) {
 			east = appendSpan(east, s)
 		}
 		subPieces = subPieces[n:]

@@ -103,7 +103,8 @@ var areaBarrierKinds = strings.Fields("river railway road park water coast lake 
 // across other barriers.
 func barrierOf(fields []field) (kind string, bridge bool) {
 	bridge = slices.Contains([]string{"true", "yes", "1"}, strings.Trim(rawProperty(fields, "bridge"), `"`))
-	if kind = propertyText(fields, "kind"); kind != "" {
+	kind = propertyText(fields, "kind")
+	if kind != "" {
 		return kind, bridge
 	}
 	if propertyText(fields, "boundary") == "administrative" || propertyText(fields, "tunnel") == "yes" {
