@@ -58,7 +58,7 @@ var vars = slices.Concat(serve.Common("logs", 8086), aws.Vars, []serve.Var{
 			"where other processes can search them"},
 	{Name: "RETENTION", Default: "0s",
 		Help: "how long lines are retained, or 0s for forever; add QUERY=DURATION rules as in " +
-			`"720h, level:debug=24h, service:chat=2160h", where the first matching rule applies`},
+			`"30d, level:debug=24h, service:chat=90d", where the first matching rule applies`},
 	{Name: "RETENTION_BYTES", Default: "0",
 		Help: "bytes of the newest published files to retain; " +
 			"files that are entirely beyond this size are deleted; 0 means no limit"},

@@ -364,7 +364,7 @@ paths:
                   examples: [">10", "<1"]
                 within:
                   type: string
-                  description: The time window in which lines are counted, from 1m to 168h.
+                  description: The time window in which lines are counted, from 1m to 7d. Days are converted to hours.
                   examples: ["5m"]
                 url:
                   type: string

@@ -20,6 +20,7 @@ import (
 
 	"dongne/internal/aws"
 	"dongne/internal/serve"
+	"dongne/internal/units"
 )
 
 var (
@@ -134,7 +135,7 @@ func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 		case "path_style":
 			pathStyle, err = strconv.ParseBool(value)
 		case "timeout":
-			c.timeout, err = time.ParseDuration(value)
+			c.timeout, err = units.ParseDuration(value)
 			if err == nil && c.timeout <= 0 {
 				err = errors.New("want a positive duration")
 			}

@@ -219,6 +219,11 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 	if err := alert.validate(name, a.options.AllowPrivate); err != nil {
 		return v, false, err
 	}
+	if _, err := time.ParseDuration(alert.Within); err != nil {
+		// Store the window without days, so that the previous release can read it.
+		window, _ := alert.windowAndThreshold()
+		alert.Within = window.String()
+	}
 	secret, err := webhook.NewSecret(a.options.Secret)
 	if err != nil {
 		return v, false, err

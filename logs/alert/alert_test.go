@@ -306,6 +306,8 @@ func TestRoutesManageAlerts(t *testing.T) {
 		{both, "PUT", "/alerts/bank", good, 201, `"secret":"whsec_`},
 		{both, "PUT", "/alerts/bank", strings.Replace(good, "10", "20", 1), 200, `"count":">20"`},
 		{both, "GET", "/alerts", "", 200, `"name":"bank","q":"level:error","count":">20","within":"5m","url":"https://hooks.example/","state":`},
+		// The previous release reads stored windows with time.ParseDuration.
+		{both, "PUT", "/alerts/bank", strings.Replace(good, "5m", "1d", 1), 200, `"within":"24h0m0s"`},
 		{both, "PUT", "/alerts/a.b", good, 400, "name: want"},
 		{both, "PUT", "/alerts/b", strings.Replace(good, "level:error", "a OR", 1), 400, "q: column 5"},
 		{both, "PUT", "/alerts/b", strings.Replace(good, ">10", "10", 1), 400, "count: want"},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dongne/internal/serve"
+	"dongne/internal/units"
 	"dongne/internal/webhook"
 	"dongne/logs/api"
 	"dongne/logs/query"
@@ -55,7 +56,7 @@ func parseComparison(text string) (c comparison, ok bool) {
 
 // windowAndThreshold returns the parsed Within and Count of a valid alert.
 func (a *Alert) windowAndThreshold() (within time.Duration, c comparison) {
-	within, _ = time.ParseDuration(a.Within)
+	within, _ = units.ParseDuration(a.Within)
 	c, _ = parseComparison(a.Count)
 	return within, c
 }
@@ -77,8 +78,8 @@ func (a *Alert) validate(name string, allowPrivate bool) error {
 	if _, ok := parseComparison(a.Count); !ok {
 		return invalid("count", "want a comparison such as >10 or <1, not %q", a.Count)
 	}
-	if within, err := time.ParseDuration(a.Within); err != nil || within < minWindow || within > maxWindow {
-		return invalid("within", "want a duration from 1m to 168h, not %q", a.Within)
+	if within, err := units.ParseDuration(a.Within); err != nil || within < minWindow || within > maxWindow {
+		return invalid("within", "want a duration from 1m to 7d, not %q", a.Within)
 	}
 	if err := webhook.CheckURL(a.URL, allowPrivate); err != nil {
 		return invalid("url", "%v", err)

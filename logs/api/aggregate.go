@@ -31,7 +31,7 @@ func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q st
 	}
 	q.From, q.To, q.Of = span.from, span.to, values.Get("of")
 	if text := values.Get("interval"); text != "" {
-		interval, err := duration(text)
+		interval, err := parsePositiveDuration(text)
 		if err != nil {
 			return q, serve.Invalid("interval", "%v", err)
 		}

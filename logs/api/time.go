@@ -3,16 +3,16 @@ package api
 import (
 	"errors"
 	"math"
-	"strconv"
 	"strings"
 	"time"
 
 	"dongne/internal/serve"
+	"dongne/internal/units"
 	"dongne/logs/line"
 )
 
-// durationMax keeps relative times within the range of Unix nanoseconds.
-const durationMax = 100 * 365 * 24 * time.Hour
+// maxDuration keeps relative times within the range of Unix nanoseconds.
+const maxDuration = 100 * 365 * 24 * time.Hour
 
 var (
 	errTime     = errors.New("want a time such as 2026-03-01T09:00:00Z, 2026-03-01, 09:00, a Unix time, now, or -15m")
@@ -39,7 +39,7 @@ func parseTime(text string, now time.Time) (int64, error) {
 		if signed {
 			rest = rest[1:]
 		}
-		if d, err := duration(rest); err == nil {
+		if d, err := parsePositiveDuration(rest); err == nil {
 			if !inFuture {
 				d = -d
 			}
@@ -58,19 +58,13 @@ func parseTime(text string, now time.Time) (int64, error) {
 	return 0, errTime
 }
 
-// duration parses a positive duration in Go's notation, or in whole days (d) or weeks (w).
-func duration(text string) (time.Duration, error) {
+// parsePositiveDuration parses a duration that has no sign and is at most maxDuration.
+func parsePositiveDuration(text string) (time.Duration, error) {
 	if text == "" || text[0] == '-' || text[0] == '+' {
 		return 0, errDuration
 	}
-	const day = 24 * time.Hour
-	d, err := time.ParseDuration(text)
-	if unit := map[byte]time.Duration{'d': day, 'w': 7 * day}[text[len(text)-1]]; unit != 0 {
-		var n int
-		n, err = strconv.Atoi(text[:len(text)-1])
-		d = time.Duration(min(n, int(durationMax/day)+1)) * unit
-	}
-	if err != nil || d <= 0 || d > durationMax {
+	d, err := units.ParseDuration(text)
+	if err != nil || d <= 0 || d > maxDuration {
 		return 0, errDuration
 	}
 	return d, nil

@@ -182,6 +182,7 @@ func TestParseRetention(t *testing.T) {
 	for text, want := range map[string]string{
 		"0s":                                   "*=0s",
 		"720h":                                 "*=720h0m0s",
+		"30d, x=1d":                            "x=24h0m0s *=720h0m0s",
 		"level:debug=24h":                      "level:debug=24h0m0s *=0s",
 		` 720h, user:="Kim, J."=1h,a OR b=2h`:  `user:="Kim, J."=1h0m0s a OR b=2h0m0s *=720h0m0s`,
 		`"retries=0, giving up"=9h, 5"=2h, 1h`: `"retries=0, giving up"=9h0m0s "5\""=2h0m0s *=1h0m0s`,

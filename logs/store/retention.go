@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/logs/line"
 	"dongne/logs/query"
 	"dongne/logs/split"
@@ -26,7 +27,7 @@ type Rule struct {
 }
 
 var errRetention = errors.New(
-	`want a duration such as 720h, optionally with QUERY=DURATION rules, as in "720h, level:debug=24h, service:chat=2160h"`)
+	`want a duration such as 30d, optionally with QUERY=DURATION rules, as in "30d, level:debug=24h, service:chat=90d"`)
 
 // ParseRetention parses a comma-separated list of rules. Each is QUERY=DURATION, or just a DURATION
 // for all other lines.
@@ -38,7 +39,7 @@ func ParseRetention(text string) (Retention, error) {
 		ruleText += part
 		unread = unread[min(len(part)+1, len(unread)):]
 		equals := strings.LastIndexByte(ruleText, '=')
-		age, err := time.ParseDuration(strings.TrimSpace(ruleText[equals+1:]))
+		age, err := units.ParseDuration(strings.TrimSpace(ruleText[equals+1:]))
 		if err != nil || countQuotes(ruleText)%2 == 1 && countQuotes(unread) > 0 { // the comma is part of the query
 			ruleText += ","
 			continue

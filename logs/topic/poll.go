@@ -14,6 +14,7 @@ import (
 	"dongne/internal/queue"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/units"
 )
 
 const (
@@ -88,7 +89,7 @@ func parseWait(query url.Values) (time.Duration, error) {
 	if !query.Has("wait") {
 		return 0, nil
 	}
-	wait, err := time.ParseDuration(query.Get("wait"))
+	wait, err := units.ParseDuration(query.Get("wait"))
 	if err != nil || wait < 0 || wait > maxWait {
 		return 0, serve.Invalid("wait", "%q is not a duration of at most %v, such as 10s", query.Get("wait"), maxWait)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"dongne/internal/queue"
 	"dongne/internal/serve"
+	"dongne/internal/units"
 )
 
 // Info describes a topic's settings and size.
@@ -81,7 +82,7 @@ func (s *settings) apply(c *queue.Config) error {
 		}
 	}
 	if s.Retention != nil {
-		d, err := time.ParseDuration(*s.Retention)
+		d, err := units.ParseDuration(*s.Retention)
 		if err != nil || d < minRetention {
 			return invalid("retention: want a duration of at least %v, such as 72h", minRetention)
 		}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dongne/internal/units"
 )
 
 // maxFlagDuration is far above any useful value, and below the limit of a time.Duration.
@@ -39,7 +41,7 @@ func (f durationFlag) Set(text string) error {
 		*f.target = time.Duration(math.Round(n * float64(f.unit)))
 		return nil
 	}
-	d, err := time.ParseDuration(strings.ReplaceAll(text, " ", ""))
+	d, err := units.ParseDuration(strings.ReplaceAll(text, " ", ""))
 	if err != nil || d.Abs() > maxFlagDuration {
 		units := map[time.Duration]string{time.Second: "seconds", time.Millisecond: "milliseconds"}
 		return fmt.Errorf("must be a number of %s, or a duration such as 100ms, 10s or 2m", units[f.unit])

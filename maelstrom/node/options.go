@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dongne/internal/units"
 )
 
 // An option is a command-line argument of a program: "--name value" or "--name=value".
@@ -75,7 +77,7 @@ func describeOptions(options []option) string {
 // durationOption returns an option that stores a non-negative duration in target.
 func durationOption(name string, target *time.Duration) option {
 	return option{name, func(value string) error {
-		d, err := time.ParseDuration(value)
+		d, err := units.ParseDuration(value)
 		if err != nil || d < 0 {
 			return errors.New("use a duration of 0s or more, such as 100ms")
 		}

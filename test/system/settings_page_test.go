@@ -94,6 +94,8 @@ You configure every program with environment variables, and ` + "`-h`" + ` lists
 unset one. A program with an invalid value exits before it opens any data. Services that the gateway starts inherit
 [its environment](gateway.md#shared-variables).
 
+A duration has a unit, as in 500ms, 90s, 1h30m or 30d. You can also use w for weeks, and y for years of 365 days.
+
 ## Common settings
 
 Every program has these settings. If its own table repeats one of them, that row applies.
