@@ -206,6 +206,7 @@ func TestQueries(t *testing.T) {
 
 	const tile = "/tiles/neighbourhood/10/873/398.mvt"
 	g.Get(tile, "Accept-Encoding", "br, gzip;q=0.5").Want(200).WantText("\x1f\x8b")
+	g.Get(tile, "Accept-Encoding", "*, gzip;q=0").Want(200).WantText("neighbourhood")
 	g.Get(tile, "Accept-Encoding", "gzip;q=0, identity").Want(200).WantText("neighbourhood")
 	g.Get(tile, "If-None-Match", `"`+version+`"`).Want(304)
 

@@ -46,7 +46,7 @@ func (h *handlers) tile(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if acceptsGzip(r) {
+	if serve.AcceptsGzip(r) {
 		w.Header().Set("Content-Encoding", "gzip")
 		return send(w, typeTile, compressed)
 	}
@@ -73,20 +73,6 @@ func (h *handlers) encodeTile(k tileKey) ([]byte, error) {
 		return nil, unknownLayerError(d.Coverage, k.layer)
 	}
 	return tile.Encode(d.Coverage, layers, k.z, k.x, k.y)
-}
-
-// acceptsGzip reports whether the client accepts gzip (RFC 9110, section 12.5.3).
-func acceptsGzip(r *http.Request) bool {
-	for _, list := range r.Header["Accept-Encoding"] {
-		for coding := range strings.SplitSeq(list, ",") {
-			name, weight, _ := strings.Cut(coding, ";")
-			if name = strings.TrimSpace(name); strings.EqualFold(name, "gzip") || name == "*" {
-				q, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(weight), "q="), 64)
-				return err != nil || q > 0
-			}
-		}
-	}
-	return false
 }
 
 func parseTileKey(r *http.Request) (tileKey, error) {
