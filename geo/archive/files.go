@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"dongne/internal/disk"
 	"dongne/internal/wire"
@@ -26,7 +25,7 @@ func isTemporary(name string) bool { return strings.HasSuffix(name, tempSuffix) 
 
 // mapDiskFull returns ErrDiskFull if err means that the disk or the quota is full, and otherwise err.
 func mapDiskFull(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if disk.IsFull(err) {
 		return ErrDiskFull
 	}
 	return err

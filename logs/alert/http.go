@@ -6,9 +6,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
+	"dongne/internal/disk"
 	"dongne/internal/serve"
 	"dongne/internal/units"
 	"dongne/internal/webhook"
@@ -140,7 +140,7 @@ func toProblem(err error) error {
 	switch {
 	case errors.Is(err, ErrLimit):
 		return serve.Problem(http.StatusConflict, "limit-reached", "%v", err)
-	case errors.Is(err, syscall.ENOSPC):
+	case disk.IsFull(err):
 		return serve.Problem(http.StatusInsufficientStorage, "disk-full",
 			"the disk is full; nothing was changed").Outcome("not_applied")
 	}

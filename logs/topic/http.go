@@ -4,9 +4,9 @@ import (
 	"errors"
 	"net/http"
 	"os"
-	"syscall"
 	"time"
 
+	"dongne/internal/disk"
 	"dongne/internal/queue"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
@@ -42,8 +42,6 @@ func withScope(scope string, handle serve.Handler) serve.Handler {
 // failures maps the queue's errors to responses. It extends and overrides the common table of log
 // errors.
 var failures = []live.Failure{
-	{Err: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Code: "disk-full",
-		Detail: "the disk is full"},
 	{Err: sharedlog.ErrBusy, Status: http.StatusTooManyRequests, Code: "busy",
 		Detail: "too many writes are pending; retry later"},
 	{Err: sharedlog.ErrStopped, Status: http.StatusServiceUnavailable, Code: "stopped",
@@ -64,6 +62,9 @@ func toProblem(err error) error {
 		return serve.Problem(http.StatusServiceUnavailable, "outcome-unknown",
 			"the outcome is unknown; retry the request with the same Idempotency-Key").
 			Outcome(outcome.String()).RetryAfter(time.Second).Because(err)
+	}
+	if disk.IsFull(err) {
+		err = errors.Join(sharedlog.ErrFull, err)
 	}
 	if p, ok := live.Problem(err, failures...); ok {
 		return p.Outcome(sharedlog.NotApplied.String())
