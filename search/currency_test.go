@@ -13,6 +13,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
 	"dongne/search/cli"
+	"dongne/search/node"
 )
 
 func TestCurrencyCannotChangeSilently(t *testing.T) {
@@ -21,7 +22,7 @@ func TestCurrencyCannotChangeSilently(t *testing.T) {
 		code currency.Code
 		ok   bool
 	}{{"", true}, {"EUR", true}, {"EUR", true}, {"JPY", false}, {"", false}} {
-		err := recordCurrency(dir, step.code, slog.New(slog.DiscardHandler))
+		err := node.RecordCurrency(dir, step.code, slog.New(slog.DiscardHandler))
 		if (err == nil) != step.ok {
 			t.Errorf("CURRENCY=%s: got %v, want success %v", step.code, err, step.ok)
 		}

@@ -20,6 +20,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 
 	"dongne/internal/backup"
@@ -46,7 +47,6 @@ var page = web.Page(pageFiles)
 
 const (
 	maxReplicas         = 9
-	maxPatience         = 10
 	maxIdleConnsPerHost = 64
 	peerPattern         = "POST /peer/{what}"
 )
@@ -89,7 +89,7 @@ func main() {
 	serve.Program{
 		About:    about + backup.Help,
 		Vars:     vars,
-		Commands: []serve.Command{cli.Commands.Dispatch, rebuildCommand, backupCommand},
+		Commands: []serve.Command{cli.Commands.Dispatch, cli.RebuildCommand, backupCommand},
 		Run:      run,
 	}.Main()
 }
@@ -115,7 +115,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return serve.Run(ctx, getenv, stdout, service(e, geoClient, code))
 	}
 
-	if address := clusterAddress(getenv); address != "" {
+	if address := elastic.ReadAddress(getenv); address != "" {
 		cluster, err := elastic.Open(ctx, elastic.Config{
 			Address:  address,
 			Shards:   config.Shards,
@@ -130,7 +130,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return serveEngine(cluster)
 	}
 
-	if err := recordCurrency(config.Dir, code, config.Logger); err != nil {
+	if err := node.RecordCurrency(config.Dir, code, config.Logger); err != nil {
 		return err
 	}
 	n, err := node.Open(ctx, config)
@@ -153,7 +153,7 @@ func readSettings(getenv func(string) string, stdout io.Writer) (node.Config, *g
 		Secret:   []byte(env.String("PEER_SECRET")),
 		Shards:   env.Int("SHARDS", 1, shard.MaxShards),
 		Replicas: env.Int("REPLICAS", 1, maxReplicas),
-		Patience: env.Int("PATIENCE", 1, maxPatience),
+		Patience: env.Int("PATIENCE", 1, elastic.MaxPatience),
 		Logger:   env.Logger(stdout),
 		Client:   &http.Client{Transport: transport},
 	}
@@ -169,15 +169,12 @@ func readSettings(getenv func(string) string, stdout io.Writer) (node.Config, *g
 	return config, geoClient, env.Err()
 }
 
-// clusterAddress returns the value of ENGINE, or "" to select the built-in engine. Under the
-// gateway, search shares its environment with photos, so it ignores photos' values for ENGINE.
-func clusterAddress(getenv func(string) string) string {
-	switch address := getenv("ENGINE"); address {
-	case "auto", "go", "vips":
-		return ""
-	default:
-		return address
+// parseCurrency parses the value of CURRENCY, which may be empty.
+func parseCurrency(value string) (currency.Code, error) {
+	if value == "" {
+		return "", nil
 	}
+	return currency.Parse(strings.ToUpper(value))
 }
 
 // engine stores and searches the listings. It is a *node.Node or an *elastic.Engine.

@@ -10,6 +10,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
+	"dongne/search/elastic"
 	"dongne/search/geo"
 	"dongne/search/node"
 	"dongne/search/shard"
@@ -190,7 +191,7 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 func TestIgnoresEngineOfPhotos(t *testing.T) {
 	const cluster = "elasticsearch://127.0.0.1:9200/listings"
 	for value, want := range map[string]string{"": "", "auto": "", "go": "", "vips": "", cluster: cluster, "elastic": "elastic"} {
-		if got := clusterAddress(func(string) string { return value }); got != want {
+		if got := elastic.ReadAddress(func(string) string { return value }); got != want {
 			t.Errorf("ENGINE=%s selects the cluster %q, want %q", value, got, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"dongne/internal/testutil/testcheck"
+	"dongne/search/cli"
 	"dongne/search/elastic"
 )
 
@@ -41,7 +42,7 @@ func (index *testIndex) wantOpenError(text string) {
 func (index *testIndex) rebuildInto(target *testIndex) (string, error) {
 	var out strings.Builder
 	getenv := func(string) string { return index.config.Address }
-	err := rebuild(index.t.Context(), getenv, target.name(), &out)
+	err := cli.Rebuild(index.t.Context(), getenv, target.name(), &out)
 	return out.String(), err
 }
 

@@ -68,7 +68,7 @@ func newIndex(t *testing.T, addr string) *testIndex {
 	return &testIndex{t, servetest.NewClient(t, "http://"+addr), path, elastic.Config{
 		Address:  "elasticsearch://" + addr + path,
 		Shards:   3,
-		Patience: maxPatience,
+		Patience: elastic.MaxPatience,
 		Client:   http.DefaultClient,
 		Logger:   slog.New(slog.DiscardHandler),
 	}}

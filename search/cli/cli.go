@@ -1,6 +1,6 @@
 // Package cli implements the commands of search. The command generate writes sample data, load
-// sends files to a running server, and find searches it. Commands is the entry point, and each
-// command is in the file of the same name.
+// sends files to a running server, and find searches it. Commands is their entry point. The command
+// rebuild copies an Elasticsearch index. Each command is in the file of the same name.
 package cli
 
 import "dongne/internal/terminal"

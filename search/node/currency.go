@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"errors"
@@ -16,17 +16,9 @@ import (
 // currencyFile is the file in DATA_DIR that records CURRENCY.
 const currencyFile = "currency"
 
-// parseCurrency parses the value of CURRENCY, which may be empty.
-func parseCurrency(value string) (currency.Code, error) {
-	if value == "" {
-		return "", nil
-	}
-	return currency.Parse(strings.ToUpper(value))
-}
-
-// recordCurrency records the currency in dir when it is first set. It fails if dir has recorded
+// RecordCurrency records the currency in dir when it is first set. It fails if dir has recorded
 // another one, because prices are stored without a currency and would change their meaning.
-func recordCurrency(dir string, code currency.Code, logger *slog.Logger) error {
+func RecordCurrency(dir string, code currency.Code, logger *slog.Logger) error {
 	path := filepath.Join(dir, currencyFile)
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && code != "" {

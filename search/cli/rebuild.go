@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -20,8 +20,8 @@ rebuild copies the index in ENGINE into a new index of the current format, in th
 It blocks writes to the old index, and never deletes it. If it is interrupted, run it again.
 `
 
-// rebuildCommand is the serve.Command for "search rebuild".
-func rebuildCommand(args []string) (exitCode int, handled bool) {
+// RebuildCommand is the serve.Command for "search rebuild".
+func RebuildCommand(args []string) (exitCode int, handled bool) {
 	if len(args) == 0 || args[0] != "rebuild" {
 		return 0, false
 	}
@@ -29,18 +29,18 @@ func rebuildCommand(args []string) (exitCode int, handled bool) {
 		fmt.Fprint(os.Stderr, rebuildUsage)
 		return 2, true
 	}
-	if err := rebuild(context.Background(), os.Getenv, args[1], os.Stdout); err != nil {
+	if err := Rebuild(context.Background(), os.Getenv, args[1], os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "search rebuild:", err)
 		return 1, true
 	}
 	return 0, true
 }
 
-// rebuild copies the index in ENGINE into the index named target, and prints its progress.
-func rebuild(ctx context.Context, getenv func(string) string, target string, out io.Writer) error {
+// Rebuild copies the index in ENGINE into the index named target, and prints its progress.
+func Rebuild(ctx context.Context, getenv func(string) string, target string, out io.Writer) error {
 	config := elastic.Config{
-		Address:  clusterAddress(getenv),
-		Patience: maxPatience,
+		Address:  elastic.ReadAddress(getenv),
+		Patience: elastic.MaxPatience,
 		Client:   &http.Client{Transport: serve.Transport(&http.Transport{})},
 	}
 	if config.Address == "" {
