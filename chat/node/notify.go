@@ -41,14 +41,14 @@ func (n *Node) OpenNotifier(ctx context.Context, config notify.Config) (*notify.
 func (n *Node) Messages(after string, limit int) (messages []notify.Message, next string, err error) {
 	at, err := parseCursor(after)
 	if err != nil {
-		return nil, "", fmt.Errorf("%w: %w", notify.ErrPlace, err)
+		return nil, "", fmt.Errorf("%w: %w", notify.ErrUnknownPosition, err)
 	}
 	var numbers []uint32
 	err = n.view(func() error {
 		var recent bool
 		numbers, recent = n.journal.recordsAfter(at.seen, maxReplayRecords)
 		if !recent || !n.canCatchUp(at.seen) || n.journal.contradicts(at) {
-			return fmt.Errorf("%w: %s", notify.ErrPlace, after)
+			return fmt.Errorf("%w: %s", notify.ErrUnknownPosition, after)
 		}
 		return nil
 	})
@@ -73,11 +73,11 @@ func (n *Node) Messages(after string, limit int) (messages []notify.Message, nex
 		if err == nil && e.Kind == room.Posted { // a corrupt entry is not a message
 			m := e.ToMessage(e.ID)
 			messages = append(messages, notify.Message{
-				ID:    m.ID.String(),
-				Room:  m.Room.String(),
-				From:  m.From,
-				At:    time.UnixMilli(int64(m.At)),
-				Place: next,
+				ID:       m.ID.String(),
+				Room:     m.Room.String(),
+				From:     m.From,
+				At:       time.UnixMilli(int64(m.At)),
+				Position: next,
 			})
 		}
 	}
@@ -147,7 +147,7 @@ func (n *Node) IsOnline(user string) bool {
 // Current implements [notify.Chat]. It returns a message's current text and remaining recipients.
 func (n *Node) Current(m notify.Message, users []string) (text string, recipients []string, err error) {
 	roomID, messageID, idErr := parseIDs(m.Room, m.ID)
-	at, cursorErr := parseCursor(m.Place)
+	at, cursorErr := parseCursor(m.Position)
 	if err := errors.Join(idErr, cursorErr); err != nil {
 		return "", nil, err
 	}

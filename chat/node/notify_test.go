@@ -12,11 +12,11 @@ import (
 func TestCurrentOfUnknownMessage(t *testing.T) {
 	n := open(t, t.TempDir())
 	defer n.Close()
-	m := notify.Message{ID: "0sn59w8fg01vb", Room: "fvadadh0cafps", Place: "n2.1:5"}
+	m := notify.Message{ID: "0sn59w8fg01vb", Room: "fvadadh0cafps", Position: "n2.1:5"}
 	if _, _, err := n.Current(m, []string{"junho"}); err == nil || !strings.Contains(err.Error(), "not reached") {
 		t.Errorf("Current before the node has caught up = %v, want an error", err)
 	}
-	m.Place = n.End()
+	m.Position = n.End()
 	if _, recipients, err := n.Current(m, []string{"junho"}); err != nil || recipients != nil {
 		t.Errorf("Current after the node has caught up = %v, %v; want no recipients", recipients, err)
 	}

@@ -21,7 +21,7 @@ import (
 // wantTexts compares the texts of the pushes, and then of the webhook events, since the last call.
 func (c *cluster) wantTexts(when string, want ...string) {
 	c.t.Helper()
-	pushes, hooks := c.internet.heard()
+	pushes, hooks := c.network.takeRequests()
 	var got []string
 	for _, p := range pushes {
 		var content payload
@@ -29,7 +29,7 @@ func (c *cluster) wantTexts(when string, want ...string) {
 		got = append(got, content.Text)
 	}
 	for _, body := range hooks {
-		var e struct{ Data unseen }
+		var e struct{ Data unseenData }
 		testcheck.NoError(c.t, json.Unmarshal([]byte(body), &e))
 		got = append(got, e.Data.Text)
 	}
@@ -43,18 +43,18 @@ func unavailable(_ string, w http.ResponseWriter) { w.WriteHeader(http.StatusSer
 
 func TestEveryPushAttemptReadsTheMessage(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.internet.answer = unavailable
+		c.network.respondToPush = unavailable
 		c.subscribe(c.open("n1"), "junho", 1)
-		id := c.talk.say("junho")
-		after(After - time.Second)
-		c.talk.edit(id, "first edit")
-		after(2 * time.Second)
+		id := c.chat.post("junho")
+		advance(DefaultAfter - time.Second)
+		c.chat.edit(id, "first edit")
+		advance(2 * time.Second)
 		c.wantTexts("at the first attempt", "first edit")
-		c.talk.edit(id, "second edit")
-		after(pushWaits[0])
+		c.chat.edit(id, "second edit")
+		advance(pushRetryDelays[0])
 		c.wantTexts("at the second attempt", "second edit")
-		c.talk.edit(id, "")
-		after(time.Hour)
+		c.chat.edit(id, "")
+		advance(time.Hour)
 		c.wantTexts("after the deletion")
 	})
 }
@@ -65,24 +65,24 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 		hook, _, err := n.Webhooks().Create(t.Context(), "admin", "k", "http://ops.example/", nil)
 		testcheck.NoError(t, err)
 		requests := 0
-		c.internet.hookAnswer = func(w http.ResponseWriter) {
+		c.network.respondToHook = func(w http.ResponseWriter) {
 			requests++
 			switch requests {
 			case 1: // for the first message
-				c.talk.edit("m0001", "")
+				c.chat.edit("m0001", "")
 				w.WriteHeader(http.StatusServiceUnavailable)
 			case 2: // for the second, while the third is already due
-				c.talk.edit("m0003", "edited")
+				c.chat.edit("m0003", "edited")
 			}
 		}
-		c.talk.setBehind(true)
+		c.chat.setLagging(true)
 		for range 3 {
-			c.talk.say("junho")
+			c.chat.post("junho")
 		}
-		after(time.Minute)
+		advance(time.Minute)
 		c.wantTexts("while the messages cannot be read")
-		c.talk.setBehind(false)
-		after(time.Hour)
+		c.chat.setLagging(false)
+		advance(time.Hour)
 		c.wantTexts("afterwards", "text 1", "text 2", "edited")
 		if _, err := n.Webhooks().Resend(t.Context(), hook.ID, "m0001"); err == nil {
 			t.Error("the event of a deleted message was resent")
@@ -91,7 +91,7 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 }
 
 // A logout counts even if it happened while chat was down, and only for that session's browser.
-func TestLogout(t *testing.T) {
+func TestLogoutRemovesSubscription(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		id := c.subscribeIn(n, "junho", "laptop", 1)
@@ -99,17 +99,17 @@ func TestLogout(t *testing.T) {
 		testcheck.NoError(t, n.Close())
 		c.auth.ended.Store("laptop", true)
 		n = c.open("n1")
-		c.talk.say("junho")
-		after(time.Minute)
-		if pushes, _ := c.internet.heard(); len(pushes) != 1 || pushes[0].Path != "/browser/2" {
+		c.chat.post("junho")
+		advance(time.Minute)
+		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || pushes[0].Path != "/browser/2" {
 			t.Errorf("pushes %+v, want one for the phone", pushes)
 		}
 		if err := n.Unsubscribe(t.Context(), "junho", id); !errors.Is(err, ErrUnknown) {
 			t.Errorf("Unsubscribe after the logout = %v, want %v", err, ErrUnknown)
 		}
 		c.subscribeIn(n, "junho", "laptop again", 1)
-		c.talk.say("junho")
-		after(time.Minute)
+		c.chat.post("junho")
+		advance(time.Minute)
 		c.wantTexts("after a new login", "text 2", "text 2")
 	})
 }
@@ -120,14 +120,14 @@ func TestRetryStopsWithTheSubscription(t *testing.T) {
 		"another user": func(c *cluster, n *Notifier) { c.subscribe(n, "sora", 1) },
 	} {
 		simulate(t, func(t *testing.T, c *cluster) {
-			c.internet.answer = unavailable
+			c.network.respondToPush = unavailable
 			n := c.open("n1")
 			c.subscribe(n, "junho", 1)
-			c.talk.say("junho")
-			after(After + time.Second)
+			c.chat.post("junho")
+			advance(DefaultAfter + time.Second)
 			c.wantTexts("before "+name, "text 1")
 			change(c, n)
-			after(time.Hour)
+			advance(time.Hour)
 			c.wantTexts("after " + name)
 		})
 	}
@@ -140,34 +140,34 @@ func TestLoginDuringSessionCheck(t *testing.T) {
 		c.subscribeIn(n, "junho", "old", 1)
 		c.auth.ended.Store("old", true)
 		c.auth.before = func() { c.subscribeIn(n, "junho", "new", 1) }
-		c.talk.say("junho")
-		after(time.Minute)
-		c.talk.say("junho")
-		after(time.Minute)
+		c.chat.post("junho")
+		advance(time.Minute)
+		c.chat.post("junho")
+		advance(time.Minute)
 		c.wantTexts("in the new session", "text 2")
 	})
 }
 
-func TestAuthCannotCheck(t *testing.T) {
+func TestPushWhenSessionCheckFails(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.subscribe(c.open("n1"), "junho", 1)
 		c.auth.status.Store(http.StatusServiceUnavailable)
-		c.talk.say("junho")
-		after(2 * time.Minute)
+		c.chat.post("junho")
+		advance(2 * time.Minute)
 		c.wantTexts("while auth is down")
 		c.auth.status.Store(http.StatusOK)
-		after(time.Hour)
+		advance(time.Hour)
 		c.wantTexts("when auth is back", "text 1")
 		c.auth.status.Store(http.StatusNotFound)
-		c.talk.say("junho")
-		after(time.Minute)
+		c.chat.post("junho")
+		advance(time.Minute)
 		c.wantTexts("with an auth that lacks the route", "New message")
 	})
 }
 
 // In this data directory of 69627d4, junho subscribed browser 1 and got one push. The subscription
 // has no session, so its pushes contain nothing private until it is registered again.
-func TestStoredSubscription(t *testing.T) {
+func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
 	const key = "BIjNhcmfvsEL8epXGe4p1GQ8qrEEYFctzDHMu4XicCCzeMiZiX85j8HB98VAYaodwjok9gPSQLpsEC8NJ30iEz4"
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	simulate(t, func(t *testing.T, c *cluster) {
@@ -176,13 +176,13 @@ func TestStoredSubscription(t *testing.T) {
 		if n.Key() != key || len(browsers) != 1 || len(events) != 1 {
 			t.Fatalf("key %s, browsers %+v, events %+v", n.Key(), browsers, events)
 		}
-		after(time.Minute)
+		advance(time.Minute)
 
 		at := time.Now().UTC().Format(time.RFC3339)
-		c.talk.say("junho")
-		after(time.Minute)
+		c.chat.post("junho")
+		advance(time.Minute)
 		want := `{"room":"","message":"","from":"","text":"New message","at":"` + at + `"}`
-		pushes, _ := c.internet.heard()
+		pushes, _ := c.network.takeRequests()
 		if len(pushes) != 1 || pushes[0].Text != want || pushes[0].Topic == webpush.Topic("r1") {
 			t.Errorf("pushes %+v, want %s without the room's topic", pushes, want)
 		}
@@ -190,20 +190,20 @@ func TestStoredSubscription(t *testing.T) {
 		if _, err := n.Subscribe(t.Context(), "junho", "s1", browsers[0].Subscription); err != nil {
 			t.Fatal(err)
 		}
-		c.talk.say("junho")
-		after(time.Minute)
+		c.chat.post("junho")
+		advance(time.Minute)
 		c.wantTexts("after subscribing again", "text 2")
 	})
 }
 
 // A snapshot of 69627d4 has subscriptions without a session, and events with a text.
-func TestStoredSnapshot(t *testing.T) {
+func TestOldSnapshotLosesTexts(t *testing.T) {
 	const browsers = `"browsers":{"junho":[{"endpoint":"https://push.example/1","keys":{"p256dh":"p","auth":"a"}}]}`
 	const event = `{"id":"m1","room":"r1","from":"minji",%s"at":1,"users":["junho"]}`
 	const snapshot = `{"told":1,"events":[` + event + `],"recipients":1,` + browsers + `}`
 	var r registry
 	testcheck.NoError(t, r.Restore(fmt.Appendf(nil, snapshot, `"text":"hello",`)))
-	if diff := cmp.Diff(fmt.Sprintf(snapshot, ""), encoded(t, &r)); diff != "" {
+	if diff := cmp.Diff(fmt.Sprintf(snapshot, ""), snapshotJSON(t, &r)); diff != "" {
 		t.Errorf("the next snapshot (-want +got):\n%s", diff)
 	}
 }
@@ -234,13 +234,13 @@ func TestRejectionIsExplained(t *testing.T) {
 		simulate(t, func(t *testing.T, c *cluster) {
 			log := &lineCounter{text: test.text}
 			c.contact, c.logger = test.contact, slog.New(slog.NewTextHandler(log, nil))
-			c.internet.answer = func(_ string, w http.ResponseWriter) {
+			c.network.respondToPush = func(_ string, w http.ResponseWriter) {
 				http.Error(w, "BadJwtToken", http.StatusForbidden)
 			}
 			c.subscribe(c.open("n1"), "junho", 1)
-			c.talk.say("junho")
-			c.talk.say("junho")
-			after(time.Minute)
+			c.chat.post("junho")
+			c.chat.post("junho")
+			advance(time.Minute)
 			if got := log.count.Load(); got != test.lines {
 				t.Errorf("%+v: %d log lines", test, got)
 			}
@@ -257,11 +257,11 @@ func TestStoredTextAfterFailedRead(t *testing.T) {
 		testcheck.NoError(t, err)
 		defer n.Close()
 		c.subscribe(n, "junho", 1)
-		c.talk.setBehind(true)
-		c.talk.say("junho")
-		after(time.Minute)
-		c.talk.setBehind(false)
-		after(time.Minute)
+		c.chat.setLagging(true)
+		c.chat.post("junho")
+		advance(time.Minute)
+		c.chat.setLagging(false)
+		advance(time.Minute)
 		if events := n.progress().Events; len(events) != 1 || events[0].Text != "text 1" {
 			t.Errorf("got the decisions %+v, want one with the text", events)
 		}

@@ -35,7 +35,7 @@ func (n *Notifier) feedPosition(ctx context.Context) (string, error) {
 }
 
 func (n *Notifier) saveFeedStep(ctx context.Context, step feed.Step) error {
-	return n.ask(ctx, command{Kind: "follow", From: step.From, To: step.To})
+	return n.propose(ctx, command{Kind: "follow", From: step.From, To: step.To})
 }
 
 func (n *Notifier) subscribedUsers(ctx context.Context) (users []string, err error) {

@@ -14,7 +14,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-func TestDeletedUsers(t *testing.T) {
+func TestDeletedUsersLoseSubscriptions(t *testing.T) {
 	c, auth := newCluster(t), servetest.NewAuth(t)
 	authURL, err := url.Parse(auth.URL)
 	testcheck.NoError(t, err)
@@ -78,12 +78,12 @@ func TestFeedWaitsForConfirmedUpgrade(t *testing.T) {
 		n, err := Open(t.Context(), config)
 		testcheck.NoError(t, err)
 		defer n.Close()
-		after(time.Minute)
+		advance(time.Minute)
 		if requests.Load() > 0 {
 			t.Error("the feed is followed before the upgrade is confirmed")
 		}
 		confirmed.Store(true)
-		after(time.Minute)
+		advance(time.Minute)
 		if requests.Load() == 0 {
 			t.Error("the feed is not followed after the upgrade is confirmed")
 		}

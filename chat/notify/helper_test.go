@@ -25,93 +25,93 @@ import (
 	"dongne/internal/webpush/webpushtest"
 )
 
-// talk is a Chat in memory, of one room. A place is how many messages lie before it, and one.
-type talk struct {
-	mu       sync.Mutex
-	messages []Message
-	unseen   map[string][]string // by message
-	texts    map[string]string   // by message; a deleted one has none
-	behind   bool                // Current fails
-	lost     bool                // it knows no place of before
-	read     int                 // messages that were asked for
-	grown    chan struct{}       // closed and replaced with every message
+// fakeChat is a Chat in memory, of one room. A place is how many messages lie before it, and one.
+type fakeChat struct {
+	mu           sync.Mutex
+	messages     []Message
+	unseen       map[string][]string // by message
+	texts        map[string]string   // by message; a deleted one has none
+	lagging      bool                // Current fails
+	positionLost bool                // it knows no place of before
+	readCount    int                 // messages that were asked for
+	changed      chan struct{}       // closed and replaced with every message
 }
 
-func newTalk() *talk {
-	return &talk{unseen: map[string][]string{}, texts: map[string]string{}, grown: make(chan struct{})}
+func newFakeChat() *fakeChat {
+	return &fakeChat{unseen: map[string][]string{}, texts: map[string]string{}, changed: make(chan struct{})}
 }
 
-// say adds a message that some users do not see, and returns its id.
-func (t *talk) say(unseen ...string) string {
+// post adds a message that some users do not see, and returns its id.
+func (t *fakeChat) post(unseen ...string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	number := len(t.messages) + 1
-	m := Message{ID: fmt.Sprintf("m%04d", number), Room: "r1", From: "minji", At: time.Now(), Place: strconv.Itoa(number + 1)}
+	m := Message{ID: fmt.Sprintf("m%04d", number), Room: "r1", From: "minji", At: time.Now(), Position: strconv.Itoa(number + 1)}
 	t.messages = append(t.messages, m)
 	t.unseen[m.ID] = unseen
 	t.texts[m.ID] = fmt.Sprint("text ", number)
-	close(t.grown)
-	t.grown = make(chan struct{})
+	close(t.changed)
+	t.changed = make(chan struct{})
 	return m.ID
 }
 
-func (t *talk) see(message string) {
+func (t *fakeChat) markRead(message string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.unseen[message] = nil
 }
 
-func (t *talk) Messages(after string, limit int) ([]Message, string, error) {
+func (t *fakeChat) Messages(after string, limit int) ([]Message, string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	at, err := strconv.Atoi(after)
-	if err != nil || t.lost {
-		t.lost = false
-		return nil, "", fmt.Errorf("%w: %q", ErrPlace, after)
+	if err != nil || t.positionLost {
+		t.positionLost = false
+		return nil, "", fmt.Errorf("%w: %q", ErrUnknownPosition, after)
 	}
 	end := min(len(t.messages), at-1+limit)
-	t.read += end - (at - 1)
+	t.readCount += end - (at - 1)
 	return slices.Clone(t.messages[at-1 : end]), strconv.Itoa(end + 1), nil
 }
 
-func (t *talk) End() string {
+func (t *fakeChat) End() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return strconv.Itoa(len(t.messages) + 1)
 }
 
-func (t *talk) Wait(ctx context.Context, after string) error {
+func (t *fakeChat) Wait(ctx context.Context, after string) error {
 	t.mu.Lock()
-	ready, grown := after != strconv.Itoa(len(t.messages)+1), t.grown
+	ready, changed := after != strconv.Itoa(len(t.messages)+1), t.changed
 	t.mu.Unlock()
 	if ready {
 		return nil
 	}
 	select {
-	case <-grown:
+	case <-changed:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (t *talk) Unseen(m Message) ([]string, error) {
+func (t *fakeChat) Unseen(m Message) ([]string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clone(t.unseen[m.ID]), nil
 }
 
-func (t *talk) IsUnseen(m Message, user string) (bool, error) {
+func (t *fakeChat) IsUnseen(m Message, user string) (bool, error) {
 	users, err := t.Unseen(m)
 	return slices.Contains(users, user), err
 }
 
-func (t *talk) IsOnline(string) bool { return false }
+func (t *fakeChat) IsOnline(string) bool { return false }
 
-func (t *talk) Current(m Message, users []string) (string, []string, error) {
+func (t *fakeChat) Current(m Message, users []string) (string, []string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.behind {
+	if t.lagging {
 		return "", nil, errors.New("the message has not arrived")
 	}
 	if t.texts[m.ID] == "" {
@@ -121,16 +121,16 @@ func (t *talk) Current(m Message, users []string) (string, []string, error) {
 }
 
 // edit changes the text of a message. An empty text deletes it.
-func (t *talk) edit(message, text string) {
+func (t *fakeChat) edit(message, text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.texts[message] = text
 }
 
-func (t *talk) setBehind(behind bool) {
+func (t *fakeChat) setLagging(lagging bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.behind = behind
+	t.lagging = lagging
 }
 
 // roundTripper is a handler as a transport.
@@ -161,19 +161,19 @@ func (a *fakeAuth) client() *verify.Sessions {
 	return verify.NewSessions(&url.URL{Scheme: "http", Host: "auth.example"}, roundTripper(handle))
 }
 
-// internet carries requests to browsers and to a webhook, without a network, so that time can be virtual.
-type internet struct {
-	t          *testing.T
-	browsers   map[string]*webpushtest.Browser          // by path
-	answer     func(path string, w http.ResponseWriter) // of push services; nil: 201
-	hookAnswer func(w http.ResponseWriter)              // of the webhook; nil: 200
+// fakeNetwork carries requests to browsers and to a webhook, without a network, so that time can be virtual.
+type fakeNetwork struct {
+	t             *testing.T
+	browsers      map[string]*webpushtest.Browser          // by path
+	respondToPush func(path string, w http.ResponseWriter) // of push services; nil: 201
+	respondToHook func(w http.ResponseWriter)              // of the webhook; nil: 200
 
 	mu     sync.Mutex
 	pushes []webpushtest.Push
 	hooks  []string // bodies that the webhook got
 }
 
-func (i *internet) RoundTrip(r *http.Request) (*http.Response, error) {
+func (i *fakeNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
@@ -187,8 +187,8 @@ func (i *internet) RoundTrip(r *http.Request) (*http.Response, error) {
 			i.t.Error(err)
 		}
 		i.hooks = append(i.hooks, string(body))
-		if i.hookAnswer != nil {
-			i.hookAnswer(w)
+		if i.respondToHook != nil {
+			i.respondToHook(w)
 		}
 		return w.Result(), nil
 	}
@@ -197,16 +197,16 @@ func (i *internet) RoundTrip(r *http.Request) (*http.Response, error) {
 		i.t.Error(err)
 	}
 	i.pushes = append(i.pushes, p)
-	if i.answer != nil {
-		i.answer(r.URL.Path, w)
+	if i.respondToPush != nil {
+		i.respondToPush(r.URL.Path, w)
 	} else {
 		w.WriteHeader(http.StatusCreated)
 	}
 	return w.Result(), nil
 }
 
-// heard returns what came since it was last called.
-func (i *internet) heard() (pushes []webpushtest.Push, hooks []string) {
+// takeRequests returns what came since it was last called.
+func (i *fakeNetwork) takeRequests() (pushes []webpushtest.Push, hooks []string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	pushes, hooks = i.pushes, i.hooks
@@ -218,8 +218,8 @@ func (i *internet) heard() (pushes []webpushtest.Push, hooks []string) {
 type cluster struct {
 	t             *testing.T
 	log, webhooks *enginetest.Memory
-	talk          *talk
-	internet      *internet
+	chat          *fakeChat
+	network       *fakeNetwork
 	auth          fakeAuth
 	contact       string // "" means an ordinary address
 	logger        *slog.Logger
@@ -230,7 +230,7 @@ func newCluster(t *testing.T) *cluster {
 	for i := range byte(20) {
 		browsers[fmt.Sprintf("/browser/%d", i)] = webpushtest.NewBrowser(i)
 	}
-	return &cluster{t: t, log: enginetest.NewMemory(), webhooks: enginetest.NewMemory(), talk: newTalk(), internet: &internet{t: t, browsers: browsers}}
+	return &cluster{t: t, log: enginetest.NewMemory(), webhooks: enginetest.NewMemory(), chat: newFakeChat(), network: &fakeNetwork{t: t, browsers: browsers}}
 }
 
 // open starts a process.
@@ -251,13 +251,13 @@ func (c *cluster) subscribe(n *Notifier, user string, browser int) string {
 func (c *cluster) subscribeIn(n *Notifier, user, session string, browser int) string {
 	c.t.Helper()
 	path := fmt.Sprintf("/browser/%d", browser)
-	id, err := n.Subscribe(c.t.Context(), user, session, c.internet.browsers[path].Subscription("http://push.example"+path))
+	id, err := n.Subscribe(c.t.Context(), user, session, c.network.browsers[path].Subscription("http://push.example"+path))
 	testcheck.NoError(c.t, err)
 	return id
 }
 
-// after lets virtual time pass, and then everything that is ready happen.
-func after(d time.Duration) {
+// advance lets virtual time pass, and then everything that is ready happen.
+func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
@@ -275,9 +275,9 @@ func (c *cluster) openFiles(dir string) *Notifier {
 
 func (c *cluster) config(name string) Config {
 	return Config{
-		Log: c.log.Another(), Webhooks: c.webhooks.Another(), Chat: c.talk, Sessions: c.auth.client(),
+		Log: c.log.Another(), Webhooks: c.webhooks.Another(), Chat: c.chat, Sessions: c.auth.client(),
 		Name: name, Contact: cmp.Or(c.contact, "mailto:ops@dongne.example"), AllowPrivate: true,
-		Transport: c.internet, Logger: c.logger,
+		Transport: c.network, Logger: c.logger,
 	}
 }
 

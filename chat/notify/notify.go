@@ -58,7 +58,7 @@ import (
 // and is never "". Several goroutines may call the methods.
 type Chat interface {
 	// Messages returns up to limit messages that came after a place, and the place behind the last entry that was looked at. None, and
-	// the place unchanged, means that there are none yet. An error that wraps ErrPlace means that nobody knows what came after it.
+	// the place unchanged, means that there are none yet. An error that wraps ErrUnknownPosition means that nobody knows what came after it.
 	Messages(after string, limit int) (messages []Message, next string, err error)
 	// End returns the place behind the newest entry.
 	End() string
@@ -78,14 +78,14 @@ type Chat interface {
 	Current(m Message, users []string) (text string, recipients []string, err error)
 }
 
-// ErrPlace is what Chat answers when it does not know what came after a place.
-var ErrPlace = errors.New("notify: unknown position in chat's log")
+// ErrUnknownPosition is what Chat answers when it does not know what came after a place.
+var ErrUnknownPosition = errors.New("notify: unknown position in chat's log")
 
 // Message is a message of chat.
 type Message struct {
 	ID, Room, From string
 	At             time.Time
-	Place          string // behind it
+	Position       string // behind it
 }
 
 // What the methods of Notifier answer, besides the errors of the log.
@@ -93,11 +93,11 @@ var (
 	ErrInvalid = errors.New("notify: invalid subscription") // the text says why
 	ErrUnknown = errors.New("notify: the user has no such subscription")
 	ErrSession = errors.New("a push subscription needs a login session or an API key; use a webhook for a service")
-	ErrLimit   = fmt.Errorf("notify: the limit of %d push subscriptions has been reached", SubscriptionsMax)
+	ErrLimit   = fmt.Errorf("notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
 )
 
-// After is how long a message may stay unseen before somebody is told, unless Config says otherwise.
-const After = 15 * time.Second
+// DefaultAfter is how long a message may stay unseen before somebody is told, unless Config says otherwise.
+const DefaultAfter = 15 * time.Second
 
 // Config is what Open needs. The Notifier closes the logs.
 type Config struct {
@@ -125,7 +125,7 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.After = cmp.Or(c.After, After)
+	c.After = cmp.Or(c.After, DefaultAfter)
 	if c.OldFormat == nil {
 		c.OldFormat = func() bool { return false }
 	}
@@ -143,15 +143,15 @@ func (c Config) withDefaults() Config {
 
 // Notifier tells people. Its methods may be called by any number of goroutines.
 type Notifier struct {
-	config   Config
-	registry registry // read it only inside log.Read
-	log      *live.Log[command, error]
-	hooks    *outbox.Hooks
-	push     *webpush.Client
-	ctx      context.Context // ends when Close begins
-	cancel   context.CancelFunc
-	active   sync.WaitGroup // the loops, and pushes
-	slots    chan struct{}  // has room for the pushes that are being sent
+	config    Config
+	registry  registry // read it only inside log.Read
+	log       *live.Log[command, error]
+	hooks     *outbox.Hooks
+	push      *webpush.Client
+	ctx       context.Context // ends when Close begins
+	cancel    context.CancelFunc
+	active    sync.WaitGroup // the loops, and pushes
+	sendSlots chan struct{}  // has room for the pushes that are being sent
 
 	pending                                 atomic.Int64 // pushes that are sent or tried again
 	pushed, gone, failed, dropped, canceled atomic.Uint64
@@ -162,7 +162,7 @@ type Notifier struct {
 // Open reads the logs and begins to look for messages that nobody has seen. ctx bounds the opening alone.
 func Open(ctx context.Context, config Config) (*Notifier, error) {
 	config = config.withDefaults()
-	n := &Notifier{config: config, slots: make(chan struct{}, pushesAtOnce)}
+	n := &Notifier{config: config, sendSlots: make(chan struct{}, maxConcurrentPushes)}
 	n.registry.oldFormat = config.OldFormat
 	var err error
 	n.log, err = live.Start(ctx, config.Log, &n.registry,
@@ -171,7 +171,7 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 		return nil, fmt.Errorf("notify: open log: %w", err)
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	if err := n.begin(ctx); err != nil {
+	if err := n.initialize(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.hooks, err = outbox.Open(ctx, outbox.Config{
@@ -189,8 +189,8 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 	return n, nil
 }
 
-// begin gives a new log its key and the place from which on people are told, and makes the client of that key.
-func (n *Notifier) begin(ctx context.Context) error {
+// initialize gives a new log its key and the place from which on people are told, and makes the client of that key.
+func (n *Notifier) initialize(ctx context.Context) error {
 	if n.progress().Key == nil {
 		key, err := token.Generate(token.ES256, rand.Reader)
 		if err != nil {
@@ -200,7 +200,7 @@ func (n *Notifier) begin(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("notify: %w", err)
 		}
-		if err := n.ask(ctx, command{Kind: "begin", Key: der, To: n.config.Chat.End()}); err != nil {
+		if err := n.propose(ctx, command{Kind: "begin", Key: der, To: n.config.Chat.End()}); err != nil {
 			return err
 		}
 	}
@@ -219,7 +219,7 @@ func (n *Notifier) Webhooks() *outbox.Hooks { return n.hooks }
 func (n *Notifier) Key() string { return n.push.PublicKey() }
 
 // Subscribe registers a browser of a user, and returns the id of that. A browser is one user's at a time, the latest who registered it. Of
-// more than BrowsersMax the oldest is forgotten. The subscription lasts as long as session, the sid of the
+// more than MaxBrowsers the oldest is forgotten. The subscription lasts as long as session, the sid of the
 // caller's token. Subscribing again binds it to the new session.
 func (n *Notifier) Subscribe(ctx context.Context, user, session string, s webpush.Subscription) (id string, err error) {
 	if n.config.Sessions != nil && session == "" {
@@ -228,13 +228,13 @@ func (n *Notifier) Subscribe(ctx context.Context, user, session string, s webpus
 	if err := s.Check(n.config.AllowPrivate); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	err = n.ask(ctx, command{Kind: "subscribe", User: user, Session: session, Subscription: &s})
+	err = n.propose(ctx, command{Kind: "subscribe", User: user, Session: session, Subscription: &s})
 	return subscriptionID(s), err
 }
 
 // Unsubscribe forgets a browser of a user.
 func (n *Notifier) Unsubscribe(ctx context.Context, user, id string) error {
-	return n.ask(ctx, command{Kind: "unsubscribe", User: user, ID: id})
+	return n.propose(ctx, command{Kind: "unsubscribe", User: user, ID: id})
 }
 
 // Close ends what is under way, and closes the logs.
@@ -259,8 +259,8 @@ func (n *Notifier) Metrics(w io.Writer) {
 	pushes.Sample(n.gone.Load(), "outcome", "gone")
 }
 
-// ask proposes a command. It returns the error of the log, or the reason why the command was rejected.
-func (n *Notifier) ask(ctx context.Context, c command) error {
+// propose proposes a command. It returns the error of the log, or the reason why the command was rejected.
+func (n *Notifier) propose(ctx context.Context, c command) error {
 	rejected, err := n.log.Propose(ctx, c)
 	if err != nil {
 		return fmt.Errorf("notify: %w", err)

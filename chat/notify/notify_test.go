@@ -19,9 +19,9 @@ import (
 )
 
 // Who has not seen a message after some seconds is told of it, once: by all his browsers, and by the webhook. Who saw it in time is not.
-func TestUnseen(t *testing.T) {
+func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.talk.say("junho") // before anybody was to be told of anything
+		c.chat.post("junho") // before anybody was to be told of anything
 		n := c.open("n1")
 		c.subscribe(n, "junho", 1)
 		c.subscribe(n, "junho", 2)
@@ -29,15 +29,15 @@ func TestUnseen(t *testing.T) {
 			t.Fatal(err)
 		}
 		at := time.Now()
-		id := c.talk.say("junho", "sora")
-		seen := c.talk.say("junho")
-		after(After - time.Second)
-		c.talk.see(seen)
-		if pushes, hooks := c.internet.heard(); len(pushes)+len(hooks) != 0 {
+		id := c.chat.post("junho", "sora")
+		seen := c.chat.post("junho")
+		advance(DefaultAfter - time.Second)
+		c.chat.markRead(seen)
+		if pushes, hooks := c.network.takeRequests(); len(pushes)+len(hooks) != 0 {
 			t.Errorf("too early: %+v %q", pushes, hooks)
 		}
-		after(3 * time.Second)
-		pushes, hooks := c.internet.heard()
+		advance(3 * time.Second)
+		pushes, hooks := c.network.takeRequests()
 		want := fmt.Sprintf(`{"room":"r1","message":%q,"from":"minji","text":"text 2","at":%q}`, id, at.UTC().Format(time.RFC3339Nano))
 		for _, p := range pushes {
 			if p.Text != want || p.Key != n.Key() || p.TTL != 24*60*60 || p.Topic != webpush.Topic("r1") {
@@ -49,45 +49,45 @@ func TestUnseen(t *testing.T) {
 		}
 		var got struct {
 			ID, Type, Source, Subject string
-			Data                      unseen
+			Data                      unseenData
 		}
 		testcheck.NoError(t, json.Unmarshal([]byte(hooks[0]), &got))
-		data := unseen{Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"}}
+		data := unseenData{Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"}}
 		if got.ID != id || got.Type != UnseenType || got.Source != "/chat/rooms/r1" || got.Subject != id || !cmp.Equal(data, got.Data) {
 			t.Errorf("the webhook got %s", hooks[0])
 		}
-		after(time.Hour)
-		if pushes, hooks := c.internet.heard(); len(pushes)+len(hooks) != 0 {
+		advance(time.Hour)
+		if pushes, hooks := c.network.takeRequests(); len(pushes)+len(hooks) != 0 {
 			t.Errorf("told again: %+v %q", pushes, hooks)
 		}
 	})
 }
 
 // While nobody is to be told of anything no message is read. Who registers is told of all that come from then on.
-func TestNobody(t *testing.T) {
+func TestMessagesAreSkippedWithoutSubscribers(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		for range 100 {
-			c.talk.say("junho")
-			after(time.Second)
+			c.chat.post("junho")
+			advance(time.Second)
 		}
-		if c.talk.read > 0 {
-			t.Errorf("%d messages were read for nobody", c.talk.read)
+		if c.chat.readCount > 0 {
+			t.Errorf("%d messages were read for nobody", c.chat.readCount)
 		}
-		if n.progress().Place == "1" {
+		if n.progress().Position == "1" {
 			t.Error("after 100 s it would begin anew from the first message")
 		}
 		c.subscribe(n, "junho", 1)
-		c.talk.say("junho")
-		after(time.Minute)
-		if pushes, _ := c.internet.heard(); len(pushes) == 0 || !strings.Contains(pushes[len(pushes)-1].Text, "text 101") || len(pushes) > 5 {
+		c.chat.post("junho")
+		advance(time.Minute)
+		if pushes, _ := c.network.takeRequests(); len(pushes) == 0 || !strings.Contains(pushes[len(pushes)-1].Text, "text 101") || len(pushes) > 5 {
 			t.Errorf("then junho is told %+v", pushes)
 		}
 	})
 }
 
 // However many processes there are, and though they end in the midst of it, everybody is told once of every message.
-func TestOnce(t *testing.T) {
+func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 16) {
 		simulate(t, func(t *testing.T, c *cluster) {
 			rng := rand.New(rand.NewPCG(seed, 1))
@@ -99,14 +99,14 @@ func TestOnce(t *testing.T) {
 			for range 200 {
 				switch users := [][]string{nil, {"junho"}, {"junho", "sora"}, {"nobody"}}[rng.IntN(4)]; {
 				case users == nil || users[0] == "nobody":
-					c.talk.say(users...)
+					c.chat.post(users...)
 				default:
-					id := c.talk.say(users...)
+					id := c.chat.post(users...)
 					for i := range users {
 						want = append(want, fmt.Sprintf("/browser/%d %s", i+1, id))
 					}
 				}
-				after(time.Duration(rng.Int64N(int64(5 * time.Second))))
+				advance(time.Duration(rng.Int64N(int64(5 * time.Second))))
 				if i := rng.IntN(20); i < len(processes) {
 					if err := processes[i].Close(); err != nil {
 						t.Error(err)
@@ -114,9 +114,9 @@ func TestOnce(t *testing.T) {
 					processes[i] = c.open(names[i])
 				}
 			}
-			after(time.Minute)
+			advance(time.Minute)
 			var got []string
-			pushes, _ := c.internet.heard()
+			pushes, _ := c.network.takeRequests()
 			for _, p := range pushes {
 				var m struct{ Message string }
 				testcheck.NoError(t, json.Unmarshal([]byte(p.Text), &m))
@@ -135,36 +135,36 @@ func TestOnce(t *testing.T) {
 }
 
 // A browser is one user's at a time, and of one user there are some.
-func TestBrowsers(t *testing.T) {
+func TestBrowserOwnershipAndLimit(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
-		for i := range BrowsersMax + 2 {
+		for i := range MaxBrowsers + 2 {
 			c.subscribe(n, "junho", i)
 		}
 		id := c.subscribe(n, "sora", 5)
 		if err := n.Unsubscribe(t.Context(), "junho", id); !errors.Is(err, ErrUnknown) {
 			t.Errorf("junho forgets sora's browser: %v", err)
 		}
-		told := func(users ...string) (paths []string) {
-			c.talk.say(users...)
-			after(time.Minute)
-			pushes, _ := c.internet.heard()
+		pushedBrowsers := func(users ...string) (paths []string) {
+			c.chat.post(users...)
+			advance(time.Minute)
+			pushes, _ := c.network.takeRequests()
 			for _, p := range pushes {
 				paths = append(paths, strings.TrimPrefix(p.Path, "/browser/"))
 			}
 			slices.Sort(paths)
 			return paths
 		}
-		if diff := cmp.Diff(strings.Fields("10 11 2 3 4 6 7 8 9"), told("junho")); diff != "" {
+		if diff := cmp.Diff(strings.Fields("10 11 2 3 4 6 7 8 9"), pushedBrowsers("junho")); diff != "" {
 			t.Errorf("junho's browsers (-want +got):\n%s", diff)
 		}
-		if diff := cmp.Diff([]string{"5"}, told("sora")); diff != "" {
+		if diff := cmp.Diff([]string{"5"}, pushedBrowsers("sora")); diff != "" {
 			t.Errorf("sora's browsers (-want +got):\n%s", diff)
 		}
 		if err := n.Unsubscribe(t.Context(), "sora", id); err != nil {
 			t.Error(err)
 		}
-		if paths := told("sora"); paths != nil {
+		if paths := pushedBrowsers("sora"); paths != nil {
 			t.Errorf("sora is told by %q, which is forgotten", paths)
 		}
 		_, err := n.Subscribe(t.Context(), "sora", "s_sora", webpush.Subscription{Endpoint: "ftp://push.example"})
@@ -175,30 +175,30 @@ func TestBrowsers(t *testing.T) {
 }
 
 // A push service that is busy is asked again when it says so, and a browser that is gone is forgotten.
-func TestPushServices(t *testing.T) {
+func TestPushServiceErrors(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
-		c.internet.answer = func(path string, w http.ResponseWriter) {
+		c.network.respondToPush = func(path string, w http.ResponseWriter) {
 			w.Header().Set("Retry-After", "90")
 			w.WriteHeader(map[string]int{"/browser/1": 429, "/browser/2": 410, "/browser/3": 413}[path])
 		}
 		for i, user := range []string{"busy", "gone", "refusing"} {
 			c.subscribe(n, user, i+1)
 		}
-		begun := time.Now()
-		c.talk.say("busy", "gone", "refusing")
-		after(After + 89*time.Second)
-		if pushes, _ := c.internet.heard(); len(pushes) != 3 {
+		start := time.Now()
+		c.chat.post("busy", "gone", "refusing")
+		advance(DefaultAfter + 89*time.Second)
+		if pushes, _ := c.network.takeRequests(); len(pushes) != 3 {
 			t.Errorf("%d pushes at first, want 3", len(pushes))
 		}
-		after(10 * time.Second)
-		if pushes, _ := c.internet.heard(); len(pushes) != 1 || pushes[0].Path != "/browser/1" {
-			t.Errorf("after %v: %+v, want the busy one", time.Since(begun), pushes)
+		advance(10 * time.Second)
+		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || pushes[0].Path != "/browser/1" {
+			t.Errorf("after %v: %+v, want the busy one", time.Since(start), pushes)
 		}
-		after(time.Hour)
-		c.talk.say("gone", "refusing")
-		after(time.Minute)
-		if pushes, _ := c.internet.heard(); len(pushes) != 3 || pushes[2].Path != "/browser/3" {
+		advance(time.Hour)
+		c.chat.post("gone", "refusing")
+		advance(time.Minute)
+		if pushes, _ := c.network.takeRequests(); len(pushes) != 3 || pushes[2].Path != "/browser/3" {
 			t.Errorf("at last %+v, want two more of the busy one, and the refusing one", pushes)
 		}
 		var metrics strings.Builder
@@ -214,47 +214,47 @@ func TestPushServices(t *testing.T) {
 func TestNoRetryAfterReading(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.subscribe(c.open("n1"), "junho", 1)
-		c.internet.answer = func(_ string, w http.ResponseWriter) { w.WriteHeader(503) }
-		id := c.talk.say("junho")
-		after(After + time.Second)
-		c.talk.see(id)
-		after(time.Hour)
-		if pushes, _ := c.internet.heard(); len(pushes) != 1 {
+		c.network.respondToPush = func(_ string, w http.ResponseWriter) { w.WriteHeader(503) }
+		id := c.chat.post("junho")
+		advance(DefaultAfter + time.Second)
+		c.chat.markRead(id)
+		advance(time.Hour)
+		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 {
 			t.Errorf("%d attempts, want 1", len(pushes))
 		}
 	})
 }
 
 // After a time without any process, people are told of what is not old; where chat has lost the place, of what comes.
-func TestLate(t *testing.T) {
+func TestOldMessagesAndLostPositionAreSkipped(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		c.subscribe(n, "junho", 1)
 		testcheck.NoError(t, n.Close())
-		c.talk.say("junho")
-		after(lateMax)
-		c.talk.say("junho")
-		after(time.Minute)
+		c.chat.post("junho")
+		advance(maxMessageAge)
+		c.chat.post("junho")
+		advance(time.Minute)
 		c.open("n2")
-		after(time.Minute)
-		if pushes, _ := c.internet.heard(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 2") {
+		advance(time.Minute)
+		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 2") {
 			t.Errorf("after an hour: %+v, want the second message", pushes)
 		}
-		c.talk.mu.Lock()
-		c.talk.lost = true
-		c.talk.mu.Unlock()
-		c.talk.say("junho")
-		after(time.Minute)
-		c.talk.say("junho")
-		after(time.Minute)
-		if pushes, _ := c.internet.heard(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 4") {
+		c.chat.mu.Lock()
+		c.chat.positionLost = true
+		c.chat.mu.Unlock()
+		c.chat.post("junho")
+		advance(time.Minute)
+		c.chat.post("junho")
+		advance(time.Minute)
+		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 4") {
 			t.Errorf("after the place was lost: %+v, want the fourth message", pushes)
 		}
 	})
 }
 
 // In files all is as it was after a restart from a snapshot and the slots after it.
-func TestStore(t *testing.T) {
+func TestFileStoreSurvivesRestart(t *testing.T) {
 	c, dir := newCluster(t), t.TempDir()
 	n := c.openFiles(dir)
 	key, id := n.Key(), c.subscribe(n, "junho", 1)
@@ -268,19 +268,19 @@ func TestStore(t *testing.T) {
 	}
 }
 
-func TestBeginning(t *testing.T) {
-	long := strings.Repeat("가", textRunesMax)
+func TestTruncateText(t *testing.T) {
+	long := strings.Repeat("가", maxTextRunes)
 	for text, want := range map[string]string{"": "", "가나": "가나", long: long, long + "나다": long + "…"} {
-		if got := beginning(text); got != want {
+		if got := truncateText(text); got != want {
 			t.Errorf("beginning(%q) = %q, want %q", text, got, want)
 		}
 	}
 }
 
 // A text with U+0000 reaches webhooks in a form that each can store.
-func TestUnstorableText(t *testing.T) {
-	var got struct{ Data unseen }
-	chat := newTalk()
+func TestWebhookTextHasNoNUL(t *testing.T) {
+	var got struct{ Data unseenData }
+	chat := newFakeChat()
 	chat.edit("m1", "a\x00b")
 	e, _, _ := webhookSource{&Notifier{config: Config{Chat: chat}}}.
 		render(&event{ID: "m1", Users: []string{"junho"}}, "1")

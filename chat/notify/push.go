@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	pushTTL        = 24 * time.Hour // how long a push waits for an offline browser
-	pushesAtOnce   = 32
-	pushesMax      = 10_000 // in flight or waiting for a retry; further pushes are dropped
-	sessionTimeout = 5 * time.Second
+	pushTTL             = 24 * time.Hour // how long a push waits for an offline browser
+	maxConcurrentPushes = 32
+	maxPendingPushes    = 10_000 // in flight or waiting for a retry; further pushes are dropped
+	sessionTimeout      = 5 * time.Second
 )
 
-// pushWaits are the pauses after failed tries.
-var pushWaits = []time.Duration{5 * time.Second, time.Minute, 10 * time.Minute}
+// pushRetryDelays are the pauses after failed tries.
+var pushRetryDelays = []time.Duration{5 * time.Second, time.Minute, 10 * time.Minute}
 
 // errCanceled means that a push must not be sent: its message has been read, or its message,
 // subscription or session is gone.
@@ -48,7 +48,7 @@ type payload struct {
 func (n *Notifier) startPushes(m Message, users []string) {
 	for _, user := range users {
 		for _, b := range n.browsers(user) {
-			if n.pending.Add(1) > pushesMax {
+			if n.pending.Add(1) > maxPendingPushes {
 				n.pending.Add(-1)
 				n.dropped.Add(1)
 				continue
@@ -64,16 +64,16 @@ func (n *Notifier) startPushes(m Message, users []string) {
 
 // deliver attempts a push until it is accepted or canceled, or has failed too often.
 func (n *Notifier) deliver(p push) {
-	for try := 0; ; try++ {
+	for retries := 0; ; retries++ {
 		select {
-		case n.slots <- struct{}{}:
+		case n.sendSlots <- struct{}{}:
 		case <-n.ctx.Done():
 			return
 		}
-		o, err := n.attempt(p)
-		<-n.slots
+		outcome, err := n.attempt(p)
+		<-n.sendSlots
 		switch {
-		case o.Delivered():
+		case outcome.Delivered():
 			n.pushed.Add(1)
 			return
 		case n.ctx.Err() != nil:
@@ -81,20 +81,20 @@ func (n *Notifier) deliver(p push) {
 		case errors.Is(err, errCanceled):
 			n.canceled.Add(1)
 			return
-		case o.Gone():
+		case outcome.Gone():
 			n.gone.Add(1)
 			n.removeSubscription(p.user, command{Kind: "gone", ID: p.subscription})
 			return
-		case err == nil && !o.Temporary(), try == len(pushWaits):
+		case err == nil && !outcome.Temporary(), retries == len(pushRetryDelays):
 			n.failed.Add(1)
 			if err == nil {
-				err = errors.New(o.Explain())
+				err = errors.New(outcome.Explain())
 			}
 			n.config.Logger.Warn("a push was not delivered",
-				"user", p.user, "status", o.Status, "error", err, "reason", o.Reason)
+				"user", p.user, "status", outcome.Status, "error", err, "reason", outcome.Reason)
 			return
 		}
-		wait.Sleep(n.ctx, min(max(pushWaits[try], o.RetryAfter), pushTTL))
+		wait.Sleep(n.ctx, min(max(pushRetryDelays[retries], outcome.RetryAfter), pushTTL))
 	}
 }
 
@@ -125,7 +125,7 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	// The room is private too: the ID of a direct room is a hash of its members.
 	content := payload{Text: "New message", At: m.At.UTC()}
 	if trusted {
-		content.Room, content.Message, content.From, content.Text = m.Room, m.ID, m.From, beginning(text)
+		content.Room, content.Message, content.From, content.Text = m.Room, m.ID, m.From, truncateText(text)
 	}
 	body, err := json.Marshal(content)
 	if err != nil {
@@ -169,7 +169,7 @@ func (n *Notifier) checkSession(p push, session string) (trusted bool, err error
 
 // removeSubscription proposes a removal. If that fails, the next push to the browser tries again.
 func (n *Notifier) removeSubscription(user string, c command) {
-	err := n.ask(n.ctx, c)
+	err := n.propose(n.ctx, c)
 	if err != nil && !errors.Is(err, ErrUnknown) && n.ctx.Err() == nil {
 		n.config.Logger.Warn("cannot remove a push subscription", "user", user, "error", err)
 	}

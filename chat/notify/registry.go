@@ -15,10 +15,10 @@ import (
 
 // Limits of what the log holds.
 const (
-	BrowsersMax      = 10      // of one user
-	SubscriptionsMax = 100_000 // of all users together
-	eventsMax        = 10_000  // decisions that are kept for webhooks that are behind
-	recipientsMax    = 100_000 // and the users in them
+	MaxBrowsers      = 10      // of one user
+	MaxSubscriptions = 100_000 // of all users together
+	maxEvents        = 10_000  // decisions that are kept for webhooks that are behind
+	maxRecipients    = 100_000 // and the users in them
 )
 
 // command is one entry of the log, as JSON. Which fields it has depends on its kind:
@@ -65,8 +65,8 @@ type browser struct {
 
 // What a command may be answered beside the errors of the package.
 var (
-	errMoved    = errors.New("notify: another process has already handled these messages")
-	errBadEntry = errors.New("notify: this version does not support a log entry; upgrade chat")
+	errAlreadyHandled = errors.New("notify: another process has already handled these messages")
+	errBadEntry       = errors.New("notify: this version does not support a log entry; upgrade chat")
 )
 
 // registry is the machine behind the log. Its JSON is the snapshot. The result of a command is the
@@ -82,12 +82,12 @@ type registry struct {
 
 // progress is the registry without the browsers. A copy stays valid when the registry changes.
 type progress struct {
-	Key        []byte  `json:"key,omitempty"`        // PKCS #8
-	Place      string  `json:"place,omitempty"`      // position in chat's log up to which users were notified
-	By         string  `json:"by,omitempty"`         // who decided last
-	Told       uint64  `json:"told,omitempty"`       // decisions ever
-	Events     []event `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
-	Recipients int     `json:"recipients,omitempty"` // in Events
+	Key         []byte  `json:"key,omitempty"`        // PKCS #8
+	Position    string  `json:"place,omitempty"`      // position in chat's log up to which users were notified
+	DecidedBy   string  `json:"by,omitempty"`         // who decided last
+	TotalEvents uint64  `json:"told,omitempty"`       // decisions ever
+	Events      []event `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
+	Recipients  int     `json:"recipients,omitempty"` // in Events
 
 	FeedPosition string `json:"feed_position,omitempty"` // in auth's GET /people/events
 }
@@ -106,7 +106,7 @@ func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog
 			prepared[i].Later = true
 			break
 		}
-		change, err := r.judge(c)
+		change, err := r.validate(c)
 		if change == nil {
 			prepared[i] = sharedlog.Prepared[error]{Done: true, Result: err}
 			continue
@@ -125,14 +125,14 @@ func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog
 
 // Apply applies a slot.
 func (r *registry) Apply(b *sharedlog.Batch) []error {
-	answers := make([]error, len(b.Commands))
+	results := make([]error, len(b.Commands))
 	for i, entry := range b.Commands {
 		var c command
 		if err := json.Unmarshal(entry.Data, &c); err != nil {
 			b.Unreadable = err
 			return nil
 		}
-		change, err := r.judge(c)
+		change, err := r.validate(c)
 		if err == errBadEntry {
 			b.Unreadable = fmt.Errorf("unknown command %q", c.Kind)
 			return nil
@@ -140,9 +140,9 @@ func (r *registry) Apply(b *sharedlog.Batch) []error {
 		if change != nil {
 			change()
 		}
-		answers[i] = err
+		results[i] = err
 	}
-	return answers
+	return results
 }
 
 // Snapshot returns the registry as JSON.
@@ -176,33 +176,33 @@ func (r *registry) Restore(state []byte) error {
 	return nil
 }
 
-// judge returns the change that a command makes. It is nil if the command is rejected or changes nothing.
-func (r *registry) judge(c command) (change func(), err error) {
+// validate returns the change that a command makes. It is nil if the command is rejected or changes nothing.
+func (r *registry) validate(c command) (change func(), err error) {
 	switch c.Kind {
 	case "begin":
 		if r.Key != nil {
 			return nil, nil // another process was first
 		}
-		return func() { r.Key, r.Place = c.Key, c.To }, nil
+		return func() { r.Key, r.Position = c.Key, c.To }, nil
 	case "subscribe":
-		return r.judgeSubscribe(c)
+		return r.validateSubscribe(c)
 	case "unsubscribe", "gone":
 		user, ok := r.users[c.ID]
 		if !ok || c.Kind == "unsubscribe" && user != c.User {
 			return nil, ErrUnknown
 		}
-		return func() { r.forget(c.ID) }, nil
+		return func() { r.removeBrowser(c.ID) }, nil
 	case "logout":
 		b, ok := findBrowser(r.Browsers[r.users[c.ID]], c.ID)
 		if !ok || b.Session != c.Session {
 			return nil, nil // a new session has subscribed in the meantime
 		}
-		return func() { r.forget(c.ID) }, nil
+		return func() { r.removeBrowser(c.ID) }, nil
 	case "tell":
-		if c.From != r.Place {
-			return nil, errMoved
+		if c.From != r.Position {
+			return nil, errAlreadyHandled
 		}
-		return func() { r.tell(c) }, nil
+		return func() { r.recordDecision(c) }, nil
 	case "follow":
 		if c.From != r.FeedPosition {
 			return nil, feed.ErrMoved
@@ -212,7 +212,7 @@ func (r *registry) judge(c command) (change func(), err error) {
 	return nil, errBadEntry
 }
 
-func (r *registry) judgeSubscribe(c command) (change func(), err error) {
+func (r *registry) validateSubscribe(c command) (change func(), err error) {
 	if c.Subscription == nil {
 		return nil, errBadEntry
 	}
@@ -222,13 +222,13 @@ func (r *registry) judgeSubscribe(c command) (change func(), err error) {
 	switch {
 	case known && user == c.User && slices.Contains(r.Browsers[user], b):
 		return nil, nil
-	case !known && len(r.users) >= SubscriptionsMax && len(r.Browsers[c.User]) < BrowsersMax:
+	case !known && len(r.users) >= MaxSubscriptions && len(r.Browsers[c.User]) < MaxBrowsers:
 		return nil, ErrLimit
 	}
 	return func() {
-		r.forget(id)
-		if mine := r.Browsers[c.User]; len(mine) >= BrowsersMax {
-			r.forget(subscriptionID(mine[0].Subscription))
+		r.removeBrowser(id)
+		if existing := r.Browsers[c.User]; len(existing) >= MaxBrowsers {
+			r.removeBrowser(subscriptionID(existing[0].Subscription))
 		}
 		if r.Browsers == nil {
 			r.users, r.Browsers = map[string]string{}, map[string][]browser{}
@@ -248,8 +248,8 @@ func findBrowser(browsers []browser, id string) (browser, bool) {
 	return browser{}, false
 }
 
-// forget removes a browser, if it is there.
-func (r *registry) forget(id string) {
+// removeBrowser removes a browser, if it is there.
+func (r *registry) removeBrowser(id string) {
 	user, ok := r.users[id]
 	if !ok {
 		return
@@ -264,15 +264,15 @@ func (r *registry) forget(id string) {
 	}
 }
 
-// tell takes in decisions, and drops the oldest that are too many.
-func (r *registry) tell(c command) {
-	r.Place, r.By = c.To, c.By
-	r.Told += uint64(len(c.Events))
+// recordDecision takes in decisions, and drops the oldest that are too many.
+func (r *registry) recordDecision(c command) {
+	r.Position, r.DecidedBy = c.To, c.By
+	r.TotalEvents += uint64(len(c.Events))
 	events := slices.Concat(r.Events, c.Events)
 	for _, e := range c.Events {
 		r.Recipients += len(e.Users)
 	}
-	for len(events) > eventsMax || len(events) > 1 && r.Recipients > recipientsMax {
+	for len(events) > maxEvents || len(events) > 1 && r.Recipients > maxRecipients {
 		r.Recipients -= len(events[0].Users)
 		events = events[1:]
 	}

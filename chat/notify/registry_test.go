@@ -18,7 +18,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func encoded(t interface{ Fatalf(string, ...any) }, r *registry) string {
+func snapshotJSON(t interface{ Fatalf(string, ...any) }, r *registry) string {
 	state, ok := r.Snapshot()
 	if !ok {
 		t.Fatalf("no snapshot")
@@ -31,7 +31,7 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := &registry{}
 		var log []*sharedlog.Batch
-		states := []string{encoded(t, r)}
+		states := []string{snapshotJSON(t, r)}
 		for range rapid.IntRange(1, 40).Draw(t, "commands") {
 			s := webpush.Subscription{Endpoint: "https://push.example/" + rapid.StringMatching("[a-m]").Draw(t, "browser")}
 			s.Keys.Auth = rapid.SampledFrom([]string{"x", "y"}).Draw(t, "auth")
@@ -39,62 +39,62 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 				Kind:    rapid.SampledFrom([]string{"begin", "subscribe", "subscribe", "unsubscribe", "gone", "logout", "tell"}).Draw(t, "kind"),
 				User:    rapid.SampledFrom([]string{"junho", "sora"}).Draw(t, "user"),
 				Session: rapid.SampledFrom([]string{"", "s1", "s2"}).Draw(t, "session"),
-				ID:      subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Place, To: fmt.Sprint(len(log)),
+				ID:      subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Position, To: fmt.Sprint(len(log)),
 				Events: []event{{ID: fmt.Sprint(len(log)), Users: []string{"junho"}}},
 			}
 			if p := r.Prepare(sharedlog.Position{}, []command{c})[0]; !p.Done {
 				b := &sharedlog.Batch{Commands: []sharedlog.Command{{Data: p.Commands[0]}}}
 				r.Apply(b)
-				log, states = append(log, b), append(states, encoded(t, r))
+				log, states = append(log, b), append(states, snapshotJSON(t, r))
 			}
 		}
-		for cut, state := range states {
+		for slot, state := range states {
 			restored := &registry{}
 			if err := restored.Restore([]byte(state)); err != nil {
 				t.Fatal(err)
 			}
-			for _, b := range log[cut:] {
+			for _, b := range log[slot:] {
 				restored.Apply(b)
 			}
-			if diff := cmp.Diff(encoded(t, r), encoded(t, restored)); diff != "" || !cmp.Equal(r.users, restored.users) && len(r.users) > 0 {
-				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s", cut, len(log), diff)
+			if diff := cmp.Diff(snapshotJSON(t, r), snapshotJSON(t, restored)); diff != "" || !cmp.Equal(r.users, restored.users) && len(r.users) > 0 {
+				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s", slot, len(log), diff)
 			}
 		}
 	})
 }
 
 // A decision counts if none was made from the same place. The latest ones are kept for webhooks; a webhook further behind learns that.
-func TestDecisions(t *testing.T) {
-	chat := newTalk()
+func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
+	chat := newFakeChat()
 	n := &Notifier{config: Config{Chat: chat}}
 	var err error
 	n.log, err = live.Start(t.Context(), enginetest.NewMemory(), &n.registry, live.Options{})
 	testcheck.NoError(t, err)
 	defer n.log.Close()
 	source := webhookSource{n}
-	tell := func(from, to string, events ...event) error {
-		return n.ask(t.Context(), command{Kind: "tell", By: "n1", From: from, To: to, Events: events})
+	decide := func(from, to string, events ...event) error {
+		return n.propose(t.Context(), command{Kind: "tell", By: "n1", From: from, To: to, Events: events})
 	}
-	testcheck.NoError(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{1}, To: "0"}))
-	testcheck.NoError(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{2}, To: "9"}))
-	if p := n.progress(); p.Key[0] != 1 || p.Place != "0" {
+	testcheck.NoError(t, n.propose(t.Context(), command{Kind: "begin", Key: []byte{1}, To: "0"}))
+	testcheck.NoError(t, n.propose(t.Context(), command{Kind: "begin", Key: []byte{2}, To: "9"}))
+	if p := n.progress(); p.Key[0] != 1 || p.Position != "0" {
 		t.Errorf("the second who began changed %+v", p)
 	}
-	if err := errors.Join(tell("0", "1", event{ID: "m1"}), tell("1", "2")); err != nil {
+	if err := errors.Join(decide("0", "1", event{ID: "m1"}), decide("1", "2")); err != nil {
 		t.Error(err)
 	}
-	if err := tell("1", "3", event{ID: "m1"}); !errors.Is(err, errMoved) {
-		t.Errorf("a second decision from one place: %v, want %v", err, errMoved)
+	if err := decide("1", "3", event{ID: "m1"}); !errors.Is(err, errAlreadyHandled) {
+		t.Errorf("a second decision from one place: %v, want %v", err, errAlreadyHandled)
 	}
-	many := make([]string, recipientsMax/4)
+	manyUsers := make([]string, maxRecipients/4)
 	chat.edit("m1", "text")
 	for i := range 6 {
 		chat.edit(fmt.Sprint("m", i+2), "text")
-		if err := tell(fmt.Sprint(i+2), fmt.Sprint(i+3), event{ID: fmt.Sprint("m", i+2), Users: many}); err != nil {
+		if err := decide(fmt.Sprint(i+2), fmt.Sprint(i+3), event{ID: fmt.Sprint("m", i+2), Users: manyUsers}); err != nil {
 			t.Error(err)
 		}
 	}
-	if p := n.progress(); len(p.Events) != 4 || p.Recipients != recipientsMax || source.End() != "7" {
+	if p := n.progress(); len(p.Events) != 4 || p.Recipients != maxRecipients || source.End() != "7" {
 		t.Errorf("%d events with %d users are kept, the end is %s", len(p.Events), p.Recipients, source.End())
 	}
 	if _, _, err := source.Events("2", 10); !errors.Is(err, outbox.ErrGone) {
@@ -133,7 +133,7 @@ func TestLogIsTrimmed(t *testing.T) {
 		if _, err := c.log.Get(t.Context(), 1); !errors.Is(err, sharedlog.ErrTrimmed) {
 			t.Errorf("Get of the first slot: %v, want ErrTrimmed", err)
 		}
-		if diff := cmp.Diff(encoded(t, &n.registry), encoded(t, &c.open("n1").registry)); diff != "" {
+		if diff := cmp.Diff(snapshotJSON(t, &n.registry), snapshotJSON(t, &c.open("n1").registry)); diff != "" {
 			t.Errorf("the registry after a restart (-want +got):\n%s", diff)
 		}
 	})

@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	lateMax       = time.Hour       // of a message that is older nobody is told
-	waitingMax    = 10_000          // messages that were read and may still be seen
-	pageMessages  = 200             // read at a time
-	placeInterval = time.Minute     // between two records of how far chat was looked at, while there is nothing to tell
-	holdBack      = 2 * time.Second // how much longer than the process that decided last all others wait
-	retryInterval = time.Second     // after something failed
-	pollInterval  = 2 * time.Second // of a log that others write to, too; and of what changes while there is nothing to do
-	snapshotSlots = 4096            // between two snapshots
-	textRunesMax  = 200             // of a message's text
-	eventBytes    = 100             // of an event in the log, without its user names
-	decisionBytes = 256 << 10       // of one entry of the log, and a message more
+	maxMessageAge     = time.Hour       // of a message that is older nobody is told
+	maxQueuedMessages = 10_000          // messages that were read and may still be seen
+	pageMessages      = 200             // read at a time
+	saveInterval      = time.Minute     // between two records of how far chat was looked at, while there is nothing to tell
+	standbyDelay      = 2 * time.Second // how much longer than the process that decided last all others wait
+	retryInterval     = time.Second     // after something failed
+	pollInterval      = 2 * time.Second // of a log that others write to, too; and of what changes while there is nothing to do
+	snapshotSlots     = 4096            // between two snapshots
+	maxTextRunes      = 200             // of a message's text
+	eventBytes        = 100             // of an event in the log, without its user names
+	maxDecisionBytes  = 256 << 10       // of one entry of the log, and a message more
 )
 
-// waiting is a message that may still be seen.
-type waiting struct {
+// queuedMessage is a message that may still be seen.
+type queuedMessage struct {
 	Message
 	due time.Time
 }
@@ -31,11 +31,11 @@ type waiting struct {
 // watcher goes through chat's messages, in order. One goroutine has it.
 type watcher struct {
 	*Notifier
-	base    string    // the place in the log of decisions
-	read    string    // behind the last message in queue; "": nothing was read since base
-	queue   []waiting // in order
-	end     string    // of chat, when it was last looked at while nobody was to be told of anything; "": somebody was
-	decided time.Time // when base changed
+	savedPos string          // the place in the log of decisions
+	readPos  string          // behind the last message in queue; "": nothing was read since base
+	queue    []queuedMessage // in order
+	lastEnd  string          // of chat, when it was last looked at while nobody was to be told of anything; "": somebody was
+	savedAt  time.Time       // when base changed
 }
 
 // watch decides whom to tell, until the Notifier is closed.
@@ -52,86 +52,86 @@ func (n *Notifier) watch() {
 // step waits for the next message that has been there for long enough, and decides about it and those that have, too.
 func (w *watcher) step() error {
 	p := w.progress()
-	place, by := p.Place, p.By
-	if place != w.base || w.read == "" {
-		w.base, w.read, w.queue, w.decided = place, place, nil, w.config.Now()
+	position, decidedBy := p.Position, p.DecidedBy
+	if position != w.savedPos || w.readPos == "" {
+		w.savedPos, w.readPos, w.queue, w.savedAt = position, position, nil, w.config.Now()
 	}
-	now, hold, interval := w.config.Now(), time.Duration(0), placeInterval
-	if by != w.config.Name && by != "" {
-		hold, interval = holdBack, 2*placeInterval
+	now, delay, interval := w.config.Now(), time.Duration(0), saveInterval
+	if decidedBy != w.config.Name && decidedBy != "" {
+		delay, interval = standbyDelay, 2*saveInterval
 	}
 	if !w.hasBrowsers() && len(w.hooks.List()) == 0 {
-		return w.pass(now.Sub(w.decided) >= interval)
+		return w.skipAhead(now.Sub(w.savedAt) >= interval)
 	}
-	w.end = ""
-	if err := w.fill(); err != nil || w.read == "" {
+	w.lastEnd = ""
+	if err := w.fillQueue(); err != nil || w.readPos == "" {
 		return err
 	}
 	now = w.config.Now()
 	if len(w.queue) == 0 {
-		return w.config.Chat.Wait(w.ctx, w.read)
+		return w.config.Chat.Wait(w.ctx, w.readPos)
 	}
-	if left := w.queue[0].due.Add(hold).Sub(now); left > 0 {
-		wait.Sleep(w.ctx, left)
+	if remaining := w.queue[0].due.Add(delay).Sub(now); remaining > 0 {
+		wait.Sleep(w.ctx, remaining)
 		return nil // somebody may have decided meanwhile
 	}
-	d, err := w.decide(now.Add(-hold))
+	d, err := w.planNotifications(now.Add(-delay))
 	if err != nil {
-		w.read = "" // the next step reads the messages again
+		w.readPos = "" // the next step reads the messages again
 		return err
 	}
-	if len(d.events) == 0 && len(d.pushes) == 0 && now.Sub(w.decided) < interval {
+	if len(d.events) == 0 && len(d.pushes) == 0 && now.Sub(w.savedAt) < interval {
 		return nil
 	}
-	return w.tell(d)
+	return w.commitDecision(d)
 }
 
-// pass goes on behind messages that nobody is to be told of: to read them all would cost a tenth of what it costs to send them. It stays behind by one
+// skipAhead goes on behind messages that nobody is to be told of: to read them all would cost a tenth of what it costs to send them. It stays behind by one
 // look, so that whoever registers meanwhile misses nothing. Now and then it records how far it is.
-func (w *watcher) pass(record bool) error {
-	w.queue, w.read, w.end = nil, cmp.Or(w.end, w.read), w.config.Chat.End()
-	if record && w.read != w.base {
-		return w.tell(decision{place: w.read})
+func (w *watcher) skipAhead(save bool) error {
+	w.queue, w.readPos, w.lastEnd = nil, cmp.Or(w.lastEnd, w.readPos), w.config.Chat.End()
+	if save && w.readPos != w.savedPos {
+		return w.commitDecision(decision{position: w.readPos})
 	}
-	if w.end == w.base { // there is nothing to pass or to record
-		return w.config.Chat.Wait(w.ctx, w.end)
+	if w.lastEnd == w.savedPos { // there is nothing to pass or to record
+		return w.config.Chat.Wait(w.ctx, w.lastEnd)
 	}
 	wait.Sleep(w.ctx, pollInterval)
 	return nil
 }
 
-// fill reads messages as far as there is room.
-func (w *watcher) fill() error {
-	for len(w.queue) < waitingMax {
-		messages, next, err := w.config.Chat.Messages(w.read, pageMessages)
-		if errors.Is(err, ErrPlace) {
+// fillQueue reads messages as far as there is room.
+func (w *watcher) fillQueue() error {
+	for len(w.queue) < maxQueuedMessages {
+		messages, next, err := w.config.Chat.Messages(w.readPos, pageMessages)
+		if errors.Is(err, ErrUnknownPosition) {
 			w.config.Logger.Warn("cannot resume notifications from the saved position; skipping to new messages",
 				"error", err)
-			w.read = ""
-			return w.tell(decision{place: w.config.Chat.End()})
+			w.readPos = ""
+			return w.commitDecision(decision{position: w.config.Chat.End()})
 		}
 		if err != nil {
 			return err
 		}
 		now := w.config.Now()
 		for _, m := range messages {
-			left := min(m.At.Add(w.config.After).Sub(now), w.config.After) // whatever the clock of its node says
-			w.queue = append(w.queue, waiting{m, now.Add(left)})
+			remaining := min(m.At.Add(w.config.After).Sub(now), w.config.After) // whatever the clock of its node says
+			w.queue = append(w.queue, queuedMessage{m, now.Add(remaining)})
 		}
-		if next == w.read {
+		if next == w.readPos {
 			return nil
 		}
-		w.read = next
+		w.readPos = next
 	}
 	return nil
 }
 
 // A decision says whom to notify of some consecutive messages.
 type decision struct {
-	place  string     // after the last of the messages
-	events []event    // for webhooks; stored in the log
-	pushes []audience // for browsers; not stored, because only this process sends them
-	bytes  int        // the approximate size of events and pushes
+	position string     // after the last of the messages
+	events   []event    // for webhooks; stored in the log
+	pushes   []audience // for browsers; not stored, because only this process sends them
+	bytes    int        // the approximate size of events and pushes
 }
 
 // An audience is the users who get a push for a message.
@@ -140,15 +140,15 @@ type audience struct {
 	users   []string
 }
 
-// decide removes the messages that are due from the queue, and decides whom to notify of them.
-func (w *watcher) decide(now time.Time) (decision, error) {
+// planNotifications removes the messages that are due from the queue, and decides whom to notify of them.
+func (w *watcher) planNotifications(now time.Time) (decision, error) {
 	hasWebhooks := len(w.hooks.List()) > 0
 	var d decision
-	for len(w.queue) > 0 && !w.queue[0].due.After(now) && d.bytes < decisionBytes {
+	for len(w.queue) > 0 && !w.queue[0].due.After(now) && d.bytes < maxDecisionBytes {
 		m := w.queue[0].Message
 		w.queue = w.queue[1:]
-		d.place = m.Place
-		if now.Sub(m.At) > lateMax {
+		d.position = m.Position
+		if now.Sub(m.At) > maxMessageAge {
 			continue
 		}
 		if err := w.addMessage(&d, m, hasWebhooks); err != nil {
@@ -190,38 +190,38 @@ func (w *watcher) addMessage(d *decision, m Message, hasWebhooks bool) error {
 		if err != nil {
 			return err
 		}
-		e.Text = beginning(text)
+		e.Text = truncateText(text)
 	}
 	d.events = append(d.events, e)
 	d.bytes += eventBytes + len(e.From) + len(e.Text)
 	return nil
 }
 
-// tell writes a decision to the log, from which webhooks read it. Unless another process has decided
+// commitDecision writes a decision to the log, from which webhooks read it. Unless another process has decided
 // first, it then starts the pushes.
-func (w *watcher) tell(d decision) error {
-	c := command{Kind: "tell", By: w.config.Name, From: w.base, To: d.place, Events: d.events}
-	err := w.ask(w.ctx, c)
-	if errors.Is(err, errMoved) {
+func (w *watcher) commitDecision(d decision) error {
+	c := command{Kind: "tell", By: w.config.Name, From: w.savedPos, To: d.position, Events: d.events}
+	err := w.propose(w.ctx, c)
+	if errors.Is(err, errAlreadyHandled) {
 		return nil // the next step goes on from there
 	}
 	if err != nil {
-		w.read = "" // read again what was taken out of the queue
+		w.readPos = "" // read again what was taken out of the queue
 		return err
 	}
-	w.base, w.decided = d.place, w.config.Now()
+	w.savedPos, w.savedAt = d.position, w.config.Now()
 	for _, a := range d.pushes {
 		w.startPushes(a.message, a.users)
 	}
 	return nil
 }
 
-// beginning is a text of at most textRunesMax characters.
-func beginning(text string) string {
+// truncateText is a text of at most maxTextRunes characters.
+func truncateText(text string) string {
 	count := 0
 	for i := range text {
 		count++
-		if count > textRunesMax {
+		if count > maxTextRunes {
 			return text[:i] + "…"
 		}
 	}

@@ -15,8 +15,8 @@ import (
 // UnseenType is the type of the events that webhooks get.
 const UnseenType = "dongne.chat.message.unseen"
 
-// unseen is the data of an event of UnseenType.
-type unseen struct {
+// unseenData is the data of an event of UnseenType.
+type unseenData struct {
 	Room    string   `json:"room"`
 	Message string   `json:"message"`
 	From    string   `json:"from"`
@@ -35,13 +35,13 @@ func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, erro
 		return nil, "", err
 	}
 	p := s.progress()
-	dropped := p.Told - uint64(len(p.Events))
+	dropped := p.TotalEvents - uint64(len(p.Events))
 	if cursor < dropped {
 		return nil, "", fmt.Errorf("notify: %w: %s", outbox.ErrGone, after)
 	}
 	// The cursor is past the end if another process has read more of the log.
-	for ; cursor < p.Told; cursor++ {
-		e, ok, err := s.render(&p.Events[cursor-dropped], p.Place)
+	for ; cursor < p.TotalEvents; cursor++ {
+		e, ok, err := s.render(&p.Events[cursor-dropped], p.Position)
 		if err != nil {
 			return nil, "", err
 		}
@@ -54,7 +54,7 @@ func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, erro
 
 // End implements outbox.Source.
 func (s webhookSource) End() string {
-	return strconv.FormatUint(s.progress().Told, 10)
+	return strconv.FormatUint(s.progress().TotalEvents, 10)
 }
 
 // Wait implements outbox.Source.
@@ -65,7 +65,7 @@ func (s webhookSource) Wait(ctx context.Context, after string) error {
 	}
 	for {
 		changed := s.log.Changed()
-		if cursor < s.progress().Told {
+		if cursor < s.progress().TotalEvents {
 			return nil
 		}
 		select {
@@ -83,7 +83,7 @@ func (s webhookSource) Find(id string) (outbox.Event, error) {
 	if i < 0 {
 		return outbox.Event{}, outbox.ErrNoEvent
 	}
-	e, ok, err := s.render(&p.Events[i], p.Place)
+	e, ok, err := s.render(&p.Events[i], p.Position)
 	if err == nil && !ok {
 		return outbox.Event{}, outbox.ErrNoEvent
 	}
@@ -103,14 +103,14 @@ func parseCursor(text string) (uint64, error) {
 
 // render builds the webhook event of a decision from the message's current state. It returns false
 // if no recipients are left.
-func (s webhookSource) render(e *event, place string) (outbox.Event, bool, error) {
-	m := e.message(place)
+func (s webhookSource) render(e *event, position string) (outbox.Event, bool, error) {
+	m := e.message(position)
 	text, users, err := s.config.Chat.Current(m, e.Users)
 	if err != nil || len(users) == 0 {
 		return outbox.Event{}, false, err
 	}
-	text = outbox.Storable(beginning(text))
-	data := unseen{Room: m.Room, Message: m.ID, From: m.From, Text: text, Users: users}
+	text = outbox.Storable(truncateText(text))
+	data := unseenData{Room: m.Room, Message: m.ID, From: m.From, Text: text, Users: users}
 	cloudEvent := webhook.NewCloudEvent(m.ID, "/chat/rooms/"+m.Room, UnseenType, m.ID, m.At, data)
 	body, err := json.Marshal(cloudEvent)
 	if err != nil {
@@ -120,6 +120,6 @@ func (s webhookSource) render(e *event, place string) (outbox.Event, bool, error
 }
 
 // message returns the message of a decision. place is any place after that message.
-func (e *event) message(place string) Message {
-	return Message{ID: e.ID, Room: e.Room, From: e.From, At: time.UnixMilli(e.At), Place: place}
+func (e *event) message(position string) Message {
+	return Message{ID: e.ID, Room: e.Room, From: e.From, At: time.UnixMilli(e.At), Position: position}
 }
