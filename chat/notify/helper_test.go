@@ -25,15 +25,16 @@ import (
 	"dongne/internal/webpush/webpushtest"
 )
 
-// fakeChat is a Chat in memory, of one room. A place is how many messages lie before it, and one.
+// fakeChat is an in-memory Chat with one room. A position is the 1-based number of the next
+// message.
 type fakeChat struct {
 	mu           sync.Mutex
 	messages     []Message
-	unseen       map[string][]string // by message
-	texts        map[string]string   // by message; a deleted one has none
-	lagging      bool                // Current fails
-	positionLost bool                // it knows no place of before
-	readCount    int                 // messages that were asked for
+	unseen       map[string][]string // by message ID, the users who have not read it
+	texts        map[string]string   // by message ID; empty if the message was deleted
+	lagging      bool                // makes Current fail
+	positionLost bool                // makes the next call of Messages fail with ErrUnknownPosition
+	readCount    int                 // messages that Messages has returned
 	changed      chan struct{}       // closed and replaced with every message
 }
 
@@ -41,7 +42,8 @@ func newFakeChat() *fakeChat {
 	return &fakeChat{unseen: map[string][]string{}, texts: map[string]string{}, changed: make(chan struct{})}
 }
 
-// post adds a message that some users do not see, and returns its id.
+// post adds a message that the given users have not read, and returns its ID. The n-th message has
+// the text "text n".
 func (t *fakeChat) post(unseen ...string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,7 +135,7 @@ func (t *fakeChat) setLagging(lagging bool) {
 	t.lagging = lagging
 }
 
-// roundTripper is a handler as a transport.
+// roundTripper adapts an HTTP handler to http.RoundTripper.
 type roundTripper http.HandlerFunc
 
 func (handle roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -145,7 +147,7 @@ func (handle roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
 // fakeAuth reports the status of sessions.
 type fakeAuth struct {
 	ended  sync.Map     // sessions that are not active
-	status atomic.Int32 // of every response; 0 means 200
+	status atomic.Int32 // status of every response; 0 means 200
 	before func()       // called before each response, if set
 }
 
@@ -161,16 +163,17 @@ func (a *fakeAuth) client() *verify.Sessions {
 	return verify.NewSessions(&url.URL{Scheme: "http", Host: "auth.example"}, roundTripper(handle))
 }
 
-// fakeNetwork carries requests to browsers and to a webhook, without a network, so that time can be virtual.
+// fakeNetwork is a transport that plays the push services and a webhook in memory, so that tests
+// can use virtual time.
 type fakeNetwork struct {
 	t             *testing.T
 	browsers      map[string]*webpushtest.Browser          // by path
-	respondToPush func(path string, w http.ResponseWriter) // of push services; nil: 201
-	respondToHook func(w http.ResponseWriter)              // of the webhook; nil: 200
+	respondToPush func(path string, w http.ResponseWriter) // nil responds with 201
+	respondToHook func(w http.ResponseWriter)              // nil responds with 200
 
 	mu     sync.Mutex
 	pushes []webpushtest.Push
-	hooks  []string // bodies that the webhook got
+	hooks  []string // request bodies that the webhook received
 }
 
 func (i *fakeNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -205,7 +208,7 @@ func (i *fakeNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// takeRequests returns what came since it was last called.
+// takeRequests returns the pushes and webhook bodies that arrived since the previous call.
 func (i *fakeNetwork) takeRequests() (pushes []webpushtest.Push, hooks []string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -214,7 +217,7 @@ func (i *fakeNetwork) takeRequests() (pushes []webpushtest.Push, hooks []string)
 	return pushes, hooks
 }
 
-// cluster is what the processes of a test share.
+// A cluster holds the logs and fakes that the notifiers of a test share.
 type cluster struct {
 	t             *testing.T
 	log, webhooks *enginetest.Memory
@@ -233,7 +236,7 @@ func newCluster(t *testing.T) *cluster {
 	return &cluster{t: t, log: enginetest.NewMemory(), webhooks: enginetest.NewMemory(), chat: newFakeChat(), network: &fakeNetwork{t: t, browsers: browsers}}
 }
 
-// open starts a process.
+// open starts a notifier with the given node name.
 func (c *cluster) open(name string) *Notifier {
 	c.t.Helper()
 	n, err := Open(c.t.Context(), c.config(name))
@@ -256,13 +259,13 @@ func (c *cluster) subscribeIn(n *Notifier, user, session string, browser int) st
 	return id
 }
 
-// advance lets virtual time pass, and then everything that is ready happen.
+// advance lets d of virtual time pass, and then waits until all goroutines are blocked.
 func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// openFiles starts a process on logs in a directory.
+// openFiles starts a notifier whose logs are files in dir.
 func (c *cluster) openFiles(dir string) *Notifier {
 	c.t.Helper()
 	s, err := store.Open("file", dir, "chat")

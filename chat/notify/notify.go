@@ -3,16 +3,16 @@
 // users who are offline, it also emits the webhook event dongne.chat.message.unseen, which an
 // operator can use to send app notifications, e-mail or SMS.
 //
-// A [Notifier] reads messages through the [Chat] interface, in which a "place" is a position in
-// chat's log. Start reading at [OpenIn], and then read watch.go.
+// A [Notifier] reads messages through the [Chat] interface. Start reading at [OpenIn], and then
+// read watch.go.
 //
 // # Guarantees
 //
 // When a message is Config.After old, the notifier queries Chat for the users who have not seen it,
-// and writes a decision to its log, which lists only the offline users. There is one decision
-// per message, even if several processes share the log: each decision names the place that it
-// continues from, and only the first one from that place takes effect. The process that wrote it
-// sends the pushes.
+// and writes a decision to its log, which lists only the offline users. There is one decision per
+// message, even if several processes share the log, because each decision names the position in
+// chat's log that it continues from, and only the first decision from that position takes effect.
+// The process that wrote it sends the pushes.
 //
 // A push is lost if its process is killed while sending it. A webhook event is delivered at least
 // once, and has the same ID as its message. No decision is recorded for a message that is already
@@ -25,10 +25,10 @@
 // # The log
 //
 // Each entry is a command as JSON. A snapshot is the registry as JSON, which contains the browsers
-// and their sessions, the key that they subscribed with, the latest decisions, the place up to which
-// chat has been read, and the position in auth's feed of deleted users (see deletions.go). The
-// browsers' addresses and the key are secrets, so protect the log accordingly. The webhooks have
-// their own log (see package outbox).
+// and their sessions, the key that they subscribed with, the latest decisions, the position up to
+// which chat has been read, and the position in auth's feed of deleted users (see deletions.go).
+// The browsers' addresses and the key are secrets, so protect the log accordingly. The webhooks
+// have their own log (see package outbox).
 package notify
 
 import (
@@ -54,15 +54,17 @@ import (
 	"dongne/internal/webpush"
 )
 
-// Chat is what this package needs of chat. A place is one in its log: it means the same in every process that shares the log of a Notifier,
-// and is never "". Several goroutines may call the methods.
+// Chat gives a Notifier access to chat's messages. A position is a non-empty string that identifies
+// a point in chat's log. It has the same meaning in every process that shares the Notifier's log.
+// The methods must be safe for concurrent use.
 type Chat interface {
-	// Messages returns up to limit messages that came after a place, and the place behind the last entry that was looked at. None, and
-	// the place unchanged, means that there are none yet. An error that wraps ErrUnknownPosition means that nobody knows what came after it.
+	// Messages returns up to limit messages after a position, and the position after the last entry
+	// that it examined. If there are no new entries, next equals after. The error wraps
+	// ErrUnknownPosition if reading cannot resume from that position.
 	Messages(after string, limit int) (messages []Message, next string, err error)
-	// End returns the place behind the newest entry.
+	// End returns the position after the newest entry.
 	End() string
-	// Wait returns when there may be messages after a place, or ctx ends.
+	// Wait blocks until there may be messages after a position, or ctx is done.
 	Wait(ctx context.Context, after string) error
 	// Unseen returns the sorted members of a message's room who should be notified of it now. It
 	// leaves out the author, and users who have read it, muted the room or cannot see it. A deleted
@@ -74,48 +76,49 @@ type Chat interface {
 	IsOnline(user string) bool
 	// Current returns the text to show for a message now, and the subset of users who may still be
 	// notified of it. There are none if it was deleted or has expired. It fails if the message is
-	// unknown and this process has not reached m.Place yet.
+	// unknown and this process has not reached m.Position yet.
 	Current(m Message, users []string) (text string, recipients []string, err error)
 }
 
-// ErrUnknownPosition is what Chat answers when it does not know what came after a place.
+// ErrUnknownPosition is returned by Chat.Messages if it cannot resume from the given position.
 var ErrUnknownPosition = errors.New("notify: unknown position in chat's log")
 
-// Message is a message of chat.
+// A Message identifies a chat message. Chat.Current returns its text.
 type Message struct {
 	ID, Room, From string
 	At             time.Time
-	Position       string // behind it
+	Position       string // in chat's log, after the message
 }
 
-// What the methods of Notifier answer, besides the errors of the log.
+// Errors that the methods of Notifier return, in addition to the log's errors.
 var (
-	ErrInvalid = errors.New("notify: invalid subscription") // the text says why
+	ErrInvalid = errors.New("notify: invalid subscription") // wrapped together with the reason
 	ErrUnknown = errors.New("notify: the user has no such subscription")
 	ErrSession = errors.New("a push subscription needs a login session or an API key; use a webhook for a service")
 	ErrLimit   = fmt.Errorf("notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
 )
 
-// DefaultAfter is how long a message may stay unseen before somebody is told, unless Config says otherwise.
+// DefaultAfter is the default for Config.After.
 const DefaultAfter = 15 * time.Second
 
-// Config is what Open needs. The Notifier closes the logs.
+// Config configures a Notifier. The Notifier closes both logs when it is closed.
 type Config struct {
-	Log      live.Engine // of browsers and decisions
-	Webhooks live.Engine // of the webhooks' registrations
+	Log      live.Engine // stores the subscriptions and decisions
+	Webhooks live.Engine // stores the webhook registrations
 	Chat     Chat
 	// Sessions checks the sessions that subscribed. It is nil where callers have none: in open
 	// development mode, and with another provider's tokens.
 	Sessions *verify.Sessions
-	Name     string // of this node
-	Contact  string // whom push services tell of trouble: a mailto: or https: URL
-	// After is how long a message may stay unseen; 0: the constant After. With several processes it should be 5 s at least: until then one may
-	// not have heard yet who registered with another.
+	Name     string // this node's name
+	Contact  string // a mailto: or https: URL at which push services can report problems
+	// After is how long a message may stay unread before its recipients are notified. Zero means
+	// DefaultAfter. With several processes it should be at least 5 s, so that each has time to
+	// learn of subscriptions that were registered on the others.
 	After        time.Duration
-	AllowPrivate bool // webhooks and push services may be at addresses that are not public, and without TLS
+	AllowPrivate bool // allow private addresses and plain HTTP for webhooks and push services
 	Now          func() time.Time
-	Logger       *slog.Logger      // nil: nothing is logged
-	Transport    http.RoundTripper // nil: one that AllowPrivate guards
+	Logger       *slog.Logger      // nil disables logging
+	Transport    http.RoundTripper // nil selects a transport that enforces AllowPrivate
 	// Credentials let the notifier follow auth's feed of deleted users. They may be empty.
 	Credentials servicetoken.Credentials
 	// OldFormat reports whether a process that reads only format 1 may share the log. Decisions then
@@ -141,25 +144,25 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Notifier tells people. Its methods may be called by any number of goroutines.
+// A Notifier sends pushes and webhook events for unread messages. It is safe for concurrent use.
 type Notifier struct {
 	config    Config
 	registry  registry // read it only inside log.Read
 	log       *live.Log[command, error]
 	hooks     *outbox.Hooks
 	push      *webpush.Client
-	ctx       context.Context // ends when Close begins
+	ctx       context.Context // canceled by Close
 	cancel    context.CancelFunc
-	active    sync.WaitGroup // the loops, and pushes
-	sendSlots chan struct{}  // has room for the pushes that are being sent
+	active    sync.WaitGroup // the background loops and the pending pushes
+	sendSlots chan struct{}  // semaphore that limits concurrent push attempts
 
-	pending                                 atomic.Int64 // pushes that are sent or tried again
+	pending                                 atomic.Int64 // pushes in flight or waiting for a retry
 	pushed, gone, failed, dropped, canceled atomic.Uint64
 
 	contactWarning, sessionWarning sync.Once
 }
 
-// Open reads the logs and begins to look for messages that nobody has seen. ctx bounds the opening alone.
+// Open reads the logs and starts watching for unread messages. ctx applies only to the call itself.
 func Open(ctx context.Context, config Config) (*Notifier, error) {
 	config = config.withDefaults()
 	n := &Notifier{config: config, sendSlots: make(chan struct{}, maxConcurrentPushes)}
@@ -189,7 +192,8 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 	return n, nil
 }
 
-// initialize gives a new log its key and the place from which on people are told, and makes the client of that key.
+// initialize creates the Web Push client. If the log is new, it first stores a new key and chat's
+// current position, so that only later messages cause notifications.
 func (n *Notifier) initialize(ctx context.Context) error {
 	if n.progress().Key == nil {
 		key, err := token.Generate(token.ES256, rand.Reader)
@@ -212,15 +216,17 @@ func (n *Notifier) initialize(ctx context.Context) error {
 	return err
 }
 
-// Webhooks returns the endpoints that are told of UnseenType.
+// Webhooks returns the webhook endpoints, which receive events of UnseenType.
 func (n *Notifier) Webhooks() *outbox.Hooks { return n.hooks }
 
-// Key is what pages subscribe with, as PushManager.subscribe wants it in applicationServerKey.
+// Key returns the public key that a web page passes to PushManager.subscribe as
+// applicationServerKey.
 func (n *Notifier) Key() string { return n.push.PublicKey() }
 
-// Subscribe registers a browser of a user, and returns the id of that. A browser is one user's at a time, the latest who registered it. Of
-// more than MaxBrowsers the oldest is forgotten. The subscription lasts as long as session, the sid of the
-// caller's token. Subscribing again binds it to the new session.
+// Subscribe registers a user's browser and returns the subscription's ID. A browser belongs to the
+// user who registered it most recently. If the user already has MaxBrowsers, the oldest is removed.
+// The subscription lasts as long as session, the sid of the caller's token. Subscribing again binds
+// it to the new session.
 func (n *Notifier) Subscribe(ctx context.Context, user, session string, s webpush.Subscription) (id string, err error) {
 	if n.config.Sessions != nil && session == "" {
 		return "", ErrSession
@@ -232,12 +238,13 @@ func (n *Notifier) Subscribe(ctx context.Context, user, session string, s webpus
 	return subscriptionID(s), err
 }
 
-// Unsubscribe forgets a browser of a user.
+// Unsubscribe removes one of a user's subscriptions. It returns ErrUnknown if the user has none
+// with that ID.
 func (n *Notifier) Unsubscribe(ctx context.Context, user, id string) error {
 	return n.propose(ctx, command{Kind: "unsubscribe", User: user, ID: id})
 }
 
-// Close ends what is under way, and closes the logs.
+// Close cancels pending pushes, stops the background loops and closes the logs.
 func (n *Notifier) Close() error {
 	n.cancel()
 	n.active.Wait()
@@ -248,7 +255,7 @@ func (n *Notifier) Close() error {
 	return errors.Join(err, n.log.Close())
 }
 
-// Metrics writes figures in the Prometheus text format.
+// Metrics writes the notifier's metrics in the Prometheus text format.
 func (n *Notifier) Metrics(w io.Writer) {
 	n.hooks.Metrics(w)
 	pushes := metrics.Counter(w, "webpush_messages_total", "Pushes to browsers, by outcome.")
@@ -259,7 +266,8 @@ func (n *Notifier) Metrics(w io.Writer) {
 	pushes.Sample(n.gone.Load(), "outcome", "gone")
 }
 
-// propose proposes a command. It returns the error of the log, or the reason why the command was rejected.
+// propose appends a command to the log. It returns the log's error, or the reason why the command
+// was rejected.
 func (n *Notifier) propose(ctx context.Context, c command) error {
 	rejected, err := n.log.Propose(ctx, c)
 	if err != nil {

@@ -18,10 +18,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Who has not seen a message after some seconds is told of it, once: by all his browsers, and by the webhook. Who saw it in time is not.
+// An unread message causes one push to each of the user's browsers, and one webhook event. A
+// message that is read in time causes neither.
 func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.chat.post("junho") // before anybody was to be told of anything
+		c.chat.post("junho") // sent before the notifier first started, so it is ignored
 		n := c.open("n1")
 		c.subscribe(n, "junho", 1)
 		c.subscribe(n, "junho", 2)
@@ -63,7 +64,8 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 	})
 }
 
-// While nobody is to be told of anything no message is read. Who registers is told of all that come from then on.
+// While there are no browsers or webhooks, the notifier reads no messages. A user who then
+// subscribes is notified of later messages.
 func TestMessagesAreSkippedWithoutSubscribers(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
@@ -86,7 +88,8 @@ func TestMessagesAreSkippedWithoutSubscribers(t *testing.T) {
 	})
 }
 
-// However many processes there are, and though they end in the midst of it, everybody is told once of every message.
+// Each user gets exactly one push per message, while three processes share the log and restart at
+// random.
 func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 16) {
 		simulate(t, func(t *testing.T, c *cluster) {
@@ -134,7 +137,7 @@ func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 	}
 }
 
-// A browser is one user's at a time, and of one user there are some.
+// A browser belongs to one user at a time, and a user has at most MaxBrowsers.
 func TestBrowserOwnershipAndLimit(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
@@ -174,7 +177,8 @@ func TestBrowserOwnershipAndLimit(t *testing.T) {
 	})
 }
 
-// A push service that is busy is asked again when it says so, and a browser that is gone is forgotten.
+// A push is retried after a 429, respecting Retry-After. A 410 removes the subscription. A 413
+// fails only that push.
 func TestPushServiceErrors(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
@@ -225,7 +229,8 @@ func TestNoRetryAfterReading(t *testing.T) {
 	})
 }
 
-// After a time without any process, people are told of what is not old; where chat has lost the place, of what comes.
+// After downtime, messages older than maxMessageAge are skipped. If chat cannot resume from the
+// saved position, the notifier continues with new messages.
 func TestOldMessagesAndLostPositionAreSkipped(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
@@ -253,7 +258,7 @@ func TestOldMessagesAndLostPositionAreSkipped(t *testing.T) {
 	})
 }
 
-// In files all is as it was after a restart from a snapshot and the slots after it.
+// A notifier on files restores its state from a snapshot and the slots after it.
 func TestFileStoreSurvivesRestart(t *testing.T) {
 	c, dir := newCluster(t), t.TempDir()
 	n := c.openFiles(dir)
@@ -277,7 +282,7 @@ func TestTruncateText(t *testing.T) {
 	}
 }
 
-// A text with U+0000 reaches webhooks in a form that each can store.
+// U+0000 is replaced in a webhook's text, because some receivers cannot store it.
 func TestWebhookTextHasNoNUL(t *testing.T) {
 	var got struct{ Data unseenData }
 	chat := newFakeChat()

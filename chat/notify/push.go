@@ -20,7 +20,7 @@ const (
 	sessionTimeout      = 5 * time.Second
 )
 
-// pushRetryDelays are the pauses after failed tries.
+// pushRetryDelays are the delays after the first, second and third failed attempt.
 var pushRetryDelays = []time.Duration{5 * time.Second, time.Minute, 10 * time.Minute}
 
 // errCanceled means that a push must not be sent: its message has been read, or its message,
@@ -32,7 +32,7 @@ var errCanceled = errors.New("notify: push canceled")
 type push struct {
 	message      Message
 	user         string
-	subscription string // its id
+	subscription string // the subscription's ID
 }
 
 // payload is the JSON that a service worker receives.
@@ -85,6 +85,7 @@ func (n *Notifier) deliver(p push) {
 			n.gone.Add(1)
 			n.removeSubscription(p.user, command{Kind: "gone", ID: p.subscription})
 			return
+		// The push service rejected the push permanently, or there are no retries left.
 		case err == nil && !outcome.Temporary(), retries == len(pushRetryDelays):
 			n.failed.Add(1)
 			if err == nil {

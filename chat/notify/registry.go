@@ -13,12 +13,12 @@ import (
 	"dongne/internal/webpush"
 )
 
-// Limits of what the log holds.
+// Limits on the registry's size.
 const (
-	MaxBrowsers      = 10      // of one user
-	MaxSubscriptions = 100_000 // of all users together
-	maxEvents        = 10_000  // decisions that are kept for webhooks that are behind
-	maxRecipients    = 100_000 // and the users in them
+	MaxBrowsers      = 10      // per user
+	MaxSubscriptions = 100_000 // for all users together
+	maxEvents        = 10_000  // events that are retained for lagging webhooks
+	maxRecipients    = 100_000 // total users in the retained events
 )
 
 // command is one entry of the log, as JSON. Which fields it has depends on its kind:
@@ -44,7 +44,7 @@ type command struct {
 	Events       []event               `json:"events,omitempty"`
 }
 
-// event is the decision who is to be told of a message.
+// An event records which offline users are to be notified of a message.
 type event struct {
 	ID    string   `json:"id"`
 	Room  string   `json:"room"`
@@ -63,20 +63,20 @@ type browser struct {
 	Session string `json:"session,omitempty"`
 }
 
-// What a command may be answered beside the errors of the package.
+// Internal reasons for rejecting a command.
 var (
 	errAlreadyHandled = errors.New("notify: another process has already handled these messages")
 	errBadEntry       = errors.New("notify: this version does not support a log entry; upgrade chat")
 )
 
-// registry is the machine behind the log. Its JSON is the snapshot. The result of a command is the
-// error that rejects it, or nil.
+// registry is the state machine of the notifier's log. Its JSON encoding is the snapshot. The
+// result of a command is the error that rejects it, or nil.
 type registry struct {
 	progress
 	// Browsers lists each user's browsers, oldest first. A list is replaced, never changed in place.
 	Browsers map[string][]browser `json:"browsers,omitempty"`
 
-	users     map[string]string // who has a browser, by its id
+	users     map[string]string // maps a subscription ID to its user
 	oldFormat func() bool       // see Config.OldFormat; nil means false
 }
 
@@ -84,21 +84,23 @@ type registry struct {
 type progress struct {
 	Key         []byte  `json:"key,omitempty"`        // PKCS #8
 	Position    string  `json:"place,omitempty"`      // position in chat's log up to which users were notified
-	DecidedBy   string  `json:"by,omitempty"`         // who decided last
-	TotalEvents uint64  `json:"told,omitempty"`       // decisions ever
-	Events      []event `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
-	Recipients  int     `json:"recipients,omitempty"` // in Events
+	DecidedBy   string  `json:"by,omitempty"`         // the node that wrote the latest decision
+	TotalEvents uint64  `json:"told,omitempty"`       // number of events ever recorded
+	Events      []event `json:"events,omitempty"`     // the latest events; replaced, never changed in place
+	Recipients  int     `json:"recipients,omitempty"` // total users in Events
 
 	FeedPosition string `json:"feed_position,omitempty"` // in auth's GET /people/events
 }
 
-// subscriptionID names a browser without telling its address, which is a secret.
+// subscriptionID returns an ID for a subscription that does not reveal its endpoint, which is a
+// secret.
 func subscriptionID(s webpush.Subscription) string {
 	sum := sha256.Sum256([]byte(s.Endpoint))
 	return base64.RawURLEncoding.EncodeToString(sum[:15])
 }
 
-// Prepare answers what changes nothing and writes down the rest; Apply judges it again.
+// Prepare completes the requests that are invalid or change nothing, and encodes the others for the
+// log. Apply validates those again.
 func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog.Prepared[error] {
 	prepared := make([]sharedlog.Prepared[error], len(requests))
 	for i, c := range requests {
@@ -176,7 +178,8 @@ func (r *registry) Restore(state []byte) error {
 	return nil
 }
 
-// validate returns the change that a command makes. It is nil if the command is rejected or changes nothing.
+// validate returns a function that applies a command. The function is nil if the command is
+// rejected or changes nothing.
 func (r *registry) validate(c command) (change func(), err error) {
 	switch c.Kind {
 	case "begin":
@@ -248,7 +251,7 @@ func findBrowser(browsers []browser, id string) (browser, bool) {
 	return browser{}, false
 }
 
-// removeBrowser removes a browser, if it is there.
+// removeBrowser removes the subscription with that ID, if it exists.
 func (r *registry) removeBrowser(id string) {
 	user, ok := r.users[id]
 	if !ok {
@@ -264,7 +267,8 @@ func (r *registry) removeBrowser(id string) {
 	}
 }
 
-// recordDecision takes in decisions, and drops the oldest that are too many.
+// recordDecision applies a "tell" command. It advances the position, appends the events, and drops
+// the oldest events that exceed the limits.
 func (r *registry) recordDecision(c command) {
 	r.Position, r.DecidedBy = c.To, c.By
 	r.TotalEvents += uint64(len(c.Events))

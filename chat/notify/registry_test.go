@@ -26,7 +26,8 @@ func snapshotJSON(t interface{ Fatalf(string, ...any) }, r *registry) string {
 	return string(state)
 }
 
-// The same slots give the same state, from the start or from a snapshot of any slot.
+// Restoring a snapshot from any slot and applying the remaining slots gives the same state as a
+// full replay.
 func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := &registry{}
@@ -63,7 +64,8 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	})
 }
 
-// A decision counts if none was made from the same place. The latest ones are kept for webhooks; a webhook further behind learns that.
+// Only the first decision from a position takes effect. The latest events are retained for
+// webhooks, and a webhook whose cursor is older gets ErrGone.
 func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
 	chat := newFakeChat()
 	n := &Notifier{config: Config{Chat: chat}}

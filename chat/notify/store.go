@@ -8,14 +8,14 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// OpenIn is Open with logs in a store, "notify" and "notify-webhooks". The caller runs the
-// store's Watch, which trims them if they are shared.
+// OpenIn is like Open, but uses the logs "notify" and "notify-webhooks" of a store. If the store is
+// shared, the caller must run its Watch method, which trims them.
 func OpenIn(ctx context.Context, s *store.Store, config Config) (*Notifier, error) {
 	log, _, err := s.Log(ctx, "notify", store.Trim)
 	if err != nil {
 		return nil, fmt.Errorf("notify: open log: %w", err)
 	}
-	webhooks, _, err := s.Log(ctx, "notify-webhooks", store.Trim) // "webhooks" are pay's
+	webhooks, _, err := s.Log(ctx, "notify-webhooks", store.Trim) // pay uses the name "webhooks"
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("notify: open webhook log: %w", err), log.Close())
 	}

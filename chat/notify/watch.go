@@ -9,36 +9,37 @@ import (
 )
 
 const (
-	maxMessageAge     = time.Hour       // of a message that is older nobody is told
-	maxQueuedMessages = 10_000          // messages that were read and may still be seen
-	pageMessages      = 200             // read at a time
-	saveInterval      = time.Minute     // between two records of how far chat was looked at, while there is nothing to tell
-	standbyDelay      = 2 * time.Second // how much longer than the process that decided last all others wait
-	retryInterval     = time.Second     // after something failed
-	pollInterval      = 2 * time.Second // of a log that others write to, too; and of what changes while there is nothing to do
-	snapshotSlots     = 4096            // between two snapshots
-	maxTextRunes      = 200             // of a message's text
-	eventBytes        = 100             // of an event in the log, without its user names
-	maxDecisionBytes  = 256 << 10       // of one entry of the log, and a message more
+	maxMessageAge     = time.Hour       // older messages cause no notification
+	maxQueuedMessages = 10_000          // messages that wait in the watcher's queue
+	pageMessages      = 200             // messages per call of Chat.Messages
+	saveInterval      = time.Minute     // how often the position is saved while there are no notifications
+	standbyDelay      = 2 * time.Second // extra wait for all processes except the one that decided last
+	retryInterval     = time.Second     // delay after an error
+	pollInterval      = 2 * time.Second // for polling a shared log, and for skipping ahead while idle
+	snapshotSlots     = 4096            // log slots between two snapshots
+	maxTextRunes      = 200             // length of the text in a notification
+	eventBytes        = 100             // estimated size of an event in the log, without its users
+	maxDecisionBytes  = 256 << 10       // a decision may exceed this by one message
 )
 
-// queuedMessage is a message that may still be seen.
+// A queuedMessage is a message whose recipients have until due to read it.
 type queuedMessage struct {
 	Message
 	due time.Time
 }
 
-// watcher goes through chat's messages, in order. One goroutine has it.
+// A watcher reads chat's messages in order and decides whom to notify. Only one goroutine uses it.
 type watcher struct {
 	*Notifier
-	savedPos string          // the place in the log of decisions
-	readPos  string          // behind the last message in queue; "": nothing was read since base
-	queue    []queuedMessage // in order
-	lastEnd  string          // of chat, when it was last looked at while nobody was to be told of anything; "": somebody was
-	savedAt  time.Time       // when base changed
+	savedPos string // the position that is saved in the notifier's log
+	// The position after the last message read; "" makes step restart from the saved position.
+	readPos string
+	queue   []queuedMessage // oldest first
+	lastEnd string          // Chat.End at the previous skipAhead; "" if the watcher is not skipping
+	savedAt time.Time       // when savedPos last changed
 }
 
-// watch decides whom to tell, until the Notifier is closed.
+// watch runs a watcher until the Notifier is closed.
 func (n *Notifier) watch() {
 	w := watcher{Notifier: n}
 	for n.ctx.Err() == nil {
@@ -49,13 +50,17 @@ func (n *Notifier) watch() {
 	}
 }
 
-// step waits for the next message that has been there for long enough, and decides about it and those that have, too.
+// step makes one unit of progress. It either waits for a message to arrive or become due, or
+// decides whom to notify of the messages that are due.
 func (w *watcher) step() error {
 	p := w.progress()
 	position, decidedBy := p.Position, p.DecidedBy
+	// Restart from the saved position if another process has advanced it, or after an error.
 	if position != w.savedPos || w.readPos == "" {
 		w.savedPos, w.readPos, w.queue, w.savedAt = position, position, nil, w.config.Now()
 	}
+	// The process that decided last goes first. The others wait longer, so that they rarely compete
+	// with it.
 	now, delay, interval := w.config.Now(), time.Duration(0), saveInterval
 	if decidedBy != w.config.Name && decidedBy != "" {
 		delay, interval = standbyDelay, 2*saveInterval
@@ -73,7 +78,7 @@ func (w *watcher) step() error {
 	}
 	if remaining := w.queue[0].due.Add(delay).Sub(now); remaining > 0 {
 		wait.Sleep(w.ctx, remaining)
-		return nil // somebody may have decided meanwhile
+		return nil // another process may have decided in the meantime
 	}
 	d, err := w.planNotifications(now.Add(-delay))
 	if err != nil {
@@ -86,21 +91,23 @@ func (w *watcher) step() error {
 	return w.commitDecision(d)
 }
 
-// skipAhead goes on behind messages that nobody is to be told of: to read them all would cost a tenth of what it costs to send them. It stays behind by one
-// look, so that whoever registers meanwhile misses nothing. Now and then it records how far it is.
+// skipAhead skips messages without reading them while there are no browsers or webhooks. Reading
+// them would add about 10% to the cost of sending them. It advances only to the end that the
+// previous call saw, so that a user who subscribes in between misses nothing. If save is set, it
+// saves the position in the log.
 func (w *watcher) skipAhead(save bool) error {
 	w.queue, w.readPos, w.lastEnd = nil, cmp.Or(w.lastEnd, w.readPos), w.config.Chat.End()
 	if save && w.readPos != w.savedPos {
 		return w.commitDecision(decision{position: w.readPos})
 	}
-	if w.lastEnd == w.savedPos { // there is nothing to pass or to record
+	if w.lastEnd == w.savedPos { // there is nothing to skip or to save
 		return w.config.Chat.Wait(w.ctx, w.lastEnd)
 	}
 	wait.Sleep(w.ctx, pollInterval)
 	return nil
 }
 
-// fillQueue reads messages as far as there is room.
+// fillQueue reads new messages until there are no more or the queue is full.
 func (w *watcher) fillQueue() error {
 	for len(w.queue) < maxQueuedMessages {
 		messages, next, err := w.config.Chat.Messages(w.readPos, pageMessages)
@@ -115,7 +122,8 @@ func (w *watcher) fillQueue() error {
 		}
 		now := w.config.Now()
 		for _, m := range messages {
-			remaining := min(m.At.Add(w.config.After).Sub(now), w.config.After) // whatever the clock of its node says
+			// Capped, in case the sending node's clock is ahead.
+			remaining := min(m.At.Add(w.config.After).Sub(now), w.config.After)
 			w.queue = append(w.queue, queuedMessage{m, now.Add(remaining)})
 		}
 		if next == w.readPos {
@@ -126,7 +134,7 @@ func (w *watcher) fillQueue() error {
 	return nil
 }
 
-// A decision says whom to notify of some consecutive messages.
+// A decision lists the users to notify of a range of consecutive messages.
 type decision struct {
 	position string     // after the last of the messages
 	events   []event    // for webhooks; stored in the log
@@ -140,7 +148,8 @@ type audience struct {
 	users   []string
 }
 
-// planNotifications removes the messages that are due from the queue, and decides whom to notify of them.
+// planNotifications removes the messages that are due from the queue, and returns the decision for
+// them.
 func (w *watcher) planNotifications(now time.Time) (decision, error) {
 	hasWebhooks := len(w.hooks.List()) > 0
 	var d decision
@@ -203,10 +212,10 @@ func (w *watcher) commitDecision(d decision) error {
 	c := command{Kind: "tell", By: w.config.Name, From: w.savedPos, To: d.position, Events: d.events}
 	err := w.propose(w.ctx, c)
 	if errors.Is(err, errAlreadyHandled) {
-		return nil // the next step goes on from there
+		return nil // the next step continues from the other process's position
 	}
 	if err != nil {
-		w.readPos = "" // read again what was taken out of the queue
+		w.readPos = "" // the next step reads the dequeued messages again
 		return err
 	}
 	w.savedPos, w.savedAt = d.position, w.config.Now()
@@ -216,7 +225,8 @@ func (w *watcher) commitDecision(d decision) error {
 	return nil
 }
 
-// truncateText is a text of at most maxTextRunes characters.
+// truncateText returns the first maxTextRunes characters of text, followed by an ellipsis if there
+// are more.
 func truncateText(text string) string {
 	count := 0
 	for i := range text {

@@ -12,7 +12,7 @@ import (
 	"dongne/internal/webhook"
 )
 
-// UnseenType is the type of the events that webhooks get.
+// UnseenType is the type of the events that are sent to webhooks.
 const UnseenType = "dongne.chat.message.unseen"
 
 // unseenData is the data of an event of UnseenType.
@@ -119,7 +119,7 @@ func (s webhookSource) render(e *event, position string) (outbox.Event, bool, er
 	return outbox.Event{ID: m.ID, Type: UnseenType, Time: m.At, Body: body}, true, nil
 }
 
-// message returns the message of a decision. place is any place after that message.
+// message returns the message that an event refers to. position is any position after that message.
 func (e *event) message(position string) Message {
 	return Message{ID: e.ID, Room: e.Room, From: e.From, At: time.UnixMilli(e.At), Position: position}
 }
