@@ -85,7 +85,7 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 		advance(time.Hour)
 		c.wantTexts("afterwards", "text 1", "text 2", "edited")
 		if _, err := n.Webhooks().Resend(t.Context(), hook.ID, "m0001"); err == nil {
-			t.Error("the event of a deleted message was resent")
+			t.Error("Resend of a deleted message's event succeeded, want an error")
 		}
 	})
 }
@@ -174,7 +174,7 @@ func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
 		n := c.openFiles(dir)
 		browsers, events := n.browsers("junho"), n.progress().Events
 		if n.Key() != key || len(browsers) != 1 || len(events) != 1 {
-			t.Fatalf("key %s, browsers %+v, events %+v", n.Key(), browsers, events)
+			t.Fatalf("stored data has key %s, browsers %+v, events %+v; want the known key, one browser and one event", n.Key(), browsers, events)
 		}
 		advance(time.Minute)
 
@@ -242,7 +242,7 @@ func TestRejectionIsExplained(t *testing.T) {
 			c.chat.post("junho")
 			advance(time.Minute)
 			if got := log.count.Load(); got != test.lines {
-				t.Errorf("%+v: %d log lines", test, got)
+				t.Errorf("with contact %s, %d log lines contain %q, want %d", test.contact, got, test.text, test.lines)
 			}
 		})
 	}

@@ -35,7 +35,7 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 		advance(DefaultAfter - time.Second)
 		c.chat.markRead(seen)
 		if pushes, hooks := c.network.takeRequests(); len(pushes)+len(hooks) != 0 {
-			t.Errorf("too early: %+v %q", pushes, hooks)
+			t.Errorf("before the delay: got pushes %+v and webhooks %q, want none", pushes, hooks)
 		}
 		advance(3 * time.Second)
 		pushes, hooks := c.network.takeRequests()
@@ -55,11 +55,11 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 		testcheck.NoError(t, json.Unmarshal([]byte(hooks[0]), &got))
 		data := unseenData{Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"}}
 		if got.ID != id || got.Type != UnseenType || got.Source != "/chat/rooms/r1" || got.Subject != id || !cmp.Equal(data, got.Data) {
-			t.Errorf("the webhook got %s", hooks[0])
+			t.Errorf("the webhook got %s, want event %s with the data %+v", hooks[0], id, data)
 		}
 		advance(time.Hour)
 		if pushes, hooks := c.network.takeRequests(); len(pushes)+len(hooks) != 0 {
-			t.Errorf("told again: %+v %q", pushes, hooks)
+			t.Errorf("an hour later: got pushes %+v and webhooks %q, want none", pushes, hooks)
 		}
 	})
 }
@@ -74,16 +74,16 @@ func TestMessagesAreSkippedWithoutSubscribers(t *testing.T) {
 			advance(time.Second)
 		}
 		if c.chat.readCount > 0 {
-			t.Errorf("%d messages were read for nobody", c.chat.readCount)
+			t.Errorf("%d messages were read without subscribers, want 0", c.chat.readCount)
 		}
 		if n.progress().Position == "1" {
-			t.Error("after 100 s it would begin anew from the first message")
+			t.Error("the saved position is still 1 after 100 s, want it to advance")
 		}
 		c.subscribe(n, "junho", 1)
 		c.chat.post("junho")
 		advance(time.Minute)
 		if pushes, _ := c.network.takeRequests(); len(pushes) == 0 || !strings.Contains(pushes[len(pushes)-1].Text, "text 101") || len(pushes) > 5 {
-			t.Errorf("then junho is told %+v", pushes)
+			t.Errorf("after subscribing: got pushes %+v, want 1 to 5 that end with text 101", pushes)
 		}
 	})
 }
@@ -100,11 +100,9 @@ func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 			c.subscribe(processes[1], "sora", 2)
 			var want []string
 			for range 200 {
-				switch users := [][]string{nil, {"junho"}, {"junho", "sora"}, {"nobody"}}[rng.IntN(4)]; {
-				case users == nil || users[0] == "nobody":
-					c.chat.post(users...)
-				default:
-					id := c.chat.post(users...)
+				users := [][]string{nil, {"junho"}, {"junho", "sora"}, {"nobody"}}[rng.IntN(4)]
+				id := c.chat.post(users...)
+				if !slices.Contains(users, "nobody") { // that user has no browser
 					for i := range users {
 						want = append(want, fmt.Sprintf("/browser/%d %s", i+1, id))
 					}
@@ -131,7 +129,7 @@ func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 				t.Errorf("seed %d: pushes (-want +got):\n%s", seed, diff)
 			}
 			if keys := []string{processes[0].Key(), processes[1].Key(), processes[2].Key()}; keys[0] != keys[1] || keys[1] != keys[2] {
-				t.Errorf("the processes have the keys %q", keys)
+				t.Errorf("the processes have the keys %q, want the same key", keys)
 			}
 		})
 	}
@@ -146,7 +144,7 @@ func TestBrowserOwnershipAndLimit(t *testing.T) {
 		}
 		id := c.subscribe(n, "sora", 5)
 		if err := n.Unsubscribe(t.Context(), "junho", id); !errors.Is(err, ErrUnknown) {
-			t.Errorf("junho forgets sora's browser: %v", err)
+			t.Errorf("Unsubscribe of sora's browser by junho = %v, want ErrUnknown", err)
 		}
 		pushedBrowsers := func(users ...string) (paths []string) {
 			c.chat.post(users...)
@@ -168,11 +166,11 @@ func TestBrowserOwnershipAndLimit(t *testing.T) {
 			t.Error(err)
 		}
 		if paths := pushedBrowsers("sora"); paths != nil {
-			t.Errorf("sora is told by %q, which is forgotten", paths)
+			t.Errorf("after Unsubscribe: pushes went to the browsers %q, want none", paths)
 		}
 		_, err := n.Subscribe(t.Context(), "sora", "s_sora", webpush.Subscription{Endpoint: "ftp://push.example"})
 		if !errors.Is(err, ErrInvalid) {
-			t.Errorf("a bad address: %v", err)
+			t.Errorf("Subscribe with an ftp: endpoint = %v, want ErrInvalid", err)
 		}
 	})
 }
@@ -197,13 +195,13 @@ func TestPushServiceErrors(t *testing.T) {
 		}
 		advance(10 * time.Second)
 		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || pushes[0].Path != "/browser/1" {
-			t.Errorf("after %v: %+v, want the busy one", time.Since(start), pushes)
+			t.Errorf("after %v: got pushes %+v, want one retry to browser 1", time.Since(start), pushes)
 		}
 		advance(time.Hour)
 		c.chat.post("gone", "refusing")
 		advance(time.Minute)
 		if pushes, _ := c.network.takeRequests(); len(pushes) != 3 || pushes[2].Path != "/browser/3" {
-			t.Errorf("at last %+v, want two more of the busy one, and the refusing one", pushes)
+			t.Errorf("at the end: got pushes %+v, want two more retries to browser 1 and a new push to browser 3", pushes)
 		}
 		var metrics strings.Builder
 		n.Metrics(&metrics)
@@ -269,7 +267,7 @@ func TestFileStoreSurvivesRestart(t *testing.T) {
 	testcheck.NoError(t, n.Close())
 	n = c.openFiles(dir)
 	if n.Key() != key || len(n.browsers("sora")) != 1 || n.Unsubscribe(t.Context(), "junho", id) != nil {
-		t.Errorf("after a restart: %+v, want the key %s", n.progress(), key)
+		t.Errorf("after a restart: %+v, want the key %s and both subscriptions", n.progress(), key)
 	}
 }
 
@@ -277,7 +275,7 @@ func TestTruncateText(t *testing.T) {
 	long := strings.Repeat("가", maxTextRunes)
 	for text, want := range map[string]string{"": "", "가나": "가나", long: long, long + "나다": long + "…"} {
 		if got := truncateText(text); got != want {
-			t.Errorf("beginning(%q) = %q, want %q", text, got, want)
+			t.Errorf("truncateText(%q) = %q, want %q", text, got, want)
 		}
 	}
 }
@@ -291,6 +289,6 @@ func TestWebhookTextHasNoNUL(t *testing.T) {
 		render(&event{ID: "m1", Users: []string{"junho"}}, "1")
 	body := e.Body
 	if err := json.Unmarshal(body, &got); err != nil || got.Data.Text != "a\uFFFDb" {
-		t.Errorf("the webhook gets %s, %v", body, err)
+		t.Errorf("the webhook body is %s (error %v), want the NUL replaced by U+FFFD", body, err)
 	}
 }

@@ -21,7 +21,7 @@ import (
 func snapshotJSON(t interface{ Fatalf(string, ...any) }, r *registry) string {
 	state, ok := r.Snapshot()
 	if !ok {
-		t.Fatalf("no snapshot")
+		t.Fatalf("Snapshot() failed")
 	}
 	return string(state)
 }
@@ -80,13 +80,13 @@ func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
 	testcheck.NoError(t, n.propose(t.Context(), command{Kind: "begin", Key: []byte{1}, To: "0"}))
 	testcheck.NoError(t, n.propose(t.Context(), command{Kind: "begin", Key: []byte{2}, To: "9"}))
 	if p := n.progress(); p.Key[0] != 1 || p.Position != "0" {
-		t.Errorf("the second who began changed %+v", p)
+		t.Errorf("after a second begin command: %+v, want the first command's key and position", p)
 	}
 	if err := errors.Join(decide("0", "1", event{ID: "m1"}), decide("1", "2")); err != nil {
 		t.Error(err)
 	}
 	if err := decide("1", "3", event{ID: "m1"}); !errors.Is(err, errAlreadyHandled) {
-		t.Errorf("a second decision from one place: %v, want %v", err, errAlreadyHandled)
+		t.Errorf("a second decision from the same position = %v, want %v", err, errAlreadyHandled)
 	}
 	manyUsers := make([]string, maxRecipients/4)
 	chat.edit("m1", "text")
@@ -97,20 +97,20 @@ func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
 		}
 	}
 	if p := n.progress(); len(p.Events) != 4 || p.Recipients != maxRecipients || source.End() != "7" {
-		t.Errorf("%d events with %d users are kept, the end is %s", len(p.Events), p.Recipients, source.End())
+		t.Errorf("retained %d events with %d users, End() = %s; want 4 events, maxRecipients users and 7", len(p.Events), p.Recipients, source.End())
 	}
 	if _, _, err := source.Events("2", 10); !errors.Is(err, outbox.ErrGone) {
-		t.Errorf("Events of what is not kept: %v", err)
+		t.Errorf("Events(2) for a dropped event = %v, want ErrGone", err)
 	}
 	events, next, err := source.Events("3", 3)
 	if err != nil || len(events) != 1 || events[0].ID != "m4" || next != "4" {
-		t.Errorf("Events(3) = %d events, %s, %v", len(events), next, err)
+		t.Errorf("Events(3) = %d events, %s, %v; want only m4 and the cursor 4", len(events), next, err)
 	}
 	if _, err := source.Find("m1"); !errors.Is(err, outbox.ErrNoEvent) {
-		t.Error("an event that is not kept was found")
+		t.Errorf("Find(m1) for a dropped event = %v, want ErrNoEvent", err)
 	}
 	if e, err := source.Find("m7"); err != nil || e.Type != UnseenType {
-		t.Errorf("Find(m7) = %+v, %v", e, err)
+		t.Errorf("Find(m7) = %+v, %v; want an event of UnseenType", e, err)
 	}
 }
 

@@ -61,7 +61,8 @@ func (w *watcher) step() error {
 	}
 	// The process that decided last goes first. The others wait longer, so that they rarely compete
 	// with it.
-	now, delay, interval := w.config.Now(), time.Duration(0), saveInterval
+	now := w.config.Now()
+	delay, interval := time.Duration(0), saveInterval
 	if decidedBy != w.config.Name && decidedBy != "" {
 		delay, interval = standbyDelay, 2*saveInterval
 	}
@@ -96,7 +97,9 @@ func (w *watcher) step() error {
 // previous call saw, so that a user who subscribes in between misses nothing. If save is set, it
 // saves the position in the log.
 func (w *watcher) skipAhead(save bool) error {
-	w.queue, w.readPos, w.lastEnd = nil, cmp.Or(w.lastEnd, w.readPos), w.config.Chat.End()
+	w.queue = nil
+	w.readPos = cmp.Or(w.lastEnd, w.readPos)
+	w.lastEnd = w.config.Chat.End()
 	if save && w.readPos != w.savedPos {
 		return w.commitDecision(decision{position: w.readPos})
 	}
