@@ -76,7 +76,7 @@ func (f Fault) String() string {
 	return b.String()
 }
 
-func (f Fault) concerns(from, to string) bool {
+func (f Fault) affects(from, to string) bool {
 	return f.Nodes == nil || slices.Contains(f.Nodes, from) || slices.Contains(f.Nodes, to)
 }
 
@@ -96,16 +96,16 @@ func Inject(w *World, n *Network, t Target, faults []Fault) {
 		f := &faults[i]
 		w.At(f.At, func() {
 			w.Note("fault", f.Kind.String(), "", []byte(f.String()))
-			begin(n, t, f)
+			startFault(n, t, f)
 		})
 		w.At(f.End(), func() {
 			w.Note("heal", f.Kind.String(), "", nil)
-			end(n, t, f)
+			stopFault(n, t, f)
 		})
 	}
 }
 
-func begin(n *Network, t Target, f *Fault) {
+func startFault(n *Network, t Target, f *Fault) {
 	if f.Kind <= Slowness {
 		n.Begin(f)
 		return
@@ -122,7 +122,7 @@ func begin(n *Network, t Target, f *Fault) {
 	}
 }
 
-func end(n *Network, t Target, f *Fault) {
+func stopFault(n *Network, t Target, f *Fault) {
 	if f.Kind <= Slowness {
 		n.End(f)
 		return
@@ -142,8 +142,8 @@ func end(n *Network, t Target, f *Fault) {
 // A Cut says for each receiver whose messages do not reach it.
 type Cut map[string][]string
 
-// between cuts every link between the two sides, in both directions.
-func between(a, b []string) Cut {
+// cutBetween cuts every link between the two sides, in both directions.
+func cutBetween(a, b []string) Cut {
 	c := Cut{}
 	for _, node := range a {
 		c[node] = slices.Clone(b)
@@ -166,20 +166,20 @@ var Partitions = []func(*rand.Rand, []string) Cut{CutOne, CutMinorityThird, CutM
 // CutOne separates one node from all others.
 func CutOne(r *rand.Rand, nodes []string) Cut {
 	s := shuffled(r, nodes)
-	return between(s[:min(1, len(s))], s[min(1, len(s)):])
+	return cutBetween(s[:min(1, len(s))], s[min(1, len(s)):])
 }
 
 // CutMinorityThird separates ⌊(n-1)/3⌋ nodes from the others: nobody if there are three or fewer.
 func CutMinorityThird(r *rand.Rand, nodes []string) Cut {
 	s := shuffled(r, nodes)
 	k := max(0, len(s)-1) / 3
-	return between(s[:k], s[k:])
+	return cutBetween(s[:k], s[k:])
 }
 
 // CutMajority separates ⌊n/2⌋ nodes from the others.
 func CutMajority(r *rand.Rand, nodes []string) Cut {
 	s := shuffled(r, nodes)
-	return between(s[:len(s)/2], s[len(s)/2:])
+	return cutBetween(s[:len(s)/2], s[len(s)/2:])
 }
 
 // CutOneWay loses what one node sends to another, and nothing else.
@@ -196,33 +196,33 @@ func CutOneWay(r *rand.Rand, nodes []string) Cut {
 // one way round. More than five are linked at random, the least connected first, until each has a majority.
 func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 	n := len(nodes)
-	m := n/2 + 1
-	hears := map[string][]string{}
+	majority := n/2 + 1
+	reachable := map[string][]string{}
 	if s := shuffled(r, nodes); n <= 5 {
 		for i := range s {
-			window := make([]string, 0, m)
-			for k := range m {
+			window := make([]string, 0, majority)
+			for k := range majority {
 				window = append(window, s[(i+k)%n])
 			}
-			hears[window[m/2]] = window
+			reachable[window[majority/2]] = window
 		}
 	} else {
 		for _, node := range s {
-			hears[node] = []string{node}
+			reachable[node] = []string{node}
 		}
 		for {
-			a := leastConnected(r, s, hears, nil)
-			if len(hears[a]) >= m {
+			a := leastConnected(r, s, reachable, nil)
+			if len(reachable[a]) >= majority {
 				break
 			}
-			b := leastConnected(r, s, hears, hears[a])
-			hears[a], hears[b] = append(hears[a], b), append(hears[b], a)
+			b := leastConnected(r, s, reachable, reachable[a])
+			reachable[a], reachable[b] = append(reachable[a], b), append(reachable[b], a)
 		}
 	}
 	c := Cut{}
 	for _, node := range nodes {
 		for _, other := range nodes {
-			if !slices.Contains(hears[node], other) {
+			if !slices.Contains(reachable[node], other) {
 				c[node] = append(c[node], other)
 			}
 		}
@@ -231,16 +231,16 @@ func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 }
 
 // leastConnected returns a random one of the nodes with the fewest links, of those not in except; "" if there is none.
-func leastConnected(r *rand.Rand, nodes []string, hears map[string][]string, except []string) string {
+func leastConnected(r *rand.Rand, nodes []string, reachable map[string][]string, except []string) string {
 	var best []string
 	for _, node := range nodes {
 		if slices.Contains(except, node) {
 			continue
 		}
-		if len(best) > 0 && len(hears[node]) < len(hears[best[0]]) {
+		if len(best) > 0 && len(reachable[node]) < len(reachable[best[0]]) {
 			best = best[:0]
 		}
-		if len(best) == 0 || len(hears[node]) == len(hears[best[0]]) {
+		if len(best) == 0 || len(reachable[node]) == len(reachable[best[0]]) {
 			best = append(best, node)
 		}
 	}

@@ -39,13 +39,13 @@ type Network struct {
 	source   *rand.PCG
 	rand     *rand.Rand // of source
 	handlers map[string]func(from string, data []byte)
-	links    map[ends]*link
-	weather  []*Fault // loss, duplication, reordering and delay that are going on
+	links    map[linkKey]*link
+	faults   []*Fault // loss, duplication, reordering and delay that are going on
 
 	Sent, Delivered, Dropped, Bytes uint64 // messages sent, delivered, lost by faults; bytes sent
 }
 
-type ends struct{ from, to string }
+type linkKey struct{ from, to string }
 
 // link is one direction between two nodes.
 type link struct {
@@ -57,15 +57,15 @@ type link struct {
 // NewNetwork returns a network without nodes.
 func NewNetwork(w *World, latency Latency) *Network {
 	source := &rand.PCG{}
-	return &Network{world: w, latency: latency, source: source, rand: rand.New(source), links: map[ends]*link{},
+	return &Network{world: w, latency: latency, source: source, rand: rand.New(source), links: map[linkKey]*link{},
 		handlers: map[string]func(string, []byte){}}
 }
 
 func (n *Network) link(from, to string) *link {
-	l := n.links[ends{from, to}]
+	l := n.links[linkKey{from, to}]
 	if l == nil {
 		l = &link{seed: n.world.Rand("network " + from + " " + to).Uint64()}
-		n.links[ends{from, to}] = l
+		n.links[linkKey{from, to}] = l
 	}
 	return l
 }
@@ -86,8 +86,8 @@ func (n *Network) Send(from, to string, data []byte) {
 	l.sent++
 	n.source.Seed(l.seed, m.Number)
 	copies, delay := 1, time.Duration(0)
-	for _, f := range n.weather {
-		if !f.concerns(from, to) || f.Probability < 1 && n.rand.Float64() >= f.Probability {
+	for _, f := range n.faults {
+		if !f.affects(from, to) || f.Probability < 1 && n.rand.Float64() >= f.Probability {
 			continue
 		}
 		switch f.Kind {
@@ -124,25 +124,25 @@ func (n *Network) deliver(from, to string, data []byte) {
 // Begin lets a fault of the network begin: a partition or worse weather. Its times do not count.
 func (n *Network) Begin(f *Fault) {
 	if f.Kind == Partition {
-		n.cut(f.Cut, 1)
+		n.adjustCuts(f.Cut, 1)
 	} else {
-		n.weather = append(n.weather, f)
+		n.faults = append(n.faults, f)
 	}
 }
 
 // End lets a fault end that Begin was given.
 func (n *Network) End(f *Fault) {
 	if f.Kind == Partition {
-		n.cut(f.Cut, -1)
+		n.adjustCuts(f.Cut, -1)
 	} else {
-		n.weather = slices.DeleteFunc(n.weather, func(x *Fault) bool { return x == f })
+		n.faults = slices.DeleteFunc(n.faults, func(x *Fault) bool { return x == f })
 	}
 }
 
-func (n *Network) cut(c Cut, by int) {
-	for to, froms := range c {
-		for _, from := range froms {
-			n.link(from, to).cuts += by
+func (n *Network) adjustCuts(c Cut, delta int) {
+	for to, senders := range c {
+		for _, from := range senders {
+			n.link(from, to).cuts += delta
 		}
 	}
 }

@@ -79,14 +79,14 @@ const (
 )
 
 // Note adds an event to the trace: what, who, to whom, and its content.
-func (w *World) Note(what, who, whom string, content []byte) {
+func (w *World) Note(kind, from, to string, content []byte) {
 	w.mix(uint64(w.now))
-	w.mixString(what)
-	w.mixString(who)
-	w.mixString(whom)
+	w.mixString(kind)
+	w.mixString(from)
+	w.mixString(to)
 	w.mix(uint64(wire.Checksum(content))<<32 | uint64(len(content)))
 	if w.trace != nil {
-		fmt.Fprintf(w.trace, "%12v %-9s %s %s %d %08x\n", w.now, what, who, whom, len(content), wire.Checksum(content))
+		fmt.Fprintf(w.trace, "%12v %-9s %s %s %d %08x\n", w.now, kind, from, to, len(content), wire.Checksum(content))
 	}
 }
 
@@ -111,27 +111,27 @@ func (e *event) before(other *event) bool {
 }
 
 func (h *eventHeap) push(e event) {
-	all := append(*h, e)
-	i := len(all) - 1
-	for ; i > 0 && e.before(&all[(i-1)/2]); i = (i - 1) / 2 {
-		all[i] = all[(i-1)/2]
+	events := append(*h, e)
+	i := len(events) - 1
+	for ; i > 0 && e.before(&events[(i-1)/2]); i = (i - 1) / 2 {
+		events[i] = events[(i-1)/2]
 	}
-	all[i], *h = e, all
+	events[i], *h = e, events
 }
 
 func (h *eventHeap) pop() event {
-	all := *h
-	first, e := all[0], all[len(all)-1]
-	all[len(all)-1] = event{}
-	if all = all[:len(all)-1]; len(all) > 0 {
-		all.sink(e)
+	events := *h
+	first, e := events[0], events[len(events)-1]
+	events[len(events)-1] = event{}
+	if events = events[:len(events)-1]; len(events) > 0 {
+		events.siftDown(e)
 	}
-	*h = all
+	*h = events
 	return first
 }
 
-// sink puts an event where the first was.
-func (h eventHeap) sink(e event) {
+// siftDown puts an event where the first was.
+func (h eventHeap) siftDown(e event) {
 	i := 0
 	for child := 1; child < len(h); child = 2*i + 1 {
 		if child+1 < len(h) && h[child+1].before(&h[child]) {

@@ -21,7 +21,7 @@ var (
 	seedsFlag = flag.Uint64("seeds", 20, "how many seeds TestPartitions takes, at most 1000")
 )
 
-func TestOrder(t *testing.T) {
+func TestEventsRunInOrder(t *testing.T) {
 	w := New(1, nil)
 	var got []string
 	note := func(s string) func() { return func() { got = append(got, fmt.Sprint(w.Now(), s)) } }
@@ -39,7 +39,7 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-func TestStreams(t *testing.T) {
+func TestRandDependsOnSeedAndLabel(t *testing.T) {
 	draw := func(seed uint64, label string) uint64 { return New(seed, nil).Rand(label).Uint64() }
 	if first, again := draw(1, "a"), draw(1, "a"); first != again {
 		t.Errorf("a stream begins with %d, then with %d", first, again)
@@ -49,11 +49,11 @@ func TestStreams(t *testing.T) {
 	}
 }
 
-func TestHashSeesEverything(t *testing.T) {
-	hash := func(at time.Duration, what, who, whom, content string) uint64 {
+func TestHashCoversEveryField(t *testing.T) {
+	hash := func(at time.Duration, kind, from, to, content string) uint64 {
 		w := New(1, nil)
 		w.Run(at)
-		w.Note(what, who, whom, []byte(content))
+		w.Note(kind, from, to, []byte(content))
 		return w.Hash()
 	}
 	base := hash(1, "send", "a", "b", "x")
@@ -68,12 +68,12 @@ func TestHashSeesEverything(t *testing.T) {
 	}
 }
 
-// blocks returns how many ordered pairs are cut, and whether all are in both directions.
-func blocks(c Cut) (pairs int, symmetric bool) {
+// countCutLinks returns how many ordered pairs are cut, and whether all are in both directions.
+func countCutLinks(c Cut) (pairs int, symmetric bool) {
 	symmetric = true
-	for to, froms := range c {
-		pairs += len(froms)
-		for _, from := range froms {
+	for to, senders := range c {
+		pairs += len(senders)
+		for _, from := range senders {
 			symmetric = symmetric && from != to && slices.Contains(c[from], to)
 		}
 	}
@@ -96,12 +96,12 @@ func TestPartitions(t *testing.T) {
 				"minority-third": {CutMinorityThird(r, nodes), (n - 1) / 3},
 				"majority":       {CutMajority(r, nodes), n / 2},
 			} {
-				if pairs, symmetric := blocks(c.cut); pairs != 2*c.side*(n-c.side) || !symmetric {
+				if pairs, symmetric := countCutLinks(c.cut); pairs != 2*c.side*(n-c.side) || !symmetric {
 					t.Fatalf("%s of %d, seed %d: %d pairs cut, symmetric %v: %v", name, n, seed, pairs, symmetric, c.cut)
 				}
 			}
 			if n >= 2 {
-				if pairs, _ := blocks(CutOneWay(r, nodes)); pairs != 1 {
+				if pairs, _ := countCutLinks(CutOneWay(r, nodes)); pairs != 1 {
 					t.Fatalf("one-way of %d cuts %d pairs", n, pairs)
 				}
 			}
@@ -113,34 +113,34 @@ func TestPartitions(t *testing.T) {
 // In a majorities ring everybody hears a majority, itself included: exactly one in small rings.
 func checkRing(t *testing.T, c Cut, n int) {
 	t.Helper()
-	pairs, symmetric := blocks(c)
+	pairs, symmetric := countCutLinks(c)
 	if n <= 5 && pairs != n*(n-n/2-1) || symmetric != (n != 3) {
 		t.Fatalf("ring of %d: %d pairs cut, symmetric %v: %v", n, pairs, symmetric, c)
 	}
-	for node, deaf := range c {
-		if len(deaf) > n-n/2-1 {
-			t.Fatalf("ring of %d: %s hears only %d", n, node, n-len(deaf))
+	for node, blocked := range c {
+		if len(blocked) > n-n/2-1 {
+			t.Fatalf("ring of %d: %s hears only %d", n, node, n-len(blocked))
 		}
 	}
 }
 
-// town is a Target that writes down what happens to it.
-type town struct{ got []string }
+// recordingTarget is a Target that writes down what happens to it.
+type recordingTarget struct{ got []string }
 
-func (x *town) Kill(node string, s State) {
+func (x *recordingTarget) Kill(node string, s State) {
 	x.got = append(x.got, fmt.Sprintf("kill %s %v", node, stateNames[s]))
 }
-func (x *town) Start(node string)  { x.got = append(x.got, "start "+node) }
-func (x *town) Pause(node string)  { x.got = append(x.got, "pause "+node) }
-func (x *town) Resume(node string) { x.got = append(x.got, "resume "+node) }
-func (x *town) Disk(node string, d time.Duration, full bool) {
+func (x *recordingTarget) Start(node string)  { x.got = append(x.got, "start "+node) }
+func (x *recordingTarget) Pause(node string)  { x.got = append(x.got, "pause "+node) }
+func (x *recordingTarget) Resume(node string) { x.got = append(x.got, "resume "+node) }
+func (x *recordingTarget) Disk(node string, d time.Duration, full bool) {
 	x.got = append(x.got, fmt.Sprintf("disk %s %v %v", node, d, full))
 }
 
 func TestInject(t *testing.T) {
 	w := New(1, nil)
-	x := &town{}
-	Inject(w, NewNetwork(w, Constant(0)), x, []Fault{
+	target := &recordingTarget{}
+	Inject(w, NewNetwork(w, Constant(0)), target, []Fault{
 		{At: 1, For: 3, Kind: Kill, Nodes: []string{"a", "b"}, State: RolledBack},
 		{At: 2, For: 4, Kind: Pause, Nodes: []string{"c"}},
 		{At: 3, For: 4, Kind: SlowDisk, Nodes: []string{"c"}, Delay: 5},
@@ -148,42 +148,42 @@ func TestInject(t *testing.T) {
 	})
 	w.Run(9)
 	if diff := cmp.Diff([]string{"kill a rolled back", "kill b rolled back", "pause c", "disk c 5ns false", "start a", "start b",
-		"resume c", "disk c 0s false", "disk c 0s true", "disk c 0s false"}, x.got); diff != "" {
+		"resume c", "disk c 0s false", "disk c 0s true", "disk c 0s false"}, target.got); diff != "" {
 		t.Errorf("faults mismatch (-want +got):\n%s", diff)
 	}
 }
 
-// traffic sends a message from a to b every millisecond for a second and returns when they came.
-func traffic(faults ...Fault) []time.Duration {
+// arrivalTimes sends a message from a to b every millisecond for a second and returns when they came.
+func arrivalTimes(faults ...Fault) []time.Duration {
 	w := New(1, nil)
 	n := NewNetwork(w, Constant(10*time.Millisecond))
-	var came []time.Duration
-	n.Listen("b", func(string, []byte) { came = append(came, w.Now()) })
+	var arrivals []time.Duration
+	n.Listen("b", func(string, []byte) { arrivals = append(arrivals, w.Now()) })
 	for i := range 1000 {
 		w.At(time.Duration(i)*time.Millisecond, func() { n.Send("a", "b", []byte{byte(i)}) })
 	}
-	Inject(w, n, &town{}, faults)
+	Inject(w, n, &recordingTarget{}, faults)
 	w.Run(time.Minute)
-	return came
+	return arrivals
 }
 
-func TestNetwork(t *testing.T) {
+func TestNetworkFaults(t *testing.T) {
 	during := func(f Fault) []time.Duration {
 		f.At, f.For = 200*time.Millisecond, 500*time.Millisecond
-		return traffic(f)
+		return arrivalTimes(f)
 	}
-	count := func(name string, got []time.Duration, low, high int) {
+	wantCount := func(name string, got []time.Duration, low, high int) {
 		t.Helper()
 		if len(got) < low || len(got) > high {
 			t.Errorf("%s: %d messages came, want %d to %d", name, len(got), low, high)
 		}
 	}
-	count("no fault", traffic(), 1000, 1000)
-	count("partition", during(Fault{Kind: Partition, Cut: Cut{"b": {"a"}}}), 500, 500)
-	count("the other way", during(Fault{Kind: Partition, Cut: Cut{"a": {"b"}}}), 1000, 1000)
-	count("loss of others", during(Fault{Kind: Loss, Probability: 1, Nodes: []string{"c"}}), 1000, 1000)
-	count("loss", during(Fault{Kind: Loss, Probability: 0.5}), 700, 800)
-	count("duplication", during(Fault{Kind: Duplication, Probability: 0.5}), 1200, 1300)
+	wantCount("no fault", arrivalTimes(), 1000, 1000)
+	wantCount("partition", during(Fault{Kind: Partition, Cut: Cut{"b": {"a"}}}), 500, 500)
+	wantCount("the other way", during(Fault{Kind: Partition, Cut: Cut{"a": {"b"}}}), 1000, 1000)
+	wantCount("loss of others", during(Fault{Kind: Loss, Probability: 1, Nodes: []string{"c"}}), 1000, 1000)
+	wantCount("loss", during(Fault{Kind: Loss, Probability: 0.5}), 700, 800)
+	wantCount("duplication", during(Fault{Kind: Duplication, Probability: 0.5}), 1200, 1300)
 	partitioned := during(Fault{Kind: Partition, Cut: Cut{"b": {"a"}}})
 	if i := slices.IndexFunc(partitioned, func(at time.Duration) bool { return at >= 200*time.Millisecond }); partitioned[i] != 700*time.Millisecond {
 		t.Errorf("the first message after the cut came at %v: those under way at its end are delivered", partitioned[i])
@@ -197,26 +197,26 @@ func TestNetwork(t *testing.T) {
 }
 
 // What happens to a message by chance does not depend on what others send, and is spread evenly over the messages of a link.
-func TestLuckOfALink(t *testing.T) {
-	came := func(others bool) (all []time.Duration) {
+func TestLinksHaveIndependentRandomness(t *testing.T) {
+	arrivals := func(otherTraffic bool) (times []time.Duration) {
 		w := New(1, nil)
 		n := NewNetwork(w, Uniform(time.Second))
 		n.Listen("b", func(from string, _ []byte) {
 			if from == "a" {
-				all = append(all, w.Now())
+				times = append(times, w.Now())
 			}
 		})
 		for range 10_000 {
-			if others {
+			if otherTraffic {
 				n.Send("c", "b", nil)
 			}
 			n.Send("a", "b", nil)
 		}
 		w.Run(time.Minute)
-		return all
+		return times
 	}
-	alone := came(false)
-	if diff := cmp.Diff(alone, came(true)); diff != "" {
+	alone := arrivals(false)
+	if diff := cmp.Diff(alone, arrivals(true)); diff != "" {
 		t.Errorf("another link disturbs this one:\n%s", diff)
 	}
 	for i := range 10 {
@@ -226,24 +226,24 @@ func TestLuckOfALink(t *testing.T) {
 	}
 }
 
-func TestLatencies(t *testing.T) {
+func TestLatencyDistributions(t *testing.T) {
 	for name, l := range map[string]Latency{"constant": Constant(time.Second), "uniform": Uniform(time.Second), "exponential": Exponential(time.Second)} {
-		r, sum, most := rand.New(rand.NewPCG(1, 1)), time.Duration(0), time.Duration(0)
+		r, sum, longest := rand.New(rand.NewPCG(1, 1)), time.Duration(0), time.Duration(0)
 		for range 10_000 {
 			d := l(r, Message{})
-			sum, most = sum+d, max(most, d)
+			sum, longest = sum+d, max(longest, d)
 		}
 		if mean := sum / 10_000; mean < 950*time.Millisecond || mean > 1050*time.Millisecond {
 			t.Errorf("%s: mean %v, want 1s", name, mean)
 		}
-		if want := map[string]bool{"constant": most == time.Second, "uniform": most < 2*time.Second && most > 1900*time.Millisecond,
-			"exponential": most > 5*time.Second}[name]; !want {
-			t.Errorf("%s: most %v", name, most)
+		if want := map[string]bool{"constant": longest == time.Second, "uniform": longest < 2*time.Second && longest > 1900*time.Millisecond,
+			"exponential": longest > 5*time.Second}[name]; !want {
+			t.Errorf("%s: most %v", name, longest)
 		}
 	}
 }
 
-func TestTrace(t *testing.T) {
+func TestNoteWritesTrace(t *testing.T) {
 	var b strings.Builder
 	New(1, &b).Note("send", "a", "b", []byte("x"))
 	if got := b.String(); !strings.Contains(got, "send") || !strings.Contains(got, "a b 1 ") {
@@ -251,8 +251,8 @@ func TestTrace(t *testing.T) {
 	}
 }
 
-// TestPure: a simulator with a clock, a lock or luck of its own would not be one.
-func TestPure(t *testing.T) {
+// TestImportsAreDeterministic: a simulator with a clock, a lock or luck of its own would not be one.
+func TestImportsAreDeterministic(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) < 3 {
 		t.Fatalf("sources %q, %v", files, err)

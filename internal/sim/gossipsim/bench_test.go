@@ -20,9 +20,9 @@ func BenchmarkSimulator(b *testing.B) {
 	}{
 		{"seeds", func(i int) Options { return Random(uint64(i)) }},
 		{"5nodes", func(int) Options { return small }},
-		{"25nodes/Fast", func(int) Options { return load(gossip.Fast) }},
-		{"25nodes/Balanced", func(int) Options { return load(gossip.Balanced) }},
-		{"25nodes/Frugal", func(int) Options { return load(gossip.Frugal) }},
+		{"25nodes/Fast", func(int) Options { return glomersOptions(gossip.Fast) }},
+		{"25nodes/Balanced", func(int) Options { return glomersOptions(gossip.Balanced) }},
+		{"25nodes/Frugal", func(int) Options { return glomersOptions(gossip.Frugal) }},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			var simulated time.Duration

@@ -10,8 +10,8 @@ import (
 	"dongne/internal/sim"
 )
 
-// load is Gossip Glomers' setting: 25 nodes, 100 ms constant between them, 100 operations a second, half of them reads.
-func load(profile gossip.Profile) Options {
+// glomersOptions is Gossip Glomers' setting: 25 nodes, 100 ms constant between them, 100 operations a second, half of them reads.
+func glomersOptions(profile gossip.Profile) Options {
 	return Options{Seed: 1, Nodes: 25, Profile: profile, Latency: sim.Constant(100 * time.Millisecond), Rate: 100,
 		Busy: 20 * time.Second, Converge: 10 * time.Second, Quiet: 60 * time.Second}
 }
@@ -29,7 +29,7 @@ func TestCost(t *testing.T) {
 		{"Fast", gossip.Fast, 12.5, 110 * time.Millisecond, 110 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := Run(load(c.profile))
+			r := Run(glomersOptions(c.profile))
 			if len(r.Violations) > 0 {
 				t.Fatal(r.Violations)
 			}
@@ -51,16 +51,16 @@ func TestCost(t *testing.T) {
 	}
 }
 
-// TestHubKilled kills the hub under full load, with everything it had, and a little later its successor too: everything
+// TestHubFailover kills the hub under full load, with everything it had, and a little later its successor too: everything
 // still comes everywhere. It prints what the change-over costs.
-func TestHubKilled(t *testing.T) {
+func TestHubFailover(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		profile gossip.Profile
 		max     time.Duration
 	}{{"Balanced", gossip.Balanced, 5 * time.Second}, {"Frugal", gossip.Frugal, 12 * time.Second}} {
 		t.Run(c.name, func(t *testing.T) {
-			o := load(c.profile)
+			o := glomersOptions(c.profile)
 			o.Faults = []sim.Fault{
 				{Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n0"}, At: 5050 * time.Millisecond, For: 10 * time.Second},
 				{Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n1"}, At: 10 * time.Second, For: 6 * time.Second},

@@ -77,13 +77,13 @@ func Quantile(sorted []time.Duration, q float64) time.Duration {
 // cluster is one run.
 type cluster struct {
 	Options
-	world  *sim.World
-	net    *sim.Network
-	client *rand.Rand
-	disk   *rand.Rand
-	names  []string
-	hosts  []*host
-	byName map[string]*host
+	world      *sim.World
+	net        *sim.Network
+	clientRand *rand.Rand
+	diskRand   *rand.Rand
+	names      []string
+	hosts      []*host
+	byName     map[string]*host
 	checker
 	operations int
 }
@@ -97,8 +97,8 @@ func Run(o Options) Result {
 		o.Store = func(s gossip.Storage) gossip.Storage { return s }
 	}
 	w := sim.New(o.Seed, o.Trace)
-	c := &cluster{Options: o, world: w, net: sim.NewNetwork(w, o.Latency), client: w.Rand("clients"),
-		disk: w.Rand("disks"), byName: map[string]*host{}, checker: newChecker()}
+	c := &cluster{Options: o, world: w, net: sim.NewNetwork(w, o.Latency), clientRand: w.Rand("clients"),
+		diskRand: w.Rand("disks"), byName: map[string]*host{}, checker: newChecker()}
 	for i := range o.Nodes {
 		h := &host{cluster: c, name: fmt.Sprintf("n%d", i), number: i, delay: o.Disk}
 		c.names, c.hosts = append(c.names, h.name), append(c.hosts, h)
@@ -106,7 +106,7 @@ func Run(o Options) Result {
 		if !slices.ContainsFunc(o.Faults, func(f sim.Fault) bool {
 			return (f.Kind == sim.Kill || f.Kind == sim.Pause) && slices.Contains(f.Nodes, h.name)
 		}) {
-			c.steady |= 1 << i
+			c.steadyNodes |= 1 << i
 		}
 	}
 	for _, h := range c.hosts {
@@ -116,7 +116,7 @@ func Run(o Options) Result {
 	}
 	sim.Inject(w, c.net, c, o.Faults)
 	if o.Rate > 0 {
-		w.After(c.gap(), c.operation)
+		w.After(c.nextInterval(), c.runOperation)
 	}
 	return c.finish()
 }
@@ -147,32 +147,32 @@ func (c *cluster) finish() Result {
 	return r
 }
 
-// gap is the time between two operations: as in Jepsen's stagger, uniform between 0 and twice the mean.
-func (c *cluster) gap() time.Duration {
-	return time.Duration(c.client.Float64() * 2 / c.Rate * float64(time.Second))
+// nextInterval is the time between two operations: as in Jepsen's stagger, uniform between 0 and twice the mean.
+func (c *cluster) nextInterval() time.Duration {
+	return time.Duration(c.clientRand.Float64() * 2 / c.Rate * float64(time.Second))
 }
 
-// operation is one client's append or read at a random node.
-func (c *cluster) operation() {
+// runOperation is one client's append or read at a random node.
+func (c *cluster) runOperation() {
 	now := c.world.Now()
 	if now >= c.Busy {
 		return
 	}
-	if h := c.hosts[c.client.IntN(len(c.hosts))]; h.up && !h.paused {
+	if h := c.hosts[c.clientRand.IntN(len(c.hosts))]; h.up && !h.paused {
 		c.operations++
 		if c.operations%2 == 0 {
-			c.read(now, h.number)
+			c.recordRead(now, h.number)
 		} else {
 			h.append()
 		}
 	}
-	c.world.After(c.gap(), c.operation)
+	c.world.After(c.nextInterval(), c.runOperation)
 }
 
 // Kill implements sim.Target.
 func (c *cluster) Kill(node string, state sim.State) {
 	h := c.byName[node]
-	if h.downs++; h.downs > 1 {
+	if h.activeKills++; h.activeKills > 1 {
 		return
 	}
 	h.kill(state)
@@ -180,8 +180,8 @@ func (c *cluster) Kill(node string, state sim.State) {
 
 // Start implements sim.Target.
 func (c *cluster) Start(node string) {
-	if h := c.byName[node]; h.downs > 0 {
-		if h.downs--; h.downs == 0 {
+	if h := c.byName[node]; h.activeKills > 0 {
+		if h.activeKills--; h.activeKills == 0 {
 			h.start()
 		}
 	}

@@ -14,12 +14,12 @@ type host struct {
 	name   string
 	number int
 
-	core   Core
-	life   uint64 // processes started so far
-	up     bool
-	downs  int // kills not yet followed by a start
-	paused bool
-	pauses int
+	core        Core
+	generation  uint64 // processes started so far
+	up          bool
+	activeKills int // kills not yet followed by a start
+	paused      bool
+	pauses      int
 	// waiting is what happened to a paused process.
 	waiting []func()
 
@@ -35,9 +35,9 @@ type host struct {
 
 	wakeAt time.Duration // of the earliest wake-up call planned
 
-	mayHaveLost bool           // its disk was lost or rolled back at some time
-	lost        []gossip.Entry // what the last kill rolled back
-	newest      uint64         // incarnation of our own logs that the process started with; 0: none
+	mayHaveLost         bool           // its disk was lost or rolled back at some time
+	lost                []gossip.Entry // what the last kill rolled back
+	restoredIncarnation uint64         // incarnation of our own logs that the process started with; 0: none
 }
 
 // loadDisk sets what is durable.
@@ -59,24 +59,24 @@ func (h *host) write(e gossip.Entry) {
 
 func (h *host) start() {
 	h.up = true
-	h.life++
-	h.seen, h.newest = h.durable.Clone(), 0
+	h.generation++
+	h.seen, h.restoredIncarnation = h.durable.Clone(), 0
 	for o := range h.durable {
 		if o.Node == h.name {
-			h.newest = max(h.newest, o.Incarnation)
+			h.restoredIncarnation = max(h.restoredIncarnation, o.Incarnation)
 		}
 	}
 	h.world.Note("start", h.name, "", nil)
-	h.core = h.Options.Start(gossip.Config{Self: h.name, Peers: h.names, Incarnation: h.life * 16, Restored: h.durable,
-		Storage: h.Store(h.store), Profile: h.Profile, Rand: h.world.Rand(fmt.Sprint(h.name, " ", h.life))})
-	h.after()
+	h.core = h.Options.Start(gossip.Config{Self: h.name, Peers: h.names, Incarnation: h.generation * 16, Restored: h.durable,
+		Storage: h.Store(h.store), Profile: h.Profile, Rand: h.world.Rand(fmt.Sprint(h.name, " ", h.generation))})
+	h.sendReady()
 }
 
 func (h *host) kill(state sim.State) {
 	h.world.Note("kill", h.name, state.String(), nil)
 	survived := h.queue[:h.writing]
 	if len(survived) > 0 {
-		survived = survived[:h.disk.IntN(len(survived)+1)]
+		survived = survived[:h.diskRand.IntN(len(survived)+1)]
 	}
 	h.up, h.queue, h.writing, h.waiting, h.lost = false, nil, 0, nil, nil
 	switch state {
@@ -88,23 +88,23 @@ func (h *host) kill(state sim.State) {
 		log := h.log
 		h.mayHaveLost = true
 		h.loadDisk(nil)
-		h.forgotten(h.hosts, log)
+		h.releaseLost(h.hosts, log)
 	case sim.RolledBack:
 		h.mayHaveLost = true
-		left := h.disk.IntN(len(h.log) + 1)
-		h.lost = h.log[left:]
-		h.loadDisk(h.log[:left])
-		h.forgotten(h.hosts, h.lost)
+		surviving := h.diskRand.IntN(len(h.log) + 1)
+		h.lost = h.log[surviving:]
+		h.loadDisk(h.log[:surviving])
+		h.releaseLost(h.hosts, h.lost)
 	}
 }
 
 // whenUp lets do happen now, after the pause, or never if the process is killed before.
 func (h *host) whenUp(do func()) {
-	switch life := h.life; {
+	switch generation := h.generation; {
 	case !h.up:
 	case h.paused:
 		h.waiting = append(h.waiting, func() {
-			if h.up && h.life == life {
+			if h.up && h.generation == generation {
 				do()
 			}
 		})
@@ -117,27 +117,27 @@ func (h *host) append() {
 	id := h.newOperation(h.world.Now())
 	e := h.core.Append(h.world.Now(), payload(id))
 	h.world.Note("append", h.name, "", e.Data)
-	h.appended(id, e, h.seen)
+	h.recordAppend(id, e, h.seen)
 	h.accept(e)
-	h.after()
+	h.sendReady()
 }
 
 func (h *host) deliver(from string, data []byte) {
 	h.whenUp(func() {
 		m, err := gossip.ParseMessage(data)
 		if err != nil {
-			h.violate("%s cannot read %s: %v", h.name, from, err)
+			h.reportViolation("%s cannot read %s: %v", h.name, from, err)
 			return
 		}
 		h.accept(h.core.Receive(h.world.Now(), from, m)...)
-		h.after()
+		h.sendReady()
 	})
 }
 
 func (h *host) accept(entries ...gossip.Entry) {
 	for _, e := range entries {
 		h.seen[e.Origin] = max(h.seen[e.Origin], e.Seq)
-		h.reached(h.world.Now(), h.number, e)
+		h.recordAccept(h.world.Now(), h.number, e)
 	}
 	h.queue = append(h.queue, entries...)
 	h.startWrite()
@@ -150,18 +150,18 @@ func (h *host) startWrite() {
 	}
 	h.writing = len(h.queue)
 	if h.delay == 0 && !h.full {
-		h.written()
+		h.finishWrite()
 		return
 	}
-	life := h.life
+	generation := h.generation
 	h.world.After(h.delay, func() {
-		if h.life == life {
-			h.whenUp(func() { h.written(); h.after() })
+		if h.generation == generation {
+			h.whenUp(func() { h.finishWrite(); h.sendReady() })
 		}
 	})
 }
 
-func (h *host) written() {
+func (h *host) finishWrite() {
 	if h.full {
 		h.world.Note("full", h.name, "", nil)
 		h.queue, h.writing = nil, 0
@@ -178,8 +178,8 @@ func (h *host) written() {
 	h.startWrite()
 }
 
-// after sends what the core has ready and plans its next wake-up call.
-func (h *host) after() {
+// sendReady sends what the core has ready and plans its next wake-up call.
+func (h *host) sendReady() {
 	now := h.world.Now()
 	for _, e := range h.core.Ready(now) {
 		h.checkSend(h, e)
@@ -191,11 +191,11 @@ func (h *host) after() {
 		return
 	}
 	h.wakeAt = wake
-	life := h.life
+	generation := h.generation
 	h.world.At(wake, func() {
-		if h.life == life && h.wakeAt == wake {
+		if h.generation == generation && h.wakeAt == wake {
 			h.wakeAt = 0
-			h.whenUp(h.after)
+			h.whenUp(h.sendReady)
 		}
 	})
 }

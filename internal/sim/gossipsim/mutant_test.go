@@ -23,23 +23,23 @@ func TestMutantsAreCaught(t *testing.T) {
 			c.Incarnation = 1 // and forgets that it must be different at every start
 			return gossip.New(c)
 		}},
-		{name: "forgets an entry", want: "but the cluster has", store: func(s gossip.Storage) gossip.Storage { return forgetful{s} }},
-		{name: "delivers twice", want: "delivered twice", start: wrap(func(n *gossip.Node) Core { return twice{n} })},
-		{name: "leaves one out", want: "delivered after", start: wrap(func(n *gossip.Node) Core { return &gap{Node: n} })},
-		{name: "invents an entry", want: "never appended", start: wrap(func(n *gossip.Node) Core { return inventor{n} })},
-		{name: "ignores causes", want: "before its causes", start: wrap(func(n *gossip.Node) Core { return acausal{n} })},
-		{name: "shows what is not durable", want: "advertised", start: wrap(func(n *gossip.Node) Core { return hasty{n} })},
-		{name: "sends what is not durable", want: "before it was durable", start: wrap(func(n *gossip.Node) Core { return hasty{n} })},
-		{name: "never stops sending entries", want: "after all nodes converged", start: wrap(func(n *gossip.Node) Core { return &parrot{Node: n} })},
-		{name: "never stops sending digests", want: "the idle nodes sent", start: wrap(func(n *gossip.Node) Core { return chatter{n} })},
+		{name: "forgets an entry", want: "but the cluster has", store: func(s gossip.Storage) gossip.Storage { return lossyStorage{s} }},
+		{name: "delivers twice", want: "delivered twice", start: wrap(func(n *gossip.Node) Core { return duplicatingNode{n} })},
+		{name: "leaves one out", want: "delivered after", start: wrap(func(n *gossip.Node) Core { return &skippingNode{Node: n} })},
+		{name: "invents an entry", want: "never appended", start: wrap(func(n *gossip.Node) Core { return corruptingNode{n} })},
+		{name: "ignores causes", want: "before its causes", start: wrap(func(n *gossip.Node) Core { return acausalNode{n} })},
+		{name: "shows what is not durable", want: "advertised", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
+		{name: "sends what is not durable", want: "before it was durable", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
+		{name: "never stops sending entries", want: "after all nodes converged", start: wrap(func(n *gossip.Node) Core { return &resendingNode{Node: n} })},
+		{name: "never stops sending digests", want: "the idle nodes sent", start: wrap(func(n *gossip.Node) Core { return doubleSendingNode{n} })},
 		{name: "never heals", want: "but the cluster has", start: func(c gossip.Config) Core {
 			c.Profile.Tick = time.Hour
 			return gossip.New(c)
 		}},
-		{name: "overlooks a roll-back", want: "did not detect it", start: wrap(func(n *gossip.Node) Core { return blind{n} })},
-		{name: "sees roll-backs everywhere", want: "a rollback that did not happen", start: wrap(func(n *gossip.Node) Core { return timid{n} })},
-		{name: "never forgets", want: "cannot trim", start: wrap(func(n *gossip.Node) Core { return hoarder{n} })},
-		{name: "holds back without bound", want: "holds back", start: wrap(func(n *gossip.Node) Core { return dam{n} })},
+		{name: "overlooks a roll-back", want: "did not detect it", start: wrap(func(n *gossip.Node) Core { return rollbackHidingNode{n} })},
+		{name: "sees roll-backs everywhere", want: "a rollback that did not happen", start: wrap(func(n *gossip.Node) Core { return falseRollbackNode{n} })},
+		{name: "never forgets", want: "cannot trim", start: wrap(func(n *gossip.Node) Core { return neverTrimmingNode{n} })},
+		{name: "holds back without bound", want: "holds back", start: wrap(func(n *gossip.Node) Core { return unboundedBufferNode{n} })},
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			for seed := uint64(1); seed <= 400; seed++ {
@@ -54,12 +54,12 @@ func TestMutantsAreCaught(t *testing.T) {
 	}
 }
 
-// TestLuckIsCaught gives a core luck of its own: two runs of one seed must then differ.
-func TestLuckIsCaught(t *testing.T) {
-	o, luck := Random(1), uint64(0)
+// TestNondeterminismChangesHash gives a core luck of its own: two runs of one seed must then differ.
+func TestNondeterminismChangesHash(t *testing.T) {
+	o, starts := Random(1), uint64(0)
 	o.Start = func(c gossip.Config) Core {
-		luck++
-		c.Rand = rand.New(rand.NewPCG(luck, 0))
+		starts++
+		c.Rand = rand.New(rand.NewPCG(starts, 0))
 		return gossip.New(c)
 	}
 	if first, second := Run(o).Hash, Run(o).Hash; first == second {
@@ -67,23 +67,23 @@ func TestLuckIsCaught(t *testing.T) {
 	}
 }
 
-func wrap(with func(*gossip.Node) Core) func(gossip.Config) Core {
-	return func(c gossip.Config) Core { return with(gossip.New(c)) }
+func wrap(mutate func(*gossip.Node) Core) func(gossip.Config) Core {
+	return func(c gossip.Config) Core { return mutate(gossip.New(c)) }
 }
 
-type forgetful struct{ gossip.Storage }
+type lossyStorage struct{ gossip.Storage }
 
-func (f forgetful) Entries(o gossip.Origin, after uint64, bytesMax int) []gossip.Entry {
+func (f lossyStorage) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.Entry {
 	if after == 4 {
 		return nil
 	}
-	entries := f.Storage.Entries(o, after, bytesMax)
+	entries := f.Storage.Entries(o, after, maxBytes)
 	return slices.DeleteFunc(slices.Clone(entries), func(e gossip.Entry) bool { return after < 4 && e.Seq > 4 })
 }
 
-type twice struct{ *gossip.Node }
+type duplicatingNode struct{ *gossip.Node }
 
-func (n twice) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
+func (n duplicatingNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
 	entries := n.Node.Receive(now, from, m)
 	if len(entries) > 0 {
 		entries = append(entries, entries[0])
@@ -91,27 +91,27 @@ func (n twice) Receive(now time.Duration, from string, m gossip.Message) []gossi
 	return entries
 }
 
-func (n twice) Persisted(time.Duration, int) {}
+func (n duplicatingNode) Persisted(time.Duration, int) {}
 
-type gap struct {
+type skippingNode struct {
 	*gossip.Node
-	left bool
+	skipped bool
 }
 
-func (n *gap) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
+func (n *skippingNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
 	entries := n.Node.Receive(now, from, m)
-	if !n.left && len(entries) > 0 {
-		n.left = true
+	if !n.skipped && len(entries) > 0 {
+		n.skipped = true
 		return entries[1:]
 	}
 	return entries
 }
 
-func (n *gap) Persisted(time.Duration, int) {}
+func (n *skippingNode) Persisted(time.Duration, int) {}
 
-type inventor struct{ *gossip.Node }
+type corruptingNode struct{ *gossip.Node }
 
-func (n inventor) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
+func (n corruptingNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
 	entries := n.Node.Receive(now, from, m)
 	for i := range entries {
 		entries[i].Data = []byte("invented")
@@ -119,34 +119,34 @@ func (n inventor) Receive(now time.Duration, from string, m gossip.Message) []go
 	return entries
 }
 
-type acausal struct{ *gossip.Node }
+type acausalNode struct{ *gossip.Node }
 
-func (n acausal) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
+func (n acausalNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
 	for i := range m.Entries {
 		m.Entries[i].Deps = nil
 	}
 	return n.Node.Receive(now, from, m)
 }
 
-// hasty acknowledges before persisting.
-type hasty struct{ *gossip.Node }
+// earlyAckNode acknowledges before persisting.
+type earlyAckNode struct{ *gossip.Node }
 
-func (n hasty) Append(now time.Duration, data []byte) gossip.Entry {
+func (n earlyAckNode) Append(now time.Duration, data []byte) gossip.Entry {
 	e := n.Node.Append(now, data)
 	n.Node.Persisted(now, 1)
 	return e
 }
 
-func (n hasty) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
+func (n earlyAckNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
 	entries := n.Node.Receive(now, from, m)
 	n.Node.Persisted(now, len(entries))
 	return entries
 }
 
-func (n hasty) Persisted(time.Duration, int) {}
+func (n earlyAckNode) Persisted(time.Duration, int) {}
 
 // Ready sends of its own entries also those that storage does not give yet.
-func (n hasty) Ready(now time.Duration) []gossip.Envelope {
+func (n earlyAckNode) Ready(now time.Duration) []gossip.Envelope {
 	out := n.Node.Ready(now)
 	for i := range out {
 		for o, seq := range out[i].Message.Vector {
@@ -156,12 +156,12 @@ func (n hasty) Ready(now time.Duration) []gossip.Envelope {
 	return out
 }
 
-type parrot struct {
+type resendingNode struct {
 	*gossip.Node
 	last []gossip.Entry
 }
 
-func (n *parrot) Ready(now time.Duration) []gossip.Envelope {
+func (n *resendingNode) Ready(now time.Duration) []gossip.Envelope {
 	out := n.Node.Ready(now)
 	for i := range out {
 		if e := out[i].Message.Entries; len(e) > 0 {
@@ -172,36 +172,36 @@ func (n *parrot) Ready(now time.Duration) []gossip.Envelope {
 	return out
 }
 
-type chatter struct{ *gossip.Node }
+type doubleSendingNode struct{ *gossip.Node }
 
-func (n chatter) Ready(now time.Duration) []gossip.Envelope {
+func (n doubleSendingNode) Ready(now time.Duration) []gossip.Envelope {
 	out := n.Node.Ready(now)
 	return append(out, out...)
 }
 
-type blind struct{ *gossip.Node }
+type rollbackHidingNode struct{ *gossip.Node }
 
-func (n blind) Stats() gossip.Stats {
+func (n rollbackHidingNode) Stats() gossip.Stats {
 	s := n.Node.Stats()
 	s.Rollbacks = 0
 	return s
 }
 
-type timid struct{ *gossip.Node }
+type falseRollbackNode struct{ *gossip.Node }
 
-func (n timid) Stats() gossip.Stats {
+func (n falseRollbackNode) Stats() gossip.Stats {
 	s := n.Node.Stats()
 	s.Rollbacks++
 	return s
 }
 
-type hoarder struct{ *gossip.Node }
+type neverTrimmingNode struct{ *gossip.Node }
 
-func (hoarder) Stable() gossip.Vector { return nil }
+func (neverTrimmingNode) Stable() gossip.Vector { return nil }
 
-type dam struct{ *gossip.Node }
+type unboundedBufferNode struct{ *gossip.Node }
 
-func (n dam) Stats() gossip.Stats {
+func (n unboundedBufferNode) Stats() gossip.Stats {
 	s := n.Node.Stats()
 	s.HeldNow += 10 * int(s.Pushed)
 	return s

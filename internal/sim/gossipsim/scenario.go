@@ -13,7 +13,7 @@ import (
 // after another, any topology, any distribution of latencies.
 func Random(seed uint64) Options {
 	r := sim.New(seed, nil).Rand("scenario")
-	o := Options{Seed: seed, Nodes: 2 + r.IntN(4), Profile: profile(r), Rate: 10 + 60*r.Float64(),
+	o := Options{Seed: seed, Nodes: 2 + r.IntN(4), Profile: randomProfile(r), Rate: 10 + 60*r.Float64(),
 		Busy: 1500 * time.Millisecond, Converge: time.Second}
 	if r.IntN(50) == 0 {
 		o.Nodes = 25
@@ -29,13 +29,13 @@ func Random(seed uint64) Options {
 		names = append(names, fmt.Sprintf("n%d", i))
 	}
 	for range r.IntN(5) {
-		o.Faults = append(o.Faults, fault(r, names))
+		o.Faults = append(o.Faults, randomFault(r, names))
 	}
 	return o
 }
 
-// profile returns one that repairs within a second; most are flat.
-func profile(r *rand.Rand) gossip.Profile {
+// randomProfile returns one that repairs within a second; most are flat.
+func randomProfile(r *rand.Rand) gossip.Profile {
 	p := gossip.LAN
 	switch r.IntN(8) {
 	case 0:
@@ -49,9 +49,9 @@ func profile(r *rand.Rand) gossip.Profile {
 	return p
 }
 
-func fault(r *rand.Rand, names []string) sim.Fault {
+func randomFault(r *rand.Rand, names []string) sim.Fault {
 	f := sim.Fault{At: time.Duration(r.IntN(1200)) * time.Millisecond, For: time.Duration(20+r.IntN(600)) * time.Millisecond}
-	some := []string{names[r.IntN(len(names))]}
+	victim := []string{names[r.IntN(len(names))]}
 	f.Probability = 0.05 + 0.6*r.Float64()
 	switch r.IntN(9) {
 	case 0, 1:
@@ -61,14 +61,14 @@ func fault(r *rand.Rand, names []string) sim.Fault {
 	case 3:
 		f.Kind, f.Delay = sim.Reordering, time.Duration(1+r.IntN(200))*time.Millisecond
 	case 4:
-		f.Kind, f.Delay, f.Nodes = sim.Slowness, time.Duration(1+r.IntN(100))*time.Millisecond, some
+		f.Kind, f.Delay, f.Nodes = sim.Slowness, time.Duration(1+r.IntN(100))*time.Millisecond, victim
 	case 5:
-		f.Kind, f.Nodes = sim.Pause, some
+		f.Kind, f.Nodes = sim.Pause, victim
 	case 6, 7:
-		f.Kind, f.Nodes = sim.Kill, some
+		f.Kind, f.Nodes = sim.Kill, victim
 		f.State = []sim.State{sim.Kept, sim.Kept, sim.Lost, sim.RolledBack}[r.IntN(4)]
 	case 8:
-		f.Kind, f.Nodes, f.Delay = sim.SlowDisk, some, time.Duration(1+r.IntN(200))*time.Millisecond
+		f.Kind, f.Nodes, f.Delay = sim.SlowDisk, victim, time.Duration(1+r.IntN(200))*time.Millisecond
 		if r.IntN(3) == 0 {
 			f.Kind = sim.FullDisk
 		}
