@@ -8,50 +8,52 @@ import (
 	"time"
 )
 
-// A Kind says what goes wrong.
+// A Kind is a type of fault.
 type Kind uint8
 
+// The network faults come first, up to and including Slowness.
 const (
-	Partition   Kind = iota // Cut: messages over its links are lost
+	Partition   Kind = iota // messages on the links in Cut are lost
 	Loss                    // each message is lost with Probability
-	Duplication             // each message is doubled with Probability
-	Reordering              // each message is late by up to Delay with Probability
-	Slowness                // each message is late by Delay with Probability
-	Pause                   // Nodes stand still; what reaches them waits
-	Kill                    // Nodes are killed, and started again at the end with the disk that State says
-	SlowDisk                // every write of Nodes takes Delay
-	FullDisk                // every write of Nodes fails
+	Duplication             // each message is duplicated with Probability
+	Reordering              // each message is delayed by up to Delay with Probability
+	Slowness                // each message is delayed by Delay with Probability
+	Pause                   // Nodes are suspended, and their input waits
+	Kill                    // Nodes are killed, and restart at the end with their disks in State
+	SlowDisk                // every write on Nodes takes Delay
+	FullDisk                // every write on Nodes fails
 )
 
 var kindNames = [...]string{"partition", "loss", "duplication", "reordering", "slowness", "pause", "kill", "slow disk", "full disk"}
 
 func (k Kind) String() string { return kindNames[k] }
 
-// A State says what a killed node finds on its disk when it starts again.
+// A State describes the disk of a killed node when it restarts.
 type State uint8
 
 const (
-	Kept       State = iota // everything durable, and of the writes under way a beginning
-	Lost                    // nothing
-	RolledBack              // an old backup: a beginning of what was durable
+	Kept       State = iota // all durable data, and a prefix of the writes in progress
+	Lost                    // empty
+	RolledBack              // a prefix of the durable data, as if restored from an old backup
 )
 
 var stateNames = [...]string{"kept", "lost", "rolled back"}
 
 func (s State) String() string { return stateNames[s] }
 
-// A Fault is something that goes wrong for some time.
+// A Fault is a failure that starts at the time At and lasts for the duration For.
 type Fault struct {
-	At, For     time.Duration
-	Kind        Kind
-	Nodes       []string // whom it hits; for the network kinds: senders and receivers, nil is everybody
+	At, For time.Duration
+	Kind    Kind
+	// The affected nodes; a network fault matches senders and receivers, and nil means all.
+	Nodes       []string
 	Cut         Cut
 	State       State
 	Probability float64
 	Delay       time.Duration
 }
 
-// End returns when it is over.
+// End returns the time at which the fault ends.
 func (f Fault) End() time.Duration { return f.At + f.For }
 
 // String describes the fault in one line.
@@ -80,17 +82,18 @@ func (f Fault) affects(from, to string) bool {
 	return f.Nodes == nil || slices.Contains(f.Nodes, from) || slices.Contains(f.Nodes, to)
 }
 
-// A Target carries out the faults that happen to nodes rather than to the network. Faults may overlap: a target counts.
+// A Target applies the faults that affect nodes rather than the network. Faults may overlap, so a
+// Target must count the kills and pauses of each node.
 type Target interface {
 	Kill(node string, state State)
 	Start(node string)
 	Pause(node string)
 	Resume(node string)
-	// Disk says how long a write takes from now on, and whether it fails.
+	// Disk sets how long the node's writes take from now on, and whether they fail.
 	Disk(node string, delay time.Duration, full bool)
 }
 
-// Inject plans the faults.
+// Inject schedules the start and the end of each fault.
 func Inject(w *World, n *Network, t Target, faults []Fault) {
 	for i := range faults {
 		f := &faults[i]
@@ -139,7 +142,7 @@ func stopFault(n *Network, t Target, f *Fault) {
 	}
 }
 
-// A Cut says for each receiver whose messages do not reach it.
+// A Cut describes a partition. It maps each receiver to the senders whose messages do not reach it.
 type Cut map[string][]string
 
 // cutBetween cuts every link between the two sides, in both directions.
@@ -160,7 +163,8 @@ func shuffled(r *rand.Rand, nodes []string) []string {
 	return s
 }
 
-// The four partitions of Jepsen's nemesis (jepsen/nemesis/combined.clj), and a one-way cut.
+// Partitions lists the four partitions of Jepsen's nemesis (jepsen/nemesis/combined.clj), and a
+// one-way cut.
 var Partitions = []func(*rand.Rand, []string) Cut{CutOne, CutMinorityThird, CutMajority, CutMajoritiesRing, CutOneWay}
 
 // CutOne separates one node from all others.
@@ -169,7 +173,8 @@ func CutOne(r *rand.Rand, nodes []string) Cut {
 	return cutBetween(s[:min(1, len(s))], s[min(1, len(s)):])
 }
 
-// CutMinorityThird separates ⌊(n-1)/3⌋ nodes from the others: nobody if there are three or fewer.
+// CutMinorityThird separates ⌊(n-1)/3⌋ nodes from the others. With three or fewer nodes, it cuts
+// nothing.
 func CutMinorityThird(r *rand.Rand, nodes []string) Cut {
 	s := shuffled(r, nodes)
 	k := max(0, len(s)-1) / 3
@@ -182,7 +187,7 @@ func CutMajority(r *rand.Rand, nodes []string) Cut {
 	return cutBetween(s[:len(s)/2], s[len(s)/2:])
 }
 
-// CutOneWay loses what one node sends to another, and nothing else.
+// CutOneWay cuts one direction of the link between two random nodes.
 func CutOneWay(r *rand.Rand, nodes []string) Cut {
 	if len(nodes) < 2 {
 		return Cut{}
@@ -191,12 +196,17 @@ func CutOneWay(r *rand.Rand, nodes []string) Cut {
 	return Cut{s[0]: {s[1]}}
 }
 
-// CutMajoritiesRing lets every node see a majority, and no two the same if it can be helped. Up to five nodes stand in a
-// ring and the middle one of each window of ⌊n/2⌋+1 hears its window only, so that three nodes hear one neighbour each,
-// one way round. More than five are linked at random, the least connected first, until each has a majority.
+// CutMajoritiesRing lets every node receive from a majority, and from a different majority where
+// possible.
+//
+// Up to five nodes are arranged in a ring, and each receives only from the ⌊n/2⌋+1 consecutive
+// nodes around it. With three nodes, each therefore receives from one neighbor, in one direction
+// around the ring. With more than five nodes, links are added at random, least connected nodes
+// first, until each node reaches a majority.
 func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 	n := len(nodes)
 	majority := n/2 + 1
+	// reachable maps each node to the nodes that it receives from, including itself.
 	reachable := map[string][]string{}
 	if s := shuffled(r, nodes); n <= 5 {
 		for i := range s {
@@ -230,7 +240,8 @@ func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 	return c
 }
 
-// leastConnected returns a random one of the nodes with the fewest links, of those not in except; "" if there is none.
+// leastConnected returns a random node among those that have the fewest links and are not in
+// except. It returns "" if there is none.
 func leastConnected(r *rand.Rand, nodes []string, reachable map[string][]string, except []string) string {
 	var best []string
 	for _, node := range nodes {

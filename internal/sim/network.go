@@ -6,41 +6,42 @@ import (
 	"time"
 )
 
-// A Message is the Number-th that From sends to To, counted from 0.
+// A Message identifies a message by its link and its sequence number on that link, starting at 0.
 type Message struct {
 	From, To string
 	Number   uint64
 }
 
-// A Latency says, or draws, how long one message takes.
+// A Latency returns the transit time of a message, which may be random.
 type Latency func(*rand.Rand, Message) time.Duration
 
-// Constant is always the mean.
+// Constant returns a Latency that always equals mean.
 func Constant(mean time.Duration) Latency {
 	return func(*rand.Rand, Message) time.Duration { return mean }
 }
 
-// Uniform is between 0 and twice the mean.
+// Uniform returns a Latency that is uniformly distributed between 0 and twice the mean.
 func Uniform(mean time.Duration) Latency {
 	return func(r *rand.Rand, _ Message) time.Duration { return time.Duration(r.Int64N(max(1, 2*int64(mean)))) }
 }
 
-// Exponential has a long tail.
+// Exponential returns an exponentially distributed Latency, which has a long tail.
 func Exponential(mean time.Duration) Latency {
 	return func(r *rand.Rand, _ Message) time.Duration { return time.Duration(r.ExpFloat64() * float64(mean)) }
 }
 
-// A Network carries bytes between named nodes. Messages overtake each other when their latencies differ. What happens to a
-// message by chance depends on the seed, its link and its number there: other links do not disturb it, so that a run from
-// which something is left out stays close to what it was.
+// A Network carries bytes between named nodes. Messages are reordered when their latencies differ.
+// The random choices for a message depend only on the seed, its link and its sequence number on
+// that link. Traffic on other links does not affect them, so removing part of a scenario changes
+// the rest of the run as little as possible.
 type Network struct {
 	world    *World
 	latency  Latency
 	source   *rand.PCG
-	rand     *rand.Rand // of source
+	rand     *rand.Rand // draws from source, which Send reseeds for each message
 	handlers map[string]func(from string, data []byte)
 	links    map[linkKey]*link
-	faults   []*Fault // loss, duplication, reordering and delay that are going on
+	faults   []*Fault // the active faults other than partitions
 
 	Sent, Delivered, Dropped, Bytes uint64 // messages sent, delivered, lost by faults; bytes sent
 }
@@ -50,8 +51,8 @@ type linkKey struct{ from, to string }
 // link is one direction between two nodes.
 type link struct {
 	seed uint64
-	sent uint64 // messages
-	cuts int    // faults that cut it
+	sent uint64 // number of messages sent
+	cuts int    // number of active partitions that cut this link
 }
 
 // NewNetwork returns a network without nodes.
@@ -70,13 +71,14 @@ func (n *Network) link(from, to string) *link {
 	return l
 }
 
-// Listen gives the node's messages to handle.
+// Listen sets the function that receives the node's messages.
 func (n *Network) Listen(node string, handle func(from string, data []byte)) {
 	n.handlers[node] = handle
 }
 
-// Send puts a message on its way. Whether the link is cut is decided when it arrives, as in Maelstrom: what is under
-// way when a partition starts is lost, what is still under way when it ends is not. The data must not change afterwards.
+// Send schedules the delivery of a message. As in Maelstrom, partitions are checked on arrival. A
+// message is therefore lost if a partition starts while it is in flight, and delivered if the
+// partition ends before it arrives. The caller must not modify data afterwards.
 func (n *Network) Send(from, to string, data []byte) {
 	n.Sent++
 	n.Bytes += uint64(len(data))
@@ -121,7 +123,7 @@ func (n *Network) deliver(from, to string, data []byte) {
 	handle(from, data)
 }
 
-// Begin lets a fault of the network begin: a partition or worse weather. Its times do not count.
+// Begin activates a network fault immediately. It ignores f.At and f.For.
 func (n *Network) Begin(f *Fault) {
 	if f.Kind == Partition {
 		n.adjustCuts(f.Cut, 1)
@@ -130,7 +132,7 @@ func (n *Network) Begin(f *Fault) {
 	}
 }
 
-// End lets a fault end that Begin was given.
+// End deactivates a fault that was passed to Begin.
 func (n *Network) End(f *Fault) {
 	if f.Kind == Partition {
 		n.adjustCuts(f.Cut, -1)

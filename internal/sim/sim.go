@@ -19,14 +19,14 @@ import (
 	"dongne/internal/wire"
 )
 
-// A World is virtual time and everything that is going to happen in it.
+// A World holds the virtual clock and the scheduled events.
 type World struct {
 	seed   uint64
 	now    time.Duration
 	events eventHeap
-	next   uint64 // sequence of the next event
+	next   uint64 // sequence number of the next event
 	hash   uint64
-	trace  io.Writer // nil: only the hash is kept
+	trace  io.Writer // nil if only the hash is needed
 }
 
 type event struct {
@@ -35,7 +35,7 @@ type event struct {
 	do  func()
 }
 
-// New returns a world at time 0. With a trace every note is also written there as a line.
+// New returns a world at time 0. If trace is not nil, Note writes one line to it per call.
 func New(seed uint64, trace io.Writer) *World {
 	return &World{seed: seed, hash: fnvOffset, trace: trace}
 }
@@ -43,16 +43,18 @@ func New(seed uint64, trace io.Writer) *World {
 // Now returns the virtual time since the start.
 func (w *World) Now() time.Duration { return w.now }
 
-// At lets do happen at the given time, now at the earliest, after everything already planned for that time.
+// At schedules do for the given time, or for now if that time has passed. Events with the same time
+// run in the order in which they were scheduled.
 func (w *World) At(at time.Duration, do func()) {
 	w.events.push(event{max(at, w.now), w.next, do})
 	w.next++
 }
 
-// After lets do happen once d has passed.
+// After schedules do to run once d has passed.
 func (w *World) After(d time.Duration, do func()) { w.At(w.now+d, do) }
 
-// Run lets happen what is planned until the given time, that included, and stands there.
+// Run executes the events that are scheduled up to and including until, and advances the clock to
+// that time.
 func (w *World) Run(until time.Duration) {
 	for len(w.events) > 0 && w.events[0].at <= until {
 		e := w.events.pop()
@@ -62,11 +64,11 @@ func (w *World) Run(until time.Duration) {
 	w.now = max(w.now, until)
 }
 
-// Rand returns the stream of random numbers that belongs to the label: streams do not disturb each other, so that one
-// more draw in one place changes nothing elsewhere.
+// Rand returns a new random number generator for the label. Generators with different labels are
+// independent, so an extra draw in one place changes nothing elsewhere.
 func (w *World) Rand(label string) *rand.Rand { return Stream(w.seed, label) }
 
-// Stream returns the stream of random numbers of a seed that belongs to the label.
+// Stream returns a random number generator that is determined by the seed and the label.
 func Stream(seed uint64, label string) *rand.Rand {
 	h := fnv.New64a()
 	io.WriteString(h, label)
@@ -78,7 +80,7 @@ const (
 	fnvPrime  = 1099511628211
 )
 
-// Note adds an event to the trace: what, who, to whom, and its content.
+// Note adds an event to the trace and its hash.
 func (w *World) Note(kind, from, to string, content []byte) {
 	w.mix(uint64(w.now))
 	w.mixString(kind)
@@ -90,7 +92,7 @@ func (w *World) Note(kind, from, to string, content []byte) {
 	}
 }
 
-// Hash stands for everything noted so far.
+// Hash returns a hash of all calls of Note so far.
 func (w *World) Hash() uint64 { return w.hash }
 
 func (w *World) mix(x uint64) { w.hash = (w.hash ^ x ^ x>>32) * fnvPrime }
@@ -102,8 +104,8 @@ func (w *World) mixString(s string) {
 	w.mix(0xff)
 }
 
-// eventHeap is a binary heap, the earliest event first. It is not a container/heap, which puts each event into an
-// interface, and so twice on the heap of the program.
+// eventHeap is a binary min-heap of events. It does not use container/heap, which would convert
+// each event to an interface and so allocate on every push and pop.
 type eventHeap []event
 
 func (e *event) before(other *event) bool {
@@ -113,6 +115,7 @@ func (e *event) before(other *event) bool {
 func (h *eventHeap) push(e event) {
 	events := append(*h, e)
 	i := len(events) - 1
+	// Sift up: move parents down until e is not earlier than its parent.
 	for ; i > 0 && e.before(&events[(i-1)/2]); i = (i - 1) / 2 {
 		events[i] = events[(i-1)/2]
 	}
@@ -130,7 +133,7 @@ func (h *eventHeap) pop() event {
 	return first
 }
 
-// siftDown puts an event where the first was.
+// siftDown replaces the root with e, and moves e down until the heap is ordered again.
 func (h eventHeap) siftDown(e event) {
 	i := 0
 	for child := 1; child < len(h); child = 2*i + 1 {

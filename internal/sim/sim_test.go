@@ -15,7 +15,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The same flags as gossipsim's, so that one command line fits both packages.
 var (
 	seedFlag  = flag.Uint64("seed", 1, "the first seed of TestPartitions")
 	seedsFlag = flag.Uint64("seeds", 20, "how many seeds TestPartitions takes, at most 1000")
@@ -68,7 +67,8 @@ func TestHashCoversEveryField(t *testing.T) {
 	}
 }
 
-// countCutLinks returns how many ordered pairs are cut, and whether all are in both directions.
+// countCutLinks returns the number of ordered pairs of nodes that c cuts, and whether every link is
+// cut in both directions.
 func countCutLinks(c Cut) (pairs int, symmetric bool) {
 	symmetric = true
 	for to, senders := range c {
@@ -110,7 +110,8 @@ func TestPartitions(t *testing.T) {
 	}
 }
 
-// In a majorities ring everybody hears a majority, itself included: exactly one in small rings.
+// checkRing checks that every node receives from a majority, counting itself. With up to five
+// nodes, it must be the smallest possible majority. Only the ring of three nodes is asymmetric.
 func checkRing(t *testing.T, c Cut, n int) {
 	t.Helper()
 	pairs, symmetric := countCutLinks(c)
@@ -124,7 +125,7 @@ func checkRing(t *testing.T, c Cut, n int) {
 	}
 }
 
-// recordingTarget is a Target that writes down what happens to it.
+// recordingTarget is a Target that records its calls.
 type recordingTarget struct{ got []string }
 
 func (x *recordingTarget) Kill(node string, s State) {
@@ -153,7 +154,8 @@ func TestInject(t *testing.T) {
 	}
 }
 
-// arrivalTimes sends a message from a to b every millisecond for a second and returns when they came.
+// arrivalTimes sends a message from a to b every millisecond for a second, and returns the times at
+// which messages arrived.
 func arrivalTimes(faults ...Fault) []time.Duration {
 	w := New(1, nil)
 	n := NewNetwork(w, Constant(10*time.Millisecond))
@@ -196,7 +198,8 @@ func TestNetworkFaults(t *testing.T) {
 	}
 }
 
-// What happens to a message by chance does not depend on what others send, and is spread evenly over the messages of a link.
+// A link's random latencies do not depend on the traffic on other links, and they are uniformly
+// distributed.
 func TestLinksHaveIndependentRandomness(t *testing.T) {
 	arrivals := func(otherTraffic bool) (times []time.Duration) {
 		w := New(1, nil)
@@ -251,7 +254,7 @@ func TestNoteWritesTrace(t *testing.T) {
 	}
 }
 
-// TestImportsAreDeterministic: a simulator with a clock, a lock or luck of its own would not be one.
+// The simulator must not import packages for I/O, concurrency or unseeded randomness.
 func TestImportsAreDeterministic(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) < 3 {

@@ -9,12 +9,13 @@ import (
 	"dongne/internal/gossip"
 )
 
-// checker watches a run from outside: it keeps books of its own and trusts nothing that a core says.
+// A checker verifies the invariants of a run. It keeps its own records, and does not rely on the
+// state that the nodes report.
 type checker struct {
 	ops         []operation
-	byPosition  map[position]uint64 // what stands under a sequence number, anywhere
-	pending     []uint64            // operations not yet everywhere
-	steadyNodes uint64              // bit i: node i is neither killed nor paused in this run
+	byPosition  map[position]uint64 // the operation that has used each sequence number, on any node
+	pending     []uint64            // operations that reads still have to check
+	steadyNodes uint64              // bit i is set if node i is never killed or paused in this run
 	origins     map[gossip.Origin]bool
 	violations  []string
 	quiet       bool // only digests may be sent now
@@ -25,18 +26,18 @@ type position struct {
 	seq    uint64
 }
 
-// operation is one append.
+// An operation is one append. Its ID is its index in checker.ops, and is also the entry's payload.
 type operation struct {
 	at           time.Duration
 	entry        gossip.Entry
-	causes       gossip.Vector // what its origin had seen of every log
-	acceptedBy   uint64        // bit i: node i accepted it
-	propagatedAt time.Duration // when the last steady one did
-	lastAbsent   time.Duration // of the reads that missed it; -1: none did
+	causes       gossip.Vector // the entries that its origin had accepted before it
+	acceptedBy   uint64        // bit i is set if node i has accepted it
+	propagatedAt time.Duration // when the last steady node accepted it
+	lastAbsent   time.Duration // time of the last read that missed it, or -1
 	lastPresent  time.Duration
 }
 
-const maxViolations = 8 // one run reports no more
+const maxViolations = 8 // per run
 
 func newChecker() checker {
 	return checker{byPosition: map[position]uint64{}, origins: map[gossip.Origin]bool{}}
@@ -62,7 +63,8 @@ func (c *checker) recordAppend(id uint64, e gossip.Entry, seen gossip.Vector) {
 	c.origins[e.Origin] = true
 }
 
-// operationOf returns the operation that the entry must come from, and whether it is just as that was appended.
+// operationOf returns the operation ID in e's payload, and reports whether that operation appended
+// an entry with e's origin and sequence number.
 func (c *checker) operationOf(e gossip.Entry) (uint64, bool) {
 	if len(e.Data) != 8 {
 		return 0, false
@@ -85,7 +87,8 @@ func (c *checker) recordAccept(now time.Duration, node int, e gossip.Entry) {
 	}
 }
 
-// recordRead is a client's look at a node's entries: it keeps what Jepsen's set-full checker would keep of it.
+// recordRead records a client's read of a node's entries. Like Jepsen's set-full checker, it tracks
+// when each entry was last seen and last missed.
 func (c *checker) recordRead(now time.Duration, node int) {
 	c.pending = slices.DeleteFunc(c.pending, func(id uint64) bool { return c.isPropagated(id) && c.ops[id].lastPresent >= 0 })
 	for _, id := range c.pending {
@@ -97,12 +100,13 @@ func (c *checker) recordRead(now time.Duration, node int) {
 	}
 }
 
-// isPropagated says whether the operation's entry was accepted by every steady node.
+// isPropagated reports whether every steady node has accepted the operation's entry.
 func (c *checker) isPropagated(id uint64) bool {
 	return c.ops[id].acceptedBy&c.steadyNodes == c.steadyNodes
 }
 
-// latencies returns the true propagation times and upstream's estimate of them, both sorted.
+// latencies returns the actual propagation times, and the estimates that Jepsen would derive from
+// the reads. Both are sorted.
 func (c *checker) latencies() (propagation, stable []time.Duration) {
 	for id, op := range c.ops {
 		if c.isPropagated(uint64(id)) {
@@ -117,7 +121,8 @@ func (c *checker) latencies() (propagation, stable []time.Duration) {
 	return propagation, stable
 }
 
-// checkWrite is asked before an entry becomes durable and visible to the application.
+// checkWrite checks an entry that is about to become durable and visible to the application. It
+// returns false if the entry cannot be stored.
 func (c *checker) checkWrite(h *host, e gossip.Entry) bool {
 	id, ok := c.operationOf(e)
 	switch {
@@ -138,7 +143,8 @@ func (c *checker) checkWrite(h *host, e gossip.Entry) bool {
 	return true
 }
 
-// checkReuse keeps the books of sequence numbers.
+// checkReuse records that operation id uses e's sequence number, and reports a violation if another
+// operation has used it.
 func (c *checker) checkReuse(e gossip.Entry, id uint64) {
 	at := position{e.Origin, e.Seq}
 	if earlier, ok := c.byPosition[at]; ok && earlier != id {
@@ -147,8 +153,8 @@ func (c *checker) checkReuse(e gossip.Entry, id uint64) {
 	c.byPosition[at] = id
 }
 
-// releaseLost strikes from the books what a disk lost and no other node has: its number is free again, unless a message
-// still under way brings it back.
+// releaseLost frees the sequence numbers of entries that a disk has lost and that no other node
+// has. A number is recorded again if a message in flight brings its entry back.
 func (c *checker) releaseLost(hosts []*host, lost []gossip.Entry) {
 	for _, e := range lost {
 		if !slices.ContainsFunc(hosts, func(h *host) bool { return h.hasEntry(e) }) {
@@ -164,7 +170,7 @@ func (h *host) hasEntry(e gossip.Entry) bool {
 	return h.durable[e.Origin] >= e.Seq
 }
 
-// checkSend is asked before a message leaves.
+// checkSend checks a message that is about to be sent.
 func (c *checker) checkSend(h *host, e gossip.Envelope) {
 	if !h.durable.Covers(e.Message.Vector) {
 		c.reportViolation("%s advertised %q, but only %q is durable", h.name, e.Message.Vector, h.durable)
@@ -182,18 +188,18 @@ func (c *checker) checkSend(h *host, e gossip.Envelope) {
 	}
 }
 
-// checkBounds looks at what a core keeps in memory.
+// checkBounds checks that a node's memory use is bounded.
 func (c *checker) checkBounds(h *host) {
 	if s := h.core.Stats(); s.HeldNow > maxHeldEntries || s.Origins > len(c.origins) {
 		c.reportViolation("%s holds back %d entries and tracks %d of %d origins", h.name, s.HeldNow, s.Origins, len(c.origins))
 	}
 }
 
-// maxHeldEntries is what a core may hold back, in entries.
+// maxHeldEntries is how many entries a node may buffer because they arrived early.
 const maxHeldEntries = 512
 
-// checkConverged is asked when everybody must have everything: whatever is durable anywhere must be everywhere, so that
-// nothing which reached a surviving disk is lost.
+// checkConverged checks that every node has every entry that is durable on any node. No entry that
+// reached a surviving disk may be lost.
 func (c *checker) checkConverged(hosts []*host) {
 	union := gossip.Vector{}
 	for _, h := range hosts {
@@ -209,8 +215,9 @@ func (c *checker) checkConverged(hosts []*host) {
 	}
 }
 
-// checkRollbacks is asked when everybody has everything. A node whose log came back from others had been rolled back
-// and must have noticed, if it had any of that log left to compare; a node with its disk intact must not.
+// checkRollbacks checks rollback detection after the nodes have converged. A node that got its own
+// lost entries back from its peers must have detected the rollback, provided that part of its log
+// survived for comparison. A node whose disk is intact must not report one.
 func (c *checker) checkRollbacks(hosts []*host) {
 	for _, h := range hosts {
 		noticed := h.core.Stats().Rollbacks > 0
@@ -223,7 +230,8 @@ func (c *checker) checkRollbacks(hosts []*host) {
 	}
 }
 
-// hasRecovered says whether a lost entry of our newest restored log, or a later one, is here again.
+// hasRecovered reports whether the host has received a lost entry again. It considers only the
+// host's own entries from its newest restored incarnation or a later one.
 func (h *host) hasRecovered(lost gossip.Entry) bool {
 	if lost.Origin.Node != h.name || lost.Origin.Incarnation < h.restoredIncarnation || h.restoredIncarnation == 0 {
 		return false
@@ -231,7 +239,8 @@ func (h *host) hasRecovered(lost gossip.Entry) bool {
 	return slices.ContainsFunc(h.log, func(e gossip.Entry) bool { return string(e.Data) == string(lost.Data) })
 }
 
-// checkQuiet is asked after the quiet time.
+// checkQuiet checks that the nodes sent at most maxSent messages during the quiet period, and that
+// they can trim all entries.
 func (c *checker) checkQuiet(hosts []*host, sent, maxSent uint64) {
 	if sent > maxSent {
 		c.reportViolation("the idle nodes sent %d messages, want at most %d digests", sent, maxSent)

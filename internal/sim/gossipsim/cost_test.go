@@ -10,13 +10,15 @@ import (
 	"dongne/internal/sim"
 )
 
-// glomersOptions is Gossip Glomers' setting: 25 nodes, 100 ms constant between them, 100 operations a second, half of them reads.
+// glomersOptions returns the setup of Gossip Glomers, which has 25 nodes, a constant latency of 100
+// ms, and 100 operations per second, half of them reads.
 func glomersOptions(profile gossip.Profile) Options {
 	return Options{Seed: 1, Nodes: 25, Profile: profile, Latency: sim.Constant(100 * time.Millisecond), Rate: 100,
 		Busy: 20 * time.Second, Converge: 10 * time.Second, Quiet: 60 * time.Second}
 }
 
-// TestCost prints and bounds what each profile costs. Messages count from the start until 10 s after the last operation.
+// TestCost logs and checks the message count and latency of each profile. Messages are counted from
+// the start until 10 s after the last operation.
 func TestCost(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -51,8 +53,8 @@ func TestCost(t *testing.T) {
 	}
 }
 
-// TestHubFailover kills the hub under full load, with everything it had, and a little later its successor too: everything
-// still comes everywhere. It prints what the change-over costs.
+// TestHubFailover kills the hub and erases its disk under full load, and then does the same to its
+// successor. The nodes must still converge. The test logs the cost of the failover.
 func TestHubFailover(t *testing.T) {
 	for _, c := range []struct {
 		name    string

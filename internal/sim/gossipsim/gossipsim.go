@@ -19,7 +19,8 @@ import (
 	"dongne/internal/sim"
 )
 
-// A Core is what the simulator drives: a gossip.Node, or a broken one that the checks must catch.
+// A Core is the state machine of a simulated node. It is a gossip.Node, or a mutant that the checks
+// must catch.
 type Core interface {
 	Append(now time.Duration, data []byte) gossip.Entry
 	Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry
@@ -32,38 +33,39 @@ type Core interface {
 	Stats() gossip.Stats
 }
 
-// Options say what happens in one run.
+// Options describe one run.
 type Options struct {
 	Seed    uint64
 	Nodes   int // 1 to 64
 	Profile gossip.Profile
 	Latency sim.Latency
-	Disk    time.Duration // of every write
+	Disk    time.Duration // duration of every disk write
 	Faults  []sim.Fault
 
 	Rate     float64       // client operations per second over the whole cluster, half appends and half reads
-	Busy     time.Duration // operations come until then
-	Converge time.Duration // from the end of the operations and the last fault until everybody must have everything
-	Quiet    time.Duration // from then on only digests may be sent
+	Busy     time.Duration // how long clients send operations
+	Converge time.Duration // time allowed for convergence after the last operation and fault
+	Quiet    time.Duration // length of the final period, in which only digests may be sent
 
-	Trace io.Writer                           // nil: none
-	Start func(gossip.Config) Core            // nil: gossip.New. Broken cores are put here
-	Store func(gossip.Storage) gossip.Storage // nil: as it is. Broken storage is put here
+	Trace io.Writer                           // nil disables tracing
+	Start func(gossip.Config) Core            // creates a node or a mutant; nil means gossip.New
+	Store func(gossip.Storage) gossip.Storage // optionally wraps the storage, to inject bugs
 }
 
-// A Result is what came of it.
+// A Result is the outcome of a run.
 type Result struct {
-	Hash       uint64 // of the trace: equal for equal options
+	Hash       uint64 // hash of the trace; equal options give equal hashes
 	Violations []string
 	Operations int
 	Appends    int
-	Messages   uint64 // before the quiet time
+	Messages   uint64 // sent before the quiet period
 	Bytes      uint64
-	QuietRate  float64         // messages per second in the quiet time
-	Latencies  []time.Duration // sorted: from the append until the last node had accepted it; killed and paused nodes do not count
-	Stable     []time.Duration // sorted: what Jepsen's set-full checker would call stable-latencies
-	Stats      map[string]gossip.Stats
-	Elapsed    time.Duration // virtual
+	QuietRate  float64 // messages per second in the quiet period
+	// Sorted times from an append until all nodes had it, ignoring killed and paused nodes.
+	Latencies []time.Duration
+	Stable    []time.Duration // sorted; the stable-latencies of Jepsen's set-full checker
+	Stats     map[string]gossip.Stats
+	Elapsed   time.Duration // virtual
 }
 
 // Quantile returns the value at index min(n-1, ⌊n·q⌋) of the sorted values, 0 if there are none.
@@ -74,7 +76,7 @@ func Quantile(sorted []time.Duration, q float64) time.Duration {
 	return sorted[min(len(sorted)-1, int(float64(len(sorted))*q))]
 }
 
-// cluster is one run.
+// cluster is the state of one run.
 type cluster struct {
 	Options
 	world      *sim.World
@@ -88,7 +90,7 @@ type cluster struct {
 	operations int
 }
 
-// Run carries out the options.
+// Run simulates a cluster with the given options, and checks the invariants.
 func Run(o Options) Result {
 	if o.Start == nil {
 		o.Start = func(c gossip.Config) Core { return gossip.New(c) }
@@ -121,7 +123,7 @@ func Run(o Options) Result {
 	return c.finish()
 }
 
-// finish runs the world to its end and checks what must hold there.
+// finish runs the simulation to its end, and makes the final checks.
 func (c *cluster) finish() Result {
 	healed := c.Busy
 	for _, f := range c.Faults {
@@ -147,12 +149,13 @@ func (c *cluster) finish() Result {
 	return r
 }
 
-// nextInterval is the time between two operations: as in Jepsen's stagger, uniform between 0 and twice the mean.
+// nextInterval returns the time until the next operation. As in Jepsen's stagger, it is uniform
+// between 0 and twice the mean.
 func (c *cluster) nextInterval() time.Duration {
 	return time.Duration(c.clientRand.Float64() * 2 / c.Rate * float64(time.Second))
 }
 
-// runOperation is one client's append or read at a random node.
+// runOperation performs an append or a read on a random node, and schedules the next operation.
 func (c *cluster) runOperation() {
 	now := c.world.Now()
 	if now >= c.Busy {

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/sim"
 )
 
-// host is the machine of one node: its process, its disk, and an application that sees what is durable.
+// A host is the simulated machine of one node. It has a process, a disk, and an application that
+// sees the durable entries.
 type host struct {
 	*cluster
 	name   string
@@ -20,27 +21,27 @@ type host struct {
 	activeKills int // kills not yet followed by a start
 	paused      bool
 	pauses      int
-	// waiting is what happened to a paused process.
+	// waiting holds the events that arrived while the process was paused.
 	waiting []func()
 
-	log     []gossip.Entry // durable, in the order of acceptance: what the application has seen
+	log     []gossip.Entry // durable entries in the order of acceptance, as the application saw them
 	store   *gossip.MemoryStorage
-	durable gossip.Vector // of log
-	seen    gossip.Vector // of log and queue
+	durable gossip.Vector // covers log
+	seen    gossip.Vector // covers log and queue
 
-	queue   []gossip.Entry // accepted, on the way to the disk
-	writing int            // so many of queue are being written
+	queue   []gossip.Entry // accepted, but not durable yet
+	writing int            // number of entries at the front of queue that are being written
 	delay   time.Duration
 	full    bool
 
-	wakeAt time.Duration // of the earliest wake-up call planned
+	wakeAt time.Duration // time of the earliest scheduled wakeup
 
 	mayHaveLost         bool           // its disk was lost or rolled back at some time
-	lost                []gossip.Entry // what the last kill rolled back
-	restoredIncarnation uint64         // incarnation of our own logs that the process started with; 0: none
+	lost                []gossip.Entry // the entries that the last kill rolled back
+	restoredIncarnation uint64         // the node's own newest incarnation on disk at startup, or 0
 }
 
-// loadDisk sets what is durable.
+// loadDisk replaces the contents of the disk with log.
 func (h *host) loadDisk(log []gossip.Entry) {
 	h.log, h.store, h.durable = nil, &gossip.MemoryStorage{}, gossip.Vector{}
 	for _, e := range log {
@@ -50,7 +51,7 @@ func (h *host) loadDisk(log []gossip.Entry) {
 
 func (h *host) write(e gossip.Entry) {
 	if !h.checkWrite(h, e) {
-		return // the broken core has been reported; storage would not take it
+		return // the violation is reported, and the storage would reject the entry
 	}
 	h.log = append(h.log, e)
 	h.store.Append(e)
@@ -98,7 +99,8 @@ func (h *host) kill(state sim.State) {
 	}
 }
 
-// whenUp lets do happen now, after the pause, or never if the process is killed before.
+// whenUp calls do immediately, or when the process resumes if it is paused. It never calls do if
+// the process is down or is killed first.
 func (h *host) whenUp(do func()) {
 	switch generation := h.generation; {
 	case !h.up:
@@ -143,7 +145,7 @@ func (h *host) accept(entries ...gossip.Entry) {
 	h.startWrite()
 }
 
-// startWrite writes everything that waits, as one.
+// startWrite starts writing all queued entries as one batch, unless a write is in progress.
 func (h *host) startWrite() {
 	if h.writing > 0 || len(h.queue) == 0 {
 		return
@@ -178,7 +180,8 @@ func (h *host) finishWrite() {
 	h.startWrite()
 }
 
-// sendReady sends what the core has ready and plans its next wake-up call.
+// sendReady sends the node's outgoing messages, and schedules its next wakeup. It is called after
+// every input to the node.
 func (h *host) sendReady() {
 	now := h.world.Now()
 	for _, e := range h.core.Ready(now) {

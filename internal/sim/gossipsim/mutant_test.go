@@ -12,7 +12,8 @@ import (
 	"dongne/internal/gossip"
 )
 
-// Each mutant breaks one promise; the checks must say so, in these words, within some seeds.
+// Each mutant breaks one invariant. The checker must report the expected violation within 400
+// seeds.
 func TestMutantsAreCaught(t *testing.T) {
 	for _, m := range []struct {
 		name, want string
@@ -20,7 +21,7 @@ func TestMutantsAreCaught(t *testing.T) {
 		store      func(gossip.Storage) gossip.Storage
 	}{
 		{name: "reuses sequence numbers", want: "used twice", start: func(c gossip.Config) Core {
-			c.Incarnation = 1 // and forgets that it must be different at every start
+			c.Incarnation = 1 // it should be different at every start
 			return gossip.New(c)
 		}},
 		{name: "forgets an entry", want: "but the cluster has", store: func(s gossip.Storage) gossip.Storage { return lossyStorage{s} }},
@@ -54,7 +55,8 @@ func TestMutantsAreCaught(t *testing.T) {
 	}
 }
 
-// TestNondeterminismChangesHash gives a core luck of its own: two runs of one seed must then differ.
+// If the nodes use randomness that does not come from the seed, two runs of the same seed must have
+// different hashes.
 func TestNondeterminismChangesHash(t *testing.T) {
 	o, starts := Random(1), uint64(0)
 	o.Start = func(c gossip.Config) Core {
@@ -71,6 +73,7 @@ func wrap(mutate func(*gossip.Node) Core) func(gossip.Config) Core {
 	return func(c gossip.Config) Core { return mutate(gossip.New(c)) }
 }
 
+// lossyStorage never returns the fifth entry of an origin.
 type lossyStorage struct{ gossip.Storage }
 
 func (f lossyStorage) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.Entry {
@@ -145,7 +148,7 @@ func (n earlyAckNode) Receive(now time.Duration, from string, m gossip.Message) 
 
 func (n earlyAckNode) Persisted(time.Duration, int) {}
 
-// Ready sends of its own entries also those that storage does not give yet.
+// Ready also sends entries that are not in the storage yet.
 func (n earlyAckNode) Ready(now time.Duration) []gossip.Envelope {
 	out := n.Node.Ready(now)
 	for i := range out {

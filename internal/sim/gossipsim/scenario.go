@@ -9,8 +9,8 @@ import (
 	"dongne/internal/sim"
 )
 
-// Random returns the scenario of a seed: a small cluster, now and then a large one, with several faults at once and one
-// after another, any topology, any distribution of latencies.
+// Random returns the scenario for a seed. It has 2 to 5 nodes, or occasionally 25, and up to four
+// faults that may overlap. The topology and the latency distribution are random too.
 func Random(seed uint64) Options {
 	r := sim.New(seed, nil).Rand("scenario")
 	o := Options{Seed: seed, Nodes: 2 + r.IntN(4), Profile: randomProfile(r), Rate: 10 + 60*r.Float64(),
@@ -34,7 +34,7 @@ func Random(seed uint64) Options {
 	return o
 }
 
-// randomProfile returns one that repairs within a second; most are flat.
+// randomProfile returns a profile that repairs gaps within a second. Most have the flat topology.
 func randomProfile(r *rand.Rand) gossip.Profile {
 	p := gossip.LAN
 	switch r.IntN(8) {

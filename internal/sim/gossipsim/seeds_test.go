@@ -10,8 +10,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// TestSeeds runs five scenarios for each seed, and each of them twice: no check fails, and both runs
-// are the same event by event. To print the trace of a failing seed, run it with DONGNE_SEED and -events.
+// TestSeeds runs five scenarios for each seed, each of them twice. No invariant may be violated,
+// and both runs must have identical traces. To print the trace of a failing seed, run it with
+// DONGNE_SEED and -events.
 func TestSeeds(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 4, math.MaxInt) {
 		for i := range uint64(5) {
