@@ -119,14 +119,16 @@ func (h *eventHeap) push(e event) {
 	for ; i > 0 && e.before(&events[(i-1)/2]); i = (i - 1) / 2 {
 		events[i] = events[(i-1)/2]
 	}
-	events[i], *h = e, events
+	events[i] = e
+	*h = events
 }
 
 func (h *eventHeap) pop() event {
 	events := *h
 	first, e := events[0], events[len(events)-1]
 	events[len(events)-1] = event{}
-	if events = events[:len(events)-1]; len(events) > 0 {
+	events = events[:len(events)-1]
+	if len(events) > 0 {
 		events.siftDown(e)
 	}
 	*h = events
@@ -143,7 +145,8 @@ func (h eventHeap) siftDown(e event) {
 		if e.before(&h[child]) {
 			break
 		}
-		h[i], i = h[child], child
+		h[i] = h[child]
+		i = child
 	}
 	h[i] = e
 }

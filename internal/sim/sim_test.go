@@ -17,7 +17,7 @@ import (
 
 var (
 	seedFlag  = flag.Uint64("seed", 1, "the first seed of TestPartitions")
-	seedsFlag = flag.Uint64("seeds", 20, "how many seeds TestPartitions takes, at most 1000")
+	seedsFlag = flag.Uint64("the number of seeds for TestPartitions, at most 1000", 20, "how many seeds TestPartitions takes, at most 1000")
 )
 
 func TestEventsRunInOrder(t *testing.T) {
@@ -34,17 +34,17 @@ func TestEventsRunInOrder(t *testing.T) {
 		t.Errorf("order mismatch (-want +got):\n%s", diff)
 	}
 	if w.Now() != 5 {
-		t.Errorf("Now() = %v after Run(5)", w.Now())
+		t.Errorf("Now() = %v after Run(5), want 5ns", w.Now())
 	}
 }
 
 func TestRandDependsOnSeedAndLabel(t *testing.T) {
 	draw := func(seed uint64, label string) uint64 { return New(seed, nil).Rand(label).Uint64() }
 	if first, again := draw(1, "a"), draw(1, "a"); first != again {
-		t.Errorf("a stream begins with %d, then with %d", first, again)
+		t.Errorf("the same seed and label gave %d and then %d, want equal values", first, again)
 	}
 	if draw(1, "a") == draw(1, "b") || draw(1, "a") == draw(2, "a") {
-		t.Error("two labels or two seeds share a stream")
+		t.Error("different labels or seeds gave the same value, want different values")
 	}
 }
 
@@ -97,12 +97,12 @@ func TestPartitions(t *testing.T) {
 				"majority":       {CutMajority(r, nodes), n / 2},
 			} {
 				if pairs, symmetric := countCutLinks(c.cut); pairs != 2*c.side*(n-c.side) || !symmetric {
-					t.Fatalf("%s of %d, seed %d: %d pairs cut, symmetric %v: %v", name, n, seed, pairs, symmetric, c.cut)
+					t.Fatalf("%s of %d nodes, seed %d: %d pairs cut, symmetric %v; want %d and true: %v", name, n, seed, pairs, symmetric, 2*c.side*(n-c.side), c.cut)
 				}
 			}
 			if n >= 2 {
 				if pairs, _ := countCutLinks(CutOneWay(r, nodes)); pairs != 1 {
-					t.Fatalf("one-way of %d cuts %d pairs", n, pairs)
+					t.Fatalf("CutOneWay of %d nodes cuts %d pairs, want 1", n, pairs)
 				}
 			}
 			checkRing(t, CutMajoritiesRing(r, nodes), n)
@@ -116,11 +116,11 @@ func checkRing(t *testing.T, c Cut, n int) {
 	t.Helper()
 	pairs, symmetric := countCutLinks(c)
 	if n <= 5 && pairs != n*(n-n/2-1) || symmetric != (n != 3) {
-		t.Fatalf("ring of %d: %d pairs cut, symmetric %v: %v", n, pairs, symmetric, c)
+		t.Fatalf("ring of %d nodes has the wrong shape: %d pairs cut, symmetric %v: %v", n, pairs, symmetric, c)
 	}
 	for node, blocked := range c {
 		if len(blocked) > n-n/2-1 {
-			t.Fatalf("ring of %d: %s hears only %d", n, node, n-len(blocked))
+			t.Fatalf("ring of %d nodes: %s receives from %d, want a majority", n, node, n-len(blocked))
 		}
 	}
 }
@@ -177,24 +177,24 @@ func TestNetworkFaults(t *testing.T) {
 	wantCount := func(name string, got []time.Duration, low, high int) {
 		t.Helper()
 		if len(got) < low || len(got) > high {
-			t.Errorf("%s: %d messages came, want %d to %d", name, len(got), low, high)
+			t.Errorf("%s: %d messages arrived, want %d to %d", name, len(got), low, high)
 		}
 	}
 	wantCount("no fault", arrivalTimes(), 1000, 1000)
 	wantCount("partition", during(Fault{Kind: Partition, Cut: Cut{"b": {"a"}}}), 500, 500)
-	wantCount("the other way", during(Fault{Kind: Partition, Cut: Cut{"a": {"b"}}}), 1000, 1000)
-	wantCount("loss of others", during(Fault{Kind: Loss, Probability: 1, Nodes: []string{"c"}}), 1000, 1000)
+	wantCount("partition in the other direction", during(Fault{Kind: Partition, Cut: Cut{"a": {"b"}}}), 1000, 1000)
+	wantCount("loss on other nodes", during(Fault{Kind: Loss, Probability: 1, Nodes: []string{"c"}}), 1000, 1000)
 	wantCount("loss", during(Fault{Kind: Loss, Probability: 0.5}), 700, 800)
 	wantCount("duplication", during(Fault{Kind: Duplication, Probability: 0.5}), 1200, 1300)
 	partitioned := during(Fault{Kind: Partition, Cut: Cut{"b": {"a"}}})
 	if i := slices.IndexFunc(partitioned, func(at time.Duration) bool { return at >= 200*time.Millisecond }); partitioned[i] != 700*time.Millisecond {
-		t.Errorf("the first message after the cut came at %v: those under way at its end are delivered", partitioned[i])
+		t.Errorf("the first message after the partition arrived at %v, want 700ms, because messages in flight at its end are delivered", partitioned[i])
 	}
 	if slow := during(Fault{Kind: Slowness, Probability: 1, Delay: time.Second}); slow[len(slow)-1] != 1710*time.Millisecond {
-		t.Errorf("slowness: the last came at %v, want 1.71s", slow[len(slow)-1])
+		t.Errorf("slowness: the last message arrived at %v, want 1.71s", slow[len(slow)-1])
 	}
 	if late := during(Fault{Kind: Reordering, Probability: 0.5, Delay: time.Second}); len(late) != 1000 || late[999] < 1100*time.Millisecond {
-		t.Errorf("reordering: %d came, the last at %v", len(late), late[len(late)-1])
+		t.Errorf("reordering: %d messages arrived, the last at %v; want 1000, the last at 1.1s or later", len(late), late[len(late)-1])
 	}
 }
 
@@ -220,11 +220,11 @@ func TestLinksHaveIndependentRandomness(t *testing.T) {
 	}
 	alone := arrivals(false)
 	if diff := cmp.Diff(alone, arrivals(true)); diff != "" {
-		t.Errorf("another link disturbs this one:\n%s", diff)
+		t.Errorf("arrival times changed with traffic on another link (-without +with):\n%s", diff)
 	}
 	for i := range 10 {
 		if at := alone[i*1000+500]; (at - time.Duration(2*i+1)*100*time.Millisecond).Abs() > 50*time.Millisecond {
-			t.Errorf("message %d of 10,000 came after %v, want some %d ms", i*1000+500, at, (2*i+1)*100)
+			t.Errorf("message %d of 10,000 arrived after %v, want about %d ms", i*1000+500, at, (2*i+1)*100)
 		}
 	}
 }
@@ -239,9 +239,13 @@ func TestLatencyDistributions(t *testing.T) {
 		if mean := sum / 10_000; mean < 950*time.Millisecond || mean > 1050*time.Millisecond {
 			t.Errorf("%s: mean %v, want 1s", name, mean)
 		}
-		if want := map[string]bool{"constant": longest == time.Second, "uniform": longest < 2*time.Second && longest > 1900*time.Millisecond,
-			"exponential": longest > 5*time.Second}[name]; !want {
-			t.Errorf("%s: most %v", name, longest)
+		plausibleMax := map[string]bool{
+			"constant":    longest == time.Second,
+			"uniform":     longest < 2*time.Second && longest > 1900*time.Millisecond,
+			"exponential": longest > 5*time.Second,
+		}
+		if !plausibleMax[name] {
+			t.Errorf("%s: the longest latency is %v, which does not fit the distribution", name, longest)
 		}
 	}
 }
@@ -250,7 +254,7 @@ func TestNoteWritesTrace(t *testing.T) {
 	var b strings.Builder
 	New(1, &b).Note("send", "a", "b", []byte("x"))
 	if got := b.String(); !strings.Contains(got, "send") || !strings.Contains(got, "a b 1 ") {
-		t.Errorf("trace %q", got)
+		t.Errorf("trace = %q, want a send from a to b of 1 byte", got)
 	}
 }
 
@@ -258,7 +262,7 @@ func TestNoteWritesTrace(t *testing.T) {
 func TestImportsAreDeterministic(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) < 3 {
-		t.Fatalf("sources %q, %v", files, err)
+		t.Fatalf("Glob(*.go) = %q, %v; want at least 3 files", files, err)
 	}
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {
@@ -270,7 +274,7 @@ func TestImportsAreDeterministic(t *testing.T) {
 		}
 		for _, i := range file.Imports {
 			if slices.Contains([]string{`"os"`, `"sync"`, `"net"`, `"context"`, `"runtime"`, `"crypto/rand"`, `"math/rand"`}, i.Path.Value) {
-				t.Errorf("%s imports %s", name, i.Path.Value)
+				t.Errorf("%s imports %s, which is not deterministic", name, i.Path.Value)
 			}
 		}
 	}

@@ -41,7 +41,7 @@ func TestCost(t *testing.T) {
 				Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 1), Quantile(r.Stable, 0.5),
 				Quantile(r.Stable, 0.95), Quantile(r.Stable, 0.99), Quantile(r.Stable, 1), r.QuietRate)
 			if len(r.Latencies) != r.Appends {
-				t.Errorf("%d of %d entries came everywhere", len(r.Latencies), r.Appends)
+				t.Errorf("%d of %d entries reached every node, want all", len(r.Latencies), r.Appends)
 			}
 			if perOperation > c.messages {
 				t.Errorf("%.3f messages per operation, want at most %.2f", perOperation, c.messages)
@@ -76,7 +76,7 @@ func TestHubFailover(t *testing.T) {
 				suspected += s.Suspected
 			}
 			if suspected == 0 {
-				t.Error("nobody noticed that the hub was gone")
+				t.Error("no node suspected the killed hub, want at least one")
 			}
 			worst := Quantile(r.Latencies, 1)
 			t.Logf("propagation median %v p95 %v p99 %v max %v, %.3f messages per operation", Quantile(r.Latencies, 0.5),

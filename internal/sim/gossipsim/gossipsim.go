@@ -103,11 +103,13 @@ func Run(o Options) Result {
 		diskRand: w.Rand("disks"), byName: map[string]*host{}, checker: newChecker()}
 	for i := range o.Nodes {
 		h := &host{cluster: c, name: fmt.Sprintf("n%d", i), number: i, delay: o.Disk}
-		c.names, c.hosts = append(c.names, h.name), append(c.hosts, h)
+		c.names = append(c.names, h.name)
+		c.hosts = append(c.hosts, h)
 		c.byName[h.name] = h
-		if !slices.ContainsFunc(o.Faults, func(f sim.Fault) bool {
+		interruptsHost := func(f sim.Fault) bool {
 			return (f.Kind == sim.Kill || f.Kind == sim.Pause) && slices.Contains(f.Nodes, h.name)
-		}) {
+		}
+		if !slices.ContainsFunc(o.Faults, interruptsHost) {
 			c.steadyNodes |= 1 << i
 		}
 	}
@@ -138,7 +140,8 @@ func (c *cluster) finish() Result {
 	c.world.Run(healed + c.Converge + c.Quiet)
 	if c.Quiet > 0 {
 		r.QuietRate = float64(c.net.Sent-before) / c.Quiet.Seconds()
-		c.checkQuiet(c.hosts, c.net.Sent-before, uint64(c.Nodes)*uint64(c.Quiet/c.Profile.Tick+2))
+		maxDigests := uint64(c.Nodes) * uint64(c.Quiet/c.Profile.Tick+2) // about one per node and tick
+		c.checkQuiet(c.hosts, c.net.Sent-before, maxDigests)
 	}
 	r.Hash, r.Violations, r.Elapsed = c.world.Hash(), c.violations, c.world.Now()
 	r.Latencies, r.Stable = c.latencies()
@@ -175,7 +178,8 @@ func (c *cluster) runOperation() {
 // Kill implements sim.Target.
 func (c *cluster) Kill(node string, state sim.State) {
 	h := c.byName[node]
-	if h.activeKills++; h.activeKills > 1 {
+	h.activeKills++
+	if h.activeKills > 1 {
 		return
 	}
 	h.kill(state)
@@ -184,7 +188,8 @@ func (c *cluster) Kill(node string, state sim.State) {
 // Start implements sim.Target.
 func (c *cluster) Start(node string) {
 	if h := c.byName[node]; h.activeKills > 0 {
-		if h.activeKills--; h.activeKills == 0 {
+		h.activeKills--
+		if h.activeKills == 0 {
 			h.start()
 		}
 	}
@@ -200,7 +205,8 @@ func (c *cluster) Pause(node string) {
 // Resume implements sim.Target.
 func (c *cluster) Resume(node string) {
 	h := c.byName[node]
-	if h.pauses--; h.pauses == 0 {
+	h.pauses--
+	if h.pauses == 0 {
 		h.paused = false
 		waiting := h.waiting
 		h.waiting = nil

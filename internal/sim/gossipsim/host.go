@@ -79,7 +79,9 @@ func (h *host) kill(state sim.State) {
 	if len(survived) > 0 {
 		survived = survived[:h.diskRand.IntN(len(survived)+1)]
 	}
-	h.up, h.queue, h.writing, h.waiting, h.lost = false, nil, 0, nil, nil
+	h.up = false
+	h.queue, h.writing = nil, 0
+	h.waiting, h.lost = nil, nil
 	switch state {
 	case sim.Kept:
 		for _, e := range survived {

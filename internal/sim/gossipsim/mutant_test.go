@@ -26,21 +26,21 @@ func TestMutantsAreCaught(t *testing.T) {
 		}},
 		{name: "forgets an entry", want: "but the cluster has", store: func(s gossip.Storage) gossip.Storage { return lossyStorage{s} }},
 		{name: "delivers twice", want: "delivered twice", start: wrap(func(n *gossip.Node) Core { return duplicatingNode{n} })},
-		{name: "leaves one out", want: "delivered after", start: wrap(func(n *gossip.Node) Core { return &skippingNode{Node: n} })},
+		{name: "skips an entry", want: "delivered after", start: wrap(func(n *gossip.Node) Core { return &skippingNode{Node: n} })},
 		{name: "invents an entry", want: "never appended", start: wrap(func(n *gossip.Node) Core { return corruptingNode{n} })},
 		{name: "ignores causes", want: "before its causes", start: wrap(func(n *gossip.Node) Core { return acausalNode{n} })},
-		{name: "shows what is not durable", want: "advertised", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
-		{name: "sends what is not durable", want: "before it was durable", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
+		{name: "advertises entries before they are durable", want: "advertised", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
+		{name: "sends entries before they are durable", want: "before it was durable", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
 		{name: "never stops sending entries", want: "after all nodes converged", start: wrap(func(n *gossip.Node) Core { return &resendingNode{Node: n} })},
 		{name: "never stops sending digests", want: "the idle nodes sent", start: wrap(func(n *gossip.Node) Core { return doubleSendingNode{n} })},
 		{name: "never heals", want: "but the cluster has", start: func(c gossip.Config) Core {
 			c.Profile.Tick = time.Hour
 			return gossip.New(c)
 		}},
-		{name: "overlooks a roll-back", want: "did not detect it", start: wrap(func(n *gossip.Node) Core { return rollbackHidingNode{n} })},
-		{name: "sees roll-backs everywhere", want: "a rollback that did not happen", start: wrap(func(n *gossip.Node) Core { return falseRollbackNode{n} })},
-		{name: "never forgets", want: "cannot trim", start: wrap(func(n *gossip.Node) Core { return neverTrimmingNode{n} })},
-		{name: "holds back without bound", want: "holds back", start: wrap(func(n *gossip.Node) Core { return unboundedBufferNode{n} })},
+		{name: "misses a rollback", want: "did not detect it", start: wrap(func(n *gossip.Node) Core { return rollbackHidingNode{n} })},
+		{name: "reports false rollbacks", want: "a rollback that did not happen", start: wrap(func(n *gossip.Node) Core { return falseRollbackNode{n} })},
+		{name: "never trims", want: "cannot trim", start: wrap(func(n *gossip.Node) Core { return neverTrimmingNode{n} })},
+		{name: "buffers without a limit", want: "holds back", start: wrap(func(n *gossip.Node) Core { return unboundedBufferNode{n} })},
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			for seed := uint64(1); seed <= 400; seed++ {
@@ -65,7 +65,7 @@ func TestNondeterminismChangesHash(t *testing.T) {
 		return gossip.New(c)
 	}
 	if first, second := Run(o).Hash, Run(o).Hash; first == second {
-		t.Errorf("two runs with luck have the hash %x both", first)
+		t.Errorf("two runs with different randomness both have the hash %x, want different hashes", first)
 	}
 }
 

@@ -28,7 +28,7 @@ func TestSeeds(t *testing.T) {
 			}
 			o.Trace = nil
 			if again := Run(o); again.Hash != r.Hash {
-				t.Fatalf("seed %d: two runs differ: %x and %x", seed, r.Hash, again.Hash)
+				t.Fatalf("seed %d: two runs have the hashes %x and %x, want the same", seed, r.Hash, again.Hash)
 			}
 		}
 	}
