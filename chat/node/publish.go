@@ -39,7 +39,7 @@ func (n *Node) publishUpdate(u *room.Update, id string) {
 		if len(n.streams[u.OnlyUser]) > 0 {
 			n.sendToUsers([]string{u.OnlyUser}, n.encodeFrame(u, id))
 		}
-	case u.Name != "" && n.hub.Heard(topic):
+	case u.Name != "" && n.hub.HasSubscribers(topic):
 		frame := n.encodeFrame(u, id)
 		users, everyone := n.state.Audience(u)
 		if everyone {

@@ -43,7 +43,7 @@ var (
 )
 
 var streamConfig = stream.Config{
-	StreamsMax: maxStreams,
+	MaxStreams: maxStreams,
 	Last:       sse.Append(nil, "", "bye", []byte(`{}`)),
 }
 

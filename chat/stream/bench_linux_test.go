@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	if args := os.Getenv(clientEnv); args != "" {
 		addr, streams, _ := strings.Cut(args, " ")
 		n, _ := strconv.Atoi(streams)
-		if err := client(addr, n); err != nil {
+		if err := runClient(addr, n); err != nil {
 			fmt.Fprintln(os.Stderr, "client:", err)
 			os.Exit(1)
 		}
@@ -44,9 +44,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// client opens n streams, reads their response heads, says so by one 8-byte number (0) on stdout, and then counts the
+// runClient opens n streams, reads their response heads, says so by one 8-byte number (0) on stdout, and then counts the
 // line ends that it reads: each new total follows as 8 bytes, at most one a millisecond. It ends with its stdin.
-func client(addr string, n int) error {
+func runClient(addr string, n int) error {
 	epoll, err := syscall.EpollCreate1(0)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func client(addr string, n int) error {
 	report := func(total int) { os.Stdout.Write(binary.LittleEndian.AppendUint64(nil, uint64(total))) }
 	report(0)
 	events, buf := make([]syscall.EpollEvent, 256), make([]byte, 256<<10)
-	total, said, at := 0, 0, time.Now()
+	total, reported, reportedAt := 0, 0, time.Now()
 	for {
 		k, _ := syscall.EpollWait(epoll, events, 1)
 		for _, e := range events[:max(k, 0)] {
@@ -78,9 +78,9 @@ func client(addr string, n int) error {
 			}
 			total += bytes.Count(buf[:got], []byte{'\n'})
 		}
-		if now := time.Now(); total > said && (k <= 0 || now.Sub(at) >= time.Millisecond) {
+		if now := time.Now(); total > reported && (k <= 0 || now.Sub(reportedAt) >= time.Millisecond) {
 			report(total)
-			said, at = total, now
+			reported, reportedAt = total, now
 		}
 	}
 }
@@ -94,14 +94,14 @@ func openStream(addr string) (int, error) {
 	defer nc.Close()
 	io.WriteString(nc, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	one := make([]byte, 1)
-	for end := 0; end < 4; {
+	for matched := 0; matched < 4; {
 		if _, err := io.ReadFull(nc, one); err != nil {
 			return 0, err
 		}
-		if one[0] == "\r\n"[end%2] {
-			end++
+		if one[0] == "\r\n"[matched%2] {
+			matched++
 		} else {
-			end = 0
+			matched = 0
 		}
 	}
 	f, err := nc.(*net.TCPConn).File()
@@ -111,17 +111,17 @@ func openStream(addr string) (int, error) {
 	return syscall.Dup(int(f.Fd()))
 }
 
-// crowd is a client process seen from here.
-type crowd struct {
-	cmd   *exec.Cmd
-	stdin io.Closer
-	mu    sync.Mutex
-	grown *sync.Cond
-	lines int   // guarded by mu
-	err   error // guarded by mu
+// clientProcess is a client process seen from here.
+type clientProcess struct {
+	cmd      *exec.Cmd
+	stdin    io.Closer
+	mu       sync.Mutex
+	progress *sync.Cond
+	lines    int   // guarded by mu
+	err      error // guarded by mu
 }
 
-func startCrowd(b testing.TB, addr string, n int) *crowd {
+func startClients(b testing.TB, addr string, n int) *clientProcess {
 	b.Helper()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %d", clientEnv, addr, n))
@@ -131,8 +131,8 @@ func startCrowd(b testing.TB, addr string, n int) *crowd {
 	if err := cmd.Start(); err != nil {
 		b.Fatal(err)
 	}
-	w := &crowd{cmd: cmd, stdin: stdin}
-	w.grown = sync.NewCond(&w.mu)
+	clients := &clientProcess{cmd: cmd, stdin: stdin}
+	clients.progress = sync.NewCond(&clients.mu)
 	totals := bufio.NewReader(stdout)
 	var total [8]byte
 	if _, err := io.ReadFull(totals, total[:]); err != nil {
@@ -141,32 +141,32 @@ func startCrowd(b testing.TB, addr string, n int) *crowd {
 	go func() {
 		for {
 			_, err := io.ReadFull(totals, total[:])
-			w.mu.Lock()
-			w.err = err
-			w.lines = int(binary.LittleEndian.Uint64(total[:]))
-			w.mu.Unlock()
-			w.grown.Broadcast()
+			clients.mu.Lock()
+			clients.err = err
+			clients.lines = int(binary.LittleEndian.Uint64(total[:]))
+			clients.mu.Unlock()
+			clients.progress.Broadcast()
 			if err != nil {
 				return
 			}
 		}
 	}()
-	return w
+	return clients
 }
 
 // wait returns when the crowd has read so many lines.
-func (w *crowd) wait(lines int) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for w.lines < lines && w.err == nil {
-		w.grown.Wait()
+func (p *clientProcess) wait(lines int) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.lines < lines && p.err == nil {
+		p.progress.Wait()
 	}
-	return w.err
+	return p.err
 }
 
-func (w *crowd) stop() {
-	w.stdin.Close()
-	w.cmd.Wait()
+func (p *clientProcess) stop() {
+	p.stdin.Close()
+	p.cmd.Wait()
 }
 
 const (
@@ -180,20 +180,20 @@ var benchFrame = sse.Append(nil, "0123456789", "message", bytes.Repeat([]byte{'x
 
 // fanOut publishes for about d from eight goroutines, which together are at most ahead events further than what is read,
 // and returns deliveries per second.
-func fanOut(b *testing.B, w *crowd, d time.Duration, ahead int, publish func(publisher int)) float64 {
+func fanOut(b *testing.B, clients *clientProcess, d time.Duration, ahead int, publish func(publisher int)) float64 {
 	b.Helper()
 	var mu sync.Mutex
 	published := 0
-	begin := time.Now()
+	start := time.Now()
 	var publishers sync.WaitGroup
 	for i := range benchPublishers {
 		publishers.Go(func() {
-			for time.Since(begin) < d {
+			for time.Since(start) < d {
 				mu.Lock()
 				published++
 				read := published - ahead
 				mu.Unlock()
-				if err := w.wait(read * benchStreams * linesPerEvent); err != nil {
+				if err := clients.wait(read * benchStreams * linesPerEvent); err != nil {
 					b.Error(err)
 					return
 				}
@@ -202,10 +202,10 @@ func fanOut(b *testing.B, w *crowd, d time.Duration, ahead int, publish func(pub
 		})
 	}
 	publishers.Wait()
-	if err := w.wait(published * benchStreams * linesPerEvent); err != nil {
+	if err := clients.wait(published * benchStreams * linesPerEvent); err != nil {
 		b.Error(err)
 	}
-	return float64(published*benchStreams) / time.Since(begin).Seconds()
+	return float64(published*benchStreams) / time.Since(start).Seconds()
 }
 
 // BenchmarkFanOut measures deliveries per second: eight publishers, 1,000 streams that get everything, frames of 200
@@ -213,16 +213,16 @@ func fanOut(b *testing.B, w *crowd, d time.Duration, ahead int, publish func(pub
 // all have read their event before they publish the next, so that windows hold little.
 func BenchmarkFanOut(b *testing.B) {
 	const d = 3 * time.Second
-	const many = 1000
-	one := func(int) Topic { return "room" }
-	each := func(publisher int) Topic { return Topic(strconv.Itoa(publisher)) }
+	const maxAhead = 1000
+	sharedTopic := func(int) Topic { return "room" }
+	ownTopic := func(publisher int) Topic { return Topic(strconv.Itoa(publisher)) }
 	for b.Loop() {
-		hub, naive := benchHub(b, d, many, one), benchNaive(b, d, many)
+		hub, naive := benchHub(b, d, maxAhead, sharedTopic), benchNaive(b, d, maxAhead)
 		b.ReportMetric(hub, "deliveries/s")
-		b.ReportMetric(benchHub(b, d, many, each), "deliveries-8-topics/s")
+		b.ReportMetric(benchHub(b, d, maxAhead, ownTopic), "deliveries-8-topics/s")
 		b.ReportMetric(naive, "deliveries-naive/s")
 		b.ReportMetric(hub/naive, "times-naive")
-		b.ReportMetric(benchHub(b, d, benchPublishers, one), "deliveries-waiting/s")
+		b.ReportMetric(benchHub(b, d, benchPublishers, sharedTopic), "deliveries-waiting/s")
 		b.ReportMetric(benchNaive(b, d, benchPublishers), "deliveries-naive-waiting/s")
 	}
 }
@@ -242,10 +242,10 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 		c.Uncork(nil)
 	}))
 	defer srv.Close()
-	w := startCrowd(b, srv.Listener.Addr().String(), benchStreams)
-	defer w.stop()
-	before, busy := h.Stats(), testsize.CPUTime(b)
-	rate := fanOut(b, w, d, ahead, func(i int) { h.Publish([]Event{{topic(i), benchFrame}}) })
+	clients := startClients(b, srv.Listener.Addr().String(), benchStreams)
+	defer clients.stop()
+	before, cpuBefore := h.Stats(), testsize.CPUTime(b)
+	rate := fanOut(b, clients, d, ahead, func(i int) { h.Publish([]Event{{topic(i), benchFrame}}) })
 	after := h.Stats()
 	if after.Slow > 0 {
 		b.Errorf("%d streams cut", after.Slow)
@@ -254,7 +254,7 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 	writes := after.Writes - before.Writes
 	b.Logf("at most %d ahead: %.0f deliveries/s, %.4f writes per delivery, %d flushes, %v of CPU per write", ahead, rate,
 		float64(writes)/float64(deliveries), after.Flushes-before.Flushes,
-		(testsize.CPUTime(b)-busy)/time.Duration(writes))
+		(testsize.CPUTime(b)-cpuBefore)/time.Duration(writes))
 	return rate
 }
 
@@ -277,15 +277,15 @@ func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 		}
 	}))
 	defer srv.Close()
-	w := startCrowd(b, srv.Listener.Addr().String(), benchStreams)
-	rate := fanOut(b, w, d, ahead, func(int) {
+	clients := startClients(b, srv.Listener.Addr().String(), benchStreams)
+	rate := fanOut(b, clients, d, ahead, func(int) {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, s := range streams {
 			s <- benchFrame
 		}
 	})
-	w.stop()
+	clients.stop()
 	for _, s := range streams {
 		close(s)
 	}
@@ -318,17 +318,17 @@ func benchIdle(b *testing.B, topics int) (inUse, rss float64) {
 			b.Error(err)
 			return
 		}
-		var mine []Topic
+		var subscribed []Topic
 		for i := range topics {
-			mine = append(mine, Topic(fmt.Sprintf("room-%015d", (int(opened.Add(1))*7+i)%streams)))
+			subscribed = append(subscribed, Topic(fmt.Sprintf("room-%015d", (int(opened.Add(1))*7+i)%streams)))
 		}
-		h.Subscribe(c, mine...)
+		h.Subscribe(c, subscribed...)
 		c.Uncork(nil)
 	}))
 	defer srv.Close()
 	inUseBefore, rssBefore := memory()
-	w := startCrowd(b, srv.Listener.Addr().String(), streams)
-	defer w.stop()
+	clients := startClients(b, srv.Listener.Addr().String(), streams)
+	defer clients.stop()
 	inUseAfter, rssAfter := memory()
 	if n := h.Stats().Streams; n != streams {
 		b.Fatalf("%d streams open, want %d", n, streams)

@@ -18,34 +18,34 @@ type Conn struct {
 	sock    sock
 	onClose func(*Conn)
 
-	links   []link // guarded by hub.mu; sorted by topic name
-	leaving bool   // guarded by hub.mu; its end is published
-	slot    uint32 // constant
-	serial  uint32 // constant; tells the users of a slot apart
-	mark    uint32 // of the flusher: 1 + index of this stream's delivery, 0 for none
+	links          []link // guarded by hub.mu; sorted by topic name
+	endPublished   bool   // guarded by hub.mu; its end is published
+	slot           uint32 // constant
+	serial         uint32 // constant; tells the users of a slot apart
+	deliveryNumber uint32 // of the flusher: 1 + index of this stream's delivery, 0 for none
 
-	mu       sync.Mutex
-	corked   bool     // guarded by mu
-	ending   bool     // guarded by mu; to be closed when the queue is empty
-	closed   bool     // guarded by mu
-	received int32    // guarded by mu; bytes from the client after its request
-	queue    [][]byte // guarded by mu; what the socket has not taken
-	queued   int      // guarded by mu; bytes in queue
-	exempt   int      // guarded by mu; bytes at the front of queue that the lag does not count: head and replay
+	mu          sync.Mutex
+	corked      bool     // guarded by mu
+	ending      bool     // guarded by mu; to be closed when the queue is empty
+	closed      bool     // guarded by mu
+	received    int32    // guarded by mu; bytes from the client after its request
+	queue       [][]byte // guarded by mu; what the socket has not taken
+	queuedBytes int      // guarded by mu; bytes in queue
+	exemptBytes int      // guarded by mu; bytes at the front of queue that the lag does not count: head and replay
 }
 
 // sock is a connection that is written to without waiting.
 type sock interface {
-	// write takes what it can of p, and answers errAgain when that is not all; Conn.writable is called later.
+	// write takes what it can of p, and answers errWouldBlock when that is not all; Conn.writable is called later.
 	write(p []byte) (int, error)
 	// close closes the connection. With reset, data on its way is dropped, too.
 	close(reset bool)
 }
 
-var errAgain = errors.New("stream: the socket buffer is full")
+var errWouldBlock = errors.New("stream: the socket buffer is full")
 
-// head is the head of the response, ended by a blank line.
-func head(headers http.Header) []byte {
+// responseHead is the head of the response, ended by a blank line.
+func responseHead(headers http.Header) []byte {
 	headers = headers.Clone()
 	for _, name := range []string{"Content-Length", "Transfer-Encoding", "Trailer"} {
 		headers.Del(name)
@@ -88,17 +88,17 @@ func (c *Conn) Uncork(first ...[]byte) {
 	first = slices.DeleteFunc(first, func(b []byte) bool { return len(b) == 0 })
 	c.queue = slices.Insert(c.queue, 1, first...) // behind the head
 	for _, b := range first {
-		c.queued += len(b)
-		c.exempt += len(b)
+		c.queuedBytes += len(b)
+		c.exemptBytes += len(b)
 	}
-	c.pump()
+	c.writeQueued()
 }
 
 // End closes the stream after all that was published for it, and last, are written. last may be nil.
 func (c *Conn) End(last []byte) { c.hub.send(c, last, true) }
 
 // deliver writes or queues frames, which the conn may keep but not change.
-func (c *Conn) deliver(frames []byte, end bool, t *tally) {
+func (c *Conn) deliver(frames []byte, end bool, stats *localCounters) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -106,39 +106,39 @@ func (c *Conn) deliver(frames []byte, end bool, t *tally) {
 	}
 	c.ending = c.ending || end
 	if !c.corked && len(c.queue) == 0 {
-		rest, err := c.write(frames, t)
+		rest, err := c.write(frames, stats)
 		if err != nil {
-			c.finish(true)
+			c.closeLocked(true)
 			return
 		}
 		frames = rest
 	}
 	if len(frames) > 0 {
 		c.enqueue(frames)
-		if c.queued-c.exempt > c.hub.cfg.QueueBytes {
+		if c.queuedBytes-c.exemptBytes > c.hub.cfg.QueueBytes {
 			c.hub.count.slow.Add(1)
-			c.finish(true)
+			c.closeLocked(true)
 			return
 		}
 	}
-	c.finishIfWritten()
+	c.closeIfDrained()
 }
 
 func (c *Conn) enqueue(frames []byte) {
 	c.queue = append(c.queue, frames)
-	c.queued += len(frames)
+	c.queuedBytes += len(frames)
 }
 
 // write offers p to the socket until all is taken or it takes no more, and returns the rest.
-func (c *Conn) write(p []byte, t *tally) ([]byte, error) {
+func (c *Conn) write(p []byte, stats *localCounters) ([]byte, error) {
 	for len(p) > 0 {
 		n, err := c.sock.write(p)
 		if n > 0 {
-			t.writes++
-			t.bytes += int64(n)
+			stats.writes++
+			stats.bytes += int64(n)
 		}
 		p = p[n:]
-		if err == errAgain {
+		if err == errWouldBlock {
 			break
 		}
 		if err != nil {
@@ -148,24 +148,24 @@ func (c *Conn) write(p []byte, t *tally) ([]byte, error) {
 	return p, nil
 }
 
-func (c *Conn) finishIfWritten() {
+func (c *Conn) closeIfDrained() {
 	if c.ending && !c.corked && len(c.queue) == 0 {
-		c.finish(false)
+		c.closeLocked(false)
 	}
 }
 
-var pumpBuffers = sync.Pool{New: func() any { return new([pumpBytes]byte) }}
+var writeBuffers = sync.Pool{New: func() any { return new([writeBufferBytes]byte) }}
 
-// pump writes what is queued, as far as the socket takes it. The caller holds mu.
-func (c *Conn) pump() {
+// writeQueued writes what is queued, as far as the socket takes it. The caller holds mu.
+func (c *Conn) writeQueued() {
 	if len(c.queue) > 0 {
-		var t tally
-		buf := pumpBuffers.Get().(*[pumpBytes]byte)
+		var stats localCounters
+		buf := writeBuffers.Get().(*[writeBufferBytes]byte)
 		for len(c.queue) > 0 {
 			p := c.peek(buf)
-			rest, err := c.write(p, &t)
+			rest, err := c.write(p, &stats)
 			if err != nil {
-				c.finish(true)
+				c.closeLocked(true)
 				break
 			}
 			c.consume(len(p) - len(rest))
@@ -173,16 +173,16 @@ func (c *Conn) pump() {
 				break
 			}
 		}
-		pumpBuffers.Put(buf)
-		t.addTo(&c.hub.count)
+		writeBuffers.Put(buf)
+		stats.addTo(&c.hub.count)
 	}
 	if !c.closed {
-		c.finishIfWritten()
+		c.closeIfDrained()
 	}
 }
 
 // peek returns the front of the queue: a large frame itself, small ones together in buf.
-func (c *Conn) peek(buf *[pumpBytes]byte) []byte {
+func (c *Conn) peek(buf *[writeBufferBytes]byte) []byte {
 	if len(c.queue) == 1 || len(c.queue[0]) >= len(buf)/2 {
 		return c.queue[0]
 	}
@@ -198,8 +198,8 @@ func (c *Conn) peek(buf *[pumpBytes]byte) []byte {
 
 // consume drops n bytes from the front of the queue.
 func (c *Conn) consume(n int) {
-	c.queued -= n
-	c.exempt = max(0, c.exempt-n)
+	c.queuedBytes -= n
+	c.exemptBytes = max(0, c.exemptBytes-n)
 	for n > 0 && n >= len(c.queue[0]) {
 		n -= len(c.queue[0])
 		c.queue[0] = nil
@@ -212,34 +212,34 @@ func (c *Conn) consume(n int) {
 	}
 }
 
-// beat writes a heartbeat, unless there is something else to read.
-func (c *Conn) beat() {
+// sendHeartbeat writes a heartbeat, unless there is something else to read.
+func (c *Conn) sendHeartbeat() {
 	c.mu.Lock()
 	idle := !c.closed && !c.corked && len(c.queue) == 0
 	c.mu.Unlock()
 	if idle {
-		var t tally
-		c.deliver(beatFrame, false, &t)
-		t.addTo(&c.hub.count)
+		var stats localCounters
+		c.deliver(heartbeatFrame, false, &stats)
+		stats.addTo(&c.hub.count)
 	}
 }
 
-// cut closes the stream now.
-func (c *Conn) cut() {
+// abort closes the stream now.
+func (c *Conn) abort() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
-		c.finish(true)
+		c.closeLocked(true)
 	}
 }
 
-// finish closes the connection. The caller holds mu, and closed is false.
-func (c *Conn) finish(reset bool) {
+// closeLocked closes the connection. The caller holds mu, and closed is false.
+func (c *Conn) closeLocked(reset bool) {
 	c.closed = true
 	c.queue = nil
 	if c.sock == nil {
 		return // Accept has not come to open yet, and will see closed there
 	}
 	c.sock.close(reset)
-	c.hub.retired.add(c)
+	c.hub.closed.add(c)
 }

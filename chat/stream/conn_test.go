@@ -12,49 +12,49 @@ import (
 	"pgregory.net/rapid"
 )
 
-// choosySock takes of each write what its script says, and after that everything.
-type choosySock struct {
-	takes  []int
+// partialSock takes of each write what its script says, and after that everything.
+type partialSock struct {
+	limits []int
 	stream []byte
 	skip   int // a mutant's: how many bytes of each write are lost
 	closed int
 }
 
-func (s *choosySock) write(p []byte) (int, error) {
+func (s *partialSock) write(p []byte) (int, error) {
 	n := len(p)
-	if len(s.takes) > 0 {
-		n = min(n, s.takes[0])
-		s.takes = s.takes[1:]
+	if len(s.limits) > 0 {
+		n = min(n, s.limits[0])
+		s.limits = s.limits[1:]
 	}
 	s.stream = append(s.stream, p[min(s.skip, n):n]...)
 	if n < len(p) {
-		return n, errAgain
+		return n, errWouldBlock
 	}
 	return n, nil
 }
 
-func (s *choosySock) close(bool) { s.closed++ }
+func (s *partialSock) close(bool) { s.closed++ }
 
 // connScript is what happens to a conn: sizes of deliveries, 0 for the socket becoming writable, -1 for a heartbeat,
 // -2 for Uncork.
 type connScript struct {
-	steps []int
-	takes []int
+	steps       []int
+	writeLimits []int
 }
 
 var connScripts = rapid.Custom(func(t *rapid.T) connScript {
-	size := rapid.OneOf(rapid.IntRange(1, 50), rapid.IntRange(pumpBytes/3, pumpBytes*2))
+	size := rapid.OneOf(rapid.IntRange(1, 50), rapid.IntRange(writeBufferBytes/3, writeBufferBytes*2))
 	return connScript{
 		rapid.SliceOfN(rapid.OneOf(size, rapid.IntRange(-2, 0)), 1, 30).Draw(t, "steps"),
 		rapid.SliceOfN(rapid.OneOf(rapid.IntRange(0, 20), size), 0, 40).Draw(t, "takes"),
 	}
 })
 
-// playConn checks that the socket gets, whatever it takes at a time, the head, what Uncork got, and all deliveries in
+// checkConnScript checks that the socket gets, whatever it takes at a time, the head, what Uncork got, and all deliveries in
 // order, each byte once, and then is closed once.
-func playConn(s connScript, skip int) error {
+func checkConnScript(s connScript, skip int) error {
 	h := &Hub{cfg: Config{QueueBytes: 1 << 30}}
-	sock := &choosySock{takes: s.takes, skip: skip}
+	sock := &partialSock{limits: s.writeLimits, skip: skip}
 	c := &Conn{hub: h, sock: sock, corked: true}
 	c.enqueue([]byte("head,"))
 	var want, live []byte
@@ -69,20 +69,20 @@ func playConn(s connScript, skip int) error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if !c.corked && !c.closed {
-			c.pump()
+			c.writeQueued()
 		}
 	}
 	rng := rand.New(rand.NewPCG(1, 1))
-	var t tally
+	var stats localCounters
 	for _, step := range s.steps {
 		switch step {
 		case 0:
 			writable()
 		case -1:
 			if !c.corked && len(c.queue) == 0 {
-				want = append(want, beatFrame...)
+				want = append(want, heartbeatFrame...)
 			}
-			c.beat()
+			c.sendHeartbeat()
 		case -2:
 			uncork("first,")
 		default:
@@ -93,51 +93,51 @@ func playConn(s connScript, skip int) error {
 			if live = append(live, frames...); !c.corked {
 				want, live = append(want, live...), nil
 			}
-			c.deliver(frames, false, &t)
+			c.deliver(frames, false, &stats)
 		}
 	}
 	uncork("")
 	want = append(want, "end"...)
-	c.deliver([]byte("end"), true, &t)
-	sock.takes = nil
+	c.deliver([]byte("end"), true, &stats)
+	sock.limits = nil
 	writable()
 	if !bytes.Equal(want, sock.stream) {
 		return fmt.Errorf("the socket got %d bytes, want %d, or others", len(sock.stream), len(want))
 	}
-	if sock.closed != 1 || len(h.retired.conns) != 1 || c.queued != 0 {
-		return fmt.Errorf("closed %d times, retired %d times, %d bytes left", sock.closed, len(h.retired.conns), c.queued)
+	if sock.closed != 1 || len(h.closed.conns) != 1 || c.queuedBytes != 0 {
+		return fmt.Errorf("closed %d times, retired %d times, %d bytes left", sock.closed, len(h.closed.conns), c.queuedBytes)
 	}
 	return nil
 }
 
-func TestPartialWrites(t *testing.T) {
+func TestPartialWritesPreserveStream(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		if err := playConn(connScripts.Draw(t, "script"), 0); err != nil {
+		if err := checkConnScript(connScripts.Draw(t, "script"), 0); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
-// TestPartialWritesMutant: the check finds a socket that loses a byte.
-func TestPartialWritesMutant(t *testing.T) {
-	if playConn(connScript{steps: []int{5}}, 1) == nil {
+// TestByteLossIsCaught: the check finds a socket that loses a byte.
+func TestByteLossIsCaught(t *testing.T) {
+	if checkConnScript(connScript{steps: []int{5}}, 1) == nil {
 		t.Error("a socket that loses bytes passes the check")
 	}
 }
 
-// TestReplayGivesNoCredit: once the replay is written, a stream may lag by QueueBytes and no more.
-func TestReplayGivesNoCredit(t *testing.T) {
+// TestWrittenReplayDoesNotRaiseLagLimit: once the replay is written, a stream may lag by QueueBytes and no more.
+func TestWrittenReplayDoesNotRaiseLagLimit(t *testing.T) {
 	h := newHub(context.Background(), Config{QueueBytes: 100})
-	sock := &choosySock{takes: []int{4 + 1000, 0}} // the head and the replay; then nothing
+	sock := &partialSock{limits: []int{4 + 1000, 0}} // the head and the replay; then nothing
 	c := &Conn{hub: h, sock: sock, corked: true}
 	c.enqueue([]byte("head"))
 	c.Uncork(make([]byte, 1000))
-	var y tally
-	c.deliver(make([]byte, 100), false, &y)
-	if c.closed || c.queued != 100 {
-		t.Fatalf("closed %v, %d bytes queued; want open and 100", c.closed, c.queued)
+	var stats localCounters
+	c.deliver(make([]byte, 100), false, &stats)
+	if c.closed || c.queuedBytes != 100 {
+		t.Fatalf("closed %v, %d bytes queued; want open and 100", c.closed, c.queuedBytes)
 	}
-	c.deliver(make([]byte, 1), false, &y)
+	c.deliver(make([]byte, 1), false, &stats)
 	if !c.closed || h.Stats().Slow != 1 {
 		t.Error("a stream that lags by 101 bytes of 100 is not cut")
 	}
@@ -146,7 +146,7 @@ func TestReplayGivesNoCredit(t *testing.T) {
 // TestWindowIsBounded: publishers that are faster than the flusher do not fill the memory, and go on when it is done.
 func TestWindowIsBounded(t *testing.T) {
 	h := newHub(context.Background(), Config{WindowBytes: 10})
-	h.board.subscribe(&Conn{}, "a")
+	h.subs.subscribe(&Conn{}, "a")
 	frame := []byte("12345")
 	const publishers, rounds = 3, 50
 	for range publishers {
@@ -160,8 +160,8 @@ func TestWindowIsBounded(t *testing.T) {
 		<-h.wake
 		var w window
 		h.mu.Lock()
-		h.board.take(&w)
-		h.room.Broadcast()
+		h.subs.takeWindow(&w)
+		h.hasSpace.Broadcast()
 		h.mu.Unlock()
 		if total += w.bytes; w.bytes > 10 {
 			t.Fatalf("a window of %d bytes, want at most 10", w.bytes)

@@ -11,41 +11,41 @@ import (
 
 // run is the flusher: the goroutine that decides when, and that alone uses the window.
 func (h *Hub) run() {
-	period := max(h.cfg.Heartbeat/heartbeatParts, 1)
-	var beat <-chan time.Time // nil while there are no streams
-	var last time.Time        // start of the last flush
+	period := max(h.cfg.Heartbeat/heartbeatGroups, 1)
+	var heartbeatDue <-chan time.Time // nil while there are no streams
+	var lastFlush time.Time           // start of the last flush
 	for {
 		select {
 		case <-h.ctx.Done():
 			h.drain()
 			return
 		case <-h.admitted:
-			if beat == nil {
-				beat = h.clock.At(h.clock.Now().Add(period))
+			if heartbeatDue == nil {
+				heartbeatDue = h.clock.At(h.clock.Now().Add(period))
 			}
-		case <-beat:
-			h.heartbeat()
-			beat = nil
+		case <-heartbeatDue:
+			h.sendHeartbeats()
+			heartbeatDue = nil
 			if h.Stats().Streams > 0 {
-				beat = h.clock.At(h.clock.Now().Add(period))
+				heartbeatDue = h.clock.At(h.clock.Now().Add(period))
 			}
 		case <-h.wake:
-			h.settle(last)
-			last = h.clock.Now()
+			h.waitForWindowEnd(lastFlush)
+			lastFlush = h.clock.Now()
 			h.flush()
 		}
 	}
 }
 
-// settle waits for the rest of the window that began at last.
-func (h *Hub) settle(last time.Time) {
-	over := last.Add(h.cfg.Window)
-	if !h.clock.Now().Before(over) {
+// waitForWindowEnd waits for the rest of the window that began at last.
+func (h *Hub) waitForWindowEnd(start time.Time) {
+	end := start.Add(h.cfg.Window)
+	if !h.clock.Now().Before(end) {
 		return
 	}
 	select {
-	case <-h.clock.At(over):
-	case <-h.urgent:
+	case <-h.clock.At(end):
+	case <-h.windowFull:
 	case <-h.ctx.Done():
 	}
 }
@@ -53,87 +53,87 @@ func (h *Hub) settle(last time.Time) {
 // flush writes what was published to everybody who gets it.
 func (h *Hub) flush() {
 	h.mu.Lock()
-	h.board.take(&h.window)
+	h.subs.takeWindow(&h.window)
 	select {
-	case <-h.urgent: // it meant the window just taken
+	case <-h.windowFull: // it meant the window just taken
 	default:
 	}
-	h.room.Broadcast()
+	h.hasSpace.Broadcast()
 	h.mu.Unlock()
 
-	h.window.plan()
-	h.crew.deliver(h.window.deliveries)
+	h.window.planDeliveries()
+	h.workers.deliver(h.window.deliveries)
 	h.window.reset()
 	h.count.flushes.Add(1)
 }
 
-var beatFrame = []byte(":\n\n")
+var heartbeatFrame = []byte(":\n\n")
 
-// heartbeat writes a comment to the next part of the streams.
-func (h *Hub) heartbeat() {
+// sendHeartbeats writes a comment to the next part of the streams.
+func (h *Hub) sendHeartbeats() {
 	h.mu.Lock()
-	from := len(h.slots) * h.heartPart / heartbeatParts
-	to := len(h.slots) * (h.heartPart + 1) / heartbeatParts
+	from := len(h.slots) * h.nextGroup / heartbeatGroups
+	to := len(h.slots) * (h.nextGroup + 1) / heartbeatGroups
 	conns := slices.Clone(h.slots[from:to])
-	h.heartPart = (h.heartPart + 1) % heartbeatParts
+	h.nextGroup = (h.nextGroup + 1) % heartbeatGroups
 	h.mu.Unlock()
 	for _, c := range conns {
 		if c != nil {
-			c.beat()
+			c.sendHeartbeat()
 		}
 	}
 }
 
 // drain ends the hub.
 func (h *Hub) drain() {
-	late := h.clock.At(h.clock.Now().Add(h.cfg.Drain))
+	deadline := h.clock.At(h.clock.Now().Add(h.cfg.Drain))
 	h.mu.Lock()
 	for _, c := range h.slots {
-		if c != nil && !c.leaving {
-			h.board.send(c, h.cfg.Last, true)
-			c.leaving = true
+		if c != nil && !c.endPublished {
+			h.subs.send(c, h.cfg.Last, true)
+			c.endPublished = true
 		}
 	}
 	h.closing = true
-	h.closeEmpty()
+	h.signalIfEmpty()
 	h.mu.Unlock()
 	h.flush()
 
 	select {
 	case <-h.empty:
-	case <-late:
+	case <-deadline:
 		h.mu.Lock()
 		conns := slices.Clone(h.slots)
 		h.mu.Unlock()
 		for _, c := range conns {
 			if c != nil {
-				c.cut()
+				c.abort()
 			}
 		}
 		<-h.empty
 	}
-	close(h.retired.ready)
-	h.crew.stop()
+	close(h.closed.ready)
+	h.workers.stop()
 	if h.poll != nil {
 		h.poll.stop()
 	}
-	<-h.retired.stopped
+	<-h.closed.stopped
 	close(h.done)
 }
 
-// crew is the fixed set of goroutines that share a flush; the flusher is one of them.
-type crew struct {
-	hub     *Hub
-	own     merger // of the flusher
-	jobs    chan struct{}
-	workers int // beside the flusher
-	running sync.WaitGroup
+// flushWorkers is the fixed set of goroutines that share a flush; the flusher is one of them.
+type flushWorkers struct {
+	hub           *Hub
+	flusherMerger merger // of the flusher
+	jobs          chan struct{}
+	workers       int // beside the flusher
+	running       sync.WaitGroup
 
 	deliveries []delivery // of this flush
 	next       atomic.Int64
 }
 
-func (w *crew) start(h *Hub, size int) {
+func (w *flushWorkers) start(h *Hub, size int) {
 	w.hub = h
 	w.workers = size - 1
 	w.jobs = make(chan struct{})
@@ -141,77 +141,77 @@ func (w *crew) start(h *Hub, size int) {
 		go func() {
 			var m merger
 			for range w.jobs {
-				w.share(&m)
+				w.deliverChunks(&m)
 				w.running.Done()
 			}
 		}()
 	}
 }
 
-func (w *crew) stop() { close(w.jobs) }
+func (w *flushWorkers) stop() { close(w.jobs) }
 
 // deliver returns when every delivery was written or queued: the next flush must come after this one on every stream.
-func (w *crew) deliver(deliveries []delivery) {
+func (w *flushWorkers) deliver(deliveries []delivery) {
 	w.deliveries = deliveries
 	w.next.Store(0)
-	others := min(w.workers, (len(deliveries)-1)/deliveriesPerTurn)
-	for range max(others, 0) {
+	helpers := min(w.workers, (len(deliveries)-1)/deliveriesPerChunk)
+	for range max(helpers, 0) {
 		w.running.Add(1)
 		w.jobs <- struct{}{}
 	}
-	w.share(&w.own)
+	w.deliverChunks(&w.flusherMerger)
 	w.running.Wait()
 	w.deliveries = nil
 }
 
-// share delivers turns of the list until none is left.
-func (w *crew) share(m *merger) {
-	var t tally
+// deliverChunks delivers turns of the list until none is left.
+func (w *flushWorkers) deliverChunks(m *merger) {
+	var stats localCounters
 	for {
-		to := int(w.next.Add(deliveriesPerTurn))
-		from := to - deliveriesPerTurn
+		to := int(w.next.Add(deliveriesPerChunk))
+		from := to - deliveriesPerChunk
 		if from >= len(w.deliveries) {
 			break
 		}
-		turn := w.deliveries[from:min(to, len(w.deliveries))]
-		for i := range turn {
-			frames, events := m.render(&turn[i])
-			turn[i].conn.deliver(frames, turn[i].end, &t)
-			t.deliveries += int64(events)
+		chunk := w.deliveries[from:min(to, len(w.deliveries))]
+		for i := range chunk {
+			frames, events := m.render(&chunk[i])
+			chunk[i].conn.deliver(frames, chunk[i].end, &stats)
+			stats.deliveries += int64(events)
 		}
 	}
 	m.reset()
-	t.addTo(&w.hub.count)
+	stats.addTo(&w.hub.count)
 }
 
-// tally counts without contention.
-type tally struct{ deliveries, writes, bytes int64 }
+// localCounters counts without contention.
+type localCounters struct{ deliveries, writes, bytes int64 }
 
-func (t *tally) addTo(c *counters) {
+func (t *localCounters) addTo(c *counters) {
 	c.deliveries.Add(t.deliveries)
 	c.writes.Add(t.writes)
 	c.bytes.Add(t.bytes)
 }
 
-// retired holds the closed streams until the burier has told their owners. It has at most as many as there are slots,
+// closedStreams holds the closed streams until the burier has told their owners. It has at most as many as there are slots,
 // because a slot is free only afterwards.
-type retired struct {
+type closedStreams struct {
 	mu      sync.Mutex
 	conns   []*Conn       // guarded by mu
 	ready   chan struct{} // conns is not empty; closed when the hub has no stream left
 	stopped chan struct{} // closed when the last onClose has returned
 }
 
-func (r *retired) add(c *Conn) {
+func (r *closedStreams) add(c *Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock() // c keeps its slot until then, so ready is still open
 	r.conns = append(r.conns, c)
 	wait.Wake(r.ready)
 }
 
-// bury calls onClose for every closed stream.
-func (h *Hub) bury() {
-	r := &h.retired
+// reapClosed calls onClose for every closed stream.
+func (h *Hub) reapClosed() {
+	r := &h.closed
 	defer close(r.stopped)
 	for range r.ready {
 		r.mu.Lock()
@@ -219,7 +219,7 @@ func (h *Hub) bury() {
 		r.conns = nil
 		r.mu.Unlock()
 		for _, c := range conns {
-			h.expel(c)
+			h.releaseSlot(c)
 			if c.onClose != nil {
 				c.onClose(c)
 			}

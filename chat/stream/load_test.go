@@ -21,13 +21,13 @@ import (
 // which half are full. Each stream must be exactly what was published while it was subscribed, in
 // that order, with nothing but whole heartbeats between.
 func TestOrderUnderLoad(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 1 << 30
-		cfg.Heartbeat = heartbeatParts * time.Millisecond
+		cfg.Heartbeat = heartbeatGroups * time.Millisecond
 		cfg.Window = time.Millisecond
 		cfg.WindowBytes = 64 << 10
-		r := newRig(t, cfg)
-		const streams, topics, publishers, rounds = deliveriesPerTurn + 2, 5, 4, 300
+		r := newFixture(t, cfg)
+		const streams, topics, publishers, rounds = deliveriesPerChunk + 2, 5, 4, 300
 		var conns [streams]*Conn
 		var got [streams]strings.Builder
 		var readers sync.WaitGroup
@@ -81,15 +81,15 @@ func TestOrderUnderLoad(t *testing.T) {
 		for _, c := range conns {
 			c.End(nil)
 		}
-		full := func() bool {
+		anySocketFull := func() bool {
 			return slices.ContainsFunc(conns[:], func(c *Conn) bool {
 				c.mu.Lock()
 				defer c.mu.Unlock()
-				return c.queued > 0
+				return c.queuedBytes > 0
 			})
 		}
 		if !cfg.portable && runtime.GOOS == "linux" { // otherwise the kernel buffers more
-			testwait.Eventually(t, "a socket is full", full)
+			testwait.Eventually(t, "a socket is full", anySocketFull)
 		}
 		close(published)
 		readers.Wait()

@@ -16,9 +16,9 @@ const (
 // epollET is EPOLLET as an unsigned number (syscall's constant is negative).
 const epollET = 1 << 31
 
-// unsentBytesMax is how much of a stream the kernel may hold that it could not send yet (TCP_NOTSENT_LOWAT): its own
+// maxUnsentBytes is how much of a stream the kernel may hold that it could not send yet (TCP_NOTSENT_LOWAT): its own
 // limit, 4 MiB a connection, would dwarf Config.QueueBytes.
-const unsentBytesMax = 256 << 10
+const maxUnsentBytes = 256 << 10
 
 // peerTimeout is how long written data may stay unacknowledged, or a peer's window closed, before the kernel gives the
 // connection up (TCP_USER_TIMEOUT). Without it a phone that lost its network stays connected for a quarter of an hour.
@@ -27,14 +27,14 @@ const peerTimeout = 45 * time.Second
 // poller waits for all sockets of a hub in one goroutine. It is edge-triggered: a socket is registered once, for
 // everything, and never again. An EPOLLOUT edge comes only after a write that found no room.
 type poller struct {
-	hub         *Hub
-	epoll       int
-	wake, waker int // a pipe; closing waker ends run
-	ended       chan struct{}
+	hub                    *Hub
+	epoll                  int
+	stopReader, stopWriter int // a pipe; closing waker ends run
+	stopped                chan struct{}
 }
 
-// wakeSlot is the slot of the wake pipe; no Conn has it.
-const wakeSlot = -1
+// stopSlot is the slot of the wake pipe; no Conn has it.
+const stopSlot = -1
 
 // newPoller starts a poller; nil when the system has none, and then every stream has goroutines.
 func newPoller(h *Hub) *poller {
@@ -47,9 +47,9 @@ func newPoller(h *Hub) *poller {
 		syscall.Close(epoll)
 		return nil
 	}
-	p := &poller{hub: h, epoll: epoll, wake: pipe[0], waker: pipe[1], ended: make(chan struct{})}
-	event := syscall.EpollEvent{Events: syscall.EPOLLIN, Fd: wakeSlot}
-	if err := syscall.EpollCtl(epoll, syscall.EPOLL_CTL_ADD, p.wake, &event); err != nil {
+	p := &poller{hub: h, epoll: epoll, stopReader: pipe[0], stopWriter: pipe[1], stopped: make(chan struct{})}
+	event := syscall.EpollEvent{Events: syscall.EPOLLIN, Fd: stopSlot}
+	if err := syscall.EpollCtl(epoll, syscall.EPOLL_CTL_ADD, p.stopReader, &event); err != nil {
 		panic("stream: register wakeup pipe with epoll: " + err.Error())
 	}
 	go p.run()
@@ -58,14 +58,14 @@ func newPoller(h *Hub) *poller {
 
 // stop ends the goroutine; no stream is open any more.
 func (p *poller) stop() {
-	syscall.Close(p.waker)
-	<-p.ended
-	syscall.Close(p.wake)
+	syscall.Close(p.stopWriter)
+	<-p.stopped
+	syscall.Close(p.stopReader)
 	syscall.Close(p.epoll)
 }
 
 func (p *poller) run() {
-	defer close(p.ended)
+	defer close(p.stopped)
 	events := make([]syscall.EpollEvent, 256)
 	buf := make([]byte, 4096)
 	for {
@@ -74,11 +74,11 @@ func (p *poller) run() {
 			panic("stream: epoll_wait: " + err.Error())
 		}
 		for _, e := range events[:max(n, 0)] {
-			if e.Fd == wakeSlot {
+			if e.Fd == stopSlot {
 				return
 			}
 			if c := p.hub.lookup(uint32(e.Fd), uint32(e.Pad)); c != nil {
-				c.ready(e.Events, buf)
+				c.handleEvents(e.Events, buf)
 			}
 		}
 	}
@@ -127,7 +127,7 @@ func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	s := &fdSock{fd: int(fd)}
 	// Both are bounds that a kernel may lack; the stream works without.
 	syscall.SetsockoptInt(s.fd, syscall.IPPROTO_TCP, tcpUserTimeout, int(peerTimeout.Milliseconds()))
-	syscall.SetsockoptInt(s.fd, syscall.IPPROTO_TCP, tcpNotSentLowat, unsentBytesMax)
+	syscall.SetsockoptInt(s.fd, syscall.IPPROTO_TCP, tcpNotSentLowat, maxUnsentBytes)
 	event := syscall.EpollEvent{
 		Events: syscall.EPOLLIN | syscall.EPOLLOUT | syscall.EPOLLRDHUP | epollET,
 		Fd:     int32(c.slot),
@@ -141,30 +141,30 @@ func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	return nil
 }
 
-// ready is called with what epoll reported.
-func (c *Conn) ready(events uint32, buf []byte) {
+// handleEvents is called with what epoll reported.
+func (c *Conn) handleEvents(events uint32, buf []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return
 	}
 	if events&(syscall.EPOLLERR|syscall.EPOLLHUP) != 0 {
-		c.finish(true)
+		c.closeLocked(true)
 		return
 	}
-	if events&(syscall.EPOLLIN|syscall.EPOLLRDHUP) != 0 && !c.discard(buf) {
-		c.finish(true)
+	if events&(syscall.EPOLLIN|syscall.EPOLLRDHUP) != 0 && !c.discardInput(buf) {
+		c.closeLocked(true)
 		return
 	}
 	if events&syscall.EPOLLOUT != 0 && !c.corked {
-		c.pump()
+		c.writeQueued()
 	}
 }
 
-// discard reads what the client sent, and reports whether the stream goes on: it ends with the client's side, a
+// discardInput reads what the client sent, and reports whether the stream goes on: it ends with the client's side, a
 // half-closed one included, because no client of an event stream closes only that.
-func (c *Conn) discard(buf []byte) bool {
-	for c.received <= clientBytesMax {
+func (c *Conn) discardInput(buf []byte) bool {
+	for c.received <= maxClientBytes {
 		n, err := syscall.Read(c.sock.(*fdSock).fd, buf)
 		switch {
 		case err == syscall.EINTR:
@@ -190,7 +190,7 @@ func (s *fdSock) write(p []byte) (int, error) {
 			return n, nil
 		case syscall.EINTR:
 		case syscall.EAGAIN:
-			return 0, errAgain
+			return 0, errWouldBlock
 		default:
 			return 0, err
 		}

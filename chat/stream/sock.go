@@ -10,7 +10,7 @@ import (
 // netSock is the portable way: a goroutine that writes and one that reads for each stream.
 type netSock struct {
 	net.Conn
-	kick chan struct{} // the queue is not empty; closed with the connection
+	pending chan struct{} // the queue is not empty; closed with the connection
 }
 
 // attachNet makes nc the socket of c.
@@ -23,8 +23,8 @@ func attachNet(c *Conn, nc net.Conn) {
 }
 
 func (s *netSock) write([]byte) (int, error) {
-	wait.Wake(s.kick)
-	return 0, errAgain
+	wait.Wake(s.pending)
+	return 0, errWouldBlock
 }
 
 // close ends both goroutines.
@@ -32,7 +32,7 @@ func (s *netSock) close(reset bool) {
 	if tcp, ok := s.Conn.(*net.TCPConn); ok && reset {
 		tcp.SetLinger(0)
 	}
-	close(s.kick)
+	close(s.pending)
 	s.Conn.Close()
 }
 
@@ -40,7 +40,7 @@ func (s *netSock) readLoop(c *Conn) {
 	buf := make([]byte, 512)
 	for {
 		n, err := s.Read(buf)
-		if !c.heard(n, err != nil) {
+		if !c.recordRead(n, err != nil) {
 			return
 		}
 	}
@@ -48,32 +48,32 @@ func (s *netSock) readLoop(c *Conn) {
 
 // writeLoop writes the queue. The bytes stay queued, and so count as lag, until the kernel has them.
 func (s *netSock) writeLoop(c *Conn) {
-	for range s.kick {
-		buf := pumpBuffers.Get().(*[pumpBytes]byte)
-		for p := c.toWrite(buf); len(p) > 0; p = c.toWrite(buf) {
-			c.wrote(s.Write(p))
+	for range s.pending {
+		buf := writeBuffers.Get().(*[writeBufferBytes]byte)
+		for p := c.nextWrite(buf); len(p) > 0; p = c.nextWrite(buf) {
+			c.recordWrite(s.Write(p))
 		}
-		pumpBuffers.Put(buf)
+		writeBuffers.Put(buf)
 	}
 }
 
-// heard notes n bytes from the client or the end of its stream, and reports whether to go on reading.
-func (c *Conn) heard(n int, end bool) bool {
+// recordRead notes n bytes from the client or the end of its stream, and reports whether to go on reading.
+func (c *Conn) recordRead(n int, end bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return false
 	}
 	c.received += int32(n)
-	if end || c.received > clientBytesMax {
-		c.finish(true)
+	if end || c.received > maxClientBytes {
+		c.closeLocked(true)
 		return false
 	}
 	return true
 }
 
-// toWrite returns the front of the queue, nil when there is nothing to write now.
-func (c *Conn) toWrite(buf *[pumpBytes]byte) []byte {
+// nextWrite returns the front of the queue, nil when there is nothing to write now.
+func (c *Conn) nextWrite(buf *[writeBufferBytes]byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed || c.corked || len(c.queue) == 0 {
@@ -82,19 +82,19 @@ func (c *Conn) toWrite(buf *[pumpBytes]byte) []byte {
 	return c.peek(buf)
 }
 
-// wrote notes that n bytes from the front of the queue are written, or that the connection is broken.
-func (c *Conn) wrote(n int, err error) {
+// recordWrite notes that n bytes from the front of the queue are written, or that the connection is broken.
+func (c *Conn) recordWrite(n int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return
 	}
 	if err != nil {
-		c.finish(true)
+		c.closeLocked(true)
 		return
 	}
 	c.consume(n)
 	c.hub.count.writes.Add(1)
 	c.hub.count.bytes.Add(int64(n))
-	c.finishIfWritten()
+	c.closeIfDrained()
 }

@@ -46,8 +46,8 @@ import (
 
 // Config sets the limits of a Hub; a zero field takes the default that its comment names.
 type Config struct {
-	// StreamsMax is how many streams may be open at a time; Accept answers ErrFull above it. Default 100,000.
-	StreamsMax int
+	// MaxStreams is how many streams may be open at a time; Accept answers ErrFull above it. Default 100,000.
+	MaxStreams int
 	// QueueBytes is how many bytes a stream may lag behind, not counting what the kernel has taken and what the caller
 	// gave to Uncork. One MiB, the default, is some 3,000 messages: minutes of a busy room on a bad mobile link. The
 	// frames are shared, so a thousand streams that lag alike do not cost a thousand MiB.
@@ -69,18 +69,18 @@ type Config struct {
 }
 
 const (
-	// heartbeatParts spreads the heartbeats: each part of the streams gets its own at another time.
-	heartbeatParts = 16
-	// clientBytesMax is how much a client may send after its request: an SSE client sends nothing.
-	clientBytesMax = 64 << 10
-	// pumpBytes is the most that is gathered from a queue of small frames into one write.
-	pumpBytes = 64 << 10
-	// mergedBytesMax bounds the merges of one window that a flush worker keeps for further streams with the same topics.
-	mergedBytesMax = 4 << 20
-	// windowMembersKept bounds the scratch memory that is kept from one flush to the next (16 bytes each).
-	windowMembersKept = 1 << 20
-	// deliveriesPerTurn is how many streams a flush worker takes at a time.
-	deliveriesPerTurn = 32
+	// heartbeatGroups spreads the heartbeats: each part of the streams gets its own at another time.
+	heartbeatGroups = 16
+	// maxClientBytes is how much a client may send after its request: an SSE client sends nothing.
+	maxClientBytes = 64 << 10
+	// writeBufferBytes is the most that is gathered from a queue of small frames into one write.
+	writeBufferBytes = 64 << 10
+	// maxMergedBytes bounds the merges of one window that a flush worker keeps for further streams with the same topics.
+	maxMergedBytes = 4 << 20
+	// maxReusedMembers bounds the scratch memory that is kept from one flush to the next (16 bytes each).
+	maxReusedMembers = 1 << 20
+	// deliveriesPerChunk is how many streams a flush worker takes at a time.
+	deliveriesPerChunk = 32
 )
 
 // What Accept may answer. After ErrPipelined and any error that is none of these the connection is gone already and
@@ -102,26 +102,26 @@ type Hub struct {
 	startPoll sync.Once // at the first TCP connection
 	poll      *poller   // nil before that, and on a system that has none
 
-	mu        sync.Mutex
-	board     board      // guarded by mu
-	room      *sync.Cond // of mu: the window has room, or the hub is closing
-	slots     []*Conn    // guarded by mu; a Conn keeps its index
-	free      []uint32   // guarded by mu; empty slots
-	serials   uint32     // guarded by mu
-	closing   bool       // guarded by mu; no stream and no event is added any more
-	emptied   bool       // guarded by mu; empty is closed
-	heartPart int        // guarded by mu; the next part of the streams to get a heartbeat
+	mu         sync.Mutex
+	subs       subscriptions // guarded by mu
+	hasSpace   *sync.Cond    // of mu: the window has room, or the hub is closing
+	slots      []*Conn       // guarded by mu; a Conn keeps its index
+	free       []uint32      // guarded by mu; empty slots
+	lastSerial uint32        // guarded by mu
+	closing    bool          // guarded by mu; no stream and no event is added any more
+	emptied    bool          // guarded by mu; empty is closed
+	nextGroup  int           // guarded by mu; the next part of the streams to get a heartbeat
 
-	wake     chan struct{} // the window is no longer empty
-	urgent   chan struct{} // the window is full
-	admitted chan struct{} // a stream was opened
-	window   window        // of the flusher
-	crew     crew
+	wake       chan struct{} // the window is no longer empty
+	windowFull chan struct{} // the window is full
+	admitted   chan struct{} // a stream was opened
+	window     window        // of the flusher
+	workers    flushWorkers
 
-	retired retired
-	count   counters
-	empty   chan struct{} // closed when the hub is closing and has no stream left
-	done    chan struct{} // closed when everything is over
+	closed closedStreams
+	count  counters
+	empty  chan struct{} // closed when the hub is closing and has no stream left
+	done   chan struct{} // closed when everything is over
 }
 
 // clock is the time as the flusher sees it.
@@ -139,36 +139,36 @@ func (realClock) At(t time.Time) <-chan time.Time { return time.After(time.Until
 // and is closed once that is written or Config.Drain is over.
 func New(ctx context.Context, cfg Config) *Hub {
 	h := newHub(ctx, cfg)
-	h.crew.start(h, runtime.GOMAXPROCS(0))
-	go h.bury()
+	h.workers.start(h, runtime.GOMAXPROCS(0))
+	go h.reapClosed()
 	go h.run()
 	return h
 }
 
 // newHub returns a hub that nothing drives.
 func newHub(ctx context.Context, cfg Config) *Hub {
-	cfg.StreamsMax = cmp.Or(cfg.StreamsMax, 100_000)
+	cfg.MaxStreams = cmp.Or(cfg.MaxStreams, 100_000)
 	cfg.QueueBytes = cmp.Or(cfg.QueueBytes, 1<<20)
 	cfg.Window = cmp.Or(cfg.Window, 5*time.Millisecond)
 	cfg.WindowBytes = cmp.Or(cfg.WindowBytes, 128<<10)
 	cfg.Heartbeat = cmp.Or(cfg.Heartbeat, 15*time.Second)
 	cfg.Drain = cmp.Or(cfg.Drain, 2*time.Second)
 	h := &Hub{
-		cfg:      cfg,
-		clock:    cfg.clock,
-		board:    newBoard(),
-		wake:     make(chan struct{}, 1),
-		urgent:   make(chan struct{}, 1),
-		admitted: make(chan struct{}, 1),
-		empty:    make(chan struct{}),
-		done:     make(chan struct{}),
+		cfg:        cfg,
+		clock:      cfg.clock,
+		subs:       newSubscriptions(),
+		wake:       make(chan struct{}, 1),
+		windowFull: make(chan struct{}, 1),
+		admitted:   make(chan struct{}, 1),
+		empty:      make(chan struct{}),
+		done:       make(chan struct{}),
 	}
 	if h.clock == nil {
 		h.clock = realClock{}
 	}
-	h.room = sync.NewCond(&h.mu)
-	h.retired.stopped = make(chan struct{})
-	h.retired.ready = make(chan struct{}, 1)
+	h.hasSpace = sync.NewCond(&h.mu)
+	h.closed.stopped = make(chan struct{})
+	h.closed.ready = make(chan struct{}, 1)
 	h.ctx, h.cancel = context.WithCancel(ctx)
 	return h
 }
@@ -190,41 +190,41 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, onClose func(*Conn)
 		return nil, ErrMethod
 	}
 	c := &Conn{hub: h, onClose: onClose, corked: true}
-	c.enqueue(head(w.Header()))
-	c.exempt = c.queued
-	if err := h.admit(c); err != nil {
+	c.enqueue(responseHead(w.Header()))
+	c.exemptBytes = c.queuedBytes
+	if err := h.reserveSlot(c); err != nil {
 		return nil, err
 	}
 	nc, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		h.expel(c)
+		h.releaseSlot(c)
 		return nil, err
 	}
 	if buffered.Reader.Buffered() > 0 {
-		h.expel(c)
+		h.releaseSlot(c)
 		nc.Close()
 		return nil, ErrPipelined
 	}
 	if err := c.open(nc); err != nil {
-		h.expel(c)
+		h.releaseSlot(c)
 		return nil, err
 	}
 	return c, nil
 }
 
-// admit gives c a slot, so that the limit holds before anything is taken over.
-func (h *Hub) admit(c *Conn) error {
+// reserveSlot gives c a slot, so that the limit holds before anything is taken over.
+func (h *Hub) reserveSlot(c *Conn) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closing || h.ctx.Err() != nil {
 		return ErrClosed
 	}
-	if len(h.slots)-len(h.free) >= h.cfg.StreamsMax {
+	if len(h.slots)-len(h.free) >= h.cfg.MaxStreams {
 		return ErrFull
 	}
 	wait.Wake(h.admitted)
-	h.serials++
-	c.serial = h.serials
+	h.lastSerial++
+	c.serial = h.lastSerial
 	if n := len(h.free); n > 0 {
 		c.slot = h.free[n-1]
 		h.free = h.free[:n-1]
@@ -236,18 +236,18 @@ func (h *Hub) admit(c *Conn) error {
 	return nil
 }
 
-// expel takes c out of everything that mu guards.
-func (h *Hub) expel(c *Conn) {
+// releaseSlot takes c out of everything that mu guards.
+func (h *Hub) releaseSlot(c *Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.board.unsubscribeAll(c)
+	h.subs.unsubscribeAll(c)
 	h.slots[c.slot] = nil
 	h.free = append(h.free, c.slot)
-	h.closeEmpty()
+	h.signalIfEmpty()
 }
 
-// closeEmpty tells drain when the last stream is gone. The caller holds mu.
-func (h *Hub) closeEmpty() {
+// signalIfEmpty tells drain when the last stream is gone. The caller holds mu.
+func (h *Hub) signalIfEmpty() {
 	if h.closing && !h.emptied && len(h.free) == len(h.slots) {
 		h.emptied = true
 		close(h.empty)
@@ -259,11 +259,11 @@ func (h *Hub) closeEmpty() {
 func (h *Hub) Subscribe(c *Conn, topics ...Topic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.slots[c.slot] != c || c.leaving {
+	if h.slots[c.slot] != c || c.endPublished {
 		return
 	}
 	for _, t := range topics {
-		h.board.subscribe(c, t)
+		h.subs.subscribe(c, t)
 	}
 }
 
@@ -273,15 +273,15 @@ func (h *Hub) Unsubscribe(c *Conn, topics ...Topic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, t := range topics {
-		h.board.unsubscribe(c, t)
+		h.subs.unsubscribe(c, t)
 	}
 }
 
-// Heard says whether the topic has a subscriber, so that no frame need be made for nobody.
-func (h *Hub) Heard(t Topic) bool {
+// HasSubscribers says whether the topic has a subscriber, so that no frame need be made for nobody.
+func (h *Hub) HasSubscribers(t Topic) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	topic := h.board.topics[t]
+	topic := h.subs.topics[t]
 	return topic != nil && len(topic.subs) > 0
 }
 
@@ -291,13 +291,13 @@ func (h *Hub) Heard(t Topic) bool {
 func (h *Hub) Publish(events []Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.waitForRoom() {
+	if !h.waitForSpace() {
 		return
 	}
 	for _, e := range events {
-		h.board.publish(e.Topic, e.Frame)
+		h.subs.publish(e.Topic, e.Frame)
 	}
-	h.signal()
+	h.wakeFlusher()
 }
 
 // Send sends a frame to one stream, in publish order with the events of its topics.
@@ -306,33 +306,33 @@ func (h *Hub) Send(c *Conn, frame []byte) { h.send(c, frame, false) }
 func (h *Hub) send(c *Conn, frame []byte, end bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.waitForRoom() || h.slots[c.slot] != c || c.leaving {
+	if !h.waitForSpace() || h.slots[c.slot] != c || c.endPublished {
 		return
 	}
-	h.board.send(c, frame, end)
+	h.subs.send(c, frame, end)
 	if end {
-		h.board.unsubscribeAll(c)
-		c.leaving = true
+		h.subs.unsubscribeAll(c)
+		c.endPublished = true
 	}
-	h.signal()
+	h.wakeFlusher()
 }
 
-// waitForRoom waits until the window takes more, and reports false when the hub has ended.
-func (h *Hub) waitForRoom() bool {
-	for h.board.bytes >= h.cfg.WindowBytes && !h.closing {
-		h.room.Wait()
+// waitForSpace waits until the window takes more, and reports false when the hub has ended.
+func (h *Hub) waitForSpace() bool {
+	for h.subs.bytes >= h.cfg.WindowBytes && !h.closing {
+		h.hasSpace.Wait()
 	}
 	return !h.closing
 }
 
-// signal tells the flusher of a window that is not empty.
-func (h *Hub) signal() {
-	if h.board.empty() {
+// wakeFlusher tells the flusher of a window that is not empty.
+func (h *Hub) wakeFlusher() {
+	if h.subs.empty() {
 		return
 	}
 	wait.Wake(h.wake)
-	if h.board.bytes >= h.cfg.WindowBytes {
-		wait.Wake(h.urgent)
+	if h.subs.bytes >= h.cfg.WindowBytes {
+		wait.Wake(h.windowFull)
 	}
 }
 
@@ -357,7 +357,7 @@ func (h *Hub) Stats() Stats {
 	defer h.mu.Unlock()
 	return Stats{
 		Streams:    len(h.slots) - len(h.free),
-		Topics:     len(h.board.topics),
+		Topics:     len(h.subs.topics),
 		Slow:       h.count.slow.Load(),
 		Deliveries: h.count.deliveries.Load(),
 		Writes:     h.count.writes.Load(),

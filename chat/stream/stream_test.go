@@ -23,27 +23,27 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 )
 
-// handClock moves when a test says so.
-type handClock struct {
-	mu     sync.Mutex
-	armed  *sync.Cond
-	now    time.Time
-	timers map[chan time.Time]time.Time
+// manualClock moves when a test says so.
+type manualClock struct {
+	mu         sync.Mutex
+	timerAdded *sync.Cond
+	now        time.Time
+	timers     map[chan time.Time]time.Time
 }
 
-func newHandClock() *handClock {
-	k := &handClock{now: time.Unix(1e9, 0), timers: map[chan time.Time]time.Time{}}
-	k.armed = sync.NewCond(&k.mu)
+func newManualClock() *manualClock {
+	k := &manualClock{now: time.Unix(1e9, 0), timers: map[chan time.Time]time.Time{}}
+	k.timerAdded = sync.NewCond(&k.mu)
 	return k
 }
 
-func (k *handClock) Now() time.Time {
+func (k *manualClock) Now() time.Time {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.now
 }
 
-func (k *handClock) At(t time.Time) <-chan time.Time {
+func (k *manualClock) At(t time.Time) <-chan time.Time {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c := make(chan time.Time, 1)
@@ -52,12 +52,12 @@ func (k *handClock) At(t time.Time) <-chan time.Time {
 	} else {
 		c <- k.now
 	}
-	k.armed.Broadcast()
+	k.timerAdded.Broadcast()
 	return c
 }
 
 // advance waits until somebody waits for a time within d, and moves the clock.
-func (k *handClock) advance(d time.Duration) {
+func (k *manualClock) advance(d time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	to := k.now.Add(d)
@@ -72,12 +72,12 @@ func (k *handClock) advance(d time.Duration) {
 		if k.now.Equal(to) {
 			return
 		}
-		k.armed.Wait()
+		k.timerAdded.Wait()
 	}
 }
 
-// rig is a hub behind a real server.
-type rig struct {
+// fixture is a hub behind a real server.
+type fixture struct {
 	*testing.T
 	hub    *Hub
 	srv    *httptest.Server
@@ -87,19 +87,19 @@ type rig struct {
 	failed chan error // by Accept
 }
 
-// bothWays runs a test with the system's poller and with goroutines.
-func bothWays(t *testing.T, test func(t *testing.T, cfg Config)) {
+// forEachSocketType runs a test with the system's poller and with goroutines.
+func forEachSocketType(t *testing.T, test func(t *testing.T, cfg Config)) {
 	t.Run("poller", func(t *testing.T) { test(t, Config{}) })
 	t.Run("portable", func(t *testing.T) { test(t, Config{portable: true}) })
 }
 
-// newRig starts a hub, which ends with the test. With a hand clock there are no heartbeats unless cfg says so.
-func newRig(t *testing.T, cfg Config) *rig {
+// newFixture starts a hub, which ends with the test. With a hand clock there are no heartbeats unless cfg says so.
+func newFixture(t *testing.T, cfg Config) *fixture {
 	if cfg.clock != nil {
 		cfg.Heartbeat = cmp.Or(cfg.Heartbeat, 1000*time.Hour)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &rig{T: t, hub: New(ctx, cfg), cancel: cancel,
+	r := &fixture{T: t, hub: New(ctx, cfg), cancel: cancel,
 		opened: make(chan *Conn, 100), closed: make(chan *Conn, 100), failed: make(chan error, 100)}
 	r.srv = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("X-Test", "yes")
@@ -120,15 +120,15 @@ func newRig(t *testing.T, cfg Config) *rig {
 	return r
 }
 
-// reader is the client of a stream.
-type reader struct {
-	*rig
+// testClient is the client of a stream.
+type testClient struct {
+	*fixture
 	net.Conn
 	buf *bufio.Reader
 }
 
 // dial sends a request.
-func (r *rig) dial(request string) *reader {
+func (r *fixture) dial(request string) *testClient {
 	r.Helper()
 	nc, err := net.Dial("tcp", r.srv.Listener.Addr().String())
 	if err != nil {
@@ -139,13 +139,13 @@ func (r *rig) dial(request string) *reader {
 	if _, err := io.WriteString(nc, request); err != nil {
 		r.Fatal(err)
 	}
-	return &reader{r, nc, bufio.NewReader(nc)}
+	return &testClient{r, nc, bufio.NewReader(nc)}
 }
 
 const request = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 // open opens a stream that is subscribed and still corked.
-func (r *rig) open(topics ...Topic) (*Conn, *reader) {
+func (r *fixture) open(topics ...Topic) (*Conn, *testClient) {
 	r.Helper()
 	client := r.dial(request)
 	select {
@@ -161,15 +161,15 @@ func (r *rig) open(topics ...Topic) (*Conn, *reader) {
 }
 
 // start opens a stream, uncorks it, and reads the head.
-func (r *rig) start(topics ...Topic) (*Conn, *reader) {
+func (r *fixture) start(topics ...Topic) (*Conn, *testClient) {
 	r.Helper()
 	c, client := r.open(topics...)
 	c.Uncork(nil)
-	client.head()
+	client.readHead()
 	return c, client
 }
 
-func (r *rig) publish(pairs ...string) {
+func (r *fixture) publish(pairs ...string) {
 	var events []Event
 	for i := 0; i < len(pairs); i += 2 {
 		events = append(events, Event{Topic(pairs[i]), data(pairs[i+1])})
@@ -180,15 +180,15 @@ func (r *rig) publish(pairs ...string) {
 func data(text string) []byte { return sse.Append(nil, "", "", []byte(text)) }
 
 // wantClosed waits for onClose of c.
-func (r *rig) wantClosed(c *Conn) {
+func (r *fixture) wantClosed(c *Conn) {
 	r.Helper()
 	if testwait.Receive(r, "onClose", r.closed) != c {
 		r.Fatal("onClose of another stream")
 	}
 }
 
-// head reads the response head.
-func (c *reader) head() *http.Response {
+// readHead reads the response head.
+func (c *testClient) readHead() *http.Response {
 	c.Helper()
 	res, err := http.ReadResponse(c.buf, nil)
 	if err != nil {
@@ -197,17 +197,17 @@ func (c *reader) head() *http.Response {
 	return res
 }
 
-// wants reads as many bytes as the texts, each an event's data, take, and compares them.
-func (c *reader) wants(texts ...string) {
+// wantEvents reads as many bytes as the texts, each an event's data, take, and compares them.
+func (c *testClient) wantEvents(texts ...string) {
 	c.Helper()
 	var want string
 	for _, t := range texts {
 		want += string(data(t))
 	}
-	c.wantsBytes(want)
+	c.wantBytes(want)
 }
 
-func (c *reader) wantsBytes(want string) {
+func (c *testClient) wantBytes(want string) {
 	c.Helper()
 	got := make([]byte, len(want))
 	n, err := io.ReadFull(c.buf, got)
@@ -219,50 +219,50 @@ func (c *reader) wantsBytes(want string) {
 	}
 }
 
-// wantsEnd expects a clean end of the stream.
-func (c *reader) wantsEnd() {
+// wantEOF expects a clean end of the stream.
+func (c *testClient) wantEOF() {
 	c.Helper()
 	if rest, err := io.ReadAll(c.buf); err != nil || len(rest) > 0 {
 		c.Fatalf("read %q, %v; want a clean end", rest, err)
 	}
 }
 
-func TestHead(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
-		r := newRig(t, cfg)
+func TestResponseHead(t *testing.T) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
+		r := newFixture(t, cfg)
 		c, client := r.open()
 		c.Uncork(sse.AppendRetry(nil, time.Second))
-		res := client.head()
+		res := client.readHead()
 		res.Header.Del("Date")
 		want := http.Header{"Content-Type": {"text/event-stream"}, "Cache-Control": {"no-store, no-transform"}, "X-Accel-Buffering": {"no"}, "X-Test": {"yes"}}
 		if diff := gocmp.Diff(want, res.Header); diff != "" || res.StatusCode != 200 || !res.Close {
 			t.Errorf("%s, close %v, headers (-want +got)\n%s", res.Status, res.Close, diff)
 		}
-		client.wantsBytes("retry: 1000\n\n")
+		client.wantBytes("retry: 1000\n\n")
 	})
 }
 
-// TestCork: the head, first, what came since Accept, then live; a second Uncork is nothing.
-func TestCork(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
-		r := newRig(t, cfg)
+// TestUncorkWritesReplayBeforeQueuedEvents: the head, first, what came since Accept, then live; a second Uncork is nothing.
+func TestUncorkWritesReplayBeforeQueuedEvents(t *testing.T) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
+		r := newFixture(t, cfg)
 		c, client := r.open("a")
 		_, other := r.start("a")
 		r.publish("a", "1", "a", "2")
-		other.wants("1", "2") // so the corked stream was flushed to, too, or is about to be
+		other.wantEvents("1", "2") // so the corked stream was flushed to, too, or is about to be
 		c.Uncork(data("replayed"))
 		c.Uncork(data("again"))
-		client.head()
-		client.wants("replayed", "1", "2")
+		client.readHead()
+		client.wantEvents("replayed", "1", "2")
 		r.publish("a", "3")
-		client.wants("3")
+		client.wantEvents("3")
 	})
 }
 
 func TestCorkedStreamIsBounded(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 100
-		r := newRig(t, cfg)
+		r := newFixture(t, cfg)
 		c, client := r.open("a")
 		r.publish("a", strings.Repeat("x", 100))
 		r.wantClosed(c)
@@ -278,30 +278,30 @@ func TestCorkedStreamIsBounded(t *testing.T) {
 
 // TestReplayIsNotLag: what is given to Uncork may be longer than what a stream may lag.
 func TestReplayIsNotLag(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 1000
-		r := newRig(t, cfg)
+		r := newFixture(t, cfg)
 		c, client := r.open("a")
 		replay := strings.Repeat("x", 16<<20) // more than the kernel takes
 		c.Uncork(data(replay))
 		r.publish("a", "live")
 		_, other := r.start("b")
 		r.publish("b", "flushed")
-		other.wants("flushed")
-		client.head()
-		client.wants(replay, "live")
+		other.wantEvents("flushed")
+		client.readHead()
+		client.wantEvents(replay, "live")
 	})
 }
 
-// TestWindow: an event after a pause is flushed at once, the next ones together, each stream with one write call.
-func TestWindow(t *testing.T) {
-	clock := newHandClock()
-	r := newRig(t, Config{clock: clock, Window: time.Second})
+// TestEventsInOneWindowShareAWrite: an event after a pause is flushed at once, the next ones together, each stream with one write call.
+func TestEventsInOneWindowShareAWrite(t *testing.T) {
+	clock := newManualClock()
+	r := newFixture(t, Config{clock: clock, Window: time.Second})
 	_, one := r.start("a")
 	_, two := r.start("a", "b")
 	r.publish("a", "first")
-	one.wants("first")
-	two.wants("first")
+	one.wantEvents("first")
+	two.wantEvents("first")
 	testwait.Eventually(t, "the first flush is counted", func() bool { return r.hub.Stats().Flushes > 0 })
 	before := r.hub.Stats()
 	for range 50 {
@@ -310,13 +310,13 @@ func TestWindow(t *testing.T) {
 	}
 	clock.advance(time.Second)
 	for range 50 {
-		one.wants("a")
-		two.wants("a", "b")
+		one.wantEvents("a")
+		two.wantEvents("a", "b")
 	}
 	r.publish("a", "last")
 	clock.advance(time.Second)
-	one.wants("last")
-	two.wants("last")
+	one.wantEvents("last")
+	two.wantEvents("last")
 	after := r.hub.Stats() // the flush before "last" is counted
 	if n := after.Flushes - before.Flushes; n < 1 || n > 3 {
 		t.Errorf("%d flushes", n)
@@ -331,13 +331,13 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-// TestWindowMiddle: what a subscription that begins or ends inside a window gets.
-func TestWindowMiddle(t *testing.T) {
-	clock := newHandClock()
-	r := newRig(t, Config{clock: clock, Window: time.Second})
+// TestSubscriptionChangesWithinWindow: what a subscription that begins or ends inside a window gets.
+func TestSubscriptionChangesWithinWindow(t *testing.T) {
+	clock := newManualClock()
+	r := newFixture(t, Config{clock: clock, Window: time.Second})
 	c, client := r.start("a")
 	r.publish("a", "0")
-	client.wants("0")
+	client.wantEvents("0")
 	r.publish("b", "before", "a", "1")
 	r.hub.Subscribe(c, "b", "b")
 	r.publish("b", "2")
@@ -349,38 +349,38 @@ func TestWindowMiddle(t *testing.T) {
 	r.hub.Subscribe(c, "a")
 	r.hub.Send(c, data("after the end"))
 	clock.advance(time.Second)
-	client.wants("1", "2", "3", "4", "5")
-	client.wantsEnd()
+	client.wantEvents("1", "2", "3", "4", "5")
+	client.wantEOF()
 	r.wantClosed(c)
 }
 
-// TestFullWindow: a publisher that is ahead by WindowBytes is flushed without waiting for the window's end, and the
+// TestFullWindowIsFlushedEarly: a publisher that is ahead by WindowBytes is flushed without waiting for the window's end, and the
 // next publisher waits for that flush, not for a reader.
-func TestFullWindow(t *testing.T) {
-	clock := newHandClock()
-	r := newRig(t, Config{clock: clock, Window: time.Hour, WindowBytes: 10, QueueBytes: 64 << 20})
+func TestFullWindowIsFlushedEarly(t *testing.T) {
+	clock := newManualClock()
+	r := newFixture(t, Config{clock: clock, Window: time.Hour, WindowBytes: 10, QueueBytes: 64 << 20})
 	stalled, _ := r.start("a")
 	_, client := r.start("a")
 	r.publish("a", "0")
-	client.wants("0")
+	client.wantEvents("0")
 	big := strings.Repeat("x", 256<<10)
 	for range 80 { // more than the kernel takes
 		r.publish("a", big)
-		client.wants(big)
+		client.wantEvents(big)
 	}
 	stalled.mu.Lock()
-	queued := stalled.queued
+	queued := stalled.queuedBytes
 	stalled.mu.Unlock()
 	if queued == 0 {
 		t.Error("nothing is queued for a reader that does not read")
 	}
 }
 
-// TestSlowReader: a reader that lags is cut, by itself, with a prefix of its stream, and the others notice nothing.
-func TestSlowReader(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
+// TestSlowReaderIsDisconnected: a reader that lags is cut, by itself, with a prefix of its stream, and the others notice nothing.
+func TestSlowReaderIsDisconnected(t *testing.T) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 256 << 10
-		r := newRig(t, cfg)
+		r := newFixture(t, cfg)
 		slow, stalled := r.start("a")
 		_, healthy := r.start("a")
 		var want strings.Builder
@@ -391,7 +391,7 @@ func TestSlowReader(t *testing.T) {
 			}
 			text := fmt.Sprint(i, frame)
 			r.publish("a", text)
-			healthy.wants(text)
+			healthy.wantEvents(text)
 			want.Write(data(text))
 		}
 		r.wantClosed(slow)
@@ -403,29 +403,29 @@ func TestSlowReader(t *testing.T) {
 			t.Error("the cut stream is no prefix of what was published")
 		}
 		r.publish("a", "on")
-		healthy.wants("on")
+		healthy.wantEvents("on")
 	})
 }
 
-// TestClientGoes: however a client ends, onClose is called once and its subscriptions are gone.
-func TestClientGoes(t *testing.T) {
-	for name, leave := range map[string]func(c *reader){
-		"close":      func(c *reader) { c.Conn.Close() },
-		"half-close": func(c *reader) { c.Conn.(*net.TCPConn).CloseWrite() },
-		"reset": func(c *reader) {
+// TestDisconnectRemovesStream: however a client ends, onClose is called once and its subscriptions are gone.
+func TestDisconnectRemovesStream(t *testing.T) {
+	for name, leave := range map[string]func(c *testClient){
+		"close":      func(c *testClient) { c.Conn.Close() },
+		"half-close": func(c *testClient) { c.Conn.(*net.TCPConn).CloseWrite() },
+		"reset": func(c *testClient) {
 			c.Conn.(*net.TCPConn).SetLinger(0)
 			c.Conn.Close()
 		},
-		"too much": func(c *reader) { c.Write(make([]byte, clientBytesMax+1)) },
+		"too much": func(c *testClient) { c.Write(make([]byte, maxClientBytes+1)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			bothWays(t, func(t *testing.T, cfg Config) {
-				r := newRig(t, cfg)
+			forEachSocketType(t, func(t *testing.T, cfg Config) {
+				r := newFixture(t, cfg)
 				corked, leaver := r.open("a")
 				leave(leaver)
 				r.wantClosed(corked)
 				c, leaver := r.start("a", "b")
-				_, stays := r.start("a")
+				_, remaining := r.start("a")
 				leave(leaver)
 				r.wantClosed(c)
 				r.publish("a", "after", "b", "nobody")
@@ -433,7 +433,7 @@ func TestClientGoes(t *testing.T) {
 				c.End(nil)
 				r.hub.Subscribe(c, "c")
 				r.hub.Unsubscribe(c, "a")
-				stays.wants("after")
+				remaining.wantEvents("after")
 				if s := r.hub.Stats(); s.Streams != 1 || s.Topics != 1 || s.Slow != 0 {
 					t.Errorf("Stats() = %+v, want one stream and one topic", s)
 				}
@@ -446,33 +446,33 @@ func TestClientGoes(t *testing.T) {
 	}
 }
 
-// TestClientTalks: a little from the client is discarded.
-func TestClientTalks(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
-		r := newRig(t, cfg)
+// TestClientInputIsDiscarded: a little from the client is discarded.
+func TestClientInputIsDiscarded(t *testing.T) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
+		r := newFixture(t, cfg)
 		_, client := r.start("a")
-		client.Write(make([]byte, clientBytesMax))
+		client.Write(make([]byte, maxClientBytes))
 		r.publish("a", "1")
-		client.wants("1")
+		client.wantEvents("1")
 	})
 }
 
-// TestShutdown: every stream gets what was published and the last event, corked ones as soon as they are uncorked, and
+// TestShutdownDeliversPendingEvents: every stream gets what was published and the last event, corked ones as soon as they are uncorked, and
 // new ones are refused.
-func TestShutdown(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
+func TestShutdownDeliversPendingEvents(t *testing.T) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.Last = sse.Append(nil, "", "bye", nil)
 		cfg.Drain = testwait.Timeout
-		r := newRig(t, cfg)
+		r := newFixture(t, cfg)
 		c, live := r.start("a")
-		corked, late := r.open("a")
-		ended, gone := r.open("a")
+		corked, corkedClient := r.open("a")
+		ended, endedClient := r.open("a")
 		ended.End(data("ended before"))
 		r.publish("a", "1")
 		r.cancel()
-		live.wants("1")
-		live.wantsBytes(string(cfg.Last))
-		live.wantsEnd()
+		live.wantEvents("1")
+		live.wantBytes(string(cfg.Last))
+		live.wantEOF()
 		r.wantClosed(c)
 		r.publish("a", "nobody")
 		r.hub.Send(corked, data("nobody"))
@@ -481,15 +481,15 @@ func TestShutdown(t *testing.T) {
 			t.Errorf("Accept = %v, want ErrClosed", err)
 		}
 		corked.Uncork(nil)
-		late.head()
-		late.wants("1")
-		late.wantsBytes(string(cfg.Last))
-		late.wantsEnd()
+		corkedClient.readHead()
+		corkedClient.wantEvents("1")
+		corkedClient.wantBytes(string(cfg.Last))
+		corkedClient.wantEOF()
 		r.wantClosed(corked)
 		ended.Uncork(nil)
-		gone.head()
-		gone.wants("ended before")
-		gone.wantsEnd()
+		endedClient.readHead()
+		endedClient.wantEvents("ended before")
+		endedClient.wantEOF()
 		r.hub.Close()
 		r.hub.Close()
 		if s := r.hub.Stats(); s.Streams != 0 || s.Topics != 0 {
@@ -501,8 +501,8 @@ func TestShutdown(t *testing.T) {
 // TestShutdownIsBounded: neither a stalled reader nor a handler that never uncorks holds the end longer than Drain.
 func TestShutdownIsBounded(t *testing.T) {
 	for _, portable := range []bool{false, true} {
-		clock := newHandClock()
-		r := newRig(t, Config{clock: clock, portable: portable, Drain: time.Minute, QueueBytes: 64 << 20})
+		clock := newManualClock()
+		r := newFixture(t, Config{clock: clock, portable: portable, Drain: time.Minute, QueueBytes: 64 << 20})
 		stalled, _ := r.start("a")
 		r.publish("a", strings.Repeat("z", 16<<20))
 		corked, _ := r.open("a")
@@ -517,12 +517,12 @@ func TestShutdownIsBounded(t *testing.T) {
 
 // TestShutdownDuringAccept: the hub ends between the two halves of Accept, and waits for it no longer than Drain.
 func TestShutdownDuringAccept(t *testing.T) {
-	clock := newHandClock()
+	clock := newManualClock()
 	ctx, cancel := context.WithCancel(context.Background())
 	h := New(ctx, Config{clock: clock, Heartbeat: 1000 * time.Hour})
 	c := &Conn{hub: h, corked: true, onClose: func(*Conn) { t.Error("onClose of a stream that Accept refuses") }}
 	c.enqueue([]byte("head"))
-	if err := h.admit(c); err != nil {
+	if err := h.reserveSlot(c); err != nil {
 		t.Fatal(err)
 	}
 	cancel()
@@ -532,13 +532,13 @@ func TestShutdownDuringAccept(t *testing.T) {
 		closed = c.closed
 		c.mu.Unlock()
 	}
-	near, far := net.Pipe()
-	if err := c.open(near); !errors.Is(err, ErrClosed) {
+	serverEnd, clientEnd := net.Pipe()
+	if err := c.open(serverEnd); !errors.Is(err, ErrClosed) {
 		t.Errorf("open = %v, want ErrClosed", err)
 	}
-	h.expel(c)
+	h.releaseSlot(c)
 	h.Close()
-	if _, err := far.Read(make([]byte, 1)); err != io.EOF {
+	if _, err := clientEnd.Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("the connection that was not taken over is open: %v", err)
 	}
 }
@@ -570,33 +570,33 @@ func TestOnCloseMayPublish(t *testing.T) {
 	hub.Close()
 }
 
-func TestStreamsMax(t *testing.T) {
-	bothWays(t, func(t *testing.T, cfg Config) {
-		cfg.StreamsMax = 2
-		r := newRig(t, cfg)
+func TestStreamLimit(t *testing.T) {
+	forEachSocketType(t, func(t *testing.T, cfg Config) {
+		cfg.MaxStreams = 2
+		r := newFixture(t, cfg)
 		c, first := r.start("a")
 		r.start("a")
-		refused := r.dial(request)
+		rejected := r.dial(request)
 		if err := <-r.failed; !errors.Is(err, ErrFull) {
 			t.Fatalf("Accept = %v, want ErrFull", err)
 		}
-		if res := refused.head(); res.StatusCode != http.StatusServiceUnavailable {
+		if res := rejected.readHead(); res.StatusCode != http.StatusServiceUnavailable {
 			t.Errorf("a refused request cannot be answered: %s", res.Status)
 		}
 		first.Close()
 		r.wantClosed(c)
 		_, third := r.start("a")
 		r.publish("a", "1")
-		third.wants("1")
+		third.wantEvents("1")
 		if s := r.hub.Stats(); s.Streams != 2 {
 			t.Errorf("Stats() = %+v, want 2 open", s)
 		}
 	})
 }
 
-func TestAcceptRefuses(t *testing.T) {
-	r := newRig(t, Config{})
-	if res := r.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").head(); res.StatusCode != 503 {
+func TestAcceptRejectsInvalidRequests(t *testing.T) {
+	r := newFixture(t, Config{})
+	if res := r.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").readHead(); res.StatusCode != 503 {
 		t.Errorf("answer to POST: %s", res.Status)
 	}
 	if err := <-r.failed; !errors.Is(err, ErrMethod) {
@@ -618,8 +618,8 @@ func TestAcceptRefuses(t *testing.T) {
 	}
 }
 
-// TestWrappedWriter: a shell's ResponseWriter with Unwrap is no obstacle, and neither is TLS.
-func TestWrappedWriter(t *testing.T) {
+// TestAcceptWithWrappedWriterAndTLS: a shell's ResponseWriter with Unwrap is no obstacle, and neither is TLS.
+func TestAcceptWithWrappedWriterAndTLS(t *testing.T) {
 	hub := New(context.Background(), Config{})
 	defer hub.Close()
 	srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -649,26 +649,26 @@ func (u unwrapper) Unwrap() http.ResponseWriter { return u.ResponseWriter }
 
 // TestHeartbeat: in each period every idle stream gets one comment, and a corked one none.
 func TestHeartbeat(t *testing.T) {
-	clock := newHandClock()
-	r := newRig(t, Config{clock: clock, Heartbeat: heartbeatParts * time.Second})
-	var clients []*reader
+	clock := newManualClock()
+	r := newFixture(t, Config{clock: clock, Heartbeat: heartbeatGroups * time.Second})
+	var clients []*testClient
 	for range 3 {
 		_, client := r.start("a")
 		clients = append(clients, client)
 	}
-	corked, late := r.open("a")
-	for range 2 * heartbeatParts {
+	corked, corkedClient := r.open("a")
+	for range 2 * heartbeatGroups {
 		clock.advance(time.Second)
 	}
 	clock.advance(time.Second) // returns when the beats before are written
 	for _, c := range clients {
-		c.wantsBytes(":\n\n:\n\n")
+		c.wantBytes(":\n\n:\n\n")
 	}
 	r.publish("a", "1")
 	for _, c := range clients {
-		c.wants("1")
+		c.wantEvents("1")
 	}
 	corked.Uncork(nil)
-	late.head()
-	late.wants("1")
+	corkedClient.readHead()
+	corkedClient.wantEvents("1")
 }

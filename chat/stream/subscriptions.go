@@ -17,27 +17,27 @@ type Event struct {
 	Frame []byte
 }
 
-// board is the pure half of the hub: who subscribes to what, and what was published since the last flush (the window).
+// subscriptions is the pure half of the hub: who subscribes to what, and what was published since the last flush (the window).
 // Publishing costs the same for one subscriber as for a million: frames are appended to the topic's batch, and only
 // take and plan, once per window, look at the subscribers.
 //
 // The result for a stream is exactly the events published between its Subscribe and its Unsubscribe, in publish order
 // across all topics, wherever the windows fall: a subscription that starts or ends inside a window remembers at which
 // entry of the batch.
-type board struct {
+type subscriptions struct {
 	topics  map[Topic]*topic
-	dirty   []*topic // topics with a batch
-	directs []direct // frames for one stream
-	seq     uint64   // of the last entry
-	bytes   int      // of all frames in the window
+	dirty   []*topic      // topics with a batch
+	directs []directFrame // frames for one stream
+	seq     uint64        // of the last entry
+	bytes   int           // of all frames in the window
 }
 
 type topic struct {
-	name  Topic
-	subs  []member // open: until is 0
-	left  []member // unsubscribed within this window, with something still to get
-	late  bool     // some member of subs has since > 0
-	batch *batch   // nil: nothing in this window
+	name          Topic
+	subs          []member // open: until is 0
+	left          []member // unsubscribed within this window, with something still to get
+	hasLateJoiner bool     // some member of subs has since > 0
+	batch         *batch   // nil: nothing in this window
 }
 
 // member is a conn's share of a topic's batch: entries[since:until], until 0 meaning all the rest.
@@ -49,10 +49,10 @@ type member struct {
 // link is the way back from a conn to its place in a topic.
 type link struct {
 	topic *topic
-	at    uint32 // index in topic.subs
+	index uint32 // index in topic.subs
 }
 
-type direct struct {
+type directFrame struct {
 	conn  *Conn
 	batch *batch // of one entry, or none
 	end   bool
@@ -70,9 +70,9 @@ type entry struct {
 	frame []byte
 }
 
-func newBoard() board { return board{topics: map[Topic]*topic{}} }
+func newSubscriptions() subscriptions { return subscriptions{topics: map[Topic]*topic{}} }
 
-func (b *board) empty() bool { return len(b.dirty) == 0 && len(b.directs) == 0 }
+func (b *subscriptions) empty() bool { return len(b.dirty) == 0 && len(b.directs) == 0 }
 
 func (c *Conn) findLink(name Topic) (int, bool) {
 	return slices.BinarySearchFunc(c.links, name, func(l link, name Topic) int {
@@ -80,8 +80,8 @@ func (c *Conn) findLink(name Topic) (int, bool) {
 	})
 }
 
-func (b *board) subscribe(c *Conn, name Topic) {
-	at, found := c.findLink(name)
+func (b *subscriptions) subscribe(c *Conn, name Topic) {
+	i, found := c.findLink(name)
 	if found {
 		return
 	}
@@ -93,64 +93,64 @@ func (b *board) subscribe(c *Conn, name Topic) {
 	m := member{conn: c}
 	if t.batch != nil {
 		m.since = uint32(len(t.batch.entries))
-		t.late = true
+		t.hasLateJoiner = true
 	}
-	c.links = slices.Insert(c.links, at, link{t, uint32(len(t.subs))})
+	c.links = slices.Insert(c.links, i, link{t, uint32(len(t.subs))})
 	t.subs = append(t.subs, m)
 }
 
 // unsubscribe ends a subscription. What was published before it is still delivered with the window.
-func (b *board) unsubscribe(c *Conn, name Topic) {
+func (b *subscriptions) unsubscribe(c *Conn, name Topic) {
 	i, found := c.findLink(name)
 	if !found {
 		return
 	}
 	l := c.links[i]
 	c.links = slices.Delete(c.links, i, i+1)
-	b.remove(l)
+	b.removeMember(l)
 }
 
 // unsubscribeAll ends every subscription of c.
-func (b *board) unsubscribeAll(c *Conn) {
+func (b *subscriptions) unsubscribeAll(c *Conn) {
 	for _, l := range c.links {
-		b.remove(l)
+		b.removeMember(l)
 	}
 	c.links = nil
 }
 
-func (b *board) remove(l link) {
+func (b *subscriptions) removeMember(l link) {
 	t := l.topic
-	m := t.subs[l.at]
+	m := t.subs[l.index]
 	if t.batch != nil && int(m.since) < len(t.batch.entries) {
 		m.until = uint32(len(t.batch.entries))
 		t.left = append(t.left, m)
 	}
 	last := len(t.subs) - 1
-	if int(l.at) != last {
-		t.subs[l.at] = t.subs[last]
-		moved := t.subs[l.at].conn
+	if int(l.index) != last {
+		t.subs[l.index] = t.subs[last]
+		moved := t.subs[l.index].conn
 		i, found := moved.findLink(t.name)
 		if !found {
 			panic("stream: a subscriber has no link to its topic " + string(t.name))
 		}
-		moved.links[i].at = l.at
+		moved.links[i].index = l.index
 	}
 	t.subs[last] = member{}
 	t.subs = t.subs[:last]
 	if cap(t.subs) > 64 && len(t.subs) < cap(t.subs)/4 {
 		t.subs = slices.Clip(slices.Clone(t.subs))
 	}
-	b.forget(t)
+	b.dropIfUnused(t)
 }
 
-// forget drops a topic that nobody needs.
-func (b *board) forget(t *topic) {
+// dropIfUnused drops a topic that nobody needs.
+func (b *subscriptions) dropIfUnused(t *topic) {
 	if len(t.subs) == 0 && t.batch == nil {
 		delete(b.topics, t.name)
 	}
 }
 
-func (b *board) publish(name Topic, frame []byte) {
+func (b *subscriptions) publish(name Topic, frame []byte) {
 	t := b.topics[name]
 	if t == nil || len(t.subs) == 0 || len(frame) == 0 {
 		return
@@ -159,19 +159,19 @@ func (b *board) publish(name Topic, frame []byte) {
 		t.batch = &batch{}
 		b.dirty = append(b.dirty, t)
 	}
-	t.batch.entries = append(t.batch.entries, b.entry(frame))
+	t.batch.entries = append(t.batch.entries, b.newEntry(frame))
 }
 
 // send queues a frame (nil for none) for one stream and, with end, its end after it.
-func (b *board) send(c *Conn, frame []byte, end bool) {
-	one := &batch{}
+func (b *subscriptions) send(c *Conn, frame []byte, end bool) {
+	single := &batch{}
 	if len(frame) > 0 {
-		one.entries = []entry{b.entry(frame)}
+		single.entries = []entry{b.newEntry(frame)}
 	}
-	b.directs = append(b.directs, direct{c, one, end})
+	b.directs = append(b.directs, directFrame{c, single, end})
 }
 
-func (b *board) entry(frame []byte) entry {
+func (b *subscriptions) newEntry(frame []byte) entry {
 	b.seq++
 	b.bytes += len(frame)
 	return entry{b.seq, frame}
@@ -181,8 +181,8 @@ func (b *board) entry(frame []byte) entry {
 type window struct {
 	batches    []*batch
 	members    []member // of the batches, one batch after another
-	ends       []int    // ends[i] is the end of batches[i]'s members
-	directs    []direct
+	memberEnds []int    // ends[i] is the end of batches[i]'s members
+	directs    []directFrame
 	deliveries []delivery
 	bytes      int
 }
@@ -200,22 +200,22 @@ type part struct {
 	from, to uint32
 }
 
-// take moves the board's window to w. It copies the subscriber lists (16 bytes a subscription) and leaves the rest to
+// takeWindow moves the board's window to w. It copies the subscriber lists (16 bytes a subscription) and leaves the rest to
 // plan, because the caller holds the lock that publishers wait for.
-func (b *board) take(w *window) {
+func (b *subscriptions) takeWindow(w *window) {
 	for _, t := range b.dirty {
 		w.batches = append(w.batches, t.batch)
 		w.members = append(append(w.members, t.subs...), t.left...)
-		w.ends = append(w.ends, len(w.members))
+		w.memberEnds = append(w.memberEnds, len(w.members))
 		t.batch = nil
 		t.left = nil
-		if t.late {
-			t.late = false
+		if t.hasLateJoiner {
+			t.hasLateJoiner = false
 			for i := range t.subs {
 				t.subs[i].since = 0
 			}
 		}
-		b.forget(t)
+		b.dropIfUnused(t)
 	}
 	w.directs = append(w.directs, b.directs...)
 	w.bytes = b.bytes
@@ -224,45 +224,45 @@ func (b *board) take(w *window) {
 	b.dirty, b.directs, b.bytes = b.dirty[:0], b.directs[:0], 0
 }
 
-// plan turns the window into one delivery per stream.
-func (w *window) plan() {
+// planDeliveries turns the window into one delivery per stream.
+func (w *window) planDeliveries() {
 	from := 0
 	for i, batch := range w.batches {
 		batch.freeze(uint32(i))
 		n := uint32(len(batch.entries))
-		for _, m := range w.members[from:w.ends[i]] {
+		for _, m := range w.members[from:w.memberEnds[i]] {
 			if m.until == 0 {
 				m.until = n
 			}
 			if m.since < m.until {
-				w.touch(m.conn, part{batch, m.since, m.until}, false)
+				w.addPart(m.conn, part{batch, m.since, m.until}, false)
 			}
 		}
-		from = w.ends[i]
+		from = w.memberEnds[i]
 	}
 	for i, d := range w.directs {
 		d.batch.freeze(uint32(len(w.batches) + i))
-		w.touch(d.conn, part{d.batch, 0, uint32(len(d.batch.entries))}, d.end)
+		w.addPart(d.conn, part{d.batch, 0, uint32(len(d.batch.entries))}, d.end)
 	}
 	for i := range w.deliveries {
-		w.deliveries[i].conn.mark = 0
+		w.deliveries[i].conn.deliveryNumber = 0
 	}
 }
 
-func (w *window) touch(c *Conn, p part, end bool) {
-	if c.mark == 0 {
+func (w *window) addPart(c *Conn, p part, end bool) {
+	if c.deliveryNumber == 0 {
 		w.deliveries = append(w.deliveries, delivery{conn: c, part: p, end: end})
-		c.mark = uint32(len(w.deliveries))
+		c.deliveryNumber = uint32(len(w.deliveries))
 		return
 	}
-	d := &w.deliveries[c.mark-1]
+	d := &w.deliveries[c.deliveryNumber-1]
 	d.more = append(d.more, p)
 	d.end = d.end || end
 }
 
 // reset empties the window and keeps its memory, unless a burst made it much larger than usual.
 func (w *window) reset() {
-	if cap(w.members) > windowMembersKept {
+	if cap(w.members) > maxReusedMembers {
 		*w = window{}
 		return
 	}
@@ -270,18 +270,18 @@ func (w *window) reset() {
 	clear(w.members)
 	clear(w.directs)
 	clear(w.deliveries)
-	*w = window{batches: w.batches[:0], members: w.members[:0], ends: w.ends[:0],
+	*w = window{batches: w.batches[:0], members: w.members[:0], memberEnds: w.memberEnds[:0],
 		directs: w.directs[:0], deliveries: w.deliveries[:0]}
 }
 
 // freeze makes the batch ready to be shared: nothing changes it from here on.
 func (b *batch) freeze(id uint32) {
 	b.id = id
-	b.joined = join(b.entries)
+	b.joined = joinFrames(b.entries)
 }
 
-// join concatenates the frames, or returns the one frame itself.
-func join(entries []entry) []byte {
+// joinFrames concatenates the frames, or returns the one frame itself.
+func joinFrames(entries []entry) []byte {
 	if len(entries) == 1 {
 		return entries[0].frame
 	}
@@ -327,9 +327,9 @@ func (m *merger) render(d *delivery) ([]byte, int) {
 	if len(d.more) == 0 {
 		return d.part.bytes(), n
 	}
-	m.key = appendKey(m.key[:0], d.part)
+	m.key = appendPartKey(m.key[:0], d.part)
 	for _, p := range d.more {
-		m.key = appendKey(m.key, p)
+		m.key = appendPartKey(m.key, p)
 		n += int(p.to - p.from)
 	}
 	if b, ok := m.merged[string(m.key)]; ok {
@@ -340,8 +340,8 @@ func (m *merger) render(d *delivery) ([]byte, int) {
 		m.entries = append(m.entries, p.batch.entries[p.from:p.to]...)
 	}
 	slices.SortFunc(m.entries, func(a, b entry) int { return cmp.Compare(a.seq, b.seq) })
-	b := join(m.entries)
-	if m.bytes+len(b) > mergedBytesMax {
+	b := joinFrames(m.entries)
+	if m.bytes+len(b) > maxMergedBytes {
 		m.reset()
 	}
 	if m.merged == nil {
@@ -352,7 +352,7 @@ func (m *merger) render(d *delivery) ([]byte, int) {
 	return b, n
 }
 
-func appendKey(key []byte, p part) []byte {
+func appendPartKey(key []byte, p part) []byte {
 	key = binary.LittleEndian.AppendUint32(key, p.batch.id)
 	key = binary.LittleEndian.AppendUint32(key, p.from)
 	return binary.LittleEndian.AppendUint32(key, p.to)

@@ -30,11 +30,11 @@ var scripts = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) op {
 	}
 }), 1, 80)
 
-// playBoard runs a script against a board and against the definition of what it does: an event reaches, at once and in
+// checkScript runs a script against a board and against the definition of what it does: an event reaches, at once and in
 // order, whoever is subscribed when it is published. It returns the first difference. mutate, if not nil, damages each
 // window on its way.
-func playBoard(script []op, mutate func(*window)) error {
-	b := newBoard()
+func checkScript(script []op, mutate func(*window)) error {
+	b := newSubscriptions()
 	var w window
 	var conns [scriptConns]*Conn
 	var want, got [scriptConns]string
@@ -44,11 +44,11 @@ func playBoard(script []op, mutate func(*window)) error {
 		conns[i] = &Conn{}
 	}
 	flush := func() {
-		b.take(&w)
+		b.takeWindow(&w)
 		if mutate != nil {
 			mutate(&w)
 		}
-		w.plan()
+		w.planDeliveries()
 		var m merger
 		for i := range w.deliveries {
 			d := &w.deliveries[i]
@@ -105,16 +105,16 @@ func playBoard(script []op, mutate func(*window)) error {
 	return nil
 }
 
-func TestBoard(t *testing.T) {
+func TestSubscriptionsMatchModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		if err := playBoard(scripts.Draw(t, "script"), nil); err != nil {
+		if err := checkScript(scripts.Draw(t, "script"), nil); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
-// TestBoardMutants: the check finds each way in which a board could be wrong.
-func TestBoardMutants(t *testing.T) {
+// TestSubscriptionMutantsAreCaught: the check finds each way in which a board could be wrong.
+func TestSubscriptionMutantsAreCaught(t *testing.T) {
 	for name, mutate := range map[string]func(*window){
 		"an event of before Subscribe": func(w *window) {
 			for i := range w.members {
@@ -155,7 +155,7 @@ func TestBoardMutants(t *testing.T) {
 	} {
 		caught := false
 		for seed := 0; seed < 500 && !caught; seed++ {
-			caught = playBoard(scripts.Example(seed), mutate) != nil
+			caught = checkScript(scripts.Example(seed), mutate) != nil
 		}
 		if !caught {
 			t.Errorf("a board with %s passes the check", name)
@@ -163,15 +163,15 @@ func TestBoardMutants(t *testing.T) {
 	}
 }
 
-// TestSubscribersShare: streams with the same events share one buffer, the frame itself when it is alone, and a merge
+// TestSubscribersShareBuffers: streams with the same events share one buffer, the frame itself when it is alone, and a merge
 // that is more than a worker may keep is made again instead.
-func TestSubscribersShare(t *testing.T) {
-	b := newBoard()
+func TestSubscribersShareBuffers(t *testing.T) {
+	b := newSubscriptions()
 	one, two := &Conn{}, &Conn{}
 	render := func(m *merger) [2][]byte {
 		var w window
-		b.take(&w)
-		w.plan()
+		b.takeWindow(&w)
+		w.planDeliveries()
 		if len(w.deliveries) != 2 {
 			t.Fatalf("%d deliveries, want 2", len(w.deliveries))
 		}
@@ -199,16 +199,16 @@ func TestSubscribersShare(t *testing.T) {
 	}
 	b.publish("a", frame)
 	b.publish("b", frame)
-	m := &merger{bytes: mergedBytesMax}
+	m := &merger{bytes: maxMergedBytes}
 	if render(m); m.bytes != 2*len(frame) {
 		t.Errorf("merger holds %d bytes, want %d after it went over its limit", m.bytes, 2*len(frame))
 	}
 }
 
-// TestBoardCost: a window costs the same few allocations for one subscriber as for a thousand.
-func TestBoardCost(t *testing.T) {
+// TestAllocationsDoNotGrowWithSubscribers: a window costs the same few allocations for one subscriber as for a thousand.
+func TestAllocationsDoNotGrowWithSubscribers(t *testing.T) {
 	allocs := func(conns int) float64 {
-		b := newBoard()
+		b := newSubscriptions()
 		var w window
 		for range conns {
 			b.subscribe(&Conn{}, "a")
@@ -218,8 +218,8 @@ func TestBoardCost(t *testing.T) {
 			for range 10 {
 				b.publish("a", frame)
 			}
-			b.take(&w)
-			w.plan()
+			b.takeWindow(&w)
+			w.planDeliveries()
 			w.reset()
 		})
 	}
@@ -228,9 +228,9 @@ func TestBoardCost(t *testing.T) {
 	}
 }
 
-// TestTopicShrinks: a topic does not keep the room that a crowd once needed.
-func TestTopicShrinks(t *testing.T) {
-	b := newBoard()
+// TestSubscriberListShrinks: a topic does not keep the room that a crowd once needed.
+func TestSubscriberListShrinks(t *testing.T) {
+	b := newSubscriptions()
 	var conns []*Conn
 	for range 4096 {
 		c := &Conn{}
@@ -245,8 +245,8 @@ func TestTopicShrinks(t *testing.T) {
 	}
 	b.publish("a", []byte("x"))
 	var w window
-	b.take(&w)
-	w.plan()
+	b.takeWindow(&w)
+	w.planDeliveries()
 	if len(w.deliveries) != 10 {
 		t.Errorf("%d deliveries, want 10", len(w.deliveries))
 	}
