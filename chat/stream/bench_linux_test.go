@@ -27,8 +27,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// The benchmarks' clients live in a process of their own, so that only the server's side is measured: the test binary
-// run again with clientEnv set.
+// clientEnv makes the test binary act as the benchmarks' clients. They run in a separate process,
+// so that only the server is measured.
 const clientEnv = "STREAM_TEST_CLIENT"
 
 func TestMain(m *testing.M) {
@@ -44,8 +44,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// runClient opens n streams, reads their response heads, says so by one 8-byte number (0) on stdout, and then counts the
-// line ends that it reads: each new total follows as 8 bytes, at most one a millisecond. It ends with its stdin.
+// runClient opens n streams, reads their response heads, and then counts the newlines that it
+// receives. It writes the running total to stdout as an 8-byte number, starting with 0 when all
+// streams are open, and then about once per millisecond. It exits when stdin is closed.
 func runClient(addr string, n int) error {
 	epoll, err := syscall.EpollCreate1(0)
 	if err != nil {
@@ -85,7 +86,7 @@ func runClient(addr string, n int) error {
 	}
 }
 
-// openStream returns the descriptor of a stream whose response head is read.
+// openStream opens a stream, reads its response head, and returns its file descriptor.
 func openStream(addr string) (int, error) {
 	nc, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -93,6 +94,7 @@ func openStream(addr string) (int, error) {
 	}
 	defer nc.Close()
 	io.WriteString(nc, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	// Read one byte at a time, up to the "\r\n\r\n" that ends the head.
 	one := make([]byte, 1)
 	for matched := 0; matched < 4; {
 		if _, err := io.ReadFull(nc, one); err != nil {
@@ -111,7 +113,7 @@ func openStream(addr string) (int, error) {
 	return syscall.Dup(int(f.Fd()))
 }
 
-// clientProcess is a client process seen from here.
+// A clientProcess is a child process that executes runClient.
 type clientProcess struct {
 	cmd      *exec.Cmd
 	stdin    io.Closer
@@ -154,7 +156,7 @@ func startClients(b testing.TB, addr string, n int) *clientProcess {
 	return clients
 }
 
-// wait returns when the crowd has read so many lines.
+// wait blocks until the clients have read the given number of lines in total.
 func (p *clientProcess) wait(lines int) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -178,8 +180,8 @@ const (
 // benchFrame is an event of 200 bytes and linesPerEvent lines.
 var benchFrame = sse.Append(nil, "0123456789", "message", bytes.Repeat([]byte{'x'}, 200-15-15-8))
 
-// fanOut publishes for about d from eight goroutines, which together are at most ahead events further than what is read,
-// and returns deliveries per second.
+// fanOut publishes from eight goroutines for about d, and returns the deliveries per second. The
+// publishers stay at most ahead events in front of the clients.
 func fanOut(b *testing.B, clients *clientProcess, d time.Duration, ahead int, publish func(publisher int)) float64 {
 	b.Helper()
 	var mu sync.Mutex
@@ -208,9 +210,10 @@ func fanOut(b *testing.B, clients *clientProcess, d time.Duration, ahead int, pu
 	return float64(published*benchStreams) / time.Since(start).Seconds()
 }
 
-// BenchmarkFanOut measures deliveries per second: eight publishers, 1,000 streams that get everything, frames of 200
-// bytes, in one topic and in a topic for each publisher, beside the usual way. Then with publishers that each wait until
-// all have read their event before they publish the next, so that windows hold little.
+// BenchmarkFanOut measures deliveries per second with eight publishers, 200-byte frames, and 1,000
+// streams that receive every event. It compares one shared topic, one topic per publisher, and the
+// naive implementation. In the "waiting" variants, each publisher waits until all clients have read
+// its previous event, so each window holds few events.
 func BenchmarkFanOut(b *testing.B) {
 	const d = 3 * time.Second
 	const maxAhead = 1000
@@ -258,7 +261,8 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 	return rate
 }
 
-// benchNaive is the usual way: net/http's goroutine per stream, a channel, a Flush per message.
+// benchNaive measures the conventional design, with a goroutine and a channel for each stream, and
+// a Flush for each message.
 func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 	var mu sync.Mutex
 	var streams []chan []byte
@@ -268,7 +272,7 @@ func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 		streams = append(streams, frames)
 		mu.Unlock()
 		w.Header().Set("Content-Type", "text/event-stream")
-		w.Header().Set("Transfer-Encoding", "identity") // no chunks: the client counts lines
+		w.Header().Set("Transfer-Encoding", "identity") // disable chunking, because the client counts lines
 		flusher := w.(http.Flusher)
 		flusher.Flush()
 		for f := range frames {
@@ -293,8 +297,9 @@ func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 	return rate
 }
 
-// BenchmarkIdle measures what an idle stream costs the server: heap and stacks as the runtime sees them, and resident
-// memory as the kernel does, after 5,000 streams were opened, with one topic each and with fifty of 5,000.
+// BenchmarkIdle measures the server's memory per idle stream, as heap plus stacks and as resident
+// set size. It opens 5,000 streams, first with 1 subscription each and then with 50, out of 5,000
+// topics.
 func BenchmarkIdle(b *testing.B) {
 	for b.Loop() {
 		inUse, rss := benchIdle(b, 1)

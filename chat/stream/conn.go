@@ -12,61 +12,62 @@ import (
 	"dongne/internal/serve"
 )
 
-// Conn is one stream.
+// A Conn is one client's stream.
 type Conn struct {
 	hub     *Hub
 	sock    sock
 	onClose func(*Conn)
 
 	links          []link // guarded by hub.mu; sorted by topic name
-	endPublished   bool   // guarded by hub.mu; its end is published
-	slot           uint32 // constant
-	serial         uint32 // constant; tells the users of a slot apart
-	deliveryNumber uint32 // of the flusher: 1 + index of this stream's delivery, 0 for none
+	endPublished   bool   // guarded by hub.mu; the end of the stream is queued
+	slot           uint32 // constant; index in hub.slots
+	serial         uint32 // constant; distinguishes successive streams in the same slot
+	deliveryNumber uint32 // used only by the flusher; 1 + the index of this stream's delivery, or 0
 
 	mu          sync.Mutex
-	corked      bool     // guarded by mu
+	corked      bool     // guarded by mu; nothing is written until Uncork
 	ending      bool     // guarded by mu; to be closed when the queue is empty
 	closed      bool     // guarded by mu
 	received    int32    // guarded by mu; bytes from the client after its request
-	queue       [][]byte // guarded by mu; what the socket has not taken
+	queue       [][]byte // guarded by mu; data that the socket has not accepted yet
 	queuedBytes int      // guarded by mu; bytes in queue
-	exemptBytes int      // guarded by mu; bytes at the front of queue that the lag does not count: head and replay
+	exemptBytes int      // guarded by mu; the head and replay at the front of queue, which are not lag
 }
 
-// sock is a connection that is written to without waiting.
+// A sock is a connection whose writes never block.
 type sock interface {
-	// write takes what it can of p, and answers errWouldBlock when that is not all; Conn.writable is called later.
+	// write writes as much of p as the socket accepts. It returns errWouldBlock if the socket is
+	// full. The implementation then resumes writing the Conn's queue when it can.
 	write(p []byte) (int, error)
-	// close closes the connection. With reset, data on its way is dropped, too.
+	// close closes the connection. If reset is set, it also discards unsent data.
 	close(reset bool)
 }
 
 var errWouldBlock = errors.New("stream: the socket buffer is full")
 
-// responseHead is the head of the response, ended by a blank line.
+// responseHead returns the status line and headers of the response, followed by a blank line.
 func responseHead(headers http.Header) []byte {
 	headers = headers.Clone()
 	for _, name := range []string{"Content-Length", "Transfer-Encoding", "Trailer"} {
 		headers.Del(name)
 	}
 	serve.SetEventStream(headers)
-	headers.Set("Connection", "close") // the end of the connection is the end of the body
+	headers.Set("Connection", "close") // the body ends when the connection closes
 	if headers.Get("Date") == "" {
 		headers.Set("Date", time.Now().UTC().Format(http.TimeFormat))
 	}
 	var b bytes.Buffer
 	b.WriteString("HTTP/1.1 200 OK\r\n")
-	headers.Write(&b) // replaces line ends in values; a Buffer takes everything
+	headers.Write(&b) // replaces newlines in values; writing to a Buffer cannot fail
 	b.WriteString("\r\n")
 	return bytes.Clone(b.Bytes())
 }
 
-// open makes nc the connection of c. From here on c may be closed at any time.
+// open attaches the hijacked connection nc to c. From then on, c may be closed at any time.
 func (c *Conn) open(nc net.Conn) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed { // the hub ended meanwhile, and waited as long as it may
+	if c.closed { // the hub shut down during Accept, and Config.Drain has passed
 		nc.Close()
 		return ErrClosed
 	}
@@ -75,9 +76,10 @@ func (c *Conn) open(nc net.Conn) error {
 	return err
 }
 
-// Uncork starts the stream: the response head, then first (retry:, the events missed), then what was published since
-// Accept, then everything live. Its size is the caller's to bound: it does not count as lag. Its bytes, which streams may
-// share, must not change afterwards. A second call does nothing.
+// Uncork starts the stream. It writes the response head, then the frames in first (such as a retry
+// field and missed events), and then everything that was published since Accept. The frames in
+// first do not count as lag, so the caller must limit their size. Streams may share them, and they
+// must not be modified afterwards. A second call does nothing.
 func (c *Conn) Uncork(first ...[]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,7 +88,7 @@ func (c *Conn) Uncork(first ...[]byte) {
 	}
 	c.corked = false
 	first = slices.DeleteFunc(first, func(b []byte) bool { return len(b) == 0 })
-	c.queue = slices.Insert(c.queue, 1, first...) // behind the head
+	c.queue = slices.Insert(c.queue, 1, first...) // after the response head
 	for _, b := range first {
 		c.queuedBytes += len(b)
 		c.exemptBytes += len(b)
@@ -94,10 +96,12 @@ func (c *Conn) Uncork(first ...[]byte) {
 	c.writeQueued()
 }
 
-// End closes the stream after all that was published for it, and last, are written. last may be nil.
+// End closes the stream after writing its pending events and then last, which may be nil.
 func (c *Conn) End(last []byte) { c.hub.send(c, last, true) }
 
-// deliver writes or queues frames, which the conn may keep but not change.
+// deliver writes frames to the socket, and queues any remainder without copying it. If the queue
+// grows beyond Config.QueueBytes, it closes the stream. If end is set, the stream is closed once
+// its queue is empty.
 func (c *Conn) deliver(frames []byte, end bool, stats *localCounters) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,7 +133,7 @@ func (c *Conn) enqueue(frames []byte) {
 	c.queuedBytes += len(frames)
 }
 
-// write offers p to the socket until all is taken or it takes no more, and returns the rest.
+// write writes p until it is complete or the socket is full, and returns the unwritten remainder.
 func (c *Conn) write(p []byte, stats *localCounters) ([]byte, error) {
 	for len(p) > 0 {
 		n, err := c.sock.write(p)
@@ -156,7 +160,7 @@ func (c *Conn) closeIfDrained() {
 
 var writeBuffers = sync.Pool{New: func() any { return new([writeBufferBytes]byte) }}
 
-// writeQueued writes what is queued, as far as the socket takes it. The caller holds mu.
+// writeQueued writes as much of the queue as the socket accepts. The caller holds mu.
 func (c *Conn) writeQueued() {
 	if len(c.queue) > 0 {
 		var stats localCounters
@@ -181,7 +185,8 @@ func (c *Conn) writeQueued() {
 	}
 }
 
-// peek returns the front of the queue: a large frame itself, small ones together in buf.
+// peek returns the next bytes to write. It returns a large frame as it is, and copies small frames
+// together into buf.
 func (c *Conn) peek(buf *[writeBufferBytes]byte) []byte {
 	if len(c.queue) == 1 || len(c.queue[0]) >= len(buf)/2 {
 		return c.queue[0]
@@ -212,7 +217,7 @@ func (c *Conn) consume(n int) {
 	}
 }
 
-// sendHeartbeat writes a heartbeat, unless there is something else to read.
+// sendHeartbeat writes a heartbeat, unless the stream is corked or has queued data.
 func (c *Conn) sendHeartbeat() {
 	c.mu.Lock()
 	idle := !c.closed && !c.corked && len(c.queue) == 0
@@ -224,7 +229,7 @@ func (c *Conn) sendHeartbeat() {
 	}
 }
 
-// abort closes the stream now.
+// abort closes the stream immediately, and discards its queue.
 func (c *Conn) abort() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -233,12 +238,13 @@ func (c *Conn) abort() {
 	}
 }
 
-// closeLocked closes the connection. The caller holds mu, and closed is false.
+// closeLocked closes the connection, and schedules the onClose callback. The caller holds mu, and
+// has checked that c is not closed yet.
 func (c *Conn) closeLocked(reset bool) {
 	c.closed = true
 	c.queue = nil
 	if c.sock == nil {
-		return // Accept has not come to open yet, and will see closed there
+		return // Accept has not called open yet, which will see that c is closed
 	}
 	c.sock.close(reset)
 	c.hub.closed.add(c)

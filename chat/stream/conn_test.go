@@ -12,11 +12,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// partialSock takes of each write what its script says, and after that everything.
+// partialSock is a fake socket whose i-th write accepts at most limits[i] bytes. Later writes
+// accept everything.
 type partialSock struct {
 	limits []int
 	stream []byte
-	skip   int // a mutant's: how many bytes of each write are lost
+	skip   int // bytes to lose from each write, to simulate a bug
 	closed int
 }
 
@@ -35,8 +36,8 @@ func (s *partialSock) write(p []byte) (int, error) {
 
 func (s *partialSock) close(bool) { s.closed++ }
 
-// connScript is what happens to a conn: sizes of deliveries, 0 for the socket becoming writable, -1 for a heartbeat,
-// -2 for Uncork.
+// A connScript lists the events of one connection. A positive step delivers that many bytes, 0
+// makes the socket writable, -1 sends a heartbeat, and -2 calls Uncork.
 type connScript struct {
 	steps       []int
 	writeLimits []int
@@ -50,8 +51,8 @@ var connScripts = rapid.Custom(func(t *rapid.T) connScript {
 	}
 })
 
-// checkConnScript checks that the socket gets, whatever it takes at a time, the head, what Uncork got, and all deliveries in
-// order, each byte once, and then is closed once.
+// checkConnScript runs a script. It returns an error unless the socket receives exactly the head,
+// the argument of Uncork and all deliveries in order, and is then closed once.
 func checkConnScript(s connScript, skip int) error {
 	h := &Hub{cfg: Config{QueueBytes: 1 << 30}}
 	sock := &partialSock{limits: s.writeLimits, skip: skip}
@@ -118,17 +119,16 @@ func TestPartialWritesPreserveStream(t *testing.T) {
 	})
 }
 
-// TestByteLossIsCaught: the check finds a socket that loses a byte.
 func TestByteLossIsCaught(t *testing.T) {
 	if checkConnScript(connScript{steps: []int{5}}, 1) == nil {
 		t.Error("a socket that loses bytes passes the check")
 	}
 }
 
-// TestWrittenReplayDoesNotRaiseLagLimit: once the replay is written, a stream may lag by QueueBytes and no more.
+// Once the replay has been written, a stream may lag by at most QueueBytes.
 func TestWrittenReplayDoesNotRaiseLagLimit(t *testing.T) {
 	h := newHub(context.Background(), Config{QueueBytes: 100})
-	sock := &partialSock{limits: []int{4 + 1000, 0}} // the head and the replay; then nothing
+	sock := &partialSock{limits: []int{4 + 1000, 0}} // accepts the head and the replay, and is then full
 	c := &Conn{hub: h, sock: sock, corked: true}
 	c.enqueue([]byte("head"))
 	c.Uncork(make([]byte, 1000))
@@ -143,7 +143,8 @@ func TestWrittenReplayDoesNotRaiseLagLimit(t *testing.T) {
 	}
 }
 
-// TestWindowIsBounded: publishers that are faster than the flusher do not fill the memory, and go on when it is done.
+// Publishers that are faster than the flusher block instead of growing the window, and continue
+// after each flush.
 func TestWindowIsBounded(t *testing.T) {
 	h := newHub(context.Background(), Config{WindowBytes: 10})
 	h.subs.subscribe(&Conn{}, "a")

@@ -21,7 +21,7 @@ func Example() {
 			return
 		}
 		hub.Subscribe(c, "room-1", "room-2")
-		c.Uncork(sse.AppendRetry(nil, 2*time.Second)) // and what the client missed
+		c.Uncork(sse.AppendRetry(nil, 2*time.Second)) // a real handler would also pass the missed events
 	}))
 	defer srv.Close()
 

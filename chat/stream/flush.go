@@ -9,7 +9,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// run is the flusher: the goroutine that decides when, and that alone uses the window.
+// run is the flusher goroutine. It schedules flushes and heartbeats, and is the only user of
+// h.window.
 func (h *Hub) run() {
 	period := max(h.cfg.Heartbeat/heartbeatGroups, 1)
 	var heartbeatDue <-chan time.Time // nil while there are no streams
@@ -37,7 +38,8 @@ func (h *Hub) run() {
 	}
 }
 
-// waitForWindowEnd waits for the rest of the window that began at last.
+// waitForWindowEnd waits until Config.Window has passed since start, the window is full, or the hub
+// shuts down.
 func (h *Hub) waitForWindowEnd(start time.Time) {
 	end := start.Add(h.cfg.Window)
 	if !h.clock.Now().Before(end) {
@@ -50,12 +52,12 @@ func (h *Hub) waitForWindowEnd(start time.Time) {
 	}
 }
 
-// flush writes what was published to everybody who gets it.
+// flush delivers the events of the current window to their subscribers.
 func (h *Hub) flush() {
 	h.mu.Lock()
 	h.subs.takeWindow(&h.window)
 	select {
-	case <-h.windowFull: // it meant the window just taken
+	case <-h.windowFull: // the signal refers to the window that was just taken
 	default:
 	}
 	h.hasSpace.Broadcast()
@@ -69,7 +71,7 @@ func (h *Hub) flush() {
 
 var heartbeatFrame = []byte(":\n\n")
 
-// sendHeartbeats writes a comment to the next part of the streams.
+// sendHeartbeats writes an SSE comment to the next group of streams.
 func (h *Hub) sendHeartbeats() {
 	h.mu.Lock()
 	from := len(h.slots) * h.nextGroup / heartbeatGroups
@@ -84,7 +86,8 @@ func (h *Hub) sendHeartbeats() {
 	}
 }
 
-// drain ends the hub.
+// drain shuts the hub down. It sends Config.Last to every stream, waits up to Config.Drain for the
+// streams to close, aborts the remaining ones, and stops the hub's goroutines.
 func (h *Hub) drain() {
 	deadline := h.clock.At(h.clock.Now().Add(h.cfg.Drain))
 	h.mu.Lock()
@@ -121,16 +124,18 @@ func (h *Hub) drain() {
 	close(h.done)
 }
 
-// flushWorkers is the fixed set of goroutines that share a flush; the flusher is one of them.
+// flushWorkers is a fixed pool of goroutines that divide the deliveries of a flush among them. The
+// flusher does a share of the work too.
 type flushWorkers struct {
 	hub           *Hub
-	flusherMerger merger // of the flusher
+	flusherMerger merger
 	jobs          chan struct{}
-	workers       int // beside the flusher
+	workers       int // not counting the flusher
 	running       sync.WaitGroup
 
-	deliveries []delivery // of this flush
-	next       atomic.Int64
+	deliveries []delivery // the work of the current flush
+	// next is the index of the first delivery that no worker has claimed.
+	next atomic.Int64
 }
 
 func (w *flushWorkers) start(h *Hub, size int) {
@@ -150,7 +155,8 @@ func (w *flushWorkers) start(h *Hub, size int) {
 
 func (w *flushWorkers) stop() { close(w.jobs) }
 
-// deliver returns when every delivery was written or queued: the next flush must come after this one on every stream.
+// deliver returns when every delivery has been written or queued, so that the next flush cannot
+// overtake this one on any stream.
 func (w *flushWorkers) deliver(deliveries []delivery) {
 	w.deliveries = deliveries
 	w.next.Store(0)
@@ -164,7 +170,7 @@ func (w *flushWorkers) deliver(deliveries []delivery) {
 	w.deliveries = nil
 }
 
-// deliverChunks delivers turns of the list until none is left.
+// deliverChunks claims and delivers chunks of w.deliveries until none are left.
 func (w *flushWorkers) deliverChunks(m *merger) {
 	var stats localCounters
 	for {
@@ -184,7 +190,8 @@ func (w *flushWorkers) deliverChunks(m *merger) {
 	stats.addTo(&w.hub.count)
 }
 
-// localCounters counts without contention.
+// localCounters accumulates statistics in one goroutine, to avoid contention on the hub's atomic
+// counters.
 type localCounters struct{ deliveries, writes, bytes int64 }
 
 func (t *localCounters) addTo(c *counters) {
@@ -193,23 +200,24 @@ func (t *localCounters) addTo(c *counters) {
 	c.bytes.Add(t.bytes)
 }
 
-// closedStreams holds the closed streams until the burier has told their owners. It has at most as many as there are slots,
-// because a slot is free only afterwards.
+// closedStreams holds the closed streams that reapClosed has not handled yet. It cannot have more
+// entries than the hub has slots, because only reapClosed frees their slots.
 type closedStreams struct {
 	mu      sync.Mutex
 	conns   []*Conn       // guarded by mu
-	ready   chan struct{} // conns is not empty; closed when the hub has no stream left
+	ready   chan struct{} // signals that conns is not empty; closed when the hub has no streams left
 	stopped chan struct{} // closed when the last onClose has returned
 }
 
 func (r *closedStreams) add(c *Conn) {
 	r.mu.Lock()
-	defer r.mu.Unlock() // c keeps its slot until then, so ready is still open
+	defer r.mu.Unlock() // c keeps its slot until this unlock, so ready cannot be closed yet
 	r.conns = append(r.conns, c)
 	wait.Wake(r.ready)
 }
 
-// reapClosed calls onClose for every closed stream.
+// reapClosed frees the slot of each closed stream and calls its onClose, until the hub has shut
+// down.
 func (h *Hub) reapClosed() {
 	r := &h.closed
 	defer close(r.stopped)

@@ -17,9 +17,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestOrderUnderLoad: publishers, subscriptions and readers at the same time, on real sockets of
-// which half are full. Each stream must be exactly what was published while it was subscribed, in
-// that order, with nothing but whole heartbeats between.
+// TestOrderUnderLoad publishes, subscribes and reads concurrently on real sockets, half of which
+// fill up. Each stream must contain exactly the events that were published while it was subscribed,
+// in order, with only complete heartbeats between them.
 func TestOrderUnderLoad(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 1 << 30
@@ -43,7 +43,7 @@ func TestOrderUnderLoad(t *testing.T) {
 			})
 		}
 
-		var mu sync.Mutex // makes one order, which want follows
+		var mu sync.Mutex // serializes the operations, so that want has the same order as the hub
 		var subscribed [streams][topics]bool
 		var want [streams][]string
 		var publishing sync.WaitGroup

@@ -16,27 +16,30 @@ const (
 // epollET is EPOLLET as an unsigned number (syscall's constant is negative).
 const epollET = 1 << 31
 
-// maxUnsentBytes is how much of a stream the kernel may hold that it could not send yet (TCP_NOTSENT_LOWAT): its own
-// limit, 4 MiB a connection, would dwarf Config.QueueBytes.
+// maxUnsentBytes limits the unsent data that the kernel buffers for a stream (TCP_NOTSENT_LOWAT).
+// The kernel's own limit of 4 MiB per connection would be much larger than Config.QueueBytes.
 const maxUnsentBytes = 256 << 10
 
-// peerTimeout is how long written data may stay unacknowledged, or a peer's window closed, before the kernel gives the
-// connection up (TCP_USER_TIMEOUT). Without it a phone that lost its network stays connected for a quarter of an hour.
+// peerTimeout is how long written data may stay unacknowledged, or the peer's receive window may
+// stay closed, before the kernel drops the connection (TCP_USER_TIMEOUT). Without it, a phone that
+// has lost its network stays connected for 15 minutes.
 const peerTimeout = 45 * time.Second
 
-// poller waits for all sockets of a hub in one goroutine. It is edge-triggered: a socket is registered once, for
-// everything, and never again. An EPOLLOUT edge comes only after a write that found no room.
+// A poller waits for all sockets of a hub in one goroutine. It uses edge-triggered epoll, so each
+// socket is registered only once, for all event types. EPOLLOUT is reported only after a write has
+// found the socket buffer full.
 type poller struct {
 	hub                    *Hub
 	epoll                  int
-	stopReader, stopWriter int // a pipe; closing waker ends run
+	stopReader, stopWriter int // a pipe; closing stopWriter makes run return
 	stopped                chan struct{}
 }
 
-// stopSlot is the slot of the wake pipe; no Conn has it.
+// stopSlot identifies the stop pipe in epoll events. No Conn has this slot.
 const stopSlot = -1
 
-// newPoller starts a poller; nil when the system has none, and then every stream has goroutines.
+// newPoller starts a poller. It returns nil if epoll is unavailable, in which case every stream
+// uses its own goroutines.
 func newPoller(h *Hub) *poller {
 	epoll, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
 	if err != nil {
@@ -56,7 +59,7 @@ func newPoller(h *Hub) *poller {
 	return p
 }
 
-// stop ends the goroutine; no stream is open any more.
+// stop stops the poller's goroutine. All streams must be closed already.
 func (p *poller) stop() {
 	syscall.Close(p.stopWriter)
 	<-p.stopped
@@ -77,6 +80,7 @@ func (p *poller) run() {
 			if e.Fd == stopSlot {
 				return
 			}
+			// attach stored the stream's slot and serial in the event's user data.
 			if c := p.hub.lookup(uint32(e.Fd), uint32(e.Pad)); c != nil {
 				c.handleEvents(e.Events, buf)
 			}
@@ -84,7 +88,7 @@ func (p *poller) run() {
 	}
 }
 
-// lookup returns the conn with that slot and serial, nil when it is closed already.
+// lookup returns the Conn with the given slot and serial, or nil if it has been removed.
 func (h *Hub) lookup(slot, serial uint32) *Conn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -96,7 +100,9 @@ func (h *Hub) lookup(slot, serial uint32) *Conn {
 	return nil
 }
 
-// attach takes the descriptor out of nc and closes the rest of it. The caller holds c.mu, for which the poller waits.
+// attach registers a duplicate of nc's file descriptor with the poller, and closes nc. If nc cannot
+// be polled, it falls back to attachNet. The caller holds c.mu, so the poller cannot handle an
+// event before c.sock is set.
 func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	tcp, ok := nc.(*net.TCPConn)
 	pollable := ok && !h.cfg.portable
@@ -125,7 +131,7 @@ func (h *Hub) attach(c *Conn, nc net.Conn) error {
 		return fmt.Errorf("stream: duplicate descriptor: %w", err)
 	}
 	s := &fdSock{fd: int(fd)}
-	// Both are bounds that a kernel may lack; the stream works without.
+	// Errors are ignored, because the stream also works if the kernel lacks these options.
 	syscall.SetsockoptInt(s.fd, syscall.IPPROTO_TCP, tcpUserTimeout, int(peerTimeout.Milliseconds()))
 	syscall.SetsockoptInt(s.fd, syscall.IPPROTO_TCP, tcpNotSentLowat, maxUnsentBytes)
 	event := syscall.EpollEvent{
@@ -141,7 +147,7 @@ func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	return nil
 }
 
-// handleEvents is called with what epoll reported.
+// handleEvents handles the events that epoll reported for c. It uses buf as scratch space.
 func (c *Conn) handleEvents(events uint32, buf []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,8 +167,9 @@ func (c *Conn) handleEvents(events uint32, buf []byte) {
 	}
 }
 
-// discardInput reads what the client sent, and reports whether the stream goes on: it ends with the client's side, a
-// half-closed one included, because no client of an event stream closes only that.
+// discardInput reads and discards data from the client, and reports whether the stream should stay
+// open. It returns false if the client has sent too much or has closed its side. A half-close
+// counts as a disconnect, because SSE clients do not half-close.
 func (c *Conn) discardInput(buf []byte) bool {
 	for c.received <= maxClientBytes {
 		n, err := syscall.Read(c.sock.(*fdSock).fd, buf)

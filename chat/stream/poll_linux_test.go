@@ -2,8 +2,8 @@ package stream
 
 import "testing"
 
-// TestTCPStreamUsesOnlyADescriptor: a TCP stream is only a descriptor, without goroutines. The client sees its
-// end only if both that descriptor and the one of net/http were closed.
+// A TCP stream needs no goroutines. The client sees EOF only if both the duplicated descriptor and
+// the one from net/http were closed.
 func TestTCPStreamUsesOnlyADescriptor(t *testing.T) {
 	r := newFixture(t, Config{})
 	c, client := r.start("a")

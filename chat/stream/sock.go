@@ -7,27 +7,29 @@ import (
 	"dongne/internal/wait"
 )
 
-// netSock is the portable way: a goroutine that writes and one that reads for each stream.
+// netSock is the portable implementation of sock. It uses one reading and one writing goroutine per
+// stream.
 type netSock struct {
 	net.Conn
-	pending chan struct{} // the queue is not empty; closed with the connection
+	pending chan struct{} // signals that the queue is not empty; closed with the connection
 }
 
 // attachNet makes nc the socket of c.
 func attachNet(c *Conn, nc net.Conn) {
-	nc.SetDeadline(time.Time{}) // net/http's
+	nc.SetDeadline(time.Time{}) // clear the deadlines that net/http set
 	s := &netSock{nc, make(chan struct{}, 1)}
 	c.sock = s
 	go s.readLoop(c)
 	go s.writeLoop(c)
 }
 
+// write accepts nothing, so that the caller queues the data for writeLoop.
 func (s *netSock) write([]byte) (int, error) {
 	wait.Wake(s.pending)
 	return 0, errWouldBlock
 }
 
-// close ends both goroutines.
+// close closes the connection, which stops both goroutines.
 func (s *netSock) close(reset bool) {
 	if tcp, ok := s.Conn.(*net.TCPConn); ok && reset {
 		tcp.SetLinger(0)
@@ -57,7 +59,8 @@ func (s *netSock) writeLoop(c *Conn) {
 	}
 }
 
-// recordRead notes n bytes from the client or the end of its stream, and reports whether to go on reading.
+// recordRead records that the client sent n bytes, and reports whether to continue reading. It
+// closes the stream if end is set or the client has sent too much.
 func (c *Conn) recordRead(n int, end bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -72,7 +75,7 @@ func (c *Conn) recordRead(n int, end bool) bool {
 	return true
 }
 
-// nextWrite returns the front of the queue, nil when there is nothing to write now.
+// nextWrite returns the front of the queue, or nil if there is nothing to write now.
 func (c *Conn) nextWrite(buf *[writeBufferBytes]byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,7 +85,7 @@ func (c *Conn) nextWrite(buf *[writeBufferBytes]byte) []byte {
 	return c.peek(buf)
 }
 
-// recordWrite notes that n bytes from the front of the queue are written, or that the connection is broken.
+// recordWrite removes n written bytes from the queue, or closes the stream if the write failed.
 func (c *Conn) recordWrite(n int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -44,47 +44,55 @@ import (
 	"dongne/internal/wait"
 )
 
-// Config sets the limits of a Hub; a zero field takes the default that its comment names.
+// Config sets the limits of a Hub. Zero fields select the defaults.
 type Config struct {
-	// MaxStreams is how many streams may be open at a time; Accept answers ErrFull above it. Default 100,000.
+	// MaxStreams limits the number of open streams. Beyond it, Accept returns ErrFull. Default
+	// 100,000.
 	MaxStreams int
-	// QueueBytes is how many bytes a stream may lag behind, not counting what the kernel has taken and what the caller
-	// gave to Uncork. One MiB, the default, is some 3,000 messages: minutes of a busy room on a bad mobile link. The
-	// frames are shared, so a thousand streams that lag alike do not cost a thousand MiB.
+	// QueueBytes is how many bytes a stream may lag behind, excluding data in the kernel's buffers
+	// and the frames passed to Uncork. The default of 1 MiB holds about 3,000 messages, or several
+	// minutes of a busy room on a bad mobile link. Frames are shared, so a thousand streams with
+	// the same backlog do not use 1,000 MiB.
 	QueueBytes int
-	// Window is the least time between the starts of two flushes. Default 5 ms.
+	// Window is the minimum time between the starts of two flushes. Default 5 ms.
 	Window time.Duration
-	// WindowBytes is how many bytes of frames are gathered at most: that many are flushed before Window is over, and
-	// publishers wait until the flush has begun. A flush never waits for a reader. Default 128 KiB.
+	// WindowBytes limits the size of the frames that wait for a flush. When it is reached, the
+	// flush starts early, and publishers block until it has started. A flush never waits for a
+	// reader. Default 128 KiB.
 	WindowBytes int
-	// Heartbeat is the time between two comments to the same stream, which keep proxies from closing it. Default 15 s.
+	// Heartbeat is the interval between the SSE comments that keep proxies from closing an idle
+	// stream. Default 15 s.
 	Heartbeat time.Duration
-	// Last is the frame that every stream gets when the hub ends. Default none.
+	// Last is an optional frame that every stream receives when the hub shuts down.
 	Last []byte
-	// Drain is how long the streams have to take what is queued, Last included, when the hub ends. Default 2 s.
+	// Drain is how long the hub waits at shutdown for streams to receive their queued data,
+	// including Last. Default 2 s.
 	Drain time.Duration
 
-	clock    clock // nil: the real one
+	clock    clock // nil means the real clock
 	portable bool  // never use the poller
 }
 
 const (
-	// heartbeatGroups spreads the heartbeats: each part of the streams gets its own at another time.
+	// heartbeatGroups is the number of groups that receive their heartbeats at different times, to
+	// spread the load.
 	heartbeatGroups = 16
-	// maxClientBytes is how much a client may send after its request: an SSE client sends nothing.
+	// maxClientBytes is how much a client may send after its request. An SSE client sends nothing.
 	maxClientBytes = 64 << 10
-	// writeBufferBytes is the most that is gathered from a queue of small frames into one write.
+	// writeBufferBytes limits how many bytes of small queued frames are combined into one write.
 	writeBufferBytes = 64 << 10
-	// maxMergedBytes bounds the merges of one window that a flush worker keeps for further streams with the same topics.
+	// maxMergedBytes limits the size of a flush worker's cache of merged frames.
 	maxMergedBytes = 4 << 20
-	// maxReusedMembers bounds the scratch memory that is kept from one flush to the next (16 bytes each).
+	// maxReusedMembers limits the scratch memory that is reused by the next flush. A member takes
+	// 16 bytes.
 	maxReusedMembers = 1 << 20
-	// deliveriesPerChunk is how many streams a flush worker takes at a time.
+	// deliveriesPerChunk is the number of deliveries that a flush worker claims at a time.
 	deliveriesPerChunk = 32
 )
 
-// What Accept may answer. After ErrPipelined and any error that is none of these the connection is gone already and
-// nothing more can be said on it; after the others an ordinary response is possible.
+// Errors that Accept returns. After ErrFull, ErrClosed and ErrMethod, the caller can still write an
+// ordinary response. After ErrPipelined or any other error, it must assume that the connection is
+// gone.
 var (
 	ErrFull      = errors.New("stream: too many streams")
 	ErrClosed    = errors.New("stream: the hub is shutting down")
@@ -99,35 +107,35 @@ type Hub struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	startPoll sync.Once // at the first TCP connection
-	poll      *poller   // nil before that, and on a system that has none
+	startPoll sync.Once // starts the poller for the first TCP connection
+	poll      *poller   // nil before that, and on systems without epoll
 
 	mu         sync.Mutex
 	subs       subscriptions // guarded by mu
-	hasSpace   *sync.Cond    // of mu: the window has room, or the hub is closing
+	hasSpace   *sync.Cond    // uses mu; signals that the window has space or the hub is closing
 	slots      []*Conn       // guarded by mu; a Conn keeps its index
 	free       []uint32      // guarded by mu; empty slots
 	lastSerial uint32        // guarded by mu
-	closing    bool          // guarded by mu; no stream and no event is added any more
+	closing    bool          // guarded by mu; new streams and events are rejected
 	emptied    bool          // guarded by mu; empty is closed
-	nextGroup  int           // guarded by mu; the next part of the streams to get a heartbeat
+	nextGroup  int           // guarded by mu; the group of streams whose heartbeat is next
 
 	wake       chan struct{} // the window is no longer empty
 	windowFull chan struct{} // the window is full
 	admitted   chan struct{} // a stream was opened
-	window     window        // of the flusher
+	window     window        // used only by the flusher
 	workers    flushWorkers
 
 	closed closedStreams
 	count  counters
 	empty  chan struct{} // closed when the hub is closing and has no stream left
-	done   chan struct{} // closed when everything is over
+	done   chan struct{} // closed when the shutdown is complete
 }
 
-// clock is the time as the flusher sees it.
+// clock is the flusher's source of time. Tests replace it.
 type clock interface {
 	Now() time.Time
-	At(time.Time) <-chan time.Time // receives once, at that time or when it is over already
+	At(time.Time) <-chan time.Time // like time.After, but with an absolute time
 }
 
 type realClock struct{}
@@ -135,8 +143,9 @@ type realClock struct{}
 func (realClock) Now() time.Time                  { return time.Now() }
 func (realClock) At(t time.Time) <-chan time.Time { return time.After(time.Until(t)) }
 
-// New starts a hub. When ctx ends, new streams are refused, every stream gets what was published before and Config.Last,
-// and is closed once that is written or Config.Drain is over.
+// New starts a hub, which shuts down when ctx is canceled. It then rejects new streams, and sends
+// every open stream its pending events and Config.Last. Each stream is closed once that is written,
+// or after Config.Drain.
 func New(ctx context.Context, cfg Config) *Hub {
 	h := newHub(ctx, cfg)
 	h.workers.start(h, runtime.GOMAXPROCS(0))
@@ -145,7 +154,7 @@ func New(ctx context.Context, cfg Config) *Hub {
 	return h
 }
 
-// newHub returns a hub that nothing drives.
+// newHub returns a hub without starting its goroutines.
 func newHub(ctx context.Context, cfg Config) *Hub {
 	cfg.MaxStreams = cmp.Or(cfg.MaxStreams, 100_000)
 	cfg.QueueBytes = cmp.Or(cfg.QueueBytes, 1<<20)
@@ -173,18 +182,20 @@ func newHub(ctx context.Context, cfg Config) *Hub {
 	return h
 }
 
-// Close ends the hub as the end of its context does, and waits until every stream is closed and every onClose has
-// returned.
+// Close shuts the hub down, like canceling its context. It waits until every stream is closed and
+// every onClose has returned.
 func (h *Hub) Close() {
 	h.cancel()
 	<-h.done
 }
 
-// Accept takes over the connection of r and makes it a stream. The response head, with the headers set on w before, is
-// sent by Uncork. Between Accept and Uncork the stream is corked: it can subscribe, and what is published is kept for it.
+// Accept hijacks the connection of r and turns it into a stream. The stream starts corked, which
+// means that it can subscribe to topics but its events are only queued. [Conn.Uncork] then sends
+// the response head, with the headers that were set on w before Accept.
 //
-// onClose, if not nil, is called exactly once, after the connection is closed for whatever reason, in a goroutine of the
-// hub that holds no lock; it may call any method but Close, and must return for the next one to be called.
+// If onClose is not nil, it is called exactly once after the connection has closed for any reason.
+// It runs in one of the hub's goroutines with no lock held, and may call any method except Close.
+// Callbacks run one at a time, so it should not block.
 func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, onClose func(*Conn)) (*Conn, error) {
 	if r.Method != http.MethodGet {
 		return nil, ErrMethod
@@ -212,7 +223,8 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, onClose func(*Conn)
 	return c, nil
 }
 
-// reserveSlot gives c a slot, so that the limit holds before anything is taken over.
+// reserveSlot assigns a slot to c. Accept calls it before hijacking, so that a request over the
+// limit can still get an ordinary response.
 func (h *Hub) reserveSlot(c *Conn) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -236,7 +248,7 @@ func (h *Hub) reserveSlot(c *Conn) error {
 	return nil
 }
 
-// releaseSlot takes c out of everything that mu guards.
+// releaseSlot removes the subscriptions of c and frees its slot.
 func (h *Hub) releaseSlot(c *Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -246,7 +258,7 @@ func (h *Hub) releaseSlot(c *Conn) {
 	h.signalIfEmpty()
 }
 
-// signalIfEmpty tells drain when the last stream is gone. The caller holds mu.
+// signalIfEmpty notifies drain when the last stream has been removed. The caller holds mu.
 func (h *Hub) signalIfEmpty() {
 	if h.closing && !h.emptied && len(h.free) == len(h.slots) {
 		h.emptied = true
@@ -254,8 +266,8 @@ func (h *Hub) signalIfEmpty() {
 	}
 }
 
-// Subscribe lets c get what is published to the topics after Subscribe has returned. Topics that c has already are left
-// as they are.
+// Subscribe adds subscriptions for c, which then receives all later events of these topics. It
+// ignores topics that c already subscribes to.
 func (h *Hub) Subscribe(c *Conn, topics ...Topic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -267,8 +279,8 @@ func (h *Hub) Subscribe(c *Conn, topics ...Topic) {
 	}
 }
 
-// Unsubscribe ends subscriptions: nothing that is published to the topics after it has returned reaches c. What was
-// published before does.
+// Unsubscribe removes subscriptions of c. The stream still receives the events that were published
+// before the call, but no later ones.
 func (h *Hub) Unsubscribe(c *Conn, topics ...Topic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -277,7 +289,8 @@ func (h *Hub) Unsubscribe(c *Conn, topics ...Topic) {
 	}
 }
 
-// HasSubscribers says whether the topic has a subscriber, so that no frame need be made for nobody.
+// HasSubscribers reports whether any stream subscribes to t. Callers use it to avoid encoding
+// frames that no stream would receive.
 func (h *Hub) HasSubscribers(t Topic) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -285,9 +298,9 @@ func (h *Hub) HasSubscribers(t Topic) bool {
 	return topic != nil && len(topic.subs) > 0
 }
 
-// Publish sends each event to the subscribers of its topic, in order. It waits for no reader, only, when
-// Config.WindowBytes are gathered, for the next flush to begin. After the hub has ended it does nothing. Empty frames
-// are left out.
+// Publish sends each event to the subscribers of its topic, in order, and skips empty frames. It
+// never waits for a reader, but if Config.WindowBytes are already pending, it blocks until the next
+// flush starts. After the hub has shut down, it does nothing.
 func (h *Hub) Publish(events []Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -317,7 +330,8 @@ func (h *Hub) send(c *Conn, frame []byte, end bool) {
 	h.wakeFlusher()
 }
 
-// waitForSpace waits until the window takes more, and reports false when the hub has ended.
+// waitForSpace waits until the window has space. It returns false if the hub is shutting down. The
+// caller holds mu.
 func (h *Hub) waitForSpace() bool {
 	for h.subs.bytes >= h.cfg.WindowBytes && !h.closing {
 		h.hasSpace.Wait()
@@ -325,7 +339,8 @@ func (h *Hub) waitForSpace() bool {
 	return !h.closing
 }
 
-// wakeFlusher tells the flusher of a window that is not empty.
+// wakeFlusher notifies the flusher if the window is not empty, and again if it is full. The caller
+// holds mu.
 func (h *Hub) wakeFlusher() {
 	if h.subs.empty() {
 		return
@@ -336,14 +351,14 @@ func (h *Hub) wakeFlusher() {
 	}
 }
 
-// Stats is what the hub did so far, and holds now.
+// Stats contains a hub's current size and its cumulative counters.
 type Stats struct {
 	Streams    int   // open now
 	Topics     int   // with a subscriber now
-	Slow       int64 // streams cut because their reader lagged
-	Deliveries int64 // events times streams
-	Writes     int64 // write calls that took something
-	Bytes      int64 // taken by the kernel
+	Slow       int64 // streams that were closed because their reader lagged
+	Deliveries int64 // events, counted once for each receiving stream
+	Writes     int64 // write calls that wrote at least one byte
+	Bytes      int64 // bytes accepted by the kernel
 	Flushes    int64
 }
 

@@ -23,7 +23,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 )
 
-// manualClock moves when a test says so.
+// manualClock is a fake clock that only advance moves.
 type manualClock struct {
 	mu         sync.Mutex
 	timerAdded *sync.Cond
@@ -56,7 +56,7 @@ func (k *manualClock) At(t time.Time) <-chan time.Time {
 	return c
 }
 
-// advance waits until somebody waits for a time within d, and moves the clock.
+// advance waits until a timer is due within d, and then moves the clock forward by d.
 func (k *manualClock) advance(d time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -76,24 +76,25 @@ func (k *manualClock) advance(d time.Duration) {
 	}
 }
 
-// fixture is a hub behind a real server.
+// A fixture is a hub with a real HTTP server.
 type fixture struct {
 	*testing.T
 	hub    *Hub
 	srv    *httptest.Server
 	cancel context.CancelFunc
 	opened chan *Conn
-	closed chan *Conn // by onClose
-	failed chan error // by Accept
+	closed chan *Conn // receives each stream that onClose is called for
+	failed chan error // receives the errors of Accept
 }
 
-// forEachSocketType runs a test with the system's poller and with goroutines.
+// forEachSocketType runs a test with the system's poller, and again with the portable sockets.
 func forEachSocketType(t *testing.T, test func(t *testing.T, cfg Config)) {
 	t.Run("poller", func(t *testing.T) { test(t, Config{}) })
 	t.Run("portable", func(t *testing.T) { test(t, Config{portable: true}) })
 }
 
-// newFixture starts a hub, which ends with the test. With a hand clock there are no heartbeats unless cfg says so.
+// newFixture starts a hub that is closed when the test ends. With a manual clock, heartbeats are
+// off unless cfg sets them.
 func newFixture(t *testing.T, cfg Config) *fixture {
 	if cfg.clock != nil {
 		cfg.Heartbeat = cmp.Or(cfg.Heartbeat, 1000*time.Hour)
@@ -111,7 +112,7 @@ func newFixture(t *testing.T, cfg Config) *fixture {
 		}
 		r.opened <- c
 	}))
-	r.srv.Config.ErrorLog = log.New(io.Discard, "", 0) // it would tell of answers on hijacked connections
+	r.srv.Config.ErrorLog = log.New(io.Discard, "", 0) // hide warnings about writes to hijacked connections
 	r.srv.Start()
 	t.Cleanup(func() {
 		r.srv.Close()
@@ -120,7 +121,7 @@ func newFixture(t *testing.T, cfg Config) *fixture {
 	return r
 }
 
-// testClient is the client of a stream.
+// A testClient is the client side of a stream.
 type testClient struct {
 	*fixture
 	net.Conn
@@ -169,6 +170,7 @@ func (r *fixture) start(topics ...Topic) (*Conn, *testClient) {
 	return c, client
 }
 
+// publish publishes events, given as pairs of a topic and a text.
 func (r *fixture) publish(pairs ...string) {
 	var events []Event
 	for i := 0; i < len(pairs); i += 2 {
@@ -197,7 +199,7 @@ func (c *testClient) readHead() *http.Response {
 	return res
 }
 
-// wantEvents reads as many bytes as the texts, each an event's data, take, and compares them.
+// wantEvents checks that the next events on the stream have the given texts as their data.
 func (c *testClient) wantEvents(texts ...string) {
 	c.Helper()
 	var want string
@@ -242,14 +244,15 @@ func TestResponseHead(t *testing.T) {
 	})
 }
 
-// TestUncorkWritesReplayBeforeQueuedEvents: the head, first, what came since Accept, then live; a second Uncork is nothing.
+// The client receives the head, the replay, the events since Accept, and then live events. A second
+// Uncork does nothing.
 func TestUncorkWritesReplayBeforeQueuedEvents(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		r := newFixture(t, cfg)
 		c, client := r.open("a")
 		_, other := r.start("a")
 		r.publish("a", "1", "a", "2")
-		other.wantEvents("1", "2") // so the corked stream was flushed to, too, or is about to be
+		other.wantEvents("1", "2") // so the same flush has reached the corked stream, or is about to
 		c.Uncork(data("replayed"))
 		c.Uncork(data("again"))
 		client.readHead()
@@ -276,13 +279,13 @@ func TestCorkedStreamIsBounded(t *testing.T) {
 	})
 }
 
-// TestReplayIsNotLag: what is given to Uncork may be longer than what a stream may lag.
+// The frames that are passed to Uncork may be larger than QueueBytes.
 func TestReplayIsNotLag(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 1000
 		r := newFixture(t, cfg)
 		c, client := r.open("a")
-		replay := strings.Repeat("x", 16<<20) // more than the kernel takes
+		replay := strings.Repeat("x", 16<<20) // more than the kernel buffers
 		c.Uncork(data(replay))
 		r.publish("a", "live")
 		_, other := r.start("b")
@@ -293,7 +296,8 @@ func TestReplayIsNotLag(t *testing.T) {
 	})
 }
 
-// TestEventsInOneWindowShareAWrite: an event after a pause is flushed at once, the next ones together, each stream with one write call.
+// The first event after a pause is flushed immediately. Later events are flushed together, with one
+// write call per stream.
 func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	clock := newManualClock()
 	r := newFixture(t, Config{clock: clock, Window: time.Second})
@@ -331,7 +335,8 @@ func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	}
 }
 
-// TestSubscriptionChangesWithinWindow: what a subscription that begins or ends inside a window gets.
+// A subscription that starts or ends in the middle of a window receives only the events published
+// while it existed.
 func TestSubscriptionChangesWithinWindow(t *testing.T) {
 	clock := newManualClock()
 	r := newFixture(t, Config{clock: clock, Window: time.Second})
@@ -354,8 +359,8 @@ func TestSubscriptionChangesWithinWindow(t *testing.T) {
 	r.wantClosed(c)
 }
 
-// TestFullWindowIsFlushedEarly: a publisher that is ahead by WindowBytes is flushed without waiting for the window's end, and the
-// next publisher waits for that flush, not for a reader.
+// A window that reaches WindowBytes is flushed before its time is up. The next publisher waits for
+// that flush, but not for a stalled reader.
 func TestFullWindowIsFlushedEarly(t *testing.T) {
 	clock := newManualClock()
 	r := newFixture(t, Config{clock: clock, Window: time.Hour, WindowBytes: 10, QueueBytes: 64 << 20})
@@ -364,7 +369,7 @@ func TestFullWindowIsFlushedEarly(t *testing.T) {
 	r.publish("a", "0")
 	client.wantEvents("0")
 	big := strings.Repeat("x", 256<<10)
-	for range 80 { // more than the kernel takes
+	for range 80 { // more than the kernel buffers
 		r.publish("a", big)
 		client.wantEvents(big)
 	}
@@ -376,7 +381,8 @@ func TestFullWindowIsFlushedEarly(t *testing.T) {
 	}
 }
 
-// TestSlowReaderIsDisconnected: a reader that lags is cut, by itself, with a prefix of its stream, and the others notice nothing.
+// A reader that lags too far receives a prefix of its stream and is disconnected. Other streams are
+// not affected.
 func TestSlowReaderIsDisconnected(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 256 << 10
@@ -407,7 +413,7 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 	})
 }
 
-// TestDisconnectRemovesStream: however a client ends, onClose is called once and its subscriptions are gone.
+// For every kind of disconnect, onClose is called once and the stream's subscriptions are removed.
 func TestDisconnectRemovesStream(t *testing.T) {
 	for name, leave := range map[string]func(c *testClient){
 		"close":      func(c *testClient) { c.Conn.Close() },
@@ -446,7 +452,6 @@ func TestDisconnectRemovesStream(t *testing.T) {
 	}
 }
 
-// TestClientInputIsDiscarded: a little from the client is discarded.
 func TestClientInputIsDiscarded(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		r := newFixture(t, cfg)
@@ -457,8 +462,8 @@ func TestClientInputIsDiscarded(t *testing.T) {
 	})
 }
 
-// TestShutdownDeliversPendingEvents: every stream gets what was published and the last event, corked ones as soon as they are uncorked, and
-// new ones are refused.
+// At shutdown, every stream receives its pending events and Config.Last. A corked stream receives
+// them once it is uncorked. New streams are rejected.
 func TestShutdownDeliversPendingEvents(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.Last = sse.Append(nil, "", "bye", nil)
@@ -498,7 +503,8 @@ func TestShutdownDeliversPendingEvents(t *testing.T) {
 	})
 }
 
-// TestShutdownIsBounded: neither a stalled reader nor a handler that never uncorks holds the end longer than Drain.
+// Neither a stalled reader nor a handler that never calls Uncork delays shutdown by more than
+// Drain.
 func TestShutdownIsBounded(t *testing.T) {
 	for _, portable := range []bool{false, true} {
 		clock := newManualClock()
@@ -515,7 +521,8 @@ func TestShutdownIsBounded(t *testing.T) {
 	}
 }
 
-// TestShutdownDuringAccept: the hub ends between the two halves of Accept, and waits for it no longer than Drain.
+// If the hub shuts down after Accept has reserved a slot but before it has attached the connection,
+// the hub waits for at most Drain.
 func TestShutdownDuringAccept(t *testing.T) {
 	clock := newManualClock()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -543,7 +550,8 @@ func TestShutdownDuringAccept(t *testing.T) {
 	}
 }
 
-// TestOnCloseMayPublish: presence needs that. At the end of the hub it must not wait for a flush that never comes.
+// Presence updates are published from onClose. During shutdown, Publish must not block there
+// waiting for a flush that never comes.
 func TestOnCloseMayPublish(t *testing.T) {
 	hub := New(context.Background(), Config{WindowBytes: 1})
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -618,7 +626,7 @@ func TestAcceptRejectsInvalidRequests(t *testing.T) {
 	}
 }
 
-// TestAcceptWithWrappedWriterAndTLS: a shell's ResponseWriter with Unwrap is no obstacle, and neither is TLS.
+// Accept works through a middleware's ResponseWriter that has Unwrap, and over TLS.
 func TestAcceptWithWrappedWriterAndTLS(t *testing.T) {
 	hub := New(context.Background(), Config{})
 	defer hub.Close()
@@ -647,7 +655,7 @@ type unwrapper struct{ http.ResponseWriter }
 
 func (u unwrapper) Unwrap() http.ResponseWriter { return u.ResponseWriter }
 
-// TestHeartbeat: in each period every idle stream gets one comment, and a corked one none.
+// Each idle stream receives one heartbeat per period, and a corked stream receives none.
 func TestHeartbeat(t *testing.T) {
 	clock := newManualClock()
 	r := newFixture(t, Config{clock: clock, Heartbeat: heartbeatGroups * time.Second})
@@ -660,7 +668,7 @@ func TestHeartbeat(t *testing.T) {
 	for range 2 * heartbeatGroups {
 		clock.advance(time.Second)
 	}
-	clock.advance(time.Second) // returns when the beats before are written
+	clock.advance(time.Second) // returns once the earlier heartbeats are written
 	for _, c := range clients {
 		c.wantBytes(":\n\n:\n\n")
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Topic names what streams subscribe to. The hub never looks inside.
+// A Topic is a name that streams subscribe to. The hub does not interpret it.
 type Topic string
 
 // Event is one frame for all subscribers of Topic. Frame is a complete SSE event (see sse.Append).
@@ -17,56 +17,59 @@ type Event struct {
 	Frame []byte
 }
 
-// subscriptions is the pure half of the hub: who subscribes to what, and what was published since the last flush (the window).
-// Publishing costs the same for one subscriber as for a million: frames are appended to the topic's batch, and only
-// take and plan, once per window, look at the subscribers.
+// subscriptions is the part of the hub that does no I/O. It records which streams subscribe to each
+// topic, and the frames that were published since the last flush (the window). The cost of
+// publishing does not depend on the number of subscribers, because a frame is only appended to its
+// topic's batch. Only takeWindow and planDeliveries iterate over the subscribers, once per window.
 //
-// The result for a stream is exactly the events published between its Subscribe and its Unsubscribe, in publish order
-// across all topics, wherever the windows fall: a subscription that starts or ends inside a window remembers at which
-// entry of the batch.
+// A stream receives exactly the events that were published between its Subscribe and Unsubscribe
+// calls, in the order of publication across all topics. To guarantee that, a subscription that
+// starts or ends in the middle of a window records its position in the batch.
 type subscriptions struct {
 	topics  map[Topic]*topic
 	dirty   []*topic      // topics with a batch
-	directs []directFrame // frames for one stream
-	seq     uint64        // of the last entry
-	bytes   int           // of all frames in the window
+	directs []directFrame // frames that are addressed to a single stream
+	seq     uint64        // sequence number of the latest entry
+	bytes   int           // total size of the frames in the window
 }
 
 type topic struct {
 	name          Topic
-	subs          []member // open: until is 0
-	left          []member // unsubscribed within this window, with something still to get
-	hasLateJoiner bool     // some member of subs has since > 0
-	batch         *batch   // nil: nothing in this window
+	subs          []member // current subscribers; their until is 0
+	left          []member // unsubscribed during this window, but still owed earlier events
+	hasLateJoiner bool     // a member of subs has since > 0
+	batch         *batch   // nil if nothing was published in this window
 }
 
-// member is a conn's share of a topic's batch: entries[since:until], until 0 meaning all the rest.
+// A member is one stream's subscription to a topic. The stream receives entries[since:until] of the
+// topic's batch. An until of 0 means the end of the batch.
 type member struct {
 	conn         *Conn
 	since, until uint32
 }
 
-// link is the way back from a conn to its place in a topic.
+// A link points from a Conn to its member in a topic, so that unsubscribing needs no search.
 type link struct {
 	topic *topic
 	index uint32 // index in topic.subs
 }
 
+// A directFrame is a frame for a single stream, the end of that stream, or both.
 type directFrame struct {
 	conn  *Conn
-	batch *batch // of one entry, or none
+	batch *batch // has at most one entry
 	end   bool
 }
 
-// batch is what one topic got in one window.
+// A batch holds the frames that were published to one topic in one window.
 type batch struct {
 	entries []entry
-	joined  []byte // all the frames, set when the window is taken
-	id      uint32 // within the window, set when the window is taken
+	joined  []byte // the concatenated frames; set by freeze
+	id      uint32 // unique within the window; set by freeze
 }
 
 type entry struct {
-	seq   uint64 // position among everything published
+	seq   uint64 // order of publication across all topics
 	frame []byte
 }
 
@@ -99,7 +102,8 @@ func (b *subscriptions) subscribe(c *Conn, name Topic) {
 	t.subs = append(t.subs, m)
 }
 
-// unsubscribe ends a subscription. What was published before it is still delivered with the window.
+// unsubscribe removes a subscription. Events that were published earlier are still delivered by the
+// next flush.
 func (b *subscriptions) unsubscribe(c *Conn, name Topic) {
 	i, found := c.findLink(name)
 	if !found {
@@ -110,7 +114,7 @@ func (b *subscriptions) unsubscribe(c *Conn, name Topic) {
 	b.removeMember(l)
 }
 
-// unsubscribeAll ends every subscription of c.
+// unsubscribeAll removes every subscription of c.
 func (b *subscriptions) unsubscribeAll(c *Conn) {
 	for _, l := range c.links {
 		b.removeMember(l)
@@ -118,6 +122,7 @@ func (b *subscriptions) unsubscribeAll(c *Conn) {
 	c.links = nil
 }
 
+// removeMember removes the subscription that l points to. The caller removes the link itself.
 func (b *subscriptions) removeMember(l link) {
 	t := l.topic
 	m := t.subs[l.index]
@@ -125,6 +130,7 @@ func (b *subscriptions) removeMember(l link) {
 		m.until = uint32(len(t.batch.entries))
 		t.left = append(t.left, m)
 	}
+	// Move the last subscriber into the gap, and update its link.
 	last := len(t.subs) - 1
 	if int(l.index) != last {
 		t.subs[l.index] = t.subs[last]
@@ -137,13 +143,14 @@ func (b *subscriptions) removeMember(l link) {
 	}
 	t.subs[last] = member{}
 	t.subs = t.subs[:last]
+	// Release the memory of a list that is mostly unused.
 	if cap(t.subs) > 64 && len(t.subs) < cap(t.subs)/4 {
 		t.subs = slices.Clip(slices.Clone(t.subs))
 	}
 	b.dropIfUnused(t)
 }
 
-// dropIfUnused drops a topic that nobody needs.
+// dropIfUnused deletes a topic that has neither subscribers nor pending frames.
 func (b *subscriptions) dropIfUnused(t *topic) {
 	if len(t.subs) == 0 && t.batch == nil {
 		delete(b.topics, t.name)
@@ -162,7 +169,8 @@ func (b *subscriptions) publish(name Topic, frame []byte) {
 	t.batch.entries = append(t.batch.entries, b.newEntry(frame))
 }
 
-// send queues a frame (nil for none) for one stream and, with end, its end after it.
+// send queues a frame, which may be nil, for one stream. If end is set, the stream is closed after
+// the frame.
 func (b *subscriptions) send(c *Conn, frame []byte, end bool) {
 	single := &batch{}
 	if len(frame) > 0 {
@@ -177,17 +185,18 @@ func (b *subscriptions) newEntry(frame []byte) entry {
 	return entry{b.seq, frame}
 }
 
-// window is everything published between two flushes, and then what each stream gets of it. It is reused.
+// A window holds everything that was published between two flushes, and the deliveries that are
+// computed from it. Its memory is reused for the next flush.
 type window struct {
 	batches    []*batch
-	members    []member // of the batches, one batch after another
-	memberEnds []int    // ends[i] is the end of batches[i]'s members
+	members    []member // the members of all batches, concatenated
+	memberEnds []int    // memberEnds[i] is the index in members after the last member of batches[i]
 	directs    []directFrame
 	deliveries []delivery
 	bytes      int
 }
 
-// delivery is what one stream gets in one flush: nearly always one part.
+// A delivery is the data that one stream receives in one flush. It nearly always has a single part.
 type delivery struct {
 	conn *Conn
 	part part
@@ -195,13 +204,15 @@ type delivery struct {
 	end  bool // close the stream when all is written
 }
 
+// A part is the range entries[from:to] of a batch.
 type part struct {
 	batch    *batch
 	from, to uint32
 }
 
-// takeWindow moves the board's window to w. It copies the subscriber lists (16 bytes a subscription) and leaves the rest to
-// plan, because the caller holds the lock that publishers wait for.
+// takeWindow moves the pending frames to w. The caller holds the lock that publishers wait for, so
+// takeWindow only copies the subscriber lists (16 bytes per subscription) and leaves the remaining
+// work to planDeliveries.
 func (b *subscriptions) takeWindow(w *window) {
 	for _, t := range b.dirty {
 		w.batches = append(w.batches, t.batch)
@@ -224,7 +235,7 @@ func (b *subscriptions) takeWindow(w *window) {
 	b.dirty, b.directs, b.bytes = b.dirty[:0], b.directs[:0], 0
 }
 
-// planDeliveries turns the window into one delivery per stream.
+// planDeliveries groups the window's frames into one delivery per stream.
 func (w *window) planDeliveries() {
 	from := 0
 	for i, batch := range w.batches {
@@ -249,6 +260,7 @@ func (w *window) planDeliveries() {
 	}
 }
 
+// addPart adds p to the delivery for c, and creates that delivery if necessary.
 func (w *window) addPart(c *Conn, p part, end bool) {
 	if c.deliveryNumber == 0 {
 		w.deliveries = append(w.deliveries, delivery{conn: c, part: p, end: end})
@@ -274,7 +286,7 @@ func (w *window) reset() {
 		directs: w.directs[:0], deliveries: w.deliveries[:0]}
 }
 
-// freeze makes the batch ready to be shared: nothing changes it from here on.
+// freeze prepares the batch for concurrent readers. It must not be modified afterwards.
 func (b *batch) freeze(id uint32) {
 	b.id = id
 	b.joined = joinFrames(b.entries)
@@ -296,7 +308,7 @@ func joinFrames(entries []entry) []byte {
 	return joined
 }
 
-// bytes is the part as one piece of the batch's joined frames.
+// bytes returns the part's frames as a subslice of the batch's joined frames.
 func (p part) bytes() []byte {
 	if p.from == 0 && int(p.to) == len(p.batch.entries) {
 		return p.batch.joined
@@ -312,16 +324,17 @@ func (p part) bytes() []byte {
 	return p.batch.joined[from:to:to]
 }
 
-// merger merges the parts of a delivery in publish order. Streams with the same parts share the result: a thousand
-// members of the same eight rooms cost one merge per window.
+// A merger merges the parts of a delivery in the order of publication. It caches the result for
+// streams with the same parts, so a thousand members of the same eight rooms need only one merge
+// per window.
 type merger struct {
 	merged  map[string][]byte
-	bytes   int // of all values of merged
+	bytes   int // total size of the values in merged
 	key     []byte
 	entries []entry
 }
 
-// render returns what d's stream gets, and of how many events it consists.
+// render returns the bytes to write to d's stream, and the number of events in them.
 func (m *merger) render(d *delivery) ([]byte, int) {
 	n := int(d.part.to - d.part.from)
 	if len(d.more) == 0 {
@@ -358,7 +371,7 @@ func appendPartKey(key []byte, p part) []byte {
 	return binary.LittleEndian.AppendUint32(key, p.to)
 }
 
-// reset forgets the merges: they belong to one window.
+// reset clears the cache, whose keys are valid for only one window.
 func (m *merger) reset() {
 	clear(m.merged)
 	m.bytes = 0

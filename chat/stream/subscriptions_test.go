@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// op is one step of a script for a board with a few conns and topics.
+// An op is one step of a random script for a few streams and topics.
 type op struct {
 	kind  string
 	conn  int
@@ -30,9 +30,9 @@ var scripts = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) op {
 	}
 }), 1, 80)
 
-// checkScript runs a script against a board and against the definition of what it does: an event reaches, at once and in
-// order, whoever is subscribed when it is published. It returns the first difference. mutate, if not nil, damages each
-// window on its way.
+// checkScript runs a script against subscriptions and against a simple model, in which an event
+// immediately reaches every current subscriber. It returns an error if the results differ. If
+// mutate is not nil, it is called to corrupt each window before delivery.
 func checkScript(script []op, mutate func(*window)) error {
 	b := newSubscriptions()
 	var w window
@@ -113,7 +113,6 @@ func TestSubscriptionsMatchModel(t *testing.T) {
 	})
 }
 
-// TestSubscriptionMutantsAreCaught: the check finds each way in which a board could be wrong.
 func TestSubscriptionMutantsAreCaught(t *testing.T) {
 	for name, mutate := range map[string]func(*window){
 		"an event of before Subscribe": func(w *window) {
@@ -163,8 +162,8 @@ func TestSubscriptionMutantsAreCaught(t *testing.T) {
 	}
 }
 
-// TestSubscribersShareBuffers: streams with the same events share one buffer, the frame itself when it is alone, and a merge
-// that is more than a worker may keep is made again instead.
+// Streams with the same events share one buffer, and a single frame is not copied at all. The
+// merger clears its cache when that would exceed maxMergedBytes.
 func TestSubscribersShareBuffers(t *testing.T) {
 	b := newSubscriptions()
 	one, two := &Conn{}, &Conn{}
@@ -205,7 +204,6 @@ func TestSubscribersShareBuffers(t *testing.T) {
 	}
 }
 
-// TestAllocationsDoNotGrowWithSubscribers: a window costs the same few allocations for one subscriber as for a thousand.
 func TestAllocationsDoNotGrowWithSubscribers(t *testing.T) {
 	allocs := func(conns int) float64 {
 		b := newSubscriptions()
@@ -228,7 +226,6 @@ func TestAllocationsDoNotGrowWithSubscribers(t *testing.T) {
 	}
 }
 
-// TestSubscriberListShrinks: a topic does not keep the room that a crowd once needed.
 func TestSubscriberListShrinks(t *testing.T) {
 	b := newSubscriptions()
 	var conns []*Conn
