@@ -251,7 +251,7 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 	rate := fanOut(b, clients, d, ahead, func(i int) { h.Publish([]Event{{topic(i), benchFrame}}) })
 	after := h.Stats()
 	if after.Slow > 0 {
-		b.Errorf("%d streams cut", after.Slow)
+		b.Errorf("%d streams were closed as slow, want 0", after.Slow)
 	}
 	deliveries := after.Deliveries - before.Deliveries
 	writes := after.Writes - before.Writes
@@ -293,7 +293,7 @@ func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 	for _, s := range streams {
 		close(s)
 	}
-	b.Logf("at most %d ahead: %.0f deliveries/s the usual way", ahead, rate)
+	b.Logf("at most %d ahead: %.0f deliveries/s with the naive implementation", ahead, rate)
 	return rate
 }
 

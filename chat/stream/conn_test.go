@@ -91,7 +91,8 @@ func checkConnScript(s connScript, skip int) error {
 			for i := range frames {
 				frames[i] = byte(rng.Uint32())
 			}
-			if live = append(live, frames...); !c.corked {
+			live = append(live, frames...)
+			if !c.corked {
 				want, live = append(want, live...), nil
 			}
 			c.deliver(frames, false, &stats)
@@ -103,10 +104,10 @@ func checkConnScript(s connScript, skip int) error {
 	sock.limits = nil
 	writable()
 	if !bytes.Equal(want, sock.stream) {
-		return fmt.Errorf("the socket got %d bytes, want %d, or others", len(sock.stream), len(want))
+		return fmt.Errorf("the socket's %d bytes differ from the expected %d bytes", len(sock.stream), len(want))
 	}
 	if sock.closed != 1 || len(h.closed.conns) != 1 || c.queuedBytes != 0 {
-		return fmt.Errorf("closed %d times, retired %d times, %d bytes left", sock.closed, len(h.closed.conns), c.queuedBytes)
+		return fmt.Errorf("closed %d times, reported closed %d times, %d bytes queued; want 1, 1, 0", sock.closed, len(h.closed.conns), c.queuedBytes)
 	}
 	return nil
 }
@@ -139,7 +140,7 @@ func TestWrittenReplayDoesNotRaiseLagLimit(t *testing.T) {
 	}
 	c.deliver(make([]byte, 1), false, &stats)
 	if !c.closed || h.Stats().Slow != 1 {
-		t.Error("a stream that lags by 101 bytes of 100 is not cut")
+		t.Error("the stream was not closed as slow with 101 bytes queued and a limit of 100")
 	}
 }
 
@@ -164,7 +165,8 @@ func TestWindowIsBounded(t *testing.T) {
 		h.subs.takeWindow(&w)
 		h.hasSpace.Broadcast()
 		h.mu.Unlock()
-		if total += w.bytes; w.bytes > 10 {
+		total += w.bytes
+		if w.bytes > 10 {
 			t.Fatalf("a window of %d bytes, want at most 10", w.bytes)
 		}
 	}

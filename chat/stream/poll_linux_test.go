@@ -8,7 +8,7 @@ func TestTCPStreamUsesOnlyADescriptor(t *testing.T) {
 	r := newFixture(t, Config{})
 	c, client := r.start("a")
 	if _, ok := c.sock.(*fdSock); !ok {
-		t.Errorf("the socket is a %T", c.sock)
+		t.Errorf("c.sock is a %T, want *fdSock", c.sock)
 	}
 	c.End(nil)
 	client.wantEOF()

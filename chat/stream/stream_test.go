@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -156,7 +157,7 @@ func (r *fixture) open(topics ...Topic) (*Conn, *testClient) {
 	case err := <-r.failed:
 		r.Fatalf("Accept: %v", err)
 	case <-time.After(testwait.Timeout):
-		r.Fatal("Accept does not return")
+		r.Fatal("timed out waiting for Accept")
 	}
 	return nil, nil
 }
@@ -185,7 +186,7 @@ func data(text string) []byte { return sse.Append(nil, "", "", []byte(text)) }
 func (r *fixture) wantClosed(c *Conn) {
 	r.Helper()
 	if testwait.Receive(r, "onClose", r.closed) != c {
-		r.Fatal("onClose of another stream")
+		r.Fatal("onClose was called for the wrong stream")
 	}
 }
 
@@ -271,7 +272,7 @@ func TestCorkedStreamIsBounded(t *testing.T) {
 		r.wantClosed(c)
 		c.Uncork(data("late"))
 		if n, err := io.Copy(io.Discard, client.buf); n > 0 {
-			t.Errorf("read %d bytes of a stream that was cut, %v", n, err)
+			t.Errorf("read %d bytes (error %v) from a stream that was closed while corked, want 0", n, err)
 		}
 		if s := r.hub.Stats(); s.Slow != 1 || s.Streams != 0 || s.Topics != 0 {
 			t.Errorf("Stats() = %+v, want one slow stream and none open", s)
@@ -323,7 +324,7 @@ func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	two.wantEvents("last")
 	after := r.hub.Stats() // the flush before "last" is counted
 	if n := after.Flushes - before.Flushes; n < 1 || n > 3 {
-		t.Errorf("%d flushes", n)
+		t.Errorf("%d flushes, want 1 to 3", n)
 	}
 	r.hub.Close()
 	after = r.hub.Stats()
@@ -377,7 +378,7 @@ func TestFullWindowIsFlushedEarly(t *testing.T) {
 	queued := stalled.queuedBytes
 	stalled.mu.Unlock()
 	if queued == 0 {
-		t.Error("nothing is queued for a reader that does not read")
+		t.Error("0 bytes are queued for the stalled reader, want a backlog")
 	}
 }
 
@@ -393,7 +394,7 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 		frame := strings.Repeat("y", 100_000)
 		for i := 0; r.hub.Stats().Slow == 0; i++ {
 			if i > 1000 {
-				t.Fatal("100 MB for a reader that does not read, and it is not cut")
+				t.Fatal("the stalled reader is still connected after 100 MB, want it closed as slow")
 			}
 			text := fmt.Sprint(i, frame)
 			r.publish("a", text)
@@ -403,10 +404,10 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 		r.wantClosed(slow)
 		got, err := io.ReadAll(stalled.buf)
 		if err == nil {
-			t.Error("the cut stream ends as if it were complete")
+			t.Error("reading the slow stream ended with a clean EOF, want an error")
 		}
 		if !strings.HasPrefix(want.String(), string(got)) {
-			t.Error("the cut stream is no prefix of what was published")
+			t.Error("the slow stream's data is not a prefix of the published events")
 		}
 		r.publish("a", "on")
 		healthy.wantEvents("on")
@@ -422,7 +423,7 @@ func TestDisconnectRemovesStream(t *testing.T) {
 			c.Conn.(*net.TCPConn).SetLinger(0)
 			c.Conn.Close()
 		},
-		"too much": func(c *testClient) { c.Write(make([]byte, maxClientBytes+1)) },
+		"too much input": func(c *testClient) { c.Write(make([]byte, maxClientBytes+1)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			forEachSocketType(t, func(t *testing.T, cfg Config) {
@@ -515,8 +516,9 @@ func TestShutdownIsBounded(t *testing.T) {
 		r.cancel()
 		clock.advance(time.Minute)
 		r.hub.Close()
-		if got := []*Conn{<-r.closed, <-r.closed}; !(got[0] == stalled && got[1] == corked || got[0] == corked && got[1] == stalled) {
-			t.Error("onClose of other streams")
+		got := []*Conn{<-r.closed, <-r.closed}
+		if !slices.Contains(got, stalled) || !slices.Contains(got, corked) {
+			t.Errorf("onClose was called for %p and %p, want %p and %p", got[0], got[1], stalled, corked)
 		}
 	}
 }
@@ -527,7 +529,7 @@ func TestShutdownDuringAccept(t *testing.T) {
 	clock := newManualClock()
 	ctx, cancel := context.WithCancel(context.Background())
 	h := New(ctx, Config{clock: clock, Heartbeat: 1000 * time.Hour})
-	c := &Conn{hub: h, corked: true, onClose: func(*Conn) { t.Error("onClose of a stream that Accept refuses") }}
+	c := &Conn{hub: h, corked: true, onClose: func(*Conn) { t.Error("onClose was called for a stream that Accept rejected") }}
 	c.enqueue([]byte("head"))
 	if err := h.reserveSlot(c); err != nil {
 		t.Fatal(err)
@@ -546,7 +548,7 @@ func TestShutdownDuringAccept(t *testing.T) {
 	h.releaseSlot(c)
 	h.Close()
 	if _, err := clientEnd.Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("the connection that was not taken over is open: %v", err)
+		t.Errorf("Read on the rejected connection = %v, want EOF", err)
 	}
 }
 
@@ -589,7 +591,7 @@ func TestStreamLimit(t *testing.T) {
 			t.Fatalf("Accept = %v, want ErrFull", err)
 		}
 		if res := rejected.readHead(); res.StatusCode != http.StatusServiceUnavailable {
-			t.Errorf("a refused request cannot be answered: %s", res.Status)
+			t.Errorf("the rejected request got %s, want 503", res.Status)
 		}
 		first.Close()
 		r.wantClosed(c)
@@ -605,7 +607,7 @@ func TestStreamLimit(t *testing.T) {
 func TestAcceptRejectsInvalidRequests(t *testing.T) {
 	r := newFixture(t, Config{})
 	if res := r.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").readHead(); res.StatusCode != 503 {
-		t.Errorf("answer to POST: %s", res.Status)
+		t.Errorf("POST returned %s, want 503", res.Status)
 	}
 	if err := <-r.failed; !errors.Is(err, ErrMethod) {
 		t.Errorf("Accept(POST) = %v, want ErrMethod", err)
@@ -616,13 +618,13 @@ func TestAcceptRejectsInvalidRequests(t *testing.T) {
 		t.Errorf("Accept(pipelined) = %v, want ErrPipelined", err)
 	}
 	if n, _ := io.Copy(io.Discard, pipelined.buf); n > 0 {
-		t.Errorf("%d bytes of answer to pipelined requests, want none", n)
+		t.Errorf("read %d bytes in response to pipelined requests, want none", n)
 	}
 	if _, err := r.hub.Accept(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), nil); !errors.Is(err, http.ErrNotSupported) {
 		t.Errorf("Accept(not a connection) = %v, want ErrNotSupported", err)
 	}
 	if s := r.hub.Stats(); s.Streams != 0 {
-		t.Errorf("%d streams open after refusals", s.Streams)
+		t.Errorf("%d streams are open after the rejections, want 0", s.Streams)
 	}
 }
 
@@ -646,7 +648,7 @@ func TestAcceptWithWrappedWriterAndTLS(t *testing.T) {
 	}
 	defer res.Body.Close()
 	if got, err := io.ReadAll(res.Body); err != nil || string(got) != string(data("1"))+string(data("2")) {
-		t.Errorf("read %q, %v", got, err)
+		t.Errorf("read %q, %v; want the events 1 and 2", got, err)
 	}
 }
 

@@ -100,7 +100,7 @@ func checkScript(script []op, mutate func(*window)) error {
 		b.unsubscribeAll(c)
 	}
 	if len(b.topics) > 0 || !b.empty() || b.bytes != 0 {
-		return fmt.Errorf("%d topics, %d dirty, %d bytes are left without a subscriber", len(b.topics), len(b.dirty), b.bytes)
+		return fmt.Errorf("after all streams unsubscribed: %d topics, %d dirty, %d bytes; want none", len(b.topics), len(b.dirty), b.bytes)
 	}
 	return nil
 }
@@ -115,38 +115,38 @@ func TestSubscriptionsMatchModel(t *testing.T) {
 
 func TestSubscriptionMutantsAreCaught(t *testing.T) {
 	for name, mutate := range map[string]func(*window){
-		"an event of before Subscribe": func(w *window) {
+		"delivers events from before Subscribe": func(w *window) {
 			for i := range w.members {
 				w.members[i].since = 0
 			}
 		},
-		"an event of after Unsubscribe": func(w *window) {
+		"delivers events from after Unsubscribe": func(w *window) {
 			for i := range w.members {
 				w.members[i].until = 0
 			}
 		},
-		"lost at Unsubscribe": func(w *window) {
+		"loses pending events at Unsubscribe": func(w *window) {
 			for i, m := range w.members {
 				if m.until > 0 {
 					w.members[i].since = m.until
 				}
 			}
 		},
-		"topics one after another": func(w *window) {
+		"orders events by topic": func(w *window) {
 			for i, b := range w.batches {
 				for j := range b.entries {
 					b.entries[j].seq = uint64(i)
 				}
 			}
 		},
-		"sent frames after published ones": func(w *window) {
+		"delivers direct frames last": func(w *window) {
 			for _, d := range w.directs {
 				for j := range d.batch.entries {
 					d.batch.entries[j].seq += 1 << 32
 				}
 			}
 		},
-		"an end forgotten": func(w *window) {
+		"ignores the end of a stream": func(w *window) {
 			for i := range w.directs {
 				w.directs[i].end = false
 			}
@@ -157,7 +157,7 @@ func TestSubscriptionMutantsAreCaught(t *testing.T) {
 			caught = checkScript(scripts.Example(seed), mutate) != nil
 		}
 		if !caught {
-			t.Errorf("a board with %s passes the check", name)
+			t.Errorf("checkScript did not catch the mutant that %s", name)
 		}
 	}
 }
@@ -177,7 +177,7 @@ func TestSubscribersShareBuffers(t *testing.T) {
 		first, n := m.render(&w.deliveries[0])
 		second, k := m.render(&w.deliveries[1])
 		if n != k || string(first) != string(second) {
-			t.Errorf("two streams with the same topics got %q (%d events) and %q (%d)", first, n, second, k)
+			t.Errorf("two streams with the same topics got %q (%d events) and %q (%d events), want the same", first, n, second, k)
 		}
 		return [2][]byte{first, second}
 	}
@@ -188,18 +188,19 @@ func TestSubscribersShareBuffers(t *testing.T) {
 	frame := []byte("frame")
 	b.publish("a", frame)
 	if got := render(&merger{}); &got[0][0] != &frame[0] || &got[1][0] != &frame[0] {
-		t.Error("a single frame is copied")
+		t.Error("render copied a single frame, want the published slice")
 	}
 	b.publish("a", frame)
 	b.publish("b", frame)
 	b.publish("a", frame)
 	if got := render(&merger{}); &got[0][0] != &got[1][0] {
-		t.Error("a merge for the same topics is not shared")
+		t.Error("render returned separate buffers for the same topics, want one shared buffer")
 	}
 	b.publish("a", frame)
 	b.publish("b", frame)
 	m := &merger{bytes: maxMergedBytes}
-	if render(m); m.bytes != 2*len(frame) {
+	render(m)
+	if m.bytes != 2*len(frame) {
 		t.Errorf("merger holds %d bytes, want %d after it went over its limit", m.bytes, 2*len(frame))
 	}
 }
@@ -222,7 +223,7 @@ func TestAllocationsDoNotGrowWithSubscribers(t *testing.T) {
 		})
 	}
 	if one, many := allocs(1), allocs(1000); many > one {
-		t.Errorf("%v allocations a window for 1,000 subscribers, %v for one", many, one)
+		t.Errorf("%v allocations per window with 1,000 subscribers, want at most the %v with one", many, one)
 	}
 }
 
@@ -238,7 +239,7 @@ func TestSubscriberListShrinks(t *testing.T) {
 		b.unsubscribe(c, "a")
 	}
 	if got := cap(b.topics["a"].subs); got > 64 {
-		t.Errorf("room for %d subscribers is kept for 10", got)
+		t.Errorf("cap(subs) = %d with 10 subscribers left, want at most 64", got)
 	}
 	b.publish("a", []byte("x"))
 	var w window
