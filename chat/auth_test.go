@@ -2,8 +2,8 @@ package main
 
 import "testing"
 
-// TestTokens: with tokens everything is as without them, but that nobody is who he says.
-func TestTokens(t *testing.T) {
+// TestScenariosWithTokens: with tokens everything is as without them, but that nobody is who he says.
+func TestScenariosWithTokens(t *testing.T) {
 	for name, test := range map[string]scenario{
 		"rooms": rooms, "messages": messages, "resumes": streamResumes, "removed": removedInMidStream,
 		"typing": typingAndPresence, "tickets": tickets,
@@ -12,11 +12,11 @@ func TestTokens(t *testing.T) {
 	}
 	c := withAuth(t).start("a")
 	minji := c.as("minji", "a")
-	id := minji.create("group", "ana")
-	said := as{minji.Bearer("").As("minji")}
-	said.Get("/rooms").WantProblem(401, "unauthenticated")
-	said.send(id, "x").WantProblem(401, "unauthenticated")
-	said.Get("/stream").WantProblem(401, "unauthenticated")
+	id := minji.createRoom("group", "ana")
+	impostor := userClient{minji.Bearer("").As("minji")}
+	impostor.Get("/rooms").WantProblem(401, "unauthenticated")
+	impostor.send(id, "x").WantProblem(401, "unauthenticated")
+	impostor.Get("/stream").WantProblem(401, "unauthenticated")
 	c.as("eve", "a").send(id, "x", "X-User", "minji").WantProblem(403, "not-a-member")
 }
 
@@ -24,7 +24,7 @@ func TestTokens(t *testing.T) {
 func TestLimitedKey(t *testing.T) {
 	c := withAuth(t).start("a")
 	key := c.as("minji", "a")
-	messages := "/rooms/" + key.create("group", "ana") + "/messages"
+	messages := "/rooms/" + key.createRoom("group", "ana") + "/messages"
 	key.Client = key.Bearer(c.auth.LimitedKey("minji", "chat:system"))
 	key.Post(messages, `{"type":"paid","text":"Paid"}`).Want(201)
 	key.Post(messages, `{"text":"Hello"}`).WantProblem(403, "scope-missing")

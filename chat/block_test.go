@@ -6,68 +6,68 @@ import (
 	"testing"
 )
 
-// TestBlock: who blocks another hears nothing of it, not through a group that others made either, nor does that one hear
+// TestBlockHidesUsersFromEachOther: who blocks another hears nothing of it, not through a group that others made either, nor does that one hear
 // of it; the others hear both.
-func TestBlock(t *testing.T) { onEachLog(t, block) }
+func TestBlockHidesUsersFromEachOther(t *testing.T) { onEachLog(t, block) }
 
 func block(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
-	id := chae.create("group", "ana", "bo")
+	id := chae.createRoom("group", "ana", "bo")
 	hello := chae.post(id, "hello")
-	anas, bos, chaes := ana.stream(""), bo.stream(""), chae.stream("")
-	presence := func(s *feed, user string, online bool) {
+	anaStream, boStream, chaeStream := ana.stream(""), bo.stream(""), chae.stream("")
+	awaitPresence := func(s *eventStream, user string, online bool) {
 		t.Helper()
-		s.until(fmt.Sprintf(`{"user":%q,"online":%v}`, user, online))
+		s.readUntil(fmt.Sprintf(`{"user":%q,"online":%v}`, user, online))
 	}
-	presence(anas, "bo", true)
-	presence(bos, "ana", true)
+	awaitPresence(anaStream, "bo", true)
+	awaitPresence(boStream, "ana", true)
 	bo.Put("/blocks/ana", nil).Want(204)
-	presence(anas, "bo", false)
-	presence(bos, "ana", false)
-	position := bos.id
+	awaitPresence(anaStream, "bo", false)
+	awaitPresence(boStream, "ana", false)
+	position := boStream.lastID
 
 	ana.Post("/rooms", `{"kind":"group","members":["chae","bo"]}`).WantProblem(403, "blocked")
-	for _, user := range []as{ana, bo} {
-		user.typing(id)
-		user.read(hello)
-		chaes.next("typing")
-		chaes.next("read")
+	for _, user := range []userClient{ana, bo} {
+		user.sendTyping(id)
+		user.markRead(hello)
+		chaeStream.next("typing")
+		chaeStream.next("read")
 	}
 	spam := ana.post(id, "spam")
 	ana.edit(spam, "more spam")
-	chaes.message("spam")
-	chaes.next("edited")
+	chaeStream.awaitMessage("spam")
+	chaeStream.next("edited")
 	bo.post(id, "for all")
 	chae.post(id, "end")
-	for _, s := range []*feed{bos, bo.stream(position)} {
-		if all := s.until(`"end"`); strings.Contains(all, "ana") {
+	for _, s := range []*eventStream{boStream, bo.stream(position)} {
+		if all := s.readUntil(`"end"`); strings.Contains(all, "ana") {
 			t.Errorf("bo hears of ana:\n%s", all)
 		}
 	}
-	if all := anas.until(`"end"`); strings.Count(all, `"bo"`) != 1 || !strings.Contains(all, "for all") {
+	if all := anaStream.readUntil(`"end"`); strings.Count(all, `"bo"`) != 1 || !strings.Contains(all, "for all") {
 		t.Errorf("ana hears of bo more than its message, or not that:\n%s", all)
 	}
 	bo.wantTexts(id, "hello for all end")
 	bo.Delete("/blocks/ana").Want(204)
-	presence(anas, "bo", true)
-	presence(bos, "ana", true)
+	awaitPresence(anaStream, "bo", true)
+	awaitPresence(boStream, "ana", true)
 }
 
 // With a shared store, a node reports a block that another node has just acknowledged, or fails.
 func TestBlockCheckIsCurrent(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.share(4).start("n1", "n2")
-		c.link("n1", "n2", false) // n2 gets no hints
+		c.useSharedLogs(4).start("n1", "n2")
+		c.setLink("n1", "n2", false) // n2 gets no hints
 		ana, market := c.as("ana", "n1"), c.as("market", "n2")
 		ana.Put("/blocks/bo", nil).Want(204)
 		market.Get("/users/ana/blocks/bo").Want(200).WantText(`{"blocked":true}`)
 		market.Get("/users/bo/blocks/ana").Want(200).WantText(`{"blocked":false}`)
 		ana.Delete("/blocks/bo").Want(204)
 		market.Get("/users/ana/blocks/bo").Want(200).WantText(`{"blocked":false}`)
-		c.nodes["n2"].way.cut.Store(true)
+		c.nodes["n2"].storeLink.cut.Store(true)
 		market.Get("/users/ana/blocks/bo").WantProblem(503, "store-unreachable")
-		c.nodes["n2"].way.cut.Store(false)
+		c.nodes["n2"].storeLink.cut.Store(false)
 	})
 }
 

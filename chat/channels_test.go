@@ -18,19 +18,19 @@ type channelJSON struct {
 	Joined      bool
 }
 
-func (a as) createChannel(name string) (id string) {
+func (a userClient) createChannel(name string) (id string) {
 	a.T.Helper()
 	body := map[string]string{"kind": "channel", "name": name}
 	return servetest.Decode[roomJSON](a.Post("/rooms", body).Want(201)).ID
 }
 
-func (a as) join(id, user string) *servetest.Reply {
+func (a userClient) join(id, user string) *servetest.Reply {
 	a.T.Helper()
 	return a.Post("/rooms/"+id+"/members", map[string]string{"user": user})
 }
 
 // channels follows all pages, and returns "name:members" for each channel, with "*" if it is joined.
-func (a as) channels(filter string) string {
+func (a userClient) channels(filter string) string {
 	a.T.Helper()
 	var all []string
 	query := url.Values{"limit": {"2"}, "name": {filter}}
@@ -50,7 +50,7 @@ func (a as) channels(filter string) string {
 	}
 }
 
-func (a as) wantChannels(filter, want string) {
+func (a userClient) wantChannels(filter, want string) {
 	a.T.Helper()
 	if got := a.channels(filter); got != want {
 		a.T.Errorf("the channels that match %q are %q, want %q", filter, got, want)
@@ -64,8 +64,8 @@ func channels(t *testing.T, c *cluster) {
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	bo.wantChannels("", "")
 	general := ana.createChannel("general")
-	ana.create("group", "bo")
-	ana.create("direct", "bo")
+	ana.createRoom("group", "bo")
+	ana.createRoom("direct", "bo")
 	cafe := ana.createChannel("CAFÉ")
 	ana.createChannel("동네소식")
 	ana.post(general, "secret")
@@ -91,8 +91,8 @@ func channels(t *testing.T, c *cluster) {
 
 	const want = "general:2* tea:1 동네소식:1 a:1"
 	bo.wantChannels("", want)
-	for _, meanwhile := range []func(string) error{nil, removeHistory} {
-		c.restart("n1", meanwhile)
+	for _, whileStopped := range []func(string) error{nil, removeHistory} {
+		c.restart("n1", whileStopped)
 		c.as("bo", "n1").wantChannels("", want)
 	}
 }
@@ -135,11 +135,11 @@ func TestChannelsOnTwoNodes(t *testing.T) { onEachLog(t, channelsOnTwoNodes) }
 
 func channelsOnTwoNodes(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
-	c.link("n1", "n2", false)
+	c.setLink("n1", "n2", false)
 	for i, node := range []string{"n1", "n2", "n1", "n2"} {
 		c.as("ana", node).createChannel(fmt.Sprint("c", i))
 	}
-	c.link("n1", "n2", true)
+	c.setLink("n1", "n2", true)
 	const want = "c0:1 c1:1 c2:1 c3:1"
 	for _, node := range []string{"n1", "n2"} {
 		testwait.Eventually(t, "all channels on "+node, func() bool {

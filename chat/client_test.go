@@ -14,8 +14,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// as is a user's client of one node.
-type as struct{ servetest.Client }
+// userClient is a user's client of one node.
+type userClient struct{ servetest.Client }
 
 // The API's objects as a client reads them.
 type (
@@ -43,60 +43,60 @@ type (
 
 func (m messageJSON) path() string { return "/rooms/" + m.Room + "/messages/" + m.ID }
 
-func list[T any](a as, path string) pageOf[T] {
+func list[T any](a userClient, path string) pageOf[T] {
 	a.T.Helper()
 	return servetest.Decode[pageOf[T]](a.Get(path).Want(200))
 }
 
-func (a as) create(kind string, members ...string) (id string) {
+func (a userClient) createRoom(kind string, members ...string) (id string) {
 	a.T.Helper()
 	body := map[string]any{"kind": kind, "members": append([]string{}, members...)}
 	return servetest.Decode[roomJSON](a.Post("/rooms", body).Want(201)).ID
 }
 
-func (a as) room(id string) roomJSON {
+func (a userClient) room(id string) roomJSON {
 	a.T.Helper()
 	return servetest.Decode[roomJSON](a.Get("/rooms/" + id).Want(200))
 }
 
-func (a as) removeMember(id, user string) {
+func (a userClient) removeMember(id, user string) {
 	a.T.Helper()
 	a.Delete("/rooms/" + id + "/members/" + user).Want(204)
 }
 
-func (a as) typing(id string) {
+func (a userClient) sendTyping(id string) {
 	a.T.Helper()
 	a.Post("/rooms/"+id+"/typing", nil).Want(204)
 }
 
 // send posts a message, and returns whatever the response is.
-func (a as) send(id, text string, headers ...string) *servetest.Reply {
+func (a userClient) send(id, text string, headers ...string) *servetest.Reply {
 	a.T.Helper()
 	return a.Post("/rooms/"+id+"/messages", map[string]string{"text": text}, headers...)
 }
 
-func (a as) post(id, text string, headers ...string) messageJSON {
+func (a userClient) post(id, text string, headers ...string) messageJSON {
 	a.T.Helper()
 	return servetest.Decode[messageJSON](a.send(id, text, headers...).Want(201))
 }
 
-func (a as) edit(m messageJSON, text string) messageJSON {
+func (a userClient) edit(m messageJSON, text string) messageJSON {
 	a.T.Helper()
 	return servetest.Decode[messageJSON](a.Patch(m.path(), map[string]string{"text": text}).Want(200))
 }
 
-func (a as) remove(m messageJSON) {
+func (a userClient) deleteMessage(m messageJSON) {
 	a.T.Helper()
 	a.Delete(m.path()).Want(204)
 }
 
-func (a as) read(m messageJSON) {
+func (a userClient) markRead(m messageJSON) {
 	a.T.Helper()
 	a.Put("/rooms/"+m.Room+"/read", map[string]string{"message": m.ID}).Want(202)
 }
 
 // history returns all messages of a room, including the deleted ones.
-func (a as) history(id string) (all []messageJSON) {
+func (a userClient) history(id string) (all []messageJSON) {
 	a.T.Helper()
 	for before := ""; ; {
 		page := list[messageJSON](a, "/rooms/"+id+"/messages?limit=200"+before)
@@ -109,7 +109,7 @@ func (a as) history(id string) (all []messageJSON) {
 }
 
 // texts returns the texts of a room's messages that are not deleted.
-func (a as) texts(id string) (texts []string) {
+func (a userClient) texts(id string) (texts []string) {
 	a.T.Helper()
 	for _, m := range a.history(id) {
 		if !m.Deleted {
@@ -119,7 +119,7 @@ func (a as) texts(id string) (texts []string) {
 	return texts
 }
 
-func (a as) wantTexts(id, want string) {
+func (a userClient) wantTexts(id, want string) {
 	a.T.Helper()
 	if got := strings.Join(a.texts(id), " "); got != want {
 		a.T.Errorf("the history is %q, want %q", got, want)
@@ -127,40 +127,40 @@ func (a as) wantTexts(id, want string) {
 }
 
 // metric returns the value of a sample in /metrics, or "" if there is none.
-func (a as) metric(name string) string {
+func (a userClient) metric(name string) string {
 	a.T.Helper()
 	_, rest, _ := strings.Cut(a.Get("/metrics").Want(200).Body, "\n"+name+" ")
 	value, _, _ := strings.Cut(rest, "\n")
 	return value
 }
 
-// feed is an open stream.
-type feed struct {
+// eventStream is an open stream.
+type eventStream struct {
 	*servetest.Stream
-	t  testing.TB
-	id string // the latest that was read
+	t      testing.TB
+	lastID string // the latest that was read
 }
 
-// follow opens a stream without any header, as a browser's EventSource does.
-func (a as) follow(query string) *feed {
+// streamWithoutHeaders opens a stream without any header, as a browser's EventSource does.
+func (a userClient) streamWithoutHeaders(query string) *eventStream {
 	a.T.Helper()
-	return &feed{Stream: a.As("").Bearer("").Stream("/stream" + query), t: a.T}
+	return &eventStream{Stream: a.As("").Bearer("").Stream("/stream" + query), t: a.T}
 }
 
 // stream opens a stream at a position, or at the present one if from is empty.
-func (a as) stream(from string) *feed {
+func (a userClient) stream(from string) *eventStream {
 	a.T.Helper()
-	return &feed{a.Stream("/stream", "Last-Event-ID", from), a.T, from}
+	return &eventStream{a.Stream("/stream", "Last-Event-ID", from), a.T, from}
 }
 
-// any returns the next event. Like an EventSource, it gives data without a name the name "message".
-func (s *feed) any() sse.Event {
+// nextEvent returns the next event. Like an EventSource, it gives data without a name the name "message".
+func (s *eventStream) nextEvent() sse.Event {
 	s.t.Helper()
 	e := s.Next()
 	// One node can deliver an event before another has applied it. Virtual time advances only when
 	// all goroutines are blocked, so after this sleep every node has done what it can.
 	time.Sleep(time.Nanosecond)
-	s.id = cmp.Or(e.ID, s.id)
+	s.lastID = cmp.Or(e.ID, s.lastID)
 	if e.Data != "" {
 		e.Name = cmp.Or(e.Name, "message")
 	}
@@ -168,10 +168,10 @@ func (s *feed) any() sse.Event {
 }
 
 // next skips to the next event that has one of the names. An ID without data has the name "".
-func (s *feed) next(names ...string) sse.Event {
+func (s *eventStream) next(names ...string) sse.Event {
 	s.t.Helper()
 	for {
-		if e := s.any(); slices.Contains(names, e.Name) {
+		if e := s.nextEvent(); slices.Contains(names, e.Name) {
 			return e
 		}
 	}
@@ -187,14 +187,14 @@ func (s *feed) wantReset(code string) {
 	}
 }
 
-func (s *feed) nextMessage() (m messageJSON) {
+func (s *eventStream) nextMessage() (m messageJSON) {
 	s.t.Helper()
 	testcheck.NoError(s.t, json.Unmarshal([]byte(s.next("message").Data), &m))
 	return m
 }
 
-// message skips to the message with a text.
-func (s *feed) message(text string) messageJSON {
+// awaitMessage skips to the message with a text.
+func (s *eventStream) awaitMessage(text string) messageJSON {
 	s.t.Helper()
 	for {
 		if m := s.nextMessage(); m.Text == text {
@@ -203,11 +203,11 @@ func (s *feed) message(text string) messageJSON {
 	}
 }
 
-// until reads up to an event whose data contains text, and returns all events, one per line.
-func (s *feed) until(text string) (events string) {
+// readUntil reads up to an event whose data contains text, and returns all events, one per line.
+func (s *eventStream) readUntil(text string) (events string) {
 	s.t.Helper()
 	for {
-		e := s.any()
+		e := s.nextEvent()
 		events += e.Name + " " + e.Data + "\n"
 		if strings.Contains(e.Data, text) {
 			return events
@@ -216,7 +216,7 @@ func (s *feed) until(text string) (events string) {
 }
 
 // wantEnd expects that the stream ends without another event.
-func (s *feed) wantEnd() {
+func (s *eventStream) wantEnd() {
 	s.t.Helper()
 	if rest := s.Rest(); len(rest) > 0 {
 		s.t.Errorf("after the last event came %+v", rest)

@@ -32,27 +32,27 @@ const secret = "a secret of the test's own"
 type cluster struct {
 	t       *testing.T
 	network testnet.Network
-	nodes   map[string]*member
+	nodes   map[string]*testNode
 	cut     sync.Map // [2]string{from, to} → bool
 	virtual bool     // time is that of a synctest bubble
 
-	env    map[string]string        // variables of all nodes
-	adjust func(*config)            // changes what was read from the variables
-	off    map[string]time.Duration // how far a node's clock is off
-	logs   []*enginetest.Memory     // shared logs; none if each node has its own
-	auth   *servetest.Auth          // nil in development mode
+	env          map[string]string        // variables of all nodes
+	adjust       func(*config)            // changes what was read from the variables
+	clockOffsets map[string]time.Duration // how far a node's clock is off
+	logs         []*enginetest.Memory     // shared logs; none if each node has its own
+	auth         *servetest.Auth          // nil in development mode
 }
 
-// member is a node, which keeps its address and its directory while it is stopped.
-type member struct {
-	client  servetest.Client
-	dir     string
-	way     way // to the shared logs
-	handler atomic.Pointer[http.HandlerFunc]
-	stop    func()
+// testNode is a node, which keeps its address and its directory while it is stopped.
+type testNode struct {
+	client    servetest.Client
+	dir       string
+	storeLink storeLink // to the shared logs
+	handler   atomic.Pointer[http.HandlerFunc]
+	stop      func()
 }
 
-func (m *member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (m *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	handle := m.handler.Load()
 	if handle == nil {
 		panic(http.ErrAbortHandler)
@@ -61,7 +61,7 @@ func (m *member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func newCluster(t *testing.T) *cluster {
-	return &cluster{t: t, nodes: map[string]*member{}, adjust: func(*config) {}, env: map[string]string{
+	return &cluster{t: t, nodes: map[string]*testNode{}, adjust: func(*config) {}, env: map[string]string{
 		"PEER_SECRET": secret, "SENDS_PER_SECOND": "100000", "NOTIFY_AFTER": "10ms", "WEBHOOKS_PRIVATE": "true",
 	}}
 }
@@ -92,23 +92,23 @@ func simulate(t *testing.T, test scenario) {
 func onEachLog(t *testing.T, test scenario) {
 	t.Run("own logs", func(t *testing.T) { simulate(t, test) })
 	t.Run("shared logs", func(t *testing.T) {
-		simulate(t, func(t *testing.T, c *cluster) { test(t, c.share(4)) })
+		simulate(t, func(t *testing.T, c *cluster) { test(t, c.useSharedLogs(4)) })
 	})
 }
 
-// share makes the nodes use shared logs. Their clocks then differ, which must not affect any order.
-func (c *cluster) share(shards int) *cluster {
+// useSharedLogs makes the nodes use shared logs. Their clocks then differ, which must not affect any order.
+func (c *cluster) useSharedLogs(shards int) *cluster {
 	for range shards {
 		c.logs = append(c.logs, enginetest.NewMemory())
 	}
-	c.off = clocksOff
+	c.clockOffsets = skewedClocks
 	return c
 }
 
 // start opens nodes, which stop when the test ends.
 func (c *cluster) start(names ...string) *cluster {
 	for _, name := range names {
-		m := &member{dir: c.t.TempDir()}
+		m := &testNode{dir: c.t.TempDir()}
 		m.client = testhttp.ServeOn(c.t, &c.network, m)
 		if c.virtual {
 			m.client.Check = func(*servetest.Reply) { time.Sleep(time.Millisecond) }
@@ -142,16 +142,16 @@ func (c *cluster) open(name string) {
 	t, m := c.t, c.nodes[name]
 	config, err := readConfig(c.getenv(name), io.Discard)
 	testcheck.NoError(t, err)
-	off := c.off[name]
-	config.node.Now = func() time.Time { return time.Now().Add(off) }
+	offset := c.clockOffsets[name]
+	config.node.Now = func() time.Time { return time.Now().Add(offset) }
 	config.node.Rand = rand.New(rand.NewPCG(1, 2))
 	config.node.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	config.node.Client = &http.Client{Transport: cutter{c, name}}
+	config.node.Client = &http.Client{Transport: peerTransport{c, name}}
 	config.notify.Transport = m.client.HTTP.Transport
 	if c.logs != nil {
 		config.node.Shared = &node.SharedLogs{Incarnation: 1}
 		for _, log := range c.logs {
-			config.node.Shared.Engines = append(config.node.Shared.Engines, m.way.to(log))
+			config.node.Shared.Engines = append(config.node.Shared.Engines, m.storeLink.connect(log))
 		}
 	}
 	c.adjust(&config)
@@ -178,11 +178,11 @@ func (c *cluster) open(name string) {
 }
 
 // restart stops a node, calls meanwhile with its directory unless that is nil, and opens it again.
-func (c *cluster) restart(name string, meanwhile func(dir string) error) {
+func (c *cluster) restart(name string, whileStopped func(dir string) error) {
 	m := c.nodes[name]
 	m.stop()
-	if meanwhile != nil {
-		testcheck.NoError(c.t, meanwhile(m.dir))
+	if whileStopped != nil {
+		testcheck.NoError(c.t, whileStopped(m.dir))
 	}
 	time.Sleep(time.Millisecond) // the time of a start is its incarnation
 	c.open(name)
@@ -190,29 +190,29 @@ func (c *cluster) restart(name string, meanwhile func(dir string) error) {
 
 func removeHistory(dir string) error { return os.RemoveAll(filepath.Join(dir, "history")) }
 
-// cutter is a node's transport to the other nodes. It fails on links that are cut.
-type cutter struct {
+// peerTransport is a node's transport to the other nodes. It fails on links that are cut.
+type peerTransport struct {
 	*cluster
 	from string
 }
 
-func (c cutter) RoundTrip(r *http.Request) (*http.Response, error) {
+func (c peerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if cut, _ := c.cut.Load([2]string{c.from, r.Header.Get("X-Peer-To")}); cut == true {
 		return nil, errCut
 	}
 	return c.nodes[c.from].client.HTTP.Transport.RoundTrip(r)
 }
 
-// link cuts or heals both directions between two nodes.
-func (c *cluster) link(a, b string, up bool) {
+// setLink cuts or heals both directions between two nodes.
+func (c *cluster) setLink(a, b string, up bool) {
 	c.cut.Store([2]string{a, b}, !up)
 	c.cut.Store([2]string{b, a}, !up)
 }
 
 // as returns a user's client of a node.
-func (c *cluster) as(user, name string) as {
+func (c *cluster) as(user, name string) userClient {
 	if c.auth != nil {
-		return as{c.nodes[name].client.Bearer(c.auth.Token(user))}
+		return userClient{c.nodes[name].client.Bearer(c.auth.Token(user))}
 	}
-	return as{c.nodes[name].client.As(user)}
+	return userClient{c.nodes[name].client.As(user)}
 }

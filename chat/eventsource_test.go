@@ -15,11 +15,11 @@ type ticketJSON struct {
 	Until  time.Time `json:"expires_at"`
 }
 
-func (a as) ticket() string {
+func (a userClient) ticket() string {
 	a.T.Helper()
 	got := servetest.Decode[ticketJSON](a.Post("/stream/tickets", nil).Want(201))
-	if left := time.Until(got.Until); left <= 0 || left > 30*time.Second {
-		a.T.Errorf("a ticket for another %v", left)
+	if remaining := time.Until(got.Until); remaining <= 0 || remaining > 30*time.Second {
+		a.T.Errorf("a ticket for another %v", remaining)
 	}
 	return got.Ticket
 }
@@ -30,49 +30,49 @@ func TestTickets(t *testing.T) { simulate(t, tickets) }
 func tickets(t *testing.T, c *cluster) {
 	c.start("a", "b")
 	minji, ana := c.as("minji", "a"), c.as("ana", "b")
-	id := minji.create("direct", "ana")
+	id := minji.createRoom("direct", "ana")
 	testwait.Eventually(t, "b has the room", func() bool { return ana.Get("/rooms/"+id).Status == 200 })
 	minji.As("").Bearer("").Post("/stream/tickets", nil).WantProblem(401, "unauthenticated")
 
 	ticket := "?ticket=" + minji.ticket()
-	s := ana.follow(ticket)
+	s := ana.streamWithoutHeaders(ticket)
 	if control := s.Header.Get("Cache-Control"); !strings.Contains(control, "no-transform") {
 		t.Errorf("Cache-Control: %s", control)
 	}
 	ana.post(id, "hello")
-	if m := s.message("hello"); m.From != "ana" {
+	if m := s.awaitMessage("hello"); m.From != "ana" {
 		t.Errorf("streamed %+v", m)
 	}
 	s.Close()
-	position := s.id
+	position := s.lastID
 	for _, bad := range []string{ticket, "?ticket=", "?ticket=x"} {
-		again := ana.follow(bad + "&last_event_id=" + position)
-		if e := again.next("ticket"); e.ID != position || e.Data != "{}" {
+		rejected := ana.streamWithoutHeaders(bad + "&last_event_id=" + position)
+		if e := rejected.next("ticket"); e.ID != position || e.Data != "{}" {
 			t.Errorf("%s: told %+v, want to get another ticket and go on at %s", bad, e, position)
 		}
-		again.wantEnd()
+		rejected.wantEnd()
 	}
 	ana.post(id, "more")
-	minji.follow("?ticket=" + minji.ticket() + "&last_event_id=" + position).message("more")
-	hostile := minji.follow("?ticket=x&last_event_id=1%0D%0Adata:%20evil%0A%0A")
+	minji.streamWithoutHeaders("?ticket=" + minji.ticket() + "&last_event_id=" + position).awaitMessage("more")
+	hostile := minji.streamWithoutHeaders("?ticket=x&last_event_id=1%0D%0Adata:%20evil%0A%0A")
 	if e := hostile.next("ticket"); e.ID != "" {
 		t.Errorf("a position that is none comes back as %q", e.ID)
 	}
 }
 
-// TestPositionFirst: a resumed stream says first where it stands, however little was seen, so that
+// TestResumedStreamStartsWithPosition: a resumed stream says first where it stands, however little was seen, so that
 // no later event without an id takes that back.
-func TestPositionFirst(t *testing.T) {
+func TestResumedStreamStartsWithPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("a")
 		minji, ana := c.as("minji", "a"), c.as("ana", "a")
-		nothing := minji.stream("").next("").ID // of an empty node
-		id := minji.create("direct", "ana")
+		emptyPosition := minji.stream("").next("").ID // of an empty node
+		id := minji.createRoom("direct", "ana")
 		s := ana.stream("")
 		minji.post(id, "hello")
-		s.message("hello")
-		for _, position := range []string{nothing, s.id} {
-			if e := ana.stream(position).any(); e != (sse.Event{ID: position}) {
+		s.awaitMessage("hello")
+		for _, position := range []string{emptyPosition, s.lastID} {
+			if e := ana.stream(position).nextEvent(); e != (sse.Event{ID: position}) {
 				t.Errorf("resumed at %s, it begins with %+v", position, e)
 			}
 		}

@@ -9,8 +9,8 @@ import (
 	"dongne/chat/room"
 )
 
-// exported are the lines of an export, as a client reads them.
-type exported struct {
+// exportData are the lines of an export, as a client reads them.
+type exportData struct {
 	rooms    map[string]exportedRoom
 	blocks   []string
 	messages map[string][]messageJSON
@@ -25,31 +25,31 @@ type exportedRoom struct {
 	Settings room.Settings
 }
 
-func (a as) export(query string) exported {
+func (a userClient) export(query string) exportData {
 	a.T.Helper()
 	got := a.Get("/export" + query).Want(200)
-	e := exported{rooms: map[string]exportedRoom{}, messages: map[string][]messageJSON{}}
+	e := exportData{rooms: map[string]exportedRoom{}, messages: map[string][]messageJSON{}}
 	ended := false
 	for line := range strings.Lines(got.Body) {
-		var l struct {
+		var record struct {
 			Export, Block *struct{ User string }
 			Room          *exportedRoom
 			Message       *messageJSON
 			End           *struct{ Rooms, Blocks, Messages int }
 		}
-		if err := json.Unmarshal([]byte(line), &l); err != nil || ended {
+		if err := json.Unmarshal([]byte(line), &record); err != nil || ended {
 			a.T.Fatalf("%v; a line of the export, or one behind its end: %s", err, line)
 		}
 		switch {
-		case l.Room != nil:
-			e.rooms[l.Room.ID] = *l.Room
-		case l.Block != nil:
-			e.blocks = append(e.blocks, l.Block.User)
-		case l.Message != nil:
-			e.messages[l.Message.Room] = append(e.messages[l.Message.Room], *l.Message)
+		case record.Room != nil:
+			e.rooms[record.Room.ID] = *record.Room
+		case record.Block != nil:
+			e.blocks = append(e.blocks, record.Block.User)
+		case record.Message != nil:
+			e.messages[record.Message.Room] = append(e.messages[record.Message.Room], *record.Message)
 			e.count++
-		case l.End != nil:
-			ended = l.End.Rooms == len(e.rooms) && l.End.Blocks == len(e.blocks) && l.End.Messages == e.count
+		case record.End != nil:
+			ended = record.End.Rooms == len(e.rooms) && record.End.Blocks == len(e.blocks) && record.End.Messages == e.count
 		}
 	}
 	if !ended {
@@ -64,28 +64,28 @@ func TestExport(t *testing.T) { onEachLog(t, export) }
 func export(t *testing.T, c *cluster) {
 	c.start("n1")
 	minji, junho := c.as("minji", "n1"), c.as("junho", "n1")
-	direct, group := minji.create("direct", "junho"), junho.create("group", "minji")
-	const many = 210 // more than are read at a time
-	for i := range many {
+	direct, group := minji.createRoom("direct", "junho"), junho.createRoom("group", "minji")
+	const messageCount = 210 // more than are read at a time
+	for i := range messageCount {
 		minji.post(direct, fmt.Sprint(i))
 	}
 	junho.post(direct, "of junho")
 	last := minji.post(group, "<동네>")
 	path := "/rooms/" + group
-	gone := minji.post(group, "gone")
-	minji.remove(gone)
+	deleted := minji.post(group, "gone")
+	minji.deleteMessage(deleted)
 	minji.Put(path+"/settings", `{"muted":true}`).Want(204)
 	minji.Delete(path + "/members/minji").Want(204)
 	minji.Put("/blocks/eve", nil).Want(204)
 
 	e := minji.export("")
-	if len(e.messages[direct]) != many || e.messages[direct][many-1].Text != fmt.Sprint(many-1) || len(e.blocks) != 1 {
+	if len(e.messages[direct]) != messageCount || e.messages[direct][messageCount-1].Text != fmt.Sprint(messageCount-1) || len(e.blocks) != 1 {
 		t.Errorf("of the direct room minji gets %d messages, and the blocks %v", len(e.messages[direct]), e.blocks)
 	}
-	if of := e.messages[group]; len(of) != 2 || of[0].ID != last.ID || of[0].Text != "<동네>" || !of[1].Deleted || of[1].Text != "" {
-		t.Errorf("of the room that she left minji gets %+v", of)
+	if messages := e.messages[group]; len(messages) != 2 || messages[0].ID != last.ID || messages[0].Text != "<동네>" || !messages[1].Deleted || messages[1].Text != "" {
+		t.Errorf("of the room that she left minji gets %+v", messages)
 	}
-	if of := e.rooms[group]; !of.Left || !of.Settings.Muted || len(of.Members) > 0 || len(e.rooms[direct].Members) != 2 {
+	if left := e.rooms[group]; !left.Left || !left.Settings.Muted || len(left.Members) > 0 || len(e.rooms[direct].Members) != 2 {
 		t.Errorf("minji's rooms are %+v", e.rooms)
 	}
 	if e := junho.export(""); e.count != 1 || len(e.rooms) != 2 {
@@ -97,11 +97,11 @@ func export(t *testing.T, c *cluster) {
 	minji.Get("/export?user=%20").WantProblem(400, "request-invalid")
 }
 
-// TestExportOfOthers: only an administrator gets what chat has of others.
-func TestExportOfOthers(t *testing.T) {
+// TestExportOfAnotherUserNeedsAdmin: only an administrator gets what chat has of others.
+func TestExportOfAnotherUserNeedsAdmin(t *testing.T) {
 	c := withAuth(t).start("n1")
 	minji, root := c.as("minji", "n1"), c.as("root", "n1")
-	minji.post(minji.create("group"), "hello")
+	minji.post(minji.createRoom("group"), "hello")
 	root.Get("/export?user=minji").WantProblem(403, "scope-missing")
 	root.Client = root.Bearer(c.auth.Token("root", "admin"))
 	if e := root.export("?user=minji"); e.count != 1 {

@@ -28,19 +28,19 @@ func TestFullDisk(t *testing.T) {
 	c := newCluster(t)
 	c.env["DATA_DIR"] = dir
 	ana := c.start("n1").as("ana", "n1")
-	id := ana.create("group", "bo")
+	id := ana.createRoom("group", "bo")
 	var want []string
 	sendLast := func() *servetest.Reply {
 		return ana.send(id, want[len(want)-1], "Idempotency-Key", fmt.Sprint(len(want)))
 	}
-	var full *servetest.Reply
-	for full == nil || full.Status == 201 {
+	var reply *servetest.Reply
+	for reply == nil || reply.Status == 201 {
 		want = append(want, fmt.Sprint(len(want), strings.Repeat("x", 8000)))
-		full = sendLast()
+		reply = sendLast()
 	}
-	full.WantProblem(507, "disk-full").WantText(`"outcome":"not_applied"`)
-	if strings.Contains(full.Body, ".log") {
-		t.Errorf("%v; want no file name", full)
+	reply.WantProblem(507, "disk-full").WantText(`"outcome":"not_applied"`)
+	if strings.Contains(reply.Body, ".log") {
+		t.Errorf("%v; want no file name", reply)
 	}
 	ana.history(id)
 	testcheck.NoError(t, os.Remove(filler))

@@ -21,14 +21,14 @@ func rooms(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
 
-	direct := ana.create("direct", "bo")
+	direct := ana.createRoom("direct", "bo")
 	again := servetest.Decode[roomJSON](
 		bo.Post("/rooms", map[string]any{"kind": "direct", "members": []string{"ana"}}).Want(200))
 	if again.ID != direct {
 		t.Errorf("the direct room from the other side is %v, want %v", again.ID, direct)
 	}
-	group := ana.create("group", "bo")
-	channel := ana.create("channel")
+	group := ana.createRoom("group", "bo")
+	channel := ana.createRoom("channel")
 	ana.Patch("/rooms/"+group, `{"name":"동네 장터"}`).Want(200)
 	bo.Post("/rooms/"+group+"/members", `{"user":"chae"}`).Want(204)
 	bo.Post("/rooms/"+group+"/members", `{"user":"chae"}`).Want(204)
@@ -68,7 +68,7 @@ func TestMessages(t *testing.T) { onEachLog(t, messages) }
 func messages(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-	id := ana.create("group", "bo")
+	id := ana.createRoom("group", "bo")
 	path := "/rooms/" + id + "/messages"
 
 	// No text can inject a field into the stream; every text comes back as it was sent.
@@ -76,7 +76,7 @@ func messages(t *testing.T, c *cluster) {
 	stream := bo.stream("")
 	for _, text := range texts {
 		m := ana.post(id, text)
-		if got := stream.message(text); got != m {
+		if got := stream.awaitMessage(text); got != m {
 			t.Errorf("streamed %+v, want %+v", got, m)
 		}
 	}
@@ -101,16 +101,16 @@ func messages(t *testing.T, c *cluster) {
 	if e := stream.next("edited"); !strings.Contains(e.Data, `"1st"`) {
 		t.Errorf("edited event = %+v", e)
 	}
-	ana.remove(m)
-	ana.remove(m)
+	ana.deleteMessage(m)
+	ana.deleteMessage(m)
 	stream.next("deleted")
 	ana.Patch(m.path(), `{"text":"2nd"}`).WantProblem(404, "message-unknown")
 	if strings.Contains(fmt.Sprint(bo.history(id)), "1st") {
 		t.Error("a deleted message is in the history")
 	}
 
-	last := bo.history(id)
-	bo.read(last[len(last)-1])
+	history := bo.history(id)
+	bo.markRead(history[len(history)-1])
 	stream.next("read")
 	if r := bo.room(id); r.Unread != 0 {
 		t.Errorf("unread after reading all = %d", r.Unread)
@@ -121,11 +121,11 @@ func messages(t *testing.T, c *cluster) {
 	for all = older.Items; older.Next != ""; all = append(older.Items, all...) {
 		older = list[messageJSON](bo, path+"?limit=3&before="+older.Next)
 	}
-	if diff := cmp.Diff(last, all); diff != "" {
+	if diff := cmp.Diff(history, all); diff != "" {
 		t.Errorf("pages backwards mismatch (-history +pages):\n%s", diff)
 	}
-	newer := list[messageJSON](bo, path+"?limit=3&after="+last[0].ID)
-	if diff := cmp.Diff(last[1:4], newer.Items); diff != "" || newer.Next != last[3].ID {
+	newer := list[messageJSON](bo, path+"?limit=3&after="+history[0].ID)
+	if diff := cmp.Diff(history[1:4], newer.Items); diff != "" || newer.Next != history[3].ID {
 		t.Errorf("page forwards mismatch (-want +got):\n%s next %s", diff, newer.Next)
 	}
 }
@@ -135,11 +135,11 @@ func TestBadInput(t *testing.T) { onEachLog(t, badInput) }
 func badInput(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-	id := ana.create("direct", "bo")
+	id := ana.createRoom("direct", "bo")
 	path := "/rooms/" + id
 	bo.Put("/blocks/ana", nil).Want(204)
 	for _, test := range []struct {
-		as           as
+		client       userClient
 		method, path string
 		body         any
 		status       int
@@ -182,7 +182,7 @@ func badInput(t *testing.T, c *cluster) {
 		{bo, "PUT", "/rooms", `{}`, 405, "method-not-allowed"},
 		{c.as("", "n1"), "POST", "/gossip", nil, 401, "signature-invalid"},
 	} {
-		test.as.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
+		test.client.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
 	}
 	bo.Get("/stream", "Last-Event-ID", strings.Repeat("x", 1<<20)).Want(431)
 	bo.Delete("/blocks/ana").Want(204)
@@ -194,22 +194,22 @@ func TestStreamResumes(t *testing.T) { onEachLog(t, streamResumes) }
 func streamResumes(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-	id := ana.create("group", "bo", "chae")
-	other := ana.create("group", "chae")
+	id := ana.createRoom("group", "bo", "chae")
+	other := ana.createRoom("group", "chae")
 	stream := bo.stream("")
 	ana.post(id, "one")
-	stream.message("one")
-	position := stream.id
+	stream.awaitMessage("one")
+	position := stream.lastID
 	stream.Close()
 
 	ana.post(other, "not for bo")
 	deleted := ana.post(id, "regretted")
 	edited := ana.post(id, "typo")
-	ana.remove(deleted)
+	ana.deleteMessage(deleted)
 	ana.edit(edited, "two")
 	resumed := bo.stream(position)
 	ana.post(id, "three")
-	all := resumed.until(`"three"`)
+	all := resumed.readUntil(`"three"`)
 	if strings.Contains(all, "regretted") || strings.Contains(all, "typo") || strings.Contains(all, "not for bo") || strings.Count(all, `"one"`) != 0 {
 		t.Errorf("resumed stream tells what it must not:\n%s", all)
 	}
@@ -220,10 +220,10 @@ func streamResumes(t *testing.T, c *cluster) {
 	// Another user's position is only a place in time: it shows nothing that is not one's own.
 	chae := c.as("chae", "n1").stream("")
 	ana.post(other, "for chae alone")
-	chae.message("for chae alone")
+	chae.awaitMessage("for chae alone")
 	ana.post(id, "for both")
-	bos := bo.stream(chae.id)
-	if m := bos.message("for both"); m.Room != id {
+	boStream := bo.stream(chae.lastID)
+	if m := boStream.awaitMessage("for both"); m.Room != id {
 		t.Errorf("got %+v", m)
 	}
 
@@ -231,7 +231,7 @@ func streamResumes(t *testing.T, c *cluster) {
 	reset := bo.stream("n7.1:1")
 	reset.wantReset("history-unknown")
 	ana.post(id, "after the reset")
-	reset.message("after the reset")
+	reset.awaitMessage("after the reset")
 }
 
 func TestRemovedInMidStream(t *testing.T) { onEachLog(t, removedInMidStream) }
@@ -239,24 +239,24 @@ func TestRemovedInMidStream(t *testing.T) { onEachLog(t, removedInMidStream) }
 func removedInMidStream(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-	id, rest := ana.create("group", "bo"), ana.create("group", "bo")
+	id, other := ana.createRoom("group", "bo"), ana.createRoom("group", "bo")
 	stream := bo.stream("")
 	ana.post(id, "before")
-	stream.message("before")
-	position := stream.id
+	stream.awaitMessage("before")
+	position := stream.lastID
 	ana.removeMember(id, "bo")
 	ana.post(id, "secret")
-	ana.typing(id)
-	ana.post(rest, "after")
-	for _, s := range []*feed{stream, bo.stream(position)} {
-		if all := s.until(`"after"`); strings.Contains(all, "secret") || strings.Contains(all, "typing") || !strings.Contains(all, `"joined":false`) {
+	ana.sendTyping(id)
+	ana.post(other, "after")
+	for _, s := range []*eventStream{stream, bo.stream(position)} {
+		if all := s.readUntil(`"after"`); strings.Contains(all, "secret") || strings.Contains(all, "typing") || !strings.Contains(all, `"joined":false`) {
 			t.Errorf("a removed member hears %s", all)
 		}
 	}
 	ana.Post("/rooms/"+id+"/members", `{"user":"bo"}`).Want(204)
 	stream.next("member")
 	ana.post(id, "welcome back")
-	stream.message("welcome back")
+	stream.awaitMessage("welcome back")
 }
 
 func TestRestart(t *testing.T) { onEachLog(t, restart) }
@@ -264,7 +264,7 @@ func TestRestart(t *testing.T) { onEachLog(t, restart) }
 func restart(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana := c.as("ana", "n1")
-	id := ana.create("group", "bo")
+	id := ana.createRoom("group", "bo")
 	m := ana.post(id, "kept", "Idempotency-Key", "k")
 	c.restart("n1", nil)
 	if again := ana.post(id, "kept", "Idempotency-Key", "k"); again != m {
@@ -274,11 +274,11 @@ func restart(t *testing.T, c *cluster) {
 	ana.wantTexts(id, "kept more")
 }
 
-func TestLimits(t *testing.T) {
+func TestMessageAndStreamLimits(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.env["SENDS_PER_SECOND"] = "10"
 		ana := c.start("n1").as("ana", "n1")
-		id := ana.create("group", "bo")
+		id := ana.createRoom("group", "bo")
 		for range 20 {
 			ana.post(id, "burst")
 		}
@@ -297,22 +297,22 @@ func TestTypingAndPresence(t *testing.T) { onEachLog(t, typingAndPresence) }
 func typingAndPresence(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
-	id := ana.create("direct", "bo")
+	id := ana.createRoom("direct", "bo")
 	stream := ana.stream("")
-	bos := bo.stream("")
+	boStream := bo.stream("")
 	e := stream.next("presence")
 	if !strings.Contains(e.Data, `"bo"`) || !strings.Contains(e.Data, "true") || e.ID != "" {
 		t.Errorf("presence = %+v, want bo online, without an id", e)
 	}
 	ana.post(id, "hello")
-	bos.message("hello")
-	bo.typing(id)
+	boStream.awaitMessage("hello")
+	bo.sendTyping(id)
 	if e := stream.next("typing"); !strings.Contains(e.Data, `"bo"`) || e.ID != "" {
 		t.Errorf("typing = %+v", e)
 	}
 }
 
-func TestSecondProcessIsRefused(t *testing.T) {
+func TestSecondProcessCannotUseDirectory(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
 		getenv := c.getenv("n1")
@@ -323,8 +323,8 @@ func TestSecondProcessIsRefused(t *testing.T) {
 	})
 }
 
-// TestLargeRoom: what one member of a large room reads and types is told to its own streams, and to nobody else's.
-func TestLargeRoom(t *testing.T) {
+// TestLargeRoomDoesNotShareReadsOrTyping: what one member of a large room reads and types is told to its own streams, and to nobody else's.
+func TestLargeRoomDoesNotShareReadsOrTyping(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
 		ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
@@ -332,17 +332,17 @@ func TestLargeRoom(t *testing.T) {
 		for i := range room.MaxSmallRoomMembers {
 			members = append(members, fmt.Sprint("u", i))
 		}
-		id := ana.create("group", members...)
-		anas, bos := ana.stream(""), bo.stream("")
+		id := ana.createRoom("group", members...)
+		anaStream, boStream := ana.stream(""), bo.stream("")
 		m := ana.post(id, "hello")
-		bo.typing(id)
-		bo.read(m)
-		bos.next("read")
+		bo.sendTyping(id)
+		bo.markRead(m)
+		boStream.next("read")
 		ana.post(id, "end")
-		if all := anas.until(`"end"`); strings.Contains(all, "read") || strings.Contains(all, "typing") {
+		if all := anaStream.readUntil(`"end"`); strings.Contains(all, "read") || strings.Contains(all, "typing") {
 			t.Errorf("another member hears\n%s", all)
 		}
-		resumed := bo.stream(bos.id)
+		resumed := bo.stream(boStream.lastID)
 		if e := resumed.next("message", "read"); !strings.Contains(e.Data, `"end"`) {
 			t.Errorf("resumed after its own position: %+v", e)
 		}
@@ -354,7 +354,7 @@ func TestRetryAfterRemoval(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
 		ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-		id := ana.create("group", "bo")
+		id := ana.createRoom("group", "bo")
 		m := bo.post(id, "hello", "Idempotency-Key", "k")
 		ana.removeMember(id, "bo")
 		if again := bo.post(id, "hello", "Idempotency-Key", "k"); again != m {
@@ -363,13 +363,13 @@ func TestRetryAfterRemoval(t *testing.T) {
 	})
 }
 
-// TestStalledReader: a client that never reads costs the others nothing and is cut off.
-func TestStalledReader(t *testing.T) { simulate(t, stalledReader) }
+// TestStalledReaderIsDisconnected: a client that never reads costs the others nothing and is cut off.
+func TestStalledReaderIsDisconnected(t *testing.T) { simulate(t, stalledReader) }
 
 func stalledReader(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana := c.as("ana", "n1")
-	id := ana.create("group", "bo", "chae")
+	id := ana.createRoom("group", "bo", "chae")
 	c.as("chae", "n1").Open("GET", "/stream", nil, "Accept", "text/event-stream")
 	reader := c.as("bo", "n1").stream("")
 	for range 200 { // 1.6 MB: more than the network and the queue hold
@@ -390,15 +390,15 @@ func TestShutdown(t *testing.T) { onEachLog(t, shutdown) }
 func shutdown(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-	id := ana.create("group", "bo")
+	id := ana.createRoom("group", "bo")
 	stream := bo.stream("")
 	ana.post(id, "before")
-	stream.message("before")
+	stream.awaitMessage("before")
 	c.restart("n1", nil)
 	stream.next("bye")
 	stream.wantEnd()
 	c.as("ana", "n1").post(id, "after")
-	resumed := c.as("bo", "n1").stream(stream.id)
+	resumed := c.as("bo", "n1").stream(stream.lastID)
 	if e := resumed.next("message"); !strings.Contains(e.Data, `"after"`) {
 		t.Errorf("resumed stream begins with %+v", e)
 	}
@@ -412,9 +412,9 @@ func removedWhileSending(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	for range 10 {
-		id := ana.create("group", "bo")
+		id := ana.createRoom("group", "bo")
 		var mu sync.Mutex
-		taken := map[string]bool{}
+		accepted := map[string]bool{}
 		var posts sync.WaitGroup
 		for i := range 30 {
 			posts.Go(func() {
@@ -422,24 +422,24 @@ func removedWhileSending(t *testing.T, c *cluster) {
 				if bo.send(id, text).Status == 201 {
 					mu.Lock()
 					defer mu.Unlock()
-					taken[text] = true
+					accepted[text] = true
 				}
 			})
 		}
 		ana.removeMember(id, "bo")
 		posts.Wait()
-		kept := map[string]bool{}
+		stored := map[string]bool{}
 		for _, m := range ana.history(id) {
-			kept[m.Text] = true
+			stored[m.Text] = true
 		}
-		if diff := cmp.Diff(taken, kept); diff != "" {
+		if diff := cmp.Diff(accepted, stored); diff != "" {
 			t.Fatalf("history mismatch (-answered 201 +kept):\n%s", diff)
 		}
 	}
 }
 
-// TestForgedPosition: a position of logs that no node has is not believed for ever.
-func TestForgedPosition(t *testing.T) {
+// TestForgedPositionIsReset: a position of logs that no node has is not believed for ever.
+func TestForgedPositionIsReset(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		var origins []string

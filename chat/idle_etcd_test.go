@@ -22,10 +22,10 @@ func TestDeliveryWithoutHints(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.env["STORE"] = etcd.Store
-		c.link("n1", "n2", false)
+		c.setLink("n1", "n2", false)
 		c.start("n1", "n2")
 		ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
-		id := ana.create("group", "bo")
+		id := ana.createRoom("group", "bo")
 
 		time.Sleep(10 * time.Second)
 		ana.post(id, "read")
@@ -36,7 +36,7 @@ func TestDeliveryWithoutHints(t *testing.T) {
 			time.Sleep(10*time.Second + time.Duration(i)*330*time.Millisecond)
 			sent := time.Now()
 			ana.post(id, "streamed")
-			stream.message("streamed")
+			stream.awaitMessage("streamed")
 			if delay := time.Since(sent); delay > 200*time.Millisecond {
 				t.Errorf("a stream on another node got the message after %v, want at most 200ms", delay)
 			}

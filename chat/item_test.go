@@ -8,14 +8,14 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestTwoNeighboursAndABicycle: buyer and seller have a room for the bicycle alone, also when both open it behind a cut; a service that may
+// TestItemRoom: buyer and seller have a room for the bicycle alone, also when both open it behind a cut; a service that may
 // tells them what became of it.
-func TestTwoNeighboursAndABicycle(t *testing.T) {
+func TestItemRoom(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		minji1, junho2 := c.as("minji", "n1"), c.as("junho", "n2")
-		at2 := junho2.stream("")
-		ask := func(a as, other string, status int) string {
+		stream2 := junho2.stream("")
+		openItemRoom := func(a userClient, other string, status int) string {
 			t.Helper()
 			item := map[string]any{"id": "bicycle", "title": "Red bicycle", "image": "https://example.test/a.jpg"}
 			body := map[string]any{
@@ -30,22 +30,22 @@ func TestTwoNeighboursAndABicycle(t *testing.T) {
 			}
 			return r.ID
 		}
-		c.link("n1", "n2", false)
-		id := ask(minji1, "junho", 201)
-		if other := ask(junho2, "minji", 201); other != id || minji1.create("direct", "junho") == id {
+		c.setLink("n1", "n2", false)
+		id := openItemRoom(minji1, "junho", 201)
+		if other := openItemRoom(junho2, "minji", 201); other != id || minji1.createRoom("direct", "junho") == id {
 			t.Errorf("on the other side of the cut the room is %v, want %v and no other", other, id)
 		}
-		c.link("n1", "n2", true)
+		c.setLink("n1", "n2", true)
 		minji1.post(id, "is it still there?")
-		at2.message("is it still there?")
-		ask(minji1, "junho", 200)
+		stream2.awaitMessage("is it still there?")
+		openItemRoom(minji1, "junho", 200)
 
 		path := "/rooms/" + id
 		pay := c.as("pay", "n1")
 		pay.Post(path+"/messages",
 			`{"type":"reserved","text":"minji has reserved the bicycle","data":{"hold":"h1"}}`).Want(201)
-		if told := at2.next("message").Data; !strings.Contains(told, `"type":"reserved","data":{"hold":"h1"}`) {
-			t.Errorf("junho is told %s", told)
+		if data := stream2.next("message").Data; !strings.Contains(data, `"type":"reserved","data":{"hold":"h1"}`) {
+			t.Errorf("junho is told %s", data)
 		}
 		offer := servetest.Decode[messageJSON](
 			junho2.Post(path+"/messages", `{"text":"400","data":{"price":4000}}`).Want(201))
@@ -57,11 +57,11 @@ func TestTwoNeighboursAndABicycle(t *testing.T) {
 	})
 }
 
-// TestOnlyServicesTellForTheSystem: a message with a type needs a token with the right to send one.
-func TestOnlyServicesTellForTheSystem(t *testing.T) {
+// TestSystemMessageNeedsScope: a message with a type needs a token with the right to send one.
+func TestSystemMessageNeedsScope(t *testing.T) {
 	c := withAuth(t).start("n1")
 	minji, pay := c.as("minji", "n1"), c.as("pay", "n1")
-	id := minji.create("direct", "junho")
+	id := minji.createRoom("direct", "junho")
 	path := "/rooms/" + id + "/messages"
 	minji.Post(path, `{"type":"paid","text":"paid"}`).WantProblem(403, "scope-missing")
 	minji.Post(path+"?essential=true", `{"type":"paid","text":"paid"}`).WantProblem(403, "scope-missing")
@@ -73,10 +73,10 @@ func TestOnlyServicesTellForTheSystem(t *testing.T) {
 	minji.wantTexts(id, "paid")
 }
 
-func TestLinks(t *testing.T) {
+func TestImageAndAttachmentURLsAreValidated(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		ana := c.start("n1").as("ana", "n1")
-		messages := "/rooms/" + ana.create("direct", "bo") + "/messages"
+		messages := "/rooms/" + ana.createRoom("direct", "bo") + "/messages"
 		for link, status := range map[string]int{
 			"/photos/photos/a/320": 201, "https://example.test/a": 201,
 			"photos/a": 400, "//example.test/a": 400, `/\example.test/a`: 400, "/\t/example.test/a": 400,
@@ -96,7 +96,7 @@ func TestEssentialMessage(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		buyer, seller, shop := c.as("minji", "n1"), c.as("junho", "n1"), c.as("shop", "n1")
-		id := buyer.create("direct", "junho")
+		id := buyer.createRoom("direct", "junho")
 		path := "/rooms/" + id + "/messages"
 		shop.Post(path, `{"type":"price","text":"cheaper"}`).Want(201)
 		if !seller.room(id).Request {
@@ -114,19 +114,19 @@ func TestEssentialMessage(t *testing.T) {
 		for _, query := range []string{"?essential=true", "", "?essential=true"} {
 			shop.Post(path+query, `{"type":"paid","text":"paid"}`, "Idempotency-Key", "k").Want(201)
 		}
-		sellerStream.message("paid")
+		sellerStream.awaitMessage("paid")
 		sellerStream.next("settings")
 		buyer.send(id, "spam").WantProblem(403, "blocked")
 
 		time.Sleep(time.Second) // for the second node
-		for _, user := range []as{buyer, seller, c.as("junho", "n2")} {
+		for _, user := range []userClient{buyer, seller, c.as("junho", "n2")} {
 			user.wantTexts(id, "cheaper paid")
 			if rooms := list[roomJSON](user, "/rooms").Items; len(rooms) != 1 || rooms[0].Request {
 				t.Errorf("GET /rooms = %+v, want one room that is not a chat request", rooms)
 			}
 		}
 
-		group := c.as("sora", "n1").create("group", "junho")
+		group := c.as("sora", "n1").createRoom("group", "junho")
 		shop.Post("/rooms/"+group+"/messages?essential=true", `{"type":"paid","text":"paid"}`).Want(201)
 		if !seller.room(group).Request {
 			t.Error("an essential message accepted an invitation to a group")

@@ -9,24 +9,24 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestLateIsUnread: what was sent on the other side of a cut, before the message up to which somebody has read, is unread when it comes, on
+// TestLateMessageIsUnread: what was sent on the other side of a cut, before the message up to which somebody has read, is unread when it comes, on
 // both nodes, until that one reads again.
-func TestLateIsUnread(t *testing.T) {
+func TestLateMessageIsUnread(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		minji1, sora2, junho2 := c.as("minji", "n1"), c.as("sora", "n2"), c.as("junho", "n2")
-		at1, at2 := c.as("junho", "n1").stream(""), junho2.stream("")
-		id := minji1.create("group", "junho", "sora")
-		at2.next("room")
-		c.link("n1", "n2", false)
+		stream1, stream2 := c.as("junho", "n1").stream(""), junho2.stream("")
+		id := minji1.createRoom("group", "junho", "sora")
+		stream2.next("room")
+		c.setLink("n1", "n2", false)
 		minji1.post(id, "I take it")
 		last := sora2.post(id, "hi all")
-		at2.message("hi all")
-		junho2.read(last)
-		c.link("n1", "n2", true) // the position is perhaps written after that
-		at2.message("I take it")
-		at1.next("read")
-		unread := func(want int) {
+		stream2.awaitMessage("hi all")
+		junho2.markRead(last)
+		c.setLink("n1", "n2", true) // the position is perhaps written after that
+		stream2.awaitMessage("I take it")
+		stream1.next("read")
+		awaitUnread := func(want int) {
 			t.Helper()
 			for _, name := range []string{"n1", "n2"} {
 				testwait.Eventually(t, "what is unread on "+name, func() bool {
@@ -35,51 +35,51 @@ func TestLateIsUnread(t *testing.T) {
 				})
 			}
 		}
-		unread(1)
-		junho2.read(last)
-		unread(0)
-		if e := at2.next("read"); !strings.Contains(e.Data, last.ID) {
+		awaitUnread(1)
+		junho2.markRead(last)
+		awaitUnread(0)
+		if e := stream2.next("read"); !strings.Contains(e.Data, last.ID) {
 			t.Errorf("junho's other devices are told %s", e.Data)
 		}
 	})
 }
 
-// TestSince: who was away is told what came since a position in the stream, wherever it stands in the history, as it is now.
-func TestSince(t *testing.T) {
+// TestMessagesSincePosition: who was away is told what came since a position in the stream, wherever it stands in the history, as it is now.
+func TestMessagesSincePosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		minji1, sora2 := c.as("minji", "n1"), c.as("sora", "n2")
-		at2 := c.as("junho", "n2").stream("")
-		id := minji1.create("group", "junho", "sora")
+		stream2 := c.as("junho", "n2").stream("")
+		id := minji1.createRoom("group", "junho", "sora")
 		path := "/rooms/" + id + "/messages"
 		old := minji1.post(id, "old")
-		at2.message("old")
-		c.link("n1", "n2", false)
+		stream2.awaitMessage("old")
+		c.setLink("n1", "n2", false)
 		minji1.post(id, "late")
 		last := sora2.post(id, "last")
-		at2.message("last")
-		position := at2.id
-		c.link("n1", "n2", true)
-		at2.message("late")
-		gone := minji1.post(id, "gone")
-		minji1.remove(gone)
+		stream2.awaitMessage("last")
+		position := stream2.lastID
+		c.setLink("n1", "n2", true)
+		stream2.awaitMessage("late")
+		deleted := minji1.post(id, "gone")
+		minji1.deleteMessage(deleted)
 		minji1.edit(old, "new")
-		at2.next("edited")
+		stream2.next("edited")
 
-		ask := func(name, query string) pageOf[messageJSON] {
+		listMessages := func(name, query string) pageOf[messageJSON] {
 			t.Helper()
 			return list[messageJSON](c.as("junho", name), path+"?"+query)
 		}
-		if after := ask("n2", "after="+last.ID).Items; len(after) != 1 || !after[0].Deleted {
+		if after := listMessages("n2", "after="+last.ID).Items; len(after) != 1 || !after[0].Deleted {
 			t.Errorf("after the last message come %+v", after)
 		}
 		for _, name := range []string{"n1", "n2"} {
 			for _, limit := range []string{"1", "2", "50"} {
-				var told []string
-				page := ask(name, "limit="+limit+"&since="+url.QueryEscape(position))
-				for ; ; page = ask(name, "limit="+limit+"&since="+url.QueryEscape(page.Next)) {
+				var texts []string
+				page := listMessages(name, "limit="+limit+"&since="+url.QueryEscape(position))
+				for ; ; page = listMessages(name, "limit="+limit+"&since="+url.QueryEscape(page.Next)) {
 					for _, m := range page.Items {
-						if told = append(told, m.Text); m.Deleted != (m.ID == gone.ID) {
+						if texts = append(texts, m.Text); m.Deleted != (m.ID == deleted.ID) {
 							t.Errorf("%s tells %+v", name, m)
 						}
 					}
@@ -87,10 +87,10 @@ func TestSince(t *testing.T) {
 						break
 					}
 				}
-				if got := strings.Join(slices.Compact(told), ","); got != "late,,new" {
+				if got := strings.Join(slices.Compact(texts), ","); got != "late,,new" {
 					t.Errorf("%s tells in pages of %s: %s", name, limit, got)
 				}
-				if more := ask(name, "since="+url.QueryEscape(page.Position)); len(more.Items) > 0 {
+				if more := listMessages(name, "since="+url.QueryEscape(page.Position)); len(more.Items) > 0 {
 					t.Errorf("behind all of that %s tells %+v", name, more)
 				}
 			}

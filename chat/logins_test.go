@@ -49,7 +49,7 @@ func (p *fakePeople) set(status int, users ...people.Person) (requests int) {
 var sujin = people.Person{ID: "u_1", Login: "sujin"}
 
 // withPeople starts a node that looks up users in a directory, which has sujin.
-func withPeople(t *testing.T, c *cluster) (ana as, directory *fakePeople) {
+func withPeople(t *testing.T, c *cluster) (ana userClient, directory *fakePeople) {
 	directory = new(fakePeople)
 	directory.set(200, sujin)
 	auth := testhttp.ServeOn(t, &c.network, directory)
@@ -67,13 +67,13 @@ func groupWith(members ...string) map[string]any {
 func TestLogins(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		ana, directory := withPeople(t, c)
-		direct := ana.create("direct", "@sujin")
+		direct := ana.createRoom("direct", "@sujin")
 		for _, name := range []string{"u_1", "sujin"} {
 			ana.Post("/rooms", `{"kind":"direct","members":["`+name+`"]}`).Want(200).WantText(direct)
 		}
 		ana.Post("/rooms", groupWith("@sujin", "sujin", "u_1", "desk")).
 			Want(201).WantText(`"members":["ana","desk","u_1"]`)
-		group := "/rooms/" + ana.create("group")
+		group := "/rooms/" + ana.createRoom("group")
 		ana.Post(group+"/members", `{"user":"@sujin"}`).Want(204)
 		ana.Get(group).WantText(`"members":["ana","u_1"]`)
 		ana.Delete(group + "/members/@sujin").Want(400)
@@ -98,11 +98,11 @@ func TestLoginFailures(t *testing.T) {
 		ana.Post("/rooms", groupWith("@nobody")).WantProblem(404, "user-unknown")
 		ana.Post("/rooms", groupWith("@")).WantProblem(400, "request-invalid")
 		ana.Post("/rooms", groupWith("@@sujin")).WantProblem(400, "request-invalid")
-		var many []string
+		var logins []string
 		for i := range 21 {
-			many = append(many, fmt.Sprint("@user", i))
+			logins = append(logins, fmt.Sprint("@user", i))
 		}
-		ana.Post("/rooms", groupWith(many...)).Want(400)
+		ana.Post("/rooms", groupWith(logins...)).Want(400)
 		for _, test := range []struct {
 			auth, status int
 			code         string
@@ -114,10 +114,10 @@ func TestLoginFailures(t *testing.T) {
 	})
 }
 
-func TestGoneUser(t *testing.T) {
+func TestDeletedUserCannotBeAdded(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		ana, directory := withPeople(t, c)
-		direct, group := ana.create("direct", "u_1"), ana.create("group")
+		direct, group := ana.createRoom("direct", "u_1"), ana.createRoom("group")
 		directory.set(200, people.Person{ID: "u_1", Gone: true})
 		ana.Post("/rooms", `{"kind":"direct","members":["u_1"]}`).Want(200).WantText(direct)
 		ana.Post("/rooms", `{"kind":"direct","members":["u_1"],"item":{"id":"bike"}}`).

@@ -16,8 +16,8 @@ func TestContract(t *testing.T) {
 	servetest.Routes(t, openapi, new(chat).service().Routes)
 }
 
-// TestSettings: an invalid variable is named in the error, and nothing is opened.
-func TestSettings(t *testing.T) {
+// TestInvalidSettings: an invalid variable is named in the error, and nothing is opened.
+func TestInvalidSettings(t *testing.T) {
 	for _, test := range []struct{ name, value string }{
 		{"PEERS", "n2=http://127.0.0.1:9082"}, // without PEER_SECRET
 		{"PEERS", "n2"},

@@ -19,9 +19,9 @@ func TestMoveCommand(t *testing.T) {
 		env := []string{"DATA_DIR=" + dir, "STORE=" + store}
 		return &servetest.Process{Binary: servetest.Build(t), Env: env}
 	}
-	start := func(p *servetest.Process) as {
+	start := func(p *servetest.Process) userClient {
 		p.Start(t)
-		return as{p.Client(t).As("minji")}
+		return userClient{p.Client(t).As("minji")}
 	}
 	wantOutput := func(got, want string) {
 		t.Helper()
@@ -32,17 +32,17 @@ func TestMoveCommand(t *testing.T) {
 
 	inFiles := newChat(dir, "file")
 	minji := start(inFiles)
-	id := minji.create("group", "junho")
+	id := minji.createRoom("group", "junho")
 	first := minji.post(id, "one", "Idempotency-Key", "k")
 	position := list[messageJSON](minji, "/rooms/"+id+"/messages?since=-").Position
-	minji.remove(minji.post(id, "secret"))
+	minji.deleteMessage(minji.post(id, "secret"))
 	inFiles.End(t)
 	wantOutput(inFiles.MustRun(t, "move", shared), "verified")
 
 	moved := newChat(dir, shared)
 	minji = start(moved)
 	minji.post(id, "two")
-	minji.stream(position).message("two")
+	minji.stream(position).awaitMessage("two")
 	wantOutput(moved.Run(t, "erase").Stderr, "chat move file")
 	backup := filepath.Join(t.TempDir(), "backup")
 	result := moved.Run(t, "backup", backup)
@@ -61,6 +61,6 @@ func TestMoveCommand(t *testing.T) {
 			t.Errorf("a retry returned %+v, want %+v", retried, first)
 		}
 		minji.wantTexts(id, "one two")
-		minji.stream(position).message("two")
+		minji.stream(position).awaitMessage("two")
 	}
 }

@@ -82,10 +82,10 @@ var (
 	moveNodes = []string{"n1", "n2"}
 )
 
-// A town is a cluster of two nodes whose users make random requests.
-type town struct {
+// A workload is a cluster of two nodes whose users make random requests.
+type workload struct {
 	*cluster
-	random  *rand.Rand
+	rng     *rand.Rand
 	lobby   string       // a group of all users, in which only "host" posts
 	markers int          // messages in the lobby
 	posts   []keyedPost  // all that were accepted
@@ -101,28 +101,28 @@ type streamFrom struct{ user, position string }
 func TestMoveDataPreservesResponses(t *testing.T) {
 	t.Parallel()
 	newStore := newStores(t)
-	w := &town{cluster: newCluster(t), random: rand.New(rand.NewPCG(testsize.Seed(t), 1))}
+	w := &workload{cluster: newCluster(t), rng: rand.New(rand.NewPCG(testsize.Seed(t), 1))}
 	w.start(moveNodes...)
-	w.lobby = w.as("host", "n1").create("group", moveUsers...)
+	w.lobby = w.as("host", "n1").createRoom("group", moveUsers...)
 	for i, to := range []destination{newStore(3), newStore(3), toFiles, newStore(2), toFiles} {
-		w.settle()
+		w.flushAndSync()
 		for _, user := range moveUsers[i%2*2:][:2] {
 			w.cursors = append(w.cursors, streamFrom{user, w.position("n1")})
 		}
-		w.converse(30)
-		w.converseWhilePartitioned(30)
-		w.settle()
+		w.sendRequests(30)
+		w.sendRequestsWhilePartitioned(30)
+		w.flushAndSync()
 		wantEvents := w.resumeStreams("n1")
-		w.settle()
-		wantResponses := w.observe("n1")
+		w.flushAndSync()
+		wantResponses := w.collectResponses("n1")
 
 		// The IDs so far are now ahead of the clock.
-		back := time.Duration(i+1) * -20 * time.Second
-		w.off = map[string]time.Duration{"n1": back, "n2": back}
+		offset := time.Duration(i+1) * -20 * time.Second
+		w.clockOffsets = map[string]time.Duration{"n1": offset, "n2": offset}
 		w.move(to)
 		w.awaitAgreement()
 		for _, name := range moveNodes {
-			if diff := cmp.Diff(wantResponses, w.observe(name)); diff != "" {
+			if diff := cmp.Diff(wantResponses, w.collectResponses(name)); diff != "" {
 				t.Fatalf("move %d changed the responses of %s (-before +after):\n%s", i, name, diff)
 			}
 		}
@@ -135,7 +135,7 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 }
 
 // position returns the stream position of a node.
-func (w *town) position(name string) string {
+func (w *workload) position(name string) string {
 	reply := w.as("host", name).Get("/rooms/" + w.lobby + "/messages?limit=200&since=-")
 	if reply.Status != 200 {
 		return "" // the node is still copying the log
@@ -143,67 +143,67 @@ func (w *town) position(name string) string {
 	return servetest.Decode[pageOf[messageJSON]](reply).Position
 }
 
-func (w *town) awaitAgreement() {
+func (w *workload) awaitAgreement() {
 	testwait.Eventually(w.t, "both nodes have the same entries", func() bool {
 		return w.position("n1") == w.position("n2")
 	})
 }
 
-// settle restarts the nodes, which writes their queued read positions, and waits until they agree.
-func (w *town) settle() {
+// flushAndSync restarts the nodes, which writes their queued read positions, and waits until they agree.
+func (w *workload) flushAndSync() {
 	for _, name := range moveNodes {
 		w.restart(name, nil)
 	}
 	w.awaitAgreement()
 }
 
-// converseWhilePartitioned cuts the link between the nodes while the users make requests. With
+// sendRequestsWhilePartitioned cuts the link between the nodes while the users make requests. With
 // gossip, it always produces a duplicate, and a message that is unread although bo has read past it.
-func (w *town) converseWhilePartitioned(requests int) {
-	id := w.as("host", "n1").create("group", "bo", "guest")
+func (w *workload) sendRequestsWhilePartitioned(requests int) {
+	id := w.as("host", "n1").createRoom("group", "bo", "guest")
 	w.awaitAgreement()
-	w.link("n1", "n2", false)
+	w.setLink("n1", "n2", false)
 	late := keyedPost{"guest", id, fmt.Sprint("late ", len(w.posts))}
-	twice := keyedPost{"host", id, fmt.Sprint("twice ", len(w.posts))}
-	w.posts = append(w.posts, late, twice)
+	duplicate := keyedPost{"host", id, fmt.Sprint("twice ", len(w.posts))}
+	w.posts = append(w.posts, late, duplicate)
 	w.send(late, "n1").Want(201)
-	w.send(twice, "n1").Want(201)
-	w.send(twice, "n2").Want(201)
-	w.as("bo", "n2").read(w.as("host", "n2").post(id, "read"))
-	w.converse(requests)
-	w.link("n1", "n2", true)
+	w.send(duplicate, "n1").Want(201)
+	w.send(duplicate, "n2").Want(201)
+	w.as("bo", "n2").markRead(w.as("host", "n2").post(id, "read"))
+	w.sendRequests(requests)
+	w.setLink("n1", "n2", true)
 }
 
-func (w *town) send(p keyedPost, name string) *servetest.Reply {
+func (w *workload) send(p keyedPost, name string) *servetest.Reply {
 	return w.as(p.user, name).send(p.room, p.text, "Idempotency-Key", url.QueryEscape(p.text))
 }
 
-func pick[T any](random *rand.Rand, items []T) T { return items[random.IntN(len(items))] }
+func pick[T any](rng *rand.Rand, items []T) T { return items[rng.IntN(len(items))] }
 
-// converse makes random requests. Many are rejected, because of a block for example.
-func (w *town) converse(requests int) {
+// sendRequests makes random requests. Many are rejected, because of a block for example.
+func (w *workload) sendRequests(requests int) {
 	for range requests {
-		reply := w.request(pick(w.random, moveUsers), pick(w.random, moveNodes))
+		reply := w.randomRequest(pick(w.rng, moveUsers), pick(w.rng, moveNodes))
 		if reply.Status >= 500 || reply.Status == 400 {
 			w.t.Errorf("unexpected response: %v", reply)
 		}
 	}
 }
 
-// request makes one random request.
-func (w *town) request(user, name string) *servetest.Reply {
+// randomRequest makes one random request.
+func (w *workload) randomRequest(user, name string) *servetest.Reply {
 	client := w.as(user, name)
 	others := slices.DeleteFunc(slices.Clone(moveUsers), func(u string) bool { return u == user })
-	other := pick(w.random, others)
+	other := pick(w.rng, others)
 	rooms := slices.DeleteFunc(list[roomJSON](client, "/rooms?limit=200").Items, func(r roomJSON) bool {
 		return r.ID == w.lobby
 	})
-	action := w.random.IntN(24)
+	action := w.rng.IntN(24)
 	if len(rooms) == 0 || action < 3 {
-		kind := pick(w.random, []string{"direct", "group", "channel"})
+		kind := pick(w.rng, []string{"direct", "group", "channel"})
 		return client.Post("/rooms", map[string]any{"kind": kind, "members": []string{other}})
 	}
-	r := pick(w.random, rooms)
+	r := pick(w.rng, rooms)
 	path := "/rooms/" + r.ID
 	switch {
 	case action == 3:
@@ -235,9 +235,9 @@ func (w *town) request(user, name string) *servetest.Reply {
 	return reply
 }
 
-// observe returns a node's responses to all queries and retries, by request. It follows every
+// collectResponses returns a node's responses to all queries and retries, by request. It follows every
 // pagination cursor, so equal results also mean that the cursors are the same.
-func (w *town) observe(name string) map[string]string {
+func (w *workload) collectResponses(name string) map[string]string {
 	responses := map[string]string{}
 	for _, user := range moveUsers {
 		client := w.as(user, name)
@@ -275,7 +275,7 @@ func (w *town) observe(name string) map[string]string {
 // resumeStreams resumes a stream at each cursor, and returns the missed events. They are sorted,
 // because each node has its own order. It finds their end by posting a marker in the lobby, and
 // checks that the marker sorts after the earlier ones.
-func (w *town) resumeStreams(name string) map[streamFrom][]string {
+func (w *workload) resumeStreams(name string) map[streamFrom][]string {
 	host := w.as("host", name)
 	w.awaitAgreement()
 	w.markers++
@@ -286,7 +286,7 @@ func (w *town) resumeStreams(name string) map[streamFrom][]string {
 	events := map[streamFrom][]string{}
 	for _, from := range w.cursors {
 		s := w.as(from.user, name).stream(from.position)
-		for e := s.any(); !strings.Contains(e.Data, marker.ID); e = s.any() {
+		for e := s.nextEvent(); !strings.Contains(e.Data, marker.ID); e = s.nextEvent() {
 			if e.Name == "reset" {
 				w.t.Fatalf("%s resets the stream of %+v: %s", name, from, e.Data)
 			}
@@ -309,7 +309,7 @@ func TestMoveDataPreservesNotifications(t *testing.T) {
 	c := newCluster(t)
 	browser := webpushtest.NewBrowser(1)
 	pushes, hooks := make(chan webpushtest.Push, 100), make(chan string, 100)
-	outside := testhttp.ServeOn(t, &c.network, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	receiver := testhttp.ServeOn(t, &c.network, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/hook" {
 			hooks <- r.Header.Get("Webhook-Id")
 			return
@@ -323,9 +323,9 @@ func TestMoveDataPreservesNotifications(t *testing.T) {
 	c.start("n1")
 	minji, junho, admin := c.as("minji", "n1"), c.as("junho", "n1"), c.as("admin", "n1")
 	key := servetest.Decode[struct{ Key string }](junho.Get("/push/key").Want(200)).Key
-	junho.Post("/push/subscriptions", browser.Subscription(outside.URL+"/push")).Want(201)
-	admin.Post("/webhooks", map[string]string{"url": outside.URL + "/hook"}, "Idempotency-Key", "k").Want(201)
-	id := minji.create("direct", "junho")
+	junho.Post("/push/subscriptions", browser.Subscription(receiver.URL+"/push")).Want(201)
+	admin.Post("/webhooks", map[string]string{"url": receiver.URL + "/hook"}, "Idempotency-Key", "k").Want(201)
+	id := minji.createRoom("direct", "junho")
 	delivered := 0 // by the running process
 	wantNotified := func(m messageJSON) {
 		t.Helper()
@@ -380,12 +380,12 @@ func TestMoveDataToErase(t *testing.T) {
 	newStore := newStores(t)
 	c := newCluster(t).start("n1")
 	minji := c.as("minji", "n1")
-	id := minji.create("group", "junho")
+	id := minji.createRoom("group", "junho")
 	imported := minji.post(id, "secret in files")
 	minji.post(id, "kept")
 	c.move(newStore(2))
-	minji.remove(imported)
-	minji.remove(minji.post(id, "secret in a shard"))
+	minji.deleteMessage(imported)
+	minji.deleteMessage(minji.post(id, "secret in a shard"))
 	c.move(toFiles)
 	c.restart("n1", erase)
 	c.nodes["n1"].stop()

@@ -19,13 +19,13 @@ import (
 func TestNotify(t *testing.T) { onEachLog(t, notifies) }
 
 func notifies(t *testing.T, c *cluster) {
-	teller := "a" // to which b forwards
+	notifierNode := "a" // to which b forwards
 	if c.logs != nil {
-		teller = "b"
+		notifierNode = "b"
 	}
 	browser := webpushtest.NewBrowser(1)
 	pushes, hooks := make(chan webpushtest.Push, 10), make(chan string, 10)
-	outside := testhttp.ServeOn(t, &c.network, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	receiver := testhttp.ServeOn(t, &c.network, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/hook" {
 			body, err := io.ReadAll(r.Body)
 			if err != nil {
@@ -42,16 +42,16 @@ func notifies(t *testing.T, c *cluster) {
 		w.WriteHeader(http.StatusCreated)
 	}))
 	c.start("a", "b")
-	minji, junho, sora := c.as("minji", "b"), c.as("junho", "b"), c.as("sora", teller)
-	subscription := browser.Subscription(outside.URL + "/push")
+	minji, junho, sora := c.as("minji", "b"), c.as("junho", "b"), c.as("sora", notifierNode)
+	subscription := browser.Subscription(receiver.URL + "/push")
 	key := servetest.Decode[struct{ Key string }](junho.Get("/push/key").Want(200))
-	made := servetest.Decode[struct{ ID string }](junho.Post("/push/subscriptions", subscription).Want(201))
+	created := servetest.Decode[struct{ ID string }](junho.Post("/push/subscriptions", subscription).Want(201))
 	admin := c.as("admin", "b")
-	registered := admin.Post("/webhooks", map[string]string{"url": outside.URL + "/hook"}, "Idempotency-Key", "k").
+	registered := admin.Post("/webhooks", map[string]string{"url": receiver.URL + "/hook"}, "Idempotency-Key", "k").
 		Want(201)
 	webhook := servetest.Decode[struct{ ID string }](registered)
 	sora.stream("")
-	id := minji.create("group", "junho", "sora")
+	id := minji.createRoom("group", "junho", "sora")
 	junho.Post("/rooms/"+id+"/accept", nil).Want(204)
 	sora.Post("/rooms/"+id+"/accept", nil).Want(204)
 	message := minji.post(id, "안녕")
@@ -63,8 +63,8 @@ func notifies(t *testing.T, c *cluster) {
 	if !strings.Contains(got, message.ID) || !strings.Contains(got, `"users":["junho"]`) {
 		t.Errorf("the webhook heard %s, want message %s for junho alone", got, message.ID)
 	}
-	junho.Delete("/push/subscriptions/" + made.ID).Want(204)
-	junho.Delete("/push/subscriptions/"+made.ID).WantProblem(404, "subscription-unknown")
+	junho.Delete("/push/subscriptions/" + created.ID).Want(204)
+	junho.Delete("/push/subscriptions/"+created.ID).WantProblem(404, "subscription-unknown")
 	admin.Get("/webhooks").Want(200)
 	path := "/webhooks/" + webhook.ID
 	admin.Get(path + "/attempts").Want(200)
@@ -95,11 +95,11 @@ func TestPushWithOpenStream(t *testing.T) {
 		minji, junho := c.as("minji", "a"), c.as("junho", "b")
 		junho.Post("/push/subscriptions", browser.Subscription(service.URL)).Want(201)
 		junho.stream("")
-		id := minji.create("direct", "junho")
+		id := minji.createRoom("direct", "junho")
 		read := minji.post(id, "read in time")
 		minji.post(id, "I am at your door")
 		time.Sleep(time.Second)
-		junho.read(read)
+		junho.markRead(read)
 		time.Sleep(time.Minute)
 		if len(pushes) != 1 {
 			t.Fatalf("%d pushes, want 1", len(pushes))
@@ -110,7 +110,7 @@ func TestPushWithOpenStream(t *testing.T) {
 	})
 }
 
-func TestWhoMaySubscribe(t *testing.T) {
+func TestSubscribingNeedsASession(t *testing.T) {
 	c := withAuth(t).start("a")
 	subscription := webpushtest.NewBrowser(1).Subscription("http://push.example")
 	for _, test := range []struct {

@@ -9,32 +9,32 @@ import (
 	"time"
 )
 
-// TestCut: both sides of a cut go on, and agree when it heals: messages are merged by id, what was deleted stays
+// TestNodesConvergeAfterPartition: both sides of a cut go on, and agree when it heals: messages are merged by id, what was deleted stays
 // deleted, and a message that a client sent on both sides with one key is one.
-func TestCut(t *testing.T) {
+func TestNodesConvergeAfterPartition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		ana1, ana2, bo2 := c.as("ana", "n1"), c.as("ana", "n2"), c.as("bo", "n2")
-		at2 := bo2.stream("")
-		id := ana1.create("group", "bo")
-		at2.next("room")
+		stream2 := bo2.stream("")
+		id := ana1.createRoom("group", "bo")
+		stream2.next("room")
 		old := ana1.post(id, "old")
-		at2.message("old")
+		stream2.awaitMessage("old")
 
-		c.link("n1", "n2", false)
-		at1 := c.as("bo", "n1").stream("")
+		c.setLink("n1", "n2", false)
+		stream1 := c.as("bo", "n1").stream("")
 		early := ana1.post(id, "early", "Idempotency-Key", "retry")
 		first := ana1.post(id, "on-n1")
 		ana2.post(id, "early", "Idempotency-Key", "retry") // the client moved, and does not know that n1 took it
 		bo2.post(id, "on-n2")
-		ana1.remove(old)
+		ana1.deleteMessage(old)
 		ana2.edit(old, "edited elsewhere")
 		ana2.Patch(first.path(), `{"text":"x"}`).WantProblem(404, "message-unknown") // not heard of yet
-		c.link("n1", "n2", true)
+		c.setLink("n1", "n2", true)
 
-		at1.message("on-n2")
-		at2.message("on-n1")
-		at2.until(`"id":"` + old.ID + `"}`)
+		stream1.awaitMessage("on-n2")
+		stream2.awaitMessage("on-n1")
+		stream2.readUntil(`"id":"` + old.ID + `"}`)
 		want := "early on-n1 on-n2"
 		ana1.wantTexts(id, want)
 		ana2.wantTexts(id, want)
@@ -44,50 +44,50 @@ func TestCut(t *testing.T) {
 	})
 }
 
-// TestRemovedBehindACut: n1 removes bo, n3 hears of it and takes a message; n2 gets the message without the removal.
+// TestRemovalAppliesBeforeLaterMessage: n1 removes bo, n3 hears of it and takes a message; n2 gets the message without the removal.
 // It must not show it: entries take effect in causal order.
-func TestRemovedBehindACut(t *testing.T) {
+func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2", "n3")
 		ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
-		at3 := c.as("ana", "n3").stream("")
+		stream3 := c.as("ana", "n3").stream("")
 		stream := bo.stream("")
-		id, rest := ana.create("group", "bo"), ana.create("group", "bo")
-		ana.post(rest, "before")
-		stream.message("before")
-		c.link("n1", "n2", false)
+		id, other := ana.createRoom("group", "bo"), ana.createRoom("group", "bo")
+		ana.post(other, "before")
+		stream.awaitMessage("before")
+		c.setLink("n1", "n2", false)
 		ana.removeMember(id, "bo")
-		at3.until(`"joined":false`)
+		stream3.readUntil(`"joined":false`)
 		c.as("ana", "n3").post(id, "secret")
-		c.as("ana", "n3").post(rest, "after")
-		if all := stream.until(`"after"`); strings.Contains(all, "secret") || !strings.Contains(all, `"joined":false`) {
+		c.as("ana", "n3").post(other, "after")
+		if all := stream.readUntil(`"after"`); strings.Contains(all, "secret") || !strings.Contains(all, `"joined":false`) {
 			t.Errorf("behind the cut bo hears %s", all)
 		}
 		bo.Get("/rooms/"+id+"/messages").WantProblem(403, "not-a-member")
 	})
 }
 
-// TestMoves: a reader that moves to a node which cannot hear of what it saw is to fetch everything anew. It goes on from there, and is told
+// TestResumingOnPartitionedNodeResets: a reader that moves to a node which cannot hear of what it saw is to fetch everything anew. It goes on from there, and is told
 // the rest when that node catches up.
-func TestMoves(t *testing.T) {
+func TestResumingOnPartitionedNodeResets(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		ana1, bo2 := c.as("ana", "n1"), c.as("bo", "n2")
-		at2 := bo2.stream("")
-		id := ana1.create("group", "bo")
-		at2.next("room")
-		at1 := c.as("bo", "n1").stream("")
-		c.link("n1", "n2", false)
+		stream2 := bo2.stream("")
+		id := ana1.createRoom("group", "bo")
+		stream2.next("room")
+		stream1 := c.as("bo", "n1").stream("")
+		c.setLink("n1", "n2", false)
 		ana1.post(id, "seen on n1")
-		at1.message("seen on n1")
-		moved := bo2.stream(at1.id)
+		stream1.awaitMessage("seen on n1")
+		moved := bo2.stream(stream1.lastID)
 		moved.wantReset("node-behind")
 		bo2.post(id, "new on n2")
-		moved.message("new on n2")
-		again := bo2.stream(moved.id) // and once more, still behind the cut
-		c.link("n1", "n2", true)
-		for _, s := range []*feed{moved, again} {
-			s.message("seen on n1")
+		moved.awaitMessage("new on n2")
+		resumed := bo2.stream(moved.lastID) // and once more, still behind the cut
+		c.setLink("n1", "n2", true)
+		for _, s := range []*eventStream{moved, resumed} {
+			s.awaitMessage("seen on n1")
 		}
 	})
 }
@@ -100,25 +100,25 @@ func restoreFrom(backup string) func(dir string) error {
 	return func(dir string) error { return errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup))) }
 }
 
-// TestOldBackup: a node whose disk was put back to an old copy gets back from the others what it had told them, and
+// TestRestoredNodeRecoversFromPeer: a node whose disk was put back to an old copy gets back from the others what it had told them, and
 // numbers nothing new as it numbered what it forgot.
-func TestOldBackup(t *testing.T) {
+func TestRestoredNodeRecoversFromPeer(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		ana1, ana2 := c.as("ana", "n1"), c.as("ana", "n2")
-		at1 := c.as("bo", "n1").stream("")
-		id := ana2.create("group", "bo")
+		stream1 := c.as("bo", "n1").stream("")
+		id := ana2.createRoom("group", "bo")
 		ana2.post(id, "a")
-		at1.message("a")
+		stream1.awaitMessage("a")
 		backup := t.TempDir()
 		c.restart("n2", copyTo(backup))
 		ana2.post(id, "b")
-		at1.message("b")
+		stream1.awaitMessage("b")
 		c.restart("n2", restoreFrom(backup))
-		at2 := c.as("bo", "n2").stream("-")
-		at2.message("b")
+		stream2 := c.as("bo", "n2").stream("-")
+		stream2.awaitMessage("b")
 		ana2.post(id, "c")
-		at1.message("c")
+		stream1.awaitMessage("c")
 		ana1.wantTexts(id, "a b c")
 		ana2.wantTexts(id, "a b c")
 	})
@@ -128,77 +128,77 @@ func TestOldBackup(t *testing.T) {
 // come after that on both nodes, and have their own time.
 func TestClockThatWasAhead(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.off = map[string]time.Duration{"n2": 9 * time.Hour}
+		c.clockOffsets = map[string]time.Duration{"n2": 9 * time.Hour}
 		c.start("n1", "n2")
 		ana2 := c.as("ana", "n2")
-		id := ana2.create("group", "bo")
+		id := ana2.createRoom("group", "bo")
 		ahead := ana2.post(id, "ahead")
-		c.off = nil
+		c.clockOffsets = nil
 		c.restart("n2", nil)
 
-		began := time.Now()
-		at1 := c.as("bo", "n1").stream("-")
-		at1.message("ahead")
+		start := time.Now()
+		stream1 := c.as("bo", "n1").stream("-")
+		stream1.awaitMessage("ahead")
 		c.as("ana", "n1").post(id, "on-n1")
-		c.as("bo", "n2").stream("-").message("on-n1")
+		c.as("bo", "n2").stream("-").awaitMessage("on-n1")
 		last := ana2.post(id, "on-n2")
 		ana2.edit(last, "edited")
-		at1.next("edited")
+		stream1.next("edited")
 		for _, name := range []string{"n1", "n2"} {
 			bo := c.as("bo", name)
 			bo.wantTexts(id, "ahead on-n1 edited")
 			for _, m := range bo.history(id) {
-				if m.ID != ahead.ID && (m.At.Before(began.Truncate(time.Millisecond)) || m.At.After(time.Now())) {
-					t.Errorf("%s says that %q is of %v; it was written after %v", name, m.Text, m.At, began)
+				if m.ID != ahead.ID && (m.At.Before(start.Truncate(time.Millisecond)) || m.At.After(time.Now())) {
+					t.Errorf("%s says that %q is of %v; it was written after %v", name, m.Text, m.At, start)
 				}
 			}
 		}
 	})
 }
 
-// TestRestartsLeaveNoTrace: however often nodes restart, a position names one log of each.
-func TestRestartsLeaveNoTrace(t *testing.T) {
+// TestRestartsDoNotGrowPosition: however often nodes restart, a position names one log of each.
+func TestRestartsDoNotGrowPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
-		id := c.as("ana", "n1").create("group", "bo")
+		id := c.as("ana", "n1").createRoom("group", "bo")
 		for i := range 6 {
 			name := []string{"n1", "n2"}[i%2]
 			c.restart(name, nil)
 			c.as("ana", name).post(id, fmt.Sprint("after restart ", i))
 		}
-		at := c.as("bo", "n1").stream("")
+		stream := c.as("bo", "n1").stream("")
 		c.as("ana", "n1").post(id, "last")
-		if last := at.next("message"); strings.Count(last.ID, "n1.") != 1 || strings.Count(last.ID, "n2.") > 1 {
+		if last := stream.next("message"); strings.Count(last.ID, "n1.") != 1 || strings.Count(last.ID, "n2.") > 1 {
 			t.Errorf("the position is %s", last.ID)
 		}
 	})
 }
 
-// TestBackupOfOneNode: a node without peers is restored from a backup, and writes on. A client that comes back with a position of before
+// TestRestoredSingleNodeResetsStreams: a node without peers is restored from a backup, and writes on. A client that comes back with a position of before
 // must fetch everything anew: under the numbers that it knows there are other messages now.
-func TestBackupOfOneNode(t *testing.T) {
+func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
 		ana := c.as("ana", "n1")
-		id := ana.create("group", "bo")
+		id := ana.createRoom("group", "bo")
 		ana.post(id, "old")
 		backup := t.TempDir()
 		c.restart("n1", copyTo(backup))
-		seen := c.as("bo", "n1").stream("-")
+		oldStream := c.as("bo", "n1").stream("-")
 		for i := range 3 {
 			ana.post(id, fmt.Sprint("lost ", i))
 		}
-		seen.message("lost 2")
+		oldStream.awaitMessage("lost 2")
 		c.restart("n1", restoreFrom(backup))
 		for i := range 4 {
 			ana.post(id, fmt.Sprint("new ", i))
 		}
-		at := c.as("bo", "n1").stream(seen.id)
-		if e := at.next("message", "reset"); e.Name != "reset" || !strings.Contains(e.Data, `"code":"history-`) {
+		resumed := c.as("bo", "n1").stream(oldStream.lastID)
+		if e := resumed.next("message", "reset"); e.Name != "reset" || !strings.Contains(e.Data, `"code":"history-`) {
 			t.Errorf("first event = %s %s, want a reset because of a different history", e.Name, e.Data)
 		}
 		ana.post(id, "after")
-		last := at.next("message")
+		last := resumed.next("message")
 		ana.post(id, "more")
 		e := c.as("bo", "n1").stream(last.ID).next("message", "reset")
 		if e.Name != "message" || !strings.Contains(e.Data, "more") {
@@ -207,51 +207,51 @@ func TestBackupOfOneNode(t *testing.T) {
 	})
 }
 
-// apart cuts, or heals, every link between n1, n2 and n3.
-func (c *cluster) apart(cut bool) {
+// isolateAll cuts, or heals, every link between n1, n2 and n3.
+func (c *cluster) isolateAll(cut bool) {
 	for _, l := range [][2]string{{"n1", "n2"}, {"n1", "n3"}, {"n2", "n3"}} {
-		c.link(l[0], l[1], !cut)
+		c.setLink(l[0], l[1], !cut)
 	}
 }
 
-// TestMovedOn: a reader sees on n1 what something on n2 contradicts, and moves on to n3 before n1 could correct it. n3 knows both, and does.
-func TestMovedOn(t *testing.T) {
-	for _, what := range []string{"a copy", "an edit"} {
-		t.Run(what, func(t *testing.T) {
+// TestResumedStreamCorrectsConflicts: a reader sees on n1 what something on n2 contradicts, and moves on to n3 before n1 could correct it. n3 knows both, and does.
+func TestResumedStreamCorrectsConflicts(t *testing.T) {
+	for _, conflict := range []string{"a copy", "an edit"} {
+		t.Run(conflict, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
 				c.start("n1", "n2", "n3")
 				ana1, ana2, ana3 := c.as("ana", "n1"), c.as("ana", "n2"), c.as("ana", "n3")
-				at1, at2, at3 := c.as("bo", "n1").stream(""), c.as("bo", "n2").stream(""), c.as("bo", "n3").stream("")
-				id := ana1.create("group", "bo")
+				stream1, stream2, stream3 := c.as("bo", "n1").stream(""), c.as("bo", "n2").stream(""), c.as("bo", "n3").stream("")
+				id := ana1.createRoom("group", "bo")
 				first := ana1.post(id, "first")
-				for _, s := range []*feed{at1, at2, at3} {
-					s.message("first")
+				for _, s := range []*eventStream{stream1, stream2, stream3} {
+					s.awaitMessage("first")
 				}
-				c.apart(true)
-				var wrong, want string
-				if what == "a copy" {
+				c.isolateAll(true)
+				var superseded, want string
+				if conflict == "a copy" {
 					ana2.post(id, "once", "Idempotency-Key", "retry")
-					at2.message("once")
-					wrong = ana1.post(id, "once", "Idempotency-Key", "retry").ID
-					want = `"id":"` + wrong + `","stays":`
+					stream2.awaitMessage("once")
+					superseded = ana1.post(id, "once", "Idempotency-Key", "retry").ID
+					want = `"id":"` + superseded + `","stays":`
 				} else {
 					ana1.edit(first, "earlier")
 					ana2.edit(first, "later")
-					at2.until("later")
-					wrong, want = "earlier", `"text":"later"`
+					stream2.readUntil("later")
+					superseded, want = "earlier", `"text":"later"`
 				}
-				at1.until(wrong)
-				position := at1.id
-				at1.Close()
-				c.apart(false)
+				stream1.readUntil(superseded)
+				position := stream1.lastID
+				stream1.Close()
+				c.isolateAll(false)
 				ana1.post(id, "from n1")
-				at3.message("from n1")
+				stream3.awaitMessage("from n1")
 				ana2.post(id, "from n2")
-				at3.message("from n2")
+				stream3.awaitMessage("from n2")
 				ana3.post(id, "end")
-				if told := c.as("bo", "n3").stream(position).until(`"end"`); !strings.Contains(told, want) {
+				if events := c.as("bo", "n3").stream(position).readUntil(`"end"`); !strings.Contains(events, want) {
 					t.Errorf("moved on to n3 with position %s, bo is told\n%s\nand nothing with %s",
-						position, told, want)
+						position, events, want)
 				}
 			})
 		})

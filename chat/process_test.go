@@ -82,7 +82,9 @@ func startProcesses(t *testing.T) *processes {
 }
 
 // as returns a user's client of a node. The numbers wrap around.
-func (p *processes) as(user string, node int) as { return as{p.nodes[node%3].Client(p.t).As(user)} }
+func (p *processes) as(user string, node int) userClient {
+	return userClient{p.nodes[node%3].Client(p.t).As(user)}
+}
 
 // accepted reports whether a request succeeded. It fails the test unless a retry may still succeed.
 func (p *processes) accepted(status int) bool {
@@ -92,8 +94,8 @@ func (p *processes) accepted(status int) bool {
 	return status/100 == 2
 }
 
-// write sends numbered messages until ctx ends. It retries each on the next node, with the same key.
-func (p *processes) write(ctx context.Context, id, user string, node int, acknowledged chan<- string) {
+// runWriter sends numbered messages until ctx ends. It retries each on the next node, with the same key.
+func (p *processes) runWriter(ctx context.Context, id, user string, node int, acknowledged chan<- string) {
 	for i := 0; ctx.Err() == nil; {
 		text := fmt.Sprint(user, "-", i)
 		reply, _ := p.as(user, node).Try("POST", "/rooms/"+id+"/messages", `{"text":"`+text+`"}`,
@@ -107,9 +109,9 @@ func (p *processes) write(ctx context.Context, id, user string, node int, acknow
 	}
 }
 
-// read follows a user's stream from the start, and resumes on the next node whenever it ends. It
+// runReader follows a user's stream from the start, and resumes on the next node whenever it ends. It
 // returns the sorted texts that a client shows once it has seen the last message of every node.
-func (p *processes) read(user string, node int, resumed *atomic.Int64) []string {
+func (p *processes) runReader(user string, node int, resumed *atomic.Int64) []string {
 	shown, position, ends := map[string]string{}, "-", 0
 	for ; ends < len(p.nodes) && p.t.Context().Err() == nil; node++ {
 		c := p.as(user, node)
@@ -147,7 +149,7 @@ func (p *processes) read(user string, node int, resumed *atomic.Int64) []string 
 func TestKilledInMidStream(t *testing.T) {
 	p := startProcesses(t)
 	users := strings.Fields("u0 u1 u2 u3 u4 u5")
-	id := p.as("u0", 0).create("group", users...)
+	id := p.as("u0", 0).createRoom("group", users...)
 	for node := range p.nodes {
 		p.as("u0", node).stream("-").next("room")
 	}
@@ -159,8 +161,8 @@ func TestKilledInMidStream(t *testing.T) {
 	var writers sync.WaitGroup
 	var resumed atomic.Int64
 	for i, user := range users {
-		writers.Go(func() { p.write(ctx, id, user, i, acknowledged) })
-		go func() { views <- p.read(user, i, &resumed) }()
+		writers.Go(func() { p.runWriter(ctx, id, user, i, acknowledged) })
+		go func() { views <- p.runReader(user, i, &resumed) }()
 	}
 	var want []string
 	continueWriting := func() {
@@ -191,7 +193,7 @@ func TestKilledInMidStream(t *testing.T) {
 	for node := range p.nodes { // a node that has an end also has all that came before it
 		all := p.as("u1", node).stream("-")
 		for range p.nodes {
-			all.message("end")
+			all.awaitMessage("end")
 		}
 	}
 	history := p.as("u1", 0).texts(id)
@@ -217,24 +219,24 @@ func TestKilledInMidStream(t *testing.T) {
 	}
 }
 
-// TestEtcd is TestOneOrder on a real etcd, from which one node is cut off for a while.
+// TestEtcd is TestSameOrderDespiteLostRequests on a real etcd, from which one node is cut off for a while.
 func TestEtcd(t *testing.T) {
 	store := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	way := startRelay(t, func() string { return strings.Replace(store, "etcd", "http", 1) })
+	n3Relay := startRelay(t, func() string { return strings.Replace(store, "etcd", "http", 1) })
 	c := newCluster(t)
-	c.off = clocksOff
+	c.clockOffsets = skewedClocks
 	c.adjust = func(config *config) {
 		config.node.Store, config.node.StoreTimeout = store, testwait.Timeout
 		if config.node.Name == "n3" {
-			config.node.Store, config.node.StoreTimeout = strings.Replace(way.url, "http", "etcd", 1), time.Second
+			config.node.Store, config.node.StoreTimeout = strings.Replace(n3Relay.url, "http", "etcd", 1), time.Second
 		}
 	}
-	c.crowd(func(acknowledged int) {
+	c.checkConcurrentPublishers(func(acknowledged int) {
 		switch acknowledged {
-		case publishers * publishEach / 4:
-			way.cut.Store(true)
-		case publishers * publishEach / 2:
-			way.cut.Store(false)
+		case publishers * messagesPerPublisher / 4:
+			n3Relay.cut.Store(true)
+		case publishers * messagesPerPublisher / 2:
+			n3Relay.cut.Store(false)
 		}
 	})
 	if c.as("p0", "n3").metric("chat_shared_log_failures_total") == "0" {

@@ -49,7 +49,7 @@ func TestPushIsCurrent(t *testing.T) {
 	c.start("a")
 	minji, junho := c.as("minji", "a"), c.as("junho", "a")
 	subscription := junho.Post("/push/subscriptions", browser.Subscription(service.URL)).Want(201)
-	messages := "/rooms/" + minji.create("direct", "junho") + "/messages"
+	messages := "/rooms/" + minji.createRoom("direct", "junho") + "/messages"
 
 	// post sends a message, and returns its path when chat is about to push it.
 	post := func(body string) string {

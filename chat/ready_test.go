@@ -3,7 +3,7 @@ package main
 import "testing"
 
 // An empty node is not ready before it has what the others have, as far as it reaches them; a cluster that begins is.
-func TestReadyWhenFilled(t *testing.T) {
+func TestEmptyNodeIsReadyAfterCatchingUp(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		for _, other := range []string{"n1", "n2"} { // n3 reaches them, but gets nothing from them
 			c.cut.Store([2]string{other, "n3"}, true)
@@ -11,7 +11,7 @@ func TestReadyWhenFilled(t *testing.T) {
 		c.start("n1", "n2", "n3")
 		c.as("", "n1").AwaitReady()
 		c.as("", "n2").AwaitReady()
-		id := c.as("ana", "n1").create("group", "bo")
+		id := c.as("ana", "n1").createRoom("group", "bo")
 		bo := c.as("bo", "n3")
 		bo.Get("/ready").Want(503).WantText("waiting for a response from n1")
 		c.cut.Clear()

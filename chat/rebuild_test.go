@@ -17,9 +17,9 @@ import (
 func TestRebuildWhileRunning(t *testing.T) {
 	dir := t.TempDir()
 	p := servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + dir}}
-	minji := func() as { return as{p.Client(t).As("minji")} }
+	minji := func() userClient { return userClient{p.Client(t).As("minji")} }
 	p.Start(t)
-	id := minji().create("group", "junho")
+	id := minji().createRoom("group", "junho")
 	minji().post(id, "saved")
 	p.End(t)
 

@@ -11,22 +11,22 @@ func TestRetention(t *testing.T) { onEachLog(t, retention) }
 func retention(t *testing.T, c *cluster) {
 	c.env["MESSAGE_RETENTION"] = "group=90d"
 	c.start("n1")
-	pass := func(days time.Duration) { // while the node is stopped, so that its timers do not run
+	advanceDays := func(days time.Duration) { // while the node is stopped, so that its timers do not run
 		c.restart("n1", func(string) error {
 			time.Sleep(days * 24 * time.Hour)
 			return nil
 		})
 	}
 	minji, junho := c.as("minji", "n1"), c.as("junho", "n1")
-	direct, group := minji.create("direct", "junho"), minji.create("group", "junho")
+	direct, group := minji.createRoom("direct", "junho"), minji.createRoom("group", "junho")
 	old := minji.post(group, "old")
 	minji.post(direct, "old of us")
-	pass(80)
+	advanceDays(80)
 	minji.post(group, "new")
 	verify := func(texts, found string, unread, exported int) {
 		t.Helper()
 		junho.wantTexts(group, texts)
-		if got := junho.find("old", 50); got != found {
+		if got := junho.searchTexts("old", 50); got != found {
 			t.Errorf("junho finds %q, want %q", got, found)
 		}
 		if r := junho.room(group); r.Unread != unread {
@@ -37,7 +37,7 @@ func retention(t *testing.T, c *cluster) {
 		}
 	}
 	verify("old new", "old of us; old", 2, 3)
-	pass(11)
+	advanceDays(11)
 	verify("new", "old of us", 1, 2)
 	minji.Patch(old.path(), `{"text":"x"}`).WantProblem(404, "message-unknown")
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// find searches page by page, and gives the texts.
-func (a as) find(words string, limit int) string {
+// searchTexts searches page by page, and gives the texts.
+func (a userClient) searchTexts(words string, limit int) string {
 	a.T.Helper()
 	var texts []string
 	for next, more := "", true; more; more = next != "" {
@@ -31,18 +31,18 @@ func TestSearch(t *testing.T) { onEachLog(t, search) }
 func search(t *testing.T, c *cluster) {
 	c.start("n1")
 	minji, junho, eve := c.as("minji", "n1"), c.as("junho", "n1"), c.as("eve", "n1")
-	direct, group := minji.create("direct", "junho"), minji.create("group", "junho", "eve")
+	direct, group := minji.createRoom("direct", "junho"), minji.createRoom("group", "junho", "eve")
 	minji.post(direct, "자전거를 팔아요")
 	junho.post(group, "전기자전거 있어요?")
 	junho.edit(junho.post(direct, "a bike"), "an old Bicycle")
-	junho.remove(junho.post(direct, "자전거 gone"))
+	junho.deleteMessage(junho.post(direct, "자전거 gone"))
 	junho.Put("/blocks/eve", nil).Want(204)
 	eve.post(group, "자전거 spam")
 
 	for _, test := range []struct {
-		as    as
-		words string
-		want  string
+		client userClient
+		words  string
+		want   string
 	}{
 		{minji, "자전거", "자전거 spam; 전기자전거 있어요?; 자전거를 팔아요"},
 		{junho, "자전거", "전기자전거 있어요?; 자전거를 팔아요"}, // he blocks eve
@@ -54,7 +54,7 @@ func search(t *testing.T, c *cluster) {
 		{minji, "old new", ""},
 	} {
 		for _, limit := range []int{1, 200} {
-			if got := test.as.find(test.words, limit); got != test.want {
+			if got := test.client.searchTexts(test.words, limit); got != test.want {
 				t.Errorf("found %q by %q in pages of %d, want %q", got, test.words, limit, test.want)
 			}
 		}

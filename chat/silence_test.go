@@ -9,7 +9,7 @@ func silence(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	root, junho := c.as("root", "n1"), c.as("junho", "n2")
 	const path = "/users/junho/silence"
-	channel, id := root.create("channel"), junho.create("group", "minji")
+	channel, id := root.createRoom("channel"), junho.createRoom("group", "minji")
 	group := "/rooms/" + id
 	message := junho.post(id, "before").path()
 	junho.post(id, "once", "Idempotency-Key", "m")
@@ -32,19 +32,19 @@ func silence(t *testing.T, c *cluster) {
 	junho.wantTexts(id, "once")
 	c.as("minji", "n2").post(id, "others write")
 
-	for _, meanwhile := range []func(string) error{nil, removeHistory} {
-		c.restart("n2", meanwhile)
+	for _, whileStopped := range []func(string) error{nil, removeHistory} {
+		c.restart("n2", whileStopped)
 		junho.Post(group+"/typing", nil).WantProblem(403, "silenced")
 	}
 
 	root.Delete(path).Want(204)
 	root.Put(path, `{"days":7}`, "Idempotency-Key", "k").Want(204) // a retry does not silence again
 	c.as("junho", "n1").post(id, "after")
-	junho.typing(id)
+	junho.sendTyping(id)
 }
 
-// TestSilenceRefused: only an administrator silences, or lifts that, and for a time that makes sense.
-func TestSilenceRefused(t *testing.T) {
+// TestSilenceNeedsAdminAndValidDays: only an administrator silences, or lifts that, and for a time that makes sense.
+func TestSilenceNeedsAdminAndValidDays(t *testing.T) {
 	c := withAuth(t).start("n1")
 	junho, root := c.as("junho", "n1"), c.as("root", "n1")
 	junho.Put("/users/minji/silence", `{"days":7}`).WantProblem(403, "scope-missing")

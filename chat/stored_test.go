@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// answered is what a program of an earlier version answered on a folder of its own, and when.
-type answered struct {
+// recording is what a program of an earlier version answered on a folder of its own, and when.
+type recording struct {
 	At      int64 // Unix milliseconds
 	Answers []struct {
 		User, Method, Path, Key string
@@ -27,16 +27,16 @@ type answered struct {
 	}
 	Streams []struct {
 		User, From string
-		Events     []toldEvent // until a message "end", sent then
+		Events     []recordedEvent // until a message "end", sent then
 	}
 }
 
-type toldEvent struct {
+type recordedEvent struct {
 	Name, ID string
 	Data     any
 }
 
-var summed = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
+var summaryPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 
 // TestStored opens the data directories of the released versions. This version must give the same
 // responses, also to retries, and the same events to resumed streams: from the log, from a snapshot,
@@ -63,31 +63,31 @@ func TestStored(t *testing.T) {
 
 // startStored starts n1 on the data directory of a released version, after calling change with it
 // unless that is nil. It returns the responses of that version.
-func (c *cluster) startStored(version string, change func(dir string) error) answered {
+func (c *cluster) startStored(version string, change func(dir string) error) recording {
 	t := c.t
 	text, err := os.ReadFile("testdata/" + version + ".json")
 	testcheck.NoError(t, err)
-	var want answered
+	var want recording
 	testcheck.NoError(t, json.Unmarshal(text, &want))
 	dir := servetest.Stored(t, "testdata/"+version+".tar.gz")
 	if change != nil {
 		testcheck.NoError(t, change(dir))
 	}
-	c.off = map[string]time.Duration{"n1": time.Until(time.UnixMilli(want.At))} // keys are kept for a day
+	c.clockOffsets = map[string]time.Duration{"n1": time.Until(time.UnixMilli(want.At))} // keys are kept for a day
 	c.env["DATA_DIR"] = dir
 	c.start("n1")
 	return want
 }
 
 // check compares the responses and streams of n1 with the recorded ones.
-func (want answered) check(t *testing.T, c *cluster) {
+func (want recording) check(t *testing.T, c *cluster) {
 	for _, w := range want.Answers {
 		got := c.as(w.User, "n1").Do(w.Method, w.Path, w.Body, "Idempotency-Key", w.Key).Want(w.Status)
-		answer := servetest.Decode[any](got)
-		if problem, _ := answer.(map[string]any); problem != nil {
+		response := servetest.Decode[any](got)
+		if problem, _ := response.(map[string]any); problem != nil {
 			delete(problem, "trace_id")
 		}
-		if diff := cmp.Diff(w.Answer, answer); diff != "" {
+		if diff := cmp.Diff(w.Answer, response); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", got, diff)
 		}
 		if replayed := got.Header.Get("Idempotency-Replayed") != ""; replayed != (w.Key != "") {
@@ -98,14 +98,14 @@ func (want answered) check(t *testing.T, c *cluster) {
 	for _, w := range want.Streams {
 		s := c.as(w.User, "n1").stream(w.From)
 		c.as("chae", "n1").post(room, "end")
-		got := []toldEvent{}
-		for e := s.any(); !strings.Contains(e.Data, `"end"`); e = s.any() {
+		got := []recordedEvent{}
+		for e := s.nextEvent(); !strings.Contains(e.Data, `"end"`); e = s.nextEvent() {
 			if e.Data == "" { // where the stream stands, told now and then
 				continue
 			}
-			told := toldEvent{Name: e.Name, ID: summed.ReplaceAllString(e.ID, "")} // the earlier version's had no sum
-			testcheck.NoError(t, json.Unmarshal([]byte(e.Data), &told.Data))
-			got = append(got, told)
+			event := recordedEvent{Name: e.Name, ID: summaryPrefix.ReplaceAllString(e.ID, "")} // the earlier version's had no sum
+			testcheck.NoError(t, json.Unmarshal([]byte(e.Data), &event.Data))
+			got = append(got, event)
 		}
 		if diff := cmp.Diff(w.Events, got); diff != "" {
 			t.Errorf("%s from %s hears (-want +got):\n%s", w.User, w.From, diff)

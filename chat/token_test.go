@@ -21,34 +21,34 @@ import (
 func TestStreamEndsWithItsToken(t *testing.T) {
 	c := withAuth(t).start("a")
 	minji, ana := c.as("minji", "a"), c.as("ana", "a")
-	id := minji.create("group", "ana")
-	short := ana
-	var brief *http.Response
-	for life := time.Second; brief == nil || brief.StatusCode != 200; life *= 2 { // however busy the machine is
-		short.Client = ana.Bearer(c.auth.Sign(token.Claims{
-			Subject: "ana", Session: "s_short", Expires: time.Now().Add(life),
+	id := minji.createRoom("group", "ana")
+	shortLivedUser := ana
+	var expiring *http.Response
+	for lifetime := time.Second; expiring == nil || expiring.StatusCode != 200; lifetime *= 2 { // however busy the machine is
+		shortLivedUser.Client = ana.Bearer(c.auth.Sign(token.Claims{
+			Subject: "ana", Session: "s_short", Expires: time.Now().Add(lifetime),
 		}))
-		brief = short.Open("GET", "/stream", nil)
+		expiring = shortLivedUser.Open("GET", "/stream", nil)
 	}
-	long, other := ana.stream(""), minji.stream("")
+	longLived, other := ana.stream(""), minji.stream("")
 	minji.post(id, "one")
-	for _, s := range []*feed{long, other} {
-		s.message("one")
+	for _, s := range []*eventStream{longLived, other} {
+		s.awaitMessage("one")
 	}
-	if all, err := io.ReadAll(brief.Body); !strings.HasSuffix(string(all), "event: bye\ndata: {}\n\n") {
+	if all, err := io.ReadAll(expiring.Body); !strings.HasSuffix(string(all), "event: bye\ndata: {}\n\n") {
 		t.Errorf("until its token expires, the stream has %q, %v", all, err)
 	}
-	short.Get("/rooms").WantProblem(401, "token-invalid")
+	shortLivedUser.Get("/rooms").WantProblem(401, "token-invalid")
 
 	c.auth.Revoke(servetest.SessionOf("ana"))
-	long.next("bye")
-	long.wantEnd()
+	longLived.next("bye")
+	longLived.wantEnd()
 	minji.post(id, "two")
-	other.message("two")
-	again := ana
-	again.Get("/stream").WantProblem(401, "token-invalid")
-	again.Client = again.Bearer(c.auth.Sign(token.Claims{Subject: "ana", Session: "s_new"}))
-	if m := again.stream(long.id).message("two"); m.From != "minji" {
+	other.awaitMessage("two")
+	renewed := ana
+	renewed.Get("/stream").WantProblem(401, "token-invalid")
+	renewed.Client = renewed.Bearer(c.auth.Sign(token.Claims{Subject: "ana", Session: "s_new"}))
+	if m := renewed.stream(longLived.lastID).awaitMessage("two"); m.From != "minji" {
 		t.Errorf("behind what was seen comes %+v", m)
 	}
 	testwait.Eventually(t, "two streams wait for the end of their tokens, minji's and the new one of ana", func() bool {
@@ -61,24 +61,24 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 func TestTicketEndsWithItsToken(t *testing.T) {
 	c := withAuth(t).start("a")
 	ana := c.as("ana", "a")
-	long, void := ana.follow("?ticket="+ana.ticket()), ana.ticket()
+	longLived, unusedTicket := ana.streamWithoutHeaders("?ticket="+ana.ticket()), ana.ticket()
 	// Double the lifetime until it is enough to get a ticket and use it on a busy machine.
-	for life := time.Second; ; life *= 2 {
-		short := ana
-		short.Client = short.Bearer(c.auth.Sign(token.Claims{
-			Subject: "ana", Session: "s_short", Expires: time.Now().Add(life),
+	for lifetime := time.Second; ; lifetime *= 2 {
+		shortLivedUser := ana
+		shortLivedUser.Client = shortLivedUser.Bearer(c.auth.Sign(token.Claims{
+			Subject: "ana", Session: "s_short", Expires: time.Now().Add(lifetime),
 		}))
-		asked := short.Post("/stream/tickets", nil)
-		if asked.Status != 201 {
+		reply := shortLivedUser.Post("/stream/tickets", nil)
+		if reply.Status != 201 {
 			continue
 		}
-		ends := ana.follow("?ticket="+servetest.Decode[ticketJSON](asked).Ticket).next("bye", "ticket")
-		if ends.Name == "bye" {
+		lastEvent := ana.streamWithoutHeaders("?ticket="+servetest.Decode[ticketJSON](reply).Ticket).next("bye", "ticket")
+		if lastEvent.Name == "bye" {
 			break
 		}
 	}
 	c.auth.Revoke(servetest.SessionOf("ana"))
-	long.next("bye")
-	long.wantEnd()
-	ana.follow("?ticket=" + void).next("ticket")
+	longLived.next("bye")
+	longLived.wantEnd()
+	ana.streamWithoutHeaders("?ticket=" + unusedTicket).next("ticket")
 }

@@ -18,7 +18,7 @@ func TestUnreadTotal(t *testing.T) {
 			ana.Get("/unread").Want(200).WantText(fmt.Sprintf(`{"messages":%d,"rooms":%d}`, messages, rooms))
 		}
 		want(0, 0)
-		direct, group := bo.create("direct", "ana"), chae.create("group", "ana")
+		direct, group := bo.createRoom("direct", "ana"), chae.createRoom("group", "ana")
 		first := bo.post(direct, "one")
 		bo.post(direct, "two")
 		chae.post(group, "three")
@@ -29,7 +29,7 @@ func TestUnreadTotal(t *testing.T) {
 			ana.Put("/rooms/"+group+"/settings", settings).Want(204)
 			want(2, 1)
 		}
-		ana.read(first)
+		ana.markRead(first)
 		time.Sleep(time.Second) // read positions are written in batches
 		want(1, 1)
 		chae.post(group, "this shows the hidden room again")
@@ -44,7 +44,7 @@ func TestUnreadTotal(t *testing.T) {
 func TestRoomsByItem(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		ana := c.start("n1").as("ana", "n1")
-		ana.create("direct", "bo")
+		ana.createRoom("direct", "bo")
 		for _, item := range []string{"bike", "chair", "lamp"} {
 			ana.Post("/rooms", `{"kind":"direct","members":["bo"],"item":{"id":"`+item+`"}}`).Want(201)
 		}
@@ -68,7 +68,7 @@ func TestSendingMarksTheRoomAsRead(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
 		ana, bo, shop := c.as("ana", "n1"), c.as("bo", "n1"), c.as("shop", "n1")
-		id := ana.create("direct", "bo")
+		id := ana.createRoom("direct", "bo")
 		ana.post(id, "question")
 		reply := bo.post(id, "answer")
 		shop.Post("/rooms/"+id+"/messages", `{"type":"sold","text":"sold"}`).Want(201)
