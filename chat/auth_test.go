@@ -2,7 +2,8 @@ package main
 
 import "testing"
 
-// TestScenariosWithTokens: with tokens everything is as without them, but that nobody is who he says.
+// With token authentication, the scenarios behave as in development mode, and the X-User header is
+// ignored.
 func TestScenariosWithTokens(t *testing.T) {
 	for name, test := range map[string]scenario{
 		"rooms": rooms, "messages": messages, "resumes": streamResumes, "removed": removedInMidStream,
@@ -20,7 +21,7 @@ func TestScenariosWithTokens(t *testing.T) {
 	c.as("eve", "a").send(id, "x", "X-User", "minji").WantProblem(403, "not-a-member")
 }
 
-// TestLimitedKey: a limited key does what its scope grants, but never reads or writes as its owner.
+// A limited API key can do what its scope grants, but cannot read or write as its owner.
 func TestLimitedKey(t *testing.T) {
 	c := withAuth(t).start("a")
 	key := c.as("minji", "a")

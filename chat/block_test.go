@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// TestBlockHidesUsersFromEachOther: who blocks another hears nothing of it, not through a group that others made either, nor does that one hear
-// of it; the others hear both.
+// After bo blocks ana, bo receives none of ana's events, even in a group that a third user created,
+// and ana no longer sees bo's presence, typing or read positions. Other members receive the events
+// of both.
 func TestBlockHidesUsersFromEachOther(t *testing.T) { onEachLog(t, block) }
 
 func block(t *testing.T, c *cluster) {

@@ -121,7 +121,7 @@ func channelsThatAreNotListed(t *testing.T, c *cluster) {
 	bo.join(id, "bo").WantProblem(403, "blocked")
 	chae.wantChannels("", "general:2*") // a block does not remove a member
 
-	ana.removeMember(id, "ana") // now chae's blocks count
+	ana.removeMember(id, "ana") // chae is now the owner, so chae's blocks apply
 	bo.wantChannels("", "general:1")
 	chae.Put("/blocks/bo", nil).Want(204)
 	bo.wantChannels("", "")
@@ -130,7 +130,7 @@ func channelsThatAreNotListed(t *testing.T, c *cluster) {
 	c.as("dae", "n1").wantChannels("", "")
 }
 
-// TestChannelsOnTwoNodes: both nodes list the channels in one order, wherever they were created.
+// Both nodes list the channels in the same order, regardless of where they were created.
 func TestChannelsOnTwoNodes(t *testing.T) { onEachLog(t, channelsOnTwoNodes) }
 
 func channelsOnTwoNodes(t *testing.T, c *cluster) {

@@ -14,7 +14,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// userClient is a user's client of one node.
+// A userClient sends one user's requests to one node.
 type userClient struct{ servetest.Client }
 
 // The API's objects as a client reads them.
@@ -134,26 +134,28 @@ func (a userClient) metric(name string) string {
 	return value
 }
 
-// eventStream is an open stream.
+// An eventStream is the client side of an open GET /stream.
 type eventStream struct {
 	*servetest.Stream
 	t      testing.TB
-	lastID string // the latest that was read
+	lastID string // the latest event ID that was read
 }
 
-// streamWithoutHeaders opens a stream without any header, as a browser's EventSource does.
+// streamWithoutHeaders opens a stream without credentials in its headers, like a browser's
+// EventSource.
 func (a userClient) streamWithoutHeaders(query string) *eventStream {
 	a.T.Helper()
 	return &eventStream{Stream: a.As("").Bearer("").Stream("/stream" + query), t: a.T}
 }
 
-// stream opens a stream at a position, or at the present one if from is empty.
+// stream opens a stream that resumes at from, or starts at the current position if from is empty.
 func (a userClient) stream(from string) *eventStream {
 	a.T.Helper()
 	return &eventStream{a.Stream("/stream", "Last-Event-ID", from), a.T, from}
 }
 
-// nextEvent returns the next event. Like an EventSource, it gives data without a name the name "message".
+// nextEvent returns the next event. Like an EventSource, it gives unnamed events with data the name
+// "message".
 func (s *eventStream) nextEvent() sse.Event {
 	s.t.Helper()
 	e := s.Next()
@@ -193,7 +195,7 @@ func (s *eventStream) nextMessage() (m messageJSON) {
 	return m
 }
 
-// awaitMessage skips to the message with a text.
+// awaitMessage skips events until it finds the message with the given text.
 func (s *eventStream) awaitMessage(text string) messageJSON {
 	s.t.Helper()
 	for {

@@ -27,27 +27,27 @@ import (
 
 const secret = "a secret of the test's own"
 
-// cluster is some nodes in this process, on an in-memory network whose links can be cut.
-// Set the fields from env to auth before a node is opened.
+// A cluster runs several nodes in this process, on an in-memory network whose links can be cut. Set
+// the fields from env to auth before opening a node.
 type cluster struct {
 	t       *testing.T
 	network testnet.Network
 	nodes   map[string]*testNode
 	cut     sync.Map // [2]string{from, to} → bool
-	virtual bool     // time is that of a synctest bubble
+	virtual bool     // the test runs in a synctest bubble
 
-	env          map[string]string        // variables of all nodes
-	adjust       func(*config)            // changes what was read from the variables
-	clockOffsets map[string]time.Duration // how far a node's clock is off
+	env          map[string]string        // environment variables of all nodes
+	adjust       func(*config)            // modifies a node's configuration before it is opened
+	clockOffsets map[string]time.Duration // by node name
 	logs         []*enginetest.Memory     // shared logs; none if each node has its own
 	auth         *servetest.Auth          // nil in development mode
 }
 
-// testNode is a node, which keeps its address and its directory while it is stopped.
+// A testNode is one node of a cluster. It keeps its address and directory while it is stopped.
 type testNode struct {
 	client    servetest.Client
 	dir       string
-	storeLink storeLink // to the shared logs
+	storeLink storeLink
 	handler   atomic.Pointer[http.HandlerFunc]
 	stop      func()
 }
@@ -77,8 +77,8 @@ func withAuth(t *testing.T) *cluster {
 // A scenario starts the nodes of a cluster, and uses them.
 type scenario func(*testing.T, *cluster)
 
-// simulate runs a scenario in virtual time, in which every request takes a millisecond. So IDs are
-// in the order of the requests, and the nodes have exchanged what they can before the next one.
+// simulate runs a scenario in virtual time, in which every request takes a millisecond. IDs are
+// therefore in the order of the requests, and the nodes finish replicating before the next request.
 func simulate(t *testing.T, test scenario) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))) // IDs start in 2020
@@ -96,7 +96,8 @@ func onEachLog(t *testing.T, test scenario) {
 	})
 }
 
-// useSharedLogs makes the nodes use shared logs. Their clocks then differ, which must not affect any order.
+// useSharedLogs makes the nodes use shared logs. It also skews their clocks, which must not affect
+// any order.
 func (c *cluster) useSharedLogs(shards int) *cluster {
 	for range shards {
 		c.logs = append(c.logs, enginetest.NewMemory())
@@ -177,14 +178,15 @@ func (c *cluster) open(name string) {
 	t.Cleanup(m.stop)
 }
 
-// restart stops a node, calls meanwhile with its directory unless that is nil, and opens it again.
+// restart stops a node and opens it again. In between, it calls whileStopped, if not nil, with the
+// node's directory.
 func (c *cluster) restart(name string, whileStopped func(dir string) error) {
 	m := c.nodes[name]
 	m.stop()
 	if whileStopped != nil {
 		testcheck.NoError(c.t, whileStopped(m.dir))
 	}
-	time.Sleep(time.Millisecond) // the time of a start is its incarnation
+	time.Sleep(time.Millisecond) // the start time is the incarnation number, so it must change
 	c.open(name)
 }
 
@@ -203,7 +205,7 @@ func (c peerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.nodes[c.from].client.HTTP.Transport.RoundTrip(r)
 }
 
-// setLink cuts or heals both directions between two nodes.
+// setLink connects or disconnects two nodes, in both directions.
 func (c *cluster) setLink(a, b string, up bool) {
 	c.cut.Store([2]string{a, b}, !up)
 	c.cut.Store([2]string{b, a}, !up)

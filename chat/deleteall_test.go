@@ -14,7 +14,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestDeleteAll: all messages of a user are deleted at once, for everybody, on all nodes, and after a start; what it sends then stays.
+// Deleting all of a user's messages takes effect for every member, on all nodes, and survives a
+// restart. Later messages are not affected.
 func TestDeleteAll(t *testing.T) { onEachLog(t, deleteAll) }
 
 func deleteAll(t *testing.T, c *cluster) {
@@ -30,7 +31,7 @@ func deleteAll(t *testing.T, c *cluster) {
 	minji.removeMember(group, "minji")
 	stream2.next("member")
 	position := stream2.lastID
-	for range 2 { // a retry deletes nothing that came between
+	for range 2 { // the retry must not delete the message that was sent in between
 		minji.Delete("/users/minji/messages", "Idempotency-Key", "k").Want(204)
 		minji.post(direct, "new")
 	}
@@ -58,7 +59,8 @@ func deleteAll(t *testing.T, c *cluster) {
 	}
 }
 
-// TestDeleteAllCoversLateMessages: messages of before that come from the other side of a cut are deleted when they come, and their streams never show them.
+// An older message that arrives after a partition heals is deleted on arrival, and never appears in
+// that node's streams.
 func TestDeleteAllCoversLateMessages(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -84,7 +86,8 @@ func TestDeleteAllCoversLateMessages(t *testing.T) {
 	})
 }
 
-// TestDeletingManyMessagesResetsStreams: of more messages than a stream is told of one by one, it is told to fetch everything anew, also when it comes back.
+// If more than 100 messages are deleted, both live and resumed streams receive a reset instead of
+// individual events.
 func TestDeletingManyMessagesResetsStreams(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
@@ -104,7 +107,6 @@ func TestDeletingManyMessagesResetsStreams(t *testing.T) {
 	})
 }
 
-// TestDeleteAllOfAnotherUserNeedsAdmin: only an administrator deletes what others wrote.
 func TestDeleteAllOfAnotherUserNeedsAdmin(t *testing.T) {
 	c := withAuth(t).start("n1")
 	minji, root := c.as("minji", "n1"), c.as("root", "n1")
@@ -116,7 +118,8 @@ func TestDeleteAllOfAnotherUserNeedsAdmin(t *testing.T) {
 	minji.wantTexts(id, "")
 }
 
-// TestErasedNodeKeepsReplicating: a node whose log was rid of deleted messages goes on with the others, and tells a new one all but those.
+// After deleted messages are erased from a node's log, the node still replicates with its peer, and
+// can refill that peer when it has lost its data.
 func TestErasedNodeKeepsReplicating(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")

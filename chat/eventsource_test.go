@@ -24,7 +24,8 @@ func (a userClient) ticket() string {
 	return got.Ticket
 }
 
-// TestTickets: a ticket opens one stream, on any node, as the token would that it was asked for with. Afterwards the stream asks for another.
+// A ticket opens one stream on any node, for the user who requested it. A stream with a used or
+// invalid ticket gets a "ticket" event, which asks the client to fetch a new one.
 func TestTickets(t *testing.T) { simulate(t, tickets) }
 
 func tickets(t *testing.T, c *cluster) {
@@ -60,13 +61,13 @@ func tickets(t *testing.T, c *cluster) {
 	}
 }
 
-// TestResumedStreamStartsWithPosition: a resumed stream says first where it stands, however little was seen, so that
-// no later event without an id takes that back.
+// A resumed stream first sends its position as an event ID, even if that position is empty.
+// Otherwise a later event without an ID could make the client forget it.
 func TestResumedStreamStartsWithPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("a")
 		minji, ana := c.as("minji", "a"), c.as("ana", "a")
-		emptyPosition := minji.stream("").next("").ID // of an empty node
+		emptyPosition := minji.stream("").next("").ID
 		id := minji.createRoom("direct", "ana")
 		s := ana.stream("")
 		minji.post(id, "hello")

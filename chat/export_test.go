@@ -9,7 +9,7 @@ import (
 	"dongne/chat/room"
 )
 
-// exportData are the lines of an export, as a client reads them.
+// exportData holds the parsed lines of an export.
 type exportData struct {
 	rooms    map[string]exportedRoom
 	blocks   []string
@@ -25,6 +25,8 @@ type exportedRoom struct {
 	Settings room.Settings
 }
 
+// export requests an export and parses it. It fails the test unless the last line has the correct
+// totals.
 func (a userClient) export(query string) exportData {
 	a.T.Helper()
 	got := a.Get("/export" + query).Want(200)
@@ -58,14 +60,15 @@ func (a userClient) export(query string) exportData {
 	return e
 }
 
-// TestExport: people get all that chat has of them, also of rooms that they left, and nothing that others wrote.
+// An export contains all of a user's data, including rooms that they have left, but no messages
+// from other users.
 func TestExport(t *testing.T) { onEachLog(t, export) }
 
 func export(t *testing.T, c *cluster) {
 	c.start("n1")
 	minji, junho := c.as("minji", "n1"), c.as("junho", "n1")
 	direct, group := minji.createRoom("direct", "junho"), junho.createRoom("group", "minji")
-	const messageCount = 210 // more than are read at a time
+	const messageCount = 210 // more than the export reads in one batch
 	for i := range messageCount {
 		minji.post(direct, fmt.Sprint(i))
 	}
@@ -97,7 +100,6 @@ func export(t *testing.T, c *cluster) {
 	minji.Get("/export?user=%20").WantProblem(400, "request-invalid")
 }
 
-// TestExportOfAnotherUserNeedsAdmin: only an administrator gets what chat has of others.
 func TestExportOfAnotherUserNeedsAdmin(t *testing.T) {
 	c := withAuth(t).start("n1")
 	minji, root := c.as("minji", "n1"), c.as("root", "n1")

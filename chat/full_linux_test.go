@@ -15,8 +15,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestFullDisk: on a disk without space a message is refused with 507 and nothing of it stays; with space again, writing
-// goes on where it was.
+// When the disk is full, a message is rejected with 507 and leaves no trace. Once space is freed, a
+// retry succeeds.
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=8m"); err != nil {

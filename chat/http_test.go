@@ -71,7 +71,7 @@ func messages(t *testing.T, c *cluster) {
 	id := ana.createRoom("group", "bo")
 	path := "/rooms/" + id + "/messages"
 
-	// No text can inject a field into the stream; every text comes back as it was sent.
+	// A text cannot inject a field into the stream, and every text is returned unchanged.
 	texts := []string{"a\nb", "a\rb", "a\u2028b", "a\x00b", "x\ndata: {\"evil\":1}\n\nevent: bye\n\n", "동네 🏘", "<script>alert(1)</script>", strings.Repeat("가", 2730)}
 	stream := bo.stream("")
 	for _, text := range texts {
@@ -217,7 +217,8 @@ func streamResumes(t *testing.T, c *cluster) {
 		t.Errorf("resumed stream begins with %s, want the message as it is now", got)
 	}
 
-	// Another user's position is only a place in time: it shows nothing that is not one's own.
+	// A position only marks a point in time. Resuming from another user's position reveals none of
+	// that user's events.
 	chae := c.as("chae", "n1").stream("")
 	ana.post(other, "for chae alone")
 	chae.awaitMessage("for chae alone")
@@ -227,7 +228,7 @@ func streamResumes(t *testing.T, c *cluster) {
 		t.Errorf("got %+v", m)
 	}
 
-	// A position of a history that this node never had.
+	// A position from a history that this node never had causes a reset.
 	reset := bo.stream("n7.1:1")
 	reset.wantReset("history-unknown")
 	ana.post(id, "after the reset")
@@ -323,7 +324,8 @@ func TestSecondProcessCannotUseDirectory(t *testing.T) {
 	})
 }
 
-// TestLargeRoomDoesNotShareReadsOrTyping: what one member of a large room reads and types is told to its own streams, and to nobody else's.
+// In a large room, a member's read position is sent only to their own streams, and other members do
+// not see them typing.
 func TestLargeRoomDoesNotShareReadsOrTyping(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
@@ -349,7 +351,7 @@ func TestLargeRoomDoesNotShareReadsOrTyping(t *testing.T) {
 	})
 }
 
-// TestRetryAfterRemoval: who was removed since is still told that its message arrived.
+// A retry returns the original message, even if its author has since been removed from the room.
 func TestRetryAfterRemoval(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
@@ -363,7 +365,7 @@ func TestRetryAfterRemoval(t *testing.T) {
 	})
 }
 
-// TestStalledReaderIsDisconnected: a client that never reads costs the others nothing and is cut off.
+// A client that never reads is disconnected, and does not delay other clients.
 func TestStalledReaderIsDisconnected(t *testing.T) { simulate(t, stalledReader) }
 
 func stalledReader(t *testing.T, c *cluster) {
@@ -384,7 +386,7 @@ func stalledReader(t *testing.T, c *cluster) {
 	}
 }
 
-// TestShutdown: the streams end with a last event, and resume after the restart.
+// At shutdown, streams end with a bye event. They can resume after the restart.
 func TestShutdown(t *testing.T) { onEachLog(t, shutdown) }
 
 func shutdown(t *testing.T, c *cluster) {
@@ -404,8 +406,8 @@ func shutdown(t *testing.T, c *cluster) {
 	}
 }
 
-// TestRemovedWhileSending: of messages that race with their author's removal exactly those that were answered with 201
-// are in the history.
+// When messages race with their author's removal, the history contains exactly those that got a
+// 201.
 func TestRemovedWhileSending(t *testing.T) { onEachLog(t, removedWhileSending) }
 
 func removedWhileSending(t *testing.T, c *cluster) {
@@ -438,7 +440,7 @@ func removedWhileSending(t *testing.T, c *cluster) {
 	}
 }
 
-// TestForgedPositionIsReset: a position of logs that no node has is not believed for ever.
+// A stream whose position names origins that no node has is reset instead of waiting forever.
 func TestForgedPositionIsReset(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")

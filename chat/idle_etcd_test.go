@@ -7,7 +7,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// The rate includes the logs for notifications and webhooks.
+// TestIdleRate limits the requests per second that an idle node sends to etcd, including those for
+// the notification and webhook logs.
 func TestIdleRate(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	simulate(t, func(t *testing.T, c *cluster) {

@@ -17,7 +17,7 @@ import (
 // files. Its room has the messages "first" and "second" from before the move, and then "third".
 type storedImport struct {
 	Room     string
-	Position string // of a stream, after the first message
+	Position string // a stream position after the first message
 	Settings map[string]string
 	Logs     map[string][][]byte
 }

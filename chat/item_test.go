@@ -8,8 +8,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestItemRoom: buyer and seller have a room for the bicycle alone, also when both open it behind a cut; a service that may
-// tells them what became of it.
+// A buyer and a seller get one room per item, even if both create it during a partition. A service
+// can post system messages to it, and both messages and the room can carry data.
 func TestItemRoom(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -57,7 +57,7 @@ func TestItemRoom(t *testing.T) {
 	})
 }
 
-// TestSystemMessageNeedsScope: a message with a type needs a token with the right to send one.
+// A message with a type needs a token with the scope chat:system.
 func TestSystemMessageNeedsScope(t *testing.T) {
 	c := withAuth(t).start("n1")
 	minji, pay := c.as("minji", "n1"), c.as("pay", "n1")

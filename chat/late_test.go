@@ -9,8 +9,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestLateMessageIsUnread: what was sent on the other side of a cut, before the message up to which somebody has read, is unread when it comes, on
-// both nodes, until that one reads again.
+// A message that arrives after a partition is unread on both nodes, even though it sorts before the
+// user's read position. It stays unread until the user marks the room as read again.
 func TestLateMessageIsUnread(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -23,7 +23,7 @@ func TestLateMessageIsUnread(t *testing.T) {
 		last := sora2.post(id, "hi all")
 		stream2.awaitMessage("hi all")
 		junho2.markRead(last)
-		c.setLink("n1", "n2", true) // the position is perhaps written after that
+		c.setLink("n1", "n2", true) // the read position may be written only after this
 		stream2.awaitMessage("I take it")
 		stream1.next("read")
 		awaitUnread := func(want int) {
@@ -44,7 +44,8 @@ func TestLateMessageIsUnread(t *testing.T) {
 	})
 }
 
-// TestMessagesSincePosition: who was away is told what came since a position in the stream, wherever it stands in the history, as it is now.
+// The since parameter returns the current state of every message that arrived or changed after a
+// stream position, regardless of where it sorts in the history.
 func TestMessagesSincePosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")

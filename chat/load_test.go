@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestGossipWithLongNodeNames: what one message between nodes brings fits into one slot, also where an entry's header, with names as
-// orchestrators give them, is larger than its text.
+// The entries of one gossip message must fit into one slot, even if long node names, such as an
+// orchestrator generates, make each entry's header larger than its text.
 func TestGossipWithLongNodeNames(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		one, two := strings.Repeat("a", 62)+"-1", strings.Repeat("a", 62)+"-2"
@@ -35,7 +35,7 @@ func TestGossipWithLongNodeNames(t *testing.T) {
 		}
 		posts.Wait()
 		if t.Failed() {
-			return // there are fewer messages to come
+			return // some posts failed, so the loop below would wait forever
 		}
 		c.setLink(one, two, true)
 		for range postsPerWriter * len(writers[1:]) {

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/testutil/testhttp"
 )
 
-// fakePeople is auth's GET /people.
+// fakePeople is a fake of auth's GET /people.
 type fakePeople struct {
 	mu       sync.Mutex
 	users    []people.Person
@@ -48,7 +48,7 @@ func (p *fakePeople) set(status int, users ...people.Person) (requests int) {
 
 var sujin = people.Person{ID: "u_1", Login: "sujin"}
 
-// withPeople starts a node that looks up users in a directory, which has sujin.
+// withPeople starts a node that looks up users in a fake directory, which contains sujin.
 func withPeople(t *testing.T, c *cluster) (ana userClient, directory *fakePeople) {
 	directory = new(fakePeople)
 	directory.set(200, sujin)

@@ -16,7 +16,7 @@ func TestContract(t *testing.T) {
 	servetest.Routes(t, openapi, new(chat).service().Routes)
 }
 
-// TestInvalidSettings: an invalid variable is named in the error, and nothing is opened.
+// The error names the invalid variable, and no files are created.
 func TestInvalidSettings(t *testing.T) {
 	for _, test := range []struct{ name, value string }{
 		{"PEERS", "n2=http://127.0.0.1:9082"}, // without PEER_SECRET

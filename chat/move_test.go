@@ -87,9 +87,9 @@ type workload struct {
 	*cluster
 	rng     *rand.Rand
 	lobby   string       // a group of all users, in which only "host" posts
-	markers int          // messages in the lobby
-	posts   []keyedPost  // all that were accepted
-	cursors []streamFrom // at which the users' streams can be resumed
+	markers int          // number of messages in the lobby
+	posts   []keyedPost  // every post that was accepted
+	cursors []streamFrom // positions at which to resume the users' streams
 }
 
 type keyedPost struct{ user, room, text string } // the text is also the idempotency key
@@ -106,6 +106,7 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 	w.lobby = w.as("host", "n1").createRoom("group", moveUsers...)
 	for i, to := range []destination{newStore(3), newStore(3), toFiles, newStore(2), toFiles} {
 		w.flushAndSync()
+		// Record a stream position for two of the users, alternating between the pairs.
 		for _, user := range moveUsers[i%2*2:][:2] {
 			w.cursors = append(w.cursors, streamFrom{user, w.position("n1")})
 		}
@@ -116,7 +117,7 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 		w.flushAndSync()
 		wantResponses := w.collectResponses("n1")
 
-		// The IDs so far are now ahead of the clock.
+		// Set the clocks back, so that the existing IDs are ahead of them.
 		offset := time.Duration(i+1) * -20 * time.Second
 		w.clockOffsets = map[string]time.Duration{"n1": offset, "n2": offset}
 		w.move(to)
@@ -180,7 +181,7 @@ func (w *workload) send(p keyedPost, name string) *servetest.Reply {
 
 func pick[T any](rng *rand.Rand, items []T) T { return items[rng.IntN(len(items))] }
 
-// sendRequests makes random requests. Many are rejected, because of a block for example.
+// sendRequests makes random requests. Many are rejected, for example because of a block.
 func (w *workload) sendRequests(requests int) {
 	for range requests {
 		reply := w.randomRequest(pick(w.rng, moveUsers), pick(w.rng, moveNodes))

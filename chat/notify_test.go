@@ -19,7 +19,7 @@ import (
 func TestNotify(t *testing.T) { onEachLog(t, notifies) }
 
 func notifies(t *testing.T, c *cluster) {
-	notifierNode := "a" // to which b forwards
+	notifierNode := "a" // with gossip, b forwards notification requests to a
 	if c.logs != nil {
 		notifierNode = "b"
 	}
@@ -119,7 +119,8 @@ func TestSubscribingNeedsASession(t *testing.T) {
 		code   string
 	}{
 		{token.Claims{Subject: "junho", Session: "s1"}, 201, ""},
-		{token.Claims{Subject: "junho", Session: "s1", Actor: "shop"}, 201, ""}, // chat behind a proxy,
+		// Chat is behind another service's proxy.
+		{token.Claims{Subject: "junho", Session: "s1", Actor: "shop"}, 201, ""},
 		{token.Claims{Subject: "market", Client: "market"}, 403, "not-allowed"},
 	} {
 		caller := c.as(test.claims.Subject, "a")

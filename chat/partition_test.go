@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// TestNodesConvergeAfterPartition: both sides of a cut go on, and agree when it heals: messages are merged by id, what was deleted stays
-// deleted, and a message that a client sent on both sides with one key is one.
+// Both sides of a partition accept writes, and converge when it heals. Messages are merged by ID,
+// deletions are permanent, and a message that was sent to both sides with the same idempotency key
+// appears once.
 func TestNodesConvergeAfterPartition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -25,11 +26,13 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		stream1 := c.as("bo", "n1").stream("")
 		early := ana1.post(id, "early", "Idempotency-Key", "retry")
 		first := ana1.post(id, "on-n1")
-		ana2.post(id, "early", "Idempotency-Key", "retry") // the client moved, and does not know that n1 took it
+		// A retry on n2 by a client that missed n1's response.
+		ana2.post(id, "early", "Idempotency-Key", "retry")
 		bo2.post(id, "on-n2")
 		ana1.deleteMessage(old)
 		ana2.edit(old, "edited elsewhere")
-		ana2.Patch(first.path(), `{"text":"x"}`).WantProblem(404, "message-unknown") // not heard of yet
+		// n2 has not received it yet.
+		ana2.Patch(first.path(), `{"text":"x"}`).WantProblem(404, "message-unknown")
 		c.setLink("n1", "n2", true)
 
 		stream1.awaitMessage("on-n2")
@@ -44,8 +47,8 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 	})
 }
 
-// TestRemovalAppliesBeforeLaterMessage: n1 removes bo, n3 hears of it and takes a message; n2 gets the message without the removal.
-// It must not show it: entries take effect in causal order.
+// Entries take effect in causal order. n1 removes bo, and n3 then accepts a message. Although n2 is
+// cut off from n1, it must apply the removal first and not send that message to bo.
 func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2", "n3")
@@ -67,8 +70,8 @@ func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 	})
 }
 
-// TestResumingOnPartitionedNodeResets: a reader that moves to a node which cannot hear of what it saw is to fetch everything anew. It goes on from there, and is told
-// the rest when that node catches up.
+// A client that resumes on a node which cannot catch up with the client's position gets a reset.
+// Its stream continues from there, and receives the missing messages when the partition heals.
 func TestResumingOnPartitionedNodeResets(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -84,7 +87,7 @@ func TestResumingOnPartitionedNodeResets(t *testing.T) {
 		moved.wantReset("node-behind")
 		bo2.post(id, "new on n2")
 		moved.awaitMessage("new on n2")
-		resumed := bo2.stream(moved.lastID) // and once more, still behind the cut
+		resumed := bo2.stream(moved.lastID) // resume again while still partitioned
 		c.setLink("n1", "n2", true)
 		for _, s := range []*eventStream{moved, resumed} {
 			s.awaitMessage("seen on n1")
@@ -100,8 +103,8 @@ func restoreFrom(backup string) func(dir string) error {
 	return func(dir string) error { return errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup))) }
 }
 
-// TestRestoredNodeRecoversFromPeer: a node whose disk was put back to an old copy gets back from the others what it had told them, and
-// numbers nothing new as it numbered what it forgot.
+// A node that is restored from an old backup gets its lost entries back from its peer, and does not
+// reuse their sequence numbers.
 func TestRestoredNodeRecoversFromPeer(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -124,8 +127,8 @@ func TestRestoredNodeRecoversFromPeer(t *testing.T) {
 	})
 }
 
-// TestClockThatWasAhead: n2 was once nine hours ahead. When its clock is right again, n1 hears what was written there, new messages
-// come after that on both nodes, and have their own time.
+// The clock of n2 is nine hours ahead, and is then corrected. n1 must still receive what n2 wrote
+// during that time. New messages must sort after it on both nodes, but have the correct timestamp.
 func TestClockThatWasAhead(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.clockOffsets = map[string]time.Duration{"n2": 9 * time.Hour}
@@ -156,7 +159,7 @@ func TestClockThatWasAhead(t *testing.T) {
 	})
 }
 
-// TestRestartsDoNotGrowPosition: however often nodes restart, a position names one log of each.
+// A position has one origin per node, no matter how often the nodes restart.
 func TestRestartsDoNotGrowPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -174,8 +177,9 @@ func TestRestartsDoNotGrowPosition(t *testing.T) {
 	})
 }
 
-// TestRestoredSingleNodeResetsStreams: a node without peers is restored from a backup, and writes on. A client that comes back with a position of before
-// must fetch everything anew: under the numbers that it knows there are other messages now.
+// A node without peers is restored from a backup and accepts new messages. A client that resumes
+// from a position before the restore must get a reset, because its sequence numbers now refer to
+// other messages.
 func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
@@ -207,14 +211,16 @@ func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 	})
 }
 
-// isolateAll cuts, or heals, every link between n1, n2 and n3.
+// isolateAll cuts every link between n1, n2 and n3, or heals them if cut is false.
 func (c *cluster) isolateAll(cut bool) {
 	for _, l := range [][2]string{{"n1", "n2"}, {"n1", "n3"}, {"n2", "n3"}} {
 		c.setLink(l[0], l[1], !cut)
 	}
 }
 
-// TestResumedStreamCorrectsConflicts: a reader sees on n1 what something on n2 contradicts, and moves on to n3 before n1 could correct it. n3 knows both, and does.
+// During a partition, a client on n1 sees a message or an edit that loses to a conflicting one on
+// n2. The client moves to n3 before n1 can correct it. n3 has both versions, and must send the
+// correction.
 func TestResumedStreamCorrectsConflicts(t *testing.T) {
 	for _, conflict := range []string{"a copy", "an edit"} {
 		t.Run(conflict, func(t *testing.T) {

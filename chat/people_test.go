@@ -18,8 +18,9 @@ func (a userClient) roomIDs(query string) (ids []string) {
 	return ids
 }
 
-// TestChatRequest: the first message of a stranger is a request, which is listed apart and counts as others do; all devices hear of that, and
-// of its being accepted, on every node.
+// A room that a stranger creates is a chat request. It can be listed separately, and has an unread
+// count like any room. The user's streams on every node are notified of the request, its
+// acceptance, and changes to the settings.
 func TestChatRequest(t *testing.T) { onEachLog(t, chatRequest) }
 
 func chatRequest(t *testing.T, c *cluster) {
@@ -63,7 +64,7 @@ func chatRequest(t *testing.T, c *cluster) {
 	junho1.Get("/rooms?request=yes").WantProblem(400, "query-invalid")
 }
 
-// TestLeaveAndRejoinDirectRoom: who leaves a direct room loses it on all devices, and gets it back with the next message.
+// A user who leaves a direct room loses it on all devices, and rejoins it with the next message.
 func TestLeaveAndRejoinDirectRoom(t *testing.T) { onEachLog(t, leaveAndRejoinDirectRoom) }
 
 func leaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
@@ -103,7 +104,6 @@ func leaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
 	stream2.awaitMessage("then live")
 }
 
-// TestBlocksAreListed: whom somebody blocks, page by page.
 func TestBlocksAreListed(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		junho := c.start("n1").as("junho", "n1")
@@ -119,7 +119,7 @@ func TestBlocksAreListed(t *testing.T) {
 	})
 }
 
-// TestTooManyStrangers: the refusal says when to come back, and friends are not counted.
+// Exceeding STRANGERS_PER_DAY returns 429 with Retry-After. Contacts do not count toward the limit.
 func TestTooManyStrangers(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.env["STRANGERS_PER_DAY"] = "2"
@@ -133,7 +133,7 @@ func TestTooManyStrangers(t *testing.T) {
 	})
 }
 
-// TestGetMessage: a message is found by its id, by those who see it in the history and by nobody else.
+// A message can be fetched by ID only by users who can see it in the history.
 func TestGetMessage(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")

@@ -109,8 +109,9 @@ func (p *processes) runWriter(ctx context.Context, id, user string, node int, ac
 	}
 }
 
-// runReader follows a user's stream from the start, and resumes on the next node whenever it ends. It
-// returns the sorted texts that a client shows once it has seen the last message of every node.
+// runReader follows a user's stream from the start, and resumes on the next node whenever it ends.
+// Once it has seen the "end" message of every node, it returns the sorted texts that a client would
+// show.
 func (p *processes) runReader(user string, node int, resumed *atomic.Int64) []string {
 	shown, position, ends := map[string]string{}, "-", 0
 	for ; ends < len(p.nodes) && p.t.Context().Err() == nil; node++ {
@@ -190,7 +191,8 @@ func TestKilledInMidStream(t *testing.T) {
 	for node := range p.nodes {
 		p.as("u0", node).post(id, "end")
 	}
-	for node := range p.nodes { // a node that has an end also has all that came before it
+	// A node that has another node's "end" also has that node's earlier messages.
+	for node := range p.nodes {
 		all := p.as("u1", node).stream("-")
 		for range p.nodes {
 			all.awaitMessage("end")

@@ -17,7 +17,8 @@ import (
 	"dongne/internal/webpush/webpushtest"
 )
 
-// TestPushIsCurrent changes things at the last moment: while chat waits for auth's session status.
+// A push reflects changes that are made at the last moment, while chat waits for auth to report the
+// session's status.
 func TestPushIsCurrent(t *testing.T) {
 	checking, active := make(chan struct{}), make(chan bool)
 	sessions := servetest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

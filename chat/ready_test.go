@@ -2,10 +2,11 @@ package main
 
 import "testing"
 
-// An empty node is not ready before it has what the others have, as far as it reaches them; a cluster that begins is.
+// An empty node is not ready until it has the entries of the peers that it can reach. The nodes of
+// a new cluster do become ready.
 func TestEmptyNodeIsReadyAfterCatchingUp(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		for _, other := range []string{"n1", "n2"} { // n3 reaches them, but gets nothing from them
+		for _, other := range []string{"n1", "n2"} { // n3 can send to them, but receives nothing
 			c.cut.Store([2]string{other, "n3"}, true)
 		}
 		c.start("n1", "n2", "n3")

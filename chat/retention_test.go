@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// TestRetention: what is too old for the kind of its room is shown nowhere, and all else stays as it is.
+// Messages that are older than the retention period of their room's kind disappear from the
+// history, search, unread counts and exports. Other messages stay.
 func TestRetention(t *testing.T) { onEachLog(t, retention) }
 
 func retention(t *testing.T, c *cluster) {

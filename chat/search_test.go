@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// searchTexts searches page by page, and gives the texts.
+// searchTexts follows all pages of a search, and returns the texts joined by "; ".
 func (a userClient) searchTexts(words string, limit int) string {
 	a.T.Helper()
 	var texts []string
@@ -25,7 +25,8 @@ func (a userClient) searchTexts(words string, limit int) string {
 	return strings.Join(texts, "; ")
 }
 
-// TestSearch: people find messages of all their rooms by the words that they type, as these messages are now, and nothing else.
+// A search covers the current text of the messages in all of the user's rooms. It omits deleted
+// messages and those of blocked users.
 func TestSearch(t *testing.T) { onEachLog(t, search) }
 
 func search(t *testing.T, c *cluster) {
@@ -45,8 +46,8 @@ func search(t *testing.T, c *cluster) {
 		want   string
 	}{
 		{minji, "자전거", "자전거 spam; 전기자전거 있어요?; 자전거를 팔아요"},
-		{junho, "자전거", "전기자전거 있어요?; 자전거를 팔아요"}, // he blocks eve
-		{eve, "자전거", "자전거 spam; 전기자전거 있어요?"},   // she is not in the direct room
+		{junho, "자전거", "전기자전거 있어요?; 자전거를 팔아요"}, // junho has blocked eve
+		{eve, "자전거", "자전거 spam; 전기자전거 있어요?"},   // eve is not in the direct room
 		{minji, "자전거는 팔", "자전거를 팔아요"},
 		{minji, "ㅈㅈㄱ 있", "전기자전거 있어요?"},
 		{minji, "BICY", "an old Bicycle"},

@@ -19,19 +19,21 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// storeLink is a node's way to the shared logs.
+// A storeLink injects faults between a node and the shared logs.
 type storeLink struct {
 	cut           atomic.Bool  // no request arrives
 	dropResponses atomic.Bool  // requests arrive, but no response comes back
-	stall         atomic.Bool  // creates wait
-	loss          atomic.Value // func(percent int) bool, which says whether a create or its response is lost
+	stall         atomic.Bool  // calls of Create block
+	loss          atomic.Value // func(percent int) bool, which decides whether a Create or its response is lost
 }
 
 var errCut = errors.New("the link is cut")
 
-// skewedClocks: on shared logs a wrong clock puts nothing in the wrong order.
+// skewedClocks are clock offsets for tests with shared logs, where a wrong clock must not affect
+// any order.
 var skewedClocks = map[string]time.Duration{"n2": -40 * time.Second, "n3": 30 * time.Second}
 
+// connect returns a new handle for log, whose requests are subject to the link's faults.
 func (w *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 	fail := func(broken bool, percent int) error {
 		if lose, _ := w.loss.Load().(func(int) bool); broken || lose != nil && lose(percent) {
@@ -51,8 +53,8 @@ func (w *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 	return e
 }
 
-// TestStreamOrderAcrossNodes: two nodes that do not hear of each other's writes stream both in one order if
-// they share a log. With a log each, they stream in the order of arrival.
+// Two disconnected nodes each accept a message. With shared logs, both stream the messages in the
+// same order. With gossip, each streams them in the order of arrival.
 func TestStreamOrderAcrossNodes(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -72,9 +74,10 @@ func TestStreamOrderAcrossNodes(t *testing.T) {
 
 const publishers, messagesPerPublisher = 8, 25
 
-// checkConcurrentPublishers starts three nodes, and has eight publishers send to one room. They retry each message on
-// another node until it is acknowledged. The stream and the history of every node must show the same
-// order, and every message once. disturb is called first, and then after every acknowledgement.
+// checkConcurrentPublishers starts three nodes, and has eight publishers send to one room. They
+// retry each message on another node until it is acknowledged. The stream and the history of every
+// node must have every message once, in the same order. injectFaults is called at the start and
+// after every acknowledgment.
 func (c *cluster) checkConcurrentPublishers(injectFaults func(acknowledged int)) {
 	names := []string{"n1", "n2", "n3"}
 	c.start(names...)
@@ -119,8 +122,8 @@ func (c *cluster) checkConcurrentPublishers(injectFaults func(acknowledged int))
 	}
 }
 
-// TestSameOrderDespiteLostRequests: some requests to the shared logs and some responses are lost, and all hints between
-// two of the three nodes.
+// All nodes agree on the order, although some requests to the shared logs and some responses are
+// lost, as are all hints between n1 and n2.
 func TestSameOrderDespiteLostRequests(t *testing.T) {
 	var mu sync.Mutex
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 1))
@@ -141,9 +144,10 @@ func TestSameOrderDespiteLostRequests(t *testing.T) {
 	})
 }
 
-// TestNodeCutOffFromStore: a node that cannot reach the shared logs answers writes in time with 503 and what is known of them: the
-// one under way may yet have happened, those behind it have not. It goes on serving what it has, live and in history. When
-// it is back, what was unknown is settled by its key, once, on whichever node.
+// A node that cannot reach the shared logs fails writes with 503 instead of hanging. It reports the
+// outcome "unknown" for the write in progress, and "not_applied" for those queued after it. It
+// continues to serve streams and history. Once it is reconnected, retrying the unknown write with
+// its key on any node results in exactly one message.
 func TestNodeCutOffFromStore(t *testing.T) {
 	for name, test := range map[string]struct {
 		fault func(*storeLink) *atomic.Bool
@@ -207,7 +211,8 @@ func TestNodeCutOffFromStore(t *testing.T) {
 	}
 }
 
-// TestResumingOnLaggingNodeMissesNothing: a reader that moves before the other node has heard of what it saw is told nothing twice and misses nothing.
+// A client that resumes on a node which has not yet read up to the client's position still receives
+// every later message.
 func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(3).start("n1", "n2").setLink("n1", "n2", false) // without hints
@@ -218,7 +223,8 @@ func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 		stream.next("room")
 		for i, nextNode := range []string{"n2", "n1", "n2", "n1"} {
 			ana.post(id, fmt.Sprint("a", i))
-			stream.awaitMessage(fmt.Sprint("a", i)) // or the other one, from another log, might be streamed before it
+			// Wait, because the next message is in another log and could overtake it.
+			stream.awaitMessage(fmt.Sprint("a", i))
 			ana.post(other, fmt.Sprint("b", i))
 			stream.awaitMessage(fmt.Sprint("b", i))
 			stream = c.as("bo", nextNode).stream(stream.lastID)
@@ -226,7 +232,8 @@ func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 	})
 }
 
-// TestSharedLogWritesApplyOnAllNodes: what one node has answered holds on every other at once, without that it has heard of it.
+// With shared logs, a write that one node has acknowledged immediately applies to writes on every
+// other node, even without hints.
 func TestSharedLogWritesApplyOnAllNodes(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(4).start("n1", "n2")
@@ -261,8 +268,8 @@ func TestSharedLogWritesApplyOnAllNodes(t *testing.T) {
 
 var traceIDs = regexp.MustCompile(`"trace_id":"[0-9a-f]*",?`)
 
-// TestReplayEqualsLive: a node that reads the logs one after the other at its start answers as those that took their
-// slots in as they came.
+// A node that replays the logs one after another at startup gives the same responses as a node that
+// applied the slots as they arrived.
 func TestReplayEqualsLive(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(4).start("n1", "n2")
@@ -292,7 +299,7 @@ func TestReplayEqualsLive(t *testing.T) {
 				a.markRead(m)
 			}
 		}
-		c.restart("n2", nil) // which writes what is gathered of read positions
+		c.restart("n2", nil) // this also writes its queued read positions
 		dumpState := func(name string) string {
 			var b strings.Builder
 			for _, user := range users {

@@ -2,7 +2,8 @@ package main
 
 import "testing"
 
-// TestSilence: who is silenced reads, and says nothing, on all nodes and after a start, until that is lifted.
+// A silenced user can read but not write, on all nodes and after a restart, until the silence is
+// removed.
 func TestSilence(t *testing.T) { onEachLog(t, silence) }
 
 func silence(t *testing.T, c *cluster) {
@@ -26,7 +27,7 @@ func silence(t *testing.T, c *cluster) {
 	} {
 		junho.Do(r[0], r[1], r[2]).WantProblem(403, "silenced").WantText("silenced until 2")
 	}
-	junho.post(id, "once", "Idempotency-Key", "m") // a retry is told what it made
+	junho.post(id, "once", "Idempotency-Key", "m") // a retry of an earlier message still succeeds
 	junho.Delete(message).Want(204)
 	junho.Post("/rooms/"+channel+"/members", `{"user":"junho"}`).Want(204)
 	junho.wantTexts(id, "once")
@@ -43,7 +44,6 @@ func silence(t *testing.T, c *cluster) {
 	junho.sendTyping(id)
 }
 
-// TestSilenceNeedsAdminAndValidDays: only an administrator silences, or lifts that, and for a time that makes sense.
 func TestSilenceNeedsAdminAndValidDays(t *testing.T) {
 	c := withAuth(t).start("n1")
 	junho, root := c.as("junho", "n1"), c.as("root", "n1")

@@ -16,9 +16,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// recording is what a program of an earlier version answered on a folder of its own, and when.
+// A recording holds the responses and stream events that a released version produced for its data
+// directory.
 type recording struct {
-	At      int64 // Unix milliseconds
+	At      int64 // time of the recording, in Unix milliseconds
 	Answers []struct {
 		User, Method, Path, Key string
 		Body                    any
@@ -27,7 +28,7 @@ type recording struct {
 	}
 	Streams []struct {
 		User, From string
-		Events     []recordedEvent // until a message "end", sent then
+		Events     []recordedEvent // the events before a message "end" that was sent while recording
 	}
 }
 
@@ -36,6 +37,8 @@ type recordedEvent struct {
 	Data     any
 }
 
+// summaryPrefix matches the summary at the start of a stream position, which the recorded versions
+// did not have.
 var summaryPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 
 // TestStored opens the data directories of the released versions. This version must give the same
@@ -73,7 +76,8 @@ func (c *cluster) startStored(version string, change func(dir string) error) rec
 	if change != nil {
 		testcheck.NoError(t, change(dir))
 	}
-	c.clockOffsets = map[string]time.Duration{"n1": time.Until(time.UnixMilli(want.At))} // keys are kept for a day
+	// Idempotency keys expire after a day.
+	c.clockOffsets = map[string]time.Duration{"n1": time.Until(time.UnixMilli(want.At))}
 	c.env["DATA_DIR"] = dir
 	c.start("n1")
 	return want
@@ -94,16 +98,17 @@ func (want recording) check(t *testing.T, c *cluster) {
 			t.Errorf("%v: replayed %v", got, replayed)
 		}
 	}
+	// The first recorded response is a list of rooms.
 	room := want.Answers[0].Answer.(map[string]any)["items"].([]any)[0].(map[string]any)["id"].(string)
 	for _, w := range want.Streams {
 		s := c.as(w.User, "n1").stream(w.From)
 		c.as("chae", "n1").post(room, "end")
 		got := []recordedEvent{}
 		for e := s.nextEvent(); !strings.Contains(e.Data, `"end"`); e = s.nextEvent() {
-			if e.Data == "" { // where the stream stands, told now and then
+			if e.Data == "" { // a periodic position update
 				continue
 			}
-			event := recordedEvent{Name: e.Name, ID: summaryPrefix.ReplaceAllString(e.ID, "")} // the earlier version's had no sum
+			event := recordedEvent{Name: e.Name, ID: summaryPrefix.ReplaceAllString(e.ID, "")}
 			testcheck.NoError(t, json.Unmarshal([]byte(e.Data), &event.Data))
 			got = append(got, event)
 		}

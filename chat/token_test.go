@@ -16,15 +16,16 @@ import (
 
 // These tests wait for tokens to expire in real time.
 
-// TestStreamEndsWithItsToken: a stream ends with a last event when its token ends or is revoked,
-// other streams go on, and with another token the client resumes behind what it has seen.
+// A stream ends with a bye event when its token expires or is revoked. Other streams continue, and
+// the client can resume with a new token.
 func TestStreamEndsWithItsToken(t *testing.T) {
 	c := withAuth(t).start("a")
 	minji, ana := c.as("minji", "a"), c.as("ana", "a")
 	id := minji.createRoom("group", "ana")
 	shortLivedUser := ana
 	var expiring *http.Response
-	for lifetime := time.Second; expiring == nil || expiring.StatusCode != 200; lifetime *= 2 { // however busy the machine is
+	// Double the lifetime until it is enough to open the stream on a busy machine.
+	for lifetime := time.Second; expiring == nil || expiring.StatusCode != 200; lifetime *= 2 {
 		shortLivedUser.Client = ana.Bearer(c.auth.Sign(token.Claims{
 			Subject: "ana", Session: "s_short", Expires: time.Now().Add(lifetime),
 		}))
@@ -56,8 +57,8 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 	})
 }
 
-// TestTicketEndsWithItsToken: a stream by ticket ends when the token ends by which the ticket was
-// got, and a ticket is void when that is revoked.
+// A stream that was opened with a ticket ends when the token that requested the ticket expires or
+// is revoked. Revoking the token also invalidates unused tickets.
 func TestTicketEndsWithItsToken(t *testing.T) {
 	c := withAuth(t).start("a")
 	ana := c.as("ana", "a")
