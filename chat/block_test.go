@@ -43,11 +43,11 @@ func block(t *testing.T, c *cluster) {
 	chae.post(id, "end")
 	for _, s := range []*eventStream{boStream, bo.stream(position)} {
 		if all := s.readUntil(`"end"`); strings.Contains(all, "ana") {
-			t.Errorf("bo hears of ana:\n%s", all)
+			t.Errorf("bo's stream mentions ana, whom bo has blocked:\n%s", all)
 		}
 	}
 	if all := anaStream.readUntil(`"end"`); strings.Count(all, `"bo"`) != 1 || !strings.Contains(all, "for all") {
-		t.Errorf("ana hears of bo more than its message, or not that:\n%s", all)
+		t.Errorf("ana's stream must contain bo's message and no other event of bo, got:\n%s", all)
 	}
 	bo.wantTexts(id, "hello for all end")
 	bo.Delete("/blocks/ana").Want(204)

@@ -221,6 +221,6 @@ func (s *eventStream) readUntil(text string) (events string) {
 func (s *eventStream) wantEnd() {
 	s.t.Helper()
 	if rest := s.Rest(); len(rest) > 0 {
-		s.t.Errorf("after the last event came %+v", rest)
+		s.t.Errorf("got the extra events %+v, want the end of the stream", rest)
 	}
 }

@@ -45,10 +45,10 @@ func deleteAll(t *testing.T, c *cluster) {
 		junho2.wantTexts(direct, "of junho new new")
 		junho2.wantTexts(group, "")
 		if all := junho2.history(group); len(all) != 1 || !all[0].Deleted || all[0].From != "minji" {
-			t.Errorf("in place of the message junho sees %+v", all)
+			t.Errorf("the group's history is %+v, want one deleted message from minji", all)
 		}
 		if got := minji.searchTexts("secret", 50); got != "" {
-			t.Errorf("minji finds %q", got)
+			t.Errorf("searching for the deleted text finds %q, want nothing", got)
 		}
 	}
 	verify()
@@ -81,7 +81,7 @@ func TestDeleteAllCoversLateMessages(t *testing.T) {
 		}
 		c.as("junho", "n1").post(id, "last")
 		if events := stream1.readUntil("last"); strings.Contains(events, "other side") {
-			t.Errorf("n1 tells of the late message:\n%s", events)
+			t.Errorf("n1 streamed the deleted late message:\n%s", events)
 		}
 	})
 }
@@ -101,7 +101,7 @@ func TestDeletingManyMessagesResetsStreams(t *testing.T) {
 		minji.Delete("/users/minji/messages").Want(204)
 		for _, s := range []*eventStream{s, junho.stream(position)} {
 			if e := s.next("reset", "deleted"); e.Name != "reset" {
-				t.Errorf("junho is told %+v", e)
+				t.Errorf("junho's stream got %+v, want a reset", e)
 			}
 		}
 	})

@@ -19,7 +19,7 @@ func (a userClient) ticket() string {
 	a.T.Helper()
 	got := servetest.Decode[ticketJSON](a.Post("/stream/tickets", nil).Want(201))
 	if remaining := time.Until(got.Until); remaining <= 0 || remaining > 30*time.Second {
-		a.T.Errorf("a ticket for another %v", remaining)
+		a.T.Errorf("the ticket expires in %v, want within 30s", remaining)
 	}
 	return got.Ticket
 }
@@ -38,18 +38,18 @@ func tickets(t *testing.T, c *cluster) {
 	ticket := "?ticket=" + minji.ticket()
 	s := ana.streamWithoutHeaders(ticket)
 	if control := s.Header.Get("Cache-Control"); !strings.Contains(control, "no-transform") {
-		t.Errorf("Cache-Control: %s", control)
+		t.Errorf("Cache-Control is %q, want no-transform", control)
 	}
 	ana.post(id, "hello")
 	if m := s.awaitMessage("hello"); m.From != "ana" {
-		t.Errorf("streamed %+v", m)
+		t.Errorf("streamed %+v, want a message from ana", m)
 	}
 	s.Close()
 	position := s.lastID
 	for _, bad := range []string{ticket, "?ticket=", "?ticket=x"} {
 		rejected := ana.streamWithoutHeaders(bad + "&last_event_id=" + position)
 		if e := rejected.next("ticket"); e.ID != position || e.Data != "{}" {
-			t.Errorf("%s: told %+v, want to get another ticket and go on at %s", bad, e, position)
+			t.Errorf("%s: got %+v, want an empty ticket event with the ID %s", bad, e, position)
 		}
 		rejected.wantEnd()
 	}
@@ -57,7 +57,7 @@ func tickets(t *testing.T, c *cluster) {
 	minji.streamWithoutHeaders("?ticket=" + minji.ticket() + "&last_event_id=" + position).awaitMessage("more")
 	hostile := minji.streamWithoutHeaders("?ticket=x&last_event_id=1%0D%0Adata:%20evil%0A%0A")
 	if e := hostile.next("ticket"); e.ID != "" {
-		t.Errorf("a position that is none comes back as %q", e.ID)
+		t.Errorf("the ticket event echoes the invalid position as %q, want no ID", e.ID)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestResumedStreamStartsWithPosition(t *testing.T) {
 		s.awaitMessage("hello")
 		for _, position := range []string{emptyPosition, s.lastID} {
 			if e := ana.stream(position).nextEvent(); e != (sse.Event{ID: position}) {
-				t.Errorf("resumed at %s, it begins with %+v", position, e)
+				t.Errorf("the stream resumed at %s starts with %+v, want only that ID", position, e)
 			}
 		}
 	})

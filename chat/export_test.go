@@ -40,7 +40,7 @@ func (a userClient) export(query string) exportData {
 			End           *struct{ Rooms, Blocks, Messages int }
 		}
 		if err := json.Unmarshal([]byte(line), &record); err != nil || ended {
-			a.T.Fatalf("%v; a line of the export, or one behind its end: %s", err, line)
+			a.T.Fatalf("the export has an invalid line (error %v), or a line after its end: %s", err, line)
 		}
 		switch {
 		case record.Room != nil:
@@ -55,7 +55,7 @@ func (a userClient) export(query string) exportData {
 		}
 	}
 	if !ended {
-		a.T.Fatalf("the export ends with another count:\n%.2000s", got.Body)
+		a.T.Fatalf("the export does not end with the correct totals:\n%.2000s", got.Body)
 	}
 	return e
 }
@@ -83,19 +83,19 @@ func export(t *testing.T, c *cluster) {
 
 	e := minji.export("")
 	if len(e.messages[direct]) != messageCount || e.messages[direct][messageCount-1].Text != fmt.Sprint(messageCount-1) || len(e.blocks) != 1 {
-		t.Errorf("of the direct room minji gets %d messages, and the blocks %v", len(e.messages[direct]), e.blocks)
+		t.Errorf("minji's export has %d messages of the direct room and the blocks %v, want 210 messages in order and one block", len(e.messages[direct]), e.blocks)
 	}
 	if messages := e.messages[group]; len(messages) != 2 || messages[0].ID != last.ID || messages[0].Text != "<동네>" || !messages[1].Deleted || messages[1].Text != "" {
-		t.Errorf("of the room that she left minji gets %+v", messages)
+		t.Errorf("minji's export has %+v for the group, want the posted message and a deleted one without text", messages)
 	}
 	if left := e.rooms[group]; !left.Left || !left.Settings.Muted || len(left.Members) > 0 || len(e.rooms[direct].Members) != 2 {
-		t.Errorf("minji's rooms are %+v", e.rooms)
+		t.Errorf("minji's export has the rooms %+v, want the group as left, muted and without members, and the direct room with 2 members", e.rooms)
 	}
 	if e := junho.export(""); e.count != 1 || len(e.rooms) != 2 {
-		t.Errorf("junho gets %+v", e)
+		t.Errorf("junho's export is %+v, want 1 message and 2 rooms", e)
 	}
 	if e := c.as("nobody", "n1").export(""); e.count != 0 {
-		t.Errorf("nobody gets %+v", e)
+		t.Errorf("the export of an unknown user is %+v, want no messages", e)
 	}
 	minji.Get("/export?user=%20").WantProblem(400, "request-invalid")
 }
@@ -107,9 +107,9 @@ func TestExportOfAnotherUserNeedsAdmin(t *testing.T) {
 	root.Get("/export?user=minji").WantProblem(403, "scope-missing")
 	root.Client = root.Bearer(c.auth.Token("root", "admin"))
 	if e := root.export("?user=minji"); e.count != 1 {
-		t.Errorf("an administrator gets %+v", e)
+		t.Errorf("minji's export, requested by an administrator, is %+v, want 1 message", e)
 	}
 	if e := minji.export("?user=minji"); e.count != 1 {
-		t.Errorf("minji gets %+v", e)
+		t.Errorf("minji's own export is %+v, want 1 message", e)
 	}
 }

@@ -89,37 +89,38 @@ func messages(t *testing.T, c *cluster) {
 	m := ana.post(id, "first", "Idempotency-Key", "k1")
 	again := ana.Post(path, `{ "text" : "first" }`, "Idempotency-Key", "k1").Want(201)
 	if servetest.Decode[messageJSON](again) != m || again.Header.Get("Idempotency-Replayed") != "true" {
-		t.Errorf("retry: %s %v, want the first answer again", again.Body, again.Header)
+		t.Errorf("the retry returned %s with the headers %v, want the original message and Idempotency-Replayed", again.Body, again.Header)
 	}
 	ana.send(id, "second", "Idempotency-Key", "k1").WantProblem(422, "idempotency-key-reused")
 	ana.Post(path, `{"text":"x","attachments":[{"url":"https://img.example/1.jpg","type":"image/jpeg","size":1024}],"reply_to":"`+m.ID+`"}`).Want(201)
 
 	edited := ana.edit(m, "1st")
 	if edited.Text != "1st" || edited.ID != m.ID || edited.EditedAt == "" {
-		t.Errorf("edited = %+v", edited)
+		t.Errorf("the edit returned %+v, want the same ID, the text 1st and an edit time", edited)
 	}
 	if e := stream.next("edited"); !strings.Contains(e.Data, `"1st"`) {
-		t.Errorf("edited event = %+v", e)
+		t.Errorf("the edited event is %+v, want the text 1st", e)
 	}
 	ana.deleteMessage(m)
 	ana.deleteMessage(m)
 	stream.next("deleted")
 	ana.Patch(m.path(), `{"text":"2nd"}`).WantProblem(404, "message-unknown")
 	if strings.Contains(fmt.Sprint(bo.history(id)), "1st") {
-		t.Error("a deleted message is in the history")
+		t.Error("the history still has the text of a deleted message")
 	}
 
 	history := bo.history(id)
 	bo.markRead(history[len(history)-1])
 	stream.next("read")
 	if r := bo.room(id); r.Unread != 0 {
-		t.Errorf("unread after reading all = %d", r.Unread)
+		t.Errorf("%d messages are unread after reading all, want 0", r.Unread)
 	}
 
 	older := list[messageJSON](bo, path+"?limit=3")
-	var all []messageJSON
-	for all = older.Items; older.Next != ""; all = append(older.Items, all...) {
+	all := older.Items
+	for older.Next != "" {
 		older = list[messageJSON](bo, path+"?limit=3&before="+older.Next)
+		all = append(older.Items, all...)
 	}
 	if diff := cmp.Diff(history, all); diff != "" {
 		t.Errorf("pages backwards mismatch (-history +pages):\n%s", diff)
@@ -211,10 +212,10 @@ func streamResumes(t *testing.T, c *cluster) {
 	ana.post(id, "three")
 	all := resumed.readUntil(`"three"`)
 	if strings.Contains(all, "regretted") || strings.Contains(all, "typo") || strings.Contains(all, "not for bo") || strings.Count(all, `"one"`) != 0 {
-		t.Errorf("resumed stream tells what it must not:\n%s", all)
+		t.Errorf("the resumed stream has a deleted, outdated, private or already delivered text:\n%s", all)
 	}
 	if got := bo.stream(position).nextMessage().Text; got != "two" {
-		t.Errorf("resumed stream begins with %s, want the message as it is now", got)
+		t.Errorf("the resumed stream starts with %q, want the edited text two", got)
 	}
 
 	// A position only marks a point in time. Resuming from another user's position reveals none of
@@ -225,7 +226,7 @@ func streamResumes(t *testing.T, c *cluster) {
 	ana.post(id, "for both")
 	boStream := bo.stream(chae.lastID)
 	if m := boStream.awaitMessage("for both"); m.Room != id {
-		t.Errorf("got %+v", m)
+		t.Errorf("resuming at chae's position returned %+v, want a message in bo's room", m)
 	}
 
 	// A position from a history that this node never had causes a reset.
@@ -251,7 +252,7 @@ func removedInMidStream(t *testing.T, c *cluster) {
 	ana.post(other, "after")
 	for _, s := range []*eventStream{stream, bo.stream(position)} {
 		if all := s.readUntil(`"after"`); strings.Contains(all, "secret") || strings.Contains(all, "typing") || !strings.Contains(all, `"joined":false`) {
-			t.Errorf("a removed member hears %s", all)
+			t.Errorf("a removed member got these events, want the removal but no later message or typing:\n%s", all)
 		}
 	}
 	ana.Post("/rooms/"+id+"/members", `{"user":"bo"}`).Want(204)
@@ -269,7 +270,7 @@ func restart(t *testing.T, c *cluster) {
 	m := ana.post(id, "kept", "Idempotency-Key", "k")
 	c.restart("n1", nil)
 	if again := ana.post(id, "kept", "Idempotency-Key", "k"); again != m {
-		t.Errorf("after a restart the key makes %+v, want %+v", again, m)
+		t.Errorf("a retry after a restart returned %+v, want %+v", again, m)
 	}
 	ana.post(id, "more")
 	ana.wantTexts(id, "kept more")
@@ -309,7 +310,7 @@ func typingAndPresence(t *testing.T, c *cluster) {
 	boStream.awaitMessage("hello")
 	bo.sendTyping(id)
 	if e := stream.next("typing"); !strings.Contains(e.Data, `"bo"`) || e.ID != "" {
-		t.Errorf("typing = %+v", e)
+		t.Errorf("typing = %+v, want bo typing, without an id", e)
 	}
 }
 
@@ -319,7 +320,7 @@ func TestSecondProcessCannotUseDirectory(t *testing.T) {
 		getenv := c.getenv("n1")
 		err := run(t.Context(), getenv, io.Discard)
 		if err == nil || !strings.Contains(err.Error(), "another process") {
-			t.Errorf("second process on one folder: %v", err)
+			t.Errorf("run on a directory that is in use = %v, want an error about another process", err)
 		}
 	})
 }
@@ -342,11 +343,11 @@ func TestLargeRoomDoesNotShareReadsOrTyping(t *testing.T) {
 		boStream.next("read")
 		ana.post(id, "end")
 		if all := anaStream.readUntil(`"end"`); strings.Contains(all, "read") || strings.Contains(all, "typing") {
-			t.Errorf("another member hears\n%s", all)
+			t.Errorf("another member got a read or typing event:\n%s", all)
 		}
 		resumed := bo.stream(boStream.lastID)
 		if e := resumed.next("message", "read"); !strings.Contains(e.Data, `"end"`) {
-			t.Errorf("resumed after its own position: %+v", e)
+			t.Errorf("the stream resumed after the read event starts with %+v, want the message end", e)
 		}
 	})
 }
@@ -402,7 +403,7 @@ func shutdown(t *testing.T, c *cluster) {
 	c.as("ana", "n1").post(id, "after")
 	resumed := c.as("bo", "n1").stream(stream.lastID)
 	if e := resumed.next("message"); !strings.Contains(e.Data, `"after"`) {
-		t.Errorf("resumed stream begins with %+v", e)
+		t.Errorf("the resumed stream starts with %+v, want the message after", e)
 	}
 }
 
@@ -435,7 +436,7 @@ func removedWhileSending(t *testing.T, c *cluster) {
 			stored[m.Text] = true
 		}
 		if diff := cmp.Diff(accepted, stored); diff != "" {
-			t.Fatalf("history mismatch (-answered 201 +kept):\n%s", diff)
+			t.Fatalf("history mismatch (-accepted +stored):\n%s", diff)
 		}
 	}
 }
@@ -450,7 +451,7 @@ func TestForgedPositionIsReset(t *testing.T) {
 		}
 		c.as("ana", "n1").stream(strings.Join(origins, ",")).next("reset")
 		if got := c.as("ana", "n1").metric("chat_streams_ahead"); got != "0" {
-			t.Errorf("%s streams are ahead", got)
+			t.Errorf("chat_streams_ahead = %s, want 0", got)
 		}
 	})
 }

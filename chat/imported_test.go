@@ -59,7 +59,7 @@ func TestStoredImport(t *testing.T) {
 	junho.wantTexts(stored.Room, "first second third")
 	s := junho.stream(stored.Position)
 	if got := s.nextMessage().Text + " " + s.nextMessage().Text; got != "second third" {
-		t.Errorf("the resumed stream has the messages %q", got)
+		t.Errorf("the resumed stream has the messages %q, want second and third", got)
 	}
 }
 

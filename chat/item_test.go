@@ -26,14 +26,14 @@ func TestItemRoom(t *testing.T) {
 			}
 			r := servetest.Decode[roomJSON](a.Post("/rooms", body).Want(status))
 			if r.Item == nil || r.Item.Title != "Red bicycle" || string(r.Data) != `{"price":5000}` {
-				t.Errorf("the room is %+v", r)
+				t.Errorf("POST /rooms returned %+v, want the item and the price", r)
 			}
 			return r.ID
 		}
 		c.setLink("n1", "n2", false)
 		id := openItemRoom(minji1, "junho", 201)
 		if other := openItemRoom(junho2, "minji", 201); other != id || minji1.createRoom("direct", "junho") == id {
-			t.Errorf("on the other side of the cut the room is %v, want %v and no other", other, id)
+			t.Errorf("the item's room on n2 is %v, want %v as on n1, which must differ from the plain direct room", other, id)
 		}
 		c.setLink("n1", "n2", true)
 		minji1.post(id, "is it still there?")
@@ -45,14 +45,14 @@ func TestItemRoom(t *testing.T) {
 		pay.Post(path+"/messages",
 			`{"type":"reserved","text":"minji has reserved the bicycle","data":{"hold":"h1"}}`).Want(201)
 		if data := stream2.next("message").Data; !strings.Contains(data, `"type":"reserved","data":{"hold":"h1"}`) {
-			t.Errorf("junho is told %s", data)
+			t.Errorf("junho's stream got %s, want the system message's type and data", data)
 		}
 		offer := servetest.Decode[messageJSON](
 			junho2.Post(path+"/messages", `{"text":"400","data":{"price":4000}}`).Want(201))
 		junho2.Patch(offer.path(), `{"text":"4000"}`).Want(200).WantText(`"text":"4000"`, `"data":{"price":4000}`)
 		junho2.Patch(path, `{"data":{"price":4000}}`).Want(200)
 		if r := junho2.room(id); string(r.Data) != `{"price":4000}` {
-			t.Errorf("the room has %s", r.Data)
+			t.Errorf("the room's data is %s, want the price 4000", r.Data)
 		}
 	})
 }

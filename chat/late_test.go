@@ -29,7 +29,7 @@ func TestLateMessageIsUnread(t *testing.T) {
 		awaitUnread := func(want int) {
 			t.Helper()
 			for _, name := range []string{"n1", "n2"} {
-				testwait.Eventually(t, "what is unread on "+name, func() bool {
+				testwait.Eventually(t, "the expected unread count on "+name, func() bool {
 					r := c.as("junho", name).room(id)
 					return r.Unread == want && r.Read == last.ID
 				})
@@ -39,7 +39,7 @@ func TestLateMessageIsUnread(t *testing.T) {
 		junho2.markRead(last)
 		awaitUnread(0)
 		if e := stream2.next("read"); !strings.Contains(e.Data, last.ID) {
-			t.Errorf("junho's other devices are told %s", e.Data)
+			t.Errorf("the read event is %s, want the ID of the last message", e.Data)
 		}
 	})
 }
@@ -72,7 +72,7 @@ func TestMessagesSincePosition(t *testing.T) {
 			return list[messageJSON](c.as("junho", name), path+"?"+query)
 		}
 		if after := listMessages("n2", "after="+last.ID).Items; len(after) != 1 || !after[0].Deleted {
-			t.Errorf("after the last message come %+v", after)
+			t.Errorf("the messages after the last one are %+v, want only the deleted one", after)
 		}
 		for _, name := range []string{"n1", "n2"} {
 			for _, limit := range []string{"1", "2", "50"} {
@@ -80,8 +80,9 @@ func TestMessagesSincePosition(t *testing.T) {
 				page := listMessages(name, "limit="+limit+"&since="+url.QueryEscape(position))
 				for ; ; page = listMessages(name, "limit="+limit+"&since="+url.QueryEscape(page.Next)) {
 					for _, m := range page.Items {
-						if texts = append(texts, m.Text); m.Deleted != (m.ID == deleted.ID) {
-							t.Errorf("%s tells %+v", name, m)
+						texts = append(texts, m.Text)
+						if want := m.ID == deleted.ID; m.Deleted != want {
+							t.Errorf("%s returned %+v, want Deleted = %v", name, m, want)
 						}
 					}
 					if page.Next == "" {
@@ -89,10 +90,10 @@ func TestMessagesSincePosition(t *testing.T) {
 					}
 				}
 				if got := strings.Join(slices.Compact(texts), ","); got != "late,,new" {
-					t.Errorf("%s tells in pages of %s: %s", name, limit, got)
+					t.Errorf("%s with limit=%s returned the texts %q, want late, a deleted message and new", name, limit, got)
 				}
 				if more := listMessages(name, "since="+url.QueryEscape(page.Position)); len(more.Items) > 0 {
-					t.Errorf("behind all of that %s tells %+v", name, more)
+					t.Errorf("%s returned %+v after the final position, want no messages", name, more)
 				}
 			}
 		}

@@ -37,7 +37,7 @@ func TestInvalidSettings(t *testing.T) {
 		err := run(t.Context(), environment(map[string]string{test.name: test.value, "DATA_DIR": dir}), io.Discard)
 		files, _ := os.ReadDir(dir)
 		if err == nil || !strings.Contains(err.Error(), test.name) || len(files) > 0 {
-			t.Errorf("%s=%q: error %v, files %v", test.name, test.value, err, files)
+			t.Errorf("run with %s=%q: error %v, files %v; want an error that names the variable, and no files", test.name, test.value, err, files)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func TestGossipRejectsItselfAsAPeer(t *testing.T) {
 	values := map[string]string{"PEERS": "n1=http://a,n2=http://b", "PEER_SECRET": secret}
 	_, err := readConfig(environment(values), io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "own NODE_ID") {
-		t.Errorf("the error is %v", err)
+		t.Errorf("readConfig = %v, want an error about the node's own NODE_ID", err)
 	}
 }
 

@@ -61,7 +61,7 @@ func notifies(t *testing.T, c *cluster) {
 	}
 	got := testwait.Receive(t, "a webhook", hooks)
 	if !strings.Contains(got, message.ID) || !strings.Contains(got, `"users":["junho"]`) {
-		t.Errorf("the webhook heard %s, want message %s for junho alone", got, message.ID)
+		t.Errorf("the webhook got %s, want message %s for junho only", got, message.ID)
 	}
 	junho.Delete("/push/subscriptions/" + created.ID).Want(204)
 	junho.Delete("/push/subscriptions/"+created.ID).WantProblem(404, "subscription-unknown")

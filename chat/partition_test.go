@@ -42,7 +42,7 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		ana1.wantTexts(id, want)
 		ana2.wantTexts(id, want)
 		if a, b := ana1.history(id), ana2.history(id); len(a) != len(b) || a[1].ID != early.ID || b[1].ID != early.ID {
-			t.Errorf("histories differ, or the later copy stayed:\n%v\n%v", a, b)
+			t.Errorf("the histories must have the same length and keep the earlier copy, got:\n%v\n%v", a, b)
 		}
 	})
 }
@@ -64,7 +64,7 @@ func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 		c.as("ana", "n3").post(id, "secret")
 		c.as("ana", "n3").post(other, "after")
 		if all := stream.readUntil(`"after"`); strings.Contains(all, "secret") || !strings.Contains(all, `"joined":false`) {
-			t.Errorf("behind the cut bo hears %s", all)
+			t.Errorf("bo got these events on n2, want the removal and not the secret message:\n%s", all)
 		}
 		bo.Get("/rooms/"+id+"/messages").WantProblem(403, "not-a-member")
 	})
@@ -152,7 +152,7 @@ func TestClockThatWasAhead(t *testing.T) {
 			bo.wantTexts(id, "ahead on-n1 edited")
 			for _, m := range bo.history(id) {
 				if m.ID != ahead.ID && (m.At.Before(start.Truncate(time.Millisecond)) || m.At.After(time.Now())) {
-					t.Errorf("%s says that %q is of %v; it was written after %v", name, m.Text, m.At, start)
+					t.Errorf("on %s, %q has the time %v, want between %v and now", name, m.Text, m.At, start)
 				}
 			}
 		}
@@ -172,7 +172,7 @@ func TestRestartsDoNotGrowPosition(t *testing.T) {
 		stream := c.as("bo", "n1").stream("")
 		c.as("ana", "n1").post(id, "last")
 		if last := stream.next("message"); strings.Count(last.ID, "n1.") != 1 || strings.Count(last.ID, "n2.") > 1 {
-			t.Errorf("the position is %s", last.ID)
+			t.Errorf("the position is %s, want at most one origin per node", last.ID)
 		}
 	})
 }
@@ -206,7 +206,7 @@ func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 		ana.post(id, "more")
 		e := c.as("bo", "n1").stream(last.ID).next("message", "reset")
 		if e.Name != "message" || !strings.Contains(e.Data, "more") {
-			t.Errorf("from its new position it is told %s %s", e.Name, e.Data)
+			t.Errorf("the stream resumed at a new position got %s %s, want the message more", e.Name, e.Data)
 		}
 	})
 }
@@ -222,7 +222,7 @@ func (c *cluster) isolateAll(cut bool) {
 // n2. The client moves to n3 before n1 can correct it. n3 has both versions, and must send the
 // correction.
 func TestResumedStreamCorrectsConflicts(t *testing.T) {
-	for _, conflict := range []string{"a copy", "an edit"} {
+	for _, conflict := range []string{"duplicate", "edit"} {
 		t.Run(conflict, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
 				c.start("n1", "n2", "n3")
@@ -235,7 +235,7 @@ func TestResumedStreamCorrectsConflicts(t *testing.T) {
 				}
 				c.isolateAll(true)
 				var superseded, want string
-				if conflict == "a copy" {
+				if conflict == "duplicate" {
 					ana2.post(id, "once", "Idempotency-Key", "retry")
 					stream2.awaitMessage("once")
 					superseded = ana1.post(id, "once", "Idempotency-Key", "retry").ID
@@ -256,7 +256,7 @@ func TestResumedStreamCorrectsConflicts(t *testing.T) {
 				stream3.awaitMessage("from n2")
 				ana3.post(id, "end")
 				if events := c.as("bo", "n3").stream(position).readUntil(`"end"`); !strings.Contains(events, want) {
-					t.Errorf("moved on to n3 with position %s, bo is told\n%s\nand nothing with %s",
+					t.Errorf("bo's stream resumed on n3 at %s got\n%s\nwant an event with %s",
 						position, events, want)
 				}
 			})

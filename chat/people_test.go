@@ -31,7 +31,7 @@ func chatRequest(t *testing.T, c *cluster) {
 	wantSettings := func(settings string) {
 		t.Helper()
 		if got, want := stream2.next("settings").Data, `{"room":"`+id+`"`+settings+`}`; got != want {
-			t.Errorf("junho is told %s, want %s", got, want)
+			t.Errorf("junho's settings event is %s, want %s", got, want)
 		}
 	}
 	wantSettings(`,"request":true`)
@@ -39,27 +39,27 @@ func chatRequest(t *testing.T, c *cluster) {
 	stream2.awaitMessage("is the bike still there?")
 	path := "/rooms/" + id
 	if r := junho2.room(id); !r.Request || r.Unread != 1 {
-		t.Errorf("junho has %+v, want a request", r)
+		t.Errorf("junho's room is %+v, want a request with 1 unread message", r)
 	}
 	got := junho2.roomIDs("request=true")
 	if !slices.Equal(got, []string{id}) || len(junho2.roomIDs("request=false")) != 0 || len(junho2.roomIDs("")) != 1 {
-		t.Errorf("requests are %v", got)
+		t.Errorf("request=true lists %v, want only this room, which request=false must not list", got)
 	}
 	junho1.Post(path+"/accept", nil).Want(204)
 	wantSettings("")
 	if r := junho1.room(id); r.Request || r.Unread != 1 {
-		t.Errorf("after he accepted, junho has %+v", r)
+		t.Errorf("after accepting, junho's room is %+v, want no request and 1 unread message", r)
 	}
 
 	junho1.Put(path+"/settings", `{"muted":true,"hidden":true}`).Want(204)
 	wantSettings(`,"muted":true,"hidden":true`)
 	if len(junho1.roomIDs("")) != 0 || len(junho1.roomIDs("hidden=true")) != 1 || len(minji1.roomIDs("")) != 1 {
-		t.Error("the room is not hidden from junho alone")
+		t.Error("the room must be hidden from junho's list, and only from that list")
 	}
 	junho1.markRead(hello)
 	stream2.next("read")
 	if r := minji1.room(id); !cmp.Equal(r.Reads, map[string]string{"junho": hello.ID}) {
-		t.Errorf("minji sees the read positions %v", r.Reads)
+		t.Errorf("minji sees the read positions %v, want junho's at the first message", r.Reads)
 	}
 	junho1.Get("/rooms?request=yes").WantProblem(400, "query-invalid")
 }
@@ -80,23 +80,23 @@ func leaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
 	wantJunhoOnline := func(online bool) {
 		t.Helper()
 		if e := minjiStream.next("presence"); e.Data != fmt.Sprintf(`{"user":"junho","online":%v}`, online) {
-			t.Errorf("minji is told %s", e.Data)
+			t.Errorf("minji's presence event is %s, want junho with online = %v", e.Data, online)
 		}
 	}
 	wantJunhoOnline(true)
 	junho1.Delete(path + "/members/junho").Want(204)
 	if e := stream2.next("member"); e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":false}`, id) {
-		t.Errorf("his other device is told %s", e.Data)
+		t.Errorf("junho's other device got %s, want that junho left", e.Data)
 	}
 	wantJunhoOnline(false)
 	junho1.Get(path).WantProblem(403, "not-a-member")
 	minji1.post(id, "are you there?")
 	if e := stream2.next("member", "message"); e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":true}`, id) {
-		t.Errorf("before the next message it is told %s", e.Data)
+		t.Errorf("the event before the next message is %s, want that junho joined", e.Data)
 	}
 	stream2.awaitMessage("are you there?")
 	if all := minjiStream.readUntil("are you there?"); len(minji1.room(id).Members) != 2 {
-		t.Errorf("minji hears %s and sees that he left", all)
+		t.Errorf("minji's room does not have 2 members after these events:\n%s", all)
 	}
 	c.as("junho", "n2").wantTexts(id, "hello are you there?")
 	c.as("junho", "n2").stream(position).awaitMessage("are you there?")
@@ -114,7 +114,7 @@ func TestBlocksAreListed(t *testing.T) {
 		first := list[string](junho, "/blocks?limit=1")
 		rest := list[string](junho, "/blocks?cursor="+first.Next)
 		if got := append(first.Items, rest.Items...); !slices.Equal(got, []string{"bad", "spam"}) || rest.Next != "" {
-			t.Errorf("junho blocks %v", got)
+			t.Errorf("the pages of junho's blocks are %v, want bad and spam", got)
 		}
 	})
 }
@@ -149,7 +149,7 @@ func TestGetMessage(t *testing.T) {
 		c.as("sora", "n1").Get(before.path()).WantProblem(403, "not-a-member")
 		minji.deleteMessage(before)
 		if got := servetest.Decode[messageJSON](junho.Get(before.path()).Want(200)); !got.Deleted || got.Text != "" {
-			t.Errorf("deleted, it is %+v", got)
+			t.Errorf("GET of a deleted message returned %+v, want Deleted and no text", got)
 		}
 	})
 }

@@ -113,7 +113,9 @@ func (p *processes) runWriter(ctx context.Context, id, user string, node int, ac
 // Once it has seen the "end" message of every node, it returns the sorted texts that a client would
 // show.
 func (p *processes) runReader(user string, node int, resumed *atomic.Int64) []string {
-	shown, position, ends := map[string]string{}, "-", 0
+	shown := map[string]string{} // texts by message ID
+	position := "-"
+	ends := 0
 	for ; ends < len(p.nodes) && p.t.Context().Err() == nil; node++ {
 		c := p.as(user, node)
 		response, err := c.HTTP.Do(c.Request("GET", "/stream", nil, "Last-Event-ID", position))
@@ -217,7 +219,7 @@ func TestKilledInMidStream(t *testing.T) {
 		}
 	}
 	if resumed.Load() == 0 {
-		t.Error("the kill disconnected no reader")
+		t.Error("no reader had to resume, want the kill to disconnect at least one")
 	}
 }
 
@@ -242,12 +244,12 @@ func TestEtcd(t *testing.T) {
 		}
 	})
 	if c.as("p0", "n3").metric("chat_shared_log_failures_total") == "0" {
-		t.Error("n3 was never cut off")
+		t.Error("n3 counted no failures of the shared log, want some while it was cut off")
 	}
 	other := environment(map[string]string{"STORE": store, "SHARDS": "5", "DATA_DIR": t.TempDir()})
 	err := run(t.Context(), other, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "SHARDS: 5, but this store was created with 4") {
-		t.Errorf("a process with another number of shards: %v", err)
+		t.Errorf("run with SHARDS=5 = %v, want an error that the store has 4 shards", err)
 	}
 	c.restart("n2", nil)
 	c.as("p1", "n2").Get("/rooms").WantBody(c.as("p1", "n1").Get("/rooms").Body)

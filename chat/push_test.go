@@ -89,6 +89,6 @@ func TestPushIsCurrent(t *testing.T) {
 	id := servetest.Decode[struct{ ID string }](subscription).ID
 	junho.Delete("/push/subscriptions/"+id).WantProblem(404, "subscription-unknown")
 	if len(texts) > 0 {
-		t.Errorf("%q was pushed", <-texts)
+		t.Errorf("got the extra push %q, want none", <-texts)
 	}
 }

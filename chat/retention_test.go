@@ -31,10 +31,10 @@ func retention(t *testing.T, c *cluster) {
 			t.Errorf("junho finds %q, want %q", got, found)
 		}
 		if r := junho.room(group); r.Unread != unread {
-			t.Errorf("%d are unread, want %d", r.Unread, unread)
+			t.Errorf("%d messages are unread, want %d", r.Unread, unread)
 		}
 		if e := minji.export(""); e.count != exported {
-			t.Errorf("minji gets %d messages, want %d", e.count, exported)
+			t.Errorf("minji's export has %d messages, want %d", e.count, exported)
 		}
 	}
 	verify("old new", "old of us; old", 2, 3)

@@ -56,7 +56,7 @@ func search(t *testing.T, c *cluster) {
 	} {
 		for _, limit := range []int{1, 200} {
 			if got := test.client.searchTexts(test.words, limit); got != test.want {
-				t.Errorf("found %q by %q in pages of %d, want %q", got, test.words, limit, test.want)
+				t.Errorf("searching for %q with limit=%d found %q, want %q", test.words, limit, got, test.want)
 			}
 		}
 	}

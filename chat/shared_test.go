@@ -36,7 +36,8 @@ var skewedClocks = map[string]time.Duration{"n2": -40 * time.Second, "n3": 30 * 
 // connect returns a new handle for log, whose requests are subject to the link's faults.
 func (w *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 	fail := func(broken bool, percent int) error {
-		if lose, _ := w.loss.Load().(func(int) bool); broken || lose != nil && lose(percent) {
+		lose, _ := w.loss.Load().(func(int) bool)
+		if broken || lose != nil && lose(percent) {
 			return errCut
 		}
 		return nil
@@ -66,8 +67,12 @@ func TestStreamOrderAcrossNodes(t *testing.T) {
 		c.as("ana", "n2").post(id, "b")
 		c.setLink("n1", "n2", true)
 		got := stream1.nextMessage().Text + stream1.nextMessage().Text + stream2.nextMessage().Text + stream2.nextMessage().Text
-		if shared := c.logs != nil; shared && got != "abab" || !shared && got != "abba" {
-			t.Errorf("n1 and then n2 stream %s", got)
+		want := "abba"
+		if c.logs != nil {
+			want = "abab"
+		}
+		if got != want {
+			t.Errorf("the streams of n1 and then n2 have the texts %s, want %s", got, want)
 		}
 	})
 }
@@ -183,7 +188,7 @@ func TestNodeCutOffFromStore(t *testing.T) {
 
 				bo2.wantTexts(id, "before")
 				if r := bo2.room(id); r.Unread != 1 || r.Last.Text != "before" {
-					t.Errorf("room while cut off = %+v", r)
+					t.Errorf("the room during the outage is %+v, want 1 unread and the last message before", r)
 				}
 				ana1.sendTyping(id)
 				stream2.next("typing")
@@ -194,12 +199,12 @@ func TestNodeCutOffFromStore(t *testing.T) {
 				fault.Store(false)
 				for _, s := range []*eventStream{stream2, resumed} {
 					if m := s.awaitMessage("meanwhile"); m != duringOutage {
-						t.Errorf("after the cut %+v is streamed, want %+v", m, duringOutage)
+						t.Errorf("after the outage the stream has %+v, want %+v", m, duringOutage)
 					}
 				}
 				first := c.as("bo", "n1").post(id, "under-way", "Idempotency-Key", "under-way")
 				if second := bo2.post(id, "under-way", "Idempotency-Key", "under-way"); second != first {
-					t.Errorf("one key makes %+v on n1 and %+v on n2", first, second)
+					t.Errorf("the same key returned %+v on n1 and %+v on n2, want the same message", first, second)
 				}
 				stream2.next("read")
 				ana1.post(id, "end")
@@ -247,7 +252,7 @@ func TestSharedLogWritesApplyOnAllNodes(t *testing.T) {
 			c.as(user, "n2").Delete("/blocks/ana").Want(204)
 			m := ana1.post(direct, "x", "Idempotency-Key", "to-"+user)
 			if again := c.as("ana", "n2").post(direct, "x", "Idempotency-Key", "to-"+user); again != m {
-				t.Errorf("the same request on n2 makes %+v, want %+v", again, m)
+				t.Errorf("the retry on n2 returned %+v, want %+v", again, m)
 			}
 			ana1.send(direct, "y", "Idempotency-Key", "to-"+user).WantProblem(422, "idempotency-key-reused")
 
@@ -256,7 +261,7 @@ func TestSharedLogWritesApplyOnAllNodes(t *testing.T) {
 			again := servetest.Decode[roomJSON](
 				c.as("ana", "n2").Post("/rooms", create, "Idempotency-Key", user).Want(201))
 			if again.ID != created.ID {
-				t.Errorf("one key makes room %v on n1 and %v on n2", created.ID, again.ID)
+				t.Errorf("the same key created room %v on n1 and %v on n2, want one room", created.ID, again.ID)
 			}
 			bo2.post(created.ID, "hello")
 			ana1.removeMember(created.ID, "bo")
@@ -284,7 +289,8 @@ func TestReplayEqualsLive(t *testing.T) {
 			ids = append(ids, c.as(users[i%3], []string{"n1", "n2"}[i%2]).createRoom(kind, users[(i+1)%3]))
 		}
 		for i := range 150 {
-			a, id := c.as(users[rng.IntN(3)], []string{"n1", "n2"}[rng.IntN(2)]), ids[rng.IntN(len(ids))]
+			a := c.as(users[rng.IntN(3)], []string{"n1", "n2"}[rng.IntN(2)])
+			id := ids[rng.IntN(len(ids))]
 			got := a.send(id, fmt.Sprint(i), "Idempotency-Key", fmt.Sprint(i%100))
 			if got.Status != 201 {
 				continue
@@ -310,10 +316,10 @@ func TestReplayEqualsLive(t *testing.T) {
 			}
 			return traceIDs.ReplaceAllString(b.String(), "")
 		}
-		testwait.Eventually(t, "n1 and n2 say the same", func() bool { return dumpState("n1") == dumpState("n2") })
+		testwait.Eventually(t, "n1 and n2 give the same responses", func() bool { return dumpState("n1") == dumpState("n2") })
 		got := dumpState("n1")
 		if strings.Count(got, "\n") < 39 || !strings.Contains(got, `"edited"`) || !strings.Contains(got, `"read":`) {
-			t.Errorf("they say little: %s", got)
+			t.Errorf("the responses cover too little, want 39 lines with edits and read positions: %s", got)
 		}
 	})
 }

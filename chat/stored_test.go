@@ -95,7 +95,7 @@ func (want recording) check(t *testing.T, c *cluster) {
 			t.Errorf("%v (-want +got):\n%s", got, diff)
 		}
 		if replayed := got.Header.Get("Idempotency-Replayed") != ""; replayed != (w.Key != "") {
-			t.Errorf("%v: replayed %v", got, replayed)
+			t.Errorf("%v: Idempotency-Replayed present = %v, want it only for requests with a key", got, replayed)
 		}
 	}
 	// The first recorded response is a list of rooms.
@@ -113,7 +113,7 @@ func (want recording) check(t *testing.T, c *cluster) {
 			got = append(got, event)
 		}
 		if diff := cmp.Diff(w.Events, got); diff != "" {
-			t.Errorf("%s from %s hears (-want +got):\n%s", w.User, w.From, diff)
+			t.Errorf("events of %s resumed at %s (-want +got):\n%s", w.User, w.From, diff)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		s.awaitMessage("one")
 	}
 	if all, err := io.ReadAll(expiring.Body); !strings.HasSuffix(string(all), "event: bye\ndata: {}\n\n") {
-		t.Errorf("until its token expires, the stream has %q, %v", all, err)
+		t.Errorf("the stream with the expiring token has %q, %v; want it to end with a bye event", all, err)
 	}
 	shortLivedUser.Get("/rooms").WantProblem(401, "token-invalid")
 
@@ -50,9 +50,9 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 	renewed.Get("/stream").WantProblem(401, "token-invalid")
 	renewed.Client = renewed.Bearer(c.auth.Sign(token.Claims{Subject: "ana", Session: "s_new"}))
 	if m := renewed.stream(longLived.lastID).awaitMessage("two"); m.From != "minji" {
-		t.Errorf("behind what was seen comes %+v", m)
+		t.Errorf("the resumed stream has %+v, want minji's message", m)
 	}
-	testwait.Eventually(t, "two streams wait for the end of their tokens, minji's and the new one of ana", func() bool {
+	testwait.Eventually(t, "only the tokens of the two open streams are watched", func() bool {
 		return minji.metric("token_watches") == "2"
 	})
 }
