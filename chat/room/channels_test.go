@@ -7,42 +7,42 @@ import (
 
 // TestChannelsScanLimit: a page scans a limited number of channels, and no other rooms.
 func TestChannelsScanLimit(t *testing.T) {
-	b := newFixture(t)
+	fx := newFixture(t)
 	for i := range maxChannelsScanned {
-		b.must(create(Channel, "ana"))
-		b.must(create(Direct, "bo", fmt.Sprint("user", i)))
-		b.must(create(Group, "chae"))
+		fx.mustWrite(create(Channel, "ana"))
+		fx.mustWrite(create(Direct, "bo", fmt.Sprint("user", i)))
+		fx.mustWrite(create(Group, "chae"))
 	}
 	last := create(Channel, "ana")
 	last.Name = "general"
-	id := b.must(last).ID
+	id := fx.mustWrite(last).ID
 
-	page, next := b.state.Channels("bo", "general", 0, 10)
+	page, next := fx.state.Channels("bo", "general", 0, 10)
 	if len(page) != 0 || next == 0 {
 		t.Fatalf("the first page is %v with the cursor %v, want only a cursor", page, next)
 	}
-	page, next = b.state.Channels("bo", "general", next, 10)
+	page, next = fx.state.Channels("bo", "general", next, 10)
 	if len(page) != 1 || page[0].ID != id || next != 0 {
 		t.Errorf("the second page is %v with the cursor %v, want only %v", page, next, id)
 	}
 }
 
 func TestFullChannelIsListedOnlyForMembers(t *testing.T) {
-	b := newFixture(t)
+	fx := newFixture(t)
 	var members []string
 	for i := range MaxMembers - 1 {
 		members = append(members, fmt.Sprint("user", i))
 	}
-	id := b.must(create(Channel, members...)).ID
+	id := fx.mustWrite(create(Channel, members...)).ID
 	wantListed := func(user string, want int) {
 		t.Helper()
-		if page, _ := b.state.Channels(user, "", 0, 10); len(page) != want {
+		if page, _ := fx.state.Channels(user, "", 0, 10); len(page) != want {
 			t.Errorf("%s gets %v, want %d channels", user, page, want)
 		}
 	}
 	wantListed("bo", 1)
-	b.must(Event{Kind: Joined, By: "ana", Target: "ana", Room: id})
+	fx.mustWrite(Event{Kind: Joined, By: "ana", Target: "ana", Room: id})
 	wantListed("ana", 1)
 	wantListed("bo", 0)
-	b.reject("joining", Event{Kind: Joined, By: "bo", Target: "bo", Room: id}, ErrFull)
+	fx.wantRejected("joining", Event{Kind: Joined, By: "bo", Target: "bo", Room: id}, ErrFull)
 }

@@ -15,18 +15,18 @@ func TestDeletedAllUpdates(t *testing.T) {
 		"many":      {maxDeletedUpdates + 1, 0, []string{"reset", "reset"}},
 		"far apart": {2, maxDeletionsScanned, []string{"reset", "reset"}},
 	} {
-		b := newFixture(t)
-		b.must(create(Group, "chae")) // not affected
-		id := b.must(create(Group, "ana", "bo")).ID
+		fx := newFixture(t)
+		fx.mustWrite(create(Group, "chae")) // not affected
+		id := fx.mustWrite(create(Group, "ana", "bo")).ID
 		for range test.own - 1 {
-			b.must(post("ana", id, "hi"))
+			fx.mustWrite(post("ana", id, "hi"))
 		}
 		for range test.between {
-			e := Event{Kind: Posted, ID: b.clock.Next(now), By: "bo", Room: id}
-			b.state.Apply(0, &e)
+			e := Event{Kind: Posted, ID: fx.clock.Next(now), By: "bo", Room: id}
+			fx.state.Apply(0, &e)
 		}
-		b.must(post("ana", id, "bye"))
-		_, updates := b.write(Event{Kind: DeletedAll, By: "ana", Target: "ana"})
+		fx.mustWrite(post("ana", id, "bye"))
+		_, updates := fx.write(Event{Kind: DeletedAll, By: "ana", Target: "ana"})
 		var got []string
 		for _, u := range updates {
 			got = append(got, u.Name)
@@ -37,11 +37,11 @@ func TestDeletedAllUpdates(t *testing.T) {
 		if !slices.Equal(got, test.want) {
 			t.Errorf("%s: got the updates %v, want %v", name, got, test.want)
 		}
-		replayed := b.state.Replay("bo", &b.events[len(b.events)-1])
+		replayed := fx.state.Replay("bo", &fx.events[len(fx.events)-1])
 		if len(replayed) == 0 || replayed[0].Name != test.want[0] {
 			t.Errorf("%s: the replay is %v, want %s", name, replayed, test.want[0])
 		}
-		if !b.as("bo", id).Latest.Deleted {
+		if !fx.roomFor("bo", id).Latest.Deleted {
 			t.Errorf("%s: the last message is not deleted", name)
 		}
 	}

@@ -24,10 +24,10 @@ func post(by string, room ID, text string) Event {
 
 // createdGroup is the event of a group that was accepted.
 func createdGroup(clock *Clock, members []string) Event {
-	f := create(Group, members...)
-	f.ID = clock.Next(now)
-	f.Room = f.ID
-	return f
+	event := create(Group, members...)
+	event.ID = clock.Next(now)
+	event.Room = event.ID
+	return event
 }
 
 // fixture accepts requests and applies their events, as a single node does.
@@ -46,52 +46,52 @@ func newFixture(t *testing.T) *fixture {
 	return &fixture{t: t, clock: NewClock("n1"), now: now, state: newState()}
 }
 
-// keyed gives the next request an idempotency key.
-func (b *fixture) keyed(key string) *fixture {
-	b.key = key
-	return b
+// withKey gives the next request an idempotency key.
+func (fx *fixture) withKey(key string) *fixture {
+	fx.key = key
+	return fx
 }
 
-func (b *fixture) do(f Event) (Result, []Update, error) {
-	a, done, err := b.state.Accept(&f, b.key, b.clock.Next(b.now))
-	b.key = ""
+func (fx *fixture) try(event Event) (Result, []Update, error) {
+	result, done, err := fx.state.Accept(&event, fx.key, fx.clock.Next(fx.now))
+	fx.key = ""
 	if done {
-		return a, nil, err
+		return result, nil, err
 	}
-	b.events = append(b.events, f)
-	return a, b.state.Apply(uint32(len(b.events)-1), &f), nil
+	fx.events = append(fx.events, event)
+	return result, fx.state.Apply(uint32(len(fx.events)-1), &event), nil
 }
 
 // write is do for a request that must succeed.
-func (b *fixture) write(f Event) (Result, []Update) {
-	b.t.Helper()
-	a, events, err := b.do(f)
+func (fx *fixture) write(event Event) (Result, []Update) {
+	fx.t.Helper()
+	result, updates, err := fx.try(event)
 	if err != nil {
-		b.t.Fatalf("%+v: %v", f, err)
+		fx.t.Fatalf("%+v: %v", event, err)
 	}
-	return a, events
+	return result, updates
 }
 
-func (b *fixture) must(f Event) Result {
-	b.t.Helper()
-	a, _ := b.write(f)
-	return a
+func (fx *fixture) mustWrite(event Event) Result {
+	fx.t.Helper()
+	result, _ := fx.write(event)
+	return result
 }
 
-// reject expects a request to fail, in which case do writes nothing.
-func (b *fixture) reject(what string, f Event, want error) {
-	b.t.Helper()
-	if _, _, err := b.do(f); !errors.Is(err, want) {
-		b.t.Errorf("%s: %v, want %v", what, err, want)
+// wantRejected expects a request to fail, in which case do writes nothing.
+func (fx *fixture) wantRejected(description string, event Event, want error) {
+	fx.t.Helper()
+	if _, _, err := fx.try(event); !errors.Is(err, want) {
+		fx.t.Errorf("%s: %v, want %v", description, err, want)
 	}
 }
 
-// as is a room as one of its members sees it.
-func (b *fixture) as(name string, id ID) Room {
-	b.t.Helper()
-	r, err := b.state.Room(id, name)
+// roomFor is a room as one of its members sees it.
+func (fx *fixture) roomFor(name string, id ID) Room {
+	fx.t.Helper()
+	r, err := fx.state.Room(id, name)
 	if err != nil {
-		b.t.Fatal(err)
+		fx.t.Fatal(err)
 	}
 	return r
 }

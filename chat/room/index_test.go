@@ -38,7 +38,7 @@ func (w *world) restart(s *State, h *history.Store) (*State, *history.Store) {
 		w.t.Fatal(err)
 	}
 	loaded := history.Load(0, flush.Files())
-	restored, err := Restore(loaded, w.saved(s, nil))
+	restored, err := Restore(loaded, w.takeSnapshot(s, nil))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -52,9 +52,9 @@ func TestSavedIndexesEqualMemory(t *testing.T) {
 		w := drawWorldWithBlocks(t)
 		h := history.New()
 		inMemory, saved := newState(), New(h)
-		check := func(what string, get func(*State) []any) {
+		check := func(label string, get func(*State) []any) {
 			if diff := cmp.Diff(get(inMemory), get(saved)); diff != "" {
-				t.Fatalf("%s (-in memory +saved):\n%s", what, diff)
+				t.Fatalf("%s (-in memory +saved):\n%s", label, diff)
 			}
 		}
 		for _, i := range w.shuffled() {

@@ -8,11 +8,11 @@ import (
 )
 
 // Two people have one room for each thing that they talk about, and the one about nothing.
-func TestRoomOfAnItem(t *testing.T) {
-	b := newBlocked(t)
+func TestEachItemHasItsOwnRoom(t *testing.T) {
+	fx := newBlocked(t)
 	open := func(by, other string, item *Item) (Result, error) {
-		a, _, err := b.do(Event{Kind: Created, By: by, RoomKind: Direct, Members: []string{by, other}, Item: item})
-		return a, err
+		result, _, err := fx.try(Event{Kind: Created, By: by, RoomKind: Direct, Members: []string{by, other}, Item: item})
+		return result, err
 	}
 	plain, _ := open("ana", "chae", nil)
 	bicycle, _ := open("ana", "chae", &Item{ID: "bicycle", Title: "Red bicycle", Image: "https://example.test/a.jpg"})
@@ -24,7 +24,7 @@ func TestRoomOfAnItem(t *testing.T) {
 	if !again.NoChange || again.ID != bicycle.ID || err != nil {
 		t.Errorf("from the other side: %+v, %v; want %v unchanged", again, err, bicycle.ID)
 	}
-	if r, _ := b.state.Room(bicycle.ID, "chae"); r.Item == nil || r.Item.Title != "Red bicycle" {
+	if r, _ := fx.state.Room(bicycle.ID, "chae"); r.Item == nil || r.Item.Title != "Red bicycle" {
 		t.Errorf("the room is about %+v", r.Item)
 	}
 	if _, err := open("ana", "bo", &Item{ID: "bicycle"}); !errors.Is(err, ErrBlocked) {
@@ -33,37 +33,37 @@ func TestRoomOfAnItem(t *testing.T) {
 }
 
 // A service writes into rooms of which it is no member, and nobody else does; but not between two of whom one blocks the other.
-func TestMessagesOfTheSystem(t *testing.T) {
-	b := newBlocked(t)
-	paid := Event{Kind: Posted, By: "pay", Room: b.group, Text: "paid", Type: "paid",
+func TestSystemMessages(t *testing.T) {
+	fx := newBlocked(t)
+	paid := Event{Kind: Posted, By: "pay", Room: fx.group, Text: "paid", Type: "paid",
 		Data: json.RawMessage(`{"won":5000}`)}
-	id := b.must(paid).ID
+	id := fx.mustWrite(paid).ID
 	if got := paid.ToMessage(id); got.Type != "paid" || string(got.Data) != `{"won":5000}` {
 		t.Errorf("the message is %+v", got)
 	}
-	if got := b.texts("bo"); got != "hello hi paid" {
+	if got := fx.texts("bo"); got != "hello hi paid" {
 		t.Errorf("bo sees %q", got)
 	}
 	paid.Type = ""
-	b.reject("without a type", paid, ErrNotMember)
+	fx.wantRejected("without a type", paid, ErrNotMember)
 	paid.Type, paid.Room = "paid", 5
-	b.reject("into no room", paid, ErrRoomUnknown)
-	paid.Room = b.must(create(Direct, "chae", "ana")).ID
+	fx.wantRejected("into no room", paid, ErrRoomUnknown)
+	paid.Room = fx.mustWrite(create(Direct, "chae", "ana")).ID
 	for _, c := range []struct {
 		kind Kind
 		want error
 	}{{Blocked, ErrBlocked}, {Unblocked, nil}} {
-		b.must(Event{Kind: c.kind, By: "chae", Target: "ana"})
-		if _, _, err := b.do(paid); !errors.Is(err, c.want) {
+		fx.mustWrite(Event{Kind: c.kind, By: "chae", Target: "ana"})
+		if _, _, err := fx.try(paid); !errors.Is(err, c.want) {
 			t.Errorf("into a direct room after %v: %v, want %v", c.kind, err, c.want)
 		}
 	}
 }
 
 // What a request says of items, data and types is checked, and data is stored in one form.
-func TestBodies(t *testing.T) {
+func TestBodyValidation(t *testing.T) {
 	name, long := "x", strings.Repeat("x", MaxDataBytes)
-	for what, test := range map[string]struct {
+	for testName, test := range map[string]struct {
 		body Body
 		want error
 	}{
@@ -81,34 +81,34 @@ func TestBodies(t *testing.T) {
 		"one without a text":      {MessageBody{Type: "paid", Attachments: []Attachment{{"https://example.test/a", "a/b", 1}}}, ErrInvalid},
 		"a type in Korean":        {MessageBody{Type: "결제", Text: "x"}, ErrInvalid},
 	} {
-		f := Event{Kind: Renamed, By: "ana"}
-		if err := test.body.Fill(&f); !errors.Is(err, test.want) {
-			t.Errorf("%s: %v, want %v", what, err, test.want)
+		event := Event{Kind: Renamed, By: "ana"}
+		if err := test.body.Fill(&event); !errors.Is(err, test.want) {
+			t.Errorf("%s: %v, want %v", testName, err, test.want)
 		}
-		if what == "data" && (string(f.Data) != `{"a":1}` || f.Kind != DataChanged) {
-			t.Errorf("data alone makes %+v", f)
+		if testName == "data" && (string(event.Data) != `{"a":1}` || event.Kind != DataChanged) {
+			t.Errorf("data alone makes %+v", event)
 		}
 	}
 }
 
 // A room's data is replaced by whoever may rename it, and in a direct room by both, unless one blocks the other.
-func TestDataOfARoom(t *testing.T) {
-	b := newBlocked(t)
-	direct := b.must(Event{Kind: Created, By: "bo", RoomKind: Direct,
+func TestRoomData(t *testing.T) {
+	fx := newBlocked(t)
+	direct := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct,
 		Members: []string{"ana", "bo"}, Data: json.RawMessage(`{"price":1}`)}).ID
-	data := func() string { r, _ := b.state.Room(direct, "ana"); return string(r.Data) }
+	data := func() string { r, _ := fx.state.Room(direct, "ana"); return string(r.Data) }
 	if got := data(); got != `{"price":1}` {
 		t.Errorf("it is made with %s", got)
 	}
-	describe := func(by, data string) Event {
+	setData := func(by, data string) Event {
 		return Event{Kind: DataChanged, By: by, Room: direct, Data: json.RawMessage(data)}
 	}
-	b.reject("by one who is blocked", describe("ana", `{"price":0}`), ErrBlocked)
-	if a := b.must(describe("bo", `{"price":1}`)); !a.NoChange {
+	fx.wantRejected("by one who is blocked", setData("ana", `{"price":0}`), ErrBlocked)
+	if result := fx.mustWrite(setData("bo", `{"price":1}`)); !result.NoChange {
 		t.Error("the same again changes something")
 	}
-	_, events := b.write(describe("bo", `{}`))
-	if got := data(); got != "" || len(events) != 1 || events[0].Name != "room" {
-		t.Errorf("without data it has %q, and is told as %+v", got, events)
+	_, updates := fx.write(setData("bo", `{}`))
+	if got := data(); got != "" || len(updates) != 1 || updates[0].Name != "room" {
+		t.Errorf("without data it has %q, and is told as %+v", got, updates)
 	}
 }

@@ -7,20 +7,20 @@ import (
 
 // A message that comes after somebody read, but was sent before, is unread until it is read on a node that has it. So it is on all nodes,
 // in whatever order they hear of it.
-func TestLate(t *testing.T) {
+func TestLateMessageIsUnread(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
 	posted := func(by, text string) Event {
 		return Event{Kind: Posted, ID: clock.Next(now), By: by, Room: created.ID, Text: text}
 	}
-	late, mine, seen := posted("ana", "I take it"), posted("bo", "from my other side"), posted("chae", "hi all")
+	late, own, seen := posted("ana", "I take it"), posted("bo", "from my other side"), posted("chae", "hi all")
 	read := func(had ...uint32) Event {
-		f := Event{Kind: Read, ID: clock.Next(now),
+		event := Event{Kind: Read, ID: clock.Next(now),
 			Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: seen.ID}}}
-		f.HadRecord = func(record uint32) bool { return slices.Contains(had, record) }
-		return f
+		event.HadRecord = func(record uint32) bool { return slices.Contains(had, record) }
+		return event
 	}
-	w := &world{events: []Event{created, late, mine, seen, read(0, 3), read(0, 1, 2, 3)}}
+	w := &world{events: []Event{created, late, own, seen, read(0, 3), read(0, 1, 2, 3)}}
 	for name, test := range map[string]struct {
 		order  []int
 		unread int
@@ -36,16 +36,16 @@ func TestLate(t *testing.T) {
 		if err != nil || r.Unread != test.unread || r.Read != seen.ID {
 			t.Errorf("%s: %d unread after %v, %v; want %d after %v", name, r.Unread, r.Read, err, test.unread, seen.ID)
 		}
-		for _, to := range []ID{late.ID, seen.ID} {
-			if ahead, err := s.CheckRead(ReadPosition{User: "bo", Room: created.ID, Message: to}); ahead != (test.unread > 0) || err != nil {
-				t.Errorf("%s: to read up to %v is ahead: %v, %v", name, to, ahead, err)
+		for _, message := range []ID{late.ID, seen.ID} {
+			if advances, err := s.CheckRead(ReadPosition{User: "bo", Room: created.ID, Message: message}); advances != (test.unread > 0) || err != nil {
+				t.Errorf("%s: to read up to %v is ahead: %v, %v", name, message, advances, err)
 			}
 		}
 	}
 }
 
 // Who has read a message has read the earlier copy of it that comes from the other side of a cut, and stays.
-func TestLateCopy(t *testing.T) {
+func TestLateOriginalOfReadDuplicateIsRead(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
 	posted := func() Event {
@@ -65,18 +65,18 @@ func TestLateCopy(t *testing.T) {
 }
 
 // How far the others have read is known in small rooms, and not between two of whom one blocks the other.
-func TestReadsOfOthers(t *testing.T) {
-	b := newBlocked(t)
+func TestReadPositionsRespectBlocks(t *testing.T) {
+	fx := newBlocked(t)
 	for _, name := range users {
-		b.must(Event{Kind: Read, Reads: []ReadPosition{{User: name, Room: b.group, Message: b.hello}}})
+		fx.mustWrite(Event{Kind: Read, Reads: []ReadPosition{{User: name, Room: fx.group, Message: fx.hello}}})
 	}
 	for name, want := range map[string][]string{"ana": {"chae"}, "bo": {"chae"}, "chae": {"ana", "bo"}} {
-		reads, err := b.state.Reads(b.group, name)
+		reads, err := fx.state.Reads(fx.group, name)
 		if err != nil || len(reads) != len(want) {
 			t.Errorf("%s sees %v, %v; want those of %v", name, reads, err, want)
 		}
 		for _, other := range want {
-			if reads[other] != b.hello {
+			if reads[other] != fx.hello {
 				t.Errorf("%s sees that %s read up to %v", name, other, reads[other])
 			}
 		}
@@ -85,15 +85,15 @@ func TestReadsOfOthers(t *testing.T) {
 
 // A first read position in a long room looks only at the messages that its node may have missed.
 func TestReadSkipsCoveredMessages(t *testing.T) {
-	b := newFixture(t)
-	id := b.must(create(Group, users...)).ID
+	fx := newFixture(t)
+	id := fx.mustWrite(create(Group, users...)).ID
 	var ids []ID
 	for range 100 {
-		ids = append(ids, b.must(post("ana", id, "hi")).ID)
+		ids = append(ids, fx.mustWrite(post("ana", id, "hi")).ID)
 	}
 	const missedRecord = 99 // ids[98]
 	checked := 0
-	b.must(Event{
+	fx.mustWrite(Event{
 		Kind:     Read,
 		Reads:    []ReadPosition{{User: "bo", Room: id, Message: ids[99]}},
 		HadBelow: ids[98],
@@ -102,7 +102,7 @@ func TestReadSkipsCoveredMessages(t *testing.T) {
 			return record != missedRecord
 		},
 	})
-	if unread := b.as("bo", id).Unread; unread != 1 || checked != 2 {
+	if unread := fx.roomFor("bo", id).Unread; unread != 1 || checked != 2 {
 		t.Errorf("%d unread after checking %d messages, want 1 and 2", unread, checked)
 	}
 }

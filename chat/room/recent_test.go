@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestRecent: in pages of any size, a user finds what the histories of its rooms show and is not deleted, each message once, the newest first.
-func TestRecent(t *testing.T) {
+// TestRecentMessagesMatchHistories: in pages of any size, a user finds what the histories of its rooms show and is not deleted, each message once, the newest first.
+func TestRecentMessagesMatchHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorldWithBlocks(t)
 		s := w.apply(w.shuffled())
@@ -18,13 +18,13 @@ func TestRecent(t *testing.T) {
 			var want []MessageRef
 			rooms, _ := s.Rooms(user, Filter{}, 0, 0, 100)
 			hidden := true
-			more, _ := s.Rooms(user, Filter{Hidden: &hidden}, 0, 0, 100)
-			for _, r := range append(rooms, more...) {
-				lines, _, err := s.History(r.ID, user, 0, 0, 1000)
+			hiddenRooms, _ := s.Rooms(user, Filter{Hidden: &hidden}, 0, 0, 100)
+			for _, r := range append(rooms, hiddenRooms...) {
+				refs, _, err := s.History(r.ID, user, 0, 0, 1000)
 				if err != nil {
 					t.Fatal(err)
 				}
-				want = append(want, slices.DeleteFunc(lines, func(l MessageRef) bool { return l.Deleted })...)
+				want = append(want, slices.DeleteFunc(refs, func(l MessageRef) bool { return l.Deleted })...)
 			}
 			slices.SortFunc(want, func(a, b MessageRef) int { return cmp.Compare(b.ID, a.ID) })
 			limit := rapid.IntRange(1, 5).Draw(t, "limit")

@@ -34,29 +34,31 @@ func TestParseRetention(t *testing.T) {
 	}
 }
 
-// TestRetention: with one retention everybody sees the same in whatever order the events came, nothing that is too old, and all the rest.
-func TestRetention(t *testing.T) {
+// TestRetentionHidesOnlyExpiredMessages: with one retention everybody sees the same in whatever order the events came, nothing that is too old, and all the rest.
+func TestRetentionHidesOnlyExpiredMessages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
-		kept := time.Duration(rapid.IntRange(1, 60).Draw(t, "hours")) * time.Hour
-		whole, one, other := w.apply(w.shuffled()), w.apply(w.inOrder()), w.apply(w.shuffled())
-		for _, s := range []*State{one, other} {
-			s.ApplyRetention(Retention{Group: kept}, w.now)
+		retention := time.Duration(rapid.IntRange(1, 60).Draw(t, "hours")) * time.Hour
+		unlimited, inOrder, shuffled := w.apply(w.shuffled()), w.apply(w.inOrder()), w.apply(w.shuffled())
+		for _, s := range []*State{inOrder, shuffled} {
+			s.ApplyRetention(Retention{Group: retention}, w.now)
 		}
-		if d := w.disagreement(one, other); d != "" {
+		if d := w.diffViews(inOrder, shuffled); d != "" {
 			t.Fatal(d)
 		}
 		for _, user := range users {
-			for _, id := range whole.RoomIDs(user) {
-				if whole.rooms[id].kind == "" {
+			for _, id := range unlimited.RoomIDs(user) {
+				if unlimited.rooms[id].kind == "" {
 					continue
 				}
-				want, _, _ := whole.History(id, user, 0, 0, 1000)
-				want = slices.DeleteFunc(want, func(l MessageRef) bool { return whole.rooms[id].kind == Group && l.ID.Time().Before(w.now.Add(-kept)) })
-				got, _, err := other.History(id, user, 0, 0, 1000)
-				for _, lines := range [][]MessageRef{want, got} { // records are those of one order
-					for i := range lines {
-						lines[i].Record = 0
+				want, _, _ := unlimited.History(id, user, 0, 0, 1000)
+				want = slices.DeleteFunc(want, func(l MessageRef) bool {
+					return unlimited.rooms[id].kind == Group && l.ID.Time().Before(w.now.Add(-retention))
+				})
+				got, _, err := shuffled.History(id, user, 0, 0, 1000)
+				for _, refs := range [][]MessageRef{want, got} { // records are those of one order
+					for i := range refs {
+						refs[i].Record = 0
 					}
 				}
 				if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" || err != nil {
@@ -69,19 +71,19 @@ func TestRetention(t *testing.T) {
 
 // Expired messages do not count toward the limit of a scan.
 func TestMessageAfterManyExpiredOnes(t *testing.T) {
-	b := newFixture(t)
-	id := b.must(create(Group, "ana", "bo")).ID
+	fx := newFixture(t)
+	id := fx.mustWrite(create(Group, "ana", "bo")).ID
 	for range maxMessagesScanned {
-		e := Event{Kind: Posted, ID: b.clock.Next(now), By: "ana", Room: id}
-		b.state.Apply(0, &e)
+		e := Event{Kind: Posted, ID: fx.clock.Next(now), By: "ana", Room: id}
+		fx.state.Apply(0, &e)
 	}
-	b.now = now.Add(2 * day)
-	recent := b.must(post("ana", id, "hi")).ID
-	b.state.ApplyRetention(Retention{Group: day}, b.now)
-	if unread := b.as("bo", id).Unread; unread != 1 {
+	fx.now = now.Add(2 * day)
+	recent := fx.mustWrite(post("ana", id, "hi")).ID
+	fx.state.ApplyRetention(Retention{Group: day}, fx.now)
+	if unread := fx.roomFor("bo", id).Unread; unread != 1 {
 		t.Errorf("got %d unread messages, want 1", unread)
 	}
-	page, _, err := b.state.History(id, "bo", 0, id, 10)
+	page, _, err := fx.state.History(id, "bo", 0, id, 10)
 	if err != nil || len(page) != 1 || page[0].ID != recent {
 		t.Errorf("got the page %v, %v; want only %v", page, err, recent)
 	}

@@ -41,7 +41,7 @@ var pauses = []time.Duration{0, 0, time.Millisecond, time.Millisecond, time.Seco
 func drawWorld(t *rapid.T) *world {
 	w := newWorld(t)
 	for range rapid.IntRange(1, 25).Draw(t, "events") {
-		w.step()
+		w.drawEvent()
 	}
 	return w
 }
@@ -51,11 +51,11 @@ func drawWorldWithBlocks(t *rapid.T) *world {
 	w := newWorld(t)
 	for range rapid.IntRange(1, 40).Draw(t, "events") {
 		if rapid.IntRange(0, 4).Draw(t, "block") > 0 {
-			w.step()
+			w.drawEvent()
 			continue
 		}
 		kind := rapid.SampledFrom([]Kind{Blocked, Blocked, Unblocked}).Draw(t, "which")
-		w.add(Event{Kind: kind, By: w.user(), Target: w.user()})
+		w.add(Event{Kind: kind, By: w.drawUser(), Target: w.drawUser()})
 	}
 	return w
 }
@@ -68,36 +68,36 @@ func (w *world) inOrder() (order []int) {
 	return order
 }
 
-func (w *world) id() ID {
+func (w *world) nextID() ID {
 	w.now = w.now.Add(rapid.SampledFrom(pauses).Draw(w.t, "pause"))
 	return w.clocks[rapid.IntRange(0, 2).Draw(w.t, "node")].Next(w.now)
 }
 
-func (w *world) user() string { return rapid.SampledFrom(users).Draw(w.t, "user") }
+func (w *world) drawUser() string { return rapid.SampledFrom(users).Draw(w.t, "user") }
 
-// data is some or none.
-func (w *world) data() json.RawMessage {
+// drawData is some or none.
+func (w *world) drawData() json.RawMessage {
 	if rapid.Bool().Draw(w.t, "data") {
 		return json.RawMessage(fmt.Sprintf(`{"n":%d}`, len(w.events)))
 	}
 	return nil
 }
 
-func (w *world) add(f Event) {
-	f.ID = w.id()
-	if f.Kind == Created && f.RoomKind != Direct {
-		f.Room = f.ID
+func (w *world) add(event Event) {
+	event.ID = w.nextID()
+	if event.Kind == Created && event.RoomKind != Direct {
+		event.Room = event.ID
 	}
-	w.events = append(w.events, f)
-	if f.Kind == Posted {
-		w.messages = append(w.messages, f)
+	w.events = append(w.events, event)
+	if event.Kind == Posted {
+		w.messages = append(w.messages, event)
 	}
-	if f.Kind == Created && !slices.Contains(w.rooms, f.Room) {
-		w.rooms = append(w.rooms, f.Room)
+	if event.Kind == Created && !slices.Contains(w.rooms, event.Room) {
+		w.rooms = append(w.rooms, event.Room)
 	}
 }
 
-func (w *world) step() {
+func (w *world) drawEvent() {
 	kinds := []Kind{Created, Posted}
 	if len(w.rooms) > 0 {
 		kinds = []Kind{Created, Renamed, DataChanged, Joined, Left, Posted, Posted, Posted}
@@ -112,53 +112,53 @@ func (w *world) step() {
 	switch kind := rapid.SampledFrom(kinds).Draw(w.t, "kind"); {
 	case kind == Created || len(w.rooms) == 0:
 		if rapid.Bool().Draw(w.t, "direct") {
-			f := Event{Kind: Created, By: users[rapid.IntRange(0, 1).Draw(w.t, "who opens")],
-				RoomKind: Direct, Members: []string{"ana", "bo"}, Data: w.data()}
-			f.Requests = w.asked(f.Members, f.By)
+			event := Event{Kind: Created, By: users[rapid.IntRange(0, 1).Draw(w.t, "who opens")],
+				RoomKind: Direct, Members: []string{"ana", "bo"}, Data: w.drawData()}
+			event.Requests = w.drawRequests(event.Members, event.By)
 			if rapid.Bool().Draw(w.t, "about an item") {
-				f.Item = &Item{ID: "bicycle", Title: fmt.Sprint(len(w.events))}
+				event.Item = &Item{ID: "bicycle", Title: fmt.Sprint(len(w.events))}
 			}
-			f.Room = f.directRoomID()
-			w.add(f)
+			event.Room = event.directRoomID()
+			w.add(event)
 		} else {
-			by := w.user()
+			by := w.drawUser()
 			w.add(Event{Kind: Created, By: by, RoomKind: Group, Name: "new", Members: users[:2],
-				Requests: w.asked(users[:2], by)})
+				Requests: w.drawRequests(users[:2], by)})
 		}
 	case kind == Renamed:
-		w.add(Event{Kind: Renamed, Room: room(), Name: fmt.Sprint(len(w.events)), Data: w.data()})
+		w.add(Event{Kind: Renamed, Room: room(), Name: fmt.Sprint(len(w.events)), Data: w.drawData()})
 	case kind == DataChanged:
 		w.add(Event{Kind: DataChanged, Room: room(), Data: json.RawMessage(emptyData)})
 	case kind == Accepted:
-		w.add(Event{Kind: Accepted, Room: room(), By: w.user()})
+		w.add(Event{Kind: Accepted, Room: room(), By: w.drawUser()})
 	case kind == SettingsChanged:
 		settings := settingsFromBits(rapid.Uint64Range(0, 7).Draw(w.t, "settings"))
-		w.add(Event{Kind: SettingsChanged, Room: room(), By: w.user(), Settings: &settings})
+		w.add(Event{Kind: SettingsChanged, Room: room(), By: w.drawUser(), Settings: &settings})
 	case kind == Joined || kind == Left || kind == LeftDirect:
-		id, user := room(), w.user()
-		f := Event{Kind: kind, Room: id, By: "chae", Target: user}
+		id, user := room(), w.drawUser()
+		event := Event{Kind: kind, Room: id, By: "chae", Target: user}
 		if id&idDirectBit != 0 { // nobody joins one, or is removed
-			f.Kind, f.By, f.Target = LeftDirect, users[:2][len(user)%2], users[:2][len(user)%2]
-			f.HadRecord = w.had(0)
+			event.Kind, event.By, event.Target = LeftDirect, users[:2][len(user)%2], users[:2][len(user)%2]
+			event.HadRecord = w.drawHadRecord(0)
 		} else if kind == LeftDirect {
-			f.Kind = Joined
+			event.Kind = Joined
 		}
-		if f.Kind == Joined {
-			f.Requests = w.asked([]string{user}, f.By)
+		if event.Kind == Joined {
+			event.Requests = w.drawRequests([]string{user}, event.By)
 		}
-		w.add(f)
+		w.add(event)
 	case kind == Silenced:
-		w.add(Event{Kind: Silenced, Target: w.user(), Days: rapid.IntRange(0, 2).Draw(w.t, "days")})
+		w.add(Event{Kind: Silenced, Target: w.drawUser(), Days: rapid.IntRange(0, 2).Draw(w.t, "days")})
 	case kind == DeletedAll:
-		w.add(Event{Kind: DeletedAll, Target: w.user(), Shards: rapid.SampledFrom([]int{0, 2}).Draw(w.t, "shards")})
+		w.add(Event{Kind: DeletedAll, Target: w.drawUser(), Shards: rapid.SampledFrom([]int{0, 2}).Draw(w.t, "shards")})
 	case kind == Posted:
-		f := Event{Kind: Posted, Room: room(), By: w.user(), Text: fmt.Sprint(len(w.events)),
+		event := Event{Kind: Posted, Room: room(), By: w.drawUser(), Text: fmt.Sprint(len(w.events)),
 			Accepts: rapid.Bool().Draw(w.t, "accepts")}
 		if n := rapid.IntRange(0, 3).Draw(w.t, "key"); n > 0 { // the same key is the same request
-			f.KeyHash = uint64(10*n + slices.Index(users, f.By))
-			f.RequestHash, f.Text = uint64(f.Room)+f.KeyHash, "keyed"
+			event.KeyHash = uint64(10*n + slices.Index(users, event.By))
+			event.RequestHash, event.Text = uint64(event.Room)+event.KeyHash, "keyed"
 		}
-		w.add(f)
+		w.add(event)
 	default:
 		m := rapid.SampledFrom(w.messages).Draw(w.t, "message")
 		switch kind {
@@ -167,59 +167,59 @@ func (w *world) step() {
 		case Deleted:
 			w.add(Event{Kind: Deleted, By: m.By, Room: m.Room, Message: m.ID})
 		case Read:
-			f := Event{Kind: Read,
-				Reads: []ReadPosition{{User: w.user(), Room: m.Room, Message: m.ID,
+			event := Event{Kind: Read,
+				Reads: []ReadPosition{{User: w.drawUser(), Room: m.Room, Message: m.ID,
 					Accepts: rapid.Bool().Draw(w.t, "accepts")}}}
 			if rapid.Bool().Draw(w.t, "says what its node had") {
-				f.HadRecord = w.had(m.ID)
+				event.HadRecord = w.drawHadRecord(m.ID)
 			}
-			w.add(f)
+			w.add(event)
 		}
 	}
 }
 
-// asked are some of a room's new members, or none, to whom by is a stranger.
-func (w *world) asked(members []string, by string) []string {
+// drawRequests are some of a room's new members, or none, to whom by is a stranger.
+func (w *world) drawRequests(members []string, by string) []string {
 	if rapid.Bool().Draw(w.t, "friends") {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(members), func(name string) bool { return name == by })
 }
 
-// had says which events the node of the next one has heard of: some of those there are, and that message.
-func (w *world) had(message ID) func(uint32) bool {
-	heard := make([]bool, len(w.events))
-	for i, f := range w.events {
-		heard[i] = f.ID == message || rapid.Bool().Draw(w.t, "heard")
+// drawHadRecord says which events the node of the next one has heard of: some of those there are, and that message.
+func (w *world) drawHadRecord(message ID) func(uint32) bool {
+	known := make([]bool, len(w.events))
+	for i, event := range w.events {
+		known[i] = event.ID == message || rapid.Bool().Draw(w.t, "heard")
 	}
-	return func(record uint32) bool { return int(record) < len(heard) && heard[record] }
+	return func(record uint32) bool { return int(record) < len(known) && known[record] }
 }
 
-// causally moves events back behind the messages that their nodes had, and what is in a direct room behind one that made it.
-func (w *world) causally(order []int) []int {
+// sortCausally moves events back behind the messages that their nodes had, and what is in a direct room behind one that made it.
+func (w *world) sortCausally(order []int) []int {
 	var sorted []int
 	for len(order) > 0 {
-		i := slices.IndexFunc(order, func(i int) bool { return !w.waits(i, order) })
+		i := slices.IndexFunc(order, func(i int) bool { return !w.mustWait(i, order) })
 		sorted = append(sorted, order[i])
 		order = slices.Delete(order, i, i+1)
 	}
 	return sorted
 }
 
-// gone are the events that are not among these any more.
-func (w *world) gone(these []int) []int {
-	return slices.DeleteFunc(w.inOrder(), func(i int) bool { return slices.Contains(these, i) })
+// appliedEvents are the events that are not among these any more.
+func (w *world) appliedEvents(pending []int) []int {
+	return slices.DeleteFunc(w.inOrder(), func(i int) bool { return slices.Contains(pending, i) })
 }
 
-// waits says whether the node of event i had one of these messages, or must have had one of these rooms.
-func (w *world) waits(i int, these []int) bool {
-	f := &w.events[i]
-	makes := func(k int) bool { return w.events[k].Kind == Created && w.events[k].Room == f.Room }
-	if f.Room&idDirectBit != 0 && f.Kind != Created && !slices.ContainsFunc(w.gone(these), makes) {
+// mustWait says whether the node of event i had one of these messages, or must have had one of these rooms.
+func (w *world) mustWait(i int, pending []int) bool {
+	event := &w.events[i]
+	createsRoom := func(k int) bool { return w.events[k].Kind == Created && w.events[k].Room == event.Room }
+	if event.Room&idDirectBit != 0 && event.Kind != Created && !slices.ContainsFunc(w.appliedEvents(pending), createsRoom) {
 		return true
 	}
-	had := f.HadRecord
-	return had != nil && slices.ContainsFunc(these, func(k int) bool { return k != i && w.events[k].Kind == Posted && had(uint32(k)) })
+	had := event.HadRecord
+	return had != nil && slices.ContainsFunc(pending, func(k int) bool { return k != i && w.events[k].Kind == Posted && had(uint32(k)) })
 }
 
 // view is all that a user can see.
@@ -238,22 +238,22 @@ func (w *world) view(s *State, user string) view {
 	hidden := true
 	v.Hidden, _ = s.Rooms(user, Filter{Hidden: &hidden}, 0, 0, 100)
 	for i := range v.Rooms {
-		lines, _, err := s.History(v.Rooms[i].ID, user, 0, 0, 1000)
+		refs, _, err := s.History(v.Rooms[i].ID, user, 0, 0, 1000)
 		if err != nil {
 			w.t.Fatalf("History(%v, %q): %v", v.Rooms[i].ID, user, err)
 		}
-		v.Messages[v.Rooms[i].ID] = w.read(v.Rooms[i].ID, lines)
+		v.Messages[v.Rooms[i].ID] = w.loadMessages(v.Rooms[i].ID, refs)
 	}
 	return v
 }
 
-func (w *world) read(id ID, lines []MessageRef) []Message {
+func (w *world) loadMessages(id ID, refs []MessageRef) []Message {
 	var messages []Message
-	for _, l := range lines {
-		if l.Deleted {
-			messages = append(messages, Message{ID: l.ID, Room: id, Deleted: true})
+	for _, ref := range refs {
+		if ref.Deleted {
+			messages = append(messages, Message{ID: ref.ID, Room: id, Deleted: true})
 		} else {
-			messages = append(messages, w.events[l.Record].ToMessage(l.ID))
+			messages = append(messages, w.events[ref.Record].ToMessage(ref.ID))
 		}
 	}
 	return messages
@@ -267,8 +267,8 @@ func (w *world) apply(order []int) *State {
 	return s
 }
 
-// disagreement says in what two states differ, for any user.
-func (w *world) disagreement(a, b *State) string {
+// diffViews says in what two states differ, for any user.
+func (w *world) diffViews(a, b *State) string {
 	for _, user := range users {
 		if diff := cmp.Diff(w.view(a, user), w.view(b, user)); diff != "" {
 			return fmt.Sprintf("what %s sees differs (-one order +other):\n%s", user, diff)
@@ -278,39 +278,39 @@ func (w *world) disagreement(a, b *State) string {
 }
 
 func (w *world) shuffled() []int {
-	return w.causally(rapid.Permutation(w.inOrder()).Draw(w.t, "order"))
+	return w.sortCausally(rapid.Permutation(w.inOrder()).Draw(w.t, "order"))
 }
 
-// TestNothingToReplay: of a room that a user never knew, no event has anything to say to it.
-func TestNothingToReplay(t *testing.T) {
+// TestNoReplayForNonMembers: of a room that a user never knew, no event has anything to say to it.
+func TestNoReplayForNonMembers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
 		s := w.apply(w.inOrder())
 		for _, user := range append(users, "nobody") {
 			for i := range w.events {
-				f := &w.events[i]
-				if f.Room != 0 && !s.WasEverMember(f.Room, user) && len(s.Replay(user, f)) > 0 {
-					t.Fatalf("%s never knew the room of %+v, and is told of it", user, f)
+				event := &w.events[i]
+				if event.Room != 0 && !s.WasEverMember(event.Room, user) && len(s.Replay(user, event)) > 0 {
+					t.Fatalf("%s never knew the room of %+v, and is told of it", user, event)
 				}
 			}
 		}
 	})
 }
 
-// TestFactsCommute: whatever order events come in, messages before their rooms and edits before their messages included,
+// TestEventsCommute: whatever order events come in, messages before their rooms and edits before their messages included,
 // everybody sees the same.
-func TestFactsCommute(t *testing.T) {
+func TestEventsCommute(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorldWithBlocks(t)
-		one := w.apply(w.inOrder())
-		if d := w.disagreement(one, w.apply(w.shuffled())); d != "" {
+		inOrder := w.apply(w.inOrder())
+		if d := w.diffViews(inOrder, w.apply(w.shuffled())); d != "" {
 			t.Fatal(d)
 		}
 	})
 }
 
-// TestDisagreementIsSeen: the check above finds a node that missed a deletion, a removal or one of two copies.
-func TestDisagreementIsSeen(t *testing.T) {
+// TestDiffViewsDetectsMissedEvent: the check above finds a node that missed a deletion, a removal or one of two copies.
+func TestDiffViewsDetectsMissedEvent(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
 	posted := Event{Kind: Posted, ID: clock.Next(now), By: "ana", Room: created.ID, Text: "hi",
@@ -324,7 +324,7 @@ func TestDisagreementIsSeen(t *testing.T) {
 		{Kind: Read, ID: clock.Next(now), Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: posted.ID}}},
 	} {
 		w := &world{events: []Event{created, posted, missed}}
-		if w.disagreement(w.apply([]int{0, 1, 2}), w.apply([]int{0, 1})) == "" {
+		if w.diffViews(w.apply([]int{0, 1, 2}), w.apply([]int{0, 1})) == "" {
 			t.Errorf("a node that missed %+v agrees with one that did not", missed)
 		}
 	}
@@ -332,126 +332,126 @@ func TestDisagreementIsSeen(t *testing.T) {
 
 // client is what a well-behaved client does with a stream.
 type client struct {
-	w        *world
-	user     string
-	messages map[ID]map[ID]Message // by room
-	told     map[ID]bool           // messages that came as new
-	repeated []ID                  // messages that came as new a second time
+	w         *world
+	user      string
+	messages  map[ID]map[ID]Message // by room
+	announced map[ID]bool           // messages that came as new
+	repeated  []ID                  // messages that came as new a second time
 }
 
 func newClient(w *world, user string) *client {
-	return &client{w: w, user: user, messages: map[ID]map[ID]Message{}, told: map[ID]bool{}}
+	return &client{w: w, user: user, messages: map[ID]map[ID]Message{}, announced: map[ID]bool{}}
 }
 
-func (c *client) hear(s *State, updates []Update) {
-	for _, e := range updates {
-		if e.Name == "" || !s.InRoom(e.Room, c.user) && e.Unsubscribe != c.user {
+func (c *client) receive(s *State, updates []Update) {
+	for _, update := range updates {
+		if update.Name == "" || !s.InRoom(update.Room, c.user) && update.Unsubscribe != c.user {
 			continue
 		}
-		room := c.messages[e.Room]
-		if stored, ok := e.Data.(StoredMessage); ok {
-			e.Data = c.w.events[stored.Record].ToMessage(stored.ID)
+		room := c.messages[update.Room]
+		if stored, ok := update.Data.(StoredMessage); ok {
+			update.Data = c.w.events[stored.Record].ToMessage(stored.ID)
 		}
-		switch data := e.Data.(type) {
+		switch data := update.Data.(type) {
 		case Message:
-			if e.Name == "message" {
-				if c.told[data.ID] && !room[data.ID].Deleted {
+			if update.Name == "message" {
+				if c.announced[data.ID] && !room[data.ID].Deleted {
 					c.repeated = append(c.repeated, data.ID)
 				}
-				c.told[data.ID] = true
+				c.announced[data.ID] = true
 			}
-			if room != nil && (e.Name == "message" || !room[data.ID].Deleted && room[data.ID].ID != 0) {
+			if room != nil && (update.Name == "message" || !room[data.ID].Deleted && room[data.ID].ID != 0) {
 				room[data.ID] = data
 			}
 		case DeletedUpdate:
 			if m, known := room[data.ID]; known {
-				room[data.ID] = Message{ID: m.ID, Room: e.Room, Deleted: true}
+				room[data.ID] = Message{ID: m.ID, Room: update.Room, Deleted: true}
 			}
 		case RoomUpdate:
-			c.fetch(s, e.Room)
+			c.fetchHistory(s, update.Room)
 		case MemberUpdate:
 			if data.User == c.user && data.Joined {
-				c.fetch(s, e.Room)
+				c.fetchHistory(s, update.Room)
 			} else if data.User == c.user {
 				for id := range room {
-					delete(c.told, id)
+					delete(c.announced, id)
 				}
-				delete(c.messages, e.Room)
+				delete(c.messages, update.Room)
 			}
 		}
 	}
 }
 
-func (c *client) fetch(s *State, id ID) {
+func (c *client) fetchHistory(s *State, id ID) {
 	if c.messages[id] == nil {
 		c.messages[id] = map[ID]Message{}
 	}
-	lines, _, _ := s.History(id, c.user, 0, 0, 1000)
-	for _, m := range c.w.read(id, lines) {
+	refs, _, _ := s.History(id, c.user, 0, 0, 1000)
+	for _, m := range c.w.loadMessages(id, refs) {
 		c.messages[id][m.ID] = m
 	}
 }
 
-// wrong compares the client with the history, in which copies that gave way are left out.
-func (c *client) wrong(s *State) string {
+// diffHistory compares the client with the history, in which copies that gave way are left out.
+func (c *client) diffHistory(s *State) string {
 	ids := s.RoomIDs(c.user)
 	if got := slices.Sorted(maps.Keys(c.messages)); !slices.Equal(got, ids) {
 		return fmt.Sprintf("%s is in the rooms %v and shows %v", c.user, ids, got)
 	}
 	for _, id := range ids {
-		lines, _, _ := s.History(id, c.user, 0, 0, 1000)
+		refs, _, _ := s.History(id, c.user, 0, 0, 1000)
 		var shown []Message
 		for _, m := range slices.Sorted(maps.Keys(c.messages[id])) {
 			if !s.loadMessage(s.mutableRoom(id), m).isDuplicate() {
 				shown = append(shown, c.messages[id][m])
-			} else if x := c.messages[id][m]; !x.Deleted {
+			} else if duplicate := c.messages[id][m]; !duplicate.Deleted {
 				original := s.loadOriginal(s.mutableRoom(id), m)
 				return fmt.Sprintf("%s still shows %v, a copy of %v", c.user, m, original.id)
 			}
 		}
 		deleted := func(m Message) bool { return m.Deleted } // that something was deleted before it came is no news
-		if diff := cmp.Diff(slices.DeleteFunc(c.w.read(id, lines), deleted), slices.DeleteFunc(shown, deleted), cmpopts.EquateEmpty()); diff != "" {
+		if diff := cmp.Diff(slices.DeleteFunc(c.w.loadMessages(id, refs), deleted), slices.DeleteFunc(shown, deleted), cmpopts.EquateEmpty()); diff != "" {
 			return fmt.Sprintf("room %v, -history +what %s shows:\n%s", id, c.user, diff)
 		}
 	}
 	return ""
 }
 
-// TestStreamsTellHistory: a client that follows the updates, in whatever order the events came, shows what the history is.
+// TestUpdatesReproduceHistory: a client that follows the updates, in whatever order the events came, shows what the history is.
 // A second client is cut off in the middle and resumes by Replay.
-func TestStreamsTellHistory(t *testing.T) {
+func TestUpdatesReproduceHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
 		order := w.shuffled()
-		cut := rapid.IntRange(0, len(order)).Draw(t, "cut")
-		back := rapid.IntRange(cut, len(order)).Draw(t, "back")
+		disconnectAt := rapid.IntRange(0, len(order)).Draw(t, "cut")
+		resumeAt := rapid.IntRange(disconnectAt, len(order)).Draw(t, "back")
 		s := newState()
 		for _, user := range users {
 			s.ensureUser(user)
 		}
 		steady, resumed := newClient(w, "ana"), newClient(w, "ana")
 		for n, i := range order {
-			if n == back {
-				for _, missed := range order[cut:back] {
-					resumed.hear(s, s.Replay("ana", &w.events[missed]))
+			if n == resumeAt {
+				for _, missed := range order[disconnectAt:resumeAt] {
+					resumed.receive(s, s.Replay("ana", &w.events[missed]))
 				}
 			}
 			updates := s.Apply(uint32(i), &w.events[i])
-			steady.hear(s, updates)
-			if n < cut || n >= back {
-				resumed.hear(s, updates)
+			steady.receive(s, updates)
+			if n < disconnectAt || n >= resumeAt {
+				resumed.receive(s, updates)
 			}
 		}
-		if back == len(order) {
-			for _, missed := range order[cut:] {
-				resumed.hear(s, s.Replay("ana", &w.events[missed]))
+		if resumeAt == len(order) {
+			for _, missed := range order[disconnectAt:] {
+				resumed.receive(s, s.Replay("ana", &w.events[missed]))
 			}
 		}
-		if wrong := steady.wrong(s); wrong != "" {
-			t.Fatal("steady: ", wrong)
+		if diff := steady.diffHistory(s); diff != "" {
+			t.Fatal("steady: ", diff)
 		}
-		if wrong := resumed.wrong(s); wrong != "" {
-			t.Fatal("resumed: ", wrong)
+		if diff := resumed.diffHistory(s); diff != "" {
+			t.Fatal("resumed: ", diff)
 		}
 		if len(steady.repeated) > 0 {
 			t.Fatalf("shown twice: %v", steady.repeated)
@@ -459,31 +459,31 @@ func TestStreamsTellHistory(t *testing.T) {
 	})
 }
 
-// causal is an order in which nodes can hear of the events: a room before what is in it, a message before what is done
+// drawCausalOrder is an order in which nodes can hear of the events: a room before what is in it, a message before what is done
 // to it.
-func (w *world) causal() []int {
+func (w *world) drawCausalOrder() []int {
 	first := map[ID]int{}
-	for i, f := range w.events {
-		id := f.Room
-		if f.Kind == Posted {
-			id = f.ID
+	for i, event := range w.events {
+		id := event.Room
+		if event.Kind == Posted {
+			id = event.ID
 		}
-		if _, known := first[id]; !known && (f.Kind == Created || f.Kind == Posted) {
+		if _, known := first[id]; !known && (event.Kind == Created || event.Kind == Posted) {
 			first[id] = i
 		}
 	}
 	done := map[int]bool{}
 	ready := func(i int) bool {
-		f := w.events[i]
-		needs := []ID{f.Room, f.Message}
-		for _, p := range f.Reads {
+		event := w.events[i]
+		needs := []ID{event.Room, event.Message}
+		for _, p := range event.Reads {
 			needs = append(needs, p.Message)
 		}
 		return !slices.ContainsFunc(needs, func(id ID) bool { n, known := first[id]; return known && n != i && !done[n] })
 	}
 	var order []int
 	for waiting := w.shuffled(); len(waiting) > 0; {
-		at := slices.IndexFunc(waiting, func(i int) bool { return ready(i) && !w.waits(i, waiting) })
+		at := slices.IndexFunc(waiting, func(i int) bool { return ready(i) && !w.mustWait(i, waiting) })
 		order = append(order, waiting[at])
 		done[waiting[at]] = true
 		waiting = slices.Delete(waiting, at, at+1)
@@ -491,40 +491,40 @@ func (w *world) causal() []int {
 	return order
 }
 
-// TestMovesTellHistory: a client that heard some events on one node goes on with another, which has these and others, and then hears of the
+// TestResumingOnAnotherNodeReproducesHistory: a client that heard some events on one node goes on with another, which has these and others, and then hears of the
 // rest; it ends with what the history is, whatever it was told on the way by nodes that did not know all.
-func TestMovesTellHistory(t *testing.T) {
+func TestResumingOnAnotherNodeReproducesHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
-		there, here := newState(), newState()
+		oldNode, newNode := newState(), newState()
 		for _, user := range users {
-			there.ensureUser(user)
-			here.ensureUser(user)
+			oldNode.ensureUser(user)
+			newNode.ensureUser(user)
 		}
 		c := newClient(w, "ana")
-		heard := map[int]bool{}
-		for _, i := range w.causal()[:rapid.IntRange(0, len(w.events)).Draw(t, "heard there")] {
-			c.hear(there, there.Apply(uint32(i), &w.events[i]))
-			heard[i] = true
+		received := map[int]bool{}
+		for _, i := range w.drawCausalOrder()[:rapid.IntRange(0, len(w.events)).Draw(t, "heard there")] {
+			c.receive(oldNode, oldNode.Apply(uint32(i), &w.events[i]))
+			received[i] = true
 		}
-		order := w.causal()
-		moves := rapid.IntRange(0, len(order)).Draw(t, "known here")
-		for i := range heard {
-			moves = max(moves, slices.Index(order, i)+1)
+		order := w.drawCausalOrder()
+		resumeAt := rapid.IntRange(0, len(order)).Draw(t, "known here")
+		for i := range received {
+			resumeAt = max(resumeAt, slices.Index(order, i)+1)
 		}
-		for _, i := range order[:moves] {
-			here.Apply(uint32(i), &w.events[i])
+		for _, i := range order[:resumeAt] {
+			newNode.Apply(uint32(i), &w.events[i])
 		}
-		for _, i := range order[:moves] {
-			if !heard[i] {
-				c.hear(here, here.Replay("ana", &w.events[i]))
+		for _, i := range order[:resumeAt] {
+			if !received[i] {
+				c.receive(newNode, newNode.Replay("ana", &w.events[i]))
 			}
 		}
-		for _, i := range order[moves:] {
-			c.hear(here, here.Apply(uint32(i), &w.events[i]))
+		for _, i := range order[resumeAt:] {
+			c.receive(newNode, newNode.Apply(uint32(i), &w.events[i]))
 		}
-		if wrong := c.wrong(here); wrong != "" {
-			t.Fatal(wrong)
+		if diff := c.diffHistory(newNode); diff != "" {
+			t.Fatal(diff)
 		}
 		if len(c.repeated) > 0 {
 			t.Fatalf("shown twice: %v", c.repeated)
@@ -532,16 +532,16 @@ func TestMovesTellHistory(t *testing.T) {
 	})
 }
 
-// TestClientSeesMistakes: the check above finds a lost event.
-func TestClientSeesMistakes(t *testing.T) {
+// TestDiffHistoryDetectsMissedUpdate: the check above finds a lost event.
+func TestDiffHistoryDetectsMissedUpdate(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
 	posted := Event{Kind: Posted, ID: clock.Next(now), By: "bo", Room: created.ID, Text: "hi"}
 	w := &world{events: []Event{created, posted}}
 	s, c := newState(), newClient(w, "ana")
-	c.hear(s, s.Apply(0, &created))
+	c.receive(s, s.Apply(0, &created))
 	s.Apply(1, &posted)
-	if c.wrong(s) == "" {
+	if c.diffHistory(s) == "" {
 		t.Error("a client that missed a message is right")
 	}
 }
@@ -549,9 +549,9 @@ func TestClientSeesMistakes(t *testing.T) {
 func TestIDs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := ID(rapid.Uint64Min(1).Draw(t, "a")), ID(rapid.Uint64Min(1).Draw(t, "b"))
-		back, err := ParseID(a.String())
-		if err != nil || back != a {
-			t.Fatalf("ParseID(%q) = %v, %v", a, back, err)
+		parsed, err := ParseID(a.String())
+		if err != nil || parsed != a {
+			t.Fatalf("ParseID(%q) = %v, %v", a, parsed, err)
 		}
 		if (a < b) != (a.String() < b.String()) {
 			t.Fatalf("%v and %v are in another order as text", a, b)
@@ -585,14 +585,14 @@ func TestIDs(t *testing.T) {
 }
 
 func TestAccept(t *testing.T) {
-	b := newFixture(t)
-	group := b.keyed("g").must(create(Group, "ana", "bo")).ID
-	direct := b.must(create(Direct, "ana", "bo")).ID
-	channel := b.must(create(Channel, "ana")).ID
-	hello := b.keyed("k").must(post("ana", group, "hello"))
-	greeting := b.must(post("ana", direct, "hello"))
-	b.must(Event{Kind: Blocked, By: "bo", Target: "ana"})
-	b.must(Event{Kind: Joined, By: "chae", Room: channel, Target: "chae"})
+	fx := newFixture(t)
+	group := fx.withKey("g").mustWrite(create(Group, "ana", "bo")).ID
+	direct := fx.mustWrite(create(Direct, "ana", "bo")).ID
+	channel := fx.mustWrite(create(Channel, "ana")).ID
+	hello := fx.withKey("k").mustWrite(post("ana", group, "hello"))
+	greeting := fx.mustWrite(post("ana", direct, "hello"))
+	fx.mustWrite(Event{Kind: Blocked, By: "bo", Target: "ana"})
+	fx.mustWrite(Event{Kind: Joined, By: "chae", Room: channel, Target: "chae"})
 
 	for _, test := range []struct {
 		name  string
@@ -625,56 +625,56 @@ func TestAccept(t *testing.T) {
 		{"key for another message", post("ana", group, "other"), "k", ErrKeyReused},
 		{"key for another room", post("ana", channel, "hello"), "k", ErrKeyReused},
 	} {
-		b.keyed(test.key).reject(test.name, test.event, test.want)
+		fx.withKey(test.key).wantRejected(test.name, test.event, test.want)
 	}
-	if a := b.keyed("k").must(post("ana", group, "hello")); !a.Replayed || a.ID != hello.ID {
-		t.Errorf("retry = %+v, want %v again", a, hello.ID)
+	if result := fx.withKey("k").mustWrite(post("ana", group, "hello")); !result.Replayed || result.ID != hello.ID {
+		t.Errorf("retry = %+v, want %v again", result, hello.ID)
 	}
-	if a := b.keyed("k").must(post("bo", group, "hello")); a.Replayed {
+	if result := fx.withKey("k").mustWrite(post("bo", group, "hello")); result.Replayed {
 		t.Error("another user's key was taken for this one's")
 	}
-	if a := b.must(create(Direct, "bo", "ana")); !a.NoChange || a.ID != direct {
-		t.Errorf("direct room again = %+v, want %v unchanged", a, direct)
+	if result := fx.mustWrite(create(Direct, "bo", "ana")); !result.NoChange || result.ID != direct {
+		t.Errorf("direct room again = %+v, want %v unchanged", result, direct)
 	}
-	b.must(Event{Kind: Unblocked, By: "bo", Target: "ana"})
-	b.must(post("ana", direct, "x"))
+	fx.mustWrite(Event{Kind: Unblocked, By: "bo", Target: "ana"})
+	fx.mustWrite(post("ana", direct, "x"))
 
-	b.now = b.now.Add(KeyRetention + time.Minute)
-	if a := b.keyed("k").must(post("ana", group, "hello")); a.Replayed {
+	fx.now = fx.now.Add(KeyRetention + time.Minute)
+	if result := fx.withKey("k").mustWrite(post("ana", group, "hello")); result.Replayed {
 		t.Error("the key outlived its retention")
 	}
 }
 
 // TestRetryOfAnyRequest: a retry does nothing again, whatever was done in between.
 func TestRetryOfAnyRequest(t *testing.T) {
-	b := newFixture(t)
-	group := b.must(create(Group, "ana"))
+	fx := newFixture(t)
+	group := fx.mustWrite(create(Group, "ana"))
 	for _, test := range []struct{ first, undo Event }{
 		{Event{Kind: Joined, Target: "bo"}, Event{Kind: Left, Target: "bo"}},
 		{Event{Kind: Renamed, Name: "one"}, Event{Kind: Renamed, Name: "two"}},
 		{Event{Kind: Blocked, Target: "bo"}, Event{Kind: Unblocked, Target: "bo"}},
 	} {
-		for _, f := range []*Event{&test.first, &test.undo} {
-			f.By, f.Room = "ana", group.ID
+		for _, event := range []*Event{&test.first, &test.undo} {
+			event.By, event.Room = "ana", group.ID
 		}
 		key := fmt.Sprint(test.first.Kind)
-		b.keyed(key).must(test.first)
-		b.must(test.undo)
-		if a := b.keyed(key).must(test.first); !a.Replayed {
-			t.Errorf("%+v again: %+v; want its first answer", test.first, a)
+		fx.withKey(key).mustWrite(test.first)
+		fx.mustWrite(test.undo)
+		if result := fx.withKey(key).mustWrite(test.first); !result.Replayed {
+			t.Errorf("%+v again: %+v; want its first answer", test.first, result)
 		}
-		b.keyed(key).reject("the key of another request", test.undo, ErrKeyReused)
+		fx.withKey(key).wantRejected("the key of another request", test.undo, ErrKeyReused)
 	}
 }
 
-// TestLargeRooms: in a large room nobody is told how far everybody else has read, nor who types and is there.
-func TestLargeRooms(t *testing.T) {
+// TestLargeRoomDoesNotShareReadsOrPresence: in a large room nobody is told how far everybody else has read, nor who types and is there.
+func TestLargeRoomDoesNotShareReadsOrPresence(t *testing.T) {
 	s, clock := newState(), NewClock("n1")
 	members := []string{"ana", "bo"}
 	for _, want := range []struct {
-		members int
-		only    string
-		circle  bool
+		members        int
+		onlyUser       string
+		sharesPresence bool
 	}{{MaxSmallRoomMembers, "", true}, {MaxSmallRoomMembers + 1, "bo", false}} {
 		for len(members) < want.members {
 			members = append(members, fmt.Sprint("u", len(members)))
@@ -686,34 +686,34 @@ func TestLargeRooms(t *testing.T) {
 		read := Event{Kind: Read, ID: clock.Next(now),
 			Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: posted.ID}}}
 		updates := s.Apply(2, &read)
-		if len(updates) != 1 || updates[0].OnlyUser != want.only || s.SharesPresence(created.ID) != want.circle {
+		if len(updates) != 1 || updates[0].OnlyUser != want.onlyUser || s.SharesPresence(created.ID) != want.sharesPresence {
 			t.Errorf("%d members: %+v, circle %v; want %+v", want.members, updates, s.SharesPresence(created.ID), want)
 		}
-		if told := len(s.Replay("ana", &read)) > 0; told != want.circle || len(s.Replay("bo", &read)) != 1 {
-			t.Errorf("%d members: replayed to another: %v", want.members, told)
+		if replayed := len(s.Replay("ana", &read)) > 0; replayed != want.sharesPresence || len(s.Replay("bo", &read)) != 1 {
+			t.Errorf("%d members: replayed to another: %v", want.members, replayed)
 		}
 	}
 }
 
-// TestManyRooms: who is in as many rooms as one may be still finds the direct ones, and hears who is there in them.
-func TestManyRooms(t *testing.T) {
-	b := newFixture(t)
-	first := b.must(create(Direct, "ana", "bo"))
+// TestDirectRoomAtRoomLimit: who is in as many rooms as one may be still finds the direct ones, and hears who is there in them.
+func TestDirectRoomAtRoomLimit(t *testing.T) {
+	fx := newFixture(t)
+	first := fx.mustWrite(create(Direct, "ana", "bo"))
 	for range MaxRoomsPerUser - 1 {
-		b.must(create(Group, "ana"))
+		fx.mustWrite(create(Group, "ana"))
 	}
-	b.reject("one room too many", create(Group, "ana"), ErrFull)
-	if a := b.must(create(Direct, "ana", "bo")); a.ID != first.ID {
-		t.Errorf("the direct room again: %+v; want %v", a, first.ID)
+	fx.wantRejected("one room too many", create(Group, "ana"), ErrFull)
+	if result := fx.mustWrite(create(Direct, "ana", "bo")); result.ID != first.ID {
+		t.Errorf("the direct room again: %+v; want %v", result, first.ID)
 	}
-	if got := b.state.PresencePeers("ana", 10); !slices.Equal(got, []string{"bo"}) {
+	if got := fx.state.PresencePeers("ana", 10); !slices.Equal(got, []string{"bo"}) {
 		t.Errorf("Contacts = %v, want bo", got)
 	}
 }
 
-// TestCopies: two copies of one request, accepted on both sides of a cut, collapse into the earlier one, and what was
+// TestDuplicatesCollapseIntoOriginal: two copies of one request, accepted on both sides of a cut, collapse into the earlier one, and what was
 // done to either is done to it.
-func TestCopies(t *testing.T) {
+func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 	a, b := NewClock("n1"), NewClock("n2")
 	created := createdGroup(a, users)
 	first := Event{Kind: Posted, ID: a.Next(now.Add(time.Second)), By: "ana", Room: created.ID,
@@ -727,23 +727,23 @@ func TestCopies(t *testing.T) {
 	for name, order := range map[string][]int{"in time": {0, 1, 2, 3, 4}, "backwards": {0, 3, 2, 1, 4}, "heard of after months": {0, 2, 3, 4, 1}} {
 		w := &world{events: []Event{created, first, second, edited, other}}
 		s := w.apply(order)
-		lines, _, err := s.History(created.ID, "bo", 0, 0, 10)
+		refs, _, err := s.History(created.ID, "bo", 0, 0, 10)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := w.read(created.ID, lines)
+		got := w.loadMessages(created.ID, refs)
 		if len(got) != 2 || got[0].ID != first.ID || got[0].Text != "y" {
 			t.Errorf("%s: history = %+v, want %v with the text of its copy's edit", name, got, first.ID)
 		}
-		if l, err := s.Message(created.ID, "bo", second.ID); err != nil || l.ID != first.ID {
-			t.Errorf("%s: the copy's id gives %v, %v; want %v", name, l.ID, err, first.ID)
+		if ref, err := s.Message(created.ID, "bo", second.ID); err != nil || ref.ID != first.ID {
+			t.Errorf("%s: the copy's id gives %v, %v; want %v", name, ref.ID, err, first.ID)
 		}
 	}
 }
 
-// TestCopiesFarApart: which copies give way does not depend on the order in which they come, though "within a day" is not
+// TestDuplicateGroupsDoNotDependOnOrder: which copies give way does not depend on the order in which they come, though "within a day" is not
 // transitive.
-func TestCopiesFarApart(t *testing.T) {
+func TestDuplicateGroupsDoNotDependOnOrder(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
 	events := []Event{created}
@@ -757,13 +757,13 @@ func TestCopiesFarApart(t *testing.T) {
 	want := []ID{events[1].ID, events[3].ID, events[5].ID} // 0 h with 23 h, 30 h with 53 h, 80 h
 	for _, order := range permutations([]int{1, 2, 3, 4, 5}) {
 		s := w.apply(append([]int{0}, order...))
-		lines, _, err := s.History(created.ID, "bo", 0, 0, 10)
+		refs, _, err := s.History(created.ID, "bo", 0, 0, 10)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []ID
-		for _, l := range lines {
-			got = append(got, l.ID)
+		for _, ref := range refs {
+			got = append(got, ref.ID)
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("order %v: %v stay, want %v", order, got, want)
@@ -771,13 +771,13 @@ func TestCopiesFarApart(t *testing.T) {
 	}
 }
 
-func permutations(of []int) [][]int {
-	if len(of) == 0 {
+func permutations(items []int) [][]int {
+	if len(items) == 0 {
 		return [][]int{nil}
 	}
 	var all [][]int
-	for i, first := range of {
-		for _, rest := range permutations(slices.Delete(slices.Clone(of), i, i+1)) {
+	for i, first := range items {
+		for _, rest := range permutations(slices.Delete(slices.Clone(items), i, i+1)) {
 			all = append(all, append([]int{first}, rest...))
 		}
 	}
@@ -785,15 +785,15 @@ func permutations(of []int) [][]int {
 }
 
 func TestUnreadAndOrder(t *testing.T) {
-	b := newFixture(t)
-	s := b.state
-	apply := func(f Event) ID { return b.must(f).ID }
+	fx := newFixture(t)
+	s := fx.state
+	apply := func(event Event) ID { return fx.mustWrite(event).ID }
 	one := apply(create(Group, users...))
 	two := apply(create(Group, users...))
 	first := apply(post("ana", one, "1"))
 	second := apply(post("ana", one, "2"))
 	apply(post("bo", one, "mine"))
-	unread := func(id ID) int { return b.as("bo", id).Unread }
+	unread := func(id ID) int { return fx.roomFor("bo", id).Unread }
 	if n := unread(one); n != 2 {
 		t.Errorf("unread = %d, want 2: one's own are not counted", n)
 	}
@@ -823,10 +823,10 @@ func TestUnreadAndOrder(t *testing.T) {
 	if n := unread(two); n != MaxUnread {
 		t.Errorf("unread = %d, want to stop at %d", n, MaxUnread)
 	}
-	lines, more, _ := s.History(two, "bo", 0, 0, 10)
-	older, _, _ := s.History(two, "bo", lines[0].ID, 0, 10)
+	refs, more, _ := s.History(two, "bo", 0, 0, 10)
+	older, _, _ := s.History(two, "bo", refs[0].ID, 0, 10)
 	newer, _, _ := s.History(two, "bo", 0, older[len(older)-1].ID, 10)
-	if !more || older[9].ID >= lines[0].ID || cmp.Diff(newer, lines) != "" {
-		t.Errorf("pages do not join: %v, %v", older, lines)
+	if !more || older[9].ID >= refs[0].ID || cmp.Diff(newer, refs) != "" {
+		t.Errorf("pages do not join: %v, %v", older, refs)
 	}
 }

@@ -4,19 +4,19 @@ import "testing"
 
 // Settings are a member's own. A hidden room is listed again with the next message.
 func TestSettings(t *testing.T) {
-	b := newFixture(t)
-	id := b.must(create(Group, "ana", "bo")).ID
+	fx := newFixture(t)
+	id := fx.mustWrite(create(Group, "ana", "bo")).ID
 	set := func(s Settings) Result {
-		return b.must(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &s})
+		return fx.mustWrite(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &s})
 	}
-	listed := func(f Filter) int { rooms, _ := b.state.Rooms("ana", f, 0, 0, 10); return len(rooms) }
+	listed := func(filter Filter) int { rooms, _ := fx.state.Rooms("ana", filter, 0, 0, 10); return len(rooms) }
 	yes, no := true, false
 
-	_, events := b.write(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}})
-	if len(events) != 1 || events[0].OnlyUser != "ana" || events[0].Data != (SettingsUpdate{Room: id, Settings: Settings{Archived: true}}) {
-		t.Errorf("archiving is told as %+v", events)
+	_, updates := fx.write(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}})
+	if len(updates) != 1 || updates[0].OnlyUser != "ana" || updates[0].Data != (SettingsUpdate{Room: id, Settings: Settings{Archived: true}}) {
+		t.Errorf("archiving is told as %+v", updates)
 	}
-	if !b.as("ana", id).Settings.Archived || b.as("bo", id).Settings.Archived {
+	if !fx.roomFor("ana", id).Settings.Archived || fx.roomFor("bo", id).Settings.Archived {
 		t.Error("the room is archived for bo, or not for ana")
 	}
 	if listed(Filter{}) != 1 || listed(Filter{Archived: &yes}) != 1 || listed(Filter{Archived: &no}) != 0 {
@@ -28,7 +28,7 @@ func TestSettings(t *testing.T) {
 	if listed(Filter{}) != 0 || listed(Filter{Hidden: &yes}) != 1 {
 		t.Error("a hidden room is listed, or not among the hidden ones")
 	}
-	b.must(post("bo", id, "hello"))
+	fx.mustWrite(post("bo", id, "hello"))
 	if listed(Filter{}) != 1 || listed(Filter{Hidden: &yes}) != 0 {
 		t.Error("after a message the room is still hidden")
 	}

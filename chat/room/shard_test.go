@@ -20,101 +20,101 @@ type sharedLogs struct {
 	logs   [][]int // numbers of events
 }
 
-const shardsOfTest = 3
+const testShards = 3
 
 func newSharedLogs(t *rapid.T) *sharedLogs {
-	l := &sharedLogs{world: *newWorld(t), node: newState(), logs: make([][]int, shardsOfTest)}
-	for i := range shardsOfTest {
+	l := &sharedLogs{world: *newWorld(t), node: newState(), logs: make([][]int, testShards)}
+	for i := range testShards {
 		l.clocks = append(l.clocks, NewShardClock(i))
 	}
 	return l
 }
 
-// draw draws a request: one of world's events, as it is before it is accepted.
-func (l *sharedLogs) draw() (f Event, key string) {
+// drawRequest draws a request: one of world's events, as it is before it is accepted.
+func (l *sharedLogs) drawRequest() (event Event, key string) {
 	events, messages := len(l.events), len(l.messages)
 	rooms := slices.Clone(l.rooms)
-	l.step()
-	f = l.events[events]
+	l.drawEvent()
+	event = l.events[events]
 	l.events, l.messages, l.rooms = l.events[:events], l.messages[:messages], rooms
-	if f.By == "" {
-		f.By = "ana"
+	if event.By == "" {
+		event.By = "ana"
 	}
-	if f.Kind == Posted || f.Kind == Created {
+	if event.Kind == Posted || event.Kind == Created {
 		if n := rapid.IntRange(0, 4).Draw(l.t, "idempotency key"); n > 0 {
 			key = fmt.Sprint(n)
-			if f.Kind == Posted {
-				f.Text = "keyed" // the same key is mostly the same request
+			if event.Kind == Posted {
+				event.Text = "keyed" // the same key is mostly the same request
 			}
 		}
 	}
-	if f.Kind == Created && f.RoomKind != Direct {
-		f.Room = 0
+	if event.Kind == Created && event.RoomKind != Direct {
+		event.Room = 0
 	}
-	if f.Kind == LeftDirect {
-		f.Kind = Left
+	if event.Kind == LeftDirect {
+		event.Kind = Left
 	}
-	f.ID, f.KeyHash, f.RequestHash, f.Requests, f.Accepts, f.HadRecord = 0, 0, 0, nil, false, nil
-	return f, key
+	event.ID, event.KeyHash, event.RequestHash, event.Requests, event.Accepts, event.HadRecord = 0, 0, 0, nil, false, nil
+	return event, key
 }
 
 // write accepts one request at the end of its log, if it is.
 func (l *sharedLogs) write() {
-	f, key := l.draw()
+	event, key := l.drawRequest()
 	if rapid.IntRange(0, 9).Draw(l.t, "block") == 0 {
-		f, key = Event{Kind: rapid.SampledFrom([]Kind{Blocked, Unblocked}).Draw(l.t, "which"),
+		event, key = Event{Kind: rapid.SampledFrom([]Kind{Blocked, Unblocked}).Draw(l.t, "which"),
 			By: "ana", Target: "bo"}, ""
 	}
-	shard := f.Shard(key, rapid.Uint64().Draw(l.t, "spread"), shardsOfTest)
+	shard := event.Shard(key, rapid.Uint64().Draw(l.t, "spread"), testShards)
 	id := l.clocks[shard].Next(l.now)
-	again := f
-	answer, done, err := l.node.Accept(&f, key, id)
+	retry := event
+	first, done, err := l.node.Accept(&event, key, id)
 	if done || err != nil {
 		return
 	}
-	if got := f.Shard(key, 0, shardsOfTest); f.Kind != Created && got != shard || f.Kind == Created && f.Room.Shard(shardsOfTest) != shard {
-		l.t.Fatalf("%+v lies in shard %d, and belongs in %d or %d", f, shard, got, f.Room.Shard(shardsOfTest))
+	if got := event.Shard(key, 0, testShards); event.Kind != Created && got != shard || event.Kind == Created && event.Room.Shard(testShards) != shard {
+		l.t.Fatalf("%+v lies in shard %d, and belongs in %d or %d", event, shard, got, event.Room.Shard(testShards))
 	}
-	if log := l.logs[shard]; len(log) > 0 && l.events[log[len(log)-1]].ID >= f.ID {
-		l.t.Fatalf("id %v follows %v in shard %d", f.ID, l.events[log[len(log)-1]].ID, shard)
+	if log := l.logs[shard]; len(log) > 0 && l.events[log[len(log)-1]].ID >= event.ID {
+		l.t.Fatalf("id %v follows %v in shard %d", event.ID, l.events[log[len(log)-1]].ID, shard)
 	}
 	number := len(l.events)
 	l.logs[shard] = append(l.logs[shard], number)
-	l.events = append(l.events, f)
-	l.node.Apply(uint32(number), &f)
-	switch f.Kind {
+	l.events = append(l.events, event)
+	l.node.Apply(uint32(number), &event)
+	switch event.Kind {
 	case Posted:
-		l.messages = append(l.messages, f)
+		l.messages = append(l.messages, event)
 	case Created:
-		if !slices.Contains(l.rooms, f.Room) {
-			l.rooms = append(l.rooms, f.Room)
+		if !slices.Contains(l.rooms, event.Room) {
+			l.rooms = append(l.rooms, event.Room)
 		}
 	}
 	if key == "" {
 		return
 	}
-	if a, done, err := l.node.Accept(&again, key, l.clocks[shard].Next(l.now)); !done || err != nil || !a.Replayed || a.ID != answer.ID {
-		l.t.Fatalf("the retry of %+v answers %+v, %v, %v", f, a, done, err)
+	if a, done, err := l.node.Accept(&retry, key, l.clocks[shard].Next(l.now)); !done || err != nil || !a.Replayed || a.ID != first.ID {
+		l.t.Fatalf("the retry of %+v answers %+v, %v, %v", event, a, done, err)
 	}
 }
 
-// TestInterleavings: however the slots of several logs come between each other, a node answers the same when it has the
+// TestShardInterleavingDoesNotMatter: however the slots of several logs come between each other, a node answers the same when it has the
 // same of each; a room's history is in the order of its log, and nothing gives way in it: each request is there once.
-func TestInterleavings(t *testing.T) {
+func TestShardInterleavingDoesNotMatter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newSharedLogs(t)
 		for range rapid.IntRange(0, 50).Draw(t, "requests") {
 			l.write()
 		}
 		other := newState()
-		at := make([]int, shardsOfTest)
-		for left := len(l.events); left > 0; left-- {
-			shard := rapid.IntRange(0, shardsOfTest-1).Draw(t, "next")
-			for at[shard] == len(l.logs[shard]) {
-				shard = (shard + 1) % shardsOfTest
+		applied := make([]int, testShards)
+		for remaining := len(l.events); remaining > 0; remaining-- {
+			shard := rapid.IntRange(0, testShards-1).Draw(t, "next")
+			for applied[shard] == len(l.logs[shard]) {
+				shard = (shard + 1) % testShards
 			}
-			number := l.logs[shard][at[shard]]
-			at[shard]++
+			number := l.logs[shard][applied[shard]]
+			applied[shard]++
 			other.Apply(uint32(number), &l.events[number])
 		}
 		for _, user := range users {
@@ -134,15 +134,15 @@ func TestInterleavings(t *testing.T) {
 // checkOrder compares a room's messages with the log of its shard.
 func (l *sharedLogs) checkOrder(t *rapid.T, id ID) {
 	var want, got []ID
-	for _, number := range l.logs[id.Shard(shardsOfTest)] {
-		if f := l.events[number]; f.Kind == Posted && f.Room == id {
-			want = append(want, f.ID)
+	for _, number := range l.logs[id.Shard(testShards)] {
+		if event := l.events[number]; event.Kind == Posted && event.Room == id {
+			want = append(want, event.ID)
 		}
 	}
 	r := l.node.rooms[id]
-	for line := range l.node.messagesAfter(r, 0) {
-		if !line.isDuplicate() {
-			got = append(got, line.id)
+	for m := range l.node.messagesAfter(r, 0) {
+		if !m.isDuplicate() {
+			got = append(got, m.id)
 		}
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

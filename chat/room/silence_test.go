@@ -9,14 +9,14 @@ import (
 // TestSilenceEnds: a silence lasts for its days by the time of day, also where ids run ahead of that.
 func TestSilenceEnds(t *testing.T) {
 	s := newState()
-	f := Event{Kind: Silenced, ID: NewClock("n1").Next(now.Add(9 * time.Hour)), Target: "bo", Days: 7}
-	f.Stamp(now)
-	s.Apply(0, &f)
-	end := now.AddDate(0, 0, 7)
-	if got, want := fmt.Sprint(s.CheckSilence("bo", end.Add(-time.Millisecond))), "silenced until 2026-11-29T00:00:00.000Z"; got != want {
+	event := Event{Kind: Silenced, ID: NewClock("n1").Next(now.Add(9 * time.Hour)), Target: "bo", Days: 7}
+	event.Stamp(now)
+	s.Apply(0, &event)
+	expiry := now.AddDate(0, 0, 7)
+	if got, want := fmt.Sprint(s.CheckSilence("bo", expiry.Add(-time.Millisecond))), "silenced until 2026-11-29T00:00:00.000Z"; got != want {
 		t.Errorf("just before its end: %s, want %s", got, want)
 	}
-	if err := s.CheckSilence("bo", end); err != nil {
+	if err := s.CheckSilence("bo", expiry); err != nil {
 		t.Errorf("at its end: %v", err)
 	}
 }

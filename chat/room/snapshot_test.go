@@ -11,95 +11,95 @@ import (
 	"pgregory.net/rapid"
 )
 
-// saved copies a state room by room, while some events are applied to it, and gives the snapshot's bytes.
-func (w *world) saved(s *State, meanwhile []int) []byte {
-	v := s.Snapshot()
+// takeSnapshot copies a state room by room, while some events are applied to it, and gives the snapshot's bytes.
+func (w *world) takeSnapshot(s *State, concurrent []int) []byte {
+	snap := s.Snapshot()
 	for more := true; more; {
-		more = v.Copy(1)
-		if len(meanwhile) > 0 && more {
-			s.Apply(uint32(meanwhile[0]), &w.events[meanwhile[0]])
-			meanwhile = meanwhile[1:]
+		more = snap.Copy(1)
+		if len(concurrent) > 0 && more {
+			s.Apply(uint32(concurrent[0]), &w.events[concurrent[0]])
+			concurrent = concurrent[1:]
 		}
 	}
-	for _, i := range meanwhile { // before the bytes are made
+	for _, i := range concurrent { // before the bytes are made
 		s.Apply(uint32(i), &w.events[i])
 	}
-	return v.AppendBinary(nil)
+	return snap.AppendBinary(nil)
 }
 
-// TestSnapshot: a state that was restored is the one that was saved, whatever changed while that was being copied, and goes on as that one
+// TestRestoredSnapshotBehavesLikeOriginal: a state that was restored is the one that was saved, whatever changed while that was being copied, and goes on as that one
 // does: to everybody it shows the same, it tells streams the same, and answers retries the same.
-func TestSnapshot(t *testing.T) {
+func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorldWithBlocks(t)
 		order := w.shuffled()
-		cut := rapid.IntRange(0, len(order)).Draw(t, "cut")
-		until := rapid.IntRange(cut, len(order)).Draw(t, "until")
-		all := w.apply(order[:cut])
-		snapshot := w.saved(all, order[cut:until])
-		if still := w.saved(w.apply(order[:cut]), nil); !bytes.Equal(snapshot, still) {
+		snapshotAt := rapid.IntRange(0, len(order)).Draw(t, "cut")
+		copyEnd := rapid.IntRange(snapshotAt, len(order)).Draw(t, "until")
+		original := w.apply(order[:snapshotAt])
+		snapshot := w.takeSnapshot(original, order[snapshotAt:copyEnd])
+		if undisturbed := w.takeSnapshot(w.apply(order[:snapshotAt]), nil); !bytes.Equal(snapshot, undisturbed) {
 			t.Fatal("the snapshot has what came later, or equal states have different ones")
 		}
 		restored, err := Restore(history.New(), snapshot)
 		if err != nil {
 			t.Fatal(err)
 		}
-		restored.index = w.apply(order[:cut]).index
-		if again := w.saved(restored, nil); !bytes.Equal(snapshot, again) {
+		restored.index = w.apply(order[:snapshotAt]).index
+		if again := w.takeSnapshot(restored, nil); !bytes.Equal(snapshot, again) {
 			t.Fatal("a restored state has another snapshot")
 		}
-		for _, i := range order[cut:until] {
+		for _, i := range order[snapshotAt:copyEnd] {
 			restored.Apply(uint32(i), &w.events[i])
 		}
-		for _, i := range order[until:] {
-			want, got := all.Apply(uint32(i), &w.events[i]), restored.Apply(uint32(i), &w.events[i])
+		for _, i := range order[copyEnd:] {
+			want, got := original.Apply(uint32(i), &w.events[i]), restored.Apply(uint32(i), &w.events[i])
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Fatalf("of %+v streams hear (-want +got):\n%s", w.events[i], diff)
 			}
 		}
-		if d := w.disagreement(all, restored); d != "" {
+		if d := w.diffViews(original, restored); d != "" {
 			t.Fatal(d)
 		}
 		for i := range w.events {
-			f := &w.events[i]
-			wantMade, want := all.lookupKey(f.KeyHash, f.RequestHash, w.now.UnixMilli())
-			gotMade, got := restored.lookupKey(f.KeyHash, f.RequestHash, w.now.UnixMilli())
-			if wantMade.resultID != gotMade.resultID || want != got {
-				t.Fatalf("a retry of %+v is told %v, %v; want %v, %v", f, gotMade.resultID, got,
-					wantMade.resultID, want)
+			event := &w.events[i]
+			wantEntry, want := original.lookupKey(event.KeyHash, event.RequestHash, w.now.UnixMilli())
+			gotEntry, got := restored.lookupKey(event.KeyHash, event.RequestHash, w.now.UnixMilli())
+			if wantEntry.resultID != gotEntry.resultID || want != got {
+				t.Fatalf("a retry of %+v is told %v, %v; want %v, %v", event, gotEntry.resultID, got,
+					wantEntry.resultID, want)
 			}
 			for _, user := range users {
-				if diff := cmp.Diff(all.Replay(user, f), restored.Replay(user, f)); diff != "" {
-					t.Fatalf("%s, who missed %+v, hears (-want +got):\n%s", user, f, diff)
+				if diff := cmp.Diff(original.Replay(user, event), restored.Replay(user, event)); diff != "" {
+					t.Fatalf("%s, who missed %+v, hears (-want +got):\n%s", user, event, diff)
 				}
-				if diff := cmp.Diff(all.PresencePeers(user, 10), restored.PresencePeers(user, 10)); diff != "" {
+				if diff := cmp.Diff(original.PresencePeers(user, 10), restored.PresencePeers(user, 10)); diff != "" {
 					t.Fatalf("the contacts of %s (-want +got):\n%s", user, diff)
 				}
 			}
 		}
-		if !bytes.Equal(w.saved(all, nil), w.saved(restored, nil)) {
+		if !bytes.Equal(w.takeSnapshot(original, nil), w.takeSnapshot(restored, nil)) {
 			t.Fatal("in the end they have different snapshots")
 		}
 	})
 }
 
-// TestSnapshotOfAnotherForm: bytes that are no snapshot are refused, whatever they are: cut short, longer, or changed.
-func TestSnapshotOfAnotherForm(t *testing.T) {
+// TestMalformedSnapshot: bytes that are no snapshot are refused, whatever they are: cut short, longer, or changed.
+func TestMalformedSnapshot(t *testing.T) {
 	clock := NewClock("n1")
 	s := newState()
 	created := Event{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Name: "동네", Members: users}
 	created.Room = created.ID
 	posted := Event{Kind: Posted, ID: clock.Next(now), By: "bo", Room: created.ID, Text: "hi",
 		KeyHash: 1, RequestHash: 2}
-	for i, f := range []Event{created, posted,
+	for i, event := range []Event{created, posted,
 		{Kind: Edited, ID: clock.Next(now), By: "bo", Room: created.ID, Message: posted.ID, Text: "ho"},
 		{Kind: Read, ID: clock.Next(now), Reads: []ReadPosition{{User: "ana", Room: created.ID, Message: posted.ID}}},
 		{Kind: Blocked, ID: clock.Next(now), By: "ana", Target: "chae"},
 	} {
-		s.Apply(uint32(i), &f)
+		s.Apply(uint32(i), &event)
 	}
 	w := &world{}
-	good := w.saved(s, nil)
+	good := w.takeSnapshot(s, nil)
 	if _, err := Restore(history.New(), good); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestSnapshotOfAnotherForm(t *testing.T) {
 			changed := slices.Clone(good)
 			changed[n] ^= 1 << bit
 			if restored, err := Restore(history.New(), changed); err == nil {
-				w.saved(restored, nil)
+				w.takeSnapshot(restored, nil)
 			}
 		}
 	}

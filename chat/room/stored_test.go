@@ -7,13 +7,13 @@ import (
 
 // Stored data has what these functions return: a retry must be known after an update, and a room keep its id.
 func TestStoredHashes(t *testing.T) {
-	said := Event{Kind: Posted, Room: 77, Message: 78, ReplyTo: 79, By: "minji", RoomKind: "group",
+	event := Event{Kind: Posted, Room: 77, Message: 78, ReplyTo: 79, By: "minji", RoomKind: "group",
 		Name: "동네", Target: "junho", Text: "on my way",
 		Members: []string{"junho", "minji"}, Attachments: []Attachment{{URL: "https://example.test/a.jpg", Type: "image/jpeg", Size: 5}}}
-	said.KeyHash = hashKey("minji", "k")
+	event.KeyHash = hashKey("minji", "k")
 	for name, c := range map[string]struct{ got, want uint64 }{
-		"a key":     {said.KeyHash, 13075251015140328318},
-		"a request": {hashRequest(&said), 16751213347324943085},
+		"a key":     {event.KeyHash, 13075251015140328318},
+		"a request": {hashRequest(&event), 16751213347324943085},
 		"a message": {hashRequest(&Event{Kind: Posted, Room: 77, By: "minji", Text: "hello"}),
 			46458807536696401},
 		"a retry with what came later": {hashRequest(&Event{Kind: Posted, Room: 77, By: "pay",
