@@ -19,7 +19,7 @@ func newBlocked(t *testing.T) *fixture {
 	return fx
 }
 
-// texts is the room as a user sees it.
+// texts returns the texts in the fixture's group that the named user can see, joined by spaces.
 func (fx *fixture) texts(name string) string {
 	fx.t.Helper()
 	refs, _, err := fx.state.History(fx.group, name, 0, 0, 100)
@@ -33,7 +33,7 @@ func (fx *fixture) texts(name string) string {
 	return strings.Join(texts, " ")
 }
 
-// Who is blocked brings the one who blocks into no room, and says nothing to it by a room's name.
+// A blocked user cannot add the blocker to any room, or rename a group that they share.
 func TestBlockedUserCannotAddBlockerOrRename(t *testing.T) {
 	fx := newBlocked(t)
 	channel := fx.mustWrite(create(Channel, "ana")).ID
@@ -56,7 +56,8 @@ func TestBlockedUserCannotAddBlockerOrRename(t *testing.T) {
 	fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct, Members: []string{"ana", "bo"}})
 }
 
-// In a group with others the one who blocks does not see what the blocked one says from then on; the others do.
+// In a group, the blocker does not see messages that the blocked user sends or edits after the
+// block. The other members do.
 func TestBlockHidesMessages(t *testing.T) {
 	fx := newBlocked(t)
 	other := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestChannelsScanLimit: a page scans a limited number of channels, and no other rooms.
+// One page scans at most maxChannelsScanned channels. Other kinds of rooms do not count toward that
+// limit.
 func TestChannelsScanLimit(t *testing.T) {
 	fx := newFixture(t)
 	for i := range maxChannelsScanned {

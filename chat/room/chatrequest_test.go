@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// What a stranger begins is a request before it is accepted, by an answer or without one. Afterwards the two are no
-// strangers, wherever they meet.
+// A room that a non-contact creates is a chat request until the recipient replies or accepts it.
+// The two users are then contacts, and their later rooms are not requests.
 func TestChatRequestUntilAccepted(t *testing.T) {
 	fx := newFixture(t)
 	first := fx.mustWrite(create(Direct, "ana", "bo")).ID
@@ -43,7 +43,8 @@ func TestChatRequestUntilAccepted(t *testing.T) {
 	}
 }
 
-// Who tells how far it has read takes part, as clients do that know nothing of requests.
+// Marking a message as read accepts the request, for the sake of clients that do not support chat
+// requests.
 func TestReadingAcceptsChatRequest(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Group, "ana", "bo")).ID
@@ -55,7 +56,8 @@ func TestReadingAcceptsChatRequest(t *testing.T) {
 	}
 }
 
-// Only who shares what both accepted is no stranger: not in a channel, which anybody joins, nor any more in a group that one has left.
+// Users are contacts only while they share a room that both have accepted. Channels do not count,
+// because any user can join them.
 func TestContactsShareAnAcceptedRoom(t *testing.T) {
 	fx := newFixture(t)
 	channel := fx.mustWrite(create(Channel, "ana")).ID
@@ -78,7 +80,8 @@ func TestContactsShareAnAcceptedRoom(t *testing.T) {
 	}
 }
 
-// Strangers fill nobody's list: neither do they ask for ever, nor keep a friend out.
+// Pending chat requests are limited per sender and in total. Reaching these limits does not prevent
+// contacts from adding the user.
 func TestRequestsAreBounded(t *testing.T) {
 	fx := newFixture(t)
 	friends := fx.mustWrite(create(Group, "bo", "chae")).ID
@@ -91,9 +94,9 @@ func TestRequestsAreBounded(t *testing.T) {
 		fx.state.Apply(0, &event)
 	}
 	fx.wantRejected("one request of one stranger too many", create(Group, "bad0", "bo"), ErrFull)
-	fx.mustWrite(create(Group, "another", "bo")) // the last request
+	fx.mustWrite(create(Group, "another", "bo")) // reaches the total limit
 	fx.wantRejected("one request too many", create(Group, "ana", "bo"), ErrFull)
-	fx.mustWrite(create(Group, "chae", "bo")) // a friend
+	fx.mustWrite(create(Group, "chae", "bo")) // from a contact
 	if got, later := fx.state.CountChatRequests("bad0", now), fx.state.CountChatRequests("bad0", now.Add(25*time.Hour)); got != MaxChatRequestsPerSender || later != 0 {
 		t.Errorf("bad0 asked %d strangers, and a day later %d", got, later)
 	}

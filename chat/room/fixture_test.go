@@ -13,7 +13,7 @@ var now = time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 
 func newState() *State { return New(history.New()) }
 
-// create is a request for a room, by its first member.
+// create returns a request to create a room, sent by its first member.
 func create(kind RoomKind, members ...string) Event {
 	return Event{Kind: Created, By: members[0], RoomKind: kind, Members: members}
 }
@@ -22,7 +22,7 @@ func post(by string, room ID, text string) Event {
 	return Event{Kind: Posted, By: by, Room: room, Text: text}
 }
 
-// createdGroup is the event of a group that was accepted.
+// createdGroup returns an accepted Created event for a group, with an ID from clock.
 func createdGroup(clock *Clock, members []string) Event {
 	event := create(Group, members...)
 	event.ID = clock.Next(now)
@@ -30,14 +30,14 @@ func createdGroup(clock *Clock, members []string) Event {
 	return event
 }
 
-// fixture accepts requests and applies their events, as a single node does.
+// A fixture accepts requests and applies their events, like a single node.
 type fixture struct {
 	t      *testing.T
 	clock  *Clock
 	now    time.Time
 	state  *State
 	events []Event
-	key    string // of the next request
+	key    string // idempotency key for the next request
 
 	group, hello ID // set by newBlocked: the group, and ana's message from before the block
 }
@@ -52,6 +52,7 @@ func (fx *fixture) withKey(key string) *fixture {
 	return fx
 }
 
+// try accepts a request and applies its event, if it has one.
 func (fx *fixture) try(event Event) (Result, []Update, error) {
 	result, done, err := fx.state.Accept(&event, fx.key, fx.clock.Next(fx.now))
 	fx.key = ""
@@ -62,7 +63,7 @@ func (fx *fixture) try(event Event) (Result, []Update, error) {
 	return result, fx.state.Apply(uint32(len(fx.events)-1), &event), nil
 }
 
-// write is do for a request that must succeed.
+// write is like try, but fails the test if the request is rejected.
 func (fx *fixture) write(event Event) (Result, []Update) {
 	fx.t.Helper()
 	result, updates, err := fx.try(event)
@@ -78,7 +79,7 @@ func (fx *fixture) mustWrite(event Event) Result {
 	return result
 }
 
-// wantRejected expects a request to fail, in which case do writes nothing.
+// wantRejected checks that a request fails with the error want.
 func (fx *fixture) wantRejected(description string, event Event, want error) {
 	fx.t.Helper()
 	if _, _, err := fx.try(event); !errors.Is(err, want) {
@@ -86,7 +87,7 @@ func (fx *fixture) wantRejected(description string, event Event, want error) {
 	}
 }
 
-// roomFor is a room as one of its members sees it.
+// roomFor returns a room as the named member sees it.
 func (fx *fixture) roomFor(name string, id ID) Room {
 	fx.t.Helper()
 	r, err := fx.state.Room(id, name)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Two people have one room for each thing that they talk about, and the one about nothing.
+// Two users have one direct room for each item, and one without an item.
 func TestEachItemHasItsOwnRoom(t *testing.T) {
 	fx := newBlocked(t)
 	open := func(by, other string, item *Item) (Result, error) {
@@ -32,7 +32,8 @@ func TestEachItemHasItsOwnRoom(t *testing.T) {
 	}
 }
 
-// A service writes into rooms of which it is no member, and nobody else does; but not between two of whom one blocks the other.
+// Only a system message can be sent by a non-member. It is rejected in a direct room if either user
+// blocks the other.
 func TestSystemMessages(t *testing.T) {
 	fx := newBlocked(t)
 	paid := Event{Kind: Posted, By: "pay", Room: fx.group, Text: "paid", Type: "paid",
@@ -60,7 +61,7 @@ func TestSystemMessages(t *testing.T) {
 	}
 }
 
-// What a request says of items, data and types is checked, and data is stored in one form.
+// Fill validates items, data and message types, and stores data as compact JSON.
 func TestBodyValidation(t *testing.T) {
 	name, long := "x", strings.Repeat("x", MaxDataBytes)
 	for testName, test := range map[string]struct {
@@ -91,7 +92,8 @@ func TestBodyValidation(t *testing.T) {
 	}
 }
 
-// A room's data is replaced by whoever may rename it, and in a direct room by both, unless one blocks the other.
+// Any user who may rename a room can replace its data. In a direct room, both users can, unless the
+// other one blocks them.
 func TestRoomData(t *testing.T) {
 	fx := newBlocked(t)
 	direct := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct,

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A direct room that one leaves is gone for that one alone, until the other writes, or it opens the room again.
+// Leaving a direct room removes it only for the user who left. It returns when the other user sends
+// a message, or when the user who left opens it again.
 func TestLeaveDirectRoom(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Direct, "ana", "bo")).ID
@@ -42,7 +43,8 @@ func TestLeaveDirectRoom(t *testing.T) {
 	fx.wantRejected("ana writes to bo, who left and blocks her", post("ana", id, "spam"), ErrBlocked)
 }
 
-// An owner who leaves hands the room on to the longest member, and is one like any other after coming back.
+// When the owner leaves, the longest-standing member becomes the owner. A former owner who rejoins
+// is an ordinary member.
 func TestOwnershipPassesToLongestMember(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Group, "ana", "chae")).ID
@@ -60,7 +62,7 @@ func TestOwnershipPassesToLongestMember(t *testing.T) {
 	}
 }
 
-// Who is blocked by a channel's owner does not join it.
+// A user cannot join a channel whose owner blocks them.
 func TestBlockedUserCannotJoinChannel(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Channel, "bo")).ID

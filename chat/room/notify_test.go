@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// A message is news to whoever has not read it, wants to hear of the room, and does not block its author.
+// A member is notified unless they have read the message, muted the room, blocked the author, or
+// not yet accepted the group.
 func TestMembersToNotify(t *testing.T) {
 	fx := newFixture(t)
 	others := []string{"ana", "blocks", "muted", "read", "stranger", "waits"}

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// A message that comes after somebody read, but was sent before, is unread until it is read on a node that has it. So it is on all nodes,
-// in whatever order they hear of it.
+// A message that sorts before the read position, but that the reader's node did not have, is unread
+// until it is read on a node that has it. The result does not depend on the order in which events
+// arrive.
 func TestLateMessageIsUnread(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -14,12 +15,14 @@ func TestLateMessageIsUnread(t *testing.T) {
 		return Event{Kind: Posted, ID: clock.Next(now), By: by, Room: created.ID, Text: text}
 	}
 	late, own, seen := posted("ana", "I take it"), posted("bo", "from my other side"), posted("chae", "hi all")
+	// read returns an event in which bo reads up to seen, on a node that had the given records.
 	read := func(had ...uint32) Event {
 		event := Event{Kind: Read, ID: clock.Next(now),
 			Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: seen.ID}}}
 		event.HadRecord = func(record uint32) bool { return slices.Contains(had, record) }
 		return event
 	}
+	// Event 4 is a read without the late message, and event 5 is a read with it.
 	w := &world{events: []Event{created, late, own, seen, read(0, 3), read(0, 1, 2, 3)}}
 	for name, test := range map[string]struct {
 		order  []int
@@ -44,7 +47,7 @@ func TestLateMessageIsUnread(t *testing.T) {
 	}
 }
 
-// Who has read a message has read the earlier copy of it that comes from the other side of a cut, and stays.
+// If a user has read a duplicate, its original counts as read when it arrives after a partition.
 func TestLateOriginalOfReadDuplicateIsRead(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -64,7 +67,7 @@ func TestLateOriginalOfReadDuplicateIsRead(t *testing.T) {
 	}
 }
 
-// How far the others have read is known in small rooms, and not between two of whom one blocks the other.
+// In a small room, members see each other's read positions, unless one blocks the other.
 func TestReadPositionsRespectBlocks(t *testing.T) {
 	fx := newBlocked(t)
 	for _, name := range users {

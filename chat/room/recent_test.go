@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestRecentMessagesMatchHistories: in pages of any size, a user finds what the histories of its rooms show and is not deleted, each message once, the newest first.
+// With any page size, RecentMessages returns each undeleted message of the user's histories exactly
+// once, newest first.
 func TestRecentMessagesMatchHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorldWithBlocks(t)

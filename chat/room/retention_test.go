@@ -34,7 +34,8 @@ func TestParseRetention(t *testing.T) {
 	}
 }
 
-// TestRetentionHidesOnlyExpiredMessages: with one retention everybody sees the same in whatever order the events came, nothing that is too old, and all the rest.
+// With the same retention, users see the same messages regardless of the order of events. Expired
+// messages are hidden, and all others are visible.
 func TestRetentionHidesOnlyExpiredMessages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
@@ -56,7 +57,7 @@ func TestRetentionHidesOnlyExpiredMessages(t *testing.T) {
 					return unlimited.rooms[id].kind == Group && l.ID.Time().Before(w.now.Add(-retention))
 				})
 				got, _, err := shuffled.History(id, user, 0, 0, 1000)
-				for _, refs := range [][]MessageRef{want, got} { // records are those of one order
+				for _, refs := range [][]MessageRef{want, got} { // record numbers are not compared
 					for i := range refs {
 						refs[i].Record = 0
 					}

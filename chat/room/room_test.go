@@ -16,7 +16,8 @@ import (
 
 var users = []string{"ana", "bo", "chae"}
 
-// world draws events as several nodes would accept them, with ids that are unique and settings that contradict.
+// A world is a random history of events, as several partitioned nodes could have accepted them. IDs
+// are unique, but the events may conflict.
 type world struct {
 	t        *rapid.T
 	clocks   []*Clock
@@ -34,7 +35,8 @@ func newWorld(t *rapid.T) *world {
 	return w
 }
 
-// pauses are mostly short; the long ones are of the order of KeyRetention.
+// pauses are the possible intervals between two events. Most are short, and the long ones are close
+// to KeyRetention.
 var pauses = []time.Duration{0, 0, time.Millisecond, time.Millisecond, time.Second, 7 * time.Hour, 13 * time.Hour, 25 * time.Hour}
 
 // drawWorld returns a world of 1 to 25 events.
@@ -46,7 +48,8 @@ func drawWorld(t *rapid.T) *world {
 	return w
 }
 
-// drawWorldWithBlocks is drawWorld with up to 40 events, of which some block a user or take that back.
+// drawWorldWithBlocks is like drawWorld, but has up to 40 events, some of which block or unblock a
+// user.
 func drawWorldWithBlocks(t *rapid.T) *world {
 	w := newWorld(t)
 	for range rapid.IntRange(1, 40).Draw(t, "events") {
@@ -60,7 +63,7 @@ func drawWorldWithBlocks(t *rapid.T) *world {
 	return w
 }
 
-// inOrder returns the numbers of all events.
+// inOrder returns the indexes of all events, in ascending order.
 func (w *world) inOrder() (order []int) {
 	for i := range w.events {
 		order = append(order, i)
@@ -75,7 +78,7 @@ func (w *world) nextID() ID {
 
 func (w *world) drawUser() string { return rapid.SampledFrom(users).Draw(w.t, "user") }
 
-// drawData is some or none.
+// drawData returns either a JSON object or nil.
 func (w *world) drawData() json.RawMessage {
 	if rapid.Bool().Draw(w.t, "data") {
 		return json.RawMessage(fmt.Sprintf(`{"n":%d}`, len(w.events)))
@@ -83,6 +86,7 @@ func (w *world) drawData() json.RawMessage {
 	return nil
 }
 
+// add assigns an ID to an event, and appends it to the world.
 func (w *world) add(event Event) {
 	event.ID = w.nextID()
 	if event.Kind == Created && event.RoomKind != Direct {
@@ -97,6 +101,7 @@ func (w *world) add(event Event) {
 	}
 }
 
+// drawEvent adds a random event that refers to the existing rooms and messages.
 func (w *world) drawEvent() {
 	kinds := []Kind{Created, Posted}
 	if len(w.rooms) > 0 {
@@ -154,7 +159,7 @@ func (w *world) drawEvent() {
 	case kind == Posted:
 		event := Event{Kind: Posted, Room: room(), By: w.drawUser(), Text: fmt.Sprint(len(w.events)),
 			Accepts: rapid.Bool().Draw(w.t, "accepts")}
-		if n := rapid.IntRange(0, 3).Draw(w.t, "key"); n > 0 { // the same key is the same request
+		if n := rapid.IntRange(0, 3).Draw(w.t, "key"); n > 0 { // equal keys always have equal requests
 			event.KeyHash = uint64(10*n + slices.Index(users, event.By))
 			event.RequestHash, event.Text = uint64(event.Room)+event.KeyHash, "keyed"
 		}
@@ -178,7 +183,8 @@ func (w *world) drawEvent() {
 	}
 }
 
-// drawRequests are some of a room's new members, or none, to whom by is a stranger.
+// drawRequests returns a value for Event.Requests. It is either nil or all members except the
+// sender by.
 func (w *world) drawRequests(members []string, by string) []string {
 	if rapid.Bool().Draw(w.t, "friends") {
 		return nil
@@ -186,7 +192,8 @@ func (w *world) drawRequests(members []string, by string) []string {
 	return slices.DeleteFunc(slices.Clone(members), func(name string) bool { return name == by })
 }
 
-// drawHadRecord says which events the node of the next one has heard of: some of those there are, and that message.
+// drawHadRecord returns a value for Event.HadRecord, which covers the given message and a random
+// subset of the other events so far.
 func (w *world) drawHadRecord(message ID) func(uint32) bool {
 	known := make([]bool, len(w.events))
 	for i, event := range w.events {
@@ -195,7 +202,8 @@ func (w *world) drawHadRecord(message ID) func(uint32) bool {
 	return func(record uint32) bool { return int(record) < len(known) && known[record] }
 }
 
-// sortCausally moves events back behind the messages that their nodes had, and what is in a direct room behind one that made it.
+// sortCausally reorders events so that none comes before an event that it depends on, as mustWait
+// defines.
 func (w *world) sortCausally(order []int) []int {
 	var sorted []int
 	for len(order) > 0 {
@@ -206,12 +214,13 @@ func (w *world) sortCausally(order []int) []int {
 	return sorted
 }
 
-// appliedEvents are the events that are not among these any more.
+// appliedEvents returns the indexes of the events that are not pending.
 func (w *world) appliedEvents(pending []int) []int {
 	return slices.DeleteFunc(w.inOrder(), func(i int) bool { return slices.Contains(pending, i) })
 }
 
-// mustWait says whether the node of event i had one of these messages, or must have had one of these rooms.
+// mustWait reports whether event i depends on a pending event. An event in a direct room depends on
+// the room's creation, and an event with HadRecord depends on the messages that its node had.
 func (w *world) mustWait(i int, pending []int) bool {
 	event := &w.events[i]
 	createsRoom := func(k int) bool { return w.events[k].Kind == Created && w.events[k].Room == event.Room }
@@ -222,7 +231,7 @@ func (w *world) mustWait(i int, pending []int) bool {
 	return had != nil && slices.ContainsFunc(pending, func(k int) bool { return k != i && w.events[k].Kind == Posted && had(uint32(k)) })
 }
 
-// view is all that a user can see.
+// A view is everything that one user can see.
 type view struct {
 	Rooms    []Room
 	Hidden   []Room
@@ -259,6 +268,7 @@ func (w *world) loadMessages(id ID, refs []MessageRef) []Message {
 	return messages
 }
 
+// apply returns a new state with the events applied in the given order.
 func (w *world) apply(order []int) *State {
 	s := newState()
 	for _, i := range order {
@@ -267,7 +277,8 @@ func (w *world) apply(order []int) *State {
 	return s
 }
 
-// diffViews says in what two states differ, for any user.
+// diffViews describes the first difference between two states that any user can see. It returns ""
+// if there is none.
 func (w *world) diffViews(a, b *State) string {
 	for _, user := range users {
 		if diff := cmp.Diff(w.view(a, user), w.view(b, user)); diff != "" {
@@ -277,11 +288,12 @@ func (w *world) diffViews(a, b *State) string {
 	return ""
 }
 
+// shuffled returns the indexes of all events in a random order that respects their dependencies.
 func (w *world) shuffled() []int {
 	return w.sortCausally(rapid.Permutation(w.inOrder()).Draw(w.t, "order"))
 }
 
-// TestNoReplayForNonMembers: of a room that a user never knew, no event has anything to say to it.
+// Replay returns nothing for the events of a room in which the user was never a member.
 func TestNoReplayForNonMembers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
@@ -297,8 +309,8 @@ func TestNoReplayForNonMembers(t *testing.T) {
 	})
 }
 
-// TestEventsCommute: whatever order events come in, messages before their rooms and edits before their messages included,
-// everybody sees the same.
+// Every user sees the same state regardless of the order of events, even if a message arrives
+// before its room, or an edit before its message.
 func TestEventsCommute(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorldWithBlocks(t)
@@ -309,7 +321,7 @@ func TestEventsCommute(t *testing.T) {
 	})
 }
 
-// TestDiffViewsDetectsMissedEvent: the check above finds a node that missed a deletion, a removal or one of two copies.
+// diffViews, on which TestEventsCommute relies, detects a single missing event of several kinds.
 func TestDiffViewsDetectsMissedEvent(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -330,13 +342,13 @@ func TestDiffViewsDetectsMissedEvent(t *testing.T) {
 	}
 }
 
-// client is what a well-behaved client does with a stream.
+// A client is a model of a correct client, which maintains its messages from stream updates.
 type client struct {
 	w         *world
 	user      string
 	messages  map[ID]map[ID]Message // by room
-	announced map[ID]bool           // messages that came as new
-	repeated  []ID                  // messages that came as new a second time
+	announced map[ID]bool           // messages that arrived in a "message" update
+	repeated  []ID                  // messages that arrived in a second "message" update
 }
 
 func newClient(w *world, user string) *client {
@@ -392,7 +404,8 @@ func (c *client) fetchHistory(s *State, id ID) {
 	}
 }
 
-// diffHistory compares the client with the history, in which copies that gave way are left out.
+// diffHistory compares the client's rooms and messages with the state, and returns "" if they
+// match. The client must show duplicates as deleted, or not at all.
 func (c *client) diffHistory(s *State) string {
 	ids := s.RoomIDs(c.user)
 	if got := slices.Sorted(maps.Keys(c.messages)); !slices.Equal(got, ids) {
@@ -409,7 +422,9 @@ func (c *client) diffHistory(s *State) string {
 				return fmt.Sprintf("%s still shows %v, a copy of %v", c.user, m, original.id)
 			}
 		}
-		deleted := func(m Message) bool { return m.Deleted } // that something was deleted before it came is no news
+		// Ignore deleted messages, because a client need not learn of one that was deleted before
+		// it arrived.
+		deleted := func(m Message) bool { return m.Deleted }
 		if diff := cmp.Diff(slices.DeleteFunc(c.w.loadMessages(id, refs), deleted), slices.DeleteFunc(shown, deleted), cmpopts.EquateEmpty()); diff != "" {
 			return fmt.Sprintf("room %v, -history +what %s shows:\n%s", id, c.user, diff)
 		}
@@ -417,8 +432,8 @@ func (c *client) diffHistory(s *State) string {
 	return ""
 }
 
-// TestUpdatesReproduceHistory: a client that follows the updates, in whatever order the events came, shows what the history is.
-// A second client is cut off in the middle and resumes by Replay.
+// A client that applies the updates ends up with the history, regardless of the order of events. So
+// does a second client that disconnects in the middle and catches up through Replay.
 func TestUpdatesReproduceHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
@@ -459,9 +474,10 @@ func TestUpdatesReproduceHistory(t *testing.T) {
 	})
 }
 
-// drawCausalOrder is an order in which nodes can hear of the events: a room before what is in it, a message before what is done
-// to it.
+// drawCausalOrder returns a random order in which a node could receive the events. A room comes
+// before its events, and a message before the events that refer to it.
 func (w *world) drawCausalOrder() []int {
+	// first maps a room or message ID to the index of the event that created it.
 	first := map[ID]int{}
 	for i, event := range w.events {
 		id := event.Room
@@ -491,8 +507,9 @@ func (w *world) drawCausalOrder() []int {
 	return order
 }
 
-// TestResumingOnAnotherNodeReproducesHistory: a client that heard some events on one node goes on with another, which has these and others, and then hears of the
-// rest; it ends with what the history is, whatever it was told on the way by nodes that did not know all.
+// A client receives some events from one node, and resumes on another node that has those events
+// and more. After the remaining events it must have the correct history, even though both nodes had
+// incomplete information along the way.
 func TestResumingOnAnotherNodeReproducesHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
@@ -509,6 +526,7 @@ func TestResumingOnAnotherNodeReproducesHistory(t *testing.T) {
 		}
 		order := w.drawCausalOrder()
 		resumeAt := rapid.IntRange(0, len(order)).Draw(t, "known here")
+		// The new node must have every event that the client has received.
 		for i := range received {
 			resumeAt = max(resumeAt, slices.Index(order, i)+1)
 		}
@@ -532,7 +550,6 @@ func TestResumingOnAnotherNodeReproducesHistory(t *testing.T) {
 	})
 }
 
-// TestDiffHistoryDetectsMissedUpdate: the check above finds a lost event.
 func TestDiffHistoryDetectsMissedUpdate(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -564,7 +581,7 @@ func TestIDs(t *testing.T) {
 	}
 	clock := NewClock("n1")
 	last := ID(0)
-	for i := range 5000 { // many in one millisecond, and a wall clock that goes back
+	for i := range 5000 { // many IDs in one millisecond, and then the wall clock goes back
 		id := clock.Next(now.Add(-time.Duration(i/2500) * time.Hour))
 		if id <= last {
 			t.Fatalf("%v after %v", id, last)
@@ -645,7 +662,7 @@ func TestAccept(t *testing.T) {
 	}
 }
 
-// TestRetryOfAnyRequest: a retry does nothing again, whatever was done in between.
+// A retry has no effect, even if a later request has undone the first attempt.
 func TestRetryOfAnyRequest(t *testing.T) {
 	fx := newFixture(t)
 	group := fx.mustWrite(create(Group, "ana"))
@@ -667,7 +684,8 @@ func TestRetryOfAnyRequest(t *testing.T) {
 	}
 }
 
-// TestLargeRoomDoesNotShareReadsOrPresence: in a large room nobody is told how far everybody else has read, nor who types and is there.
+// In a room with more than MaxSmallRoomMembers, a read position goes only to its own user, and
+// presence is not shared.
 func TestLargeRoomDoesNotShareReadsOrPresence(t *testing.T) {
 	s, clock := newState(), NewClock("n1")
 	members := []string{"ana", "bo"}
@@ -695,7 +713,8 @@ func TestLargeRoomDoesNotShareReadsOrPresence(t *testing.T) {
 	}
 }
 
-// TestDirectRoomAtRoomLimit: who is in as many rooms as one may be still finds the direct ones, and hears who is there in them.
+// A user with MaxRoomsPerUser rooms can still open an existing direct room, and shares presence in
+// it.
 func TestDirectRoomAtRoomLimit(t *testing.T) {
 	fx := newFixture(t)
 	first := fx.mustWrite(create(Direct, "ana", "bo"))
@@ -711,8 +730,8 @@ func TestDirectRoomAtRoomLimit(t *testing.T) {
 	}
 }
 
-// TestDuplicatesCollapseIntoOriginal: two copies of one request, accepted on both sides of a cut, collapse into the earlier one, and what was
-// done to either is done to it.
+// When both sides of a partition accept the same request, the earlier message becomes the original.
+// An edit of the duplicate applies to it.
 func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 	a, b := NewClock("n1"), NewClock("n2")
 	created := createdGroup(a, users)
@@ -741,8 +760,8 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 	}
 }
 
-// TestDuplicateGroupsDoNotDependOnOrder: which copies give way does not depend on the order in which they come, though "within a day" is not
-// transitive.
+// The choice of originals does not depend on the order of arrival, although "within KeyRetention"
+// is not transitive.
 func TestDuplicateGroupsDoNotDependOnOrder(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -754,7 +773,8 @@ func TestDuplicateGroupsDoNotDependOnOrder(t *testing.T) {
 		})
 	}
 	w := &world{events: events}
-	want := []ID{events[1].ID, events[3].ID, events[5].ID} // 0 h with 23 h, 30 h with 53 h, 80 h
+	// The groups are 0 and 23 h, 30 and 53 h, and 80 h.
+	want := []ID{events[1].ID, events[3].ID, events[5].ID}
 	for _, order := range permutations([]int{1, 2, 3, 4, 5}) {
 		s := w.apply(append([]int{0}, order...))
 		refs, _, err := s.History(created.ID, "bo", 0, 0, 10)

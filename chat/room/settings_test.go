@@ -2,7 +2,8 @@ package room
 
 import "testing"
 
-// Settings are a member's own. A hidden room is listed again with the next message.
+// Settings apply only to the member who set them. A hidden room is listed again after its next
+// message.
 func TestSettings(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Group, "ana", "bo")).ID

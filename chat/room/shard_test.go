@@ -11,13 +11,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sharedLogs draws requests and writes the events of those that are accepted to the logs of their shards, against what a
-// node knows that applies each as it comes. The record number of an event is its place among all.
+// sharedLogs simulates a node with a shared store. It draws random requests, and appends the
+// accepted events to the logs of their shards. An event's record number is its index in
+// world.events.
 type sharedLogs struct {
 	world
 	node   *State
 	clocks []*Clock
-	logs   [][]int // numbers of events
+	logs   [][]int // for each shard, the indexes of its events
 }
 
 const testShards = 3
@@ -30,7 +31,8 @@ func newSharedLogs(t *rapid.T) *sharedLogs {
 	return l
 }
 
-// drawRequest draws a request: one of world's events, as it is before it is accepted.
+// drawRequest returns a random request and its idempotency key. It draws an event from the world,
+// removes it again, and clears the fields that Accept sets.
 func (l *sharedLogs) drawRequest() (event Event, key string) {
 	events, messages := len(l.events), len(l.messages)
 	rooms := slices.Clone(l.rooms)
@@ -44,7 +46,7 @@ func (l *sharedLogs) drawRequest() (event Event, key string) {
 		if n := rapid.IntRange(0, 4).Draw(l.t, "idempotency key"); n > 0 {
 			key = fmt.Sprint(n)
 			if event.Kind == Posted {
-				event.Text = "keyed" // the same key is mostly the same request
+				event.Text = "keyed" // so that requests with the same key are usually equal
 			}
 		}
 	}
@@ -58,7 +60,8 @@ func (l *sharedLogs) drawRequest() (event Event, key string) {
 	return event, key
 }
 
-// write accepts one request at the end of its log, if it is.
+// write submits one random request. If it is accepted, write appends it to its shard's log, and
+// checks the shard, the order of IDs, and the result of a retry.
 func (l *sharedLogs) write() {
 	event, key := l.drawRequest()
 	if rapid.IntRange(0, 9).Draw(l.t, "block") == 0 {
@@ -98,8 +101,8 @@ func (l *sharedLogs) write() {
 	}
 }
 
-// TestShardInterleavingDoesNotMatter: however the slots of several logs come between each other, a node answers the same when it has the
-// same of each; a room's history is in the order of its log, and nothing gives way in it: each request is there once.
+// A node reaches the same state however the shards' logs are interleaved. A room's history is in
+// the order of its log, and has no duplicates.
 func TestShardInterleavingDoesNotMatter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newSharedLogs(t)
@@ -150,7 +153,7 @@ func (l *sharedLogs) checkOrder(t *rapid.T, id ID) {
 	}
 }
 
-// TestShardClock: ids of different shards differ, and name their shard.
+// The clocks of different shards generate different IDs, and each ID maps back to its shard.
 func TestShardClock(t *testing.T) {
 	seen := map[ID]bool{}
 	for shard := range 16 {

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestSilenceEnds: a silence lasts for its days by the time of day, also where ids run ahead of that.
+// A silence is measured from the real time of its event, even if the event's ID is ahead of the
+// clock.
 func TestSilenceEnds(t *testing.T) {
 	s := newState()
 	event := Event{Kind: Silenced, ID: NewClock("n1").Next(now.Add(9 * time.Hour)), Target: "bo", Days: 7}

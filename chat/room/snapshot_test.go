@@ -11,7 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// takeSnapshot copies a state room by room, while some events are applied to it, and gives the snapshot's bytes.
+// takeSnapshot returns an encoded snapshot of s. It copies one room at a time, and applies the
+// events with the indexes in concurrent while the snapshot is in progress.
 func (w *world) takeSnapshot(s *State, concurrent []int) []byte {
 	snap := s.Snapshot()
 	for more := true; more; {
@@ -21,14 +22,14 @@ func (w *world) takeSnapshot(s *State, concurrent []int) []byte {
 			concurrent = concurrent[1:]
 		}
 	}
-	for _, i := range concurrent { // before the bytes are made
+	for _, i := range concurrent { // apply the rest before encoding
 		s.Apply(uint32(i), &w.events[i])
 	}
 	return snap.AppendBinary(nil)
 }
 
-// TestRestoredSnapshotBehavesLikeOriginal: a state that was restored is the one that was saved, whatever changed while that was being copied, and goes on as that one
-// does: to everybody it shows the same, it tells streams the same, and answers retries the same.
+// A snapshot captures the state at its start, even if events are applied while it is being copied.
+// The restored state then produces the same views, updates and retry results as the original.
 func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorldWithBlocks(t)
@@ -44,6 +45,7 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		// The indexes are in the history, not in the snapshot.
 		restored.index = w.apply(order[:snapshotAt]).index
 		if again := w.takeSnapshot(restored, nil); !bytes.Equal(snapshot, again) {
 			t.Fatal("a restored state has another snapshot")
@@ -83,7 +85,7 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 	})
 }
 
-// TestMalformedSnapshot: bytes that are no snapshot are refused, whatever they are: cut short, longer, or changed.
+// Restore rejects a truncated or extended snapshot, and does not panic if a bit is flipped.
 func TestMalformedSnapshot(t *testing.T) {
 	clock := NewClock("n1")
 	s := newState()
@@ -107,7 +109,7 @@ func TestMalformedSnapshot(t *testing.T) {
 		if _, err := Restore(history.New(), good[:n]); err == nil {
 			t.Errorf("its first %d bytes of %d are taken for a snapshot", n, len(good))
 		}
-		for bit := range 8 { // no panic; what it says may be another state's
+		for bit := range 8 { // the result may be a valid snapshot of another state
 			changed := slices.Clone(good)
 			changed[n] ^= 1 << bit
 			if restored, err := Restore(history.New(), changed); err == nil {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Stored data has what these functions return: a retry must be known after an update, and a room keep its id.
+// These values are stored, so they must never change. Otherwise retries would not be recognized
+// after an upgrade, and rooms would get new IDs.
 func TestStoredHashes(t *testing.T) {
 	event := Event{Kind: Posted, Room: 77, Message: 78, ReplyTo: 79, By: "minji", RoomKind: "group",
 		Name: "동네", Target: "junho", Text: "on my way",
