@@ -40,12 +40,12 @@ func TestBlockedUserCannotAddBlockerOrRename(t *testing.T) {
 	left := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
 	fx.mustWrite(Event{Kind: Left, By: "bo", Room: left, Target: "bo"})
 	for name, event := range map[string]Event{
-		"a direct room":                 {Kind: Created, RoomKind: Direct, Members: []string{"ana", "bo"}},
-		"a new group":                   {Kind: Created, RoomKind: Group, Members: users},
-		"a new channel":                 {Kind: Created, RoomKind: Channel, Members: users},
-		"a channel":                     {Kind: Joined, Room: channel, Target: "bo"},
-		"a group that the other left":   {Kind: Joined, Room: left, Target: "bo"},
-		"the name of a group with both": {Kind: Renamed, Room: fx.group, Name: "you cannot escape"},
+		"creating a direct room":         {Kind: Created, RoomKind: Direct, Members: []string{"ana", "bo"}},
+		"creating a group":               {Kind: Created, RoomKind: Group, Members: users},
+		"creating a channel":             {Kind: Created, RoomKind: Channel, Members: users},
+		"adding to a channel":            {Kind: Joined, Room: channel, Target: "bo"},
+		"adding to a group that bo left": {Kind: Joined, Room: left, Target: "bo"},
+		"renaming a shared group":        {Kind: Renamed, Room: fx.group, Name: "you cannot escape"},
 	} {
 		event.By = "ana"
 		fx.wantRejected(name, event, ErrBlocked)
@@ -63,14 +63,14 @@ func TestBlockHidesMessages(t *testing.T) {
 	other := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
 	spam, updates := fx.write(post("ana", fx.group, "spam"))
 	if names, all := fx.state.Audience(&updates[0]); all || !slices.Equal(names, []string{"ana", "chae"}) {
-		t.Errorf("Hearers = %v, %v, want ana and chae", names, all)
+		t.Errorf("Audience = %v, %v, want ana and chae", names, all)
 	}
 	posted := &fx.events[len(fx.events)-1]
 	if updates := fx.state.Replay("bo", posted); len(updates) > 0 {
-		t.Errorf("bo is told %+v when it comes back", updates)
+		t.Errorf("Replay for bo = %+v, want no updates", updates)
 	}
 	if updates := fx.state.Replay("chae", posted); len(updates) != 1 {
-		t.Errorf("chae is told %+v, want the message", updates)
+		t.Errorf("Replay for chae = %+v, want the message", updates)
 	}
 	for name, want := range map[string]string{"ana": "hello hi spam", "bo": "hello hi", "chae": "hello hi spam"} {
 		if got := fx.texts(name); got != want {
@@ -82,7 +82,7 @@ func TestBlockHidesMessages(t *testing.T) {
 	}
 	rooms, _ := fx.state.Rooms("bo", Filter{}, 0, 0, 10)
 	if rooms[0].ID != other || rooms[1].Unread != 2 || rooms[1].Latest.Author != "chae" {
-		t.Errorf("Rooms = %+v, want the new one, and then two unread, the last of them chae's", rooms)
+		t.Errorf("Rooms = %+v, want the new group, and then the old one with two unread messages, the latest by chae", rooms)
 	}
 	fx.mustWrite(Event{Kind: Edited, By: "ana", Room: fx.group, Message: fx.hello, Text: "HELLO"})
 	if got := fx.texts("bo"); got != "hi" {

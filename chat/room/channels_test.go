@@ -38,7 +38,7 @@ func TestFullChannelIsListedOnlyForMembers(t *testing.T) {
 	wantListed := func(user string, want int) {
 		t.Helper()
 		if page, _ := fx.state.Channels(user, "", 0, 10); len(page) != want {
-			t.Errorf("%s gets %v, want %d channels", user, page, want)
+			t.Errorf("Channels(%q) = %v, want %d channels", user, page, want)
 		}
 	}
 	wantListed("bo", 1)

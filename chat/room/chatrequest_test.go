@@ -17,29 +17,34 @@ func TestChatRequestUntilAccepted(t *testing.T) {
 		t.Errorf("ana has %+v and bo %+v; want a request to bo", ana, bo)
 	}
 	if second := fx.mustWrite(create(Group, "ana", "bo")).ID; !fx.roomFor("bo", second).Request {
-		t.Error("while bo has answered nothing, a group is no request")
+		t.Error("a group with the same users is not a request, although bo has not accepted the first room")
 	}
 	_, updates := fx.write(post("bo", first, "hi"))
 	if len(updates) != 2 || updates[0].OnlyUser != "bo" || updates[0].Data != (SettingsUpdate{Room: first}) {
-		t.Errorf("bo's other devices hear %+v", updates)
+		t.Errorf("the updates for bo's reply are %+v, want bo's settings and then the message", updates)
 	}
 	if missed := fx.state.Replay("bo", &fx.events[len(fx.events)-1]); len(missed) != 2 || missed[0].Data != updates[0].Data {
-		t.Errorf("one that was away hears %+v", missed)
+		t.Errorf("Replay of bo's reply = %+v, want bo's settings and then the message", missed)
 	}
 	fx.mustWrite(post("ana", first, "well?"))
 	if r := fx.roomFor("bo", first); r.Request || r.Unread != 2 {
-		t.Errorf("after the answer bo has %+v", r)
+		t.Errorf("after replying, bo's room is %+v, want no request and 2 unread messages", r)
 	}
 	third := fx.mustWrite(create(Group, "ana", "bo", "chae")).ID
 	if fx.roomFor("bo", third).Request || !fx.roomFor("chae", third).Request {
-		t.Error("a group is a request to a friend, or is none to a stranger")
-	} else if !fx.mustWrite(Event{Kind: Accepted, By: "bo", Room: third}).NoChange || fx.mustWrite(Event{Kind: Accepted, By: "chae", Room: third}).NoChange {
-		t.Error("accepting changes something for a friend, or nothing for a stranger")
-	} else if fx.roomFor("chae", third).Request {
-		t.Error("it is accepted, and still a request")
+		t.Fatal("the new group must be a request for the non-contact chae, but not for the contact bo")
+	}
+	if !fx.mustWrite(Event{Kind: Accepted, By: "bo", Room: third}).NoChange {
+		t.Error("accepting a room that is not a request wrote an event, want NoChange")
+	}
+	if fx.mustWrite(Event{Kind: Accepted, By: "chae", Room: third}).NoChange {
+		t.Error("accepting a request returned NoChange, want an event")
+	}
+	if fx.roomFor("chae", third).Request {
+		t.Error("the group is still a request after chae accepted it")
 	}
 	if fourth := fx.mustWrite(create(Direct, "chae", "bo")).ID; fx.roomFor("bo", fourth).Request {
-		t.Error("two who met in a group are strangers")
+		t.Error("a direct room is a request, although both users have accepted a shared group")
 	}
 }
 
@@ -52,7 +57,7 @@ func TestReadingAcceptsChatRequest(t *testing.T) {
 	fx.mustWrite(Event{Kind: Read, Reads: []ReadPosition{{User: "bo", Room: id, Message: hello}}})
 	fx.mustWrite(post("ana", id, "still there?"))
 	if r := fx.roomFor("bo", id); r.Request || r.Unread != 1 {
-		t.Errorf("bo has %+v, want one unread message", r)
+		t.Errorf("bo's room is %+v, want no request and 1 unread message", r)
 	}
 }
 
@@ -66,17 +71,17 @@ func TestContactsShareAnAcceptedRoom(t *testing.T) {
 		t.Error("a channel that bo joined is a request")
 	}
 	if got := fx.state.nonContacts("ana", []string{"ana", "bo"}); !slices.Equal(got, []string{"bo"}) {
-		t.Errorf("strangers to ana are %v, want bo", got)
+		t.Errorf("nonContacts of ana = %v, want bo", got)
 	}
 	group := fx.mustWrite(create(Group, "ana", "bo")).ID
 	fx.mustWrite(Event{Kind: Accepted, By: "bo", Room: group})
 	if got := fx.state.nonContacts("ana", []string{"bo"}); len(got) > 0 {
-		t.Errorf("after bo accepted, strangers to ana are %v", got)
+		t.Errorf("after bo accepted, nonContacts of ana = %v, want none", got)
 	}
 	fx.mustWrite(Event{Kind: Left, By: "bo", Target: "bo", Room: group})
 	fx.mustWrite(Event{Kind: Joined, By: "ana", Target: "bo", Room: group})
 	if !fx.roomFor("bo", group).Request {
-		t.Error("bo left, and is brought back without being asked")
+		t.Error("the group is not a request for bo, who left it and was added again")
 	}
 }
 
@@ -93,16 +98,19 @@ func TestRequestsAreBounded(t *testing.T) {
 		event.Room = event.ID
 		fx.state.Apply(0, &event)
 	}
-	fx.wantRejected("one request of one stranger too many", create(Group, "bad0", "bo"), ErrFull)
+	fx.wantRejected("a request over the limit per sender", create(Group, "bad0", "bo"), ErrFull)
 	fx.mustWrite(create(Group, "another", "bo")) // reaches the total limit
-	fx.wantRejected("one request too many", create(Group, "ana", "bo"), ErrFull)
+	fx.wantRejected("a request over the total limit", create(Group, "ana", "bo"), ErrFull)
 	fx.mustWrite(create(Group, "chae", "bo")) // from a contact
-	if got, later := fx.state.CountChatRequests("bad0", now), fx.state.CountChatRequests("bad0", now.Add(25*time.Hour)); got != MaxChatRequestsPerSender || later != 0 {
-		t.Errorf("bad0 asked %d strangers, and a day later %d", got, later)
+	today := fx.state.CountChatRequests("bad0", now)
+	later := fx.state.CountChatRequests("bad0", now.Add(25*time.Hour))
+	if today != MaxChatRequestsPerSender || later != 0 {
+		t.Errorf("CountChatRequests = %d, and %d a day later; want %d and 0", today, later, MaxChatRequestsPerSender)
 	}
 	fx.mustWrite(Event{Kind: Blocked, By: "bo", Target: "bad0"})
 	onlyRequests := true
-	if rooms, _ := fx.state.Rooms("bo", Filter{Request: &onlyRequests}, 0, 0, 2*MaxChatRequests); len(rooms) != MaxChatRequests-MaxChatRequestsPerSender {
-		t.Errorf("after bo blocked one of them %d requests are listed", len(rooms))
+	rooms, _ := fx.state.Rooms("bo", Filter{Request: &onlyRequests}, 0, 0, 2*MaxChatRequests)
+	if want := MaxChatRequests - MaxChatRequestsPerSender; len(rooms) != want {
+		t.Errorf("after bo blocked one sender, %d requests are listed, want %d", len(rooms), want)
 	}
 }

@@ -68,7 +68,7 @@ func (fx *fixture) write(event Event) (Result, []Update) {
 	fx.t.Helper()
 	result, updates, err := fx.try(event)
 	if err != nil {
-		fx.t.Fatalf("%+v: %v", event, err)
+		fx.t.Fatalf("Accept(%+v) failed: %v", event, err)
 	}
 	return result, updates
 }
@@ -83,7 +83,7 @@ func (fx *fixture) mustWrite(event Event) Result {
 func (fx *fixture) wantRejected(description string, event Event, want error) {
 	fx.t.Helper()
 	if _, _, err := fx.try(event); !errors.Is(err, want) {
-		fx.t.Errorf("%s: %v, want %v", description, err, want)
+		fx.t.Errorf("%s: Accept returned %v, want %v", description, err, want)
 	}
 }
 

@@ -18,17 +18,17 @@ func TestEachItemHasItsOwnRoom(t *testing.T) {
 	bicycle, _ := open("ana", "chae", &Item{ID: "bicycle", Title: "Red bicycle", Image: "https://example.test/a.jpg"})
 	lamp, _ := open("ana", "chae", &Item{ID: "lamp"})
 	if plain.ID != directID("ana", "chae") || bicycle.ID == plain.ID || lamp.ID == bicycle.ID {
-		t.Errorf("rooms %v, %v and %v; want three, and the first with the id that it always had", plain, bicycle, lamp)
+		t.Errorf("got the rooms %v, %v and %v; want three different IDs, the first equal to directID", plain, bicycle, lamp)
 	}
 	again, err := open("chae", "ana", &Item{ID: "bicycle", Title: "Stolen bicycle"})
 	if !again.NoChange || again.ID != bicycle.ID || err != nil {
-		t.Errorf("from the other side: %+v, %v; want %v unchanged", again, err, bicycle.ID)
+		t.Errorf("opening the room as the other user = %+v, %v; want %v unchanged", again, err, bicycle.ID)
 	}
 	if r, _ := fx.state.Room(bicycle.ID, "chae"); r.Item == nil || r.Item.Title != "Red bicycle" {
-		t.Errorf("the room is about %+v", r.Item)
+		t.Errorf("the room's item is %+v, want the original title Red bicycle", r.Item)
 	}
 	if _, err := open("ana", "bo", &Item{ID: "bicycle"}); !errors.Is(err, ErrBlocked) {
-		t.Errorf("with one who blocks: %v", err)
+		t.Errorf("opening a room with a user who blocks the caller = %v, want ErrBlocked", err)
 	}
 }
 
@@ -40,15 +40,15 @@ func TestSystemMessages(t *testing.T) {
 		Data: json.RawMessage(`{"won":5000}`)}
 	id := fx.mustWrite(paid).ID
 	if got := paid.ToMessage(id); got.Type != "paid" || string(got.Data) != `{"won":5000}` {
-		t.Errorf("the message is %+v", got)
+		t.Errorf("ToMessage = %+v, want the event's type and data", got)
 	}
 	if got := fx.texts("bo"); got != "hello hi paid" {
-		t.Errorf("bo sees %q", got)
+		t.Errorf("bo sees %q, want hello hi paid", got)
 	}
 	paid.Type = ""
 	fx.wantRejected("without a type", paid, ErrNotMember)
 	paid.Type, paid.Room = "paid", 5
-	fx.wantRejected("into no room", paid, ErrRoomUnknown)
+	fx.wantRejected("to an unknown room", paid, ErrRoomUnknown)
 	paid.Room = fx.mustWrite(create(Direct, "chae", "ana")).ID
 	for _, c := range []struct {
 		kind Kind
@@ -56,7 +56,7 @@ func TestSystemMessages(t *testing.T) {
 	}{{Blocked, ErrBlocked}, {Unblocked, nil}} {
 		fx.mustWrite(Event{Kind: c.kind, By: "chae", Target: "ana"})
 		if _, _, err := fx.try(paid); !errors.Is(err, c.want) {
-			t.Errorf("into a direct room after %v: %v, want %v", c.kind, err, c.want)
+			t.Errorf("system message to a direct room after an event of kind %v: %v, want %v", c.kind, err, c.want)
 		}
 	}
 }
@@ -68,26 +68,26 @@ func TestBodyValidation(t *testing.T) {
 		body Body
 		want error
 	}{
-		"an item":                 {CreateBody{Kind: Direct, Item: &Item{ID: "1"}}, nil},
-		"an item of a group":      {CreateBody{Kind: Group, Item: &Item{ID: "1"}}, ErrInvalid},
-		"an item without an id":   {CreateBody{Kind: Direct, Item: &Item{Title: "x"}}, ErrInvalid},
-		"a long id":               {CreateBody{Kind: Direct, Item: &Item{ID: long}}, ErrInvalid},
-		"a picture that is none":  {CreateBody{Kind: Direct, Item: &Item{ID: "1", Image: "javascript:x"}}, ErrInvalid},
-		"data":                    {RenameBody{Data: json.RawMessage(`{ "a": 1 }`)}, nil},
-		"data that is a list":     {RenameBody{Data: json.RawMessage(`[1]`)}, ErrInvalid},
-		"much data":               {RenameBody{Data: json.RawMessage(`{"a":"` + long + `"}`)}, ErrInvalid},
-		"neither name nor data":   {RenameBody{Data: json.RawMessage(`null`)}, ErrInvalid},
-		"a name":                  {RenameBody{Name: &name}, nil},
-		"a message of the system": {MessageBody{Type: "price-changed", Text: "x"}, nil},
-		"one without a text":      {MessageBody{Type: "paid", Attachments: []Attachment{{"https://example.test/a", "a/b", 1}}}, ErrInvalid},
-		"a type in Korean":        {MessageBody{Type: "결제", Text: "x"}, ErrInvalid},
+		"an item":                       {CreateBody{Kind: Direct, Item: &Item{ID: "1"}}, nil},
+		"an item of a group":            {CreateBody{Kind: Group, Item: &Item{ID: "1"}}, ErrInvalid},
+		"an item without an id":         {CreateBody{Kind: Direct, Item: &Item{Title: "x"}}, ErrInvalid},
+		"a long id":                     {CreateBody{Kind: Direct, Item: &Item{ID: long}}, ErrInvalid},
+		"an invalid image URL":          {CreateBody{Kind: Direct, Item: &Item{ID: "1", Image: "javascript:x"}}, ErrInvalid},
+		"data":                          {RenameBody{Data: json.RawMessage(`{ "a": 1 }`)}, nil},
+		"data that is a list":           {RenameBody{Data: json.RawMessage(`[1]`)}, ErrInvalid},
+		"too much data":                 {RenameBody{Data: json.RawMessage(`{"a":"` + long + `"}`)}, ErrInvalid},
+		"neither name nor data":         {RenameBody{Data: json.RawMessage(`null`)}, ErrInvalid},
+		"a name":                        {RenameBody{Name: &name}, nil},
+		"a system message":              {MessageBody{Type: "price-changed", Text: "x"}, nil},
+		"a system message without text": {MessageBody{Type: "paid", Attachments: []Attachment{{"https://example.test/a", "a/b", 1}}}, ErrInvalid},
+		"a type in Korean":              {MessageBody{Type: "결제", Text: "x"}, ErrInvalid},
 	} {
 		event := Event{Kind: Renamed, By: "ana"}
 		if err := test.body.Fill(&event); !errors.Is(err, test.want) {
-			t.Errorf("%s: %v, want %v", testName, err, test.want)
+			t.Errorf("%s: Fill = %v, want %v", testName, err, test.want)
 		}
 		if testName == "data" && (string(event.Data) != `{"a":1}` || event.Kind != DataChanged) {
-			t.Errorf("data alone makes %+v", event)
+			t.Errorf("Fill with only data gives %+v, want a DataChanged event with compact JSON", event)
 		}
 	}
 }
@@ -100,17 +100,17 @@ func TestRoomData(t *testing.T) {
 		Members: []string{"ana", "bo"}, Data: json.RawMessage(`{"price":1}`)}).ID
 	data := func() string { r, _ := fx.state.Room(direct, "ana"); return string(r.Data) }
 	if got := data(); got != `{"price":1}` {
-		t.Errorf("it is made with %s", got)
+		t.Errorf("the new room's data is %s, want the price 1", got)
 	}
 	setData := func(by, data string) Event {
 		return Event{Kind: DataChanged, By: by, Room: direct, Data: json.RawMessage(data)}
 	}
-	fx.wantRejected("by one who is blocked", setData("ana", `{"price":0}`), ErrBlocked)
+	fx.wantRejected("a change by the blocked user", setData("ana", `{"price":0}`), ErrBlocked)
 	if result := fx.mustWrite(setData("bo", `{"price":1}`)); !result.NoChange {
-		t.Error("the same again changes something")
+		t.Error("setting the same data wrote an event, want NoChange")
 	}
 	_, updates := fx.write(setData("bo", `{}`))
 	if got := data(); got != "" || len(updates) != 1 || updates[0].Name != "room" {
-		t.Errorf("without data it has %q, and is told as %+v", got, updates)
+		t.Errorf("after removing the data, it is %q with the updates %+v; want none and one room update", got, updates)
 	}
 }

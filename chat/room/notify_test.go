@@ -22,16 +22,16 @@ func TestMembersToNotify(t *testing.T) {
 	hello := fx.mustWrite(post("ana", id, "hello")).ID
 	fx.mustWrite(Event{Kind: Read, Reads: []ReadPosition{{User: "read", Room: id, Message: hello}}})
 	if got := fx.state.MembersToNotify(id, hello); !slices.Equal(got, []string{"waits"}) {
-		t.Errorf("it is news to %v", got)
+		t.Errorf("MembersToNotify = %v, want only waits", got)
 	}
 	first := fx.mustWrite(create(Direct, "ana", "seller")).ID
 	got := fx.state.MembersToNotify(first, fx.mustWrite(post("ana", first, "is it still there?")).ID)
 	if !slices.Equal(got, []string{"seller"}) {
-		t.Errorf("a stranger's first message is news to %v", got)
+		t.Errorf("MembersToNotify for a direct chat request = %v, want seller", got)
 	}
 	fx.mustWrite(Event{Kind: Deleted, By: "ana", Room: id, Message: hello})
 	if got := fx.state.MembersToNotify(id, hello); got != nil {
-		t.Errorf("after it was deleted, to %v", got)
+		t.Errorf("MembersToNotify for a deleted message = %v, want none", got)
 	}
 }
 
@@ -59,6 +59,6 @@ func TestRecipients(t *testing.T) {
 	fx.mustWrite(Event{Kind: Deleted, By: "ana", Room: id, Message: hello})
 	check("after deletion")
 	if _, _, known := fx.state.Recipients(id, hello+1, names); known {
-		t.Error("a message that was never posted is known")
+		t.Error("Recipients found a message that was never posted")
 	}
 }

@@ -28,11 +28,11 @@ func TestLateMessageIsUnread(t *testing.T) {
 		order  []int
 		unread int
 	}{
-		"it comes after the reading":  {[]int{0, 3, 4, 1, 2}, 1},
-		"the reading comes after it":  {[]int{0, 1, 2, 3, 4}, 1},
-		"it is read, too":             {[]int{0, 3, 4, 2, 1, 5}, 0},
-		"that is heard of first":      {[]int{0, 1, 2, 3, 5, 4}, 0},
-		"what it was read with alone": {[]int{0, 1, 2, 3, 5}, 0},
+		"late message after the first read":  {[]int{0, 3, 4, 1, 2}, 1},
+		"late message before the first read": {[]int{0, 1, 2, 3, 4}, 1},
+		"both reads in order":                {[]int{0, 3, 4, 2, 1, 5}, 0},
+		"both reads in reverse order":        {[]int{0, 1, 2, 3, 5, 4}, 0},
+		"only the second read":               {[]int{0, 1, 2, 3, 5}, 0},
 	} {
 		s := w.apply(test.order)
 		r, err := s.Room(created.ID, "bo")
@@ -40,8 +40,9 @@ func TestLateMessageIsUnread(t *testing.T) {
 			t.Errorf("%s: %d unread after %v, %v; want %d after %v", name, r.Unread, r.Read, err, test.unread, seen.ID)
 		}
 		for _, message := range []ID{late.ID, seen.ID} {
-			if advances, err := s.CheckRead(ReadPosition{User: "bo", Room: created.ID, Message: message}); advances != (test.unread > 0) || err != nil {
-				t.Errorf("%s: to read up to %v is ahead: %v, %v", name, message, advances, err)
+			advances, err := s.CheckRead(ReadPosition{User: "bo", Room: created.ID, Message: message})
+			if want := test.unread > 0; advances != want || err != nil {
+				t.Errorf("%s: CheckRead(%v) = %v, %v; want %v", name, message, advances, err, want)
 			}
 		}
 	}
@@ -62,7 +63,7 @@ func TestLateOriginalOfReadDuplicateIsRead(t *testing.T) {
 	w := &world{events: []Event{created, first, second, read}}
 	for _, order := range [][]int{{0, 2, 3, 1}, {0, 1, 2, 3}} {
 		if r, err := w.apply(order).Room(created.ID, "bo"); r.Unread != 0 || err != nil {
-			t.Errorf("in the order %v bo has %d unread messages, %v", order, r.Unread, err)
+			t.Errorf("in the order %v, bo has %d unread messages (error %v), want 0", order, r.Unread, err)
 		}
 	}
 }
@@ -76,11 +77,11 @@ func TestReadPositionsRespectBlocks(t *testing.T) {
 	for name, want := range map[string][]string{"ana": {"chae"}, "bo": {"chae"}, "chae": {"ana", "bo"}} {
 		reads, err := fx.state.Reads(fx.group, name)
 		if err != nil || len(reads) != len(want) {
-			t.Errorf("%s sees %v, %v; want those of %v", name, reads, err, want)
+			t.Errorf("Reads for %s = %v, %v; want the positions of %v", name, reads, err, want)
 		}
 		for _, other := range want {
 			if reads[other] != fx.hello {
-				t.Errorf("%s sees that %s read up to %v", name, other, reads[other])
+				t.Errorf("Reads for %s has %s at %v, want %v", name, other, reads[other], fx.hello)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func TestRecentMessagesMatchHistories(t *testing.T) {
 				got = append(got, page...)
 			}
 			if diff := gocmp.Diff(want, got); diff != "" {
-				t.Fatalf("%s finds (-want +got):\n%s", user, diff)
+				t.Fatalf("RecentMessages for %s (-want +got):\n%s", user, diff)
 			}
 		}
 	})

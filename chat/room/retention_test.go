@@ -63,7 +63,7 @@ func TestRetentionHidesOnlyExpiredMessages(t *testing.T) {
 					}
 				}
 				if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" || err != nil {
-					t.Fatalf("%s sees in %v: %v (-want +got):\n%s", user, id, err, diff)
+					t.Fatalf("History for %s in %v: error %v (-want +got):\n%s", user, id, err, diff)
 				}
 			}
 		}

@@ -114,7 +114,8 @@ func (w *world) drawEvent() {
 	if len(w.rooms) > 0 {
 		kinds = append(kinds, Accepted, SettingsChanged, LeftDirect, Silenced)
 	}
-	switch kind := rapid.SampledFrom(kinds).Draw(w.t, "kind"); {
+	kind := rapid.SampledFrom(kinds).Draw(w.t, "kind")
+	switch {
 	case kind == Created || len(w.rooms) == 0:
 		if rapid.Bool().Draw(w.t, "direct") {
 			event := Event{Kind: Created, By: users[rapid.IntRange(0, 1).Draw(w.t, "who opens")],
@@ -142,8 +143,9 @@ func (w *world) drawEvent() {
 	case kind == Joined || kind == Left || kind == LeftDirect:
 		id, user := room(), w.drawUser()
 		event := Event{Kind: kind, Room: id, By: "chae", Target: user}
-		if id&idDirectBit != 0 { // nobody joins one, or is removed
-			event.Kind, event.By, event.Target = LeftDirect, users[:2][len(user)%2], users[:2][len(user)%2]
+		if id&idDirectBit != 0 { // a direct room can only be left, and only by ana or bo
+			leaver := users[len(user)%2]
+			event.Kind, event.By, event.Target = LeftDirect, leaver, leaver
 			event.HadRecord = w.drawHadRecord(0)
 		} else if kind == LeftDirect {
 			event.Kind = Joined
@@ -282,7 +284,7 @@ func (w *world) apply(order []int) *State {
 func (w *world) diffViews(a, b *State) string {
 	for _, user := range users {
 		if diff := cmp.Diff(w.view(a, user), w.view(b, user)); diff != "" {
-			return fmt.Sprintf("what %s sees differs (-one order +other):\n%s", user, diff)
+			return fmt.Sprintf("the view of %s differs (-first state +second state):\n%s", user, diff)
 		}
 	}
 	return ""
@@ -302,7 +304,7 @@ func TestNoReplayForNonMembers(t *testing.T) {
 			for i := range w.events {
 				event := &w.events[i]
 				if event.Room != 0 && !s.WasEverMember(event.Room, user) && len(s.Replay(user, event)) > 0 {
-					t.Fatalf("%s never knew the room of %+v, and is told of it", user, event)
+					t.Fatalf("%s was never a member, but Replay(%+v) returned updates", user, event)
 				}
 			}
 		}
@@ -337,7 +339,7 @@ func TestDiffViewsDetectsMissedEvent(t *testing.T) {
 	} {
 		w := &world{events: []Event{created, posted, missed}}
 		if w.diffViews(w.apply([]int{0, 1, 2}), w.apply([]int{0, 1})) == "" {
-			t.Errorf("a node that missed %+v agrees with one that did not", missed)
+			t.Errorf("diffViews found no difference for the missed event %+v", missed)
 		}
 	}
 }
@@ -419,14 +421,14 @@ func (c *client) diffHistory(s *State) string {
 				shown = append(shown, c.messages[id][m])
 			} else if duplicate := c.messages[id][m]; !duplicate.Deleted {
 				original := s.loadOriginal(s.mutableRoom(id), m)
-				return fmt.Sprintf("%s still shows %v, a copy of %v", c.user, m, original.id)
+				return fmt.Sprintf("%s still shows %v, a duplicate of %v", c.user, m, original.id)
 			}
 		}
 		// Ignore deleted messages, because a client need not learn of one that was deleted before
 		// it arrived.
 		deleted := func(m Message) bool { return m.Deleted }
 		if diff := cmp.Diff(slices.DeleteFunc(c.w.loadMessages(id, refs), deleted), slices.DeleteFunc(shown, deleted), cmpopts.EquateEmpty()); diff != "" {
-			return fmt.Sprintf("room %v, -history +what %s shows:\n%s", id, c.user, diff)
+			return fmt.Sprintf("room %v for %s (-history +client):\n%s", id, c.user, diff)
 		}
 	}
 	return ""
@@ -469,7 +471,7 @@ func TestUpdatesReproduceHistory(t *testing.T) {
 			t.Fatal("resumed: ", diff)
 		}
 		if len(steady.repeated) > 0 {
-			t.Fatalf("shown twice: %v", steady.repeated)
+			t.Fatalf("the messages %v were delivered twice, want once", steady.repeated)
 		}
 	})
 }
@@ -495,7 +497,11 @@ func (w *world) drawCausalOrder() []int {
 		for _, p := range event.Reads {
 			needs = append(needs, p.Message)
 		}
-		return !slices.ContainsFunc(needs, func(id ID) bool { n, known := first[id]; return known && n != i && !done[n] })
+		isMissing := func(id ID) bool {
+			creator, known := first[id]
+			return known && creator != i && !done[creator]
+		}
+		return !slices.ContainsFunc(needs, isMissing)
 	}
 	var order []int
 	for waiting := w.shuffled(); len(waiting) > 0; {
@@ -545,7 +551,7 @@ func TestResumingOnAnotherNodeReproducesHistory(t *testing.T) {
 			t.Fatal(diff)
 		}
 		if len(c.repeated) > 0 {
-			t.Fatalf("shown twice: %v", c.repeated)
+			t.Fatalf("the messages %v were delivered twice, want once", c.repeated)
 		}
 	})
 }
@@ -559,7 +565,7 @@ func TestDiffHistoryDetectsMissedUpdate(t *testing.T) {
 	c.receive(s, s.Apply(0, &created))
 	s.Apply(1, &posted)
 	if c.diffHistory(s) == "" {
-		t.Error("a client that missed a message is right")
+		t.Error("diffHistory found no difference for a client that missed a message")
 	}
 }
 
@@ -568,10 +574,10 @@ func TestIDs(t *testing.T) {
 		a, b := ID(rapid.Uint64Min(1).Draw(t, "a")), ID(rapid.Uint64Min(1).Draw(t, "b"))
 		parsed, err := ParseID(a.String())
 		if err != nil || parsed != a {
-			t.Fatalf("ParseID(%q) = %v, %v", a, parsed, err)
+			t.Fatalf("ParseID(%q) = %v, %v; want the original ID", a, parsed, err)
 		}
 		if (a < b) != (a.String() < b.String()) {
-			t.Fatalf("%v and %v are in another order as text", a, b)
+			t.Fatalf("%v and %v sort differently as numbers and as text", a, b)
 		}
 	})
 	for _, bad := range []string{"", "0000000000000", "g000000000000", "00000000000i1", "0000000000001x", "000000000000A", "00000000000é"} {
@@ -584,20 +590,20 @@ func TestIDs(t *testing.T) {
 	for i := range 5000 { // many IDs in one millisecond, and then the wall clock goes back
 		id := clock.Next(now.Add(-time.Duration(i/2500) * time.Hour))
 		if id <= last {
-			t.Fatalf("%v after %v", id, last)
+			t.Fatalf("Next = %v, want an ID greater than %v", id, last)
 		}
 		last = id
 	}
 	if d := last.Time().Sub(now); d < 0 || d > 10*time.Millisecond {
-		t.Errorf("the clock is %v off", d)
+		t.Errorf("the last ID is %v ahead of the clock, want 0 to 10ms", d)
 	}
 	other := NewClock("n2")
 	other.Observe(last)
 	if id := other.Next(now.Add(-time.Hour)); id <= last {
-		t.Errorf("Next after Observe(%v) = %v", last, id)
+		t.Errorf("Next after Observe(%v) = %v, want a greater ID", last, id)
 	}
 	if directID("a", "b") != directID("b", "a") || directID("a", "b") == directID("a", "c") {
-		t.Error("directID does not name a pair of users")
+		t.Error("directID must ignore the order of the users, and differ between pairs")
 	}
 }
 
@@ -626,7 +632,7 @@ func TestAccept(t *testing.T) {
 		{"bad UTF-8", post("ana", group, "\xff"), "", ErrInvalid},
 		{"attachment", Event{Kind: Posted, By: "ana", Room: group,
 			Attachments: []Attachment{{"javascript:x", "a/b", 1}}}, "", ErrInvalid},
-		{"reply to nothing", Event{Kind: Posted, By: "ana", Room: group, Text: "x", ReplyTo: 7}, "", ErrMessageUnknown},
+		{"reply to an unknown message", Event{Kind: Posted, By: "ana", Room: group, Text: "x", ReplyTo: 7}, "", ErrMessageUnknown},
 		{"blocked sender", post("ana", direct, "x"), "", ErrBlocked},
 		{"reader writes in channel", post("chae", channel, "x"), "", ErrForbidden},
 		{"another's message edited",
@@ -648,7 +654,7 @@ func TestAccept(t *testing.T) {
 		t.Errorf("retry = %+v, want %v again", result, hello.ID)
 	}
 	if result := fx.withKey("k").mustWrite(post("bo", group, "hello")); result.Replayed {
-		t.Error("another user's key was taken for this one's")
+		t.Error("bo's request with ana's key was replayed, want keys to be per user")
 	}
 	if result := fx.mustWrite(create(Direct, "bo", "ana")); !result.NoChange || result.ID != direct {
 		t.Errorf("direct room again = %+v, want %v unchanged", result, direct)
@@ -658,7 +664,7 @@ func TestAccept(t *testing.T) {
 
 	fx.now = fx.now.Add(KeyRetention + time.Minute)
 	if result := fx.withKey("k").mustWrite(post("ana", group, "hello")); result.Replayed {
-		t.Error("the key outlived its retention")
+		t.Error("a retry after KeyRetention was replayed, want a new message")
 	}
 }
 
@@ -678,7 +684,7 @@ func TestRetryOfAnyRequest(t *testing.T) {
 		fx.withKey(key).mustWrite(test.first)
 		fx.mustWrite(test.undo)
 		if result := fx.withKey(key).mustWrite(test.first); !result.Replayed {
-			t.Errorf("%+v again: %+v; want its first answer", test.first, result)
+			t.Errorf("the retry of %+v returned %+v, want Replayed", test.first, result)
 		}
 		fx.withKey(key).wantRejected("the key of another request", test.undo, ErrKeyReused)
 	}
@@ -705,10 +711,12 @@ func TestLargeRoomDoesNotShareReadsOrPresence(t *testing.T) {
 			Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: posted.ID}}}
 		updates := s.Apply(2, &read)
 		if len(updates) != 1 || updates[0].OnlyUser != want.onlyUser || s.SharesPresence(created.ID) != want.sharesPresence {
-			t.Errorf("%d members: %+v, circle %v; want %+v", want.members, updates, s.SharesPresence(created.ID), want)
+			t.Errorf("%d members: updates %+v, SharesPresence %v; want %+v", want.members, updates, s.SharesPresence(created.ID), want)
 		}
-		if replayed := len(s.Replay("ana", &read)) > 0; replayed != want.sharesPresence || len(s.Replay("bo", &read)) != 1 {
-			t.Errorf("%d members: replayed to another: %v", want.members, replayed)
+		replayed := len(s.Replay("ana", &read)) > 0
+		own := len(s.Replay("bo", &read))
+		if replayed != want.sharesPresence || own != 1 {
+			t.Errorf("%d members: bo's read is replayed to ana: %v, and to bo in %d updates; want %v and 1", want.members, replayed, own, want.sharesPresence)
 		}
 	}
 }
@@ -726,7 +734,7 @@ func TestDirectRoomAtRoomLimit(t *testing.T) {
 		t.Errorf("the direct room again: %+v; want %v", result, first.ID)
 	}
 	if got := fx.state.PresencePeers("ana", 10); !slices.Equal(got, []string{"bo"}) {
-		t.Errorf("Contacts = %v, want bo", got)
+		t.Errorf("PresencePeers = %v, want bo", got)
 	}
 }
 
@@ -743,7 +751,7 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 		Message: second.ID, Text: "y"}
 	late := now.Add(100 * KeyRetention)
 	other := Event{Kind: Posted, ID: a.Next(late), By: "bo", Room: created.ID, Text: "much later"}
-	for name, order := range map[string][]int{"in time": {0, 1, 2, 3, 4}, "backwards": {0, 3, 2, 1, 4}, "heard of after months": {0, 2, 3, 4, 1}} {
+	for name, order := range map[string][]int{"in order": {0, 1, 2, 3, 4}, "backwards": {0, 3, 2, 1, 4}, "original arrives months later": {0, 2, 3, 4, 1}} {
 		w := &world{events: []Event{created, first, second, edited, other}}
 		s := w.apply(order)
 		refs, _, err := s.History(created.ID, "bo", 0, 0, 10)
@@ -752,10 +760,10 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 		}
 		got := w.loadMessages(created.ID, refs)
 		if len(got) != 2 || got[0].ID != first.ID || got[0].Text != "y" {
-			t.Errorf("%s: history = %+v, want %v with the text of its copy's edit", name, got, first.ID)
+			t.Errorf("%s: history = %+v, want %v with the text of its duplicate's edit", name, got, first.ID)
 		}
 		if ref, err := s.Message(created.ID, "bo", second.ID); err != nil || ref.ID != first.ID {
-			t.Errorf("%s: the copy's id gives %v, %v; want %v", name, ref.ID, err, first.ID)
+			t.Errorf("%s: Message(duplicate's ID) = %v, %v; want %v", name, ref.ID, err, first.ID)
 		}
 	}
 }
@@ -786,7 +794,7 @@ func TestDuplicateGroupsDoNotDependOnOrder(t *testing.T) {
 			got = append(got, ref.ID)
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("order %v: %v stay, want %v", order, got, want)
+			t.Errorf("order %v: the originals are %v, want %v", order, got, want)
 		}
 	}
 }
@@ -815,7 +823,7 @@ func TestUnreadAndOrder(t *testing.T) {
 	apply(post("bo", one, "mine"))
 	unread := func(id ID) int { return fx.roomFor("bo", id).Unread }
 	if n := unread(one); n != 2 {
-		t.Errorf("unread = %d, want 2: one's own are not counted", n)
+		t.Errorf("unread = %d, want 2, excluding bo's own message", n)
 	}
 	apply(Event{Kind: Read, Reads: []ReadPosition{{User: "bo", Room: one, Message: first}}})
 	if n := unread(one); n != 1 {
@@ -827,7 +835,7 @@ func TestUnreadAndOrder(t *testing.T) {
 	}
 	s.Apply(0, &Event{Kind: Read, Reads: []ReadPosition{{User: "bo", Room: one, Message: 1}}})
 	if r, _ := s.Room(one, "bo"); r.Read != first {
-		t.Errorf("read position = %v, want %v: it never goes back", r.Read, first)
+		t.Errorf("read position = %v, want %v, because it never moves back", r.Read, first)
 	}
 	rooms, more := s.Rooms("bo", Filter{}, 0, 0, 1)
 	if len(rooms) != 1 || rooms[0].ID != one || !more {
@@ -847,6 +855,6 @@ func TestUnreadAndOrder(t *testing.T) {
 	older, _, _ := s.History(two, "bo", refs[0].ID, 0, 10)
 	newer, _, _ := s.History(two, "bo", 0, older[len(older)-1].ID, 10)
 	if !more || older[9].ID >= refs[0].ID || cmp.Diff(newer, refs) != "" {
-		t.Errorf("pages do not join: %v, %v", older, refs)
+		t.Errorf("got the pages %v and %v, want adjacent pages that are the same in both directions", older, refs)
 	}
 }

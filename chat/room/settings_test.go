@@ -15,25 +15,25 @@ func TestSettings(t *testing.T) {
 
 	_, updates := fx.write(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}})
 	if len(updates) != 1 || updates[0].OnlyUser != "ana" || updates[0].Data != (SettingsUpdate{Room: id, Settings: Settings{Archived: true}}) {
-		t.Errorf("archiving is told as %+v", updates)
+		t.Errorf("the updates for archiving are %+v, want one settings update for ana only", updates)
 	}
 	if !fx.roomFor("ana", id).Settings.Archived || fx.roomFor("bo", id).Settings.Archived {
-		t.Error("the room is archived for bo, or not for ana")
+		t.Error("the room must be archived for ana, and not for bo")
 	}
 	if listed(Filter{}) != 1 || listed(Filter{Archived: &yes}) != 1 || listed(Filter{Archived: &no}) != 0 {
-		t.Error("an archived room is not where it belongs")
+		t.Error("an archived room must match the default filter and Archived=true, but not Archived=false")
 	}
 	if !set(Settings{Archived: true}).NoChange || set(Settings{Muted: true, Hidden: true}).NoChange {
-		t.Error("the same settings change something, or others nothing")
+		t.Error("SettingsChanged must return NoChange for the same settings, and only for those")
 	}
 	if listed(Filter{}) != 0 || listed(Filter{Hidden: &yes}) != 1 {
-		t.Error("a hidden room is listed, or not among the hidden ones")
+		t.Error("a hidden room must match Hidden=true, but not the default filter")
 	}
 	fx.mustWrite(post("bo", id, "hello"))
 	if listed(Filter{}) != 1 || listed(Filter{Hidden: &yes}) != 0 {
 		t.Error("after a message the room is still hidden")
 	}
 	if set(Settings{Muted: true, Hidden: true}).NoChange || listed(Filter{}) != 0 {
-		t.Error("it cannot be hidden again")
+		t.Error("hiding the room again after a message had no effect")
 	}
 }

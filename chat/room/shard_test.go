@@ -56,7 +56,8 @@ func (l *sharedLogs) drawRequest() (event Event, key string) {
 	if event.Kind == LeftDirect {
 		event.Kind = Left
 	}
-	event.ID, event.KeyHash, event.RequestHash, event.Requests, event.Accepts, event.HadRecord = 0, 0, 0, nil, false, nil
+	event.ID, event.KeyHash, event.RequestHash = 0, 0, 0
+	event.Requests, event.Accepts, event.HadRecord = nil, false, nil
 	return event, key
 }
 
@@ -75,11 +76,15 @@ func (l *sharedLogs) write() {
 	if done || err != nil {
 		return
 	}
-	if got := event.Shard(key, 0, testShards); event.Kind != Created && got != shard || event.Kind == Created && event.Room.Shard(testShards) != shard {
-		l.t.Fatalf("%+v lies in shard %d, and belongs in %d or %d", event, shard, got, event.Room.Shard(testShards))
+	owner := event.Shard(key, 0, testShards)
+	if event.Kind == Created {
+		owner = event.Room.Shard(testShards)
+	}
+	if owner != shard {
+		l.t.Fatalf("%+v was written to shard %d, but belongs to shard %d", event, shard, owner)
 	}
 	if log := l.logs[shard]; len(log) > 0 && l.events[log[len(log)-1]].ID >= event.ID {
-		l.t.Fatalf("id %v follows %v in shard %d", event.ID, l.events[log[len(log)-1]].ID, shard)
+		l.t.Fatalf("ID %v follows %v in shard %d, want ascending IDs", event.ID, l.events[log[len(log)-1]].ID, shard)
 	}
 	number := len(l.events)
 	l.logs[shard] = append(l.logs[shard], number)
@@ -96,8 +101,9 @@ func (l *sharedLogs) write() {
 	if key == "" {
 		return
 	}
-	if a, done, err := l.node.Accept(&retry, key, l.clocks[shard].Next(l.now)); !done || err != nil || !a.Replayed || a.ID != first.ID {
-		l.t.Fatalf("the retry of %+v answers %+v, %v, %v", event, a, done, err)
+	result, done, err := l.node.Accept(&retry, key, l.clocks[shard].Next(l.now))
+	if !done || err != nil || !result.Replayed || result.ID != first.ID {
+		l.t.Fatalf("the retry of %+v returned %+v, %v, %v; want a replay of %v", event, result, done, err, first.ID)
 	}
 }
 
@@ -122,12 +128,12 @@ func TestShardInterleavingDoesNotMatter(t *testing.T) {
 		}
 		for _, user := range users {
 			if diff := cmp.Diff(l.view(l.node, user), l.view(other, user)); diff != "" {
-				t.Fatalf("what %s sees (-as it came +in another order):\n%s", user, diff)
+				t.Fatalf("the view of %s (-original order +other order):\n%s", user, diff)
 			}
 		}
 		for _, id := range l.rooms {
 			if a, b := l.node.CheckTyping(id, "bo"), other.CheckTyping(id, "bo"); fmt.Sprint(a) != fmt.Sprint(b) {
-				t.Fatalf("bo in %v: %v as it came, %v in another order", id, a, b)
+				t.Fatalf("CheckTyping(%v, bo) = %v in the original order, but %v in another order", id, a, b)
 			}
 			l.checkOrder(t, id)
 		}
@@ -161,7 +167,7 @@ func TestShardClock(t *testing.T) {
 		for range 3 {
 			id := c.Next(now)
 			if seen[id] || id.Shard(16) != shard {
-				t.Errorf("id %v of shard %d: given out before %v, says shard %d", id, shard, seen[id], id.Shard(16))
+				t.Errorf("ID %v from shard %d: repeated %v, Shard() = %d; want a new ID that maps to the same shard", id, shard, seen[id], id.Shard(16))
 			}
 			seen[id] = true
 		}

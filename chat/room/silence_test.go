@@ -15,9 +15,9 @@ func TestSilenceEnds(t *testing.T) {
 	s.Apply(0, &event)
 	expiry := now.AddDate(0, 0, 7)
 	if got, want := fmt.Sprint(s.CheckSilence("bo", expiry.Add(-time.Millisecond))), "silenced until 2026-11-29T00:00:00.000Z"; got != want {
-		t.Errorf("just before its end: %s, want %s", got, want)
+		t.Errorf("CheckSilence just before the end = %s, want %s", got, want)
 	}
 	if err := s.CheckSilence("bo", expiry); err != nil {
-		t.Errorf("at its end: %v", err)
+		t.Errorf("CheckSilence at the end = %v, want nil", err)
 	}
 }

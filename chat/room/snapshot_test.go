@@ -39,7 +39,7 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 		original := w.apply(order[:snapshotAt])
 		snapshot := w.takeSnapshot(original, order[snapshotAt:copyEnd])
 		if undisturbed := w.takeSnapshot(w.apply(order[:snapshotAt]), nil); !bytes.Equal(snapshot, undisturbed) {
-			t.Fatal("the snapshot has what came later, or equal states have different ones")
+			t.Fatal("the snapshot differs from one of the same state without concurrent events")
 		}
 		restored, err := Restore(history.New(), snapshot)
 		if err != nil {
@@ -48,7 +48,7 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 		// The indexes are in the history, not in the snapshot.
 		restored.index = w.apply(order[:snapshotAt]).index
 		if again := w.takeSnapshot(restored, nil); !bytes.Equal(snapshot, again) {
-			t.Fatal("a restored state has another snapshot")
+			t.Fatal("the snapshot of the restored state differs from the original snapshot")
 		}
 		for _, i := range order[snapshotAt:copyEnd] {
 			restored.Apply(uint32(i), &w.events[i])
@@ -56,7 +56,7 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 		for _, i := range order[copyEnd:] {
 			want, got := original.Apply(uint32(i), &w.events[i]), restored.Apply(uint32(i), &w.events[i])
 			if diff := cmp.Diff(want, got); diff != "" {
-				t.Fatalf("of %+v streams hear (-want +got):\n%s", w.events[i], diff)
+				t.Fatalf("updates for %+v (-original +restored):\n%s", w.events[i], diff)
 			}
 		}
 		if d := w.diffViews(original, restored); d != "" {
@@ -67,20 +67,20 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 			wantEntry, want := original.lookupKey(event.KeyHash, event.RequestHash, w.now.UnixMilli())
 			gotEntry, got := restored.lookupKey(event.KeyHash, event.RequestHash, w.now.UnixMilli())
 			if wantEntry.resultID != gotEntry.resultID || want != got {
-				t.Fatalf("a retry of %+v is told %v, %v; want %v, %v", event, gotEntry.resultID, got,
+				t.Fatalf("lookupKey for %+v = %v, %v; want %v, %v", event, gotEntry.resultID, got,
 					wantEntry.resultID, want)
 			}
 			for _, user := range users {
 				if diff := cmp.Diff(original.Replay(user, event), restored.Replay(user, event)); diff != "" {
-					t.Fatalf("%s, who missed %+v, hears (-want +got):\n%s", user, event, diff)
+					t.Fatalf("Replay(%s, %+v) (-original +restored):\n%s", user, event, diff)
 				}
 				if diff := cmp.Diff(original.PresencePeers(user, 10), restored.PresencePeers(user, 10)); diff != "" {
-					t.Fatalf("the contacts of %s (-want +got):\n%s", user, diff)
+					t.Fatalf("PresencePeers(%s) (-original +restored):\n%s", user, diff)
 				}
 			}
 		}
 		if !bytes.Equal(w.takeSnapshot(original, nil), w.takeSnapshot(restored, nil)) {
-			t.Fatal("in the end they have different snapshots")
+			t.Fatal("the original and the restored state have different snapshots after all events")
 		}
 	})
 }
@@ -107,7 +107,7 @@ func TestMalformedSnapshot(t *testing.T) {
 	}
 	for n := range good {
 		if _, err := Restore(history.New(), good[:n]); err == nil {
-			t.Errorf("its first %d bytes of %d are taken for a snapshot", n, len(good))
+			t.Errorf("Restore accepted the first %d of %d bytes, want an error", n, len(good))
 		}
 		for bit := range 8 { // the result may be a valid snapshot of another state
 			changed := slices.Clone(good)
@@ -118,6 +118,6 @@ func TestMalformedSnapshot(t *testing.T) {
 		}
 	}
 	if _, err := Restore(history.New(), append(good, 0)); err == nil {
-		t.Error("a byte too many is taken")
+		t.Error("Restore accepted a trailing byte, want an error")
 	}
 }

@@ -10,7 +10,7 @@ func TestSortedIDs(t *testing.T) {
 	const count = 2 * maxBlockIDs
 	var s sortedIDs
 	if got := slices.Collect(s.after(0)); got != nil {
-		t.Errorf("the empty set has %v", got)
+		t.Errorf("after(0) on the empty set = %v, want nil", got)
 	}
 	var all []ID // 2, 4, 6 and so on
 	for i, shuffled := range rand.New(rand.NewPCG(1, 1)).Perm(count) {

@@ -17,14 +17,14 @@ func TestStoredHashes(t *testing.T) {
 		"a request": {hashRequest(&event), 16751213347324943085},
 		"a message": {hashRequest(&Event{Kind: Posted, Room: 77, By: "minji", Text: "hello"}),
 			46458807536696401},
-		"a retry with what came later": {hashRequest(&Event{Kind: Posted, Room: 77, By: "pay",
+		"a message with optional fields": {hashRequest(&Event{Kind: Posted, Room: 77, By: "pay",
 			Text: "paid", Type: "paid", Data: json.RawMessage(`{"won":5000}`)}), 7268348115803422853},
 		"a room about an item": {uint64(itemID("minji", "junho", "bicycle")), 15384128959455097033},
 		"a direct room":        {uint64(directID("minji", "junho")), 18278327944579727065},
-		"a node's ids":         {uint64(NodeTag("n1")), 1899},
+		"a node tag":           {uint64(NodeTag("n1")), 1899},
 	} {
 		if c.got != c.want {
-			t.Errorf("%s: %d, want %d", name, c.got, c.want)
+			t.Errorf("hash of %s = %d, want %d", name, c.got, c.want)
 		}
 	}
 }
