@@ -14,41 +14,41 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestRetryInFlight: a retry that shares a slot with the first try waits for the next one, where it is told what that made.
-func TestRetryInFlight(t *testing.T) {
+// TestRetryInSameSlotWaits: a retry that shares a slot with the first try waits for the next one, where it is told what that made.
+func TestRetryInSameSlotWaits(t *testing.T) {
 	n := &Node{state: room.New(history.New())}
-	q := &request{event: group("ana"), key: "k"}
+	req := &request{event: group("ana"), key: "k"}
 	clock := room.NewClock("n1")
-	r := newBatchState(now, clock)
-	first, _ := n.accept(q, r)
+	batch := newBatchState(now, clock)
+	first, _ := n.accept(req, batch)
 	if first == nil {
 		t.Fatal("the first try is refused")
 	}
-	if f, p := n.accept(q, r); f != nil || !p.Later {
-		t.Errorf("the retry in one slot: %+v, %+v; want it to wait", f, p)
+	if event, prepared := n.accept(req, batch); event != nil || !prepared.Later {
+		t.Errorf("the retry in one slot: %+v, %+v; want it to wait", event, prepared)
 	}
 	n.state.Apply(0, first)
-	if f, p := n.accept(q, newBatchState(now, clock)); f != nil || !p.Done || !p.Result.Replayed || p.Result.ID != first.Room {
-		t.Errorf("the retry in the next slot: %+v, %+v; want room %v", f, p, first.Room)
+	if event, prepared := n.accept(req, newBatchState(now, clock)); event != nil || !prepared.Done || !prepared.Result.Replayed || prepared.Result.ID != first.Room {
+		t.Errorf("the retry in the next slot: %+v, %+v; want room %v", event, prepared, first.Room)
 	}
 }
 
-// TestSeatsInOneSlot: many may join a room in one slot; who rests on another's join or removal waits, and no more come in than
+// TestMembershipChangesInOneSlot: many may join a room in one slot; who rests on another's join or removal waits, and no more come in than
 // there are seats.
-func TestSeatsInOneSlot(t *testing.T) {
+func TestMembershipChangesInOneSlot(t *testing.T) {
 	n := &Node{state: room.New(history.New())}
 	clock := room.NewClock("n1")
 	members := []string{"ana"}
 	for len(members) < room.MaxMembers-2 {
 		members = append(members, fmt.Sprint("u", len(members)))
 	}
-	made, _ := n.accept(&request{event: room.Event{Kind: room.Created, By: "ana",
+	created, _ := n.accept(&request{event: room.Event{Kind: room.Created, By: "ana",
 		RoomKind: room.Channel, Members: members}}, newBatchState(now, clock))
-	n.state.Apply(0, made)
-	r := newBatchState(now, clock)
+	n.state.Apply(0, created)
+	batch := newBatchState(now, clock)
 	join := func(user string) room.Event { return room.Event{Kind: room.Joined, By: user, Target: user} }
 	for _, test := range []struct {
-		fact  room.Event
+		event room.Event
 		later bool
 	}{
 		{join("bo"), false},
@@ -60,15 +60,15 @@ func TestSeatsInOneSlot(t *testing.T) {
 		{room.Event{Kind: room.Left, By: "ana", Target: "u1"}, false},
 		{room.Event{Kind: room.Left, By: "u1", Target: "u1"}, true},
 	} {
-		test.fact.Room = made.Room
-		if f, p := n.accept(&request{event: test.fact}, r); p.Later != test.later || (f == nil) != test.later {
-			t.Errorf("%+v: %+v, waits %v; want %v", test.fact, p, p.Later, test.later)
+		test.event.Room = created.Room
+		if event, prepared := n.accept(&request{event: test.event}, batch); prepared.Later != test.later || (event == nil) != test.later {
+			t.Errorf("%+v: %+v, waits %v; want %v", test.event, prepared, prepared.Later, test.later)
 		}
 	}
 }
 
-// TestChangesAreLimited: a user makes so many changes a second, whatever they are, and its messages are counted apart.
-func TestChangesAreLimited(t *testing.T) {
+// TestMessagesAndOtherWritesHaveSeparateLimits: a user makes so many changes a second, whatever they are, and its messages are counted apart.
+func TestMessagesAndOtherWritesHaveSeparateLimits(t *testing.T) {
 	config := testConfig(t.TempDir())
 	config.Now, config.SendsPerSecond = func() time.Time { return now }, 1
 	n := openWith(t, config)
@@ -76,19 +76,19 @@ func TestChangesAreLimited(t *testing.T) {
 	id := write(t, n, group("ana"))
 	rename, message := room.Event{Kind: room.Renamed, By: "ana", Room: id, Name: "x"}, post("ana", id, "x")
 	for _, test := range []struct {
-		fact room.Event
-		want error
+		event room.Event
+		want  error
 	}{{rename, nil}, {rename, ErrRateLimited}, {message, nil}, {message, nil}, {message, ErrRateLimited}} {
-		if _, err := n.Write(t.Context(), test.fact, ""); !errors.Is(err, test.want) {
-			t.Errorf("%+v: %v, want %v", test.fact, err, test.want)
+		if _, err := n.Write(t.Context(), test.event, ""); !errors.Is(err, test.want) {
+			t.Errorf("%+v: %v, want %v", test.event, err, test.want)
 		}
 	}
 }
 
-// linear is a log that says that its reads are fresh, as etcd does.
-type linear struct{ *enginetest.Memory }
+// linearizableLog is a log that says that its reads are fresh, as etcd does.
+type linearizableLog struct{ *enginetest.Memory }
 
-func (linear) Linearizable() bool { return true }
+func (linearizableLog) Linearizable() bool { return true }
 
 // TestRetriesWriteNothing: where reads of the shared log are fresh, an answer that is given again takes no slot.
 func TestRetriesWriteNothing(t *testing.T) {
@@ -96,13 +96,13 @@ func TestRetriesWriteNothing(t *testing.T) {
 	var creates atomic.Int64
 	log.OnCreate = func(uint64) error { creates.Add(1); return nil }
 	config := testConfig(t.TempDir())
-	config.Shared = &SharedLogs{Incarnation: 7, Engines: []live.Engine{linear{log}}}
+	config.Shared = &SharedLogs{Incarnation: 7, Engines: []live.Engine{linearizableLog{log}}}
 	n := openWith(t, config)
 	defer n.Close()
 	for i := range 5 {
-		a, err := n.Write(t.Context(), group("ana"), "k")
-		if err != nil || a.Replayed != (i > 0) {
-			t.Fatalf("request %d: %+v, %v", i, a, err)
+		result, err := n.Write(t.Context(), group("ana"), "k")
+		if err != nil || result.Replayed != (i > 0) {
+			t.Fatalf("request %d: %+v, %v", i, result, err)
 		}
 	}
 	if got := creates.Load(); got != 1 {
@@ -114,15 +114,15 @@ func TestRetriesWriteNothing(t *testing.T) {
 func TestStrangersPerDay(t *testing.T) {
 	n := &Node{state: room.New(history.New()), config: Config{StrangersPerDay: 3}}
 	clock := room.NewClock("n1")
-	ask := func(r *batchState, by string, others ...string) error {
-		f, p := n.accept(&request{event: group(append([]string{by}, others...)...)}, r)
-		if f != nil {
-			n.state.Apply(0, f)
+	createGroup := func(batch *batchState, by string, others ...string) error {
+		event, prepared := n.accept(&request{event: group(append([]string{by}, others...)...)}, batch)
+		if event != nil {
+			n.state.Apply(0, event)
 		}
-		return p.Result.err
+		return prepared.Result.err
 	}
 	slot := newBatchState(now, clock)
-	testcheck.NoError(t, ask(slot, "ana", "bo", "chae"))
+	testcheck.NoError(t, createGroup(slot, "ana", "bo", "chae"))
 	for _, test := range []struct {
 		after  time.Duration
 		others []string
@@ -134,11 +134,11 @@ func TestStrangersPerDay(t *testing.T) {
 		{2 * time.Hour, nil, nil},
 		{25 * time.Hour, []string{"eve"}, nil},
 	} {
-		if err := ask(newBatchState(now.Add(test.after), clock), "ana", test.others...); !errors.Is(err, test.want) {
+		if err := createGroup(newBatchState(now.Add(test.after), clock), "ana", test.others...); !errors.Is(err, test.want) {
 			t.Errorf("%v after %v: %v, want %v", test.others, test.after, err, test.want)
 		}
 	}
-	if err := ask(newBatchState(now, clock), "bo", "ana"); err != nil {
+	if err := createGroup(newBatchState(now, clock), "bo", "ana"); err != nil {
 		t.Errorf("another one: %v", err)
 	}
 }

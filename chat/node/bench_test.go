@@ -37,10 +37,10 @@ var startMessages = flag.Int("messages", 200_000, "how many BenchmarkStart write
 // its checkpoint. It reports the time until ready, and the heap and disk space for each message.
 func BenchmarkStart(b *testing.B) {
 	dir, messages := b.TempDir(), float64(*startMessages)
-	fill(b, dir, *startMessages)
+	writeMessages(b, dir, *startMessages)
 	for _, from := range []string{"checkpoint", "log"} {
 		b.Run(from, func(b *testing.B) {
-			before := heap()
+			before := heapBytes()
 			for b.Loop() {
 				b.StopTimer()
 				if from == "log" {
@@ -49,24 +49,24 @@ func BenchmarkStart(b *testing.B) {
 				b.StartTimer()
 				n := open(b, dir)
 				b.StopTimer()
-				b.ReportMetric(float64(heap()-before)/messages, "heap-B/msg")
+				b.ReportMetric(float64(heapBytes()-before)/messages, "heap-B/msg")
 				testcheck.NoError(b, n.Close())
 				b.StartTimer()
 			}
 			b.ReportMetric(float64(b.N)*messages/b.Elapsed().Seconds(), "msgs/s")
-			b.ReportMetric(float64(used(b, dir))/messages, "disk-B/msg")
+			b.ReportMetric(float64(diskBytes(b, dir))/messages, "disk-B/msg")
 		})
 	}
 }
 
-func fill(b *testing.B, dir string, messages int) {
+func writeMessages(b *testing.B, dir string, messages int) {
 	n := open(b, dir)
 	message := post("u", write(b, n, group("u")), strings.Repeat("x", 100))
 	writeMany(b, n, 256, messages, func(int) room.Event { return message })
 	testcheck.NoError(b, n.Close())
 }
 
-func heap() uint64 {
+func heapBytes() uint64 {
 	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
@@ -74,8 +74,8 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
-// used is the size of all files, preallocated space of the last segment included.
-func used(b *testing.B, dir string) (bytes int64) {
+// diskBytes is the size of all files, preallocated space of the last segment included.
+func diskBytes(b *testing.B, dir string) (bytes int64) {
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -90,8 +90,8 @@ func used(b *testing.B, dir string) (bytes int64) {
 	return bytes
 }
 
-// BenchmarkReturn is what 2,000 clients that come back at once cost, each 300 messages of 200 bytes behind, without their connections.
-func BenchmarkReturn(b *testing.B) {
+// BenchmarkResumeStreams is what 2,000 clients that come back at once cost, each 300 messages of 200 bytes behind, without their connections.
+func BenchmarkResumeStreams(b *testing.B) {
 	const clients, messages = 2_000, 300
 	n := open(b, b.TempDir())
 	defer n.Close()
@@ -134,11 +134,11 @@ func BenchmarkSearch(b *testing.B) {
 	pages := 0
 	for b.Loop() {
 		for next, more := "", true; more; more = next != "" {
-			found, to, err := n.Search(b.Context(), "u", "냉장고", next, 50)
+			found, cursor, err := n.Search(b.Context(), "u", "냉장고", next, 50)
 			if err != nil || len(found) > 0 {
 				b.Fatal(found, err)
 			}
-			next = to
+			next = cursor
 			pages++
 		}
 	}
@@ -149,15 +149,15 @@ func BenchmarkSearch(b *testing.B) {
 // BenchmarkExport gives a user all of its messages, and says how much memory that takes at most beside what the node has.
 func BenchmarkExport(b *testing.B) {
 	dir := b.TempDir()
-	fill(b, dir, *startMessages)
+	writeMessages(b, dir, *startMessages)
 	n := open(b, dir)
 	defer n.Close()
-	before, most, lines := heap(), uint64(0), 0
+	before, peak, lines := heapBytes(), uint64(0), 0
 	for b.Loop() {
 		err := n.Export(b.Context(), "u", func(ExportLine) error {
 			if lines++; lines%50_000 == 0 {
 				b.StopTimer()
-				most = max(most, heap())
+				peak = max(peak, heapBytes())
 				b.StartTimer()
 			}
 			return nil
@@ -165,23 +165,23 @@ func BenchmarkExport(b *testing.B) {
 		testcheck.NoError(b, err)
 	}
 	b.ReportMetric(float64(lines)/b.Elapsed().Seconds(), "msgs/s")
-	b.ReportMetric(float64(int64(most)-int64(before))/1e6, "MB-more")
+	b.ReportMetric(float64(int64(peak)-int64(before))/1e6, "MB-more")
 }
 
 // BenchmarkErase writes a log anew from which one message has to go.
 func BenchmarkErase(b *testing.B) {
 	dir := b.TempDir()
-	fill(b, dir, *startMessages)
+	writeMessages(b, dir, *startMessages)
 	for b.Loop() {
 		b.StopTimer()
 		n := open(b, dir)
 		id := n.state.RoomIDs("u")[0]
-		gone := write(b, n, post("u", id, "gone"))
-		write(b, n, room.Event{Kind: room.Deleted, By: "u", Room: id, Message: gone})
+		deleted := write(b, n, post("u", id, "gone"))
+		write(b, n, room.Event{Kind: room.Deleted, By: "u", Room: id, Message: deleted})
 		testcheck.NoError(b, n.Close())
 		b.StartTimer()
-		if done, err := Erase(b.Context(), dir, nil, time.Now()); err != nil || done.Messages != 1 {
-			b.Fatal(done, err)
+		if result, err := Erase(b.Context(), dir, nil, time.Now()); err != nil || result.Messages != 1 {
+			b.Fatal(result, err)
 		}
 	}
 	b.ReportMetric(float64(b.N)*float64(*startMessages)/b.Elapsed().Seconds(), "msgs/s")

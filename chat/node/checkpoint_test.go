@@ -47,8 +47,8 @@ func (b *logBuffer) String() string {
 	return b.text.String()
 }
 
-// restarts opens a node repeatedly on the same logs.
-type restarts struct {
+// restartFixture opens a node repeatedly on the same logs.
+type restartFixture struct {
 	t         *testing.T
 	dir       string
 	logs      []*enginetest.Memory // the shared logs, or none for a gossip log
@@ -60,8 +60,8 @@ type restarts struct {
 	now time.Time // guarded by mu
 }
 
-func newRestarts(t *testing.T, shards int) *restarts {
-	r := &restarts{t: t, dir: t.TempDir(), now: now}
+func newRestartFixture(t *testing.T, shards int) *restartFixture {
+	r := &restartFixture{t: t, dir: t.TempDir(), now: now}
 	for range shards {
 		r.logs = append(r.logs, enginetest.NewMemory())
 	}
@@ -69,13 +69,13 @@ func newRestarts(t *testing.T, shards int) *restarts {
 }
 
 // forEachLayout runs a subtest for a gossip log and for shared logs.
-func forEachLayout(t *testing.T, test func(*testing.T, *restarts)) {
+func forEachLayout(t *testing.T, test func(*testing.T, *restartFixture)) {
 	for name, shards := range map[string]int{"gossip": 0, "shards": 3} {
-		t.Run(name, func(t *testing.T) { test(t, newRestarts(t, shards)) })
+		t.Run(name, func(t *testing.T) { test(t, newRestartFixture(t, shards)) })
 	}
 }
 
-func (r *restarts) config() Config {
+func (r *restartFixture) config() Config {
 	r.logged = &logBuffer{}
 	config := testConfig(r.dir)
 	config.Now, config.Logger = r.tick, slog.New(slog.NewTextHandler(r.logged, nil))
@@ -96,10 +96,10 @@ func (r *restarts) config() Config {
 	return config
 }
 
-func (r *restarts) open() *Node { return openWith(r.t, r.config()) }
+func (r *restartFixture) open() *Node { return openWith(r.t, r.config()) }
 
 // loadedEntries returns the number of entries in the checkpoint that the last node started from.
-func (r *restarts) loadedEntries() (entries int) {
+func (r *restartFixture) loadedEntries() (entries int) {
 	_, line, _ := strings.Cut(r.logged.String(), "history opened")
 	_, number, _ := strings.Cut(line, "entries=")
 	_, err := fmt.Sscan(number, &entries)
@@ -107,27 +107,27 @@ func (r *restarts) loadedEntries() (entries int) {
 	return entries
 }
 
-// fill writes some events and closes the node. It returns what users can see.
-func (r *restarts) fill(seed uint64) string {
+// populate writes some events and closes the node. It returns what users can see.
+func (r *restartFixture) populate(seed uint64) string {
 	n := r.open()
-	converse(r.t, n, rand.New(rand.NewPCG(seed, 1)), 40)
-	visible := shows(r.t, n)
+	writeRandomEvents(r.t, n, rand.New(rand.NewPCG(seed, 1)), 40)
+	visible := visibleState(r.t, n)
 	testcheck.NoError(r.t, n.Close())
 	return visible
 }
 
-// check opens the node, and compares what users can see.
-func (r *restarts) check(want string) {
+// wantState opens the node, and compares what users can see.
+func (r *restartFixture) wantState(want string) {
 	r.t.Helper()
 	n := r.open()
 	defer n.Close()
-	if diff := cmp.Diff(want, shows(r.t, n)); diff != "" {
+	if diff := cmp.Diff(want, visibleState(r.t, n)); diff != "" {
 		r.t.Fatalf("after a restart (-want +got):\n%s", diff)
 	}
 }
 
 func TestRecordLimit(t *testing.T) {
-	forEachLayout(t, func(t *testing.T, r *restarts) {
+	forEachLayout(t, func(t *testing.T, r *restartFixture) {
 		config := r.config()
 		config.maxRecords = 2
 		n := openWith(t, config)
@@ -162,8 +162,8 @@ func replaceDir(t *testing.T, dir, from string) {
 	testcheck.NoError(t, os.CopyFS(dir, os.DirFS(from)))
 }
 
-// overwrite inverts the second half of a file in place, so that a mapping of it changes too.
-func overwrite(t *testing.T, path string) {
+// corruptFile inverts the second half of a file in place, so that a mapping of it changes too.
+func corruptFile(t *testing.T, path string) {
 	data, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
 	for i := len(data) / 2; i < len(data); i++ {
@@ -176,7 +176,7 @@ func overwrite(t *testing.T, path string) {
 }
 
 // tick is a clock that goes on with every look.
-func (r *restarts) tick() time.Time {
+func (r *restartFixture) tick() time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.now = r.now.Add(time.Millisecond)
@@ -185,40 +185,40 @@ func (r *restarts) tick() time.Time {
 
 var people = []string{"ana", "bo", "chae", "dan"}
 
-// converse writes what people do in a day, some of it under keys that were used before.
-func converse(t *testing.T, n *Node, luck *rand.Rand, requests int) {
+// writeRandomEvents writes what people do in a day, some of it under keys that were used before.
+func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 	t.Helper()
 	for i := range requests {
-		by, other := people[luck.IntN(4)], people[luck.IntN(4)]
-		f := room.Event{By: by, Kind: room.Created, RoomKind: room.Group,
+		by, other := people[rng.IntN(4)], people[rng.IntN(4)]
+		event := room.Event{By: by, Kind: room.Created, RoomKind: room.Group,
 			Members: []string{by, other}, Name: fmt.Sprint(i)}
 		if rooms, _, err := n.Rooms(by, room.Filter{}, "", 50); err != nil {
 			t.Fatal(err)
-		} else if len(rooms) > 0 && luck.IntN(10) > 0 {
-			r := rooms[luck.IntN(len(rooms))]
-			f = room.Event{By: by, Room: r.ID, Kind: room.Posted, Text: fmt.Sprint("text ", i)}
-			switch kind := room.Kind(luck.IntN(12)); {
+		} else if len(rooms) > 0 && rng.IntN(10) > 0 {
+			r := rooms[rng.IntN(len(rooms))]
+			event = room.Event{By: by, Room: r.ID, Kind: room.Posted, Text: fmt.Sprint("text ", i)}
+			switch kind := room.Kind(rng.IntN(12)); {
 			case kind == room.Joined || kind == room.Left || kind == room.Blocked || kind == room.Unblocked:
-				f = room.Event{By: by, Room: r.ID, Kind: kind, Target: other}
-			case kind == room.DataChanged && luck.IntN(4) == 0:
-				f = room.Event{By: by, Kind: room.DeletedAll, Target: other, ID: r.ID, Shards: n.log.shardCount()}
+				event = room.Event{By: by, Room: r.ID, Kind: kind, Target: other}
+			case kind == room.DataChanged && rng.IntN(4) == 0:
+				event = room.Event{By: by, Kind: room.DeletedAll, Target: other, ID: r.ID, Shards: n.log.shardCount()}
 			case kind == room.Renamed:
-				f.Kind, f.Name, f.Text = kind, f.Text, ""
+				event.Kind, event.Name, event.Text = kind, event.Text, ""
 			case r.Last != nil && (kind == room.Edited || kind == room.Deleted):
-				f.Kind, f.Message = kind, r.Last.ID
+				event.Kind, event.Message = kind, r.Last.ID
 			case r.Last != nil && kind == room.Read:
-				f = room.Event{Kind: kind, Reads: []room.ReadPosition{{User: by, Room: r.ID, Message: r.Last.ID}}}
+				event = room.Event{Kind: kind, Reads: []room.ReadPosition{{User: by, Room: r.ID, Message: r.Last.ID}}}
 			}
 		}
-		_, err := n.Write(t.Context(), f, fmt.Sprint(luck.IntN(4*requests)))
+		_, err := n.Write(t.Context(), event, fmt.Sprint(rng.IntN(4*requests)))
 		if sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
 			t.Fatal(err) // other errors are expected, because users leave rooms and block each other
 		}
 	}
 }
 
-// shows is all that people can see of a node: rooms, histories, who is told of whose presence, where streams stand.
-func shows(t *testing.T, n *Node) string {
+// visibleState is all that people can see of a node: rooms, histories, who is told of whose presence, where streams stand.
+func visibleState(t *testing.T, n *Node) string {
 	t.Helper()
 	var b strings.Builder
 	n.mu.RLock()
@@ -246,17 +246,17 @@ func shows(t *testing.T, n *Node) string {
 // A node that saves checkpoints all the time, and is restarted or killed at random, shows the same as
 // one that reads the logs into memory.
 func TestCheckpointsEqualMemory(t *testing.T) {
-	forEachLayout(t, func(t *testing.T, r *restarts) {
-		random := rand.New(rand.NewPCG(uint64(len(r.logs)), 1))
+	forEachLayout(t, func(t *testing.T, r *restartFixture) {
+		rng := rand.New(rand.NewPCG(uint64(len(r.logs)), 1))
 		for round := range 4 {
 			r.saveBytes = 1
 			n := r.open()
-			converse(t, n, random, 10+random.IntN(30))
+			writeRandomEvents(t, n, rng, 10+rng.IntN(30))
 			testcheck.NoError(t, n.Close())
 			beforeCrash := copyDir(t, historyDir(r.dir))
 			n = r.open()
-			converse(t, n, random, 10+random.IntN(30))
-			want, entries := shows(t, n), n.entryCount()
+			writeRandomEvents(t, n, rng, 10+rng.IntN(30))
+			want, entries := visibleState(t, n), n.entryCount()
 			testcheck.NoError(t, n.Close())
 
 			killed := round%2 == 1
@@ -270,7 +270,7 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 				unfinished := filepath.Join(historyDir(r.dir), "MANIFEST.tmp")
 				testcheck.NoError(t, os.WriteFile(unfinished, manifest[:9], 0o600))
 			}
-			r.check(want)
+			r.wantState(want)
 			if loaded := r.loadedEntries(); loaded == 0 || (loaded < entries) != killed {
 				t.Fatalf("round %d: the checkpoint had %d of %d entries", round, loaded, entries)
 			}
@@ -278,7 +278,7 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 			saved := copyDir(t, historyDir(r.dir))
 			testcheck.NoError(t, os.RemoveAll(historyDir(r.dir)))
 			r.saveBytes = 0
-			r.check(want)
+			r.wantState(want)
 			replaceDir(t, historyDir(r.dir), saved)
 		}
 	})
@@ -286,7 +286,7 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 
 // A retry gets the first result even if its key is only in the history files.
 func TestRetryAfterCheckpoint(t *testing.T) {
-	forEachLayout(t, func(t *testing.T, r *restarts) {
+	forEachLayout(t, func(t *testing.T, r *restartFixture) {
 		n := r.open()
 		message := post("ana", write(t, n, group("ana")), "hello")
 		first, err := n.Write(t.Context(), message, "key")
@@ -301,34 +301,34 @@ func TestRetryAfterCheckpoint(t *testing.T) {
 }
 
 func TestReadsWhileStoreIsDown(t *testing.T) {
-	r := newRestarts(t, 2)
-	want := r.fill(1)
+	r := newRestartFixture(t, 2)
+	want := r.populate(1)
 	n := r.open()
 	defer n.Close()
 	r.storeDown.Store(true)
-	if diff := cmp.Diff(want, shows(t, n)); diff != "" || r.loadedEntries() == 0 {
+	if diff := cmp.Diff(want, visibleState(t, n)); diff != "" || r.loadedEntries() == 0 {
 		t.Errorf("from a checkpoint with %d entries (-want +got):\n%s", r.loadedEntries(), diff)
 	}
 }
 
 // A history that cannot be used is rebuilt from the logs at startup.
-func TestUnusableHistory(t *testing.T) {
-	forEachLayout(t, func(t *testing.T, r *restarts) {
-		want := r.fill(1)
+func TestUnusableHistoryIsRebuilt(t *testing.T) {
+	forEachLayout(t, func(t *testing.T, r *restartFixture) {
+		want := r.populate(1)
 		dir := historyDir(r.dir)
 		good := copyDir(t, dir)
-		otherLayout := newRestarts(t, 1)
-		otherLayout.fill(3)
-		for name, spoil := range map[string]func(){
-			"damaged file":     func() { overwrite(t, filepath.Join(dir, "commands")) },
-			"damaged manifest": func() { overwrite(t, filepath.Join(dir, "MANIFEST")) },
+		otherLayout := newRestartFixture(t, 1)
+		otherLayout.populate(3)
+		for name, damage := range map[string]func(){
+			"damaged file":     func() { corruptFile(t, filepath.Join(dir, "commands")) },
+			"damaged manifest": func() { corruptFile(t, filepath.Join(dir, "MANIFEST")) },
 			"truncated file":   func() { testcheck.NoError(t, os.Truncate(filepath.Join(dir, "records"), 10)) },
 			"deleted file":     func() { testcheck.NoError(t, os.Remove(filepath.Join(dir, "origin-0"))) },
 			"other layout":     func() { replaceDir(t, dir, historyDir(otherLayout.dir)) },
 		} {
 			replaceDir(t, dir, good)
-			spoil()
-			r.check(want)
+			damage()
+			r.wantState(want)
 			if r.loadedEntries() != 0 || !strings.Contains(r.logged.String(), "rebuilding the history") {
 				t.Errorf("%s: the node logged:\n%s", name, r.logged)
 			}
@@ -338,12 +338,12 @@ func TestUnusableHistory(t *testing.T) {
 
 // A node whose log was restored from a backup shows that log, and not its newer checkpoint.
 func TestLogOlderThanCheckpoint(t *testing.T) {
-	r := newRestarts(t, 0)
-	want := r.fill(1)
+	r := newRestartFixture(t, 0)
+	want := r.populate(1)
 	backup := copyDir(t, filepath.Join(r.dir, logName))
-	r.fill(2)
+	r.populate(2)
 	replaceDir(t, filepath.Join(r.dir, logName), backup)
-	r.check(want)
+	r.wantState(want)
 	if !strings.Contains(r.logged.String(), "rebuilding the history") {
 		t.Errorf("the node logged:\n%s", r.logged)
 	}
@@ -352,10 +352,10 @@ func TestLogOlderThanCheckpoint(t *testing.T) {
 // A history that belongs to other logs is rebuilt from a gossip log. With shared logs, the node does
 // not start, because the store may have lost messages.
 func TestForeignHistory(t *testing.T) {
-	forEachLayout(t, func(t *testing.T, r *restarts) {
-		want := r.fill(1)
-		other := newRestarts(t, len(r.logs))
-		other.fill(2)
+	forEachLayout(t, func(t *testing.T, r *restartFixture) {
+		want := r.populate(1)
+		other := newRestartFixture(t, len(r.logs))
+		other.populate(2)
 		replaceDir(t, historyDir(r.dir), historyDir(other.dir))
 		if len(r.logs) > 0 {
 			_, err := Open(t.Context(), r.config())
@@ -364,13 +364,13 @@ func TestForeignHistory(t *testing.T) {
 			}
 			testcheck.NoError(t, os.RemoveAll(historyDir(r.dir)))
 		}
-		r.check(want)
+		r.wantState(want)
 	})
 }
 
 func TestStoreOlderThanCheckpoint(t *testing.T) {
-	r := newRestarts(t, 1)
-	r.fill(1)
+	r := newRestartFixture(t, 1)
+	r.populate(1)
 	r.logs[0] = enginetest.NewMemory()
 	if _, err := Open(t.Context(), r.config()); !errors.Is(err, sharedlog.ErrAhead) {
 		t.Errorf("Open returned %v, want %v", err, sharedlog.ErrAhead)
@@ -399,12 +399,12 @@ func TestDamageWhileRunning(t *testing.T) {
 	}
 	for name, finder := range finders {
 		t.Run(name, func(t *testing.T) {
-			forEachLayout(t, func(t *testing.T, r *restarts) { testDamage(t, r, finder.file, finder.find) })
+			forEachLayout(t, func(t *testing.T, r *restartFixture) { testDamage(t, r, finder.file, finder.find) })
 		})
 	}
 }
 
-func testDamage(t *testing.T, r *restarts, pattern string, find func(*Node, room.ID) error) {
+func testDamage(t *testing.T, r *restartFixture, pattern string, find func(*Node, room.ID) error) {
 	var want string
 	aborted := serve.Abortable(t.Context(), func(ctx context.Context) error {
 		n, err := Open(ctx, r.config())
@@ -412,9 +412,9 @@ func testDamage(t *testing.T, r *restarts, pattern string, find func(*Node, room
 		id := write(t, n, group("ana", "bo"))
 		posted, err := n.Write(ctx, post("ana", id, "hello"), "key")
 		testcheck.NoError(t, errors.Join(err, n.checkpoint.Save()))
-		want = shows(t, n)
+		want = visibleState(t, n)
 		paths, _ := filepath.Glob(filepath.Join(historyDir(r.dir), pattern))
-		overwrite(t, paths[0])
+		corruptFile(t, paths[0])
 
 		errs := []error{find(n, id)}
 		_, err = n.Write(t.Context(), post("ana", id, "too late"), "")
@@ -432,12 +432,12 @@ func testDamage(t *testing.T, r *restarts, pattern string, find func(*Node, room
 	if !errors.Is(aborted, history.ErrDamaged) {
 		t.Errorf("the service ended with %v, want damage", aborted)
 	}
-	r.check(want)
+	r.wantState(want)
 }
 
 // If a slot is durable but cannot be applied, its request must not be reported as having no effect.
 func TestDamageWhileApplying(t *testing.T) {
-	forEachLayout(t, func(t *testing.T, r *restarts) {
+	forEachLayout(t, func(t *testing.T, r *restartFixture) {
 		n := r.open()
 		id := write(t, n, group("ana"))
 		for range 5 {
@@ -445,7 +445,7 @@ func TestDamageWhileApplying(t *testing.T) {
 		}
 		testcheck.NoError(t, n.checkpoint.Save())
 		paths, _ := filepath.Glob(filepath.Join(historyDir(r.dir), "messages.*"))
-		overwrite(t, paths[0])
+		corruptFile(t, paths[0])
 		e := room.Event{Kind: room.DeletedAll, By: "ana", Target: "ana"}
 		if _, err := n.Write(t.Context(), e, ""); err == nil || sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
 			t.Errorf("Write returned %v, want an unknown outcome", err)
@@ -460,15 +460,15 @@ func TestDamageWhileApplying(t *testing.T) {
 }
 
 func TestNoGossipFromDamagedHistory(t *testing.T) {
-	r := newRestarts(t, 0)
-	r.fill(1)
+	r := newRestartFixture(t, 0)
+	r.populate(1)
 	n := r.open()
 	defer n.Close()
 	g, origin := n.log.(*gossipLog), n.journal.origins[0].origin
 	if got := g.Entries(origin, 0, 1<<20); len(got) != n.entryCount() {
 		t.Fatalf("got %d entries, want %d", len(got), n.entryCount())
 	}
-	overwrite(t, filepath.Join(historyDir(r.dir), "commands"))
+	corruptFile(t, filepath.Join(historyDir(r.dir), "commands"))
 	if got := g.Entries(origin, 0, 1<<20); len(got) != 0 {
 		t.Errorf("got %d entries from a damaged history", len(got))
 	}

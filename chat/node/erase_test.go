@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// onDisk says whether any file below dir has a text.
-func onDisk(t *testing.T, dir, text string) (found bool) {
+// dirContains says whether any file below dir has a text.
+func dirContains(t *testing.T, dir, text string) (found bool) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -32,8 +32,8 @@ func onDisk(t *testing.T, dir, text string) (found bool) {
 	return found
 }
 
-// written fills a node's folder with messages, of which some are deleted, and returns the room.
-func written(t *testing.T, dir string) room.ID {
+// writeErasableData fills a node's folder with messages, of which some are deleted, and returns the room.
+func writeErasableData(t *testing.T, dir string) room.ID {
 	t.Helper()
 	n := open(t, dir)
 	id := write(t, n, group("minji", "junho"))
@@ -41,9 +41,9 @@ func written(t *testing.T, dir string) room.ID {
 		Kind: room.Posted, By: "junho", Room: id, Text: "secret of junho", Data: []byte(`{"also":"secret data"}`),
 	})
 	write(t, n, post("minji", id, "kept "+strings.Repeat("x", 5_000)))
-	one := write(t, n, post("minji", id, "secret one"))
-	write(t, n, room.Event{Kind: room.Edited, By: "minji", Room: id, Message: one, Text: "secret edit"})
-	write(t, n, room.Event{Kind: room.Deleted, By: "minji", Room: id, Message: one})
+	deleted := write(t, n, post("minji", id, "secret one"))
+	write(t, n, room.Event{Kind: room.Edited, By: "minji", Room: id, Message: deleted, Text: "secret edit"})
+	write(t, n, room.Event{Kind: room.Deleted, By: "minji", Room: id, Message: deleted})
 	testcheck.NoError(t, n.DeleteAll(t.Context(), "junho", "junho", ""))
 	write(t, n, post("junho", id, "kept, too"))
 	testcheck.NoError(t, n.Close())
@@ -59,32 +59,32 @@ func historyOf(t *testing.T, dir string, id room.ID) []room.Message {
 	return messages
 }
 
-// TestErase: wherever it is ended, the node starts with all that it had, and in the end the disk has no text that was deleted.
-func TestErase(t *testing.T) {
+// TestEraseSurvivesKillAtEveryStep: wherever it is ended, the node starts with all that it had, and in the end the disk has no text that was deleted.
+func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 	killed := errors.New("killed")
 	original := t.TempDir()
-	id := written(t, original)
-	if !onDisk(t, filepath.Join(original, logName), "secret") || !onDisk(t, historyDir(original), "secret") {
+	id := writeErasableData(t, original)
+	if !dirContains(t, filepath.Join(original, logName), "secret") || !dirContains(t, historyDir(original), "secret") {
 		t.Fatal("the deleted text is not in both the log and the history")
 	}
 	testcheck.NoError(t, os.CopyFS(historyDir(original)+".2", os.DirFS(historyDir(original))))
 	want := historyOf(t, original, id)
-	for kill, ended := 1, false; !ended; kill++ {
-		t.Run(fmt.Sprint("killed after ", kill), func(t *testing.T) {
+	for killStep, completed := 1, false; !completed; killStep++ {
+		t.Run(fmt.Sprint("killed after ", killStep), func(t *testing.T) {
 			dir := t.TempDir()
 			testcheck.NoError(t, os.CopyFS(dir, os.DirFS(original)))
 			steps := 0
 			e := eraser{dir: dir, slotBytes: 100, afterStep: func() error {
-				if steps++; steps == kill {
+				if steps++; steps == killStep {
 					return killed
 				}
 				return nil
 			}}
 			_, err := e.erase(t.Context(), nil, time.Now())
-			if ended = err == nil; !ended && !errors.Is(err, killed) {
+			if completed = err == nil; !completed && !errors.Is(err, killed) {
 				t.Fatal(err)
 			}
-			if ended && onDisk(t, dir, "secret") {
+			if completed && dirContains(t, dir, "secret") {
 				t.Error("a file still has the deleted text")
 			}
 			for range 2 {
@@ -98,20 +98,20 @@ func TestErase(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(historyDir(dir), "MANIFEST")); err != nil {
 				t.Errorf("the checkpoint is gone although there was nothing to erase: %v", err)
 			}
-			if onDisk(t, dir, "secret") || !onDisk(t, dir, "kept") {
+			if dirContains(t, dir, "secret") || !dirContains(t, dir, "kept") {
 				t.Error("the disk still has what was deleted, or not the rest")
 			}
 		})
 	}
 }
 
-// TestEraseOld: what is too old goes, too, and is shown as deleted should it be shown again.
-func TestEraseOld(t *testing.T) {
+// TestEraseExpiredMessages: what is too old goes, too, and is shown as deleted should it be shown again.
+func TestEraseExpiredMessages(t *testing.T) {
 	dir := t.TempDir()
-	id := written(t, dir)
-	done, err := Erase(t.Context(), dir, room.Retention{room.Group: time.Hour}, time.Now().Add(2*time.Hour))
-	if err != nil || done.Messages != 5 || onDisk(t, dir, "kept") {
-		t.Errorf("erased %+v, %v; the disk has the old messages: %v", done, err, onDisk(t, dir, "kept"))
+	id := writeErasableData(t, dir)
+	result, err := Erase(t.Context(), dir, room.Retention{room.Group: time.Hour}, time.Now().Add(2*time.Hour))
+	if err != nil || result.Messages != 5 || dirContains(t, dir, "kept") {
+		t.Errorf("erased %+v, %v; the disk has the old messages: %v", result, err, dirContains(t, dir, "kept"))
 	}
 	for _, m := range historyOf(t, dir, id) {
 		if !m.Deleted || m.From == "" {
@@ -120,8 +120,8 @@ func TestEraseOld(t *testing.T) {
 	}
 }
 
-// TestEraseNothing: where no node has its log, nothing is made; where one runs, nothing is changed.
-func TestEraseNothing(t *testing.T) {
+// TestEraseNeedsAStoppedNode: where no node has its log, nothing is made; where one runs, nothing is changed.
+func TestEraseNeedsAStoppedNode(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := Erase(t.Context(), dir, nil, time.Now()); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an empty folder: %v", err)
@@ -143,7 +143,7 @@ func TestEraseNothing(t *testing.T) {
 // log, which is about to replace the old one.
 func TestStartDuringErase(t *testing.T) {
 	dir := t.TempDir()
-	id := written(t, dir)
+	id := writeErasableData(t, dir)
 	want := historyOf(t, dir, id)
 	e := eraser{dir: dir, slotBytes: 100, afterStep: func() error {
 		if n, err := Open(t.Context(), testConfig(dir)); err == nil {
@@ -157,7 +157,7 @@ func TestStartDuringErase(t *testing.T) {
 	}}
 	_, err := e.erase(t.Context(), nil, time.Now())
 	testcheck.NoError(t, err)
-	if diff := cmp.Diff(want, historyOf(t, dir, id)); diff != "" || onDisk(t, dir, "secret") {
+	if diff := cmp.Diff(want, historyOf(t, dir, id)); diff != "" || dirContains(t, dir, "secret") {
 		t.Errorf("the text was not erased, or the history has changed (-want +got):\n%s", diff)
 	}
 }

@@ -43,11 +43,11 @@ func post(by string, id room.ID, text string) room.Event {
 }
 
 // write writes a request without a key, and returns the ID of its room or message.
-func write(t testing.TB, n *Node, f room.Event) room.ID {
+func write(t testing.TB, n *Node, event room.Event) room.ID {
 	t.Helper()
-	a, err := n.Write(t.Context(), f, "")
+	result, err := n.Write(t.Context(), event, "")
 	testcheck.NoError(t, err)
-	return a.ID
+	return result.ID
 }
 
 // writeMany has some callers write count requests between them, each with its own key.

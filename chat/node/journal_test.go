@@ -14,62 +14,62 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestJournal compares the index with a plain list of entries: what a position misses, what an origin's suffix is, and
+// TestJournalMatchesEntryList compares the index with a plain list of entries: what a position misses, what an origin's suffix is, and
 // that the text of the position is the vector's.
-func TestJournal(t *testing.T) {
+func TestJournalMatchesEntryList(t *testing.T) {
 	const entryBytes = 20
 	rapid.Check(t, func(t *rapid.T) {
 		origins := []gossip.Origin{{Node: "n1", Incarnation: 7}, {Node: "n1", Incarnation: 1 << 40}, {Node: "n10", Incarnation: 3}, {Node: "n-2", Incarnation: 1}}
 		j := newJournal(history.New())
-		at := newPosition()
+		current := newPosition()
 		var all []gossip.Entry
 		for range rapid.IntRange(0, 40).Draw(t, "entries") {
 			o := rapid.SampledFrom(origins).Draw(t, "origin")
 			e := gossip.Entry{Origin: o, Seq: j.have[o] + 1}
 			command := bytes.Repeat([]byte{byte(len(all))}, entryBytes)
 			r := j.add(entryID{o, e.Seq}, 0, command, command[4:])
-			at.advance(e.Origin, e.Seq, r.check)
+			current.advance(e.Origin, e.Seq, r.check)
 			all = append(all, e)
 		}
-		if want := (cursor{seen: j.have, sum: j.checksum(j.have)}).String(); len(all) > 0 && (at.text != want || j.endPosition().text != want) {
-			t.Fatalf("position = %q, want %q", at.text, want)
+		if want := (cursor{seen: j.have, sum: j.checksum(j.have)}).String(); len(all) > 0 && (current.text != want || j.endPosition().text != want) {
+			t.Fatalf("position = %q, want %q", current.text, want)
 		}
-		position := gossip.Vector{}
+		seen := gossip.Vector{}
 		for _, o := range origins {
-			position[o] = rapid.Uint64Range(0, 15).Draw(t, "seen") // also more than there is
+			seen[o] = rapid.Uint64Range(0, 15).Draw(t, "seen") // also more than there is
 		}
 		var want []uint32
 		for i, e := range all {
-			if e.Seq > position[e.Origin] {
+			if e.Seq > seen[e.Origin] {
 				want = append(want, uint32(i))
 			}
 		}
-		if got, ok := j.recordsAfter(position, len(all)); !ok || !slices.Equal(got, want) {
-			t.Fatalf("after(%v) = %v, %v; want %v", position, got, ok, want)
+		if got, ok := j.recordsAfter(seen, len(all)); !ok || !slices.Equal(got, want) {
+			t.Fatalf("after(%v) = %v, %v; want %v", seen, got, ok, want)
 		}
 		if len(want) > 0 {
-			if _, ok := j.recordsAfter(position, len(want)-1); ok {
-				t.Fatalf("after(%v) gives more than its limit", position)
+			if _, ok := j.recordsAfter(seen, len(want)-1); ok {
+				t.Fatalf("after(%v) gives more than its limit", seen)
 			}
 		}
 		o := rapid.SampledFrom(origins).Draw(t, "asked")
-		after, bytes := rapid.Uint64Range(0, 12).Draw(t, "after"), rapid.IntRange(0, 200).Draw(t, "bytes")
-		records := j.originCommands(o, after, bytes)
-		if want := min(max(1, bytes/entryBytes), max(0, int(j.have[o])-int(after))); len(records) != want {
-			t.Fatalf("suffix(%v, %d, %d) has %d records, want %d", o, after, bytes, len(records), want)
+		after, maxBytes := rapid.Uint64Range(0, 12).Draw(t, "after"), rapid.IntRange(0, 200).Draw(t, "bytes")
+		records := j.originCommands(o, after, maxBytes)
+		if want := min(max(1, maxBytes/entryBytes), max(0, int(j.have[o])-int(after))); len(records) != want {
+			t.Fatalf("suffix(%v, %d, %d) has %d records, want %d", o, after, maxBytes, len(records), want)
 		}
 		for i, r := range records {
 			if e := all[r[0]]; e.Origin != o || e.Seq != after+1+uint64(i) {
-				t.Fatalf("suffix(%v, %d, %d)[%d] = %v:%d", o, after, bytes, i, e.Origin, e.Seq)
+				t.Fatalf("suffix(%v, %d, %d)[%d] = %v:%d", o, after, maxBytes, i, e.Origin, e.Seq)
 			}
 		}
 	})
 }
 
-// TestBrokenFact: what another node sends is checked.
-func TestBrokenFact(t *testing.T) {
-	f := room.Event{Kind: room.Renamed, ID: room.NewClock("n2").Next(now)}
-	data := f.Encode()
+// TestCorruptEventIsRejected: what another node sends is checked.
+func TestCorruptEventIsRejected(t *testing.T) {
+	event := room.Event{Kind: room.Renamed, ID: room.NewClock("n2").Next(now)}
+	data := event.Encode()
 	testcheck.NoError(t, new(request).addEvent(data))
 	data[7] ^= 1
 	if new(request).addEvent(data) == nil {

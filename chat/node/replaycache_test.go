@@ -11,8 +11,8 @@ import (
 	"dongne/internal/history"
 )
 
-// TestReturnsShare: however many clients come back behind the same messages, each message is read once, and all are sent the same bytes.
-func TestReturnsShare(t *testing.T) {
+// TestResumedStreamsShareReplay: however many clients come back behind the same messages, each message is read once, and all are sent the same bytes.
+func TestResumedStreamsShareReplay(t *testing.T) {
 	n := open(t, t.TempDir())
 	defer n.Close()
 	users := []string{"owner"}
@@ -49,18 +49,18 @@ func TestReturnsShare(t *testing.T) {
 	blocker := users[5]
 	write(t, n, room.Event{Kind: room.Blocked, By: blocker, Target: "owner"})
 	write(t, n, post("owner", id, "not for all"))
-	if his, theirs := replay(blocker), replay("owner"); len(his) >= len(theirs) {
-		t.Errorf("who blocks the author gets\n%s\nothers\n%s", his, theirs)
+	if blockerReplay, ownerReplay := replay(blocker), replay("owner"); len(blockerReplay) >= len(ownerReplay) {
+		t.Errorf("who blocks the author gets\n%s\nothers\n%s", blockerReplay, ownerReplay)
 	}
 }
 
-func TestCache(t *testing.T) {
+func TestCacheKeepsTwoGenerations(t *testing.T) {
 	c := cache[int, int]{maxBytes: 3}
-	var made []int
+	var loaded []int
 	get := func(keys ...int) {
 		t.Helper()
 		for _, key := range keys {
-			if v, err := c.get(key, func() (int, int, error) { made = append(made, key); return -key, 1, nil }); v != -key || err != nil {
+			if v, err := c.get(key, func() (int, int, error) { loaded = append(loaded, key); return -key, 1, nil }); v != -key || err != nil {
 				t.Errorf("get(%d) = %d, %v", key, v, err)
 			}
 		}
@@ -72,8 +72,8 @@ func TestCache(t *testing.T) {
 	c.rotate()
 	c.rotate()
 	get(7)
-	if want := []int{1, 2, 3, 4, 5, 6, 7, 1, 7}; !slices.Equal(made, want) {
-		t.Errorf("made %v, want %v", made, want)
+	if want := []int{1, 2, 3, 4, 5, 6, 7, 1, 7}; !slices.Equal(loaded, want) {
+		t.Errorf("made %v, want %v", loaded, want)
 	}
 	failure := errors.New("not now")
 	if _, err := c.get(9, func() (int, int, error) { return 0, 1, failure }); err != failure {

@@ -22,7 +22,7 @@ import (
 // A node with an empty disk starts from the checkpoint that another node has uploaded.
 func TestStartFromShared(t *testing.T) {
 	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	clock := &restarts{now: now}
+	clock := &restartFixture{now: now}
 	open := func(name string, saveBytes int) (*Node, *logBuffer) {
 		logged := &logBuffer{}
 		config := testConfig(t.TempDir())
@@ -33,17 +33,17 @@ func TestStartFromShared(t *testing.T) {
 	}
 	first, _ := open("n1", 4<<10)
 	defer first.Close()
-	random := rand.New(rand.NewPCG(1, 1))
+	rng := rand.New(rand.NewPCG(1, 1))
 	remote := first.log.(*shardedLog).shared.Engines[0].(checkpoint.Remote)
 	testwait.Eventually(t, "a shared checkpoint", func() bool {
-		converse(t, first, random, 10)
+		writeRandomEvents(t, first, rng, 10)
 		return remote.FetchCheckpoint(t.Context(), io.Discard) == nil
 	})
-	converse(t, first, random, 30)
+	writeRandomEvents(t, first, rng, 30)
 
 	second, logged := open("n2", 0)
 	defer second.Close()
-	if diff := cmp.Diff(shows(t, first), shows(t, second)); diff != "" {
+	if diff := cmp.Diff(visibleState(t, first), visibleState(t, second)); diff != "" {
 		t.Errorf("the new node differs (-want +got):\n%s", diff)
 	}
 	if !strings.Contains(logged.String(), "shared checkpoint loaded") {
@@ -72,9 +72,9 @@ func TestStoreOutageIsLogged(t *testing.T) {
 func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
 	config := testConfig(t.TempDir())
-	config.Now, config.Store, config.Shards = (&restarts{now: now}).tick, "etcd://"+endpoint+"/chat", 1
+	config.Now, config.Store, config.Shards = (&restartFixture{now: now}).tick, "etcd://"+endpoint+"/chat", 1
 	n := openWith(t, config)
-	converse(t, n, rand.New(rand.NewPCG(1, 1)), 10)
+	writeRandomEvents(t, n, rand.New(rand.NewPCG(1, 1)), 10)
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}

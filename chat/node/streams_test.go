@@ -10,35 +10,35 @@ import (
 	"dongne/internal/history"
 )
 
-// knows is a log of which other nodes may have more of one origin.
-type knows struct {
+// laggingLog is a log of which other nodes may have more of one origin.
+type laggingLog struct {
 	eventLog
 	origin gossip.Origin
 }
 
-func (k knows) mayLag(o gossip.Origin) bool { return o == k.origin }
+func (l laggingLog) mayLag(o gossip.Origin) bool { return o == l.origin }
 
-// TestCatchUp: a stream begins as soon as the node has what its client saw elsewhere, and waits for nothing that cannot come.
-func TestCatchUp(t *testing.T) {
-	here, gone := gossip.Origin{Node: "n2", Incarnation: 1}, gossip.Origin{Node: "n2", Incarnation: 2}
+// TestCatchUpWaitsOnlyForPossibleEntries: a stream begins as soon as the node has what its client saw elsewhere, and waits for nothing that cannot come.
+func TestCatchUpWaitsOnlyForPossibleEntries(t *testing.T) {
+	active, unknown := gossip.Origin{Node: "n2", Incarnation: 1}, gossip.Origin{Node: "n2", Incarnation: 2}
 	for name, test := range map[string]struct {
-		seen    gossip.Vector
-		waits   time.Duration
-		covered bool
+		seen     gossip.Vector
+		wantWait time.Duration
+		covered  bool
 	}{
-		"known":             {gossip.Vector{here: 1}, 0, true},
-		"soon known":        {gossip.Vector{here: 3}, 2 * time.Second, true},
-		"cut off":           {gossip.Vector{here: 4}, catchUpTimeout, false},
-		"of nobody's":       {gossip.Vector{here: 3, gone: 1}, 0, false},
+		"known":             {gossip.Vector{active: 1}, 0, true},
+		"soon known":        {gossip.Vector{active: 3}, 2 * time.Second, true},
+		"cut off":           {gossip.Vector{active: 4}, catchUpTimeout, false},
+		"of nobody's":       {gossip.Vector{active: 3, unknown: 1}, 0, false},
 		"without any entry": {gossip.Vector{}, 0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := &Node{journal: newJournal(history.New()), log: knows{origin: here}}
+				n := &Node{journal: newJournal(history.New()), log: laggingLog{origin: active}}
 				apply := func() {
 					n.mu.Lock()
 					defer n.mu.Unlock()
-					n.journal.add(entryID{here, n.journal.have[here] + 1}, 0, nil, nil)
+					n.journal.add(entryID{active, n.journal.have[active] + 1}, 0, nil, nil)
 					n.finishSlot()
 				}
 				apply()
@@ -50,13 +50,13 @@ func TestCatchUp(t *testing.T) {
 						apply()
 					}
 				})
-				began := time.Now()
+				start := time.Now()
 				n.catchUp(t.Context(), test.seen)
 				n.mu.Lock()
 				defer n.mu.Unlock()
-				if waited, covered := time.Since(began), n.journal.have.Covers(test.seen); waited != test.waits || covered != test.covered || n.catchingUp != 0 {
+				if waited, covered := time.Since(start), n.journal.have.Covers(test.seen); waited != test.wantWait || covered != test.covered || n.catchingUp != 0 {
 					t.Errorf("it waited %v, has all: %v, %d streams still wait; want %v, %v, 0",
-						waited, covered, n.catchingUp, test.waits, test.covered)
+						waited, covered, n.catchingUp, test.wantWait, test.covered)
 				}
 			})
 		})
