@@ -14,7 +14,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestRetryInSameSlotWaits: a retry that shares a slot with the first try waits for the next one, where it is told what that made.
+// A retry in the same slot as the first attempt is deferred to the next slot, where it gets the
+// first attempt's result.
 func TestRetryInSameSlotWaits(t *testing.T) {
 	n := &Node{state: room.New(history.New())}
 	req := &request{event: group("ana"), key: "k"}
@@ -33,8 +34,8 @@ func TestRetryInSameSlotWaits(t *testing.T) {
 	}
 }
 
-// TestMembershipChangesInOneSlot: many may join a room in one slot; who rests on another's join or removal waits, and no more come in than
-// there are seats.
+// Several users can join a room in one slot. A request is deferred if it depends on another
+// membership change in that slot, or could exceed MaxMembers.
 func TestMembershipChangesInOneSlot(t *testing.T) {
 	n := &Node{state: room.New(history.New())}
 	clock := room.NewClock("n1")
@@ -67,7 +68,7 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 	}
 }
 
-// TestMessagesAndOtherWritesHaveSeparateLimits: a user makes so many changes a second, whatever they are, and its messages are counted apart.
+// Each user has one rate limit for messages, and another for all other writes.
 func TestMessagesAndOtherWritesHaveSeparateLimits(t *testing.T) {
 	config := testConfig(t.TempDir())
 	config.Now, config.SendsPerSecond = func() time.Time { return now }, 1
@@ -85,12 +86,12 @@ func TestMessagesAndOtherWritesHaveSeparateLimits(t *testing.T) {
 	}
 }
 
-// linearizableLog is a log that says that its reads are fresh, as etcd does.
+// linearizableLog is an in-memory log that reports linearizable reads, like etcd.
 type linearizableLog struct{ *enginetest.Memory }
 
 func (linearizableLog) Linearizable() bool { return true }
 
-// TestRetriesWriteNothing: where reads of the shared log are fresh, an answer that is given again takes no slot.
+// If the shared log has linearizable reads, a retry is answered without writing a slot.
 func TestRetriesWriteNothing(t *testing.T) {
 	log := enginetest.NewMemory()
 	var creates atomic.Int64
@@ -110,7 +111,8 @@ func TestRetriesWriteNothing(t *testing.T) {
 	}
 }
 
-// TestStrangersPerDay: a user writes to so many strangers in a day, also in one slot; an answer or a friend counts nothing.
+// A user can send chat requests to at most StrangersPerDay users in 24 hours. The limit is per
+// sender, and a room without other members does not count.
 func TestStrangersPerDay(t *testing.T) {
 	n := &Node{state: room.New(history.New()), config: Config{StrangersPerDay: 3}}
 	clock := room.NewClock("n1")

@@ -74,7 +74,8 @@ func heapBytes() uint64 {
 	return m.HeapAlloc
 }
 
-// diskBytes is the size of all files, preallocated space of the last segment included.
+// diskBytes returns the total size of the files in dir, including the preallocated space of the
+// last segment.
 func diskBytes(b *testing.B, dir string) (bytes int64) {
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -90,7 +91,8 @@ func diskBytes(b *testing.B, dir string) (bytes int64) {
 	return bytes
 }
 
-// BenchmarkResumeStreams is what 2,000 clients that come back at once cost, each 300 messages of 200 bytes behind, without their connections.
+// BenchmarkResumeStreams measures the replay for 2,000 clients that reconnect together, each having
+// missed 300 messages of 200 bytes. It excludes the cost of their connections.
 func BenchmarkResumeStreams(b *testing.B) {
 	const clients, messages = 2_000, 300
 	n := open(b, b.TempDir())
@@ -106,7 +108,7 @@ func BenchmarkResumeStreams(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		n.journal.cache = newReplayCache() // as after a start
+		n.journal.cache = newReplayCache() // empty, as after a restart
 		for _, user := range users {
 			n.mu.Lock()
 			missed, _ := n.missedSince(user, from)
@@ -119,7 +121,8 @@ func BenchmarkResumeStreams(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/clients, "µs/client")
 }
 
-// BenchmarkSearch looks for a word that nobody wrote among 100,000 messages of about 60 bytes, in 100 rooms, page by page.
+// BenchmarkSearch pages through 100,000 messages of about 60 bytes in 100 rooms, searching for a
+// word that none contains.
 func BenchmarkSearch(b *testing.B) {
 	const messages, rooms = 100_000, 100
 	n := open(b, b.TempDir())
@@ -146,7 +149,8 @@ func BenchmarkSearch(b *testing.B) {
 	b.ReportMetric(float64(pages)/float64(b.N), "pages")
 }
 
-// BenchmarkExport gives a user all of its messages, and says how much memory that takes at most beside what the node has.
+// BenchmarkExport exports all messages of a user, and reports the peak additional heap that this
+// needs.
 func BenchmarkExport(b *testing.B) {
 	dir := b.TempDir()
 	writeMessages(b, dir, *startMessages)
@@ -168,7 +172,7 @@ func BenchmarkExport(b *testing.B) {
 	b.ReportMetric(float64(int64(peak)-int64(before))/1e6, "MB-more")
 }
 
-// BenchmarkErase writes a log anew from which one message has to go.
+// BenchmarkErase rewrites a log to erase one message.
 func BenchmarkErase(b *testing.B) {
 	dir := b.TempDir()
 	writeMessages(b, dir, *startMessages)

@@ -47,14 +47,14 @@ func (b *logBuffer) String() string {
 	return b.text.String()
 }
 
-// restartFixture opens a node repeatedly on the same logs.
+// A restartFixture opens a node repeatedly on the same logs.
 type restartFixture struct {
 	t         *testing.T
 	dir       string
 	logs      []*enginetest.Memory // the shared logs, or none for a gossip log
 	saveBytes int
 	storeDown atomic.Bool
-	logged    *logBuffer // by the node that was opened last
+	logged    *logBuffer // the output of the most recently opened node
 
 	mu  sync.Mutex
 	now time.Time // guarded by mu
@@ -107,7 +107,7 @@ func (r *restartFixture) loadedEntries() (entries int) {
 	return entries
 }
 
-// populate writes some events and closes the node. It returns what users can see.
+// populate opens the node, writes some events and closes it. It returns the visible state.
 func (r *restartFixture) populate(seed uint64) string {
 	n := r.open()
 	writeRandomEvents(r.t, n, rand.New(rand.NewPCG(seed, 1)), 40)
@@ -116,7 +116,7 @@ func (r *restartFixture) populate(seed uint64) string {
 	return visible
 }
 
-// wantState opens the node, and compares what users can see.
+// wantState opens the node, and compares its visible state with want.
 func (r *restartFixture) wantState(want string) {
 	r.t.Helper()
 	n := r.open()
@@ -162,7 +162,8 @@ func replaceDir(t *testing.T, dir, from string) {
 	testcheck.NoError(t, os.CopyFS(dir, os.DirFS(from)))
 }
 
-// corruptFile inverts the second half of a file in place, so that a mapping of it changes too.
+// corruptFile inverts the second half of a file in place, so that a memory mapping of it changes
+// too.
 func corruptFile(t *testing.T, path string) {
 	data, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
@@ -175,7 +176,7 @@ func corruptFile(t *testing.T, path string) {
 	testcheck.NoError(t, errors.Join(err, f.Close()))
 }
 
-// tick is a clock that goes on with every look.
+// tick is a fake clock that advances by a millisecond with every call.
 func (r *restartFixture) tick() time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -185,7 +186,7 @@ func (r *restartFixture) tick() time.Time {
 
 var people = []string{"ana", "bo", "chae", "dan"}
 
-// writeRandomEvents writes what people do in a day, some of it under keys that were used before.
+// writeRandomEvents sends random requests to a node. Some of them reuse an earlier idempotency key.
 func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 	t.Helper()
 	for i := range requests {
@@ -217,7 +218,8 @@ func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 	}
 }
 
-// visibleState is all that people can see of a node: rooms, histories, who is told of whose presence, where streams stand.
+// visibleState returns a dump of everything that users can observe on a node, which is its stream
+// position, presence peers, search results, rooms and histories.
 func visibleState(t *testing.T, n *Node) string {
 	t.Helper()
 	var b strings.Builder
@@ -243,8 +245,8 @@ func visibleState(t *testing.T, n *Node) string {
 	return b.String()
 }
 
-// A node that saves checkpoints all the time, and is restarted or killed at random, shows the same as
-// one that reads the logs into memory.
+// A node that saves a checkpoint after every write, and is restarted or killed, has the same
+// visible state as one that rebuilds it from the logs.
 func TestCheckpointsEqualMemory(t *testing.T) {
 	forEachLayout(t, func(t *testing.T, r *restartFixture) {
 		rng := rand.New(rand.NewPCG(uint64(len(r.logs)), 1))
@@ -336,7 +338,8 @@ func TestUnusableHistoryIsRebuilt(t *testing.T) {
 	})
 }
 
-// A node whose log was restored from a backup shows that log, and not its newer checkpoint.
+// If a node's log is restored from a backup, the node serves that log and discards its newer
+// checkpoint.
 func TestLogOlderThanCheckpoint(t *testing.T) {
 	r := newRestartFixture(t, 0)
 	want := r.populate(1)

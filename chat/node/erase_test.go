@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// dirContains says whether any file below dir has a text.
+// dirContains reports whether any file under dir contains text.
 func dirContains(t *testing.T, dir, text string) (found bool) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -32,7 +32,8 @@ func dirContains(t *testing.T, dir, text string) (found bool) {
 	return found
 }
 
-// writeErasableData fills a node's folder with messages, of which some are deleted, and returns the room.
+// writeErasableData writes messages to a node in dir, and returns their room. The deleted messages
+// contain "secret", and the others contain "kept".
 func writeErasableData(t *testing.T, dir string) room.ID {
 	t.Helper()
 	n := open(t, dir)
@@ -59,7 +60,8 @@ func historyOf(t *testing.T, dir string, id room.ID) []room.Message {
 	return messages
 }
 
-// TestEraseSurvivesKillAtEveryStep: wherever it is ended, the node starts with all that it had, and in the end the disk has no text that was deleted.
+// Whichever step Erase is killed at, the node starts with its complete history. Running Erase again
+// then removes the deleted texts from the disk.
 func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 	killed := errors.New("killed")
 	original := t.TempDir()
@@ -105,7 +107,7 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 	}
 }
 
-// TestEraseExpiredMessages: what is too old goes, too, and is shown as deleted should it be shown again.
+// Erase also removes expired messages. If the retention is later extended, they appear as deleted.
 func TestEraseExpiredMessages(t *testing.T) {
 	dir := t.TempDir()
 	id := writeErasableData(t, dir)
@@ -120,7 +122,7 @@ func TestEraseExpiredMessages(t *testing.T) {
 	}
 }
 
-// TestEraseNeedsAStoppedNode: where no node has its log, nothing is made; where one runs, nothing is changed.
+// Erase creates nothing in an empty directory, and changes nothing while a node is running.
 func TestEraseNeedsAStoppedNode(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := Erase(t.Context(), dir, nil, time.Now()); !errors.Is(err, fs.ErrNotExist) {

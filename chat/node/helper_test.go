@@ -16,7 +16,7 @@ import (
 
 var now = time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 
-// testConfig returns the configuration of a node that is alone and has no rate limit to speak of.
+// testConfig returns the configuration of a single node with a very high rate limit.
 func testConfig(dir string) Config {
 	return Config{
 		Name: "n1", Dir: dir, Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2)), SendsPerSecond: 1_000_000,
@@ -33,7 +33,7 @@ func openWith(t testing.TB, config Config) *Node {
 	return n
 }
 
-// group is a request for a group, by its first member.
+// group returns a request to create a group, sent by its first member.
 func group(members ...string) room.Event {
 	return room.Event{Kind: room.Created, By: members[0], RoomKind: room.Group, Members: members}
 }
@@ -50,7 +50,8 @@ func write(t testing.TB, n *Node, event room.Event) room.ID {
 	return result.ID
 }
 
-// writeMany has some callers write count requests between them, each with its own key.
+// writeMany writes count requests from the given number of goroutines. Each request has its own
+// idempotency key.
 func writeMany(t testing.TB, n *Node, callers, count int, request func(i int) room.Event) {
 	var next atomic.Int64
 	var writing sync.WaitGroup

@@ -14,8 +14,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestJournalMatchesEntryList compares the index with a plain list of entries: what a position misses, what an origin's suffix is, and
-// that the text of the position is the vector's.
+// TestJournalMatchesEntryList compares the journal with a plain list of entries. It checks the text
+// of the current position, the records after a vector, and the entries of one origin.
 func TestJournalMatchesEntryList(t *testing.T) {
 	const entryBytes = 20
 	rapid.Check(t, func(t *rapid.T) {
@@ -36,7 +36,7 @@ func TestJournalMatchesEntryList(t *testing.T) {
 		}
 		seen := gossip.Vector{}
 		for _, o := range origins {
-			seen[o] = rapid.Uint64Range(0, 15).Draw(t, "seen") // also more than there is
+			seen[o] = rapid.Uint64Range(0, 15).Draw(t, "seen") // may exceed the number of entries
 		}
 		var want []uint32
 		for i, e := range all {
@@ -66,7 +66,7 @@ func TestJournalMatchesEntryList(t *testing.T) {
 	})
 }
 
-// TestCorruptEventIsRejected: what another node sends is checked.
+// Events from other nodes are verified against their checksum.
 func TestCorruptEventIsRejected(t *testing.T) {
 	event := room.Event{Kind: room.Renamed, ID: room.NewClock("n2").Next(now)}
 	data := event.Encode()

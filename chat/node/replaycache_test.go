@@ -11,7 +11,8 @@ import (
 	"dongne/internal/history"
 )
 
-// TestResumedStreamsShareReplay: however many clients come back behind the same messages, each message is read once, and all are sent the same bytes.
+// When many clients resume from the same position, each message is read only once, and all clients
+// share one buffer.
 func TestResumedStreamsShareReplay(t *testing.T) {
 	n := open(t, t.TempDir())
 	defer n.Close()
@@ -65,9 +66,9 @@ func TestCacheKeepsTwoGenerations(t *testing.T) {
 			}
 		}
 	}
-	get(1, 2, 3, 1, 4, 1, 5, 6) // 4 begins another generation
-	get(1, 2, 3)                // still there
-	get(7)                      // the next one
+	get(1, 2, 3, 1, 4, 1, 5, 6) // 4 starts a new generation
+	get(1, 2, 3)                // still cached in the previous generation
+	get(7)                      // starts another generation, which evicts 1 to 3
 	get(1)
 	c.rotate()
 	c.rotate()
@@ -82,7 +83,7 @@ func TestCacheKeepsTwoGenerations(t *testing.T) {
 	get(9)
 }
 
-// TestPositionAt: the text of a position that a replay goes on from is that of a cursor.
+// positionAt produces the same text as a cursor for the same vector.
 func TestPositionAt(t *testing.T) {
 	a, b := gossip.Origin{Node: "n1", Incarnation: 7}, gossip.Origin{Node: "n2", Incarnation: 1 << 40}
 	j := newJournal(history.New())

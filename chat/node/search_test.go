@@ -6,7 +6,8 @@ import (
 	"dongne/chat/room"
 )
 
-// TestSearchIsBounded: one answer looks through so many messages and no more, and the next ones go on to the first message.
+// One page scans at most maxSearchMessages messages, and later pages continue back to the oldest
+// message.
 func TestSearchIsBounded(t *testing.T) {
 	n := open(t, t.TempDir())
 	defer n.Close()

@@ -10,7 +10,7 @@ import (
 	"dongne/internal/history"
 )
 
-// laggingLog is a log of which other nodes may have more of one origin.
+// laggingLog is a fake log that may lag behind other nodes for one origin only.
 type laggingLog struct {
 	eventLog
 	origin gossip.Origin
@@ -18,7 +18,8 @@ type laggingLog struct {
 
 func (l laggingLog) mayLag(o gossip.Origin) bool { return o == l.origin }
 
-// TestCatchUpWaitsOnlyForPossibleEntries: a stream begins as soon as the node has what its client saw elsewhere, and waits for nothing that cannot come.
+// A stream starts as soon as the node has the entries that its client has seen. It does not wait
+// for entries that can never arrive.
 func TestCatchUpWaitsOnlyForPossibleEntries(t *testing.T) {
 	active, unknown := gossip.Origin{Node: "n2", Incarnation: 1}, gossip.Origin{Node: "n2", Incarnation: 2}
 	for name, test := range map[string]struct {
