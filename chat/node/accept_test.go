@@ -23,14 +23,14 @@ func TestRetryInSameSlotWaits(t *testing.T) {
 	batch := newBatchState(now, clock)
 	first, _ := n.accept(req, batch)
 	if first == nil {
-		t.Fatal("the first try is refused")
+		t.Fatal("accept rejected the first attempt")
 	}
 	if event, prepared := n.accept(req, batch); event != nil || !prepared.Later {
-		t.Errorf("the retry in one slot: %+v, %+v; want it to wait", event, prepared)
+		t.Errorf("accept of a retry in the same slot = %+v, %+v; want it deferred", event, prepared)
 	}
 	n.state.Apply(0, first)
 	if event, prepared := n.accept(req, newBatchState(now, clock)); event != nil || !prepared.Done || !prepared.Result.Replayed || prepared.Result.ID != first.Room {
-		t.Errorf("the retry in the next slot: %+v, %+v; want room %v", event, prepared, first.Room)
+		t.Errorf("accept of a retry in the next slot = %+v, %+v; want a replay of room %v", event, prepared, first.Room)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 	} {
 		test.event.Room = created.Room
 		if event, prepared := n.accept(&request{event: test.event}, batch); prepared.Later != test.later || (event == nil) != test.later {
-			t.Errorf("%+v: %+v, waits %v; want %v", test.event, prepared, prepared.Later, test.later)
+			t.Errorf("accept(%+v) = %+v with Later = %v, want %v", test.event, prepared, prepared.Later, test.later)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func TestMessagesAndOtherWritesHaveSeparateLimits(t *testing.T) {
 		want  error
 	}{{rename, nil}, {rename, ErrRateLimited}, {message, nil}, {message, nil}, {message, ErrRateLimited}} {
 		if _, err := n.Write(t.Context(), test.event, ""); !errors.Is(err, test.want) {
-			t.Errorf("%+v: %v, want %v", test.event, err, test.want)
+			t.Errorf("Write(%+v) = %v, want %v", test.event, err, test.want)
 		}
 	}
 }
@@ -103,11 +103,11 @@ func TestRetriesWriteNothing(t *testing.T) {
 	for i := range 5 {
 		result, err := n.Write(t.Context(), group("ana"), "k")
 		if err != nil || result.Replayed != (i > 0) {
-			t.Fatalf("request %d: %+v, %v", i, result, err)
+			t.Fatalf("Write number %d = %+v, %v; want success, replayed unless it is the first", i, result, err)
 		}
 	}
 	if got := creates.Load(); got != 1 {
-		t.Errorf("one request and four retries took %d slots", got)
+		t.Errorf("one request and four retries wrote %d slots, want 1", got)
 	}
 }
 
@@ -137,10 +137,10 @@ func TestStrangersPerDay(t *testing.T) {
 		{25 * time.Hour, []string{"eve"}, nil},
 	} {
 		if err := createGroup(newBatchState(now.Add(test.after), clock), "ana", test.others...); !errors.Is(err, test.want) {
-			t.Errorf("%v after %v: %v, want %v", test.others, test.after, err, test.want)
+			t.Errorf("creating a group with %v after %v = %v, want %v", test.others, test.after, err, test.want)
 		}
 	}
 	if err := createGroup(newBatchState(now, clock), "bo", "ana"); err != nil {
-		t.Errorf("another one: %v", err)
+		t.Errorf("creating a group as another user = %v, want success", err)
 	}
 }

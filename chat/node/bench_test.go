@@ -31,7 +31,7 @@ func BenchmarkPost(b *testing.B) {
 	}
 }
 
-var startMessages = flag.Int("messages", 200_000, "how many BenchmarkStart writes")
+var startMessages = flag.Int("the number of messages that the benchmarks write", 200_000, "how many BenchmarkStart writes")
 
 // BenchmarkStart writes messages of 100 bytes, and then opens the node repeatedly, with and without
 // its checkpoint. It reports the time until ready, and the heap and disk space for each message.
@@ -139,7 +139,7 @@ func BenchmarkSearch(b *testing.B) {
 		for next, more := "", true; more; more = next != "" {
 			found, cursor, err := n.Search(b.Context(), "u", "냉장고", next, 50)
 			if err != nil || len(found) > 0 {
-				b.Fatal(found, err)
+				b.Fatalf("Search = %v, %v; want no messages", found, err)
 			}
 			next = cursor
 			pages++
@@ -159,7 +159,8 @@ func BenchmarkExport(b *testing.B) {
 	before, peak, lines := heapBytes(), uint64(0), 0
 	for b.Loop() {
 		err := n.Export(b.Context(), "u", func(ExportLine) error {
-			if lines++; lines%50_000 == 0 {
+			lines++
+			if lines%50_000 == 0 {
 				b.StopTimer()
 				peak = max(peak, heapBytes())
 				b.StartTimer()
@@ -185,7 +186,7 @@ func BenchmarkErase(b *testing.B) {
 		testcheck.NoError(b, n.Close())
 		b.StartTimer()
 		if result, err := Erase(b.Context(), dir, nil, time.Now()); err != nil || result.Messages != 1 {
-			b.Fatal(result, err)
+			b.Fatalf("Erase = %+v, %v; want 1 erased message", result, err)
 		}
 	}
 	b.ReportMetric(float64(b.N)*float64(*startMessages)/b.Elapsed().Seconds(), "msgs/s")

@@ -193,9 +193,9 @@ func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 		by, other := people[rng.IntN(4)], people[rng.IntN(4)]
 		event := room.Event{By: by, Kind: room.Created, RoomKind: room.Group,
 			Members: []string{by, other}, Name: fmt.Sprint(i)}
-		if rooms, _, err := n.Rooms(by, room.Filter{}, "", 50); err != nil {
-			t.Fatal(err)
-		} else if len(rooms) > 0 && rng.IntN(10) > 0 {
+		rooms, _, err := n.Rooms(by, room.Filter{}, "", 50)
+		testcheck.NoError(t, err)
+		if len(rooms) > 0 && rng.IntN(10) > 0 {
 			r := rooms[rng.IntN(len(rooms))]
 			event = room.Event{By: by, Room: r.ID, Kind: room.Posted, Text: fmt.Sprint("text ", i)}
 			switch kind := room.Kind(rng.IntN(12)); {
@@ -211,7 +211,7 @@ func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 				event = room.Event{Kind: kind, Reads: []room.ReadPosition{{User: by, Room: r.ID, Message: r.Last.ID}}}
 			}
 		}
-		_, err := n.Write(t.Context(), event, fmt.Sprint(rng.IntN(4*requests)))
+		_, err = n.Write(t.Context(), event, fmt.Sprint(rng.IntN(4*requests)))
 		if sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
 			t.Fatal(err) // other errors are expected, because users leave rooms and block each other
 		}
@@ -274,7 +274,7 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 			}
 			r.wantState(want)
 			if loaded := r.loadedEntries(); loaded == 0 || (loaded < entries) != killed {
-				t.Fatalf("round %d: the checkpoint had %d of %d entries", round, loaded, entries)
+				t.Fatalf("round %d: the checkpoint had %d of %d entries, want all after a clean stop and only some after a kill", round, loaded, entries)
 			}
 
 			saved := copyDir(t, historyDir(r.dir))
@@ -332,7 +332,7 @@ func TestUnusableHistoryIsRebuilt(t *testing.T) {
 			damage()
 			r.wantState(want)
 			if r.loadedEntries() != 0 || !strings.Contains(r.logged.String(), "rebuilding the history") {
-				t.Errorf("%s: the node logged:\n%s", name, r.logged)
+				t.Errorf("%s: want the node to rebuild the history, but it logged:\n%s", name, r.logged)
 			}
 		}
 	})
@@ -348,7 +348,7 @@ func TestLogOlderThanCheckpoint(t *testing.T) {
 	replaceDir(t, filepath.Join(r.dir, logName), backup)
 	r.wantState(want)
 	if !strings.Contains(r.logged.String(), "rebuilding the history") {
-		t.Errorf("the node logged:\n%s", r.logged)
+		t.Errorf("want the node to rebuild the history, but it logged:\n%s", r.logged)
 	}
 }
 
@@ -427,13 +427,13 @@ func testDamage(t *testing.T, r *restartFixture, pattern string, find func(*Node
 		for _, err := range errs {
 			problem, _ := live.Problem(err)
 			if !errors.Is(err, history.ErrDamaged) || problem == nil || !strings.HasPrefix(problem.Error(), "503") {
-				t.Errorf("got %v, want damage and the status 503", err)
+				t.Errorf("got the error %v, want ErrDamaged with the status 503", err)
 			}
 		}
 		return n.Close()
 	})
 	if !errors.Is(aborted, history.ErrDamaged) {
-		t.Errorf("the service ended with %v, want damage", aborted)
+		t.Errorf("the service ended with %v, want ErrDamaged", aborted)
 	}
 	r.wantState(want)
 }
@@ -473,7 +473,7 @@ func TestNoGossipFromDamagedHistory(t *testing.T) {
 	}
 	corruptFile(t, filepath.Join(historyDir(r.dir), "commands"))
 	if got := g.Entries(origin, 0, 1<<20); len(got) != 0 {
-		t.Errorf("got %d entries from a damaged history", len(got))
+		t.Errorf("got %d entries from a damaged history, want 0", len(got))
 	}
 }
 
@@ -486,6 +486,6 @@ func TestOldSnapshotIsDeleted(t *testing.T) {
 	n := open(t, dir)
 	defer n.Close()
 	if exists(path) || n.entryCount() == 0 {
-		t.Errorf("the snapshot exists: %v, and the node has %d entries", exists(path), n.entryCount())
+		t.Errorf("after Open, the old snapshot exists: %v, and the node has %d entries; want false and some entries", exists(path), n.entryCount())
 	}
 }

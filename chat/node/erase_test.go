@@ -77,13 +77,15 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 			testcheck.NoError(t, os.CopyFS(dir, os.DirFS(original)))
 			steps := 0
 			e := eraser{dir: dir, slotBytes: 100, afterStep: func() error {
-				if steps++; steps == killStep {
+				steps++
+				if steps == killStep {
 					return killed
 				}
 				return nil
 			}}
 			_, err := e.erase(t.Context(), nil, time.Now())
-			if completed = err == nil; !completed && !errors.Is(err, killed) {
+			completed = err == nil
+			if !completed && !errors.Is(err, killed) {
 				t.Fatal(err)
 			}
 			if completed && dirContains(t, dir, "secret") {
@@ -91,7 +93,7 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 			}
 			for range 2 {
 				if diff := cmp.Diff(want, historyOf(t, dir, id)); diff != "" {
-					t.Fatalf("the history is another then (-want +got):\n%s", diff)
+					t.Fatalf("the history has changed (-want +got):\n%s", diff)
 				}
 				if _, err := Erase(t.Context(), dir, nil, time.Now()); err != nil {
 					t.Fatal(err)
@@ -101,7 +103,7 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 				t.Errorf("the checkpoint is gone although there was nothing to erase: %v", err)
 			}
 			if dirContains(t, dir, "secret") || !dirContains(t, dir, "kept") {
-				t.Error("the disk still has what was deleted, or not the rest")
+				t.Error("after Erase, the files must contain the kept texts and none of the deleted ones")
 			}
 		})
 	}
@@ -113,11 +115,11 @@ func TestEraseExpiredMessages(t *testing.T) {
 	id := writeErasableData(t, dir)
 	result, err := Erase(t.Context(), dir, room.Retention{room.Group: time.Hour}, time.Now().Add(2*time.Hour))
 	if err != nil || result.Messages != 5 || dirContains(t, dir, "kept") {
-		t.Errorf("erased %+v, %v; the disk has the old messages: %v", result, err, dirContains(t, dir, "kept"))
+		t.Errorf("Erase = %+v, %v, with expired texts on disk: %v; want 5 messages erased and false", result, err, dirContains(t, dir, "kept"))
 	}
 	for _, m := range historyOf(t, dir, id) {
 		if !m.Deleted || m.From == "" {
-			t.Errorf("history has %+v", m)
+			t.Errorf("the history has %+v, want a deleted message with its author", m)
 		}
 	}
 }
@@ -126,15 +128,15 @@ func TestEraseExpiredMessages(t *testing.T) {
 func TestEraseNeedsAStoppedNode(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := Erase(t.Context(), dir, nil, time.Now()); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("an empty folder: %v", err)
+		t.Errorf("Erase of an empty directory = %v, want ErrNotExist", err)
 	}
 	if names, _ := os.ReadDir(dir); len(names) > 0 {
-		t.Errorf("there is %v now", names)
+		t.Errorf("Erase created %v in an empty directory, want nothing", names)
 	}
 	n := open(t, dir)
 	defer n.Close()
 	if _, err := Erase(t.Context(), dir, nil, time.Now()); err == nil {
-		t.Error("the log of a running node is written anew")
+		t.Error("Erase succeeded while the node was running, want an error")
 	}
 	if _, err := os.Stat(historyDir(dir)); err != nil {
 		t.Errorf("the history of a running node was deleted: %v", err)

@@ -45,22 +45,22 @@ func TestJournalMatchesEntryList(t *testing.T) {
 			}
 		}
 		if got, ok := j.recordsAfter(seen, len(all)); !ok || !slices.Equal(got, want) {
-			t.Fatalf("after(%v) = %v, %v; want %v", seen, got, ok, want)
+			t.Fatalf("recordsAfter(%v) = %v, %v; want %v", seen, got, ok, want)
 		}
 		if len(want) > 0 {
 			if _, ok := j.recordsAfter(seen, len(want)-1); ok {
-				t.Fatalf("after(%v) gives more than its limit", seen)
+				t.Fatalf("recordsAfter(%v) succeeded with a limit that is too small, want false", seen)
 			}
 		}
 		o := rapid.SampledFrom(origins).Draw(t, "asked")
 		after, maxBytes := rapid.Uint64Range(0, 12).Draw(t, "after"), rapid.IntRange(0, 200).Draw(t, "bytes")
 		records := j.originCommands(o, after, maxBytes)
 		if want := min(max(1, maxBytes/entryBytes), max(0, int(j.have[o])-int(after))); len(records) != want {
-			t.Fatalf("suffix(%v, %d, %d) has %d records, want %d", o, after, maxBytes, len(records), want)
+			t.Fatalf("originCommands(%v, %d, %d) has %d records, want %d", o, after, maxBytes, len(records), want)
 		}
 		for i, r := range records {
 			if e := all[r[0]]; e.Origin != o || e.Seq != after+1+uint64(i) {
-				t.Fatalf("suffix(%v, %d, %d)[%d] = %v:%d", o, after, maxBytes, i, e.Origin, e.Seq)
+				t.Fatalf("originCommands(%v, %d, %d)[%d] = %v:%d, want that origin's next entry", o, after, maxBytes, i, e.Origin, e.Seq)
 			}
 		}
 	})
@@ -73,7 +73,7 @@ func TestCorruptEventIsRejected(t *testing.T) {
 	testcheck.NoError(t, new(request).addEvent(data))
 	data[7] ^= 1
 	if new(request).addEvent(data) == nil {
-		t.Error("a fact with a flipped bit is believed")
+		t.Error("addEvent accepted an event with a flipped bit, want an error")
 	}
 }
 

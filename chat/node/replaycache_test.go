@@ -40,18 +40,18 @@ func TestResumedStreamsShareReplay(t *testing.T) {
 	first := replay("owner")
 	for _, user := range users {
 		if b := replay(user); &b[0] != &first[0] {
-			t.Errorf("%s has bytes of his own:\n%s\nwant\n%s", user, b, first)
+			t.Errorf("the replay for %s is a separate buffer:\n%s\nwant the shared one:\n%s", user, b, first)
 		}
 	}
 	if cached := len(n.journal.cache.events.current); cached != messages {
-		t.Errorf("%d events are cached for %d messages and %d clients", cached, messages, len(users))
+		t.Errorf("%d events are cached for %d messages and %d clients, want one per message", cached, messages, len(users))
 	}
 
 	blocker := users[5]
 	write(t, n, room.Event{Kind: room.Blocked, By: blocker, Target: "owner"})
 	write(t, n, post("owner", id, "not for all"))
 	if blockerReplay, ownerReplay := replay(blocker), replay("owner"); len(blockerReplay) >= len(ownerReplay) {
-		t.Errorf("who blocks the author gets\n%s\nothers\n%s", blockerReplay, ownerReplay)
+		t.Errorf("the replay for a user who blocks the author is\n%s\nwant it shorter than\n%s", blockerReplay, ownerReplay)
 	}
 }
 
@@ -61,8 +61,12 @@ func TestCacheKeepsTwoGenerations(t *testing.T) {
 	get := func(keys ...int) {
 		t.Helper()
 		for _, key := range keys {
-			if v, err := c.get(key, func() (int, int, error) { loaded = append(loaded, key); return -key, 1, nil }); v != -key || err != nil {
-				t.Errorf("get(%d) = %d, %v", key, v, err)
+			load := func() (value, size int, err error) {
+				loaded = append(loaded, key)
+				return -key, 1, nil
+			}
+			if v, err := c.get(key, load); v != -key || err != nil {
+				t.Errorf("get(%d) = %d, %v; want %d", key, v, err, -key)
 			}
 		}
 	}
@@ -74,11 +78,11 @@ func TestCacheKeepsTwoGenerations(t *testing.T) {
 	c.rotate()
 	get(7)
 	if want := []int{1, 2, 3, 4, 5, 6, 7, 1, 7}; !slices.Equal(loaded, want) {
-		t.Errorf("made %v, want %v", loaded, want)
+		t.Errorf("the cache loaded the keys %v, want %v", loaded, want)
 	}
 	failure := errors.New("not now")
 	if _, err := c.get(9, func() (int, int, error) { return 0, 1, failure }); err != failure {
-		t.Errorf("%v, want the error", err)
+		t.Errorf("get with a failing load = %v, want that error", err)
 	}
 	get(9)
 }

@@ -16,12 +16,12 @@ func TestSearchIsBounded(t *testing.T) {
 	writeMany(t, n, 500, maxSearchMessages, func(int) room.Event { return post("u", id, "car") })
 	found, next, err := n.Search(t.Context(), "u", "bicycle", "", 1)
 	if err != nil || len(found) > 0 || next == "" {
-		t.Fatalf("the first page is %v, next %q, %v", found, next, err)
+		t.Fatalf("the first page is %v, next %q, error %v; want only a cursor", found, next, err)
 	}
 	for len(found) == 0 && next != "" && err == nil {
 		found, next, err = n.Search(t.Context(), "u", "bicycle", next, 1)
 	}
 	if err != nil || len(found) != 1 || found[0].Text != "bicycle" {
-		t.Errorf("the first message is not found: %v, %v", found, err)
+		t.Errorf("the later pages returned %v, %v; want the message bicycle", found, err)
 	}
 }

@@ -27,11 +27,11 @@ func TestCatchUpWaitsOnlyForPossibleEntries(t *testing.T) {
 		wantWait time.Duration
 		covered  bool
 	}{
-		"known":             {gossip.Vector{active: 1}, 0, true},
-		"soon known":        {gossip.Vector{active: 3}, 2 * time.Second, true},
-		"cut off":           {gossip.Vector{active: 4}, catchUpTimeout, false},
-		"of nobody's":       {gossip.Vector{active: 3, unknown: 1}, 0, false},
-		"without any entry": {gossip.Vector{}, 0, true},
+		"already applied": {gossip.Vector{active: 1}, 0, true},
+		"arrives in time": {gossip.Vector{active: 3}, 2 * time.Second, true},
+		"never arrives":   {gossip.Vector{active: 4}, catchUpTimeout, false},
+		"unknown origin":  {gossip.Vector{active: 3, unknown: 1}, 0, false},
+		"empty position":  {gossip.Vector{}, 0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -55,8 +55,9 @@ func TestCatchUpWaitsOnlyForPossibleEntries(t *testing.T) {
 				n.catchUp(t.Context(), test.seen)
 				n.mu.Lock()
 				defer n.mu.Unlock()
-				if waited, covered := time.Since(start), n.journal.have.Covers(test.seen); waited != test.wantWait || covered != test.covered || n.catchingUp != 0 {
-					t.Errorf("it waited %v, has all: %v, %d streams still wait; want %v, %v, 0",
+				waited, covered := time.Since(start), n.journal.have.Covers(test.seen)
+				if waited != test.wantWait || covered != test.covered || n.catchingUp != 0 {
+					t.Errorf("catchUp took %v, position covered: %v, waiting streams: %d; want %v, %v, 0",
 						waited, covered, n.catchingUp, test.wantWait, test.covered)
 				}
 			})
