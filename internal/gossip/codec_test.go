@@ -96,7 +96,7 @@ func TestVectorText(t *testing.T) {
 	}
 }
 
-func TestVectorOrder(t *testing.T) {
+func TestVectorCoversAndMerge(t *testing.T) {
 	a, b := Vector{{"n1", 1}: 2, {"n2", 1}: 5}, Vector{{"n1", 1}: 3}
 	if a.Covers(b) || b.Covers(a) || !a.Covers(nil) || Vector(nil).Covers(a) {
 		t.Errorf("Covers is wrong for %q and %q", a, b)
@@ -111,11 +111,11 @@ func TestVectorOrder(t *testing.T) {
 	}
 }
 
-func TestBadMessages(t *testing.T) {
+func TestParseMessageRejectsMalformedInput(t *testing.T) {
 	good := Message{Sender: 1, Vector: Vector{{"n1", 1}: 1}, Entries: []Entry{{Origin{"n1", 1}, 1, Vector{}, []byte("x")}}}.AppendBinary(nil)
-	for cut := range good {
-		if _, err := ParseMessage(good[:cut]); err == nil || !strings.Contains(err.Error(), "offset") {
-			t.Errorf("the first %d bytes of %d: error %v, want one with an offset", cut, len(good), err)
+	for length := range good {
+		if _, err := ParseMessage(good[:length]); err == nil || !strings.Contains(err.Error(), "offset") {
+			t.Errorf("the first %d bytes of %d: error %v, want one with an offset", length, len(good), err)
 		}
 	}
 	huge := binary.AppendUvarint([]byte{codecVersion, flagVector, 1, 0}, 1<<60)

@@ -9,15 +9,15 @@ import (
 
 // cluster is a minimal driver. It runs nodes over a reliable network with a constant latency.
 type cluster struct {
-	now     time.Duration
-	latency time.Duration
-	names   []string
-	nodes   map[string]*Node
-	stores  map[string]*MemoryStorage
-	got     map[string][]Entry
-	wire    []packet
-	sent    int
-	cut     func(from, to string) bool
+	now       time.Duration
+	latency   time.Duration
+	names     []string
+	nodes     map[string]*Node
+	stores    map[string]*MemoryStorage
+	delivered map[string][]Entry
+	inFlight  []packet
+	sent      int
+	isCut     func(from, to string) bool
 }
 
 type packet struct {
@@ -28,7 +28,7 @@ type packet struct {
 
 func newCluster(size int, profile Profile) *cluster {
 	c := &cluster{latency: 10 * time.Millisecond, nodes: map[string]*Node{}, stores: map[string]*MemoryStorage{},
-		got: map[string][]Entry{}, cut: func(string, string) bool { return false }}
+		delivered: map[string][]Entry{}, isCut: func(string, string) bool { return false }}
 	for i := range size {
 		c.names = append(c.names, fmt.Sprintf("n%d", i))
 	}
@@ -52,16 +52,16 @@ func (c *cluster) append(name, data string) Entry {
 
 func (c *cluster) persist(name string, entries ...Entry) {
 	c.stores[name].Append(entries...)
-	c.got[name] = append(c.got[name], entries...)
+	c.delivered[name] = append(c.delivered[name], entries...)
 	c.nodes[name].Persisted(c.now, len(entries))
 }
 
 // run advances the time by d, in steps of a millisecond.
 func (c *cluster) run(d time.Duration) {
 	for end := c.now + d; c.now < end; c.now += time.Millisecond {
-		for len(c.wire) > 0 && c.wire[0].at <= c.now {
-			p := c.wire[0]
-			c.wire = c.wire[1:]
+		for len(c.inFlight) > 0 && c.inFlight[0].at <= c.now {
+			p := c.inFlight[0]
+			c.inFlight = c.inFlight[1:]
 			m, err := ParseMessage(p.data)
 			if err != nil {
 				panic(err)
@@ -74,15 +74,15 @@ func (c *cluster) run(d time.Duration) {
 			}
 			for _, e := range c.nodes[name].Ready(c.now) {
 				c.sent++
-				if !c.cut(name, e.To) {
-					c.wire = append(c.wire, packet{c.now + c.latency, name, e.To, e.Message.AppendBinary(nil)})
+				if !c.isCut(name, e.To) {
+					c.inFlight = append(c.inFlight, packet{c.now + c.latency, name, e.To, e.Message.AppendBinary(nil)})
 				}
 			}
 		}
 	}
 }
 
-func (c *cluster) converged() error {
+func (c *cluster) checkConverged() error {
 	want := c.nodes[c.names[0]].Have()
 	for _, name := range c.names {
 		if have := c.nodes[name].Have(); !have.Equal(want) {
@@ -110,11 +110,11 @@ func TestEntriesReachAllNodes(t *testing.T) {
 				c.run(40 * time.Millisecond)
 			}
 			c.run(20 * time.Second)
-			if err := c.converged(); err != nil {
+			if err := c.checkConverged(); err != nil {
 				t.Fatal(err)
 			}
 			for _, n := range c.names {
-				if got := len(c.got[n]); got != 21 {
+				if got := len(c.delivered[n]); got != 21 {
 					t.Errorf("%s got %d entries, want 21", n, got)
 				}
 				if have, stable := c.nodes[n].Have(), c.nodes[n].Stable(); !stable.Equal(have) {
@@ -123,8 +123,8 @@ func TestEntriesReachAllNodes(t *testing.T) {
 			}
 			sent := c.sent
 			c.run(20 * time.Second)
-			if got, most := c.sent-sent, 7*(1+int(20*time.Second/profile.Tick)); got > most {
-				t.Errorf("%d messages in 20 s of silence, want at most %d digests", got, most)
+			if got, limit := c.sent-sent, 7*(1+int(20*time.Second/profile.Tick)); got > limit {
+				t.Errorf("%d messages in 20 s of silence, want at most %d digests", got, limit)
 			}
 		})
 	}
@@ -148,13 +148,13 @@ func TestNothingIsSentBeforePersisted(t *testing.T) {
 	}
 }
 
-func TestDiscard(t *testing.T) {
+func TestDiscardReusesSequenceNumbersAndRefetches(t *testing.T) {
 	c := newCluster(2, LAN)
 	kept := c.append("n0", "kept")
 	c.run(time.Second)
 	n0, n1 := c.nodes["n0"], c.nodes["n1"]
 	n0.Append(c.now, []byte("own, lost"))
-	theirs := c.append("n1", "theirs")
+	remote := c.append("n1", "theirs")
 	for _, out := range n1.Ready(c.now) {
 		if got := n0.Receive(c.now, "n1", out.Message); len(got) != 1 {
 			t.Fatalf("Receive = %v, want one entry", got)
@@ -167,7 +167,7 @@ func TestDiscard(t *testing.T) {
 		c.persist("n0", e)
 	}
 	c.run(2 * time.Second)
-	if err := c.converged(); err != nil || !n0.Have().Covers(Vector{theirs.Origin: theirs.Seq}) {
+	if err := c.checkConverged(); err != nil || !n0.Have().Covers(Vector{remote.Origin: remote.Seq}) {
 		t.Errorf("n0 has %q, %v", n0.Have(), err)
 	}
 }
@@ -183,29 +183,29 @@ func TestRestoredLogIsContinuedOnceConfirmed(t *testing.T) {
 	}
 	c.run(time.Second)
 	c.start("n0", LAN, 3)
-	c.cut = func(from, to string) bool { return from == "n2" && to == "n0" }
+	c.isCut = func(from, to string) bool { return from == "n2" && to == "n0" }
 	c.run(time.Second)
 	if e := c.append("n0", "3"); e.Origin == first.Origin || e.Seq != 1 {
 		t.Errorf("without n2's word Append = %s:%d, want a new incarnation", e.Origin, e.Seq)
 	}
-	c.cut = func(string, string) bool { return false }
+	c.isCut = func(string, string) bool { return false }
 	c.run(2 * time.Second)
-	if err := c.converged(); err != nil {
+	if err := c.checkConverged(); err != nil {
 		t.Error(err)
 	}
 	if got := c.nodes["n0"].Stats().Rollbacks; got != 0 {
 		t.Errorf("%d roll-backs, want 0", got)
 	}
-	alone := newCluster(1, LAN)
-	alone.append("n0", "1")
-	alone.start("n0", LAN, 2)
-	if e := alone.append("n0", "2"); e.Seq != 2 {
+	single := newCluster(1, LAN)
+	single.append("n0", "1")
+	single.start("n0", LAN, 2)
+	if e := single.append("n0", "2"); e.Seq != 2 {
 		t.Errorf("alone Append = %s:%d, want :2", e.Origin, e.Seq)
 	}
 }
 
-func TestOldBackupIsNoticed(t *testing.T) {
-	for name, early := range map[string]bool{"before it appends": false, "after it appended": true} {
+func TestRollbackIsDetected(t *testing.T) {
+	for name, appendsFirst := range map[string]bool{"before it appends": false, "after it appended": true} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(3, LAN)
 			first := c.append("n0", "1")
@@ -216,7 +216,7 @@ func TestOldBackupIsNoticed(t *testing.T) {
 			backup.Append(first)
 			c.stores["n0"] = backup
 			c.start("n0", LAN, 2)
-			if early {
+			if appendsFirst {
 				c.append("n0", "new")
 			}
 			c.run(2 * time.Second)
@@ -230,7 +230,7 @@ func TestOldBackupIsNoticed(t *testing.T) {
 				t.Errorf("Append = %s:%d continues the rolled-back log", e.Origin, e.Seq)
 			}
 			c.run(2 * time.Second)
-			if err := c.converged(); err != nil {
+			if err := c.checkConverged(); err != nil {
 				t.Error(err)
 			}
 		})
@@ -254,7 +254,7 @@ func TestRejectsUnknownAndRetiredSenders(t *testing.T) {
 	}
 }
 
-func TestHoldsBack(t *testing.T) {
+func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 	n := newCluster(3, LAN).nodes["n0"]
 	a, b := Origin{"n1", 1}, Origin{"n2", 1}
 	effect := Entry{b, 1, Vector{a: 2}, []byte("effect")}
@@ -284,14 +284,14 @@ func TestRepairInSmallMessages(t *testing.T) {
 	profile := LAN
 	profile.MessageBytes = 600
 	c := newCluster(3, profile)
-	c.cut = func(from, to string) bool { return from == "n2" || to == "n2" }
+	c.isCut = func(from, to string) bool { return from == "n2" || to == "n2" }
 	for i := range 400 {
 		c.append(c.names[i%2], "a payload of some bytes")
 		c.run(15 * time.Millisecond)
 	}
-	c.cut = func(string, string) bool { return false }
+	c.isCut = func(string, string) bool { return false }
 	c.run(5 * time.Second)
-	if err := c.converged(); err != nil {
+	if err := c.checkConverged(); err != nil {
 		t.Fatal(err)
 	}
 	if s := c.nodes["n2"].Stats(); s.Dropped > 0 || s.HeldNow > 0 {
@@ -302,7 +302,7 @@ func TestRepairInSmallMessages(t *testing.T) {
 // n0 can receive but not send. The other nodes switch to n1 as their hub, and keep it for a while.
 func TestDeafHubIsReplaced(t *testing.T) {
 	c := newCluster(5, Balanced)
-	c.cut = func(from, to string) bool { return to == "n0" }
+	c.isCut = func(from, to string) bool { return to == "n0" }
 	c.run(time.Second)
 	for range 20 {
 		c.append("n3", "x")
@@ -313,15 +313,15 @@ func TestDeafHubIsReplaced(t *testing.T) {
 	if hub := c.nodes["n3"].Hub(); hub != "n1" {
 		t.Errorf("n3 takes %s for the hub, want n1", hub)
 	}
-	if a, b := len(c.got["n4"]), len(c.got["n3"]); a != 40 || b != 40 {
+	if a, b := len(c.delivered["n4"]), len(c.delivered["n3"]); a != 40 || b != 40 {
 		t.Errorf("n4 got %d entries, n3 %d, want 40", a, b)
 	}
-	c.cut = func(string, string) bool { return false }
+	c.isCut = func(string, string) bool { return false }
 	c.run(15 * time.Second)
 	if hub := c.nodes["n3"].Hub(); hub != "n0" {
 		t.Errorf("healed: n3 takes %s for the hub, want n0", hub)
 	}
-	if err := c.converged(); err != nil {
+	if err := c.checkConverged(); err != nil {
 		t.Error(err)
 	}
 }
@@ -336,11 +336,11 @@ func TestPersistedTooMuchPanics(t *testing.T) {
 }
 
 // While n1 has pending entries of n0, its vector must not confirm n0's restored log.
-func TestNoProofWhileEntriesWaitForTheDisk(t *testing.T) {
+func TestNoConfirmationWhileEntriesArePending(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.run(time.Second)
 	n1 := c.nodes["n1"]
-	waiting := n1.Receive(c.now, "n0", Message{Sender: 1, Entries: []Entry{{Origin{"n0", 1}, 1, Vector{}, nil}}})
+	pending := n1.Receive(c.now, "n0", Message{Sender: 1, Entries: []Entry{{Origin{"n0", 1}, 1, Vector{}, nil}}})
 	n1.Receive(c.now, "n0", Message{Sender: 2, Vector: Vector{}})
 	heard := func() uint64 {
 		t.Helper()
@@ -354,7 +354,7 @@ func TestNoProofWhileEntriesWaitForTheDisk(t *testing.T) {
 	if got := heard(); got != 0 {
 		t.Errorf("Heard = %d before Persisted, want 0", got)
 	}
-	c.persist("n1", waiting...)
+	c.persist("n1", pending...)
 	if got := heard(); got != 2 {
 		t.Errorf("Heard = %d after Persisted, want 2", got)
 	}
@@ -385,7 +385,7 @@ func TestDelayedMessageOfUnknownProcess(t *testing.T) {
 	c.nodes["n0"].Receive(c.now, "n1", Message{Sender: 1, Vector: Vector{}})
 	c.append("n1", "hello")
 	c.run(5 * time.Second)
-	if got := len(c.got["n0"]); got != 1 {
+	if got := len(c.delivered["n0"]); got != 1 {
 		t.Errorf("n0 has %d entries after 5 s, want 1", got)
 	}
 }

@@ -10,13 +10,13 @@ import (
 // queue. A message takes the latency plus its transmission time, and is lost if that exceeds
 // pipeTimeout.
 type pipe struct {
-	latency time.Duration
-	rate    int // bytes per second
-	queue   []Message
-	arrives time.Duration // when the first queued message arrives; 0 if it is not in flight
-	lose    int           // how many more answers or messages with entries to drop
-	entries int           // sent so far
-	bytes   int
+	latency   time.Duration
+	rate      int // bytes per second
+	queue     []Message
+	arrivesAt time.Duration // when the first queued message arrives; 0 if it is not in flight
+	toDrop    int           // how many more answers or messages with entries to drop
+	entries   int           // sent so far
+	bytes     int
 }
 
 const (
@@ -26,8 +26,8 @@ const (
 
 func (p *pipe) send(m Message) {
 	if last := len(p.queue) - 1; last > 0 { // the first message is already in flight
-		if both, ok := m.Coalesce(p.queue[last]); ok {
-			p.queue[last] = both
+		if merged, ok := m.Coalesce(p.queue[last]); ok {
+			p.queue[last] = merged
 			return
 		}
 	}
@@ -38,36 +38,36 @@ func (p *pipe) send(m Message) {
 
 // receive returns the message that has arrived, if any, and starts sending the next one.
 func (p *pipe) receive(now time.Duration) (m Message, ok bool) {
-	if p.arrives > 0 && now >= p.arrives {
+	if p.arrivesAt > 0 && now >= p.arrivesAt {
 		m, ok = p.queue[0], true
-		p.queue, p.arrives = p.queue[1:], 0
-		if p.lose > 0 && (len(m.Entries) > 0 || m.Answer) {
-			p.lose, ok = p.lose-1, false
+		p.queue, p.arrivesAt = p.queue[1:], 0
+		if p.toDrop > 0 && (len(m.Entries) > 0 || m.Answer) {
+			p.toDrop, ok = p.toDrop-1, false
 		}
 	}
-	if p.arrives == 0 && len(p.queue) > 0 {
+	if p.arrivesAt == 0 && len(p.queue) > 0 {
 		size := len(p.queue[0].AppendBinary(nil))
 		p.entries, p.bytes = p.entries+len(p.queue[0].Entries), p.bytes+size
-		took := p.latency + time.Duration(size)*time.Second/time.Duration(p.rate)
-		if took > pipeTimeout {
-			p.queue, took = append([]Message{{}}, p.queue[1:]...), pipeTimeout // an empty message is rejected
+		transit := p.latency + time.Duration(size)*time.Second/time.Duration(p.rate)
+		if transit > pipeTimeout {
+			p.queue, transit = append([]Message{{}}, p.queue[1:]...), pipeTimeout // an empty message is rejected
 		}
-		p.arrives = now + took
+		p.arrivesAt = now + transit
 	}
 	return m, ok
 }
 
-// behind is a cluster over pipes in which the last node is empty, and all other nodes have the same
+// laggingCluster is a cluster over pipes in which the last node is empty, and all other nodes have the same
 // entries of 100 bytes.
-type behind struct {
+type laggingCluster struct {
 	*cluster
-	last  string
-	pipes map[string]map[string]*pipe // from, to
+	lagging string
+	pipes   map[string]map[string]*pipe // from, to
 }
 
-func newBehind(nodes, entries int, link pipe) *behind {
-	b := &behind{cluster: newCluster(nodes, LAN), pipes: map[string]map[string]*pipe{}}
-	b.last = b.names[nodes-1]
+func newLaggingCluster(nodes, entries int, link pipe) *laggingCluster {
+	b := &laggingCluster{cluster: newCluster(nodes, LAN), pipes: map[string]map[string]*pipe{}}
+	b.lagging = b.names[nodes-1]
 	for range entries {
 		e := b.append("n0", fmt.Sprintf("%100d", 0))
 		for _, name := range b.names[1 : nodes-1] {
@@ -85,11 +85,11 @@ func newBehind(nodes, entries int, link pipe) *behind {
 }
 
 // run advances the time until done returns true, and fails the test if that takes too long.
-func (b *behind) run(t *testing.T, most time.Duration, done func() bool) {
+func (b *laggingCluster) run(t *testing.T, timeout time.Duration, done func() bool) {
 	t.Helper()
-	for end := b.now + most; !done(); b.now += time.Millisecond {
+	for end := b.now + timeout; !done(); b.now += time.Millisecond {
 		if b.now >= end {
-			t.Fatalf("after %v %s has %v, n0 has %v", most, b.last, b.nodes[b.last].Have(), b.nodes["n0"].Have())
+			t.Fatalf("after %v %s has %v, n0 has %v", timeout, b.lagging, b.nodes[b.lagging].Have(), b.nodes["n0"].Have())
 		}
 		for _, name := range b.names {
 			for _, from := range b.names {
@@ -104,29 +104,31 @@ func (b *behind) run(t *testing.T, most time.Duration, done func() bool) {
 	}
 }
 
-func (b *behind) caughtUp() bool { return b.nodes[b.last].Have().Covers(b.nodes["n0"].Have()) }
+func (b *laggingCluster) caughtUp() bool {
+	return b.nodes[b.lagging].Have().Covers(b.nodes["n0"].Have())
+}
 
 // received returns how many entries and bytes were sent to the last node.
-func (b *behind) received() (entries, bytes int) {
-	for _, from := range b.pipes {
-		entries, bytes = entries+from[b.last].entries, bytes+from[b.last].bytes
+func (b *laggingCluster) received() (entries, bytes int) {
+	for _, outgoing := range b.pipes {
+		entries, bytes = entries+outgoing[b.lagging].entries, bytes+outgoing[b.lagging].bytes
 	}
 	return entries, bytes
 }
 
 // A lost message or a restart delays a repair, and costs at most two extra messages.
 func TestRepairResumes(t *testing.T) {
-	for name, strike := range map[string]func(*behind){
-		"lost entries":       func(b *behind) { b.pipes["n0"][b.last].lose = 2 },
-		"lost answers":       func(b *behind) { b.pipes[b.last]["n0"].lose = 2 },
-		"restarted receiver": func(b *behind) { b.start(b.last, LAN, 3) },
-		"restarted sender":   func(b *behind) { b.start("n0", LAN, 3) },
+	for name, injectFault := range map[string]func(*laggingCluster){
+		"lost entries":       func(b *laggingCluster) { b.pipes["n0"][b.lagging].toDrop = 2 },
+		"lost answers":       func(b *laggingCluster) { b.pipes[b.lagging]["n0"].toDrop = 2 },
+		"restarted receiver": func(b *laggingCluster) { b.start(b.lagging, LAN, 3) },
+		"restarted sender":   func(b *laggingCluster) { b.start("n0", LAN, 3) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBehind(2, 20_000, pipe{latency: time.Millisecond, rate: 1_000_000})
-			half := func() bool { return len(b.got[b.last]) > 10_000 }
-			b.run(t, 3*time.Second, half)
-			strike(b)
+			b := newLaggingCluster(2, 20_000, pipe{latency: time.Millisecond, rate: 1_000_000})
+			halfDone := func() bool { return len(b.delivered[b.lagging]) > 10_000 }
+			b.run(t, 3*time.Second, halfDone)
+			injectFault(b)
 			b.run(t, 6*time.Second, b.caughtUp)
 			entries, _ := b.received()
 			t.Logf("%v, %d entries", b.now, entries)

@@ -14,7 +14,7 @@ func TestRepairSendsOnce(t *testing.T) {
 		name           string
 		nodes, entries int
 		link           pipe
-		most           time.Duration
+		timeout        time.Duration
 	}{
 		{"1 MB/s from each of two", 3, 40_000, pipe{latency: time.Millisecond, rate: 1_000_000}, 6 * time.Second},
 		{"200 ms apart", 3, 40_000, pipe{latency: 200 * time.Millisecond, rate: 100_000_000}, 10 * time.Second},
@@ -23,17 +23,17 @@ func TestRepairSendsOnce(t *testing.T) {
 		{"1 MB/s", 2, 40_000, pipe{latency: time.Millisecond, rate: 1_000_000}, 6 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := newBehind(c.nodes, c.entries, c.link)
-			b.run(t, c.most/10, func() bool { return b.now >= c.most/20 })
+			b := newLaggingCluster(c.nodes, c.entries, c.link)
+			b.run(t, c.timeout/10, func() bool { return b.now >= c.timeout/20 })
 			b.append("n0", "new, there")
-			own, asked := b.append(b.last, "new, here"), b.now
-			b.run(t, c.most, func() bool { return b.nodes["n0"].Have()[own.Origin] > 0 })
-			if took := b.now - asked; took > 3*c.link.latency+10*time.Millisecond { // one message may be in flight
-				t.Errorf("a new entry of the node that is behind took %v", took)
+			own, start := b.append(b.lagging, "new, here"), b.now
+			b.run(t, c.timeout, func() bool { return b.nodes["n0"].Have()[own.Origin] > 0 })
+			if elapsed := b.now - start; elapsed > 3*c.link.latency+10*time.Millisecond { // one message may be in flight
+				t.Errorf("a new entry of the node that is behind took %v", elapsed)
 			}
-			b.run(t, c.most, b.caughtUp)
+			b.run(t, c.timeout, b.caughtUp)
 			entries, bytes := b.received()
-			missing := len(Message{Entries: b.got["n0"]}.AppendBinary(nil))
+			missing := len(Message{Entries: b.delivered["n0"]}.AppendBinary(nil))
 			t.Logf("%v, %d entries and %d bytes for %d and %d", b.now, entries, bytes, c.entries, missing)
 			if bytes > missing*12/10 {
 				t.Errorf("%d bytes were sent for %d that were missing", bytes, missing)
