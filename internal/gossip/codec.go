@@ -141,6 +141,7 @@ func readSeq(r *wire.Reader) uint64 {
 }
 
 func readVector(r *wire.Reader) Vector {
+	// An element has at least 4 bytes, for the name's length, the name, the incarnation and seq.
 	n := r.Count(4)
 	if n > maxOrigins {
 		r.Failf("vector has %d origins, but at most %d are allowed", n, maxOrigins)
@@ -193,6 +194,7 @@ func readMessage(r *wire.Reader) Message {
 	if flags&flagVector != 0 {
 		m.Vector = readVector(r)
 	}
+	// An entry has at least 7 bytes, including its length.
 	n := r.Count(7)
 	for i := 0; i < n && r.Err() == nil; i++ {
 		part := wire.NewStrictReader(r.Bytes())

@@ -92,7 +92,7 @@ func (c *cluster) checkConverged() error {
 	return nil
 }
 
-// The presets to test, and a Tree.
+// profiles returns the presets and a Tree profile, by name.
 func profiles() map[string]Profile {
 	tree := Profile{Topology: Tree, Fanout: 2, Tick: time.Second, Settle: time.Second, Pull: time.Second}
 	return map[string]Profile{"fast": Fast, "balanced": Balanced, "frugal": Frugal, "lan": LAN, "tree": tree}
@@ -299,7 +299,7 @@ func TestRepairInSmallMessages(t *testing.T) {
 	}
 }
 
-// n0 can receive but not send. The other nodes switch to n1 as their hub, and keep it for a while.
+// n0 can send but not receive. The other nodes switch to n1 as their hub, and keep it for a while.
 func TestDeafHubIsReplaced(t *testing.T) {
 	c := newCluster(5, Balanced)
 	c.isCut = func(from, to string) bool { return to == "n0" }
@@ -376,8 +376,8 @@ func TestSetNeighbors(t *testing.T) {
 	}
 }
 
-// If the first message of a peer's old process arrives after one of its new process, the node takes
-// the old process for the current one. It must not reject the new process forever.
+// If the first message of a peer's old process arrives after one from its new process, the node
+// mistakes the old process for the current one. It must not reject the new process forever.
 func TestDelayedMessageOfUnknownProcess(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.start("n1", LAN, 2)

@@ -57,8 +57,8 @@ func (p *pipe) receive(now time.Duration) (m Message, ok bool) {
 	return m, ok
 }
 
-// laggingCluster is a cluster over pipes in which the last node is empty, and all other nodes have the same
-// entries of 100 bytes.
+// A laggingCluster is a cluster over pipes. Its last node starts empty, and all other nodes have
+// the same entries of 100 bytes each.
 type laggingCluster struct {
 	*cluster
 	lagging string
@@ -132,7 +132,7 @@ func TestRepairResumes(t *testing.T) {
 			b.run(t, 6*time.Second, b.caughtUp)
 			entries, _ := b.received()
 			t.Logf("%v, %d entries", b.now, entries)
-			if entries > 28_000 { // two messages have 8,000
+			if entries > 28_000 { // two extra messages hold 8,000 entries
 				t.Errorf("%d entries were sent for 20,000 that were missing", entries)
 			}
 		})
