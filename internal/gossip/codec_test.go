@@ -47,10 +47,10 @@ func TestRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := genVector.Draw(t, "v")
 		if got, err := ParseVector(v.String()); err != nil || !cmp.Equal(v, got) {
-			t.Errorf("ParseVector(%q) = %v, %v", v.String(), got, err)
+			t.Errorf("ParseVector(%q) = %v, %v; want the original vector", v.String(), got, err)
 		}
 		if got, err := ParseBinaryVector(v.AppendBinary(nil)); err != nil || !cmp.Equal(v, got) {
-			t.Errorf("ParseBinaryVector of %q = %v, %v", v, got, err)
+			t.Errorf("ParseBinaryVector of %q = %v, %v; want the original vector", v, got, err)
 		}
 		e := genEntry.Draw(t, "e")
 		if got, err := ParseEntry(e.AppendBinary(nil)); err != nil || cmp.Diff(e, got) != "" {
@@ -99,7 +99,7 @@ func TestVectorText(t *testing.T) {
 func TestVectorCoversAndMerge(t *testing.T) {
 	a, b := Vector{{"n1", 1}: 2, {"n2", 1}: 5}, Vector{{"n1", 1}: 3}
 	if a.Covers(b) || b.Covers(a) || !a.Covers(nil) || Vector(nil).Covers(a) {
-		t.Errorf("Covers is wrong for %q and %q", a, b)
+		t.Errorf("Covers for %q and %q: want neither to cover the other, and the first to cover nil but not vice versa", a, b)
 	}
 	merged := a.Clone()
 	merged.Merge(b)
@@ -107,7 +107,7 @@ func TestVectorCoversAndMerge(t *testing.T) {
 		t.Errorf("Merge mismatch (-want +got):\n%s", diff)
 	}
 	if !merged.Covers(a) || !merged.Covers(b) || a[Origin{"n1", 1}] != 2 {
-		t.Errorf("after Merge: %q, and a is %q", merged, a)
+		t.Errorf("Merge gave %q and left a as %q, want it to cover both inputs and a unchanged", merged, a)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestParseMessageRejectsMalformedInput(t *testing.T) {
 	good := Message{Sender: 1, Vector: Vector{{"n1", 1}: 1}, Entries: []Entry{{Origin{"n1", 1}, 1, Vector{}, []byte("x")}}}.AppendBinary(nil)
 	for length := range good {
 		if _, err := ParseMessage(good[:length]); err == nil || !strings.Contains(err.Error(), "offset") {
-			t.Errorf("the first %d bytes of %d: error %v, want one with an offset", length, len(good), err)
+			t.Errorf("ParseMessage of the first %d of %d bytes: error %v, want one with an offset", length, len(good), err)
 		}
 	}
 	huge := binary.AppendUvarint([]byte{codecVersion, flagVector, 1, 0}, 1<<60)
@@ -123,15 +123,15 @@ func TestParseMessageRejectsMalformedInput(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"version":   {[]byte{9}, "offset 0: version 9"},
-		"flags":     {[]byte{codecVersion, 0xff, 1, 0, 0}, "unknown flags"},
-		"tail":      {append(bytes.Clone(good), 0), "unexpected bytes at the end"},
-		"long form": {[]byte{codecVersion, 0, 0x81, 0x00, 0, 0}, "offset 2: varint is not in its shortest form"},
-		"count":     {huge, "cannot fit"},
-		"itself":    {Message{Sender: 1, Entries: []Entry{{Origin{"n1", 1}, 1, Vector{{"n1", 1}: 1}, nil}}}.AppendBinary(nil), "depends on itself"},
+		"version":         {[]byte{9}, "offset 0: version 9"},
+		"flags":           {[]byte{codecVersion, 0xff, 1, 0, 0}, "unknown flags"},
+		"trailing byte":   {append(bytes.Clone(good), 0), "unexpected bytes at the end"},
+		"overlong varint": {[]byte{codecVersion, 0, 0x81, 0x00, 0, 0}, "offset 2: varint is not in its shortest form"},
+		"huge count":      {huge, "cannot fit"},
+		"self dependency": {Message{Sender: 1, Entries: []Entry{{Origin{"n1", 1}, 1, Vector{{"n1", 1}: 1}, nil}}}.AppendBinary(nil), "depends on itself"},
 	} {
 		if _, err := ParseMessage(c.data); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: error %v, want one with %q", name, err, c.want)
+			t.Errorf("%s: ParseMessage returned the error %v, want one with %q", name, err, c.want)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func TestStoredMessage(t *testing.T) {
 		Vector:  Vector{{"n1", 1}: 300, {"n2", 9}: 1},
 		Entries: []Entry{{Origin{"n1", 1}, 2, Vector{{"n2", 9}: 1}, []byte("hello")}}}
 	if got := m.AppendBinary(nil); string(got) != storedMessage {
-		t.Errorf("got %q", got)
+		t.Errorf("AppendBinary() = %q, want %q", got, storedMessage)
 	}
 }
 
@@ -158,10 +158,10 @@ func FuzzParseMessage(f *testing.F) {
 		m, err := ParseMessage(data)
 		if err != nil {
 			if !strings.Contains(err.Error(), "offset") {
-				t.Errorf("error %q names no offset", err)
+				t.Errorf("ParseMessage returned the error %q, want one with an offset", err)
 			}
 		} else if again := m.AppendBinary(nil); !bytes.Equal(data, again) {
-			t.Errorf("%x parses and encodes to %x", data, again)
+			t.Errorf("%x parses, but encodes to %x, want the same bytes", data, again)
 		}
 	})
 }
@@ -171,7 +171,7 @@ func FuzzParseVector(f *testing.F) {
 	f.Add("")
 	f.Fuzz(func(t *testing.T, text string) {
 		if v, err := ParseVector(text); err == nil && v.String() != text {
-			t.Errorf("%q parses and prints %q", text, v)
+			t.Errorf("%q parses, but prints as %q, want the same text", text, v)
 		}
 	})
 }

@@ -118,13 +118,13 @@ func TestEntriesReachAllNodes(t *testing.T) {
 					t.Errorf("%s got %d entries, want 21", n, got)
 				}
 				if have, stable := c.nodes[n].Have(), c.nodes[n].Stable(); !stable.Equal(have) {
-					t.Errorf("%s has %q, stable are only %q", n, have, stable)
+					t.Errorf("%s has %q, but Stable() = %q, want the same", n, have, stable)
 				}
 			}
 			sent := c.sent
 			c.run(20 * time.Second)
 			if got, limit := c.sent-sent, 7*(1+int(20*time.Second/profile.Tick)); got > limit {
-				t.Errorf("%d messages in 20 s of silence, want at most %d digests", got, limit)
+				t.Errorf("%d messages in 20 idle seconds, want at most %d digests", got, limit)
 			}
 		})
 	}
@@ -137,7 +137,7 @@ func TestNothingIsSentBeforePersisted(t *testing.T) {
 	e := n.Append(c.now, []byte("a"))
 	for _, out := range n.Ready(c.now + time.Hour) {
 		if len(out.Message.Entries) > 0 || out.Message.Vector[e.Origin] > 0 {
-			t.Errorf("before Persisted: %+v", out)
+			t.Errorf("Ready before Persisted returned %+v, want no trace of the entry", out)
 		}
 	}
 	c.now += 2 * time.Hour
@@ -168,7 +168,7 @@ func TestDiscardReusesSequenceNumbersAndRefetches(t *testing.T) {
 	}
 	c.run(2 * time.Second)
 	if err := c.checkConverged(); err != nil || !n0.Have().Covers(Vector{remote.Origin: remote.Seq}) {
-		t.Errorf("n0 has %q, %v", n0.Have(), err)
+		t.Errorf("n0 has %q (convergence error %v), want it to have refetched n1's entry", n0.Have(), err)
 	}
 }
 
@@ -179,14 +179,14 @@ func TestRestoredLogIsContinuedOnceConfirmed(t *testing.T) {
 	c.start("n0", LAN, 2)
 	c.run(time.Second)
 	if e := c.append("n0", "2"); e.Origin != first.Origin || e.Seq != 2 {
-		t.Errorf("with everybody's word Append = %s:%d, want %s:2", e.Origin, e.Seq, first.Origin)
+		t.Errorf("after all peers confirmed, Append = %s:%d, want %s:2", e.Origin, e.Seq, first.Origin)
 	}
 	c.run(time.Second)
 	c.start("n0", LAN, 3)
 	c.isCut = func(from, to string) bool { return from == "n2" && to == "n0" }
 	c.run(time.Second)
 	if e := c.append("n0", "3"); e.Origin == first.Origin || e.Seq != 1 {
-		t.Errorf("without n2's word Append = %s:%d, want a new incarnation", e.Origin, e.Seq)
+		t.Errorf("without n2's confirmation, Append = %s:%d, want a new incarnation", e.Origin, e.Seq)
 	}
 	c.isCut = func(string, string) bool { return false }
 	c.run(2 * time.Second)
@@ -194,13 +194,13 @@ func TestRestoredLogIsContinuedOnceConfirmed(t *testing.T) {
 		t.Error(err)
 	}
 	if got := c.nodes["n0"].Stats().Rollbacks; got != 0 {
-		t.Errorf("%d roll-backs, want 0", got)
+		t.Errorf("%d rollbacks, want 0", got)
 	}
 	single := newCluster(1, LAN)
 	single.append("n0", "1")
 	single.start("n0", LAN, 2)
 	if e := single.append("n0", "2"); e.Seq != 2 {
-		t.Errorf("alone Append = %s:%d, want :2", e.Origin, e.Seq)
+		t.Errorf("without peers, Append = %s:%d, want sequence number 2", e.Origin, e.Seq)
 	}
 }
 
@@ -221,13 +221,13 @@ func TestRollbackIsDetected(t *testing.T) {
 			}
 			c.run(2 * time.Second)
 			if got := c.nodes["n0"].Stats().Rollbacks; got != 1 {
-				t.Errorf("%d roll-backs, want 1", got)
+				t.Errorf("%d rollbacks, want 1", got)
 			}
 			if got := c.nodes["n0"].Have()[first.Origin]; got != 3 {
-				t.Errorf("%d of the old log came back, want 3", got)
+				t.Errorf("n0 has %d entries of its old log, want 3", got)
 			}
 			if e := c.append("n0", "newer"); e.Origin == first.Origin {
-				t.Errorf("Append = %s:%d continues the rolled-back log", e.Origin, e.Seq)
+				t.Errorf("Append = %s:%d in the rolled-back log, want a new incarnation", e.Origin, e.Seq)
 			}
 			c.run(2 * time.Second)
 			if err := c.checkConverged(); err != nil {
@@ -242,15 +242,15 @@ func TestRejectsUnknownAndRetiredSenders(t *testing.T) {
 	n := c.nodes["n0"]
 	entry := func(seq uint64) []Entry { return []Entry{{Origin{"n1", 1}, seq, Vector{}, []byte("x")}} }
 	if got := n.Receive(0, "stranger", Message{Sender: 1, Entries: entry(1)}); got != nil {
-		t.Errorf("a stranger's entries were accepted: %v", got)
+		t.Errorf("Receive from an unknown node = %v, want no entries", got)
 	}
 	n.Receive(0, "n1", Message{Sender: 1, Entries: entry(3)}) // waits for 1 and 2
 	n.Receive(0, "n1", Message{Sender: 2, Vector: Vector{}})
 	if got := n.Receive(0, "n1", Message{Sender: 1, Entries: entry(1)}); got != nil {
-		t.Errorf("a former process's entries were accepted: %v", got)
+		t.Errorf("Receive from a retired process = %v, want no entries", got)
 	}
 	if s := n.Stats(); s.Refused != 2 || s.HeldNow != 0 {
-		t.Errorf("Stats() = %+v, want 2 refused and nothing of the former process waiting", s)
+		t.Errorf("Stats() = %+v, want 2 rejected messages and no held entries", s)
 	}
 }
 
@@ -259,7 +259,7 @@ func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 	a, b := Origin{"n1", 1}, Origin{"n2", 1}
 	effect := Entry{b, 1, Vector{a: 2}, []byte("effect")}
 	if got := n.Receive(0, "n2", Message{Sender: 1, Entries: []Entry{effect, effect}}); got != nil {
-		t.Errorf("the effect was accepted before its causes: %v", got)
+		t.Errorf("Receive of an entry before its dependencies = %v, want no entries", got)
 	}
 	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{a, 2, Vector{}, nil}}})
 	got := n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{a, 1, Vector{}, nil}}})
@@ -274,7 +274,7 @@ func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 	}
 	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{a, 5000, Vector{}, make([]byte, maxHeldBytes)}}})
 	if s := n.Stats(); s.HeldNow != 1 {
-		t.Errorf("%d held beside one that fills the room, want 1", s.HeldNow)
+		t.Errorf("%d entries are held after one that fills the buffer, want 1", s.HeldNow)
 	}
 }
 
@@ -295,7 +295,7 @@ func TestRepairInSmallMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s := c.nodes["n2"].Stats(); s.Dropped > 0 || s.HeldNow > 0 {
-		t.Errorf("n2: %+v, want nothing dropped nor waiting", s)
+		t.Errorf("n2 has the stats %+v, want no dropped or held entries", s)
 	}
 }
 
@@ -311,7 +311,7 @@ func TestDeafHubIsReplaced(t *testing.T) {
 	}
 	c.run(time.Second)
 	if hub := c.nodes["n3"].Hub(); hub != "n1" {
-		t.Errorf("n3 takes %s for the hub, want n1", hub)
+		t.Errorf("Hub() on n3 = %s, want n1", hub)
 	}
 	if a, b := len(c.delivered["n4"]), len(c.delivered["n3"]); a != 40 || b != 40 {
 		t.Errorf("n4 got %d entries, n3 %d, want 40", a, b)
@@ -319,7 +319,7 @@ func TestDeafHubIsReplaced(t *testing.T) {
 	c.isCut = func(string, string) bool { return false }
 	c.run(15 * time.Second)
 	if hub := c.nodes["n3"].Hub(); hub != "n0" {
-		t.Errorf("healed: n3 takes %s for the hub, want n0", hub)
+		t.Errorf("after the link healed, Hub() on n3 = %s, want n0", hub)
 	}
 	if err := c.checkConverged(); err != nil {
 		t.Error(err)

@@ -42,15 +42,19 @@ func (p *pipe) receive(now time.Duration) (m Message, ok bool) {
 		m, ok = p.queue[0], true
 		p.queue, p.arrivesAt = p.queue[1:], 0
 		if p.toDrop > 0 && (len(m.Entries) > 0 || m.Answer) {
-			p.toDrop, ok = p.toDrop-1, false
+			p.toDrop--
+			ok = false
 		}
 	}
 	if p.arrivesAt == 0 && len(p.queue) > 0 {
 		size := len(p.queue[0].AppendBinary(nil))
-		p.entries, p.bytes = p.entries+len(p.queue[0].Entries), p.bytes+size
+		p.entries += len(p.queue[0].Entries)
+		p.bytes += size
 		transit := p.latency + time.Duration(size)*time.Second/time.Duration(p.rate)
 		if transit > pipeTimeout {
-			p.queue, transit = append([]Message{{}}, p.queue[1:]...), pipeTimeout // an empty message is rejected
+			// Lose the message by replacing it with an empty one, which the receiver rejects.
+			p.queue = append([]Message{{}}, p.queue[1:]...)
+			transit = pipeTimeout
 		}
 		p.arrivesAt = now + transit
 	}
@@ -89,7 +93,7 @@ func (b *laggingCluster) run(t *testing.T, timeout time.Duration, done func() bo
 	t.Helper()
 	for end := b.now + timeout; !done(); b.now += time.Millisecond {
 		if b.now >= end {
-			t.Fatalf("after %v %s has %v, n0 has %v", timeout, b.lagging, b.nodes[b.lagging].Have(), b.nodes["n0"].Have())
+			t.Fatalf("timed out after %v: %s has %v, n0 has %v", timeout, b.lagging, b.nodes[b.lagging].Have(), b.nodes["n0"].Have())
 		}
 		for _, name := range b.names {
 			for _, from := range b.names {
@@ -111,7 +115,8 @@ func (b *laggingCluster) caughtUp() bool {
 // received returns how many entries and bytes were sent to the last node.
 func (b *laggingCluster) received() (entries, bytes int) {
 	for _, outgoing := range b.pipes {
-		entries, bytes = entries+outgoing[b.lagging].entries, bytes+outgoing[b.lagging].bytes
+		entries += outgoing[b.lagging].entries
+		bytes += outgoing[b.lagging].bytes
 	}
 	return entries, bytes
 }
@@ -133,7 +138,7 @@ func TestRepairResumes(t *testing.T) {
 			entries, _ := b.received()
 			t.Logf("%v, %d entries", b.now, entries)
 			if entries > 28_000 { // two extra messages hold 8,000 entries
-				t.Errorf("%d entries were sent for 20,000 that were missing", entries)
+				t.Errorf("%d entries were sent to repair 20,000, want at most 28,000", entries)
 			}
 		})
 	}
@@ -153,7 +158,7 @@ func TestRepairIsAnsweredOnce(t *testing.T) {
 	n.Receive(c.now, "n0", part)
 	for _, out := range append(n.Ready(c.now), n.Ready(c.now+LAN.Tick)...) {
 		if out.Message.Vector != nil || !out.Message.HasHash {
-			t.Errorf("Ready = %+v, want a hash alone", out)
+			t.Errorf("Ready = %+v, want only a hash", out)
 		}
 	}
 	part.Ask, part.Entries[0].Seq = false, 2
