@@ -13,7 +13,7 @@ import (
 
 var start = time.Date(2026, 12, 22, 15, 0, 0, 0, time.UTC)
 
-// fakeClock is a time that a test sets.
+// A fakeClock returns the time that a test has set.
 type fakeClock struct{ time.Time }
 
 func (c *fakeClock) now() time.Time { return c.Time }
@@ -61,7 +61,8 @@ func TestTicketRedeem(t *testing.T) {
 	}
 }
 
-// TestTicketIsAcceptedOnlyOnce: a ticket is taken once however late it is brought again, and by whatever clock it was made.
+// A ticket is accepted exactly once, no matter when it is presented again, and even if the issuer's
+// clock is skewed.
 func TestTicketIsAcceptedOnlyOnce(t *testing.T) {
 	for _, skew := range []time.Duration{0, maxClockSkew, -ticketLifetime / 2} {
 		clock := &fakeClock{start}
@@ -84,7 +85,8 @@ func TestTicketIsAcceptedOnlyOnce(t *testing.T) {
 	}
 }
 
-// TestExpiredAndFutureTicketsAreRejected: nobody takes a ticket at its end, nor one that says it lasts for longer than any does.
+// A ticket is rejected once it has expired, and also if it expires later than any valid ticket
+// could.
 func TestExpiredAndFutureTicketsAreRejected(t *testing.T) {
 	clock, futureClock := &fakeClock{start}, &fakeClock{start.Add(maxClockSkew + time.Second)}
 	tickets := NewTickets([]byte(sharedSecret), clock.now)
@@ -100,7 +102,7 @@ func TestExpiredAndFutureTicketsAreRejected(t *testing.T) {
 	}
 }
 
-// TestUsedTicketsAreBounded: what is remembered has an end, and is forgotten.
+// After maxUsedTickets, further tickets are rejected until the next replayWindow starts.
 func TestUsedTicketsAreBounded(t *testing.T) {
 	clock := &fakeClock{start}
 	tickets := NewTickets(nil, clock.now)
