@@ -33,11 +33,11 @@ func TestTicketRedeem(t *testing.T) {
 		text, until := a.issue(caller)
 		if !until.Equal(start.Add(ticketLifetime)) ||
 			strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
-			t.Errorf("issue = %q, %v", text, until)
+			t.Errorf("issue = %q, %v; want base64url text that expires after ticketLifetime", text, until)
 		}
 		for name, other := range others {
 			if _, err := other.redeem(text); err != errInvalidTicket {
-				t.Errorf("with %s: %v, want errInvalidTicket", name, err)
+				t.Errorf("redeem on a node with %s = %v, want errInvalidTicket", name, err)
 			}
 		}
 		got, err := b.redeem(text)
@@ -45,7 +45,7 @@ func TestTicketRedeem(t *testing.T) {
 			t.Errorf("redeem: %v, mismatch (-want +got):\n%s", err, diff)
 		}
 		if _, err := b.redeem(text); err != errInvalidTicket {
-			t.Errorf("the second time: %v, want errInvalidTicket", err)
+			t.Errorf("the second redeem = %v, want errInvalidTicket", err)
 		}
 	}
 	for _, text := range []string{"", "x", "é", strings.Repeat("A", 100)} {
@@ -56,7 +56,7 @@ func TestTicketRedeem(t *testing.T) {
 	for _, other := range others {
 		text, _ := other.issue(serve.Identity{User: "minji"})
 		if _, err := other.redeem(text); err != nil {
-			t.Errorf("its own ticket: %v", err)
+			t.Errorf("redeem of a node's own ticket = %v, want success", err)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestTicketIsAcceptedOnlyOnce(t *testing.T) {
 				clock.Time, issuerClock.Time = clock.Add(time.Second), issuerClock.Add(time.Second)
 			}
 			if accepted != 1 {
-				t.Errorf("made by a clock %v ahead, after %v: taken %d times", skew, wait, accepted)
+				t.Errorf("with the issuer's clock %v ahead, after waiting %v: the ticket was accepted %d times, want 1", skew, wait, accepted)
 			}
 		}
 	}
@@ -93,12 +93,12 @@ func TestExpiredAndFutureTicketsAreRejected(t *testing.T) {
 	text, until := tickets.issue(serve.Identity{User: "minji"})
 	clock.Time = until
 	if _, err := tickets.redeem(text); err != errInvalidTicket {
-		t.Errorf("at its end: %v, want errInvalidTicket", err)
+		t.Errorf("redeem at the expiry time = %v, want errInvalidTicket", err)
 	}
 	clock.Time = start
 	text, _ = NewTickets([]byte(sharedSecret), futureClock.now).issue(serve.Identity{User: "minji"})
 	if _, err := tickets.redeem(text); err != errInvalidTicket {
-		t.Errorf("of a clock that is far ahead: %v, want errInvalidTicket", err)
+		t.Errorf("redeem of a ticket from a clock that is too far ahead = %v, want errInvalidTicket", err)
 	}
 }
 
@@ -112,7 +112,7 @@ func TestUsedTicketsAreBounded(t *testing.T) {
 	for _, want := range []error{errInvalidTicket, nil} {
 		text, _ := tickets.issue(serve.Identity{User: "minji"})
 		if _, err := tickets.redeem(text); err != want {
-			t.Errorf("%d used: %v, want %v", len(tickets.used), err, want)
+			t.Errorf("redeem with %d used tickets = %v, want %v", len(tickets.used), err, want)
 		}
 		clock.Time = clock.Add(replayWindow)
 	}
