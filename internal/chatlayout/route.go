@@ -20,6 +20,8 @@ func PathShard(path string, shards int) int {
 	for _, digit := range text {
 		id = id<<5 | uint64(strings.IndexRune("0123456789abcdefghjkmnpqrstvwxyz", digit))
 	}
+	// A direct room's ID has the top bit set, and is a hash. Any other ID ends with its shard's
+	// tag.
 	const directBit, tagMask = 1 << 63, 1<<12 - 1
 	if id < directBit {
 		id &= tagMask
