@@ -84,7 +84,7 @@ func wantEntries(t *testing.T, slots [][]byte, want []gossip.Entry) {
 		b, err := sharedlog.DecodeBatch(data)
 		testcheck.NoError(t, err)
 		if len(data) > live.LargeBatchBytes || b.Ahead != 0 || b.Time != int64(b.Slot) {
-			t.Errorf("slot %d has %d bytes, the time %d and the correction %d",
+			t.Errorf("slot %d has %d bytes, the time %d and the correction %d; want at most LargeBatchBytes, the slot number and 0",
 				b.Slot, len(data), b.Time, b.Ahead)
 		}
 		for _, c := range b.Commands {
@@ -118,11 +118,11 @@ func TestRoundTrip(t *testing.T) {
 	wantEntries(t, logs[ImportedLog], entries)
 	wantSettings := map[string]string{"other": "x", "shards": "imported slots=11,incarnation=9"}
 	if !shared.Shared || len(logs) != 2 || shared.Logs[0] != notify || !cmp.Equal(shared.Settings, wantSettings) {
-		t.Fatalf("converted to %+v", shared)
+		t.Fatalf("Convert to a shared store = %+v, want the imported and notify logs, and the import in its settings", shared)
 	}
 	_, again, err := convertAll(t, files)
 	if err != nil || !cmp.Equal(logs, again, cmp.Comparer(bytes.Equal)) {
-		t.Errorf("a second conversion has other slots, or fails: %v", err)
+		t.Errorf("a second conversion failed (error %v) or gave different slots, want the same slots", err)
 	}
 	_, logs, err = convertAll(t, shared) // no node has started on the store
 	testcheck.NoError(t, err)
@@ -142,7 +142,7 @@ func TestRoundTrip(t *testing.T) {
 	testcheck.NoError(t, err)
 	wantEntries(t, logs[GossipLog], entries)
 	if files.Shared || len(logs) != 2 || !cmp.Equal(files.Settings, map[string]string{"other": "x"}) {
-		t.Fatalf("converted back to %+v", files)
+		t.Fatalf("Convert back to files = %+v, want the gossip and notify logs, and no shard settings", files)
 	}
 	shared, logs, err = convertAll(t, files)
 	testcheck.NoError(t, err)
@@ -156,7 +156,7 @@ func TestEmptySource(t *testing.T) {
 	for _, from := range []*store.Source{{}, {Shared: true, Settings: map[string]string{"shards": "4 1"}}} {
 		to, logs, err := convertAll(t, from)
 		if err != nil || len(logs) > 0 || len(to.Settings) > 0 {
-			t.Errorf("Convert(%+v) = %+v, %v", from, to, err)
+			t.Errorf("Convert(%+v) = %+v, %v; want no logs and no settings", from, to, err)
 		}
 	}
 }
