@@ -37,7 +37,7 @@ func (n *Node) OpenNotifier(ctx context.Context, config notify.Config) (*notify.
 	return notify.OpenIn(ctx, n.store, config)
 }
 
-// Messages implements [notify.Chat]. The "places" of that interface are stream positions.
+// Messages implements [notify.Chat]. The positions of that interface are stream positions.
 func (n *Node) Messages(after string, limit int) (messages []notify.Message, next string, err error) {
 	at, err := parseCursor(after)
 	if err != nil {
