@@ -136,7 +136,7 @@ func TestRecordLimit(t *testing.T) {
 			Members: []string{"minji"}, Name: "notes"})
 		for _, attempt := range []string{"the last request that fits", "its retry"} {
 			if _, err := n.Write(t.Context(), post("minji", id, "last"), "key"); err != nil {
-				t.Errorf("%s: %v", attempt, err)
+				t.Errorf("Write of %s = %v, want success", attempt, err)
 			}
 		}
 		_, err := n.Write(t.Context(), post("minji", id, "one too many"), "")

@@ -45,7 +45,7 @@ func TestRetentionHidesOnlyExpiredMessages(t *testing.T) {
 			s.ApplyRetention(Retention{Group: retention}, w.now)
 		}
 		if d := w.diffViews(inOrder, shuffled); d != "" {
-			t.Fatal(d)
+			t.Fatalf("the two states differ: %s", d)
 		}
 		for _, user := range users {
 			for _, id := range unlimited.RoomIDs(user) {

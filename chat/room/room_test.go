@@ -318,7 +318,7 @@ func TestEventsCommute(t *testing.T) {
 		w := drawWorldWithBlocks(t)
 		inOrder := w.apply(w.inOrder())
 		if d := w.diffViews(inOrder, w.apply(w.shuffled())); d != "" {
-			t.Fatal(d)
+			t.Fatalf("the two states differ: %s", d)
 		}
 	})
 }
@@ -548,7 +548,7 @@ func TestResumingOnAnotherNodeReproducesHistory(t *testing.T) {
 			c.receive(newNode, newNode.Apply(uint32(i), &w.events[i]))
 		}
 		if diff := c.diffHistory(newNode); diff != "" {
-			t.Fatal(diff)
+			t.Fatalf("the client differs from the history: %s", diff)
 		}
 		if len(c.repeated) > 0 {
 			t.Fatalf("the messages %v were delivered twice, want once", c.repeated)

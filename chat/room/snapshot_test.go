@@ -60,7 +60,7 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 			}
 		}
 		if d := w.diffViews(original, restored); d != "" {
-			t.Fatal(d)
+			t.Fatalf("the two states differ: %s", d)
 		}
 		for i := range w.events {
 			event := &w.events[i]

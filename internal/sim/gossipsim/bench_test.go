@@ -29,7 +29,7 @@ func BenchmarkSimulator(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
 				r := Run(c.options(i + 1))
 				if len(r.Violations) > 0 {
-					b.Fatal(r.Violations)
+					b.Fatalf("Run reported the violations %q, want none", r.Violations)
 				}
 				simulated += r.Elapsed
 			}

@@ -33,7 +33,7 @@ func TestCost(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := Run(glomersOptions(c.profile))
 			if len(r.Violations) > 0 {
-				t.Fatal(r.Violations)
+				t.Fatalf("Run reported the violations %q, want none", r.Violations)
 			}
 			perOperation := float64(r.Messages) / float64(r.Operations)
 			t.Logf("%.3f messages and %.0f bytes per operation, propagation median %v p95 %v max %v, stable-latencies "+
@@ -69,7 +69,7 @@ func TestHubFailover(t *testing.T) {
 			}
 			r := Run(o)
 			if len(r.Violations) > 0 {
-				t.Fatal(r.Violations)
+				t.Fatalf("Run reported the violations %q, want none", r.Violations)
 			}
 			var suspected uint64
 			for _, s := range r.Stats {
