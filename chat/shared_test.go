@@ -34,9 +34,9 @@ var errCut = errors.New("the link is cut")
 var skewedClocks = map[string]time.Duration{"n2": -40 * time.Second, "n3": 30 * time.Second}
 
 // connect returns a new handle for log, whose requests are subject to the link's faults.
-func (w *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
+func (link *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 	fail := func(broken bool, percent int) error {
-		lose, _ := w.loss.Load().(func(int) bool)
+		lose, _ := link.loss.Load().(func(int) bool)
 		if broken || lose != nil && lose(percent) {
 			return errCut
 		}
@@ -44,13 +44,13 @@ func (w *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 	}
 	e := log.Another()
 	e.OnCreate = func(uint64) error {
-		for w.stall.Load() {
+		for link.stall.Load() {
 			time.Sleep(10 * time.Millisecond)
 		}
-		return fail(w.cut.Load(), 5)
+		return fail(link.cut.Load(), 5)
 	}
-	e.OnCreated = func(uint64) error { return fail(w.cut.Load() || w.dropResponses.Load(), 10) }
-	e.OnGet = func(uint64) error { return fail(w.cut.Load() || w.dropResponses.Load(), 0) }
+	e.OnCreated = func(uint64) error { return fail(link.cut.Load() || link.dropResponses.Load(), 10) }
+	e.OnGet = func(uint64) error { return fail(link.cut.Load() || link.dropResponses.Load(), 0) }
 	return e
 }
 
@@ -158,9 +158,9 @@ func TestNodeCutOffFromStore(t *testing.T) {
 		fault func(*storeLink) *atomic.Bool
 		want  string // the history
 	}{
-		"no request arrives":     {func(w *storeLink) *atomic.Bool { return &w.cut }, "before meanwhile under-way end"},
-		"no response comes back": {func(w *storeLink) *atomic.Bool { return &w.dropResponses }, "before under-way meanwhile end"},
-		"a request is stuck":     {func(w *storeLink) *atomic.Bool { return &w.stall }, "before meanwhile under-way end"},
+		"no request arrives":     {func(link *storeLink) *atomic.Bool { return &link.cut }, "before meanwhile under-way end"},
+		"no response comes back": {func(link *storeLink) *atomic.Bool { return &link.dropResponses }, "before under-way meanwhile end"},
+		"a request is stuck":     {func(link *storeLink) *atomic.Bool { return &link.stall }, "before meanwhile under-way end"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
