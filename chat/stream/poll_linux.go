@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Socket options that package syscall does not name; the values are those of linux/tcp.h.
+// These socket options are missing from package syscall. The values come from linux/tcp.h.
 const (
 	tcpUserTimeout  = 18
 	tcpNotSentLowat = 25
