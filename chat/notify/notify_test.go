@@ -251,7 +251,7 @@ func TestOldMessagesAndLostPositionAreSkipped(t *testing.T) {
 		c.chat.post("junho")
 		advance(time.Minute)
 		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 4") {
-			t.Errorf("after the place was lost: %+v, want the fourth message", pushes)
+			t.Errorf("after the position was lost: %+v, want the fourth message", pushes)
 		}
 	})
 }

@@ -57,7 +57,9 @@ func (w *watcher) step() error {
 	position, decidedBy := p.Position, p.DecidedBy
 	// Restart from the saved position if another process has advanced it, or after an error.
 	if position != w.savedPos || w.readPos == "" {
-		w.savedPos, w.readPos, w.queue, w.savedAt = position, position, nil, w.config.Now()
+		w.savedPos, w.readPos = position, position
+		w.queue = nil
+		w.savedAt = w.config.Now()
 	}
 	// The process that decided last goes first. The others wait longer, so that they rarely compete
 	// with it.
@@ -70,7 +72,7 @@ func (w *watcher) step() error {
 		return w.skipAhead(now.Sub(w.savedAt) >= interval)
 	}
 	w.lastEnd = ""
-	if err := w.fillQueue(); err != nil || w.readPos == "" {
+	if err := w.fillQueue(); err != nil || w.readPos == "" { // "" if the position was lost
 		return err
 	}
 	now = w.config.Now()
