@@ -135,7 +135,7 @@ func (a *Admin) setSwitch(ctx context.Context, route string, q control.Request,
 }
 
 func (a *Admin) audit(w http.ResponseWriter, r *http.Request, _ string) error {
-	limit, err := serve.Limit(r, 50, control.AuditMax)
+	limit, err := serve.Limit(r, 50, control.MaxAuditEntries)
 	if err != nil {
 		return err
 	}

@@ -8,16 +8,16 @@ import (
 	"dongne/internal/gossip"
 )
 
-func TestHistoryIsBoundedWhileAPeerIsAway(t *testing.T) {
-	h, w := newHistory(), newWriter(3)
-	none := func() gossip.Vector { return gossip.Vector{} }
-	most := 0
-	for range 3 * keptMax {
-		add(t, h, w.write(5))
-		h.compact(none)
-		most = max(most, h.count)
+func TestHistoryIsBoundedWhileAPeerIsDown(t *testing.T) {
+	h, w := newHistory(), newEntryGenerator(3)
+	nothingAcknowledged := func() gossip.Vector { return gossip.Vector{} }
+	peak := 0
+	for range 3 * maxRetained {
+		mustAdd(t, h, w.next(5))
+		h.compact(nothingAcknowledged)
+		peak = max(peak, h.count)
 	}
-	if most > 2*keptMax+compactStep {
-		t.Errorf("%d entries were kept for a peer that is away, want about %d at most", most, keptMax)
+	if peak > 2*maxRetained+compactStep {
+		t.Errorf("%d entries were kept for a peer that is away, want about %d at most", peak, maxRetained)
 	}
 }

@@ -61,12 +61,12 @@ type Step struct {
 }
 
 // Next returns where the release is after the step that by takes, or ErrInvalid, ErrStep or ErrLocked. luck is random.
-func (c Canary) Next(by string, s Step, luck uint64) (Canary, error) {
+func (c Canary) Next(by string, s Step, random uint64) (Canary, error) {
 	c.Phase = cmp.Or(c.Phase, Idle)
-	if err := s.check(); err != nil {
+	if err := s.validate(); err != nil {
 		return c, err
 	}
-	from, ok := begins[s.Do]
+	phases, ok := allowedPhases[s.Do]
 	if !ok {
 		return c, fmt.Errorf("%w: unknown step %.40q; "+
 			"want lock, stage, canary, all, unlock, rollback or reset", ErrInvalid, s.Do)
@@ -74,22 +74,22 @@ func (c Canary) Next(by string, s Step, luck uint64) (Canary, error) {
 	if s.Do == Lock && c.Phase != Idle {
 		return c, fmt.Errorf("%w by %q, whose release is in the phase %s", ErrLocked, c.Holder, c.Phase)
 	}
-	if !slices.Contains(from, c.Phase) || s.Do == Rollback && c.Phase == Idle && !c.Released {
+	if !slices.Contains(phases, c.Phase) || s.Do == Rollback && c.Phase == Idle && !c.Released {
 		return c, fmt.Errorf("%w: %s is not possible in the phase %s", ErrStep, s.Do, c.Phase)
 	}
-	if s.Do.holders() && by != c.Holder {
+	if s.Do.requiresLock() && by != c.Holder {
 		return c, fmt.Errorf("%w: %s requires the lock, which %q holds", ErrStep, s.Do, c.Holder)
 	}
-	return c.take(by, s, luck), nil
+	return c.apply(by, s, random), nil
 }
 
-// take is a legal step.
-func (c Canary) take(by string, s Step, luck uint64) Canary {
+// apply is a legal step.
+func (c Canary) apply(by string, s Step, random uint64) Canary {
 	switch s.Do {
 	case Lock:
 		c.Phase, c.Holder = Locked, by
 	case Stage:
-		c.Phase, c.Candidate, c.Release, c.Guard = Staged, s.Candidate, max(luck, 1), Guard{}
+		c.Phase, c.Candidate, c.Release, c.Guard = Staged, s.Candidate, max(random, 1), Guard{}
 		if s.Guard != nil {
 			c.Guard = *s.Guard
 		}
@@ -100,12 +100,12 @@ func (c Canary) take(by string, s Step, luck uint64) Canary {
 			c.Guard = *s.Guard
 		}
 	case Complete:
-		c.Phase, c.Weight = All, percentMax
+		c.Phase, c.Weight = All, maxPercent
 	case Unlock:
 		if c.Phase == All {
 			return Canary{Phase: Idle, Primary: c.Candidate, Released: true, Previous: c.Primary}
 		}
-		return c.idle()
+		return c.cancel()
 	case Rollback:
 		if c.Phase == Idle {
 			return Canary{Phase: Idle, Primary: c.Previous, RolledBack: s.reason(by)}
@@ -118,13 +118,13 @@ func (c Canary) take(by string, s Step, luck uint64) Canary {
 	return c
 }
 
-// idle is the end of a release that sent the candidate nothing.
-func (c Canary) idle() Canary {
+// cancel is the end of a release that sent the candidate nothing.
+func (c Canary) cancel() Canary {
 	return Canary{Phase: Idle, Primary: c.Primary, Released: c.Released, Previous: c.Previous}
 }
 
-// begins says from which phases a step is legal.
-var begins = map[Action][]Phase{
+// allowedPhases says from which phases a step is legal.
+var allowedPhases = map[Action][]Phase{
 	Lock:     {Idle},
 	Stage:    {Locked, Staged},
 	Weigh:    {Staged, Releasing, All},
@@ -134,9 +134,9 @@ var begins = map[Action][]Phase{
 	Reset:    {Idle},
 }
 
-func (a Action) holders() bool { return a != Lock && a != Rollback && a != Reset }
+func (a Action) requiresLock() bool { return a != Lock && a != Rollback && a != Reset }
 
-func (s Step) check() error {
+func (s Step) validate() error {
 	if s.Do == Stage {
 		if _, err := parseUpstream("candidate", s.Candidate); err != nil {
 			return err
@@ -148,17 +148,17 @@ func (s Step) check() error {
 		}
 	}
 	if s.Guard != nil {
-		if err := s.Guard.check(); err != nil {
+		if err := s.Guard.validate(); err != nil {
 			return err
 		}
 	}
-	return validText("reason", s.Reason, reasonBytesMax)
+	return checkText("reason", s.Reason, maxReasonBytes)
 }
 
 func (s Step) reason(by string) string { return cmp.Or(s.Reason, "by "+by) }
 
-// what says in words what the step does.
-func (s Step) what() string {
+// describe says in words what the step does.
+func (s Step) describe() string {
 	switch {
 	case s.Do == Stage:
 		return "stage " + s.Candidate
@@ -171,7 +171,7 @@ func (s Step) what() string {
 }
 
 func checkWeight(percent float64) error {
-	if !(percent >= 0 && percent <= percentMax) { // also of NaN
+	if !(percent >= 0 && percent <= maxPercent) { // also of NaN
 		return fmt.Errorf("%w: weight is %v, want a percentage from 0 to 100", ErrInvalid, percent)
 	}
 	return nil
@@ -179,7 +179,7 @@ func checkWeight(percent float64) error {
 
 // roundWeight rounds to what the choice resolves.
 func roundWeight(percent float64) float64 {
-	return float64(shareOf(percent)) * percentMax / weightSteps
+	return float64(shareOf(percent)) * maxPercent / weightSteps
 }
 
 func formatWeight(percent float64) string {

@@ -93,18 +93,18 @@ var (
 
 // Limits.
 const (
-	BodyBytesMax   = 64 << 10 // of a static answer
-	AuditMax       = 1000     // entries in the audit
-	nameBytesMax   = 128      // of a route, of who changes, of a request id, of a content type
-	upstreamMax    = 2048     // bytes of a URL
-	reasonBytesMax = 512
-	entryBytesMax  = 8 * BodyBytesMax // of an entry as JSON, which may write a byte as six
-	kindBytesMax   = 32
-	stampWallMax   = 253402300799999 // milliseconds: the end of the year 9999
-	stampCountMax  = 1 << 40
-	yearMax        = 9999
-	percentMax     = 100
-	weightSteps    = 10_000 // the finest weight is a hundredth of a percent
+	MaxBodyBytes    = 64 << 10 // of a static answer
+	MaxAuditEntries = 1000     // entries in the audit
+	maxNameBytes    = 128      // of a route, of who changes, of a request id, of a content type
+	maxURLBytes     = 2048     // bytes of a URL
+	maxReasonBytes  = 512
+	maxEntryBytes   = 8 * MaxBodyBytes // of an entry as JSON, which may write a byte as six
+	maxKindBytes    = 32
+	maxStampWall    = 253402300799999 // milliseconds: the end of the year 9999
+	maxStampCount   = 1 << 40
+	maxYear         = 9999
+	maxPercent      = 100
+	weightSteps     = 10_000 // the finest weight is a hundredth of a percent
 )
 
 // A Kind says what a register sets.
@@ -150,7 +150,7 @@ func ParseStamp(text string) (Stamp, error) {
 	w, _ := strconv.ParseInt(wall, 10, 64) // after an error, String differs from the text
 	c, _ := strconv.ParseUint(count, 10, 64)
 	s := Stamp{w, c, node}
-	if w < 0 || w > stampWallMax || c > stampCountMax || node == "" || s.String() != text {
+	if w < 0 || w > maxStampWall || c > maxStampCount || node == "" || s.String() != text {
 		return Stamp{}, fmt.Errorf("%w: %.100q is not a valid stamp", ErrInvalid, text)
 	}
 	return s, nil
@@ -167,7 +167,7 @@ func (s *Stamp) UnmarshalText(text []byte) (err error) {
 
 // next returns the stamp of a change that node makes at now and that comes after s.
 func (s Stamp) next(now time.Time, node string) Stamp {
-	wall := min(max(now.UnixMilli(), 0), stampWallMax)
+	wall := min(max(now.UnixMilli(), 0), maxStampWall)
 	if wall > s.Wall {
 		return Stamp{wall, 0, node}
 	}
@@ -193,16 +193,16 @@ func (e Entry) compare(other Entry) int {
 	if c := e.Stamp.Compare(other.Stamp); c != 0 {
 		return c
 	}
-	return cmp.Or(strings.Compare(e.meta(), other.meta()), strings.Compare(string(e.Value), string(other.Value)))
+	return cmp.Or(strings.Compare(e.metadataKey(), other.metadataKey()), strings.Compare(string(e.Value), string(other.Value)))
 }
 
-func (e Entry) meta() string {
+func (e Entry) metadataKey() string {
 	at := strconv.FormatInt(e.At.UnixMilli(), 10)
 	return strings.Join([]string{e.Route, string(e.Kind), e.By, e.RequestID, e.What, at}, "\x00")
 }
 
-// stripped is the entry without its value.
-func (e Entry) stripped() Entry {
+// withoutValue is the entry without its value.
+func (e Entry) withoutValue() Entry {
 	e.Value = nil
 	return e
 }
@@ -221,13 +221,13 @@ func (e Entry) encode() []byte {
 // decodeEntry reads what encode writes. Fields that a newer gateway added are lost here, not where it is passed on.
 func decodeEntry(data []byte) (Entry, error) {
 	var e Entry
-	if len(data) > entryBytesMax {
-		return e, fmt.Errorf("the entry has %d bytes, want at most %d", len(data), entryBytesMax)
+	if len(data) > maxEntryBytes {
+		return e, fmt.Errorf("the entry has %d bytes, want at most %d", len(data), maxEntryBytes)
 	}
 	if err := json.Unmarshal(data, &e); err != nil {
 		return e, err
 	}
-	if e.Stamp.IsZero() || validName("route", e.Route) != nil || e.Kind == "" || len(e.Kind) > kindBytesMax {
+	if e.Stamp.IsZero() || checkName("route", e.Route) != nil || e.Kind == "" || len(e.Kind) > maxKindBytes {
 		return e, fmt.Errorf("invalid entry with stamp %q, route %.100q and kind %.40q",
 			e.Stamp, e.Route, e.Kind)
 	}
@@ -245,59 +245,59 @@ type Request struct {
 	Unset  bool
 }
 
-func (r Request) check() error {
-	if err := validName("the operator's name", r.By); err != nil {
+func (r Request) validate() error {
+	if err := checkName("the operator's name", r.By); err != nil {
 		return err
 	}
 	if r.ID == "" {
 		return nil
 	}
-	return validName("the request ID", r.ID)
+	return checkName("the request ID", r.ID)
 }
 
-// validName says whether a name has 1 to 128 bytes of valid UTF-8 without control characters.
-func validName(what, name string) error {
-	if name == "" || len(name) > nameBytesMax {
-		return fmt.Errorf("%w: %s has %d bytes, want 1 to %d", ErrInvalid, what, len(name), nameBytesMax)
+// checkName says whether a name has 1 to 128 bytes of valid UTF-8 without control characters.
+func checkName(field, name string) error {
+	if name == "" || len(name) > maxNameBytes {
+		return fmt.Errorf("%w: %s has %d bytes, want 1 to %d", ErrInvalid, field, len(name), maxNameBytes)
 	}
-	return validText(what, name, nameBytesMax)
+	return checkText(field, name, maxNameBytes)
 }
 
-func validText(what, text string, bytesMax int) error {
-	if len(text) > bytesMax {
-		return fmt.Errorf("%w: %s has %d bytes, want at most %d", ErrInvalid, what, len(text), bytesMax)
+func checkText(field, text string, maxBytes int) error {
+	if len(text) > maxBytes {
+		return fmt.Errorf("%w: %s has %d bytes, want at most %d", ErrInvalid, field, len(text), maxBytes)
 	}
 	if !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return fmt.Errorf("%w: %s %q contains a control character or invalid UTF-8", ErrInvalid, what, text)
+		return fmt.Errorf("%w: %s %q contains a control character or invalid UTF-8", ErrInvalid, field, text)
 	}
 	return nil
 }
 
 // parseUpstream reads an absolute URL of http or https without user, query and fragment.
-func parseUpstream(what, text string) (*url.URL, error) {
-	if err := validText(what, text, upstreamMax); err != nil {
+func parseUpstream(field, text string) (*url.URL, error) {
+	if err := checkText(field, text, maxURLBytes); err != nil {
 		return nil, err
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" ||
 		u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "" {
 		return nil, fmt.Errorf("%w: %s is %q, want an http or https URL "+
-			"without credentials, a query or a fragment", ErrInvalid, what, text)
+			"without credentials, a query or a fragment", ErrInvalid, field, text)
 	}
 	return u, nil
 }
 
 // checkUpstream is parseUpstream where none is allowed too: the route's own.
-func checkUpstream(what, text string) error {
+func checkUpstream(field, text string) error {
 	if text == "" {
 		return nil
 	}
-	_, err := parseUpstream(what, text)
+	_, err := parseUpstream(field, text)
 	return err
 }
 
-// upstreamOf reads a URL that was checked; nil for none, and for one that a newer gateway has checked.
-func upstreamOf(text string) *url.URL {
+// upstreamOrNil reads a URL that was checked; nil for none, and for one that a newer gateway has checked.
+func upstreamOrNil(text string) *url.URL {
 	u, _ := parseUpstream("upstream", text)
 	return u
 }

@@ -12,28 +12,28 @@ import (
 	"dongne/internal/testsize"
 )
 
-// writer makes entries of some nodes, each of which knows what all have written.
-type writer struct {
-	random *rand.Rand
+// entryGenerator makes entries of some nodes, each of which knows what all have written.
+type entryGenerator struct {
+	rng    *rand.Rand
 	clock  Stamp
-	have   gossip.Vector
+	vector gossip.Vector
 }
 
-func newWriter(seed uint64) *writer {
-	return &writer{random: rand.New(rand.NewPCG(seed, 2)), have: gossip.Vector{}}
+func newEntryGenerator(seed uint64) *entryGenerator {
+	return &entryGenerator{rng: rand.New(rand.NewPCG(seed, 2)), vector: gossip.Vector{}}
 }
 
-func (w *writer) write(routes int) gossip.Entry {
-	node := []string{"n1", "n2", "n3"}[w.random.IntN(3)]
+func (w *entryGenerator) next(routes int) gossip.Entry {
+	node := []string{"n1", "n2", "n3"}[w.rng.IntN(3)]
 	w.clock = Stamp{w.clock.Wall + 1, 0, node}
 	o := gossip.Origin{Node: node, Incarnation: 1}
-	w.have[o]++
-	e := Entry{Stamp: w.clock, By: "ana", Route: fmt.Sprintf("r%d", w.random.IntN(routes)), Kind: KindSwitch, What: "x",
-		Value: encoded(w.random.IntN(1000))}
-	return gossip.Entry{Origin: o, Seq: w.have[o], Deps: gossip.Vector{}, Data: e.encode()}
+	w.vector[o]++
+	e := Entry{Stamp: w.clock, By: "ana", Route: fmt.Sprintf("r%d", w.rng.IntN(routes)), Kind: KindSwitch, What: "x",
+		Value: mustMarshal(w.rng.IntN(1000))}
+	return gossip.Entry{Origin: o, Seq: w.vector[o], Deps: gossip.Vector{}, Data: e.encode()}
 }
 
-func add(t *testing.T, h *history, e gossip.Entry) {
+func mustAdd(t *testing.T, h *history, e gossip.Entry) {
 	t.Helper()
 	if _, _, err := h.add(e); err != nil {
 		t.Fatal(err)
@@ -43,91 +43,93 @@ func add(t *testing.T, h *history, e gossip.Entry) {
 // catchUp gives to what from has and it lacks.
 func catchUp(t *testing.T, from, to *history) {
 	t.Helper()
-	for _, o := range from.have.Origins() {
-		for to.have[o] < from.have[o] {
-			entries := from.Entries(o, to.have[o], 1000)
+	for _, o := range from.vector.Origins() {
+		for to.vector[o] < from.vector[o] {
+			entries := from.Entries(o, to.vector[o], 1000)
 			if len(entries) == 0 {
-				t.Fatalf("no entries of %v after %d, of %d", o, to.have[o], from.have[o])
+				t.Fatalf("no entries of %v after %d, of %d", o, to.vector[o], from.vector[o])
 			}
 			for _, e := range entries {
-				add(t, to, e)
+				mustAdd(t, to, e)
 			}
 		}
 	}
 }
 
-func states(h *history) []any { return []any{h.state.Entries(), h.state.Audit(AuditMax), h.have} }
+func observableState(h *history) []any {
+	return []any{h.state.Entries(), h.state.Audit(MaxAuditEntries), h.vector}
+}
 
 // A history that forgets keeps little, and a node that comes with an empty disk makes the same of it as one that has
 // seen all.
-func TestHistoryForgets(t *testing.T) {
+func TestCompactionPreservesState(t *testing.T) {
 	const routes = 10
-	all, short, w := newHistory(), newHistory(), newWriter(1)
-	for range 2*AuditMax + testsize.Fewer(16_000) {
-		e := w.write(routes)
-		add(t, all, e)
-		add(t, short, e)
-		short.compact(short.have.Clone)
+	full, compacted, w := newHistory(), newHistory(), newEntryGenerator(1)
+	for range 2*MaxAuditEntries + testsize.Fewer(16_000) {
+		e := w.next(routes)
+		mustAdd(t, full, e)
+		mustAdd(t, compacted, e)
+		compacted.compact(compacted.vector.Clone)
 	}
-	if short.count > 2*(AuditMax+routes) || short.count < AuditMax {
-		t.Errorf("%d entries are kept, want about %d", short.count, AuditMax)
+	if compacted.count > 2*(MaxAuditEntries+routes) || compacted.count < MaxAuditEntries {
+		t.Errorf("%d entries are kept, want about %d", compacted.count, MaxAuditEntries)
 	}
 	fresh := newHistory()
-	catchUp(t, short, fresh)
-	if diff := cmp.Diff(states(all), states(fresh)); diff != "" {
+	catchUp(t, compacted, fresh)
+	if diff := cmp.Diff(observableState(full), observableState(fresh)); diff != "" {
 		t.Errorf("a fresh node makes something else of it (-all +fresh):\n%s", diff)
 	}
-	again, err := restoreHistory(short.snapshot())
+	restored, err := restoreHistory(compacted.snapshot())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(states(all), states(again)); diff != "" {
+	if diff := cmp.Diff(observableState(full), observableState(restored)); diff != "" {
 		t.Errorf("a snapshot makes something else of it (-all +snapshot):\n%s", diff)
 	}
-	if !bytes.Equal(short.snapshot(), again.snapshot()) {
+	if !bytes.Equal(compacted.snapshot(), restored.snapshot()) {
 		t.Error("the snapshot of a restored history differs")
 	}
 }
 
-// diverges lets two nodes forget while a third is away; then the disk of the one that wrote last is lost, so that
+// diffAfterWriterLoss lets two nodes forget while a third is away; then the disk of the one that wrote last is lost, so that
 // only what the others have is left. It says in what the survivors differ.
-func diverges(t *testing.T, compact func(h *history, stable gossip.Vector)) string {
-	w := newWriter(2)
-	writer, away := newHistory(), newHistory()
+func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Vector)) string {
+	w := newEntryGenerator(2)
+	writer, lagging := newHistory(), newHistory()
 	for range 40 {
-		e := w.write(2)
-		add(t, writer, e)
-		add(t, away, e)
+		e := w.next(2)
+		mustAdd(t, writer, e)
+		mustAdd(t, lagging, e)
 	}
-	stable := away.have.Clone()
+	stable := lagging.vector.Clone()
 	for range 3 * compactStep {
-		add(t, writer, w.write(2))
+		mustAdd(t, writer, w.next(2))
 		compact(writer, stable)
 	}
 	// A third node was told of all but the last entries when the writer was lost.
 	third := newHistory()
-	for _, o := range writer.have.Origins() {
+	for _, o := range writer.vector.Origins() {
 		for _, e := range writer.Entries(o, 0, 1<<30) {
-			if e.Seq <= away.have[o] {
-				add(t, third, e)
+			if e.Seq <= lagging.vector[o] {
+				mustAdd(t, third, e)
 			}
 		}
 	}
-	catchUp(t, away, third)
-	catchUp(t, third, away)
-	return cmp.Diff(third.state.Entries(), away.state.Entries())
+	catchUp(t, lagging, third)
+	catchUp(t, third, lagging)
+	return cmp.Diff(third.state.Entries(), lagging.state.Entries())
 }
 
-func TestNothingIsForgottenThatSomebodyNeeds(t *testing.T) {
-	if diff := diverges(t, func(h *history, stable gossip.Vector) { h.compact(func() gossip.Vector { return stable }) }); diff != "" {
+func TestCompactionKeepsEntriesThatPeersNeed(t *testing.T) {
+	if diff := diffAfterWriterLoss(t, func(h *history, stable gossip.Vector) { h.compact(func() gossip.Vector { return stable }) }); diff != "" {
 		t.Errorf("nodes that have the same entries differ:\n%s", diff)
 	}
 }
 
-func TestBadSnapshots(t *testing.T) {
-	h, w := newHistory(), newWriter(4)
+func TestDamagedSnapshotsAreRejected(t *testing.T) {
+	h, w := newHistory(), newEntryGenerator(4)
 	for range 5 {
-		add(t, h, w.write(2))
+		mustAdd(t, h, w.next(2))
 	}
 	good := h.snapshot()
 	for cut := range good {

@@ -15,64 +15,64 @@ import (
 type machine struct{ *Node }
 
 // Prepare decides on changes, and takes in peers' messages.
-func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.Prepared[answer] {
+func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.Prepared[result] {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	prepared := make([]sharedlog.Prepared[answer], len(requests))
-	round := map[register]bool{} // what the slot changes already: who comes after it decides on what it made
-	for i, q := range requests {
-		if q.message != nil {
-			prepared[i] = m.hear(q, round)
+	prepared := make([]sharedlog.Prepared[result], len(requests))
+	changed := map[register]bool{} // what the slot changes already: who comes after it decides on what it made
+	for i, req := range requests {
+		if req.message != nil {
+			prepared[i] = m.prepareMessage(req, changed)
 		} else {
-			prepared[i] = m.accept(q, round)
+			prepared[i] = m.prepareChange(req, changed)
 		}
 	}
 	return prepared
 }
 
-func (m machine) hear(q *request, round map[register]bool) (p sharedlog.Prepared[answer]) {
-	for _, e := range m.gossip.Receive(m.driver.Elapsed(), q.from, *q.message) {
+func (m machine) prepareMessage(req *request, changed map[register]bool) (p sharedlog.Prepared[result]) {
+	for _, e := range m.gossip.Receive(m.driver.Elapsed(), req.from, *req.message) {
 		if entry, err := decodeEntry(e.Data); err == nil {
-			round[entry.register()] = true
+			changed[entry.register()] = true
 		}
 		p.Commands = append(p.Commands, e.AppendBinary(nil))
 	}
-	m.note(q.from, q.message)
+	m.recordPeerVector(req.from, req.message)
 	p.Done = len(p.Commands) == 0
 	return p
 }
 
-// accept turns a change into the entry to write, or says why there is none.
-func (m machine) accept(q *request, round map[register]bool) (p sharedlog.Prepared[answer]) {
-	of := register{q.route, q.kind}
-	if round[of] {
-		return sharedlog.Prepared[answer]{Later: true}
+// prepareChange turns a change into the entry to write, or says why there is none.
+func (m machine) prepareChange(req *request, changed map[register]bool) (p sharedlog.Prepared[result]) {
+	key := register{req.route, req.kind}
+	if changed[key] {
+		return sharedlog.Prepared[result]{Later: true}
 	}
-	refuse := func(err error) sharedlog.Prepared[answer] {
-		return sharedlog.Prepared[answer]{Done: true, Result: answer{err: err}}
+	reject := func(err error) sharedlog.Prepared[result] {
+		return sharedlog.Prepared[result]{Done: true, Result: result{err: err}}
 	}
-	stands := m.history.state.registers[of]
-	if q.once && q.ID != "" && q.ID == stands.RequestID && q.By == stands.By && q.what == stands.What {
-		return sharedlog.Prepared[answer]{Done: true, Result: answer{entry: stands}}
+	current := m.history.state.registers[key]
+	if req.idempotent && req.ID != "" && req.ID == current.RequestID && req.By == current.By && req.description == current.What {
+		return sharedlog.Prepared[result]{Done: true, Result: result{entry: current}}
 	}
-	if (q.Unset || !q.Expect.IsZero()) && q.Expect != stands.Stamp {
-		return refuse(fmt.Errorf("%w: the %s of %s has the stamp %q, not %q; read it again",
-			ErrChanged, q.kind, q.route, stands.Stamp, q.Expect))
+	if (req.Unset || !req.Expect.IsZero()) && req.Expect != current.Stamp {
+		return reject(fmt.Errorf("%w: the %s of %s has the stamp %q, not %q; read it again",
+			ErrChanged, req.kind, req.route, current.Stamp, req.Expect))
 	}
-	value, err := q.next(stands.Value, m.options.Rand.Uint64())
+	value, err := req.nextValue(current.Value, m.options.Rand.Uint64())
 	if err != nil {
-		return refuse(err)
+		return reject(err)
 	}
 	now := m.cluster.Now()
 	m.clock = m.clock.next(now, m.cluster.Self)
-	e := Entry{Stamp: m.clock, At: now.UTC().Truncate(time.Millisecond), By: q.By, RequestID: q.ID,
-		Route: q.route, Kind: q.kind, What: q.what}
+	e := Entry{Stamp: m.clock, At: now.UTC().Truncate(time.Millisecond), By: req.By, RequestID: req.ID,
+		Route: req.route, Kind: req.kind, What: req.description}
 	if e.Value, err = json.Marshal(value); err != nil {
 		panic(fmt.Sprintf("control: cannot encode a value: %v", err))
 	}
-	round[of] = true
+	changed[key] = true
 	entry := m.gossip.Append(m.driver.Elapsed(), e.encode())
-	return sharedlog.Prepared[answer]{Commands: [][]byte{entry.AppendBinary(nil)}}
+	return sharedlog.Prepared[result]{Commands: [][]byte{entry.AppendBinary(nil)}}
 }
 
 // Abandon forgets what was accepted: the disk was full.
@@ -83,17 +83,17 @@ func (m machine) Abandon() {
 }
 
 // Apply takes in a slot that is on disk.
-func (m machine) Apply(b *sharedlog.Batch) []answer {
+func (m machine) Apply(b *sharedlog.Batch) []result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	answers := make([]answer, len(b.Commands))
+	results := make([]result, len(b.Commands))
 	routes := map[string]bool{}
 	for i, c := range b.Commands {
 		e, err := gossip.ParseEntry(c.Data)
 		if err == nil {
 			var current bool
-			if answers[i].entry, current, err = m.history.add(e); current {
-				routes[answers[i].entry.Route] = true
+			if results[i].entry, current, err = m.history.add(e); current {
+				routes[results[i].entry.Route] = true
 			}
 		}
 		if err != nil {
@@ -102,22 +102,22 @@ func (m machine) Apply(b *sharedlog.Batch) []answer {
 		}
 	}
 	if m.gossip != nil {
-		m.show(routes, len(b.Commands))
+		m.publish(routes, len(b.Commands))
 	}
-	return answers
+	return results
 }
 
-// show lets the world know of what was applied: requests, watchers and peers.
-func (m machine) show(routes map[string]bool, count int) {
+// publish lets the world know of what was applied: requests, watchers and peers.
+func (m machine) publish(routes map[string]bool, count int) {
 	if newest := m.history.state.Newest(); m.clock.Compare(newest) < 0 {
 		m.clock = newest
 	}
 	table := m.Table()
 	for name := range routes {
-		table = table.with(name, &m.history.state, m.cluster.Now())
+		table = table.withRoute(name, &m.history.state, m.cluster.Now())
 	}
 	m.table.Store(table)
-	wait.Wake(m.judgeDue)
+	wait.Wake(m.guardDue)
 	m.gossip.Persisted(m.driver.Elapsed(), count)
 	m.history.compact(m.gossip.Stable)
 	m.checkSynced()
@@ -149,6 +149,6 @@ func (m machine) Restore(b []byte) error {
 type storage struct{ *Node }
 
 // Entries implements gossip.Storage.
-func (s storage) Entries(o gossip.Origin, after uint64, bytesMax int) []gossip.Entry {
-	return s.history.Entries(o, after, bytesMax)
+func (s storage) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.Entry {
+	return s.history.Entries(o, after, maxBytes)
 }

@@ -10,73 +10,73 @@ import (
 	"dongne/internal/gossip"
 )
 
-func TestJudgeCatchesMutants(t *testing.T) {
+func TestGuardScenariosCatchMutants(t *testing.T) {
 	for name, mutant := range map[string]func(g Guard, primary, candidate *sample) string{
 		"no minimum of samples": func(g Guard, primary, candidate *sample) string {
-			g.SamplesMin = 1
-			return g.judge(primary, candidate)
+			g.MinSamples = 1
+			return g.rollbackReason(primary, candidate)
 		},
 		"a minimum of the candidate's samples alone": func(g Guard, primary, candidate *sample) string {
-			if candidate.requests() >= uint64(g.withDefaults().SamplesMin) {
-				g.SamplesMin = 1
+			if candidate.requests() >= uint64(g.withDefaults().MinSamples) {
+				g.MinSamples = 1
 			}
-			return g.judge(primary, candidate)
+			return g.rollbackReason(primary, candidate)
 		},
 		"the candidate alone": func(g Guard, _, candidate *sample) string {
-			return g.judge(of(1_000_000, 0, time.Millisecond, 2*time.Millisecond), candidate)
+			return g.rollbackReason(newSample(1_000_000, 0, time.Millisecond, 2*time.Millisecond), candidate)
 		},
 		"any difference": func(g Guard, primary, candidate *sample) string {
-			return g.judge(primary, candidate) + g.judge(candidate, primary)
+			return g.rollbackReason(primary, candidate) + g.rollbackReason(candidate, primary)
 		},
 		"errors alone": func(g Guard, primary, candidate *sample) string {
-			g.LatencyFactor = guardSamplesMax
-			return g.judge(primary, candidate)
+			g.LatencyFactor = maxGuardValue
+			return g.rollbackReason(primary, candidate)
 		},
 	} {
-		if len(misjudged(mutant)) == 0 {
+		if len(wrongDecisions(mutant)) == 0 {
 			t.Errorf("the mutant %q was not caught", name)
 		}
 	}
 }
 
-func TestSticksCatchesMutants(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 1))
+func TestStickinessCheckCatchesMutants(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
 	for name, mutant := range map[string]func(salt uint64, percent float64, key string) bool{
 		"salted by the weight": func(salt uint64, percent float64, key string) bool {
 			return goesToCandidate(salt+uint64(percent*100), percent, key)
 		},
-		"by chance": func(_ uint64, percent float64, _ string) bool { return dice.Float64()*100 < percent },
+		"by chance": func(_ uint64, percent float64, _ string) bool { return rng.Float64()*100 < percent },
 	} {
-		if sticks(mutant, 3) == "" {
+		if findUnstickyKey(mutant, 3) == "" {
 			t.Errorf("the mutant %q was not caught", name)
 		}
 	}
 }
 
-func TestDivergesCatchesMutant(t *testing.T) {
-	forgetful := func(h *history, _ gossip.Vector) { h.compact(h.have.Clone) } // as if all peers had all
-	if diverges(t, forgetful) == "" {
+func TestCompactionCheckCatchesMutant(t *testing.T) {
+	compactTooEarly := func(h *history, _ gossip.Vector) { h.compact(h.vector.Clone) } // as if all peers had all
+	if diffAfterWriterLoss(t, compactTooEarly) == "" {
 		t.Error("the mutant that asks no peer was not caught")
 	}
 }
 
-func TestOrderMattersCatchesMutants(t *testing.T) {
+func TestOrderCheckCatchesMutants(t *testing.T) {
 	for name, mutant := range map[string]func(*State, Entry){
 		"the last to come wins": func(s *State, e Entry) {
 			delete(s.registers, e.register())
 			s.Apply(e)
 		},
 		"of one stamp the first to come wins": func(s *State, e Entry) {
-			if was, ok := s.registers[e.register()]; !ok || was.Stamp != e.Stamp {
+			if previous, ok := s.registers[e.register()]; !ok || previous.Stamp != e.Stamp {
 				s.Apply(e)
 			}
 		},
 		"what comes again is noted again": func(s *State, e Entry) {
 			s.Apply(e)
-			s.audit = append(s.audit, e.stripped())
+			s.audit = append(s.audit, e.withoutValue())
 		},
 	} {
-		if orderMatters(mutant, 1) == "" {
+		if findOrderDependence(mutant, 1) == "" {
 			t.Errorf("the mutant %q was not caught", name)
 		}
 	}

@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	slotBytesMax  = 16 << 20 // more than one message and all that waited for it
+	maxSlotBytes  = 16 << 20 // more than one message and all that waited for it
 	segmentBytes  = 4 << 20
 	snapshotSlots = 256         // slots after which the log is snapshotted and trimmed
-	judgeInterval = time.Second // between two looks at the releases
+	guardInterval = time.Second // between two looks at the releases
 )
 
 // Options configures a Node.
@@ -41,35 +41,35 @@ type Node struct {
 	options Options
 	cluster *peer.Cluster
 	table   atomic.Pointer[Table]
-	live    *live.Log[*request, answer]
+	live    *live.Log[*request, result]
 	driver  *peer.Driver
 	synced  chan struct{}
 	stop    context.CancelFunc
 	loops   sync.WaitGroup
 
-	judgeDue  chan struct{} // signals that a release may be at canary
+	guardDue  chan struct{} // signals that a release may be at canary
 	rollbacks atomic.Int64  // that this node decided on
 
-	mu      sync.Mutex // guards what follows
-	history *history
-	gossip  *gossip.Node             // nil until the log has been read
-	clock   Stamp                    // the highest given out or heard of
-	shown   map[string]gossip.Vector // what peers showed, until that is here too; nil once synced is closed
+	mu          sync.Mutex // guards what follows
+	history     *history
+	gossip      *gossip.Node             // nil until the log has been read
+	clock       Stamp                    // the highest given out or heard of
+	peerVectors map[string]gossip.Vector // what peers showed, until that is here too; nil once synced is closed
 }
 
 // A request is a local change or a peer's message.
 type request struct {
 	Request
-	route   string
-	kind    Kind
-	what    string
-	once    bool // under one request id
-	next    func(value json.RawMessage, luck uint64) (any, error)
-	message *gossip.Message
-	from    string
+	route       string
+	kind        Kind
+	description string
+	idempotent  bool // under one request id
+	nextValue   func(value json.RawMessage, random uint64) (any, error)
+	message     *gossip.Message
+	from        string
 }
 
-type answer struct {
+type result struct {
 	entry Entry
 	err   error
 }
@@ -77,12 +77,12 @@ type answer struct {
 // Open reads or creates the log, and starts to exchange changes with the cluster's other gateways.
 func Open(ctx context.Context, cluster *peer.Cluster, options Options) (*Node, error) {
 	n := &Node{
-		options:  options,
-		cluster:  cluster,
-		synced:   make(chan struct{}),
-		judgeDue: make(chan struct{}, 1),
-		history:  newHistory(),
-		shown:    map[string]gossip.Vector{},
+		options:     options,
+		cluster:     cluster,
+		synced:      make(chan struct{}),
+		guardDue:    make(chan struct{}, 1),
+		history:     newHistory(),
+		peerVectors: map[string]gossip.Vector{},
 	}
 	n.driver = peer.NewDriver(cluster, peer.DriverOptions{Report: n.logLink})
 	file, report, err := filelog.Open(options.Dir, filelog.Options{SegmentBytes: segmentBytes})
@@ -91,7 +91,7 @@ func Open(ctx context.Context, cluster *peer.Cluster, options Options) (*Node, e
 	}
 	options.Logger.Info("control log opened", "found", report.String())
 	logOptions := live.Options{
-		Name: "control", Now: cluster.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger,
+		Name: "control", Now: cluster.Now, BatchBytesMax: maxSlotBytes, Logger: options.Logger,
 	}
 	n.live, err = live.Start(ctx, file, machine{n}, logOptions)
 	if err != nil {
@@ -109,15 +109,15 @@ func (n *Node) start(ctx context.Context) {
 	n.clock = n.history.state.Newest()
 	table := &Table{}
 	for _, e := range n.history.state.Entries() {
-		table = table.with(e.Route, &n.history.state, n.cluster.Now())
+		table = table.withRoute(e.Route, &n.history.state, n.cluster.Now())
 	}
 	n.table.Store(table)
-	n.gossip = n.driver.NewGossip(n.history.have.Clone(), storage{n}, n.options.Rand)
+	n.gossip = n.driver.NewGossip(n.history.vector.Clone(), storage{n}, n.options.Rand)
 	n.checkSynced()
 	n.loops.Go(func() { n.driver.Run(ctx) })
 	n.loops.Go(func() { n.driver.RunGossip(ctx, &n.mu, n.gossip) })
-	wait.Wake(n.judgeDue)
-	n.loops.Go(func() { wait.Lazily(ctx, judgeInterval, 0, n.judgeDue, n.judge) })
+	wait.Wake(n.guardDue)
+	n.loops.Go(func() { wait.Lazily(ctx, guardInterval, 0, n.guardDue, n.rollBackBadCandidates) })
 	n.live.KeepSnapshots(live.Snapshots{Slots: snapshotSlots, Trim: true})
 }
 
@@ -135,7 +135,7 @@ func (n *Node) Table() *Table { return n.table.Load() }
 // SetSwitch throws a route's kill switch. The entry's value is the Switch as JSON. Errors wrap ErrInvalid, ErrRoute or
 // ErrChanged, or are a *sharedlog.Error that says what is known of the change.
 func (n *Node) SetSwitch(ctx context.Context, route string, r Request, s Switch) (Entry, error) {
-	s, err := s.checked()
+	s, err := s.normalize()
 	if err != nil {
 		return Entry{}, err
 	}
@@ -143,43 +143,43 @@ func (n *Node) SetSwitch(ctx context.Context, route string, r Request, s Switch)
 		return Entry{}, fmt.Errorf("%w: expires is %v, want a time in the future", ErrInvalid, s.Expires)
 	}
 	next := func(json.RawMessage, uint64) (any, error) { return s, nil }
-	return n.change(ctx, &request{Request: r, route: route, kind: KindSwitch, what: s.what(), next: next})
+	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindSwitch, description: s.describe(), nextValue: next})
 }
 
 // Step moves a route's release on. The entry's value is the Canary after it as JSON. Errors are as of SetSwitch, or
 // wrap ErrStep or ErrLocked.
 func (n *Node) Step(ctx context.Context, route string, r Request, s Step) (Entry, error) {
-	next := func(value json.RawMessage, luck uint64) (any, error) {
-		c, err := current[Canary](value)
+	next := func(value json.RawMessage, random uint64) (any, error) {
+		c, err := decodeValue[Canary](value)
 		if err != nil {
 			return nil, err
 		}
-		return c.Next(r.By, s, luck)
+		return c.Next(r.By, s, random)
 	}
-	if err := s.check(); err != nil {
+	if err := s.validate(); err != nil {
 		return Entry{}, err
 	}
-	return n.change(ctx, &request{Request: r, route: route, kind: KindCanary, what: s.what(), once: true, next: next})
+	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindCanary, description: s.describe(), idempotent: true, nextValue: next})
 }
 
 // SetStrangler sets a route's strangler, the zero Strangler to end it. The entry's value is the Strangler as JSON.
 // Errors are as of SetSwitch.
 func (n *Node) SetStrangler(ctx context.Context, route string, r Request, s Strangler) (Entry, error) {
-	if _, err := s.checked(Strangler{}, 0); err != nil {
+	if _, err := s.normalize(Strangler{}, 0); err != nil {
 		return Entry{}, err
 	}
-	next := func(value json.RawMessage, luck uint64) (any, error) {
-		old, err := current[Strangler](value)
+	next := func(value json.RawMessage, random uint64) (any, error) {
+		old, err := decodeValue[Strangler](value)
 		if err != nil {
 			return nil, err
 		}
-		return s.checked(old, luck)
+		return s.normalize(old, random)
 	}
-	return n.change(ctx, &request{Request: r, route: route, kind: KindStrangler, what: s.what(), next: next})
+	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindStrangler, description: s.describe(), nextValue: next})
 }
 
-// current reads the value that a change begins with.
-func current[V any](value json.RawMessage) (v V, err error) {
+// decodeValue reads the value that a change begins with.
+func decodeValue[V any](value json.RawMessage) (v V, err error) {
 	if value == nil {
 		return v, nil
 	}
@@ -190,18 +190,18 @@ func current[V any](value json.RawMessage) (v V, err error) {
 	return v, nil
 }
 
-func (n *Node) change(ctx context.Context, q *request) (Entry, error) {
-	if err := q.check(); err != nil {
+func (n *Node) proposeChange(ctx context.Context, req *request) (Entry, error) {
+	if err := req.validate(); err != nil {
 		return Entry{}, err
 	}
-	if !slices.Contains(n.options.Routes, q.route) {
-		return Entry{}, fmt.Errorf("%w: %.128q", ErrRoute, q.route)
+	if !slices.Contains(n.options.Routes, req.route) {
+		return Entry{}, fmt.Errorf("%w: %.128q", ErrRoute, req.route)
 	}
-	a, err := n.live.Propose(ctx, q)
+	res, err := n.live.Propose(ctx, req)
 	if err != nil {
 		return Entry{}, err
 	}
-	return a.entry, a.err
+	return res.entry, res.err
 }
 
 // Audit returns the newest changes on any gateway, at most limit and at most 1,000, newest first and without values.
@@ -236,27 +236,27 @@ func (n *Node) Verdict(route string) Verdict {
 	if r.outcomes == nil {
 		return ""
 	}
-	now := r.outcomes.requests() // before the window, so that the window includes these requests
-	fresh := min(now[primarySide]-r.earlier[primarySide], now[candidateSide]-r.earlier[candidateSide])
+	total := r.outcomes.requests() // before the window, so that the window includes these requests
+	requestsAtWeight := min(total[primarySide]-r.requestsBeforeWeight[primarySide], total[candidateSide]-r.requestsBeforeWeight[candidateSide])
 	w := r.window(n.cluster.Now())
-	return r.Canary.Guard.verdict(&w[primarySide], &w[candidateSide], fresh)
+	return r.Canary.Guard.verdict(&w[primarySide], &w[candidateSide], requestsAtWeight)
 }
 
-// judge rolls back candidates that are worse than their primaries.
-func (n *Node) judge(ctx context.Context) {
+// rollBackBadCandidates rolls back candidates that are worse than their primaries.
+func (n *Node) rollBackBadCandidates(ctx context.Context) {
 	now := n.cluster.Now()
 	for name, r := range n.Table().routes { // in whatever order: routes do not meet
 		if r.outcomes == nil {
 			continue
 		}
-		wait.Wake(n.judgeDue)
+		wait.Wake(n.guardDue)
 		w := r.window(now)
-		reason := r.Canary.Guard.judge(&w[primarySide], &w[candidateSide])
+		reason := r.Canary.Guard.rollbackReason(&w[primarySide], &w[candidateSide])
 		if reason == "" || !slices.Contains(n.options.Routes, name) {
 			continue
 		}
-		by := Request{By: "gateway " + n.cluster.Self, Expect: r.CanaryStamp}
-		_, err := n.Step(ctx, name, by, Step{Do: Rollback, Reason: reason})
+		req := Request{By: "gateway " + n.cluster.Self, Expect: r.CanaryStamp}
+		_, err := n.Step(ctx, name, req, Step{Do: Rollback, Reason: reason})
 		if errors.Is(err, ErrChanged) {
 			continue // another gateway was first
 		}
@@ -270,19 +270,19 @@ func (n *Node) judge(ctx context.Context) {
 	}
 }
 
-func (r *Route) window(now time.Time) [sides]sample {
-	return r.outcomes.window(now, uint64(r.Canary.Guard.withDefaults().SamplesMin))
+func (r *Route) window(now time.Time) [numSides]sample {
+	return r.outcomes.window(now, uint64(r.Canary.Guard.withDefaults().MinSamples))
 }
 
 // Metrics writes what the node counts as Prometheus text.
 func (n *Node) Metrics(w io.Writer) {
 	n.mu.Lock()
-	stats, kept, registers := n.gossip.Stats(), n.history.count, len(n.history.state.registers)
+	stats, retained, registers := n.gossip.Stats(), n.history.count, len(n.history.state.registers)
 	n.mu.Unlock()
 	metrics.Gauge(w, "gateway_control_registers",
 		"Kill switches, releases and stranglers that have a stored value.").Sample(registers)
 	metrics.Gauge(w, "gateway_control_kept",
-		"Changes whose contents are still stored.").Sample(kept)
+		"Changes whose contents are still stored.").Sample(retained)
 	metrics.Counter(w, "gateway_control_rollbacks_total",
 		"Releases that this gateway rolled back automatically.").Sample(n.rollbacks.Load())
 	metrics.Counter(w, "gateway_control_messages_dropped_total",

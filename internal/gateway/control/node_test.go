@@ -41,16 +41,16 @@ type cluster struct {
 	t    *testing.T
 	dirs map[string]string
 
-	mu    sync.Mutex
-	nodes map[string]*Node         // guarded by mu
-	cut   map[[2]string]bool       // guarded by mu
-	sent  map[string]int           // messages that arrived, by receiver; guarded by mu
-	skew  map[string]time.Duration // of clocks
+	mu        sync.Mutex
+	nodes     map[string]*Node         // guarded by mu
+	blocked   map[[2]string]bool       // guarded by mu
+	delivered map[string]int           // messages that arrived, by receiver; guarded by mu
+	skew      map[string]time.Duration // of clocks
 }
 
 func newCluster(t *testing.T, names ...string) *cluster {
-	c := &cluster{t: t, dirs: map[string]string{}, nodes: map[string]*Node{}, cut: map[[2]string]bool{},
-		sent: map[string]int{}, skew: map[string]time.Duration{}}
+	c := &cluster{t: t, dirs: map[string]string{}, nodes: map[string]*Node{}, blocked: map[[2]string]bool{},
+		delivered: map[string]int{}, skew: map[string]time.Duration{}}
 	for _, name := range names {
 		c.dirs[name] = filepath.Join(t.TempDir(), name)
 	}
@@ -121,11 +121,11 @@ func (c *cluster) stopAll() {
 	}
 }
 
-// link cuts or heals both directions between two gateways.
-func (c *cluster) link(a, b string, up bool) {
+// setLink cuts or heals both directions between two gateways.
+func (c *cluster) setLink(a, b string, up bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cut[[2]string{a, b}], c.cut[[2]string{b, a}] = !up, !up
+	c.blocked[[2]string{a, b}], c.blocked[[2]string{b, a}] = !up, !up
 }
 
 // network brings a message to a gateway of the cluster.
@@ -143,21 +143,21 @@ func (w network) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	to := r.URL.Host
 	w.mu.Lock()
-	n, cut := w.nodes[to], w.cut[[2]string{r.Header.Get("X-Peer-From"), to}]
-	if n != nil && !cut {
-		w.sent[to]++
+	n, blocked := w.nodes[to], w.blocked[[2]string{r.Header.Get("X-Peer-From"), to}]
+	if n != nil && !blocked {
+		w.delivered[to]++
 	}
 	w.mu.Unlock()
-	if n == nil || cut {
+	if n == nil || blocked {
 		return nil, fmt.Errorf("%s is away", to)
 	}
-	answer := httptest.NewRecorder()
+	recorder := httptest.NewRecorder()
 	if err := n.Receive(r.Context(), r.Header, body); err != nil {
-		http.Error(answer, err.Error(), http.StatusBadRequest)
+		http.Error(recorder, err.Error(), http.StatusBadRequest)
 	} else {
-		answer.WriteHeader(http.StatusNoContent)
+		recorder.WriteHeader(http.StatusNoContent)
 	}
-	return answer.Result(), nil
+	return recorder.Result(), nil
 }
 
 // must fails unless a change was taken.
@@ -171,19 +171,19 @@ func must(t *testing.T) func(Entry, error) Entry {
 	}
 }
 
-// within waits, for that long, until ok.
-func within(t *testing.T, n *Node, limit time.Duration, what string, ok func() bool) {
+// waitFor waits, for that long, until ok.
+func waitFor(t *testing.T, n *Node, timeout time.Duration, description string, condition func() bool) {
 	t.Helper()
-	deadline := time.After(limit)
+	deadline := time.After(timeout)
 	for {
 		changed := n.Changed()
-		if ok() {
+		if condition() {
 			return
 		}
 		select {
 		case <-changed:
 		case <-deadline:
-			t.Fatalf("not within %v: %s", limit, what)
+			t.Fatalf("not within %v: %s", timeout, description)
 		}
 	}
 }
@@ -205,7 +205,7 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 			}
 			for name := range c.dirs {
 				n := c.node(name)
-				within(t, n, 10*time.Millisecond, fmt.Sprintf("%s on %s", s.Mode, name), func() bool { return mode(n, "chat") == s.Mode })
+				waitFor(t, n, 10*time.Millisecond, fmt.Sprintf("%s on %s", s.Mode, name), func() bool { return mode(n, "chat") == s.Mode })
 			}
 		}
 		if diff := cmp.Diff(c.node("n1").Audit(10), c.node("n3").Audit(10)); diff != "" || len(c.node("n1").Audit(10)) != 4 {
@@ -213,12 +213,12 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		c.mu.Lock()
-		clear(c.sent)
+		clear(c.delivered)
 		c.mu.Unlock()
 		time.Sleep(30 * time.Second)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if got := c.sent["n1"] + c.sent["n2"] + c.sent["n3"]; got > 3*30*7 {
+		if got := c.delivered["n1"] + c.delivered["n2"] + c.delivered["n3"]; got > 3*30*7 {
 			t.Errorf("%d messages in 30 s in which nothing changed, want the digests: one per node and 150 ms", got)
 		}
 	})
@@ -226,12 +226,12 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 
 // Both sides of a cut take changes. Healed, the higher stamp wins everywhere, and who lost the lock is refused the next
 // step.
-func TestLocksOnTwoSidesOfACut(t *testing.T) {
+func TestNewerLockWinsAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2")
 		a, b := c.node("n1"), c.node("n2")
 		<-a.Synced()
-		c.link("n1", "n2", false)
+		c.setLink("n1", "n2", false)
 		must(t)(a.Step(t.Context(), "chat", ana, step(Lock)))
 		time.Sleep(time.Second)
 		bo := Request{By: "bo"}
@@ -240,8 +240,8 @@ func TestLocksOnTwoSidesOfACut(t *testing.T) {
 		if mode(a, "pay") != On || a.Table().Route("chat").Canary.Holder != "ana" || b.Table().Route("chat").Canary.Holder != "bo" {
 			t.Fatal("the cut is none")
 		}
-		c.link("n1", "n2", true)
-		within(t, a, 2*time.Second, "bo's lock on n1", func() bool { return a.Table().Route("chat").Canary.Holder == "bo" && mode(a, "pay") == Off })
+		c.setLink("n1", "n2", true)
+		waitFor(t, a, 2*time.Second, "bo's lock on n1", func() bool { return a.Table().Route("chat").Canary.Holder == "bo" && mode(a, "pay") == Off })
 		if _, err := a.Step(t.Context(), "chat", ana, step(Stage)); !errors.Is(err, ErrStep) {
 			t.Errorf("ana's next step: %v, want ErrStep", err)
 		}
@@ -253,27 +253,27 @@ func TestLocksOnTwoSidesOfACut(t *testing.T) {
 }
 
 // A gateway whose clock is a minute behind overrides what it knows of.
-func TestClockBehind(t *testing.T) {
+func TestChangeWinsDespiteSlowClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2")
 		c.skew["n2"] = -time.Minute
 		c.start("n1", "n2")
 		a, b := c.node("n1"), c.node("n2")
 		must(t)(a.SetSwitch(t.Context(), "chat", ana, off))
-		within(t, b, time.Second, "off on n2", func() bool { return mode(b, "chat") == Off })
+		waitFor(t, b, time.Second, "off on n2", func() bool { return mode(b, "chat") == Off })
 		must(t)(b.SetSwitch(t.Context(), "chat", ana, Switch{Mode: On}))
-		within(t, a, time.Second, "on on n1", func() bool { return mode(a, "chat") == On })
+		waitFor(t, a, time.Second, "on on n1", func() bool { return mode(a, "chat") == On })
 	})
 }
 
 // A gateway that lost its disk gets everything back, from peers that have forgotten most of the past; and its own
 // changes of before as well.
-func TestEmptyDiskIsFilled(t *testing.T) {
+func TestGatewayRecoversLostDiskFromPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2")
 		<-c.node("n1").Synced()
 		must(t)(c.node("n2").SetSwitch(t.Context(), "pay", ana, Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: "later"}))
-		for i := range 2*testsize.Fewer(AuditMax) + 301 {
+		for i := range 2*testsize.Fewer(MaxAuditEntries) + 301 {
 			must(t)(c.node("n1").SetSwitch(t.Context(), "chat", ana, []Switch{off, {Mode: On}}[i%2]))
 			if i%100 == 0 {
 				time.Sleep(time.Second) // in which n2 shows that it has this
@@ -286,18 +286,18 @@ func TestEmptyDiskIsFilled(t *testing.T) {
 		}
 		c.start("n2")
 		a, b := c.node("n1"), c.node("n2")
-		if kept := a.history.count; kept > 2*AuditMax+compactStep {
-			t.Errorf("n1 keeps %d entries, want about %d", kept, AuditMax)
+		if kept := a.history.count; kept > 2*MaxAuditEntries+compactStep {
+			t.Errorf("n1 keeps %d entries, want about %d", kept, MaxAuditEntries)
 		}
 		<-b.Synced()
 		if mode(b, "chat") != Off || mode(b, "pay") != Static {
 			t.Errorf("n2: chat %s, pay %s, want off and static", mode(b, "chat"), mode(b, "pay"))
 		}
-		if diff := cmp.Diff(a.Audit(AuditMax), b.Audit(AuditMax)); diff != "" {
+		if diff := cmp.Diff(a.Audit(MaxAuditEntries), b.Audit(MaxAuditEntries)); diff != "" {
 			t.Errorf("audits differ (-n1 +n2):\n%s", diff)
 		}
 		must(t)(b.SetSwitch(t.Context(), "chat", ana, Switch{Mode: On}))
-		within(t, a, time.Second, "on on n1", func() bool { return mode(a, "chat") == On })
+		waitFor(t, a, time.Second, "on on n1", func() bool { return mode(a, "chat") == On })
 
 		c.stop("n1")
 		file, _, err := filelog.Open(c.dirs["n1"], filelog.Options{SegmentBytes: segmentBytes})
@@ -320,7 +320,7 @@ func TestAutomaticRollback(t *testing.T) {
 		for _, s := range []Step{step(Lock), step(Stage), {Do: Weigh, Weight: 50}} {
 			must(t)(a.Step(t.Context(), "chat", ana, s))
 		}
-		within(t, b, time.Second, "the release on n2", func() bool { return b.Table().Route("chat").Canary.Phase == Releasing })
+		waitFor(t, b, time.Second, "the release on n2", func() bool { return b.Table().Route("chat").Canary.Phase == Releasing })
 		serve := func(fails func(Side) bool) {
 			for i := range 1000 {
 				d := b.Table().Route("chat").Decide(time.Now(), fmt.Sprint("u_", i))
@@ -337,10 +337,10 @@ func TestAutomaticRollback(t *testing.T) {
 		for range 3 {
 			serve(func(side Side) bool { return side == SideCandidate })
 		}
-		if p, q, ok := b.Outcomes("chat"); !ok || p.Requests+q.Requests != 4000 || q.Errors != q.Requests || p.Errors >= p.Requests {
-			t.Errorf("Outcomes = %+v, %+v, %v: a new weight must not begin the count anew", p, q, ok)
+		if p, req, ok := b.Outcomes("chat"); !ok || p.Requests+req.Requests != 4000 || req.Errors != req.Requests || p.Errors >= p.Requests {
+			t.Errorf("Outcomes = %+v, %+v, %v: a new weight must not begin the count anew", p, req, ok)
 		}
-		within(t, a, 1100*time.Millisecond, "the rollback", func() bool { return a.Table().Route("chat").Canary.Phase == Idle })
+		waitFor(t, a, 1100*time.Millisecond, "the rollback", func() bool { return a.Table().Route("chat").Canary.Phase == Idle })
 		got := a.Table().Route("chat").Canary
 		if !strings.Contains(got.RolledBack, "of the candidate's") || got.Primary != "" || got.Holder != "" {
 			t.Errorf("after the rollback: %+v", got)
@@ -357,7 +357,7 @@ func TestAutomaticRollback(t *testing.T) {
 }
 
 // What was acknowledged is there after a restart, with the audit; a switch whose time has passed is on.
-func TestRestart(t *testing.T) {
+func TestSettingsSurviveRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1")
 		n := c.node("n1")
@@ -366,7 +366,7 @@ func TestRestart(t *testing.T) {
 		must(t)(n.SetStrangler(t.Context(), "pay", ana, Strangler{Legacy: "http://l", Weight: 20, Shadow: true}))
 		first := must(t)(n.Step(t.Context(), "pay", Request{By: "ana", ID: "req-1"}, step(Lock)))
 		must(t)(n.Step(t.Context(), "pay", ana, step(Stage)))
-		must(t)(n.Step(t.Context(), "pay", ana, Step{Do: Weigh, Weight: 10, Guard: &Guard{SamplesMin: 7}}))
+		must(t)(n.Step(t.Context(), "pay", ana, Step{Do: Weigh, Weight: 10, Guard: &Guard{MinSamples: 7}}))
 		want, audit := *n.Table().Route("pay"), n.Audit(10)
 		c.stop("n1")
 		c.start("n1")
@@ -391,14 +391,14 @@ func TestRestart(t *testing.T) {
 	})
 }
 
-func TestRefusals(t *testing.T) {
+func TestRejectedChanges(t *testing.T) {
 	c := startCluster(t, "n1")
 	n := c.node("n1")
 	ctx := t.Context()
 	lock := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1"}, step(Lock)))
-	again := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1", Expect: Stamp{1, 0, "n1"}}, step(Lock)))
-	if again.Stamp != lock.Stamp {
-		t.Errorf("the same request again made %v, want %v", again.Stamp, lock.Stamp)
+	retry := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1", Expect: Stamp{1, 0, "n1"}}, step(Lock)))
+	if retry.Stamp != lock.Stamp {
+		t.Errorf("the same request again made %v, want %v", retry.Stamp, lock.Stamp)
 	}
 	must(t)(n.Step(ctx, "chat", Request{By: "ana", Expect: lock.Stamp}, step(Stage)))
 	for name, c := range map[string]struct {
@@ -450,30 +450,30 @@ func TestStranglerKeepsItsSalt(t *testing.T) {
 }
 
 // Two requests in one slot decide one after the other: of many that lock at once one has the lock.
-func TestOneLockOfMany(t *testing.T) {
+func TestOnlyOneConcurrentLockSucceeds(t *testing.T) {
 	c := startCluster(t, "n1")
-	var got, refused atomic.Int64
+	var locked, rejected atomic.Int64
 	var wg sync.WaitGroup
 	for i := range 50 {
 		wg.Go(func() {
 			_, err := c.node("n1").Step(t.Context(), "chat", Request{By: fmt.Sprint("user ", i)}, step(Lock))
 			switch {
 			case err == nil:
-				got.Add(1)
+				locked.Add(1)
 			case errors.Is(err, ErrLocked):
-				refused.Add(1)
+				rejected.Add(1)
 			}
 		})
 	}
 	wg.Wait()
-	if got.Load() != 1 || refused.Load() != 49 {
-		t.Errorf("%d have the lock, %d were refused it; want 1 and 49", got.Load(), refused.Load())
+	if locked.Load() != 1 || rejected.Load() != 49 {
+		t.Errorf("%d have the lock, %d were refused it; want 1 and 49", locked.Load(), rejected.Load())
 	}
 }
 
 // Many changes while readers look: each sees whole tables, and never an older one than was acknowledged before it
 // looked.
-func TestTogglesUnderReaders(t *testing.T) {
+func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 	c := startCluster(t, "n1")
 	n := c.node("n1")
 	var done atomic.Bool
@@ -490,7 +490,7 @@ func TestTogglesUnderReaders(t *testing.T) {
 					continue
 				}
 				var i int64
-				if _, err := fmt.Sscan(r.Switch.Body, &i); err != nil || r.Switch.Status != status(i) || string(r.body) != r.Switch.Body {
+				if _, err := fmt.Sscan(r.Switch.Body, &i); err != nil || r.Switch.Status != status(i) || string(r.staticBody) != r.Switch.Body {
 					t.Errorf("half of a change: %+v", r.Switch)
 					return
 				}
@@ -517,7 +517,7 @@ func TestTogglesUnderReaders(t *testing.T) {
 	}
 }
 
-func TestReceiveRefusesStrangers(t *testing.T) {
+func TestReceiveRejectsUnsignedAndMalformedMessages(t *testing.T) {
 	c := newCluster(t, "n1", "n2")
 	c.start("n1")
 	n := c.node("n1")
@@ -538,11 +538,11 @@ func TestReceiveRefusesStrangers(t *testing.T) {
 }
 
 // A change that the disk had no room for leaves nothing behind.
-func TestAbandon(t *testing.T) {
+func TestAbandonedChangeHasNoEffect(t *testing.T) {
 	c := startCluster(t, "n1")
 	n := c.node("n1")
-	q := &request{Request: ana, route: "chat", kind: KindSwitch, what: "off", next: func(json.RawMessage, uint64) (any, error) { return off, nil }}
-	if p := (machine{n}).Prepare(sharedlog.Position{}, []*request{q, q}); len(p[0].Commands) != 1 || !p[1].Later {
+	req := &request{Request: ana, route: "chat", kind: KindSwitch, description: "off", nextValue: func(json.RawMessage, uint64) (any, error) { return off, nil }}
+	if p := (machine{n}).Prepare(sharedlog.Position{}, []*request{req, req}); len(p[0].Commands) != 1 || !p[1].Later {
 		t.Errorf("Prepare = %+v, want a command, and the second request later", p)
 	}
 	machine{n}.Abandon()
@@ -559,46 +559,46 @@ func TestAbandon(t *testing.T) {
 
 // Gateways that are cut off, restarted and changed at random agree a second after all is well again, whatever came of
 // each change; and of what was acknowledged the newest of each register stands.
-func TestGatewaysAgree(t *testing.T) {
+func TestGatewaysConverge(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(16)) {
-		synctest.Test(t, func(t *testing.T) { agree(t, seed) })
+		synctest.Test(t, func(t *testing.T) { checkConvergence(t, seed) })
 	}
 }
 
-func agree(t *testing.T, seed uint64) {
-	random := rand.New(rand.NewPCG(seed, 9))
+func checkConvergence(t *testing.T, seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 9))
 	names := []string{"n1", "n2", "n3"}
 	c := startCluster(t, names...)
 	newest := map[register]Entry{}
 	for range 150 {
-		time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond)
-		name := names[random.IntN(3)]
+		time.Sleep(time.Duration(rng.IntN(100)) * time.Millisecond)
+		name := names[rng.IntN(3)]
 		n := c.node(name)
 		var e Entry
 		var err error
-		route := testRoutes[random.IntN(2)]
-		by := Request{By: "user " + strconv.Itoa(random.IntN(3))}
-		switch random.IntN(8) {
+		route := testRoutes[rng.IntN(2)]
+		by := Request{By: "user " + strconv.Itoa(rng.IntN(3))}
+		switch rng.IntN(8) {
 		case 0:
-			c.link(name, names[random.IntN(3)], random.IntN(2) == 0)
+			c.setLink(name, names[rng.IntN(3)], rng.IntN(2) == 0)
 		case 1:
 			c.stop(name)
 			time.Sleep(time.Millisecond) // no two processes of one node have the same incarnation
 			c.start(name)
 		case 2, 3, 4:
-			s := step([]Action{Lock, Stage, Weigh, Complete, Unlock, Rollback}[random.IntN(6)])
+			s := step([]Action{Lock, Stage, Weigh, Complete, Unlock, Rollback}[rng.IntN(6)])
 			if e, err = n.Step(t.Context(), route, by, s); err != nil && !errors.Is(err, ErrStep) && !errors.Is(err, ErrLocked) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		default:
-			e = must(t)(n.SetSwitch(t.Context(), route, by, Switch{Mode: Static, Status: 200 + random.IntN(400), ContentType: "a"}))
+			e = must(t)(n.SetSwitch(t.Context(), route, by, Switch{Mode: Static, Status: 200 + rng.IntN(400), ContentType: "a"}))
 		}
-		if was, ok := newest[e.register()]; e.Value != nil && (!ok || was.compare(e) < 0) {
+		if previous, ok := newest[e.register()]; e.Value != nil && (!ok || previous.compare(e) < 0) {
 			newest[e.register()] = e
 		}
 	}
 	for i, a := range names {
-		c.link(a, names[(i+1)%3], true)
+		c.setLink(a, names[(i+1)%3], true)
 	}
 	time.Sleep(time.Second)
 	entries := func(name string) map[register]Entry {
@@ -611,7 +611,7 @@ func agree(t *testing.T, seed uint64) {
 		if diff := cmp.Diff(newest, entries(name)); diff != "" {
 			t.Errorf("seed %d: %s does not have what was acknowledged (-want +got):\n%s", seed, name, diff)
 		}
-		if diff := cmp.Diff(c.node("n1").Audit(AuditMax), c.node(name).Audit(AuditMax)); diff != "" {
+		if diff := cmp.Diff(c.node("n1").Audit(MaxAuditEntries), c.node(name).Audit(MaxAuditEntries)); diff != "" {
 			t.Errorf("seed %d: audits differ (-n1 +%s):\n%s", seed, name, diff)
 		}
 		select {

@@ -16,7 +16,7 @@ const (
 const (
 	primarySide = iota
 	candidateSide
-	sides
+	numSides
 )
 
 // outcomes counts what became of the requests of one release. Counters only grow, so that a request costs two atomic
@@ -26,36 +26,36 @@ type outcomes struct {
 	shards  [outcomeShards]outcomeShard
 
 	mu sync.Mutex
-	// marks are what the counters held at two times, the older first: the window begins at the older.
-	marks [2]mark
+	// checkpoints are what the counters held at two times, the older first: the window begins at the older.
+	checkpoints [2]checkpoint
 }
 
 type outcomeShard struct {
-	sides [sides]struct {
+	sides [numSides]struct {
 		errors  atomic.Uint64
 		latency [latencyBuckets]atomic.Uint64
 	}
 	_ [64]byte
 }
 
-type mark struct {
+type checkpoint struct {
 	at    time.Time
-	sides [sides]sample
+	sides [numSides]sample
 }
 
 func newOutcomes(release uint64, now time.Time) *outcomes {
-	return &outcomes{release: release, marks: [2]mark{{at: now}, {at: now}}}
+	return &outcomes{release: release, checkpoints: [2]checkpoint{{at: now}, {at: now}}}
 }
 
-func (o *outcomes) add(place uint64, side int, failed bool, latency time.Duration) {
-	counts := &o.shards[place%outcomeShards].sides[side]
+func (o *outcomes) add(hash uint64, side int, failed bool, latency time.Duration) {
+	counts := &o.shards[hash%outcomeShards].sides[side]
 	counts.latency[latencyBucket(latency)].Add(1)
 	if failed {
 		counts.errors.Add(1)
 	}
 }
 
-func (o *outcomes) total() (t [sides]sample) {
+func (o *outcomes) total() (t [numSides]sample) {
 	for i := range o.shards {
 		for side := range t {
 			counts := &o.shards[i].sides[side]
@@ -69,37 +69,37 @@ func (o *outcomes) total() (t [sides]sample) {
 }
 
 // requests returns the number of requests that each side has had.
-func (o *outcomes) requests() [sides]uint64 {
+func (o *outcomes) requests() [numSides]uint64 {
 	total := o.total()
-	return [sides]uint64{total[primarySide].requests(), total[candidateSide].requests()}
+	return [numSides]uint64{total[primarySide].requests(), total[candidateSide].requests()}
 }
 
 // window returns what both sides did of late. A window with too few answers to judge by goes on until it has enough.
-func (o *outcomes) window(now time.Time, samplesMin uint64) [sides]sample {
+func (o *outcomes) window(now time.Time, minSamples uint64) [numSides]sample {
 	total := o.total()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	newer := &o.marks[1]
+	newer := &o.checkpoints[1]
 	enough := true
 	for side := range total {
-		enough = enough && total[side].requests()-newer.sides[side].requests() >= samplesMin
+		enough = enough && total[side].requests()-newer.sides[side].requests() >= minSamples
 	}
 	if enough && now.Sub(newer.at) >= outcomeWindow {
-		o.marks[0] = *newer
-		*newer = mark{now, total}
+		o.checkpoints[0] = *newer
+		*newer = checkpoint{now, total}
 	}
 	w := total
 	for side := range w {
-		w[side].less(&o.marks[0].sides[side])
+		w[side].subtract(&o.checkpoints[0].sides[side])
 	}
 	return w
 }
 
 // Counts is what one side of a release did lately.
 type Counts struct {
-	Requests uint64  `json:"requests"`
-	Errors   uint64  `json:"errors"`
-	Slow     float64 `json:"slow_ms"` // milliseconds; a tenth took longer, to a fifth of it
+	Requests  uint64  `json:"requests"`
+	Errors    uint64  `json:"errors"`
+	P90Millis float64 `json:"slow_ms"` // milliseconds; a tenth took longer, to a fifth of it
 }
 
 func (s *sample) counts() Counts {

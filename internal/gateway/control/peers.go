@@ -39,30 +39,30 @@ func (n *Node) Receive(ctx context.Context, h http.Header, body []byte) error {
 	return err
 }
 
-// note keeps what a peer shows that it has, until this node has it too. mu is held.
-func (n *Node) note(from string, m *gossip.Message) {
-	if n.shown == nil {
+// recordPeerVector keeps what a peer shows that it has, until this node has it too. mu is held.
+func (n *Node) recordPeerVector(from string, m *gossip.Message) {
+	if n.peerVectors == nil {
 		return
 	}
 	switch {
 	case m.Vector != nil:
-		n.shown[from] = m.Vector
-	case m.HasHash && m.Hash == n.history.have.Hash():
-		n.shown[from] = gossip.Vector{}
+		n.peerVectors[from] = m.Vector
+	case m.HasHash && m.Hash == n.history.vector.Hash():
+		n.peerVectors[from] = gossip.Vector{}
 	}
 	n.checkSynced()
 }
 
 // checkSynced closes synced when every peer has shown what it has and all of it is here. mu is held.
 func (n *Node) checkSynced() {
-	if n.shown == nil || len(n.shown) < len(n.cluster.URLs) {
+	if n.peerVectors == nil || len(n.peerVectors) < len(n.cluster.URLs) {
 		return
 	}
-	for _, vector := range n.shown {
-		if !n.history.have.Covers(vector) {
+	for _, vector := range n.peerVectors {
+		if !n.history.vector.Covers(vector) {
 			return
 		}
 	}
-	n.shown = nil
+	n.peerVectors = nil
 	close(n.synced)
 }

@@ -14,7 +14,7 @@ import (
 
 const childDir = "CONTROL_TEST_DIR"
 
-// TestChild is the process that TestKilled kills: it changes a switch for ever and says so.
+// TestChild is the process that TestAcknowledgedChangesSurviveKill kills: it changes a switch for ever and says so.
 func TestChild(t *testing.T) {
 	dir := os.Getenv(childDir)
 	if dir == "" {
@@ -24,19 +24,19 @@ func TestChild(t *testing.T) {
 	c.dirs["n1"] = dir
 	c.start("n1")
 	n := c.node("n1")
-	at := 0
+	change := 0
 	if body := n.Table().Route("chat").Switch.Body; body != "" {
-		at, _ = strconv.Atoi(body)
+		change, _ = strconv.Atoi(body)
 	}
 	for {
-		at++
-		must(t)(n.SetSwitch(t.Context(), "chat", ana, Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: strconv.Itoa(at)}))
-		fmt.Printf("acked %d\n", at)
+		change++
+		must(t)(n.SetSwitch(t.Context(), "chat", ana, Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: strconv.Itoa(change)}))
+		fmt.Printf("acked %d\n", change)
 	}
 }
 
 // What was acknowledged survives kill -9, again and again, across snapshots.
-func TestKilled(t *testing.T) {
+func TestAcknowledgedChangesSurviveKill(t *testing.T) {
 	dir := t.TempDir()
 	acked := 0
 	for range 3 {
@@ -49,14 +49,14 @@ func TestKilled(t *testing.T) {
 		if err := child.Start(); err != nil {
 			t.Fatal(err)
 		}
-		until := acked + snapshotSlots + 50
+		killAfter := acked + snapshotSlots + 50
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			if number, ok := strings.CutPrefix(lines.Text(), "acked "); ok {
 				if acked, err = strconv.Atoi(number); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if acked == until {
+			if acked == killAfter {
 				child.Process.Kill()
 			}
 		}
@@ -64,8 +64,8 @@ func TestKilled(t *testing.T) {
 		c := newCluster(t, "n1")
 		c.dirs["n1"] = dir
 		c.start("n1")
-		if got, err := strconv.Atoi(c.node("n1").Table().Route("chat").Switch.Body); err != nil || got != acked && got != acked+1 || acked < until {
-			t.Errorf("after kill -9: change %d, %v; %d was acknowledged, of at least %d", got, err, acked, until)
+		if got, err := strconv.Atoi(c.node("n1").Table().Route("chat").Switch.Body); err != nil || got != acked && got != acked+1 || acked < killAfter {
+			t.Errorf("after kill -9: change %d, %v; %d was acknowledged, of at least %d", got, err, acked, killAfter)
 		}
 		c.stop("n1")
 	}

@@ -20,7 +20,7 @@ func (r register) compare(other register) int {
 // values. The zero value is the empty set's. It is pure, and not safe for concurrent use.
 type State struct {
 	registers map[register]Entry
-	audit     []Entry // oldest first, at most AuditMax
+	audit     []Entry // oldest first, at most MaxAuditEntries
 	newest    Stamp
 }
 
@@ -30,11 +30,11 @@ func (s *State) Apply(e Entry) (current bool) {
 	if s.newest.Compare(e.Stamp) < 0 {
 		s.newest = e.Stamp
 	}
-	s.note(e.stripped())
+	s.addToAudit(e.withoutValue())
 	if e.Value == nil {
 		return false
 	}
-	if was, ok := s.registers[e.register()]; ok && was.compare(e) >= 0 {
+	if previous, ok := s.registers[e.register()]; ok && previous.compare(e) >= 0 {
 		return false
 	}
 	if s.registers == nil {
@@ -44,25 +44,25 @@ func (s *State) Apply(e Entry) (current bool) {
 	return true
 }
 
-// note puts an entry in its place in the audit.
-func (s *State) note(e Entry) {
-	at, found := slices.BinarySearchFunc(s.audit, e, Entry.compare)
+// addToAudit puts an entry in its place in the audit.
+func (s *State) addToAudit(e Entry) {
+	i, found := slices.BinarySearchFunc(s.audit, e, Entry.compare)
 	if found {
 		return
 	}
-	if len(s.audit) == AuditMax {
-		if at == 0 {
+	if len(s.audit) == MaxAuditEntries {
+		if i == 0 {
 			return
 		}
 		s.audit = slices.Delete(s.audit, 0, 1)
-		at--
+		i--
 	}
-	s.audit = slices.Insert(s.audit, at, e)
+	s.audit = slices.Insert(s.audit, i, e)
 }
 
-// noted says whether the entry is in the audit.
-func (s *State) noted(e Entry) bool {
-	_, found := slices.BinarySearchFunc(s.audit, e.stripped(), Entry.compare)
+// inAudit says whether the entry is in the audit.
+func (s *State) inAudit(e Entry) bool {
+	_, found := slices.BinarySearchFunc(s.audit, e.withoutValue(), Entry.compare)
 	return found
 }
 

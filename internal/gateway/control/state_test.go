@@ -28,23 +28,23 @@ var genEntry = rapid.Custom(func(t *rapid.T) Entry {
 	return e
 })
 
-// applied is what a set of entries amounts to by way of some implementation of Apply.
-func applied(apply func(*State, Entry), entries []Entry) []any {
+// stateAfter is what a set of entries amounts to by way of some implementation of Apply.
+func stateAfter(apply func(*State, Entry), entries []Entry) []any {
 	s := &State{}
 	for _, e := range entries {
 		apply(s, e)
 	}
-	return []any{s.Entries(), s.Audit(AuditMax), s.Newest()}
+	return []any{s.Entries(), s.Audit(MaxAuditEntries), s.Newest()}
 }
 
-// orderMatters looks for a set of entries and two orders of it, one with repetitions, of which apply makes two states.
-func orderMatters(apply func(*State, Entry), seed uint64) string {
+// findOrderDependence looks for a set of entries and two orders of it, one with repetitions, of which apply makes two states.
+func findOrderDependence(apply func(*State, Entry), seed uint64) string {
 	for i := range uint64(200) {
 		entries := rapid.SliceOfN(genEntry, 1, 12).Example(int(seed + i))
-		random := rand.New(rand.NewPCG(seed, i))
-		again := append(slices.Clone(entries), entries[:random.IntN(len(entries))]...)
-		random.Shuffle(len(again), func(i, j int) { again[i], again[j] = again[j], again[i] })
-		if diff := cmp.Diff(applied(apply, entries), applied(apply, again)); diff != "" {
+		rng := rand.New(rand.NewPCG(seed, i))
+		shuffled := append(slices.Clone(entries), entries[:rng.IntN(len(entries))]...)
+		rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
+		if diff := cmp.Diff(stateAfter(apply, entries), stateAfter(apply, shuffled)); diff != "" {
 			return fmt.Sprintf("seed %d: %s", seed+i, diff)
 		}
 	}
@@ -52,17 +52,17 @@ func orderMatters(apply func(*State, Entry), seed uint64) string {
 }
 
 func TestApplyInAnyOrder(t *testing.T) {
-	if diff := orderMatters(func(s *State, e Entry) { s.Apply(e) }, 1); diff != "" {
+	if diff := findOrderDependence(func(s *State, e Entry) { s.Apply(e) }, 1); diff != "" {
 		t.Errorf("another order makes another state (-one +other):\n%s", diff)
 	}
 }
 
-func TestApplyRapid(t *testing.T) {
+func TestApplyIsCommutativeAndIdempotent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := rapid.SliceOfN(genEntry, 0, 20).Draw(t, "entries")
 		other := rapid.Permutation(slices.Concat(entries, entries)).Draw(t, "other")
 		apply := func(s *State, e Entry) { s.Apply(e) }
-		if diff := cmp.Diff(applied(apply, entries), applied(apply, other)); diff != "" {
+		if diff := cmp.Diff(stateAfter(apply, entries), stateAfter(apply, other)); diff != "" {
 			t.Errorf("another order makes another state (-one +other):\n%s", diff)
 		}
 	})
@@ -70,14 +70,14 @@ func TestApplyRapid(t *testing.T) {
 
 func TestAuditKeepsTheNewest(t *testing.T) {
 	s := &State{}
-	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(2 * AuditMax) {
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(2 * MaxAuditEntries) {
 		s.Apply(Entry{Stamp: Stamp{int64(i + 1), 0, "n1"}, Route: "chat", Kind: KindSwitch, Value: []byte("1")})
 	}
-	audit := s.Audit(2 * AuditMax)
-	if len(audit) != AuditMax || audit[0].Stamp.Wall != 2*AuditMax || audit[AuditMax-1].Stamp.Wall != AuditMax+1 {
-		t.Errorf("Audit has %d entries from %v to %v, want the newest %d", len(audit), audit[0].Stamp, audit[len(audit)-1].Stamp, AuditMax)
+	audit := s.Audit(2 * MaxAuditEntries)
+	if len(audit) != MaxAuditEntries || audit[0].Stamp.Wall != 2*MaxAuditEntries || audit[MaxAuditEntries-1].Stamp.Wall != MaxAuditEntries+1 {
+		t.Errorf("Audit has %d entries from %v to %v, want the newest %d", len(audit), audit[0].Stamp, audit[len(audit)-1].Stamp, MaxAuditEntries)
 	}
-	if got := s.Audit(2); len(got) != 2 || got[0].Stamp.Wall != 2*AuditMax || got[0].Value != nil {
+	if got := s.Audit(2); len(got) != 2 || got[0].Stamp.Wall != 2*MaxAuditEntries || got[0].Value != nil {
 		t.Errorf("Audit(2) = %+v, want the newest two without values", got)
 	}
 	if got := s.Audit(-1); len(got) != 0 {
@@ -85,7 +85,7 @@ func TestAuditKeepsTheNewest(t *testing.T) {
 	}
 }
 
-func TestStamps(t *testing.T) {
+func TestStampOrderAndParsing(t *testing.T) {
 	now := time.UnixMilli(1000)
 	first := Stamp{}.next(now, "n1")
 	second := first.next(now.Add(-time.Hour), "n2") // a clock that is behind

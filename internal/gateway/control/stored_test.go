@@ -14,7 +14,7 @@ import (
 
 // What operators set on a gateway of commit aa7bca6 stands, callers stay on their sides, and the next step is taken from there. Its
 // log has a snapshot and what came after.
-func TestStored(t *testing.T) { checkStored(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz")) }
+func TestStoredAa7bca6(t *testing.T) { checkStored(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz")) }
 
 // The log is trimmed, but its first segment is still on disk, so it yields the same state.
 func TestStoredWithDamagedSnapshot(t *testing.T) {
@@ -52,7 +52,7 @@ func checkStored(t *testing.T, dir string) {
 	want := map[string]route{
 		"auth": {Switch: on, Canary: idle},
 		"chat": {on, Canary{Phase: Releasing, Holder: "admin", Candidate: "http://127.0.0.1:42911/v2", Weight: 25, Release: 9844998307667646824,
-			Guard: Guard{SamplesMin: 7}}, Strangler{}, [3]string{"1797903372197.0.g1", "1797903372211.0.g1"}, " 2 13 16 19"},
+			Guard: Guard{MinSamples: 7}}, Strangler{}, [3]string{"1797903372197.0.g1", "1797903372211.0.g1"}, " 2 13 16 19"},
 		"geo": {Switch{Mode: Static, Status: 503, ContentType: "text/plain; charset=utf-8", Body: "잠시 쉬어요"}, idle, Strangler{},
 			[3]string{"1797903372212.0.g1"}, ""},
 		"logs": {Switch{Mode: Off, Expires: time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)}, idle, Strangler{}, [3]string{"1797903372216.0.g1"}, ""},
@@ -63,7 +63,7 @@ func checkStored(t *testing.T, dir string) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("what is set (-want +got):\n%s", diff)
 	}
-	audit := n.Audit(AuditMax)
+	audit := n.Audit(MaxAuditEntries)
 	if len(audit) != 296 || audit[0].What != "rollback: 느려요" || audit[295].What != "off" || audit[295].By != "admin" {
 		t.Errorf("%d entries in the audit, from %+v to %+v", len(audit), audit[len(audit)-1], audit[0])
 	}
@@ -79,7 +79,7 @@ func TestStored69627d4(t *testing.T) {
 	c.start("g1")
 	n := c.node("g1")
 	blog, shop := n.Table().Route("blog"), n.Table().Route("shop")
-	got := []any{blog.Switch, blog.Strangler.Legacy, shop.Canary, len(n.Audit(AuditMax))}
+	got := []any{blog.Switch, blog.Strangler.Legacy, shop.Canary, len(n.Audit(MaxAuditEntries))}
 	want := []any{
 		Switch{Mode: Redirect, Upstream: "https://cdn.example.com", Path: "/img/"},
 		"http://127.0.0.1:36249/old",

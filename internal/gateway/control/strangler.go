@@ -15,8 +15,8 @@ type Strangler struct {
 	Salt uint64 `json:"salt,omitempty,string"`
 }
 
-// checked returns what the strangler is after it was old, or ErrInvalid. luck is random.
-func (s Strangler) checked(old Strangler, luck uint64) (Strangler, error) {
+// normalize returns what the strangler is after it was old, or ErrInvalid. luck is random.
+func (s Strangler) normalize(old Strangler, random uint64) (Strangler, error) {
 	if s == (Strangler{}) {
 		return s, nil
 	}
@@ -25,12 +25,12 @@ func (s Strangler) checked(old Strangler, luck uint64) (Strangler, error) {
 		return Strangler{}, err
 	}
 	s.Weight = roundWeight(s.Weight)
-	s.Salt = cmp.Or(old.Salt, luck, 1)
+	s.Salt = cmp.Or(old.Salt, random, 1)
 	return s, nil
 }
 
-// what says in words what the strangler does.
-func (s Strangler) what() string {
+// describe says in words what the strangler does.
+func (s Strangler) describe() string {
 	if s.Legacy == "" {
 		return "no strangler"
 	}

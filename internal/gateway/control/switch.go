@@ -41,54 +41,54 @@ func (s Switch) At(now time.Time) Mode {
 	return s.Mode
 }
 
-// checked returns the switch with nothing in it that its mode does not use, or ErrInvalid.
-func (s Switch) checked() (Switch, error) {
-	c := Switch{Mode: s.Mode, Expires: s.Expires.UTC().Truncate(time.Millisecond)}
+// normalize returns the switch with nothing in it that its mode does not use, or ErrInvalid.
+func (s Switch) normalize() (Switch, error) {
+	clean := Switch{Mode: s.Mode, Expires: s.Expires.UTC().Truncate(time.Millisecond)}
 	switch s.Mode {
 	case On:
 		return Switch{Mode: On}, nil
 	case Off:
 	case Over, Redirect:
-		c.Upstream = s.Upstream
+		clean.Upstream = s.Upstream
 		if s.Mode == Redirect {
-			c.Path = s.Path
+			clean.Path = s.Path
 		}
-		if err := validText("path", c.Path, upstreamMax); err != nil || c.Path != "" && c.Path[0] != '/' {
+		if err := checkText("path", clean.Path, maxURLBytes); err != nil || clean.Path != "" && clean.Path[0] != '/' {
 			return Switch{}, fmt.Errorf("%w: path is %.100q, want a path that starts with / "+
-				"and has at most %d bytes and no control characters", ErrInvalid, c.Path, upstreamMax)
+				"and has at most %d bytes and no control characters", ErrInvalid, clean.Path, maxURLBytes)
 		}
 		if err := checkUpstream("upstream", s.Upstream); err != nil {
 			return Switch{}, err
 		}
 	case Static:
-		c.Status, c.ContentType, c.Body = s.Status, s.ContentType, s.Body
-		if err := c.checkStatic(); err != nil {
+		clean.Status, clean.ContentType, clean.Body = s.Status, s.ContentType, s.Body
+		if err := clean.checkStatic(); err != nil {
 			return Switch{}, err
 		}
 	default:
 		return Switch{}, fmt.Errorf("%w: mode is %.40q, want on, off, over, static or redirect",
 			ErrInvalid, s.Mode)
 	}
-	if year := c.Expires.Year(); !c.Expires.IsZero() && (year < 1970 || year > yearMax) {
+	if year := clean.Expires.Year(); !clean.Expires.IsZero() && (year < 1970 || year > maxYear) {
 		return Switch{}, fmt.Errorf("%w: expires is in the year %d, want 1970 to %d",
-			ErrInvalid, year, yearMax)
+			ErrInvalid, year, maxYear)
 	}
-	return c, nil
+	return clean, nil
 }
 
 func (s Switch) checkStatic() error {
 	switch {
 	case s.Status < 200 || s.Status > 599:
 		return fmt.Errorf("%w: status is %d, want 200 to 599", ErrInvalid, s.Status)
-	case len(s.Body) > BodyBytesMax || !utf8.ValidString(s.Body):
+	case len(s.Body) > MaxBodyBytes || !utf8.ValidString(s.Body):
 		return fmt.Errorf("%w: body has %d bytes, want at most %d bytes of valid UTF-8",
-			ErrInvalid, len(s.Body), BodyBytesMax)
+			ErrInvalid, len(s.Body), MaxBodyBytes)
 	}
-	return validName("content_type", s.ContentType)
+	return checkName("content_type", s.ContentType)
 }
 
-// what says in words what the switch does.
-func (s Switch) what() string {
+// describe says in words what the switch does.
+func (s Switch) describe() string {
 	text := string(s.Mode)
 	switch s.Mode {
 	case Over, Redirect:

@@ -15,15 +15,15 @@ type Table struct {
 	routes map[string]*Route
 }
 
-// unset is a route on which nothing was ever set.
-var unset = Route{Switch: Switch{Mode: On}, Canary: Canary{Phase: Idle}}
+// defaultRoute is a route on which nothing was ever set.
+var defaultRoute = Route{Switch: Switch{Mode: On}, Canary: Canary{Phase: Idle}}
 
 // Route returns what is set on a route, never nil.
 func (t *Table) Route(name string) *Route {
 	if r := t.routes[name]; r != nil {
 		return r
 	}
-	return &unset
+	return &defaultRoute
 }
 
 // A Route is what is set on one route. Its fields are not to be changed.
@@ -34,12 +34,12 @@ type Route struct {
 	// The stamps of the above, which a Request may expect; zero: never set.
 	SwitchStamp, CanaryStamp, StranglerStamp Stamp
 
-	over, primary, candidate, legacy, new *url.URL
-	toCandidate, toNew                    share
-	body                                  []byte
-	outcomes                              *outcomes // while the release is at canary
+	fallback, primary, candidate, legacy, new *url.URL
+	candidateShare, newShare                  share
+	staticBody                                []byte
+	outcomes                                  *outcomes // while the release is at canary
 
-	earlier [sides]uint64 // the requests in outcomes from before the current weight
+	requestsBeforeWeight [numSides]uint64 // the requests in outcomes from before the current weight
 }
 
 // Primary is the upstream that the last release has left; nil: the one that the route is configured with.
@@ -71,7 +71,7 @@ type Decision struct {
 
 	route    *Route
 	outcomes *outcomes
-	place    uint64
+	hash     uint64
 }
 
 // Decide says where a request goes. key is what it sticks to, its subject or its client's address: as long as nothing
@@ -80,9 +80,9 @@ func (r *Route) Decide(now time.Time, key string) Decision {
 	switch mode := r.Switch.At(now); mode {
 	case On:
 	case Over:
-		return Decision{Mode: Over, Side: SideFallback, Upstream: r.over}
+		return Decision{Mode: Over, Side: SideFallback, Upstream: r.fallback}
 	default:
-		return Decision{Mode: mode, Upstream: r.over, route: r}
+		return Decision{Mode: mode, Upstream: r.fallback, route: r}
 	}
 	return r.Unswitched(key)
 }
@@ -90,36 +90,36 @@ func (r *Route) Decide(now time.Time, key string) Decision {
 // Unswitched is Decide as if the switch were on: for requests that Redirect leaves alone.
 func (r *Route) Unswitched(key string) Decision {
 	if r.legacy == nil {
-		return r.release(key)
+		return r.decideCanary(key)
 	}
-	if r.toNew.takes(spread(r.Strangler.Salt, key)) {
-		d := r.onward(key)
+	if r.newShare.includes(hashKey(r.Strangler.Salt, key)) {
+		d := r.decideMigrated(key)
 		d.Shadowed, d.Shadow = r.Strangler.Shadow, r.legacy
 		return d
 	}
 	d := Decision{Mode: On, Side: SideLegacy, Upstream: r.legacy}
 	if r.Strangler.Shadow {
-		d.Shadowed, d.Shadow = true, r.onward(key).Upstream
+		d.Shadowed, d.Shadow = true, r.decideMigrated(key).Upstream
 	}
 	return d
 }
 
-// onward is where a strangler's weight goes.
-func (r *Route) onward(key string) Decision {
+// decideMigrated is where a strangler's weight goes.
+func (r *Route) decideMigrated(key string) Decision {
 	if r.new != nil {
 		return Decision{Mode: On, Side: SideNew, Upstream: r.new}
 	}
-	return r.release(key)
+	return r.decideCanary(key)
 }
 
-// release chooses between primary and candidate.
-func (r *Route) release(key string) Decision {
+// decideCanary chooses between primary and candidate.
+func (r *Route) decideCanary(key string) Decision {
 	d := Decision{Mode: On, Upstream: r.primary}
 	if r.candidate == nil {
 		return d
 	}
-	d.place, d.outcomes = spread(r.Canary.Release, key), r.outcomes
-	if r.toCandidate.takes(d.place) {
+	d.hash, d.outcomes = hashKey(r.Canary.Release, key), r.outcomes
+	if r.candidateShare.includes(d.hash) {
 		d.Side, d.Upstream = SideCandidate, r.candidate
 	}
 	return d
@@ -137,7 +137,7 @@ func (d Decision) Done(failed bool, latency time.Duration) {
 	if d.Side == SideCandidate {
 		side = candidateSide
 	}
-	d.outcomes.add(d.place, side, failed, latency)
+	d.outcomes.add(d.hash, side, failed, latency)
 }
 
 // ServeStatic writes the answer of a decision whose Mode is Static.
@@ -145,14 +145,14 @@ func (d Decision) ServeStatic(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", d.route.Switch.ContentType)
 	w.Header().Set("Cache-Control", "no-store") // it is over with the switch
 	w.WriteHeader(d.route.Switch.Status)
-	w.Write(d.route.body)
+	w.Write(d.route.staticBody)
 }
 
 // Redirects says whether a decision whose Mode is Redirect is for a path, behind the route's own.
 func (d Decision) Redirects(path string) bool { return strings.HasPrefix(path, d.route.Switch.Path) }
 
-// with returns a table in which a route is as the state has it.
-func (t *Table) with(name string, s *State, now time.Time) *Table {
+// withRoute returns a table in which a route is as the state has it.
+func (t *Table) withRoute(name string, s *State, now time.Time) *Table {
 	routes := maps.Clone(t.routes)
 	if routes == nil {
 		routes = make(map[string]*Route)
@@ -163,50 +163,50 @@ func (t *Table) with(name string, s *State, now time.Time) *Table {
 
 // newRoute reads a route's registers. What cannot be read or makes no sense, as a newer gateway may have written it,
 // counts as not set.
-func newRoute(name string, s *State, before *Route, now time.Time) *Route {
+func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 	r := &Route{}
-	r.Switch, r.SwitchStamp = read[Switch](s, register{name, KindSwitch})
-	r.Canary, r.CanaryStamp = read[Canary](s, register{name, KindCanary})
-	r.Strangler, r.StranglerStamp = read[Strangler](s, register{name, KindStrangler})
+	r.Switch, r.SwitchStamp = readRegister[Switch](s, register{name, KindSwitch})
+	r.Canary, r.CanaryStamp = readRegister[Canary](s, register{name, KindCanary})
+	r.Strangler, r.StranglerStamp = readRegister[Strangler](s, register{name, KindStrangler})
 	var err error
-	if r.Switch, err = r.Switch.checked(); err != nil {
+	if r.Switch, err = r.Switch.normalize(); err != nil {
 		r.Switch = Switch{Mode: On}
 	}
-	if !slices.Contains(begins[Rollback], r.Canary.Phase) || checkWeight(r.Canary.Weight) != nil {
+	if !slices.Contains(allowedPhases[Rollback], r.Canary.Phase) || checkWeight(r.Canary.Weight) != nil {
 		r.Canary = Canary{Phase: Idle}
 	}
-	if r.Strangler, err = r.Strangler.checked(r.Strangler, 1); err != nil {
+	if r.Strangler, err = r.Strangler.normalize(r.Strangler, 1); err != nil {
 		r.Strangler = Strangler{}
 	}
-	r.over, r.body = upstreamOf(r.Switch.Upstream), []byte(r.Switch.Body)
-	r.legacy, r.new, r.toNew = upstreamOf(r.Strangler.Legacy), upstreamOf(r.Strangler.New), shareOf(r.Strangler.Weight)
-	r.prepareRelease(before, now)
+	r.fallback, r.staticBody = upstreamOrNil(r.Switch.Upstream), []byte(r.Switch.Body)
+	r.legacy, r.new, r.newShare = upstreamOrNil(r.Strangler.Legacy), upstreamOrNil(r.Strangler.New), shareOf(r.Strangler.Weight)
+	r.prepareRelease(previous, now)
 	return r
 }
 
-func (r *Route) prepareRelease(before *Route, now time.Time) {
-	r.primary = upstreamOf(r.Canary.Primary)
+func (r *Route) prepareRelease(previous *Route, now time.Time) {
+	r.primary = upstreamOrNil(r.Canary.Primary)
 	if r.Canary.Phase == Releasing || r.Canary.Phase == All {
-		r.candidate, r.toCandidate = upstreamOf(r.Canary.Candidate), shareOf(r.Canary.Weight)
+		r.candidate, r.candidateShare = upstreamOrNil(r.Canary.Candidate), shareOf(r.Canary.Weight)
 	}
 	if r.Canary.Phase != Releasing {
 		return
 	}
 	r.outcomes = newOutcomes(r.Canary.Release, now)
-	if before != nil && before.outcomes != nil && before.outcomes.release == r.Canary.Release {
-		r.outcomes, r.earlier = before.outcomes, before.earlier // it is the same candidate
-		if r.Canary.Weight != before.Canary.Weight {
-			r.earlier = r.outcomes.requests()
+	if previous != nil && previous.outcomes != nil && previous.outcomes.release == r.Canary.Release {
+		r.outcomes, r.requestsBeforeWeight = previous.outcomes, previous.requestsBeforeWeight // it is the same candidate
+		if r.Canary.Weight != previous.Canary.Weight {
+			r.requestsBeforeWeight = r.outcomes.requests()
 		}
 	}
 }
 
-// read reads a register; zero if there is none, or one that cannot be read.
-func read[V any](s *State, of register) (V, Stamp) {
-	var value, none V
-	e, ok := s.registers[of]
+// readRegister reads a register; zero if there is none, or one that cannot be read.
+func readRegister[V any](s *State, key register) (V, Stamp) {
+	var value, zero V
+	e, ok := s.registers[key]
 	if ok && json.Unmarshal(e.Value, &value) != nil {
-		value = none
+		value = zero
 	}
 	return value, e.Stamp
 }
