@@ -7,60 +7,66 @@ import (
 	"strconv"
 )
 
-// A Phase is where a canary release stands.
+// A Phase is the state of a canary release.
 type Phase string
 
 // The phases.
 const (
-	Idle      Phase = "idle"   // no release
-	Locked    Phase = "locked" // somebody has the route for a release
-	Staged    Phase = "staged" // the candidate is known, and gets nothing
-	Releasing Phase = "canary" // the candidate gets its weight
-	All       Phase = "all"    // the candidate gets everything
+	Idle      Phase = "idle"   // no release is in progress
+	Locked    Phase = "locked" // an operator has locked the route for a release
+	Staged    Phase = "staged" // the candidate is set, but gets no requests
+	Releasing Phase = "canary" // the candidate gets a share of the requests
+	All       Phase = "all"    // the candidate gets all requests
 )
 
-// An Action is what a step of a release does.
+// An Action is the kind of a release [Step].
 type Action string
 
-// The actions, and from which phases each may be done. All but Lock, Rollback and Reset are the lock holder's alone.
+// The actions and their phase transitions. Any operator may use Lock, Rollback and Reset. The
+// others require the lock.
 const (
-	Lock     Action = "lock"     // idle → locked
-	Stage    Action = "stage"    // locked, staged → staged
-	Weigh    Action = "canary"   // staged, canary, all → canary, with a weight
-	Complete Action = "all"      // canary → all
-	Unlock   Action = "unlock"   // all → idle, the candidate is the primary now; locked, staged → idle, nothing has changed
-	Rollback Action = "rollback" // any but idle → idle; idle after a release → idle, the primary is the one before it
-	Reset    Action = "reset"    // idle → idle, the primary is the one that the route is configured with
+	Lock     Action = "lock"   // idle → locked
+	Stage    Action = "stage"  // locked, staged → staged
+	Weigh    Action = "canary" // staged, canary, all → canary, with a weight
+	Complete Action = "all"    // canary → all
+	// All → idle, promoting the candidate; locked, staged → idle, changing nothing.
+	Unlock   Action = "unlock"
+	Rollback Action = "rollback" // any other phase → idle; idle → idle, restoring the previous primary
+	Reset    Action = "reset"    // idle → idle, restoring the route's configured upstream
 )
 
-// A Canary is a route's release. The zero value is idle.
+// A Canary is the state of a route's canary release. The zero value is idle.
 type Canary struct {
 	Phase  Phase  `json:"phase"`
-	Holder string `json:"holder,omitempty"` // of the lock
-	// Primary is the upstream that the last release left; empty: the one that the route is configured with.
+	Holder string `json:"holder,omitempty"` // the operator who holds the lock
+	// Primary is the upstream that the last release promoted. If it is empty, the route's
+	// configured upstream is the primary.
 	Primary   string  `json:"primary,omitempty"`
 	Candidate string  `json:"candidate,omitempty"`
-	Weight    float64 `json:"weight"` // percent, to the hundredth, of requests that go to the candidate
-	// Release is new for every candidate staged. It salts the choice of who goes to the candidate.
+	Weight    float64 `json:"weight"` // the candidate's share of requests in percent, in steps of 0.01
+	// Release is a random number that changes whenever a candidate is staged. It salts the hash
+	// that assigns callers to the candidate.
 	Release uint64 `json:"release,omitempty,string"`
 	Guard   Guard  `json:"guard"`
-	// Released says that a rollback in Idle goes back to Previous.
+	// Released is true if a rollback in the phase Idle can restore Previous as the primary.
 	Released bool   `json:"released,omitempty"`
 	Previous string `json:"previous,omitempty"`
-	// RolledBack is why the last release ended; empty if it ended well.
+	// RolledBack is the reason why the last release was rolled back, or empty if it was not.
 	RolledBack string `json:"rolled_back,omitempty"`
 }
 
-// A Step moves a release on.
+// A Step is an operator's command that advances or aborts a release.
 type Step struct {
-	Do        Action  `json:"do"`
-	Candidate string  `json:"candidate,omitempty"` // of Stage: http://host:port/path
-	Guard     *Guard  `json:"guard,omitempty"`     // of Stage, or of Weigh to change it; nil: the default, or as it is
-	Weight    float64 `json:"weight,omitempty"`    // of Weigh: 0 to 100
-	Reason    string  `json:"reason,omitempty"`    // of Rollback
+	Do        Action `json:"do"`
+	Candidate string `json:"candidate,omitempty"` // for Stage: http://host:port/path
+	// For Stage (nil selects the defaults) and Weigh (nil keeps the guard).
+	Guard  *Guard  `json:"guard,omitempty"`
+	Weight float64 `json:"weight,omitempty"` // for Weigh: 0 to 100
+	Reason string  `json:"reason,omitempty"` // for Rollback
 }
 
-// Next returns where the release is after the step that by takes, or ErrInvalid, ErrStep or ErrLocked. luck is random.
+// Next returns the state of the release after the operator performs step s. If s stages a
+// candidate, random becomes the release's salt. The error wraps ErrInvalid, ErrStep or ErrLocked.
 func (c Canary) Next(by string, s Step, random uint64) (Canary, error) {
 	c.Phase = cmp.Or(c.Phase, Idle)
 	if err := s.validate(); err != nil {
@@ -83,7 +89,7 @@ func (c Canary) Next(by string, s Step, random uint64) (Canary, error) {
 	return c.apply(by, s, random), nil
 }
 
-// apply is a legal step.
+// apply returns the state after step s, which the caller has checked to be allowed.
 func (c Canary) apply(by string, s Step, random uint64) Canary {
 	switch s.Do {
 	case Lock:
@@ -110,7 +116,7 @@ func (c Canary) apply(by string, s Step, random uint64) Canary {
 		if c.Phase == Idle {
 			return Canary{Phase: Idle, Primary: c.Previous, RolledBack: s.reason(by)}
 		}
-		// Released is forgotten: a rollback that is asked for twice must not go back two releases.
+		// Clear Released, so that a repeated rollback does not go back two releases.
 		return Canary{Phase: Idle, Primary: c.Primary, RolledBack: s.reason(by)}
 	case Reset:
 		return Canary{Phase: Idle}
@@ -118,12 +124,12 @@ func (c Canary) apply(by string, s Step, random uint64) Canary {
 	return c
 }
 
-// cancel is the end of a release that sent the candidate nothing.
+// cancel returns the state after unlocking a release whose candidate never got requests.
 func (c Canary) cancel() Canary {
 	return Canary{Phase: Idle, Primary: c.Primary, Released: c.Released, Previous: c.Previous}
 }
 
-// allowedPhases says from which phases a step is legal.
+// allowedPhases lists the phases in which each action is allowed.
 var allowedPhases = map[Action][]Phase{
 	Lock:     {Idle},
 	Stage:    {Locked, Staged},
@@ -157,7 +163,7 @@ func (s Step) validate() error {
 
 func (s Step) reason(by string) string { return cmp.Or(s.Reason, "by "+by) }
 
-// describe says in words what the step does.
+// describe returns a description of the step for the audit log.
 func (s Step) describe() string {
 	switch {
 	case s.Do == Stage:
@@ -171,13 +177,13 @@ func (s Step) describe() string {
 }
 
 func checkWeight(percent float64) error {
-	if !(percent >= 0 && percent <= maxPercent) { // also of NaN
+	if !(percent >= 0 && percent <= maxPercent) { // also rejects NaN
 		return fmt.Errorf("%w: weight is %v, want a percentage from 0 to 100", ErrInvalid, percent)
 	}
 	return nil
 }
 
-// roundWeight rounds to what the choice resolves.
+// roundWeight rounds a percentage to the resolution of the traffic split, 0.01.
 func roundWeight(percent float64) float64 {
 	return float64(shareOf(percent)) * maxPercent / weightSteps
 }

@@ -19,6 +19,7 @@ import (
 
 const candidateURL = "http://127.0.0.1:9001"
 
+// step returns a valid Step for the action.
 func step(do Action) Step {
 	s := Step{Do: do}
 	if do == Stage {
@@ -30,7 +31,8 @@ func step(do Action) Step {
 	return s
 }
 
-// Every step from every phase, by the holder.
+// The lock holder tries every action in every phase. Another operator then tries the actions that
+// require the lock.
 func TestPhaseTransitions(t *testing.T) {
 	canaries := map[Phase]Canary{
 		Idle:      {Phase: Idle, Primary: "http://a"},
@@ -69,7 +71,7 @@ func TestPhaseTransitions(t *testing.T) {
 	}
 }
 
-// applySteps takes steps by ana, each of which must be legal.
+// applySteps performs the steps as the operator ana, and fails the test if one is rejected.
 func applySteps(t *testing.T, c Canary, steps ...Step) Canary {
 	t.Helper()
 	for _, s := range steps {
@@ -134,8 +136,8 @@ func TestInvalidStepsAreRejected(t *testing.T) {
 	}
 }
 
-// A canary's weight, over 10,000 subjects: the choice is by a hash, so the count has a binomial distribution about the
-// weight, whose standard deviation is at most half a percent of all.
+// A hash assigns each of 10,000 users to a side, so the candidate's share has a binomial
+// distribution around the weight. Its standard deviation is at most 0.5 percentage points.
 func TestCandidateShareMatchesWeight(t *testing.T) {
 	const subjects = 10_000
 	salts := testsize.Fewer(40)
@@ -169,7 +171,8 @@ func TestCandidateShareMatchesWeight(t *testing.T) {
 	}
 }
 
-// findUnstickyKey says which subject left the candidate while its weight grew.
+// findUnstickyKey raises the weight from 0 to 100 for many keys. It describes the first key that
+// leaves the candidate or never reaches it, and returns "" if there is none.
 func findUnstickyKey(choose func(salt uint64, percent float64, key string) bool, seed uint64) string {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	weights := []float64{0, 0.5, 1, 5, 10, 33.33, 50, 99.99, 100}
@@ -197,7 +200,7 @@ func TestStickyWhileTheWeightGrows(t *testing.T) {
 	if got := findUnstickyKey(goesToCandidate, 3); got != "" {
 		t.Error(got)
 	}
-	// Another release asks others first.
+	// A release with a different salt selects its callers independently.
 	inFirst, inBoth := 0, 0
 	for i := range 10_000 {
 		key := fmt.Sprintf("u_%d", i)
@@ -269,7 +272,7 @@ func TestDecide(t *testing.T) {
 		mode     Mode
 		side     Side
 		upstream string
-		shadow   string // "-": none
+		shadow   string // "-" means that the request is not shadowed
 	}{
 		"nothing":          {(&Table{}).Route("r"), On, SideOwn, "", "-"},
 		"staged":           {route(canaryAt(Staged, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},

@@ -77,59 +77,61 @@ import (
 	"unicode/utf8"
 )
 
-// Errors of a change. They are wrapped with what is wrong.
+// Errors that a change can fail with. They are wrapped with the details.
 var (
-	// ErrInvalid: the change makes no sense, whatever stands.
+	// ErrInvalid means that the change is malformed, regardless of the current state.
 	ErrInvalid = errors.New("invalid change")
-	// ErrRoute: there is no such route.
+	// ErrRoute means that the route does not exist.
 	ErrRoute = errors.New("unknown route")
-	// ErrStep: the release is not where this step begins, or another has it.
+	// ErrStep means that the step is not allowed in the current phase, or that another operator
+	// holds the lock.
 	ErrStep = errors.New("step not allowed")
-	// ErrLocked: the route is locked already.
+	// ErrLocked means that the route is already locked.
 	ErrLocked = errors.New("the route is locked")
-	// ErrChanged: the register is no longer the one that the change expects.
+	// ErrChanged means that the register does not have the stamp that the request expects.
 	ErrChanged = errors.New("the setting has changed")
 )
 
 // Limits.
 const (
-	MaxBodyBytes    = 64 << 10 // of a static answer
-	MaxAuditEntries = 1000     // entries in the audit
-	maxNameBytes    = 128      // of a route, of who changes, of a request id, of a content type
-	maxURLBytes     = 2048     // bytes of a URL
+	MaxBodyBytes    = 64 << 10 // for the body of a static response
+	MaxAuditEntries = 1000
+	maxNameBytes    = 128 // for a route, an operator's name, a request ID or a content type
+	maxURLBytes     = 2048
 	maxReasonBytes  = 512
-	maxEntryBytes   = 8 * MaxBodyBytes // of an entry as JSON, which may write a byte as six
+	maxEntryBytes   = 8 * MaxBodyBytes // for an entry as JSON, where an escaped byte can take six bytes
 	maxKindBytes    = 32
-	maxStampWall    = 253402300799999 // milliseconds: the end of the year 9999
+	maxStampWall    = 253402300799999 // the end of the year 9999 in Unix milliseconds
 	maxStampCount   = 1 << 40
 	maxYear         = 9999
 	maxPercent      = 100
-	weightSteps     = 10_000 // the finest weight is a hundredth of a percent
+	weightSteps     = 10_000 // weights have a resolution of 0.01 percent
 )
 
-// A Kind says what a register sets.
+// A Kind is the type of setting that a register holds.
 type Kind string
 
-// The kinds. Entries of other kinds, which a newer gateway may send, are kept and passed on.
+// The known kinds. A newer gateway may send entries of other kinds, which are stored and forwarded.
 const (
 	KindSwitch    Kind = "switch"
 	KindCanary    Kind = "canary"
 	KindStrangler Kind = "strangler"
 )
 
-// A Stamp orders all changes. The zero Stamp is before every change.
+// A Stamp is a hybrid logical timestamp that orders all changes. The zero Stamp precedes every
+// change.
 type Stamp struct {
-	Wall  int64  // Unix milliseconds, or those of the newest change known where these are more
-	Count uint64 // of changes within Wall
-	Node  string // that gave it out
+	Wall  int64  // Unix milliseconds: the current time, or the newest known stamp's if that is later
+	Count uint64 // orders the changes with the same Wall
+	Node  string // the node that issued the stamp
 }
 
-// Compare orders stamps.
+// Compare returns -1, 0 or +1 if s is before, equal to or after other.
 func (s Stamp) Compare(other Stamp) int {
 	return cmp.Or(cmp.Compare(s.Wall, other.Wall), cmp.Compare(s.Count, other.Count), strings.Compare(s.Node, other.Node))
 }
 
-// IsZero says whether s is before every change.
+// IsZero reports whether s is the zero Stamp.
 func (s Stamp) IsZero() bool { return s == Stamp{} }
 
 // String returns the stamp as "wall.count.node"; the zero Stamp is "".
@@ -140,14 +142,14 @@ func (s Stamp) String() string {
 	return fmt.Sprintf("%d.%d.%s", s.Wall, s.Count, s.Node)
 }
 
-// ParseStamp reads what String writes and nothing else.
+// ParseStamp parses exactly the format that String returns. The error wraps ErrInvalid.
 func ParseStamp(text string) (Stamp, error) {
 	if text == "" {
 		return Stamp{}, nil
 	}
 	wall, rest, _ := strings.Cut(text, ".")
 	count, node, _ := strings.Cut(rest, ".")
-	w, _ := strconv.ParseInt(wall, 10, 64) // after an error, String differs from the text
+	w, _ := strconv.ParseInt(wall, 10, 64) // parse errors are caught by comparing s.String() with text
 	c, _ := strconv.ParseUint(count, 10, 64)
 	s := Stamp{w, c, node}
 	if w < 0 || w > maxStampWall || c > maxStampCount || node == "" || s.String() != text {
@@ -156,16 +158,16 @@ func ParseStamp(text string) (Stamp, error) {
 	return s, nil
 }
 
-// MarshalText is String.
+// MarshalText encodes the stamp like String.
 func (s Stamp) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText is ParseStamp.
+// UnmarshalText decodes a stamp like ParseStamp.
 func (s *Stamp) UnmarshalText(text []byte) (err error) {
 	*s, err = ParseStamp(string(text))
 	return err
 }
 
-// next returns the stamp of a change that node makes at now and that comes after s.
+// next returns a stamp after s for a change that node makes at the time now.
 func (s Stamp) next(now time.Time, node string) Stamp {
 	wall := min(max(now.UnixMilli(), 0), maxStampWall)
 	if wall > s.Wall {
@@ -174,21 +176,22 @@ func (s Stamp) next(now time.Time, node string) Stamp {
 	return Stamp{s.Wall, s.Count + 1, node}
 }
 
-// An Entry is one change.
+// An Entry records one change to a register.
 type Entry struct {
 	Stamp     Stamp     `json:"stamp"`
-	At        time.Time `json:"at"` // by the clock of the gateway that took it
+	At        time.Time `json:"at"` // according to the gateway that accepted the change
 	By        string    `json:"by"`
 	RequestID string    `json:"request_id,omitempty"`
 	Route     string    `json:"route"`
 	Kind      Kind      `json:"kind"`
-	What      string    `json:"what"` // in words: "canary 5 %"
-	// Value is the register's, as JSON. It is absent from entries that were overtaken and are kept for the audit alone.
+	What      string    `json:"what"` // a description, such as "canary 5 %"
+	// Value is the register's new value as JSON. It is nil in superseded entries that are retained
+	// only for the audit log.
 	Value json.RawMessage `json:"value,omitempty"`
 }
 
-// compare orders entries by stamp. Two different entries of one stamp come from a node that lost its disk and whose
-// clock went back; they are ordered by what they say, so that all nodes agree.
+// compare orders entries by stamp, and then by content so that all nodes agree. Different entries
+// can have the same stamp if a node lost its disk and its clock was set back.
 func (e Entry) compare(other Entry) int {
 	if c := e.Stamp.Compare(other.Stamp); c != 0 {
 		return c
@@ -196,12 +199,12 @@ func (e Entry) compare(other Entry) int {
 	return cmp.Or(strings.Compare(e.metadataKey(), other.metadataKey()), strings.Compare(string(e.Value), string(other.Value)))
 }
 
+// metadataKey joins all fields except the stamp and the value, for use as a sort key.
 func (e Entry) metadataKey() string {
 	at := strconv.FormatInt(e.At.UnixMilli(), 10)
 	return strings.Join([]string{e.Route, string(e.Kind), e.By, e.RequestID, e.What, at}, "\x00")
 }
 
-// withoutValue is the entry without its value.
 func (e Entry) withoutValue() Entry {
 	e.Value = nil
 	return e
@@ -218,7 +221,8 @@ func (e Entry) encode() []byte {
 	return b
 }
 
-// decodeEntry reads what encode writes. Fields that a newer gateway added are lost here, not where it is passed on.
+// decodeEntry decodes and validates the output of encode. It ignores fields that a newer gateway
+// has added. Peers still receive those fields, because the original bytes are forwarded.
 func decodeEntry(data []byte) (Entry, error) {
 	var e Entry
 	if len(data) > maxEntryBytes {
@@ -234,13 +238,14 @@ func decodeEntry(data []byte) (Entry, error) {
 	return e, nil
 }
 
-// A Request says who changes something, and on what condition.
+// A Request identifies the operator who makes a change, and holds the change's precondition.
 type Request struct {
-	By string // of the one who asks, 1 to 128 bytes
-	// ID is the id of the request, for the audit. A canary step that comes again under the id of the one that stands is
-	// answered with what stands, so that a retry after a lost answer is no error.
+	By string // the operator's name, 1 to 128 bytes
+	// ID is the request ID for the audit log. If a canary step repeats the ID of the register's
+	// current entry, that entry is returned, so that a client can retry after a lost response.
 	ID string
-	// Expect is the stamp of the register that the change was decided on; zero: whatever stands, or with Unset, nothing does.
+	// Expect is the stamp that the register must have. If it is zero, the change is unconditional,
+	// unless Unset requires that the register has never been set.
 	Expect Stamp
 	Unset  bool
 }
@@ -255,7 +260,8 @@ func (r Request) validate() error {
 	return checkName("the request ID", r.ID)
 }
 
-// checkName says whether a name has 1 to 128 bytes of valid UTF-8 without control characters.
+// checkName returns an error unless name has 1 to 128 bytes of valid UTF-8 without control
+// characters. The error message calls it field.
 func checkName(field, name string) error {
 	if name == "" || len(name) > maxNameBytes {
 		return fmt.Errorf("%w: %s has %d bytes, want 1 to %d", ErrInvalid, field, len(name), maxNameBytes)
@@ -273,7 +279,7 @@ func checkText(field, text string, maxBytes int) error {
 	return nil
 }
 
-// parseUpstream reads an absolute URL of http or https without user, query and fragment.
+// parseUpstream parses an absolute http or https URL without credentials, a query or a fragment.
 func parseUpstream(field, text string) (*url.URL, error) {
 	if err := checkText(field, text, maxURLBytes); err != nil {
 		return nil, err
@@ -287,7 +293,8 @@ func parseUpstream(field, text string) (*url.URL, error) {
 	return u, nil
 }
 
-// checkUpstream is parseUpstream where none is allowed too: the route's own.
+// checkUpstream validates a URL like parseUpstream, but also accepts "", which selects the route's
+// configured upstream.
 func checkUpstream(field, text string) error {
 	if text == "" {
 		return nil
@@ -296,7 +303,8 @@ func checkUpstream(field, text string) error {
 	return err
 }
 
-// upstreamOrNil reads a URL that was checked; nil for none, and for one that a newer gateway has checked.
+// upstreamOrNil parses a stored URL. It returns nil if the text is empty or invalid, which can
+// happen if a newer gateway stored it.
 func upstreamOrNil(text string) *url.URL {
 	u, _ := parseUpstream("upstream", text)
 	return u

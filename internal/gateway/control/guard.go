@@ -18,21 +18,24 @@ const (
 
 const (
 	maxGuardValue = 1_000_000
-	// guardDeviations is how unlikely a difference of error rates must be before it counts: three standard deviations
-	// of what chance makes. It is looked at every second, so chance gets many tries.
+	// guardDeviations is the number of standard deviations by which the error rates must differ. It
+	// is high because the test is repeated every second, which multiplies the chance of a false
+	// alarm.
 	guardDeviations = 3
-	guardQuantile   = 0.9 // of the latencies that are compared
+	guardQuantile   = 0.9 // the latency quantile that is compared
 )
 
-// A Guard says when a candidate is so much worse than the primary that the release is rolled back. Zero fields take the
+// A Guard holds the thresholds for rolling back a candidate automatically. Zero fields select the
 // defaults.
 type Guard struct {
-	Off        bool `json:"off,omitempty"`         // never
-	MinSamples int  `json:"samples_min,omitempty"` // answers of either side before anything is said; 100
-	// ErrorPoints is how many percentage points more of the candidate's requests may fail than of the primary's; 2.
+	Off bool `json:"off,omitempty"` // never roll back
+	// The requests that each side needs first; the default is 100.
+	MinSamples int `json:"samples_min,omitempty"`
+	// ErrorPoints is the number of percentage points by which the candidate's error rate may exceed
+	// the primary's. The default is 2.
 	ErrorPoints float64 `json:"error_points,omitempty"`
-	// The candidate's slowest tenth may take LatencyFactor times (1.5) as long as the primary's, and LatencyMargin
-	// milliseconds (20) longer, whichever is more.
+	// The candidate's p90 latency may be LatencyFactor times the primary's (default 1.5), or
+	// LatencyMargin milliseconds higher (default 20), whichever allows more.
 	LatencyFactor float64 `json:"latency_factor,omitempty"`
 	LatencyMargin float64 `json:"latency_more_ms,omitempty"`
 }
@@ -40,7 +43,7 @@ type Guard struct {
 func (g Guard) validate() error {
 	for name, v := range map[string]float64{"samples_min": float64(g.MinSamples), "error_points": g.ErrorPoints,
 		"latency_factor": g.LatencyFactor, "latency_more_ms": g.LatencyMargin} {
-		if !(v >= 0 && v <= maxGuardValue) { // also of NaN
+		if !(v >= 0 && v <= maxGuardValue) { // also rejects NaN
 			return fmt.Errorf("%w: guard.%s is %v, want 0 to %d", ErrInvalid, name, v, maxGuardValue)
 		}
 	}
@@ -55,7 +58,7 @@ func (g Guard) withDefaults() Guard {
 	return g
 }
 
-// A Verdict is the guard's opinion of a candidate, based on the recent requests.
+// A Verdict is the guard's assessment of a candidate, based on the recent requests.
 type Verdict string
 
 // The verdicts.
@@ -65,8 +68,8 @@ const (
 	Fail    Verdict = "fail"    // the gateway is about to roll back
 )
 
-// verdict judges the recent requests. fresh is the number of requests that the less busy side has
-// had at the current weight.
+// verdict assesses the recent requests. requestsAtWeight is the number of requests that the less
+// busy side has had at the current weight.
 func (g Guard) verdict(primary, candidate *sample, requestsAtWeight uint64) Verdict {
 	switch {
 	case g.rollbackReason(primary, candidate) != "":
@@ -84,10 +87,11 @@ func (g Guard) rollbackReason(primary, candidate *sample) string {
 	if g.Off || min(primaryCount, candidateCount) < uint64(g.MinSamples) {
 		return ""
 	}
+	// Compare the error rates with a two-proportion z-test.
 	np, nc := float64(primaryCount), float64(candidateCount)
 	primaryRate, candidateRate := float64(primary.errors)/np, float64(candidate.errors)/nc
 	pooled := float64(primary.errors+candidate.errors) / (np + nc)
-	standardError := math.Sqrt(pooled * (1 - pooled) * (1/np + 1/nc)) // standard deviation of the difference, were both alike
+	standardError := math.Sqrt(pooled * (1 - pooled) * (1/np + 1/nc))
 	excess, threshold := candidateRate-primaryRate, max(g.ErrorPoints/100, guardDeviations*standardError)
 	if excess > threshold {
 		return fmt.Sprintf("%.1f %% of the candidate's %d requests failed, "+
@@ -95,7 +99,7 @@ func (g Guard) rollbackReason(primary, candidate *sample) string {
 			100*candidateRate, candidateCount, 100*primaryRate, primaryCount)
 	}
 	if -excess > threshold {
-		return "" // a primary that fails is quick: it is nothing to go back to
+		return "" // errors are often fast, so a failing primary's latency is not a fair baseline
 	}
 	primaryP90, candidateP90 := primary.quantile(guardQuantile), candidate.quantile(guardQuantile)
 	limit := max(float64(primaryP90)*g.LatencyFactor, float64(primaryP90)+g.LatencyMargin*float64(time.Millisecond))
@@ -106,25 +110,27 @@ func (g Guard) rollbackReason(primary, candidate *sample) string {
 	return ""
 }
 
-// Latencies are counted in buckets: four to each doubling of microseconds, from 1 µs to some 4 minutes.
+// Latencies are counted in a histogram from 1 µs to about 4 minutes. Each octave (a doubling of the
+// latency) has four buckets.
 const (
 	bucketsPerOctave = 4
 	latencyOctaves   = 27
 	latencyBuckets   = bucketsPerOctave * latencyOctaves
 )
 
-// latencyBucket returns the bucket of a latency.
+// latencyBucket returns the index of the histogram bucket that contains d.
 func latencyBucket(d time.Duration) int {
 	us := uint64(max(d.Microseconds(), 0))
 	if us < bucketsPerOctave {
 		return int(us)
 	}
 	octave := bits.Len64(us) - 1 // at least 2
+	// The two bits after the highest set bit select the bucket within the octave.
 	part := us >> (octave - 2) & (bucketsPerOctave - 1)
 	return min((octave-1)*bucketsPerOctave+int(part), latencyBuckets-1)
 }
 
-// bucketUpperBound returns the least latency above a bucket.
+// bucketUpperBound returns the exclusive upper bound of a bucket's latencies.
 func bucketUpperBound(bucket int) time.Duration {
 	bucket++
 	if bucket < bucketsPerOctave {
@@ -134,7 +140,7 @@ func bucketUpperBound(bucket int) time.Duration {
 	return time.Duration(bucketsPerOctave+part) << (octave - 2) * time.Microsecond
 }
 
-// A sample is what one side did in some time.
+// A sample holds the error count and the latency histogram of one side of a release.
 type sample struct {
 	errors  uint64
 	latency [latencyBuckets]uint64
@@ -147,7 +153,8 @@ func (s *sample) requests() (n uint64) {
 	return n
 }
 
-// quantile returns a latency that so much of the sample stayed below, to a fifth of it.
+// quantile returns the upper bound of the bucket that contains the q-quantile of the latencies. Up
+// to a fifth of the result is rounding. It returns 0 for an empty sample.
 func (s *sample) quantile(req float64) time.Duration {
 	remaining := uint64(math.Ceil(req * float64(s.requests())))
 	for bucket, count := range s.latency {
@@ -159,7 +166,7 @@ func (s *sample) quantile(req float64) time.Duration {
 	return 0
 }
 
-// subtract takes away what was counted before.
+// subtract removes the counts of an earlier sample from s.
 func (s *sample) subtract(before *sample) {
 	s.errors -= before.errors
 	for i := range s.latency {

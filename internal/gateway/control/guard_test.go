@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// newSample is a sample of so many answers, so many of which failed, all but a fifth quick and that fifth slow.
+// newSample returns a sample with the given numbers of requests and failures. A fifth of the
+// requests have the latency slow, and the rest have the latency quick.
 func newSample(requests, failed int, quick, slow time.Duration) *sample {
 	s := &sample{errors: uint64(failed)}
 	s.latency[latencyBucket(quick)] += uint64(requests - requests/5)
@@ -16,7 +17,8 @@ func newSample(requests, failed int, quick, slow time.Duration) *sample {
 	return s
 }
 
-// wrongDecisions runs scenarios by a judge, and says which it gets wrong.
+// wrongDecisions runs an implementation of Guard.rollbackReason on many scenarios, and returns
+// those that it gets wrong.
 func wrongDecisions(judge func(g Guard, primary, candidate *sample) string) (wrong []string) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
@@ -83,7 +85,7 @@ func TestLatencyBuckets(t *testing.T) {
 	}
 }
 
-// The window forgets what is old, but not while it has too little to judge by.
+// The window drops old requests, but only once there are enough newer ones.
 func TestOutcomeWindow(t *testing.T) {
 	now := time.Unix(0, 0)
 	o := newOutcomes(1, now)

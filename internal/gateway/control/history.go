@@ -13,37 +13,39 @@ import (
 
 const (
 	snapshotVersion = 1
-	// maxRetained and maxRetainedBytes bound what is kept for peers that are away. Beyond, overtaken entries go even if some
-	// peer has not shown that it has them and what overtook them; it will be sent the latter alone.
+	// maxRetained and maxRetainedBytes limit the entries that are retained for unreachable peers.
+	// Above these limits, superseded entries are dropped even if a peer has not acknowledged them
+	// and their successors. That peer then receives only the successors.
 	maxRetained        = 16_384
 	maxRetainedBytes   = 64 << 20
-	compactStep        = 256 // entries
-	entryOverheadBytes = 32  // bytes that an entry without data counts in a message
+	compactStep        = 256 // the minimum number of new entries between compactions
+	entryOverheadBytes = 32  // added to the size of each entry in a message
 )
 
-// retainedEntry is a gossip entry that is not empty, and what its data says.
+// A retainedEntry is a nonempty gossip entry together with its decoded data.
 type retainedEntry struct {
 	gossip.Entry
 	entry Entry
 }
 
-// A history is what this node has of every origin's log: how much, and of which entries more than the number. The log's
-// other entries are empty, and read as such. It is gossip's storage.
+// A history is this node's copy of every origin's log, and implements gossip.Storage. It records
+// the length of each log, but retains the data of only some entries. The others are returned
+// without data.
 type history struct {
 	state     State
 	vector    gossip.Vector
-	retained  map[gossip.Origin][]retainedEntry // by sequence number
+	retained  map[gossip.Origin][]retainedEntry // sorted by sequence number
 	count     int
-	bytes     int // of data
-	compactAt int // count at which to compact
+	bytes     int // the total size of the retained data
+	compactAt int // the count that triggers the next compaction
 }
 
 func newHistory() *history {
 	return &history{vector: gossip.Vector{}, retained: map[gossip.Origin][]retainedEntry{}, compactAt: compactStep}
 }
 
-// add takes in its origin's next entry. It returns what the entry says, and whether a register has its value from it
-// now.
+// add appends the next entry of an origin. It returns the decoded entry, and whether that is now
+// its register's current value. It fails if the entry is out of order or invalid.
 func (h *history) add(g gossip.Entry) (e Entry, current bool, err error) {
 	if g.Seq != h.vector[g.Origin]+1 {
 		return e, false, fmt.Errorf("control: entry %d of %v does not follow entry %d",
@@ -60,7 +62,7 @@ func (h *history) add(g gossip.Entry) (e Entry, current bool, err error) {
 }
 
 func (h *history) retain(k retainedEntry) (current bool) {
-	k.Data = bytes.Clone(k.Data) // it is a part of a whole slot, or snapshot
+	k.Data = bytes.Clone(k.Data) // do not keep the entire slot or snapshot in memory
 	h.retained[k.Origin] = append(h.retained[k.Origin], k)
 	h.count++
 	h.bytes += len(k.Data)
@@ -86,7 +88,9 @@ func (h *history) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.
 	return entries
 }
 
-// compact forgets what nobody needs any more, once enough has come. stable says what every peer has shown that it has.
+// compact drops obsolete entries, but keeps those in the audit log without their values. It does
+// nothing until enough entries have accumulated. stableVector returns the entries that every peer
+// has acknowledged.
 func (h *history) compact(stableVector func() gossip.Vector) {
 	if h.count < h.compactAt && h.bytes < maxRetainedBytes {
 		return
@@ -109,12 +113,13 @@ func (h *history) compact(stableVector func() gossip.Vector) {
 	h.compactAt = count + max(count, compactStep)
 }
 
-// obsoleteFilter returns what says of which entries nobody needs the value: every peer has them, and one that overtook them.
+// obsoleteFilter returns a function that reports whether an entry's value is no longer needed. That
+// is the case if every peer has both the entry and a newer one for the same register.
 func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool {
 	if h.count > maxRetained || h.bytes > maxRetainedBytes {
 		stable = h.vector
 	}
-	newestStable := map[register]Entry{} // the newest that every peer has
+	newestStable := map[register]Entry{} // each register's newest entry that every peer has
 	for o, log := range h.retained {
 		for _, k := range log {
 			if previous, ok := newestStable[k.entry.register()]; k.Seq <= stable[o] && k.entry.Value != nil && (!ok || previous.compare(k.entry) < 0) {
@@ -128,11 +133,12 @@ func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool 
 	}
 }
 
-// snapshot returns the history's bytes:
+// snapshot encodes the history in this format:
 //
 //	n(version 1) n(length of vector) vector n(count) { n(length) entry }
 //
-// n is an unsigned varint, vector and entry as package gossip writes them, entries by origin and sequence number.
+// n is an unsigned varint. The vector and the entries use the encoding of package gossip. The
+// entries are sorted by origin and sequence number.
 func (h *history) snapshot() []byte {
 	b := binary.AppendUvarint(nil, snapshotVersion)
 	b = wire.AppendString(b, h.vector.AppendBinary(nil))
@@ -163,7 +169,8 @@ func restoreHistory(b []byte) (*history, error) {
 	return h, nil
 }
 
-// restoreEntry adds an entry of a snapshot. It fails unless the entry is in order and in h.have.
+// restoreEntry adds an entry of a snapshot. It fails unless the entry is in order and h.vector
+// covers it.
 func (h *history) restoreEntry(data []byte) error {
 	g, err := gossip.ParseEntry(data)
 	if err != nil {

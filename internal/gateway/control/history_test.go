@@ -12,7 +12,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// entryGenerator makes entries of some nodes, each of which knows what all have written.
+// An entryGenerator creates entries from three nodes, with increasing stamps.
 type entryGenerator struct {
 	rng    *rand.Rand
 	clock  Stamp
@@ -40,7 +40,7 @@ func mustAdd(t *testing.T, h *history, e gossip.Entry) {
 	}
 }
 
-// catchUp gives to what from has and it lacks.
+// catchUp copies the missing entries from one history to another.
 func catchUp(t *testing.T, from, to *history) {
 	t.Helper()
 	for _, o := range from.vector.Origins() {
@@ -60,8 +60,8 @@ func observableState(h *history) []any {
 	return []any{h.state.Entries(), h.state.Audit(MaxAuditEntries), h.vector}
 }
 
-// A history that forgets keeps little, and a node that comes with an empty disk makes the same of it as one that has
-// seen all.
+// A compacted history stays small. A node that syncs from it or restores its snapshot gets the same
+// state as a node that has seen every entry.
 func TestCompactionPreservesState(t *testing.T) {
 	const routes = 10
 	full, compacted, w := newHistory(), newHistory(), newEntryGenerator(1)
@@ -91,8 +91,9 @@ func TestCompactionPreservesState(t *testing.T) {
 	}
 }
 
-// diffAfterWriterLoss lets two nodes forget while a third is away; then the disk of the one that wrote last is lost, so that
-// only what the others have is left. It says in what the survivors differ.
+// diffAfterWriterLoss lets a writer compact its history while a peer lags behind. A third node
+// receives only the older entries from the writer, which is then lost. The result is the difference
+// between the two survivors after they have synced.
 func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Vector)) string {
 	w := newEntryGenerator(2)
 	writer, lagging := newHistory(), newHistory()
@@ -106,7 +107,7 @@ func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Ve
 		mustAdd(t, writer, w.next(2))
 		compact(writer, stable)
 	}
-	// A third node was told of all but the last entries when the writer was lost.
+	// The third node gets the entries that the lagging peer also has, in their compacted form.
 	third := newHistory()
 	for _, o := range writer.vector.Origins() {
 		for _, e := range writer.Entries(o, 0, 1<<30) {

@@ -11,15 +11,16 @@ import (
 	"dongne/internal/wait"
 )
 
-// machine is what the log drives: it is the node, without showing these methods to its users.
+// machine implements the shared log's state machine. It is a separate type so that Node does not
+// export these methods.
 type machine struct{ *Node }
 
-// Prepare decides on changes, and takes in peers' messages.
+// Prepare converts local changes and peers' messages to commands for the next slot.
 func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.Prepared[result] {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	prepared := make([]sharedlog.Prepared[result], len(requests))
-	changed := map[register]bool{} // what the slot changes already: who comes after it decides on what it made
+	changed := map[register]bool{} // the registers that this slot changes; further local changes must wait
 	for i, req := range requests {
 		if req.message != nil {
 			prepared[i] = m.prepareMessage(req, changed)
@@ -30,6 +31,7 @@ func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.
 	return prepared
 }
 
+// prepareMessage passes a peer's message to gossip, and returns its new entries as commands.
 func (m machine) prepareMessage(req *request, changed map[register]bool) (p sharedlog.Prepared[result]) {
 	for _, e := range m.gossip.Receive(m.driver.Elapsed(), req.from, *req.message) {
 		if entry, err := decodeEntry(e.Data); err == nil {
@@ -42,7 +44,9 @@ func (m machine) prepareMessage(req *request, changed map[register]bool) (p shar
 	return p
 }
 
-// prepareChange turns a change into the entry to write, or says why there is none.
+// prepareChange validates a local change and returns the entry to write. It returns a final result
+// instead if the change is rejected or is a retry. It defers the change to a later slot if this
+// slot already changes the register.
 func (m machine) prepareChange(req *request, changed map[register]bool) (p sharedlog.Prepared[result]) {
 	key := register{req.route, req.kind}
 	if changed[key] {
@@ -75,14 +79,14 @@ func (m machine) prepareChange(req *request, changed map[register]bool) (p share
 	return sharedlog.Prepared[result]{Commands: [][]byte{entry.AppendBinary(nil)}}
 }
 
-// Abandon forgets what was accepted: the disk was full.
+// Abandon discards the prepared entries, which could not be written because the disk is full.
 func (m machine) Abandon() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.gossip.Discard()
 }
 
-// Apply takes in a slot that is on disk.
+// Apply adds the entries of a persisted slot to the history.
 func (m machine) Apply(b *sharedlog.Batch) []result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -107,7 +111,8 @@ func (m machine) Apply(b *sharedlog.Batch) []result {
 	return results
 }
 
-// publish lets the world know of what was applied: requests, watchers and peers.
+// publish makes count newly applied entries visible. It rebuilds the changed routes in the table,
+// wakes the rollback check, and lets gossip forward the entries.
 func (m machine) publish(routes map[string]bool, count int) {
 	if newest := m.history.state.Newest(); m.clock.Compare(newest) < 0 {
 		m.clock = newest
@@ -131,7 +136,7 @@ func (m machine) Snapshot() ([]byte, bool) {
 	return m.history.snapshot(), true
 }
 
-// Restore implements sharedlog.Machine. It is called before anything else is.
+// Restore implements sharedlog.Machine. It fails if the node has already started.
 func (m machine) Restore(b []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,7 +150,8 @@ func (m machine) Restore(b []byte) error {
 	return err
 }
 
-// storage is the history as gossip reads it, while the node's lock is held.
+// storage implements gossip.Storage with the node's current history. Gossip calls it with Node.mu
+// held.
 type storage struct{ *Node }
 
 // Entries implements gossip.Storage.

@@ -54,7 +54,8 @@ func TestStickinessCheckCatchesMutants(t *testing.T) {
 }
 
 func TestCompactionCheckCatchesMutant(t *testing.T) {
-	compactTooEarly := func(h *history, _ gossip.Vector) { h.compact(h.vector.Clone) } // as if all peers had all
+	// As if every peer had every entry.
+	compactTooEarly := func(h *history, _ gossip.Vector) { h.compact(h.vector.Clone) }
 	if diffAfterWriterLoss(t, compactTooEarly) == "" {
 		t.Error("the mutant that asks no peer was not caught")
 	}

@@ -22,21 +22,21 @@ import (
 )
 
 const (
-	maxSlotBytes  = 16 << 20 // more than one message and all that waited for it
+	maxSlotBytes  = 16 << 20 // exceeds the largest message plus the changes queued behind it
 	segmentBytes  = 4 << 20
 	snapshotSlots = 256         // slots after which the log is snapshotted and trimmed
-	guardInterval = time.Second // between two looks at the releases
+	guardInterval = time.Second // how often canary releases are checked
 )
 
 // Options configures a Node.
 type Options struct {
-	Dir    string     // of the log
+	Dir    string     // the log's directory
 	Routes []string   // the routes that may be changed
 	Rand   *rand.Rand // used only by the node
 	Logger *slog.Logger
 }
 
-// A Node is one gateway's part of the control. Its methods may be called by any number of goroutines.
+// A Node stores and replicates one gateway's settings. It is safe for concurrent use.
 type Node struct {
 	options Options
 	cluster *peer.Cluster
@@ -47,14 +47,15 @@ type Node struct {
 	stop    context.CancelFunc
 	loops   sync.WaitGroup
 
-	guardDue  chan struct{} // signals that a release may be at canary
-	rollbacks atomic.Int64  // that this node decided on
+	guardDue  chan struct{} // signals that a route may be in the phase Releasing
+	rollbacks atomic.Int64  // automatic rollbacks by this node
 
-	mu          sync.Mutex // guards what follows
-	history     *history
-	gossip      *gossip.Node             // nil until the log has been read
-	clock       Stamp                    // the highest given out or heard of
-	peerVectors map[string]gossip.Vector // what peers showed, until that is here too; nil once synced is closed
+	mu      sync.Mutex // guards the fields below
+	history *history
+	gossip  *gossip.Node // nil until the log has been read
+	clock   Stamp        // the highest stamp issued or received
+	// The vectors that peers have reported; nil once synced is closed.
+	peerVectors map[string]gossip.Vector
 }
 
 // A request is a local change or a peer's message.
@@ -63,10 +64,12 @@ type request struct {
 	route       string
 	kind        Kind
 	description string
-	idempotent  bool // under one request id
-	nextValue   func(value json.RawMessage, random uint64) (any, error)
-	message     *gossip.Message
-	from        string
+	idempotent  bool // a retry with the same request ID returns the first result
+	// nextValue computes the register's new value from its current one.
+	nextValue func(value json.RawMessage, random uint64) (any, error)
+	// message and from are set instead of the fields above for a peer's message.
+	message *gossip.Message
+	from    string
 }
 
 type result struct {
@@ -129,11 +132,13 @@ func (n *Node) Close() error {
 	return n.live.Close()
 }
 
-// Table returns what is set now: one load of a pointer. A change that was answered is in it.
+// Table returns the current settings, including every acknowledged change. It costs one atomic
+// load.
 func (n *Node) Table() *Table { return n.table.Load() }
 
-// SetSwitch throws a route's kill switch. The entry's value is the Switch as JSON. Errors wrap ErrInvalid, ErrRoute or
-// ErrChanged, or are a *sharedlog.Error that says what is known of the change.
+// SetSwitch sets a route's kill switch. The returned entry's value is the Switch as JSON. The error
+// wraps ErrInvalid, ErrRoute or ErrChanged, or is a *sharedlog.Error that reports whether the
+// change may have been written.
 func (n *Node) SetSwitch(ctx context.Context, route string, r Request, s Switch) (Entry, error) {
 	s, err := s.normalize()
 	if err != nil {
@@ -146,8 +151,8 @@ func (n *Node) SetSwitch(ctx context.Context, route string, r Request, s Switch)
 	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindSwitch, description: s.describe(), nextValue: next})
 }
 
-// Step moves a route's release on. The entry's value is the Canary after it as JSON. Errors are as of SetSwitch, or
-// wrap ErrStep or ErrLocked.
+// Step performs a step of a route's release. The returned entry's value is the resulting Canary as
+// JSON. It fails like SetSwitch, or with ErrStep or ErrLocked.
 func (n *Node) Step(ctx context.Context, route string, r Request, s Step) (Entry, error) {
 	next := func(value json.RawMessage, random uint64) (any, error) {
 		c, err := decodeValue[Canary](value)
@@ -162,8 +167,8 @@ func (n *Node) Step(ctx context.Context, route string, r Request, s Step) (Entry
 	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindCanary, description: s.describe(), idempotent: true, nextValue: next})
 }
 
-// SetStrangler sets a route's strangler, the zero Strangler to end it. The entry's value is the Strangler as JSON.
-// Errors are as of SetSwitch.
+// SetStrangler sets a route's strangler, or removes it if s is zero. The returned entry's value is
+// the Strangler as JSON. It fails like SetSwitch.
 func (n *Node) SetStrangler(ctx context.Context, route string, r Request, s Strangler) (Entry, error) {
 	if _, err := s.normalize(Strangler{}, 0); err != nil {
 		return Entry{}, err
@@ -178,7 +183,7 @@ func (n *Node) SetStrangler(ctx context.Context, route string, r Request, s Stra
 	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindStrangler, description: s.describe(), nextValue: next})
 }
 
-// decodeValue reads the value that a change begins with.
+// decodeValue decodes a register's value. It returns the zero V if the register is unset.
 func decodeValue[V any](value json.RawMessage) (v V, err error) {
 	if value == nil {
 		return v, nil
@@ -190,6 +195,7 @@ func decodeValue[V any](value json.RawMessage) (v V, err error) {
 	return v, nil
 }
 
+// proposeChange validates a local change, writes it to the log, and waits until it is applied.
 func (n *Node) proposeChange(ctx context.Context, req *request) (Entry, error) {
 	if err := req.validate(); err != nil {
 		return Entry{}, err
@@ -204,23 +210,25 @@ func (n *Node) proposeChange(ctx context.Context, req *request) (Entry, error) {
 	return res.entry, res.err
 }
 
-// Audit returns the newest changes on any gateway, at most limit and at most 1,000, newest first and without values.
+// Audit returns up to limit of the last 1,000 changes on all gateways, newest first and without
+// their values.
 func (n *Node) Audit(limit int) []Entry {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.history.state.Audit(limit)
 }
 
-// Changed returns a channel that is closed at the next change, on whatever gateway. Take it before the Table.
+// Changed returns a channel that is closed at the next local or replicated change. Call it before
+// Table, so that no change is missed.
 func (n *Node) Changed() <-chan struct{} { return n.live.Changed() }
 
-// Synced returns a channel that is closed once this node has everything that each peer had when it was heard of first.
-// A gateway with an empty disk knows of no switch before; it waits for this a while, and not for ever, as a peer may be
-// away.
+// Synced returns a channel that is closed once this node has caught up with every peer for the
+// first time. Until then, a gateway with an empty disk may be missing kill switches. Wait for it
+// with a timeout, because a peer may be down.
 func (n *Node) Synced() <-chan struct{} { return n.synced }
 
-// Outcomes returns what the sides of a route's release did lately, through this gateway. ok is false unless the route
-// is at canary.
+// Outcomes returns statistics of this gateway's recent requests to a route's primary and candidate.
+// ok is false unless the route is in the phase Releasing.
 func (n *Node) Outcomes(route string) (primary, candidate Counts, ok bool) {
 	r := n.Table().Route(route)
 	if r.outcomes == nil {
@@ -230,7 +238,8 @@ func (n *Node) Outcomes(route string) (primary, candidate Counts, ok bool) {
 	return w[primarySide].counts(), w[candidateSide].counts(), true
 }
 
-// Verdict returns this gateway's opinion of a route's candidate, or "" outside the phase Releasing.
+// Verdict returns this gateway's assessment of a route's candidate, or "" outside the phase
+// Releasing.
 func (n *Node) Verdict(route string) Verdict {
 	r := n.Table().Route(route)
 	if r.outcomes == nil {
@@ -242,13 +251,14 @@ func (n *Node) Verdict(route string) Verdict {
 	return r.Canary.Guard.verdict(&w[primarySide], &w[candidateSide], requestsAtWeight)
 }
 
-// rollBackBadCandidates rolls back candidates that are worse than their primaries.
+// rollBackBadCandidates rolls back every candidate that fails its guard.
 func (n *Node) rollBackBadCandidates(ctx context.Context) {
 	now := n.cluster.Now()
-	for name, r := range n.Table().routes { // in whatever order: routes do not meet
+	for name, r := range n.Table().routes { // routes are independent, so the order does not matter
 		if r.outcomes == nil {
 			continue
 		}
+		// Check again after the next interval for as long as a release is in progress.
 		wait.Wake(n.guardDue)
 		w := r.window(now)
 		reason := r.Canary.Guard.rollbackReason(&w[primarySide], &w[candidateSide])
@@ -258,7 +268,7 @@ func (n *Node) rollBackBadCandidates(ctx context.Context) {
 		req := Request{By: "gateway " + n.cluster.Self, Expect: r.CanaryStamp}
 		_, err := n.Step(ctx, name, req, Step{Do: Rollback, Reason: reason})
 		if errors.Is(err, ErrChanged) {
-			continue // another gateway was first
+			continue // an operator or another gateway changed the release first
 		}
 		if err != nil {
 			n.options.Logger.Error("cannot roll back the candidate",
@@ -274,7 +284,7 @@ func (r *Route) window(now time.Time) [numSides]sample {
 	return r.outcomes.window(now, uint64(r.Canary.Guard.withDefaults().MinSamples))
 }
 
-// Metrics writes what the node counts as Prometheus text.
+// Metrics writes the node's metrics in the Prometheus text format.
 func (n *Node) Metrics(w io.Writer) {
 	n.mu.Lock()
 	stats, retained, registers := n.gossip.Stats(), n.history.count, len(n.history.state.registers)

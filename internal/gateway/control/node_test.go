@@ -36,7 +36,7 @@ var (
 	off        = Switch{Mode: Off}
 )
 
-// cluster is some gateways in this process that reach each other through memory.
+// A cluster is a set of gateways in this process, connected by an in-memory network.
 type cluster struct {
 	t    *testing.T
 	dirs map[string]string
@@ -45,7 +45,7 @@ type cluster struct {
 	nodes     map[string]*Node         // guarded by mu
 	blocked   map[[2]string]bool       // guarded by mu
 	delivered map[string]int           // messages that arrived, by receiver; guarded by mu
-	skew      map[string]time.Duration // of clocks
+	skew      map[string]time.Duration // each node's clock offset
 }
 
 func newCluster(t *testing.T, names ...string) *cluster {
@@ -121,14 +121,14 @@ func (c *cluster) stopAll() {
 	}
 }
 
-// setLink cuts or heals both directions between two gateways.
+// setLink connects or partitions two gateways, in both directions.
 func (c *cluster) setLink(a, b string, up bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.blocked[[2]string{a, b}], c.blocked[[2]string{b, a}] = !up, !up
 }
 
-// network brings a message to a gateway of the cluster.
+// network is an http.RoundTripper that delivers messages to the cluster's gateways.
 type network struct{ *cluster }
 
 func (w network) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -160,7 +160,7 @@ func (w network) RoundTrip(r *http.Request) (*http.Response, error) {
 	return recorder.Result(), nil
 }
 
-// must fails unless a change was taken.
+// must returns a function that fails the test if a change returned an error.
 func must(t *testing.T) func(Entry, error) Entry {
 	return func(e Entry, err error) Entry {
 		t.Helper()
@@ -171,7 +171,8 @@ func must(t *testing.T) func(Entry, error) Entry {
 	}
 }
 
-// waitFor waits, for that long, until ok.
+// waitFor checks the condition after each change on n, and fails the test if it is still false
+// after the timeout.
 func waitFor(t *testing.T, n *Node, timeout time.Duration, description string, condition func() bool) {
 	t.Helper()
 	deadline := time.After(timeout)
@@ -190,7 +191,8 @@ func waitFor(t *testing.T, n *Node, timeout time.Duration, description string, c
 
 func mode(n *Node, route string) Mode { return n.Table().Route(route).Decide(time.Now(), "u").Mode }
 
-// A switch that is thrown on one gateway acts on all of them within 10 ms; silence follows.
+// A switch that is set on one gateway takes effect on all of them within 10 ms. Afterwards, they
+// exchange only digests.
 func TestSwitchReachesEveryGateway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2", "n3")
@@ -224,8 +226,8 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 	})
 }
 
-// Both sides of a cut take changes. Healed, the higher stamp wins everywhere, and who lost the lock is refused the next
-// step.
+// Both sides of a partition accept changes. After it heals, the higher stamp wins everywhere, and
+// the operator who lost the lock cannot continue.
 func TestNewerLockWinsAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2")
@@ -252,7 +254,7 @@ func TestNewerLockWinsAfterPartition(t *testing.T) {
 	})
 }
 
-// A gateway whose clock is a minute behind overrides what it knows of.
+// A gateway whose clock is a minute behind can still override the changes that it has received.
 func TestChangeWinsDespiteSlowClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2")
@@ -266,8 +268,8 @@ func TestChangeWinsDespiteSlowClock(t *testing.T) {
 	})
 }
 
-// A gateway that lost its disk gets everything back, from peers that have forgotten most of the past; and its own
-// changes of before as well.
+// A gateway that lost its disk recovers all settings, including its own earlier changes, from a
+// peer that has compacted its history.
 func TestGatewayRecoversLostDiskFromPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2")
@@ -276,7 +278,7 @@ func TestGatewayRecoversLostDiskFromPeer(t *testing.T) {
 		for i := range 2*testsize.Fewer(MaxAuditEntries) + 301 {
 			must(t)(c.node("n1").SetSwitch(t.Context(), "chat", ana, []Switch{off, {Mode: On}}[i%2]))
 			if i%100 == 0 {
-				time.Sleep(time.Second) // in which n2 shows that it has this
+				time.Sleep(time.Second) // let n2 acknowledge the entries, so that n1 can compact them
 			}
 		}
 		time.Sleep(time.Second)
@@ -311,8 +313,8 @@ func TestGatewayRecoversLostDiskFromPeer(t *testing.T) {
 	})
 }
 
-// A candidate that fails is rolled back by the gateways themselves, on all of them; one that does as well as the
-// primary is not.
+// A failing candidate is rolled back automatically on all gateways, unless the primary fails just
+// as often.
 func TestAutomaticRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2")
@@ -356,7 +358,7 @@ func TestAutomaticRollback(t *testing.T) {
 	})
 }
 
-// What was acknowledged is there after a restart, with the audit; a switch whose time has passed is on.
+// Acknowledged changes and the audit log survive a restart, and a switch still expires on time.
 func TestSettingsSurviveRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1")
@@ -429,7 +431,8 @@ func TestRejectedChanges(t *testing.T) {
 	}
 }
 
-// A strangler keeps its subjects on their side while its weight changes; ended and begun anew, it chooses anew.
+// A strangler keeps its salt while its weight changes, so that callers stay on their side. A new
+// migration gets a new salt.
 func TestStranglerKeepsItsSalt(t *testing.T) {
 	c := startCluster(t, "n1")
 	n := c.node("n1")
@@ -449,7 +452,7 @@ func TestStranglerKeepsItsSalt(t *testing.T) {
 	}
 }
 
-// Two requests in one slot decide one after the other: of many that lock at once one has the lock.
+// Requests that arrive together are decided sequentially, so only one of them gets the lock.
 func TestOnlyOneConcurrentLockSucceeds(t *testing.T) {
 	c := startCluster(t, "n1")
 	var locked, rejected atomic.Int64
@@ -471,8 +474,8 @@ func TestOnlyOneConcurrentLockSucceeds(t *testing.T) {
 	}
 }
 
-// Many changes while readers look: each sees whole tables, and never an older one than was acknowledged before it
-// looked.
+// Concurrent readers never see a partial change, or a table that is older than the last
+// acknowledged change.
 func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 	c := startCluster(t, "n1")
 	n := c.node("n1")
@@ -527,7 +530,7 @@ func TestReceiveRejectsUnsignedAndMalformedMessages(t *testing.T) {
 			t.Errorf("%s: %v, want ErrSignature", name, err)
 		}
 	}
-	// What is signed and makes no sense is refused whole.
+	// A correctly signed but malformed message is rejected entirely.
 	sender := c.peers("n2")
 	for _, body := range []string{"nonsense", "\x01\x00\x05\x00\x01\x0a\x01\x02n2\x05\x01\x00{}"} {
 		err := sender.Send(t.Context(), "n1", []byte(body))
@@ -537,7 +540,7 @@ func TestReceiveRejectsUnsignedAndMalformedMessages(t *testing.T) {
 	}
 }
 
-// A change that the disk had no room for leaves nothing behind.
+// A change that could not be written because the disk is full has no effect.
 func TestAbandonedChangeHasNoEffect(t *testing.T) {
 	c := startCluster(t, "n1")
 	n := c.node("n1")
@@ -557,8 +560,8 @@ func TestAbandonedChangeHasNoEffect(t *testing.T) {
 	}
 }
 
-// Gateways that are cut off, restarted and changed at random agree a second after all is well again, whatever came of
-// each change; and of what was acknowledged the newest of each register stands.
+// Gateways go through random partitions, restarts and changes. A second after the network heals,
+// each register has its newest acknowledged entry on all of them.
 func TestGatewaysConverge(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(16)) {
 		synctest.Test(t, func(t *testing.T) { checkConvergence(t, seed) })
@@ -583,7 +586,7 @@ func checkConvergence(t *testing.T, seed uint64) {
 			c.setLink(name, names[rng.IntN(3)], rng.IntN(2) == 0)
 		case 1:
 			c.stop(name)
-			time.Sleep(time.Millisecond) // no two processes of one node have the same incarnation
+			time.Sleep(time.Millisecond) // the new process needs a later incarnation
 			c.start(name)
 		case 2, 3, 4:
 			s := step([]Action{Lock, Stage, Weigh, Complete, Unlock, Rollback}[rng.IntN(6)])

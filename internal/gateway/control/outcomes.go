@@ -7,26 +7,29 @@ import (
 )
 
 const (
-	outcomeShards = 8 // so that cores seldom write to one cache line at once
-	// outcomeWindow is how much of the past is judged at least, if it holds enough answers; and twice as much at most.
+	outcomeShards = 8 // reduces contention for cache lines
+	// outcomeWindow is the minimum period that the guard compares. With enough requests, the window
+	// covers between one and two such periods.
 	outcomeWindow = 30 * time.Second
 )
 
-// Sides of a release.
+// Indexes for the sides of a release.
 const (
 	primarySide = iota
 	candidateSide
 	numSides
 )
 
-// outcomes counts what became of the requests of one release. Counters only grow, so that a request costs two atomic
-// additions at most; whoever judges subtracts what stood there earlier.
+// outcomes counts the errors and latencies of one release's requests. The counters never decrease,
+// so recording a request costs at most two atomic additions. Readers get recent counts by
+// subtracting a checkpoint.
 type outcomes struct {
 	release uint64
 	shards  [outcomeShards]outcomeShard
 
 	mu sync.Mutex
-	// checkpoints are what the counters held at two times, the older first: the window begins at the older.
+	// checkpoints are two earlier copies of the counters, oldest first. The window starts at the
+	// older one.
 	checkpoints [2]checkpoint
 }
 
@@ -35,6 +38,7 @@ type outcomeShard struct {
 		errors  atomic.Uint64
 		latency [latencyBuckets]atomic.Uint64
 	}
+	// This padding keeps shards in separate cache lines.
 	_ [64]byte
 }
 
@@ -47,6 +51,7 @@ func newOutcomes(release uint64, now time.Time) *outcomes {
 	return &outcomes{release: release, checkpoints: [2]checkpoint{{at: now}, {at: now}}}
 }
 
+// add records one request. The hash of the caller selects the shard.
 func (o *outcomes) add(hash uint64, side int, failed bool, latency time.Duration) {
 	counts := &o.shards[hash%outcomeShards].sides[side]
 	counts.latency[latencyBucket(latency)].Add(1)
@@ -74,7 +79,8 @@ func (o *outcomes) requests() [numSides]uint64 {
 	return [numSides]uint64{total[primarySide].requests(), total[candidateSide].requests()}
 }
 
-// window returns what both sides did of late. A window with too few answers to judge by goes on until it has enough.
+// window returns the recent samples of both sides. The start of the window advances only when both
+// sides have had minSamples requests since the newer checkpoint.
 func (o *outcomes) window(now time.Time, minSamples uint64) [numSides]sample {
 	total := o.total()
 	o.mu.Lock()
@@ -95,11 +101,11 @@ func (o *outcomes) window(now time.Time, minSamples uint64) [numSides]sample {
 	return w
 }
 
-// Counts is what one side of a release did lately.
+// Counts summarizes the recent requests to one side of a release.
 type Counts struct {
 	Requests  uint64  `json:"requests"`
 	Errors    uint64  `json:"errors"`
-	P90Millis float64 `json:"slow_ms"` // milliseconds; a tenth took longer, to a fifth of it
+	P90Millis float64 `json:"slow_ms"` // rounded up to the end of a histogram bucket
 }
 
 func (s *sample) counts() Counts {

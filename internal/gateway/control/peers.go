@@ -18,8 +18,9 @@ func (n *Node) logLink(to string, err error, wasDown bool) {
 	}
 }
 
-// Receive takes a peer's message, the body of a POST to /gossip, and returns once what it brought is on disk and acts.
-// The error wraps peer.ErrSignature or peer.ErrMessage, or is a *sharedlog.Error.
+// Receive handles a peer's message, which is the body of a POST to /gossip. It returns once the
+// message's entries are on disk and applied. The error wraps peer.ErrSignature or peer.ErrMessage,
+// or is a *sharedlog.Error.
 func (n *Node) Receive(ctx context.Context, h http.Header, body []byte) error {
 	from, err := n.cluster.Verify(h, body)
 	if err != nil {
@@ -39,7 +40,8 @@ func (n *Node) Receive(ctx context.Context, h http.Header, body []byte) error {
 	return err
 }
 
-// recordPeerVector keeps what a peer shows that it has, until this node has it too. mu is held.
+// recordPeerVector records which entries a peer has, until this node is synced. The caller must
+// hold n.mu.
 func (n *Node) recordPeerVector(from string, m *gossip.Message) {
 	if n.peerVectors == nil {
 		return
@@ -48,12 +50,14 @@ func (n *Node) recordPeerVector(from string, m *gossip.Message) {
 	case m.Vector != nil:
 		n.peerVectors[from] = m.Vector
 	case m.HasHash && m.Hash == n.history.vector.Hash():
+		// The peer has the same entries as this node, so there is nothing to wait for.
 		n.peerVectors[from] = gossip.Vector{}
 	}
 	n.checkSynced()
 }
 
-// checkSynced closes synced when every peer has shown what it has and all of it is here. mu is held.
+// checkSynced closes n.synced if every peer has reported its vector and this node has all of those
+// entries. The caller must hold n.mu.
 func (n *Node) checkSynced() {
 	if n.peerVectors == nil || len(n.peerVectors) < len(n.cluster.URLs) {
 		return

@@ -14,7 +14,8 @@ import (
 
 const childDir = "CONTROL_TEST_DIR"
 
-// TestChild is the process that TestAcknowledgedChangesSurviveKill kills: it changes a switch for ever and says so.
+// TestChild is the process that TestAcknowledgedChangesSurviveKill kills. It changes a switch in an
+// endless loop, and prints the number of each acknowledged change.
 func TestChild(t *testing.T) {
 	dir := os.Getenv(childDir)
 	if dir == "" {
@@ -35,7 +36,7 @@ func TestChild(t *testing.T) {
 	}
 }
 
-// What was acknowledged survives kill -9, again and again, across snapshots.
+// Each of the three runs makes enough changes to write a snapshot before it is killed.
 func TestAcknowledgedChangesSurviveKill(t *testing.T) {
 	dir := t.TempDir()
 	acked := 0

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// register names what entries of one kind on one route set.
+// A register identifies one kind of setting of one route.
 type register struct {
 	route string
 	kind  Kind
@@ -16,16 +16,17 @@ func (r register) compare(other register) int {
 	return cmp.Or(cmp.Compare(r.route, other.route), cmp.Compare(r.kind, other.kind))
 }
 
-// A State is what a set of entries amounts to: the newest of each register, and the newest 1,000 of all without their
-// values. The zero value is the empty set's. It is pure, and not safe for concurrent use.
+// A State is the result of applying a set of entries. It holds the newest entry of each register,
+// and an audit log of the newest 1,000 entries without their values. The zero value is empty. A
+// State does no I/O, and is not safe for concurrent use.
 type State struct {
 	registers map[register]Entry
 	audit     []Entry // oldest first, at most MaxAuditEntries
 	newest    Stamp
 }
 
-// Apply adds an entry to the set and says whether its register now has its value. The order of calls does not matter,
-// nor does an entry that comes again.
+// Apply adds an entry, and reports whether it became its register's current value. The resulting
+// state does not depend on the order of the calls or on duplicates.
 func (s *State) Apply(e Entry) (current bool) {
 	if s.newest.Compare(e.Stamp) < 0 {
 		s.newest = e.Stamp
@@ -44,7 +45,8 @@ func (s *State) Apply(e Entry) (current bool) {
 	return true
 }
 
-// addToAudit puts an entry in its place in the audit.
+// addToAudit inserts an entry into the sorted audit log, and drops the oldest entry if the log is
+// full.
 func (s *State) addToAudit(e Entry) {
 	i, found := slices.BinarySearchFunc(s.audit, e, Entry.compare)
 	if found {
@@ -60,13 +62,13 @@ func (s *State) addToAudit(e Entry) {
 	s.audit = slices.Insert(s.audit, i, e)
 }
 
-// inAudit says whether the entry is in the audit.
+// inAudit reports whether the entry is in the audit log.
 func (s *State) inAudit(e Entry) bool {
 	_, found := slices.BinarySearchFunc(s.audit, e.withoutValue(), Entry.compare)
 	return found
 }
 
-// Entries returns the newest entry of each register, by route and kind.
+// Entries returns the newest entry of each register, sorted by route and kind.
 func (s *State) Entries() []Entry {
 	entries := make([]Entry, 0, len(s.registers))
 	for _, r := range slices.SortedFunc(maps.Keys(s.registers), register.compare) {
@@ -75,12 +77,13 @@ func (s *State) Entries() []Entry {
 	return entries
 }
 
-// Audit returns the newest entries, at most limit and at most 1,000, newest first and without their values.
+// Audit returns up to limit entries of the audit log, newest first and without their values.
 func (s *State) Audit(limit int) []Entry {
 	newest := slices.Clone(s.audit[max(0, len(s.audit)-max(0, limit)):])
 	slices.Reverse(newest)
 	return newest
 }
 
-// Newest returns the highest stamp of all entries, those that are kept nowhere included.
+// Newest returns the highest stamp of all applied entries, including those that are no longer
+// retained.
 func (s *State) Newest() Stamp { return s.newest }

@@ -12,7 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// genEntry draws entries that often share a register, a stamp's time, and now and then a whole stamp.
+// genEntry generates entries that often share a register or a wall time, and sometimes an entire
+// stamp.
 var genEntry = rapid.Custom(func(t *rapid.T) Entry {
 	e := Entry{
 		Stamp: Stamp{rapid.Int64Range(1, 3).Draw(t, "wall"), rapid.Uint64Range(0, 2).Draw(t, "count"), rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "node")},
@@ -28,7 +29,8 @@ var genEntry = rapid.Custom(func(t *rapid.T) Entry {
 	return e
 })
 
-// stateAfter is what a set of entries amounts to by way of some implementation of Apply.
+// stateAfter applies the entries with the given implementation of Apply, and returns the observable
+// state.
 func stateAfter(apply func(*State, Entry), entries []Entry) []any {
 	s := &State{}
 	for _, e := range entries {
@@ -37,7 +39,8 @@ func stateAfter(apply func(*State, Entry), entries []Entry) []any {
 	return []any{s.Entries(), s.Audit(MaxAuditEntries), s.Newest()}
 }
 
-// findOrderDependence looks for a set of entries and two orders of it, one with repetitions, of which apply makes two states.
+// findOrderDependence applies random sets of entries in two orders, one of them with duplicates. It
+// returns the first difference between the resulting states, or "".
 func findOrderDependence(apply func(*State, Entry), seed uint64) string {
 	for i := range uint64(200) {
 		entries := rapid.SliceOfN(genEntry, 1, 12).Example(int(seed + i))

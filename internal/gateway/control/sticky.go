@@ -5,9 +5,10 @@ import (
 	"math/bits"
 )
 
-// hashKey gives a key, a subject or a client's address, its place under a salt: the same for ever, on every gateway, and
-// uniform over 64 bits. It is FNV-1a, which is quick for short keys, and the finalizer of SplitMix64 (Steele et al.,
-// 2014), which makes up for the high bits that FNV leaves poor. Nobody gains by finding keys of a certain place.
+// hashKey hashes a user ID or a client address with a salt. The result is uniform over 64 bits, and
+// must be the same on every gateway and in every release. It uses FNV-1a, which is fast for short
+// keys, followed by mix to improve FNV's weak high bits. The hash need not be cryptographic,
+// because a caller gains nothing by choosing a side.
 func hashKey(salt uint64, key string) uint64 {
 	h := 0xcbf29ce484222325 ^ mix(salt)
 	for i := range len(key) {
@@ -16,6 +17,7 @@ func hashKey(salt uint64, key string) uint64 {
 	return mix(h)
 }
 
+// mix is the finalizer of SplitMix64 (Steele et al., 2014).
 func mix(h uint64) uint64 {
 	h ^= h >> 30
 	h *= 0xbf58476d1ce4e5b9
@@ -24,13 +26,15 @@ func mix(h uint64) uint64 {
 	return h ^ h>>31
 }
 
-// A share is how many of weightSteps places a weight takes.
+// A share is a weight in hundredths of a percent, from 0 to weightSteps.
 type share uint64
 
 func shareOf(percent float64) share { return share(math.Round(percent * weightSteps / maxPercent)) }
 
-// includes says whether a place is among the first of all, as many as the share has: whoever is stays there when it grows.
+// includes reports whether a hash is in the lowest s/weightSteps of all hashes. An included hash
+// therefore stays included when the share grows.
 func (s share) includes(hash uint64) bool {
+	// The high word of the product scales the hash to the range [0, weightSteps).
 	step, _ := bits.Mul64(hash, weightSteps)
 	return step < uint64(s)
 }

@@ -12,8 +12,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// What operators set on a gateway of commit aa7bca6 stands, callers stay on their sides, and the next step is taken from there. Its
-// log has a snapshot and what came after.
+// The settings that a gateway at commit aa7bca6 stored are still in effect, callers stay on their
+// sides, and the release can continue. The log has a snapshot and later slots.
 func TestStoredAa7bca6(t *testing.T) { checkStored(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz")) }
 
 // The log is trimmed, but its first segment is still on disk, so it yields the same state.
@@ -34,8 +34,8 @@ func checkStored(t *testing.T, dir string) {
 		Switch    Switch
 		Canary    Canary
 		Strangler Strangler
-		Stamps    [3]string // of the above
-		Elsewhere string    // who of u0 to u19 is not on the route's own upstream
+		Stamps    [3]string // of the three settings above
+		Elsewhere string    // the users from u0 to u19 who are not routed to the primary
 	}
 	got := map[string]route{}
 	for _, name := range []string{"auth", "chat", "geo", "logs", "pay", "search"} {

@@ -2,20 +2,25 @@ package control
 
 import "cmp"
 
-// A Strangler moves a route from a legacy upstream to a new one by weight (Fowler's strangler fig). The zero value does
-// nothing.
+// A Strangler gradually moves a route's traffic from a legacy upstream to a new one (Fowler's
+// strangler fig pattern). The zero value means that there is no migration.
 type Strangler struct {
-	// Legacy is where the rest goes; empty: there is no strangler.
+	// Legacy is the upstream for the requests that have not been moved yet. It is empty if there is
+	// no migration.
 	Legacy string `json:"legacy,omitempty"`
-	// New is where the weight goes; empty: where the route's requests go otherwise, canary release included.
+	// New is the upstream for the requests that have been moved. If it is empty, they are routed
+	// normally, which includes any canary release.
 	New    string  `json:"new,omitempty"`
-	Weight float64 `json:"weight"` // percent, to the hundredth, of requests that go to the new one
-	Shadow bool    `json:"shadow"` // requests go to the other one too, whose answers are compared and never returned
-	// Salt is given once, and stays while the weight changes.
+	Weight float64 `json:"weight"` // the share of moved requests in percent, in steps of 0.01
+	// Also send each request to the other side, only to compare the responses.
+	Shadow bool `json:"shadow"`
+	// Salt is mixed into the hash that assigns callers to a side. It is chosen when the migration
+	// starts, and does not change with the weight.
 	Salt uint64 `json:"salt,omitempty,string"`
 }
 
-// normalize returns what the strangler is after it was old, or ErrInvalid. luck is random.
+// normalize validates the strangler, rounds its weight and sets its salt. It keeps the salt of old,
+// the strangler that s replaces, and uses random if there is none. The error wraps ErrInvalid.
 func (s Strangler) normalize(old Strangler, random uint64) (Strangler, error) {
 	if s == (Strangler{}) {
 		return s, nil
@@ -29,7 +34,7 @@ func (s Strangler) normalize(old Strangler, random uint64) (Strangler, error) {
 	return s, nil
 }
 
-// describe says in words what the strangler does.
+// describe returns a description of the strangler for the audit log.
 func (s Strangler) describe() string {
 	if s.Legacy == "" {
 		return "no strangler"

@@ -6,34 +6,39 @@ import (
 	"unicode/utf8"
 )
 
-// A Mode is what a kill switch does with a route's requests.
+// A Mode selects how a kill switch handles a route's requests.
 type Mode string
 
 // The modes.
 const (
-	On       Mode = "on"       // they go where they always go
-	Off      Mode = "off"      // they are refused
-	Over     Mode = "over"     // they go to the fallback upstream
-	Static   Mode = "static"   // they are answered with what the switch holds
-	Redirect Mode = "redirect" // clients that only read are sent to the fallback upstream, as to a CDN; the rest goes where it always goes
+	On     Mode = "on"     // requests are routed normally
+	Off    Mode = "off"    // requests are rejected
+	Over   Mode = "over"   // requests fail over to the fallback upstream
+	Static Mode = "static" // requests get the response that is stored in the switch
+	// Reads are redirected to the fallback, such as a CDN; writes are routed normally.
+	Redirect Mode = "redirect"
 )
 
 // A Switch is a route's kill switch. The zero value is on.
 type Switch struct {
 	Mode Mode `json:"mode"`
-	// Expires is when the switch is on again, by the clock of whoever asks; zero: never.
+	// Expires is the time at which the switch returns to On, according to each gateway's own clock.
+	// Zero means never.
 	Expires time.Time `json:"expires,omitzero"`
-	// Upstream is where Over and Redirect send; empty: the fallback that the route is configured with.
+	// Upstream is the target of Over and Redirect. If it is empty, the route's configured fallback
+	// is used.
 	Upstream string `json:"upstream,omitempty"`
-	// Path begins the paths that Redirect is for, behind the route's own: "/photos/"; empty: all.
+	// Path limits Redirect to the paths with this prefix, such as "/photos/". It is relative to the
+	// route's prefix. Empty means all paths.
 	Path string `json:"path,omitempty"`
-	// What Static answers: a status from 200 to 599, a content type and a body of at most 64 KiB of UTF-8.
+	// Status (200 to 599), ContentType and Body (at most 64 KiB of UTF-8) are the response in mode
+	// Static.
 	Status      int    `json:"status,omitempty"`
 	ContentType string `json:"content_type,omitempty"`
 	Body        string `json:"body,omitempty"`
 }
 
-// At returns the mode at a time: On once the switch has expired, and for the zero Switch.
+// At returns the switch's mode at the given time. It returns On for an expired or zero Switch.
 func (s Switch) At(now time.Time) Mode {
 	if s.Mode == "" || !s.Expires.IsZero() && !now.Before(s.Expires) {
 		return On
@@ -41,7 +46,8 @@ func (s Switch) At(now time.Time) Mode {
 	return s.Mode
 }
 
-// normalize returns the switch with nothing in it that its mode does not use, or ErrInvalid.
+// normalize validates the switch and returns a copy without the fields that its mode does not use.
+// The error wraps ErrInvalid.
 func (s Switch) normalize() (Switch, error) {
 	clean := Switch{Mode: s.Mode, Expires: s.Expires.UTC().Truncate(time.Millisecond)}
 	switch s.Mode {
@@ -87,7 +93,7 @@ func (s Switch) checkStatic() error {
 	return checkName("content_type", s.ContentType)
 }
 
-// describe says in words what the switch does.
+// describe returns a description of the switch for the audit log.
 func (s Switch) describe() string {
 	text := string(s.Mode)
 	switch s.Mode {

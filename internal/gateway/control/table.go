@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// A Table is what is set on all routes at one moment. It never changes: a change makes a new one.
+// A Table is an immutable snapshot of all routes' settings. Every change creates a new Table.
 type Table struct {
 	routes map[string]*Route
 }
 
-// defaultRoute is a route on which nothing was ever set.
+// defaultRoute holds the settings of a route that has never been changed.
 var defaultRoute = Route{Switch: Switch{Mode: On}, Canary: Canary{Phase: Idle}}
 
-// Route returns what is set on a route, never nil.
+// Route returns a route's settings. It never returns nil.
 func (t *Table) Route(name string) *Route {
 	if r := t.routes[name]; r != nil {
 		return r
@@ -26,46 +26,49 @@ func (t *Table) Route(name string) *Route {
 	return &defaultRoute
 }
 
-// A Route is what is set on one route. Its fields are not to be changed.
+// A Route holds the settings of one route. Callers must not modify it.
 type Route struct {
 	Switch    Switch
 	Canary    Canary
 	Strangler Strangler
-	// The stamps of the above, which a Request may expect; zero: never set.
+	// The stamps of the three settings, for use in [Request.Expect]. A stamp is zero if its setting
+	// has never been changed.
 	SwitchStamp, CanaryStamp, StranglerStamp Stamp
 
 	fallback, primary, candidate, legacy, new *url.URL
 	candidateShare, newShare                  share
 	staticBody                                []byte
-	outcomes                                  *outcomes // while the release is at canary
+	outcomes                                  *outcomes // nil outside the phase Releasing
 
-	requestsBeforeWeight [numSides]uint64 // the requests in outcomes from before the current weight
+	requestsBeforeWeight [numSides]uint64 // the request counts in outcomes when the current weight was set
 }
 
-// Primary is the upstream that the last release has left; nil: the one that the route is configured with.
+// Primary returns the upstream that the last release promoted, or nil if the route uses its
+// configured upstream.
 func (r *Route) Primary() *url.URL { return r.primary }
 
-// Side says which upstream a request goes to.
+// A Side identifies the role of the upstream that gets a request.
 type Side string
 
 // The sides.
 const (
-	SideOwn       Side = ""          // the primary: the one that the route is configured with, or the last candidate
-	SideFallback  Side = "fallback"  // the switch sends it over
-	SideCandidate Side = "candidate" // of a canary release
-	SideLegacy    Side = "legacy"    // of a strangler
-	SideNew       Side = "new"       // of a strangler that names its own new upstream
+	SideOwn       Side = ""          // the primary: the configured upstream or the last promoted candidate
+	SideFallback  Side = "fallback"  // the kill switch's failover target
+	SideCandidate Side = "candidate" // a canary release's candidate
+	SideLegacy    Side = "legacy"    // a strangler's legacy upstream
+	SideNew       Side = "new"       // a strangler's new upstream, if it specifies one
 )
 
-// A Decision is where one request goes. It is taken once for each request: whoever retries stays with it, so that no
-// request sees both sides of a change.
+// A Decision specifies where one request goes. Retries reuse it, so a concurrent change of the
+// settings does not affect a request in flight.
 type Decision struct {
 	Mode Mode
 	Side Side
-	// Upstream is where it goes, if Mode is On, Over or Redirect. Nil: to the upstream that the route is configured with; or, if
-	// Mode is Over or Redirect, to the fallback that it is configured with.
+	// Upstream is the target in the modes On, Over and Redirect. Nil selects the route's configured
+	// upstream in mode On, and its configured fallback in the other two.
 	Upstream *url.URL
-	// Shadowed says that the request goes to Shadow as well, nil being as in Upstream.
+	// Shadowed is true if a copy of the request goes to Shadow. A nil Shadow selects the route's
+	// configured upstream.
 	Shadowed bool
 	Shadow   *url.URL
 
@@ -74,8 +77,9 @@ type Decision struct {
 	hash     uint64
 }
 
-// Decide says where a request goes. key is what it sticks to, its subject or its client's address: as long as nothing
-// but a weight grows, one key stays on the side where it once was the one that grows.
+// Decide returns the destination of a request. key is the caller's user ID or the client's address.
+// Decisions are sticky: a key that has moved to the candidate or the new upstream stays there while
+// the weight grows.
 func (r *Route) Decide(now time.Time, key string) Decision {
 	switch mode := r.Switch.At(now); mode {
 	case On:
@@ -87,7 +91,8 @@ func (r *Route) Decide(now time.Time, key string) Decision {
 	return r.Unswitched(key)
 }
 
-// Unswitched is Decide as if the switch were on: for requests that Redirect leaves alone.
+// Unswitched is like Decide, but ignores the kill switch. It is for requests that a redirect does
+// not apply to.
 func (r *Route) Unswitched(key string) Decision {
 	if r.legacy == nil {
 		return r.decideCanary(key)
@@ -104,7 +109,8 @@ func (r *Route) Unswitched(key string) Decision {
 	return d
 }
 
-// decideMigrated is where a strangler's weight goes.
+// decideMigrated returns the destination of a request that the strangler has moved off the legacy
+// upstream.
 func (r *Route) decideMigrated(key string) Decision {
 	if r.new != nil {
 		return Decision{Mode: On, Side: SideNew, Upstream: r.new}
@@ -112,7 +118,7 @@ func (r *Route) decideMigrated(key string) Decision {
 	return r.decideCanary(key)
 }
 
-// decideCanary chooses between primary and candidate.
+// decideCanary chooses between the primary and the candidate.
 func (r *Route) decideCanary(key string) Decision {
 	d := Decision{Mode: On, Upstream: r.primary}
 	if r.candidate == nil {
@@ -125,10 +131,12 @@ func (r *Route) decideCanary(key string) Decision {
 	return d
 }
 
-// Done counts what became of the request, by which a canary release is judged: whether it failed by the upstream's
-// fault (a client that went away is none), and how long its answer took to begin, or was waited for. A request that does
-// not reach an upstream because that has failed before is a failure too. Call it once, or, if the upstream had no part in
-// what became of the request, not at all.
+// Done records the request's outcome for the canary guard. Call it once, or not at all if the
+// upstream had no influence on the outcome.
+//
+// failed is true if the upstream caused a failure, or was skipped because of its earlier failures.
+// A client's disconnect is not a failure. latency is the time until the response started or the
+// wait for it was abandoned.
 func (d Decision) Done(failed bool, latency time.Duration) {
 	if d.outcomes == nil {
 		return
@@ -140,18 +148,19 @@ func (d Decision) Done(failed bool, latency time.Duration) {
 	d.outcomes.add(d.hash, side, failed, latency)
 }
 
-// ServeStatic writes the answer of a decision whose Mode is Static.
+// ServeStatic writes the response for a decision whose Mode is Static.
 func (d Decision) ServeStatic(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", d.route.Switch.ContentType)
-	w.Header().Set("Cache-Control", "no-store") // it is over with the switch
+	w.Header().Set("Cache-Control", "no-store") // the response must not outlive the switch
 	w.WriteHeader(d.route.Switch.Status)
 	w.Write(d.route.staticBody)
 }
 
-// Redirects says whether a decision whose Mode is Redirect is for a path, behind the route's own.
+// Redirects reports whether a decision whose Mode is Redirect applies to path, which is relative to
+// the route's prefix.
 func (d Decision) Redirects(path string) bool { return strings.HasPrefix(path, d.route.Switch.Path) }
 
-// withRoute returns a table in which a route is as the state has it.
+// withRoute returns a copy of the table in which the named route is rebuilt from s.
 func (t *Table) withRoute(name string, s *State, now time.Time) *Table {
 	routes := maps.Clone(t.routes)
 	if routes == nil {
@@ -161,8 +170,8 @@ func (t *Table) withRoute(name string, s *State, now time.Time) *Table {
 	return &Table{routes}
 }
 
-// newRoute reads a route's registers. What cannot be read or makes no sense, as a newer gateway may have written it,
-// counts as not set.
+// newRoute builds a Route from its registers. It treats an undecodable or invalid value as unset,
+// because a newer gateway may have written it. previous is the Route that it replaces, or nil.
 func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 	r := &Route{}
 	r.Switch, r.SwitchStamp = readRegister[Switch](s, register{name, KindSwitch})
@@ -172,6 +181,7 @@ func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 	if r.Switch, err = r.Switch.normalize(); err != nil {
 		r.Switch = Switch{Mode: On}
 	}
+	// Rollback is allowed in every phase, so its list contains all known phases.
 	if !slices.Contains(allowedPhases[Rollback], r.Canary.Phase) || checkWeight(r.Canary.Weight) != nil {
 		r.Canary = Canary{Phase: Idle}
 	}
@@ -184,6 +194,8 @@ func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 	return r
 }
 
+// prepareRelease sets the fields that are derived from r.Canary. It takes over the counters of
+// previous if the release is still the same.
 func (r *Route) prepareRelease(previous *Route, now time.Time) {
 	r.primary = upstreamOrNil(r.Canary.Primary)
 	if r.Canary.Phase == Releasing || r.Canary.Phase == All {
@@ -194,14 +206,15 @@ func (r *Route) prepareRelease(previous *Route, now time.Time) {
 	}
 	r.outcomes = newOutcomes(r.Canary.Release, now)
 	if previous != nil && previous.outcomes != nil && previous.outcomes.release == r.Canary.Release {
-		r.outcomes, r.requestsBeforeWeight = previous.outcomes, previous.requestsBeforeWeight // it is the same candidate
+		r.outcomes, r.requestsBeforeWeight = previous.outcomes, previous.requestsBeforeWeight
 		if r.Canary.Weight != previous.Canary.Weight {
 			r.requestsBeforeWeight = r.outcomes.requests()
 		}
 	}
 }
 
-// readRegister reads a register; zero if there is none, or one that cannot be read.
+// readRegister returns a register's value and stamp. The value is zero if the register is unset or
+// cannot be decoded.
 func readRegister[V any](s *State, key register) (V, Stamp) {
 	var value, zero V
 	e, ok := s.registers[key]
