@@ -18,6 +18,6 @@ func TestHistoryIsBoundedWhileAPeerIsDown(t *testing.T) {
 		peak = max(peak, h.count)
 	}
 	if peak > 2*maxRetained+compactStep {
-		t.Errorf("%d entries were kept for a peer that is away, want about %d at most", peak, maxRetained)
+		t.Errorf("retained %d entries for a peer that is down, want at most about %d", peak, maxRetained)
 	}
 }

@@ -80,7 +80,8 @@ func (c Canary) Next(by string, s Step, random uint64) (Canary, error) {
 	if s.Do == Lock && c.Phase != Idle {
 		return c, fmt.Errorf("%w by %q, whose release is in the phase %s", ErrLocked, c.Holder, c.Phase)
 	}
-	if !slices.Contains(phases, c.Phase) || s.Do == Rollback && c.Phase == Idle && !c.Released {
+	nothingToRollBack := s.Do == Rollback && c.Phase == Idle && !c.Released
+	if !slices.Contains(phases, c.Phase) || nothingToRollBack {
 		return c, fmt.Errorf("%w: %s is not possible in the phase %s", ErrStep, s.Do, c.Phase)
 	}
 	if s.Do.requiresLock() && by != c.Holder {
@@ -95,7 +96,9 @@ func (c Canary) apply(by string, s Step, random uint64) Canary {
 	case Lock:
 		c.Phase, c.Holder = Locked, by
 	case Stage:
-		c.Phase, c.Candidate, c.Release, c.Guard = Staged, s.Candidate, max(random, 1), Guard{}
+		c.Phase, c.Candidate = Staged, s.Candidate
+		c.Release = max(random, 1)
+		c.Guard = Guard{}
 		if s.Guard != nil {
 			c.Guard = *s.Guard
 		}

@@ -54,18 +54,18 @@ func TestPhaseTransitions(t *testing.T) {
 		for phase, c := range canaries {
 			got, err := c.Next("ana", step(do), 7)
 			if wantPhase, legal := transitions[phase]; legal && (err != nil || got.Phase != wantPhase) {
-				t.Errorf("%s from %s: %+v, %v, want %s", do, phase, got, err, wantPhase)
+				t.Errorf("Next(%s) in phase %s = %+v, %v, want phase %s", do, phase, got, err, wantPhase)
 			} else if !legal && do == Lock && !errors.Is(err, ErrLocked) {
-				t.Errorf("a second lock at %s: %v, want ErrLocked", phase, err)
+				t.Errorf("Next(lock) in phase %s: error = %v, want ErrLocked", phase, err)
 			} else if !legal && do != Lock && !errors.Is(err, ErrStep) {
-				t.Errorf("%s from %s: %v, want ErrStep", do, phase, err)
+				t.Errorf("Next(%s) in phase %s: error = %v, want ErrStep", do, phase, err)
 			}
 		}
 	}
 	for _, do := range []Action{Stage, Weigh, Complete, Unlock} {
 		for phase, c := range canaries {
 			if _, err := c.Next("bo", step(do), 7); !errors.Is(err, ErrStep) {
-				t.Errorf("%s from %s by another: %v, want ErrStep", do, phase, err)
+				t.Errorf("Next(%s) in phase %s without the lock: error = %v, want ErrStep", do, phase, err)
 			}
 		}
 	}
@@ -100,11 +100,11 @@ func TestPromoteRollBackAndReset(t *testing.T) {
 		t.Errorf("after a rollback (-want +got):\n%s", diff)
 	}
 	if _, err := rolledBack.Next("ana", step(Rollback), 7); !errors.Is(err, ErrStep) {
-		t.Errorf("a second rollback: %v, want ErrStep: it must not go back two releases", err)
+		t.Errorf("second rollback: error = %v, want ErrStep, so that it does not go back two releases", err)
 	}
 	canceled := applySteps(t, second, step(Lock), step(Stage), step(Unlock))
 	if diff := cmp.Diff(second, canceled); diff != "" {
-		t.Errorf("after a release that never began (-want +got):\n%s", diff)
+		t.Errorf("after a canceled release (-want +got):\n%s", diff)
 	}
 	for _, steps := range [][]Action{{Lock}, {Lock, Stage}, {Lock, Stage, Weigh}, {Lock, Stage, Weigh, Complete}} {
 		c := second
@@ -113,11 +113,11 @@ func TestPromoteRollBackAndReset(t *testing.T) {
 		}
 		c, err := c.Next("bo", step(Rollback), 7)
 		if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://c", RolledBack: "by bo"}, c); err != nil || diff != "" {
-			t.Errorf("rollback after %v by another (-want +got): %v\n%s", steps, err, diff)
+			t.Errorf("rollback by another operator after %v: error = %v (-want +got):\n%s", steps, err, diff)
 		}
 	}
 	if got := applySteps(t, second, step(Reset)); got != (Canary{Phase: Idle}) {
-		t.Errorf("after a reset: %+v", got)
+		t.Errorf("Canary after a reset = %+v, want idle with no other fields", got)
 	}
 }
 
@@ -160,7 +160,7 @@ func TestCandidateShareMatchesWeight(t *testing.T) {
 		p := percent / 100
 		deviation := 100 * math.Sqrt(p*(1-p)/subjects)
 		if mean := math.Abs(sum / float64(salts)); mean > 4*deviation/math.Sqrt(float64(salts)) {
-			t.Errorf("weight %v %%: off by %.3f points on average: biased", percent, mean)
+			t.Errorf("weight %v %%: the share is off by %.3f points on average, want no bias", percent, mean)
 		}
 		if got := math.Sqrt(squares / float64(salts)); got > 1.5*deviation {
 			t.Errorf("weight %v %%: standard deviation %.3f points, want %.3f", percent, got, deviation)
@@ -212,7 +212,7 @@ func TestStickyWhileTheWeightGrows(t *testing.T) {
 		}
 	}
 	if share := float64(inBoth) / float64(inFirst); share < 0.05 || share > 0.15 {
-		t.Errorf("of the candidate's subjects under one salt %.0f %% are under another, want 10 %%", 100*share)
+		t.Errorf("%.0f %% of the users chosen with salt 1 are also chosen with salt 2, want 10 %%", 100*share)
 	}
 }
 
@@ -233,7 +233,7 @@ func TestSwitchValidationAndExpiry(t *testing.T) {
 	} {
 		got, err := c.in.normalize()
 		if diff := cmp.Diff(c.want, got); err != nil || diff != "" || got.describe() != c.description {
-			t.Errorf("%+v.checked() mismatch (-want +got): %v\n%s in words %q, want %q", c.in, err, diff, got.describe(), c.description)
+			t.Errorf("%+v.normalize(): error = %v (-want +got):\n%s\ndescribe() = %q, want %q", c.in, err, diff, got.describe(), c.description)
 		}
 	}
 	for _, bad := range []Switch{
@@ -244,12 +244,12 @@ func TestSwitchValidationAndExpiry(t *testing.T) {
 		{Mode: Off, Expires: time.Date(1, 1, 1, 0, 0, 1, 0, time.UTC)},
 	} {
 		if got, err := bad.normalize(); !errors.Is(err, ErrInvalid) {
-			t.Errorf("%.60v.checked() = %.60v, %v, want ErrInvalid", bad, got, err)
+			t.Errorf("%.60v.normalize() = %.60v, %v, want ErrInvalid", bad, got, err)
 		}
 	}
 	s := Switch{Mode: Off, Expires: expiry}
 	if got := []Mode{s.At(expiry.Add(-1)), s.At(expiry), s.At(expiry.Add(1)), Switch{}.At(expiry)}; !slices.Equal(got, []Mode{Off, On, On, On}) {
-		t.Errorf("modes about the expiry: %v", got)
+		t.Errorf("modes before, at and after the expiry, and of the zero Switch = %v, want [off on on on]", got)
 	}
 }
 
@@ -274,7 +274,7 @@ func TestDecide(t *testing.T) {
 		upstream string
 		shadow   string // "-" means that the request is not shadowed
 	}{
-		"nothing":          {(&Table{}).Route("r"), On, SideOwn, "", "-"},
+		"no settings":      {(&Table{}).Route("r"), On, SideOwn, "", "-"},
 		"staged":           {route(canaryAt(Staged, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
 		"canary at 0":      {route(canaryAt(Releasing, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
 		"canary at 100":    {route(canaryAt(Releasing, 100), Strangler{}, on), On, SideCandidate, "http://c", "-"},
@@ -285,12 +285,12 @@ func TestDecide(t *testing.T) {
 		"over to":          {route(Canary{}, Strangler{}, Switch{Mode: Over, Upstream: "http://f"}), Over, SideFallback, "http://f", "-"},
 		"legacy":           {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1}, on), On, SideLegacy, "http://l", "-"},
 		"legacy, shadowed": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1, Shadow: true}, on), On, SideLegacy, "http://l", "http://c"},
-		"new is the canary's": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Weight: 100, Salt: 1, Shadow: true}, on), On, SideCandidate,
+		"migrated to the canary release": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Weight: 100, Salt: 1, Shadow: true}, on), On, SideCandidate,
 			"http://c", "http://l"},
-		"new of its own":              {route(canaryAt(All, 100), Strangler{Legacy: "http://l", New: "http://n", Weight: 100, Salt: 1}, on), On, SideNew, "http://n", "-"},
-		"legacy, shadowed by the own": {route(Canary{}, Strangler{Legacy: "http://l", Salt: 1, Shadow: true}, on), On, SideLegacy, "http://l", ""},
-		"a mode of a newer gateway":   {route(Canary{}, Strangler{}, Switch{Mode: "drain"}), On, SideOwn, "", "-"},
-		"a phase of a newer gateway":  {route(canaryAt("paused", 100), Strangler{}, on), On, SideOwn, "", "-"},
+		"migrated to an explicit upstream": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", New: "http://n", Weight: 100, Salt: 1}, on), On, SideNew, "http://n", "-"},
+		"legacy, shadowed by the primary":  {route(Canary{}, Strangler{Legacy: "http://l", Salt: 1, Shadow: true}, on), On, SideLegacy, "http://l", ""},
+		"unknown mode":                     {route(Canary{}, Strangler{}, Switch{Mode: "drain"}), On, SideOwn, "", "-"},
+		"unknown phase":                    {route(canaryAt("paused", 100), Strangler{}, on), On, SideOwn, "", "-"},
 	} {
 		d := c.route.Decide(now, "u_1")
 		upstream, shadow := "", "-"
@@ -298,12 +298,13 @@ func TestDecide(t *testing.T) {
 			upstream = d.Upstream.String()
 		}
 		if d.Shadowed {
-			if shadow = ""; d.Shadow != nil {
+			shadow = ""
+			if d.Shadow != nil {
 				shadow = d.Shadow.String()
 			}
 		}
 		if d.Mode != c.mode || d.Side != c.side || upstream != c.upstream || shadow != c.shadow {
-			t.Errorf("%s: %s %q to %q, shadow %q; want %s %q to %q, shadow %q", name, d.Mode, d.Side, upstream, shadow, c.mode, c.side, c.upstream, c.shadow)
+			t.Errorf("%s: Decide = mode %s, side %q, upstream %q, shadow %q; want %s, %q, %q, %q", name, d.Mode, d.Side, upstream, shadow, c.mode, c.side, c.upstream, c.shadow)
 		}
 	}
 }
@@ -331,10 +332,10 @@ func TestWeightRoundingAndFormat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		percent := rapid.Float64Range(0, 100).Draw(t, "percent")
 		if got := roundWeight(percent); math.Abs(got-percent) > 0.005001 || shareOf(got) != shareOf(percent) || checkWeight(got) != nil {
-			t.Errorf("roundWeight(%v) = %v", percent, got)
+			t.Errorf("roundWeight(%v) = %v, want a valid weight within 0.005 that has the same share", percent, got)
 		}
 	})
 	if got := formatWeight(12.5) + ", " + formatWeight(100) + ", " + formatWeight(0.011); got != "12.5 %, 100 %, 0.01 %" {
-		t.Errorf("formatWeight: %s", got)
+		t.Errorf("formatWeight of 12.5, 100 and 0.011 = %s, want 12.5 %%, 100 %%, 0.01 %%", got)
 	}
 }

@@ -102,7 +102,8 @@ func (g Guard) rollbackReason(primary, candidate *sample) string {
 		return "" // errors are often fast, so a failing primary's latency is not a fair baseline
 	}
 	primaryP90, candidateP90 := primary.quantile(guardQuantile), candidate.quantile(guardQuantile)
-	limit := max(float64(primaryP90)*g.LatencyFactor, float64(primaryP90)+g.LatencyMargin*float64(time.Millisecond))
+	limit := max(float64(primaryP90)*g.LatencyFactor,
+		float64(primaryP90)+g.LatencyMargin*float64(time.Millisecond))
 	if float64(candidateP90) > limit {
 		return fmt.Sprintf("the p90 latency of the candidate's %d requests was %v, "+
 			"compared with %v for the primary's %d requests", candidateCount, candidateP90, primaryP90, primaryCount)

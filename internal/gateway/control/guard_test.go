@@ -27,30 +27,30 @@ func wrongDecisions(judge func(g Guard, primary, candidate *sample) string) (wro
 		primary, candidate *sample
 		rollback           bool
 	}{
-		{"alike", Guard{}, newSample(1000, 10, 5*ms, 30*ms), newSample(1000, 12, 5*ms, 30*ms), false},
-		{"nothing came", Guard{}, newSample(0, 0, 0, 0), newSample(0, 0, 0, 0), false},
+		{"similar sides", Guard{}, newSample(1000, 10, 5*ms, 30*ms), newSample(1000, 12, 5*ms, 30*ms), false},
+		{"no requests", Guard{}, newSample(0, 0, 0, 0), newSample(0, 0, 0, 0), false},
 		{"errors", Guard{}, newSample(1000, 0, ms, ms), newSample(1000, 60, ms, ms), true},
-		{"all fail, at once", Guard{}, newSample(100, 0, ms, ms), newSample(100, 100, ms, ms), true},
-		{"too few of the candidate's", Guard{}, newSample(1000, 0, ms, ms), newSample(99, 99, ms, ms), false},
-		{"too few of the primary's", Guard{}, newSample(99, 0, ms, ms), newSample(1000, 1000, ms, ms), false},
-		{"enough by its own measure", Guard{MinSamples: 50}, newSample(50, 0, ms, ms), newSample(50, 50, ms, ms), true},
-		{"what both call fails", Guard{}, newSample(1000, 400, ms, ms), newSample(1000, 400, ms, ms), false},
+		{"candidate always fails", Guard{}, newSample(100, 0, ms, ms), newSample(100, 100, ms, ms), true},
+		{"too few candidate requests", Guard{}, newSample(1000, 0, ms, ms), newSample(99, 99, ms, ms), false},
+		{"too few primary requests", Guard{}, newSample(99, 0, ms, ms), newSample(1000, 1000, ms, ms), false},
+		{"custom minimum of samples", Guard{MinSamples: 50}, newSample(50, 0, ms, ms), newSample(50, 50, ms, ms), true},
+		{"both sides fail", Guard{}, newSample(1000, 400, ms, ms), newSample(1000, 400, ms, ms), false},
 		{"the primary fails more", Guard{}, newSample(1000, 400, ms, ms), newSample(1000, 100, ms, ms), false},
-		{"what both call is slow", Guard{}, newSample(1000, 0, ms, 900*ms), newSample(1000, 0, ms, 900*ms), false},
+		{"both sides are slow", Guard{}, newSample(1000, 0, ms, 900*ms), newSample(1000, 0, ms, 900*ms), false},
 		{"the primary is slower", Guard{}, newSample(1000, 0, ms, 900*ms), newSample(1000, 0, ms, 90*ms), false},
-		{"the primary fails, at once", Guard{}, newSample(1000, 1000, 0, 0), newSample(1000, 0, 50*ms, 90*ms), false},
+		{"the primary fails fast", Guard{}, newSample(1000, 1000, 0, 0), newSample(1000, 0, 50*ms, 90*ms), false},
 		{"the primary fails a little more", Guard{}, newSample(1000, 10, ms, ms), newSample(1000, 0, ms, 90*ms), true},
-		{"less than the delta", Guard{}, newSample(100_000, 0, ms, ms), newSample(100_000, 1500, ms, ms), false},
-		{"a delta of its own", Guard{ErrorPoints: 1}, newSample(100_000, 0, ms, ms), newSample(100_000, 1500, ms, ms), true},
-		{"by chance", Guard{}, newSample(100, 0, ms, ms), newSample(100, 4, ms, ms), false},
+		{"errors below the threshold", Guard{}, newSample(100_000, 0, ms, ms), newSample(100_000, 1500, ms, ms), false},
+		{"custom error threshold", Guard{ErrorPoints: 1}, newSample(100_000, 0, ms, ms), newSample(100_000, 1500, ms, ms), true},
+		{"difference is not significant", Guard{}, newSample(100, 0, ms, ms), newSample(100, 4, ms, ms), false},
 		{"slow", Guard{}, newSample(1000, 0, 5*ms, 30*ms), newSample(1000, 0, 5*ms, 90*ms), true},
-		{"slower by little", Guard{}, newSample(1000, 0, ms, 2*ms), newSample(1000, 0, ms, 8*ms), false},
-		{"slower by half, of much", Guard{}, newSample(1000, 0, ms, 400*ms), newSample(1000, 0, ms, 500*ms), false},
-		{"a latency of its own", Guard{LatencyFactor: 1.1, LatencyMargin: 1}, newSample(1000, 0, ms, 2*ms), newSample(1000, 0, ms, 8*ms), true},
+		{"slower within the margin", Guard{}, newSample(1000, 0, ms, 2*ms), newSample(1000, 0, ms, 8*ms), false},
+		{"slower within the factor", Guard{}, newSample(1000, 0, ms, 400*ms), newSample(1000, 0, ms, 500*ms), false},
+		{"custom latency thresholds", Guard{LatencyFactor: 1.1, LatencyMargin: 1}, newSample(1000, 0, ms, 2*ms), newSample(1000, 0, ms, 8*ms), true},
 		{"off", Guard{Off: true}, newSample(1000, 0, ms, ms), newSample(1000, 1000, ms, ms), false},
 	} {
 		if got := judge(c.guard, c.primary, c.candidate); (got != "") != c.rollback {
-			wrong = append(wrong, fmt.Sprintf("%s: %q", c.name, got))
+			wrong = append(wrong, fmt.Sprintf("%s: reason = %q, want rollback = %v", c.name, got, c.rollback))
 		}
 	}
 	return wrong
@@ -67,10 +67,10 @@ func TestLatencyBuckets(t *testing.T) {
 		d := time.Duration(rapid.Int64Range(0, int64(200*time.Second)).Draw(t, "latency")).Truncate(time.Microsecond)
 		b := latencyBucket(d)
 		if d >= bucketUpperBound(b) || b > 0 && d < bucketUpperBound(b-1) {
-			t.Errorf("%v is in bucket %d, which ends at %v", d, b, bucketUpperBound(b))
+			t.Errorf("latencyBucket(%v) = %d, which ends at %v, want the bucket that contains the latency", d, b, bucketUpperBound(b))
 		}
 		if width := bucketUpperBound(b) - d; width > max(time.Microsecond, d/4+1) {
-			t.Errorf("%v is in a bucket that ends %v later", d, width)
+			t.Errorf("the bucket of %v ends %v later, want at most a quarter of the latency", d, width)
 		}
 	})
 	if b := latencyBucket(time.Hour); b != latencyBuckets-1 {
@@ -102,23 +102,23 @@ func TestOutcomeWindow(t *testing.T) {
 	add(100, primarySide)
 	add(3, candidateSide)
 	if p, c := requestsAfter(10 * outcomeWindow); p != 100 || c != 3 {
-		t.Errorf("%d and %d answers, want 100 and 3: there are too few to begin anew", p, c)
+		t.Errorf("window has %d and %d requests, want 100 and 3, because it cannot advance yet", p, c)
 	}
 	add(7, candidateSide)
 	if p, c := requestsAfter(outcomeWindow); p != 100 || c != 10 {
-		t.Errorf("%d and %d answers, want 100 and 10", p, c)
+		t.Errorf("window has %d and %d requests, want 100 and 10", p, c)
 	}
 	add(20, primarySide)
 	add(20, candidateSide)
 	if p, c := requestsAfter(outcomeWindow - 1); p != 120 || c != 30 {
-		t.Errorf("%d and %d answers, want 120 and 30: the mark is younger than a window", p, c)
+		t.Errorf("window has %d and %d requests, want 120 and 30, because the checkpoint is recent", p, c)
 	}
 	requestsAfter(1)
 	if p, c := requestsAfter(0); p != 20 || c != 20 {
-		t.Errorf("%d and %d answers, want 20 and 20: the rest is old", p, c)
+		t.Errorf("window has %d and %d requests, want only the recent 20 and 20", p, c)
 	}
 	w := o.window(now, 10)
 	if got := w[candidateSide].counts(); got.Errors != 10 || got.Requests != 20 || got.P90Millis < 1 || got.P90Millis > 1.25 {
-		t.Errorf("counts() = %+v, want 10 of 20 failed, slow at about 1 ms", got)
+		t.Errorf("counts() = %+v, want 20 requests, 10 errors and a p90 of about 1 ms", got)
 	}
 }

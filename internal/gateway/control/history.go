@@ -80,7 +80,8 @@ func (h *history) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.
 			e = log[i].Entry
 			i++
 		}
-		if maxBytes -= len(e.Data) + entryOverheadBytes; maxBytes < 0 && len(entries) > 0 {
+		maxBytes -= len(e.Data) + entryOverheadBytes
+		if maxBytes < 0 && len(entries) > 0 {
 			break
 		}
 		entries = append(entries, e)
@@ -122,7 +123,10 @@ func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool 
 	newestStable := map[register]Entry{} // each register's newest entry that every peer has
 	for o, log := range h.retained {
 		for _, k := range log {
-			if previous, ok := newestStable[k.entry.register()]; k.Seq <= stable[o] && k.entry.Value != nil && (!ok || previous.compare(k.entry) < 0) {
+			if k.Seq > stable[o] || k.entry.Value == nil {
+				continue
+			}
+			if previous, ok := newestStable[k.entry.register()]; !ok || previous.compare(k.entry) < 0 {
 				newestStable[k.entry.register()] = k.entry
 			}
 		}

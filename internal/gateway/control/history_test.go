@@ -47,7 +47,7 @@ func catchUp(t *testing.T, from, to *history) {
 		for to.vector[o] < from.vector[o] {
 			entries := from.Entries(o, to.vector[o], 1000)
 			if len(entries) == 0 {
-				t.Fatalf("no entries of %v after %d, of %d", o, to.vector[o], from.vector[o])
+				t.Fatalf("Entries(%v, %d) is empty, want the entries up to %d", o, to.vector[o], from.vector[o])
 			}
 			for _, e := range entries {
 				mustAdd(t, to, e)
@@ -77,14 +77,14 @@ func TestCompactionPreservesState(t *testing.T) {
 	fresh := newHistory()
 	catchUp(t, compacted, fresh)
 	if diff := cmp.Diff(observableState(full), observableState(fresh)); diff != "" {
-		t.Errorf("a fresh node makes something else of it (-all +fresh):\n%s", diff)
+		t.Errorf("state after syncing from a compacted history (-full +fresh):\n%s", diff)
 	}
 	restored, err := restoreHistory(compacted.snapshot())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(observableState(full), observableState(restored)); diff != "" {
-		t.Errorf("a snapshot makes something else of it (-all +snapshot):\n%s", diff)
+		t.Errorf("state after restoring a snapshot (-full +restored):\n%s", diff)
 	}
 	if !bytes.Equal(compacted.snapshot(), restored.snapshot()) {
 		t.Error("the snapshot of a restored history differs")
@@ -135,20 +135,20 @@ func TestDamagedSnapshotsAreRejected(t *testing.T) {
 	good := h.snapshot()
 	for cut := range good {
 		if _, err := restoreHistory(good[:cut]); err == nil {
-			t.Errorf("the first %d bytes of %d are taken for a snapshot", cut, len(good))
+			t.Errorf("restoreHistory accepted the first %d of %d bytes, want an error", cut, len(good))
 		}
 	}
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x10
 		if got, err := restoreHistory(bad); err == nil && bytes.Equal(got.snapshot(), good) {
-			t.Errorf("byte %d does not matter", i)
+			t.Errorf("restoreHistory ignored a changed bit in byte %d, want an error or a different history", i)
 		}
 	}
 	if _, err := restoreHistory(append(bytes.Clone(good), 0)); err == nil {
-		t.Error("a byte too many is taken")
+		t.Error("restoreHistory accepted a trailing byte, want an error")
 	}
 	if _, _, err := h.add(gossip.Entry{Origin: gossip.Origin{Node: "n9", Incarnation: 1}, Seq: 2}); err == nil {
-		t.Error("an entry out of turn is taken")
+		t.Error("add accepted an entry that is out of order, want an error")
 	}
 }

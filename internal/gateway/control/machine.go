@@ -56,7 +56,9 @@ func (m machine) prepareChange(req *request, changed map[register]bool) (p share
 		return sharedlog.Prepared[result]{Done: true, Result: result{err: err}}
 	}
 	current := m.history.state.registers[key]
-	if req.idempotent && req.ID != "" && req.ID == current.RequestID && req.By == current.By && req.description == current.What {
+	isRetry := req.ID != "" && req.ID == current.RequestID &&
+		req.By == current.By && req.description == current.What
+	if req.idempotent && isRetry {
 		return sharedlog.Prepared[result]{Done: true, Result: result{entry: current}}
 	}
 	if (req.Unset || !req.Expect.IsZero()) && req.Expect != current.Stamp {
@@ -71,7 +73,8 @@ func (m machine) prepareChange(req *request, changed map[register]bool) (p share
 	m.clock = m.clock.next(now, m.cluster.Self)
 	e := Entry{Stamp: m.clock, At: now.UTC().Truncate(time.Millisecond), By: req.By, RequestID: req.ID,
 		Route: req.route, Kind: req.kind, What: req.description}
-	if e.Value, err = json.Marshal(value); err != nil {
+	e.Value, err = json.Marshal(value)
+	if err != nil {
 		panic(fmt.Sprintf("control: cannot encode a value: %v", err))
 	}
 	changed[key] = true
@@ -96,7 +99,8 @@ func (m machine) Apply(b *sharedlog.Batch) []result {
 		e, err := gossip.ParseEntry(c.Data)
 		if err == nil {
 			var current bool
-			if results[i].entry, current, err = m.history.add(e); current {
+			results[i].entry, current, err = m.history.add(e)
+			if current {
 				routes[results[i].entry.Route] = true
 			}
 		}

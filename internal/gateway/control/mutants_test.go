@@ -16,19 +16,19 @@ func TestGuardScenariosCatchMutants(t *testing.T) {
 			g.MinSamples = 1
 			return g.rollbackReason(primary, candidate)
 		},
-		"a minimum of the candidate's samples alone": func(g Guard, primary, candidate *sample) string {
+		"minimum applies only to the candidate": func(g Guard, primary, candidate *sample) string {
 			if candidate.requests() >= uint64(g.withDefaults().MinSamples) {
 				g.MinSamples = 1
 			}
 			return g.rollbackReason(primary, candidate)
 		},
-		"the candidate alone": func(g Guard, _, candidate *sample) string {
+		"ignores the primary": func(g Guard, _, candidate *sample) string {
 			return g.rollbackReason(newSample(1_000_000, 0, time.Millisecond, 2*time.Millisecond), candidate)
 		},
 		"any difference": func(g Guard, primary, candidate *sample) string {
 			return g.rollbackReason(primary, candidate) + g.rollbackReason(candidate, primary)
 		},
-		"errors alone": func(g Guard, primary, candidate *sample) string {
+		"ignores latency": func(g Guard, primary, candidate *sample) string {
 			g.LatencyFactor = maxGuardValue
 			return g.rollbackReason(primary, candidate)
 		},
@@ -45,7 +45,7 @@ func TestStickinessCheckCatchesMutants(t *testing.T) {
 		"salted by the weight": func(salt uint64, percent float64, key string) bool {
 			return goesToCandidate(salt+uint64(percent*100), percent, key)
 		},
-		"by chance": func(_ uint64, percent float64, _ string) bool { return rng.Float64()*100 < percent },
+		"random choice": func(_ uint64, percent float64, _ string) bool { return rng.Float64()*100 < percent },
 	} {
 		if findUnstickyKey(mutant, 3) == "" {
 			t.Errorf("the mutant %q was not caught", name)
@@ -57,22 +57,22 @@ func TestCompactionCheckCatchesMutant(t *testing.T) {
 	// As if every peer had every entry.
 	compactTooEarly := func(h *history, _ gossip.Vector) { h.compact(h.vector.Clone) }
 	if diffAfterWriterLoss(t, compactTooEarly) == "" {
-		t.Error("the mutant that asks no peer was not caught")
+		t.Error("the mutant that ignores the peers' acknowledgments was not caught")
 	}
 }
 
 func TestOrderCheckCatchesMutants(t *testing.T) {
 	for name, mutant := range map[string]func(*State, Entry){
-		"the last to come wins": func(s *State, e Entry) {
+		"the last entry to arrive wins": func(s *State, e Entry) {
 			delete(s.registers, e.register())
 			s.Apply(e)
 		},
-		"of one stamp the first to come wins": func(s *State, e Entry) {
+		"the first entry with a stamp wins": func(s *State, e Entry) {
 			if previous, ok := s.registers[e.register()]; !ok || previous.Stamp != e.Stamp {
 				s.Apply(e)
 			}
 		},
-		"what comes again is noted again": func(s *State, e Entry) {
+		"duplicates are added to the audit log": func(s *State, e Entry) {
 			s.Apply(e)
 			s.audit = append(s.audit, e.withoutValue())
 		},

@@ -287,7 +287,9 @@ func (r *Route) window(now time.Time) [numSides]sample {
 // Metrics writes the node's metrics in the Prometheus text format.
 func (n *Node) Metrics(w io.Writer) {
 	n.mu.Lock()
-	stats, retained, registers := n.gossip.Stats(), n.history.count, len(n.history.state.registers)
+	stats := n.gossip.Stats()
+	retained := n.history.count
+	registers := len(n.history.state.registers)
 	n.mu.Unlock()
 	metrics.Gauge(w, "gateway_control_registers",
 		"Kill switches, releases and stranglers that have a stored value.").Sample(registers)

@@ -149,7 +149,7 @@ func (w network) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	w.mu.Unlock()
 	if n == nil || blocked {
-		return nil, fmt.Errorf("%s is away", to)
+		return nil, fmt.Errorf("%s is unreachable", to)
 	}
 	recorder := httptest.NewRecorder()
 	if err := n.Receive(r.Context(), r.Header, body); err != nil {
@@ -184,7 +184,7 @@ func waitFor(t *testing.T, n *Node, timeout time.Duration, description string, c
 		select {
 		case <-changed:
 		case <-deadline:
-			t.Fatalf("not within %v: %s", timeout, description)
+			t.Fatalf("timed out after %v waiting for %s", timeout, description)
 		}
 	}
 }
@@ -203,7 +203,7 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 			s := []Switch{off, {Mode: On}}[i%2]
 			must(t)(c.node(from).SetSwitch(t.Context(), "chat", ana, s))
 			if got := mode(c.node(from), "chat"); got != s.Mode {
-				t.Fatalf("%s: %s right after it was set to %s", from, got, s.Mode)
+				t.Fatalf("%s: mode = %s right after SetSwitch, want %s", from, got, s.Mode)
 			}
 			for name := range c.dirs {
 				n := c.node(name)
@@ -211,7 +211,7 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff(c.node("n1").Audit(10), c.node("n3").Audit(10)); diff != "" || len(c.node("n1").Audit(10)) != 4 {
-			t.Errorf("audits differ, or are not of 4 changes (-n1 +n3):\n%s", diff)
+			t.Errorf("want identical audit logs with 4 changes (-n1 +n3):\n%s", diff)
 		}
 		time.Sleep(time.Second)
 		c.mu.Lock()
@@ -221,7 +221,7 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if got := c.delivered["n1"] + c.delivered["n2"] + c.delivered["n3"]; got > 3*30*7 {
-			t.Errorf("%d messages in 30 s in which nothing changed, want the digests: one per node and 150 ms", got)
+			t.Errorf("%d messages in 30 idle seconds, want only one digest per node every 150 ms", got)
 		}
 	})
 }
@@ -240,7 +240,7 @@ func TestNewerLockWinsAfterPartition(t *testing.T) {
 		must(t)(b.Step(t.Context(), "chat", bo, step(Lock)))
 		must(t)(b.SetSwitch(t.Context(), "pay", bo, off))
 		if mode(a, "pay") != On || a.Table().Route("chat").Canary.Holder != "ana" || b.Table().Route("chat").Canary.Holder != "bo" {
-			t.Fatal("the cut is none")
+			t.Fatal("a change crossed the partition, want each side to see only its own changes")
 		}
 		c.setLink("n1", "n2", true)
 		waitFor(t, a, 2*time.Second, "bo's lock on n1", func() bool { return a.Table().Route("chat").Canary.Holder == "bo" && mode(a, "pay") == Off })
@@ -262,9 +262,9 @@ func TestChangeWinsDespiteSlowClock(t *testing.T) {
 		c.start("n1", "n2")
 		a, b := c.node("n1"), c.node("n2")
 		must(t)(a.SetSwitch(t.Context(), "chat", ana, off))
-		waitFor(t, b, time.Second, "off on n2", func() bool { return mode(b, "chat") == Off })
+		waitFor(t, b, time.Second, "mode off on n2", func() bool { return mode(b, "chat") == Off })
 		must(t)(b.SetSwitch(t.Context(), "chat", ana, Switch{Mode: On}))
-		waitFor(t, a, time.Second, "on on n1", func() bool { return mode(a, "chat") == On })
+		waitFor(t, a, time.Second, "mode on on n1", func() bool { return mode(a, "chat") == On })
 	})
 }
 
@@ -299,7 +299,7 @@ func TestGatewayRecoversLostDiskFromPeer(t *testing.T) {
 			t.Errorf("audits differ (-n1 +n2):\n%s", diff)
 		}
 		must(t)(b.SetSwitch(t.Context(), "chat", ana, Switch{Mode: On}))
-		waitFor(t, a, time.Second, "on on n1", func() bool { return mode(a, "chat") == On })
+		waitFor(t, a, time.Second, "mode on on n1", func() bool { return mode(a, "chat") == On })
 
 		c.stop("n1")
 		file, _, err := filelog.Open(c.dirs["n1"], filelog.Options{SegmentBytes: segmentBytes})
@@ -332,7 +332,7 @@ func TestAutomaticRollback(t *testing.T) {
 		serve(func(Side) bool { return true })
 		time.Sleep(3 * time.Second)
 		if got := a.Table().Route("chat").Canary.Phase; got != Releasing {
-			t.Fatalf("what fails on both sides is at %s, want canary", got)
+			t.Fatalf("phase while both sides fail = %s, want canary", got)
 		}
 		must(t)(a.Step(t.Context(), "chat", ana, Step{Do: Weigh, Weight: 60}))
 		time.Sleep(time.Second)
@@ -340,20 +340,20 @@ func TestAutomaticRollback(t *testing.T) {
 			serve(func(side Side) bool { return side == SideCandidate })
 		}
 		if p, req, ok := b.Outcomes("chat"); !ok || p.Requests+req.Requests != 4000 || req.Errors != req.Requests || p.Errors >= p.Requests {
-			t.Errorf("Outcomes = %+v, %+v, %v: a new weight must not begin the count anew", p, req, ok)
+			t.Errorf("Outcomes = %+v, %+v, %v, want all 4000 requests, including those at the old weight", p, req, ok)
 		}
 		waitFor(t, a, 1100*time.Millisecond, "the rollback", func() bool { return a.Table().Route("chat").Canary.Phase == Idle })
 		got := a.Table().Route("chat").Canary
 		if !strings.Contains(got.RolledBack, "of the candidate's") || got.Primary != "" || got.Holder != "" {
-			t.Errorf("after the rollback: %+v", got)
+			t.Errorf("Canary after the rollback = %+v, want a reason, and no primary or holder", got)
 		}
 		if e := a.Audit(1)[0]; e.By != "gateway n2" || !strings.HasPrefix(e.What, "rollback: ") {
-			t.Errorf("the audit's last: %+v", e)
+			t.Errorf("newest audit entry = %+v, want a rollback by gateway n2", e)
 		}
 		var metrics bytes.Buffer
 		b.Metrics(&metrics)
 		if !strings.Contains(metrics.String(), "\ngateway_control_rollbacks_total 1\n") {
-			t.Errorf("metrics:\n%s", &metrics)
+			t.Errorf("want gateway_control_rollbacks_total 1 in the metrics:\n%s", &metrics)
 		}
 	})
 }
@@ -388,7 +388,7 @@ func TestSettingsSurviveRestart(t *testing.T) {
 			t.Errorf("chat is %s an hour later, want on", got)
 		}
 		if e := must(t)(n.Step(t.Context(), "pay", ana, step(Complete))); e.Stamp.Compare(got.CanaryStamp) <= 0 {
-			t.Errorf("a change after the restart has stamp %v, before %v", e.Stamp, got.CanaryStamp)
+			t.Errorf("a change after the restart has the stamp %v, want one after %v", e.Stamp, got.CanaryStamp)
 		}
 	})
 }
@@ -400,34 +400,34 @@ func TestRejectedChanges(t *testing.T) {
 	lock := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1"}, step(Lock)))
 	retry := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1", Expect: Stamp{1, 0, "n1"}}, step(Lock)))
 	if retry.Stamp != lock.Stamp {
-		t.Errorf("the same request again made %v, want %v", retry.Stamp, lock.Stamp)
+		t.Errorf("the retry returned the stamp %v, want the original %v", retry.Stamp, lock.Stamp)
 	}
 	must(t)(n.Step(ctx, "chat", Request{By: "ana", Expect: lock.Stamp}, step(Stage)))
 	for name, c := range map[string]struct {
 		do   func() (Entry, error)
 		want error
 	}{
-		"another's lock":   {func() (Entry, error) { return n.Step(ctx, "chat", Request{By: "bo", ID: "1"}, step(Lock)) }, ErrLocked},
-		"an illegal step":  {func() (Entry, error) { return n.Step(ctx, "chat", ana, step(Complete)) }, ErrStep},
-		"an old view":      {func() (Entry, error) { return n.Step(ctx, "chat", Request{By: "ana", Expect: lock.Stamp}, step(Stage)) }, ErrChanged},
-		"no such route":    {func() (Entry, error) { return n.SetSwitch(ctx, "geo", ana, off) }, ErrRoute},
-		"by nobody":        {func() (Entry, error) { return n.SetSwitch(ctx, "chat", Request{}, off) }, ErrInvalid},
-		"a bad request id": {func() (Entry, error) { return n.SetSwitch(ctx, "chat", Request{By: "ana", ID: "a\nb"}, off) }, ErrInvalid},
-		"a bad switch":     {func() (Entry, error) { return n.SetSwitch(ctx, "chat", ana, Switch{}) }, ErrInvalid},
+		"locked by another operator": {func() (Entry, error) { return n.Step(ctx, "chat", Request{By: "bo", ID: "1"}, step(Lock)) }, ErrLocked},
+		"an illegal step":            {func() (Entry, error) { return n.Step(ctx, "chat", ana, step(Complete)) }, ErrStep},
+		"a stale stamp":              {func() (Entry, error) { return n.Step(ctx, "chat", Request{By: "ana", Expect: lock.Stamp}, step(Stage)) }, ErrChanged},
+		"no such route":              {func() (Entry, error) { return n.SetSwitch(ctx, "geo", ana, off) }, ErrRoute},
+		"no operator":                {func() (Entry, error) { return n.SetSwitch(ctx, "chat", Request{}, off) }, ErrInvalid},
+		"a bad request id":           {func() (Entry, error) { return n.SetSwitch(ctx, "chat", Request{By: "ana", ID: "a\nb"}, off) }, ErrInvalid},
+		"a bad switch":               {func() (Entry, error) { return n.SetSwitch(ctx, "chat", ana, Switch{}) }, ErrInvalid},
 		"an expired switch": {func() (Entry, error) {
 			return n.SetSwitch(ctx, "chat", ana, Switch{Mode: Off, Expires: time.Now().Add(-time.Second)})
 		}, ErrInvalid},
 		"a bad strangler": {func() (Entry, error) { return n.SetStrangler(ctx, "chat", ana, Strangler{Legacy: "x"}) }, ErrInvalid},
-		"a heavy strangler": {func() (Entry, error) {
+		"a weight above 100": {func() (Entry, error) {
 			return n.SetStrangler(ctx, "chat", ana, Strangler{Legacy: "http://l", Weight: 101})
 		}, ErrInvalid},
 	} {
 		if e, err := c.do(); !errors.Is(err, c.want) {
-			t.Errorf("%s: %+v, %v, want %v", name, e, err, c.want)
+			t.Errorf("%s: got %+v, %v, want the error %v", name, e, err, c.want)
 		}
 	}
 	if got := len(n.Audit(10)); got != 2 {
-		t.Errorf("%d changes in the audit, want the 2 that were taken", got)
+		t.Errorf("the audit log has %d changes, want only the 2 accepted ones", got)
 	}
 }
 
@@ -442,13 +442,13 @@ func TestStranglerKeepsItsSalt(t *testing.T) {
 	}
 	first := salt(Strangler{Legacy: "http://l", Weight: 10})
 	if got := salt(Strangler{Legacy: "http://l", Weight: 20, Salt: 5}); got != first || first == 0 {
-		t.Errorf("salt %d after %d", got, first)
+		t.Errorf("salt after a weight change = %d, want the original nonzero salt %d", got, first)
 	}
 	if got := salt(Strangler{}); got != 0 || n.Table().Route("chat").Decide(time.Now(), "u").Side != SideOwn {
-		t.Errorf("salt %d of no strangler", got)
+		t.Errorf("salt after removing the strangler = %d, want 0 and requests going to the primary", got)
 	}
 	if got := salt(Strangler{Legacy: "http://l", Weight: 20}); got == first || got == 0 {
-		t.Errorf("salt %d of another strangler than %d", got, first)
+		t.Errorf("salt of a new strangler = %d, want a nonzero salt other than %d", got, first)
 	}
 }
 
@@ -470,7 +470,7 @@ func TestOnlyOneConcurrentLockSucceeds(t *testing.T) {
 	}
 	wg.Wait()
 	if locked.Load() != 1 || rejected.Load() != 49 {
-		t.Errorf("%d have the lock, %d were refused it; want 1 and 49", locked.Load(), rejected.Load())
+		t.Errorf("%d operators got the lock and %d were rejected, want 1 and 49", locked.Load(), rejected.Load())
 	}
 }
 
@@ -494,11 +494,11 @@ func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 				}
 				var i int64
 				if _, err := fmt.Sscan(r.Switch.Body, &i); err != nil || r.Switch.Status != status(i) || string(r.staticBody) != r.Switch.Body {
-					t.Errorf("half of a change: %+v", r.Switch)
+					t.Errorf("Switch = %+v, want a status and a body from the same change", r.Switch)
 					return
 				}
 				if i < before || i < last {
-					t.Errorf("reads change %d after %d, of which %d was acknowledged", i, last, before)
+					t.Errorf("read change %d, want at least %d (the previous read) and %d (acknowledged)", i, last, before)
 					return
 				}
 				last = i
@@ -516,7 +516,7 @@ func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 	w := httptest.NewRecorder()
 	d.ServeStatic(w)
 	if w.Code != status(changes-1) || w.Body.String() != fmt.Sprint(changes-1) || w.Header().Get("Content-Type") != "text/plain" {
-		t.Errorf("the static answer: %d %q", w.Code, w.Body)
+		t.Errorf("ServeStatic wrote %d %q, want the response of the last change", w.Code, w.Body)
 	}
 }
 
@@ -550,7 +550,7 @@ func TestAbandonedChangeHasNoEffect(t *testing.T) {
 	}
 	machine{n}.Abandon()
 	if mode(n, "chat") != On || len(n.Audit(10)) != 0 {
-		t.Error("what was abandoned acts")
+		t.Error("the abandoned change is in the table or the audit log, want it in neither")
 	}
 	must(t)(n.SetSwitch(t.Context(), "pay", ana, off))
 	c.stop("n1")
@@ -612,7 +612,7 @@ func checkConvergence(t *testing.T, seed uint64) {
 	}
 	for _, name := range names {
 		if diff := cmp.Diff(newest, entries(name)); diff != "" {
-			t.Errorf("seed %d: %s does not have what was acknowledged (-want +got):\n%s", seed, name, diff)
+			t.Errorf("seed %d: registers of %s (-acknowledged +got):\n%s", seed, name, diff)
 		}
 		if diff := cmp.Diff(c.node("n1").Audit(MaxAuditEntries), c.node(name).Audit(MaxAuditEntries)); diff != "" {
 			t.Errorf("seed %d: audits differ (-n1 +%s):\n%s", seed, name, diff)

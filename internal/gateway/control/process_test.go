@@ -66,7 +66,7 @@ func TestAcknowledgedChangesSurviveKill(t *testing.T) {
 		c.dirs["n1"] = dir
 		c.start("n1")
 		if got, err := strconv.Atoi(c.node("n1").Table().Route("chat").Switch.Body); err != nil || got != acked && got != acked+1 || acked < killAfter {
-			t.Errorf("after kill -9: change %d, %v; %d was acknowledged, of at least %d", got, err, acked, killAfter)
+			t.Errorf("stored change after SIGKILL = %d, %v, want the last acknowledged (%d, at least %d) or the next", got, err, acked, killAfter)
 		}
 		c.stop("n1")
 	}

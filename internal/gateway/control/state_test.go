@@ -56,7 +56,7 @@ func findOrderDependence(apply func(*State, Entry), seed uint64) string {
 
 func TestApplyInAnyOrder(t *testing.T) {
 	if diff := findOrderDependence(func(s *State, e Entry) { s.Apply(e) }, 1); diff != "" {
-		t.Errorf("another order makes another state (-one +other):\n%s", diff)
+		t.Errorf("the state depends on the order of the entries (-one +other):\n%s", diff)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestApplyIsCommutativeAndIdempotent(t *testing.T) {
 		other := rapid.Permutation(slices.Concat(entries, entries)).Draw(t, "other")
 		apply := func(s *State, e Entry) { s.Apply(e) }
 		if diff := cmp.Diff(stateAfter(apply, entries), stateAfter(apply, other)); diff != "" {
-			t.Errorf("another order makes another state (-one +other):\n%s", diff)
+			t.Errorf("the state depends on the order of the entries (-one +other):\n%s", diff)
 		}
 	})
 }
@@ -84,7 +84,7 @@ func TestAuditKeepsTheNewest(t *testing.T) {
 		t.Errorf("Audit(2) = %+v, want the newest two without values", got)
 	}
 	if got := s.Audit(-1); len(got) != 0 {
-		t.Errorf("Audit(-1) = %+v", got)
+		t.Errorf("Audit(-1) = %+v, want no entries", got)
 	}
 }
 
@@ -94,11 +94,11 @@ func TestStampOrderAndParsing(t *testing.T) {
 	second := first.next(now.Add(-time.Hour), "n2") // a clock that is behind
 	third := second.next(now.Add(time.Millisecond), "n1")
 	if first != (Stamp{1000, 0, "n1"}) || second != (Stamp{1000, 1, "n2"}) || third != (Stamp{1001, 0, "n1"}) {
-		t.Errorf("stamps %v, %v, %v", first, second, third)
+		t.Errorf("next returned %v, %v, %v, want 1000.0.n1, 1000.1.n2, 1001.0.n1", first, second, third)
 	}
 	for _, s := range []Stamp{{}, first, {1, 2, "a.b-c"}} {
 		if got, err := ParseStamp(s.String()); err != nil || got != s {
-			t.Errorf("ParseStamp(%q) = %v, %v", s, got, err)
+			t.Errorf("ParseStamp(%q) = %v, %v, want the original stamp", s, got, err)
 		}
 	}
 	for _, text := range []string{"1", "1.2", "1.2.", "-1.2.n", "01.2.n", "1.+2.n", "253402300800000.0.n", "1.1099511627777.n"} {
@@ -116,7 +116,7 @@ func TestDecodeEntry(t *testing.T) {
 	}
 	for _, data := range []string{`{`, `{}`, `{"stamp":"1.0.n1","route":"chat"}`, `{"stamp":"1.0.n1","kind":"switch"}`, `{"stamp":"x","route":"chat","kind":"switch"}`} {
 		if got, err := decodeEntry([]byte(data)); err == nil {
-			t.Errorf("decodeEntry(%s) = %+v", data, got)
+			t.Errorf("decodeEntry(%s) = %+v, want an error", data, got)
 		}
 	}
 }

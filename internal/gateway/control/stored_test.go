@@ -61,14 +61,14 @@ func checkStored(t *testing.T, dir string) {
 			[3]string{"", "1797903372244.0.g1", "1797903372230.0.g1"}, " 0 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("what is set (-want +got):\n%s", diff)
+		t.Errorf("stored settings (-want +got):\n%s", diff)
 	}
 	audit := n.Audit(MaxAuditEntries)
 	if len(audit) != 296 || audit[0].What != "rollback: 느려요" || audit[295].What != "off" || audit[295].By != "admin" {
-		t.Errorf("%d entries in the audit, from %+v to %+v", len(audit), audit[len(audit)-1], audit[0])
+		t.Errorf("the audit log has %d entries from %+v to %+v, want 296 from admin's \"off\" to a rollback", len(audit), audit[len(audit)-1], audit[0])
 	}
 	if _, err := n.Step(t.Context(), "chat", Request{By: "admin"}, Step{Do: Complete}); err != nil {
-		t.Errorf("the next step: %v", err)
+		t.Errorf("completing the stored release: %v", err)
 	}
 }
 

@@ -178,18 +178,23 @@ func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 	r.Canary, r.CanaryStamp = readRegister[Canary](s, register{name, KindCanary})
 	r.Strangler, r.StranglerStamp = readRegister[Strangler](s, register{name, KindStrangler})
 	var err error
-	if r.Switch, err = r.Switch.normalize(); err != nil {
+	r.Switch, err = r.Switch.normalize()
+	if err != nil {
 		r.Switch = Switch{Mode: On}
 	}
 	// Rollback is allowed in every phase, so its list contains all known phases.
 	if !slices.Contains(allowedPhases[Rollback], r.Canary.Phase) || checkWeight(r.Canary.Weight) != nil {
 		r.Canary = Canary{Phase: Idle}
 	}
-	if r.Strangler, err = r.Strangler.normalize(r.Strangler, 1); err != nil {
+	r.Strangler, err = r.Strangler.normalize(r.Strangler, 1)
+	if err != nil {
 		r.Strangler = Strangler{}
 	}
-	r.fallback, r.staticBody = upstreamOrNil(r.Switch.Upstream), []byte(r.Switch.Body)
-	r.legacy, r.new, r.newShare = upstreamOrNil(r.Strangler.Legacy), upstreamOrNil(r.Strangler.New), shareOf(r.Strangler.Weight)
+	r.fallback = upstreamOrNil(r.Switch.Upstream)
+	r.staticBody = []byte(r.Switch.Body)
+	r.legacy = upstreamOrNil(r.Strangler.Legacy)
+	r.new = upstreamOrNil(r.Strangler.New)
+	r.newShare = shareOf(r.Strangler.Weight)
 	r.prepareRelease(previous, now)
 	return r
 }
