@@ -49,7 +49,7 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	}
 	exposeHeaders(req.w.Header(), response.Header)
 	req.proxy.rewriteResponse(response, from.url)
-	req.shadowCall.Answer(response)
+	req.shadowCall.RecordPrimary(response)
 
 	failed := response.StatusCode >= 500
 	isStream := response.StatusCode == http.StatusSwitchingProtocols || isEventStream(response)

@@ -14,32 +14,32 @@ import (
 type Call struct {
 	request   Request
 	cancel    context.CancelFunc
-	primary   chan *answer // gets at most one
-	once      sync.Once    // of what settles the primary's part
+	primary   chan *recordedResponse // gets at most one
+	once      sync.Once              // of what settles the primary's part
 	abandoned atomic.Bool
 }
 
-// Answer records the primary's response, whose Body must not have been read. It wraps the Body in a
+// RecordPrimary records the primary's response, whose Body must not have been read. It wraps the Body in a
 // reader that keeps a copy, up to maxBodyBytes, while the client's goroutine reads. The bytes and
 // errors that the client sees do not change. Streams and upgrades are not recorded.
-func (c *Call) Answer(r *http.Response) {
+func (c *Call) RecordPrimary(r *http.Response) {
 	if c == nil {
 		return
 	}
-	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	if r.StatusCode < 200 || kind == "text/event-stream" {
+	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if r.StatusCode < 200 || mediaType == "text/event-stream" {
 		c.Abandon()
 		return
 	}
-	a := newAnswer(c.request.Method, r)
+	recorded := newRecordedResponse(c.request.Method, r)
 	switch {
 	case c.request.Method == http.MethodHead || r.Body == nil || r.Body == http.NoBody:
-		c.settle(a)
+		c.deliverPrimary(recorded)
 	case r.ContentLength > maxBodyBytes:
-		a.cut = true
-		c.settle(a)
+		recorded.tooLarge = true
+		c.deliverPrimary(recorded)
 	default:
-		r.Body = &tee{ReadCloser: r.Body, call: c, answer: a}
+		r.Body = &teeBody{ReadCloser: r.Body, call: c, recorded: recorded}
 	}
 }
 
@@ -55,56 +55,56 @@ func (c *Call) Abandon() {
 	})
 }
 
-// settle hands the primary's answer to the worker.
-func (c *Call) settle(a *answer) {
-	c.once.Do(func() { c.primary <- a })
+// deliverPrimary hands the primary's answer to the worker.
+func (c *Call) deliverPrimary(recorded *recordedResponse) {
+	c.once.Do(func() { c.primary <- recorded })
 }
 
-// wait returns the primary's answer, or nil if it does not come before ctx ends.
-func (c *Call) wait(ctx context.Context) *answer {
+// waitForPrimary returns the primary's answer, or nil if it does not come before ctx ends.
+func (c *Call) waitForPrimary(ctx context.Context) *recordedResponse {
 	select {
-	case a := <-c.primary:
-		return a
+	case recorded := <-c.primary:
+		return recorded
 	case <-ctx.Done():
 	}
 	select { // both may have been there
-	case a := <-c.primary:
-		return a
+	case recorded := <-c.primary:
+		return recorded
 	default:
 		return nil
 	}
 }
 
-// A tee copies what is read of the primary's body.
-type tee struct {
+// A teeBody copies what is read of the primary's body.
+type teeBody struct {
 	io.ReadCloser
-	call   *Call
-	answer *answer // nil once it is settled
+	call     *Call
+	recorded *recordedResponse // nil once it is settled
 }
 
 // Read reads on, and settles the answer at the end or at the limit.
-func (t *tee) Read(p []byte) (int, error) {
+func (t *teeBody) Read(p []byte) (int, error) {
 	n, err := t.ReadCloser.Read(p)
-	if t.answer == nil {
+	if t.recorded == nil {
 		return n, err
 	}
-	if len(t.answer.body)+n > maxBodyBytes {
-		t.answer.body, t.answer.cut = nil, true
+	if len(t.recorded.body)+n > maxBodyBytes {
+		t.recorded.body, t.recorded.tooLarge = nil, true
 	} else {
-		t.answer.body = append(t.answer.body, p[:n]...)
+		t.recorded.body = append(t.recorded.body, p[:n]...)
 	}
-	if t.answer.cut || err == io.EOF {
-		t.call.settle(t.answer)
-		t.answer = nil
+	if t.recorded.tooLarge || err == io.EOF {
+		t.call.deliverPrimary(t.recorded)
+		t.recorded = nil
 	} else if err != nil {
 		t.call.Abandon()
-		t.answer = nil
+		t.recorded = nil
 	}
 	return n, err
 }
 
 // Close before the end abandons the call.
-func (t *tee) Close() error {
+func (t *teeBody) Close() error {
 	t.call.Abandon()
 	return t.ReadCloser.Close()
 }

@@ -14,82 +14,82 @@ import (
 	"strings"
 )
 
-const whereBytesMax = 256 // of the path in an example
+const maxPointerBytes = 256 // of the path in an example
 
-// An answer is what is compared of one.
-type answer struct {
+// An recordedResponse is what is compared of one.
+type recordedResponse struct {
 	status      int
 	contentType []string
 	location    []string
 	encoding    string // of the body; "" is identity
-	json        bool   // the body says it is
+	isJSON      bool   // the body says it is
 	body        []byte
-	cut         bool // there is more of the body than what may be kept, which is nothing
+	tooLarge    bool // there is more of the body than what may be kept, which is nothing
 }
 
-// newAnswer records a response without its body.
-func newAnswer(method string, r *http.Response) *answer {
-	a := &answer{
+// newRecordedResponse records a response without its body.
+func newRecordedResponse(method string, r *http.Response) *recordedResponse {
+	recorded := &recordedResponse{
 		status:   r.StatusCode,
 		location: slices.Clone(r.Header["Location"]),
 		encoding: strings.ToLower(strings.Join(r.Header["Content-Encoding"], ",")),
 	}
 	for _, value := range r.Header["Content-Type"] {
-		a.contentType = append(a.contentType, plainType(value))
+		recorded.contentType = append(recorded.contentType, normalizeMediaType(value))
 	}
-	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	a.json = kind == "application/json" || strings.HasSuffix(kind, "+json")
-	if a.encoding == "identity" || method == http.MethodHead {
-		a.encoding = ""
+	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	recorded.isJSON = mediaType == "application/json" || strings.HasSuffix(mediaType, "+json")
+	if recorded.encoding == "identity" || method == http.MethodHead {
+		recorded.encoding = ""
 	}
-	return a
+	return recorded
 }
 
-// plainType returns a media type without what means nothing: the case of its
+// normalizeMediaType returns a media type without what means nothing: the case of its
 // names, spaces and the order of its parameters.
-func plainType(value string) string {
-	kind, parameters, err := mime.ParseMediaType(value)
+func normalizeMediaType(value string) string {
+	mediaType, parameters, err := mime.ParseMediaType(value)
 	if err != nil {
 		return value
 	}
 	if charset, ok := parameters["charset"]; ok {
 		parameters["charset"] = strings.ToLower(charset)
 	}
-	return mime.FormatMediaType(kind, parameters)
+	return mime.FormatMediaType(mediaType, parameters)
 }
 
 // compare returns the first difference of two answers, and where it is.
-func compare(first, second *answer) (Outcome, string) {
+func compare(primary, shadow *recordedResponse) (Outcome, string) {
 	switch {
-	case first.status != second.status:
+	case primary.status != shadow.status:
 		return Status, ""
-	case !slices.Equal(first.contentType, second.contentType):
+	case !slices.Equal(primary.contentType, shadow.contentType):
 		return Header, "Content-Type"
-	case !slices.Equal(first.location, second.location):
+	case !slices.Equal(primary.location, shadow.location):
 		return Header, "Location"
-	case first.cut || second.cut:
+	case primary.tooLarge || shadow.tooLarge:
 		return Uncompared, ""
-	case first.encoding == second.encoding && bytes.Equal(first.body, second.body):
+	case primary.encoding == shadow.encoding && bytes.Equal(primary.body, shadow.body):
 		return Same, ""
 	}
-	one, oneOK := decoded(first)
-	two, twoOK := decoded(second)
-	if !oneOK || !twoOK {
+	primaryBody, primaryOK := decodeBody(primary)
+	shadowBody, shadowOK := decodeBody(shadow)
+	if !primaryOK || !shadowOK {
 		return Uncompared, ""
 	}
-	if where := difference(one, two, first.json && second.json); where != "" {
+	if where := diffBodies(primaryBody, shadowBody, primary.isJSON && shadow.isJSON); where != "" {
 		return Body, where
 	}
 	return Same, ""
 }
 
-// decoded returns what is in a body, or false if that cannot be told.
-func decoded(a *answer) ([]byte, bool) {
-	switch a.encoding {
+// decodeBody returns what is in a body, or false if that cannot be told.
+func decodeBody(r *recordedResponse) ([]byte, bool) {
+	switch r.encoding {
 	case "":
-		return a.body, true
+		return r.body, true
 	case "gzip", "x-gzip":
-		unzip, err := gzip.NewReader(bytes.NewReader(a.body))
+		unzip, err := gzip.NewReader(bytes.NewReader(r.body))
 		if err != nil {
 			return nil, false
 		}
@@ -99,25 +99,25 @@ func decoded(a *answer) ([]byte, bool) {
 	return nil, false
 }
 
-// difference returns where two bodies differ first, or "".
-func difference(one, two []byte, asJSON bool) string {
+// diffBodies returns where two bodies differ first, or "".
+func diffBodies(left, right []byte, asJSON bool) string {
 	if asJSON {
-		a, errA := parse(one)
-		b, errB := parse(two)
+		a, errA := parseJSON(left)
+		b, errB := parseJSON(right)
 		if errA == nil && errB == nil {
-			return walk(nil, a, b)
+			return diffValues(nil, a, b)
 		}
 	}
-	for i := range max(len(one), len(two)) {
-		if i == len(one) || i == len(two) || one[i] != two[i] {
+	for i := range max(len(left), len(right)) {
+		if i == len(left) || i == len(right) || left[i] != right[i] {
 			return "byte " + strconv.Itoa(i)
 		}
 	}
 	return ""
 }
 
-// parse reads one JSON value and nothing after it, its numbers as they stand.
-func parse(text []byte) (v any, err error) {
+// parseJSON reads one JSON value and nothing after it, its numbers as they stand.
+func parseJSON(text []byte) (v any, err error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	if err := d.Decode(&v); err != nil {
@@ -129,17 +129,17 @@ func parse(text []byte) (v any, err error) {
 	return v, nil
 }
 
-// walk returns the pointer of the first difference of two values that stand at
+// diffValues returns the pointer of the first difference of two values that stand at
 // path, members in their names' order, or "".
-func walk(path []string, a, b any) string {
+func diffValues(path []string, a, b any) string {
 	switch a := a.(type) {
 	case map[string]any:
 		if b, ok := b.(map[string]any); ok {
-			return walkObject(path, a, b)
+			return diffObjects(path, a, b)
 		}
 	case []any:
 		if b, ok := b.([]any); ok {
-			return walkArray(path, a, b)
+			return diffArrays(path, a, b)
 		}
 	case json.Number:
 		if b, ok := b.(json.Number); ok && sameNumber(string(a), string(b)) {
@@ -150,42 +150,42 @@ func walk(path []string, a, b any) string {
 			return ""
 		}
 	}
-	return pointer(path)
+	return formatPointer(path)
 }
 
-func walkObject(path []string, a, b map[string]any) string {
+func diffObjects(path []string, a, b map[string]any) string {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		below := append(path, name)
-		one, inA := a[name]
-		two, inB := b[name]
+		childPath := append(path, name)
+		valueA, inA := a[name]
+		valueB, inB := b[name]
 		if !inA || !inB {
-			return pointer(below)
+			return formatPointer(childPath)
 		}
-		if where := walk(below, one, two); where != "" {
+		if where := diffValues(childPath, valueA, valueB); where != "" {
 			return where
 		}
 	}
 	return ""
 }
 
-func walkArray(path []string, a, b []any) string {
+func diffArrays(path []string, a, b []any) string {
 	for i := range max(len(a), len(b)) {
-		below := append(path, strconv.Itoa(i))
+		childPath := append(path, strconv.Itoa(i))
 		if i == len(a) || i == len(b) {
-			return pointer(below)
+			return formatPointer(childPath)
 		}
-		if where := walk(below, a[i], b[i]); where != "" {
+		if where := diffValues(childPath, a[i], b[i]); where != "" {
 			return where
 		}
 	}
 	return ""
 }
 
-// pointer writes a path as a JSON pointer, cut to whereBytesMax; the one of the
+// formatPointer writes a path as a JSON pointer, cut to maxPointerBytes; the one of the
 // whole value would be empty, and is called "whole".
-func pointer(path []string) string {
+func formatPointer(path []string) string {
 	if len(path) == 0 {
 		return "whole"
 	}
@@ -193,8 +193,8 @@ func pointer(path []string) string {
 	for _, segment := range path {
 		b.WriteByte('/')
 		b.WriteString(strings.NewReplacer("~", "~0", "/", "~1").Replace(segment))
-		if b.Len() > whereBytesMax {
-			return strings.ToValidUTF8(b.String()[:whereBytesMax], "") + "…"
+		if b.Len() > maxPointerBytes {
+			return strings.ToValidUTF8(b.String()[:maxPointerBytes], "") + "…"
 		}
 	}
 	return b.String()
@@ -205,22 +205,22 @@ func sameNumber(a, b string) bool {
 	if a == b {
 		return true
 	}
-	aNegative, aDigits, aExponent, aOK := decimal(a)
-	bNegative, bDigits, bExponent, bOK := decimal(b)
+	aNegative, aDigits, aExponent, aOK := normalizeNumber(a)
+	bNegative, bDigits, bExponent, bOK := normalizeNumber(b)
 	return aOK && bOK && aNegative == bNegative && aDigits == bDigits && aExponent == bExponent
 }
 
-// decimal returns a JSON number as an integer without zeros at its ends, times a
+// normalizeNumber returns a JSON number as an integer without zeros at its ends, times a
 // power of ten; not ok if its exponent is beyond any use. Zero has no digits, no
 // sign and no exponent.
-func decimal(number string) (negative bool, digits string, exponent int, ok bool) {
+func normalizeNumber(number string) (negative bool, digits string, exponent int, ok bool) {
 	number, negative = strings.CutPrefix(number, "-")
-	if at := strings.IndexAny(number, "eE"); at >= 0 {
+	if i := strings.IndexAny(number, "eE"); i >= 0 {
 		var err error
-		if exponent, err = strconv.Atoi(number[at+1:]); err != nil || max(exponent, -exponent) > 1<<30 {
+		if exponent, err = strconv.Atoi(number[i+1:]); err != nil || max(exponent, -exponent) > 1<<30 {
 			return false, "", 0, false
 		}
-		number = number[:at]
+		number = number[:i]
 	}
 	whole, fraction, _ := strings.Cut(number, ".")
 	digits = strings.TrimLeft(whole+fraction, "0")

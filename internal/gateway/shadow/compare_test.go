@@ -17,13 +17,13 @@ import (
 	_ "dongne/internal/testsize" // fixes rapid's seed
 )
 
-// said is a JSON answer with a status of 200.
-func said(body string, header ...string) *answer {
+// jsonResponse is a JSON answer with a status of 200.
+func jsonResponse(body string, header ...string) *recordedResponse {
 	r := &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"application/json"}}}
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	a := newAnswer(http.MethodGet, r)
+	a := newRecordedResponse(http.MethodGet, r)
 	a.body = []byte(body)
 	return a
 }
@@ -67,7 +67,7 @@ func TestCompareJSON(t *testing.T) {
 		{``, ``, ""},
 		{``, `{}`, "byte 0"},
 	} {
-		outcome, where := compare(said(c.first), said(c.second))
+		outcome, where := compare(jsonResponse(c.first), jsonResponse(c.second))
 		if where != c.where || (outcome == Same) != (c.where == "") {
 			t.Errorf("compare(%s, %s) = %v at %q, want %q", c.first, c.second, outcome, where, c.where)
 		}
@@ -75,43 +75,43 @@ func TestCompareJSON(t *testing.T) {
 }
 
 func TestCompare(t *testing.T) {
-	failed := said(`{}`)
+	failed := jsonResponse(`{}`)
 	failed.status = 500
-	cut := said("")
-	cut.cut = true
+	oversized := jsonResponse("")
+	oversized.tooLarge = true
 	const ct, ce = "Content-Type", "Content-Encoding"
 	const text, zip, brotli, problem = "text/plain", "gzip", "br", "application/problem+json"
 	for name, c := range map[string]struct {
-		first, second *answer
+		first, second *recordedResponse
 		want          Outcome
 		where         string
 	}{
-		"status before all": {said(`{}`), failed, Status, ""},
-		"a field":           {said(`{}`, "Location", `"1"`), said(`{}`, "Location", `"2"`), Header, "Location"},
-		"a field less":      {said(`{}`, "Location", `"1"`), said(`{}`), Header, "Location"},
-		"another field":     {said(`{}`, "Date", "1"), said(`{}`, "Date", "2"), Same, ""},
-		"the kind":          {said(`{}`), said(`{}`, ct, text), Header, "Content-Type"},
+		"status before all": {jsonResponse(`{}`), failed, Status, ""},
+		"a field":           {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`, "Location", `"2"`), Header, "Location"},
+		"a field less":      {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`), Header, "Location"},
+		"another field":     {jsonResponse(`{}`, "Date", "1"), jsonResponse(`{}`, "Date", "2"), Same, ""},
+		"the kind":          {jsonResponse(`{}`), jsonResponse(`{}`, ct, text), Header, "Content-Type"},
 		"the spelling": {
-			said(`{}`, ct, "Application/JSON;charset=UTF-8"),
-			said(`{ }`, ct, `application/json; charset="utf-8"`), Same, "",
+			jsonResponse(`{}`, ct, "Application/JSON;charset=UTF-8"),
+			jsonResponse(`{ }`, ct, `application/json; charset="utf-8"`), Same, "",
 		},
-		"problem+json":        {said(`{}`, ct, problem), said(`{ }`, ct, problem), Same, ""},
-		"text is bytes":       {said(`{}`, ct, text), said(`{ }`, ct, text), Body, "byte 1"},
-		"text is shorter":     {said(`ab`, ct, text), said(`a`, ct, text), Body, "byte 1"},
-		"too large":           {cut, said(`{}`), Uncompared, ""},
-		"the other too large": {said(`{}`), cut, Uncompared, ""},
-		"zipped":              {said(gzipped(`{"a":1}`), ce, zip), said(`{ "a":1}`), Same, ""},
+		"problem+json":        {jsonResponse(`{}`, ct, problem), jsonResponse(`{ }`, ct, problem), Same, ""},
+		"text is bytes":       {jsonResponse(`{}`, ct, text), jsonResponse(`{ }`, ct, text), Body, "byte 1"},
+		"text is shorter":     {jsonResponse(`ab`, ct, text), jsonResponse(`a`, ct, text), Body, "byte 1"},
+		"too large":           {oversized, jsonResponse(`{}`), Uncompared, ""},
+		"the other too large": {jsonResponse(`{}`), oversized, Uncompared, ""},
+		"zipped":              {jsonResponse(gzipped(`{"a":1}`), ce, zip), jsonResponse(`{ "a":1}`), Same, ""},
 		"zipped, not the same": {
-			said(gzipped(`{"a":1}`), ce, zip), said(`{"a":2}`, ce, "identity"), Body, "/a",
+			jsonResponse(gzipped(`{"a":1}`), ce, zip), jsonResponse(`{"a":2}`, ce, "identity"), Body, "/a",
 		},
-		"zipped and damaged text": {said(gzipped(`{`), ce, zip), said(`{`), Same, ""},
-		"no media type at all":    {said(`a`, ct, "//"), said(`a`, ct, "/"), Header, "Content-Type"},
-		"zipped badly":            {said(`{}`, ce, zip), said(`{}`), Uncompared, ""},
-		"zipped and cut off":      {said(gzipped(`{}`)[:20], ce, zip), said(`{}`), Uncompared, ""},
-		"a bomb": {said(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip),
-			said(`{}`), Uncompared, ""},
-		"unknown and the same":  {said(`x`, ce, brotli), said(`x`, ce, brotli), Same, ""},
-		"unknown and different": {said(`x`, ce, brotli), said(`y`, ce, brotli), Uncompared, ""},
+		"zipped and damaged text": {jsonResponse(gzipped(`{`), ce, zip), jsonResponse(`{`), Same, ""},
+		"no media type at all":    {jsonResponse(`a`, ct, "//"), jsonResponse(`a`, ct, "/"), Header, "Content-Type"},
+		"zipped badly":            {jsonResponse(`{}`, ce, zip), jsonResponse(`{}`), Uncompared, ""},
+		"zipped and cut off":      {jsonResponse(gzipped(`{}`)[:20], ce, zip), jsonResponse(`{}`), Uncompared, ""},
+		"a bomb": {jsonResponse(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip),
+			jsonResponse(`{}`), Uncompared, ""},
+		"unknown and the same":  {jsonResponse(`x`, ce, brotli), jsonResponse(`x`, ce, brotli), Same, ""},
+		"unknown and different": {jsonResponse(`x`, ce, brotli), jsonResponse(`y`, ce, brotli), Uncompared, ""},
 	} {
 		if got, where := compare(c.first, c.second); got != c.want || where != c.where {
 			t.Errorf("%s: compare = %v at %q, want %v at %q", name, got, where, c.want, c.where)
@@ -121,14 +121,14 @@ func TestCompare(t *testing.T) {
 
 // A long path is cut, and stays text.
 func TestPointerIsBounded(t *testing.T) {
-	got := pointer([]string{strings.Repeat("동", 1000), "x"})
-	if len(got) > whereBytesMax+len("…") || !strings.HasPrefix(got, "/동동") || strings.ToValidUTF8(got, "?") != got {
+	got := formatPointer([]string{strings.Repeat("동", 1000), "x"})
+	if len(got) > maxPointerBytes+len("…") || !strings.HasPrefix(got, "/동동") || strings.ToValidUTF8(got, "?") != got {
 		t.Errorf("pointer = %q, of %d bytes", got, len(got))
 	}
 }
 
-// value draws a JSON value whose leaves are all different numbers.
-func value(rng *rand.Rand, depth int, leaf *int) any {
+// randomValue draws a JSON value whose leaves are all different numbers.
+func randomValue(rng *rand.Rand, depth int, leaf *int) any {
 	switch kind := rng.IntN(3); {
 	case depth == 0 || kind == 0:
 		*leaf++
@@ -136,21 +136,21 @@ func value(rng *rand.Rand, depth int, leaf *int) any {
 	case kind == 1:
 		all := make([]any, rng.IntN(4))
 		for i := range all {
-			all[i] = value(rng, depth-1, leaf)
+			all[i] = randomValue(rng, depth-1, leaf)
 		}
 		return all
 	default:
 		all := map[string]any{}
 		for i := range rng.IntN(4) {
-			all[fmt.Sprintf("m~%d/", i)] = value(rng, depth-1, leaf)
+			all[fmt.Sprintf("m~%d/", i)] = randomValue(rng, depth-1, leaf)
 		}
 		return all
 	}
 }
 
-// write spells a value: members in any order, numbers and spaces in several ways,
+// writeJSON spells a value: members in any order, numbers and spaces in several ways,
 // the leaf of one number as -1. It returns that leaf's pointer.
-func write(b *strings.Builder, rng *rand.Rand, v any, path string, changed int) (where string) {
+func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changed int) (where string) {
 	b.WriteString([]string{"", " ", "\n"}[rng.IntN(3)])
 	switch v := v.(type) {
 	case []any:
@@ -159,7 +159,7 @@ func write(b *strings.Builder, rng *rand.Rand, v any, path string, changed int) 
 			if i > 0 {
 				b.WriteByte(',')
 			}
-			where += write(b, rng, e, path+"/"+strconv.Itoa(i), changed)
+			where += writeJSON(b, rng, e, path+"/"+strconv.Itoa(i), changed)
 		}
 		b.WriteByte(']')
 	case map[string]any:
@@ -175,7 +175,7 @@ func write(b *strings.Builder, rng *rand.Rand, v any, path string, changed int) 
 				b.WriteByte(',')
 			}
 			fmt.Fprintf(b, "%q:", name)
-			where += write(b, rng, v[name], path+"/"+strings.NewReplacer("~", "~0", "/", "~1").Replace(name), changed)
+			where += writeJSON(b, rng, v[name], path+"/"+strings.NewReplacer("~", "~0", "/", "~1").Replace(name), changed)
 		}
 		b.WriteByte('}')
 	case json.Number:
@@ -188,34 +188,34 @@ func write(b *strings.Builder, rng *rand.Rand, v any, path string, changed int) 
 	return where
 }
 
-// judge says what is wrong with a comparison of a drawn value with itself in
+// checkDiff says what is wrong with a comparison of a drawn value with itself in
 // another spelling, and with one of its leaves changed.
-func judge(difference func(one, two []byte, asJSON bool) string, seed uint64) error {
+func checkDiff(diff func(one, two []byte, asJSON bool) string, seed uint64) error {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	leaves := 0
-	v := value(rng, 4, &leaves)
-	var one, same, other strings.Builder
-	write(&one, rng, v, "", 0)
-	write(&same, rng, v, "", 0)
-	if got := difference([]byte(one.String()), []byte(same.String()), true); got != "" {
-		return fmt.Errorf("seed %d: %q in %s and %s", seed, got, one.String(), same.String())
+	v := randomValue(rng, 4, &leaves)
+	var original, reformatted, changed strings.Builder
+	writeJSON(&original, rng, v, "", 0)
+	writeJSON(&reformatted, rng, v, "", 0)
+	if got := diff([]byte(original.String()), []byte(reformatted.String()), true); got != "" {
+		return fmt.Errorf("seed %d: %q in %s and %s", seed, got, original.String(), reformatted.String())
 	}
 	if leaves == 0 {
 		return nil
 	}
-	want := write(&other, rng, v, "", 1+rng.IntN(leaves))
+	want := writeJSON(&changed, rng, v, "", 1+rng.IntN(leaves))
 	if want == "" {
 		want = "whole"
 	}
-	if got := difference([]byte(one.String()), []byte(other.String()), true); got != want {
-		return fmt.Errorf("seed %d: %q in %s and %s, want %q", seed, got, one.String(), other.String(), want)
+	if got := diff([]byte(original.String()), []byte(changed.String()), true); got != want {
+		return fmt.Errorf("seed %d: %q in %s and %s, want %q", seed, got, original.String(), changed.String(), want)
 	}
 	return nil
 }
 
-func TestDifference(t *testing.T) {
+func TestDiffBodiesFindsTheChangedValue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		if err := judge(difference, rapid.Uint64().Draw(t, "seed")); err != nil {
+		if err := checkDiff(diffBodies, rapid.Uint64().Draw(t, "seed")); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -226,11 +226,11 @@ func FuzzDifference(f *testing.F) {
 	f.Add([]byte(`{"a":[1,{"b":null}]}`), []byte(`{"a":[1.0,{"b":0e9}]}`))
 	f.Add([]byte(`-1e-5`), []byte(`"\ud800"`))
 	f.Fuzz(func(t *testing.T, one, two []byte) {
-		there, back := difference(one, two, true), difference(two, one, true)
-		if there != back {
-			t.Errorf("%q one way, %q the other", there, back)
+		forward, backward := diffBodies(one, two, true), diffBodies(two, one, true)
+		if forward != backward {
+			t.Errorf("%q one way, %q the other", forward, backward)
 		}
-		if got := difference(one, slices.Clone(one), true); got != "" {
+		if got := diffBodies(one, slices.Clone(one), true); got != "" {
 			t.Errorf("%q between a body and itself", got)
 		}
 	})

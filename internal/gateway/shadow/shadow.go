@@ -48,7 +48,7 @@ const (
 // An Outcome is what became of one shadow request.
 type Outcome uint8
 
-// The outcomes. Status, Header and Body are mismatches, by the first difference.
+// The numOutcomes. Status, Header and Body are mismatches, by the first difference.
 const (
 	Same       Outcome = iota
 	Status             // the statuses differ
@@ -57,7 +57,7 @@ const (
 	Failed             // the shadow gave no answer, or not in time
 	Uncompared         // nothing differs, but the bodies could not be compared; or the primary gave no answer
 	Dropped            // no worker was free: the shadow was not asked
-	outcomes
+	numOutcomes
 )
 
 // String returns the outcome's name, as metrics have it.
@@ -89,7 +89,7 @@ type Shadow struct {
 	cancel  context.CancelFunc
 	closing sync.Once
 	slots   chan struct{} // holds one value for each busy worker
-	counts  [outcomes]atomic.Uint64
+	counts  [numOutcomes]atomic.Uint64
 
 	mu       sync.Mutex
 	examples []Example // guarded by mu: oldest first, at most maxExamples
@@ -164,62 +164,62 @@ func (s *Shadow) Begin(r Request) *Call {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
-	c := &Call{request: r, cancel: cancel, primary: make(chan *answer, 1)}
-	go s.work(ctx, c)
+	c := &Call{request: r, cancel: cancel, primary: make(chan *recordedResponse, 1)}
+	go s.runWorker(ctx, c)
 	return c
 }
 
-// work asks the shadow, waits for what the primary said, and compares.
-func (s *Shadow) work(ctx context.Context, c *Call) {
+// runWorker asks the shadow, waits for what the primary said, and compares.
+func (s *Shadow) runWorker(ctx context.Context, c *Call) {
 	defer func() { <-s.slots }()
 	defer c.cancel()
-	second, err := fetch(ctx, c.request)
-	var first *answer
+	shadow, err := fetchShadow(ctx, c.request)
+	var primary *recordedResponse
 	if err == nil {
-		first = c.wait(ctx)
+		primary = c.waitForPrimary(ctx)
 	}
 	outcome, where := Uncompared, ""
 	switch {
 	case c.abandoned.Load():
 	case err != nil:
 		outcome = Failed
-	case first != nil:
-		outcome, where = compare(first, second)
+	case primary != nil:
+		outcome, where = compare(primary, shadow)
 	}
 	if outcome == Status || outcome == Header || outcome == Body {
-		s.keep(Example{
+		s.addExample(Example{
 			At: c.request.At, Method: c.request.Method, Route: c.request.Route, TraceID: c.request.TraceID,
-			Outcome: outcome.String(), PrimaryStatus: first.status, ShadowStatus: second.status, Where: where,
+			Outcome: outcome.String(), PrimaryStatus: primary.status, ShadowStatus: shadow.status, Where: where,
 		})
 	}
 	s.counts[outcome].Add(1)
 }
 
-// fetch gets the shadow's answer. A Send that panics has failed: the real
+// fetchShadow gets the shadow's answer. A Send that panics has failed: the real
 // request, which is another goroutine's, must not end with it.
-func fetch(ctx context.Context, r Request) (a *answer, err error) {
+func fetchShadow(ctx context.Context, r Request) (recorded *recordedResponse, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("shadow: panic: %v", p)
 		}
 	}()
-	answered, err := r.Send(ctx)
+	resp, err := r.Send(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer answered.Body.Close()
-	a = newAnswer(r.Method, answered)
-	if a.body, err = io.ReadAll(io.LimitReader(answered.Body, maxBodyBytes+1)); err != nil {
+	defer resp.Body.Close()
+	recorded = newRecordedResponse(r.Method, resp)
+	if recorded.body, err = io.ReadAll(io.LimitReader(resp.Body, maxBodyBytes+1)); err != nil {
 		return nil, err
 	}
-	if len(a.body) > maxBodyBytes {
-		a.body, a.cut = nil, true
+	if len(recorded.body) > maxBodyBytes {
+		recorded.body, recorded.tooLarge = nil, true
 	}
-	return a, nil
+	return recorded, nil
 }
 
-// keep adds an example, and lets the oldest go.
-func (s *Shadow) keep(e Example) {
+// addExample adds an example, and lets the oldest go.
+func (s *Shadow) addExample(e Example) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.examples) == maxExamples {

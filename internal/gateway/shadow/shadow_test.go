@@ -20,31 +20,33 @@ import (
 
 var epoch = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
-// response makes an answer whose length is not known before its end.
-func response(status int, kind, body string) *http.Response {
+// newResponse makes an answer whose length is not known before its end.
+func newResponse(status int, contentType, body string) *http.Response {
 	return &http.Response{
-		StatusCode: status, ContentLength: -1, Header: http.Header{"Content-Type": {kind}},
+		StatusCode: status, ContentLength: -1, Header: http.Header{"Content-Type": {contentType}},
 		Body: io.NopCloser(strings.NewReader(body)),
 	}
 }
 
-// answering is a Send that answers at once.
-func answering(status int, body string) func(context.Context) (*http.Response, error) {
-	return func(context.Context) (*http.Response, error) { return response(status, "application/json", body), nil }
+// respondWith is a Send that answers at once.
+func respondWith(status int, body string) func(context.Context) (*http.Response, error) {
+	return func(context.Context) (*http.Response, error) {
+		return newResponse(status, "application/json", body), nil
+	}
 }
 
-// hanging is a Send that answers only that its context has ended.
-func hanging(ctx context.Context) (*http.Response, error) {
+// hang is a Send that answers only that its context has ended.
+func hang(ctx context.Context) (*http.Response, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
 
-func get(send func(context.Context) (*http.Response, error)) Request {
+func newGET(send func(context.Context) (*http.Response, error)) Request {
 	return Request{Method: "GET", Route: "pay", TraceID: "t1", At: epoch, Send: send}
 }
 
-// counted returns all counters that are not 0.
-func counted(s *Shadow) map[string]uint64 {
+// nonzeroCounts returns all counters that are not 0.
+func nonzeroCounts(s *Shadow) map[string]uint64 {
 	counts := map[string]uint64{}
 	for _, o := range Outcomes() {
 		if n := s.Count(o); n > 0 {
@@ -54,15 +56,15 @@ func counted(s *Shadow) map[string]uint64 {
 	return counts
 }
 
-// inBubble runs a test of a Shadow in virtual time, to the end of its workers.
-func inBubble(t *testing.T, want map[string]uint64, test func(t *testing.T, s *Shadow)) {
+// runAndCheckCounts runs a test of a Shadow in virtual time, to the end of its workers.
+func runAndCheckCounts(t *testing.T, want map[string]uint64, test func(t *testing.T, s *Shadow)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t.Context())
 		defer s.Close()
 		test(t, s)
 		synctest.Wait()
-		if diff := cmp.Diff(want, counted(s)); diff != "" {
+		if diff := cmp.Diff(want, nonzeroCounts(s)); diff != "" {
 			t.Errorf("counts mismatch (-want +got):\n%s", diff)
 		}
 		if s.Running() != 0 {
@@ -71,10 +73,10 @@ func inBubble(t *testing.T, want map[string]uint64, test func(t *testing.T, s *S
 	})
 }
 
-// deliver plays the proxy: the primary's answer is read to its end.
-func deliver(t *testing.T, c *Call, r *http.Response) string {
+// proxyResponse plays the proxy: the primary's answer is read to its end.
+func proxyResponse(t *testing.T, c *Call, r *http.Response) string {
 	t.Helper()
-	c.Answer(r)
+	c.RecordPrimary(r)
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		t.Error(err)
@@ -86,22 +88,22 @@ func deliver(t *testing.T, c *Call, r *http.Response) string {
 
 func TestOutcomes(t *testing.T) {
 	want := map[string]uint64{"same": 1, "status": 1, "header": 1, "body": 1, "failed": 3}
-	inBubble(t, want, func(t *testing.T, s *Shadow) {
+	runAndCheckCounts(t, want, func(t *testing.T, s *Shadow) {
 		const body = `{"name":"secret-of-the-primary"}`
 		for _, send := range []func(context.Context) (*http.Response, error){
-			answering(200, body+" "),
-			answering(500, `{"name":"secret-of-the-shadow"}`),
-			func(context.Context) (*http.Response, error) { return response(200, "text/html", body), nil },
-			answering(200, `{"name":"secret-of-the-shadow"}`),
+			respondWith(200, body+" "),
+			respondWith(500, `{"name":"secret-of-the-shadow"}`),
+			func(context.Context) (*http.Response, error) { return newResponse(200, "text/html", body), nil },
+			respondWith(200, `{"name":"secret-of-the-shadow"}`),
 			func(context.Context) (*http.Response, error) { return nil, errors.New("refused") },
 			func(context.Context) (*http.Response, error) { panic("in Send") },
 			func(context.Context) (*http.Response, error) {
-				r := response(200, "application/json", "")
+				r := newResponse(200, "application/json", "")
 				r.Body = io.NopCloser(iotest.ErrReader(errors.New("reset")))
 				return r, nil
 			},
 		} {
-			if got := deliver(t, s.Begin(get(send)), response(200, "application/json", body)); got != body {
+			if got := proxyResponse(t, s.Begin(newGET(send)), newResponse(200, "application/json", body)); got != body {
 				t.Errorf("the client got %q", got)
 			}
 			synctest.Wait()
@@ -121,9 +123,9 @@ func TestOutcomes(t *testing.T) {
 }
 
 func TestExamplesAreBounded(t *testing.T) {
-	inBubble(t, map[string]uint64{"status": maxExamples + 5}, func(t *testing.T, s *Shadow) {
+	runAndCheckCounts(t, map[string]uint64{"status": maxExamples + 5}, func(t *testing.T, s *Shadow) {
 		for status := range maxExamples + 5 {
-			deliver(t, s.Begin(get(answering(500+status, ""))), response(200, "application/json", ""))
+			proxyResponse(t, s.Begin(newGET(respondWith(500+status, ""))), newResponse(200, "application/json", ""))
 			synctest.Wait()
 		}
 		if got := s.Examples(); len(got) != maxExamples || got[0].ShadowStatus != 524 || got[1].ShadowStatus != 523 {
@@ -132,31 +134,31 @@ func TestExamplesAreBounded(t *testing.T) {
 	})
 }
 
-func TestOnlySafeMethods(t *testing.T) {
-	inBubble(t, map[string]uint64{"same": 3}, func(t *testing.T, s *Shadow) {
+func TestOnlySafeMethodsAreShadowed(t *testing.T) {
+	runAndCheckCounts(t, map[string]uint64{"same": 3}, func(t *testing.T, s *Shadow) {
 		for method, shadowed := range map[string]bool{
 			"GET": true, "HEAD": true, "OPTIONS": true,
 			"POST": false, "PUT": false, "DELETE": false, "PATCH": false, "get": false, "": false,
 		} {
-			c := s.Begin(Request{Method: method, Send: answering(204, "")})
+			c := s.Begin(Request{Method: method, Send: respondWith(204, "")})
 			if (c != nil) != shadowed {
 				t.Errorf("%q is shadowed: %v, want %v", method, c != nil, shadowed)
 			}
-			deliver(t, c, response(204, "application/json", ""))
+			proxyResponse(t, c, newResponse(204, "application/json", ""))
 		}
 	})
 }
 
 // With all workers busy, requests go on without a shadow; with the timeout the
 // workers are free again.
-func TestFullIsDropped(t *testing.T) {
+func TestShadowIsDroppedWhenAllWorkersAreBusy(t *testing.T) {
 	want := map[string]uint64{"failed": maxWorkers, "dropped": 1, "same": 1}
-	inBubble(t, want, func(t *testing.T, s *Shadow) {
-		begun := time.Now()
+	runAndCheckCounts(t, want, func(t *testing.T, s *Shadow) {
+		start := time.Now()
 		for range maxWorkers + 1 {
-			deliver(t, s.Begin(get(hanging)), response(200, "application/json", "{}"))
+			proxyResponse(t, s.Begin(newGET(hang)), newResponse(200, "application/json", "{}"))
 		}
-		if time.Since(begun) > 0 {
+		if time.Since(start) > 0 {
 			t.Error("a request waited for its shadow")
 		}
 		synctest.Wait()
@@ -165,61 +167,61 @@ func TestFullIsDropped(t *testing.T) {
 		}
 		<-time.After(time.Minute)
 		synctest.Wait()
-		deliver(t, s.Begin(get(answering(200, "{}"))), response(200, "application/json", "{}"))
+		proxyResponse(t, s.Begin(newGET(respondWith(200, "{}"))), newResponse(200, "application/json", "{}"))
 	})
 }
 
 // What the primary does not finish is not compared, and does not hold a worker.
-func TestPrimaryWithoutAWholeAnswer(t *testing.T) {
+func TestIncompletePrimaryResponseIsNotCompared(t *testing.T) {
 	for name, test := range map[string]func(t *testing.T, c *Call){
 		"it failed":            func(t *testing.T, c *Call) { c.Abandon() },
-		"the client went away": func(t *testing.T, c *Call) { half(t, c) },
+		"the client went away": func(t *testing.T, c *Call) { readOneByteAndClose(t, c) },
 		"its body broke off": func(t *testing.T, c *Call) {
-			r := response(200, "application/json", "")
+			r := newResponse(200, "application/json", "")
 			r.Body = io.NopCloser(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("{}"))))
-			c.Answer(r)
+			c.RecordPrimary(r)
 			if _, err := io.ReadAll(r.Body); !errors.Is(err, iotest.ErrTimeout) {
 				t.Errorf("the client's error is %v", err)
 			}
 		},
 		"a stream": func(t *testing.T, c *Call) {
-			r := response(200, "text/event-stream; charset=utf-8", "data: 1\n\n")
+			r := newResponse(200, "text/event-stream; charset=utf-8", "data: 1\n\n")
 			body := r.Body
-			c.Answer(r)
+			c.RecordPrimary(r)
 			if r.Body != body {
 				t.Error("the stream's body was wrapped")
 			}
 		},
 		"an upgrade": func(t *testing.T, c *Call) {
-			r := response(101, "", "")
+			r := newResponse(101, "", "")
 			body := r.Body
-			c.Answer(r)
+			c.RecordPrimary(r)
 			if r.Body != body {
 				t.Error("the connection was wrapped")
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, send := range []func(context.Context) (*http.Response, error){hanging, answering(200, "{}")} {
-				inBubble(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
-					test(t, s.Begin(get(send)))
+			for _, send := range []func(context.Context) (*http.Response, error){hang, respondWith(200, "{}")} {
+				runAndCheckCounts(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
+					test(t, s.Begin(newGET(send)))
 				})
 			}
 		})
 	}
 	t.Run("too slow", func(t *testing.T) {
-		inBubble(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
-			c := s.Begin(get(answering(200, "{}")))
+		runAndCheckCounts(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
+			c := s.Begin(newGET(respondWith(200, "{}")))
 			<-time.After(time.Minute)
-			deliver(t, c, response(200, "application/json", "{}"))
+			proxyResponse(t, c, newResponse(200, "application/json", "{}"))
 		})
 	})
 }
 
-// half reads one byte of the primary's answer.
-func half(t *testing.T, c *Call) {
-	r := response(200, "application/json", "{}")
-	c.Answer(r)
+// readOneByteAndClose reads one byte of the primary's answer.
+func readOneByteAndClose(t *testing.T, c *Call) {
+	r := newResponse(200, "application/json", "{}")
+	c.RecordPrimary(r)
 	if n, err := r.Body.Read(make([]byte, 1)); n != 1 || err != nil {
 		t.Errorf("Read = %d, %v", n, err)
 	}
@@ -227,10 +229,10 @@ func half(t *testing.T, c *Call) {
 }
 
 // Of a body over the limit nothing is kept, and the client gets all of it.
-func TestLargeBodies(t *testing.T) {
+func TestLargeBodiesAreNotCompared(t *testing.T) {
 	large := strings.Repeat("x", maxBodyBytes+1)
 	want := map[string]uint64{"uncompared": 3, "same": 1, "status": 1}
-	inBubble(t, want, func(t *testing.T, s *Shadow) {
+	runAndCheckCounts(t, want, func(t *testing.T, s *Shadow) {
 		for _, c := range []struct {
 			status          int
 			primary, shadow string
@@ -242,9 +244,9 @@ func TestLargeBodies(t *testing.T) {
 			{200, large[1:], large[1:], maxBodyBytes},
 			{404, large, large, -1},
 		} {
-			r := response(200, "application/json", c.primary)
+			r := newResponse(200, "application/json", c.primary)
 			r.ContentLength = c.length
-			if got := deliver(t, s.Begin(get(answering(c.status, c.shadow))), r); got != c.primary {
+			if got := proxyResponse(t, s.Begin(newGET(respondWith(c.status, c.shadow))), r); got != c.primary {
 				t.Errorf("the client got %d bytes of %d", len(got), len(c.primary))
 			}
 		}
@@ -253,9 +255,9 @@ func TestLargeBodies(t *testing.T) {
 
 // What is over the limit does not hold a worker until its end.
 func TestLargeBodyFreesTheWorker(t *testing.T) {
-	inBubble(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
-		r := response(200, "application/json", strings.Repeat("x", 3*maxBodyBytes))
-		s.Begin(get(answering(200, "{}"))).Answer(r)
+	runAndCheckCounts(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
+		r := newResponse(200, "application/json", strings.Repeat("x", 3*maxBodyBytes))
+		s.Begin(newGET(respondWith(200, "{}"))).RecordPrimary(r)
 		for _, running := range []int{1, 0} {
 			if _, err := io.ReadFull(r.Body, make([]byte, maxBodyBytes)); err != nil {
 				t.Error(err)
@@ -268,28 +270,28 @@ func TestLargeBodyFreesTheWorker(t *testing.T) {
 }
 
 // The context of a shadow request ends with it.
-func TestContextEnds(t *testing.T) {
-	inBubble(t, map[string]uint64{"same": 1}, func(t *testing.T, s *Shadow) {
-		var kept context.Context
-		deliver(t, s.Begin(get(func(ctx context.Context) (*http.Response, error) {
-			kept = ctx
-			return response(200, "application/json", ""), nil
-		})), response(200, "application/json", ""))
-		if synctest.Wait(); kept.Err() != context.Canceled {
-			t.Errorf("the context's error is %v, want %v", kept.Err(), context.Canceled)
+func TestShadowContextIsCanceledAfterComparison(t *testing.T) {
+	runAndCheckCounts(t, map[string]uint64{"same": 1}, func(t *testing.T, s *Shadow) {
+		var shadowCtx context.Context
+		proxyResponse(t, s.Begin(newGET(func(ctx context.Context) (*http.Response, error) {
+			shadowCtx = ctx
+			return newResponse(200, "application/json", ""), nil
+		})), newResponse(200, "application/json", ""))
+		if synctest.Wait(); shadowCtx.Err() != context.Canceled {
+			t.Errorf("the context's error is %v, want %v", shadowCtx.Err(), context.Canceled)
 		}
 	})
 }
 
 // An answer without a body is whole at once.
-func TestNoBody(t *testing.T) {
-	inBubble(t, map[string]uint64{"same": 2}, func(t *testing.T, s *Shadow) {
-		head := response(200, "application/json", "")
+func TestResponsesWithoutBodyAreCompared(t *testing.T) {
+	runAndCheckCounts(t, map[string]uint64{"same": 2}, func(t *testing.T, s *Shadow) {
+		head := newResponse(200, "application/json", "")
 		head.ContentLength = 5000
-		s.Begin(Request{Method: "HEAD", Send: answering(200, "")}).Answer(head)
-		empty := response(204, "application/json", "")
+		s.Begin(Request{Method: "HEAD", Send: respondWith(200, "")}).RecordPrimary(head)
+		empty := newResponse(204, "application/json", "")
 		empty.Body = http.NoBody
-		s.Begin(get(answering(204, ""))).Answer(empty)
+		s.Begin(newGET(respondWith(204, ""))).RecordPrimary(empty)
 	})
 }
 
@@ -305,30 +307,30 @@ func TestTeeIsTransparent(t *testing.T) {
 		if rapid.Bool().Draw(t, "the end comes with the last byte") {
 			reader = iotest.DataErrReader(reader)
 		}
-		c := &Call{cancel: func() {}, primary: make(chan *answer, 1)}
-		r := response(200, "text/plain", "")
+		c := &Call{cancel: func() {}, primary: make(chan *recordedResponse, 1)}
+		r := newResponse(200, "text/plain", "")
 		r.Body = io.NopCloser(reader)
-		c.Answer(r)
+		c.RecordPrimary(r)
 		got, err := io.ReadAll(r.Body)
 		if err != nil || !bytes.Equal(got, body) {
 			t.Fatalf("read %q, %v, want %q", got, err, body)
 		}
 		a := <-c.primary
-		if a.cut || !bytes.Equal(a.body, body) {
-			t.Fatalf("kept %q, cut %v", a.body, a.cut)
+		if a.tooLarge || !bytes.Equal(a.body, body) {
+			t.Fatalf("kept %q, cut %v", a.body, a.tooLarge)
 		}
 	})
 }
 
-func TestClose(t *testing.T) {
-	inBubble(t, map[string]uint64{"failed": 1, "uncompared": 1}, func(t *testing.T, s *Shadow) {
-		s.Begin(get(hanging))
-		s.Begin(get(answering(200, "{}"))) // whose primary never answers
+func TestCloseStopsWorkers(t *testing.T) {
+	runAndCheckCounts(t, map[string]uint64{"failed": 1, "uncompared": 1}, func(t *testing.T, s *Shadow) {
+		s.Begin(newGET(hang))
+		s.Begin(newGET(respondWith(200, "{}"))) // whose primary never answers
 		s.Close()
 		if s.Running() != 0 {
 			t.Errorf("%d workers are busy after Close", s.Running())
 		}
-		if s.Begin(get(answering(200, "{}"))) != nil {
+		if s.Begin(newGET(respondWith(200, "{}"))) != nil {
 			t.Error("a request begins after Close")
 		}
 		s.Close()
@@ -345,15 +347,15 @@ func BenchmarkRequest(b *testing.B) {
 			s := New(b.Context())
 			defer s.Close()
 			if full {
-				for s.Begin(get(hanging)) != nil {
+				for s.Begin(newGET(hang)) != nil {
 				}
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
 			for range b.N {
-				c := s.Begin(get(answering(200, body)))
-				r := response(200, "application/json", body)
-				c.Answer(r)
+				c := s.Begin(newGET(respondWith(200, body)))
+				r := newResponse(200, "application/json", body)
+				c.RecordPrimary(r)
 				io.Copy(io.Discard, r.Body)
 				r.Body.Close()
 				for !full && s.Running() > 0 {
