@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 )
 
-// A Call is one request that the shadow was asked too. A nil Call does nothing.
-// Its methods may be called from any goroutine.
+// A Call tracks one shadowed request. The methods of a nil Call do nothing. A Call is safe for
+// concurrent use.
 type Call struct {
 	request   Request
 	cancel    context.CancelFunc
-	primary   chan *recordedResponse // gets at most one
-	once      sync.Once              // of what settles the primary's part
+	primary   chan *recordedResponse // receives at most one value
+	once      sync.Once              // lets only the first of deliverPrimary and Abandon take effect
 	abandoned atomic.Bool
 }
 
@@ -43,8 +43,8 @@ func (c *Call) RecordPrimary(r *http.Response) {
 	}
 }
 
-// Abandon says that the primary has given no answer that could be compared: it
-// failed, or the client went away. After a whole answer it does nothing.
+// Abandon cancels the comparison, because the primary failed or the client disconnected. It does
+// nothing once the primary's response has been recorded completely.
 func (c *Call) Abandon() {
 	if c == nil {
 		return
@@ -55,19 +55,19 @@ func (c *Call) Abandon() {
 	})
 }
 
-// deliverPrimary hands the primary's answer to the worker.
+// deliverPrimary passes the primary's response to the worker.
 func (c *Call) deliverPrimary(recorded *recordedResponse) {
 	c.once.Do(func() { c.primary <- recorded })
 }
 
-// waitForPrimary returns the primary's answer, or nil if it does not come before ctx ends.
+// waitForPrimary returns the primary's response, or nil if ctx is done first.
 func (c *Call) waitForPrimary(ctx context.Context) *recordedResponse {
 	select {
 	case recorded := <-c.primary:
 		return recorded
 	case <-ctx.Done():
 	}
-	select { // both may have been there
+	select { // prefer the response if both channels were ready
 	case recorded := <-c.primary:
 		return recorded
 	default:
@@ -75,14 +75,15 @@ func (c *Call) waitForPrimary(ctx context.Context) *recordedResponse {
 	}
 }
 
-// A teeBody copies what is read of the primary's body.
+// A teeBody wraps the primary's response body, and copies the bytes that are read from it.
 type teeBody struct {
 	io.ReadCloser
 	call     *Call
-	recorded *recordedResponse // nil once it is settled
+	recorded *recordedResponse // nil once it has been delivered or abandoned
 }
 
-// Read reads on, and settles the answer at the end or at the limit.
+// Read implements io.Reader. It delivers the recorded response at the end of the body, or when the
+// body exceeds maxBodyBytes. A read error abandons the call.
 func (t *teeBody) Read(p []byte) (int, error) {
 	n, err := t.ReadCloser.Read(p)
 	if t.recorded == nil {
@@ -103,7 +104,7 @@ func (t *teeBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close before the end abandons the call.
+// Close closes the body, and abandons the call unless the response has already been delivered.
 func (t *teeBody) Close() error {
 	t.call.Abandon()
 	return t.ReadCloser.Close()

@@ -14,17 +14,17 @@ import (
 	"strings"
 )
 
-const maxPointerBytes = 256 // of the path in an example
+const maxPointerBytes = 256 // for the JSON pointer in an Example
 
-// An recordedResponse is what is compared of one.
+// A recordedResponse holds the parts of a response that are compared.
 type recordedResponse struct {
 	status      int
 	contentType []string
 	location    []string
-	encoding    string // of the body; "" is identity
-	isJSON      bool   // the body says it is
+	encoding    string // the Content-Encoding, or "" for identity
+	isJSON      bool   // according to the Content-Type
 	body        []byte
-	tooLarge    bool // there is more of the body than what may be kept, which is nothing
+	tooLarge    bool // the body exceeds maxBodyBytes and was not recorded
 }
 
 // newRecordedResponse records a response without its body.
@@ -45,8 +45,8 @@ func newRecordedResponse(method string, r *http.Response) *recordedResponse {
 	return recorded
 }
 
-// normalizeMediaType returns a media type without what means nothing: the case of its
-// names, spaces and the order of its parameters.
+// normalizeMediaType returns a media type in a canonical form, so that the case of names, spaces
+// and the order of parameters do not affect a comparison.
 func normalizeMediaType(value string) string {
 	mediaType, parameters, err := mime.ParseMediaType(value)
 	if err != nil {
@@ -58,7 +58,7 @@ func normalizeMediaType(value string) string {
 	return mime.FormatMediaType(mediaType, parameters)
 }
 
-// compare returns the first difference of two answers, and where it is.
+// compare returns the outcome for two responses, and the location of their first difference.
 func compare(primary, shadow *recordedResponse) (Outcome, string) {
 	switch {
 	case primary.status != shadow.status:
@@ -83,7 +83,8 @@ func compare(primary, shadow *recordedResponse) (Outcome, string) {
 	return Same, ""
 }
 
-// decodeBody returns what is in a body, or false if that cannot be told.
+// decodeBody returns a response's decompressed body. It returns false if the encoding is
+// unsupported, or if the body is invalid or expands to more than maxBodyBytes.
 func decodeBody(r *recordedResponse) ([]byte, bool) {
 	switch r.encoding {
 	case "":
@@ -99,7 +100,8 @@ func decodeBody(r *recordedResponse) ([]byte, bool) {
 	return nil, false
 }
 
-// diffBodies returns where two bodies differ first, or "".
+// diffBodies returns the location of the first difference between two bodies, or "" if they are
+// equal. It compares them as JSON values if asJSON is set and both are valid.
 func diffBodies(left, right []byte, asJSON bool) string {
 	if asJSON {
 		a, errA := parseJSON(left)
@@ -116,7 +118,7 @@ func diffBodies(left, right []byte, asJSON bool) string {
 	return ""
 }
 
-// parseJSON reads one JSON value and nothing after it, its numbers as they stand.
+// parseJSON decodes a text that must be exactly one JSON value. It keeps numbers as json.Number.
 func parseJSON(text []byte) (v any, err error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
@@ -129,8 +131,8 @@ func parseJSON(text []byte) (v any, err error) {
 	return v, nil
 }
 
-// diffValues returns the pointer of the first difference of two values that stand at
-// path, members in their names' order, or "".
+// diffValues returns the JSON pointer of the first difference between the values a and b at path,
+// or "" if they are equal. It visits an object's members in sorted order.
 func diffValues(path []string, a, b any) string {
 	switch a := a.(type) {
 	case map[string]any:
@@ -183,8 +185,8 @@ func diffArrays(path []string, a, b []any) string {
 	return ""
 }
 
-// formatPointer writes a path as a JSON pointer, cut to maxPointerBytes; the one of the
-// whole value would be empty, and is called "whole".
+// formatPointer formats a path as a JSON pointer, truncated to maxPointerBytes. It returns "whole"
+// for the root, because "" would mean that there is no difference.
 func formatPointer(path []string) string {
 	if len(path) == 0 {
 		return "whole"
@@ -200,7 +202,7 @@ func formatPointer(path []string) string {
 	return b.String()
 }
 
-// sameNumber compares two JSON numbers by their values, however large or exact.
+// sameNumber reports whether two JSON numbers have exactly the same value, at any precision.
 func sameNumber(a, b string) bool {
 	if a == b {
 		return true
@@ -210,9 +212,9 @@ func sameNumber(a, b string) bool {
 	return aOK && bOK && aNegative == bNegative && aDigits == bDigits && aExponent == bExponent
 }
 
-// normalizeNumber returns a JSON number as an integer without zeros at its ends, times a
-// power of ten; not ok if its exponent is beyond any use. Zero has no digits, no
-// sign and no exponent.
+// normalizeNumber converts a JSON number to the form digits × 10^exponent, where digits has no
+// leading or trailing zeros. Zero has no digits, sign or exponent. ok is false if the exponent is
+// beyond ±2^30.
 func normalizeNumber(number string) (negative bool, digits string, exponent int, ok bool) {
 	number, negative = strings.CutPrefix(number, "-")
 	if i := strings.IndexAny(number, "eE"); i >= 0 {

@@ -17,7 +17,8 @@ import (
 	_ "dongne/internal/testsize" // fixes rapid's seed
 )
 
-// jsonResponse is a JSON answer with a status of 200.
+// jsonResponse returns a recorded 200 response with a JSON body. header has pairs of names and
+// values.
 func jsonResponse(body string, header ...string) *recordedResponse {
 	r := &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"application/json"}}}
 	for i := 0; i < len(header); i += 2 {
@@ -62,7 +63,7 @@ func TestCompareJSON(t *testing.T) {
 		{`{}`, `[]`, "whole"},
 		{`{"items":[{"at":1,"id":2}]}`, `{"items":[{"at":1,"id":3}]}`, "/items/0/id"},
 		{`{"a":1}`, `{"a":1} `, ""},
-		{`{"a":1}`, `{"a":1}{}`, "byte 7"}, // not one value: byte by byte
+		{`{"a":1}`, `{"a":1}{}`, "byte 7"}, // invalid JSON is compared byte by byte
 		{`{"a":`, `{"b":`, "byte 2"},
 		{``, ``, ""},
 		{``, `{}`, "byte 0"},
@@ -119,7 +120,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// A long path is cut, and stays text.
+// A long pointer is truncated, and remains valid UTF-8.
 func TestPointerIsBounded(t *testing.T) {
 	got := formatPointer([]string{strings.Repeat("동", 1000), "x"})
 	if len(got) > maxPointerBytes+len("…") || !strings.HasPrefix(got, "/동동") || strings.ToValidUTF8(got, "?") != got {
@@ -127,7 +128,7 @@ func TestPointerIsBounded(t *testing.T) {
 	}
 }
 
-// randomValue draws a JSON value whose leaves are all different numbers.
+// randomValue generates a JSON value whose leaves are consecutive numbers, counted in *leaf.
 func randomValue(rng *rand.Rand, depth int, leaf *int) any {
 	switch kind := rng.IntN(3); {
 	case depth == 0 || kind == 0:
@@ -148,8 +149,8 @@ func randomValue(rng *rand.Rand, depth int, leaf *int) any {
 	}
 }
 
-// writeJSON spells a value: members in any order, numbers and spaces in several ways,
-// the leaf of one number as -1. It returns that leaf's pointer.
+// writeJSON encodes a value with a random member order, number format and whitespace. It writes -1
+// in place of the leaf with the number changed, and returns that leaf's JSON pointer.
 func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changed int) (where string) {
 	b.WriteString([]string{"", " ", "\n"}[rng.IntN(3)])
 	switch v := v.(type) {
@@ -188,8 +189,8 @@ func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changed i
 	return where
 }
 
-// checkDiff says what is wrong with a comparison of a drawn value with itself in
-// another spelling, and with one of its leaves changed.
+// checkDiff tests an implementation of diffBodies on a random value. A reformatted copy must
+// compare equal, and a copy with one changed leaf must differ at that leaf.
 func checkDiff(diff func(one, two []byte, asJSON bool) string, seed uint64) error {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	leaves := 0
@@ -221,7 +222,7 @@ func TestDiffBodiesFindsTheChangedValue(t *testing.T) {
 	})
 }
 
-// No body makes a comparison panic, and one is the same as itself.
+// diffBodies never panics, is symmetric, and finds no difference between equal bodies.
 func FuzzDifference(f *testing.F) {
 	f.Add([]byte(`{"a":[1,{"b":null}]}`), []byte(`{"a":[1.0,{"b":0e9}]}`))
 	f.Add([]byte(`-1e-5`), []byte(`"\ud800"`))

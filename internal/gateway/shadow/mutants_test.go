@@ -24,7 +24,7 @@ func TestCheckDiffCatchesMutants(t *testing.T) {
 	}
 }
 
-// diffPrinted compares two values by their printed form, numbers as they stand.
+// diffPrinted compares two JSON values by their printed form, so that 1 and 1.0 differ.
 func diffPrinted(one, two []byte) string {
 	a, _ := parseJSON(one)
 	b, _ := parseJSON(two)

@@ -40,35 +40,35 @@ import (
 
 const (
 	maxWorkers   = 32               // concurrent shadow requests
-	maxBodyBytes = 1 << 20          // of a body that is compared
-	maxExamples  = 20               // of mismatches
-	timeout      = 10 * time.Second // for everything that one shadow request does
+	maxBodyBytes = 1 << 20          // larger bodies are not compared
+	maxExamples  = 20               // recent mismatches that are stored
+	timeout      = 10 * time.Second // for a shadow request, including the wait for the primary
 )
 
-// An Outcome is what became of one shadow request.
+// An Outcome is the result of shadowing one request.
 type Outcome uint8
 
-// The numOutcomes. Status, Header and Body are mismatches, by the first difference.
+// The outcomes. Status, Header and Body are mismatches, named after the first difference.
 const (
 	Same       Outcome = iota
 	Status             // the statuses differ
 	Header             // a compared header field differs
 	Body               // the bodies differ
-	Failed             // the shadow gave no answer, or not in time
-	Uncompared         // nothing differs, but the bodies could not be compared; or the primary gave no answer
-	Dropped            // no worker was free: the shadow was not asked
+	Failed             // the shadow request failed or timed out
+	Uncompared         // no difference was found, but a body or the primary's response was unavailable
+	Dropped            // no worker was free, so no shadow request was sent
 	numOutcomes
 )
 
-// String returns the outcome's name, as metrics have it.
+// String returns the outcome's name, which is used as a metric label.
 func (o Outcome) String() string {
 	return [...]string{"same", "status", "header", "body", "failed", "uncompared", "dropped"}[o]
 }
 
-// Outcomes are all outcomes, in order.
+// Outcomes returns all outcomes in order.
 func Outcomes() []Outcome { return []Outcome{Same, Status, Header, Body, Failed, Uncompared, Dropped} }
 
-// An Example is a mismatch, without anything of what the two answered.
+// An Example describes a mismatch. It contains no header values or body values.
 type Example struct {
 	At            time.Time `json:"at"`
 	Method        string    `json:"method"`
@@ -78,12 +78,12 @@ type Example struct {
 	PrimaryStatus int       `json:"primary_status"`
 	ShadowStatus  int       `json:"shadow_status"`
 
-	// Where is the first difference: a header field's name; or of a body the
-	// JSON pointer, "whole" if it is the value itself, or "byte 17".
+	// Where is the location of the first difference: a header's name, a JSON pointer into the body,
+	// "whole" for the top-level JSON value, or an offset such as "byte 17".
 	Where string `json:"where,omitempty"`
 }
 
-// A Shadow shadows one route. Make one with New, end it with Close.
+// A Shadow shadows the requests of one route. Create it with New, and release it with Close.
 type Shadow struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -95,18 +95,18 @@ type Shadow struct {
 	examples []Example // guarded by mu: oldest first, at most maxExamples
 }
 
-// New returns a Shadow whose requests also end with ctx.
+// New returns a Shadow. Canceling ctx cancels its requests.
 func New(ctx context.Context) *Shadow {
 	s := &Shadow{slots: make(chan struct{}, maxWorkers)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	return s
 }
 
-// Close ends all shadow requests under way and waits for them; none begins any
-// more.
+// Close cancels the shadow requests in flight and waits for them. No new ones start afterwards.
 func (s *Shadow) Close() {
 	s.closing.Do(func() {
 		s.cancel()
+		// Acquiring every slot waits for all workers.
 		for range cap(s.slots) {
 			s.slots <- struct{}{}
 		}
@@ -116,10 +116,10 @@ func (s *Shadow) Close() {
 	})
 }
 
-// Count returns how often an outcome was.
+// Count returns the number of requests that had the outcome.
 func (s *Shadow) Count(o Outcome) uint64 { return s.counts[o].Load() }
 
-// Running returns how many workers are busy.
+// Running returns the number of busy workers.
 func (s *Shadow) Running() int { return len(s.slots) }
 
 // Examples returns the last mismatches, newest first.
@@ -131,24 +131,22 @@ func (s *Shadow) Examples() []Example {
 	return all
 }
 
-// A Request is what Begin is told of a request.
+// A Request describes a request to shadow.
 type Request struct {
 	Method  string
-	Route   string    // its name or pattern, for the examples; not the path, which may hold what is private
+	Route   string    // the route's name for the examples; the path could contain private data
 	TraceID string    // for the examples; may be empty
 	At      time.Time // for the examples
 
-	// Send sends the copy to the shadow and returns its answer. It runs in a
-	// goroutine of its own while the real request goes on, so it must use
-	// nothing of that: a header and, if there is one, a body of its own. The
-	// context ends by the timeout at the latest.
+	// Send sends the copy to the shadow upstream and returns its response. It runs concurrently
+	// with the real request, so it must use its own copies of the header and the body. Its context
+	// expires after at most 10 seconds.
 	Send func(ctx context.Context) (*http.Response, error)
 }
 
-// Begin asks the shadow, if the request may be shadowed and a worker is free. It
-// never waits. The Call it returns may be nil, whose methods do nothing; else
-// Answer or Abandon must follow, and to call Abandon at the end in any case is
-// right.
+// Begin starts a shadow request without blocking. It returns nil, which is a valid Call, if the
+// method is not shadowed, no worker is free or the Shadow is closed. The caller must then call
+// RecordPrimary or Abandon. It is always correct to defer Abandon.
 func (s *Shadow) Begin(r Request) *Call {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
 		return nil
@@ -159,7 +157,7 @@ func (s *Shadow) Begin(r Request) *Call {
 		s.counts[Dropped].Add(1)
 		return nil
 	}
-	if s.ctx.Err() != nil { // asked with the slot in hand, for which Close waits
+	if s.ctx.Err() != nil { // checked while holding the slot, so that Close cannot miss a worker
 		<-s.slots
 		return nil
 	}
@@ -169,7 +167,7 @@ func (s *Shadow) Begin(r Request) *Call {
 	return c
 }
 
-// runWorker asks the shadow, waits for what the primary said, and compares.
+// runWorker sends the shadow request, waits for the primary's response, and compares the two.
 func (s *Shadow) runWorker(ctx context.Context, c *Call) {
 	defer func() { <-s.slots }()
 	defer c.cancel()
@@ -195,8 +193,8 @@ func (s *Shadow) runWorker(ctx context.Context, c *Call) {
 	s.counts[outcome].Add(1)
 }
 
-// fetchShadow gets the shadow's answer. A Send that panics has failed: the real
-// request, which is another goroutine's, must not end with it.
+// fetchShadow sends the shadow request and records its response. It converts a panic in Send to an
+// error, because the panic would otherwise crash the process.
 func fetchShadow(ctx context.Context, r Request) (recorded *recordedResponse, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -218,7 +216,7 @@ func fetchShadow(ctx context.Context, r Request) (recorded *recordedResponse, er
 	return recorded, nil
 }
 
-// addExample adds an example, and lets the oldest go.
+// addExample stores an example, and drops the oldest one if there are too many.
 func (s *Shadow) addExample(e Example) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

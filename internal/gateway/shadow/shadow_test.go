@@ -20,7 +20,7 @@ import (
 
 var epoch = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
-// newResponse makes an answer whose length is not known before its end.
+// newResponse returns a response without a Content-Length.
 func newResponse(status int, contentType, body string) *http.Response {
 	return &http.Response{
 		StatusCode: status, ContentLength: -1, Header: http.Header{"Content-Type": {contentType}},
@@ -28,14 +28,14 @@ func newResponse(status int, contentType, body string) *http.Response {
 	}
 }
 
-// respondWith is a Send that answers at once.
+// respondWith returns a Send function that responds immediately.
 func respondWith(status int, body string) func(context.Context) (*http.Response, error) {
 	return func(context.Context) (*http.Response, error) {
 		return newResponse(status, "application/json", body), nil
 	}
 }
 
-// hang is a Send that answers only that its context has ended.
+// hang is a Send function that blocks until its context is done.
 func hang(ctx context.Context) (*http.Response, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
@@ -45,7 +45,7 @@ func newGET(send func(context.Context) (*http.Response, error)) Request {
 	return Request{Method: "GET", Route: "pay", TraceID: "t1", At: epoch, Send: send}
 }
 
-// nonzeroCounts returns all counters that are not 0.
+// nonzeroCounts returns the counters of the outcomes that have occurred.
 func nonzeroCounts(s *Shadow) map[string]uint64 {
 	counts := map[string]uint64{}
 	for _, o := range Outcomes() {
@@ -56,7 +56,8 @@ func nonzeroCounts(s *Shadow) map[string]uint64 {
 	return counts
 }
 
-// runAndCheckCounts runs a test of a Shadow in virtual time, to the end of its workers.
+// runAndCheckCounts runs a test with a new Shadow in virtual time. It then checks that the outcome
+// counts equal want, and that all workers have finished.
 func runAndCheckCounts(t *testing.T, want map[string]uint64, test func(t *testing.T, s *Shadow)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -73,7 +74,7 @@ func runAndCheckCounts(t *testing.T, want map[string]uint64, test func(t *testin
 	})
 }
 
-// proxyResponse plays the proxy: the primary's answer is read to its end.
+// proxyResponse records and reads the primary's response like the proxy, and returns the body.
 func proxyResponse(t *testing.T, c *Call, r *http.Response) string {
 	t.Helper()
 	c.RecordPrimary(r)
@@ -82,7 +83,7 @@ func proxyResponse(t *testing.T, c *Call, r *http.Response) string {
 		t.Error(err)
 	}
 	r.Body.Close()
-	c.Abandon() // after the end it means nothing
+	c.Abandon() // must have no effect after a complete response
 	return string(body)
 }
 
@@ -149,8 +150,7 @@ func TestOnlySafeMethodsAreShadowed(t *testing.T) {
 	})
 }
 
-// With all workers busy, requests go on without a shadow; with the timeout the
-// workers are free again.
+// While all workers are busy, requests continue without a shadow. The timeout frees the workers.
 func TestShadowIsDroppedWhenAllWorkersAreBusy(t *testing.T) {
 	want := map[string]uint64{"failed": maxWorkers, "dropped": 1, "same": 1}
 	runAndCheckCounts(t, want, func(t *testing.T, s *Shadow) {
@@ -171,7 +171,7 @@ func TestShadowIsDroppedWhenAllWorkersAreBusy(t *testing.T) {
 	})
 }
 
-// What the primary does not finish is not compared, and does not hold a worker.
+// An incomplete response from the primary is not compared, and does not keep a worker busy.
 func TestIncompletePrimaryResponseIsNotCompared(t *testing.T) {
 	for name, test := range map[string]func(t *testing.T, c *Call){
 		"it failed":            func(t *testing.T, c *Call) { c.Abandon() },
@@ -218,7 +218,7 @@ func TestIncompletePrimaryResponseIsNotCompared(t *testing.T) {
 	})
 }
 
-// readOneByteAndClose reads one byte of the primary's answer.
+// readOneByteAndClose simulates a client that disconnects during the primary's response.
 func readOneByteAndClose(t *testing.T, c *Call) {
 	r := newResponse(200, "application/json", "{}")
 	c.RecordPrimary(r)
@@ -228,7 +228,7 @@ func readOneByteAndClose(t *testing.T, c *Call) {
 	r.Body.Close()
 }
 
-// Of a body over the limit nothing is kept, and the client gets all of it.
+// A body over the limit is not recorded, but the client still gets all of it.
 func TestLargeBodiesAreNotCompared(t *testing.T) {
 	large := strings.Repeat("x", maxBodyBytes+1)
 	want := map[string]uint64{"uncompared": 3, "same": 1, "status": 1}
@@ -253,7 +253,7 @@ func TestLargeBodiesAreNotCompared(t *testing.T) {
 	})
 }
 
-// What is over the limit does not hold a worker until its end.
+// The worker is freed as soon as the body exceeds the limit, and does not wait for the rest.
 func TestLargeBodyFreesTheWorker(t *testing.T) {
 	runAndCheckCounts(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
 		r := newResponse(200, "application/json", strings.Repeat("x", 3*maxBodyBytes))
@@ -269,7 +269,6 @@ func TestLargeBodyFreesTheWorker(t *testing.T) {
 	})
 }
 
-// The context of a shadow request ends with it.
 func TestShadowContextIsCanceledAfterComparison(t *testing.T) {
 	runAndCheckCounts(t, map[string]uint64{"same": 1}, func(t *testing.T, s *Shadow) {
 		var shadowCtx context.Context
@@ -283,7 +282,7 @@ func TestShadowContextIsCanceledAfterComparison(t *testing.T) {
 	})
 }
 
-// An answer without a body is whole at once.
+// A response without a body is complete without being read.
 func TestResponsesWithoutBodyAreCompared(t *testing.T) {
 	runAndCheckCounts(t, map[string]uint64{"same": 2}, func(t *testing.T, s *Shadow) {
 		head := newResponse(200, "application/json", "")
@@ -295,8 +294,7 @@ func TestResponsesWithoutBodyAreCompared(t *testing.T) {
 	})
 }
 
-// A reader in front of the body changes nothing of what is read, in whatever
-// pieces it comes.
+// Recording does not change the bytes that the client reads, however the reads are split.
 func TestTeeIsTransparent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		body := rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "body")
@@ -325,7 +323,7 @@ func TestTeeIsTransparent(t *testing.T) {
 func TestCloseStopsWorkers(t *testing.T) {
 	runAndCheckCounts(t, map[string]uint64{"failed": 1, "uncompared": 1}, func(t *testing.T, s *Shadow) {
 		s.Begin(newGET(hang))
-		s.Begin(newGET(respondWith(200, "{}"))) // whose primary never answers
+		s.Begin(newGET(respondWith(200, "{}"))) // the primary never responds
 		s.Close()
 		if s.Running() != 0 {
 			t.Errorf("%d workers are busy after Close", s.Running())
@@ -337,9 +335,8 @@ func TestCloseStopsWorkers(t *testing.T) {
 	})
 }
 
-// BenchmarkRequest is what shadowing costs one request with an answer of 1 KB: to
-// the end of the comparison, and where it is dropped. Making up the two answers is
-// a part of it.
+// BenchmarkRequest measures the cost of shadowing a request with a 1 KB response, both when it is
+// compared and when it is dropped. The time includes creating the two responses.
 func BenchmarkRequest(b *testing.B) {
 	body := `{"text":"` + strings.Repeat("x", 1000) + `"}`
 	for _, full := range []bool{false, true} {
