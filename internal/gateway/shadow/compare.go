@@ -219,7 +219,8 @@ func normalizeNumber(number string) (negative bool, digits string, exponent int,
 	number, negative = strings.CutPrefix(number, "-")
 	if i := strings.IndexAny(number, "eE"); i >= 0 {
 		var err error
-		if exponent, err = strconv.Atoi(number[i+1:]); err != nil || max(exponent, -exponent) > 1<<30 {
+		exponent, err = strconv.Atoi(number[i+1:])
+		if err != nil || max(exponent, -exponent) > 1<<30 {
 			return false, "", 0, false
 		}
 		number = number[:i]

@@ -87,32 +87,32 @@ func TestCompare(t *testing.T) {
 		want          Outcome
 		where         string
 	}{
-		"status before all": {jsonResponse(`{}`), failed, Status, ""},
-		"a field":           {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`, "Location", `"2"`), Header, "Location"},
-		"a field less":      {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`), Header, "Location"},
-		"another field":     {jsonResponse(`{}`, "Date", "1"), jsonResponse(`{}`, "Date", "2"), Same, ""},
-		"the kind":          {jsonResponse(`{}`), jsonResponse(`{}`, ct, text), Header, "Content-Type"},
-		"the spelling": {
+		"status is compared first": {jsonResponse(`{}`), failed, Status, ""},
+		"different Location":       {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`, "Location", `"2"`), Header, "Location"},
+		"missing Location":         {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`), Header, "Location"},
+		"ignored header":           {jsonResponse(`{}`, "Date", "1"), jsonResponse(`{}`, "Date", "2"), Same, ""},
+		"different media type":     {jsonResponse(`{}`), jsonResponse(`{}`, ct, text), Header, "Content-Type"},
+		"equivalent media types": {
 			jsonResponse(`{}`, ct, "Application/JSON;charset=UTF-8"),
 			jsonResponse(`{ }`, ct, `application/json; charset="utf-8"`), Same, "",
 		},
-		"problem+json":        {jsonResponse(`{}`, ct, problem), jsonResponse(`{ }`, ct, problem), Same, ""},
-		"text is bytes":       {jsonResponse(`{}`, ct, text), jsonResponse(`{ }`, ct, text), Body, "byte 1"},
-		"text is shorter":     {jsonResponse(`ab`, ct, text), jsonResponse(`a`, ct, text), Body, "byte 1"},
-		"too large":           {oversized, jsonResponse(`{}`), Uncompared, ""},
-		"the other too large": {jsonResponse(`{}`), oversized, Uncompared, ""},
-		"zipped":              {jsonResponse(gzipped(`{"a":1}`), ce, zip), jsonResponse(`{ "a":1}`), Same, ""},
-		"zipped, not the same": {
+		"problem+json":              {jsonResponse(`{}`, ct, problem), jsonResponse(`{ }`, ct, problem), Same, ""},
+		"text is compared as bytes": {jsonResponse(`{}`, ct, text), jsonResponse(`{ }`, ct, text), Body, "byte 1"},
+		"text is shorter":           {jsonResponse(`ab`, ct, text), jsonResponse(`a`, ct, text), Body, "byte 1"},
+		"primary too large":         {oversized, jsonResponse(`{}`), Uncompared, ""},
+		"shadow too large":          {jsonResponse(`{}`), oversized, Uncompared, ""},
+		"gzip, equal":               {jsonResponse(gzipped(`{"a":1}`), ce, zip), jsonResponse(`{ "a":1}`), Same, ""},
+		"gzip, different": {
 			jsonResponse(gzipped(`{"a":1}`), ce, zip), jsonResponse(`{"a":2}`, ce, "identity"), Body, "/a",
 		},
-		"zipped and damaged text": {jsonResponse(gzipped(`{`), ce, zip), jsonResponse(`{`), Same, ""},
-		"no media type at all":    {jsonResponse(`a`, ct, "//"), jsonResponse(`a`, ct, "/"), Header, "Content-Type"},
-		"zipped badly":            {jsonResponse(`{}`, ce, zip), jsonResponse(`{}`), Uncompared, ""},
-		"zipped and cut off":      {jsonResponse(gzipped(`{}`)[:20], ce, zip), jsonResponse(`{}`), Uncompared, ""},
-		"a bomb": {jsonResponse(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip),
+		"gzip, invalid JSON":  {jsonResponse(gzipped(`{`), ce, zip), jsonResponse(`{`), Same, ""},
+		"invalid media types": {jsonResponse(`a`, ct, "//"), jsonResponse(`a`, ct, "/"), Header, "Content-Type"},
+		"invalid gzip":        {jsonResponse(`{}`, ce, zip), jsonResponse(`{}`), Uncompared, ""},
+		"truncated gzip":      {jsonResponse(gzipped(`{}`)[:20], ce, zip), jsonResponse(`{}`), Uncompared, ""},
+		"gzip bomb": {jsonResponse(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip),
 			jsonResponse(`{}`), Uncompared, ""},
-		"unknown and the same":  {jsonResponse(`x`, ce, brotli), jsonResponse(`x`, ce, brotli), Same, ""},
-		"unknown and different": {jsonResponse(`x`, ce, brotli), jsonResponse(`y`, ce, brotli), Uncompared, ""},
+		"unknown encoding, equal":     {jsonResponse(`x`, ce, brotli), jsonResponse(`x`, ce, brotli), Same, ""},
+		"unknown encoding, different": {jsonResponse(`x`, ce, brotli), jsonResponse(`y`, ce, brotli), Uncompared, ""},
 	} {
 		if got, where := compare(c.first, c.second); got != c.want || where != c.where {
 			t.Errorf("%s: compare = %v at %q, want %v at %q", name, got, where, c.want, c.where)
@@ -124,7 +124,7 @@ func TestCompare(t *testing.T) {
 func TestPointerIsBounded(t *testing.T) {
 	got := formatPointer([]string{strings.Repeat("동", 1000), "x"})
 	if len(got) > maxPointerBytes+len("…") || !strings.HasPrefix(got, "/동동") || strings.ToValidUTF8(got, "?") != got {
-		t.Errorf("pointer = %q, of %d bytes", got, len(got))
+		t.Errorf("formatPointer = %q (%d bytes), want a valid UTF-8 prefix of at most 256 bytes", got, len(got))
 	}
 }
 
@@ -199,7 +199,7 @@ func checkDiff(diff func(one, two []byte, asJSON bool) string, seed uint64) erro
 	writeJSON(&original, rng, v, "", 0)
 	writeJSON(&reformatted, rng, v, "", 0)
 	if got := diff([]byte(original.String()), []byte(reformatted.String()), true); got != "" {
-		return fmt.Errorf("seed %d: %q in %s and %s", seed, got, original.String(), reformatted.String())
+		return fmt.Errorf("seed %d: found a difference at %q between %s and %s, want none", seed, got, original.String(), reformatted.String())
 	}
 	if leaves == 0 {
 		return nil
@@ -209,7 +209,7 @@ func checkDiff(diff func(one, two []byte, asJSON bool) string, seed uint64) erro
 		want = "whole"
 	}
 	if got := diff([]byte(original.String()), []byte(changed.String()), true); got != want {
-		return fmt.Errorf("seed %d: %q in %s and %s, want %q", seed, got, original.String(), changed.String(), want)
+		return fmt.Errorf("seed %d: found a difference at %q between %s and %s, want %q", seed, got, original.String(), changed.String(), want)
 	}
 	return nil
 }
@@ -229,10 +229,10 @@ func FuzzDifference(f *testing.F) {
 	f.Fuzz(func(t *testing.T, one, two []byte) {
 		forward, backward := diffBodies(one, two, true), diffBodies(two, one, true)
 		if forward != backward {
-			t.Errorf("%q one way, %q the other", forward, backward)
+			t.Errorf("diffBodies(one, two) = %q and diffBodies(two, one) = %q, want the same", forward, backward)
 		}
 		if got := diffBodies(one, slices.Clone(one), true); got != "" {
-			t.Errorf("%q between a body and itself", got)
+			t.Errorf("diffBodies(one, one) = %q, want no difference", got)
 		}
 	})
 }

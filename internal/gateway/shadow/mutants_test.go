@@ -11,15 +11,15 @@ func TestCheckDiffCatchesMutants(t *testing.T) {
 	for name, mutant := range map[string]func(one, two []byte, asJSON bool) string{
 		"compares bytes":          func(one, two []byte, _ bool) string { return diffBodies(one, two, false) },
 		"compares nothing":        func(_, _ []byte, _ bool) string { return "" },
-		"does not know where":     func(one, two []byte, _ bool) string { return min(diffBodies(one, two, true), "/") },
-		"compares what it prints": func(one, two []byte, _ bool) string { return diffPrinted(one, two) },
+		"reports no location":     func(one, two []byte, _ bool) string { return min(diffBodies(one, two, true), "/") },
+		"compares printed values": func(one, two []byte, _ bool) string { return diffPrinted(one, two) },
 	} {
 		caught := false
 		for seed := range uint64(500) {
 			caught = caught || checkDiff(mutant, seed) != nil
 		}
 		if !caught {
-			t.Errorf("the mutant that %s passes", name)
+			t.Errorf("the mutant that %s was not caught", name)
 		}
 	}
 }

@@ -207,7 +207,8 @@ func fetchShadow(ctx context.Context, r Request) (recorded *recordedResponse, er
 	}
 	defer resp.Body.Close()
 	recorded = newRecordedResponse(r.Method, resp)
-	if recorded.body, err = io.ReadAll(io.LimitReader(resp.Body, maxBodyBytes+1)); err != nil {
+	recorded.body, err = io.ReadAll(io.LimitReader(resp.Body, maxBodyBytes+1))
+	if err != nil {
 		return nil, err
 	}
 	if len(recorded.body) > maxBodyBytes {

@@ -69,7 +69,7 @@ func runAndCheckCounts(t *testing.T, want map[string]uint64, test func(t *testin
 			t.Errorf("counts mismatch (-want +got):\n%s", diff)
 		}
 		if s.Running() != 0 {
-			t.Errorf("%d workers are busy at the end", s.Running())
+			t.Errorf("Running() = %d after the test, want 0", s.Running())
 		}
 	})
 }
@@ -105,7 +105,7 @@ func TestOutcomes(t *testing.T) {
 			},
 		} {
 			if got := proxyResponse(t, s.Begin(newGET(send)), newResponse(200, "application/json", body)); got != body {
-				t.Errorf("the client got %q", got)
+				t.Errorf("the client got the body %q, want the primary's", got)
 			}
 			synctest.Wait()
 		}
@@ -118,7 +118,7 @@ func TestOutcomes(t *testing.T) {
 			t.Errorf("Examples mismatch (-want +got):\n%s", diff)
 		}
 		if text, _ := json.Marshal(s.Examples()); bytes.Contains(text, []byte("secret")) {
-			t.Errorf("an example holds what was answered: %s", text)
+			t.Errorf("Examples() = %s, want no values from the bodies", text)
 		}
 	})
 }
@@ -174,14 +174,14 @@ func TestShadowIsDroppedWhenAllWorkersAreBusy(t *testing.T) {
 // An incomplete response from the primary is not compared, and does not keep a worker busy.
 func TestIncompletePrimaryResponseIsNotCompared(t *testing.T) {
 	for name, test := range map[string]func(t *testing.T, c *Call){
-		"it failed":            func(t *testing.T, c *Call) { c.Abandon() },
-		"the client went away": func(t *testing.T, c *Call) { readOneByteAndClose(t, c) },
-		"its body broke off": func(t *testing.T, c *Call) {
+		"the primary failed":      func(t *testing.T, c *Call) { c.Abandon() },
+		"the client disconnected": func(t *testing.T, c *Call) { readOneByteAndClose(t, c) },
+		"the body is truncated": func(t *testing.T, c *Call) {
 			r := newResponse(200, "application/json", "")
 			r.Body = io.NopCloser(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("{}"))))
 			c.RecordPrimary(r)
 			if _, err := io.ReadAll(r.Body); !errors.Is(err, iotest.ErrTimeout) {
-				t.Errorf("the client's error is %v", err)
+				t.Errorf("reading the body: error = %v, want the primary's timeout", err)
 			}
 		},
 		"a stream": func(t *testing.T, c *Call) {
@@ -223,7 +223,7 @@ func readOneByteAndClose(t *testing.T, c *Call) {
 	r := newResponse(200, "application/json", "{}")
 	c.RecordPrimary(r)
 	if n, err := r.Body.Read(make([]byte, 1)); n != 1 || err != nil {
-		t.Errorf("Read = %d, %v", n, err)
+		t.Errorf("Read = %d, %v, want 1, nil", n, err)
 	}
 	r.Body.Close()
 }
@@ -247,7 +247,7 @@ func TestLargeBodiesAreNotCompared(t *testing.T) {
 			r := newResponse(200, "application/json", c.primary)
 			r.ContentLength = c.length
 			if got := proxyResponse(t, s.Begin(newGET(respondWith(c.status, c.shadow))), r); got != c.primary {
-				t.Errorf("the client got %d bytes of %d", len(got), len(c.primary))
+				t.Errorf("the client got %d bytes, want %d", len(got), len(c.primary))
 			}
 		}
 	})
@@ -262,7 +262,8 @@ func TestLargeBodyFreesTheWorker(t *testing.T) {
 			if _, err := io.ReadFull(r.Body, make([]byte, maxBodyBytes)); err != nil {
 				t.Error(err)
 			}
-			if synctest.Wait(); s.Running() != running {
+			synctest.Wait()
+			if s.Running() != running {
 				t.Errorf("Running() = %d, want %d", s.Running(), running)
 			}
 		}
@@ -276,7 +277,8 @@ func TestShadowContextIsCanceledAfterComparison(t *testing.T) {
 			shadowCtx = ctx
 			return newResponse(200, "application/json", ""), nil
 		})), newResponse(200, "application/json", ""))
-		if synctest.Wait(); shadowCtx.Err() != context.Canceled {
+		synctest.Wait()
+		if shadowCtx.Err() != context.Canceled {
 			t.Errorf("the context's error is %v, want %v", shadowCtx.Err(), context.Canceled)
 		}
 	})
@@ -302,7 +304,7 @@ func TestTeeIsTransparent(t *testing.T) {
 		reader = rapid.SampledFrom([]func(io.Reader) io.Reader{
 			iotest.HalfReader, iotest.OneByteReader, func(r io.Reader) io.Reader { return r },
 		}).Draw(t, "pieces")(reader)
-		if rapid.Bool().Draw(t, "the end comes with the last byte") {
+		if rapid.Bool().Draw(t, "EOF arrives with the last byte") {
 			reader = iotest.DataErrReader(reader)
 		}
 		c := &Call{cancel: func() {}, primary: make(chan *recordedResponse, 1)}
@@ -315,7 +317,7 @@ func TestTeeIsTransparent(t *testing.T) {
 		}
 		a := <-c.primary
 		if a.tooLarge || !bytes.Equal(a.body, body) {
-			t.Fatalf("kept %q, cut %v", a.body, a.tooLarge)
+			t.Fatalf("recorded %q with tooLarge = %v, want the complete body", a.body, a.tooLarge)
 		}
 	})
 }
@@ -326,10 +328,10 @@ func TestCloseStopsWorkers(t *testing.T) {
 		s.Begin(newGET(respondWith(200, "{}"))) // the primary never responds
 		s.Close()
 		if s.Running() != 0 {
-			t.Errorf("%d workers are busy after Close", s.Running())
+			t.Errorf("Running() = %d after Close, want 0", s.Running())
 		}
 		if s.Begin(newGET(respondWith(200, "{}"))) != nil {
-			t.Error("a request begins after Close")
+			t.Error("Begin returned a Call after Close, want nil")
 		}
 		s.Close()
 	})
