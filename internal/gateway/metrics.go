@@ -45,6 +45,6 @@ func (g *Gateway) writeMetrics(w io.Writer) {
 		Sample(openCircuits)
 	metrics.Counter(w, "gateway_retries_refused_total",
 		"Retries skipped because the retry budget was used up.").
-		Sample(g.router.retryBudget.Refused())
+		Sample(g.router.retryBudget.Rejected())
 	g.control.Metrics(w)
 }

@@ -14,11 +14,11 @@ import (
 func (p *Proxy) checkRates(w http.ResponseWriter, r *http.Request, subject string,
 	now time.Time) error {
 	limiter := p.router.limiter
-	var checks [quota.AsksMax]quota.Ask // arrays, so that a request allocates nothing here
-	var results [quota.AsksMax]quota.Result
+	var checks [quota.MaxChecks]quota.Check // arrays, so that a request allocates nothing here
+	var results [quota.MaxChecks]quota.Result
 	n := 0
 	for i, rate := range p.Rates {
-		check := quota.Ask{Policy: p.policies[i]}
+		check := quota.Check{Policy: p.policies[i]}
 		switch rate.By {
 		case ByAddress:
 			address, _ := netip.ParseAddr(clientAddress(r))

@@ -51,7 +51,7 @@ func selectRoutes(backends []*Backend, named []string, path string) ([]Route, er
 			routes = slices.Delete(routes, i, i+1)
 		}
 	}
-	const maxTotalRates = quota.PoliciesMax - 1 // refreshPolicy uses one
+	const maxTotalRates = quota.MaxPolicies - 1 // refreshPolicy uses one
 	rates := 0
 	for _, r := range routes {
 		rates += len(r.Rates)

@@ -34,17 +34,17 @@ func benchTake(b *testing.B, keys, policies int) {
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
 		k := int(worker.Add(1)) << 16
-		asks, results := make([]Ask, policies), make([]Result, policies)
+		checks, results := make([]Check, policies), make([]Result, policies)
 		for i := 0; pb.Next(); i++ {
 			k = (k + 0x9e3779b1) % keys
 			key := l.AddressKey(ipv6(k))
-			for p := range asks {
-				asks[p] = Ask{p, key}
+			for p := range checks {
+				checks[p] = Check{p, key}
 			}
 			if policies > 2 {
-				asks[2].Key = 1
+				checks[2].Key = 1
 			}
-			l.Take(epoch.Add(time.Duration(i)*time.Microsecond), asks, results)
+			l.Take(epoch.Add(time.Duration(i)*time.Microsecond), checks, results)
 		}
 	})
 }

@@ -7,7 +7,7 @@ import (
 
 const (
 	retryPercent = 20          // of the requests in the window may be retried
-	retryFloor   = 30          // more retries per window, so that a quiet service is retried at all
+	baseRetries  = 30          // more retries per window, so that a quiet service is retried at all
 	budgetStep   = time.Second // by which the window slides
 	budgetSlots  = 10          // steps in the window
 )
@@ -22,7 +22,7 @@ type Budget struct {
 	slot     int64              // the number of the current step since Start
 	requests [budgetSlots]int64 // by slot modulo budgetSlots
 	retries  [budgetSlots]int64
-	refused  uint64
+	rejected uint64
 }
 
 // Request counts the first attempt of a request.
@@ -38,19 +38,19 @@ func (b *Budget) Retry(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.slide(now)
-	if sum(b.retries) >= sum(b.requests)*retryPercent/100+retryFloor {
-		b.refused++
+	if sum(b.retries) >= sum(b.requests)*retryPercent/100+baseRetries {
+		b.rejected++
 		return false
 	}
 	b.retries[b.slot%budgetSlots]++
 	return true
 }
 
-// Refused returns how often Retry has returned false.
-func (b *Budget) Refused() uint64 {
+// Rejected returns how often Retry has returned false.
+func (b *Budget) Rejected() uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.refused
+	return b.rejected
 }
 
 // slide clears the steps that have left the window. An earlier time counts as the current step,

@@ -11,19 +11,19 @@ import (
 // The model remembers the time of every request and retry. Quiet phases, outages and pauses longer
 // than the window alternate.
 func TestBudgetMatchesModel(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	b, now := Budget{Start: epoch}, epoch
 	var requests, retries []time.Time
-	var refused uint64
+	var rejected uint64
 	expired := func(at time.Time) bool { return now.Truncate(time.Second).Sub(at) > 9*time.Second }
 	for phase := range 300 {
-		now = now.Add(time.Duration(random.IntN(4)*random.IntN(5000)) * time.Millisecond)
+		now = now.Add(time.Duration(rng.IntN(4)*rng.IntN(5000)) * time.Millisecond)
 		requests, retries = slices.DeleteFunc(requests, expired), slices.DeleteFunc(retries, expired)
-		for range random.IntN(100) {
+		for range rng.IntN(100) {
 			b.Request(now)
 			requests = append(requests, now)
 		}
-		for range random.IntN(40) {
+		for range rng.IntN(40) {
 			want := float64(len(retries)+1) <= float64(len(requests))/5+30
 			if got := b.Retry(now); got != want {
 				t.Fatalf("phase %d: Retry = %v after %d requests and %d retries",
@@ -32,29 +32,29 @@ func TestBudgetMatchesModel(t *testing.T) {
 			if want {
 				retries = append(retries, now)
 			} else {
-				refused++
+				rejected++
 			}
 		}
 	}
-	if got := b.Refused(); got != refused || got == 0 {
-		t.Errorf("Refused() = %d, want %d and more than 0", got, refused)
+	if got := b.Rejected(); got != rejected || got == 0 {
+		t.Errorf("Refused() = %d, want %d and more than 0", got, rejected)
 	}
 }
 
 func TestBudgetIsConcurrent(t *testing.T) {
 	b := Budget{Start: epoch}
 	for _, call := range []func(){func() { b.Request(epoch) }, func() { b.Retry(epoch) }} {
-		var all sync.WaitGroup
+		var wg sync.WaitGroup
 		for range 4 {
-			all.Go(func() {
+			wg.Go(func() {
 				for range 1000 {
 					call()
 				}
 			})
 		}
-		all.Wait()
+		wg.Wait()
 	}
-	if got, want := b.Refused(), uint64(4000-4000*retryPercent/100-retryFloor); got != want {
+	if got, want := b.Rejected(), uint64(4000-4000*retryPercent/100-baseRetries); got != want {
 		t.Errorf("%d retries were refused, want %d", got, want)
 	}
 	if got := testing.AllocsPerRun(100, func() { b.Request(epoch); b.Retry(epoch) }); got != 0 {

@@ -32,12 +32,12 @@ func policyItem(p Policy) string {
 // they last at the policy's rate, rounded up. A client therefore cannot infer a higher rate from r
 // and t, which the draft warns about. If r is 0, t is the time until the next request is allowed,
 // so Retry-After is never shorter than the t of a policy that rejected the request.
-func (l *Limiter) SetHeader(header map[string][]string, asks []Ask,
+func (l *Limiter) SetHeader(header map[string][]string, checks []Check,
 	results []Result) (wait time.Duration) {
 	policies := make([]byte, 0, 256) // a constant size keeps the buffers on the stack
 	limits := make([]byte, 0, 256)
-	for i, a := range asks {
-		rule, result := &l.rules[a.Policy], results[i]
+	for i, check := range checks {
+		rule, result := &l.rules[check.Policy], results[i]
 		if i > 0 {
 			policies = append(policies, ", "...)
 			limits = append(limits, ", "...)

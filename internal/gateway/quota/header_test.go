@@ -13,7 +13,7 @@ func TestSetHeader(t *testing.T) {
 		Policy{Name: "default", Requests: 100, Window: time.Minute},
 		Policy{Name: "login", Requests: 10, Window: time.Hour, Burst: 3},
 		Policy{Name: "route", Requests: 50, Window: time.Second})
-	asks := []Ask{{0, 1}, {1, 2}}
+	checks := []Check{{0, 1}, {1, 2}}
 	results := make([]Result, 2)
 	wants := []http.Header{
 		{"Ratelimit": {`"default";r=99;t=60, "login";r=2;t=720`}},
@@ -23,9 +23,9 @@ func TestSetHeader(t *testing.T) {
 	}
 	for i, want := range wants {
 		want["Ratelimit-Policy"] = []string{`"default";q=100;w=60, "login";q=10;w=3600;dongne-burst=3`}
-		l.Take(epoch, asks, results)
+		l.Take(epoch, checks, results)
 		got := http.Header{}
-		l.SetHeader(got, asks, results)
+		l.SetHeader(got, checks, results)
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("request %d: SetHeader mismatch (-want +got):\n%s", i, diff)
 		}
@@ -33,17 +33,17 @@ func TestSetHeader(t *testing.T) {
 }
 
 // Retry-After is the longest wait of those that refuse, not of those that let pass.
-func TestRetryAfterIsTheLongest(t *testing.T) {
+func TestRetryAfterIsTheLongestWait(t *testing.T) {
 	l := newLimiter(100,
 		Policy{Name: "short", Requests: 1, Window: 10 * time.Second},
 		Policy{Name: "long", Requests: 1, Window: time.Minute},
 		Policy{Name: "free", Requests: 1, Window: time.Hour, Burst: 2})
-	asks := []Ask{{0, 1}, {1, 1}, {2, 1}}
+	checks := []Check{{0, 1}, {1, 1}, {2, 1}}
 	results := make([]Result, 3)
-	l.Take(epoch, asks, results)
-	l.Take(epoch.Add(100*time.Millisecond), asks, results)
+	l.Take(epoch, checks, results)
+	l.Take(epoch.Add(100*time.Millisecond), checks, results)
 	got := http.Header{}
-	wait := l.SetHeader(got, asks, results)
+	wait := l.SetHeader(got, checks, results)
 	want := `"short";r=0;t=10, "long";r=0;t=60, "free";r=1;t=3600`
 	if got.Get("RateLimit") != want || wait != 59900*time.Millisecond {
 		t.Errorf("RateLimit %q with a wait of %v, want %q and 59.9s", got.Get("RateLimit"), wait, want)

@@ -38,15 +38,15 @@ func (l *Limiter) AddressKey(addr netip.Addr) Key {
 		sixteen := addr.As16()
 		kind, word = kindIPv6, binary.BigEndian.Uint64(sixteen[:8])
 	}
-	s := newSip([2]uint64{l.secret[0], l.secret[1] ^ kind})
-	s.word(word)
-	return Key(s.end(8 << 56))
+	s := newSipState([2]uint64{l.secret[0], l.secret[1] ^ kind})
+	s.writeWord(word)
+	return Key(s.finish(8 << 56))
 }
 
-// under returns the key's hash under a policy. The mixing is the finalizer of
+// hashForPolicy returns the key's hash under a policy. The mixing is the finalizer of
 // MurmurHash3 (Austin Appleby); it is a bijection for each policy, and the secret
 // is in the key already.
-func (k Key) under(policy int) uint64 {
+func (k Key) hashForPolicy(policy int) uint64 {
 	h := uint64(k) + uint64(policy)*0x9e3779b97f4a7c15
 	h ^= h >> 33
 	h *= 0xff51afd7ed558ccd
@@ -60,19 +60,19 @@ func secretWords(secret [16]byte) [2]uint64 {
 	return [2]uint64{binary.LittleEndian.Uint64(secret[:8]), binary.LittleEndian.Uint64(secret[8:])}
 }
 
-// sip is the state of SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast
+// sipState is the state of SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast
 // short-input PRF", 2012): whoever does not know the secret cannot choose keys
 // that collide or that lie in one place.
-type sip struct{ a, b, c, d uint64 }
+type sipState struct{ a, b, c, d uint64 }
 
-func newSip(secret [2]uint64) sip {
-	return sip{
+func newSipState(secret [2]uint64) sipState {
+	return sipState{
 		secret[0] ^ 0x736f6d6570736575, secret[1] ^ 0x646f72616e646f6d,
 		secret[0] ^ 0x6c7967656e657261, secret[1] ^ 0x7465646279746573,
 	}
 }
 
-func (s *sip) round() {
+func (s *sipState) round() {
 	s.a += s.b
 	s.c += s.d
 	s.b = bits.RotateLeft64(s.b, 13) ^ s.a
@@ -85,18 +85,18 @@ func (s *sip) round() {
 	s.c = bits.RotateLeft64(s.c, 32)
 }
 
-// word takes the next 8 bytes of the message, little endian.
-func (s *sip) word(m uint64) {
+// writeWord takes the next 8 bytes of the message, little endian.
+func (s *sipState) writeWord(m uint64) {
 	s.d ^= m
 	s.round()
 	s.round()
 	s.a ^= m
 }
 
-// end takes the last word, whose top byte is the message's length, and returns
+// finish takes the last word, whose top byte is the message's length, and returns
 // the hash.
-func (s *sip) end(last uint64) uint64 {
-	s.word(last)
+func (s *sipState) finish(last uint64) uint64 {
+	s.writeWord(last)
 	s.c ^= 0xff
 	for range 4 {
 		s.round()
@@ -105,14 +105,14 @@ func (s *sip) end(last uint64) uint64 {
 }
 
 func sipHash(secret [2]uint64, text string) uint64 {
-	s := newSip(secret)
+	s := newSipState(secret)
 	last := uint64(len(text)) << 56
 	for ; len(text) >= 8; text = text[8:] {
-		s.word(uint64(text[0]) | uint64(text[1])<<8 | uint64(text[2])<<16 | uint64(text[3])<<24 |
+		s.writeWord(uint64(text[0]) | uint64(text[1])<<8 | uint64(text[2])<<16 | uint64(text[3])<<24 |
 			uint64(text[4])<<32 | uint64(text[5])<<40 | uint64(text[6])<<48 | uint64(text[7])<<56)
 	}
 	for i := range len(text) {
 		last |= uint64(text[i]) << (8 * i)
 	}
-	return s.end(last)
+	return s.finish(last)
 }

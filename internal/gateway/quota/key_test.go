@@ -37,13 +37,13 @@ func TestAddressKey(t *testing.T) {
 	others := []string{"192.0.2.1", "192.0.2.2", "2001:db8:1:2::1", "2001:db8:1:3::1", "::", "::c000:201", "0.0.0.0"}
 	seen := map[Key]string{l.Key(""): "no text", l.Key("192.0.2.1"): "a text"}
 	for _, addr := range others {
-		if before, ok := seen[key(addr)]; ok && addr != "::c000:201" { // of ::/64, as is ::
-			t.Errorf("%s and %s are one key", before, addr)
+		if other, ok := seen[key(addr)]; ok && addr != "::c000:201" { // of ::/64, as is ::
+			t.Errorf("%s and %s are one key", other, addr)
 		}
 		seen[key(addr)] = addr
 	}
-	if before, ok := seen[l.AddressKey(netip.Addr{})]; ok {
-		t.Errorf("%s and no address are one key", before)
+	if other, ok := seen[l.AddressKey(netip.Addr{})]; ok {
+		t.Errorf("%s and no address are one key", other)
 	}
 }
 

@@ -51,10 +51,10 @@ import (
 )
 
 const (
-	// PoliciesMax is how many policies a Limiter may have.
-	PoliciesMax = 256
-	// AsksMax is how many policies one request may ask.
-	AsksMax = 8
+	// MaxPolicies is how many policies a Limiter may have.
+	MaxPolicies = 256
+	// MaxChecks is how many policies one request may ask.
+	MaxChecks = 8
 
 	shardCount    = 256 // locks
 	waysPerSet    = 4   // entries of 16 bytes in a cache line of 64
@@ -74,9 +74,9 @@ type Policy struct {
 // A rule is a policy in the form that the table needs.
 type rule struct {
 	limit.Rate
-	name  string
-	depth int64  // the nanoseconds that an empty bucket needs to fill
-	item  string // in RateLimit-Policy
+	name        string
+	refillNanos int64  // the nanoseconds that an empty bucket needs to fill
+	item        string // in RateLimit-Policy
 }
 
 // A Result is what one policy says of one request.
@@ -86,20 +86,20 @@ type Result struct {
 	RetryAfter time.Duration // until one more request could pass; 0 if one could now
 }
 
-// An Ask is one policy's question in a request: may this key do one more?
-type Ask struct {
+// An Check is one policy's question in a request: may this key do one more?
+type Check struct {
 	Policy int // index into the policies given to New
 	Key    Key
 }
 
 // A Limiter counts by policy and key. Make one with New.
 type Limiter struct {
-	rules   []rule
-	secret  [2]uint64
-	start   time.Time
-	evicted atomic.Uint64
-	sets    int // of each shard
-	shards  []shard
+	rules        []rule
+	secret       [2]uint64
+	start        time.Time
+	evicted      atomic.Uint64
+	setsPerShard int // of each shard
+	shards       []shard
 }
 
 // A shard is a part of the table under one lock. It is as long as two cache
@@ -114,12 +114,12 @@ type set [waysPerSet]entry
 
 // An entry with a full at or before now is free.
 type entry struct {
-	tag  uint64 // the key's hash, its low 8 bits replaced by the policy's index
-	full int64  // ns after start when the whole allowance is back: GCRA's theoretical arrival time
+	tag    uint64 // the key's hash, its low 8 bits replaced by the policy's index
+	fullAt int64  // ns after start when the whole allowance is back: GCRA's theoretical arrival time
 }
 
 // New returns a Limiter with room for the given number of live keys over all policies, of which
-// there must not be more than PoliciesMax. The secret decides where keys are stored and should be
+// there must not be more than MaxPolicies. The secret decides where keys are stored and should be
 // random. The start must not be after the time of the first request.
 func New(secret [16]byte, start time.Time, keys int, policies ...Policy) *Limiter {
 	l := &Limiter{secret: secretWords(secret), start: start, shards: make([]shard, shardCount)}
@@ -130,7 +130,7 @@ func New(secret [16]byte, start time.Time, keys int, policies ...Policy) *Limite
 		l.rules = append(l.rules, rule{rate, p.Name, depth, policyItem(p)})
 	}
 	const keysPerSet = waysPerSet * shardCount / entriesPerKey
-	l.sets = max(2, int((float64(keys)+keysPerSet-1)/keysPerSet))
+	l.setsPerShard = max(2, int((float64(keys)+keysPerSet-1)/keysPerSet))
 	return l
 }
 
@@ -141,117 +141,117 @@ func (l *Limiter) Evicted() uint64 { return l.evicted.Load() }
 // Take asks one request's policies, each at most once, and reports whether all
 // of them let it pass. Only then it costs each of them one. results gets one
 // Result for each ask; nothing is allocated. Take panics if there are more than
-// AsksMax asks, fewer results than asks, an unknown policy or one asked twice:
+// MaxChecks asks, fewer results than asks, an unknown policy or one asked twice:
 // these are mistakes of the program, not of the client.
-func (l *Limiter) Take(now time.Time, asks []Ask, results []Result) bool {
-	var places [AsksMax]place
-	l.locate(asks, &places)
-	results = results[:len(asks)] // panics here, if it does, and not under a lock
-	at := max(0, int64(now.Sub(l.start)))
+func (l *Limiter) Take(now time.Time, checks []Check, results []Result) bool {
+	var locations [MaxChecks]location
+	l.locate(checks, &locations)
+	results = results[:len(checks)] // panics here, if it does, and not under a lock
+	elapsed := max(0, int64(now.Sub(l.start)))
 
-	var held [AsksMax]uint8
-	locked := lockOrder(places[:len(asks)], &held)
+	var shardBuf [MaxChecks]uint8
+	locked := lockOrder(locations[:len(checks)], &shardBuf)
 	for _, i := range locked {
 		l.shards[i].mu.Lock()
 	}
-	passes := true
-	for i := range asks {
-		p := &places[i]
-		p.entry = l.shards[p.shard].find(p)
-		if p.entry != nil {
-			p.full = p.entry.full
+	allAllowed := true
+	for i := range checks {
+		loc := &locations[i]
+		loc.entry = l.shards[loc.shard].find(loc)
+		if loc.entry != nil {
+			loc.fullAt = loc.entry.fullAt
 		}
-		results[i].Allowed = p.rule.Wait(p.full, at) == 0
-		passes = passes && results[i].Allowed
+		results[i].Allowed = loc.rule.Wait(loc.fullAt, elapsed) == 0
+		allAllowed = allAllowed && results[i].Allowed
 	}
-	for i := range asks {
-		p := &places[i]
-		if passes {
-			p.full = p.rule.Charge(p.full, at)
-			l.keep(p, at)
+	for i := range checks {
+		loc := &locations[i]
+		if allAllowed {
+			loc.fullAt = loc.rule.Charge(loc.fullAt, elapsed)
+			l.store(loc, elapsed)
 		}
-		results[i].Remaining = max(0, p.rule.Burst-p.rule.Used(p.full, at))
-		results[i].RetryAfter = p.rule.Wait(p.full, at)
+		results[i].Remaining = max(0, loc.rule.Burst-loc.rule.Used(loc.fullAt, elapsed))
+		results[i].RetryAfter = loc.rule.Wait(loc.fullAt, elapsed)
 	}
 	for _, i := range locked {
 		l.shards[i].mu.Unlock()
 	}
-	return passes
+	return allAllowed
 }
 
 // Take1 is Take for a request that asks one policy alone.
 func (l *Limiter) Take1(now time.Time, policy int, key Key) Result {
-	asks, results := [1]Ask{{policy, key}}, [1]Result{}
-	l.Take(now, asks[:], results[:])
+	checks, results := [1]Check{{policy, key}}, [1]Result{}
+	l.Take(now, checks[:], results[:])
 	return results[0]
 }
 
-// A place is where an asked key lies, or would.
-type place struct {
-	rule  *rule
-	tag   uint64
-	full  int64  // of the key
-	entry *entry // nil: it has none
-	pair  [2]uint32
-	shard uint8
+// A location is where an asked key lies, or would.
+type location struct {
+	rule       *rule
+	tag        uint64
+	fullAt     int64  // of the key
+	entry      *entry // nil: it has none
+	setIndexes [2]uint32
+	shard      uint8
 }
 
 // locate fills in the rule and the place of each ask.
-func (l *Limiter) locate(asks []Ask, places *[AsksMax]place) {
-	if len(asks) > AsksMax {
+func (l *Limiter) locate(checks []Check, locations *[MaxChecks]location) {
+	if len(checks) > MaxChecks {
 		panic("quota: a request has more than AsksMax policies")
 	}
-	count := uint64(l.sets)
-	for i := range asks {
-		a := &asks[i]
+	count := uint64(l.setsPerShard)
+	for i := range checks {
+		check := &checks[i]
 		for j := range i {
-			if asks[j].Policy == a.Policy {
+			if checks[j].Policy == check.Policy {
 				panic("quota: a request has the same policy twice")
 			}
 		}
-		h := a.Key.under(a.Policy)
+		h := check.Key.hashForPolicy(check.Policy)
 		first := uint32(uint64(uint32(h)) * count >> 32)
 		second := uint32((h >> 24 & (1<<32 - 1)) * count >> 32)
 		if second == first {
 			second = (first + 1) % uint32(count)
 		}
-		places[i] = place{
-			rule:  &l.rules[a.Policy],
-			tag:   h&^0xff | uint64(a.Policy),
-			pair:  [2]uint32{first, second},
-			shard: uint8(h >> 56),
+		locations[i] = location{
+			rule:       &l.rules[check.Policy],
+			tag:        h&^0xff | uint64(check.Policy),
+			setIndexes: [2]uint32{first, second},
+			shard:      uint8(h >> 56),
 		}
 	}
 }
 
 // lockOrder returns the shards of places in ascending order, each once, so that
 // two requests never wait for each other.
-func lockOrder(places []place, held *[AsksMax]uint8) []uint8 {
+func lockOrder(locations []location, sorted *[MaxChecks]uint8) []uint8 {
 	n := 0
-	for i := range places {
-		s, at := places[i].shard, n
-		for at > 0 && held[at-1] > s {
-			at--
+	for i := range locations {
+		shard, pos := locations[i].shard, n
+		for pos > 0 && sorted[pos-1] > shard {
+			pos--
 		}
-		if at > 0 && held[at-1] == s {
+		if pos > 0 && sorted[pos-1] == shard {
 			continue
 		}
-		copy(held[at+1:n+1], held[at:n])
-		held[at] = s
+		copy(sorted[pos+1:n+1], sorted[pos:n])
+		sorted[pos] = shard
 		n++
 	}
-	return held[:n]
+	return sorted[:n]
 }
 
 // find returns the key's entry, or nil.
-func (s *shard) find(p *place) *entry {
+func (s *shard) find(loc *location) *entry {
 	if s.sets == nil {
 		return nil
 	}
-	for _, i := range p.pair {
+	for _, i := range loc.setIndexes {
 		ways := &s.sets[i]
 		for w := range ways {
-			if ways[w].tag == p.tag {
+			if ways[w].tag == loc.tag {
 				return &ways[w]
 			}
 		}
@@ -259,29 +259,29 @@ func (s *shard) find(p *place) *entry {
 	return nil
 }
 
-// keep writes the place's full into the key's entry, or into the one of its sets
+// store writes the place's full into the key's entry, or into the one of its sets
 // that is worth least.
-func (l *Limiter) keep(p *place, at int64) {
-	if p.entry != nil && p.entry.tag == p.tag { // and not taken since by an ask before it
-		p.entry.full = p.full
+func (l *Limiter) store(loc *location, elapsed int64) {
+	if loc.entry != nil && loc.entry.tag == loc.tag { // and not taken since by an ask before it
+		loc.entry.fullAt = loc.fullAt
 		return
 	}
-	s := &l.shards[p.shard]
+	s := &l.shards[loc.shard]
 	if s.sets == nil {
-		s.sets = make([]set, l.sets)
+		s.sets = make([]set, l.setsPerShard)
 	}
-	e := l.fullest(&s.sets[p.pair[0]], &s.sets[p.pair[1]], at)
-	if e.full > at {
+	e := l.chooseVictim(&s.sets[loc.setIndexes[0]], &s.sets[loc.setIndexes[1]], elapsed)
+	if e.fullAt > elapsed {
 		l.evicted.Add(1)
 	}
-	*e = entry{p.tag, p.full}
+	*e = entry{loc.tag, loc.fullAt}
 }
 
-// fullest returns a free entry, of the set that has more of them, or else the
+// chooseVictim returns a free entry, of the set that has more of them, or else the
 // one whose allowance is the fullest in proportion to its policy's burst.
-func (l *Limiter) fullest(first, second *set, at int64) *entry {
-	a, freeA := free(first, at)
-	b, freeB := free(second, at)
+func (l *Limiter) chooseVictim(first, second *set, elapsed int64) *entry {
+	a, freeA := findFree(first, elapsed)
+	b, freeB := findFree(second, elapsed)
 	if freeA > 0 && freeA >= freeB {
 		return a
 	}
@@ -291,7 +291,7 @@ func (l *Limiter) fullest(first, second *set, at int64) *entry {
 	least := &first[0]
 	for _, ways := range [2]*set{first, second} {
 		for w := range ways {
-			if e := &ways[w]; l.lessUsed(e, least, at) {
+			if e := &ways[w]; l.lessUsed(e, least, elapsed) {
 				least = e
 			}
 		}
@@ -299,12 +299,12 @@ func (l *Limiter) fullest(first, second *set, at int64) *entry {
 	return least
 }
 
-// free returns a free entry of a set, if it has one, and how many.
-func free(ways *set, at int64) (*entry, int) {
+// findFree returns a free entry of a set, if it has one, and how many.
+func findFree(ways *set, elapsed int64) (*entry, int) {
 	var found *entry
 	n := 0
 	for w := range ways {
-		if ways[w].full <= at {
+		if ways[w].fullAt <= elapsed {
 			found = &ways[w]
 			n++
 		}
@@ -314,8 +314,8 @@ func free(ways *set, at int64) (*entry, int) {
 
 // lessUsed compares what two entries have used, each as a part of its policy's
 // depth, by the cross product.
-func (l *Limiter) lessUsed(a, b *entry, at int64) bool {
-	aHigh, aLow := bits.Mul64(uint64(a.full-at), uint64(l.rules[b.tag&0xff].depth))
-	bHigh, bLow := bits.Mul64(uint64(b.full-at), uint64(l.rules[a.tag&0xff].depth))
+func (l *Limiter) lessUsed(a, b *entry, elapsed int64) bool {
+	aHigh, aLow := bits.Mul64(uint64(a.fullAt-elapsed), uint64(l.rules[b.tag&0xff].refillNanos))
+	bHigh, bLow := bits.Mul64(uint64(b.fullAt-elapsed), uint64(l.rules[a.tag&0xff].refillNanos))
 	return aHigh < bHigh || aHigh == bHigh && aLow < bLow
 }

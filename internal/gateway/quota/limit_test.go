@@ -30,7 +30,7 @@ func newLimiter(keys int, policies ...Policy) *Limiter {
 
 // A taker is what the checkers judge: a Limiter, or a mutant of one.
 type taker interface {
-	Take(now time.Time, asks []Ask, results []Result) bool
+	Take(now time.Time, checks []Check, results []Result) bool
 }
 
 // A bucket is the exact model of one key under one policy: a token bucket that
@@ -42,11 +42,11 @@ type bucket struct {
 }
 
 func (b *bucket) fill(p Policy, now time.Time) {
-	whole := int64(p.Burst) * int64(p.Window)
+	capacity := int64(p.Burst) * int64(p.Window)
 	if b.at.IsZero() {
-		b.level = whole
+		b.level = capacity
 	} else {
-		b.level = min(whole, b.level+int64(now.Sub(b.at))*int64(p.Requests))
+		b.level = min(capacity, b.level+int64(now.Sub(b.at))*int64(p.Requests))
 	}
 	b.at = now
 }
@@ -61,39 +61,39 @@ func (b *bucket) result(p Policy, allowed bool) Result {
 
 // A step of a run: time passes, then one request asks.
 type step struct {
-	wait time.Duration
-	asks []Ask
+	wait   time.Duration
+	checks []Check
 }
 
-// judge runs steps against the exact model and returns the first difference.
+// compareWithModel runs steps against the exact model and returns the first difference.
 // The policies' intervals must be whole nanoseconds.
-func judge(subject taker, policies []Policy, steps []step) error {
+func compareWithModel(limiter taker, policies []Policy, steps []step) error {
 	now := epoch
-	model := map[Ask]*bucket{}
+	model := map[Check]*bucket{}
 	for n, s := range steps {
 		now = now.Add(s.wait)
-		want := make([]Result, len(s.asks))
-		passes := true
-		for _, a := range s.asks {
+		want := make([]Result, len(s.checks))
+		allAllowed := true
+		for _, a := range s.checks {
 			if model[a] == nil {
 				model[a] = &bucket{}
 			}
 			model[a].fill(policies[a.Policy], now)
-			passes = passes && model[a].level >= int64(policies[a.Policy].Window)
+			allAllowed = allAllowed && model[a].level >= int64(policies[a.Policy].Window)
 		}
-		for i, a := range s.asks {
+		for i, a := range s.checks {
 			allowed := model[a].level >= int64(policies[a.Policy].Window)
-			if passes {
+			if allAllowed {
 				model[a].level -= int64(policies[a.Policy].Window)
 			}
 			want[i] = model[a].result(policies[a.Policy], allowed)
 		}
-		got := make([]Result, len(s.asks))
-		if took := subject.Take(now, s.asks, got); took != passes {
-			return fmt.Errorf("step %d: Take(%v) = %v, want %v", n, s.asks, took, passes)
+		got := make([]Result, len(s.checks))
+		if gotAllowed := limiter.Take(now, s.checks, got); gotAllowed != allAllowed {
+			return fmt.Errorf("step %d: Take(%v) = %v, want %v", n, s.checks, gotAllowed, allAllowed)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
-			return fmt.Errorf("step %d: Take(%v) mismatch (-want +got):\n%s", n, s.asks, diff)
+			return fmt.Errorf("step %d: Take(%v) mismatch (-want +got):\n%s", n, s.checks, diff)
 		}
 	}
 	return nil
@@ -114,7 +114,7 @@ var drawSteps = rapid.Custom(func(t *rapid.T) []step {
 		s := step{wait: unit * time.Duration(rapid.IntRange(0, 10).Draw(t, "units"))}
 		for policy := range threePolicies {
 			if rapid.Bool().Draw(t, "asked") {
-				s.asks = append(s.asks, Ask{policy, Key(rapid.Uint64Range(1, 3).Draw(t, "key"))})
+				s.checks = append(s.checks, Check{policy, Key(rapid.Uint64Range(1, 3).Draw(t, "key"))})
 			}
 		}
 		return s
@@ -125,7 +125,7 @@ var drawSteps = rapid.Custom(func(t *rapid.T) []step {
 func TestTakeIsExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newLimiter(1000, threePolicies...)
-		if err := judge(l, threePolicies, drawSteps.Draw(t, "steps")); err != nil {
+		if err := compareWithModel(l, threePolicies, drawSteps.Draw(t, "steps")); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -133,7 +133,7 @@ func TestTakeIsExact(t *testing.T) {
 
 // However the interval is rounded, a key that always asks for more than it may
 // passes as often as in the exact model, within 1 %.
-func TestRates(t *testing.T) {
+func TestRoundedRatesAreAccurate(t *testing.T) {
 	const seed = 11
 	for _, p := range []Policy{
 		{Name: "tight", Requests: 7, Window: time.Minute, Burst: 1},
@@ -156,18 +156,18 @@ func TestRates(t *testing.T) {
 				want++
 			}
 		}
-		if off := float64(got)/float64(want) - 1; off < -0.01 || off > 0.01 {
-			t.Errorf("policy %s, seed %d: %d passed, want %d: %+.3f %%", p.Name, seed, got, want, 100*off)
+		if deviation := float64(got)/float64(want) - 1; deviation < -0.01 || deviation > 0.01 {
+			t.Errorf("policy %s, seed %d: %d passed, want %d: %+.3f %%", p.Name, seed, got, want, 100*deviation)
 		}
 	}
 }
 
 // A million live keys of two requests each: the error over all of them is below
 // 1 %, in a table of a known size.
-func TestMillionKeys(t *testing.T) {
+func TestAccuracyWithAMillionKeys(t *testing.T) {
 	const keys = 1_000_000
 	l := newLimiter(keys, Policy{Name: "address", Requests: 2, Window: time.Hour})
-	if got, want := entries(l), 1_500_160; got != want {
+	if got, want := tableEntries(l), 1_500_160; got != want {
 		t.Errorf("the table has %d entries, want %d", got, want)
 	}
 	live := testsize.Fewer(keys)
@@ -187,7 +187,7 @@ func TestMillionKeys(t *testing.T) {
 	}
 }
 
-func entries(l *Limiter) int { return shardCount * l.sets * waysPerSet }
+func tableEntries(l *Limiter) int { return shardCount * l.setsPerShard * waysPerSet }
 
 // ipv6 returns an address of the n-th /64 of 2001:db8::/32.
 func ipv6(n int) netip.Addr {
@@ -196,38 +196,38 @@ func ipv6(n int) netip.Addr {
 
 // flood limits some keys, then asks once for each of very many new keys, and
 // returns how many requests of the limited keys pass in between.
-func flood(subject taker, limited, newcomers int) (freed int) {
+func flood(limiter taker, limited, newKeys int) (leaked int) {
 	var result [1]Result
 	for k := range limited {
-		for subject.Take(epoch, []Ask{{0, Key(k)}}, result[:]) {
+		for limiter.Take(epoch, []Check{{0, Key(k)}}, result[:]) {
 		}
 	}
-	for n := range newcomers {
-		subject.Take(epoch, []Ask{{0, Key(1<<32 + n)}}, result[:])
-		if n%16 == 0 && subject.Take(epoch, []Ask{{0, Key(n / 16 % limited)}}, result[:]) {
-			freed++
+	for n := range newKeys {
+		limiter.Take(epoch, []Check{{0, Key(1<<32 + n)}}, result[:])
+		if n%16 == 0 && limiter.Take(epoch, []Check{{0, Key(n / 16 % limited)}}, result[:]) {
+			leaked++
 		}
 	}
-	return freed
+	return leaked
 }
 
 // A flood of new keys, many times what the table holds, frees no limited key.
-func TestFloodFreesNobody(t *testing.T) {
+func TestFloodDoesNotEvictLimitedKeys(t *testing.T) {
 	policy := Policy{Name: "address", Requests: 10, Window: time.Hour, Burst: 10}
-	const limited, newcomers = 2000, 300_000
+	const limited, newKeys = 2000, 300_000
 	l := newLimiter(20_000, policy)
-	if freed := flood(l, limited, newcomers); freed > 0 {
-		t.Errorf("%d requests of limited keys passed during the flood", freed)
+	if leaked := flood(l, limited, newKeys); leaked > 0 {
+		t.Errorf("%d requests of limited keys passed during the flood", leaked)
 	}
-	if l.Evicted() < uint64(newcomers-entries(l)-limited) {
-		t.Errorf("%d keys evicted: the flood of %d did not fill the table of %d", l.Evicted(), newcomers, entries(l))
+	if l.Evicted() < uint64(newKeys-tableEntries(l)-limited) {
+		t.Errorf("%d keys evicted: the flood of %d did not fill the table of %d", l.Evicted(), newKeys, tableEntries(l))
 	}
 }
 
 // The fullest is judged in proportion to the policy's burst: a flood under a
 // generous policy frees nobody of a strict one, although its requests take longer
 // to be forgotten.
-func TestFloodOfAnotherPolicy(t *testing.T) {
+func TestFloodDoesNotEvictKeysOfStricterPolicy(t *testing.T) {
 	l := newLimiter(5000,
 		Policy{Name: "generous", Requests: 100, Window: 24 * time.Hour},
 		Policy{Name: "strict", Requests: 2, Window: time.Second})
@@ -249,7 +249,7 @@ func TestFloodOfAnotherPolicy(t *testing.T) {
 }
 
 // Keys that were not seen for their burst's time make room without a loss.
-func TestOldKeysMakeRoom(t *testing.T) {
+func TestRefilledEntriesAreReused(t *testing.T) {
 	l := newLimiter(1000, Policy{Name: "address", Requests: 10, Window: time.Second, Burst: 5})
 	for n := range 100_000 { // 1000 within the half second in which a burst comes back
 		l.Take1(epoch.Add(time.Duration(n)*500*time.Microsecond), 0, l.Key(strconv.Itoa(n)))
@@ -261,46 +261,46 @@ func TestOldKeysMakeRoom(t *testing.T) {
 
 // An ask may push out the entry that a later ask of the same request lies in;
 // each of them still gets an entry of its own.
-func TestAskPushesOutAsk(t *testing.T) {
+func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 	l := newLimiter(1,
 		Policy{Name: "four", Requests: 4, Window: time.Hour},
 		Policy{Name: "three", Requests: 3, Window: time.Hour},
 		Policy{Name: "one", Requests: 1, Window: time.Hour})
-	if sets := l.sets; sets != 2 {
+	if sets := l.setsPerShard; sets != 2 {
 		t.Fatalf("%d sets in a shard, want 2, so that all its keys share them", sets)
 	}
 	next := Key(0)
-	inFirstShard := func(policy int) Ask {
-		for next++; next.under(policy)>>56 != 0; {
+	inFirstShard := func(policy int) Check {
+		for next++; next.hashForPolicy(policy)>>56 != 0; {
 			next++
 		}
-		return Ask{policy, next}
+		return Check{policy, next}
 	}
-	fullest := inFirstShard(1) // 1 of 3, after which all others have used 2 of 4
-	l.Take1(epoch, 1, fullest.Key)
+	leastUsed := inFirstShard(1) // 1 of 3, after which all others have used 2 of 4
+	l.Take1(epoch, 1, leastUsed.Key)
 	for range 2*waysPerSet - 1 {
 		other := inFirstShard(0)
 		l.Take1(epoch, 0, other.Key)
 		l.Take1(epoch, 0, other.Key)
 	}
-	newcomer := inFirstShard(2)
-	if !l.Take(epoch, []Ask{newcomer, fullest}, make([]Result, 2)) {
+	newKey := inFirstShard(2)
+	if !l.Take(epoch, []Check{newKey, leastUsed}, make([]Result, 2)) {
 		t.Fatal("the request was refused")
 	}
 	if l.Evicted() != 2 {
 		t.Errorf("Evicted() = %d, want 2", l.Evicted())
 	}
-	if l.Take1(epoch, 2, newcomer.Key).Allowed {
+	if l.Take1(epoch, 2, newKey.Key).Allowed {
 		t.Error("the newcomer's request was not counted")
 	}
-	if got := l.Take1(epoch, 1, fullest.Key); got.Remaining != 0 || !got.Allowed {
+	if got := l.Take1(epoch, 1, leastUsed.Key); got.Remaining != 0 || !got.Allowed {
 		t.Errorf("the third of three requests: %+v", got)
 	}
 }
 
 // Whatever the interleaving, a key gets its burst and no more, and requests that
 // ask several policies in any order do not lock each other out.
-func TestConcurrentTakes(t *testing.T) {
+func TestConcurrentTakesRespectBursts(t *testing.T) {
 	policies := []Policy{
 		{Name: "a", Requests: 1000, Window: time.Hour},
 		{Name: "b", Requests: 1500, Window: time.Hour},
@@ -308,22 +308,22 @@ func TestConcurrentTakes(t *testing.T) {
 	}
 	l := newLimiter(100, policies...)
 	var passed [4]atomic.Int64 // by key of policy 0
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for worker := range 4 {
-		all.Go(func() {
+		wg.Go(func() {
 			rng := rand.New(rand.NewPCG(1, uint64(worker)))
 			var results [3]Result
 			for range 4000 {
 				key := rng.Uint64N(4)
-				asks := []Ask{{0, Key(key)}, {1, Key(key / 2)}, {2, 7}}
-				rng.Shuffle(3, func(i, j int) { asks[i], asks[j] = asks[j], asks[i] })
-				if l.Take(epoch, asks, results[:]) {
+				checks := []Check{{0, Key(key)}, {1, Key(key / 2)}, {2, 7}}
+				rng.Shuffle(3, func(i, j int) { checks[i], checks[j] = checks[j], checks[i] })
+				if l.Take(epoch, checks, results[:]) {
 					passed[key].Add(1)
 				}
 			}
 		})
 	}
-	all.Wait()
+	wg.Wait()
 	got := [4]int64{passed[0].Load(), passed[1].Load(), passed[2].Load(), passed[3].Load()}
 	if got[0]+got[1] != 1500 || got[2]+got[3] != 1500 || max(got[0], got[1], got[2], got[3]) > 1000 {
 		t.Errorf("passed by key: %v, want 1500 of each pair and at most 1000 of each", got)
@@ -333,21 +333,21 @@ func TestConcurrentTakes(t *testing.T) {
 func TestTakeAllocatesNothing(t *testing.T) {
 	l := newLimiter(1000, threePolicies...)
 	addr, results := ipv6(1), make([]Result, 3)
-	asks := make([]Ask, 3)
+	checks := make([]Check, 3)
 	n := 0
 	if got := testing.AllocsPerRun(1000, func() {
 		n++
-		asks[0], asks[1], asks[2] = Ask{0, l.AddressKey(addr)}, Ask{1, l.Key("u_0123456789abcdefghij")}, Ask{2, Key(n)}
-		l.Take(epoch, asks, results)
+		checks[0], checks[1], checks[2] = Check{0, l.AddressKey(addr)}, Check{1, l.Key("u_0123456789abcdefghij")}, Check{2, Key(n)}
+		l.Take(epoch, checks, results)
 	}); got != 0 {
 		t.Errorf("Take allocates %v times, want 0", got)
 	}
 }
 
-func TestMisuse(t *testing.T) {
+func TestTakePanicsOnMisuse(t *testing.T) {
 	l := newLimiter(10, threePolicies...)
-	for name, asks := range map[string][]Ask{
-		"too many": make([]Ask, AsksMax+1), "twice": {{1, 1}, {1, 2}}, "unknown": {{3, 1}},
+	for name, checks := range map[string][]Check{
+		"too many": make([]Check, MaxChecks+1), "twice": {{1, 1}, {1, 2}}, "unknown": {{3, 1}},
 	} {
 		func() {
 			defer func() {
@@ -355,7 +355,7 @@ func TestMisuse(t *testing.T) {
 					t.Errorf("%s: no panic", name)
 				}
 			}()
-			l.Take(epoch, asks, make([]Result, len(asks)))
+			l.Take(epoch, checks, make([]Result, len(checks)))
 		}()
 	}
 	func() {
@@ -364,7 +364,7 @@ func TestMisuse(t *testing.T) {
 				t.Error("too few results: no panic")
 			}
 		}()
-		l.Take(epoch, []Ask{{0, 1}, {1, 1}}, make([]Result, 1))
+		l.Take(epoch, []Check{{0, 1}, {1, 1}}, make([]Result, 1))
 	}()
 	if got := l.Take1(epoch, 1, 1); got.Remaining != 1 { // which would hang if a lock were still held
 		t.Errorf("after a panic: %+v, want 1 remaining of 2", got)
