@@ -7,10 +7,9 @@ import (
 	"time"
 )
 
-// BenchmarkTake is the cost of one request's question, by all processors at once
-// and each time of another key: one policy, and the three that the gateway asks
-// of one request, the last of which has one key for all. With a million live keys
-// nearly every ask waits for the memory.
+// BenchmarkTake measures parallel calls of Take, each with a different key. It uses either one
+// policy or the gateway's usual three, of which the last has a single key for all requests. With a
+// million active keys, nearly every check is a cache miss.
 func BenchmarkTake(b *testing.B) {
 	for _, keys := range []int{10_000, 1_000_000} {
 		for _, policies := range []int{1, 3} {
@@ -49,7 +48,7 @@ func benchTake(b *testing.B, keys, policies int) {
 	})
 }
 
-// BenchmarkFlood is the cost of a new key each time, in a full table.
+// BenchmarkFlood measures requests with new keys in a full table.
 func BenchmarkFlood(b *testing.B) {
 	l := newLimiter(1_000_000, Policy{Name: "address", Requests: 100, Window: time.Hour})
 	for k := range 2_000_000 {
@@ -62,7 +61,7 @@ func BenchmarkFlood(b *testing.B) {
 	}
 }
 
-// BenchmarkKey hashes a subject of the usual length.
+// BenchmarkKey hashes a user ID of typical length.
 func BenchmarkKey(b *testing.B) {
 	l := newLimiter(1)
 	var last Key
@@ -74,8 +73,7 @@ func BenchmarkKey(b *testing.B) {
 	}
 }
 
-// BenchmarkBudget is a request and the wish to retry it, by all processors at
-// once.
+// BenchmarkBudget measures parallel calls of Request and Retry.
 func BenchmarkBudget(b *testing.B) {
 	budget := Budget{Start: epoch}
 	b.ReportAllocs()

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	retryPercent = 20          // of the requests in the window may be retried
-	baseRetries  = 30          // more retries per window, so that a quiet service is retried at all
-	budgetStep   = time.Second // by which the window slides
+	retryPercent = 20          // the share of the window's requests that may be retried
+	baseRetries  = 30          // extra retries per window, so that a service with little traffic gets some
+	budgetStep   = time.Second // the window slides in steps of this length
 	budgetSlots  = 10          // steps in the window
 )
 
@@ -20,7 +20,7 @@ type Budget struct {
 
 	mu       sync.Mutex
 	slot     int64              // the number of the current step since Start
-	requests [budgetSlots]int64 // by slot modulo budgetSlots
+	requests [budgetSlots]int64 // indexed by slot modulo budgetSlots
 	retries  [budgetSlots]int64
 	rejected uint64
 }
@@ -46,7 +46,7 @@ func (b *Budget) Retry(now time.Time) bool {
 	return true
 }
 
-// Rejected returns how often Retry has returned false.
+// Rejected returns the number of times that Retry has returned false.
 func (b *Budget) Rejected() uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

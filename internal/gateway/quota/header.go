@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// The header fields of "RateLimit header fields for HTTP"
-// (draft-ietf-httpapi-ratelimit-headers-11), by their names in an http.Header.
+// The header names from "RateLimit header fields for HTTP"
+// (draft-ietf-httpapi-ratelimit-headers-11), in the canonical form of http.Header.
 const (
 	policyField = "Ratelimit-Policy"
 	limitField  = "Ratelimit"
@@ -25,8 +25,8 @@ func policyItem(p Policy) string {
 }
 
 // SetHeader sets the RateLimit-Policy and RateLimit headers from the results of Take, with one item
-// for each ask, in order. It returns the longest wait among the policies that rejected the request,
-// for Retry-After.
+// for each check, in order. It returns the longest wait among the policies that rejected the
+// request, for Retry-After.
 //
 // In RateLimit, r is the number of requests that may follow immediately, and t is how many seconds
 // they last at the policy's rate, rounded up. A client therefore cannot infer a higher rate from r
@@ -53,7 +53,7 @@ func (l *Limiter) SetHeader(header map[string][]string, checks []Check,
 	return wait
 }
 
-// appendLimit appends an item of RateLimit.
+// appendLimit appends the rule's item of the RateLimit header.
 func (r *rule) appendLimit(b []byte, result Result) []byte {
 	lasts := time.Duration(result.Remaining) * r.Interval
 	if result.Remaining == 0 {

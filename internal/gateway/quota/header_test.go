@@ -32,7 +32,7 @@ func TestSetHeader(t *testing.T) {
 	}
 }
 
-// Retry-After is the longest wait of those that refuse, not of those that let pass.
+// Retry-After is the longest wait among the policies that reject the request.
 func TestRetryAfterIsTheLongestWait(t *testing.T) {
 	l := newLimiter(100,
 		Policy{Name: "short", Requests: 1, Window: 10 * time.Second},

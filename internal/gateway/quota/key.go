@@ -6,11 +6,12 @@ import (
 	"net/netip"
 )
 
-// A Key names what is counted: an address, a subject, a route. It is a hash under
-// the Limiter's secret, so it means nothing to another Limiter.
+// A Key identifies the address, user or route whose requests are counted. It is a hash keyed with
+// the Limiter's secret, so it is valid only for that Limiter.
 type Key uint64
 
-// What a Key is made of; a text and an address never share a Key but by chance.
+// The kinds of input to a Key. The kind is mixed into the secret, so that a string and an address
+// with the same bytes get different keys.
 const (
 	kindText uint64 = iota + 1
 	kindIPv4
@@ -18,15 +19,14 @@ const (
 	kindNone
 )
 
-// Key returns the key of a text: a subject, a route, a client's id.
+// Key returns the key for a string, such as a user ID, a route name or a client ID.
 func (l *Limiter) Key(text string) Key {
 	return Key(sipHash([2]uint64{l.secret[0], l.secret[1] ^ kindText}, text))
 }
 
-// AddressKey returns the key of a client's address: an IPv4 address is counted
-// alone (also one mapped into IPv6), an IPv6 address with all of its /64, since a
-// household or a server has that many addresses to itself. Zones are ignored, and
-// all invalid addresses are one.
+// AddressKey returns the key for a client's address. Each IPv4 address has its own key, even if it
+// is mapped into IPv6. All IPv6 addresses in a /64 share a key, because a single household or
+// server controls that many. Zones are ignored, and all invalid addresses share a key.
 func (l *Limiter) AddressKey(addr netip.Addr) Key {
 	addr = addr.Unmap()
 	kind, word := kindNone, uint64(0)
@@ -40,12 +40,13 @@ func (l *Limiter) AddressKey(addr netip.Addr) Key {
 	}
 	s := newSipState([2]uint64{l.secret[0], l.secret[1] ^ kind})
 	s.writeWord(word)
+	// The message has 8 bytes, so the last word contains only the length.
 	return Key(s.finish(8 << 56))
 }
 
-// hashForPolicy returns the key's hash under a policy. The mixing is the finalizer of
-// MurmurHash3 (Austin Appleby); it is a bijection for each policy, and the secret
-// is in the key already.
+// hashForPolicy returns the key's hash for the policy with the given index. It uses the finalizer
+// of MurmurHash3 (Austin Appleby), which is a bijection. It needs no secret, because the key is
+// already a keyed hash.
 func (k Key) hashForPolicy(policy int) uint64 {
 	h := uint64(k) + uint64(policy)*0x9e3779b97f4a7c15
 	h ^= h >> 33
@@ -60,9 +61,9 @@ func secretWords(secret [16]byte) [2]uint64 {
 	return [2]uint64{binary.LittleEndian.Uint64(secret[:8]), binary.LittleEndian.Uint64(secret[8:])}
 }
 
-// sipState is the state of SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast
-// short-input PRF", 2012): whoever does not know the secret cannot choose keys
-// that collide or that lie in one place.
+// sipState is the state of SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast short-input PRF",
+// 2012). Without the secret, an attacker cannot choose keys that collide or share a position in the
+// table.
 type sipState struct{ a, b, c, d uint64 }
 
 func newSipState(secret [2]uint64) sipState {
@@ -85,7 +86,7 @@ func (s *sipState) round() {
 	s.c = bits.RotateLeft64(s.c, 32)
 }
 
-// writeWord takes the next 8 bytes of the message, little endian.
+// writeWord hashes the next 8 bytes of the message, given as a little-endian word.
 func (s *sipState) writeWord(m uint64) {
 	s.d ^= m
 	s.round()
@@ -93,8 +94,7 @@ func (s *sipState) writeWord(m uint64) {
 	s.a ^= m
 }
 
-// finish takes the last word, whose top byte is the message's length, and returns
-// the hash.
+// finish hashes the last word, whose top byte is the message's length, and returns the hash.
 func (s *sipState) finish(last uint64) uint64 {
 	s.writeWord(last)
 	s.c ^= 0xff

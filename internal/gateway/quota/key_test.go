@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// The vectors of SipHash-2-4's authors: key 00…0f, message 00 01 02 … of each
-// length.
+// These are test vectors from SipHash's authors. The key is 00…0f, and each message is a prefix of
+// 00 01 02 ….
 func TestSipHash(t *testing.T) {
 	var secret [16]byte
 	message := make([]byte, 16)
@@ -37,7 +37,7 @@ func TestAddressKey(t *testing.T) {
 	others := []string{"192.0.2.1", "192.0.2.2", "2001:db8:1:2::1", "2001:db8:1:3::1", "::", "::c000:201", "0.0.0.0"}
 	seen := map[Key]string{l.Key(""): "no text", l.Key("192.0.2.1"): "a text"}
 	for _, addr := range others {
-		if other, ok := seen[key(addr)]; ok && addr != "::c000:201" { // of ::/64, as is ::
+		if other, ok := seen[key(addr)]; ok && addr != "::c000:201" { // in the same /64 as "::"
 			t.Errorf("%s and %s are one key", other, addr)
 		}
 		seen[key(addr)] = addr
@@ -47,7 +47,7 @@ func TestAddressKey(t *testing.T) {
 	}
 }
 
-// Another secret gives other keys, so that places cannot be learned elsewhere.
+// An attacker must not be able to learn a key's position from another Limiter.
 func TestKeysDependOnTheSecret(t *testing.T) {
 	one, two := New([16]byte{1}, epoch, 10), New([16]byte{2}, epoch, 10)
 	if one.Key("a") == two.Key("a") || one.AddressKey(ipv6(1)) == two.AddressKey(ipv6(1)) {

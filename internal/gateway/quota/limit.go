@@ -51,15 +51,15 @@ import (
 )
 
 const (
-	// MaxPolicies is how many policies a Limiter may have.
+	// MaxPolicies is the maximum number of policies in a Limiter.
 	MaxPolicies = 256
-	// MaxChecks is how many policies one request may ask.
+	// MaxChecks is the maximum number of checks in one call of Take.
 	MaxChecks = 8
 
-	shardCount    = 256 // locks
-	waysPerSet    = 4   // entries of 16 bytes in a cache line of 64
-	entriesPerKey = 1.5 // spare room, so that two sets of 4 are hardly ever both full
-	shardBytes    = 128 // without its sets
+	shardCount    = 256 // each shard has its own lock
+	waysPerSet    = 4   // four 16-byte entries fill a cache line
+	entriesPerKey = 1.5 // spare capacity, so that both of a key's sets are rarely full
+	shardBytes    = 128 // the size of the shard struct
 )
 
 // A Policy allows each key Requests per Window, and Burst of them at the same time. The caller
@@ -75,52 +75,52 @@ type Policy struct {
 type rule struct {
 	limit.Rate
 	name        string
-	refillNanos int64  // the nanoseconds that an empty bucket needs to fill
-	item        string // in RateLimit-Policy
+	refillNanos int64  // the time that an empty bucket needs to refill
+	item        string // the policy's item in the RateLimit-Policy header
 }
 
-// A Result is what one policy says of one request.
+// A Result is one policy's decision on one request.
 type Result struct {
-	Allowed    bool          // by this policy; the request passes if every policy says so
-	Remaining  int           // requests that could follow at once
-	RetryAfter time.Duration // until one more request could pass; 0 if one could now
+	Allowed    bool          // by this policy; the request needs all of its policies to allow it
+	Remaining  int           // the number of requests that could follow immediately
+	RetryAfter time.Duration // the time until the next request is allowed, or 0
 }
 
-// An Check is one policy's question in a request: may this key do one more?
+// A Check selects a policy and the key that a request is counted for.
 type Check struct {
 	Policy int // index into the policies given to New
 	Key    Key
 }
 
-// A Limiter counts by policy and key. Make one with New.
+// A Limiter limits the request rate of each key under each policy. Create it with New.
 type Limiter struct {
 	rules        []rule
 	secret       [2]uint64
 	start        time.Time
 	evicted      atomic.Uint64
-	setsPerShard int // of each shard
+	setsPerShard int
 	shards       []shard
 }
 
-// A shard is a part of the table under one lock. It is as long as two cache
-// lines, so that no two locks share one.
+// A shard is a part of the table with its own lock. It is padded to two cache lines, so that no two
+// locks share a line.
 type shard struct {
 	mu   sync.Mutex
-	sets []set // guarded by mu; nil until a key lies here
+	sets []set // guarded by mu; allocated on first use
 	_    [shardBytes - 8 - 24]byte
 }
 
 type set [waysPerSet]entry
 
-// An entry with a full at or before now is free.
+// An entry holds the state of one key under one policy. It is free once fullAt has passed.
 type entry struct {
-	tag    uint64 // the key's hash, its low 8 bits replaced by the policy's index
-	fullAt int64  // ns after start when the whole allowance is back: GCRA's theoretical arrival time
+	tag    uint64 // the key's hash, with the policy's index in the low 8 bits
+	fullAt int64  // when the allowance has refilled, in ns since start (GCRA's theoretical arrival time)
 }
 
-// New returns a Limiter with room for the given number of live keys over all policies, of which
-// there must not be more than MaxPolicies. The secret decides where keys are stored and should be
-// random. The start must not be after the time of the first request.
+// New returns a Limiter with capacity for the given number of active keys across all policies.
+// There must be at most MaxPolicies policies. The secret determines where keys are stored, and
+// should be random. start must not be after the time of the first request.
 func New(secret [16]byte, start time.Time, keys int, policies ...Policy) *Limiter {
 	l := &Limiter{secret: secretWords(secret), start: start, shards: make([]shard, shardCount)}
 	for _, p := range policies {
@@ -134,19 +134,18 @@ func New(secret [16]byte, start time.Time, keys int, policies ...Policy) *Limite
 	return l
 }
 
-// Evicted returns how many keys were forgotten before their allowance was whole
-// again, since the table was full where they lay.
+// Evicted returns the number of keys that were evicted from full sets before their allowances had
+// refilled.
 func (l *Limiter) Evicted() uint64 { return l.evicted.Load() }
 
-// Take asks one request's policies, each at most once, and reports whether all
-// of them let it pass. Only then it costs each of them one. results gets one
-// Result for each ask; nothing is allocated. Take panics if there are more than
-// MaxChecks asks, fewer results than asks, an unknown policy or one asked twice:
-// these are mistakes of the program, not of the client.
+// Take reports whether all checks allow a request, and only then charges the request to each of
+// them. It stores one Result for each check in results, and does not allocate. It panics if there
+// are more than MaxChecks checks or fewer results than checks, or if a policy is unknown or
+// repeated.
 func (l *Limiter) Take(now time.Time, checks []Check, results []Result) bool {
 	var locations [MaxChecks]location
 	l.locate(checks, &locations)
-	results = results[:len(checks)] // panics here, if it does, and not under a lock
+	results = results[:len(checks)] // if results is too short, panic before taking any lock
 	elapsed := max(0, int64(now.Sub(l.start)))
 
 	var shardBuf [MaxChecks]uint8
@@ -179,24 +178,24 @@ func (l *Limiter) Take(now time.Time, checks []Check, results []Result) bool {
 	return allAllowed
 }
 
-// Take1 is Take for a request that asks one policy alone.
+// Take1 is like Take for a request with a single check.
 func (l *Limiter) Take1(now time.Time, policy int, key Key) Result {
 	checks, results := [1]Check{{policy, key}}, [1]Result{}
 	l.Take(now, checks[:], results[:])
 	return results[0]
 }
 
-// A location is where an asked key lies, or would.
+// A location holds the position in the table and the state of one check's key.
 type location struct {
 	rule       *rule
 	tag        uint64
-	fullAt     int64  // of the key
-	entry      *entry // nil: it has none
+	fullAt     int64  // a copy of entry.fullAt, or 0
+	entry      *entry // nil if the key is not in the table
 	setIndexes [2]uint32
 	shard      uint8
 }
 
-// locate fills in the rule and the place of each ask.
+// locate computes the location of each check's key.
 func (l *Limiter) locate(checks []Check, locations *[MaxChecks]location) {
 	if len(checks) > MaxChecks {
 		panic("quota: a request has more than AsksMax policies")
@@ -210,6 +209,8 @@ func (l *Limiter) locate(checks []Check, locations *[MaxChecks]location) {
 			}
 		}
 		h := check.Key.hashForPolicy(check.Policy)
+		// Scale two 32-bit parts of the hash (bits 0 to 31 and 24 to 55) to two different set
+		// indexes. The top byte selects the shard.
 		first := uint32(uint64(uint32(h)) * count >> 32)
 		second := uint32((h >> 24 & (1<<32 - 1)) * count >> 32)
 		if second == first {
@@ -224,8 +225,8 @@ func (l *Limiter) locate(checks []Check, locations *[MaxChecks]location) {
 	}
 }
 
-// lockOrder returns the shards of places in ascending order, each once, so that
-// two requests never wait for each other.
+// lockOrder returns the distinct shards of the locations in ascending order. Locking them in this
+// order prevents deadlocks. It uses an insertion sort into the array sorted.
 func lockOrder(locations []location, sorted *[MaxChecks]uint8) []uint8 {
 	n := 0
 	for i := range locations {
@@ -259,10 +260,11 @@ func (s *shard) find(loc *location) *entry {
 	return nil
 }
 
-// store writes the place's full into the key's entry, or into the one of its sets
-// that is worth least.
+// store writes loc.fullAt to the key's entry. If the key has no entry, it uses a free one or evicts
+// another key.
 func (l *Limiter) store(loc *location, elapsed int64) {
-	if loc.entry != nil && loc.entry.tag == loc.tag { // and not taken since by an ask before it
+	// An earlier check of this request may have evicted it.
+	if loc.entry != nil && loc.entry.tag == loc.tag {
 		loc.entry.fullAt = loc.fullAt
 		return
 	}
@@ -277,8 +279,9 @@ func (l *Limiter) store(loc *location, elapsed int64) {
 	*e = entry{loc.tag, loc.fullAt}
 }
 
-// chooseVictim returns a free entry, of the set that has more of them, or else the
-// one whose allowance is the fullest in proportion to its policy's burst.
+// chooseVictim returns the entry to use for a new key. It prefers a free entry in the set that has
+// more of them. If both sets are full, it returns the entry that has used the smallest fraction of
+// its policy's burst.
 func (l *Limiter) chooseVictim(first, second *set, elapsed int64) *entry {
 	a, freeA := findFree(first, elapsed)
 	b, freeB := findFree(second, elapsed)
@@ -299,7 +302,7 @@ func (l *Limiter) chooseVictim(first, second *set, elapsed int64) *entry {
 	return least
 }
 
-// findFree returns a free entry of a set, if it has one, and how many.
+// findFree returns a free entry of a set, or nil, and the number of free entries.
 func findFree(ways *set, elapsed int64) (*entry, int) {
 	var found *entry
 	n := 0
@@ -312,8 +315,8 @@ func findFree(ways *set, elapsed int64) (*entry, int) {
 	return found, n
 }
 
-// lessUsed compares what two entries have used, each as a part of its policy's
-// depth, by the cross product.
+// lessUsed reports whether a has used a smaller fraction of its policy's burst than b. It compares
+// the fractions by cross-multiplying in 128 bits.
 func (l *Limiter) lessUsed(a, b *entry, elapsed int64) bool {
 	aHigh, aLow := bits.Mul64(uint64(a.fullAt-elapsed), uint64(l.rules[b.tag&0xff].refillNanos))
 	bHigh, bLow := bits.Mul64(uint64(b.fullAt-elapsed), uint64(l.rules[a.tag&0xff].refillNanos))

@@ -28,16 +28,15 @@ func newLimiter(keys int, policies ...Policy) *Limiter {
 	return New([16]byte([]byte("the test's secret")), epoch, keys, policies...)
 }
 
-// A taker is what the checkers judge: a Limiter, or a mutant of one.
+// A taker is a Limiter or a mutant of one.
 type taker interface {
 	Take(now time.Time, checks []Check, results []Result) bool
 }
 
-// A bucket is the exact model of one key under one policy: a token bucket that
-// fills continuously. It counts in parts of a request, Requests·Window per
-// request, so that nothing is ever rounded.
+// A bucket is the exact model of one key under one policy: a token bucket that refills
+// continuously. It counts in fractions of a request, so that nothing is rounded.
 type bucket struct {
-	level int64 // parts; a request costs Window, a nanosecond brings Requests
+	level int64 // a request costs Window units, and each nanosecond adds Requests units
 	at    time.Time
 }
 
@@ -51,22 +50,21 @@ func (b *bucket) fill(p Policy, now time.Time) {
 	b.at = now
 }
 
-// result is what the model says of a key, whose request has been paid for if it
-// was allowed and everybody else agreed.
+// result returns the expected Result. If the request was charged, that must already have happened.
 func (b *bucket) result(p Policy, allowed bool) Result {
 	r := Result{Allowed: allowed, Remaining: int(b.level / int64(p.Window))}
 	r.RetryAfter = time.Duration(max(0, int64(p.Window)-b.level) / int64(p.Requests))
 	return r
 }
 
-// A step of a run: time passes, then one request asks.
+// A step advances the time and then makes one request.
 type step struct {
 	wait   time.Duration
 	checks []Check
 }
 
-// compareWithModel runs steps against the exact model and returns the first difference.
-// The policies' intervals must be whole nanoseconds.
+// compareWithModel runs the steps on a limiter and on the exact model, and returns the first
+// difference. The policies' intervals must be whole nanoseconds.
 func compareWithModel(limiter taker, policies []Policy, steps []step) error {
 	now := epoch
 	model := map[Check]*bucket{}
@@ -121,7 +119,7 @@ var drawSteps = rapid.Custom(func(t *rapid.T) []step {
 	})).Draw(t, "steps")
 })
 
-// Decisions and figures are those of the exact model, to the nanosecond.
+// All results match the exact model to the nanosecond.
 func TestTakeIsExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newLimiter(1000, threePolicies...)
@@ -131,8 +129,8 @@ func TestTakeIsExact(t *testing.T) {
 	})
 }
 
-// However the interval is rounded, a key that always asks for more than it may
-// passes as often as in the exact model, within 1 %.
+// A key that always exceeds its limit is allowed as often as in the exact model, within 1 %, even
+// if the policy's interval is rounded.
 func TestRoundedRatesAreAccurate(t *testing.T) {
 	const seed = 11
 	for _, p := range []Policy{
@@ -162,8 +160,8 @@ func TestRoundedRatesAreAccurate(t *testing.T) {
 	}
 }
 
-// A million live keys of two requests each: the error over all of them is below
-// 1 %, in a table of a known size.
+// A million active keys with a limit of two requests each fit in a table of the expected size, and
+// at most 1 % too many requests are allowed.
 func TestAccuracyWithAMillionKeys(t *testing.T) {
 	const keys = 1_000_000
 	l := newLimiter(keys, Policy{Name: "address", Requests: 2, Window: time.Hour})
@@ -194,8 +192,8 @@ func ipv6(n int) netip.Addr {
 	return netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n), 15: 1})
 }
 
-// flood limits some keys, then asks once for each of very many new keys, and
-// returns how many requests of the limited keys pass in between.
+// flood uses up the allowances of some keys, and then sends one request for each of many new keys.
+// It returns how many requests of the limited keys were wrongly allowed during the flood.
 func flood(limiter taker, limited, newKeys int) (leaked int) {
 	var result [1]Result
 	for k := range limited {
@@ -211,7 +209,7 @@ func flood(limiter taker, limited, newKeys int) (leaked int) {
 	return leaked
 }
 
-// A flood of new keys, many times what the table holds, frees no limited key.
+// A flood of many more keys than the table can hold does not reset any limited key's allowance.
 func TestFloodDoesNotEvictLimitedKeys(t *testing.T) {
 	policy := Policy{Name: "address", Requests: 10, Window: time.Hour, Burst: 10}
 	const limited, newKeys = 2000, 300_000
@@ -224,9 +222,8 @@ func TestFloodDoesNotEvictLimitedKeys(t *testing.T) {
 	}
 }
 
-// The fullest is judged in proportion to the policy's burst: a flood under a
-// generous policy frees nobody of a strict one, although its requests take longer
-// to be forgotten.
+// Eviction compares the used fraction of each policy's burst. A flood under a generous policy
+// therefore does not evict the keys of a strict one, although its own entries refill more slowly.
 func TestFloodDoesNotEvictKeysOfStricterPolicy(t *testing.T) {
 	l := newLimiter(5000,
 		Policy{Name: "generous", Requests: 100, Window: 24 * time.Hour},
@@ -248,10 +245,10 @@ func TestFloodDoesNotEvictKeysOfStricterPolicy(t *testing.T) {
 	}
 }
 
-// Keys that were not seen for their burst's time make room without a loss.
+// Reusing an entry whose allowance has refilled does not count as an eviction.
 func TestRefilledEntriesAreReused(t *testing.T) {
 	l := newLimiter(1000, Policy{Name: "address", Requests: 10, Window: time.Second, Burst: 5})
-	for n := range 100_000 { // 1000 within the half second in which a burst comes back
+	for n := range 100_000 { // 1000 keys per 500 ms, the time that a burst needs to refill
 		l.Take1(epoch.Add(time.Duration(n)*500*time.Microsecond), 0, l.Key(strconv.Itoa(n)))
 	}
 	if l.Evicted() > 0 {
@@ -259,8 +256,7 @@ func TestRefilledEntriesAreReused(t *testing.T) {
 	}
 }
 
-// An ask may push out the entry that a later ask of the same request lies in;
-// each of them still gets an entry of its own.
+// One check may evict the entry of a later check in the same request. Both must still be counted.
 func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 	l := newLimiter(1,
 		Policy{Name: "four", Requests: 4, Window: time.Hour},
@@ -276,7 +272,7 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 		}
 		return Check{policy, next}
 	}
-	leastUsed := inFirstShard(1) // 1 of 3, after which all others have used 2 of 4
+	leastUsed := inFirstShard(1) // uses 1 of 3 requests, while the others use 2 of 4
 	l.Take1(epoch, 1, leastUsed.Key)
 	for range 2*waysPerSet - 1 {
 		other := inFirstShard(0)
@@ -298,8 +294,8 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 	}
 }
 
-// Whatever the interleaving, a key gets its burst and no more, and requests that
-// ask several policies in any order do not lock each other out.
+// In any interleaving, a key gets exactly its burst. Requests that list their checks in different
+// orders do not deadlock.
 func TestConcurrentTakesRespectBursts(t *testing.T) {
 	policies := []Policy{
 		{Name: "a", Requests: 1000, Window: time.Hour},
@@ -366,7 +362,7 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 		}()
 		l.Take(epoch, []Check{{0, 1}, {1, 1}}, make([]Result, 1))
 	}()
-	if got := l.Take1(epoch, 1, 1); got.Remaining != 1 { // which would hang if a lock were still held
+	if got := l.Take1(epoch, 1, 1); got.Remaining != 1 { // hangs if a panic left a lock held
 		t.Errorf("after a panic: %+v, want 1 remaining of 2", got)
 	}
 	if got := l.Take(epoch, nil, nil); !got {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// oneByOne is a mutant: a request that one policy refuses costs the others one.
+// oneByOne is a mutant that charges the other policies for a request that one policy rejects.
 type oneByOne struct{ *Limiter }
 
 func (m oneByOne) Take(now time.Time, checks []Check, results []Result) bool {
@@ -20,7 +20,7 @@ func (m oneByOne) Take(now time.Time, checks []Check, results []Result) bool {
 	return allAllowed
 }
 
-// coarse is a mutant: it counts in whole milliseconds.
+// coarse is a mutant that truncates the time to milliseconds.
 type coarse struct{ *Limiter }
 
 func (m coarse) Take(now time.Time, checks []Check, results []Result) bool {
@@ -43,8 +43,7 @@ func TestComparisonWithModelCatchesMutants(t *testing.T) {
 	}
 }
 
-// evictsOldest is a mutant: as many keys as the table has entries, of which the one
-// that was used least recently goes.
+// evictsOldest is a mutant that evicts the oldest key when it is full, even if that key is limited.
 type evictsOldest struct {
 	policy   Policy
 	keys     map[Check]*list.Element
