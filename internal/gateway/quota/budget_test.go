@@ -26,8 +26,8 @@ func TestBudgetMatchesModel(t *testing.T) {
 		for range rng.IntN(40) {
 			want := float64(len(retries)+1) <= float64(len(requests))/5+30
 			if got := b.Retry(now); got != want {
-				t.Fatalf("phase %d: Retry = %v after %d requests and %d retries",
-					phase, got, len(requests), len(retries))
+				t.Fatalf("phase %d: Retry = %v after %d requests and %d retries, want %v",
+					phase, got, len(requests), len(retries), want)
 			}
 			if want {
 				retries = append(retries, now)
@@ -37,7 +37,7 @@ func TestBudgetMatchesModel(t *testing.T) {
 		}
 	}
 	if got := b.Rejected(); got != rejected || got == 0 {
-		t.Errorf("Refused() = %d, want %d and more than 0", got, rejected)
+		t.Errorf("Rejected() = %d, want %d and more than 0", got, rejected)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestBudgetIsConcurrent(t *testing.T) {
 		wg.Wait()
 	}
 	if got, want := b.Rejected(), uint64(4000-4000*retryPercent/100-baseRetries); got != want {
-		t.Errorf("%d retries were refused, want %d", got, want)
+		t.Errorf("Rejected() = %d, want %d", got, want)
 	}
 	if got := testing.AllocsPerRun(100, func() { b.Request(epoch); b.Retry(epoch) }); got != 0 {
 		t.Errorf("a Budget allocates %v times, want 0", got)

@@ -31,19 +31,19 @@ func TestAddressKey(t *testing.T) {
 		{"fe80::1%eth0", "fe80::1"},
 	} {
 		if key(same[0]) != key(same[1]) {
-			t.Errorf("%s and %s are two keys", same[0], same[1])
+			t.Errorf("%s and %s have different keys, want the same", same[0], same[1])
 		}
 	}
 	others := []string{"192.0.2.1", "192.0.2.2", "2001:db8:1:2::1", "2001:db8:1:3::1", "::", "::c000:201", "0.0.0.0"}
 	seen := map[Key]string{l.Key(""): "no text", l.Key("192.0.2.1"): "a text"}
 	for _, addr := range others {
 		if other, ok := seen[key(addr)]; ok && addr != "::c000:201" { // in the same /64 as "::"
-			t.Errorf("%s and %s are one key", other, addr)
+			t.Errorf("%s and %s have the same key, want different ones", other, addr)
 		}
 		seen[key(addr)] = addr
 	}
 	if other, ok := seen[l.AddressKey(netip.Addr{})]; ok {
-		t.Errorf("%s and no address are one key", other)
+		t.Errorf("%s and the invalid address have the same key, want different ones", other)
 	}
 }
 
@@ -51,6 +51,6 @@ func TestAddressKey(t *testing.T) {
 func TestKeysDependOnTheSecret(t *testing.T) {
 	one, two := New([16]byte{1}, epoch, 10), New([16]byte{2}, epoch, 10)
 	if one.Key("a") == two.Key("a") || one.AddressKey(ipv6(1)) == two.AddressKey(ipv6(1)) {
-		t.Error("two secrets give one key")
+		t.Error("two secrets produce the same key, want different ones")
 	}
 }

@@ -198,7 +198,7 @@ type location struct {
 // locate computes the location of each check's key.
 func (l *Limiter) locate(checks []Check, locations *[MaxChecks]location) {
 	if len(checks) > MaxChecks {
-		panic("quota: a request has more than AsksMax policies")
+		panic("quota: a request has more than MaxChecks policies")
 	}
 	count := uint64(l.setsPerShard)
 	for i := range checks {

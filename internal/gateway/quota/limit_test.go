@@ -111,7 +111,7 @@ var drawSteps = rapid.Custom(func(t *rapid.T) []step {
 		}).Draw(t, "unit")
 		s := step{wait: unit * time.Duration(rapid.IntRange(0, 10).Draw(t, "units"))}
 		for policy := range threePolicies {
-			if rapid.Bool().Draw(t, "asked") {
+			if rapid.Bool().Draw(t, "checked") {
 				s.checks = append(s.checks, Check{policy, Key(rapid.Uint64Range(1, 3).Draw(t, "key"))})
 			}
 		}
@@ -149,7 +149,8 @@ func TestRoundedRatesAreAccurate(t *testing.T) {
 			if l.Take1(now, 0, 1).Allowed {
 				got++
 			}
-			if model.fill(p, now); model.level >= int64(p.Window) {
+			model.fill(p, now)
+			if model.level >= int64(p.Window) {
 				model.level -= int64(p.Window)
 				want++
 			}
@@ -215,10 +216,10 @@ func TestFloodDoesNotEvictLimitedKeys(t *testing.T) {
 	const limited, newKeys = 2000, 300_000
 	l := newLimiter(20_000, policy)
 	if leaked := flood(l, limited, newKeys); leaked > 0 {
-		t.Errorf("%d requests of limited keys passed during the flood", leaked)
+		t.Errorf("%d requests of limited keys were allowed during the flood, want 0", leaked)
 	}
 	if l.Evicted() < uint64(newKeys-tableEntries(l)-limited) {
-		t.Errorf("%d keys evicted: the flood of %d did not fill the table of %d", l.Evicted(), newKeys, tableEntries(l))
+		t.Errorf("Evicted() = %d, want more: %d new keys should overflow a table of %d entries", l.Evicted(), newKeys, tableEntries(l))
 	}
 }
 
@@ -237,11 +238,11 @@ func TestFloodDoesNotEvictKeysOfStricterPolicy(t *testing.T) {
 	}
 	for k := range Key(500) {
 		if l.Take1(epoch, 1, k).Allowed {
-			t.Fatalf("key %d was freed", k)
+			t.Fatalf("key %d was allowed after the flood, want it still limited", k)
 		}
 	}
 	if l.Evicted() == 0 {
-		t.Error("nothing was evicted: the flood was none")
+		t.Error("Evicted() = 0, want the flood to overflow the table")
 	}
 }
 
@@ -252,7 +253,7 @@ func TestRefilledEntriesAreReused(t *testing.T) {
 		l.Take1(epoch.Add(time.Duration(n)*500*time.Microsecond), 0, l.Key(strconv.Itoa(n)))
 	}
 	if l.Evicted() > 0 {
-		t.Errorf("%d keys evicted by as many as there is room for", l.Evicted())
+		t.Errorf("Evicted() = %d, want 0 while the active keys are within the capacity", l.Evicted())
 	}
 }
 
@@ -267,7 +268,8 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 	}
 	next := Key(0)
 	inFirstShard := func(policy int) Check {
-		for next++; next.hashForPolicy(policy)>>56 != 0; {
+		next++
+		for next.hashForPolicy(policy)>>56 != 0 {
 			next++
 		}
 		return Check{policy, next}
@@ -281,16 +283,16 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 	}
 	newKey := inFirstShard(2)
 	if !l.Take(epoch, []Check{newKey, leastUsed}, make([]Result, 2)) {
-		t.Fatal("the request was refused")
+		t.Fatal("Take = false, want true")
 	}
 	if l.Evicted() != 2 {
 		t.Errorf("Evicted() = %d, want 2", l.Evicted())
 	}
 	if l.Take1(epoch, 2, newKey.Key).Allowed {
-		t.Error("the newcomer's request was not counted")
+		t.Error("the new key's second request was allowed, want it rejected")
 	}
 	if got := l.Take1(epoch, 1, leastUsed.Key); got.Remaining != 0 || !got.Allowed {
-		t.Errorf("the third of three requests: %+v", got)
+		t.Errorf("Take1 for the third of three requests = %+v, want it allowed with 0 remaining", got)
 	}
 }
 
@@ -348,7 +350,7 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 		func() {
 			defer func() {
 				if recover() == nil {
-					t.Errorf("%s: no panic", name)
+					t.Errorf("%s: Take returned, want a panic", name)
 				}
 			}()
 			l.Take(epoch, checks, make([]Result, len(checks)))
@@ -357,7 +359,7 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 	func() {
 		defer func() {
 			if recover() == nil {
-				t.Error("too few results: no panic")
+				t.Error("too few results: Take returned, want a panic")
 			}
 		}()
 		l.Take(epoch, []Check{{0, 1}, {1, 1}}, make([]Result, 1))
@@ -366,6 +368,6 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 		t.Errorf("after a panic: %+v, want 1 remaining of 2", got)
 	}
 	if got := l.Take(epoch, nil, nil); !got {
-		t.Error("a request that asks no policy is refused")
+		t.Error("Take without checks = false, want true")
 	}
 }

@@ -29,8 +29,8 @@ func (m coarse) Take(now time.Time, checks []Check, results []Result) bool {
 
 func TestComparisonWithModelCatchesMutants(t *testing.T) {
 	for name, mutate := range map[string]func(*Limiter) taker{
-		"costs one by one":       func(l *Limiter) taker { return oneByOne{l} },
-		"counts in milliseconds": func(l *Limiter) taker { return coarse{l} },
+		"charges each policy separately": func(l *Limiter) taker { return oneByOne{l} },
+		"counts in milliseconds":         func(l *Limiter) taker { return coarse{l} },
 	} {
 		caught := false
 		for seed := range 200 {
@@ -38,7 +38,7 @@ func TestComparisonWithModelCatchesMutants(t *testing.T) {
 			caught = caught || compareWithModel(mutant, threePolicies, drawSteps.Example(seed)) != nil
 		}
 		if !caught {
-			t.Errorf("the mutant that %s passes for a limiter", name)
+			t.Errorf("the mutant that %s was not caught", name)
 		}
 	}
 }
@@ -76,6 +76,6 @@ func (m *evictsOldest) Take(_ time.Time, checks []Check, _ []Result) bool {
 func TestFloodCatchesMutant(t *testing.T) {
 	mutant := &evictsOldest{Policy{Burst: 10}, map[Check]*list.Element{}, list.New(), 20_000}
 	if flood(mutant, 2000, 300_000) == 0 {
-		t.Error("the mutant that forgets the least recent key passes")
+		t.Error("the mutant that evicts the oldest key was not caught")
 	}
 }
