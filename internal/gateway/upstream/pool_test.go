@@ -50,7 +50,7 @@ func (f *fixture) serve(handler http.HandlerFunc) {
 
 // serveRaw makes f's client call a service that reads one request from each connection, sends the
 // next of the responses or else the last one, and calls then, if it is set.
-func (f *fixture) serveRaw(then func(net.Conn), responses ...string) {
+func (f *fixture) serveRaw(afterResponse func(net.Conn), responses ...string) {
 	listener := f.network.Listen()
 	f.T.Cleanup(func() { listener.Close() })
 	f.URL = "http://" + listener.Addr().String()
@@ -64,8 +64,8 @@ func (f *fixture) serveRaw(then func(net.Conn), responses ...string) {
 				defer c.Close()
 				http.ReadRequest(bufio.NewReader(c))
 				io.WriteString(c, responses[min(i, len(responses)-1)])
-				if then != nil {
-					then(c)
+				if afterResponse != nil {
+					afterResponse(c)
 				}
 			}()
 		}
@@ -74,14 +74,14 @@ func (f *fixture) serveRaw(then func(net.Conn), responses ...string) {
 
 func drain(c net.Conn) { io.Copy(io.Discard, c) }
 
-func (f *fixture) wantOpened(most int64) {
+func (f *fixture) wantOpened(limit int64) {
 	f.T.Helper()
-	if n := f.opened.Load(); n > most {
-		f.T.Errorf("%d connections were opened, want at most %d", n, most)
+	if n := f.opened.Load(); n > limit {
+		f.T.Errorf("%d connections were opened, want at most %d", n, limit)
 	}
 }
 
-func TestOneConnectionForOneAfterTheOther(t *testing.T) {
+func TestSequentialRequestsReuseOneConnection(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.serve(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
@@ -97,12 +97,12 @@ func TestOneConnectionForOneAfterTheOther(t *testing.T) {
 	})
 }
 
-func TestManyAtOnce(t *testing.T) {
+func TestConcurrentRequestsGetTheirOwnResponses(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.serve(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Path) })
-		var all sync.WaitGroup
+		var wg sync.WaitGroup
 		for i := range 20 {
-			all.Go(func() {
+			wg.Go(func() {
 				for j := range 20 {
 					path := fmt.Sprintf("/%d/%d", i, j)
 					reply, _ := f.Try("GET", path, nil)
@@ -110,14 +110,14 @@ func TestManyAtOnce(t *testing.T) {
 				}
 			})
 		}
-		all.Wait()
+		wg.Wait()
 		f.wantOpened(20)
 	})
 }
 
 // A connection that the service has closed is not used again, whatever the method. Only a real
 // socket can show that it was closed.
-func TestClosedWhileIdle(t *testing.T) {
+func TestConnectionClosedWhileIdleIsNotReused(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	c := testhttp.NewClient(t, server.URL)
@@ -130,7 +130,7 @@ func TestClosedWhileIdle(t *testing.T) {
 
 // If a kept connection breaks, the request is not sent again, and the next one gets a new connection,
 // however many were kept.
-func TestBreaksBeforeTheAnswer(t *testing.T) {
+func TestBrokenConnectionIsNotRetried(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		var broken atomic.Int64
 		f.serveRaw(func(c net.Conn) {
@@ -150,7 +150,7 @@ func TestBreaksBeforeTheAnswer(t *testing.T) {
 	})
 }
 
-func TestErrors(t *testing.T) {
+func TestDialCancelAndHandshakeErrors(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		if _, err := f.Try("POST", "http://nobody", "x"); !errors.Is(err, ErrNotSent) {
 			t.Errorf("without a service: %v, want ErrNotSent", err)
@@ -161,17 +161,17 @@ func TestErrors(t *testing.T) {
 		if _, err := f.Send(f.Request("GET", "/", nil).WithContext(ctx)); !errors.Is(err, context.Canceled) {
 			t.Errorf("canceled: %v, want context.Canceled", err)
 		}
-		began := time.Now()
+		start := time.Now()
 		_, err := f.Try("PUT", strings.Replace(f.URL, "http", "https", 1), "x")
-		if !os.IsTimeout(err) || time.Since(began) != dialTimeout {
-			t.Errorf("without a handshake: %v after %v, want a timeout after %v", err, time.Since(began), dialTimeout)
+		if !os.IsTimeout(err) || time.Since(start) != dialTimeout {
+			t.Errorf("without a handshake: %v after %v, want a timeout after %v", err, time.Since(start), dialTimeout)
 		}
 		f.Get("/").Want(204)
 	})
 }
 
 // A service may respond before it has read a long body.
-func TestEarlyAnswer(t *testing.T) {
+func TestResponseBeforeUploadFinishes(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.serveRaw(drain, "HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno")
 		body, writer := io.Pipe()
@@ -183,8 +183,8 @@ func TestEarlyAnswer(t *testing.T) {
 	})
 }
 
-func TestHeads(t *testing.T) {
-	for _, c := range []struct{ name, answer, want string }{
+func TestUnusualResponses(t *testing.T) {
+	for _, c := range []struct{ name, response, want string }{
 		{"informational", "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "ok"},
 		{"until it closes", "HTTP/1.0 200 OK\r\n\r\nok", "ok"},
 		{"too long", "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", maxHeaderBytes) + "\r\n\r\n",
@@ -195,7 +195,7 @@ func TestHeads(t *testing.T) {
 		{"cut", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok", "unexpected EOF"},
 	} {
 		simulate(t, func(t *testing.T, f *fixture) {
-			f.serveRaw(nil, c.answer)
+			f.serveRaw(nil, c.response)
 			reply, err := f.Try("GET", "/", nil)
 			if got := fmt.Sprint(reply.Body, err); !strings.Contains(got, c.want) {
 				t.Errorf("%s: %s, want %q", c.name, got, c.want)
@@ -205,7 +205,7 @@ func TestHeads(t *testing.T) {
 }
 
 // Extra bytes after a response do not become the response to another request.
-func TestRest(t *testing.T) {
+func TestExtraBytesAreDiscarded(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		const ok = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n"
 		f.serveRaw(drain, ok+"mine"+ok+"evil", ok+"good")
@@ -228,13 +228,13 @@ func BenchmarkRoundTrip(b *testing.B) {
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
 					r, _ := http.NewRequestWithContext(b.Context(), "GET", server.URL, nil)
-					answer, err := transport.RoundTrip(r)
+					response, err := transport.RoundTrip(r)
 					if err != nil {
 						b.Error(err)
 						return
 					}
-					io.Copy(io.Discard, answer.Body)
-					answer.Body.Close()
+					io.Copy(io.Discard, response.Body)
+					response.Body.Close()
 				}
 			})
 		})
