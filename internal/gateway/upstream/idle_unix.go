@@ -18,6 +18,7 @@ func isOpenAndIdle(c net.Conn) bool {
 	if err != nil {
 		return false
 	}
+	// Peek without blocking. Only "no data yet" shows that the connection is open and idle.
 	var one [1]byte
 	var peekErr error
 	err = raw.Read(func(fd uintptr) bool {

@@ -21,7 +21,7 @@ import (
 	"dongne/internal/testutil/testnet"
 )
 
-// A fixture is a pool, a client that uses it, and a network in memory.
+// A fixture has a pool, a client that uses it, and an in-memory network.
 type fixture struct {
 	Pool
 	testhttp.Client
@@ -48,8 +48,9 @@ func (f *fixture) serve(handler http.HandlerFunc) {
 	f.URL = testhttp.ServeOn(f.T, &f.network, handler).URL
 }
 
-// serveRaw makes f's client call a service that reads one request from each connection, sends the
-// next of the responses or else the last one, and calls then, if it is set.
+// serveRaw starts a raw service for f's client. On each connection, the service reads one request,
+// sends the next of the responses, and calls afterResponse if that is not nil. The last response is
+// repeated.
 func (f *fixture) serveRaw(afterResponse func(net.Conn), responses ...string) {
 	listener := f.network.Listen()
 	f.T.Cleanup(func() { listener.Close() })
@@ -85,7 +86,7 @@ func TestSequentialRequestsReuseOneConnection(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.serve(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
-			time.Sleep(time.Millisecond) // until the goroutine that sends a long body has ended
+			time.Sleep(time.Millisecond) // let the goroutine that sends a long body finish
 			fmt.Fprintf(w, "%s %s %s", r.Method, r.RequestURI, body)
 		})
 		long := strings.Repeat("x", maxInlineBytes+1)
@@ -128,8 +129,8 @@ func TestConnectionClosedWhileIdleIsNotReused(t *testing.T) {
 	}
 }
 
-// If a kept connection breaks, the request is not sent again, and the next one gets a new connection,
-// however many were kept.
+// If a reused connection breaks, the request is not sent again. The next request gets a new
+// connection, even if there were other idle ones.
 func TestBrokenConnectionIsNotRetried(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		var broken atomic.Int64
