@@ -145,7 +145,7 @@ func TestBrokenConnectionIsNotRetried(t *testing.T) {
 		}
 		_, err := f.Try("GET", "/", nil)
 		if n := broken.Load(); err == nil || errors.Is(err, ErrNotSent) || n != 1 {
-			t.Errorf("a kept connection breaks: %v, and the request arrived %d times", err, n)
+			t.Errorf("request on a broken connection: error = %v, sent %d times; want it to fail after being sent once", err, n)
 		}
 		f.Get("/").Want(200)
 	})
@@ -187,13 +187,13 @@ func TestResponseBeforeUploadFinishes(t *testing.T) {
 func TestUnusualResponses(t *testing.T) {
 	for _, c := range []struct{ name, response, want string }{
 		{"informational", "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "ok"},
-		{"until it closes", "HTTP/1.0 200 OK\r\n\r\nok", "ok"},
-		{"too long", "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", maxHeaderBytes) + "\r\n\r\n",
+		{"body ends with the connection", "HTTP/1.0 200 OK\r\n\r\nok", "ok"},
+		{"header too long", "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", maxHeaderBytes) + "\r\n\r\n",
 			"the response header exceeds"},
-		{"for ever informational", strings.Repeat("HTTP/1.1 102 Processing\r\n\r\n", max1xxResponses+1),
+		{"too many 1xx responses", strings.Repeat("HTTP/1.1 102 Processing\r\n\r\n", max1xxResponses+1),
 			"no final response after"},
-		{"no HTTP", "SSH-2.0-x\r\n", "malformed HTTP"},
-		{"cut", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok", "unexpected EOF"},
+		{"not HTTP", "SSH-2.0-x\r\n", "malformed HTTP"},
+		{"truncated body", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok", "unexpected EOF"},
 	} {
 		simulate(t, func(t *testing.T, f *fixture) {
 			f.serveRaw(nil, c.response)
