@@ -36,12 +36,12 @@ type Admin struct {
 // Routes returns the routes of the admin API. All of them require AdminScope.
 func (a *Admin) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
-		"GET /admin/routes":                   a.admin(a.routes),
-		"PUT /admin/routes/{route}/switch":    a.admin(change(a.setSwitch)),
-		"POST /admin/routes/{route}/canary":   a.admin(change(a.control.Step)),
-		"PUT /admin/routes/{route}/strangler": a.admin(change(a.control.SetStrangler)),
-		"GET /admin/audit":                    a.admin(a.audit),
-		"GET /admin/inventory":                a.admin(a.inventory.answer),
+		"GET /admin/routes":                   a.operatorOnly(a.listRoutes),
+		"PUT /admin/routes/{route}/switch":    a.operatorOnly(changeHandler(a.setSwitch)),
+		"POST /admin/routes/{route}/canary":   a.operatorOnly(changeHandler(a.control.Step)),
+		"PUT /admin/routes/{route}/strangler": a.operatorOnly(changeHandler(a.control.SetStrangler)),
+		"GET /admin/audit":                    a.operatorOnly(a.listAudit),
+		"GET /admin/inventory":                a.operatorOnly(a.inventory.serveList),
 	}
 }
 
@@ -58,7 +58,7 @@ func requireOperator(r *http.Request) (serve.Identity, error) {
 }
 
 // An operatorHandler handles a request of the operator named by.
-type operatorHandler func(w http.ResponseWriter, r *http.Request, by string) error
+type operatorHandler func(w http.ResponseWriter, r *http.Request, operator string) error
 
 var storeUnavailable = live.Failure{
 	Status: http.StatusServiceUnavailable,
@@ -66,8 +66,8 @@ var storeUnavailable = live.Failure{
 	Detail: "could not confirm that the change was written to disk",
 }
 
-// admin returns a handler that only operators may call.
-func (a *Admin) admin(handle operatorHandler) serve.Handler {
+// operatorOnly returns a handler that only operators may call.
+func (a *Admin) operatorOnly(handle operatorHandler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		caller, err := requireOperator(r)
 		if err != nil {
@@ -83,31 +83,31 @@ func (a *Admin) admin(handle operatorHandler) serve.Handler {
 
 // parseChangeRequest returns the author, ID and precondition of a change. The precondition is the
 // stamp in If-Match. It returns a 400 problem if that header or Idempotency-Key is malformed.
-func parseChangeRequest(r *http.Request, by string) (control.Request, error) {
-	q := control.Request{By: by}
+func parseChangeRequest(r *http.Request, operator string) (control.Request, error) {
+	req := control.Request{By: operator}
 	key, err := serve.IdempotencyKey(r)
 	if err != nil {
-		return q, err
+		return req, err
 	}
-	q.ID = cmp.Or(key, serve.TraceID(r.Context()))
+	req.ID = cmp.Or(key, serve.TraceID(r.Context()))
 	if tag := r.Header.Get("If-Match"); tag != "" && tag != "*" {
 		stamp, err := control.ParseStamp(strings.Trim(tag, `"`))
 		if err != nil {
-			return q, serve.Problem(http.StatusBadRequest, "if-match-invalid", "If-Match: %v", err)
+			return req, serve.Problem(http.StatusBadRequest, "if-match-invalid", "If-Match: %v", err)
 		}
-		q.Expect, q.Unset = stamp, stamp.IsZero()
+		req.Expect, req.Unset = stamp, stamp.IsZero()
 	}
-	return q, nil
+	return req, nil
 }
 
 // An applyFunc changes a route and returns the new entry.
 type applyFunc[T any] func(context.Context, string, control.Request, T) (control.Entry, error)
 
-// change returns the handler that decodes a change of a route, applies it, and responds with the
+// changeHandler returns the handler that decodes a change of a route, applies it, and responds with the
 // new entry.
-func change[T any](apply applyFunc[T]) operatorHandler {
-	return func(w http.ResponseWriter, r *http.Request, by string) error {
-		q, err := parseChangeRequest(r, by)
+func changeHandler[T any](apply applyFunc[T]) operatorHandler {
+	return func(w http.ResponseWriter, r *http.Request, operator string) error {
+		req, err := parseChangeRequest(r, operator)
 		if err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func change[T any](apply applyFunc[T]) operatorHandler {
 		if err := serve.Decode(r, &value); err != nil {
 			return err
 		}
-		e, err := apply(r.Context(), r.PathValue("route"), q, value)
+		e, err := apply(r.Context(), r.PathValue("route"), req, value)
 		if err != nil {
 			return err
 		}
@@ -124,17 +124,17 @@ func change[T any](apply applyFunc[T]) operatorHandler {
 	}
 }
 
-func (a *Admin) setSwitch(ctx context.Context, route string, q control.Request,
+func (a *Admin) setSwitch(ctx context.Context, route string, req control.Request,
 	s control.Switch) (control.Entry, error) {
 	needsFallback := (s.Mode == control.Over || s.Mode == control.Redirect) && s.Upstream == ""
 	if proxy := a.router.Proxy(route); needsFallback && proxy != nil && proxy.Fallback == nil {
 		return control.Entry{}, serve.Problem(http.StatusBadRequest, "no-fallback",
 			`%s has no fallback; set "upstream" in the request`, route)
 	}
-	return a.control.SetSwitch(ctx, route, q, s)
+	return a.control.SetSwitch(ctx, route, req, s)
 }
 
-func (a *Admin) audit(w http.ResponseWriter, r *http.Request, _ string) error {
+func (a *Admin) listAudit(w http.ResponseWriter, r *http.Request, _ string) error {
 	limit, err := serve.Limit(r, 50, control.MaxAuditEntries)
 	if err != nil {
 		return err
@@ -142,6 +142,6 @@ func (a *Admin) audit(w http.ResponseWriter, r *http.Request, _ string) error {
 	return serve.List(w, a.control.Audit(limit), "")
 }
 
-func (a *Admin) routes(w http.ResponseWriter, r *http.Request, _ string) error {
+func (a *Admin) listRoutes(w http.ResponseWriter, r *http.Request, _ string) error {
 	return serve.List(w, a.status(r.Context(), true), "")
 }

@@ -419,9 +419,9 @@ func TestPeers(t *testing.T) {
 		target := text(t, "service")
 		a := openPeer(t, "g1", "g2", target)
 		a.Get("/ready").Want(503)
-		began := time.Now()
+		start := time.Now()
 		a.Get("/chat/").WantBody("service")
-		if waited := time.Since(began); waited < maxSyncWait/2 || waited > maxSyncWait {
+		if waited := time.Since(start); waited < maxSyncWait/2 || waited > maxSyncWait {
 			t.Errorf("a request waited %v for the peer that is down, want about %v", waited, maxSyncWait)
 		}
 		b := openPeer(t, "g2", "g1", target)

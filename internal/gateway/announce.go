@@ -12,8 +12,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// tries lists the pages that the welcome text suggests. It shows the first triesMax that exist.
-var tries = []struct{ service, what, as string }{ // as names an account, if there is auth
+// suggestedPages lists the pages that the welcome text suggests. It shows the first maxSuggestions that exist.
+var suggestedPages = []struct{ service, description, accountHint string }{ // as names an account, if there is auth
 	{"chat", "rooms and messages", "; the account minji has a room with junho"},
 	{"geo", "a map of the neighborhoods", ""},
 	{"logs", "the logs of all services", "; use the account admin"},
@@ -22,51 +22,51 @@ var tries = []struct{ service, what, as string }{ // as names an account, if the
 	{authName, "create your own account", ""},
 }
 
-const triesMax = 3
+const maxSuggestions = 3
 
 // announce prints where to go and how to log in, once everything is up.
 func (d *Development) announce(ctx context.Context, g *Gateway) {
 	if d.self.Await(ctx) == "" {
 		return
 	}
-	people := d.logIn(ctx) // while the others start
-	defer d.logOut(ctx, people)
-	for _, b := range d.Supervised {
+	users := d.logIn(ctx) // while the others start
+	defer d.logOut(ctx, users)
+	for _, backend := range d.Supervised {
 		// This asks the service itself, because g.Ready caches its results.
-		AwaitReady(ctx, func(ctx context.Context) error { return b.Ready(ctx, nil) })
+		AwaitReady(ctx, func(ctx context.Context) error { return backend.Ready(ctx, nil) })
 	}
 	if AwaitReady(ctx, g.Ready) != nil {
 		return
 	}
-	if len(people) > 2 && slices.Contains(d.Supervised, d.Chat) {
-		if err := d.introduce(ctx, people[1], people[2]); err != nil {
+	if len(users) > 2 && slices.Contains(d.Supervised, d.Chat) {
+		if err := d.createDemoRoom(ctx, users[1], users[2]); err != nil {
 			d.log.Warn("cannot create the demo chat room", "error", err)
 		}
 	}
-	d.Console.Tell(d.welcome(people, g.backends, g.router.docsPath()))
-	if d.first && len(people) > 2 {
-		if err := perform(ctx, people, g.backends); err != nil {
+	d.Console.Announce(d.welcomeText(users, g.backends, g.router.docsPath()))
+	if d.isFirstStart && len(users) > 2 {
+		if err := runDemoRequests(ctx, users, g.backends); err != nil {
 			d.log.Warn("cannot create all of the demo data", "error", err)
 		}
 	}
 }
 
-// welcome returns the text with the gateway's URL, the sample users and the pages to try.
-func (d *Development) welcome(people []*person, services []*Backend, docsPath string) string {
+// welcomeText returns the text with the gateway's URL, the sample users and the pages to try.
+func (d *Development) welcomeText(users []*demoUser, services []*Backend, docsPath string) string {
 	var text strings.Builder
 	logins := filepath.Join(d.Dir, loginsFile)
 	fmt.Fprintf(&text, "\ndongne is up: %s (press Ctrl-C to stop)\n", d.url())
-	for _, p := range people {
-		if errors.Is(p.refused, errWrong) { // the password was changed, or the file was recreated
-			fmt.Fprintf(&text, "  the password of %s does not match the one in %s\n", p.Login.Login, logins)
+	for _, user := range users {
+		if errors.Is(user.loginErr, errUnauthorized) { // the password was changed, or the file was recreated
+			fmt.Fprintf(&text, "  the password of %s does not match the one in %s\n", user.Login.Login, logins)
 			continue
 		}
-		fmt.Fprintf(&text, "  log in as %-6s with %s\n", p.Login.Login, p.Password)
+		fmt.Fprintf(&text, "  log in as %-6s with %s\n", user.Login.Login, user.Password)
 	}
-	if len(people) > 0 {
+	if len(users) > 0 {
 		fmt.Fprintf(&text, "  (saved in %s)\n", logins)
 	}
-	if provider := value(d.Environ, "AUTH_URL"); d.Auth == nil && provider != "" {
+	if provider := lookupEnv(d.Environ, "AUTH_URL"); d.Auth == nil && provider != "" {
 		fmt.Fprintf(&text, "  callers authenticate with tokens from %s\n", serve.Redact(provider))
 	} else if d.Auth == nil {
 		text.WriteString("  running without auth: the X-User header identifies callers, " +
@@ -74,20 +74,20 @@ func (d *Development) welcome(people []*person, services []*Backend, docsPath st
 	}
 	text.WriteString("try first:\n")
 	shown := 0
-	home := slices.IndexFunc(services, func(b *Backend) bool { return b.about.home })
-	if home >= 0 && len(people) > 1 {
+	home := slices.IndexFunc(services, func(b *Backend) bool { return b.info.home })
+	if home >= 0 && len(users) > 1 {
 		fmt.Fprintf(&text, "  %s/        %s; use the account %s\n",
-			d.url(), services[home].about.summary, people[1].Login.Login)
+			d.url(), services[home].info.summary, users[1].Login.Login)
 		shown++
 	}
-	for _, try := range tries {
-		if shown == triesMax || findBackend(services, try.service) == nil {
+	for _, suggestion := range suggestedPages {
+		if shown == maxSuggestions || findBackend(services, suggestion.service) == nil {
 			continue
 		}
-		if len(people) == 0 {
-			try.as = ""
+		if len(users) == 0 {
+			suggestion.accountHint = ""
 		}
-		fmt.Fprintf(&text, "  %s/%-7s %s%s\n", d.url(), try.service+"/", try.what, try.as)
+		fmt.Fprintf(&text, "  %s/%-7s %s%s\n", d.url(), suggestion.service+"/", suggestion.description, suggestion.accountHint)
 		shown++
 	}
 	fmt.Fprintf(&text, "API reference: %s%s\n", d.url(), docsPath)
@@ -95,7 +95,7 @@ func (d *Development) welcome(people []*person, services []*Backend, docsPath st
 }
 
 // logIn logs the sample users in concurrently, as soon as auth is ready.
-func (d *Development) logIn(ctx context.Context) []*person {
+func (d *Development) logIn(ctx context.Context) []*demoUser {
 	if len(d.logins) == 0 {
 		return nil
 	}
@@ -103,24 +103,24 @@ func (d *Development) logIn(ctx context.Context) []*person {
 	if err := AwaitReady(ctx, authReady); err != nil {
 		return nil
 	}
-	people := make([]*person, len(d.logins))
+	users := make([]*demoUser, len(d.logins))
 	var wg sync.WaitGroup
 	for i, l := range d.logins {
-		people[i] = &person{Login: l}
-		wg.Go(func() { people[i].refused = people[i].logIn(ctx, d.Auth) })
+		users[i] = &demoUser{Login: l}
+		wg.Go(func() { users[i].loginErr = users[i].logIn(ctx, d.Auth) })
 	}
 	wg.Wait()
-	return people
+	return users
 }
 
 // logOut ends the sessions of logIn, which would otherwise appear on the users' account pages.
-func (d *Development) logOut(ctx context.Context, people []*person) {
-	for _, p := range people {
-		if p.token == "" {
+func (d *Development) logOut(ctx context.Context, users []*demoUser) {
+	for _, user := range users {
+		if user.token == "" {
 			continue
 		}
-		if err := p.send(ctx, d.Auth, "POST", "/logout", nil, nil); err != nil && ctx.Err() == nil {
-			d.log.Warn("cannot log a sample user out", "login", p.Login.Login, "error", err)
+		if err := user.send(ctx, d.Auth, "POST", "/logout", nil, nil); err != nil && ctx.Err() == nil {
+			d.log.Warn("cannot log a sample user out", "login", user.Login.Login, "error", err)
 		}
 	}
 }

@@ -99,9 +99,9 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 						return ours, nil
 					})
 				defer func() { proxy.close(); time.Sleep(timeout) }() // until the services have ended too
-				began := time.Now()
+				start := time.Now()
 				status, _, _ := ask(proxy, httptest.NewRequest(c.method, "/chat/", strings.NewReader("x")))
-				if took := time.Since(began); status != http.StatusGatewayTimeout || took != timeout || dials != c.dials {
+				if took := time.Since(start); status != http.StatusGatewayTimeout || took != timeout || dials != c.dials {
 					t.Errorf("%d after %v and %d connections, want 504 after %v and %d", status, took, dials, timeout, c.dials)
 				}
 			})
@@ -252,13 +252,13 @@ func TestWhateverUpstreamsDo(t *testing.T) {
 						if keyed {
 							r.Header.Set("Idempotency-Key", id)
 						}
-						began := time.Now()
+						start := time.Now()
 						status, code, at := ask(proxy, r)
 						what := fmt.Sprintf("seed %d: %s %s (key %v) is answered %d %s", seed, method, path, keyed, status, code)
 						if body != nil {
-							began = body.ended // zero: somebody has answered before
+							start = body.ended // zero: somebody has answered before
 						}
-						if took := at.Sub(began); !began.IsZero() && took > timeout {
+						if took := at.Sub(start); !start.IsZero() && took > timeout {
 							t.Errorf("%s after %v", what, took)
 						}
 						mu.Lock()

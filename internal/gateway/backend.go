@@ -38,7 +38,7 @@ type Backend struct {
 	Dir      string     // the directory of the main package, relative to the module
 	Replicas []*url.URL // the configured URLs after the first
 
-	about      about              // read from Spec
+	info       specInfo           // read from Spec
 	operations func() []operation // parsed on first use, because only retries and replicas need them
 	supervised bool               // no URL is configured, so the gateway starts it unless it is Off
 	transport  http.RoundTripper
@@ -55,7 +55,7 @@ func NewBackend(dir string, spec []byte) *Backend {
 		Name:       path.Base(dir),
 		Spec:       spec,
 		Dir:        dir,
-		about:      readAbout(spec),
+		info:       readSpecInfo(spec),
 		operations: sync.OnceValue(func() []operation { return readOperations(spec) }),
 		supervised: true,
 		state:      Starting,
@@ -155,7 +155,7 @@ func (b *Backend) Await(ctx context.Context) string {
 		if address, _ := b.Address(); address != nil {
 			return address.String()
 		}
-		if err := wait.Sleep(ctx, readyTick); err != nil {
+		if err := wait.Sleep(ctx, readyPollInterval); err != nil {
 			return ""
 		}
 	}

@@ -26,119 +26,119 @@ import (
 // Variable returns the environment variable that holds a service's address, such as CHAT_URL.
 func Variable(service string) string { return serve.VariablePrefix(service) + "URL" }
 
-// builtFolder is where the programs of the services are built: below DATA_DIR, each gateway's own, so that those of another one are
+// programsDir is where the programs of the services are built: below DATA_DIR, each gateway's own, so that those of another one are
 // not replaced while they run. They stay there, as the next start then has nothing to compile and nothing to link.
-const builtFolder = "programs"
+const programsDir = "programs"
 
-// unfinished is the folder in it for what the toolchain works on, and leaves behind when it is killed.
-const unfinished = "unfinished"
+// tempDirName is the folder in it for what the toolchain works on, and leaves behind when it is killed.
+const tempDirName = "unfinished"
 
 // cacheTag marks a folder that backups leave out: https://bford.info/cachedir/
 const cacheTag = "Signature: 8a477f597d28d172789f06886806bc55\n# Built by the gateway, which builds it again when it is gone.\n"
 
-// makeFolder makes the folder for built programs, and an empty one for those that are not finished. No other gateway builds there until
+// lockBuildDir makes the folder for built programs, and an empty one for those that are not finished. No other gateway builds there until
 // release is called, or this process ends.
-func makeFolder(folder string) (release func(), err error) {
-	temporary := filepath.Join(folder, unfinished)
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+func lockBuildDir(dir string) (release func(), err error) {
+	tempDir := filepath.Join(dir, tempDirName)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	tag, err := disk.Lock(filepath.Join(folder, "CACHEDIR.TAG"), 0o644)
+	tag, err := disk.Lock(filepath.Join(dir, "CACHEDIR.TAG"), 0o644)
 	if errors.Is(err, disk.ErrLocked) {
 		return nil, fmt.Errorf("another gateway is building in %s; "+
-			"wait for it to finish, or use a different DATA_DIR", folder)
+			"wait for it to finish, or use a different DATA_DIR", dir)
 	}
 	if err != nil {
 		return nil, err
 	}
 	_, err = tag.WriteAt([]byte(cacheTag), 0)
-	err = errors.Join(err, os.RemoveAll(temporary), os.Mkdir(temporary, 0o755))
-	release = func() { os.RemoveAll(temporary); tag.Close() }
+	err = errors.Join(err, os.RemoveAll(tempDir), os.Mkdir(tempDir, 0o755))
+	release = func() { os.RemoveAll(tempDir); tag.Close() }
 	if err != nil {
 		release()
 	}
 	return release, err
 }
 
-// Programs returns the folder with the programs of services, which are named by their folders in module. In a checkout, with Go, it builds
+// LocateBinaries returns the folder with the programs of services, which are named by their folders in module. In a checkout, with Go, it builds
 // them, into a folder below dir; elsewhere they lie beside this program. The error says what to do, and names the variables that make it
 // unnecessary.
-func Programs(ctx context.Context, dir string, services []string, log *slog.Logger,
-	console *Console) (folder string, err error) {
+func LocateBinaries(ctx context.Context, dataDir string, services []string, log *slog.Logger,
+	console *Console) (binDir string, err error) {
 	variables := make([]string, len(services))
 	for i, s := range services {
 		variables[i] = Variable(path.Base(s))
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	output, away := goCommand(ctx, "list", "-m", module).CombinedOutput()
-	if away == nil {
+	output, listErr := goCommand(ctx, "list", "-m", module).CombinedOutput()
+	if listErr == nil {
 		log.Info("building", "services", services)
-		folder, err = filepath.Abs(filepath.Join(dir, builtFolder)) // the toolchain wants it so of GOTMPDIR
+		binDir, err = filepath.Abs(filepath.Join(dataDir, programsDir)) // the toolchain wants it so of GOTMPDIR
 		if err == nil {
-			err = Build(ctx, module, folder, services, console)
+			err = Build(ctx, module, binDir, services, console)
 		}
 		if err != nil {
 			err = fmt.Errorf("%s: not set, and building %s failed: %w",
 				strings.Join(variables, ", "), strings.Join(services, ", "), err)
 		}
-		return folder, err
+		return binDir, err
 	}
-	if folder, err = beside(services); err != nil {
+	if binDir, err = findInstalled(services); err != nil {
 		return "", fmt.Errorf("%s: not set, and an executable is missing or unusable: %w; "+
 			"put all executables from one `go install ./...` in the gateway's directory, "+
 			"name only the installed services as arguments, "+
 			"or run the gateway in a checkout with Go installed (go list: %s)",
-			strings.Join(variables, ", "), err, cmp.Or(string(bytes.TrimSpace(output)), away.Error()))
+			strings.Join(variables, ", "), err, cmp.Or(string(bytes.TrimSpace(output)), listErr.Error()))
 	}
-	log.Info("found the executables", "folder", folder, "services", services)
-	return folder, nil
+	log.Info("found the executables", "folder", binDir, "services", services)
+	return binDir, nil
 }
 
-// beside returns the folder of this program, if those of all the named services of module lie there too, of the same version:
+// findInstalled returns the folder of this program, if those of all the named services of module lie there too, of the same version:
 // go install ./... and go build -o bin/ ./... put them so. Otherwise the error names the first that does not fit, and why.
-func beside(services []string) (folder string, err error) {
-	program, err := os.Executable()
+func findInstalled(services []string) (dir string, err error) {
+	executable, err := os.Executable()
 	if err == nil {
-		program, err = filepath.EvalSymlinks(program) // os.Executable may return a link
+		executable, err = filepath.EvalSymlinks(executable) // os.Executable may return a link
 	}
 	if err != nil {
 		return "", err
 	}
-	own, ok := debug.ReadBuildInfo()
+	gatewayInfo, ok := debug.ReadBuildInfo()
 	if !ok {
-		own = &debug.BuildInfo{}
+		gatewayInfo = &debug.BuildInfo{}
 	}
-	folder = filepath.Dir(program)
+	dir = filepath.Dir(executable)
 	for _, s := range services {
-		if err := fits(filepath.Join(folder, path.Base(s)), module+"/"+s, own); err != nil {
+		if err := checkExecutable(filepath.Join(dir, path.Base(s)), module+"/"+s, gatewayInfo); err != nil {
 			return "", err
 		}
 	}
-	return folder, nil
+	return dir, nil
 }
 
-// fits returns nil if that file is the program of the main package pkg, can be run, and is of the version of own.
-func fits(program, pkg string, own *debug.BuildInfo) error {
-	if _, err := exec.LookPath(program); err != nil {
+// checkExecutable returns nil if that file is the program of the main package pkg, can be run, and is of the version of own.
+func checkExecutable(file, pkg string, gatewayInfo *debug.BuildInfo) error {
+	if _, err := exec.LookPath(file); err != nil {
 		return err
 	}
-	info, err := buildinfo.ReadFile(program)
+	info, err := buildinfo.ReadFile(file)
 	if err != nil {
 		return err
 	}
 	if info.Path != pkg {
-		return fmt.Errorf("%s was built from package %s, want %s", program, info.Path, pkg)
+		return fmt.Errorf("%s was built from package %s, want %s", file, info.Path, pkg)
 	}
-	if got, want := version(info), version(own); got != want {
-		return fmt.Errorf("%s has version %s, but the gateway has version %s", program, got, want)
+	if got, want := describeVersion(info), describeVersion(gatewayInfo); got != want {
+		return fmt.Errorf("%s has version %s, but the gateway has version %s", file, got, want)
 	}
 	return nil
 }
 
-// version is what a program says of its source, and the system that it is for. Two that were built without version control are
+// describeVersion is what a program says of its source, and the system that it is for. Two that were built without version control are
 // both (devel), and of changes that were not committed it says only that there are some: such programs are taken for equal.
-func version(info *debug.BuildInfo) string {
+func describeVersion(info *debug.BuildInfo) string {
 	text := cmp.Or(info.Main.Version, "unknown")
 	for _, s := range info.Settings {
 		if slices.Contains([]string{"GOARCH", "GOOS", "vcs.revision", "vcs.modified"}, s.Key) {
@@ -150,35 +150,35 @@ func version(info *debug.BuildInfo) string {
 
 // Build compiles the services in those folders of module into folder, one program each, with the Go toolchain. What is there and up to date it
 // leaves as it is, and what is not it replaces by a new file: a program that runs keeps its own.
-func Build(ctx context.Context, module, folder string, services []string, console *Console) error {
-	release, err := makeFolder(folder)
+func Build(ctx context.Context, module, dir string, services []string, console *Console) error {
+	release, err := lockBuildDir(dir)
 	if err != nil {
 		return err
 	}
 	defer release()
-	progress := follow(ctx, module, folder, services, console)
-	defer progress.end()
-	err = build(ctx, "auto", module, folder, services, progress)
+	progress := startProgress(ctx, module, dir, services, console)
+	defer progress.close()
+	err = runGoBuild(ctx, "auto", module, dir, services, progress)
 	if err != nil && strings.Contains(err.Error(), "VCS status") {
 		// Somebody else's checkout, or a damaged one: the programs say "unknown" then.
-		err = build(ctx, "false", module, folder, services, progress)
+		err = runGoBuild(ctx, "false", module, dir, services, progress)
 	}
 	return err
 }
 
-func build(ctx context.Context, vcs, module, folder string, services []string, progress *progress) error {
-	args := append([]string{"build", "-v", "-buildvcs=" + vcs, "-o", folder + string(filepath.Separator)}, packages(module, services)...)
+func runGoBuild(ctx context.Context, vcs, module, dir string, services []string, progress *buildProgress) error {
+	args := append([]string{"build", "-v", "-buildvcs=" + vcs, "-o", dir + string(filepath.Separator)}, importPaths(module, services)...)
 	cmd := goCommand(ctx, args...)
-	cmd.Env = append(os.Environ(), "GOTMPDIR="+filepath.Join(folder, unfinished))
-	progress.wrong.Reset()
+	cmd.Env = append(os.Environ(), "GOTMPDIR="+filepath.Join(dir, tempDirName))
+	progress.errorOutput.Reset()
 	cmd.Stdout, cmd.Stderr = progress, progress
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, progress.blame())
+		return fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, progress.errorText())
 	}
 	return nil
 }
 
-func packages(module string, services []string) (paths []string) {
+func importPaths(module string, services []string) (paths []string) {
 	for _, s := range services {
 		paths = append(paths, module+"/"+s)
 	}

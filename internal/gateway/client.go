@@ -32,22 +32,22 @@ func newTransport() *http.Transport {
 }
 
 // fetch sends a GET request; see send.
-func fetch(ctx context.Context, via http.RoundTripper, target *url.URL, header http.Header,
+func fetch(ctx context.Context, transport http.RoundTripper, target *url.URL, header http.Header,
 	maxBytes int64) (*http.Response, []byte, error) {
-	return send(ctx, via, http.MethodGet, target.String(), header, nil, maxBytes)
+	return send(ctx, transport, http.MethodGet, target.String(), header, nil, maxBytes)
 }
 
 // send returns the response to a request and at most maxBytes of its body. It follows no redirect,
 // because credentials in the header are meant for this URL. If only reading the body fails, it
 // returns the response together with the error.
-func send(ctx context.Context, via http.RoundTripper, method, target string, header http.Header,
+func send(ctx context.Context, transport http.RoundTripper, method, target string, header http.Header,
 	body []byte, maxBytes int64) (*http.Response, []byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
 	if err != nil {
 		return nil, nil, err
 	}
 	maps.Copy(r.Header, header)
-	response, err := via.RoundTrip(r)
+	response, err := transport.RoundTrip(r)
 	if err != nil {
 		return nil, nil, err
 	}

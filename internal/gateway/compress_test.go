@@ -95,12 +95,12 @@ func TestCompressAsItComes(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		}))
-		began := time.Now()
+		start := time.Now()
 		z, err := gzip.NewReader(g.Open("GET", "/chat/", nil, "Accept-Encoding", "gzip").Body)
 		check(t, err)
 		for i := range 3 {
 			wantRead(t, z, fmt.Sprint(i))
-			if after := time.Since(began); after != time.Duration(i)*time.Second {
+			if after := time.Since(start); after != time.Duration(i)*time.Second {
 				t.Errorf("piece %d arrived after %v", i, after)
 			}
 		}

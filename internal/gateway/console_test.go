@@ -23,8 +23,8 @@ pay: panic: no
 main.go:1
 	main.main
 `
-	var log, people bytes.Buffer
-	c := &Console{log: &log, people: &people}
+	var log, users bytes.Buffer
+	c := &Console{log: &log, terminalOut: &users}
 	for line := range strings.Lines(lines) {
 		c.Write([]byte(line))
 	}
@@ -32,7 +32,7 @@ main.go:1
 		t.Errorf("log mismatch (-want +got):\n%s", diff)
 	}
 	var said strings.Builder
-	for line := range strings.Lines(people.String()) {
+	for line := range strings.Lines(users.String()) {
 		if len(line) > 9 && line[2] == ':' && line[5] == ':' { // the time
 			line = line[9:]
 		}
@@ -45,30 +45,30 @@ main.go:1
 
 // The line that says how far a build is stays below all others, and goes with its end.
 func TestProgress(t *testing.T) {
-	var people bytes.Buffer
-	p := &progress{console: &Console{people: &people}, folder: t.TempDir(), services: []string{"chat"}, stop: func() {}, all: 2}
+	var users bytes.Buffer
+	p := &buildProgress{console: &Console{terminalOut: &users}, dir: t.TempDir(), services: []string{"chat"}, stop: func() {}, total: 2}
 	for _, part := range []string{"internal/bytea", "lg\n# dongne/chat\nchat/main.go:1:1: wrong\ndongne/chat\n"} {
 		p.Write([]byte(part))
 	}
-	p.console.Say("more")
-	p.end()
-	if diff := cmp.Diff("# dongne/chat\nchat/main.go:1:1: wrong\n", p.wrong.String()); diff != "" {
+	p.console.Println("more")
+	p.close()
+	if diff := cmp.Diff("# dongne/chat\nchat/main.go:1:1: wrong\n", p.errorOutput.String()); diff != "" {
 		t.Errorf("what is wrong mismatch (-want +got):\n%s", diff)
 	}
 	var seen []string
-	for _, line := range strings.Split(people.String(), "\n") {
+	for _, line := range strings.Split(users.String(), "\n") {
 		shown := strings.Split(line, "\r\x1b[K") // of which the last is left
 		seen = append(seen, strings.Split(shown[len(shown)-1], ", ")[0])
 	}
 	want := []string{"building chat: the first build takes a few minutes", "more", ""}
-	if diff := cmp.Diff(want, seen); diff != "" || !strings.Contains(people.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
-		t.Errorf("what is left on the terminal mismatch (-want +got):\n%s\nof %q", diff, people.String())
+	if diff := cmp.Diff(want, seen); diff != "" || !strings.Contains(users.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
+		t.Errorf("what is left on the terminal mismatch (-want +got):\n%s\nof %q", diff, users.String())
 	}
-	if got := p.blame(); got != "see above" || !strings.HasSuffix(people.String(), "chat/main.go:1:1: wrong\n") {
-		t.Errorf("the error says %q, and the terminal %q", got, people.String())
+	if got := p.errorText(); got != "see above" || !strings.HasSuffix(users.String(), "chat/main.go:1:1: wrong\n") {
+		t.Errorf("the error says %q, and the terminal %q", got, users.String())
 	}
 	p.console = &Console{}
-	if got := p.blame(); !strings.HasSuffix(got, "wrong") {
+	if got := p.errorText(); !strings.HasSuffix(got, "wrong") {
 		t.Errorf("without a terminal the error says %q", got)
 	}
 }
@@ -77,8 +77,8 @@ func TestProgress(t *testing.T) {
 func TestWelcome(t *testing.T) {
 	d := &Development{Dir: "data", self: listeningGateway(), Scheme: "http"}
 	market := backend("market", "info:\n  summary: What neighbours sell\n  x-home: true\n")
-	people := []*person{{Login: Login{Login: "admin"}}, {Login: Login{Login: "minji"}}}
-	text := d.welcome(people, []*Backend{backend("chat", ""), market}, "/docs")
+	users := []*demoUser{{Login: Login{Login: "admin"}}, {Login: Login{Login: "minji"}}}
+	text := d.welcomeText(users, []*Backend{backend("chat", ""), market}, "/docs")
 	if want := "\nAPI reference: http://127.0.0.1:8080/docs\n"; !strings.Contains(text, want) {
 		t.Errorf("the message lacks %q:\n%s", want, text)
 	}

@@ -38,25 +38,25 @@ type Development struct {
 	LogsKey    string     // the ingest key for LogsURL; generated if it is empty
 	Console    *Console
 
-	env         *serve.Settings
-	lines       *Lines
-	own         io.Writer      // receives the gateway's log
-	shipper     *serve.Shipper // the same as own, if lines are sent to the logs service
-	closeLogs   func() error
-	self        *Backend // the gateway
-	binDir      string   // has the services' binaries
-	logins      []Login
-	appHosts    []string            // the host names of the routes
-	first       bool                // this is the first start, and ISSUER is not set
-	clients     map[*Backend]string // the secrets of the services that need tokens of their own
-	supervisors []*Supervisor
-	log         *slog.Logger
+	env          *serve.Settings
+	lines        *Lines
+	logWriter    io.Writer      // receives the gateway's log
+	shipper      *serve.Shipper // the same as own, if lines are sent to the logs service
+	closeLogs    func() error
+	self         *Backend // the gateway
+	binDir       string   // has the services' binaries
+	logins       []Login
+	appHosts     []string            // the host names of the routes
+	isFirstStart bool                // this is the first start, and ISSUER is not set
+	clients      map[*Backend]string // the secrets of the services that need tokens of their own
+	supervisors  []*Supervisor
+	log          *slog.Logger
 }
 
 // NewDevelopment returns the runner of the chosen services that have no URL. They inherit environ.
 func NewDevelopment(config *Config, environ []string, console *Console) *Development {
 	// With PORT=0 the issuer has no port, so that it stays the same after a restart.
-	host := reachable(net.JoinHostPort(config.env.String("HOST"), config.env.String("PORT")))
+	host := localAddress(net.JoinHostPort(config.env.String("HOST"), config.env.String("PORT")))
 	d := &Development{
 		Dir:     config.dir,
 		Environ: environ,
@@ -86,28 +86,28 @@ func NewDevelopment(config *Config, environ []string, console *Console) *Develop
 }
 
 // Log returns the writer for the gateway's own log. Call it after Prepare.
-func (d *Development) Log() io.Writer { return d.own }
+func (d *Development) Log() io.Writer { return d.logWriter }
 
 // Prepare finds or builds the binaries of the services. It returns nil if ctx interrupts it.
 func (d *Development) Prepare(ctx context.Context) (err error) {
 	if err := store.CheckRestored(d.Dir); err != nil {
 		return err
 	}
-	listening := func(addr string) { d.self.setListening(reachable(addr)) }
-	d.own = NewRelay(d.lines, "gateway", "INFO", listening)
+	listening := func(addr string) { d.self.setListening(localAddress(addr)) }
+	d.logWriter = NewRelay(d.lines, "gateway", "INFO", listening)
 	if logs := findBackend(d.Supervised, logsName); logs != nil {
 		if err := d.openLogs(logs); err != nil {
 			return err
 		}
 	}
 	if d.LogsURL != nil {
-		d.shipper = serve.Ship(d.LogsURL, d.LogsKey, "gateway", d.own)
-		d.own = d.shipper
+		d.shipper = serve.Ship(d.LogsURL, d.LogsKey, "gateway", d.logWriter)
+		d.logWriter = d.shipper
 	}
 	if len(d.Supervised) == 0 {
 		return nil
 	}
-	d.log = d.env.Logger(d.own)
+	d.log = d.env.Logger(d.logWriter)
 	if err := d.prepareLogins(); err != nil {
 		return err
 	}
@@ -115,12 +115,12 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 	d.clients = map[*Backend]string{}
 	for _, b := range d.Supervised {
 		sourceDirs = append(sourceDirs, b.Dir)
-		if b.about.scope != "" {
+		if b.info.scope != "" {
 			d.clients[b] = newPassword() + newPassword()
 		}
-		d.supervisors = append(d.supervisors, &Supervisor{Backend: b, Log: d.log, Start: d.start(b)})
+		d.supervisors = append(d.supervisors, &Supervisor{Backend: b, Log: d.log, Start: d.startFunc(b)})
 	}
-	d.binDir, err = Programs(ctx, d.Dir, sourceDirs, d.log, d.Console)
+	d.binDir, err = LocateBinaries(ctx, d.Dir, sourceDirs, d.log, d.Console)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -136,12 +136,12 @@ func (d *Development) Run(ctx context.Context, g *Gateway) error {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- d.Supervise(ctx) }()
+	superviseErr := make(chan error, 1)
+	go func() { superviseErr <- d.Supervise(ctx) }()
 	go d.announce(ctx, g)
 	err := g.Run(ctx)
 	stop()
-	return errors.Join(err, <-ended)
+	return errors.Join(err, <-superviseErr)
 }
 
 // Close sends the gateway's remaining log lines to the logs service.
@@ -154,12 +154,12 @@ func (d *Development) Close() {
 	}
 }
 
-// start returns the function that starts a service's process. Auth and geo keep their ports across
+// startFunc returns the function that starts a service's process. Auth and geo keep their ports across
 // restarts, because other services have their URLs.
-func (d *Development) start(b *Backend) func(context.Context, func(addr string)) (Process, error) {
+func (d *Development) startFunc(b *Backend) func(context.Context, func(addr string)) (Process, error) {
 	port := "0" // needs no lock: the output of one process is read before the next one starts
 	if b == d.Auth {
-		port = cmp.Or(value(d.Environ, "AUTH_PORT"), port)
+		port = cmp.Or(lookupEnv(d.Environ, "AUTH_PORT"), port)
 	}
 	return func(ctx context.Context, listening func(addr string)) (Process, error) {
 		authURL, geoURL := d.awaitDependencies(ctx, b)
@@ -171,7 +171,7 @@ func (d *Development) start(b *Backend) func(context.Context, func(addr string))
 				_, port, _ = net.SplitHostPort(addr)
 			}
 			listening(addr)
-			d.Console.Say("  " + b.Name + " is up")
+			d.Console.Println("  " + b.Name + " is up")
 		})
 		stderr := NewRelay(d.lines, b.Name, "ERROR", nil)
 		env := d.environment(b, port, authURL, geoURL)
@@ -189,7 +189,7 @@ func (d *Development) awaitDependencies(ctx context.Context, b *Backend) (authUR
 	d.self.Await(ctx)
 	switch {
 	case d.Auth == nil:
-		authURL = value(d.Environ, "AUTH_URL") // of another identity provider, if any
+		authURL = lookupEnv(d.Environ, "AUTH_URL") // of another identity provider, if any
 	case b != d.Auth:
 		authURL = d.Auth.Await(ctx)
 	}
@@ -210,9 +210,9 @@ func (d *Development) url() string {
 	return d.Scheme + "://" + target.Host
 }
 
-// reachable returns the address at which this machine reaches a server that listens on addr. It
+// localAddress returns the address at which this machine reaches a server that listens on addr. It
 // replaces the address of all interfaces with the loopback address.
-func reachable(addr string) string {
+func localAddress(addr string) string {
 	host, port, _ := net.SplitHostPort(addr)
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		return net.JoinHostPort("127.0.0.1", port)

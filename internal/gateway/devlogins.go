@@ -65,11 +65,11 @@ func newPassword() string {
 // prepareLogins loads or creates the logins of the sample users. There are none if auth runs
 // elsewhere, or if SEED replaces them.
 func (d *Development) prepareLogins() error {
-	if !slices.Contains(d.Supervised, d.Auth) || value(d.Environ, "SEED") != "" {
+	if !slices.Contains(d.Supervised, d.Auth) || lookupEnv(d.Environ, "SEED") != "" {
 		return nil
 	}
 	_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
-	d.first = errors.Is(err, os.ErrNotExist) && value(d.Environ, "ISSUER") == ""
+	d.isFirstStart = errors.Is(err, os.ErrNotExist) && lookupEnv(d.Environ, "ISSUER") == ""
 	d.logins, err = DevLogins(d.Dir)
 	return err
 }

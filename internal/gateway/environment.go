@@ -16,7 +16,7 @@ import (
 func (d *Development) environment(b *Backend, port, authURL, geoURL string) []string {
 	env := slices.Clone(d.Environ)
 	set := func(name, text string) { env = append(env, name+"="+text) }
-	setDefault := func(name, text string) { set(name, cmp.Or(value(d.Environ, name), text)) }
+	setDefault := func(name, text string) { set(name, cmp.Or(lookupEnv(d.Environ, name), text)) }
 
 	set("HOST", "127.0.0.1")
 	set("PORT", port)
@@ -29,14 +29,14 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 	set("GEO_URL", geoURL)
 	setDefault("GATEWAY_URL", d.url())
 	env = append(env, overridesFor(b.Name, d.Environ)...)
-	if location := value(d.Environ, "STORE"); location != "" {
+	if location := lookupEnv(d.Environ, "STORE"); location != "" {
 		set("STORE", store.ForInstallation(location))
 	}
 	if b == d.Auth {
 		setDefault("ISSUER", d.Issuer)
 		setDefault("SEED", string(encode(d.logins)))
-		set("CLIENTS", d.withClients(value(d.Environ, "CLIENTS")))
-		set("LOGIN_HOSTS", joinList(value(d.Environ, "LOGIN_HOSTS"), strings.Join(d.appHosts, ",")))
+		set("CLIENTS", d.withClients(lookupEnv(d.Environ, "CLIENTS")))
+		set("LOGIN_HOSTS", joinList(lookupEnv(d.Environ, "LOGIN_HOSTS"), strings.Join(d.appHosts, ",")))
 	}
 	// An auth that runs elsewhere does not know the generated client, so the service inherits the
 	// operator's CLIENT_ID and CLIENT_SECRET.
@@ -55,7 +55,7 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 		set("LOGS_KEY", d.LogsKey)
 	}
 	if b.Name == logsName {
-		set("INGEST_KEYS", joinList(d.LogsKey, value(d.Environ, "INGEST_KEYS")))
+		set("INGEST_KEYS", joinList(d.LogsKey, lookupEnv(d.Environ, "INGEST_KEYS")))
 	}
 	return env
 }
@@ -64,16 +64,16 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 // services from a checkout, uses the sample users, and has no setting that suggests remote clients.
 // Sample users alone prove nothing, because an installed package creates them too.
 func (d *Development) allowsPlayMoney() bool {
-	builtDir, err := filepath.Abs(filepath.Join(d.Dir, builtFolder))
+	builtDir, err := filepath.Abs(filepath.Join(d.Dir, programsDir))
 	if err != nil || d.binDir != builtDir || len(d.logins) == 0 {
 		return false
 	}
 	for _, name := range []string{"ISSUER", "TRUSTED_PROXIES", "TLS_CERT"} {
-		if value(d.Environ, name) != "" {
+		if lookupEnv(d.Environ, name) != "" {
 			return false
 		}
 	}
-	return serve.IsLoopback(cmp.Or(value(d.Environ, "HOST"), "127.0.0.1"))
+	return serve.IsLoopback(cmp.Or(lookupEnv(d.Environ, "HOST"), "127.0.0.1"))
 }
 
 // joinList joins two comma-separated lists, either of which may be empty.
@@ -106,10 +106,10 @@ func (d *Development) withClients(text string) string {
 		case secret == "":
 		case isArray:
 			array = append(array, encode(map[string]string{
-				"client_id": clientID(b), "client_secret": secret, "scope": b.about.scope,
+				"client_id": clientID(b), "client_secret": secret, "scope": b.info.scope,
 			}))
 		default:
-			text = joinList(text, clientID(b)+":"+secret+":"+b.about.scope)
+			text = joinList(text, clientID(b)+":"+secret+":"+b.info.scope)
 		}
 	}
 	if isArray {
@@ -118,8 +118,8 @@ func (d *Development) withClients(text string) string {
 	return text
 }
 
-// value returns the value of a variable in an environment, or "". The last entry wins.
-func value(environ []string, name string) string {
+// lookupEnv returns the value of a variable in an environment, or "". The last entry wins.
+func lookupEnv(environ []string, name string) string {
 	for _, entry := range slices.Backward(environ) {
 		if v, ok := strings.CutPrefix(entry, name+"="); ok {
 			return v

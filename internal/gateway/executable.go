@@ -12,14 +12,14 @@ import (
 // afterwards. The executable is next to the gateway's or, in a checkout, is built in a temporary
 // directory. It is never taken from DATA_DIR, which a less privileged user may be able to write.
 func FindExecutable(ctx context.Context, service string) (path string, release func(), err error) {
-	dir, notInstalled := beside([]string{service})
-	if notInstalled == nil {
+	dir, installErr := findInstalled([]string{service})
+	if installErr == nil {
 		return filepath.Join(dir, service), func() {}, nil
 	}
 	runtime.LockOSThread() // see goCommand
 	defer runtime.UnlockOSThread()
 	if goCommand(ctx, "list", "-m", module).Run() != nil {
-		return "", nil, notInstalled
+		return "", nil, installErr
 	}
 	dir, err = os.MkdirTemp("", "dongne-")
 	if err != nil {

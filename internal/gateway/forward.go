@@ -18,9 +18,9 @@ import (
 )
 
 // streamGrace is the time that a supervised service gets to send a stream's last event, when the
-// gateway shuts down or the caller's token expires. It is longer than settleMax, by which requests
+// gateway shuts down or the caller's token expires. It is longer than maxInFlightWait, by which requests
 // in flight can delay the service's SIGTERM.
-const streamGrace = settleMax + 3*time.Second
+const streamGrace = maxInFlightWait + 3*time.Second
 
 const bufferBytes = 32 << 10
 

@@ -161,7 +161,7 @@ func (g *Gateway) newSessions() *Sessions {
 func openControl(ctx context.Context, config *Config, logger *slog.Logger) (*control.Node, error) {
 	options := control.Options{
 		Dir:    filepath.Join(config.dir, "gateway"),
-		Rand:   config.random,
+		Rand:   config.rng,
 		Logger: logger,
 	}
 	for _, r := range config.routes {
@@ -197,7 +197,7 @@ func (g *Gateway) addRoutes(spec []byte) {
 	adminRoutes := g.pageRoutes()
 	mainRoutes := map[string]serve.Handler{
 		gossipPattern:   g.handleGossip,
-		processPattern:  processes.answerPeer,
+		processPattern:  processes.servePeerQuery,
 		metadataPattern: g.router.serveMetadata,
 	}
 	maps.Copy(mainRoutes, adminRoutes)

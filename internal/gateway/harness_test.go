@@ -124,7 +124,7 @@ func open(t *world, s setup) *gate {
 	maps.Copy(env, s.env)
 	config, err := ReadConfig(testEnv(t, catalog, env), catalog, nil)
 	check(t, err)
-	config.transport.DialContext, config.random = t.dial, rand.New(rand.NewPCG(1, 2))
+	config.transport.DialContext, config.rng = t.dial, rand.New(rand.NewPCG(1, 2))
 	g := &gate{t: t}
 	g.Gateway, err = Open(t.Context(), config, &Lines{out: &g.log})
 	check(t, err)

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	peerProcess     = "process" // what gateways ask each other
-	processBytesMax = 256 << 10 // of what a process says of itself
+	peerProcess         = "process" // what gateways ask each other
+	maxProcessInfoBytes = 256 << 10 // of what a process says of itself
 )
 
-// A Listed is a process in the inventory. Of one that does not answer no more is known than its service and address.
-type Listed struct {
+// A InventoryItem is a process in the inventory. Of one that does not answer no more is known than its service and address.
+type InventoryItem struct {
 	serve.Process
 	Address string `json:"address,omitempty"` // by which this gateway reaches it
-	Why     string `json:"why,omitempty"`     // so little is known
+	Reason  string `json:"why,omitempty"`     // so little is known
 	Differs bool   `json:"differs,omitempty"` // in version or commit from another process of its service
 }
 
@@ -39,13 +39,13 @@ type inventory struct {
 	peers    *peer.Cluster
 }
 
-// answer is GET /admin/inventory.
-func (i *inventory) answer(w http.ResponseWriter, r *http.Request, _ string) error {
+// serveList is GET /admin/inventory.
+func (i *inventory) serveList(w http.ResponseWriter, r *http.Request, _ string) error {
 	return serve.List(w, i.list(r.Context(), r.Header.Get("Authorization")), "")
 }
 
-// answerPeer is what another gateway is told.
-func (i *inventory) answerPeer(w http.ResponseWriter, r *http.Request) error {
+// servePeerQuery is what another gateway is told.
+func (i *inventory) servePeerQuery(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return err
@@ -57,32 +57,32 @@ func (i *inventory) answerPeer(w http.ResponseWriter, r *http.Request) error {
 }
 
 // list asks all processes at once. Each has its own time to answer, so that it is as quick as the slowest, or as probeTimeout.
-func (i *inventory) list(ctx context.Context, authorization string) []Listed {
-	var asks []func() Listed
+func (i *inventory) list(ctx context.Context, authorization string) []InventoryItem {
+	var queries []func() InventoryItem
 	for _, name := range i.peers.Names() {
-		asks = append(asks, func() Listed { return i.askPeer(ctx, name) })
+		queries = append(queries, func() InventoryItem { return i.queryPeer(ctx, name) })
 	}
 	for _, b := range i.backends {
-		for _, at := range i.upstreams(b) {
-			asks = append(asks, func() Listed { return b.ask(ctx, at, authorization) })
+		for _, address := range i.upstreams(b) {
+			queries = append(queries, func() InventoryItem { return b.queryProcess(ctx, address, authorization) })
 		}
 	}
-	all := make([]Listed, 1+len(asks))
-	all[0].Process = i.self
-	all[0].Address, _ = i.addr.Load().(string)
+	items := make([]InventoryItem, 1+len(queries))
+	items[0].Process = i.self
+	items[0].Address, _ = i.addr.Load().(string)
 	var wg sync.WaitGroup
-	for n, ask := range asks {
-		wg.Go(func() { all[1+n] = ask() })
+	for n, query := range queries {
+		wg.Go(func() { items[1+n] = query() })
 	}
 	wg.Wait()
-	compare(all)
-	return all
+	markDifferentBuilds(items)
+	return items
 }
 
-// compare marks processes of one service that are of different builds.
-func compare(all []Listed) {
-	for n, a := range all {
-		all[n].Differs = slices.ContainsFunc(all, func(b Listed) bool {
+// markDifferentBuilds marks processes of one service that are of different builds.
+func markDifferentBuilds(items []InventoryItem) {
+	for n, a := range items {
+		items[n].Differs = slices.ContainsFunc(items, func(b InventoryItem) bool {
 			return a.Service == b.Service && a.Commit != "" && b.Commit != "" && (a.Commit != b.Commit || a.Version != b.Version)
 		})
 	}
@@ -92,98 +92,98 @@ func compare(all []Listed) {
 // a candidate shows its build before it gets requests.
 func (i *inventory) upstreams(b *Backend) []*url.URL {
 	own, _ := b.Address()
-	all := append([]*url.URL{own}, b.Replicas...)
+	addresses := append([]*url.URL{own}, b.Replicas...)
 	if i.router.Proxy(b.Name).Backend == nil {
-		return all // the route's upstreams are somebody else's
+		return addresses // the route's upstreams are somebody else's
 	}
-	set := i.router.Control().Route(b.Name)
-	for _, text := range []string{set.Canary.Primary, set.Canary.Candidate} {
+	settings := i.router.Control().Route(b.Name)
+	for _, text := range []string{settings.Canary.Primary, settings.Canary.Candidate} {
 		u, err := url.Parse(text)
-		if text != "" && err == nil && !slices.ContainsFunc(all, func(o *url.URL) bool { return o != nil && o.String() == text }) {
-			all = append(all, u)
+		if text != "" && err == nil && !slices.ContainsFunc(addresses, func(o *url.URL) bool { return o != nil && o.String() == text }) {
+			addresses = append(addresses, u)
 		}
 	}
-	return all
+	return addresses
 }
 
-// ask asks the process at an address of the service.
-func (b *Backend) ask(ctx context.Context, at *url.URL, authorization string) Listed {
-	if at == nil {
+// queryProcess asks the process at an address of the service.
+func (b *Backend) queryProcess(ctx context.Context, address *url.URL, authorization string) InventoryItem {
+	if address == nil {
 		_, state := b.Address()
-		return Listed{Process: serve.Process{Service: b.Name}, Why: fmt.Sprintf("%s is %s", b.Name, state)}
+		return InventoryItem{Process: serve.Process{Service: b.Name}, Reason: fmt.Sprintf("%s is %s", b.Name, state)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	body, err := read(ctx, b.transport, at.JoinPath(serve.ProcessPath), authorization)
-	return listed(ctx, b.transport, b.Name, at, body, err)
+	body, err := fetchProcessInfo(ctx, b.transport, address.JoinPath(serve.ProcessPath), authorization)
+	return newInventoryItem(ctx, b.transport, b.Name, address, body, err)
 }
 
-func (i *inventory) askPeer(ctx context.Context, name string) Listed {
+func (i *inventory) queryPeer(ctx context.Context, name string) InventoryItem {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	at, _ := url.Parse(i.peers.URLs[name]) // peer.Parse has checked it
+	address, _ := url.Parse(i.peers.URLs[name]) // peer.Parse has checked it
 	body, err := i.peers.Ask(ctx, name, peerProcess, []byte("?"))
-	return listed(ctx, i.peers.Client.Transport, "gateway", at, body, err)
+	return newInventoryItem(ctx, i.peers.Client.Transport, "gateway", address, body, err)
 }
 
-// listed is what a process has said, or why it has not, and then what everybody is told at /health: an earlier version, or a
+// newInventoryItem is what a process has said, or why it has not, and then what everybody is told at /health: an earlier version, or a
 // service that takes the tokens of another auth, says no more.
-func listed(ctx context.Context, via http.RoundTripper, service string, at *url.URL, body []byte, err error) Listed {
-	l := Listed{Process: serve.Process{Service: service}, Address: at.Redacted()}
+func newInventoryItem(ctx context.Context, transport http.RoundTripper, service string, address *url.URL, body []byte, err error) InventoryItem {
+	item := InventoryItem{Process: serve.Process{Service: service}, Address: address.Redacted()}
 	if err == nil {
-		err = decode(body, &l.Process)
+		err = decodeProcess(body, &item.Process)
 	}
 	if err != nil {
-		l.Why = err.Error()
+		item.Reason = err.Error()
 		if errors.Is(err, context.DeadlineExceeded) {
-			l.Why = "the request timed out"
+			item.Reason = "the request timed out"
 		}
-		if body, err := read(ctx, via, at.JoinPath("health"), ""); err == nil {
-			_ = decode(body, &l.Process) // then nothing more is known
+		if body, err := fetchProcessInfo(ctx, transport, address.JoinPath("health"), ""); err == nil {
+			_ = decodeProcess(body, &item.Process) // then nothing more is known
 		}
 	}
-	return l
+	return item
 }
 
-var errNoProcess = errors.New("not a dongne service")
+var errNotAService = errors.New("not a dongne service")
 
-// decode takes over what a process says, if that is of the service that it should be.
-func decode(body []byte, to *serve.Process) error {
-	var said serve.Process
-	switch err := json.Unmarshal(body, &said); {
-	case err != nil || said.Service == "":
-		return errNoProcess
-	case said.Service != to.Service:
-		return fmt.Errorf("wrong service: %s responded", said.Service)
+// decodeProcess takes over what a process says, if that is of the service that it should be.
+func decodeProcess(body []byte, process *serve.Process) error {
+	var reported serve.Process
+	switch err := json.Unmarshal(body, &reported); {
+	case err != nil || reported.Service == "":
+		return errNotAService
+	case reported.Service != process.Service:
+		return fmt.Errorf("wrong service: %s responded", reported.Service)
 	}
-	*to = said
+	*process = reported
 	return nil
 }
 
-// read gets what a URL has, with a token if there is one. No redirection is followed: the token is for this address.
-func read(ctx context.Context, via http.RoundTripper, from *url.URL, authorization string) ([]byte, error) {
+// fetchProcessInfo gets what a URL has, with a token if there is one. No redirection is followed: the token is for this address.
+func fetchProcessInfo(ctx context.Context, transport http.RoundTripper, target *url.URL, authorization string) ([]byte, error) {
 	header := http.Header{}
 	if authorization != "" {
 		header.Set("Authorization", authorization)
 	}
-	answer, body, err := fetch(ctx, via, from, header, processBytesMax)
-	if answer == nil {
+	response, body, err := fetch(ctx, transport, target, header, maxProcessInfoBytes)
+	if response == nil {
 		return nil, fmt.Errorf("no response: %w", err)
 	}
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("unexpected status %s", answer.Status)
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("unexpected status %s", response.Status)
 	}
 	return body, err
 }
 
-// bounded is a transport whose answers end with an error after processBytesMax.
-type bounded struct{ http.RoundTripper }
+// limitedTransport is a transport whose answers end with an error after maxProcessInfoBytes.
+type limitedTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
-func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := b.RoundTripper.RoundTrip(r)
+func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := b.RoundTripper.RoundTrip(r)
 	if err == nil {
-		answer.Body = http.MaxBytesReader(nil, answer.Body, processBytesMax)
+		response.Body = http.MaxBytesReader(nil, response.Body, maxProcessInfoBytes)
 	}
-	return answer, err
+	return response, err
 }

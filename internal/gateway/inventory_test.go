@@ -42,11 +42,11 @@ func TestInventory(t *testing.T) {
 			"trick":  service(t, http.RedirectHandler(t.auth.url.String()+"/stolen", http.StatusFound).ServeHTTP),
 		}})
 		reply := g.operator().Get("/admin/inventory").WantText(`{"name":"LOGS_KEY","secret":true}`)
-		all := items[Listed](reply)
+		all := items[InventoryItem](reply)
 		var got []string
 		for _, p := range all {
 			got = append(got, fmt.Sprintf("%s %v %v %v %.29s",
-				p.Service, p.PID == os.Getpid(), p.Commit != "", len(p.Settings), p.Why))
+				p.Service, p.PID == os.Getpid(), p.Commit != "", len(p.Settings), p.Reason))
 		}
 		want := []string{"gateway true true 7 ", "auth false false 0 not a dongne service",
 			"chat true true 3 ", "geo false true 0 unexpected status 401 Unautho",
@@ -75,7 +75,7 @@ func TestInventoryOfReleases(t *testing.T) {
 		g.operate("POST", "chat/canary", `{"do":"lock"}`)
 		for candidate, differs := range map[*url.URL]bool{next: true, same: false} {
 			g.operate("POST", "chat/canary", `{"do":"stage","candidate":"`+candidate.String()+`"}`)
-			all := items[Listed](g.operator().Get("/admin/inventory"))
+			all := items[InventoryItem](g.operator().Get("/admin/inventory"))
 			if len(all) != 4 || all[3].Address != candidate.String() ||
 				all[1].Differs || all[2].Differs != differs || all[3].Differs != differs {
 				t.Errorf("with a candidate that differs: %v, the inventory is %+v", differs, all)
@@ -92,8 +92,8 @@ func TestInventoryOfPeers(t *testing.T) {
 		t.auth = newFakeAuth(t, 2) // the peer does not accept the operator's token
 		openPeer(t, "g2", "g1", nil)
 		reply := operator.Get("/admin/inventory")
-		if p := items[Listed](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
-			p.Why != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
+		if p := items[InventoryItem](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
+			p.Reason != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
 			t.Errorf("the inventory is %s", reply.Body)
 		}
 		operator.Post("/peer/process", "?", "X-Peer-From", "g2").WantProblem(401, "signature-wrong")

@@ -25,15 +25,15 @@ func (d *Development) openLogs(logs *Backend) error {
 	if err != nil {
 		return err
 	}
-	quiet := log.New(io.Discard, "", 0)
+	discard := log.New(io.Discard, "", 0)
 	mux := http.NewServeMux()
 	mux.Handle("POST /ingest", &httputil.ReverseProxy{
 		Rewrite:      func(*httputil.ProxyRequest) {}, // the transport knows where to
 		Transport:    logs,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusServiceUnavailable) },
-		ErrorLog:     quiet,
+		ErrorLog:     discard,
 	})
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second, ErrorLog: quiet}
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second, ErrorLog: discard}
 	go server.Serve(listener) // until it is closed
 	d.closeLogs = server.Close
 	d.LogsURL, d.LogsKey = &url.URL{Scheme: "http", Host: listener.Addr().String()}, cmp.Or(d.LogsKey, rand.Text())
@@ -46,14 +46,14 @@ func (d *Development) Supervise(ctx context.Context) error {
 	if i < 0 {
 		return Supervise(ctx, d.supervisors)
 	}
-	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	logsCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- Supervise(running, d.supervisors[i:i+1]) }()
+	logsErr := make(chan error, 1)
+	go func() { logsErr <- Supervise(logsCtx, d.supervisors[i:i+1]) }()
 	err := Supervise(ctx, slices.Concat(d.supervisors[:i], d.supervisors[i+1:]))
 	if d.shipper != nil {
 		d.shipper.Close()
 	}
 	stop()
-	return errors.Join(err, <-ended)
+	return errors.Join(err, <-logsErr)
 }

@@ -68,7 +68,7 @@ func TestEnvironment(t *testing.T) {
 		env := d.environment(c.b, "1", c.auth, c.geo)
 		var got []string
 		for _, name := range names {
-			got = append(got, value(env, name))
+			got = append(got, lookupEnv(env, name))
 		}
 		if diff := cmp.Diff(c.want, strings.Join(got, " ")); diff != "" {
 			t.Errorf("with %q %s gets %v mismatch (-want +got):\n%s", c.environ, c.b.Name, names, diff)
@@ -78,7 +78,7 @@ func TestEnvironment(t *testing.T) {
 
 func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 	dir := t.TempDir()
-	built, sampleUsers := filepath.Join(dir, builtFolder), []Login{{Login: "admin"}}
+	built, sampleUsers := filepath.Join(dir, programsDir), []Login{{Login: "admin"}}
 	for _, c := range []struct {
 		environ, binDir string
 		logins          []Login
@@ -96,7 +96,7 @@ func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 	} {
 		d := &Development{self: listeningGateway(), Dir: dir, Environ: strings.Fields(c.environ),
 			binDir: c.binDir, logins: c.logins}
-		if got := value(d.environment(backend("pay", ""), "1", "", ""), "PLAY_MONEY"); got != c.want {
+		if got := lookupEnv(d.environment(backend("pay", ""), "1", "", ""), "PLAY_MONEY"); got != c.want {
 			t.Errorf("with %q and %s, PLAY_MONEY is %q, want %q", c.environ, c.binDir, got, c.want)
 		}
 	}
@@ -114,12 +114,12 @@ func TestClients(t *testing.T) {
 		`[]`:                      `[{"client_id":"dongne-market","client_secret":"s3cret","scope":"search:write chat:system"}]`,
 	} {
 		d.Environ = []string{"CLIENTS=" + own}
-		if got := value(d.environment(auth, "1", "", ""), "CLIENTS"); got != want {
+		if got := lookupEnv(d.environment(auth, "1", "", ""), "CLIENTS"); got != want {
 			t.Errorf("beside CLIENTS=%s auth gets %s, want %s", own, got, want)
 		}
 	}
 	env := d.environment(market, "1", "http://a", "")
-	if value(env, "CLIENT_ID") != "dongne-market" || value(env, "CLIENT_SECRET") != "s3cret" {
+	if lookupEnv(env, "CLIENT_ID") != "dongne-market" || lookupEnv(env, "CLIENT_SECRET") != "s3cret" {
 		t.Errorf("market gets %q", env)
 	}
 }
@@ -139,7 +139,7 @@ func TestClientOfExternalAuth(t *testing.T) {
 		clients: map[*Backend]string{market: "generated"},
 		Environ: []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"}}
 	env := d.environment(market, "1", "http://a", "")
-	id, secret := value(env, "CLIENT_ID"), value(env, "CLIENT_SECRET")
+	id, secret := lookupEnv(env, "CLIENT_ID"), lookupEnv(env, "CLIENT_SECRET")
 	if id != "market" || secret != "configured" {
 		t.Errorf("market gets the client %q with the secret %q, want the operator's", id, secret)
 	}
@@ -211,7 +211,7 @@ func TestAnnounce(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{})
 		var said bytes.Buffer
-		d := &Development{Auth: g.config.auth, self: listeningGateway(), Console: &Console{errors: &said},
+		d := &Development{Auth: g.config.auth, self: listeningGateway(), Console: &Console{stderr: &said},
 			logins: []Login{{Login: "minji", Password: "right"}, {Login: "junho", Password: "old"}}}
 		d.announce(t.Context(), g.Gateway)
 		text := said.String()

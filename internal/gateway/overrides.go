@@ -35,7 +35,7 @@ func OverrideVars(service string) []serve.Var {
 func overridesFor(service string, environ []string) []string {
 	var entries []string
 	for _, o := range overrides {
-		setting := value(environ, overrideName(service, o.variable))
+		setting := lookupEnv(environ, overrideName(service, o.variable))
 		if o.service == service && setting != "" {
 			entries = append(entries, o.variable+"="+setting)
 		}

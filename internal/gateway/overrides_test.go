@@ -19,7 +19,7 @@ func TestOverridesReachOneService(t *testing.T) {
 		{"photos", "STORAGE", "dir"},
 	} {
 		env := d.environment(backend(c.service, ""), "0", "", "")
-		if got := value(env, c.variable); got != c.want {
+		if got := lookupEnv(env, c.variable); got != c.want {
 			t.Errorf("%s gets %s=%q, want %q", c.service, c.variable, got, c.want)
 		}
 	}
@@ -30,7 +30,7 @@ func TestLoginHosts(t *testing.T) {
 	auth := backend("auth", "")
 	d := Development{self: backend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
 		Environ: []string{"LOGIN_HOSTS=c.example"}}
-	if got := value(d.environment(auth, "1", "", ""), "LOGIN_HOSTS"); got != "c.example,a.example,b.example" {
+	if got := lookupEnv(d.environment(auth, "1", "", ""), "LOGIN_HOSTS"); got != "c.example,a.example,b.example" {
 		t.Errorf("LOGIN_HOSTS=%s", got)
 	}
 }

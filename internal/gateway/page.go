@@ -18,10 +18,10 @@ var page = web.Page(pageFiles)
 
 // pages serves the start page and the login page.
 type pages struct {
-	router *Router
-	start  serve.Handler // links to every service, and shows the routes' settings to operators
-	home   string        // the path of the service that provides a home page, or ""
-	about  about         // describes that service
+	router   *Router
+	start    serve.Handler // links to every service, and shows the routes' settings to operators
+	home     string        // the path of the service that provides a home page, or ""
+	homeInfo specInfo      // describes that service
 
 	// hasLogin is false without auth, and if users log in with another identity provider.
 	hasLogin bool
@@ -38,9 +38,9 @@ func newPages(rt *Router, otherProvider bool) *pages {
 		hasLogin: rt.Sessions.Verify != nil && !otherProvider,
 	}
 	for _, proxy := range rt.proxies {
-		if proxy.Backend != nil && proxy.Backend.about.home && proxy.Host == "" {
+		if proxy.Backend != nil && proxy.Backend.info.home && proxy.Host == "" {
 			p.home = proxy.Path
-			p.about = proxy.Backend.about
+			p.homeInfo = proxy.Backend.info
 			break
 		}
 	}
@@ -90,7 +90,7 @@ func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
 	if _, isDefault := p.router.hostFor(r.Host); isDefault {
 		links := login.Links{API: loginAPIPrefix, Account: "/auth/", Next: next}
 		if next == "" || next == "/" || strings.HasPrefix(next, p.home) {
-			links.Summary, links.KoreanSummary = p.about.summary, p.about.korean
+			links.Summary, links.KoreanSummary = p.homeInfo.summary, p.homeInfo.koreanSummary
 		}
 		return login.Serve(w, links)
 	}

@@ -100,7 +100,7 @@ func TestExecWithoutProgram(t *testing.T) {
 func TestProgramsNamesTheVariables(t *testing.T) {
 	wantError := func(t *testing.T) {
 		t.Helper()
-		_, err := Programs(t.Context(), t.TempDir(), []string{"chat", "geo"}, slog.New(slog.DiscardHandler), &Console{})
+		_, err := LocateBinaries(t.Context(), t.TempDir(), []string{"chat", "geo"}, slog.New(slog.DiscardHandler), &Console{})
 		if err == nil || !strings.HasPrefix(err.Error(), "CHAT_URL, GEO_URL: not set") {
 			t.Errorf("error is %v, want one that begins with the variables", err)
 		}
@@ -144,7 +144,7 @@ func TestFits(t *testing.T) {
 		{locked, info.Path, info, locked},
 		{"process_test.go", info.Path, info, "process_test.go"},
 	} {
-		if err := fits(c.path, c.pkg, c.own); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if err := checkExecutable(c.path, c.pkg, c.own); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("fits(%s, %s): %v, want %q", c.path, c.pkg, err, c.want)
 		}
 	}
@@ -153,8 +153,8 @@ func TestFits(t *testing.T) {
 // A built program is kept, and is not linked again while it is up to date. It is replaced by a new
 // file, so a running process is not affected.
 func TestBuildStays(t *testing.T) {
-	folder := filepath.Join(t.TempDir(), builtFolder)
-	left := filepath.Join(folder, unfinished, "go-build1")
+	folder := filepath.Join(t.TempDir(), programsDir)
+	left := filepath.Join(folder, tempDirName, "go-build1")
 	program := filepath.Join(folder, "child")
 	build := func() os.FileInfo {
 		t.Helper()

@@ -15,114 +15,114 @@ import (
 	"dongne/internal/wait"
 )
 
-// compiled is what go build -v says of each package that it compiles: its path alone.
-var compiled = regexp.MustCompile(`^[\w./~+-]+$`)
+// packageLine is what go build -v says of each package that it compiles: its path alone.
+var packageLine = regexp.MustCompile(`^[\w./~+-]+$`)
 
-// progress is the output of go build -v. It tells somebody at a terminal how far that is, and keeps what is wrong.
-type progress struct {
-	console  *Console
-	folder   string
-	services []string
-	began    time.Time
-	stop     context.CancelFunc
-	ended    sync.WaitGroup
-	wrong    bytes.Buffer // of the toolchain's output alone
-	line     []byte       // so far; likewise
+// buildProgress is the output of go build -v. It tells somebody at a terminal how far that is, and keeps what is wrong.
+type buildProgress struct {
+	console     *Console
+	dir         string
+	services    []string
+	start       time.Time
+	stop        context.CancelFunc
+	ticker      sync.WaitGroup
+	errorOutput bytes.Buffer // of the toolchain's output alone
+	partialLine []byte       // so far; likewise
 
-	mu       sync.Mutex
-	told     bool // that there is something to build; guarded by mu
-	packages int  // compiled; guarded by mu
-	all      int  // that are to be compiled; 0: not known; guarded by mu
+	mu        sync.Mutex
+	announced bool // that there is something to build; guarded by mu
+	compiled  int  // compiled; guarded by mu
+	total     int  // that are to be compiled; 0: not known; guarded by mu
 }
 
-// follow begins to watch a build of services into folder, until end is called.
-func follow(ctx context.Context, module, folder string, services []string, console *Console) *progress {
+// startProgress begins to watch a build of services into folder, until end is called.
+func startProgress(ctx context.Context, module, dir string, services []string, console *Console) *buildProgress {
 	ctx, stop := context.WithCancel(ctx)
-	p := &progress{console: console, folder: folder, services: services, began: time.Now(), stop: stop}
-	if console.people == nil {
+	p := &buildProgress{console: console, dir: dir, services: services, start: time.Now(), stop: stop}
+	if console.terminalOut == nil {
 		return p
 	}
-	if p.programs(time.Time{}) < len(services) { // the first time, which takes longest
-		p.tell()
-		list := goCommand(ctx, append([]string{"list", "-deps", "-f", "{{if .Stale}}{{.ImportPath}}{{end}}"}, packages(module, services)...)...)
+	if p.countBinaries(time.Time{}) < len(services) { // the first time, which takes longest
+		p.announce()
+		list := goCommand(ctx, append([]string{"list", "-deps", "-f", "{{if .Stale}}{{.ImportPath}}{{end}}"}, importPaths(module, services)...)...)
 		names, _ := list.Output() // go build says what is wrong
-		p.all = bytes.Count(names, []byte("\n"))
+		p.total = bytes.Count(names, []byte("\n"))
 	}
-	p.ended.Go(func() { wait.Every(ctx, time.Second, func(context.Context) { p.show() }) })
+	p.ticker.Go(func() { wait.Every(ctx, time.Second, func(context.Context) { p.updateStatus() }) })
 	return p
 }
 
-// end takes the progress away.
-func (p *progress) end() {
+// close takes the progress away.
+func (p *buildProgress) close() {
 	p.stop()
-	p.ended.Wait()
-	p.console.Renew("")
+	p.ticker.Wait()
+	p.console.SetStatus("")
 }
 
 // Write takes a part of the toolchain's output.
-func (p *progress) Write(text []byte) (int, error) {
-	p.line = append(p.line, text...)
+func (p *buildProgress) Write(text []byte) (int, error) {
+	p.partialLine = append(p.partialLine, text...)
 	for {
-		line, rest, whole := bytes.Cut(p.line, []byte("\n"))
-		if !whole {
+		line, rest, complete := bytes.Cut(p.partialLine, []byte("\n"))
+		if !complete {
 			return len(text), nil
 		}
-		if compiled.Match(line) {
+		if packageLine.Match(line) {
 			p.mu.Lock()
-			p.packages++
+			p.compiled++
 			p.mu.Unlock()
-			p.tell()
-			p.show()
+			p.announce()
+			p.updateStatus()
 		} else {
-			p.wrong.Write(append(line, '\n'))
+			p.errorOutput.Write(append(line, '\n'))
 		}
-		p.line = rest
+		p.partialLine = rest
 	}
 }
 
-// blame returns what the toolchain said is wrong. Somebody at a terminal gets it line by line, which an error is not shown in.
-func (p *progress) blame() string {
-	text := string(bytes.TrimSpace(append(p.wrong.Bytes(), p.line...)))
-	if p.console.people == nil || text == "" || strings.Contains(text, "VCS status") { // which is no reason to give up
+// errorText returns what the toolchain said is wrong. Somebody at a terminal gets it line by line, which an error is not shown in.
+func (p *buildProgress) errorText() string {
+	text := string(bytes.TrimSpace(append(p.errorOutput.Bytes(), p.partialLine...)))
+	if p.console.terminalOut == nil || text == "" || strings.Contains(text, "VCS status") { // which is no reason to give up
 		return text
 	}
-	p.console.Say(text)
+	p.console.Println(text)
 	return "see above"
 }
 
-// tell says, once, what takes so long.
-func (p *progress) tell() {
+// announce says, once, what takes so long.
+func (p *buildProgress) announce() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.told {
-		p.told = true
+	if !p.announced {
+		p.announced = true
 		var names []string
 		for _, s := range p.services {
 			names = append(names, path.Base(s))
 		}
-		p.console.Say("building " + strings.Join(names, ", ") + ": the first build takes a few minutes")
+		p.console.Println("building " + strings.Join(names, ", ") + ": the first build takes a few minutes")
 	}
 }
 
-// show renews the line that says how far it is.
-func (p *progress) show() {
+// updateStatus renews the line that says how far it is.
+func (p *buildProgress) updateStatus() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.told {
+	if !p.announced {
 		return
 	}
-	of := ""
-	if p.all >= p.packages {
-		of = fmt.Sprintf(" of %d", p.all)
+	ofTotal := ""
+	if p.total >= p.compiled {
+		ofTotal = fmt.Sprintf(" of %d", p.total)
 	}
-	p.console.Renew(fmt.Sprintf("  %d%s packages compiled, %d of %d services built, %v",
-		p.packages, of, p.programs(p.began), len(p.services), time.Since(p.began).Round(time.Second)))
+	p.console.SetStatus(fmt.Sprintf("  %d%s packages compiled, %d of %d services built, %v",
+		p.compiled, ofTotal, p.countBinaries(p.start), len(p.services), time.Since(p.start).Round(time.Second)))
 }
 
-// programs counts those that are there and not older than since.
-func (p *progress) programs(since time.Time) (n int) {
+// countBinaries counts those that are there and not older than since.
+func (p *buildProgress) countBinaries(since time.Time) (n int) {
 	for _, s := range p.services {
-		if about, err := os.Stat(filepath.Join(p.folder, path.Base(s))); err == nil && !about.ModTime().Before(since) {
+		if info, err := os.Stat(filepath.Join(p.dir, path.Base(s))); err == nil && !info.ModTime().Before(since) {
 			n++
 		}
 	}

@@ -48,7 +48,7 @@ type Proxy struct {
 
 	mu        sync.Mutex
 	endpoints map[string]*endpoint // by upstreamName; guarded by mu
-	troubles  []Trouble            // newest first, at most maxTroubles; guarded by mu
+	troubles  []TroubledRequest    // newest first, at most maxTroubles; guarded by mu
 }
 
 // newProxy returns the proxy for a route. The backend is the service with the route's name, or nil.
@@ -66,7 +66,7 @@ func newProxy(ctx context.Context, route Route, router *Router, backend *Backend
 		p.Replicas = backend.Replicas
 		p.HealthPath = "ready"
 		if p.MaxBodyBytes == defaultRoute().MaxBodyBytes {
-			p.MaxBodyBytes = max(p.MaxBodyBytes, backend.about.bodyMax)
+			p.MaxBodyBytes = max(p.MaxBodyBytes, backend.info.maxBodyBytes)
 		}
 	}
 	p.shadow = shadow.New(ctx)

@@ -25,8 +25,8 @@ func TestRates(t *testing.T) {
 			reached.Add(1)
 			w.Header().Set("Ratelimit", "a service's own")
 		})
-		one := func(by string) string {
-			return `"` + by + `":{"rates":[{"by":"` + by + `","requests":60,"window":"1h","burst":2}]}`
+		one := func(operator string) string {
+			return `"` + operator + `":{"rates":[{"by":"` + operator + `","requests":60,"window":"1h","burst":2}]}`
 		}
 		g := open(t, setup{targets: targets{"address": target, "subject": target, "route": target},
 			env:    texts{"TRUSTED_PROXIES": "127.0.0.1"},
@@ -213,7 +213,7 @@ func TestOnlyUpstream(t *testing.T) {
 		}
 		synctest.Wait()
 		g.Post("/chat/", "{}").WantProblem(503, "circuit-open").WantText(notApplied).WantHeader("Retry-After", "1")
-		if s := g.status()[1]; s.Stats.Broken == 0 || s.Breakers[target.Host] != "open" {
+		if s := g.status()[1]; s.Stats.CircuitOpen == 0 || s.Breakers[target.Host] != "open" {
 			t.Errorf("operators do not see that it is down: %+v", s)
 		}
 		t.aliases.Clear()

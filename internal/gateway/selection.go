@@ -71,7 +71,7 @@ func neededServices(backends []*Backend, named []string) []string {
 		if b == nil {
 			continue
 		}
-		for _, name := range b.about.needs {
+		for _, name := range b.info.needs {
 			if !slices.Contains(needed, name) {
 				needed = append(needed, name)
 			}

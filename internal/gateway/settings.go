@@ -35,7 +35,7 @@ type Config struct {
 	peers        *peer.Cluster
 	certificate  *edge.Certificate // nil without TLS
 	transport    *http.Transport   // its dialer opens all outgoing connections
-	random       *rand.Rand        // salts the releases
+	rng          *rand.Rand        // salts the releases
 }
 
 // ReadConfig validates all settings, and chooses the named services and those that they need, or
@@ -51,7 +51,7 @@ func ReadConfig(getenv func(string) string, catalog Catalog, named []string) (*C
 		cookieDomain: session.ReadDomain(env),
 		logsURL:      env.URL("LOGS_URL"),
 		transport:    newTransport(),
-		random:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		rng:          rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	}
 	env.Check("TLS_CERT and TLS_KEY", c.readCertificate())
 	c.readPeers()
@@ -82,7 +82,7 @@ func (c *Config) readPeers() {
 		Self:    c.env.String("GATEWAY_ID"),
 		Secret:  []byte(c.env.String("PEER_SECRET")),
 		Now:     time.Now,
-		Client:  &http.Client{Transport: bounded{c.transport}},
+		Client:  &http.Client{Transport: limitedTransport{c.transport}},
 	}
 	if err := gossip.ValidName(c.peers.Self); err != nil {
 		c.env.Check("GATEWAY_ID", err)
@@ -156,24 +156,24 @@ func (c *Config) CheckResources() error {
 	if port := c.env.String("AUTH_PORT"); port != "" && c.env.String("AUTH_URL") == "" {
 		addrs["AUTH_PORT"] = net.JoinHostPort("127.0.0.1", port)
 	}
-	for what, addr := range addrs {
+	for setting, addr := range addrs {
 		if addr == "" {
 			continue
 		}
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
-			return fmt.Errorf("%s: %w", what, err)
+			return fmt.Errorf("%s: %w", setting, err)
 		}
 		l.Close()
 	}
-	if err := writable(c.dir); err != nil {
+	if err := checkWritable(c.dir); err != nil {
 		return fmt.Errorf("DATA_DIR: %w", err)
 	}
 	return nil
 }
 
-// writable makes a folder, if it is not there, and writes to it.
-func writable(dir string) error {
+// checkWritable makes a folder, if it is not there, and writes to it.
+func checkWritable(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}

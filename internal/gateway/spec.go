@@ -40,27 +40,27 @@ func addSpec(merger *openapi.Merger, b *Backend, routes []Route) error {
 	return merger.Add(b.Name, spec)
 }
 
-// about is what the gateway reads from the info section of a service's spec.
-type about struct {
-	summary string
-	korean  string   // x-summary-ko: the summary in Korean
-	needs   []string // x-needs: chat geo: the services that are started with it
-	scope   string   // x-scope: search:write: the scopes of its own token
-	home    bool     // x-home: true: its page is the first that users see after login
-	bodyMax int64    // x-body-bytes-max: 33554432: the limit of a request body, unless ROUTES sets one
+// specInfo is what the gateway reads from the info section of a service's spec.
+type specInfo struct {
+	summary       string
+	koreanSummary string   // x-summary-ko: the summary in Korean
+	needs         []string // x-needs: chat geo: the services that are started with it
+	scope         string   // x-scope: search:write: the scopes of its own token
+	home          bool     // x-home: true: its page is the first that users see after login
+	maxBodyBytes  int64    // x-body-bytes-max: 33554432: the limit of a request body, unless ROUTES sets one
 }
 
-// readAbout also works for a spec that has errors, so that its service still starts as usual.
-func readAbout(text []byte) about {
+// readSpecInfo also works for a spec that has errors, so that its service still starts as usual.
+func readSpecInfo(text []byte) specInfo {
 	root, _ := yaml.Parse(text) // mergeSpecs reports the error
 	info := root.Get("info")
-	a := about{
-		summary: strings.TrimSpace(info.Get("summary").Text()),
-		korean:  strings.TrimSpace(info.Get("x-summary-ko").Text()),
-		needs:   strings.Fields(info.Get("x-needs").Text()),
-		scope:   strings.TrimSpace(info.Get("x-scope").Text()),
-		home:    strings.EqualFold(info.Get("x-home").Text(), "true"),
+	s := specInfo{
+		summary:       strings.TrimSpace(info.Get("summary").Text()),
+		koreanSummary: strings.TrimSpace(info.Get("x-summary-ko").Text()),
+		needs:         strings.Fields(info.Get("x-needs").Text()),
+		scope:         strings.TrimSpace(info.Get("x-scope").Text()),
+		home:          strings.EqualFold(info.Get("x-home").Text(), "true"),
 	}
-	a.bodyMax, _ = strconv.ParseInt(info.Get("x-body-bytes-max").Text(), 10, 64)
-	return a
+	s.maxBodyBytes, _ = strconv.ParseInt(info.Get("x-body-bytes-max").Text(), 10, 64)
+	return s
 }

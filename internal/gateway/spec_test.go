@@ -122,8 +122,8 @@ func TestInvalidSpecIsWarning(t *testing.T) {
 		"  title: shop\n", "  title: @shop\n  summary: Sell: things\n  x-needs: chat geo\n",
 		"summary: Another", "summary: `code`: another",
 	).Replace(keyedSpec))
-	if b.about.summary != "Sell: things" || len(b.about.needs) != 2 || len(b.operations()) != 8 {
-		t.Errorf("read %+v and %d operations", b.about, len(b.operations()))
+	if b.info.summary != "Sell: things" || len(b.info.needs) != 2 || len(b.operations()) != 8 {
+		t.Errorf("read %+v and %d operations", b.info, len(b.operations()))
 	}
 	catalog := Catalog{Spec: []byte(rootSpec), Backends: []*Backend{
 		backend("auth", chatSpec), b, backend("chat", chatSpec), backend("geo", chatSpec),

@@ -42,8 +42,8 @@ const (
 	slowRequest = time.Second // the latency at which a successful request becomes a Trouble
 )
 
-// A Trouble is a request that failed or was slow. Its trace ID finds it in the services' logs.
-type Trouble struct {
+// A TroubledRequest is a request that failed or was slow. Its trace ID finds it in the services' logs.
+type TroubledRequest struct {
 	TraceID string    `json:"trace_id"`
 	At      time.Time `json:"at"`
 	Status  int       `json:"status"`
@@ -59,14 +59,14 @@ func (p *Proxy) recordResponse(r *http.Request, status int, latency time.Duratio
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	trouble := Trouble{
+	trouble := TroubledRequest{
 		TraceID: serve.TraceID(r.Context()),
 		At:      time.Now().UTC(),
 		Status:  status,
 		TookMS:  float64(latency.Microseconds()) / 1000,
 	}
 	older := p.troubles[:min(len(p.troubles), maxTroubles-1)]
-	p.troubles = append([]Trouble{trouble}, older...)
+	p.troubles = append([]TroubledRequest{trouble}, older...)
 }
 
 // hashesPassword reports whether auth hashes a password for a path. Such requests are slow by
@@ -82,13 +82,13 @@ func hashesPassword(path string) bool {
 
 // A Snapshot is a route's statistics since the gateway started, as /status returns them.
 type Snapshot struct {
-	Requests uint64  `json:"requests"`
-	Errors   uint64  `json:"errors"` // responses with a status of 500 or higher
-	Limited  uint64  `json:"limited"`
-	Retried  uint64  `json:"retried"`
-	Broken   uint64  `json:"broken"` // requests rejected by an open circuit breaker
-	MedianMS float64 `json:"median_ms"`
-	P99MS    float64 `json:"p99_ms"`
+	Requests    uint64  `json:"requests"`
+	Errors      uint64  `json:"errors"` // responses with a status of 500 or higher
+	Limited     uint64  `json:"limited"`
+	Retried     uint64  `json:"retried"`
+	CircuitOpen uint64  `json:"broken"` // requests rejected by an open circuit breaker
+	MedianMS    float64 `json:"median_ms"`
+	P99MS       float64 `json:"p99_ms"`
 }
 
 func (s *stats) snapshot() Snapshot {
@@ -97,13 +97,13 @@ func (s *stats) snapshot() Snapshot {
 		requests += s.requests[class].Load()
 	}
 	return Snapshot{
-		Requests: requests,
-		Errors:   s.requests[5].Load(),
-		Limited:  s.limited.Load(),
-		Retried:  s.retried.Load(),
-		Broken:   s.circuitOpen.Load(),
-		MedianMS: s.quantile(0.5),
-		P99MS:    s.quantile(0.99),
+		Requests:    requests,
+		Errors:      s.requests[5].Load(),
+		Limited:     s.limited.Load(),
+		Retried:     s.retried.Load(),
+		CircuitOpen: s.circuitOpen.Load(),
+		MedianMS:    s.quantile(0.5),
+		P99MS:       s.quantile(0.99),
 	}
 }
 

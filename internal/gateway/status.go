@@ -29,14 +29,14 @@ type RouteStatus struct {
 	Path    string `json:"path"`
 	Summary string `json:"summary,omitempty"`
 	Up      bool   `json:"up"`
-	Why     string `json:"why,omitempty"` // the reason if Up is false
+	Reason  string `json:"why,omitempty"` // the reason if Up is false
 
 	Mode      control.Mode              `json:"mode,omitempty"` // the kill switch's current mode
 	Switch    *control.Switch           `json:"switch,omitempty"`
 	Canary    *control.Canary           `json:"canary,omitempty"`
 	Strangler *control.Strangler        `json:"strangler,omitempty"`
 	Stats     *Snapshot                 `json:"stats,omitempty"`
-	Troubles  []Trouble                 `json:"troubles,omitempty"` // newest first
+	Troubles  []TroubledRequest         `json:"troubles,omitempty"` // newest first
 	Breakers  map[string]string         `json:"breakers,omitempty"` // by upstream, if it has ever opened
 	Shadow    map[string]uint64         `json:"shadow,omitempty"`   // comparisons by outcome
 	Examples  []shadow.Example          `json:"examples,omitempty"`
@@ -90,19 +90,19 @@ func (a *Admin) status(ctx context.Context, operator bool) []RouteStatus {
 	now := time.Now()
 	table := a.router.Control()
 	ready := a.prober.results(ctx)
-	all := make([]RouteStatus, len(a.router.proxies))
+	statuses := make([]RouteStatus, len(a.router.proxies))
 	for i, proxy := range a.router.proxies {
 		s := RouteStatus{Name: proxy.Name, Host: proxy.Host, Path: proxy.Path, Up: true}
 		if proxy.Backend == nil && proxy.isDown(now) { // an app has no readiness check
-			s.Up, s.Why = false, proxy.Name+" has failed repeatedly"
+			s.Up, s.Reason = false, proxy.Name+" has failed repeatedly"
 		}
 		if proxy.Backend != nil {
-			s.Summary = proxy.Backend.about.summary
+			s.Summary = proxy.Backend.info.summary
 		}
 		if err := ready[i]; err != nil {
-			s.Up, s.Why = false, err.Error()
+			s.Up, s.Reason = false, err.Error()
 			if cause := errors.Unwrap(err); cause != nil && operator {
-				s.Why += ": " + cause.Error()
+				s.Reason += ": " + cause.Error()
 			}
 		}
 		if operator {
@@ -112,23 +112,23 @@ func (a *Admin) status(ctx context.Context, operator bool) []RouteStatus {
 			}
 			s.Verdict = a.control.Verdict(proxy.Name)
 		}
-		all[i] = s
+		statuses[i] = s
 	}
-	return all
+	return statuses
 }
 
 // describe fills in the fields of s that only operators may see.
-func (p *Proxy) describe(s *RouteStatus, set *control.Route, now time.Time) {
+func (p *Proxy) describe(s *RouteStatus, settings *control.Route, now time.Time) {
 	stats := p.stats.snapshot()
-	s.Mode, s.Stats = set.Switch.At(now), &stats
-	s.Switch, s.Canary = &set.Switch, &set.Canary
-	if set.Strangler.Legacy != "" {
-		s.Strangler = &set.Strangler
+	s.Mode, s.Stats = settings.Switch.At(now), &stats
+	s.Switch, s.Canary = &settings.Switch, &settings.Canary
+	if settings.Strangler.Legacy != "" {
+		s.Strangler = &settings.Strangler
 	}
 	s.Stamps = map[string]string{
-		"switch":    set.SwitchStamp.String(),
-		"canary":    set.CanaryStamp.String(),
-		"strangler": set.StranglerStamp.String(),
+		"switch":    settings.SwitchStamp.String(),
+		"canary":    settings.CanaryStamp.String(),
+		"strangler": settings.StranglerStamp.String(),
 	}
 	s.Breakers = map[string]string{}
 	p.mu.Lock()

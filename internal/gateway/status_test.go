@@ -45,10 +45,10 @@ func TestStatus(t *testing.T) {
 		public := g.Get("/status").WantHeader("Cache-Control", "no-store")
 		want := []RouteStatus{
 			{Name: "auth", Up: true},
-			{Name: "chat", Why: "chat is starting"},
+			{Name: "chat", Reason: "chat is starting"},
 			{Name: "geo", Up: true},
-			{Name: "logs", Why: "logs is not ready: 503 Service Unavailable"},
-			{Name: "pay", Why: "pay is not responding"},
+			{Name: "logs", Reason: "logs is not ready: 503 Service Unavailable"},
+			{Name: "pay", Reason: "pay is not responding"},
 		}
 		for i := range want {
 			want[i].Path, want[i].Summary = "/"+want[i].Name+"/", "Rooms: for talk"
@@ -60,7 +60,7 @@ func TestStatus(t *testing.T) {
 		g.Bearer("nonsense").Get("/status").WantBody(public.Body)
 		all := g.status()
 		if all[2].Stats == nil || all[2].Stats.Requests != 1 || all[2].Mode != "on" ||
-			all[2].Canary.Phase != "idle" || !strings.Contains(all[4].Why, "refused") {
+			all[2].Canary.Phase != "idle" || !strings.Contains(all[4].Reason, "refused") {
 			t.Errorf("operators see %+v", all)
 		}
 	})
@@ -79,7 +79,7 @@ func TestTroubles(t *testing.T) {
 			g.router.Proxy("auth").recordResponse(httptest.NewRequest("POST", path, nil), 200, slowRequest)
 		}
 		for range maxTroubles - 2 { // after one more the circuit opens, and the service is no longer asked
-			problem := servetest.Decode[Trouble](g.Get("/pay/").Want(502))
+			problem := servetest.Decode[TroubledRequest](g.Get("/pay/").Want(502))
 			want = slices.Insert(want, 0, problem.TraceID)
 		}
 		want = append(want, "", "")
@@ -127,14 +127,14 @@ func TestStatusProbes(t *testing.T) {
 func TestStatusStream(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := openChat(t, text(t, ""))
-		stream, began := g.operator().Stream("/status"), time.Now()
+		stream, start := g.operator().Stream("/status"), time.Now()
 		wantMode := func(mode string) {
 			t.Helper()
 			var all []RouteStatus
 			event := stream.Next()
 			check(t, json.Unmarshal([]byte(event.Data), &all))
-			if event.Name != "status" || string(all[1].Mode) != mode || time.Since(began) > 0 {
-				t.Errorf("after %v: %+v, want chat to be %s", time.Since(began), event, mode)
+			if event.Name != "status" || string(all[1].Mode) != mode || time.Since(start) > 0 {
+				t.Errorf("after %v: %+v, want chat to be %s", time.Since(start), event, mode)
 			}
 		}
 		wantMode("on")
@@ -181,7 +181,7 @@ func TestStatusOfOthers(t *testing.T) {
 		for range maxFailures {
 			g.Post("/shop/", "{}").WantProblem(502, "service-down").WantText(notApplied)
 		}
-		if s := g.status()[1]; s.Name != "shop" || s.Up || s.Why == "" {
+		if s := g.status()[1]; s.Name != "shop" || s.Up || s.Reason == "" {
 			t.Errorf("after five failures the status says %+v", s)
 		}
 	})

@@ -274,11 +274,11 @@ func TestStreamGrace(t *testing.T) {
 	for ours, want := range map[bool]time.Duration{true: streamGrace, false: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
-			draining, began := make(chan struct{}), time.Now()
+			draining, start := make(chan struct{}), time.Now()
 			close(draining)
 			p := proxyRequest{proxy: &Proxy{Backend: &Backend{supervised: ours}}, cancel: func(error) { cancel() }}
 			p.closeOnShutdown(ctx, draining)
-			if took := time.Since(began); ctx.Err() == nil || took != want {
+			if took := time.Since(start); ctx.Err() == nil || took != want {
 				t.Errorf("ours: %v: ended (%v) after %v, want %v", ours, ctx.Err(), took, want)
 			}
 		})

@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	settleMax  = 5 * time.Second // how long requests under way keep the services from being told to end
-	settleTick = 20 * time.Millisecond
-	readyTick  = 50 * time.Millisecond
-	healthyMin = time.Minute // a run of this length resets the restart backoff
+	maxInFlightWait      = 5 * time.Second // how long requests under way keep the services from being told to end
+	inFlightPollInterval = 20 * time.Millisecond
+	readyPollInterval    = 50 * time.Millisecond
+	backoffResetAfter    = time.Minute // a run of this length resets the restart backoff
 
 	// maxAuthStarts is how often auth may exit before it first listens. It allows a few seconds for
 	// a previous process to release its port and its files.
 	maxAuthStarts = 5
 
-	// drainMax is the time from SIGTERM to SIGKILL. It is a little more than a service allows itself
+	// killTimeout is the time from SIGTERM to SIGKILL. It is a little more than a service allows itself
 	// to drain, so that one that is late can still log that.
-	drainMax = 17 * time.Second
+	killTimeout = 17 * time.Second
 )
 
 var restartBackoff = wait.Backoff{Min: 200 * time.Millisecond, Max: 30 * time.Second}
@@ -38,16 +38,16 @@ var restartBackoff = wait.Backoff{Min: 200 * time.Millisecond, Max: 30 * time.Se
 // once no request is under way in the gateway but streams, which are ended by
 // their services with a last event.
 func Supervise(ctx context.Context, supervisors []*Supervisor) error {
-	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	servicesCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	errs := make([]error, len(supervisors))
 	var wg sync.WaitGroup
 	for i, s := range supervisors {
-		wg.Go(func() { errs[i] = s.Run(running) })
+		wg.Go(func() { errs[i] = s.Run(servicesCtx) })
 	}
 	<-ctx.Done()
-	for began := time.Now(); time.Since(began) < settleMax; {
-		time.Sleep(settleTick) // first of all, for what has just been accepted
+	for start := time.Now(); time.Since(start) < maxInFlightWait; {
+		time.Sleep(inFlightPollInterval) // first of all, for what has just been accepted
 		if !slices.ContainsFunc(supervisors, func(s *Supervisor) bool { return s.Backend.inFlight.Load() > 0 }) {
 			break
 		}
@@ -61,7 +61,7 @@ func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 // that ends first.
 func AwaitReady(ctx context.Context, ready func(context.Context) error) error {
 	for ctx.Err() == nil && ready(ctx) != nil {
-		wait.Sleep(ctx, readyTick)
+		wait.Sleep(ctx, readyPollInterval)
 	}
 	return ctx.Err()
 }
@@ -87,7 +87,7 @@ type Supervisor struct {
 }
 
 // Run starts the program, again after a pause whenever it ended, until ctx
-// ends; then it asks the program to end and kills it when drainMax has passed.
+// ends; then it asks the program to end and kills it when killTimeout has passed.
 // It returns nil when the program ended cleanly, and only after it has ended.
 //
 // The other services wait for auth, so Run stops the gateway with serve.Abort if auth cannot start
@@ -99,8 +99,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	defer s.Backend.setDown(Stopped)
 	hasListened := false
 	for retry := 0; ; retry++ {
-		began := time.Now()
-		err := s.once(ctx)
+		start := time.Now()
+		err := s.runOnce(ctx)
 		if ctx.Err() != nil {
 			if err != nil && !errors.Is(err, context.Canceled) { // of Start: it did not begin any more
 				return fmt.Errorf("%s: %w", s.Backend.Name, err)
@@ -115,7 +115,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 				"correct the error that auth has logged", maxAuthStarts, err))
 			return nil
 		}
-		if time.Since(began) >= healthyMin {
+		if time.Since(start) >= backoffResetAfter {
 			retry = 0
 		}
 		pause := restartBackoff.Jitter(retry, rand.Int64N)
@@ -127,17 +127,17 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 }
 
-// once runs the program from start to end.
-func (s *Supervisor) once(ctx context.Context) error {
+// runOnce runs the program from start to end.
+func (s *Supervisor) runOnce(ctx context.Context) error {
 	process, err := s.Start(ctx, s.Backend.setListening)
 	if err != nil {
 		return err
 	}
 	s.Log.Info("service started", "child", s.Backend.Name, "pid", process.Pid())
-	ended := make(chan error, 1)
-	go func() { ended <- process.Wait() }()
+	exited := make(chan error, 1)
+	go func() { exited <- process.Wait() }()
 	select {
-	case err := <-ended:
+	case err := <-exited:
 		return err
 	case <-ctx.Done():
 	}
@@ -145,16 +145,16 @@ func (s *Supervisor) once(ctx context.Context) error {
 		s.Log.Warn("cannot send SIGTERM to the service", "child", s.Backend.Name, "error", err)
 	}
 	select {
-	case err := <-ended:
+	case err := <-exited:
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == -1 {
 			return nil // by the signal itself: the program had just begun, and did not listen for it yet
 		}
 		return err
-	case <-time.After(drainMax):
+	case <-time.After(killTimeout):
 	}
 	if err := process.Kill(); err != nil {
 		s.Log.Warn("cannot kill the service", "child", s.Backend.Name, "error", err)
 	}
-	<-ended
-	return fmt.Errorf("killed because it did not exit within %v of SIGTERM", drainMax)
+	<-exited
+	return fmt.Errorf("killed because it did not exit within %v of SIGTERM", killTimeout)
 }

@@ -109,7 +109,7 @@ func TestSuperviseKillsAfterDrain(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "chat: killed because it did not exit within 17s") {
 			t.Errorf("error of a killed service is %v", err)
 		}
-		if took := time.Since(asked); took != drainMax {
+		if took := time.Since(asked); took != killTimeout {
 			t.Errorf("killed after %v, want 17s", took)
 		}
 		if diff := cmp.Diff([]string{"start", "terminate", "kill"}, *calls); diff != "" {
@@ -160,7 +160,7 @@ func TestSuperviseRestarts(t *testing.T) {
 			}
 			ceiling *= 2
 		}
-		pass(healthyMin)
+		pass(backoffResetAfter)
 		fell := time.Now()
 		last.ended <- nil // an exit nobody asked for, though its code is 0
 		synctest.Wait()
@@ -225,8 +225,8 @@ func TestSuperviseWaitsForRequests(t *testing.T) {
 		answered time.Duration // how long the request takes
 		want     time.Duration // from the signal to the program's end
 	}{
-		{"short", 3*settleTick - 1, 3 * settleTick},
-		{"endless", time.Hour, settleMax},
+		{"short", 3*inFlightPollInterval - 1, 3 * inFlightPollInterval},
+		{"endless", time.Hour, maxInFlightWait},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
