@@ -57,7 +57,7 @@ func requireOperator(r *http.Request) (serve.Identity, error) {
 	return caller, err
 }
 
-// An operatorHandler handles a request of the operator named by.
+// An operatorHandler handles a request from the named operator.
 type operatorHandler func(w http.ResponseWriter, r *http.Request, operator string) error
 
 var storeUnavailable = live.Failure{

@@ -12,8 +12,9 @@ import (
 	"dongne/internal/serve"
 )
 
-// suggestedPages lists the pages that the welcome text suggests. It shows the first maxSuggestions that exist.
-var suggestedPages = []struct{ service, description, accountHint string }{ // as names an account, if there is auth
+// suggestedPages lists the pages that the welcome text suggests. It shows the first maxSuggestions
+// that exist. accountHint is shown only if there are sample users.
+var suggestedPages = []struct{ service, description, accountHint string }{
 	{"chat", "rooms and messages", "; the account minji has a room with junho"},
 	{"geo", "a map of the neighborhoods", ""},
 	{"logs", "the logs of all services", "; use the account admin"},
@@ -24,20 +25,22 @@ var suggestedPages = []struct{ service, description, accountHint string }{ // as
 
 const maxSuggestions = 3
 
-// announce prints where to go and how to log in, once everything is up.
+// announce prints the gateway's URL and the sample logins once all services are ready. It also
+// creates the demo data.
 func (d *Development) announce(ctx context.Context, g *Gateway) {
 	if d.self.Await(ctx) == "" {
 		return
 	}
-	users := d.logIn(ctx) // while the others start
+	users := d.logIn(ctx) // while the other services start
 	defer d.logOut(ctx, users)
 	for _, backend := range d.Supervised {
-		// This asks the service itself, because g.Ready caches its results.
+		// Check the service directly, because g.Ready caches its results.
 		AwaitReady(ctx, func(ctx context.Context) error { return backend.Ready(ctx, nil) })
 	}
 	if AwaitReady(ctx, g.Ready) != nil {
 		return
 	}
+	// The users are admin, minji and junho, in that order.
 	if len(users) > 2 && slices.Contains(d.Supervised, d.Chat) {
 		if err := d.createDemoRoom(ctx, users[1], users[2]); err != nil {
 			d.log.Warn("cannot create the demo chat room", "error", err)

@@ -26,18 +26,22 @@ import (
 // Variable returns the environment variable that holds a service's address, such as CHAT_URL.
 func Variable(service string) string { return serve.VariablePrefix(service) + "URL" }
 
-// programsDir is where the programs of the services are built: below DATA_DIR, each gateway's own, so that those of another one are
-// not replaced while they run. They stay there, as the next start then has nothing to compile and nothing to link.
+// programsDir is the directory under DATA_DIR in which the services are built. Each gateway has its
+// own, so that it never replaces another gateway's binaries. The binaries stay there, so that the
+// next start need not compile or link anything.
 const programsDir = "programs"
 
-// tempDirName is the folder in it for what the toolchain works on, and leaves behind when it is killed.
+// tempDirName is the subdirectory of programsDir for the toolchain's temporary files, which the
+// toolchain leaves behind if it is killed.
 const tempDirName = "unfinished"
 
-// cacheTag marks a folder that backups leave out: https://bford.info/cachedir/
+// cacheTag is the content of CACHEDIR.TAG, which excludes a directory from backups. See
+// https://bford.info/cachedir/.
 const cacheTag = "Signature: 8a477f597d28d172789f06886806bc55\n# Built by the gateway, which builds it again when it is gone.\n"
 
-// lockBuildDir makes the folder for built programs, and an empty one for those that are not finished. No other gateway builds there until
-// release is called, or this process ends.
+// lockBuildDir creates and locks the build directory, and creates an empty temporary directory in
+// it. The lock keeps other gateways from building there until release is called or this process
+// exits.
 func lockBuildDir(dir string) (release func(), err error) {
 	tempDir := filepath.Join(dir, tempDirName)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -60,9 +64,10 @@ func lockBuildDir(dir string) (release func(), err error) {
 	return release, err
 }
 
-// LocateBinaries returns the folder with the programs of services, which are named by their folders in module. In a checkout, with Go, it builds
-// them, into a folder below dir; elsewhere they lie beside this program. The error says what to do, and names the variables that make it
-// unnecessary.
+// LocateBinaries returns the directory that contains the binaries of the services, which are given
+// as directories of the module. In a checkout with Go installed, it builds them under dataDir.
+// Otherwise they must be next to the gateway's executable. The error names the URL variables that
+// would make the binaries unnecessary.
 func LocateBinaries(ctx context.Context, dataDir string, services []string, log *slog.Logger,
 	console *Console) (binDir string, err error) {
 	variables := make([]string, len(services))
@@ -71,10 +76,11 @@ func LocateBinaries(ctx context.Context, dataDir string, services []string, log 
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	// This command succeeds only in a checkout with Go installed.
 	output, listErr := goCommand(ctx, "list", "-m", module).CombinedOutput()
 	if listErr == nil {
 		log.Info("building", "services", services)
-		binDir, err = filepath.Abs(filepath.Join(dataDir, programsDir)) // the toolchain wants it so of GOTMPDIR
+		binDir, err = filepath.Abs(filepath.Join(dataDir, programsDir)) // GOTMPDIR must be an absolute path
 		if err == nil {
 			err = Build(ctx, module, binDir, services, console)
 		}
@@ -95,8 +101,9 @@ func LocateBinaries(ctx context.Context, dataDir string, services []string, log 
 	return binDir, nil
 }
 
-// findInstalled returns the folder of this program, if those of all the named services of module lie there too, of the same version:
-// go install ./... and go build -o bin/ ./... put them so. Otherwise the error names the first that does not fit, and why.
+// findInstalled returns the directory of the gateway's executable, if it also contains the same
+// version of each service. "go install ./..." and "go build -o bin/ ./..." create such a directory.
+// Otherwise the error describes the first binary that is missing or does not match.
 func findInstalled(services []string) (dir string, err error) {
 	executable, err := os.Executable()
 	if err == nil {
@@ -118,7 +125,8 @@ func findInstalled(services []string) (dir string, err error) {
 	return dir, nil
 }
 
-// checkExecutable returns nil if that file is the program of the main package pkg, can be run, and is of the version of own.
+// checkExecutable returns an error unless file is executable, was built from the main package pkg,
+// and has the same version as the gateway.
 func checkExecutable(file, pkg string, gatewayInfo *debug.BuildInfo) error {
 	if _, err := exec.LookPath(file); err != nil {
 		return err
@@ -136,8 +144,8 @@ func checkExecutable(file, pkg string, gatewayInfo *debug.BuildInfo) error {
 	return nil
 }
 
-// describeVersion is what a program says of its source, and the system that it is for. Two that were built without version control are
-// both (devel), and of changes that were not committed it says only that there are some: such programs are taken for equal.
+// describeVersion returns a binary's version, commit and platform. It cannot distinguish two builds
+// without version control, or two builds with different uncommitted changes to the same commit.
 func describeVersion(info *debug.BuildInfo) string {
 	text := cmp.Or(info.Main.Version, "unknown")
 	for _, s := range info.Settings {
@@ -148,8 +156,9 @@ func describeVersion(info *debug.BuildInfo) string {
 	return text
 }
 
-// Build compiles the services in those folders of module into folder, one program each, with the Go toolchain. What is there and up to date it
-// leaves as it is, and what is not it replaces by a new file: a program that runs keeps its own.
+// Build compiles the services, which are given as directories of the module, into dir. It leaves
+// up-to-date binaries alone, and replaces the others with new files, so that running processes are
+// not affected.
 func Build(ctx context.Context, module, dir string, services []string, console *Console) error {
 	release, err := lockBuildDir(dir)
 	if err != nil {
@@ -160,12 +169,13 @@ func Build(ctx context.Context, module, dir string, services []string, console *
 	defer progress.close()
 	err = runGoBuild(ctx, "auto", module, dir, services, progress)
 	if err != nil && strings.Contains(err.Error(), "VCS status") {
-		// Somebody else's checkout, or a damaged one: the programs say "unknown" then.
+		// The checkout is damaged or belongs to another user. Build without version information.
 		err = runGoBuild(ctx, "false", module, dir, services, progress)
 	}
 	return err
 }
 
+// runGoBuild runs "go build" once, with vcs as the value of -buildvcs.
 func runGoBuild(ctx context.Context, vcs, module, dir string, services []string, progress *buildProgress) error {
 	args := append([]string{"build", "-v", "-buildvcs=" + vcs, "-o", dir + string(filepath.Separator)}, importPaths(module, services)...)
 	cmd := goCommand(ctx, args...)
@@ -185,8 +195,9 @@ func importPaths(module string, services []string) (paths []string) {
 	return paths
 }
 
-// goCommand is the Go toolchain in a process group of its own: ctx ends it together with its compilers, which would go on, and
-// Ctrl-C does not end it before ctx. As with subprocess.Exec, the caller keeps its thread until it has ended.
+// goCommand returns a go command that runs in its own process group. Canceling ctx therefore also
+// stops the compilers that it has started, and Ctrl-C reaches it only through ctx. As with
+// subprocess.Exec, the caller must stay locked to its OS thread until the command exits.
 func goCommand(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.SysProcAttr = subprocess.OwnGroup()

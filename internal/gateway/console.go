@@ -18,10 +18,10 @@ import (
 type Console struct {
 	log         io.Writer // receives the JSON log; nil if standard output is a terminal
 	terminalOut io.Writer // the terminal, or nil if there is none
-	stderr      io.Writer // receives Tell's messages if there is no terminal
+	stderr      io.Writer // receives the messages of Announce if there is no terminal
 
 	mu     sync.Mutex
-	status string // the status line that Renew has set; guarded by mu
+	status string // the text from SetStatus; guarded by mu
 }
 
 // NewConsole returns a Console for two outputs, either of which may be a terminal.

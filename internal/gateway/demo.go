@@ -42,12 +42,15 @@ func (d *Development) createDemoRoom(ctx context.Context, minji, junho *demoUser
 	return err
 }
 
-// demoFile is beside the contract of the service whose page people see first: what the people of development do at the first start, so there is
-// something to see. Each line is a request: who, where, and with what. $2 in its path is the id that line 2 was answered with.
+// demoFile is next to the openapi.yaml of the service that provides the home page. It lists POST
+// requests that the sample users send at the first start, so that the page has content. Each line
+// has a login, a path and a JSON body. In a path, $2 stands for the ID in the response to line 2.
 const demoFile = "demo.txt"
 
 var idReference = regexp.MustCompile(`\$[0-9]+`)
 
+// runDemoRequests sends the requests in the home service's demoFile, if there is one. It stops at
+// the first failure.
 func runDemoRequests(ctx context.Context, users []*demoUser, backends []*Backend) error {
 	home := slices.IndexFunc(backends, func(b *Backend) bool { return b.info.home })
 	if home < 0 {
@@ -57,9 +60,11 @@ func runDemoRequests(ctx context.Context, users []*demoUser, backends []*Backend
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	if geo := findBackend(backends, "geo"); geo != nil { // which is up before it has built its country
+	// Geo is ready before it has built its sample country.
+	if geo := findBackend(backends, "geo"); geo != nil {
 		AwaitReady(ctx, func(ctx context.Context) error { return users[0].send(ctx, geo, "GET", "/regions?limit=1", nil, nil) })
 	}
+	// ids[n] is the ID in the response to line n.
 	ids := []string{""}
 	for line := range strings.Lines(string(script)) {
 		var created struct{ ID string }
@@ -83,14 +88,14 @@ func runDemoRequests(ctx context.Context, users []*demoUser, backends []*Backend
 	return err
 }
 
-// demoUser is somebody who has logged in, or tried to.
+// A demoUser is a sample user that the gateway has tried to log in.
 type demoUser struct {
 	Login
 	token    string
-	loginErr error // why there is none
+	loginErr error // set if the login failed
 }
 
-// errUnauthorized: auth does not know that login or password, or a service that token.
+// errUnauthorized means that auth rejected a login, or that a service rejected a token.
 var errUnauthorized = errors.New("unauthorized")
 
 func (u *demoUser) logIn(ctx context.Context, auth *Backend) error {
@@ -106,7 +111,8 @@ func (u *demoUser) postMessage(ctx context.Context, chat *Backend, room, text st
 	return u.send(ctx, chat, "POST", "/rooms/"+room+"/messages", map[string]string{"text": text}, nil)
 }
 
-// send makes a request with JSON, and reads the answer into a value, if there is one.
+// send sends a JSON request as the user, and decodes the response into result unless that is nil.
+// It fails unless the status is 2xx.
 func (u *demoUser) send(ctx context.Context, service *Backend, method, path string, body, result any) error {
 	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {newPassword()}}
 	if u.token != "" {

@@ -41,10 +41,10 @@ type Development struct {
 	env          *serve.Settings
 	lines        *Lines
 	logWriter    io.Writer      // receives the gateway's log
-	shipper      *serve.Shipper // the same as own, if lines are sent to the logs service
+	shipper      *serve.Shipper // the same as logWriter, if lines are sent to the logs service
 	closeLogs    func() error
 	self         *Backend // the gateway
-	binDir       string   // has the services' binaries
+	binDir       string   // contains the services' binaries
 	logins       []Login
 	appHosts     []string            // the host names of the routes
 	isFirstStart bool                // this is the first start, and ISSUER is not set
@@ -53,7 +53,8 @@ type Development struct {
 	log          *slog.Logger
 }
 
-// NewDevelopment returns the runner of the chosen services that have no URL. They inherit environ.
+// NewDevelopment returns a Development for the selected services that have no URL. They inherit
+// environ.
 func NewDevelopment(config *Config, environ []string, console *Console) *Development {
 	// With PORT=0 the issuer has no port, so that it stays the same after a restart.
 	host := localAddress(net.JoinHostPort(config.env.String("HOST"), config.env.String("PORT")))
@@ -177,7 +178,7 @@ func (d *Development) startFunc(b *Backend) func(context.Context, func(addr stri
 		env := d.environment(b, port, authURL, geoURL)
 		process, err := subprocess.Exec(filepath.Join(d.binDir, b.Name), env, stdout, stderr)
 		if err != nil {
-			return nil, err // and not an interface that holds a nil pointer
+			return nil, err // avoids a Process that holds a nil pointer
 		}
 		return process, nil
 	}

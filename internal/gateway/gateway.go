@@ -64,7 +64,7 @@ const (
 	processPattern = "POST /peer/" + peerProcess
 )
 
-// maxSyncWait is how long a starting gateway holds requests while it waits for its peers.
+// maxSyncWait is how long a starting gateway delays requests while it waits for its peers.
 const maxSyncWait = 2 * time.Second
 
 // A Gateway serves the routes and the admin API. Create one with Open.

@@ -17,34 +17,37 @@ import (
 )
 
 const (
-	peerProcess         = "process" // what gateways ask each other
-	maxProcessInfoBytes = 256 << 10 // of what a process says of itself
+	peerProcess         = "process" // the name of the peer query for process details
+	maxProcessInfoBytes = 256 << 10 // for a process's description of itself
 )
 
-// A InventoryItem is a process in the inventory. Of one that does not answer no more is known than its service and address.
+// An InventoryItem describes one process. If the process does not respond, only its service and
+// address are known.
 type InventoryItem struct {
 	serve.Process
-	Address string `json:"address,omitempty"` // by which this gateway reaches it
-	Reason  string `json:"why,omitempty"`     // so little is known
-	Differs bool   `json:"differs,omitempty"` // in version or commit from another process of its service
+	Address string `json:"address,omitempty"` // the URL at which this gateway reaches it
+	Reason  string `json:"why,omitempty"`     // why details are missing
+	// Another process of the service has a different version or commit.
+	Differs bool `json:"differs,omitempty"`
 }
 
-// inventory is what runs where: this gateway, its peers, and the services. Services are asked with the token of the operator
-// who wants to know, and verify it by themselves; other gateways may have an auth of their own, and are asked by PEER_SECRET.
+// An inventory lists the processes of this gateway, its peers and the services. It queries the
+// services with the operator's token, which they verify themselves. It queries other gateways with
+// PEER_SECRET, because they may use a different auth.
 type inventory struct {
 	self     serve.Process
-	addr     atomic.Value // string; where this gateway listens
+	addr     atomic.Value // the URL that this gateway listens on, as a string
 	router   *Router
 	backends []*Backend
 	peers    *peer.Cluster
 }
 
-// serveList is GET /admin/inventory.
+// serveList handles GET /admin/inventory.
 func (i *inventory) serveList(w http.ResponseWriter, r *http.Request, _ string) error {
 	return serve.List(w, i.list(r.Context(), r.Header.Get("Authorization")), "")
 }
 
-// servePeerQuery is what another gateway is told.
+// servePeerQuery returns this gateway's process details to another gateway.
 func (i *inventory) servePeerQuery(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -56,7 +59,7 @@ func (i *inventory) servePeerQuery(w http.ResponseWriter, r *http.Request) error
 	return serve.JSON(w, http.StatusOK, i.self)
 }
 
-// list asks all processes at once. Each has its own time to answer, so that it is as quick as the slowest, or as probeTimeout.
+// list queries all processes concurrently, so it takes at most about probeTimeout.
 func (i *inventory) list(ctx context.Context, authorization string) []InventoryItem {
 	var queries []func() InventoryItem
 	for _, name := range i.peers.Names() {
@@ -79,7 +82,7 @@ func (i *inventory) list(ctx context.Context, authorization string) []InventoryI
 	return items
 }
 
-// markDifferentBuilds marks processes of one service that are of different builds.
+// markDifferentBuilds sets Differs on the processes whose service runs more than one build.
 func markDifferentBuilds(items []InventoryItem) {
 	for n, a := range items {
 		items[n].Differs = slices.ContainsFunc(items, func(b InventoryItem) bool {
@@ -88,13 +91,14 @@ func markDifferentBuilds(items []InventoryItem) {
 	}
 }
 
-// upstreams are the addresses of a service: its own, nil while it has none, and those that operators gave it by a release, of which
-// a candidate shows its build before it gets requests.
+// upstreams returns the addresses of a service's processes. The first is nil while the service is
+// down. It includes a release's primary and candidate, so that operators can check the candidate's
+// build before it gets requests.
 func (i *inventory) upstreams(b *Backend) []*url.URL {
 	own, _ := b.Address()
 	addresses := append([]*url.URL{own}, b.Replicas...)
 	if i.router.Proxy(b.Name).Backend == nil {
-		return addresses // the route's upstreams are somebody else's
+		return addresses // the route leads to an app instead of the service
 	}
 	settings := i.router.Control().Route(b.Name)
 	for _, text := range []string{settings.Canary.Primary, settings.Canary.Candidate} {
@@ -106,7 +110,7 @@ func (i *inventory) upstreams(b *Backend) []*url.URL {
 	return addresses
 }
 
-// queryProcess asks the process at an address of the service.
+// queryProcess requests the details of the service's process at address, which may be nil.
 func (b *Backend) queryProcess(ctx context.Context, address *url.URL, authorization string) InventoryItem {
 	if address == nil {
 		_, state := b.Address()
@@ -126,8 +130,9 @@ func (i *inventory) queryPeer(ctx context.Context, name string) InventoryItem {
 	return newInventoryItem(ctx, i.peers.Client.Transport, "gateway", address, body, err)
 }
 
-// newInventoryItem is what a process has said, or why it has not, and then what everybody is told at /health: an earlier version, or a
-// service that takes the tokens of another auth, says no more.
+// newInventoryItem builds an item from the body or the error of a process query. If the query
+// failed, it records the reason and falls back to the public /health. That is all that an older
+// version provides, or a service that uses a different auth.
 func newInventoryItem(ctx context.Context, transport http.RoundTripper, service string, address *url.URL, body []byte, err error) InventoryItem {
 	item := InventoryItem{Process: serve.Process{Service: service}, Address: address.Redacted()}
 	if err == nil {
@@ -139,7 +144,7 @@ func newInventoryItem(ctx context.Context, transport http.RoundTripper, service 
 			item.Reason = "the request timed out"
 		}
 		if body, err := fetchProcessInfo(ctx, transport, address.JoinPath("health"), ""); err == nil {
-			_ = decodeProcess(body, &item.Process) // then nothing more is known
+			_ = decodeProcess(body, &item.Process) // after an error, the item just has no details
 		}
 	}
 	return item
@@ -147,7 +152,8 @@ func newInventoryItem(ctx context.Context, transport http.RoundTripper, service 
 
 var errNotAService = errors.New("not a dongne service")
 
-// decodeProcess takes over what a process says, if that is of the service that it should be.
+// decodeProcess decodes a process's details into *process. It fails if they are for a service other
+// than process.Service.
 func decodeProcess(body []byte, process *serve.Process) error {
 	var reported serve.Process
 	switch err := json.Unmarshal(body, &reported); {
@@ -160,7 +166,8 @@ func decodeProcess(body []byte, process *serve.Process) error {
 	return nil
 }
 
-// fetchProcessInfo gets what a URL has, with a token if there is one. No redirection is followed: the token is for this address.
+// fetchProcessInfo returns the body of a GET request with an optional Authorization header. It
+// follows no redirects, because the token is meant only for this address.
 func fetchProcessInfo(ctx context.Context, transport http.RoundTripper, target *url.URL, authorization string) ([]byte, error) {
 	header := http.Header{}
 	if authorization != "" {
@@ -176,7 +183,7 @@ func fetchProcessInfo(ctx context.Context, transport http.RoundTripper, target *
 	return body, err
 }
 
-// limitedTransport is a transport whose answers end with an error after maxProcessInfoBytes.
+// A limitedTransport makes reading a response body fail after maxProcessInfoBytes.
 type limitedTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

@@ -18,8 +18,9 @@ import (
 // logsName is the service that all log lines go to.
 const logsName = "logs"
 
-// openLogs makes the address by which the services that are started here, and the gateway, send their lines to logs. It is one
-// of the gateway's own, as auth must know it before logs can listen, which in turn must know where auth is.
+// openLogs starts a local proxy through which the gateway and the supervised services send their
+// log lines to the logs service. The proxy breaks a cycle: auth needs the address for its logs when
+// it starts, but the logs service cannot start before auth.
 func (d *Development) openLogs(logs *Backend) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -28,19 +29,20 @@ func (d *Development) openLogs(logs *Backend) error {
 	discard := log.New(io.Discard, "", 0)
 	mux := http.NewServeMux()
 	mux.Handle("POST /ingest", &httputil.ReverseProxy{
-		Rewrite:      func(*httputil.ProxyRequest) {}, // the transport knows where to
+		Rewrite:      func(*httputil.ProxyRequest) {}, // the Backend fills in the current address
 		Transport:    logs,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusServiceUnavailable) },
 		ErrorLog:     discard,
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second, ErrorLog: discard}
-	go server.Serve(listener) // until it is closed
+	go server.Serve(listener) // returns when closeLogs is called
 	d.closeLogs = server.Close
 	d.LogsURL, d.LogsKey = &url.URL{Scheme: "http", Host: listener.Addr().String()}, cmp.Or(d.LogsKey, rand.Text())
 	return nil
 }
 
-// Supervise runs the services until ctx ends. Logs ends last, so that it gets the others' last lines.
+// Supervise runs the services until ctx is canceled. It stops the logs service last, so that it
+// receives the other services' final lines.
 func (d *Development) Supervise(ctx context.Context) error {
 	i := slices.IndexFunc(d.supervisors, func(s *Supervisor) bool { return s.Backend.Name == logsName })
 	if i < 0 {

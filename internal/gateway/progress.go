@@ -15,10 +15,12 @@ import (
 	"dongne/internal/wait"
 )
 
-// packageLine is what go build -v says of each package that it compiles: its path alone.
+// packageLine matches the line that "go build -v" prints for each compiled package, which is just
+// its import path.
 var packageLine = regexp.MustCompile(`^[\w./~+-]+$`)
 
-// buildProgress is the output of go build -v. It tells somebody at a terminal how far that is, and keeps what is wrong.
+// A buildProgress receives the output of "go build -v". It shows the build's progress on the
+// terminal, if there is one, and collects the error messages.
 type buildProgress struct {
 	console     *Console
 	dir         string
@@ -26,40 +28,41 @@ type buildProgress struct {
 	start       time.Time
 	stop        context.CancelFunc
 	ticker      sync.WaitGroup
-	errorOutput bytes.Buffer // of the toolchain's output alone
-	partialLine []byte       // so far; likewise
+	errorOutput bytes.Buffer // the lines that are not package paths; not guarded by mu
+	partialLine []byte       // the output since the last newline; not guarded by mu
 
 	mu        sync.Mutex
-	announced bool // that there is something to build; guarded by mu
-	compiled  int  // compiled; guarded by mu
-	total     int  // that are to be compiled; 0: not known; guarded by mu
+	announced bool // the build has been announced; guarded by mu
+	compiled  int  // the packages compiled so far; guarded by mu
+	total     int  // the packages to compile, or 0 if unknown; guarded by mu
 }
 
-// startProgress begins to watch a build of services into folder, until end is called.
+// startProgress starts to report the progress of building services into dir. The caller must call
+// close.
 func startProgress(ctx context.Context, module, dir string, services []string, console *Console) *buildProgress {
 	ctx, stop := context.WithCancel(ctx)
 	p := &buildProgress{console: console, dir: dir, services: services, start: time.Now(), stop: stop}
 	if console.terminalOut == nil {
 		return p
 	}
-	if p.countBinaries(time.Time{}) < len(services) { // the first time, which takes longest
+	if p.countBinaries(time.Time{}) < len(services) { // the first build, which is slow
 		p.announce()
 		list := goCommand(ctx, append([]string{"list", "-deps", "-f", "{{if .Stale}}{{.ImportPath}}{{end}}"}, importPaths(module, services)...)...)
-		names, _ := list.Output() // go build says what is wrong
+		names, _ := list.Output() // go build will report any error
 		p.total = bytes.Count(names, []byte("\n"))
 	}
 	p.ticker.Go(func() { wait.Every(ctx, time.Second, func(context.Context) { p.updateStatus() }) })
 	return p
 }
 
-// close takes the progress away.
+// close stops the updates and removes the status line.
 func (p *buildProgress) close() {
 	p.stop()
 	p.ticker.Wait()
 	p.console.SetStatus("")
 }
 
-// Write takes a part of the toolchain's output.
+// Write processes a piece of the toolchain's output.
 func (p *buildProgress) Write(text []byte) (int, error) {
 	p.partialLine = append(p.partialLine, text...)
 	for {
@@ -80,17 +83,19 @@ func (p *buildProgress) Write(text []byte) (int, error) {
 	}
 }
 
-// errorText returns what the toolchain said is wrong. Somebody at a terminal gets it line by line, which an error is not shown in.
+// errorText returns the toolchain's error messages for use in an error. On a terminal, it prints
+// them instead, because an error is displayed on a single line.
 func (p *buildProgress) errorText() string {
 	text := string(bytes.TrimSpace(append(p.errorOutput.Bytes(), p.partialLine...)))
-	if p.console.terminalOut == nil || text == "" || strings.Contains(text, "VCS status") { // which is no reason to give up
+	// Build retries after a VCS error.
+	if p.console.terminalOut == nil || text == "" || strings.Contains(text, "VCS status") {
 		return text
 	}
 	p.console.Println(text)
 	return "see above"
 }
 
-// announce says, once, what takes so long.
+// announce prints which services are being built. Only the first call has an effect.
 func (p *buildProgress) announce() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -104,7 +109,7 @@ func (p *buildProgress) announce() {
 	}
 }
 
-// updateStatus renews the line that says how far it is.
+// updateStatus shows the current progress in the console's status line.
 func (p *buildProgress) updateStatus() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -119,7 +124,7 @@ func (p *buildProgress) updateStatus() {
 		p.compiled, ofTotal, p.countBinaries(p.start), len(p.services), time.Since(p.start).Round(time.Second)))
 }
 
-// countBinaries counts those that are there and not older than since.
+// countBinaries returns the number of services whose binaries exist and are not older than since.
 func (p *buildProgress) countBinaries(since time.Time) (n int) {
 	for _, s := range p.services {
 		if info, err := os.Stat(filepath.Join(p.dir, path.Base(s))); err == nil && !info.ModTime().Before(since) {

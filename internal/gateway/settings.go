@@ -29,7 +29,7 @@ type Config struct {
 	routes       []Route
 	dir          string
 	loopback     bool   // only this machine can reach the gateway
-	adminAddr    string // empty if it is off
+	adminAddr    string // empty if ADMIN_ADDR is off
 	cookieDomain string
 	logsURL      *url.URL
 	peers        *peer.Cluster
@@ -172,7 +172,7 @@ func (c *Config) CheckResources() error {
 	return nil
 }
 
-// checkWritable makes a folder, if it is not there, and writes to it.
+// checkWritable creates dir if necessary, and tests that a file can be written in it.
 func checkWritable(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -181,6 +181,6 @@ func checkWritable(dir string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(f, "x") // a full disk may still have room for names
+	_, err = io.WriteString(f, "x") // creating an empty file can succeed on a full disk
 	return errors.Join(err, f.Close(), os.Remove(f.Name()))
 }

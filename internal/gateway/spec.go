@@ -40,17 +40,18 @@ func addSpec(merger *openapi.Merger, b *Backend, routes []Route) error {
 	return merger.Add(b.Name, spec)
 }
 
-// specInfo is what the gateway reads from the info section of a service's spec.
+// A specInfo holds the fields that the gateway reads from the info section of a service's spec.
 type specInfo struct {
 	summary       string
-	koreanSummary string   // x-summary-ko: the summary in Korean
-	needs         []string // x-needs: chat geo: the services that are started with it
-	scope         string   // x-scope: search:write: the scopes of its own token
-	home          bool     // x-home: true: its page is the first that users see after login
-	maxBodyBytes  int64    // x-body-bytes-max: 33554432: the limit of a request body, unless ROUTES sets one
+	koreanSummary string   // x-summary-ko
+	needs         []string // x-needs lists the services to start with this one, such as "chat geo"
+	scope         string   // x-scope has the scopes of the service's own token, such as "search:write"
+	home          bool     // x-home makes the service's page the first that users see after login
+	maxBodyBytes  int64    // x-body-bytes-max limits a request body, unless ROUTES sets a limit
 }
 
-// readSpecInfo also works for a spec that has errors, so that its service still starts as usual.
+// readSpecInfo returns a spec's info fields. It tolerates errors in the spec, so that the service
+// still starts.
 func readSpecInfo(text []byte) specInfo {
 	root, _ := yaml.Parse(text) // mergeSpecs reports the error
 	info := root.Get("info")

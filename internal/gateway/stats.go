@@ -39,10 +39,11 @@ func (s *stats) add(status int, latency time.Duration) {
 
 const (
 	maxTroubles = 5           // per route
-	slowRequest = time.Second // the latency at which a successful request becomes a Trouble
+	slowRequest = time.Second // the latency at which a successful request counts as slow
 )
 
-// A TroubledRequest is a request that failed or was slow. Its trace ID finds it in the services' logs.
+// A TroubledRequest is a request that failed or was slow. Search the logs for its trace ID to
+// investigate it.
 type TroubledRequest struct {
 	TraceID string    `json:"trace_id"`
 	At      time.Time `json:"at"`
@@ -50,7 +51,7 @@ type TroubledRequest struct {
 	TookMS  float64   `json:"took_ms"`
 }
 
-// recordResponse counts a response, and records a Trouble if the request failed or was slow.
+// recordResponse counts a response, and records the request if it failed or was slow.
 func (p *Proxy) recordResponse(r *http.Request, status int, latency time.Duration) {
 	p.stats.add(status, latency)
 	slow := latency >= slowRequest && !(p.Name == authName && hashesPassword(r.URL.Path))

@@ -42,7 +42,7 @@ type RouteStatus struct {
 	Examples  []shadow.Example          `json:"examples,omitempty"`
 	Stamps    map[string]string         `json:"stamps,omitempty"`  // the current values for If-Match
 	Sides     map[string]control.Counts `json:"sides,omitempty"`   // a canary release's recent results
-	Verdict   control.Verdict           `json:"verdict,omitempty"` // the guard's opinion of Sides
+	Verdict   control.Verdict           `json:"verdict,omitempty"` // the guard's assessment of Sides
 }
 
 // Status handles GET /status, which returns a RouteStatus for each route. With Accept:

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxInFlightWait      = 5 * time.Second // how long requests under way keep the services from being told to end
+	maxInFlightWait      = 5 * time.Second // how long requests in flight may delay the services' SIGTERM
 	inFlightPollInterval = 20 * time.Millisecond
 	readyPollInterval    = 50 * time.Millisecond
 	backoffResetAfter    = time.Minute // a run of this length resets the restart backoff
@@ -26,17 +26,16 @@ const (
 	// a previous process to release its port and its files.
 	maxAuthStarts = 5
 
-	// killTimeout is the time from SIGTERM to SIGKILL. It is a little more than a service allows itself
-	// to drain, so that one that is late can still log that.
+	// killTimeout is the time from SIGTERM to SIGKILL. It is slightly longer than a service's own
+	// drain timeout, so that the service can still log that it timed out.
 	killTimeout = 17 * time.Second
 )
 
 var restartBackoff = wait.Backoff{Min: 200 * time.Millisecond, Max: 30 * time.Second}
 
-// Supervise runs all supervisors until ctx ends, and returns when every
-// program has ended; nil when all did so cleanly. The programs are told to end
-// once no request is under way in the gateway but streams, which are ended by
-// their services with a last event.
+// Supervise runs the supervisors until ctx is canceled. It then waits for the gateway's requests in
+// flight, and stops the services. It does not wait for streams, which the services close with a
+// final event. It returns when all services have exited, with an error if any did not exit cleanly.
 func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 	servicesCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -47,7 +46,8 @@ func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 	}
 	<-ctx.Done()
 	for start := time.Now(); time.Since(start) < maxInFlightWait; {
-		time.Sleep(inFlightPollInterval) // first of all, for what has just been accepted
+		// Sleep first, so that requests that were just accepted are counted.
+		time.Sleep(inFlightPollInterval)
 		if !slices.ContainsFunc(supervisors, func(s *Supervisor) bool { return s.Backend.inFlight.Load() > 0 }) {
 			break
 		}
@@ -57,8 +57,7 @@ func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 	return errors.Join(errs...)
 }
 
-// AwaitReady asks until ready returns nil, or returns the error of ctx when
-// that ends first.
+// AwaitReady polls ready until it returns nil. It returns ctx's error if ctx is canceled.
 func AwaitReady(ctx context.Context, ready func(context.Context) error) error {
 	for ctx.Err() == nil && ready(ctx) != nil {
 		wait.Sleep(ctx, readyPollInterval)
@@ -66,34 +65,34 @@ func AwaitReady(ctx context.Context, ready func(context.Context) error) error {
 	return ctx.Err()
 }
 
-// A Process is one run of a service's program.
+// A Process is a running child process of a service.
 type Process interface {
 	Pid() int
-	// Wait returns when the process has ended and its output was passed on;
-	// the error says how, nil meaning exit code 0. It is called once.
+	// Wait blocks until the process has exited and its output has been relayed. It returns nil for
+	// exit code 0. It is called only once.
 	Wait() error
-	// Terminate asks the process to end (SIGTERM).
+	// Terminate sends SIGTERM to the process.
 	Terminate() error
-	// Kill ends the process and all of its group (SIGKILL).
+	// Kill sends SIGKILL to the process group.
 	Kill() error
 }
 
-// A Supervisor keeps one service's program running.
+// A Supervisor keeps one service running.
 type Supervisor struct {
 	Backend *Backend
-	// Start runs the program once more and tells listening the address it serves on.
+	// Start starts a new process, and calls listening with its address once it listens.
 	Start func(ctx context.Context, listening func(addr string)) (Process, error)
 	Log   *slog.Logger
 }
 
-// Run starts the program, again after a pause whenever it ended, until ctx
-// ends; then it asks the program to end and kills it when killTimeout has passed.
-// It returns nil when the program ended cleanly, and only after it has ended.
+// Run starts the service, and restarts it with backoff whenever it exits. When ctx is canceled, it
+// sends SIGTERM, and SIGKILL after killTimeout. It returns once the process has exited, with an
+// error if that exit was not clean.
 //
 // The other services wait for auth, so Run stops the gateway with serve.Abort if auth cannot start
 // at all. Once auth has listened, the other services are running, and it is always restarted.
 func (s *Supervisor) Run(ctx context.Context) error {
-	// The kernel ties the program's life to this thread, see subprocess.Exec.
+	// The kernel kills the child when this thread exits; see subprocess.Exec.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer s.Backend.setDown(Stopped)
@@ -102,7 +101,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		start := time.Now()
 		err := s.runOnce(ctx)
 		if ctx.Err() != nil {
-			if err != nil && !errors.Is(err, context.Canceled) { // of Start: it did not begin any more
+			if err != nil && !errors.Is(err, context.Canceled) { // a canceled Start is not a failure
 				return fmt.Errorf("%s: %w", s.Backend.Name, err)
 			}
 			return nil
@@ -127,7 +126,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 }
 
-// runOnce runs the program from start to end.
+// runOnce starts the process and waits for it to exit. It stops the process if ctx is canceled.
 func (s *Supervisor) runOnce(ctx context.Context) error {
 	process, err := s.Start(ctx, s.Backend.setListening)
 	if err != nil {
@@ -147,7 +146,7 @@ func (s *Supervisor) runOnce(ctx context.Context) error {
 	select {
 	case err := <-exited:
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == -1 {
-			return nil // by the signal itself: the program had just begun, and did not listen for it yet
+			return nil // killed by the SIGTERM before it had installed its signal handler
 		}
 		return err
 	case <-time.After(killTimeout):

@@ -14,8 +14,9 @@ import (
 // any process can still write, so gateways may disagree, and they need not coordinate a change.
 
 const (
-	// stallTimeout is how long a fast process may leave all writes unanswered before it stalls. A
-	// readiness check needs up to a second to notice a hang, and may never notice a lost store.
+	// stallTimeout is how long a fast process may respond to none of its writes before it counts as
+	// stalled. A readiness check needs up to a second to notice a hang, and may never notice a lost
+	// store.
 	stallTimeout = 250 * time.Millisecond
 
 	// stallDuration is how long a process counts as stalled, unless it completes a write earlier.
