@@ -57,7 +57,10 @@ func lockBuildDir(dir string) (release func(), err error) {
 	}
 	_, err = tag.WriteAt([]byte(cacheTag), 0)
 	err = errors.Join(err, os.RemoveAll(tempDir), os.Mkdir(tempDir, 0o755))
-	release = func() { os.RemoveAll(tempDir); tag.Close() }
+	release = func() {
+		os.RemoveAll(tempDir)
+		tag.Close()
+	}
 	if err != nil {
 		release()
 	}
@@ -90,7 +93,8 @@ func LocateBinaries(ctx context.Context, dataDir string, services []string, log 
 		}
 		return binDir, err
 	}
-	if binDir, err = findInstalled(services); err != nil {
+	binDir, err = findInstalled(services)
+	if err != nil {
 		return "", fmt.Errorf("%s: not set, and an executable is missing or unusable: %w; "+
 			"put all executables from one `go install ./...` in the gateway's directory, "+
 			"name only the installed services as arguments, "+
@@ -177,7 +181,8 @@ func Build(ctx context.Context, module, dir string, services []string, console *
 
 // runGoBuild runs "go build" once, with vcs as the value of -buildvcs.
 func runGoBuild(ctx context.Context, vcs, module, dir string, services []string, progress *buildProgress) error {
-	args := append([]string{"build", "-v", "-buildvcs=" + vcs, "-o", dir + string(filepath.Separator)}, importPaths(module, services)...)
+	args := []string{"build", "-v", "-buildvcs=" + vcs, "-o", dir + string(filepath.Separator)}
+	args = append(args, importPaths(module, services)...)
 	cmd := goCommand(ctx, args...)
 	cmd.Env = append(os.Environ(), "GOTMPDIR="+filepath.Join(dir, tempDirName))
 	progress.errorOutput.Reset()

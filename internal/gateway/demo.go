@@ -62,7 +62,9 @@ func runDemoRequests(ctx context.Context, users []*demoUser, backends []*Backend
 	}
 	// Geo is ready before it has built its sample country.
 	if geo := findBackend(backends, "geo"); geo != nil {
-		AwaitReady(ctx, func(ctx context.Context) error { return users[0].send(ctx, geo, "GET", "/regions?limit=1", nil, nil) })
+		AwaitReady(ctx, func(ctx context.Context) error {
+			return users[0].send(ctx, geo, "GET", "/regions?limit=1", nil, nil)
+		})
 	}
 	// ids[n] is the ID in the response to line n.
 	ids := []string{""}

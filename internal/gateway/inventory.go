@@ -86,7 +86,8 @@ func (i *inventory) list(ctx context.Context, authorization string) []InventoryI
 func markDifferentBuilds(items []InventoryItem) {
 	for n, a := range items {
 		items[n].Differs = slices.ContainsFunc(items, func(b InventoryItem) bool {
-			return a.Service == b.Service && a.Commit != "" && b.Commit != "" && (a.Commit != b.Commit || a.Version != b.Version)
+			bothKnown := a.Service == b.Service && a.Commit != "" && b.Commit != ""
+			return bothKnown && (a.Commit != b.Commit || a.Version != b.Version)
 		})
 	}
 }
@@ -103,7 +104,8 @@ func (i *inventory) upstreams(b *Backend) []*url.URL {
 	settings := i.router.Control().Route(b.Name)
 	for _, text := range []string{settings.Canary.Primary, settings.Canary.Candidate} {
 		u, err := url.Parse(text)
-		if text != "" && err == nil && !slices.ContainsFunc(addresses, func(o *url.URL) bool { return o != nil && o.String() == text }) {
+		isListed := func(o *url.URL) bool { return o != nil && o.String() == text }
+		if text != "" && err == nil && !slices.ContainsFunc(addresses, isListed) {
 			addresses = append(addresses, u)
 		}
 	}

@@ -37,7 +37,8 @@ func (d *Development) openLogs(logs *Backend) error {
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second, ErrorLog: discard}
 	go server.Serve(listener) // returns when closeLogs is called
 	d.closeLogs = server.Close
-	d.LogsURL, d.LogsKey = &url.URL{Scheme: "http", Host: listener.Addr().String()}, cmp.Or(d.LogsKey, rand.Text())
+	d.LogsURL = &url.URL{Scheme: "http", Host: listener.Addr().String()}
+	d.LogsKey = cmp.Or(d.LogsKey, rand.Text())
 	return nil
 }
 

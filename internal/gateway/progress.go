@@ -47,7 +47,8 @@ func startProgress(ctx context.Context, module, dir string, services []string, c
 	}
 	if p.countBinaries(time.Time{}) < len(services) { // the first build, which is slow
 		p.announce()
-		list := goCommand(ctx, append([]string{"list", "-deps", "-f", "{{if .Stale}}{{.ImportPath}}{{end}}"}, importPaths(module, services)...)...)
+		args := []string{"list", "-deps", "-f", "{{if .Stale}}{{.ImportPath}}{{end}}"}
+		list := goCommand(ctx, append(args, importPaths(module, services)...)...)
 		names, _ := list.Output() // go build will report any error
 		p.total = bytes.Count(names, []byte("\n"))
 	}
@@ -127,7 +128,8 @@ func (p *buildProgress) updateStatus() {
 // countBinaries returns the number of services whose binaries exist and are not older than since.
 func (p *buildProgress) countBinaries(since time.Time) (n int) {
 	for _, s := range p.services {
-		if info, err := os.Stat(filepath.Join(p.dir, path.Base(s))); err == nil && !info.ModTime().Before(since) {
+		info, err := os.Stat(filepath.Join(p.dir, path.Base(s)))
+		if err == nil && !info.ModTime().Before(since) {
 			n++
 		}
 	}

@@ -117,7 +117,8 @@ func (c *Config) locateBackends() {
 			b.Off = true
 		case len(urls) > 0:
 			b.setAddress(urls[0], Up)
-			b.Replicas, b.supervised = urls[1:], false
+			b.Replicas = urls[1:]
+			b.supervised = false
 		}
 	}
 }

@@ -120,8 +120,10 @@ func (a *Admin) status(ctx context.Context, operator bool) []RouteStatus {
 // describe fills in the fields of s that only operators may see.
 func (p *Proxy) describe(s *RouteStatus, settings *control.Route, now time.Time) {
 	stats := p.stats.snapshot()
-	s.Mode, s.Stats = settings.Switch.At(now), &stats
-	s.Switch, s.Canary = &settings.Switch, &settings.Canary
+	s.Mode = settings.Switch.At(now)
+	s.Stats = &stats
+	s.Switch = &settings.Switch
+	s.Canary = &settings.Canary
 	if settings.Strangler.Legacy != "" {
 		s.Strangler = &settings.Strangler
 	}

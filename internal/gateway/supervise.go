@@ -48,7 +48,8 @@ func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 	for start := time.Now(); time.Since(start) < maxInFlightWait; {
 		// Sleep first, so that requests that were just accepted are counted.
 		time.Sleep(inFlightPollInterval)
-		if !slices.ContainsFunc(supervisors, func(s *Supervisor) bool { return s.Backend.inFlight.Load() > 0 }) {
+		isBusy := func(s *Supervisor) bool { return s.Backend.inFlight.Load() > 0 }
+		if !slices.ContainsFunc(supervisors, isBusy) {
 			break
 		}
 	}
