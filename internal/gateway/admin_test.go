@@ -20,8 +20,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// operate changes a route as an operator, which must succeed.
-func (g *gate) operate(method, path, body string, header ...string) control.Entry {
+// changeRoute changes a route as an operator, which must succeed.
+func (g *testGateway) changeRoute(method, path, body string, header ...string) control.Entry {
 	g.t.Helper()
 	reply := g.operator().Do(method, "/admin/routes/"+path, body, header...).Want(200)
 	e := servetest.Decode[control.Entry](reply)
@@ -29,13 +29,13 @@ func (g *gate) operate(method, path, body string, header ...string) control.Entr
 	return e
 }
 
-// release sends a percentage of a route's callers to a candidate.
-func (g *gate) release(route string, candidate *url.URL, weight int) {
+// startCanary sends a percentage of a route's callers to a candidate.
+func (g *testGateway) startCanary(route string, candidate *url.URL, weight int) {
 	g.t.Helper()
-	g.operate("POST", route+"/canary", `{"do":"lock"}`)
-	g.operate("POST", route+"/canary",
+	g.changeRoute("POST", route+"/canary", `{"do":"lock"}`)
+	g.changeRoute("POST", route+"/canary",
 		fmt.Sprintf(`{"do":"stage","candidate":%q,"guard":{"samples_min":20}}`, candidate))
-	g.operate("POST", route+"/canary", fmt.Sprintf(`{"do":"canary","weight":%d}`, weight))
+	g.changeRoute("POST", route+"/canary", fmt.Sprintf(`{"do":"canary","weight":%d}`, weight))
 }
 
 // items returns the items of a list.
@@ -44,32 +44,34 @@ func items[T any](reply *servetest.Reply) []T {
 	return servetest.Decode[struct{ Items []T }](reply.Want(200)).Items
 }
 
-func (g *gate) status() []RouteStatus { return items[RouteStatus](g.operator().Get("/admin/routes")) }
+func (g *testGateway) status() []RouteStatus {
+	return items[RouteStatus](g.operator().Get("/admin/routes"))
+}
 
 // callers returns clients of n different users.
-func (g *gate) callers(n int) (all []servetest.Client) {
+func (g *testGateway) callers(n int) (all []servetest.Client) {
 	for i := range n {
-		all = append(all, g.as(fmt.Sprint("u", i)))
+		all = append(all, g.asUser(fmt.Sprint("u", i)))
 	}
 	return all
 }
 
-// bodies returns what each caller gets from chat.
-func bodies(callers []servetest.Client) (all []string) {
+// chatResponses returns what each caller gets from chat.
+func chatResponses(callers []servetest.Client) (all []string) {
 	for _, c := range callers {
 		all = append(all, c.Get("/chat/").Want(200).Body)
 	}
 	return all
 }
 
-// during makes a change while all callers send requests to chat, and passes every reply to judge.
-func during(callers []servetest.Client, change func(), judge func(*servetest.Reply)) {
+// changeUnderLoad makes a change while all callers send requests to chat, and passes every reply to judge.
+func changeUnderLoad(callers []servetest.Client, change func(), checkReply func(*servetest.Reply)) {
 	var wg sync.WaitGroup
 	for _, c := range callers {
 		wg.Go(func() {
 			for range 2 {
 				reply, _ := c.Try("GET", "/chat/", nil)
-				judge(reply)
+				checkReply(reply)
 			}
 		})
 	}
@@ -78,39 +80,39 @@ func during(callers []servetest.Client, change func(), judge func(*servetest.Rep
 }
 
 // The admin API needs an operator's own token on both ports.
-func TestAdminScope(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": text(t, "")}, env: texts{"ADMIN_ADDR": "127.0.0.1:0"}})
+func TestAdminAPIRequiresOperatorToken(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "")}, env: stringMap{"ADMIN_ADDR": "127.0.0.1:0"}})
 		upstream := g.Bearer(t.auth.upstreamToken(t.auth.mint("root", time.Hour, AdminScope)))
 		for _, base := range []string{g.URL, g.adminURL} {
 			for pattern := range g.adminAPI.Routes() {
 				method, path, _ := strings.Cut(strings.Replace(pattern, "{route}", "chat", 1), " ")
 				g.Do(method, base+path, "{}").WantProblem(401, "unauthenticated")
-				g.as("minji", "chat", "administrator").Do(method, base+path, "{}").WantProblem(403, "scope-missing")
+				g.asUser("minji", "chat", "administrator").Do(method, base+path, "{}").WantProblem(403, "scope-missing")
 				upstream.Do(method, base+path, "{}").WantProblem(403, "scope-missing")
 				if method != "GET" {
-					g.operator().Do(method, base+path, "{}", "Origin", foreign).WantProblem(403, "cross-origin")
+					g.operator().Do(method, base+path, "{}", "Origin", foreignOrigin).WantProblem(403, "cross-origin")
 				}
 			}
 			g.operator().Get(base + "/admin/routes").Want(200)
 		}
 		g.Get(g.adminURL + "/chat/").Want(404)
 		upstream.Get("/status").WantBody(g.Get("/status").Body)
-		t.auth.set(func() { t.auth.answers["/logout"] = http.StatusForbidden })
+		t.auth.update(func() { t.auth.forcedStatus["/logout"] = http.StatusForbidden })
 		upstream.Post("/logout", nil).WantProblem(403, "not-a-session")
 	})
 }
 
 // What cannot be done has its status, and changes nothing.
-func TestAdminRefuses(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, text(t, ""))
-		g.operate("PUT", "chat/switch", `{"mode":"on"}`, "If-Match", `""`)
+func TestInvalidChangesAreRejected(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, textService(t, ""))
+		g.changeRoute("PUT", "chat/switch", `{"mode":"on"}`, "If-Match", `""`)
 		old := `"` + g.status()[1].Stamps["switch"] + `"`
-		g.operate("PUT", "chat/switch", `{"mode":"off"}`, "If-Match", old)
-		g.operate("POST", "chat/canary", `{"do":"lock"}`)
+		g.changeRoute("PUT", "chat/switch", `{"mode":"off"}`, "If-Match", old)
+		g.changeRoute("POST", "chat/canary", `{"do":"lock"}`)
 
-		ana, junho := g.operator(), g.as("junho", AdminScope)
+		ana, junho := g.operator(), g.asUser("junho", AdminScope)
 		const switches, canary = "/admin/routes/chat/switch", "/admin/routes/chat/canary"
 		ana.Put(switches, `{"mode":"on"}`, "If-Match", old).WantProblem(412, "changed-meanwhile")
 		ana.Put(switches, `{"mode":"on"}`, "If-Match", `""`).WantProblem(412, "changed-meanwhile")
@@ -146,36 +148,36 @@ func TestAdminRefuses(t *testing.T) {
 }
 
 func TestSwitchModes(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": text(t, "service")},
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "service")},
 			routes: fmt.Sprintf(`{"routes":{"images":{"upstream":%q,"fallback":%q}}}`,
-				text(t, "images"), text(t, "fallback"))})
-		g.operate("PUT", "chat/switch", `{"mode":"off"}`)
+				textService(t, "images"), textService(t, "fallback"))})
+		g.changeRoute("PUT", "chat/switch", `{"mode":"off"}`)
 		g.Post("/chat/", "{}").WantProblem(503, "switched-off").WantText(notApplied).WantHeader("Retry-After", "1")
-		g.operate("PUT", "chat/switch",
+		g.changeRoute("PUT", "chat/switch",
 			`{"mode":"static","status":451,"content_type":"text/html; charset=utf-8","body":"<p>gone</p>"}`)
 		for method, body := range map[string]string{"GET": "<p>gone</p>", "HEAD": "", "POST": "<p>gone</p>"} {
 			g.Do(method, "/chat/", nil).Want(451).WantBody(body).
 				WantHeader("Content-Type", "text/html; charset=utf-8").WantHeader("Cache-Control", "no-store")
 		}
-		g.operate("PUT", "chat/switch", fmt.Sprintf(`{"mode":"over","upstream":%q}`, text(t, "over")))
+		g.changeRoute("PUT", "chat/switch", fmt.Sprintf(`{"mode":"over","upstream":%q}`, textService(t, "over")))
 		g.Get("/chat/").WantBody("over")
-		g.operate("PUT", "images/switch", `{"mode":"over"}`)
+		g.changeRoute("PUT", "images/switch", `{"mode":"over"}`)
 		g.Get("/images/").WantBody("fallback")
 
 		expires := time.Now().Add(time.Second).UTC().Format(time.RFC3339Nano)
-		g.operate("PUT", "chat/switch", `{"mode":"off","expires":"`+expires+`"}`)
+		g.changeRoute("PUT", "chat/switch", `{"mode":"off","expires":"`+expires+`"}`)
 		g.Get("/chat/").Want(503)
-		pass(time.Second)
+		advanceTime(time.Second)
 		g.Get("/chat/").WantBody("service")
 	})
 }
 
 // A switch acts on the next request, and under load nobody sees anything but one of its two sides.
-func TestSwitchUnderLoad(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestSwitchIsAtomicUnderLoad(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		const cdn = "https://cdn.example.com"
-		g := open(t, setup{targets: targets{"chat": text(t, "service")},
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "service")},
 			routes: `{"defaults":{"rates":[]},"routes":{"chat":{"fallback":"` + cdn + `"}}}`})
 		modeOf := func(r *servetest.Reply) string {
 			switch {
@@ -189,8 +191,8 @@ func TestSwitchUnderLoad(t *testing.T) {
 		callers, before := g.callers(4), "on"
 		for i := range testsize.Fewer(300) {
 			after := []string{"off", "on", "redirect", "on"}[i%4]
-			change := func() { g.operate("PUT", "chat/switch", `{"mode":"`+after+`"}`) }
-			during(callers, change, func(r *servetest.Reply) {
+			change := func() { g.changeRoute("PUT", "chat/switch", `{"mode":"`+after+`"}`) }
+			changeUnderLoad(callers, change, func(r *servetest.Reply) {
 				if got := modeOf(r); got != before && got != after {
 					t.Errorf("from %s to %s: %v", before, after, r)
 				}
@@ -205,19 +207,19 @@ func TestSwitchUnderLoad(t *testing.T) {
 
 // A release goes through every step under load, and is rolled back from every one: nobody fails, and between two steps each
 // caller stays on one side, and on the candidate as long as its weight grows.
-func TestCanaryUnderLoad(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, text(t, "primary"))
+func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, textService(t, "primary"))
 		callers := g.callers(8)
 		// step takes a step under load, and returns who is on the candidate afterwards.
 		step := func(body string) (onCandidate []int) {
-			during(callers, func() { g.operate("POST", "chat/canary", body) }, func(r *servetest.Reply) {
+			changeUnderLoad(callers, func() { g.changeRoute("POST", "chat/canary", body) }, func(r *servetest.Reply) {
 				if r.Body != "primary" && r.Body != "candidate" {
 					t.Errorf("during %s: %v", body, r)
 				}
 			})
-			sides := bodies(callers)
-			if again := bodies(callers); !slices.Equal(sides, again) {
+			sides := chatResponses(callers)
+			if again := chatResponses(callers); !slices.Equal(sides, again) {
 				t.Errorf("after %s the callers were on %v, and then on %v", body, sides, again)
 			}
 			for i, side := range sides {
@@ -228,11 +230,11 @@ func TestCanaryUnderLoad(t *testing.T) {
 			return onCandidate
 		}
 		steps := []struct {
-			body        string
-			least, most int // on the candidate
+			body                   string
+			minCallers, maxCallers int // on the candidate
 		}{
 			{`{"do":"lock"}`, 0, 0},
-			{fmt.Sprintf(`{"do":"stage","candidate":%q,"guard":{"off":true}}`, text(t, "candidate")), 0, 0},
+			{fmt.Sprintf(`{"do":"stage","candidate":%q,"guard":{"off":true}}`, textService(t, "candidate")), 0, 0},
 			{`{"do":"canary","weight":10}`, 0, 4},
 			{`{"do":"canary","weight":50}`, 1, 7},
 			{`{"do":"all"}`, 8, 8},
@@ -242,10 +244,10 @@ func TestCanaryUnderLoad(t *testing.T) {
 			var before []int
 			for _, s := range steps[:last+1] {
 				after := step(s.body)
-				left := slices.ContainsFunc(before, func(i int) bool { return !slices.Contains(after, i) })
-				if left || len(after) < s.least || len(after) > s.most {
+				someoneLeft := slices.ContainsFunc(before, func(i int) bool { return !slices.Contains(after, i) })
+				if someoneLeft || len(after) < s.minCallers || len(after) > s.maxCallers {
 					t.Errorf("after %s the candidate has %v, before %v; want %d to %d", s.body, after,
-						before, s.least, s.most)
+						before, s.minCallers, s.maxCallers)
 				}
 				before = after
 			}
@@ -258,11 +260,11 @@ func TestCanaryUnderLoad(t *testing.T) {
 
 // The gateway rolls back a candidate that does worse, and records why. The primary's callers notice
 // nothing, even if the candidate is only another path on the same host.
-func TestCanaryRollsBack(t *testing.T) {
-	for path, why := range map[string]string{"dead": "failed", "500": "failed", "502": "failed",
+func TestBadCandidateIsRolledBack(t *testing.T) {
+	for path, wantReason := range map[string]string{"dead": "failed", "500": "failed", "502": "failed",
 		"breaks": "failed", "hangs": "p90 latency"} {
-		simulate(t, func(t *world) {
-			primary := service(t, func(w http.ResponseWriter, r *http.Request) {
+		simulate(t, func(t *testWorld) {
+			primary := startService(t, func(w http.ResponseWriter, r *http.Request) {
 				switch r.URL.Path {
 				case "/500/":
 					w.WriteHeader(500)
@@ -277,11 +279,11 @@ func TestCanaryRollsBack(t *testing.T) {
 					io.WriteString(w, "primary")
 				}
 			})
-			g, candidate := openChat(t, primary), primary.JoinPath(path)
+			g, candidate := startWithChat(t, primary), primary.JoinPath(path)
 			if path == "dead" {
-				candidate = nobody
+				candidate = unreachableURL
 			}
-			g.release("chat", candidate, 50)
+			g.startCanary("chat", candidate, 50)
 			g.HTTP.Timeout = time.Second // the clients of a hanging candidate leave
 			for i, c := range g.callers(60) {
 				side := g.router.Control().Route("chat").Decide(time.Now(), fmt.Sprint("u", i)).Side
@@ -289,9 +291,9 @@ func TestCanaryRollsBack(t *testing.T) {
 					reply.WantBody("primary")
 				}
 			}
-			pass(time.Second)
+			advanceTime(time.Second)
 			c := g.router.Control().Route("chat").Canary
-			if c.Phase != control.Idle || c.Holder != "" || !strings.Contains(c.RolledBack, why) {
+			if c.Phase != control.Idle || c.Holder != "" || !strings.Contains(c.RolledBack, wantReason) {
 				t.Errorf("%s: the release is %+v", path, c)
 			}
 			g.operator().Get("/admin/audit?limit=1").WantText(`"by":"gateway g1"`, "of the candidate's")
@@ -299,9 +301,9 @@ func TestCanaryRollsBack(t *testing.T) {
 	}
 }
 
-func TestVerdict(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, text(t, "primary"))
+func TestStatusShowsGuardVerdict(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, textService(t, "primary"))
 		wantVerdict := func(when string, want control.Verdict) {
 			t.Helper()
 			i := slices.IndexFunc(g.status(), func(s RouteStatus) bool { return s.Name == "chat" })
@@ -315,32 +317,32 @@ func TestVerdict(t *testing.T) {
 			}
 		}
 		wantVerdict("without a release", "")
-		g.release("chat", text(t, "good"), 50)
+		g.startCanary("chat", textService(t, "good"), 50)
 		wantVerdict("without requests", control.Pending)
 		callAll()
 		wantVerdict("with a good candidate", control.Pass)
-		g.operate("POST", "chat/canary", `{"do":"canary","weight":60}`)
-		g.operate("PUT", "chat/switch", `{"mode":"on"}`)
+		g.changeRoute("POST", "chat/canary", `{"do":"canary","weight":60}`)
+		g.changeRoute("PUT", "chat/switch", `{"mode":"on"}`)
 		wantVerdict("at a new weight", control.Pending)
 		callAll()
-		g.operate("PUT", "chat/switch", `{"mode":"on"}`)
+		g.changeRoute("PUT", "chat/switch", `{"mode":"on"}`)
 		wantVerdict("after more requests", control.Pass)
 
-		g.operate("POST", "chat/canary", `{"do":"rollback"}`)
-		g.release("chat", failing(t, 500), 50)
+		g.changeRoute("POST", "chat/canary", `{"do":"rollback"}`)
+		g.startCanary("chat", statusService(t, 500), 50)
 		callAll()
 		wantVerdict("with a failing candidate", control.Fail)
-		g.operate("POST", "chat/canary",
+		g.changeRoute("POST", "chat/canary",
 			`{"do":"canary","weight":50,"guard":{"off":true,"samples_min":999}}`)
 		wantVerdict("with the guard off", control.Pass)
 	})
 }
 
 // A primary that is not up fails its callers, and a release hears of it: else a candidate that fails as few looks worse.
-func TestCanaryOfWhatIsAway(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, nil)
-		g.release("chat", text(t, ""), 0)
+func TestCanaryCountsFailuresOfStoppedPrimary(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, nil)
+		g.startCanary("chat", textService(t, ""), 0)
 		for range 3 {
 			g.Get("/chat/").WantProblem(503, "service-down")
 		}
@@ -351,34 +353,34 @@ func TestCanaryOfWhatIsAway(t *testing.T) {
 }
 
 // A gateway that starts again is where it was, with everything that was set.
-func TestRestartInCanary(t *testing.T) {
-	simulate(t, func(t *world) {
-		primary := text(t, "primary")
-		s := setup{targets: targets{"chat": primary, "geo": primary}, env: texts{"DATA_DIR": t.TempDir()}}
-		g := open(t, s)
-		g.release("chat", text(t, "candidate"), 50)
-		g.operate("PUT", "geo/switch", `{"mode":"off"}`)
-		before := bodies(g.callers(20))
+func TestCanarySurvivesRestart(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		primary := textService(t, "primary")
+		s := gatewaySetup{targets: targets{"chat": primary, "geo": primary}, env: stringMap{"DATA_DIR": t.TempDir()}}
+		g := startGateway(t, s)
+		g.startCanary("chat", textService(t, "candidate"), 50)
+		g.changeRoute("PUT", "geo/switch", `{"mode":"off"}`)
+		before := chatResponses(g.callers(20))
 		g.stop()
-		g = open(t, s)
-		if diff := cmp.Diff(before, bodies(g.callers(20))); diff != "" {
+		g = startGateway(t, s)
+		if diff := cmp.Diff(before, chatResponses(g.callers(20))); diff != "" {
 			t.Errorf("sides before and after mismatch (-before +after):\n%s", diff)
 		}
 		g.Get("/geo/").Want(503)
-		g.operate("POST", "chat/canary", `{"do":"all"}`)
-		g.operate("POST", "chat/canary", `{"do":"unlock"}`)
-		if after := bodies(g.callers(20)); slices.Contains(after, "primary") {
+		g.changeRoute("POST", "chat/canary", `{"do":"all"}`)
+		g.changeRoute("POST", "chat/canary", `{"do":"unlock"}`)
+		if after := chatResponses(g.callers(20)); slices.Contains(after, "primary") {
 			t.Errorf("after the release the callers are on %v", after)
 		}
 	})
 }
 
 // A monolith is moved over by weight while the other side's answers are compared, and back at once.
-func TestStrangler(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		var arrived atomic.Int64
 		upstream := func(body string) *url.URL {
-			return service(t, func(w http.ResponseWriter, r *http.Request) {
+			return startService(t, func(w http.ResponseWriter, r *http.Request) {
 				if r.Header.Get("X-Forwarded-Prefix") == "/chat" {
 					arrived.Add(1)
 				}
@@ -387,21 +389,21 @@ func TestStrangler(t *testing.T) {
 			})
 		}
 		legacy := upstream(`{"path":%q,"method":%q}`)
-		g := openChat(t, upstream(`{"method":%[2]q,"path":%[1]q,"new":1}`))
+		g := startWithChat(t, upstream(`{"method":%[2]q,"path":%[1]q,"new":1}`))
 		callers := g.callers(20)
 		for _, c := range []struct {
-			weight      int
-			shadow      bool
-			least, most int // of the callers get the new response
-			arrivals    int64
+			weight             int
+			shadow             bool
+			minMoved, maxMoved int // of the callers get the new response
+			arrivals           int64
 		}{{0, false, 0, 0, 21}, {0, true, 0, 0, 41}, {30, false, 2, 10, 21}, {100, false, 20, 20,
 			21}, {0, false, 0, 0, 21}} {
-			g.operate("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`,
+			g.changeRoute("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`,
 				legacy, c.weight, c.shadow))
-			moved := strings.Count(fmt.Sprint(bodies(callers)), "new")
+			moved := strings.Count(fmt.Sprint(chatResponses(callers)), "new")
 			g.Post("/chat/", "{}") // a write is never sent twice
 			synctest.Wait()
-			if n := arrived.Swap(0); moved < c.least || moved > c.most || n != c.arrivals {
+			if n := arrived.Swap(0); moved < c.minMoved || moved > c.maxMoved || n != c.arrivals {
 				t.Errorf("%+v: %d callers were moved, and %d requests arrived", c, moved, n)
 			}
 		}
@@ -414,42 +416,42 @@ func TestStrangler(t *testing.T) {
 }
 
 // What is set on one gateway acts on the other, within moments, and on one that comes later before it takes requests.
-func TestPeers(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := text(t, "service")
-		a := openPeer(t, "g1", "g2", target)
+func TestSwitchReplicatesToPeers(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := textService(t, "service")
+		a := startWithPeer(t, "g1", "g2", target)
 		a.Get("/ready").Want(503)
 		start := time.Now()
 		a.Get("/chat/").WantBody("service")
 		if waited := time.Since(start); waited < maxSyncWait/2 || waited > maxSyncWait {
 			t.Errorf("a request waited %v for the peer that is down, want about %v", waited, maxSyncWait)
 		}
-		b := openPeer(t, "g2", "g1", target)
+		b := startWithPeer(t, "g2", "g1", target)
 		for _, mode := range []string{"off", "on", "off"} {
-			a.operate("PUT", "chat/switch", `{"mode":"`+mode+`"}`)
-			pass(time.Second)
+			a.changeRoute("PUT", "chat/switch", `{"mode":"`+mode+`"}`)
+			advanceTime(time.Second)
 			b.Get("/chat/").Want(map[string]int{"off": 503, "on": 200}[mode])
 			a, b = b, a
 		}
 		a.stop()
-		restarted := openPeer(t, "g2", "g1", target) // with an empty disk
+		restarted := startWithPeer(t, "g2", "g1", target) // with an empty disk
 		restarted.Get("/chat/").WantProblem(503, "switched-off")
 		restarted.Post("/gossip", "made up", "X-Peer-From", "g1").WantProblem(401, "signature-wrong")
 	})
 }
 
-// openPeer runs a gateway that has one peer.
-func openPeer(t *world, name, peer string, chat *url.URL) *gate {
-	return open(t, setup{targets: targets{"chat": chat},
-		env: texts{"GATEWAY_ID": name, "PEERS": peer + "=http://" + peer, "PEER_SECRET": "sixteen bytes or more"}})
+// startWithPeer runs a gateway that has one peer.
+func startWithPeer(t *testWorld, name, peer string, chat *url.URL) *testGateway {
+	return startGateway(t, gatewaySetup{targets: targets{"chat": chat},
+		env: stringMap{"GATEWAY_ID": name, "PEERS": peer + "=http://" + peer, "PEER_SECRET": "sixteen bytes or more"}})
 }
 
 // Reads are redirected to the same path of the CDN. Writes, the CDN's own requests and other paths stay.
-func TestRedirect(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"photos": text(t, "service")}})
+func TestRedirectModeSendsReadsToCDN(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"photos": textService(t, "service")}})
 		const cdn = "https://cdn.example.com/market/"
-		g.operate("PUT", "photos/switch", `{"mode":"redirect","path":"/photos/","upstream":"`+cdn+`"}`)
+		g.changeRoute("PUT", "photos/switch", `{"mode":"redirect","path":"/photos/","upstream":"`+cdn+`"}`)
 		g.Get("/photos/photos/a%20b/320?x=1").Want(302).
 			WantHeader("Location", cdn+"photos/a%20b/320?x=1").WantHeader("Cache-Control", "max-age=1")
 		g.Do("HEAD", "/photos/photos/a", nil).Want(302).WantHeader("Location", cdn+"photos/a")

@@ -23,41 +23,41 @@ import (
 	"dongne/internal/testsize"
 )
 
-// bench is a proxy in virtual time, with upstreams in memory.
-func bench(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Proxy {
+// newTestProxy is a proxy in virtual time, with upstreams in memory.
+func newTestProxy(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Proxy {
 	t.Helper()
 	r.Upstream = &url.URL{Scheme: "http", Host: "a"}
 	router := &Router{Sessions: &Sessions{}, dial: dial, retryBudget: quota.Budget{Start: time.Now()}}
 	return newProxy(t.Context(), r, router, nil)
 }
 
-// headed notes when an answer begins.
-type headed struct {
+// timingRecorder notes when an answer begins.
+type timingRecorder struct {
 	*httptest.ResponseRecorder
-	at time.Time
+	headerAt time.Time
 }
 
-func (h *headed) WriteHeader(status int) {
-	h.at = time.Now()
+func (h *timingRecorder) WriteHeader(status int) {
+	h.headerAt = time.Now()
 	h.ResponseRecorder.WriteHeader(status)
 }
 
-// ask sends a request through a proxy. It returns the status, that of the problem if there is one, its code, and when the answer began.
-func ask(l *Proxy, r *http.Request) (status int, code string, at time.Time) {
-	w := &headed{ResponseRecorder: httptest.NewRecorder()}
+// forwardRequest sends a request through a proxy. It returns the status, that of the problem if there is one, its code, and when the answer began.
+func forwardRequest(proxy *Proxy, r *http.Request) (status int, code string, respondedAt time.Time) {
+	w := &timingRecorder{ResponseRecorder: httptest.NewRecorder()}
 	defer func() {
 		if p := recover(); p != nil && p != http.ErrAbortHandler {
 			panic(p)
 		} else if p != nil {
-			status, at = w.Code, w.at // and cut
+			status, respondedAt = w.Code, w.headerAt // and cut
 		}
 	}()
-	err := l.forward(&proxyRequest{proxy: l, w: w, r: r, decision: control.Decision{Mode: control.On}})
+	err := proxy.forward(&proxyRequest{proxy: proxy, w: w, r: r, decision: control.Decision{Mode: control.On}})
 	var problem *serve.Error
 	if errors.As(err, &problem) {
 		return problem.Status(), problem.Code(), time.Now()
 	}
-	return w.Code, "", w.at
+	return w.Code, "", w.headerAt
 }
 
 // All attempts together have the route's timeout for an answer to begin, whatever they wait for.
@@ -73,7 +73,7 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 	silent := func(_ net.Conn, r *bufio.Reader) { io.Copy(io.Discard, r) }
 	for _, c := range []struct {
 		name, method string
-		dialed       time.Duration // how long a connection takes
+		dialTime     time.Duration // how long a connection takes
 		serve        func(c net.Conn, r *bufio.Reader)
 		dials        int
 	}{
@@ -85,22 +85,22 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dials := 0
-				proxy := bench(t, Route{Timeout: timeout, MaxBodyBytes: 10,
+				proxy := newTestProxy(t, Route{Timeout: timeout, MaxBodyBytes: 10,
 					Retries: Retries{Attempts: maxAttempts, MaxBodyBytes: 10}},
 					func(ctx context.Context, _, _ string) (net.Conn, error) {
 						dials++
 						select {
-						case <-time.After(c.dialed):
+						case <-time.After(c.dialTime):
 						case <-ctx.Done():
 							return nil, ctx.Err()
 						}
-						ours, its := net.Pipe()
-						go func() { defer its.Close(); c.serve(its, bufio.NewReader(its)) }()
-						return ours, nil
+						client, server := net.Pipe()
+						go func() { defer server.Close(); c.serve(server, bufio.NewReader(server)) }()
+						return client, nil
 					})
 				defer func() { proxy.close(); time.Sleep(timeout) }() // until the services have ended too
 				start := time.Now()
-				status, _, _ := ask(proxy, httptest.NewRequest(c.method, "/chat/", strings.NewReader("x")))
+				status, _, _ := forwardRequest(proxy, httptest.NewRequest(c.method, "/chat/", strings.NewReader("x")))
 				if took := time.Since(start); status != http.StatusGatewayTimeout || took != timeout || dials != c.dials {
 					t.Errorf("%d after %v and %d connections, want 504 after %v and %d", status, took, dials, timeout, c.dials)
 				}
@@ -109,30 +109,30 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 	}
 }
 
-// A flaky is an upstream that is there at times, and then does with each request what its path says.
-type flaky struct {
+// A flakyUpstream is an upstream that is there at times, and then does with each request what its path says.
+type flakyUpstream struct {
 	arrived map[string]int // requests by id
 	mu      *sync.Mutex    // of arrived
 
-	hole  bool // while it is away, connections are not refused, but never come
-	there bool // guarded by state
-	since time.Time
-	conns []net.Conn
-	state sync.Mutex
+	dialHangs bool // while it is away, connections are not refused, but never come
+	up        bool // guarded by state
+	since     time.Time
+	conns     []net.Conn
+	stateMu   sync.Mutex
 }
 
-// live has it come and go until ctx ends.
-func (f *flaky) live(ctx context.Context, rng *rand.Rand) {
+// toggleRandomly has it come and go until ctx ends.
+func (f *flakyUpstream) toggleRandomly(ctx context.Context, rng *rand.Rand) {
 	for ctx.Err() == nil {
-		f.state.Lock()
-		f.there, f.since = !f.there, time.Now()
-		if !f.there {
+		f.stateMu.Lock()
+		f.up, f.since = !f.up, time.Now()
+		if !f.up {
 			for _, c := range f.conns {
 				c.Close()
 			}
 			f.conns = nil
 		}
-		f.state.Unlock()
+		f.stateMu.Unlock()
 		select {
 		case <-time.After(time.Duration(rng.IntN(6000)) * time.Millisecond):
 		case <-ctx.Done():
@@ -140,24 +140,24 @@ func (f *flaky) live(ctx context.Context, rng *rand.Rand) {
 	}
 }
 
-func (f *flaky) dial(ctx context.Context) (net.Conn, error) {
-	f.state.Lock()
-	defer f.state.Unlock()
-	if !f.there {
-		if f.hole {
-			f.state.Unlock()
+func (f *flakyUpstream) dial(ctx context.Context) (net.Conn, error) {
+	f.stateMu.Lock()
+	defer f.stateMu.Unlock()
+	if !f.up {
+		if f.dialHangs {
+			f.stateMu.Unlock()
 			<-ctx.Done()
-			f.state.Lock()
+			f.stateMu.Lock()
 		}
 		return nil, errors.New("nobody listens")
 	}
-	ours, its := net.Pipe()
-	f.conns = append(f.conns, its)
-	go f.serve(its)
-	return ours, nil
+	client, server := net.Pipe()
+	f.conns = append(f.conns, server)
+	go f.serve(server)
+	return client, nil
 }
 
-func (f *flaky) serve(c net.Conn) {
+func (f *flakyUpstream) serve(c net.Conn) {
 	defer c.Close()
 	for r := bufio.NewReader(c); ; {
 		request, err := http.ReadRequest(r)
@@ -193,14 +193,14 @@ func (f *flaky) serve(c net.Conn) {
 
 // slowBody is a body that comes byte by byte, and notes when it has ended.
 type slowBody struct {
-	left  int
-	ended time.Time
+	remaining int
+	eofAt     time.Time
 }
 
 func (b *slowBody) Read(p []byte) (int, error) {
 	time.Sleep(700 * time.Millisecond)
-	if b.left--; b.left < 0 {
-		b.ended = time.Now()
+	if b.remaining--; b.remaining < 0 {
+		b.eofAt = time.Now()
 		return 0, io.EOF
 	}
 	p[0] = 'x'
@@ -209,17 +209,17 @@ func (b *slowBody) Read(p []byte) (int, error) {
 
 // Whatever upstreams do: what must not be done twice arrives once, nobody waits longer than the timeout, and nobody is refused a second
 // after somebody has come back.
-func TestWhateverUpstreamsDo(t *testing.T) {
+func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 	const timeout = 3 * time.Second
 	for seed := range uint64(testsize.Fewer(160)) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			arrived, mu := map[string]int{}, sync.Mutex{}
-			upstreams := map[string]*flaky{}
+			upstreams := map[string]*flakyUpstream{}
 			route := Route{Name: "chat", Timeout: timeout, MaxBodyBytes: 100, KeepPrefix: true,
 				Retries: Retries{Attempts: 1 + rng.IntN(3), MaxBodyBytes: 10}}
 			for i, host := range []string{"a", "b", "c"}[:1+rng.IntN(3)] {
-				upstreams[host+":80"] = &flaky{arrived: arrived, mu: &mu, hole: rng.IntN(2) == 0, there: rng.IntN(2) == 0}
+				upstreams[host+":80"] = &flakyUpstream{arrived: arrived, mu: &mu, dialHangs: rng.IntN(2) == 0, up: rng.IntN(2) == 0}
 				if i > 0 {
 					route.Replicas = append(route.Replicas, &url.URL{Scheme: "http", Host: host})
 				}
@@ -228,11 +228,11 @@ func TestWhateverUpstreamsDo(t *testing.T) {
 			var running sync.WaitGroup
 			for i, host := range []string{"a:80", "b:80", "c:80"} {
 				if u := upstreams[host]; u != nil {
-					running.Go(func() { u.live(ctx, rand.New(rand.NewPCG(seed, uint64(2+i)))) })
+					running.Go(func() { u.toggleRandomly(ctx, rand.New(rand.NewPCG(seed, uint64(2+i)))) })
 				}
 			}
 			synctest.Wait()
-			proxy := bench(t, route, func(ctx context.Context, _, addr string) (net.Conn, error) { return upstreams[addr].dial(ctx) })
+			proxy := newTestProxy(t, route, func(ctx context.Context, _, addr string) (net.Conn, error) { return upstreams[addr].dial(ctx) })
 			var clients sync.WaitGroup
 			for client := range 4 {
 				rng := rand.New(rand.NewPCG(seed, uint64(10+client)))
@@ -243,7 +243,7 @@ func TestWhateverUpstreamsDo(t *testing.T) {
 						path := []string{"/ok", "/ok", "/ok", "/ok", "/reset", "/half", "/slow", "/never", "/500", "/502", "/503"}[rng.IntN(11)]
 						r, body := httptest.NewRequest(method, path, nil), (*slowBody)(nil)
 						if rng.IntN(4) == 0 {
-							body = &slowBody{left: rng.IntN(8)}
+							body = &slowBody{remaining: rng.IntN(8)}
 							r.Body, r.ContentLength = io.NopCloser(body), -1
 						}
 						id := fmt.Sprint(client, "-", n)
@@ -253,26 +253,26 @@ func TestWhateverUpstreamsDo(t *testing.T) {
 							r.Header.Set("Idempotency-Key", id)
 						}
 						start := time.Now()
-						status, code, at := ask(proxy, r)
-						what := fmt.Sprintf("seed %d: %s %s (key %v) is answered %d %s", seed, method, path, keyed, status, code)
+						status, code, respondedAt := forwardRequest(proxy, r)
+						summary := fmt.Sprintf("seed %d: %s %s (key %v) is answered %d %s", seed, method, path, keyed, status, code)
 						if body != nil {
-							start = body.ended // zero: somebody has answered before
+							start = body.eofAt // zero: somebody has answered before
 						}
-						if took := at.Sub(start); !start.IsZero() && took > timeout {
-							t.Errorf("%s after %v", what, took)
+						if took := respondedAt.Sub(start); !start.IsZero() && took > timeout {
+							t.Errorf("%s after %v", summary, took)
 						}
 						mu.Lock()
 						if arrivals := arrived[id]; arrivals > 1 && (method == "POST" || method == "PATCH") {
-							t.Errorf("%s, and arrived %d times", what, arrivals)
+							t.Errorf("%s, and arrived %d times", summary, arrivals)
 						}
 						mu.Unlock()
 						if code == "circuit-open" {
 							for host, u := range upstreams {
-								u.state.Lock()
-								if back := at.Sub(u.since); u.there && back > time.Second {
-									t.Errorf("%s, though %s has been back for %v", what, host, back)
+								u.stateMu.Lock()
+								if upFor := respondedAt.Sub(u.since); u.up && upFor > time.Second {
+									t.Errorf("%s, though %s has been back for %v", summary, host, upFor)
 								}
-								u.state.Unlock()
+								u.stateMu.Unlock()
 							}
 						}
 					}

@@ -7,17 +7,17 @@ import (
 )
 
 // Two gateways with one DATA_DIR do not spoil each other's programs.
-func TestBuildAlone(t *testing.T) {
-	folder := filepath.Join(t.TempDir(), programsDir)
-	release, err := lockBuildDir(folder)
+func TestBuildDirIsLocked(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), programsDir)
+	release, err := lockBuildDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := lockBuildDir(folder); err == nil || !strings.Contains(err.Error(), "another gateway is building in "+folder) {
+	if _, err := lockBuildDir(dir); err == nil || !strings.Contains(err.Error(), "another gateway is building in "+dir) {
 		t.Errorf("a second gateway is told %v", err)
 	}
 	release()
-	if release, err = lockBuildDir(folder); err != nil {
+	if release, err = lockBuildDir(dir); err != nil {
 		t.Fatal(err)
 	}
 	release()

@@ -27,7 +27,7 @@ func TestDiscover(t *testing.T) {
 }
 
 // The route table matches the root's openapi.yaml, and the combined spec has every service's paths.
-func TestSpecification(t *testing.T) {
+func TestSpecMatchesRoutesAndServices(t *testing.T) {
 	root := os.DirFS("../..")
 	catalog := Discover(root, root)
 	config, err := readTestConfig(t, catalog, "")

@@ -11,10 +11,10 @@ import (
 )
 
 // Text is compressed where the client takes it, and only text; tags and caches tell both forms apart.
-func TestCompress(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestGzipNegotiation(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		long := strings.Repeat("some text ", 5000)
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			q := r.URL.Query()
 			for name := range q {
 				w.Header().Set(name, q.Get(name))
@@ -32,7 +32,7 @@ func TestCompress(t *testing.T) {
 				io.WriteString(w, long[:1030])
 			}
 		})
-		g := open(t, setup{targets: targets{"chat": target, "plain": target},
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target, "plain": target},
 			routes: `{"defaults":{"rates":[]},"routes":{"plain":{"compress":false}}}`})
 		const page, gz = "/chat/page?Content-Type=text/html", "br, GZIP;q=0.5"
 		for _, c := range []struct {
@@ -85,9 +85,9 @@ func TestCompress(t *testing.T) {
 }
 
 // What a service writes now and then the client can read then, compressed or not.
-func TestCompressAsItComes(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestCompressedResponseIsStreamed(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "text/plain")
 			for i := range 3 {
 				fmt.Fprint(w, i)

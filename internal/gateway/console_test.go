@@ -9,7 +9,7 @@ import (
 )
 
 // Who reads the log gets it as it is; who sits at a terminal gets what is wrong, in plain words, and never a command for the terminal.
-func TestConsole(t *testing.T) {
+func TestConsoleSummarizesProblemsOnTerminal(t *testing.T) {
 	lines := `{"service":"chat","level":"INFO","msg":"an \"ERROR\" that was none"}
 {"service":"gateway","level":"ERROR","msg":"service ended","child":"chat","error":"signal: killed","restart_in":"191.53ms"}
 {"service":"chat","level":"ERROR","msg":"request","method":"GET","route":"GET /rooms","status":500,"error":"disk gone\u001b[2J"}
@@ -23,30 +23,30 @@ pay: panic: no
 main.go:1
 	main.main
 `
-	var log, users bytes.Buffer
-	c := &Console{log: &log, terminalOut: &users}
+	var log, screen bytes.Buffer
+	c := &Console{log: &log, terminalOut: &screen}
 	for line := range strings.Lines(lines) {
 		c.Write([]byte(line))
 	}
 	if diff := cmp.Diff(lines, log.String()); diff != "" {
 		t.Errorf("log mismatch (-want +got):\n%s", diff)
 	}
-	var said strings.Builder
-	for line := range strings.Lines(users.String()) {
+	var summaries strings.Builder
+	for line := range strings.Lines(screen.String()) {
 		if len(line) > 9 && line[2] == ':' && line[5] == ':' { // the time
 			line = line[9:]
 		}
-		said.WriteString(line)
+		summaries.WriteString(line)
 	}
-	if diff := cmp.Diff(want, said.String()); diff != "" {
+	if diff := cmp.Diff(want, summaries.String()); diff != "" {
 		t.Errorf("what people read mismatch (-want +got):\n%s", diff)
 	}
 }
 
 // The line that says how far a build is stays below all others, and goes with its end.
-func TestProgress(t *testing.T) {
-	var users bytes.Buffer
-	p := &buildProgress{console: &Console{terminalOut: &users}, dir: t.TempDir(), services: []string{"chat"}, stop: func() {}, total: 2}
+func TestBuildProgressOnTerminal(t *testing.T) {
+	var screen bytes.Buffer
+	p := &buildProgress{console: &Console{terminalOut: &screen}, dir: t.TempDir(), services: []string{"chat"}, stop: func() {}, total: 2}
 	for _, part := range []string{"internal/bytea", "lg\n# dongne/chat\nchat/main.go:1:1: wrong\ndongne/chat\n"} {
 		p.Write([]byte(part))
 	}
@@ -55,17 +55,17 @@ func TestProgress(t *testing.T) {
 	if diff := cmp.Diff("# dongne/chat\nchat/main.go:1:1: wrong\n", p.errorOutput.String()); diff != "" {
 		t.Errorf("what is wrong mismatch (-want +got):\n%s", diff)
 	}
-	var seen []string
-	for _, line := range strings.Split(users.String(), "\n") {
-		shown := strings.Split(line, "\r\x1b[K") // of which the last is left
-		seen = append(seen, strings.Split(shown[len(shown)-1], ", ")[0])
+	var visible []string
+	for _, line := range strings.Split(screen.String(), "\n") {
+		versions := strings.Split(line, "\r\x1b[K") // of which the last is left
+		visible = append(visible, strings.Split(versions[len(versions)-1], ", ")[0])
 	}
 	want := []string{"building chat: the first build takes a few minutes", "more", ""}
-	if diff := cmp.Diff(want, seen); diff != "" || !strings.Contains(users.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
-		t.Errorf("what is left on the terminal mismatch (-want +got):\n%s\nof %q", diff, users.String())
+	if diff := cmp.Diff(want, visible); diff != "" || !strings.Contains(screen.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
+		t.Errorf("what is left on the terminal mismatch (-want +got):\n%s\nof %q", diff, screen.String())
 	}
-	if got := p.errorText(); got != "see above" || !strings.HasSuffix(users.String(), "chat/main.go:1:1: wrong\n") {
-		t.Errorf("the error says %q, and the terminal %q", got, users.String())
+	if got := p.errorText(); got != "see above" || !strings.HasSuffix(screen.String(), "chat/main.go:1:1: wrong\n") {
+		t.Errorf("the error says %q, and the terminal %q", got, screen.String())
 	}
 	p.console = &Console{}
 	if got := p.errorText(); !strings.HasSuffix(got, "wrong") {
@@ -74,11 +74,11 @@ func TestProgress(t *testing.T) {
 }
 
 // Who starts everything for the first time is sent to the page for people before any other.
-func TestWelcome(t *testing.T) {
+func TestWelcomeTextListsHomePageFirst(t *testing.T) {
 	d := &Development{Dir: "data", self: listeningGateway(), Scheme: "http"}
-	market := backend("market", "info:\n  summary: What neighbours sell\n  x-home: true\n")
+	market := newTestBackend("market", "info:\n  summary: What neighbours sell\n  x-home: true\n")
 	users := []*demoUser{{Login: Login{Login: "admin"}}, {Login: Login{Login: "minji"}}}
-	text := d.welcomeText(users, []*Backend{backend("chat", ""), market}, "/docs")
+	text := d.welcomeText(users, []*Backend{newTestBackend("chat", ""), market}, "/docs")
 	if want := "\nAPI reference: http://127.0.0.1:8080/docs\n"; !strings.Contains(text, want) {
 		t.Errorf("the message lacks %q:\n%s", want, text)
 	}

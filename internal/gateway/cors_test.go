@@ -12,138 +12,138 @@ import (
 )
 
 const (
-	partner = "https://partner.example"
-	foreign = "https://evil.example"
-	local   = "http://localhost:5173"
+	partnerOrigin = "https://partner.example"
+	foreignOrigin = "https://evil.example"
+	localOrigin   = "http://localhost:5173"
 )
 
-// cors is what an answer says to browsers, in short.
-func cors(answer *servetest.Reply) string {
-	var said []string
+// corsSummary is what an answer says to browsers, in short.
+func corsSummary(reply *servetest.Reply) string {
+	var parts []string
 	for _, name := range []string{"Origin", "Credentials", "Methods", "Headers"} {
-		if values := answer.Header["Access-Control-Allow-"+name]; len(values) > 0 {
-			said = append(said, strings.Join(values, "+"))
+		if values := reply.Header["Access-Control-Allow-"+name]; len(values) > 0 {
+			parts = append(parts, strings.Join(values, "+"))
 		}
 	}
-	return strings.Join(said, " ")
+	return strings.Join(parts, " ")
 }
 
-// openOrigins is a gateway with a service, and routes that differ in whose pages may use them. Their upstreams would let everybody.
-func openOrigins(t *world, host string) *gate {
-	generous := service(t, func(w http.ResponseWriter, r *http.Request) {
+// startWithCORSRoutes is a gateway with a service, and routes that differ in whose pages may use them. Their upstreams would let everybody.
+func startWithCORSRoutes(t *testWorld, host string) *testGateway {
+	permissive := startService(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
 		w.Header().Set("Access-Control-Allow-Credentials", "true")
 		w.Header().Set("X-Total", "3")
 		io.WriteString(w, r.Header.Get("Origin"))
 	}).String()
-	return open(t, setup{env: texts{"HOST": host}, targets: targets{"chat": echo(t)}, routes: `{"routes":{
-		"chat": {"origins":["` + partner + `"]},
-		"named": {"upstream":"` + generous + `","origins":["` + partner + `"],"auth":"required"},
-		"all": {"upstream":"` + generous + `","origins":["*"]},
-		"own": {"upstream":"` + generous + `"}}}`})
+	return startGateway(t, gatewaySetup{env: stringMap{"HOST": host}, targets: targets{"chat": headerEchoService(t)}, routes: `{"routes":{
+		"chat": {"origins":["` + partnerOrigin + `"]},
+		"named": {"upstream":"` + permissive + `","origins":["` + partnerOrigin + `"],"auth":"required"},
+		"all": {"upstream":"` + permissive + `","origins":["*"]},
+		"own": {"upstream":"` + permissive + `"}}}`})
 }
 
-// from returns a client that is a page of another site.
-func (g *gate) from(origin string) servetest.Client {
+// fromOrigin returns a client that is a page of another site.
+func (g *testGateway) fromOrigin(origin string) servetest.Client {
 	return g.With("Origin", origin, "Sec-Fetch-Site", "cross-site")
 }
 
 // A browser asks before a page of another origin does anything: that needs no log-in, and gets no further.
 func TestPreflight(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openOrigins(t, "127.0.0.1")
+	simulate(t, func(t *testWorld) {
+		g := startWithCORSRoutes(t, "127.0.0.1")
 		for _, c := range []struct {
 			path, origin, want string
 			status             int
 		}{
-			{"/named/x", partner, partner + " true PUT authorization, x-a", 204},
-			{"/named/x", foreign, "", 401},
+			{"/named/x", partnerOrigin, partnerOrigin + " true PUT authorization, x-a", 204},
+			{"/named/x", foreignOrigin, "", 401},
 			{"/named/x", "null", "", 401},
-			{"/all/x", foreign, foreign + " PUT authorization, x-a", 204},
+			{"/all/x", foreignOrigin, foreignOrigin + " PUT authorization, x-a", 204},
 			{"/all/x", "null", "null PUT authorization, x-a", 204},
-			{"/named/x", local, local + " PUT authorization, x-a", 204},
-			{"/chat/x", local, local + " PUT authorization, x-a", 204},
+			{"/named/x", localOrigin, localOrigin + " PUT authorization, x-a", 204},
+			{"/chat/x", localOrigin, localOrigin + " PUT authorization, x-a", 204},
 			{"/chat/x", "http://127.0.0.1:1", "http://127.0.0.1:1 PUT authorization, x-a", 204},
 			{"/named/x", "http://localhost.evil.example", "", 401},
-			{"/own/x", local, local + " true", 200}, // the app's own answer
+			{"/own/x", localOrigin, localOrigin + " true", 200}, // the app's own answer
 		} {
-			answer := g.from(c.origin).Do("OPTIONS", c.path, nil,
+			reply := g.fromOrigin(c.origin).Do("OPTIONS", c.path, nil,
 				"Access-Control-Request-Method", "PUT",
 				"Access-Control-Request-Headers", "authorization, x-a").Want(c.status)
-			if got := cors(answer); got != c.want {
+			if got := corsSummary(reply); got != c.want {
 				t.Errorf("%s for %s: %q, want %q", c.path, c.origin, got, c.want)
 			}
-			if !strings.Contains(strings.Join(answer.Header["Vary"], " "), "Origin") {
-				t.Errorf("%s for %s: Vary is %q", c.path, c.origin, answer.Header["Vary"])
+			if !strings.Contains(strings.Join(reply.Header["Vary"], " "), "Origin") {
+				t.Errorf("%s for %s: Vary is %q", c.path, c.origin, reply.Header["Vary"])
 			}
 		}
 	})
 }
 
 // What a browser adds by itself counts from named origins alone; what a page adds, or nothing, from everywhere.
-func TestOrigins(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openOrigins(t, "127.0.0.1")
+func TestCookiesRequireListedOrigin(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithCORSRoutes(t, "127.0.0.1")
 		cookie, bearer := []string{"Cookie", g.logIn()}, []string{"Authorization", t.auth.bearer("minji")}
 		for _, c := range []struct {
 			method, path, origin string
-			who                  []string
+			credentials          []string
 			status               int
 			want                 string
 		}{
-			{"POST", "/named/", partner, cookie, 200, partner + " true"},
-			{"GET", "/named/", partner, cookie, 200, partner + " true"},
-			{"POST", "/named/", partner, nil, 401, partner + " true"}, // the page can read why
-			{"POST", "/named/", foreign, cookie, 403, ""},
-			{"POST", "/all/", foreign, cookie, 403, ""},
-			{"POST", "/all/", foreign, bearer, 200, foreign},
-			{"POST", "/all/", foreign, nil, 200, foreign},
-			{"POST", "/all/", local, bearer, 200, local},
-			{"POST", "/named/", local, bearer, 200, local},
-			{"POST", "/named/", local, cookie, 403, ""},
-			{"POST", "/chat/", partner, cookie, 200, partner + " true"},
-			{"POST", "/chat/", local, cookie, 403, ""},
-			{"POST", "/chat/", foreign, bearer, 200, ""},
-			{"POST", "/chat/", foreign, nil, 200, ""}, // a service of ours refuses that itself
+			{"POST", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
+			{"GET", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
+			{"POST", "/named/", partnerOrigin, nil, 401, partnerOrigin + " true"}, // the page can read why
+			{"POST", "/named/", foreignOrigin, cookie, 403, ""},
+			{"POST", "/all/", foreignOrigin, cookie, 403, ""},
+			{"POST", "/all/", foreignOrigin, bearer, 200, foreignOrigin},
+			{"POST", "/all/", foreignOrigin, nil, 200, foreignOrigin},
+			{"POST", "/all/", localOrigin, bearer, 200, localOrigin},
+			{"POST", "/named/", localOrigin, bearer, 200, localOrigin},
+			{"POST", "/named/", localOrigin, cookie, 403, ""},
+			{"POST", "/chat/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
+			{"POST", "/chat/", localOrigin, cookie, 403, ""},
+			{"POST", "/chat/", foreignOrigin, bearer, 200, ""},
+			{"POST", "/chat/", foreignOrigin, nil, 200, ""}, // a service of ours refuses that itself
 		} {
-			answer := g.from(c.origin).Do(c.method, c.path, "x", c.who...).Want(c.status)
-			if got := cors(answer); got != c.want {
-				t.Errorf("%v, of %s with %.20q: %q, want %q", answer, c.origin, c.who, got, c.want)
+			reply := g.fromOrigin(c.origin).Do(c.method, c.path, "x", c.credentials...).Want(c.status)
+			if got := corsSummary(reply); got != c.want {
+				t.Errorf("%v, of %s with %.20q: %q, want %q", reply, c.origin, c.credentials, got, c.want)
 			}
-			exposed := answer.Header.Get("Access-Control-Expose-Headers")
+			exposed := reply.Header.Get("Access-Control-Expose-Headers")
 			if c.status == 200 && c.path != "/chat/" && !strings.Contains(exposed, "X-Total") {
 				t.Errorf("%s %s of %s may read %q", c.method, c.path, c.origin, exposed)
 			}
 		}
-		g.dial(head("GET /all/", upgrade, "Origin: "+foreign, "Cookie: "+cookie[1])).reply().
+		g.sendRaw(requestHead("GET /all/", websocketHeaders, "Origin: "+foreignOrigin, "Cookie: "+cookie[1])).readReply().
 			WantProblem(403, "cross-origin")
 	})
 }
 
 // What the gateway has let through looks to a service of ours like a request of an own page, and what it has not judged like what it is.
-func TestServicesSeeOrigins(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openOrigins(t, "127.0.0.1")
-		own := "Origin: " + g.router.Proxy("chat").Backend.address.String() + "\r\nSec-Fetch-Site: same-origin"
-		g.from(partner).Post("/chat/", nil).WantText(own)
-		g.from(local).Post("/chat/", nil).WantText(own)
-		g.from(foreign).Post("/chat/", nil, "Authorization", t.auth.bearer("minji")).WantText(own)
-		g.from(foreign).Post("/chat/", nil).WantText("Origin: " + foreign + "\r\nSec-Fetch-Site: cross-site")
+func TestAllowedRequestLooksSameOriginToService(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithCORSRoutes(t, "127.0.0.1")
+		sameOrigin := "Origin: " + g.router.Proxy("chat").Backend.address.String() + "\r\nSec-Fetch-Site: same-origin"
+		g.fromOrigin(partnerOrigin).Post("/chat/", nil).WantText(sameOrigin)
+		g.fromOrigin(localOrigin).Post("/chat/", nil).WantText(sameOrigin)
+		g.fromOrigin(foreignOrigin).Post("/chat/", nil, "Authorization", t.auth.bearer("minji")).WantText(sameOrigin)
+		g.fromOrigin(foreignOrigin).Post("/chat/", nil).WantText("Origin: " + foreignOrigin + "\r\nSec-Fetch-Site: cross-site")
 	})
 }
 
 // A form that another site sends back, as payment pages do, comes without the session's cookies, and reaches the app by the path that
 // needs no log-in.
-func TestFormFromElsewhere(t *testing.T) {
-	simulate(t, func(t *world) {
-		shop := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestCrossSiteFormReachesPublicRoute(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		shop := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			r.ParseForm()
 			http.Redirect(w, r, "/thanks?order="+r.PostForm.Get("order"), http.StatusSeeOther)
 		}).String()
-		g := open(t, setup{routes: `{"routes":{"shop": {"upstream":"` + shop + `","path":"/","auth":"required"},
+		g := startGateway(t, gatewaySetup{routes: `{"routes":{"shop": {"upstream":"` + shop + `","path":"/","auth":"required"},
 		"paid": {"upstream":"` + shop + `","keep_prefix":true}}}`})
 		for _, origin := range []string{"https://pay.example", "null"} {
-			page, order := g.from(origin).With("Sec-Fetch-Mode", "navigate"), url.Values{"order": {"7"}}
+			page, order := g.fromOrigin(origin).With("Sec-Fetch-Mode", "navigate"), url.Values{"order": {"7"}}
 			page.Post("/paid", order).Want(307).WantHeader("Location", "/paid/")
 			page.Post("/paid/x", order).Want(303).WantHeader("Location", "/thanks?order=7")
 			page.Post("/cart", order).Want(303).WantHeader("Location", "/gateway/login?next=%2Fcart")
@@ -152,12 +152,12 @@ func TestFormFromElsewhere(t *testing.T) {
 }
 
 // Where others than this machine reach the gateway, nobody's localhost is special.
-func TestOriginsOutside(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openOrigins(t, "0.0.0.0")
-		for origin, want := range map[string]string{local: "", partner: partner + " true PUT"} {
-			answer := g.Do("OPTIONS", "/chat/", nil, "Origin", origin, "Access-Control-Request-Method", "PUT")
-			if got := cors(answer); got != want {
+func TestPublicGatewayDoesNotAllowLocalhostOrigin(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithCORSRoutes(t, "0.0.0.0")
+		for origin, want := range map[string]string{localOrigin: "", partnerOrigin: partnerOrigin + " true PUT"} {
+			reply := g.Do("OPTIONS", "/chat/", nil, "Origin", origin, "Access-Control-Request-Method", "PUT")
+			if got := corsSummary(reply); got != want {
 				t.Errorf("%s is told %q, want %q", origin, got, want)
 			}
 		}
@@ -167,15 +167,15 @@ func TestOriginsOutside(t *testing.T) {
 // An app or a login provider on the same site posts its form with the user's cookies. The form reaches
 // auth without the session, and the gateway still rejects such a request for auth's other routes.
 func TestOpenIDFormFromAnotherOrigin(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{})
-		provider := g.from(foreign).With("Cookie", g.logIn())
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{})
+		provider := g.fromOrigin(foreignOrigin).With("Cookie", g.logIn())
 		for _, path := range []string{"/login/callback", "/authorize"} {
 			provider.Post("/auth"+path, "a=b", "Content-Type", formType).Want(200).WantBody("auth " + path)
 		}
 		provider.Post("/auth/logout", "a=b", "Content-Type", formType).Want(204)
 		synctest.Wait()
-		if got := t.auth.last.Get("Authorization"); got != "" {
+		if got := t.auth.lastHeader.Get("Authorization"); got != "" {
 			t.Errorf("another origin has logged the user out with %.20s", got)
 		}
 		provider.Post("/auth/logout", "{}").WantProblem(403, "cross-origin")

@@ -7,7 +7,7 @@ import (
 )
 
 // A route that is named docs, or that has the path /, keeps its requests.
-func TestDocs(t *testing.T) {
+func TestAppRouteTakesPriorityOverDocs(t *testing.T) {
 	const page = "<title>API reference</title>"
 	for _, c := range []struct{ route, want, path string }{
 		{`"shop": {UPSTREAM}`, page, "/docs"},
@@ -15,9 +15,9 @@ func TestDocs(t *testing.T) {
 		{`"docs": {UPSTREAM}`, "app /", "/gateway/docs"},
 		{`"shop": {UPSTREAM, "path": "/"}`, "app /docs", "/gateway/docs"},
 	} {
-		simulate(t, func(t *world) {
-			route := strings.Replace(c.route, "UPSTREAM", `"upstream": "`+whoSees(t, "app")+`"`, 1)
-			g := open(t, setup{routes: `{"routes": {` + route + `}}`})
+		simulate(t, func(t *testWorld) {
+			route := strings.Replace(c.route, "UPSTREAM", `"upstream": "`+uriEchoService(t, "app")+`"`, 1)
+			g := startGateway(t, gatewaySetup{routes: `{"routes": {` + route + `}}`})
 			g.HTTP.CheckRedirect = nil
 			g.Get("/docs").Want(http.StatusOK).WantText(c.want)
 			g.Get("/docs/").Want(http.StatusOK).WantText(c.want)

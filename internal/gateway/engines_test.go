@@ -9,9 +9,9 @@ import (
 )
 
 // Prometheus' own tool has nothing against the metrics.
-func TestPromtool(t *testing.T) {
+func TestMetricsPassPromtool(t *testing.T) {
 	w := newWorld(t)
-	g := openChat(w, text(w, ""))
+	g := startWithChat(w, textService(w, ""))
 	g.Get("/chat/")
 	body := g.Get("/metrics").Body
 	path, err := exec.LookPath("promtool")

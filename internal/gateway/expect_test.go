@@ -15,13 +15,13 @@ const expectContinue = "Expect: 100-continue"
 // an unknown length.
 var bodyHeaders = []string{"Content-Length: 5", "Content-Length: 900000", "Transfer-Encoding: chunked"}
 
-// mirror responds with the request's Expect header and body.
-func mirror(w http.ResponseWriter, r *http.Request) {
+// echoExpectAndBody responds with the request's Expect header and body.
+func echoExpectAndBody(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	fmt.Fprintf(w, "%q %s", r.Header.Get("Expect"), body)
 }
 
-func wantElapsed(t *world, start time.Time, want time.Duration) {
+func wantElapsed(t *testWorld, start time.Time, want time.Duration) {
 	t.Helper()
 	if got := time.Since(start); got != want {
 		t.Errorf("the response took %v, want %v", got, want)
@@ -30,19 +30,19 @@ func wantElapsed(t *world, start time.Time, want time.Duration) {
 
 // A rejection is the first response and does not wait for the body, with or without Expect.
 func TestRejectionDoesNotWaitForBody(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{
-			targets: targets{"chat": failing(t, 401), "small": reading(t), "private": reading(t)},
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": statusService(t, 401), "small": uploadService(t), "private": uploadService(t)},
 			routes:  `{"routes":{"small":{"body_bytes_max":4},"private":{"auth":"required"}}}`,
 		})
 		start := time.Now()
 		for _, body := range bodyHeaders {
-			g.dial(head("POST /chat/", body, expectContinue)).reply().Want(401)
+			g.sendRaw(requestHead("POST /chat/", body, expectContinue)).readReply().Want(401)
 			for _, expect := range []string{expectContinue, "X-No-Expect: 1"} {
-				g.dial(head("POST /private/", body, expect)).reply().WantProblem(401, "unauthenticated")
-				g.dial(head("POST /nowhere/", body, expect)).reply().Want(404)
+				g.sendRaw(requestHead("POST /private/", body, expect)).readReply().WantProblem(401, "unauthenticated")
+				g.sendRaw(requestHead("POST /nowhere/", body, expect)).readReply().Want(404)
 				if strings.HasPrefix(body, "Content-Length") {
-					g.dial(head("POST /small/", body, expect)).reply().WantProblem(413, "body-too-large")
+					g.sendRaw(requestHead("POST /small/", body, expect)).readReply().WantProblem(413, "body-too-large")
 				}
 			}
 		}
@@ -53,22 +53,22 @@ func TestRejectionDoesNotWaitForBody(t *testing.T) {
 // A client that reads only after it has sent its entire body still gets an early response.
 func TestUploadAfterEarlyResponse(t *testing.T) {
 	const size, pieces = 900_000, 9
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		chunked := rawService(t, func(c rawConn, r *http.Request) {
 			c.send("HTTP/1.1 403 No\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nno\r\n0\r\n\r\n")
 		})
-		g := open(t, setup{
-			targets: targets{"chat": chunked, "small": reading(t)},
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": chunked, "small": uploadService(t)},
 			routes:  `{"routes":{"small":{"body_bytes_max":4}}}`,
 		})
 		for path, status := range map[string]int{"/small/": 413, "/chat/": 403} {
-			c := g.dial(head("POST "+path, fmt.Sprint("Content-Length: ", size)))
+			c := g.sendRaw(requestHead("POST "+path, fmt.Sprint("Content-Length: ", size)))
 			for range pieces {
 				time.Sleep(time.Second)
 				_, err := c.Write(make([]byte, size/pieces))
 				check(t, err)
 			}
-			if response := c.response(status); !response.Close {
+			if response := c.wantResponse(status); !response.Close {
 				t.Errorf("%s: the response does not close the connection", path)
 			}
 		}
@@ -77,30 +77,30 @@ func TestUploadAfterEarlyResponse(t *testing.T) {
 
 // The unread rest of a body is never parsed as a request.
 func TestConnectionAfterEarlyResponse(t *testing.T) {
-	request := head("GET /chat/")
+	request := requestHead("GET /chat/")
 	length := fmt.Sprint("Content-Length: ", len(request))
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		early := rawService(t, func(c rawConn, r *http.Request) {
 			c.send("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 		})
-		g := openChat(t, early)
+		g := startWithChat(t, early)
 
-		c := g.dial(head("POST /nowhere/", length))
-		c.reply().Want(404)
-		c.send(request + head("GET /nowhere/"))
-		c.reply().Want(404) // a small body is discarded, and the connection is reused
+		c := g.sendRaw(requestHead("POST /nowhere/", length))
+		c.readReply().Want(404)
+		c.send(request + requestHead("GET /nowhere/"))
+		c.readReply().Want(404) // a small body is discarded, and the connection is reused
 
-		c = g.dial(head("POST /nowhere/", length))
-		c.reply().Want(404)
-		pass(11 * time.Second)
+		c = g.sendRaw(requestHead("POST /nowhere/", length))
+		c.readReply().Want(404)
+		advanceTime(11 * time.Second)
 		c.send(request)
 		wantEnd(t, c.in, nil)
 
 		const sent = 100_000
-		c = g.dial(head("POST /chat/", fmt.Sprint("Content-Length: ", sent+len(request))))
+		c = g.sendRaw(requestHead("POST /chat/", fmt.Sprint("Content-Length: ", sent+len(request))))
 		c.send(strings.Repeat("x", 1000))
-		c.reply().Want(200)
-		pass(time.Second)
+		c.readReply().Want(200)
+		advanceTime(time.Second)
 		c.send(request)
 		wantEnd(t, c.in, nil)
 	})
@@ -112,14 +112,14 @@ func TestConnectionAfterFailedUpload(t *testing.T) {
 		head   string
 		status int
 	}{
-		"problem": {head("POST /chat/", "Content-Length: 100000"), 502},
-		"retry event": {head("GET /chat/", "Content-Length: 100000",
+		"problem": {requestHead("POST /chat/", "Content-Length: 100000"), 502},
+		"retry event": {requestHead("GET /chat/", "Content-Length: 100000",
 			"Accept: text/event-stream", "Cache-Control: no-cache"), 200},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *world) {
+			simulate(t, func(t *testWorld) {
 				crashing := rawService(t, func(rawConn, *http.Request) { time.Sleep(time.Second) })
-				response := openChat(t, crashing).dial(c.head).response(c.status)
+				response := startWithChat(t, crashing).sendRaw(c.head).wantResponse(c.status)
 				if !response.Close {
 					t.Error("the response does not close the connection")
 				}
@@ -129,19 +129,19 @@ func TestConnectionAfterFailedUpload(t *testing.T) {
 }
 
 func TestExpectContinue(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		ignoring := rawService(t, func(c rawConn, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			c.send("HTTP/1.0 200 OK\r\n\r\n" + string(body))
 		})
-		rejecting := service(t, func(w http.ResponseWriter, r *http.Request) {
+		rejecting := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Header["Expect"] != nil {
 				w.WriteHeader(http.StatusExpectationFailed)
 				return
 			}
-			mirror(w, r)
+			echoExpectAndBody(w, r)
 		})
-		g := open(t, setup{targets: targets{"chat": service(t, mirror), "old": ignoring, "odd": rejecting}})
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": startService(t, echoExpectAndBody), "old": ignoring, "odd": rejecting}})
 		for _, c := range []struct {
 			path, want string
 			wait       time.Duration
@@ -151,17 +151,17 @@ func TestExpectContinue(t *testing.T) {
 			{"/odd/", `"" hello`, 0},
 		} {
 			start := time.Now()
-			conn := g.dial(head("POST "+c.path, "Content-Length: 5", expectContinue))
-			conn.response(100)
+			conn := g.sendRaw(requestHead("POST "+c.path, "Content-Length: 5", expectContinue))
+			conn.wantResponse(100)
 			conn.send("hello")
-			conn.reply().Want(200).WantBody(c.want)
+			conn.readReply().Want(200).WantBody(c.want)
 			wantElapsed(t, start, c.wait)
 		}
 
 		// The expectation is ignored in HTTP/1.0 and without a body.
-		old := strings.Replace(head("POST /chat/", "Content-Length: 5", expectContinue), "1.1", "1.0", 1)
-		g.dial(old + "hello").reply().Want(200).WantBody(`"" hello`)
-		g.dial(head("POST /chat/", "Content-Length: 0", expectContinue)).reply().WantBody(`"" `)
+		old := strings.Replace(requestHead("POST /chat/", "Content-Length: 5", expectContinue), "1.1", "1.0", 1)
+		g.sendRaw(old + "hello").readReply().Want(200).WantBody(`"" hello`)
+		g.sendRaw(requestHead("POST /chat/", "Content-Length: 0", expectContinue)).readReply().WantBody(`"" `)
 	})
 }
 
@@ -179,12 +179,12 @@ func TestExpectContinueRetries(t *testing.T) {
 		{"large and read", large, true, 503, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			simulate(t, func(t *world) {
+			simulate(t, func(t *testWorld) {
 				attempts := 0
-				g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+				g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 					attempts++
 					if attempts > 1 {
-						mirror(w, r)
+						echoExpectAndBody(w, r)
 						return
 					}
 					if c.readFirst {
@@ -192,10 +192,10 @@ func TestExpectContinueRetries(t *testing.T) {
 					}
 					w.WriteHeader(http.StatusServiceUnavailable)
 				}))
-				conn := g.dial(head("PUT /chat/", fmt.Sprint("Content-Length: ", len(c.body)), expectContinue))
-				conn.response(100)
+				conn := g.sendRaw(requestHead("PUT /chat/", fmt.Sprint("Content-Length: ", len(c.body)), expectContinue))
+				conn.wantResponse(100)
 				conn.send(c.body)
-				conn.reply().Want(c.status).WantBody(c.want)
+				conn.readReply().Want(c.status).WantBody(c.want)
 			})
 		})
 	}

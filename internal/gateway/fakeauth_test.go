@@ -22,19 +22,19 @@ type fakeAuth struct {
 	url *url.URL
 	key *token.Private
 
-	mu        sync.Mutex
-	refreshes map[string]string // refresh token → successor; "" is refused
-	asked     map[string]int    // requests by path
-	last      http.Header       // of the last request to a path of ours, beside those of verifiers
-	body      string
-	life      time.Duration  // of the tokens of log-ins and refreshes
-	serial    int            // of tokens
-	revoked   []string       // sessions
-	changed   chan struct{}  // closed at the next change
-	gate      chan struct{}  // log-ins, refreshes and log-outs wait until it is closed; nil: they do not
-	answers   map[string]int // statuses instead of what is right, by path
-	cookies   []string       // that its pages set
-	profile   string         // JSON of whoever asks for his own; "": that fails
+	mu            sync.Mutex
+	refreshes     map[string]string // refresh token → successor; "" is refused
+	requestCounts map[string]int    // requests by path
+	lastHeader    http.Header       // of the last request to a path of ours, beside those of verifiers
+	lastBody      string
+	tokenLifetime time.Duration  // of the tokens of log-ins and refreshes
+	serial        int            // of tokens
+	revoked       []string       // sessions
+	changed       chan struct{}  // closed at the next change
+	unblock       chan struct{}  // log-ins, refreshes and log-outs wait until it is closed; nil: they do not
+	forcedStatus  map[string]int // statuses instead of what is right, by path
+	cookies       []string       // that its pages set
+	profile       string         // JSON of whoever asks for his own; "": that fails
 
 	apiKeys    map[string]string // API key → its access token
 	groups     []string          // that every session has now
@@ -44,13 +44,13 @@ type fakeAuth struct {
 const fakeIssuer = "https://auth.example"
 
 // newFakeAuth returns an auth whose key comes from seed.
-func newFakeAuth(t *world, seed byte) *fakeAuth {
+func newFakeAuth(t *testWorld, seed byte) *fakeAuth {
 	key, err := token.Generate(token.ES256, rand.NewChaCha8([32]byte{seed}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &fakeAuth{key: key, refreshes: texts{}, asked: map[string]int{}, life: 5 * time.Minute,
-		changed: make(chan struct{}), answers: map[string]int{}}
+	a := &fakeAuth{key: key, refreshes: stringMap{}, requestCounts: map[string]int{}, tokenLifetime: 5 * time.Minute,
+		changed: make(chan struct{}), forcedStatus: map[string]int{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /.well-known/oauth-authorization-server", func(w http.ResponseWriter, r *http.Request) {
 		json.NewEncoder(w).Encode(map[string]string{"issuer": fakeIssuer})
@@ -62,7 +62,7 @@ func newFakeAuth(t *world, seed byte) *fakeAuth {
 		}
 		w.Write(set)
 	})
-	mux.HandleFunc("GET /revocations", a.feed)
+	mux.HandleFunc("GET /revocations", a.streamRevocations)
 	mux.HandleFunc("GET /revocations/sessions/{session}", a.sessionStatus)
 	mux.HandleFunc("POST /login", a.logIn)
 	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusNoContent) })
@@ -74,26 +74,26 @@ func newFakeAuth(t *world, seed byte) *fakeAuth {
 		a.mu.Unlock()
 		fmt.Fprintf(w, "auth %s %s", r.URL.Path, r.Header.Get("Authorization"))
 	})
-	a.url = service(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodPost || a.note(w, r) {
+	a.url = startService(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost || a.intercept(w, r) {
 			mux.ServeHTTP(w, r)
 		}
 	})
 	return a
 }
 
-// note keeps what was asked; false: it is answered.
-func (a *fakeAuth) note(w http.ResponseWriter, r *http.Request) bool {
+// intercept keeps what was asked; false: it is answered.
+func (a *fakeAuth) intercept(w http.ResponseWriter, r *http.Request) bool {
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	a.mu.Lock()
-	a.asked[r.URL.Path]++
-	a.last, a.body = r.Header.Clone(), string(body)
-	gate, status := a.gate, a.answers[r.URL.Path]
+	a.requestCounts[r.URL.Path]++
+	a.lastHeader, a.lastBody = r.Header.Clone(), string(body)
+	unblock, status := a.unblock, a.forcedStatus[r.URL.Path]
 	a.mu.Unlock()
-	if gate != nil {
+	if unblock != nil {
 		select {
-		case <-gate:
+		case <-unblock:
 		case <-r.Context().Done():
 		}
 	}
@@ -104,8 +104,8 @@ func (a *fakeAuth) note(w http.ResponseWriter, r *http.Request) bool {
 	return status == 0
 }
 
-// set changes what it does.
-func (a *fakeAuth) set(change func()) {
+// update changes what it does.
+func (a *fakeAuth) update(change func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	change()
@@ -116,11 +116,11 @@ func (a *fakeAuth) set(change func()) {
 func (a *fakeAuth) count(path string) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.asked[path]
+	return a.requestCounts[path]
 }
 
 // wantCount checks how often a path was requested.
-func (t *world) wantCount(path string, want int) {
+func (t *testWorld) wantCount(path string, want int) {
 	t.Helper()
 	if got := t.auth.count(path); got != want {
 		t.Errorf("auth got %d requests for %s, want %d", got, path, want)
@@ -128,20 +128,20 @@ func (t *world) wantCount(path string, want int) {
 }
 
 // mint returns a token of a user's session s_<user>, good for life.
-func (a *fakeAuth) mint(user string, life time.Duration, scope ...string) string {
+func (a *fakeAuth) mint(user string, lifetime time.Duration, scope ...string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.sign(user, life, scope...)
+	return a.sign(user, lifetime, scope...)
 }
 
 // sign is mint with mu held.
-func (a *fakeAuth) sign(user string, life time.Duration, scope ...string) string {
+func (a *fakeAuth) sign(user string, lifetime time.Duration, scope ...string) string {
 	a.serial++
 	now := time.Now()
 	return a.signClaims(token.Claims{Issuer: fakeIssuer, Audience: []string{serve.Audience},
 		Subject: user, ID: fmt.Sprintf("t_%d", a.serial),
-		Session: "s_" + user, Scope: scope, Groups: scope, Issued: now.Add(min(life,
-			0) - time.Second).Truncate(time.Second), Expires: now.Add(life).Truncate(time.Second)})
+		Session: "s_" + user, Scope: scope, Groups: scope, Issued: now.Add(min(lifetime,
+			0) - time.Second).Truncate(time.Second), Expires: now.Add(lifetime).Truncate(time.Second)})
 }
 
 func (a *fakeAuth) signClaims(c token.Claims) string {
@@ -171,7 +171,7 @@ func (a *fakeAuth) limitedKey(scope string) string {
 }
 
 // revoke ends minji's session.
-func (a *fakeAuth) revoke() { a.set(func() { a.revoked = []string{"s_minji"} }) }
+func (a *fakeAuth) revoke() { a.update(func() { a.revoked = []string{"s_minji"} }) }
 
 // upstreamToken returns the upstream token for a valid token.
 func (a *fakeAuth) upstreamToken(raw string, audience ...string) string {
@@ -181,7 +181,7 @@ func (a *fakeAuth) upstreamToken(raw string, audience ...string) string {
 	return a.signClaims(claims)
 }
 
-const fakeExchangeLife = 5 * time.Minute
+const upstreamTokenLifetime = 5 * time.Minute
 
 // exchange responds to a token exchange. The caller holds mu.
 func (a *fakeAuth) exchange(w http.ResponseWriter, subject string, audience []string) {
@@ -190,15 +190,15 @@ func (a *fakeAuth) exchange(w http.ResponseWriter, subject string, audience []st
 		io.WriteString(w, `{"error":"invalid_request"}`)
 		return
 	}
-	a.asked["exchange"]++
+	a.requestCounts["exchange"]++
 	raw := a.upstreamToken(cmp.Or(a.apiKeys[subject], subject), audience...)
-	json.NewEncoder(w).Encode(map[string]any{"access_token": raw, "expires_in": fakeExchangeLife.Seconds()})
+	json.NewEncoder(w).Encode(map[string]any{"access_token": raw, "expires_in": upstreamTokenLifetime.Seconds()})
 }
 
 func (a *fakeAuth) sessionStatus(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.asked["/revocations/sessions"]++
+	a.requestCounts["/revocations/sessions"]++
 	member := slices.ContainsFunc(r.URL.Query()["group"], func(g string) bool { return slices.Contains(a.groups, g) })
 	json.NewEncoder(w).Encode(map[string]bool{"active": true, "in_group": member})
 }
@@ -209,9 +209,9 @@ func (a *fakeAuth) bearer(user string, scope ...string) string {
 }
 
 func (a *fakeAuth) logIn(w http.ResponseWriter, r *http.Request) {
-	var q struct{ Login, Password, Code string }
-	json.NewDecoder(r.Body).Decode(&q)
-	if q.Password != "right" {
+	var credentials struct{ Login, Password, Code string }
+	json.NewDecoder(r.Body).Decode(&credentials)
+	if credentials.Password != "right" {
 		w.WriteHeader(http.StatusUnauthorized)
 		io.WriteString(w, `{"code":"credentials-wrong"}`)
 		return
@@ -220,7 +220,7 @@ func (a *fakeAuth) logIn(w http.ResponseWriter, r *http.Request) {
 	defer a.mu.Unlock()
 	refresh := fmt.Sprintf("dr_%d", a.serial)
 	a.refreshes[refresh] = refresh + "x"
-	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign(q.Login, a.life, "admin"),
+	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign(credentials.Login, a.tokenLifetime, "admin"),
 		"refresh_token": refresh})
 }
 
@@ -243,36 +243,36 @@ func (a *fakeAuth) refresh(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.refreshes[next] = next + "x"
-	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign("minji", a.life), "refresh_token": next})
+	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign("minji", a.tokenLifetime), "refresh_token": next})
 }
 
 // userInfo says the same of everybody, in the manner of auth.
 func (a *fakeAuth) userInfo(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
-	a.asked[r.URL.Path]++
-	answer := a.profile
+	a.requestCounts[r.URL.Path]++
+	body := a.profile
 	a.mu.Unlock()
-	if answer == "" {
+	if body == "" {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
-	io.WriteString(w, answer)
+	io.WriteString(w, body)
 }
 
-// feed tells on revocations.
-func (a *fakeAuth) feed(w http.ResponseWriter, r *http.Request) {
+// streamRevocations tells on revocations.
+func (a *fakeAuth) streamRevocations(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
-	for told := 0; ; {
+	for sent := 0; ; {
 		a.mu.Lock()
 		revoked, changed := a.revoked, a.changed
 		a.mu.Unlock()
-		for ; told < len(revoked); told++ {
+		for ; sent < len(revoked); sent++ {
 			fmt.Fprintf(w, "event: revocation\ndata: {\"seq\":%d,\"kind\":\"session\",\"id\":%q,\"expires_at\":%q}\n\n",
-				told+1, revoked[told],
+				sent+1, revoked[sent],
 				time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
 		}
-		fmt.Fprintf(w, "event: alive\ndata: {\"seq\":%d}\n\n", told)
+		fmt.Fprintf(w, "event: alive\ndata: {\"seq\":%d}\n\n", sent)
 		if http.NewResponseController(w).Flush() != nil {
 			return
 		}

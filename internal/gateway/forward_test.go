@@ -9,16 +9,16 @@ import (
 )
 
 // The client gets the head, and whatever else has arrived, while the rest is still to come.
-func TestForwardPassesOnWhatHasCome(t *testing.T) {
+func TestPartialResponseIsFlushed(t *testing.T) {
 	for _, first := range []string{"", "12345"} {
-		simulate(t, func(t *world) {
+		simulate(t, func(t *testWorld) {
 			rest, proceed := "1234567890"[len(first):], make(chan bool)
-			g := openChat(t, rawService(t, func(c rawConn, _ *http.Request) {
+			g := startWithChat(t, rawService(t, func(c rawConn, _ *http.Request) {
 				c.send("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n" + first)
 				<-proceed
 				c.send(rest)
 			}))
-			body := g.dial(head("GET /chat/")).response(200).Body
+			body := g.sendRaw(requestHead("GET /chat/")).wantResponse(200).Body
 			wantRead(t, body, first)
 			close(proceed)
 			wantRead(t, body, rest)
@@ -36,7 +36,7 @@ func TestRemoveHopByHop(t *testing.T) {
 	}
 }
 
-func TestAddHeadersSharesNothingThatGrows(t *testing.T) {
+func TestAddHeadersDoesNotAppendInPlace(t *testing.T) {
 	old, from := []string{"a", "spare"}[:1], http.Header{"Vary": {"b"}, "X": {"c"}}
 	h := http.Header{"Vary": old}
 	addHeaders(h, from)
@@ -51,10 +51,10 @@ func TestAddHeadersSharesNothingThatGrows(t *testing.T) {
 // A line that takes the short way looks as if it had taken the long one; what needs the long one takes it.
 func TestRelayFastPath(t *testing.T) {
 	for _, line := range []string{`{"time":"x","msg":"request","user":"민지"}`, `{"a":1}`} {
-		short, _ := relayed(line + "\n")
-		long, _ := relayed(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n") // white space that the short way does not take
-		if !isOrdinaryJSON([]byte(line)) || short != strings.Replace(long, `, "`, `,"`, 1) {
-			t.Errorf("%s: plain %v, %q, want %q", line, isOrdinaryJSON([]byte(line)), short, long)
+		fast, _ := relayOutput(line + "\n")
+		slow, _ := relayOutput(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n") // white space that the short way does not take
+		if !isOrdinaryJSON([]byte(line)) || fast != strings.Replace(slow, `, "`, `,"`, 1) {
+			t.Errorf("%s: plain %v, %q, want %q", line, isOrdinaryJSON([]byte(line)), fast, slow)
 		}
 	}
 	for _, line := range []string{`{}`, `{"service":"x"}`, `{"s\u0065rvice":"x"}`, `{"msg":"listening","addr":"x"}`, `{"a":1`, `{"a":1}}`, `["a"]`, `text`, "{\"a\":\"\xff\"}", ``} {

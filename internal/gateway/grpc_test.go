@@ -15,20 +15,20 @@ func plainHTTP2() *http.Protocols {
 	return protocols
 }
 
-// openGRPC runs a gateway with a gRPC route to handler, which accepts only HTTP/2. fields is added
+// startWithGRPC runs a gateway with a gRPC route to handler, which accepts only HTTP/2. fields is added
 // to the route.
-func openGRPC(t *world, fields string, handler http.HandlerFunc) *gate {
+func startWithGRPC(t *testWorld, fields string, handler http.HandlerFunc) *testGateway {
 	listener := t.network.Listen()
 	server := &http.Server{Handler: handler, Protocols: plainHTTP2()}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
-	return open(t, setup{routes: `{"routes":{"calls":{"upstream":"http://` + listener.Addr().String() +
+	return startGateway(t, gatewaySetup{routes: `{"routes":{"calls":{"upstream":"http://` + listener.Addr().String() +
 		`","path":"/","grpc":true,"pass_token":false` + fields + `}}}`})
 }
 
 // startCall starts a call over plain HTTP/2, and sends its first bytes. It returns when the response
 // header has arrived.
-func (g *gate) startCall(token, first string) (*http.Response, *io.PipeWriter) {
+func (g *testGateway) startCall(token, first string) (*http.Response, *io.PipeWriter) {
 	g.t.Helper()
 	body, send := io.Pipe()
 	g.t.Cleanup(func() { send.Close() })
@@ -61,7 +61,7 @@ func echoStream(w http.ResponseWriter, r *http.Request) {
 }
 
 // wantGRPCStatus reads the rest of a response, and checks the status in its header or trailers.
-func wantGRPCStatus(t *world, response *http.Response, want string) {
+func wantGRPCStatus(t *testWorld, response *http.Response, want string) {
 	t.Helper()
 	_, err := io.Copy(io.Discard, response.Body)
 	got := response.Header.Get("Grpc-Status") + response.Trailer.Get("Grpc-Status")
@@ -72,14 +72,14 @@ func wantGRPCStatus(t *world, response *http.Response, want string) {
 }
 
 func TestQuietGRPCStreamStaysOpen(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openGRPC(t, "", func(w http.ResponseWriter, r *http.Request) {
+	simulate(t, func(t *testWorld) {
+		g := startWithGRPC(t, "", func(w http.ResponseWriter, r *http.Request) {
 			time.Sleep(time.Hour) // a server sends its header with the first message
 			echoStream(w, r)
 		})
 		response, send := g.startCall("", "a")
 		wantRead(t, response.Body, "a")
-		pass(3 * time.Hour)
+		advanceTime(3 * time.Hour)
 		io.WriteString(send, "b")
 		wantRead(t, response.Body, "b")
 		send.Close()
@@ -88,14 +88,14 @@ func TestQuietGRPCStreamStaysOpen(t *testing.T) {
 }
 
 func TestGRPCRouteKeepsItsOwnLimits(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openGRPC(t, `,"body_bytes_max":2`, echoStream)
+	simulate(t, func(t *testWorld) {
+		g := startWithGRPC(t, `,"body_bytes_max":2`, echoStream)
 		response, send := g.startCall("", "a")
 		go io.WriteString(send, "bc")
 		wantGRPCStatus(t, response, "8")
 	})
-	simulate(t, func(t *world) {
-		g := openGRPC(t, `,"timeout":"2s"`, func(w http.ResponseWriter, r *http.Request) {
+	simulate(t, func(t *testWorld) {
+		g := startWithGRPC(t, `,"timeout":"2s"`, func(w http.ResponseWriter, r *http.Request) {
 			<-r.Context().Done()
 		})
 		g.Post("/test.Service/Method", "a").WantProblem(504, "service-down")
@@ -104,9 +104,9 @@ func TestGRPCRouteKeepsItsOwnLimits(t *testing.T) {
 
 // A token without a session cannot be checked after it has expired.
 func TestGRPCStreamEndsWithServiceToken(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		ended := make(chan bool, 1)
-		g := openGRPC(t, "", func(w http.ResponseWriter, r *http.Request) {
+		g := startWithGRPC(t, "", func(w http.ResponseWriter, r *http.Request) {
 			echoStream(w, r)
 			ended <- true
 		})
@@ -119,8 +119,8 @@ func TestGRPCStreamEndsWithServiceToken(t *testing.T) {
 }
 
 func TestShutdownEndsQuietGRPCStream(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openGRPC(t, "", echoStream)
+	simulate(t, func(t *testWorld) {
+		g := startWithGRPC(t, "", echoStream)
 		response, _ := g.startCall("", "a")
 		g.stop()
 		wantGRPCStatus(t, response, "14")

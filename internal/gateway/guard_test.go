@@ -11,47 +11,47 @@ import (
 )
 
 // What two programs could read differently is refused, as a problem, and reaches no service.
-func TestGuardRefuses(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestGuardRejectsAmbiguousRequests(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 			t.Errorf("a service saw %q", r.RequestURI)
 		}))
 		for request, code := range map[string]string{
-			head("GET /chat/a%2Fb"):    "path-encoded-slash",
-			head("GET /chat/%2e%2e/x"): "path-dot-segment",
-			head("GET /chat/../x"):     "path-dot-segment",
-			head("GET /chat//x"):       "path-empty-segment",
-			head("GET /chat/%00"):      "path-control",
-			head(`GET /chat/a\b`):      "path-backslash",
-			head("GET /chat/%252e"):    "path-double-encoding",
-			head("GET /chat/%zz"):      "bad-target",
+			requestHead("GET /chat/a%2Fb"):    "path-encoded-slash",
+			requestHead("GET /chat/%2e%2e/x"): "path-dot-segment",
+			requestHead("GET /chat/../x"):     "path-dot-segment",
+			requestHead("GET /chat//x"):       "path-empty-segment",
+			requestHead("GET /chat/%00"):      "path-control",
+			requestHead(`GET /chat/a\b`):      "path-backslash",
+			requestHead("GET /chat/%252e"):    "path-double-encoding",
+			requestHead("GET /chat/%zz"):      "bad-target",
 
-			head("POST /chat/", "Content-Length: 1", "Transfer-Encoding: chunked"): "length-and-encoding",
-			head("POST /chat/", "Content-Length: 1", "Content-Length: 1"):          "duplicate-content-length",
-			"POST /chat/ HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n":           "transfer-encoding-in-http10",
-			head("GET /chat/", "A: b", " c"):                                       "obs-fold",
-			head("GET /chat/", "Authorization: a", "Authorization: b"):             "duplicate-authorization",
-			head("GET /chat/", "Edge-Refused: obs-fold"):                           "reserved-field",
-			"GET /chat/ HTTP/1.1\r\n\r\n":                                          "missing-host",
+			requestHead("POST /chat/", "Content-Length: 1", "Transfer-Encoding: chunked"): "length-and-encoding",
+			requestHead("POST /chat/", "Content-Length: 1", "Content-Length: 1"):          "duplicate-content-length",
+			"POST /chat/ HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n":                  "transfer-encoding-in-http10",
+			requestHead("GET /chat/", "A: b", " c"):                                       "obs-fold",
+			requestHead("GET /chat/", "Authorization: a", "Authorization: b"):             "duplicate-authorization",
+			requestHead("GET /chat/", "Edge-Refused: obs-fold"):                           "reserved-field",
+			"GET /chat/ HTTP/1.1\r\n\r\n":                                                 "missing-host",
 		} {
-			reply := g.dial(request).reply().WantProblem(400, code)
+			reply := g.sendRaw(request).readReply().WantProblem(400, code)
 			if strings.HasPrefix(request, "POST") {
 				reply.WantText(notApplied)
 			}
 		}
-		g.dial(head("GET /chat/?q=자전거")).reply().WantProblem(400, "bad-target").WantText("use -G --data-urlencode")
-		g.dial(head("GET /chat/", "Expect: miracles")).reply().WantProblem(417, "bad-expect")
+		g.sendRaw(requestHead("GET /chat/?q=자전거")).readReply().WantProblem(400, "bad-target").WantText("use -G --data-urlencode")
+		g.sendRaw(requestHead("GET /chat/", "Expect: miracles")).readReply().WantProblem(417, "bad-expect")
 		for _, request := range []string{"CONNECT localhost:1", "TRACE /chat/"} {
-			g.dial(head(request)).reply().WantProblem(405, "method-not-allowed").WantHeader("Allow", edge.Allow)
+			g.sendRaw(requestHead(request)).readReply().WantProblem(405, "method-not-allowed").WantHeader("Allow", edge.Allow)
 		}
 	})
 }
 
 // Who somebody is, and from where, only the gateway says.
-func TestGuardStrips(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, echo(t))
-		outside := []string{
+func TestGuardStripsForgedHeaders(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, headerEchoService(t))
+		forged := []string{
 			"X-User: root", "X-Auth-Request-User: root", "X-Auth-Request-Email: root@example",
 			"X-Auth-Request-Groups: admin", "X-Forwarded-For: 6.6.6.6",
 			"X-Forwarded-Proto: https", "X-Forwarded-Host: evil", "X-Real-Ip: 6.6.6.6",
@@ -59,29 +59,29 @@ func TestGuardStrips(t *testing.T) {
 			"X-Original-Url: /admin", "X-Http-Method-Override: DELETE", "Upgrade: h2c",
 			"Http2-Settings: AAAA", "Connection: Upgrade, HTTP2-Settings", "Keep: this",
 		}
-		g.dial(head("GET /chat/", outside...)).reply().WantBody("Keep: this\r\n" + insider)
+		g.sendRaw(requestHead("GET /chat/", forged...)).readReply().WantBody("Keep: this\r\n" + forwardedHeaders)
 		bearer := "Authorization: " + t.auth.bearer("minji", "admin")
-		g.dial(head("GET /chat/", append(outside, bearer)...)).reply().
-			WantBody(bearer + "\r\nKeep: this\r\nX-Auth-Request-User: minji\r\n" + insider)
+		g.sendRaw(requestHead("GET /chat/", append(forged, bearer)...)).readReply().
+			WantBody(bearer + "\r\nKeep: this\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders)
 	})
 }
 
 // Who takes over while a service is away learns nothing of the callers, unless the route says that it may.
-func TestOverIsAnonymous(t *testing.T) {
-	simulate(t, func(t *world) {
-		elsewhere := echo(t).String()
-		g := open(t, setup{targets: targets{"chat": echo(t), "pay": echo(t)}, routes: `{"routes":{
-	"chat":{"fallback":"` + elsewhere + `"}, "pay":{"fallback":"` + elsewhere + `","fallback_identity":true}}}`})
+func TestFailoverUpstreamGetsNoIdentity(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		fallback := headerEchoService(t).String()
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t), "pay": headerEchoService(t)}, routes: `{"routes":{
+	"chat":{"fallback":"` + fallback + `"}, "pay":{"fallback":"` + fallback + `","fallback_identity":true}}}`})
 		bearer := t.auth.bearer("minji")
-		known := "Authorization: " + bearer + "\r\nCookie: a=b\r\nKeep: this\r\nX-Auth-Request-User: minji\r\n" + insider
-		unknown := "Keep: this\r\n" + insider
+		identified := "Authorization: " + bearer + "\r\nCookie: a=b\r\nKeep: this\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders
+		anonymous := "Keep: this\r\n" + forwardedHeaders
 		for _, c := range []struct{ route, change, want string }{
-			{"chat", `{"mode":"on"}`, known},
-			{"chat", `{"mode":"over"}`, unknown},
-			{"chat", `{"mode":"over","upstream":"` + elsewhere + `"}`, unknown},
-			{"pay", `{"mode":"over"}`, known},
+			{"chat", `{"mode":"on"}`, identified},
+			{"chat", `{"mode":"over"}`, anonymous},
+			{"chat", `{"mode":"over","upstream":"` + fallback + `"}`, anonymous},
+			{"pay", `{"mode":"over"}`, identified},
 		} {
-			g.operate("PUT", c.route+"/switch", c.change)
+			g.changeRoute("PUT", c.route+"/switch", c.change)
 			for _, body := range []any{nil, io.MultiReader(strings.NewReader("sent as it is read"))} {
 				g.Put("/"+c.route+"/", body, "Authorization", bearer, "Cookie", "a=b", "Keep", "this").WantBody(c.want)
 			}
@@ -90,7 +90,7 @@ func TestOverIsAnonymous(t *testing.T) {
 }
 
 // The client is whoever the trusted proxies say, and nobody else is believed.
-func TestGuardAddress(t *testing.T) {
+func TestGuardTrustsOnlyConfiguredProxies(t *testing.T) {
 	for _, c := range []struct{ trusted, forwarded, proto, want string }{
 		{"", "6.6.6.6", "https", "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"},
 		{"10.0.0.0/8", "6.6.6.6", "https", "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"},
@@ -98,25 +98,25 @@ func TestGuardAddress(t *testing.T) {
 		{"127.0.0.1, 10.0.0.0/8", "6.6.6.6, 7.7.7.7, 10.1.2.3", "gopher", "X-Forwarded-For: 7.7.7.7\r\nX-Forwarded-Proto: http\r\n"},
 		{"127.0.0.1", "2001:db8::1", "http", "X-Forwarded-For: 2001:db8::1\r\nX-Forwarded-Proto: http\r\n"},
 	} {
-		simulate(t, func(t *world) {
-			g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"TRUSTED_PROXIES": c.trusted}})
+		simulate(t, func(t *testWorld) {
+			g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TRUSTED_PROXIES": c.trusted}})
 			g.Get("/chat/", "X-Forwarded-For", c.forwarded, "X-Forwarded-Proto", c.proto).WantBody(c.want)
 		})
 	}
 }
 
 // A trace goes through the gateway, in a span of its own; what is no trace begins one (W3C Trace Context).
-func TestGuardTrace(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestTraceContextIsPropagated(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprintf(w, "%q %q", r.Header["Traceparent"], r.Header["Tracestate"])
 		})
-		g := openChat(t, target)
+		g := startWithChat(t, target)
 		const id, parent = "0123456789abcdef0123456789abcdef", "0123456789abcdef"
 		for _, c := range []struct {
-			header []string
-			goes   bool // on
-			state  string
+			header    []string
+			continues bool // on
+			state     string
 		}{
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Tracestate: a=1", "Tracestate: b=2"}, true, `["a=1,b=2"]`},
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-00"}, true, "[]"},
@@ -128,14 +128,14 @@ func TestGuardTrace(t *testing.T) {
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Traceparent: 00-" + id + "-" + parent + "-01"}, false, "[]"},
 			{[]string{"Tracestate: a=1"}, false, "[]"},
 		} {
-			got := g.dial(head("GET /chat/", c.header...)).reply().Body
-			var seen, state string
-			if _, err := fmt.Sscanf(got, "[%q] %s", &seen, &state); err != nil {
+			got := g.sendRaw(requestHead("GET /chat/", c.header...)).readReply().Body
+			var traceparent, state string
+			if _, err := fmt.Sscanf(got, "[%q] %s", &traceparent, &state); err != nil {
 				t.Fatalf("%q: the service saw %s: %v", c.header, got, err)
 			}
-			if len(seen) != 55 || seen[36:52] == parent || strings.Contains(seen, id) != c.goes || state != c.state {
+			if len(traceparent) != 55 || traceparent[36:52] == parent || strings.Contains(traceparent, id) != c.continues || state != c.state {
 				t.Errorf("%q: the service saw %s; want the trace to go on: %v, and state %s",
-					c.header, got, c.goes, c.state)
+					c.header, got, c.continues, c.state)
 			}
 		}
 		// The error of a request names the trace that its log line has.

@@ -27,8 +27,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A world is a test with its own network in memory, and an auth on it.
-type world struct {
+// A testWorld is a test with its own network in memory, and an auth on it.
+type testWorld struct {
 	testing.TB
 	network testnet.Network
 	aliases sync.Map // host:port → the host:port that dial uses instead
@@ -36,8 +36,8 @@ type world struct {
 	auth    *fakeAuth
 }
 
-func newWorld(t testing.TB) *world {
-	w := &world{TB: t}
+func newWorld(t testing.TB) *testWorld {
+	w := &testWorld{TB: t}
 	w.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if alias, ok := w.aliases.Load(addr); ok {
 			addr = alias.(string)
@@ -49,45 +49,45 @@ func newWorld(t testing.TB) *world {
 }
 
 // simulate runs a test in a world with virtual time.
-func simulate(t *testing.T, test func(t *world)) {
+func simulate(t *testing.T, test func(t *testWorld)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Hour) }) // last of all, closing connections linger
 		test(newWorld(t))
 	})
 }
 
-// pass lets virtual time go by, and waits for everything that is due then.
-func pass(d time.Duration) {
+// advanceTime lets virtual time go by, and waits for everything that is due then.
+func advanceTime(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// nobody is an address in a world at which nothing listens.
-var nobody = &url.URL{Scheme: "http", Host: "127.0.0.1:1"}
+// unreachableURL is an address in a world at which nothing listens.
+var unreachableURL = &url.URL{Scheme: "http", Host: "127.0.0.1:1"}
 
 const (
-	unlimited  = `{"defaults":{"rates":[]}}`
-	notApplied = `"outcome":"not_applied"`
-	unknownEnd = `"outcome":"unknown"`
-	insider    = "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n" // what echo always shows
+	noRateLimits     = `{"defaults":{"rates":[]}}`
+	notApplied       = `"outcome":"not_applied"`
+	outcomeUnknown   = `"outcome":"unknown"`
+	forwardedHeaders = "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n" // what echo always shows
 )
 
 type (
-	targets = map[string]*url.URL
-	texts   = map[string]string
+	targets   = map[string]*url.URL
+	stringMap = map[string]string
 )
 
-// setup describes a gateway for open.
-type setup struct {
+// gatewaySetup describes a gateway for open.
+type gatewaySetup struct {
 	routes   string       // the content of ROUTES
 	targets  targets      // the services besides auth; nil stands for one that is to be started
-	specs    texts        // by service; the default is chatSpec
-	env      texts        // besides a DATA_DIR and the services' URLs
+	specs    stringMap    // by service; the default is chatSpec
+	env      stringMap    // besides a DATA_DIR and the services' URLs
 	listener net.Listener // the default is a new one in memory
 }
 
 // testEnv returns the getenv of a gateway with a catalog and the given variables.
-func testEnv(t testing.TB, catalog Catalog, env texts) func(string) string {
+func testEnv(t testing.TB, catalog Catalog, env stringMap) func(string) string {
 	vars := append(catalog.Vars(), serve.Var{Name: "DATA_DIR", Default: t.TempDir()},
 		serve.Var{Name: "ADMIN_ADDR", Default: "off"}, serve.Var{Name: "GATEWAY_ID", Default: "g1"})
 	for _, name := range strings.Fields("ROUTES PEERS PEER_SECRET TLS_CERT TLS_KEY COOKIE_DOMAIN AUTH_PORT ISSUER") {
@@ -96,24 +96,24 @@ func testEnv(t testing.TB, catalog Catalog, env texts) func(string) string {
 	return serve.Env(vars, func(name string) string { return env[name] })
 }
 
-// A gate is a running gateway and a client for its main port.
-type gate struct {
+// A testGateway is a running gateway and a client for its main port.
+type testGateway struct {
 	*Gateway
 	servetest.Client
-	t        *world
+	t        *testWorld
 	addr     string
 	adminURL string       // of ADMIN_ADDR
 	log      bytes.Buffer // read it after stop
 	stop     func()       // fails the test if a request had to be cut
 }
 
-// open runs a gateway until the end of the test, or until stop.
-func open(t *world, s setup) *gate {
+// startGateway runs a gateway until the end of the test, or until stop.
+func startGateway(t *testWorld, s gatewaySetup) *testGateway {
 	t.Helper()
-	env := texts{"AUTH_URL": t.auth.url.String()}
-	catalog := Catalog{Spec: []byte(rootSpec), Backends: []*Backend{backend("auth", chatSpec)}}
+	env := stringMap{"AUTH_URL": t.auth.url.String()}
+	catalog := Catalog{Spec: []byte(rootSpec), Backends: []*Backend{newTestBackend("auth", chatSpec)}}
 	for _, name := range slices.Sorted(maps.Keys(s.targets)) {
-		catalog.Backends = append(catalog.Backends, backend(name, cmp.Or(s.specs[name], chatSpec)))
+		catalog.Backends = append(catalog.Backends, newTestBackend(name, cmp.Or(s.specs[name], chatSpec)))
 		if target := s.targets[name]; target != nil {
 			env[Variable(name)] = target.String()
 		}
@@ -125,7 +125,7 @@ func open(t *world, s setup) *gate {
 	config, err := ReadConfig(testEnv(t, catalog, env), catalog, nil)
 	check(t, err)
 	config.transport.DialContext, config.rng = t.dial, rand.New(rand.NewPCG(1, 2))
-	g := &gate{t: t}
+	g := &testGateway{t: t}
 	g.Gateway, err = Open(t.Context(), config, &Lines{out: &g.log})
 	check(t, err)
 
@@ -137,22 +137,22 @@ func open(t *world, s setup) *gate {
 	g.HTTP.Transport, g.Check = transport, checkProblem
 
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- g.Run(ctx) }()
+	runErr := make(chan error, 1)
+	go func() { runErr <- g.Run(ctx) }()
 	g.stop = sync.OnceFunc(func() {
 		transport.CloseIdleConnections()
 		cancel()
-		check(t, testwait.Receive(t, "the end of the gateway", ended))
+		check(t, testwait.Receive(t, "the end of the gateway", runErr))
 	})
 	t.Cleanup(g.stop)
 	time.Sleep(time.Millisecond) // in virtual time, until the verifier has its keys
 	return g
 }
 
-// openChat runs a gateway with one service, chat, at target.
-func openChat(t *world, target *url.URL) *gate {
+// startWithChat runs a gateway with one service, chat, at target.
+func startWithChat(t *testWorld, target *url.URL) *testGateway {
 	t.Helper()
-	return open(t, setup{targets: targets{"chat": target}, routes: unlimited})
+	return startGateway(t, gatewaySetup{targets: targets{"chat": target}, routes: noRateLimits})
 }
 
 // listenOn makes a service use l instead of the socket that serve.Run opens. It returns l's address.
@@ -179,15 +179,15 @@ func checkProblem(r *servetest.Reply) {
 	}
 }
 
-// as returns a client with a new token of a user.
-func (g *gate) as(user string, scope ...string) servetest.Client {
+// asUser returns a client with a new token of a user.
+func (g *testGateway) asUser(user string, scope ...string) servetest.Client {
 	return g.Bearer(g.t.auth.mint(user, time.Hour, scope...))
 }
 
-func (g *gate) operator() servetest.Client { return g.as("ana", AdminScope) }
+func (g *testGateway) operator() servetest.Client { return g.asUser("ana", AdminScope) }
 
-// wantUnderWay checks how many requests to chat count as under way once everything is at rest.
-func (g *gate) wantUnderWay(want int64) {
+// wantInFlight checks how many requests to chat count as under way once everything is at rest.
+func (g *testGateway) wantInFlight(want int64) {
 	g.t.Helper()
 	synctest.Wait()
 	if got := g.router.Proxy("chat").Backend.inFlight.Load(); got != want {
@@ -196,7 +196,7 @@ func (g *gate) wantUnderWay(want int64) {
 }
 
 // wantNoFailure checks that nothing has counted against an upstream of a route.
-func (g *gate) wantNoFailure(route string, target *url.URL) {
+func (g *testGateway) wantNoFailure(route string, target *url.URL) {
 	g.t.Helper()
 	synctest.Wait()
 	if e := g.router.Proxy(route).endpointFor(target); e.failures > 0 || e.everUnhealthy {
@@ -204,37 +204,37 @@ func (g *gate) wantNoFailure(route string, target *url.URL) {
 	}
 }
 
-// service runs handler and returns its URL.
-func service(t *world, handler http.HandlerFunc) *url.URL {
+// startService runs handler and returns its URL.
+func startService(t *testWorld, handler http.HandlerFunc) *url.URL {
 	target, _ := url.Parse(testhttp.ServeOn(t, &t.network, handler).URL)
 	return target
 }
 
-// text returns a service that always responds with the same body.
-func text(t *world, body string) *url.URL {
-	return service(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, body) })
+// textService returns a service that always responds with the same body.
+func textService(t *testWorld, body string) *url.URL {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, body) })
 }
 
-// failing returns a service that always responds with the same status.
-func failing(t *world, status int) *url.URL {
-	return service(t, func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(status) })
+// statusService returns a service that always responds with the same status.
+func statusService(t *testWorld, status int) *url.URL {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(status) })
 }
 
-// hanging returns a service that never responds.
-func hanging(t *world) *url.URL {
-	return service(t, func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+// hangingService returns a service that never responds.
+func hangingService(t *testWorld) *url.URL {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 }
 
-// reading returns a service that reads the whole request before it responds.
-func reading(t *world) *url.URL {
-	return service(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
+// uploadService returns a service that reads the whole request before it responds.
+func uploadService(t *testWorld) *url.URL {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
 }
 
-// echo returns a service that responds with the request's sorted header, without the fields that
+// headerEchoService returns a service that responds with the request's sorted header, without the fields that
 // depend on the client or the route.
-func echo(t *world) *url.URL {
+func headerEchoService(t *testWorld) *url.URL {
 	const omitted = "User-Agent Accept-Encoding Traceparent X-Forwarded-Host X-Forwarded-Prefix Content-Length Content-Type"
-	return service(t, func(w http.ResponseWriter, r *http.Request) {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) {
 		for _, name := range strings.Fields(omitted) {
 			r.Header.Del(name)
 		}
@@ -246,17 +246,17 @@ func echo(t *world) *url.URL {
 type rawConn struct {
 	net.Conn
 	in *bufio.Reader
-	t  *world
+	t  *testWorld
 }
 
-func newRawConn(t *world, c net.Conn) rawConn {
+func newRawConn(t *testWorld, c net.Conn) rawConn {
 	context.AfterFunc(t.Context(), func() { c.Close() })
 	return rawConn{c, bufio.NewReader(c), t}
 }
 
 // rawService returns a service that calls handle with the first request of each connection, and
 // then closes the connection.
-func rawService(t *world, handle func(c rawConn, r *http.Request)) *url.URL {
+func rawService(t *testWorld, handle func(c rawConn, r *http.Request)) *url.URL {
 	l := t.network.Listen()
 	t.Cleanup(func() { l.Close() })
 	go func() {
@@ -277,13 +277,13 @@ func rawService(t *world, handle func(c rawConn, r *http.Request)) *url.URL {
 	return &url.URL{Scheme: "http", Host: l.Addr().String()}
 }
 
-// head returns the head of a request such as "GET /path", with "Name: value" lines.
-func head(request string, fields ...string) string {
+// requestHead returns the head of a request such as "GET /path", with "Name: value" lines.
+func requestHead(request string, fields ...string) string {
 	return strings.Join(append([]string{request + " HTTP/1.1", "Host: localhost"}, fields...), "\r\n") + "\r\n\r\n"
 }
 
-// dial connects to the gateway and sends data as it is.
-func (g *gate) dial(data string) rawConn {
+// sendRaw connects to the gateway and sends data as it is.
+func (g *testGateway) sendRaw(data string) rawConn {
 	c, err := g.t.dial(g.t.Context(), "tcp", g.addr)
 	check(g.t, err)
 	raw := newRawConn(g.t, c)
@@ -293,8 +293,8 @@ func (g *gate) dial(data string) rawConn {
 
 func (c rawConn) send(data string) { io.WriteString(c, data) }
 
-// response reads the head of the next response, which must have the given status.
-func (c rawConn) response(status int) *http.Response {
+// wantResponse reads the head of the next response, which must have the given status.
+func (c rawConn) wantResponse(status int) *http.Response {
 	c.t.Helper()
 	response, err := http.ReadResponse(c.in, nil)
 	if err != nil || response.StatusCode != status {
@@ -303,8 +303,8 @@ func (c rawConn) response(status int) *http.Response {
 	return response
 }
 
-// reply reads the whole next response.
-func (c rawConn) reply() *servetest.Reply {
+// readReply reads the whole next response.
+func (c rawConn) readReply() *servetest.Reply {
 	c.t.Helper()
 	response, err := http.ReadResponse(c.in, nil)
 	check(c.t, err)

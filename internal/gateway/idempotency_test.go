@@ -60,11 +60,11 @@ components:
 // The service stores each request and then drops the connection, so every retry is a duplicate
 // unless the service implements the key.
 func TestKeyedRetryNeedsDeclaration(t *testing.T) {
-	simulate(t, func(t *world) {
-		s := newSteps(t)
-		g := open(t, setup{
+	simulate(t, func(t *testWorld) {
+		s := newScriptedService(t)
+		g := startGateway(t, gatewaySetup{
 			targets: targets{"shop": s.url},
-			specs:   texts{"shop": keyedSpec},
+			specs:   stringMap{"shop": keyedSpec},
 			routes:  fmt.Sprintf(`{"routes":{"app":{"upstream":%q}}}`, s.url),
 		})
 		for _, c := range []struct {
@@ -82,12 +82,12 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 			{"POST", "/shop/unknown", 1},
 			{"POST", "/app/block", 1},
 		} {
-			s.next(0)
+			s.script(0)
 			g.Do(c.method, c.path, "{}", "Idempotency-Key", "k")
-			if got := len(s.came()); got != c.arrivals {
+			if got := len(s.receivedBodies()); got != c.arrivals {
 				t.Errorf("%s %s arrived %d times, want %d", c.method, c.path, got, c.arrivals)
 			}
-			s.next()
+			s.script()
 			g.Get(c.path) // a success, so that the circuit stays closed
 		}
 	})
@@ -95,17 +95,17 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 
 // The fixture is the spec that "new" generated in release 69627d4, whose service ignores the key.
 func TestReleasedTemplateIsNotRetried(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		spec, err := os.ReadFile("testdata/template-69627d4.yaml")
 		check(t, err)
-		s := newSteps(t)
-		g := open(t, setup{
+		s := newScriptedService(t)
+		g := startGateway(t, gatewaySetup{
 			targets: targets{"reviews": s.url},
-			specs:   texts{"reviews": string(spec)},
+			specs:   stringMap{"reviews": string(spec)},
 		})
-		s.next(0)
+		s.script(0)
 		g.Post("/reviews/items", `{"text":"once"}`, "Idempotency-Key", "k").Want(502)
-		if got := len(s.came()); got != 1 {
+		if got := len(s.receivedBodies()); got != 1 {
 			t.Errorf("the request arrived %d times, want once", got)
 		}
 	})
@@ -116,25 +116,25 @@ func TestKeyedRetryAvoidsFallback(t *testing.T) {
 		method   string
 		arrivals int // at the fallback
 	}{{"POST", 0}, {"PUT", 1}} {
-		simulate(t, func(t *world) {
-			shop, fallback := newSteps(t), newSteps(t)
-			g := open(t, setup{
+		simulate(t, func(t *testWorld) {
+			shop, fallback := newScriptedService(t), newScriptedService(t)
+			g := startGateway(t, gatewaySetup{
 				targets: targets{"shop": shop.url},
-				specs:   texts{"shop": keyedSpec},
+				specs:   stringMap{"shop": keyedSpec},
 				routes: fmt.Sprintf(`{"routes":{"shop":{"fallback":%q,"retries":{"attempts":3}}}}`,
 					fallback.url),
 			})
-			candidate := newSteps(t)
-			candidate.next(0)
-			shop.next(0)
+			candidate := newScriptedService(t)
+			candidate.script(0)
+			shop.script(0)
 			r := httptest.NewRequest(c.method, "/shop/block", nil)
 			r.Header.Set("Idempotency-Key", "k")
 			proxy := g.router.Proxy("shop")
 			decision := control.Decision{Mode: control.On, Side: control.SideCandidate, Upstream: candidate.url}
 			proxy.forward(&proxyRequest{proxy: proxy, w: httptest.NewRecorder(), r: r, decision: decision})
-			if len(candidate.came()) != 1 || len(shop.came()) != 1 || len(fallback.came()) != c.arrivals {
+			if len(candidate.receivedBodies()) != 1 || len(shop.receivedBodies()) != 1 || len(fallback.receivedBodies()) != c.arrivals {
 				t.Errorf("%s reached the candidate %d, the primary %d and the fallback %d times, want 1, 1 and %d",
-					c.method, len(candidate.came()), len(shop.came()), len(fallback.came()), c.arrivals)
+					c.method, len(candidate.receivedBodies()), len(shop.receivedBodies()), len(fallback.receivedBodies()), c.arrivals)
 			}
 		})
 	}

@@ -7,46 +7,46 @@ import (
 )
 
 // A route that checks no tokens forwards every kind of credential, except for the session cookies.
-func TestAuthNone(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{routes: fmt.Sprintf(`{"defaults":{"pass_token":false}, "routes":{
-	"git": {"upstream":%q,"auth":"none"}, "open": {"upstream":%[1]q,"auth":"optional"}}}`, echo(t))})
+func TestAuthNoneForwardsCredentials(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"defaults":{"pass_token":false}, "routes":{
+	"git": {"upstream":%q,"auth":"none"}, "open": {"upstream":%[1]q,"auth":"optional"}}}`, headerEchoService(t))})
 		cookie := g.logIn()
 		for _, authorization := range []string{"Basic Ym9iOnNlY3JldA==", "token ghp_16C7e42F292c6912E7",
 			"ApiKey a", "Bearer of-somebody-else", "Bearer " + t.auth.mint("minji", -time.Minute)} {
 			g.Get("/git/", "Authorization", authorization, "X-Api-Key", "k", "Cookie", cookie+"; a=b").
-				WantBody("Authorization: " + authorization + "\r\nCookie: a=b\r\nX-Api-Key: k\r\n" + insider)
+				WantBody("Authorization: " + authorization + "\r\nCookie: a=b\r\nX-Api-Key: k\r\n" + forwardedHeaders)
 		}
 		g.Get("/open/", "Authorization", "Basic Ym9iOnNlY3JldA==").Want(400)
 	})
 }
 
 // One of a route's groups is enough.
-func TestGroups(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{
-			routes: fmt.Sprintf(`{"routes":{"books": {"upstream":%q,"groups":["staff","books"]}}}`, text(t, "")),
+func TestRouteRequiresOneOfItsGroups(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{
+			routes: fmt.Sprintf(`{"routes":{"books": {"upstream":%q,"groups":["staff","books"]}}}`, textService(t, "")),
 		})
 		g.Get("/books/", "User-Agent", "git/2.39.5").WantProblem(401, "unauthenticated").
 			WantHeader("WWW-Authenticate", `Bearer realm="dongne", Basic realm="dongne"`)
 		g.Get("/books/", "User-Agent", "Mozilla/5.0").WantHeader("WWW-Authenticate", `Bearer realm="dongne"`)
-		g.as("minji").Get("/books/").WantProblem(403, "group-missing")
-		g.as("minji").Get("/books/", "Accept", "text/html").Want(403).
+		g.asUser("minji").Get("/books/").WantProblem(403, "group-missing")
+		g.asUser("minji").Get("/books/", "Accept", "text/html").Want(403).
 			WantText(`<form method="post" action="/gateway/logout"><button>Log out</button>`)
-		g.as("minji", "staffing", "admin").Get("/books/").WantProblem(403, "group-missing")
-		g.as("minji", "a", "books").Get("/books/").Want(200)
+		g.asUser("minji", "staffing", "admin").Get("/books/").WantProblem(403, "group-missing")
+		g.asUser("minji", "a", "books").Get("/books/").Want(200)
 	})
 }
 
 // An upstream receives the identity headers that its route lists, and none from the client.
-func TestIdentity(t *testing.T) {
-	simulate(t, func(t *world) {
-		to := `"upstream":"` + echo(t).String() + `"`
-		g := open(t, setup{targets: targets{"chat": echo(t)}, routes: `{"routes":{
-		"all": {` + to + `,"identity":["user","name","email","groups"],"pass_token":false},
-		"some": {` + to + `,"identity":["groups"],"pass_token":false},
-		"nothing": {` + to + `,"identity":[],"pass_token":false}}}`})
-		t.auth.set(func() {
+func TestIdentityHeaders(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		upstreamField := `"upstream":"` + headerEchoService(t).String() + `"`
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: `{"routes":{
+		"all": {` + upstreamField + `,"identity":["user","name","email","groups"],"pass_token":false},
+		"some": {` + upstreamField + `,"identity":["groups"],"pass_token":false},
+		"nothing": {` + upstreamField + `,"identity":[],"pass_token":false}}}`})
+		t.auth.update(func() {
 			t.auth.profile = `{"sub":"u_1","preferred_username":"민지","trusted_email":"minji+a@example.com"}`
 		})
 		forged := []string{
@@ -64,9 +64,9 @@ func TestIdentity(t *testing.T) {
 			"/chat/":    bearer + "\r\nX-Auth-Request-User: u_1\r\n",
 		} {
 			for range 2 {
-				g.dial(head("GET "+path, append(forged, bearer)...)).reply().WantBody(want + insider)
+				g.sendRaw(requestHead("GET "+path, append(forged, bearer)...)).readReply().WantBody(want + forwardedHeaders)
 			}
-			g.dial(head("GET "+path, forged...)).reply().WantBody(insider)
+			g.sendRaw(requestHead("GET "+path, forged...)).readReply().WantBody(forwardedHeaders)
 		}
 		t.wantCount("/userinfo", 1)
 		const name, email = "X-Auth-Request-Preferred-Username: ", "X-Auth-Request-Email: "
@@ -78,22 +78,22 @@ func TestIdentity(t *testing.T) {
 			`{"preferred_username":"a@b.c","trusted_email":"eve@b.c"}`:                            email + "eve@b.c\r\n",
 			`{"preferred_username":"a@b.c","trusted_email":"A@b.c"}`:                              email + "A@b.c\r\n" + name + "a@b.c\r\n",
 		} {
-			t.auth.set(func() { t.auth.profile = profile })
-			g.as("u_2").Get("/all/").WantBody(want + "X-Auth-Request-User: u_2\r\n" + insider)
+			t.auth.update(func() { t.auth.profile = profile })
+			g.asUser("u_2").Get("/all/").WantBody(want + "X-Auth-Request-User: u_2\r\n" + forwardedHeaders)
 		}
-		t.auth.set(func() { t.auth.profile = "" })
-		g.as("u_3").Get("/all/").WantProblem(503, codeAuthUnavailable)
-		t.auth.set(func() { t.auth.profile = `{}` })
-		g.as("u_3").Get("/all/").Want(200)
+		t.auth.update(func() { t.auth.profile = "" })
+		g.asUser("u_3").Get("/all/").WantProblem(503, codeAuthUnavailable)
+		t.auth.update(func() { t.auth.profile = `{}` })
+		g.asUser("u_3").Get("/all/").Want(200)
 	})
 }
 
-// TestLimitedKey: a limited key passes to a service, which checks its scope. Where the gateway
+// TestLimitedKeyNeedsMatchingScope: a limited key passes to a service, which checks its scope. Where the gateway
 // decides, one of the key's scopes must apply to the route.
-func TestLimitedKey(t *testing.T) {
-	simulate(t, func(t *world) {
-		app, seen := recording(t)
-		g := open(t, setup{targets: targets{"chat": app, "notes": app}, routes: fmt.Sprintf(`{"routes":{
+func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		app, seen := recordingService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": app, "notes": app}, routes: fmt.Sprintf(`{"routes":{
 	"notes": {"auth":"required"},
 	"shop": {"upstream":%[1]q},
 	"private": {"upstream":%[1]q,"auth":"required"},
@@ -120,24 +120,24 @@ func TestLimitedKey(t *testing.T) {
 	})
 }
 
-// TestAppAuthorization: an app's own credentials reach it unchanged, while the session identifies the
+// TestAppCredentialsAreForwardedWithSession: an app's own credentials reach it unchanged, while the session identifies the
 // caller. They are not a substitute for the session, or for the check of the origin.
-func TestAppAuthorization(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": echo(t)}, routes: fmt.Sprintf(`{"routes":{
-	"shop": {"upstream":%q,"auth":"required"}, "quiet": {"upstream":%[1]q,"pass_token":false}}}`, echo(t))})
+func TestAppCredentialsAreForwardedWithSession(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: fmt.Sprintf(`{"routes":{
+	"shop": {"upstream":%q,"auth":"required"}, "quiet": {"upstream":%[1]q,"pass_token":false}}}`, headerEchoService(t))})
 		browser := g.With("Cookie", g.logIn())
 		for _, own := range []string{"Bearer of-the-app", "Basic YTpi"} {
 			for _, path := range []string{"/shop/", "/quiet/"} {
 				browser.Get(path, "Authorization", own).
-					WantBody("Authorization: " + own + "\r\nX-Auth-Request-User: minji\r\n" + insider)
+					WantBody("Authorization: " + own + "\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders)
 			}
-			browser.Post("/shop/", nil, "Authorization", own, "Origin", foreign).WantProblem(403, "cross-origin")
+			browser.Post("/shop/", nil, "Authorization", own, "Origin", foreignOrigin).WantProblem(403, "cross-origin")
 			g.Get("/shop/", "Authorization", own).Want(401)
 		}
 		g.Get("/shop/", "Authorization", "Basic YTpi", "Sec-Fetch-Mode", "navigate").Want(303)
 		browser.Bearer(t.auth.mint("junho", -time.Hour)).Get("/shop/").WantProblem(401, "token-invalid")
 		browser.Bearer("of-the-app").Get("/chat/").WantProblem(401, "token-invalid")
-		browser.Get("/quiet/", appAuthorizationHeader, "forged").WantBody("X-Auth-Request-User: minji\r\n" + insider)
+		browser.Get("/quiet/", appAuthorizationHeader, "forged").WantBody("X-Auth-Request-User: minji\r\n" + forwardedHeaders)
 	})
 }

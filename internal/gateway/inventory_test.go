@@ -16,30 +16,30 @@ import (
 	"dongne/internal/verify"
 )
 
-// real runs the server of a service that accepts the tokens of an auth.
-func real(t *world, name string, auth *fakeAuth) *url.URL {
+// realService runs the server of a service that accepts the tokens of an auth.
+func realService(t *testWorld, name string, auth *fakeAuth) *url.URL {
 	source := verify.HTTP(auth.url, &http.Transport{DialContext: t.dial})
 	verifier := verify.Start(t.Context(), source, verify.Options{Audience: serve.Audience})
 	t.Cleanup(verifier.Close)
-	env := texts{"LOGS_KEY": "hush", "GATEWAY_URL": "http://ana:hush@gateway", "LOG_LEVEL": "error"}
+	env := stringMap{"LOGS_KEY": "hush", "GATEWAY_URL": "http://ana:hush@gateway", "LOG_LEVEL": "error"}
 	getenv := serve.Env(nil, func(name string) string { return env[name] })
 	s, err := serve.New(t.Context(), getenv, io.Discard, serve.Service{Name: name, Verifier: verifier})
 	check(t, err)
-	return service(t, s.ServeHTTP)
+	return startService(t, s.ServeHTTP)
 }
 
 // Every process is listed, with what can be known of it, and one that never answers holds up nobody else's.
-func TestInventory(t *testing.T) {
-	simulate(t, func(t *world) {
-		chat := real(t, "chat", t.auth)
-		g := open(t, setup{targets: targets{
+func TestInventoryListsEveryProcess(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		chat := realService(t, "chat", t.auth)
+		g := startGateway(t, gatewaySetup{targets: targets{
 			"chat":   chat,
-			"geo":    real(t, "geo", newFakeAuth(t, 2)),
+			"geo":    realService(t, "geo", newFakeAuth(t, 2)),
 			"logs":   nil,
-			"pay":    {Scheme: "http", User: url.UserPassword("ana", "hush"), Host: nobody.Host},
+			"pay":    {Scheme: "http", User: url.UserPassword("ana", "hush"), Host: unreachableURL.Host},
 			"search": chat, // SEARCH_URL is wrong
-			"slow":   hanging(t),
-			"trick":  service(t, http.RedirectHandler(t.auth.url.String()+"/stolen", http.StatusFound).ServeHTTP),
+			"slow":   hangingService(t),
+			"trick":  startService(t, http.RedirectHandler(t.auth.url.String()+"/stolen", http.StatusFound).ServeHTTP),
 		}})
 		reply := g.operator().Get("/admin/inventory").WantText(`{"name":"LOGS_KEY","secret":true}`)
 		all := items[InventoryItem](reply)
@@ -63,18 +63,18 @@ func TestInventory(t *testing.T) {
 }
 
 // Two processes of a service that are not of one build are marked.
-func TestInventoryOfReleases(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestInventoryMarksDifferentBuilds(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		build := func(commit string) *url.URL {
-			return service(t, func(w http.ResponseWriter, r *http.Request) {
+			return startService(t, func(w http.ResponseWriter, r *http.Request) {
 				json.NewEncoder(w).Encode(serve.Process{Service: "chat", PID: 7, Version: "v1.0.0", Commit: commit})
 			})
 		}
 		next, same := build("bbb"), build("aaa")
-		g := openChat(t, build("aaa"))
-		g.operate("POST", "chat/canary", `{"do":"lock"}`)
+		g := startWithChat(t, build("aaa"))
+		g.changeRoute("POST", "chat/canary", `{"do":"lock"}`)
 		for candidate, differs := range map[*url.URL]bool{next: true, same: false} {
-			g.operate("POST", "chat/canary", `{"do":"stage","candidate":"`+candidate.String()+`"}`)
+			g.changeRoute("POST", "chat/canary", `{"do":"stage","candidate":"`+candidate.String()+`"}`)
 			all := items[InventoryItem](g.operator().Get("/admin/inventory"))
 			if len(all) != 4 || all[3].Address != candidate.String() ||
 				all[1].Differs || all[2].Differs != differs || all[3].Differs != differs {
@@ -85,12 +85,12 @@ func TestInventoryOfReleases(t *testing.T) {
 }
 
 // Gateways tell each other by their secret, and nobody else.
-func TestInventoryOfPeers(t *testing.T) {
-	simulate(t, func(t *world) {
-		a := openPeer(t, "g1", "g2", nil)
+func TestInventoryQueriesPeersWithSecret(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		a := startWithPeer(t, "g1", "g2", nil)
 		operator := a.operator()
 		t.auth = newFakeAuth(t, 2) // the peer does not accept the operator's token
-		openPeer(t, "g2", "g1", nil)
+		startWithPeer(t, "g2", "g1", nil)
 		reply := operator.Get("/admin/inventory")
 		if p := items[InventoryItem](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
 			p.Reason != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
@@ -102,11 +102,11 @@ func TestInventoryOfPeers(t *testing.T) {
 
 // If other machines can reach the gateway, the admin API and the processes' descriptions are only at
 // ADMIN_ADDR, whatever the token.
-func TestProcessesNotOutside(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": real(t, "chat", t.auth)},
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, text(t, "shop")),
-			env:    texts{"HOST": "0.0.0.0", "ADMIN_ADDR": "127.0.0.1:0"}})
+func TestProcessDetailsAreNotPublic(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": realService(t, "chat", t.auth)},
+			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, textService(t, "shop")),
+			env:    stringMap{"HOST": "0.0.0.0", "ADMIN_ADDR": "127.0.0.1:0"}})
 		for _, path := range []string{"/admin/routes", "/admin/inventory", "/health/process"} {
 			g.operator().Get(path).WantProblem(404, "not-found")
 			g.operator().Get(g.adminURL + path).Want(200)

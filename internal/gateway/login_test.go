@@ -10,10 +10,10 @@ import (
 )
 
 // A browser without a session is redirected to the login page, and a program gets a 401.
-func TestAskToLogIn(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"auth":"required"},"open":{"upstream":%[1]q}}}`, echo(t)),
+func TestBrowserIsRedirectedToLogin(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{
+			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"auth":"required"},"open":{"upstream":%[1]q}}}`, headerEchoService(t)),
 		})
 		const page = "/shop/a%20b?c=d&e"
 		browser := g.With("Sec-Fetch-Mode", "navigate")
@@ -36,8 +36,8 @@ func TestAskToLogIn(t *testing.T) {
 
 // With COOKIE_DOMAIN a session is valid on all hosts of the domain. Other hosts have their own.
 func TestCookieDomain(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"COOKIE_DOMAIN": "example.com",
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"COOKIE_DOMAIN": "example.com",
 			"TRUSTED_PROXIES": "127.0.0.1"}})
 		for _, c := range []struct{ host, domain, prefix, next string }{
 			{"login.example.com:8443", "example.com", "__Secure-", "https://app.example.com/"},
@@ -54,9 +54,9 @@ func TestCookieDomain(t *testing.T) {
 
 // An app's host has auth's login endpoints, but no other endpoint, and auth gets no credentials there.
 func TestLoginAPI(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{routes: fmt.Sprintf(
-			`{"routes":{"shop":{"upstream":%q,"host":"shop.example.com","auth":"required"}}}`, echo(t))})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(
+			`{"routes":{"shop":{"upstream":%q,"host":"shop.example.com","auth":"required"}}}`, headerEchoService(t))})
 		shop := g.With("Host", "shop.example.com")
 		browser := shop.With("Cookie", g.logIn(), "Authorization", t.auth.bearer("minji"))
 		browser.Get("/gateway/auth/login/ways").WantBody("auth /login/ways ")
@@ -66,13 +66,13 @@ func TestLoginAPI(t *testing.T) {
 			browser.Post("/gateway/auth/"+endpoint, "{}").WantProblem(404, "not-found")
 		}
 		browser.Get("/gateway/auth/login").WantProblem(404, "not-found")
-		browser.Post("/gateway/auth/login", "{}", "Origin", foreign).WantProblem(403, "cross-origin")
+		browser.Post("/gateway/auth/login", "{}", "Origin", foreignOrigin).WantProblem(403, "cross-origin")
 
-		g.operate("PUT", "auth/switch", `{"mode":"off"}`)
+		g.changeRoute("PUT", "auth/switch", `{"mode":"off"}`)
 		shop.Post("/gateway/auth/login", `{"login":"minji"}`).Want(401).WantText("credentials-wrong")
-		t.auth.set(func() {
+		t.auth.update(func() {
 			t.auth.refreshes["dr_1"] = "dr_2"
-			t.auth.apiKeys = texts{"dk_1": t.auth.sign("minji", time.Hour)}
+			t.auth.apiKeys = stringMap{"dk_1": t.auth.sign("minji", time.Hour)}
 		})
 		reply := shop.Post("/gateway/auth/session", `{"refresh_token":"dr_1"}`).Want(204)
 		wantSessionCookies(reply, "", "")
@@ -87,15 +87,15 @@ func TestLoginAPI(t *testing.T) {
 // The limits and the kill switch of auth's route also apply under /gateway/auth/, except to the
 // requests with which an operator logs in.
 func TestLoginAPIObeysRoute(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{routes: `{"routes":{"auth":{
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{routes: `{"routes":{"auth":{
 			"rates":[{"by":"route","requests":1,"window":"1m","burst":1}]}}}`})
 		g.Post("/gateway/auth/login/code", "{}").Want(200)
 		g.Post("/gateway/auth/login/code", "{}").WantProblem(429, "rate-limited")
 		g.Post("/gateway/auth/login", `{"login":"ana","password":"right"}`).Want(200)
 
-		pass(time.Minute)
-		g.operate("PUT", "auth/switch", `{"mode":"off"}`)
+		advanceTime(time.Minute)
+		g.changeRoute("PUT", "auth/switch", `{"mode":"off"}`)
 		g.Post("/gateway/auth/signup", "{}").WantProblem(503, "switched-off")
 		g.Get("/gateway/auth/login/ways").Want(200)
 		t.wantCount("/login/code", 1)
@@ -105,8 +105,8 @@ func TestLoginAPIObeysRoute(t *testing.T) {
 
 // If auth's route requires a login, the login page must not offer a way around that to sign up.
 func TestLoginAPIWithPrivateAuth(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{routes: `{"defaults":{"auth":"required"}}`})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{routes: `{"defaults":{"auth":"required"}}`})
 		g.Post("/auth/signup", "{}").Want(401)
 		g.Post("/gateway/auth/signup", "{}").WantProblem(403, "unauthenticated")
 		g.Post("/gateway/auth/login", `{"login":"minji","password":"right"}`).Want(200)
@@ -117,13 +117,13 @@ func TestLoginAPIWithPrivateAuth(t *testing.T) {
 // A browser sends an app's saved password to the gateway's endpoints on that host too. It must not
 // hide the session from the login page, or from a logout.
 func TestLoginWithSavedPassword(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{})
 		browser := g.With("Cookie", g.logIn(), "Authorization", "Basic YTpi")
 		browser.Get("/gateway/whoami").Want(200).WantText("minji")
 		wantCleared(browser.Post("/gateway/logout", nil))
-		t.auth.set(func() {
-			if got := t.auth.last.Get("Authorization"); !strings.HasPrefix(got, "Bearer ") {
+		t.auth.update(func() {
+			if got := t.auth.lastHeader.Get("Authorization"); !strings.HasPrefix(got, "Bearer ") {
 				t.Errorf("the logout reached auth with %q, want the session's token", got)
 			}
 		})
@@ -133,9 +133,9 @@ func TestLoginWithSavedPassword(t *testing.T) {
 // A host that shares the issuer's session uses the login page there. Its cookies are Secure even if
 // the proxy in front is not trusted, and the log says what to set.
 func TestLoginBehindUntrustedProxy(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{env: texts{"COOKIE_DOMAIN": "auth.example"},
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.auth.example"}}}`, echo(t))})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{env: stringMap{"COOKIE_DOMAIN": "auth.example"},
+			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.auth.example"}}}`, headerEchoService(t))})
 		shop := g.With("Host", "shop.auth.example", "X-Forwarded-Proto", "https")
 		shop.Get("/gateway/login").Want(200) // auth has its own host, and may lack COOKIE_DOMAIN
 		g.router.Sessions.Issuer = func() string { return fakeIssuer + "/auth" }

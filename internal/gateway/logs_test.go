@@ -20,14 +20,14 @@ import (
 )
 
 // The services know where log lines go, and with which key, before logs is up.
-func TestLogsAddress(t *testing.T) {
-	w, logs, d := newWorld(t), backend("logs", ""), &Development{}
+func TestLogsProxyExistsBeforeLogsService(t *testing.T) {
+	w, logs, d := newWorld(t), newTestBackend("logs", ""), &Development{}
 	logs.transport = &http.Transport{DialContext: w.dial}
 	check(t, d.openLogs(logs))
 	defer d.Close()
 	shipper := servetest.NewClient(t, d.LogsURL.String()).Bearer(d.LogsKey)
 	shipper.Post("/ingest", "{}").Want(503) // so that it retries
-	logs.setListening(echo(w).Host)
+	logs.setListening(headerEchoService(w).Host)
 	shipper.Post("/ingest", "{}").WantText("Authorization: Bearer " + d.LogsKey)
 	shipper.Get("/search").Want(404)
 	if len(d.LogsKey) < 16 {
@@ -36,14 +36,14 @@ func TestLogsAddress(t *testing.T) {
 }
 
 func listeningGateway() *Backend {
-	b := backend("gateway", "")
+	b := newTestBackend("gateway", "")
 	b.setListening("127.0.0.1:8080")
 	return b
 }
 
-func TestEnvironment(t *testing.T) {
-	auth, chat, logs := backend("auth", ""), backend("chat", ""), backend("logs", "")
-	geo, search := backend("geo", ""), backend("search", "")
+func TestServiceEnvironment(t *testing.T) {
+	auth, chat, logs := newTestBackend("auth", ""), newTestBackend("chat", ""), newTestBackend("logs", "")
+	geo, search := newTestBackend("geo", ""), newTestBackend("search", "")
 	d := &Development{self: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo,
 		Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
 	names := []string{"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET", "GEO_URL", "DEMO", "GATEWAY_URL", "MORE"}
@@ -96,26 +96,26 @@ func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 	} {
 		d := &Development{self: listeningGateway(), Dir: dir, Environ: strings.Fields(c.environ),
 			binDir: c.binDir, logins: c.logins}
-		if got := lookupEnv(d.environment(backend("pay", ""), "1", "", ""), "PLAY_MONEY"); got != c.want {
+		if got := lookupEnv(d.environment(newTestBackend("pay", ""), "1", "", ""), "PLAY_MONEY"); got != c.want {
 			t.Errorf("with %q and %s, PLAY_MONEY is %q, want %q", c.environ, c.binDir, got, c.want)
 		}
 	}
 }
 
 // A service with a scope of its own gets a client, which auth knows beside those of CLIENTS, in both forms of that.
-func TestClients(t *testing.T) {
-	auth, market := backend("auth", ""), backend("market", "info:\n  x-scope: search:write chat:system\n")
+func TestServiceWithScopeGetsOAuthClient(t *testing.T) {
+	auth, market := newTestBackend("auth", ""), newTestBackend("market", "info:\n  x-scope: search:write chat:system\n")
 	d := &Development{self: listeningGateway(), Auth: auth, Supervised: []*Backend{auth, market},
 		clients: map[*Backend]string{market: "s3cret"}}
-	for own, want := range map[string]string{
+	for configured, want := range map[string]string{
 		"":                        `dongne-market:s3cret:search:write chat:system`,
 		"mailer:x:mail":           `mailer:x:mail,dongne-market:s3cret:search:write chat:system`,
 		` [{"client_id":"shop"}]`: `[{"client_id":"shop"},{"client_id":"dongne-market","client_secret":"s3cret","scope":"search:write chat:system"}]`,
 		`[]`:                      `[{"client_id":"dongne-market","client_secret":"s3cret","scope":"search:write chat:system"}]`,
 	} {
-		d.Environ = []string{"CLIENTS=" + own}
+		d.Environ = []string{"CLIENTS=" + configured}
 		if got := lookupEnv(d.environment(auth, "1", "", ""), "CLIENTS"); got != want {
-			t.Errorf("beside CLIENTS=%s auth gets %s, want %s", own, got, want)
+			t.Errorf("beside CLIENTS=%s auth gets %s, want %s", configured, got, want)
 		}
 	}
 	env := d.environment(market, "1", "http://a", "")
@@ -126,7 +126,7 @@ func TestClients(t *testing.T) {
 
 func TestNewClientCannotHaveTheIDOfAUser(t *testing.T) {
 	for _, name := range []string{"chat", "pay", "photos"} {
-		if id := clientID(backend(name, "")); id == strings.ToLower(id) {
+		if id := clientID(newTestBackend(name, "")); id == strings.ToLower(id) {
 			t.Errorf("a user of an earlier release can have the ID %s", id)
 		}
 	}
@@ -134,8 +134,8 @@ func TestNewClientCannotHaveTheIDOfAUser(t *testing.T) {
 
 // A service inherits the operator's client if the gateway does not start auth.
 func TestClientOfExternalAuth(t *testing.T) {
-	market := backend("market", "info:\n  x-scope: search:write\n")
-	d := &Development{self: listeningGateway(), Auth: backend("auth", ""), Supervised: []*Backend{market},
+	market := newTestBackend("market", "info:\n  x-scope: search:write\n")
+	d := &Development{self: listeningGateway(), Auth: newTestBackend("auth", ""), Supervised: []*Backend{market},
 		clients: map[*Backend]string{market: "generated"},
 		Environ: []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"}}
 	env := d.environment(market, "1", "http://a", "")
@@ -147,7 +147,7 @@ func TestClientOfExternalAuth(t *testing.T) {
 
 // With SEED, the sample users do not exist, so the gateway must not log in as them or print them.
 func TestSeedReplacesSampleLogins(t *testing.T) {
-	auth := backend("auth", "")
+	auth := newTestBackend("auth", "")
 	for seed, want := range map[string]bool{"": true, "[]": false, `[{"login":"admin"}]`: false} {
 		d := &Development{Dir: t.TempDir(), Auth: auth, Supervised: []*Backend{auth},
 			Environ: []string{"SEED=" + seed}}
@@ -159,45 +159,45 @@ func TestSeedReplacesSampleLogins(t *testing.T) {
 	}
 }
 
-// slowly is a process that takes a while to end when it is asked to.
-type slowly struct {
+// slowProcess is a process that takes a while to end when it is asked to.
+type slowProcess struct {
 	*fakeProcess
-	takes time.Duration
+	exitDelay time.Duration
 }
 
-func (p slowly) Terminate() error {
-	time.AfterFunc(p.takes, func() { p.ended <- nil })
+func (p slowProcess) Terminate() error {
+	time.AfterFunc(p.exitDelay, func() { p.exited <- nil })
 	return nil
 }
 
 // Logs ends after the last of the others, whose last lines it is to get.
-func TestLogsEndsLast(t *testing.T) {
+func TestLogsServiceStopsLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const takes = 3 * time.Second
+		const exitDelay = 3 * time.Second
 		d := &Development{}
 		for _, name := range []string{"chat", "logs", "pay"} {
 			d.supervisors = append(d.supervisors, &Supervisor{
-				Backend: backend(name, ""),
+				Backend: newTestBackend(name, ""),
 				Log:     slog.New(slog.DiscardHandler),
 				Start: func(_ context.Context, listening func(string)) (Process, error) {
 					listening(name)
-					return slowly{&fakeProcess{ended: make(chan error, 1)}, takes}, nil
+					return slowProcess{&fakeProcess{exited: make(chan error, 1)}, exitDelay}, nil
 				},
 			})
 		}
 		order := slices.Clone(d.supervisors)
 		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan error)
-		go func() { ended <- d.Supervise(ctx) }()
+		done := make(chan error)
+		go func() { done <- d.Supervise(ctx) }()
 		synctest.Wait()
 		cancel()
-		time.Sleep(takes + takes/2)
+		time.Sleep(exitDelay + exitDelay/2)
 		for i, want := range []State{Stopped, Up, Stopped} {
 			if _, state := order[i].Backend.Address(); state != want {
 				t.Errorf("when the others have ended, %s is %s, want %s", order[i].Backend.Name, state, want)
 			}
 		}
-		if err := <-ended; err != nil {
+		if err := <-done; err != nil {
 			t.Errorf("Supervise returns %v", err)
 		}
 		if _, state := order[1].Backend.Address(); state != Stopped {
@@ -207,19 +207,19 @@ func TestLogsEndsLast(t *testing.T) {
 }
 
 // Nobody is told a password that is not good.
-func TestAnnounce(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{})
-		var said bytes.Buffer
-		d := &Development{Auth: g.config.auth, self: listeningGateway(), Console: &Console{stderr: &said},
+func TestAnnounceOmitsWrongPassword(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{})
+		var stderr bytes.Buffer
+		d := &Development{Auth: g.config.auth, self: listeningGateway(), Console: &Console{stderr: &stderr},
 			logins: []Login{{Login: "minji", Password: "right"}, {Login: "junho", Password: "old"}}}
 		d.announce(t.Context(), g.Gateway)
-		text := said.String()
+		text := stderr.String()
 		if !strings.Contains(text, "log in as minji  with right\n") || strings.Contains(text, "with old") {
 			t.Errorf("it says %s", text)
 		}
 		var logouts int
-		t.auth.set(func() { logouts = t.auth.asked["/logout"] })
+		t.auth.update(func() { logouts = t.auth.requestCounts["/logout"] })
 		if logouts != 1 {
 			t.Errorf("announce sent %d logouts, want 1 for the session that it opened", logouts)
 		}

@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-// whoSees is a server that answers with its name and the request's line as it came.
-func whoSees(t *world, name string) string {
-	return service(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, name+" "+r.RequestURI) }).String()
+// uriEchoService is a server that answers with its name and the request's line as it came.
+func uriEchoService(t *testWorld, name string) string {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, name+" "+r.RequestURI) }).String()
 }
 
 // A path goes on as it came, to a route that asks for it; and nowhere else, however it is written.
 func TestRawPaths(t *testing.T) {
-	simulate(t, func(t *world) {
-		app, wiki := whoSees(t, "app"), whoSees(t, "wiki")
-		g := open(t, setup{targets: targets{"chat": text(t, "chat")}, routes: `{"defaults":{"raw_paths":true}, "routes":{
+	simulate(t, func(t *testWorld) {
+		app, wiki := uriEchoService(t, "app"), uriEchoService(t, "wiki")
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "chat")}, routes: `{"defaults":{"raw_paths":true}, "routes":{
 		"wiki": {"upstream":"` + wiki + `/base"},
 		"kept": {"upstream":"` + wiki + `","keep_prefix":true},
 		"strict": {"upstream":"` + wiki + `","raw_paths":false},
@@ -57,7 +57,7 @@ func TestRawPaths(t *testing.T) {
 			{"/inner.;a/a", "not-found"},
 			{"/inner%20/a", "not-found"},
 		} {
-			reply := g.dial(head("GET " + c.target)).reply()
+			reply := g.sendRaw(requestHead("GET " + c.target)).readReply()
 			if got := cmp.Or(reply.Code(), reply.Body); got != c.want {
 				t.Errorf("%s: %q, want %q", c.target, got, c.want)
 			}
@@ -66,14 +66,14 @@ func TestRawPaths(t *testing.T) {
 }
 
 // A route has a host of its own, or what nothing else has of the gateway's.
-func TestMatch(t *testing.T) {
-	simulate(t, func(t *world) {
-		to := func(name string) string { return `"upstream":"` + whoSees(t, name) + `"` }
-		g := open(t, setup{targets: targets{"chat": text(t, "chat")}, routes: `{"routes":{
-		"shop": {` + to("shop") + `,"host":"Shop.example.com"},
-		"api": {` + to("api") + `,"host":"shop.example.com","path":"/api/"},
-		"closed": {` + to("closed") + `,"host":"closed.example.com","auth":"required"},
-		"front": {` + to("front") + `,"path":"/"}}}`})
+func TestMatchByHostAndPath(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		upstreamField := func(name string) string { return `"upstream":"` + uriEchoService(t, name) + `"` }
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "chat")}, routes: `{"routes":{
+		"shop": {` + upstreamField("shop") + `,"host":"Shop.example.com"},
+		"api": {` + upstreamField("api") + `,"host":"shop.example.com","path":"/api/"},
+		"closed": {` + upstreamField("closed") + `,"host":"closed.example.com","auth":"required"},
+		"front": {` + upstreamField("front") + `,"path":"/"}}}`})
 		for _, c := range []struct {
 			host, path, want string
 		}{
@@ -131,8 +131,8 @@ func TestMatch(t *testing.T) {
 
 // Without an app in their place, the gateway's own paths are where they always were.
 func TestMatchOwnPaths(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{})
 		for path, status := range map[string]int{"/": 200, "/gateway/": 200, "/status": 200,
 			"/gateway/status": 200, "/x": 404, "/gateway": 307, "/gateway/x": 404} {
 			g.Get(path).Want(status)
@@ -141,13 +141,13 @@ func TestMatchOwnPaths(t *testing.T) {
 }
 
 // An app can be told the client's Host, and what it says of itself is true either way.
-func TestHost(t *testing.T) {
-	simulate(t, func(t *world) {
-		app := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestKeepHost(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		app := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Location", "http://"+r.Host+r.URL.Path)
 			io.WriteString(w, r.Host+" "+r.Header.Get("Origin"))
 		})
-		g := open(t, setup{routes: `{"routes":{"own": {"upstream":"` + app.String() + `"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
+		g := startGateway(t, gatewaySetup{routes: `{"routes":{"own": {"upstream":"` + app.String() + `"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
 		"rest": {"upstream":"` + app.String() + `","path":"/","raw_paths":true}}}`})
 		for path, want := range map[string]string{
 			"/own/a":         app.Host + " http://" + app.Host + " /own/a",

@@ -3,7 +3,7 @@ package gateway
 import "testing"
 
 func TestOverridesReachOneService(t *testing.T) {
-	d := Development{self: backend("gateway", ""), Environ: []string{
+	d := Development{self: newTestBackend("gateway", ""), Environ: []string{
 		"SEARCH_ENGINE=elasticsearch://cluster/listings", "PHOTOS_ENGINE=go",
 		"PAY_SHARDS=32", "SHARDS=4", "CHAT_SHARDS=",
 		"STORAGE=s3://lines", "PHOTOS_STORAGE=dir",
@@ -18,7 +18,7 @@ func TestOverridesReachOneService(t *testing.T) {
 		{"logs", "STORAGE", "s3://lines"},
 		{"photos", "STORAGE", "dir"},
 	} {
-		env := d.environment(backend(c.service, ""), "0", "", "")
+		env := d.environment(newTestBackend(c.service, ""), "0", "", "")
 		if got := lookupEnv(env, c.variable); got != c.want {
 			t.Errorf("%s gets %s=%q, want %q", c.service, c.variable, got, c.want)
 		}
@@ -27,8 +27,8 @@ func TestOverridesReachOneService(t *testing.T) {
 
 // Auth may return a social login to the hosts of the routes.
 func TestLoginHosts(t *testing.T) {
-	auth := backend("auth", "")
-	d := Development{self: backend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
+	auth := newTestBackend("auth", "")
+	d := Development{self: newTestBackend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
 		Environ: []string{"LOGIN_HOSTS=c.example"}}
 	if got := lookupEnv(d.environment(auth, "1", "", ""), "LOGIN_HOSTS"); got != "c.example,a.example,b.example" {
 		t.Errorf("LOGIN_HOSTS=%s", got)

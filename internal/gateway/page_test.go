@@ -13,16 +13,16 @@ import (
 // A user who has logged in is sent to a service's home page, unless they are an operator or request
 // the list of services. A visitor's browser is sent to the login page.
 func TestHomePage(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"market": text(t, "what neighbours sell")},
-			specs: texts{"market": strings.Replace(chatSpec, "info:\n", "info:\n  x-home: true\n", 1)}})
-		g.as("junho").Get("/").WantHeader("Location", "/market/")
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"market": textService(t, "what neighbours sell")},
+			specs: stringMap{"market": strings.Replace(chatSpec, "info:\n", "info:\n  x-home: true\n", 1)}})
+		g.asUser("junho").Get("/").WantHeader("Location", "/market/")
 		g.Get("/", "Cookie", accessCookie+"="+t.auth.mint("junho", time.Hour)).WantHeader("Location", "/market/")
 		browser := g.With("Sec-Fetch-Mode", "navigate")
 		browser.Get("/").WantHeader("Location", "/login")
 		for _, reply := range []*servetest.Reply{
 			browser.Get("/?services"),
-			g.Get("/"), g.operator().Get("/"), g.Get("/", "Cookie", g.logIn()), g.as("junho").Get("/?services"),
+			g.Get("/"), g.operator().Get("/"), g.Get("/", "Cookie", g.logIn()), g.asUser("junho").Get("/?services"),
 		} {
 			reply.Want(200).WantText(`id="log-in-link"`)
 		}
@@ -31,13 +31,13 @@ func TestHomePage(t *testing.T) {
 
 // The login page receives next only if the session is valid there.
 func TestLoginPage(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		const routes = `{"routes":{"shop":{"upstream":%q,"host":"shop.localhost"}}}`
-		g := open(t, setup{routes: fmt.Sprintf(routes, echo(t))})
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(routes, headerEchoService(t))})
 		for next, want := range map[string]string{
 			"/shop/":                    "/shop/",
 			"http://127.0.0.1:9000/a;b": "http://127.0.0.1:9000/a;b",
-			foreign:                     "",
+			foreignOrigin:               "",
 			"javascript:alert(1)":       "",
 		} {
 			g.Get("/login?next=" + url.QueryEscape(next)).WantText(`data-next="` + want + `"`)
@@ -50,10 +50,10 @@ func TestLoginPage(t *testing.T) {
 
 // The login page describes the home page's service only to a visitor who is on the way there.
 func TestLoginPageSummary(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		const info = "info:\n  x-home: true\n  summary: A market\n  x-summary-ko: 장터\n"
-		g := open(t, setup{targets: targets{"market": echo(t), "wiki": echo(t)},
-			specs: texts{"market": strings.Replace(chatSpec, "info:\n", info, 1)}})
+		g := startGateway(t, gatewaySetup{targets: targets{"market": headerEchoService(t), "wiki": headerEchoService(t)},
+			specs: stringMap{"market": strings.Replace(chatSpec, "info:\n", info, 1)}})
 		for _, path := range []string{"/login", "/login?next=/", "/login?next=/market/"} {
 			g.Get(path).WantText(`data-summary="A market" data-summary-ko="장터"`)
 		}
@@ -63,8 +63,8 @@ func TestLoginPageSummary(t *testing.T) {
 
 // With another identity provider, the gateway has no login page to offer.
 func TestLoginPageWithOtherProvider(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{env: texts{"AUDIENCE": "shop"}})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{env: stringMap{"AUDIENCE": "shop"}})
 		for _, path := range []string{"/", "/?next=/shop/", "/login?next=/shop/"} {
 			g.Get(path).Want(200).WantText("<body data-other-provider>")
 		}

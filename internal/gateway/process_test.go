@@ -33,15 +33,15 @@ func (w lineWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// started runs the program in the given mode and waits until it listens.
-func started(t *testing.T, path, mode string) (Process, lineWriter) {
+// startChild runs the program in the given mode and waits until it listens.
+func startChild(t *testing.T, path, mode string) (Process, lineWriter) {
 	t.Helper()
 	lines := make(lineWriter, 100)
 	out := &Lines{out: lines}
 	listening := make(chan string, 2)
-	tell := func(addr string) { listening <- addr }
+	onListening := func(addr string) { listening <- addr }
 	p, err := subprocess.Exec(path, []string{"MODE=" + mode, "PORT=7"},
-		NewRelay(out, "child", "INFO", tell), NewRelay(out, "child", "ERROR", nil))
+		NewRelay(out, "child", "INFO", onListening), NewRelay(out, "child", "ERROR", nil))
 	check(t, err)
 	if addr := <-listening; addr != "127.0.0.1:7" {
 		t.Errorf("it listens on %s", addr)
@@ -52,10 +52,10 @@ func started(t *testing.T, path, mode string) (Process, lineWriter) {
 	return p, lines
 }
 
-func TestProcess(t *testing.T) {
+func TestChildProcessTermination(t *testing.T) {
 	path := childProgram(t)
 	t.Run("polite", func(t *testing.T) {
-		p, lines := started(t, path, "polite")
+		p, lines := startChild(t, path, "polite")
 		if group, err := syscall.Getpgid(p.Pid()); group != p.Pid() || err != nil {
 			t.Errorf("process %d is of group %d (%v), want one of its own", p.Pid(), group, err)
 		}
@@ -70,7 +70,7 @@ func TestProcess(t *testing.T) {
 	})
 	for _, mode := range []string{"stubborn", "parent"} {
 		t.Run(mode, func(t *testing.T) {
-			p, lines := started(t, path, mode)
+			p, lines := startChild(t, path, mode)
 			if mode == "parent" {
 				<-lines // its child listens too
 			}
@@ -97,7 +97,7 @@ func TestExecWithoutProgram(t *testing.T) {
 }
 
 // Without a toolchain or the source, and without programs beside this one, the error names what to set.
-func TestProgramsNamesTheVariables(t *testing.T) {
+func TestLocateBinariesErrorNamesVariables(t *testing.T) {
 	wantError := func(t *testing.T) {
 		t.Helper()
 		_, err := LocateBinaries(t.Context(), t.TempDir(), []string{"chat", "geo"}, slog.New(slog.DiscardHandler), &Console{})
@@ -116,35 +116,35 @@ func TestProgramsNamesTheVariables(t *testing.T) {
 }
 
 // A program is started if it is the service's, and was built of what the gateway was built of.
-func TestFits(t *testing.T) {
+func TestCheckExecutable(t *testing.T) {
 	path := childProgram(t)
 	info, err := buildinfo.ReadFile(path)
 	check(t, err)
-	of := func(version string, settings ...debug.BuildSetting) *debug.BuildInfo {
-		own := *info
-		own.Main.Version, own.Settings = version, append(settings, own.Settings...)
-		return &own
+	withVersion := func(version string, settings ...debug.BuildSetting) *debug.BuildInfo {
+		changed := *info
+		changed.Main.Version, changed.Settings = version, append(settings, changed.Settings...)
+		return &changed
 	}
-	locked := filepath.Join(t.TempDir(), "locked")
-	check(t, os.WriteFile(locked, nil, 0o600))
+	notExecutable := filepath.Join(t.TempDir(), "locked")
+	check(t, os.WriteFile(notExecutable, nil, 0o600))
 	for _, c := range []struct {
-		path, pkg string
-		own       *debug.BuildInfo
-		want      string // in the error; "": there is none
+		path, pkg   string
+		gatewayInfo *debug.BuildInfo
+		want        string // in the error; "": there is none
 	}{
 		{path, info.Path, info, ""},
 		{path, "dongne/chat", info, path + " was built from package " + info.Path},
-		{path, info.Path, of("v1.2.3"), path + " has version "},
-		{path, info.Path, of(info.Main.Version, debug.BuildSetting{Key: "vcs.revision", Value: "1234"}),
+		{path, info.Path, withVersion("v1.2.3"), path + " has version "},
+		{path, info.Path, withVersion(info.Main.Version, debug.BuildSetting{Key: "vcs.revision", Value: "1234"}),
 			path + " has version "},
-		{path, info.Path, of(info.Main.Version, debug.BuildSetting{Key: "GOARCH", Value: "none"}),
+		{path, info.Path, withVersion(info.Main.Version, debug.BuildSetting{Key: "GOARCH", Value: "none"}),
 			path + " has version "},
-		{path, info.Path, of(info.Main.Version, debug.BuildSetting{Key: "-trimpath", Value: "true"}), ""},
+		{path, info.Path, withVersion(info.Main.Version, debug.BuildSetting{Key: "-trimpath", Value: "true"}), ""},
 		{path + "x", info.Path, info, path + "x"},
-		{locked, info.Path, info, locked},
+		{notExecutable, info.Path, info, notExecutable},
 		{"process_test.go", info.Path, info, "process_test.go"},
 	} {
-		if err := checkExecutable(c.path, c.pkg, c.own); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if err := checkExecutable(c.path, c.pkg, c.gatewayInfo); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("fits(%s, %s): %v, want %q", c.path, c.pkg, err, c.want)
 		}
 	}
@@ -152,26 +152,26 @@ func TestFits(t *testing.T) {
 
 // A built program is kept, and is not linked again while it is up to date. It is replaced by a new
 // file, so a running process is not affected.
-func TestBuildStays(t *testing.T) {
-	folder := filepath.Join(t.TempDir(), programsDir)
-	left := filepath.Join(folder, tempDirName, "go-build1")
-	program := filepath.Join(folder, "child")
+func TestBuildReusesAndReplacesBinaries(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), programsDir)
+	leftover := filepath.Join(dir, tempDirName, "go-build1")
+	program := filepath.Join(dir, "child")
 	build := func() os.FileInfo {
 		t.Helper()
-		check(t, os.MkdirAll(left, 0o755)) // as a gateway that was killed leaves it
-		check(t, Build(t.Context(), module+"/internal/gateway/testdata", folder, []string{"child"}, &Console{}))
-		if _, err := os.Stat(filepath.Dir(left)); !os.IsNotExist(err) {
+		check(t, os.MkdirAll(leftover, 0o755)) // as a gateway that was killed leaves it
+		check(t, Build(t.Context(), module+"/internal/gateway/testdata", dir, []string{"child"}, &Console{}))
+		if _, err := os.Stat(filepath.Dir(leftover)); !os.IsNotExist(err) {
 			t.Errorf("what was not finished is still there: %v", err)
 		}
-		about, err := os.Stat(program)
+		info, err := os.Stat(program)
 		check(t, err)
-		return about
+		return info
 	}
 	first := build()
 	if !os.SameFile(first, build()) {
 		t.Error("a program that is up to date was built again")
 	}
-	p, _ := started(t, program, "polite")
+	p, _ := startChild(t, program, "polite")
 	t.Setenv("GOFLAGS", "-ldflags=-s") // another program, of the same packages
 	if os.SameFile(first, build()) {
 		t.Error("a program that runs was overwritten")

@@ -8,24 +8,24 @@ import (
 	"testing"
 )
 
-func TestProxyRequest(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestProxyRewritesRequestHeaders(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("X-Content-Type-Options", "nosniff")
 			w.Header().Set("Connection", "X-Hop")
 			w.Header().Set("X-Hop", "1")
 			w.WriteHeader(http.StatusCreated)
-			r.Header.Del("Traceparent") // see TestGuardTrace
+			r.Header.Del("Traceparent") // see TestTraceContextIsPropagated
 			request, _ := httputil.DumpRequest(r, true)
 			w.Write(request)
 		})
 		const uri = "/rooms/a%3Ab/x%20y?q=1;2&z=%zz"
-		reply := openChat(t, target).dial(head("POST /chat"+uri,
+		reply := startWithChat(t, target).sendRaw(requestHead("POST /chat"+uri,
 			"X-User: u1", "X-Auth-Request-User: u1", "X_user: u1", "Idempotency-Key: k",
 			"Accept-Encoding: br", "User-Agent: me",
 			"X-Forwarded-For: 6.6.6.6", "X-Forwarded-Host: evil", "X-Forwarded-Prefix: /evil", "Forwarded: for=6.6.6.6",
 			"Connection: X-Secret-Hop", "X-Secret-Hop: 1", "Origin: http://localhost",
-			"Content-Length: 5") + "hello").reply()
+			"Content-Length: 5") + "hello").readReply()
 		reply.Want(201).WantHeader("X-Hop", "").WantBody(strings.Join([]string{
 			"POST " + uri + " HTTP/1.1", "Host: " + target.Host, "Accept-Encoding: br",
 			"Content-Length: 5", "Idempotency-Key: k",
@@ -38,9 +38,9 @@ func TestProxyRequest(t *testing.T) {
 }
 
 func TestProxyPaths(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.RequestURI) })
-		g := open(t, setup{targets: targets{"chat": target, "deep": target.JoinPath("under")}})
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.RequestURI) })
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target, "deep": target.JoinPath("under")}})
 		for path, want := range map[string]string{
 			"/chat/": "/", "/chat/?": "/?", "/chat/rooms": "/rooms", "/chat/chat/": "/chat/",
 			"/%63hat/a%3Ab": "/a%3Ab", "/deep/rooms?a=b": "/under/rooms?a=b",
@@ -51,13 +51,13 @@ func TestProxyPaths(t *testing.T) {
 	})
 }
 
-func TestProxyRelocates(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestProxyRewritesLocation(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Location", r.Header.Get("To"))
 			w.WriteHeader(http.StatusSeeOther)
 		})
-		g := openChat(t, target)
+		g := startWithChat(t, target)
 		for _, c := range []struct{ location, want string }{
 			{"/rooms/1?a=b#c", "/chat/rooms/1?a=b#c"},
 			{"/a%2Fb", "/chat/a%2Fb"},
@@ -79,9 +79,9 @@ func TestProxyStreams(t *testing.T) {
 		{"Transfer-Encoding: chunked", "8\r\ndata: a\n\r\n", "0\r\n\r\n"},
 		{"Connection: close", "data: a\n", ""},
 	} {
-		simulate(t, func(t *world) {
+		simulate(t, func(t *testWorld) {
 			next := make(chan string)
-			g := openChat(t, rawService(t, func(conn rawConn, _ *http.Request) {
+			g := startWithChat(t, rawService(t, func(conn rawConn, _ *http.Request) {
 				conn.send("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream; charset=utf-8\r\n" + c.framing + "\r\n\r\n")
 				for data := range next {
 					conn.send(data)
@@ -91,7 +91,7 @@ func TestProxyStreams(t *testing.T) {
 			for range 2 {
 				next <- c.event
 				wantRead(t, body, "data: a\n")
-				g.wantUnderWay(0)
+				g.wantInFlight(0)
 			}
 			next <- c.end
 			close(next)
@@ -101,9 +101,9 @@ func TestProxyStreams(t *testing.T) {
 }
 
 // Every way in which a service can fail is a retryable problem, and a write learns its outcome.
-func TestProxyServiceAway(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, nil)
+func TestUnavailableServiceReturnsRetryableProblem(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, nil)
 		wantDown := func(status int, detail, outcome string) {
 			t.Helper()
 			read := g.Get("/chat/").WantProblem(status, "service-down").
@@ -115,12 +115,12 @@ func TestProxyServiceAway(t *testing.T) {
 		}
 		chat := g.router.Proxy("chat").Backend
 		wantDown(503, "chat is starting", notApplied)
-		chat.setListening(nobody.Host)
+		chat.setListening(unreachableURL.Host)
 		wantDown(502, "did not respond", notApplied)
 		chat.setListening(rawService(t, func(rawConn, *http.Request) {}).Host)
-		wantDown(502, "did not respond", unknownEnd)
+		wantDown(502, "did not respond", outcomeUnknown)
 		chat.setListening(rawService(t, func(c rawConn, _ *http.Request) { io.Copy(io.Discard, c) }).Host)
-		wantDown(504, "did not respond in time", unknownEnd)
+		wantDown(504, "did not respond in time", outcomeUnknown)
 		chat.setDown(Restarting)
 		wantDown(503, "chat is restarting", notApplied)
 	})

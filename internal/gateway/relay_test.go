@@ -15,8 +15,8 @@ import (
 
 var timeField = regexp.MustCompile(`"time":"\d{4}-[^"]*Z"`)
 
-// relayed returns what becomes of input that is written in the given pieces, with times replaced.
-func relayed(pieces ...string) (output string, addrs []string) {
+// relayOutput returns what becomes of input that is written in the given pieces, with times replaced.
+func relayOutput(pieces ...string) (output string, addrs []string) {
 	var out bytes.Buffer
 	r := NewRelay(&Lines{out: &out}, "chat", "INFO", func(addr string) { addrs = append(addrs, addr) })
 	for _, p := range pieces {
@@ -49,7 +49,7 @@ func TestRelay(t *testing.T) {
 		{"bad UTF-8 in JSON", "{\"a\":\"\xff\"}\n", wrapped + `"{\"a\":\"\ufffd\"}"}` + "\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, _ := relayed(c.in)
+			got, _ := relayOutput(c.in)
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("relay of %q mismatch (-want +got):\n%s", c.in, diff)
 			}
@@ -57,8 +57,8 @@ func TestRelay(t *testing.T) {
 	}
 }
 
-func TestRelayTellsTheAddress(t *testing.T) {
-	_, addrs := relayed(
+func TestRelayReportsListeningAddress(t *testing.T) {
+	_, addrs := relayOutput(
 		`{"msg":"listening","addr":"127.0.0.1:4242"}`+"\n",
 		`{"msg":"not listening","addr":"127.0.0.1:1"}`+"\n",
 		`{"msg":"listening","addr":7}`+"\n",
@@ -69,16 +69,16 @@ func TestRelayTellsTheAddress(t *testing.T) {
 }
 
 // A line of any length costs lineBytesMax at most, and the line after it is whole.
-func TestRelayBoundsALine(t *testing.T) {
+func TestRelayTruncatesLongLine(t *testing.T) {
 	const extra = 1000
 	long := strings.Repeat("x", maxLineBytes+extra)
-	got, _ := relayed(long[:100], long[100:]+"\n"+`{"a":1}`+"\n")
-	cut, next, _ := strings.Cut(got, "\n")
+	got, _ := relayOutput(long[:100], long[100:]+"\n"+`{"a":1}`+"\n")
+	truncated, next, _ := strings.Cut(got, "\n")
 	var line struct {
 		Msg  string `json:"msg"`
 		Lost int    `json:"lost_bytes"`
 	}
-	if err := json.Unmarshal([]byte(cut), &line); err != nil {
+	if err := json.Unmarshal([]byte(truncated), &line); err != nil {
 		t.Fatal(err)
 	}
 	if len(line.Msg) != maxLineBytes || line.Lost != extra {
@@ -91,7 +91,7 @@ func TestRelayBoundsALine(t *testing.T) {
 
 // However the bytes are cut into writes, the same lines come out, each of them
 // one JSON object with the service's name.
-func TestRelayPieces(t *testing.T) {
+func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := strings.Join(rapid.SliceOf(rapid.OneOf(
 			rapid.SampledFrom([]string{"\n", "{", `{"a":"b"}`, `{"msg":"listening","addr":"h:1"}`, "\r\n", "\xff", `"service"`}),
@@ -104,8 +104,8 @@ func TestRelayPieces(t *testing.T) {
 			pieces = append(pieces, rest[:c])
 			rest = rest[c:]
 		}
-		whole, addrs := relayed(in)
-		got, gotAddrs := relayed(append(pieces, rest)...)
+		whole, addrs := relayOutput(in)
+		got, gotAddrs := relayOutput(append(pieces, rest)...)
 		if diff := cmp.Diff(whole, got); diff != "" {
 			t.Fatalf("in pieces %q the output differs:\n%s", pieces, diff)
 		}

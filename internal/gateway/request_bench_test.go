@@ -15,7 +15,7 @@ func BenchmarkRequest(b *testing.B) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(b, err)
 	defer l.Close()
-	answer := []byte("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 200\r\n\r\n" + strings.Repeat("x", 200))
+	rawResponse := []byte("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 200\r\n\r\n" + strings.Repeat("x", 200))
 	go func() {
 		for {
 			c, err := l.Accept()
@@ -29,7 +29,7 @@ func BenchmarkRequest(b *testing.B) {
 					if _, err := c.Read(buf); err != nil {
 						return
 					}
-					c.Write(answer)
+					c.Write(rawResponse)
 				}
 			}()
 		}
@@ -43,11 +43,11 @@ func BenchmarkRequest(b *testing.B) {
 	}
 	front, err := net.Listen("tcp", "127.0.0.1:0")
 	check(b, err)
-	g := open(w, setup{listener: front, env: texts{"LOG_LEVEL": "warn"},
+	g := startGateway(w, gatewaySetup{listener: front, env: stringMap{"LOG_LEVEL": "warn"},
 		targets: targets{"chat": {Scheme: "http", Host: l.Addr().String()}},
 		routes: `{"defaults":{"rates":[{"by":"address","requests":1000000,"window":"1s"},
 			{"by":"subject","requests":1000000,"window":"1s"}]}}`})
-	request := head("GET /chat/rooms", "Authorization: "+w.auth.bearer("minji"))
+	request := requestHead("GET /chat/rooms", "Authorization: "+w.auth.bearer("minji"))
 	b.ReportAllocs()
 	b.SetParallelism(32)
 	b.RunParallel(func(pb *testing.PB) {
@@ -60,12 +60,12 @@ func BenchmarkRequest(b *testing.B) {
 		r := bufio.NewReader(c)
 		for pb.Next() {
 			io.WriteString(c, request)
-			answer, err := http.ReadResponse(r, nil)
-			if err != nil || answer.StatusCode != 200 {
+			response, err := http.ReadResponse(r, nil)
+			if err != nil || response.StatusCode != 200 {
 				b.Error(err)
 				return
 			}
-			io.Copy(io.Discard, answer.Body)
+			io.Copy(io.Discard, response.Body)
 		}
 	})
 }

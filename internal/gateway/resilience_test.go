@@ -18,39 +18,39 @@ import (
 )
 
 // Each rate counts its own: addresses (64 bits of IPv6), callers, and the route as a whole.
-func TestRates(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		var reached atomic.Int64
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			reached.Add(1)
 			w.Header().Set("Ratelimit", "a service's own")
 		})
-		one := func(operator string) string {
-			return `"` + operator + `":{"rates":[{"by":"` + operator + `","requests":60,"window":"1h","burst":2}]}`
+		routeLimitedBy := func(key string) string {
+			return `"` + key + `":{"rates":[{"by":"` + key + `","requests":60,"window":"1h","burst":2}]}`
 		}
-		g := open(t, setup{targets: targets{"address": target, "subject": target, "route": target},
-			env:    texts{"TRUSTED_PROXIES": "127.0.0.1"},
-			routes: `{"routes":{` + one("address") + "," + one("subject") + "," + one("route") + `}}`})
+		g := startGateway(t, gatewaySetup{targets: targets{"address": target, "subject": target, "route": target},
+			env:    stringMap{"TRUSTED_PROXIES": "127.0.0.1"},
+			routes: `{"routes":{` + routeLimitedBy("address") + "," + routeLimitedBy("subject") + "," + routeLimitedBy("route") + `}}`})
 		from := func(address string) servetest.Client { return g.With("X-Forwarded-For", address) }
 		// useUp sends two requests that pass, and one of the same key that does not.
 		useUp := func(route string, first, same servetest.Client) {
 			name, path := `"`+route+"."+route+`"`, "/"+route+"/"
-			for _, left := range []string{"1", "0"} {
-				first.Get(path).Want(200).WantHeader("Ratelimit", name+";r="+left+";t=60").
+			for _, remaining := range []string{"1", "0"} {
+				first.Get(path).Want(200).WantHeader("Ratelimit", name+";r="+remaining+";t=60").
 					WantHeader("Ratelimit-Policy", name+";q=60;w=3600;dongne-burst=2")
 			}
 			same.Post(path, "{}").WantProblem(429, "rate-limited").WantText(notApplied).WantHeader("Retry-After", "60")
 		}
 		useUp("address", from("9.9.9.9"), from("9.9.9.9"))
 		useUp("address", from("2001:db8::1"), from("2001:db8::ffff:1"))
-		useUp("subject", g.as("minji"), g.as("minji"))
-		useUp("route", g.as("minji"), from("9.9.9.1"))
+		useUp("subject", g.asUser("minji"), g.asUser("minji"))
+		useUp("route", g.asUser("minji"), from("9.9.9.1"))
 		if n := reached.Load(); n != 8 {
 			t.Errorf("%d requests reached the service, want 8", n)
 		}
 		from("9.9.9.8").Get("/address/").Want(200)
 		from("2001:db8:0:1::1").Get("/address/").Want(200)
-		g.as("junho").Get("/subject/").Want(200)
+		g.asUser("junho").Get("/subject/").Want(200)
 		for _, status := range []int{401, 401, 429} {
 			g.Get("/subject/").Want(200)                                     // an anonymous caller has no subject
 			from("8.8.8.8").Bearer("nonsense").Get("/address/").Want(status) // bad tokens count by address
@@ -59,23 +59,23 @@ func TestRates(t *testing.T) {
 	})
 }
 
-// steps is a service that does one thing after the other: a status, or 0 to hang up after it has read the request.
-type steps struct {
-	url    *url.URL
-	mu     sync.Mutex
-	do     []int
-	bodies []string // that came
+// scriptedService is a service that does one thing after the other: a status, or 0 to hang up after it has read the request.
+type scriptedService struct {
+	url      *url.URL
+	mu       sync.Mutex
+	statuses []int
+	bodies   []string // that came
 }
 
-func newSteps(t *world) *steps {
-	s := &steps{}
-	s.url = service(t, func(w http.ResponseWriter, r *http.Request) {
+func newScriptedService(t *testWorld) *scriptedService {
+	s := &scriptedService{}
+	s.url = startService(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		s.mu.Lock()
 		s.bodies = append(s.bodies, string(body))
 		status := http.StatusOK
-		if len(s.do) > 0 {
-			status, s.do = s.do[0], s.do[1:]
+		if len(s.statuses) > 0 {
+			status, s.statuses = s.statuses[0], s.statuses[1:]
 		}
 		s.mu.Unlock()
 		if status == 0 {
@@ -87,28 +87,28 @@ func newSteps(t *world) *steps {
 	return s
 }
 
-func (s *steps) next(do ...int) {
+func (s *scriptedService) script(statuses ...int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.do, s.bodies = do, nil
+	s.statuses, s.bodies = statuses, nil
 }
 
-func (s *steps) came() []string {
+func (s *scriptedService) receivedBodies() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append([]string{}, s.bodies...)
 }
 
 // Only what may be done twice is sent twice, with the same body; the last answer is the client's.
-func TestRetries(t *testing.T) {
-	simulate(t, func(t *world) {
-		s := newSteps(t)
-		g := open(t, setup{targets: targets{"chat": s.url, "once": s.url}, specs: texts{"chat": keyedSpec}, routes: `{"routes":{
+func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		s := newScriptedService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": s.url, "once": s.url}, specs: stringMap{"chat": keyedSpec}, routes: `{"routes":{
 		"chat":{"retries":{"attempts":3,"body_bytes_max":10}},"once":{"retries":{"attempts":1}}}}`})
 		for _, c := range []struct {
 			name, method, path, body string
 			key                      string
-			do                       []int
+			statuses                 []int
 			sent, status             int
 			want                     string // of the answer; an outcome where it is a problem
 		}{
@@ -126,12 +126,12 @@ func TestRetries(t *testing.T) {
 			{"a body too long to be kept", "PUT", "/chat/", "eleven bytes", "", []int{503}, 1, 503, "answer 503"},
 			{"one attempt", "GET", "/once/", "", "", []int{503}, 1, 503, "answer 503"},
 		} {
-			s.next(c.do...)
+			s.script(c.statuses...)
 			g.Do(c.method, c.path, c.body, "Idempotency-Key", c.key).Want(c.status).WantText(c.want)
-			if came := s.came(); !slices.Equal(came, slices.Repeat([]string{c.body}, c.sent)) {
-				t.Errorf("%s: the bodies %q arrived, want %q %d times", c.name, came, c.body, c.sent)
+			if received := s.receivedBodies(); !slices.Equal(received, slices.Repeat([]string{c.body}, c.sent)) {
+				t.Errorf("%s: the bodies %q arrived, want %q %d times", c.name, received, c.body, c.sent)
 			}
-			s.next()
+			s.script()
 			g.Get(c.path) // a success, so that the circuit stays closed
 		}
 	})
@@ -139,11 +139,11 @@ func TestRetries(t *testing.T) {
 
 // Retries are a part of the requests and no more, so that a service that falls is not pushed.
 func TestRetryBudget(t *testing.T) {
-	simulate(t, func(t *world) {
-		s := newSteps(t)
-		g := openChat(t, s.url)
+	simulate(t, func(t *testWorld) {
+		s := newScriptedService(t)
+		g := startWithChat(t, s.url)
 		for range 50 {
-			s.next(503)
+			s.script(503)
 			g.Get("/chat/")
 		}
 		// The budget is a fifth of the requests, and 30 more.
@@ -152,40 +152,40 @@ func TestRetryBudget(t *testing.T) {
 }
 
 // A client that goes away is no failure of the service, and nothing is sent again for it.
-func TestRetryCancelled(t *testing.T) {
-	simulate(t, func(t *world) {
-		var arrived, left atomic.Int64
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestClientDisconnectIsNotRetried(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		var arrived, canceled atomic.Int64
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			arrived.Add(1)
 			<-r.Context().Done()
-			left.Add(1)
+			canceled.Add(1)
 		})
-		g := openChat(t, target)
+		g := startWithChat(t, target)
 		for range 8 { // more than opens a circuit
-			c := g.dial(head("GET /chat/"))
-			g.wantUnderWay(1)
+			c := g.sendRaw(requestHead("GET /chat/"))
+			g.wantInFlight(1)
 			c.Close()
-			g.wantUnderWay(0)
+			g.wantInFlight(0)
 		}
 		g.wantNoFailure("chat", target)
-		if arrived.Load() != 8 || left.Load() != 8 {
-			t.Errorf("of 8 requests %d arrived and %d were canceled", arrived.Load(), left.Load())
+		if arrived.Load() != 8 || canceled.Load() != 8 {
+			t.Errorf("of 8 requests %d arrived and %d were canceled", arrived.Load(), canceled.Load())
 		}
 	})
 }
 
 // A client that does not send its body to the end is no failure of the service either, and waits for nothing.
-func TestBodyBroken(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := reading(t)
-		g := open(t, setup{targets: targets{"chat": target},
+func TestIncompleteUploadIsNotUpstreamFailure(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := uploadService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
 			routes: `{"defaults":{"retries":{"attempts":2,"body_bytes_max":0},"body_bytes_max":10,"rates":[]}}`})
 		for range 8 {
 			g.Post("/chat/", io.MultiReader(strings.NewReader("longer than it may be"))).
 				WantProblem(413, "body-too-large")
-			g.dial(head("POST /chat/", "Content-Length: 10") + "half").Close()
+			g.sendRaw(requestHead("POST /chat/", "Content-Length: 10") + "half").Close()
 		}
-		g.wantUnderWay(0)
+		g.wantInFlight(0)
 		g.wantNoFailure("chat", target)
 		g.Post("/chat/", "short").Want(200)
 	})
@@ -193,20 +193,20 @@ func TestBodyBroken(t *testing.T) {
 
 // One page that fails, however often, closes the route for nobody; a service that takes no connections is not waited for, and comes
 // back by itself.
-func TestOnlyUpstream(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestCircuitOpensOnlyForUnreachableUpstream(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/broken" {
 				panic(http.ErrAbortHandler)
 			}
 			io.WriteString(w, "ok")
 		})
-		g := openChat(t, target)
+		g := startWithChat(t, target)
 		for range 4 * maxFailures {
 			g.Get("/chat/broken")
 		}
 		g.Get("/chat/").WantBody("ok")
-		t.aliases.Store(target.Host, nobody.Host)
+		t.aliases.Store(target.Host, unreachableURL.Host)
 		g.router.Proxy("chat").pool.CloseIdleConnections()
 		for range maxFailures {
 			g.Post("/chat/", "{}")
@@ -217,16 +217,16 @@ func TestOnlyUpstream(t *testing.T) {
 			t.Errorf("operators do not see that it is down: %+v", s)
 		}
 		t.aliases.Clear()
-		pass(checkInterval)
+		advanceTime(checkInterval)
 		g.Get("/chat/").WantBody("ok")
 	})
 }
 
 // Nobody notices that a candidate is dead but the release.
-func TestDeadCandidate(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, text(t, "primary"))
-		g.release("chat", nobody, 100)
+func TestDeadCandidateFallsBackToPrimary(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, textService(t, "primary"))
+		g.startCanary("chat", unreachableURL, 100)
 		const requests = 4 * maxFailures
 		for range requests {
 			g.Post("/chat/", "{}").WantBody("primary")
@@ -239,22 +239,22 @@ func TestDeadCandidate(t *testing.T) {
 }
 
 // Where the primary is dead, too, the fallback takes what a candidate should, and is not told who asks.
-func TestDeadCandidateAndPrimary(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{routes: fmt.Sprintf(`{"defaults":{"retries":{"attempts":3}},"routes":{"shop":{"upstream":%q,"fallback":%q}}}`,
-			nobody, echo(t))})
-		g.release("shop", nobody.JoinPath("v2"), 100)
-		g.as("minji").Post("/shop/", "{}").WantBody(insider)
+func TestDeadCandidateAndPrimaryUseFallback(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"defaults":{"retries":{"attempts":3}},"routes":{"shop":{"upstream":%q,"fallback":%q}}}`,
+			unreachableURL, headerEchoService(t))})
+		g.startCanary("shop", unreachableURL.JoinPath("v2"), 100)
+		g.asUser("minji").Post("/shop/", "{}").WantBody(forwardedHeaders)
 	})
 }
 
 // A service that refuses some requests for now, as auth does while many log in, still gets all others; nothing is sent again at once.
-func TestRefusedForNow(t *testing.T) {
-	simulate(t, func(t *world) {
-		var refused atomic.Int64
-		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestRetryAfterResponseIsNotRetried(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		var rejected atomic.Int64
+		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/login" {
-				refused.Add(1)
+				rejected.Add(1)
 				w.Header().Set("Retry-After", "1")
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
@@ -263,37 +263,37 @@ func TestRefusedForNow(t *testing.T) {
 			g.Put("/chat/login", "{}").Want(503).WantBody("")
 		}
 		g.Get("/chat/").Want(200)
-		if n := refused.Load(); n != 10 {
+		if n := rejected.Load(); n != 10 {
 			t.Errorf("10 requests reached the service %d times", n)
 		}
 	})
 }
 
 // Of many upstreams those are kept of which something is known.
-func TestEndpointsForgotten(t *testing.T) {
-	simulate(t, func(t *world) {
-		proxy := openChat(t, nil).router.Proxy("chat")
-		at := func(i int) *url.URL { return &url.URL{Scheme: "http", Host: "127.0.0.1:" + strconv.Itoa(10_000+i)} }
-		fails := proxy.endpointFor(at(0))
+func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		proxy := startWithChat(t, nil).router.Proxy("chat")
+		upstreamURL := func(i int) *url.URL { return &url.URL{Scheme: "http", Host: "127.0.0.1:" + strconv.Itoa(10_000+i)} }
+		failing := proxy.endpointFor(upstreamURL(0))
 		for range maxFailures {
-			fails.recordAttempt(resultFailed, time.Now(), time.Now())
+			failing.recordAttempt(resultFailed, time.Now(), time.Now())
 		}
 		for i := range 100 {
-			proxy.endpointFor(at(1 + i))
+			proxy.endpointFor(upstreamURL(1 + i))
 		}
-		if len(proxy.endpoints) != maxEndpoints || proxy.endpointFor(at(0)) != fails {
+		if len(proxy.endpoints) != maxEndpoints || proxy.endpointFor(upstreamURL(0)) != failing {
 			t.Errorf("%d endpoints, the one that fails is kept: %v", len(proxy.endpoints),
-				proxy.endpointFor(at(0)) == fails)
+				proxy.endpointFor(upstreamURL(0)) == failing)
 		}
 	})
 }
 
 // Tokens that cannot be checked are not taken for bad ones.
-func TestAuthAway(t *testing.T) {
-	simulate(t, func(t *world) {
-		t.auth.url = failing(t, 503)
-		g := openChat(t, text(t, "hello"))
-		g.as("minji").Get("/chat/").WantProblem(503, codeAuthUnavailable)
+func TestTokensGet503WhileAuthIsDown(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		t.auth.url = statusService(t, 503)
+		g := startWithChat(t, textService(t, "hello"))
+		g.asUser("minji").Get("/chat/").WantProblem(503, codeAuthUnavailable)
 		g.Get("/chat/").WantBody("hello")
 		if body := g.Get("/ready").WantProblem(503, "starting").Body; strings.Contains(body, t.auth.url.Host) {
 			t.Errorf("/ready shows an address: %s", body)
@@ -306,22 +306,22 @@ func TestAuthAway(t *testing.T) {
 
 // A route's timeout applies even if it is longer than the server framework's write timeout.
 func TestLongTimeout(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) { time.Sleep(2 * time.Minute) })
-		open(t, setup{targets: targets{"chat": target},
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) { time.Sleep(2 * time.Minute) })
+		startGateway(t, gatewaySetup{targets: targets{"chat": target},
 			routes: `{"routes":{"chat":{"timeout":"10m"}}}`}).Get("/chat/").Want(200)
 	})
 }
 
 // A service that hangs does not take the room of the others.
-func TestHangingServiceIsAlone(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": text(t, ""), "pay": text(t, "")}})
-		waiting := &g.router.Proxy("chat").Backend.inFlight
-		waiting.Add(maxInFlight)
+func TestOverloadedServiceDoesNotAffectOthers(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, ""), "pay": textService(t, "")}})
+		inFlight := &g.router.Proxy("chat").Backend.inFlight
+		inFlight.Add(maxInFlight)
 		g.Post("/chat/", "{}").WantProblem(503, "overloaded").WantText(notApplied)
 		g.Get("/pay/").Want(200)
-		waiting.Add(-maxInFlight)
+		inFlight.Add(-maxInFlight)
 		g.Get("/chat/").Want(200)
 	})
 }

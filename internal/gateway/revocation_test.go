@@ -18,8 +18,8 @@ import (
 	"dongne/internal/token"
 )
 
-// endless are the starts of responses that never end, by path.
-var endless = map[string]string{
+// endlessResponses are the starts of responses that never end, by path.
+var endlessResponses = map[string]string{
 	"websocket": "101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n",
 	"events":    "200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n:\r\n",
 	"ndjson":    "200 OK\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n",
@@ -29,34 +29,34 @@ var endless = map[string]string{
 	"long-poll": "",
 }
 
-// stalling returns an upstream that starts one of the endless responses, and the number of its open
+// stallingService returns an upstream that starts one of the endless responses, and the number of its open
 // requests.
-func stalling(t *world) (*url.URL, *atomic.Int64) {
+func stallingService(t *testWorld) (*url.URL, *atomic.Int64) {
 	var pending atomic.Int64
 	return rawService(t, func(c rawConn, r *http.Request) {
 		pending.Add(1)
 		defer pending.Add(-1)
-		if start := endless[r.URL.Path[1:]]; start != "" {
+		if start := endlessResponses[r.URL.Path[1:]]; start != "" {
 			c.send("HTTP/1.1 " + start)
 		}
 		io.Copy(io.Discard, c.in)
 	}), &pending
 }
 
-// openUnfinished starts a request. The function that it returns waits for the end, and checks that
+// startEndlessRequest starts a request. The function that it returns waits for the end, and checks that
 // the response was cut, or that a response which had not started has the given status.
-func openUnfinished(g *gate, route, kind, credential string) (wantCut func(status int)) {
+func startEndlessRequest(g *testGateway, route, kind, credential string) (wantAborted func(status int)) {
 	request := "GET /" + route + "/" + kind
 	switch kind {
 	case "long-poll":
-		c := g.dial(head(request, credential))
-		return func(status int) { c.response(status) }
+		c := g.sendRaw(requestHead(request, credential))
+		return func(status int) { c.wantResponse(status) }
 	case "websocket":
-		c := g.dial(head(request, credential, upgrade))
-		c.response(101)
+		c := g.sendRaw(requestHead(request, credential, websocketHeaders))
+		c.wantResponse(101)
 		return func(int) { wantEnd(g.t, c.in, nil) } // the missing close frame shows that it was cut
 	}
-	body := g.dial(head(request, credential, "Accept-Encoding: gzip")).response(200).Body
+	body := g.sendRaw(requestHead(request, credential, "Accept-Encoding: gzip")).wantResponse(200).Body
 	return func(int) {
 		if _, err := io.ReadAll(body); err != io.ErrUnexpectedEOF {
 			g.t.Errorf("%s ended with %v, want an unexpected EOF", request, err)
@@ -64,36 +64,36 @@ func openUnfinished(g *gate, route, kind, credential string) (wantCut func(statu
 	}
 }
 
-func TestUnfinishedResponsesEndWithRights(t *testing.T) {
-	for status, loseRights := range map[int]func(a *fakeAuth){
+func TestResponsesAreAbortedWhenAccessIsLost(t *testing.T) {
+	for status, loseAccess := range map[int]func(a *fakeAuth){
 		http.StatusUnauthorized: (*fakeAuth).revoke,
-		http.StatusForbidden:    func(a *fakeAuth) { a.set(func() { a.groups = []string{"other"} }) },
+		http.StatusForbidden:    func(a *fakeAuth) { a.update(func() { a.groups = []string{"other"} }) },
 	} {
-		simulate(t, func(t *world) {
-			target, pending := stalling(t)
-			g := open(t, setup{targets: targets{"logs": target}, routes: fmt.Sprintf(`{"defaults":{"timeout":"10m"},"routes":{
+		simulate(t, func(t *testWorld) {
+			target, pending := stallingService(t)
+			g := startGateway(t, gatewaySetup{targets: targets{"logs": target}, routes: fmt.Sprintf(`{"defaults":{"timeout":"10m"},"routes":{
 				"logs": {"groups":["staff"]}, "shop": {"upstream":%q,"groups":["a","staff"]}}}`, target)})
 			access := t.auth.mint("minji", time.Hour, "staff")
-			t.auth.set(func() { t.auth.groups, t.auth.apiKeys = []string{"staff"}, texts{"dk_1": access} })
-			var cuts []func(int)
+			t.auth.update(func() { t.auth.groups, t.auth.apiKeys = []string{"staff"}, stringMap{"dk_1": access} })
+			var abortChecks []func(int)
 			for _, credential := range []string{
 				"Cookie: " + accessCookie + "=" + access, "Authorization: Bearer " + access, "Authorization: Bearer dk_1",
 			} {
-				for kind := range endless {
-					cuts = append(cuts, openUnfinished(g, "shop", kind, credential))
+				for kind := range endlessResponses {
+					abortChecks = append(abortChecks, startEndlessRequest(g, "shop", kind, credential))
 				}
-				cuts = append(cuts, openUnfinished(g, "logs", "ndjson", credential))
+				abortChecks = append(abortChecks, startEndlessRequest(g, "logs", "ndjson", credential))
 			}
-			pass(watchAfter + groupCheckInterval)
-			t.wantCount("/revocations/sessions", len(cuts))
+			advanceTime(watchAfter + groupCheckInterval)
+			t.wantCount("/revocations/sessions", len(abortChecks))
 			before := pending.Load()
-			loseRights(t.auth)
-			pass(groupCheckInterval)
-			if after := pending.Load(); before != int64(len(cuts)) || after != 0 {
-				t.Fatalf("of %d requests %d were open with the rights, and %d without", len(cuts), before, after)
+			loseAccess(t.auth)
+			advanceTime(groupCheckInterval)
+			if after := pending.Load(); before != int64(len(abortChecks)) || after != 0 {
+				t.Fatalf("of %d requests %d were open with the rights, and %d without", len(abortChecks), before, after)
 			}
-			for _, wantCut := range cuts {
-				wantCut(status)
+			for _, wantAborted := range abortChecks {
+				wantAborted(status)
 			}
 			g.wantNoFailure("shop", target)
 		})
@@ -101,16 +101,16 @@ func TestUnfinishedResponsesEndWithRights(t *testing.T) {
 }
 
 func TestUploadEndsWithSession(t *testing.T) {
-	simulate(t, func(t *world) {
-		target, pending := stalling(t)
-		g := open(t, setup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, target)})
-		c := g.dial(head("POST /shop/long-poll", "Authorization: "+t.auth.bearer("minji"),
+	simulate(t, func(t *testWorld) {
+		target, pending := stallingService(t)
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, target)})
+		c := g.sendRaw(requestHead("POST /shop/long-poll", "Authorization: "+t.auth.bearer("minji"),
 			"Transfer-Encoding: chunked"))
 		c.send("8000\r\n" + strings.Repeat("a", 0x8000) + "\r\n")
-		pass(watchAfter)
+		advanceTime(watchAfter)
 		before := pending.Load()
 		t.auth.revoke()
-		c.reply().WantProblem(401, "token-invalid").WantText(unknownEnd)
+		c.readReply().WantProblem(401, "token-invalid").WantText(outcomeUnknown)
 		synctest.Wait()
 		if after := pending.Load(); before != 1 || after != 0 {
 			t.Errorf("%d uploads were open before the logout, and %d after it", before, after)
@@ -119,15 +119,15 @@ func TestUploadEndsWithSession(t *testing.T) {
 }
 
 func TestLogoutGetsItsResponse(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{})
-		t.auth.set(func() { t.auth.gate = make(chan struct{}) })
-		c := g.dial(head("POST /auth/logout", "Authorization: "+t.auth.bearer("minji")))
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{})
+		t.auth.update(func() { t.auth.unblock = make(chan struct{}) })
+		c := g.sendRaw(requestHead("POST /auth/logout", "Authorization: "+t.auth.bearer("minji")))
 		synctest.Wait()
 		t.auth.revoke()
-		pass(2 * watchAfter)
-		close(t.auth.gate)
-		c.response(204)
+		advanceTime(2 * watchAfter)
+		close(t.auth.unblock)
+		c.wantResponse(204)
 	})
 }
 
@@ -141,10 +141,10 @@ type neverRevoked struct{ serve.Verifier }
 func (neverRevoked) AfterRevoked(*token.Claims, func()) func() { return func() {} }
 func (neverRevoked) Age() time.Duration                        { return 0 }
 
-// cutAfter returns when a response is cut whose token expires after 5 minutes, or 0 if it lasts a day.
-func cutAfter(t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool) time.Duration {
-	front := &Router{Sessions: &Sessions{Transport: auth}, Verifier: neverRevoked{}}
-	proxy, start := &Proxy{Route: Route{Groups: groups}, router: front}, time.Now()
+// timeUntilAbort returns when a response is cut whose token expires after 5 minutes, or 0 if it lasts a day.
+func timeUntilAbort(t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool) time.Duration {
+	router := &Router{Sessions: &Sessions{Transport: auth}, Verifier: neverRevoked{}}
+	proxy, start := &Proxy{Route: Route{Groups: groups}, router: router}, time.Now()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	p := &proxyRequest{proxy: proxy, r: httptest.NewRequest("GET", "/", nil), cancel: cancel}
 	w := p.newAccessWatch(&token.Claims{Session: session, Expires: start.Add(5 * time.Minute)})
@@ -187,7 +187,7 @@ func TestGroupCheckTiming(t *testing.T) {
 					}
 					return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(body))}, nil
 				})
-				if got := cutAfter(t, auth, []string{"staff"}, "s_1", -1, true); got < c.min || got > c.max {
+				if got := timeUntilAbort(t, auth, []string{"staff"}, "s_1", -1, true); got < c.min || got > c.max {
 					t.Errorf("cut after %v, want %v to %v", got, c.min, c.max)
 				}
 			})
@@ -195,7 +195,7 @@ func TestGroupCheckTiming(t *testing.T) {
 	}
 }
 
-func TestTokenExpiryCutsOnlyWhatCannotBeWatched(t *testing.T) {
+func TestTokenExpiryAbortsOnlySessionlessResponses(t *testing.T) {
 	const expiry = 5 * time.Minute
 	auth := http.RoundTripper(roundTripFunc(nil))
 	for name, c := range map[string]struct {
@@ -215,7 +215,7 @@ func TestTokenExpiryCutsOnlyWhatCannotBeWatched(t *testing.T) {
 		"other provider, file of group": {nil, []string{"staff"}, "", 1000, false, expiry},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			if got := cutAfter(t, c.auth, c.groups, c.session, c.length, c.stream); got != c.want {
+			if got := timeUntilAbort(t, c.auth, c.groups, c.session, c.length, c.stream); got != c.want {
 				t.Errorf("%s: cut after %v, want %v", name, got, c.want)
 			}
 		})

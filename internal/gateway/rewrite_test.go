@@ -18,8 +18,8 @@ func TestNoContentTypeIsAdded(t *testing.T) {
 		"/error":     "404 Not Found\r\nContent-Length: 6\r\n\r\n<html>",
 		"/unchanged": "304 Not Modified\r\n\r\n",
 	}
-	simulate(t, func(t *world) {
-		g := openChat(t, rawService(t, func(c rawConn, r *http.Request) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, rawService(t, func(c rawConn, r *http.Request) {
 			response := strings.Replace(responses[r.URL.Path], "\r\n", "\r\nConnection: close\r\n", 1)
 			c.send("HTTP/1.1 " + response)
 		}))
@@ -62,13 +62,13 @@ func TestRewriteLocation(t *testing.T) {
 
 // An app gets its prefix exactly once, whichever of the X-Forwarded headers it honors.
 func TestPrefixIsAddedOnce(t *testing.T) {
-	simulate(t, func(t *world) {
-		app := service(t, func(w http.ResponseWriter, r *http.Request) {
+	simulate(t, func(t *testWorld) {
+		app := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Location", r.FormValue("location"))
 			w.Header().Set("Set-Cookie", "a=b; Path="+r.FormValue("cookie"))
 			w.WriteHeader(http.StatusCreated)
 		})
-		g := open(t, setup{targets: targets{"chat": app}, routes: fmt.Sprintf(`{"routes":{
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": app}, routes: fmt.Sprintf(`{"routes":{
 	"shop": {"upstream":%[1]q}, "kept": {"upstream":%[1]q,"keep_host":true},
 	"base": {"upstream":"%[1]s/base"},
 	"site": {"upstream":%[1]q,"host":"site.test"},
@@ -97,7 +97,7 @@ func TestPrefixIsAddedOnce(t *testing.T) {
 			g.Get("/"+name+"/?location="+url.QueryEscape(c.location), "Host", host).
 				WantHeader("Location", c.want)
 		}
-		g.dial("GET /shop/?location=cart HTTP/1.0\r\n\r\n").reply().WantHeader("Location", "cart")
+		g.sendRaw("GET /shop/?location=cart HTTP/1.0\r\n\r\n").readReply().WantHeader("Location", "cart")
 		for request, want := range map[string]string{
 			"/shop/?cookie=/": "/shop/", "/shop/?cookie=/shop": "/shop", "/shop/?cookie=/shop/a": "/shop/a",
 			"/shop/?cookie=/shopping": "/shop/shopping", "/chat/?cookie=/chat": "/chat/chat",

@@ -59,7 +59,7 @@ func TestReadRoutes(t *testing.T) {
 }
 
 // Each error names the file, the route and the field.
-func TestReadRoutesRefuses(t *testing.T) {
+func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 	rate := func(fields string) string {
 		return `"rates":[{"by":"route","requests":9,"window":"1s"},{` + fields + `}]`
 	}
@@ -98,18 +98,18 @@ func TestReadRoutesRefuses(t *testing.T) {
 		{`"Auth":"required"`, "Auth"},
 		{`"auth":"required","auth":"optional"`, "auth"},
 	} {
-		for _, whole := range []string{`{"routes":{"chat":{` + c.route + `}}}`, `{"defaults":{` + c.route + `}}`} {
-			path := routesFile(t, whole)
+		for _, content := range []string{`{"routes":{"chat":{` + c.route + `}}}`, `{"defaults":{` + c.route + `}}`} {
+			path := routesFile(t, content)
 			_, err := ReadRoutes(path, []string{"chat"})
 			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), path) {
-				t.Errorf("ReadRoutes(%s): %v, want one that begins with the file and says %q", whole, err, c.want)
+				t.Errorf("ReadRoutes(%s): %v, want one that begins with the file and says %q", content, err, c.want)
 				continue
 			}
-			if strings.HasPrefix(whole, `{"routes"`) && !strings.Contains(err.Error(), "routes.chat") {
-				t.Errorf("ReadRoutes(%s): %v does not name the route", whole, err)
+			if strings.HasPrefix(content, `{"routes"`) && !strings.Contains(err.Error(), "routes.chat") {
+				t.Errorf("ReadRoutes(%s): %v does not name the route", content, err)
 			}
 			if strings.Contains(err.Error(), "secret") {
-				t.Errorf("ReadRoutes(%s): %v tells a password", whole, err)
+				t.Errorf("ReadRoutes(%s): %v tells a password", content, err)
 			}
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestChoose(t *testing.T) {
+func TestSelectRoutes(t *testing.T) {
 	off := func(services string) string {
 		return routesFile(t, `{"routes": {"`+strings.ReplaceAll(services, " ", `": false, "`)+`": false}}`)
 	}
@@ -20,7 +20,7 @@ func TestChoose(t *testing.T) {
 	for _, c := range []struct {
 		named, routes string
 		want          string // those that are there
-		refused       string
+		wantErr       string
 	}{
 		{"", "", "auth chat geo market pay search", ""},
 		{"chat pay", "", "auth chat pay", ""},
@@ -38,17 +38,17 @@ func TestChoose(t *testing.T) {
 	} {
 		var all []*Backend
 		for _, name := range strings.Fields("auth chat geo market pay search") {
-			about := map[string]string{
+			spec := map[string]string{
 				"search": "info:\n  x-needs: geo\n",
 				"market": "info:\n  x-needs: chat search absent\n",
 			}[name]
-			all = append(all, backend(name, about))
+			all = append(all, newTestBackend(name, spec))
 		}
 		all[3].Dir = "examples/market"
 		_, err := selectRoutes(all, strings.Fields(c.named), c.routes)
-		if c.refused != "" {
-			if err == nil || !strings.Contains(err.Error(), c.refused) {
-				t.Errorf("selectRoutes(%q, %s): %v, want %q", c.named, c.routes, err, c.refused)
+		if c.wantErr != "" {
+			if err == nil || !strings.Contains(err.Error(), c.wantErr) {
+				t.Errorf("selectRoutes(%q, %s): %v, want %q", c.named, c.routes, err, c.wantErr)
 			}
 			continue
 		}

@@ -27,12 +27,12 @@ const (
 )
 
 // form returns a client that sends its bodies as forms.
-func (g *gate) form() servetest.Client {
+func (g *testGateway) form() servetest.Client {
 	return g.With("Content-Type", "application/x-www-form-urlencoded")
 }
 
 // logIn logs minji in and returns her browser's Cookie header.
-func (g *gate) logIn() string {
+func (g *testGateway) logIn() string {
 	g.t.Helper()
 	return cookiesOf(g.form().Post("/login", rightPassword).Want(303))
 }
@@ -55,13 +55,13 @@ func cookiesOf(r *servetest.Reply) string {
 // wantCleared checks that a reply clears the session cookies.
 func wantCleared(r *servetest.Reply) {
 	r.T.Helper()
-	gone := 0
+	cleared := 0
 	for _, c := range setCookies(r) {
 		if c.MaxAge < 0 && c.Value == "" && session.Owns(c.Name) {
-			gone++
+			cleared++
 		}
 	}
-	if gone != 2 {
+	if cleared != 2 {
 		r.T.Errorf("%v: the session is not cleared: %v", r, r.Header)
 	}
 }
@@ -93,8 +93,8 @@ func wantMinji(r *servetest.Reply) *servetest.Reply {
 
 // The cookies are HttpOnly and SameSite, and also Secure if the browser has used HTTPS.
 func TestLogInCookies(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{env: texts{"TRUSTED_PROXIES": "127.0.0.1"}})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{env: stringMap{"TRUSTED_PROXIES": "127.0.0.1"}})
 		for proto, prefix := range map[string]string{"http": "", "https": "__Host-"} {
 			reply := g.form().Post("/login", rightPassword+"&next=%2Fchat%2F%3Fa%3Db",
 				"X-Forwarded-Proto", proto).Want(303)
@@ -102,16 +102,16 @@ func TestLogInCookies(t *testing.T) {
 				"no-store"), prefix, "")
 		}
 		synctest.Wait()
-		if a := t.auth; a.body != `{"code":"","login":"minji","password":"right"}` ||
-			a.last.Get("X-Forwarded-For") != "127.0.0.1" || a.last.Get("Cookie") != "" {
-			t.Errorf("auth received %s %v", a.body, a.last)
+		if a := t.auth; a.lastBody != `{"code":"","login":"minji","password":"right"}` ||
+			a.lastHeader.Get("X-Forwarded-For") != "127.0.0.1" || a.lastHeader.Get("Cookie") != "" {
+			t.Errorf("auth received %s %v", a.lastBody, a.lastHeader)
 		}
 	})
 }
 
-func TestLogInRefused(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{})
+func TestFailedLogInSetsNoCookies(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{})
 		for _, c := range []struct {
 			body, want string
 			status     int // of auth's response; 0 for the normal one
@@ -120,7 +120,7 @@ func TestLogInRefused(t *testing.T) {
 			{"login=minji&password=right", "/login?next=%2F&refused=auth-away", 502},
 			{"login=minji&password=right", "/login?next=%2F&refused=status-429", 429},
 		} {
-			t.auth.set(func() { t.auth.answers["/login"] = c.status })
+			t.auth.update(func() { t.auth.forcedStatus["/login"] = c.status })
 			g.form().Post("/login", c.body).Want(303).WantHeader("Location", c.want).WantHeader("Set-Cookie", "")
 		}
 		g.form().Post("/login", "login="+strings.Repeat("a", maxAuthBodyBytes)).WantProblem(413, "body-too-large")
@@ -131,11 +131,11 @@ func TestLogInRefused(t *testing.T) {
 
 // A page on another origin can neither log a user in nor out.
 func TestSessionCrossOrigin(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{})
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{})
 		browser := g.form().With("Cookie", g.logIn())
 		for _, path := range []string{"/login", "/logout"} {
-			for value, name := range map[string]string{foreign: "Origin", "null": "Origin",
+			for value, name := range map[string]string{foreignOrigin: "Origin", "null": "Origin",
 				"cross-site": "Sec-Fetch-Site", "same-site": "Sec-Fetch-Site"} {
 				browser.Post(path, rightPassword, name, value).WantProblem(403, "cross-origin").
 					WantHeader("Set-Cookie", "")
@@ -149,8 +149,8 @@ func TestSessionCrossOrigin(t *testing.T) {
 
 // The session's cookies become a token, and no service receives them. Other cookies are unchanged.
 func TestCookiesBecomeToken(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, echo(t))
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, headerEchoService(t))
 		cookie := g.logIn()
 		access := strings.TrimPrefix(strings.Split(cookie, "; ")[0], accessCookie+"=")
 		bearer, minji := "Authorization: Bearer "+access+"\r\n", "X-Auth-Request-User: minji\r\n"
@@ -162,60 +162,60 @@ func TestCookiesBecomeToken(t *testing.T) {
 			{"__Host-" + accessCookie + "=" + access + "; a=b", "Cookie: a=b\r\n", ""}, // of another scheme
 			{"dongne_theme=dark", "Cookie: dongne_theme=dark\r\n", ""},
 		} {
-			g.dial(head("GET /chat/", "Cookie: "+c.cookies)).reply().WantBody(c.want+insider).WantHeader("Vary", c.vary)
+			g.sendRaw(requestHead("GET /chat/", "Cookie: "+c.cookies)).readReply().WantBody(c.want+forwardedHeaders).WantHeader("Vary", c.vary)
 		}
 		// The request's own token comes first, and the cookies are still removed.
 		junho := t.auth.bearer("junho")
 		g.Get("/chat/", "Cookie", cookie, "Authorization", junho).
-			WantBody("Authorization: " + junho + "\r\nX-Auth-Request-User: junho\r\n" + insider)
+			WantBody("Authorization: " + junho + "\r\nX-Auth-Request-User: junho\r\n" + forwardedHeaders)
 	})
 }
 
 // Tokens that expire soon are refreshed once, however many requests have them.
-func TestRefreshOnce(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, echo(t))
+func TestConcurrentRequestsShareOneRefresh(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, headerEchoService(t))
 		cookie := g.logIn()
-		t.auth.set(func() { t.auth.gate = make(chan struct{}) })
-		pass(t.auth.life - session.RefreshMargin)
-		var all [20]string
+		t.auth.update(func() { t.auth.unblock = make(chan struct{}) })
+		advanceTime(t.auth.tokenLifetime - session.RefreshMargin)
+		var newCookies [20]string
 		var wg sync.WaitGroup
-		for i := range all {
+		for i := range newCookies {
 			wg.Go(func() {
 				reply, _ := g.Try("GET", "/chat/", nil, "Cookie", cookie, "User-Agent", "Firefox")
-				all[i] = cookiesOf(wantMinji(reply).WantHeader("Cache-Control", "no-store"))
+				newCookies[i] = cookiesOf(wantMinji(reply).WantHeader("Cache-Control", "no-store"))
 			})
 		}
 		synctest.Wait()
-		close(t.auth.gate)
+		close(t.auth.unblock)
 		wg.Wait()
-		if got := slices.Compact(all[:]); len(got) != 1 || got[0] == cookie || got[0] == "" {
+		if got := slices.Compact(newCookies[:]); len(got) != 1 || got[0] == cookie || got[0] == "" {
 			t.Fatalf("new cookies %q, before %q", got, cookie)
 		}
-		g.Get("/chat/", "Cookie", all[0]).WantHeader("Set-Cookie", "")
+		g.Get("/chat/", "Cookie", newCookies[0]).WantHeader("Set-Cookie", "")
 		t.wantCount("/oauth2/token", 1)
-		if h := t.auth.last; h.Get("User-Agent") != "Firefox" || h.Get("X-Forwarded-For") != "127.0.0.1" {
+		if h := t.auth.lastHeader; h.Get("User-Agent") != "Firefox" || h.Get("X-Forwarded-For") != "127.0.0.1" {
 			t.Errorf("auth did not learn which browser it is: %v", h)
 		}
 	})
 }
 
 // The cookies are cleared if auth rejects the session, but not if auth is unavailable.
-func TestRefreshRefused(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, echo(t))
+func TestCookiesAreClearedOnlyIfAuthRejectsRefresh(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, headerEchoService(t))
 		withToken := func(life time.Duration) servetest.Client {
 			return g.With("Cookie", accessCookie+"="+t.auth.mint("minji", life)+"; "+refreshCookie+"=dr_unknown")
 		}
 		for range 2 {
-			wantCleared(withToken(-time.Minute).Get("/chat/").WantBody(insider))
+			wantCleared(withToken(-time.Minute).Get("/chat/").WantBody(forwardedHeaders))
 		}
 		t.wantCount("/oauth2/token", 2) // a rejection is not cached
 		wantCleared(g.Get("/chat/", "Cookie", accessCookie+"=nonsense"))
 		// While auth is down, a token that expires soon still works, and no cookie is cleared.
 		expired := g.With("Cookie", refreshCookie+"=dr_unknown")
 		for _, status := range []int{500, 503, 404, 429} {
-			t.auth.set(func() { t.auth.answers["/oauth2/token"] = status })
+			t.auth.update(func() { t.auth.forcedStatus["/oauth2/token"] = status })
 			wantMinji(withToken(session.RefreshMargin/2).Get("/chat/")).WantHeader("Set-Cookie", "")
 			expired.Post("/chat/", "{}").WantProblem(503,
 				codeAuthUnavailable).WantText(notApplied).WantHeader("Set-Cookie", "")
@@ -229,10 +229,10 @@ func TestRefreshRefused(t *testing.T) {
 
 // The cookies of an earlier release are renamed, unless they may belong to another installation on
 // the same host.
-func TestReleasedCookies(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, echo(t))
-		t.auth.set(func() { t.auth.refreshes["dr_old"] = "dr_new" })
+func TestCookiesOfEarlierReleaseAreRenamed(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, headerEchoService(t))
+		t.auth.update(func() { t.auth.refreshes["dr_old"] = "dr_new" })
 		for _, life := range []time.Duration{time.Hour, -time.Minute} {
 			reply := wantMinji(g.Get("/chat/", "Cookie", "dongne_access="+t.auth.mint("minji",
 				life)+"; dongne_refresh=dr_old"))
@@ -244,30 +244,30 @@ func TestReleasedCookies(t *testing.T) {
 		}
 		other := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"http://127.0.0.1:8090/auth"}`)) + ".c2ln"
 		g.Get("/chat/", "Cookie", "dongne_access="+other+"; dongne_refresh=dr_unknown").
-			WantBody(insider).WantHeader("Set-Cookie", "")
+			WantBody(forwardedHeaders).WantHeader("Set-Cookie", "")
 	})
 }
 
 // A client that guesses refresh tokens is limited at the gateway, without affecting other clients.
-func TestRefreshFlood(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"TRUSTED_PROXIES": "127.0.0.1"}})
+func TestRefreshesAreRateLimited(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TRUSTED_PROXIES": "127.0.0.1"}})
 		flooder := g.With("X-Forwarded-For", "2001:db8::1")
 		for i := range refreshPolicy.Burst {
 			flooder.Get("/chat/", "Cookie", fmt.Sprint(refreshCookie, "=dr_made_up_", i)).Want(200)
 		}
 		flooder.Get("/chat/", "Cookie", refreshCookie+"=dr_more").WantProblem(429, "rate-limited")
 		t.wantCount("/oauth2/token", refreshPolicy.Burst)
-		t.auth.set(func() { t.auth.life = session.RefreshMargin / 2 })
+		t.auth.update(func() { t.auth.tokenLifetime = session.RefreshMargin / 2 })
 		wantSessionCookies(g.Get("/chat/", "Cookie", g.logIn(), "X-Forwarded-For", "2001:db8:0:1::1"), "", "")
 	})
 }
 
 // While auth hangs, only a limited number of refreshes wait for it.
-func TestConcurrentRefreshes(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{env: texts{"TRUSTED_PROXIES": "127.0.0.1"}})
-		t.auth.set(func() { t.auth.gate = make(chan struct{}) })
+func TestConcurrentRefreshesAreLimited(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{env: stringMap{"TRUSTED_PROXIES": "127.0.0.1"}})
+		t.auth.update(func() { t.auth.unblock = make(chan struct{}) })
 		var requests sync.WaitGroup
 		for i := range maxConcurrentRefreshes + 1 {
 			browser := g.With("X-Forwarded-For", fmt.Sprint("192.0.2.", i%2),
@@ -276,22 +276,22 @@ func TestConcurrentRefreshes(t *testing.T) {
 		}
 		requests.Wait()
 		t.wantCount("/oauth2/token", maxConcurrentRefreshes)
-		t.auth.set(func() { t.auth.gate = nil })
+		t.auth.update(func() { t.auth.unblock = nil })
 		g.Get("/whoami", "Cookie", refreshCookie+"=dr_0").Want(401)
 	})
 }
 
 // Only auth can set the session's cookies, and a service's cookies are limited to its own path.
 func TestUpstreamCookies(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		const own = accessCookie + "=a; Path=/; HttpOnly"
-		t.auth.set(func() { t.auth.cookies = []string{own, "a=b; Path=/"} })
+		t.auth.update(func() { t.auth.cookies = []string{own, "a=b; Path=/"} })
 		others := []string{"a=b; path=/rooms; Secure", "c=d", "e=f; Path=/; HttpOnly", "__Host-g=h; Path=/"}
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header()["Set-Cookie"] = append([]string{"dongne_access=evil; Path=/",
 				"__Host-" + refreshCookie + "=evil"}, others...)
 		})
-		g := open(t, setup{targets: targets{"chat": target},
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
 			routes: fmt.Sprintf(`{"routes":{"raw":{"upstream":%q,"keep_prefix":true}}}`, target)})
 		for path, want := range map[string][]string{
 			"/auth/callback": {own, "a=b; Path=/auth/"},
@@ -307,9 +307,9 @@ func TestUpstreamCookies(t *testing.T) {
 }
 
 // A response to a request with a session varies by Cookie, in addition to the upstream's Vary.
-func TestVary(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestResponseWithSessionVariesByCookie(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Vary", "Accept-Language")
 		}))
 		if diff := cmp.Diff([]string{"Cookie", "Accept-Language"}, g.Get("/chat/", "Cookie",
@@ -320,16 +320,16 @@ func TestVary(t *testing.T) {
 }
 
 // A session that is revoked at auth is rejected at the gateway.
-func TestRevoked(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": echo(t)}, routes: `{"defaults":{"auth":"required"}}`})
-		minji := g.as("minji")
+func TestRevokedSessionIsRejected(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: `{"defaults":{"auth":"required"}}`})
+		minji := g.asUser("minji")
 		minji.Get("/chat/").Want(200)
 		t.auth.revoke()
 		synctest.Wait()
 		minji.Get("/chat/").Want(401)
 		g.Get("/chat/").WantProblem(401, "unauthenticated")
-		g.as("junho").Get("/chat/").Want(200)
-		g.as("junho").Get("/whoami").WantText(`"user":"junho"`)
+		g.asUser("junho").Get("/chat/").Want(200)
+		g.asUser("junho").Get("/whoami").WantText(`"user":"junho"`)
 	})
 }

@@ -45,22 +45,22 @@ func TestInvalidSettings(t *testing.T) {
 		"COOKIE_DOMAIN=https://example.com":     `COOKIE_DOMAIN="https://example.com": want a lowercase domain`,
 		"ADMIN_ADDR=here PEERS=there":           "\nADMIN_ADDR=",
 	} {
-		config, err := readTestConfig(t, Catalog{Backends: []*Backend{backend("auth", "")}}, environ)
+		config, err := readTestConfig(t, Catalog{Backends: []*Backend{newTestBackend("auth", "")}}, environ)
 		if err == nil {
 			err = config.CheckResources()
 		}
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("with %q: %v, want %q", environ, err, want)
 		}
-		if left, _ := os.ReadDir(config.dir); len(left) > 0 {
-			t.Errorf("with %q the check left %v", environ, left)
+		if files, _ := os.ReadDir(config.dir); len(files) > 0 {
+			t.Errorf("with %q the check left %v", environ, files)
 		}
 	}
 }
 
 // readTestConfig calls ReadConfig with NAME=value pairs that are separated by spaces.
 func readTestConfig(t *testing.T, catalog Catalog, environ string) (*Config, error) {
-	env := texts{}
+	env := stringMap{}
 	for _, pair := range strings.Fields(environ) {
 		name, value, _ := strings.Cut(pair, "=")
 		env[name] = value
@@ -70,7 +70,7 @@ func readTestConfig(t *testing.T, catalog Catalog, environ string) (*Config, err
 
 func TestURLOfServiceWithHyphen(t *testing.T) {
 	for _, variable := range []string{"USER_PROFILE_URL", "USER-PROFILE_URL"} {
-		catalog := Catalog{Backends: []*Backend{backend("user-profile", "")}}
+		catalog := Catalog{Backends: []*Backend{newTestBackend("user-profile", "")}}
 		config, err := readTestConfig(t, catalog, variable+"=http://127.0.0.1:1")
 		check(t, err)
 		if findBackend(config.backends, "user-profile").supervised {
@@ -80,7 +80,7 @@ func TestURLOfServiceWithHyphen(t *testing.T) {
 }
 
 // An auth that runs elsewhere verifies tokens even without a route, and is never started here.
-func TestWhichAuth(t *testing.T) {
+func TestAuthSelection(t *testing.T) {
 	noRoute := "ROUTES=" + routesFile(t, `{"routes":{"auth":false}}`)
 	for _, c := range []struct{ service, environ, want string }{
 		{"auth", "PORT=8080", "auth true, 1 routes, 1 to start, http://127.0.0.1:8080/auth"},
@@ -91,7 +91,7 @@ func TestWhichAuth(t *testing.T) {
 		{"chat", "AUTH_URL=http://a", "auth true, 1 routes, 1 to start"},
 		{"chat", "", "auth false, 1 routes, 1 to start"},
 	} {
-		config, err := readTestConfig(t, Catalog{Backends: []*Backend{backend(c.service, "")}}, c.environ)
+		config, err := readTestConfig(t, Catalog{Backends: []*Backend{newTestBackend(c.service, "")}}, c.environ)
 		check(t, err)
 		d := NewDevelopment(config, nil, nil)
 		got := fmt.Sprintf("auth %v, %d routes, %d to start, %s", d.Auth != nil, len(config.routes),

@@ -87,7 +87,7 @@ components:
     other: { type: http, scheme: basic }
 `
 
-func backend(name, spec string) *Backend { return NewBackend(name, []byte(spec)) }
+func newTestBackend(name, spec string) *Backend { return NewBackend(name, []byte(spec)) }
 
 // merge returns the merged spec of rootSpec and the backends, which must not cause warnings.
 func merge(t *testing.T, backends []*Backend, routes ...Route) *yaml.Node {
@@ -101,7 +101,7 @@ func merge(t *testing.T, backends []*Backend, routes ...Route) *yaml.Node {
 
 // If a route requires a token, its operations accept nothing else. An app at "/" hides the page.
 func TestMergeSpecsFollowsRoutes(t *testing.T) {
-	merged := merge(t, []*Backend{backend("chat", chatSpec), backend("geo", chatSpec)},
+	merged := merge(t, []*Backend{newTestBackend("chat", chatSpec), newTestBackend("geo", chatSpec)},
 		Route{Name: "chat", Auth: AuthRequired}, Route{Name: "geo"}, Route{Path: "/"})
 	if merged.Get("paths", "/") != nil {
 		t.Error("the spec has the start page")
@@ -118,7 +118,7 @@ func TestMergeSpecsFollowsRoutes(t *testing.T) {
 
 // A spec with an error is left out with a warning. The gateway still reads the rest of it.
 func TestInvalidSpecIsWarning(t *testing.T) {
-	b := backend("shop", strings.NewReplacer(
+	b := newTestBackend("shop", strings.NewReplacer(
 		"  title: shop\n", "  title: @shop\n  summary: Sell: things\n  x-needs: chat geo\n",
 		"summary: Another", "summary: `code`: another",
 	).Replace(keyedSpec))
@@ -126,7 +126,7 @@ func TestInvalidSpecIsWarning(t *testing.T) {
 		t.Errorf("read %+v and %d operations", b.info, len(b.operations()))
 	}
 	catalog := Catalog{Spec: []byte(rootSpec), Backends: []*Backend{
-		backend("auth", chatSpec), b, backend("chat", chatSpec), backend("geo", chatSpec),
+		newTestBackend("auth", chatSpec), b, newTestBackend("chat", chatSpec), newTestBackend("geo", chatSpec),
 	}}
 	config, err := readTestConfig(t, catalog, "")
 	check(t, err)

@@ -19,9 +19,9 @@ import (
 )
 
 // The page asks for nothing from elsewhere, and submits no form.
-func TestPage(t *testing.T) {
-	simulate(t, func(t *world) {
-		reply := open(t, setup{}).Get("/").Want(200).WantText(`href="login"`)
+func TestStartPageHasStrictContentSecurityPolicy(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		reply := startGateway(t, gatewaySetup{}).Get("/").Want(200).WantText(`href="login"`)
 		policy := reply.Header.Get("Content-Security-Policy")
 		for _, want := range []string{
 			"default-src 'none'", "connect-src 'self'", "form-action 'none'",
@@ -31,16 +31,16 @@ func TestPage(t *testing.T) {
 				t.Errorf("the policy %q lacks %q", policy, want)
 			}
 		}
-		if from := regexp.MustCompile(`(src|href|action)="(https?:|//)`).FindString(reply.Body); from != "" {
-			t.Errorf("the page has %s", from)
+		if external := regexp.MustCompile(`(src|href|action)="(https?:|//)`).FindString(reply.Body); external != "" {
+			t.Errorf("the page has %s", external)
 		}
 	})
 }
 
 // Everybody sees what is up; where it is, and what is set and counted, only operators do.
-func TestStatus(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": nil, "geo": text(t, ""), "logs": failing(t, 503), "pay": nobody}})
+func TestStatusShowsDetailsOnlyToOperators(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": nil, "geo": textService(t, ""), "logs": statusService(t, 503), "pay": unreachableURL}})
 		g.Get("/geo/")
 		public := g.Get("/status").WantHeader("Cache-Control", "no-store")
 		want := []RouteStatus{
@@ -56,7 +56,7 @@ func TestStatus(t *testing.T) {
 		if diff := cmp.Diff(want, items[RouteStatus](public)); diff != "" {
 			t.Errorf("GET /status mismatch (-want +got):\n%s", diff)
 		}
-		g.as("minji", "chat").Get("/status").WantBody(public.Body)
+		g.asUser("minji", "chat").Get("/status").WantBody(public.Body)
 		g.Bearer("nonsense").Get("/status").WantBody(public.Body)
 		all := g.status()
 		if all[2].Stats == nil || all[2].Stats.Requests != 1 || all[2].Mode != "on" ||
@@ -67,9 +67,9 @@ func TestStatus(t *testing.T) {
 }
 
 // Operators see the latest requests that failed, by the trace id that the client was told.
-func TestTroubles(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"geo": text(t, ""), "pay": nobody}})
+func TestStatusListsFailedAndSlowRequests(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"geo": textService(t, ""), "pay": unreachableURL}})
 		g.Get("/geo/")
 		var want []string
 		for range 2 * maxTroubles {
@@ -104,10 +104,10 @@ func TestTroubles(t *testing.T) {
 }
 
 // However many look, a service is asked seldom.
-func TestStatusProbes(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestReadinessProbesAreShared(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		var probes atomic.Int64
-		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) { probes.Add(1) }))
+		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) { probes.Add(1) }))
 		for range 3 {
 			var wg sync.WaitGroup
 			for range 5 {
@@ -115,7 +115,7 @@ func TestStatusProbes(t *testing.T) {
 				wg.Go(func() { g.Try("GET", "/ready", nil) })
 			}
 			wg.Wait()
-			pass(probeInterval)
+			advanceTime(probeInterval)
 		}
 		if n := probes.Load(); n != 3 {
 			t.Errorf("the service was probed %d times in 3 intervals", n)
@@ -125,8 +125,8 @@ func TestStatusProbes(t *testing.T) {
 
 // The stream tells again at once when something is set, and ends with the gateway.
 func TestStatusStream(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, text(t, ""))
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, textService(t, ""))
 		stream, start := g.operator().Stream("/status"), time.Now()
 		wantMode := func(mode string) {
 			t.Helper()
@@ -138,7 +138,7 @@ func TestStatusStream(t *testing.T) {
 			}
 		}
 		wantMode("on")
-		g.operate("PUT", "chat/switch", `{"mode":"off"}`)
+		g.changeRoute("PUT", "chat/switch", `{"mode":"off"}`)
 		wantMode("off")
 		g.stop()
 		stream.Rest()
@@ -147,8 +147,8 @@ func TestStatusStream(t *testing.T) {
 
 // What the gateway counts stands in its metrics.
 func TestMetrics(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, text(t, ""))
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, textService(t, ""))
 		g.Get("/chat/")
 		g.Get("/metrics").WantText("http_requests_total{route=\"/chat/\",status=\"200\"} 1\n",
 			"gateway_rate_limited_total{route=\"chat\"} 0\n", "gateway_circuits_open 0\n",
@@ -158,13 +158,13 @@ func TestMetrics(t *testing.T) {
 
 // Where a release has moved a service, that is what has to be ready: the old one may have been ended since.
 func TestReadyAfterRelease(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, nobody)
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, unreachableURL)
 		g.Get("/ready").Want(503)
-		g.release("chat", text(t, ""), 100)
-		g.operate("POST", "chat/canary", `{"do":"all"}`)
-		g.operate("POST", "chat/canary", `{"do":"unlock"}`)
-		pass(probeInterval)
+		g.startCanary("chat", textService(t, ""), 100)
+		g.changeRoute("POST", "chat/canary", `{"do":"all"}`)
+		g.changeRoute("POST", "chat/canary", `{"do":"unlock"}`)
+		advanceTime(probeInterval)
 		g.Get("/ready").Want(200)
 		if s := g.status()[1]; !s.Up {
 			t.Errorf("the status says %+v", s)
@@ -173,10 +173,10 @@ func TestReadyAfterRelease(t *testing.T) {
 }
 
 // An upstream of somebody else's that always fails is not shown as up.
-func TestStatusOfOthers(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{
-			routes: fmt.Sprintf(`{"defaults":{"retries":{"attempts":1}},"routes":{"shop":{"upstream":%q}}}`, nobody),
+func TestFailingAppIsShownAsDown(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{
+			routes: fmt.Sprintf(`{"defaults":{"retries":{"attempts":1}},"routes":{"shop":{"upstream":%q}}}`, unreachableURL),
 		})
 		for range maxFailures {
 			g.Post("/shop/", "{}").WantProblem(502, "service-down").WantText(notApplied)

@@ -20,15 +20,15 @@ import (
 )
 
 // A service that hangs in the middle of its answer holds up nobody but those who asked, and they can go.
-func TestHangsInMidBody(t *testing.T) {
-	simulate(t, func(t *world) {
-		target, pending := stalling(t)
-		g := openChat(t, target)
-		c := g.dial(head("GET /chat/download"))
-		wantRead(t, c.response(200).Body, "a")
-		g.dial(head("GET /chat/download")).response(200) // another client is not held up
+func TestHangingResponseBlocksOnlyItsClient(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target, pending := stallingService(t)
+		g := startWithChat(t, target)
+		c := g.sendRaw(requestHead("GET /chat/download"))
+		wantRead(t, c.wantResponse(200).Body, "a")
+		g.sendRaw(requestHead("GET /chat/download")).wantResponse(200) // another client is not held up
 		c.Close()
-		g.wantUnderWay(1)
+		g.wantInFlight(1)
 		if n := pending.Load(); n != 1 {
 			t.Errorf("the service has %d open requests after one of two clients left", n)
 		}
@@ -36,22 +36,22 @@ func TestHangsInMidBody(t *testing.T) {
 }
 
 // A service that breaks off after its head, or in its body, makes no answer that looks whole.
-func TestResetsAfterHead(t *testing.T) {
-	for _, head := range []string{"Content-Length: 100\r\n\r\n", "Content-Length: 100\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", "Transfer-Encoding: chunked\r\n\r\n"} {
-		simulate(t, func(t *world) {
-			g := openChat(t, rawService(t, func(c rawConn, _ *http.Request) { c.send("HTTP/1.1 200 OK\r\n" + head) }))
+func TestTruncatedResponseDoesNotLookComplete(t *testing.T) {
+	for _, partial := range []string{"Content-Length: 100\r\n\r\n", "Content-Length: 100\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", "Transfer-Encoding: chunked\r\n\r\n"} {
+		simulate(t, func(t *testWorld) {
+			g := startWithChat(t, rawService(t, func(c rawConn, _ *http.Request) { c.send("HTTP/1.1 200 OK\r\n" + partial) }))
 			if reply, err := g.Try("GET", "/chat/", nil); err == nil {
-				t.Errorf("after %q the response looks complete: %v", head, reply)
+				t.Errorf("after %q the response looks complete: %v", partial, reply)
 			}
 		})
 	}
 }
 
 // A 503 that never ends keeps no retry waiting.
-func TestRetryOverHangingAnswer(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestRetryDoesNotWaitForFailedResponseBody(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		var attempts atomic.Int64
-		g := openChat(t, rawService(t, func(c rawConn, _ *http.Request) {
+		g := startWithChat(t, rawService(t, func(c rawConn, _ *http.Request) {
 			if attempts.Add(1) > 1 {
 				c.send("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 				return
@@ -65,30 +65,30 @@ func TestRetryOverHangingAnswer(t *testing.T) {
 
 // Slow clients are cut off in time, and hold up nobody: one that never ends its header is no request, one that stops in its body
 // gets a 408.
-func TestSlowloris(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := reading(t)
-		g := open(t, setup{targets: targets{"chat": target},
+func TestSlowClientsTimeOut(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := uploadService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
 			routes: `{"defaults":{"retries":{"attempts":1},"timeout":"4s"}}`})
-		var bodies []rawConn
+		var stalledUploads []rawConn
 		for range maxFailures {
-			bodies = append(bodies, g.dial(head("POST /chat/", "Content-Length: 100000")),
-				g.dial(head("POST /chat/", "Content-Length: 1000")), g.dial(head("POST /chat/",
+			stalledUploads = append(stalledUploads, g.sendRaw(requestHead("POST /chat/", "Content-Length: 100000")),
+				g.sendRaw(requestHead("POST /chat/", "Content-Length: 1000")), g.sendRaw(requestHead("POST /chat/",
 					"Transfer-Encoding: chunked")))
 		}
-		header := g.dial("GET /chat/ HTTP/1.1\r\nHost: localhost\r\n")
+		stalledHeader := g.sendRaw("GET /chat/ HTTP/1.1\r\nHost: localhost\r\n")
 		for range 10 {
-			header.send("A: b\r\n")
+			stalledHeader.send("A: b\r\n")
 			g.Get("/chat/").Want(200)
-			pass(time.Second)
+			advanceTime(time.Second)
 		}
-		header.SetDeadline(time.Now().Add(time.Second))
-		if rest, err := io.ReadAll(header); err != nil || len(rest) > 0 && !bytes.HasPrefix(rest,
+		stalledHeader.SetDeadline(time.Now().Add(time.Second))
+		if rest, err := io.ReadAll(stalledHeader); err != nil || len(rest) > 0 && !bytes.HasPrefix(rest,
 			[]byte("HTTP/1.1 400")) {
 			t.Errorf("a header without an end gets %q, %v", rest, err)
 		}
-		for _, c := range bodies {
-			c.response(http.StatusRequestTimeout)
+		for _, c := range stalledUploads {
+			c.wantResponse(http.StatusRequestTimeout)
 		}
 		g.wantNoFailure("chat", target)
 	})
@@ -96,38 +96,38 @@ func TestSlowloris(t *testing.T) {
 
 // A client may take its time: the service's timeout starts with the last byte of the request.
 func TestSlowUploadIsNotSlowService(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": reading(t)}, routes: `{"defaults":{"timeout":"1s"}}`})
-		c := g.dial(head("POST /chat/", "Transfer-Encoding: chunked"))
+	simulate(t, func(t *testWorld) {
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": uploadService(t)}, routes: `{"defaults":{"timeout":"1s"}}`})
+		c := g.sendRaw(requestHead("POST /chat/", "Transfer-Encoding: chunked"))
 		for _, piece := range []string{"4\r\npart\r\n", "4\r\npart\r\n", "0\r\n\r\n"} {
-			pass(2 * time.Second)
+			advanceTime(2 * time.Second)
 			c.send(piece)
 		}
-		c.response(200)
+		c.wantResponse(200)
 	})
 }
 
 // Large bodies pass in both directions, with and without a known length.
 func TestLargeBodies(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		size := int64(testsize.Fewer(32)) << 20
 		digest := func(r io.Reader) string {
 			sum := sha256.New()
 			n, err := io.Copy(sum, r)
 			return fmt.Sprintf("%d %x %v", n, sum.Sum(nil), err)
 		}
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Sum", digest(r.Body))
 			if r.ContentLength > 0 {
 				w.Header().Set("Content-Length", fmt.Sprint(size))
 			}
-			io.Copy(w, noise(size))
+			io.Copy(w, pseudorandomBytes(size))
 		})
-		g := open(t, setup{targets: targets{"chat": target},
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
 			routes: fmt.Sprintf(`{"defaults":{"body_bytes_max":%d}}`, size)})
-		want := digest(noise(size))
+		want := digest(pseudorandomBytes(size))
 		for _, length := range []int64{size, -1} {
-			r := g.Request("POST", "/chat/", noise(size))
+			r := g.Request("POST", "/chat/", pseudorandomBytes(size))
 			r.ContentLength = length
 			reply, err := g.Send(r)
 			check(t, err)
@@ -138,15 +138,15 @@ func TestLargeBodies(t *testing.T) {
 	})
 }
 
-// noise is some bytes that are the same each time.
-func noise(size int64) io.Reader {
+// pseudorandomBytes is some bytes that are the same each time.
+func pseudorandomBytes(size int64) io.Reader {
 	return io.LimitReader(rand.NewChaCha8([32]byte{7}), size)
 }
 
 // HEAD, informational answers, an expectation and trailers go through.
-func TestProtocol(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestHEADInformationalResponsesAndTrailers(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Trailer", "Sum")
 			w.Header().Set("Link", "</a>; rel=preload")
 			w.WriteHeader(http.StatusEarlyHints)
@@ -165,13 +165,13 @@ func TestProtocol(t *testing.T) {
 			w.(http.Flusher).Flush()
 			w.Header().Set("Sum", "15")
 		})
-		g := openChat(t, target)
+		g := startWithChat(t, target)
 		g.Do("HEAD", "/chat/", nil).Want(200).WantHeader("Content-Length", "5").WantHeader("Etag", `"1"`)
 		g.Get("/chat/none").Want(204).WantBody("")
-		c := g.dial(head("POST /chat/", "Content-Length: 5", "Expect: 100-continue"))
-		c.response(100)
+		c := g.sendRaw(requestHead("POST /chat/", "Content-Length: 5", "Expect: 100-continue"))
+		c.wantResponse(100)
 		c.send("hello")
-		response := c.response(200)
+		response := c.wantResponse(200)
 		wantRead(t, response.Body, "hello")
 		wantEnd(t, response.Body, nil)
 		if response.Trailer.Get("Sum") != "15" {
@@ -180,18 +180,18 @@ func TestProtocol(t *testing.T) {
 	})
 }
 
-// upgrade is the header of a WebSocket handshake.
-const upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\n" +
+// websocketHeaders is the header of a WebSocket handshake.
+const websocketHeaders = "Connection: Upgrade\r\nUpgrade: websocket\r\n" +
 	"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13"
 
-// streaming returns a service that responds with a WebSocket that echoes, or else with an event
+// streamingService returns a service that responds with a WebSocket that echoes, or else with an event
 // stream. Both start with a greeting. The service reports on ended when a connection closes.
-func streaming(t *world) (target *url.URL, ended chan bool) {
+func streamingService(t *testWorld) (target *url.URL, ended chan bool) {
 	ended = make(chan bool, 1)
 	return rawService(t, func(c rawConn, r *http.Request) {
 		start := "200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
 		if r.Header.Get("Upgrade") == "websocket" && r.Header.Get("Connection") == "Upgrade" {
-			start = endless["websocket"]
+			start = endlessResponses["websocket"]
 		}
 		c.send("HTTP/1.1 " + start + "hello\n")
 		io.Copy(c, c.in)
@@ -200,9 +200,9 @@ func streaming(t *world) (target *url.URL, ended chan bool) {
 }
 
 // openSocket opens a WebSocket to a service of streaming.
-func (g *gate) openSocket(path, token string) rawConn {
-	c := g.dial(head("GET "+path, upgrade, "Authorization: Bearer "+token))
-	c.response(101)
+func (g *testGateway) openSocket(path, token string) rawConn {
+	c := g.sendRaw(requestHead("GET "+path, websocketHeaders, "Authorization: Bearer "+token))
+	c.wantResponse(101)
 	wantRead(g.t, c.in, "hello\n")
 	c.wantEcho()
 	return c
@@ -219,20 +219,20 @@ func (c rawConn) wantEcho() {
 func TestStreamsEnd(t *testing.T) {
 	for _, cause := range []string{"client", "session", "gateway"} {
 		for _, kind := range []string{"websocket", "events"} {
-			simulate(t, func(t *world) {
-				target, ended := streaming(t)
-				g := openChat(t, target)
+			simulate(t, func(t *testWorld) {
+				target, ended := streamingService(t)
+				g := startWithChat(t, target)
 				var c rawConn
 				var stream io.Reader
 				if kind == "websocket" {
 					c = g.openSocket("/chat/", t.auth.mint("minji", time.Hour))
 					stream = c.in
 				} else {
-					c = g.dial(head("GET /chat/", "Authorization: "+t.auth.bearer("minji")))
-					stream = c.response(200).Body
+					c = g.sendRaw(requestHead("GET /chat/", "Authorization: "+t.auth.bearer("minji")))
+					stream = c.wantResponse(200).Body
 					wantRead(t, stream, "hello\n")
 				}
-				g.wantUnderWay(0)
+				g.wantInFlight(0)
 				switch cause {
 				case "client":
 					c.Close()
@@ -253,16 +253,16 @@ func TestStreamsEnd(t *testing.T) {
 // The streams of our services end with the access token. Those of third parties last as long as the
 // session.
 func TestUpgradeOutlivesToken(t *testing.T) {
-	simulate(t, func(t *world) {
-		chat, chatEnded := streaming(t)
-		shop, shopEnded := streaming(t)
-		g := open(t, setup{targets: targets{"chat": chat},
+	simulate(t, func(t *testWorld) {
+		chat, chatEnded := streamingService(t)
+		shop, shopEnded := streamingService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": chat},
 			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"auth":"required"}}}`, shop)})
 		token := t.auth.mint("minji", 6*time.Second)
 		g.openSocket("/chat/", token)
 		c := g.openSocket("/shop/", token)
 		testwait.Receive(t, "the end of chat's stream", chatEnded)
-		pass(10 * time.Second)
+		advanceTime(10 * time.Second)
 		c.wantEcho()
 		t.auth.revoke()
 		testwait.Receive(t, "the end of the shop's stream", shopEnded)
@@ -271,24 +271,24 @@ func TestUpgradeOutlivesToken(t *testing.T) {
 
 // A service of ours has streamGrace to end its streams itself; one elsewhere would never do so, and has none.
 func TestStreamGrace(t *testing.T) {
-	for ours, want := range map[bool]time.Duration{true: streamGrace, false: 0} {
+	for supervised, want := range map[bool]time.Duration{true: streamGrace, false: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			draining, start := make(chan struct{}), time.Now()
 			close(draining)
-			p := proxyRequest{proxy: &Proxy{Backend: &Backend{supervised: ours}}, cancel: func(error) { cancel() }}
+			p := proxyRequest{proxy: &Proxy{Backend: &Backend{supervised: supervised}}, cancel: func(error) { cancel() }}
 			p.closeOnShutdown(ctx, draining)
 			if took := time.Since(start); ctx.Err() == nil || took != want {
-				t.Errorf("ours: %v: ended (%v) after %v, want %v", ours, ctx.Err(), took, want)
+				t.Errorf("ours: %v: ended (%v) after %v, want %v", supervised, ctx.Err(), took, want)
 			}
 		})
 	}
 }
 
 // A client that reads nothing of a stream, and one that stops in the middle of an answer, do not keep the gateway from ending.
-func TestUnread(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestUnreadStreamEndsWhenClientDisconnects(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "text/event-stream")
 			line := bytes.Repeat([]byte("x"), 64<<10)
 			for {
@@ -297,9 +297,9 @@ func TestUnread(t *testing.T) {
 				}
 			}
 		})
-		g := openChat(t, target)
-		c := g.dial(head("GET /chat/"))
-		c.response(200)
+		g := startWithChat(t, target)
+		c := g.sendRaw(requestHead("GET /chat/"))
+		c.wantResponse(200)
 		synctest.Wait() // until all buffers are full
 		c.Close()
 		synctest.Wait()
@@ -308,24 +308,24 @@ func TestUnread(t *testing.T) {
 }
 
 // A browser's EventSource sends no token. Its ticket for a stream of chat reaches chat, also where a log-in is needed, and no log.
-func TestTicketPasses(t *testing.T) {
-	simulate(t, func(t *world) {
-		seen := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestStreamTicketReachesChatAndIsNotLogged(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			io.WriteString(w, r.Method+" "+r.RequestURI)
 		})
-		g := open(t, setup{targets: targets{"chat": seen, "pay": seen},
-			routes: `{"defaults":{"auth":"required","origins":["` + partner + `"]}}`})
-		page := g.from(partner)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target, "pay": target},
+			routes: `{"defaults":{"auth":"required","origins":["` + partnerOrigin + `"]}}`})
+		page := g.fromOrigin(partnerOrigin)
 		page.Get("/chat/stream?ticket=xyzzy").WantBody("GET /stream?ticket=xyzzy").
-			WantHeader("Access-Control-Allow-Origin", partner)
+			WantHeader("Access-Control-Allow-Origin", partnerOrigin)
 		page.Post("/chat/stream?ticket=xyzzy", nil).Want(401)
 		for _, path := range []string{"/chat/stream?last_event_id=xyzzy", "/chat/rooms?ticket=xyzzy",
 			"/pay/stream?ticket=xyzzy"} {
-			page.Get(path).Want(401).WantHeader("Access-Control-Allow-Origin", partner)
+			page.Get(path).Want(401).WantHeader("Access-Control-Allow-Origin", partnerOrigin)
 		}
 		g.stop()
-		if all := g.log.String(); strings.Contains(all, "xyzzy") || !strings.Contains(all, "/chat/") {
-			t.Errorf("the log has a ticket, or nothing of the request:\n%s", all)
+		if log := g.log.String(); strings.Contains(log, "xyzzy") || !strings.Contains(log, "/chat/") {
+			t.Errorf("the log has a ticket, or nothing of the request:\n%s", log)
 		}
 	})
 }

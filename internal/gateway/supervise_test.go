@@ -16,56 +16,56 @@ import (
 
 // A fakeProcess ends when told to; stubborn ones ignore Terminate.
 type fakeProcess struct {
-	stubborn bool
-	exit     error // of Terminate
-	ended    chan error
-	calls    *[]string
+	ignoresTerminate bool
+	exitErr          error // of Terminate
+	exited           chan error
+	calls            *[]string
 }
 
 func (p *fakeProcess) Pid() int { return 1 }
 
-func (p *fakeProcess) Wait() error { return <-p.ended }
+func (p *fakeProcess) Wait() error { return <-p.exited }
 
 func (p *fakeProcess) Terminate() error {
 	*p.calls = append(*p.calls, "terminate")
-	if !p.stubborn {
-		p.ended <- p.exit
+	if !p.ignoresTerminate {
+		p.exited <- p.exitErr
 	}
 	return nil
 }
 
 func (p *fakeProcess) Kill() error {
 	*p.calls = append(*p.calls, "kill")
-	p.ended <- errors.New("signal: killed")
+	p.exited <- errors.New("signal: killed")
 	return nil
 }
 
-// supervised runs a supervisor in a bubble of virtual time. start makes the
+// withSupervisor runs a supervisor in a bubble of virtual time. start makes the
 // n-th process (from 0) of the service.
-func supervised(t *testing.T, start func(n int, p *fakeProcess, listening func(string)) error,
-	story func(b *Backend, calls *[]string, stop func() error)) {
+func withSupervisor(t *testing.T, onStart func(n int, p *fakeProcess, listening func(string)) error,
+	test func(b *Backend, calls *[]string, stop func() error)) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
 		starts := 0
-		b := backend("chat", "")
+		b := newTestBackend("chat", "")
 		s := &Supervisor{
 			Backend: b,
 			Log:     slog.New(slog.DiscardHandler),
 			Start: func(_ context.Context, listening func(string)) (Process, error) {
-				p := &fakeProcess{ended: make(chan error, 2), calls: &calls}
+				p := &fakeProcess{exited: make(chan error, 2), calls: &calls}
 				calls = append(calls, "start")
 				starts++
-				return p, start(starts-1, p, listening)
+				return p, onStart(starts-1, p, listening)
 			},
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		ended := make(chan error)
-		go func() { ended <- s.Run(ctx) }()
+		done := make(chan error)
+		go func() { done <- s.Run(ctx) }()
 		synctest.Wait()
-		story(b, &calls, func() error {
+		test(b, &calls, func() error {
 			cancel()
-			return <-ended
+			return <-done
 		})
 	})
 }
@@ -82,8 +82,8 @@ func wantState(t *testing.T, b *Backend, want State, addr string) {
 	}
 }
 
-func TestSuperviseCleanEnd(t *testing.T) {
-	supervised(t, func(_ int, _ *fakeProcess, listening func(string)) error {
+func TestSuperviseStopsCleanly(t *testing.T) {
+	withSupervisor(t, func(_ int, _ *fakeProcess, listening func(string)) error {
 		listening("127.0.0.1:1")
 		return nil
 	}, func(b *Backend, calls *[]string, stop func() error) {
@@ -99,17 +99,17 @@ func TestSuperviseCleanEnd(t *testing.T) {
 }
 
 func TestSuperviseKillsAfterDrain(t *testing.T) {
-	supervised(t, func(_ int, p *fakeProcess, _ func(string)) error {
-		p.stubborn = true
+	withSupervisor(t, func(_ int, p *fakeProcess, _ func(string)) error {
+		p.ignoresTerminate = true
 		return nil
 	}, func(b *Backend, calls *[]string, stop func() error) {
 		wantState(t, b, Starting, "")
-		asked := time.Now()
+		stoppedAt := time.Now()
 		err := stop()
 		if err == nil || !strings.Contains(err.Error(), "chat: killed because it did not exit within 17s") {
 			t.Errorf("error of a killed service is %v", err)
 		}
-		if took := time.Since(asked); took != killTimeout {
+		if took := time.Since(stoppedAt); took != killTimeout {
 			t.Errorf("killed after %v, want 17s", took)
 		}
 		if diff := cmp.Diff([]string{"start", "terminate", "kill"}, *calls); diff != "" {
@@ -119,8 +119,8 @@ func TestSuperviseKillsAfterDrain(t *testing.T) {
 }
 
 func TestSuperviseReportsABadExit(t *testing.T) {
-	supervised(t, func(_ int, p *fakeProcess, _ func(string)) error {
-		p.exit = errors.New("exit status 1")
+	withSupervisor(t, func(_ int, p *fakeProcess, _ func(string)) error {
+		p.exitErr = errors.New("exit status 1")
 		return nil
 	}, func(_ *Backend, _ *[]string, stop func() error) {
 		if err := stop(); err == nil || err.Error() != "chat: exit status 1" {
@@ -132,14 +132,14 @@ func TestSuperviseReportsABadExit(t *testing.T) {
 // A service that falls at once is started again with growing pauses, each with
 // the next address, and forgiven after a healthy minute.
 func TestSuperviseRestarts(t *testing.T) {
-	var at []time.Time
+	var startTimes []time.Time
 	var last *fakeProcess
-	supervised(t, func(n int, p *fakeProcess, listening func(string)) error {
-		at = append(at, time.Now())
+	withSupervisor(t, func(n int, p *fakeProcess, listening func(string)) error {
+		startTimes = append(startTimes, time.Now())
 		last = p
 		switch {
 		case n < 4:
-			p.ended <- errors.New("exit status 2")
+			p.exited <- errors.New("exit status 2")
 		case n == 4:
 			return errors.New("no such program") // counts as a run that did not last
 		default:
@@ -148,26 +148,26 @@ func TestSuperviseRestarts(t *testing.T) {
 		return nil
 	}, func(b *Backend, _ *[]string, stop func() error) {
 		wantState(t, b, Restarting, "")
-		pass(time.Minute)
+		advanceTime(time.Minute)
 		wantState(t, b, Up, "127.0.0.1:5")
-		if len(at) != 6 {
-			t.Fatalf("%d starts, want 6", len(at))
+		if len(startTimes) != 6 {
+			t.Fatalf("%d starts, want 6", len(startTimes))
 		}
 		ceiling := restartBackoff.Min
 		for i := range 5 {
-			if pause := at[i+1].Sub(at[i]); pause < ceiling/2 || pause > ceiling {
+			if pause := startTimes[i+1].Sub(startTimes[i]); pause < ceiling/2 || pause > ceiling {
 				t.Errorf("pause %d is %v, want between %v and %v", i, pause, ceiling/2, ceiling)
 			}
 			ceiling *= 2
 		}
-		pass(backoffResetAfter)
-		fell := time.Now()
-		last.ended <- nil // an exit nobody asked for, though its code is 0
+		advanceTime(backoffResetAfter)
+		exitedAt := time.Now()
+		last.exited <- nil // an exit nobody asked for, though its code is 0
 		synctest.Wait()
 		wantState(t, b, Restarting, "")
-		pass(restartBackoff.Min)
-		if pause := at[len(at)-1].Sub(fell); len(at) != 7 || pause > restartBackoff.Min {
-			t.Errorf("%d starts, the last %v after the fall; want 7 and at most %v", len(at), pause, restartBackoff.Min)
+		advanceTime(restartBackoff.Min)
+		if pause := startTimes[len(startTimes)-1].Sub(exitedAt); len(startTimes) != 7 || pause > restartBackoff.Min {
+			t.Errorf("%d starts, the last %v after the fall; want 7 and at most %v", len(startTimes), pause, restartBackoff.Min)
 		}
 		if err := stop(); err != nil {
 			t.Errorf("a clean end returns %v", err)
@@ -183,7 +183,7 @@ func TestSuperviseGivesUpOnlyIfAuthNeverListens(t *testing.T) {
 	}{{"auth", 0, true}, {"auth", 1, false}, {"auth", maxAuthStarts, false}, {"pay", 0, false}} {
 		synctest.Test(t, func(t *testing.T) {
 			starts := 0
-			s := &Supervisor{Backend: backend(test.service, ""), Log: slog.New(slog.DiscardHandler)}
+			s := &Supervisor{Backend: newTestBackend(test.service, ""), Log: slog.New(slog.DiscardHandler)}
 			s.Start = func(_ context.Context, listening func(string)) (Process, error) {
 				starts++
 				if starts == test.listensAt {
@@ -202,9 +202,9 @@ func TestSuperviseGivesUpOnlyIfAuthNeverListens(t *testing.T) {
 	}
 }
 
-func TestSuperviseStopsInAPause(t *testing.T) {
-	supervised(t, func(_ int, p *fakeProcess, _ func(string)) error {
-		p.ended <- errors.New("exit status 2")
+func TestSuperviseStopsDuringBackoff(t *testing.T) {
+	withSupervisor(t, func(_ int, p *fakeProcess, _ func(string)) error {
+		p.exited <- errors.New("exit status 2")
 		return nil
 	}, func(b *Backend, calls *[]string, stop func() error) {
 		if err := stop(); err != nil {
@@ -221,9 +221,9 @@ func TestSuperviseStopsInAPause(t *testing.T) {
 // does for ever.
 func TestSuperviseWaitsForRequests(t *testing.T) {
 	for _, c := range []struct {
-		name     string
-		answered time.Duration // how long the request takes
-		want     time.Duration // from the signal to the program's end
+		name        string
+		requestTime time.Duration // how long the request takes
+		want        time.Duration // from the signal to the program's end
 	}{
 		{"short", 3*inFlightPollInterval - 1, 3 * inFlightPollInterval},
 		{"endless", time.Hour, maxInFlightWait},
@@ -231,16 +231,16 @@ func TestSuperviseWaitsForRequests(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var calls []string
-				b := backend("chat", "")
+				b := newTestBackend("chat", "")
 				s := &Supervisor{
 					Backend: b, Log: slog.New(slog.DiscardHandler),
 					Start: func(context.Context, func(string)) (Process, error) {
-						return &fakeProcess{ended: make(chan error, 2), calls: &calls}, nil
+						return &fakeProcess{exited: make(chan error, 2), calls: &calls}, nil
 					},
 				}
 				ctx, cancel := context.WithCancel(t.Context())
-				ended := make(chan error)
-				go func() { ended <- Supervise(ctx, []*Supervisor{s}) }()
+				done := make(chan error)
+				go func() { done <- Supervise(ctx, []*Supervisor{s}) }()
 				request, stream := proxyRequest{proxy: &Proxy{Backend: b}}, proxyRequest{proxy: &Proxy{Backend: b}}
 				request.addInFlight()
 				stream.addInFlight()
@@ -248,12 +248,12 @@ func TestSuperviseWaitsForRequests(t *testing.T) {
 				stream.removeInFlight() // the second time it counts nothing
 				synctest.Wait()
 				cancel()
-				asked := time.Now()
-				time.AfterFunc(c.answered, request.removeInFlight)
-				if err := <-ended; err != nil {
+				canceledAt := time.Now()
+				time.AfterFunc(c.requestTime, request.removeInFlight)
+				if err := <-done; err != nil {
 					t.Errorf("Supervise returns %v", err)
 				}
-				if took := time.Since(asked); took != c.want {
+				if took := time.Since(canceledAt); took != c.want {
 					t.Errorf("ended after %v, want %v", took, c.want)
 				}
 				<-time.After(time.Hour) // for the timer

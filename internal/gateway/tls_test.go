@@ -18,8 +18,8 @@ import (
 	"dongne/internal/disk"
 )
 
-// writePair writes a certificate for 127.0.0.1, signed by itself, and its key, each as a file that is there at once.
-func writePair(t testing.TB, dir string, serial int64, roots *x509.CertPool) (cert, key string) {
+// writeKeyPair writes a certificate for 127.0.0.1, signed by itself, and its key, each as a file that is there at once.
+func writeKeyPair(t testing.TB, dir string, serial int64, roots *x509.CertPool) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(t, err)
@@ -43,10 +43,10 @@ func writePair(t testing.TB, dir string, serial int64, roots *x509.CertPool) (ce
 
 // TLS, HTTP/2 and HTTP/1.1 over it, secure cookies, and a new certificate without a new start.
 func TestTLS(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		dir, roots := t.TempDir(), x509.NewCertPool()
-		cert, key := writePair(t, dir, 1, roots)
-		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"TLS_CERT": cert, "TLS_KEY": key}})
+		cert, key := writeKeyPair(t, dir, 1, roots)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TLS_CERT": cert, "TLS_KEY": key}})
 		for i, proto := range []string{"HTTP/2.0", "HTTP/1.1"} {
 			g.HTTP.Transport = &http.Transport{DialContext: t.dial,
 				TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: i == 0}
@@ -61,9 +61,9 @@ func TestTLS(t *testing.T) {
 			reply := g.form().Post("/login", rightPassword, "Origin", g.URL)
 			wantSessionCookies(reply, "__Host-", "")
 			wantMinji(g.Get("/chat/", "Cookie", cookiesOf(reply)+"; a=b")).WantText("Cookie: a=b\r\n")
-			writePair(t, dir, 2, roots)
-			pass(time.Second)
+			writeKeyPair(t, dir, 2, roots)
+			advanceTime(time.Second)
 		}
-		g.dial(head("GET /chat/")).response(400) // without TLS
+		g.sendRaw(requestHead("GET /chat/")).wantResponse(400) // without TLS
 	})
 }

@@ -13,17 +13,17 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// recording is an upstream that reports the Authorization and Cookie headers of each request.
-func recording(t *world) (*url.URL, chan string) {
+// recordingService is an upstream that reports the Authorization and Cookie headers of each request.
+func recordingService(t *testWorld) (*url.URL, chan string) {
 	seen := make(chan string, 100)
-	return service(t, func(w http.ResponseWriter, r *http.Request) {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) {
 		seen <- strings.Join(r.Header["Authorization"], " and ") + r.Header.Get("Cookie")
 		io.WriteString(w, "ok")
 	}), seen
 }
 
 // wantUpstreamToken checks that an upstream received nothing but an upstream token of minji.
-func (g *gate) wantUpstreamToken(seen <-chan string) {
+func (g *testGateway) wantUpstreamToken(seen <-chan string) {
 	g.t.Helper()
 	got := testwait.Receive(g.t, "a request at the upstream", seen)
 	claims, err := g.verifier.Verify(strings.TrimPrefix(got, "Bearer "))
@@ -33,12 +33,12 @@ func (g *gate) wantUpstreamToken(seen <-chan string) {
 }
 
 func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
-	simulate(t, func(t *world) {
-		target, seen := recording(t)
-		g := open(t, setup{targets: targets{"chat": target},
+	simulate(t, func(t *testWorld) {
+		target, seen := recordingService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
 			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q},"open":{"upstream":%[1]q,"auth":"none"}}}`, target)})
 		access := t.auth.mint("minji", time.Hour, "admin")
-		t.auth.set(func() { t.auth.apiKeys = texts{"dk_1": access} })
+		t.auth.update(func() { t.auth.apiKeys = stringMap{"dk_1": access} })
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:dk_1"))
 		for _, value := range []string{"Bearer " + access, "bearer  " + access, "Bearer dk_1", basic,
 			"Bearer " + t.auth.upstreamToken(access)} {
@@ -50,7 +50,7 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 		g.Get("/shop/", "Cookie", accessCookie+"="+access)
 		g.wantUpstreamToken(seen)
 		t.wantCount("exchange", 4) // for the token and the key, on each route
-		pass(fakeExchangeLife)
+		advanceTime(upstreamTokenLifetime)
 		g.Bearer("dk_1").Get("/shop/")
 		g.wantUpstreamToken(seen)
 		t.wantCount("exchange", 5)
@@ -67,14 +67,14 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 
 // An app's token works on its own route and at the services, but never reaches another app.
 func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
-	simulate(t, func(t *world) {
-		target, seen := recording(t)
-		g := open(t, setup{targets: targets{"chat": target}, routes: fmt.Sprintf(`{"routes":{
+	simulate(t, func(t *testWorld) {
+		target, seen := recordingService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target}, routes: fmt.Sprintf(`{"routes":{
 	"blog": {"upstream":%[1]q}, "blogs": {"upstream":%[1]q},
 	"staff": {"upstream":%[1]q,"groups":["staff"]},
 	"quiet": {"upstream":%[1]q,"pass_token":false},
 	"open": {"upstream":%[1]q,"auth":"none"}}}`, target)})
-		minji := g.as("minji", "staff")
+		minji := g.asUser("minji", "staff")
 		minji.Get("/staff/").Want(200) // the blog must not get this token from the cache
 		<-seen
 		minji.Get("/blog/").Want(200)
@@ -104,8 +104,8 @@ func TestWarningAboutDefaultToken(t *testing.T) {
 		`{"routes":{"blog":{"upstream":"http://a","auth":"none"}}}`:                  0,
 		`{"routes":{"blog":{"upstream":"http://a"}},"defaults":{"pass_token":true}}`: 0,
 	} {
-		simulate(t, func(t *world) {
-			g := open(t, setup{targets: targets{"chat": echo(t)}, routes: routes})
+		simulate(t, func(t *testWorld) {
+			g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: routes})
 			g.stop()
 			log := g.log.String()
 			if strings.Count(log, "pass_token") != want || strings.Count(log, `"route":"blog"`) != want {
@@ -116,30 +116,30 @@ func TestWarningAboutDefaultToken(t *testing.T) {
 }
 
 func TestCandidatesAndShadowsGetOnlyUpstreamTokens(t *testing.T) {
-	simulate(t, func(t *world) {
-		target, seen := recording(t)
-		g := open(t, setup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, target)})
-		g.release("shop", target.JoinPath("other"), 100)
-		g.as("minji").Get("/shop/")
+	simulate(t, func(t *testWorld) {
+		target, seen := recordingService(t)
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, target)})
+		g.startCanary("shop", target.JoinPath("other"), 100)
+		g.asUser("minji").Get("/shop/")
 		g.wantUpstreamToken(seen)
-		g.operate("PUT", "shop/strangler", fmt.Sprintf(`{"legacy":"%s/old","weight":0,"shadow":true}`, target))
-		g.as("minji").Get("/shop/")
+		g.changeRoute("PUT", "shop/strangler", fmt.Sprintf(`{"legacy":"%s/old","weight":0,"shadow":true}`, target))
+		g.asUser("minji").Get("/shop/")
 		g.wantUpstreamToken(seen)
 		g.wantUpstreamToken(seen)
 	})
 }
 
 func TestFailedExchangeSendsNothing(t *testing.T) {
-	simulate(t, func(t *world) {
-		target, seen := recording(t)
-		g := open(t, setup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q},
+	simulate(t, func(t *testWorld) {
+		target, seen := recordingService(t)
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q},
 	"open":{"upstream":%[1]q,"auth":"none"},"quiet":{"upstream":%[1]q,"pass_token":false}}}`, target)})
-		minji := g.as("minji")
+		minji := g.asUser("minji")
 		for _, breakAuth := range []func(){
 			func() { t.auth.noExchange = true },
-			func() { t.auth.answers["/oauth2/token"] = http.StatusInternalServerError },
+			func() { t.auth.forcedStatus["/oauth2/token"] = http.StatusInternalServerError },
 		} {
-			t.auth.set(breakAuth)
+			t.auth.update(breakAuth)
 			for _, path := range []string{"/shop/", "/open/"} {
 				minji.Post(path, nil).WantProblem(503, "token-exchange-failed").WantText(notApplied)
 			}
@@ -158,17 +158,17 @@ func TestFailedExchangeSendsNothing(t *testing.T) {
 }
 
 func TestOnlyLoginTokensCountAsCookies(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := openChat(t, echo(t))
+	simulate(t, func(t *testWorld) {
+		g := startWithChat(t, headerEchoService(t))
 		access := t.auth.mint("minji", time.Hour)
-		t.auth.set(func() { t.auth.apiKeys = texts{"dk_1": access} })
+		t.auth.update(func() { t.auth.apiKeys = stringMap{"dk_1": access} })
 		app := t.auth.claimsOf(access)
 		app.Client = "wiki"
 		for _, cookie := range []string{
 			accessCookie + "=" + t.auth.upstreamToken(access), "dongne_access=" + t.auth.upstreamToken(access),
 			accessCookie + "=" + t.auth.signClaims(app), accessCookie + "=dk_1", refreshCookie + "=dk_1",
 		} {
-			if got := cookiesOf(g.Get("/chat/", "Cookie", cookie).WantBody(insider)); got != "" {
+			if got := cookiesOf(g.Get("/chat/", "Cookie", cookie).WantBody(forwardedHeaders)); got != "" {
 				t.Errorf("%.40s: the browser received %q", cookie, got)
 			}
 		}

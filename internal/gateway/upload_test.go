@@ -9,34 +9,34 @@ import (
 )
 
 // Whoever is answered before the end of an upload gets that answer at once, whole, and nothing waits for the rest.
-func TestAnsweredBeforeTheEnd(t *testing.T) {
-	simulate(t, func(t *world) {
-		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+func TestResponseBeforeUploadEnds(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			http.NewResponseController(w).EnableFullDuplex()
 			w.WriteHeader(http.StatusForbidden)
 			io.WriteString(w, "no")
 		})
-		g := openChat(t, target)
-		g.dial(head("POST /chat/", "Content-Length: 900000") + "some").reply().Want(403).WantBody("no")
-		g.wantUnderWay(0)
+		g := startWithChat(t, target)
+		g.sendRaw(requestHead("POST /chat/", "Content-Length: 900000") + "some").readReply().Want(403).WantBody("no")
+		g.wantInFlight(0)
 	})
 }
 
 // A service's contract says how large its bodies may be, and ROUTES has the last word. The service reads all before it answers, and the client
 // reads while it writes: a write that fails after a refusal must not hide that.
-func TestBodyOfTheContract(t *testing.T) {
-	simulate(t, func(t *world) {
-		target, spec := reading(t), strings.Replace(chatSpec, "info:\n", "info:\n  x-body-bytes-max: 2000000\n", 1)
-		g := open(t, setup{targets: targets{"chat": target, "photos": target, "small": target},
-			specs: texts{"photos": spec, "small": spec}, routes: `{"routes":{"small":{"body_bytes_max":1000}}}`})
+func TestBodyLimitFromSpec(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target, spec := uploadService(t), strings.Replace(chatSpec, "info:\n", "info:\n  x-body-bytes-max: 2000000\n", 1)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target, "photos": target, "small": target},
+			specs: stringMap{"photos": spec, "small": spec}, routes: `{"routes":{"small":{"body_bytes_max":1000}}}`})
 		for _, c := range []struct {
 			path         string
 			size, status int
 		}{{"/chat/", 1<<20 + 1, 413}, {"/photos/", 1_500_000, 200}, {"/photos/", 2_000_001,
 			413}, {"/small/", 1001, 413}} {
-			conn := g.dial(head("POST "+c.path, fmt.Sprint("Content-Length: ", c.size)))
+			conn := g.sendRaw(requestHead("POST "+c.path, fmt.Sprint("Content-Length: ", c.size)))
 			go conn.send(strings.Repeat("x", c.size))
-			conn.response(c.status)
+			conn.wantResponse(c.status)
 		}
 	})
 }

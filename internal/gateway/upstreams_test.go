@@ -14,25 +14,25 @@ import (
 
 // Several servers share a route's requests. One that is away, and one that says so at its health path, gets none, and no client notices;
 // it comes back by itself.
-func TestSeveral(t *testing.T) {
-	simulate(t, func(t *world) {
-		var ill atomic.Bool
+func TestReplicasShareRequestsAndSkipUnhealthy(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		var bUnhealthy atomic.Bool
 		server := func(name string) *url.URL {
-			return service(t, func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/health" && name == "b" && ill.Load() {
+			return startService(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/health" && name == "b" && bUnhealthy.Load() {
 					w.WriteHeader(http.StatusServiceUnavailable)
 				}
 				io.WriteString(w, name)
 			})
 		}
 		a, b := server("a"), server("b")
-		g := open(t, setup{
+		g := startGateway(t, gatewaySetup{
 			routes: fmt.Sprintf(`{"defaults":{"rates":[]},"routes":{"shop":{"upstreams":[%q,%q],"health":"/health"}}}`, a, b),
 		})
 		// wantServers checks which servers respond to six requests after the next health check.
 		wantServers := func(want string) {
 			t.Helper()
-			pass(4 * checkInterval)
+			advanceTime(4 * checkInterval)
 			var got []string
 			for range 6 {
 				got = append(got, g.Post("/shop/", "{}").Want(200).Body)
@@ -44,23 +44,23 @@ func TestSeveral(t *testing.T) {
 		}
 		wantServers("aaabbb")
 		synctest.Wait() // the first request started a health check, whose connection must be idle too
-		t.aliases.Store(a.Host, nobody.Host)
+		t.aliases.Store(a.Host, unreachableURL.Host)
 		g.router.Proxy("shop").pool.CloseIdleConnections()
 		g.Post("/shop/", "{}").WantBody("b") // before any check
 		g.Post("/shop/", "{}").WantBody("b")
 		wantServers("bbbbbb")
 		t.aliases.Clear()
 		wantServers("aaabbb")
-		ill.Store(true)
+		bUnhealthy.Store(true)
 		wantServers("aaaaaa")
-		ill.Store(false)
+		bUnhealthy.Store(false)
 		wantServers("aaabbb")
 	})
 }
 
 // A client that resumes a stream goes on at the other server.
-func TestStreamMovesOn(t *testing.T) {
-	simulate(t, func(t *world) {
+func TestResumedStreamUsesOtherReplica(t *testing.T) {
+	simulate(t, func(t *testWorld) {
 		server := func(name string, ended chan bool) *url.URL {
 			return rawService(t, func(c rawConn, r *http.Request) {
 				select {
@@ -77,8 +77,8 @@ func TestStreamMovesOn(t *testing.T) {
 		}
 		endA, endB := make(chan bool), make(chan bool)
 		defer close(endB)
-		g := open(t, setup{targets: targets{"chat": nil},
-			env: texts{"CHAT_URL": fmt.Sprint(server("b", endB), ",", server("a", endA))}})
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": nil},
+			env: stringMap{"CHAT_URL": fmt.Sprint(server("b", endB), ",", server("a", endA))}})
 		first := g.Open("GET", "/chat/", nil).Body // the first turn is the second server's
 		wantRead(t, first, "data: a\n\n")
 		close(endA)

@@ -44,11 +44,11 @@ type replica struct {
 }
 
 // startReplicas starts the processes a, b and c, whose addresses sort in that order.
-func startReplicas(t *world) []*replica {
+func startReplicas(t *testWorld) []*replica {
 	var all []*replica
 	for _, name := range []string{"a", "b", "c"} {
 		p := &replica{url: &url.URL{Scheme: "http", Host: name + ":80"}}
-		address := service(t, func(w http.ResponseWriter, r *http.Request) {
+		address := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			if shards, ok := p.shards.Load().(string); ok {
 				w.Header().Set(chatlayout.ShardsHeader, shards)
 			}
@@ -67,18 +67,18 @@ func startReplicas(t *world) []*replica {
 }
 
 // openReplicated opens a gateway for one service, and lets it check the processes.
-func openReplicated(t *world, name, spec, urls string) *gate {
-	g := open(t, setup{routes: unlimited, targets: targets{name: nil}, specs: texts{name: spec},
-		env: texts{Variable(name): urls}})
+func openReplicated(t *testWorld, name, spec, urls string) *testGateway {
+	g := startGateway(t, gatewaySetup{routes: noRateLimits, targets: targets{name: nil}, specs: stringMap{name: spec},
+		env: stringMap{Variable(name): urls}})
 	g.Get("/" + name + "/items")
-	pass(checkInterval)
+	advanceTime(checkInterval)
 	return g
 }
 
-const abc = "http://a:80,http://b:80,http://c:80"
+const replicaURLs = "http://a:80,http://b:80,http://c:80"
 
 // wantReplicas sends one request for each letter of want, and compares the sorted responses with it.
-func (g *gate) wantReplicas(method, path, want string) {
+func (g *testGateway) wantReplicas(method, path, want string) {
 	g.t.Helper()
 	var got []string
 	for range want {
@@ -91,8 +91,8 @@ func (g *gate) wantReplicas(method, path, want string) {
 }
 
 func TestWritesGoToOneProcess(t *testing.T) {
-	for _, urls := range []string{abc, "http://c:80,http://a:80,http://b:80"} {
-		simulate(t, func(t *world) {
+	for _, urls := range []string{replicaURLs, "http://c:80,http://a:80,http://b:80"} {
+		simulate(t, func(t *testWorld) {
 			startReplicas(t)
 			g := openReplicated(t, "pay", writerSpec, urls)
 			for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
@@ -115,24 +115,24 @@ func TestWritesGoToOneProcess(t *testing.T) {
 }
 
 func TestWritesFollowReadiness(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		replicas := startReplicas(t)
-		g := openReplicated(t, "pay", writerSpec, abc)
+		g := openReplicated(t, "pay", writerSpec, replicaURLs)
 		for _, step := range []struct {
 			process  int
 			notReady bool
 			want     string
 		}{{0, true, "bbb"}, {1, true, "ccc"}, {0, false, "aaa"}} {
 			replicas[step.process].notReady.Store(step.notReady)
-			pass(4 * checkInterval)
+			advanceTime(4 * checkInterval)
 			g.wantReplicas("POST", "/pay/items", step.want)
 		}
 
-		address, _ := t.aliases.Swap("a:80", nobody.Host)
+		address, _ := t.aliases.Swap("a:80", unreachableURL.Host)
 		g.router.Proxy("pay").pool.CloseIdleConnections()
 		g.wantReplicas("POST", "/pay/items", "cccccccc") // before the next check
 		t.aliases.Store("a:80", address)
-		pass(stallTimeout + stallDuration)
+		advanceTime(stallTimeout + stallDuration)
 		g.wantReplicas("POST", "/pay/items", "aaa")
 	})
 }
@@ -145,10 +145,10 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 			w.WriteHeader(status)
 		}
 	}
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		replicas := startReplicas(t)
 		a := replicas[0]
-		g := openReplicated(t, "pay", writerSpec, abc)
+		g := openReplicated(t, "pay", writerSpec, replicaURLs)
 		wantWriter := func(want string) {
 			t.Helper()
 			g.wantReplicas("POST", "/pay/items", want)
@@ -160,16 +160,16 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 		a.write.Store(reject(http.StatusServiceUnavailable))
 		wantWriter("abbb")
 		g.wantReplicas("GET", "/pay/items", "abc")
-		pass(stallDuration)
+		advanceTime(stallDuration)
 		wantWriter("abbb")
-		pass(stallDuration)
+		advanceTime(stallDuration)
 
 		release := make(chan struct{})
 		a.write.Store(func(http.ResponseWriter) { <-release })
 		var waiting sync.WaitGroup
 		for range 2 { // the second write must not extend the deadline
 			waiting.Go(func() { wantWriter("a") })
-			pass(stallTimeout / 2)
+			advanceTime(stallTimeout / 2)
 		}
 		wantWriter("bbb")
 		close(release)
@@ -189,9 +189,9 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 }
 
 func TestSlowProcessKeepsItsWrites(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		a := startReplicas(t)[0]
-		g := openReplicated(t, "pay", writerSpec, abc)
+		g := openReplicated(t, "pay", writerSpec, replicaURLs)
 		const latency = 4 * stallTimeout
 		// wantSecondWriter checks where a write goes shortly before a slow write completes.
 		wantSecondWriter := func(want string) {
@@ -199,7 +199,7 @@ func TestSlowProcessKeepsItsWrites(t *testing.T) {
 			a.write.Store(func(http.ResponseWriter) { time.Sleep(latency) })
 			var slow sync.WaitGroup
 			slow.Go(func() { g.wantReplicas("POST", "/pay/items", "a") })
-			pass(latency - time.Millisecond)
+			advanceTime(latency - time.Millisecond)
 			g.wantReplicas("PUT", "/pay/items", want)
 			slow.Wait()
 		}
@@ -212,23 +212,23 @@ func TestSlowProcessKeepsItsWrites(t *testing.T) {
 }
 
 func TestWriteIsRetriedAtNextProcess(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		startReplicas(t)[0].write.Store(func(http.ResponseWriter) { panic(http.ErrAbortHandler) })
-		g := openReplicated(t, "pay", writerSpec, abc)
+		g := openReplicated(t, "pay", writerSpec, replicaURLs)
 		g.With("Idempotency-Key", "k").Post("/pay/items", nil).WantBody("b")
-		g.Post("/pay/items", nil).WantProblem(502, "service-down").WantText(unknownEnd)
+		g.Post("/pay/items", nil).WantProblem(502, "service-down").WantText(outcomeUnknown)
 	})
 }
 
 func TestChatShardsAreSpread(t *testing.T) {
 	messages := func(shard int) string { return fmt.Sprintf("/chat/rooms/010000000000%d/messages", shard) }
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		replicas := startReplicas(t)
-		g := openReplicated(t, "chat", writerSpec, abc)
+		g := openReplicated(t, "chat", writerSpec, replicaURLs)
 		g.wantReplicas("POST", messages(1), "abc") // older processes report no number
 
 		replicas[2].shards.Store("4") // one upgraded process is enough
-		pass(checkInterval)
+		advanceTime(checkInterval)
 		for shard, want := range []string{"aaa", "bbb", "ccc", "aaa"} {
 			g.wantReplicas("POST", messages(shard), want)
 		}
@@ -236,7 +236,7 @@ func TestChatShardsAreSpread(t *testing.T) {
 		g.wantReplicas("POST", "/chat/rooms/%ED%95%9C!/messages", "aaa") // chat rejects it
 
 		replicas[1].notReady.Store(true)
-		pass(checkInterval)
+		advanceTime(checkInterval)
 		for shard, want := range []string{"aaa", "ccc", "ccc", "aaa"} {
 			g.wantReplicas("POST", messages(shard), want)
 		}
@@ -244,23 +244,23 @@ func TestChatShardsAreSpread(t *testing.T) {
 
 		for _, shards := range []string{"0", "-1"} {
 			replicas[2].shards.Store(shards)
-			pass(4 * checkInterval)
+			advanceTime(4 * checkInterval)
 			g.wantReplicas("POST", messages(1), "abc")
 		}
 	})
 }
 
 func TestCanaryKeepsItsShareOfWrites(t *testing.T) {
-	simulate(t, func(t *world) {
+	simulate(t, func(t *testWorld) {
 		startReplicas(t)
-		g := openReplicated(t, "chat", writerSpec, abc)
+		g := openReplicated(t, "chat", writerSpec, replicaURLs)
 		g.router.Proxy("chat").chatShards.Store(1)
-		g.operate("POST", "chat/canary", `{"do":"lock"}`)
-		g.operate("POST", "chat/canary", fmt.Sprintf(`{"do":"stage","candidate":%q}`, text(t, "new")))
-		g.operate("POST", "chat/canary", `{"do":"canary","weight":50}`)
+		g.changeRoute("POST", "chat/canary", `{"do":"lock"}`)
+		g.changeRoute("POST", "chat/canary", fmt.Sprintf(`{"do":"stage","candidate":%q}`, textService(t, "new")))
+		g.changeRoute("POST", "chat/canary", `{"do":"canary","weight":50}`)
 		got := map[string]int{}
 		for i := range 200 {
-			user := g.as(fmt.Sprint("user", i))
+			user := g.asUser(fmt.Sprint("user", i))
 			written := user.Post("/chat/items", nil).Body
 			read := user.Get("/chat/items").Body
 			if (written == "new") != (read == "new") {
@@ -290,9 +290,9 @@ func TestRoundRobinOperations(t *testing.T) {
 			continue // take has left the service out
 		}
 		check(t, err)
-		simulate(t, func(t *world) {
+		simulate(t, func(t *testWorld) {
 			startReplicas(t)[0].shards.Store("4")
-			g := openReplicated(t, test.dir, string(spec), abc)
+			g := openReplicated(t, test.dir, string(spec), replicaURLs)
 			g.wantReplicas("POST", "/"+test.dir+test.path, test.want)
 		})
 	}
