@@ -20,7 +20,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// changeRoute changes a route as an operator, which must succeed.
+// changeRoute sends a change to the admin API as an operator, and fails the test if it is rejected.
 func (g *testGateway) changeRoute(method, path, body string, header ...string) control.Entry {
 	g.t.Helper()
 	reply := g.operator().Do(method, "/admin/routes/"+path, body, header...).Want(200)
@@ -56,7 +56,7 @@ func (g *testGateway) callers(n int) (all []servetest.Client) {
 	return all
 }
 
-// chatResponses returns what each caller gets from chat.
+// chatResponses sends one request to chat for each caller, and returns the response bodies.
 func chatResponses(callers []servetest.Client) (all []string) {
 	for _, c := range callers {
 		all = append(all, c.Get("/chat/").Want(200).Body)
@@ -64,7 +64,8 @@ func chatResponses(callers []servetest.Client) (all []string) {
 	return all
 }
 
-// changeUnderLoad makes a change while all callers send requests to chat, and passes every reply to judge.
+// changeUnderLoad makes a change while all callers send requests to chat, and passes every reply to
+// checkReply.
 func changeUnderLoad(callers []servetest.Client, change func(), checkReply func(*servetest.Reply)) {
 	var wg sync.WaitGroup
 	for _, c := range callers {
@@ -103,7 +104,7 @@ func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 	})
 }
 
-// What cannot be done has its status, and changes nothing.
+// Each kind of invalid change gets its own status and code, and has no effect.
 func TestInvalidChangesAreRejected(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, ""))
@@ -173,7 +174,8 @@ func TestSwitchModes(t *testing.T) {
 	})
 }
 
-// A switch acts on the next request, and under load nobody sees anything but one of its two sides.
+// A switch applies from the next request. Concurrent requests see either the old mode or the new
+// one.
 func TestSwitchIsAtomicUnderLoad(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		const cdn = "https://cdn.example.com"
@@ -205,13 +207,15 @@ func TestSwitchIsAtomicUnderLoad(t *testing.T) {
 	})
 }
 
-// A release goes through every step under load, and is rolled back from every one: nobody fails, and between two steps each
-// caller stays on one side, and on the candidate as long as its weight grows.
+// A release goes through every step under load, and is rolled back from each. No request fails.
+// Between two steps, each caller stays on one side, and no caller leaves the candidate while its
+// weight grows.
 func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, "primary"))
 		callers := g.callers(8)
-		// step takes a step under load, and returns who is on the candidate afterwards.
+		// step performs a step under load, and returns the indexes of the callers that then reach
+		// the candidate.
 		step := func(body string) (onCandidate []int) {
 			changeUnderLoad(callers, func() { g.changeRoute("POST", "chat/canary", body) }, func(r *servetest.Reply) {
 				if r.Body != "primary" && r.Body != "candidate" {
@@ -284,7 +288,7 @@ func TestBadCandidateIsRolledBack(t *testing.T) {
 				candidate = unreachableURL
 			}
 			g.startCanary("chat", candidate, 50)
-			g.HTTP.Timeout = time.Second // the clients of a hanging candidate leave
+			g.HTTP.Timeout = time.Second // clients give up on a hanging candidate
 			for i, c := range g.callers(60) {
 				side := g.router.Control().Route("chat").Decide(time.Now(), fmt.Sprint("u", i)).Side
 				if reply, _ := c.Try("GET", "/chat/", nil); side == control.SideOwn {
@@ -338,7 +342,8 @@ func TestStatusShowsGuardVerdict(t *testing.T) {
 	})
 }
 
-// A primary that is not up fails its callers, and a release hears of it: else a candidate that fails as few looks worse.
+// Requests that fail because the primary is not running count against it. Otherwise a candidate
+// with the same failure rate would look worse.
 func TestCanaryCountsFailuresOfStoppedPrimary(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, nil)
@@ -352,7 +357,7 @@ func TestCanaryCountsFailuresOfStoppedPrimary(t *testing.T) {
 	})
 }
 
-// A gateway that starts again is where it was, with everything that was set.
+// A restarted gateway has the same switches and releases, and callers stay on their sides.
 func TestCanarySurvivesRestart(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		primary := textService(t, "primary")
@@ -375,7 +380,8 @@ func TestCanarySurvivesRestart(t *testing.T) {
 	})
 }
 
-// A monolith is moved over by weight while the other side's answers are compared, and back at once.
+// A strangler moves callers from the legacy upstream by weight, compares the responses if it
+// shadows, and can move all callers back immediately.
 func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var arrived atomic.Int64
@@ -394,7 +400,7 @@ func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
 		for _, c := range []struct {
 			weight             int
 			shadow             bool
-			minMoved, maxMoved int // of the callers get the new response
+			minMoved, maxMoved int // callers who get the new response
 			arrivals           int64
 		}{{0, false, 0, 0, 21}, {0, true, 0, 0, 41}, {30, false, 2, 10, 21}, {100, false, 20, 20,
 			21}, {0, false, 0, 0, 21}} {
@@ -415,7 +421,8 @@ func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
 	})
 }
 
-// What is set on one gateway acts on the other, within moments, and on one that comes later before it takes requests.
+// A change on one gateway quickly takes effect on the other. A gateway that starts later receives
+// it before it serves requests.
 func TestSwitchReplicatesToPeers(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := textService(t, "service")

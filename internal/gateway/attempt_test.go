@@ -23,7 +23,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// newTestProxy is a proxy in virtual time, with upstreams in memory.
+// newTestProxy returns a proxy that connects to its upstreams with dial.
 func newTestProxy(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Proxy {
 	t.Helper()
 	r.Upstream = &url.URL{Scheme: "http", Host: "a"}
@@ -31,7 +31,7 @@ func newTestProxy(t *testing.T, r Route, dial func(ctx context.Context, network,
 	return newProxy(t.Context(), r, router, nil)
 }
 
-// timingRecorder notes when an answer begins.
+// A timingRecorder is a ResponseRecorder that also records when the header was written.
 type timingRecorder struct {
 	*httptest.ResponseRecorder
 	headerAt time.Time
@@ -42,7 +42,8 @@ func (h *timingRecorder) WriteHeader(status int) {
 	h.ResponseRecorder.WriteHeader(status)
 }
 
-// forwardRequest sends a request through a proxy. It returns the status, that of the problem if there is one, its code, and when the answer began.
+// forwardRequest sends a request through a proxy. It returns the status of the response or problem,
+// the problem's code, and the time at which the response started.
 func forwardRequest(proxy *Proxy, r *http.Request) (status int, code string, respondedAt time.Time) {
 	w := &timingRecorder{ResponseRecorder: httptest.NewRecorder()}
 	defer func() {
@@ -60,7 +61,7 @@ func forwardRequest(proxy *Proxy, r *http.Request) (status int, code string, res
 	return w.Code, "", w.headerAt
 }
 
-// All attempts together have the route's timeout for an answer to begin, whatever they wait for.
+// All attempts share the route's timeout, whether they wait for a connection or for a response.
 func TestAttemptsShareTheTimeout(t *testing.T) {
 	const timeout = 5 * time.Second
 	late503 := func(c net.Conn, r *bufio.Reader) {
@@ -73,7 +74,7 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 	silent := func(_ net.Conn, r *bufio.Reader) { io.Copy(io.Discard, r) }
 	for _, c := range []struct {
 		name, method string
-		dialTime     time.Duration // how long a connection takes
+		dialTime     time.Duration
 		serve        func(c net.Conn, r *bufio.Reader)
 		dials        int
 	}{
@@ -109,19 +110,20 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 	}
 }
 
-// A flakyUpstream is an upstream that is there at times, and then does with each request what its path says.
+// A flakyUpstream goes up and down at random. While it is up, a request's path selects how it
+// responds.
 type flakyUpstream struct {
-	arrived map[string]int // requests by id
-	mu      *sync.Mutex    // of arrived
+	arrived map[string]int // by the request's Id header
+	mu      *sync.Mutex    // guards arrived
 
-	dialHangs bool // while it is away, connections are not refused, but never come
-	up        bool // guarded by state
+	dialHangs bool // while it is down, dials hang instead of being refused
+	up        bool // guarded by stateMu
 	since     time.Time
 	conns     []net.Conn
 	stateMu   sync.Mutex
 }
 
-// toggleRandomly has it come and go until ctx ends.
+// toggleRandomly takes the upstream up and down at random intervals until ctx is canceled.
 func (f *flakyUpstream) toggleRandomly(ctx context.Context, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		f.stateMu.Lock()
@@ -191,7 +193,7 @@ func (f *flakyUpstream) serve(c net.Conn) {
 	}
 }
 
-// slowBody is a body that comes byte by byte, and notes when it has ended.
+// A slowBody is a request body that yields one byte every 700 ms, and records when it ended.
 type slowBody struct {
 	remaining int
 	eofAt     time.Time
@@ -207,8 +209,8 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	return 1, nil
 }
 
-// Whatever upstreams do: what must not be done twice arrives once, nobody waits longer than the timeout, and nobody is refused a second
-// after somebody has come back.
+// However the upstreams fail, a POST or PATCH arrives at most once, no client waits longer than the
+// timeout, and a circuit is not open for more than a second after an upstream has recovered.
 func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 	const timeout = 3 * time.Second
 	for seed := range uint64(testsize.Fewer(160)) {
@@ -256,7 +258,7 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 						status, code, respondedAt := forwardRequest(proxy, r)
 						summary := fmt.Sprintf("seed %d: %s %s (key %v) is answered %d %s", seed, method, path, keyed, status, code)
 						if body != nil {
-							start = body.eofAt // zero: somebody has answered before
+							start = body.eofAt // zero if the response started before the body ended
 						}
 						if took := respondedAt.Sub(start); !start.IsZero() && took > timeout {
 							t.Errorf("%s after %v", summary, took)
@@ -287,7 +289,7 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 					c.Close()
 				}
 			}
-			time.Sleep(10 * time.Second) // until all that they do has ended
+			time.Sleep(10 * time.Second) // let the upstreams' goroutines exit
 		})
 	}
 }

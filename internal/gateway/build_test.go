@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Two gateways with one DATA_DIR do not spoil each other's programs.
+// Two gateways with the same DATA_DIR cannot build at the same time.
 func TestBuildDirIsLocked(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), programsDir)
 	release, err := lockBuildDir(dir)

@@ -10,7 +10,9 @@ import (
 	"time"
 )
 
-// Text is compressed where the client takes it, and only text; tags and caches tell both forms apart.
+// Only text is compressed, and only if the client accepts gzip. ETag and Vary distinguish the two
+// forms. The upstream sets the response headers that the query specifies, and echoes the request's
+// conditions in the header Seen.
 func TestGzipNegotiation(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		long := strings.Repeat("some text ", 5000)
@@ -84,7 +86,8 @@ func TestGzipNegotiation(t *testing.T) {
 	})
 }
 
-// What a service writes now and then the client can read then, compressed or not.
+// The client can read each piece as soon as the service flushes it, although the response is
+// compressed.
 func TestCompressedResponseIsStreamed(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {

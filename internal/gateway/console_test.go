@@ -8,7 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Who reads the log gets it as it is; who sits at a terminal gets what is wrong, in plain words, and never a command for the terminal.
+// The log gets every line unchanged. The terminal gets readable summaries of warnings and errors,
+// without control sequences.
 func TestConsoleSummarizesProblemsOnTerminal(t *testing.T) {
 	lines := `{"service":"chat","level":"INFO","msg":"an \"ERROR\" that was none"}
 {"service":"gateway","level":"ERROR","msg":"service ended","child":"chat","error":"signal: killed","restart_in":"191.53ms"}
@@ -33,7 +34,7 @@ main.go:1
 	}
 	var summaries strings.Builder
 	for line := range strings.Lines(screen.String()) {
-		if len(line) > 9 && line[2] == ':' && line[5] == ':' { // the time
+		if len(line) > 9 && line[2] == ':' && line[5] == ':' { // remove the timestamp
 			line = line[9:]
 		}
 		summaries.WriteString(line)
@@ -43,7 +44,7 @@ main.go:1
 	}
 }
 
-// The line that says how far a build is stays below all others, and goes with its end.
+// The build's status line stays below all other output, and is removed when the build ends.
 func TestBuildProgressOnTerminal(t *testing.T) {
 	var screen bytes.Buffer
 	p := &buildProgress{console: &Console{terminalOut: &screen}, dir: t.TempDir(), services: []string{"chat"}, stop: func() {}, total: 2}
@@ -57,7 +58,7 @@ func TestBuildProgressOnTerminal(t *testing.T) {
 	}
 	var visible []string
 	for _, line := range strings.Split(screen.String(), "\n") {
-		versions := strings.Split(line, "\r\x1b[K") // of which the last is left
+		versions := strings.Split(line, "\r\x1b[K") // only the text after the last erase is visible
 		visible = append(visible, strings.Split(versions[len(versions)-1], ", ")[0])
 	}
 	want := []string{"building chat: the first build takes a few minutes", "more", ""}
@@ -73,7 +74,6 @@ func TestBuildProgressOnTerminal(t *testing.T) {
 	}
 }
 
-// Who starts everything for the first time is sent to the page for people before any other.
 func TestWelcomeTextListsHomePageFirst(t *testing.T) {
 	d := &Development{Dir: "data", self: listeningGateway(), Scheme: "http"}
 	market := newTestBackend("market", "info:\n  summary: What neighbours sell\n  x-home: true\n")

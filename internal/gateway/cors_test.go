@@ -17,7 +17,7 @@ const (
 	localOrigin   = "http://localhost:5173"
 )
 
-// corsSummary is what an answer says to browsers, in short.
+// corsSummary joins the values of a reply's Access-Control-Allow-* headers.
 func corsSummary(reply *servetest.Reply) string {
 	var parts []string
 	for _, name := range []string{"Origin", "Credentials", "Methods", "Headers"} {
@@ -28,7 +28,8 @@ func corsSummary(reply *servetest.Reply) string {
 	return strings.Join(parts, " ")
 }
 
-// startWithCORSRoutes is a gateway with a service, and routes that differ in whose pages may use them. Their upstreams would let everybody.
+// startWithCORSRoutes runs a gateway with a service and with routes that allow different origins.
+// The apps behind those routes allow every origin themselves.
 func startWithCORSRoutes(t *testWorld, host string) *testGateway {
 	permissive := startService(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
@@ -43,12 +44,12 @@ func startWithCORSRoutes(t *testWorld, host string) *testGateway {
 		"own": {"upstream":"` + permissive + `"}}}`})
 }
 
-// fromOrigin returns a client that is a page of another site.
+// fromOrigin returns a client that acts like a page on another site.
 func (g *testGateway) fromOrigin(origin string) servetest.Client {
 	return g.With("Origin", origin, "Sec-Fetch-Site", "cross-site")
 }
 
-// A browser asks before a page of another origin does anything: that needs no log-in, and gets no further.
+// The gateway responds to an allowed origin's preflight request itself, without requiring a login.
 func TestPreflight(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithCORSRoutes(t, "127.0.0.1")
@@ -65,7 +66,7 @@ func TestPreflight(t *testing.T) {
 			{"/chat/x", localOrigin, localOrigin + " PUT authorization, x-a", 204},
 			{"/chat/x", "http://127.0.0.1:1", "http://127.0.0.1:1 PUT authorization, x-a", 204},
 			{"/named/x", "http://localhost.evil.example", "", 401},
-			{"/own/x", localOrigin, localOrigin + " true", 200}, // the app's own answer
+			{"/own/x", localOrigin, localOrigin + " true", 200}, // the app's own response
 		} {
 			reply := g.fromOrigin(c.origin).Do("OPTIONS", c.path, nil,
 				"Access-Control-Request-Method", "PUT",
@@ -80,7 +81,8 @@ func TestPreflight(t *testing.T) {
 	})
 }
 
-// What a browser adds by itself counts from named origins alone; what a page adds, or nothing, from everywhere.
+// A cross-origin request with cookies is accepted only from a listed origin. A request with a
+// bearer token or without credentials is accepted from any origin.
 func TestCookiesRequireListedOrigin(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithCORSRoutes(t, "127.0.0.1")
@@ -93,7 +95,8 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 		}{
 			{"POST", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
 			{"GET", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
-			{"POST", "/named/", partnerOrigin, nil, 401, partnerOrigin + " true"}, // the page can read why
+			// The page can read the error.
+			{"POST", "/named/", partnerOrigin, nil, 401, partnerOrigin + " true"},
 			{"POST", "/named/", foreignOrigin, cookie, 403, ""},
 			{"POST", "/all/", foreignOrigin, cookie, 403, ""},
 			{"POST", "/all/", foreignOrigin, bearer, 200, foreignOrigin},
@@ -104,7 +107,7 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 			{"POST", "/chat/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
 			{"POST", "/chat/", localOrigin, cookie, 403, ""},
 			{"POST", "/chat/", foreignOrigin, bearer, 200, ""},
-			{"POST", "/chat/", foreignOrigin, nil, 200, ""}, // a service of ours refuses that itself
+			{"POST", "/chat/", foreignOrigin, nil, 200, ""}, // a real service would reject this itself
 		} {
 			reply := g.fromOrigin(c.origin).Do(c.method, c.path, "x", c.credentials...).Want(c.status)
 			if got := corsSummary(reply); got != c.want {
@@ -120,7 +123,8 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 	})
 }
 
-// What the gateway has let through looks to a service of ours like a request of an own page, and what it has not judged like what it is.
+// A cross-origin request that the gateway has allowed looks same-origin to a service. Other
+// requests keep their origin, so that the service can check it.
 func TestAllowedRequestLooksSameOriginToService(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithCORSRoutes(t, "127.0.0.1")
@@ -132,8 +136,8 @@ func TestAllowedRequestLooksSameOriginToService(t *testing.T) {
 	})
 }
 
-// A form that another site sends back, as payment pages do, comes without the session's cookies, and reaches the app by the path that
-// needs no log-in.
+// A form that another site posts, such as a payment page, has no session cookies. It reaches the
+// app through a route that requires no login.
 func TestCrossSiteFormReachesPublicRoute(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		shop := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -151,7 +155,7 @@ func TestCrossSiteFormReachesPublicRoute(t *testing.T) {
 	})
 }
 
-// Where others than this machine reach the gateway, nobody's localhost is special.
+// If other machines can reach the gateway, pages on localhost get no special access.
 func TestPublicGatewayDoesNotAllowLocalhostOrigin(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithCORSRoutes(t, "0.0.0.0")

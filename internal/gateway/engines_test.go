@@ -8,7 +8,6 @@ import (
 	"testing"
 )
 
-// Prometheus' own tool has nothing against the metrics.
 func TestMetricsPassPromtool(t *testing.T) {
 	w := newWorld(t)
 	g := startWithChat(w, textService(w, ""))

@@ -17,28 +17,29 @@ import (
 	"dongne/internal/token"
 )
 
-// fakeAuth is an auth that gives anybody tokens, and does as it is told.
+// A fakeAuth is an auth service that issues tokens for any user. Tests change its behavior with
+// update.
 type fakeAuth struct {
 	url *url.URL
 	key *token.Private
 
 	mu            sync.Mutex
-	refreshes     map[string]string // refresh token → successor; "" is refused
-	requestCounts map[string]int    // requests by path
-	lastHeader    http.Header       // of the last request to a path of ours, beside those of verifiers
+	refreshes     map[string]string // refresh token → successor; other tokens are rejected
+	requestCounts map[string]int    // by path
+	lastHeader    http.Header       // of the last POST request
 	lastBody      string
-	tokenLifetime time.Duration  // of the tokens of log-ins and refreshes
-	serial        int            // of tokens
-	revoked       []string       // sessions
+	tokenLifetime time.Duration  // for the tokens from logins and refreshes
+	serial        int            // the number of tokens issued
+	revoked       []string       // session IDs
 	changed       chan struct{}  // closed at the next change
-	unblock       chan struct{}  // log-ins, refreshes and log-outs wait until it is closed; nil: they do not
-	forcedStatus  map[string]int // statuses instead of what is right, by path
-	cookies       []string       // that its pages set
-	profile       string         // JSON of whoever asks for his own; "": that fails
+	unblock       chan struct{}  // if it is not nil, POST requests wait until it is closed
+	forcedStatus  map[string]int // by path; replaces the normal response to a POST
+	cookies       []string       // the Set-Cookie values on its pages
+	profile       string         // the response of /userinfo; if it is empty, /userinfo fails
 
 	apiKeys    map[string]string // API key → its access token
-	groups     []string          // that every session has now
-	noExchange bool              // it is a version without the token exchange
+	groups     []string          // the current groups of every session
+	noExchange bool              // act like a version without token exchange
 }
 
 const fakeIssuer = "https://auth.example"
@@ -82,7 +83,8 @@ func newFakeAuth(t *testWorld, seed byte) *fakeAuth {
 	return a
 }
 
-// intercept keeps what was asked; false: it is answered.
+// intercept records a POST request, and applies a.unblock and a.forcedStatus. It reports whether
+// the normal handler should still run.
 func (a *fakeAuth) intercept(w http.ResponseWriter, r *http.Request) bool {
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
@@ -104,7 +106,7 @@ func (a *fakeAuth) intercept(w http.ResponseWriter, r *http.Request) bool {
 	return status == 0
 }
 
-// update changes what it does.
+// update calls change with the lock held, and wakes the revocation streams.
 func (a *fakeAuth) update(change func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -127,7 +129,8 @@ func (t *testWorld) wantCount(path string, want int) {
 	}
 }
 
-// mint returns a token of a user's session s_<user>, good for life.
+// mint returns an access token for the session s_<user>. It has already expired if lifetime is
+// negative.
 func (a *fakeAuth) mint(user string, lifetime time.Duration, scope ...string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -170,7 +173,7 @@ func (a *fakeAuth) limitedKey(scope string) string {
 	return a.signClaims(claims)
 }
 
-// revoke ends minji's session.
+// revoke revokes minji's session.
 func (a *fakeAuth) revoke() { a.update(func() { a.revoked = []string{"s_minji"} }) }
 
 // upstreamToken returns the upstream token for a valid token.
@@ -203,7 +206,7 @@ func (a *fakeAuth) sessionStatus(w http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(w).Encode(map[string]bool{"active": true, "in_group": member})
 }
 
-// bearer is the Authorization value of mint, for an hour.
+// bearer returns an Authorization header with a new token that is valid for an hour.
 func (a *fakeAuth) bearer(user string, scope ...string) string {
 	return "Bearer " + a.mint(user, time.Hour, scope...)
 }
@@ -246,7 +249,7 @@ func (a *fakeAuth) refresh(w http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign("minji", a.tokenLifetime), "refresh_token": next})
 }
 
-// userInfo says the same of everybody, in the manner of auth.
+// userInfo returns a.profile for every user.
 func (a *fakeAuth) userInfo(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	a.requestCounts[r.URL.Path]++
@@ -258,7 +261,7 @@ func (a *fakeAuth) userInfo(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, body)
 }
 
-// streamRevocations tells on revocations.
+// streamRevocations serves the event stream of revoked sessions.
 func (a *fakeAuth) streamRevocations(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	tick := time.NewTicker(500 * time.Millisecond)

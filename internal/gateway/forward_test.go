@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The client gets the head, and whatever else has arrived, while the rest is still to come.
+// The client gets the header and the start of the body without waiting for the rest.
 func TestPartialResponseIsFlushed(t *testing.T) {
 	for _, first := range []string{"", "12345"} {
 		simulate(t, func(t *testWorld) {
@@ -48,11 +48,13 @@ func TestAddHeadersDoesNotAppendInPlace(t *testing.T) {
 	}
 }
 
-// A line that takes the short way looks as if it had taken the long one; what needs the long one takes it.
+// The relay's fast path produces the same output as the slow path, and unusual lines take the slow
+// path.
 func TestRelayFastPath(t *testing.T) {
 	for _, line := range []string{`{"time":"x","msg":"request","user":"민지"}`, `{"a":1}`} {
 		fast, _ := relayOutput(line + "\n")
-		slow, _ := relayOutput(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n") // white space that the short way does not take
+		// The space forces the slow path.
+		slow, _ := relayOutput(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n")
 		if !isOrdinaryJSON([]byte(line)) || fast != strings.Replace(slow, `, "`, `,"`, 1) {
 			t.Errorf("%s: plain %v, %q, want %q", line, isOrdinaryJSON([]byte(line)), fast, slow)
 		}

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/edge"
 )
 
-// What two programs could read differently is refused, as a problem, and reaches no service.
+// A request that two servers could parse differently gets a problem response, and reaches no
+// service.
 func TestGuardRejectsAmbiguousRequests(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -47,7 +48,7 @@ func TestGuardRejectsAmbiguousRequests(t *testing.T) {
 	})
 }
 
-// Who somebody is, and from where, only the gateway says.
+// A client cannot set the headers that carry its identity or address.
 func TestGuardStripsForgedHeaders(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, headerEchoService(t))
@@ -66,7 +67,8 @@ func TestGuardStripsForgedHeaders(t *testing.T) {
 	})
 }
 
-// Who takes over while a service is away learns nothing of the callers, unless the route says that it may.
+// A failover upstream gets the caller's identity and credentials only if the route sets
+// fallback_identity.
 func TestFailoverUpstreamGetsNoIdentity(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		fallback := headerEchoService(t).String()
@@ -89,7 +91,7 @@ func TestFailoverUpstreamGetsNoIdentity(t *testing.T) {
 	})
 }
 
-// The client is whoever the trusted proxies say, and nobody else is believed.
+// X-Forwarded-For and X-Forwarded-Proto are used only if they are from a trusted proxy.
 func TestGuardTrustsOnlyConfiguredProxies(t *testing.T) {
 	for _, c := range []struct{ trusted, forwarded, proto, want string }{
 		{"", "6.6.6.6", "https", "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"},
@@ -105,7 +107,8 @@ func TestGuardTrustsOnlyConfiguredProxies(t *testing.T) {
 	}
 }
 
-// A trace goes through the gateway, in a span of its own; what is no trace begins one (W3C Trace Context).
+// The gateway continues a valid trace with its own span, and otherwise starts a new trace (W3C
+// Trace Context).
 func TestTraceContextIsPropagated(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -115,7 +118,7 @@ func TestTraceContextIsPropagated(t *testing.T) {
 		const id, parent = "0123456789abcdef0123456789abcdef", "0123456789abcdef"
 		for _, c := range []struct {
 			header    []string
-			continues bool // on
+			continues bool // the service gets the same trace ID
 			state     string
 		}{
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Tracestate: a=1", "Tracestate: b=2"}, true, `["a=1,b=2"]`},
@@ -138,7 +141,7 @@ func TestTraceContextIsPropagated(t *testing.T) {
 					c.header, got, c.continues, c.state)
 			}
 		}
-		// The error of a request names the trace that its log line has.
+		// A problem response contains the trace ID, with which the request's log line can be found.
 		g.Get("/none", "Traceparent", "00-"+id+"-"+parent+"-01").WantText(`"trace_id":"` + id + `"`)
 	})
 }

@@ -27,7 +27,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A testWorld is a test with its own network in memory, and an auth on it.
+// A testWorld is a test with its own in-memory network and a fake auth.
 type testWorld struct {
 	testing.TB
 	network testnet.Network
@@ -48,28 +48,29 @@ func newWorld(t testing.TB) *testWorld {
 	return w
 }
 
-// simulate runs a test in a world with virtual time.
+// simulate runs a test in a testWorld with virtual time.
 func simulate(t *testing.T, test func(t *testWorld)) {
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Hour) }) // last of all, closing connections linger
+		t.Cleanup(func() { time.Sleep(time.Hour) }) // runs last, and waits for lingering connections
 		test(newWorld(t))
 	})
 }
 
-// advanceTime lets virtual time go by, and waits for everything that is due then.
+// advanceTime advances the virtual time, and waits until all goroutines are blocked.
 func advanceTime(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// unreachableURL is an address in a world at which nothing listens.
+// unreachableURL is an address on the test network at which nothing listens.
 var unreachableURL = &url.URL{Scheme: "http", Host: "127.0.0.1:1"}
 
 const (
-	noRateLimits     = `{"defaults":{"rates":[]}}`
-	notApplied       = `"outcome":"not_applied"`
-	outcomeUnknown   = `"outcome":"unknown"`
-	forwardedHeaders = "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n" // what echo always shows
+	noRateLimits   = `{"defaults":{"rates":[]}}`
+	notApplied     = `"outcome":"not_applied"`
+	outcomeUnknown = `"outcome":"unknown"`
+	// Ends every body from headerEchoService.
+	forwardedHeaders = "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"
 )
 
 type (
@@ -77,13 +78,13 @@ type (
 	stringMap = map[string]string
 )
 
-// gatewaySetup describes a gateway for open.
+// A gatewaySetup holds the options for startGateway.
 type gatewaySetup struct {
 	routes   string       // the content of ROUTES
-	targets  targets      // the services besides auth; nil stands for one that is to be started
+	targets  targets      // the services other than auth; a nil URL means that it has not started yet
 	specs    stringMap    // by service; the default is chatSpec
-	env      stringMap    // besides a DATA_DIR and the services' URLs
-	listener net.Listener // the default is a new one in memory
+	env      stringMap    // added to DATA_DIR and the services' URLs
+	listener net.Listener // the default is a new in-memory listener
 }
 
 // testEnv returns the getenv of a gateway with a catalog and the given variables.
@@ -102,12 +103,12 @@ type testGateway struct {
 	servetest.Client
 	t        *testWorld
 	addr     string
-	adminURL string       // of ADMIN_ADDR
+	adminURL string       // the URL of ADMIN_ADDR
 	log      bytes.Buffer // read it after stop
-	stop     func()       // fails the test if a request had to be cut
+	stop     func()       // fails the test if the shutdown had to abort a request
 }
 
-// startGateway runs a gateway until the end of the test, or until stop.
+// startGateway runs a gateway until its stop is called or the test ends.
 func startGateway(t *testWorld, s gatewaySetup) *testGateway {
 	t.Helper()
 	env := stringMap{"AUTH_URL": t.auth.url.String()}
@@ -145,7 +146,7 @@ func startGateway(t *testWorld, s gatewaySetup) *testGateway {
 		check(t, testwait.Receive(t, "the end of the gateway", runErr))
 	})
 	t.Cleanup(g.stop)
-	time.Sleep(time.Millisecond) // in virtual time, until the verifier has its keys
+	time.Sleep(time.Millisecond) // let the verifier fetch its keys
 	return g
 }
 
@@ -172,21 +173,21 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// checkProblem checks that a problem repeats its status and names its trace.
+// checkProblem checks that a problem response contains its status and a trace ID.
 func checkProblem(r *servetest.Reply) {
 	if r.Code() != "" && r.Request.Method != "HEAD" {
 		r.WantText(fmt.Sprintf(`"status":%d`, r.Status), `"trace_id":"`)
 	}
 }
 
-// asUser returns a client with a new token of a user.
+// asUser returns a client with a new token for the user.
 func (g *testGateway) asUser(user string, scope ...string) servetest.Client {
 	return g.Bearer(g.t.auth.mint(user, time.Hour, scope...))
 }
 
 func (g *testGateway) operator() servetest.Client { return g.asUser("ana", AdminScope) }
 
-// wantInFlight checks how many requests to chat count as under way once everything is at rest.
+// wantInFlight checks the number of chat requests in flight, once all goroutines are blocked.
 func (g *testGateway) wantInFlight(want int64) {
 	g.t.Helper()
 	synctest.Wait()
@@ -225,7 +226,7 @@ func hangingService(t *testWorld) *url.URL {
 	return startService(t, func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 }
 
-// uploadService returns a service that reads the whole request before it responds.
+// uploadService returns a service that reads the entire request before it responds.
 func uploadService(t *testWorld) *url.URL {
 	return startService(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
 }
@@ -277,12 +278,12 @@ func rawService(t *testWorld, handle func(c rawConn, r *http.Request)) *url.URL 
 	return &url.URL{Scheme: "http", Host: l.Addr().String()}
 }
 
-// requestHead returns the head of a request such as "GET /path", with "Name: value" lines.
+// requestHead formats a request line such as "GET /path" and "Name: value" header lines.
 func requestHead(request string, fields ...string) string {
 	return strings.Join(append([]string{request + " HTTP/1.1", "Host: localhost"}, fields...), "\r\n") + "\r\n\r\n"
 }
 
-// sendRaw connects to the gateway and sends data as it is.
+// sendRaw connects to the gateway and sends data unchanged.
 func (g *testGateway) sendRaw(data string) rawConn {
 	c, err := g.t.dial(g.t.Context(), "tcp", g.addr)
 	check(g.t, err)
@@ -293,7 +294,7 @@ func (g *testGateway) sendRaw(data string) rawConn {
 
 func (c rawConn) send(data string) { io.WriteString(c, data) }
 
-// wantResponse reads the head of the next response, which must have the given status.
+// wantResponse reads the header of the next response, which must have the given status.
 func (c rawConn) wantResponse(status int) *http.Response {
 	c.t.Helper()
 	response, err := http.ReadResponse(c.in, nil)
@@ -303,7 +304,7 @@ func (c rawConn) wantResponse(status int) *http.Response {
 	return response
 }
 
-// readReply reads the whole next response.
+// readReply reads the next response, including its body.
 func (c rawConn) readReply() *servetest.Reply {
 	c.t.Helper()
 	response, err := http.ReadResponse(c.in, nil)
@@ -323,7 +324,8 @@ func wantRead(t testing.TB, r io.Reader, want string) {
 	}
 }
 
-// wantEnd checks that r has nothing more, and that it ends with an error, or without one if that is nil.
+// wantEnd checks that r has no more data, and that reading it fails with want, or ends normally if
+// want is nil.
 func wantEnd(t testing.TB, r io.Reader, want error) {
 	t.Helper()
 	if rest, err := io.ReadAll(r); len(rest) > 0 || err != want {

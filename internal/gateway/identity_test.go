@@ -21,7 +21,6 @@ func TestAuthNoneForwardsCredentials(t *testing.T) {
 	})
 }
 
-// One of a route's groups is enough.
 func TestRouteRequiresOneOfItsGroups(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{
@@ -88,8 +87,8 @@ func TestIdentityHeaders(t *testing.T) {
 	})
 }
 
-// TestLimitedKeyNeedsMatchingScope: a limited key passes to a service, which checks its scope. Where the gateway
-// decides, one of the key's scopes must apply to the route.
+// A limited API key is passed on to a service, which checks its scopes. If the gateway authorizes
+// the request instead, one of the key's scopes must apply to the route.
 func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app, seen := recordingService(t)
@@ -120,8 +119,8 @@ func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 	})
 }
 
-// TestAppCredentialsAreForwardedWithSession: an app's own credentials reach it unchanged, while the session identifies the
-// caller. They are not a substitute for the session, or for the check of the origin.
+// An app's own credentials reach it unchanged, while the session identifies the caller. They do not
+// replace the session or the origin check.
 func TestAppCredentialsAreForwardedWithSession(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: fmt.Sprintf(`{"routes":{

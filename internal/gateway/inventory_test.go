@@ -16,7 +16,8 @@ import (
 	"dongne/internal/verify"
 )
 
-// realService runs the server of a service that accepts the tokens of an auth.
+// realService runs the real server framework as the named service, which accepts the tokens of
+// auth.
 func realService(t *testWorld, name string, auth *fakeAuth) *url.URL {
 	source := verify.HTTP(auth.url, &http.Transport{DialContext: t.dial})
 	verifier := verify.Start(t.Context(), source, verify.Options{Audience: serve.Audience})
@@ -28,7 +29,8 @@ func realService(t *testWorld, name string, auth *fakeAuth) *url.URL {
 	return startService(t, s.ServeHTTP)
 }
 
-// Every process is listed, with what can be known of it, and one that never answers holds up nobody else's.
+// Every process is listed with the available details. A process that never responds does not block
+// the others.
 func TestInventoryListsEveryProcess(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		chat := realService(t, "chat", t.auth)
@@ -62,7 +64,6 @@ func TestInventoryListsEveryProcess(t *testing.T) {
 	})
 }
 
-// Two processes of a service that are not of one build are marked.
 func TestInventoryMarksDifferentBuilds(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		build := func(commit string) *url.URL {
@@ -84,7 +85,7 @@ func TestInventoryMarksDifferentBuilds(t *testing.T) {
 	})
 }
 
-// Gateways tell each other by their secret, and nobody else.
+// Gateways query each other with PEER_SECRET, and reject a query without it.
 func TestInventoryQueriesPeersWithSecret(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		a := startWithPeer(t, "g1", "g2", nil)

@@ -9,7 +9,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// A browser without a session is redirected to the login page, and a program gets a 401.
+// A browser without a session is redirected to the login page, and an API client gets a 401.
 func TestBrowserIsRedirectedToLogin(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{

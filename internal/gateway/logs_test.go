@@ -19,14 +19,14 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// The services know where log lines go, and with which key, before logs is up.
+// The URL and the key for log lines are available before the logs service is up.
 func TestLogsProxyExistsBeforeLogsService(t *testing.T) {
 	w, logs, d := newWorld(t), newTestBackend("logs", ""), &Development{}
 	logs.transport = &http.Transport{DialContext: w.dial}
 	check(t, d.openLogs(logs))
 	defer d.Close()
 	shipper := servetest.NewClient(t, d.LogsURL.String()).Bearer(d.LogsKey)
-	shipper.Post("/ingest", "{}").Want(503) // so that it retries
+	shipper.Post("/ingest", "{}").Want(503) // a 503 makes the shipper retry
 	logs.setListening(headerEchoService(w).Host)
 	shipper.Post("/ingest", "{}").WantText("Authorization: Bearer " + d.LogsKey)
 	shipper.Get("/search").Want(404)
@@ -47,6 +47,7 @@ func TestServiceEnvironment(t *testing.T) {
 	d := &Development{self: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo,
 		Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
 	names := []string{"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET", "GEO_URL", "DEMO", "GATEWAY_URL", "MORE"}
+	// In each case, want has the values of names, separated by spaces.
 	for _, c := range []struct {
 		environ string
 		b       *Backend
@@ -102,7 +103,8 @@ func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 	}
 }
 
-// A service with a scope of its own gets a client, which auth knows beside those of CLIENTS, in both forms of that.
+// A service with x-scope gets an OAuth client, which is added to auth's CLIENTS in either of its
+// formats.
 func TestServiceWithScopeGetsOAuthClient(t *testing.T) {
 	auth, market := newTestBackend("auth", ""), newTestBackend("market", "info:\n  x-scope: search:write chat:system\n")
 	d := &Development{self: listeningGateway(), Auth: auth, Supervised: []*Backend{auth, market},
@@ -159,7 +161,7 @@ func TestSeedReplacesSampleLogins(t *testing.T) {
 	}
 }
 
-// slowProcess is a process that takes a while to end when it is asked to.
+// A slowProcess exits some time after SIGTERM.
 type slowProcess struct {
 	*fakeProcess
 	exitDelay time.Duration
@@ -170,7 +172,7 @@ func (p slowProcess) Terminate() error {
 	return nil
 }
 
-// Logs ends after the last of the others, whose last lines it is to get.
+// The logs service stops after all other services, so that it receives their final lines.
 func TestLogsServiceStopsLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const exitDelay = 3 * time.Second
@@ -206,7 +208,7 @@ func TestLogsServiceStopsLast(t *testing.T) {
 	})
 }
 
-// Nobody is told a password that is not good.
+// The welcome text shows only passwords that work.
 func TestAnnounceOmitsWrongPassword(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{})

@@ -9,12 +9,14 @@ import (
 	"testing"
 )
 
-// uriEchoService is a server that answers with its name and the request's line as it came.
+// uriEchoService starts a service that responds with its name and the request's URI, and returns
+// its URL.
 func uriEchoService(t *testWorld, name string) string {
 	return startService(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, name+" "+r.RequestURI) }).String()
 }
 
-// A path goes on as it came, to a route that asks for it; and nowhere else, however it is written.
+// A route with raw_paths gets its paths unchanged. No encoding of a path can reach another route or
+// bypass its rules.
 func TestRawPaths(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app, wiki := uriEchoService(t, "app"), uriEchoService(t, "wiki")
@@ -28,7 +30,7 @@ func TestRawPaths(t *testing.T) {
 			{"/wiki/a%2Fb%2f//c%25?q=%2F/", "wiki /base/a%2Fb%2f//c%25?q=%2F/"},
 			{"/wiki/a%252Fb", "wiki /base/a%252Fb"},
 			{"/wiki//", "wiki /base//"},
-			{"/wiki/%7Ea|b%2Fc", "wiki /base/%7Ea%7Cb%2Fc"}, // a '|' is in no URL
+			{"/wiki/%7Ea|b%2Fc", "wiki /base/%7Ea%7Cb%2Fc"}, // '|' is not valid in a URL
 			{"/wiki/%E9", "wiki /base/%E9"},
 			{"/kept/@scope%2Fname", "wiki /kept/@scope%2Fname"},
 			{"/kept?a", "wiki /kept?a"},
@@ -44,7 +46,7 @@ func TestRawPaths(t *testing.T) {
 			{"/strict/a%2Fb", "path-encoded-slash"},
 			{"/chat//a", "path-empty-segment"},
 			{"/chat/a%2Fb", "path-encoded-slash"},
-			// The app has /inner/ too, but not for everybody.
+			// The catch-all app also serves /inner/, but the route for that path requires a login.
 			{"/inner/a", "unauthenticated"},
 			{"/%69nner/a", "unauthenticated"},
 			{"//inner/a", "path-empty-segment"},
@@ -65,7 +67,8 @@ func TestRawPaths(t *testing.T) {
 	})
 }
 
-// A route has a host of its own, or what nothing else has of the gateway's.
+// A route either has its own host, or gets the paths that no other route or gateway endpoint
+// matches.
 func TestMatchByHostAndPath(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		upstreamField := func(name string) string { return `"upstream":"` + uriEchoService(t, name) + `"` }
@@ -119,7 +122,7 @@ func TestMatchByHostAndPath(t *testing.T) {
 			!strings.Contains(spec, "\n  /chat/stream:\n") {
 			t.Errorf("the contract has the page in the app's place:\n%s", spec)
 		}
-		// Who logs in beside an app comes back to the gateway's page, and not to the app.
+		// A failed login returns to the gateway's login page, even if an app has the path "/".
 		for page, want := range map[string]string{"": "/gateway/login?", "/evil": "/gateway/login?"} {
 			g.form().Post("/gateway/login", "login=minji&password=wrong&page="+page).
 				WantHeader("Location", want+"next=%2F&refused=credentials-wrong")
@@ -129,7 +132,7 @@ func TestMatchByHostAndPath(t *testing.T) {
 	})
 }
 
-// Without an app in their place, the gateway's own paths are where they always were.
+// Without a catch-all app, the gateway's own paths exist both at "/" and under /gateway/.
 func TestMatchOwnPaths(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{})
@@ -140,7 +143,8 @@ func TestMatchOwnPaths(t *testing.T) {
 	})
 }
 
-// An app can be told the client's Host, and what it says of itself is true either way.
+// With keep_host, an app gets the client's Host header. Its redirects to itself are rewritten
+// correctly in both cases.
 func TestKeepHost(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -150,9 +154,10 @@ func TestKeepHost(t *testing.T) {
 		g := startGateway(t, gatewaySetup{routes: `{"routes":{"own": {"upstream":"` + app.String() + `"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
 		"rest": {"upstream":"` + app.String() + `","path":"/","raw_paths":true}}}`})
 		for path, want := range map[string]string{
-			"/own/a":         app.Host + " http://" + app.Host + " /own/a",
-			"/kept/a":        "shop.example:1 https://shop.example:1 /kept/a",
-			"//evil.example": app.Host + " http://" + app.Host + " /.//evil.example", // a path, and no host
+			"/own/a":  app.Host + " http://" + app.Host + " /own/a",
+			"/kept/a": "shop.example:1 https://shop.example:1 /kept/a",
+			// Must not look like a host.
+			"//evil.example": app.Host + " http://" + app.Host + " /.//evil.example",
 		} {
 			reply := g.Get(path, "Host", "shop.example:1", "Origin", "https://shop.example:1")
 			if got := reply.Body + " " + reply.Header.Get("Location"); got != want {

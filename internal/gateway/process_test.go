@@ -25,7 +25,7 @@ func childProgram(t *testing.T) string {
 	return servetest.Program(t, "./testdata/child")
 }
 
-// lineWriter hands every line that is written to it to the test.
+// A lineWriter sends each written line to its channel.
 type lineWriter chan string
 
 func (w lineWriter) Write(p []byte) (int, error) {
@@ -79,7 +79,7 @@ func TestChildProcessTermination(t *testing.T) {
 				t.Errorf("its answer to SIGTERM is %q", line)
 			}
 			check(t, p.Kill())
-			// With exec.ErrWaitDelay somebody else would still hold the output.
+			// exec.ErrWaitDelay would mean that a grandchild survived and kept the output open.
 			var exit *exec.ExitError
 			if err := p.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
 				t.Errorf("it ended with %v, want a SIGKILL of the whole group", err)
@@ -96,7 +96,7 @@ func TestExecWithoutProgram(t *testing.T) {
 	}
 }
 
-// Without a toolchain or the source, and without programs beside this one, the error names what to set.
+// If the binaries can be neither built nor found, the error names the variables to set instead.
 func TestLocateBinariesErrorNamesVariables(t *testing.T) {
 	wantError := func(t *testing.T) {
 		t.Helper()
@@ -115,7 +115,7 @@ func TestLocateBinariesErrorNamesVariables(t *testing.T) {
 	})
 }
 
-// A program is started if it is the service's, and was built of what the gateway was built of.
+// A binary is accepted only if it is the right service and has the gateway's version.
 func TestCheckExecutable(t *testing.T) {
 	path := childProgram(t)
 	info, err := buildinfo.ReadFile(path)
@@ -130,7 +130,7 @@ func TestCheckExecutable(t *testing.T) {
 	for _, c := range []struct {
 		path, pkg   string
 		gatewayInfo *debug.BuildInfo
-		want        string // in the error; "": there is none
+		want        string // a part of the error, or "" for success
 	}{
 		{path, info.Path, info, ""},
 		{path, "dongne/chat", info, path + " was built from package " + info.Path},
@@ -158,7 +158,7 @@ func TestBuildReusesAndReplacesBinaries(t *testing.T) {
 	program := filepath.Join(dir, "child")
 	build := func() os.FileInfo {
 		t.Helper()
-		check(t, os.MkdirAll(leftover, 0o755)) // as a gateway that was killed leaves it
+		check(t, os.MkdirAll(leftover, 0o755)) // as if a gateway had been killed during a build
 		check(t, Build(t.Context(), module+"/internal/gateway/testdata", dir, []string{"child"}, &Console{}))
 		if _, err := os.Stat(filepath.Dir(leftover)); !os.IsNotExist(err) {
 			t.Errorf("what was not finished is still there: %v", err)
@@ -172,7 +172,7 @@ func TestBuildReusesAndReplacesBinaries(t *testing.T) {
 		t.Error("a program that is up to date was built again")
 	}
 	p, _ := startChild(t, program, "polite")
-	t.Setenv("GOFLAGS", "-ldflags=-s") // another program, of the same packages
+	t.Setenv("GOFLAGS", "-ldflags=-s") // forces a new link without recompiling
 	if os.SameFile(first, build()) {
 		t.Error("a program that runs was overwritten")
 	}

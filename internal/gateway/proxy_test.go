@@ -100,7 +100,8 @@ func TestProxyStreams(t *testing.T) {
 	}
 }
 
-// Every way in which a service can fail is a retryable problem, and a write learns its outcome.
+// Every failure of a service results in a retryable problem. For a write, the problem also reports
+// the outcome.
 func TestUnavailableServiceReturnsRetryableProblem(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, nil)

@@ -15,7 +15,8 @@ import (
 
 var timeField = regexp.MustCompile(`"time":"\d{4}-[^"]*Z"`)
 
-// relayOutput returns what becomes of input that is written in the given pieces, with times replaced.
+// relayOutput writes the pieces to a Relay. It returns the output with the timestamps replaced, and
+// the addresses that the Relay reported.
 func relayOutput(pieces ...string) (output string, addrs []string) {
 	var out bytes.Buffer
 	r := NewRelay(&Lines{out: &out}, "chat", "INFO", func(addr string) { addrs = append(addrs, addr) })
@@ -68,7 +69,7 @@ func TestRelayReportsListeningAddress(t *testing.T) {
 	}
 }
 
-// A line of any length costs lineBytesMax at most, and the line after it is whole.
+// A line is truncated to maxLineBytes, and the next line is not affected.
 func TestRelayTruncatesLongLine(t *testing.T) {
 	const extra = 1000
 	long := strings.Repeat("x", maxLineBytes+extra)
@@ -89,8 +90,8 @@ func TestRelayTruncatesLongLine(t *testing.T) {
 	}
 }
 
-// However the bytes are cut into writes, the same lines come out, each of them
-// one JSON object with the service's name.
+// However the input is split into writes, the output is the same. Each output line is a JSON object
+// with the service's name.
 func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := strings.Join(rapid.SliceOf(rapid.OneOf(

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// BenchmarkRequest is a GET with a token of 200 bytes, with the service that answers it.
+// BenchmarkRequest measures an authenticated GET with a 200-byte response, including the time of a
+// minimal service.
 func BenchmarkRequest(b *testing.B) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(b, err)

@@ -17,7 +17,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// Each rate counts its own: addresses (64 bits of IPv6), callers, and the route as a whole.
+// Requests are counted separately for each address (a /64 in IPv6), for each caller, or for an
+// entire route.
 func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var reached atomic.Int64
@@ -32,7 +33,7 @@ func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 			env:    stringMap{"TRUSTED_PROXIES": "127.0.0.1"},
 			routes: `{"routes":{` + routeLimitedBy("address") + "," + routeLimitedBy("subject") + "," + routeLimitedBy("route") + `}}`})
 		from := func(address string) servetest.Client { return g.With("X-Forwarded-For", address) }
-		// useUp sends two requests that pass, and one of the same key that does not.
+		// useUp sends two allowed requests, and then a rejected one with the same key.
 		useUp := func(route string, first, same servetest.Client) {
 			name, path := `"`+route+"."+route+`"`, "/"+route+"/"
 			for _, remaining := range []string{"1", "0"} {
@@ -59,12 +60,13 @@ func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 	})
 }
 
-// scriptedService is a service that does one thing after the other: a status, or 0 to hang up after it has read the request.
+// A scriptedService responds with the scripted statuses in order, and then with 200. For the status
+// 0, it closes the connection after reading the request.
 type scriptedService struct {
 	url      *url.URL
 	mu       sync.Mutex
 	statuses []int
-	bodies   []string // that came
+	bodies   []string // of the requests since the last call of script
 }
 
 func newScriptedService(t *testWorld) *scriptedService {
@@ -87,6 +89,7 @@ func newScriptedService(t *testWorld) *scriptedService {
 	return s
 }
 
+// script sets the statuses of the next responses, and clears the recorded bodies.
 func (s *scriptedService) script(statuses ...int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +102,7 @@ func (s *scriptedService) receivedBodies() []string {
 	return append([]string{}, s.bodies...)
 }
 
-// Only what may be done twice is sent twice, with the same body; the last answer is the client's.
+// A retry has the same body, and the client gets the last response.
 func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		s := newScriptedService(t)
@@ -110,7 +113,7 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 			key                      string
 			statuses                 []int
 			sent, status             int
-			want                     string // of the answer; an outcome where it is a problem
+			want                     string // a part of the response body, or the problem's outcome
 		}{
 			{"GET over a 503", "GET", "/chat/", "", "", []int{503}, 2, 200, "answer 200"},
 			{"GET over a broken connection", "GET", "/chat/", "", "", []int{0}, 2, 200, "answer 200"},
@@ -137,7 +140,7 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 	})
 }
 
-// Retries are a part of the requests and no more, so that a service that falls is not pushed.
+// Retries are limited to a share of the requests, so that they do not overload a failing service.
 func TestRetryBudget(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		s := newScriptedService(t)
@@ -151,7 +154,7 @@ func TestRetryBudget(t *testing.T) {
 	})
 }
 
-// A client that goes away is no failure of the service, and nothing is sent again for it.
+// A client's disconnect does not count as a failure of the service, and causes no retry.
 func TestClientDisconnectIsNotRetried(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var arrived, canceled atomic.Int64
@@ -161,7 +164,7 @@ func TestClientDisconnectIsNotRetried(t *testing.T) {
 			canceled.Add(1)
 		})
 		g := startWithChat(t, target)
-		for range 8 { // more than opens a circuit
+		for range 8 { // more than maxFailures
 			c := g.sendRaw(requestHead("GET /chat/"))
 			g.wantInFlight(1)
 			c.Close()
@@ -174,7 +177,8 @@ func TestClientDisconnectIsNotRetried(t *testing.T) {
 	})
 }
 
-// A client that does not send its body to the end is no failure of the service either, and waits for nothing.
+// An oversized or incomplete request body does not count as a failure of the service, and leaves no
+// request in flight.
 func TestIncompleteUploadIsNotUpstreamFailure(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := uploadService(t)
@@ -191,8 +195,8 @@ func TestIncompleteUploadIsNotUpstreamFailure(t *testing.T) {
 	})
 }
 
-// One page that fails, however often, closes the route for nobody; a service that takes no connections is not waited for, and comes
-// back by itself.
+// Failures on one path never block a route with a single upstream. If the upstream accepts no
+// connections, the circuit opens, and it closes again after the upstream recovers.
 func TestCircuitOpensOnlyForUnreachableUpstream(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -222,7 +226,7 @@ func TestCircuitOpensOnlyForUnreachableUpstream(t *testing.T) {
 	})
 }
 
-// Nobody notices that a candidate is dead but the release.
+// Clients do not notice an unreachable candidate, but the release counts its failures.
 func TestDeadCandidateFallsBackToPrimary(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, "primary"))
@@ -238,7 +242,8 @@ func TestDeadCandidateFallsBackToPrimary(t *testing.T) {
 	})
 }
 
-// Where the primary is dead, too, the fallback takes what a candidate should, and is not told who asks.
+// If the primary is also unreachable, the fallback gets the candidate's requests, without the
+// caller's identity.
 func TestDeadCandidateAndPrimaryUseFallback(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"defaults":{"retries":{"attempts":3}},"routes":{"shop":{"upstream":%q,"fallback":%q}}}`,
@@ -248,7 +253,8 @@ func TestDeadCandidateAndPrimaryUseFallback(t *testing.T) {
 	})
 }
 
-// A service that refuses some requests for now, as auth does while many log in, still gets all others; nothing is sent again at once.
+// A 503 with Retry-After, such as auth sends during a burst of logins, is not retried and does not
+// affect other requests.
 func TestRetryAfterResponseIsNotRetried(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var rejected atomic.Int64
@@ -269,7 +275,7 @@ func TestRetryAfterResponseIsNotRetried(t *testing.T) {
 	})
 }
 
-// Of many upstreams those are kept of which something is known.
+// When a route has too many endpoints, healthy ones are evicted first.
 func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		proxy := startWithChat(t, nil).router.Proxy("chat")
@@ -288,7 +294,7 @@ func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 	})
 }
 
-// Tokens that cannot be checked are not taken for bad ones.
+// A token that cannot be verified is not treated as invalid.
 func TestTokensGet503WhileAuthIsDown(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		t.auth.url = statusService(t, 503)
@@ -313,7 +319,7 @@ func TestLongTimeout(t *testing.T) {
 	})
 }
 
-// A service that hangs does not take the room of the others.
+// A service that has reached maxInFlight does not block requests to other services.
 func TestOverloadedServiceDoesNotAffectOthers(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, ""), "pay": textService(t, "")}})

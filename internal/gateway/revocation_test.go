@@ -18,7 +18,7 @@ import (
 	"dongne/internal/token"
 )
 
-// endlessResponses are the starts of responses that never end, by path.
+// endlessResponses maps a path to the start of a response that never ends.
 var endlessResponses = map[string]string{
 	"websocket": "101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n",
 	"events":    "200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n:\r\n",
@@ -29,8 +29,8 @@ var endlessResponses = map[string]string{
 	"long-poll": "",
 }
 
-// stallingService returns an upstream that starts one of the endless responses, and the number of its open
-// requests.
+// stallingService returns an upstream that starts one of the endlessResponses, and a counter of its
+// open requests.
 func stallingService(t *testWorld) (*url.URL, *atomic.Int64) {
 	var pending atomic.Int64
 	return rawService(t, func(c rawConn, r *http.Request) {
@@ -43,8 +43,8 @@ func stallingService(t *testWorld) (*url.URL, *atomic.Int64) {
 	}), &pending
 }
 
-// startEndlessRequest starts a request. The function that it returns waits for the end, and checks that
-// the response was cut, or that a response which had not started has the given status.
+// startEndlessRequest starts a request of the given kind. The returned function checks that the
+// response was aborted, or that it has the given status if it had not started yet.
 func startEndlessRequest(g *testGateway, route, kind, credential string) (wantAborted func(status int)) {
 	request := "GET /" + route + "/" + kind
 	switch kind {
@@ -54,7 +54,7 @@ func startEndlessRequest(g *testGateway, route, kind, credential string) (wantAb
 	case "websocket":
 		c := g.sendRaw(requestHead(request, credential, websocketHeaders))
 		c.wantResponse(101)
-		return func(int) { wantEnd(g.t, c.in, nil) } // the missing close frame shows that it was cut
+		return func(int) { wantEnd(g.t, c.in, nil) } // an aborted WebSocket has no close frame
 	}
 	body := g.sendRaw(requestHead(request, credential, "Accept-Encoding: gzip")).wantResponse(200).Body
 	return func(int) {
@@ -141,7 +141,8 @@ type neverRevoked struct{ serve.Verifier }
 func (neverRevoked) AfterRevoked(*token.Claims, func()) func() { return func() {} }
 func (neverRevoked) Age() time.Duration                        { return 0 }
 
-// timeUntilAbort returns when a response is cut whose token expires after 5 minutes, or 0 if it lasts a day.
+// timeUntilAbort watches a response whose token expires after 5 minutes. It returns the time until
+// the response is aborted, or 0 if that does not happen within a day.
 func timeUntilAbort(t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool) time.Duration {
 	router := &Router{Sessions: &Sessions{Transport: auth}, Verifier: neverRevoked{}}
 	proxy, start := &Proxy{Route: Route{Groups: groups}, router: router}, time.Now()
@@ -163,9 +164,9 @@ func timeUntilAbort(t *testing.T, auth http.RoundTripper, groups []string, sessi
 func TestGroupCheckTiming(t *testing.T) {
 	const member, down = `{"active":true,"in_group":true}`, ""
 	for name, c := range map[string]struct {
-		from, until time.Duration // in between, auth responds with body and not with member
+		from, until time.Duration // in this period, auth responds with body instead of member
 		body        string
-		min, max    time.Duration // after which the response is cut
+		min, max    time.Duration // the range of the time until the abort
 	}{
 		"keeps the group": {},
 		"loses it":        {time.Hour, 24 * time.Hour, `{"active":true,"in_group":false}`, time.Hour, 61 * time.Minute},

@@ -12,14 +12,15 @@ func TestSelectRoutes(t *testing.T) {
 	off := func(services string) string {
 		return routesFile(t, `{"routes": {"`+strings.ReplaceAll(services, " ", `": false, "`)+`": false}}`)
 	}
-	manyRates := `{"routes":{"a":{"upstream":"http://a"}` // with the services, 128 routes of two rates
+	// With the services, 128 routes with two rate limits each.
+	manyRates := `{"routes":{"a":{"upstream":"http://a"}`
 	for i := range 121 {
 		manyRates += fmt.Sprintf(`,"a%d":{"upstream":"http://a"}`, i)
 	}
 	manyRates += "}}"
 	for _, c := range []struct {
 		named, routes string
-		want          string // those that are there
+		want          string // the enabled services
 		wantErr       string
 	}{
 		{"", "", "auth chat geo market pay search", ""},

@@ -31,7 +31,7 @@ func (g *testGateway) form() servetest.Client {
 	return g.With("Content-Type", "application/x-www-form-urlencoded")
 }
 
-// logIn logs minji in and returns her browser's Cookie header.
+// logIn logs in as minji, and returns the browser's Cookie header.
 func (g *testGateway) logIn() string {
 	g.t.Helper()
 	return cookiesOf(g.form().Post("/login", rightPassword).Want(303))
@@ -82,7 +82,8 @@ func wantSessionCookies(r *servetest.Reply, prefix, domain string) {
 	}
 }
 
-// wantMinji checks that echo saw minji, and none of the session's cookies.
+// wantMinji checks that headerEchoService received minji's identity, and none of the session's
+// cookies.
 func wantMinji(r *servetest.Reply) *servetest.Reply {
 	r.T.Helper()
 	if strings.Contains(r.Body, "dongne_") {
@@ -159,12 +160,13 @@ func TestCookiesBecomeToken(t *testing.T) {
 			{cookie + `; theme="dark"; odd=a,b c` + "\r\nCookie: x=y",
 				bearer + "Cookie: theme=\"dark\"; odd=a,b c\r\nCookie: x=y\r\n" + minji, "Cookie"},
 			{"x=y\r\nCookie: " + cookie, bearer + "Cookie: x=y\r\n" + minji, "Cookie"},
-			{"__Host-" + accessCookie + "=" + access + "; a=b", "Cookie: a=b\r\n", ""}, // of another scheme
+			// This name is only for HTTPS.
+			{"__Host-" + accessCookie + "=" + access + "; a=b", "Cookie: a=b\r\n", ""},
 			{"dongne_theme=dark", "Cookie: dongne_theme=dark\r\n", ""},
 		} {
 			g.sendRaw(requestHead("GET /chat/", "Cookie: "+c.cookies)).readReply().WantBody(c.want+forwardedHeaders).WantHeader("Vary", c.vary)
 		}
-		// The request's own token comes first, and the cookies are still removed.
+		// The request's own token has priority, and the cookies are still removed.
 		junho := t.auth.bearer("junho")
 		g.Get("/chat/", "Cookie", cookie, "Authorization", junho).
 			WantBody("Authorization: " + junho + "\r\nX-Auth-Request-User: junho\r\n" + forwardedHeaders)
@@ -319,7 +321,6 @@ func TestResponseWithSessionVariesByCookie(t *testing.T) {
 	})
 }
 
-// A session that is revoked at auth is rejected at the gateway.
 func TestRevokedSessionIsRejected(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: `{"defaults":{"auth":"required"}}`})

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Every invalid setting and every port that is taken is named before anything is opened or built.
+// The error names every invalid setting and every port that is in use, before anything is opened or
+// built.
 func TestInvalidSettings(t *testing.T) {
 	file := routesFile(t, `{"routes":{"auth":false}}`)
 	noAuth := "ROUTES=" + file + " "
@@ -79,7 +80,8 @@ func TestURLOfServiceWithHyphen(t *testing.T) {
 	}
 }
 
-// An auth that runs elsewhere verifies tokens even without a route, and is never started here.
+// An external auth is used to verify tokens even if it has no route, and the gateway never starts
+// it.
 func TestAuthSelection(t *testing.T) {
 	noRoute := "ROUTES=" + routesFile(t, `{"routes":{"auth":false}}`)
 	for _, c := range []struct{ service, environ, want string }{

@@ -18,7 +18,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// The page asks for nothing from elsewhere, and submits no form.
+// The start page loads nothing from other origins, and submits no form.
 func TestStartPageHasStrictContentSecurityPolicy(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		reply := startGateway(t, gatewaySetup{}).Get("/").Want(200).WantText(`href="login"`)
@@ -37,7 +37,8 @@ func TestStartPageHasStrictContentSecurityPolicy(t *testing.T) {
 	})
 }
 
-// Everybody sees what is up; where it is, and what is set and counted, only operators do.
+// Any caller can see which services are up. Only operators see error causes, settings and
+// statistics.
 func TestStatusShowsDetailsOnlyToOperators(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": nil, "geo": textService(t, ""), "logs": statusService(t, 503), "pay": unreachableURL}})
@@ -66,7 +67,7 @@ func TestStatusShowsDetailsOnlyToOperators(t *testing.T) {
 	})
 }
 
-// Operators see the latest requests that failed, by the trace id that the client was told.
+// Operators see the latest failed or slow requests, with the trace IDs that the clients received.
 func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"geo": textService(t, ""), "pay": unreachableURL}})
@@ -75,10 +76,11 @@ func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 		for range 2 * maxTroubles {
 			g.router.Proxy("pay").recordResponse(httptest.NewRequest("GET", "/", nil), 200, slowRequest)
 		}
-		for _, path := range []string{"/auth/login", "/auth/oauth2/introspect"} { // of which one hashes a password
+		// Only the first hashes a password.
+		for _, path := range []string{"/auth/login", "/auth/oauth2/introspect"} {
 			g.router.Proxy("auth").recordResponse(httptest.NewRequest("POST", path, nil), 200, slowRequest)
 		}
-		for range maxTroubles - 2 { // after one more the circuit opens, and the service is no longer asked
+		for range maxTroubles - 2 { // too few to open the circuit
 			problem := servetest.Decode[TroubledRequest](g.Get("/pay/").Want(502))
 			want = slices.Insert(want, 0, problem.TraceID)
 		}
@@ -103,7 +105,7 @@ func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 	})
 }
 
-// However many look, a service is asked seldom.
+// A service is probed once per interval, however many clients request the status.
 func TestReadinessProbesAreShared(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var probes atomic.Int64
@@ -123,7 +125,7 @@ func TestReadinessProbesAreShared(t *testing.T) {
 	})
 }
 
-// The stream tells again at once when something is set, and ends with the gateway.
+// The stream sends a new event immediately after a change, and closes when the gateway stops.
 func TestStatusStream(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, ""))
@@ -145,7 +147,7 @@ func TestStatusStream(t *testing.T) {
 	})
 }
 
-// What the gateway counts stands in its metrics.
+// /metrics includes the metrics of the server framework, the routes and the control node.
 func TestMetrics(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, ""))
@@ -156,7 +158,8 @@ func TestMetrics(t *testing.T) {
 	})
 }
 
-// Where a release has moved a service, that is what has to be ready: the old one may have been ended since.
+// After a release, readiness is checked at the new primary, because the old one may have been
+// stopped.
 func TestReadyAfterRelease(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, unreachableURL)
@@ -172,7 +175,6 @@ func TestReadyAfterRelease(t *testing.T) {
 	})
 }
 
-// An upstream of somebody else's that always fails is not shown as up.
 func TestFailingAppIsShownAsDown(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{

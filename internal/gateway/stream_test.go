@@ -19,7 +19,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A service that hangs in the middle of its answer holds up nobody but those who asked, and they can go.
+// A service that hangs in the middle of a response blocks only that client, which can still
+// disconnect.
 func TestHangingResponseBlocksOnlyItsClient(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, pending := stallingService(t)
@@ -35,7 +36,7 @@ func TestHangingResponseBlocksOnlyItsClient(t *testing.T) {
 	})
 }
 
-// A service that breaks off after its head, or in its body, makes no answer that looks whole.
+// If a service closes the connection after the header or within the body, the client gets an error.
 func TestTruncatedResponseDoesNotLookComplete(t *testing.T) {
 	for _, partial := range []string{"Content-Length: 100\r\n\r\n", "Content-Length: 100\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", "Transfer-Encoding: chunked\r\n\r\n"} {
 		simulate(t, func(t *testWorld) {
@@ -47,7 +48,7 @@ func TestTruncatedResponseDoesNotLookComplete(t *testing.T) {
 	}
 }
 
-// A 503 that never ends keeps no retry waiting.
+// A 503 whose body never ends does not delay the retry.
 func TestRetryDoesNotWaitForFailedResponseBody(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var attempts atomic.Int64
@@ -63,8 +64,8 @@ func TestRetryDoesNotWaitForFailedResponseBody(t *testing.T) {
 	})
 }
 
-// Slow clients are cut off in time, and hold up nobody: one that never ends its header is no request, one that stops in its body
-// gets a 408.
+// Slow clients time out without blocking other clients. A client that never finishes its header is
+// disconnected, and one that stalls in its body gets a 408.
 func TestSlowClientsTimeOut(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := uploadService(t)
@@ -94,7 +95,7 @@ func TestSlowClientsTimeOut(t *testing.T) {
 	})
 }
 
-// A client may take its time: the service's timeout starts with the last byte of the request.
+// A slow upload causes no timeout, because the route's timeout starts at the request's last byte.
 func TestSlowUploadIsNotSlowService(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": uploadService(t)}, routes: `{"defaults":{"timeout":"1s"}}`})
@@ -138,12 +139,12 @@ func TestLargeBodies(t *testing.T) {
 	})
 }
 
-// pseudorandomBytes is some bytes that are the same each time.
+// pseudorandomBytes returns size random bytes, which are the same on every call.
 func pseudorandomBytes(size int64) io.Reader {
 	return io.LimitReader(rand.NewChaCha8([32]byte{7}), size)
 }
 
-// HEAD, informational answers, an expectation and trailers go through.
+// The gateway handles HEAD, Early Hints, 204, "Expect: 100-continue" and trailers.
 func TestHEADInformationalResponsesAndTrailers(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -199,7 +200,7 @@ func streamingService(t *testWorld) (target *url.URL, ended chan bool) {
 	}), ended
 }
 
-// openSocket opens a WebSocket to a service of streaming.
+// openSocket opens a WebSocket to a streamingService.
 func (g *testGateway) openSocket(path, token string) rawConn {
 	c := g.sendRaw(requestHead("GET "+path, websocketHeaders, "Authorization: Bearer "+token))
 	c.wantResponse(101)
@@ -214,8 +215,8 @@ func (c rawConn) wantEcho() {
 	wantRead(c.t, c.in, data)
 }
 
-// WebSockets and event streams do not count as requests under way. They end with their client, and
-// end cleanly with the caller's session or the gateway.
+// WebSockets and event streams do not count as requests in flight. They end when the client
+// disconnects, and end cleanly when the session is revoked or the gateway stops.
 func TestStreamsEnd(t *testing.T) {
 	for _, cause := range []string{"client", "session", "gateway"} {
 		for _, kind := range []string{"websocket", "events"} {
@@ -250,8 +251,8 @@ func TestStreamsEnd(t *testing.T) {
 	}
 }
 
-// The streams of our services end with the access token. Those of third parties last as long as the
-// session.
+// A stream from one of dongne's services ends when the access token expires. A stream from an app
+// lasts as long as the session.
 func TestUpgradeOutlivesToken(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		chat, chatEnded := streamingService(t)
@@ -269,7 +270,8 @@ func TestUpgradeOutlivesToken(t *testing.T) {
 	})
 }
 
-// A service of ours has streamGrace to end its streams itself; one elsewhere would never do so, and has none.
+// A supervised service gets streamGrace to close its streams. An external one is not shutting down,
+// so its streams are closed immediately.
 func TestStreamGrace(t *testing.T) {
 	for supervised, want := range map[bool]time.Duration{true: streamGrace, false: 0} {
 		synctest.Test(t, func(t *testing.T) {
@@ -285,7 +287,7 @@ func TestStreamGrace(t *testing.T) {
 	}
 }
 
-// A client that reads nothing of a stream, and one that stops in the middle of an answer, do not keep the gateway from ending.
+// A stream ends when its client disconnects, even if the gateway is blocked writing to that client.
 func TestUnreadStreamEndsWhenClientDisconnects(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -307,7 +309,8 @@ func TestUnreadStreamEndsWhenClientDisconnects(t *testing.T) {
 	})
 }
 
-// A browser's EventSource sends no token. Its ticket for a stream of chat reaches chat, also where a log-in is needed, and no log.
+// A browser's EventSource cannot send a token. Its ticket reaches chat's stream even if the route
+// requires a login, and never appears in the log.
 func TestStreamTicketReachesChatAndIsNotLogged(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {

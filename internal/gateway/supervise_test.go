@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A fakeProcess ends when told to; stubborn ones ignore Terminate.
+// A fakeProcess records the calls of Terminate and Kill, and exits when a value is sent on exited.
 type fakeProcess struct {
 	ignoresTerminate bool
-	exitErr          error // of Terminate
+	exitErr          error // the result of Wait after Terminate
 	exited           chan error
 	calls            *[]string
 }
@@ -40,8 +40,8 @@ func (p *fakeProcess) Kill() error {
 	return nil
 }
 
-// withSupervisor runs a supervisor in a bubble of virtual time. start makes the
-// n-th process (from 0) of the service.
+// withSupervisor runs test with a supervisor in virtual time. It calls onStart to set up each
+// process, numbered from 0.
 func withSupervisor(t *testing.T, onStart func(n int, p *fakeProcess, listening func(string)) error,
 	test func(b *Backend, calls *[]string, stop func() error)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -129,8 +129,8 @@ func TestSuperviseReportsABadExit(t *testing.T) {
 	})
 }
 
-// A service that falls at once is started again with growing pauses, each with
-// the next address, and forgiven after a healthy minute.
+// A service that exits immediately is restarted with exponential backoff. A minute without an exit
+// resets the backoff.
 func TestSuperviseRestarts(t *testing.T) {
 	var startTimes []time.Time
 	var last *fakeProcess
@@ -141,7 +141,7 @@ func TestSuperviseRestarts(t *testing.T) {
 		case n < 4:
 			p.exited <- errors.New("exit status 2")
 		case n == 4:
-			return errors.New("no such program") // counts as a run that did not last
+			return errors.New("no such program") // counts like an immediate exit
 		default:
 			listening("127.0.0.1:5")
 		}
@@ -162,7 +162,7 @@ func TestSuperviseRestarts(t *testing.T) {
 		}
 		advanceTime(backoffResetAfter)
 		exitedAt := time.Now()
-		last.exited <- nil // an exit nobody asked for, though its code is 0
+		last.exited <- nil // an unexpected exit, although with code 0
 		synctest.Wait()
 		wantState(t, b, Restarting, "")
 		advanceTime(restartBackoff.Min)
@@ -178,7 +178,7 @@ func TestSuperviseRestarts(t *testing.T) {
 func TestSuperviseGivesUpOnlyIfAuthNeverListens(t *testing.T) {
 	for _, test := range []struct {
 		service   string
-		listensAt int // the start that gets as far as listening; 0 for none
+		listensAt int // the number of the start that listens, or 0 for none
 		givesUp   bool
 	}{{"auth", 0, true}, {"auth", 1, false}, {"auth", maxAuthStarts, false}, {"pay", 0, false}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -217,13 +217,12 @@ func TestSuperviseStopsDuringBackoff(t *testing.T) {
 	})
 }
 
-// A request under way keeps the services alive, a stream does not, and nothing
-// does for ever.
+// A request in flight delays stopping the services, for at most maxInFlightWait. A stream does not.
 func TestSuperviseWaitsForRequests(t *testing.T) {
 	for _, c := range []struct {
 		name        string
-		requestTime time.Duration // how long the request takes
-		want        time.Duration // from the signal to the program's end
+		requestTime time.Duration
+		want        time.Duration // from the cancellation to the service's exit
 	}{
 		{"short", 3*inFlightPollInterval - 1, 3 * inFlightPollInterval},
 		{"endless", time.Hour, maxInFlightWait},
@@ -245,7 +244,7 @@ func TestSuperviseWaitsForRequests(t *testing.T) {
 				request.addInFlight()
 				stream.addInFlight()
 				stream.removeInFlight()
-				stream.removeInFlight() // the second time it counts nothing
+				stream.removeInFlight() // a second call has no effect
 				synctest.Wait()
 				cancel()
 				canceledAt := time.Now()
@@ -256,7 +255,7 @@ func TestSuperviseWaitsForRequests(t *testing.T) {
 				if took := time.Since(canceledAt); took != c.want {
 					t.Errorf("ended after %v, want %v", took, c.want)
 				}
-				<-time.After(time.Hour) // for the timer
+				<-time.After(time.Hour) // let the request's timer fire
 			})
 		})
 	}

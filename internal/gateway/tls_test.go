@@ -18,7 +18,8 @@ import (
 	"dongne/internal/disk"
 )
 
-// writeKeyPair writes a certificate for 127.0.0.1, signed by itself, and its key, each as a file that is there at once.
+// writeKeyPair atomically writes a self-signed certificate for 127.0.0.1 and its key, and adds the
+// certificate to roots.
 func writeKeyPair(t testing.TB, dir string, serial int64, roots *x509.CertPool) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -41,7 +42,8 @@ func writeKeyPair(t testing.TB, dir string, serial int64, roots *x509.CertPool) 
 	return write("cert.pem", "CERTIFICATE", der), write("key.pem", "PRIVATE KEY", secret)
 }
 
-// TLS, HTTP/2 and HTTP/1.1 over it, secure cookies, and a new certificate without a new start.
+// With TLS, the gateway serves HTTP/2 and HTTP/1.1, sets secure cookies, and reloads its
+// certificate without a restart.
 func TestTLS(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		dir, roots := t.TempDir(), x509.NewCertPool()

@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// recordingService is an upstream that reports the Authorization and Cookie headers of each request.
+// recordingService returns an upstream and a channel with the Authorization and Cookie headers of
+// each request to it.
 func recordingService(t *testWorld) (*url.URL, chan string) {
 	seen := make(chan string, 100)
 	return startService(t, func(w http.ResponseWriter, r *http.Request) {

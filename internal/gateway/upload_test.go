@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Whoever is answered before the end of an upload gets that answer at once, whole, and nothing waits for the rest.
+// If the service responds during an upload, the client immediately gets the complete response, and
+// the request is no longer in flight.
 func TestResponseBeforeUploadEnds(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -22,8 +23,8 @@ func TestResponseBeforeUploadEnds(t *testing.T) {
 	})
 }
 
-// A service's contract says how large its bodies may be, and ROUTES has the last word. The service reads all before it answers, and the client
-// reads while it writes: a write that fails after a refusal must not hide that.
+// A service's spec sets its body limit, unless ROUTES overrides it. The client writes in the
+// background, so that a failed write cannot hide the rejection.
 func TestBodyLimitFromSpec(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, spec := uploadService(t), strings.Replace(chatSpec, "info:\n", "info:\n  x-body-bytes-max: 2000000\n", 1)

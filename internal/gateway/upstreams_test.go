@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 )
 
-// Several servers share a route's requests. One that is away, and one that says so at its health path, gets none, and no client notices;
-// it comes back by itself.
+// Replicas share a route's requests. A replica that is unreachable or fails its health check gets
+// none until it recovers, and clients see no errors.
 func TestReplicasShareRequestsAndSkipUnhealthy(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var bUnhealthy atomic.Bool
@@ -58,7 +58,7 @@ func TestReplicasShareRequestsAndSkipUnhealthy(t *testing.T) {
 	})
 }
 
-// A client that resumes a stream goes on at the other server.
+// After a replica has stopped, a client that resumes its stream reaches the other one.
 func TestResumedStreamUsesOtherReplica(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		server := func(name string, ended chan bool) *url.URL {
@@ -79,7 +79,7 @@ func TestResumedStreamUsesOtherReplica(t *testing.T) {
 		defer close(endB)
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": nil},
 			env: stringMap{"CHAT_URL": fmt.Sprint(server("b", endB), ",", server("a", endA))}})
-		first := g.Open("GET", "/chat/", nil).Body // the first turn is the second server's
+		first := g.Open("GET", "/chat/", nil).Body // round-robin starts at the second replica
 		wantRead(t, first, "data: a\n\n")
 		close(endA)
 		wantEnd(t, first, nil)

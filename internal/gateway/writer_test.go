@@ -287,7 +287,7 @@ func TestRoundRobinOperations(t *testing.T) {
 	} {
 		spec, err := os.ReadFile("../../" + test.dir + "/openapi.yaml")
 		if os.IsNotExist(err) {
-			continue // take has left the service out
+			continue // the take command has left the service out
 		}
 		check(t, err)
 		simulate(t, func(t *testWorld) {
