@@ -136,7 +136,7 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 		}
 		got := g.router.Control().Route("chat")
 		if got.Switch.Mode != control.Off || got.Canary.Phase != control.Locked || got.Canary.Holder != "ana" {
-			t.Errorf("a refusal has changed the route: %+v", got)
+			t.Errorf("route after the rejected changes = %+v, want it still off and locked by ana", got)
 		}
 		audit := items[control.Entry](ana.Get("/admin/audit?limit=2"))
 		for i, want := range []string{"lock", "off"} {
@@ -196,11 +196,11 @@ func TestSwitchIsAtomicUnderLoad(t *testing.T) {
 			change := func() { g.changeRoute("PUT", "chat/switch", `{"mode":"`+after+`"}`) }
 			changeUnderLoad(callers, change, func(r *servetest.Reply) {
 				if got := modeOf(r); got != before && got != after {
-					t.Errorf("from %s to %s: %v", before, after, r)
+					t.Errorf("during the switch from %s to %s: got %v, want one of the two modes", before, after, r)
 				}
 			})
 			if r := g.Get("/chat/"); modeOf(r) != after {
-				t.Fatalf("the next request after %s: %v", after, r)
+				t.Fatalf("want mode %s for the first request after the switch, got %v", after, r)
 			}
 			before = after
 		}
@@ -219,12 +219,12 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 		step := func(body string) (onCandidate []int) {
 			changeUnderLoad(callers, func() { g.changeRoute("POST", "chat/canary", body) }, func(r *servetest.Reply) {
 				if r.Body != "primary" && r.Body != "candidate" {
-					t.Errorf("during %s: %v", body, r)
+					t.Errorf("during %s: got %v, want a response from the primary or the candidate", body, r)
 				}
 			})
 			sides := chatResponses(callers)
 			if again := chatResponses(callers); !slices.Equal(sides, again) {
-				t.Errorf("after %s the callers were on %v, and then on %v", body, sides, again)
+				t.Errorf("after %s the callers reached %v and then %v, want the same sides", body, sides, again)
 			}
 			for i, side := range sides {
 				if side == "candidate" {
@@ -250,13 +250,13 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 				after := step(s.body)
 				someoneLeft := slices.ContainsFunc(before, func(i int) bool { return !slices.Contains(after, i) })
 				if someoneLeft || len(after) < s.minCallers || len(after) > s.maxCallers {
-					t.Errorf("after %s the candidate has %v, before %v; want %d to %d", s.body, after,
+					t.Errorf("after %s the candidate has callers %v, previously %v; want none to leave, and %d to %d", s.body, after,
 						before, s.minCallers, s.maxCallers)
 				}
 				before = after
 			}
 			if after := step(`{"do":"rollback"}`); len(after) > 0 {
-				t.Errorf("after the rollback from %s the candidate has %v", steps[last].body, after)
+				t.Errorf("after the rollback from %s the candidate has callers %v, want none", steps[last].body, after)
 			}
 		}
 	})
@@ -298,7 +298,7 @@ func TestBadCandidateIsRolledBack(t *testing.T) {
 			advanceTime(time.Second)
 			c := g.router.Control().Route("chat").Canary
 			if c.Phase != control.Idle || c.Holder != "" || !strings.Contains(c.RolledBack, wantReason) {
-				t.Errorf("%s: the release is %+v", path, c)
+				t.Errorf("%s: Canary = %+v, want it rolled back with the reason %q", path, c, wantReason)
 			}
 			g.operator().Get("/admin/audit?limit=1").WantText(`"by":"gateway g1"`, "of the candidate's")
 		})
@@ -352,7 +352,7 @@ func TestCanaryCountsFailuresOfStoppedPrimary(t *testing.T) {
 			g.Get("/chat/").WantProblem(503, "service-down")
 		}
 		if primary, _, _ := g.control.Outcomes("chat"); primary.Requests != 3 || primary.Errors != 3 {
-			t.Errorf("of 3 requests that failed the release counts %+v", primary)
+			t.Errorf("the primary's counts = %+v, want 3 requests and 3 errors", primary)
 		}
 	})
 }
@@ -375,7 +375,7 @@ func TestCanarySurvivesRestart(t *testing.T) {
 		g.changeRoute("POST", "chat/canary", `{"do":"all"}`)
 		g.changeRoute("POST", "chat/canary", `{"do":"unlock"}`)
 		if after := chatResponses(g.callers(20)); slices.Contains(after, "primary") {
-			t.Errorf("after the release the callers are on %v", after)
+			t.Errorf("after the release the callers reached %v, want only the candidate", after)
 		}
 	})
 }
@@ -402,20 +402,25 @@ func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
 			shadow             bool
 			minMoved, maxMoved int // callers who get the new response
 			arrivals           int64
-		}{{0, false, 0, 0, 21}, {0, true, 0, 0, 41}, {30, false, 2, 10, 21}, {100, false, 20, 20,
-			21}, {0, false, 0, 0, 21}} {
+		}{
+			{0, false, 0, 0, 21},
+			{0, true, 0, 0, 41},
+			{30, false, 2, 10, 21},
+			{100, false, 20, 20, 21},
+			{0, false, 0, 0, 21},
+		} {
 			g.changeRoute("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`,
 				legacy, c.weight, c.shadow))
 			moved := strings.Count(fmt.Sprint(chatResponses(callers)), "new")
 			g.Post("/chat/", "{}") // a write is never sent twice
 			synctest.Wait()
 			if n := arrived.Swap(0); moved < c.minMoved || moved > c.maxMoved || n != c.arrivals {
-				t.Errorf("%+v: %d callers were moved, and %d requests arrived", c, moved, n)
+				t.Errorf("want %+v, got %d moved callers and %d arrivals", c, moved, n)
 			}
 		}
 		s := g.status()[1]
 		if fmt.Sprint(s.Shadow) != "map[body:20]" || s.Examples[0].Where != "/new" || s.Examples[0].TraceID == "" {
-			t.Errorf("the status says %v, %+v", s.Shadow, s.Examples)
+			t.Errorf("shadow counts = %v, examples = %+v; want 20 body mismatches at /new with trace IDs", s.Shadow, s.Examples)
 		}
 		g.Get("/metrics").WantText(`gateway_shadow_mismatches_total{route="chat"} 20` + "\n")
 	})

@@ -47,10 +47,12 @@ func (h *timingRecorder) WriteHeader(status int) {
 func forwardRequest(proxy *Proxy, r *http.Request) (status int, code string, respondedAt time.Time) {
 	w := &timingRecorder{ResponseRecorder: httptest.NewRecorder()}
 	defer func() {
-		if p := recover(); p != nil && p != http.ErrAbortHandler {
+		switch p := recover(); p {
+		case nil:
+		case http.ErrAbortHandler: // the response was truncated
+			status, respondedAt = w.Code, w.headerAt
+		default:
 			panic(p)
-		} else if p != nil {
-			status, respondedAt = w.Code, w.headerAt // and cut
 		}
 	}()
 	err := proxy.forward(&proxyRequest{proxy: proxy, w: w, r: r, decision: control.Decision{Mode: control.On}})
@@ -78,10 +80,10 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 		serve        func(c net.Conn, r *bufio.Reader)
 		dials        int
 	}{
-		{"no connection comes", "POST", 2 * timeout, silent, 3},
-		{"each answer is late", "PUT", 0, late503, 2},
-		{"no answer comes", "PUT", 0, silent, 1},
-		{"connections come late", "POST", time.Second, silent, 1},
+		{"connecting hangs", "POST", 2 * timeout, silent, 3},
+		{"each response is late", "PUT", 0, late503, 2},
+		{"no response", "PUT", 0, silent, 1},
+		{"connecting is slow", "POST", time.Second, silent, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -96,14 +98,20 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 							return nil, ctx.Err()
 						}
 						client, server := net.Pipe()
-						go func() { defer server.Close(); c.serve(server, bufio.NewReader(server)) }()
+						go func() {
+							defer server.Close()
+							c.serve(server, bufio.NewReader(server))
+						}()
 						return client, nil
 					})
-				defer func() { proxy.close(); time.Sleep(timeout) }() // until the services have ended too
+				defer func() {
+					proxy.close()
+					time.Sleep(timeout) // let the upstreams' goroutines exit
+				}()
 				start := time.Now()
 				status, _, _ := forwardRequest(proxy, httptest.NewRequest(c.method, "/chat/", strings.NewReader("x")))
 				if took := time.Since(start); status != http.StatusGatewayTimeout || took != timeout || dials != c.dials {
-					t.Errorf("%d after %v and %d connections, want 504 after %v and %d", status, took, dials, timeout, c.dials)
+					t.Errorf("got %d after %v and %d dials, want 504 after %v and %d dials", status, took, dials, timeout, c.dials)
 				}
 			})
 		})
@@ -151,7 +159,7 @@ func (f *flakyUpstream) dial(ctx context.Context) (net.Conn, error) {
 			<-ctx.Done()
 			f.stateMu.Lock()
 		}
-		return nil, errors.New("nobody listens")
+		return nil, errors.New("connection refused")
 	}
 	client, server := net.Pipe()
 	f.conns = append(f.conns, server)
@@ -201,7 +209,8 @@ type slowBody struct {
 
 func (b *slowBody) Read(p []byte) (int, error) {
 	time.Sleep(700 * time.Millisecond)
-	if b.remaining--; b.remaining < 0 {
+	b.remaining--
+	if b.remaining < 0 {
 		b.eofAt = time.Now()
 		return 0, io.EOF
 	}
@@ -256,23 +265,23 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 						}
 						start := time.Now()
 						status, code, respondedAt := forwardRequest(proxy, r)
-						summary := fmt.Sprintf("seed %d: %s %s (key %v) is answered %d %s", seed, method, path, keyed, status, code)
+						summary := fmt.Sprintf("seed %d: %s %s (key %v) returned %d %s", seed, method, path, keyed, status, code)
 						if body != nil {
 							start = body.eofAt // zero if the response started before the body ended
 						}
 						if took := respondedAt.Sub(start); !start.IsZero() && took > timeout {
-							t.Errorf("%s after %v", summary, took)
+							t.Errorf("%s after %v, want it within the timeout", summary, took)
 						}
 						mu.Lock()
 						if arrivals := arrived[id]; arrivals > 1 && (method == "POST" || method == "PATCH") {
-							t.Errorf("%s, and arrived %d times", summary, arrivals)
+							t.Errorf("%s and arrived %d times, want at most once", summary, arrivals)
 						}
 						mu.Unlock()
 						if code == "circuit-open" {
 							for host, u := range upstreams {
 								u.stateMu.Lock()
 								if upFor := respondedAt.Sub(u.since); u.up && upFor > time.Second {
-									t.Errorf("%s, though %s has been back for %v", summary, host, upFor)
+									t.Errorf("%s, want a closed circuit because %s has been up for %v", summary, host, upFor)
 								}
 								u.stateMu.Unlock()
 							}

@@ -14,7 +14,7 @@ func TestBuildDirIsLocked(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := lockBuildDir(dir); err == nil || !strings.Contains(err.Error(), "another gateway is building in "+dir) {
-		t.Errorf("a second gateway is told %v", err)
+		t.Errorf("second lockBuildDir: error = %v, want one that names the other gateway's build", err)
 	}
 	release()
 	if release, err = lockBuildDir(dir); err != nil {

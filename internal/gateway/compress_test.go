@@ -67,7 +67,8 @@ func TestGzipNegotiation(t *testing.T) {
 			zipped := h.Get("Content-Encoding") == "gzip"
 			vary := len(h["Vary"]) == 1 && strings.EqualFold(h.Get("Vary"), "Accept-Encoding")
 			if zipped != c.zipped || vary != c.vary || h.Get("Etag") != c.tag || h.Get("Seen") != c.seen {
-				t.Errorf("%s, %s, %s: %d %v", c.path, c.accept, c.condition, reply.Status, h)
+				t.Errorf("GET %s with %q and %q: got %d %v, want gzip %v, Vary %v, ETag %q, Seen %q",
+					c.path, c.accept, c.condition, reply.Status, h, c.zipped, c.vary, c.tag, c.seen)
 			}
 			if zipped {
 				z, err := gzip.NewReader(strings.NewReader(body))
@@ -75,12 +76,12 @@ func TestGzipNegotiation(t *testing.T) {
 				plain, err := io.ReadAll(z)
 				if !strings.HasPrefix(long, string(plain)) || len(plain) < minGzipBytes ||
 					err != nil || len(body) > len(plain)/2 {
-					t.Errorf("%s: %d bytes are %d, %v", c.path, len(body), len(plain), err)
+					t.Errorf("%s: %d bytes decompress to %d with error %v, want the original text at twice the size or more", c.path, len(body), len(plain), err)
 				}
 			}
 			if got := client.Do("HEAD", c.path, nil).Header; got.Get("Etag") != h.Get("Etag") ||
 				zipped && (got.Get("Content-Encoding") != "gzip" || got.Get("Content-Length") != "") {
-				t.Errorf("HEAD %s: %v, but GET: %v", c.path, got, h)
+				t.Errorf("HEAD %s: header = %v, want the same encoding and ETag as GET: %v", c.path, got, h)
 			}
 		}
 	})
@@ -104,7 +105,7 @@ func TestCompressedResponseIsStreamed(t *testing.T) {
 		for i := range 3 {
 			wantRead(t, z, fmt.Sprint(i))
 			if after := time.Since(start); after != time.Duration(i)*time.Second {
-				t.Errorf("piece %d arrived after %v", i, after)
+				t.Errorf("piece %d arrived after %v, want %d s", i, after, i)
 			}
 		}
 		wantEnd(t, z, nil)

@@ -40,7 +40,7 @@ main.go:1
 		summaries.WriteString(line)
 	}
 	if diff := cmp.Diff(want, summaries.String()); diff != "" {
-		t.Errorf("what people read mismatch (-want +got):\n%s", diff)
+		t.Errorf("terminal output mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestBuildProgressOnTerminal(t *testing.T) {
 	p.console.Println("more")
 	p.close()
 	if diff := cmp.Diff("# dongne/chat\nchat/main.go:1:1: wrong\n", p.errorOutput.String()); diff != "" {
-		t.Errorf("what is wrong mismatch (-want +got):\n%s", diff)
+		t.Errorf("errorOutput mismatch (-want +got):\n%s", diff)
 	}
 	var visible []string
 	for _, line := range strings.Split(screen.String(), "\n") {
@@ -63,14 +63,14 @@ func TestBuildProgressOnTerminal(t *testing.T) {
 	}
 	want := []string{"building chat: the first build takes a few minutes", "more", ""}
 	if diff := cmp.Diff(want, visible); diff != "" || !strings.Contains(screen.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
-		t.Errorf("what is left on the terminal mismatch (-want +got):\n%s\nof %q", diff, screen.String())
+		t.Errorf("visible lines (-want +got):\n%s\nwant a status line with 2 of 2 packages in %q", diff, screen.String())
 	}
 	if got := p.errorText(); got != "see above" || !strings.HasSuffix(screen.String(), "chat/main.go:1:1: wrong\n") {
-		t.Errorf("the error says %q, and the terminal %q", got, screen.String())
+		t.Errorf("errorText() = %q with the terminal output %q, want \"see above\" and the compiler's error", got, screen.String())
 	}
 	p.console = &Console{}
 	if got := p.errorText(); !strings.HasSuffix(got, "wrong") {
-		t.Errorf("without a terminal the error says %q", got)
+		t.Errorf("errorText() without a terminal = %q, want the compiler's error", got)
 	}
 }
 
@@ -83,6 +83,6 @@ func TestWelcomeTextListsHomePageFirst(t *testing.T) {
 		t.Errorf("the message lacks %q:\n%s", want, text)
 	}
 	if want := "try first:\n  http://127.0.0.1:8080/        What neighbours sell; use the account minji\n  http://127.0.0.1:8080/chat/ "; !strings.Contains(text, want) {
-		t.Errorf("it says\n%s\nwithout\n%s", text, want)
+		t.Errorf("welcomeText returned\n%s\nwant it to contain\n%s", text, want)
 	}
 }

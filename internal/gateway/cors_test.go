@@ -75,7 +75,7 @@ func TestPreflight(t *testing.T) {
 				t.Errorf("%s for %s: %q, want %q", c.path, c.origin, got, c.want)
 			}
 			if !strings.Contains(strings.Join(reply.Header["Vary"], " "), "Origin") {
-				t.Errorf("%s for %s: Vary is %q", c.path, c.origin, reply.Header["Vary"])
+				t.Errorf("%s for %s: Vary = %q, want it to include Origin", c.path, c.origin, reply.Header["Vary"])
 			}
 		}
 	})
@@ -111,11 +111,11 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 		} {
 			reply := g.fromOrigin(c.origin).Do(c.method, c.path, "x", c.credentials...).Want(c.status)
 			if got := corsSummary(reply); got != c.want {
-				t.Errorf("%v, of %s with %.20q: %q, want %q", reply, c.origin, c.credentials, got, c.want)
+				t.Errorf("%v from %s with %.20q: CORS headers = %q, want %q", reply, c.origin, c.credentials, got, c.want)
 			}
 			exposed := reply.Header.Get("Access-Control-Expose-Headers")
 			if c.status == 200 && c.path != "/chat/" && !strings.Contains(exposed, "X-Total") {
-				t.Errorf("%s %s of %s may read %q", c.method, c.path, c.origin, exposed)
+				t.Errorf("%s %s from %s: exposed headers = %q, want X-Total among them", c.method, c.path, c.origin, exposed)
 			}
 		}
 		g.sendRaw(requestHead("GET /all/", websocketHeaders, "Origin: "+foreignOrigin, "Cookie: "+cookie[1])).readReply().
@@ -162,7 +162,7 @@ func TestPublicGatewayDoesNotAllowLocalhostOrigin(t *testing.T) {
 		for origin, want := range map[string]string{localOrigin: "", partnerOrigin: partnerOrigin + " true PUT"} {
 			reply := g.Do("OPTIONS", "/chat/", nil, "Origin", origin, "Access-Control-Request-Method", "PUT")
 			if got := corsSummary(reply); got != want {
-				t.Errorf("%s is told %q, want %q", origin, got, want)
+				t.Errorf("preflight from %s: CORS headers = %q, want %q", origin, got, want)
 			}
 		}
 	})
@@ -180,7 +180,7 @@ func TestOpenIDFormFromAnotherOrigin(t *testing.T) {
 		provider.Post("/auth/logout", "a=b", "Content-Type", formType).Want(204)
 		synctest.Wait()
 		if got := t.auth.lastHeader.Get("Authorization"); got != "" {
-			t.Errorf("another origin has logged the user out with %.20s", got)
+			t.Errorf("the cross-origin logout reached auth with %.20s, want no token", got)
 		}
 		provider.Post("/auth/logout", "{}").WantProblem(403, "cross-origin")
 		provider.Post("/auth/identities", nil).WantProblem(403, "cross-origin")

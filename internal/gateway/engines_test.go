@@ -28,7 +28,7 @@ func TestMetricsPassPromtool(t *testing.T) {
 	}
 	for _, mutant := range []string{"gateway_requests 1\n", "# HELP a_total A.\n# TYPE a_total counter\na_total{b=\"c} 1\n"} {
 		if _, err := check(body + mutant); err == nil {
-			t.Errorf("promtool has nothing against %q", mutant)
+			t.Errorf("promtool accepted the invalid metrics %q, want an error", mutant)
 		}
 	}
 }

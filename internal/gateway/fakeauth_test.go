@@ -141,10 +141,13 @@ func (a *fakeAuth) mint(user string, lifetime time.Duration, scope ...string) st
 func (a *fakeAuth) sign(user string, lifetime time.Duration, scope ...string) string {
 	a.serial++
 	now := time.Now()
-	return a.signClaims(token.Claims{Issuer: fakeIssuer, Audience: []string{serve.Audience},
-		Subject: user, ID: fmt.Sprintf("t_%d", a.serial),
-		Session: "s_" + user, Scope: scope, Groups: scope, Issued: now.Add(min(lifetime,
-			0) - time.Second).Truncate(time.Second), Expires: now.Add(lifetime).Truncate(time.Second)})
+	issued := now.Add(min(lifetime, 0) - time.Second)
+	return a.signClaims(token.Claims{
+		Issuer: fakeIssuer, Audience: []string{serve.Audience},
+		Subject: user, ID: fmt.Sprintf("t_%d", a.serial), Session: "s_" + user,
+		Scope: scope, Groups: scope,
+		Issued: issued.Truncate(time.Second), Expires: now.Add(lifetime).Truncate(time.Second),
+	})
 }
 
 func (a *fakeAuth) signClaims(c token.Claims) string {

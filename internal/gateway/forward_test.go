@@ -32,7 +32,7 @@ func TestRemoveHopByHop(t *testing.T) {
 		"Authorization": {"Bearer x"}, "X-Hopping": {"1"}}
 	removeHopByHop(h)
 	if diff := cmp.Diff(http.Header{"Authorization": {"Bearer x"}, "X-Hopping": {"1"}}, h); diff != "" {
-		t.Errorf("endHere (-want +got):\n%s", diff)
+		t.Errorf("removeHopByHop (-want +got):\n%s", diff)
 	}
 }
 
@@ -41,10 +41,10 @@ func TestAddHeadersDoesNotAppendInPlace(t *testing.T) {
 	h := http.Header{"Vary": old}
 	addHeaders(h, from)
 	if diff := cmp.Diff(http.Header{"Vary": {"a", "b"}, "X": {"c"}}, h); diff != "" {
-		t.Errorf("addAll (-want +got):\n%s", diff)
+		t.Errorf("addHeaders (-want +got):\n%s", diff)
 	}
 	if old[:2][1] != "spare" {
-		t.Error("addAll wrote behind the values that were there")
+		t.Error("addHeaders wrote into the spare capacity of the existing slice, want a copy")
 	}
 }
 
@@ -56,12 +56,12 @@ func TestRelayFastPath(t *testing.T) {
 		// The space forces the slow path.
 		slow, _ := relayOutput(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n")
 		if !isOrdinaryJSON([]byte(line)) || fast != strings.Replace(slow, `, "`, `,"`, 1) {
-			t.Errorf("%s: plain %v, %q, want %q", line, isOrdinaryJSON([]byte(line)), fast, slow)
+			t.Errorf("%s: isOrdinaryJSON = %v, output = %q; want true and %q", line, isOrdinaryJSON([]byte(line)), fast, slow)
 		}
 	}
 	for _, line := range []string{`{}`, `{"service":"x"}`, `{"s\u0065rvice":"x"}`, `{"msg":"listening","addr":"x"}`, `{"a":1`, `{"a":1}}`, `["a"]`, `text`, "{\"a\":\"\xff\"}", ``} {
 		if isOrdinaryJSON([]byte(line)) {
-			t.Errorf("%s takes the short way", line)
+			t.Errorf("isOrdinaryJSON(%s) = true, want false", line)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 func TestGuardRejectsAmbiguousRequests(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
-			t.Errorf("a service saw %q", r.RequestURI)
+			t.Errorf("the service received %q, want no request", r.RequestURI)
 		}))
 		for request, code := range map[string]string{
 			requestHead("GET /chat/a%2Fb"):    "path-encoded-slash",
@@ -134,10 +134,10 @@ func TestTraceContextIsPropagated(t *testing.T) {
 			got := g.sendRaw(requestHead("GET /chat/", c.header...)).readReply().Body
 			var traceparent, state string
 			if _, err := fmt.Sscanf(got, "[%q] %s", &traceparent, &state); err != nil {
-				t.Fatalf("%q: the service saw %s: %v", c.header, got, err)
+				t.Fatalf("%q: cannot parse the trace headers %s that the service received: %v", c.header, got, err)
 			}
 			if len(traceparent) != 55 || traceparent[36:52] == parent || strings.Contains(traceparent, id) != c.continues || state != c.state {
-				t.Errorf("%q: the service saw %s; want the trace to go on: %v, and state %s",
+				t.Errorf("%q: the service received %s; want a new span, the same trace: %v, and the state %s",
 					c.header, got, c.continues, c.state)
 			}
 		}

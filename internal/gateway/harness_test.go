@@ -192,7 +192,7 @@ func (g *testGateway) wantInFlight(want int64) {
 	g.t.Helper()
 	synctest.Wait()
 	if got := g.router.Proxy("chat").Backend.inFlight.Load(); got != want {
-		g.t.Errorf("%d requests are under way, want %d", got, want)
+		g.t.Errorf("%d requests are in flight, want %d", got, want)
 	}
 }
 
@@ -201,7 +201,7 @@ func (g *testGateway) wantNoFailure(route string, target *url.URL) {
 	g.t.Helper()
 	synctest.Wait()
 	if e := g.router.Proxy(route).endpointFor(target); e.failures > 0 || e.everUnhealthy {
-		g.t.Errorf("%d attempts count as failures of the upstream", e.failures)
+		g.t.Errorf("%d attempts count as failures of the upstream, want none", e.failures)
 	}
 }
 

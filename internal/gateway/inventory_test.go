@@ -56,10 +56,10 @@ func TestInventoryListsEveryProcess(t *testing.T) {
 			"search false false 0 wrong service: chat responded",
 			"slow false false 0 the request timed out", "trick false false 0 unexpected status 302 Found"}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("service, it is this process, commit, settings and why mismatch (-want +got):\n%s", diff)
+			t.Errorf("inventory as service, own PID, has commit, settings, reason (-want +got):\n%s", diff)
 		}
 		if strings.Contains(reply.Body, "hush") || all[0].Address != g.URL || all[2].Address != chat.String() {
-			t.Errorf("a secret shows, or an address is wrong: %s", reply.Body)
+			t.Errorf("inventory = %s, want no secrets and the addresses of the gateway and chat", reply.Body)
 		}
 	})
 }
@@ -79,7 +79,7 @@ func TestInventoryMarksDifferentBuilds(t *testing.T) {
 			all := items[InventoryItem](g.operator().Get("/admin/inventory"))
 			if len(all) != 4 || all[3].Address != candidate.String() ||
 				all[1].Differs || all[2].Differs != differs || all[3].Differs != differs {
-				t.Errorf("with a candidate that differs: %v, the inventory is %+v", differs, all)
+				t.Errorf("want Differs = %v for chat's primary and candidate only, got %+v", differs, all)
 			}
 		}
 	})
@@ -95,7 +95,7 @@ func TestInventoryQueriesPeersWithSecret(t *testing.T) {
 		reply := operator.Get("/admin/inventory")
 		if p := items[InventoryItem](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
 			p.Reason != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
-			t.Errorf("the inventory is %s", reply.Body)
+			t.Errorf("inventory = %s, want the details of g2 without PEER_SECRET", reply.Body)
 		}
 		operator.Post("/peer/process", "?", "X-Peer-From", "g2").WantProblem(401, "signature-wrong")
 	})

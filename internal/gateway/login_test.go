@@ -143,7 +143,7 @@ func TestLoginBehindUntrustedProxy(t *testing.T) {
 			WantHeader("Location", fakeIssuer+"/gateway/login?next=https%3A%2F%2Fshop.auth.example%2Fcart")
 		reply := g.form().Post("/login", rightPassword, "Host", "auth.example", "X-Forwarded-Proto", "https")
 		if cookies := setCookies(reply); len(cookies) != 2 || !cookies[0].Secure || !cookies[1].Secure {
-			t.Errorf("the cookies are not Secure: %v", reply.Header)
+			t.Errorf("response header = %v, want two Secure cookies", reply.Header)
 		}
 		wantMinji(shop.Get("/", "Cookie", cookiesOf(reply)))
 		g.stop()

@@ -31,7 +31,7 @@ func TestLogsProxyExistsBeforeLogsService(t *testing.T) {
 	shipper.Post("/ingest", "{}").WantText("Authorization: Bearer " + d.LogsKey)
 	shipper.Get("/search").Want(404)
 	if len(d.LogsKey) < 16 {
-		t.Errorf("the key is %q", d.LogsKey)
+		t.Errorf("LogsKey = %q, want at least 16 characters", d.LogsKey)
 	}
 }
 
@@ -72,7 +72,7 @@ func TestServiceEnvironment(t *testing.T) {
 			got = append(got, lookupEnv(env, name))
 		}
 		if diff := cmp.Diff(c.want, strings.Join(got, " ")); diff != "" {
-			t.Errorf("with %q %s gets %v mismatch (-want +got):\n%s", c.environ, c.b.Name, names, diff)
+			t.Errorf("with %q, the environment of %s for %v (-want +got):\n%s", c.environ, c.b.Name, names, diff)
 		}
 	}
 }
@@ -117,19 +117,19 @@ func TestServiceWithScopeGetsOAuthClient(t *testing.T) {
 	} {
 		d.Environ = []string{"CLIENTS=" + configured}
 		if got := lookupEnv(d.environment(auth, "1", "", ""), "CLIENTS"); got != want {
-			t.Errorf("beside CLIENTS=%s auth gets %s, want %s", configured, got, want)
+			t.Errorf("with CLIENTS=%s, auth gets %s, want %s", configured, got, want)
 		}
 	}
 	env := d.environment(market, "1", "http://a", "")
 	if lookupEnv(env, "CLIENT_ID") != "dongne-market" || lookupEnv(env, "CLIENT_SECRET") != "s3cret" {
-		t.Errorf("market gets %q", env)
+		t.Errorf("market's environment = %q, want CLIENT_ID=dongne-market and CLIENT_SECRET=s3cret", env)
 	}
 }
 
 func TestNewClientCannotHaveTheIDOfAUser(t *testing.T) {
 	for _, name := range []string{"chat", "pay", "photos"} {
 		if id := clientID(newTestBackend(name, "")); id == strings.ToLower(id) {
-			t.Errorf("a user of an earlier release can have the ID %s", id)
+			t.Errorf("clientID = %s, want an uppercase letter, so that no existing user can have that ID", id)
 		}
 	}
 }
@@ -196,14 +196,14 @@ func TestLogsServiceStopsLast(t *testing.T) {
 		time.Sleep(exitDelay + exitDelay/2)
 		for i, want := range []State{Stopped, Up, Stopped} {
 			if _, state := order[i].Backend.Address(); state != want {
-				t.Errorf("when the others have ended, %s is %s, want %s", order[i].Backend.Name, state, want)
+				t.Errorf("after the other services have stopped, %s is %s, want %s", order[i].Backend.Name, state, want)
 			}
 		}
 		if err := <-done; err != nil {
-			t.Errorf("Supervise returns %v", err)
+			t.Errorf("Supervise() = %v, want nil", err)
 		}
 		if _, state := order[1].Backend.Address(); state != Stopped {
-			t.Errorf("in the end logs is %s", state)
+			t.Errorf("after Supervise has returned, logs is %s, want stopped", state)
 		}
 	})
 }
@@ -218,7 +218,7 @@ func TestAnnounceOmitsWrongPassword(t *testing.T) {
 		d.announce(t.Context(), g.Gateway)
 		text := stderr.String()
 		if !strings.Contains(text, "log in as minji  with right\n") || strings.Contains(text, "with old") {
-			t.Errorf("it says %s", text)
+			t.Errorf("announce printed %s, want minji's password but not junho's", text)
 		}
 		var logouts int
 		t.auth.update(func() { logouts = t.auth.requestCounts["/logout"] })

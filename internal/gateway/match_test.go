@@ -120,7 +120,7 @@ func TestMatchByHostAndPath(t *testing.T) {
 		}
 		if spec := g.Get("/openapi.yaml").Body; strings.Contains(spec, "\n  /:\n") ||
 			!strings.Contains(spec, "\n  /chat/stream:\n") {
-			t.Errorf("the contract has the page in the app's place:\n%s", spec)
+			t.Errorf("want a spec with chat's paths, and without the start page that the app replaces:\n%s", spec)
 		}
 		// A failed login returns to the gateway's login page, even if an app has the path "/".
 		for page, want := range map[string]string{"": "/gateway/login?", "/evil": "/gateway/login?"} {

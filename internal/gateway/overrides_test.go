@@ -31,6 +31,6 @@ func TestLoginHosts(t *testing.T) {
 	d := Development{self: newTestBackend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
 		Environ: []string{"LOGIN_HOSTS=c.example"}}
 	if got := lookupEnv(d.environment(auth, "1", "", ""), "LOGIN_HOSTS"); got != "c.example,a.example,b.example" {
-		t.Errorf("LOGIN_HOSTS=%s", got)
+		t.Errorf("LOGIN_HOSTS = %s, want c.example,a.example,b.example", got)
 	}
 }

@@ -44,10 +44,10 @@ func startChild(t *testing.T, path, mode string) (Process, lineWriter) {
 		NewRelay(out, "child", "INFO", onListening), NewRelay(out, "child", "ERROR", nil))
 	check(t, err)
 	if addr := <-listening; addr != "127.0.0.1:7" {
-		t.Errorf("it listens on %s", addr)
+		t.Errorf("the child listens on %s, want 127.0.0.1:7", addr)
 	}
 	if line := <-lines; !strings.HasPrefix(line, `{"service":"child","msg":"listening"`) {
-		t.Errorf("its first line is %q", line)
+		t.Errorf("the child's first line = %q, want the labeled message \"listening\"", line)
 	}
 	return p, lines
 }
@@ -57,15 +57,15 @@ func TestChildProcessTermination(t *testing.T) {
 	t.Run("polite", func(t *testing.T) {
 		p, lines := startChild(t, path, "polite")
 		if group, err := syscall.Getpgid(p.Pid()); group != p.Pid() || err != nil {
-			t.Errorf("process %d is of group %d (%v), want one of its own", p.Pid(), group, err)
+			t.Errorf("process %d is in group %d (error %v), want its own group", p.Pid(), group, err)
 		}
 		check(t, p.Terminate())
 		if err := p.Wait(); err != nil {
-			t.Errorf("a clean end is %v", err)
+			t.Errorf("Wait() after SIGTERM = %v, want nil", err)
 		}
 		if line := <-lines; !strings.HasSuffix(line,
 			`"level":"ERROR","msg":"bye"}`+"\n") { // to stderr, without a newline
-			t.Errorf("its last line is %q", line)
+			t.Errorf("the child's last line = %q, want \"bye\" at level ERROR", line)
 		}
 	})
 	for _, mode := range []string{"stubborn", "parent"} {
@@ -76,13 +76,13 @@ func TestChildProcessTermination(t *testing.T) {
 			}
 			check(t, p.Terminate())
 			if line := <-lines; !strings.Contains(line, `"msg":"no"`) {
-				t.Errorf("its answer to SIGTERM is %q", line)
+				t.Errorf("the child's line after SIGTERM = %q, want \"no\"", line)
 			}
 			check(t, p.Kill())
 			// exec.ErrWaitDelay would mean that a grandchild survived and kept the output open.
 			var exit *exec.ExitError
 			if err := p.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
-				t.Errorf("it ended with %v, want a SIGKILL of the whole group", err)
+				t.Errorf("Wait() = %v, want a SIGKILL of the entire group", err)
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestExecWithoutProgram(t *testing.T) {
 	out := &Lines{out: io.Discard}
 	if _, err := subprocess.Exec(filepath.Join(t.TempDir(), "none"), nil, NewRelay(out, "x", "", nil),
 		NewRelay(out, "x", "", nil)); err == nil {
-		t.Error("a program that is not there starts")
+		t.Error("Exec of a missing file succeeded, want an error")
 	}
 }
 
@@ -145,7 +145,7 @@ func TestCheckExecutable(t *testing.T) {
 		{"process_test.go", info.Path, info, "process_test.go"},
 	} {
 		if err := checkExecutable(c.path, c.pkg, c.gatewayInfo); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("fits(%s, %s): %v, want %q", c.path, c.pkg, err, c.want)
+			t.Errorf("checkExecutable(%s, %s) = %v, want %q", c.path, c.pkg, err, c.want)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestBuildReusesAndReplacesBinaries(t *testing.T) {
 		check(t, os.MkdirAll(leftover, 0o755)) // as if a gateway had been killed during a build
 		check(t, Build(t.Context(), module+"/internal/gateway/testdata", dir, []string{"child"}, &Console{}))
 		if _, err := os.Stat(filepath.Dir(leftover)); !os.IsNotExist(err) {
-			t.Errorf("what was not finished is still there: %v", err)
+			t.Errorf("stat of the temporary directory: error = %v, want it removed", err)
 		}
 		info, err := os.Stat(program)
 		check(t, err)
@@ -169,15 +169,15 @@ func TestBuildReusesAndReplacesBinaries(t *testing.T) {
 	}
 	first := build()
 	if !os.SameFile(first, build()) {
-		t.Error("a program that is up to date was built again")
+		t.Error("Build replaced an up-to-date binary, want it reused")
 	}
 	p, _ := startChild(t, program, "polite")
 	t.Setenv("GOFLAGS", "-ldflags=-s") // forces a new link without recompiling
 	if os.SameFile(first, build()) {
-		t.Error("a program that runs was overwritten")
+		t.Error("Build overwrote a running binary, want a new file")
 	}
 	check(t, p.Terminate())
 	if err := p.Wait(); err != nil {
-		t.Errorf("the program that ran meanwhile ends with %v", err)
+		t.Errorf("the process that ran during the build exited with %v, want nil", err)
 	}
 }

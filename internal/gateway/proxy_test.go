@@ -32,7 +32,7 @@ func TestProxyRewritesRequestHeaders(t *testing.T) {
 			"Origin: " + target.String(), "User-Agent: me", "X-Forwarded-For: 127.0.0.1", "X-Forwarded-Host: localhost",
 			"X-Forwarded-Prefix: /chat", "X-Forwarded-Proto: http", "", "hello"}, "\r\n"))
 		if got := reply.Header["X-Content-Type-Options"]; len(got) != 1 {
-			t.Errorf("a field that the gateway and the service set is %q", got)
+			t.Errorf("X-Content-Type-Options = %q, want one value although the gateway and the service both set it", got)
 		}
 	})
 }
@@ -110,7 +110,7 @@ func TestUnavailableServiceReturnsRetryableProblem(t *testing.T) {
 			read := g.Get("/chat/").WantProblem(status, "service-down").
 				WantText(detail, `"retryable":true`).WantHeader("Retry-After", "1")
 			if strings.Contains(read.Body, "outcome") {
-				t.Errorf("a read has an outcome: %v", read)
+				t.Errorf("GET returned %v, want no outcome for a read", read)
 			}
 			g.Post("/chat/", "{}").WantProblem(status, "service-down").WantText(outcome)
 		}

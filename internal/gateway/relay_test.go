@@ -116,7 +116,7 @@ func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 		for line := range strings.Lines(whole) {
 			var object struct{ Service string }
 			if err := json.Unmarshal([]byte(line), &object); err != nil || object.Service == "" {
-				t.Fatalf("line %q: %v, service %q", line, err, object.Service)
+				t.Fatalf("line %q: error = %v, service = %q; want a JSON object with a service", line, err, object.Service)
 			}
 		}
 	})
@@ -124,11 +124,11 @@ func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 
 type fullDisk struct{}
 
-func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no room") }
+func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left on device") }
 
 func TestRelayReportsAFailingOutput(t *testing.T) {
 	r := NewRelay(&Lines{out: fullDisk{}}, "chat", "INFO", nil)
 	if _, err := r.Write([]byte("{}\n")); err == nil {
-		t.Error("Write to a failing output succeeds")
+		t.Error("Write to a failing output succeeded, want an error")
 	}
 }

@@ -63,7 +63,7 @@ func BenchmarkRequest(b *testing.B) {
 			io.WriteString(c, request)
 			response, err := http.ReadResponse(r, nil)
 			if err != nil || response.StatusCode != 200 {
-				b.Error(err)
+				b.Errorf("ReadResponse = %v, %v, want status 200", response, err)
 				return
 			}
 			io.Copy(io.Discard, response.Body)

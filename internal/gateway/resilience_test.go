@@ -115,18 +115,18 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 			sent, status             int
 			want                     string // a part of the response body, or the problem's outcome
 		}{
-			{"GET over a 503", "GET", "/chat/", "", "", []int{503}, 2, 200, "answer 200"},
-			{"GET over a broken connection", "GET", "/chat/", "", "", []int{0}, 2, 200, "answer 200"},
-			{"GET to the end", "GET", "/chat/", "", "", []int{503, 502, 503}, 3, 503, "answer 503"},
-			{"GET of another error", "GET", "/chat/", "", "", []int{500}, 1, 500, "answer 500"},
-			{"GET that took too long there", "GET", "/chat/", "", "", []int{504}, 1, 504, "answer 504"},
+			{"GET after a 503", "GET", "/chat/", "", "", []int{503}, 2, 200, "answer 200"},
+			{"GET after a broken connection", "GET", "/chat/", "", "", []int{0}, 2, 200, "answer 200"},
+			{"GET that fails every attempt", "GET", "/chat/", "", "", []int{503, 502, 503}, 3, 503, "answer 503"},
+			{"GET with a 500", "GET", "/chat/", "", "", []int{500}, 1, 500, "answer 500"},
+			{"GET with a 504", "GET", "/chat/", "", "", []int{504}, 1, 504, "answer 504"},
 			{"PUT", "PUT", "/chat/", "body", "", []int{503}, 2, 200, "answer 200"},
 			{"DELETE", "DELETE", "/chat/", "", "", []int{0}, 2, 200, "answer 200"},
 			{"POST with a key", "POST", "/chat/block", "body", "k", []int{0, 503}, 3, 200, "answer 200"},
 			{"POST", "POST", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},
-			{"POST that broke", "POST", "/chat/", "body", "", []int{0}, 1, 502, "unknown"},
+			{"POST with a broken connection", "POST", "/chat/", "body", "", []int{0}, 1, 502, "unknown"},
 			{"PATCH", "PATCH", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},
-			{"a body too long to be kept", "PUT", "/chat/", "eleven bytes", "", []int{503}, 1, 503, "answer 503"},
+			{"a body that is too long to buffer", "PUT", "/chat/", "eleven bytes", "", []int{503}, 1, 503, "answer 503"},
 			{"one attempt", "GET", "/once/", "", "", []int{503}, 1, 503, "answer 503"},
 		} {
 			s.script(c.statuses...)
@@ -172,7 +172,7 @@ func TestClientDisconnectIsNotRetried(t *testing.T) {
 		}
 		g.wantNoFailure("chat", target)
 		if arrived.Load() != 8 || canceled.Load() != 8 {
-			t.Errorf("of 8 requests %d arrived and %d were canceled", arrived.Load(), canceled.Load())
+			t.Errorf("%d requests arrived and %d were canceled, want 8 and 8", arrived.Load(), canceled.Load())
 		}
 	})
 }
@@ -218,7 +218,7 @@ func TestCircuitOpensOnlyForUnreachableUpstream(t *testing.T) {
 		synctest.Wait()
 		g.Post("/chat/", "{}").WantProblem(503, "circuit-open").WantText(notApplied).WantHeader("Retry-After", "1")
 		if s := g.status()[1]; s.Stats.CircuitOpen == 0 || s.Breakers[target.Host] != "open" {
-			t.Errorf("operators do not see that it is down: %+v", s)
+			t.Errorf("route status = %+v, want an open breaker and rejected requests", s)
 		}
 		t.aliases.Clear()
 		advanceTime(checkInterval)
@@ -237,7 +237,7 @@ func TestDeadCandidateFallsBackToPrimary(t *testing.T) {
 		}
 		_, candidate, _ := g.control.Outcomes("chat")
 		if candidate.Requests != requests || candidate.Errors != requests {
-			t.Errorf("of %d requests that it did not take the release counts %+v", requests, candidate)
+			t.Errorf("want %d failed requests for the candidate, got %+v", requests, candidate)
 		}
 	})
 }
@@ -270,7 +270,7 @@ func TestRetryAfterResponseIsNotRetried(t *testing.T) {
 		}
 		g.Get("/chat/").Want(200)
 		if n := rejected.Load(); n != 10 {
-			t.Errorf("10 requests reached the service %d times", n)
+			t.Errorf("10 requests reached the service %d times, want 10", n)
 		}
 	})
 }
@@ -288,7 +288,7 @@ func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 			proxy.endpointFor(upstreamURL(1 + i))
 		}
 		if len(proxy.endpoints) != maxEndpoints || proxy.endpointFor(upstreamURL(0)) != failing {
-			t.Errorf("%d endpoints, the one that fails is kept: %v", len(proxy.endpoints),
+			t.Errorf("%d endpoints, including the failing one: %v; want maxEndpoints and true", len(proxy.endpoints),
 				proxy.endpointFor(upstreamURL(0)) == failing)
 		}
 	})
@@ -302,10 +302,10 @@ func TestTokensGet503WhileAuthIsDown(t *testing.T) {
 		g.asUser("minji").Get("/chat/").WantProblem(503, codeAuthUnavailable)
 		g.Get("/chat/").WantBody("hello")
 		if body := g.Get("/ready").WantProblem(503, "starting").Body; strings.Contains(body, t.auth.url.Host) {
-			t.Errorf("/ready shows an address: %s", body)
+			t.Errorf("GET /ready = %s, want no internal address", body)
 		}
 		if all := items[RouteStatus](g.Get("/status")); len(all) != 2 || all[0].Up || !all[1].Up {
-			t.Errorf("/status: %+v", all)
+			t.Errorf("GET /status = %+v, want auth down and chat up", all)
 		}
 	})
 }

@@ -90,7 +90,7 @@ func TestResponsesAreAbortedWhenAccessIsLost(t *testing.T) {
 			loseAccess(t.auth)
 			advanceTime(groupCheckInterval)
 			if after := pending.Load(); before != int64(len(abortChecks)) || after != 0 {
-				t.Fatalf("of %d requests %d were open with the rights, and %d without", len(abortChecks), before, after)
+				t.Fatalf("want %d open requests before the loss of access and none after it, got %d and %d", len(abortChecks), before, after)
 			}
 			for _, wantAborted := range abortChecks {
 				wantAborted(status)
@@ -113,7 +113,7 @@ func TestUploadEndsWithSession(t *testing.T) {
 		c.readReply().WantProblem(401, "token-invalid").WantText(outcomeUnknown)
 		synctest.Wait()
 		if after := pending.Load(); before != 1 || after != 0 {
-			t.Errorf("%d uploads were open before the logout, and %d after it", before, after)
+			t.Errorf("%d uploads were open before the logout and %d after it, want 1 and 0", before, after)
 		}
 	})
 }
@@ -189,7 +189,7 @@ func TestGroupCheckTiming(t *testing.T) {
 					return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(body))}, nil
 				})
 				if got := timeUntilAbort(t, auth, []string{"staff"}, "s_1", -1, true); got < c.min || got > c.max {
-					t.Errorf("cut after %v, want %v to %v", got, c.min, c.max)
+					t.Errorf("aborted after %v, want %v to %v", got, c.min, c.max)
 				}
 			})
 		})
@@ -217,7 +217,7 @@ func TestTokenExpiryAbortsOnlySessionlessResponses(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			if got := timeUntilAbort(t, c.auth, c.groups, c.session, c.length, c.stream); got != c.want {
-				t.Errorf("%s: cut after %v, want %v", name, got, c.want)
+				t.Errorf("%s: aborted after %v, want %v", name, got, c.want)
 			}
 		})
 	}

@@ -27,7 +27,7 @@ func TestNoContentTypeIsAdded(t *testing.T) {
 			for _, method := range []string{"GET", "HEAD"} {
 				h := g.Do(method, "/chat"+path, nil, "Accept-Encoding", "gzip").Header
 				if h["Content-Type"] != nil || h["X-Content-Type-Options"] != nil {
-					t.Errorf("%s %s: the response has the header %v", method, path, h)
+					t.Errorf("%s %s: header = %v, want no Content-Type or X-Content-Type-Options", method, path, h)
 				}
 			}
 		}

@@ -102,14 +102,14 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 			path := routesFile(t, content)
 			_, err := ReadRoutes(path, []string{"chat"})
 			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), path) {
-				t.Errorf("ReadRoutes(%s): %v, want one that begins with the file and says %q", content, err, c.want)
+				t.Errorf("ReadRoutes(%s): error = %v, want one that starts with the file and contains %q", content, err, c.want)
 				continue
 			}
 			if strings.HasPrefix(content, `{"routes"`) && !strings.Contains(err.Error(), "routes.chat") {
-				t.Errorf("ReadRoutes(%s): %v does not name the route", content, err)
+				t.Errorf("ReadRoutes(%s): error = %v, want it to name the route", content, err)
 			}
 			if strings.Contains(err.Error(), "secret") {
-				t.Errorf("ReadRoutes(%s): %v tells a password", content, err)
+				t.Errorf("ReadRoutes(%s): error = %v, want it without the password", content, err)
 			}
 		}
 	}
@@ -142,7 +142,7 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 		}
 	}
 	if _, err := ReadRoutes(filepath.Join(t.TempDir(), "none.json"), nil); err == nil || !strings.Contains(err.Error(), "none.json") {
-		t.Errorf("ReadRoutes of no file: %v", err)
+		t.Errorf("ReadRoutes of a missing file: error = %v, want one that names the file", err)
 	}
 }
 

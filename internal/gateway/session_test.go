@@ -62,7 +62,7 @@ func wantCleared(r *servetest.Reply) {
 		}
 	}
 	if cleared != 2 {
-		r.T.Errorf("%v: the session is not cleared: %v", r, r.Header)
+		r.T.Errorf("%v: header = %v, want both session cookies cleared", r, r.Header)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestLogInCookies(t *testing.T) {
 		synctest.Wait()
 		if a := t.auth; a.lastBody != `{"code":"","login":"minji","password":"right"}` ||
 			a.lastHeader.Get("X-Forwarded-For") != "127.0.0.1" || a.lastHeader.Get("Cookie") != "" {
-			t.Errorf("auth received %s %v", a.lastBody, a.lastHeader)
+			t.Errorf("auth received %s with %v, want the credentials, the client's address and no cookies", a.lastBody, a.lastHeader)
 		}
 	})
 }
@@ -192,12 +192,12 @@ func TestConcurrentRequestsShareOneRefresh(t *testing.T) {
 		close(t.auth.unblock)
 		wg.Wait()
 		if got := slices.Compact(newCookies[:]); len(got) != 1 || got[0] == cookie || got[0] == "" {
-			t.Fatalf("new cookies %q, before %q", got, cookie)
+			t.Fatalf("new cookies = %q, want one set that differs from %q", got, cookie)
 		}
 		g.Get("/chat/", "Cookie", newCookies[0]).WantHeader("Set-Cookie", "")
 		t.wantCount("/oauth2/token", 1)
 		if h := t.auth.lastHeader; h.Get("User-Agent") != "Firefox" || h.Get("X-Forwarded-For") != "127.0.0.1" {
-			t.Errorf("auth did not learn which browser it is: %v", h)
+			t.Errorf("auth received the header %v, want the browser's user agent and address", h)
 		}
 	})
 }
@@ -240,7 +240,7 @@ func TestCookiesOfEarlierReleaseAreRenamed(t *testing.T) {
 				life)+"; dongne_refresh=dr_old"))
 			wantCleared(reply)
 			if !strings.Contains(cookiesOf(reply), refreshCookie+"=dr_") {
-				t.Errorf("valid for %v: %v", life, reply.Header)
+				t.Errorf("token valid for %v: header = %v, want the refresh cookie under its new name", life, reply.Header)
 			}
 			wantMinji(g.Get("/chat/", "Cookie", cookiesOf(reply))).WantHeader("Set-Cookie", "")
 		}

@@ -54,7 +54,7 @@ func TestInvalidSettings(t *testing.T) {
 			t.Errorf("with %q: %v, want %q", environ, err, want)
 		}
 		if files, _ := os.ReadDir(config.dir); len(files) > 0 {
-			t.Errorf("with %q the check left %v", environ, files)
+			t.Errorf("with %q, DATA_DIR contains %v after the check, want nothing", environ, files)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func TestStartPageHasStrictContentSecurityPolicy(t *testing.T) {
 			}
 		}
 		if external := regexp.MustCompile(`(src|href|action)="(https?:|//)`).FindString(reply.Body); external != "" {
-			t.Errorf("the page has %s", external)
+			t.Errorf("the page contains %s, want no external URLs", external)
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestStatusShowsDetailsOnlyToOperators(t *testing.T) {
 		all := g.status()
 		if all[2].Stats == nil || all[2].Stats.Requests != 1 || all[2].Mode != "on" ||
 			all[2].Canary.Phase != "idle" || !strings.Contains(all[4].Reason, "refused") {
-			t.Errorf("operators see %+v", all)
+			t.Errorf("status for operators = %+v, want geo's statistics and settings, and the cause of pay's failure", all)
 		}
 	})
 }
@@ -90,17 +90,17 @@ func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 		for _, trouble := range all[2].Troubles {
 			got = append(got, trouble.TraceID)
 			if (trouble.Status == http.StatusBadGateway) == (trouble.TraceID == "") {
-				t.Errorf("a trouble is %+v", trouble)
+				t.Errorf("troubled request = %+v, want a trace ID exactly if the status is 502", trouble)
 			}
 		}
 		if n := len(all[0].Troubles); n != 1 {
-			t.Errorf("%d troubles of auth, which answered one slow log-in and one slow question", n)
+			t.Errorf("auth has %d troubled requests, want 1, because a slow login does not count", n)
 		}
 		if diff := cmp.Diff(want, got); diff != "" || len(all[1].Troubles) > 0 {
-			t.Errorf("troubles of geo: %v; of pay mismatch (-want +got):\n%s", all[1].Troubles, diff)
+			t.Errorf("troubled requests of geo = %v, want none; trace IDs of pay (-want +got):\n%s", all[1].Troubles, diff)
 		}
 		if body := g.Get("/status").Body; strings.Contains(body, "trace_id") {
-			t.Errorf("everybody sees %s", body)
+			t.Errorf("public status = %s, want no trace IDs", body)
 		}
 	})
 }
@@ -120,7 +120,7 @@ func TestReadinessProbesAreShared(t *testing.T) {
 			advanceTime(probeInterval)
 		}
 		if n := probes.Load(); n != 3 {
-			t.Errorf("the service was probed %d times in 3 intervals", n)
+			t.Errorf("the service was probed %d times in 3 intervals, want 3", n)
 		}
 	})
 }
@@ -170,7 +170,7 @@ func TestReadyAfterRelease(t *testing.T) {
 		advanceTime(probeInterval)
 		g.Get("/ready").Want(200)
 		if s := g.status()[1]; !s.Up {
-			t.Errorf("the status says %+v", s)
+			t.Errorf("chat's status = %+v, want it up", s)
 		}
 	})
 }
@@ -184,7 +184,7 @@ func TestFailingAppIsShownAsDown(t *testing.T) {
 			g.Post("/shop/", "{}").WantProblem(502, "service-down").WantText(notApplied)
 		}
 		if s := g.status()[1]; s.Name != "shop" || s.Up || s.Reason == "" {
-			t.Errorf("after five failures the status says %+v", s)
+			t.Errorf("status after five failures = %+v, want shop down with a reason", s)
 		}
 	})
 }

@@ -31,7 +31,7 @@ func TestHangingResponseBlocksOnlyItsClient(t *testing.T) {
 		c.Close()
 		g.wantInFlight(1)
 		if n := pending.Load(); n != 1 {
-			t.Errorf("the service has %d open requests after one of two clients left", n)
+			t.Errorf("the service has %d open requests after one of two clients left, want 1", n)
 		}
 	})
 }
@@ -42,7 +42,7 @@ func TestTruncatedResponseDoesNotLookComplete(t *testing.T) {
 		simulate(t, func(t *testWorld) {
 			g := startWithChat(t, rawService(t, func(c rawConn, _ *http.Request) { c.send("HTTP/1.1 200 OK\r\n" + partial) }))
 			if reply, err := g.Try("GET", "/chat/", nil); err == nil {
-				t.Errorf("after %q the response looks complete: %v", partial, reply)
+				t.Errorf("after %q: got the complete response %v, want an error", partial, reply)
 			}
 		})
 	}
@@ -86,7 +86,7 @@ func TestSlowClientsTimeOut(t *testing.T) {
 		stalledHeader.SetDeadline(time.Now().Add(time.Second))
 		if rest, err := io.ReadAll(stalledHeader); err != nil || len(rest) > 0 && !bytes.HasPrefix(rest,
 			[]byte("HTTP/1.1 400")) {
-			t.Errorf("a header without an end gets %q, %v", rest, err)
+			t.Errorf("an unfinished header got %q, %v; want a closed connection or a 400", rest, err)
 		}
 		for _, c := range stalledUploads {
 			c.wantResponse(http.StatusRequestTimeout)
@@ -133,7 +133,7 @@ func TestLargeBodies(t *testing.T) {
 			reply, err := g.Send(r)
 			check(t, err)
 			if got := digest(strings.NewReader(reply.Body)); got != want || reply.Header.Get("Sum") != want {
-				t.Errorf("length %d: %s came back, %s arrived, want %s", length, got, reply.Header.Get("Sum"), want)
+				t.Errorf("length %d: the client received %s and the service %s, want %s", length, got, reply.Header.Get("Sum"), want)
 			}
 		}
 	})
@@ -176,7 +176,7 @@ func TestHEADInformationalResponsesAndTrailers(t *testing.T) {
 		wantRead(t, response.Body, "hello")
 		wantEnd(t, response.Body, nil)
 		if response.Trailer.Get("Sum") != "15" {
-			t.Errorf("the trailer is %v", response.Trailer)
+			t.Errorf("trailers = %v, want Sum: 15", response.Trailer)
 		}
 	})
 }
@@ -281,7 +281,7 @@ func TestStreamGrace(t *testing.T) {
 			p := proxyRequest{proxy: &Proxy{Backend: &Backend{supervised: supervised}}, cancel: func(error) { cancel() }}
 			p.closeOnShutdown(ctx, draining)
 			if took := time.Since(start); ctx.Err() == nil || took != want {
-				t.Errorf("ours: %v: ended (%v) after %v, want %v", supervised, ctx.Err(), took, want)
+				t.Errorf("supervised %v: context error = %v after %v, want it canceled after %v", supervised, ctx.Err(), took, want)
 			}
 		})
 	}
@@ -328,7 +328,7 @@ func TestStreamTicketReachesChatAndIsNotLogged(t *testing.T) {
 		}
 		g.stop()
 		if log := g.log.String(); strings.Contains(log, "xyzzy") || !strings.Contains(log, "/chat/") {
-			t.Errorf("the log has a ticket, or nothing of the request:\n%s", log)
+			t.Errorf("want a log with the request but without the ticket:\n%s", log)
 		}
 	})
 }

@@ -89,7 +89,7 @@ func TestSuperviseStopsCleanly(t *testing.T) {
 	}, func(b *Backend, calls *[]string, stop func() error) {
 		wantState(t, b, Up, "127.0.0.1:1")
 		if err := stop(); err != nil {
-			t.Errorf("a clean end returns %v", err)
+			t.Errorf("Run() = %v after a clean exit, want nil", err)
 		}
 		wantState(t, b, Stopped, "")
 		if diff := cmp.Diff([]string{"start", "terminate"}, *calls); diff != "" {
@@ -107,7 +107,7 @@ func TestSuperviseKillsAfterDrain(t *testing.T) {
 		stoppedAt := time.Now()
 		err := stop()
 		if err == nil || !strings.Contains(err.Error(), "chat: killed because it did not exit within 17s") {
-			t.Errorf("error of a killed service is %v", err)
+			t.Errorf("Run() = %v, want an error that reports the kill", err)
 		}
 		if took := time.Since(stoppedAt); took != killTimeout {
 			t.Errorf("killed after %v, want 17s", took)
@@ -167,10 +167,10 @@ func TestSuperviseRestarts(t *testing.T) {
 		wantState(t, b, Restarting, "")
 		advanceTime(restartBackoff.Min)
 		if pause := startTimes[len(startTimes)-1].Sub(exitedAt); len(startTimes) != 7 || pause > restartBackoff.Min {
-			t.Errorf("%d starts, the last %v after the fall; want 7 and at most %v", len(startTimes), pause, restartBackoff.Min)
+			t.Errorf("%d starts, the last %v after the exit; want 7 and at most %v", len(startTimes), pause, restartBackoff.Min)
 		}
 		if err := stop(); err != nil {
-			t.Errorf("a clean end returns %v", err)
+			t.Errorf("Run() = %v after a clean exit, want nil", err)
 		}
 	})
 }
@@ -196,7 +196,7 @@ func TestSuperviseGivesUpOnlyIfAuthNeverListens(t *testing.T) {
 			err := serve.Abortable(ctx, s.Run)
 			gaveUp := err != nil && strings.Contains(err.Error(), "auth failed to start 5 times")
 			if gaveUp != test.givesUp || gaveUp != (starts == maxAuthStarts) {
-				t.Errorf("%+v: Run returned %v after %d starts", test, err, starts)
+				t.Errorf("want %+v, but Run returned %v after %d starts", test, err, starts)
 			}
 		})
 	}
@@ -208,7 +208,7 @@ func TestSuperviseStopsDuringBackoff(t *testing.T) {
 		return nil
 	}, func(b *Backend, calls *[]string, stop func() error) {
 		if err := stop(); err != nil {
-			t.Errorf("stopping while nothing runs returns %v", err)
+			t.Errorf("Run() = %v when stopped during the backoff, want nil", err)
 		}
 		wantState(t, b, Stopped, "")
 		if diff := cmp.Diff([]string{"start"}, *calls); diff != "" {
@@ -250,10 +250,10 @@ func TestSuperviseWaitsForRequests(t *testing.T) {
 				canceledAt := time.Now()
 				time.AfterFunc(c.requestTime, request.removeInFlight)
 				if err := <-done; err != nil {
-					t.Errorf("Supervise returns %v", err)
+					t.Errorf("Supervise() = %v, want nil", err)
 				}
 				if took := time.Since(canceledAt); took != c.want {
-					t.Errorf("ended after %v, want %v", took, c.want)
+					t.Errorf("Supervise returned after %v, want %v", took, c.want)
 				}
 				<-time.After(time.Hour) // let the request's timer fire
 			})

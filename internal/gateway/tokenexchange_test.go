@@ -29,7 +29,7 @@ func (g *testGateway) wantUpstreamToken(seen <-chan string) {
 	got := testwait.Receive(g.t, "a request at the upstream", seen)
 	claims, err := g.verifier.Verify(strings.TrimPrefix(got, "Bearer "))
 	if err != nil || claims.Actor == "" || claims.Subject != "minji" {
-		g.t.Errorf("the upstream received %q: %+v, %v", got, claims, err)
+		g.t.Errorf("the upstream received %q with claims %+v and error %v, want minji's upstream token", got, claims, err)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
 		}
 		g.Get("/staff/", "Cookie", accessCookie+"="+blog).Want(401)
 		if len(seen) > 0 {
-			t.Errorf("another app received %q", <-seen)
+			t.Errorf("another app received %q, want no request", <-seen)
 		}
 	})
 }
@@ -147,13 +147,13 @@ func TestFailedExchangeSendsNothing(t *testing.T) {
 		}
 		g.Bearer("dk_unchecked").Get("/open/").WantProblem(503, "token-exchange-failed")
 		if len(seen) > 0 {
-			t.Errorf("the upstream received %q", <-seen)
+			t.Errorf("the upstream received %q, want no request", <-seen)
 		}
 		minji.Get("/quiet/").WantBody("ok") // these need no exchange
 		g.Bearer("of-the-app").Get("/open/").WantBody("ok")
 		g.stop()
 		if !strings.Contains(g.log.String(), "upgrade auth") {
-			t.Errorf("the log does not say what to do:\n%s", &g.log)
+			t.Errorf("want \"upgrade auth\" in the log:\n%s", &g.log)
 		}
 	})
 }
@@ -170,7 +170,7 @@ func TestOnlyLoginTokensCountAsCookies(t *testing.T) {
 			accessCookie + "=" + t.auth.signClaims(app), accessCookie + "=dk_1", refreshCookie + "=dk_1",
 		} {
 			if got := cookiesOf(g.Get("/chat/", "Cookie", cookie).WantBody(forwardedHeaders)); got != "" {
-				t.Errorf("%.40s: the browser received %q", cookie, got)
+				t.Errorf("%.40s: the browser received the cookies %q, want none", cookie, got)
 			}
 		}
 	})

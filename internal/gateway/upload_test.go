@@ -33,8 +33,12 @@ func TestBodyLimitFromSpec(t *testing.T) {
 		for _, c := range []struct {
 			path         string
 			size, status int
-		}{{"/chat/", 1<<20 + 1, 413}, {"/photos/", 1_500_000, 200}, {"/photos/", 2_000_001,
-			413}, {"/small/", 1001, 413}} {
+		}{
+			{"/chat/", 1<<20 + 1, 413},
+			{"/photos/", 1_500_000, 200},
+			{"/photos/", 2_000_001, 413},
+			{"/small/", 1001, 413},
+		} {
 			conn := g.sendRaw(requestHead("POST "+c.path, fmt.Sprint("Content-Length: ", c.size)))
 			go conn.send(strings.Repeat("x", c.size))
 			conn.wantResponse(c.status)

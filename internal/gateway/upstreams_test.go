@@ -100,6 +100,6 @@ func TestParseURLs(t *testing.T) {
 		}
 	}
 	if _, err := parseURLs("auth", "http://a,http://b"); err == nil {
-		t.Error("several auths are taken")
+		t.Error("parseURLs accepted two URLs for auth, want an error")
 	}
 }
