@@ -49,8 +49,8 @@ const newSummary = `Created %[1]s/ with main.go, handlers.go, openapi.yaml, a pa
 Next, read docs/your-service.md.
 `
 
-// create runs the command new.
-func create(args []string, starter fs.FS, stdout io.Writer) error {
+// runNew runs the command new.
+func runNew(args []string, starter fs.FS, stdout io.Writer) error {
 	flags := flag.NewFlagSet("new", flag.ContinueOnError)
 	dir := flags.String("standalone", "", "write a separate module into the `directory`")
 	modulePath := flags.String("module", "", "module `path` for -standalone, such as example.com/you/notes")
@@ -68,7 +68,7 @@ func create(args []string, starter fs.FS, stdout io.Writer) error {
 
 // createService writes a service into the current directory, and prints the next steps.
 func createService(name string, stdout io.Writer) error {
-	if err := checkout(); err != nil {
+	if err := requireCheckout(); err != nil {
 		return err
 	}
 	if err := checkName(name); err != nil {

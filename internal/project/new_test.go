@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-func TestNew(t *testing.T) {
-	tree(t, map[string]string{
+func TestNewFillsInNameAndFreePort(t *testing.T) {
+	chdirToCheckout(t, map[string]string{
 		"chat/main.go":          `serve.Common("chat", 8081)`,
 		"examples/desk/main.go": `serve.Common(name, 8082)`,
 		"pay/main.go":           `serve.Common("pay", 8084)`,
@@ -23,13 +23,13 @@ func TestNew(t *testing.T) {
 		{"example", "Example", "8086"},
 	} {
 		var out strings.Builder
-		if err := create([]string{tt.name}, nil, &out); err != nil {
+		if err := runNew([]string{tt.name}, nil, &out); err != nil {
 			t.Fatal(err)
 		}
 		wantText(t, out.String(), "http://127.0.0.1:"+tt.port)
-		wantText(t, read(t, tt.name+"/main.go"), "// "+tt.title+" ",
+		wantText(t, readFile(t, tt.name+"/main.go"), "// "+tt.title+" ",
 			`const name = "`+tt.name+`"`, "serve.Common(name, "+tt.port+")", `"`+module+`/internal/serve"`)
-		wantText(t, read(t, tt.name+"/openapi.yaml"), "127.0.0.1:"+tt.port+"\n")
+		wantText(t, readFile(t, tt.name+"/openapi.yaml"), "127.0.0.1:"+tt.port+"\n")
 	}
 }
 
@@ -58,7 +58,7 @@ func TestRenderedFilesAreClean(t *testing.T) {
 }
 
 func TestNewRejectsNames(t *testing.T) {
-	tree(t, map[string]string{
+	chdirToCheckout(t, map[string]string{
 		".gitignore":            "# comment\n/dist/\ntmp-*\n!tmp-keep\n",
 		"notes":                 "",
 		"examples/desk/main.go": "",
@@ -83,7 +83,7 @@ func TestNewRejectsNames(t *testing.T) {
 	}
 	for reason, names := range reasons {
 		for _, name := range names {
-			if err := create([]string{name}, nil, io.Discard); err == nil || !strings.Contains(err.Error(), reason) {
+			if err := runNew([]string{name}, nil, io.Discard); err == nil || !strings.Contains(err.Error(), reason) {
 				t.Errorf("new %q: error is %v, want one with %q", name, err, reason)
 			}
 		}
@@ -97,7 +97,7 @@ func TestNewRejectsNames(t *testing.T) {
 }
 
 func TestNewArguments(t *testing.T) {
-	tree(t, nil)
+	chdirToCheckout(t, nil)
 	for args, want := range map[string]string{
 		"":                            "want either",
 		"one two":                     "want either",
@@ -106,7 +106,7 @@ func TestNewArguments(t *testing.T) {
 		"-standalone d one -module m": "want either",
 		"one -port 1":                 "not defined: -port",
 	} {
-		wantError(t, "new "+args, create(strings.Fields(args), nil, io.Discard), want)
+		wantError(t, "new "+args, runNew(strings.Fields(args), nil, io.Discard), want)
 	}
 }
 
@@ -114,17 +114,17 @@ func TestHelpNeedsNoCheckout(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, args := range []string{"-h", "reviews --help"} {
 		var out strings.Builder
-		if err := create(strings.Fields(args), nil, &out); !errors.Is(err, flag.ErrHelp) {
+		if err := runNew(strings.Fields(args), nil, &out); !errors.Is(err, flag.ErrHelp) {
 			t.Errorf("new %s: %v", args, err)
 		}
 		wantText(t, out.String(), "go run . new NAME", "-module path")
 	}
-	wantError(t, "new", create([]string{"reviews"}, nil, io.Discard), "no go.mod")
-	wantError(t, "take", take(strings.Fields("../a -module a -services chat"), io.Discard), "no go.mod")
+	wantError(t, "new", runNew([]string{"reviews"}, nil, io.Discard), "no go.mod")
+	wantError(t, "take", runTake(strings.Fields("../a -module a -services chat"), io.Discard), "no go.mod")
 }
 
 func TestFailedWriteLeavesNothing(t *testing.T) {
-	tree(t, nil)
+	chdirToCheckout(t, nil)
 	if err := writeFiles("reviews", map[string]string{"main.go": "", "main.go/a": ""}); err == nil {
 		t.Error("writing a file and a directory with one name succeeded")
 	}

@@ -39,9 +39,9 @@ func Command(starter fs.FS) serve.Command {
 		var err error
 		switch args[0] {
 		case "new":
-			err = create(args[1:], starter, os.Stdout)
+			err = runNew(args[1:], starter, os.Stdout)
 		case "take":
-			err = take(args[1:], os.Stdout)
+			err = runTake(args[1:], os.Stdout)
 		default:
 			return 0, false
 		}
@@ -58,7 +58,7 @@ func Command(starter fs.FS) serve.Command {
 func parseArgs(flags *flag.FlagSet, usage string, args []string, stdout io.Writer) ([]string, error) {
 	var help strings.Builder
 	command := terminal.Command{Usage: usage, Stderr: &help}
-	others, err := command.Parse(flags, args)
+	positional, err := command.Parse(flags, args)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(stdout, help.String())
 		return nil, err
@@ -66,11 +66,11 @@ func parseArgs(flags *flag.FlagSet, usage string, args []string, stdout io.Write
 	if err != nil {
 		return nil, fmt.Errorf("%w (see %s -h)", err, flags.Name())
 	}
-	return others, nil
+	return positional, nil
 }
 
-// checkout returns nil if the current directory is the root of this module's source.
-func checkout() error {
+// requireCheckout returns nil if the current directory is the root of this module's source.
+func requireCheckout() error {
 	text, err := os.ReadFile("go.mod")
 	if errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("there is no go.mod here: run the command at the root of a checkout of %s", module)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// tree changes to a new checkout that has these files, and a go.mod unless they include one.
-func tree(t *testing.T, files map[string]string) {
+// chdirToCheckout changes to a new checkout that has these files, and a go.mod unless they include one.
+func chdirToCheckout(t *testing.T, files map[string]string) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("go.mod", []byte("module "+module+"\n"), 0o644); err != nil {
@@ -24,7 +24,7 @@ func tree(t *testing.T, files map[string]string) {
 	}
 }
 
-func read(t *testing.T, file string) string {
+func readFile(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -33,15 +33,15 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-func TestCheckout(t *testing.T) {
+func TestRequireCheckout(t *testing.T) {
 	for gomod, want := range map[string]string{"module " + module + "\n\ngo 1.26\n": "", "module " + module + "x\n": "another module"} {
-		tree(t, map[string]string{"go.mod": gomod})
-		if err := checkout(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		chdirToCheckout(t, map[string]string{"go.mod": gomod})
+		if err := requireCheckout(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("in %q: error is %v, want %q", gomod, err, want)
 		}
 	}
 	t.Chdir(t.TempDir())
-	if err := checkout(); err == nil || !strings.Contains(err.Error(), "no go.mod") {
+	if err := requireCheckout(); err == nil || !strings.Contains(err.Error(), "no go.mod") {
 		t.Errorf("without go.mod: error is %v", err)
 	}
 }

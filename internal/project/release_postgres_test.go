@@ -42,15 +42,15 @@ func buildGenerated(t *testing.T, edits ...string) (binary string) {
 
 // A generated service gets a new field. Both releases run side by side, the new one is rolled back,
 // and then both processes are upgraded.
-func TestSecondRelease(t *testing.T) {
+func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 	servetest.DependOn(t, "./testdata/example")
 	first := buildGenerated(t)
 	second := buildGenerated(t,
 		"`json:\"text\"`", "`json:\"text\"`\nStars int `json:\"stars\"`",
 		"Text: in.Text}", "Text: in.Text, Stars: in.Stars}")
-	where := "STORE=" + postgrestest.Start(t).URL()
-	primary := &servetest.Process{Env: []string{where, "DATA_DIR=" + t.TempDir()}}
-	canary := &servetest.Process{Env: []string{where, "DATA_DIR=" + t.TempDir()}}
+	storeVar := "STORE=" + postgrestest.Start(t).URL()
+	primary := &servetest.Process{Env: []string{storeVar, "DATA_DIR=" + t.TempDir()}}
+	canary := &servetest.Process{Env: []string{storeVar, "DATA_DIR=" + t.TempDir()}}
 	start := func(p *servetest.Process, binary string) servetest.Client {
 		p.Binary = binary
 		p.Start(t)

@@ -19,21 +19,21 @@ func TestStandaloneNeedsNoCheckout(t *testing.T) {
 	for _, dir := range []string{"new", "."} {
 		t.Chdir(t.TempDir())
 		args := []string{"-standalone", dir, "-module", "example.com/hello/v2"}
-		if err := create(args, fakeStarter, io.Discard); err != nil {
+		if err := runNew(args, fakeStarter, io.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if got := read(t, dir+"/go.mod"); !strings.HasPrefix(got, "module example.com/hello/v2\n") {
+		if got := readFile(t, dir+"/go.mod"); !strings.HasPrefix(got, "module example.com/hello/v2\n") {
 			t.Errorf("go.mod is %q", got)
 		}
-		if got := read(t, dir+"/.github/workflows/ci.yml"); got != "# hello\n" {
+		if got := readFile(t, dir+"/.github/workflows/ci.yml"); got != "# hello\n" {
 			t.Errorf("got %q, want the name hello", got)
 		}
-		wantError(t, "a second run", create(args, fakeStarter, io.Discard), "is not empty")
+		wantError(t, "a second run", runNew(args, fakeStarter, io.Discard), "is not empty")
 	}
 }
 
 func TestStandaloneRejectsBadInputAndWritesNothing(t *testing.T) {
-	tree(t, nil)
+	chdirToCheckout(t, nil)
 	dir := filepath.Join(t.TempDir(), "new")
 	err := writeStandalone(fakeStarter, "hello", "hello", io.Discard)
 	wantError(t, "a subdirectory", err, "inside this checkout")

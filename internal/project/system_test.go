@@ -8,8 +8,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestExample: what new writes does what its own test says.
-func TestExample(t *testing.T) {
+// TestTemplatePassesItsOwnTests: what new writes does what its own test says.
+func TestTemplatePassesItsOwnTests(t *testing.T) {
 	servetest.DependOn(t, "./testdata/example")
 	(&servetest.Process{Binary: "go"}).MustRun(t, "test", "./testdata/example") // which also vets it
 }

@@ -58,8 +58,8 @@ const (
 	gatewayPart = "gateway"
 )
 
-// take runs the command take. It builds the copy in memory and then writes it.
-func take(args []string, stdout io.Writer) error {
+// runTake runs the command take. It builds the copy in memory and then writes it.
+func runTake(args []string, stdout io.Writer) error {
 	p, err := parseTake(args, stdout)
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func parseTake(args []string, stdout io.Writer) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkout(); err != nil {
+	if err := requireCheckout(); err != nil {
 		return nil, err
 	}
 	if len(dirs) != 1 || p.Module == "" || len(splitList(*services)) == 0 {
@@ -238,10 +238,10 @@ func (p *plan) report(w io.Writer, files fileSet) {
 	for _, s := range p.Services {
 		names = append(names, s.Name)
 	}
-	contents, main := strings.Join(names, ", "), "./"+p.Services[0].Dir
+	contents, mainPackage := strings.Join(names, ", "), "./"+p.Services[0].Dir
 	if p.Gateway {
 		contents += " and the gateway"
-		main = "."
+		mainPackage = "."
 	}
 	source, tests := files.countGoLines()
 	fmt.Fprintf(w, "Wrote the module %s to %s, with %s.\n", p.Module, p.Dir, contents)
@@ -249,7 +249,7 @@ func (p *plan) report(w io.Writer, files fileSet) {
 	if len(p.notes) > 0 {
 		fmt.Fprintf(w, "\n%s\n", strings.Join(p.notes, "\n"))
 	}
-	fmt.Fprintf(w, "\nNext:\n\n  cd %s\n  go test ./...\n  go run %s\n", quoteForShell(p.Dir), main)
+	fmt.Fprintf(w, "\nNext:\n\n  cd %s\n  go test ./...\n  go run %s\n", quoteForShell(p.Dir), mainPackage)
 }
 
 // quoteForShell returns a word that a POSIX shell reads as text.

@@ -35,7 +35,7 @@ func parseGoFile(name string, text []byte) (*goFile, error) {
 	}
 	for _, spec := range tree.Imports {
 		importPath, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
-		if dir, ours := strings.CutPrefix(importPath, module+"/"); ours {
+		if dir, isInternal := strings.CutPrefix(importPath, module+"/"); isInternal {
 			f.imports = append(f.imports, dir)
 		}
 	}
@@ -102,8 +102,8 @@ func renameImports(source []byte, to string) ([]byte, error) {
 	}
 	for _, spec := range slices.Backward(tree.Imports) { // so that the earlier offsets stay valid
 		if strings.HasPrefix(spec.Path.Value[1:], module+"/") {
-			at := int(spec.Path.Pos()-tree.FileStart) + len(`"`)
-			source = slices.Concat(source[:at], []byte(to), source[at+len(module):])
+			offset := int(spec.Path.Pos()-tree.FileStart) + len(`"`)
+			source = slices.Concat(source[:offset], []byte(to), source[offset+len(module):])
 		}
 	}
 	return format.Source(source) // the new paths may sort differently

@@ -77,10 +77,10 @@ func checkSmallestCopy(t *testing.T, dir, report string) {
 		}
 	}
 	checkDocs(t, dir, `postgres://|etcds?://|dynamodb://|go run \.[ \n`+"`]")
-	wantText(t, read(t, dir+"/docs/your-service.md"), "## Add a route", `"example.test/notes/internal/serve"`)
-	wantText(t, read(t, dir+"/docs/operate-backups.md"), "$ go run ./notes restore ")
+	wantText(t, readFile(t, dir+"/docs/your-service.md"), "## Add a route", `"example.test/notes/internal/serve"`)
+	wantText(t, readFile(t, dir+"/docs/operate-backups.md"), "$ go run ./notes restore ")
 
-	workflow := read(t, filepath.Join(dir, ".github/workflows/ci.yml"))
+	workflow := readFile(t, filepath.Join(dir, ".github/workflows/ci.yml"))
 	wantText(t, workflow, "run: go vet ./...", "run: go test ./...", "run: docker build .")
 	for _, step := range regexp.MustCompile(`- run: (.*)`).FindAllStringSubmatch(workflow, -1) {
 		if !strings.HasPrefix(step[1], "docker ") {
@@ -105,7 +105,7 @@ func takeAll(t *testing.T, options ...string) (dir string) {
 	t.Chdir("../..")
 	dir = t.TempDir()
 	services := strings.Join(slices.Sorted(maps.Keys(findServices())), ",")
-	if err := take(append(options, dir, "-module", module, "-services", services), io.Discard); err != nil {
+	if err := runTake(append(options, dir, "-module", module, "-services", services), io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -134,7 +134,7 @@ func checkDocs(t *testing.T, dir, absent string) {
 	link := regexp.MustCompile(`\]\(([^):#]*)#?([^):]*)\)`)
 	pages, _ := filepath.Glob(dir + "/docs/*.md")
 	for _, page := range append(pages, dir+"/README.md") {
-		text := read(t, page)
+		text := readFile(t, page)
 		if found := regexp.MustCompile(absent).FindString(text); found != "" {
 			t.Errorf("%s mentions %q", page, found)
 		}
@@ -145,7 +145,7 @@ func checkDocs(t *testing.T, dir, absent string) {
 			}
 			letters := strings.Split(strings.ReplaceAll(anchor, "-", ""), "")
 			heading := `(?im)^#+ \W*` + strings.Join(letters, `\W*`) + `\W*$`
-			if isMissing(target) || anchor != "" && !regexp.MustCompile(heading).MatchString(read(t, target)) {
+			if isMissing(target) || anchor != "" && !regexp.MustCompile(heading).MatchString(readFile(t, target)) {
 				t.Errorf("%s has the dead link %s", page, match[0])
 			}
 		}
@@ -162,7 +162,7 @@ type image struct {
 func buildImage(t *testing.T, dir string) image {
 	t.Helper()
 	img := image{root: t.TempDir()}
-	for line := range strings.Lines(read(t, filepath.Join(dir, "Dockerfile"))) {
+	for line := range strings.Lines(readFile(t, filepath.Join(dir, "Dockerfile"))) {
 		instruction, argument, _ := strings.Cut(strings.TrimSpace(line), " ")
 		var words []string
 		if json.Unmarshal([]byte(argument), &words) != nil {

@@ -26,7 +26,7 @@ func goSource(body string, imports ...string) string {
 // fakeCheckout makes the files the working directory, and describes them as git would.
 func fakeCheckout(t *testing.T, files map[string]string) *sourceTree {
 	t.Helper()
-	tree(t, files)
+	chdirToCheckout(t, files)
 	return &sourceTree{files: slices.Sorted(maps.Keys(files)), embeds: map[string][]string{}}
 }
 
@@ -40,7 +40,7 @@ func mustPlan(t *testing.T, args string) *plan {
 }
 
 func TestTakeArguments(t *testing.T) {
-	tree(t, map[string]string{"chat/openapi.yaml": "", "examples/minimal/openapi.yaml": "", "../full/x": ""})
+	chdirToCheckout(t, map[string]string{"chat/openapi.yaml": "", "examples/minimal/openapi.yaml": "", "../full/x": ""})
 	for args, want := range map[string]string{
 		"../new -module m -services chat":               "",
 		"-module m ../new -services chat,chat,":         "",
@@ -59,14 +59,14 @@ func TestTakeArguments(t *testing.T) {
 		wantError(t, args, err, want)
 	}
 	var help strings.Builder
-	if err := take([]string{"-h"}, &help); !errors.Is(err, flag.ErrHelp) {
+	if err := runTake([]string{"-h"}, &help); !errors.Is(err, flag.ErrHelp) {
 		t.Errorf("-h: error is %v", err)
 	}
 	wantText(t, help.String(), "go run . take DIR", "gateway, postgres, etcd, dynamodb")
 }
 
 func TestTakeAddsNeededServices(t *testing.T) {
-	tree(t, map[string]string{
+	chdirToCheckout(t, map[string]string{
 		"auth/openapi.yaml":            "",
 		"geo/openapi.yaml":             "",
 		"search/openapi.yaml":          "info:\n  x-needs: geo mail\n",
@@ -164,7 +164,7 @@ func TestRenameImports(t *testing.T) {
 }
 
 func TestFailedFinishLeavesNothing(t *testing.T) {
-	tree(t, map[string]string{"fresh/.git/HEAD": ""})
+	chdirToCheckout(t, map[string]string{"fresh/.git/HEAD": ""})
 	files := fileSet{}
 	files.put("a/b.go", "")
 	for _, dir := range []string{"fresh", "new/nested"} {

@@ -21,7 +21,7 @@ func checkTarget(dir string) error {
 	if err != nil {
 		return err
 	}
-	if inside && checkout() == nil {
+	if inside && requireCheckout() == nil {
 		return fmt.Errorf("%s is inside this checkout; choose a directory outside it, such as ../shop", dir)
 	}
 	entries, err := os.ReadDir(dir)

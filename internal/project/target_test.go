@@ -15,7 +15,7 @@ func wantError(t *testing.T, call string, err error, want string) {
 }
 
 func TestCheckTarget(t *testing.T) {
-	tree(t, map[string]string{"../fresh/.git/HEAD": "", "../full/x": "", "../file": ""})
+	chdirToCheckout(t, map[string]string{"../fresh/.git/HEAD": "", "../full/x": "", "../file": ""})
 	root, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)

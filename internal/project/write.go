@@ -71,8 +71,8 @@ func newPaths(dir string, files fileSet) (paths []string) {
 	for name := range files {
 		first, _, _ := strings.Cut(name, "/")
 		outermost := ""
-		for at := filepath.Join(dir, first); isMissing(at); at = filepath.Dir(at) {
-			outermost = at
+		for ancestor := filepath.Join(dir, first); isMissing(ancestor); ancestor = filepath.Dir(ancestor) {
+			outermost = ancestor
 		}
 		if outermost != "" && !slices.Contains(paths, outermost) {
 			paths = append(paths, outermost)
