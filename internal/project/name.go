@@ -15,7 +15,7 @@ import (
 )
 
 // reservedNames lists valid route names that a new service cannot have, as patterns for the entire
-// name. They are reserved even in a tree from which the other user of the name was removed.
+// name. They stay reserved in a copy that lacks the command or service with that name.
 var reservedNames = []struct{ pattern, reason string }{
 	{`[^a-z].*|.*-`, "it must start with a letter, and end with a letter or digit"},
 	{`new|take|backup|restore|move|backup-key|confirm-upgrade|backup-count`,
@@ -83,8 +83,8 @@ func isIgnored(name string) bool {
 	return ignored
 }
 
-// findVariableUser returns a Go file that declares an environment variable, or a service whose
-// address is in it. It returns "" if there is none.
+// findVariableUser returns the Go file that declares an environment variable, or the service whose
+// URL the variable holds. It returns "" if the variable is unused.
 func findVariableUser(variable string) (user string) {
 	declaration := regexp.MustCompile(`Name:\s+"` + variable + `"`)
 	filepath.WalkDir(".", func(file string, entry fs.DirEntry, err error) error {

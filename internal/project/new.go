@@ -49,7 +49,7 @@ const newSummary = `Created %[1]s/ with main.go, handlers.go, openapi.yaml, a pa
 Next, read docs/your-service.md.
 `
 
-// runNew runs the command new.
+// runNew runs the "new" command.
 func runNew(args []string, starter fs.FS, stdout io.Writer) error {
 	flags := flag.NewFlagSet("new", flag.ContinueOnError)
 	dir := flags.String("standalone", "", "write a separate module into the `directory`")
@@ -104,7 +104,7 @@ func freePort() int {
 // renderTemplate returns the template's files by name, for a service with the given name and port.
 func renderTemplate(name string, port int) map[string]string {
 	replacer := strings.NewReplacer(
-		`"`+module+"/", `"`+module+"/", // an import path stays, whatever it contains
+		`"`+module+"/", `"`+module+"/", // keeps the later pairs from changing the module's path in imports
 		exampleName, name,
 		capitalize(exampleName), capitalize(name),
 		examplePort, strconv.Itoa(port),

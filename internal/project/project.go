@@ -1,6 +1,6 @@
-// Package project implements two commands of the gateway. The command new generates a service from
-// a template, and take copies services into a separate module. Both must run in a checkout,
-// except for new -standalone.
+// Package project implements two commands of the gateway. The "new" command generates a service
+// from a template, and the "take" command copies services into a separate module. Both must run in
+// a checkout, except for "new -standalone".
 package project
 
 import (
@@ -26,11 +26,11 @@ const Help = `These commands write code (add -h for details). Only the first wor
   new NAME                               create a service from a template, in the directory NAME
   take DIR -module PATH -services A,B    copy services and their dependencies into a separate module`
 
-// module is the path of this module, whatever it is called now.
+// module is the path of this module, which may have been renamed.
 var module = strings.TrimSuffix(reflect.TypeFor[gateway.Gateway]().PkgPath(), "/internal/gateway")
 
-// Command returns the command that runs new and take. starter has the files that new -standalone
-// copies, under gateway.StandaloneExample.
+// Command returns the handler of the "new" and "take" commands. starter has the files that "new
+// -standalone" copies, under gateway.StandaloneExample.
 func Command(starter fs.FS) serve.Command {
 	return func(args []string) (exitCode int, handled bool) {
 		if len(args) == 0 {
@@ -69,7 +69,8 @@ func parseArgs(flags *flag.FlagSet, usage string, args []string, stdout io.Write
 	return positional, nil
 }
 
-// requireCheckout returns nil if the current directory is the root of this module's source.
+// requireCheckout returns an error unless the current directory is the root of this module's
+// source.
 func requireCheckout() error {
 	text, err := os.ReadFile("go.mod")
 	if errors.Is(err, os.ErrNotExist) {

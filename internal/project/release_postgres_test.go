@@ -15,8 +15,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// buildGenerated builds a service as if new had written it into the checkout. edits has pairs of old
-// and new text, each of which must occur in a Go file.
+// buildGenerated builds a service as if the "new" command had written it into the checkout. edits
+// has pairs of old and new text, and each old text must occur in a Go file.
 func buildGenerated(t *testing.T, edits ...string) (binary string) {
 	root, err := filepath.Abs("../..")
 	testcheck.NoError(t, err)

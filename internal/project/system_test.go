@@ -8,8 +8,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestTemplatePassesItsOwnTests: what new writes does what its own test says.
 func TestTemplatePassesItsOwnTests(t *testing.T) {
 	servetest.DependOn(t, "./testdata/example")
-	(&servetest.Process{Binary: "go"}).MustRun(t, "test", "./testdata/example") // which also vets it
+	(&servetest.Process{Binary: "go"}).MustRun(t, "test", "./testdata/example") // go test also runs go vet
 }

@@ -26,16 +26,16 @@ and a CI workflow. DIR must be outside the checkout, and new, empty or fresh fro
 See docs/take.md.
 `
 
-// A plan says what a copy contains.
+// A plan describes the contents of the new module, which the comments call the copy.
 type plan struct {
 	Dir      string
 	Module   string
 	Services []service
 	Gateway  bool
 	Engines  []engine // the engines that the copy has
-	Without  []string // the names of the parts that it does not have
+	Without  []string // the names of the parts that the copy omits
 
-	notes []string // what the user should know about the copy
+	notes []string // messages for the user about the copy
 }
 
 // An engine is a kind of store that a copy can leave out. In storeDir, NAME.go declares NAMEKind,
@@ -58,7 +58,7 @@ const (
 	gatewayPart = "gateway"
 )
 
-// runTake runs the command take. It builds the copy in memory and then writes it.
+// runTake runs the "take" command. It builds the copy in memory and then writes it.
 func runTake(args []string, stdout io.Writer) error {
 	p, err := parseTake(args, stdout)
 	if err != nil {
@@ -252,7 +252,7 @@ func (p *plan) report(w io.Writer, files fileSet) {
 	fmt.Fprintf(w, "\nNext:\n\n  cd %s\n  go test ./...\n  go run %s\n", quoteForShell(p.Dir), mainPackage)
 }
 
-// quoteForShell returns a word that a POSIX shell reads as text.
+// quoteForShell quotes text, if necessary, so that a POSIX shell reads it as one literal word.
 func quoteForShell(text string) string {
 	if !strings.ContainsAny(text, " \t\n'\"\\$`&|;<>()*?[]{}#!~") {
 		return text

@@ -53,13 +53,13 @@ func readService(dir string) service {
 
 // A sourceTree describes the checkout. Its paths are relative to the root and use slashes.
 type sourceTree struct {
-	files  []string            // all that git does not ignore, sorted
+	files  []string            // every file that git does not ignore, sorted
 	embeds map[string][]string // the embedded files by the directory of their package
 	commit string              // empty outside a repository
 	url    string              // empty unless the remote origin is an https URL
 }
 
-// readCheckout asks git and Go about the working directory.
+// readCheckout describes the working directory, using git and the go command.
 func readCheckout(ctx context.Context) (*sourceTree, error) {
 	files, err := listFiles(ctx)
 	if err != nil {

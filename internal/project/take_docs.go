@@ -66,7 +66,7 @@ func (p *plan) addDocs(files fileSet, source *sourceTree) error {
 	return nil
 }
 
-// gatewayCommand matches a call of the gateway in a transcript that any service accepts too.
+// gatewayCommand matches a gateway command in a transcript that every service also supports.
 var gatewayCommand = regexp.MustCompile(`(?m)(\$ (?:\S+=\S+ )*)dongne( backup| restore| move|$)`)
 
 // adaptExamples gives the code on a page the copy's import paths. Without the gateway, the examples
@@ -79,7 +79,7 @@ func (p *plan) adaptExamples(text string) string {
 	return gatewayCommand.ReplaceAllString(text, "${1}go run ./"+p.Services[0].Dir+"$2")
 }
 
-// A docFilter knows what a copy lacks.
+// A docFilter removes the documentation of the parts, services and files that a copy lacks.
 type docFilter struct {
 	files    fileSet
 	present  map[string]bool // the files and directories of the copy
@@ -100,9 +100,10 @@ func (p *plan) newDocFilter(files fileSet, source *sourceTree) *docFilter {
 		case name == gatewayPart:
 			commands = append(commands, "go run \\.([ `]|$)", `127\.0\.0\.1:8080`, "(\\$ |`)dongne ",
 				"dongne backup")
-		case len(p.Engines) == 0 && name != "postgres": // pages name PostgreSQL in other roles too
+		// The pages also mention PostgreSQL for other reasons.
+		case len(p.Engines) == 0 && name != "postgres":
 			commands = append(commands, `(?i:\b`+name+`)`)
-		default: // a sentence that only names the engine may be about the others too
+		default: // match only commands, because a sentence that names the engine may apply to others too
 			commands = append(commands, `\b`+name+`(s?://|ctl)`)
 		}
 	}

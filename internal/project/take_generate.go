@@ -12,7 +12,7 @@ import (
 //go:embed takefiles
 var takeTemplates embed.FS
 
-// generatedFiles maps the files that take writes itself to their templates.
+// generatedFiles maps the files that the "take" command generates to their templates.
 var generatedFiles = map[string]string{
 	"README.md":                 "README.md.tmpl",
 	"Dockerfile":                "Dockerfile.tmpl",
@@ -81,15 +81,15 @@ func (files fileSet) hasStore() bool {
 	return ok
 }
 
-// runtimeFiles returns the files and directories that the services may read while they run: all in
-// their directories that is not code, embedded, testdata or documentation.
+// runtimeFiles returns the files and directories that the services may read while they run. That is
+// everything in their directories except code, embedded files, testdata and documentation.
 func (p *plan) runtimeFiles(files fileSet, source *sourceTree) (paths []string) {
 	var embedded []string
 	for _, names := range source.embeds {
 		embedded = append(embedded, names...)
 	}
 	for _, s := range p.Services {
-		if p.Gateway && s.Dir != s.Name { // by these, the gateway finds an example
+		if p.Gateway && s.Dir != s.Name { // the gateway needs these files to discover an example
 			paths = append(paths, "go.mod", s.Dir+"/openapi.yaml")
 		}
 		for name := range files {

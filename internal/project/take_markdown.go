@@ -24,7 +24,7 @@ var (
 	outputLine  = regexp.MustCompile(`\n[^$\s]`)
 	fileName    = regexp.MustCompile("^`?[\\w./-]+[./]\\w+`?$")
 	endsWithSee = regexp.MustCompile(`(?i)\bsee\s+(the\s+)?$`)
-	// codeOrLink matches code spans too, so that brackets in code are not taken for links.
+	// codeOrLink also matches code spans, so that brackets in code are not mistaken for links.
 	codeOrLink = regexp.MustCompile("`[^`]*`|!?\\[([^\\]]*)\\]\\(([^)\\s]+)\\)")
 )
 
@@ -128,9 +128,9 @@ func (f *docFilter) filterBlock(page, block string) string {
 	return strings.Join(items, "\n")
 }
 
-// filterCode cuts a transcript before the first command that does not apply, because the later
-// ones may depend on it. If the remaining commands show no output, they only prepared for that
-// command, so it removes the whole transcript. It removes other code as a whole.
+// filterCode truncates a transcript before the first command that does not apply, because later
+// commands may depend on it. If the remaining commands show no output, they were only preparation,
+// and the entire transcript is removed. Any other code block is kept or removed entirely.
 func (f *docFilter) filterCode(block string) string {
 	parts := splitBefore(prompt, block) // the opening fence, then each command with its output
 	i := slices.IndexFunc(parts, f.isInstructionForAbsentPart)
@@ -162,8 +162,8 @@ func (f *docFilter) filterTable(page, block string) string {
 	return strings.Join(rows, "\n")
 }
 
-// filterParagraph removes the sentences that do not apply. The first sentence of a paragraph says
-// what the others are about, so they go with it.
+// filterParagraph removes the sentences that do not apply. If that includes the first sentence, it
+// removes the entire paragraph, because the other sentences depend on it.
 func (f *docFilter) filterParagraph(page, paragraph string) string {
 	var kept strings.Builder
 	for i, sentence := range splitSentences(paragraph) {
@@ -178,8 +178,8 @@ func (f *docFilter) filterParagraph(page, paragraph string) string {
 	return strings.TrimRight(kept.String(), " \n")
 }
 
-// filterText replaces the dead links in a sentence or table row with their text. The result does
-// not apply if it is an instruction for an absent part, or refers to an absent file by name.
+// filterText replaces the dead links in a sentence or table row with their labels. applies is false
+// if the text is an instruction for an absent part, or refers the reader to an absent file.
 func (f *docFilter) filterText(page, text string) (filtered string, applies bool) {
 	applies = true
 	filtered = codeOrLink.ReplaceAllStringFunc(text, func(link string) string {

@@ -15,7 +15,7 @@ import (
 // rootFiles are in every copy, if the checkout has them.
 var rootFiles = []string{"go.mod", "go.sum", "LICENSE", ".gitignore"}
 
-// gatewayDirs are the packages that come with the gateway, besides those that it imports.
+// gatewayDirs are the packages that are copied with the gateway, in addition to its imports.
 var gatewayDirs = []string{".", "deploy", gateway.StandaloneExample}
 
 // checkoutOnly are the files in copied packages that work only with all services present.
@@ -94,7 +94,8 @@ func groupByPackage(files []string) map[string][]string {
 // addPackage adds the files of one package to the copy, and returns the directories that they import.
 func (p *plan) addPackage(files fileSet, source *sourceTree, dir string, names []string) ([]string, error) {
 	embedded := source.embeds[dir]
-	if dir == "." { // the gateway embeds the specs of all services, and each service brings its own
+	// The gateway embeds every service's spec, but only the copied services' specs are needed.
+	if dir == "." {
 		embedded = slices.DeleteFunc(slices.Clone(embedded), func(name string) bool {
 			return path.Base(name) == "openapi.yaml"
 		})

@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// A goFile says what a Go file needs and provides. In declares and uses, a name that follows a dot
-// in the source starts with a dot.
+// A goFile lists the imports of a Go file, and the names that it declares and uses. A name that is
+// used as a selector, such as a method, is stored with a leading dot.
 type goFile struct {
 	name     string
 	imports  []string // the directories of the imported packages of this module

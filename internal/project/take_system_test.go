@@ -21,7 +21,8 @@ import (
 // of the workflow directly. The large copies keep this module's path, so that with -trimpath they
 // share its build cache.
 
-// TestTake takes all services, uses the copy's image, and takes the smallest copy from that copy.
+// TestTake copies all services and runs the copy's image. It then makes the smallest possible copy
+// from that copy.
 func TestTake(t *testing.T) {
 	full := takeAll(t)
 	checkCopy(t, full)
