@@ -89,7 +89,7 @@ func TestNewRejectsNames(t *testing.T) {
 		}
 	}
 	if files, err := os.ReadDir("."); err != nil || len(files) != 5 {
-		t.Errorf("a rejected name left files behind: %v, %v", files, err)
+		t.Errorf("the directory has %v (error: %v), want only the 5 entries from before the rejected names", files, err)
 	}
 	if err := checkName("tmp-keep"); err != nil {
 		t.Error(err)
@@ -115,7 +115,7 @@ func TestHelpNeedsNoCheckout(t *testing.T) {
 	for _, args := range []string{"-h", "reviews --help"} {
 		var out strings.Builder
 		if err := runNew(strings.Fields(args), nil, &out); !errors.Is(err, flag.ErrHelp) {
-			t.Errorf("new %s: %v", args, err)
+			t.Errorf("new %s: error is %v, want flag.ErrHelp", args, err)
 		}
 		wantText(t, out.String(), "go run . new NAME", "-module path")
 	}
@@ -126,9 +126,9 @@ func TestHelpNeedsNoCheckout(t *testing.T) {
 func TestFailedWriteLeavesNothing(t *testing.T) {
 	chdirToCheckout(t, nil)
 	if err := writeFiles("reviews", map[string]string{"main.go": "", "main.go/a": ""}); err == nil {
-		t.Error("writing a file and a directory with one name succeeded")
+		t.Error("writeFiles with a file and a directory of the same name succeeded, want an error")
 	}
 	if _, err := os.Stat("reviews"); err == nil {
-		t.Error("the directory is still there")
+		t.Error("the directory exists after the failed write, want it removed")
 	}
 }

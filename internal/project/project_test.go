@@ -43,6 +43,6 @@ func TestRequireCheckout(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	if err := requireCheckout(); err == nil || !strings.Contains(err.Error(), "no go.mod") {
-		t.Errorf("without go.mod: error is %v", err)
+		t.Errorf("without go.mod: error is %v, want one that mentions go.mod", err)
 	}
 }

@@ -23,7 +23,7 @@ func TestStandaloneNeedsNoCheckout(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := readFile(t, dir+"/go.mod"); !strings.HasPrefix(got, "module example.com/hello/v2\n") {
-			t.Errorf("go.mod is %q", got)
+			t.Errorf("go.mod = %q, want the module example.com/hello/v2", got)
 		}
 		if got := readFile(t, dir+"/.github/workflows/ci.yml"); got != "# hello\n" {
 			t.Errorf("got %q, want the name hello", got)
@@ -42,6 +42,6 @@ func TestStandaloneRejectsBadInputAndWritesNothing(t *testing.T) {
 	err = writeStandalone(fstest.MapFS{}, dir, "hello", io.Discard)
 	wantError(t, "no files", err, "built without the standalone example")
 	if _, err := os.Stat(dir); err == nil {
-		t.Errorf("%s was created", dir)
+		t.Errorf("%s exists after the errors, want nothing written", dir)
 	}
 }

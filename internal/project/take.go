@@ -238,7 +238,8 @@ func (p *plan) report(w io.Writer, files fileSet) {
 	for _, s := range p.Services {
 		names = append(names, s.Name)
 	}
-	contents, mainPackage := strings.Join(names, ", "), "./"+p.Services[0].Dir
+	contents := strings.Join(names, ", ")
+	mainPackage := "./" + p.Services[0].Dir
 	if p.Gateway {
 		contents += " and the gateway"
 		mainPackage = "."

@@ -121,7 +121,8 @@ func (f *docFilter) filterBlock(page, block string) string {
 	}
 	var items []string
 	for _, item := range splitBefore(listItem, block) {
-		if item = f.filterParagraph(page, item); item != "" {
+		item = f.filterParagraph(page, item)
+		if item != "" {
 			items = append(items, item)
 		}
 	}

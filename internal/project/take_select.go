@@ -161,7 +161,9 @@ func (p *plan) prune(files fileSet, sources []*goFile) (imports []string, err er
 		}
 		for _, dir := range f.imports {
 			// Programs in testdata, such as the template of new, may import what does not exist.
-			if _, err := os.Stat(dir); !isTestdata(f.name) || err == nil && !p.omitsPackage(dir) {
+			_, err := os.Stat(dir)
+			isAvailable := err == nil && !p.omitsPackage(dir)
+			if !isTestdata(f.name) || isAvailable {
 				imports = append(imports, dir)
 			}
 		}

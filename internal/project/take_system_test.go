@@ -74,7 +74,7 @@ func checkSmallestCopy(t *testing.T, dir, report string) {
 		internal/gossip internal/aws internal/testserver/etcd internal/testserver/dynamodb internal/sharedlog/etcdlog
 		internal/sharedlog/dynamolog internal/sharedlog/pglog internal/sharedlog/pgwire internal/testserver/postgres`) {
 		if !isMissing(filepath.Join(dir, name)) {
-			t.Errorf("the copy has %s", name)
+			t.Errorf("the copy has %s, want it left out", name)
 		}
 	}
 	checkDocs(t, dir, `postgres://|etcds?://|dynamodb://|go run \.[ \n`+"`]")

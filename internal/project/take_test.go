@@ -60,7 +60,7 @@ func TestTakeArguments(t *testing.T) {
 	}
 	var help strings.Builder
 	if err := runTake([]string{"-h"}, &help); !errors.Is(err, flag.ErrHelp) {
-		t.Errorf("-h: error is %v", err)
+		t.Errorf("-h: error is %v, want flag.ErrHelp", err)
 	}
 	wantText(t, help.String(), "go run . take DIR", "gateway, postgres, etcd, dynamodb")
 }
