@@ -156,8 +156,8 @@ func (s *sample) requests() (n uint64) {
 
 // quantile returns the upper bound of the bucket that contains the q-quantile of the latencies. Up
 // to a fifth of the result is rounding. It returns 0 for an empty sample.
-func (s *sample) quantile(req float64) time.Duration {
-	remaining := uint64(math.Ceil(req * float64(s.requests())))
+func (s *sample) quantile(q float64) time.Duration {
+	remaining := uint64(math.Ceil(q * float64(s.requests())))
 	for bucket, count := range s.latency {
 		if remaining <= count && count > 0 {
 			return bucketUpperBound(bucket)

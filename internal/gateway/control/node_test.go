@@ -339,8 +339,8 @@ func TestAutomaticRollback(t *testing.T) {
 		for range 3 {
 			serve(func(side Side) bool { return side == SideCandidate })
 		}
-		if p, req, ok := b.Outcomes("chat"); !ok || p.Requests+req.Requests != 4000 || req.Errors != req.Requests || p.Errors >= p.Requests {
-			t.Errorf("Outcomes = %+v, %+v, %v, want all 4000 requests, including those at the old weight", p, req, ok)
+		if primary, candidate, ok := b.Outcomes("chat"); !ok || primary.Requests+candidate.Requests != 4000 || candidate.Errors != candidate.Requests || primary.Errors >= primary.Requests {
+			t.Errorf("Outcomes = %+v, %+v, %v, want all 4000 requests, including those at the old weight", primary, candidate, ok)
 		}
 		waitFor(t, a, 1100*time.Millisecond, "the rollback", func() bool { return a.Table().Route("chat").Canary.Phase == Idle })
 		got := a.Table().Route("chat").Canary
