@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""A node that spreads values to all others, through partitions.
+"""A broadcast node that survives partitions.
 
-A value that is new goes to the neighbours at once. A neighbour confirms what it has; what it has not confirmed is sent
-to it again every half second. So a lost message costs time and nothing else. Kills are another matter: values and
-neighbours are in memory alone, the topology is told only once, and nobody sends again what the dead node had confirmed.
+It sends each new value to its neighbors immediately, and resends it every half second until they
+acknowledge it, so a lost message only causes a delay. It does not survive a kill. The values and
+the neighbors are only in memory, the topology is sent only once, and no node resends the values
+that the killed node had acknowledged.
 """
 import json
 import sys
@@ -11,74 +12,75 @@ import threading
 
 RETRY_SECONDS = 0.5
 
-lock = threading.Lock()  # guards all of the following, and standard output
+lock = threading.Lock()  # guards stdout and the variables below
 node_id = None
-neighbours = []
-values = []  # in the order in which they came
-confirmed = {}  # neighbour -> the values that it has
+neighbors = []
+values = []  # in order of arrival
+acknowledged = {}  # for each neighbor, the values that it is known to have
 
 
 def send(dest, body):
     print(json.dumps({"src": node_id, "dest": dest, "body": body}), flush=True)
 
 
-def spread():
-    """Sends each neighbour what it has not confirmed."""
-    for neighbour in neighbours:
-        missing = [v for v in values if v not in confirmed[neighbour]]
+def send_missing():
+    """Sends each neighbor the values that it has not acknowledged."""
+    for neighbor in neighbors:
+        missing = [v for v in values if v not in acknowledged[neighbor]]
         if missing:
-            send(neighbour, {"type": "gossip", "values": missing})
+            send(neighbor, {"type": "gossip", "values": missing})
 
 
-def repair():
+def resend_forever():
     while True:
         threading.Event().wait(RETRY_SECONDS)
         with lock:
-            spread()
+            send_missing()
 
 
-def learn(new):
-    fresh = [v for v in new if v not in values]
-    values.extend(fresh)
-    return fresh
+def learn(received):
+    """Stores values, and returns the new ones."""
+    new_values = [v for v in received if v not in values]
+    values.extend(new_values)
+    return new_values
 
 
 def handle(src, body):
-    """Returns the answer; None if there is none."""
-    global node_id, neighbours
+    """Handles a message. Returns the body of the reply, or None if it needs no reply."""
+    global node_id, neighbors
     kind = body["type"]
     if kind == "init":
         node_id = body["node_id"]
         return {"type": "init_ok"}
     if kind == "topology":
-        neighbours = body["topology"][node_id]
-        confirmed.update({n: set() for n in neighbours})
+        neighbors = body["topology"][node_id]
+        acknowledged.update({n: set() for n in neighbors})
         return {"type": "topology_ok"}
     if kind == "broadcast":
         if learn([body["message"]]):
-            spread()
+            send_missing()
         return {"type": "broadcast_ok"}
     if kind == "read":
         return {"type": "read_ok", "messages": values}
     if kind == "gossip":
-        fresh = learn(body["values"])
-        if src in confirmed:
-            confirmed[src].update(body["values"])
+        new_values = learn(body["values"])
+        if src in acknowledged:
+            acknowledged[src].update(body["values"])
         send(src, {"type": "gossip_ok", "values": body["values"]})
-        if fresh:
-            spread()
+        if new_values:
+            send_missing()
         return None
-    if kind == "gossip_ok" and src in confirmed:
-        confirmed[src].update(body["values"])
+    if kind == "gossip_ok" and src in acknowledged:
+        acknowledged[src].update(body["values"])
     return None
 
 
-threading.Thread(target=repair, daemon=True).start()
+threading.Thread(target=resend_forever, daemon=True).start()
 for line in sys.stdin:
     message = json.loads(line)
     request = message["body"]
     with lock:
-        answer = handle(message["src"], request)
-        if answer and "msg_id" in request:
-            answer["in_reply_to"] = request["msg_id"]
-            send(message["src"], answer)
+        reply = handle(message["src"], request)
+        if reply and "msg_id" in request:
+            reply["in_reply_to"] = request["msg_id"]
+            send(message["src"], reply)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A node that answers every echo with what it was sent."""
+"""A node that replies to each echo request with the same value."""
 import json
 import sys
 

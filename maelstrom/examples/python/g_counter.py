@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""A counter whose sum is one key of the service seq-kv.
+"""A counter that stores its sum in one key of seq-kv.
 
-An add reads the sum, and sets what it must be then if it still is what was read, until nobody was faster. If the service
-does not answer, nobody knows whether the sum was set: then the client is not answered either. A read writes something new
-first: what seq-kv shows may be old, but not older than the last write of the one who asks.
+An add reads the sum and replaces it with a cas, and retries if another node changed it first. If
+seq-kv does not reply, the outcome is unknown, so the client gets no reply either. A read first
+writes a unique value, because seq-kv may return a stale state, but never one that is older than
+this node's last write.
 """
 import json
 import queue
@@ -13,9 +14,9 @@ import time
 
 TIMEOUT_SECONDS = 1
 
-lock = threading.Lock()  # guards standard output, and what follows
-waiting = {}  # msg_id of a request to the service -> queue for its answer
-last_id = time.time_ns() // 1000  # of a request; not that of an earlier process, should this one have been killed
+lock = threading.Lock()  # guards stdout and the variables below
+waiting = {}  # the queue for the reply to each pending request, by msg_id
+last_id = time.time_ns() // 1000  # avoids the msg_ids of an earlier process that was killed
 node_id = None
 
 
@@ -23,41 +24,41 @@ def send(dest, body):
     print(json.dumps({"src": node_id, "dest": dest, "body": body}), flush=True)
 
 
-def ask(body):
-    """Asks seq-kv; without an answer it raises queue.Empty."""
+def rpc(body):
+    """Sends a request to seq-kv and returns the reply. Raises queue.Empty after a timeout."""
     global last_id
-    answer = queue.Queue()
+    replies = queue.Queue()
     with lock:
         last_id += 1
         msg_id = last_id
-        waiting[msg_id] = answer
+        waiting[msg_id] = replies
         send("seq-kv", {**body, "msg_id": msg_id})
     try:
-        return answer.get(timeout=TIMEOUT_SECONDS)
+        return replies.get(timeout=TIMEOUT_SECONDS)
     finally:
         with lock:
             del waiting[msg_id]
 
 
-def current():
-    return ask({"type": "read", "key": "sum"}).get("value", 0)
+def read_sum():
+    return rpc({"type": "read", "key": "sum"}).get("value", 0)
 
 
 def add(delta):
     while True:
-        value = current()
-        answer = ask({"type": "cas", "key": "sum", "from": value, "to": value + delta, "create_if_not_exists": True})
+        value = read_sum()
+        answer = rpc({"type": "cas", "key": "sum", "from": value, "to": value + delta, "create_if_not_exists": True})
         if answer["type"] == "cas_ok":
             return {"type": "add_ok"}
 
 
 def read():
-    ask({"type": "write", "key": "mark/" + node_id, "value": last_id})
-    return {"type": "read_ok", "value": current()}
+    rpc({"type": "write", "key": "mark/" + node_id, "value": last_id})
+    return {"type": "read_ok", "value": read_sum()}
 
 
-def work():
-    """Does what clients ask, one after the other."""
+def serve_clients():
+    """Handles client requests one at a time."""
     while True:
         src, request = requests.get()
         try:
@@ -69,7 +70,7 @@ def work():
 
 
 requests = queue.Queue()
-threading.Thread(target=work, daemon=True).start()
+threading.Thread(target=serve_clients, daemon=True).start()
 for line in sys.stdin:
     message = json.loads(line)
     body = message["body"]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A set that grows: every half second each node tells the others what it has."""
+"""A grow-only set. Every half second, each node sends all its elements to the other nodes."""
 import threading
 import time
 

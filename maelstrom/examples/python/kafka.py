@@ -1,38 +1,41 @@
 #!/usr/bin/env python3
-"""Logs, whose every offset is a key of the service lin-kv that is written once: whoever comes second takes the next one."""
-from node import Refused, ask, run, update
+"""A Kafka-style log that stores each offset as a write-once key in lin-kv.
 
-POLL_MAX = 10  # messages of a key
+If two nodes try the same offset, the second one moves on to the next.
+"""
+from node import RPCError, rpc, run, update
 
-ends = {}  # key -> an offset below which there is no room; a hint that saves tries
+MAX_POLL_MESSAGES = 10  # per key and poll
+
+next_offsets = {}  # for each key, the first offset that may be free; avoids failed attempts
 
 
 def send(body):
     key = body["key"]
-    offset = ends.get(key, 0)
+    offset = next_offsets.get(key, 0)
     while True:
         try:
-            ask("lin-kv", {"type": "cas", "key": [key, offset], "from": None, "to": body["msg"], "create_if_not_exists": True})
-            ends[key] = max(ends.get(key, 0), offset + 1)
+            rpc("lin-kv", {"type": "cas", "key": [key, offset], "from": None, "to": body["msg"], "create_if_not_exists": True})
+            next_offsets[key] = max(next_offsets.get(key, 0), offset + 1)
             return {"type": "send_ok", "offset": offset}
-        except Refused:
+        except RPCError:
             offset += 1
 
 
-def messages(key, offset):
-    """Returns the messages of a log from an offset on, each with its own."""
+def read_messages(key, offset):
+    """Returns a log's [offset, message] pairs, starting at an offset."""
     found = []
-    while len(found) < POLL_MAX:
+    while len(found) < MAX_POLL_MESSAGES:
         try:
-            found.append([offset, ask("lin-kv", {"type": "read", "key": [key, offset]})["value"]])
-        except Refused:
+            found.append([offset, rpc("lin-kv", {"type": "read", "key": [key, offset]})["value"]])
+        except RPCError:
             break
         offset += 1
     return found
 
 
 def poll(body):
-    return {"type": "poll_ok", "msgs": {key: messages(key, offset) for key, offset in body["offsets"].items()}}
+    return {"type": "poll_ok", "msgs": {key: read_messages(key, offset) for key, offset in body["offsets"].items()}}
 
 
 def commit_offsets(body):

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""The broadcast that one writes first: each value that is new goes to the neighbours, once.
+"""The simplest broadcast node, which sends each new value to its neighbors once.
 
-It is right while the network is whole, and wrong when it is not; broadcast.py is what to make of it.
+It works on a reliable network, but loses values during a partition. broadcast.py fixes that.
 """
 import json
 import sys
 
 node_id = None
-neighbours = []
+neighbors = []
 values = []
 
 
@@ -18,7 +18,7 @@ def send(dest, body):
 def learn(value):
     if value not in values:
         values.append(value)
-        for n in neighbours:
+        for n in neighbors:
             send(n, {"type": "gossip", "value": value})
 
 
@@ -29,12 +29,12 @@ for line in sys.stdin:
     if body["type"] == "init":
         node_id = body["node_id"]
     elif body["type"] == "topology":
-        neighbours = body["topology"][node_id]
+        neighbors = body["topology"][node_id]
     elif body["type"] == "broadcast":
         learn(body["message"])
     elif body["type"] == "read":
         reply["messages"] = values
     elif body["type"] == "gossip":
         learn(body["value"])
-        continue  # no answer
+        continue  # gossip needs no reply
     send(src, reply)

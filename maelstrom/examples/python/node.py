@@ -1,15 +1,18 @@
-"""The protocol for the nodes beside this file: they say what they answer, and ask others.
+"""Implements the protocol for the other nodes in this directory.
 
-    from node import ask, run
+A node passes its request handlers to run, and sends its own requests with rpc:
+
+    from node import rpc, run
 
     def read(body):
-        return {"type": "read_ok", "value": ask("lin-kv", {"type": "read", "key": "x"})["value"]}
+        return {"type": "read_ok", "value": rpc("lin-kv", {"type": "read", "key": "x"})["value"]}
 
     run({"read": read})
 
-Each request is answered in a thread of its own, and so may wait. One that raises Refused is answered with that error; one
-that had no answer itself is not answered: then nobody knows what happened. A function for "init" may ask the services, too,
-before it returns init_ok.
+Each request is handled in its own thread, so a handler may block. If a handler raises an RPCError,
+the client gets that error as the reply. If one of its own requests times out, the client gets no
+reply, because the outcome is unknown. A handler for "init" may also call the services before it
+returns init_ok.
 """
 import itertools
 import json
@@ -24,13 +27,13 @@ KEY_DOES_NOT_EXIST, PRECONDITION_FAILED = 20, 22
 
 node_id = None
 node_ids = []
-output = threading.Lock()
-waiting = {}  # msg_id -> queue for the answer
-msg_ids = itertools.count(time.time_ns() // 1000)  # not those of an earlier process, should this one have been killed
+stdout_lock = threading.Lock()
+waiting = {}  # the queue for the reply to each pending request, by msg_id
+msg_ids = itertools.count(time.time_ns() // 1000)  # avoids the msg_ids of an earlier process that was killed
 
 
-class Refused(Exception):
-    """An error that says what did not happen, and why."""
+class RPCError(Exception):
+    """An error reply. It means that the request had no effect."""
 
     def __init__(self, code, text):
         super().__init__(text)
@@ -38,49 +41,54 @@ class Refused(Exception):
 
 
 def send(dest, body):
-    with output:
+    with stdout_lock:
         print(json.dumps({"src": node_id, "dest": dest, "body": body}), flush=True)
 
 
-def ask(dest, body):
-    """Returns the answer of a node or service. It raises Refused, or queue.Empty if there is none."""
+def rpc(dest, body):
+    """Sends a request to a node or service, and returns the reply.
+
+    Raises RPCError for an error reply, and queue.Empty if no reply arrives in time.
+    """
     msg_id = next(msg_ids)
-    answers = waiting[msg_id] = queue.Queue()
+    replies = queue.Queue()
+    waiting[msg_id] = replies
     send(dest, {**body, "msg_id": msg_id})
     try:
-        answer = answers.get(timeout=TIMEOUT_SECONDS)
+        reply = replies.get(timeout=TIMEOUT_SECONDS)
     finally:
         del waiting[msg_id]
-    if answer["type"] == "error":
-        raise Refused(answer["code"], answer.get("text", ""))
-    return answer
+    if reply["type"] == "error":
+        raise RPCError(reply["code"], reply.get("text", ""))
+    return reply
 
 
 def update(key, change, empty):
-    """Sets a value of lin-kv to what change makes of it, unless somebody else was faster: then it tries again.
+    """Atomically changes a key of lin-kv, and retries if another node changed it first.
 
-    change(value) returns the new value and a result, which is returned. A missing value is empty.
+    change(value) returns the new value and a result for update to return. If the key does not
+    exist, change gets the value empty.
     """
     while True:
         try:
-            value = ask("lin-kv", {"type": "read", "key": key})["value"]
-        except Refused:
+            value = rpc("lin-kv", {"type": "read", "key": key})["value"]
+        except RPCError:
             value = empty
-        new, result = change(json.loads(json.dumps(value)))  # a copy
+        new, result = change(json.loads(json.dumps(value)))  # a deep copy, which change may modify
         if new == value:
             return result
         try:
-            ask("lin-kv", {"type": "cas", "key": key, "from": value, "to": new, "create_if_not_exists": True})
+            rpc("lin-kv", {"type": "cas", "key": key, "from": value, "to": new, "create_if_not_exists": True})
             return result
-        except Refused:
+        except RPCError:
             pass
 
 
-def answer(handler, src, body):
+def handle_request(handler, src, body):
     try:
         reply = handler(body)
-    except Refused as refused:
-        reply = {"type": "error", "code": refused.code, "text": refused.text}
+    except RPCError as error:
+        reply = {"type": "error", "code": error.code, "text": error.text}
     except queue.Empty:
         return
     if reply and "msg_id" in body:
@@ -88,7 +96,11 @@ def answer(handler, src, body):
 
 
 def run(handlers):
-    """Reads messages until the end. handlers has a function for each type, from the body to the reply's."""
+    """Handles messages until stdin is closed.
+
+    handlers maps each message type to a function that gets the body of a request and returns the
+    body of the reply.
+    """
     global node_id
     handlers = {"init": lambda body: {"type": "init_ok"}, **handlers}
     for line in sys.stdin:
@@ -100,4 +112,4 @@ def run(handlers):
         if body.get("in_reply_to") in waiting:
             waiting[body["in_reply_to"]].put(body)
         elif body["type"] in handlers:
-            threading.Thread(target=answer, args=(handlers[body["type"]], src, body), daemon=True).start()
+            threading.Thread(target=handle_request, args=(handlers[body["type"]], src, body), daemon=True).start()

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""Transactions, for txn-list-append and txn-rw-register: the whole database is one value of the service lin-kv.
+"""A node for txn-list-append and txn-rw-register that stores the whole database as one value in lin-kv.
 
-So each transaction sees the state that another left, and all or nothing of it happens: they are strictly serializable. It
-is also as slow as it is simple.
+Each transaction atomically replaces the state that the previous one left, so transactions are
+strictly serializable. This is simple, but slow.
 """
 from node import run, update
 
 
 def apply(database, micro_operations):
-    """Returns the new database, and the operations with what they read."""
-    done = []
+    """Runs a transaction. Returns the new database, and the operations with the values read."""
+    results = []
     for f, key, value in micro_operations:
         name = str(key)  # a JSON object's keys are strings
         if f == "r":
@@ -18,8 +18,8 @@ def apply(database, micro_operations):
             database[name] = database.get(name, []) + [value]
         else:
             database[name] = value
-        done.append([f, key, value])
-    return database, done
+        results.append([f, key, value])
+    return database, results
 
 
 def txn(body):

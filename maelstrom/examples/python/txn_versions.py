@@ -1,63 +1,69 @@
 #!/usr/bin/env python3
-"""Transactions, for txn-list-append and txn-rw-register, on a database that keeps all its versions, as Datomic does.
+"""A node for txn-list-append and txn-rw-register that keeps every version of the database, like Datomic.
 
-A value is written once, under a name of its own, and never changes. A version of the database says which name each key's
-value has, and is such a value itself. One key of lin-kv, the root, names the newest version. A transaction saves what it
-changes as new values, and then moves the root on, unless somebody else has done so: then it begins again. So many may work at
-the same time, and none sees half of what another does.
+Each value is written once to lin-kv under a unique name, and never changes. A version of the
+database is such a value too, and maps each key to the name of its value. The root key holds the
+name of the latest version. A transaction saves its writes as new values, and then replaces the root
+with a cas. If another transaction changed the root first, it starts again. Transactions can
+therefore run concurrently, and none of them sees a part of another.
 
-Whichever node is first writes the first version. It does so before it answers init, for then it is asked nothing yet.
+The first node to start creates the empty version. It does so before it replies to init, so no client
+request can arrive earlier.
 """
 import functools
 import itertools
 import time
 
 import node
-from node import Refused, ask, run
+from node import RPCError, rpc, run
 
 ROOT = "root"
-numbers = itertools.count(time.time_ns() // 1000)  # not those of an earlier process, should this one have been killed
+name_counter = itertools.count(time.time_ns() // 1000)  # avoids the names of an earlier process that was killed
 
 
 def save(value):
-    name = f"{node.node_id}/{next(numbers)}"
-    ask("lin-kv", {"type": "write", "key": name, "value": value})
+    name = f"{node.node_id}/{next(name_counter)}"
+    rpc("lin-kv", {"type": "write", "key": name, "value": value})
     return name
 
 
 @functools.cache
 def load(name):
-    return ask("lin-kv", {"type": "read", "key": name})["value"]
+    return rpc("lin-kv", {"type": "read", "key": name})["value"]
 
 
-def move(old, new):
-    """Moves the root; False if it is not where it was."""
+def swap_root(old, new):
+    """Changes the root from old to new. Returns False if the root is no longer old."""
     try:
-        ask("lin-kv", {"type": "cas", "key": ROOT, "from": old, "to": new, "create_if_not_exists": True})
+        rpc("lin-kv", {"type": "cas", "key": ROOT, "from": old, "to": new, "create_if_not_exists": True})
         return True
-    except Refused:
+    except RPCError:
         return False
 
 
 def init(_):
-    move(None, save({}))
+    swap_root(None, save({}))
     return {"type": "init_ok"}
 
 
 def txn(body):
     while True:
-        root = ask("lin-kv", {"type": "read", "key": ROOT})["value"]
-        version, done = dict(load(root)), []
+        root = rpc("lin-kv", {"type": "read", "key": ROOT})["value"]
+        version = dict(load(root))
+        results = []
         for f, key, value in body["txn"]:
             name = str(key)  # a JSON object's keys are strings
-            found = load(version[name]) if name in version else None
+            stored = load(version[name]) if name in version else None
             if f == "r":
-                value = found
+                value = stored
+            elif f == "append":
+                version[name] = save((stored or []) + [value])
             else:
-                version[name] = save((found or []) + [value] if f == "append" else value)
-            done.append([f, key, value])
-        if version == load(root) or move(root, save(version)):
-            return {"type": "txn_ok", "txn": done}
+                version[name] = save(value)
+            results.append([f, key, value])
+        read_only = version == load(root)
+        if read_only or swap_root(root, save(version)):
+            return {"type": "txn_ok", "txn": results}
 
 
 run({"init": init, "txn": txn})

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""A node that gives out ids which no other node gives, and no other life of this one, without asking anybody.
+"""A node that generates unique IDs without talking to other nodes.
 
-An id is the node's name, the time of its start, and a count. The time is there for nodes that are killed and started
-again: they count from 1 anew.
+An ID consists of the node's name, its start time and a counter. The start time keeps IDs unique
+after a restart, when the counter starts from 1 again.
 """
 import json
 import sys
 import time
 
 node_id = None
-started = time.time_ns()
+start_time = time.time_ns()
 count = 0
 
 
@@ -27,5 +27,5 @@ for line in sys.stdin:
     else:
         count += 1
         reply["type"] = "generate_ok"
-        reply["id"] = f"{node_id}-{started}-{count}"
+        reply["id"] = f"{node_id}-{start_time}-{count}"
     send(message["src"], reply)
