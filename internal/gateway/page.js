@@ -1,5 +1,5 @@
 'use strict';
-let operator = false;
+let isOperator = false;
 const rows = new Map(); // the elements of each route, by name
 
 // Texts from the servers, such as a service's summary or why it is down, are not translated.
@@ -87,7 +87,7 @@ async function loadUser() {
   const response = await sendRequest('GET', 'whoami').catch(() => null);
   const me = response?.ok ? await response.json() : null;
   const otherProvider = 'otherProvider' in document.body.dataset;
-  operator = me?.scope?.includes('admin') ?? false;
+  isOperator = me?.scope?.includes('admin') ?? false;
   $('open').hidden = !me?.open;
   $('log-in-link').hidden = Boolean(me) || otherProvider;
   $('other-provider').hidden = Boolean(me) || !otherProvider;
@@ -96,26 +96,26 @@ async function loadUser() {
 // ---- Routes ----
 
 // If an app has the path /, this page is at /gateway/, one level below the services.
-const up = /\/gateway\/\w*$/.test(location.pathname) ? '../' : '';
-if (up) $('log-in-link').search = '?next=/gateway/';
+const rootPath = /\/gateway\/\w*$/.test(location.pathname) ? '../' : '';
+if (rootPath) $('log-in-link').search = '?next=/gateway/';
 
 function createRow(route) {
   const url = route.host
     ? `//${route.host}${location.port && ':' + location.port}${route.path}`
-    : up + route.path.slice(1) || './';
+    : rootPath + route.path.slice(1) || './';
   const link = (text, path = '') => make('a', { href: url + path }, text);
   const row = {
     summary: make('p'),
     state: make('span', { className: 'state' }),
-    figures: make('p', { className: 'figures' }),
+    stats: make('p', { className: 'figures' }),
     troubles: make('p', { className: 'figures' }),
-    operate: make('div', { className: 'operate', hidden: true }),
+    controls: make('div', { className: 'operate', hidden: true }),
   };
   if (route.name === 'docs') $('docs').href = '/gateway/docs'; // the route has /docs
   const links = make('nav', { ariaLabel: route.name }, link(t('Open')));
   if (route.summary) links.append(link(t('API reference'), 'docs'), link(t('Health'), 'health'));
   const header = make('header', {}, make('h2', {}, link(route.name)), row.state);
-  row.item = make('li', {}, header, row.summary, links, row.figures, row.troubles, row.operate);
+  row.item = make('li', {}, header, row.summary, links, row.stats, row.troubles, row.controls);
   addControls(route.name, row);
   $('routes').append(row.item);
   return row;
@@ -129,24 +129,25 @@ function showRoutes(routes) {
     row.item.className = mode !== 'on' ? 'off' : route.up ? 'up' : '';
     row.state.textContent = mode !== 'on' ? t(`switched ${mode}`) : route.up ? t('up') : route.why;
     row.summary.textContent = route.summary ?? t('App at {0}', (route.host ?? '') + route.path);
-    row.operate.hidden = !route.stats;
-    row.figures.textContent = route.stats ? describeStats(route) : '';
+    row.controls.hidden = !route.stats;
+    row.stats.textContent = route.stats ? describeStats(route) : '';
     showTroubles(row.troubles, route.troubles ?? []);
     if (route.stats) row.update(route);
   }
 }
 
 // showTroubles lists the latest failed or slow requests, each with a link to its log lines.
-function showTroubles(at, troubles) {
+function showTroubles(element, troubles) {
   const latest = troubles[0]?.trace_id ?? '';
-  if (at.dataset.latest === latest) return; // a link that is replaced each second cannot be clicked
-  at.dataset.latest = latest;
-  at.hidden = !latest;
-  at.replaceChildren(
+  // A link that is replaced every second cannot be clicked.
+  if (element.dataset.latest === latest) return;
+  element.dataset.latest = latest;
+  element.hidden = !latest;
+  element.replaceChildren(
     ...troubles.flatMap(({ trace_id: id, status, took_ms: took, at: when }, i) => [
       i ? ' · ' : t('Failed or slow requests: '),
       make('a', {
-        href: up + 'logs/?q=trace_id:' + id,
+        href: rootPath + 'logs/?q=trace_id:' + id,
         textContent: t('{0} after {1} ms', status, took.toFixed(0)),
         title: `${when}, trace ${id}`,
       }),
@@ -209,11 +210,11 @@ function confirmSwitchOff(name) {
 }
 
 function addControls(name, row) {
-  const set = (body) => changeRoute('PUT', name + '/switch', body);
+  const setSwitch = (body) => changeRoute('PUT', name + '/switch', body);
   const step = (body) => changeRoute('POST', name + '/canary', body);
   const toggle = button(t('Switch off'), async () => {
-    if (row.mode !== 'on') set({ mode: 'on' });
-    else if (await confirmSwitchOff(name)) set({ mode: 'off' });
+    if (row.mode !== 'on') setSwitch({ mode: 'on' });
+    else if (await confirmSwitchOff(name)) setSwitch({ mode: 'off' });
   });
   const candidate = make('input', {
     placeholder: 'http://candidate:port',
@@ -235,7 +236,7 @@ function addControls(name, row) {
     unlock: button(t('Finish'), () => step({ do: 'unlock' })),
     rollback: button(t('Roll back'), () => step({ do: 'rollback' })),
   };
-  row.operate.append(
+  row.controls.append(
     toggle,
     steps.lock,
     candidate,
@@ -246,7 +247,7 @@ function addControls(name, row) {
     steps.unlock,
     steps.rollback,
   );
-  const legal = {
+  const allowedSteps = {
     idle: ['lock'],
     locked: ['stage', 'unlock', 'rollback'],
     staged: ['stage', 'canary', 'unlock', 'rollback'],
@@ -256,11 +257,12 @@ function addControls(name, row) {
   row.update = (route) => {
     row.mode = route.mode;
     toggle.textContent = t(route.mode === 'on' ? 'Switch off' : 'Switch on');
-    const now = [...(legal[route.canary.phase] ?? [])];
-    if (route.canary.released) now.push('rollback');
-    for (const [what, b] of Object.entries(steps)) b.hidden = !now.includes(what);
-    candidate.hidden = !now.includes('stage');
-    weight.hidden = !now.includes('canary');
+    const allowed = [...(allowedSteps[route.canary.phase] ?? [])];
+    if (route.canary.released) allowed.push('rollback');
+    for (const [action, control] of Object.entries(steps))
+      control.hidden = !allowed.includes(action);
+    candidate.hidden = !allowed.includes('stage');
+    weight.hidden = !allowed.includes('canary');
   };
 }
 
@@ -269,10 +271,10 @@ function addControls(name, row) {
 const formatDate = (text) =>
   new Date(text).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' });
 
-let inventory = ''; // the JSON that the table shows
+let inventory = ''; // the JSON that the table currently shows
 
 async function pollInventory() {
-  if (operator && !document.hidden) {
+  if (isOperator && !document.hidden) {
     const response = await sendRequest('GET', 'admin/inventory').catch(() => null);
     if (response?.status === 404) return; // only ADMIN_ADDR serves it
     const text = response?.ok ? await response.text().catch(() => '') : '';
@@ -285,7 +287,7 @@ async function pollInventory() {
       );
     }
   }
-  $('processes').hidden = !operator || !inventory;
+  $('processes').hidden = !isOperator || !inventory;
   setTimeout(pollInventory, 10000);
 }
 
