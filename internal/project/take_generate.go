@@ -22,7 +22,7 @@ var generatedFiles = map[string]string{
 	storeDir + "/kinds_test.go": "kinds_test.go.tmpl",
 }
 
-// templateData is what the templates in takefiles can use.
+// templateData holds the values for the templates in takefiles.
 type templateData struct {
 	*plan
 	Name         string // of the repository and the image

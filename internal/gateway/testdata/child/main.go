@@ -1,6 +1,8 @@
-// Child is a program for tests of the gateway. MODE says how it behaves:
-// "polite" ends at SIGTERM with code 0, "stubborn" only says that it got one,
-// "parent" is stubborn and has a child of its own, which holds its output open.
+// Child is a fake service for the gateway's tests. The variable MODE selects its behavior:
+//
+//	polite    exits with code 0 on SIGTERM
+//	stubborn  prints "no" on SIGTERM and keeps running
+//	parent    is stubborn, and starts a stubborn child process that keeps its output open
 package main
 
 import (
@@ -17,7 +19,8 @@ func main() {
 	signal.Notify(signals, syscall.SIGTERM)
 	if mode == "parent" {
 		child := exec.Command(os.Args[0])
-		child.Env = []string{"MODE=stubborn", "PORT=" + os.Getenv("PORT")} // either may be the first to say that it listens
+		// Both report the same port, because either may print its line first.
+		child.Env = []string{"MODE=stubborn", "PORT=" + os.Getenv("PORT")}
 		child.Stdout, child.Stderr = os.Stdout, os.Stderr
 		if err := child.Start(); err != nil {
 			fmt.Fprintln(os.Stderr, err)

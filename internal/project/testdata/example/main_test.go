@@ -122,7 +122,7 @@ func TestPaginationWhileItemsChange(t *testing.T) {
 	next = wantPage(t, minji.Get("/items?limit=2&cursor="+next), 5, 3)
 	next = wantPage(t, minji.Get("/items?limit=2&cursor="+next), 2, 1)
 	if next != "" {
-		t.Errorf("the last page has the cursor %q", next)
+		t.Errorf("the last page has the cursor %q, want none", next)
 	}
 }
 
@@ -189,7 +189,8 @@ func TestUpdateKeepsTheCreationTime(t *testing.T) {
 	created, _ := s.apply(first, createAs("minji", ""))
 	updated, err := s.apply(second, change{Op: opUpdate, Item: item{ID: 1, By: "minji"}})
 	if err != nil || !updated.item.CreatedAt.Equal(first) || !updated.item.UpdatedAt.Equal(second) {
-		t.Errorf("updating %+v at %v returned %+v, %v", created.item, second, updated.item, err)
+		t.Errorf("updating %+v at %v returned %+v, %v; want only UpdatedAt to change",
+			created.item, second, updated.item, err)
 	}
 }
 
