@@ -61,19 +61,19 @@ func (h *history) add(g gossip.Entry) (e Entry, current bool, err error) {
 	return e, current, nil
 }
 
-func (h *history) retain(k retainedEntry) (current bool) {
-	k.Data = bytes.Clone(k.Data) // do not keep the entire slot or snapshot in memory
-	h.retained[k.Origin] = append(h.retained[k.Origin], k)
+func (h *history) retain(item retainedEntry) (current bool) {
+	item.Data = bytes.Clone(item.Data) // do not keep the entire slot or snapshot in memory
+	h.retained[item.Origin] = append(h.retained[item.Origin], item)
 	h.count++
-	h.bytes += len(k.Data)
-	return h.state.Apply(k.entry)
+	h.bytes += len(item.Data)
+	return h.state.Apply(item.entry)
 }
 
 // Entries implements gossip.Storage.
 func (h *history) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.Entry {
 	var entries []gossip.Entry
 	log := h.retained[o]
-	i, _ := slices.BinarySearchFunc(log, after+1, func(k retainedEntry, seq uint64) int { return cmp.Compare(k.Seq, seq) })
+	i, _ := slices.BinarySearchFunc(log, after+1, func(item retainedEntry, seq uint64) int { return cmp.Compare(item.Seq, seq) })
 	for seq := after + 1; seq <= h.vector[o]; seq++ {
 		e := gossip.Entry{Origin: o, Seq: seq, Deps: gossip.Vector{}}
 		if i < len(log) && log[i].Seq == seq {
@@ -99,10 +99,10 @@ func (h *history) compact(stableVector func() gossip.Vector) {
 	isObsolete := h.obsoleteFilter(stableVector())
 	count, size := 0, 0
 	for o, log := range h.retained {
-		log = slices.DeleteFunc(log, func(k retainedEntry) bool { return isObsolete(k) && !h.state.inAudit(k.entry) })
-		for i, k := range log {
-			if k.entry.Value != nil && isObsolete(k) {
-				log[i].entry = k.entry.withoutValue()
+		log = slices.DeleteFunc(log, func(item retainedEntry) bool { return isObsolete(item) && !h.state.inAudit(item.entry) })
+		for i, item := range log {
+			if item.entry.Value != nil && isObsolete(item) {
+				log[i].entry = item.entry.withoutValue()
 				log[i].Data = log[i].entry.encode()
 			}
 			count++
@@ -122,18 +122,18 @@ func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool 
 	}
 	newestStable := map[register]Entry{} // each register's newest entry that every peer has
 	for o, log := range h.retained {
-		for _, k := range log {
-			if k.Seq > stable[o] || k.entry.Value == nil {
+		for _, item := range log {
+			if item.Seq > stable[o] || item.entry.Value == nil {
 				continue
 			}
-			if previous, ok := newestStable[k.entry.register()]; !ok || previous.compare(k.entry) < 0 {
-				newestStable[k.entry.register()] = k.entry
+			if previous, ok := newestStable[item.entry.register()]; !ok || previous.compare(item.entry) < 0 {
+				newestStable[item.entry.register()] = item.entry
 			}
 		}
 	}
-	return func(k retainedEntry) bool {
-		newer, ok := newestStable[k.entry.register()]
-		return k.Seq <= stable[k.Origin] && ok && k.entry.compare(newer) < 0
+	return func(item retainedEntry) bool {
+		newer, ok := newestStable[item.entry.register()]
+		return item.Seq <= stable[item.Origin] && ok && item.entry.compare(newer) < 0
 	}
 }
 
@@ -148,8 +148,8 @@ func (h *history) snapshot() []byte {
 	b = wire.AppendString(b, h.vector.AppendBinary(nil))
 	b = binary.AppendUvarint(b, uint64(h.count))
 	for _, o := range h.vector.Origins() {
-		for _, k := range h.retained[o] {
-			b = wire.AppendString(b, k.AppendBinary(nil))
+		for _, item := range h.retained[o] {
+			b = wire.AppendString(b, item.AppendBinary(nil))
 		}
 	}
 	return b
