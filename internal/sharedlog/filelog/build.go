@@ -15,13 +15,13 @@ import (
 // A Builder writes a new log with one sync for each segment instead of each slot. The directory
 // holds a valid log only after Close has succeeded.
 type Builder struct {
-	dir     string
-	id      [16]byte
-	next    uint64 // slot
-	segment segment
-	file    *os.File // of the last segment; nil if it is closed
-	buffer  *bufio.Writer
-	record  []byte
+	dir      string
+	id       [16]byte
+	nextSlot uint64 // slot
+	segment  segment
+	file     *os.File // of the last segment; nil if it is closed
+	buffer   *bufio.Writer
+	record   []byte
 }
 
 // Build starts a log in an empty directory. If first is not 1, the log is trimmed below that slot,
@@ -30,7 +30,7 @@ func Build(dir string, first uint64) (*Builder, error) {
 	if err := disk.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	b := &Builder{dir: dir, next: first, buffer: bufio.NewWriterSize(nil, growBytes)}
+	b := &Builder{dir: dir, nextSlot: first, buffer: bufio.NewWriterSize(nil, growBytes)}
 	rand.Read(b.id[:])
 	if first > 1 {
 		floor := (&Log{id: b.id}).encodeFloor(first)
@@ -42,11 +42,11 @@ func Build(dir string, first uint64) (*Builder, error) {
 }
 
 func (b *Builder) startSegment() (err error) {
-	b.segment = segment{log: b.id, first: b.next, end: segmentHeaderBytes}
+	b.segment = segment{logID: b.id, first: b.nextSlot, end: segmentHeaderBytes}
 	var id [16]byte
 	rand.Read(id[:])
 	b.segment.setID(id)
-	path := filepath.Join(b.dir, fileName(b.next, segmentSuffix))
+	path := filepath.Join(b.dir, fileName(b.nextSlot, segmentSuffix))
 	b.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -60,9 +60,9 @@ func (b *Builder) startSegment() (err error) {
 func (b *Builder) Append(data []byte) error {
 	if len(data) == 0 || len(data) > RecordBytesMax {
 		return fmt.Errorf("filelog: slot %d has %d bytes, but must have 1 to %d",
-			b.next, len(data), RecordBytesMax)
+			b.nextSlot, len(data), RecordBytesMax)
 	}
-	if b.next > b.segment.first && b.segment.end+recordBytes(len(data)) > SegmentBytes {
+	if b.nextSlot > b.segment.first && b.segment.end+recordBytes(len(data)) > SegmentBytes {
 		if err := b.Close(); err != nil {
 			return err
 		}
@@ -70,9 +70,9 @@ func (b *Builder) Append(data []byte) error {
 			return err
 		}
 	}
-	b.record = b.segment.appendRecord(b.record[:0], b.next, data)
+	b.record = b.segment.appendRecord(b.record[:0], b.nextSlot, data)
 	b.segment.end += int64(len(b.record))
-	b.next++
+	b.nextSlot++
 	_, err := b.buffer.Write(b.record)
 	return err
 }

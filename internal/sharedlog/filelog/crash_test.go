@@ -14,29 +14,29 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// life is a log over a directory that loses what it may, and what must be true of it.
-type life struct {
-	files    *memory
-	chance   *rand.Rand
-	log      *Log
-	slots    [][]byte // acknowledged, or found after a restart; slot 1 first
-	open     []byte   // the create whose outcome is unknown
-	floor    uint64   // of a trim that was acknowledged
-	snapshot uint64   // that was acknowledged
-	cuts     int
-	grow     int64
+// crashModel is a log over a directory that loses what it may, and what must be true of it.
+type crashModel struct {
+	files      *memFS
+	rng        *rand.Rand
+	log        *Log
+	slots      [][]byte // acknowledged, or found after a restart; slot 1 first
+	pending    []byte   // the create whose outcome is unknown
+	floor      uint64   // of a trim that was acknowledged
+	snapshot   uint64   // that was acknowledged
+	tornWrites int
+	grow       int64
 }
 
 // small options, so that extensions and new segments are frequent.
-func (v *life) options() Options {
-	return Options{SegmentBytes: 6000, grow: v.grow, files: v.files, Rand: readerOf(v.chance)}
+func (v *crashModel) options() Options {
+	return Options{SegmentBytes: 6000, grow: v.grow, files: v.files, Rand: readerOf(v.rng)}
 }
 
-type random struct{ *rand.Rand }
+type randReader struct{ *rand.Rand }
 
-func readerOf(r *rand.Rand) random { return random{r} }
+func readerOf(r *rand.Rand) randReader { return randReader{r} }
 
-func (r random) Read(p []byte) (int, error) {
+func (r randReader) Read(p []byte) (int, error) {
 	for i := range p {
 		p[i] = byte(r.Uint32())
 	}
@@ -44,33 +44,33 @@ func (r random) Read(p []byte) (int, error) {
 }
 
 // start opens the log, and compares it with what must have survived.
-func (v *life) start() error {
+func (v *crashModel) start() error {
 	log, report, err := Open("memory", v.options())
 	if err != nil {
 		return err
 	}
 	v.log = log
 	if report.Cut.Bytes > 0 {
-		v.cuts++
+		v.tornWrites++
 	}
 	tail := log.Tail()
 	switch n := uint64(len(v.slots)); {
 	case tail < n:
 		return fmt.Errorf("slot %d was acknowledged, but the tail is %d", n, tail)
-	case tail > n+1, tail == n+1 && v.open == nil:
+	case tail > n+1, tail == n+1 && v.pending == nil:
 		return fmt.Errorf("the tail is %d, but no create beyond %d can have happened", tail, n)
 	case tail == n+1:
-		v.slots = append(v.slots, v.open)
+		v.slots = append(v.slots, v.pending)
 	}
-	v.open = nil
-	if log.First() < v.floor || log.snapshot < v.snapshot {
-		return fmt.Errorf("floor %d and snapshot %d were acknowledged, found %d and %d", v.floor, v.snapshot, log.First(), log.snapshot)
+	v.pending = nil
+	if log.First() < v.floor || log.snapshotSlot < v.snapshot {
+		return fmt.Errorf("floor %d and snapshot %d were acknowledged, found %d and %d", v.floor, v.snapshot, log.First(), log.snapshotSlot)
 	}
-	v.floor, v.snapshot = log.First(), log.snapshot
+	v.floor, v.snapshot = log.First(), log.snapshotSlot
 	return v.verify()
 }
 
-func (v *life) verify() error {
+func (v *crashModel) verify() error {
 	for slot := v.floor; slot <= v.log.Tail(); slot++ {
 		got, err := v.log.Get(context.Background(), slot)
 		if err != nil || !bytes.Equal(got, v.slots[slot-1]) {
@@ -89,38 +89,38 @@ func (v *life) verify() error {
 	return nil
 }
 
-func (v *life) payload() []byte {
-	data := make([]byte, 1+v.chance.IntN(1200))
-	if v.chance.IntN(3) > 0 { // else zeros: a torn record may look whole in its middle
-		readerOf(v.chance).Read(data)
+func (v *crashModel) payload() []byte {
+	data := make([]byte, 1+v.rng.IntN(1200))
+	if v.rng.IntN(3) > 0 { // else zeros: a torn record may look whole in its middle
+		readerOf(v.rng).Read(data)
 	}
 	data[0] = 1
 	return data
 }
 
-// act does one thing to the log.
-func (v *life) act() error {
+// randomStep does one thing to the log.
+func (v *crashModel) randomStep() error {
 	slot := uint64(len(v.slots)) + 1
-	switch k := v.chance.IntN(100); {
-	case k < 4:
+	switch percent := v.rng.IntN(100); {
+	case percent < 4:
 		data := (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot - 1}, State: v.payload()}).Encode()
 		if slot > 1 && v.log.SaveSnapshot(context.Background(), slot-1, data) == nil {
 			v.snapshot = slot - 1
 		}
-	case k < 8 && v.snapshot > 0:
-		if floor := 1 + v.chance.Uint64N(v.snapshot+1); v.log.Trim(floor) == nil {
+	case percent < 8 && v.snapshot > 0:
+		if floor := 1 + v.rng.Uint64N(v.snapshot+1); v.log.Trim(floor) == nil {
 			v.floor = max(v.floor, floor)
 		}
 		if err := v.log.Purge(); err != nil && !v.files.full && !v.files.dead {
 			return err
 		}
-	case k < 12:
+	case percent < 12:
 		v.files.full = !v.files.full
-	case k < 16 && slot > 1:
-		if outcome, err := v.log.Create(context.Background(), 1+v.chance.Uint64N(slot-1), v.payload()); outcome != sharedlog.Taken || err != nil {
+	case percent < 16 && slot > 1:
+		if outcome, err := v.log.Create(context.Background(), 1+v.rng.Uint64N(slot-1), v.payload()); outcome != sharedlog.Taken || err != nil {
 			return fmt.Errorf("create of a slot up to %d: %v, %v; want taken", slot-1, outcome, err)
 		}
-	case k < 18:
+	case percent < 18:
 		return v.verify()
 	default:
 		return v.create(slot)
@@ -128,7 +128,7 @@ func (v *life) act() error {
 	return nil
 }
 
-func (v *life) create(slot uint64) error {
+func (v *crashModel) create(slot uint64) error {
 	data := v.payload()
 	switch outcome, err := v.log.Create(context.Background(), slot, data); {
 	case outcome == sharedlog.Created && err == nil:
@@ -138,69 +138,69 @@ func (v *life) create(slot uint64) error {
 		v.files.full = false
 		if outcome, err := v.log.Create(context.Background(), slot, data); outcome != sharedlog.Created && !v.files.dead {
 			return fmt.Errorf("create of slot %d, repeated with space: %v, %v", slot, outcome, err)
-		} else if v.open = data; outcome == sharedlog.Created {
-			v.slots, v.open = append(v.slots, data), nil
+		} else if v.pending = data; outcome == sharedlog.Created {
+			v.slots, v.pending = append(v.slots, data), nil
 		}
 	case outcome == sharedlog.Unknown && v.files.dead:
-		v.open = data
-		v.files.deathAt = v.files.calls // nothing else is to be counted
+		v.pending = data
+		v.files.crashAtCall = v.files.calls // nothing else is to be counted
 	default:
 		return fmt.Errorf("create of slot %d: %v, %v", slot, outcome, err)
 	}
 	return nil
 }
 
-// generations lives through so many deaths of the process.
-func (v *life) generations(n int) error {
+// runCrashes lives through so many deaths of the process.
+func (v *crashModel) runCrashes(n int) error {
 	for range n {
-		v.files.deathAt = v.files.calls + 1 + v.chance.IntN(60)
+		v.files.crashAtCall = v.files.calls + 1 + v.rng.IntN(60)
 		err := v.start()
 		for err == nil && !v.files.dead {
-			err = v.act()
+			err = v.randomStep()
 		}
 		if err != nil && !v.files.dead {
 			return err
 		}
-		v.files.restart(v.chance.IntN(3) > 0)
+		v.files.restart(v.rng.IntN(3) > 0)
 	}
 	return v.start()
 }
 
-func newLife(seed uint64) *life {
-	return &life{files: newMemory(seed), chance: rand.New(rand.NewPCG(seed, 2)), floor: 1, grow: 2048}
+func newCrashModel(seed uint64) *crashModel {
+	return &crashModel{files: newMemFS(seed), rng: rand.New(rand.NewPCG(seed, 2)), floor: 1, grow: 2048}
 }
 
 // TestPowerFailures kills the process in any call, with and without the power, over and over: what was acknowledged is
 // there, what was not is there at most once and whole, and the log goes on.
 func TestPowerFailures(t *testing.T) {
 	seeds := testsize.Seeds(t, 30, math.MaxInt)
-	slots, cuts := 0, 0
+	slots, tornWrites := 0, 0
 	for _, seed := range seeds {
-		v := newLife(seed)
-		if err := v.generations(20); err != nil {
+		v := newCrashModel(seed)
+		if err := v.runCrashes(20); err != nil {
 			t.Fatalf("%v\nreplay: DONGNE_SEED=%d go test -run TestPowerFailures ./internal/sharedlog/filelog", err, seed)
 		}
-		slots, cuts = slots+len(v.slots), cuts+v.cuts
+		slots, tornWrites = slots+len(v.slots), tornWrites+v.tornWrites
 	}
-	if len(seeds) >= 30 && (slots == 0 || cuts == 0) {
+	if len(seeds) >= 30 && (slots == 0 || tornWrites == 0) {
 		t.Error("the test does not meet unfinished writes")
 	}
 }
 
 // After a failed sync the log writes nothing more, though the next sync would succeed. The second half is the mutant: a
 // log that syncs again and believes it loses what it acknowledged.
-func TestFailedSync(t *testing.T) {
+func TestFailedSyncStopsWrites(t *testing.T) {
 	for _, syncsAgain := range []bool{false, true} {
 		lost := false
 		for seed := range uint64(20) {
-			v := newLife(seed)
+			v := newCrashModel(seed)
 			v.grow = 6000 // room for both slots: it is the sync of a record that fails
 			must(t, v.start())
 			must(t, v.create(1))
 			v.files.syncFails = true
 			second := v.payload()
 			outcome, err := v.log.Create(t.Context(), 2, second)
-			if outcome != sharedlog.Unknown || !errors.Is(err, sharedlog.ErrStopped) || !errors.Is(err, errInput) {
+			if outcome != sharedlog.Unknown || !errors.Is(err, sharedlog.ErrStopped) || !errors.Is(err, errIO) {
 				t.Fatalf("Create with a failing sync = %v, %v; want unknown, ErrStopped", outcome, err)
 			}
 			if syncsAgain {
@@ -214,7 +214,7 @@ func TestFailedSync(t *testing.T) {
 			if got, err := v.log.Get(t.Context(), 1); err != nil || !bytes.Equal(got, v.slots[0]) {
 				t.Fatalf("Get after a failed sync: %v", err)
 			}
-			v.open = second
+			v.pending = second
 			v.files.restart(true)
 			if err := v.start(); err != nil {
 				lost = true

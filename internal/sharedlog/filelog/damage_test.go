@@ -12,20 +12,20 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 )
 
-// written returns a memory with a log of these payloads, closed, and its only segment.
-func written(t *testing.T, payloads ...string) (*memory, *inode) {
+// writeLog returns a memory with a log of these payloads, closed, and its only segment.
+func writeLog(t *testing.T, payloads ...string) (*memFS, *inode) {
 	t.Helper()
-	m := newMemory(1)
+	m := newMemFS(1)
 	log := openIn(t, m, 0)
 	for i, p := range payloads {
 		enginetest.MustCreate(t, log, uint64(i)+1, []byte(p))
 	}
 	log.Close()
-	return m, m.now[fileName(1, segmentSuffix)]
+	return m, m.current[fileName(1, segmentSuffix)]
 }
 
 // reopen opens the log in m and returns what it holds.
-func reopen(t *testing.T, m *memory) ([]string, Report, error) {
+func reopen(t *testing.T, m *memFS) ([]string, Report, error) {
 	t.Helper()
 	log, report, err := Open("memory", Options{files: m, grow: 1024})
 	if err != nil {
@@ -43,8 +43,8 @@ func reopen(t *testing.T, m *memory) ([]string, Report, error) {
 	return got, report, nil
 }
 
-// goesOn appends a slot to the log in m and finds it again.
-func goesOn(t *testing.T, m *memory, before []string) {
+// checkAppendWorks appends a slot to the log in m and finds it again.
+func checkAppendWorks(t *testing.T, m *memFS, before []string) {
 	t.Helper()
 	log := openIn(t, m, 0)
 	enginetest.MustCreate(t, log, uint64(len(before))+1, []byte("next"))
@@ -68,17 +68,17 @@ func isPrefix(got, want []string) bool {
 // log goes on.
 func TestCrashAtEveryByte(t *testing.T) {
 	want := payloads()
-	_, whole := written(t, want...)
-	content := bytes.Clone(whole.now)
+	_, intact := writeLog(t, want...)
+	content := bytes.Clone(intact.current)
 	used := len(bytes.TrimRight(content, "\x00"))
 	for at := segmentHeaderBytes; at <= used; at++ {
 		for _, zeros := range []bool{false, true} {
-			m, f := written(t, want...)
-			f.now = bytes.Clone(content[:at])
+			m, f := writeLog(t, want...)
+			f.current = bytes.Clone(content[:at])
 			if zeros {
-				f.now = append(f.now, make([]byte, len(content)-at)...)
+				f.current = append(f.current, make([]byte, len(content)-at)...)
 			}
-			left := len(bytes.TrimRight(f.now, "\x00"))
+			dataEnd := len(bytes.TrimRight(f.current, "\x00"))
 			got, report, err := reopen(t, m)
 			if err != nil || !isPrefix(got, want) {
 				t.Fatalf("cut at byte %d (zeros: %v): %q, %v", at, zeros, got, err)
@@ -88,13 +88,13 @@ func TestCrashAtEveryByte(t *testing.T) {
 				end += int(recordBytes(len(p)))
 			}
 			cut := Cut{}
-			if left > end {
-				cut = Cut{File: fileName(1, segmentSuffix), Offset: int64(end), Bytes: int64(left - end)}
+			if dataEnd > end {
+				cut = Cut{File: fileName(1, segmentSuffix), Offset: int64(end), Bytes: int64(dataEnd - end)}
 			}
 			if report.Cut != cut {
 				t.Fatalf("cut at byte %d (zeros: %v): report %+v, want %+v", at, zeros, report.Cut, cut)
 			}
-			goesOn(t, m, got)
+			checkAppendWorks(t, m, got)
 		}
 	}
 }
@@ -103,44 +103,44 @@ func TestCrashAtEveryByte(t *testing.T) {
 // (padding); one in the last record cuts it off, at worst; no flip ever changes what is read.
 func TestFlipEveryBit(t *testing.T) {
 	want := payloads()
-	_, whole := written(t, want...)
-	content := bytes.Clone(whole.now)
-	last := segmentHeaderBytes
+	_, intact := writeLog(t, want...)
+	content := bytes.Clone(intact.current)
+	lastOffset := segmentHeaderBytes
 	for _, p := range want[:len(want)-1] {
-		last += int(recordBytes(len(p)))
+		lastOffset += int(recordBytes(len(p)))
 	}
-	refused := 0
-	for bit := range 8 * (last + int(recordBytes(len(want[len(want)-1]))) + 40) {
+	rejected := 0
+	for bit := range 8 * (lastOffset + int(recordBytes(len(want[len(want)-1]))) + 40) {
 		at := bit / 8
-		m, f := written(t, want...)
-		f.now = bytes.Clone(content)
-		f.now[at] ^= 1 << (bit % 8)
+		m, f := writeLog(t, want...)
+		f.current = bytes.Clone(content)
+		f.current[at] ^= 1 << (bit % 8)
 		got, report, err := reopen(t, m)
 		switch {
 		case err != nil:
-			refused++
+			rejected++
 			if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), fileName(1, segmentSuffix)) || !strings.Contains(err.Error(), "byte") && at >= 8 {
 				t.Fatalf("bit %d of byte %d: error %q does not say where", bit%8, at, err)
 			}
-			if at >= last {
+			if at >= lastOffset {
 				t.Fatalf("bit %d of byte %d, in the last record: %v", bit%8, at, err)
 			}
-		case !isPrefix(got, want) || len(got) < len(want)-1 || at < last && len(got) < len(want):
+		case !isPrefix(got, want) || len(got) < len(want)-1 || at < lastOffset && len(got) < len(want):
 			t.Fatalf("bit %d of byte %d: read %q", bit%8, at, got)
 		case len(got) < len(want) && report.Cut.Bytes == 0:
 			t.Fatalf("bit %d of byte %d: a record is gone without a report", bit%8, at)
 		}
 	}
-	if padding := 5 + 8; refused < 8*(last-4*padding) {
-		t.Errorf("%d of %d flips before the last record refused", refused, 8*last)
+	if padding := 5 + 8; rejected < 8*(lastOffset-4*padding) {
+		t.Errorf("%d of %d flips before the last record refused", rejected, 8*lastOffset)
 	}
 }
 
-func TestDamageNamesThePlace(t *testing.T) {
-	m, f := written(t, payloads()...)
+func TestDamageErrorHasFileAndOffset(t *testing.T) {
+	m, f := writeLog(t, payloads()...)
 	second := int64(segmentHeaderBytes) + recordBytes(len(payloads()[0]))
 	third := second + recordBytes(len(payloads()[1]))
-	f.now[second+20] ^= 1
+	f.current[second+20] ^= 1
 	_, _, err := reopen(t, m)
 	want := fmt.Sprintf("%s at byte %d holds no valid record of slot 2, but slot 3 follows at byte %d", fileName(1, segmentSuffix), second, third)
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), want) {
@@ -149,16 +149,16 @@ func TestDamageNamesThePlace(t *testing.T) {
 }
 
 // Two records change places, wherever they stand; the last two as well, which must not pass for an unfinished write.
-func TestSwappedRecords(t *testing.T) {
+func TestSwappedRecordsAreDamage(t *testing.T) {
 	all := []string{"record one", "record two", "record six", "record ten"}
 	size := int(recordBytes(len(all[0])))
 	for a := range all {
 		for b := range a {
-			m, f := written(t, all...)
-			left, right := f.now[segmentHeaderBytes+b*size:][:size], f.now[segmentHeaderBytes+a*size:][:size]
-			keep := bytes.Clone(left)
+			m, f := writeLog(t, all...)
+			left, right := f.current[segmentHeaderBytes+b*size:][:size], f.current[segmentHeaderBytes+a*size:][:size]
+			saved := bytes.Clone(left)
 			copy(left, right)
-			copy(right, keep)
+			copy(right, saved)
 			if got, _, err := reopen(t, m); !errors.Is(err, sharedlog.ErrDamaged) {
 				t.Errorf("records %d and %d swapped: %q, %v; want ErrDamaged", b+1, a+1, got, err)
 			}
@@ -168,15 +168,15 @@ func TestSwappedRecords(t *testing.T) {
 
 // A segment is begun in a file that still holds the records of another: none of them is accepted, not even those that
 // stand where the next slot belongs and carry its number. The mutant gives both segments one id.
-func TestStaleRecords(t *testing.T) {
+func TestStaleRecordsAreIgnored(t *testing.T) {
 	for _, sameID := range []bool{false, true} {
-		m, f := written(t, "stale one", "stale two", "stale six")
+		m, f := writeLog(t, "stale one", "stale two", "stale six")
 		s := &segment{name: fileName(1, segmentSuffix)}
-		must(t, s.decodeHeader(f.now))
+		must(t, s.decodeHeader(f.current))
 		if !sameID {
 			s.setID([16]byte{1, 2, 3})
 		}
-		copy(f.now, s.encodeHeader())
+		copy(f.current, s.encodeHeader())
 		got, report, err := reopen(t, m)
 		must(t, err)
 		if accepted := len(got) > 0; accepted != sameID {
@@ -186,27 +186,27 @@ func TestStaleRecords(t *testing.T) {
 			if report.Cut.Offset != segmentHeaderBytes {
 				t.Errorf("report %+v, want a cut at byte %d", report.Cut, segmentHeaderBytes)
 			}
-			goesOn(t, m, nil)
+			checkAppendWorks(t, m, nil)
 		}
 	}
 }
 
 // A payload may hold a copy of the very bytes of the log: cut short, it is an unfinished write, not damage.
-func TestPayloadQuotesTheLog(t *testing.T) {
-	m, f := written(t, "one", "two")
-	quote := string(f.now[segmentHeaderBytes:][:2*recordBytes(3)])
+func TestTornPayloadWithCopiedRecords(t *testing.T) {
+	m, f := writeLog(t, "one", "two")
+	quote := string(f.current[segmentHeaderBytes:][:2*recordBytes(3)])
 	log := openIn(t, m, 0)
 	enginetest.MustCreate(t, log, 3, []byte(quote+"end"))
 	log.Close()
-	f.now[segmentHeaderBytes+2*recordBytes(3)+recordHeaderBytes+int64(len(quote))] = 0
+	f.current[segmentHeaderBytes+2*recordBytes(3)+recordHeaderBytes+int64(len(quote))] = 0
 	got, report, err := reopen(t, m)
 	if err != nil || len(got) != 2 || report.Cut.Bytes == 0 {
 		t.Fatalf("%q, %v, %v; want two slots and a cut", got, report, err)
 	}
 }
 
-// many writes slots until there are several segments.
-func many(t *testing.T, m *memory, slots uint64) *Log {
+// writeSegments writes slots until there are several segments.
+func writeSegments(t *testing.T, m *memFS, slots uint64) *Log {
 	t.Helper()
 	log := openIn(t, m, 1024)
 	for slot := log.Tail() + 1; slot <= slots; slot++ {
@@ -219,27 +219,27 @@ func many(t *testing.T, m *memory, slots uint64) *Log {
 }
 
 // A segment that is gone, short, renamed or of another log is refused with its name.
-func TestSegmentsThatDoNotFit(t *testing.T) {
+func TestInconsistentSegmentsAreRejected(t *testing.T) {
 	second, third := fileName(5, segmentSuffix), fileName(9, segmentSuffix)
-	for name, damage := range map[string]func(*memory){
-		"first is gone":   func(m *memory) { delete(m.now, fileName(1, segmentSuffix)) },
-		"second is gone":  func(m *memory) { delete(m.now, second) },
-		"second is short": func(m *memory) { m.now[second].now = m.now[second].now[:700] },
-		"second is empty": func(m *memory) { m.now[second].now = nil },
-		"renamed":         func(m *memory) { m.now[fileName(11, segmentSuffix)] = m.now[third]; delete(m.now, third) },
-		"another log's": func(m *memory) {
-			other := newMemory(2)
-			many(t, other, 12).Close()
-			m.now[third] = other.now[third]
+	for name, damage := range map[string]func(*memFS){
+		"first is gone":   func(m *memFS) { delete(m.current, fileName(1, segmentSuffix)) },
+		"second is gone":  func(m *memFS) { delete(m.current, second) },
+		"second is short": func(m *memFS) { m.current[second].current = m.current[second].current[:700] },
+		"second is empty": func(m *memFS) { m.current[second].current = nil },
+		"renamed":         func(m *memFS) { m.current[fileName(11, segmentSuffix)] = m.current[third]; delete(m.current, third) },
+		"another log's": func(m *memFS) {
+			other := newMemFS(2)
+			writeSegments(t, other, 12).Close()
+			m.current[third] = other.current[third]
 		},
-		"version": func(m *memory) {
-			h := m.now[second].now
+		"version": func(m *memFS) {
+			h := m.current[second].current
 			h[8] = 2
-			binary.LittleEndian.PutUint32(h[12:], headerSum(h[:64]))
+			binary.LittleEndian.PutUint32(h[12:], headerChecksum(h[:64]))
 		},
 	} {
-		m := newMemory(1)
-		many(t, m, 12).Close()
+		m := newMemFS(1)
+		writeSegments(t, m, 12).Close()
 		if _, _, err := reopen(t, m); err != nil {
 			t.Fatalf("before the damage: %v", err)
 		}
@@ -254,8 +254,8 @@ func TestSegmentsThatDoNotFit(t *testing.T) {
 
 // A snapshot that is newer than its log is refused, and the message names both.
 func TestSnapshotAheadOfLog(t *testing.T) {
-	m := newMemory(1)
-	log := many(t, m, 12)
+	m := newMemFS(1)
+	log := writeSegments(t, m, 12)
 	data := snapshotAt(12)
 	if err := log.SaveSnapshot(t.Context(), 13, data); err == nil {
 		t.Error("SaveSnapshot beyond the tail succeeded")
@@ -263,15 +263,15 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	must(t, log.SaveSnapshot(t.Context(), 12, data))
 	log.Close()
 	last := fileName(9, segmentSuffix)
-	delete(m.now, last)
+	delete(m.current, last)
 	_, _, err := reopen(t, m)
 	if !errors.Is(err, sharedlog.ErrAhead) || !strings.Contains(err.Error(), fileName(12, snapshotSuffix)) ||
 		!strings.Contains(err.Error(), fileName(5, segmentSuffix)) || !strings.Contains(err.Error(), "is 8") {
 		t.Errorf("the last segment is gone: %v", err)
 	}
-	for name := range m.now {
+	for name := range m.current {
 		if strings.HasSuffix(name, segmentSuffix) {
-			delete(m.now, name)
+			delete(m.current, name)
 		}
 	}
 	if _, _, err := reopen(t, m); !errors.Is(err, sharedlog.ErrAhead) {
@@ -281,12 +281,12 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 
 // Below the floor every slot is taken for ever, and segments go.
 func TestTrim(t *testing.T) {
-	m := newMemory(1)
-	log := many(t, m, 12)
-	if got, want := log.Bytes(11), bytesOf(t, log, 1, 11); len(log.segments) < 2 || got != want {
+	m := newMemFS(1)
+	log := writeSegments(t, m, 12)
+	if got, want := log.Bytes(11), sumRecordBytes(t, log, 1, 11); len(log.segments) < 2 || got != want {
 		t.Errorf("Bytes(11) = %d in %d segments, want %d in several", got, len(log.segments), want)
 	}
-	first := m.now[fileName(1, segmentSuffix)]
+	first := m.current[fileName(1, segmentSuffix)]
 	if err := log.Trim(3); err == nil {
 		t.Fatal("Trim without a snapshot succeeded")
 	}
@@ -301,36 +301,36 @@ func TestTrim(t *testing.T) {
 				t.Errorf("Create(%d) = %v, %v; want taken", slot, outcome, err)
 			}
 			_, err := log.Get(t.Context(), slot)
-			if want := slot < 10; errors.Is(err, sharedlog.ErrTrimmed) != want || !want && err != nil {
+			if trimmed := slot < 10; errors.Is(err, sharedlog.ErrTrimmed) != trimmed || !trimmed && err != nil {
 				t.Errorf("Get(%d): %v", slot, err)
 			}
 		}
 		if len(log.segments) != 1 || log.First() != 10 {
 			t.Errorf("%d segments from slot %d, want 1 from 10", len(log.segments), log.First())
 		}
-		if below, kept := log.Bytes(9), log.Bytes(12); below != 0 || kept != bytesOf(t, log, 10, 12) {
-			t.Errorf("%d bytes below the floor, %d above, want 0 and %d", below, kept, bytesOf(t, log, 10, 12))
+		if below, kept := log.Bytes(9), log.Bytes(12); below != 0 || kept != sumRecordBytes(t, log, 10, 12) {
+			t.Errorf("%d bytes below the floor, %d above, want 0 and %d", below, kept, sumRecordBytes(t, log, 10, 12))
 		}
 		log.Close()
 		m.restart(true)
-		m.now[fileName(1, segmentSuffix)], m.now[fileName(3, snapshotSuffix)] = first, first // removed, but not for certain
+		m.current[fileName(1, segmentSuffix)], m.current[fileName(3, snapshotSuffix)] = first, first // removed, but not for certain
 		log = openIn(t, m, 1024)
 	}
-	if _, ok := m.now[fileName(1, segmentSuffix)]; ok {
+	if _, ok := m.current[fileName(1, segmentSuffix)]; ok {
 		t.Error("a segment below the floor was left")
 	}
-	if _, ok := m.now[fileName(3, snapshotSuffix)]; ok {
+	if _, ok := m.current[fileName(3, snapshotSuffix)]; ok {
 		t.Error("an old snapshot was left")
 	}
 	log.Close()
-	delete(m.now, fileName(10, snapshotSuffix))
+	delete(m.current, fileName(10, snapshotSuffix))
 	if _, _, err := reopen(t, m); !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "no snapshot of slot 9") {
 		t.Errorf("the snapshot is gone: %v", err)
 	}
 }
 
-// bytesOf returns how much the records of some slots take.
-func bytesOf(t *testing.T, log *Log, from, to uint64) (sum int64) {
+// sumRecordBytes returns how much the records of some slots take.
+func sumRecordBytes(t *testing.T, log *Log, from, to uint64) (sum int64) {
 	t.Helper()
 	for slot := from; slot <= to; slot++ {
 		data, err := log.Get(t.Context(), slot)
@@ -341,13 +341,13 @@ func bytesOf(t *testing.T, log *Log, from, to uint64) (sum int64) {
 }
 
 // A floor that is not what was written is refused.
-func TestFloorEveryBit(t *testing.T) {
-	m := newMemory(1)
-	log := many(t, m, 12)
+func TestDamagedFloorIsRejected(t *testing.T) {
+	m := newMemFS(1)
+	log := writeSegments(t, m, 12)
 	must(t, log.SaveSnapshot(t.Context(), 10, snapshotAt(10)))
 	must(t, log.Trim(10))
 	log.Close()
-	floor := m.now[floorName].now
+	floor := m.current[floorName].current
 	for bit := range len(floor) * 8 {
 		floor[bit/8] ^= 1 << (bit % 8)
 		if _, _, err := reopen(t, m); err == nil {
@@ -364,7 +364,7 @@ func TestFloorEveryBit(t *testing.T) {
 // any other reason nothing of the slot was written, yet writing ends.
 func TestFullWhenSyncing(t *testing.T) {
 	for _, segmentBytes := range []int64{1 << 20, 1024} { // extend; begin a segment
-		m := newMemory(1)
+		m := newMemFS(1)
 		log := openIn(t, m, segmentBytes)
 		enginetest.MustCreate(t, log, 1, make([]byte, 500))
 		m.fullSync = true
@@ -388,7 +388,7 @@ func TestFullWhenSyncing(t *testing.T) {
 }
 
 // openIn opens the log in m. A segment size of 0 is the default.
-func openIn(t *testing.T, m *memory, segmentBytes int64) *Log {
+func openIn(t *testing.T, m *memFS, segmentBytes int64) *Log {
 	t.Helper()
 	log, _, err := Open("memory", Options{files: m, grow: 1024, SegmentBytes: segmentBytes})
 	must(t, err)

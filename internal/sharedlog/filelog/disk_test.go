@@ -26,7 +26,7 @@ func open(t *testing.T, dir string, options filelog.Options) (*filelog.Log, file
 	return log, report
 }
 
-func TestOnDisk(t *testing.T) {
+func TestSlotsSurviveReopenOnDisk(t *testing.T) {
 	dir, slots := filepath.Join(t.TempDir(), "a", "b"), testsize.Fewer(4000)
 	for round := range 3 {
 		log, report := open(t, dir, filelog.Options{SegmentBytes: 1 << 16})
@@ -35,13 +35,13 @@ func TestOnDisk(t *testing.T) {
 		}
 		for range slots {
 			slot := log.Tail() + 1
-			enginetest.MustCreate(t, log, slot, record(slot))
+			enginetest.MustCreate(t, log, slot, slotData(slot))
 		}
 		if outcome, err := log.Create(t.Context(), log.Tail()+2, []byte("gap")); outcome != sharedlog.NotApplied || err == nil {
 			t.Fatalf("Create beyond the next slot = %v, %v", outcome, err)
 		}
 		for slot := uint64(1); slot <= log.Tail(); slot++ {
-			if data, err := log.Get(t.Context(), slot); err != nil || !bytes.Equal(data, record(slot)) {
+			if data, err := log.Get(t.Context(), slot); err != nil || !bytes.Equal(data, slotData(slot)) {
 				t.Fatalf("Get(%d): %v", slot, err)
 			}
 		}
@@ -55,12 +55,12 @@ func TestOnDisk(t *testing.T) {
 	}
 }
 
-// record is the content of a slot, of a length and bytes that the slot determines.
-func record(slot uint64) []byte {
-	c := rand.New(rand.NewPCG(slot, 7))
-	data := make([]byte, 8+c.IntN(700))
+// slotData is the content of a slot, of a length and bytes that the slot determines.
+func slotData(slot uint64) []byte {
+	rng := rand.New(rand.NewPCG(slot, 7))
+	data := make([]byte, 8+rng.IntN(700))
 	for i := range data {
-		data[i] = byte(c.Uint32())
+		data[i] = byte(rng.Uint32())
 	}
 	binary.LittleEndian.PutUint64(data, slot)
 	return data
@@ -72,17 +72,17 @@ func TestReadAtWhileWriting(t *testing.T) {
 	var wg sync.WaitGroup
 	for reader := range 4 {
 		wg.Go(func() {
-			c := rand.New(rand.NewPCG(uint64(reader), 8))
+			rng := rand.New(rand.NewPCG(uint64(reader), 8))
 			for reads := 0; ctx.Err() == nil || reads < 100; reads++ {
 				runtime.Gosched() // else the writer waits 10 ms for each of its turns where there is one processor
 				tail := log.Tail()
 				if tail == 0 {
 					continue
 				}
-				slot := 1 + c.Uint64N(tail)
-				want := record(slot)
-				from := c.IntN(len(want) + 1)
-				length := c.IntN(len(want) - from + 1)
+				slot := 1 + rng.Uint64N(tail)
+				want := slotData(slot)
+				from := rng.IntN(len(want) + 1)
+				length := rng.IntN(len(want) - from + 1)
 				got, err := log.ReadAt(slot, from, length)
 				if err != nil || !bytes.Equal(got, want[from:from+length]) {
 					t.Errorf("ReadAt(%d, %d, %d): %v", slot, from, length, err)
@@ -93,14 +93,14 @@ func TestReadAtWhileWriting(t *testing.T) {
 	}
 	last := uint64(testsize.Fewer(1600))
 	for slot := uint64(1); slot <= last; slot++ {
-		if outcome, err := log.Create(t.Context(), slot, record(slot)); outcome != sharedlog.Created {
+		if outcome, err := log.Create(t.Context(), slot, slotData(slot)); outcome != sharedlog.Created {
 			t.Error(outcome, err)
 			break
 		}
 	}
 	stop()
 	wg.Wait()
-	size := len(record(1))
+	size := len(slotData(1))
 	for _, bad := range [][2]int{{-1, 1}, {0, -1}, {0, size + 1}, {size, 1}, {int(^uint(0) >> 1), 1}} {
 		if _, err := log.ReadAt(1, bad[0], bad[1]); err == nil {
 			t.Errorf("ReadAt(1, %d, %d) of %d bytes succeeded", bad[0], bad[1], size)

@@ -87,8 +87,8 @@ const (
 	SegmentBytes = 32 << 20
 	// RecordBytesMax is the largest payload of a slot.
 	RecordBytesMax = 64 << 20
-	// segmentBytesMax keeps the offsets of records within 32 bits.
-	segmentBytesMax = 1 << 30
+	// maxSegmentBytes keeps the offsets of records within 32 bits.
+	maxSegmentBytes = 1 << 30
 	// growBytes is how much of a segment is zeroed at a time.
 	growBytes = 1 << 20
 )
@@ -148,15 +148,15 @@ type Log struct {
 	lazy         bool
 	old          oldSegment
 
-	keep     sync.Mutex // serialises snapshots and trims, and is taken before write: slots are created meanwhile
-	snapshot uint64     // slot of the newest snapshot, 0 without; guarded by keep
-	damaged  bool       // that snapshot was abandoned; guarded by keep
+	snapshotMu      sync.Mutex // serialises snapshots and trims, and is taken before write: slots are created meanwhile
+	snapshotSlot    uint64     // slot of the newest snapshot, 0 without; guarded by keep
+	snapshotDamaged bool       // that snapshot was abandoned; guarded by keep
 
-	write  sync.Mutex
-	failed error  // what ended writing; guarded by write
-	buffer []byte // of the record being written; guarded by write
+	writeMu sync.Mutex
+	stopErr error  // what ended writing; guarded by write
+	buffer  []byte // of the record being written; guarded by write
 
-	read     sync.RWMutex // held for look-ups only; changes are made under write and read
+	indexMu  sync.RWMutex // held for look-ups only; changes are made under write and read
 	segments []*segment   // by first slot, at least one
 	floor    uint64
 	tail     uint64
@@ -182,9 +182,9 @@ func Open(dir string, options Options) (*Log, Report, error) {
 }
 
 func (l *Log) open() (report Report, err error) {
-	if l.segmentBytes < 0 || l.segmentBytes > segmentBytesMax {
+	if l.segmentBytes < 0 || l.segmentBytes > maxSegmentBytes {
 		return report, fmt.Errorf("SegmentBytes is %d, but must be between 0 and %d",
-			l.segmentBytes, segmentBytesMax)
+			l.segmentBytes, maxSegmentBytes)
 	}
 	if l.files == nil {
 		l.files, err = openDir(l.dir)
@@ -195,7 +195,7 @@ func (l *Log) open() (report Report, err error) {
 	if err != nil {
 		return report, err
 	}
-	return l.recover()
+	return l.recoverState()
 }
 
 // Exclusive returns true: the lock keeps other processes out.
@@ -203,29 +203,29 @@ func (l *Log) Exclusive() bool { return true }
 
 // First returns the lowest slot kept: 1 unless the log was trimmed.
 func (l *Log) First() uint64 {
-	l.read.RLock()
-	defer l.read.RUnlock()
+	l.indexMu.RLock()
+	defer l.indexMu.RUnlock()
 	return l.floor
 }
 
 // FirstOnDisk returns the lowest slot that a segment still holds. It may be a trimmed one.
 func (l *Log) FirstOnDisk() uint64 {
-	l.read.RLock()
-	defer l.read.RUnlock()
+	l.indexMu.RLock()
+	defer l.indexMu.RUnlock()
 	return l.segments[0].first
 }
 
 // Tail returns the last slot, First()-1 when there is none.
 func (l *Log) Tail() uint64 {
-	l.read.RLock()
-	defer l.read.RUnlock()
+	l.indexMu.RLock()
+	defer l.indexMu.RUnlock()
 	return l.tail
 }
 
 // Bytes returns how much the records take from the lowest slot kept up to another.
 func (l *Log) Bytes(slot uint64) (sum int64) {
-	l.read.RLock()
-	defer l.read.RUnlock()
+	l.indexMu.RLock()
+	defer l.indexMu.RUnlock()
 	for _, s := range l.segments {
 		from, to := max(l.floor, s.first), min(slot+1, s.first+uint64(len(s.entries)))
 		if from < to {
@@ -240,8 +240,8 @@ func (l *Log) Bytes(slot uint64) (sum int64) {
 // Taken; beyond, NotApplied. A full disk is NotApplied with sharedlog.ErrFull. After a failed write or sync every create
 // fails with sharedlog.ErrStopped and the first failure.
 func (l *Log) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
-	l.write.Lock()
-	defer l.write.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
 	switch {
 	case slot <= l.tail:
 		return sharedlog.Taken, nil
@@ -250,26 +250,26 @@ func (l *Log) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Out
 	case len(data) == 0 || len(data) > RecordBytesMax:
 		return sharedlog.NotApplied, fmt.Errorf("filelog: create slot %d: the data has %d bytes, "+
 			"but must have 1 to %d", slot, len(data), RecordBytesMax)
-	case l.failed != nil:
-		return sharedlog.Unknown, l.failed
+	case l.stopErr != nil:
+		return sharedlog.Unknown, l.stopErr
 	}
-	s, err := l.room(recordBytes(len(data)))
+	s, err := l.reserveSpace(recordBytes(len(data)))
 	if err != nil {
 		return sharedlog.NotApplied, err
 	}
-	if outcome, err := l.append(s, slot, data); err != nil {
+	if outcome, err := l.writeRecord(s, slot, data); err != nil {
 		return outcome, err
 	}
-	l.read.Lock()
+	l.indexMu.Lock()
 	s.entries = append(s.entries, entry{offset: uint32(s.end), length: uint32(len(data))})
 	l.tail = slot
-	l.read.Unlock()
+	l.indexMu.Unlock()
 	s.end += recordBytes(len(data))
 	return sharedlog.Created, nil
 }
 
-// room returns the segment to append size bytes to, zeroed that far. Whatever fails here, no record was touched.
-func (l *Log) room(size int64) (*segment, error) {
+// reserveSpace returns the segment to append size bytes to, zeroed that far. Whatever fails here, no record was touched.
+func (l *Log) reserveSpace(size int64) (*segment, error) {
 	s := l.segments[len(l.segments)-1]
 	if len(s.entries) > 0 && s.end+size > l.segmentBytes {
 		return l.addSegment(size)
@@ -278,7 +278,7 @@ func (l *Log) room(size int64) (*segment, error) {
 		return s, nil
 	}
 	if err := s.extend(roundUp(s.end+size, l.grow)); err != nil {
-		return nil, l.failure("extend "+s.name, err)
+		return nil, l.handleWriteError("extend "+s.name, err)
 	}
 	return s, nil
 }
@@ -289,11 +289,11 @@ func (l *Log) Rotate() error { return l.rotateBelow(math.MaxUint64) }
 
 // rotateBelow starts a new segment if the last one holds a slot below the given one.
 func (l *Log) rotateBelow(slot uint64) error {
-	l.write.Lock()
-	defer l.write.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
 	last := l.segments[len(l.segments)-1]
-	if l.failed != nil || len(last.entries) == 0 || last.first >= slot {
-		return l.failed
+	if l.stopErr != nil || len(last.entries) == 0 || last.first >= slot {
+		return l.stopErr
 	}
 	_, err := l.addSegment(0)
 	return err
@@ -301,12 +301,12 @@ func (l *Log) rotateBelow(slot uint64) error {
 
 // addSegment starts a new last segment with room for size bytes. The caller holds write.
 func (l *Log) addSegment(size int64) (*segment, error) {
-	next, err := l.begin(l.tail+1, size)
+	next, err := l.createSegment(l.tail+1, size)
 	if err != nil {
-		return nil, l.failure("create a segment", err)
+		return nil, l.handleWriteError("create a segment", err)
 	}
-	l.read.Lock()
-	defer l.read.Unlock()
+	l.indexMu.Lock()
+	defer l.indexMu.Unlock()
 	l.segments = append(l.segments, next)
 	for i, s := range l.segments {
 		if l.isOld(i, len(l.segments)) {
@@ -316,14 +316,14 @@ func (l *Log) addSegment(size int64) (*segment, error) {
 	return next, nil
 }
 
-// append writes a record at the end of s and syncs it.
-func (l *Log) append(s *segment, slot uint64, data []byte) (sharedlog.Outcome, error) {
+// writeRecord writes a record at the end of s and syncs it.
+func (l *Log) writeRecord(s *segment, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	l.buffer = s.appendRecord(l.buffer[:0], slot, data)
 	if n, err := s.file.WriteAt(l.buffer, s.end); err != nil {
-		return l.undo(s, n, l.failure("write "+s.name, err))
+		return l.undoWrite(s, n, l.handleWriteError("write "+s.name, err))
 	}
 	if err := s.file.Sync(); err != nil {
-		return sharedlog.Unknown, l.stop("sync "+s.name, err)
+		return sharedlog.Unknown, l.stopWrites("sync "+s.name, err)
 	}
 	if cap(l.buffer) > growBytes {
 		l.buffer = nil
@@ -331,50 +331,50 @@ func (l *Log) append(s *segment, slot uint64, data []byte) (sharedlog.Outcome, e
 	return sharedlog.Created, nil
 }
 
-// undo overwrites with zeros the n bytes that a write left at the end of s when space ran out, which happens on disks that
+// undoWrite overwrites with zeros the n bytes that a write left at the end of s when space ran out, which happens on disks that
 // write elsewhere what was zeroed here. Even a part may be a whole record, if the rest of it is zeros.
-func (l *Log) undo(s *segment, n int, cause error) (sharedlog.Outcome, error) {
-	if l.failed != nil {
+func (l *Log) undoWrite(s *segment, n int, cause error) (sharedlog.Outcome, error) {
+	if l.stopErr != nil {
 		return sharedlog.Unknown, cause
 	}
 	if n == 0 {
 		return sharedlog.NotApplied, cause
 	}
 	if _, err := s.file.WriteAt(make([]byte, n), s.end); err != nil {
-		return sharedlog.Unknown, errors.Join(cause, l.failure("undo a write to "+s.name, err))
+		return sharedlog.Unknown, errors.Join(cause, l.handleWriteError("undo a write to "+s.name, err))
 	}
 	if err := s.file.Sync(); err != nil {
-		return sharedlog.Unknown, errors.Join(cause, l.stop("sync "+s.name, err))
+		return sharedlog.Unknown, errors.Join(cause, l.stopWrites("sync "+s.name, err))
 	}
 	return sharedlog.NotApplied, cause
 }
 
-// failure returns the error of an operation that found no space; any other ends all writing.
-func (l *Log) failure(operation string, err error) error {
+// handleWriteError returns the error of an operation that found no space; any other ends all writing.
+func (l *Log) handleWriteError(operation string, err error) error {
 	if disk.IsFull(err) {
 		return fmt.Errorf("filelog: %s: %w: %w", operation, sharedlog.ErrFull, err)
 	}
-	return l.stop(operation, err)
+	return l.stopWrites(operation, err)
 }
 
-func (l *Log) stop(operation string, err error) error {
-	if l.failed == nil {
-		l.failed = fmt.Errorf("filelog: %w: %s: %w", sharedlog.ErrStopped, operation, err)
+func (l *Log) stopWrites(operation string, err error) error {
+	if l.stopErr == nil {
+		l.stopErr = fmt.Errorf("filelog: %w: %s: %w", sharedlog.ErrStopped, operation, err)
 	}
-	return l.failed
+	return l.stopErr
 }
 
 // Failed returns what ended all writing, or nil.
 func (l *Log) Failed() error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	return l.failed
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	return l.stopErr
 }
 
 // Get returns the bytes of a slot, verified against their checksum, or an error that wraps sharedlog.ErrAbsent,
 // sharedlog.ErrTrimmed or sharedlog.ErrDamaged.
 func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
-	s, e, err := l.find(slot)
+	s, e, err := l.locateSlot(slot)
 	if err != nil {
 		return nil, err
 	}
@@ -382,8 +382,8 @@ func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
 	if _, err := s.file.ReadAt(record, int64(e.offset)); err != nil {
 		return nil, fmt.Errorf("filelog: read slot %d: %w", slot, err)
 	}
-	found, payload, ok := s.parseRecord(record)
-	if !ok || found != slot {
+	recordSlot, payload, ok := s.parseRecord(record)
+	if !ok || recordSlot != slot {
 		return nil, fmt.Errorf("filelog: %w: slot %d in %s at byte %d", sharedlog.ErrDamaged, slot, s.name, e.offset)
 	}
 	return payload, nil
@@ -392,7 +392,7 @@ func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
 // ReadAt returns length bytes of a slot from offset on, with a single read: one command of a batch, say. A part has no
 // checksum of its own; the whole was verified when it was written or the log was opened.
 func (l *Log) ReadAt(slot uint64, offset, length int) ([]byte, error) {
-	s, e, err := l.find(slot)
+	s, e, err := l.locateSlot(slot)
 	if err != nil {
 		return nil, err
 	}
@@ -407,22 +407,22 @@ func (l *Log) ReadAt(slot uint64, offset, length int) ([]byte, error) {
 	return part, nil
 }
 
-// find returns the segment and the position of a slot.
-func (l *Log) find(slot uint64) (*segment, entry, error) {
-	l.read.RLock()
+// locateSlot returns the segment and the position of a slot.
+func (l *Log) locateSlot(slot uint64) (*segment, entry, error) {
+	l.indexMu.RLock()
 	i, err := l.findSegment(slot)
 	if err != nil {
-		l.read.RUnlock()
+		l.indexMu.RUnlock()
 		return nil, entry{}, err
 	}
 	s := l.segments[i]
 	if s.entries != nil {
 		e := s.entries[slot-s.first]
-		l.read.RUnlock()
+		l.indexMu.RUnlock()
 		return s, e, nil
 	}
 	end := l.segments[i+1].first
-	l.read.RUnlock() // appends must not wait while an old segment is read
+	l.indexMu.RUnlock() // appends must not wait while an old segment is read
 	e, err := l.old.find(s, end, slot)
 	return s, e, err
 }
@@ -448,10 +448,10 @@ func (l *Log) findSegment(slot uint64) (int, error) {
 
 // Close releases the log. Creates that come later fail with sharedlog.ErrStopped.
 func (l *Log) Close() error {
-	l.keep.Lock()
-	defer l.keep.Unlock()
-	l.write.Lock()
-	defer l.write.Unlock()
+	l.snapshotMu.Lock()
+	defer l.snapshotMu.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
 	var errs []error
 	for _, s := range l.segments {
 		if err := s.file.Close(); !errors.Is(err, os.ErrClosed) { // Close may be called again
@@ -462,6 +462,6 @@ func (l *Log) Close() error {
 		errs = append(errs, l.lock.Close())
 		l.lock = nil
 	}
-	l.stop("write", sharedlog.ErrClosed)
+	l.stopWrites("write", sharedlog.ErrClosed)
 	return errors.Join(errs...)
 }

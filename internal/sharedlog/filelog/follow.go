@@ -16,9 +16,9 @@ import (
 
 // Follower finds where the records of a segment end while its log goes on, in this process or another. It writes nothing.
 type Follower struct {
-	segment segment
-	next    uint64 // slot
-	buffer  []byte
+	segment  segment
+	nextSlot uint64 // slot
+	buffer   []byte
 }
 
 // Follow begins to follow a segment.
@@ -28,13 +28,13 @@ func Follow(file *os.File) (*Follower, error) {
 	if err == nil || errors.Is(err, io.EOF) {
 		err = f.segment.decodeHeader(f.buffer[:n])
 	}
-	f.next = f.segment.first
+	f.nextSlot = f.segment.first
 	return f, err
 }
 
 // End returns the byte after the last whole record. If it is not settled, something else than zeros stands there: a record that is being
 // written, or was when a process ended, or damage.
-func (f *Follower) End() (end int64, settled bool, err error) {
+func (f *Follower) End() (end int64, clean bool, err error) {
 	s := &f.segment
 	for {
 		var head [recordHeaderBytes]byte
@@ -44,22 +44,22 @@ func (f *Follower) End() (end int64, settled bool, err error) {
 		if head == [recordHeaderBytes]byte{} {
 			return s.end, true, nil
 		}
-		whole, err := f.whole(head[:])
-		if err != nil || !whole {
+		complete, err := f.isRecordComplete(head[:])
+		if err != nil || !complete {
 			return s.end, false, err
 		}
 		s.end += recordBytes(int(binary.LittleEndian.Uint32(head[:])))
-		f.next++
+		f.nextSlot++
 	}
 }
 
-// whole says whether the record at the end is all there.
-func (f *Follower) whole(head []byte) (bool, error) {
+// isRecordComplete says whether the record at the end is all there.
+func (f *Follower) isRecordComplete(head []byte) (bool, error) {
 	s, length := &f.segment, int64(binary.LittleEndian.Uint32(head))
-	if length == 0 || length > RecordBytesMax || binary.LittleEndian.Uint64(head[8:]) != f.next {
+	if length == 0 || length > RecordBytesMax || binary.LittleEndian.Uint64(head[8:]) != f.nextSlot {
 		return false, nil
 	}
-	sum := s.recordSum(head)
+	sum := s.recordChecksum(head)
 	for at, end := s.end+recordHeaderBytes, s.end+recordHeaderBytes+length; at < end; {
 		part := f.buffer[:min(int64(len(f.buffer)), end-at)]
 		if n, err := s.file.ReadAt(part, at); n < len(part) {
@@ -77,7 +77,7 @@ func (f *Follower) whole(head []byte) (bool, error) {
 // Check returns an error that wraps sharedlog.ErrDamaged if a valid record follows what stands at the end: it is what Open would say. It
 // takes as much memory as the segment.
 func (f *Follower) Check() error {
-	if _, settled, err := f.End(); settled || err != nil {
+	if _, clean, err := f.End(); clean || err != nil {
 		return err
 	}
 	content, err := sharedlog.ReadFile(f.segment.file, nil)
@@ -85,19 +85,19 @@ func (f *Follower) Check() error {
 		return err
 	}
 	f.segment.size = int64(len(content))
-	return f.segment.nothingAfter(content, f.next)
+	return f.segment.checkNoLaterRecord(content, f.nextSlot)
 }
 
 // ReadSegment calls each for the records of a segment, up to the first zeros or the byte end. The
 // data is valid only during the call. The error wraps sharedlog.ErrDamaged if a record is invalid.
-func ReadSegment(file *os.File, end int64, each func(slot uint64, data []byte) error) error {
+func ReadSegment(file *os.File, end int64, visit func(slot uint64, data []byte) error) error {
 	f, err := Follow(file)
 	if err != nil {
 		return err
 	}
 	records := bufio.NewReaderSize(io.NewSectionReader(file, segmentHeaderBytes, end-segmentHeaderBytes), 1<<16)
 	var record []byte
-	for at, next := int64(segmentHeaderBytes), f.next; at+recordHeaderBytes <= end; next++ {
+	for at, next := int64(segmentHeaderBytes), f.nextSlot; at+recordHeaderBytes <= end; next++ {
 		head, err := records.Peek(recordHeaderBytes)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", file.Name(), err)
@@ -114,7 +114,7 @@ func ReadSegment(file *os.File, end int64, each func(slot uint64, data []byte) e
 		if !ok || slot != next {
 			return fmt.Errorf("%w: %s at byte %d holds no valid record", sharedlog.ErrDamaged, file.Name(), at)
 		}
-		if err := each(slot, data); err != nil {
+		if err := visit(slot, data); err != nil {
 			return err
 		}
 		at += size

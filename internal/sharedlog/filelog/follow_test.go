@@ -26,8 +26,8 @@ func TestFollow(t *testing.T) {
 	must(t, err)
 	ends := []int64{segmentHeaderBytes}
 	for slot := uint64(1); slot <= 20; slot++ {
-		if end, settled, err := f.End(); end != ends[slot-1] || !settled || err != nil {
-			t.Fatalf("before slot %d: %d, %t, %v; want %d", slot, end, settled, err, ends[slot-1])
+		if end, clean, err := f.End(); end != ends[slot-1] || !clean || err != nil {
+			t.Fatalf("before slot %d: %d, %t, %v; want %d", slot, end, clean, err, ends[slot-1])
 		}
 		if _, err := log.Create(context.Background(), slot, bytes.Repeat([]byte{byte(slot % 3)}, int(slot*slot))); err != nil {
 			t.Fatal(err)
@@ -37,24 +37,24 @@ func TestFollow(t *testing.T) {
 	content, err := os.ReadFile(path)
 	must(t, err)
 	for cut := ends[19] + 1; cut < ends[19]+recordHeaderBytes+400; cut += 13 {
-		if end, settled, err := followed(t, append(bytes.Clone(content[:cut]), make([]byte, 500)...)).End(); end != ends[19] || settled || err != nil {
-			t.Fatalf("cut at byte %d: %d, %t, %v; want %d", cut, end, settled, err, ends[19])
+		if end, clean, err := followContent(t, append(bytes.Clone(content[:cut]), make([]byte, 500)...)).End(); end != ends[19] || clean || err != nil {
+			t.Fatalf("cut at byte %d: %d, %t, %v; want %d", cut, end, clean, err, ends[19])
 		}
 	}
-	if err := followed(t, content[:ends[20]-3]).Check(); err != nil {
+	if err := followContent(t, content[:ends[20]-3]).Check(); err != nil {
 		t.Errorf("a record that was cut short: %v", err)
 	}
 	content[ends[9]+recordHeaderBytes]++
-	damaged := followed(t, content)
-	if end, settled, err := damaged.End(); end != ends[9] || settled || err != nil {
-		t.Errorf("with damage in slot 10: %d, %t, %v; want %d", end, settled, err, ends[9])
+	damaged := followContent(t, content)
+	if end, clean, err := damaged.End(); end != ends[9] || clean || err != nil {
+		t.Errorf("with damage in slot 10: %d, %t, %v; want %d", end, clean, err, ends[9])
 	}
 	if err := damaged.Check(); !errors.Is(err, sharedlog.ErrDamaged) {
 		t.Errorf("with damage in slot 10: %v", err)
 	}
 }
 
-func followed(t *testing.T, content []byte) *Follower {
+func followContent(t *testing.T, content []byte) *Follower {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "segment")
 	must(t, os.WriteFile(path, content, 0o600))

@@ -24,9 +24,9 @@ func TestFullDisk(t *testing.T) {
 	ballast := filepath.Join(dir, "ballast")
 	must(t, os.WriteFile(ballast, make([]byte, 1<<20), 0o600))
 	log, _ := open(t, dir, filelog.Options{})
-	fill := func() (refused uint64) {
+	fill := func() (rejected uint64) {
 		for slot := log.Tail() + 1; ; slot++ {
-			switch outcome, err := log.Create(t.Context(), slot, record(slot)); {
+			switch outcome, err := log.Create(t.Context(), slot, slotData(slot)); {
 			case outcome == sharedlog.NotApplied && errors.Is(err, sharedlog.ErrFull):
 				return slot
 			case outcome != sharedlog.Created:
@@ -35,7 +35,7 @@ func TestFullDisk(t *testing.T) {
 		}
 	}
 	first := fill()
-	if data, err := log.Get(t.Context(), first-1); err != nil || !bytes.Equal(data, record(first-1)) {
+	if data, err := log.Get(t.Context(), first-1); err != nil || !bytes.Equal(data, slotData(first-1)) {
 		t.Fatalf("Get on a full disk: %v", err)
 	}
 	if second := fill(); second != first {

@@ -34,7 +34,7 @@ func TestKilledWriter(t *testing.T) {
 }
 
 // The mutant acknowledges slots some time before it writes them.
-func TestKilledWriterCatches(t *testing.T) {
+func TestKilledWriterCatchesEarlyAck(t *testing.T) {
 	if killRounds(t, 10, "hasty") == nil {
 		t.Error("not caught")
 	}
@@ -44,16 +44,16 @@ func TestKilledWriterCatches(t *testing.T) {
 func killRounds(t *testing.T, rounds int, kind string) error {
 	var slots uint64
 	dir := t.TempDir()
-	chance := rand.New(rand.NewPCG(1, 9))
+	rng := rand.New(rand.NewPCG(1, 9))
 	for round := range rounds {
-		tail := killWriter(t, dir, kind, slots, chance.IntN(200))
+		tail := killWriter(t, dir, kind, slots, rng.IntN(200))
 		log, report := open(t, dir, writerOptions)
 		if log.Tail() < tail || log.Tail() > tail+1 {
 			return fmt.Errorf("round %d: the writer acknowledged slot %d, the tail is %d (%v)",
 				round, tail, log.Tail(), report)
 		}
 		for slot := slots + 1; slot <= log.Tail(); slot++ {
-			if data, err := log.Get(t.Context(), slot); err != nil || !bytes.Equal(data, record(slot)) {
+			if data, err := log.Get(t.Context(), slot); err != nil || !bytes.Equal(data, slotData(slot)) {
 				return fmt.Errorf("round %d: Get(%d): %v", round, slot, err)
 			}
 		}
@@ -88,7 +88,7 @@ func writeUntilKilled(dir, kind string) {
 			}
 		}
 		for next := log.Tail() + 1; next <= slot; next++ {
-			if outcome, err := log.Create(context.Background(), next, record(next)); outcome != sharedlog.Created {
+			if outcome, err := log.Create(context.Background(), next, slotData(next)); outcome != sharedlog.Created {
 				fmt.Println(outcome, err)
 				os.Exit(1)
 			}

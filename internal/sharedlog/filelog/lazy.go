@@ -51,13 +51,13 @@ func (l *Log) loadEnds(first, nextFirst uint64) error {
 func (s *segment) hasRecord(slot uint64) bool {
 	size, err := s.file.Size()
 	for length := int64(searchBytes); err == nil && length < size; length *= 4 {
-		end := make([]byte, length)
-		_, err = s.file.ReadAt(end, size-length)
-		for ; len(end) > recordHeaderBytes; end = end[recordAlign:] {
-			if binary.LittleEndian.Uint64(end[8:]) != slot {
+		suffix := make([]byte, length)
+		_, err = s.file.ReadAt(suffix, size-length)
+		for ; len(suffix) > recordHeaderBytes; suffix = suffix[recordAlign:] {
+			if binary.LittleEndian.Uint64(suffix[8:]) != slot {
 				continue
 			}
-			if _, _, ok := s.parseRecord(end); ok {
+			if _, _, ok := s.parseRecord(suffix); ok {
 				return true
 			}
 		}
@@ -67,7 +67,7 @@ func (s *segment) hasRecord(slot uint64) bool {
 
 // find returns the position of a slot in an old segment, which ends before the slot end. It verifies
 // the entire segment unless it is the one that was read last.
-func (o *oldSegment) find(s *segment, end, slot uint64) (entry, error) {
+func (o *oldSegment) find(s *segment, nextFirst, slot uint64) (entry, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.first == s.first {
@@ -80,7 +80,7 @@ func (o *oldSegment) find(s *segment, end, slot uint64) (entry, error) {
 	scanned := &segment{name: s.name, seed: s.seed, first: s.first}
 	err = scanned.scan(content)
 	if err == nil {
-		err = scanned.checkEnd(end)
+		err = scanned.checkEnd(nextFirst)
 	}
 	if err != nil {
 		return entry{}, fmt.Errorf("filelog: %w", err)

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-func TestLazy(t *testing.T) {
+func TestLazyLogIndexesOnlyNewestSegments(t *testing.T) {
 	const slotCount = 20 // two for each segment
 	dir := t.TempDir()
 	options := Options{Lazy: true, SegmentBytes: 128, grow: 128}

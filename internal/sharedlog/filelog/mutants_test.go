@@ -7,17 +7,17 @@ import (
 )
 
 // A disk that lies is a mutant that TestPowerFailures must catch.
-func TestPowerFailuresCatches(t *testing.T) {
-	for name, lie := range map[string]func(*memory){
-		"sync does nothing":                 func(m *memory) { m.syncLies = true },
-		"directory sync does nothing":       func(m *memory) { m.syncDirLies = true },
-		"what a dead process left unsynced": func(m *memory) { m.openSyncLies = true },
+func TestPowerFailuresCatchesSkippedSyncs(t *testing.T) {
+	for name, mutate := range map[string]func(*memFS){
+		"sync does nothing":                 func(m *memFS) { m.skipSync = true },
+		"directory sync does nothing":       func(m *memFS) { m.skipSyncDir = true },
+		"what a dead process left unsynced": func(m *memFS) { m.skipSyncAtOpen = true },
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(500) {
-				v := newLife(seed)
-				lie(v.files)
-				if err := v.generations(20); err != nil {
+				v := newCrashModel(seed)
+				mutate(v.files)
+				if err := v.runCrashes(20); err != nil {
 					t.Logf("seed %d: %v", seed, err)
 					return
 				}

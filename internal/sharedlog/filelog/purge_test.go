@@ -23,7 +23,7 @@ func TestPurge(t *testing.T) {
 		must(t, log.SaveSnapshot(t.Context(), slot-1, []byte("a snapshot")))
 		must(t, log.Trim(slot))
 	}
-	want := func(when string, there bool) {
+	wantOnDisk := func(when string, want bool) {
 		t.Helper()
 		found := false
 		files, _ := filepath.Glob(filepath.Join(dir, "*"))
@@ -31,23 +31,23 @@ func TestPurge(t *testing.T) {
 			data, _ := os.ReadFile(file)
 			found = found || bytes.Contains(data, []byte("kim"))
 		}
-		if found != there {
-			t.Errorf("%s: on the disk: %v, want %v", when, found, there)
+		if found != want {
+			t.Errorf("%s: on the disk: %v, want %v", when, found, want)
 		}
 	}
 	create("kim was here")
 	create("and went")
 	trim(2)
-	want("trimmed", true)
+	wantOnDisk("trimmed", true)
 	must(t, log.Purge())
-	want("purged beside a slot that is kept", true)
+	wantOnDisk("purged beside a slot that is kept", true)
 	create("a third")
 	trim(3)
-	want("that one trimmed, too", false)
+	wantOnDisk("that one trimmed, too", false)
 	create("kim is back")
 	trim(5)
 	must(t, log.Purge())
-	want("purged as a whole", false)
+	wantOnDisk("purged as a whole", false)
 	must(t, log.Close())
 	log, report, err := filelog.Open(dir, filelog.Options{})
 	if err != nil || report.Tail != 4 || report.First != 5 {

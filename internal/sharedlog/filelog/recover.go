@@ -19,43 +19,43 @@ import (
 const (
 	segmentSuffix  = ".log"
 	snapshotSuffix = ".snapshot"
-	temporary      = ".tmp"
+	tempSuffix     = ".tmp"
 	floorName      = "floor"
 	floorMagic     = "dongneFL"
 	floorBytes     = 32
 )
 
-// recover reads the directory into l.
-func (l *Log) recover() (Report, error) {
+// recoverState reads the directory into l.
+func (l *Log) recoverState() (Report, error) {
 	names, err := l.files.list()
 	if err != nil {
 		return Report{}, err
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, temporary) {
+		if strings.HasSuffix(name, tempSuffix) {
 			if err := l.files.remove(name); err != nil {
 				return Report{}, err
 			}
 		}
 	}
-	snapshots := slots(names, snapshotSuffix)
+	snapshots := slotsInNames(names, snapshotSuffix)
 	if len(snapshots) > 0 {
-		l.snapshot = snapshots[len(snapshots)-1]
+		l.snapshotSlot = snapshots[len(snapshots)-1]
 	}
-	cut, err := l.load(slots(names, segmentSuffix))
+	cut, err := l.loadSegments(slotsInNames(names, segmentSuffix))
 	if err != nil {
 		return Report{}, err
 	}
-	if l.snapshot > l.tail {
+	if l.snapshotSlot > l.tail {
 		return Report{}, fmt.Errorf("%w: %s covers slot %d, but the last slot in %s is %d",
-			sharedlog.ErrAhead, fileName(l.snapshot, snapshotSuffix), l.snapshot, l.segments[len(l.segments)-1].name, l.tail)
+			sharedlog.ErrAhead, fileName(l.snapshotSlot, snapshotSuffix), l.snapshotSlot, l.segments[len(l.segments)-1].name, l.tail)
 	}
-	if l.snapshot+1 < l.floor {
+	if l.snapshotSlot+1 < l.floor {
 		return Report{}, fmt.Errorf("%w: slots below %d were trimmed, but there is no snapshot of slot %d or later",
 			sharedlog.ErrDamaged, l.floor, l.floor-1)
 	}
 	for _, slot := range snapshots {
-		if slot < l.snapshot {
+		if slot < l.snapshotSlot {
 			if err := l.files.remove(fileName(slot, snapshotSuffix)); err != nil {
 				return Report{}, err
 			}
@@ -64,8 +64,8 @@ func (l *Log) recover() (Report, error) {
 	return Report{Segments: len(l.segments), First: l.floor, Tail: l.tail, Cut: cut}, nil
 }
 
-// slots returns the slots in the names with a suffix, ascending.
-func slots(names []string, suffix string) []uint64 {
+// slotsInNames returns the slots in the names with a suffix, ascending.
+func slotsInNames(names []string, suffix string) []uint64 {
 	var found []uint64
 	for _, name := range names {
 		digits, ok := strings.CutSuffix(name, suffix)
@@ -79,26 +79,26 @@ func slots(names []string, suffix string) []uint64 {
 
 func fileName(slot uint64, suffix string) string { return fmt.Sprintf("%020d%s", slot, suffix) }
 
-// load opens the segments with these first slots and verifies that together they hold every slot from the floor on.
-func (l *Log) load(firsts []uint64) (cut Cut, err error) {
+// loadSegments opens the segments with these first slots and verifies that together they hold every slot from the floor on.
+func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 	floorID, err := l.loadFloor()
 	if err != nil {
 		return Cut{}, err
 	}
-	if len(firsts) == 0 {
-		return Cut{}, l.create()
+	if len(firstSlots) == 0 {
+		return Cut{}, l.createEmptyLog()
 	}
-	for len(firsts) > 1 && firsts[1] <= l.floor { // wholly below the floor: a trim did not get as far
-		if err := l.files.remove(fileName(firsts[0], segmentSuffix)); err != nil {
+	for len(firstSlots) > 1 && firstSlots[1] <= l.floor { // wholly below the floor: a trim did not get as far
+		if err := l.files.remove(fileName(firstSlots[0], segmentSuffix)); err != nil {
 			return Cut{}, err
 		}
-		firsts = firsts[1:]
+		firstSlots = firstSlots[1:]
 	}
 	var content []byte
-	for i, first := range firsts {
-		old := l.isOld(i, len(firsts))
+	for i, first := range firstSlots {
+		old := l.isOld(i, len(firstSlots))
 		if old {
-			err = l.loadEnds(first, firsts[i+1])
+			err = l.loadEnds(first, firstSlots[i+1])
 		} else {
 			content, err = l.loadSegment(first, content)
 		}
@@ -110,8 +110,8 @@ func (l *Log) load(firsts []uint64) (cut Cut, err error) {
 			return Cut{}, fmt.Errorf("%w: %s and %s belong to different logs",
 				sharedlog.ErrDamaged, floorName, s.name)
 		}
-		if i+1 < len(firsts) && !old {
-			if err := s.checkEnd(firsts[i+1]); err != nil {
+		if i+1 < len(firstSlots) && !old {
+			if err := s.checkEnd(firstSlots[i+1]); err != nil {
 				return Cut{}, err
 			}
 		}
@@ -122,7 +122,7 @@ func (l *Log) load(firsts []uint64) (cut Cut, err error) {
 			sharedlog.ErrDamaged, l.segments[0].first, l.tail, l.floor)
 	}
 	last := l.segments[len(l.segments)-1]
-	if cut, err = last.cut(content); err != nil {
+	if cut, err = last.discardTornWrite(content); err != nil {
 		return Cut{}, err
 	}
 	// A record or a name that the process before wrote and did not live to sync may so far stand in memory only.
@@ -171,25 +171,25 @@ func (l *Log) checkHeader(s *segment, first uint64, content []byte) error {
 		return err
 	}
 	if len(l.segments) == 1 {
-		l.id = s.log
+		l.id = s.logID
 	}
-	if s.first != first || s.log != l.id {
+	if s.first != first || s.logID != l.id {
 		return fmt.Errorf("%w: %s belongs to another log, or does not start at the slot in its name",
 			sharedlog.ErrDamaged, s.name)
 	}
 	return nil
 }
 
-// create begins a log in an empty directory.
-func (l *Log) create() error {
-	if l.floor > 1 || l.snapshot > 0 {
+// createEmptyLog begins a log in an empty directory.
+func (l *Log) createEmptyLog() error {
+	if l.floor > 1 || l.snapshotSlot > 0 {
 		return fmt.Errorf("%w: there are no segment files, but the log should start at slot %d "+
-			"and the newest snapshot is at slot %d", sharedlog.ErrAhead, l.floor, l.snapshot)
+			"and the newest snapshot is at slot %d", sharedlog.ErrAhead, l.floor, l.snapshotSlot)
 	}
 	if _, err := io.ReadFull(l.random, l.id[:]); err != nil {
 		return err
 	}
-	s, err := l.begin(1, 0)
+	s, err := l.createSegment(1, 0)
 	if err != nil {
 		return err
 	}
@@ -197,15 +197,15 @@ func (l *Log) create() error {
 	return nil
 }
 
-// begin creates a segment with room for size bytes of records, durably.
-func (l *Log) begin(first uint64, size int64) (*segment, error) {
-	s := &segment{name: fileName(first, segmentSuffix), log: l.id, first: first, end: segmentHeaderBytes}
+// createSegment creates a segment with room for size bytes of records, durably.
+func (l *Log) createSegment(first uint64, size int64) (*segment, error) {
+	s := &segment{name: fileName(first, segmentSuffix), logID: l.id, first: first, end: segmentHeaderBytes}
 	var id [16]byte
 	if _, err := io.ReadFull(l.random, id[:]); err != nil {
 		return nil, err
 	}
 	s.setID(id)
-	_, err := l.replace(s.name, func(f file) error {
+	_, err := l.replaceFile(s.name, func(f file) error {
 		if _, err := f.WriteAt(s.encodeHeader(), 0); err != nil {
 			return err
 		}
@@ -215,18 +215,18 @@ func (l *Log) begin(first uint64, size int64) (*segment, error) {
 	return s, err
 }
 
-// replace writes a file under a temporary name, gives it its name when it is durable, and makes that durable. write syncs.
-func (l *Log) replace(name string, write func(file) error) (file, error) {
-	f, err := l.files.open(name+temporary, true)
+// replaceFile writes a file under a temporary name, gives it its name when it is durable, and makes that durable. write syncs.
+func (l *Log) replaceFile(name string, write func(file) error) (file, error) {
+	f, err := l.files.open(name+tempSuffix, true)
 	if err != nil {
 		return nil, err
 	}
 	err = write(f)
 	if err == nil {
-		err = l.files.rename(name+temporary, name)
+		err = l.files.rename(name+tempSuffix, name)
 	}
 	if err != nil {
-		return nil, errors.Join(err, f.Close(), l.files.remove(name+temporary))
+		return nil, errors.Join(err, f.Close(), l.files.remove(name+tempSuffix))
 	}
 	if err := l.files.syncDir(); err != nil {
 		// Not wrapped: even for want of space this is not a clean refusal, since the new name may last.
@@ -237,7 +237,7 @@ func (l *Log) replace(name string, write func(file) error) (file, error) {
 
 // replaceContent is replace for content that fits in memory, in parts.
 func (l *Log) replaceContent(name string, parts ...[]byte) error {
-	f, err := l.replace(name, func(f file) error {
+	f, err := l.replaceFile(name, func(f file) error {
 		at := int64(0)
 		for _, part := range parts {
 			if _, err := f.WriteAt(part, at); err != nil {
@@ -263,7 +263,7 @@ func (l *Log) loadFloor() (id uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if len(content) != floorBytes || string(content[:8]) != floorMagic || headerSum(content) != binary.LittleEndian.Uint32(content[12:]) {
+	if len(content) != floorBytes || string(content[:8]) != floorMagic || headerChecksum(content) != binary.LittleEndian.Uint32(content[12:]) {
 		return 0, fmt.Errorf("%w: the file %s is invalid", sharedlog.ErrDamaged, floorName)
 	}
 	if version := binary.LittleEndian.Uint32(content[8:]); version != segmentVersion {
@@ -286,17 +286,17 @@ func (l *Log) readFile(name string) ([]byte, error) {
 // Trim moves the floor up to a slot, durably, and deletes the segments wholly below it. No slot below the floor is ever
 // created again. The slots must be covered by a snapshot.
 func (l *Log) Trim(slot uint64) error {
-	l.keep.Lock()
-	defer l.keep.Unlock()
+	l.snapshotMu.Lock()
+	defer l.snapshotMu.Unlock()
 	if slot <= l.First() {
 		return nil
 	}
-	if l.damaged {
+	if l.snapshotDamaged {
 		return fmt.Errorf("filelog: trim below slot %d: the snapshot is damaged", slot)
 	}
-	if slot > l.snapshot+1 {
+	if slot > l.snapshotSlot+1 {
 		return fmt.Errorf("filelog: trim below slot %d: the newest snapshot covers only slot %d",
-			slot, l.snapshot)
+			slot, l.snapshotSlot)
 	}
 	if err := l.Failed(); err != nil {
 		return err
@@ -304,23 +304,23 @@ func (l *Log) Trim(slot uint64) error {
 	if err := l.replaceContent(floorName, l.encodeFloor(slot)); err != nil {
 		return fmt.Errorf("filelog: trim: %w", err)
 	}
-	return l.drop(slot)
+	return l.dropBelow(slot)
 }
 
 // Purge takes trimmed slots off the disk that Trim left there because a segment has them and later ones, or is the last: that one takes no more
 // slots then, and goes with the next Trim if it has some that are kept.
 func (l *Log) Purge() error {
-	l.keep.Lock()
-	defer l.keep.Unlock()
+	l.snapshotMu.Lock()
+	defer l.snapshotMu.Unlock()
 	if err := l.rotateBelow(l.First()); err != nil {
 		return fmt.Errorf("filelog: purge: %w", err)
 	}
-	return l.drop(l.First())
+	return l.dropBelow(l.First())
 }
 
-// drop raises the floor, and deletes the segments below it.
-func (l *Log) drop(floor uint64) error {
-	for _, s := range l.raise(floor) {
+// dropBelow raises the floor, and deletes the segments below it.
+func (l *Log) dropBelow(floor uint64) error {
+	for _, s := range l.raiseFloor(floor) {
 		if err := errors.Join(s.file.Close(), l.files.remove(s.name)); err != nil {
 			return fmt.Errorf("filelog: trim: %w", err)
 		}
@@ -334,23 +334,23 @@ func (l *Log) encodeFloor(slot uint64) []byte {
 	binary.LittleEndian.PutUint32(content[8:], segmentVersion)
 	copy(content[16:24], l.id[:8])
 	binary.LittleEndian.PutUint64(content[24:], slot)
-	binary.LittleEndian.PutUint32(content[12:], headerSum(content))
+	binary.LittleEndian.PutUint32(content[12:], headerChecksum(content))
 	return content
 }
 
-// raise sets the floor and returns the segments wholly below it, which are no longer the log's. The last one stays.
-func (l *Log) raise(floor uint64) (gone []*segment) {
-	l.write.Lock()
-	defer l.write.Unlock()
-	l.read.Lock()
-	defer l.read.Unlock()
-	keep := 0
-	for keep+1 < len(l.segments) && l.segments[keep+1].first <= floor {
-		keep++
+// raiseFloor sets the floor and returns the segments wholly below it, which are no longer the log's. The last one stays.
+func (l *Log) raiseFloor(floor uint64) (removed []*segment) {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	l.indexMu.Lock()
+	defer l.indexMu.Unlock()
+	firstKept := 0
+	for firstKept+1 < len(l.segments) && l.segments[firstKept+1].first <= floor {
+		firstKept++
 	}
-	gone, l.segments = l.segments[:keep], slices.Clone(l.segments[keep:])
+	removed, l.segments = l.segments[:firstKept], slices.Clone(l.segments[firstKept:])
 	l.floor = floor
-	return gone
+	return removed
 }
 
 // SaveSnapshot stores the state after a slot of this log, durably, and deletes older snapshots. Slots can be created
@@ -361,11 +361,11 @@ func (l *Log) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error 
 
 // SaveSnapshotParts implements live.PartsStore.
 func (l *Log) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte) error {
-	l.keep.Lock()
-	defer l.keep.Unlock()
-	if tail := l.Tail(); slot == 0 || slot > tail || slot < l.snapshot {
+	l.snapshotMu.Lock()
+	defer l.snapshotMu.Unlock()
+	if tail := l.Tail(); slot == 0 || slot > tail || slot < l.snapshotSlot {
 		return fmt.Errorf("filelog: save a snapshot of slot %d: the log ends at slot %d, "+
-			"and the newest snapshot is at slot %d", slot, tail, l.snapshot)
+			"and the newest snapshot is at slot %d", slot, tail, l.snapshotSlot)
 	}
 	if err := l.Failed(); err != nil {
 		return err
@@ -376,8 +376,8 @@ func (l *Log) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte)
 		}
 		return fmt.Errorf("filelog: save a snapshot of slot %d: %w", slot, err)
 	}
-	old := l.snapshot
-	l.snapshot, l.damaged = slot, false
+	old := l.snapshotSlot
+	l.snapshotSlot, l.snapshotDamaged = slot, false
 	if old > 0 && old < slot {
 		if err := l.files.remove(fileName(old, snapshotSuffix)); err != nil {
 			return fmt.Errorf("filelog: remove the snapshot of slot %d: %w", old, err)
@@ -398,12 +398,12 @@ func (l *Log) LoadSnapshot(ctx context.Context) ([]byte, error) {
 
 // OpenSnapshot implements live.FileStore.
 func (l *Log) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
-	l.keep.Lock()
-	defer l.keep.Unlock()
-	if l.snapshot == 0 || l.damaged {
+	l.snapshotMu.Lock()
+	defer l.snapshotMu.Unlock()
+	if l.snapshotSlot == 0 || l.snapshotDamaged {
 		return nil, fmt.Errorf("filelog: %w: no snapshot", sharedlog.ErrAbsent)
 	}
-	f, err := l.files.open(fileName(l.snapshot, snapshotSuffix), false)
+	f, err := l.files.open(fileName(l.snapshotSlot, snapshotSuffix), false)
 	if err != nil {
 		return nil, fmt.Errorf("filelog: open snapshot: %w", err)
 	}
@@ -412,22 +412,22 @@ func (l *Log) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
 
 // SnapshotFile returns the path of the newest snapshot, for messages.
 func (l *Log) SnapshotFile() string {
-	l.keep.Lock()
-	defer l.keep.Unlock()
-	return filepath.Join(l.dir, fileName(l.snapshot, snapshotSuffix))
+	l.snapshotMu.Lock()
+	defer l.snapshotMu.Unlock()
+	return filepath.Join(l.dir, fileName(l.snapshotSlot, snapshotSuffix))
 }
 
 // AbandonSnapshot implements live.Recoverer. Trim deletes only entire segments, so a trimmed log may
 // still have all its slots on disk. In that case they become readable again until the next Trim.
 // No file changes.
 func (l *Log) AbandonSnapshot(context.Context) error {
-	l.keep.Lock()
-	defer l.keep.Unlock()
-	l.write.Lock()
-	defer l.write.Unlock()
-	l.read.Lock()
-	defer l.read.Unlock()
-	l.damaged = true
+	l.snapshotMu.Lock()
+	defer l.snapshotMu.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	l.indexMu.Lock()
+	defer l.indexMu.Unlock()
+	l.snapshotDamaged = true
 	if l.segments[0].first == 1 {
 		l.floor = 1
 	}

@@ -25,7 +25,7 @@ func (d Damage) String() string {
 
 // Salvage reads what a log has that Open refuses because it is damaged: it calls do with the newest snapshot as slot 0, if there is one, and with
 // the slots that are whole, in order. It returns what is missing between and behind them, and changes nothing.
-func Salvage(dir string, do func(slot uint64, data []byte) error) (damage []Damage, err error) {
+func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []Damage, err error) {
 	files, err := openDir(dir)
 	if err != nil {
 		return nil, err
@@ -35,20 +35,20 @@ func Salvage(dir string, do func(slot uint64, data []byte) error) (damage []Dama
 	if err != nil {
 		return nil, err
 	}
-	if all := slots(names, snapshotSuffix); len(all) > 0 {
-		snapshot, err := l.readFile(fileName(all[len(all)-1], snapshotSuffix))
+	if snapshots := slotsInNames(names, snapshotSuffix); len(snapshots) > 0 {
+		snapshot, err := l.readFile(fileName(snapshots[len(snapshots)-1], snapshotSuffix))
 		if err == nil {
-			err = do(0, snapshot)
+			err = visit(0, snapshot)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	last := uint64(0)
-	var torn *Damage // behind the last slot
-	for i, first := range slots(names, segmentSuffix) {
+	lastSlot := uint64(0)
+	var trailing *Damage // behind the last slot
+	for i, first := range slotsInNames(names, segmentSuffix) {
 		if i == 0 {
-			last = first - 1
+			lastSlot = first - 1
 		}
 		s := &segment{name: fileName(first, segmentSuffix)}
 		content, err := l.readFile(s.name)
@@ -56,11 +56,11 @@ func Salvage(dir string, do func(slot uint64, data []byte) error) (damage []Dama
 			return nil, err
 		}
 		end := int64(segmentHeaderBytes) // of the last slot
-		whole := s.decodeHeader(content) == nil
-		for at := end; whole && at+recordHeaderBytes < int64(len(content)); {
+		headerOK := s.decodeHeader(content) == nil
+		for at := end; headerOK && at+recordHeaderBytes < int64(len(content)); {
 			slot := binary.LittleEndian.Uint64(content[at+8:])
 			var data []byte
-			ok := slot >= max(first, last+1) && slot-first < uint64(len(content)) // or it cannot stand here
+			ok := slot >= max(first, lastSlot+1) && slot-first < uint64(len(content)) // or it cannot stand here
 			if ok {
 				_, data, ok = s.parseRecord(content[at:])
 			}
@@ -68,22 +68,22 @@ func Salvage(dir string, do func(slot uint64, data []byte) error) (damage []Dama
 				at += recordAlign
 				continue
 			}
-			if slot != last+1 {
-				place := cmp.Or(torn, &Damage{File: s.name, Offset: end})
-				damage = append(damage, Damage{place.File, place.Offset, last, slot})
+			if slot != lastSlot+1 {
+				start := cmp.Or(trailing, &Damage{File: s.name, Offset: end})
+				damage = append(damage, Damage{start.File, start.Offset, lastSlot, slot})
 			}
-			if err := do(slot, data); err != nil {
+			if err := visit(slot, data); err != nil {
 				return nil, err
 			}
 			at += recordBytes(len(data))
-			last, end, torn = slot, at, nil
+			lastSlot, end, trailing = slot, at, nil
 		}
-		if torn == nil && (!whole || len(bytes.Trim(content[min(end, int64(len(content))):], "\x00")) > 0) {
-			torn = &Damage{File: s.name, Offset: end}
+		if trailing == nil && (!headerOK || len(bytes.Trim(content[min(end, int64(len(content))):], "\x00")) > 0) {
+			trailing = &Damage{File: s.name, Offset: end}
 		}
 	}
-	if torn != nil {
-		damage = append(damage, Damage{torn.File, torn.Offset, last, 0})
+	if trailing != nil {
+		damage = append(damage, Damage{trailing.File, trailing.Offset, lastSlot, 0})
 	}
 	return damage, nil
 }

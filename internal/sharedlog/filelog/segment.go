@@ -20,14 +20,14 @@ const (
 
 // segment is one file of the log.
 type segment struct {
-	name    string
-	file    file
-	log, id [16]byte
-	seed    uint32 // CRC of the id, with which every record's starts
-	first   uint64 // slot
-	entries []entry
-	end     int64 // where the next record goes
-	size    int64 // of the file, which is zeros from end on
+	name      string
+	file      file
+	logID, id [16]byte
+	seed      uint32 // CRC of the id, with which every record's starts
+	first     uint64 // slot
+	entries   []entry
+	end       int64 // where the next record goes
+	size      int64 // of the file, which is zeros from end on
 }
 
 // entry is where a slot's record stands.
@@ -46,15 +46,15 @@ func (s *segment) encodeHeader() []byte {
 	h := make([]byte, segmentHeaderBytes)
 	copy(h, segmentMagic)
 	binary.LittleEndian.PutUint32(h[8:], segmentVersion)
-	copy(h[16:], s.log[:])
+	copy(h[16:], s.logID[:])
 	copy(h[32:], s.id[:])
 	binary.LittleEndian.PutUint64(h[48:], s.first)
-	binary.LittleEndian.PutUint32(h[12:], headerSum(h))
+	binary.LittleEndian.PutUint32(h[12:], headerChecksum(h))
 	return h
 }
 
-// headerSum returns the checksum of a header: of all but bytes 12 to 15.
-func headerSum(h []byte) uint32 {
+// headerChecksum returns the checksum of a header: of all but bytes 12 to 15.
+func headerChecksum(h []byte) uint32 {
 	return crc32.Update(wire.Checksum(h[:12]), wire.Castagnoli, h[16:])
 }
 
@@ -63,14 +63,14 @@ func (s *segment) decodeHeader(h []byte) error {
 	switch {
 	case len(h) < segmentHeaderBytes || string(h[:8]) != segmentMagic:
 		return fmt.Errorf("%w: %s is not a segment file", sharedlog.ErrDamaged, s.name)
-	case binary.LittleEndian.Uint32(h[12:]) != headerSum(h[:segmentHeaderBytes]):
+	case binary.LittleEndian.Uint32(h[12:]) != headerChecksum(h[:segmentHeaderBytes]):
 		return fmt.Errorf("%w: %s: the header (bytes 0 to %d) does not match its checksum",
 			sharedlog.ErrDamaged, s.name, segmentHeaderBytes-1)
 	case binary.LittleEndian.Uint32(h[8:]) != segmentVersion:
 		return fmt.Errorf("%s has format version %d, but this program supports only version %d",
 			s.name, binary.LittleEndian.Uint32(h[8:]), segmentVersion)
 	}
-	s.log, s.first = [16]byte(h[16:32]), binary.LittleEndian.Uint64(h[48:])
+	s.logID, s.first = [16]byte(h[16:32]), binary.LittleEndian.Uint64(h[48:])
 	s.setID([16]byte(h[32:48]))
 	return nil
 }
@@ -86,13 +86,13 @@ func (s *segment) appendRecord(b []byte, slot uint64, payload []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, 0)
 	b = binary.LittleEndian.AppendUint64(b, slot)
 	b = append(b, payload...)
-	binary.LittleEndian.PutUint32(b[start+4:], s.recordSum(b[start:]))
+	binary.LittleEndian.PutUint32(b[start+4:], s.recordChecksum(b[start:]))
 	var zeros [recordAlign]byte
 	return append(b, zeros[:recordBytes(len(payload))-recordHeaderBytes-int64(len(payload))]...)
 }
 
-// recordSum returns the checksum of a record without its padding.
-func (s *segment) recordSum(record []byte) uint32 {
+// recordChecksum returns the checksum of a record without its padding.
+func (s *segment) recordChecksum(record []byte) uint32 {
 	sum := crc32.Update(s.seed, wire.Castagnoli, record[:4])
 	return crc32.Update(sum, wire.Castagnoli, record[8:])
 }
@@ -107,7 +107,7 @@ func (s *segment) parseRecord(b []byte) (slot uint64, payload []byte, ok bool) {
 		return 0, nil, false
 	}
 	record := b[:recordHeaderBytes+length]
-	if s.recordSum(record) != binary.LittleEndian.Uint32(b[4:]) {
+	if s.recordChecksum(record) != binary.LittleEndian.Uint32(b[4:]) {
 		return 0, nil, false
 	}
 	return binary.LittleEndian.Uint64(b[8:]), record[recordHeaderBytes:], true
@@ -120,7 +120,7 @@ func (s *segment) scan(content []byte) error {
 		want := s.first + uint64(len(s.entries))
 		slot, payload, ok := s.parseRecord(content[s.end:])
 		if !ok {
-			return s.nothingAfter(content, want)
+			return s.checkNoLaterRecord(content, want)
 		}
 		if slot != want {
 			return fmt.Errorf("%w: %s at byte %d holds slot %d instead of slot %d",
@@ -142,9 +142,9 @@ func (s *segment) checkEnd(nextFirst uint64) error {
 		sharedlog.ErrDamaged, s.name, s.end, end, fileName(nextFirst, segmentSuffix))
 }
 
-// nothingAfter returns an error when a valid record of slot want or a later one follows the end. Earlier slots do not
+// checkNoLaterRecord returns an error when a valid record of slot want or a later one follows the end. Earlier slots do not
 // count: a payload may quote them.
-func (s *segment) nothingAfter(content []byte, want uint64) error {
+func (s *segment) checkNoLaterRecord(content []byte, want uint64) error {
 	for at := s.end + recordAlign; at+recordHeaderBytes < s.size; at += recordAlign {
 		slot := binary.LittleEndian.Uint64(content[at+8:])
 		if slot < want || slot-want > uint64(s.size) {
@@ -158,8 +158,8 @@ func (s *segment) nothingAfter(content []byte, want uint64) error {
 	return nil
 }
 
-// cut overwrites what follows the end with zeros, if it is not zeros already, and says what it was. It does not sync.
-func (s *segment) cut(content []byte) (Cut, error) {
+// discardTornWrite overwrites what follows the end with zeros, if it is not zeros already, and says what it was. It does not sync.
+func (s *segment) discardTornWrite(content []byte) (Cut, error) {
 	rest := bytes.TrimRight(content[min(s.end, s.size):], "\x00") // the last padding may be beyond the end of the file
 	if len(rest) == 0 {
 		return Cut{}, nil
@@ -177,17 +177,17 @@ func (s *segment) extend(size int64) error {
 	for at := s.size; at < size; {
 		n, err := s.file.WriteAt(zeros[:min(size-at, growBytes)], at)
 		if at += int64(n); err != nil {
-			s.shrink()
+			s.undoExtend()
 			return err
 		}
 	}
 	if err := s.file.Sync(); err != nil {
-		s.shrink()
+		s.undoExtend()
 		return err
 	}
 	s.size = size
 	return nil
 }
 
-// shrink gives back the space of an extension that failed. If that fails too, zeros nobody counts on remain.
-func (s *segment) shrink() { _ = s.file.Truncate(s.size) }
+// undoExtend gives back the space of an extension that failed. If that fails too, zeros nobody counts on remain.
+func (s *segment) undoExtend() { _ = s.file.Truncate(s.size) }

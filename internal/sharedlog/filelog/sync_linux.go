@@ -8,10 +8,10 @@ func (f diskFile) Sync() error {
 	if err != nil {
 		return err
 	}
-	var failed error
+	var syncErr error
 	err = raw.Control(func(fd uintptr) {
 		for {
-			if failed = syscall.Fdatasync(int(fd)); failed != syscall.EINTR {
+			if syncErr = syscall.Fdatasync(int(fd)); syncErr != syscall.EINTR {
 				return
 			}
 		}
@@ -19,5 +19,5 @@ func (f diskFile) Sync() error {
 	if err != nil {
 		return err
 	}
-	return failed
+	return syncErr
 }

@@ -3,10 +3,10 @@ package filelog
 // Untrim makes the slots from slot on readable again, and reports whether the segments still hold
 // them. That is possible because Trim deletes only entire segments. No file changes.
 func (l *Log) Untrim(slot uint64) bool {
-	l.write.Lock()
-	defer l.write.Unlock()
-	l.read.Lock()
-	defer l.read.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	l.indexMu.Lock()
+	defer l.indexMu.Unlock()
 	if slot < l.segments[0].first {
 		return false
 	}
