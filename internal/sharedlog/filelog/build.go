@@ -17,9 +17,9 @@ import (
 type Builder struct {
 	dir      string
 	id       [16]byte
-	nextSlot uint64 // slot
+	nextSlot uint64
 	segment  segment
-	file     *os.File // of the last segment; nil if it is closed
+	file     *os.File // the last segment's file, or nil if it is closed
 	buffer   *bufio.Writer
 	record   []byte
 }

@@ -14,20 +14,21 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// crashModel is a log over a directory that loses what it may, and what must be true of it.
+// crashModel runs a log on a directory that loses unsynced data, and tracks the data that must
+// survive.
 type crashModel struct {
 	files      *memFS
 	rng        *rand.Rand
 	log        *Log
-	slots      [][]byte // acknowledged, or found after a restart; slot 1 first
-	pending    []byte   // the create whose outcome is unknown
-	floor      uint64   // of a trim that was acknowledged
-	snapshot   uint64   // that was acknowledged
+	slots      [][]byte // slots that were acknowledged or found after a restart, starting with slot 1
+	pending    []byte   // data of the Create whose outcome is unknown, if any
+	floor      uint64   // the highest acknowledged floor
+	snapshot   uint64   // slot of the newest acknowledged snapshot
 	tornWrites int
 	grow       int64
 }
 
-// small options, so that extensions and new segments are frequent.
+// options returns small sizes, so that extensions and new segments are frequent.
 func (v *crashModel) options() Options {
 	return Options{SegmentBytes: 6000, grow: v.grow, files: v.files, Rand: readerOf(v.rng)}
 }
@@ -43,7 +44,7 @@ func (r randReader) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// start opens the log, and compares it with what must have survived.
+// start opens the log and checks that it has all data that must have survived.
 func (v *crashModel) start() error {
 	log, report, err := Open("memory", v.options())
 	if err != nil {
@@ -91,14 +92,14 @@ func (v *crashModel) verify() error {
 
 func (v *crashModel) payload() []byte {
 	data := make([]byte, 1+v.rng.IntN(1200))
-	if v.rng.IntN(3) > 0 { // else zeros: a torn record may look whole in its middle
+	if v.rng.IntN(3) > 0 { // otherwise use zeros, with which a partial record may look complete
 		readerOf(v.rng).Read(data)
 	}
 	data[0] = 1
 	return data
 }
 
-// randomStep does one thing to the log.
+// randomStep performs one random operation on the log or its disk.
 func (v *crashModel) randomStep() error {
 	slot := uint64(len(v.slots)) + 1
 	switch percent := v.rng.IntN(100); {
@@ -134,7 +135,8 @@ func (v *crashModel) create(slot uint64) error {
 	case outcome == sharedlog.Created && err == nil:
 		v.slots = append(v.slots, data)
 	case outcome == sharedlog.NotApplied && err != nil && (v.files.full || v.files.dead):
-	case outcome == sharedlog.Unknown && v.files.full && !v.files.dead: // undoing found no space either
+	// The disk was also too full to undo the write.
+	case outcome == sharedlog.Unknown && v.files.full && !v.files.dead:
 		v.files.full = false
 		if outcome, err := v.log.Create(context.Background(), slot, data); outcome != sharedlog.Created && !v.files.dead {
 			return fmt.Errorf("create of slot %d, repeated with space: %v, %v", slot, outcome, err)
@@ -143,14 +145,15 @@ func (v *crashModel) create(slot uint64) error {
 		}
 	case outcome == sharedlog.Unknown && v.files.dead:
 		v.pending = data
-		v.files.crashAtCall = v.files.calls // nothing else is to be counted
+		v.files.crashAtCall = v.files.calls // the process has died, so no later call triggers a crash
 	default:
 		return fmt.Errorf("create of slot %d: %v, %v", slot, outcome, err)
 	}
 	return nil
 }
 
-// runCrashes lives through so many deaths of the process.
+// runCrashes starts the log n times, and performs random operations until the process dies. It
+// returns the first violation.
 func (v *crashModel) runCrashes(n int) error {
 	for range n {
 		v.files.crashAtCall = v.files.calls + 1 + v.rng.IntN(60)
@@ -170,8 +173,9 @@ func newCrashModel(seed uint64) *crashModel {
 	return &crashModel{files: newMemFS(seed), rng: rand.New(rand.NewPCG(seed, 2)), floor: 1, grow: 2048}
 }
 
-// TestPowerFailures kills the process in any call, with and without the power, over and over: what was acknowledged is
-// there, what was not is there at most once and whole, and the log goes on.
+// TestPowerFailures repeatedly kills the process during a random call, with or without a power
+// failure. Acknowledged slots must survive, an unacknowledged slot must be complete or absent, and
+// the log must accept further writes.
 func TestPowerFailures(t *testing.T) {
 	seeds := testsize.Seeds(t, 30, math.MaxInt)
 	slots, tornWrites := 0, 0
@@ -187,14 +191,16 @@ func TestPowerFailures(t *testing.T) {
 	}
 }
 
-// After a failed sync the log writes nothing more, though the next sync would succeed. The second half is the mutant: a
-// log that syncs again and believes it loses what it acknowledged.
+// After a failed sync, the log rejects writes even though the next sync would succeed. The case
+// syncsAgain is a mutant that retries the sync and trusts the result. It must lose an acknowledged
+// slot.
 func TestFailedSyncStopsWrites(t *testing.T) {
 	for _, syncsAgain := range []bool{false, true} {
 		lost := false
 		for seed := range uint64(20) {
 			v := newCrashModel(seed)
-			v.grow = 6000 // room for both slots: it is the sync of a record that fails
+			// Space for both slots, so the failing sync is for a record and not for an extension.
+			v.grow = 6000
 			must(t, v.start())
 			must(t, v.create(1))
 			v.files.syncFails = true

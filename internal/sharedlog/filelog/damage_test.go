@@ -12,7 +12,8 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 )
 
-// writeLog returns a memory with a log of these payloads, closed, and its only segment.
+// writeLog writes the payloads to a new log and closes it. It returns the log's directory and its
+// only segment.
 func writeLog(t *testing.T, payloads ...string) (*memFS, *inode) {
 	t.Helper()
 	m := newMemFS(1)
@@ -24,7 +25,7 @@ func writeLog(t *testing.T, payloads ...string) (*memFS, *inode) {
 	return m, m.current[fileName(1, segmentSuffix)]
 }
 
-// reopen opens the log in m and returns what it holds.
+// reopen opens the log in m and returns the payloads of its slots.
 func reopen(t *testing.T, m *memFS) ([]string, Report, error) {
 	t.Helper()
 	log, report, err := Open("memory", Options{files: m, grow: 1024})
@@ -43,7 +44,8 @@ func reopen(t *testing.T, m *memFS) ([]string, Report, error) {
 	return got, report, nil
 }
 
-// checkAppendWorks appends a slot to the log in m and finds it again.
+// checkAppendWorks appends a slot to the log in m, which has the slots before, and checks that it
+// survives a reopen.
 func checkAppendWorks(t *testing.T, m *memFS, before []string) {
 	t.Helper()
 	log := openIn(t, m, 0)
@@ -59,13 +61,13 @@ func payloads() []string {
 	return []string{"one", strings.Repeat("two ", 40), "three, and a little more", strings.Repeat("\x00four", 30)}
 }
 
-// isPrefix compares what was recovered with what was written.
+// isPrefix reports whether got is a prefix of want.
 func isPrefix(got, want []string) bool {
 	return len(got) <= len(want) && strings.Join(got, "|") == strings.Join(want[:len(got)], "|")
 }
 
-// The log is cut at every byte, by the end of the file and by zeros to it: each cut leaves a prefix, is reported, and the
-// log goes on.
+// The test truncates the segment at every byte, or zeroes it from there on. Open must recover a
+// prefix of the slots and report the discarded bytes, and the log must accept further writes.
 func TestCrashAtEveryByte(t *testing.T) {
 	want := payloads()
 	_, intact := writeLog(t, want...)
@@ -99,8 +101,9 @@ func TestCrashAtEveryByte(t *testing.T) {
 	}
 }
 
-// Every bit of the file is flipped. A flip before the last record is refused with its file and place, or changes nothing
-// (padding); one in the last record cuts it off, at worst; no flip ever changes what is read.
+// The test flips each bit of the segment in turn. A flip before the last record must cause an error
+// with the file and offset, unless it is in padding. A flip in the last record may at worst discard
+// that record. No flip may change the data that is read.
 func TestFlipEveryBit(t *testing.T) {
 	want := payloads()
 	_, intact := writeLog(t, want...)
@@ -148,7 +151,8 @@ func TestDamageErrorHasFileAndOffset(t *testing.T) {
 	}
 }
 
-// Two records change places, wherever they stand; the last two as well, which must not pass for an unfinished write.
+// Swapping any two records is damage. That includes the last two, which must not be mistaken for an
+// interrupted write.
 func TestSwappedRecordsAreDamage(t *testing.T) {
 	all := []string{"record one", "record two", "record six", "record ten"}
 	size := int(recordBytes(len(all[0])))
@@ -166,8 +170,9 @@ func TestSwappedRecordsAreDamage(t *testing.T) {
 	}
 }
 
-// A segment is begun in a file that still holds the records of another: none of them is accepted, not even those that
-// stand where the next slot belongs and carry its number. The mutant gives both segments one id.
+// A new segment starts in a file that still contains the records of another segment. None of them
+// may be accepted, although they have the expected offsets and slot numbers. The case sameID is a
+// mutant that gives both segments the same ID.
 func TestStaleRecordsAreIgnored(t *testing.T) {
 	for _, sameID := range []bool{false, true} {
 		m, f := writeLog(t, "stale one", "stale two", "stale six")
@@ -191,7 +196,8 @@ func TestStaleRecordsAreIgnored(t *testing.T) {
 	}
 }
 
-// A payload may hold a copy of the very bytes of the log: cut short, it is an unfinished write, not damage.
+// A payload may contain a copy of earlier records. If its write is interrupted, Open must not
+// mistake these copies for signs of damage.
 func TestTornPayloadWithCopiedRecords(t *testing.T) {
 	m, f := writeLog(t, "one", "two")
 	quote := string(f.current[segmentHeaderBytes:][:2*recordBytes(3)])
@@ -205,7 +211,7 @@ func TestTornPayloadWithCopiedRecords(t *testing.T) {
 	}
 }
 
-// writeSegments writes slots until there are several segments.
+// writeSegments fills the log in m up to the given slot, which must take at least three segments.
 func writeSegments(t *testing.T, m *memFS, slots uint64) *Log {
 	t.Helper()
 	log := openIn(t, m, 1024)
@@ -218,7 +224,7 @@ func writeSegments(t *testing.T, m *memFS, slots uint64) *Log {
 	return log
 }
 
-// A segment that is gone, short, renamed or of another log is refused with its name.
+// Open fails if a segment is missing, truncated, renamed, from another log or in an unknown format.
 func TestInconsistentSegmentsAreRejected(t *testing.T) {
 	second, third := fileName(5, segmentSuffix), fileName(9, segmentSuffix)
 	for name, damage := range map[string]func(*memFS){
@@ -252,7 +258,7 @@ func TestInconsistentSegmentsAreRejected(t *testing.T) {
 	}
 }
 
-// A snapshot that is newer than its log is refused, and the message names both.
+// Open fails if the snapshot is newer than the log, and the error names both files.
 func TestSnapshotAheadOfLog(t *testing.T) {
 	m := newMemFS(1)
 	log := writeSegments(t, m, 12)
@@ -279,7 +285,7 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	}
 }
 
-// Below the floor every slot is taken for ever, and segments go.
+// After Trim, every slot below the floor stays Taken, and the old segments are deleted.
 func TestTrim(t *testing.T) {
 	m := newMemFS(1)
 	log := writeSegments(t, m, 12)
@@ -313,7 +319,8 @@ func TestTrim(t *testing.T) {
 		}
 		log.Close()
 		m.restart(true)
-		m.current[fileName(1, segmentSuffix)], m.current[fileName(3, snapshotSuffix)] = first, first // removed, but not for certain
+		// Simulate deletions that were lost in the crash.
+		m.current[fileName(1, segmentSuffix)], m.current[fileName(3, snapshotSuffix)] = first, first
 		log = openIn(t, m, 1024)
 	}
 	if _, ok := m.current[fileName(1, segmentSuffix)]; ok {
@@ -329,7 +336,7 @@ func TestTrim(t *testing.T) {
 	}
 }
 
-// sumRecordBytes returns how much the records of some slots take.
+// sumRecordBytes returns the total size of the records of the slots in [from, to].
 func sumRecordBytes(t *testing.T, log *Log, from, to uint64) (sum int64) {
 	t.Helper()
 	for slot := from; slot <= to; slot++ {
@@ -340,7 +347,7 @@ func sumRecordBytes(t *testing.T, log *Log, from, to uint64) (sum int64) {
 	return sum
 }
 
-// A floor that is not what was written is refused.
+// Open fails if any bit of the floor file is flipped.
 func TestDamagedFloorIsRejected(t *testing.T) {
 	m := newMemFS(1)
 	log := writeSegments(t, m, 12)
@@ -360,10 +367,11 @@ func TestDamagedFloorIsRejected(t *testing.T) {
 	}
 }
 
-// A failed extension or a failed new segment for want of space refuses the slot and nothing else; when syncing fails for
-// any other reason nothing of the slot was written, yet writing ends.
+// If the disk is full when a segment is extended or created, only that Create fails. If the sync
+// fails for another reason, the slot is not written either, but the log stops accepting writes.
 func TestFullWhenSyncing(t *testing.T) {
-	for _, segmentBytes := range []int64{1 << 20, 1024} { // extend; begin a segment
+	// The first size extends a segment, and the second starts a new one.
+	for _, segmentBytes := range []int64{1 << 20, 1024} {
 		m := newMemFS(1)
 		log := openIn(t, m, segmentBytes)
 		enginetest.MustCreate(t, log, 1, make([]byte, 500))

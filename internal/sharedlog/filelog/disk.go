@@ -11,34 +11,37 @@ import (
 	"dongne/internal/disk"
 )
 
-// fileSystem is the directory of a log, so far as the log uses it. Names are relative to it. Only what was synced is
-// certain to survive: a file's bytes by the file's Sync, its name by syncDir.
+// fileSystem has the operations that a log performs on its directory. Names are relative to that
+// directory. Only synced changes are certain to survive a crash. A file's Sync makes its content
+// durable, and syncDir makes its name durable.
 type fileSystem interface {
-	// open opens a file to read and write; a new, empty one in place of any other when create is set.
+	// open opens a file for reading and writing. If create is set, it creates or truncates the
+	// file.
 	open(name string, create bool) (file, error)
 	rename(from, to string) error
 	remove(name string) error
 	list() ([]string, error)
 	syncDir() error
-	// lock takes a lock that ends with the process, or says who has it.
+	// lock acquires a lock that is released when the process exits. If another process holds the
+	// lock, the error names that process.
 	lock(name string) (io.Closer, error)
 }
 
-// file is an open file, so far as the log uses it.
+// file has the operations that a log performs on an open file.
 type file interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
 	Size() (int64, error)
 	Truncate(size int64) error
-	// Sync makes bytes and size durable.
+	// Sync makes the file's content and size durable.
 	Sync() error
 }
 
 // directory is the real fileSystem.
 type directory struct{ path string }
 
-// openDir creates the directory if need be, durably.
+// openDir returns the directory at path, and creates it durably if it does not exist.
 func openDir(path string) (directory, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {

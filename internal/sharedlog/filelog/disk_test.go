@@ -55,7 +55,7 @@ func TestSlotsSurviveReopenOnDisk(t *testing.T) {
 	}
 }
 
-// slotData is the content of a slot, of a length and bytes that the slot determines.
+// slotData returns pseudorandom content whose length and bytes depend only on the slot.
 func slotData(slot uint64) []byte {
 	rng := rand.New(rand.NewPCG(slot, 7))
 	data := make([]byte, 8+rng.IntN(700))
@@ -74,7 +74,7 @@ func TestReadAtWhileWriting(t *testing.T) {
 		wg.Go(func() {
 			rng := rand.New(rand.NewPCG(uint64(reader), 8))
 			for reads := 0; ctx.Err() == nil || reads < 100; reads++ {
-				runtime.Gosched() // else the writer waits 10 ms for each of its turns where there is one processor
+				runtime.Gosched() // without this, the writer waits 10 ms for each turn on a single CPU
 				tail := log.Tail()
 				if tail == 0 {
 					continue

@@ -9,7 +9,7 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// trimmer is a log whose Trim is as the suite of engines wants it.
+// trimmer adapts a Log to enginetest.Trimmer.
 type trimmer struct{ *filelog.Log }
 
 func (t trimmer) Trim(_ context.Context, floor uint64) error { return t.Log.Trim(floor) }

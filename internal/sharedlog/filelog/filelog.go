@@ -83,7 +83,7 @@ import (
 )
 
 const (
-	// SegmentBytes is the default size beyond which a new segment is begun.
+	// SegmentBytes is the default size at which a new segment is started.
 	SegmentBytes = 32 << 20
 	// RecordBytesMax is the largest payload of a slot.
 	RecordBytesMax = 64 << 20
@@ -93,33 +93,34 @@ const (
 	growBytes = 1 << 20
 )
 
-// Options of Open; the zero value takes the defaults.
+// Options configures Open. Zero fields select the defaults.
 type Options struct {
-	SegmentBytes int64     // 32 MiB; at most 1 GiB
-	Rand         io.Reader // of log and segment ids; crypto/rand
+	SegmentBytes int64     // size at which a new segment starts; 32 MiB by default, at most 1 GiB
+	Rand         io.Reader // source of log and segment IDs; crypto/rand by default
 
 	// Lazy is for a log that is never trimmed and is read in order. Only the newest segments are
 	// verified by Open and indexed in memory, so neither cost grows with the log. An older segment is
 	// verified when it is read. Log.Bytes does not count the older segments.
 	Lazy bool
 
-	files fileSystem // of the directory; tests put another in its place
-	grow  int64      // growBytes; tests take less
+	files fileSystem // replaces the real directory in tests
+	grow  int64      // replaces growBytes in tests
 }
 
-// Report says what Open found.
+// Report describes the log that Open found.
 type Report struct {
-	Segments int    // files
-	First    uint64 // the lowest slot kept
-	Tail     uint64 // the last slot; First-1 when there is none
+	Segments int    // number of segment files
+	First    uint64 // the lowest slot that is not trimmed
+	Tail     uint64 // the last slot, or First-1 if the log is empty
 	Cut      Cut
 }
 
-// Cut is the end of a write that was cut short, and so never acknowledged.
+// Cut describes the bytes that Open discarded because they came from an interrupted write, which
+// was never acknowledged.
 type Cut struct {
 	File   string
-	Offset int64 // of the first byte
-	Bytes  int64 // up to the last byte that was not zero; 0 when nothing was cut
+	Offset int64 // position of the first discarded byte
+	Bytes  int64 // length up to the last nonzero byte, or 0 if nothing was discarded
 }
 
 // String returns the report as one line for a log.
@@ -135,8 +136,8 @@ func (r Report) String() string {
 	return s
 }
 
-// Log is an open log. Its methods may be called by any number of goroutines; reads wait for no write. It keeps 8 bytes of
-// memory per slot and one open file per segment.
+// Log is an open log. It is safe for concurrent use, and reads never wait for disk writes. It uses
+// 8 bytes of memory per slot and one open file per segment.
 type Log struct {
 	dir          string
 	files        fileSystem
@@ -148,22 +149,27 @@ type Log struct {
 	lazy         bool
 	old          oldSegment
 
-	snapshotMu      sync.Mutex // serialises snapshots and trims, and is taken before write: slots are created meanwhile
-	snapshotSlot    uint64     // slot of the newest snapshot, 0 without; guarded by keep
-	snapshotDamaged bool       // that snapshot was abandoned; guarded by keep
+	// snapshotMu serializes snapshots and trims without blocking Create. It is locked before
+	// writeMu.
+	snapshotMu      sync.Mutex
+	snapshotSlot    uint64 // slot of the newest snapshot, or 0; guarded by snapshotMu
+	snapshotDamaged bool   // that snapshot was abandoned; guarded by snapshotMu
 
 	writeMu sync.Mutex
-	stopErr error  // what ended writing; guarded by write
-	buffer  []byte // of the record being written; guarded by write
+	stopErr error  // the error that stopped all writes; guarded by writeMu
+	buffer  []byte // holds the record that is being written; guarded by writeMu
 
-	indexMu  sync.RWMutex // held for look-ups only; changes are made under write and read
-	segments []*segment   // by first slot, at least one
+	// indexMu guards the fields below. Readers hold it only for lookups. A change requires both
+	// writeMu and indexMu.
+	indexMu  sync.RWMutex
+	segments []*segment // sorted by first slot; never empty
 	floor    uint64
 	tail     uint64
 }
 
-// Open opens the log in dir, which is created if need be, and verifies every record. It refuses a log that another process
-// has open, that is damaged (sharedlog.ErrDamaged), or that is older than its snapshot (sharedlog.ErrAhead).
+// Open opens the log in dir and verifies every record. It creates dir if necessary. It fails if
+// another process has the log open, if the log is damaged (sharedlog.ErrDamaged), or if the log
+// ends before its snapshot (sharedlog.ErrAhead).
 func Open(dir string, options Options) (*Log, Report, error) {
 	l := &Log{
 		dir:          dir,
@@ -198,10 +204,10 @@ func (l *Log) open() (report Report, err error) {
 	return l.recoverState()
 }
 
-// Exclusive returns true: the lock keeps other processes out.
+// Exclusive returns true, because the lock keeps other processes out.
 func (l *Log) Exclusive() bool { return true }
 
-// First returns the lowest slot kept: 1 unless the log was trimmed.
+// First returns the lowest readable slot, which is 1 unless the log was trimmed.
 func (l *Log) First() uint64 {
 	l.indexMu.RLock()
 	defer l.indexMu.RUnlock()
@@ -215,14 +221,14 @@ func (l *Log) FirstOnDisk() uint64 {
 	return l.segments[0].first
 }
 
-// Tail returns the last slot, First()-1 when there is none.
+// Tail returns the last slot, or First()-1 if the log is empty.
 func (l *Log) Tail() uint64 {
 	l.indexMu.RLock()
 	defer l.indexMu.RUnlock()
 	return l.tail
 }
 
-// Bytes returns how much the records take from the lowest slot kept up to another.
+// Bytes returns the size on disk of the records from the floor up to and including slot.
 func (l *Log) Bytes(slot uint64) (sum int64) {
 	l.indexMu.RLock()
 	defer l.indexMu.RUnlock()
@@ -236,9 +242,11 @@ func (l *Log) Bytes(slot uint64) (sum int64) {
 	return sum
 }
 
-// Create appends a slot and makes it durable. The slot after the tail is Created; up to the tail, and below the floor, it is
-// Taken; beyond, NotApplied. A full disk is NotApplied with sharedlog.ErrFull. After a failed write or sync every create
-// fails with sharedlog.ErrStopped and the first failure.
+// Create appends a slot and makes it durable. The outcome is Created for the slot after the tail,
+// Taken for any earlier slot (even a trimmed one), and NotApplied for any later slot.
+//
+// If the disk is full, the outcome is NotApplied and the error wraps sharedlog.ErrFull. After any
+// other failed write or sync, every Create fails with sharedlog.ErrStopped and the original error.
 func (l *Log) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
@@ -268,7 +276,9 @@ func (l *Log) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Out
 	return sharedlog.Created, nil
 }
 
-// reserveSpace returns the segment to append size bytes to, zeroed that far. Whatever fails here, no record was touched.
+// reserveSpace returns a segment that has at least size zeroed bytes after its last record. It
+// extends the last segment or starts a new one if necessary. A failure leaves all records
+// unchanged.
 func (l *Log) reserveSpace(size int64) (*segment, error) {
 	s := l.segments[len(l.segments)-1]
 	if len(s.entries) > 0 && s.end+size > l.segmentBytes {
@@ -299,7 +309,7 @@ func (l *Log) rotateBelow(slot uint64) error {
 	return err
 }
 
-// addSegment starts a new last segment with room for size bytes. The caller holds write.
+// addSegment starts a new last segment with space for size bytes. The caller holds writeMu.
 func (l *Log) addSegment(size int64) (*segment, error) {
 	next, err := l.createSegment(l.tail+1, size)
 	if err != nil {
@@ -331,8 +341,9 @@ func (l *Log) writeRecord(s *segment, slot uint64, data []byte) (sharedlog.Outco
 	return sharedlog.Created, nil
 }
 
-// undoWrite overwrites with zeros the n bytes that a write left at the end of s when space ran out, which happens on disks that
-// write elsewhere what was zeroed here. Even a part may be a whole record, if the rest of it is zeros.
+// undoWrite overwrites with zeros the n bytes that a failed write left at the end of s. A
+// copy-on-write file system can run out of space even for a range that was zeroed in advance. The
+// partial record must be erased, because it is valid if its missing bytes are all zeros.
 func (l *Log) undoWrite(s *segment, n int, cause error) (sharedlog.Outcome, error) {
 	if l.stopErr != nil {
 		return sharedlog.Unknown, cause
@@ -349,7 +360,8 @@ func (l *Log) undoWrite(s *segment, n int, cause error) (sharedlog.Outcome, erro
 	return sharedlog.NotApplied, cause
 }
 
-// handleWriteError returns the error of an operation that found no space; any other ends all writing.
+// handleWriteError returns an error that wraps sharedlog.ErrFull if the disk is full. Any other
+// error stops all writes.
 func (l *Log) handleWriteError(operation string, err error) error {
 	if disk.IsFull(err) {
 		return fmt.Errorf("filelog: %s: %w: %w", operation, sharedlog.ErrFull, err)
@@ -357,6 +369,8 @@ func (l *Log) handleWriteError(operation string, err error) error {
 	return l.stopWrites(operation, err)
 }
 
+// stopWrites makes the log reject all further writes, and returns the first error that stopped
+// them. The caller holds writeMu.
 func (l *Log) stopWrites(operation string, err error) error {
 	if l.stopErr == nil {
 		l.stopErr = fmt.Errorf("filelog: %w: %s: %w", sharedlog.ErrStopped, operation, err)
@@ -364,7 +378,7 @@ func (l *Log) stopWrites(operation string, err error) error {
 	return l.stopErr
 }
 
-// Failed returns what ended all writing, or nil.
+// Failed returns the error that stopped all writes, or nil.
 func (l *Log) Failed() error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
@@ -389,8 +403,9 @@ func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
 	return payload, nil
 }
 
-// ReadAt returns length bytes of a slot from offset on, with a single read: one command of a batch, say. A part has no
-// checksum of its own; the whole was verified when it was written or the log was opened.
+// ReadAt returns length bytes of a slot, starting at offset, with a single read. Use it to read one
+// command of a batch, for example. It verifies no checksum, because only the complete slot has one,
+// which was computed or verified when the slot was written or the log was opened.
 func (l *Log) ReadAt(slot uint64, offset, length int) ([]byte, error) {
 	s, e, err := l.locateSlot(slot)
 	if err != nil {
@@ -427,7 +442,7 @@ func (l *Log) locateSlot(slot uint64) (*segment, entry, error) {
 	return s, e, err
 }
 
-// findSegment returns the index of the segment that has a slot. The caller holds read.
+// findSegment returns the index of the segment that contains a slot. The caller holds indexMu.
 func (l *Log) findSegment(slot uint64) (int, error) {
 	if slot < l.floor {
 		return 0, fmt.Errorf("filelog: slot %d: %w: the log starts at slot %d",
@@ -446,7 +461,8 @@ func (l *Log) findSegment(slot uint64) (int, error) {
 	return i, nil
 }
 
-// Close releases the log. Creates that come later fail with sharedlog.ErrStopped.
+// Close closes the files and releases the lock. Later calls of Create fail with
+// sharedlog.ErrStopped.
 func (l *Log) Close() error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()

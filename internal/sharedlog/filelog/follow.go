@@ -14,14 +14,15 @@ import (
 	"dongne/internal/wire"
 )
 
-// Follower finds where the records of a segment end while its log goes on, in this process or another. It writes nothing.
+// Follower finds the end of the records in a segment while this process or another one appends to
+// it. It never writes.
 type Follower struct {
 	segment  segment
-	nextSlot uint64 // slot
+	nextSlot uint64
 	buffer   []byte
 }
 
-// Follow begins to follow a segment.
+// Follow reads the header of a segment file and returns a Follower for it.
 func Follow(file *os.File) (*Follower, error) {
 	f := &Follower{segment: segment{name: file.Name(), file: diskFile{file}, end: segmentHeaderBytes}, buffer: make([]byte, 64<<10)}
 	n, err := file.ReadAt(f.buffer[:segmentHeaderBytes], 0)
@@ -32,8 +33,9 @@ func Follow(file *os.File) (*Follower, error) {
 	return f, err
 }
 
-// End returns the byte after the last whole record. If it is not settled, something else than zeros stands there: a record that is being
-// written, or was when a process ended, or damage.
+// End returns the offset after the last complete record. clean reports whether the bytes at that
+// offset are zeros. If they are not, they are a record that is still being written, the remains of
+// an interrupted write, or damage.
 func (f *Follower) End() (end int64, clean bool, err error) {
 	s := &f.segment
 	for {
@@ -53,7 +55,8 @@ func (f *Follower) End() (end int64, clean bool, err error) {
 	}
 }
 
-// isRecordComplete says whether the record at the end is all there.
+// isRecordComplete reports whether the record at the current end, which has the header head, is the
+// next slot and matches its checksum.
 func (f *Follower) isRecordComplete(head []byte) (bool, error) {
 	s, length := &f.segment, int64(binary.LittleEndian.Uint32(head))
 	if length == 0 || length > RecordBytesMax || binary.LittleEndian.Uint64(head[8:]) != f.nextSlot {
@@ -74,8 +77,8 @@ func (f *Follower) isRecordComplete(head []byte) (bool, error) {
 	return sum == binary.LittleEndian.Uint32(head[4:]), nil
 }
 
-// Check returns an error that wraps sharedlog.ErrDamaged if a valid record follows what stands at the end: it is what Open would say. It
-// takes as much memory as the segment.
+// Check returns an error that wraps sharedlog.ErrDamaged if the invalid bytes at the end are
+// followed by a valid record, as Open would. It may read the entire segment into memory.
 func (f *Follower) Check() error {
 	if _, clean, err := f.End(); clean || err != nil {
 		return err
@@ -88,8 +91,9 @@ func (f *Follower) Check() error {
 	return f.segment.checkNoLaterRecord(content, f.nextSlot)
 }
 
-// ReadSegment calls each for the records of a segment, up to the first zeros or the byte end. The
-// data is valid only during the call. The error wraps sharedlog.ErrDamaged if a record is invalid.
+// ReadSegment calls visit for each record of a segment, up to the first zeros or the offset end.
+// The data is valid only during the call. The error wraps sharedlog.ErrDamaged if a record is
+// invalid.
 func ReadSegment(file *os.File, end int64, visit func(slot uint64, data []byte) error) error {
 	f, err := Follow(file)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// TestFollow: after every record, the follower of a segment that grows beside it finds the same end as its log. At each cut of the last
-// record it stays before that, and a record behind damage is found.
+// After each append, a Follower finds the same end as the log. If the last record is incomplete,
+// the Follower stops before it. Check detects a valid record that follows a damaged one.
 func TestFollow(t *testing.T) {
 	dir := t.TempDir()
 	log, _, err := Open(dir, Options{grow: 256})

@@ -14,7 +14,8 @@ import (
 	"dongne/internal/sharedlog/filelog"
 )
 
-// A disk of 3 MiB fills: the create that finds no space is refused, reads go on, and with space writes go on.
+// The test fills a disk of 3 MiB. Create then fails and reads still work. Writes resume once there
+// is space.
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=3m"); err != nil {

@@ -25,9 +25,9 @@ const (
 	writerKindEnv = "DONGNE_FILELOG_WRITER_KIND"
 )
 
-// TestKilledWriter kills a process that writes, in the middle of it, again and again: what it
-// acknowledged is there, one more slot at most, whole; and while it lived it kept others out.
-// DONGNE_KILLS says how often, in twos (1).
+// TestKilledWriter repeatedly kills a process while it writes. The log must then have all
+// acknowledged slots and at most one more, which must be complete. While the process runs, no other
+// process can open the log. The test runs twice as many rounds as DONGNE_KILLS (default 1).
 func TestKilledWriter(t *testing.T) {
 	rounds := 2 * testsize.Kills(t)
 	must(t, killRounds(t, rounds, "honest"))
@@ -40,7 +40,7 @@ func TestKilledWriterCatchesEarlyAck(t *testing.T) {
 	}
 }
 
-// killRounds kills a writer so many times and returns the first violation.
+// killRounds starts and kills a writer the given number of times, and returns the first violation.
 func killRounds(t *testing.T, rounds int, kind string) error {
 	var slots uint64
 	dir := t.TempDir()
@@ -65,7 +65,7 @@ func killRounds(t *testing.T, rounds int, kind string) error {
 
 var writerOptions = filelog.Options{SegmentBytes: 1 << 18}
 
-// TestMain is the other process when it is told to be.
+// TestMain runs the writer process instead of the tests if writerEnv is set.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(writerEnv); dir != "" {
 		writeUntilKilled(dir, os.Getenv(writerKindEnv))
@@ -99,7 +99,8 @@ func writeUntilKilled(dir, kind string) {
 	}
 }
 
-// killWriter runs the other process, kills it after it acknowledged so many slots, and returns the last one.
+// killWriter starts a writer process, and kills it after it has acknowledged more than acks slots.
+// It returns the last acknowledged slot.
 func killWriter(t *testing.T, dir, kind string, tail uint64, acks int) uint64 {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])

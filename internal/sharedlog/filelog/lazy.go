@@ -65,8 +65,8 @@ func (s *segment) hasRecord(slot uint64) bool {
 	return false
 }
 
-// find returns the position of a slot in an old segment, which ends before the slot end. It verifies
-// the entire segment unless it is the one that was read last.
+// find returns the position of a slot in an old segment. nextFirst is the first slot of the next
+// segment. find verifies the entire segment unless its index is the cached one.
 func (o *oldSegment) find(s *segment, nextFirst, slot uint64) (entry, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -18,36 +18,38 @@ var (
 	errIO   = errors.New("input/output error")
 )
 
-// memFS is a directory that remembers what was not synced, so that it can lose it: after a power failure any set of the
-// 512-byte sectors written since the last sync is there, a few of them in part, and any number of the last changes of
-// names is not.
+// memFS is an in-memory directory that tracks unsynced changes, so that it can lose them. A
+// simulated power failure keeps a random subset of the 512-byte sectors that were written since the
+// last sync, a few of them only in part. It also loses a random number of the most recent name
+// changes.
 type memFS struct {
 	rng           *rand.Rand
-	current       map[string]*inode             // names as the process sees them
-	durable       map[string]*inode             // names that survive for certain
-	unsyncedNames []func(dir map[string]*inode) // changes since, in order
+	current       map[string]*inode             // the names that the process sees
+	durable       map[string]*inode             // the names that survive a power failure
+	unsyncedNames []func(dir map[string]*inode) // name changes since the last syncDir, in order
 	locked        bool
 
 	calls       int // calls so far
-	crashAtCall int // the call at which the process dies, in its midst; 0: never
+	crashAtCall int // the process dies during the call with this number; 0 means never
 	dead        bool
-	written     bool // since the start of the process
+	written     bool // the current process has written to a file
 
-	full           bool // no space: most writes stop in the middle
-	fullSync       bool // the lack of space shows when syncing
-	syncFails      bool // the next sync fails, and drops what it should have written
+	full           bool // the disk is full, so most writes stop partway
+	fullSync       bool // Sync reports a full disk
+	syncFails      bool // the next Sync fails and drops the unsynced writes
 	skipSync       bool // a mutant: sync does nothing
 	skipSyncDir    bool // a mutant: syncDir does nothing
 	skipSyncAtOpen bool // a mutant: sync does nothing before the first write
 }
 
-// inode is a file: what is certain to survive, what the process sees, and the changes that lie between.
+// inode is a file. It has the durable content, the content that the process sees, and the unsynced
+// changes between the two.
 type inode struct {
 	durable, current []byte
 	changes          []change
 }
 
-// change is a write at an offset, or, without data, a truncation to it.
+// change is a write at an offset. If data is nil, it truncates the file to that offset.
 type change struct {
 	at   int64
 	data []byte
@@ -68,7 +70,7 @@ func newMemFS(seed uint64) *memFS {
 	return &memFS{rng: rand.New(rand.NewPCG(seed, 1)), current: map[string]*inode{}, durable: map[string]*inode{}}
 }
 
-// countCall counts a call; true when the process dies in it.
+// countCall counts a call, and reports whether the process is dead or dies during this call.
 func (m *memFS) countCall() bool {
 	m.calls++
 	if m.calls == m.crashAtCall {
@@ -77,7 +79,8 @@ func (m *memFS) countCall() bool {
 	return m.dead
 }
 
-// restart begins a new process: after the death of the old one alone, or after a power failure.
+// restart simulates the start of a new process. If powerFailure is set, it first loses unsynced
+// changes.
 func (m *memFS) restart(powerFailure bool) {
 	if powerFailure {
 		m.loseUnsynced()
@@ -86,7 +89,8 @@ func (m *memFS) restart(powerFailure bool) {
 	m.full, m.fullSync, m.syncFails = false, false, false
 }
 
-// loseUnsynced makes of everything that was not synced what a power failure may leave of it.
+// loseUnsynced simulates a power failure. It makes a random part of the unsynced changes durable
+// and drops the rest.
 func (m *memFS) loseUnsynced() {
 	for _, change := range m.unsyncedNames[:m.rng.IntN(len(m.unsyncedNames)+1)] {
 		change(m.durable)
@@ -112,7 +116,7 @@ func (m *memFS) loseUnsynced() {
 	m.current = maps.Clone(m.durable)
 }
 
-// sectors splits a write at the borders of sectors.
+// sectors splits a write at sector boundaries.
 func (c change) sectors() []change {
 	if c.data == nil {
 		return []change{c}
@@ -245,7 +249,7 @@ func (f *memFile) Sync() error {
 	if f.dir.fullSync {
 		return syscall.ENOSPC
 	}
-	if f.dir.syncFails { // as Linux does: the pages are clean afterwards, whatever became of them
+	if f.dir.syncFails { // like Linux, mark the pages as clean although they were not written
 		f.dir.syncFails = false
 		f.inode.changes = nil
 		return errIO

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A disk that lies is a mutant that TestPowerFailures must catch.
+// TestPowerFailures must catch each of these disks, which skip a sync but report success.
 func TestPowerFailuresCatchesSkippedSyncs(t *testing.T) {
 	for name, mutate := range map[string]func(*memFS){
 		"sync does nothing":                 func(m *memFS) { m.skipSync = true },

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/sharedlog/filelog"
 )
 
-// What was trimmed leaves the disk with Purge, though no new segment was due; what is kept beside it with the next Trim.
+// Purge removes trimmed slots from the disk even if their segment is not full. If the segment also
+// has untrimmed slots, a later Trim removes it.
 func TestPurge(t *testing.T) {
 	dir := t.TempDir()
 	log, _ := open(t, dir, filelog.Options{})

@@ -25,7 +25,8 @@ const (
 	floorBytes     = 32
 )
 
-// recoverState reads the directory into l.
+// recoverState loads the directory's floor and segments into l. It also removes temporary files and
+// old snapshots.
 func (l *Log) recoverState() (Report, error) {
 	names, err := l.files.list()
 	if err != nil {
@@ -64,7 +65,7 @@ func (l *Log) recoverState() (Report, error) {
 	return Report{Segments: len(l.segments), First: l.floor, Tail: l.tail, Cut: cut}, nil
 }
 
-// slotsInNames returns the slots in the names with a suffix, ascending.
+// slotsInNames returns the slot numbers of the file names that have the suffix, in ascending order.
 func slotsInNames(names []string, suffix string) []uint64 {
 	var found []uint64
 	for _, name := range names {
@@ -79,7 +80,8 @@ func slotsInNames(names []string, suffix string) []uint64 {
 
 func fileName(slot uint64, suffix string) string { return fmt.Sprintf("%020d%s", slot, suffix) }
 
-// loadSegments opens the segments with these first slots and verifies that together they hold every slot from the floor on.
+// loadSegments opens the segments that start at firstSlots, and verifies that together they contain
+// every slot from the floor on.
 func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 	floorID, err := l.loadFloor()
 	if err != nil {
@@ -88,7 +90,8 @@ func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 	if len(firstSlots) == 0 {
 		return Cut{}, l.createEmptyLog()
 	}
-	for len(firstSlots) > 1 && firstSlots[1] <= l.floor { // wholly below the floor: a trim did not get as far
+	// Finish an interrupted trim by deleting the segments that are entirely below the floor.
+	for len(firstSlots) > 1 && firstSlots[1] <= l.floor {
 		if err := l.files.remove(fileName(firstSlots[0], segmentSuffix)); err != nil {
 			return Cut{}, err
 		}
@@ -125,14 +128,16 @@ func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 	if cut, err = last.discardTornWrite(content); err != nil {
 		return Cut{}, err
 	}
-	// A record or a name that the process before wrote and did not live to sync may so far stand in memory only.
+	// The previous process may have died before it synced a record or a file name, which then
+	// exists only in the page cache.
 	if err := errors.Join(last.file.Sync(), l.files.syncDir()); err != nil {
 		return Cut{}, fmt.Errorf("sync %s: %w", last.name, err)
 	}
 	return cut, nil
 }
 
-// loadSegment opens and verifies the segment with this first slot, and returns its content, in buffer if it fits.
+// loadSegment opens and verifies the segment that starts at the slot first, and returns its
+// content. It reuses buffer if that is large enough.
 func (l *Log) loadSegment(first uint64, buffer []byte) ([]byte, error) {
 	s, err := l.openSegment(first)
 	if err != nil {
@@ -180,7 +185,7 @@ func (l *Log) checkHeader(s *segment, first uint64, content []byte) error {
 	return nil
 }
 
-// createEmptyLog begins a log in an empty directory.
+// createEmptyLog starts a new log in a directory that has no segments.
 func (l *Log) createEmptyLog() error {
 	if l.floor > 1 || l.snapshotSlot > 0 {
 		return fmt.Errorf("%w: there are no segment files, but the log should start at slot %d "+
@@ -197,7 +202,7 @@ func (l *Log) createEmptyLog() error {
 	return nil
 }
 
-// createSegment creates a segment with room for size bytes of records, durably.
+// createSegment durably creates a segment with space for size bytes of records.
 func (l *Log) createSegment(first uint64, size int64) (*segment, error) {
 	s := &segment{name: fileName(first, segmentSuffix), logID: l.id, first: first, end: segmentHeaderBytes}
 	var id [16]byte
@@ -215,7 +220,8 @@ func (l *Log) createSegment(first uint64, size int64) (*segment, error) {
 	return s, err
 }
 
-// replaceFile writes a file under a temporary name, gives it its name when it is durable, and makes that durable. write syncs.
+// replaceFile atomically creates or replaces a file, and returns it open. It calls write on a
+// temporary file, renames that file, and syncs the directory. write must sync the file.
 func (l *Log) replaceFile(name string, write func(file) error) (file, error) {
 	f, err := l.files.open(name+tempSuffix, true)
 	if err != nil {
@@ -229,13 +235,14 @@ func (l *Log) replaceFile(name string, write func(file) error) (file, error) {
 		return nil, errors.Join(err, f.Close(), l.files.remove(name+tempSuffix))
 	}
 	if err := l.files.syncDir(); err != nil {
-		// Not wrapped: even for want of space this is not a clean refusal, since the new name may last.
+		// Do not wrap err. The rename may persist, so even a full disk must not be reported as a
+		// write that had no effect.
 		return nil, errors.Join(fmt.Errorf("sync directory: %v", err), f.Close())
 	}
 	return f, nil
 }
 
-// replaceContent is replace for content that fits in memory, in parts.
+// replaceContent atomically replaces a file with the concatenation of parts.
 func (l *Log) replaceContent(name string, parts ...[]byte) error {
 	f, err := l.replaceFile(name, func(f file) error {
 		at := int64(0)
@@ -253,7 +260,8 @@ func (l *Log) replaceContent(name string, parts ...[]byte) error {
 	return f.Close()
 }
 
-// loadFloor reads the floor, 1 without a file, and the log id's first bytes beside it.
+// loadFloor sets l.floor from the floor file, or to 1 if there is no such file. It returns the
+// first 8 bytes of the log ID that the file contains.
 func (l *Log) loadFloor() (id uint64, err error) {
 	content, err := l.readFile(floorName)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -283,8 +291,9 @@ func (l *Log) readFile(name string) ([]byte, error) {
 	return sharedlog.ReadFile(f, nil)
 }
 
-// Trim moves the floor up to a slot, durably, and deletes the segments wholly below it. No slot below the floor is ever
-// created again. The slots must be covered by a snapshot.
+// Trim durably raises the floor to slot, and deletes the segments that are entirely below it. A
+// slot below the floor can never be created again. Trim fails unless a snapshot covers the trimmed
+// slots.
 func (l *Log) Trim(slot uint64) error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()
@@ -307,8 +316,9 @@ func (l *Log) Trim(slot uint64) error {
 	return l.dropBelow(slot)
 }
 
-// Purge takes trimmed slots off the disk that Trim left there because a segment has them and later ones, or is the last: that one takes no more
-// slots then, and goes with the next Trim if it has some that are kept.
+// Purge removes trimmed slots from the disk that Trim had to leave in the last segment. It starts a
+// new segment, and deletes the old one if all of its slots are trimmed. Otherwise, the old segment
+// stays until a later Trim covers it.
 func (l *Log) Purge() error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()
@@ -338,7 +348,8 @@ func (l *Log) encodeFloor(slot uint64) []byte {
 	return content
 }
 
-// raiseFloor sets the floor and returns the segments wholly below it, which are no longer the log's. The last one stays.
+// raiseFloor sets the floor, and removes and returns the segments that are entirely below it. It
+// never removes the last segment.
 func (l *Log) raiseFloor(floor uint64) (removed []*segment) {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
@@ -353,8 +364,8 @@ func (l *Log) raiseFloor(floor uint64) (removed []*segment) {
 	return removed
 }
 
-// SaveSnapshot stores the state after a slot of this log, durably, and deletes older snapshots. Slots can be created
-// meanwhile.
+// SaveSnapshot durably stores the state as of a slot, and deletes older snapshots. It does not
+// block Create.
 func (l *Log) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
 	return l.SaveSnapshotParts(ctx, slot, data)
 }

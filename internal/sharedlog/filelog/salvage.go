@@ -7,15 +7,15 @@ import (
 	"fmt"
 )
 
-// Damage is a place in a damaged log where slots are missing.
+// Damage describes a position in a damaged log where slots are missing.
 type Damage struct {
 	File   string
-	Offset int64  // of its first byte there
-	After  uint64 // the last slot before it
-	Before uint64 // the next one behind it; 0: none is
+	Offset int64  // position in File where the damage starts
+	After  uint64 // the last intact slot before the damage
+	Before uint64 // the first intact slot after the damage, or 0 if there is none
 }
 
-// String says where it is.
+// String describes the position and the missing slots.
 func (d Damage) String() string {
 	if d.Before == 0 {
 		return fmt.Sprintf("%s from byte %d, after slot %d", d.File, d.Offset, d.After)
@@ -23,8 +23,9 @@ func (d Damage) String() string {
 	return fmt.Sprintf("%s from byte %d, slots %d to %d", d.File, d.Offset, d.After+1, d.Before-1)
 }
 
-// Salvage reads what a log has that Open refuses because it is damaged: it calls do with the newest snapshot as slot 0, if there is one, and with
-// the slots that are whole, in order. It returns what is missing between and behind them, and changes nothing.
+// Salvage reads a log that Open rejects as damaged, without changing it. It calls visit with the
+// newest snapshot as slot 0, if there is one, and then with each intact slot in order. It returns
+// the damage between and after these slots.
 func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []Damage, err error) {
 	files, err := openDir(dir)
 	if err != nil {
@@ -45,7 +46,7 @@ func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []D
 		}
 	}
 	lastSlot := uint64(0)
-	var trailing *Damage // behind the last slot
+	var trailing *Damage // damage after lastSlot, if any
 	for i, first := range slotsInNames(names, segmentSuffix) {
 		if i == 0 {
 			lastSlot = first - 1
@@ -55,12 +56,14 @@ func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []D
 		if err != nil {
 			return nil, err
 		}
-		end := int64(segmentHeaderBytes) // of the last slot
+		end := int64(segmentHeaderBytes) // offset after the last intact record
 		headerOK := s.decodeHeader(content) == nil
+		// Look for a valid record at every aligned offset, to find the records after a damaged one.
 		for at := end; headerOK && at+recordHeaderBytes < int64(len(content)); {
 			slot := binary.LittleEndian.Uint64(content[at+8:])
 			var data []byte
-			ok := slot >= max(first, lastSlot+1) && slot-first < uint64(len(content)) // or it cannot stand here
+			// The slot number is plausible here.
+			ok := slot >= max(first, lastSlot+1) && slot-first < uint64(len(content))
 			if ok {
 				_, data, ok = s.parseRecord(content[at:])
 			}

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/sharedlog/filelog"
 )
 
-// Whatever is damaged, all other slots are read, and the place is named.
+// For each kind of damage, Salvage reads all other slots and reports the position of the damage.
 func TestSalvage(t *testing.T) {
 	for name, c := range map[string]struct {
 		damage func(files []string) error

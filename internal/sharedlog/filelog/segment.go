@@ -23,17 +23,18 @@ type segment struct {
 	name      string
 	file      file
 	logID, id [16]byte
-	seed      uint32 // CRC of the id, with which every record's starts
-	first     uint64 // slot
+	seed      uint32 // CRC of id; the initial value of each record's checksum
+	first     uint64 // first slot
 	entries   []entry
-	end       int64 // where the next record goes
-	size      int64 // of the file, which is zeros from end on
+	end       int64 // offset of the next record
+	size      int64 // file size; the bytes from end on are zeros
 }
 
-// entry is where a slot's record stands.
+// entry is the position and payload length of a slot's record.
 type entry struct{ offset, length uint32 }
 
-// recordBytes returns how much of a segment a payload takes.
+// recordBytes returns the size of the record for a payload of this length, including header and
+// padding.
 func recordBytes(payload int) int64 {
 	return roundUp(recordHeaderBytes+int64(payload), recordAlign)
 }
@@ -41,7 +42,7 @@ func recordBytes(payload int) int64 {
 // roundUp returns the least multiple of step that is at least n.
 func roundUp(n, step int64) int64 { return (n + step - 1) / step * step }
 
-// encodeHeader returns the first bytes of the segment.
+// encodeHeader returns the segment's header.
 func (s *segment) encodeHeader() []byte {
 	h := make([]byte, segmentHeaderBytes)
 	copy(h, segmentMagic)
@@ -53,12 +54,13 @@ func (s *segment) encodeHeader() []byte {
 	return h
 }
 
-// headerChecksum returns the checksum of a header: of all but bytes 12 to 15.
+// headerChecksum returns the checksum of a header. It skips bytes 12 to 15, which store the
+// checksum.
 func headerChecksum(h []byte) uint32 {
 	return crc32.Update(wire.Checksum(h[:12]), wire.Castagnoli, h[16:])
 }
 
-// decodeHeader reads the identity of the segment from its first bytes.
+// decodeHeader verifies the header at the start of h, and sets the segment's IDs and first slot.
 func (s *segment) decodeHeader(h []byte) error {
 	switch {
 	case len(h) < segmentHeaderBytes || string(h[:8]) != segmentMagic:
@@ -97,7 +99,7 @@ func (s *segment) recordChecksum(record []byte) uint32 {
 	return crc32.Update(sum, wire.Castagnoli, record[8:])
 }
 
-// parseRecord reads the record at the start of b; false when there is no valid one.
+// parseRecord decodes the record at the start of b. ok is false if there is no valid record.
 func (s *segment) parseRecord(b []byte) (slot uint64, payload []byte, ok bool) {
 	if len(b) < recordHeaderBytes {
 		return 0, nil, false
@@ -113,7 +115,8 @@ func (s *segment) parseRecord(b []byte) (slot uint64, payload []byte, ok bool) {
 	return binary.LittleEndian.Uint64(b[8:]), record[recordHeaderBytes:], true
 }
 
-// scan fills the entries from the content of the file and returns an error when the first invalid place is not the end.
+// scan builds the segment's index from the content of its file. It fails if a record has the wrong
+// slot, or if a valid record follows an invalid one.
 func (s *segment) scan(content []byte) error {
 	s.end, s.size = segmentHeaderBytes, int64(len(content))
 	for s.end < s.size {
@@ -142,8 +145,8 @@ func (s *segment) checkEnd(nextFirst uint64) error {
 		sharedlog.ErrDamaged, s.name, s.end, end, fileName(nextFirst, segmentSuffix))
 }
 
-// checkNoLaterRecord returns an error when a valid record of slot want or a later one follows the end. Earlier slots do not
-// count: a payload may quote them.
+// checkNoLaterRecord returns an error if a valid record of the slot want or a later one follows
+// s.end. It ignores earlier slots, because a payload may contain a copy of their records.
 func (s *segment) checkNoLaterRecord(content []byte, want uint64) error {
 	for at := s.end + recordAlign; at+recordHeaderBytes < s.size; at += recordAlign {
 		slot := binary.LittleEndian.Uint64(content[at+8:])
@@ -158,7 +161,8 @@ func (s *segment) checkNoLaterRecord(content []byte, want uint64) error {
 	return nil
 }
 
-// discardTornWrite overwrites what follows the end with zeros, if it is not zeros already, and says what it was. It does not sync.
+// discardTornWrite overwrites any data after the last valid record with zeros, and returns its
+// position. It does not sync.
 func (s *segment) discardTornWrite(content []byte) (Cut, error) {
 	rest := bytes.TrimRight(content[min(s.end, s.size):], "\x00") // the last padding may be beyond the end of the file
 	if len(rest) == 0 {
@@ -189,5 +193,5 @@ func (s *segment) extend(size int64) error {
 	return nil
 }
 
-// undoExtend gives back the space of an extension that failed. If that fails too, zeros nobody counts on remain.
+// undoExtend frees the space of a failed extension. If that fails too, only harmless zeros remain.
 func (s *segment) undoExtend() { _ = s.file.Truncate(s.size) }

@@ -2,7 +2,8 @@ package filelog
 
 import "syscall"
 
-// Sync makes bytes and size durable, but not the times of the file: one write of the disk less than fsync.
+// Sync makes the file's content and size durable, but not its timestamps. That takes one disk write
+// less than fsync.
 func (f diskFile) Sync() error {
 	raw, err := f.SyscallConn()
 	if err != nil {
