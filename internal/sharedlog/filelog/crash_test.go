@@ -84,7 +84,7 @@ func (v *crashModel) verify() error {
 			return err
 		}
 		if s, err := sharedlog.DecodeSnapshot(data); err != nil || s.Slot != v.snapshot {
-			return fmt.Errorf("snapshot of slot %d: %v", v.snapshot, err)
+			return fmt.Errorf("DecodeSnapshot() did not return the snapshot of slot %d: %v", v.snapshot, err)
 		}
 	}
 	return nil
@@ -119,7 +119,7 @@ func (v *crashModel) randomStep() error {
 		v.files.full = !v.files.full
 	case percent < 16 && slot > 1:
 		if outcome, err := v.log.Create(context.Background(), 1+v.rng.Uint64N(slot-1), v.payload()); outcome != sharedlog.Taken || err != nil {
-			return fmt.Errorf("create of a slot up to %d: %v, %v; want taken", slot-1, outcome, err)
+			return fmt.Errorf("Create() of an existing slot up to %d = %v, %v; want taken", slot-1, outcome, err)
 		}
 	case percent < 18:
 		return v.verify()
@@ -138,16 +138,21 @@ func (v *crashModel) create(slot uint64) error {
 	// The disk was also too full to undo the write.
 	case outcome == sharedlog.Unknown && v.files.full && !v.files.dead:
 		v.files.full = false
-		if outcome, err := v.log.Create(context.Background(), slot, data); outcome != sharedlog.Created && !v.files.dead {
-			return fmt.Errorf("create of slot %d, repeated with space: %v, %v", slot, outcome, err)
-		} else if v.pending = data; outcome == sharedlog.Created {
-			v.slots, v.pending = append(v.slots, data), nil
+		outcome, err := v.log.Create(context.Background(), slot, data)
+		switch {
+		case outcome == sharedlog.Created:
+			v.slots = append(v.slots, data)
+			v.pending = nil
+		case v.files.dead:
+			v.pending = data
+		default:
+			return fmt.Errorf("Create(%d) after freeing space = %v, %v; want created", slot, outcome, err)
 		}
 	case outcome == sharedlog.Unknown && v.files.dead:
 		v.pending = data
 		v.files.crashAtCall = v.files.calls // the process has died, so no later call triggers a crash
 	default:
-		return fmt.Errorf("create of slot %d: %v, %v", slot, outcome, err)
+		return fmt.Errorf("Create(%d) = %v, %v; want created, or a failure that the disk explains", slot, outcome, err)
 	}
 	return nil
 }
@@ -187,7 +192,7 @@ func TestPowerFailures(t *testing.T) {
 		slots, tornWrites = slots+len(v.slots), tornWrites+v.tornWrites
 	}
 	if len(seeds) >= 30 && (slots == 0 || tornWrites == 0) {
-		t.Error("the test does not meet unfinished writes")
+		t.Error("the runs wrote no slots or caused no torn writes, want both")
 	}
 }
 
@@ -213,12 +218,12 @@ func TestFailedSyncStopsWrites(t *testing.T) {
 				must(t, v.log.segments[0].file.Sync())
 				v.slots = append(v.slots, second)
 			}
-			switch outcome, again := v.log.Create(t.Context(), 2, second); {
-			case outcome != sharedlog.Unknown || again == nil || again.Error() != err.Error():
+			outcome, again := v.log.Create(t.Context(), 2, second)
+			if outcome != sharedlog.Unknown || again == nil || again.Error() != err.Error() {
 				t.Fatalf("Create after a failed sync = %v, %v; want unknown and the first failure", outcome, again)
 			}
 			if got, err := v.log.Get(t.Context(), 1); err != nil || !bytes.Equal(got, v.slots[0]) {
-				t.Fatalf("Get after a failed sync: %v", err)
+				t.Fatalf("Get(1) after a failed sync did not return the slot's data: %v", err)
 			}
 			v.pending = second
 			v.files.restart(true)
@@ -227,7 +232,7 @@ func TestFailedSyncStopsWrites(t *testing.T) {
 			}
 		}
 		if lost != syncsAgain {
-			t.Errorf("syncs again: %v; acknowledged slots lost: %v", syncsAgain, lost)
+			t.Errorf("with syncsAgain = %v, lost acknowledged slots = %v; want the same value", syncsAgain, lost)
 		}
 	}
 }

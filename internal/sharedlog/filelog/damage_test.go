@@ -53,7 +53,7 @@ func checkAppendWorks(t *testing.T, m *memFS, before []string) {
 	log.Close()
 	after, report, err := reopen(t, m)
 	if err != nil || len(after) != len(before)+1 || after[len(before)] != "next" || report.Cut.Bytes != 0 {
-		t.Fatalf("after recovery and an append: %q, %v, %v", after, report, err)
+		t.Fatalf("reopen() after recovery and an append = %q, %v, %v; want the new slot and nothing discarded", after, report, err)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestCrashAtEveryByte(t *testing.T) {
 			dataEnd := len(bytes.TrimRight(f.current, "\x00"))
 			got, report, err := reopen(t, m)
 			if err != nil || !isPrefix(got, want) {
-				t.Fatalf("cut at byte %d (zeros: %v): %q, %v", at, zeros, got, err)
+				t.Fatalf("cut at byte %d (zeros: %v): reopen() = %q, %v; want a prefix of the slots", at, zeros, got, err)
 			}
 			end := segmentHeaderBytes
 			for _, p := range got {
@@ -123,19 +123,19 @@ func TestFlipEveryBit(t *testing.T) {
 		case err != nil:
 			rejected++
 			if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), fileName(1, segmentSuffix)) || !strings.Contains(err.Error(), "byte") && at >= 8 {
-				t.Fatalf("bit %d of byte %d: error %q does not say where", bit%8, at, err)
+				t.Fatalf("bit %d of byte %d: reopen() = %q, want ErrDamaged with the file and offset", bit%8, at, err)
 			}
 			if at >= lastOffset {
-				t.Fatalf("bit %d of byte %d, in the last record: %v", bit%8, at, err)
+				t.Fatalf("bit %d of byte %d, in the last record: reopen() = %v, want no error", bit%8, at, err)
 			}
 		case !isPrefix(got, want) || len(got) < len(want)-1 || at < lastOffset && len(got) < len(want):
-			t.Fatalf("bit %d of byte %d: read %q", bit%8, at, got)
+			t.Fatalf("bit %d of byte %d: reopen() = %q, want all undamaged slots", bit%8, at, got)
 		case len(got) < len(want) && report.Cut.Bytes == 0:
 			t.Fatalf("bit %d of byte %d: a record is gone without a report", bit%8, at)
 		}
 	}
 	if padding := 5 + 8; rejected < 8*(lastOffset-4*padding) {
-		t.Errorf("%d of %d flips before the last record refused", rejected, 8*lastOffset)
+		t.Errorf("Open rejected %d of %d flips before the last record, want all that are not in padding", rejected, 8*lastOffset)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestStaleRecordsAreIgnored(t *testing.T) {
 		got, report, err := reopen(t, m)
 		must(t, err)
 		if accepted := len(got) > 0; accepted != sameID {
-			t.Errorf("same segment id %v: stale records accepted: %q", sameID, got)
+			t.Errorf("with sameID = %v, reopen() = %q; want stale records only with the same ID", sameID, got)
 		}
 		if !sameID {
 			if report.Cut.Offset != segmentHeaderBytes {
@@ -207,7 +207,7 @@ func TestTornPayloadWithCopiedRecords(t *testing.T) {
 	f.current[segmentHeaderBytes+2*recordBytes(3)+recordHeaderBytes+int64(len(quote))] = 0
 	got, report, err := reopen(t, m)
 	if err != nil || len(got) != 2 || report.Cut.Bytes == 0 {
-		t.Fatalf("%q, %v, %v; want two slots and a cut", got, report, err)
+		t.Fatalf("reopen() = %q, %v, %v; want two slots and a discarded write", got, report, err)
 	}
 }
 
@@ -219,7 +219,7 @@ func writeSegments(t *testing.T, m *memFS, slots uint64) *Log {
 		enginetest.MustCreate(t, log, slot, bytes.Repeat([]byte{byte(slot)}, 200))
 	}
 	if len(log.segments) < 3 {
-		t.Fatalf("%d segments", len(log.segments))
+		t.Fatalf("the log has %d segments, want at least 3", len(log.segments))
 	}
 	return log
 }
@@ -233,7 +233,7 @@ func TestInconsistentSegmentsAreRejected(t *testing.T) {
 		"second is short": func(m *memFS) { m.current[second].current = m.current[second].current[:700] },
 		"second is empty": func(m *memFS) { m.current[second].current = nil },
 		"renamed":         func(m *memFS) { m.current[fileName(11, segmentSuffix)] = m.current[third]; delete(m.current, third) },
-		"another log's": func(m *memFS) {
+		"from another log": func(m *memFS) {
 			other := newMemFS(2)
 			writeSegments(t, other, 12).Close()
 			m.current[third] = other.current[third]
@@ -251,7 +251,7 @@ func TestInconsistentSegmentsAreRejected(t *testing.T) {
 		}
 		damage(m)
 		if got, _, err := reopen(t, m); err == nil || name != "version" && !errors.Is(err, sharedlog.ErrDamaged) {
-			t.Errorf("%s: opened with %d slots, %v", name, len(got), err)
+			t.Errorf("%s: reopen() = %d slots, %v; want ErrDamaged or a version error", name, len(got), err)
 		} else {
 			t.Logf("%s: %v", name, err)
 		}
@@ -273,7 +273,7 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	_, _, err := reopen(t, m)
 	if !errors.Is(err, sharedlog.ErrAhead) || !strings.Contains(err.Error(), fileName(12, snapshotSuffix)) ||
 		!strings.Contains(err.Error(), fileName(5, segmentSuffix)) || !strings.Contains(err.Error(), "is 8") {
-		t.Errorf("the last segment is gone: %v", err)
+		t.Errorf("reopen() without the last segment = %v, want ErrAhead with both file names and slot 8", err)
 	}
 	for name := range m.current {
 		if strings.HasSuffix(name, segmentSuffix) {
@@ -281,7 +281,7 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 		}
 	}
 	if _, _, err := reopen(t, m); !errors.Is(err, sharedlog.ErrAhead) {
-		t.Errorf("all segments are gone: %v", err)
+		t.Errorf("reopen() without any segment = %v, want ErrAhead", err)
 	}
 }
 
@@ -308,7 +308,7 @@ func TestTrim(t *testing.T) {
 			}
 			_, err := log.Get(t.Context(), slot)
 			if trimmed := slot < 10; errors.Is(err, sharedlog.ErrTrimmed) != trimmed || !trimmed && err != nil {
-				t.Errorf("Get(%d): %v", slot, err)
+				t.Errorf("Get(%d) = %v, want ErrTrimmed below slot 10 and no error otherwise", slot, err)
 			}
 		}
 		if len(log.segments) != 1 || log.First() != 10 {
@@ -332,7 +332,7 @@ func TestTrim(t *testing.T) {
 	log.Close()
 	delete(m.current, fileName(10, snapshotSuffix))
 	if _, _, err := reopen(t, m); !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "no snapshot of slot 9") {
-		t.Errorf("the snapshot is gone: %v", err)
+		t.Errorf("reopen() without the snapshot = %v, want ErrDamaged for the missing snapshot", err)
 	}
 }
 
@@ -358,12 +358,12 @@ func TestDamagedFloorIsRejected(t *testing.T) {
 	for bit := range len(floor) * 8 {
 		floor[bit/8] ^= 1 << (bit % 8)
 		if _, _, err := reopen(t, m); err == nil {
-			t.Errorf("floor with bit %d flipped was believed", bit)
+			t.Errorf("reopen() with bit %d of the floor flipped succeeded, want an error", bit)
 		}
 		floor[bit/8] ^= 1 << (bit % 8)
 	}
 	if _, _, err := reopen(t, m); err != nil {
-		t.Errorf("the floor as it was written: %v", err)
+		t.Errorf("reopen() with the original floor = %v, want no error", err)
 	}
 }
 
@@ -377,16 +377,16 @@ func TestFullWhenSyncing(t *testing.T) {
 		enginetest.MustCreate(t, log, 1, make([]byte, 500))
 		m.fullSync = true
 		if outcome, err := log.Create(t.Context(), 2, make([]byte, 600)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
-			t.Fatalf("Create on a full disk = %v, %v", outcome, err)
+			t.Fatalf("Create on a full disk = %v, %v; want not_applied, ErrFull", outcome, err)
 		}
 		m.fullSync = false
 		enginetest.MustCreate(t, log, 2, make([]byte, 600))
 		m.syncFails = true
 		if outcome, err := log.Create(t.Context(), 3, make([]byte, 3000)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrStopped) {
-			t.Fatalf("Create with an extension that fails = %v, %v", outcome, err)
+			t.Fatalf("Create with a failing extension = %v, %v; want not_applied, ErrStopped", outcome, err)
 		}
 		if outcome, err := log.Create(t.Context(), 3, nil); outcome == sharedlog.Created || err == nil {
-			t.Fatalf("Create after a failed sync = %v, %v", outcome, err)
+			t.Fatalf("Create after a failed sync = %v, %v; want an error", outcome, err)
 		}
 		m.restart(true)
 		if got, _, err := reopen(t, m); err != nil || len(got) != 2 {

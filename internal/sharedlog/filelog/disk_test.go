@@ -38,19 +38,19 @@ func TestSlotsSurviveReopenOnDisk(t *testing.T) {
 			enginetest.MustCreate(t, log, slot, slotData(slot))
 		}
 		if outcome, err := log.Create(t.Context(), log.Tail()+2, []byte("gap")); outcome != sharedlog.NotApplied || err == nil {
-			t.Fatalf("Create beyond the next slot = %v, %v", outcome, err)
+			t.Fatalf("Create beyond the next slot = %v, %v; want not_applied and an error", outcome, err)
 		}
 		for slot := uint64(1); slot <= log.Tail(); slot++ {
 			if data, err := log.Get(t.Context(), slot); err != nil || !bytes.Equal(data, slotData(slot)) {
-				t.Fatalf("Get(%d): %v", slot, err)
+				t.Fatalf("Get(%d) did not return the written data: %v", slot, err)
 			}
 		}
 		if _, err := log.Get(t.Context(), log.Tail()+1); !errors.Is(err, sharedlog.ErrAbsent) {
-			t.Fatalf("Get beyond the tail: %v", err)
+			t.Fatalf("Get beyond the tail = %v, want ErrAbsent", err)
 		}
 		must(t, log.Close())
 		if _, err := log.Create(t.Context(), log.Tail()+1, []byte("x")); !errors.Is(err, sharedlog.ErrClosed) {
-			t.Fatalf("Create after Close: %v", err)
+			t.Fatalf("Create after Close = %v, want ErrClosed", err)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestReadAtWhileWriting(t *testing.T) {
 				length := rng.IntN(len(want) - from + 1)
 				got, err := log.ReadAt(slot, from, length)
 				if err != nil || !bytes.Equal(got, want[from:from+length]) {
-					t.Errorf("ReadAt(%d, %d, %d): %v", slot, from, length, err)
+					t.Errorf("ReadAt(%d, %d, %d) did not return the written bytes: %v", slot, from, length, err)
 					return
 				}
 			}
@@ -94,7 +94,7 @@ func TestReadAtWhileWriting(t *testing.T) {
 	last := uint64(testsize.Fewer(1600))
 	for slot := uint64(1); slot <= last; slot++ {
 		if outcome, err := log.Create(t.Context(), slot, slotData(slot)); outcome != sharedlog.Created {
-			t.Error(outcome, err)
+			t.Errorf("Create(%d) = %v, %v; want created", slot, outcome, err)
 			break
 		}
 	}
@@ -107,7 +107,7 @@ func TestReadAtWhileWriting(t *testing.T) {
 		}
 	}
 	if _, err := log.ReadAt(last+1, 0, 0); !errors.Is(err, sharedlog.ErrAbsent) {
-		t.Errorf("ReadAt beyond the tail: %v", err)
+		t.Errorf("ReadAt beyond the tail = %v, want ErrAbsent", err)
 	}
 }
 

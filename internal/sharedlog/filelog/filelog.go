@@ -236,7 +236,9 @@ func (l *Log) Bytes(slot uint64) (sum int64) {
 		from, to := max(l.floor, s.first), min(slot+1, s.first+uint64(len(s.entries)))
 		if from < to {
 			last := s.entries[to-1-s.first]
-			sum += int64(last.offset) + recordBytes(int(last.length)) - int64(s.entries[from-s.first].offset)
+			start := int64(s.entries[from-s.first].offset)
+			end := int64(last.offset) + recordBytes(int(last.length))
+			sum += end - start
 		}
 	}
 	return sum

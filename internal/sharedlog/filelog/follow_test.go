@@ -27,7 +27,7 @@ func TestFollow(t *testing.T) {
 	ends := []int64{segmentHeaderBytes}
 	for slot := uint64(1); slot <= 20; slot++ {
 		if end, clean, err := f.End(); end != ends[slot-1] || !clean || err != nil {
-			t.Fatalf("before slot %d: %d, %t, %v; want %d", slot, end, clean, err, ends[slot-1])
+			t.Fatalf("before slot %d: End() = %d, %t, %v; want %d, true", slot, end, clean, err, ends[slot-1])
 		}
 		if _, err := log.Create(context.Background(), slot, bytes.Repeat([]byte{byte(slot % 3)}, int(slot*slot))); err != nil {
 			t.Fatal(err)
@@ -38,19 +38,19 @@ func TestFollow(t *testing.T) {
 	must(t, err)
 	for cut := ends[19] + 1; cut < ends[19]+recordHeaderBytes+400; cut += 13 {
 		if end, clean, err := followContent(t, append(bytes.Clone(content[:cut]), make([]byte, 500)...)).End(); end != ends[19] || clean || err != nil {
-			t.Fatalf("cut at byte %d: %d, %t, %v; want %d", cut, end, clean, err, ends[19])
+			t.Fatalf("cut at byte %d: End() = %d, %t, %v; want %d, false", cut, end, clean, err, ends[19])
 		}
 	}
 	if err := followContent(t, content[:ends[20]-3]).Check(); err != nil {
-		t.Errorf("a record that was cut short: %v", err)
+		t.Errorf("Check() with an incomplete last record = %v, want nil", err)
 	}
 	content[ends[9]+recordHeaderBytes]++
 	damaged := followContent(t, content)
 	if end, clean, err := damaged.End(); end != ends[9] || clean || err != nil {
-		t.Errorf("with damage in slot 10: %d, %t, %v; want %d", end, clean, err, ends[9])
+		t.Errorf("End() with damage in slot 10 = %d, %t, %v; want %d, false", end, clean, err, ends[9])
 	}
 	if err := damaged.Check(); !errors.Is(err, sharedlog.ErrDamaged) {
-		t.Errorf("with damage in slot 10: %v", err)
+		t.Errorf("Check() with damage in slot 10 = %v, want ErrDamaged", err)
 	}
 }
 

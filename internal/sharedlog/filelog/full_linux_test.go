@@ -31,7 +31,7 @@ func TestFullDisk(t *testing.T) {
 			case outcome == sharedlog.NotApplied && errors.Is(err, sharedlog.ErrFull):
 				return slot
 			case outcome != sharedlog.Created:
-				t.Fatalf("Create(%d) = %v, %v", slot, outcome, err)
+				t.Fatalf("Create(%d) = %v, %v; want created or ErrFull", slot, outcome, err)
 			}
 		}
 	}
@@ -44,7 +44,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	must(t, os.Remove(ballast))
 	if second := fill(); second <= first {
-		t.Fatal("no slot created with space again")
+		t.Fatal("no slot was created after space was freed")
 	}
 	tail := log.Tail()
 	must(t, log.Close())

@@ -30,13 +30,13 @@ const (
 // process can open the log. The test runs twice as many rounds as DONGNE_KILLS (default 1).
 func TestKilledWriter(t *testing.T) {
 	rounds := 2 * testsize.Kills(t)
-	must(t, killRounds(t, rounds, "honest"))
+	must(t, killRounds(t, rounds, "correct"))
 }
 
 // The mutant acknowledges slots some time before it writes them.
 func TestKilledWriterCatchesEarlyAck(t *testing.T) {
-	if killRounds(t, 10, "hasty") == nil {
-		t.Error("not caught")
+	if killRounds(t, 10, "early-ack") == nil {
+		t.Error("killRounds() found no violation for a writer that acknowledges too early")
 	}
 }
 
@@ -81,7 +81,7 @@ func writeUntilKilled(dir, kind string) {
 		os.Exit(1)
 	}
 	for slot := log.Tail() + 1; ; slot++ {
-		if kind == "hasty" {
+		if kind == "early-ack" {
 			fmt.Println(slot)
 			if slot%50 > 0 {
 				continue
@@ -93,7 +93,7 @@ func writeUntilKilled(dir, kind string) {
 				os.Exit(1)
 			}
 		}
-		if kind != "hasty" {
+		if kind != "early-ack" {
 			fmt.Println(slot)
 		}
 	}
@@ -113,13 +113,13 @@ func killWriter(t *testing.T, dir, kind string, tail uint64, acks int) uint64 {
 		slot, err := strconv.ParseUint(lines.Text(), 10, 64)
 		if err != nil || slot != tail+1 {
 			cmd.Process.Kill()
-			t.Fatalf("writer said %q after slot %d", lines.Text(), tail)
+			t.Fatalf("the writer printed %q after slot %d, want the next slot number", lines.Text(), tail)
 		}
 		tail = slot
 		if i == 0 {
 			_, _, err := filelog.Open(dir, writerOptions)
 			if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("process %d", cmd.Process.Pid)) {
-				t.Errorf("a second process opened the log, or was not told of process %d: %v", cmd.Process.Pid, err)
+				t.Errorf("Open() while process %d has the log open = %v, want an error with that process ID", cmd.Process.Pid, err)
 			}
 		}
 		if i == acks {

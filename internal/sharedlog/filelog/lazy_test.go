@@ -27,7 +27,7 @@ func TestLazyLogIndexesOnlyNewestSegments(t *testing.T) {
 		for slot := uint64(slotCount); slot > 0; slot-- {
 			data, err := l.Get(t.Context(), slot)
 			if err != nil || string(data) != content(slot) {
-				t.Errorf("slot %d: %q, %v", slot, data, err)
+				t.Errorf("Get(%d) = %q, %v; want %q", slot, data, err, content(slot))
 			}
 		}
 		indexed := 0

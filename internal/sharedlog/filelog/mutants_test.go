@@ -9,9 +9,9 @@ import (
 // TestPowerFailures must catch each of these disks, which skip a sync but report success.
 func TestPowerFailuresCatchesSkippedSyncs(t *testing.T) {
 	for name, mutate := range map[string]func(*memFS){
-		"sync does nothing":                 func(m *memFS) { m.skipSync = true },
-		"directory sync does nothing":       func(m *memFS) { m.skipSyncDir = true },
-		"what a dead process left unsynced": func(m *memFS) { m.skipSyncAtOpen = true },
+		"sync does nothing":            func(m *memFS) { m.skipSync = true },
+		"directory sync does nothing":  func(m *memFS) { m.skipSyncDir = true },
+		"sync at startup does nothing": func(m *memFS) { m.skipSyncAtOpen = true },
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(500) {
@@ -22,7 +22,7 @@ func TestPowerFailuresCatchesSkippedSyncs(t *testing.T) {
 					return
 				}
 			}
-			t.Error("not caught")
+			t.Error("500 seeds found no violation, want the mutant to be caught")
 		})
 	}
 }

@@ -33,26 +33,26 @@ func TestPurge(t *testing.T) {
 			found = found || bytes.Contains(data, []byte("kim"))
 		}
 		if found != want {
-			t.Errorf("%s: on the disk: %v, want %v", when, found, want)
+			t.Errorf("%s: the trimmed text is on the disk: %v, want %v", when, found, want)
 		}
 	}
 	create("kim was here")
 	create("and went")
 	trim(2)
-	wantOnDisk("trimmed", true)
+	wantOnDisk("after Trim", true)
 	must(t, log.Purge())
-	wantOnDisk("purged beside a slot that is kept", true)
+	wantOnDisk("after Purge of a segment with an untrimmed slot", true)
 	create("a third")
 	trim(3)
-	wantOnDisk("that one trimmed, too", false)
+	wantOnDisk("after Trim of that slot", false)
 	create("kim is back")
 	trim(5)
 	must(t, log.Purge())
-	wantOnDisk("purged as a whole", false)
+	wantOnDisk("after Purge of a completely trimmed segment", false)
 	must(t, log.Close())
 	log, report, err := filelog.Open(dir, filelog.Options{})
 	if err != nil || report.Tail != 4 || report.First != 5 {
-		t.Fatalf("%+v, %v, want slots up to 4, none kept", report, err)
+		t.Fatalf("Open() = %+v, %v; want tail 4 and first slot 5", report, err)
 	}
 	create("the fifth")
 	must(t, log.Close())

@@ -214,7 +214,8 @@ func (l *Log) createSegment(first uint64, size int64) (*segment, error) {
 		if _, err := f.WriteAt(s.encodeHeader(), 0); err != nil {
 			return err
 		}
-		s.file, s.size = f, segmentHeaderBytes
+		s.file = f
+		s.size = segmentHeaderBytes
 		return s.extend(roundUp(segmentHeaderBytes+max(size, 1), l.grow))
 	})
 	return s, err
@@ -359,7 +360,8 @@ func (l *Log) raiseFloor(floor uint64) (removed []*segment) {
 	for firstKept+1 < len(l.segments) && l.segments[firstKept+1].first <= floor {
 		firstKept++
 	}
-	removed, l.segments = l.segments[:firstKept], slices.Clone(l.segments[firstKept:])
+	removed = l.segments[:firstKept]
+	l.segments = slices.Clone(l.segments[firstKept:])
 	l.floor = floor
 	return removed
 }

@@ -79,9 +79,12 @@ func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []D
 				return nil, err
 			}
 			at += recordBytes(len(data))
-			lastSlot, end, trailing = slot, at, nil
+			lastSlot = slot
+			end = at
+			trailing = nil
 		}
-		if trailing == nil && (!headerOK || len(bytes.Trim(content[min(end, int64(len(content))):], "\x00")) > 0) {
+		rest := bytes.Trim(content[min(end, int64(len(content))):], "\x00")
+		if trailing == nil && (!headerOK || len(rest) > 0) {
 			trailing = &Damage{File: s.name, Offset: end}
 		}
 	}

@@ -33,7 +33,7 @@ func TestSalvage(t *testing.T) {
 		log.Close()
 		files, _ := filepath.Glob(filepath.Join(dir, "*.log"))
 		if len(files) != 3 {
-			t.Fatalf("%d segments", len(files))
+			t.Fatalf("the log has %d segments, want 3", len(files))
 		}
 		must(t, c.damage(files))
 		got := ""
@@ -44,8 +44,9 @@ func TestSalvage(t *testing.T) {
 			got += fmt.Sprint(slot) + " "
 			return nil
 		})
-		if got += fmt.Sprint(damage); got != c.want || err != nil {
-			t.Errorf("%s: %s, %v, want %s", name, got, err, c.want)
+		got += fmt.Sprint(damage)
+		if got != c.want || err != nil {
+			t.Errorf("%s: Salvage() = %s, %v; want %s", name, got, err, c.want)
 		}
 	}
 }

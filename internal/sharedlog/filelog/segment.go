@@ -72,7 +72,8 @@ func (s *segment) decodeHeader(h []byte) error {
 		return fmt.Errorf("%s has format version %d, but this program supports only version %d",
 			s.name, binary.LittleEndian.Uint32(h[8:]), segmentVersion)
 	}
-	s.logID, s.first = [16]byte(h[16:32]), binary.LittleEndian.Uint64(h[48:])
+	s.logID = [16]byte(h[16:32])
+	s.first = binary.LittleEndian.Uint64(h[48:])
 	s.setID([16]byte(h[32:48]))
 	return nil
 }
@@ -90,7 +91,8 @@ func (s *segment) appendRecord(b []byte, slot uint64, payload []byte) []byte {
 	b = append(b, payload...)
 	binary.LittleEndian.PutUint32(b[start+4:], s.recordChecksum(b[start:]))
 	var zeros [recordAlign]byte
-	return append(b, zeros[:recordBytes(len(payload))-recordHeaderBytes-int64(len(payload))]...)
+	padding := recordBytes(len(payload)) - recordHeaderBytes - int64(len(payload))
+	return append(b, zeros[:padding]...)
 }
 
 // recordChecksum returns the checksum of a record without its padding.
@@ -180,7 +182,8 @@ var zeros [growBytes]byte
 func (s *segment) extend(size int64) error {
 	for at := s.size; at < size; {
 		n, err := s.file.WriteAt(zeros[:min(size-at, growBytes)], at)
-		if at += int64(n); err != nil {
+		at += int64(n)
+		if err != nil {
 			s.undoExtend()
 			return err
 		}

@@ -12,7 +12,8 @@ func (f diskFile) Sync() error {
 	var syncErr error
 	err = raw.Control(func(fd uintptr) {
 		for {
-			if syncErr = syscall.Fdatasync(int(fd)); syncErr != syscall.EINTR {
+			syncErr = syscall.Fdatasync(int(fd))
+			if syncErr != syscall.EINTR {
 				return
 			}
 		}
