@@ -20,7 +20,7 @@ func TestHostileCatches(t *testing.T) {
 				caught := false
 				synctest.Test(t, func(t *testing.T) {
 					caught = hostile(t, seed, func(e live.Engine) live.Engine {
-						return enginetest.Believer{Engine: e, Belief: belief}
+						return enginetest.Guesser{Engine: e, Guess: belief}
 					}) != nil
 				})
 				if caught {

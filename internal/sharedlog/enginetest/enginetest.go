@@ -27,12 +27,12 @@ import (
 )
 
 const (
-	creators   = 8   // that race for a slot
-	raceSlots  = 10  // they race for
-	modelSteps = 300 // of the comparison with a map
-	callers    = 8   // of the logs
-	callsEach  = 25
-	triesMax   = 20 // of an operation whose outcome is unknown
+	creators    = 8   // that race for a slot
+	raceSlots   = 10  // they race for
+	modelSteps  = 300 // of the comparison with a map
+	callers     = 8   // of the logs
+	callsEach   = 25
+	maxAttempts = 20 // of an operation whose outcome is unknown
 )
 
 // Trimmer is an engine that can forget slots. floor is the lowest slot that is kept.
@@ -42,10 +42,10 @@ type Trimmer interface {
 
 // Run runs the suite. fresh returns how to open one new, empty log; each call of that opens the same log once more. An
 // Exclusive engine is closed (io.Closer) before its log is opened again; all are closed when the test ends.
-func Run(t *testing.T, fresh func(t *testing.T) (open func(t *testing.T) live.Engine)) {
+func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.Engine)) {
 	for _, test := range []struct {
 		name string
-		run  func(*testing.T, *place)
+		run  func(*testing.T, *fixture)
 	}{
 		{"SlotIsCreatedOnce", testSlotIsCreatedOnce},
 		{"AbsentSlots", testAbsentSlots},
@@ -54,54 +54,54 @@ func Run(t *testing.T, fresh func(t *testing.T) (open func(t *testing.T) live.En
 		{"LikeAMap", testLikeAMap},
 		{"Trimmed", testTrimmed},
 		{"Snapshots", testSnapshots},
-		{"Behind", testBehind},
-		{"Reads", testReads},
-		{"Logs", testLogs},
+		{"Behind", testCatchUpFromSnapshot},
+		{"Reads", testReadsWriteNothing},
+		{"Logs", testConcurrentProposals},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := &place{opener: fresh(t)}
+			p := &fixture{opener: newLog(t)}
 			t.Cleanup(func() { p.close(t) })
 			test.run(t, p)
 		})
 	}
 }
 
-// place is where a log is.
-type place struct {
-	opener func(*testing.T) live.Engine
-	open   []live.Engine
+// fixture is where a log is.
+type fixture struct {
+	opener  func(*testing.T) live.Engine
+	engines []live.Engine
 }
 
 // engine opens the log once more, or returns the only engine that may be open.
-func (p *place) engine(t *testing.T) live.Engine {
+func (p *fixture) engine(t *testing.T) live.Engine {
 	t.Helper()
-	if len(p.open) > 0 && exclusive(p.open[0]) {
-		return p.open[0]
+	if len(p.engines) > 0 && isExclusive(p.engines[0]) {
+		return p.engines[0]
 	}
-	p.open = append(p.open, p.opener(t))
-	return p.open[len(p.open)-1]
+	p.engines = append(p.engines, p.opener(t))
+	return p.engines[len(p.engines)-1]
 }
 
-// reopened closes everything and opens the log anew.
-func (p *place) reopened(t *testing.T) live.Engine {
+// reopen closes everything and opens the log anew.
+func (p *fixture) reopen(t *testing.T) live.Engine {
 	t.Helper()
 	p.close(t)
 	return p.engine(t)
 }
 
-func (p *place) close(t *testing.T) {
+func (p *fixture) close(t *testing.T) {
 	t.Helper()
-	for _, e := range p.open {
+	for _, e := range p.engines {
 		if c, ok := e.(io.Closer); ok {
 			if err := c.Close(); err != nil {
 				t.Errorf("Close: %v", err)
 			}
 		}
 	}
-	p.open = nil
+	p.engines = nil
 }
 
-func exclusive(e live.Engine) bool {
+func isExclusive(e live.Engine) bool {
 	x, ok := e.(live.Exclusive)
 	return ok && x.Exclusive()
 }
@@ -110,7 +110,7 @@ func exclusive(e live.Engine) bool {
 func Create(t *testing.T, e live.Engine, slot uint64, data []byte) sharedlog.Outcome {
 	t.Helper()
 	before := sharedlog.Sum(data)
-	for range triesMax {
+	for range maxAttempts {
 		outcome, err := e.Create(t.Context(), slot, data)
 		if sharedlog.Sum(data) != before {
 			t.Fatalf("Create(%d) changed its argument", slot)
@@ -120,14 +120,14 @@ func Create(t *testing.T, e live.Engine, slot uint64, data []byte) sharedlog.Out
 		}
 		t.Logf("Create(%d): unknown: %v", slot, err)
 	}
-	t.Fatalf("Create(%d): the outcome of %d tries is unknown", slot, triesMax)
+	t.Fatalf("Create(%d): the outcome of %d tries is unknown", slot, maxAttempts)
 	return 0
 }
 
 // Get reads a slot, repeating what fails in passing, as a log would.
 func Get(t *testing.T, e live.Engine, slot uint64) (data []byte, err error) {
 	t.Helper()
-	for range triesMax {
+	for range maxAttempts {
 		data, err = e.Get(t.Context(), slot)
 		if err == nil || errors.Is(err, sharedlog.ErrAbsent) || errors.Is(err, sharedlog.ErrTrimmed) {
 			break
@@ -148,24 +148,24 @@ func wantGet(t *testing.T, e live.Engine, slot uint64, want []byte) {
 	t.Helper()
 	if got, err := Get(t, e, slot); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("Get(%d) is %d bytes, %v; want %d bytes (-want +got)\n%s",
-			slot, len(got), err, len(want), cmp.Diff(head(want), head(got)))
+			slot, len(got), err, len(want), cmp.Diff(first100(want), first100(got)))
 	}
 }
 
-func head(data []byte) string { return string(data[:min(len(data), 100)]) }
+func first100(data []byte) string { return string(data[:min(len(data), 100)]) }
 
-func wantNone(t *testing.T, e live.Engine, slot uint64, want error) {
+func wantGetError(t *testing.T, e live.Engine, slot uint64, want error) {
 	t.Helper()
 	data, err := Get(t, e, slot)
 	if !errors.Is(err, want) {
-		t.Errorf("Get(%d) is %q, %v; want %v", slot, head(data), err, want)
+		t.Errorf("Get(%d) is %q, %v; want %v", slot, first100(data), err, want)
 	} else if !strings.Contains(err.Error(), strconv.FormatUint(slot, 10)) {
 		t.Errorf("Get(%d): error %q does not name the slot", slot, err)
 	}
 }
 
 // A slot keeps what it was created with, whoever creates it again, and when opened anew.
-func testSlotIsCreatedOnce(t *testing.T, p *place) {
+func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
 	a, b := p.engine(t), p.engine(t)
 	first := []byte("first \x00\xff")
 	wantCreate(t, a, 1, first, sharedlog.Created)
@@ -180,7 +180,7 @@ func testSlotIsCreatedOnce(t *testing.T, p *place) {
 	wantCreate(t, b, 2, []byte("next"), sharedlog.Created)
 	wantGet(t, a, 1, first)
 	wantGet(t, b, 1, first)
-	c := p.reopened(t)
+	c := p.reopen(t)
 	wantGet(t, c, 1, first)
 	wantGet(t, c, 2, []byte("next"))
 	wantCreate(t, c, 2, []byte("other"), sharedlog.Taken)
@@ -188,38 +188,38 @@ func testSlotIsCreatedOnce(t *testing.T, p *place) {
 }
 
 // What was absent a moment ago is seen once it is there.
-func testAbsentSlots(t *testing.T, p *place) {
+func testAbsentSlots(t *testing.T, p *fixture) {
 	a, b := p.engine(t), p.engine(t)
 	for slot := uint64(1); slot < 5; slot++ {
-		wantNone(t, a, slot, sharedlog.ErrAbsent)
-		wantNone(t, b, slot, sharedlog.ErrAbsent)
-		wantNone(t, b, slot+100, sharedlog.ErrAbsent)
+		wantGetError(t, a, slot, sharedlog.ErrAbsent)
+		wantGetError(t, b, slot, sharedlog.ErrAbsent)
+		wantGetError(t, b, slot+100, sharedlog.ErrAbsent)
 		data := fmt.Append(nil, "slot ", slot)
 		wantCreate(t, a, slot, data, sharedlog.Created)
 		wantGet(t, b, slot, data)
 	}
 }
 
-func testOneCreatorWins(t *testing.T, p *place) {
+func testOneCreatorWins(t *testing.T, p *fixture) {
 	var engines []live.Engine
 	for range creators {
 		engines = append(engines, p.engine(t))
 	}
 	for slot := uint64(1); slot <= raceSlots; slot++ {
 		outcomes := make([]sharedlog.Outcome, creators)
-		begin := make(chan struct{})
+		start := make(chan struct{})
 		var wg sync.WaitGroup
 		for i, e := range engines {
 			wg.Go(func() {
-				<-begin
-				for range triesMax {
+				<-start
+				for range maxAttempts {
 					if outcomes[i], _ = e.Create(t.Context(), slot, fmt.Append(nil, "creator ", i)); outcomes[i] != sharedlog.Unknown {
 						return
 					}
 				}
 			})
 		}
-		close(begin)
+		close(start)
 		wg.Wait()
 		winner := slices.Index(outcomes, sharedlog.Created)
 		taken := 0
@@ -237,7 +237,7 @@ func testOneCreatorWins(t *testing.T, p *place) {
 	}
 }
 
-func testBigSlots(t *testing.T, p *place) {
+func testBigSlots(t *testing.T, p *fixture) {
 	e := p.engine(t)
 	rng := rand.New(rand.NewPCG(1, 1))
 	var all [][]byte
@@ -253,12 +253,12 @@ func testBigSlots(t *testing.T, p *place) {
 		for i, data := range all {
 			wantGet(t, e, uint64(i+1), data)
 		}
-		e = p.reopened(t)
+		e = p.reopen(t)
 	}
 }
 
 // Random creates and gets, from several engines, behave like a map.
-func testLikeAMap(t *testing.T, p *place) {
+func testLikeAMap(t *testing.T, p *fixture) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	engines := []live.Engine{p.engine(t), p.engine(t), p.engine(t)}
 	model := map[uint64][]byte{}
@@ -268,12 +268,12 @@ func testLikeAMap(t *testing.T, p *place) {
 		if rng.IntN(8) == 0 {
 			slot = uint64(len(model)) + 1
 		}
-		stands, exists := model[slot]
+		stored, exists := model[slot]
 		switch {
 		case rng.IntN(2) == 0 && exists:
-			wantGet(t, e, slot, stands)
+			wantGet(t, e, slot, stored)
 		case rng.IntN(2) == 0 && !exists:
-			wantNone(t, e, slot, sharedlog.ErrAbsent)
+			wantGetError(t, e, slot, sharedlog.ErrAbsent)
 		case exists:
 			wantCreate(t, e, slot, fmt.Append(nil, "again ", step), sharedlog.Taken)
 		default:
@@ -287,7 +287,7 @@ func testLikeAMap(t *testing.T, p *place) {
 }
 
 // A slot below the floor is never created again.
-func testTrimmed(t *testing.T, p *place) {
+func testTrimmed(t *testing.T, p *fixture) {
 	a, b := p.engine(t), p.engine(t)
 	trimmer, ok := a.(Trimmer)
 	if !ok {
@@ -309,7 +309,7 @@ func testTrimmed(t *testing.T, p *place) {
 		t.Helper()
 		for slot := uint64(1); slot < floor; slot++ {
 			wantCreate(t, e, slot, []byte("late"), sharedlog.Taken)
-			wantNone(t, e, slot, sharedlog.ErrTrimmed)
+			wantGetError(t, e, slot, sharedlog.ErrTrimmed)
 		}
 		for slot := uint64(floor); slot <= tail; slot++ {
 			wantGet(t, e, slot, fmt.Append(nil, slot))
@@ -317,16 +317,16 @@ func testTrimmed(t *testing.T, p *place) {
 		}
 	}
 	check(a)
-	c := p.reopened(t)
+	c := p.reopen(t)
 	check(c)
-	wantNone(t, c, tail+1, sharedlog.ErrAbsent)
+	wantGetError(t, c, tail+1, sharedlog.ErrAbsent)
 	wantCreate(t, c, tail+1, []byte("next"), sharedlog.Created)
 }
 
 func trim(t *testing.T, trimmer Trimmer, floor uint64) {
 	t.Helper()
 	err := trimmer.Trim(t.Context(), floor)
-	for tries := 1; err != nil && tries < triesMax; tries++ { // which may be repeated
+	for tries := 1; err != nil && tries < maxAttempts; tries++ { // which may be repeated
 		err = trimmer.Trim(t.Context(), floor)
 	}
 	if err != nil {
@@ -343,51 +343,51 @@ func snapshot(slot uint64, state []byte) []byte {
 
 // A log that lost the slots which another one's snapshot covers goes on from there: one that was open all the time and has not read them, and
 // one that is opened anew.
-func testBehind(t *testing.T, p *place) {
+func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 	first := p.engine(t)
 	trimmer, trims := first.(Trimmer)
 	if _, keepsSnapshots := first.(live.SnapshotStore); !trims || !keepsSnapshots {
 		t.Log("this engine keeps no snapshots, or all slots")
 		return
 	}
-	ahead, _ := openJournal(t, first)
-	behind, read := ahead, (*Journal)(nil)
-	if !exclusive(first) {
-		behind, read = openJournal(t, p.engine(t))
+	writer, _ := openJournal(t, first)
+	lagging, journal := writer, (*Journal)(nil)
+	if !isExclusive(first) {
+		lagging, journal = openJournal(t, p.engine(t))
 	}
 	var want []string
 	write := func() {
 		for range 5 {
 			want = append(want, fmt.Sprint("item ", len(want)))
-			if _, err := ahead.Propose(t.Context(), want[len(want)-1]); err != nil {
+			if _, err := writer.Propose(t.Context(), want[len(want)-1]); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	write()
-	slot, err := ahead.Snapshot(t.Context())
+	slot, err := writer.Snapshot(t.Context())
 	testcheck.NoError(t, err)
 	write()
 	trim(t, trimmer, slot)
-	err = behind.Fresh(t.Context())
-	for tries := 1; err != nil && tries < triesMax; tries++ { // where it takes a slot, that may have been trimmed
-		err = behind.Fresh(t.Context())
+	err = lagging.Fresh(t.Context())
+	for tries := 1; err != nil && tries < maxAttempts; tries++ { // where it takes a slot, that may have been trimmed
+		err = lagging.Fresh(t.Context())
 	}
 	testcheck.NoError(t, err)
-	if read != nil && !slices.Equal(read.Items(), want) {
-		t.Errorf("who was behind has %q, want %q", read.Items(), want)
+	if journal != nil && !slices.Equal(journal.Items(), want) {
+		t.Errorf("who was behind has %q, want %q", journal.Items(), want)
 	}
-	testcheck.NoError(t, errors.Join(ahead.Close(), behind.Close()))
-	wantNone(t, first, 1, sharedlog.ErrTrimmed)
-	last, read := openJournal(t, p.reopened(t))
-	if !slices.Equal(read.Items(), want) {
-		t.Errorf("opened anew it has %q, want %q", read.Items(), want)
+	testcheck.NoError(t, errors.Join(writer.Close(), lagging.Close()))
+	wantGetError(t, first, 1, sharedlog.ErrTrimmed)
+	reopened, journal := openJournal(t, p.reopen(t))
+	if !slices.Equal(journal.Items(), want) {
+		t.Errorf("opened anew it has %q, want %q", journal.Items(), want)
 	}
-	testcheck.NoError(t, last.Close())
+	testcheck.NoError(t, reopened.Close())
 }
 
 // The newest snapshot is the one that is loaded, also when opened anew.
-func testSnapshots(t *testing.T, p *place) {
+func testSnapshots(t *testing.T, p *fixture) {
 	e := p.engine(t)
 	store, ok := e.(live.SnapshotStore)
 	if !ok {
@@ -407,21 +407,21 @@ func testSnapshots(t *testing.T, p *place) {
 			if got, err := store.LoadSnapshot(t.Context()); err != nil || !bytes.Equal(got, data) {
 				t.Errorf("LoadSnapshot is %d bytes, %v; want what was saved, %d bytes", len(got), err, len(data))
 			}
-			store = p.reopened(t).(live.SnapshotStore)
+			store = p.reopen(t).(live.SnapshotStore)
 		}
 	}
 }
 
 // Where an engine's reads are current, reading writes nothing, however much is read; and each log reads what another has written.
-func testReads(t *testing.T, p *place) {
+func testReadsWriteNothing(t *testing.T, p *fixture) {
 	first := p.engine(t)
-	current, ok := first.(live.Linearizable)
-	if !exclusive(first) && !(ok && current.Linearizable()) {
+	reader, ok := first.(live.Linearizable)
+	if !isExclusive(first) && !(ok && reader.Linearizable()) {
 		t.Log("this engine's reads may be old: a fresh one takes a slot")
 		return
 	}
 	engines := []live.Engine{first}
-	if !exclusive(first) {
+	if !isExclusive(first) {
 		engines = append(engines, p.engine(t))
 	}
 	var logs []*live.Log[string, int]
@@ -436,10 +436,10 @@ func testReads(t *testing.T, p *place) {
 			t.Fatal(err)
 		}
 		for k := range reads {
-			at := (i + k) % len(logs)
-			testcheck.NoError(t, logs[at].Fresh(t.Context()))
-			if got := len(journals[at].Items()); got != i+1 {
-				t.Errorf("after %d writes log %d has %d items", i+1, at, got)
+			replica := (i + k) % len(logs)
+			testcheck.NoError(t, logs[replica].Fresh(t.Context()))
+			if got := len(journals[replica].Items()); got != i+1 {
+				t.Errorf("after %d writes log %d has %d items", i+1, replica, got)
 			}
 		}
 	}
@@ -453,7 +453,7 @@ func testReads(t *testing.T, p *place) {
 
 // Logs over the engine, in the hands of many callers, lose and double nothing and agree on one order, also when opened
 // anew from a snapshot or from all slots.
-func testLogs(t *testing.T, p *place) {
+func testConcurrentProposals(t *testing.T, p *fixture) {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	var engines []live.Engine
@@ -461,7 +461,7 @@ func testLogs(t *testing.T, p *place) {
 	var journals []*Journal
 	for range 3 {
 		e := p.engine(t)
-		if len(engines) > 0 && exclusive(e) {
+		if len(engines) > 0 && isExclusive(e) {
 			break
 		}
 		j := &Journal{}
@@ -496,7 +496,7 @@ func testLogs(t *testing.T, p *place) {
 	for _, log := range logs {
 		testcheck.NoError(t, log.Close())
 	}
-	e := p.reopened(t)
+	e := p.reopen(t)
 	items, _, err := Replay(ctx, e)
 	testcheck.NoError(t, err)
 	if err := Check(h.Calls(), items); err != nil {

@@ -18,8 +18,8 @@ func TestMemory(t *testing.T) {
 	})
 }
 
-// every returns a hook that fails every so many times.
-func every(count int64) func(uint64) error {
+// failEvery returns a hook that fails every so many times.
+func failEvery(count int64) func(uint64) error {
 	var n atomic.Int64
 	return func(uint64) error {
 		if n.Add(1)%count == 0 {
@@ -29,12 +29,12 @@ func every(count int64) func(uint64) error {
 	}
 }
 
-func TestMemoryWithoutAnswers(t *testing.T) {
+func TestMemoryWithLostResponses(t *testing.T) {
 	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
 		m := enginetest.NewMemory()
 		return func(*testing.T) live.Engine {
 			e := m.Another()
-			e.OnCreate, e.OnCreated = every(5), every(3)
+			e.OnCreate, e.OnCreated = failEvery(5), failEvery(3)
 			return e
 		}
 	})
@@ -43,8 +43,8 @@ func TestMemoryWithoutAnswers(t *testing.T) {
 // The checker accepts a right history and finds each kind of lie.
 func TestCheck(t *testing.T) {
 	const applied, notApplied, unknown = sharedlog.Applied, sharedlog.NotApplied, sharedlog.Unknown
-	call := func(item string, o sharedlog.Outcome, place, begin, end int) enginetest.Call {
-		return enginetest.Call{Item: item, Outcome: o, Place: place, Begin: begin, End: end}
+	call := func(item string, o sharedlog.Outcome, position, start, end int) enginetest.Call {
+		return enginetest.Call{Item: item, Outcome: o, Position: position, Start: start, End: end}
 	}
 	calls := []enginetest.Call{
 		call("a", applied, 1, 1, 2), call("b", applied, 2, 3, 7), call("c", unknown, 0, 4, 5),

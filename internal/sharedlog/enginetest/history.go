@@ -30,14 +30,14 @@ func (j *Journal) Prepare(_ sharedlog.Position, requests []string) []sharedlog.P
 }
 
 // Apply implements sharedlog.Machine.
-func (j *Journal) Apply(b *sharedlog.Batch) (places []int) {
+func (j *Journal) Apply(b *sharedlog.Batch) (positions []int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, c := range b.Commands {
 		j.items = append(j.items, string(c.Data))
-		places = append(places, len(j.items))
+		positions = append(positions, len(j.items))
 	}
-	return places
+	return positions
 }
 
 // Abandon implements sharedlog.Machine.
@@ -83,24 +83,24 @@ type History struct {
 // Call is one request, made once, and what came of it.
 type Call struct {
 	Item       string // unique among the calls
-	Place      int    // when applied
+	Position   int    // when applied
 	Outcome    sharedlog.Outcome
 	Err        error
-	Begin, End int // on one clock of the history; End is 0 before the answer
+	Start, End int // on one clock of the history; End is 0 before the answer
 }
 
 // Propose hands an item to a log and notes what came of it. Nothing may be proposed twice.
 func (h *History) Propose(ctx context.Context, log *live.Log[string, int], item string) error {
 	h.mu.Lock()
 	h.clock++
-	c := &Call{Item: item, Begin: h.clock}
+	c := &Call{Item: item, Start: h.clock}
 	h.calls = append(h.calls, c)
 	h.mu.Unlock()
-	place, err := log.Propose(ctx, item)
+	position, err := log.Propose(ctx, item)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.clock++
-	c.Place, c.Outcome, c.Err, c.End = place, sharedlog.OutcomeOf(err), err, h.clock
+	c.Position, c.Outcome, c.Err, c.End = position, sharedlog.OutcomeOf(err), err, h.clock
 	return err
 }
 
@@ -130,38 +130,38 @@ func (h *History) Count(outcome sharedlog.Outcome) (n int) {
 // else is there; and whoever was answered before another began stands before it.
 func Check(calls []Call, items []string) error {
 	var problems []error
-	wrong := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
-	at := map[string]int{}
+	report := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
+	positions := map[string]int{}
 	for i, item := range items {
-		if before := at[item]; before > 0 {
-			wrong("%q stands at %d and at %d", item, before, i+1)
+		if before := positions[item]; before > 0 {
+			report("%q stands at %d and at %d", item, before, i+1)
 		}
-		at[item] = i + 1
+		positions[item] = i + 1
 	}
 	byItem := map[string]Call{}
 	for _, c := range calls {
 		byItem[c.Item] = c
-		switch place := at[c.Item]; {
+		switch position := positions[c.Item]; {
 		case c.End == 0: // not answered: anything may be true
-		case c.Outcome == sharedlog.Applied && place == 0:
-			wrong("%q was answered place %d and is lost", c.Item, c.Place)
-		case c.Outcome == sharedlog.Applied && place != c.Place:
-			wrong("%q was answered place %d and stands at %d", c.Item, c.Place, place)
-		case c.Outcome == sharedlog.NotApplied && place > 0:
-			wrong("%q was answered not_applied (%v) and stands at %d", c.Item, c.Err, place)
+		case c.Outcome == sharedlog.Applied && position == 0:
+			report("%q was answered place %d and is lost", c.Item, c.Position)
+		case c.Outcome == sharedlog.Applied && position != c.Position:
+			report("%q was answered place %d and stands at %d", c.Item, c.Position, position)
+		case c.Outcome == sharedlog.NotApplied && position > 0:
+			report("%q was answered not_applied (%v) and stands at %d", c.Item, c.Err, position)
 		}
 	}
 	latest := Call{} // to begin, of those that stand before
 	for _, item := range items {
 		c, ok := byItem[item]
 		if !ok {
-			wrong("%q stands at %d and was never proposed", item, at[item])
+			report("%q stands at %d and was never proposed", item, positions[item])
 			continue
 		}
-		if c.Outcome == sharedlog.Applied && c.End > 0 && c.End < latest.Begin {
-			wrong("%q stands after %q, which began after its answer", c.Item, latest.Item)
+		if c.Outcome == sharedlog.Applied && c.End > 0 && c.End < latest.Start {
+			report("%q stands after %q, which began after its answer", c.Item, latest.Item)
 		}
-		if c.Begin > latest.Begin {
+		if c.Start > latest.Start {
 			latest = c
 		}
 	}

@@ -40,11 +40,11 @@ func (m *Memory) Another() *Memory { return &Memory{slots: m.slots} }
 
 // Create implements live.Engine.
 func (m *Memory) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
-	if err := call(m.OnCreate, slot); err != nil {
+	if err := callHook(m.OnCreate, slot); err != nil {
 		return sharedlog.Unknown, err
 	}
 	outcome := m.slots.create(slot, data)
-	if err := call(m.OnCreated, slot); err != nil {
+	if err := callHook(m.OnCreated, slot); err != nil {
 		return sharedlog.Unknown, err
 	}
 	return outcome, nil
@@ -53,7 +53,7 @@ func (m *Memory) Create(_ context.Context, slot uint64, data []byte) (sharedlog.
 func (s *slots) create(slot uint64, data []byte) sharedlog.Outcome {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if stands, ok := s.data[slot]; ok && bytes.Equal(stands, data) {
+	if stored, ok := s.data[slot]; ok && bytes.Equal(stored, data) {
 		return sharedlog.Created // by an earlier try, whose answer was lost
 	} else if ok || slot < s.floor {
 		return sharedlog.Taken
@@ -64,7 +64,7 @@ func (s *slots) create(slot uint64, data []byte) sharedlog.Outcome {
 
 // Get implements live.Engine.
 func (m *Memory) Get(_ context.Context, slot uint64) ([]byte, error) {
-	if err := call(m.OnGet, slot); err != nil {
+	if err := callHook(m.OnGet, slot); err != nil {
 		return nil, err
 	}
 	m.slots.mu.Lock()
@@ -106,7 +106,7 @@ func (m *Memory) LoadSnapshot(context.Context) ([]byte, error) {
 	return m.slots.snapshot, nil
 }
 
-func call(hook func(uint64) error, slot uint64) error {
+func callHook(hook func(uint64) error, slot uint64) error {
 	if hook == nil {
 		return nil
 	}

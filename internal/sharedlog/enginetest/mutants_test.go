@@ -19,15 +19,15 @@ import (
 // A mutant is an engine with a mistake, and the test of the suite that must find it.
 var mutants = map[string]struct {
 	test string
-	make func(*enginetest.Memory) live.Engine
+	wrap func(*enginetest.Memory) live.Engine
 }{
 	"overwrites":           {"SlotIsCreatedOnce", func(m *enginetest.Memory) live.Engine { return newOverwrites(m) }},
-	"remembers absence":    {"AbsentSlots", func(m *enginetest.Memory) live.Engine { return &remembers{Memory: m} }},
-	"everybody wins":       {"OneCreatorWins", func(m *enginetest.Memory) live.Engine { return everybodyWins{m} }},
-	"cuts":                 {"BigSlots", func(m *enginetest.Memory) live.Engine { return cuts{m} }},
+	"remembers absence":    {"AbsentSlots", func(m *enginetest.Memory) live.Engine { return &cachesAbsence{Memory: m} }},
+	"everybody wins":       {"OneCreatorWins", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
+	"cuts":                 {"BigSlots", func(m *enginetest.Memory) live.Engine { return truncates{m} }},
 	"creates below floor":  {"Trimmed", func(m *enginetest.Memory) live.Engine { return noFloor{m} }},
 	"old snapshots":        {"Snapshots", func(m *enginetest.Memory) live.Engine { return oldSnapshots{m} }},
-	"says created for all": {"Logs", func(m *enginetest.Memory) live.Engine { return everybodyWins{m} }},
+	"says created for all": {"Logs", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
 }
 
 type overwrites struct {
@@ -49,12 +49,12 @@ func (o overwrites) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return o.Memory.Get(ctx, slot)
 }
 
-type remembers struct {
+type cachesAbsence struct {
 	*enginetest.Memory
 	absent sync.Map
 }
 
-func (r *remembers) Get(ctx context.Context, slot uint64) ([]byte, error) {
+func (r *cachesAbsence) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	if err, ok := r.absent.Load(slot); ok {
 		return nil, err.(error)
 	}
@@ -65,16 +65,16 @@ func (r *remembers) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return data, err
 }
 
-type everybodyWins struct{ *enginetest.Memory }
+type alwaysCreated struct{ *enginetest.Memory }
 
-func (e everybodyWins) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+func (e alwaysCreated) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	e.Memory.Create(ctx, slot, data)
 	return sharedlog.Created, nil
 }
 
-type cuts struct{ *enginetest.Memory }
+type truncates struct{ *enginetest.Memory }
 
-func (c cuts) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+func (c truncates) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	return c.Memory.Create(ctx, slot, data[:min(len(data), 64<<10)])
 }
 
@@ -82,7 +82,7 @@ type noFloor struct{ *enginetest.Memory }
 
 func (n noFloor) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	outcome, err := n.Memory.Create(ctx, slot, data)
-	if _, get := n.Memory.Get(ctx, slot); errors.Is(get, sharedlog.ErrTrimmed) {
+	if _, getErr := n.Memory.Get(ctx, slot); errors.Is(getErr, sharedlog.ErrTrimmed) {
 		return sharedlog.Created, nil
 	}
 	return outcome, err
@@ -103,7 +103,7 @@ func TestMutants(t *testing.T) {
 	if name := os.Getenv(variable); name != "" {
 		enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
 			m := enginetest.NewMemory()
-			return func(*testing.T) live.Engine { return mutants[name].make(m.Another()) }
+			return func(*testing.T) live.Engine { return mutants[name].wrap(m.Another()) }
 		})
 		return
 	}

@@ -37,7 +37,7 @@ func TestHostileGatewayCatches(t *testing.T) {
 			first := testsize.Seed(t)
 			for seed := first; seed < first+20; seed++ {
 				believer := func(e live.Engine) live.Engine {
-					return enginetest.Believer{Engine: e, Belief: belief}
+					return enginetest.Guesser{Engine: e, Guess: belief}
 				}
 				if hostile(t, seed, believer) != nil {
 					return

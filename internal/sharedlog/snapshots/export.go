@@ -3,16 +3,16 @@ package snapshots
 import "context"
 
 // Export calls each for the objects of a snapshot, as they are stored.
-func (s *Set) Export(ctx context.Context, stored *Stored, each func(name string, data []byte) error) error {
-	if err := each(heads+stored.name, stored.encode()); err != nil {
+func (s *Set) Export(ctx context.Context, stored *Stored, visit func(name string, data []byte) error) error {
+	if err := visit(headPrefix+stored.name, stored.encode()); err != nil {
 		return err
 	}
-	for i := int64(0); i*partBytes < stored.stream; i++ {
-		data, err := s.Objects.Get(ctx, stored.part(i))
+	for i := int64(0); i*partBytes < stored.streamBytes; i++ {
+		data, err := s.Objects.Get(ctx, stored.partName(i))
 		if err != nil {
 			return err
 		}
-		if err := each(stored.part(i), data); err != nil {
+		if err := visit(stored.partName(i), data); err != nil {
 			return err
 		}
 	}
@@ -21,8 +21,8 @@ func (s *Set) Export(ctx context.Context, stored *Stored, each func(name string,
 
 // Clear deletes all snapshots.
 func (s *Set) Clear(ctx context.Context) error {
-	if err := s.Objects.Delete(ctx, heads, heads+":"); err != nil {
+	if err := s.Objects.Delete(ctx, headPrefix, headPrefix+":"); err != nil {
 		return err
 	}
-	return s.Objects.Delete(ctx, states, states+":")
+	return s.Objects.Delete(ctx, statePrefix, statePrefix+":")
 }

@@ -43,10 +43,10 @@ import (
 )
 
 const (
-	heads        = "head/"
-	states       = "state/"
-	lengthsBytes = 16
-	stateBytes   = 64 << 30 // at most
+	headPrefix    = "head/"
+	statePrefix   = "state/"
+	lengthsBytes  = 16
+	maxStateBytes = 64 << 30 // at most
 )
 
 // Objects are named values in the store of a log. No name is ever a bound.
@@ -82,15 +82,15 @@ type Set struct {
 // Stored is a snapshot in the store.
 type Stored struct {
 	*sharedlog.Head
-	StateBytes int64
-	name       string // slot and id
-	head       []byte // as sharedlog.Snapshot has it
-	stream     int64  // bytes
+	StateBytes  int64
+	name        string // slot and id
+	head        []byte // as sharedlog.Snapshot has it
+	streamBytes int64  // bytes
 }
 
-// Takes estimates how many bytes another state of so many takes in the store: as large a part as this one does.
-func (s *Stored) Takes(bytes int64) int64 {
-	return int64(float64(bytes) * float64(s.stream) / float64(max(1, s.StateBytes)))
+// EstimateStoredBytes estimates how many bytes another state of so many takes in the store: as large a part as this one does.
+func (s *Stored) EstimateStoredBytes(stateBytes int64) int64 {
+	return int64(float64(stateBytes) * float64(s.streamBytes) / float64(max(1, s.StateBytes)))
 }
 
 // List returns the snapshots of this log, the newest first.
@@ -100,7 +100,7 @@ func (s *Set) List(ctx context.Context) ([]*Stored, error) {
 
 // list is List, and calls skipped for each head that cannot be decoded.
 func (s *Set) list(ctx context.Context, skipped func(name string, err error)) (all []*Stored, err error) {
-	names, err := s.Objects.Names(ctx, heads, heads+":") // which comes after all digits
+	names, err := s.Objects.Names(ctx, headPrefix, headPrefix+":") // which comes after all digits
 	if err != nil {
 		return nil, err
 	}
@@ -113,32 +113,32 @@ func (s *Set) list(ctx context.Context, skipped func(name string, err error)) (a
 		if err != nil {
 			return nil, err
 		}
-		found, err := decode(strings.TrimPrefix(name, heads), data)
+		found, err := decodeStored(strings.TrimPrefix(name, headPrefix), data)
 		if err != nil { // it is of a later version, perhaps
-			skipped(strings.TrimPrefix(name, heads), err)
+			skipped(strings.TrimPrefix(name, headPrefix), err)
 			continue
 		}
 		if slices.Contains(s.Rejected, found.Slot) {
 			continue
 		}
-		if ours, err := of(ctx, log, found.Head); err != nil {
+		if matches, err := matchesLog(ctx, log, found.Head); err != nil {
 			return nil, err
-		} else if ours {
+		} else if matches {
 			all = append(all, found)
 		}
 	}
 	return all, nil
 }
 
-func decode(name string, data []byte) (*Stored, error) {
+func decodeStored(name string, data []byte) (*Stored, error) {
 	if len(data) < lengthsBytes {
 		return nil, sharedlog.ErrDamaged
 	}
-	state, stream := binary.LittleEndian.Uint64(data), binary.LittleEndian.Uint64(data[8:])
-	s := &Stored{StateBytes: int64(state), name: name, head: data[lengthsBytes:], stream: int64(stream)}
+	stateBytes, streamBytes := binary.LittleEndian.Uint64(data), binary.LittleEndian.Uint64(data[8:])
+	s := &Stored{StateBytes: int64(stateBytes), name: name, head: data[lengthsBytes:], streamBytes: int64(streamBytes)}
 	var err error
 	s.Head, err = sharedlog.DecodeHead(s.head)
-	if err == nil && (s.Bytes != len(s.head) || max(state, stream) > stateBytes) {
+	if err == nil && (s.Bytes != len(s.head) || max(stateBytes, streamBytes) > maxStateBytes) {
 		err = sharedlog.ErrDamaged
 	}
 	return s, err
@@ -146,11 +146,11 @@ func decode(name string, data []byte) (*Stored, error) {
 
 func (s *Stored) encode() []byte {
 	lengths := binary.LittleEndian.AppendUint64(nil, uint64(s.StateBytes))
-	return append(binary.LittleEndian.AppendUint64(lengths, uint64(s.stream)), s.head...)
+	return append(binary.LittleEndian.AppendUint64(lengths, uint64(s.streamBytes)), s.head...)
 }
 
-// of says whether a snapshot is of a log, and can be gone on from.
-func of(ctx context.Context, log Log, head *sharedlog.Head) (bool, error) {
+// matchesLog says whether a snapshot is of a log, and can be gone on from.
+func matchesLog(ctx context.Context, log Log, head *sharedlog.Head) (bool, error) {
 	slot, err := log.Get(ctx, head.Slot)
 	if errors.Is(err, sharedlog.ErrAbsent) || errors.Is(err, sharedlog.ErrTrimmed) {
 		return false, nil
@@ -160,45 +160,45 @@ func of(ctx context.Context, log Log, head *sharedlog.Head) (bool, error) {
 
 // Load returns the newest snapshot that is whole, as sharedlog.Snapshot encodes it, or an error that wraps sharedlog.ErrAbsent.
 func (s *Set) Load(ctx context.Context) ([]byte, error) {
-	var into *bytes.Buffer
+	var buf *bytes.Buffer
 	err := s.Copy(ctx, func(stored *Stored) (io.Writer, error) {
-		into = bytes.NewBuffer(make([]byte, 0, int64(len(stored.head))+stored.StateBytes))
-		into.Write(stored.head)
-		return into, nil
+		buf = bytes.NewBuffer(make([]byte, 0, int64(len(stored.head))+stored.StateBytes))
+		buf.Write(stored.head)
+		return buf, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return into.Bytes(), nil
+	return buf.Bytes(), nil
 }
 
 // Copy writes the state of the snapshot that Load returns. begin is called for each that is tried: what was written before it was not whole.
-func (s *Set) Copy(ctx context.Context, begin func(*Stored) (io.Writer, error)) error {
-	all, err := s.list(ctx, s.report)
+func (s *Set) Copy(ctx context.Context, newWriter func(*Stored) (io.Writer, error)) error {
+	all, err := s.list(ctx, s.reportDamage)
 	if err != nil {
 		return err
 	}
-	failed := fmt.Errorf("snapshots: %w", sharedlog.ErrAbsent)
+	lastErr := fmt.Errorf("snapshots: %w", sharedlog.ErrAbsent)
 	for _, stored := range all {
-		into, err := begin(stored)
+		w, err := newWriter(stored)
 		if err != nil {
 			return err
 		}
-		if err = s.Read(ctx, stored, into); err == nil {
+		if err = s.Read(ctx, stored, w); err == nil {
 			return nil
 		}
 		if !errors.Is(err, sharedlog.ErrDamaged) && !errors.Is(err, sharedlog.ErrAbsent) {
 			return err
 		}
-		s.report(stored.name, err)
-		failed = err // an older one does as well
+		s.reportDamage(stored.name, err)
+		lastErr = err // an older one does as well
 	}
-	return failed
+	return lastErr
 }
 
 // Verify reads all snapshots of this log and returns the intact ones, the newest first.
 func (s *Set) Verify(ctx context.Context) (intact []*Stored, err error) {
-	all, err := s.list(ctx, s.report)
+	all, err := s.list(ctx, s.reportDamage)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func (s *Set) Verify(ctx context.Context) (intact []*Stored, err error) {
 		case err == nil:
 			intact = append(intact, stored)
 		case errors.Is(err, sharedlog.ErrDamaged), errors.Is(err, sharedlog.ErrAbsent):
-			s.report(stored.name, err)
+			s.reportDamage(stored.name, err)
 		default:
 			return nil, err
 		}
@@ -216,7 +216,7 @@ func (s *Set) Verify(ctx context.Context) (intact []*Stored, err error) {
 	return intact, nil
 }
 
-func (s *Set) report(name string, damage error) {
+func (s *Set) reportDamage(name string, damage error) {
 	if s.Damaged != nil {
 		s.Damaged(name, damage)
 	}
@@ -224,10 +224,10 @@ func (s *Set) report(name string, damage error) {
 
 // Read writes the state of a snapshot to w, and verifies it.
 func (s *Set) Read(ctx context.Context, stored *Stored, w io.Writer) error {
-	stream := &reader{ctx: ctx, objects: s.Objects, stored: stored}
-	sum, to := sha256.New(), &target{to: w}
-	size, err := io.Copy(io.MultiWriter(sum, to), io.LimitReader(flate.NewReader(stream), stored.StateBytes+1))
-	if err := cmp.Or(stream.err, to.err); err != nil {
+	stream := &partReader{ctx: ctx, objects: s.Objects, stored: stored}
+	sum, dst := sha256.New(), &errorWriter{w: w}
+	size, err := io.Copy(io.MultiWriter(sum, dst), io.LimitReader(flate.NewReader(stream), stored.StateBytes+1))
+	if err := cmp.Or(stream.err, dst.err); err != nil {
 		return err
 	}
 	if err != nil || size != stored.StateBytes || sharedlog.Hash(sum.Sum(nil)) != stored.StateHash {
@@ -239,8 +239,8 @@ func (s *Set) Read(ctx context.Context, stored *Stored, w io.Writer) error {
 
 // Save stores a snapshot of so many bytes, as sharedlog.Snapshot encodes it. What is there afterwards was read back.
 func (s *Set) Save(ctx context.Context, snapshot io.Reader, size int64) error {
-	from := bufio.NewReaderSize(snapshot, sharedlog.HeadBytesMax)
-	data, err := from.Peek(sharedlog.HeadBytesMax)
+	input := bufio.NewReaderSize(snapshot, sharedlog.HeadBytesMax)
+	data, err := input.Peek(sharedlog.HeadBytesMax)
 	if err != nil && err != io.EOF {
 		return err
 	}
@@ -250,16 +250,16 @@ func (s *Set) Save(ctx context.Context, snapshot io.Reader, size int64) error {
 	}
 	stored := &Stored{Head: head, StateBytes: size - int64(head.Bytes), name: fmt.Sprintf("%020d-%016x", head.Slot, rand.Uint64()),
 		head: bytes.Clone(data[:head.Bytes])}
-	from.Discard(head.Bytes) // which are there
-	if err := s.save(ctx, stored, from); err != nil {
-		return errors.Join(err, s.Objects.Delete(ctx, states+stored.name, states+stored.name+"~"))
+	input.Discard(head.Bytes) // which are there
+	if err := s.saveState(ctx, stored, input); err != nil {
+		return errors.Join(err, s.Objects.Delete(ctx, statePrefix+stored.name, statePrefix+stored.name+"~"))
 	}
-	return s.Objects.Put(ctx, heads+stored.name, stored.encode())
+	return s.Objects.Put(ctx, headPrefix+stored.name, stored.encode())
 }
 
-// save stores all but the head.
-func (s *Set) save(ctx context.Context, stored *Stored, state io.Reader) error {
-	stream := &writer{ctx: ctx, objects: s.Objects, stored: stored}
+// saveState stores all but the head.
+func (s *Set) saveState(ctx context.Context, stored *Stored, state io.Reader) error {
+	stream := &partWriter{ctx: ctx, objects: s.Objects, stored: stored}
 	compressed, err := flate.NewWriter(stream, flate.BestSpeed)
 	if err != nil {
 		return err
@@ -273,27 +273,27 @@ func (s *Set) save(ctx context.Context, stored *Stored, state io.Reader) error {
 	if err := s.Read(ctx, stored, io.Discard); err != nil {
 		return err
 	}
-	if ours, err := of(ctx, s.Log(), stored.Head); err != nil || !ours {
+	if matches, err := matchesLog(ctx, s.Log(), stored.Head); err != nil || !matches {
 		return errors.Join(err, fmt.Errorf("snapshots: slot %d is missing from the log "+
 			"or does not match the snapshot", stored.Slot))
 	}
 	return nil
 }
 
-// Keep keeps the newest snapshot, those that the log has less than a while before it, and one older one; the others are deleted. It returns the
+// Prune keeps the newest snapshot, those that the log has less than a while before it, and one older one; the others are deleted. It returns the
 // oldest that is left, if it is such an older one. Once the slots before that are trimmed, nobody who was away for that while misses a slot, and
 // one of the snapshots may be lost: each of them tells the same with the slots behind it.
-func (s *Set) Keep(ctx context.Context, while time.Duration) (oldest *Stored, err error) {
+func (s *Set) Prune(ctx context.Context, retention time.Duration) (oldest *Stored, err error) {
 	all, err := s.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(older *Stored) bool { return all[0].Time-older.Time >= int64(while) })
+	i := slices.IndexFunc(all, func(older *Stored) bool { return all[0].Time-older.Time >= int64(retention) })
 	if i < 0 {
 		return nil, nil
 	}
-	for _, kind := range []string{heads, states} { // in this order: what has no head is not there
-		if err := s.Objects.Delete(ctx, kind, fmt.Sprintf("%s%020d", kind, all[i].Slot)); err != nil {
+	for _, prefix := range []string{headPrefix, statePrefix} { // in this order: what has no head is not there
+		if err := s.Objects.Delete(ctx, prefix, fmt.Sprintf("%s%020d", prefix, all[i].Slot)); err != nil {
 			return nil, err
 		}
 	}
@@ -303,7 +303,7 @@ func (s *Set) Keep(ctx context.Context, while time.Duration) (oldest *Stored, er
 // Trim removes the slots before that of a snapshot from the log, if it still is of this log, and says where the log begins.
 func (s *Set) Trim(ctx context.Context, stored *Stored) (floor uint64, err error) {
 	log := s.Log()
-	if ours, err := of(ctx, log, stored.Head); err != nil || !ours {
+	if matches, err := matchesLog(ctx, log, stored.Head); err != nil || !matches {
 		return 0, err
 	}
 	return stored.Slot, log.Trim(ctx, stored.Slot)

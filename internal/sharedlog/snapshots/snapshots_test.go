@@ -20,14 +20,14 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// objects are those of a test.
-type objects struct {
+// memObjects are those of a test.
+type memObjects struct {
 	mu     sync.Mutex
 	all    map[string][]byte
 	before func(operation, name string) error // of each
 }
 
-func (o *objects) do(operation, name string, f func()) error {
+func (o *memObjects) do(operation, name string, f func()) error {
 	if o.before != nil {
 		if err := o.before(operation, name); err != nil {
 			return err
@@ -39,11 +39,11 @@ func (o *objects) do(operation, name string, f func()) error {
 	return nil
 }
 
-func (o *objects) Put(_ context.Context, name string, data []byte) error {
+func (o *memObjects) Put(_ context.Context, name string, data []byte) error {
 	return o.do("put", name, func() { o.all[name] = bytes.Clone(data) })
 }
 
-func (o *objects) Get(_ context.Context, name string) (data []byte, err error) {
+func (o *memObjects) Get(_ context.Context, name string) (data []byte, err error) {
 	err = o.do("get", name, func() { data = o.all[name] })
 	if data == nil && err == nil {
 		err = sharedlog.ErrAbsent
@@ -51,16 +51,16 @@ func (o *objects) Get(_ context.Context, name string) (data []byte, err error) {
 	return data, err
 }
 
-func (o *objects) names(from, to string) []string {
+func (o *memObjects) names(from, to string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.all)), func(name string) bool { return name < from || name >= to })
 }
 
-func (o *objects) Names(_ context.Context, from, to string) (names []string, err error) {
+func (o *memObjects) Names(_ context.Context, from, to string) (names []string, err error) {
 	err = o.do("list", from, func() { names = o.names(from, to) })
 	return names, err
 }
 
-func (o *objects) Delete(_ context.Context, from, to string) error {
+func (o *memObjects) Delete(_ context.Context, from, to string) error {
 	return o.do("delete", from, func() {
 		for _, name := range o.names(from, to) {
 			delete(o.all, name)
@@ -68,13 +68,13 @@ func (o *objects) Delete(_ context.Context, from, to string) error {
 	})
 }
 
-func set(log *enginetest.Memory) (*snapshots.Set, *objects) {
-	o := &objects{all: map[string][]byte{}}
+func newSet(log *enginetest.Memory) (*snapshots.Set, *memObjects) {
+	o := &memObjects{all: map[string][]byte{}}
 	return &snapshots.Set{Objects: o, Log: func() snapshots.Log { return log }}, o
 }
 
-// write makes a log of slots that are a minute apart.
-func write(t *testing.T, slots int) *enginetest.Memory {
+// writeLog makes a log of slots that are a minute apart.
+func writeLog(t *testing.T, slots int) *enginetest.Memory {
 	t.Helper()
 	log := enginetest.NewMemory()
 	for slot := uint64(1); slot <= uint64(slots); slot++ {
@@ -85,8 +85,8 @@ func write(t *testing.T, slots int) *enginetest.Memory {
 	return log
 }
 
-// at is a snapshot of a slot of such a log.
-func at(slot uint64, state []byte) []byte {
+// snapshotAt is a snapshot of a slot of such a log.
+func snapshotAt(slot uint64, state []byte) []byte {
 	return (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Minute)},
 		Hash: sharedlog.Sum(fmt.Append(nil, "slot ", slot)), State: state}).Encode()
 }
@@ -97,8 +97,8 @@ func save(t *testing.T, s *snapshots.Set, data []byte) {
 }
 
 // What the first version has stored later ones read.
-func TestFormat(t *testing.T) {
-	s, o := set(write(t, 3))
+func TestLoadsFirstStoredFormat(t *testing.T) {
+	s, o := newSet(writeLog(t, 3))
 	for name, data := range map[string]string{
 		"state/00000000000000000003-9483e3ccfe8a8f83/00000": "04c0311100000082c02a56733001f43f1feb8275c1ba605db02e5817ac0bd605eb827579000000ffff",
 		"head/00000000000000000003-9483e3ccfe8a8f83": "3c000000000000002900000000000000645353310000000003000000000000000008d6e82900000072ef2d3b468fc2b0747986897ecf8122" +
@@ -108,7 +108,7 @@ func TestFormat(t *testing.T) {
 		testcheck.NoError(t, err)
 		o.all[name] = data
 	}
-	want := at(3, bytes.Repeat([]byte("state "), 10))
+	want := snapshotAt(3, bytes.Repeat([]byte("state "), 10))
 	if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}
@@ -116,12 +116,12 @@ func TestFormat(t *testing.T) {
 
 // Whatever size a state has, it is loaded as it was saved.
 func TestLoad(t *testing.T) {
-	s, _ := set(write(t, 5))
+	s, _ := newSet(writeLog(t, 5))
 	if _, err := s.Load(t.Context()); !errors.Is(err, sharedlog.ErrAbsent) {
 		t.Errorf("without a snapshot: %v", err)
 	}
 	for i, size := range []int{0, 1, 256 << 10, 256<<10 + 1, 3 << 18} {
-		data := at(uint64(i+1), bytes.Repeat([]byte{byte(i)}, size))
+		data := snapshotAt(uint64(i+1), bytes.Repeat([]byte{byte(i)}, size))
 		save(t, s, data)
 		if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, data) {
 			t.Errorf("a state of %d bytes: %d bytes of %d, %v", size, len(got), len(data), err)
@@ -131,42 +131,42 @@ func TestLoad(t *testing.T) {
 
 // What is damaged or missing is never loaded: the snapshot before is. So is it with a snapshot of another log, as is there after the store was
 // restored from a backup while a process wrote it.
-func TestOlder(t *testing.T) {
-	old := at(3, []byte("old"))
-	for name, spoil := range map[string]func(o *objects, name string){
-		"damaged": func(o *objects, name string) { o.all[name][len(o.all[name])-1] ^= 1 },
-		"short":   func(o *objects, name string) { o.all[name] = o.all[name][1:] },
-		"missing": func(o *objects, name string) { delete(o.all, name) },
+func TestLoadFallsBackToOlderSnapshot(t *testing.T) {
+	old := snapshotAt(3, []byte("old"))
+	for name, damage := range map[string]func(o *memObjects, name string){
+		"damaged": func(o *memObjects, name string) { o.all[name][len(o.all[name])-1] ^= 1 },
+		"short":   func(o *memObjects, name string) { o.all[name] = o.all[name][1:] },
+		"missing": func(o *memObjects, name string) { delete(o.all, name) },
 	} {
 		for _, kind := range []string{"head/", "state/"} {
-			s, o := set(write(t, 5))
+			s, o := newSet(writeLog(t, 5))
 			save(t, s, old)
-			save(t, s, at(5, []byte("new")))
-			spoil(o, o.names(kind+"00000000000000000005", "~")[0])
+			save(t, s, snapshotAt(5, []byte("new")))
+			damage(o, o.names(kind+"00000000000000000005", "~")[0])
 			if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, old) {
 				t.Errorf("%s %s: %q, %v", name, kind, got, err)
 			}
 		}
 	}
-	s, o := set(write(t, 9))
+	s, o := newSet(writeLog(t, 9))
 	save(t, s, old)
-	save(t, s, at(9, []byte("new")))
-	for _, log := range []*enginetest.Memory{write(t, 5), other(t, write(t, 8))} { // it ends before, or has something else there
+	save(t, s, snapshotAt(9, []byte("new")))
+	for _, log := range []*enginetest.Memory{writeLog(t, 5), withDifferentSlot9(t, writeLog(t, 8))} { // it ends before, or has something else there
 		restored := &snapshots.Set{Objects: o, Log: func() snapshots.Log { return log }}
 		if got, err := restored.Load(t.Context()); err != nil || !bytes.Equal(got, old) {
 			t.Errorf("restored: %q, %v", got, err)
 		}
-		if oldest, err := restored.Keep(t.Context(), time.Minute); oldest != nil || err != nil {
+		if oldest, err := restored.Prune(t.Context(), time.Minute); oldest != nil || err != nil {
 			t.Errorf("restored: the slots before %+v may be trimmed, %v", oldest, err)
 		}
-		data := at(9, []byte("newer"))
+		data := snapshotAt(9, []byte("newer"))
 		if err := restored.Save(t.Context(), bytes.NewReader(data), int64(len(data))); err == nil {
 			t.Error("a snapshot of another log was saved")
 		}
 	}
 }
 
-func other(t *testing.T, log *enginetest.Memory) *enginetest.Memory {
+func withDifferentSlot9(t *testing.T, log *enginetest.Memory) *enginetest.Memory {
 	t.Helper()
 	if _, err := log.Create(t.Context(), 9, []byte("other")); err != nil {
 		t.Fatal(err)
@@ -175,10 +175,10 @@ func other(t *testing.T, log *enginetest.Memory) *enginetest.Memory {
 }
 
 // A file that is damaged is not shared.
-func TestSaveDamaged(t *testing.T) {
-	data := at(1, []byte("state"))
+func TestSaveRejectsDamagedSnapshot(t *testing.T) {
+	data := snapshotAt(1, []byte("state"))
 	for i := range data {
-		s, o := set(write(t, 1))
+		s, o := newSet(writeLog(t, 1))
 		data[i] ^= 1
 		err := s.Save(t.Context(), bytes.NewReader(data), int64(len(data)))
 		data[i] ^= 1
@@ -188,8 +188,8 @@ func TestSaveDamaged(t *testing.T) {
 	}
 }
 
-func trim(ctx context.Context, s *snapshots.Set, while time.Duration) error {
-	oldest, err := s.Keep(ctx, while)
+func pruneAndTrim(ctx context.Context, s *snapshots.Set, retention time.Duration) error {
+	oldest, err := s.Prune(ctx, retention)
 	if err == nil && oldest != nil {
 		_, err = s.Trim(ctx, oldest)
 	}
@@ -197,24 +197,24 @@ func trim(ctx context.Context, s *snapshots.Set, while time.Duration) error {
 }
 
 // Processes that save, keep and trim at once, some of which end at any point, never take from the log what no snapshot has.
-func TestAtOnce(t *testing.T) {
+func TestConcurrentTrimsLoseNoData(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(80)) {
-		random := rand.New(rand.NewPCG(seed, 0))
+		rng := rand.New(rand.NewPCG(seed, 0))
 		const slots = 30
-		log := write(t, slots)
-		s, o := set(log)
-		steps := make([]int, 3)
-		for i := range steps {
-			steps[i] = random.IntN(40)
+		log := writeLog(t, slots)
+		s, o := newSet(log)
+		stepsUntilKill := make([]int, 3)
+		for i := range stepsUntilKill {
+			stepsUntilKill[i] = rng.IntN(40)
 		}
 		// One process after the other makes a step: each operation on an object waits for its turn.
-		turns := make([]chan bool, len(steps))
+		turns := make([]chan bool, len(stepsUntilKill))
 		var done sync.WaitGroup
 		yields := make(chan int)
 		for i := range turns {
 			turns[i] = make(chan bool)
-			order := rand.New(rand.NewPCG(seed, uint64(i)))
-			mine := &objects{all: o.all, before: func(string, string) error {
+			processRNG := rand.New(rand.NewPCG(seed, uint64(i)))
+			scheduled := &memObjects{all: o.all, before: func(string, string) error {
 				yields <- i
 				if !<-turns[i] {
 					return errors.New("killed")
@@ -222,12 +222,12 @@ func TestAtOnce(t *testing.T) {
 				return nil
 			}}
 			done.Go(func() {
-				p := &snapshots.Set{Objects: mine, Log: s.Log}
-				for slot := uint64(1 + order.IntN(5)); slot <= slots; slot += uint64(3 + order.IntN(9)) {
-					data := at(slot, fmt.Append(nil, "state ", slot))
+				p := &snapshots.Set{Objects: scheduled, Log: s.Log}
+				for slot := uint64(1 + processRNG.IntN(5)); slot <= slots; slot += uint64(3 + processRNG.IntN(9)) {
+					data := snapshotAt(slot, fmt.Append(nil, "state ", slot))
 					err := p.Save(t.Context(), bytes.NewReader(data), int64(len(data)))
 					if err == nil {
-						err = trim(t.Context(), p, time.Duration(order.IntN(5))*time.Minute)
+						err = pruneAndTrim(t.Context(), p, time.Duration(processRNG.IntN(5))*time.Minute)
 					}
 					if err != nil && err.Error() == "killed" {
 						break
@@ -267,11 +267,11 @@ func TestAtOnce(t *testing.T) {
 				break
 			}
 			check()
-			k := random.IntN(len(waiting))
+			k := rng.IntN(len(waiting))
 			i := waiting[k]
 			waiting = slices.Delete(waiting, k, k+1)
-			steps[i]--
-			turns[i] <- steps[i] != 0 || random.IntN(2) == 0
+			stepsUntilKill[i]--
+			turns[i] <- stepsUntilKill[i] != 0 || rng.IntN(2) == 0
 		}
 		done.Wait()
 	}

@@ -42,7 +42,7 @@ func (l *sharedLog) ShareBase(ctx context.Context, logger *slog.Logger, slot uin
 	if err := saveBase(ctx, &l.bases, slot, file, size); err != nil {
 		return err
 	}
-	if _, err := l.bases.Keep(ctx, 0); err != nil {
+	if _, err := l.bases.Prune(ctx, 0); err != nil {
 		return err
 	}
 	return l.own(ctx, func(head *sharedlog.Head, file io.Reader, size int64) error {

@@ -52,7 +52,7 @@ func (l *sharedLog) ShareCheckpoint(ctx context.Context, logger *slog.Logger, sl
 	}
 	logger.Info("checkpoint shared", "log", l.name, "slot", slot, "bytes", size)
 	l.store.deleted.Store(true)
-	_, err = set.Keep(ctx, 0)
+	_, err = set.Prune(ctx, 0)
 	return err
 }
 

@@ -233,10 +233,10 @@ func (l *sharedLog) put(ctx context.Context, logger *slog.Logger, head *sharedlo
 // shorten deletes snapshots and slots that nobody needs, and returns where the log begins; 0: it is as it was.
 func (l *sharedLog) shorten(ctx context.Context) (floor uint64, err error) {
 	if l.trim == 0 {
-		_, err := l.all.Keep(ctx, 0)
+		_, err := l.all.Prune(ctx, 0)
 		return 0, err
 	}
-	oldest, err := l.all.Keep(ctx, shareEvery)
+	oldest, err := l.all.Prune(ctx, shareEvery)
 	if err != nil || oldest == nil {
 		return 0, err
 	}
@@ -301,5 +301,5 @@ func takes(stored []*snapshots.Stored, bytes int64) int64 {
 	if len(stored) == 0 {
 		return bytes
 	}
-	return stored[0].Takes(bytes)
+	return stored[0].EstimateStoredBytes(bytes)
 }
