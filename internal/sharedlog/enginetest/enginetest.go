@@ -27,21 +27,23 @@ import (
 )
 
 const (
-	creators    = 8   // that race for a slot
-	raceSlots   = 10  // they race for
-	modelSteps  = 300 // of the comparison with a map
-	callers     = 8   // of the logs
+	creators    = 8   // goroutines that race to create the same slot
+	raceSlots   = 10  // slots that they race for
+	modelSteps  = 300 // random operations in testLikeAMap
+	callers     = 8   // goroutines that propose in testConcurrentProposals
 	callsEach   = 25
-	maxAttempts = 20 // of an operation whose outcome is unknown
+	maxAttempts = 20 // for an operation whose outcome is unknown
 )
 
-// Trimmer is an engine that can forget slots. floor is the lowest slot that is kept.
+// Trimmer is an engine that can delete old slots. floor is the lowest slot that remains.
 type Trimmer interface {
 	Trim(ctx context.Context, floor uint64) error
 }
 
-// Run runs the suite. fresh returns how to open one new, empty log; each call of that opens the same log once more. An
-// Exclusive engine is closed (io.Closer) before its log is opened again; all are closed when the test ends.
+// Run runs the conformance suite. newLog creates an empty log and returns a function that opens it.
+// Each call of that function returns another engine for the same log. Run closes an Exclusive
+// engine (if it is an io.Closer) before it opens the log again, and closes all engines when the
+// test ends.
 func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.Engine)) {
 	for _, test := range []struct {
 		name string
@@ -66,13 +68,14 @@ func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.E
 	}
 }
 
-// fixture is where a log is.
+// fixture is one log under test, with the engines that are open on it.
 type fixture struct {
 	opener  func(*testing.T) live.Engine
 	engines []live.Engine
 }
 
-// engine opens the log once more, or returns the only engine that may be open.
+// engine opens another engine for the log. If an exclusive engine is already open, it returns that
+// one.
 func (p *fixture) engine(t *testing.T) live.Engine {
 	t.Helper()
 	if len(p.engines) > 0 && isExclusive(p.engines[0]) {
@@ -82,7 +85,7 @@ func (p *fixture) engine(t *testing.T) live.Engine {
 	return p.engines[len(p.engines)-1]
 }
 
-// reopen closes everything and opens the log anew.
+// reopen closes all engines and opens a new one.
 func (p *fixture) reopen(t *testing.T) live.Engine {
 	t.Helper()
 	p.close(t)
@@ -106,7 +109,7 @@ func isExclusive(e live.Engine) bool {
 	return ok && x.Exclusive()
 }
 
-// Create creates a slot, repeating what is unknown, as a log would.
+// Create creates a slot. Like a live.Log, it retries while the outcome is Unknown.
 func Create(t *testing.T, e live.Engine, slot uint64, data []byte) sharedlog.Outcome {
 	t.Helper()
 	before := sharedlog.Sum(data)
@@ -124,7 +127,7 @@ func Create(t *testing.T, e live.Engine, slot uint64, data []byte) sharedlog.Out
 	return 0
 }
 
-// Get reads a slot, repeating what fails in passing, as a log would.
+// Get reads a slot. Like a live.Log, it retries after temporary errors.
 func Get(t *testing.T, e live.Engine, slot uint64) (data []byte, err error) {
 	t.Helper()
 	for range maxAttempts {
@@ -164,7 +167,7 @@ func wantGetError(t *testing.T, e live.Engine, slot uint64, want error) {
 	}
 }
 
-// A slot keeps what it was created with, whoever creates it again, and when opened anew.
+// A slot keeps its first content, even if another engine tries to create it or the log is reopened.
 func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
 	a, b := p.engine(t), p.engine(t)
 	first := []byte("first \x00\xff")
@@ -173,7 +176,8 @@ func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
 	wantGet(t, b, 1, first)
 	wantCreate(t, a, 1, []byte("second"), sharedlog.Taken)
 	wantCreate(t, b, 1, []byte("third"), sharedlog.Taken)
-	// The same bytes are the same create once more: it may be known again.
+	// A Create with the same bytes is a retry, which the engine may recognize and report as
+	// Created.
 	if got := Create(t, b, 1, first); got != sharedlog.Taken && got != sharedlog.Created {
 		t.Errorf("the same create again is %v, want taken or created", got)
 	}
@@ -187,7 +191,7 @@ func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
 	wantCreate(t, c, 3, []byte("third"), sharedlog.Created)
 }
 
-// What was absent a moment ago is seen once it is there.
+// An engine must not cache the absence of a slot.
 func testAbsentSlots(t *testing.T, p *fixture) {
 	a, b := p.engine(t), p.engine(t)
 	for slot := uint64(1); slot < 5; slot++ {
@@ -257,14 +261,14 @@ func testBigSlots(t *testing.T, p *fixture) {
 	}
 }
 
-// Random creates and gets, from several engines, behave like a map.
+// Random calls of Create and Get on several engines give the same results as a map.
 func testLikeAMap(t *testing.T, p *fixture) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	engines := []live.Engine{p.engine(t), p.engine(t), p.engine(t)}
 	model := map[uint64][]byte{}
 	for step := range modelSteps {
 		e := engines[rng.IntN(len(engines))]
-		slot := uint64(1 + rng.IntN(len(model)+1)) // up to the first that is absent
+		slot := uint64(1 + rng.IntN(len(model)+1)) // an existing slot, or the first absent one
 		if rng.IntN(8) == 0 {
 			slot = uint64(len(model)) + 1
 		}
@@ -302,7 +306,7 @@ func testTrimmed(t *testing.T, p *fixture) {
 	if s, ok := a.(live.SnapshotStore); ok {
 		testcheck.NoError(t, s.SaveSnapshot(t.Context(), floor-1, snapshot(floor-1, []byte("state"))))
 	}
-	for _, f := range []uint64{floor, floor, 2, 0} { // it never moves down
+	for _, f := range []uint64{floor, floor, 2, 0} { // the floor never decreases
 		trim(t, trimmer, f)
 	}
 	check := func(e live.Engine) {
@@ -326,7 +330,7 @@ func testTrimmed(t *testing.T, p *fixture) {
 func trim(t *testing.T, trimmer Trimmer, floor uint64) {
 	t.Helper()
 	err := trimmer.Trim(t.Context(), floor)
-	for tries := 1; err != nil && tries < maxAttempts; tries++ { // which may be repeated
+	for tries := 1; err != nil && tries < maxAttempts; tries++ { // Trim is idempotent
 		err = trimmer.Trim(t.Context(), floor)
 	}
 	if err != nil {
@@ -334,15 +338,16 @@ func trim(t *testing.T, trimmer Trimmer, floor uint64) {
 	}
 }
 
-// snapshot is one of a log whose slots hold their numbers, an hour apart.
+// snapshot returns an encoded snapshot for a log in which each slot contains its own number and the
+// slots are an hour apart.
 func snapshot(slot uint64, state []byte) []byte {
 	s := sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Hour)},
 		Hash: sharedlog.Sum(fmt.Append(nil, slot)), State: state}
 	return s.Encode()
 }
 
-// A log that lost the slots which another one's snapshot covers goes on from there: one that was open all the time and has not read them, and
-// one that is opened anew.
+// A replica whose missing slots were trimmed continues from another replica's snapshot. The test
+// checks this for a replica that stayed open without reading, and for one that is opened afterward.
 func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 	first := p.engine(t)
 	trimmer, trims := first.(Trimmer)
@@ -370,7 +375,8 @@ func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 	write()
 	trim(t, trimmer, slot)
 	err = lagging.Fresh(t.Context())
-	for tries := 1; err != nil && tries < maxAttempts; tries++ { // where it takes a slot, that may have been trimmed
+	// A Fresh that writes a slot may fail because that slot was trimmed.
+	for tries := 1; err != nil && tries < maxAttempts; tries++ {
 		err = lagging.Fresh(t.Context())
 	}
 	testcheck.NoError(t, err)
@@ -386,7 +392,7 @@ func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 	testcheck.NoError(t, reopened.Close())
 }
 
-// The newest snapshot is the one that is loaded, also when opened anew.
+// LoadSnapshot returns the newest snapshot, also after the log is reopened.
 func testSnapshots(t *testing.T, p *fixture) {
 	e := p.engine(t)
 	store, ok := e.(live.SnapshotStore)
@@ -412,7 +418,8 @@ func testSnapshots(t *testing.T, p *fixture) {
 	}
 }
 
-// Where an engine's reads are current, reading writes nothing, however much is read; and each log reads what another has written.
+// If an engine is exclusive or linearizable, Fresh writes no slots, and each replica still sees the
+// writes of the other.
 func testReadsWriteNothing(t *testing.T, p *fixture) {
 	first := p.engine(t)
 	reader, ok := first.(live.Linearizable)
@@ -451,8 +458,9 @@ func testReadsWriteNothing(t *testing.T, p *fixture) {
 	}
 }
 
-// Logs over the engine, in the hands of many callers, lose and double nothing and agree on one order, also when opened
-// anew from a snapshot or from all slots.
+// Concurrent callers propose to several replicas. No request may be lost or duplicated, and all
+// replicas must agree on the order, including one that is reopened from a snapshot or by a full
+// replay.
 func testConcurrentProposals(t *testing.T, p *fixture) {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()

@@ -18,7 +18,7 @@ func TestMemory(t *testing.T) {
 	})
 }
 
-// failEvery returns a hook that fails every so many times.
+// failEvery returns a hook that fails once in every count calls.
 func failEvery(count int64) func(uint64) error {
 	var n atomic.Int64
 	return func(uint64) error {
@@ -40,7 +40,7 @@ func TestMemoryWithLostResponses(t *testing.T) {
 	})
 }
 
-// The checker accepts a right history and finds each kind of lie.
+// Check accepts a valid history and detects each kind of violation.
 func TestCheck(t *testing.T) {
 	const applied, notApplied, unknown = sharedlog.Applied, sharedlog.NotApplied, sharedlog.Unknown
 	call := func(item string, o sharedlog.Outcome, position, start, end int) enginetest.Call {

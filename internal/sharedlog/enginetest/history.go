@@ -13,8 +13,8 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// Journal is a machine that keeps every request that is applied to it, as often as it is; the answer to a request is
-// its place, from 1.
+// Journal is a state machine that records every request that is applied to it, including
+// duplicates. The response to a request is its position, starting at 1.
 type Journal struct {
 	mu    sync.Mutex
 	items []string // guarded by mu
@@ -72,24 +72,24 @@ func (j *Journal) Items() []string {
 	return slices.Clone(j.items)
 }
 
-// History is what callers of one or more logs over one engine were told. Its methods may be called by any number of
-// goroutines.
+// History records the requests to one or more replicas of a log, and their responses. It is safe
+// for concurrent use.
 type History struct {
 	mu    sync.Mutex
-	clock int // counts beginnings and ends; guarded by mu
+	clock int // logical time, which advances when a call starts or returns; guarded by mu
 	calls []*Call
 }
 
-// Call is one request, made once, and what came of it.
+// Call is one request and its outcome.
 type Call struct {
 	Item       string // unique among the calls
-	Position   int    // when applied
+	Position   int    // position in the log, if the request was applied
 	Outcome    sharedlog.Outcome
 	Err        error
-	Start, End int // on one clock of the history; End is 0 before the answer
+	Start, End int // logical times of the History; End is 0 until the call returns
 }
 
-// Propose hands an item to a log and notes what came of it. Nothing may be proposed twice.
+// Propose proposes an item to a log and records the outcome. Each item may be proposed only once.
 func (h *History) Propose(ctx context.Context, log *live.Log[string, int], item string) error {
 	h.mu.Lock()
 	h.clock++
@@ -104,7 +104,7 @@ func (h *History) Propose(ctx context.Context, log *live.Log[string, int], item 
 	return err
 }
 
-// Calls returns what was noted, in the order of beginning.
+// Calls returns the recorded calls in the order in which they started.
 func (h *History) Calls() []Call {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,7 +115,7 @@ func (h *History) Calls() []Call {
 	return calls
 }
 
-// Count returns how many calls ended with an outcome.
+// Count returns the number of calls that returned with the given outcome.
 func (h *History) Count(outcome sharedlog.Outcome) (n int) {
 	for _, c := range h.Calls() {
 		if c.End > 0 && c.Outcome == outcome {
@@ -125,9 +125,13 @@ func (h *History) Count(outcome sharedlog.Outcome) (n int) {
 	return n
 }
 
-// Check judges the calls by the items of the whole log, and returns all that is wrong: every item that was applied is
-// there once, at the place that was answered; what was not applied is not there, what is unknown at most once; nothing
-// else is there; and whoever was answered before another began stands before it.
+// Check compares the calls with the items of the complete log, and returns all violations of these
+// rules:
+//   - An applied item appears once, at the position that its call returned.
+//   - An item that was not applied does not appear. One with an unknown outcome appears at most
+//     once.
+//   - Every item in the log was proposed.
+//   - If one call returned before another started, its item comes first.
 func Check(calls []Call, items []string) error {
 	var problems []error
 	report := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
@@ -142,7 +146,7 @@ func Check(calls []Call, items []string) error {
 	for _, c := range calls {
 		byItem[c.Item] = c
 		switch position := positions[c.Item]; {
-		case c.End == 0: // not answered: anything may be true
+		case c.End == 0: // the call has not returned, so any outcome is valid
 		case c.Outcome == sharedlog.Applied && position == 0:
 			report("%q was answered place %d and is lost", c.Item, c.Position)
 		case c.Outcome == sharedlog.Applied && position != c.Position:
@@ -151,7 +155,7 @@ func Check(calls []Call, items []string) error {
 			report("%q was answered not_applied (%v) and stands at %d", c.Item, c.Err, position)
 		}
 	}
-	latest := Call{} // to begin, of those that stand before
+	latest := Call{} // the call that started last among the items so far
 	for _, item := range items {
 		c, ok := byItem[item]
 		if !ok {
@@ -168,8 +172,9 @@ func Check(calls []Call, items []string) error {
 	return errors.Join(problems...)
 }
 
-// Replay reads the whole log slot by slot, verifies that each follows from the one before, and returns the commands
-// and the number of slots. Gets that fail for another reason than the end of the log are repeated until ctx ends.
+// Replay reads the entire log, verifies that each slot follows from the previous one, and returns
+// the commands and the number of slots. It retries a Get that fails with a temporary error until
+// ctx is done.
 func Replay(ctx context.Context, engine live.Engine) (items []string, tail uint64, err error) {
 	var last sharedlog.Position
 	var hash sharedlog.Hash

@@ -9,17 +9,19 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// Memory is an engine in memory, for tests. Any number of logs may be open on one, or on several that share their
-// slots.
+// Memory is an in-memory engine for tests. Any number of replicas can use one Memory, or several
+// that share their slots (see Another).
 //
-// The hooks, if set, are called once per operation without a lock held: they may wait, to stall or delay what they
-// stand in. They are set before the engine is used.
+// Set the hooks before you use the engine. Each is called once per operation with no lock held, so
+// it can block to delay that operation.
 type Memory struct {
-	// OnCreate is called before a create has its effect. After an error it has none, and its outcome is Unknown.
+	// OnCreate is called before a Create takes effect. If it returns an error, the Create has no
+	// effect and its outcome is Unknown.
 	OnCreate func(slot uint64) error
-	// OnCreated is called after a create had its effect. After an error its answer is lost: the outcome is Unknown.
+	// OnCreated is called after a Create has taken effect. An error simulates a lost response, so
+	// the outcome is Unknown.
 	OnCreated func(slot uint64) error
-	// OnGet is called before a get, which fails with its error.
+	// OnGet is called before a Get. If it returns an error, the Get fails with it.
 	OnGet func(slot uint64) error
 
 	slots *slots
@@ -35,7 +37,7 @@ type slots struct {
 // NewMemory returns an empty log.
 func NewMemory() *Memory { return &Memory{slots: &slots{data: map[uint64][]byte{}, floor: 1}} }
 
-// Another returns an engine of the same log, with hooks of its own.
+// Another returns another engine for the same log, with its own hooks.
 func (m *Memory) Another() *Memory { return &Memory{slots: m.slots} }
 
 // Create implements live.Engine.
@@ -54,7 +56,7 @@ func (s *slots) create(slot uint64, data []byte) sharedlog.Outcome {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if stored, ok := s.data[slot]; ok && bytes.Equal(stored, data) {
-		return sharedlog.Created // by an earlier try, whose answer was lost
+		return sharedlog.Created // by an earlier attempt, whose response was lost
 	} else if ok || slot < s.floor {
 		return sharedlog.Taken
 	}

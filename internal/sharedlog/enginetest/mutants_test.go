@@ -16,7 +16,8 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// A mutant is an engine with a mistake, and the test of the suite that must find it.
+// mutants lists engines with a deliberate bug, each with the subtest of the suite that must catch
+// it.
 var mutants = map[string]struct {
 	test string
 	wrap func(*enginetest.Memory) live.Engine
@@ -97,7 +98,7 @@ func (o oldSnapshots) SaveSnapshot(ctx context.Context, slot uint64, data []byte
 	return o.Memory.SaveSnapshot(ctx, slot, data)
 }
 
-// Each mutant fails the suite, in a process of its own, at the test that is about its mistake.
+// Each mutant runs in its own process, and must fail the subtest that checks for its bug.
 func TestMutants(t *testing.T) {
 	const variable = "ENGINETEST_MUTANT"
 	if name := os.Getenv(variable); name != "" {

@@ -2,7 +2,7 @@ package snapshots
 
 import "context"
 
-// Export calls each for the objects of a snapshot, as they are stored.
+// Export calls visit with the name and the stored bytes of each object of a snapshot.
 func (s *Set) Export(ctx context.Context, stored *Stored, visit func(name string, data []byte) error) error {
 	if err := visit(headPrefix+stored.name, stored.encode()); err != nil {
 		return err

@@ -46,29 +46,32 @@ const (
 	headPrefix    = "head/"
 	statePrefix   = "state/"
 	lengthsBytes  = 16
-	maxStateBytes = 64 << 30 // at most
+	maxStateBytes = 64 << 30
 )
 
-// Objects are named values in the store of a log. No name is ever a bound.
+// Objects stores named values in the same store as a log. The bounds of a range are never names of
+// objects, so it does not matter whether they are inclusive.
 type Objects interface {
-	// Put stores an object, durably.
+	// Put stores an object durably.
 	Put(ctx context.Context, name string, data []byte) error
 	// Get returns an object, or an error that wraps sharedlog.ErrAbsent.
 	Get(ctx context.Context, name string) ([]byte, error)
-	// Names returns the names between two, sorted.
+	// Names returns the sorted names between from and to.
 	Names(ctx context.Context, from, to string) ([]string, error)
-	// Delete deletes the objects between two names.
+	// Delete deletes the objects whose names are between from and to.
 	Delete(ctx context.Context, from, to string) error
 }
 
-// Log is the log of the snapshots, opened for a single use: it has nothing in memory from before.
+// Log is the log that the snapshots belong to. A new one is opened for each use, so that it has no
+// cached slots.
 type Log interface {
 	Get(ctx context.Context, slot uint64) ([]byte, error)
-	// Trim removes the slots below floor, if the log still has at floor what Get returned last.
+	// Trim deletes the slots below floor, provided that the slot at floor has not changed since the
+	// last Get returned it.
 	Trim(ctx context.Context, floor uint64) error
 }
 
-// Set is all snapshots of a log.
+// Set manages all snapshots of one log.
 type Set struct {
 	Objects Objects
 	Log     func() Log
@@ -83,12 +86,13 @@ type Set struct {
 type Stored struct {
 	*sharedlog.Head
 	StateBytes  int64
-	name        string // slot and id
-	head        []byte // as sharedlog.Snapshot has it
-	streamBytes int64  // bytes
+	name        string // "<slot>-<id>"
+	head        []byte // the encoded head; see sharedlog.Snapshot
+	streamBytes int64  // size of the compressed state
 }
 
-// EstimateStoredBytes estimates how many bytes another state of so many takes in the store: as large a part as this one does.
+// EstimateStoredBytes estimates the compressed size of a state of stateBytes, assuming the same
+// compression ratio as this snapshot.
 func (s *Stored) EstimateStoredBytes(stateBytes int64) int64 {
 	return int64(float64(stateBytes) * float64(s.streamBytes) / float64(max(1, s.StateBytes)))
 }
@@ -100,21 +104,21 @@ func (s *Set) List(ctx context.Context) ([]*Stored, error) {
 
 // list is List, and calls skipped for each head that cannot be decoded.
 func (s *Set) list(ctx context.Context, skipped func(name string, err error)) (all []*Stored, err error) {
-	names, err := s.Objects.Names(ctx, headPrefix, headPrefix+":") // which comes after all digits
+	names, err := s.Objects.Names(ctx, headPrefix, headPrefix+":") // ":" sorts after all digits
 	if err != nil {
 		return nil, err
 	}
 	log := s.Log()
 	for _, name := range slices.Backward(names) {
 		data, err := s.Objects.Get(ctx, name)
-		if errors.Is(err, sharedlog.ErrAbsent) { // it was deleted since
+		if errors.Is(err, sharedlog.ErrAbsent) { // it was deleted after Names returned
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
 		found, err := decodeStored(strings.TrimPrefix(name, headPrefix), data)
-		if err != nil { // it is of a later version, perhaps
+		if err != nil { // it may be in a newer format
 			skipped(strings.TrimPrefix(name, headPrefix), err)
 			continue
 		}
@@ -130,6 +134,7 @@ func (s *Set) list(ctx context.Context, skipped func(name string, err error)) (a
 	return all, nil
 }
 
+// decodeStored decodes the content of a head object.
 func decodeStored(name string, data []byte) (*Stored, error) {
 	if len(data) < lengthsBytes {
 		return nil, sharedlog.ErrDamaged
@@ -149,7 +154,8 @@ func (s *Stored) encode() []byte {
 	return append(binary.LittleEndian.AppendUint64(lengths, uint64(s.streamBytes)), s.head...)
 }
 
-// matchesLog says whether a snapshot is of a log, and can be gone on from.
+// matchesLog reports whether the log still has the snapshot's slot with the same hash, so that a
+// replay can continue from the snapshot.
 func matchesLog(ctx context.Context, log Log, head *sharedlog.Head) (bool, error) {
 	slot, err := log.Get(ctx, head.Slot)
 	if errors.Is(err, sharedlog.ErrAbsent) || errors.Is(err, sharedlog.ErrTrimmed) {
@@ -158,7 +164,8 @@ func matchesLog(ctx context.Context, log Log, head *sharedlog.Head) (bool, error
 	return err == nil && sharedlog.Sum(slot) == head.Hash, err
 }
 
-// Load returns the newest snapshot that is whole, as sharedlog.Snapshot encodes it, or an error that wraps sharedlog.ErrAbsent.
+// Load returns the newest intact snapshot, in the encoding of sharedlog.Snapshot. If there is no
+// snapshot, the error wraps sharedlog.ErrAbsent.
 func (s *Set) Load(ctx context.Context) ([]byte, error) {
 	var buf *bytes.Buffer
 	err := s.Copy(ctx, func(stored *Stored) (io.Writer, error) {
@@ -172,7 +179,9 @@ func (s *Set) Load(ctx context.Context) ([]byte, error) {
 	return buf.Bytes(), nil
 }
 
-// Copy writes the state of the snapshot that Load returns. begin is called for each that is tried: what was written before it was not whole.
+// Copy writes the state of the newest intact snapshot to a writer. It calls newWriter for each
+// snapshot that it tries. A second call means that the previous snapshot was damaged, and that its
+// output must be discarded.
 func (s *Set) Copy(ctx context.Context, newWriter func(*Stored) (io.Writer, error)) error {
 	all, err := s.list(ctx, s.reportDamage)
 	if err != nil {
@@ -191,7 +200,7 @@ func (s *Set) Copy(ctx context.Context, newWriter func(*Stored) (io.Writer, erro
 			return err
 		}
 		s.reportDamage(stored.name, err)
-		lastErr = err // an older one does as well
+		lastErr = err // try an older snapshot
 	}
 	return lastErr
 }
@@ -237,7 +246,8 @@ func (s *Set) Read(ctx context.Context, stored *Stored, w io.Writer) error {
 	return nil
 }
 
-// Save stores a snapshot of so many bytes, as sharedlog.Snapshot encodes it. What is there afterwards was read back.
+// Save stores a snapshot of size bytes, which must be in the encoding of sharedlog.Snapshot. It
+// reads the state back and verifies it before the snapshot becomes visible.
 func (s *Set) Save(ctx context.Context, snapshot io.Reader, size int64) error {
 	input := bufio.NewReaderSize(snapshot, sharedlog.HeadBytesMax)
 	data, err := input.Peek(sharedlog.HeadBytesMax)
@@ -250,14 +260,15 @@ func (s *Set) Save(ctx context.Context, snapshot io.Reader, size int64) error {
 	}
 	stored := &Stored{Head: head, StateBytes: size - int64(head.Bytes), name: fmt.Sprintf("%020d-%016x", head.Slot, rand.Uint64()),
 		head: bytes.Clone(data[:head.Bytes])}
-	input.Discard(head.Bytes) // which are there
+	input.Discard(head.Bytes) // cannot fail, because Peek has buffered these bytes
 	if err := s.saveState(ctx, stored, input); err != nil {
 		return errors.Join(err, s.Objects.Delete(ctx, statePrefix+stored.name, statePrefix+stored.name+"~"))
 	}
 	return s.Objects.Put(ctx, headPrefix+stored.name, stored.encode())
 }
 
-// saveState stores all but the head.
+// saveState stores the compressed state and reads it back. It also checks that the snapshot matches
+// the log.
 func (s *Set) saveState(ctx context.Context, stored *Stored, state io.Reader) error {
 	stream := &partWriter{ctx: ctx, objects: s.Objects, stored: stored}
 	compressed, err := flate.NewWriter(stream, flate.BestSpeed)
@@ -280,9 +291,13 @@ func (s *Set) saveState(ctx context.Context, stored *Stored, state io.Reader) er
 	return nil
 }
 
-// Prune keeps the newest snapshot, those that the log has less than a while before it, and one older one; the others are deleted. It returns the
-// oldest that is left, if it is such an older one. Once the slots before that are trimmed, nobody who was away for that while misses a slot, and
-// one of the snapshots may be lost: each of them tells the same with the slots behind it.
+// Prune finds the newest snapshot that is at least retention older, in log time, than the newest of
+// all. It returns that snapshot and deletes all older ones. If there is no such snapshot, it
+// deletes nothing and returns nil.
+//
+// The slots before the returned snapshot can be trimmed. A process that was down for less than
+// retention then still finds all slots that it needs. One snapshot may also be lost, because each
+// remaining one leads to the same state with the slots after it.
 func (s *Set) Prune(ctx context.Context, retention time.Duration) (oldest *Stored, err error) {
 	all, err := s.List(ctx)
 	if err != nil {
@@ -292,7 +307,8 @@ func (s *Set) Prune(ctx context.Context, retention time.Duration) (oldest *Store
 	if i < 0 {
 		return nil, nil
 	}
-	for _, prefix := range []string{headPrefix, statePrefix} { // in this order: what has no head is not there
+	// Heads first, because a state without a head is ignored.
+	for _, prefix := range []string{headPrefix, statePrefix} {
 		if err := s.Objects.Delete(ctx, prefix, fmt.Sprintf("%s%020d", prefix, all[i].Slot)); err != nil {
 			return nil, err
 		}
@@ -300,7 +316,8 @@ func (s *Set) Prune(ctx context.Context, retention time.Duration) (oldest *Store
 	return all[i], nil
 }
 
-// Trim removes the slots before that of a snapshot from the log, if it still is of this log, and says where the log begins.
+// Trim deletes the slots before a snapshot's slot and returns the new floor. If the snapshot no
+// longer matches the log, it deletes nothing and returns 0.
 func (s *Set) Trim(ctx context.Context, stored *Stored) (floor uint64, err error) {
 	log := s.Log()
 	if matches, err := matchesLog(ctx, log, stored.Head); err != nil || !matches {

@@ -20,11 +20,11 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// memObjects are those of a test.
+// memObjects implements snapshots.Objects in memory.
 type memObjects struct {
 	mu     sync.Mutex
 	all    map[string][]byte
-	before func(operation, name string) error // of each
+	before func(operation, name string) error // if set, runs before each operation and can fail it
 }
 
 func (o *memObjects) do(operation, name string, f func()) error {
@@ -73,7 +73,7 @@ func newSet(log *enginetest.Memory) (*snapshots.Set, *memObjects) {
 	return &snapshots.Set{Objects: o, Log: func() snapshots.Log { return log }}, o
 }
 
-// writeLog makes a log of slots that are a minute apart.
+// writeLog returns a log with the given number of slots.
 func writeLog(t *testing.T, slots int) *enginetest.Memory {
 	t.Helper()
 	log := enginetest.NewMemory()
@@ -85,7 +85,7 @@ func writeLog(t *testing.T, slots int) *enginetest.Memory {
 	return log
 }
 
-// snapshotAt is a snapshot of a slot of such a log.
+// snapshotAt returns an encoded snapshot of a log from writeLog. Its time is one minute per slot.
 func snapshotAt(slot uint64, state []byte) []byte {
 	return (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Minute)},
 		Hash: sharedlog.Sum(fmt.Append(nil, "slot ", slot)), State: state}).Encode()
@@ -96,7 +96,7 @@ func save(t *testing.T, s *snapshots.Set, data []byte) {
 	testcheck.NoError(t, s.Save(t.Context(), bytes.NewReader(data), int64(len(data))))
 }
 
-// What the first version has stored later ones read.
+// Objects that the first release stored must remain readable.
 func TestLoadsFirstStoredFormat(t *testing.T) {
 	s, o := newSet(writeLog(t, 3))
 	for name, data := range map[string]string{
@@ -114,7 +114,7 @@ func TestLoadsFirstStoredFormat(t *testing.T) {
 	}
 }
 
-// Whatever size a state has, it is loaded as it was saved.
+// Load returns the bytes that were saved, for states of various sizes.
 func TestLoad(t *testing.T) {
 	s, _ := newSet(writeLog(t, 5))
 	if _, err := s.Load(t.Context()); !errors.Is(err, sharedlog.ErrAbsent) {
@@ -129,8 +129,9 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// What is damaged or missing is never loaded: the snapshot before is. So is it with a snapshot of another log, as is there after the store was
-// restored from a backup while a process wrote it.
+// If the newest snapshot is damaged or incomplete, Load returns the previous one. It also skips a
+// snapshot that does not match the log, which can exist if the store was restored from a backup
+// while a process was saving it.
 func TestLoadFallsBackToOlderSnapshot(t *testing.T) {
 	old := snapshotAt(3, []byte("old"))
 	for name, damage := range map[string]func(o *memObjects, name string){
@@ -151,7 +152,8 @@ func TestLoadFallsBackToOlderSnapshot(t *testing.T) {
 	s, o := newSet(writeLog(t, 9))
 	save(t, s, old)
 	save(t, s, snapshotAt(9, []byte("new")))
-	for _, log := range []*enginetest.Memory{writeLog(t, 5), withDifferentSlot9(t, writeLog(t, 8))} { // it ends before, or has something else there
+	// The first log ends before slot 9, and the second has different data in that slot.
+	for _, log := range []*enginetest.Memory{writeLog(t, 5), withDifferentSlot9(t, writeLog(t, 8))} {
 		restored := &snapshots.Set{Objects: o, Log: func() snapshots.Log { return log }}
 		if got, err := restored.Load(t.Context()); err != nil || !bytes.Equal(got, old) {
 			t.Errorf("restored: %q, %v", got, err)
@@ -174,7 +176,7 @@ func withDifferentSlot9(t *testing.T, log *enginetest.Memory) *enginetest.Memory
 	return log
 }
 
-// A file that is damaged is not shared.
+// If any byte of the snapshot is damaged, Save fails and stores no head.
 func TestSaveRejectsDamagedSnapshot(t *testing.T) {
 	data := snapshotAt(1, []byte("state"))
 	for i := range data {
@@ -196,7 +198,8 @@ func pruneAndTrim(ctx context.Context, s *snapshots.Set, retention time.Duration
 	return err
 }
 
-// Processes that save, keep and trim at once, some of which end at any point, never take from the log what no snapshot has.
+// Several processes save, prune and trim concurrently, and some of them are killed at a random
+// point. They must never trim a slot that no loadable snapshot covers.
 func TestConcurrentTrimsLoseNoData(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(80)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -207,7 +210,9 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 		for i := range stepsUntilKill {
 			stepsUntilKill[i] = rng.IntN(40)
 		}
-		// One process after the other makes a step: each operation on an object waits for its turn.
+		// Only one process runs at a time. Before each operation on an object, process i sends i on
+		// yields, and waits on turns[i] for true (continue) or false (killed). It sends -1 when it
+		// has finished.
 		turns := make([]chan bool, len(stepsUntilKill))
 		var done sync.WaitGroup
 		yields := make(chan int)

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	partBytes       = 256 << 10 // small enough for an item of DynamoDB, and not to hold up the slots of etcd
+	partBytes       = 256 << 10 // fits in a DynamoDB item, and does not delay slot writes in etcd
 	concurrentReads = 8
 )
 
 func (s *Stored) partName(i int64) string { return fmt.Sprintf("%s%s/%05d", statePrefix, s.name, i) }
 
-// errorWriter remembers what went wrong with it: then it is not the snapshot that is damaged.
+// errorWriter records the error of the destination, so that it is not mistaken for a damaged
+// snapshot.
 type errorWriter struct {
 	w   io.Writer
 	err error
@@ -26,11 +27,11 @@ func (t *errorWriter) Write(p []byte) (n int, err error) {
 	return n, t.err
 }
 
-// partWriter makes objects of a stream.
+// partWriter splits a stream into parts, and stores each part as an object.
 type partWriter struct {
 	ctx     context.Context
 	objects Objects
-	stored  *Stored // which is told the length of the stream
+	stored  *Stored // flush updates its streamBytes
 	part    []byte
 }
 
@@ -48,7 +49,8 @@ func (w *partWriter) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// flush writes what there is of a part: the last one, at the end.
+// flush stores the buffered part, if there is one. Only the last part may be shorter than
+// partBytes.
 func (w *partWriter) flush() error {
 	if len(w.part) == 0 {
 		return nil
@@ -59,14 +61,14 @@ func (w *partWriter) flush() error {
 	return err
 }
 
-// partReader reads a stream from its objects, some at a time.
+// partReader reads a stream from its objects, several of them concurrently.
 type partReader struct {
 	ctx      context.Context
 	objects  Objects
 	stored   *Stored
-	nextPart int64 // part
+	nextPart int64
 	parts    [][]byte
-	err      error // of the store
+	err      error // the first error from the store
 }
 
 func (r *partReader) Read(p []byte) (int, error) {
