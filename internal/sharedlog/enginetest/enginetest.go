@@ -56,9 +56,9 @@ func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.E
 		{"LikeAMap", testLikeAMap},
 		{"Trimmed", testTrimmed},
 		{"Snapshots", testSnapshots},
-		{"Behind", testCatchUpFromSnapshot},
-		{"Reads", testReadsWriteNothing},
-		{"Logs", testConcurrentProposals},
+		{"CatchUpFromSnapshot", testCatchUpFromSnapshot},
+		{"ReadsWriteNothing", testReadsWriteNothing},
+		{"ConcurrentProposals", testConcurrentProposals},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := &fixture{opener: newLog(t)}
@@ -143,14 +143,14 @@ func Get(t *testing.T, e live.Engine, slot uint64) (data []byte, err error) {
 func wantCreate(t *testing.T, e live.Engine, slot uint64, data []byte, want sharedlog.Outcome) {
 	t.Helper()
 	if got := Create(t, e, slot, data); got != want {
-		t.Errorf("Create(%d) is %v, want %v", slot, got, want)
+		t.Errorf("Create(%d) = %v, want %v", slot, got, want)
 	}
 }
 
 func wantGet(t *testing.T, e live.Engine, slot uint64, want []byte) {
 	t.Helper()
 	if got, err := Get(t, e, slot); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("Get(%d) is %d bytes, %v; want %d bytes (-want +got)\n%s",
+		t.Errorf("Get(%d) = %d bytes, %v; want %d bytes (-want +got)\n%s",
 			slot, len(got), err, len(want), cmp.Diff(first100(want), first100(got)))
 	}
 }
@@ -161,7 +161,7 @@ func wantGetError(t *testing.T, e live.Engine, slot uint64, want error) {
 	t.Helper()
 	data, err := Get(t, e, slot)
 	if !errors.Is(err, want) {
-		t.Errorf("Get(%d) is %q, %v; want %v", slot, first100(data), err, want)
+		t.Errorf("Get(%d) = %q, %v; want %v", slot, first100(data), err, want)
 	} else if !strings.Contains(err.Error(), strconv.FormatUint(slot, 10)) {
 		t.Errorf("Get(%d): error %q does not name the slot", slot, err)
 	}
@@ -179,7 +179,7 @@ func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
 	// A Create with the same bytes is a retry, which the engine may recognize and report as
 	// Created.
 	if got := Create(t, b, 1, first); got != sharedlog.Taken && got != sharedlog.Created {
-		t.Errorf("the same create again is %v, want taken or created", got)
+		t.Errorf("Create(1) with the same data = %v, want taken or created", got)
 	}
 	wantCreate(t, b, 2, []byte("next"), sharedlog.Created)
 	wantGet(t, a, 1, first)
@@ -217,7 +217,8 @@ func testOneCreatorWins(t *testing.T, p *fixture) {
 			wg.Go(func() {
 				<-start
 				for range maxAttempts {
-					if outcomes[i], _ = e.Create(t.Context(), slot, fmt.Append(nil, "creator ", i)); outcomes[i] != sharedlog.Unknown {
+					outcomes[i], _ = e.Create(t.Context(), slot, fmt.Append(nil, "creator ", i))
+					if outcomes[i] != sharedlog.Unknown {
 						return
 					}
 				}
@@ -381,13 +382,13 @@ func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 	}
 	testcheck.NoError(t, err)
 	if journal != nil && !slices.Equal(journal.Items(), want) {
-		t.Errorf("who was behind has %q, want %q", journal.Items(), want)
+		t.Errorf("the lagging replica has %q, want %q", journal.Items(), want)
 	}
 	testcheck.NoError(t, errors.Join(writer.Close(), lagging.Close()))
 	wantGetError(t, first, 1, sharedlog.ErrTrimmed)
 	reopened, journal := openJournal(t, p.reopen(t))
 	if !slices.Equal(journal.Items(), want) {
-		t.Errorf("opened anew it has %q, want %q", journal.Items(), want)
+		t.Errorf("the reopened replica has %q, want %q", journal.Items(), want)
 	}
 	testcheck.NoError(t, reopened.Close())
 }
@@ -411,7 +412,7 @@ func testSnapshots(t *testing.T, p *fixture) {
 		testcheck.NoError(t, store.SaveSnapshot(t.Context(), uint64(i+1), data))
 		for range 2 {
 			if got, err := store.LoadSnapshot(t.Context()); err != nil || !bytes.Equal(got, data) {
-				t.Errorf("LoadSnapshot is %d bytes, %v; want what was saved, %d bytes", len(got), err, len(data))
+				t.Errorf("LoadSnapshot() = %d bytes, %v; want the %d saved bytes", len(got), err, len(data))
 			}
 			store = p.reopen(t).(live.SnapshotStore)
 		}
@@ -424,7 +425,7 @@ func testReadsWriteNothing(t *testing.T, p *fixture) {
 	first := p.engine(t)
 	reader, ok := first.(live.Linearizable)
 	if !isExclusive(first) && !(ok && reader.Linearizable()) {
-		t.Log("this engine's reads may be old: a fresh one takes a slot")
+		t.Log("this engine's reads may be stale, so Fresh writes a slot")
 		return
 	}
 	engines := []live.Engine{first}
@@ -446,7 +447,7 @@ func testReadsWriteNothing(t *testing.T, p *fixture) {
 			replica := (i + k) % len(logs)
 			testcheck.NoError(t, logs[replica].Fresh(t.Context()))
 			if got := len(journals[replica].Items()); got != i+1 {
-				t.Errorf("after %d writes log %d has %d items", i+1, replica, got)
+				t.Errorf("after %d writes, replica %d has %d items, want one for each write", i+1, replica, got)
 			}
 		}
 	}
@@ -454,7 +455,7 @@ func testReadsWriteNothing(t *testing.T, p *fixture) {
 		testcheck.NoError(t, log.Close())
 	}
 	if _, tail, err := Replay(t.Context(), first); tail != writes || err != nil {
-		t.Errorf("after %d writes and many reads there are %d slots, %v", writes, tail, err)
+		t.Errorf("Replay() after %d writes and many reads = %d slots, %v; want one slot for each write", writes, tail, err)
 	}
 }
 
@@ -518,7 +519,7 @@ func testConcurrentProposals(t *testing.T, p *fixture) {
 		}
 	}
 	if got := len(j.Items()); got != len(items) {
-		t.Errorf("the log opened anew has %d items, want %d", got, len(items))
+		t.Errorf("the reopened log has %d items, want %d", got, len(items))
 	}
 }
 
@@ -534,6 +535,6 @@ func openJournal(t *testing.T, e live.Engine) (*live.Log[string, int], *Journal)
 func MustCreate(t testing.TB, e live.Engine, slot uint64, data []byte) {
 	t.Helper()
 	if outcome, err := e.Create(t.Context(), slot, data); outcome != sharedlog.Created {
-		t.Fatalf("Create(%d) is %v, %v; want created", slot, outcome, err)
+		t.Fatalf("Create(%d) = %v, %v; want created", slot, outcome, err)
 	}
 }

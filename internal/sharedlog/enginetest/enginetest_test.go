@@ -52,20 +52,20 @@ func TestCheck(t *testing.T) {
 	}
 	for _, items := range []string{"a b f", "a b f c", "a b f e"} {
 		if err := enginetest.Check(calls, strings.Fields(items)); err != nil {
-			t.Errorf("%s: %v", items, err)
+			t.Errorf("Check(%q) = %v, want nil", items, err)
 		}
 	}
 	for _, c := range []struct{ name, items, want string }{
-		{"lost", "a b", `"f" was answered place 3 and is lost`},
-		{"doubled", "a b f f", `"f" stands at 3 and at 4`},
-		{"unknown doubled", "a b f c c", `"c" stands at 4 and at 5`},
-		{"moved", "a c b f", `"b" was answered place 2 and stands at 3`},
-		{"false not_applied", "a b f d", `"d" was answered not_applied`},
-		{"invented", "a b f g", `"g" stands at 4 and was never proposed`},
-		{"out of real time", "b a f", `"a" stands after "b", which began after its answer`},
+		{"lost", "a b", `"f" was acknowledged at position 3 but is lost`},
+		{"doubled", "a b f f", `"f" is at both position 3 and position 4`},
+		{"unknown doubled", "a b f c c", `"c" is at both position 4 and position 5`},
+		{"moved", "a c b f", `"b" was acknowledged at position 2 but is at 3`},
+		{"false not_applied", "a b f d", `"d" was reported as not_applied`},
+		{"invented", "a b f g", `"g" is at position 4 but was never proposed`},
+		{"out of real time", "b a f", `"a" comes after "b", which started after it returned`},
 	} {
 		if err := enginetest.Check(calls, strings.Fields(c.items)); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %v, want %q", c.name, err, c.want)
+			t.Errorf("%s: Check() = %v, want %q", c.name, err, c.want)
 		}
 	}
 }

@@ -100,7 +100,10 @@ func (h *History) Propose(ctx context.Context, log *live.Log[string, int], item 
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.clock++
-	c.Position, c.Outcome, c.Err, c.End = position, sharedlog.OutcomeOf(err), err, h.clock
+	c.Position = position
+	c.Outcome = sharedlog.OutcomeOf(err)
+	c.Err = err
+	c.End = h.clock
 	return err
 }
 
@@ -138,7 +141,7 @@ func Check(calls []Call, items []string) error {
 	positions := map[string]int{}
 	for i, item := range items {
 		if before := positions[item]; before > 0 {
-			report("%q stands at %d and at %d", item, before, i+1)
+			report("%q is at both position %d and position %d", item, before, i+1)
 		}
 		positions[item] = i + 1
 	}
@@ -148,22 +151,22 @@ func Check(calls []Call, items []string) error {
 		switch position := positions[c.Item]; {
 		case c.End == 0: // the call has not returned, so any outcome is valid
 		case c.Outcome == sharedlog.Applied && position == 0:
-			report("%q was answered place %d and is lost", c.Item, c.Position)
+			report("%q was acknowledged at position %d but is lost", c.Item, c.Position)
 		case c.Outcome == sharedlog.Applied && position != c.Position:
-			report("%q was answered place %d and stands at %d", c.Item, c.Position, position)
+			report("%q was acknowledged at position %d but is at %d", c.Item, c.Position, position)
 		case c.Outcome == sharedlog.NotApplied && position > 0:
-			report("%q was answered not_applied (%v) and stands at %d", c.Item, c.Err, position)
+			report("%q was reported as not_applied (%v) but is at position %d", c.Item, c.Err, position)
 		}
 	}
 	latest := Call{} // the call that started last among the items so far
 	for _, item := range items {
 		c, ok := byItem[item]
 		if !ok {
-			report("%q stands at %d and was never proposed", item, positions[item])
+			report("%q is at position %d but was never proposed", item, positions[item])
 			continue
 		}
 		if c.Outcome == sharedlog.Applied && c.End > 0 && c.End < latest.Start {
-			report("%q stands after %q, which began after its answer", c.Item, latest.Item)
+			report("%q comes after %q, which started after it returned", c.Item, latest.Item)
 		}
 		if c.Start > latest.Start {
 			latest = c
@@ -198,6 +201,7 @@ func Replay(ctx context.Context, engine live.Engine) (items []string, tail uint6
 		for _, c := range b.Commands {
 			items = append(items, string(c.Data))
 		}
-		last, hash = sharedlog.Position{Slot: b.Slot, Time: b.Time}, sharedlog.Sum(data)
+		last = sharedlog.Position{Slot: b.Slot, Time: b.Time}
+		hash = sharedlog.Sum(data)
 	}
 }

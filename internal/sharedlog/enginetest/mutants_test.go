@@ -22,13 +22,13 @@ var mutants = map[string]struct {
 	test string
 	wrap func(*enginetest.Memory) live.Engine
 }{
-	"overwrites":           {"SlotIsCreatedOnce", func(m *enginetest.Memory) live.Engine { return newOverwrites(m) }},
-	"remembers absence":    {"AbsentSlots", func(m *enginetest.Memory) live.Engine { return &cachesAbsence{Memory: m} }},
-	"everybody wins":       {"OneCreatorWins", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
-	"cuts":                 {"BigSlots", func(m *enginetest.Memory) live.Engine { return truncates{m} }},
-	"creates below floor":  {"Trimmed", func(m *enginetest.Memory) live.Engine { return noFloor{m} }},
-	"old snapshots":        {"Snapshots", func(m *enginetest.Memory) live.Engine { return oldSnapshots{m} }},
-	"says created for all": {"Logs", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
+	"overwrites":          {"SlotIsCreatedOnce", func(m *enginetest.Memory) live.Engine { return newOverwrites(m) }},
+	"caches absence":      {"AbsentSlots", func(m *enginetest.Memory) live.Engine { return &cachesAbsence{Memory: m} }},
+	"every creator wins":  {"OneCreatorWins", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
+	"truncates":           {"BigSlots", func(m *enginetest.Memory) live.Engine { return truncates{m} }},
+	"creates below floor": {"Trimmed", func(m *enginetest.Memory) live.Engine { return noFloor{m} }},
+	"old snapshots":       {"Snapshots", func(m *enginetest.Memory) live.Engine { return oldSnapshots{m} }},
+	"always created":      {"ConcurrentProposals", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
 }
 
 type overwrites struct {
@@ -118,7 +118,7 @@ func TestMutants(t *testing.T) {
 			cmd.Env = append(os.Environ(), variable+"="+name)
 			out, err := cmd.CombinedOutput()
 			if want := "--- FAIL: TestMutants/" + mutant.test; err == nil || !strings.Contains(string(out), want) {
-				t.Errorf("the suite does not catch it: %v\n%s", err, out)
+				t.Errorf("the suite returned %v, want the subtest to fail:\n%s", err, out)
 			}
 		})
 	}

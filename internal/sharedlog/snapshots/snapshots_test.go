@@ -110,7 +110,7 @@ func TestLoadsFirstStoredFormat(t *testing.T) {
 	}
 	want := snapshotAt(3, bytes.Repeat([]byte("state "), 10))
 	if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("Load() = %q, %v; want %q", got, err, want)
 	}
 }
 
@@ -118,13 +118,13 @@ func TestLoadsFirstStoredFormat(t *testing.T) {
 func TestLoad(t *testing.T) {
 	s, _ := newSet(writeLog(t, 5))
 	if _, err := s.Load(t.Context()); !errors.Is(err, sharedlog.ErrAbsent) {
-		t.Errorf("without a snapshot: %v", err)
+		t.Errorf("Load() without a snapshot = %v, want ErrAbsent", err)
 	}
 	for i, size := range []int{0, 1, 256 << 10, 256<<10 + 1, 3 << 18} {
 		data := snapshotAt(uint64(i+1), bytes.Repeat([]byte{byte(i)}, size))
 		save(t, s, data)
 		if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, data) {
-			t.Errorf("a state of %d bytes: %d bytes of %d, %v", size, len(got), len(data), err)
+			t.Errorf("state of %d bytes: Load() = %d bytes, want the %d saved bytes; error: %v", size, len(got), len(data), err)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func TestLoadFallsBackToOlderSnapshot(t *testing.T) {
 			save(t, s, snapshotAt(5, []byte("new")))
 			damage(o, o.names(kind+"00000000000000000005", "~")[0])
 			if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, old) {
-				t.Errorf("%s %s: %q, %v", name, kind, got, err)
+				t.Errorf("%s %s: Load() = %q, %v; want the old snapshot", name, kind, got, err)
 			}
 		}
 	}
@@ -156,14 +156,14 @@ func TestLoadFallsBackToOlderSnapshot(t *testing.T) {
 	for _, log := range []*enginetest.Memory{writeLog(t, 5), withDifferentSlot9(t, writeLog(t, 8))} {
 		restored := &snapshots.Set{Objects: o, Log: func() snapshots.Log { return log }}
 		if got, err := restored.Load(t.Context()); err != nil || !bytes.Equal(got, old) {
-			t.Errorf("restored: %q, %v", got, err)
+			t.Errorf("Load() after a restore = %q, %v; want the old snapshot", got, err)
 		}
 		if oldest, err := restored.Prune(t.Context(), time.Minute); oldest != nil || err != nil {
-			t.Errorf("restored: the slots before %+v may be trimmed, %v", oldest, err)
+			t.Errorf("Prune() after a restore = %+v, %v; want nil", oldest, err)
 		}
 		data := snapshotAt(9, []byte("newer"))
 		if err := restored.Save(t.Context(), bytes.NewReader(data), int64(len(data))); err == nil {
-			t.Error("a snapshot of another log was saved")
+			t.Error("Save() of another log's snapshot succeeded, want an error")
 		}
 	}
 }
@@ -185,7 +185,7 @@ func TestSaveRejectsDamagedSnapshot(t *testing.T) {
 		err := s.Save(t.Context(), bytes.NewReader(data), int64(len(data)))
 		data[i] ^= 1
 		if !errors.Is(err, sharedlog.ErrDamaged) || len(o.names("head", "state")) > 0 {
-			t.Fatalf("byte %d: %v", i, err)
+			t.Fatalf("Save() with byte %d damaged = %v, want ErrDamaged and no stored head", i, err)
 		}
 	}
 }
@@ -253,10 +253,10 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 				return
 			}
 			if err != nil {
-				t.Fatalf("seed %d: the log begins at slot %d: %v", seed, floor, err)
+				t.Fatalf("seed %d: the log starts at slot %d, but Load() = %v", seed, floor, err)
 			}
 			if got, err := sharedlog.DecodeSnapshot(data); err != nil || got.Slot < floor {
-				t.Fatalf("seed %d: the log begins at slot %d: %+v, %v", seed, floor, got, err)
+				t.Fatalf("seed %d: the log starts at slot %d, but the snapshot is %+v, %v; want that slot or a later one", seed, floor, got, err)
 			}
 		}
 		var waiting []int

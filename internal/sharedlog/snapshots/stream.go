@@ -93,13 +93,15 @@ func (r *partReader) Read(p []byte) (int, error) {
 }
 
 func (r *partReader) fetch() error {
-	count := min(concurrentReads, (r.stored.streamBytes+partBytes-1)/partBytes-r.nextPart)
+	totalParts := (r.stored.streamBytes + partBytes - 1) / partBytes
+	count := min(concurrentReads, totalParts-r.nextPart)
 	parts, errs := make([][]byte, count), make([]error, count)
 	var reads sync.WaitGroup
 	for i := range count {
 		reads.Go(func() { parts[i], errs[i] = r.objects.Get(r.ctx, r.stored.partName(r.nextPart+i)) })
 	}
 	reads.Wait()
-	r.parts, r.nextPart = parts, r.nextPart+count
+	r.parts = parts
+	r.nextPart += count
 	return errors.Join(errs...)
 }
