@@ -39,14 +39,14 @@ type Cluster struct {
 	scheme    string
 	timeout   time.Duration
 	client    *http.Client
-	first     atomic.Uint32 // index of the endpoint that responded last
+	preferred atomic.Uint32 // index of the endpoint that responded last
 	session   session
 }
 
 // Connect validates the configuration and returns a client. It sends no request.
 func Connect(config Config) (*Cluster, error) {
-	if n := len(config.Endpoints); n == 0 || n > endpointsMax {
-		return nil, fmt.Errorf("etcdlog: there are %d endpoints, but there must be 1 to %d", n, endpointsMax)
+	if n := len(config.Endpoints); n == 0 || n > maxEndpoints {
+		return nil, fmt.Errorf("etcdlog: there are %d endpoints, but there must be 1 to %d", n, maxEndpoints)
 	}
 	for _, e := range config.Endpoints {
 		if host, port, err := net.SplitHostPort(e); err != nil || host == "" || port == "" {
@@ -56,7 +56,7 @@ func Connect(config Config) (*Cluster, error) {
 	c := &Cluster{
 		endpoints: config.Endpoints,
 		scheme:    "http",
-		timeout:   cmp.Or(config.Timeout, timeoutDefault),
+		timeout:   cmp.Or(config.Timeout, defaultTimeout),
 		client:    config.Client,
 		session:   newSession(config.User, config.Password),
 	}
@@ -68,24 +68,24 @@ func Connect(config Config) (*Cluster, error) {
 		transport := &http.Transport{
 			DialContext:         dialer.DialContext,
 			DialTLSContext:      dialTLS(&tls.Dialer{NetDialer: dialer, Config: config.TLS}),
-			MaxIdleConnsPerHost: idleConnsMax,
+			MaxIdleConnsPerHost: maxIdleConns,
 			IdleConnTimeout:     idleTimeout,
 			DisableCompression:  true,
 		}
 		// etcd never redirects, so a redirect is from another server.
-		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-		c.client = &http.Client{Transport: transport, CheckRedirect: stay}
+		noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+		c.client = &http.Client{Transport: transport, CheckRedirect: noRedirect}
 	}
 	return c, nil
 }
 
-// ask sends an idempotent request to each endpoint in turn, until one succeeds or returns
+// call sends an idempotent request to each endpoint in turn, until one succeeds or returns
 // sharedlog.ErrRefused, which all endpoints would return.
-func (c *Cluster) ask(ctx context.Context, path string, request, answer any) error {
+func (c *Cluster) call(ctx context.Context, path string, request, reply any) error {
 	body := encode(request)
 	var errs []error
-	for _, e := range c.order() {
-		err := c.post(ctx, e, path, body, answer)
+	for _, e := range c.orderedEndpoints() {
+		err := c.post(ctx, e, path, body, reply)
 		if err == nil {
 			c.prefer(e)
 			return nil
@@ -95,52 +95,54 @@ func (c *Cluster) ask(ctx context.Context, path string, request, answer any) err
 			break
 		}
 	}
-	return together(errs)
+	return joinEndpointErrors(errs)
 }
 
-// order returns the endpoints, starting with the one that responded last.
-func (c *Cluster) order() []string {
-	n := int(c.first.Load())
+// orderedEndpoints returns the endpoints, starting with the one that responded last.
+func (c *Cluster) orderedEndpoints() []string {
+	n := int(c.preferred.Load())
 	return slices.Concat(c.endpoints[n:], c.endpoints[:n])
 }
 
-func (c *Cluster) prefer(endpoint string) { c.first.Store(uint32(slices.Index(c.endpoints, endpoint))) }
+func (c *Cluster) prefer(endpoint string) {
+	c.preferred.Store(uint32(slices.Index(c.endpoints, endpoint)))
+}
 
 // post sends an authenticated request to one endpoint and decodes the response. If etcd rejects the
 // token, post gets a new one and retries once.
 //
 // The error names the endpoint. It wraps errUnsent if nothing was sent, errToken if the new token
 // was rejected too, and sharedlog.ErrFull, ErrTooLarge or ErrRefused if etcd reports that.
-func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, answer any) error {
+func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, reply any) error {
 	token, err := c.token(ctx, endpoint)
 	if err != nil {
 		return err
 	}
-	err = c.send(ctx, endpoint, path, token, body, answer)
+	err = c.send(ctx, endpoint, path, token, body, reply)
 	// A request without a token is rejected if authentication has just been enabled.
 	needsToken := token != nil && *token == "" && errors.Is(err, sharedlog.ErrRefused)
 	if !needsToken && !errors.Is(err, errToken) {
 		return err
 	}
-	if token, err = c.renew(ctx, endpoint, token); err != nil {
+	if token, err = c.renewToken(ctx, endpoint, token); err != nil {
 		return err
 	}
-	return c.send(ctx, endpoint, path, token, body, answer)
+	return c.send(ctx, endpoint, path, token, body, reply)
 }
 
 // send makes one attempt at a request, with the token unless it is nil.
-func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string, body []byte, answer any) error {
+func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string, body []byte, reply any) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s: %w: %w", endpoint, errUnsent, err)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	limit := c.timeout + time.Duration(len(body))*time.Second/bytesPerSecond
+	limit := c.timeout + time.Duration(len(body))*time.Second/minBytesPerSecond
 	if path == authenticatePath {
 		limit += hashTimeout
 	}
-	late := time.AfterFunc(limit, func() { cancel(context.DeadlineExceeded) })
-	defer late.Stop()
+	timer := time.AfterFunc(limit, func() { cancel(context.DeadlineExceeded) })
+	defer timer.Stop()
 	var connected atomic.Bool
 	trace := httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	traced, url := httptrace.WithClientTrace(ctx, &trace), c.scheme+"://"+endpoint+path
@@ -154,41 +156,41 @@ func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string
 	}
 	response, err := c.client.Do(r)
 	if err != nil {
-		return fmt.Errorf("%s: %w", endpoint, unanswered(err, connected.Load()))
+		return fmt.Errorf("%s: %w", endpoint, classifyTransportError(err, connected.Load()))
 	}
 	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(arriving{response.Body, late, c.timeout}, replyBytesMax+1))
+	replyBody, err := io.ReadAll(io.LimitReader(idleTimeoutReader{response.Body, timer, c.timeout}, maxReplyBytes+1))
 	switch {
-	case len(text) > replyBytesMax, err != nil && ctx.Err() != nil:
-		return fmt.Errorf("%s: %w: still incomplete after %d bytes", endpoint, errReplyTooLong, len(text))
+	case len(replyBody) > maxReplyBytes, err != nil && ctx.Err() != nil:
+		return fmt.Errorf("%s: %w: still incomplete after %d bytes", endpoint, errReplyTooLong, len(replyBody))
 	case err != nil:
 		return fmt.Errorf("%s: read the response: %w", endpoint, err)
 	case response.StatusCode != http.StatusOK:
-		return fmt.Errorf("%s: %w", endpoint, refusal(response.StatusCode, text))
+		return fmt.Errorf("%s: %w", endpoint, parseErrorResponse(response.StatusCode, replyBody))
 	}
-	if err := json.Unmarshal(text, answer); err != nil {
+	if err := json.Unmarshal(replyBody, reply); err != nil {
 		return fmt.Errorf("%s: read the response: %w", endpoint, err)
 	}
 	return nil
 }
 
-// arriving reads a response body and restarts the timeout on each read, so that a large response
+// idleTimeoutReader reads a response body and restarts the timeout on each read, so that a large response
 // can complete on a slow network.
-type arriving struct {
+type idleTimeoutReader struct {
 	io.Reader
-	late    *time.Timer
+	timer   *time.Timer
 	timeout time.Duration
 }
 
-func (a arriving) Read(p []byte) (int, error) {
-	a.late.Reset(a.timeout)
+func (a idleTimeoutReader) Read(p []byte) (int, error) {
+	a.timer.Reset(a.timeout)
 	return a.Reader.Read(p)
 }
 
-// unanswered classifies the error of a request that got no response.
-func unanswered(err error, connected bool) error {
-	if stranger(err) {
-		return fmt.Errorf("%w: %w", errStranger, err)
+// classifyTransportError classifies the error of a request that got no response.
+func classifyTransportError(err error, connected bool) error {
+	if isHandshakeError(err) {
+		return fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" && !connected {
 		return fmt.Errorf("%w: %w", errUnsent, dial)
@@ -199,9 +201,9 @@ func unanswered(err error, connected bool) error {
 	return err
 }
 
-// together joins the errors of several endpoints. The result wraps sharedlog.ErrRefused if at least
+// joinEndpointErrors joins the errors of several endpoints. The result wraps sharedlog.ErrRefused if at least
 // one endpoint is misconfigured, and the request did not reach any of the others.
-func together(errs []error) error {
+func joinEndpointErrors(errs []error) error {
 	all := errors.Join(errs...)
 	reached := func(err error) bool { return !errors.Is(err, errUnsent) && !misconfigured(err) }
 	if misconfigured(all) && !slices.ContainsFunc(errs, reached) {

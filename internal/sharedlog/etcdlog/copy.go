@@ -12,18 +12,18 @@ import (
 )
 
 const (
-	copyTries   = 20          // of a request
-	copyPause   = time.Second // between two tries
-	maxPuts     = 127         // of a transaction; --max-txn-ops allows 128, and one may set the floor
-	maxPutBytes = 1 << 20     // of a transaction, unless a single slot is larger
+	copyAttempts = 20          // of a request
+	copyPause    = time.Second // between two tries
+	maxPuts      = 127         // of a transaction; --max-txn-ops allows 128, and one may set the floor
+	maxPutBytes  = 1 << 20     // of a transaction, unless a single slot is larger
 )
 
-// insist retries a request for a while, so that a long copy does not fail because etcd was briefly busy.
-func (c *Cluster) insist(ctx context.Context, path string, request, answer any) error {
+// callWithRetries retries a request for a while, so that a long copy does not fail because etcd was briefly busy.
+func (c *Cluster) callWithRetries(ctx context.Context, path string, request, reply any) error {
 	for tries := 1; ; tries++ {
-		err := c.ask(ctx, path, request, answer)
-		final := errors.Is(err, errReplyTooLong) || errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrTooLarge)
-		if err == nil || final || tries == copyTries {
+		err := c.call(ctx, path, request, reply)
+		permanent := errors.Is(err, errReplyTooLong) || errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrTooLarge)
+		if err == nil || permanent || tries == copyAttempts {
 			return err
 		}
 		if wait.Sleep(ctx, copyPause) != nil {
@@ -34,14 +34,14 @@ func (c *Cluster) insist(ctx context.Context, path string, request, answer any) 
 
 // Bounds returns the bounds of the logs under several prefixes, all at one revision.
 func (c *Cluster) Bounds(ctx context.Context, prefixes []string) ([]sharedlog.Bounds, error) {
-	at := &revisionReader{etcd: c}
+	reader := &revisionReader{etcd: c}
 	all := make([]sharedlog.Bounds, len(prefixes))
 	for i, prefix := range prefixes {
 		log, err := c.Log(prefix)
 		if err != nil {
 			return nil, err
 		}
-		all[i], err = at.bounds(ctx, log)
+		all[i], err = reader.bounds(ctx, log)
 		if err != nil {
 			return nil, fmt.Errorf("etcdlog: find the end of %s: %w", prefix, err)
 		}
@@ -55,7 +55,7 @@ func (c *Cluster) CountMissing(ctx context.Context, prefix string, first, last u
 	log := &Log{prefix: prefix}
 	request := rangeRequest{Key: log.key(slotKeys, first), End: log.key(slotKeys, last+1), CountOnly: true}
 	var reply rangeReply
-	if err := c.ask(ctx, "/v3/kv/range", request, &reply); err != nil {
+	if err := c.call(ctx, "/v3/kv/range", request, &reply); err != nil {
 		return 0, fmt.Errorf("etcdlog: count the slots of %s: %w", prefix, err)
 	}
 	return last + 1 - first - reply.Count, nil
@@ -70,7 +70,7 @@ type revisionReader struct {
 func (r *revisionReader) keys(ctx context.Context, request rangeRequest) ([]keyValue, error) {
 	request.KeysOnly, request.Revision = true, r.revision
 	var reply rangeReply
-	err := r.etcd.insist(ctx, "/v3/kv/range", request, &reply)
+	err := r.etcd.callWithRetries(ctx, "/v3/kv/range", request, &reply)
 	r.revision = cmp.Or(r.revision, reply.Header.Revision)
 	return reply.KVs, err
 }
@@ -80,7 +80,7 @@ func (r *revisionReader) bounds(ctx context.Context, log *Log) (sharedlog.Bounds
 	if err != nil {
 		return sharedlog.Bounds{}, err
 	}
-	first := max(1, log.floor(floors))
+	first := max(1, log.highestFloor(floors))
 	bounds := sharedlog.Bounds{First: first, Last: first - 1}
 	for { // a damaged log may continue after a missing slot
 		bounds.Last, err = r.lastConsecutive(ctx, log, bounds.Last)
@@ -93,7 +93,7 @@ func (r *revisionReader) bounds(ctx context.Context, log *Log) (sharedlog.Bounds
 		if err != nil || len(later) == 0 {
 			return bounds, err
 		}
-		slot, ok := log.number(slotKeys, later[0].Key)
+		slot, ok := log.parseKey(slotKeys, later[0].Key)
 		if !ok {
 			return bounds, fmt.Errorf("%w: %q is not the key of a slot", sharedlog.ErrDamaged, later[0].Key)
 		}
@@ -143,7 +143,7 @@ func (c *Cluster) Append(ctx context.Context, prefix string, bounds sharedlog.Bo
 			count++
 		}
 		var reply txnReply
-		err := c.ask(ctx, "/v3/kv/txn", log.appendRequest(bounds, slots[:count]), &reply)
+		err := c.call(ctx, "/v3/kv/txn", log.appendRequest(bounds, slots[:count]), &reply)
 		if err == nil && !reply.Succeeded {
 			err = errors.New("the log already has that slot")
 		}
@@ -158,7 +158,7 @@ func (c *Cluster) Append(ctx context.Context, prefix string, bounds sharedlog.Bo
 
 func (l *Log) appendRequest(bounds sharedlog.Bounds, slots [][]byte) txnRequest {
 	later := l.keysFrom(slotKeys, bounds.Last+1)
-	request := txnRequest{Conditions: []condition{absent(later.Key, later.End)}}
+	request := txnRequest{Conditions: []condition{keysAbsent(later.Key, later.End)}}
 	put := func(key, value []byte) {
 		request.Success = append(request.Success, operation{Put: &putRequest{Key: key, Value: value}})
 	}
@@ -179,7 +179,7 @@ func (c *Cluster) Clear(ctx context.Context, prefix string) error {
 	}
 	slots, floors := log.keysFrom(slotKeys, 0), log.keysFrom(floorKeys, 0)
 	request := txnRequest{Success: []operation{{Delete: &slots}, {Delete: &floors}}}
-	if err := c.insist(ctx, "/v3/kv/txn", request, &txnReply{}); err != nil {
+	if err := c.callWithRetries(ctx, "/v3/kv/txn", request, &txnReply{}); err != nil {
 		return fmt.Errorf("etcdlog: clear %s: %w", prefix, err)
 	}
 	return nil

@@ -67,17 +67,17 @@ import (
 )
 
 const (
-	slotBytesMax   = 4 << 20          // of a slot, whatever etcd is told
-	replyBytesMax  = 16 << 20         // of an answer; slots take 4/3 of their size in it
-	prefetchMax    = 64               // slots read by one request
-	prefetchBytes  = 1 << 20          // of an answer, below which the next request may read twice as many slots
-	trimSlots      = 1000             // deleted by one request
-	timeoutDefault = time.Second      // of a try, beside what its bytes take
-	bytesPerSecond = 512 << 10        // the least that an endpoint takes
-	idleTimeout    = 90 * time.Second // after which an unused connection is closed
-	idleConnsMax   = 100              // of those to one endpoint: each log of a service needs one
-	endpointsMax   = 16
-	prefixBytesMax = 512
+	maxSlotBytes      = 4 << 20          // of a slot, whatever etcd is told
+	maxReplyBytes     = 16 << 20         // of an answer; slots take 4/3 of their size in it
+	maxPrefetchSlots  = 64               // slots read by one request
+	prefetchBytes     = 1 << 20          // of an answer, below which the next request may read twice as many slots
+	trimSlots         = 1000             // deleted by one request
+	defaultTimeout    = time.Second      // of a try, beside what its bytes take
+	minBytesPerSecond = 512 << 10        // the least that an endpoint takes
+	idleTimeout       = 90 * time.Second // after which an unused connection is closed
+	maxIdleConns      = 100              // of those to one endpoint: each log of a service needs one
+	maxEndpoints      = 16
+	maxPrefixBytes    = 512
 )
 
 // Log is a log in etcd. Its methods may be called by any number of goroutines.
@@ -93,9 +93,9 @@ type Log struct {
 
 // Log returns the log under a prefix of keys, which has 1 to 512 bytes and no slash at either end. It sends nothing yet.
 func (c *Cluster) Log(prefix string) (*Log, error) {
-	if prefix == "" || len(prefix) > prefixBytesMax || strings.Trim(prefix, "/") != prefix {
+	if prefix == "" || len(prefix) > maxPrefixBytes || strings.Trim(prefix, "/") != prefix {
 		return nil, fmt.Errorf("etcdlog: prefix %q must have 1 to %d bytes, "+
-			"and must not start or end with a slash", prefix, prefixBytesMax)
+			"and must not start or end with a slash", prefix, maxPrefixBytes)
 	}
 	return &Log{etcd: c, prefix: prefix, batch: 1}, nil
 }
@@ -114,34 +114,34 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 		return sharedlog.NotApplied, fmt.Errorf("etcdlog: create slot %d: invalid slot number or empty data (%d bytes)",
 			slot, len(data))
 	}
-	if len(data) > slotBytesMax {
+	if len(data) > maxSlotBytes {
 		err := fmt.Errorf("etcdlog: create slot %d: %w: %d bytes", slot, sharedlog.ErrTooLarge, len(data))
 		return sharedlog.NotApplied, err
 	}
-	stands, batch := l.cached(slot)
-	if stands != nil {
-		return compare(stands, data), nil
+	stored, batch := l.lookUpCache(slot)
+	if stored != nil {
+		return outcomeForExisting(stored, data), nil
 	}
-	outcome, err := l.create(ctx, slot, data, batch)
+	outcome, err := l.createOnAnyEndpoint(ctx, slot, data, batch)
 	if outcome == sharedlog.Created {
-		l.moveTail(slot, data)
+		l.advanceTail(slot, data)
 	}
 	return outcome, err
 }
 
-func (l *Log) create(ctx context.Context, slot uint64, data []byte, batch int) (sharedlog.Outcome, error) {
+func (l *Log) createOnAnyEndpoint(ctx context.Context, slot uint64, data []byte, batch int) (sharedlog.Outcome, error) {
 	body := encode(l.createRequest(slot, data, batch))
 	var errs []error
 	sent := false // a try may have been, or may yet be, applied
-	for _, e := range l.etcd.order() {
-		outcome, err := l.tryCreate(ctx, e, body, slot, data, batch)
+	for _, endpoint := range l.etcd.orderedEndpoints() {
+		outcome, err := l.tryCreate(ctx, endpoint, body, slot, data, batch)
 		switch {
 		case outcome == sharedlog.Created || outcome == sharedlog.Taken:
-			l.etcd.prefer(e)
+			l.etcd.prefer(endpoint)
 			return outcome, nil
 		case outcome == sharedlog.Unknown:
 			sent = true
-		case !elsewhere(err): // a refusal that the other endpoints would give too
+		case !canTryNextEndpoint(err): // a refusal that the other endpoints would give too
 			if !sent {
 				return sharedlog.NotApplied, fmt.Errorf("etcdlog: create slot %d: %w", slot, err)
 			}
@@ -153,83 +153,83 @@ func (l *Log) create(ctx context.Context, slot uint64, data []byte, batch int) (
 	if !sent {
 		outcome = sharedlog.NotApplied
 	}
-	return outcome, fmt.Errorf("etcdlog: create slot %d: %w", slot, together(errs))
+	return outcome, fmt.Errorf("etcdlog: create slot %d: %w", slot, joinEndpointErrors(errs))
 }
 
 // tryCreate sends a create to one endpoint; what it returns is true of this try.
 func (l *Log) tryCreate(
-	ctx context.Context, e string, body []byte, slot uint64, data []byte, batch int,
+	ctx context.Context, endpoint string, body []byte, slot uint64, data []byte, batch int,
 ) (sharedlog.Outcome, error) {
-	var answer txnReply
-	err := l.etcd.post(ctx, e, "/v3/kv/txn", body, &answer)
+	var reply txnReply
+	err := l.etcd.post(ctx, endpoint, "/v3/kv/txn", body, &reply)
 	switch {
 	case err == nil:
-		outcome, err := l.judge(e, answer, slot, data)
+		outcome, err := l.interpretReply(endpoint, reply, slot, data)
 		if outcome == sharedlog.Taken {
-			reportEnd(ctx, slot, batch, answer.Responses[0].Range.KVs)
+			reportEnd(ctx, slot, batch, reply.Responses[0].Range.KVs)
 		}
 		return outcome, err
-	case untouched(err):
+	case provesNotApplied(err):
 		return sharedlog.NotApplied, err
-	case errors.Is(err, errUnclear):
-		return l.settle(ctx, e, slot, data, err)
+	case errors.Is(err, errMaybeApplied):
+		return l.resolveOutcome(ctx, endpoint, slot, data, err)
 	case errors.Is(err, errReplyTooLong):
-		l.shrink()
+		l.resetBatch()
 	}
 	return sharedlog.Unknown, err
 }
 
-// judge says what the complete answer to a create proves. An answer whose parts contradict each other proves nothing.
-func (l *Log) judge(e string, answer txnReply, slot uint64, data []byte) (sharedlog.Outcome, error) {
-	if answer.Succeeded {
-		if len(answer.Responses) == 1 && answer.Responses[0].Put != nil {
+// interpretReply says what the complete answer to a create proves. An answer whose parts contradict each other proves nothing.
+func (l *Log) interpretReply(endpoint string, reply txnReply, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	if reply.Succeeded {
+		if len(reply.Responses) == 1 && reply.Responses[0].Put != nil {
 			return sharedlog.Created, nil
 		}
-		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction succeeded without a put", e)
+		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction succeeded without a put", endpoint)
 	}
-	found := answer.Responses
-	if len(found) != 3 || found[0].Range == nil || found[1].Range == nil || found[2].Txn == nil {
-		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction failed without its reads", e)
+	reads := reply.Responses
+	if len(reads) != 3 || reads[0].Range == nil || reads[1].Range == nil || reads[2].Txn == nil {
+		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction failed without its reads", endpoint)
 	}
-	if stands := l.keep(slot, found[0].Range.KVs); stands != nil {
-		return compare(stands, data), nil
+	if stored := l.cacheSlots(slot, reads[0].Range.KVs); stored != nil {
+		return outcomeForExisting(stored, data), nil
 	}
-	floor, behind := l.floor(found[1].Range.KVs), found[2].Txn.Succeeded
+	floor, previousUnchanged := l.highestFloor(reads[1].Range.KVs), reads[2].Txn.Succeeded
 	switch {
 	case floor > slot:
 		return sharedlog.Taken, nil
-	case behind:
+	case previousUnchanged:
 		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: "+
-			"the transaction failed although its conditions hold", e)
+			"the transaction failed although its conditions hold", endpoint)
 	case floor == slot: // the slot before was trimmed, by somebody who has its effect in a snapshot
-		l.moveTail(slot, nil)
-		return sharedlog.Unknown, fmt.Errorf("%s: slot %d was trimmed during the write", e, slot-1)
+		l.advanceTail(slot, nil)
+		return sharedlog.Unknown, fmt.Errorf("%s: slot %d was trimmed during the write", endpoint, slot-1)
 	}
-	return sharedlog.NotApplied, fmt.Errorf("%s: %w", e, errRestored(slot-1))
+	return sharedlog.NotApplied, fmt.Errorf("%s: %w", endpoint, errRestored(slot-1))
 }
 
-// settle finds out what became of a create whose error says that it was decided, but not how.
-func (l *Log) settle(ctx context.Context, e string, slot uint64, data []byte, cause error) (sharedlog.Outcome, error) {
+// resolveOutcome finds out what became of a create whose error says that it was decided, but not how.
+func (l *Log) resolveOutcome(ctx context.Context, endpoint string, slot uint64, data []byte, cause error) (sharedlog.Outcome, error) {
 	var deleted deleteReply
-	if err := l.etcd.post(ctx, e, "/v3/kv/deleterange", encode(rangeRequest{Key: l.key("none", 0)}), &deleted); err != nil {
+	if err := l.etcd.post(ctx, endpoint, "/v3/kv/deleterange", encode(rangeRequest{Key: l.key("none", 0)}), &deleted); err != nil {
 		return sharedlog.Unknown, errors.Join(cause, err)
 	}
 	var found rangeReply
-	if err := l.etcd.post(ctx, e, "/v3/kv/range", encode(l.slotsRequest(slot, 1)), &found); err != nil {
+	if err := l.etcd.post(ctx, endpoint, "/v3/kv/range", encode(l.slotsRequest(slot, 1)), &found); err != nil {
 		return sharedlog.Unknown, errors.Join(cause, err)
 	}
-	if stands := l.keep(slot, found.KVs); stands != nil {
-		return compare(stands, data), nil
+	if stored := l.cacheSlots(slot, found.KVs); stored != nil {
+		return outcomeForExisting(stored, data), nil
 	}
 	if deleted.Header.Revision == 0 || found.Header.Revision < deleted.Header.Revision {
-		return sharedlog.Unknown, fmt.Errorf("%w; %s: the read that should confirm the outcome was stale", cause, e)
+		return sharedlog.Unknown, fmt.Errorf("%w; %s: the read that should confirm the outcome was stale", cause, endpoint)
 	}
 	return sharedlog.NotApplied, cause
 }
 
-// compare says what a slot that holds stands means to the create of data.
-func compare(stands, data []byte) sharedlog.Outcome {
-	if bytes.Equal(stands, data) {
+// outcomeForExisting says what a slot that holds stands means to the create of data.
+func outcomeForExisting(stored, data []byte) sharedlog.Outcome {
+	if bytes.Equal(stored, data) {
 		return sharedlog.Created
 	}
 	return sharedlog.Taken
@@ -238,41 +238,41 @@ func compare(stands, data []byte) sharedlog.Outcome {
 // Get returns the bytes of a slot, which the caller must not change, or an error that wraps sharedlog.ErrAbsent or
 // sharedlog.ErrTrimmed. Any other error passes. An endpoint that does not answer takes at most twice the timeout.
 func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
-	stands, batch := l.cached(slot)
-	if stands != nil {
-		l.moveTail(slot, stands)
-		return stands, nil
+	stored, batch := l.lookUpCache(slot)
+	if stored != nil {
+		l.advanceTail(slot, stored)
+		return stored, nil
 	}
 	if slot == math.MaxUint64 {
 		return nil, fmt.Errorf("etcdlog: slot %d: %w", slot, sharedlog.ErrAbsent)
 	}
 	found, err := l.read(ctx, slot, batch)
 	if err != nil && batch > 1 && !errors.Is(err, sharedlog.ErrStopped) { // perhaps for the length of the answer
-		l.shrink()
+		l.resetBatch()
 		batch = 1
 		found, err = l.read(ctx, slot, batch)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("etcdlog: get slot %d: %w", slot, err)
 	}
-	if stands := l.keep(slot, found.slots); stands != nil {
+	if stored := l.cacheSlots(slot, found.slots); stored != nil {
 		reportEnd(ctx, slot, batch, found.slots)
-		l.moveTail(slot, stands)
-		return stands, nil
+		l.advanceTail(slot, stored)
+		return stored, nil
 	}
-	floor := l.floor(found.floor)
+	floor := l.highestFloor(found.floor)
 	switch {
 	case floor > slot:
 		return nil, fmt.Errorf("etcdlog: slot %d: %w: the log starts at slot %d", slot, sharedlog.ErrTrimmed, floor)
-	case found.behind || floor == slot:
+	case found.previousUnchanged || floor == slot:
 		return nil, fmt.Errorf("etcdlog: slot %d: %w", slot, sharedlog.ErrAbsent)
 	}
 	return nil, fmt.Errorf("etcdlog: get slot %d: %w", slot, errRestored(slot-1))
 }
 
 // reportEnd reports the end of the log if a read from slot on found fewer slots than it asked for.
-func reportEnd(ctx context.Context, slot uint64, asked int, found []keyValue) {
-	if len(found) > 0 && len(found) < asked {
+func reportEnd(ctx context.Context, slot uint64, requested int, found []keyValue) {
+	if len(found) > 0 && len(found) < requested {
 		live.ReportEnd(ctx, slot+uint64(len(found))-1)
 	}
 }
@@ -281,22 +281,22 @@ func reportEnd(ctx context.Context, slot uint64, asked int, found []keyValue) {
 // confirmed how far the log goes (linearizableReadNotify in its v3_server.go), and writes nothing.
 func (l *Log) Linearizable() bool { return true }
 
-// reading is what stands at a slot and after it, at one revision.
-type reading struct {
-	slots, floor []keyValue
-	behind       bool // the slot before is still what it was here
+// readResult is what stands at a slot and after it, at one revision.
+type readResult struct {
+	slots, floor      []keyValue
+	previousUnchanged bool // the slot before is still what it was here
 }
 
-func (l *Log) read(ctx context.Context, slot uint64, batch int) (found reading, err error) {
-	var answer txnReply
-	if err := l.etcd.ask(ctx, "/v3/kv/txn", l.readRequest(slot, batch), &answer); err != nil {
+func (l *Log) read(ctx context.Context, slot uint64, batch int) (found readResult, err error) {
+	var reply txnReply
+	if err := l.etcd.call(ctx, "/v3/kv/txn", l.readRequest(slot, batch), &reply); err != nil {
 		return found, err
 	}
-	parts := answer.Responses
-	if answer.Succeeded && len(parts) != 2 || !answer.Succeeded && len(parts) != 3 || parts[0].Range == nil || parts[1].Range == nil {
+	parts := reply.Responses
+	if reply.Succeeded && len(parts) != 2 || !reply.Succeeded && len(parts) != 3 || parts[0].Range == nil || parts[1].Range == nil {
 		return found, errors.New("invalid response: the reads do not match the transaction's result")
 	}
-	return reading{parts[0].Range.KVs, parts[1].Range.KVs, answer.Succeeded}, nil
+	return readResult{parts[0].Range.KVs, parts[1].Range.KVs, reply.Succeeded}, nil
 }
 
 // errRestored says that the slot before a new one is not what it was.
@@ -317,29 +317,29 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if floor == math.MaxUint64 {
 		return errors.New("etcdlog: trim: cannot delete every slot")
 	}
-	l.forget()
-	var answer txnReply
-	if err := l.etcd.ask(ctx, "/v3/kv/txn", l.setFloorRequest(floor), &answer); err != nil {
+	l.clearCache()
+	var reply txnReply
+	if err := l.etcd.call(ctx, "/v3/kv/txn", l.setFloorRequest(floor), &reply); err != nil {
 		return fmt.Errorf("etcdlog: set the floor to %d: %w", floor, err)
 	}
-	if !answer.Succeeded {
+	if !reply.Succeeded {
 		return fmt.Errorf("etcdlog: set the floor to %d: %w", floor, errRestored(floor))
 	}
 	for {
 		var found rangeReply
 		lowest := rangeRequest{Key: l.key(slotKeys, 0), End: l.key(slotKeys, floor), Limit: 1, KeysOnly: true}
-		if err := l.etcd.ask(ctx, "/v3/kv/range", lowest, &found); err != nil {
+		if err := l.etcd.call(ctx, "/v3/kv/range", lowest, &found); err != nil {
 			return fmt.Errorf("etcdlog: trim below slot %d: %w", floor, err)
 		}
 		if len(found.KVs) == 0 {
 			return nil
 		}
-		from, ok := l.number(slotKeys, found.KVs[0].Key)
+		from, ok := l.parseKey(slotKeys, found.KVs[0].Key)
 		if !ok {
 			return fmt.Errorf("etcdlog: trim below slot %d: key %q is not the key of a slot", floor, found.KVs[0].Key)
 		}
 		var deleted txnReply
-		if err := l.etcd.ask(ctx, "/v3/kv/txn", l.deleteRequest(from, min(from+trimSlots, floor), floor), &deleted); err != nil {
+		if err := l.etcd.call(ctx, "/v3/kv/txn", l.deleteRequest(from, min(from+trimSlots, floor), floor), &deleted); err != nil {
 			return fmt.Errorf("etcdlog: trim below slot %d: %w", floor, err)
 		}
 		if !deleted.Succeeded {
@@ -348,22 +348,22 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	}
 }
 
-// cached returns the bytes of a slot that was read before, or nil and how many slots to read.
-func (l *Log) cached(slot uint64) (data []byte, batch int) {
+// lookUpCache returns the bytes of a slot that was read before, or nil and how many slots to read.
+func (l *Log) lookUpCache(slot uint64) (data []byte, batch int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.cache[slot], l.batch
 }
 
-// keep replaces the cache by the slots of an answer, and returns the bytes of one of them; nil when it is not there.
-func (l *Log) keep(slot uint64, found []keyValue) []byte {
+// cacheSlots replaces the cache by the slots of an answer, and returns the bytes of one of them; nil when it is not there.
+func (l *Log) cacheSlots(slot uint64, found []keyValue) []byte {
 	if len(found) == 0 {
 		return nil
 	}
 	cache := make(map[uint64][]byte, len(found))
 	size := 0
 	for _, kv := range found {
-		if n, ok := l.number(slotKeys, kv.Key); ok && len(kv.Value) > 0 {
+		if n, ok := l.parseKey(slotKeys, kv.Key); ok && len(kv.Value) > 0 {
 			cache[n] = kv.Value
 			size += len(kv.Value)
 		}
@@ -374,29 +374,29 @@ func (l *Log) keep(slot uint64, found []keyValue) []byte {
 	case size > prefetchBytes:
 		l.batch = max(1, l.batch/2)
 	case len(found) == l.batch:
-		l.batch = min(2*l.batch, prefetchMax)
+		l.batch = min(2*l.batch, maxPrefetchSlots)
 	}
 	l.cache = cache
 	return cache[slot]
 }
 
-func (l *Log) forget() {
+func (l *Log) clearCache() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cache = nil
 }
 
-// shrink makes the next read one of a single slot.
-func (l *Log) shrink() {
+// resetBatch makes the next read one of a single slot.
+func (l *Log) resetBatch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.batch = 1
 }
 
-// floor returns the highest number among floor keys, 0 without any.
-func (l *Log) floor(found []keyValue) (floor uint64) {
+// highestFloor returns the highest number among floor keys, 0 without any.
+func (l *Log) highestFloor(found []keyValue) (floor uint64) {
 	for _, kv := range found {
-		if n, ok := l.number(floorKeys, kv.Key); ok {
+		if n, ok := l.parseKey(floorKeys, kv.Key); ok {
 			floor = max(floor, n)
 		}
 	}

@@ -29,11 +29,11 @@ import (
 // open returns a log without sending anything.
 func open(t testing.TB, endpoints []string, prefix string) *etcdlog.Log {
 	t.Helper()
-	return openWithin(t, endpoints, prefix, time.Minute)
+	return openWithTimeout(t, endpoints, prefix, time.Minute)
 }
 
-// openWithin is open with a timeout for each request.
-func openWithin(t testing.TB, endpoints []string, prefix string, timeout time.Duration) *etcdlog.Log {
+// openWithTimeout is open with a timeout for each request.
+func openWithTimeout(t testing.TB, endpoints []string, prefix string, timeout time.Duration) *etcdlog.Log {
 	t.Helper()
 	return logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, Timeout: timeout}), prefix)
 }
@@ -48,16 +48,16 @@ func fill(t *testing.T, log *etcdlog.Log, n uint64, text string) {
 
 var must = testcheck.NoError
 
-func suite(t *testing.T, endpoints []string) {
-	places := 0
+func runSuite(t *testing.T, endpoints []string) {
+	logCount := 0
 	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
-		places++
-		prefix := fmt.Sprint("suite/", places)
+		logCount++
+		prefix := fmt.Sprint("suite/", logCount)
 		return func(t *testing.T) live.Engine { return open(t, endpoints, prefix) }
 	})
 }
 
-func TestSuiteOnFake(t *testing.T) { suite(t, []string{newFake().serve(t)}) }
+func TestSuiteOnFake(t *testing.T) { runSuite(t, []string{newFake().serve(t)}) }
 
 func TestBadConfig(t *testing.T) {
 	for want, endpoints := range map[string][]string{
@@ -80,7 +80,7 @@ func TestBadConfig(t *testing.T) {
 }
 
 // What is stored is what the package comment says.
-func TestKeys(t *testing.T) {
+func TestStoredKeys(t *testing.T) {
 	f := newFake()
 	log := open(t, []string{f.serve(t)}, "a/b")
 	fill(t, log, 3, "data ")
@@ -101,28 +101,28 @@ func TestKeys(t *testing.T) {
 
 // An etcd that lost slots under a running writer, or has others' in their place, takes nothing more from that writer. A slot
 // that was trimmed is none that was lost.
-func TestReplacedLog(t *testing.T) {
+func TestWriterStopsAfterLostSlots(t *testing.T) {
 	endpoints := etcdtest.Start(t, 1).Endpoints()
-	long := func(slot uint64, writer string) []byte { // as a batch has it: different within its head
+	slotData := func(slot uint64, writer string) []byte { // as a batch has it: different within its head
 		return append(fmt.Appendf(nil, "%-79s", fmt.Sprint(writer, " ", slot)), bytes.Repeat([]byte{0xff}, int(slot%4))...)
 	}
 	for name, c := range map[string]struct {
-		others uint64 // slots that another writer makes after the loss
-		trim   bool
-		want   sharedlog.Outcome
+		rewritten uint64 // slots that another writer makes after the loss
+		trim      bool
+		want      sharedlog.Outcome
 	}{
 		"same":     {want: sharedlog.Created},
-		"emptied":  {others: 0, want: sharedlog.NotApplied},
-		"shorter":  {others: 4, want: sharedlog.NotApplied},
-		"replaced": {others: 5, want: sharedlog.NotApplied},
-		"longer":   {others: 6, want: sharedlog.Taken}, // which the next slot's hash tells
+		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
+		"shorter":  {rewritten: 4, want: sharedlog.NotApplied},
+		"replaced": {rewritten: 5, want: sharedlog.NotApplied},
+		"longer":   {rewritten: 6, want: sharedlog.Taken}, // which the next slot's hash tells
 		"trimmed":  {trim: true, want: sharedlog.Created},
 	} {
 		for slots := uint64(5); slots < 9; slots++ {
 			prefix := fmt.Sprint(name, slots)
 			writer, other := open(t, endpoints, prefix), open(t, endpoints, prefix)
 			for slot := uint64(1); slot <= slots; slot++ {
-				if o := enginetest.Create(t, writer, slot, long(slot, "a")); o != sharedlog.Created {
+				if o := enginetest.Create(t, writer, slot, slotData(slot, "a")); o != sharedlog.Created {
 					t.Fatal(o)
 				}
 			}
@@ -130,9 +130,9 @@ func TestReplacedLog(t *testing.T) {
 			case c.trim:
 				must(t, other.Trim(t.Context(), slots+1))
 			case name != "same":
-				lose(t, endpoints[0], prefix)
-				for slot := uint64(1); slot <= slots-5+c.others; slot++ {
-					if o := enginetest.Create(t, other, slot, long(slot, "b")); o != sharedlog.Created {
+				deletePrefix(t, endpoints[0], prefix)
+				for slot := uint64(1); slot <= slots-5+c.rewritten; slot++ {
+					if o := enginetest.Create(t, other, slot, slotData(slot, "b")); o != sharedlog.Created {
 						t.Fatal(o)
 					}
 				}
@@ -154,15 +154,15 @@ func TestReplacedLog(t *testing.T) {
 	}
 }
 
-// lose deletes all that an etcd has under a prefix, as a backup from before would not have it.
-func lose(t *testing.T, endpoint, prefix string) {
+// deletePrefix deletes all that an etcd has under a prefix, as a backup from before would not have it.
+func deletePrefix(t *testing.T, endpoint, prefix string) {
 	t.Helper()
 	all := map[string][]byte{"key": []byte(prefix + "/"), "range_end": []byte(prefix + "0")}
 	servetest.NewClient(t, "http://"+endpoint).Post("/v3/kv/deleterange", all).Want(200)
 }
 
 // A trim of many slots takes several requests.
-func TestTrimMany(t *testing.T) {
+func TestTrimOfManySlots(t *testing.T) {
 	f := newFake()
 	log := open(t, []string{f.serve(t)}, "p")
 	const slots = 2500
@@ -185,79 +185,79 @@ func TestReadsAhead(t *testing.T) {
 	writer := open(t, endpoints, "p")
 	const slots = 1000
 	fill(t, writer, slots, "")
-	reader, late := open(t, endpoints, "p"), open(t, endpoints, "p")
-	const most = 7 + slots/64 + 3 // doubling up to 64 slots; the floor at the end
+	reader, lateWriter := open(t, endpoints, "p"), open(t, endpoints, "p")
+	const maxRequests = 7 + slots/64 + 3 // doubling up to 64 slots; the floor at the end
 	before := f.requests
 	for slot := uint64(1); slot <= slots; slot++ {
 		if data, err := reader.Get(t.Context(), slot); err != nil || string(data) != fmt.Sprint(slot) {
 			t.Fatalf("slot %d: %q, %v", slot, data, err)
 		}
 	}
-	if n := f.requests - before; n > most {
-		t.Errorf("reading %d slots took %d requests, want at most %d", slots, n, most)
+	if n := f.requests - before; n > maxRequests {
+		t.Errorf("reading %d slots took %d requests, want at most %d", slots, n, maxRequests)
 	}
 	before = f.requests
 	for slot := uint64(1); slot <= slots; slot++ {
-		if o, err := late.Create(t.Context(), slot, []byte("late")); o != sharedlog.Taken {
+		if o, err := lateWriter.Create(t.Context(), slot, []byte("late")); o != sharedlog.Taken {
 			t.Fatalf("slot %d: %v, %v", slot, o, err)
 		}
-		if _, err := late.Get(t.Context(), slot); err != nil {
+		if _, err := lateWriter.Get(t.Context(), slot); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if n := f.requests - before; n > most {
-		t.Errorf("catching up on %d slots took %d requests, want at most %d", slots, n, most)
+	if n := f.requests - before; n > maxRequests {
+		t.Errorf("catching up on %d slots took %d requests, want at most %d", slots, n, maxRequests)
 	}
 }
 
-// one mistreats the first request, and those after it honestly.
-func one(c crime) func(string) crime { return sequence(c) }
+// faultOnce mistreats the first request, and those after it honestly.
+func faultOnce(c fault) func(string) fault { return faultSequence(c) }
 
-// sequence mistreats the first requests, and those after them honestly.
-func sequence(crimes ...crime) func(string) crime {
-	return func(string) crime {
-		if len(crimes) == 0 {
-			return honest
+// faultSequence mistreats the first requests, and those after them honestly.
+func faultSequence(faults ...fault) func(string) fault {
+	return func(string) fault {
+		if len(faults) == 0 {
+			return noFault
 		}
-		c := crimes[0]
-		crimes = crimes[1:]
+		c := faults[0]
+		faults = faults[1:]
 		return c
 	}
 }
 
 // What a create says when its only try is mistreated, and what the slot holds in the end.
-func TestOutcomes(t *testing.T) {
+func TestCreateOutcomeUnderFaults(t *testing.T) {
 	const created, taken, notApplied, unknown = sharedlog.Created, sharedlog.Taken, sharedlog.NotApplied, sharedlog.Unknown
 	for _, c := range []struct {
-		name   string
-		crimes []crime
-		want   sharedlog.Outcome
-		cause  string
-		holds  bool // at last
+		name    string
+		faults  []fault
+		want    sharedlog.Outcome
+		cause   string
+		written bool // at last
 	}{
 		{"honest", nil, created, "", true},
-		{"refuses", []crime{refuses}, unknown, `503 "etcdserver: request timed out"`, false},
-		{"refusesNewly", []crime{refusesNewly}, unknown, `503 "etcdserver: request timed out"`, false},
-		{"appliesLater", []crime{appliesLater}, unknown, "503", true},
-		{"losesAnswer", []crime{losesAnswer}, unknown, "EOF", true},
-		{"cutsAnswer", []crime{cutsAnswer}, unknown, "unexpected end of JSON input", true},
-		{"hangs", []crime{hangs}, unknown, "canceled", false},
-		{"hangsAndLater", []crime{hangsAndLater}, unknown, "canceled", true},
-		{"doubles", []crime{doubles}, created, "", true},
-		{"omitsSuccess", []crime{omitsSuccess}, unknown, "failed without its reads", true},
-		{"sendsNothing", []crime{sendsNothing}, unknown, "failed without its reads", true},
-		{"sendsHTML", []crime{sendsHTML}, unknown, "invalid character", false},
-		{"fillsUp", []crime{fillsUp}, created, "", true},
-		{"claimsFull", []crime{claimsFull}, notApplied, "database space exceeded", false},
-		{"claimsFull, then hangs", []crime{claimsFull, hangs}, unknown, "database space exceeded", false},
-		{"fillsUp, then reads stale", []crime{fillsUp, honest, readsStale}, unknown, "was stale", true},
-		{"claimsFull, then reads stale", []crime{claimsFull, honest, readsStale}, unknown, "was stale", false},
+		{"refuses", []fault{unavailable}, unknown, `503 "etcdserver: request timed out"`, false},
+		{"refusesNewly", []fault{unavailableNewFormat}, unknown, `503 "etcdserver: request timed out"`, false},
+		{"appliesLater", []fault{appliesLater}, unknown, "503", true},
+		{"losesAnswer", []fault{losesReply}, unknown, "EOF", true},
+		{"cutsAnswer", []fault{truncatesReply}, unknown, "unexpected end of JSON input", true},
+		{"hangs", []fault{hangs}, unknown, "canceled", false},
+		{"hangsAndLater", []fault{hangsThenApplies}, unknown, "canceled", true},
+		{"doubles", []fault{appliesTwice}, created, "", true},
+		{"omitsSuccess", []fault{omitsSuccess}, unknown, "failed without its reads", true},
+		{"sendsNothing", []fault{sendsNothing}, unknown, "failed without its reads", true},
+		{"sendsHTML", []fault{sendsHTML}, unknown, "invalid character", false},
+		{"fillsUp", []fault{appliesButFull}, created, "", true},
+		{"claimsFull", []fault{rejectsAsFull}, notApplied, "database space exceeded", false},
+		{"claimsFull, then hangs", []fault{rejectsAsFull, hangs}, unknown, "database space exceeded", false},
+		{"fillsUp, then reads stale", []fault{appliesButFull, noFault, readsStale}, unknown, "was stale", true},
+		{"claimsFull, then reads stale", []fault{rejectsAsFull, noFault, readsStale}, unknown, "was stale", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFake()
-			f.remember()
+			f.saveStaleState()
 			f.Revision++ // so that a stale read shows its age
-			f.hung, f.gone = make(chan struct{}, 1), make(chan struct{}, 1)
+			f.hung, f.hangEnded = make(chan struct{}, 1), make(chan struct{}, 1)
 			ctx, giveUp := context.WithCancel(t.Context())
 			defer giveUp()
 			go func() {
@@ -268,7 +268,7 @@ func TestOutcomes(t *testing.T) {
 				}
 			}()
 			log := open(t, []string{f.serve(t)}, "p")
-			f.behave(sequence(c.crimes...))
+			f.setFaults(faultSequence(c.faults...))
 			got, err := log.Create(ctx, 1, []byte("data"))
 			if err == nil {
 				err = errors.New("")
@@ -276,15 +276,15 @@ func TestOutcomes(t *testing.T) {
 			if got != c.want || (err.Error() == "") != (c.cause == "") || !strings.Contains(err.Error(), c.cause) {
 				t.Errorf("Create is %v, %v; want %v, %q", got, err, c.want, c.cause)
 			}
-			if want := c.want == notApplied; errors.Is(err, sharedlog.ErrFull) != want && len(c.crimes) == 1 {
+			if want := c.want == notApplied; errors.Is(err, sharedlog.ErrFull) != want && len(c.faults) == 1 {
 				t.Errorf("error %v: full is %v", err, !want)
 			}
-			if slices.Contains(c.crimes, hangsAndLater) {
-				<-f.gone
+			if slices.Contains(c.faults, hangsThenApplies) {
+				<-f.hangEnded
 			}
-			f.release(1)
+			f.applyDelayed(1)
 			next := created
-			if c.holds {
+			if c.written {
 				next = taken
 			}
 			if got, err := log.Create(t.Context(), 1, []byte("other")); got != next {
@@ -296,25 +296,25 @@ func TestOutcomes(t *testing.T) {
 
 // Nothing was sent where nobody listens: that alone is not applied, and the next endpoint is tried.
 func TestRefusedConnections(t *testing.T) {
-	nobody := []string{servetest.Nobody(t), servetest.Nobody(t)}
-	if o, err := open(t, nobody, "p").Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
+	closedPorts := []string{servetest.Nobody(t), servetest.Nobody(t)}
+	if o, err := open(t, closedPorts, "p").Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
 		t.Errorf("nobody listens: %v, %v; want not_applied", o, err)
 	}
 	f := newFake()
-	log := open(t, append(nobody, f.serve(t)), "p")
+	log := open(t, append(closedPorts, f.serve(t)), "p")
 	enginetest.MustCreate(t, log, 1, []byte("x"))
 	// One was sent something and kept silent: what the others refuse proves nothing.
-	f.behave(one(refuses))
+	f.setFaults(faultOnce(unavailable))
 	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || err == nil {
 		t.Errorf("one was sent something: %v, %v; want unknown", o, err)
 	}
-	f.behave(one(refuses))
+	f.setFaults(faultOnce(unavailable))
 	log = open(t, []string{f.serve(t), f.serve(t)}, "p")
-	f.behave(sequence(refuses, claimsFull))
+	f.setFaults(faultSequence(unavailable, rejectsAsFull))
 	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || !errors.Is(err, sharedlog.ErrFull) {
 		t.Errorf("one was sent something, the other is full: %v, %v; want unknown", o, err)
 	}
-	f.behave(one(refuses))
+	f.setFaults(faultOnce(unavailable))
 	enginetest.MustCreate(t, log, 2, []byte("x"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -326,37 +326,37 @@ func TestRefusedConnections(t *testing.T) {
 	}
 }
 
-// silent is a network without answers; it counts the requests.
-type silent struct{ requests int }
+// silentTransport is a network without answers; it counts the requests.
+type silentTransport struct{ requests int }
 
-func (s *silent) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s *silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.requests++
 	<-r.Context().Done()
 	return nil, r.Context().Err()
 }
 
 // A create that nobody answers tries each endpoint once, for a second and the time that its bytes take.
-func TestNobodyAnswers(t *testing.T) {
-	for size, least := range map[int]time.Duration{1: time.Second, 1 << 20: 3 * time.Second} {
+func TestCreateTimesOutOnEachEndpoint(t *testing.T) {
+	for size, minWait := range map[int]time.Duration{1: time.Second, 1 << 20: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			var network silent
+			var network silentTransport
 			log := logOf(t, connect(t, etcdlog.Config{
 				Endpoints: []string{"a:1", "b:1", "c:1"},
 				Client:    &http.Client{Transport: &network},
 			}), "p")
-			began := time.Now()
+			start := time.Now()
 			outcome, err := log.Create(t.Context(), 1, make([]byte, size))
-			if each := time.Since(began) / 3; outcome != sharedlog.Unknown || network.requests != 3 || each < least || each > least+time.Second {
-				t.Errorf("%d bytes: %v, %v after %d tries of %v; want unknown after 3 of %v or a little more", size, outcome, err, network.requests, each, least)
+			if perAttempt := time.Since(start) / 3; outcome != sharedlog.Unknown || network.requests != 3 || perAttempt < minWait || perAttempt > minWait+time.Second {
+				t.Errorf("%d bytes: %v, %v after %d tries of %v; want unknown after 3 of %v or a little more", size, outcome, err, network.requests, perAttempt, minWait)
 			}
 		})
 	}
 }
 
-// slowly is a network that brings 1 MB a second of an etcd's answers.
-type slowly struct{ etcd *fake }
+// slowTransport is a network that brings 1 MB a second of an etcd's answers.
+type slowTransport struct{ etcd *fake }
 
-func (s slowly) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s slowTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	s.etcd.ServeHTTP(w, r)
 	response := w.Result()
@@ -380,11 +380,11 @@ func (b *slowBody) Read(p []byte) (int, error) {
 }
 
 // What could be written to an etcd that is far away can be read there, too.
-func TestLargeSlotFromAfar(t *testing.T) {
+func TestLargeSlotOnSlowNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := logOf(t, connect(t, etcdlog.Config{
 			Endpoints: []string{"a:1"},
-			Client:    &http.Client{Transport: slowly{newFake()}},
+			Client:    &http.Client{Transport: slowTransport{newFake()}},
 		}), "p")
 		large := bytes.Repeat([]byte("x"), 5<<18)
 		enginetest.MustCreate(t, log, 1, large)
@@ -395,23 +395,23 @@ func TestLargeSlotFromAfar(t *testing.T) {
 }
 
 // Our bytes in the slot are ours; sizes that etcd refuses are refused.
-func TestTaken(t *testing.T) {
+func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
 	a, b := open(t, endpoints, "p"), open(t, endpoints, "p")
-	want := func(log *etcdlog.Log, slot uint64, data string, want sharedlog.Outcome) {
+	wantCreate := func(log *etcdlog.Log, slot uint64, data string, want sharedlog.Outcome) {
 		t.Helper()
 		if got, err := log.Create(t.Context(), slot, []byte(data)); got != want {
 			t.Errorf("Create(%d) is %v, %v; want %v", slot, got, err, want)
 		}
 	}
-	f.behave(one(losesAnswer))
-	want(a, 1, "ours", sharedlog.Unknown)
-	want(a, 1, "ours", sharedlog.Created)
-	want(b, 1, "theirs", sharedlog.Taken)
-	want(b, 1, "ours", sharedlog.Created) // now from memory
-	want(b, 0, "zero", sharedlog.NotApplied)
-	want(b, 2, "", sharedlog.NotApplied)
+	f.setFaults(faultOnce(losesReply))
+	wantCreate(a, 1, "ours", sharedlog.Unknown)
+	wantCreate(a, 1, "ours", sharedlog.Created)
+	wantCreate(b, 1, "theirs", sharedlog.Taken)
+	wantCreate(b, 1, "ours", sharedlog.Created) // now from memory
+	wantCreate(b, 0, "zero", sharedlog.NotApplied)
+	wantCreate(b, 2, "", sharedlog.NotApplied)
 	for _, size := range []int{2 << 20, 5 << 20} {
 		o, err := a.Create(t.Context(), 2, make([]byte, size))
 		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrTooLarge) {
@@ -421,7 +421,7 @@ func TestTaken(t *testing.T) {
 }
 
 // Slots that grow make an answer too long: the reader asks for fewer.
-func TestLongAnswers(t *testing.T) {
+func TestReadAheadShrinksForLargeSlots(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
 	const small = 80
@@ -439,13 +439,13 @@ func TestLongAnswers(t *testing.T) {
 			t.Fatalf("slot %d: %d bytes, %v", slot, len(data), err)
 		}
 	}
-	late := open(t, endpoints, "p")
+	lateWriter := open(t, endpoints, "p")
 	unknown := 0
 	for slot := uint64(1); slot <= slots; slot++ {
-		o, err := late.Create(t.Context(), slot, []byte("late"))
+		o, err := lateWriter.Create(t.Context(), slot, []byte("late"))
 		if o == sharedlog.Unknown {
 			unknown++
-			o, err = late.Create(t.Context(), slot, []byte("late"))
+			o, err = lateWriter.Create(t.Context(), slot, []byte("late"))
 		}
 		if o != sharedlog.Taken {
 			t.Fatalf("slot %d: %v, %v", slot, o, err)

@@ -16,35 +16,35 @@ import (
 type fake struct {
 	mu sync.Mutex
 	etcdtest.Memory
-	old      *etcdtest.Memory   // an earlier state, which stale reads see
-	later    []func()           // what a delayed request will do
-	hostile  func(string) crime // of the path of a request; guarded by mu
-	requests int
-	users    fakeUsers
-	hung     chan struct{} // told of each request that hangs, if set
-	gone     chan struct{} // told of each request that hung and has ended, if set
+	old         *etcdtest.Memory   // an earlier state, which stale reads see
+	delayed     []func()           // what a delayed request will do
+	chooseFault func(string) fault // of the path of a request; guarded by mu
+	requests    int
+	users       fakeUsers
+	hung        chan struct{} // told of each request that hangs, if set
+	hangEnded   chan struct{} // told of each request that hung and has ended, if set
 }
 
-// crime is a way to mistreat a request.
-type crime int
+// fault is a way to mistreat a request.
+type fault int
 
 const (
-	honest        crime = iota
-	refuses             // 503 with the body of etcd 3.4; nothing happens
-	refusesNewly        // 503 with the body of newer versions; nothing happens
-	appliesLater        // 503, and it happens later
-	losesAnswer         // it happens, then the connection ends
-	cutsAnswer          // it happens, then half of the body arrives as if it were all
-	hangsAndLater       // no answer until the client is gone, then it happens
-	hangs               // no answer until the client is gone; nothing happens
-	doubles             // it happens twice; the second answer counts
-	omitsSuccess        // it happens; the answer does not say succeeded
-	sendsNothing        // it happens; the answer is {}
-	sendsHTML           // a proxy's page instead of an answer; nothing happens
-	readsStale          // a read sees an earlier state
-	fillsUp             // it happens, and the answer is that there is no space, as etcd does once
-	claimsFull          // nothing happens, for want of space
-	crimes
+	noFault              fault = iota
+	unavailable                // 503 with the body of etcd 3.4; nothing happens
+	unavailableNewFormat       // 503 with the body of newer versions; nothing happens
+	appliesLater               // 503, and it happens later
+	losesReply                 // it happens, then the connection ends
+	truncatesReply             // it happens, then half of the body arrives as if it were all
+	hangsThenApplies           // no answer until the client is gone, then it happens
+	hangs                      // no answer until the client is gone; nothing happens
+	appliesTwice               // it happens twice; the second answer counts
+	omitsSuccess               // it happens; the answer does not say succeeded
+	sendsNothing               // it happens; the answer is {}
+	sendsHTML                  // a proxy's page instead of an answer; nothing happens
+	readsStale                 // a read sees an earlier state
+	appliesButFull             // it happens, and the answer is that there is no space, as etcd does once
+	rejectsAsFull              // nothing happens, for want of space
+	faultCount
 )
 
 func newFake() *fake { return &fake{Memory: etcdtest.NewMemory()} }
@@ -57,20 +57,20 @@ func (f *fake) serve(t *testing.T) string {
 	return strings.TrimPrefix(s.URL, "http://")
 }
 
-// behave sets what decides about crimes; nil is honest.
-func (f *fake) behave(hostile func(string) crime) {
+// setFaults sets what decides about crimes; nil is honest.
+func (f *fake) setFaults(chooseFault func(string) fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.hostile = hostile
+	f.chooseFault = chooseFault
 }
 
-// release lets up to n delayed requests happen.
-func (f *fake) release(n int) {
+// applyDelayed lets up to n delayed requests happen.
+func (f *fake) applyDelayed(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for ; n > 0 && len(f.later) > 0; n-- {
-		f.later[0]()
-		f.later = f.later[1:]
+	for ; n > 0 && len(f.delayed) > 0; n-- {
+		f.delayed[0]()
+		f.delayed = f.delayed[1:]
 	}
 }
 
@@ -82,80 +82,80 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.requests++
-	if status, answer := f.users.judge(r, body); status != 0 {
+	if status, reply := f.users.authorize(r, body); status != 0 {
 		w.WriteHeader(status)
-		io.WriteString(w, answer)
+		io.WriteString(w, reply)
 		return
 	}
-	c := honest
-	if f.hostile != nil {
-		c = f.hostile(r.URL.Path)
+	c := noFault
+	if f.chooseFault != nil {
+		c = f.chooseFault(r.URL.Path)
 	}
-	do := func() (int, string) { return f.Do(r.URL.Path, body) }
+	apply := func() (int, string) { return f.Do(r.URL.Path, body) }
 	const old503 = `{"error":"etcdserver: request timed out","message":"etcdserver: request timed out","code":14}`
 	const new503 = `{"code":14,"message":"etcdserver: request timed out","details":[]}`
-	status, answer := http.StatusServiceUnavailable, old503
+	status, reply := http.StatusServiceUnavailable, old503
 	switch c {
-	case refuses:
-	case refusesNewly:
-		answer = new503
+	case unavailable:
+	case unavailableNewFormat:
+		reply = new503
 	case appliesLater:
-		f.later = append(f.later, func() { do() })
-	case hangs, hangsAndLater:
+		f.delayed = append(f.delayed, func() { apply() })
+	case hangs, hangsThenApplies:
 		f.mu.Unlock()
-		tell(f.hung)
+		notify(f.hung)
 		<-r.Context().Done()
 		f.mu.Lock()
-		if c == hangsAndLater {
-			do()
+		if c == hangsThenApplies {
+			apply()
 		}
-		tell(f.gone)
+		notify(f.hangEnded)
 		return
-	case losesAnswer:
-		do()
+	case losesReply:
+		apply()
 		panic(http.ErrAbortHandler)
-	case cutsAnswer:
-		status, answer = do()
-		answer = answer[:len(answer)/2]
-	case doubles:
-		do()
-		status, answer = do()
+	case truncatesReply:
+		status, reply = apply()
+		reply = reply[:len(reply)/2]
+	case appliesTwice:
+		apply()
+		status, reply = apply()
 	case omitsSuccess:
-		status, answer = do()
-		answer = strings.Replace(answer, `"succeeded":true,`, "", 1)
+		status, reply = apply()
+		reply = strings.Replace(reply, `"succeeded":true,`, "", 1)
 	case sendsNothing:
-		do()
-		status, answer = http.StatusOK, "{}"
+		apply()
+		status, reply = http.StatusOK, "{}"
 	case sendsHTML:
-		status, answer = http.StatusOK, "<html>Bad gateway</html>"
+		status, reply = http.StatusOK, "<html>Bad gateway</html>"
 	case readsStale:
 		if f.old != nil && r.URL.Path == "/v3/kv/range" {
-			status, answer = f.old.Do(r.URL.Path, body)
+			status, reply = f.old.Do(r.URL.Path, body)
 		} else {
-			status, answer = do()
+			status, reply = apply()
 		}
-	case fillsUp:
-		do()
-		status, answer = etcdtest.NoSpace()
-	case claimsFull:
+	case appliesButFull:
+		apply()
+		status, reply = etcdtest.NoSpace()
+	case rejectsAsFull:
 		f.Full = true
-		status, answer = do()
+		status, reply = apply()
 		f.Full = false
 	default:
-		status, answer = do()
+		status, reply = apply()
 	}
 	w.WriteHeader(status)
-	io.WriteString(w, answer)
+	io.WriteString(w, reply)
 }
 
-func tell(c chan struct{}) {
+func notify(c chan struct{}) {
 	if c != nil {
 		c <- struct{}{}
 	}
 }
 
-// remember keeps the present state for stale reads.
-func (f *fake) remember() {
+// saveStaleState keeps the present state for stale reads.
+func (f *fake) saveStaleState() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.old = &etcdtest.Memory{Revision: f.Revision, Keys: maps.Clone(f.Keys)}

@@ -21,7 +21,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-const some = 30 // acknowledgements between two faults
+const acksBetweenFaults = 30 // acknowledgements between two faults
 
 // load is callers that propose to several logs over one prefix until they are told to stop.
 type load struct {
@@ -40,7 +40,7 @@ func startLoad(t *testing.T, c *etcd.Cluster, prefix string) *load {
 	t.Cleanup(cancel)
 	l := &load{t: t, ctx: ctx}
 	for range 3 {
-		e := openWithin(t, c.Endpoints(), prefix, time.Second)
+		e := openWithTimeout(t, c.Endpoints(), prefix, time.Second)
 		log, err := live.Open(ctx, e, &enginetest.Journal{}, live.Options{})
 		must(t, err)
 		t.Cleanup(func() { log.Close() })
@@ -61,17 +61,17 @@ func startLoad(t *testing.T, c *etcd.Cluster, prefix string) *load {
 	return l
 }
 
-// goesOn returns when so many more requests were acknowledged.
-func (l *load) goesOn(more int) {
+// awaitAcks returns when so many more requests were acknowledged.
+func (l *load) awaitAcks(count int) {
 	l.t.Helper()
-	want := l.history.Count(sharedlog.Applied) + more
+	want := l.history.Count(sharedlog.Applied) + count
 	testwait.Eventually(l.t, "more requests are acknowledged", func() bool {
 		return l.history.Count(sharedlog.Applied) >= want
 	})
 }
 
-// check ends the load and judges what the callers were told by what the log holds.
-func (l *load) check() {
+// stopAndCheck ends the load and judges what the callers were told by what the log holds.
+func (l *load) stopAndCheck() {
 	l.t.Helper()
 	l.stop()
 	l.callers.Wait()
@@ -93,61 +93,61 @@ func (l *load) check() {
 }
 
 // Three real servers that are killed, paused and cut down to a minority while callers go on.
-func TestFaults(t *testing.T) {
+func TestRealClusterUnderFaults(t *testing.T) {
 	t.Parallel() // each has servers of its own, and mostly waits for them
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 3})
-	t.Run("Suite", func(t *testing.T) { suite(t, c.Endpoints()) })
+	t.Run("Suite", func(t *testing.T) { runSuite(t, c.Endpoints()) })
 	t.Run("LeaderKilled", func(t *testing.T) {
 		l := startLoad(t, c, "killed")
 		for range testsize.Fewer(2) {
-			l.goesOn(some)
+			l.awaitAcks(acksBetweenFaults)
 			leader, err := c.Leader(l.ctx)
 			must(t, err)
 			must(t, c.Kill(leader))
-			l.goesOn(some)
+			l.awaitAcks(acksBetweenFaults)
 			must(t, c.Restart(l.ctx, leader))
 		}
-		l.goesOn(some)
-		l.check()
+		l.awaitAcks(acksBetweenFaults)
+		l.stopAndCheck()
 	})
 	t.Run("LeaderPaused", func(t *testing.T) {
 		l := startLoad(t, c, "paused")
-		l.goesOn(some)
+		l.awaitAcks(acksBetweenFaults)
 		leader, err := c.Leader(l.ctx)
 		must(t, err)
 		must(t, c.Pause(leader))
-		l.goesOn(some)
+		l.awaitAcks(acksBetweenFaults)
 		must(t, c.Resume(leader))
-		l.goesOn(some)
-		l.check()
+		l.awaitAcks(acksBetweenFaults)
+		l.stopAndCheck()
 	})
-	t.Run("QuorumLost", func(t *testing.T) { quorumLost(t, c) })
-	t.Run("WriterPaused", func(t *testing.T) { writerPaused(t, c) })
+	t.Run("QuorumLost", func(t *testing.T) { testQuorumLost(t, c) })
+	t.Run("WriterPaused", func(t *testing.T) { testWriterPaused(t, c) })
 }
 
 // Without a majority the outcome of a create is unknown: it may be in the leader's log, and land once there is a majority.
 // With nobody at all nothing is sent.
-func quorumLost(t *testing.T, c *etcd.Cluster) {
+func testQuorumLost(t *testing.T, c *etcd.Cluster) {
 	l := startLoad(t, c, "quorum")
-	l.goesOn(some)
+	l.awaitAcks(acksBetweenFaults)
 	must(t, c.Kill(0))
 	must(t, c.Kill(1))
-	alone := openWithin(t, c.Endpoints(), "quorum alone", time.Second)
-	ours := []byte("ours")
+	engine := openWithTimeout(t, c.Endpoints(), "quorum alone", time.Second)
+	payload := []byte("ours")
 	for range 2 {
-		outcome, err := alone.Create(l.ctx, 1, ours)
+		outcome, err := engine.Create(l.ctx, 1, payload)
 		for outcome == sharedlog.NotApplied && l.ctx.Err() == nil { // on a busy machine its time may be over before it is sent
-			outcome, err = alone.Create(l.ctx, 1, ours)
+			outcome, err = engine.Create(l.ctx, 1, payload)
 		}
 		if outcome != sharedlog.Unknown || err == nil {
 			t.Errorf("a create without a majority is %v, %v; want unknown", outcome, err)
 		}
-		if data, err := alone.Get(l.ctx, 1); err == nil || errors.Is(err, sharedlog.ErrAbsent) {
+		if data, err := engine.Get(l.ctx, 1); err == nil || errors.Is(err, sharedlog.ErrAbsent) {
 			t.Errorf("a get without a majority is %q, %v", data, err)
 		}
 	}
 	must(t, c.Kill(2))
-	if outcome, err := alone.Create(l.ctx, 1, ours); outcome != sharedlog.NotApplied || err == nil {
+	if outcome, err := engine.Create(l.ctx, 1, payload); outcome != sharedlog.NotApplied || err == nil {
 		t.Errorf("a create with no server is %v, %v; want not_applied", outcome, err)
 	}
 	for node := range 3 {
@@ -158,29 +158,29 @@ func quorumLost(t *testing.T, c *etcd.Cluster) {
 			must(t, c.Restart(l.ctx, node))
 		}
 	}
-	l.goesOn(some)
-	l.check()
+	l.awaitAcks(acksBetweenFaults)
+	l.stopAndCheck()
 	// The same create again tells what came of it; only it can have landed.
-	if outcome, err := alone.Create(l.ctx, 1, ours); outcome != sharedlog.Created {
+	if outcome, err := engine.Create(l.ctx, 1, payload); outcome != sharedlog.Created {
 		t.Errorf("the same create with a majority is %v, %v; want created", outcome, err)
 	}
 }
 
-// stall is an engine whose creates wait where they are told to: a process that is paused, or whose connection hangs.
-type stall struct {
+// stallingEngine is an engine whose creates wait where they are told to: a process that is paused, or whose connection hangs.
+type stallingEngine struct {
 	live.Engine
 	before, after chan struct{} // nil does not wait
 	reached       chan struct{} // holds one when a create waits
 }
 
-func (s *stall) wait(gate chan struct{}) {
+func (s *stallingEngine) wait(gate chan struct{}) {
 	if gate != nil {
 		s.reached <- struct{}{}
 		<-gate
 	}
 }
 
-func (s *stall) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+func (s *stallingEngine) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	s.wait(s.before)
 	o, err := s.Engine.Create(ctx, slot, data)
 	s.wait(s.after)
@@ -190,41 +190,41 @@ func (s *stall) Create(ctx context.Context, slot uint64, data []byte) (sharedlog
 // A writer that believes it is the only one is paused in the middle of a create, before it is sent or after it has
 // landed, while another goes on and even trims the log; then it resumes. Its request is in the log once or not at all,
 // as it says.
-func writerPaused(t *testing.T, c *etcd.Cluster) {
+func testWriterPaused(t *testing.T, c *etcd.Cluster) {
 	for _, where := range []string{"before", "after"} {
 		for _, trims := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/trims=%v", where, trims), func(t *testing.T) {
 				prefix := fmt.Sprint("writer/", where, trims)
-				pauseWriter(t, openWithin(t, c.Endpoints(), prefix, time.Second),
-					openWithin(t, c.Endpoints(), prefix, time.Second), where, trims)
+				pauseWriter(t, openWithTimeout(t, c.Endpoints(), prefix, time.Second),
+					openWithTimeout(t, c.Endpoints(), prefix, time.Second), where, trims)
 			})
 		}
 	}
 }
 
-func pauseWriter(t *testing.T, mine, theirs *etcdlog.Log, where string, trims bool) {
+func pauseWriter(t *testing.T, ownerEngine, otherEngine *etcdlog.Log, where string, trims bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	gate := make(chan struct{}, 100)
-	paused := &stall{Engine: withSnapshots{mine, &snapshots{}}, reached: make(chan struct{}, 100)}
+	paused := &stallingEngine{Engine: withSnapshots{ownerEngine, &snapshots{}}, reached: make(chan struct{}, 100)}
 	if where == "before" {
 		paused.before = gate
 	} else {
 		paused.after = gate
 	}
-	shelf := paused.Engine.(withSnapshots).snapshots
-	other, err := live.Open(ctx, withSnapshots{theirs, shelf}, &enginetest.Journal{}, live.Options{})
+	sharedSnapshots := paused.Engine.(withSnapshots).snapshots
+	other, err := live.Open(ctx, withSnapshots{otherEngine, sharedSnapshots}, &enginetest.Journal{}, live.Options{})
 	must(t, err)
 	defer other.Close()
-	owner, err := live.Open(ctx, stalledWithSnapshots{paused, shelf}, &enginetest.Journal{}, live.Options{})
+	owner, err := live.Open(ctx, stalledWithSnapshots{paused, sharedSnapshots}, &enginetest.Journal{}, live.Options{})
 	must(t, err)
 	defer owner.Close()
 	release := sync.OnceFunc(func() { close(gate) })
 	defer release() // else Close would wait for ever where the test has failed
 	var h enginetest.History
-	answered := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(answered)
+		defer close(done)
 		h.Propose(ctx, owner, "the owner's")
 	}()
 	<-paused.reached
@@ -233,20 +233,20 @@ func pauseWriter(t *testing.T, mine, theirs *etcdlog.Log, where string, trims bo
 	}
 	slot, err := other.Snapshot(ctx)
 	must(t, err)
-	items, tail, err := enginetest.Replay(ctx, theirs)
+	items, tail, err := enginetest.Replay(ctx, otherEngine)
 	must(t, err)
 	if trims {
-		must(t, theirs.Trim(ctx, slot+1))
+		must(t, otherEngine.Trim(ctx, slot+1))
 	}
 	release()
-	<-answered
+	<-done
 	must(t, h.Propose(ctx, other, "after"))
 	// Where the slots that would tell are gone, one more outcome is unknown: what follows goes on.
 	if err := h.Propose(ctx, owner, "the owner's next"); err != nil && !trims {
 		t.Error(err)
 	}
 	must(t, h.Propose(ctx, owner, "the owner's last"))
-	items = append(items, tailOf(t, ctx, theirs, tail)...)
+	items = append(items, commandsAfter(t, ctx, otherEngine, tail)...)
 	if err := enginetest.Check(h.Calls(), items); err != nil {
 		t.Error(err)
 	}
@@ -260,8 +260,8 @@ func pauseWriter(t *testing.T, mine, theirs *etcdlog.Log, where string, trims bo
 	}
 }
 
-// tailOf returns the commands of the slots after one.
-func tailOf(t *testing.T, ctx context.Context, e live.Engine, slot uint64) (items []string) {
+// commandsAfter returns the commands of the slots after one.
+func commandsAfter(t *testing.T, ctx context.Context, e live.Engine, slot uint64) (items []string) {
 	t.Helper()
 	for {
 		slot++
@@ -306,12 +306,12 @@ type withSnapshots struct {
 }
 
 type stalledWithSnapshots struct {
-	*stall
+	*stallingEngine
 	*snapshots
 }
 
 // A full etcd refuses creates, says so truthfully, and is still read.
-func TestFull(t *testing.T) {
+func TestFullEtcdRejectsWrites(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1, QuotaBytes: 8 << 20})
 	log := open(t, c.Endpoints(), "full")
@@ -333,8 +333,8 @@ func TestFull(t *testing.T) {
 		if got, err := other.Get(t.Context(), s); err != nil || !bytes.Equal(got, data(s)) {
 			t.Errorf("slot %d: %d bytes, %v", s, len(got), err)
 		}
-		stranger := open(t, c.Endpoints(), "full")
-		if outcome, err := stranger.Create(t.Context(), s, []byte("x")); outcome != sharedlog.Taken {
+		uncached := open(t, c.Endpoints(), "full")
+		if outcome, err := uncached.Create(t.Context(), s, []byte("x")); outcome != sharedlog.Taken {
 			t.Errorf("slot %d again: %v, %v; want taken", s, outcome, err)
 		}
 	}
@@ -344,7 +344,7 @@ func TestFull(t *testing.T) {
 }
 
 // Real etcd refuses a request beyond its limit before anything else.
-func TestTooLarge(t *testing.T) {
+func TestOversizedSlotIsNotApplied(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1})
 	log := open(t, c.Endpoints(), "large")

@@ -17,25 +17,25 @@ type Objects struct {
 // Objects returns those below a prefix. It sends nothing.
 func (c *Cluster) Objects(prefix string) Objects { return Objects{etcd: c, prefix: prefix + "/"} }
 
-func (o Objects) between(from, to string) rangeRequest {
+func (o Objects) rangeBetween(from, to string) rangeRequest {
 	return rangeRequest{Key: []byte(o.prefix + from), End: []byte(o.prefix + to)}
 }
 
 // Put stores an object, durably.
 func (o Objects) Put(ctx context.Context, name string, data []byte) error {
 	put := txnRequest{Success: []operation{{Put: &putRequest{Key: []byte(o.prefix + name), Value: data}}}}
-	return named("put", name, o.etcd.insist(ctx, "/v3/kv/txn", put, &txnReply{}))
+	return wrapObjectError("put", name, o.etcd.callWithRetries(ctx, "/v3/kv/txn", put, &txnReply{}))
 }
 
 // Get returns an object, or an error that wraps sharedlog.ErrAbsent.
 func (o Objects) Get(ctx context.Context, name string) ([]byte, error) {
 	var found rangeReply
-	err := o.etcd.insist(ctx, "/v3/kv/range", rangeRequest{Key: []byte(o.prefix + name)}, &found)
+	err := o.etcd.callWithRetries(ctx, "/v3/kv/range", rangeRequest{Key: []byte(o.prefix + name)}, &found)
 	if err == nil && len(found.KVs) == 0 {
 		err = sharedlog.ErrAbsent
 	}
 	if err != nil {
-		return nil, named("get", name, err)
+		return nil, wrapObjectError("get", name, err)
 	}
 	return found.KVs[0].Value, nil
 }
@@ -43,38 +43,38 @@ func (o Objects) Get(ctx context.Context, name string) ([]byte, error) {
 // Names returns the names from one on and before another, sorted.
 func (o Objects) Names(ctx context.Context, from, to string) (names []string, err error) {
 	var found rangeReply
-	r := o.between(from, to)
+	r := o.rangeBetween(from, to)
 	r.KeysOnly = true
-	err = o.etcd.insist(ctx, "/v3/kv/range", r, &found)
+	err = o.etcd.callWithRetries(ctx, "/v3/kv/range", r, &found)
 	for _, kv := range found.KVs {
 		names = append(names, strings.TrimPrefix(string(kv.Key), o.prefix))
 	}
-	return names, named("list", from, err)
+	return names, wrapObjectError("list", from, err)
 }
 
 // Delete deletes what Names would return.
 func (o Objects) Delete(ctx context.Context, from, to string) error {
-	return named("delete", from, o.etcd.insist(ctx, "/v3/kv/deleterange", o.between(from, to), &deleteReply{}))
+	return wrapObjectError("delete", from, o.etcd.callWithRetries(ctx, "/v3/kv/deleterange", o.rangeBetween(from, to), &deleteReply{}))
 }
 
-func named(what, name string, err error) error {
+func wrapObjectError(operation, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("etcdlog: %s object %s: %w", what, name, err)
+	return fmt.Errorf("etcdlog: %s object %s: %w", operation, name, err)
 }
 
 // Revision returns the current revision of the whole etcd. It reads a key under a prefix for that.
 func (c *Cluster) Revision(ctx context.Context, prefix string) (int64, error) {
 	var found rangeReply
-	err := c.ask(ctx, "/v3/kv/range", rangeRequest{Key: []byte(prefix + "/")}, &found)
+	err := c.call(ctx, "/v3/kv/range", rangeRequest{Key: []byte(prefix + "/")}, &found)
 	return found.Header.Revision, err
 }
 
 // Compact lets etcd forget how all its keys were before a revision, so that the room of those that are gone can be used again. That
 // it did so before is no error.
 func (c *Cluster) Compact(ctx context.Context, revision int64) error {
-	err := c.ask(ctx, "/v3/kv/compaction", compactRequest{revision}, &struct{}{})
+	err := c.call(ctx, "/v3/kv/compaction", compactRequest{revision}, &struct{}{})
 	if err != nil && !strings.Contains(err.Error(), "required revision has been compacted") {
 		return fmt.Errorf("etcdlog: compact up to revision %d: %w", revision, err)
 	}

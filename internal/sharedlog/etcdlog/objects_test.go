@@ -11,26 +11,26 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-func cluster(t *testing.T) *etcdlog.Cluster {
+func startCluster(t *testing.T) *etcdlog.Cluster {
 	t.Helper()
 	return connect(t, etcdlog.Config{Endpoints: etcdtest.Start(t, 1).Endpoints()})
 }
 
 func TestObjects(t *testing.T) {
-	c := cluster(t)
-	o, beside := c.Objects("a/b"), c.Objects("a/b-c")
+	c := startCluster(t)
+	o, neighbor := c.Objects("a/b"), c.Objects("a/b-c")
 	for _, name := range []string{"x/1", "x/2", "x/3", "y"} {
 		must(t, errors.Join(
 			o.Put(t.Context(), name, []byte("old")),
 			o.Put(t.Context(), name, []byte(name)),
-			beside.Put(t.Context(), name, nil),
+			neighbor.Put(t.Context(), name, nil),
 		))
 	}
 	must(t, o.Delete(t.Context(), "x/", "x/3"))
 	if names, err := o.Names(t.Context(), "x/", "z"); !slices.Equal(names, []string{"x/3", "y"}) || err != nil {
 		t.Errorf("names %q, %v", names, err)
 	}
-	if names, err := beside.Names(t.Context(), "x/", "y"); len(names) != 3 || err != nil {
+	if names, err := neighbor.Names(t.Context(), "x/", "y"); len(names) != 3 || err != nil {
 		t.Errorf("names beside %q, %v", names, err)
 	}
 	if data, err := o.Get(t.Context(), "x/3"); string(data) != "x/3" || err != nil {
@@ -43,7 +43,7 @@ func TestObjects(t *testing.T) {
 
 // Compacting again, as when two processes do, is no error.
 func TestCompact(t *testing.T) {
-	c := cluster(t)
+	c := startCluster(t)
 	for range 3 {
 		must(t, c.Objects("a").Put(t.Context(), "x", nil))
 	}
@@ -62,7 +62,7 @@ func TestCompact(t *testing.T) {
 }
 
 // A log that was restored from a backup after somebody looked which slots to trim keeps all that it has.
-func TestTrimRestored(t *testing.T) {
+func TestTrimAfterRestoreDeletesNothing(t *testing.T) {
 	f := newFake()
 	log := open(t, []string{f.serve(t)}, "p")
 	fill(t, log, 5, "old")

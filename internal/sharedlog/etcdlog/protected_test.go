@@ -25,9 +25,9 @@ func TestUsersOnEtcd(t *testing.T) {
 	if err := log.Trim(t.Context(), 4); err != nil {
 		t.Error(err)
 	}
-	mine := connect(t, config)
-	if revision, err := mine.Revision(t.Context(), "pay"); err != nil || mine.Compact(t.Context(), revision) != nil {
-		t.Errorf("compact up to revision %d: %v, %v", revision, err, mine.Compact(t.Context(), revision))
+	client := connect(t, config)
+	if revision, err := client.Revision(t.Context(), "pay"); err != nil || client.Compact(t.Context(), revision) != nil {
+		t.Errorf("compact up to revision %d: %v, %v", revision, err, client.Compact(t.Context(), revision))
 	}
 	wantRefused(t, logOf(t, connect(t, config), "payments"), "permission denied")
 	testCertificates(t, files, cluster.Endpoints(), config)

@@ -35,12 +35,12 @@ var errToken = errors.New("auth token rejected")
 // and cannot pass on the user in a client certificate (see accessController in etcd's source).
 type session struct {
 	user, password string
-	turn           chan struct{}          // a semaphore, so that one goroutine gets the token
+	renewing       chan struct{}          // a semaphore, so that one goroutine gets the token
 	token          atomic.Pointer[string] // nil before the first request; "" without authentication
 }
 
 func newSession(user, password string) session {
-	return session{user: user, password: password, turn: make(chan struct{}, 1)}
+	return session{user: user, password: password, renewing: make(chan struct{}, 1)}
 }
 
 // token returns the current token, and gets one if necessary. It returns nil if no user is
@@ -49,39 +49,39 @@ func (c *Cluster) token(ctx context.Context, endpoint string) (*string, error) {
 	if token := c.session.token.Load(); token != nil || c.session.user == "" {
 		return token, nil
 	}
-	return c.renew(ctx, endpoint, nil)
+	return c.renewToken(ctx, endpoint, nil)
 }
 
-// renew replaces a rejected token, unless another goroutine has already done so. If it fails, the
+// renewToken replaces a rejected token, unless another goroutine has already done so. If it fails, the
 // request that needs the token was not sent.
-func (c *Cluster) renew(ctx context.Context, endpoint string, refused *string) (*string, error) {
+func (c *Cluster) renewToken(ctx context.Context, endpoint string, rejected *string) (*string, error) {
 	s := &c.session
 	if s.user == "" {
 		return nil, fmt.Errorf("%s: %w: etcd requires authentication; add a user and password to STORE",
 			endpoint, sharedlog.ErrRefused)
 	}
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.renewing <- struct{}{}:
+		defer func() { <-s.renewing }()
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%s: %w: %w", endpoint, errUnsent, ctx.Err())
 	}
-	if token := s.token.Load(); token != refused {
+	if token := s.token.Load(); token != rejected {
 		return token, nil
 	}
-	var answer struct {
+	var reply struct {
 		Token string `json:"token"`
 	}
 	request := map[string]string{"name": s.user, "password": s.password}
-	err := c.send(ctx, endpoint, authenticatePath, nil, encode(request), &answer)
+	err := c.send(ctx, endpoint, authenticatePath, nil, encode(request), &reply)
 	switch {
-	case errors.Is(err, errNoUsers):
-		answer.Token = ""
+	case errors.Is(err, errAuthDisabled):
+		reply.Token = ""
 	case errors.Is(err, sharedlog.ErrRefused), misconfigured(err):
 		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("%w: cannot get an auth token: %w", errUnsent, err)
 	}
-	s.token.Store(&answer.Token)
-	return &answer.Token, nil
+	s.token.Store(&reply.Token)
+	return &reply.Token, nil
 }

@@ -18,8 +18,8 @@ type Size struct {
 	Quota int64 // 0: unknown
 }
 
-// Part says how much of the quota is used, 1 being all; 0 if it is unknown.
-func (s Size) Part() float64 {
+// QuotaUsed says how much of the quota is used, 1 being all; 0 if it is unknown.
+func (s Size) QuotaUsed() float64 {
 	if s.Quota <= 0 {
 		return 0
 	}
@@ -35,7 +35,7 @@ func (c *Cluster) Size(ctx context.Context) (Size, error) {
 		s, err := c.sizeOf(ctx, e)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("etcdlog: size: %s: %w", e, err))
-		} else if s.Part() > largest.Part() || s.Part() == largest.Part() && s.Bytes > largest.Bytes {
+		} else if s.QuotaUsed() > largest.QuotaUsed() || s.QuotaUsed() == largest.QuotaUsed() && s.Bytes > largest.Bytes {
 			largest = s
 		}
 	}
@@ -52,28 +52,28 @@ func (c *Cluster) sizeOf(ctx context.Context, endpoint string) (s Size, err erro
 	if err != nil {
 		return s, err
 	}
-	answer, err := c.client.Do(r)
+	response, err := c.client.Do(r)
 	if err != nil {
 		return s, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return s, errors.New(answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return s, errors.New(response.Status)
 	}
 	wanted := map[string]*int64{
 		"etcd_mvcc_db_total_size_in_bytes":        &s.Bytes,
 		"etcd_mvcc_db_total_size_in_use_in_bytes": &s.InUse,
 		"etcd_server_quota_backend_bytes":         &s.Quota,
 	}
-	lines := bufio.NewScanner(io.LimitReader(answer.Body, replyBytesMax))
+	lines := bufio.NewScanner(io.LimitReader(response.Body, maxReplyBytes))
 	for lines.Scan() {
 		name, value, _ := strings.Cut(lines.Text(), " ")
-		if to := wanted[name]; to != nil {
+		if field := wanted[name]; field != nil {
 			number, err := strconv.ParseFloat(value, 64) // "1.6384e+07"
 			if err != nil {
 				return s, fmt.Errorf("%s: %w", name, err)
 			}
-			*to = int64(number)
+			*field = int64(number)
 		}
 	}
 	if err := lines.Err(); err != nil {

@@ -8,13 +8,13 @@ const headBytes = 80
 
 // tail is the newest slot that was read or created here.
 type tail struct {
-	slot uint64
-	head []byte // the slot, or its first headBytes if it has more; nil: the slot before the next one was trimmed
-	more bool   // the slot has more
+	slot      uint64
+	head      []byte // the slot, or its first headBytes if it has more; nil: the slot before the next one was trimmed
+	truncated bool   // the slot has more
 }
 
-// moveTail remembers a slot, unless a newer one is known.
-func (l *Log) moveTail(slot uint64, data []byte) {
+// advanceTail remembers a slot, unless a newer one is known.
+func (l *Log) advanceTail(slot uint64, data []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if slot > l.tail.slot {
@@ -22,15 +22,15 @@ func (l *Log) moveTail(slot uint64, data []byte) {
 	}
 }
 
-// behindTail returns the conditions that the slot before a new one is still what it was here; none if it is not known.
-func (l *Log) behindTail(slot uint64) []condition {
+// previousSlotConditions returns the conditions that the slot before a new one is still what it was here; none if it is not known.
+func (l *Log) previousSlotConditions(slot uint64) []condition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.tail.slot != slot-1 || l.tail.head == nil {
 		return nil
 	}
 	key, head := l.key(slotKeys, l.tail.slot), l.tail.head
-	if !l.tail.more {
+	if !l.tail.truncated {
 		return []condition{{Key: key, Target: "VALUE", Result: "EQUAL", Value: head}}
 	}
 	conditions := []condition{{Key: key, Target: "VALUE", Result: "GREATER", Value: head}}

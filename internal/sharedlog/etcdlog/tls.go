@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// stranger says whether one side did not take the other for whom it was to be, or did not speak TLS: then no request was read.
-func stranger(err error) bool {
+// isHandshakeError says whether one side did not take the other for whom it was to be, or did not speak TLS: then no request was read.
+func isHandshakeError(err error) bool {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok || errors.Is(err, http.ErrSchemeMismatch) {
 		return true
 	}
 	// An alert by which a server refuses a client (RFC 8446, 6.2); with TLS 1.3 it may come after the request was sent.
 	alert, ok := errors.AsType[*net.OpError](err)
 	return ok && alert.Op == "remote error" && slices.ContainsFunc([]string{"certificate", "handshake failure", "protocol version"},
-		func(words string) bool { return strings.Contains(alert.Err.Error(), words) })
+		func(text string) bool { return strings.Contains(alert.Err.Error(), text) })
 }
 
 // dialTLS returns a function that makes alertConns.

@@ -24,47 +24,47 @@ const userPassword = `p@ss/w:rd "%41`
 
 // fakeUsers is etcd's authentication with one user, "pay". The zero value is off.
 type fakeUsers struct {
-	on     bool
-	token  string // that is good; "": none
-	issued int
-	stale  string // what is said to a token that is not good; "": what etcd says to an expired one
-	refuse string // what is said to all but authentication, if set
+	enabled      bool
+	token        string // that is good; "": none
+	issued       int
+	staleMessage string // what is said to a token that is not good; "": what etcd says to an expired one
+	denyMessage  string // what is said to all but authentication, if set
 }
 
-// judge answers authentication, and whoever may not come in; a status of 0 lets the request pass.
-func (u *fakeUsers) judge(r *http.Request, body []byte) (status int, answer string) {
-	say := func(status, code int, message string) (int, string) {
+// authorize answers authentication, and whoever may not come in; a status of 0 lets the request pass.
+func (u *fakeUsers) authorize(r *http.Request, body []byte) (status int, reply string) {
+	errorReply := func(status, code int, message string) (int, string) {
 		return status, fmt.Sprintf(`{"error":%q,"message":%[1]q,"code":%d}`, message, code)
 	}
 	if r.URL.Path == "/v3/auth/authenticate" {
 		var q struct{ Name, Password string }
 		switch err := json.Unmarshal(body, &q); {
-		case !u.on:
-			return say(400, 9, "etcdserver: authentication is not enabled")
+		case !u.enabled:
+			return errorReply(400, 9, "etcdserver: authentication is not enabled")
 		case err != nil || q.Name != "pay" || q.Password != userPassword:
-			return say(400, 3, "etcdserver: authentication failed, invalid user ID or password")
+			return errorReply(400, 3, "etcdserver: authentication failed, invalid user ID or password")
 		}
 		u.issued++
 		u.token = fmt.Sprint("token.", u.issued)
 		return 200, fmt.Sprintf(`{"header":{"revision":"1"},"token":%q}`, u.token)
 	}
 	switch token := r.Header.Get("Authorization"); {
-	case !u.on:
+	case !u.enabled:
 		return 0, ""
 	case token == "":
-		return say(400, 3, "etcdserver: user name is empty")
-	case token != u.token && u.stale != "":
-		return say(500, 2, u.stale)
+		return errorReply(400, 3, "etcdserver: user name is empty")
+	case token != u.token && u.staleMessage != "":
+		return errorReply(500, 2, u.staleMessage)
 	case token != u.token:
-		return say(401, 16, "etcdserver: invalid auth token")
-	case u.refuse != "":
-		return say(403, 7, u.refuse)
+		return errorReply(401, 16, "etcdserver: invalid auth token")
+	case u.denyMessage != "":
+		return errorReply(403, 7, u.denyMessage)
 	}
 	return 0, ""
 }
 
-// set changes the users.
-func (f *fake) set(change func(u *fakeUsers)) {
+// updateUsers changes the users.
+func (f *fake) updateUsers(change func(u *fakeUsers)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change(&f.users)
@@ -89,20 +89,20 @@ func logOf(t testing.TB, c *etcdlog.Cluster, prefix string) *etcdlog.Log {
 }
 
 // Logs share a token. One that ended, for whatever reason, is replaced, and no request fails for that.
-func TestTokens(t *testing.T) {
+func TestInvalidTokenIsRenewed(t *testing.T) {
 	f := newFake()
 	c := connect(t, etcdlog.Config{Endpoints: []string{f.serve(t)}, User: "pay", Password: userPassword})
 	logs := []*etcdlog.Log{logOf(t, c, "pay/a"), logOf(t, c, "pay/b")}
 	for i, change := range []func(*fakeUsers){
 		func(u *fakeUsers) {}, // no users yet
-		func(u *fakeUsers) { u.on = true },
+		func(u *fakeUsers) { u.enabled = true },
 		func(u *fakeUsers) {},
 		func(u *fakeUsers) { u.token = "" },
-		func(u *fakeUsers) { u.token, u.stale = "", "auth: revision in header is old" },
-		func(u *fakeUsers) { u.token, u.stale = "", "etcdserver: revision of auth store is old" },
-		func(u *fakeUsers) { u.on = false },
+		func(u *fakeUsers) { u.token, u.staleMessage = "", "auth: revision in header is old" },
+		func(u *fakeUsers) { u.token, u.staleMessage = "", "etcdserver: revision of auth store is old" },
+		func(u *fakeUsers) { u.enabled = false },
 	} {
-		f.set(change)
+		f.updateUsers(change)
 		for k, log := range logs {
 			enginetest.MustCreate(t, log, uint64(i+1), []byte{byte(i)})
 			if _, err := log.Get(t.Context(), uint64(i+2)); !errors.Is(err, sharedlog.ErrAbsent) {
@@ -117,20 +117,20 @@ func TestTokens(t *testing.T) {
 
 // A server that knows no token at all did nothing: the next may.
 func TestTokenUnknownToOneServer(t *testing.T) {
-	strange, f := newFake(), newFake()
-	strange.users.on, f.users.on = true, true
+	rejecting, f := newFake(), newFake()
+	rejecting.users.enabled, f.users.enabled = true, true
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v3/auth/authenticate" {
 			r.Header.Set("Authorization", "another")
 		}
-		strange.ServeHTTP(w, r)
+		rejecting.ServeHTTP(w, r)
 	}))
 	defer server.Close()
-	alone := []string{strings.TrimPrefix(server.URL, "http://")}
+	onlyRejecting := []string{strings.TrimPrefix(server.URL, "http://")}
 	for _, tt := range []struct {
 		endpoints []string
 		want      sharedlog.Outcome
-	}{{alone, sharedlog.NotApplied}, {append(alone, f.serve(t)), sharedlog.Created}} {
+	}{{onlyRejecting, sharedlog.NotApplied}, {append(onlyRejecting, f.serve(t)), sharedlog.Created}} {
 		log := logOf(t, connect(t, etcdlog.Config{Endpoints: tt.endpoints, User: "pay", Password: userPassword}), "pay")
 		if o, err := log.Create(t.Context(), 1, []byte("1")); o != tt.want || errors.Is(err, sharedlog.ErrRefused) {
 			t.Errorf("with %d servers: %v %v, want %v", len(tt.endpoints), o, err, tt.want)
@@ -139,31 +139,31 @@ func TestTokenUnknownToOneServer(t *testing.T) {
 }
 
 // wantRefused checks that a log takes and shows nothing, and says why in etcd's words and without the password.
-func wantRefused(t *testing.T, log *etcdlog.Log, words string) {
+func wantRefused(t *testing.T, log *etcdlog.Log, message string) {
 	t.Helper()
 	o, err := log.Create(t.Context(), 1, []byte("1"))
-	_, read := log.Get(t.Context(), 1)
+	_, getErr := log.Get(t.Context(), 1)
 	if o != sharedlog.NotApplied {
 		t.Errorf("outcome %v, want %v", o, sharedlog.NotApplied)
 	}
-	for _, err := range []error{err, read} {
-		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "w:rd") {
-			t.Errorf("%v; want %q", err, words)
+	for _, err := range []error{err, getErr} {
+		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), message) || strings.Contains(err.Error(), "w:rd") {
+			t.Errorf("%v; want %q", err, message)
 		}
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestAuthErrorsAreNotRetried(t *testing.T) {
 	f := newFake()
-	f.users.on = true
+	f.users.enabled = true
 	endpoints := []string{f.serve(t), f.serve(t)}
 	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints}), "pay"), "etcd requires authentication")
 	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: "other w:rd"}), "pay"), "authentication failed")
 	before := f.requests
-	for _, words := range []string{"etcdserver: permission denied",
+	for _, message := range []string{"etcdserver: permission denied",
 		"CommonName of client sending a request against gateway will be ignored and not used as expected"} {
-		f.set(func(u *fakeUsers) { u.refuse = words })
-		wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: userPassword}), "pay"), words)
+		f.updateUsers(func(u *fakeUsers) { u.denyMessage = message })
+		wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: userPassword}), "pay"), message)
 	}
 	if got := f.requests - before; got != 6 { // each time a token, a create and a read
 		t.Errorf("%d requests, want 6: what one server refuses the others would, too", got)
@@ -181,9 +181,9 @@ func TestCertificates(t *testing.T) {
 	endpoints := []string{strings.TrimPrefix(server.URL, "https://")}
 	testCertificates(t, files, endpoints, etcdlog.Config{})
 	other := newFake()
-	stranger := httptest.NewTLSServer(other) // with a certificate of nobody's
-	defer stranger.Close()
-	unknown := strings.TrimPrefix(stranger.URL, "https://")
+	untrusted := httptest.NewTLSServer(other) // with a certificate of nobody's
+	defer untrusted.Close()
+	unknown := strings.TrimPrefix(untrusted.URL, "https://")
 	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), unknown}, TLS: secure}), "none"), "unknown authority")
 	log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{unknown, endpoints[0]}, TLS: secure}), "two")
 	if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created || other.requests > 0 {

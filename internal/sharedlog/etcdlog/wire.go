@@ -17,42 +17,42 @@ const (
 	floorKeys     = "floor"
 	numberDigits  = 20
 	afterNumbers  = "/:" // sorts after the slash and any digit
-	errorBytesMax = 512  // of the server's message in an error
+	maxErrorBytes = 512  // of the server's message in an error
 )
 
 var (
 	// errUnsent means that no byte of the request was sent.
 	errUnsent = errors.New("request not sent")
-	// errUnclear means that etcd has finished the request. It may have been applied, but will not
+	// errMaybeApplied means that etcd has finished the request. It may have been applied, but will not
 	// be applied later.
-	errUnclear = errors.New("the request may have been applied")
-	// errReplyTooLong means that the response exceeds replyBytesMax, or did not arrive in time.
+	errMaybeApplied = errors.New("the request may have been applied")
+	// errReplyTooLong means that the response exceeds maxReplyBytes, or did not arrive in time.
 	errReplyTooLong = errors.New("response too large")
-	// errStranger means that one side rejected the TLS handshake or does not use TLS. etcd did not
+	// errHandshake means that one side rejected the TLS handshake or does not use TLS. etcd did not
 	// read the request.
-	errStranger = errors.New("TLS handshake failed")
+	errHandshake = errors.New("TLS handshake failed")
 	// errNoGateway means that the server does not serve the JSON API. That is the default if etcd 3.4
 	// is started with --config-file (github.com/etcd-io/etcd/issues/12093).
 	errNoGateway = errors.New("the server has no JSON gateway; " +
 		"use etcd 3.4 or later, and set \"enable-grpc-gateway: true\" in its configuration file")
-	// errNoUsers means that authentication is disabled.
-	errNoUsers = errors.New("authentication is not enabled")
+	// errAuthDisabled means that authentication is disabled.
+	errAuthDisabled = errors.New("authentication is not enabled")
 )
 
 // misconfigured reports whether an endpoint cannot serve this process until a setting is changed.
 // The endpoint has not applied the request, and other endpoints may work.
 func misconfigured(err error) bool {
-	return errors.Is(err, errStranger) || errors.Is(err, errNoGateway)
+	return errors.Is(err, errHandshake) || errors.Is(err, errNoGateway)
 }
 
-// elsewhere reports whether an endpoint did not apply a request that another endpoint may accept.
-func elsewhere(err error) bool {
+// canTryNextEndpoint reports whether an endpoint did not apply a request that another endpoint may accept.
+func canTryNextEndpoint(err error) bool {
 	return errors.Is(err, errUnsent) || misconfigured(err) || errors.Is(err, errToken)
 }
 
-// untouched reports whether an error proves that etcd has not applied a request and never will.
-func untouched(err error) bool {
-	return elsewhere(err) || errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrTooLarge) && !errors.Is(err, errUnclear)
+// provesNotApplied reports whether an error proves that etcd has not applied a request and never will.
+func provesNotApplied(err error) bool {
+	return canTryNextEndpoint(err) || errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrTooLarge) && !errors.Is(err, errMaybeApplied)
 }
 
 // The requests of the JSON gateway. It expects bytes in base64 and 64-bit integers as strings.
@@ -127,26 +127,26 @@ func (l *Log) key(kind string, n uint64) []byte {
 	return fmt.Appendf(nil, "%s/%s/%0*d", l.prefix, kind, numberDigits, n)
 }
 
-// number parses a key that Log.key returned.
-func (l *Log) number(kind string, key []byte) (uint64, bool) {
+// parseKey parses a key that Log.key returned.
+func (l *Log) parseKey(kind string, key []byte) (uint64, bool) {
 	digits, ok := strings.CutPrefix(string(key), l.prefix+"/"+kind+"/")
 	n, err := strconv.ParseUint(digits, 10, 64)
 	return n, ok && err == nil && len(digits) == numberDigits
 }
 
-func absent(key, end []byte) condition {
+func keysAbsent(key, end []byte) condition {
 	return condition{Key: key, End: end, Target: "CREATE", Result: "EQUAL", Revision: "0"}
 }
 
 // createRequest writes a slot if it is free. Otherwise it reads up to batch slots from there, the
 // floor, and whether the previous slot is unchanged.
 func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
-	slots, floor, above := l.slotsRequest(slot, batch), l.floorRequest(slot-1), l.floorRequest(slot)
-	behind := l.behindTail(slot)
+	slots, floor, higherFloor := l.slotsRequest(slot, batch), l.floorRequest(slot-1), l.floorRequest(slot)
+	previousUnchanged := l.previousSlotConditions(slot)
 	return txnRequest{
-		Conditions: append([]condition{absent(l.key(slotKeys, slot), nil), absent(above.Key, above.End)}, behind...),
+		Conditions: append([]condition{keysAbsent(l.key(slotKeys, slot), nil), keysAbsent(higherFloor.Key, higherFloor.End)}, previousUnchanged...),
 		Success:    []operation{{Put: &putRequest{Key: l.key(slotKeys, slot), Value: data}}},
-		Failure:    []operation{{Range: &slots}, {Range: &floor}, {Txn: &txnRequest{Conditions: behind}}},
+		Failure:    []operation{{Range: &slots}, {Range: &floor}, {Txn: &txnRequest{Conditions: previousUnchanged}}},
 	}
 }
 
@@ -154,8 +154,8 @@ func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
 // previous slot has changed, the response has a third part, which confirms its Succeeded field.
 func (l *Log) readRequest(slot uint64, batch int) txnRequest {
 	slots, floor := l.slotsRequest(slot, batch), l.floorRequest(slot-1)
-	both := []operation{{Range: &slots}, {Range: &floor}}
-	return txnRequest{Conditions: l.behindTail(slot), Success: both, Failure: append(both[:2:2], operation{Range: &floor})}
+	reads := []operation{{Range: &slots}, {Range: &floor}}
+	return txnRequest{Conditions: l.previousSlotConditions(slot), Success: reads, Failure: append(reads[:2:2], operation{Range: &floor})}
 }
 
 // slotsRequest reads up to count slots, starting at slot.
@@ -177,16 +177,16 @@ func (l *Log) floorRequest(slot uint64) rangeRequest {
 // a higher floor exists, it remains and takes precedence.
 func (l *Log) setFloorRequest(floor uint64) txnRequest {
 	lower := rangeRequest{Key: l.key(floorKeys, 0), End: l.key(floorKeys, floor)}
-	return txnRequest{Conditions: l.behindTail(floor + 1),
+	return txnRequest{Conditions: l.previousSlotConditions(floor + 1),
 		Success: []operation{{Put: &putRequest{Key: l.key(floorKeys, floor)}}, {Delete: &lower}}}
 }
 
 // deleteRequest deletes the slots in [from, to) if the floor's key exists. That key has an empty
 // value.
 func (l *Log) deleteRequest(from, to, floor uint64) txnRequest {
-	some := rangeRequest{Key: l.key(slotKeys, from), End: l.key(slotKeys, to)}
+	slots := rangeRequest{Key: l.key(slotKeys, from), End: l.key(slotKeys, to)}
 	return txnRequest{Conditions: []condition{{Key: l.key(floorKeys, floor), Target: "VALUE", Result: "EQUAL"}},
-		Success: []operation{{Delete: &some}}}
+		Success: []operation{{Delete: &slots}}}
 }
 
 func encode(request any) []byte {
@@ -197,9 +197,9 @@ func encode(request any) []byte {
 	return body
 }
 
-// refusal converts an error response. etcd 3.4 and 3.5 send the fields error, message and code, and
+// parseErrorResponse converts an error response. etcd 3.4 and 3.5 send the fields error, message and code, and
 // later versions send code, message and details.
-func refusal(status int, body []byte) error {
+func parseErrorResponse(status int, body []byte) error {
 	var e struct {
 		Error   json.RawMessage `json:"error"`
 		Message string          `json:"message"`
@@ -209,29 +209,29 @@ func refusal(status int, body []byte) error {
 		json.Unmarshal(e.Error, &message) // ignored unless it is a string
 	}
 	message = cmp.Or(e.Message, message, string(body))
-	message = strings.TrimSpace(message[:min(len(message), errorBytesMax)])
+	message = strings.TrimSpace(message[:min(len(message), maxErrorBytes)])
 	err := fmt.Errorf("%d %q", status, message)
 	if status == http.StatusNotFound && message == "404 page not found" { // from etcd's ServeMux
 		return fmt.Errorf("%w (%w)", errNoGateway, err)
 	}
-	for text, meaning := range meanings {
+	for text, sentinel := range errorsByMessage {
 		if strings.Contains(message, text) {
-			return fmt.Errorf("%w: %w", meaning, err)
+			return fmt.Errorf("%w: %w", sentinel, err)
 		}
 	}
 	return err
 }
 
-// meanings maps parts of etcd's messages to errors. No message contains more than one of them.
-var meanings = map[string]error{
-	"database space exceeded":                   fmt.Errorf("%w (%w)", sharedlog.ErrFull, errUnclear),
-	"message larger than max":                   fmt.Errorf("%w (%w)", sharedlog.ErrTooLarge, errUnclear),
+// errorsByMessage maps parts of etcd's messages to errors. No message contains more than one of them.
+var errorsByMessage = map[string]error{
+	"database space exceeded":                   fmt.Errorf("%w (%w)", sharedlog.ErrFull, errMaybeApplied),
+	"message larger than max":                   fmt.Errorf("%w (%w)", sharedlog.ErrTooLarge, errMaybeApplied),
 	"request is too large":                      sharedlog.ErrTooLarge,
 	"etcdserver: invalid auth token":            errToken,
 	"auth: revision in header is old":           errToken,
 	"etcdserver: revision of auth store is old": errToken,
 	"etcdserver: user name is empty":            errToken,
-	"etcdserver: authentication is not enabled": errNoUsers,
+	"etcdserver: authentication is not enabled": errAuthDisabled,
 	"etcdserver: permission denied":             sharedlog.ErrRefused,
 	": authentication failed":                   sharedlog.ErrRefused,
 	"CommonName of client": fmt.Errorf("%w (with authentication enabled, "+

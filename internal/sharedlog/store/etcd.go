@@ -82,7 +82,7 @@ func (e *etcdBackend) bulk() bulkStore { return e.Cluster }
 func (e *etcdBackend) maintain(ctx context.Context, logger *slog.Logger) {
 	if size, err := e.Size(ctx); err == nil {
 		e.size.Store(&size)
-		if size.Part() >= almostFull && time.Since(e.warned) >= fullRepeat {
+		if size.QuotaUsed() >= almostFull && time.Since(e.warned) >= fullRepeat {
 			e.warned = time.Now()
 			logger.Warn("etcd is almost full and will soon reject writes; "+
 				"raise its quota, or compact and defragment it",

@@ -21,25 +21,25 @@ import (
 
 // Three logs over two gateways that mistreat every third request, in all ways at random: nothing acknowledged is lost,
 // nothing doubled, nothing refused appears.
-func TestHostileGateway(t *testing.T) {
+func TestRandomGatewayFaults(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 2, 300) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
 			t.Parallel()
-			must(t, hostile(t, seed, func(e live.Engine) live.Engine { return e }))
+			must(t, runWithRandomFaults(t, seed, func(e live.Engine) live.Engine { return e }))
 		})
 	}
 }
 
 // An engine that claims to know is caught.
-func TestHostileGatewayCatches(t *testing.T) {
-	for _, belief := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
-		t.Run(belief.String(), func(t *testing.T) {
+func TestRandomGatewayFaultsCatchGuesser(t *testing.T) {
+	for _, guess := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
+		t.Run(guess.String(), func(t *testing.T) {
 			first := testsize.Seed(t)
 			for seed := first; seed < first+20; seed++ {
-				believer := func(e live.Engine) live.Engine {
-					return enginetest.Guesser{Engine: e, Guess: belief}
+				guesser := func(e live.Engine) live.Engine {
+					return enginetest.Guesser{Engine: e, Guess: guess}
 				}
-				if hostile(t, seed, believer) != nil {
+				if runWithRandomFaults(t, seed, guesser) != nil {
 					return
 				}
 			}
@@ -48,14 +48,14 @@ func TestHostileGatewayCatches(t *testing.T) {
 	}
 }
 
-func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) error {
+func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) error {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	f := newFake()
 	endpoints := []string{f.serve(t), f.serve(t)}
 	var logs []*live.Log[string, int]
 	for range 3 {
-		engine := mutant(openWithin(t, endpoints, "p", 100*time.Millisecond))
+		engine := mutant(openWithTimeout(t, endpoints, "p", 100*time.Millisecond))
 		options := live.Options{Pause: func(context.Context, int) {}, BatchRequestsMax: 4}
 		log, err := live.Open(ctx, engine, &enginetest.Journal{}, options)
 		if err != nil {
@@ -65,18 +65,18 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 		logs = append(logs, log)
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
-	f.behave(func(string) crime { // under the fake's lock
-		if n := rng.IntN(5); n == 0 && len(f.later) > 0 {
-			f.later[0]()
-			f.later = f.later[1:]
+	f.setFaults(func(string) fault { // under the fake's lock
+		if n := rng.IntN(5); n == 0 && len(f.delayed) > 0 {
+			f.delayed[0]()
+			f.delayed = f.delayed[1:]
 		}
 		if rng.IntN(3) > 0 {
-			return honest
+			return noFault
 		}
-		if c := crime(rng.IntN(int(crimes))); c != hangs && c != hangsAndLater || rng.IntN(4) == 0 {
+		if c := fault(rng.IntN(int(faultCount))); c != hangs && c != hangsThenApplies || rng.IntN(4) == 0 {
 			return c
 		}
-		return honest
+		return noFault
 	})
 	var h enginetest.History
 	var wg sync.WaitGroup
@@ -86,13 +86,13 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 			for i := range 15 {
 				h.Propose(ctx, logs[(caller+i)%len(logs)], fmt.Sprint(caller, " ", i)) // its error is the history's
 				if done.Add(1)%10 == 0 {
-					f.remember()
+					f.saveStaleState()
 				}
 			}
 		})
 	}
 	wg.Wait()
-	f.behave(nil)
+	f.setFaults(nil)
 	for i, log := range logs {
 		if err := log.Fresh(ctx); err != nil {
 			return fmt.Errorf("log %d: %w", i, err)
@@ -101,7 +101,7 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 			return fmt.Errorf("log %d: %w", i, err)
 		}
 	}
-	f.release(1 << 20)
+	f.applyDelayed(1 << 20)
 	items, tail, err := enginetest.Replay(ctx, open(t, endpoints, "p"))
 	if err != nil {
 		return err
