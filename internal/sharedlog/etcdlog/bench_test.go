@@ -17,8 +17,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// BenchmarkAppend measures appends of 256 bytes through a log over one etcd server with its data on the disk of the
-// working directory (a temporary one may lie in memory).
+// BenchmarkAppend measures appends of 256 bytes to a log on one etcd server. The server's data is
+// in the working directory, because a temporary directory may be in memory.
 //
 //	go test -tags system -run '^$' -bench Append -benchtime 3s ./internal/sharedlog/etcdlog
 func BenchmarkAppend(b *testing.B) {

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	copyAttempts = 20          // of a request
-	copyPause    = time.Second // between two tries
-	maxPuts      = 127         // of a transaction; --max-txn-ops allows 128, and one may set the floor
-	maxPutBytes  = 1 << 20     // of a transaction, unless a single slot is larger
+	copyAttempts = 20          // for each request
+	copyPause    = time.Second // between two attempts
+	maxPuts      = 127         // per transaction; --max-txn-ops allows 128, and one more may set the floor
+	maxPutBytes  = 1 << 20     // per transaction, unless a single slot is larger
 )
 
 // callWithRetries retries a request for a while, so that a long copy does not fail because etcd was briefly busy.
@@ -104,6 +104,7 @@ func (r *revisionReader) bounds(ctx context.Context, log *Log) (sharedlog.Bounds
 // lastConsecutive searches for the last slot from a known one on. It reads single keys, because etcd
 // loads all keys of a range to return them in descending order.
 func (r *revisionReader) lastConsecutive(ctx context.Context, log *Log, last uint64) (uint64, error) {
+	// Double the step until a slot is absent, and then halve it as in a binary search.
 	growing := true
 	for step := uint64(1); step > 0; {
 		found, err := r.keys(ctx, rangeRequest{Key: log.key(slotKeys, last+step)})

@@ -67,31 +67,33 @@ import (
 )
 
 const (
-	maxSlotBytes      = 4 << 20          // of a slot, whatever etcd is told
-	maxReplyBytes     = 16 << 20         // of an answer; slots take 4/3 of their size in it
-	maxPrefetchSlots  = 64               // slots read by one request
-	prefetchBytes     = 1 << 20          // of an answer, below which the next request may read twice as many slots
-	trimSlots         = 1000             // deleted by one request
-	defaultTimeout    = time.Second      // of a try, beside what its bytes take
-	minBytesPerSecond = 512 << 10        // the least that an endpoint takes
-	idleTimeout       = 90 * time.Second // after which an unused connection is closed
-	maxIdleConns      = 100              // of those to one endpoint: each log of a service needs one
+	maxSlotBytes     = 4 << 20  // applies even if etcd is configured to accept more
+	maxReplyBytes    = 16 << 20 // slots are in base64, so they take 4/3 of their size in a response
+	maxPrefetchSlots = 64       // slots that one request reads at most
+	// After a response with more slot data than this, the next read requests half as many slots.
+	prefetchBytes     = 1 << 20
+	trimSlots         = 1000             // slots that one request deletes
+	defaultTimeout    = time.Second      // for one attempt, not counting the transfer time
+	minBytesPerSecond = 512 << 10        // the slowest transfer rate that timeouts allow for
+	idleTimeout       = 90 * time.Second // an unused connection is closed after this time
+	maxIdleConns      = 100              // per endpoint; each log of a service needs one
 	maxEndpoints      = 16
 	maxPrefixBytes    = 512
 )
 
-// Log is a log in etcd. Its methods may be called by any number of goroutines.
+// Log is a log in etcd. It is safe for concurrent use.
 type Log struct {
 	etcd   *Cluster
 	prefix string
 
 	mu    sync.Mutex
-	cache map[uint64][]byte // slots of one answer; guarded by mu
-	batch int               // slots that the next read asks for; guarded by mu
+	cache map[uint64][]byte // the slots from the last response; guarded by mu
+	batch int               // number of slots that the next read requests; guarded by mu
 	tail  tail              // guarded by mu
 }
 
-// Log returns the log under a prefix of keys, which has 1 to 512 bytes and no slash at either end. It sends nothing yet.
+// Log returns the log under a key prefix, which must have 1 to 512 bytes and no slash at either
+// end. It sends no request.
 func (c *Cluster) Log(prefix string) (*Log, error) {
 	if prefix == "" || len(prefix) > maxPrefixBytes || strings.Trim(prefix, "/") != prefix {
 		return nil, fmt.Errorf("etcdlog: prefix %q must have 1 to %d bytes, "+
@@ -106,9 +108,12 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// Create creates a slot that holds data unless it exists or lies below the floor. It takes at most the timeout, and the
-// time of its bytes, for each endpoint; what it says is as the package comment has it. A full etcd is NotApplied with
-// sharedlog.ErrFull, data beyond etcd's limit NotApplied with sharedlog.ErrTooLarge.
+// Create stores data in a slot, unless the slot exists or is below the floor. It waits for each
+// endpoint for at most the timeout plus the transfer time. The package comment explains the
+// outcomes.
+//
+// If etcd is full, the outcome is NotApplied with sharedlog.ErrFull. If the data exceeds etcd's
+// size limit, it is NotApplied with sharedlog.ErrTooLarge.
 func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	if slot == 0 || slot == math.MaxUint64 || len(data) == 0 {
 		return sharedlog.NotApplied, fmt.Errorf("etcdlog: create slot %d: invalid slot number or empty data (%d bytes)",
@@ -129,10 +134,12 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 	return outcome, err
 }
 
+// createOnAnyEndpoint sends a create to each endpoint in turn, until one of them determines the
+// outcome.
 func (l *Log) createOnAnyEndpoint(ctx context.Context, slot uint64, data []byte, batch int) (sharedlog.Outcome, error) {
 	body := encode(l.createRequest(slot, data, batch))
 	var errs []error
-	sent := false // a try may have been, or may yet be, applied
+	sent := false // an attempt may have been applied, or may still be
 	for _, endpoint := range l.etcd.orderedEndpoints() {
 		outcome, err := l.tryCreate(ctx, endpoint, body, slot, data, batch)
 		switch {
@@ -141,7 +148,7 @@ func (l *Log) createOnAnyEndpoint(ctx context.Context, slot uint64, data []byte,
 			return outcome, nil
 		case outcome == sharedlog.Unknown:
 			sent = true
-		case !canTryNextEndpoint(err): // a refusal that the other endpoints would give too
+		case !canTryNextEndpoint(err): // the other endpoints would reject the request too
 			if !sent {
 				return sharedlog.NotApplied, fmt.Errorf("etcdlog: create slot %d: %w", slot, err)
 			}
@@ -156,7 +163,7 @@ func (l *Log) createOnAnyEndpoint(ctx context.Context, slot uint64, data []byte,
 	return outcome, fmt.Errorf("etcdlog: create slot %d: %w", slot, joinEndpointErrors(errs))
 }
 
-// tryCreate sends a create to one endpoint; what it returns is true of this try.
+// tryCreate sends a create to one endpoint. The outcome describes only this attempt.
 func (l *Log) tryCreate(
 	ctx context.Context, endpoint string, body []byte, slot uint64, data []byte, batch int,
 ) (sharedlog.Outcome, error) {
@@ -179,7 +186,8 @@ func (l *Log) tryCreate(
 	return sharedlog.Unknown, err
 }
 
-// interpretReply says what the complete answer to a create proves. An answer whose parts contradict each other proves nothing.
+// interpretReply returns the outcome that a complete response to a create proves. If the response
+// contradicts itself, the outcome is Unknown.
 func (l *Log) interpretReply(endpoint string, reply txnReply, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	if reply.Succeeded {
 		if len(reply.Responses) == 1 && reply.Responses[0].Put != nil {
@@ -187,6 +195,7 @@ func (l *Log) interpretReply(endpoint string, reply txnReply, slot uint64, data 
 		}
 		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction succeeded without a put", endpoint)
 	}
+	// The transaction failed, so the response has the three reads of createRequest.
 	reads := reply.Responses
 	if len(reads) != 3 || reads[0].Range == nil || reads[1].Range == nil || reads[2].Txn == nil {
 		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction failed without its reads", endpoint)
@@ -201,14 +210,16 @@ func (l *Log) interpretReply(endpoint string, reply txnReply, slot uint64, data 
 	case previousUnchanged:
 		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: "+
 			"the transaction failed although its conditions hold", endpoint)
-	case floor == slot: // the slot before was trimmed, by somebody who has its effect in a snapshot
+	case floor == slot: // another process has saved a snapshot and trimmed the previous slot
 		l.advanceTail(slot, nil)
 		return sharedlog.Unknown, fmt.Errorf("%s: slot %d was trimmed during the write", endpoint, slot-1)
 	}
 	return sharedlog.NotApplied, fmt.Errorf("%s: %w", endpoint, errRestored(slot-1))
 }
 
-// resolveOutcome finds out what became of a create whose error says that it was decided, but not how.
+// resolveOutcome determines the outcome of a create that etcd has finished but may or may not have
+// applied. It sends a delete that matches no key, which goes through consensus, and then reads the
+// slot at that revision or a later one.
 func (l *Log) resolveOutcome(ctx context.Context, endpoint string, slot uint64, data []byte, cause error) (sharedlog.Outcome, error) {
 	var deleted deleteReply
 	if err := l.etcd.post(ctx, endpoint, "/v3/kv/deleterange", encode(rangeRequest{Key: l.key("none", 0)}), &deleted); err != nil {
@@ -227,7 +238,8 @@ func (l *Log) resolveOutcome(ctx context.Context, endpoint string, slot uint64, 
 	return sharedlog.NotApplied, cause
 }
 
-// outcomeForExisting says what a slot that holds stands means to the create of data.
+// outcomeForExisting returns the outcome of creating data in a slot that already contains stored.
+// If the two are equal, an earlier attempt succeeded.
 func outcomeForExisting(stored, data []byte) sharedlog.Outcome {
 	if bytes.Equal(stored, data) {
 		return sharedlog.Created
@@ -235,8 +247,10 @@ func outcomeForExisting(stored, data []byte) sharedlog.Outcome {
 	return sharedlog.Taken
 }
 
-// Get returns the bytes of a slot, which the caller must not change, or an error that wraps sharedlog.ErrAbsent or
-// sharedlog.ErrTrimmed. Any other error passes. An endpoint that does not answer takes at most twice the timeout.
+// Get returns the content of a slot, which the caller must not modify. If there is no such slot,
+// the error wraps sharedlog.ErrAbsent or sharedlog.ErrTrimmed. Other errors are temporary, unless
+// they wrap sharedlog.ErrStopped or sharedlog.ErrRefused. An unresponsive endpoint delays Get by at
+// most twice the timeout.
 func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	stored, batch := l.lookUpCache(slot)
 	if stored != nil {
@@ -247,7 +261,8 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 		return nil, fmt.Errorf("etcdlog: slot %d: %w", slot, sharedlog.ErrAbsent)
 	}
 	found, err := l.read(ctx, slot, batch)
-	if err != nil && batch > 1 && !errors.Is(err, sharedlog.ErrStopped) { // perhaps for the length of the answer
+	// The response may have been too large.
+	if err != nil && batch > 1 && !errors.Is(err, sharedlog.ErrStopped) {
 		l.resetBatch()
 		batch = 1
 		found, err = l.read(ctx, slot, batch)
@@ -270,21 +285,22 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return nil, fmt.Errorf("etcdlog: get slot %d: %w", slot, errRestored(slot-1))
 }
 
-// reportEnd reports the end of the log if a read from slot on found fewer slots than it asked for.
+// reportEnd reports the end of the log if a read from slot on found fewer slots than it requested.
 func reportEnd(ctx context.Context, slot uint64, requested int, found []keyValue) {
 	if len(found) > 0 && len(found) < requested {
 		live.ReportEnd(ctx, slot+uint64(len(found))-1)
 	}
 }
 
-// Linearizable says that Get finds whatever was created before: etcd answers a transaction that only reads once a majority has
-// confirmed how far the log goes (linearizableReadNotify in its v3_server.go), and writes nothing.
+// Linearizable returns true, because Get sees every slot that was created before the call. etcd
+// responds to a read-only transaction after a majority has confirmed the commit index
+// (linearizableReadNotify in its v3_server.go), without writing anything.
 func (l *Log) Linearizable() bool { return true }
 
-// readResult is what stands at a slot and after it, at one revision.
+// readResult contains the slots and the floor key that one read found at a single revision.
 type readResult struct {
 	slots, floor      []keyValue
-	previousUnchanged bool // the slot before is still what it was here
+	previousUnchanged bool // the previous slot still matches the one that this Log last saw
 }
 
 func (l *Log) read(ctx context.Context, slot uint64, batch int) (found readResult, err error) {
@@ -299,17 +315,21 @@ func (l *Log) read(ctx context.Context, slot uint64, batch int) (found readResul
 	return readResult{parts[0].Range.KVs, parts[1].Range.KVs, reply.Succeeded}, nil
 }
 
-// errRestored says that the slot before a new one is not what it was.
+// errRestored returns the error for a slot that has changed or disappeared since this process saw
+// it.
 func errRestored(slot uint64) error {
 	return fmt.Errorf("%w: %w: slot %d has changed since this process read or wrote it; "+
 		"etcd was emptied or restored from a backup",
 		sharedlog.ErrStopped, sharedlog.ErrAhead, slot)
 }
 
-// Trim sets the floor, unless it is higher already, and deletes the slots below it. The caller makes sure that every
-// replica can have a snapshot of that slot or a later one, and that the slot before the floor exists. If the slot at the floor is the last
-// that was read here, it must still be the same: in an etcd that was restored meanwhile nothing is deleted. A trim that fails may be repeated;
-// a full etcd refuses it, since it cannot store the floor.
+// Trim raises the floor, unless it is already higher, and deletes the slots below it. The caller
+// must ensure that the slot before the floor exists, and that every replica can get a snapshot of
+// that slot or a later one.
+//
+// If the slot at the floor is the last one that this Log has read, it must be unchanged, so that
+// nothing is deleted from an etcd that was restored in the meantime. A failed Trim can be retried.
+// Trim fails if etcd is full, because the floor cannot be stored.
 func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if floor <= 1 {
 		return nil
@@ -343,19 +363,21 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 			return fmt.Errorf("etcdlog: trim below slot %d: %w", floor, err)
 		}
 		if !deleted.Succeeded {
-			return nil // the floor is higher by now, and whoever raised it deletes these slots; or etcd was restored
+			return nil // another process has raised the floor and deletes these slots, or etcd was restored
 		}
 	}
 }
 
-// lookUpCache returns the bytes of a slot that was read before, or nil and how many slots to read.
+// lookUpCache returns the cached content of a slot, or nil, and the number of slots that the next
+// read should request.
 func (l *Log) lookUpCache(slot uint64) (data []byte, batch int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.cache[slot], l.batch
 }
 
-// cacheSlots replaces the cache by the slots of an answer, and returns the bytes of one of them; nil when it is not there.
+// cacheSlots replaces the cache with the slots in a response, and adapts the size of the next read.
+// It returns the content of slot, or nil if the response lacks it.
 func (l *Log) cacheSlots(slot uint64, found []keyValue) []byte {
 	if len(found) == 0 {
 		return nil
@@ -386,14 +408,14 @@ func (l *Log) clearCache() {
 	l.cache = nil
 }
 
-// resetBatch makes the next read one of a single slot.
+// resetBatch makes the next read request a single slot.
 func (l *Log) resetBatch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.batch = 1
 }
 
-// highestFloor returns the highest number among floor keys, 0 without any.
+// highestFloor returns the highest number among the floor keys, or 0 if there are none.
 func (l *Log) highestFloor(found []keyValue) (floor uint64) {
 	for _, kv := range found {
 		if n, ok := l.parseKey(floorKeys, kv.Key); ok {

@@ -79,7 +79,7 @@ func TestBadConfig(t *testing.T) {
 	}
 }
 
-// What is stored is what the package comment says.
+// The stored keys have the format that the package comment documents.
 func TestStoredKeys(t *testing.T) {
 	f := newFake()
 	log := open(t, []string{f.serve(t)}, "a/b")
@@ -99,15 +99,16 @@ func TestStoredKeys(t *testing.T) {
 	}
 }
 
-// An etcd that lost slots under a running writer, or has others' in their place, takes nothing more from that writer. A slot
-// that was trimmed is none that was lost.
+// If etcd has lost a running writer's slots, or another writer has replaced them, the first writer
+// can write no more. A trimmed slot does not count as lost.
 func TestWriterStopsAfterLostSlots(t *testing.T) {
 	endpoints := etcdtest.Start(t, 1).Endpoints()
-	slotData := func(slot uint64, writer string) []byte { // as a batch has it: different within its head
+	// Like a real batch, each slot is unique within its first 80 bytes.
+	slotData := func(slot uint64, writer string) []byte {
 		return append(fmt.Appendf(nil, "%-79s", fmt.Sprint(writer, " ", slot)), bytes.Repeat([]byte{0xff}, int(slot%4))...)
 	}
 	for name, c := range map[string]struct {
-		rewritten uint64 // slots that another writer makes after the loss
+		rewritten uint64 // slots that another writer creates after the loss, if the log had 5
 		trim      bool
 		want      sharedlog.Outcome
 	}{
@@ -115,8 +116,9 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
 		"shorter":  {rewritten: 4, want: sharedlog.NotApplied},
 		"replaced": {rewritten: 5, want: sharedlog.NotApplied},
-		"longer":   {rewritten: 6, want: sharedlog.Taken}, // which the next slot's hash tells
-		"trimmed":  {trim: true, want: sharedlog.Created},
+		// The replica then detects the fork from the next slot's hash.
+		"longer":  {rewritten: 6, want: sharedlog.Taken},
+		"trimmed": {trim: true, want: sharedlog.Created},
 	} {
 		for slots := uint64(5); slots < 9; slots++ {
 			prefix := fmt.Sprint(name, slots)
@@ -154,7 +156,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 	}
 }
 
-// deletePrefix deletes all that an etcd has under a prefix, as a backup from before would not have it.
+// deletePrefix deletes all keys under a prefix, which simulates the restore of an older backup.
 func deletePrefix(t *testing.T, endpoint, prefix string) {
 	t.Helper()
 	all := map[string][]byte{"key": []byte(prefix + "/"), "range_end": []byte(prefix + "0")}
@@ -178,7 +180,8 @@ func TestTrimOfManySlots(t *testing.T) {
 	}
 }
 
-// Reading many slots in turn takes few requests; so does proposing when far behind.
+// Reading many consecutive slots takes few requests. So does a writer that is far behind and tries
+// each slot.
 func TestReadsAhead(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
@@ -186,7 +189,8 @@ func TestReadsAhead(t *testing.T) {
 	const slots = 1000
 	fill(t, writer, slots, "")
 	reader, lateWriter := open(t, endpoints, "p"), open(t, endpoints, "p")
-	const maxRequests = 7 + slots/64 + 3 // doubling up to 64 slots; the floor at the end
+	// 7 requests to reach a batch of 64 slots, and a few more at the end.
+	const maxRequests = 7 + slots/64 + 3
 	before := f.requests
 	for slot := uint64(1); slot <= slots; slot++ {
 		if data, err := reader.Get(t.Context(), slot); err != nil || string(data) != fmt.Sprint(slot) {
@@ -210,10 +214,10 @@ func TestReadsAhead(t *testing.T) {
 	}
 }
 
-// faultOnce mistreats the first request, and those after it honestly.
+// faultOnce injects a fault into the first request only.
 func faultOnce(c fault) func(string) fault { return faultSequence(c) }
 
-// faultSequence mistreats the first requests, and those after them honestly.
+// faultSequence injects the faults into the first requests in order, and none into later requests.
 func faultSequence(faults ...fault) func(string) fault {
 	return func(string) fault {
 		if len(faults) == 0 {
@@ -225,7 +229,8 @@ func faultSequence(faults ...fault) func(string) fault {
 	}
 }
 
-// What a create says when its only try is mistreated, and what the slot holds in the end.
+// For each fault in the only attempt of a Create, the test checks the outcome and whether the slot
+// was written.
 func TestCreateOutcomeUnderFaults(t *testing.T) {
 	const created, taken, notApplied, unknown = sharedlog.Created, sharedlog.Taken, sharedlog.NotApplied, sharedlog.Unknown
 	for _, c := range []struct {
@@ -233,7 +238,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		faults  []fault
 		want    sharedlog.Outcome
 		cause   string
-		written bool // at last
+		written bool // the slot has the data in the end
 	}{
 		{"honest", nil, created, "", true},
 		{"refuses", []fault{unavailable}, unknown, `503 "etcdserver: request timed out"`, false},
@@ -256,7 +261,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFake()
 			f.saveStaleState()
-			f.Revision++ // so that a stale read shows its age
+			f.Revision++ // so that a stale read has a lower revision
 			f.hung, f.hangEnded = make(chan struct{}, 1), make(chan struct{}, 1)
 			ctx, giveUp := context.WithCancel(t.Context())
 			defer giveUp()
@@ -294,7 +299,8 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 	}
 }
 
-// Nothing was sent where nobody listens: that alone is not applied, and the next endpoint is tried.
+// A refused connection proves that nothing was sent, so the next endpoint is tried. The outcome is
+// NotApplied only if no endpoint received the request.
 func TestRefusedConnections(t *testing.T) {
 	closedPorts := []string{servetest.Nobody(t), servetest.Nobody(t)}
 	if o, err := open(t, closedPorts, "p").Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
@@ -303,7 +309,8 @@ func TestRefusedConnections(t *testing.T) {
 	f := newFake()
 	log := open(t, append(closedPorts, f.serve(t)), "p")
 	enginetest.MustCreate(t, log, 1, []byte("x"))
-	// One was sent something and kept silent: what the others refuse proves nothing.
+	// If one endpoint received the request and gave no definite result, errors from the others
+	// prove nothing.
 	f.setFaults(faultOnce(unavailable))
 	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || err == nil {
 		t.Errorf("one was sent something: %v, %v; want unknown", o, err)
@@ -326,7 +333,7 @@ func TestRefusedConnections(t *testing.T) {
 	}
 }
 
-// silentTransport is a network without answers; it counts the requests.
+// silentTransport counts requests and never responds.
 type silentTransport struct{ requests int }
 
 func (s *silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -335,7 +342,7 @@ func (s *silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, r.Context().Err()
 }
 
-// A create that nobody answers tries each endpoint once, for a second and the time that its bytes take.
+// If no endpoint responds, Create tries each of them once, for one second plus the transfer time.
 func TestCreateTimesOutOnEachEndpoint(t *testing.T) {
 	for size, minWait := range map[int]time.Duration{1: time.Second, 1 << 20: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
@@ -353,7 +360,7 @@ func TestCreateTimesOutOnEachEndpoint(t *testing.T) {
 	}
 }
 
-// slowTransport is a network that brings 1 MB a second of an etcd's answers.
+// slowTransport delivers the responses of a fake etcd at 1 MB per second.
 type slowTransport struct{ etcd *fake }
 
 func (s slowTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -379,7 +386,7 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	}
 }
 
-// What could be written to an etcd that is far away can be read there, too.
+// A large slot that could be written over a slow network can also be read over it.
 func TestLargeSlotOnSlowNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := logOf(t, connect(t, etcdlog.Config{
@@ -394,7 +401,8 @@ func TestLargeSlotOnSlowNetwork(t *testing.T) {
 	})
 }
 
-// Our bytes in the slot are ours; sizes that etcd refuses are refused.
+// Create returns Created if the slot already has the same data, and Taken if it has other data.
+// Invalid and oversized slots are NotApplied.
 func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
@@ -409,7 +417,7 @@ func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 	wantCreate(a, 1, "ours", sharedlog.Unknown)
 	wantCreate(a, 1, "ours", sharedlog.Created)
 	wantCreate(b, 1, "theirs", sharedlog.Taken)
-	wantCreate(b, 1, "ours", sharedlog.Created) // now from memory
+	wantCreate(b, 1, "ours", sharedlog.Created) // from the cache
 	wantCreate(b, 0, "zero", sharedlog.NotApplied)
 	wantCreate(b, 2, "", sharedlog.NotApplied)
 	for _, size := range []int{2 << 20, 5 << 20} {
@@ -420,7 +428,7 @@ func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 	}
 }
 
-// Slots that grow make an answer too long: the reader asks for fewer.
+// If slots become so large that a response exceeds the limit, the reader requests fewer of them.
 func TestReadAheadShrinksForLargeSlots(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}

@@ -12,44 +12,44 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// fake is an etcd in memory. hostile, if set, decides how each request is mistreated.
+// fake is an in-memory etcd that can inject faults.
 type fake struct {
 	mu sync.Mutex
 	etcdtest.Memory
 	old         *etcdtest.Memory   // an earlier state, which stale reads see
-	delayed     []func()           // what a delayed request will do
-	chooseFault func(string) fault // of the path of a request; guarded by mu
+	delayed     []func()           // requests that will be applied later
+	chooseFault func(string) fault // if set, returns the fault for a request's path; guarded by mu
 	requests    int
 	users       fakeUsers
-	hung        chan struct{} // told of each request that hangs, if set
-	hangEnded   chan struct{} // told of each request that hung and has ended, if set
+	hung        chan struct{} // if set, receives a value when a request starts to hang
+	hangEnded   chan struct{} // if set, receives a value when a hanging request has ended
 }
 
-// fault is a way to mistreat a request.
+// fault is a way in which the fake mishandles a request.
 type fault int
 
 const (
 	noFault              fault = iota
-	unavailable                // 503 with the body of etcd 3.4; nothing happens
-	unavailableNewFormat       // 503 with the body of newer versions; nothing happens
-	appliesLater               // 503, and it happens later
-	losesReply                 // it happens, then the connection ends
-	truncatesReply             // it happens, then half of the body arrives as if it were all
-	hangsThenApplies           // no answer until the client is gone, then it happens
-	hangs                      // no answer until the client is gone; nothing happens
-	appliesTwice               // it happens twice; the second answer counts
-	omitsSuccess               // it happens; the answer does not say succeeded
-	sendsNothing               // it happens; the answer is {}
-	sendsHTML                  // a proxy's page instead of an answer; nothing happens
+	unavailable                // not applied; 503 with the body of etcd 3.4
+	unavailableNewFormat       // not applied; 503 with the body of newer versions
+	appliesLater               // 503, but applied later
+	losesReply                 // applied, and then the connection is closed
+	truncatesReply             // applied, but the response has only half of the body
+	hangsThenApplies           // no response; applied after the client has disconnected
+	hangs                      // no response; not applied
+	appliesTwice               // applied twice; the client gets the second response
+	omitsSuccess               // applied, but the response lacks "succeeded"
+	sendsNothing               // applied, but the response is {}
+	sendsHTML                  // not applied; the response is a proxy's error page
 	readsStale                 // a read sees an earlier state
-	appliesButFull             // it happens, and the answer is that there is no space, as etcd does once
-	rejectsAsFull              // nothing happens, for want of space
+	appliesButFull             // applied but reported as out of space, like the write that exceeds etcd's quota
+	rejectsAsFull              // not applied, because there is no space
 	faultCount
 )
 
 func newFake() *fake { return &fake{Memory: etcdtest.NewMemory()} }
 
-// serve returns the address of another server of the same state.
+// serve starts another server for the same data and returns its address.
 func (f *fake) serve(t *testing.T) string {
 	t.Helper()
 	s := httptest.NewServer(f)
@@ -57,14 +57,14 @@ func (f *fake) serve(t *testing.T) string {
 	return strings.TrimPrefix(s.URL, "http://")
 }
 
-// setFaults sets what decides about crimes; nil is honest.
+// setFaults sets the function that chooses the fault for each request. nil disables faults.
 func (f *fake) setFaults(chooseFault func(string) fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.chooseFault = chooseFault
 }
 
-// applyDelayed lets up to n delayed requests happen.
+// applyDelayed applies up to n delayed requests.
 func (f *fake) applyDelayed(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -154,7 +154,7 @@ func notify(c chan struct{}) {
 	}
 }
 
-// saveStaleState keeps the present state for stale reads.
+// saveStaleState saves the current state for later stale reads.
 func (f *fake) saveStaleState() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -21,9 +21,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-const acksBetweenFaults = 30 // acknowledgements between two faults
+const acksBetweenFaults = 30
 
-// load is callers that propose to several logs over one prefix until they are told to stop.
+// load is a group of goroutines that propose to several replicas of one log until they are stopped.
 type load struct {
 	t       *testing.T
 	ctx     context.Context
@@ -51,7 +51,7 @@ func startLoad(t *testing.T, c *etcd.Cluster, prefix string) *load {
 	for caller := range 6 {
 		l.callers.Go(func() {
 			for i := 0; running.Err() == nil; i++ {
-				// A caller that gives up makes outcomes that are unknown.
+				// The timeout causes some calls to have an unknown outcome.
 				ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 				l.history.Propose(ctx, l.logs[(caller+i)%len(l.logs)], fmt.Sprint(caller, " ", i))
 				cancel()
@@ -61,7 +61,7 @@ func startLoad(t *testing.T, c *etcd.Cluster, prefix string) *load {
 	return l
 }
 
-// awaitAcks returns when so many more requests were acknowledged.
+// awaitAcks waits until count more requests have been acknowledged.
 func (l *load) awaitAcks(count int) {
 	l.t.Helper()
 	want := l.history.Count(sharedlog.Applied) + count
@@ -70,7 +70,8 @@ func (l *load) awaitAcks(count int) {
 	})
 }
 
-// stopAndCheck ends the load and judges what the callers were told by what the log holds.
+// stopAndCheck stops the load, and checks the responses that the callers got against the content of
+// the log.
 func (l *load) stopAndCheck() {
 	l.t.Helper()
 	l.stop()
@@ -92,9 +93,10 @@ func (l *load) stopAndCheck() {
 		l.history.Count(sharedlog.Unknown), l.history.Count(sharedlog.NotApplied))
 }
 
-// Three real servers that are killed, paused and cut down to a minority while callers go on.
+// The test kills and pauses the servers of a real three-node cluster, and takes away its majority,
+// while callers keep writing.
 func TestRealClusterUnderFaults(t *testing.T) {
-	t.Parallel() // each has servers of its own, and mostly waits for them
+	t.Parallel() // each of these tests has its own servers, and mostly waits for them
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 3})
 	t.Run("Suite", func(t *testing.T) { runSuite(t, c.Endpoints()) })
 	t.Run("LeaderKilled", func(t *testing.T) {
@@ -125,8 +127,8 @@ func TestRealClusterUnderFaults(t *testing.T) {
 	t.Run("WriterPaused", func(t *testing.T) { testWriterPaused(t, c) })
 }
 
-// Without a majority the outcome of a create is unknown: it may be in the leader's log, and land once there is a majority.
-// With nobody at all nothing is sent.
+// Without a majority, the outcome of a Create is Unknown, because it may be in the leader's log and
+// commit when the majority returns. If all servers are down, nothing is sent.
 func testQuorumLost(t *testing.T, c *etcd.Cluster) {
 	l := startLoad(t, c, "quorum")
 	l.awaitAcks(acksBetweenFaults)
@@ -136,7 +138,8 @@ func testQuorumLost(t *testing.T, c *etcd.Cluster) {
 	payload := []byte("ours")
 	for range 2 {
 		outcome, err := engine.Create(l.ctx, 1, payload)
-		for outcome == sharedlog.NotApplied && l.ctx.Err() == nil { // on a busy machine its time may be over before it is sent
+		// On a busy machine, the attempt may time out before it is sent.
+		for outcome == sharedlog.NotApplied && l.ctx.Err() == nil {
 			outcome, err = engine.Create(l.ctx, 1, payload)
 		}
 		if outcome != sharedlog.Unknown || err == nil {
@@ -154,23 +157,25 @@ func testQuorumLost(t *testing.T, c *etcd.Cluster) {
 		must(t, c.Launch(node))
 	}
 	for node := range 3 {
-		if c.Await(l.ctx, node) != nil { // somebody's outgoing connection may have its port for a while
+		if c.Await(l.ctx, node) != nil { // an outgoing connection may briefly occupy the server's port
 			must(t, c.Restart(l.ctx, node))
 		}
 	}
 	l.awaitAcks(acksBetweenFaults)
 	l.stopAndCheck()
-	// The same create again tells what came of it; only it can have landed.
+	// No other writer uses this log, so a retry succeeds whether or not the earlier attempts were
+	// applied.
 	if outcome, err := engine.Create(l.ctx, 1, payload); outcome != sharedlog.Created {
 		t.Errorf("the same create with a majority is %v, %v; want created", outcome, err)
 	}
 }
 
-// stallingEngine is an engine whose creates wait where they are told to: a process that is paused, or whose connection hangs.
+// stallingEngine blocks before or after each Create. It simulates a paused process or a hanging
+// connection.
 type stallingEngine struct {
 	live.Engine
-	before, after chan struct{} // nil does not wait
-	reached       chan struct{} // holds one when a create waits
+	before, after chan struct{} // gates that Create waits on; nil means no wait
+	reached       chan struct{} // receives a value when a Create reaches a gate
 }
 
 func (s *stallingEngine) wait(gate chan struct{}) {
@@ -187,9 +192,9 @@ func (s *stallingEngine) Create(ctx context.Context, slot uint64, data []byte) (
 	return o, err
 }
 
-// A writer that believes it is the only one is paused in the middle of a create, before it is sent or after it has
-// landed, while another goes on and even trims the log; then it resumes. Its request is in the log once or not at all,
-// as it says.
+// A writer is paused during a Create, either before the request is sent or after it was applied.
+// Meanwhile another writer continues, and may trim the log. After the first writer resumes, its
+// request must be in the log at most once, consistent with the outcome that it reports.
 func testWriterPaused(t *testing.T, c *etcd.Cluster) {
 	for _, where := range []string{"before", "after"} {
 		for _, trims := range []bool{false, true} {
@@ -220,7 +225,7 @@ func pauseWriter(t *testing.T, ownerEngine, otherEngine *etcdlog.Log, where stri
 	must(t, err)
 	defer owner.Close()
 	release := sync.OnceFunc(func() { close(gate) })
-	defer release() // else Close would wait for ever where the test has failed
+	defer release() // otherwise Close would block forever if the test fails
 	var h enginetest.History
 	done := make(chan struct{})
 	go func() {
@@ -241,7 +246,8 @@ func pauseWriter(t *testing.T, ownerEngine, otherEngine *etcdlog.Log, where stri
 	release()
 	<-done
 	must(t, h.Propose(ctx, other, "after"))
-	// Where the slots that would tell are gone, one more outcome is unknown: what follows goes on.
+	// After a trim, this outcome may be unknown too, because the slots that would show it are gone.
+	// The request after it must succeed.
 	if err := h.Propose(ctx, owner, "the owner's next"); err != nil && !trims {
 		t.Error(err)
 	}
@@ -260,7 +266,7 @@ func pauseWriter(t *testing.T, ownerEngine, otherEngine *etcdlog.Log, where stri
 	}
 }
 
-// commandsAfter returns the commands of the slots after one.
+// commandsAfter returns the commands of all slots after the given one.
 func commandsAfter(t *testing.T, ctx context.Context, e live.Engine, slot uint64) (items []string) {
 	t.Helper()
 	for {
@@ -310,7 +316,7 @@ type stalledWithSnapshots struct {
 	*snapshots
 }
 
-// A full etcd refuses creates, says so truthfully, and is still read.
+// A full etcd rejects new slots with the correct outcome, and still serves reads.
 func TestFullEtcdRejectsWrites(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1, QuotaBytes: 8 << 20})
@@ -343,12 +349,13 @@ func TestFullEtcdRejectsWrites(t *testing.T) {
 	}
 }
 
-// Real etcd refuses a request beyond its limit before anything else.
+// A real etcd rejects an oversized request without applying it.
 func TestOversizedSlotIsNotApplied(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1})
 	log := open(t, c.Endpoints(), "large")
-	for _, size := range []int{1600 << 10, 3 << 20} { // refused by the server, and by what carries requests to it
+	// The server rejects the first size, and its gRPC layer the second.
+	for _, size := range []int{1600 << 10, 3 << 20} {
 		o, err := log.Create(t.Context(), 1, make([]byte, size))
 		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrTooLarge) {
 			t.Errorf("%d bytes: %v, %v; want not_applied, %v", size, o, err, sharedlog.ErrTooLarge)

@@ -41,7 +41,7 @@ func TestObjects(t *testing.T) {
 	}
 }
 
-// Compacting again, as when two processes do, is no error.
+// Compacting a revision again is not an error, because two processes may do so.
 func TestCompact(t *testing.T) {
 	c := startCluster(t)
 	for range 3 {
@@ -61,7 +61,8 @@ func TestCompact(t *testing.T) {
 	}
 }
 
-// A log that was restored from a backup after somebody looked which slots to trim keeps all that it has.
+// If the log is restored from a backup after a process has chosen the slots to trim, Trim deletes
+// nothing.
 func TestTrimAfterRestoreDeletesNothing(t *testing.T) {
 	f := newFake()
 	log := open(t, []string{f.serve(t)}, "p")

@@ -19,8 +19,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// Three logs over two gateways that mistreat every third request, in all ways at random: nothing acknowledged is lost,
-// nothing doubled, nothing refused appears.
+// Three replicas use two gateways that inject a random fault into every third request. No
+// acknowledged request may be lost or duplicated, and no rejected request may appear in the log.
 func TestRandomGatewayFaults(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 2, 300) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
@@ -30,7 +30,7 @@ func TestRandomGatewayFaults(t *testing.T) {
 	}
 }
 
-// An engine that claims to know is caught.
+// The same test must catch an engine that guesses unknown outcomes.
 func TestRandomGatewayFaultsCatchGuesser(t *testing.T) {
 	for _, guess := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
 		t.Run(guess.String(), func(t *testing.T) {
@@ -73,6 +73,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 		if rng.IntN(3) > 0 {
 			return noFault
 		}
+		// Hangs are slow, so inject only a quarter of them.
 		if c := fault(rng.IntN(int(faultCount))); c != hangs && c != hangsThenApplies || rng.IntN(4) == 0 {
 			return c
 		}
@@ -84,7 +85,8 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 	for caller := range 6 {
 		wg.Go(func() {
 			for i := range 15 {
-				h.Propose(ctx, logs[(caller+i)%len(logs)], fmt.Sprint(caller, " ", i)) // its error is the history's
+				// The history records the error.
+				h.Propose(ctx, logs[(caller+i)%len(logs)], fmt.Sprint(caller, " ", i))
 				if done.Add(1)%10 == 0 {
 					f.saveStaleState()
 				}

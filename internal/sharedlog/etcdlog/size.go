@@ -11,14 +11,15 @@ import (
 	"strings"
 )
 
-// Size is that of the fullest server's database: the first to reach its quota ends the writes of all.
+// Size describes the database of the fullest server. The first server to reach its quota stops
+// writes for the entire cluster.
 type Size struct {
-	Bytes int64 // of the file, which the quota is about
-	InUse int64 // of it; the rest is free for what comes, and only a defragmentation gives it back
-	Quota int64 // 0: unknown
+	Bytes int64 // size of the database file, to which the quota applies
+	InUse int64 // bytes in use; etcd reuses the rest, but only defragmentation shrinks the file
+	Quota int64 // 0 if unknown
 }
 
-// QuotaUsed says how much of the quota is used, 1 being all; 0 if it is unknown.
+// QuotaUsed returns the used fraction of the quota, or 0 if the quota is unknown.
 func (s Size) QuotaUsed() float64 {
 	if s.Quota <= 0 {
 		return 0
@@ -26,8 +27,9 @@ func (s Size) QuotaUsed() float64 {
 	return float64(s.Bytes) / float64(s.Quota)
 }
 
-// Size asks all servers, and returns an error if none tells. It reads their metrics, which etcd shows to every client:
-// /v3/maintenance/status has no quota before 3.6, and is for administrators in newer versions.
+// Size queries all servers and returns the size of the fullest one. It fails only if no server
+// responds. It reads their metrics, which every client may see. /v3/maintenance/status has no quota
+// before etcd 3.6, and newer versions restrict it to administrators.
 func (c *Cluster) Size(ctx context.Context) (Size, error) {
 	var largest Size
 	var errs []error

@@ -2,18 +2,18 @@ package etcdlog
 
 import "bytes"
 
-// headBytes from its start tell a slot from every other: those of a sharedlog.Batch name its writer, count the writer's
-// batches, and have the hash of the slot before.
+// headBytes is the length of the prefix that identifies a slot. In a sharedlog.Batch, these bytes
+// contain the writer, its batch counter and the hash of the previous slot.
 const headBytes = 80
 
-// tail is the newest slot that was read or created here.
+// tail is the newest slot that this Log has read or created.
 type tail struct {
 	slot      uint64
-	head      []byte // the slot, or its first headBytes if it has more; nil: the slot before the next one was trimmed
-	truncated bool   // the slot has more
+	head      []byte // the first headBytes of the slot at most; nil if the content is unknown because of a trim
+	truncated bool   // the slot is longer than head
 }
 
-// advanceTail remembers a slot, unless a newer one is known.
+// advanceTail records a slot as the tail, unless a newer one is known.
 func (l *Log) advanceTail(slot uint64, data []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -22,7 +22,8 @@ func (l *Log) advanceTail(slot uint64, data []byte) {
 	}
 }
 
-// previousSlotConditions returns the conditions that the slot before a new one is still what it was here; none if it is not known.
+// previousSlotConditions returns transaction conditions that hold if the slot before slot still
+// matches the tail. It returns none if this Log does not know that slot's content.
 func (l *Log) previousSlotConditions(slot uint64) []condition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,6 +34,7 @@ func (l *Log) previousSlotConditions(slot uint64) []condition {
 	if !l.tail.truncated {
 		return []condition{{Key: key, Target: "VALUE", Result: "EQUAL", Value: head}}
 	}
+	// etcd cannot test for a prefix, so require the value to sort between head and the next prefix.
 	conditions := []condition{{Key: key, Target: "VALUE", Result: "GREATER", Value: head}}
 	if end := afterPrefix(head); end != nil {
 		conditions = append(conditions, condition{Key: key, Target: "VALUE", Result: "LESS", Value: end})
@@ -40,7 +42,8 @@ func (l *Log) previousSlotConditions(slot uint64) []condition {
 	return conditions
 }
 
-// afterPrefix returns the least bytes above all that begin with prefix; nil when there are none.
+// afterPrefix returns the smallest byte string that sorts after all strings with this prefix, or
+// nil if there is none.
 func afterPrefix(prefix []byte) []byte {
 	for i := len(prefix) - 1; i >= 0; i-- {
 		if prefix[i] < 0xff {

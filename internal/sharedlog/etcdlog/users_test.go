@@ -19,19 +19,21 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// userPassword has what must not be taken for anything else on its way.
+// userPassword contains characters that are special in URLs and JSON.
 const userPassword = `p@ss/w:rd "%41`
 
-// fakeUsers is etcd's authentication with one user, "pay". The zero value is off.
+// fakeUsers simulates etcd's authentication with one user, "pay". The zero value disables
+// authentication.
 type fakeUsers struct {
 	enabled      bool
-	token        string // that is good; "": none
+	token        string // the valid token, if any
 	issued       int
-	staleMessage string // what is said to a token that is not good; "": what etcd says to an expired one
-	denyMessage  string // what is said to all but authentication, if set
+	staleMessage string // if set, replaces etcd's usual error for an invalid token
+	denyMessage  string // if set, the error for all authenticated requests
 }
 
-// authorize answers authentication, and whoever may not come in; a status of 0 lets the request pass.
+// authorize returns the response to an authentication request or an unauthorized request. A status
+// of 0 means that the request may proceed.
 func (u *fakeUsers) authorize(r *http.Request, body []byte) (status int, reply string) {
 	errorReply := func(status, code int, message string) (int, string) {
 		return status, fmt.Sprintf(`{"error":%q,"message":%[1]q,"code":%d}`, message, code)
@@ -63,7 +65,6 @@ func (u *fakeUsers) authorize(r *http.Request, body []byte) (status int, reply s
 	return 0, ""
 }
 
-// updateUsers changes the users.
 func (f *fake) updateUsers(change func(u *fakeUsers)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,7 +89,8 @@ func logOf(t testing.TB, c *etcdlog.Cluster, prefix string) *etcdlog.Log {
 	return log
 }
 
-// Logs share a token. One that ended, for whatever reason, is replaced, and no request fails for that.
+// The logs of a cluster share one token. If it becomes invalid for any reason, it is replaced and
+// no request fails.
 func TestInvalidTokenIsRenewed(t *testing.T) {
 	f := newFake()
 	c := connect(t, etcdlog.Config{Endpoints: []string{f.serve(t)}, User: "pay", Password: userPassword})
@@ -115,7 +117,7 @@ func TestInvalidTokenIsRenewed(t *testing.T) {
 	}
 }
 
-// A server that knows no token at all did nothing: the next may.
+// A server that rejects every token has not applied the request, so the next server is tried.
 func TestTokenUnknownToOneServer(t *testing.T) {
 	rejecting, f := newFake(), newFake()
 	rejecting.users.enabled, f.users.enabled = true, true
@@ -138,7 +140,8 @@ func TestTokenUnknownToOneServer(t *testing.T) {
 	}
 }
 
-// wantRefused checks that a log takes and shows nothing, and says why in etcd's words and without the password.
+// wantRefused checks that Create and Get both fail with ErrRefused, and that the errors contain
+// message but not the password.
 func wantRefused(t *testing.T, log *etcdlog.Log, message string) {
 	t.Helper()
 	o, err := log.Create(t.Context(), 1, []byte("1"))
@@ -165,12 +168,13 @@ func TestAuthErrorsAreNotRetried(t *testing.T) {
 		f.updateUsers(func(u *fakeUsers) { u.denyMessage = message })
 		wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: userPassword}), "pay"), message)
 	}
-	if got := f.requests - before; got != 6 { // each time a token, a create and a read
+	if got := f.requests - before; got != 6 { // a token request, a Create and a Get for each message
 		t.Errorf("%d requests, want 6: what one server refuses the others would, too", got)
 	}
 }
 
-// Without trust nothing is sent, and that is said as TLS says it. One server that is trusted is enough.
+// If a certificate is rejected, the request is not applied and the error has the TLS message. One
+// trusted server is enough.
 func TestCertificates(t *testing.T) {
 	files := etcdtest.NewCertificates(t)
 	f, secure := newFake(), files.Client(t)
@@ -181,7 +185,7 @@ func TestCertificates(t *testing.T) {
 	endpoints := []string{strings.TrimPrefix(server.URL, "https://")}
 	testCertificates(t, files, endpoints, etcdlog.Config{})
 	other := newFake()
-	untrusted := httptest.NewTLSServer(other) // with a certificate of nobody's
+	untrusted := httptest.NewTLSServer(other) // its certificate is from an unknown authority
 	defer untrusted.Close()
 	unknown := strings.TrimPrefix(untrusted.URL, "https://")
 	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), unknown}, TLS: secure}), "none"), "unknown authority")
@@ -202,7 +206,7 @@ func testCertificates(t *testing.T, files etcdtest.Certificates, endpoints []str
 	config.TLS.Certificates = nil
 	log := logOf(t, connect(t, config), "pay/none")
 	wantRefused(t, log, "certificate")
-	for range 10 { // the server hangs up while a large slot is still being sent
+	for range 10 { // the server closes the connection while a large slot is still being sent
 		if o, err := log.Create(t.Context(), 1, make([]byte, 500_000)); o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrRefused) {
 			t.Fatalf("a large slot without a certificate: %v %v, want it refused", o, err)
 		}

@@ -17,7 +17,7 @@ const (
 	floorKeys     = "floor"
 	numberDigits  = 20
 	afterNumbers  = "/:" // sorts after the slash and any digit
-	maxErrorBytes = 512  // of the server's message in an error
+	maxErrorBytes = 512  // limits the server's message in an error
 )
 
 var (
