@@ -145,7 +145,8 @@ func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string
 	defer timer.Stop()
 	var connected atomic.Bool
 	trace := httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
-	traced, url := httptrace.WithClientTrace(ctx, &trace), c.scheme+"://"+endpoint+path
+	traced := httptrace.WithClientTrace(ctx, &trace)
+	url := c.scheme + "://" + endpoint + path
 	r, err := http.NewRequestWithContext(traced, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", endpoint, errUnsent, err)

@@ -203,7 +203,8 @@ func (l *Log) interpretReply(endpoint string, reply txnReply, slot uint64, data 
 	if stored := l.cacheSlots(slot, reads[0].Range.KVs); stored != nil {
 		return outcomeForExisting(stored, data), nil
 	}
-	floor, previousUnchanged := l.highestFloor(reads[1].Range.KVs), reads[2].Txn.Succeeded
+	floor := l.highestFloor(reads[1].Range.KVs)
+	previousUnchanged := reads[2].Txn.Succeeded
 	switch {
 	case floor > slot:
 		return sharedlog.Taken, nil
@@ -309,7 +310,11 @@ func (l *Log) read(ctx context.Context, slot uint64, batch int) (found readResul
 		return found, err
 	}
 	parts := reply.Responses
-	if reply.Succeeded && len(parts) != 2 || !reply.Succeeded && len(parts) != 3 || parts[0].Range == nil || parts[1].Range == nil {
+	wantParts := 2
+	if !reply.Succeeded {
+		wantParts = 3 // see readRequest
+	}
+	if len(parts) != wantParts || parts[0].Range == nil || parts[1].Range == nil {
 		return found, errors.New("invalid response: the reads do not match the transaction's result")
 	}
 	return readResult{parts[0].Range.KVs, parts[1].Range.KVs, reply.Succeeded}, nil

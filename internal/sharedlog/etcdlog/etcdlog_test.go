@@ -74,7 +74,7 @@ func TestBadConfig(t *testing.T) {
 	cluster := connect(t, etcdlog.Config{Endpoints: []string{"a:1"}})
 	for _, prefix := range []string{"", "/p", "p/", strings.Repeat("p", 513)} {
 		if _, err := cluster.Log(prefix); err == nil || !strings.Contains(err.Error(), "prefix") {
-			t.Errorf("Log(%q): %v", prefix, err)
+			t.Errorf("Log(%q) = %v, want an error about the prefix", prefix, err)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 			writer, other := open(t, endpoints, prefix), open(t, endpoints, prefix)
 			for slot := uint64(1); slot <= slots; slot++ {
 				if o := enginetest.Create(t, writer, slot, slotData(slot, "a")); o != sharedlog.Created {
-					t.Fatal(o)
+					t.Fatalf("Create(%d) = %v, want created", slot, o)
 				}
 			}
 			switch {
@@ -135,14 +135,17 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 				deletePrefix(t, endpoints[0], prefix)
 				for slot := uint64(1); slot <= slots-5+c.rewritten; slot++ {
 					if o := enginetest.Create(t, other, slot, slotData(slot, "b")); o != sharedlog.Created {
-						t.Fatal(o)
+						t.Fatalf("Create(%d) by the other writer = %v, want created", slot, o)
 					}
 				}
 			}
 			_, err := writer.Get(t.Context(), slots+1)
-			if lost, absent := errors.Is(err, sharedlog.ErrAhead), errors.Is(err, sharedlog.ErrAbsent); lost != (c.want == sharedlog.NotApplied) ||
-				absent != (c.want == sharedlog.Created) {
-				t.Errorf("%s after %d slots: the next slot is %v", name, slots, err)
+			lost := errors.Is(err, sharedlog.ErrAhead)
+			absent := errors.Is(err, sharedlog.ErrAbsent)
+			wantLost := c.want == sharedlog.NotApplied
+			wantAbsent := c.want == sharedlog.Created
+			if lost != wantLost || absent != wantAbsent {
+				t.Errorf("%s after %d slots: Get(next slot) = %v, want ErrAhead: %v, ErrAbsent: %v", name, slots, err, wantLost, wantAbsent)
 			}
 			o, err := writer.Create(t.Context(), slots+1, []byte("next"))
 			if o == sharedlog.Unknown && c.trim {
@@ -150,7 +153,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 			}
 			stopped := errors.Is(err, sharedlog.ErrStopped) && errors.Is(err, sharedlog.ErrAhead)
 			if o != c.want || stopped != (o == sharedlog.NotApplied) {
-				t.Errorf("%s after %d slots: %v, %v; want %v", name, slots, o, err, c.want)
+				t.Errorf("%s after %d slots: Create(next slot) = %v, %v; want %v", name, slots, o, err, c.want)
 			}
 		}
 	}
@@ -176,7 +179,7 @@ func TestTrimOfManySlots(t *testing.T) {
 		t.Errorf("%d keys are left, want a slot and the floor", len(f.Keys))
 	}
 	if o, err := log.Create(t.Context(), 7, []byte("late")); o != sharedlog.Taken || err != nil {
-		t.Errorf("a create below the floor is %v, %v", o, err)
+		t.Errorf("Create() below the floor = %v, %v; want taken", o, err)
 	}
 }
 
@@ -194,7 +197,7 @@ func TestReadsAhead(t *testing.T) {
 	before := f.requests
 	for slot := uint64(1); slot <= slots; slot++ {
 		if data, err := reader.Get(t.Context(), slot); err != nil || string(data) != fmt.Sprint(slot) {
-			t.Fatalf("slot %d: %q, %v", slot, data, err)
+			t.Fatalf("Get(%d) = %q, %v; want the slot's number", slot, data, err)
 		}
 	}
 	if n := f.requests - before; n > maxRequests {
@@ -203,7 +206,7 @@ func TestReadsAhead(t *testing.T) {
 	before = f.requests
 	for slot := uint64(1); slot <= slots; slot++ {
 		if o, err := lateWriter.Create(t.Context(), slot, []byte("late")); o != sharedlog.Taken {
-			t.Fatalf("slot %d: %v, %v", slot, o, err)
+			t.Fatalf("Create(%d) = %v, %v; want taken", slot, o, err)
 		}
 		if _, err := lateWriter.Get(t.Context(), slot); err != nil {
 			t.Fatal(err)
@@ -240,23 +243,23 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		cause   string
 		written bool // the slot has the data in the end
 	}{
-		{"honest", nil, created, "", true},
-		{"refuses", []fault{unavailable}, unknown, `503 "etcdserver: request timed out"`, false},
-		{"refusesNewly", []fault{unavailableNewFormat}, unknown, `503 "etcdserver: request timed out"`, false},
+		{"no fault", nil, created, "", true},
+		{"unavailable", []fault{unavailable}, unknown, `503 "etcdserver: request timed out"`, false},
+		{"unavailableNewFormat", []fault{unavailableNewFormat}, unknown, `503 "etcdserver: request timed out"`, false},
 		{"appliesLater", []fault{appliesLater}, unknown, "503", true},
-		{"losesAnswer", []fault{losesReply}, unknown, "EOF", true},
-		{"cutsAnswer", []fault{truncatesReply}, unknown, "unexpected end of JSON input", true},
+		{"losesReply", []fault{losesReply}, unknown, "EOF", true},
+		{"truncatesReply", []fault{truncatesReply}, unknown, "unexpected end of JSON input", true},
 		{"hangs", []fault{hangs}, unknown, "canceled", false},
-		{"hangsAndLater", []fault{hangsThenApplies}, unknown, "canceled", true},
-		{"doubles", []fault{appliesTwice}, created, "", true},
+		{"hangsThenApplies", []fault{hangsThenApplies}, unknown, "canceled", true},
+		{"appliesTwice", []fault{appliesTwice}, created, "", true},
 		{"omitsSuccess", []fault{omitsSuccess}, unknown, "failed without its reads", true},
 		{"sendsNothing", []fault{sendsNothing}, unknown, "failed without its reads", true},
 		{"sendsHTML", []fault{sendsHTML}, unknown, "invalid character", false},
-		{"fillsUp", []fault{appliesButFull}, created, "", true},
-		{"claimsFull", []fault{rejectsAsFull}, notApplied, "database space exceeded", false},
-		{"claimsFull, then hangs", []fault{rejectsAsFull, hangs}, unknown, "database space exceeded", false},
-		{"fillsUp, then reads stale", []fault{appliesButFull, noFault, readsStale}, unknown, "was stale", true},
-		{"claimsFull, then reads stale", []fault{rejectsAsFull, noFault, readsStale}, unknown, "was stale", false},
+		{"appliesButFull", []fault{appliesButFull}, created, "", true},
+		{"rejectsAsFull", []fault{rejectsAsFull}, notApplied, "database space exceeded", false},
+		{"rejectsAsFull, then hangs", []fault{rejectsAsFull, hangs}, unknown, "database space exceeded", false},
+		{"appliesButFull, then reads stale", []fault{appliesButFull, noFault, readsStale}, unknown, "was stale", true},
+		{"rejectsAsFull, then reads stale", []fault{rejectsAsFull, noFault, readsStale}, unknown, "was stale", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFake()
@@ -279,10 +282,10 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 				err = errors.New("")
 			}
 			if got != c.want || (err.Error() == "") != (c.cause == "") || !strings.Contains(err.Error(), c.cause) {
-				t.Errorf("Create is %v, %v; want %v, %q", got, err, c.want, c.cause)
+				t.Errorf("Create() = %v, %v; want %v, %q", got, err, c.want, c.cause)
 			}
 			if want := c.want == notApplied; errors.Is(err, sharedlog.ErrFull) != want && len(c.faults) == 1 {
-				t.Errorf("error %v: full is %v", err, !want)
+				t.Errorf("Create() = %v; errors.Is(ErrFull) = %v, want the opposite", err, !want)
 			}
 			if slices.Contains(c.faults, hangsThenApplies) {
 				<-f.hangEnded
@@ -293,7 +296,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 				next = taken
 			}
 			if got, err := log.Create(t.Context(), 1, []byte("other")); got != next {
-				t.Errorf("the next create is %v, %v; want %v", got, err, next)
+				t.Errorf("the next Create() = %v, %v; want %v", got, err, next)
 			}
 		})
 	}
@@ -304,7 +307,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 func TestRefusedConnections(t *testing.T) {
 	closedPorts := []string{servetest.Nobody(t), servetest.Nobody(t)}
 	if o, err := open(t, closedPorts, "p").Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
-		t.Errorf("nobody listens: %v, %v; want not_applied", o, err)
+		t.Errorf("Create() with only closed ports = %v, %v; want not_applied", o, err)
 	}
 	f := newFake()
 	log := open(t, append(closedPorts, f.serve(t)), "p")
@@ -313,20 +316,20 @@ func TestRefusedConnections(t *testing.T) {
 	// prove nothing.
 	f.setFaults(faultOnce(unavailable))
 	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || err == nil {
-		t.Errorf("one was sent something: %v, %v; want unknown", o, err)
+		t.Errorf("Create() after one endpoint timed out = %v, %v; want unknown", o, err)
 	}
 	f.setFaults(faultOnce(unavailable))
 	log = open(t, []string{f.serve(t), f.serve(t)}, "p")
 	f.setFaults(faultSequence(unavailable, rejectsAsFull))
 	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || !errors.Is(err, sharedlog.ErrFull) {
-		t.Errorf("one was sent something, the other is full: %v, %v; want unknown", o, err)
+		t.Errorf("Create() after one endpoint timed out and the other was full = %v, %v; want unknown", o, err)
 	}
 	f.setFaults(faultOnce(unavailable))
 	enginetest.MustCreate(t, log, 2, []byte("x"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if o, err := log.Create(ctx, 3, []byte("x")); o != sharedlog.NotApplied || !errors.Is(err, context.Canceled) {
-		t.Errorf("given up before it began: %v, %v; want not_applied", o, err)
+		t.Errorf("Create() with a canceled context = %v, %v; want not_applied", o, err)
 	}
 	if data, err := log.Get(ctx, 3); !errors.Is(err, context.Canceled) {
 		t.Errorf("Get: %q, %v; want %v", data, err, context.Canceled)
@@ -354,7 +357,7 @@ func TestCreateTimesOutOnEachEndpoint(t *testing.T) {
 			start := time.Now()
 			outcome, err := log.Create(t.Context(), 1, make([]byte, size))
 			if perAttempt := time.Since(start) / 3; outcome != sharedlog.Unknown || network.requests != 3 || perAttempt < minWait || perAttempt > minWait+time.Second {
-				t.Errorf("%d bytes: %v, %v after %d tries of %v; want unknown after 3 of %v or a little more", size, outcome, err, network.requests, perAttempt, minWait)
+				t.Errorf("Create() of %d bytes = %v, %v after %d attempts of %v; want unknown after 3 of %v or a little more", size, outcome, err, network.requests, perAttempt, minWait)
 			}
 		})
 	}
@@ -396,7 +399,7 @@ func TestLargeSlotOnSlowNetwork(t *testing.T) {
 		large := bytes.Repeat([]byte("x"), 5<<18)
 		enginetest.MustCreate(t, log, 1, large)
 		if got, err := log.Get(t.Context(), 1); !bytes.Equal(got, large) {
-			t.Errorf("%d bytes, %v; want %d", len(got), err, len(large))
+			t.Errorf("Get(1) = %d bytes, %v; want %d", len(got), err, len(large))
 		}
 	})
 }
@@ -410,7 +413,7 @@ func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 	wantCreate := func(log *etcdlog.Log, slot uint64, data string, want sharedlog.Outcome) {
 		t.Helper()
 		if got, err := log.Create(t.Context(), slot, []byte(data)); got != want {
-			t.Errorf("Create(%d) is %v, %v; want %v", slot, got, err, want)
+			t.Errorf("Create(%d) = %v, %v; want %v", slot, got, err, want)
 		}
 	}
 	f.setFaults(faultOnce(losesReply))
@@ -423,7 +426,7 @@ func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 	for _, size := range []int{2 << 20, 5 << 20} {
 		o, err := a.Create(t.Context(), 2, make([]byte, size))
 		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrTooLarge) {
-			t.Errorf("%d bytes: %v, %v; want not_applied, %v", size, o, err, sharedlog.ErrTooLarge)
+			t.Errorf("Create() of %d bytes = %v, %v; want not_applied, %v", size, o, err, sharedlog.ErrTooLarge)
 		}
 	}
 }
@@ -444,7 +447,7 @@ func TestReadAheadShrinksForLargeSlots(t *testing.T) {
 	log := open(t, endpoints, "p")
 	for slot := uint64(1); slot <= slots; slot++ {
 		if data, err := log.Get(t.Context(), slot); err != nil {
-			t.Fatalf("slot %d: %d bytes, %v", slot, len(data), err)
+			t.Fatalf("Get(%d) = %d bytes, %v; want no error", slot, len(data), err)
 		}
 	}
 	lateWriter := open(t, endpoints, "p")
@@ -456,10 +459,10 @@ func TestReadAheadShrinksForLargeSlots(t *testing.T) {
 			o, err = lateWriter.Create(t.Context(), slot, []byte("late"))
 		}
 		if o != sharedlog.Taken {
-			t.Fatalf("slot %d: %v, %v", slot, o, err)
+			t.Fatalf("Create(%d) = %v, %v; want taken", slot, o, err)
 		}
 	}
 	if unknown > 2 {
-		t.Errorf("%d creates needed another try, want few", unknown)
+		t.Errorf("%d creates needed a second attempt, want at most 2", unknown)
 	}
 }

@@ -143,15 +143,15 @@ func testQuorumLost(t *testing.T, c *etcd.Cluster) {
 			outcome, err = engine.Create(l.ctx, 1, payload)
 		}
 		if outcome != sharedlog.Unknown || err == nil {
-			t.Errorf("a create without a majority is %v, %v; want unknown", outcome, err)
+			t.Errorf("Create() without a majority = %v, %v; want unknown", outcome, err)
 		}
 		if data, err := engine.Get(l.ctx, 1); err == nil || errors.Is(err, sharedlog.ErrAbsent) {
-			t.Errorf("a get without a majority is %q, %v", data, err)
+			t.Errorf("Get() without a majority = %q, %v; want an error other than ErrAbsent", data, err)
 		}
 	}
 	must(t, c.Kill(2))
 	if outcome, err := engine.Create(l.ctx, 1, payload); outcome != sharedlog.NotApplied || err == nil {
-		t.Errorf("a create with no server is %v, %v; want not_applied", outcome, err)
+		t.Errorf("Create() with no server = %v, %v; want not_applied", outcome, err)
 	}
 	for node := range 3 {
 		must(t, c.Launch(node))
@@ -166,7 +166,7 @@ func testQuorumLost(t *testing.T, c *etcd.Cluster) {
 	// No other writer uses this log, so a retry succeeds whether or not the earlier attempts were
 	// applied.
 	if outcome, err := engine.Create(l.ctx, 1, payload); outcome != sharedlog.Created {
-		t.Errorf("the same create with a majority is %v, %v; want created", outcome, err)
+		t.Errorf("Create() retried with a majority = %v, %v; want created", outcome, err)
 	}
 }
 
@@ -329,7 +329,7 @@ func TestFullEtcdRejectsWrites(t *testing.T) {
 			continue
 		}
 		if outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
-			t.Fatalf("slot %d: %v, %v; want created until %v", slot, outcome, err, sharedlog.ErrFull)
+			t.Fatalf("Create(%d) = %v, %v; want created or %v", slot, outcome, err, sharedlog.ErrFull)
 		}
 		break
 	}
@@ -337,15 +337,15 @@ func TestFullEtcdRejectsWrites(t *testing.T) {
 	other := open(t, c.Endpoints(), "full")
 	for s := uint64(1); s < slot; s++ {
 		if got, err := other.Get(t.Context(), s); err != nil || !bytes.Equal(got, data(s)) {
-			t.Errorf("slot %d: %d bytes, %v", s, len(got), err)
+			t.Errorf("Get(%d) = %d bytes, %v; want the written data", s, len(got), err)
 		}
 		uncached := open(t, c.Endpoints(), "full")
 		if outcome, err := uncached.Create(t.Context(), s, []byte("x")); outcome != sharedlog.Taken {
-			t.Errorf("slot %d again: %v, %v; want taken", s, outcome, err)
+			t.Errorf("second Create(%d) = %v, %v; want taken", s, outcome, err)
 		}
 	}
 	if got, err := other.Get(t.Context(), slot); !errors.Is(err, sharedlog.ErrAbsent) {
-		t.Errorf("slot %d was refused: %d bytes, %v", slot, len(got), err)
+		t.Errorf("Get(%d) of the rejected slot = %d bytes, %v; want ErrAbsent", slot, len(got), err)
 	}
 }
 
@@ -358,7 +358,7 @@ func TestOversizedSlotIsNotApplied(t *testing.T) {
 	for _, size := range []int{1600 << 10, 3 << 20} {
 		o, err := log.Create(t.Context(), 1, make([]byte, size))
 		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrTooLarge) {
-			t.Errorf("%d bytes: %v, %v; want not_applied, %v", size, o, err, sharedlog.ErrTooLarge)
+			t.Errorf("Create() of %d bytes = %v, %v; want not_applied, %v", size, o, err, sharedlog.ErrTooLarge)
 		}
 	}
 	enginetest.MustCreate(t, log, 1, make([]byte, live.LargeBatchBytes))

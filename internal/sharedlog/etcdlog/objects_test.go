@@ -28,16 +28,16 @@ func TestObjects(t *testing.T) {
 	}
 	must(t, o.Delete(t.Context(), "x/", "x/3"))
 	if names, err := o.Names(t.Context(), "x/", "z"); !slices.Equal(names, []string{"x/3", "y"}) || err != nil {
-		t.Errorf("names %q, %v", names, err)
+		t.Errorf("Names() after Delete = %q, %v; want x/3 and y", names, err)
 	}
 	if names, err := neighbor.Names(t.Context(), "x/", "y"); len(names) != 3 || err != nil {
-		t.Errorf("names beside %q, %v", names, err)
+		t.Errorf("Names() under the neighboring prefix = %q, %v; want 3 names", names, err)
 	}
 	if data, err := o.Get(t.Context(), "x/3"); string(data) != "x/3" || err != nil {
-		t.Errorf("x/3 is %q, %v", data, err)
+		t.Errorf("Get(x/3) = %q, %v; want x/3", data, err)
 	}
 	if _, err := o.Get(t.Context(), "x/1"); !errors.Is(err, sharedlog.ErrAbsent) || !strings.Contains(err.Error(), "x/1") {
-		t.Errorf("x/1: %v", err)
+		t.Errorf("Get(x/1) = %v, want ErrAbsent with the object's name", err)
 	}
 }
 
@@ -49,7 +49,7 @@ func TestCompact(t *testing.T) {
 	}
 	revision, err := c.Revision(t.Context(), "a")
 	if err != nil || revision < 3 {
-		t.Fatal(revision, err)
+		t.Fatalf("Revision() = %d, %v; want at least 3", revision, err)
 	}
 	for _, upto := range []int64{revision - 1, revision, revision - 1} {
 		if err := c.Compact(t.Context(), upto); err != nil {
@@ -57,7 +57,7 @@ func TestCompact(t *testing.T) {
 		}
 	}
 	if err := c.Compact(t.Context(), revision+9); err == nil {
-		t.Error("compacted up to a revision that is yet to come")
+		t.Error("Compact() of a future revision succeeded, want an error")
 	}
 }
 
@@ -75,6 +75,6 @@ func TestTrimAfterRestoreDeletesNothing(t *testing.T) {
 	log = open(t, []string{f.serve(t)}, "p")
 	fill(t, log, 5, "new")
 	if err := trimming.Trim(t.Context(), 4); !errors.Is(err, sharedlog.ErrAhead) || len(f.Keys) != 5 {
-		t.Errorf("%d slots are left, %v", len(f.Keys), err)
+		t.Errorf("%d slots are left and Trim() = %v, want 5 and ErrAhead", len(f.Keys), err)
 	}
 }

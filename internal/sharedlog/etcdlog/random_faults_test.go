@@ -43,7 +43,7 @@ func TestRandomGatewayFaultsCatchGuesser(t *testing.T) {
 					return
 				}
 			}
-			t.Errorf("20 seeds from %d on find nothing", first)
+			t.Errorf("20 seeds from %d on found no violation, want the mutant to be caught", first)
 		})
 	}
 }

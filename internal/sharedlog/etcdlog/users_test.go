@@ -108,7 +108,7 @@ func TestInvalidTokenIsRenewed(t *testing.T) {
 		for k, log := range logs {
 			enginetest.MustCreate(t, log, uint64(i+1), []byte{byte(i)})
 			if _, err := log.Get(t.Context(), uint64(i+2)); !errors.Is(err, sharedlog.ErrAbsent) {
-				t.Errorf("change %d, log %d: %v", i, k, err)
+				t.Errorf("change %d, log %d: Get(next slot) = %v, want ErrAbsent", i, k, err)
 			}
 		}
 	}
@@ -135,7 +135,7 @@ func TestTokenUnknownToOneServer(t *testing.T) {
 	}{{onlyRejecting, sharedlog.NotApplied}, {append(onlyRejecting, f.serve(t)), sharedlog.Created}} {
 		log := logOf(t, connect(t, etcdlog.Config{Endpoints: tt.endpoints, User: "pay", Password: userPassword}), "pay")
 		if o, err := log.Create(t.Context(), 1, []byte("1")); o != tt.want || errors.Is(err, sharedlog.ErrRefused) {
-			t.Errorf("with %d servers: %v %v, want %v", len(tt.endpoints), o, err, tt.want)
+			t.Errorf("Create() with %d servers = %v, %v; want %v", len(tt.endpoints), o, err, tt.want)
 		}
 	}
 }
@@ -147,11 +147,11 @@ func wantRefused(t *testing.T, log *etcdlog.Log, message string) {
 	o, err := log.Create(t.Context(), 1, []byte("1"))
 	_, getErr := log.Get(t.Context(), 1)
 	if o != sharedlog.NotApplied {
-		t.Errorf("outcome %v, want %v", o, sharedlog.NotApplied)
+		t.Errorf("Create() = %v, want %v", o, sharedlog.NotApplied)
 	}
 	for _, err := range []error{err, getErr} {
 		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), message) || strings.Contains(err.Error(), "w:rd") {
-			t.Errorf("%v; want %q", err, message)
+			t.Errorf("got error %v, want ErrRefused with %q and without the password", err, message)
 		}
 	}
 }
@@ -169,7 +169,7 @@ func TestAuthErrorsAreNotRetried(t *testing.T) {
 		wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: userPassword}), "pay"), message)
 	}
 	if got := f.requests - before; got != 6 { // a token request, a Create and a Get for each message
-		t.Errorf("%d requests, want 6: what one server refuses the others would, too", got)
+		t.Errorf("%d requests, want 6, because a denied request must not be sent to the other server", got)
 	}
 }
 
@@ -191,7 +191,7 @@ func TestCertificates(t *testing.T) {
 	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), unknown}, TLS: secure}), "none"), "unknown authority")
 	log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{unknown, endpoints[0]}, TLS: secure}), "two")
 	if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created || other.requests > 0 {
-		t.Errorf("with a stranger among the servers: %v %v, which got %d requests", o, err, other.requests)
+		t.Errorf("Create() with one untrusted server = %v, %v, and that server got %d requests; want created and 0", o, err, other.requests)
 	}
 }
 
@@ -208,7 +208,7 @@ func testCertificates(t *testing.T, files etcdtest.Certificates, endpoints []str
 	wantRefused(t, log, "certificate")
 	for range 10 { // the server closes the connection while a large slot is still being sent
 		if o, err := log.Create(t.Context(), 1, make([]byte, 500_000)); o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrRefused) {
-			t.Fatalf("a large slot without a certificate: %v %v, want it refused", o, err)
+			t.Fatalf("Create() of a large slot without a certificate = %v, %v; want not_applied, ErrRefused", o, err)
 		}
 	}
 }

@@ -52,7 +52,8 @@ func canTryNextEndpoint(err error) bool {
 
 // provesNotApplied reports whether an error proves that etcd has not applied a request and never will.
 func provesNotApplied(err error) bool {
-	return canTryNextEndpoint(err) || errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrTooLarge) && !errors.Is(err, errMaybeApplied)
+	rejectedForSize := errors.Is(err, sharedlog.ErrTooLarge) && !errors.Is(err, errMaybeApplied)
+	return canTryNextEndpoint(err) || errors.Is(err, sharedlog.ErrRefused) || rejectedForSize
 }
 
 // The requests of the JSON gateway. It expects bytes in base64 and 64-bit integers as strings.
@@ -141,7 +142,9 @@ func keysAbsent(key, end []byte) condition {
 // createRequest writes a slot if it is free. Otherwise it reads up to batch slots from there, the
 // floor, and whether the previous slot is unchanged.
 func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
-	slots, floor, higherFloor := l.slotsRequest(slot, batch), l.floorRequest(slot-1), l.floorRequest(slot)
+	slots := l.slotsRequest(slot, batch)
+	floor := l.floorRequest(slot - 1)
+	higherFloor := l.floorRequest(slot)
 	previousUnchanged := l.previousSlotConditions(slot)
 	return txnRequest{
 		Conditions: append([]condition{keysAbsent(l.key(slotKeys, slot), nil), keysAbsent(higherFloor.Key, higherFloor.End)}, previousUnchanged...),
