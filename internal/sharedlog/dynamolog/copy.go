@@ -50,7 +50,7 @@ func (t *Table) Bounds(ctx context.Context, names []string) ([]sharedlog.Bounds,
 }
 
 func (t *Table) readTails(ctx context.Context, names []string) ([]sharedlog.Bounds, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, trimPatience, errLate)
+	ctx, cancel := context.WithTimeoutCause(ctx, bulkTimeout, errTimeout)
 	defer cancel()
 	bounds, errs := make([]sharedlog.Bounds, len(names)), make([]error, len(names))
 	var reads sync.WaitGroup
@@ -71,14 +71,14 @@ func (t *Table) readTails(ctx context.Context, names []string) ([]sharedlog.Boun
 // the tail. It examines only the newest 64 MB of items, because a query that counts items is billed
 // like one that returns them (see Select in the reference of Query).
 func (t *Table) CountMissing(ctx context.Context, name string, first, last uint64) (uint64, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, countTimeout, errLate)
+	ctx, cancel := context.WithTimeoutCause(ctx, countTimeout, errTimeout)
 	defer cancel()
 	query := (&Log{name: name}).queryRequest(slotName(first), slotName(last), nil)
 	query.Select, query.Forward = "COUNT", new(false)
 	var count uint64
 	for range maxCountPages {
-		var page answer
-		if _, err := t.ask(ctx, "Query", query, &page); err != nil {
+		var page reply
+		if _, err := t.call(ctx, "Query", query, &page); err != nil {
 			return 0, fmt.Errorf("dynamolog: count the slots of %s: %w", name, err)
 		}
 		count += page.Count
@@ -98,15 +98,15 @@ func (t *Table) Append(ctx context.Context, name string, bounds sharedlog.Bounds
 	if err != nil || len(slots) == 0 {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, appendTimeout, errLate)
+	ctx, cancel := context.WithTimeoutCause(ctx, appendTimeout, errTimeout)
 	defer cancel()
-	if err := log.append(ctx, bounds, slots); err != nil {
+	if err := log.appendSlots(ctx, bounds, slots); err != nil {
 		return fmt.Errorf("dynamolog: append slot %d to %s: %w", bounds.Last+1, name, err)
 	}
 	return nil
 }
 
-func (l *Log) append(ctx context.Context, bounds sharedlog.Bounds, slots [][]byte) error {
+func (l *Log) appendSlots(ctx context.Context, bounds sharedlog.Bounds, slots [][]byte) error {
 	tail, err := l.readTail(ctx)
 	if err != nil {
 		return err
@@ -117,16 +117,16 @@ func (l *Log) append(ctx context.Context, bounds sharedlog.Bounds, slots [][]byt
 	if err := l.copyTail(ctx, tail); err != nil {
 		return err
 	}
-	var puts []write
+	var puts []writeRequest
 	var last entry
 	for i, data := range slots {
 		last = entry{slot: bounds.Last + 1 + uint64(i), hash: sharedlog.Sum(data)}
-		if err := l.write(ctx, &last, data); err != nil {
+		if err := l.storeData(ctx, &last, data); err != nil {
 			return err
 		}
-		own := l.key(slotName(last.slot))
-		maps.Copy(own, last.content())
-		puts = append(puts, write{Put: &put{own}})
+		slotItem := l.key(slotName(last.slot))
+		maps.Copy(slotItem, last.content())
+		puts = append(puts, writeRequest{Put: &put{slotItem}})
 	}
 	if err := l.table.writeAll(ctx, puts[:len(puts)-1]); err != nil {
 		return err
@@ -135,21 +135,21 @@ func (l *Log) append(ctx context.Context, bounds sharedlog.Bounds, slots [][]byt
 		_, err := l.replaceTail(ctx, tail, last)
 		return err
 	}
-	first := l.key(tailName)
-	maps.Copy(first, last.content())
-	first["slot"], first["floor"] = number(last.slot), number(bounds.First)
-	create := request{Item: first, Condition: "attribute_not_exists(#slot)"}
-	_, err = l.table.ask(ctx, "PutItem", create, &answer{})
+	newTail := l.key(tailName)
+	maps.Copy(newTail, last.content())
+	newTail["slot"], newTail["floor"] = number(last.slot), number(bounds.First)
+	create := request{Item: newTail, Condition: "attribute_not_exists(#slot)"}
+	_, err = l.table.call(ctx, "PutItem", create, &reply{})
 	return err
 }
 
 // writeAll is write for any number of items, with several requests at a time.
-func (t *Table) writeAll(ctx context.Context, writes []write) error {
-	for round := range slices.Chunk(writes, parallelWrites*writesMax) {
+func (t *Table) writeAll(ctx context.Context, writes []writeRequest) error {
+	for round := range slices.Chunk(writes, parallelWrites*maxBatchWrites) {
 		errs := make([]error, parallelWrites)
 		var requests sync.WaitGroup
-		for i, some := range slices.Collect(slices.Chunk(round, writesMax)) {
-			requests.Go(func() { errs[i] = t.write(ctx, some) })
+		for i, chunk := range slices.Collect(slices.Chunk(round, maxBatchWrites)) {
+			requests.Go(func() { errs[i] = t.writeBatch(ctx, chunk) })
 		}
 		requests.Wait()
 		if err := errors.Join(errs...); err != nil {

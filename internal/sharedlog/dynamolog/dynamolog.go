@@ -68,12 +68,12 @@ import (
 )
 
 const (
-	slotBytesMax   = 4 << 20         // of a slot, whose parts fit into one request
-	inlineBytesMax = 32 << 10        // of a slot without parts
-	partBytesMax   = 384 << 10       // an item may have 400 KB with its keys
-	patience       = 3 * time.Second // of a create or a get, beside what its bytes take
-	trimPatience   = time.Minute     // of a page of items that are deleted
-	nameBytesMax   = 1024            // of a partition key there may be 2048
+	maxSlotBytes     = 4 << 20         // of a slot, whose parts fit into one request
+	maxInlineBytes   = 32 << 10        // of a slot without parts
+	maxPartBytes     = 384 << 10       // an item may have 400 KB with its keys
+	operationTimeout = 3 * time.Second // of a create or a get, beside what its bytes take
+	bulkTimeout      = time.Minute     // of a page of items that are deleted
+	maxNameBytes     = 1024            // of a partition key there may be 2048
 )
 
 // Log is a log in a table. Its methods may be called by any number of goroutines.
@@ -98,9 +98,9 @@ type entry struct {
 
 // Log returns the log of a name, which has 1 to 1024 bytes. It sends nothing yet.
 func (t *Table) Log(name string) (*Log, error) {
-	if name == "" || len(name) > nameBytesMax {
+	if name == "" || len(name) > maxNameBytes {
 		return nil, fmt.Errorf("dynamolog: the log name has %d bytes, but must have 1 to %d",
-			len(name), nameBytesMax)
+			len(name), maxNameBytes)
 	}
 	return &Log{table: t, name: name}, nil
 }
@@ -120,25 +120,25 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 		return sharedlog.NotApplied, fmt.Errorf("dynamolog: create slot %d: "+
 			"invalid slot number or empty data (%d bytes)", slot, len(data))
 	}
-	if len(data) > slotBytesMax {
+	if len(data) > maxSlotBytes {
 		return sharedlog.NotApplied, fmt.Errorf("dynamolog: create slot %d: %w: %d bytes", slot, sharedlog.ErrTooLarge, len(data))
 	}
 	next := entry{slot: slot, hash: sharedlog.Sum(data)}
-	if stands, ok := l.cached(slot); ok {
-		return compare(stands, next), nil
+	if stored, ok := l.cachedEntry(slot); ok {
+		return outcomeForExisting(stored, next), nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, patience+transfer(len(data)), errLate)
+	ctx, cancel := context.WithTimeoutCause(ctx, operationTimeout+transferTime(len(data)), errTimeout)
 	defer cancel()
-	outcome, err := l.create(ctx, next, data)
+	outcome, err := l.createAfterTail(ctx, next, data)
 	if err != nil {
 		return outcome, fmt.Errorf("dynamolog: create slot %d: %w", slot, err)
 	}
 	return outcome, nil
 }
 
-func (l *Log) create(ctx context.Context, next entry, data []byte) (sharedlog.Outcome, error) {
-	if l.lastTail().slot != next.slot-1 {
-		outcome, err := l.judge(ctx, next)
+func (l *Log) createAfterTail(ctx context.Context, next entry, data []byte) (sharedlog.Outcome, error) {
+	if l.cachedTail().slot != next.slot-1 {
+		outcome, err := l.resolveOutcome(ctx, next)
 		if err == nil {
 			return outcome, nil
 		}
@@ -146,41 +146,41 @@ func (l *Log) create(ctx context.Context, next entry, data []byte) (sharedlog.Ou
 			return sharedlog.NotApplied, err
 		}
 	}
-	tail := l.lastTail()
+	tail := l.cachedTail()
 	if tail.slot != next.slot-1 {
 		return sharedlog.NotApplied, fmt.Errorf("the log ends at slot %d", tail.slot)
 	}
-	if err := l.write(ctx, &next, data); err != nil {
+	if err := l.storeData(ctx, &next, data); err != nil {
 		return sharedlog.NotApplied, err
 	}
 	if err := l.copyTail(ctx, tail); err != nil {
 		return sharedlog.NotApplied, err
 	}
-	doubt, err := l.replaceTail(ctx, tail, next)
+	uncertain, err := l.replaceTail(ctx, tail, next)
 	switch {
 	case err == nil:
 		next.floor = tail.floor
 		l.setTail(next)
-		l.know(next)
+		l.noteNewest(next)
 		return sharedlog.Created, nil
 	case errors.Is(err, errCondition):
-		return l.judge(ctx, next)
-	case doubt:
+		return l.resolveOutcome(ctx, next)
+	case uncertain:
 		return sharedlog.Unknown, err
 	}
 	return sharedlog.NotApplied, err
 }
 
-// judge says what became of a create whose slot may be there by now.
-func (l *Log) judge(ctx context.Context, next entry) (sharedlog.Outcome, error) {
-	stands, err := l.locate(ctx, next.slot)
+// resolveOutcome says what became of a create whose slot may be there by now.
+func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome, error) {
+	stored, err := l.locateSlot(ctx, next.slot)
 	switch {
 	case err == nil:
-		outcome := compare(stands, next)
+		outcome := outcomeForExisting(stored, next)
 		if outcome == sharedlog.Created {
-			l.know(next)
+			l.noteNewest(next)
 		} else if next.parts > 0 {
-			l.table.write(ctx, l.deletions(partNames(next))) // nobody will ever name them; should it fail, they go with a trim
+			l.table.writeBatch(ctx, l.deletions(partNames(next))) // nobody will ever name them; should it fail, they go with a trim
 		}
 		return outcome, nil
 	case errors.Is(err, sharedlog.ErrTrimmed):
@@ -191,9 +191,9 @@ func (l *Log) judge(ctx context.Context, next entry) (sharedlog.Outcome, error) 
 	return sharedlog.Unknown, err
 }
 
-// compare says what a slot that stands there means to the create of next.
-func compare(stands, next entry) sharedlog.Outcome {
-	if stands.hash == next.hash {
+// outcomeForExisting says what a slot that stands there means to the create of next.
+func outcomeForExisting(stored, next entry) sharedlog.Outcome {
+	if stored.hash == next.hash {
 		return sharedlog.Created // by an earlier try
 	}
 	return sharedlog.Taken
@@ -206,28 +206,28 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dynamolog: slot %d: %w", slot, err)
 	}
-	l.know(found)
+	l.noteNewest(found)
 	return data, nil
 }
 
 func (l *Log) get(ctx context.Context, slot uint64) (found entry, data []byte, err error) {
-	found, ok := l.cached(slot)
+	found, ok := l.cachedEntry(slot)
 	if !ok {
-		looking, cancel := context.WithTimeoutCause(ctx, patience, errLate)
+		locateCtx, cancel := context.WithTimeoutCause(ctx, operationTimeout, errTimeout)
 		defer cancel()
-		if found, err = l.locate(looking, slot); err != nil {
+		if found, err = l.locateSlot(locateCtx, slot); err != nil {
 			return found, nil, err
 		}
 	}
-	reading, cancel := context.WithTimeoutCause(ctx, patience+transfer(found.parts*partBytesMax), errLate)
+	readCtx, cancel := context.WithTimeoutCause(ctx, operationTimeout+transferTime(found.parts*maxPartBytes), errTimeout)
 	defer cancel()
-	data, err = l.read(reading, found)
+	data, err = l.readData(readCtx, found)
 	return found, data, err
 }
 
-// locate finds a slot, and keeps what came with it.
-func (l *Log) locate(ctx context.Context, slot uint64) (entry, error) {
-	for again := false; ; again = true {
+// locateSlot finds a slot, and keeps what came with it.
+func (l *Log) locateSlot(ctx context.Context, slot uint64) (entry, error) {
+	for retried := false; ; retried = true {
 		tail, err := l.readTail(ctx)
 		if err != nil {
 			return entry{}, err
@@ -239,9 +239,9 @@ func (l *Log) locate(ctx context.Context, slot uint64) (entry, error) {
 		case slot > tail.slot:
 			return entry{}, sharedlog.ErrAbsent
 		case slot == tail.slot:
-			l.keep(tail)
+			l.setCache(tail)
 			return tail, nil
-		case again: // it was not trimmed meanwhile
+		case retried: // it was not trimmed meanwhile
 			return entry{}, fmt.Errorf("%w: the slot is missing from a log of %d slots; "+
 				"the table may be from a backup that was taken during writes",
 				sharedlog.ErrDamaged, tail.slot)
@@ -250,8 +250,8 @@ func (l *Log) locate(ctx context.Context, slot uint64) (entry, error) {
 		if err != nil {
 			return entry{}, err
 		}
-		l.keep(append(older, tail)...)
-		if found, ok := l.cached(slot); ok {
+		l.setCache(append(older, tail)...)
+		if found, ok := l.cachedEntry(slot); ok {
 			return found, nil
 		}
 	}
@@ -273,7 +273,7 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if err := l.setFloor(ctx, floor); err != nil {
 		return fmt.Errorf("dynamolog: set the floor to %d: %w", floor, err)
 	}
-	l.keep()
+	l.setCache()
 	for _, names := range [][2]string{{partName(0), partName(floor)}, {slotName(0), slotName(floor - 1)}} {
 		if err := (Objects{l}).Delete(ctx, names[0], names[1]); err != nil {
 			return err
@@ -282,15 +282,15 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	return nil
 }
 
-func (l *Log) cached(slot uint64) (entry, bool) {
+func (l *Log) cachedEntry(slot uint64) (entry, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, ok := l.cache[slot]
 	return e, ok
 }
 
-// keep replaces the cache.
-func (l *Log) keep(entries ...entry) {
+// setCache replaces the cache.
+func (l *Log) setCache(entries ...entry) {
 	cache := make(map[uint64]entry, len(entries))
 	for _, e := range entries {
 		cache[e.slot] = e
@@ -300,8 +300,8 @@ func (l *Log) keep(entries ...entry) {
 	l.cache = cache
 }
 
-// know remembers the newest slot that the caller has.
-func (l *Log) know(e entry) {
+// noteNewest remembers the newest slot that the caller has.
+func (l *Log) noteNewest(e entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e.slot > l.newest.slot {
@@ -309,7 +309,7 @@ func (l *Log) know(e entry) {
 	}
 }
 
-func (l *Log) known() entry {
+func (l *Log) newestSeen() entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.newest
@@ -321,7 +321,7 @@ func (l *Log) setTail(e entry) {
 	l.tail = e
 }
 
-func (l *Log) lastTail() entry {
+func (l *Log) cachedTail() entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.tail

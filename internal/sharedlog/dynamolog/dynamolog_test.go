@@ -39,7 +39,7 @@ func open(t testing.TB, config dynamolog.Config, name string) *dynamolog.Log {
 	return log
 }
 
-func create(t *testing.T, log *dynamolog.Log, slot uint64, data []byte, want sharedlog.Outcome) {
+func wantCreate(t *testing.T, log *dynamolog.Log, slot uint64, data []byte, want sharedlog.Outcome) {
 	t.Helper()
 	if got, err := log.Create(t.Context(), slot, data); got != want {
 		t.Fatalf("Create(%d) is %v, %v; want %v", slot, got, err, want)
@@ -47,17 +47,17 @@ func create(t *testing.T, log *dynamolog.Log, slot uint64, data []byte, want sha
 }
 
 func TestSuite(t *testing.T) {
-	places, endpoint := 0, dynamodbtest.Start(t)
+	logCount, endpoint := 0, dynamodbtest.Start(t)
 	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
-		places++
-		name := fmt.Sprint("suite/", places)
+		logCount++
+		name := fmt.Sprint("suite/", logCount)
 		return func(t *testing.T) live.Engine {
 			return open(t, dynamolog.Config{Endpoint: endpoint, Timeout: time.Minute}, name)
 		}
 	})
 }
 
-func TestConnectRefuses(t *testing.T) {
+func TestInvalidConfigIsRejected(t *testing.T) {
 	for _, c := range []struct {
 		config dynamolog.Config
 		want   string
@@ -83,39 +83,39 @@ func TestConnectRefuses(t *testing.T) {
 }
 
 // What is stored is what the package comment says. Of large slots that lost a race, and of what was trimmed, nothing is left.
-func TestItems(t *testing.T) {
+func TestStoredItems(t *testing.T) {
 	f := newFake()
 	a, b := f.log(t), f.log(t)
 	large := func(writer string) []byte { return bytes.Repeat([]byte(writer), 500<<10) }
-	create(t, a, 1, []byte("one"), sharedlog.Created)
+	wantCreate(t, a, 1, []byte("one"), sharedlog.Created)
 	if _, err := b.Get(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
-	create(t, a, 2, large("a"), sharedlog.Created)
-	create(t, b, 2, large("b"), sharedlog.Taken)
-	create(t, a, 3, []byte("three"), sharedlog.Created)
+	wantCreate(t, a, 2, large("a"), sharedlog.Created)
+	wantCreate(t, b, 2, large("b"), sharedlog.Taken)
+	wantCreate(t, a, 3, []byte("three"), sharedlog.Created)
 	sum := sharedlog.Sum(large("a"))
 	hash := func(data string) dynamodbtest.Value {
 		h := sharedlog.Sum([]byte(data))
 		return dynamodbtest.Value{B: h[:]}
 	}
 	part := func(i int) string { return fmt.Sprintf("part/00000000000000000002/%x/%02d", sum, i) }
-	all := map[string]dynamodbtest.Item{
+	want := map[string]dynamodbtest.Item{
 		"tail":                      {"slot": {N: "3"}, "hash": hash("three"), "data": {B: []byte("three")}},
 		"slot/00000000000000000001": {"hash": hash("one"), "data": {B: []byte("one")}},
 		"slot/00000000000000000002": {"hash": {B: sum[:]}, "parts": {N: "2"}},
 		part(0):                     {"data": {B: large("a")[:384<<10]}},
 		part(1):                     {"data": {B: large("a")[384<<10:]}},
 	}
-	for name, i := range all {
+	for name, i := range want {
 		i["log"], i["item"] = dynamodbtest.Value{S: "p"}, dynamodbtest.Value{S: name}
 	}
-	if d := cmp.Diff(all, f.Items(), cmp.Comparer(bytes.Equal)); d != "" {
+	if d := cmp.Diff(want, f.Items(), cmp.Comparer(bytes.Equal)); d != "" {
 		t.Errorf("items (-want +got)\n%.3000s", d)
 	}
 	must(t, b.Trim(t.Context(), 3))
-	all["tail"]["floor"] = dynamodbtest.Value{N: "3"}
-	if d := cmp.Diff(map[string]dynamodbtest.Item{"tail": all["tail"]}, f.Items()); d != "" {
+	want["tail"]["floor"] = dynamodbtest.Value{N: "3"}
+	if d := cmp.Diff(map[string]dynamodbtest.Item{"tail": want["tail"]}, f.Items()); d != "" {
 		t.Errorf("items after a trim (-want +got)\n%.3000s", d)
 	}
 	if err := b.Trim(t.Context(), 5); err == nil {
@@ -125,34 +125,34 @@ func TestItems(t *testing.T) {
 
 // A table that lost slots under a running writer, or has others' in their place, takes nothing more from that writer. What it leaves there
 // does not stand in the way of the others. A slot that was trimmed is none that was lost.
-func TestReplacedTable(t *testing.T) {
+func TestWriterStopsAfterLostSlots(t *testing.T) {
 	const slots = 6
 	data := func(slot uint64, writer string) []byte { return fmt.Append(nil, writer, " ", slot) }
 	for name, c := range map[string]struct {
-		others uint64 // slots of the table that stands there then
-		trim   bool
-		want   sharedlog.Outcome
+		rewritten uint64 // slots of the table that stands there then
+		trim      bool
+		want      sharedlog.Outcome
 	}{
 		"same":     {want: sharedlog.Created},
-		"emptied":  {others: 0, want: sharedlog.NotApplied},
-		"shorter":  {others: slots - 2, want: sharedlog.NotApplied},
-		"replaced": {others: slots, want: sharedlog.NotApplied},
-		"longer":   {others: slots + 1, want: sharedlog.Taken}, // which the next slot's hash tells
+		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
+		"shorter":  {rewritten: slots - 2, want: sharedlog.NotApplied},
+		"replaced": {rewritten: slots, want: sharedlog.NotApplied},
+		"longer":   {rewritten: slots + 1, want: sharedlog.Taken}, // which the next slot's hash tells
 		"trimmed":  {trim: true, want: sharedlog.Created},
 	} {
 		for _, reads := range []bool{false, true} {
 			f := newFake()
 			writer, other := f.log(t), f.log(t)
 			for slot := uint64(1); slot <= slots; slot++ {
-				create(t, writer, slot, data(slot, "a"), sharedlog.Created)
+				wantCreate(t, writer, slot, data(slot, "a"), sharedlog.Created)
 			}
 			switch {
 			case c.trim:
 				must(t, other.Trim(t.Context(), slots+1))
 			case name != "same":
 				f.Replace("p", nil)
-				for slot := uint64(1); slot <= c.others; slot++ {
-					create(t, other, slot, data(slot, "b"), sharedlog.Created)
+				for slot := uint64(1); slot <= c.rewritten; slot++ {
+					wantCreate(t, other, slot, data(slot, "b"), sharedlog.Created)
 				}
 			}
 			if reads {
@@ -169,8 +169,8 @@ func TestReplacedTable(t *testing.T) {
 			if c.want == sharedlog.Created {
 				continue
 			}
-			for slot := c.others + 1; slot <= slots+3; slot++ {
-				create(t, other, slot, data(slot, "b"), sharedlog.Created)
+			for slot := c.rewritten + 1; slot <= slots+3; slot++ {
+				wantCreate(t, other, slot, data(slot, "b"), sharedlog.Created)
 			}
 			reader := f.log(t)
 			for slot := uint64(1); slot <= slots+3; slot++ {
@@ -183,23 +183,23 @@ func TestReplacedTable(t *testing.T) {
 }
 
 // A backup is not of one moment. What is newer than its tail is written anew; a slot that it lacks is named.
-func TestUnevenBackup(t *testing.T) {
+func TestRestoreOfNonAtomicBackup(t *testing.T) {
 	f := newFake()
 	writer := f.log(t)
-	var old dynamodbtest.Item
+	var oldTail dynamodbtest.Item
 	for slot := uint64(1); slot <= 6; slot++ {
-		create(t, writer, slot, fmt.Append(nil, "a ", slot), sharedlog.Created)
+		wantCreate(t, writer, slot, fmt.Append(nil, "a ", slot), sharedlog.Created)
 		if slot == 4 {
-			old = f.Items()["tail"]
+			oldTail = f.Items()["tail"]
 		}
 	}
 	newer := f.Items()
 	older := maps.Clone(newer)
-	older["tail"] = old
+	older["tail"] = oldTail
 	f.Replace("p", older)
 	log := f.log(t)
 	for slot := uint64(5); slot <= 7; slot++ {
-		create(t, log, slot, fmt.Append(nil, "b ", slot), sharedlog.Created)
+		wantCreate(t, log, slot, fmt.Append(nil, "b ", slot), sharedlog.Created)
 	}
 	for slot, want := range []string{4: "a 4", 5: "b 5", 6: "b 6", 7: "b 7"} {
 		if got, err := f.log(t).Get(t.Context(), uint64(slot)); want != "" && string(got) != want {
@@ -221,94 +221,94 @@ func TestReadsAhead(t *testing.T) {
 	const slots = 300
 	data := func(slot uint64) []byte { return bytes.Repeat([]byte{byte(slot)}, 10<<10) }
 	for slot := uint64(1); slot <= slots; slot++ {
-		create(t, writer, slot, data(slot), sharedlog.Created)
+		wantCreate(t, writer, slot, data(slot), sharedlog.Created)
 	}
-	const most = 2 * (slots*10/1024 + 2) // a look at the tail before each MB
-	before := f.count()
-	reader, late := f.log(t), f.log(t)
+	const maxRequests = 2 * (slots*10/1024 + 2) // a look at the tail before each MB
+	before := f.requestCount()
+	reader, lateWriter := f.log(t), f.log(t)
 	for slot := uint64(1); slot <= slots; slot++ {
 		if got, err := reader.Get(t.Context(), slot); !bytes.Equal(got, data(slot)) {
 			t.Fatalf("slot %d: %d bytes, %v", slot, len(got), err)
 		}
 	}
-	if n := f.count() - before; n > most {
-		t.Errorf("reading %d slots took %d requests, want at most %d", slots, n, most)
+	if n := f.requestCount() - before; n > maxRequests {
+		t.Errorf("reading %d slots took %d requests, want at most %d", slots, n, maxRequests)
 	}
-	before = f.count()
+	before = f.requestCount()
 	for slot := uint64(1); slot <= slots; slot++ {
-		create(t, late, slot, []byte("late"), sharedlog.Taken)
-		if _, err := late.Get(t.Context(), slot); err != nil {
+		wantCreate(t, lateWriter, slot, []byte("late"), sharedlog.Taken)
+		if _, err := lateWriter.Get(t.Context(), slot); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if n := f.count() - before; n > most {
-		t.Errorf("catching up on %d slots took %d requests, want at most %d", slots, n, most)
+	if n := f.requestCount() - before; n > maxRequests {
+		t.Errorf("catching up on %d slots took %d requests, want at most %d", slots, n, maxRequests)
 	}
-	before = f.count()
-	if _, err := reader.Get(t.Context(), slots+1); !errors.Is(err, sharedlog.ErrAbsent) || f.count() != before+1 {
-		t.Errorf("a look for the next slot is %v after %d requests", err, f.count()-before)
+	before = f.requestCount()
+	if _, err := reader.Get(t.Context(), slots+1); !errors.Is(err, sharedlog.ErrAbsent) || f.requestCount() != before+1 {
+		t.Errorf("a look for the next slot is %v after %d requests", err, f.requestCount()-before)
 	}
 }
 
-// sequence mistreats the first requests of an operation, and all others honestly.
-func sequence(operation string, crimes ...crime) func(string) crime {
-	return func(o string) crime {
-		if o != operation || len(crimes) == 0 {
-			return honest
+// faultSequence mistreats the first requests of an operation, and all others honestly.
+func faultSequence(operation string, faults ...fault) func(string) fault {
+	return func(o string) fault {
+		if o != operation || len(faults) == 0 {
+			return noFault
 		}
-		c := crimes[0]
-		crimes = crimes[1:]
+		c := faults[0]
+		faults = faults[1:]
 		return c
 	}
 }
 
 // What a create says when its tries are mistreated, and whether the slot is there in the end. Time is virtual.
-func TestOutcomes(t *testing.T) {
+func TestCreateOutcomeUnderFaults(t *testing.T) {
 	const created, notApplied, unknown = sharedlog.Created, sharedlog.NotApplied, sharedlog.Unknown
-	always := func(c crime) []crime { return slices.Repeat([]crime{c}, 1000) }
+	always := func(c fault) []fault { return slices.Repeat([]fault{c}, 1000) }
 	for _, c := range []struct {
 		name      string
 		operation string
-		crimes    []crime
+		faults    []fault
 		want      sharedlog.Outcome
 		cause     string
-		holds     bool // at last
+		written   bool // at last
 	}{
 		{"honest", "", nil, created, "", true},
-		{"throttled for a moment", "UpdateItem", []crime{throttles, throttles, throttles}, created, "", true},
+		{"throttled for a moment", "UpdateItem", []fault{throttles, throttles, throttles}, created, "", true},
 		{"throttled", "UpdateItem", always(throttles), notApplied, "throttled", false},
-		{"fails for a moment", "UpdateItem", []crime{fails}, created, "", true},
+		{"fails for a moment", "UpdateItem", []fault{fails}, created, "", true},
 		{"fails", "UpdateItem", always(fails), unknown, `500`, false},
 		{"applied later", "UpdateItem", always(appliesLater), unknown, "500", true},
-		{"answer lost", "UpdateItem", []crime{losesAnswer}, created, "", true},
-		{"answer cut", "UpdateItem", []crime{cutsAnswer}, created, "", true},
-		{"silent for a moment", "UpdateItem", []crime{hangs}, created, "", true},
+		{"answer lost", "UpdateItem", []fault{losesReply}, created, "", true},
+		{"answer cut", "UpdateItem", []fault{truncatesReply}, created, "", true},
+		{"silent for a moment", "UpdateItem", []fault{hangs}, created, "", true},
 		{"silent", "UpdateItem", always(hangs), unknown, "request timed out", false},
-		{"done twice", "UpdateItem", []crime{doubles}, created, "", true},
+		{"done twice", "UpdateItem", []fault{appliesTwice}, created, "", true},
 		{"a proxy's page", "UpdateItem", always(sendsHTML), unknown, "invalid character", false},
 		{"no copy of the tail", "PutItem", always(hangs), notApplied, "request timed out", false},
 		{"no parts", "BatchWriteItem", always(throttles), notApplied, "throttled", false},
-		{"parts one by one", "BatchWriteItem", []crime{leavesUndone, leavesUndone}, created, "", true},
+		{"parts one by one", "BatchWriteItem", []fault{leavesUnprocessed, leavesUnprocessed}, created, "", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFake()
 				log := f.log(t)
-				create(t, log, 1, []byte("first"), created)
-				f.behave(sequence(c.operation, c.crimes...))
+				wantCreate(t, log, 1, []byte("first"), created)
+				f.setFaults(faultSequence(c.operation, c.faults...))
 				data := bytes.Repeat([]byte("data"), 100<<10) // two parts
-				began := time.Now()
+				start := time.Now()
 				got, err := log.Create(t.Context(), 2, data)
 				if got != c.want || (err == nil) != (c.cause == "") || err != nil && !strings.Contains(err.Error(), c.cause) {
 					t.Errorf("Create is %v, %v; want %v, %q", got, err, c.want, c.cause)
 				}
-				if took := time.Since(began); took > 8*time.Second {
+				if took := time.Since(start); took > 8*time.Second {
 					t.Errorf("it took %v", took)
 				}
-				f.behave(nil)
-				f.release(1000)
+				f.setFaults(nil)
+				f.applyDelayed(1000)
 				found, err := f.log(t).Get(t.Context(), 2)
-				if c.holds != bytes.Equal(found, data) || !c.holds && !errors.Is(err, sharedlog.ErrAbsent) {
+				if c.written != bytes.Equal(found, data) || !c.written && !errors.Is(err, sharedlog.ErrAbsent) {
 					t.Errorf("at last the slot has %d bytes, %v", len(found), err)
 				}
 			})
@@ -317,7 +317,7 @@ func TestOutcomes(t *testing.T) {
 }
 
 // Nothing was sent where nobody listens.
-func TestNobodyListens(t *testing.T) {
+func TestRefusedConnectionIsNotApplied(t *testing.T) {
 	log := open(t, dynamolog.Config{Endpoint: "http://" + servetest.Nobody(t)}, "p")
 	if o, err := log.Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
 		t.Errorf("%v, %v; want not_applied", o, err)
@@ -328,8 +328,8 @@ func TestNobodyListens(t *testing.T) {
 }
 
 // What DynamoDB refuses for good is said in its words, and in ours where an operator can do something, but without keys.
-func TestRefused(t *testing.T) {
-	refuses := func(name, message string) http.Handler {
+func TestPermanentErrors(t *testing.T) {
+	rejectWith := func(name, message string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.Contains(r.Header.Get("Authorization"), "/eu-west-1/dynamodb/aws4_request") || r.Header.Get("X-Amz-Security-Token") != keys.Session {
 				t.Errorf("not signed: %v", r.Header)
@@ -339,27 +339,27 @@ func TestRefused(t *testing.T) {
 		})
 	}
 	for name, c := range map[string]struct {
-		server http.Handler
-		want   error
-		words  string
+		server  http.Handler
+		want    error
+		message string
 	}{
 		"other keys": {dynamodbtest.NewMemory("pk", "sk"), sharedlog.ErrRefused,
 			`table "dongne" has the wrong keys; it needs the partition key "log" and the sort key "item"`},
-		"no table": {refuses("ResourceNotFoundException", "Requested resource not found"),
+		"no table": {rejectWith("ResourceNotFoundException", "Requested resource not found"),
 			sharedlog.ErrRefused, `table "dongne" does not exist`},
-		"signature": {refuses("InvalidSignatureException", "should have been x-amz-security-token:"+keys.Session+" of "+keys.ID),
+		"signature": {rejectWith("InvalidSignatureException", "should have been x-amz-security-token:"+keys.Session+" of "+keys.ID),
 			sharedlog.ErrRefused, "InvalidSignatureException: should have been x-amz-security-token:…"},
-		"collection": {refuses("ItemCollectionSizeLimitExceededException", "Collection size exceeded."), sharedlog.ErrFull, "Collection size exceeded"},
+		"collection": {rejectWith("ItemCollectionSizeLimitExceededException", "Collection size exceeded."), sharedlog.ErrFull, "Collection size exceeded"},
 	} {
 		s := httptest.NewServer(c.server)
 		t.Cleanup(s.Close)
 		log := open(t, dynamolog.Config{Endpoint: s.URL, Timeout: time.Minute}, "p")
 		o, err := log.Create(t.Context(), 1, []byte("x"))
-		_, get := log.Get(t.Context(), 1)
-		for _, err := range []error{err, get} {
-			if o != sharedlog.NotApplied || !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) ||
+		_, getErr := log.Get(t.Context(), 1)
+		for _, err := range []error{err, getErr} {
+			if o != sharedlog.NotApplied || !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.message) ||
 				strings.Contains(err.Error(), "hush") || strings.Contains(err.Error(), keys.ID) {
-				t.Errorf("%s: %v, %v; want %q", name, o, err, c.words)
+				t.Errorf("%s: %v, %v; want %q", name, o, err, c.message)
 			}
 		}
 	}

@@ -19,56 +19,56 @@ import (
 type fake struct {
 	*dynamodbtest.Memory
 
-	mu       sync.Mutex
-	hostile  func(operation string) crime // guarded by mu
-	later    []func()                     // what delayed requests will do; guarded by mu
-	requests int                          // guarded by mu
+	mu          sync.Mutex
+	chooseFault func(operation string) fault // guarded by mu
+	delayed     []func()                     // what delayed requests will do; guarded by mu
+	requests    int                          // guarded by mu
 }
 
-// crime is a way to mistreat a request.
-type crime int
+// fault is a way to mistreat a request.
+type fault int
 
 const (
-	honest        crime = iota
-	throttles           // 400; nothing happens
-	fails               // 500; nothing happens
-	appliesLater        // 500, and it happens later
-	losesAnswer         // it happens, then the connection ends
-	cutsAnswer          // it happens, then half of the body arrives as if it were all
-	hangs               // no answer until the client is gone; nothing happens
-	hangsAndLater       // the same, and it happens later
-	doubles             // it happens twice; the second answer counts
-	sendsHTML           // a proxy's page instead of an answer; nothing happens
-	leavesUndone        // of several writes the first alone happens
-	crimes
+	noFault           fault = iota
+	throttles               // 400; nothing happens
+	fails                   // 500; nothing happens
+	appliesLater            // 500, and it happens later
+	losesReply              // it happens, then the connection ends
+	truncatesReply          // it happens, then half of the body arrives as if it were all
+	hangs                   // no answer until the client is gone; nothing happens
+	hangsThenApplies        // the same, and it happens later
+	appliesTwice            // it happens twice; the second answer counts
+	sendsHTML               // a proxy's page instead of an answer; nothing happens
+	leavesUnprocessed       // of several writes the first alone happens
+	faultCount
 )
 
 func newFake() *fake { return &fake{Memory: dynamodbtest.NewMemory()} }
 
 func (f *fake) client() *http.Client { return &http.Client{Transport: f} }
 
-// behave sets what decides about crimes; nil is honest.
-func (f *fake) behave(hostile func(string) crime) {
+// setFaults sets what decides about crimes; nil is honest.
+func (f *fake) setFaults(chooseFault func(string) fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.hostile = hostile
+	f.chooseFault = chooseFault
 }
 
-// release lets up to n delayed requests happen.
-func (f *fake) release(n int) {
+// applyDelayed lets up to n delayed requests happen.
+func (f *fake) applyDelayed(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.happen(n)
+	f.applyDelayedLocked(n)
 }
 
-func (f *fake) happen(n int) {
-	for ; n > 0 && len(f.later) > 0; n-- {
-		f.later[0]()
-		f.later = f.later[1:]
+func (f *fake) applyDelayedLocked(n int) {
+	for ; n > 0 && len(f.delayed) > 0; n-- {
+		f.delayed[0]()
+		f.delayed = f.delayed[1:]
 	}
 }
 
-func (f *fake) count() int {
+func (f *fake) requestCount() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.requests
@@ -83,52 +83,52 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.requests++
-	c := honest
-	if f.hostile != nil {
-		c = f.hostile(operation)
+	c := noFault
+	if f.chooseFault != nil {
+		c = f.chooseFault(operation)
 	}
-	do := func() (int, string) { return f.Do(operation, body) }
-	status, answer := http.StatusInternalServerError, dynamodbtest.Refusal("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
+	apply := func() (int, string) { return f.Do(operation, body) }
+	status, reply := http.StatusInternalServerError, dynamodbtest.Refusal("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
 	w := httptest.NewRecorder()
 	switch c {
 	case throttles:
-		status, answer = http.StatusBadRequest, dynamodbtest.Refusal("com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException", "too fast")
+		status, reply = http.StatusBadRequest, dynamodbtest.Refusal("com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException", "too fast")
 	case fails:
 	case appliesLater:
-		f.later = append(f.later, func() { do() })
-	case hangs, hangsAndLater:
+		f.delayed = append(f.delayed, func() { apply() })
+	case hangs, hangsThenApplies:
 		f.mu.Unlock()
 		<-r.Context().Done()
 		f.mu.Lock()
-		if c == hangsAndLater {
-			f.later = append(f.later, func() { do() })
+		if c == hangsThenApplies {
+			f.delayed = append(f.delayed, func() { apply() })
 		}
 		return nil, r.Context().Err()
-	case losesAnswer:
-		do()
+	case losesReply:
+		apply()
 		return nil, errors.New("connection reset")
-	case cutsAnswer:
-		status, answer = do()
-		dynamodbtest.Answer(w, status, answer)
-		w.Body.Truncate(len(answer) / 2)
+	case truncatesReply:
+		status, reply = apply()
+		dynamodbtest.Answer(w, status, reply)
+		w.Body.Truncate(len(reply) / 2)
 		return w.Result(), nil
-	case doubles:
-		do()
-		status, answer = do()
+	case appliesTwice:
+		apply()
+		status, reply = apply()
 	case sendsHTML:
 		io.WriteString(w, "<html>Bad gateway</html>")
 		return w.Result(), nil
-	case leavesUndone:
-		status, answer = f.doFirst(operation, body)
+	case leavesUnprocessed:
+		status, reply = f.applyFirstWrite(operation, body)
 	default:
-		status, answer = do()
+		status, reply = apply()
 	}
-	dynamodbtest.Answer(w, status, answer)
+	dynamodbtest.Answer(w, status, reply)
 	return w.Result(), nil
 }
 
-// doFirst does the first of several writes.
-func (f *fake) doFirst(operation string, body []byte) (int, string) {
+// applyFirstWrite does the first of several writes.
+func (f *fake) applyFirstWrite(operation string, body []byte) (int, string) {
 	if operation != "BatchWriteItem" {
 		return f.Do(operation, body)
 	}
@@ -136,17 +136,17 @@ func (f *fake) doFirst(operation string, body []byte) (int, string) {
 	if err := json.NewDecoder(bytes.NewReader(body)).Decode(&batch); err != nil {
 		panic(err)
 	}
-	left := map[string][]json.RawMessage{}
+	unprocessed := map[string][]json.RawMessage{}
 	for table, writes := range batch.RequestItems {
 		batch.RequestItems[table] = writes[:1]
 		if len(writes) > 1 {
-			left[table] = writes[1:]
+			unprocessed[table] = writes[1:]
 		}
 	}
 	first, _ := json.Marshal(batch) // of what was just decoded
-	rest, _ := json.Marshal(map[string]any{"UnprocessedItems": left})
-	if status, answer := f.Do(operation, first); status != http.StatusOK {
-		return status, answer
+	rest, _ := json.Marshal(map[string]any{"UnprocessedItems": unprocessed})
+	if status, reply := f.Do(operation, first); status != http.StatusOK {
+		return status, reply
 	}
 	return http.StatusOK, string(rest)
 }

@@ -33,9 +33,9 @@ func partNames(e entry) (names []string) {
 
 func (l *Log) key(name string) item { return item{"log": {S: l.name}, "item": {S: name}} }
 
-func (l *Log) deletions(names []string) (all []write) {
+func (l *Log) deletions(names []string) (all []writeRequest) {
 	for _, name := range names {
-		all = append(all, write{Delete: &deletion{l.key(name)}})
+		all = append(all, writeRequest{Delete: &deletion{l.key(name)}})
 	}
 	return all
 }
@@ -48,24 +48,24 @@ func (e entry) content() item {
 	return item{"hash": {B: e.hash[:]}, "data": {B: e.data}}
 }
 
-// decode parses the item of a slot or of the tail. It returns the zero entry if there is no item.
-func decode(from item) (e entry, err error) {
-	count := func(name string) (n uint64) {
-		if v, ok := from[name]; ok && err == nil {
+// decodeEntry parses the item of a slot or of the tail. It returns the zero entry if there is no item.
+func decodeEntry(attributes item) (e entry, err error) {
+	parseNumber := func(name string) (n uint64) {
+		if v, ok := attributes[name]; ok && err == nil {
 			n, err = strconv.ParseUint(v.N, 10, 64)
 		}
 		return n
 	}
-	e = entry{slot: count("slot"), data: from["data"].B, parts: int(count("parts")), floor: count("floor")}
-	if name, ok := strings.CutPrefix(from["item"].S, slotKind+"/"); ok && err == nil {
+	e = entry{slot: parseNumber("slot"), data: attributes["data"].B, parts: int(parseNumber("parts")), floor: parseNumber("floor")}
+	if name, ok := strings.CutPrefix(attributes["item"].S, slotKind+"/"); ok && err == nil {
 		e.slot, err = strconv.ParseUint(name, 10, 64)
 	}
-	copy(e.hash[:], from["hash"].B)
-	if err == nil && e.slot > 0 && (len(from["hash"].B) != len(e.hash) || (len(e.data) == 0) != (e.parts > 0)) {
+	copy(e.hash[:], attributes["hash"].B)
+	if err == nil && e.slot > 0 && (len(attributes["hash"].B) != len(e.hash) || (len(e.data) == 0) != (e.parts > 0)) {
 		err = errors.New("it must have a hash, and either data or parts")
 	}
 	if err != nil {
-		return entry{}, fmt.Errorf("%w: item %q: %w", sharedlog.ErrDamaged, from["item"].S, err)
+		return entry{}, fmt.Errorf("%w: item %q: %w", sharedlog.ErrDamaged, attributes["item"].S, err)
 	}
 	return e, nil
 }
@@ -73,12 +73,12 @@ func decode(from item) (e entry, err error) {
 // readTail returns the newest slot. It fails if the log has lost a slot that this process had seen
 // before the request.
 func (l *Log) readTail(ctx context.Context) (entry, error) {
-	known := l.known()
-	var found answer
-	if _, err := l.table.ask(ctx, "GetItem", request{Key: l.key(tailName), ConsistentRead: true}, &found); err != nil {
+	known := l.newestSeen()
+	var found reply
+	if _, err := l.table.call(ctx, "GetItem", request{Key: l.key(tailName), ConsistentRead: true}, &found); err != nil {
 		return entry{}, err
 	}
-	tail, err := decode(found.Item)
+	tail, err := decodeEntry(found.Item)
 	if err != nil {
 		return entry{}, err
 	}
@@ -91,13 +91,13 @@ func (l *Log) readTail(ctx context.Context) (entry, error) {
 
 // readSlots returns the first page, at most 1 MB, of the slots in the range [from, to].
 func (l *Log) readSlots(ctx context.Context, from, to uint64) ([]entry, error) {
-	found, err := l.between(ctx, slotName(from), slotName(to), nil)
+	found, err := l.queryPage(ctx, slotName(from), slotName(to), nil)
 	if err != nil {
 		return nil, err
 	}
 	var all []entry
 	for _, i := range found.Items {
-		e, err := decode(i)
+		e, err := decodeEntry(i)
 		if err != nil {
 			return nil, err
 		}
@@ -106,23 +106,23 @@ func (l *Log) readSlots(ctx context.Context, from, to uint64) ([]entry, error) {
 	return all, nil
 }
 
-// between returns the next page of the items with names from from to to, inclusive, in order. after
+// queryPage returns the next page of the items with names from from to to, inclusive, in order. after
 // is the previous page's After, or nil for the first page. Only the last page can be empty, and its
 // After is nil.
 //
 // According to the reference of Query, an empty LastEvaluatedKey is the only sign of the end. A
 // response without items can be followed by more.
-func (l *Log) between(ctx context.Context, from, to string, after item) (answer, error) {
+func (l *Log) queryPage(ctx context.Context, from, to string, after item) (reply, error) {
 	for {
-		var page answer
-		_, err := l.table.ask(ctx, "Query", l.queryRequest(from, to, after), &page)
+		var page reply
+		_, err := l.table.call(ctx, "Query", l.queryRequest(from, to, after), &page)
 		switch {
 		case err != nil:
-			return answer{}, err
+			return reply{}, err
 		case len(page.After) == 0:
-			return answer{Items: page.Items}, nil
+			return reply{Items: page.Items}, nil
 		case after != nil && page.After["item"].S == after["item"].S:
-			return answer{}, fmt.Errorf("invalid response: the query does not advance past item %q",
+			return reply{}, fmt.Errorf("invalid response: the query does not advance past item %q",
 				after["item"].S)
 		case len(page.Items) > 0:
 			return page, nil
@@ -141,14 +141,14 @@ func (l *Log) queryRequest(from, to string, after item) request {
 	}
 }
 
-// read returns the bytes of a slot.
-func (l *Log) read(ctx context.Context, e entry) ([]byte, error) {
+// readData returns the bytes of a slot.
+func (l *Log) readData(ctx context.Context, e entry) ([]byte, error) {
 	data := e.data
 	if e.parts > 0 {
 		names := partNames(e)
 		var after item
 		for more := true; more; more = after != nil {
-			found, err := l.between(ctx, names[0], names[len(names)-1], after)
+			found, err := l.queryPage(ctx, names[0], names[len(names)-1], after)
 			if err != nil {
 				return nil, err
 			}
@@ -171,22 +171,22 @@ func (l *Log) read(ctx context.Context, e entry) ([]byte, error) {
 	return nil, fmt.Errorf("%w: the slot's %d bytes do not match its hash", sharedlog.ErrDamaged, len(data))
 }
 
-// write stores the data of a small slot in its entry, and writes a large slot to the table in
+// storeData stores the data of a small slot in its entry, and writes a large slot to the table in
 // parts.
-func (l *Log) write(ctx context.Context, e *entry, data []byte) error {
-	if len(data) <= inlineBytesMax {
+func (l *Log) storeData(ctx context.Context, e *entry, data []byte) error {
+	if len(data) <= maxInlineBytes {
 		e.data = data
 		return nil
 	}
-	parts := slices.Collect(slices.Chunk(data, partBytesMax))
+	parts := slices.Collect(slices.Chunk(data, maxPartBytes))
 	e.parts = len(parts)
-	var puts []write
+	var puts []writeRequest
 	for i, name := range partNames(*e) {
 		part := l.key(name)
 		part["data"] = value{B: parts[i]}
-		puts = append(puts, write{Put: &put{part}})
+		puts = append(puts, writeRequest{Put: &put{part}})
 	}
-	return l.table.write(ctx, puts)
+	return l.table.writeBatch(ctx, puts)
 }
 
 // copyTail copies the newest slot to its own item, so that the tail can be replaced.
@@ -194,25 +194,25 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 	if tail.slot == 0 || tail.slot < tail.floor {
 		return nil
 	}
-	own := l.key(slotName(tail.slot))
-	maps.Copy(own, tail.content())
-	_, err := l.table.ask(ctx, "PutItem", request{
-		Item: own, Condition: "attribute_not_exists(#item) OR #hash = :hash", Values: item{":hash": own["hash"]},
-	}, &answer{})
+	slotItem := l.key(slotName(tail.slot))
+	maps.Copy(slotItem, tail.content())
+	_, err := l.table.call(ctx, "PutItem", request{
+		Item: slotItem, Condition: "attribute_not_exists(#item) OR #hash = :hash", Values: item{":hash": slotItem["hash"]},
+	}, &reply{})
 	if !errors.Is(err, errCondition) {
 		return err
 	}
-	now, err := l.readTail(ctx)
-	if err != nil || now.slot != tail.slot || now.hash != tail.hash { // replaceTail will fail too
+	current, err := l.readTail(ctx)
+	if err != nil || current.slot != tail.slot || current.hash != tail.hash { // replaceTail will fail too
 		return err
 	}
-	_, err = l.table.ask(ctx, "PutItem", request{Item: own}, &answer{})
+	_, err = l.table.call(ctx, "PutItem", request{Item: slotItem}, &reply{})
 	return err
 }
 
 // replaceTail makes next the newest slot, on the condition that tail is still the newest. It leaves
 // the floor unchanged. See Table.ask for the meaning of doubt.
-func (l *Log) replaceTail(ctx context.Context, tail, next entry) (doubt bool, err error) {
+func (l *Log) replaceTail(ctx context.Context, tail, next entry) (uncertain bool, err error) {
 	r := request{Key: l.key(tailName), Condition: "attribute_not_exists(#slot)", Values: item{":slot": number(next.slot)}}
 	if tail.slot > 0 {
 		r.Condition = "#slot = :before AND #hash = :behind"
@@ -225,11 +225,11 @@ func (l *Log) replaceTail(ctx context.Context, tail, next entry) (doubt bool, er
 	for name, v := range next.content() {
 		r.Values[":"+name] = v
 	}
-	return l.table.ask(ctx, "UpdateItem", r, &answer{})
+	return l.table.call(ctx, "UpdateItem", r, &reply{})
 }
 
 func (l *Log) setFloor(ctx context.Context, floor uint64) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, errLate)
+	ctx, cancel := context.WithTimeoutCause(ctx, operationTimeout, errTimeout)
 	defer cancel()
 	tail, err := l.readTail(ctx)
 	if err != nil {
@@ -238,22 +238,22 @@ func (l *Log) setFloor(ctx context.Context, floor uint64) error {
 	if tail.slot < floor-1 {
 		return fmt.Errorf("the log ends at slot %d", tail.slot)
 	}
-	_, err = l.table.ask(ctx, "UpdateItem", request{
+	_, err = l.table.call(ctx, "UpdateItem", request{
 		Key: l.key(tailName), Condition: "attribute_not_exists(#floor) OR #floor < :floor",
 		Update: "SET #floor = :floor", Values: item{":floor": number(floor)},
-	}, &answer{})
+	}, &reply{})
 	if errors.Is(err, errCondition) { // the floor is already at least this high
 		return nil
 	}
 	return err
 }
 
-// deleteSome deletes one page of the items with names in [from, to], and reports whether more may
+// deletePage deletes one page of the items with names in [from, to], and reports whether more may
 // remain.
-func (l *Log) deleteSome(ctx context.Context, from, to string) (more bool, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, trimPatience, errLate)
+func (l *Log) deletePage(ctx context.Context, from, to string) (more bool, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, bulkTimeout, errTimeout)
 	defer cancel()
-	found, err := l.between(ctx, from, to, nil)
+	found, err := l.queryPage(ctx, from, to, nil)
 	if err != nil {
 		return false, err
 	}
@@ -261,8 +261,8 @@ func (l *Log) deleteSome(ctx context.Context, from, to string) (more bool, err e
 	for _, i := range found.Items {
 		names = append(names, i["item"].S)
 	}
-	for some := range slices.Chunk(l.deletions(names), writesMax) {
-		if err := l.table.write(ctx, some); err != nil {
+	for chunk := range slices.Chunk(l.deletions(names), maxBatchWrites) {
+		if err := l.table.writeBatch(ctx, chunk); err != nil {
 			return false, err
 		}
 	}

@@ -12,22 +12,22 @@ import (
 )
 
 // An engine that claims to know is caught.
-func TestHostileCatches(t *testing.T) {
-	for _, belief := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
-		t.Run(belief.String(), func(t *testing.T) {
-			const tries = 20
-			for seed := range uint64(tries) {
+func TestRandomFaultsCatchGuesser(t *testing.T) {
+	for _, guess := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
+		t.Run(guess.String(), func(t *testing.T) {
+			const seeds = 20
+			for seed := range uint64(seeds) {
 				caught := false
 				synctest.Test(t, func(t *testing.T) {
-					caught = hostile(t, seed, func(e live.Engine) live.Engine {
-						return enginetest.Guesser{Engine: e, Guess: belief}
+					caught = runWithRandomFaults(t, seed, func(e live.Engine) live.Engine {
+						return enginetest.Guesser{Engine: e, Guess: guess}
 					}) != nil
 				})
 				if caught {
 					return
 				}
 			}
-			t.Errorf("%d seeds find nothing", tries)
+			t.Errorf("%d seeds find nothing", seeds)
 		})
 	}
 }

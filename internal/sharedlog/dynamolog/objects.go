@@ -17,24 +17,24 @@ func (t *Table) Objects(name string) Objects { return Objects{&Log{table: t, nam
 func (o Objects) Put(ctx context.Context, name string, data []byte) error {
 	object := o.log.key(name)
 	object["data"] = value{B: data}
-	_, err := o.ask(ctx, "put", "PutItem", name, request{Item: object})
+	_, err := o.call(ctx, "put", "PutItem", name, request{Item: object})
 	return err
 }
 
 // Get returns an object, or an error that wraps sharedlog.ErrAbsent.
 func (o Objects) Get(ctx context.Context, name string) ([]byte, error) {
-	found, err := o.ask(ctx, "get", "GetItem", name, request{Key: o.log.key(name), ConsistentRead: true})
+	found, err := o.call(ctx, "get", "GetItem", name, request{Key: o.log.key(name), ConsistentRead: true})
 	if err == nil && found.Item == nil {
 		err = fmt.Errorf("dynamolog: get object %s: %w", name, sharedlog.ErrAbsent)
 	}
 	return found.Item["data"].B, err
 }
 
-func (o Objects) ask(ctx context.Context, what, operation, name string, r request) (found answer, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, trimPatience, errLate)
+func (o Objects) call(ctx context.Context, verb, operation, name string, r request) (found reply, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, bulkTimeout, errTimeout)
 	defer cancel()
-	if _, err = o.log.table.ask(ctx, operation, r, &found); err != nil {
-		err = fmt.Errorf("dynamolog: %s object %s: %w", what, name, err)
+	if _, err = o.log.table.call(ctx, operation, r, &found); err != nil {
+		err = fmt.Errorf("dynamolog: %s object %s: %w", verb, name, err)
 	}
 	return found, err
 }
@@ -43,7 +43,7 @@ func (o Objects) ask(ctx context.Context, what, operation, name string, r reques
 func (o Objects) Names(ctx context.Context, from, to string) (names []string, err error) {
 	var after item
 	for more := true; more; more = after != nil {
-		found, err := o.log.between(ctx, from, to, after)
+		found, err := o.log.queryPage(ctx, from, to, after)
 		if err != nil {
 			return nil, fmt.Errorf("dynamolog: list objects starting at %s: %w", from, err)
 		}
@@ -61,7 +61,7 @@ func (o Objects) Names(ctx context.Context, from, to string) (names []string, er
 func (o Objects) Delete(ctx context.Context, from, to string) error {
 	for more := true; more; {
 		var err error
-		if more, err = o.log.deleteSome(ctx, from, to); err != nil {
+		if more, err = o.log.deletePage(ctx, from, to); err != nil {
 			return fmt.Errorf("dynamolog: delete objects starting at %s: %w", from, err)
 		}
 	}

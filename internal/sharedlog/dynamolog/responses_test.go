@@ -75,7 +75,7 @@ func TestUnusualPages(t *testing.T) {
 	slots := [][]byte{[]byte("small"), bytes.Repeat([]byte("large"), 10_000), []byte("tail")}
 	writer, reader := server.log(t), server.log(t)
 	for i, data := range slots {
-		create(t, writer, uint64(i+1), data, sharedlog.Created)
+		wantCreate(t, writer, uint64(i+1), data, sharedlog.Created)
 	}
 	for i, want := range slots {
 		if got, err := reader.Get(t.Context(), uint64(i+1)); err != nil || !bytes.Equal(got, want) {
@@ -112,7 +112,7 @@ func TestReplicatedWriteConflict(t *testing.T) {
 			conflicts--
 			return http.StatusBadRequest, dynamodbtest.Refusal(conflict, "another region is writing")
 		}).log(t)
-		create(t, log, 1, []byte("1"), sharedlog.Created)
+		wantCreate(t, log, 1, []byte("1"), sharedlog.Created)
 
 		conflicts = 1000
 		outcome, err := log.Create(t.Context(), 2, []byte("2"))

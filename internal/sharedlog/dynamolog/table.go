@@ -27,15 +27,15 @@ import (
 )
 
 const (
-	timeoutDefault = time.Second           // for one attempt, not counting the transfer time
-	bytesPerSecond = 512 << 10             // the slowest connection that timeouts allow for
-	replyBytesMax  = 16 << 20              // of a response body
-	pauseMin       = 50 * time.Millisecond // the longest first pause; it doubles with each retry
-	pauseMax       = time.Second
-	idleTimeout    = 90 * time.Second // after which an unused connection is closed
-	idleConnsMax   = 100
-	writesMax      = 25  // in one BatchWriteItem
-	errorBytesMax  = 512 // of the server's message in an error
+	defaultTimeout    = time.Second           // for one attempt, not counting the transfer time
+	minBytesPerSecond = 512 << 10             // the slowest connection that timeouts allow for
+	maxReplyBytes     = 16 << 20              // of a response body
+	minBackoff        = 50 * time.Millisecond // the longest first pause; it doubles with each retry
+	maxBackoff        = time.Second
+	idleTimeout       = 90 * time.Second // after which an unused connection is closed
+	maxIdleConns      = 100
+	maxBatchWrites    = 25  // in one BatchWriteItem
+	maxErrorBytes     = 512 // of the server's message in an error
 )
 
 // Config contains the location of a table and the credentials for it.
@@ -61,7 +61,7 @@ func Connect(config Config) (*Table, error) {
 			"use 3 to 255 letters, digits, '.', '_' and '-'", config.Table)
 	}
 	t := &Table{Config: config}
-	t.Timeout = cmp.Or(t.Timeout, timeoutDefault)
+	t.Timeout = cmp.Or(t.Timeout, defaultTimeout)
 	t.Endpoint = strings.TrimSuffix(cmp.Or(t.Endpoint, "https://dynamodb."+t.Region+".amazonaws.com"), "/")
 	if u, err := url.Parse(t.Endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || t.Endpoint != u.Scheme+"://"+u.Host {
 		return nil, errors.New("dynamolog: invalid region or endpoint; use a region such as us-east-1, " +
@@ -71,141 +71,143 @@ func Connect(config Config) (*Table, error) {
 		transport := &http.Transport{
 			Proxy:               aws.Proxy,
 			DialContext:         (&net.Dialer{Timeout: t.Timeout}).DialContext,
-			MaxIdleConnsPerHost: idleConnsMax,
+			MaxIdleConnsPerHost: maxIdleConns,
 			IdleConnTimeout:     idleTimeout,
 			DisableCompression:  true, // X-Amz-Crc32 covers the bytes as they are sent
 		}
 		// Do not follow redirects, because a signature is valid for only one host.
-		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-		t.Client = &http.Client{Transport: transport, CheckRedirect: stay}
+		noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+		t.Client = &http.Client{Transport: transport, CheckRedirect: noRedirect}
 	}
 	return t, nil
 }
 
-// ask sends a request, and retries temporary errors until ctx is done. doubt is true if an attempt
+// call sends a request, and retries temporary errors until ctx is done. doubt is true if an attempt
 // got no definite response, so that the request may have been applied or may still be.
-func (t *Table) ask(ctx context.Context, operation string, r request, found *answer) (doubt bool, err error) {
-	r.Table, r.Names = t.Table, names(r)
-	return t.repeat(ctx, operation, r, found)
+func (t *Table) call(ctx context.Context, operation string, r request, result *reply) (uncertain bool, err error) {
+	r.Table, r.Names = t.Table, attributeNames(r)
+	return t.sendWithRetries(ctx, operation, r, result)
 }
 
-func (t *Table) repeat(ctx context.Context, operation string, r any, found *answer) (doubt bool, err error) {
+func (t *Table) sendWithRetries(ctx context.Context, operation string, r any, result *reply) (uncertain bool, err error) {
 	body, err := json.Marshal(r)
 	if err != nil {
 		panic("dynamolog: " + err.Error()) // these types can always be encoded
 	}
-	for try := 0; ; try++ {
-		err = t.try(ctx, operation, body, found)
-		lost := err != nil && !errors.Is(err, errNothingDone)
-		doubt = doubt || lost
-		retryable := lost || errors.Is(err, errThrottled) || errors.Is(err, errConflict)
-		if !retryable || pause(ctx, try) != nil {
-			return doubt, err
+	for attempt := 0; ; attempt++ {
+		err = t.sendOnce(ctx, operation, body, result)
+		maybeApplied := err != nil && !errors.Is(err, errNoEffect)
+		uncertain = uncertain || maybeApplied
+		retryable := maybeApplied || errors.Is(err, errThrottled) || errors.Is(err, errConflict)
+		if !retryable || backOff(ctx, attempt) != nil {
+			return uncertain, err
 		}
 	}
 }
 
-// pause waits before a retry, with exponential backoff and jitter.
-func pause(ctx context.Context, try int) error {
-	return wait.Sleep(ctx, rand.N(wait.Backoff{Min: pauseMin, Max: pauseMax}.Delay(try)))
+// backOff waits before a retry, with exponential backoff and jitter.
+func backOff(ctx context.Context, attempt int) error {
+	return wait.Sleep(ctx, rand.N(wait.Backoff{Min: minBackoff, Max: maxBackoff}.Delay(attempt)))
 }
 
-// write puts and deletes up to writesMax items, and resends the unprocessed ones.
-func (t *Table) write(ctx context.Context, writes []write) error {
-	for try := 0; ; try++ {
-		var found answer
-		if _, err := t.repeat(ctx, "BatchWriteItem", batch{map[string][]write{t.Table: writes}}, &found); err != nil {
+// writeBatch puts and deletes up to maxBatchWrites items, and resends the unprocessed ones.
+func (t *Table) writeBatch(ctx context.Context, writes []writeRequest) error {
+	for attempt := 0; ; attempt++ {
+		var found reply
+		if _, err := t.sendWithRetries(ctx, "BatchWriteItem", batch{map[string][]writeRequest{t.Table: writes}}, &found); err != nil {
 			return err
 		}
-		writes = found.Undone[t.Table]
+		writes = found.Unprocessed[t.Table]
 		if len(writes) == 0 {
 			return nil
 		}
-		if err := pause(ctx, try); err != nil {
+		if err := backOff(ctx, attempt); err != nil {
 			return fmt.Errorf("%w: %d items were not processed: %w", errThrottled, len(writes), err)
 		}
 	}
 }
 
-// words shortens a server's message and removes the credentials from it. The error for a wrong
+// redactMessage shortens a server's message and removes the credentials from it. The error for a wrong
 // signature repeats all signed headers.
-func (t *Table) words(text string) string {
+func (t *Table) redactMessage(text string) string {
 	k := t.Keys.Last()
 	for _, secret := range []string{k.Secret, k.Session, k.ID} {
 		if secret != "" {
 			text = strings.ReplaceAll(text, secret, "…")
 		}
 	}
-	return strings.ToValidUTF8(text[:min(len(text), errorBytesMax)], "")
+	return strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
 }
 
-// try makes one attempt. Its error wraps errNothingDone if the attempt certainly had no effect.
-func (t *Table) try(ctx context.Context, operation string, body []byte, found *answer) error {
+// sendOnce makes one attempt. Its error wraps errNoEffect if the attempt certainly had no effect.
+func (t *Table) sendOnce(ctx context.Context, operation string, body []byte, result *reply) error {
 	if ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", errNothingDone, context.Cause(ctx))
+		return fmt.Errorf("%w: %w", errNoEffect, context.Cause(ctx))
 	}
 	keys, err := t.Keys.Keys(ctx)
 	if errors.Is(err, aws.ErrDenied) {
-		return fmt.Errorf("%w: %w: %w", sharedlog.ErrRefused, errNothingDone, err)
+		return fmt.Errorf("%w: %w: %w", sharedlog.ErrRefused, errNoEffect, err)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", errNothingDone, err)
+		return fmt.Errorf("%w: %w", errNoEffect, err)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	late := time.AfterFunc(t.Timeout+transfer(len(body)), func() { cancel(errLate) })
-	defer late.Stop()
+	timer := time.AfterFunc(t.Timeout+transferTime(len(body)), func() { cancel(errTimeout) })
+	defer timer.Stop()
 	var connected atomic.Bool
 	trace := httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	r, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, &trace), http.MethodPost, t.Endpoint+"/", bytes.NewReader(body))
 	if err != nil {
-		return fmt.Errorf("%w: %w", errNothingDone, err)
+		return fmt.Errorf("%w: %w", errNoEffect, err)
 	}
 	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	r.Header.Set("X-Amz-Target", "DynamoDB_20120810."+operation)
 	aws.Sign(r, keys, t.Region, "dynamodb", aws.Sum(body), time.Now())
 	response, err := t.Client.Do(r)
 	if err != nil {
-		return t.unanswered(cause(ctx, err), connected.Load())
+		return t.classifyTransportError(causeOr(ctx, err), connected.Load())
 	}
 	defer response.Body.Close()
-	late.Reset(t.Timeout + transfer(int(min(max(response.ContentLength, 0), replyBytesMax))))
-	text, err := io.ReadAll(io.LimitReader(response.Body, replyBytesMax))
+	timer.Reset(t.Timeout + transferTime(int(min(max(response.ContentLength, 0), maxReplyBytes))))
+	replyBody, err := io.ReadAll(io.LimitReader(response.Body, maxReplyBytes))
 	if err != nil {
-		return fmt.Errorf("%s: read the response: %w", t.Endpoint, cause(ctx, err))
+		return fmt.Errorf("%s: read the response: %w", t.Endpoint, causeOr(ctx, err))
 	}
-	if sum := response.Header.Get("X-Amz-Crc32"); sum != "" && sum != strconv.FormatUint(uint64(crc32.ChecksumIEEE(text)), 10) {
+	if sum := response.Header.Get("X-Amz-Crc32"); sum != "" && sum != strconv.FormatUint(uint64(crc32.ChecksumIEEE(replyBody)), 10) {
 		return fmt.Errorf("%s: the response does not match its checksum", t.Endpoint)
 	}
 	if response.StatusCode != http.StatusOK {
-		return t.refusal(response.StatusCode, text)
+		return t.parseErrorResponse(response.StatusCode, replyBody)
 	}
-	*found = answer{}
-	if err := json.Unmarshal(text, found); err != nil {
+	*result = reply{}
+	if err := json.Unmarshal(replyBody, result); err != nil {
 		return fmt.Errorf("%s: read the response: %w", t.Endpoint, err)
 	}
 	return nil
 }
 
-func transfer(size int) time.Duration { return time.Duration(size) * time.Second / bytesPerSecond }
+func transferTime(size int) time.Duration {
+	return time.Duration(size) * time.Second / minBytesPerSecond
+}
 
-// cause returns the reason why ctx is done, or err if it is not done.
-func cause(ctx context.Context, err error) error {
+// causeOr returns the reason why ctx is done, or err if it is not done.
+func causeOr(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return err
 }
 
-// unanswered classifies the error of a request that got no response. The result wraps
-// errNothingDone if the request was never sent.
-func (t *Table) unanswered(err error, connected bool) error {
+// classifyTransportError classifies the error of a request that got no response. The result wraps
+// errNoEffect if the request was never sent.
+func (t *Table) classifyTransportError(err error, connected bool) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("%w: %w: %w", sharedlog.ErrRefused, errNothingDone, err)
+		return fmt.Errorf("%w: %w: %w", sharedlog.ErrRefused, errNoEffect, err)
 	}
 	dial, ok := errors.AsType[*net.OpError](err)
 	if ok && !connected && (dial.Op == "dial" || dial.Op == "proxyconnect") {
-		return fmt.Errorf("%w: %w", errNothingDone, dial)
+		return fmt.Errorf("%w: %w", errNoEffect, dial)
 	}
 	return fmt.Errorf("%s: %w", t.Endpoint, err)
 }

@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	// errNothingDone means that an attempt had no effect, and never will.
-	errNothingDone = errors.New("the request had no effect")
+	// errNoEffect means that an attempt had no effect, and never will.
+	errNoEffect = errors.New("the request had no effect")
 	// errThrottled means that DynamoDB asks for fewer requests.
 	errThrottled = errors.New("throttled")
 	// errConflict means that a global table rejected a write because of a concurrent one. The AWS
@@ -22,7 +22,7 @@ var (
 	errConflict = errors.New("write conflict")
 	// errCondition means that the request's condition was false.
 	errCondition = errors.New("the condition does not hold")
-	errLate      = errors.New("request timed out")
+	errTimeout   = errors.New("request timed out")
 )
 
 // value is an attribute value: a string, a number or binary data.
@@ -54,9 +54,9 @@ type request struct {
 
 var placeholder = regexp.MustCompile(`#[a-z]+`)
 
-// names returns the ExpressionAttributeNames of a request, which map #data to data and so on.
+// attributeNames returns the ExpressionAttributeNames of a request, which map #data to data and so on.
 // Expressions need these placeholders because some attribute names are reserved words.
-func names(r request) map[string]string {
+func attributeNames(r request) map[string]string {
 	all := map[string]string{}
 	for _, name := range placeholder.FindAllString(r.Condition+r.KeyCondition+r.Update, -1) {
 		all[name] = name[1:]
@@ -65,38 +65,38 @@ func names(r request) map[string]string {
 }
 
 type (
-	put      struct{ Item item }
-	deletion struct{ Key item }
-	write    struct {
+	put          struct{ Item item }
+	deletion     struct{ Key item }
+	writeRequest struct {
 		Put    *put      `json:"PutRequest,omitempty"`
 		Delete *deletion `json:"DeleteRequest,omitempty"`
 	}
 	batch struct {
-		Items map[string][]write `json:"RequestItems"`
+		Items map[string][]writeRequest `json:"RequestItems"`
 	}
 )
 
-// answer is the response to any operation.
-type answer struct {
-	Item   item
-	Items  []item
-	Count  uint64
-	After  item               `json:"LastEvaluatedKey"` // absent or empty on the last page
-	Undone map[string][]write `json:"UnprocessedItems"`
+// reply is the response to any operation.
+type reply struct {
+	Item        item
+	Items       []item
+	Count       uint64
+	After       item                      `json:"LastEvaluatedKey"` // absent or empty on the last page
+	Unprocessed map[string][]writeRequest `json:"UnprocessedItems"`
 }
 
-// refusal converts an error response. It treats an unknown client error as permanent. The names are
+// parseErrorResponse converts an error response. It treats an unknown client error as permanent. The names are
 // from "Error messages and codes" in the Developer Guide, and from the API Reference.
-func (t *Table) refusal(status int, body []byte) error {
+func (t *Table) parseErrorResponse(status int, body []byte) error {
 	var e struct {
 		Type    string `json:"__type"` // com.amazonaws.dynamodb.v20120810#ResourceNotFoundException
 		Message string // or message
 	}
 	if json.Unmarshal(body, &e) != nil || e.Type == "" || status >= http.StatusInternalServerError {
-		return fmt.Errorf("%s: %d %q", t.Endpoint, status, t.words(string(body)))
+		return fmt.Errorf("%s: %d %q", t.Endpoint, status, t.redactMessage(string(body)))
 	}
 	name := e.Type[strings.LastIndexByte(e.Type, '#')+1:]
-	err := fmt.Errorf("%s: %w: %s: %s", t.Endpoint, errNothingDone, name, t.words(e.Message))
+	err := fmt.Errorf("%s: %w: %s: %s", t.Endpoint, errNoEffect, name, t.redactMessage(e.Message))
 	switch name {
 	case "ConditionalCheckFailedException":
 		return fmt.Errorf("%w: %w", errCondition, err)

@@ -19,11 +19,11 @@ import (
 
 // Three logs over a DynamoDB that mistreats every third request, in all ways at random, and is away now and then: nothing acknowledged is lost, nothing doubled,
 // nothing refused appears. The time is virtual.
-func TestHostile(t *testing.T) {
+func TestRandomFaults(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 2, math.MaxInt) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				if err := hostile(t, seed, func(e live.Engine) live.Engine { return e }); err != nil {
+				if err := runWithRandomFaults(t, seed, func(e live.Engine) live.Engine { return e }); err != nil {
 					t.Error(err)
 				}
 			})
@@ -31,7 +31,7 @@ func TestHostile(t *testing.T) {
 	}
 }
 
-func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) error {
+func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) error {
 	f := newFake()
 	var logs []*live.Log[string, int]
 	for range 3 {
@@ -44,21 +44,21 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 		logs = append(logs, log)
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
-	var outage time.Time          // until when nothing is answered: mostly for longer than a create waits
-	f.behave(func(string) crime { // under the fake's lock
+	var outageEnd time.Time          // until when nothing is answered: mostly for longer than a create waits
+	f.setFaults(func(string) fault { // under the fake's lock
 		if rng.IntN(5) == 0 {
-			f.happen(1)
+			f.applyDelayedLocked(1)
 		}
 		if rng.IntN(60) == 0 {
-			outage = time.Now().Add(time.Duration(rng.IntN(10)) * time.Second)
+			outageEnd = time.Now().Add(time.Duration(rng.IntN(10)) * time.Second)
 		}
-		if time.Now().Before(outage) {
-			return []crime{throttles, fails, appliesLater, losesAnswer, hangs, hangsAndLater}[rng.IntN(6)]
+		if time.Now().Before(outageEnd) {
+			return []fault{throttles, fails, appliesLater, losesReply, hangs, hangsThenApplies}[rng.IntN(6)]
 		}
 		if rng.IntN(3) > 0 {
-			return honest
+			return noFault
 		}
-		return crime(rng.IntN(int(crimes)))
+		return fault(rng.IntN(int(faultCount)))
 	})
 	var h enginetest.History
 	var wg sync.WaitGroup
@@ -74,8 +74,8 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 		})
 	}
 	wg.Wait()
-	f.behave(nil)
-	f.release(1 << 20)
+	f.setFaults(nil)
+	f.applyDelayed(1 << 20)
 	for i, log := range logs {
 		if err := log.Fresh(t.Context()); err != nil {
 			return fmt.Errorf("log %d: %w", i, err)
@@ -88,7 +88,7 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 	if err != nil {
 		return err
 	}
-	t.Logf("%d requests, %d slots, %d applied, %d not, %d unknown", f.count(), tail, h.Count(sharedlog.Applied), h.Count(sharedlog.NotApplied),
+	t.Logf("%d requests, %d slots, %d applied, %d not, %d unknown", f.requestCount(), tail, h.Count(sharedlog.Applied), h.Count(sharedlog.NotApplied),
 		h.Count(sharedlog.Unknown))
 	if h.Count(sharedlog.Applied) == 0 {
 		return errors.New("nothing was applied")
