@@ -143,7 +143,7 @@ func (l *Log) appendSlots(ctx context.Context, bounds sharedlog.Bounds, slots []
 	return err
 }
 
-// writeAll is write for any number of items, with several requests at a time.
+// writeAll is like writeBatch for any number of items. It sends several requests concurrently.
 func (t *Table) writeAll(ctx context.Context, writes []writeRequest) error {
 	for round := range slices.Chunk(writes, parallelWrites*maxBatchWrites) {
 		errs := make([]error, parallelWrites)

@@ -68,35 +68,36 @@ import (
 )
 
 const (
-	maxSlotBytes     = 4 << 20         // of a slot, whose parts fit into one request
-	maxInlineBytes   = 32 << 10        // of a slot without parts
-	maxPartBytes     = 384 << 10       // an item may have 400 KB with its keys
-	operationTimeout = 3 * time.Second // of a create or a get, beside what its bytes take
-	bulkTimeout      = time.Minute     // of a page of items that are deleted
-	maxNameBytes     = 1024            // of a partition key there may be 2048
+	maxSlotBytes     = 4 << 20         // so that all parts of a slot fit in one request
+	maxInlineBytes   = 32 << 10        // a larger slot is split into parts
+	maxPartBytes     = 384 << 10       // an item may have 400 KB, including its keys
+	operationTimeout = 3 * time.Second // for a Create or a Get, not counting the transfer time
+	// For deleting a page of items, reading several tails or accessing an object.
+	bulkTimeout  = time.Minute
+	maxNameBytes = 1024 // a partition key may have 2048 bytes
 )
 
-// Log is a log in a table. Its methods may be called by any number of goroutines.
+// Log is a log in a table. It is safe for concurrent use.
 type Log struct {
 	table *Table
 	name  string // its partition key
 
 	mu     sync.Mutex
-	tail   entry            // as last seen; guarded by mu
-	newest entry            // of all slots that were read or created here, without its data; guarded by mu
-	cache  map[uint64]entry // of one answer; guarded by mu
+	tail   entry            // the tail when it was last read or written; guarded by mu
+	newest entry            // the newest slot that Get returned or Create wrote, without its data; guarded by mu
+	cache  map[uint64]entry // the slots from the last response; guarded by mu
 }
 
-// entry is a slot as an item has it.
+// entry is the decoded item of a slot or of the tail.
 type entry struct {
-	slot  uint64 // 0: before the first
+	slot  uint64 // 0 means that the log is empty
 	hash  sharedlog.Hash
-	data  []byte // nil if it has parts
+	data  []byte // nil if the slot is stored in parts
 	parts int
-	floor uint64 // of the tail
+	floor uint64 // set only in the tail
 }
 
-// Log returns the log of a name, which has 1 to 1024 bytes. It sends nothing yet.
+// Log returns the log with a name, which must have 1 to 1024 bytes. It sends no request.
 func (t *Table) Log(name string) (*Log, error) {
 	if name == "" || len(name) > maxNameBytes {
 		return nil, fmt.Errorf("dynamolog: the log name has %d bytes, but must have 1 to %d",
@@ -111,10 +112,12 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// Linearizable says that Get finds whatever was created before: it reads the tail with ConsistentRead.
+// Linearizable returns true. Get reads the tail with ConsistentRead, so it sees every slot that was
+// created before the call.
 func (l *Log) Linearizable() bool { return true }
 
-// Create creates a slot that holds data unless it exists or lies below the floor. What it says is as the package comment has it.
+// Create stores data in a slot, unless the slot exists or is below the floor. The package comment
+// explains the outcomes.
 func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	if slot == 0 || slot == math.MaxUint64 || len(data) == 0 {
 		return sharedlog.NotApplied, fmt.Errorf("dynamolog: create slot %d: "+
@@ -137,6 +140,7 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 }
 
 func (l *Log) createAfterTail(ctx context.Context, next entry, data []byte) (sharedlog.Outcome, error) {
+	// If the cached tail is not the previous slot, reread it. The slot may already exist.
 	if l.cachedTail().slot != next.slot-1 {
 		outcome, err := l.resolveOutcome(ctx, next)
 		if err == nil {
@@ -171,7 +175,8 @@ func (l *Log) createAfterTail(ctx context.Context, next entry, data []byte) (sha
 	return sharedlog.NotApplied, err
 }
 
-// resolveOutcome says what became of a create whose slot may be there by now.
+// resolveOutcome reads a slot that may already exist, and returns the outcome of creating next in
+// it. If the slot is absent, the error wraps sharedlog.ErrAbsent.
 func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome, error) {
 	stored, err := l.locateSlot(ctx, next.slot)
 	switch {
@@ -180,7 +185,8 @@ func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome
 		if outcome == sharedlog.Created {
 			l.noteNewest(next)
 		} else if next.parts > 0 {
-			l.table.writeBatch(ctx, l.deletions(partNames(next))) // nobody will ever name them; should it fail, they go with a trim
+			// No slot will ever refer to these parts. If this fails, a trim deletes them.
+			l.table.writeBatch(ctx, l.deletions(partNames(next)))
 		}
 		return outcome, nil
 	case errors.Is(err, sharedlog.ErrTrimmed):
@@ -191,16 +197,17 @@ func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome
 	return sharedlog.Unknown, err
 }
 
-// outcomeForExisting says what a slot that stands there means to the create of next.
+// outcomeForExisting returns the outcome of creating next in a slot that already contains stored.
 func outcomeForExisting(stored, next entry) sharedlog.Outcome {
 	if stored.hash == next.hash {
-		return sharedlog.Created // by an earlier try
+		return sharedlog.Created // by an earlier attempt
 	}
 	return sharedlog.Taken
 }
 
-// Get returns the bytes of a slot, which the caller must not change, or an error that wraps sharedlog.ErrAbsent, ErrTrimmed, ErrDamaged or
-// ErrStopped. Any other error passes.
+// Get returns the content of a slot, which the caller must not modify. Errors that wrap
+// sharedlog.ErrAbsent, ErrTrimmed, ErrDamaged or ErrStopped describe the state of the log. Any
+// other error is a failed request.
 func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	found, data, err := l.get(ctx, slot)
 	if err != nil {
@@ -225,7 +232,8 @@ func (l *Log) get(ctx context.Context, slot uint64) (found entry, data []byte, e
 	return found, data, err
 }
 
-// locateSlot finds a slot, and keeps what came with it.
+// locateSlot returns the entry of a slot, and caches the other slots in the same response. If an
+// older slot is missing, it rereads the tail once to check whether the slot was just trimmed.
 func (l *Log) locateSlot(ctx context.Context, slot uint64) (entry, error) {
 	for retried := false; ; retried = true {
 		tail, err := l.readTail(ctx)
@@ -241,7 +249,7 @@ func (l *Log) locateSlot(ctx context.Context, slot uint64) (entry, error) {
 		case slot == tail.slot:
 			l.setCache(tail)
 			return tail, nil
-		case retried: // it was not trimmed meanwhile
+		case retried: // the slot is missing although it was not trimmed
 			return entry{}, fmt.Errorf("%w: the slot is missing from a log of %d slots; "+
 				"the table may be from a backup that was taken during writes",
 				sharedlog.ErrDamaged, tail.slot)
@@ -257,15 +265,17 @@ func (l *Log) locateSlot(ctx context.Context, slot uint64) (entry, error) {
 	}
 }
 
-// errRestored says that the log does not have what it had.
+// errRestored returns the error for a slot that has changed or disappeared since this process saw
+// it.
 func errRestored(slot uint64) error {
 	return fmt.Errorf("%w: %w: slot %d has changed since this process read or wrote it; "+
 		"the table was emptied or restored from a backup",
 		sharedlog.ErrStopped, sharedlog.ErrAhead, slot)
 }
 
-// Trim sets the floor, unless it is higher already, and deletes the slots below it. The caller makes sure that every replica has a snapshot
-// of that slot or a later one. A trim that fails may be repeated.
+// Trim raises the floor, unless it is already higher, and deletes the slots below it. The caller
+// must ensure that every replica has a snapshot of that slot or a later one. A failed Trim can be
+// retried.
 func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if floor <= 1 {
 		return nil
@@ -289,7 +299,7 @@ func (l *Log) cachedEntry(slot uint64) (entry, bool) {
 	return e, ok
 }
 
-// setCache replaces the cache.
+// setCache replaces the cache with the given entries.
 func (l *Log) setCache(entries ...entry) {
 	cache := make(map[uint64]entry, len(entries))
 	for _, e := range entries {
@@ -300,7 +310,7 @@ func (l *Log) setCache(entries ...entry) {
 	l.cache = cache
 }
 
-// noteNewest remembers the newest slot that the caller has.
+// noteNewest records e as the newest slot that this Log has seen, unless it has seen a newer one.
 func (l *Log) noteNewest(e entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

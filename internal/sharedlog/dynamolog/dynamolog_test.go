@@ -82,7 +82,8 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 	}
 }
 
-// What is stored is what the package comment says. Of large slots that lost a race, and of what was trimmed, nothing is left.
+// The stored items have the format that the package comment documents. Nothing remains of a large
+// slot that lost a race, or of trimmed slots.
 func TestStoredItems(t *testing.T) {
 	f := newFake()
 	a, b := f.log(t), f.log(t)
@@ -123,13 +124,14 @@ func TestStoredItems(t *testing.T) {
 	}
 }
 
-// A table that lost slots under a running writer, or has others' in their place, takes nothing more from that writer. What it leaves there
-// does not stand in the way of the others. A slot that was trimmed is none that was lost.
+// If the table has lost a running writer's slots, or another writer has replaced them, the first
+// writer can write no more. The items that it leaves behind do not block other writers. A trimmed
+// slot does not count as lost.
 func TestWriterStopsAfterLostSlots(t *testing.T) {
 	const slots = 6
 	data := func(slot uint64, writer string) []byte { return fmt.Append(nil, writer, " ", slot) }
 	for name, c := range map[string]struct {
-		rewritten uint64 // slots of the table that stands there then
+		rewritten uint64 // slots that another writer creates after the loss
 		trim      bool
 		want      sharedlog.Outcome
 	}{
@@ -137,8 +139,9 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
 		"shorter":  {rewritten: slots - 2, want: sharedlog.NotApplied},
 		"replaced": {rewritten: slots, want: sharedlog.NotApplied},
-		"longer":   {rewritten: slots + 1, want: sharedlog.Taken}, // which the next slot's hash tells
-		"trimmed":  {trim: true, want: sharedlog.Created},
+		// The replica then detects the fork from the next slot's hash.
+		"longer":  {rewritten: slots + 1, want: sharedlog.Taken},
+		"trimmed": {trim: true, want: sharedlog.Created},
 	} {
 		for _, reads := range []bool{false, true} {
 			f := newFake()
@@ -182,7 +185,8 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 	}
 }
 
-// A backup is not of one moment. What is newer than its tail is written anew; a slot that it lacks is named.
+// A DynamoDB backup is not atomic. After a restore, slots that are newer than the tail are
+// overwritten, and a missing slot causes an error with its number.
 func TestRestoreOfNonAtomicBackup(t *testing.T) {
 	f := newFake()
 	writer := f.log(t)
@@ -214,7 +218,8 @@ func TestRestoreOfNonAtomicBackup(t *testing.T) {
 	}
 }
 
-// Reading many slots in turn takes few requests; so does proposing when far behind; and a read that finds nothing new takes one.
+// Reading many consecutive slots takes few requests. So does a writer that is far behind and tries
+// each slot. A poll that finds no new slot takes one request.
 func TestReadsAhead(t *testing.T) {
 	f := newFake()
 	writer := f.log(t)
@@ -223,7 +228,7 @@ func TestReadsAhead(t *testing.T) {
 	for slot := uint64(1); slot <= slots; slot++ {
 		wantCreate(t, writer, slot, data(slot), sharedlog.Created)
 	}
-	const maxRequests = 2 * (slots*10/1024 + 2) // a look at the tail before each MB
+	const maxRequests = 2 * (slots*10/1024 + 2) // one read of the tail and one query for each MB
 	before := f.requestCount()
 	reader, lateWriter := f.log(t), f.log(t)
 	for slot := uint64(1); slot <= slots; slot++ {
@@ -250,7 +255,8 @@ func TestReadsAhead(t *testing.T) {
 	}
 }
 
-// faultSequence mistreats the first requests of an operation, and all others honestly.
+// faultSequence injects the faults into the first requests of an operation, in order, and none into
+// other requests.
 func faultSequence(operation string, faults ...fault) func(string) fault {
 	return func(o string) fault {
 		if o != operation || len(faults) == 0 {
@@ -262,7 +268,8 @@ func faultSequence(operation string, faults ...fault) func(string) fault {
 	}
 }
 
-// What a create says when its tries are mistreated, and whether the slot is there in the end. Time is virtual.
+// For each sequence of faults, the test checks the outcome of a Create and whether the slot was
+// written. Time is virtual.
 func TestCreateOutcomeUnderFaults(t *testing.T) {
 	const created, notApplied, unknown = sharedlog.Created, sharedlog.NotApplied, sharedlog.Unknown
 	always := func(c fault) []fault { return slices.Repeat([]fault{c}, 1000) }
@@ -272,7 +279,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		faults    []fault
 		want      sharedlog.Outcome
 		cause     string
-		written   bool // at last
+		written   bool // the slot has the data in the end
 	}{
 		{"honest", "", nil, created, "", true},
 		{"throttled for a moment", "UpdateItem", []fault{throttles, throttles, throttles}, created, "", true},
@@ -316,7 +323,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 	}
 }
 
-// Nothing was sent where nobody listens.
+// A refused connection proves that nothing was sent.
 func TestRefusedConnectionIsNotApplied(t *testing.T) {
 	log := open(t, dynamolog.Config{Endpoint: "http://" + servetest.Nobody(t)}, "p")
 	if o, err := log.Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
@@ -327,7 +334,8 @@ func TestRefusedConnectionIsNotApplied(t *testing.T) {
 	}
 }
 
-// What DynamoDB refuses for good is said in its words, and in ours where an operator can do something, but without keys.
+// A permanent error includes DynamoDB's message, and advice if the operator can fix the problem. It
+// contains no credentials.
 func TestPermanentErrors(t *testing.T) {
 	rejectWith := func(name, message string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -15,31 +15,31 @@ import (
 	"dongne/internal/testserver/dynamodb/dynamodbtest"
 )
 
-// fake is a network with a DynamoDB in memory. hostile, if set, decides how each request is mistreated.
+// fake is an HTTP transport to an in-memory DynamoDB that can inject faults.
 type fake struct {
 	*dynamodbtest.Memory
 
 	mu          sync.Mutex
-	chooseFault func(operation string) fault // guarded by mu
-	delayed     []func()                     // what delayed requests will do; guarded by mu
+	chooseFault func(operation string) fault // if set, returns the fault for a request; guarded by mu
+	delayed     []func()                     // requests that will be applied later; guarded by mu
 	requests    int                          // guarded by mu
 }
 
-// fault is a way to mistreat a request.
+// fault is a way in which the fake mishandles a request.
 type fault int
 
 const (
 	noFault           fault = iota
-	throttles               // 400; nothing happens
-	fails                   // 500; nothing happens
-	appliesLater            // 500, and it happens later
-	losesReply              // it happens, then the connection ends
-	truncatesReply          // it happens, then half of the body arrives as if it were all
-	hangs                   // no answer until the client is gone; nothing happens
-	hangsThenApplies        // the same, and it happens later
-	appliesTwice            // it happens twice; the second answer counts
-	sendsHTML               // a proxy's page instead of an answer; nothing happens
-	leavesUnprocessed       // of several writes the first alone happens
+	throttles               // 400; not applied
+	fails                   // 500; not applied
+	appliesLater            // 500, but applied later
+	losesReply              // applied, and then the connection is closed
+	truncatesReply          // applied, but the response has only half of the body
+	hangs                   // no response; not applied
+	hangsThenApplies        // no response, but applied later
+	appliesTwice            // applied twice; the client gets the second response
+	sendsHTML               // not applied; the response is a proxy's error page
+	leavesUnprocessed       // only the first write of a batch is applied
 	faultCount
 )
 
@@ -47,14 +47,14 @@ func newFake() *fake { return &fake{Memory: dynamodbtest.NewMemory()} }
 
 func (f *fake) client() *http.Client { return &http.Client{Transport: f} }
 
-// setFaults sets what decides about crimes; nil is honest.
+// setFaults sets the function that chooses the fault for each request. nil disables faults.
 func (f *fake) setFaults(chooseFault func(string) fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.chooseFault = chooseFault
 }
 
-// applyDelayed lets up to n delayed requests happen.
+// applyDelayed applies up to n delayed requests.
 func (f *fake) applyDelayed(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -127,7 +127,7 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// applyFirstWrite does the first of several writes.
+// applyFirstWrite applies only the first write of a batch, and reports the others as unprocessed.
 func (f *fake) applyFirstWrite(operation string, body []byte) (int, string) {
 	if operation != "BatchWriteItem" {
 		return f.Do(operation, body)
@@ -143,7 +143,7 @@ func (f *fake) applyFirstWrite(operation string, body []byte) (int, string) {
 			unprocessed[table] = writes[1:]
 		}
 	}
-	first, _ := json.Marshal(batch) // of what was just decoded
+	first, _ := json.Marshal(batch) // cannot fail, because batch was just decoded
 	rest, _ := json.Marshal(map[string]any{"UnprocessedItems": unprocessed})
 	if status, reply := f.Do(operation, first); status != http.StatusOK {
 		return status, reply

@@ -106,9 +106,9 @@ func (l *Log) readSlots(ctx context.Context, from, to uint64) ([]entry, error) {
 	return all, nil
 }
 
-// queryPage returns the next page of the items with names from from to to, inclusive, in order. after
-// is the previous page's After, or nil for the first page. Only the last page can be empty, and its
-// After is nil.
+// queryPage returns the next page of the items with names in [from, to], in order. after is the
+// previous page's After, or nil for the first page. Only the last page can be empty, and its After
+// is nil.
 //
 // According to the reference of Query, an empty LastEvaluatedKey is the only sign of the end. A
 // response without items can be followed by more.
@@ -131,7 +131,7 @@ func (l *Log) queryPage(ctx context.Context, from, to string, after item) (reply
 	}
 }
 
-// queryRequest selects a page of the items with names from from to to, inclusive.
+// queryRequest selects a page of the items with names in [from, to].
 func (l *Log) queryRequest(from, to string, after item) request {
 	return request{
 		ConsistentRead: true,
@@ -141,7 +141,8 @@ func (l *Log) queryRequest(from, to string, after item) request {
 	}
 }
 
-// readData returns the bytes of a slot.
+// readData returns the content of a slot, and fetches its parts if it has any. It verifies the
+// hash.
 func (l *Log) readData(ctx context.Context, e entry) ([]byte, error) {
 	data := e.data
 	if e.parts > 0 {
@@ -161,6 +162,7 @@ func (l *Log) readData(ctx context.Context, e entry) ([]byte, error) {
 	if sharedlog.Sum(data) == e.hash {
 		return data, nil
 	}
+	// The parts may be incomplete because a trim has deleted them.
 	tail, err := l.readTail(ctx)
 	switch {
 	case err != nil:
@@ -202,6 +204,7 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 	if !errors.Is(err, errCondition) {
 		return err
 	}
+	// The item has different content. Overwrite it only if tail is still the current tail.
 	current, err := l.readTail(ctx)
 	if err != nil || current.slot != tail.slot || current.hash != tail.hash { // replaceTail will fail too
 		return err
@@ -211,7 +214,7 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 }
 
 // replaceTail makes next the newest slot, on the condition that tail is still the newest. It leaves
-// the floor unchanged. See Table.ask for the meaning of doubt.
+// the floor unchanged. See Table.call for the meaning of uncertain.
 func (l *Log) replaceTail(ctx context.Context, tail, next entry) (uncertain bool, err error) {
 	r := request{Key: l.key(tailName), Condition: "attribute_not_exists(#slot)", Values: item{":slot": number(next.slot)}}
 	if tail.slot > 0 {

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// An engine that claims to know is caught.
+// TestRandomFaults must catch an engine that guesses unknown outcomes.
 func TestRandomFaultsCatchGuesser(t *testing.T) {
 	for _, guess := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
 		t.Run(guess.String(), func(t *testing.T) {

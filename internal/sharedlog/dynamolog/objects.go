@@ -7,13 +7,14 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// Objects are named values, each an item of its own, below a partition key that no log has. They are what snapshots.Objects wants.
+// Objects stores named values as items, under a partition key that no log uses. It implements
+// snapshots.Objects.
 type Objects struct{ log *Log }
 
-// Objects returns those of a name, which has 1 to 1024 bytes. It sends nothing.
+// Objects returns the objects under a name, which must have 1 to 1024 bytes. It sends no request.
 func (t *Table) Objects(name string) Objects { return Objects{&Log{table: t, name: name}} }
 
-// Put stores an object, durably.
+// Put stores an object durably.
 func (o Objects) Put(ctx context.Context, name string, data []byte) error {
 	object := o.log.key(name)
 	object["data"] = value{B: data}
@@ -39,7 +40,7 @@ func (o Objects) call(ctx context.Context, verb, operation, name string, r reque
 	return found, err
 }
 
-// Names returns the names from one on and before another, sorted.
+// Names returns the sorted names in [from, to).
 func (o Objects) Names(ctx context.Context, from, to string) (names []string, err error) {
 	var after item
 	for more := true; more; more = after != nil {
@@ -57,7 +58,7 @@ func (o Objects) Names(ctx context.Context, from, to string) (names []string, er
 	return names, nil
 }
 
-// Delete deletes the objects from a name on and before another, which none may have.
+// Delete deletes the objects whose names are between from and to. No object may have the name to.
 func (o Objects) Delete(ctx context.Context, from, to string) error {
 	for more := true; more; {
 		var err error

@@ -17,8 +17,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// Three logs over a DynamoDB that mistreats every third request, in all ways at random, and is away now and then: nothing acknowledged is lost, nothing doubled,
-// nothing refused appears. The time is virtual.
+// Three replicas use a DynamoDB that injects a random fault into every third request, and has
+// occasional outages. No acknowledged request may be lost or duplicated, and no rejected request
+// may appear in the log. Time is virtual.
 func TestRandomFaults(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 2, math.MaxInt) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
@@ -44,7 +45,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 		logs = append(logs, log)
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
-	var outageEnd time.Time          // until when nothing is answered: mostly for longer than a create waits
+	var outageEnd time.Time          // most outages last longer than the timeout of a Create
 	f.setFaults(func(string) fault { // under the fake's lock
 		if rng.IntN(5) == 0 {
 			f.applyDelayedLocked(1)
@@ -69,7 +70,8 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 				if i%5 == 4 {
 					size = 40 << 10 // so that the slot has a part
 				}
-				h.Propose(t.Context(), logs[(caller+i)%len(logs)], fmt.Sprint(caller, " ", i, strings.Repeat(".", size))) // its error is the history's
+				// The history records the error.
+				h.Propose(t.Context(), logs[(caller+i)%len(logs)], fmt.Sprint(caller, " ", i, strings.Repeat(".", size)))
 			}
 		})
 	}

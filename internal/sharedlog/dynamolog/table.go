@@ -27,15 +27,16 @@ import (
 )
 
 const (
-	defaultTimeout    = time.Second           // for one attempt, not counting the transfer time
-	minBytesPerSecond = 512 << 10             // the slowest connection that timeouts allow for
-	maxReplyBytes     = 16 << 20              // of a response body
-	minBackoff        = 50 * time.Millisecond // the longest first pause; it doubles with each retry
-	maxBackoff        = time.Second
-	idleTimeout       = 90 * time.Second // after which an unused connection is closed
-	maxIdleConns      = 100
-	maxBatchWrites    = 25  // in one BatchWriteItem
-	maxErrorBytes     = 512 // of the server's message in an error
+	defaultTimeout    = time.Second // for one attempt, not counting the transfer time
+	minBytesPerSecond = 512 << 10   // the slowest connection that timeouts allow for
+	maxReplyBytes     = 16 << 20    // limits a response body
+	// The longest pause before the first retry; it doubles with each retry.
+	minBackoff     = 50 * time.Millisecond
+	maxBackoff     = time.Second
+	idleTimeout    = 90 * time.Second // an unused connection is closed after this time
+	maxIdleConns   = 100
+	maxBatchWrites = 25  // items in one BatchWriteItem
+	maxErrorBytes  = 512 // limits the server's message in an error
 )
 
 // Config contains the location of a table and the credentials for it.
@@ -82,8 +83,8 @@ func Connect(config Config) (*Table, error) {
 	return t, nil
 }
 
-// call sends a request, and retries temporary errors until ctx is done. doubt is true if an attempt
-// got no definite response, so that the request may have been applied or may still be.
+// call sends a request, and retries temporary errors until ctx is done. uncertain is true if an
+// attempt got no definite response, so that the request may have been applied or may still be.
 func (t *Table) call(ctx context.Context, operation string, r request, result *reply) (uncertain bool, err error) {
 	r.Table, r.Names = t.Table, attributeNames(r)
 	return t.sendWithRetries(ctx, operation, r, result)

@@ -90,7 +90,7 @@ type reply struct {
 func (t *Table) parseErrorResponse(status int, body []byte) error {
 	var e struct {
 		Type    string `json:"__type"` // com.amazonaws.dynamodb.v20120810#ResourceNotFoundException
-		Message string // or message
+		Message string // also matches the field "message"
 	}
 	if json.Unmarshal(body, &e) != nil || e.Type == "" || status >= http.StatusInternalServerError {
 		return fmt.Errorf("%s: %d %q", t.Endpoint, status, t.redactMessage(string(body)))
