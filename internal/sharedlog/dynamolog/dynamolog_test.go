@@ -42,7 +42,7 @@ func open(t testing.TB, config dynamolog.Config, name string) *dynamolog.Log {
 func wantCreate(t *testing.T, log *dynamolog.Log, slot uint64, data []byte, want sharedlog.Outcome) {
 	t.Helper()
 	if got, err := log.Create(t.Context(), slot, data); got != want {
-		t.Fatalf("Create(%d) is %v, %v; want %v", slot, got, err, want)
+		t.Fatalf("Create(%d) = %v, %v; want %v", slot, got, err, want)
 	}
 }
 
@@ -77,7 +77,7 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 	must(t, err)
 	for _, name := range []string{"", strings.Repeat("x", 1025)} {
 		if _, err := table.Log(name); err == nil {
-			t.Errorf("a log may have a name of %d bytes", len(name))
+			t.Errorf("Log() with a name of %d bytes succeeded, want an error", len(name))
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestStoredItems(t *testing.T) {
 		t.Errorf("items after a trim (-want +got)\n%.3000s", d)
 	}
 	if err := b.Trim(t.Context(), 5); err == nil {
-		t.Error("the floor may be above the next slot")
+		t.Error("Trim() beyond the next slot succeeded, want an error")
 	}
 }
 
@@ -160,14 +160,18 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 			}
 			if reads {
 				_, err := writer.Get(t.Context(), slots+1)
-				if lost, absent := errors.Is(err, sharedlog.ErrAhead), errors.Is(err, sharedlog.ErrAbsent); lost != (c.want == sharedlog.NotApplied) ||
-					absent != (c.want == sharedlog.Created) {
-					t.Errorf("%s: the next slot is %v", name, err)
+				lost := errors.Is(err, sharedlog.ErrAhead)
+				absent := errors.Is(err, sharedlog.ErrAbsent)
+				wantLost := c.want == sharedlog.NotApplied
+				wantAbsent := c.want == sharedlog.Created
+				if lost != wantLost || absent != wantAbsent {
+					t.Errorf("%s: Get(next slot) = %v, want ErrAhead: %v, ErrAbsent: %v", name, err, wantLost, wantAbsent)
 				}
 			}
 			o, err := writer.Create(t.Context(), slots+1, []byte("next"))
-			if stopped := errors.Is(err, sharedlog.ErrStopped) && errors.Is(err, sharedlog.ErrAhead); o != c.want || stopped != (o == sharedlog.NotApplied) {
-				t.Errorf("%s: %v, %v; want %v", name, o, err, c.want)
+			stopped := errors.Is(err, sharedlog.ErrStopped) && errors.Is(err, sharedlog.ErrAhead)
+			if o != c.want || stopped != (o == sharedlog.NotApplied) {
+				t.Errorf("%s: Create(next slot) = %v, %v; want %v", name, o, err, c.want)
 			}
 			if c.want == sharedlog.Created {
 				continue
@@ -178,7 +182,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 			reader := f.log(t)
 			for slot := uint64(1); slot <= slots+3; slot++ {
 				if got, err := reader.Get(t.Context(), slot); !bytes.Equal(got, data(slot, "b")) {
-					t.Errorf("%s: slot %d is %q, %v", name, slot, got, err)
+					t.Errorf("%s: Get(%d) = %q, %v; want the other writer's data", name, slot, got, err)
 				}
 			}
 		}
@@ -207,14 +211,14 @@ func TestRestoreOfNonAtomicBackup(t *testing.T) {
 	}
 	for slot, want := range []string{4: "a 4", 5: "b 5", 6: "b 6", 7: "b 7"} {
 		if got, err := f.log(t).Get(t.Context(), uint64(slot)); want != "" && string(got) != want {
-			t.Errorf("slot %d is %q, %v; want %q", slot, got, err, want)
+			t.Errorf("Get(%d) = %q, %v; want %q", slot, got, err, want)
 		}
 	}
 	delete(newer, "slot/00000000000000000005")
 	f.Replace("p", newer)
 	_, err := f.log(t).Get(t.Context(), 5)
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "slot 5") {
-		t.Errorf("a slot that the backup lacks: %v", err)
+		t.Errorf("Get() of a slot that the backup lacks = %v, want ErrDamaged for slot 5", err)
 	}
 }
 
@@ -233,7 +237,7 @@ func TestReadsAhead(t *testing.T) {
 	reader, lateWriter := f.log(t), f.log(t)
 	for slot := uint64(1); slot <= slots; slot++ {
 		if got, err := reader.Get(t.Context(), slot); !bytes.Equal(got, data(slot)) {
-			t.Fatalf("slot %d: %d bytes, %v", slot, len(got), err)
+			t.Fatalf("Get(%d) = %d bytes, %v; want the written data", slot, len(got), err)
 		}
 	}
 	if n := f.requestCount() - before; n > maxRequests {
@@ -251,7 +255,7 @@ func TestReadsAhead(t *testing.T) {
 	}
 	before = f.requestCount()
 	if _, err := reader.Get(t.Context(), slots+1); !errors.Is(err, sharedlog.ErrAbsent) || f.requestCount() != before+1 {
-		t.Errorf("a look for the next slot is %v after %d requests", err, f.requestCount()-before)
+		t.Errorf("Get(next slot) = %v after %d requests, want ErrAbsent after 1", err, f.requestCount()-before)
 	}
 }
 
@@ -281,17 +285,17 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		cause     string
 		written   bool // the slot has the data in the end
 	}{
-		{"honest", "", nil, created, "", true},
+		{"no fault", "", nil, created, "", true},
 		{"throttled for a moment", "UpdateItem", []fault{throttles, throttles, throttles}, created, "", true},
 		{"throttled", "UpdateItem", always(throttles), notApplied, "throttled", false},
 		{"fails for a moment", "UpdateItem", []fault{fails}, created, "", true},
 		{"fails", "UpdateItem", always(fails), unknown, `500`, false},
 		{"applied later", "UpdateItem", always(appliesLater), unknown, "500", true},
-		{"answer lost", "UpdateItem", []fault{losesReply}, created, "", true},
-		{"answer cut", "UpdateItem", []fault{truncatesReply}, created, "", true},
-		{"silent for a moment", "UpdateItem", []fault{hangs}, created, "", true},
-		{"silent", "UpdateItem", always(hangs), unknown, "request timed out", false},
-		{"done twice", "UpdateItem", []fault{appliesTwice}, created, "", true},
+		{"response lost", "UpdateItem", []fault{losesReply}, created, "", true},
+		{"response truncated", "UpdateItem", []fault{truncatesReply}, created, "", true},
+		{"hangs once", "UpdateItem", []fault{hangs}, created, "", true},
+		{"hangs", "UpdateItem", always(hangs), unknown, "request timed out", false},
+		{"applied twice", "UpdateItem", []fault{appliesTwice}, created, "", true},
 		{"a proxy's page", "UpdateItem", always(sendsHTML), unknown, "invalid character", false},
 		{"no copy of the tail", "PutItem", always(hangs), notApplied, "request timed out", false},
 		{"no parts", "BatchWriteItem", always(throttles), notApplied, "throttled", false},
@@ -307,16 +311,16 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 				start := time.Now()
 				got, err := log.Create(t.Context(), 2, data)
 				if got != c.want || (err == nil) != (c.cause == "") || err != nil && !strings.Contains(err.Error(), c.cause) {
-					t.Errorf("Create is %v, %v; want %v, %q", got, err, c.want, c.cause)
+					t.Errorf("Create() = %v, %v; want %v, %q", got, err, c.want, c.cause)
 				}
 				if took := time.Since(start); took > 8*time.Second {
-					t.Errorf("it took %v", took)
+					t.Errorf("Create() took %v, want at most 8s", took)
 				}
 				f.setFaults(nil)
 				f.applyDelayed(1000)
 				found, err := f.log(t).Get(t.Context(), 2)
 				if c.written != bytes.Equal(found, data) || !c.written && !errors.Is(err, sharedlog.ErrAbsent) {
-					t.Errorf("at last the slot has %d bytes, %v", len(found), err)
+					t.Errorf("the final Get(2) = %d bytes, %v; want the slot written: %v", len(found), err, c.written)
 				}
 			})
 		})
@@ -327,10 +331,10 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 func TestRefusedConnectionIsNotApplied(t *testing.T) {
 	log := open(t, dynamolog.Config{Endpoint: "http://" + servetest.Nobody(t)}, "p")
 	if o, err := log.Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
-		t.Errorf("%v, %v; want not_applied", o, err)
+		t.Errorf("Create() = %v, %v; want not_applied", o, err)
 	}
 	if data, err := log.Get(t.Context(), 1); err == nil || errors.Is(err, sharedlog.ErrAbsent) {
-		t.Errorf("Get: %q, %v", data, err)
+		t.Errorf("Get() = %q, %v; want an error other than ErrAbsent", data, err)
 	}
 }
 
@@ -340,7 +344,7 @@ func TestPermanentErrors(t *testing.T) {
 	rejectWith := func(name, message string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.Contains(r.Header.Get("Authorization"), "/eu-west-1/dynamodb/aws4_request") || r.Header.Get("X-Amz-Security-Token") != keys.Session {
-				t.Errorf("not signed: %v", r.Header)
+				t.Errorf("the request lacks a signature or the session token: %v", r.Header)
 			}
 			io.Copy(io.Discard, r.Body)
 			dynamodbtest.Answer(w, http.StatusBadRequest, dynamodbtest.Refusal("com.amazon.coral.service#"+name, message))
@@ -367,7 +371,7 @@ func TestPermanentErrors(t *testing.T) {
 		for _, err := range []error{err, getErr} {
 			if o != sharedlog.NotApplied || !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.message) ||
 				strings.Contains(err.Error(), "hush") || strings.Contains(err.Error(), keys.ID) {
-				t.Errorf("%s: %v, %v; want %q", name, o, err, c.message)
+				t.Errorf("%s: got outcome %v and error %v, want not_applied and %q without credentials", name, o, err, c.message)
 			}
 		}
 	}

@@ -61,7 +61,9 @@ func decodeEntry(attributes item) (e entry, err error) {
 		e.slot, err = strconv.ParseUint(name, 10, 64)
 	}
 	copy(e.hash[:], attributes["hash"].B)
-	if err == nil && e.slot > 0 && (len(attributes["hash"].B) != len(e.hash) || (len(e.data) == 0) != (e.parts > 0)) {
+	hasHash := len(attributes["hash"].B) == len(e.hash)
+	hasDataOrParts := (len(e.data) > 0) != (e.parts > 0)
+	if err == nil && e.slot > 0 && !(hasHash && hasDataOrParts) {
 		err = errors.New("it must have a hash, and either data or parts")
 	}
 	if err != nil {
@@ -219,7 +221,8 @@ func (l *Log) replaceTail(ctx context.Context, tail, next entry) (uncertain bool
 	r := request{Key: l.key(tailName), Condition: "attribute_not_exists(#slot)", Values: item{":slot": number(next.slot)}}
 	if tail.slot > 0 {
 		r.Condition = "#slot = :before AND #hash = :behind"
-		r.Values[":before"], r.Values[":behind"] = number(tail.slot), value{B: tail.hash[:]}
+		r.Values[":before"] = number(tail.slot)
+		r.Values[":behind"] = value{B: tail.hash[:]}
 	}
 	r.Update = "SET #slot = :slot, #hash = :hash, #data = :data REMOVE #parts"
 	if next.parts > 0 {

@@ -27,7 +27,7 @@ func TestRandomFaultsCatchGuesser(t *testing.T) {
 					return
 				}
 			}
-			t.Errorf("%d seeds find nothing", seeds)
+			t.Errorf("%d seeds found no violation, want the mutant to be caught", seeds)
 		})
 	}
 }

@@ -62,7 +62,8 @@ func (o Objects) Names(ctx context.Context, from, to string) (names []string, er
 func (o Objects) Delete(ctx context.Context, from, to string) error {
 	for more := true; more; {
 		var err error
-		if more, err = o.log.deletePage(ctx, from, to); err != nil {
+		more, err = o.log.deletePage(ctx, from, to)
+		if err != nil {
 			return fmt.Errorf("dynamolog: delete objects starting at %s: %w", from, err)
 		}
 	}

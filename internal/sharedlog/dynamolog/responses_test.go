@@ -79,7 +79,7 @@ func TestUnusualPages(t *testing.T) {
 	}
 	for i, want := range slots {
 		if got, err := reader.Get(t.Context(), uint64(i+1)); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("slot %d: %d bytes, %v; want %d bytes", i+1, len(got), err, len(want))
+			t.Errorf("Get(%d) = %d bytes, %v; want %d bytes", i+1, len(got), err, len(want))
 		}
 	}
 
@@ -117,7 +117,7 @@ func TestReplicatedWriteConflict(t *testing.T) {
 		conflicts = 1000
 		outcome, err := log.Create(t.Context(), 2, []byte("2"))
 		if outcome != sharedlog.NotApplied || errors.Is(err, sharedlog.ErrRefused) {
-			t.Errorf("with lasting conflicts: %v, %v; want a temporary error", outcome, err)
+			t.Errorf("Create() with lasting conflicts = %v, %v; want not_applied and a temporary error", outcome, err)
 		}
 	})
 }

@@ -64,7 +64,9 @@ func Connect(config Config) (*Table, error) {
 	t := &Table{Config: config}
 	t.Timeout = cmp.Or(t.Timeout, defaultTimeout)
 	t.Endpoint = strings.TrimSuffix(cmp.Or(t.Endpoint, "https://dynamodb."+t.Region+".amazonaws.com"), "/")
-	if u, err := url.Parse(t.Endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || t.Endpoint != u.Scheme+"://"+u.Host {
+	u, err := url.Parse(t.Endpoint)
+	isOrigin := err == nil && u.Host != "" && t.Endpoint == u.Scheme+"://"+u.Host
+	if !isOrigin || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, errors.New("dynamolog: invalid region or endpoint; use a region such as us-east-1, " +
 			"and optionally an endpoint such as http://localhost:8000")
 	}
@@ -86,7 +88,8 @@ func Connect(config Config) (*Table, error) {
 // call sends a request, and retries temporary errors until ctx is done. uncertain is true if an
 // attempt got no definite response, so that the request may have been applied or may still be.
 func (t *Table) call(ctx context.Context, operation string, r request, result *reply) (uncertain bool, err error) {
-	r.Table, r.Names = t.Table, attributeNames(r)
+	r.Table = t.Table
+	r.Names = attributeNames(r)
 	return t.sendWithRetries(ctx, operation, r, result)
 }
 
@@ -170,7 +173,8 @@ func (t *Table) sendOnce(ctx context.Context, operation string, body []byte, res
 		return t.classifyTransportError(causeOr(ctx, err), connected.Load())
 	}
 	defer response.Body.Close()
-	timer.Reset(t.Timeout + transferTime(int(min(max(response.ContentLength, 0), maxReplyBytes))))
+	replyBytes := min(max(response.ContentLength, 0), maxReplyBytes)
+	timer.Reset(t.Timeout + transferTime(int(replyBytes)))
 	replyBody, err := io.ReadAll(io.LimitReader(response.Body, maxReplyBytes))
 	if err != nil {
 		return fmt.Errorf("%s: read the response: %w", t.Endpoint, causeOr(ctx, err))
