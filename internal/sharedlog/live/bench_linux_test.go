@@ -82,7 +82,7 @@ func BenchmarkAppend(b *testing.B) {
 			slots := engine.Tail()
 			rate := float64(b.N) / b.Elapsed().Seconds()
 			perSlot := float64(b.N) / float64(slots)
-			raw := rawSyncs(b, dir, int(perSlot*(commandBytes+2))+96)
+			raw := rawSyncsPerSecond(b, dir, int(perSlot*(commandBytes+2))+96)
 			b.ReportMetric(rate, "appends/s")
 			b.ReportMetric(perSlot, "appends/slot")
 			b.ReportMetric(raw, "raw-fdatasync/s")
@@ -100,8 +100,8 @@ func benchDir(b *testing.B) string {
 	return dir
 }
 
-// rawSyncs returns how many sequential writes of size bytes into a zeroed file, each with an fdatasync, a second takes.
-func rawSyncs(b *testing.B, dir string, size int) float64 {
+// rawSyncsPerSecond returns how many sequential writes of size bytes into a zeroed file, each with an fdatasync, a second takes.
+func rawSyncsPerSecond(b *testing.B, dir string, size int) float64 {
 	f, err := os.Create(filepath.Join(dir, "raw"))
 	must(b, err)
 	defer f.Close()

@@ -9,18 +9,18 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// timed is a machine that notes how it is told to read the log's times.
-type timed struct {
+// timedJournal is a machine that notes how it is told to read the log's times.
+type timedJournal struct {
 	*enginetest.Journal
-	clock     sharedlog.Clock
-	right, by int64
-	times     []int64 // of the slots, as times of day
+	clock              sharedlog.Clock
+	correctedAt, shift int64
+	times              []int64 // of the slots, as times of day
 }
 
-func (m *timed) SetClock(c sharedlog.Clock) { m.clock = c }
-func (m *timed) Correct(right, by int64)    { m.right, m.by = right, by }
+func (m *timedJournal) SetClock(c sharedlog.Clock) { m.clock = c }
+func (m *timedJournal) Correct(now, shift int64)   { m.correctedAt, m.shift = now, shift }
 
-func (m *timed) Apply(b *sharedlog.Batch) []int {
+func (m *timedJournal) Apply(b *sharedlog.Batch) []int {
 	m.times = append(m.times, m.clock.TimeOfDay(b.Time))
 	return m.Journal.Apply(b)
 }
@@ -44,10 +44,10 @@ func TestClockThatWasAhead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			engine := enginetest.NewMemory()
-			var m *timed
-			for _, after := range c.writes {
-				m = &timed{Journal: &enginetest.Journal{}}
-				log, err := live.Open(t.Context(), engine, m, live.Options{Now: func() time.Time { return start.Add(after) }})
+			var m *timedJournal
+			for _, offset := range c.writes {
+				m = &timedJournal{Journal: &enginetest.Journal{}}
+				log, err := live.Open(t.Context(), engine, m, live.Options{Now: func() time.Time { return start.Add(offset) }})
 				must(t, err)
 				propose(t, log, "x")
 				if _, err := log.Snapshot(t.Context()); err != nil {

@@ -25,11 +25,11 @@ import (
 type list struct {
 	mu     sync.RWMutex
 	items  []string
-	stored []place
+	stored []commandLocation
 }
 
-// place is where the log holds a string.
-type place struct {
+// commandLocation is where the log holds a string.
+type commandLocation struct {
 	slot           uint64
 	offset, length int
 }
@@ -37,8 +37,8 @@ type place struct {
 func (m *list) Prepare(_ sharedlog.Position, requests []string) []sharedlog.Prepared[int] {
 	prepared := make([]sharedlog.Prepared[int], len(requests))
 	for i, q := range requests {
-		if place := slices.Index(m.items, q) + 1; place > 0 {
-			prepared[i] = sharedlog.Prepared[int]{Done: true, Result: place}
+		if position := slices.Index(m.items, q) + 1; position > 0 {
+			prepared[i] = sharedlog.Prepared[int]{Done: true, Result: position}
 		} else {
 			prepared[i].Commands = [][]byte{[]byte(q)}
 		}
@@ -49,15 +49,15 @@ func (m *list) Prepare(_ sharedlog.Position, requests []string) []sharedlog.Prep
 func (m *list) Apply(b *sharedlog.Batch) []int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var places []int
+	var positions []int
 	for _, c := range b.Commands {
-		m.stored = append(m.stored, place{b.Slot, c.Offset, len(c.Data)})
+		m.stored = append(m.stored, commandLocation{b.Slot, c.Offset, len(c.Data)})
 		if !slices.Contains(m.items, string(c.Data)) {
 			m.items = append(m.items, string(c.Data))
 		}
-		places = append(places, slices.Index(m.items, string(c.Data))+1)
+		positions = append(positions, slices.Index(m.items, string(c.Data))+1)
 	}
-	return places
+	return positions
 }
 
 func (m *list) Abandon() {}
@@ -75,22 +75,22 @@ func (m *list) all() []string {
 	return slices.Clone(m.items)
 }
 
-// shared is an engine in memory, to which any number of logs may be open. before sees each create first and may decide it.
-type shared struct {
-	mu       sync.Mutex
-	slots    map[uint64][]byte
-	floor    uint64
-	snapshot []byte
-	before   func(slot uint64) (decided bool, outcome sharedlog.Outcome, err error)
-	after    func(slot uint64) error // the answer of a create is lost when it returns an error
-	get      func(slot uint64) error // a get fails when it returns an error
+// fakeEngine is an engine in memory, to which any number of logs may be open. before sees each create first and may decide it.
+type fakeEngine struct {
+	mu           sync.Mutex
+	slots        map[uint64][]byte
+	floor        uint64
+	snapshot     []byte
+	beforeCreate func(slot uint64) (decided bool, outcome sharedlog.Outcome, err error)
+	afterCreate  func(slot uint64) error // the answer of a create is lost when it returns an error
+	beforeGet    func(slot uint64) error // a get fails when it returns an error
 }
 
-func newShared() *shared { return &shared{slots: map[uint64][]byte{}, floor: 1} }
+func newFakeEngine() *fakeEngine { return &fakeEngine{slots: map[uint64][]byte{}, floor: 1} }
 
-func (e *shared) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
-	if e.before != nil {
-		if decided, outcome, err := e.before(slot); decided {
+func (e *fakeEngine) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	if e.beforeCreate != nil {
+		if decided, outcome, err := e.beforeCreate(slot); decided {
 			return outcome, err
 		}
 	}
@@ -100,19 +100,19 @@ func (e *shared) Create(_ context.Context, slot uint64, data []byte) (sharedlog.
 		return sharedlog.Taken, nil
 	}
 	e.slots[slot] = bytes.Clone(data)
-	if e.after != nil {
-		if err := e.after(slot); err != nil {
+	if e.afterCreate != nil {
+		if err := e.afterCreate(slot); err != nil {
 			return sharedlog.Unknown, err
 		}
 	}
 	return sharedlog.Created, nil
 }
 
-func (e *shared) Get(_ context.Context, slot uint64) ([]byte, error) {
+func (e *fakeEngine) Get(_ context.Context, slot uint64) ([]byte, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.get != nil {
-		if err := e.get(slot); err != nil {
+	if e.beforeGet != nil {
+		if err := e.beforeGet(slot); err != nil {
 			return nil, err
 		}
 	}
@@ -125,14 +125,14 @@ func (e *shared) Get(_ context.Context, slot uint64) ([]byte, error) {
 	return nil, sharedlog.ErrAbsent
 }
 
-func (e *shared) SaveSnapshot(_ context.Context, slot uint64, data []byte) error {
+func (e *fakeEngine) SaveSnapshot(_ context.Context, slot uint64, data []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.snapshot = data
 	return nil
 }
 
-func (e *shared) LoadSnapshot(context.Context) ([]byte, error) {
+func (e *fakeEngine) LoadSnapshot(context.Context) ([]byte, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.snapshot == nil {
@@ -142,7 +142,7 @@ func (e *shared) LoadSnapshot(context.Context) ([]byte, error) {
 }
 
 // trim removes the slots below floor.
-func (e *shared) trim(floor uint64) {
+func (e *fakeEngine) trim(floor uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for ; e.floor < floor; e.floor++ {
@@ -158,25 +158,25 @@ func open(t *testing.T, e live.Engine, m sharedlog.Machine[string, int], o live.
 	return log
 }
 
-func wantError(t *testing.T, what string, err error, outcome sharedlog.Outcome, cause error) {
+func wantError(t *testing.T, label string, err error, outcome sharedlog.Outcome, cause error) {
 	t.Helper()
 	if sharedlog.OutcomeOf(err) != outcome || !errors.Is(err, cause) {
-		t.Errorf("%s: error %v, want %v: %v", what, err, outcome, cause)
+		t.Errorf("%s: error %v, want %v: %v", label, err, outcome, cause)
 	}
 }
 
-// gate makes an engine wait in Create until it is opened.
-func gate(e *shared) (open func()) {
+// blockCreates makes an engine wait in Create until it is opened.
+func blockCreates(e *fakeEngine) (release func()) {
 	c := make(chan struct{})
-	e.before = func(uint64) (bool, sharedlog.Outcome, error) { <-c; return false, 0, nil }
+	e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { <-c; return false, 0, nil }
 	return func() { close(c) }
 }
 
 // What arrives while a slot is being written shares the next one, in the order of arrival.
 func TestGroupCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
-		release := gate(e)
+		e := newFakeEngine()
+		release := blockCreates(e)
 		log := open(t, e, &list{}, live.Options{})
 		var waits []func(context.Context) (int, error)
 		for i := range 64 {
@@ -189,8 +189,8 @@ func TestGroupCommit(t *testing.T) {
 		}
 		release()
 		for i, wait := range waits {
-			if place, err := wait(t.Context()); place != i+1 || err != nil {
-				t.Errorf("request %d: place %d, %v", i, place, err)
+			if position, err := wait(t.Context()); position != i+1 || err != nil {
+				t.Errorf("request %d: place %d, %v", i, position, err)
 			}
 		}
 		if len(e.slots) != 2 {
@@ -199,10 +199,10 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-func TestBusy(t *testing.T) {
+func TestFullQueueIsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
-		release := gate(e)
+		e := newFakeEngine()
+		release := blockCreates(e)
 		log := open(t, e, &list{}, live.Options{QueueMax: 3})
 		for i := range 5 {
 			_, err := log.Enqueue(fmt.Sprint(i))
@@ -219,25 +219,25 @@ func TestBusy(t *testing.T) {
 }
 
 // Giving up before one's turn is not_applied, and nothing is applied; after it, unknown.
-func TestGivingUp(t *testing.T) {
+func TestCanceledRequestOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
-		release := gate(e)
+		e := newFakeEngine()
+		release := blockCreates(e)
 		m := &list{}
 		log := open(t, e, m, live.Options{})
 		first, _ := log.Enqueue("first")
 		synctest.Wait()
 		second, _ := log.Enqueue("second")
 		third, _ := log.Enqueue("third")
-		gone, cancel := context.WithCancel(t.Context())
+		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		_, err := first(gone)
+		_, err := first(canceled)
 		wantError(t, "under way", err, sharedlog.Unknown, context.Canceled)
-		_, err = second(gone)
+		_, err = second(canceled)
 		wantError(t, "waiting", err, sharedlog.NotApplied, context.Canceled)
 		release()
-		if place, err := third(t.Context()); place != 2 || err != nil {
-			t.Errorf("third: place %d, %v", place, err)
+		if position, err := third(t.Context()); position != 2 || err != nil {
+			t.Errorf("third: place %d, %v", position, err)
 		}
 		if diff := cmp.Diff([]string{"first", "third"}, m.all()); diff != "" {
 			t.Errorf("list mismatch (-want +got)\n%s", diff)
@@ -248,8 +248,8 @@ func TestGivingUp(t *testing.T) {
 // Close finishes what is queued.
 func TestCloseDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
-		release := gate(e)
+		e := newFakeEngine()
+		release := blockCreates(e)
 		m := &list{}
 		log := open(t, e, m, live.Options{BatchRequestsMax: 3})
 		var waits []func(context.Context) (int, error)
@@ -267,8 +267,8 @@ func TestCloseDrains(t *testing.T) {
 			t.Error(err)
 		}
 		for i, wait := range waits {
-			if place, err := wait(t.Context()); place != i+1 || err != nil {
-				t.Errorf("request %d: place %d, %v", i, place, err)
+			if position, err := wait(t.Context()); position != i+1 || err != nil {
+				t.Errorf("request %d: place %d, %v", i, position, err)
 			}
 		}
 	})
@@ -277,9 +277,9 @@ func TestCloseDrains(t *testing.T) {
 // An engine that never knows does not hold Close up, and nobody is left without an answer.
 func TestCloseWithUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		lost := errors.New("connection lost")
-		e.before = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.Unknown, lost }
+		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.Unknown, lost }
 		log := open(t, e, &list{}, live.Options{})
 		first, _ := log.Enqueue("first")
 		synctest.Wait()
@@ -302,32 +302,32 @@ func TestCloseWithUnknownOutcome(t *testing.T) {
 // not at all once the log is closed.
 func TestCloseWithoutStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
-		away := errors.New("connection refused")
-		tries := 0
-		e.before = func(uint64) (bool, sharedlog.Outcome, error) {
-			switch tries++; {
-			case tries == 1:
-				return true, sharedlog.Unknown, away
-			case tries > 1000: // ends a log that would try for ever
+		e := newFakeEngine()
+		errDown := errors.New("connection refused")
+		attempts := 0
+		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
+			switch attempts++; {
+			case attempts == 1:
+				return true, sharedlog.Unknown, errDown
+			case attempts > 1000: // ends a log that would try for ever
 				return true, sharedlog.Unknown, sharedlog.ErrStopped
 			}
-			return true, sharedlog.NotApplied, away
+			return true, sharedlog.NotApplied, errDown
 		}
 		log := open(t, e, &list{}, live.Options{})
 		wait, _ := log.Enqueue("a")
 		time.Sleep(10*time.Second + time.Millisecond) // virtual
 		synctest.Wait()                               // without it the race detector sees no order between the tries and what follows
 		// 10, 20, … 640 ms and then 1 s lie between the tries.
-		if tries != 7+1+8 {
-			t.Errorf("%d tries within 10 s, want 16", tries)
+		if attempts != 7+1+8 {
+			t.Errorf("%d tries within 10 s, want 16", attempts)
 		}
 		start := time.Now()
 		if err := log.Close(); err != nil {
 			t.Errorf("Close: %v", err)
 		}
-		if waited := time.Since(start); waited != 0 || tries > 17 {
-			t.Errorf("Close took %v and %d tries", waited, tries-16)
+		if waited := time.Since(start); waited != 0 || attempts > 17 {
+			t.Errorf("Close took %v and %d tries", waited, attempts-16)
 		}
 		_, err := wait(t.Context())
 		wantError(t, "under way", err, sharedlog.Unknown, sharedlog.ErrClosed)
@@ -337,25 +337,25 @@ func TestCloseWithoutStore(t *testing.T) {
 // An engine that stops ends the log: unknown for the slot under way, not_applied for all that follows, and the cause.
 func TestEngineStops(t *testing.T) {
 	for _, outcome := range []sharedlog.Outcome{sharedlog.Unknown, sharedlog.NotApplied} {
-		e := newShared()
-		died := fmt.Errorf("%w: disk died", sharedlog.ErrStopped)
-		e.before = func(uint64) (bool, sharedlog.Outcome, error) { return true, outcome, died }
+		e := newFakeEngine()
+		errStopped := fmt.Errorf("%w: disk died", sharedlog.ErrStopped)
+		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, outcome, errStopped }
 		log := open(t, e, &list{}, live.Options{})
 		_, err := log.Propose(t.Context(), "a")
-		wantError(t, "under way", err, outcome, died)
+		wantError(t, "under way", err, outcome, errStopped)
 		_, err = log.Propose(t.Context(), "b")
-		wantError(t, "afterwards", err, sharedlog.NotApplied, died)
-		wantError(t, "fresh read", log.Fresh(t.Context()), sharedlog.NotApplied, died)
-		if err := log.Close(); !errors.Is(err, died) {
+		wantError(t, "afterwards", err, sharedlog.NotApplied, errStopped)
+		wantError(t, "fresh read", log.Fresh(t.Context()), sharedlog.NotApplied, errStopped)
+		if err := log.Close(); !errors.Is(err, errStopped) {
 			t.Errorf("Close: %v, want the cause", err)
 		}
 	}
 }
 
-func TestFull(t *testing.T) {
-	e := newShared()
+func TestWritesResumeAfterFullStore(t *testing.T) {
+	e := newFakeEngine()
 	full := true
-	e.before = func(uint64) (bool, sharedlog.Outcome, error) { return full, sharedlog.NotApplied, sharedlog.ErrFull }
+	e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return full, sharedlog.NotApplied, sharedlog.ErrFull }
 	m := &list{}
 	log := open(t, e, m, live.Options{})
 	_, err := log.Propose(t.Context(), "a")
@@ -364,33 +364,33 @@ func TestFull(t *testing.T) {
 		t.Errorf("applied %v", m.all())
 	}
 	full = false
-	if place, err := log.Propose(t.Context(), "b"); place != 1 || err != nil {
-		t.Errorf("with space again: %d, %v", place, err)
+	if position, err := log.Propose(t.Context(), "b"); position != 1 || err != nil {
+		t.Errorf("with space again: %d, %v", position, err)
 	}
 }
 
 // A lost answer is retried with growing pauses, at the same slot, and applies once.
-func TestLostAnswers(t *testing.T) {
+func TestLostResponseIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		lost := errors.New("connection lost")
-		tries := 0
-		e.before = func(slot uint64) (bool, sharedlog.Outcome, error) {
-			tries++
-			return tries < 4, sharedlog.Unknown, lost
+		attempts := 0
+		e.beforeCreate = func(slot uint64) (bool, sharedlog.Outcome, error) {
+			attempts++
+			return attempts < 4, sharedlog.Unknown, lost
 		}
-		e.after = func(uint64) error { return lost }
+		e.afterCreate = func(uint64) error { return lost }
 		m := &list{}
 		log := open(t, e, m, live.Options{})
 		start := time.Now()
-		if place, err := log.Propose(t.Context(), "a"); place != 1 || err != nil {
-			t.Fatalf("Propose: %d, %v", place, err)
+		if position, err := log.Propose(t.Context(), "a"); position != 1 || err != nil {
+			t.Fatalf("Propose: %d, %v", position, err)
 		}
 		if waited := time.Since(start); waited != (10+20+40+80)*time.Millisecond {
 			t.Errorf("waited %v", waited)
 		}
-		if tries != 5 || len(e.slots) != 1 {
-			t.Errorf("%d tries, %d slots; want 5 and 1", tries, len(e.slots))
+		if attempts != 5 || len(e.slots) != 1 {
+			t.Errorf("%d tries, %d slots; want 5 and 1", attempts, len(e.slots))
 		}
 	})
 }
@@ -398,21 +398,21 @@ func TestLostAnswers(t *testing.T) {
 // A get that fails in passing is repeated; one that finds damage stops the log, and the request under way is unknown.
 func TestGetFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		lost := errors.New("connection lost")
-		e.after = func(uint64) error { return lost } // so that the retry is Taken and must be read
+		e.afterCreate = func(uint64) error { return lost } // so that the retry is Taken and must be read
 		log := open(t, e, &list{}, live.Options{})
 		gets := 0
-		e.get = func(uint64) error {
+		e.beforeGet = func(uint64) error {
 			if gets++; gets < 3 {
 				return lost
 			}
 			return nil
 		}
-		if place, err := log.Propose(t.Context(), "a"); place != 1 || err != nil || gets != 3 {
-			t.Errorf("Propose: place %d, %v after %d gets; want 1 after 3", place, err, gets)
+		if position, err := log.Propose(t.Context(), "a"); position != 1 || err != nil || gets != 3 {
+			t.Errorf("Propose: place %d, %v after %d gets; want 1 after 3", position, err, gets)
 		}
-		e.get = func(uint64) error { return sharedlog.ErrDamaged }
+		e.beforeGet = func(uint64) error { return sharedlog.ErrDamaged }
 		_, err := log.Propose(t.Context(), "b")
 		wantError(t, "slot damaged", err, sharedlog.Unknown, sharedlog.ErrDamaged)
 		_, err = log.Propose(t.Context(), "c")
@@ -427,17 +427,17 @@ func TestGetFails(t *testing.T) {
 	})
 }
 
-// TestOpenWaits: an engine that others share may fail in passing while a log is opened; the opening goes on until its
+// TestOpenRetriesTemporaryErrors: an engine that others share may fail in passing while a log is opened; the opening goes on until its
 // context ends.
-func TestOpenWaits(t *testing.T) {
+func TestOpenRetriesTemporaryErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		log := open(t, e, &list{}, live.Options{})
 		propose(t, log, "a")
-		electing, gets := errors.New("no leader"), 0
-		e.get = func(uint64) error {
+		errNoLeader, gets := errors.New("no leader"), 0
+		e.beforeGet = func(uint64) error {
 			if gets++; gets < 5 {
-				return electing
+				return errNoLeader
 			}
 			return nil
 		}
@@ -446,10 +446,10 @@ func TestOpenWaits(t *testing.T) {
 		if diff := cmp.Diff([]string{"a"}, m.all()); diff != "" || gets < 5 {
 			t.Errorf("after %d gets the machine has (-want +got)\n%s", gets, diff)
 		}
-		e.get = func(uint64) error { return electing }
+		e.beforeGet = func(uint64) error { return errNoLeader }
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if _, err := live.Open(ctx, e, &list{}, live.Options{}); !errors.Is(err, electing) || ctx.Err() == nil {
+		if _, err := live.Open(ctx, e, &list{}, live.Options{}); !errors.Is(err, errNoLeader) || ctx.Err() == nil {
 			t.Errorf("Open without a leader for ever: %v, before its context ended: %v", err, ctx.Err() == nil)
 		}
 	})
@@ -457,11 +457,11 @@ func TestOpenWaits(t *testing.T) {
 
 // Several logs over one engine, many callers, lost answers, callers that give up: each log ends with the same list, what
 // was applied is in it, what was not applied is not.
-func TestManyLogs(t *testing.T) {
-	e := newShared()
-	n := 0
-	e.after = func(uint64) error {
-		if n++; n%3 == 0 {
+func TestConcurrentReplicasAgree(t *testing.T) {
+	e := newFakeEngine()
+	creates := 0
+	e.afterCreate = func(uint64) error {
+		if creates++; creates%3 == 0 {
 			return errors.New("connection lost")
 		}
 		return nil
@@ -535,38 +535,38 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 		}
 	}
 	log.Close()
-	state := func(e live.Engine) sharedlog.Hash {
+	stateHash := func(e live.Engine) sharedlog.Hash {
 		m := &list{}
 		open(t, e, m, live.Options{}).Close()
 		state, _ := m.Snapshot()
 		return sharedlog.Sum(state)
 	}
 	replay := struct{ live.Engine }{engine} // hides the snapshots
-	full := state(replay)
-	if state(engine) != full {
+	full := stateHash(replay)
+	if stateHash(engine) != full {
 		t.Error("snapshot and tail differ from a replay of all slots")
 	}
 	must(t, engine.Trim(62))
-	if state(engine) != full {
+	if stateHash(engine) != full {
 		t.Error("snapshot and trimmed log differ from a replay of all slots")
 	}
 	_, err = live.Open(t.Context(), replay, &list{}, live.Options{})
 	if !errors.Is(err, sharedlog.ErrTrimmed) {
 		t.Errorf("replay of a trimmed log without its snapshot: %v", err)
 	}
-	_, err = live.Open(t.Context(), skips{engine, 80}, &list{}, live.Options{})
+	_, err = live.Open(t.Context(), missingSlotEngine{engine, 80}, &list{}, live.Options{})
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "slot 80") {
 		t.Errorf("replay of a log that lost slot 80: %v", err)
 	}
 }
 
-// skips is an engine that lost a slot.
-type skips struct {
+// missingSlotEngine is an engine that lost a slot.
+type missingSlotEngine struct {
 	*filelog.Log
 	slot uint64
 }
 
-func (s skips) Get(ctx context.Context, slot uint64) ([]byte, error) {
+func (s missingSlotEngine) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	if slot >= s.slot {
 		slot++
 	}
@@ -574,8 +574,8 @@ func (s skips) Get(ctx context.Context, slot uint64) ([]byte, error) {
 }
 
 // A log that lags behind the floor goes on from the snapshot; a request whose fate was trimmed away is unknown.
-func TestTrimmedUnderneath(t *testing.T) {
-	e := newShared()
+func TestLaggingLogSkipsTrimmedSlots(t *testing.T) {
+	e := newFakeEngine()
 	ahead, behind := &list{}, &list{}
 	slow := open(t, e, behind, live.Options{})
 	fast := open(t, e, ahead, live.Options{})
@@ -587,15 +587,15 @@ func TestTrimmedUnderneath(t *testing.T) {
 	e.trim(slot + 1)
 	_, err = slow.Propose(t.Context(), "late")
 	wantError(t, "proposed below the floor", err, sharedlog.Unknown, sharedlog.ErrTrimmed)
-	if place, err := slow.Propose(t.Context(), "later"); place != 11 || err != nil {
-		t.Errorf("Propose after the snapshot: %d, %v", place, err)
+	if position, err := slow.Propose(t.Context(), "later"); position != 11 || err != nil {
+		t.Errorf("Propose after the snapshot: %d, %v", position, err)
 	}
 }
 
 // A snapshot of another log, or one that the log does not reach, is refused, also where others share the log: whoever went on
 // behind it would divide the log.
-func TestSnapshotThatDoesNotFit(t *testing.T) {
-	engine := newShared()
+func TestMismatchedSnapshotIsRejected(t *testing.T) {
+	engine := newFakeEngine()
 	log := open(t, engine, &list{}, live.Options{})
 	for i := range 3 {
 		propose(t, log, fmt.Sprint(i))
@@ -634,8 +634,8 @@ func TestOverFilelog(t *testing.T) {
 		wg.Wait()
 		tail := engine.Tail()
 		must(t, log.Fresh(t.Context()))
-		if place, err := log.Propose(t.Context(), m.all()[0]); place != 1 || err != nil {
-			t.Errorf("repeated request: place %d, %v", place, err)
+		if position, err := log.Propose(t.Context(), m.all()[0]); position != 1 || err != nil {
+			t.Errorf("repeated request: place %d, %v", position, err)
 		}
 		if engine.Tail() != tail {
 			t.Errorf("reads made %d slots", engine.Tail()-tail)

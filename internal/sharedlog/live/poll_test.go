@@ -17,7 +17,7 @@ import (
 // A log that is polled has what another wrote, takes no slot for it, and waits for nothing at the end of the log.
 func TestPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		writer := open(t, e, &list{}, live.Options{})
 		m := &list{}
 		reader := open(t, e, m, live.Options{Pause: func(context.Context, int) { t.Error("a poll that found the end waits") }})
@@ -32,8 +32,8 @@ func TestPoll(t *testing.T) {
 			t.Errorf("after Poll (-want +got):\n%s", diff)
 		}
 		reader.Poll()
-		if place, err := reader.Propose(t.Context(), "d"); place != 4 || err != nil {
-			t.Errorf("after Poll d is at %d, %v", place, err)
+		if position, err := reader.Propose(t.Context(), "d"); position != 4 || err != nil {
+			t.Errorf("after Poll d is at %d, %v", position, err)
 		}
 		if len(e.slots) != 4 {
 			t.Errorf("%d slots, want 4", len(e.slots))
@@ -46,9 +46,9 @@ func TestPoll(t *testing.T) {
 // A poll in the midst of a create whose answer was lost finds the batch, and answers its request.
 func TestPollFindsOwnBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		down := errors.New("down")
-		e.after = func(uint64) error { return down }
+		e.afterCreate = func(uint64) error { return down }
 		paused, resume := make(chan struct{}), make(chan struct{})
 		m := &list{}
 		log := open(t, e, m, live.Options{Pause: func(context.Context, int) { close(paused); <-resume }})
@@ -57,8 +57,8 @@ func TestPollFindsOwnBatch(t *testing.T) {
 		<-paused
 		log.Poll()
 		close(resume)
-		if place, err := wait(t.Context()); place != 1 || err != nil {
-			t.Errorf("a is at %d, %v", place, err)
+		if position, err := wait(t.Context()); position != 1 || err != nil {
+			t.Errorf("a is at %d, %v", position, err)
 		}
 		if got := m.all(); len(got) != 1 || len(e.slots) != 1 {
 			t.Errorf("items %v in %d slots, want a in one", got, len(e.slots))
@@ -68,17 +68,17 @@ func TestPollFindsOwnBatch(t *testing.T) {
 
 // While the engine answers nothing, only the requests of the batch under way are in doubt: of those that wait behind it, and
 // of those that come while the log cannot be read, it is proven that they were not applied.
-func TestOutcomeBehindAStall(t *testing.T) {
+func TestOutcomesDuringOutage(t *testing.T) {
 	for _, stalled := range []string{"create", "get"} {
 		t.Run(stalled, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				e := newShared()
+				e := newFakeEngine()
 				down := errors.New("down")
 				var up atomic.Bool
-				e.before = func(uint64) (bool, sharedlog.Outcome, error) { return !up.Load(), sharedlog.Unknown, down }
+				e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return !up.Load(), sharedlog.Unknown, down }
 				log := open(t, e, &list{}, live.Options{})
 				if stalled == "get" {
-					e.get = func(uint64) error {
+					e.beforeGet = func(uint64) error {
 						if up.Load() {
 							return nil
 						}
@@ -93,11 +93,11 @@ func TestOutcomeBehindAStall(t *testing.T) {
 					_, err := log.Propose(ctx, item)
 					return err
 				}
-				first := sharedlog.Unknown
+				firstOutcome := sharedlog.Unknown
 				if stalled == "get" {
-					first = sharedlog.NotApplied
+					firstOutcome = sharedlog.NotApplied
 				}
-				wantError(t, "the first", propose("a"), first, context.DeadlineExceeded)
+				wantError(t, "the first", propose("a"), firstOutcome, context.DeadlineExceeded)
 				wantError(t, "the second", propose("b"), sharedlog.NotApplied, context.DeadlineExceeded)
 				up.Store(true)
 				must(t, propose("c"))
@@ -115,28 +115,28 @@ func TestOutcomeBehindAStall(t *testing.T) {
 	}
 }
 
-// TestPollInDoubt: who polls all the time does not keep a create, of which nobody knows whether it happened, from being
+// TestPollingDoesNotBlockRetries: who polls all the time does not keep a create, of which nobody knows whether it happened, from being
 // repeated.
-func TestPollInDoubt(t *testing.T) {
+func TestPollingDoesNotBlockRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
-		tries := 0
-		e.before = func(uint64) (bool, sharedlog.Outcome, error) {
-			tries++
-			return tries < 8, sharedlog.Unknown, errors.New("no majority")
+		e := newFakeEngine()
+		attempts := 0
+		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
+			attempts++
+			return attempts < 8, sharedlog.Unknown, errors.New("no majority")
 		}
 		log := open(t, e, &list{}, live.Options{})
 		log.PollEvery(50 * time.Millisecond)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if place, err := log.Propose(ctx, "a"); place != 1 || err != nil {
-			t.Errorf("Propose: place %d, %v after %d tries", place, err, tries)
+		if position, err := log.Propose(ctx, "a"); position != 1 || err != nil {
+			t.Errorf("Propose: place %d, %v after %d tries", position, err, attempts)
 		}
 	})
 }
 
 // linearizable is a shared engine on which Fresh only reads, as on all real ones.
-type linearizable struct{ *shared }
+type linearizable struct{ *fakeEngine }
 
 func (linearizable) Linearizable() bool { return true }
 
@@ -151,8 +151,8 @@ type follower struct {
 
 func newFollower(t *testing.T) *follower {
 	f := &follower{items: &list{}}
-	e := newShared()
-	e.get = func(uint64) error {
+	e := newFakeEngine()
+	e.beforeGet = func(uint64) error {
 		f.reads.Add(1)
 		if f.down.Load() {
 			return errors.New("down")

@@ -14,7 +14,7 @@ import (
 
 func TestStats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		other := open(t, e, &list{}, live.Options{})
 		log := open(t, e, &list{}, live.Options{})
 		write := func(l *live.Log[string, int], item string) error {
@@ -45,7 +45,7 @@ func TestStats(t *testing.T) {
 			cause error
 			stays bool
 		}{{fmt.Errorf("%w: quota", sharedlog.ErrFull), true}, {errors.New("unreachable"), false}} {
-			e.before = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, tt.cause }
+			e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, tt.cause }
 			if err := write(log, "c"); !errors.Is(err, tt.cause) || log.Stats().Failure != tt.cause {
 				t.Errorf("%v: %v; %+v", tt.cause, err, log.Stats())
 			}
@@ -55,37 +55,37 @@ func TestStats(t *testing.T) {
 				t.Errorf("%v, and then read: %+v", tt.cause, s)
 			}
 		}
-		e.before = nil
+		e.beforeCreate = nil
 		if write(log, "c"); log.Stats().Failure != nil {
 			t.Errorf("after a write: %+v", log.Stats())
 		}
-		died := fmt.Errorf("%w: it died", sharedlog.ErrStopped)
-		e.before = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, died }
-		if write(log, "d"); log.Stats().Stopped != died {
+		errStopped := fmt.Errorf("%w: it died", sharedlog.ErrStopped)
+		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, errStopped }
+		if write(log, "d"); log.Stats().Stopped != errStopped {
 			t.Errorf("after it stopped: %+v", log.Stats())
 		}
 	})
 }
 
-// chased is an engine to which somebody writes whenever it is read, and whose reads take a second.
-type chased struct {
-	*shared
+// busyEngine is an engine to which somebody writes whenever it is read, and whose reads take a second.
+type busyEngine struct {
+	*fakeEngine
 	write func()
 }
 
-func (c chased) Get(ctx context.Context, slot uint64) ([]byte, error) {
+func (c busyEngine) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	c.write()
 	time.Sleep(time.Second)
-	return c.shared.Get(ctx, slot)
+	return c.fakeEngine.Get(ctx, slot)
 }
 
 // A log that never comes to its end, as others write all the time, is only as far behind as the last slot that it has.
 func TestBehindWhileOthersWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newShared()
+		e := newFakeEngine()
 		other := open(t, e, &list{}, live.Options{})
 		writes := 0
-		log := open(t, chased{e, func() {
+		log := open(t, busyEngine{e, func() {
 			if writes++; writes > 1 && writes < 20 {
 				if _, err := other.Propose(context.Background(), fmt.Sprint(writes)); err != nil {
 					t.Error(err)

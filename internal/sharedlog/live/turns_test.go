@@ -109,11 +109,11 @@ func (e *remoteEngine) LoadTurnRequest(context.Context) (data []byte, err error)
 // sorted latencies. It does not wait for one call before it starts the next.
 func sendSteadily(t *testing.T, perSecond float64,
 	call func(ctx context.Context, i int) error) []time.Duration {
-	random := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	latencies := make([]time.Duration, int(10*perSecond))
 	var calls sync.WaitGroup
 	for i := range latencies {
-		time.Sleep(time.Duration(random.ExpFloat64() / perSecond * float64(time.Second)))
+		time.Sleep(time.Duration(rng.ExpFloat64() / perSecond * float64(time.Second)))
 		calls.Go(func() {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()

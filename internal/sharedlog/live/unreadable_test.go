@@ -26,7 +26,7 @@ func (m *oldList) Apply(b *sharedlog.Batch) []int {
 
 func TestUnreadableSlotEndsTheService(t *testing.T) {
 	const want = `log "items": cannot read slot 2: unknown item; if a newer version wrote it`
-	engine := newShared()
+	engine := newFakeEngine()
 	newer := open(t, engine, &list{}, live.Options{})
 	options := live.Options{Name: "items"}
 
@@ -65,7 +65,7 @@ func TestUnreadableSlotEndsTheService(t *testing.T) {
 }
 
 func TestNewerBatchFormatIsUnreadable(t *testing.T) {
-	engine := newShared()
+	engine := newFakeEngine()
 	engine.slots[1] = []byte("dSL3")
 	_, err := live.Open(t.Context(), engine, &list{}, live.Options{})
 	if !sharedlog.IsUnreadable(err) {

@@ -45,7 +45,7 @@ func TestPollEveryAndRead(t *testing.T) {
 			OnChange: func(b *sharedlog.Batch) { slots = append(slots, b.Slot) },
 		})
 		reader.PollEvery(time.Second)
-		began := time.Now()
+		start := time.Now()
 		addOnes(t, writer, 2)
 		for total := 0; total < 2; {
 			changed := reader.Changed()
@@ -55,8 +55,8 @@ func TestPollEveryAndRead(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if time.Since(began) != time.Second || !cmp.Equal(slots, []uint64{1, 2}) {
-			t.Errorf("slots %v after %v, want 1 and 2 after a second", slots, time.Since(began))
+		if time.Since(start) != time.Second || !cmp.Equal(slots, []uint64{1, 2}) {
+			t.Errorf("slots %v after %v, want 1 and 2 after a second", slots, time.Since(start))
 		}
 	})
 }
