@@ -19,7 +19,7 @@ import (
 
 const commandBytes = 256
 
-// counter is the cheapest machine: it counts.
+// counter is a minimal machine that counts commands.
 type counter struct {
 	command  []byte
 	prepared []sharedlog.Prepared[int]
@@ -49,8 +49,9 @@ func (m *counter) Abandon()                 {}
 func (m *counter) Snapshot() ([]byte, bool) { return nil, false }
 func (m *counter) Restore([]byte) error     { return nil }
 
-// BenchmarkAppend measures durable appends of 256 bytes by a number of callers, and beside it, in the same run, a loop of
-// pwrite and fdatasync of as many bytes as one caller's record has, and of as many as the average slot had.
+// BenchmarkAppend measures durable appends of 256 bytes with several numbers of callers. For
+// comparison, each run also measures a plain loop of pwrite and fdatasync with the size of the
+// average slot.
 //
 //	go test -run '^$' -bench Append -benchtime 2s ./internal/sharedlog/live
 func BenchmarkAppend(b *testing.B) {
@@ -82,6 +83,8 @@ func BenchmarkAppend(b *testing.B) {
 			slots := engine.Tail()
 			rate := float64(b.N) / b.Elapsed().Seconds()
 			perSlot := float64(b.N) / float64(slots)
+			// Each command also has 2 bytes for its length, and the batch and record headers have
+			// 96 bytes.
 			raw := rawSyncsPerSecond(b, dir, int(perSlot*(commandBytes+2))+96)
 			b.ReportMetric(rate, "appends/s")
 			b.ReportMetric(perSlot, "appends/slot")
@@ -92,7 +95,8 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// benchDir is a directory on the disk of the working directory: a temporary one may lie in memory.
+// benchDir creates a directory inside the working directory, because a temporary directory may be
+// in memory.
 func benchDir(b *testing.B) string {
 	dir, err := os.MkdirTemp(".", "bench-")
 	must(b, err)
@@ -100,7 +104,8 @@ func benchDir(b *testing.B) string {
 	return dir
 }
 
-// rawSyncsPerSecond returns how many sequential writes of size bytes into a zeroed file, each with an fdatasync, a second takes.
+// rawSyncsPerSecond measures the rate of sequential writes of size bytes to a zeroed file, each
+// followed by an fdatasync.
 func rawSyncsPerSecond(b *testing.B, dir string, size int) float64 {
 	f, err := os.Create(filepath.Join(dir, "raw"))
 	must(b, err)

@@ -46,6 +46,7 @@ func (l *Log[Q, R]) logJumpedOver(now int64) bool {
 	logNow := now + l.replica.Clock().Ahead()
 	firstAhead := l.replica.Last() // the first slot that is known to be later than logNow
 	failed := false
+	// Search for the first slot after logNow. The closure records it in firstAhead.
 	sort.Search(int(firstAhead.Slot), func(i int) bool {
 		slot := uint64(i) + 1
 		if slot >= firstAhead.Slot || failed {

@@ -9,12 +9,12 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// timedJournal is a machine that notes how it is told to read the log's times.
+// timedJournal is a machine that records its Clock and the wall-clock time of each slot.
 type timedJournal struct {
 	*enginetest.Journal
 	clock              sharedlog.Clock
 	correctedAt, shift int64
-	times              []int64 // of the slots, as times of day
+	times              []int64 // wall-clock times of the slots
 }
 
 func (m *timedJournal) SetClock(c sharedlog.Clock) { m.clock = c }
@@ -25,14 +25,15 @@ func (m *timedJournal) Apply(b *sharedlog.Batch) []int {
 	return m.Journal.Apply(b)
 }
 
-// A log that was written to with a clock that was ahead is read by the right one from the next slot on. One whose present process is late
-// is not: its slots go on where they were.
+// If a writer's clock was ahead, the next writer corrects the log, so that its slot shows the right
+// time. If the current process's clock is behind instead, the log is not corrected and its times
+// continue.
 func TestClockThatWasAhead(t *testing.T) {
 	start := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 	const hour = time.Hour
 	for name, c := range map[string]struct {
-		writes []time.Duration // each by a process of its own, whose clock says so long after the start
-		last   time.Duration   // what the last slot's time then stands for; 0: as the process says
+		writes []time.Duration // the clock of each writing process, relative to start
+		last   time.Duration   // the expected time of the last slot; 0 means the last writer's clock
 	}{
 		"it was ahead for a moment":    {writes: []time.Duration{0, time.Second, 9 * hour, 2 * time.Second}},
 		"for years":                    {writes: []time.Duration{0, 87600 * hour, time.Minute}},

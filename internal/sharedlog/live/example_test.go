@@ -11,13 +11,13 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// sum is a machine that adds numbers up. A request is a number, its answer the sum after it.
+// sum is a machine that adds numbers. A request is a number, and its result is the new total.
 type sum struct{ total int }
 
 func (m *sum) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepared[int] {
 	var prepared []sharedlog.Prepared[int]
 	for _, q := range requests {
-		if q == 0 { // nothing to write down
+		if q == 0 { // changes nothing, so it needs no command
 			prepared = append(prepared, sharedlog.Prepared[int]{Done: true, Result: m.total})
 			continue
 		}
@@ -42,7 +42,8 @@ func (m *sum) Restore(state []byte) (err error) {
 	return err
 }
 
-// A machine behind a durable file: what was answered is there when the log is opened again.
+// This example stores a state machine in files. Acknowledged writes are still there when the log is
+// reopened.
 func Example() {
 	dir, err := os.MkdirTemp("", "sum-")
 	if err != nil {

@@ -25,8 +25,8 @@ func ReportEnd(ctx context.Context, slot uint64) {
 	}
 }
 
-// watchEnd calls an operation of the engine, and passes on to the replica any end that it reports
-// after the applied slots.
+// watchEnd runs an operation of the engine. If the operation reports an end of the log beyond the
+// applied slots, watchEnd passes it to the replica.
 func (l *Log[Q, R]) watchEnd(ctx context.Context, operation func(ctx context.Context)) {
 	var end uint64
 	enqueued := l.replica.Enqueued()
@@ -71,9 +71,10 @@ func (l *Log[Q, R]) serveReadsDuring(block func()) {
 	}
 }
 
-// serveReads completes the waiting fresh reads and polls if the next slot is still empty, which
-// proves that the state is current. It never applies that slot, because it may be our own, and only
-// a create can show that it is durable. It ignores errors, which the create reports too.
+// serveReads completes the waiting fresh reads and polls, provided that the next slot is still
+// empty, which proves that the state is current. It never applies that slot, because it may be our
+// own, and only a create can show that it is durable. It ignores errors, which the create reports
+// too.
 func (l *Log[Q, R]) serveReads() {
 	l.mu.Lock()
 	l.submitReads()

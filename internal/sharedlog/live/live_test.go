@@ -21,14 +21,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// list is a machine that keeps strings, each once; its answer is the place of a string, from 1.
+// list is a machine that stores each string once. The result of a request is the position of its
+// string, starting at 1.
 type list struct {
 	mu     sync.RWMutex
 	items  []string
 	stored []commandLocation
 }
 
-// commandLocation is where the log holds a string.
+// commandLocation is the location of a command in the log.
 type commandLocation struct {
 	slot           uint64
 	offset, length int
@@ -75,15 +76,16 @@ func (m *list) all() []string {
 	return slices.Clone(m.items)
 }
 
-// fakeEngine is an engine in memory, to which any number of logs may be open. before sees each create first and may decide it.
+// fakeEngine is an in-memory engine that any number of logs can share. Its hooks inject faults.
 type fakeEngine struct {
-	mu           sync.Mutex
-	slots        map[uint64][]byte
-	floor        uint64
-	snapshot     []byte
+	mu       sync.Mutex
+	slots    map[uint64][]byte
+	floor    uint64
+	snapshot []byte
+	// beforeCreate can override a create. If decided is true, the create has no effect.
 	beforeCreate func(slot uint64) (decided bool, outcome sharedlog.Outcome, err error)
-	afterCreate  func(slot uint64) error // the answer of a create is lost when it returns an error
-	beforeGet    func(slot uint64) error // a get fails when it returns an error
+	afterCreate  func(slot uint64) error // an error simulates a lost response
+	beforeGet    func(slot uint64) error // an error fails the get
 }
 
 func newFakeEngine() *fakeEngine { return &fakeEngine{slots: map[uint64][]byte{}, floor: 1} }
@@ -165,14 +167,15 @@ func wantError(t *testing.T, label string, err error, outcome sharedlog.Outcome,
 	}
 }
 
-// blockCreates makes an engine wait in Create until it is opened.
+// blockCreates makes every Create of the engine wait until release is called.
 func blockCreates(e *fakeEngine) (release func()) {
 	c := make(chan struct{})
 	e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { <-c; return false, 0, nil }
 	return func() { close(c) }
 }
 
-// What arrives while a slot is being written shares the next one, in the order of arrival.
+// Requests that arrive while a slot is being written share the next slot, in the order of their
+// arrival.
 func TestGroupCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -184,7 +187,7 @@ func TestGroupCommit(t *testing.T) {
 			must(t, err)
 			waits = append(waits, wait)
 			if i == 0 {
-				synctest.Wait() // the first is on its way alone
+				synctest.Wait() // the first request gets a slot to itself
 			}
 		}
 		release()
@@ -212,13 +215,14 @@ func TestFullQueueIsBusy(t *testing.T) {
 			if i == 4 {
 				wantError(t, "fourth in the queue of three", err, sharedlog.NotApplied, sharedlog.ErrBusy)
 			}
-			synctest.Wait() // the first is under way
+			synctest.Wait() // lets the first request leave the queue
 		}
 		release()
 	})
 }
 
-// Giving up before one's turn is not_applied, and nothing is applied; after it, unknown.
+// A request that is canceled while it is queued is NotApplied. Once it is in a batch, its outcome
+// is Unknown.
 func TestCanceledRequestOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -245,7 +249,7 @@ func TestCanceledRequestOutcome(t *testing.T) {
 	})
 }
 
-// Close finishes what is queued.
+// Close completes the queued requests.
 func TestCloseDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -274,7 +278,7 @@ func TestCloseDrains(t *testing.T) {
 	})
 }
 
-// An engine that never knows does not hold Close up, and nobody is left without an answer.
+// If the engine only returns Unknown, Close still returns immediately, and every request completes.
 func TestCloseWithUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -298,8 +302,8 @@ func TestCloseWithUnknownOutcome(t *testing.T) {
 	})
 }
 
-// A store that was lost in the middle of a create, and refuses every connection since, is asked in ever longer pauses, and
-// not at all once the log is closed.
+// The store goes down during a create and then refuses all connections. The log retries with
+// increasing pauses, and stops retrying once it is closed.
 func TestCloseWithoutStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -309,7 +313,7 @@ func TestCloseWithoutStore(t *testing.T) {
 			switch attempts++; {
 			case attempts == 1:
 				return true, sharedlog.Unknown, errDown
-			case attempts > 1000: // ends a log that would try for ever
+			case attempts > 1000: // stops a log that would retry forever
 				return true, sharedlog.Unknown, sharedlog.ErrStopped
 			}
 			return true, sharedlog.NotApplied, errDown
@@ -317,8 +321,9 @@ func TestCloseWithoutStore(t *testing.T) {
 		log := open(t, e, &list{}, live.Options{})
 		wait, _ := log.Enqueue("a")
 		time.Sleep(10*time.Second + time.Millisecond) // virtual
-		synctest.Wait()                               // without it the race detector sees no order between the tries and what follows
-		// 10, 20, … 640 ms and then 1 s lie between the tries.
+		synctest.Wait()                               // orders the attempts before the next read, for the race detector
+		// After the first attempt, 7 follow with pauses of 10 to 640 ms, and then 8 with pauses of
+		// 1 s.
 		if attempts != 7+1+8 {
 			t.Errorf("%d tries within 10 s, want 16", attempts)
 		}
@@ -334,7 +339,8 @@ func TestCloseWithoutStore(t *testing.T) {
 	})
 }
 
-// An engine that stops ends the log: unknown for the slot under way, not_applied for all that follows, and the cause.
+// If the engine stops, so does the log. The request in progress gets the engine's outcome, and
+// later ones are NotApplied. All errors include the cause.
 func TestEngineStops(t *testing.T) {
 	for _, outcome := range []sharedlog.Outcome{sharedlog.Unknown, sharedlog.NotApplied} {
 		e := newFakeEngine()
@@ -369,7 +375,8 @@ func TestWritesResumeAfterFullStore(t *testing.T) {
 	}
 }
 
-// A lost answer is retried with growing pauses, at the same slot, and applies once.
+// After a lost response, the log retries the same slot with increasing pauses, and applies the
+// request once.
 func TestLostResponseIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -395,7 +402,8 @@ func TestLostResponseIsRetried(t *testing.T) {
 	})
 }
 
-// A get that fails in passing is repeated; one that finds damage stops the log, and the request under way is unknown.
+// A Get that fails temporarily is retried. If it finds damage, the log stops and the request in
+// progress is Unknown.
 func TestGetFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -427,8 +435,7 @@ func TestGetFails(t *testing.T) {
 	})
 }
 
-// TestOpenRetriesTemporaryErrors: an engine that others share may fail in passing while a log is opened; the opening goes on until its
-// context ends.
+// If a shared engine fails temporarily, Open retries until its context is done.
 func TestOpenRetriesTemporaryErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -455,8 +462,9 @@ func TestOpenRetriesTemporaryErrors(t *testing.T) {
 	})
 }
 
-// Several logs over one engine, many callers, lost answers, callers that give up: each log ends with the same list, what
-// was applied is in it, what was not applied is not.
+// Many callers use several replicas of one log, with lost responses and canceled requests. All
+// replicas must end with the same list, which has every applied request and none that was
+// NotApplied.
 func TestConcurrentReplicasAgree(t *testing.T) {
 	e := newFakeEngine()
 	creates := 0
@@ -518,8 +526,8 @@ func TestConcurrentReplicasAgree(t *testing.T) {
 	}
 }
 
-// A snapshot and the slots after it make the same state as all slots: the hashes of the states are equal. The mutant is a
-// log that lost a slot in between.
+// A snapshot and the slots after it produce the same state as a replay of all slots. Open fails if
+// the log is trimmed and lacks its snapshot, or if it has lost a slot.
 func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	dir := t.TempDir()
 	engine, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 4096})
@@ -560,7 +568,7 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	}
 }
 
-// missingSlotEngine is an engine that lost a slot.
+// missingSlotEngine is an engine that has lost a slot, so that all later slots move down by one.
 type missingSlotEngine struct {
 	*filelog.Log
 	slot uint64
@@ -573,7 +581,8 @@ func (s missingSlotEngine) Get(ctx context.Context, slot uint64) ([]byte, error)
 	return s.Log.Get(ctx, slot)
 }
 
-// A log that lags behind the floor goes on from the snapshot; a request whose fate was trimmed away is unknown.
+// A replica that is below the floor continues from the snapshot. If the slot that it tried to write
+// was trimmed, the request is Unknown.
 func TestLaggingLogSkipsTrimmedSlots(t *testing.T) {
 	e := newFakeEngine()
 	ahead, behind := &list{}, &list{}
@@ -592,8 +601,8 @@ func TestLaggingLogSkipsTrimmedSlots(t *testing.T) {
 	}
 }
 
-// A snapshot of another log, or one that the log does not reach, is refused, also where others share the log: whoever went on
-// behind it would divide the log.
+// Open rejects a snapshot that is from another log or is ahead of the log. That also applies to a
+// shared log, which would fork if a process continued from such a snapshot.
 func TestMismatchedSnapshotIsRejected(t *testing.T) {
 	engine := newFakeEngine()
 	log := open(t, engine, &list{}, live.Options{})
@@ -612,7 +621,7 @@ func TestMismatchedSnapshotIsRejected(t *testing.T) {
 	}
 }
 
-// Over a file: what is proposed is there after the log is opened anew, and fresh reads cost no slot.
+// With a file log, proposed items survive a reopen, and fresh reads write no slot.
 func TestOverFilelog(t *testing.T) {
 	dir := t.TempDir()
 	for round := range 3 {
@@ -641,7 +650,7 @@ func TestOverFilelog(t *testing.T) {
 			t.Errorf("reads made %d slots", engine.Tail()-tail)
 		}
 		log.Close()
-		for i, p := range m.stored { // a reader can fetch one command alone
+		for i, p := range m.stored { // each command can be read on its own
 			if data, err := engine.ReadAt(p.slot, p.offset, p.length); err != nil || string(data) != m.items[i] {
 				t.Errorf("ReadAt(%+v) = %q, %v; want %q", p, data, err, m.items[i])
 			}

@@ -107,7 +107,7 @@ func (l *Log[Q, R]) CatchUp(ctx context.Context) {
 	_ = l.Fresh(ctx) // the reader continues with the state that this process has
 }
 
-// period returns the start of the last active period, and whether that still lasts.
+// period returns the start of the last active period, and whether the log is still active.
 func (a *activity) period() (since time.Time, active bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

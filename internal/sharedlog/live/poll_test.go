@@ -14,7 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A log that is polled has what another wrote, takes no slot for it, and waits for nothing at the end of the log.
+// Poll applies another process's writes. It creates no slot, and does not pause when it reaches the
+// end of the log.
 func TestPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -43,7 +44,8 @@ func TestPoll(t *testing.T) {
 	})
 }
 
-// A poll in the midst of a create whose answer was lost finds the batch, and answers its request.
+// If the response to a create is lost and a poll arrives before the retry, the log still finds its
+// own batch and completes the request once.
 func TestPollFindsOwnBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -66,8 +68,8 @@ func TestPollFindsOwnBatch(t *testing.T) {
 	})
 }
 
-// While the engine answers nothing, only the requests of the batch under way are in doubt: of those that wait behind it, and
-// of those that come while the log cannot be read, it is proven that they were not applied.
+// While the engine is down, only the requests of the batch in progress are Unknown. Requests that
+// are queued after it, or that arrive while the log cannot be read, are NotApplied.
 func TestOutcomesDuringOutage(t *testing.T) {
 	for _, stalled := range []string{"create", "get"} {
 		t.Run(stalled, func(t *testing.T) {
@@ -115,8 +117,7 @@ func TestOutcomesDuringOutage(t *testing.T) {
 	}
 }
 
-// TestPollingDoesNotBlockRetries: who polls all the time does not keep a create, of which nobody knows whether it happened, from being
-// repeated.
+// Frequent polls must not prevent the retry of a create whose outcome is unknown.
 func TestPollingDoesNotBlockRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()

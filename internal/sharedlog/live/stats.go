@@ -41,7 +41,7 @@ type counters struct {
 	failedAt  time.Time
 	failure   error
 	stopped   error
-	outage    error     // of the last operation, if the engine could not perform it
+	outage    error     // the error of the last operation, if the store was unavailable
 	warnedAt  time.Time // when an outage was last logged
 }
 

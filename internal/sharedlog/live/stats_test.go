@@ -40,7 +40,8 @@ func TestStats(t *testing.T) {
 			t.Errorf("after a write: %+v", s)
 		}
 
-		// A full store is full until a write succeeds; one that could not be reached can be when it is read.
+		// ErrFull remains until a write succeeds, but a successful read clears the error of an
+		// unreachable store.
 		for _, tt := range []struct {
 			cause error
 			stays bool
@@ -67,7 +68,8 @@ func TestStats(t *testing.T) {
 	})
 }
 
-// busyEngine is an engine to which somebody writes whenever it is read, and whose reads take a second.
+// busyEngine is an engine to which another process writes before each read. Each read takes a
+// second.
 type busyEngine struct {
 	*fakeEngine
 	write func()
@@ -79,7 +81,8 @@ func (c busyEngine) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return c.fakeEngine.Get(ctx, slot)
 }
 
-// A log that never comes to its end, as others write all the time, is only as far behind as the last slot that it has.
+// If other processes write continuously, a replica never reaches the end of the log. Behind is then
+// the age of its last applied slot.
 func TestBehindWhileOthersWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()

@@ -22,10 +22,10 @@ type TurnStore interface {
 	LoadTurnRequest(ctx context.Context) ([]byte, error)
 }
 
-// turns gives a sharedlog.Turns its clock and its I/O.
+// turns provides a sharedlog.Turns with a clock and I/O.
 type turns struct {
 	*sharedlog.Turns
-	store   TurnStore // nil if the engine is none
+	store   TurnStore // nil if the engine is not a TurnStore
 	started time.Time
 	waiting bool // the get in progress waits for another writer's slot
 
@@ -42,7 +42,8 @@ func newTurns(engine Engine, writer sharedlog.Writer) *turns {
 	return t
 }
 
-// now does not use Options.Now, which may stand still or jump.
+// now returns the monotonic time since the start. It does not use Options.Now, which may stand
+// still or jump.
 func (t *turns) now() time.Duration { return time.Since(t.started) }
 
 func (t *turns) close() {

@@ -168,7 +168,7 @@ func TestWritersTakeTurns(t *testing.T) {
 	}
 }
 
-// Next to a busy writer, no get finds an empty slot.
+// A busy writer keeps every get from finding an empty slot, but reads must still complete.
 func TestReadsCompleteBesideBusyWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const roundTrip = 30 * time.Millisecond
