@@ -35,13 +35,13 @@ func TestClockThatWasAhead(t *testing.T) {
 		writes []time.Duration // the clock of each writing process, relative to start
 		last   time.Duration   // the expected time of the last slot; 0 means the last writer's clock
 	}{
-		"it was ahead for a moment":    {writes: []time.Duration{0, time.Second, 9 * hour, 2 * time.Second}},
-		"for years":                    {writes: []time.Duration{0, 87600 * hour, time.Minute}},
-		"from the beginning":           {writes: []time.Duration{9 * hour, time.Minute}},
-		"twice":                        {writes: []time.Duration{0, 9 * hour, time.Minute, 10 * hour, 2 * time.Minute, 3 * time.Minute}},
-		"this one is late":             {writes: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, last: 4*hour + 1},
-		"this one begins at 1970":      {writes: []time.Duration{0, hour, -500000 * hour}, last: hour + 1},
-		"a second is not worth a word": {writes: []time.Duration{10 * time.Second, 0}, last: 10*time.Second + 1},
+		"ahead for a moment":        {writes: []time.Duration{0, time.Second, 9 * hour, 2 * time.Second}},
+		"ahead by years":            {writes: []time.Duration{0, 87600 * hour, time.Minute}},
+		"ahead from the first slot": {writes: []time.Duration{9 * hour, time.Minute}},
+		"ahead twice":               {writes: []time.Duration{0, 9 * hour, time.Minute, 10 * hour, 2 * time.Minute, 3 * time.Minute}},
+		"local clock is behind":     {writes: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, last: 4*hour + 1},
+		"local clock is at 1970":    {writes: []time.Duration{0, hour, -500000 * hour}, last: hour + 1},
+		"a few seconds are ignored": {writes: []time.Duration{10 * time.Second, 0}, last: 10*time.Second + 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			engine := enginetest.NewMemory()
@@ -61,7 +61,7 @@ func TestClockThatWasAhead(t *testing.T) {
 				want = c.writes[len(c.writes)-1]
 			}
 			if got := time.Duration(m.times[len(m.times)-1] - start.UnixNano()); got.Truncate(time.Microsecond) != want.Truncate(time.Microsecond) {
-				t.Errorf("the last slot is of %v after the start, want %v", got, want)
+				t.Errorf("the last slot's time is %v after the start, want %v", got, want)
 			}
 		})
 	}

@@ -193,7 +193,7 @@ func TestGroupCommit(t *testing.T) {
 		release()
 		for i, wait := range waits {
 			if position, err := wait(t.Context()); position != i+1 || err != nil {
-				t.Errorf("request %d: place %d, %v", i, position, err)
+				t.Errorf("request %d = %d, %v; want position %d", i, position, err, i+1)
 			}
 		}
 		if len(e.slots) != 2 {
@@ -213,7 +213,7 @@ func TestFullQueueIsBusy(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i == 4 {
-				wantError(t, "fourth in the queue of three", err, sharedlog.NotApplied, sharedlog.ErrBusy)
+				wantError(t, "Enqueue with a full queue", err, sharedlog.NotApplied, sharedlog.ErrBusy)
 			}
 			synctest.Wait() // lets the first request leave the queue
 		}
@@ -236,12 +236,12 @@ func TestCanceledRequestOutcome(t *testing.T) {
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
 		_, err := first(canceled)
-		wantError(t, "under way", err, sharedlog.Unknown, context.Canceled)
+		wantError(t, "request in progress", err, sharedlog.Unknown, context.Canceled)
 		_, err = second(canceled)
 		wantError(t, "waiting", err, sharedlog.NotApplied, context.Canceled)
 		release()
 		if position, err := third(t.Context()); position != 2 || err != nil {
-			t.Errorf("third: place %d, %v", position, err)
+			t.Errorf("the third request = %d, %v; want position 2", position, err)
 		}
 		if diff := cmp.Diff([]string{"first", "third"}, m.all()); diff != "" {
 			t.Errorf("list mismatch (-want +got)\n%s", diff)
@@ -272,7 +272,7 @@ func TestCloseDrains(t *testing.T) {
 		}
 		for i, wait := range waits {
 			if position, err := wait(t.Context()); position != i+1 || err != nil {
-				t.Errorf("request %d: place %d, %v", i, position, err)
+				t.Errorf("request %d = %d, %v; want position %d", i, position, err, i+1)
 			}
 		}
 	})
@@ -293,10 +293,10 @@ func TestCloseWithUnknownOutcome(t *testing.T) {
 			t.Errorf("Close: %v", err)
 		}
 		if waited := time.Since(start); waited != 0 {
-			t.Errorf("Close took %v", waited)
+			t.Errorf("Close took %v, want 0", waited)
 		}
 		_, err := first(t.Context())
-		wantError(t, "under way", err, sharedlog.Unknown, sharedlog.ErrClosed)
+		wantError(t, "request in progress", err, sharedlog.Unknown, sharedlog.ErrClosed)
 		_, err = second(t.Context())
 		wantError(t, "waiting", err, sharedlog.NotApplied, sharedlog.ErrClosed)
 	})
@@ -310,7 +310,8 @@ func TestCloseWithoutStore(t *testing.T) {
 		errDown := errors.New("connection refused")
 		attempts := 0
 		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
-			switch attempts++; {
+			attempts++
+			switch {
 			case attempts == 1:
 				return true, sharedlog.Unknown, errDown
 			case attempts > 1000: // stops a log that would retry forever
@@ -325,17 +326,17 @@ func TestCloseWithoutStore(t *testing.T) {
 		// After the first attempt, 7 follow with pauses of 10 to 640 ms, and then 8 with pauses of
 		// 1 s.
 		if attempts != 7+1+8 {
-			t.Errorf("%d tries within 10 s, want 16", attempts)
+			t.Errorf("%d attempts within 10 s, want 16", attempts)
 		}
 		start := time.Now()
 		if err := log.Close(); err != nil {
 			t.Errorf("Close: %v", err)
 		}
 		if waited := time.Since(start); waited != 0 || attempts > 17 {
-			t.Errorf("Close took %v and %d tries", waited, attempts-16)
+			t.Errorf("Close took %v and %d attempts, want no time and at most 1", waited, attempts-16)
 		}
 		_, err := wait(t.Context())
-		wantError(t, "under way", err, sharedlog.Unknown, sharedlog.ErrClosed)
+		wantError(t, "request in progress", err, sharedlog.Unknown, sharedlog.ErrClosed)
 	})
 }
 
@@ -348,7 +349,7 @@ func TestEngineStops(t *testing.T) {
 		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, outcome, errStopped }
 		log := open(t, e, &list{}, live.Options{})
 		_, err := log.Propose(t.Context(), "a")
-		wantError(t, "under way", err, outcome, errStopped)
+		wantError(t, "request in progress", err, outcome, errStopped)
 		_, err = log.Propose(t.Context(), "b")
 		wantError(t, "afterwards", err, sharedlog.NotApplied, errStopped)
 		wantError(t, "fresh read", log.Fresh(t.Context()), sharedlog.NotApplied, errStopped)
@@ -367,11 +368,11 @@ func TestWritesResumeAfterFullStore(t *testing.T) {
 	_, err := log.Propose(t.Context(), "a")
 	wantError(t, "full", err, sharedlog.NotApplied, sharedlog.ErrFull)
 	if len(m.all()) != 0 {
-		t.Errorf("applied %v", m.all())
+		t.Errorf("the machine has %v, want no items", m.all())
 	}
 	full = false
 	if position, err := log.Propose(t.Context(), "b"); position != 1 || err != nil {
-		t.Errorf("with space again: %d, %v", position, err)
+		t.Errorf("Propose() after space was freed = %d, %v; want 1", position, err)
 	}
 }
 
@@ -391,13 +392,13 @@ func TestLostResponseIsRetried(t *testing.T) {
 		log := open(t, e, m, live.Options{})
 		start := time.Now()
 		if position, err := log.Propose(t.Context(), "a"); position != 1 || err != nil {
-			t.Fatalf("Propose: %d, %v", position, err)
+			t.Fatalf("Propose() = %d, %v; want 1", position, err)
 		}
 		if waited := time.Since(start); waited != (10+20+40+80)*time.Millisecond {
-			t.Errorf("waited %v", waited)
+			t.Errorf("Propose() took %v, want 150ms for four pauses", waited)
 		}
 		if attempts != 5 || len(e.slots) != 1 {
-			t.Errorf("%d tries, %d slots; want 5 and 1", attempts, len(e.slots))
+			t.Errorf("%d attempts and %d slots, want 5 and 1", attempts, len(e.slots))
 		}
 	})
 }
@@ -412,7 +413,8 @@ func TestGetFails(t *testing.T) {
 		log := open(t, e, &list{}, live.Options{})
 		gets := 0
 		e.beforeGet = func(uint64) error {
-			if gets++; gets < 3 {
+			gets++
+			if gets < 3 {
 				return lost
 			}
 			return nil
@@ -430,7 +432,7 @@ func TestGetFails(t *testing.T) {
 		}
 		log.Close()
 		if _, err := log.Snapshot(t.Context()); !errors.Is(err, sharedlog.ErrClosed) {
-			t.Errorf("Snapshot after Close: %v", err)
+			t.Errorf("Snapshot after Close: %v, want ErrClosed", err)
 		}
 	})
 }
@@ -443,7 +445,8 @@ func TestOpenRetriesTemporaryErrors(t *testing.T) {
 		propose(t, log, "a")
 		errNoLeader, gets := errors.New("no leader"), 0
 		e.beforeGet = func(uint64) error {
-			if gets++; gets < 5 {
+			gets++
+			if gets < 5 {
 				return errNoLeader
 			}
 			return nil
@@ -457,7 +460,7 @@ func TestOpenRetriesTemporaryErrors(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if _, err := live.Open(ctx, e, &list{}, live.Options{}); !errors.Is(err, errNoLeader) || ctx.Err() == nil {
-			t.Errorf("Open without a leader for ever: %v, before its context ended: %v", err, ctx.Err() == nil)
+			t.Errorf("Open() without a leader = %v with context error %v, want the engine's error after the deadline", err, ctx.Err())
 		}
 	})
 }
@@ -469,7 +472,8 @@ func TestConcurrentReplicasAgree(t *testing.T) {
 	e := newFakeEngine()
 	creates := 0
 	e.afterCreate = func(uint64) error {
-		if creates++; creates%3 == 0 {
+		creates++
+		if creates%3 == 0 {
 			return errors.New("connection lost")
 		}
 		return nil
@@ -521,7 +525,7 @@ func TestConcurrentReplicasAgree(t *testing.T) {
 	}
 	for item, outcome := range outcomes {
 		if outcome == sharedlog.NotApplied && slices.Contains(final.items, item) {
-			t.Errorf("%q was answered not_applied and is in the log", item)
+			t.Errorf("%q returned not_applied but is in the log", item)
 		}
 	}
 }
@@ -560,11 +564,11 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	}
 	_, err = live.Open(t.Context(), replay, &list{}, live.Options{})
 	if !errors.Is(err, sharedlog.ErrTrimmed) {
-		t.Errorf("replay of a trimmed log without its snapshot: %v", err)
+		t.Errorf("Open() of a trimmed log without its snapshot = %v, want ErrTrimmed", err)
 	}
 	_, err = live.Open(t.Context(), missingSlotEngine{engine, 80}, &list{}, live.Options{})
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "slot 80") {
-		t.Errorf("replay of a log that lost slot 80: %v", err)
+		t.Errorf("Open() of a log that lost slot 80 = %v, want ErrDamaged for that slot", err)
 	}
 }
 
@@ -597,7 +601,7 @@ func TestLaggingLogSkipsTrimmedSlots(t *testing.T) {
 	_, err = slow.Propose(t.Context(), "late")
 	wantError(t, "proposed below the floor", err, sharedlog.Unknown, sharedlog.ErrTrimmed)
 	if position, err := slow.Propose(t.Context(), "later"); position != 11 || err != nil {
-		t.Errorf("Propose after the snapshot: %d, %v", position, err)
+		t.Errorf("Propose() after the snapshot = %d, %v; want 11", position, err)
 	}
 }
 
@@ -630,7 +634,7 @@ func TestOverFilelog(t *testing.T) {
 		m := &list{}
 		log := open(t, engine, m, live.Options{})
 		if len(m.items) != round*50 {
-			t.Fatalf("round %d: replayed %d items from %v", round, len(m.items), report)
+			t.Fatalf("round %d: replayed %d items from %v, want 50 for each earlier round", round, len(m.items), report)
 		}
 		var wg sync.WaitGroup
 		for i := range 50 {
@@ -644,10 +648,10 @@ func TestOverFilelog(t *testing.T) {
 		tail := engine.Tail()
 		must(t, log.Fresh(t.Context()))
 		if position, err := log.Propose(t.Context(), m.all()[0]); position != 1 || err != nil {
-			t.Errorf("repeated request: place %d, %v", position, err)
+			t.Errorf("Propose() of an existing item = %d, %v; want 1", position, err)
 		}
 		if engine.Tail() != tail {
-			t.Errorf("reads made %d slots", engine.Tail()-tail)
+			t.Errorf("the reads created %d slots, want 0", engine.Tail()-tail)
 		}
 		log.Close()
 		for i, p := range m.stored { // each command can be read on its own

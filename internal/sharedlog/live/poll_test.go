@@ -21,11 +21,11 @@ func TestPoll(t *testing.T) {
 		e := newFakeEngine()
 		writer := open(t, e, &list{}, live.Options{})
 		m := &list{}
-		reader := open(t, e, m, live.Options{Pause: func(context.Context, int) { t.Error("a poll that found the end waits") }})
+		reader := open(t, e, m, live.Options{Pause: func(context.Context, int) { t.Error("Pause was called after a poll found the end of the log") }})
 		propose(t, writer, "a", "b", "c")
 		synctest.Wait()
 		if got := m.all(); len(got) != 0 {
-			t.Errorf("before it is asked to, the log read %v", got)
+			t.Errorf("before Poll, the items are %v, want none", got)
 		}
 		reader.Poll()
 		synctest.Wait()
@@ -34,7 +34,7 @@ func TestPoll(t *testing.T) {
 		}
 		reader.Poll()
 		if position, err := reader.Propose(t.Context(), "d"); position != 4 || err != nil {
-			t.Errorf("after Poll d is at %d, %v", position, err)
+			t.Errorf("Propose(d) after Poll = %d, %v; want 4", position, err)
 		}
 		if len(e.slots) != 4 {
 			t.Errorf("%d slots, want 4", len(e.slots))
@@ -60,7 +60,7 @@ func TestPollFindsOwnBatch(t *testing.T) {
 		log.Poll()
 		close(resume)
 		if position, err := wait(t.Context()); position != 1 || err != nil {
-			t.Errorf("a is at %d, %v", position, err)
+			t.Errorf("request a = %d, %v; want position 1", position, err)
 		}
 		if got := m.all(); len(got) != 1 || len(e.slots) != 1 {
 			t.Errorf("items %v in %d slots, want a in one", got, len(e.slots))
@@ -131,7 +131,7 @@ func TestPollingDoesNotBlockRetries(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if position, err := log.Propose(ctx, "a"); position != 1 || err != nil {
-			t.Errorf("Propose: place %d, %v after %d tries", position, err, attempts)
+			t.Errorf("Propose() = %d, %v after %d attempts; want 1", position, err, attempts)
 		}
 	})
 }

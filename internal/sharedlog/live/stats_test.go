@@ -27,17 +27,17 @@ func TestStats(t *testing.T) {
 		write(other, "a")
 		time.Sleep(time.Minute)
 		if s := log.Stats(); s.Slots != 0 || s.Behind != time.Minute || s.LastWrite != time.Minute || s.Failure != nil || s.Stopped != nil {
-			t.Errorf("before it looks: %+v", s)
+			t.Errorf("Stats() before a poll = %+v, want no slots, and Behind and LastWrite of a minute", s)
 		}
 		log.Poll()
 		synctest.Wait()
 		bytes := uint64(len(e.slots[1]))
 		if s := log.Stats(); s.Slots != 1 || s.Bytes != bytes || s.Behind != 0 || s.LastWrite != time.Minute {
-			t.Errorf("after it has looked: %+v, want %d bytes", s, bytes)
+			t.Errorf("Stats() after a poll = %+v, want 1 slot of %d bytes", s, bytes)
 		}
 		write(log, "b")
 		if s := log.Stats(); s.Slots != 2 || s.Bytes != bytes+uint64(len(e.slots[2])) || s.LastWrite != 0 {
-			t.Errorf("after a write: %+v", s)
+			t.Errorf("Stats() after a write = %+v, want 2 slots and LastWrite 0", s)
 		}
 
 		// ErrFull remains until a write succeeds, but a successful read clears the error of an
@@ -48,22 +48,24 @@ func TestStats(t *testing.T) {
 		}{{fmt.Errorf("%w: quota", sharedlog.ErrFull), true}, {errors.New("unreachable"), false}} {
 			e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, tt.cause }
 			if err := write(log, "c"); !errors.Is(err, tt.cause) || log.Stats().Failure != tt.cause {
-				t.Errorf("%v: %v; %+v", tt.cause, err, log.Stats())
+				t.Errorf("want %v from Propose and in Stats, got %v and %+v", tt.cause, err, log.Stats())
 			}
 			log.Poll()
 			synctest.Wait()
 			if s := log.Stats(); (s.Failure != nil) != tt.stays {
-				t.Errorf("%v, and then read: %+v", tt.cause, s)
+				t.Errorf("Stats() after %q and a poll = %+v, want a Failure: %v", tt.cause, s, tt.stays)
 			}
 		}
 		e.beforeCreate = nil
-		if write(log, "c"); log.Stats().Failure != nil {
-			t.Errorf("after a write: %+v", log.Stats())
+		write(log, "c")
+		if log.Stats().Failure != nil {
+			t.Errorf("Stats() after a successful write = %+v, want no Failure", log.Stats())
 		}
 		errStopped := fmt.Errorf("%w: it died", sharedlog.ErrStopped)
 		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, errStopped }
-		if write(log, "d"); log.Stats().Stopped != errStopped {
-			t.Errorf("after it stopped: %+v", log.Stats())
+		write(log, "d")
+		if log.Stats().Stopped != errStopped {
+			t.Errorf("Stats() after the engine stopped = %+v, want Stopped = %v", log.Stats(), errStopped)
 		}
 	})
 }
@@ -89,7 +91,8 @@ func TestBehindWhileOthersWrite(t *testing.T) {
 		other := open(t, e, &list{}, live.Options{})
 		writes := 0
 		log := open(t, busyEngine{e, func() {
-			if writes++; writes > 1 && writes < 20 {
+			writes++
+			if writes > 1 && writes < 20 {
 				if _, err := other.Propose(context.Background(), fmt.Sprint(writes)); err != nil {
 					t.Error(err)
 				}
@@ -98,7 +101,7 @@ func TestBehindWhileOthersWrite(t *testing.T) {
 		log.Poll()
 		time.Sleep(10*time.Second + time.Millisecond)
 		if s := log.Stats(); s.Slots < 9 || s.Behind > 3*time.Second {
-			t.Errorf("after 10 s: %+v", s)
+			t.Errorf("Stats() after 10 s = %+v, want at least 9 slots and at most 3 s behind", s)
 		}
 	})
 }

@@ -94,7 +94,7 @@ func TestSnapshotsOnTicksAndAtClose(t *testing.T) {
 				checks = append(checks, fmt.Sprint(slots, closing))
 				return slots > 0
 			},
-			Saved: func(slot uint64) error { return fmt.Errorf("no luck at %d", slot) },
+			Saved: func(slot uint64) error { return fmt.Errorf("cannot handle slot %d", slot) },
 		})
 		addOnes(t, log, 2)
 		time.Sleep(2*time.Minute + time.Second)
@@ -103,7 +103,7 @@ func TestSnapshotsOnTicksAndAtClose(t *testing.T) {
 		if diff := cmp.Diff([]string{"2 false", "0 false", "1 true"}, checks); diff != "" {
 			t.Errorf("calls of Due (-want +got):\n%s", diff)
 		}
-		if !strings.Contains(lines.String(), "no luck at 3") {
+		if !strings.Contains(lines.String(), "cannot handle slot 3") {
 			t.Errorf("logged %q, want the error of Saved", &lines)
 		}
 		restored := false
@@ -129,7 +129,7 @@ func TestFailedStartClosesTheEngine(t *testing.T) {
 	engine.Create(t.Context(), 1, []byte("not a batch"))
 	_, err := live.Start(t.Context(), engine, &sum{}, live.Options{})
 	if !errors.Is(err, sharedlog.ErrDamaged) || !engine.closed {
-		t.Errorf("Start: %v, engine closed: %v", err, engine.closed)
+		t.Errorf("Start() = %v, engine closed: %v; want ErrDamaged and true", err, engine.closed)
 	}
 }
 
