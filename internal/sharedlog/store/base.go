@@ -26,7 +26,7 @@ type Based interface {
 	FetchBase(ctx context.Context, path string) error
 }
 
-const fetchTries = 3 // of a base, each of which may be replaced meanwhile
+const fetchAttempts = 3 // of a base, each of which may be replaced meanwhile
 
 // ShareBase implements Based.
 func (l *sharedLog) ShareBase(ctx context.Context, logger *slog.Logger, slot uint64, file io.ReaderAt, size int64) error {
@@ -35,7 +35,7 @@ func (l *sharedLog) ShareBase(ctx context.Context, logger *slog.Logger, slot uin
 		return err
 	}
 	// Only half is counted, because the previous base is already part of the usage.
-	if quota, ok := l.store.backend.(limited); ok && !quota.fits(takes(stored, size)/2, false) {
+	if quota, ok := l.store.backend.(limited); ok && !quota.fits(estimateStoredBytes(stored, size)/2, false) {
 		return fmt.Errorf("store: %w for a base of %d bytes, so the log is not trimmed",
 			sharedlog.ErrFull, size)
 	}
@@ -45,8 +45,8 @@ func (l *sharedLog) ShareBase(ctx context.Context, logger *slog.Logger, slot uin
 	if _, err := l.bases.Prune(ctx, 0); err != nil {
 		return err
 	}
-	return l.own(ctx, func(head *sharedlog.Head, file io.Reader, size int64) error {
-		return l.put(ctx, logger, head, file, size)
+	return l.withLocalSnapshot(ctx, func(head *sharedlog.Head, file io.Reader, size int64) error {
+		return l.uploadAndTrim(ctx, logger, head, file, size)
 	})
 }
 
@@ -82,9 +82,9 @@ func headAt(ctx context.Context, log snapshots.Log, slot uint64, state io.Reader
 
 // FetchBase implements Based.
 func (l *sharedLog) FetchBase(ctx context.Context, path string) (err error) {
-	for range fetchTries {
-		err = disk.Write(path, unique, func(to *os.File) error {
-			return l.bases.Copy(ctx, func(*snapshots.Stored) (io.Writer, error) { return to, empty(to) })
+	for range fetchAttempts {
+		err = disk.Write(path, uniqueTemp, func(to *os.File) error {
+			return l.bases.Copy(ctx, func(*snapshots.Stored) (io.Writer, error) { return to, truncateAndRewind(to) })
 		})
 		if !errors.Is(err, sharedlog.ErrAbsent) {
 			break

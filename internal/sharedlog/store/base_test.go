@@ -15,10 +15,10 @@ import (
 )
 
 // A log whose snapshots do not have all that its service needs keeps the slots that are in no base.
-func TestBase(t *testing.T) {
-	shared(t, func(t *testing.T, another func() *store.Store) {
+func TestBaseLimitsTrimming(t *testing.T) {
+	eachSharedStore(t, func(t *testing.T, newStore func() *store.Store) {
 		now := newClock()
-		a := start(t, another(), "log", now, store.TrimBased)
+		a := startProcess(t, newStore(), "log", now, store.TrimBased)
 		log := a.engine.(store.Based)
 		path := filepath.Join(t.TempDir(), "base")
 		if err := log.FetchBase(t.Context(), path); !errors.Is(err, sharedlog.ErrAbsent) {
@@ -26,7 +26,7 @@ func TestBase(t *testing.T) {
 		}
 		for range 3 {
 			a.write(t, 10)
-			a.store.Tend(t.Context(), discard)
+			a.store.ShareSnapshots(t.Context(), discard)
 			now.nanoseconds.Add(int64(11 * time.Minute))
 		}
 		if _, err := enginetest.Get(t, a.engine, 1); err != nil {
@@ -39,11 +39,11 @@ func TestBase(t *testing.T) {
 			if got, err := os.ReadFile(path); err != nil || string(got) != text {
 				t.Errorf("the base has %d bytes, want %d; %v", len(got), len(text), err)
 			}
-			anew, _ := openLog(t, another(), "log") // which has read nothing yet
-			if _, err := enginetest.Get(t, anew, slot-1); !errors.Is(err, sharedlog.ErrTrimmed) {
+			uncached, _ := openLog(t, newStore(), "log") // which has read nothing yet
+			if _, err := enginetest.Get(t, uncached, slot-1); !errors.Is(err, sharedlog.ErrTrimmed) {
 				t.Errorf("slot %d: %v", slot-1, err)
 			}
-			if _, err := enginetest.Get(t, anew, slot); err != nil {
+			if _, err := enginetest.Get(t, uncached, slot); err != nil {
 				t.Errorf("slot %d: %v", slot, err)
 			}
 		}

@@ -15,7 +15,7 @@ import (
 // but under another name, so that versions without checkpoints ignore them.
 
 func (l *sharedLog) checkpoints() *snapshots.Set {
-	set := l.store.set(l.name, "checkpoints")
+	set := l.store.snapshotSet(l.name, "checkpoints")
 	return &set
 }
 
@@ -26,7 +26,7 @@ func (l *sharedLog) WantsCheckpoint(ctx context.Context, at sharedlog.Position) 
 		return false, err
 	}
 	head := &sharedlog.Head{Snapshot: sharedlog.Snapshot{Position: at}}
-	return len(stored) == 0 || l.store.due(head, stored[0]), nil
+	return len(stored) == 0 || l.store.snapshotDue(head, stored[0]), nil
 }
 
 // ShareCheckpoint implements checkpoint.Remote. It deletes the older checkpoints afterwards.
@@ -37,7 +37,7 @@ func (l *sharedLog) ShareCheckpoint(ctx context.Context, logger *slog.Logger, sl
 	if err != nil {
 		return err
 	}
-	if quota, ok := l.store.backend.(limited); ok && !quota.fits(takes(stored, size), false) {
+	if quota, ok := l.store.backend.(limited); ok && !quota.fits(estimateStoredBytes(stored, size), false) {
 		return fmt.Errorf("%w for a checkpoint of %d bytes, so a new process starts more slowly",
 			sharedlog.ErrFull, size)
 	}

@@ -14,9 +14,9 @@ import (
 )
 
 func TestShareCheckpoint(t *testing.T) {
-	shared(t, func(t *testing.T, another func() *store.Store) {
+	eachSharedStore(t, func(t *testing.T, newStore func() *store.Store) {
 		ctx := t.Context()
-		writer := start(t, another(), "ledger", newClock())
+		writer := startProcess(t, newStore(), "ledger", newClock())
 		writer.write(t, 2)
 		remote := writer.engine.(checkpoint.Remote)
 		if err := remote.FetchCheckpoint(ctx, io.Discard); !errors.Is(err, sharedlog.ErrAbsent) {
@@ -34,7 +34,7 @@ func TestShareCheckpoint(t *testing.T) {
 			must(t, remote.ShareCheckpoint(ctx, logger, slot, int64(len(content)), read))
 		}
 
-		log, _, err := another().Log(ctx, "ledger")
+		log, _, err := newStore().Log(ctx, "ledger")
 		must(t, err)
 		defer log.Close()
 		var got strings.Builder

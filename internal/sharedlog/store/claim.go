@@ -23,18 +23,18 @@ type location struct {
 // claim verifies that the data directory and the store belong together, and then marks both.
 // It does nothing once it has succeeded.
 func (s *Store) claim(ctx context.Context) error {
-	s.claiming.Lock()
-	defer s.claiming.Unlock()
+	s.claimMu.Lock()
+	defer s.claimMu.Unlock()
 	if s.claimed {
 		return nil
 	}
-	dir, at, err := s.verify(ctx)
+	dir, loc, err := s.verifyPairing(ctx)
 	if err != nil {
 		return err
 	}
-	id, err := s.backend.mark(ctx, dir, at)
+	id, err := s.backend.mark(ctx, dir, loc)
 	if err == nil && dir.marker == nil && s.dir != "" {
-		err = writeMarker(s.dir, dir.markerName, s.directoryMarker(id))
+		err = writeMarker(s.dir, dir.markerName, s.newDirectoryMarker(id))
 		if err != nil {
 			err = fmt.Errorf("DATA_DIR: %w", err)
 		}
@@ -47,21 +47,21 @@ func (s *Store) claim(ctx context.Context) error {
 	return nil
 }
 
-func (s *Store) directoryMarker(id string) *directoryMarker {
+func (s *Store) newDirectoryMarker(id string) *directoryMarker {
 	return &directoryMarker{Service: s.service, Engine: s.kind.engine, Table: s.table, Prefix: s.prefix, ID: id}
 }
 
 // Exists reports whether the service has data in this store. It makes the same checks as Await,
 // but writes nothing and does not wait.
 func (s *Store) Exists(ctx context.Context) (bool, error) {
-	s.claiming.Lock()
-	defer s.claiming.Unlock()
-	_, at, err := s.verify(ctx)
-	return err == nil && at.found, err
+	s.claimMu.Lock()
+	defer s.claimMu.Unlock()
+	_, loc, err := s.verifyPairing(ctx)
+	return err == nil && loc.found, err
 }
 
-// verify checks that the data directory and the store belong together.
-func (s *Store) verify(ctx context.Context) (*Directory, location, error) {
+// verifyPairing checks that the data directory and the store belong together.
+func (s *Store) verifyPairing(ctx context.Context) (*Directory, location, error) {
 	dir, err := ReadDirectory(s.dir, s.service)
 	if err == nil {
 		err = s.checkDirectory(dir)
@@ -69,13 +69,13 @@ func (s *Store) verify(ctx context.Context) (*Directory, location, error) {
 	if err != nil {
 		return nil, location{}, err
 	}
-	at, err := s.backend.check(ctx, dir)
-	return dir, at, err
+	loc, err := s.backend.check(ctx, dir)
+	return dir, loc, err
 }
 
 // checkDirectory rejects a STORE that contradicts the data directory, without any request.
 func (s *Store) checkDirectory(dir *Directory) error {
-	selected := s.directoryMarker("")
+	selected := s.newDirectoryMarker("")
 	recorded := dir.marker
 	switch {
 	case recorded != nil:
@@ -95,7 +95,7 @@ func (s *Store) checkDirectory(dir *Directory) error {
 	return fmt.Errorf("STORE: this setting selects %s, but the data of %s for DATA_DIR=%s is in %s; set %s to "+
 		"use that data. Changing STORE does not move data. To move it, run the command `move` with the "+
 		"old STORE (see move -h). To use the other store without this data, first move the files out of "+
-		"that directory", selected.place(), s.service, s.dir, recorded.place(), recorded.setting())
+		"that directory", selected.describeLocation(), s.service, s.dir, recorded.describeLocation(), recorded.storeSetting())
 }
 
 // Place describes where the service's data is, without credentials.
@@ -107,20 +107,20 @@ func (s *Store) Place() string {
 }
 
 // checkLocation rejects data that is incomplete or is not the data that the directory belongs to.
-func (s *Store) checkLocation(dir *Directory, at location) error {
-	place := fmt.Sprintf("%s under the prefix %q", s.where, at.prefix)
+func (s *Store) checkLocation(dir *Directory, loc location) error {
+	place := fmt.Sprintf("%s under the prefix %q", s.where, loc.prefix)
 	const advice = "set STORE to the servers and prefix that it ran with, or restore a backup. " +
 		"To use this store as it is, first move the files out of that directory"
 	switch {
-	case at.marker.Restoring != "":
+	case loc.marker.Restoring != "":
 		return fmt.Errorf("STORE: the restore or move of %s into %s is not complete; if it is no "+
 			"longer running, run the same command again", s.service, place)
-	case at.marker.Moved != "" && !s.readsMoved:
-		return s.errMoved(at.marker)
-	case at.markerSlot > 0 && dir.marker != nil && dir.marker.ID != at.marker.ID:
+	case loc.marker.Moved != "" && !s.readsMoved:
+		return s.errMoved(loc.marker)
+	case loc.markerSlot > 0 && dir.marker != nil && dir.marker.ID != loc.marker.ID:
 		return fmt.Errorf("STORE: %s holds data with ID %s, but %s with DATA_DIR=%s last used ID %s; %s",
-			place, at.marker.ID, s.service, s.dir, dir.marker.ID, advice)
-	case at.found || !dir.InSharedStore():
+			place, loc.marker.ID, s.service, s.dir, dir.marker.ID, advice)
+	case loc.found || !dir.InSharedStore():
 		return nil
 	case dir.marker != nil || IsBuiltIn(s.service) || dir.InFiles():
 		return fmt.Errorf("STORE: %s has no data of %s, but DATA_DIR=%s was used with a shared store "+
@@ -143,17 +143,17 @@ func (s *Store) prefixes() []string {
 	return []string{s.configured, s.configured + "/" + s.service}
 }
 
-// locate finds the service's data. A service with the prefix P stays where its data is, under P or
+// locateData finds the service's data. A service with the prefix P stays where its data is, under P or
 // under P/service. A new service uses P/service if P names an installation, and otherwise P.
-func (s *Store) locate(ctx context.Context, dir *Directory) (location, error) {
+func (s *Store) locateData(ctx context.Context, dir *Directory) (location, error) {
 	if dir.marker != nil {
-		return s.probe(ctx, dir.marker.Prefix, dir)
+		return s.probePrefix(ctx, dir.marker.Prefix, dir)
 	}
 	prefixes := s.prefixes()
 	for _, prefix := range prefixes {
-		at, err := s.probe(ctx, prefix, dir)
-		if err != nil || at.found {
-			return at, err
+		loc, err := s.probePrefix(ctx, prefix, dir)
+		if err != nil || loc.found {
+			return loc, err
 		}
 	}
 	if s.installation {
@@ -162,24 +162,24 @@ func (s *Store) locate(ctx context.Context, dir *Directory) (location, error) {
 	return location{prefix: prefixes[0]}, nil
 }
 
-// probe looks for the service's marker under a prefix, and then for data without a marker.
-func (s *Store) probe(ctx context.Context, prefix string, dir *Directory) (location, error) {
+// probePrefix looks for the service's marker under a prefix, and then for data without a marker.
+func (s *Store) probePrefix(ctx context.Context, prefix string, dir *Directory) (location, error) {
 	marker, slot, err := s.readSharedMarker(ctx, prefix)
-	at := location{prefix: prefix, marker: marker, markerSlot: slot, found: slot > 0}
-	if err != nil || at.found {
-		return at, err
+	loc := location{prefix: prefix, marker: marker, markerSlot: slot, found: slot > 0}
+	if err != nil || loc.found {
+		return loc, err
 	}
 	logs := []string{builtIn[s.service].firstLog}
 	if !IsBuiltIn(s.service) {
 		logs = slices.Concat([]string{journalName + "-" + s.service, journalName}, dir.sharedLogs, dir.others)
 	}
 	for _, log := range logs {
-		at.found, err = s.hasLog(ctx, prefix, log)
-		if err != nil || at.found {
+		loc.found, err = s.hasLog(ctx, prefix, log)
+		if err != nil || loc.found {
 			break
 		}
 	}
-	return at, err
+	return loc, err
 }
 
 // hasLog reports whether a log has slots and belongs to this service.
@@ -204,7 +204,7 @@ func (s *Store) JournalName(ctx context.Context) (string, error) {
 	names := s.journalNames()
 	for _, name := range names {
 		var found bool
-		err := s.retry(ctx, func() (err error) {
+		err := s.retryUntilReachable(ctx, func() (err error) {
 			found, err = s.hasLog(ctx, s.prefix, name)
 			return err
 		})

@@ -60,17 +60,17 @@ func mustStart(t *testing.T, where, dir, service string) *store.Store {
 // wantRejected checks that a start fails with a message and leaves the directory unchanged.
 func wantRejected(t *testing.T, where, dir, service, message string) {
 	t.Helper()
-	before := listing(t, dir)
+	before := listFiles(t, dir)
 	_, err := startService(t, where, dir, service)
 	if err == nil || !strings.Contains(err.Error(), message) {
 		t.Errorf("start %s with %s: %v, want %q", service, where, err, message)
 	}
-	if diff := cmp.Diff(before, listing(t, dir)); diff != "" {
+	if diff := cmp.Diff(before, listFiles(t, dir)); diff != "" {
 		t.Errorf("the rejected start changed the directory (-before +after):\n%s", diff)
 	}
 }
 
-func listing(t *testing.T, dir string) (names []string) {
+func listFiles(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
 		names = append(names, name)
@@ -120,28 +120,28 @@ func firstSlot(t *testing.T, s *store.Store, name string) string {
 
 func TestChangedStoreIsRejected(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at, empty, other := newCluster(), newCluster(), newCluster()
+		storeURL, empty, other := newCluster(), newCluster(), newCluster()
 		inFiles, shared := t.TempDir(), t.TempDir()
 		mustStart(t, "file", inFiles, "pay")
-		mustStart(t, at("/town"), shared, "pay")
+		mustStart(t, storeURL("/town"), shared, "pay")
 		mustStart(t, other("/town"), t.TempDir(), "pay")
 
-		wantRejected(t, at("/town"), inFiles, "pay", "set STORE=file")
+		wantRejected(t, storeURL("/town"), inFiles, "pay", "set STORE=file")
 		wantRejected(t, "file", inFiles, "auth", "holds the data of pay")
 		wantRejected(t, "", shared, "pay", "town to use that data")
-		wantRejected(t, at(""), shared, "pay", "town to use that data")
-		wantRejected(t, at("/city"), shared, "pay", "town to use that data")
+		wantRejected(t, storeURL(""), shared, "pay", "town to use that data")
+		wantRejected(t, storeURL("/city"), shared, "pay", "town to use that data")
 		wantRejected(t, other("/town"), shared, "pay", "holds data with ID")
 		for range 2 { // the first attempt must not have marked the empty cluster
 			wantRejected(t, empty("/town"), shared, "pay", "has no data of pay")
 		}
 
 		// Another address of the same servers, and a new directory, are accepted.
-		mustStart(t, strings.Replace(at("/town"), "127.0.0.1", "localhost", 1), shared, "pay")
+		mustStart(t, strings.Replace(storeURL("/town"), "127.0.0.1", "localhost", 1), shared, "pay")
 		joined := t.TempDir()
-		mustStart(t, at("/town"), joined, "pay")
-		first := read(t, filepath.Join(shared, store.MarkerName))
-		if second := read(t, filepath.Join(joined, store.MarkerName)); string(first) != string(second) {
+		mustStart(t, storeURL("/town"), joined, "pay")
+		first := readFile(t, filepath.Join(shared, store.MarkerName))
+		if second := readFile(t, filepath.Join(joined, store.MarkerName)); string(first) != string(second) {
 			t.Errorf("markers %s and %s differ", first, second)
 		}
 		if strings.Contains(string(first), "127.0.0.1") || strings.Contains(string(first), "hush") {
@@ -153,7 +153,7 @@ func TestChangedStoreIsRejected(t *testing.T) {
 func TestDirectoryWithoutMarker(t *testing.T) {
 	const segment = "/00000000000000000001.log"
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
+		storeURL := newCluster()
 		for service, c := range map[string]struct {
 			fileLog, sharedEntry, log, value string
 		}{
@@ -164,19 +164,19 @@ func TestDirectoryWithoutMarker(t *testing.T) {
 			"reviews": {"journal", "journal-reviews/", "journal-reviews", "x"},
 			"custom":  {"events", "events/snapshot", "events", "x"},
 		} {
-			where := at("/" + service + "-town")
+			where := storeURL("/" + service + "-town")
 			writeUnmarked(t, where, service, map[string]string{c.log: c.value})
 			inFiles, shared := directoryWith(t, c.fileLog+segment), directoryWith(t, c.sharedEntry)
 			wantRejected(t, where, inFiles, service, "set STORE=file")
 			wantRejected(t, "file", shared, service, "is in a shared store")
-			wantRejected(t, at("/elsewhere"), shared, service, "has no data of "+service)
+			wantRejected(t, storeURL("/elsewhere"), shared, service, "has no data of "+service)
 			mustStart(t, "file", inFiles, service)
 			mustStart(t, where, shared, service)
-			wantRejected(t, at(""), shared, service, "to use that data")
+			wantRejected(t, storeURL(""), shared, service, "to use that data")
 		}
 		wantRejected(t, "file", directoryWith(t, "realm"+segment), "pay", "holds the data of auth")
 		// An empty journal has no keys. Under the gateway, it does not prevent the upgrade.
-		mustStart(t, store.ForInstallation(at("")), directoryWith(t, "journal/"), "desk")
+		mustStart(t, store.ForInstallation(storeURL("")), directoryWith(t, "journal/"), "desk")
 	})
 }
 
@@ -200,9 +200,9 @@ func TestStoreLostItsMarker(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
 		before, restored, dirs := newCluster(), newCluster(), []string{t.TempDir(), t.TempDir()}
 		writeUnmarked(t, restored(""), "auth", map[string]string{"realm": "users"})
-		for _, at := range []cluster{before, restored} {
+		for _, storeURL := range []cluster{before, restored} {
 			for _, dir := range dirs {
-				mustStart(t, at(""), dir, "auth")
+				mustStart(t, storeURL(""), dir, "auth")
 			}
 		}
 	})
@@ -210,21 +210,21 @@ func TestStoreLostItsMarker(t *testing.T) {
 
 func TestInstallationPrefix(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
+		storeURL := newCluster()
 		for _, c := range []struct{ first, shards, second string }{{"pay", "1", "chat"}, {"chat", "4 17", "pay"}} {
 			prefix := "/old-" + c.first
-			writeUnmarked(t, at(prefix), "", map[string]string{
+			writeUnmarked(t, storeURL(prefix), "", map[string]string{
 				"realm": "auth", "settings/shards": c.shards, "shard-0": c.first, "journal-desk": "desk"})
-			wantRejected(t, at(prefix), t.TempDir(), c.second, "belongs to "+c.first)
+			wantRejected(t, storeURL(prefix), t.TempDir(), c.second, "belongs to "+c.first)
 
-			gateway := store.ForInstallation(at(prefix))
+			gateway := store.ForInstallation(storeURL(prefix))
 			second := mustStart(t, gateway, t.TempDir(), c.second)
 			log, report := openLog(t, second, "shard-0")
 			enginetest.Create(t, log, 1, []byte(c.second))
 			if want := prefix[1:] + "/" + c.second + "/shard-0"; !strings.Contains(report, want) {
 				t.Errorf("%s is new and uses %q, want %q", c.second, report, want)
 			}
-			for _, where := range []string{gateway, at(prefix)} {
+			for _, where := range []string{gateway, storeURL(prefix)} {
 				logs := map[string]string{"auth": "realm", "pay": "shard-0", "chat": "shard-0", "desk": "journal-desk"}
 				for service, name := range logs {
 					if got := firstSlot(t, mustStart(t, where, t.TempDir(), service), name); got != service {
@@ -254,19 +254,19 @@ func TestDamagedMarker(t *testing.T) {
 // The message must name a STORE that works for all services, because the gateway has only one.
 func TestAdviceFitsInstallation(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
+		storeURL := newCluster()
 		for prefix, want := range map[string]string{
 			"": `STORE=(postgres://HOST:PORT/DATABASE|etcd://HOST:PORT|dynamodb://[^/]+) to use that data`,
 			"/acme": `STORE=(postgres://HOST:PORT/DATABASE\?prefix=|etcd://HOST:PORT/|` +
 				`dynamodb://[^/]+/)acme to use that data`,
 		} {
 			dir := t.TempDir()
-			mustStart(t, store.ForInstallation(at(prefix)), dir, "auth")
+			mustStart(t, store.ForInstallation(storeURL(prefix)), dir, "auth")
 			_, err := startService(t, "file", dir, "auth")
 			if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
 				t.Errorf("prefix %q: %v, want %s", prefix, err, want)
 			}
-			mustStart(t, at(prefix), dir, "auth")
+			mustStart(t, storeURL(prefix), dir, "auth")
 		}
 	})
 }

@@ -25,7 +25,7 @@ const (
 	fileEngine = "file"
 )
 
-// directoryMarker is the content of MarkerName. It has no server address and no credentials.
+// newDirectoryMarker is the content of MarkerName. It has no server address and no credentials.
 type directoryMarker struct {
 	Service string `json:"service"`
 	Engine  string `json:"engine"`
@@ -34,8 +34,8 @@ type directoryMarker struct {
 	ID      string `json:"id,omitempty"`
 }
 
-// place describes the location of the data for a message.
-func (m *directoryMarker) place() string {
+// describeLocation describes the location of the data for a message.
+func (m *directoryMarker) describeLocation() string {
 	place := kindNamed(m.Engine).title
 	if m.Table != "" {
 		place = fmt.Sprintf("the %s table %q", place, m.Table)
@@ -46,9 +46,9 @@ func (m *directoryMarker) place() string {
 	return place
 }
 
-// setting returns the form of STORE that selects the data. It leaves the service's name out of the
+// storeSetting returns the form of STORE that selects the data. It leaves the service's name out of the
 // prefix, so that the value is also right for a gateway, which passes it to all services.
-func (m *directoryMarker) setting() string {
+func (m *directoryMarker) storeSetting() string {
 	if m.Engine == fileEngine {
 		return "STORE=file"
 	}
@@ -122,7 +122,7 @@ func ReadDirectory(dir, service string) (*Directory, error) {
 	if owner != "" && owner != service {
 		// Earlier versions let services with different log names use one directory.
 		hasOwnData := slices.ContainsFunc(names, func(name string) bool {
-			return showsData(service, name) && !showsData(owner, name)
+			return indicatesService(service, name) && !indicatesService(owner, name)
 		})
 		if !hasOwnData {
 			return nil, fmt.Errorf("DATA_DIR: %s holds the data of %s, not of %s; "+
@@ -137,7 +137,7 @@ func ReadDirectory(dir, service string) (*Directory, error) {
 	if d.marker != nil {
 		return d, nil
 	}
-	return d, d.classify(dir, service, names)
+	return d, d.classifySubdirectories(dir, service, names)
 }
 
 // OwnerOf returns the service whose data directory dir is, or "" if nothing in it shows that.
@@ -155,8 +155,8 @@ func OwnerOf(dir string) (string, error) {
 
 var fileLogEntry = regexp.MustCompile(`^(\d{20}\.(log|snapshot)|floor)$`)
 
-// classify sorts the subdirectories of a directory that has no marker.
-func (d *Directory) classify(dir, service string, names []string) error {
+// classifySubdirectories sorts the subdirectories of a directory that has no marker.
+func (d *Directory) classifySubdirectories(dir, service string, names []string) error {
 	for _, name := range names {
 		known := usesDirectory(service, name)
 		if IsBuiltIn(service) && !known {
@@ -228,7 +228,7 @@ func writeMarker(dir, name string, marker *directoryMarker) error {
 	if err := disk.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return disk.Write(filepath.Join(dir, name), unique, func(file *os.File) error {
+	return disk.Write(filepath.Join(dir, name), uniqueTemp, func(file *os.File) error {
 		// The service must be able to read a marker that root's `pay verify` has written.
 		if err := file.Chmod(0o644); err != nil {
 			return err

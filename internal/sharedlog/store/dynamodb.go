@@ -14,13 +14,13 @@ import (
 )
 
 var dynamodbKind = &kind{
-	engine:  "dynamodb",
-	title:   "DynamoDB",
-	usage:   "dynamodb://table/prefix?region=…",
-	waiting: "check that it is reachable, and that STORE has the right region or endpoint",
-	vars:    aws.Vars,
-	schemes: map[string]map[string]string{"dynamodb": awsParameters()},
-	open:    openDynamo,
+	engine:          "dynamodb",
+	title:           "DynamoDB",
+	usage:           "dynamodb://table/prefix?region=…",
+	unreachableHint: "check that it is reachable, and that STORE has the right region or endpoint",
+	vars:            aws.Vars,
+	schemes:         map[string]map[string]string{"dynamodb": awsParameters()},
+	open:            openDynamo,
 
 	countSlots: math.MaxInt64, // dynamolog limits the cost of a call, so one call must cover a log
 }
@@ -47,7 +47,7 @@ func (d dynamoBackend) objectsAt(path string) snapshots.Objects { return d.clien
 func (d dynamoBackend) bulk() bulkStore { return d.client }
 
 func openDynamo(s *Store, store string) (backend, error) {
-	place, query, _ := strings.Cut(strings.TrimPrefix(store, "dynamodb://"), "?")
+	tableAndPrefix, query, _ := strings.Cut(strings.TrimPrefix(store, "dynamodb://"), "?")
 	if strings.Contains(store, "@") {
 		return nil, errors.New("the URL must not contain credentials; " +
 			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead")
@@ -70,7 +70,7 @@ func openDynamo(s *Store, store string) (backend, error) {
 	for name := range values {
 		return nil, fmt.Errorf("unknown parameter %q; use region or endpoint", name)
 	}
-	c.Table, s.prefix, _ = strings.Cut(place, "/")
+	c.Table, s.prefix, _ = strings.Cut(tableAndPrefix, "/")
 	s.table, s.where = c.Table, fmt.Sprintf("DynamoDB table %s in %s", c.Table, c.Region)
 	if c.Endpoint != "" {
 		s.where = fmt.Sprintf("DynamoDB table %s at %s", c.Table, c.Endpoint)

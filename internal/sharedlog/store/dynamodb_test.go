@@ -23,36 +23,36 @@ var dynamodbEngine = engine{
 	deleteSlots: deleteSlotObjects,
 	start: func(t *testing.T) cluster {
 		endpoint := dynamodbtest.Start(t)
-		return func(prefix string) string { return inTable(endpoint, prefix) }
+		return func(prefix string) string { return dynamoURL(endpoint, prefix) }
 	},
 }
 
 func TestStoredInTable(t *testing.T) {
 	stored := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	endpoint := dynamodbtest.Start(t)
-	replay(t, endpoint, filepath.Join(stored, "dynamodb.jsonl"))
-	checkStored(t, inTable(endpoint, ""), t.TempDir())
+	replayRequests(t, endpoint, filepath.Join(stored, "dynamodb.jsonl"))
+	checkStored(t, dynamoURL(endpoint, ""), t.TempDir())
 }
 
-// where is what Where makes of variables.
-func where(values map[string]string) string {
+// whereFromEnv is what Where makes of variables.
+func whereFromEnv(values map[string]string) string {
 	return store.Where(serve.Env(store.Vars, func(name string) string { return values[name] }))
 }
 
-// inTable is what Where makes of a STORE at an endpoint, and of credentials.
-func inTable(endpoint, prefix string) string {
-	return where(map[string]string{"STORE": "dynamodb://" + dynamodbtest.Table + prefix + "?endpoint=" + endpoint,
+// dynamoURL is what Where makes of a STORE at an endpoint, and of credentials.
+func dynamoURL(endpoint, prefix string) string {
+	return whereFromEnv(map[string]string{"STORE": "dynamodb://" + dynamodbtest.Table + prefix + "?endpoint=" + endpoint,
 		"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "hush/+&=", "AWS_SESSION_TOKEN": "hush"})
 }
 
-func TestTable(t *testing.T) {
+func TestDynamoDBPrefixAndSchema(t *testing.T) {
 	memory := dynamodbtest.NewMemory()
 	server := httptest.NewServer(memory)
 	t.Cleanup(server.Close)
-	said := &bytes.Buffer{}
+	logged := &bytes.Buffer{}
 	for _, prefix := range []string{"", "/some/prefix/"} {
-		s := open(t, inTable(server.URL, prefix), t.TempDir())
-		must(t, s.Await(t.Context(), slog.New(slog.NewTextHandler(said, nil))))
+		s := open(t, dynamoURL(server.URL, prefix), t.TempDir())
+		must(t, s.Await(t.Context(), slog.New(slog.NewTextHandler(logged, nil))))
 		log, report := openLog(t, s, "log")
 		memory.Replace("", nil) // the markers
 		enginetest.MustCreate(t, log, 1, []byte("1"))
@@ -64,20 +64,20 @@ func TestTable(t *testing.T) {
 			t.Errorf("the log's key is %q, want %s/log", got, want)
 		}
 		memory.Replace("", nil)
-		said.WriteString(report)
+		logged.WriteString(report)
 	}
-	if text := said.String(); strings.Contains(text, "hush") || strings.Contains(text, "AKID") || !strings.Contains(text, server.URL) {
+	if text := logged.String(); strings.Contains(text, "hush") || strings.Contains(text, "AKID") || !strings.Contains(text, server.URL) {
 		t.Errorf("it says %s", text)
 	}
 	other := httptest.NewServer(dynamodbtest.NewMemory("id", "at"))
 	t.Cleanup(other.Close)
-	err := open(t, inTable(other.URL, ""), t.TempDir()).Await(t.Context(), discard)
+	err := open(t, dynamoURL(other.URL, ""), t.TempDir()).Await(t.Context(), discard)
 	if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), `"dongne" has the wrong keys`) {
 		t.Errorf("a table with other keys: %v", err)
 	}
 }
 
-func TestTableRefuses(t *testing.T) {
+func TestInvalidDynamoDBURL(t *testing.T) {
 	for text, want := range map[string]string{
 		"dynamodb://abc?region=x":                     "AWS_SECRET_ACCESS_KEY must be set together",
 		"dynamodb://me:hush@abc":                      "must not contain credentials; set AWS_ACCESS_KEY_ID",
@@ -91,14 +91,14 @@ func TestTableRefuses(t *testing.T) {
 		if strings.Contains(want, "set together") {
 			delete(values, "AWS_SECRET_ACCESS_KEY")
 		}
-		if _, err := store.Open(where(values), "dir", "pay"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
+		if _, err := store.Open(whereFromEnv(values), "dir", "pay"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("Open(%q): %v, want %q", text, err, want)
 		}
 	}
 }
 
 func TestMissingTailItem(t *testing.T) {
-	where := inTable(dynamodbtest.Start(t), "")
+	where := dynamoURL(dynamodbtest.Start(t), "")
 	g := gapStore{Store: open(t, where, ""), where: where}
 	g.fill(t, "shard-0", 5)
 	must(t, g.ObjectsAt(g.Path("shard-0")).Delete(t.Context(), "t", "u"))
@@ -109,7 +109,7 @@ func TestMissingTailItem(t *testing.T) {
 func TestCountInTableIsLimited(t *testing.T) {
 	server := httptest.NewServer(dynamodbtest.NewMemory())
 	t.Cleanup(server.Close)
-	where := inTable(server.URL, "")
+	where := dynamoURL(server.URL, "")
 	g := gapStore{Store: open(t, where, ""), where: where}
 	g.fill(t, "shard-0", 0)
 	must(t, g.Append(t.Context(), "shard-0", slices.Repeat([][]byte{make([]byte, 32<<10)}, 2100)))

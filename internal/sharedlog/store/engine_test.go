@@ -15,28 +15,28 @@ import (
 // TestEngine runs the engine suite on logs whose snapshots are shared through the store.
 func TestEngine(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
+		storeURL := newCluster()
 		n := 0
 		enginetest.Run(t, func(t *testing.T) func(*testing.T) live.Engine {
 			n++
 			prefix := fmt.Sprint("/place", n)
 			return func(t *testing.T) live.Engine {
-				s := open(t, at(prefix), t.TempDir()) // each process has a disk of its own, which is empty at first
+				s := open(t, storeURL(prefix), t.TempDir()) // each process has a disk of its own, which is empty at first
 				log, _ := openLog(t, s, "log")
-				return sharing{log.(sharedLog), s}
+				return eagerSharingLog{log.(sharedLog), s}
 			}
 		})
 	})
 }
 
-// sharing shares every snapshot at once.
-type sharing struct {
+// eagerSharingLog shares every snapshot at once.
+type eagerSharingLog struct {
 	sharedLog
 	store *store.Store
 }
 
-func (s sharing) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
+func (s eagerSharingLog) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
 	err := s.sharedLog.SaveSnapshot(ctx, slot, data)
-	s.store.Tend(ctx, discard)
+	s.store.ShareSnapshots(ctx, discard)
 	return err
 }

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	almostFull   = 0.8       // of the quota
-	fullRepeat   = time.Hour // between two warnings about that
-	compactAfter = time.Hour // a backup by version 69627d4 reads an old revision for this long
+	almostFull          = 0.8       // of the quota
+	fullWarningInterval = time.Hour // between two warnings about that
+	compactAfter        = time.Hour // a backup by version 69627d4 reads an old revision for this long
 )
 
 var etcdKind = &kind{
@@ -34,11 +34,11 @@ var etcdKind = &kind{
 	title:  "etcd",
 	usage: "etcd://user:password@host:port,host:port/prefix " +
 		"(credentials and prefix are optional; etcds:// for TLS)",
-	waiting: "check that a majority of its servers is running, and that STORE lists reachable ones",
-	prefix:  "dongne/",
-	vars:    tlsVars,
-	schemes: map[string]map[string]string{"etcd": nil, "etcds": tlsParameters},
-	open:    openEtcd,
+	unreachableHint: "check that a majority of its servers is running, and that STORE lists reachable ones",
+	prefix:          "dongne/",
+	vars:            tlsVars,
+	schemes:         map[string]map[string]string{"etcd": nil, "etcds": tlsParameters},
+	open:            openEtcd,
 }
 
 // etcdBackend keeps logs in etcd.
@@ -48,7 +48,7 @@ type etcdBackend struct {
 	size atomic.Pointer[etcdlog.Size] // nil until it was measured
 
 	// These are owned by maintain.
-	warned          time.Time
+	lastWarning     time.Time
 	compactRevision int64 // 0 if no compaction is planned
 	compactAt       time.Time
 }
@@ -82,20 +82,20 @@ func (e *etcdBackend) bulk() bulkStore { return e.Cluster }
 func (e *etcdBackend) maintain(ctx context.Context, logger *slog.Logger) {
 	if size, err := e.Size(ctx); err == nil {
 		e.size.Store(&size)
-		if size.QuotaUsed() >= almostFull && time.Since(e.warned) >= fullRepeat {
-			e.warned = time.Now()
+		if size.QuotaUsed() >= almostFull && time.Since(e.lastWarning) >= fullWarningInterval {
+			e.lastWarning = time.Now()
 			logger.Warn("etcd is almost full and will soon reject writes; "+
 				"raise its quota, or compact and defragment it",
 				"bytes", size.Bytes, "in_use", size.InUse, "quota", size.Quota)
 		}
 	}
-	if err := e.compact(ctx); err != nil && ctx.Err() == nil {
+	if err := e.compactIfDue(ctx); err != nil && ctx.Err() == nil {
 		logger.Warn("cannot compact etcd; deleted data still uses space", "error", err)
 	}
 }
 
-// compact plans a compaction if keys were deleted, or runs the planned one if its time has come.
-func (e *etcdBackend) compact(ctx context.Context) (err error) {
+// compactIfDue plans a compaction if keys were deleted, or runs the planned one if its time has come.
+func (e *etcdBackend) compactIfDue(ctx context.Context) (err error) {
 	if e.compactRevision > 0 && time.Now().After(e.compactAt) {
 		revision := e.compactRevision
 		e.compactRevision = 0
@@ -157,7 +157,7 @@ func parseEtcd(store string) (c etcdlog.Config, prefix string, err error) {
 	if strings.ContainsAny(prefix, "# ") {
 		return c, "", fmt.Errorf("prefix %q must not contain ?, # or spaces", prefix)
 	}
-	c.TLS, err = parseFiles(scheme == "etcds", query)
+	c.TLS, err = loadTLSConfig(scheme == "etcds", query)
 	return c, prefix, err
 }
 
@@ -170,8 +170,8 @@ var errEscape = errors.New("the user and password must be percent-encoded; " +
 
 func isAddress(text string) bool {
 	host, port, err := net.SplitHostPort(text)
-	n, bad := strconv.ParseUint(port, 10, 16)
-	return err == nil && bad == nil && host != "" && n > 0
+	n, portErr := strconv.ParseUint(port, 10, 16)
+	return err == nil && portErr == nil && host != "" && n > 0
 }
 
 func parseUser(text string) (user, password string, err error) {
@@ -189,8 +189,8 @@ func parseUser(text string) (user, password string, err error) {
 	return user, password, nil
 }
 
-// parseFiles reads the files that a store with TLS names.
-func parseFiles(secure bool, query string) (*tls.Config, error) {
+// loadTLSConfig reads the files that a store with TLS names.
+func loadTLSConfig(secure bool, query string) (*tls.Config, error) {
 	files, err := url.ParseQuery(query)
 	if err != nil {
 		return nil, fmt.Errorf("invalid URL parameters %q: %w", query, err)

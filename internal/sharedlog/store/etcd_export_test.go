@@ -17,10 +17,10 @@ func Fits(size etcdlog.Size, bytes int64, trimmed bool) bool {
 // Compact does what Watch does for an etcd within the hour after a trim, and says up to which revision.
 func (s *Store) Compact(ctx context.Context) (int64, error) {
 	e := s.backend.(*etcdBackend)
-	if err := e.compact(ctx); err != nil {
+	if err := e.compactIfDue(ctx); err != nil {
 		return 0, err
 	}
 	revision := e.compactRevision
 	e.compactAt = time.Time{}
-	return revision, e.compact(ctx)
+	return revision, e.compactIfDue(ctx)
 }

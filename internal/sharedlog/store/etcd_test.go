@@ -42,7 +42,7 @@ var etcdEngine = engine{
 func TestStoredInEtcd(t *testing.T) {
 	stored := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
-	replay(t, "http://"+endpoint, filepath.Join(stored, "etcd.jsonl"))
+	replayRequests(t, "http://"+endpoint, filepath.Join(stored, "etcd.jsonl"))
 	checkStored(t, "etcd://"+endpoint, t.TempDir())
 	checkStored(t, "etcd://"+endpoint, filepath.Join(stored, "etcd"))
 }
@@ -62,19 +62,19 @@ func TestOpen(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"files":                 `"files" is not a store that this program supports; use file, or `,
-		"http://a:1":            `"http://a:1" is not a store`,
-		"etcd://":               `"" in "etcd://"; use host:port`,
-		"etcd://a":              `"a" in "etcd://a"; use host:port`,
-		"etcd://a:1,":           `"" in "etcd://a:1,"; use host:port`,
-		"etcd://a:1,b:x":        `"b:x" in`,
-		"etcd://a:0":            `"a:0" in`,
-		"etcd://a:70000":        `"a:70000" in`,
-		"etcd://:1":             `":1" in`,
-		"etcd://a:1//p":         `prefix "/p/x"`,
-		"etcd://a:1/p#":         `prefix "p#"`,
-		"etcd://a:1/p q":        `prefix "p q"`,
-		"etcd://" + many("a:1"): "17 endpoints",
+		"files":                             `"files" is not a store that this program supports; use file, or `,
+		"http://a:1":                        `"http://a:1" is not a store`,
+		"etcd://":                           `"" in "etcd://"; use host:port`,
+		"etcd://a":                          `"a" in "etcd://a"; use host:port`,
+		"etcd://a:1,":                       `"" in "etcd://a:1,"; use host:port`,
+		"etcd://a:1,b:x":                    `"b:x" in`,
+		"etcd://a:0":                        `"a:0" in`,
+		"etcd://a:70000":                    `"a:70000" in`,
+		"etcd://:1":                         `":1" in`,
+		"etcd://a:1//p":                     `prefix "/p/x"`,
+		"etcd://a:1/p#":                     `prefix "p#"`,
+		"etcd://a:1/p q":                    `prefix "p q"`,
+		"etcd://" + tooManyEndpoints("a:1"): "17 endpoints",
 		// No password is repeated, wherever it ends up.
 		"etcd://me:hush@a":                `"a" in "etcd://…@a"; use host:port`,
 		"http://me:hush@a:1":              `"http://…@a:1" is not a store`,
@@ -96,33 +96,33 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-func many(endpoint string) string { return strings.Repeat(endpoint+",", 16) + endpoint }
+func tooManyEndpoints(endpoint string) string { return strings.Repeat(endpoint+",", 16) + endpoint }
 
 // Await logs the address and the error immediately and then every 10 s. It returns when ctx ends or
 // etcd is reachable.
 func TestAwait(t *testing.T) {
-	said := &bytes.Buffer{}
-	logger := slog.New(slog.NewTextHandler(said, nil))
+	logged := &bytes.Buffer{}
+	logger := slog.New(slog.NewTextHandler(logged, nil))
 	if err := open(t, "file", t.TempDir()).Await(t.Context(), logger); err != nil {
 		t.Errorf("for files: %v", err)
 	}
 	if err := open(t, newEtcd(t), t.TempDir()).Await(t.Context(), logger); err != nil {
 		t.Errorf("for an etcd that is there: %v", err)
 	}
-	said.Reset() // that one may have been slow
-	nobody := servetest.Nobody(t)
+	logged.Reset() // that one may have been slow
+	closedPort := servetest.Nobody(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
 		defer cancel()
-		err := open(t, "etcd://"+nobody, "").Await(ctx, logger)
+		err := open(t, "etcd://"+closedPort, "").Await(ctx, logger)
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() == nil {
 			t.Errorf("for nobody: %v", err)
 		}
 	})
-	warnings := strings.Count(said.String(), "waiting for etcd")
-	causes := strings.Count(said.String(), nobody+": request not sent")
+	warnings := strings.Count(logged.String(), "waiting for etcd")
+	causes := strings.Count(logged.String(), closedPort+": request not sent")
 	if warnings != 3 || causes != 3 {
-		t.Errorf("in 25 s it said:\n%s", said)
+		t.Errorf("in 25 s it said:\n%s", logged)
 	}
 }
 
@@ -134,37 +134,37 @@ func TestSnapshotFile(t *testing.T) {
 	writeWithSnapshot(t, engine)
 	must(t, engine.Close())
 	path := filepath.Join(dir, "shard-0", "snapshot")
-	left := filepath.Join(dir, "shard-0", "snapshot-1.tmp")
-	must(t, os.WriteFile(left, []byte("half"), 0o600))
+	tempPath := filepath.Join(dir, "shard-0", "snapshot-1.tmp")
+	must(t, os.WriteFile(tempPath, []byte("half"), 0o600))
 	engine, _ = openLog(t, open(t, where, dir), "shard-0")
-	if _, err := os.Stat(left); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(tempPath); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the unfinished file: %v", err)
 	}
-	restored := &restores{}
+	restored := &restoreCounter{}
 	log, err := live.Start(t.Context(), engine, restored, live.Options{})
 	must(t, err)
 	must(t, log.Close())
 	if got := strings.Join(restored.Items(), ""); got != "abcd" || restored.times != 1 {
 		t.Errorf("items %q after %d restores, want abcd after one", got, restored.times)
 	}
-	data := read(t, path)
-	for _, at := range []int{0, 50, len(data) - 1} {
-		data[at] ^= 1
+	data := readFile(t, path)
+	for _, offset := range []int{0, 50, len(data) - 1} {
+		data[offset] ^= 1
 		must(t, os.WriteFile(path, data, 0o600))
-		data[at] ^= 1
+		data[offset] ^= 1
 		if items, logged, err := reopen(t, where, dir); items != "abcd" || !strings.Contains(logged, path) {
-			t.Errorf("byte %d flipped: items %q, log %q, %v; want abcd and the file's name", at, items, logged, err)
+			t.Errorf("byte %d flipped: items %q, log %q, %v; want abcd and the file's name", offset, items, logged, err)
 		}
 	}
 }
 
-// restores counts how often it was restored from a snapshot.
-type restores struct {
+// restoreCounter counts how often it was restored from a snapshot.
+type restoreCounter struct {
 	enginetest.Journal
 	times int
 }
 
-func (r *restores) RestoreFrom(state io.Reader, bytes int64) error {
+func (r *restoreCounter) RestoreFrom(state io.Reader, bytes int64) error {
 	r.times++
 	return r.Journal.RestoreFrom(state, bytes)
 }
@@ -206,7 +206,7 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 }
 
 // Snapshots fill no etcd.
-func TestFits(t *testing.T) {
+func TestSnapshotMustFitEtcdQuota(t *testing.T) {
 	size := etcdlog.Size{Bytes: 999, InUse: 400, Quota: 1000}
 	for _, c := range []struct {
 		bytes int64
@@ -238,7 +238,7 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 			engine, _ := openLog(t, s, "shard-0")
 			defer engine.Close()
 			writeWithSnapshot(t, engine)
-			s.Tend(t.Context(), discard)
+			s.ShareSnapshots(t.Context(), discard)
 			if c.trim {
 				must(t, engine.(sharedLog).Trim(t.Context(), 3))
 			}
@@ -258,31 +258,31 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 	}
 }
 
-// line is a log in which the test waits for something to be said.
-type line chan string
+// lineChannel is a log in which the test waits for something to be said.
+type lineChannel chan string
 
-func (l line) Write(p []byte) (int, error) {
+func (l lineChannel) Write(p []byte) (int, error) {
 	l <- string(p)
 	return len(p), nil
 }
 
-// watch returns the first line that Watch says about an etcd, and the metrics then.
-func watch(t *testing.T, endpoints ...string) (said, metrics string) {
+// runWatch returns the first line that Watch says about an etcd, and the metrics then.
+func runWatch(t *testing.T, endpoints ...string) (logged, metrics string) {
 	t.Helper()
 	s := open(t, "etcd://"+strings.Join(endpoints, ","), t.TempDir())
 	ctx, cancel := context.WithCancel(t.Context())
-	lines, ended := make(line, 1), make(chan struct{})
+	lines, ended := make(lineChannel, 1), make(chan struct{})
 	go func() { s.Watch(ctx, slog.New(slog.NewTextHandler(lines, nil))); close(ended) }()
-	said = <-lines
+	logged = <-lines
 	cancel()
 	<-ended
 	var b bytes.Buffer
 	s.Metrics(&b)
-	return said, b.String()
+	return logged, b.String()
 }
 
 // The fullest of the servers counts.
-func TestWatch(t *testing.T) {
+func TestWatchReportsFullestServer(t *testing.T) {
 	server := func(bytes, quota string) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, "# TYPE etcd_mvcc_db_total_size_in_bytes gauge\netcd_mvcc_db_total_size_in_bytes %s\n"+
@@ -291,10 +291,10 @@ func TestWatch(t *testing.T) {
 		t.Cleanup(s.Close)
 		return strings.TrimPrefix(s.URL, "http://")
 	}
-	said, metrics := watch(t, server("1.9e+09", "8e+09"), server("1.7e+09", "2e+09"), server("0", "1"))
-	if !strings.Contains(said, "etcd is almost full") ||
-		!strings.Contains(said, "bytes=1700000000 in_use=4096 quota=2000000000") {
-		t.Errorf("it says %s", said)
+	logged, metrics := runWatch(t, server("1.9e+09", "8e+09"), server("1.7e+09", "2e+09"), server("0", "1"))
+	if !strings.Contains(logged, "etcd is almost full") ||
+		!strings.Contains(logged, "bytes=1700000000 in_use=4096 quota=2000000000") {
+		t.Errorf("it says %s", logged)
 	}
 	if !strings.Contains(metrics, "\netcd_db_bytes 1700000000\n") ||
 		!strings.Contains(metrics, "\netcd_quota_bytes 2000000000\n") {

@@ -36,7 +36,7 @@ func (f fileBackend) openLog(_ context.Context, name string, trim Option) (Log, 
 }
 
 func (f fileBackend) setting(_ context.Context, name, value string) (string, error) {
-	path := filepath.Join(f.dir, settings, name)
+	path := filepath.Join(f.dir, settingsName, name)
 	if err := disk.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return "", err
 	}

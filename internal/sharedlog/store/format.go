@@ -68,13 +68,13 @@ func (s *Store) ConfirmFormat(ctx context.Context) (changed bool, err error) {
 	if err := s.readFormat(ctx); err != nil {
 		return false, err
 	}
-	if !s.Shared() || !s.unconfirmed() {
+	if !s.Shared() || !s.upgradeUnconfirmed() {
 		return false, nil
 	}
 	return true, s.writeFormat(ctx)
 }
 
-func (s *Store) unconfirmed() bool { return s.Format() < NewestFormat(s.service) }
+func (s *Store) upgradeUnconfirmed() bool { return s.Format() < NewestFormat(s.service) }
 
 // openFormat reads the format when the service starts. Files and stores without data get the newest
 // one, because no older process can be using them.
@@ -89,7 +89,7 @@ func (s *Store) openFormat(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.readFormat(ctx); err != nil || !s.unconfirmed() {
+	if err := s.readFormat(ctx); err != nil || !s.upgradeUnconfirmed() {
 		return err
 	}
 	if inUse {
@@ -162,5 +162,5 @@ func (s *Store) watchFormat(ctx context.Context) {
 func (s *Store) formatMetrics(w io.Writer) {
 	metrics.Gauge(w, "store_upgrade_unconfirmed",
 		"1 while the service writes an older format because "+ConfirmCommand+" has not run, otherwise 0.",
-	).Sample(s.unconfirmed())
+	).Sample(s.upgradeUnconfirmed())
 }

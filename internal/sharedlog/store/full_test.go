@@ -28,8 +28,8 @@ func TestWatchEtcd(t *testing.T) {
 		}
 	}
 	etcdtest.Protect(t, cluster, nil)
-	said, metrics := watch(t, cluster.Endpoints()...)
-	if !strings.Contains(said, "quota=1048576") || !strings.Contains(metrics, "\netcd_quota_bytes 1048576\n") {
-		t.Errorf("it says %s, and\n%s", said, metrics)
+	logged, metrics := runWatch(t, cluster.Endpoints()...)
+	if !strings.Contains(logged, "quota=1048576") || !strings.Contains(metrics, "\netcd_quota_bytes 1048576\n") {
+		t.Errorf("it says %s, and\n%s", logged, metrics)
 	}
 }

@@ -44,11 +44,11 @@ func (s *Store) checkLogGaps(ctx context.Context, log string) error {
 		return err
 	}
 	// A trim raises the floor before it deletes slots, and a log that was empty may have grown.
-	now, err := s.boundsOf(ctx, log)
+	current, err := s.boundsOf(ctx, log)
 	if err != nil {
 		return err
 	}
-	if now.First != bounds.First || now.Empty() != bounds.Empty() {
+	if current.First != bounds.First || current.Empty() != bounds.Empty() {
 		return s.checkLogGaps(ctx, log)
 	}
 	return fmt.Errorf("%w: %s lacks %s. Keep DATA_DIR as it is, and put the missing slots back or "+

@@ -20,7 +20,7 @@ type guardedEngine struct {
 
 // openGuarded opens a log. The data directory must exist.
 func (s *Store) openGuarded(name string) (sharedEngine, error) {
-	engine, err := s.inStore(name)
+	engine, err := s.openEngine(name)
 	if err != nil || s.dir == "" {
 		return engine, err
 	}

@@ -18,29 +18,29 @@ import (
 )
 
 const (
-	watchEvery = time.Minute     // between two rounds of Watch
-	silentMax  = 5 * time.Second // how long a shared log may be silent, as in an election, before it counts as lost
+	watchInterval = time.Minute     // between two rounds of Watch
+	maxSilence    = 5 * time.Second // how long a shared log may be silent, as in an election, before it counts as lost
 )
 
 // Logs are what the logs of a service say of themselves, by their names.
 type Logs map[string]live.Stats
 
-// names are in order, so that the same is said of the same.
-func (l Logs) names() []string { return slices.Sorted(maps.Keys(l)) }
+// sortedNames are in order, so that the same is said of the same.
+func (l Logs) sortedNames() []string { return slices.Sorted(maps.Keys(l)) }
 
 // Lost says, in words for everybody, why writes are lost; "" if they are not.
 func (l Logs) Lost() string {
-	for _, name := range l.names() {
-		if why := l.lost(name); why != "" {
-			return why
+	for _, name := range l.sortedNames() {
+		if reason := l.writeFailure(name); reason != "" {
+			return reason
 		}
 	}
 	return ""
 }
 
-func (l Logs) lost(name string) string {
+func (l Logs) writeFailure(name string) string {
 	s := l[name]
-	if slices.ContainsFunc(l.names(), func(other string) bool { return l[other].LastWrite < s.Failed }) {
+	if slices.ContainsFunc(l.sortedNames(), func(other string) bool { return l[other].LastWrite < s.Failed }) {
 		s.Failure = nil // all are in one store, and it has taken a write since
 	}
 	switch {
@@ -50,7 +50,7 @@ func (l Logs) lost(name string) string {
 		return "the last write failed because the store is full"
 	case errors.Is(s.Failure, sharedlog.ErrRefused):
 		return "the store rejected the last write"
-	case s.Behind > silentMax:
+	case s.Behind > maxSilence:
 		return "the store is not responding"
 	case s.Failure != nil:
 		return "the store did not complete the last write; this process has logged the cause"
@@ -60,11 +60,11 @@ func (l Logs) lost(name string) string {
 
 // Readable says why a service cannot answer what rests on all that was written before, by other processes too; nil if it can.
 func (l Logs) Readable() error {
-	for _, name := range l.names() {
+	for _, name := range l.sortedNames() {
 		switch s := l[name]; {
 		case s.Stopped != nil:
-			return serve.Problem(http.StatusServiceUnavailable, "log-stopped", "%s", l.lost(name))
-		case s.Behind > silentMax:
+			return serve.Problem(http.StatusServiceUnavailable, "log-stopped", "%s", l.writeFailure(name))
+		case s.Behind > maxSilence:
 			return serve.Problem(http.StatusServiceUnavailable, "store-unreachable", "the store is not responding")
 		}
 	}
@@ -73,25 +73,25 @@ func (l Logs) Readable() error {
 
 // Metrics writes what the logs say as Prometheus text.
 func (l Logs) Metrics(w io.Writer) {
-	each := func(m metrics.Metric, value func(log string) any) {
-		for _, log := range l.names() {
+	sampleEachLog := func(m metrics.Metric, value func(log string) any) {
+		for _, log := range l.sortedNames() {
 			m.Sample(value(log), "log", log)
 		}
 	}
-	each(metrics.Gauge(w, "shared_log_slots", "Number of the log's slots that this process has applied."),
+	sampleEachLog(metrics.Gauge(w, "shared_log_slots", "Number of the log's slots that this process has applied."),
 		func(log string) any { return l[log].Slots })
-	each(metrics.Counter(w, "shared_log_bytes_total",
+	sampleEachLog(metrics.Counter(w, "shared_log_bytes_total",
 		"Total size of the slots that this process has read or written since it started."),
 		func(log string) any { return l[log].Bytes })
-	each(metrics.Gauge(w, "shared_log_behind_seconds",
+	sampleEachLog(metrics.Gauge(w, "shared_log_behind_seconds",
 		"Seconds since this process was last known to be up to date with the log."),
 		func(log string) any { return l[log].Behind.Seconds() })
-	each(metrics.Gauge(w, "shared_log_last_write_seconds",
+	sampleEachLog(metrics.Gauge(w, "shared_log_last_write_seconds",
 		"Seconds since this process last wrote to the log, or since it started if it has not."),
 		func(log string) any { return l[log].LastWrite.Seconds() })
-	each(metrics.Gauge(w, "shared_log_writes_lost",
+	sampleEachLog(metrics.Gauge(w, "shared_log_writes_lost",
 		"1 while writes to the log fail, otherwise 0. /ready reports the reason."),
-		func(log string) any { return l.lost(log) != "" })
+		func(log string) any { return l.writeFailure(log) != "" })
 }
 
 // Watch maintains a shared store every minute. It reads the format, measures and compacts a store
@@ -107,10 +107,10 @@ func (s *Store) Watch(ctx context.Context, logger *slog.Logger) {
 		if quota, ok := s.backend.(limited); ok {
 			quota.maintain(ctx, logger)
 		}
-		s.tend(ctx, logger)
+		s.shareSnapshots(ctx, logger)
 	}
 	round(ctx)
-	wait.Every(ctx, watchEvery, round)
+	wait.Every(ctx, watchInterval, round)
 }
 
 // Metrics writes Prometheus text about a shared store: its format, and its size if it has a quota.

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-func TestLost(t *testing.T) {
+func TestLostAndReadableReasons(t *testing.T) {
 	for name, tt := range map[string]struct {
 		stats          live.Stats
 		lost, readable string // "" if they are not lost, or can be read
@@ -51,7 +51,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-func TestWatchFiles(t *testing.T) {
+func TestFileStoreHasNoWatchOrMetrics(t *testing.T) {
 	s := open(t, "file", t.TempDir())
 	s.Watch(t.Context(), discard) // returns
 	var b bytes.Buffer

@@ -15,12 +15,12 @@ import (
 
 // kind describes one type of store.
 type kind struct {
-	engine  string // its name in the directory marker, and its main scheme
-	title   string // its name in messages
-	usage   string // the form of STORE
-	waiting string // what to check if the store is unreachable
-	prefix  string // comes before the service's name in the default prefix
-	vars    []serve.Var
+	engine          string // its name in the directory marker, and its main scheme
+	title           string // its name in messages
+	usage           string // the form of STORE
+	unreachableHint string // what to check if the store is unreachable
+	prefix          string // comes before the service's name in the default prefix
+	vars            []serve.Var
 
 	// prefixInQuery means that the path of STORE is a database, so the prefix is a parameter.
 	prefixInQuery bool
@@ -40,7 +40,7 @@ type backend interface {
 	// check finds the service's data, and fails if it is not the data that dir belongs to.
 	check(ctx context.Context, dir *Directory) (location, error)
 	// mark records in the store that the service uses it, and returns the ID of its data.
-	mark(ctx context.Context, dir *Directory, at location) (id string, err error)
+	mark(ctx context.Context, dir *Directory, loc location) (id string, err error)
 	// openLog opens a log, and describes what it found.
 	openLog(ctx context.Context, name string, trim Option) (log Log, found string, err error)
 	// setting stores a value unless the setting has one, and returns the value that it has then.

@@ -62,7 +62,7 @@ func (s *Store) checkLosses(ctx context.Context) error {
 			return fmt.Errorf("DATA_DIR: cannot read %s; delete it if you are sure that the store "+
 				"has lost no writes: %w", s.recordPath(log), err)
 		}
-		if err := retry(ctx, func() error { return s.checkRecord(ctx, log, record) }); err != nil {
+		if err := retryRequest(ctx, func() error { return s.checkRecord(ctx, log, record) }); err != nil {
 			return err
 		}
 	}
@@ -95,21 +95,21 @@ type recorder struct {
 	data  []byte      // its content
 	timer *time.Timer // nil unless the slot is waiting to be saved
 
-	saving sync.Mutex     // guards the next two fields
-	known  sharedlog.Hash // in the record that this process has verified or saved last
-	failed bool           // the last save failed
+	saving    sync.Mutex     // guards the next two fields
+	knownHash sharedlog.Hash // in the record that this process has verified or saved last
+	failed    bool           // the last save failed
 }
 
 func (s *Store) newRecorder(log string, engine sharedEngine) *recorder {
 	record, _ := s.readRecord(log) // checkLosses has verified it
-	return &recorder{sharedEngine: engine, store: s, log: log, known: record.Hash}
+	return &recorder{sharedEngine: engine, store: s, log: log, knownHash: record.Hash}
 }
 
 // Create implements live.Engine.
 func (r *recorder) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	outcome, err := r.sharedEngine.Create(ctx, slot, data)
 	if outcome == sharedlog.Created {
-		r.remember(slot, data)
+		r.noteSlot(slot, data)
 	} else if errors.Is(err, sharedlog.ErrAhead) {
 		r.flush()
 	}
@@ -120,7 +120,7 @@ func (r *recorder) Create(ctx context.Context, slot uint64, data []byte) (shared
 func (r *recorder) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	data, err := r.sharedEngine.Get(ctx, slot)
 	if err == nil {
-		r.remember(slot, data)
+		r.noteSlot(slot, data)
 	} else if errors.Is(err, sharedlog.ErrAhead) {
 		r.flush()
 	}
@@ -133,7 +133,7 @@ func (r *recorder) Close() error {
 	return r.sharedEngine.Close()
 }
 
-func (r *recorder) remember(slot uint64, data []byte) {
+func (r *recorder) noteSlot(slot uint64, data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if slot <= r.slot {
@@ -174,7 +174,7 @@ func (r *recorder) save(slot uint64, hash sharedlog.Hash) error {
 	if old.Slot >= slot {
 		return nil
 	}
-	if old.Slot > 0 && old.Hash != r.known {
+	if old.Slot > 0 && old.Hash != r.knownHash {
 		err := r.store.checkRecord(context.Background(), r.log, old)
 		if errors.Is(err, sharedlog.ErrAhead) {
 			return err
@@ -183,7 +183,7 @@ func (r *recorder) save(slot uint64, hash sharedlog.Hash) error {
 	if err := disk.MarkCache(r.store.recordPath("")); err != nil {
 		return err
 	}
-	r.known = hash
+	r.knownHash = hash
 	record := sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot}, Hash: hash}
 	options := disk.Options{Unique: true, Perm: 0o644} // a backup may run as another user
 	return disk.WriteFile(r.store.recordPath(r.log), record.Encode(), options)

@@ -115,16 +115,16 @@ func TestRecordersShareDirectory(t *testing.T) {
 		return s.newRecorder("log", log)
 	}
 	ahead, lagging, current, forked := open("a b"), open("a b"), open("a b c"), open("a x y z")
-	see := func(r *recorder, slot uint64) {
+	readAndFlush := func(r *recorder, slot uint64) {
 		r.Get(t.Context(), slot)
 		r.flush()
 	}
-	see(ahead, 2)
-	see(lagging, 1)
+	readAndFlush(ahead, 2)
+	readAndFlush(lagging, 1)
 	wantLoss(t, dir, "a", sharedlog.ErrAhead)
-	see(current, 3)
+	readAndFlush(current, 3)
 	wantLoss(t, dir, "a b", sharedlog.ErrAhead)
-	see(forked, 4) // it never saw the lost slots
+	readAndFlush(forked, 4) // it never saw the lost slots
 	wantLoss(t, dir, "a x y z", sharedlog.ErrAhead)
 }
 

@@ -31,7 +31,7 @@ func (m sharedMarker) encode() []byte {
 }
 
 // MarkerLog returns the name of the log that holds a service's marker in a shared store.
-func MarkerLog(service string) string { return settings + "/service-" + service }
+func MarkerLog(service string) string { return settingsName + "/service-" + service }
 
 // EncodeMarker returns the marker of complete data with an ID, as a backup stores it.
 func EncodeMarker(service, id string) []byte { return sharedMarker{Service: service, ID: id}.encode() }
@@ -76,7 +76,7 @@ func (s *Store) requestError(err error) error {
 
 // createSlot writes a slot unless it exists, and returns its content.
 func (s *Store) createSlot(ctx context.Context, name string, slot uint64, value []byte) ([]byte, error) {
-	log, err := s.inStore(name)
+	log, err := s.openEngine(name)
 	if err != nil {
 		return nil, err
 	}
@@ -164,8 +164,8 @@ func (s *Store) addToIndex(ctx context.Context, log string) error {
 func (s *Store) appendMarker(ctx context.Context, after uint64, marker sharedMarker) error {
 	marker.Service = s.service
 	value := marker.encode()
-	stands, err := s.createSlot(ctx, MarkerLog(s.service), after+1, value)
-	if err == nil && !bytes.Equal(stands, value) {
+	stored, err := s.createSlot(ctx, MarkerLog(s.service), after+1, value)
+	if err == nil && !bytes.Equal(stored, value) {
 		return s.errTakenOver()
 	}
 	return err

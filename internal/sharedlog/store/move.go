@@ -74,26 +74,26 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	if IsMoving(m.dir) {
 		return m.planRemainingSteps(ctx)
 	}
-	dir, at, err := m.from.verify(ctx)
+	dir, loc, err := m.from.verifyPairing(ctx)
 	if err != nil {
 		if m.hasArrived(ctx) {
 			return nil
 		}
 		return err
 	}
-	if !at.found {
+	if !loc.found {
 		return ErrNoData
 	}
 	if dir.InFiles() && dir.InSharedStore() {
 		return fmt.Errorf("DATA_DIR: %s was used both with files and with a shared store; start %s once "+
 			"with this version, so that it records which of them it uses", m.dir, m.from.service)
 	}
-	saved, _ := os.ReadFile(m.stage(labelName)) // the first attempt has none
+	saved, _ := os.ReadFile(m.stagePath(labelName)) // the first attempt has none
 	m.label = cmp.Or(string(saved), moveLabelPrefix+rand.Text())
-	m.wasFenced = at.marker.Moved != ""
+	m.wasFenced = loc.marker.Moved != ""
 	m.record = &moveRecord{MarkerName: dir.markerName, Label: m.label}
-	if m.wasFenced && at.marker.Moved != m.label {
-		switched, err := m.planSwitch(ctx, dir, at.marker)
+	if m.wasFenced && loc.marker.Moved != m.label {
+		switched, err := m.planSwitch(ctx, dir, loc.marker)
 		if switched || err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	if err := m.openSource(ctx); err != nil {
 		return err
 	}
-	m.to.dir = m.stage(stagedName)
+	m.to.dir = m.stagePath(stagedName)
 	m.Restore, err = m.to.PlanRestore(ctx, m.label, m.source, convert)
 	if err != nil {
 		return err
@@ -113,11 +113,11 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 // hasArrived reports whether a move has already switched the data directory to the target. A marker
 // names no server, so a directory also matches an old backup that was restored into another one.
 func (m *Move) hasArrived(ctx context.Context) bool {
-	dir, at, err := m.to.verify(ctx)
-	if err != nil || !at.found || dir.marker == nil || m.from.checkDirectory(dir) == nil {
+	dir, loc, err := m.to.verifyPairing(ctx)
+	if err != nil || !loc.found || dir.marker == nil || m.from.checkDirectory(dir) == nil {
 		return false
 	}
-	return !m.to.Shared() || strings.HasPrefix(at.marker.Restored, moveLabelPrefix)
+	return !m.to.Shared() || strings.HasPrefix(loc.marker.Restored, moveLabelPrefix)
 }
 
 func (m *Move) lockDirectory() error {
@@ -142,13 +142,13 @@ func (m *Move) errRunning(cause error) error {
 // more, but only with a directory that was not used with it.
 func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMarker) (bool, error) {
 	if m.to.Shared() {
-		at, err := m.to.locate(ctx, &Directory{})
+		loc, err := m.to.locateData(ctx, &Directory{})
 		if err != nil {
 			return false, err
 		}
-		m.to.prefix = at.prefix
-		if at.marker.Restored == source.Moved {
-			m.record.Marker = m.to.directoryMarker(at.marker.ID)
+		m.to.prefix = loc.prefix
+		if loc.marker.Restored == source.Moved {
+			m.record.Marker = m.to.newDirectoryMarker(loc.marker.ID)
 			if dir.marker != nil && *dir.marker == *m.record.Marker {
 				m.record = nil
 			}
@@ -168,7 +168,7 @@ func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMark
 
 // planRemainingSteps resumes a move that was interrupted after Commit.
 func (m *Move) planRemainingSteps(ctx context.Context) (err error) {
-	m.record, err = readMoveRecord(m.stage(recordName))
+	m.record, err = readMoveRecord(m.stagePath(recordName))
 	if err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (m *Move) planRemainingSteps(ctx context.Context) (err error) {
 	}
 	if !matches {
 		return fmt.Errorf("an interrupted move has already copied %s to %s; run it again with that target",
-			m.to.service, want.place())
+			m.to.service, want.describeLocation())
 	}
 	return nil
 }
@@ -305,7 +305,7 @@ func (m *Move) Commit() error {
 		return nil
 	}
 	if r := m.Restore; r != nil {
-		m.record.Marker, m.record.Attempt, m.record.Slot = m.to.directoryMarker(r.id), r.attempt, r.slot
+		m.record.Marker, m.record.Attempt, m.record.Slot = m.to.newDirectoryMarker(r.id), r.attempt, r.markerSlot
 	} else if err := m.createStage(); err != nil {
 		return err
 	}

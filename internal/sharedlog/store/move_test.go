@@ -36,10 +36,10 @@ func writeNotes(t *testing.T, where string) (dir string) {
 	_, err := s.Setting(t.Context(), "color", "blue")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "photo"), []byte("pixels"), 0o600))
-	p := start(t, s, "events", now, store.TrimBased)
+	p := startProcess(t, s, "events", now, store.TrimBased)
 	for range 3 {
 		p.write(t, notesItems/3)
-		s.Tend(t.Context(), discard)
+		s.ShareSnapshots(t.Context(), discard)
 		now.nanoseconds.Add(int64(11 * time.Minute))
 	}
 	if files, ok := p.engine.(*filelog.Log); ok {
@@ -77,7 +77,7 @@ func wantNotes(t *testing.T, where, dir string) {
 	if color, err := s.Setting(t.Context(), "color", "red"); color != "blue" {
 		t.Errorf("the setting is %q, %v", color, err)
 	}
-	p := start(t, s, "events", newClock(), store.TrimBased)
+	p := startProcess(t, s, "events", newClock(), store.TrimBased)
 	defer p.Close()
 	if items := p.journal.Items(); len(items) != notesItems || items[0] != "item 0" {
 		t.Errorf("the state is %q", items)
@@ -90,7 +90,7 @@ func wantNotes(t *testing.T, where, dir string) {
 	if log, ok := p.engine.(store.Based); ok {
 		must(t, log.FetchBase(t.Context(), base))
 	}
-	if got := string(read(t, base)) + ", " + string(read(t, filepath.Join(dir, "photo"))); got != notesBase+", pixels" {
+	if got := string(readFile(t, base)) + ", " + string(readFile(t, filepath.Join(dir, "photo"))); got != notesBase+", pixels" {
 		t.Errorf("the base and the photo are %q", got)
 	}
 	journal := openJournal(t, where, dir)
@@ -125,7 +125,7 @@ func runMove(t *testing.T, from, to, dir string, steps int) *store.Move {
 
 func wantMoveRejected(t *testing.T, from, to, dir, message string) {
 	t.Helper()
-	before := listing(t, dir)
+	before := listFiles(t, dir)
 	m, err := planMove(t, from, to, dir)
 	if err == nil {
 		m.Close()
@@ -133,7 +133,7 @@ func wantMoveRejected(t *testing.T, from, to, dir, message string) {
 	if err == nil || !strings.Contains(err.Error(), message) {
 		t.Errorf("the move returns %v, want %q", err, message)
 	}
-	if diff := cmp.Diff(before, listing(t, dir)); diff != "" {
+	if diff := cmp.Diff(before, listFiles(t, dir)); diff != "" {
 		t.Errorf("the rejected move changed the directory (-before +after):\n%s", diff)
 	}
 }
@@ -177,9 +177,9 @@ func TestMoveBetweenAllStores(t *testing.T) {
 // After each step, the service starts on at most one store, and the same move can be run again.
 func TestInterruptedMove(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
+		storeURL := newCluster()
 		for steps := 1; steps < allSteps; steps++ {
-			first, second := at(fmt.Sprint("/first", steps)), at(fmt.Sprint("/second", steps))
+			first, second := storeURL(fmt.Sprint("/first", steps)), storeURL(fmt.Sprint("/second", steps))
 			dir := writeNotes(t, "file")
 			for _, pair := range [][2]string{{"file", first}, {first, second}, {second, "file"}} {
 				from, to := pair[0], pair[1]
@@ -242,15 +242,15 @@ func TestMoveContinues(t *testing.T) {
 
 func TestRejectedMove(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
-		for _, from := range []string{"file", at("/source")} {
+		storeURL := newCluster()
+		for _, from := range []string{"file", storeURL("/source")} {
 			dir := writeNotes(t, from)
 			running := openJournal(t, from, dir)
-			wantMoveRejected(t, from, at("/free"), dir, "is running")
+			wantMoveRejected(t, from, storeURL("/free"), dir, "is running")
 			must(t, running.Close())
-			mustStart(t, at("/used"), t.TempDir(), "notes")
-			wantMoveRejected(t, from, at("/used"), dir, "nothing is overwritten")
-			wantMoveRejected(t, at("/wrong"), at("/free"), dir, "STORE")
+			mustStart(t, storeURL("/used"), t.TempDir(), "notes")
+			wantMoveRejected(t, from, storeURL("/used"), dir, "nothing is overwritten")
+			wantMoveRejected(t, storeURL("/wrong"), storeURL("/free"), dir, "STORE")
 			wantNotes(t, from, dir)
 		}
 	})
@@ -259,8 +259,8 @@ func TestRejectedMove(t *testing.T) {
 // A process with another data directory writes during the move, or is still running after it.
 func TestMoveWithRunningProcess(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
-		from, to, otherDir := at("/old"), at("/new"), t.TempDir()
+		storeURL := newCluster()
+		from, to, otherDir := storeURL("/old"), storeURL("/new"), t.TempDir()
 		dir := writeNotes(t, from)
 		for steps := 1; steps <= 2; steps++ {
 			m, err := planMove(t, from, to, dir)
@@ -287,7 +287,7 @@ func TestMoveWithRunningProcess(t *testing.T) {
 		}
 		must(t, log.Close())
 
-		wantMoveRejected(t, from, at("/third"), otherDir, "was already moved")
+		wantMoveRejected(t, from, storeURL("/third"), otherDir, "was already moved")
 		if runMove(t, from, to, otherDir, allSteps).Restore != nil {
 			t.Error("the data was copied again for the other directory")
 		}
@@ -303,8 +303,8 @@ func TestMoveWithRunningProcess(t *testing.T) {
 // A version that ignores markers writes after the last check, and again after the move.
 func TestMoveSealsTheSource(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
-		from, to := at("/old"), at("/new")
+		storeURL := newCluster()
+		from, to := storeURL("/old"), storeURL("/new")
 		dir := writeNotes(t, from)
 		old, err := mustStart(t, from, t.TempDir(), "notes").Unclaimed("journal-notes")
 		must(t, err)
@@ -379,7 +379,7 @@ func TestMoveRetiresRecords(t *testing.T) {
 		from := newCluster()("")
 		dir := writeNotes(t, from)
 		record := filepath.Join(dir, "lost-writes", "events")
-		read(t, record)
+		readFile(t, record)
 		runMove(t, from, "file", dir, allSteps)
 		if _, err := os.Stat(record); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("Stat(%s) = %v, want that it does not exist", record, err)
@@ -416,7 +416,7 @@ func countSlots(t *testing.T, log *store.SourceLog) (count int) {
 }
 
 // Two logs are written in turn, so at every instant the first has as many slots as the second, or one more.
-func TestSourceIsOfOneInstant(t *testing.T) {
+func TestSourceIsConsistentAcrossLogs(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
 		where := newCluster()("")
 		s := open(t, where, t.TempDir())
@@ -454,9 +454,9 @@ func TestSourceIsOfOneInstant(t *testing.T) {
 // The source has more slots than one request takes, and more bytes than one segment.
 func TestRestoreLongLog(t *testing.T) {
 	restore := func(t *testing.T, where string, slots uint64, slotBytes int) {
-		read := func(_ context.Context, each func(uint64, []byte) error) (err error) {
+		read := func(_ context.Context, visit func(uint64, []byte) error) (err error) {
 			for slot := uint64(1); slot <= slots && err == nil; slot++ {
-				err = each(slot, fmt.Append(make([]byte, slotBytes), slot))
+				err = visit(slot, fmt.Append(make([]byte, slotBytes), slot))
 			}
 			return err
 		}
@@ -473,9 +473,9 @@ func TestRestoreLongLog(t *testing.T) {
 	}
 	restore(t, "file", filelog.SegmentBytes>>20+1, 1<<20)
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
-		at := newCluster()
-		restore(t, at("/many"), 2100, 1)
-		restore(t, at("/large"), 2, live.LargeBatchBytes)
+		storeURL := newCluster()
+		restore(t, storeURL("/many"), 2100, 1)
+		restore(t, storeURL("/large"), 2, live.LargeBatchBytes)
 	})
 }
 

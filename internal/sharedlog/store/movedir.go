@@ -54,15 +54,15 @@ func IsMoveDirectory(name string) bool {
 	return name == moveStageName || strings.HasPrefix(name, retiredPrefix)
 }
 
-func (m *Move) stage(name string) string { return filepath.Join(m.dir, moveStageName, name) }
+func (m *Move) stagePath(name string) string { return filepath.Join(m.dir, moveStageName, name) }
 
 // createStage creates the stage, or empties the one of an interrupted move.
 func (m *Move) createStage() error {
-	if err := os.RemoveAll(m.stage(stagedName)); err != nil {
+	if err := os.RemoveAll(m.stagePath(stagedName)); err != nil {
 		return err
 	}
 	// The service must be able to see the record, even if root runs the move.
-	if err := disk.MkdirAll(m.stage(stagedName), 0o755); err != nil {
+	if err := disk.MkdirAll(m.stagePath(stagedName), 0o755); err != nil {
 		return err
 	}
 	if m.lock == nil {
@@ -70,7 +70,7 @@ func (m *Move) createStage() error {
 			return err
 		}
 	}
-	return disk.WriteFile(m.stage(labelName), []byte(m.label), unique)
+	return disk.WriteFile(m.stagePath(labelName), []byte(m.label), uniqueTemp)
 }
 
 func readMoveRecord(path string) (*moveRecord, error) {
@@ -99,14 +99,14 @@ func (m *Move) writeRecord() (err error) {
 	for n := 2; exists(filepath.Join(m.dir, record.RetiredName)); n++ {
 		record.RetiredName = fmt.Sprintf("%s-%d", name, n)
 	}
-	if err := giveToOwnerOf(m.dir, m.stage(stagedName)); err != nil {
+	if err := chownToOwnerOf(m.dir, m.stagePath(stagedName)); err != nil {
 		return err
 	}
 	data, err := json.Marshal(record)
 	if err != nil {
 		return err
 	}
-	return disk.WriteFile(m.stage(recordName), data, unique)
+	return disk.WriteFile(m.stagePath(recordName), data, uniqueTemp)
 }
 
 // StoreEntries returns the entries of a service's data directory that hold its settings and logs, or
@@ -131,7 +131,7 @@ func StoreEntries(dir, service string, source *Source) (names []string, err erro
 	for _, entry := range entries {
 		name := entry.Name()
 		isLog := slices.Contains(logs, name) || usesDirectory(service, name)
-		isSettings := name == settings && source != nil && len(source.Settings) > 0
+		isSettings := name == settingsName && source != nil && len(source.Settings) > 0
 		isHistory := keepsHistory(service) && (name == "history" || name == snapshotName)
 		if isLog || isSettings || isHistory || name == lostName {
 			names = append(names, name)
@@ -140,8 +140,8 @@ func StoreEntries(dir, service string, source *Source) (names []string, err erro
 	return names, nil
 }
 
-// giveToOwnerOf gives the files under root to the owner of dir, if this process runs as root.
-func giveToOwnerOf(dir, root string) error {
+// chownToOwnerOf gives the files under root to the owner of dir, if this process runs as root.
+func chownToOwnerOf(dir, root string) error {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {
 		return err
@@ -166,12 +166,12 @@ func (m *Move) switchDirectory() error {
 			return err
 		}
 	}
-	staged, err := subdirectories(m.stage(stagedName))
+	staged, err := subdirectories(m.stagePath(stagedName))
 	if err != nil {
 		return err
 	}
 	for _, name := range staged {
-		if err := os.Rename(filepath.Join(m.stage(stagedName), name), filepath.Join(m.dir, name)); err != nil {
+		if err := os.Rename(filepath.Join(m.stagePath(stagedName), name), filepath.Join(m.dir, name)); err != nil {
 			return err
 		}
 	}
@@ -179,10 +179,10 @@ func (m *Move) switchDirectory() error {
 		return err
 	}
 	// The label goes first, so that a later move never continues with it.
-	if err := os.RemoveAll(m.stage(labelName)); err != nil {
+	if err := os.RemoveAll(m.stagePath(labelName)); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(m.stage("")); err != nil {
+	if err := os.RemoveAll(m.stagePath("")); err != nil {
 		return err
 	}
 	return disk.SyncDir(m.dir)

@@ -11,7 +11,7 @@ import (
 const (
 	journalName = "journal"
 	// ShardsLog holds the setting that both chat and pay write before anything else.
-	ShardsLog = settings + "/shards"
+	ShardsLog = settingsName + "/shards"
 )
 
 // builtIn lists the log directories of the built-in services, as patterns of package path. The
@@ -44,8 +44,8 @@ func usesDirectory(service, name string) bool {
 	})
 }
 
-// showsData reports whether a subdirectory with this name shows that a service uses its parent.
-func showsData(service, name string) bool {
+// indicatesService reports whether a subdirectory with this name shows that a service uses its parent.
+func indicatesService(service, name string) bool {
 	if service == "geo" { // it has no log
 		return name == "versions"
 	}

@@ -19,7 +19,7 @@ var postgresKind = &kind{
 	title:  "PostgreSQL",
 	usage: "postgres://user:password@host:port/database?sslmode=…&prefix=… " +
 		"(recommended for several processes)",
-	waiting: "check that it is running, and that STORE lists the address of a primary " +
+	unreachableHint: "check that it is running, and that STORE lists the address of a primary " +
 		"that accepts writes",
 	prefixInQuery: true,
 	vars:          slices.Concat(tlsVars, libpqVars),
@@ -82,15 +82,15 @@ func (p postgresBackend) bulk() bulkStore { return p.db }
 
 func openPostgres(s *Store, store string) (backend, error) {
 	store, prefix, _ := cutParameter(store, prefixParameter)
-	for ours, theirs := range libpqParameters {
-		rest, file, found := cutParameter(store, ours)
+	for name, libpqName := range libpqParameters {
+		rest, file, found := cutParameter(store, name)
 		if !found {
 			continue
 		}
-		if _, _, both := cutParameter(store, theirs); both {
-			return nil, fmt.Errorf("%s and the parameter %s are both set; remove one", tlsParameters[ours], theirs)
+		if _, _, both := cutParameter(store, libpqName); both {
+			return nil, fmt.Errorf("%s and the parameter %s are both set; remove one", tlsParameters[name], libpqName)
 		}
-		store = addParameters(rest, theirs+"="+file)
+		store = addParameters(rest, libpqName+"="+file)
 	}
 	env := map[string]string{}
 	for _, v := range libpqVars {

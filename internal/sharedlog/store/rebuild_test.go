@@ -30,7 +30,7 @@ func writeWithSnapshot(t *testing.T, engine store.Log) {
 
 func flipLastByte(t *testing.T, path string) {
 	t.Helper()
-	data := read(t, path)
+	data := readFile(t, path)
 	data[len(data)-1] ^= 1
 	must(t, os.WriteFile(path, data, 0o600))
 }

@@ -28,15 +28,15 @@ type Restore struct {
 	Totals   Totals   // set by Copy
 	Warnings []string // of the source and its conversion
 
-	store    *Store
-	label    string
-	id       string
-	settings map[string]string
-	logs     []*SourceLog // with their names in the target
-	stale    []string     // the logs that an interrupted restore has left
-	attempt  string       // sharedMarker.Restoring
-	slot     uint64       // the last one of the marker
-	done     bool
+	store      *Store
+	label      string
+	id         string
+	settings   map[string]string
+	logs       []*SourceLog // with their names in the target
+	stale      []string     // the logs that an interrupted restore has left
+	attempt    string       // sharedMarker.Restoring
+	markerSlot uint64       // the last one of the marker
+	done       bool
 }
 
 // PlanRestore verifies that a source can be written without overwriting anything except an incomplete
@@ -104,18 +104,18 @@ func (r *Restore) logNames() (names []string) {
 // checkUnused finds the prefix in a shared store, and fails if the restore would overwrite data there.
 func (r *Restore) checkUnused(ctx context.Context) error {
 	s := r.store
-	at, err := s.locate(ctx, &Directory{})
+	loc, err := s.locateData(ctx, &Directory{})
 	if err != nil {
 		return err
 	}
-	s.prefix, r.slot = at.prefix, at.markerSlot
+	s.prefix, r.markerSlot = loc.prefix, loc.markerSlot
 	switch {
-	case at.marker.Restored == r.label:
-		r.id, r.done = at.marker.ID, true
+	case loc.marker.Restored == r.label:
+		r.id, r.done = loc.marker.ID, true
 		return nil
-	case at.marker.Restoring != "":
+	case loc.marker.Restoring != "":
 		r.stale, err = s.claimedLogs(ctx)
-	case at.found:
+	case loc.found:
 		return fmt.Errorf("%s already has data of %s under the prefix %q, and nothing is overwritten; "+
 			"use another prefix", s.where, s.service, s.prefix)
 	}
@@ -183,10 +183,10 @@ func (r *Restore) Begin(ctx context.Context) error {
 		return nil
 	}
 	r.attempt = rand.Text()
-	if err := s.appendMarker(ctx, r.slot, sharedMarker{ID: r.id, Restoring: r.attempt}); err != nil {
+	if err := s.appendMarker(ctx, r.markerSlot, sharedMarker{ID: r.id, Restoring: r.attempt}); err != nil {
 		return err
 	}
-	r.slot++
+	r.markerSlot++
 	for _, log := range r.stale {
 		if err := r.clearStale(ctx, log); err != nil {
 			return err
@@ -229,7 +229,7 @@ func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
 	// Each pass over the source starts a new digest, so the last one describes what was written.
 	var written *digest
 	observed := *log
-	observed.Read = func(ctx context.Context, each func(uint64, []byte) error) error {
+	observed.Read = func(ctx context.Context, visit func(uint64, []byte) error) error {
 		written = newDigest()
 		return log.Read(ctx, func(slot uint64, data []byte) error {
 			written.addSlot(slot, data)
@@ -237,7 +237,7 @@ func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
 				written.Records += len(batch.Commands)
 			}
 			r.reportProgress("copied", log.Name, slot)
-			return each(slot, data)
+			return visit(slot, data)
 		})
 	}
 	write := r.writeFileLog
@@ -296,12 +296,12 @@ func (r *Restore) Complete(ctx context.Context) error {
 	if r.done || !r.store.Shared() {
 		return nil
 	}
-	return r.store.appendMarker(ctx, r.slot, sharedMarker{ID: r.id, Restored: r.label})
+	return r.store.appendMarker(ctx, r.markerSlot, sharedMarker{ID: r.id, Restored: r.label})
 }
 
 // MarkDirectory records in a data directory that it belongs to the restored data.
 func (r *Restore) MarkDirectory(dir string) error {
-	return writeMarker(dir, MarkerName, r.store.directoryMarker(r.id))
+	return writeMarker(dir, MarkerName, r.store.newDirectoryMarker(r.id))
 }
 
 // Place describes where the data is restored.

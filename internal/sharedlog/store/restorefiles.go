@@ -30,7 +30,7 @@ func (r *Restore) writeFileLog(ctx context.Context, log *SourceLog) (*Source, er
 	}
 	if log.Base != nil {
 		write := func(file *os.File) error { return log.Base.Copy(ctx, file) }
-		if err := disk.Write(filepath.Join(dir, baseName), unique, write); err != nil {
+		if err := disk.Write(filepath.Join(dir, baseName), uniqueTemp, write); err != nil {
 			return nil, err
 		}
 	}

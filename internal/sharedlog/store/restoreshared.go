@@ -114,17 +114,17 @@ func (r *Restore) appendSlots(ctx context.Context, log string, bounds sharedlog.
 	if len(slots) == 0 {
 		return nil
 	}
-	if err := r.checkOwnership(ctx); err != nil {
+	if err := r.checkNotTakenOver(ctx); err != nil {
 		return err
 	}
 	failed := false
-	return retry(ctx, func() error {
+	return retryRequest(ctx, func() error {
 		if failed {
-			now, err := s.boundsOf(ctx, log)
+			current, err := s.boundsOf(ctx, log)
 			if err != nil {
 				return err
 			}
-			written := min(max(now.Last, bounds.Last)-bounds.Last, uint64(len(slots)))
+			written := min(max(current.Last, bounds.Last)-bounds.Last, uint64(len(slots)))
 			bounds.Last += written
 			slots = slots[written:]
 		}
@@ -134,12 +134,12 @@ func (r *Restore) appendSlots(ctx context.Context, log string, bounds sharedlog.
 	})
 }
 
-// checkOwnership fails if another restore has taken over.
-func (r *Restore) checkOwnership(ctx context.Context) error {
+// checkNotTakenOver fails if another restore has taken over.
+func (r *Restore) checkNotTakenOver(ctx context.Context) error {
 	s := r.store
 	var next []byte
-	err := retry(ctx, func() (err error) {
-		next, err = s.readSlot(ctx, s.prefix, MarkerLog(s.service), r.slot+1)
+	err := retryRequest(ctx, func() (err error) {
+		next, err = s.readSlot(ctx, s.prefix, MarkerLog(s.service), r.markerSlot+1)
 		return err
 	})
 	if next != nil {
@@ -153,7 +153,7 @@ func (r *Restore) writeBlobs(ctx context.Context, log *SourceLog) error {
 	if log.Snapshot != nil {
 		content := log.Snapshot.Open(ctx)
 		defer content.Close()
-		set := r.store.set(log.Name, snapshotsName)
+		set := r.store.snapshotSet(log.Name, snapshotsName)
 		if err := set.Save(ctx, content, log.Snapshot.Size); err != nil {
 			return err
 		}
@@ -163,7 +163,7 @@ func (r *Restore) writeBlobs(ctx context.Context, log *SourceLog) error {
 	}
 	// A base is valid only while the log has the slot that it is saved under. Files trim the last
 	// slot that the base covers, so it is saved under the first slot that they keep.
-	bases := r.store.set(log.Name, baseName)
+	bases := r.store.snapshotSet(log.Name, baseName)
 	hashed := log.Base.Open(ctx)
 	defer hashed.Close()
 	head, err := headAt(ctx, bases.Log(), log.First, hashed)
@@ -181,7 +181,7 @@ func (r *Restore) writeBlobs(ctx context.Context, log *SourceLog) error {
 // slots too unless the source has that log.
 func (r *Restore) clearStale(ctx context.Context, log string) error {
 	for _, kind := range []string{snapshotsName, baseName} {
-		set := r.store.set(log, kind)
+		set := r.store.snapshotSet(log, kind)
 		if err := set.Clear(ctx); err != nil {
 			return err
 		}
@@ -198,7 +198,7 @@ func (r *Restore) clearSlots(ctx context.Context, log string) error {
 	if !s.Shared() {
 		return nil // each attempt has a new staging directory
 	}
-	if err := r.checkOwnership(ctx); err != nil {
+	if err := r.checkNotTakenOver(ctx); err != nil {
 		return err
 	}
 	return s.remote.bulk().Clear(ctx, s.prefix+"/"+log)

@@ -18,7 +18,7 @@ func TestStartSurvivesStatementTimeout(t *testing.T) {
 		must(t, s.Await(t.Context(), discard))
 		_, err := s.Setting(t.Context(), "color", "blue")
 		must(t, err)
-		start(t, s, "webhooks", newClock(), store.Trim)
+		startProcess(t, s, "webhooks", newClock(), store.Trim)
 	}
 	t.Run("first", startService)
 	postgrestest.SQL(t, server, "SET ROLE dongne", "CREATE SEQUENCE countdown MINVALUE -1000 INCREMENT -1 MAXVALUE 1000",

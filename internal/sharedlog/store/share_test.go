@@ -39,7 +39,7 @@ func newClock() *clock {
 	return &c
 }
 
-func start(t *testing.T, s *store.Store, name string, c *clock, options ...store.Option) *process {
+func startProcess(t *testing.T, s *store.Store, name string, c *clock, options ...store.Option) *process {
 	t.Helper()
 	p := &process{store: s}
 	var err error
@@ -62,8 +62,8 @@ func (p *process) write(t *testing.T, n int) {
 	must(t, err)
 }
 
-// shared runs a test on the stores that processes share.
-func shared(t *testing.T, test func(t *testing.T, another func() *store.Store)) {
+// eachSharedStore runs a test on the stores that processes share.
+func eachSharedStore(t *testing.T, test func(t *testing.T, newStore func() *store.Store)) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
 		where := newCluster()("")
 		test(t, func() *store.Store { return open(t, where, t.TempDir()) })
@@ -72,24 +72,24 @@ func shared(t *testing.T, test func(t *testing.T, another func() *store.Store)) 
 
 // A process with an empty disk, and one that was away, go on from the snapshot of another. A log that was opened with Trim loses what two
 // snapshots cover, any other keeps all.
-func TestShare(t *testing.T) {
-	shared(t, func(t *testing.T, another func() *store.Store) {
+func TestProcessesStartFromSharedSnapshot(t *testing.T) {
+	eachSharedStore(t, func(t *testing.T, newStore func() *store.Store) {
 		for name, options := range map[string][]store.Option{"kept": nil, "trimmed": {store.Trim}} {
 			now := newClock()
-			said := &bytes.Buffer{}
-			logger := slog.New(slog.NewTextHandler(said, nil))
-			a := start(t, another(), name, now, options...)
-			away := start(t, another(), name, now, options...)
+			logged := &bytes.Buffer{}
+			logger := slog.New(slog.NewTextHandler(logged, nil))
+			a := startProcess(t, newStore(), name, now, options...)
+			lagging := startProcess(t, newStore(), name, now, options...)
 			for round := range 4 {
 				a.write(t, 5)
-				a.store.Tend(t.Context(), logger)
+				a.store.ShareSnapshots(t.Context(), logger)
 				if round != 1 { // the second comes too early
 					now.nanoseconds.Add(int64(10 * time.Minute))
 				}
 			}
 			trimmed := options != nil
-			if got := strings.Count(said.String(), "snapshot shared"); got != 3 || strings.Contains(said.String(), "trimmed_below=5") != trimmed {
-				t.Errorf("trimmed: %v; it said:\n%s", trimmed, said)
+			if got := strings.Count(logged.String(), "snapshot shared"); got != 3 || strings.Contains(logged.String(), "trimmed_below=5") != trimmed {
+				t.Errorf("trimmed: %v; it said:\n%s", trimmed, logged)
 			}
 			if _, err := enginetest.Get(t, a.engine, 1); errors.Is(err, sharedlog.ErrTrimmed) != trimmed {
 				t.Errorf("trimmed: %v; slot 1: %v", trimmed, err)
@@ -99,12 +99,12 @@ func TestShare(t *testing.T) {
 					e.maintain(t, a.store)
 				}
 			}
-			b := start(t, another(), name, now)
-			processes := map[string]*process{"new": b, "away": away}
-			for which, p := range processes {
+			b := startProcess(t, newStore(), name, now)
+			processes := map[string]*process{"new": b, "away": lagging}
+			for label, p := range processes {
 				must(t, p.Fresh(t.Context()))
 				if d := cmp.Diff(a.journal.Items(), p.journal.Items()); d != "" {
-					t.Errorf("%s process (-want +got)\n%s", which, d)
+					t.Errorf("%s process (-want +got)\n%s", label, d)
 				}
 			}
 			if bytes := b.Stats().Bytes; bytes > a.Stats().Bytes/2 {
@@ -116,20 +116,20 @@ func TestShare(t *testing.T) {
 
 // After a snapshot is rejected, a trimmed log starts from the previous one.
 func TestRejectSnapshot(t *testing.T) {
-	shared(t, func(t *testing.T, another func() *store.Store) {
+	eachSharedStore(t, func(t *testing.T, newStore func() *store.Store) {
 		now := newClock()
-		writer := start(t, another(), "log", now, store.Trim)
+		writer := startProcess(t, newStore(), "log", now, store.Trim)
 		for range 2 {
 			writer.write(t, 5)
-			writer.store.Tend(t.Context(), slog.New(slog.DiscardHandler))
+			writer.store.ShareSnapshots(t.Context(), slog.New(slog.DiscardHandler))
 			now.nanoseconds.Add(int64(10 * time.Minute))
 		}
-		s := another()
+		s := newStore()
 		if err := s.RejectSnapshot(t.Context(), "log"); !errors.Is(err, sharedlog.ErrAbsent) {
 			t.Errorf("without a snapshot: %v", err)
 		}
 		for _, wantReplay := range []bool{false, true} {
-			p := start(t, s, "log", now)
+			p := startProcess(t, s, "log", now)
 			if d := cmp.Diff(writer.journal.Items(), p.journal.Items()); d != "" {
 				t.Errorf("items (-want +got)\n%s", d)
 			}
@@ -143,8 +143,8 @@ func TestRejectSnapshot(t *testing.T) {
 }
 
 // How often a snapshot is shared follows from how much was written since, and from what it costs.
-func TestDue(t *testing.T) {
-	at := func(slot uint64, minutes int) *sharedlog.Head {
+func TestSnapshotIsDue(t *testing.T) {
+	headAt := func(slot uint64, minutes int) *sharedlog.Head {
 		return &sharedlog.Head{Snapshot: sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(minutes) * int64(time.Minute)}}}
 	}
 	for _, c := range []struct {
@@ -156,7 +156,7 @@ func TestDue(t *testing.T) {
 		{20_000, 10, 0, true}, {19_999, 10, 0, false}, {20_000, 9, 0, false}, {0, 10, 0, false},
 		{100_000, 60, 100_000 * 256, true}, {99_999, 60, 100_000 * 256, false},
 	} {
-		if got := store.Due(at(5+c.slots, 5+c.minutes), &snapshots.Stored{Head: at(5, 5), StateBytes: c.bytes}); got != c.want {
+		if got := store.Due(headAt(5+c.slots, 5+c.minutes), &snapshots.Stored{Head: headAt(5, 5), StateBytes: c.bytes}); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}

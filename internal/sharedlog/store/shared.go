@@ -14,38 +14,38 @@ type shared struct{ *Store }
 // check also sets the prefix, and rejects logs that have gaps or have lost writes. Every start and
 // every command that reads the store calls it before it writes anything.
 func (s shared) check(ctx context.Context, dir *Directory) (location, error) {
-	at, err := s.findData(ctx, dir)
+	loc, err := s.findData(ctx, dir)
 	if err != nil {
-		return at, err
+		return loc, err
 	}
 	if !s.gapsChecked {
-		if err := retry(ctx, func() error { return s.checkGaps(ctx) }); err != nil {
-			return at, s.requestError(err)
+		if err := retryRequest(ctx, func() error { return s.checkGaps(ctx) }); err != nil {
+			return loc, s.requestError(err)
 		}
 		s.gapsChecked = true
 	}
-	return at, s.checkLosses(ctx)
+	return loc, s.checkLosses(ctx)
 }
 
 // findData sets the prefix, and fails if the data there does not belong to dir and to the service.
 func (s shared) findData(ctx context.Context, dir *Directory) (location, error) {
-	at, err := s.locate(ctx, dir)
+	loc, err := s.locateData(ctx, dir)
 	if err != nil {
-		return at, err
+		return loc, err
 	}
-	s.prefix = at.prefix
-	if err := s.checkLocation(dir, at); err != nil || at.found || !IsBuiltIn(s.service) {
-		return at, err
+	s.prefix = loc.prefix
+	if err := s.checkLocation(dir, loc); err != nil || loc.found || !IsBuiltIn(s.service) {
+		return loc, err
 	}
 	log := builtIn[s.service].firstLog
-	owner, err := s.ownerOf(ctx, at.prefix, log)
-	return at, cmp.Or(err, s.checkOwner(log, owner))
+	owner, err := s.ownerOf(ctx, loc.prefix, log)
+	return loc, cmp.Or(err, s.checkOwner(log, owner))
 }
 
 // mark creates the marker in the shared store if there is none, and returns the data's ID.
-func (s shared) mark(ctx context.Context, dir *Directory, at location) (string, error) {
-	if at.markerSlot > 0 {
-		return at.marker.ID, nil
+func (s shared) mark(ctx context.Context, dir *Directory, loc location) (string, error) {
+	if loc.markerSlot > 0 {
+		return loc.marker.ID, nil
 	}
 	marker := sharedMarker{Service: s.service, ID: rand.Text()}
 	if dir.marker != nil {
@@ -55,18 +55,18 @@ func (s shared) mark(ctx context.Context, dir *Directory, at location) (string, 
 		return "", err
 	}
 	// Another process, or a restore, may have created the marker first.
-	at, err := s.probe(ctx, s.prefix, dir)
+	loc, err := s.probePrefix(ctx, s.prefix, dir)
 	if err != nil {
 		return "", err
 	}
-	return at.marker.ID, s.checkLocation(dir, at)
+	return loc.marker.ID, s.checkLocation(dir, loc)
 }
 
 func (s shared) openLog(ctx context.Context, name string, trim Option) (Log, string, error) {
 	if err := s.claimLog(ctx, name); err != nil {
 		return nil, "", err
 	}
-	own, err := openFiles(filepath.Join(s.dir, name))
+	local, err := openLocalSnapshot(filepath.Join(s.dir, name))
 	if err != nil {
 		return nil, "", fmt.Errorf("store: snapshots of log %s: %w", name, err)
 	}
@@ -77,19 +77,19 @@ func (s shared) openLog(ctx context.Context, name string, trim Option) (Log, str
 	if s.dir != "" && !s.Offline {
 		log = s.newRecorder(name, log)
 	}
-	return s.share(name, log, own, trim), fmt.Sprintf("%s/%s in %s", s.prefix, name, s.where), nil
+	return s.newSharedLog(name, log, local, trim), fmt.Sprintf("%s/%s in %s", s.prefix, name, s.where), nil
 }
 
 func (s shared) setting(ctx context.Context, name, value string) (string, error) {
-	log := settings + "/" + name
+	log := settingsName + "/" + name
 	if err := s.claimLog(ctx, log); err != nil {
 		return "", err
 	}
-	stands, err := s.createSlot(ctx, log, 1, []byte(value))
-	return string(stands), err
+	stored, err := s.createSlot(ctx, log, 1, []byte(value))
+	return string(stored), err
 }
 
-// inStore returns a log under the service's prefix.
-func (s *Store) inStore(name string) (sharedEngine, error) {
+// openEngine returns a log under the service's prefix.
+func (s *Store) openEngine(name string) (sharedEngine, error) {
 	return s.remote.engineAt(s.prefix + "/" + name)
 }

@@ -14,35 +14,35 @@ import (
 
 const (
 	snapshotName = "snapshot"
-	unfinished   = ".tmp" // ends the names of files that are not yet whole
+	tempSuffix   = ".tmp" // ends the names of files that are not yet whole
 )
 
-// files keeps the newest snapshot of a log in a directory.
-type files struct{ dir string }
+// localSnapshot keeps the newest snapshot of a log in a directory.
+type localSnapshot struct{ dir string }
 
-// unique lets several processes write the same file without sharing a temporary one.
-var unique = disk.Options{Unique: true, Suffix: unfinished}
+// uniqueTemp lets several processes write the same file without sharing a temporary one.
+var uniqueTemp = disk.Options{Unique: true, Suffix: tempSuffix}
 
-// openFiles creates the directory, and removes the files that a crash left unfinished.
-func openFiles(dir string) (*files, error) {
+// openLocalSnapshot creates the directory, and removes the files that a crash left unfinished.
+func openLocalSnapshot(dir string) (*localSnapshot, error) {
 	if err := disk.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	left, err := fs.Glob(os.DirFS(dir), "*"+unfinished)
-	for _, name := range left {
+	leftovers, err := fs.Glob(os.DirFS(dir), "*"+tempSuffix)
+	for _, name := range leftovers {
 		err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
 	}
-	return &files{dir}, err
+	return &localSnapshot{dir}, err
 }
 
 // SaveSnapshot implements live.SnapshotStore.
-func (s *files) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
+func (s *localSnapshot) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
 	return s.SaveSnapshotParts(ctx, slot, data)
 }
 
 // SaveSnapshotParts implements live.PartsStore.
-func (s *files) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte) error {
-	err := disk.Write(s.SnapshotFile(), unique, func(f *os.File) error {
+func (s *localSnapshot) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte) error {
+	err := disk.Write(s.SnapshotFile(), uniqueTemp, func(f *os.File) error {
 		for _, part := range parts {
 			if _, err := f.Write(part); err != nil {
 				return err
@@ -60,10 +60,10 @@ func (s *files) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byt
 }
 
 // SnapshotFile names the file, should it be damaged.
-func (s *files) SnapshotFile() string { return filepath.Join(s.dir, snapshotName) }
+func (s *localSnapshot) SnapshotFile() string { return filepath.Join(s.dir, snapshotName) }
 
 // OpenSnapshot implements live.FileStore. The caller verifies the state.
-func (s *files) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
+func (s *localSnapshot) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
 	file, err := os.Open(s.SnapshotFile())
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("store: %w: no snapshot in %s", sharedlog.ErrAbsent, s.dir)

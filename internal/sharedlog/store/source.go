@@ -36,7 +36,7 @@ type SourceLog struct {
 	Name  string
 	First uint64 // 1 unless the log was trimmed
 	// Read calls each for every slot from First on, in order. Every call yields the same slots.
-	Read func(ctx context.Context, each func(slot uint64, data []byte) error) error
+	Read func(ctx context.Context, visit func(slot uint64, data []byte) error) error
 
 	Snapshot *Blob // nil, or an encoded sharedlog.Snapshot of one of the slots
 	Base     *Blob // nil, or covers at least the slots before First; see Based
@@ -47,7 +47,7 @@ type Blob struct {
 	Size int64
 	Copy func(ctx context.Context, to io.Writer) error
 	// Export calls each for the objects that hold the blob in a shared store. It is nil for a file.
-	Export func(ctx context.Context, each func(name string, data []byte) error) error
+	Export func(ctx context.Context, visit func(name string, data []byte) error) error
 }
 
 // Open returns the content of the blob. The caller must close it.
@@ -73,10 +73,10 @@ func (s *Source) Close() (err error) {
 // SettingLogs returns the settings in the form that a shared store has: as logs with one slot.
 func (s *Source) SettingLogs() (logs []*SourceLog) {
 	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
-		read := func(_ context.Context, each func(uint64, []byte) error) error {
-			return each(1, []byte(s.Settings[name]))
+		read := func(_ context.Context, visit func(uint64, []byte) error) error {
+			return visit(1, []byte(s.Settings[name]))
 		}
-		logs = append(logs, &SourceLog{Name: settings + "/" + name, First: 1, Read: read})
+		logs = append(logs, &SourceLog{Name: settingsName + "/" + name, First: 1, Read: read})
 	}
 	return logs
 }

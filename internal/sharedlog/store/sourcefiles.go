@@ -31,7 +31,7 @@ func OpenFiles(ctx context.Context, dir, service string) (*Source, error) {
 		return nil, err
 	}
 	source := &Source{}
-	source.Settings, err = readSettings(filepath.Join(dir, settings))
+	source.Settings, err = readSettings(filepath.Join(dir, settingsName))
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (s *Source) openFileLog(ctx context.Context, service, dir string) (*SourceL
 func readRange(
 	bounds sharedlog.Bounds, get func(context.Context, uint64) ([]byte, error),
 ) func(context.Context, func(uint64, []byte) error) error {
-	return func(ctx context.Context, each func(uint64, []byte) error) error {
+	return func(ctx context.Context, visit func(uint64, []byte) error) error {
 		for slot := bounds.First; slot <= bounds.Last; slot++ {
 			if err := ctx.Err(); err != nil {
 				return err
@@ -134,7 +134,7 @@ func readRange(
 			if err != nil {
 				return err
 			}
-			if err := each(slot, data); err != nil {
+			if err := visit(slot, data); err != nil {
 				return err
 			}
 		}

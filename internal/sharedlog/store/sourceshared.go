@@ -69,12 +69,12 @@ func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
 	cuts, names := make([]cut, len(stores)), make([][]string, len(stores))
 	var paths []string
 	for i, s := range stores {
-		_, at, err := s.verify(ctx)
+		_, loc, err := s.verifyPairing(ctx)
 		if err != nil {
 			return nil, err
 		}
-		cuts[i].id = at.marker.ID
-		cuts[i].moved = at.marker.Moved != ""
+		cuts[i].id = loc.marker.ID
+		cuts[i].moved = loc.marker.Moved != ""
 		names[i], err = s.listLogs(ctx)
 		if err != nil {
 			return nil, err
@@ -180,28 +180,28 @@ func (s *Store) wroteUnmarked(log, shards string, local []string) bool {
 type StoredLog struct {
 	Name             string
 	Bounds           sharedlog.Bounds
-	Read             func(ctx context.Context, each func(slot uint64, data []byte) error) error
+	Read             func(ctx context.Context, visit func(slot uint64, data []byte) error) error
 	Snapshots, Bases snapshots.Set
 }
 
 func (s *Store) storedLog(name string, bounds sharedlog.Bounds) StoredLog {
-	read := func(ctx context.Context, each func(uint64, []byte) error) error {
-		engine, err := s.inStore(name)
+	read := func(ctx context.Context, visit func(uint64, []byte) error) error {
+		engine, err := s.openEngine(name)
 		if err != nil {
 			return err
 		}
 		get := func(ctx context.Context, slot uint64) (data []byte, err error) {
-			err = retry(ctx, func() error {
+			err = retryRequest(ctx, func() error {
 				data, err = engine.Get(ctx, slot)
 				return err
 			})
 			return data, describeReadError(name, slot, err)
 		}
-		return readRange(bounds, get)(ctx, each)
+		return readRange(bounds, get)(ctx, visit)
 	}
 	return StoredLog{
 		Name: name, Bounds: bounds, Read: read,
-		Snapshots: s.set(name, snapshotsName), Bases: s.set(name, baseName),
+		Snapshots: s.snapshotSet(name, snapshotsName), Bases: s.snapshotSet(name, baseName),
 	}
 }
 
@@ -215,16 +215,16 @@ func describeReadError(log string, slot uint64, err error) error {
 	return err
 }
 
-// retry calls request until it succeeds or fails for good, so that a long copy survives a short outage.
-func retry(ctx context.Context, request func() error) error {
-	final := []error{
+// retryRequest calls request until it succeeds or fails for good, so that a long copy survives a short outage.
+func retryRequest(ctx context.Context, request func() error) error {
+	permanent := []error{
 		sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrDamaged, sharedlog.ErrStopped,
 		sharedlog.ErrRefused, sharedlog.ErrFull, sharedlog.ErrTooLarge, sharedlog.ErrAhead,
 	}
 	for attempt := 1; ; attempt++ {
 		err := request()
-		isFinal := slices.ContainsFunc(final, func(target error) bool { return errors.Is(err, target) })
-		if err == nil || isFinal || attempt == copyAttempts {
+		isPermanent := slices.ContainsFunc(permanent, func(target error) bool { return errors.Is(err, target) })
+		if err == nil || isPermanent || attempt == copyAttempts {
 			return err
 		}
 		if wait.Sleep(ctx, copyRetryPause) != nil {
@@ -236,7 +236,7 @@ func retry(ctx context.Context, request func() error) error {
 // AddStored adds a log or a setting of a service. It selects the newest intact snapshot and base
 // within the log's bounds, and fails if the log is trimmed and lacks them.
 func (s *Source) AddStored(ctx context.Context, service string, stored StoredLog) error {
-	if name, ok := strings.CutPrefix(stored.Name, settings+"/"); ok {
+	if name, ok := strings.CutPrefix(stored.Name, settingsName+"/"); ok {
 		if stored.Bounds != (sharedlog.Bounds{First: 1, Last: 1}) {
 			return fmt.Errorf("%w: the setting %s has several values", sharedlog.ErrDamaged, name)
 		}
@@ -295,8 +295,8 @@ func (s *Source) selectBlob(ctx context.Context, log StoredLog, kind string) (*B
 			}
 			return describe(set.Read(ctx, stored, to))
 		},
-		Export: func(ctx context.Context, each func(string, []byte) error) error {
-			return describe(set.Export(ctx, stored, each))
+		Export: func(ctx context.Context, visit func(string, []byte) error) error {
+			return describe(set.Export(ctx, stored, visit))
 		},
 	}, nil
 }

@@ -52,7 +52,7 @@
 //	<prefix>/<log>/owner                  a log; slot 1 is the name of the service that owns <log>
 //
 // The objects under <prefix>/settings/service-<service>/logs list the service's logs and settings.
-// The first two records are JSON; see directoryMarker and sharedMarker. Earlier versions ignore all three.
+// The first two records are JSON; see newDirectoryMarker and sharedMarker. Earlier versions ignore all three.
 // Data without a marker is recognized by the names of its logs (names.go) and is marked at the first
 // start. Under the gateway, a prefix names the installation; Store.locate has the rule.
 //
@@ -85,12 +85,12 @@ import (
 )
 
 const (
-	nameBytesMax  = 64
-	valueBytesMax = 4096
-	settings      = "settings"
-	retryPause    = 50 * time.Millisecond
-	awaitPause    = 250 * time.Millisecond // between two attempts to reach the store
-	awaitReport   = 10 * time.Second       // between two lines that say so
+	maxNameBytes     = 64
+	maxValueBytes    = 4096
+	settingsName     = "settings"
+	retryPause       = 50 * time.Millisecond
+	awaitPause       = 250 * time.Millisecond // between two attempts to reach the store
+	awaitLogInterval = 10 * time.Second       // between two lines that say so
 )
 
 // Log is an open log. From files it is a *filelog.Log: exclusive, with snapshots, and with reads of a part of a slot.
@@ -121,11 +121,11 @@ type Store struct {
 	readsMoved   bool   // it is the source of a Move, which may already be marked as moved
 	gapsChecked  bool   // checkGaps has succeeded; it is too expensive to repeat
 
-	claiming sync.Mutex
-	claimed  bool   // guarded by claiming
-	prefix   string // of the service's keys; constant once claimed
+	claimMu sync.Mutex
+	claimed bool   // guarded by claiming
+	prefix  string // of the service's keys; constant once claimed
 
-	due func(own *sharedlog.Head, newest *snapshots.Stored) bool // tests have another
+	snapshotDue func(own *sharedlog.Head, newest *snapshots.Stored) bool // tests have another
 
 	format atomic.Int32 // see Format
 	abort  func(error)  // ends the service that called Await
@@ -155,7 +155,7 @@ func Open(store, dir, service string) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{service: service, dir: dir, kind: kind, due: due, logger: slog.Default()}
+	s := &Store{service: service, dir: dir, kind: kind, snapshotDue: isSnapshotDue, logger: slog.Default()}
 	s.rejected = map[string][]uint64{}
 	s.format.Store(1)
 	s.abort = func(error) {}
@@ -171,7 +171,7 @@ func Open(store, dir, service string) (*Store, error) {
 	s.hasPrefix = HasPrefix(store)
 	s.configured = cmp.Or(strings.TrimSuffix(s.prefix, "/"), kind.prefix+service)
 	s.prefix = s.configured
-	if _, err := s.inStore("x"); err != nil { // the prefix is invalid
+	if _, err := s.openEngine("x"); err != nil { // the prefix is invalid
 		return nil, err
 	}
 	return s, nil
@@ -190,7 +190,7 @@ func (s *Store) Shared() bool { return s.remote != nil }
 func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 	s.logger = cmp.Or(logger, s.logger)
 	s.abort = func(err error) { serve.Abort(ctx, err) }
-	return s.retry(ctx, func() error {
+	return s.retryUntilReachable(ctx, func() error {
 		if err := s.claim(ctx); err != nil {
 			return err
 		}
@@ -198,19 +198,19 @@ func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 	})
 }
 
-// retry repeats a step of the start while it fails with errRequest, until ctx ends.
-func (s *Store) retry(ctx context.Context, step func() error) error {
-	waiting := "waiting for " + s.kind.title + ": " + s.kind.waiting
-	began, reported := time.Now(), time.Time{}
+// retryUntilReachable repeats a step of the start while it fails with errRequest, until ctx ends.
+func (s *Store) retryUntilReachable(ctx context.Context, step func() error) error {
+	message := "waiting for " + s.kind.title + ": " + s.kind.unreachableHint
+	start, lastWarning := time.Now(), time.Time{}
 	for {
 		err := step()
 		if !errors.Is(err, errRequest) {
 			return err
 		}
-		if ctx.Err() == nil && time.Since(reported) >= awaitReport {
-			reported = time.Now()
-			waited := reported.Sub(began).Round(time.Second)
-			s.logger.Warn(waiting, "store", s.where, "waited", waited.String(), "error", err)
+		if ctx.Err() == nil && time.Since(lastWarning) >= awaitLogInterval {
+			lastWarning = time.Now()
+			waited := lastWarning.Sub(start).Round(time.Second)
+			s.logger.Warn(message, "store", s.where, "waited", waited.String(), "error", err)
 		}
 		if wait.Sleep(ctx, awaitPause) != nil {
 			return fmt.Errorf("store: stopped waiting for %s: %w", s.where, ctx.Err())
@@ -232,7 +232,7 @@ func (s *Store) Log(ctx context.Context, name string, options ...Option) (Log, s
 	}
 	var log Log
 	var found string
-	err := s.retry(ctx, func() (err error) {
+	err := s.retryUntilReachable(ctx, func() (err error) {
 		log, found, err = s.backend.openLog(ctx, name, trim)
 		return err
 	})
@@ -248,28 +248,28 @@ func (s *Store) Setting(ctx context.Context, name, value string) (string, error)
 	if err := checkName(name); err != nil {
 		return "", err
 	}
-	if value == "" || len(value) > valueBytesMax {
+	if value == "" || len(value) > maxValueBytes {
 		return "", fmt.Errorf("store: setting %s has %d bytes, but must have 1 to %d",
-			name, len(value), valueBytesMax)
+			name, len(value), maxValueBytes)
 	}
 	if err := s.claim(ctx); err != nil {
 		return "", err
 	}
-	var stands string
-	err := s.retry(ctx, func() (err error) {
-		stands, err = s.backend.setting(ctx, name, value)
+	var stored string
+	err := s.retryUntilReachable(ctx, func() (err error) {
+		stored, err = s.backend.setting(ctx, name, value)
 		return err
 	})
 	if err != nil {
 		return "", fmt.Errorf("store: setting %s: %w", name, err)
 	}
-	return stands, nil
+	return stored, nil
 }
 
 // ReadSetting returns the value of a setting, or "" if it has none. It retries failed requests until
 // ctx ends.
 func (s *Store) ReadSetting(ctx context.Context, name string) (value string, err error) {
-	err = s.retry(ctx, func() (err error) {
+	err = s.retryUntilReachable(ctx, func() (err error) {
 		value, err = s.readSetting(ctx, name)
 		return err
 	})
@@ -278,10 +278,10 @@ func (s *Store) ReadSetting(ctx context.Context, name string) (value string, err
 
 func (s *Store) readSetting(ctx context.Context, name string) (string, error) {
 	if s.Shared() {
-		value, err := s.readSlot(ctx, s.prefix, settings+"/"+name, 1)
+		value, err := s.readSlot(ctx, s.prefix, settingsName+"/"+name, 1)
 		return string(value), err
 	}
-	value, err := os.ReadFile(filepath.Join(s.dir, settings, name))
+	value, err := os.ReadFile(filepath.Join(s.dir, settingsName, name))
 	if errors.Is(err, os.ErrNotExist) {
 		return "", nil
 	}
@@ -290,9 +290,9 @@ func (s *Store) readSetting(ctx context.Context, name string) (string, error) {
 
 func checkName(name string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
-	if name == "" || len(name) > nameBytesMax || strings.Trim(name, allowed) != "" || name == settings {
+	if name == "" || len(name) > maxNameBytes || strings.Trim(name, allowed) != "" || name == settingsName {
 		return fmt.Errorf("store: invalid name %q; use 1 to %d letters, digits, '-' and '_', "+
-			"and not the reserved name %q", name, nameBytesMax, settings)
+			"and not the reserved name %q", name, maxNameBytes, settingsName)
 	}
 	return nil
 }

@@ -32,14 +32,14 @@ func openLog(t *testing.T, s *store.Store, name string) (store.Log, string) {
 	return log, report
 }
 
-// both runs a test on a store of each kind. another is a store that another process would open: in the same directory,
+// eachStore runs a test on a store of each kind. another is a store that another process would open: in the same directory,
 // or in its own on the same etcd.
-func both(t *testing.T, test func(t *testing.T, another func() *store.Store)) {
+func eachStore(t *testing.T, test func(t *testing.T, newStore func() *store.Store)) {
 	t.Run("file", func(t *testing.T) {
 		dir := t.TempDir()
 		test(t, func() *store.Store { return open(t, "file", dir) })
 	})
-	shared(t, test)
+	eachSharedStore(t, test)
 }
 
 type sharedLog interface {
@@ -50,9 +50,9 @@ type sharedLog interface {
 }
 
 // Logs of one store do not see each other; the report says where a log is.
-func TestLogs(t *testing.T) {
-	both(t, func(t *testing.T, another func() *store.Store) {
-		s := another()
+func TestLogsAreIndependent(t *testing.T) {
+	eachStore(t, func(t *testing.T, newStore func() *store.Store) {
+		s := newStore()
 		for _, name := range []string{"shard-0", "shard-1"} {
 			log, report := openLog(t, s, name)
 			if !strings.HasPrefix(report, "log "+name+": ") {
@@ -64,7 +64,7 @@ func TestLogs(t *testing.T) {
 			if err := log.Close(); err != nil {
 				t.Error(err)
 			}
-			log, _ = openLog(t, another(), name)
+			log, _ = openLog(t, newStore(), name)
 			if data, err := enginetest.Get(t, log, 1); string(data) != name {
 				t.Errorf("%s holds %q, %v", name, data, err)
 			}
@@ -82,13 +82,13 @@ func TestLogs(t *testing.T) {
 }
 
 // Of many that set a value at once one wins, and all are told which; it stands ever after.
-func TestSetting(t *testing.T) {
-	both(t, func(t *testing.T, another func() *store.Store) {
+func TestFirstSettingWins(t *testing.T) {
+	eachStore(t, func(t *testing.T, newStore func() *store.Store) {
 		const callers = 8
 		got := make([]string, callers)
 		var wg sync.WaitGroup
 		for i := range callers {
-			s := another()
+			s := newStore()
 			wg.Go(func() {
 				var err error
 				if got[i], err = s.Setting(t.Context(), "shards", fmt.Sprint(i)); err != nil {
@@ -102,14 +102,14 @@ func TestSetting(t *testing.T) {
 				t.Errorf("caller %d was told %q, caller 0 %q", i, v, got[0])
 			}
 		}
-		if v, err := another().Setting(t.Context(), "shards", "99"); v != got[0] || err != nil {
+		if v, err := newStore().Setting(t.Context(), "shards", "99"); v != got[0] || err != nil {
 			t.Errorf("later it is %q, %v; want %q", v, err, got[0])
 		}
-		if v, err := another().Setting(t.Context(), "other", "99"); v != "99" || err != nil {
+		if v, err := newStore().Setting(t.Context(), "other", "99"); v != "99" || err != nil {
 			t.Errorf("another setting is %q, %v; want 99", v, err)
 		}
 		for _, value := range []string{"", strings.Repeat("x", 4097)} {
-			if _, err := another().Setting(t.Context(), "bad", value); err == nil {
+			if _, err := newStore().Setting(t.Context(), "bad", value); err == nil {
 				t.Errorf("a setting may have %d bytes", len(value))
 			}
 		}
@@ -129,7 +129,7 @@ func TestHasPrefix(t *testing.T) {
 
 var must = testcheck.NoError
 
-func read(t *testing.T, path string) []byte {
+func readFile(t *testing.T, path string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	must(t, err)

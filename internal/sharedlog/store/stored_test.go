@@ -27,11 +27,11 @@ func checkStored(t *testing.T, where, dir string) {
 	}
 }
 
-// replay sends the requests in a file to a server.
-func replay(t *testing.T, url, file string) {
+// replayRequests sends the requests in a file to a server.
+func replayRequests(t *testing.T, url, file string) {
 	t.Helper()
 	client := servetest.NewClient(t, url)
-	for line := range strings.Lines(string(read(t, file))) {
+	for line := range strings.Lines(string(readFile(t, file))) {
 		var request struct {
 			Path, Body string
 			Headers    []string

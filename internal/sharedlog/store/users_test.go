@@ -18,37 +18,37 @@ import (
 )
 
 // Etcd with users and TLS, as its variables say: everything works, certificates may be renewed meanwhile, and who is refused ends at once.
-func TestUsers(t *testing.T) {
+func TestEtcdWithAuthAndTLS(t *testing.T) {
 	const password = "hush/1@2:3?4#5%6 7"
 	files := etcdtest.NewCertificates(t)
 	cluster := etcdtest.StartWith(t, etcd.Config{TLS: files.Servers(t)})
 	etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{Name: "p@y", Password: password, Prefix: "dongne/pay/"})
 	values := map[string]string{"STORE_CA": files.CA, "STORE_CERT": files.ClientCert, "STORE_KEY": files.ClientKey,
 		"STORE": "etcds://p%40y:" + url.PathEscape(password) + "@" + cluster.Endpoints()[0]}
-	said := &bytes.Buffer{}
-	logger := slog.New(slog.NewTextHandler(said, nil))
-	s := open(t, where(values), t.TempDir())
+	logged := &bytes.Buffer{}
+	logger := slog.New(slog.NewTextHandler(logged, nil))
+	s := open(t, whereFromEnv(values), t.TempDir())
 	must(t, s.Await(t.Context(), logger))
 	if v, err := s.Setting(t.Context(), "shards", "3"); v != "3" || err != nil {
 		t.Errorf("a setting is %q, %v", v, err)
 	}
 	log, report := openLog(t, s, "log")
 	enginetest.MustCreate(t, log, 1, []byte("1"))
-	mine := [][]byte{read(t, files.ClientCert), read(t, files.ClientKey)}
+	clientFiles := [][]byte{readFile(t, files.ClientCert), readFile(t, files.ClientKey)}
 	for _, tt := range []struct {
 		renewed [][]byte
 		want    error
-		words   string
+		message string
 	}{
-		{[][]byte{read(t, files.ServerCert), read(t, files.ServerKey)}, sharedlog.ErrRefused,
+		{[][]byte{readFile(t, files.ServerCert), readFile(t, files.ServerKey)}, sharedlog.ErrRefused,
 			"rejects client certificates that have a common name"},
-		{mine, sharedlog.ErrAbsent, ""},
+		{clientFiles, sharedlog.ErrAbsent, ""},
 	} {
 		for i, path := range []string{files.ClientCert, files.ClientKey} {
 			must(t, os.WriteFile(path, tt.renewed[i], 0o600))
 		}
 		log.Close() // its connections
-		if _, err := log.Get(t.Context(), 2); !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.words) {
+		if _, err := log.Get(t.Context(), 2); !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.message) {
 			t.Errorf("with a renewed certificate: %v, want %v", err, tt.want)
 		}
 	}
@@ -57,15 +57,15 @@ func TestUsers(t *testing.T) {
 		"prefix":    {"STORE", values["STORE"] + "/dongne/auth", "permission denied"},
 		"authority": {"STORE_CA", "", "certificate signed by unknown authority"},
 	} {
-		kept := values[tt.variable]
+		original := values[tt.variable]
 		values[tt.variable] = tt.value
-		err := open(t, where(values), t.TempDir()).Await(t.Context(), logger)
+		err := open(t, whereFromEnv(values), t.TempDir()).Await(t.Context(), logger)
 		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v, want %q", name, err, tt.want)
 		}
-		values[tt.variable] = kept
+		values[tt.variable] = original
 	}
-	if text := said.String() + report; strings.Contains(text, "hush") {
+	if text := logged.String() + report; strings.Contains(text, "hush") {
 		t.Errorf("it says the password: %s", text)
 	}
 }
