@@ -15,18 +15,21 @@ import (
 	"dongne/internal/sharedlog/snapshots"
 )
 
-// Based is a shared log that was opened with TrimBased. Its base is a file that has, in a form of the service's own, what the service needs of the
-// slots up to one of them.
+// Based is a shared log that was opened with TrimBased. Its base is a file in the service's own
+// format, which contains everything that the service needs from the slots up to some slot.
 type Based interface {
 	Log
-	// ShareBase puts the base up to a slot beside the log, in place of the one before, and lets slots leave the log that it and the snapshots
-	// cover. Slots of the last ten minutes stay, by the log's time.
+	// ShareBase stores a base that covers the slots up to slot, and deletes the previous base. It
+	// then trims the slots that both the base and the snapshots cover, except for those from the
+	// last ten minutes of log time.
 	ShareBase(ctx context.Context, logger *slog.Logger, slot uint64, file io.ReaderAt, size int64) error
-	// FetchBase makes a file of the newest base, or returns an error that wraps sharedlog.ErrAbsent.
+	// FetchBase downloads the newest base to path. If there is none, the error wraps
+	// sharedlog.ErrAbsent.
 	FetchBase(ctx context.Context, path string) error
 }
 
-const fetchAttempts = 3 // of a base, each of which may be replaced meanwhile
+// fetchAttempts limits the downloads of a base, which another process may replace at any time.
+const fetchAttempts = 3
 
 // ShareBase implements Based.
 func (l *sharedLog) ShareBase(ctx context.Context, logger *slog.Logger, slot uint64, file io.ReaderAt, size int64) error {
@@ -61,7 +64,7 @@ func saveBase(ctx context.Context, bases *snapshots.Set, slot uint64, file io.Re
 	return bases.Save(ctx, content, int64(len(data))+size)
 }
 
-// headAt returns the head of what is a state after a slot.
+// headAt returns a snapshot head for a state as of a slot. It reads the state to compute its hash.
 func headAt(ctx context.Context, log snapshots.Log, slot uint64, state io.Reader) (*sharedlog.Head, error) {
 	data, err := log.Get(ctx, slot)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// A log whose snapshots do not have all that its service needs keeps the slots that are in no base.
+// A log that was opened with TrimBased retains every slot that no base covers.
 func TestBaseLimitsTrimming(t *testing.T) {
 	eachSharedStore(t, func(t *testing.T, newStore func() *store.Store) {
 		now := newClock()
@@ -32,14 +32,15 @@ func TestBaseLimitsTrimming(t *testing.T) {
 		if _, err := enginetest.Get(t, a.engine, 1); err != nil {
 			t.Errorf("without a base slot 1 is gone: %v", err)
 		}
-		for _, slot := range []uint64{4, 15} { // the second is behind the snapshot from which on the log is kept
+		// Neither is after the oldest retained snapshot, so the base sets the floor.
+		for _, slot := range []uint64{4, 15} {
 			text := strings.Repeat(fmt.Sprintln("all up to", slot), 50_000)
 			must(t, log.ShareBase(t.Context(), discard, slot, strings.NewReader(text), int64(len(text))))
 			must(t, log.FetchBase(t.Context(), path))
 			if got, err := os.ReadFile(path); err != nil || string(got) != text {
 				t.Errorf("the base has %d bytes, want %d; %v", len(got), len(text), err)
 			}
-			uncached, _ := openLog(t, newStore(), "log") // which has read nothing yet
+			uncached, _ := openLog(t, newStore(), "log")
 			if _, err := enginetest.Get(t, uncached, slot-1); !errors.Is(err, sharedlog.ErrTrimmed) {
 				t.Errorf("slot %d: %v", slot-1, err)
 			}

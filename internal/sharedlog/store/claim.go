@@ -12,7 +12,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// location is what a store holds of a service under one prefix.
+// location describes a service's data under one prefix of a store.
 type location struct {
 	prefix     string
 	marker     sharedMarker

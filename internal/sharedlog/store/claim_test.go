@@ -23,9 +23,9 @@ type cluster func(prefix string) string
 type engine struct {
 	name  string
 	start func(t *testing.T) cluster // starts an empty store; nil if this tier has no server
-	// deleteSlots damages the log with a full name, as an operator's tool could.
+	// deleteSlots damages the log at a full path, as an operator's tool could.
 	deleteSlots func(t *testing.T, where, path string, first, last uint64)
-	// maintain, if set, does to a store what an operator may do without losing data.
+	// maintain, if set, runs the store's routine maintenance, which must lose no data.
 	maintain func(t *testing.T, s *store.Store)
 }
 

@@ -63,14 +63,14 @@ func (m *directoryMarker) storeSetting() string {
 	return setting + separator + strings.TrimSuffix(m.Prefix, "/"+m.Service)
 }
 
-// Directory is what a data directory shows about the location of a service's data.
+// Directory describes where a service's data is, according to its data directory.
 type Directory struct {
 	marker     *directoryMarker // nil if the directory has none for the service
 	markerName string
 
-	// The subdirectories are the evidence in a directory without a marker.
-	fileLogs   []string // hold a log of package filelog
-	sharedLogs []string // are named like a log of the service and hold at most its snapshot
+	// Without a marker, the location is inferred from these lists of subdirectories.
+	fileLogs   []string // contain a log of package filelog
+	sharedLogs []string // are named like a log of the service, and contain at most its snapshot
 	others     []string
 }
 
@@ -140,7 +140,7 @@ func ReadDirectory(dir, service string) (*Directory, error) {
 	return d, d.classifySubdirectories(dir, service, names)
 }
 
-// OwnerOf returns the service whose data directory dir is, or "" if nothing in it shows that.
+// OwnerOf returns the service that uses dir as its data directory, or "" if that is unknown.
 func OwnerOf(dir string) (string, error) {
 	marker, err := readMarker(filepath.Join(dir, MarkerName))
 	if err != nil {
@@ -155,7 +155,7 @@ func OwnerOf(dir string) (string, error) {
 
 var fileLogEntry = regexp.MustCompile(`^(\d{20}\.(log|snapshot)|floor)$`)
 
-// classifySubdirectories sorts the subdirectories of a directory that has no marker.
+// classifySubdirectories fills fileLogs, sharedLogs and others for a directory without a marker.
 func (d *Directory) classifySubdirectories(dir, service string, names []string) error {
 	for _, name := range names {
 		known := usesDirectory(service, name)

@@ -34,7 +34,7 @@ func awsParameters() map[string]string {
 	return parameters
 }
 
-// dynamoBackend keeps logs in a table of DynamoDB.
+// dynamoBackend stores logs in a DynamoDB table.
 type dynamoBackend struct {
 	shared
 	client *dynamolog.Table
@@ -53,7 +53,7 @@ func openDynamo(s *Store, store string) (backend, error) {
 			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead")
 	}
 	values, err := url.ParseQuery(query)
-	if err != nil { // its text repeats a part
+	if err != nil { // omit err, whose text may contain a secret
 		return nil, errors.New("invalid URL parameters; use the form ?region=…&endpoint=…")
 	}
 	var c dynamolog.Config

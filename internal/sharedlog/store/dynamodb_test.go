@@ -34,12 +34,12 @@ func TestStoredInTable(t *testing.T) {
 	checkStored(t, dynamoURL(endpoint, ""), t.TempDir())
 }
 
-// whereFromEnv is what Where makes of variables.
+// whereFromEnv calls store.Where with the given environment variables.
 func whereFromEnv(values map[string]string) string {
 	return store.Where(serve.Env(store.Vars, func(name string) string { return values[name] }))
 }
 
-// dynamoURL is what Where makes of a STORE at an endpoint, and of credentials.
+// dynamoURL returns the result of store.Where for a DynamoDB endpoint with test credentials.
 func dynamoURL(endpoint, prefix string) string {
 	return whereFromEnv(map[string]string{"STORE": "dynamodb://" + dynamodbtest.Table + prefix + "?endpoint=" + endpoint,
 		"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "hush/+&=", "AWS_SESSION_TOKEN": "hush"})
@@ -54,7 +54,7 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 		s := open(t, dynamoURL(server.URL, prefix), t.TempDir())
 		must(t, s.Await(t.Context(), slog.New(slog.NewTextHandler(logged, nil))))
 		log, report := openLog(t, s, "log")
-		memory.Replace("", nil) // the markers
+		memory.Replace("", nil) // delete the markers
 		enginetest.MustCreate(t, log, 1, []byte("1"))
 		want := strings.Trim(prefix, "/")
 		if want == "" {

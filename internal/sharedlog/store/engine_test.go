@@ -21,7 +21,7 @@ func TestEngine(t *testing.T) {
 			n++
 			prefix := fmt.Sprint("/place", n)
 			return func(t *testing.T) live.Engine {
-				s := open(t, storeURL(prefix), t.TempDir()) // each process has a disk of its own, which is empty at first
+				s := open(t, storeURL(prefix), t.TempDir()) // each process starts with its own empty disk
 				log, _ := openLog(t, s, "log")
 				return eagerSharingLog{log.(sharedLog), s}
 			}
@@ -29,7 +29,7 @@ func TestEngine(t *testing.T) {
 	})
 }
 
-// eagerSharingLog shares every snapshot at once.
+// eagerSharingLog shares each snapshot as soon as it is saved and due.
 type eagerSharingLog struct {
 	sharedLog
 	store *store.Store

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	almostFull          = 0.8       // of the quota
-	fullWarningInterval = time.Hour // between two warnings about that
+	almostFull          = 0.8 // fraction of the quota at which Watch warns
+	fullWarningInterval = time.Hour
 	compactAfter        = time.Hour // a backup by version 69627d4 reads an old revision for this long
 )
 
@@ -41,13 +41,13 @@ var etcdKind = &kind{
 	open:            openEtcd,
 }
 
-// etcdBackend keeps logs in etcd.
+// etcdBackend stores logs in etcd.
 type etcdBackend struct {
 	shared
 	*etcdlog.Cluster
-	size atomic.Pointer[etcdlog.Size] // nil until it was measured
+	size atomic.Pointer[etcdlog.Size] // nil until maintain has measured it
 
-	// These are owned by maintain.
+	// Only maintain uses these fields.
 	lastWarning     time.Time
 	compactRevision int64 // 0 if no compaction is planned
 	compactAt       time.Time
@@ -108,7 +108,8 @@ func (e *etcdBackend) compactIfDue(ctx context.Context) (err error) {
 	return err
 }
 
-// fits allows for the previous snapshot, which is deleted later, and for a third if the log is trimmed.
+// fits reports whether etcd stays below almostFull with a new snapshot of this size. It counts two
+// snapshots, because the previous one is deleted later, or three if the log is trimmed.
 func (e *etcdBackend) fits(bytes int64, trimmed bool) bool {
 	if trimmed {
 		bytes += bytes / 2
@@ -180,7 +181,7 @@ func parseUser(text string) (user, password string, err error) {
 	if err == nil {
 		password, err = url.PathUnescape(secret)
 	}
-	if err != nil { // its text repeats a part
+	if err != nil { // omit err, whose text may contain a part of the password
 		return "", "", errEscape
 	}
 	if user == "" {
@@ -189,7 +190,8 @@ func parseUser(text string) (user, password string, err error) {
 	return user, password, nil
 }
 
-// loadTLSConfig reads the files that a store with TLS names.
+// loadTLSConfig reads the files that the URL parameters ca, cert and key name. It returns nil if
+// the store does not use TLS.
 func loadTLSConfig(secure bool, query string) (*tls.Config, error) {
 	files, err := url.ParseQuery(query)
 	if err != nil {

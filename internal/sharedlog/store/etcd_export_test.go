@@ -14,7 +14,8 @@ func Fits(size etcdlog.Size, bytes int64, trimmed bool) bool {
 	return e.fits(bytes, trimmed)
 }
 
-// Compact does what Watch does for an etcd within the hour after a trim, and says up to which revision.
+// Compact plans a compaction as Watch does after a trim, and runs it without waiting for an hour.
+// It returns the compacted revision.
 func (s *Store) Compact(ctx context.Context) (int64, error) {
 	e := s.backend.(*etcdBackend)
 	if err := e.compactIfDue(ctx); err != nil {

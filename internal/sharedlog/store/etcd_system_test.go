@@ -12,7 +12,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// Nobody listens: the setting is not taken for set. Somebody listens and is silent: the caller decides how long.
+// Setting fails if etcd refuses the connection. If etcd does not respond, Setting waits until its
+// context is done.
 func TestSettingWithoutEtcd(t *testing.T) {
 	if v, err := open(t, "etcd://"+servetest.Nobody(t), t.TempDir()).Setting(t.Context(), "shards", "1"); err == nil {
 		t.Errorf("it is %q", v)

@@ -75,7 +75,7 @@ func TestOpen(t *testing.T) {
 		"etcd://a:1/p#":                     `prefix "p#"`,
 		"etcd://a:1/p q":                    `prefix "p q"`,
 		"etcd://" + tooManyEndpoints("a:1"): "17 endpoints",
-		// No password is repeated, wherever it ends up.
+		// No error contains the password, regardless of which part of the URL it is parsed as.
 		"etcd://me:hush@a":                `"a" in "etcd://…@a"; use host:port`,
 		"http://me:hush@a:1":              `"http://…@a:1" is not a store`,
 		"etcd://me:hu/sh@a:1":             "write %2F",
@@ -109,7 +109,7 @@ func TestAwait(t *testing.T) {
 	if err := open(t, newEtcd(t), t.TempDir()).Await(t.Context(), logger); err != nil {
 		t.Errorf("for an etcd that is there: %v", err)
 	}
-	logged.Reset() // that one may have been slow
+	logged.Reset() // a slow start of that etcd may have caused warnings
 	closedPort := servetest.Nobody(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
@@ -158,7 +158,7 @@ func TestSnapshotFile(t *testing.T) {
 	}
 }
 
-// restoreCounter counts how often it was restored from a snapshot.
+// restoreCounter is a Journal that counts how often it is restored from a snapshot.
 type restoreCounter struct {
 	enginetest.Journal
 	times int
@@ -205,7 +205,7 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 	}
 }
 
-// Snapshots fill no etcd.
+// A snapshot is shared only if etcd then stays below 80% of its quota.
 func TestSnapshotMustFitEtcdQuota(t *testing.T) {
 	size := etcdlog.Size{Bytes: 999, InUse: 400, Quota: 1000}
 	for _, c := range []struct {
@@ -258,7 +258,7 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 	}
 }
 
-// lineChannel is a log in which the test waits for something to be said.
+// lineChannel is a writer that sends each log line on a channel, so that a test can wait for it.
 type lineChannel chan string
 
 func (l lineChannel) Write(p []byte) (int, error) {
@@ -266,7 +266,7 @@ func (l lineChannel) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// runWatch returns the first line that Watch says about an etcd, and the metrics then.
+// runWatch runs Watch on an etcd until it logs a line, and returns that line and the metrics.
 func runWatch(t *testing.T, endpoints ...string) (logged, metrics string) {
 	t.Helper()
 	s := open(t, "etcd://"+strings.Join(endpoints, ","), t.TempDir())
@@ -281,7 +281,6 @@ func runWatch(t *testing.T, endpoints ...string) (logged, metrics string) {
 	return logged, b.String()
 }
 
-// The fullest of the servers counts.
 func TestWatchReportsFullestServer(t *testing.T) {
 	server := func(bytes, quota string) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

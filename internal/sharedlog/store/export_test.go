@@ -8,10 +8,11 @@ import (
 	"dongne/internal/sharedlog/snapshots"
 )
 
-// Due reports whether a snapshot is to be shared.
+// Due reports whether a local snapshot should replace the shared one.
 var Due = isSnapshotDue
 
-// ShareSnapshots does once what Watch does every minute for the snapshots of all logs. Few slots between two of them are enough.
+// ShareSnapshots runs the step of Watch that shares snapshots, once. It lowers the minimum distance
+// between shared snapshots to one slot.
 func (s *Store) ShareSnapshots(ctx context.Context, logger *slog.Logger) {
 	s.snapshotDue = func(own *sharedlog.Head, newest *snapshots.Stored) bool {
 		return own.Slot > newest.Slot && own.Time-newest.Time >= int64(minShareInterval)
@@ -22,7 +23,7 @@ func (s *Store) ShareSnapshots(ctx context.Context, logger *slog.Logger) {
 // Unclaimed opens a shared log without reading or writing markers, as earlier versions did.
 func (s *Store) Unclaimed(name string) (Log, error) { return s.openEngine(name) }
 
-// NoticeMove does once what Watch does every minute to find out whether the data was moved.
+// NoticeMove runs the step of Watch that detects a move, once.
 func (s *Store) NoticeMove(ctx context.Context) { s.noticeMove(ctx) }
 
 // Path returns the full name of a log.

@@ -17,8 +17,8 @@ var fileKind = &kind{
 	open:   func(s *Store, _ string) (backend, error) { return fileBackend{s.dir}, nil },
 }
 
-// fileBackend keeps logs in the data directory, for one process at a time. The directory's own
-// marker is all that it needs.
+// fileBackend stores logs in the data directory, for one process at a time. It needs no marker
+// other than the directory's.
 type fileBackend struct{ dir string }
 
 func (fileBackend) check(_ context.Context, dir *Directory) (location, error) {
@@ -41,6 +41,7 @@ func (f fileBackend) setting(_ context.Context, name, value string) (string, err
 		return "", err
 	}
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+		// Unlike a rename, a link fails if another process has created the file first.
 		err := disk.WriteFile(path, []byte(value), disk.Options{Unique: true, Rename: os.Link})
 		if err != nil && !errors.Is(err, os.ErrExist) {
 			return "", err

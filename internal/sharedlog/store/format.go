@@ -151,8 +151,8 @@ func (s *Store) writeFormat(ctx context.Context) error {
 	return nil
 }
 
-// watchFormat notices a confirmation, and ends the service if the store's format has become too
-// new. It ignores other errors, because the logs already report an unreachable store.
+// watchFormat rereads the format to detect a confirmation, and stops the service if the format has
+// become too new. It ignores other errors, because the logs already report an unreachable store.
 func (s *Store) watchFormat(ctx context.Context) {
 	if err := s.readFormat(ctx); errors.Is(err, errNewerFormat) {
 		s.abort(err)

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// A real one says before it refuses a write what it has, also to who is no user of it.
+// A real etcd that is full reports its size and quota, even to a client without credentials.
 func TestWatchEtcd(t *testing.T) {
 	cluster := etcdtest.StartWith(t, etcd.Config{QuotaBytes: 1 << 20})
 	log, _ := openLog(t, open(t, "etcd://"+cluster.Endpoints()[0], t.TempDir()), "log")

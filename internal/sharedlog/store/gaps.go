@@ -17,8 +17,8 @@ const (
 )
 
 // checkGaps fails with sharedlog.ErrDamaged if one of the service's logs lacks slots between its
-// bounds. A replay cannot detect that. It takes the first missing slot for the end of the log, and
-// does not read the slots that a snapshot covers.
+// bounds. A replay cannot detect that, because it treats the first missing slot as the end of the
+// log, and does not read the slots that a snapshot covers.
 func (s *Store) checkGaps(ctx context.Context) error {
 	logs, err := s.listLogs(ctx)
 	if err != nil {
@@ -43,7 +43,8 @@ func (s *Store) checkLogGaps(ctx context.Context, log string) error {
 	if err != nil || gaps == "" {
 		return err
 	}
-	// A trim raises the floor before it deletes slots, and a log that was empty may have grown.
+	// The gap may be a false alarm if the log has changed. A trim raises the floor before it
+	// deletes slots, and a log that was empty may have grown.
 	current, err := s.boundsOf(ctx, log)
 	if err != nil {
 		return err

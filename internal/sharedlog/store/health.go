@@ -18,17 +18,20 @@ import (
 )
 
 const (
-	watchInterval = time.Minute     // between two rounds of Watch
-	maxSilence    = 5 * time.Second // how long a shared log may be silent, as in an election, before it counts as lost
+	watchInterval = time.Minute
+	// maxSilence is how long a store may be unresponsive, such as during an election, before its
+	// logs are reported as unavailable.
+	maxSilence = 5 * time.Second
 )
 
-// Logs are what the logs of a service say of themselves, by their names.
+// Logs maps the names of a service's logs to their statistics.
 type Logs map[string]live.Stats
 
-// sortedNames are in order, so that the same is said of the same.
+// sortedNames returns the names of the logs in order, so that reports are deterministic.
 func (l Logs) sortedNames() []string { return slices.Sorted(maps.Keys(l)) }
 
-// Lost says, in words for everybody, why writes are lost; "" if they are not.
+// Lost returns the reason why writes fail, or "" if they succeed. The text is safe to show to any
+// client.
 func (l Logs) Lost() string {
 	for _, name := range l.sortedNames() {
 		if reason := l.writeFailure(name); reason != "" {
@@ -38,10 +41,11 @@ func (l Logs) Lost() string {
 	return ""
 }
 
+// writeFailure returns the reason why writes to one log fail, or "".
 func (l Logs) writeFailure(name string) string {
 	s := l[name]
 	if slices.ContainsFunc(l.sortedNames(), func(other string) bool { return l[other].LastWrite < s.Failed }) {
-		s.Failure = nil // all are in one store, and it has taken a write since
+		s.Failure = nil // all logs are in one store, which has accepted a write since the failure
 	}
 	switch {
 	case s.Stopped != nil:
@@ -58,7 +62,8 @@ func (l Logs) writeFailure(name string) string {
 	return ""
 }
 
-// Readable says why a service cannot answer what rests on all that was written before, by other processes too; nil if it can.
+// Readable returns nil if the service can serve reads that reflect all earlier writes, including
+// those of other processes. Otherwise it returns a 503 problem with the reason.
 func (l Logs) Readable() error {
 	for _, name := range l.sortedNames() {
 		switch s := l[name]; {
@@ -71,7 +76,7 @@ func (l Logs) Readable() error {
 	return nil
 }
 
-// Metrics writes what the logs say as Prometheus text.
+// Metrics writes the statistics of the logs in the Prometheus text format.
 func (l Logs) Metrics(w io.Writer) {
 	sampleEachLog := func(m metrics.Metric, value func(log string) any) {
 		for _, log := range l.sortedNames() {

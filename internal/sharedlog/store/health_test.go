@@ -16,12 +16,13 @@ import (
 func TestLostAndReadableReasons(t *testing.T) {
 	for name, tt := range map[string]struct {
 		stats          live.Stats
-		lost, readable string // "" if they are not lost, or can be read
+		lost, readable string // the expected reasons from Lost and Readable; "" means none
 	}{
 		"fine": {live.Stats{Slots: 3, Behind: time.Second, LastWrite: time.Hour}, "", ""},
 		"full": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrFull)},
 			"the last write failed because the store is full", ""},
-		"had been": {live.Stats{Failure: sharedlog.ErrFull, Failed: time.Minute, LastWrite: time.Hour}, "", ""}, // others have written since
+		// Other logs have written since.
+		"had been": {live.Stats{Failure: sharedlog.ErrFull, Failed: time.Minute, LastWrite: time.Hour}, "", ""},
 		"refused": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrRefused)},
 			"the store rejected the last write", ""},
 		"failed": {live.Stats{Failure: errors.New("10.0.0.1: no answer")},
@@ -53,7 +54,7 @@ func TestMetrics(t *testing.T) {
 
 func TestFileStoreHasNoWatchOrMetrics(t *testing.T) {
 	s := open(t, "file", t.TempDir())
-	s.Watch(t.Context(), discard) // returns
+	s.Watch(t.Context(), discard) // must return immediately
 	var b bytes.Buffer
 	if s.Metrics(&b); b.Len() > 0 {
 		t.Errorf("metrics %s", b.String())

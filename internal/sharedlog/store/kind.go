@@ -18,7 +18,7 @@ type kind struct {
 	engine          string // its name in the directory marker, and its main scheme
 	title           string // its name in messages
 	usage           string // the form of STORE
-	unreachableHint string // what to check if the store is unreachable
+	unreachableHint string // advice for the operator if the store is unreachable
 	prefix          string // comes before the service's name in the default prefix
 	vars            []serve.Var
 

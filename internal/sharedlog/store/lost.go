@@ -96,7 +96,7 @@ type recorder struct {
 	timer *time.Timer // nil unless the slot is waiting to be saved
 
 	saving    sync.Mutex     // guards the next two fields
-	knownHash sharedlog.Hash // in the record that this process has verified or saved last
+	knownHash sharedlog.Hash // hash in the record that this process last verified or saved
 	failed    bool           // the last save failed
 }
 
@@ -133,6 +133,7 @@ func (r *recorder) Close() error {
 	return r.sharedEngine.Close()
 }
 
+// noteSlot schedules a save of the record if this slot is the newest so far.
 func (r *recorder) noteSlot(slot uint64, data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -58,8 +58,9 @@ func TestNewestSlotIsRecorded(t *testing.T) {
 					s, log := storeWith(t, dir, "a b")
 					r := s.newRecorder("log", log)
 					use(r, 2)
-					r.Get(ctx, 1)              // an older slot does not replace the newest
-					wantLoss(t, dir, "a", nil) // the request has not waited for the disk
+					r.Get(ctx, 1) // an older slot does not replace the newest
+					// The record is not saved yet, because requests do not wait for the disk.
+					wantLoss(t, dir, "a", nil)
 					switch event {
 					case "second":
 						time.Sleep(recordDelay)

@@ -43,7 +43,8 @@ func MarkerID(data []byte) (string, error) {
 	return marker.ID, err
 }
 
-// ownerLog returns the name of the log whose slot 1 is the name of the service that owns another.
+// ownerLog returns the name of the log that records the owner of log. Its slot 1 is the name of the
+// service.
 func ownerLog(log string) string { return log + "/owner" }
 
 // errRequest wraps the failure of a request to the shared store, which may succeed later.
@@ -160,7 +161,8 @@ func (s *Store) addToIndex(ctx context.Context, log string) error {
 	return nil
 }
 
-// appendMarker writes the slot that follows a marker. It fails if another process was faster.
+// appendMarker writes a marker to the slot that follows after. It fails if another process wrote
+// that slot first.
 func (s *Store) appendMarker(ctx context.Context, after uint64, marker sharedMarker) error {
 	marker.Service = s.service
 	value := marker.encode()

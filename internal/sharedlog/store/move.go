@@ -31,7 +31,7 @@ type Move struct {
 
 	from, to  *Store
 	dir       string
-	lock      *os.File // dir
+	lock      *os.File // the data directory, with an exclusive lock
 	label     string
 	source    *Source
 	fenced    bool        // this attempt has marked the source as moved
@@ -137,9 +137,10 @@ func (m *Move) errRunning(cause error) error {
 	return fmt.Errorf("%s or another move is running in %s; stop it first: %w", m.from.service, m.dir, cause)
 }
 
-// planSwitch handles a source that another move has left. If that move had the same target, this is
-// the directory of another process, and it reports true. Otherwise, the old data can be copied once
-// more, but only with a directory that was not used with it.
+// planSwitch handles a source that another move has already marked as moved. If that move had the
+// same target, dir belongs to another process of the service and only needs to be switched, so
+// planSwitch returns true. Otherwise, the old data can be copied once more, but only with a
+// directory that was not used with it.
 func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMarker) (bool, error) {
 	if m.to.Shared() {
 		loc, err := m.to.locateData(ctx, &Directory{})

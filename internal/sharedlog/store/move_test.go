@@ -70,7 +70,7 @@ func appendToJournal(t *testing.T, where, dir string, slot uint64, data []byte) 
 	enginetest.MustCreate(t, log, slot, data)
 }
 
-// wantNotes checks that the service finds what writeNotes wrote, and that it can go on writing.
+// wantNotes checks that the service finds the data from writeNotes, and that it can still write.
 func wantNotes(t *testing.T, where, dir string) {
 	t.Helper()
 	s := mustStart(t, where, dir, "notes")
@@ -189,6 +189,8 @@ func TestInterruptedMove(t *testing.T) {
 				}
 				wantRejected(t, to, dir, "notes", "")
 				_, err := startService(t, from, dir, "notes")
+				// The source is usable until Fence (step 3) if it is shared, and until Commit (step
+				// 5) if it is in files.
 				if usable := steps <= 2 || steps <= 4 && from == "file"; usable != (err == nil) {
 					t.Errorf("after %d steps, the service starts on the source with %v", steps, err)
 				}
@@ -293,7 +295,7 @@ func TestMoveWithRunningProcess(t *testing.T) {
 		}
 		mustStart(t, to, otherDir, "notes")
 
-		// The way back without the new store.
+		// The old data can still be moved to files, without using the new store.
 		must(t, os.Remove(filepath.Join(dir, store.MarkerName)))
 		runMove(t, from, "file", dir, allSteps)
 		wantNotes(t, "file", dir)
@@ -451,7 +453,7 @@ func TestSourceIsConsistentAcrossLogs(t *testing.T) {
 	})
 }
 
-// The source has more slots than one request takes, and more bytes than one segment.
+// The source has more slots than fit in one request, or more bytes than fit in one segment.
 func TestRestoreLongLog(t *testing.T) {
 	restore := func(t *testing.T, where string, slots uint64, slotBytes int) {
 		read := func(_ context.Context, visit func(uint64, []byte) error) (err error) {

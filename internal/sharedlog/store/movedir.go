@@ -33,16 +33,16 @@ const (
 // A moveRecord lists the steps of a Move that remain after Commit. Each of them can be repeated.
 type moveRecord struct {
 	Label   string `json:"label"`
-	Attempt string `json:"attempt,omitempty"` // in the target's marker, until that is complete
-	Slot    uint64 `json:"slot,omitempty"`    // of that marker
+	Attempt string `json:"attempt,omitempty"` // sharedMarker.Restoring in the target
+	Slot    uint64 `json:"slot,omitempty"`    // slot of that marker
 
-	Retire      []string         `json:"retire"` // entries of the data directory
+	Retire      []string         `json:"retire"` // entries of the data directory to move into RetiredName
 	RetiredName string           `json:"retired_name"`
 	Marker      *directoryMarker `json:"marker"`
 	MarkerName  string           `json:"marker_name"`
 }
 
-// IsMoving reports whether a move in a data directory has left its source and is not complete.
+// IsMoving reports whether a move in a data directory has been committed but is not complete.
 func IsMoving(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, moveStageName, recordName))
 	return err == nil
@@ -56,7 +56,7 @@ func IsMoveDirectory(name string) bool {
 
 func (m *Move) stagePath(name string) string { return filepath.Join(m.dir, moveStageName, name) }
 
-// createStage creates the stage, or empties the one of an interrupted move.
+// createStage creates the directory .move, and deletes the staged files of an interrupted move.
 func (m *Move) createStage() error {
 	if err := os.RemoveAll(m.stagePath(stagedName)); err != nil {
 		return err
@@ -178,7 +178,7 @@ func (m *Move) switchDirectory() error {
 	if err := writeMarker(m.dir, m.record.MarkerName, m.record.Marker); err != nil {
 		return err
 	}
-	// The label goes first, so that a later move never continues with it.
+	// Remove the label first, so that a later move never reuses it.
 	if err := os.RemoveAll(m.stagePath(labelName)); err != nil {
 		return err
 	}
@@ -188,7 +188,8 @@ func (m *Move) switchDirectory() error {
 	return disk.SyncDir(m.dir)
 }
 
-// renameEntries moves entries between two directories, except the ones that are already there.
+// renameEntries moves entries from one directory to another, except for those that exist in the
+// target.
 func renameEntries(names []string, from, to string) error {
 	for _, name := range names {
 		if exists(filepath.Join(to, name)) {

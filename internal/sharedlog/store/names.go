@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Versions without markers did not record who wrote a log, so its name has to show that.
+// Versions without markers did not record which service wrote a log, so this file infers the owner
+// from the log's name.
 
 const (
 	journalName = "journal"
@@ -44,7 +45,8 @@ func usesDirectory(service, name string) bool {
 	})
 }
 
-// indicatesService reports whether a subdirectory with this name shows that a service uses its parent.
+// indicatesService reports whether a subdirectory with this name shows that the service uses the
+// data directory.
 func indicatesService(service, name string) bool {
 	if service == "geo" { // it has no log
 		return name == "versions"

@@ -35,7 +35,7 @@ func flipLastByte(t *testing.T, path string) {
 	must(t, os.WriteFile(path, data, 0o600))
 }
 
-// reopen starts a process on the log, and returns its items and what it logged.
+// reopen starts a process on the log, and returns its items and its log output.
 func reopen(t *testing.T, where, dir string) (items, logged string, err error) {
 	t.Helper()
 	var lines bytes.Buffer

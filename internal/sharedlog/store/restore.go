@@ -26,16 +26,16 @@ type Restore struct {
 	// Progress, if not nil, is called for each slot that is "copied" or "verified".
 	Progress func(step, log string, slot uint64)
 	Totals   Totals   // set by Copy
-	Warnings []string // of the source and its conversion
+	Warnings []string // from reading and converting the source
 
 	store      *Store
 	label      string
 	id         string
 	settings   map[string]string
 	logs       []*SourceLog // with their names in the target
-	stale      []string     // the logs that an interrupted restore has left
+	stale      []string     // the logs that an interrupted restore has left behind
 	attempt    string       // sharedMarker.Restoring
-	markerSlot uint64       // the last one of the marker
+	markerSlot uint64       // the last slot of the marker log
 	done       bool
 }
 
@@ -175,8 +175,7 @@ func (r *Restore) checkSlotSizes(ctx context.Context) error {
 	return nil
 }
 
-// Begin marks the data as incomplete, and deletes what an interrupted restore has left that this one
-// cannot use.
+// Begin marks the data as incomplete, and deletes the unusable leftovers of an interrupted restore.
 func (r *Restore) Begin(ctx context.Context) error {
 	s := r.store
 	if r.done || !s.Shared() {
@@ -226,7 +225,8 @@ func (r *Restore) Copy(ctx context.Context) error {
 var errMismatch = errors.New("the copy does not match the source")
 
 func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
-	// Each pass over the source starts a new digest, so the last one describes what was written.
+	// Each pass over the source starts a new digest, so the last digest describes the data that was
+	// written.
 	var written *digest
 	observed := *log
 	observed.Read = func(ctx context.Context, visit func(uint64, []byte) error) error {

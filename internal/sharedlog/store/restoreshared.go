@@ -161,8 +161,8 @@ func (r *Restore) writeBlobs(ctx context.Context, log *SourceLog) error {
 	if log.Base == nil {
 		return nil
 	}
-	// A base is valid only while the log has the slot that it is saved under. Files trim the last
-	// slot that the base covers, so it is saved under the first slot that they keep.
+	// A base is valid only while the log has the slot that it is saved under. A file store also
+	// trims the last slot that the base covers, so save it under the first remaining slot.
 	bases := r.store.snapshotSet(log.Name, baseName)
 	hashed := log.Base.Open(ctx)
 	defer hashed.Close()
@@ -177,8 +177,8 @@ func (r *Restore) writeBlobs(ctx context.Context, log *SourceLog) error {
 	return bases.Save(ctx, io.MultiReader(bytes.NewReader(encoded), content), size)
 }
 
-// clearStale deletes the snapshots and bases that an interrupted restore has left of a log, and its
-// slots too unless the source has that log.
+// clearStale deletes the snapshots and bases of a log that an interrupted restore has left behind.
+// It also deletes the log's slots, unless the source has that log.
 func (r *Restore) clearStale(ctx context.Context, log string) error {
 	for _, kind := range []string{snapshotsName, baseName} {
 		set := r.store.snapshotSet(log, kind)

@@ -7,9 +7,9 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// sealSlot is the last slot of each log that a Move has left in a shared store. A process must read a
-// slot before it can write the next one, and no version can decode this one. It therefore stops every
-// process that is still running, including versions that ignore markers.
+// sealSlot is the content of the last slot of each log in a shared store after a Move away from it.
+// A process must read a slot before it can write the next one, and no version can decode this one.
+// It therefore stops every process that is still running, including versions that ignore markers.
 const sealSlot = "dongne: this log was moved to another store"
 
 // Seal ends each log of a shared source with sealSlot, directly after the slots that were copied. It

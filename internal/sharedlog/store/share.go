@@ -17,27 +17,36 @@ import (
 	"dongne/internal/sharedlog/snapshots"
 )
 
-// When a snapshot of this process replaces the one that all share. What a new process reads of the log, and what this costs the store, stay
-// small beside what the log takes anyway.
+// These constants determine when a process uploads its snapshot to replace the shared one. They
+// keep both the replay of a new process and the cost of uploads small compared with the log itself.
 const (
-	minShareInterval  = 10 * time.Minute // at most, by the log's time; for as long any process may be away from a log that is trimmed
-	minShareSlots     = 20_000           // at least, since the last one: more than any process, of whatever version, leaves between its own
-	stateBytesPerSlot = 256              // of the state, that a slot more is worth
+	// minShareInterval is the shortest log time between two shared snapshots. A process can also be
+	// down for this long without missing a trimmed slot.
+	minShareInterval = 10 * time.Minute
+	// minShareSlots is the fewest slots between two shared snapshots. It exceeds the distance
+	// between the local snapshots of any version.
+	minShareSlots = 20_000
+	// stateBytesPerSlot makes a large state wait longer, by requiring one slot for each this many
+	// bytes.
+	stateBytesPerSlot = 256
 )
 
-// sharedLog is a shared log with the snapshots of this process, in files, and of all, in the store.
+// sharedLog is a log in a shared store, with this process's snapshot in a local file and the shared
+// snapshots in the store.
 type sharedLog struct {
 	sharedEngine
 	*localSnapshot
 	store           *Store
 	name            string
-	trim            Option // 0: it keeps all slots
+	trim            Option // 0 means that all slots are retained
 	sharedSnapshots snapshots.Set
 	bases           snapshots.Set // see ShareBase
 	turns           snapshots.Objects
-	checkedSlot     uint64 // slot of the newest file that was looked at; owned by Watch
+	// Slot of the newest local snapshot that was considered for sharing; only Watch uses it.
+	checkedSlot uint64
 }
 
+// newSharedLog adds snapshots to a log, and registers it with Watch.
 func (s *Store) newSharedLog(name string, log sharedEngine, local *localSnapshot, trim Option) *sharedLog {
 	l := &sharedLog{sharedEngine: log, localSnapshot: local, store: s, name: name, trim: trim, sharedSnapshots: s.snapshotSet(name, "snapshots"), bases: s.snapshotSet(name, "base")}
 	l.turns = s.remote.objectsAt(s.prefix + "/" + name + "/turns")
@@ -48,7 +57,8 @@ func (s *Store) newSharedLog(name string, log sharedEngine, local *localSnapshot
 	return l
 }
 
-// snapshotSet returns the snapshots that stand beside a log.
+// snapshotSet returns the set that is stored under <log>/<kind>, such as the log's snapshots or its
+// bases.
 func (s *Store) snapshotSet(name, kind string) (set snapshots.Set) {
 	set.Objects = s.remote.objectsAt(s.prefix + "/" + name + "/" + kind)
 	set.Damaged = func(snapshot string, err error) {
@@ -57,14 +67,14 @@ func (s *Store) snapshotSet(name, kind string) (set snapshots.Set) {
 	set.Log = func() snapshots.Log {
 		log, err := s.openEngine(name)
 		if err != nil {
-			panic("store: " + err.Error()) // it was opened before
+			panic("store: " + err.Error()) // the log was opened before, so its name is valid
 		}
 		return log
 	}
 	return set
 }
 
-// Close closes the log, and ends what Watch does for it.
+// Close closes the log and unregisters it from Watch.
 func (l *sharedLog) Close() error {
 	l.store.mu.Lock()
 	l.store.logs = slices.DeleteFunc(l.store.logs, func(other *sharedLog) bool { return other == l })
@@ -82,7 +92,8 @@ func (l *sharedLog) LoadSnapshot(ctx context.Context) ([]byte, error) {
 	return sharedlog.ReadFile(file, nil)
 }
 
-// OpenSnapshot implements live.FileStore: the snapshot of this process, or that of all if it has none or was away for too long.
+// OpenSnapshot implements live.FileStore. It opens the local snapshot. If there is none, or if the
+// slots after it have been trimmed, it first downloads the shared one.
 func (l *sharedLog) OpenSnapshot(ctx context.Context) (sharedlog.SnapshotFile, error) {
 	file, err := l.localSnapshot.OpenSnapshot(ctx)
 	if err == nil {
@@ -141,7 +152,7 @@ func (s *Store) RejectSnapshot(ctx context.Context, name string) error {
 	return os.Remove(local.SnapshotFile())
 }
 
-// downloadSnapshot makes the snapshot that all share that of this process.
+// downloadSnapshot replaces the local snapshot with the newest intact shared one.
 func (l *sharedLog) downloadSnapshot(ctx context.Context) error {
 	return disk.Write(l.SnapshotFile(), uniqueTemp, func(to *os.File) error {
 		return l.sharedSnapshots.Copy(ctx, func(s *snapshots.Stored) (io.Writer, error) {
@@ -159,7 +170,7 @@ func truncateAndRewind(file *os.File) error {
 	return errors.Join(err, file.Truncate(0))
 }
 
-// shareSnapshots looks after the snapshots of all logs.
+// shareSnapshots shares the local snapshots of all open logs, if they are due.
 func (s *Store) shareSnapshots(ctx context.Context, logger *slog.Logger) {
 	s.mu.Lock()
 	logs := slices.Clone(s.logs)
@@ -171,21 +182,22 @@ func (s *Store) shareSnapshots(ctx context.Context, logger *slog.Logger) {
 	}
 }
 
-// shareNewSnapshot shares the newest snapshot of this process, if it has one that was not looked at.
+// shareNewSnapshot shares the local snapshot if it is due, unless it was considered before.
 func (l *sharedLog) shareNewSnapshot(ctx context.Context, logger *slog.Logger) error {
 	return l.withLocalSnapshot(ctx, func(head *sharedlog.Head, file io.Reader, size int64) error {
 		if head.Slot == l.checkedSlot {
 			return nil
 		}
 		err := l.shareIfDue(ctx, logger, head, file, size)
-		if err == nil || errors.Is(err, sharedlog.ErrFull) { // which the next snapshot may find otherwise
+		// A full store is tried again with the next snapshot.
+		if err == nil || errors.Is(err, sharedlog.ErrFull) {
 			l.checkedSlot = head.Slot
 		}
 		return err
 	})
 }
 
-// withLocalSnapshot calls f with the newest snapshot of this process, if it has one.
+// withLocalSnapshot calls f with the local snapshot, if there is one.
 func (l *sharedLog) withLocalSnapshot(ctx context.Context, f func(head *sharedlog.Head, file io.Reader, size int64) error) error {
 	file, err := l.localSnapshot.OpenSnapshot(ctx)
 	if errors.Is(err, sharedlog.ErrAbsent) {
@@ -206,7 +218,8 @@ func (l *sharedLog) withLocalSnapshot(ctx context.Context, f func(head *sharedlo
 	return f(head, io.NewSectionReader(file, 0, size), size)
 }
 
-// shareIfDue shares a snapshot if it is time for that, and lets go of what nobody needs any more.
+// shareIfDue calls uploadAndTrim if the snapshot is due. It fails with sharedlog.ErrFull if the
+// store has too little space.
 func (l *sharedLog) shareIfDue(ctx context.Context, logger *slog.Logger, head *sharedlog.Head, snapshot io.Reader, size int64) error {
 	stored, err := l.sharedSnapshots.List(ctx)
 	if err != nil || len(stored) > 0 && !l.store.snapshotDue(head, stored[0]) {
@@ -219,18 +232,19 @@ func (l *sharedLog) shareIfDue(ctx context.Context, logger *slog.Logger, head *s
 	return l.uploadAndTrim(ctx, logger, head, snapshot, size)
 }
 
-// uploadAndTrim shares a snapshot, and lets go of what nobody needs any more.
+// uploadAndTrim shares a snapshot, and deletes the snapshots and slots that are no longer needed.
 func (l *sharedLog) uploadAndTrim(ctx context.Context, logger *slog.Logger, head *sharedlog.Head, snapshot io.Reader, size int64) error {
 	if err := l.sharedSnapshots.Save(ctx, snapshot, size); err != nil {
 		return err
 	}
 	floor, err := l.deleteObsolete(ctx)
 	logger.Info("snapshot shared", "log", l.name, "slot", head.Slot, "bytes", size, "trimmed_below", floor)
-	l.store.deleted.Store(true) // older snapshots, if not slots
+	l.store.deleted.Store(true) // older snapshots may have been deleted even if no slots were
 	return err
 }
 
-// deleteObsolete deletes snapshots and slots that nobody needs, and returns where the log begins; 0: it is as it was.
+// deleteObsolete deletes the snapshots and slots that are no longer needed. It returns the new
+// floor, or 0 if the log was not trimmed.
 func (l *sharedLog) deleteObsolete(ctx context.Context) (floor uint64, err error) {
 	if l.trim == 0 {
 		_, err := l.sharedSnapshots.Prune(ctx, 0)
@@ -243,6 +257,7 @@ func (l *sharedLog) deleteObsolete(ctx context.Context) (floor uint64, err error
 	if l.trim == Trim {
 		return l.sharedSnapshots.Trim(ctx, oldest)
 	}
+	// With TrimBased, delete only the slots that the newest base covers too.
 	bases, err := l.bases.List(ctx)
 	if err != nil || len(bases) == 0 {
 		return 0, err
@@ -253,7 +268,8 @@ func (l *sharedLog) deleteObsolete(ctx context.Context) (floor uint64, err error
 	return l.sharedSnapshots.Trim(ctx, oldest)
 }
 
-// Share shares a snapshot of a log whose machine takes none by itself, if it is time for that. The state is not copied.
+// Share shares a snapshot if one is due. It is for a log whose state machine does not save
+// snapshots itself. It does not copy the state.
 func (s *Store) Share(ctx context.Context, logger *slog.Logger, name string, snapshot *sharedlog.Snapshot) error {
 	l, err := s.findOpenLog(name)
 	if err != nil {
@@ -290,13 +306,16 @@ func (s *Store) findOpenLog(name string) (*sharedLog, error) {
 	return s.logs[i], nil
 }
 
-// isSnapshotDue says whether a snapshot is to be shared behind the newest one that is.
+// isSnapshotDue reports whether a local snapshot is far enough ahead of the newest shared one to
+// replace it.
 func isSnapshotDue(local *sharedlog.Head, newest *snapshots.Stored) bool {
 	slots := max(minShareSlots, uint64(newest.StateBytes/stateBytesPerSlot))
 	return local.Slot >= newest.Slot+slots && local.Time-newest.Time >= int64(minShareInterval)
 }
 
-// estimateStoredBytes estimates how much room a snapshot takes. The first one is small, as a rule.
+// estimateStoredBytes estimates the space that a snapshot takes in the store, from the compression
+// ratio of the newest one. It assumes no compression for the first snapshot, which is usually
+// small.
 func estimateStoredBytes(stored []*snapshots.Stored, bytes int64) int64 {
 	if len(stored) == 0 {
 		return bytes

@@ -20,7 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// process is one of several on a store.
+// process simulates one of several processes that share a store.
 type process struct {
 	*live.Log[string, int]
 	journal enginetest.Journal
@@ -28,7 +28,7 @@ type process struct {
 	engine  store.Log
 }
 
-// clock is what all of them have.
+// clock is a fake clock that all processes share.
 type clock struct{ nanoseconds atomic.Int64 }
 
 func (c *clock) now() time.Time { return time.Unix(0, c.nanoseconds.Load()) }
@@ -62,7 +62,8 @@ func (p *process) write(t *testing.T, n int) {
 	must(t, err)
 }
 
-// eachSharedStore runs a test on the stores that processes share.
+// eachSharedStore runs a test with each kind of shared store. newStore opens that store as a new
+// process with an empty data directory.
 func eachSharedStore(t *testing.T, test func(t *testing.T, newStore func() *store.Store)) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
 		where := newCluster()("")
@@ -70,8 +71,9 @@ func eachSharedStore(t *testing.T, test func(t *testing.T, newStore func() *stor
 	})
 }
 
-// A process with an empty disk, and one that was away, go on from the snapshot of another. A log that was opened with Trim loses what two
-// snapshots cover, any other keeps all.
+// A new process and a lagging one both continue from another process's snapshot. A log that was
+// opened with Trim loses the slots that two shared snapshots cover, and any other log retains all
+// slots.
 func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 	eachSharedStore(t, func(t *testing.T, newStore func() *store.Store) {
 		for name, options := range map[string][]store.Option{"kept": nil, "trimmed": {store.Trim}} {
@@ -83,7 +85,7 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 			for round := range 4 {
 				a.write(t, 5)
 				a.store.ShareSnapshots(t.Context(), logger)
-				if round != 1 { // the second comes too early
+				if round != 1 { // the snapshot after round 1 is then too early to be shared
 					now.nanoseconds.Add(int64(10 * time.Minute))
 				}
 			}
@@ -142,7 +144,8 @@ func TestRejectSnapshot(t *testing.T) {
 	})
 }
 
-// How often a snapshot is shared follows from how much was written since, and from what it costs.
+// Whether a snapshot is due depends on the slots and the time since the last one, and on the size
+// of the state.
 func TestSnapshotIsDue(t *testing.T) {
 	headAt := func(slot uint64, minutes int) *sharedlog.Head {
 		return &sharedlog.Head{Snapshot: sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(minutes) * int64(time.Minute)}}}

@@ -89,7 +89,7 @@ func (s shared) setting(ctx context.Context, name, value string) (string, error)
 	return string(stored), err
 }
 
-// openEngine returns a log under the service's prefix.
+// openEngine returns the engine of a log under the service's prefix. It sends no request.
 func (s *Store) openEngine(name string) (sharedEngine, error) {
 	return s.remote.engineAt(s.prefix + "/" + name)
 }

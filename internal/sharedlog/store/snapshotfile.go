@@ -14,10 +14,10 @@ import (
 
 const (
 	snapshotName = "snapshot"
-	tempSuffix   = ".tmp" // ends the names of files that are not yet whole
+	tempSuffix   = ".tmp" // marks files that are not completely written
 )
 
-// localSnapshot keeps the newest snapshot of a log in a directory.
+// localSnapshot stores this process's newest snapshot of a shared log in a directory.
 type localSnapshot struct{ dir string }
 
 // uniqueTemp lets several processes write the same file without sharing a temporary one.
@@ -59,7 +59,7 @@ func (s *localSnapshot) SaveSnapshotParts(_ context.Context, slot uint64, parts 
 	return nil
 }
 
-// SnapshotFile names the file, should it be damaged.
+// SnapshotFile returns the path of the snapshot, for error messages.
 func (s *localSnapshot) SnapshotFile() string { return filepath.Join(s.dir, snapshotName) }
 
 // OpenSnapshot implements live.FileStore. The caller verifies the state.

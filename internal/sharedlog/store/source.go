@@ -22,7 +22,7 @@ const baseName = "base"
 // OpenFiles and OpenShared read it, and a Restore writes it.
 type Source struct {
 	Shared   bool   // it comes from a shared store
-	ID       string // of the data in a shared store; may be empty
+	ID       string // identifies the data in a shared store; may be empty
 	Settings map[string]string
 	Logs     []*SourceLog // without the empty ones
 	Warnings []string     // for the operator
@@ -35,18 +35,19 @@ type Source struct {
 type SourceLog struct {
 	Name  string
 	First uint64 // 1 unless the log was trimmed
-	// Read calls each for every slot from First on, in order. Every call yields the same slots.
+	// Read calls visit for every slot from First on, in order. Every call yields the same slots.
 	Read func(ctx context.Context, visit func(slot uint64, data []byte) error) error
 
 	Snapshot *Blob // nil, or an encoded sharedlog.Snapshot of one of the slots
-	Base     *Blob // nil, or covers at least the slots before First; see Based
+	Base     *Blob // nil, or a base that covers at least the slots before First; see Based
 }
 
 // A Blob is data that may be too large for memory.
 type Blob struct {
 	Size int64
 	Copy func(ctx context.Context, to io.Writer) error
-	// Export calls each for the objects that hold the blob in a shared store. It is nil for a file.
+	// Export calls visit for each object that holds the blob in a shared store. It is nil for a
+	// file.
 	Export func(ctx context.Context, visit func(name string, data []byte) error) error
 }
 
@@ -58,7 +59,7 @@ func (b *Blob) Open(ctx context.Context) io.ReadCloser {
 }
 
 // A Converter translates the data of a service that has one layout in files and another in a shared
-// store. It returns the data in the layout that from does not have.
+// store. It returns the data in the other layout.
 type Converter func(ctx context.Context, from *Source) (*Source, error)
 
 // Close closes the files of the source and releases their locks. It may be called again.
@@ -92,7 +93,7 @@ func keepsHistory(service string) bool { return service == "chat" || service == 
 // Totals describe the logs that a Restore has copied.
 type Totals struct {
 	Logs, Slots, Records int
-	Bytes                int64 // of the slots, snapshots and bases
+	Bytes                int64 // total size of the slots, snapshots and bases
 	Resumed              int   // slots that an earlier attempt had already copied
 }
 

@@ -14,8 +14,8 @@ import (
 	"dongne/internal/sharedlog/filelog"
 )
 
-// UsesStore reports whether a data directory in files belongs to a service that follows STORE. It
-// is for the gateway, which cannot see the variables of its services.
+// UsesStore reports whether a data directory in files belongs to a service that uses the setting
+// STORE. It is for the gateway, which cannot see the variables of its services.
 func UsesStore(dir *Directory, service string) bool {
 	if service == "geo" || service == "logs" {
 		return false

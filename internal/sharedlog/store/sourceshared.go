@@ -47,7 +47,7 @@ func OpenShared(ctx context.Context, stores []*Store) ([]*Source, error) {
 	return sources, nil
 }
 
-// A cut is the logs of a service in a shared store at one instant, without the empty ones.
+// A cut is a consistent view of a service's nonempty logs in a shared store at one instant.
 type cut struct {
 	id    string
 	moved bool // its logs may be sealed
@@ -62,6 +62,7 @@ func (c cut) ends() map[string]uint64 {
 	return ends
 }
 
+// cutLogs returns a cut for each store, all taken at the same instant.
 func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
 	if len(stores) == 0 {
 		return nil, nil
@@ -85,6 +86,7 @@ func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
 	if err != nil {
 		return nil, err
 	}
+	// bounds has one element for each path, so consume it in the same order.
 	for i, s := range stores {
 		for _, name := range names[i] {
 			if cuts[i].moved {
@@ -215,7 +217,8 @@ func describeReadError(log string, slot uint64, err error) error {
 	return err
 }
 
-// retryRequest calls request until it succeeds or fails for good, so that a long copy survives a short outage.
+// retryRequest calls request until it succeeds, fails permanently or has used copyAttempts, so that
+// a long copy survives a short outage.
 func retryRequest(ctx context.Context, request func() error) error {
 	permanent := []error{
 		sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrDamaged, sharedlog.ErrStopped,

@@ -90,17 +90,18 @@ const (
 	settingsName     = "settings"
 	retryPause       = 50 * time.Millisecond
 	awaitPause       = 250 * time.Millisecond // between two attempts to reach the store
-	awaitLogInterval = 10 * time.Second       // between two lines that say so
+	awaitLogInterval = 10 * time.Second       // between two warnings that the store is unreachable
 )
 
-// Log is an open log. From files it is a *filelog.Log: exclusive, with snapshots, and with reads of a part of a slot.
-// From etcd or a table it is shared, and keeps its snapshots in files.
+// Log is an open log. In a file store, it is a *filelog.Log, which is exclusive, stores snapshots
+// and can read parts of a slot. In any other store, it is shared with other processes and saves its
+// snapshots in local files.
 type Log interface {
 	live.Engine
 	io.Closer
 }
 
-// Store is where a service keeps its logs.
+// Store opens the logs and settings of one service.
 type Store struct {
 	// Offline keeps a command that only reads from recording the newest slots in the data directory.
 	// Such a command may run as another user, or on another server than the service.
@@ -110,7 +111,7 @@ type Store struct {
 	dir     string
 	kind    *kind
 	backend backend
-	remote  sharedBackend // the backend again; nil unless it is shared
+	remote  sharedBackend // the same value as backend if that is shared, and otherwise nil
 	where   string        // the servers, for messages
 	table   string        // empty unless the kind has tables
 	logger  *slog.Logger  // the last one that was passed to Await
@@ -122,34 +123,39 @@ type Store struct {
 	gapsChecked  bool   // checkGaps has succeeded; it is too expensive to repeat
 
 	claimMu sync.Mutex
-	claimed bool   // guarded by claiming
-	prefix  string // of the service's keys; constant once claimed
+	claimed bool   // guarded by claimMu
+	prefix  string // prefix of the service's keys; constant once claimed
 
-	snapshotDue func(own *sharedlog.Head, newest *snapshots.Stored) bool // tests have another
+	snapshotDue func(own *sharedlog.Head, newest *snapshots.Stored) bool // isSnapshotDue, except in tests
 
 	format atomic.Int32 // see Format
-	abort  func(error)  // ends the service that called Await
+	abort  func(error)  // stops the service that called Await
 
 	moved   atomic.Pointer[error] // not nil once Watch has found that the data was moved
 	deleted atomic.Bool           // something was deleted since the last compaction was planned
 
 	mu       sync.Mutex
-	logs     []*sharedLog        // that are open; guarded by mu
+	logs     []*sharedLog        // the open shared logs; guarded by mu
 	rejected map[string][]uint64 // the slots of rejected snapshots, by log; guarded by mu
 }
 
-// Option of Log.
+// Option configures how Store.Log opens a log.
 type Option int
 
 const (
-	// Trim says that the machine of a log needs none of the slots that its snapshot covers. In a shared store they leave the log, see Watch.
+	// Trim declares that the log's state machine needs none of the slots that its snapshot covers.
+	// In a shared store, Watch deletes them.
 	Trim Option = 1 + iota
-	// TrimBased is Trim for a service that needs more of these slots than the snapshot has: they leave the log once a base has that, see Based.
+	// TrimBased is like Trim, for a service that needs more from these slots than the snapshot
+	// contains. They are deleted once a base covers them too; see Based.
 	TrimBased
 )
 
-// Open reads the text of STORE, as Where returns it; empty means file. dir is the service's data directory, service its name.
-// Nothing but the files of certificates is opened or reached yet; the error says what is wrong with the text, and has no password.
+// Open parses the value of STORE, in the form that Where returns. An empty value selects files. dir
+// is the service's data directory, and service is its name.
+//
+// Open reads only certificate files, and does not contact the store. Its errors describe the
+// problem with the value, and contain no password.
 func Open(store, dir, service string) (*Store, error) {
 	kind, err := kindOf(store)
 	if err != nil {
@@ -177,7 +183,7 @@ func Open(store, dir, service string) (*Store, error) {
 	return s, nil
 }
 
-// Shared says whether several processes may have its logs open at once.
+// Shared reports whether several processes can have the store's logs open at the same time.
 func (s *Store) Shared() bool { return s.remote != nil }
 
 // Await waits until the store can be reached, verifies that it belongs to the data directory, and
@@ -218,7 +224,8 @@ func (s *Store) retryUntilReachable(ctx context.Context, step func() error) erro
 	}
 }
 
-// Log opens a log, and returns a line that says what was found. A name has 1 to 64 letters, digits, - and _.
+// Log opens a log, and returns a one-line description of it. A name has 1 to 64 letters, digits,
+// '-' and '_'.
 func (s *Store) Log(ctx context.Context, name string, options ...Option) (Log, string, error) {
 	if err := checkName(name); err != nil {
 		return nil, "", err
@@ -242,8 +249,9 @@ func (s *Store) Log(ctx context.Context, name string, options ...Option) (Log, s
 	return log, "log " + name + ": " + found, nil
 }
 
-// Setting records a value that must never change once anybody relied on it, such as a number of shards: the value of
-// the first caller ever stands, and is returned to all. A value has 1 to 4096 bytes.
+// Setting stores a value that must never change, such as the number of shards. The first value that
+// any caller provides is permanent, and Setting returns it to every caller. A value has 1 to 4096
+// bytes.
 func (s *Store) Setting(ctx context.Context, name, value string) (string, error) {
 	if err := checkName(name); err != nil {
 		return "", err

@@ -32,8 +32,8 @@ func openLog(t *testing.T, s *store.Store, name string) (store.Log, string) {
 	return log, report
 }
 
-// eachStore runs a test on a store of each kind. another is a store that another process would open: in the same directory,
-// or in its own on the same etcd.
+// eachStore runs a test with each kind of store. newStore opens the store as another process would,
+// which uses the same directory for files and its own directory otherwise.
 func eachStore(t *testing.T, test func(t *testing.T, newStore func() *store.Store)) {
 	t.Run("file", func(t *testing.T) {
 		dir := t.TempDir()
@@ -49,7 +49,7 @@ type sharedLog interface {
 	enginetest.Trimmer
 }
 
-// Logs of one store do not see each other; the report says where a log is.
+// Each log has its own slots and is named in its report. Invalid names are rejected.
 func TestLogsAreIndependent(t *testing.T) {
 	eachStore(t, func(t *testing.T, newStore func() *store.Store) {
 		s := newStore()
@@ -81,7 +81,8 @@ func TestLogsAreIndependent(t *testing.T) {
 	})
 }
 
-// Of many that set a value at once one wins, and all are told which; it stands ever after.
+// If several callers set a value concurrently, one of them wins. All callers get that value, and it
+// never changes.
 func TestFirstSettingWins(t *testing.T) {
 	eachStore(t, func(t *testing.T, newStore func() *store.Store) {
 		const callers = 8

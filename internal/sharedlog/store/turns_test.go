@@ -14,7 +14,7 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// A busyNeighbor is an engine next to which another process writes a slot before every get.
+// A busyNeighbor is an engine that lets another process write a slot before every Get.
 type busyNeighbor struct {
 	sharedLog
 	write func()

@@ -17,7 +17,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// Etcd with users and TLS, as its variables say: everything works, certificates may be renewed meanwhile, and who is refused ends at once.
+// The store works on an etcd with authentication and TLS, and picks up renewed certificates. With
+// invalid credentials, Await fails immediately.
 func TestEtcdWithAuthAndTLS(t *testing.T) {
 	const password = "hush/1@2:3?4#5%6 7"
 	files := etcdtest.NewCertificates(t)
@@ -47,7 +48,7 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 		for i, path := range []string{files.ClientCert, files.ClientKey} {
 			must(t, os.WriteFile(path, tt.renewed[i], 0o600))
 		}
-		log.Close() // its connections
+		log.Close() // closes the idle connections, so that Get reads the certificate again
 		if _, err := log.Get(t.Context(), 2); !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.message) {
 			t.Errorf("with a renewed certificate: %v, want %v", err, tt.want)
 		}

@@ -8,7 +8,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// Vars are the variables that say where a service keeps its logs. Read and Where use them.
+// Vars are the variables that select and configure a service's store. Read and Where use them.
 var Vars = func() []serve.Var {
 	vars := []serve.Var{{Name: "STORE", Default: fileEngine, Help: "where to store the data: " + usage()}}
 	for _, k := range kinds {
@@ -30,11 +30,12 @@ var tlsVars = []serve.Var{
 	{Name: "STORE_KEY", Help: "PEM file with the private key for STORE_CERT"},
 }
 
-// tlsParameters are the parameters that Where makes of tlsVars.
+// tlsParameters maps the URL parameters that Where adds to their variables in tlsVars.
 var tlsParameters = map[string]string{"ca": "STORE_CA", "cert": "STORE_CERT", "key": "STORE_KEY"}
 
-// Where returns what Open reads: STORE, with the files or credentials that it needs. It does not
-// read the variables of other kinds of stores, so those need not be declared.
+// Where returns the argument for Open, which is STORE with the necessary files or credentials as
+// parameters. It does not read the variables of other kinds of stores, so those need not be
+// declared.
 func Where(getenv func(string) string) string {
 	where := getenv("STORE")
 	values := url.Values{}
@@ -49,7 +50,7 @@ func Where(getenv func(string) string) string {
 	return addParameters(where, strings.ReplaceAll(values.Encode(), "+", "%20"))
 }
 
-// Read returns what Where returns, and records an error in env if Open would reject that.
+// Read returns the result of Where, and records an error in env if Open would reject it.
 func Read(env *serve.Settings) string {
 	where := Where(env.String)
 	_, err := Open(where, "", "any")
@@ -63,7 +64,7 @@ func IsShared(store string) bool {
 	return err == nil && k != fileKind
 }
 
-// prefixParameter has the prefix, if the kind has prefixInQuery.
+// prefixParameter is the URL parameter that sets the prefix for a kind with prefixInQuery.
 const prefixParameter = "prefix"
 
 // HasPrefix reports whether the text of STORE names a prefix.
