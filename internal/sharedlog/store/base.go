@@ -79,7 +79,8 @@ func headAt(ctx context.Context, log snapshots.Log, slot uint64, state io.Reader
 		return nil, err
 	}
 	head := &sharedlog.Head{StateHash: sharedlog.Hash(sum.Sum(nil))}
-	head.Position, head.Hash = sharedlog.Position{Slot: slot, Time: b.Time}, sharedlog.Sum(data)
+	head.Position = sharedlog.Position{Slot: slot, Time: b.Time}
+	head.Hash = sharedlog.Sum(data)
 	return head, nil
 }
 

@@ -22,7 +22,7 @@ func TestBaseLimitsTrimming(t *testing.T) {
 		log := a.engine.(store.Based)
 		path := filepath.Join(t.TempDir(), "base")
 		if err := log.FetchBase(t.Context(), path); !errors.Is(err, sharedlog.ErrAbsent) {
-			t.Errorf("without a base: %v", err)
+			t.Errorf("FetchBase() without a base = %v, want ErrAbsent", err)
 		}
 		for range 3 {
 			a.write(t, 10)
@@ -30,7 +30,7 @@ func TestBaseLimitsTrimming(t *testing.T) {
 			now.nanoseconds.Add(int64(11 * time.Minute))
 		}
 		if _, err := enginetest.Get(t, a.engine, 1); err != nil {
-			t.Errorf("without a base slot 1 is gone: %v", err)
+			t.Errorf("Get(1) without a base = %v, want the slot", err)
 		}
 		// Neither is after the oldest retained snapshot, so the base sets the floor.
 		for _, slot := range []uint64{4, 15} {
@@ -42,10 +42,10 @@ func TestBaseLimitsTrimming(t *testing.T) {
 			}
 			uncached, _ := openLog(t, newStore(), "log")
 			if _, err := enginetest.Get(t, uncached, slot-1); !errors.Is(err, sharedlog.ErrTrimmed) {
-				t.Errorf("slot %d: %v", slot-1, err)
+				t.Errorf("Get(%d) = %v, want ErrTrimmed", slot-1, err)
 			}
 			if _, err := enginetest.Get(t, uncached, slot); err != nil {
-				t.Errorf("slot %d: %v", slot, err)
+				t.Errorf("Get(%d) = %v, want the slot", slot, err)
 			}
 		}
 	})

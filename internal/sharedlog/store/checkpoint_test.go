@@ -27,7 +27,7 @@ func TestShareCheckpoint(t *testing.T) {
 			wanted, err := remote.WantsCheckpoint(ctx, sharedlog.Position{Slot: slot})
 			must(t, err)
 			if wanted != (slot == 1) {
-				t.Errorf("WantsCheckpoint at slot %d = %v", slot, wanted)
+				t.Errorf("WantsCheckpoint at slot %d = %v, want true only at slot 1", slot, wanted)
 			}
 			read := func() io.Reader { return strings.NewReader(content) }
 			logger := slog.New(slog.DiscardHandler)

@@ -228,7 +228,7 @@ func TestInstallationPrefix(t *testing.T) {
 				logs := map[string]string{"auth": "realm", "pay": "shard-0", "chat": "shard-0", "desk": "journal-desk"}
 				for service, name := range logs {
 					if got := firstSlot(t, mustStart(t, where, t.TempDir(), service), name); got != service {
-						t.Errorf("%s with %s reads %q", service, where, got)
+						t.Errorf("%s with %s reads %q, want its own name", service, where, got)
 					}
 				}
 			}
@@ -242,7 +242,7 @@ func TestLogHasOneOwner(t *testing.T) {
 		firstSlot(t, mustStart(t, where, t.TempDir(), "one"), "events")
 		_, _, err := mustStart(t, where, t.TempDir(), "two").Log(t.Context(), "events")
 		if err == nil || !strings.Contains(err.Error(), `belongs to one`) {
-			t.Errorf("open the log of another service: %v", err)
+			t.Errorf("Log() of another service's log = %v, want an error that names the owner", err)
 		}
 	})
 }
@@ -277,7 +277,7 @@ func TestInterruptedRestoreOfEarlierVersion(t *testing.T) {
 	for _, dir := range []string{"data", "data/pay"} {
 		_, err := startService(t, "file", filepath.Join(parent, dir), "pay")
 		if err == nil || !strings.Contains(err.Error(), "is not complete") {
-			t.Errorf("start in %s: %v", dir, err)
+			t.Errorf("start in %s: %v, want an error about the incomplete restore", dir, err)
 		}
 	}
 	mustStart(t, "file", filepath.Join(parent, "used/pay"), "pay")

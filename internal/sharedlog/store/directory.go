@@ -53,9 +53,11 @@ func (m *directoryMarker) storeSetting() string {
 		return "STORE=file"
 	}
 	kind := kindNamed(m.Engine)
-	setting, separator := fmt.Sprintf("STORE=%s://%s", m.Engine, cmp.Or(m.Table, "HOST:PORT")), "/"
+	setting := fmt.Sprintf("STORE=%s://%s", m.Engine, cmp.Or(m.Table, "HOST:PORT"))
+	separator := "/"
 	if kind.prefixInQuery {
-		setting, separator = setting+"/DATABASE", "?"+prefixParameter+"="
+		setting += "/DATABASE"
+		separator = "?" + prefixParameter + "="
 	}
 	if m.Prefix == kind.prefix+m.Service {
 		return setting

@@ -61,7 +61,8 @@ func openDynamo(s *Store, store string) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Region, c.Endpoint = cmp.Or(values.Get("region"), aws.Region(values.Get)), values.Get("endpoint")
+	c.Region = cmp.Or(values.Get("region"), aws.Region(values.Get))
+	c.Endpoint = values.Get("endpoint")
 	values.Del("region")
 	values.Del("endpoint")
 	for _, v := range aws.Vars {
@@ -71,7 +72,8 @@ func openDynamo(s *Store, store string) (backend, error) {
 		return nil, fmt.Errorf("unknown parameter %q; use region or endpoint", name)
 	}
 	c.Table, s.prefix, _ = strings.Cut(tableAndPrefix, "/")
-	s.table, s.where = c.Table, fmt.Sprintf("DynamoDB table %s in %s", c.Table, c.Region)
+	s.table = c.Table
+	s.where = fmt.Sprintf("DynamoDB table %s in %s", c.Table, c.Region)
 	if c.Endpoint != "" {
 		s.where = fmt.Sprintf("DynamoDB table %s at %s", c.Table, c.Endpoint)
 	}

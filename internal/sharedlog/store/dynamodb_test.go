@@ -67,13 +67,13 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 		logged.WriteString(report)
 	}
 	if text := logged.String(); strings.Contains(text, "hush") || strings.Contains(text, "AKID") || !strings.Contains(text, server.URL) {
-		t.Errorf("it says %s", text)
+		t.Errorf("the output is %s, want the endpoint and no credentials", text)
 	}
 	other := httptest.NewServer(dynamodbtest.NewMemory("id", "at"))
 	t.Cleanup(other.Close)
 	err := open(t, dynamoURL(other.URL, ""), t.TempDir()).Await(t.Context(), discard)
 	if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), `"dongne" has the wrong keys`) {
-		t.Errorf("a table with other keys: %v", err)
+		t.Errorf("Await() on a table with other keys = %v, want ErrRefused", err)
 	}
 }
 

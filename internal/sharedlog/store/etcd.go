@@ -60,7 +60,8 @@ func openEtcd(s *Store, store string) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.prefix, s.where = prefix, "etcd at "+strings.Join(config.Endpoints, ", ")
+	s.prefix = prefix
+	s.where = "etcd at " + strings.Join(config.Endpoints, ", ")
 	cluster, err := etcdlog.Connect(config)
 	return &etcdBackend{shared: shared{s}, Cluster: cluster}, err
 }

@@ -16,7 +16,7 @@ import (
 // context is done.
 func TestSettingWithoutEtcd(t *testing.T) {
 	if v, err := open(t, "etcd://"+servetest.Nobody(t), t.TempDir()).Setting(t.Context(), "shards", "1"); err == nil {
-		t.Errorf("it is %q", v)
+		t.Errorf("Setting() without a server = %q, want an error", v)
 	}
 	c := etcdtest.Start(t, 1)
 	must(t, c.Pause(0))
@@ -24,6 +24,6 @@ func TestSettingWithoutEtcd(t *testing.T) {
 	defer cancel()
 	s := open(t, "etcd://"+c.Endpoints()[0], t.TempDir())
 	if v, err := s.Setting(ctx, "shards", "1"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("it is %q, %v", v, err)
+		t.Errorf("Setting() with a paused server = %q, %v; want DeadlineExceeded", v, err)
 	}
 }

@@ -34,7 +34,7 @@ var etcdEngine = engine{
 	},
 	maintain: func(t *testing.T, s *store.Store) {
 		if revision, err := s.Compact(t.Context()); revision == 0 || err != nil {
-			t.Errorf("compacted up to revision %d, %v", revision, err)
+			t.Errorf("Compact() = %d, %v; want a nonzero revision", revision, err)
 		}
 	},
 }
@@ -104,10 +104,10 @@ func TestAwait(t *testing.T) {
 	logged := &bytes.Buffer{}
 	logger := slog.New(slog.NewTextHandler(logged, nil))
 	if err := open(t, "file", t.TempDir()).Await(t.Context(), logger); err != nil {
-		t.Errorf("for files: %v", err)
+		t.Errorf("Await() for files = %v, want nil", err)
 	}
 	if err := open(t, newEtcd(t), t.TempDir()).Await(t.Context(), logger); err != nil {
-		t.Errorf("for an etcd that is there: %v", err)
+		t.Errorf("Await() for a running etcd = %v, want nil", err)
 	}
 	logged.Reset() // a slow start of that etcd may have caused warnings
 	closedPort := servetest.Nobody(t)
@@ -116,13 +116,13 @@ func TestAwait(t *testing.T) {
 		defer cancel()
 		err := open(t, "etcd://"+closedPort, "").Await(ctx, logger)
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() == nil {
-			t.Errorf("for nobody: %v", err)
+			t.Errorf("Await() for a closed port = %v, want DeadlineExceeded", err)
 		}
 	})
 	warnings := strings.Count(logged.String(), "waiting for etcd")
 	causes := strings.Count(logged.String(), closedPort+": request not sent")
 	if warnings != 3 || causes != 3 {
-		t.Errorf("in 25 s it said:\n%s", logged)
+		t.Errorf("Await() logged this in 25 s, want 3 warnings with the cause:\n%s", logged)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestSnapshotFile(t *testing.T) {
 	must(t, os.WriteFile(tempPath, []byte("half"), 0o600))
 	engine, _ = openLog(t, open(t, where, dir), "shard-0")
 	if _, err := os.Stat(tempPath); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the unfinished file: %v", err)
+		t.Errorf("Stat() of the unfinished file = %v, want ErrNotExist", err)
 	}
 	restored := &restoreCounter{}
 	log, err := live.Start(t.Context(), engine, restored, live.Options{})
@@ -201,7 +201,7 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 	defer server.Close()
 	s := mustStart(t, "etcd://"+server.Listener.Addr().String(), directoryWith(t, "realm/"), "auth")
 	if got := firstSlot(t, s, "realm"); got != "users" {
-		t.Errorf("slot 1 is %q", got)
+		t.Errorf("slot 1 is %q, want users", got)
 	}
 }
 
@@ -214,10 +214,10 @@ func TestSnapshotMustFitEtcdQuota(t *testing.T) {
 		want  bool
 	}{{133, true, true}, {134, true, false}, {200, false, true}, {201, false, false}} {
 		if got := store.Fits(size, c.bytes, c.trim); got != c.want {
-			t.Errorf("%+v: %v", c, got)
+			t.Errorf("Fits(%d bytes, trimmed: %v) = %v, want %v", c.bytes, c.trim, got, c.want)
 		}
 		if !store.Fits(etcdlog.Size{}, c.bytes, c.trim) {
-			t.Errorf("%+v: nothing fits an etcd that does not tell its quota", c)
+			t.Errorf("%+v: Fits() with an unknown quota = false, want true", c)
 		}
 	}
 }
@@ -248,7 +248,7 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 				objects := cluster.Objects(prefix + "/shard-0/snapshots")
 				names, err := objects.Names(t.Context(), "state/", "state0")
 				if err != nil || len(names) != 1 {
-					t.Fatalf("parts of the shared snapshot: %q, %v", names, err)
+					t.Fatalf("parts of the shared snapshot = %q, %v; want one", names, err)
 				}
 				must(t, objects.Put(t.Context(), names[0], []byte("garbage")))
 				c.check(t, where, t.TempDir()) // a new process has only the shared copy
@@ -293,10 +293,10 @@ func TestWatchReportsFullestServer(t *testing.T) {
 	logged, metrics := runWatch(t, server("1.9e+09", "8e+09"), server("1.7e+09", "2e+09"), server("0", "1"))
 	if !strings.Contains(logged, "etcd is almost full") ||
 		!strings.Contains(logged, "bytes=1700000000 in_use=4096 quota=2000000000") {
-		t.Errorf("it says %s", logged)
+		t.Errorf("Watch logged %s, want a warning with the size of the second server", logged)
 	}
 	if !strings.Contains(metrics, "\netcd_db_bytes 1700000000\n") ||
 		!strings.Contains(metrics, "\netcd_quota_bytes 2000000000\n") {
-		t.Errorf("metrics:\n%s", metrics)
+		t.Errorf("the metrics lack the size and quota of the second server:\n%s", metrics)
 	}
 }

@@ -24,12 +24,12 @@ func TestWatchEtcd(t *testing.T) {
 			break
 		}
 		if o != sharedlog.Created || slot > 100 {
-			t.Fatal(slot, o, err)
+			t.Fatalf("Create(%d) = %v, %v; want created until ErrFull, within 100 slots", slot, o, err)
 		}
 	}
 	etcdtest.Protect(t, cluster, nil)
 	logged, metrics := runWatch(t, cluster.Endpoints()...)
 	if !strings.Contains(logged, "quota=1048576") || !strings.Contains(metrics, "\netcd_quota_bytes 1048576\n") {
-		t.Errorf("it says %s, and\n%s", logged, metrics)
+		t.Errorf("Watch logged %s, want a quota of 1048576 there and in the metrics:\n%s", logged, metrics)
 	}
 }

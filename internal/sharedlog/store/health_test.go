@@ -22,7 +22,7 @@ func TestLostAndReadableReasons(t *testing.T) {
 		"full": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrFull)},
 			"the last write failed because the store is full", ""},
 		// Other logs have written since.
-		"had been": {live.Stats{Failure: sharedlog.ErrFull, Failed: time.Minute, LastWrite: time.Hour}, "", ""},
+		"was full": {live.Stats{Failure: sharedlog.ErrFull, Failed: time.Minute, LastWrite: time.Hour}, "", ""},
 		"refused": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrRefused)},
 			"the store rejected the last write", ""},
 		"failed": {live.Stats{Failure: errors.New("10.0.0.1: no answer")},
@@ -33,10 +33,10 @@ func TestLostAndReadableReasons(t *testing.T) {
 	} {
 		logs := store.Logs{"a": {}, "b": tt.stats, "c": {}}
 		if got := logs.Lost(); !strings.HasPrefix(got, tt.lost) || (got == "") != (tt.lost == "") || strings.Contains(got, "10.0") {
-			t.Errorf("%s: lost %q, want %q", name, got, tt.lost)
+			t.Errorf("%s: Lost() = %q, want %q", name, got, tt.lost)
 		}
 		if err := logs.Readable(); (err == nil) != (tt.readable == "") || err != nil && !strings.Contains(err.Error(), tt.readable) {
-			t.Errorf("%s: readable %v, want %q", name, err, tt.readable)
+			t.Errorf("%s: Readable() = %v, want %q", name, err, tt.readable)
 		}
 	}
 }
@@ -56,7 +56,8 @@ func TestFileStoreHasNoWatchOrMetrics(t *testing.T) {
 	s := open(t, "file", t.TempDir())
 	s.Watch(t.Context(), discard) // must return immediately
 	var b bytes.Buffer
-	if s.Metrics(&b); b.Len() > 0 {
-		t.Errorf("metrics %s", b.String())
+	s.Metrics(&b)
+	if b.Len() > 0 {
+		t.Errorf("Metrics() wrote %s, want nothing", b.String())
 	}
 }

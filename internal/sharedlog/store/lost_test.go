@@ -51,7 +51,7 @@ func TestNewestSlotIsRecorded(t *testing.T) {
 		"write": func(r *recorder, slot uint64) { r.Create(ctx, slot, []byte("b")) },
 	}
 	for name, use := range uses {
-		for _, event := range []string{"second", "close", "loss"} {
+		for _, event := range []string{"delay", "close", "loss"} {
 			t.Run(name+" and "+event, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					dir := t.TempDir()
@@ -62,7 +62,7 @@ func TestNewestSlotIsRecorded(t *testing.T) {
 					// The record is not saved yet, because requests do not wait for the disk.
 					wantLoss(t, dir, "a", nil)
 					switch event {
-					case "second":
+					case "delay":
 						time.Sleep(recordDelay)
 						synctest.Wait()
 					case "close":
@@ -93,8 +93,9 @@ func TestRecorderTiming(t *testing.T) {
 			enginetest.MustCreate(t, r, slot, []byte{byte(slot)})
 			time.Sleep(recordDelay / slotsPerDelay)
 			synctest.Wait()
-			if record, _ := s.readRecord("log"); record.Slot != slot-slot%slotsPerDelay {
-				t.Errorf("after slot %d, the record has slot %d", slot, record.Slot)
+			want := slot - slot%slotsPerDelay
+			if record, _ := s.readRecord("log"); record.Slot != want {
+				t.Errorf("after slot %d, the record has slot %d, want %d", slot, record.Slot, want)
 			}
 		}
 		time.Sleep(recordDelay)

@@ -292,7 +292,9 @@ func (m *Move) markSource(ctx context.Context, label, target string) error {
 	if err != nil {
 		return err
 	}
-	marker.ID, marker.Moved, marker.MovedTo = cmp.Or(marker.ID, m.source.ID, rand.Text()), label, target
+	marker.ID = cmp.Or(marker.ID, m.source.ID, rand.Text())
+	marker.Moved = label
+	marker.MovedTo = target
 	err = m.from.appendMarker(ctx, slot, marker)
 	if err == nil {
 		m.fenced = label != ""
@@ -306,7 +308,9 @@ func (m *Move) Commit() error {
 		return nil
 	}
 	if r := m.Restore; r != nil {
-		m.record.Marker, m.record.Attempt, m.record.Slot = m.to.newDirectoryMarker(r.id), r.attempt, r.markerSlot
+		m.record.Marker = m.to.newDirectoryMarker(r.id)
+		m.record.Attempt = r.attempt
+		m.record.Slot = r.markerSlot
 	} else if err := m.createStage(); err != nil {
 		return err
 	}

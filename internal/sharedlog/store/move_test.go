@@ -75,15 +75,15 @@ func wantNotes(t *testing.T, where, dir string) {
 	t.Helper()
 	s := mustStart(t, where, dir, "notes")
 	if color, err := s.Setting(t.Context(), "color", "red"); color != "blue" {
-		t.Errorf("the setting is %q, %v", color, err)
+		t.Errorf("Setting(color) = %q, %v; want blue", color, err)
 	}
 	p := startProcess(t, s, "events", newClock(), store.TrimBased)
 	defer p.Close()
 	if items := p.journal.Items(); len(items) != notesItems || items[0] != "item 0" {
-		t.Errorf("the state is %q", items)
+		t.Errorf("the state is %q, want all items that writeNotes wrote", items)
 	}
 	if _, err := p.engine.Get(t.Context(), 4); !errors.Is(err, sharedlog.ErrTrimmed) {
-		t.Errorf("a trimmed slot: %v", err)
+		t.Errorf("Get() of a trimmed slot = %v, want ErrTrimmed", err)
 	}
 	p.write(t, 1)
 	base := filepath.Join(dir, "events", "base")
@@ -91,12 +91,12 @@ func wantNotes(t *testing.T, where, dir string) {
 		must(t, log.FetchBase(t.Context(), base))
 	}
 	if got := string(readFile(t, base)) + ", " + string(readFile(t, filepath.Join(dir, "photo"))); got != notesBase+", pixels" {
-		t.Errorf("the base and the photo are %q", got)
+		t.Errorf("the base and the photo are %q, want the contents from writeNotes", got)
 	}
 	journal := openJournal(t, where, dir)
 	defer journal.Close()
 	if data, err := journal.Get(t.Context(), 1); string(data) != "entry" {
-		t.Errorf("the journal has %q, %v", data, err)
+		t.Errorf("slot 1 of the journal = %q, %v; want entry", data, err)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestMoveBetweenAllStores(t *testing.T) {
 				dir := writeNotes(t, from)
 				m := runMove(t, from, to, dir, allSteps)
 				if totals := m.Restore.Totals; totals.Logs != 2 || totals.Slots != notesItems-4+1 {
-					t.Errorf("the totals are %+v", totals)
+					t.Errorf("Totals = %+v, want 2 logs with the untrimmed events and one journal entry", totals)
 				}
 				wantRejected(t, from, dir, "notes", "STORE")
 				if from != "file" {
@@ -192,7 +192,7 @@ func TestInterruptedMove(t *testing.T) {
 				// The source is usable until Fence (step 3) if it is shared, and until Commit (step
 				// 5) if it is in files.
 				if usable := steps <= 2 || steps <= 4 && from == "file"; usable != (err == nil) {
-					t.Errorf("after %d steps, the service starts on the source with %v", steps, err)
+					t.Errorf("after %d steps, a start on the source = %v, want success: %v", steps, err, usable)
 				}
 				if steps == 5 {
 					wantMoveRejected(t, from, newCluster()("/other"), dir, "run it again with that target")
@@ -229,15 +229,15 @@ func TestMoveContinues(t *testing.T) {
 		appendToJournal(t, "file", other, 1, []byte("another journal"))
 		runMove(t, "file", to, other, 2)
 		if totals := runMove(t, "file", to, dir, 2).Restore.Totals; totals.Resumed != 0 {
-			t.Errorf("after the move of other data, the totals are %+v", totals)
+			t.Errorf("after a partial move of other data, Totals = %+v; want no resumed slots", totals)
 		}
 		appendToJournal(t, "file", dir, 2, []byte("later"))
 		if totals := runMove(t, "file", to, dir, allSteps).Restore.Totals; totals.Resumed != totals.Slots-1 {
-			t.Errorf("the totals are %+v", totals)
+			t.Errorf("Totals = %+v, want all slots but one resumed", totals)
 		}
 		wantNotes(t, to, dir)
 		if data, err := openJournal(t, to, dir).Get(t.Context(), 2); string(data) != "later" {
-			t.Errorf("the last slot is %q, %v", data, err)
+			t.Errorf("Get(2) = %q, %v; want later", data, err)
 		}
 	})
 }
@@ -272,7 +272,7 @@ func TestMoveWithRunningProcess(t *testing.T) {
 			}
 			appendToJournal(t, from, otherDir, uint64(steps+1), []byte("late"))
 			if err := moveSteps(m)[steps](t.Context()); err == nil || !strings.Contains(err.Error(), "grew") {
-				t.Errorf("step %d: %v", steps+1, err)
+				t.Errorf("step %d = %v, want an error that the logs grew", steps+1, err)
 			}
 			must(t, m.Unfence(t.Context()))
 			m.Close()
@@ -281,11 +281,11 @@ func TestMoveWithRunningProcess(t *testing.T) {
 		log, _ := openLog(t, idle, "idle")
 		runMove(t, from, to, dir, allSteps)
 		if _, err := log.Get(t.Context(), 1); !errors.Is(err, sharedlog.ErrStopped) {
-			t.Errorf("a read after the move: %v", err)
+			t.Errorf("Get() after the move = %v, want ErrStopped", err)
 		}
 		idle.NoticeMove(t.Context())
 		if outcome, err := log.Create(t.Context(), 1, []byte("lost")); !errors.Is(err, sharedlog.ErrStopped) {
-			t.Errorf("a write after the move: %v, %v", outcome, err)
+			t.Errorf("Create() after the move = %v, %v; want ErrStopped", outcome, err)
 		}
 		must(t, log.Close())
 
@@ -317,7 +317,7 @@ func TestMoveSealsTheSource(t *testing.T) {
 		must(t, errors.Join(m.Begin(t.Context()), m.Copy(t.Context()), m.Fence(t.Context())))
 		enginetest.MustCreate(t, old, 2, []byte("late"))
 		if err := m.Seal(t.Context()); err == nil || !strings.Contains(err.Error(), "grew") {
-			t.Errorf("Seal returns %v", err)
+			t.Errorf("Seal() = %v, want an error that the logs grew", err)
 		}
 		m.Close()
 
@@ -327,13 +327,13 @@ func TestMoveSealsTheSource(t *testing.T) {
 
 		runMove(t, from, to, dir, allSteps)
 		if outcome, err := old.Create(t.Context(), 3, []byte("lost")); outcome != sharedlog.Taken {
-			t.Errorf("a write after the move: %v, %v", outcome, err)
+			t.Errorf("Create() after the move = %v, %v; want taken", outcome, err)
 		}
 		wantNotes(t, to, dir)
 		moved := openJournal(t, to, dir)
 		defer moved.Close()
 		if data, err := moved.Get(t.Context(), 2); string(data) != "late" {
-			t.Errorf("the last slot is %q, %v", data, err)
+			t.Errorf("Get(2) = %q, %v; want late", data, err)
 		}
 		enginetest.MustCreate(t, moved, 3, []byte("next"))
 	})
@@ -447,7 +447,7 @@ func TestSourceIsConsistentAcrossLogs(t *testing.T) {
 			must(t, err)
 			logs := sources[0].Logs
 			if lead := countSlots(t, logs[0]) - countSlots(t, logs[1]); lead != 0 && lead != 1 {
-				t.Fatalf("the first log leads by %d slots", lead)
+				t.Fatalf("the first log leads by %d slots, want 0 or 1", lead)
 			}
 		}
 	})
@@ -470,7 +470,7 @@ func TestRestoreLongLog(t *testing.T) {
 		log, _ := openLog(t, open(t, where, dir), "long")
 		enginetest.MustCreate(t, log, slots+1, []byte("next"))
 		if data, err := log.Get(t.Context(), slots); !bytes.HasSuffix(data, fmt.Append(nil, slots)) {
-			t.Errorf("the last slot has %d bytes, %v", len(data), err)
+			t.Errorf("Get(last slot) = %d bytes, %v; want data that ends with the slot's number", len(data), err)
 		}
 	}
 	restore(t, "file", filelog.SegmentBytes>>20+1, 1<<20)
@@ -496,7 +496,7 @@ func TestRestoreVerifiesTheCopy(t *testing.T) {
 		err = errors.Join(m.Begin(t.Context()), m.Copy(t.Context()))
 		m.Close()
 		if err == nil || !strings.Contains(err.Error(), "does not match") {
-			t.Errorf("the copy returns %v", err)
+			t.Errorf("Copy() = %v, want a mismatch", err)
 		}
 		runMove(t, "file", to, dirs[1], allSteps)
 	})

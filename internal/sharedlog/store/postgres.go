@@ -99,7 +99,8 @@ func openPostgres(s *Store, store string) (backend, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s is not a parameter of the URL; set it as a variable", v.Name)
 		}
-		store, env[v.Name] = rest, value
+		store = rest
+		env[v.Name] = value
 	}
 	config, err := pgwire.ParseURL(store, env)
 	if err != nil {

@@ -35,7 +35,7 @@ func TestPostgresURL(t *testing.T) {
 		}
 	}
 	if store.HasPrefix("postgres://db/shop") || !store.HasPrefix("postgres://db?prefix=acme") {
-		t.Error("the prefix is the parameter, and not the path")
+		t.Error("HasPrefix() must be true for the parameter prefix and false for a path")
 	}
 }
 
@@ -57,7 +57,7 @@ func TestLibpqVariables(t *testing.T) {
 		}
 		values["STORE"] = "file"
 		if where, err := open(values); where != "file" || err != nil {
-			t.Errorf("with %s and files, the store is %q: %v", v.Name, where, err)
+			t.Errorf("with %s and files, the store is %q, %v; want file", v.Name, where, err)
 		}
 	}
 

@@ -66,7 +66,7 @@ func wantRebuilt(t *testing.T, where, dir string) {
 func wantUnrecoverable(t *testing.T, where, dir string) {
 	t.Helper()
 	if _, _, err := reopen(t, where, dir); err == nil || !strings.Contains(err.Error(), "restore a backup") {
-		t.Errorf("open a trimmed log with a damaged snapshot: %v", err)
+		t.Errorf("open a trimmed log with a damaged snapshot: %v, want advice to restore a backup", err)
 	}
 }
 

@@ -57,7 +57,8 @@ func (s *Store) PlanRestore(ctx context.Context, label string, source *Source, c
 		return nil, err
 	}
 	if !s.Shared() {
-		r.id, r.settings = "", source.Settings
+		r.id = ""
+		r.settings = source.Settings
 		return r, nil
 	}
 	r.logs = append(source.SettingLogs(), r.logs...)
@@ -108,10 +109,12 @@ func (r *Restore) checkUnused(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.prefix, r.markerSlot = loc.prefix, loc.markerSlot
+	s.prefix = loc.prefix
+	r.markerSlot = loc.markerSlot
 	switch {
 	case loc.marker.Restored == r.label:
-		r.id, r.done = loc.marker.ID, true
+		r.id = loc.marker.ID
+		r.done = true
 		return nil
 	case loc.marker.Restoring != "":
 		r.stale, err = s.claimedLogs(ctx)

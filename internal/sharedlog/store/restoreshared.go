@@ -65,7 +65,9 @@ func (r *Restore) writeSlots(ctx context.Context, log *SourceLog) error {
 		return errDiverged
 	}
 	var batch [][]byte
-	bounds, batchBytes, last := present, 0, log.First-1
+	batchBytes := 0
+	bounds := present     // of the target, including the flushed batches
+	last := log.First - 1 // the last slot that was read from the source
 	flush := func() error {
 		err := r.appendSlots(ctx, log.Name, bounds, batch)
 		bounds.Last += uint64(len(batch))

@@ -91,10 +91,10 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 			}
 			trimmed := options != nil
 			if got := strings.Count(logged.String(), "snapshot shared"); got != 3 || strings.Contains(logged.String(), "trimmed_below=5") != trimmed {
-				t.Errorf("trimmed: %v; it said:\n%s", trimmed, logged)
+				t.Errorf("with trimmed = %v, want 3 shared snapshots and a trim only if set; the log has:\n%s", trimmed, logged)
 			}
 			if _, err := enginetest.Get(t, a.engine, 1); errors.Is(err, sharedlog.ErrTrimmed) != trimmed {
-				t.Errorf("trimmed: %v; slot 1: %v", trimmed, err)
+				t.Errorf("with trimmed = %v, Get(1) = %v; want ErrTrimmed only if set", trimmed, err)
 			}
 			for _, e := range engines {
 				if e.name == path.Base(t.Name()) && e.maintain != nil {
@@ -102,7 +102,7 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 				}
 			}
 			b := startProcess(t, newStore(), name, now)
-			processes := map[string]*process{"new": b, "away": lagging}
+			processes := map[string]*process{"new": b, "lagging": lagging}
 			for label, p := range processes {
 				must(t, p.Fresh(t.Context()))
 				if d := cmp.Diff(a.journal.Items(), p.journal.Items()); d != "" {
@@ -110,7 +110,7 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 				}
 			}
 			if bytes := b.Stats().Bytes; bytes > a.Stats().Bytes/2 {
-				t.Errorf("a new process read %d bytes of slots, of %d", bytes, a.Stats().Bytes)
+				t.Errorf("a new process read %d of %d bytes of slots, want at most half", bytes, a.Stats().Bytes)
 			}
 		}
 	})
@@ -128,7 +128,7 @@ func TestRejectSnapshot(t *testing.T) {
 		}
 		s := newStore()
 		if err := s.RejectSnapshot(t.Context(), "log"); !errors.Is(err, sharedlog.ErrAbsent) {
-			t.Errorf("without a snapshot: %v", err)
+			t.Errorf("RejectSnapshot() without a snapshot = %v, want ErrAbsent", err)
 		}
 		for _, wantReplay := range []bool{false, true} {
 			p := startProcess(t, s, "log", now)
@@ -160,7 +160,7 @@ func TestSnapshotIsDue(t *testing.T) {
 		{100_000, 60, 100_000 * 256, true}, {99_999, 60, 100_000 * 256, false},
 	} {
 		if got := store.Due(headAt(5+c.slots, 5+c.minutes), &snapshots.Stored{Head: headAt(5, 5), StateBytes: c.bytes}); got != c.want {
-			t.Errorf("%+v: %v", c, got)
+			t.Errorf("Due() after %d slots and %d minutes with %d bytes = %v, want %v", c.slots, c.minutes, c.bytes, got, c.want)
 		}
 	}
 }

@@ -207,7 +207,8 @@ func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 // retryUntilReachable repeats a step of the start while it fails with errRequest, until ctx ends.
 func (s *Store) retryUntilReachable(ctx context.Context, step func() error) error {
 	message := "waiting for " + s.kind.title + ": " + s.kind.unreachableHint
-	start, lastWarning := time.Now(), time.Time{}
+	start := time.Now()
+	var lastWarning time.Time
 	for {
 		err := step()
 		if !errors.Is(err, errRequest) {

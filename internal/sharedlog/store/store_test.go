@@ -56,26 +56,26 @@ func TestLogsAreIndependent(t *testing.T) {
 		for _, name := range []string{"shard-0", "shard-1"} {
 			log, report := openLog(t, s, name)
 			if !strings.HasPrefix(report, "log "+name+": ") {
-				t.Errorf("report %q", report)
+				t.Errorf("Log(%q) reports %q, want it to start with the name", name, report)
 			}
 			if o := enginetest.Create(t, log, 1, []byte(name)); o != sharedlog.Created {
-				t.Errorf("%s: %v", name, o)
+				t.Errorf("Create(1) in %s = %v, want created", name, o)
 			}
 			if err := log.Close(); err != nil {
 				t.Error(err)
 			}
 			log, _ = openLog(t, newStore(), name)
 			if data, err := enginetest.Get(t, log, 1); string(data) != name {
-				t.Errorf("%s holds %q, %v", name, data, err)
+				t.Errorf("Get(1) in %s = %q, %v; want the log's name", name, data, err)
 			}
 			log.Close()
 		}
 		for _, name := range []string{"", "a/b", "..", "settings", "a b", "é", strings.Repeat("x", 65)} {
 			if _, _, err := s.Log(t.Context(), name); err == nil {
-				t.Errorf("a log may be named %q", name)
+				t.Errorf("Log(%q) succeeded, want an error", name)
 			}
 			if _, err := s.Setting(t.Context(), name, "1"); err == nil {
-				t.Errorf("a setting may be named %q", name)
+				t.Errorf("Setting(%q) succeeded, want an error", name)
 			}
 		}
 	})
@@ -92,7 +92,8 @@ func TestFirstSettingWins(t *testing.T) {
 			s := newStore()
 			wg.Go(func() {
 				var err error
-				if got[i], err = s.Setting(t.Context(), "shards", fmt.Sprint(i)); err != nil {
+				got[i], err = s.Setting(t.Context(), "shards", fmt.Sprint(i))
+				if err != nil {
 					t.Error(err)
 				}
 			})
@@ -100,18 +101,18 @@ func TestFirstSettingWins(t *testing.T) {
 		wg.Wait()
 		for i, v := range got {
 			if v != got[0] || len(v) != 1 {
-				t.Errorf("caller %d was told %q, caller 0 %q", i, v, got[0])
+				t.Errorf("caller %d got %q and caller 0 got %q, want the same digit", i, v, got[0])
 			}
 		}
 		if v, err := newStore().Setting(t.Context(), "shards", "99"); v != got[0] || err != nil {
-			t.Errorf("later it is %q, %v; want %q", v, err, got[0])
+			t.Errorf("a later Setting() = %q, %v; want %q", v, err, got[0])
 		}
 		if v, err := newStore().Setting(t.Context(), "other", "99"); v != "99" || err != nil {
 			t.Errorf("another setting is %q, %v; want 99", v, err)
 		}
 		for _, value := range []string{"", strings.Repeat("x", 4097)} {
 			if _, err := newStore().Setting(t.Context(), "bad", value); err == nil {
-				t.Errorf("a setting may have %d bytes", len(value))
+				t.Errorf("Setting() with %d bytes succeeded, want an error", len(value))
 			}
 		}
 	})
@@ -123,7 +124,7 @@ func TestHasPrefix(t *testing.T) {
 		"dynamodb://table?endpoint=http://127.0.0.1:1/": false, "etcd://a:1/town": true, "dynamodb://table/town?region=x": true,
 	} {
 		if got := store.HasPrefix(where); got != want {
-			t.Errorf("HasPrefix(%q) = %v", where, got)
+			t.Errorf("HasPrefix(%q) = %v, want %v", where, got, want)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 	s := open(t, whereFromEnv(values), t.TempDir())
 	must(t, s.Await(t.Context(), logger))
 	if v, err := s.Setting(t.Context(), "shards", "3"); v != "3" || err != nil {
-		t.Errorf("a setting is %q, %v", v, err)
+		t.Errorf("Setting() = %q, %v; want 3", v, err)
 	}
 	log, report := openLog(t, s, "log")
 	enginetest.MustCreate(t, log, 1, []byte("1"))
@@ -67,6 +67,6 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 		values[tt.variable] = original
 	}
 	if text := logged.String() + report; strings.Contains(text, "hush") {
-		t.Errorf("it says the password: %s", text)
+		t.Errorf("the output contains the password: %s", text)
 	}
 }
