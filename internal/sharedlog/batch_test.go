@@ -77,7 +77,7 @@ func TestBatchIsCanonical(t *testing.T) {
 	})
 }
 
-func TestBatchRefusesLongLength(t *testing.T) {
+func TestBatchRejectsOverlongLength(t *testing.T) {
 	b := &sharedlog.Batch{Slot: 1, Commands: []sharedlog.Command{{Data: []byte("x")}}}
 	data := b.Encode()
 	long := append(bytes.Clone(data[:80]), 0x81, 0x00, 'x') // 1 in two bytes
@@ -89,14 +89,14 @@ func TestBatchRefusesLongLength(t *testing.T) {
 	}
 }
 
-func TestSnapshotEveryBit(t *testing.T) {
+func TestDamagedSnapshotIsRejected(t *testing.T) {
 	want := &sharedlog.Snapshot{Position: sharedlog.Position{Slot: 7, Time: 9}, Hash: sharedlog.Sum(nil), State: []byte("state")}
-	everyBit(t, want)
+	checkDamageIsDetected(t, want)
 	want.Clock = sharedlog.Clock{{From: 3, Ahead: 2}, {From: 5, Ahead: 4}}
-	everyBit(t, want)
+	checkDamageIsDetected(t, want)
 }
 
-func everyBit(t *testing.T, want *sharedlog.Snapshot) {
+func checkDamageIsDetected(t *testing.T, want *sharedlog.Snapshot) {
 	t.Helper()
 	data := want.Encode()
 	got, err := sharedlog.DecodeSnapshot(data)

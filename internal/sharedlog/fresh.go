@@ -26,7 +26,7 @@ func (r *Replica[Q, R]) SawEnd(slot, number uint64) {
 	switch {
 	case !r.config.Linearizable:
 	case slot <= r.last.Slot:
-		r.confirm(number)
+		r.confirmRequests(number)
 	case r.end.slot <= r.last.Slot: // a pending end stays, so that the goal does not keep moving
 		r.end = logEnd{slot, number}
 	}
@@ -36,12 +36,12 @@ func (r *Replica[Q, R]) SawEnd(slot, number uint64) {
 func (r *Replica[Q, R]) stopAtEnd() {
 	if r.last.Slot == r.end.slot {
 		r.mustRead = false
-		r.confirm(r.end.number)
+		r.confirmRequests(r.end.number)
 	}
 }
 
-// confirm confirms the requests up to a number, and completes the fresh reads among them.
-func (r *Replica[Q, R]) confirm(number uint64) {
+// confirmRequests confirms the requests up to a number, and completes the fresh reads among them.
+func (r *Replica[Q, R]) confirmRequests(number uint64) {
 	r.confirmed = max(r.confirmed, number)
 	for len(r.reads) > 0 && r.isConfirmed(r.reads[0]) {
 		r.responses = append(r.responses, Response[R]{Tag: r.reads[0].tag})

@@ -2,10 +2,10 @@ package sharedlog
 
 import "testing"
 
-// oneASlot is a machine whose every request rests on the one before it.
-type oneASlot struct{ applied []string }
+// oneRequestPerSlot is a machine whose every request rests on the one before it.
+type oneRequestPerSlot struct{ applied []string }
 
-func (m *oneASlot) Prepare(_ Position, requests []string) []Prepared[string] {
+func (m *oneRequestPerSlot) Prepare(_ Position, requests []string) []Prepared[string] {
 	prepared := make([]Prepared[string], len(requests))
 	for i, q := range requests {
 		if i > 0 {
@@ -17,21 +17,21 @@ func (m *oneASlot) Prepare(_ Position, requests []string) []Prepared[string] {
 	return prepared
 }
 
-func (m *oneASlot) Apply(b *Batch) (answers []string) {
+func (m *oneRequestPerSlot) Apply(b *Batch) (results []string) {
 	for _, c := range b.Commands {
 		m.applied = append(m.applied, string(c.Data))
-		answers = append(answers, string(c.Data))
+		results = append(results, string(c.Data))
 	}
-	return answers
+	return results
 }
 
-func (m *oneASlot) Abandon()                 {}
-func (m *oneASlot) Snapshot() ([]byte, bool) { return nil, false }
-func (m *oneASlot) Restore([]byte) error     { return nil }
+func (m *oneRequestPerSlot) Abandon()                 {}
+func (m *oneRequestPerSlot) Snapshot() ([]byte, bool) { return nil, false }
+func (m *oneRequestPerSlot) Restore([]byte) error     { return nil }
 
-// TestLater: a request that must wait for the next slot keeps its turn, and is answered from there.
-func TestLater(t *testing.T) {
-	m := &oneASlot{}
+// TestDeferredRequestsKeepTheirOrder: a request that must wait for the next slot keeps its turn, and is answered from there.
+func TestDeferredRequestsKeepTheirOrder(t *testing.T) {
+	m := &oneRequestPerSlot{}
 	r := NewReplica[string, string](m, Config{BatchBytesMax: 1 << 10, BatchRequestsMax: 8, Exclusive: true})
 	r.Next(0)
 	r.Absent() // an empty log
@@ -45,9 +45,9 @@ func TestLater(t *testing.T) {
 			t.Fatalf("operation %d = %v of slot %d, want a create of slot %d", i, op.Kind, op.Slot, i+1)
 		}
 		r.Created(Created, nil)
-		answers := r.Responses()
-		if len(answers) != 1 || answers[0].Tag != q || answers[0].Result != q || answers[0].Err != nil {
-			t.Fatalf("after slot %d the answers are %+v, want %q alone", i+1, answers, q)
+		responses := r.Responses()
+		if len(responses) != 1 || responses[0].Tag != q || responses[0].Result != q || responses[0].Err != nil {
+			t.Fatalf("after slot %d the answers are %+v, want %q alone", i+1, responses, q)
 		}
 	}
 	if op := r.Next(9); op.Kind != OpNone {

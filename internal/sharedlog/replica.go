@@ -471,8 +471,8 @@ func (r *Replica[Q, R]) proposePrepared(at Position, requests []request[Q], prep
 		return
 	}
 	b := &Batch{Slot: at.Slot, Time: at.Time, Commands: make([]Command, 0, commandCount)}
-	for _, one := range prepared {
-		for _, command := range one.Commands {
+	for _, result := range prepared {
+		for _, command := range result.Commands {
 			b.Commands = append(b.Commands, Command{Data: command})
 		}
 	}

@@ -15,56 +15,56 @@ import (
 	"pgregory.net/rapid"
 )
 
-// chance is where a world's choices come from.
-type chance interface{ IntN(n int) int }
+// randomSource is where a world's choices come from.
+type randomSource interface{ IntN(n int) int }
 
-// live gives a world a life: requests, retries, faults and restarts, then rest, then judgement.
-func (w *world) live(c chance, steps int) error {
-	ids := 0
+// simulate gives a world a life: requests, retries, faults and restarts, then rest, then judgement.
+func (w *world) simulate(rng randomSource, steps int) error {
+	lastID := 0
 	for range steps {
-		w.now += int64(c.IntN(3)) - 1 // clocks go back, too
-		i := c.IntN(len(w.nodes))
-		if c.IntN(50) == 0 { // somebody's clock is ahead for a moment, and somebody sees to it
-			w.step(i, honest)
+		w.now += int64(rng.IntN(3)) - 1 // clocks go back, too
+		i := rng.IntN(len(w.nodes))
+		if rng.IntN(50) == 0 { // somebody's clock is ahead for a moment, and somebody sees to it
+			w.step(i, noFault)
 			w.now += 1000
-			w.step(i, honest)
+			w.step(i, noFault)
 			w.now -= 1000
 			w.nodes[i].replica.CorrectClock()
 		}
-		switch k := c.IntN(100); {
-		case k < 15:
-			ids++
-			w.ask(i, ids)
-		case k < 20:
-			w.ask(i, 0)
-		case k < 24 && ids > 0: // a client repeats its request, perhaps elsewhere
-			w.ask(i, 1+c.IntN(ids))
-		case k < 26:
-			w.restart(i, fate(c.IntN(int(fates))))
-		case k < 27:
+		switch percent := rng.IntN(100); {
+		case percent < 15:
+			lastID++
+			w.sendRequest(i, lastID)
+		case percent < 20:
+			w.sendRequest(i, 0)
+		case percent < 24 && lastID > 0: // a client repeats its request, perhaps elsewhere
+			w.sendRequest(i, 1+rng.IntN(lastID))
+		case percent < 26:
+			w.restart(i, engineFault(rng.IntN(int(faultCount))))
+		case percent < 27:
 			w.trim(i)
-		case k < 32 && len(w.late) > 0:
-			w.arrive(c.IntN(len(w.late)))
-		case k < 35:
-			w.readAside(i)
-		case k < 50:
-			w.step(i, fate(c.IntN(int(fates))))
+		case percent < 32 && len(w.delayed) > 0:
+			w.applyDelayed(rng.IntN(len(w.delayed)))
+		case percent < 35:
+			w.readDuringCreate(i)
+		case percent < 50:
+			w.step(i, engineFault(rng.IntN(int(faultCount))))
 		default:
-			w.step(i, honest)
+			w.step(i, noFault)
 		}
 	}
-	w.settle()
+	w.runUntilIdle()
 	return w.check()
 }
 
-func run(seed uint64, m mutant) (*world, error) {
-	c := rand.New(rand.NewPCG(seed, 0))
-	nodes := 1 + c.IntN(4)
+func runSeed(seed uint64, m mutant) (*world, error) {
+	rng := rand.New(rand.NewPCG(seed, 0))
+	nodes := 1 + rng.IntN(4)
 	if m != none {
 		nodes = 3
 	}
-	w := newWorld(nodes, m == none && c.IntN(2) == 0 || m == endIsEarly, m)
-	return w, w.live(c, 100+c.IntN(400))
+	w := newWorld(nodes, m == none && rng.IntN(2) == 0 || m == endIsEarly, m)
+	return w, w.simulate(rng, 100+rng.IntN(400))
 }
 
 // TestSimulation drives one to four replicas over an engine that loses calls and answers, applies creates late, refuses
@@ -72,30 +72,30 @@ func run(seed uint64, m mutant) (*world, error) {
 func TestSimulation(t *testing.T) {
 	seeds := testsize.Seeds(t, 20, math.MaxInt)
 	first, n := seeds[0], 15*uint64(len(seeds))
-	var met [sharedlog.Applied + 1]int
+	var outcomeCounts [sharedlog.Applied + 1]int
 	corrected := 0
 	for seed := first; seed < first+n; seed++ {
-		w, err := run(seed, none)
+		w, err := runSeed(seed, none)
 		if err != nil {
 			t.Fatalf("%v\nreplay: DONGNE_SEED=%d go test -run TestSimulation ./internal/sharedlog", err, seed)
 		}
-		for _, t := range w.tries {
-			met[t.outcome]++
+		for _, call := range w.calls {
+			outcomeCounts[call.outcome]++
 		}
 		corrected += len(w.nodes[0].replica.Clock())
 	}
-	t.Logf("%d seeds: %d requests applied, %d refused, %d unknown; %d corrections of the clock", n, met[sharedlog.Applied], met[sharedlog.NotApplied],
-		met[sharedlog.Unknown], corrected)
-	if n >= 100 && (met[sharedlog.Applied] < int(n) || met[sharedlog.NotApplied] == 0 || met[sharedlog.Unknown] == 0 || corrected == 0) {
-		t.Errorf("the simulation does not reach every outcome: %v", met)
+	t.Logf("%d seeds: %d requests applied, %d refused, %d unknown; %d corrections of the clock", n, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
+		outcomeCounts[sharedlog.Unknown], corrected)
+	if n >= 100 && (outcomeCounts[sharedlog.Applied] < int(n) || outcomeCounts[sharedlog.NotApplied] == 0 || outcomeCounts[sharedlog.Unknown] == 0 || corrected == 0) {
+		t.Errorf("the simulation does not reach every outcome: %v", outcomeCounts)
 	}
 }
 
 // The same seed gives the same history, to the byte.
-func TestSimulationRepeats(t *testing.T) {
+func TestSimulationIsDeterministic(t *testing.T) {
 	for seed := range uint64(20) {
-		a, errA := run(seed, none)
-		b, errB := run(seed, none)
+		a, errA := runSeed(seed, none)
+		b, errB := runSeed(seed, none)
 		if diff := cmp.Diff(a.slots, b.slots); diff != "" || errors.Join(errA, errB) != nil {
 			t.Fatalf("seed %d: two runs differ: %v %v\n%s", seed, errA, errB, diff)
 		}
@@ -103,8 +103,8 @@ func TestSimulationRepeats(t *testing.T) {
 }
 
 // Every mutant is caught within a few seeds, or the checks are worth nothing.
-func TestSimulationCatches(t *testing.T) {
-	for m := none + 1; m < mutants; m++ {
+func TestSimulationCatchesMutants(t *testing.T) {
+	for m := none + 1; m < mutantCount; m++ {
 		t.Run(mutantNames[m], func(t *testing.T) {
 			for seed := range uint64(300) {
 				if err := runMutant(seed, m); err != nil {
@@ -124,7 +124,7 @@ func runMutant(seed uint64, m mutant) (err error) {
 			err = fmt.Errorf("panic: %v", p)
 		}
 	}()
-	_, err = run(seed, m)
+	_, err = runSeed(seed, m)
 	return err
 }
 
@@ -133,38 +133,41 @@ func TestStateMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.Bool().Draw(t, "current"), none)
 		node := rapid.IntRange(0, len(w.nodes)-1)
-		anyFate := rapid.Map(rapid.IntRange(0, int(fates)-1), func(i int) fate { return fate(i) })
-		ids := 0
+		anyFault := rapid.Map(rapid.IntRange(0, int(faultCount)-1), func(i int) engineFault { return engineFault(i) })
+		lastID := 0
 		t.Repeat(map[string]func(*rapid.T){
-			"ask":     func(t *rapid.T) { ids++; w.ask(node.Draw(t, "node"), ids) },
-			"again":   func(t *rapid.T) { w.ask(node.Draw(t, "node"), rapid.IntRange(1, ids+1).Draw(t, "id")); ids++ },
-			"fresh":   func(t *rapid.T) { w.ask(node.Draw(t, "node"), 0) },
-			"step":    func(t *rapid.T) { w.step(node.Draw(t, "node"), anyFate.Draw(t, "fate")) },
-			"work":    func(t *rapid.T) { w.step(node.Draw(t, "node"), honest) },
-			"restart": func(t *rapid.T) { w.restart(node.Draw(t, "node"), anyFate.Draw(t, "fate")) },
-			"aside":   func(t *rapid.T) { w.readAside(node.Draw(t, "node")) },
+			"ask": func(t *rapid.T) { lastID++; w.sendRequest(node.Draw(t, "node"), lastID) },
+			"again": func(t *rapid.T) {
+				w.sendRequest(node.Draw(t, "node"), rapid.IntRange(1, lastID+1).Draw(t, "id"))
+				lastID++
+			},
+			"fresh":   func(t *rapid.T) { w.sendRequest(node.Draw(t, "node"), 0) },
+			"step":    func(t *rapid.T) { w.step(node.Draw(t, "node"), anyFault.Draw(t, "fate")) },
+			"work":    func(t *rapid.T) { w.step(node.Draw(t, "node"), noFault) },
+			"restart": func(t *rapid.T) { w.restart(node.Draw(t, "node"), anyFault.Draw(t, "fate")) },
+			"aside":   func(t *rapid.T) { w.readDuringCreate(node.Draw(t, "node")) },
 			"trim":    func(t *rapid.T) { w.trim(node.Draw(t, "node")) },
 			"arrive": func(t *rapid.T) {
-				if len(w.late) > 0 {
-					w.arrive(rapid.IntRange(0, len(w.late)-1).Draw(t, "late"))
+				if len(w.delayed) > 0 {
+					w.applyDelayed(rapid.IntRange(0, len(w.delayed)-1).Draw(t, "late"))
 				}
 			},
 			"": func(t *rapid.T) {
 				w.now++
-				if w.fault != "" {
-					t.Fatal(w.fault)
+				if w.violation != "" {
+					t.Fatal(w.violation)
 				}
 			},
 		})
-		w.settle()
+		w.runUntilIdle()
 		testcheck.NoError(t, w.check())
 	})
 }
 
-// script feeds a single replica by hand.
-func script(exclusive bool, bytesMax int) (*sharedlog.Replica[int, int], *set) {
-	m := newSet()
-	r := sharedlog.NewReplica(m, sharedlog.Config{Writer: sharedlog.Writer{1}, BatchBytesMax: bytesMax, BatchRequestsMax: 100, Exclusive: exclusive})
+// newScriptedReplica feeds a single replica by hand.
+func newScriptedReplica(exclusive bool, maxBatchBytes int) (*sharedlog.Replica[int, int], *idSet) {
+	m := newIDSet()
+	r := sharedlog.NewReplica(m, sharedlog.Config{Writer: sharedlog.Writer{1}, BatchBytesMax: maxBatchBytes, BatchRequestsMax: 100, Exclusive: exclusive})
 	r.Next(0)
 	r.Absent()
 	return r, m
@@ -179,13 +182,13 @@ func wantResponses(t *testing.T, got []sharedlog.Response[int], want ...sharedlo
 	}
 }
 
-func failed(tag string, o sharedlog.Outcome, err error) sharedlog.Response[int] {
+func failedResponse(tag string, o sharedlog.Outcome, err error) sharedlog.Response[int] {
 	return sharedlog.Response[int]{Tag: tag, Err: &sharedlog.Error{Outcome: o, Err: err}}
 }
 
 // A refusal after a lost answer proves nothing: the first try may have landed.
-func TestRefusalAfterUnknownIsNotBelieved(t *testing.T) {
-	r, _ := script(false, 1000)
+func TestRejectedRetryDoesNotFailRequest(t *testing.T) {
+	r, _ := newScriptedReplica(false, 1000)
 	r.Enqueue("a", 1)
 	first := r.Next(1)
 	r.Created(sharedlog.Unknown, errors.New("lost"))
@@ -204,7 +207,7 @@ func TestRefusalAfterUnknownIsNotBelieved(t *testing.T) {
 
 // A request larger than a batch is refused alone; the others share as many batches as they need.
 func TestBatchBytesMax(t *testing.T) {
-	r, m := script(true, 80+2*3)
+	r, m := newScriptedReplica(true, 80+2*3)
 	for i := range 5 {
 		r.Enqueue(i, 100_000+3*i+1) // a length byte and three bytes of varint: one to a batch
 	}
@@ -227,13 +230,13 @@ func TestBatchBytesMax(t *testing.T) {
 	for op := r.Next(1); op.Kind != sharedlog.OpNone; op = r.Next(1) {
 		r.Created(sharedlog.Created, nil)
 	}
-	wantResponses(t, r.Responses(), failed("too large", sharedlog.NotApplied, sharedlog.ErrTooLarge),
+	wantResponses(t, r.Responses(), failedResponse("too large", sharedlog.NotApplied, sharedlog.ErrTooLarge),
 		sharedlog.Response[int]{Tag: "b", Result: 8})
 }
 
 // A full disk refuses what writes, and only that.
-func TestFullRefusesWritesAlone(t *testing.T) {
-	r, _ := script(true, 1000)
+func TestFullStoreRejectsOnlyWrites(t *testing.T) {
+	r, _ := newScriptedReplica(true, 1000)
 	r.Enqueue("a", 1)
 	r.Next(1)
 	r.Created(sharedlog.Created, nil)
@@ -247,13 +250,13 @@ func TestFullRefusesWritesAlone(t *testing.T) {
 	if op := r.Next(3); op.Kind != sharedlog.OpNone {
 		t.Fatalf("op %v, want none", op)
 	}
-	wantResponses(t, r.Responses(), failed("write", sharedlog.NotApplied, sharedlog.ErrFull),
+	wantResponses(t, r.Responses(), failedResponse("write", sharedlog.NotApplied, sharedlog.ErrFull),
 		sharedlog.Response[int]{Tag: "read", Result: 1}, sharedlog.Response[int]{Tag: "fresh"})
 }
 
 // In a shared log a request without commands is answered when a slot proves that memory was up to date.
 func TestDoneNeedsASlotWhenShared(t *testing.T) {
-	r, _ := script(false, 1000)
+	r, _ := newScriptedReplica(false, 1000)
 	r.EnqueueFresh("fresh")
 	op := r.Next(1)
 	if op.Kind != sharedlog.OpCreate {
@@ -266,7 +269,7 @@ func TestDoneNeedsASlotWhenShared(t *testing.T) {
 
 // Where reads are linearizable, they need no slot: only a look whether there is a new one, which begins after they were asked.
 func TestReadsWriteNothing(t *testing.T) {
-	m := newSet()
+	m := newIDSet()
 	r := sharedlog.NewReplica(m, sharedlog.Config{Writer: sharedlog.Writer{1}, BatchBytesMax: 1000, BatchRequestsMax: 100, Linearizable: true})
 	r.Next(0)
 	r.EnqueueFresh("early")
@@ -290,31 +293,31 @@ func TestReadsWriteNothing(t *testing.T) {
 	r.Enqueue("new", 8)
 	r.Next(2)
 	r.Created(sharedlog.NotApplied, sharedlog.ErrFull) // which stops no reader
-	wantResponses(t, r.Responses(), failed("new", sharedlog.NotApplied, sharedlog.ErrFull))
+	wantResponses(t, r.Responses(), failedResponse("new", sharedlog.NotApplied, sharedlog.ErrFull))
 	r.Next(2)
 	r.Absent()
 	wantResponses(t, r.Responses(), sharedlog.Response[int]{Tag: "fresh"})
 }
 
 // Stopping tells what is known: the batch under way is unknown, what waits was not applied.
-func TestStop(t *testing.T) {
+func TestStopReportsOutcomes(t *testing.T) {
 	cause := errors.New("disk died")
-	r, _ := script(true, 1000)
+	r, _ := newScriptedReplica(true, 1000)
 	r.Enqueue("under way", 1)
 	r.Next(1)
 	r.Enqueue("waiting", 2)
 	r.Created(sharedlog.Unknown, cause)
 	r.Stop(cause)
 	r.Enqueue("afterwards", 3)
-	wantResponses(t, r.Responses(), failed("under way", sharedlog.Unknown, cause),
-		failed("waiting", sharedlog.NotApplied, cause), failed("afterwards", sharedlog.NotApplied, cause))
+	wantResponses(t, r.Responses(), failedResponse("under way", sharedlog.Unknown, cause),
+		failedResponse("waiting", sharedlog.NotApplied, cause), failedResponse("afterwards", sharedlog.NotApplied, cause))
 	if op := r.Next(2); op.Kind != sharedlog.OpNone {
 		t.Fatalf("op %v after Stop", op)
 	}
 }
 
 // A slot that does not follow from the one before it stops the replica.
-func TestGotVerifies(t *testing.T) {
+func TestGotRejectsInconsistentSlot(t *testing.T) {
 	good := func() *sharedlog.Batch {
 		return &sharedlog.Batch{Slot: 1, Time: 5, Writer: sharedlog.Writer{9}, N: 1}
 	}
@@ -323,7 +326,7 @@ func TestGotVerifies(t *testing.T) {
 		"slot":  func(b *sharedlog.Batch) { b.Slot = 2 },
 		"chain": func(b *sharedlog.Batch) { b.Prev[0] = 1 },
 	} {
-		r, _ := script(false, 1000)
+		r, _ := newScriptedReplica(false, 1000)
 		r.Catchup()
 		r.Next(1)
 		b := good()

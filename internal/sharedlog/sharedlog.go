@@ -129,12 +129,12 @@ type UnreadableError struct {
 
 // Error names the slot, and says what to do.
 func (e *UnreadableError) Error() string {
-	what := "slot"
+	subject := "slot"
 	if e.Snapshot {
-		what = "the snapshot at slot"
+		subject = "the snapshot at slot"
 	}
 	return fmt.Sprintf("cannot read %s %d: %v; if a newer version wrote it, upgrade this process",
-		what, e.Slot, e.Err)
+		subject, e.Slot, e.Err)
 }
 
 // Unwrap returns the cause and ErrStopped.

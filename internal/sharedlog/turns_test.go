@@ -36,13 +36,13 @@ const (
 // distances to the store, and different loads.
 type contest struct {
 	*world
-	unfairness unfairness
-	random     *rand.Rand
-	clock      time.Duration
-	events     []event // sorted by time
-	request    sharedlog.TurnRequest
-	askedAt    map[*try]uint64 // the last slot when a waiting request arrived
-	longest    uint64          // the most slots that a request has waited
+	unfairness   unfairness
+	rng          *rand.Rand
+	clock        time.Duration
+	events       []event // sorted by time
+	request      sharedlog.TurnRequest
+	arrivalSlots map[*clientCall]uint64 // the last slot when a waiting request arrived
+	longestWait  uint64                 // the most slots that a request has waited
 }
 
 type event struct {
@@ -59,7 +59,7 @@ type contestant struct {
 	busy      bool
 }
 
-func (c *contest) after(d time.Duration, run func()) {
+func (c *contest) schedule(d time.Duration, run func()) {
 	e := event{c.clock + d, run}
 	i := slices.IndexFunc(c.events, func(other event) bool { return other.at > e.at })
 	if i < 0 {
@@ -68,12 +68,12 @@ func (c *contest) after(d time.Duration, run func()) {
 	c.events = slices.Insert(c.events, i, e)
 }
 
-// call runs atStore after half a round trip, and atNode after the other half.
-func (c *contest) call(n *contestant, atStore, atNode func()) {
-	oneWay := n.roundTrip/2 + time.Duration(c.random.Int64N(int64(n.roundTrip/10)))
-	c.after(oneWay, func() {
+// simulateRoundTrip runs atStore after half a round trip, and atNode after the other half.
+func (c *contest) simulateRoundTrip(n *contestant, atStore, atNode func()) {
+	oneWay := n.roundTrip/2 + time.Duration(c.rng.Int64N(int64(n.roundTrip/10)))
+	c.schedule(oneWay, func() {
 		atStore()
-		c.after(oneWay, atNode)
+		c.schedule(oneWay, atNode)
 	})
 }
 
@@ -82,16 +82,16 @@ func (c *contest) sendRequests(i int, n *contestant, interval time.Duration) {
 	if c.clock > contestDuration {
 		return
 	}
-	id := len(c.tries) + 1
-	if c.random.IntN(4) == 0 {
+	id := len(c.calls) + 1
+	if c.rng.IntN(4) == 0 {
 		id = 0
 	}
-	c.ask(i, id)
-	c.askedAt[c.tries[len(c.tries)-1]] = c.lastSlot()
+	c.sendRequest(i, id)
+	c.arrivalSlots[c.calls[len(c.calls)-1]] = c.lastSlot()
 	if !n.busy {
 		c.drive(n)
 	}
-	c.after(interval, func() { c.sendRequests(i, n, interval) })
+	c.schedule(interval, func() { c.sendRequests(i, n, interval) })
 }
 
 // drive starts a node's next operation.
@@ -114,11 +114,11 @@ func (c *contest) drive(n *contestant) {
 
 func (c *contest) recordWaits(n *contestant) {
 	c.steps++
-	c.collect(n.node)
-	for t, slot := range c.askedAt {
-		c.longest = max(c.longest, c.lastSlot()-slot)
-		if t.ended != 0 {
-			delete(c.askedAt, t)
+	c.collectResponses(n.node)
+	for call, slot := range c.arrivalSlots {
+		c.longestWait = max(c.longestWait, c.lastSlot()-slot)
+		if call.endStep != 0 {
+			delete(c.arrivalSlots, call)
 		}
 	}
 }
@@ -126,16 +126,16 @@ func (c *contest) recordWaits(n *contestant) {
 func (c *contest) create(n *contestant, op sharedlog.Op) {
 	start := c.clock
 	var outcome sharedlog.Outcome
-	c.call(n, func() { outcome = c.put(op) }, func() {
+	c.simulateRoundTrip(n, func() { outcome = c.put(op) }, func() {
 		n.replica.Created(outcome, nil)
 		if outcome == sharedlog.Taken {
 			request, due := n.turns.RecordLoss(c.clock, op.Slot)
 			if due && c.unfairness != neverRequests {
-				c.call(n, func() { c.request = request }, func() {})
+				c.simulateRoundTrip(n, func() { c.request = request }, func() {})
 			}
 		} else if n.turns.RecordWin(start, c.clock, op.Slot) {
 			var request sharedlog.TurnRequest
-			c.call(n, func() { request = c.request }, func() { n.turns.Grant(c.clock, request) })
+			c.simulateRoundTrip(n, func() { request = c.request }, func() { n.turns.Grant(c.clock, request) })
 		}
 		c.drive(n)
 	})
@@ -147,7 +147,7 @@ func (c *contest) get(n *contestant, op sharedlog.Op) {
 		if op.Slot > n.fetched {
 			n.replica.Absent()
 		} else if err := n.replica.Got(c.slots[op.Slot]); err != nil {
-			c.found("slot %d: %v", op.Slot, err)
+			c.reportViolation("slot %d: %v", op.Slot, err)
 		} else {
 			n.turns.RecordSlot(c.clock, op.Slot, n.replica.LastWriter())
 		}
@@ -158,7 +158,7 @@ func (c *contest) get(n *contestant, op sharedlog.Op) {
 		return
 	}
 	enqueued := n.replica.Enqueued()
-	c.call(n, func() { n.fetched = c.lastSlot() }, func() {
+	c.simulateRoundTrip(n, func() { n.fetched = c.lastSlot() }, func() {
 		n.replica.SawEnd(n.fetched, enqueued)
 		report()
 	})
@@ -166,21 +166,21 @@ func (c *contest) get(n *contestant, op sharedlog.Op) {
 
 // runContest runs two to four nodes. The first is always busy, and the others join later.
 func runContest(seed uint64, u unfairness) (longestWait uint64, err error) {
-	random := rand.New(rand.NewPCG(seed, 0))
-	c := &contest{unfairness: u, random: random, askedAt: map[*try]uint64{}}
-	c.world = newWorld(2+random.IntN(3), true, none)
+	rng := rand.New(rand.NewPCG(seed, 0))
+	c := &contest{unfairness: u, rng: rng, arrivalSlots: map[*clientCall]uint64{}}
+	c.world = newWorld(2+rng.IntN(3), true, none)
 	for i, node := range c.nodes {
 		writer := sharedlog.Writer{byte(i + 1)}
 		node.replica = sharedlog.NewReplica(node.machine, sharedlog.Config{
 			Writer: writer, BatchBytesMax: 1 << 20, BatchRequestsMax: 1024, Linearizable: true,
 		})
 		n := &contestant{node: node, turns: sharedlog.NewTurns(writer)}
-		n.roundTrip = minRoundTrip + time.Duration(random.Int64N(int64(maxRoundTrip-minRoundTrip)))
+		n.roundTrip = minRoundTrip + time.Duration(rng.Int64N(int64(maxRoundTrip-minRoundTrip)))
 		interval := n.roundTrip / 4
 		if i > 0 {
-			interval <<= random.IntN(8)
+			interval <<= rng.IntN(8)
 		}
-		c.after(time.Duration(i)*200*time.Millisecond, func() { c.sendRequests(i, n, interval) })
+		c.schedule(time.Duration(i)*200*time.Millisecond, func() { c.sendRequests(i, n, interval) })
 	}
 	for len(c.events) > 0 {
 		next := c.events[0]
@@ -188,11 +188,11 @@ func runContest(seed uint64, u unfairness) (longestWait uint64, err error) {
 		c.clock = next.at
 		next.run()
 	}
-	if c.longest > maxWaitSlots {
-		return c.longest, fmt.Errorf("a request waited for %d slots, want at most %d", c.longest, maxWaitSlots)
+	if c.longestWait > maxWaitSlots {
+		return c.longestWait, fmt.Errorf("a request waited for %d slots, want at most %d", c.longestWait, maxWaitSlots)
 	}
-	c.settle()
-	return c.longest, c.check()
+	c.runUntilIdle()
+	return c.longestWait, c.check()
 }
 
 // TestSimulationIsFair checks that every write and every fresh read completes within a bounded

@@ -11,86 +11,86 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// set is the machine under test: it keeps the ids it was asked for in the order in which they were applied, each once.
+// idSet is the machine under test: it keeps the ids it was asked for in the order in which they were applied, each once.
 // Its answer is the place of an id, from 1.
-type set struct {
+type idSet struct {
 	ids      []int
-	place    map[int]int
+	position map[int]int
 	prepared int // commands prepared but neither applied nor abandoned
 	times    []int64
 }
 
-func newSet() *set { return &set{place: map[int]int{}} }
+func newIDSet() *idSet { return &idSet{position: map[int]int{}} }
 
-func (m *set) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepared[int] {
+func (m *idSet) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepared[int] {
 	if m.prepared != 0 {
 		panic("Prepare after Prepare")
 	}
 	var prepared []sharedlog.Prepared[int]
-	ahead := map[int]bool{}
+	pending := map[int]bool{}
 	for _, id := range requests {
-		if place, ok := m.place[id]; ok {
-			prepared = append(prepared, sharedlog.Prepared[int]{Done: true, Result: place})
+		if position, ok := m.position[id]; ok {
+			prepared = append(prepared, sharedlog.Prepared[int]{Done: true, Result: position})
 			continue
 		}
 		commands := [][]byte{binary.AppendVarint(nil, int64(id))}
-		if id%3 == 0 && !ahead[id] { // a request of two commands: an answer must be that of the last
+		if id%3 == 0 && !pending[id] { // a request of two commands: an answer must be that of the last
 			commands = append([][]byte{binary.AppendVarint(nil, int64(-id))}, commands...)
 		}
-		ahead[id] = true
+		pending[id] = true
 		m.prepared += len(commands)
 		prepared = append(prepared, sharedlog.Prepared[int]{Commands: commands})
 	}
 	return prepared
 }
 
-func (m *set) Apply(b *sharedlog.Batch) []int {
+func (m *idSet) Apply(b *sharedlog.Batch) []int {
 	m.prepared = 0
 	m.times = append(m.times, b.Time)
-	var places []int
+	var positions []int
 	for _, c := range b.Commands {
 		id, n := binary.Varint(c.Data)
 		if n != len(c.Data) {
 			panic("not our command")
 		}
-		if _, ok := m.place[int(id)]; !ok {
+		if _, ok := m.position[int(id)]; !ok {
 			m.ids = append(m.ids, int(id))
-			m.place[int(id)] = len(m.ids)
+			m.position[int(id)] = len(m.ids)
 		}
-		places = append(places, m.place[int(id)])
+		positions = append(positions, m.position[int(id)])
 	}
-	return places
+	return positions
 }
 
-func (m *set) Abandon() { m.prepared = 0 }
+func (m *idSet) Abandon() { m.prepared = 0 }
 
-func (m *set) Snapshot() ([]byte, bool) {
+func (m *idSet) Snapshot() ([]byte, bool) {
 	state, err := json.Marshal(m.ids)
 	return state, err == nil
 }
 
-func (m *set) Restore(state []byte) error {
-	*m = *newSet()
+func (m *idSet) Restore(state []byte) error {
+	*m = *newIDSet()
 	if err := json.Unmarshal(state, &m.ids); err != nil {
 		return err
 	}
 	for i, id := range m.ids {
-		m.place[id] = i + 1
+		m.position[id] = i + 1
 	}
 	return nil
 }
 
-// fate is what the engine does to one operation.
-type fate int
+// engineFault is what the engine does to one operation.
+type engineFault int
 
 const (
-	honest     fate = iota
-	lostAnswer      // it happens, the answer is lost
-	lostCall        // it does not happen, nobody knows
-	late            // a create happens at some later time, nobody knows
-	full            // a create is refused for want of space
-	stale           // a get finds nothing, though there may be something
-	fates
+	noFault       engineFault = iota
+	lostResponse              // it happens, the answer is lost
+	lostRequest               // it does not happen, nobody knows
+	delayedCreate             // a create happens at some later time, nobody knows
+	storeFull                 // a create is refused for want of space
+	staleRead                 // a get finds nothing, though there may be something
+	faultCount
 )
 
 // mutant is something wrong on purpose, which the checks must catch.
@@ -101,61 +101,61 @@ const (
 	engineOverwrites         // create replaces what stands in the slot
 	engineLosesSlot          // a created slot is not there
 	unknownIsCreated         // the driver takes a lost answer for success
-	unknownIsRefused         // the driver takes a lost answer for a refusal
+	unknownIsRejected        // the driver takes a lost answer for a refusal
 	sharedIsExclusive        // the replica believes that no one else writes
 	sameWriter               // two replicas share an identity
 	trimDeletes              // trimming deletes slots without a floor
 	staleIsFresh             // the replica believes that reads are linearizable
 	endIsEarly               // the engine reports a slot as the last one although more exist
-	mutants
+	mutantCount
 )
 
-var mutantNames = [mutants]string{
+var mutantNames = [mutantCount]string{
 	"none", "engine overwrites", "engine loses a slot", "unknown is created", "unknown is refused", "shared is exclusive",
 	"same writer", "trim deletes", "stale is fresh", "end is early",
 }
 
 // world is several replicas over one engine. Nothing in it happens by itself.
 type world struct {
-	mutant    mutant
-	exclusive bool
-	current   bool // reads are never stale
-	slots     map[uint64][]byte
-	floor     uint64
-	snapshot  *sharedlog.Snapshot
-	late      []sharedlog.Op
-	nodes     []*node
-	now       int64
-	starts    byte // writers given out
-	steps     int
-	tries     []*try
-	fault     string // the first thing that a step found wrong
+	mutant       mutant
+	exclusive    bool
+	linearizable bool // reads are never stale
+	slots        map[uint64][]byte
+	floor        uint64
+	snapshot     *sharedlog.Snapshot
+	delayed      []sharedlog.Op
+	nodes        []*node
+	now          int64
+	starts       byte // writers given out
+	steps        int
+	calls        []*clientCall
+	violation    string // the first thing that a step found wrong
 }
 
 // node is one replica and its driver.
 type node struct {
 	replica  *sharedlog.Replica[int, int]
-	machine  *set
+	machine  *idSet
 	op       sharedlog.Op // under way
 	enqueued uint64       // Replica.Enqueued when op started
 }
 
-// try is one request, at one replica.
-type try struct {
-	node         *node
-	id           int // 0: a fresh read
-	asked, ended int // steps; ended 0 while open
-	outcome      sharedlog.Outcome
-	place        int
-	seen         int // of a fresh read: places in memory when it was answered
+// clientCall is one request, at one replica.
+type clientCall struct {
+	node               *node
+	id                 int // 0: a fresh read
+	startStep, endStep int // steps; ended 0 while open
+	outcome            sharedlog.Outcome
+	position           int
+	idsSeen            int // of a fresh read: places in memory when it was answered
 }
 
 const worldBatchRequests = 4
 
 // newWorld has a number of replicas before slot 1. A single one has the engine for itself; otherwise current says that its reads
 // are linearizable.
-func newWorld(nodes int, current bool, m mutant) *world {
-	w := &world{mutant: m, exclusive: nodes == 1 || m == sharedIsExclusive, current: current || nodes == 1, slots: map[uint64][]byte{}, floor: 1, steps: 1}
+func newWorld(nodes int, linearizable bool, m mutant) *world {
+	w := &world{mutant: m, exclusive: nodes == 1 || m == sharedIsExclusive, linearizable: linearizable || nodes == 1, slots: map[uint64][]byte{}, floor: 1, steps: 1}
 	for range nodes {
 		w.nodes = append(w.nodes, &node{})
 		w.start(len(w.nodes) - 1)
@@ -164,7 +164,7 @@ func newWorld(nodes int, current bool, m mutant) *world {
 }
 
 // restart kills node i, a create that was under way meeting its fate, and starts it anew.
-func (w *world) restart(i int, f fate) {
+func (w *world) restart(i int, f engineFault) {
 	if op := w.nodes[i].op; op.Kind == sharedlog.OpCreate {
 		w.create(op, f)
 	}
@@ -173,9 +173,9 @@ func (w *world) restart(i int, f fate) {
 
 // start starts node i with nothing but the log. The open requests of the one before it end unknown.
 func (w *world) start(i int) {
-	for _, t := range w.tries {
-		if t.node == w.nodes[i] && t.ended == 0 {
-			t.ended, t.outcome = w.steps, sharedlog.Unknown
+	for _, call := range w.calls {
+		if call.node == w.nodes[i] && call.endStep == 0 {
+			call.endStep, call.outcome = w.steps, sharedlog.Unknown
 		}
 	}
 	w.starts++
@@ -183,32 +183,32 @@ func (w *world) start(i int) {
 	if w.mutant == sameWriter {
 		writer = sharedlog.Writer{1}
 	}
-	m := newSet()
+	m := newIDSet()
 	w.nodes[i] = &node{machine: m, replica: sharedlog.NewReplica(m, sharedlog.Config{
 		Writer: writer, BatchBytesMax: 1 << 10, BatchRequestsMax: worldBatchRequests, Exclusive: w.exclusive,
-		Linearizable: w.current || w.mutant == staleIsFresh,
+		Linearizable: w.linearizable || w.mutant == staleIsFresh,
 	})}
 }
 
-func (w *world) ask(i, id int) {
+func (w *world) sendRequest(i, id int) {
 	w.steps++
-	t := &try{node: w.nodes[i], id: id, asked: w.steps}
-	w.tries = append(w.tries, t)
+	call := &clientCall{node: w.nodes[i], id: id, startStep: w.steps}
+	w.calls = append(w.calls, call)
 	if id == 0 {
-		t.node.replica.EnqueueFresh(t)
+		call.node.replica.EnqueueFresh(call)
 	} else {
-		t.node.replica.Enqueue(t, id)
+		call.node.replica.Enqueue(call, id)
 	}
 }
 
 // step lets node i begin an operation, or ends the one that is under way with a fate. It says whether anything happened.
-func (w *world) step(i int, f fate) bool {
+func (w *world) step(i int, f engineFault) bool {
 	w.steps++
 	n := w.nodes[i]
 	if n.op.Kind == sharedlog.OpNone {
 		n.op = n.replica.Next(w.now)
 		n.enqueued = n.replica.Enqueued()
-		w.collect(n)
+		w.collectResponses(n)
 		return n.op.Kind != sharedlog.OpNone
 	}
 	op := n.op
@@ -218,31 +218,31 @@ func (w *world) step(i int, f fate) bool {
 	} else {
 		w.get(n, op, f)
 	}
-	w.collect(n)
+	w.collectResponses(n)
 	return true
 }
 
-func (w *world) create(op sharedlog.Op, f fate) (sharedlog.Outcome, error) {
+func (w *world) create(op sharedlog.Op, f engineFault) (sharedlog.Outcome, error) {
 	lost := errors.New("connection lost")
 	unknown := sharedlog.Unknown
 	switch w.mutant {
 	case unknownIsCreated:
 		unknown = sharedlog.Created
-	case unknownIsRefused:
+	case unknownIsRejected:
 		unknown = sharedlog.NotApplied
 	}
 	switch f {
-	case lostAnswer:
+	case lostResponse:
 		w.put(op)
 		return unknown, lost
-	case lostCall:
+	case lostRequest:
 		return unknown, lost
-	case late:
+	case delayedCreate:
 		if len(w.nodes) > 1 { // with one process, nothing is under way once it is known to have ended
-			w.late = append(w.late, op)
+			w.delayed = append(w.delayed, op)
 		}
 		return unknown, lost
-	case full:
+	case storeFull:
 		return sharedlog.NotApplied, sharedlog.ErrFull
 	}
 	return w.put(op), nil
@@ -261,48 +261,48 @@ func (w *world) put(op sharedlog.Op) sharedlog.Outcome {
 	return sharedlog.Created
 }
 
-func (w *world) get(n *node, op sharedlog.Op, f fate) {
+func (w *world) get(n *node, op sharedlog.Op, f engineFault) {
 	data, ok := w.slots[op.Slot]
 	switch {
-	case f == lostAnswer || f == lostCall || f == late:
+	case f == lostResponse || f == lostRequest || f == delayedCreate:
 		n.replica.GetFailed()
-	case f == stale && !w.current, !ok && op.Slot >= w.floor:
+	case f == staleRead && !w.linearizable, !ok && op.Slot >= w.floor:
 		n.replica.Absent()
 	case !ok:
 		n.replica.GetFailed()
 		if err := n.replica.Install(w.snapshot); err != nil {
-			w.found("install at slot %d: %v", op.Slot, err)
+			w.reportViolation("install at slot %d: %v", op.Slot, err)
 		}
 	default:
 		switch {
 		case w.mutant == endIsEarly:
 			n.replica.SawEnd(op.Slot, n.enqueued)
-		case w.current && f == honest:
+		case w.linearizable && f == noFault:
 			n.replica.SawEnd(w.lastSlot(), n.enqueued)
 		}
 		if err := n.replica.Got(bytes.Clone(data)); err != nil {
-			w.found("slot %d: %v", op.Slot, err)
+			w.reportViolation("slot %d: %v", op.Slot, err)
 		}
 	}
 }
 
 func (w *world) lastSlot() uint64 { return w.floor - 1 + uint64(len(w.slots)) }
 
-// readAside completes the fresh reads of node i during a create, if the slot is still empty.
-func (w *world) readAside(i int) {
+// readDuringCreate completes the fresh reads of node i during a create, if the slot is still empty.
+func (w *world) readDuringCreate(i int) {
 	w.steps++
 	n := w.nodes[i]
-	if w.current && n.op.Kind == sharedlog.OpCreate && n.op.Slot > w.lastSlot() {
+	if w.linearizable && n.op.Kind == sharedlog.OpCreate && n.op.Slot > w.lastSlot() {
 		n.replica.SawEnd(n.op.Slot-1, n.replica.Enqueued())
-		w.collect(n)
+		w.collectResponses(n)
 	}
 }
 
-// arrive lets a late create happen.
-func (w *world) arrive(k int) {
+// applyDelayed lets a late create happen.
+func (w *world) applyDelayed(k int) {
 	w.steps++
-	w.put(w.late[k])
-	w.late = slices.Delete(w.late, k, k+1)
+	w.put(w.delayed[k])
+	w.delayed = slices.Delete(w.delayed, k, k+1)
 }
 
 // trim takes a snapshot of node i and removes the slots that it covers.
@@ -319,43 +319,43 @@ func (w *world) trim(i int) {
 	}
 }
 
-func (w *world) collect(n *node) {
-	for _, a := range n.replica.Responses() {
-		t := a.Tag.(*try)
-		if t.ended != 0 {
-			w.found("request %d answered twice", t.id)
+func (w *world) collectResponses(n *node) {
+	for _, response := range n.replica.Responses() {
+		call := response.Tag.(*clientCall)
+		if call.endStep != 0 {
+			w.reportViolation("request %d answered twice", call.id)
 		}
-		t.ended, t.outcome, t.place, t.seen = w.steps, sharedlog.OutcomeOf(a.Err), a.Result, len(n.machine.ids)
-		if t.id != 0 && a.Err == nil && n.machine.place[t.id] != t.place {
-			w.found("request %d answered with place %d, is at %d", t.id, t.place, n.machine.place[t.id])
+		call.endStep, call.outcome, call.position, call.idsSeen = w.steps, sharedlog.OutcomeOf(response.Err), response.Result, len(n.machine.ids)
+		if call.id != 0 && response.Err == nil && n.machine.position[call.id] != call.position {
+			w.reportViolation("request %d answered with place %d, is at %d", call.id, call.position, n.machine.position[call.id])
 		}
 	}
 }
 
-func (w *world) found(format string, args ...any) {
-	if w.fault == "" {
-		w.fault = fmt.Sprintf(format, args...)
+func (w *world) reportViolation(format string, args ...any) {
+	if w.violation == "" {
+		w.violation = fmt.Sprintf(format, args...)
 	}
 }
 
-// settle ends all faults and runs until nothing is left to do, which must take few steps.
-func (w *world) settle() {
-	for len(w.late) > 0 {
-		w.arrive(0)
+// runUntilIdle ends all faults and runs until nothing is left to do, which must take few steps.
+func (w *world) runUntilIdle() {
+	for len(w.delayed) > 0 {
+		w.applyDelayed(0)
 	}
 	for i := range w.nodes {
-		w.ask(i, 0)
+		w.sendRequest(i, 0)
 	}
 	for round := 0; ; round++ {
 		busy := false
 		for i := range w.nodes {
-			busy = w.step(i, honest) || busy
+			busy = w.step(i, noFault) || busy
 		}
 		if !busy {
 			break
 		}
-		if round > 100*len(w.nodes)*(len(w.slots)+len(w.tries)+10) {
-			w.found("does not come to rest")
+		if round > 100*len(w.nodes)*(len(w.slots)+len(w.calls)+10) {
+			w.reportViolation("does not come to rest")
 			return
 		}
 	}
@@ -363,15 +363,15 @@ func (w *world) settle() {
 		n.replica.Catchup()
 	}
 	for i := range w.nodes {
-		for w.step(i, honest) {
+		for w.step(i, noFault) {
 		}
 	}
 }
 
 // check returns the first thing wrong with the history, after settle.
 func (w *world) check() error {
-	if w.fault != "" {
-		return errors.New(w.fault)
+	if w.violation != "" {
+		return errors.New(w.violation)
 	}
 	ids := w.nodes[0].machine.ids
 	for i, n := range w.nodes {
@@ -385,22 +385,22 @@ func (w *world) check() error {
 			return fmt.Errorf("node %d: time went back: %v", i, n.machine.times)
 		}
 	}
-	return errors.Join(w.checkAnswers(ids), w.checkOrder(), w.checkChain())
+	return errors.Join(w.checkResponses(ids), w.checkOrder(), w.checkChain())
 }
 
-// checkAnswers compares every answer with the log: applied is in it at that place, not_applied is not.
-func (w *world) checkAnswers(ids []int) error {
+// checkResponses compares every answer with the log: applied is in it at that place, not_applied is not.
+func (w *world) checkResponses(ids []int) error {
 	possible := map[int]bool{}
-	for _, t := range w.tries {
+	for _, call := range w.calls {
 		switch {
-		case t.ended == 0:
-			return fmt.Errorf("request %d was never answered", t.id)
-		case t.id == 0 || t.outcome == sharedlog.NotApplied:
+		case call.endStep == 0:
+			return fmt.Errorf("request %d was never answered", call.id)
+		case call.id == 0 || call.outcome == sharedlog.NotApplied:
 			continue
-		case t.outcome == sharedlog.Applied && (t.place < 1 || t.place > len(ids) || ids[t.place-1] != t.id):
-			return fmt.Errorf("request %d was answered with place %d of %v", t.id, t.place, ids)
+		case call.outcome == sharedlog.Applied && (call.position < 1 || call.position > len(ids) || ids[call.position-1] != call.id):
+			return fmt.Errorf("request %d was answered with place %d of %v", call.id, call.position, ids)
 		}
-		possible[t.id] = true
+		possible[call.id] = true
 	}
 	seen := map[int]bool{}
 	for _, id := range ids {
@@ -421,25 +421,25 @@ func (w *world) checkAnswers(ids []int) error {
 // checkOrder verifies real time: what was answered before a request was asked stands before it in the log, unless that
 // request repeats an earlier one, and is seen by a fresh read.
 func (w *world) checkOrder() error {
-	first := map[int]int{} // id to when it was first asked
-	for _, t := range w.tries {
-		if at, ok := first[t.id]; !ok || t.asked < at {
-			first[t.id] = t.asked
+	firstStart := map[int]int{} // id to when it was first asked
+	for _, call := range w.calls {
+		if at, ok := firstStart[call.id]; !ok || call.startStep < at {
+			firstStart[call.id] = call.startStep
 		}
 	}
-	for _, late := range w.tries {
-		if late.outcome != sharedlog.Applied {
+	for _, later := range w.calls {
+		if later.outcome != sharedlog.Applied {
 			continue
 		}
-		for _, early := range w.tries {
-			if early.outcome != sharedlog.Applied || early.id == 0 || early.ended >= late.asked {
+		for _, earlier := range w.calls {
+			if earlier.outcome != sharedlog.Applied || earlier.id == 0 || earlier.endStep >= later.startStep {
 				continue
 			}
-			if late.id == 0 && late.seen < early.place {
-				return fmt.Errorf("a fresh read saw %d places, but %d was answered with place %d before", late.seen, early.id, early.place)
+			if later.id == 0 && later.idsSeen < earlier.position {
+				return fmt.Errorf("a fresh read saw %d places, but %d was answered with place %d before", later.idsSeen, earlier.id, earlier.position)
 			}
-			if late.id != 0 && early.ended < first[late.id] && late.place <= early.place {
-				return fmt.Errorf("%d has place %d, but %d was answered with place %d before it was asked", late.id, late.place, early.id, early.place)
+			if later.id != 0 && earlier.endStep < firstStart[later.id] && later.position <= earlier.position {
+				return fmt.Errorf("%d has place %d, but %d was answered with place %d before it was asked", later.id, later.position, earlier.id, earlier.position)
 			}
 		}
 	}
