@@ -45,8 +45,8 @@ func TestBatchRoundTrip(t *testing.T) {
 	})
 }
 
-// Whatever is decoded encodes to the same bytes: two different slots never read as the same batch, so the hash of the
-// bytes stands for the batch.
+// Any input that decodes is encoded to the same bytes again. Two different slots therefore never
+// decode to the same batch, and the hash of the bytes identifies the batch.
 func TestBatchIsCanonical(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := drawBatch(t).Encode()
@@ -80,7 +80,7 @@ func TestBatchIsCanonical(t *testing.T) {
 func TestBatchRejectsOverlongLength(t *testing.T) {
 	b := &sharedlog.Batch{Slot: 1, Commands: []sharedlog.Command{{Data: []byte("x")}}}
 	data := b.Encode()
-	long := append(bytes.Clone(data[:80]), 0x81, 0x00, 'x') // 1 in two bytes
+	long := append(bytes.Clone(data[:80]), 0x81, 0x00, 'x') // the length 1, encoded in two bytes
 	if _, err := sharedlog.DecodeBatch(long); !errors.Is(err, sharedlog.ErrDamaged) {
 		t.Fatalf("DecodeBatch of a length in two bytes: error %v, want ErrDamaged", err)
 	}
@@ -96,6 +96,8 @@ func TestDamagedSnapshotIsRejected(t *testing.T) {
 	checkDamageIsDetected(t, want)
 }
 
+// checkDamageIsDetected checks that a snapshot survives a round trip, and that DecodeSnapshot
+// rejects it if any bit is flipped or if it is truncated.
 func checkDamageIsDetected(t *testing.T, want *sharedlog.Snapshot) {
 	t.Helper()
 	data := want.Encode()

@@ -1,13 +1,14 @@
 package sharedlog
 
-// This file has the fresh reads of a Linearizable engine. They never join a batch, so they do not
-// wait for a write that keeps losing its slot or is stuck.
+// This file implements fresh reads for a Linearizable engine. They never join a batch, so they do
+// not wait for a write that keeps losing its slot or is stuck.
 //
 // Requests are numbered in the order of their arrival. A request is confirmed once the state includes
 // a slot that was the last one of the log at some moment after the request arrived. The state then
 // has every write that was acknowledged before the request, even if newer slots exist by now.
 
-// A logEnd records that slot was the last one at some moment after the request number had arrived.
+// A logEnd records that slot was the last one of the log at some moment after the request with this
+// number had arrived.
 type logEnd struct{ slot, number uint64 }
 
 // Enqueued returns the number of the newest request, for a later call of SawEnd.
@@ -27,12 +28,12 @@ func (r *Replica[Q, R]) SawEnd(slot, number uint64) {
 	case !r.config.Linearizable:
 	case slot <= r.last.Slot:
 		r.confirmRequests(number)
-	case r.end.slot <= r.last.Slot: // a pending end stays, so that the goal does not keep moving
+	case r.end.slot <= r.last.Slot: // do not replace a pending end, or the replica might never reach it
 		r.end = logEnd{slot, number}
 	}
 }
 
-// stopAtEnd ends the reading if the slot that was just applied is the one that SawEnd reported.
+// stopAtEnd stops reading if the slot that was just applied is the one that SawEnd reported.
 func (r *Replica[Q, R]) stopAtEnd() {
 	if r.last.Slot == r.end.slot {
 		r.mustRead = false

@@ -2,7 +2,7 @@ package sharedlog
 
 import "testing"
 
-// oneRequestPerSlot is a machine whose every request rests on the one before it.
+// oneRequestPerSlot is a machine in which every request depends on the previous one.
 type oneRequestPerSlot struct{ applied []string }
 
 func (m *oneRequestPerSlot) Prepare(_ Position, requests []string) []Prepared[string] {
@@ -29,7 +29,8 @@ func (m *oneRequestPerSlot) Abandon()                 {}
 func (m *oneRequestPerSlot) Snapshot() ([]byte, bool) { return nil, false }
 func (m *oneRequestPerSlot) Restore([]byte) error     { return nil }
 
-// TestDeferredRequestsKeepTheirOrder: a request that must wait for the next slot keeps its turn, and is answered from there.
+// A request that is deferred with Later keeps its place in the queue, and completes with a later
+// slot.
 func TestDeferredRequestsKeepTheirOrder(t *testing.T) {
 	m := &oneRequestPerSlot{}
 	r := NewReplica[string, string](m, Config{BatchBytesMax: 1 << 10, BatchRequestsMax: 8, Exclusive: true})

@@ -69,7 +69,7 @@ type Replica[Q, R any] struct {
 	machine StateMachine[Q, R]
 	config  Config
 
-	// These describe the log as of the last applied slot.
+	// These fields describe the log as of the last applied slot.
 	last       Position
 	lastHash   Hash
 	lastWriter Writer
@@ -79,17 +79,17 @@ type Replica[Q, R any] struct {
 	proposal  *proposal[Q, R] // nil if there is none
 	responses []Response[R]
 
-	// fresh.go
+	// These fields track fresh reads; see fresh.go.
 	reads     []request[Q] // the fresh reads, if the engine is Linearizable
 	enqueued  uint64       // the number of the newest request
 	confirmed uint64       // the number of the newest confirmed request
-	end       logEnd       // where the reading stops, unless that slot has been applied
+	end       logEnd       // where to stop reading; ignored once that slot has been applied
 
 	inProgress     OpKind
 	enqueuedAtGet  uint64 // the value of enqueued when the last get started
 	mustRead       bool   // the next slot may exist, so get it before anything else
 	mayCorrect     bool   // CorrectClock was called
-	repairProposed bool   // a Repair was proposed after the last request, slot and OpNone
+	repairProposed bool   // a Repair was proposed since the last request, applied slot or OpNone
 	batchCount     uint64 // the Batch.N of the last proposed batch
 	stopped        error  // the cause passed to Stop
 }

@@ -15,16 +15,18 @@ import (
 	"pgregory.net/rapid"
 )
 
-// randomSource is where a world's choices come from.
+// randomSource provides the random choices of a simulation.
 type randomSource interface{ IntN(n int) int }
 
-// simulate gives a world a life: requests, retries, faults and restarts, then rest, then judgement.
+// simulate performs random steps, such as requests, retries, faults and restarts. It then runs
+// without faults until all requests have completed, and returns the first violation.
 func (w *world) simulate(rng randomSource, steps int) error {
 	lastID := 0
 	for range steps {
-		w.now += int64(rng.IntN(3)) - 1 // clocks go back, too
+		w.now += int64(rng.IntN(3)) - 1 // the clock can also go backward
 		i := rng.IntN(len(w.nodes))
-		if rng.IntN(50) == 0 { // somebody's clock is ahead for a moment, and somebody sees to it
+		// The node's clock is briefly ahead, and the node then corrects the log's clock.
+		if rng.IntN(50) == 0 {
 			w.step(i, noFault)
 			w.now += 1000
 			w.step(i, noFault)
@@ -37,7 +39,7 @@ func (w *world) simulate(rng randomSource, steps int) error {
 			w.sendRequest(i, lastID)
 		case percent < 20:
 			w.sendRequest(i, 0)
-		case percent < 24 && lastID > 0: // a client repeats its request, perhaps elsewhere
+		case percent < 24 && lastID > 0: // a client retries its request, possibly on another node
 			w.sendRequest(i, 1+rng.IntN(lastID))
 		case percent < 26:
 			w.restart(i, engineFault(rng.IntN(int(faultCount))))
@@ -67,8 +69,9 @@ func runSeed(seed uint64, m mutant) (*world, error) {
 	return w, w.simulate(rng, 100+rng.IntN(400))
 }
 
-// TestSimulation drives one to four replicas over an engine that loses calls and answers, applies creates late, refuses
-// some, and answers gets with old news; replicas restart, slots are trimmed. It runs 15 seeds for each of DONGNE_SEEDS.
+// TestSimulation runs one to four replicas on an engine that loses requests and responses, delays
+// or rejects creates, and serves stale reads. Replicas also restart, and slots are trimmed. The
+// test runs 15 seeds for each of DONGNE_SEEDS.
 func TestSimulation(t *testing.T) {
 	seeds := testsize.Seeds(t, 20, math.MaxInt)
 	first, n := seeds[0], 15*uint64(len(seeds))
@@ -91,7 +94,7 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// The same seed gives the same history, to the byte.
+// The same seed produces exactly the same slots.
 func TestSimulationIsDeterministic(t *testing.T) {
 	for seed := range uint64(20) {
 		a, errA := runSeed(seed, none)
@@ -102,7 +105,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 	}
 }
 
-// Every mutant is caught within a few seeds, or the checks are worth nothing.
+// The checks must catch every mutant within 300 seeds.
 func TestSimulationCatchesMutants(t *testing.T) {
 	for m := none + 1; m < mutantCount; m++ {
 		t.Run(mutantNames[m], func(t *testing.T) {
@@ -117,7 +120,7 @@ func TestSimulationCatchesMutants(t *testing.T) {
 	}
 }
 
-// runMutant runs a mutant; a panic catches it as well as an error does.
+// runMutant runs a mutant, and converts a panic to an error, because that catches the mutant too.
 func runMutant(seed uint64, m mutant) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -128,7 +131,8 @@ func runMutant(seed uint64, m mutant) (err error) {
 	return err
 }
 
-// TestStateMachine is the simulation with choices that rapid makes, so that a failure shrinks to a short history.
+// TestStateMachine runs the simulation with choices from rapid, so that a failure shrinks to a
+// short history.
 func TestStateMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.Bool().Draw(t, "current"), none)
@@ -164,7 +168,8 @@ func TestStateMachine(t *testing.T) {
 	})
 }
 
-// newScriptedReplica feeds a single replica by hand.
+// newScriptedReplica returns a replica that has read an empty log, for a test that drives it by
+// hand.
 func newScriptedReplica(exclusive bool, maxBatchBytes int) (*sharedlog.Replica[int, int], *idSet) {
 	m := newIDSet()
 	r := sharedlog.NewReplica(m, sharedlog.Config{Writer: sharedlog.Writer{1}, BatchBytesMax: maxBatchBytes, BatchRequestsMax: 100, Exclusive: exclusive})
@@ -186,7 +191,7 @@ func failedResponse(tag string, o sharedlog.Outcome, err error) sharedlog.Respon
 	return sharedlog.Response[int]{Tag: tag, Err: &sharedlog.Error{Outcome: o, Err: err}}
 }
 
-// A refusal after a lost answer proves nothing: the first try may have landed.
+// A rejection after a lost response proves nothing, because the first attempt may have succeeded.
 func TestRejectedRetryDoesNotFailRequest(t *testing.T) {
 	r, _ := newScriptedReplica(false, 1000)
 	r.Enqueue("a", 1)
@@ -205,11 +210,13 @@ func TestRejectedRetryDoesNotFailRequest(t *testing.T) {
 	wantResponses(t, r.Responses(), sharedlog.Response[int]{Tag: "a", Result: 1})
 }
 
-// A request larger than a batch is refused alone; the others share as many batches as they need.
+// A request that exceeds the batch size fails without affecting other requests, which use as many
+// batches as they need.
 func TestBatchBytesMax(t *testing.T) {
+	// A batch has a header of 80 bytes, which leaves 6 bytes for commands.
 	r, m := newScriptedReplica(true, 80+2*3)
 	for i := range 5 {
-		r.Enqueue(i, 100_000+3*i+1) // a length byte and three bytes of varint: one to a batch
+		r.Enqueue(i, 100_000+3*i+1) // takes 4 bytes with its length, so only one fits in a batch
 	}
 	r.Enqueue("small", 1)
 	r.Enqueue("small too", 2)
@@ -225,7 +232,7 @@ func TestBatchBytesMax(t *testing.T) {
 		t.Fatalf("%d slots hold %v, want 7 ids in 6", slots, m.ids)
 	}
 	r.Responses()
-	r.Enqueue("too large", 99_999) // divisible by 3: two commands
+	r.Enqueue("too large", 99_999) // divisible by 3, so it has two commands
 	r.Enqueue("b", 4)
 	for op := r.Next(1); op.Kind != sharedlog.OpNone; op = r.Next(1) {
 		r.Created(sharedlog.Created, nil)
@@ -234,7 +241,7 @@ func TestBatchBytesMax(t *testing.T) {
 		sharedlog.Response[int]{Tag: "b", Result: 8})
 }
 
-// A full disk refuses what writes, and only that.
+// A full disk fails the requests that write, but not reads.
 func TestFullStoreRejectsOnlyWrites(t *testing.T) {
 	r, _ := newScriptedReplica(true, 1000)
 	r.Enqueue("a", 1)
@@ -254,7 +261,8 @@ func TestFullStoreRejectsOnlyWrites(t *testing.T) {
 		sharedlog.Response[int]{Tag: "read", Result: 1}, sharedlog.Response[int]{Tag: "fresh"})
 }
 
-// In a shared log a request without commands is answered when a slot proves that memory was up to date.
+// If the engine is neither exclusive nor linearizable, a request without commands completes only
+// after a new slot has proved that the state is current.
 func TestDoneNeedsASlotWhenShared(t *testing.T) {
 	r, _ := newScriptedReplica(false, 1000)
 	r.EnqueueFresh("fresh")
@@ -267,18 +275,20 @@ func TestDoneNeedsASlotWhenShared(t *testing.T) {
 	wantResponses(t, r.Responses(), sharedlog.Response[int]{Tag: "fresh"})
 }
 
-// Where reads are linearizable, they need no slot: only a look whether there is a new one, which begins after they were asked.
+// With a linearizable engine, a read needs no slot. It needs only a get that started after the read
+// arrived.
 func TestReadsWriteNothing(t *testing.T) {
 	m := newIDSet()
 	r := sharedlog.NewReplica(m, sharedlog.Config{Writer: sharedlog.Writer{1}, BatchBytesMax: 1000, BatchRequestsMax: 100, Linearizable: true})
 	r.Next(0)
 	r.EnqueueFresh("early")
-	r.Absent() // it began before
+	r.Absent() // this get started before the read arrived
 	wantResponses(t, r.Responses())
 	if op := r.Next(1); op.Kind != sharedlog.OpGet || op.Slot != 1 {
 		t.Fatalf("op %v, want a get of slot 1", op)
 	}
 	r.EnqueueFresh("late")
+	// Another writer adds the ID 7, whose varint is 14.
 	other := &sharedlog.Batch{Slot: 1, Time: 5, Writer: sharedlog.Writer{9}, N: 1, Commands: []sharedlog.Command{{Data: []byte{14}}}}
 	testcheck.NoError(t, r.Got(other.Encode()))
 	r.Enqueue("known", 7)
@@ -292,14 +302,14 @@ func TestReadsWriteNothing(t *testing.T) {
 	r.EnqueueFresh("fresh")
 	r.Enqueue("new", 8)
 	r.Next(2)
-	r.Created(sharedlog.NotApplied, sharedlog.ErrFull) // which stops no reader
+	r.Created(sharedlog.NotApplied, sharedlog.ErrFull) // does not fail the fresh read
 	wantResponses(t, r.Responses(), failedResponse("new", sharedlog.NotApplied, sharedlog.ErrFull))
 	r.Next(2)
 	r.Absent()
 	wantResponses(t, r.Responses(), sharedlog.Response[int]{Tag: "fresh"})
 }
 
-// Stopping tells what is known: the batch under way is unknown, what waits was not applied.
+// After Stop, the requests of the batch in progress are Unknown, and all others are NotApplied.
 func TestStopReportsOutcomes(t *testing.T) {
 	cause := errors.New("disk died")
 	r, _ := newScriptedReplica(true, 1000)
@@ -336,7 +346,8 @@ func TestGotRejectsInconsistentSlot(t *testing.T) {
 			t.Errorf("wrong %s: Got = %v", name, err)
 		}
 		if name != "" {
-			if !errors.Is(r.Stopped(), sharedlog.ErrStopped) { // or clients would be told of an outage
+			// Otherwise clients would see a temporary outage.
+			if !errors.Is(r.Stopped(), sharedlog.ErrStopped) {
 				t.Errorf("wrong %s: Stopped() = %v, want %v", name, r.Stopped(), sharedlog.ErrStopped)
 			}
 			continue

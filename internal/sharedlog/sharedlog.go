@@ -97,7 +97,8 @@ var (
 	// ErrAbsent means that a get found no slot or snapshot. If the engine's reads can be stale, the
 	// slot may exist nevertheless.
 	ErrAbsent = errors.New("slot absent")
-	// ErrTrimmed means that the slot is below the floor. Only a snapshot has its effect.
+	// ErrTrimmed means that the slot is below the floor, so its effect is available only from a
+	// snapshot.
 	ErrTrimmed = errors.New("slot trimmed")
 	// ErrFull means that the store is out of space. The request may succeed once space is freed.
 	ErrFull = errors.New("no space left")
@@ -127,7 +128,7 @@ type UnreadableError struct {
 	Err      error
 }
 
-// Error names the slot, and says what to do.
+// Error returns a message with the slot and advice for the operator.
 func (e *UnreadableError) Error() string {
 	subject := "slot"
 	if e.Snapshot {

@@ -45,20 +45,22 @@ type Turns struct {
 	checkAt   time.Duration // the earliest time of the next check
 	checkSlot uint64        // the earliest slot of the next check
 
-	losing    bool // the waiting requests have lost a slot
+	losing    bool // the waiting requests have lost at least one slot
 	lostAt    time.Duration
 	requestAt time.Duration // the earliest time of the next request
 
+	// granted is the last request that Grant accepted. Its gap ends at grantedUntil.
 	granted      TurnRequest
 	grantedUntil time.Duration
-	requestedGap time.Duration // the longest gap requested since we last waited in vain
+	requestedGap time.Duration // the longest gap that was requested since a writer last missed its turn
 }
 
 // NewTurns returns the Turns of a writer.
 func NewTurns(self Writer) *Turns { return &Turns{self: self, lastSlots: map[Writer]uint64{}} }
 
-// gapFor returns the gap that a writer needs if one attempt takes it that long. An attempt that has
-// just started may fail, and then the writer makes another one. The rest is a margin.
+// gapFor returns the pause that a writer needs to win a slot, given the duration of one attempt. An
+// attempt that has just started may fail, so the writer needs time for a second one. The rest is a
+// margin.
 func gapFor(attempt time.Duration) time.Duration { return attempt * 5 / 2 }
 
 // RecordSlot records that the slot of another writer has been applied.
@@ -75,6 +77,7 @@ func (t *Turns) RecordSlot(now time.Duration, slot uint64, writer Writer) {
 // RecordWin records a successful create that lasted from start to now. It reports whether the
 // caller must load the stored TurnRequest in the background, and pass it to Grant.
 func (t *Turns) RecordWin(start, now time.Duration, slot uint64) bool {
+	// A writer whose turn came before ours has not used it, so stop leaving long gaps.
 	if t.countAhead() > 0 {
 		t.requestedGap = 0
 	}
@@ -83,6 +86,7 @@ func (t *Turns) RecordWin(start, now time.Duration, slot uint64) bool {
 	if t.roundTrip == 0 {
 		t.roundTrip = now - start
 	}
+	// Update the exponential moving average.
 	t.roundTrip += (now - start - t.roundTrip) / 4
 	if now < t.checkAt || slot < t.checkSlot {
 		return false

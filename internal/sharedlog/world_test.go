@@ -11,8 +11,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// idSet is the machine under test: it keeps the ids it was asked for in the order in which they were applied, each once.
-// Its answer is the place of an id, from 1.
+// idSet is the machine under test. It stores each requested ID once, in the order in which the IDs
+// were applied. The result of a request is the position of its ID, starting at 1.
 type idSet struct {
 	ids      []int
 	position map[int]int
@@ -34,7 +34,8 @@ func (m *idSet) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepar
 			continue
 		}
 		commands := [][]byte{binary.AppendVarint(nil, int64(id))}
-		if id%3 == 0 && !pending[id] { // a request of two commands: an answer must be that of the last
+		// Two commands, to check that the request gets the result of the last one.
+		if id%3 == 0 && !pending[id] {
 			commands = append([][]byte{binary.AppendVarint(nil, int64(-id))}, commands...)
 		}
 		pending[id] = true
@@ -80,32 +81,32 @@ func (m *idSet) Restore(state []byte) error {
 	return nil
 }
 
-// engineFault is what the engine does to one operation.
+// engineFault is a way in which the engine mishandles one operation.
 type engineFault int
 
 const (
 	noFault       engineFault = iota
-	lostResponse              // it happens, the answer is lost
-	lostRequest               // it does not happen, nobody knows
-	delayedCreate             // a create happens at some later time, nobody knows
-	storeFull                 // a create is refused for want of space
-	staleRead                 // a get finds nothing, though there may be something
+	lostResponse              // the operation takes effect, but its outcome is unknown
+	lostRequest               // the operation has no effect, and its outcome is unknown
+	delayedCreate             // a create takes effect at some later time, and its outcome is unknown
+	storeFull                 // a create is rejected because there is no space
+	staleRead                 // a get finds no slot, even if there is one
 	faultCount
 )
 
-// mutant is something wrong on purpose, which the checks must catch.
+// mutant is a deliberate bug, which the checks must catch.
 type mutant int
 
 const (
 	none              mutant = iota
-	engineOverwrites         // create replaces what stands in the slot
-	engineLosesSlot          // a created slot is not there
-	unknownIsCreated         // the driver takes a lost answer for success
-	unknownIsRejected        // the driver takes a lost answer for a refusal
-	sharedIsExclusive        // the replica believes that no one else writes
+	engineOverwrites         // a create replaces an existing slot
+	engineLosesSlot          // a create succeeds without storing the slot
+	unknownIsCreated         // the driver treats a lost response as a success
+	unknownIsRejected        // the driver treats a lost response as a rejection
+	sharedIsExclusive        // the replica assumes that it is the only writer
 	sameWriter               // two replicas share an identity
 	trimDeletes              // trimming deletes slots without a floor
-	staleIsFresh             // the replica believes that reads are linearizable
+	staleIsFresh             // the replica assumes that reads are linearizable
 	endIsEarly               // the engine reports a slot as the last one although more exist
 	mutantCount
 )
@@ -115,7 +116,7 @@ var mutantNames = [mutantCount]string{
 	"same writer", "trim deletes", "stale is fresh", "end is early",
 }
 
-// world is several replicas over one engine. Nothing in it happens by itself.
+// world simulates several replicas on one engine. It changes only when the test calls its methods.
 type world struct {
 	mutant       mutant
 	exclusive    bool
@@ -123,37 +124,38 @@ type world struct {
 	slots        map[uint64][]byte
 	floor        uint64
 	snapshot     *sharedlog.Snapshot
-	delayed      []sharedlog.Op
-	nodes        []*node
-	now          int64
-	starts       byte // writers given out
-	steps        int
-	calls        []*clientCall
-	violation    string // the first thing that a step found wrong
+	// delayed has the creates that will take effect later.
+	delayed   []sharedlog.Op
+	nodes     []*node
+	now       int64
+	starts    byte // number of node starts, which makes each Writer unique
+	steps     int
+	calls     []*clientCall
+	violation string // the first violation that a step found
 }
 
 // node is one replica and its driver.
 type node struct {
 	replica  *sharedlog.Replica[int, int]
 	machine  *idSet
-	op       sharedlog.Op // under way
+	op       sharedlog.Op // the operation in progress
 	enqueued uint64       // Replica.Enqueued when op started
 }
 
-// clientCall is one request, at one replica.
+// clientCall is one request to one replica.
 type clientCall struct {
 	node               *node
-	id                 int // 0: a fresh read
-	startStep, endStep int // steps; ended 0 while open
+	id                 int // 0 means a fresh read
+	startStep, endStep int // endStep is 0 until the call completes
 	outcome            sharedlog.Outcome
 	position           int
-	idsSeen            int // of a fresh read: places in memory when it was answered
+	idsSeen            int // for a fresh read, the number of IDs in the state when it completed
 }
 
 const worldBatchRequests = 4
 
-// newWorld has a number of replicas before slot 1. A single one has the engine for itself; otherwise current says that its reads
-// are linearizable.
+// newWorld returns a world with an empty log and the given number of replicas. A single replica is
+// exclusive. With several, linearizable determines whether reads can be stale.
 func newWorld(nodes int, linearizable bool, m mutant) *world {
 	w := &world{mutant: m, exclusive: nodes == 1 || m == sharedIsExclusive, linearizable: linearizable || nodes == 1, slots: map[uint64][]byte{}, floor: 1, steps: 1}
 	for range nodes {
@@ -163,7 +165,7 @@ func newWorld(nodes int, linearizable bool, m mutant) *world {
 	return w
 }
 
-// restart kills node i, a create that was under way meeting its fate, and starts it anew.
+// restart kills node i and starts it again. A create in progress is executed with the fault f.
 func (w *world) restart(i int, f engineFault) {
 	if op := w.nodes[i].op; op.Kind == sharedlog.OpCreate {
 		w.create(op, f)
@@ -171,7 +173,8 @@ func (w *world) restart(i int, f engineFault) {
 	w.start(i)
 }
 
-// start starts node i with nothing but the log. The open requests of the one before it end unknown.
+// start starts node i with an empty state. The pending calls of its previous run get the outcome
+// Unknown.
 func (w *world) start(i int) {
 	for _, call := range w.calls {
 		if call.node == w.nodes[i] && call.endStep == 0 {
@@ -190,6 +193,7 @@ func (w *world) start(i int) {
 	})}
 }
 
+// sendRequest sends node i a request for an ID, or a fresh read if id is 0.
 func (w *world) sendRequest(i, id int) {
 	w.steps++
 	call := &clientCall{node: w.nodes[i], id: id, startStep: w.steps}
@@ -201,7 +205,8 @@ func (w *world) sendRequest(i, id int) {
 	}
 }
 
-// step lets node i begin an operation, or ends the one that is under way with a fate. It says whether anything happened.
+// step starts the next operation of node i, or completes its current one with the fault f. It
+// returns false if the node has nothing to do.
 func (w *world) step(i int, f engineFault) bool {
 	w.steps++
 	n := w.nodes[i]
@@ -238,7 +243,9 @@ func (w *world) create(op sharedlog.Op, f engineFault) (sharedlog.Outcome, error
 	case lostRequest:
 		return unknown, lost
 	case delayedCreate:
-		if len(w.nodes) > 1 { // with one process, nothing is under way once it is known to have ended
+		// A single process has exclusive access, so its create cannot take effect after it has
+		// returned.
+		if len(w.nodes) > 1 {
 			w.delayed = append(w.delayed, op)
 		}
 		return unknown, lost
@@ -298,7 +305,7 @@ func (w *world) readDuringCreate(i int) {
 	}
 }
 
-// applyDelayed lets a late create happen.
+// applyDelayed lets the delayed create with index k take effect.
 func (w *world) applyDelayed(k int) {
 	w.steps++
 	w.put(w.delayed[k])
@@ -338,7 +345,8 @@ func (w *world) reportViolation(format string, args ...any) {
 	}
 }
 
-// runUntilIdle ends all faults and runs until nothing is left to do, which must take few steps.
+// runUntilIdle runs without faults until no node has anything to do. It reports a violation if that
+// takes too many steps.
 func (w *world) runUntilIdle() {
 	for len(w.delayed) > 0 {
 		w.applyDelayed(0)
@@ -359,7 +367,7 @@ func (w *world) runUntilIdle() {
 			return
 		}
 	}
-	for _, n := range w.nodes { // bring all up to the end: the last slot may be another's
+	for _, n := range w.nodes { // the last slot may be from another node
 		n.replica.Catchup()
 	}
 	for i := range w.nodes {
@@ -368,7 +376,7 @@ func (w *world) runUntilIdle() {
 	}
 }
 
-// check returns the first thing wrong with the history, after settle.
+// check returns the first violation in the history. Call it after runUntilIdle.
 func (w *world) check() error {
 	if w.violation != "" {
 		return errors.New(w.violation)
@@ -388,7 +396,8 @@ func (w *world) check() error {
 	return errors.Join(w.checkResponses(ids), w.checkOrder(), w.checkChain())
 }
 
-// checkResponses compares every answer with the log: applied is in it at that place, not_applied is not.
+// checkResponses compares every response with the log. An applied request must be at the position
+// that it returned, and one that was not applied must be absent.
 func (w *world) checkResponses(ids []int) error {
 	possible := map[int]bool{}
 	for _, call := range w.calls {
@@ -404,6 +413,7 @@ func (w *world) checkResponses(ids []int) error {
 	}
 	seen := map[int]bool{}
 	for _, id := range ids {
+		// A negative ID is the first command of a request with two commands.
 		if id < 0 {
 			id = -id
 		} else if seen[id] {
@@ -418,10 +428,11 @@ func (w *world) checkResponses(ids []int) error {
 	return nil
 }
 
-// checkOrder verifies real time: what was answered before a request was asked stands before it in the log, unless that
-// request repeats an earlier one, and is seen by a fresh read.
+// checkOrder verifies real-time order. If a request completed before another call started, it must
+// come first in the log, unless that call retries an earlier one. If the later call is a fresh
+// read, it must see the request.
 func (w *world) checkOrder() error {
-	firstStart := map[int]int{} // id to when it was first asked
+	firstStart := map[int]int{} // the step at which each ID was first requested
 	for _, call := range w.calls {
 		if at, ok := firstStart[call.id]; !ok || call.startStep < at {
 			firstStart[call.id] = call.startStep
@@ -446,7 +457,8 @@ func (w *world) checkOrder() error {
 	return nil
 }
 
-// checkChain walks the slots without a replica.
+// checkChain verifies the stored slots directly. They must be consecutive, chained by their hashes
+// and unique.
 func (w *world) checkChain() error {
 	batches := map[[2]any]uint64{}
 	slot := w.floor
