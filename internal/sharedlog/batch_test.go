@@ -72,7 +72,7 @@ func TestBatchIsCanonical(t *testing.T) {
 			return
 		}
 		if again := b.Encode(); !bytes.Equal(again, data) {
-			t.Fatalf("decoded %x, encodes to %x", data, again)
+			t.Fatalf("Encode(DecodeBatch(%x)) = %x, want the input", data, again)
 		}
 	})
 }

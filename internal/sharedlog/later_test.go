@@ -48,10 +48,10 @@ func TestDeferredRequestsKeepTheirOrder(t *testing.T) {
 		r.Created(Created, nil)
 		responses := r.Responses()
 		if len(responses) != 1 || responses[0].Tag != q || responses[0].Result != q || responses[0].Err != nil {
-			t.Fatalf("after slot %d the answers are %+v, want %q alone", i+1, responses, q)
+			t.Fatalf("after slot %d, Responses() = %+v, want only %q", i+1, responses, q)
 		}
 	}
 	if op := r.Next(9); op.Kind != OpNone {
-		t.Errorf("then comes %v of slot %d", op.Kind, op.Slot)
+		t.Errorf("the final Next() = %v of slot %d, want OpNone", op.Kind, op.Slot)
 	}
 }

@@ -65,7 +65,8 @@ func runSeed(seed uint64, m mutant) (*world, error) {
 	if m != none {
 		nodes = 3
 	}
-	w := newWorld(nodes, m == none && rng.IntN(2) == 0 || m == endIsEarly, m)
+	linearizable := m == none && rng.IntN(2) == 0 || m == endIsEarly
+	w := newWorld(nodes, linearizable, m)
 	return w, w.simulate(rng, 100+rng.IntN(400))
 }
 
@@ -87,10 +88,10 @@ func TestSimulation(t *testing.T) {
 		}
 		corrected += len(w.nodes[0].replica.Clock())
 	}
-	t.Logf("%d seeds: %d requests applied, %d refused, %d unknown; %d corrections of the clock", n, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
+	t.Logf("%d seeds: %d requests applied, %d rejected, %d unknown; %d clock corrections", n, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
 		outcomeCounts[sharedlog.Unknown], corrected)
 	if n >= 100 && (outcomeCounts[sharedlog.Applied] < int(n) || outcomeCounts[sharedlog.NotApplied] == 0 || outcomeCounts[sharedlog.Unknown] == 0 || corrected == 0) {
-		t.Errorf("the simulation does not reach every outcome: %v", outcomeCounts)
+		t.Errorf("the outcome counts are %v, want every outcome and a clock correction", outcomeCounts)
 	}
 }
 
@@ -115,7 +116,7 @@ func TestSimulationCatchesMutants(t *testing.T) {
 					return
 				}
 			}
-			t.Error("not caught")
+			t.Error("300 seeds found no violation, want the mutant to be caught")
 		})
 	}
 }
@@ -135,23 +136,26 @@ func runMutant(seed uint64, m mutant) (err error) {
 // short history.
 func TestStateMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.Bool().Draw(t, "current"), none)
+		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.Bool().Draw(t, "linearizable"), none)
 		node := rapid.IntRange(0, len(w.nodes)-1)
 		anyFault := rapid.Map(rapid.IntRange(0, int(faultCount)-1), func(i int) engineFault { return engineFault(i) })
 		lastID := 0
 		t.Repeat(map[string]func(*rapid.T){
-			"ask": func(t *rapid.T) { lastID++; w.sendRequest(node.Draw(t, "node"), lastID) },
-			"again": func(t *rapid.T) {
+			"request": func(t *rapid.T) {
+				lastID++
+				w.sendRequest(node.Draw(t, "node"), lastID)
+			},
+			"retry": func(t *rapid.T) {
 				w.sendRequest(node.Draw(t, "node"), rapid.IntRange(1, lastID+1).Draw(t, "id"))
 				lastID++
 			},
-			"fresh":   func(t *rapid.T) { w.sendRequest(node.Draw(t, "node"), 0) },
-			"step":    func(t *rapid.T) { w.step(node.Draw(t, "node"), anyFault.Draw(t, "fate")) },
-			"work":    func(t *rapid.T) { w.step(node.Draw(t, "node"), noFault) },
-			"restart": func(t *rapid.T) { w.restart(node.Draw(t, "node"), anyFault.Draw(t, "fate")) },
-			"aside":   func(t *rapid.T) { w.readDuringCreate(node.Draw(t, "node")) },
-			"trim":    func(t *rapid.T) { w.trim(node.Draw(t, "node")) },
-			"arrive": func(t *rapid.T) {
+			"fresh":              func(t *rapid.T) { w.sendRequest(node.Draw(t, "node"), 0) },
+			"faulty step":        func(t *rapid.T) { w.step(node.Draw(t, "node"), anyFault.Draw(t, "fault")) },
+			"step":               func(t *rapid.T) { w.step(node.Draw(t, "node"), noFault) },
+			"restart":            func(t *rapid.T) { w.restart(node.Draw(t, "node"), anyFault.Draw(t, "fault")) },
+			"read during create": func(t *rapid.T) { w.readDuringCreate(node.Draw(t, "node")) },
+			"trim":               func(t *rapid.T) { w.trim(node.Draw(t, "node")) },
+			"apply delayed": func(t *rapid.T) {
 				if len(w.delayed) > 0 {
 					w.applyDelayed(rapid.IntRange(0, len(w.delayed)-1).Draw(t, "late"))
 				}
@@ -180,10 +184,15 @@ func newScriptedReplica(exclusive bool, maxBatchBytes int) (*sharedlog.Replica[i
 
 func wantResponses(t *testing.T, got []sharedlog.Response[int], want ...sharedlog.Response[int]) {
 	t.Helper()
-	if diff := cmp.Diff(append([]sharedlog.Response[int]{}, want...), append([]sharedlog.Response[int]{}, got...), cmp.Comparer(func(a, b error) bool {
-		return sharedlog.OutcomeOf(a) == sharedlog.OutcomeOf(b) && (errors.Is(a, errors.Unwrap(b)) || errors.Is(b, errors.Unwrap(a)))
-	})); diff != "" {
-		t.Fatalf("answers mismatch (-want +got)\n%s", diff)
+	sameError := cmp.Comparer(func(a, b error) bool {
+		sameCause := errors.Is(a, errors.Unwrap(b)) || errors.Is(b, errors.Unwrap(a))
+		return sharedlog.OutcomeOf(a) == sharedlog.OutcomeOf(b) && sameCause
+	})
+	// Copy both, so that a nil slice equals an empty one.
+	want = append([]sharedlog.Response[int]{}, want...)
+	got = append([]sharedlog.Response[int]{}, got...)
+	if diff := cmp.Diff(want, got, sameError); diff != "" {
+		t.Fatalf("Responses() mismatch (-want +got)\n%s", diff)
 	}
 }
 
@@ -199,7 +208,7 @@ func TestRejectedRetryDoesNotFailRequest(t *testing.T) {
 	r.Created(sharedlog.Unknown, errors.New("lost"))
 	again := r.Next(2)
 	if diff := cmp.Diff(first, again); diff != "" {
-		t.Fatalf("the second try is not the first (-first +second)\n%s", diff)
+		t.Fatalf("the retry differs from the first attempt (-first +second)\n%s", diff)
 	}
 	r.Created(sharedlog.NotApplied, sharedlog.ErrFull)
 	wantResponses(t, r.Responses())
@@ -223,7 +232,7 @@ func TestBatchBytesMax(t *testing.T) {
 	slots := 0
 	for op := r.Next(1); op.Kind != sharedlog.OpNone; op = r.Next(1) {
 		if len(op.Data) > 80+6 {
-			t.Fatalf("slot %d has %d bytes", op.Slot, len(op.Data))
+			t.Fatalf("slot %d has %d bytes, want at most 86", op.Slot, len(op.Data))
 		}
 		slots++
 		r.Created(sharedlog.Created, nil)
@@ -255,7 +264,7 @@ func TestFullStoreRejectsOnlyWrites(t *testing.T) {
 	wantResponses(t, r.Responses())
 	r.Created(sharedlog.NotApplied, sharedlog.ErrFull)
 	if op := r.Next(3); op.Kind != sharedlog.OpNone {
-		t.Fatalf("op %v, want none", op)
+		t.Fatalf("Next() = %v, want OpNone", op)
 	}
 	wantResponses(t, r.Responses(), failedResponse("write", sharedlog.NotApplied, sharedlog.ErrFull),
 		sharedlog.Response[int]{Tag: "read", Result: 1}, sharedlog.Response[int]{Tag: "fresh"})
@@ -268,7 +277,7 @@ func TestDoneNeedsASlotWhenShared(t *testing.T) {
 	r.EnqueueFresh("fresh")
 	op := r.Next(1)
 	if op.Kind != sharedlog.OpCreate {
-		t.Fatalf("op %v, want a create", op)
+		t.Fatalf("Next() = %v, want a create", op)
 	}
 	wantResponses(t, r.Responses())
 	r.Created(sharedlog.Created, nil)
@@ -285,7 +294,7 @@ func TestReadsWriteNothing(t *testing.T) {
 	r.Absent() // this get started before the read arrived
 	wantResponses(t, r.Responses())
 	if op := r.Next(1); op.Kind != sharedlog.OpGet || op.Slot != 1 {
-		t.Fatalf("op %v, want a get of slot 1", op)
+		t.Fatalf("Next() = %v, want a get of slot 1", op)
 	}
 	r.EnqueueFresh("late")
 	// Another writer adds the ID 7, whose varint is 14.
@@ -293,7 +302,7 @@ func TestReadsWriteNothing(t *testing.T) {
 	testcheck.NoError(t, r.Got(other.Encode()))
 	r.Enqueue("known", 7)
 	if op := r.Next(1); op.Kind != sharedlog.OpGet || op.Slot != 2 {
-		t.Fatalf("op %v, want a get of slot 2", op)
+		t.Fatalf("Next() = %v, want a get of slot 2", op)
 	}
 	r.Absent()
 	wantResponses(t, r.Responses(), sharedlog.Response[int]{Tag: "known", Result: 1},
@@ -313,16 +322,16 @@ func TestReadsWriteNothing(t *testing.T) {
 func TestStopReportsOutcomes(t *testing.T) {
 	cause := errors.New("disk died")
 	r, _ := newScriptedReplica(true, 1000)
-	r.Enqueue("under way", 1)
+	r.Enqueue("in progress", 1)
 	r.Next(1)
 	r.Enqueue("waiting", 2)
 	r.Created(sharedlog.Unknown, cause)
 	r.Stop(cause)
 	r.Enqueue("afterwards", 3)
-	wantResponses(t, r.Responses(), failedResponse("under way", sharedlog.Unknown, cause),
+	wantResponses(t, r.Responses(), failedResponse("in progress", sharedlog.Unknown, cause),
 		failedResponse("waiting", sharedlog.NotApplied, cause), failedResponse("afterwards", sharedlog.NotApplied, cause))
 	if op := r.Next(2); op.Kind != sharedlog.OpNone {
-		t.Fatalf("op %v after Stop", op)
+		t.Fatalf("Next() after Stop = %v, want OpNone", op)
 	}
 }
 
@@ -343,7 +352,7 @@ func TestGotRejectsInconsistentSlot(t *testing.T) {
 		change(b)
 		err := r.Got(b.Encode())
 		if (name != "") != errors.Is(err, sharedlog.ErrDamaged) {
-			t.Errorf("wrong %s: Got = %v", name, err)
+			t.Errorf("with wrong field %q, Got() = %v; want ErrDamaged only if a field is wrong", name, err)
 		}
 		if name != "" {
 			// Otherwise clients would see a temporary outage.
@@ -354,7 +363,7 @@ func TestGotRejectsInconsistentSlot(t *testing.T) {
 		}
 		r.Next(1)
 		if err := r.Got((&sharedlog.Batch{Slot: 2, Time: 5, Prev: sharedlog.Sum(b.Encode())}).Encode()); !errors.Is(err, sharedlog.ErrDamaged) {
-			t.Errorf("time stands still: Got = %v", err)
+			t.Errorf("Got() with the same time as the previous slot = %v, want ErrDamaged", err)
 		}
 	}
 }

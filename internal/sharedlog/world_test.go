@@ -112,7 +112,7 @@ const (
 )
 
 var mutantNames = [mutantCount]string{
-	"none", "engine overwrites", "engine loses a slot", "unknown is created", "unknown is refused", "shared is exclusive",
+	"none", "engine overwrites", "engine loses a slot", "unknown is created", "unknown is rejected", "shared is exclusive",
 	"same writer", "trim deletes", "stale is fresh", "end is early",
 }
 
@@ -330,11 +330,14 @@ func (w *world) collectResponses(n *node) {
 	for _, response := range n.replica.Responses() {
 		call := response.Tag.(*clientCall)
 		if call.endStep != 0 {
-			w.reportViolation("request %d answered twice", call.id)
+			w.reportViolation("request %d completed twice", call.id)
 		}
-		call.endStep, call.outcome, call.position, call.idsSeen = w.steps, sharedlog.OutcomeOf(response.Err), response.Result, len(n.machine.ids)
+		call.endStep = w.steps
+		call.outcome = sharedlog.OutcomeOf(response.Err)
+		call.position = response.Result
+		call.idsSeen = len(n.machine.ids)
 		if call.id != 0 && response.Err == nil && n.machine.position[call.id] != call.position {
-			w.reportViolation("request %d answered with place %d, is at %d", call.id, call.position, n.machine.position[call.id])
+			w.reportViolation("request %d returned position %d, but is at %d", call.id, call.position, n.machine.position[call.id])
 		}
 	}
 }
@@ -357,13 +360,15 @@ func (w *world) runUntilIdle() {
 	for round := 0; ; round++ {
 		busy := false
 		for i := range w.nodes {
-			busy = w.step(i, noFault) || busy
+			if w.step(i, noFault) {
+				busy = true
+			}
 		}
 		if !busy {
 			break
 		}
 		if round > 100*len(w.nodes)*(len(w.slots)+len(w.calls)+10) {
-			w.reportViolation("does not come to rest")
+			w.reportViolation("the nodes never become idle")
 			return
 		}
 	}
@@ -384,7 +389,7 @@ func (w *world) check() error {
 	ids := w.nodes[0].machine.ids
 	for i, n := range w.nodes {
 		if clock := w.nodes[0].replica.Clock(); !slices.Equal(n.replica.Clock(), clock) {
-			return fmt.Errorf("node %d reads times by %v, node 0 by %v", i, n.replica.Clock(), clock)
+			return fmt.Errorf("node %d has the clock %v, but node 0 has %v", i, n.replica.Clock(), clock)
 		}
 		if !slices.Equal(n.machine.ids, ids) {
 			return fmt.Errorf("node %d has %v, node 0 has %v", i, n.machine.ids, ids)
@@ -403,11 +408,11 @@ func (w *world) checkResponses(ids []int) error {
 	for _, call := range w.calls {
 		switch {
 		case call.endStep == 0:
-			return fmt.Errorf("request %d was never answered", call.id)
+			return fmt.Errorf("request %d never completed", call.id)
 		case call.id == 0 || call.outcome == sharedlog.NotApplied:
 			continue
 		case call.outcome == sharedlog.Applied && (call.position < 1 || call.position > len(ids) || ids[call.position-1] != call.id):
-			return fmt.Errorf("request %d was answered with place %d of %v", call.id, call.position, ids)
+			return fmt.Errorf("request %d returned position %d, but the IDs are %v", call.id, call.position, ids)
 		}
 		possible[call.id] = true
 	}
@@ -422,7 +427,7 @@ func (w *world) checkResponses(ids []int) error {
 			seen[id] = true
 		}
 		if !possible[id] {
-			return fmt.Errorf("%d is in the log, but every try of it was answered not_applied", id)
+			return fmt.Errorf("%d is in the log, but every call with it returned not_applied", id)
 		}
 	}
 	return nil
@@ -447,10 +452,10 @@ func (w *world) checkOrder() error {
 				continue
 			}
 			if later.id == 0 && later.idsSeen < earlier.position {
-				return fmt.Errorf("a fresh read saw %d places, but %d was answered with place %d before", later.idsSeen, earlier.id, earlier.position)
+				return fmt.Errorf("a fresh read saw %d IDs, but %d had already returned position %d", later.idsSeen, earlier.id, earlier.position)
 			}
 			if later.id != 0 && earlier.endStep < firstStart[later.id] && later.position <= earlier.position {
-				return fmt.Errorf("%d has place %d, but %d was answered with place %d before it was asked", later.id, later.position, earlier.id, earlier.position)
+				return fmt.Errorf("%d has position %d, but %d returned position %d before it was requested", later.id, later.position, earlier.id, earlier.position)
 			}
 		}
 	}
@@ -482,7 +487,7 @@ func (w *world) checkChain() error {
 	}
 	for s := range w.slots {
 		if s < w.floor || s >= slot {
-			return fmt.Errorf("slot %d stands outside of the log, %d to %d", s, w.floor, slot-1)
+			return fmt.Errorf("slot %d is outside the log, which has slots %d to %d", s, w.floor, slot-1)
 		}
 	}
 	return nil
