@@ -75,10 +75,10 @@ func (d *Database) Append(ctx context.Context, name string, bounds sharedlog.Bou
 		statements = append(statements, pgwire.SQL(startFloor, name, int64(bounds.First)))
 	}
 	slot := int64(bounds.Last)
-	for some := range slices.Chunk(slots, rowsPerInsert) {
+	for chunk := range slices.Chunk(slots, rowsPerInsert) {
 		var rows []string
 		args := []any{name}
-		for _, data := range some {
+		for _, data := range chunk {
 			slot++
 			hash := sharedlog.Sum(data)
 			rows = append(rows, fmt.Sprintf("($1, $%d, $%d, $%d)", len(args)+1, len(args)+2, len(args)+3))
@@ -88,7 +88,7 @@ func (d *Database) Append(ctx context.Context, name string, bounds sharedlog.Bou
 			" ON CONFLICT (log, slot) DO NOTHING"
 		statements = append(statements, pgwire.SQL(insert, args...))
 	}
-	if _, err := d.write(ctx, statements...); err != nil {
+	if _, err := d.runCreatingTables(ctx, statements...); err != nil {
 		return fmt.Errorf("pglog: append slot %d to %s: %w", bounds.Last+1, name, err)
 	}
 	return nil
@@ -98,7 +98,7 @@ func (d *Database) Append(ctx context.Context, name string, bounds sharedlog.Bou
 // first, so that an interruption leaves no gap.
 func (d *Database) Clear(ctx context.Context, name string) error {
 	for {
-		results, err := d.write(ctx,
+		results, err := d.runCreatingTables(ctx,
 			pgwire.SQL(deleteNewest, name, int64(rowsPerClear)), pgwire.SQL(selectNextSlot, name, int64(0)))
 		if err != nil {
 			return fmt.Errorf("pglog: clear %s: %w", name, err)
@@ -107,7 +107,7 @@ func (d *Database) Clear(ctx context.Context, name string) error {
 			break
 		}
 	}
-	if _, err := d.write(ctx, pgwire.SQL(deleteFloor, name)); err != nil {
+	if _, err := d.runCreatingTables(ctx, pgwire.SQL(deleteFloor, name)); err != nil {
 		return fmt.Errorf("pglog: clear %s: %w", name, err)
 	}
 	return nil

@@ -72,11 +72,11 @@ func (d *Database) run(ctx context.Context, statements ...pgwire.Statement) ([]p
 	if errors.Is(err, pgwire.ErrInDoubt) && !errors.Is(err, os.ErrDeadlineExceeded) {
 		results, err = d.pool.Run(ctx, statements...)
 	}
-	return results, classify(err)
+	return results, classifyError(err)
 }
 
-// write is like run, but creates the tables if they are missing.
-func (d *Database) write(ctx context.Context, statements ...pgwire.Statement) ([]pgwire.Rows, error) {
+// runCreatingTables is like run, but creates the tables if they are missing.
+func (d *Database) runCreatingTables(ctx context.Context, statements ...pgwire.Statement) ([]pgwire.Rows, error) {
 	results, err := d.run(ctx, statements...)
 	if !lacksTables(err) {
 		return results, err
@@ -96,8 +96,8 @@ func (d *Database) createTables(ctx context.Context) error {
 
 func lacksTables(err error) bool { return pgwire.CodeOf(err) == undefinedTable }
 
-// classify wraps an error in the error of package sharedlog that applies to it, and adds advice.
-func classify(err error) error {
+// classifyError wraps an error in the error of package sharedlog that applies to it, and adds advice.
+func classifyError(err error) error {
 	code := pgwire.CodeOf(err)
 	switch {
 	case code == diskFull:

@@ -177,7 +177,7 @@ func (l *Log) create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 		return sharedlog.NotApplied, fmt.Errorf("%w: %d bytes", sharedlog.ErrTooLarge, len(data))
 	}
 	l.mu.Lock()
-	tail, repeated, cached := l.tail, l.inDoubt == slot, l.cache[slot]
+	tail, isRetry, cached := l.tail, l.inDoubt == slot, l.cache[slot]
 	l.mu.Unlock()
 	hash := sharedlog.Sum(data)
 	if cached.hash != nil && !bytes.Equal(cached.hash, hash[:]) {
@@ -185,28 +185,28 @@ func (l *Log) create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 	}
 	row := entry{slot: slot, hash: hash[:], data: data}
 	if tail.slot > 0 && slot == tail.slot+1 {
-		outcome, err := l.insert(ctx, insertNext, row, tail, repeated)
+		outcome, err := l.insert(ctx, insertNext, row, tail, isRetry)
 		if !errors.Is(err, errGap) {
 			return outcome, err
 		}
 	}
-	return l.insert(ctx, insertSlot, row, tail, repeated)
+	return l.insert(ctx, insertSlot, row, tail, isRetry)
 }
 
 var errGap = errors.New("the previous slot does not exist")
 
 // insert runs the transaction of a create. sql is insertNext or insertSlot.
 func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
-	repeated bool) (sharedlog.Outcome, error) {
-	statements := []pgwire.Statement{l.statement(sql, tail, int64(row.slot), row.hash, row.data)}
-	if repeated {
+	isRetry bool) (sharedlog.Outcome, error) {
+	statements := []pgwire.Statement{l.tailStatement(sql, tail, int64(row.slot), row.hash, row.data)}
+	if isRetry {
 		// A commit waits for synchronous standbys only if it has written something.
-		statements = append(statements, l.statement(raiseFloor, tail, int64(1)))
+		statements = append(statements, l.tailStatement(raiseFloor, tail, int64(1)))
 	}
 	winnersResult := len(statements)
 	statements = append(statements,
 		pgwire.SQL(selectWinners, l.name, int64(row.slot), int64(row.slot+maxWinners), row.hash))
-	statements = l.withCheck(tail, statements...)
+	statements = l.withTailCheck(tail, statements...)
 	results, err := l.db.runCreate(ctx, statements...)
 	if lacksTables(err) {
 		if tail.slot > 0 {
@@ -218,10 +218,10 @@ func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
 		results, err = l.db.runCreate(ctx, statements...)
 	}
 	if errors.Is(err, pgwire.ErrInDoubt) {
-		return sharedlog.Unknown, classify(err)
+		return sharedlog.Unknown, classifyError(err)
 	}
 	if err != nil {
-		return sharedlog.NotApplied, classify(err)
+		return sharedlog.NotApplied, classifyError(err)
 	}
 	winners, _ := parseSlots(results[winnersResult])
 	hash := winners[row.slot].hash
@@ -247,7 +247,7 @@ func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
 // Get returns the content of a slot, which the caller must not modify. The error wraps
 // sharedlog.ErrAbsent, ErrTrimmed, ErrDamaged or ErrStopped, unless the request failed.
 func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
-	found, err := l.find(ctx, slot)
+	found, err := l.findSlot(ctx, slot)
 	if err != nil {
 		return nil, fmt.Errorf("pglog: slot %d: %w", slot, err)
 	}
@@ -259,8 +259,8 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return found.data, nil
 }
 
-// find returns a slot from the cache, or reads a range that starts with it.
-func (l *Log) find(ctx context.Context, slot uint64) (entry, error) {
+// findSlot returns a slot from the cache, or reads a range that starts with it.
+func (l *Log) findSlot(ctx context.Context, slot uint64) (entry, error) {
 	l.mu.Lock()
 	tail, cache := l.tail, l.cache
 	l.mu.Unlock()
@@ -278,7 +278,7 @@ func (l *Log) find(ctx context.Context, slot uint64) (entry, error) {
 		count = min(max(count, 2*len(cache)), maxReadSlots)
 	}
 	read := pgwire.SQL(selectSlots, l.name, int64(slot), int64(count), int64(readBytes))
-	results, err := l.db.run(ctx, l.withCheck(tail, read)...)
+	results, err := l.db.run(ctx, l.withTailCheck(tail, read)...)
 	switch {
 	case lacksTables(err) && tail.slot > 0:
 		return entry{}, errLost(tail)
@@ -340,7 +340,7 @@ func (l *Log) trim(ctx context.Context, floor uint64) error {
 	l.mu.Lock()
 	tail := l.tail
 	l.mu.Unlock()
-	results, err := l.db.write(ctx, l.withCheck(tail, l.statement(raiseFloor, tail, int64(floor)))...)
+	results, err := l.db.runCreatingTables(ctx, l.withTailCheck(tail, l.tailStatement(raiseFloor, tail, int64(floor)))...)
 	if err != nil {
 		return err
 	}
@@ -362,19 +362,19 @@ func (l *Log) trim(ctx context.Context, floor uint64) error {
 	}
 }
 
-// statement returns a statement that checks the tail. args are its parameters from $4 on.
-func (l *Log) statement(sql string, tail entry, args ...any) pgwire.Statement {
+// tailStatement returns a statement that checks the tail. args are its parameters from $4 on.
+func (l *Log) tailStatement(sql string, tail entry, args ...any) pgwire.Statement {
 	return pgwire.SQL(sql, append([]any{l.name, int64(tail.slot), tail.hash}, args...)...)
 }
 
-// withCheck appends two statements that read the tail's hash and the floor. The floor is read last,
+// withTailCheck appends two statements that read the tail's hash and the floor. The floor is read last,
 // so that it covers any slot that a trim has deleted before the other statements ran.
-func (l *Log) withCheck(tail entry, statements ...pgwire.Statement) []pgwire.Statement {
+func (l *Log) withTailCheck(tail entry, statements ...pgwire.Statement) []pgwire.Statement {
 	return append(statements,
 		pgwire.SQL(selectHash, l.name, int64(tail.slot)), pgwire.SQL(selectFloor, l.name))
 }
 
-// checkTail returns the floor from the results of withCheck. It fails if the tail is lost.
+// checkTail returns the floor from the results of withTailCheck. It fails if the tail is lost.
 func checkTail(results []pgwire.Rows, tail entry) (floor uint64, err error) {
 	hash := results[len(results)-2].First().Bytes(0)
 	floor = uint64(max(1, results[len(results)-1].First().Int(0)))

@@ -94,7 +94,7 @@ func insertSlots(t *testing.T, server *postgres.Server, log string, last int, da
 // unusualDefaults are settings that the engine must not depend on.
 var unusualDefaults = []string{"default_transaction_isolation=serializable", "synchronous_commit=off"}
 
-func TestDebian(t *testing.T) {
+func TestOnDebianPostgres(t *testing.T) {
 	server := postgrestest.StartWith(t, postgres.Config{Settings: unusualDefaults})
 	t.Run("Direct", func(t *testing.T) { testServer(t, server.URL()) })
 	t.Run("PgBouncer", func(t *testing.T) {
@@ -111,7 +111,7 @@ func TestDebian(t *testing.T) {
 	t.Run("Restart", func(t *testing.T) { testRestart(t, server) })
 }
 
-func TestCurrentVersion(t *testing.T) {
+func TestOnCurrentPostgres(t *testing.T) {
 	server := postgrestest.StartWith(t, postgres.Config{Bin: postgrestest.CurrentBin(t)})
 	postgrestest.SQL(t, server, `CREATE DATABASE latin OWNER dongne TEMPLATE template0 ENCODING 'LATIN1'
 		LOCALE_PROVIDER icu ICU_LOCALE 'sv'`)
@@ -191,17 +191,17 @@ func testRanges(t *testing.T, server *postgres.Server) {
 			}
 		}
 		must(t, log.Trim(t.Context(), uint64(test.last-1)))
-		left := postgrestest.SQL(t, server, "SELECT count(*) FROM dongne_slots WHERE log = '"+test.name+"'")
-		if left != "2" {
-			t.Errorf("%s: %s slots are left, want 2", test.name, left)
+		remaining := postgrestest.SQL(t, server, "SELECT count(*) FROM dongne_slots WHERE log = '"+test.name+"'")
+		if remaining != "2" {
+			t.Errorf("%s: %s slots are left, want 2", test.name, remaining)
 		}
 	}
-	late := open(t, server.URL(), "late")
-	must(t, late.Trim(t.Context(), 50))
-	wantNotApplied(t, late, 51, nil, "previous slot does not exist")
-	fill(t, late, "", 50, 51)
-	must(t, late.Trim(t.Context(), 52)) // also deletes the tail
-	fill(t, late, "", 52, 52)
+	startsAt50 := open(t, server.URL(), "late")
+	must(t, startsAt50.Trim(t.Context(), 50))
+	wantNotApplied(t, startsAt50, 51, nil, "previous slot does not exist")
+	fill(t, startsAt50, "", 50, 51)
+	must(t, startsAt50.Trim(t.Context(), 52)) // also deletes the tail
+	fill(t, startsAt50, "", 52, 52)
 }
 
 // testStored continues a log in the tables of the first version.

@@ -137,11 +137,11 @@ func (a *authenticator) proveSCRAM(serverFirst string) ([]byte, error) {
 	}
 	final := "c=" + base64.StdEncoding.EncodeToString([]byte(a.binding)) + ",r=" + fields[1]
 	transcript := a.clientFirst() + "," + serverFirst + "," + final
-	clientKey := sign(salted, "Client Key")
+	clientKey := hmacSHA256(salted, "Client Key")
 	storedKey := sha256.Sum256(clientKey)
-	proof := sign(storedKey[:], transcript)
+	proof := hmacSHA256(storedKey[:], transcript)
 	subtle.XORBytes(proof, proof, clientKey)
-	a.serverSignature = sign(sign(salted, "Server Key"), transcript)
+	a.serverSignature = hmacSHA256(hmacSHA256(salted, "Server Key"), transcript)
 	a.expected = authSASLFinal
 	return []byte(final + ",p=" + base64.StdEncoding.EncodeToString(proof)), nil
 }
@@ -157,9 +157,9 @@ func (a *authenticator) verifySCRAM(serverFinal string) error {
 	return nil
 }
 
-// explain adds advice to a login error. The server normalizes a password with SASLprep (RFC 4013),
+// explainLoginError adds advice to a login error. The server normalizes a password with SASLprep (RFC 4013),
 // whose tables the standard library lacks. That matters only for a password that normalizing changes.
-func (a *authenticator) explain(err *Error) error {
+func (a *authenticator) explainLoginError(err *Error) error {
 	isASCII := !strings.ContainsFunc(a.config.password, func(r rune) bool { return r > unicode.MaxASCII })
 	if a.expected != authSASLFinal || isASCII {
 		return err
@@ -168,7 +168,7 @@ func (a *authenticator) explain(err *Error) error {
 		"without invisible characters", err)
 }
 
-func sign(key []byte, text string) []byte {
+func hmacSHA256(key []byte, text string) []byte {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte(text))
 	return mac.Sum(nil)

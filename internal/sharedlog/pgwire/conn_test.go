@@ -31,9 +31,9 @@ var (
 	warning   = message('N', "SWARNING\x00C01000\x00Mcanceling wait\x00\x00")
 )
 
-// scripted returns a connection whose server ignores all requests and sends a script. The server
+// scriptedConn returns a connection whose server ignores all requests and sends a script. The server
 // then closes the connection, unless the script is empty.
-func scripted(t *testing.T, script string) *conn {
+func scriptedConn(t *testing.T, script string) *conn {
 	requests, server := net.Pipe()
 	t.Cleanup(func() { requests.Close() })
 	go io.Copy(io.Discard, server)
@@ -71,7 +71,7 @@ func TestExchange(t *testing.T) {
 		"long column":         {row("\x00\x01\x00\x00\x00\x02x"), "invalid response", true},
 		"negative column":     {row("\x00\x01\xff\xff\xff\xfe"), "invalid response", true},
 	} {
-		c := scripted(t, test.script)
+		c := scriptedConn(t, test.script)
 		_, err := c.exchange(t.Context(), []Statement{SQL("SELECT $1", "x")})
 		text := ""
 		if err != nil {
@@ -93,7 +93,7 @@ func TestSilentServer(t *testing.T) {
 			time.Minute: os.ErrDeadlineExceeded,
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
-			_, err := scripted(t, "").exchange(ctx, preamble)
+			_, err := scriptedConn(t, "").exchange(ctx, preamble)
 			cancel()
 			if !errors.Is(err, want) || !errors.Is(err, ErrInDoubt) {
 				t.Errorf("with a limit of %v: %v, want %v", limit, err, want)
@@ -106,7 +106,7 @@ func TestSilentServer(t *testing.T) {
 func TestServerBecomesStandby(t *testing.T) {
 	inRecovery := message('D', "\x00\x01\x00\x00\x00\x01\x01")
 	p := NewPool(&Config{})
-	p.release(scripted(t, completed+inRecovery+completed+completed+ready))
+	p.release(scriptedConn(t, completed+inRecovery+completed+completed+ready))
 	if _, err := p.Run(t.Context(), SQL("SELECT")); !errors.Is(err, errStandby) || len(p.idle) > 0 {
 		t.Errorf("got %v and %d idle connections, want %v and none", err, len(p.idle), errStandby)
 	}
@@ -131,7 +131,7 @@ func TestLogInRejects(t *testing.T) {
 	} {
 		config, err := ParseURL("postgres://me:hush@db?"+test.parameters, nil)
 		if err == nil {
-			err = scripted(t, test.script).logIn(&authenticator{config: config})
+			err = scriptedConn(t, test.script).logIn(&authenticator{config: config})
 		}
 		if err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want %q", name, err, test.want)
@@ -172,7 +172,7 @@ func TestNegativeSerialNumberIsRejection(t *testing.T) {
 
 func TestSCRAMChecksServer(t *testing.T) {
 	wrongSignature := "v=" + base64.StdEncoding.EncodeToString(make([]byte, 32))
-	for rest, want := range map[string]string{
+	for serverFirst, want := range map[string]string{
 		"s=AA==,i=2":                    "signature is wrong",
 		"s=AA==,i=0":                    "invalid response",
 		"s=?,i=2":                       "invalid response",
@@ -182,13 +182,13 @@ func TestSCRAMChecksServer(t *testing.T) {
 		a := &authenticator{config: &Config{password: "hush"}}
 		_, err := a.respond(authSASL, []byte(scram))
 		if err == nil {
-			_, err = a.respond(authSASLContinue, []byte("r="+a.nonce+"x,"+rest))
+			_, err = a.respond(authSASLContinue, []byte("r="+a.nonce+"x,"+serverFirst))
 		}
 		if err == nil {
 			_, err = a.respond(authSASLFinal, []byte(wrongSignature))
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", rest, err, want)
+			t.Errorf("%s: %v, want %q", serverFirst, err, want)
 		}
 	}
 }

@@ -175,7 +175,7 @@ func (c *conn) logIn(a *authenticator) error {
 		case err != nil:
 			return err
 		case kind == 'E': // ErrorResponse
-			return a.explain(parseError(body))
+			return a.explainLoginError(parseError(body))
 		case kind == 'R' && len(body) >= 4 && !a.accepted: // an authentication request
 			reply, err := a.respond(binary.BigEndian.Uint32(body), body[4:])
 			if err == nil && reply != nil {

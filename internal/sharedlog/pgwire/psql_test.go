@@ -121,21 +121,21 @@ func (e environment) compare(t *testing.T, psql string, server *postgres.Server)
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
 	output, psqlErr := cmd.CombinedOutput()
-	theirs := strings.TrimSpace(string(output))
+	psqlResult := strings.TrimSpace(string(output))
 
-	var ours string
+	var clientResult string
 	_, err := pgwire.ParseURL(url, env)
 	if err == nil {
-		ours = queryWith(t, url, env, selectTransport)
+		clientResult = queryWith(t, url, env, selectTransport)
 	}
-	if strings.HasPrefix(ours, "rejected: ") {
-		err = errors.New(ours)
+	if strings.HasPrefix(clientResult, "rejected: ") {
+		err = errors.New(clientResult)
 	}
 	switch {
-	case err == nil && (e.stricter || ours != e.want || ours != theirs):
-		t.Errorf("%+v: connected with %q; psql: %s", e, ours, theirs)
+	case err == nil && (e.stricter || clientResult != e.want || clientResult != psqlResult):
+		t.Errorf("%+v: connected with %q; psql: %s", e, clientResult, psqlResult)
 	case err != nil && (!strings.Contains(err.Error(), e.want) || psqlErr == nil && !e.stricter):
-		t.Errorf("%+v: %v; psql: %s", e, err, theirs)
+		t.Errorf("%+v: %v; psql: %s", e, err, psqlResult)
 	}
 }
 
