@@ -65,8 +65,8 @@ func (d *Database) runCreate(ctx context.Context, statements ...pgwire.Statement
 	}
 }
 
-// run runs a transaction that is safe to repeat. It repeats it once if the connection was lost, as
-// an idle connection is after the server has restarted.
+// run runs a transaction that is safe to repeat. It retries once if the connection was lost, which
+// happens to an idle connection when the server restarts.
 func (d *Database) run(ctx context.Context, statements ...pgwire.Statement) ([]pgwire.Rows, error) {
 	results, err := d.pool.Run(ctx, statements...)
 	if errors.Is(err, pgwire.ErrInDoubt) && !errors.Is(err, os.ErrDeadlineExceeded) {

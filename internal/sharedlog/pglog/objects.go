@@ -57,6 +57,7 @@ func (o Objects) Get(ctx context.Context, name string) ([]byte, error) {
 // Names returns the names that are at least from and less than to, sorted bytewise.
 func (o Objects) Names(ctx context.Context, from, to string) ([]string, error) {
 	var names []string
+	// Appending a zero byte gives the smallest name after the last one.
 	for next := from; ; next = names[len(names)-1] + "\x00" {
 		rows, err := o.query(ctx, selectNames, o.prefix, []byte(next), []byte(to), int64(namesPerRead))
 		if err != nil {

@@ -63,10 +63,10 @@ import (
 
 const (
 	maxDataBytes = 4 << 20 // in a slot or an object
-	maxNameBytes = 1024    // an index entry may have about 2700
+	maxNameBytes = 1024    // an index entry may have about 2700 bytes
 	maxSlot      = math.MaxInt64 / 2
 
-	maxWinners   = 6 // slots that a lost create returns; at maxDataBytes they fit into one response
+	maxWinners   = 6 // slots that a losing create returns; this many of maxDataBytes fit in one response
 	minReadSlots = 8
 	newReadSlots = 64 // for the slots after the tail, so that one read usually reaches the end
 	maxReadSlots = 4096
@@ -147,7 +147,7 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// Linearizable reports that Get finds every slot that was created before it was called.
+// Linearizable returns true, because Get finds every slot that was created before it was called.
 func (l *Log) Linearizable() bool { return true }
 
 // Create stores data in a slot unless the slot exists or has been trimmed. The previous slot must
@@ -234,7 +234,7 @@ func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
 	case hash == nil:
 		return sharedlog.NotApplied, errGap
 	case !bytes.Equal(hash, row.hash):
-		if len(winners) < maxWinners { // otherwise a read of a larger range is the faster way
+		if len(winners) < maxWinners { // with more winners, it is faster to read a larger range
 			l.setCache(winners)
 			live.ReportEnd(ctx, row.slot+uint64(len(winners))-1)
 		}

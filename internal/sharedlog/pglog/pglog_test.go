@@ -119,7 +119,7 @@ func TestOnCurrentPostgres(t *testing.T) {
 }
 
 func testServer(t *testing.T, url string) {
-	t.Run("FirstWrites", func(t *testing.T) { // they all find the tables missing
+	t.Run("FirstWrites", func(t *testing.T) { // all writers find the tables missing
 		var wg sync.WaitGroup
 		for range 6 {
 			log := open(t, url, rand.Text())
@@ -176,7 +176,7 @@ func testObjects(t *testing.T, db *pglog.Database) {
 	wantError(t, objects.Put(ctx, "B", append(large, 0)), sharedlog.ErrTooLarge, "4194305 bytes")
 }
 
-// testRanges reads and trims more slots, and more bytes, than one request may have.
+// testRanges reads and trims more slots, and more bytes, than fit in one request.
 func testRanges(t *testing.T, server *postgres.Server) {
 	for _, test := range []struct {
 		name         string
@@ -204,7 +204,7 @@ func testRanges(t *testing.T, server *postgres.Server) {
 	fill(t, startsAt50, "", 52, 52)
 }
 
-// testStored continues a log in the tables of the first version.
+// testStored continues a log in the tables that the first version of this package wrote.
 func testStored(t *testing.T, server *postgres.Server) {
 	url, err := server.CreateDatabase(t.Context(), "stored")
 	must(t, err)

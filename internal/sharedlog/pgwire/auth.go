@@ -111,7 +111,8 @@ func (a *authenticator) startSCRAM(mechanisms []string) ([]byte, error) {
 	return append(reply, first...), nil
 }
 
-// clientFirst has no user name, because the server takes that from the startup message.
+// clientFirst returns the client-first-message without its GS2 header. It has no user name, because
+// the server takes that from the startup message.
 func (a *authenticator) clientFirst() string { return "n=,r=" + a.nonce }
 
 var serverFirstMessage = regexp.MustCompile(`^r=([^,]+),s=([^,]+),i=([1-9][0-9]*)(,|$)`)

@@ -103,8 +103,9 @@ var errEscape = errors.New("special characters in the URL must be percent-encode
 //
 //	postgres://[user[:password]@][host[:port][,...]][/database][?parameter=value[&...]]
 //
-// Where the URL is silent, libpq's variables in env apply, and then the certificates in the home
-// directory, which is env["HOME"] or else the user's. Its errors never contain the password.
+// Parameters that the URL lacks come from libpq's variables in env, and then from the certificates
+// in the home directory, which is env["HOME"] or else the user's. The errors never contain the
+// password.
 func ParseURL(text string, env map[string]string) (*Config, error) {
 	values, err := splitURL(text)
 	if err != nil {

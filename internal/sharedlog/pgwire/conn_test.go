@@ -102,7 +102,7 @@ func TestSilentServer(t *testing.T) {
 	})
 }
 
-// A pooler can connect an open connection to a standby.
+// A pooler can reassign an open connection to a standby.
 func TestServerBecomesStandby(t *testing.T) {
 	inRecovery := message('D', "\x00\x01\x00\x00\x00\x01\x01")
 	p := NewPool(&Config{})

@@ -18,7 +18,8 @@ const (
 	protocolVersion = "\x00\x03\x00\x00"
 )
 
-// A rejection is a reason of the client's own not to use a server. Retrying does not help.
+// A rejection is an error for which the client itself declines to use a server. Retrying does not
+// help.
 type rejection struct{ error }
 
 func rejectf(format string, args ...any) error { return rejection{fmt.Errorf(format, args...)} }

@@ -51,7 +51,8 @@ func (c *Config) inherit(values, env map[string]string) {
 	}
 }
 
-// withInherited names the settings from outside the URL in an error that they may have caused.
+// withInherited adds the settings from outside the URL to an error, because they may have caused
+// it.
 func (c *Config) withInherited(err error) error {
 	if len(c.inherited) == 0 {
 		return err

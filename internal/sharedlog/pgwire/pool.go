@@ -122,7 +122,7 @@ func (p *Pool) runOn(ctx context.Context, c *conn, statements []Statement) ([]Ro
 	results, err := p.transact(ctx, c, statements)
 	if c.broken {
 		c.close()
-		p.CloseIdle() // they lead to the same server
+		p.CloseIdle() // they are connected to the same server
 	} else {
 		p.release(c)
 	}
