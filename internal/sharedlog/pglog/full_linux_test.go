@@ -28,7 +28,7 @@ func TestFullDisk(t *testing.T) {
 	fill(t, log, "", 1, 1)
 	filler := filepath.Join(dir, "filler")
 	if err := os.WriteFile(filler, make([]byte, 64<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("filling the disk: %v", err)
+		t.Fatalf("filling the disk: %v, want ENOSPC", err)
 	}
 
 	data := make([]byte, 100_000)
@@ -45,6 +45,6 @@ func TestFullDisk(t *testing.T) {
 	must(t, os.Remove(filler))
 	enginetest.Create(t, log, 2, data)
 	if got, err := enginetest.Get(t, open(t, server.URL(), "log"), 2); !bytes.Equal(got, data) {
-		t.Errorf("after freeing space, slot 2 has %d bytes, %v", len(got), err)
+		t.Errorf("Get(2) after freeing space = %d bytes, %v; want the written data", len(got), err)
 	}
 }

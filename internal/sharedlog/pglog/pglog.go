@@ -177,7 +177,9 @@ func (l *Log) create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 		return sharedlog.NotApplied, fmt.Errorf("%w: %d bytes", sharedlog.ErrTooLarge, len(data))
 	}
 	l.mu.Lock()
-	tail, isRetry, cached := l.tail, l.inDoubt == slot, l.cache[slot]
+	tail := l.tail
+	isRetry := l.inDoubt == slot
+	cached := l.cache[slot]
 	l.mu.Unlock()
 	hash := sharedlog.Sum(data)
 	if cached.hash != nil && !bytes.Equal(cached.hash, hash[:]) {

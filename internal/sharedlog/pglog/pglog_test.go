@@ -171,7 +171,7 @@ func testObjects(t *testing.T, db *pglog.Database) {
 	large := bytes.Repeat([]byte{0, 0xff}, 2<<20)
 	must(t, objects.Put(ctx, "B", large))
 	if got, err := objects.Get(ctx, "B"); !bytes.Equal(got, large) {
-		t.Errorf("the replaced object has %d bytes, %v", len(got), err)
+		t.Errorf("Get() of the replaced object = %d bytes, %v; want the new data", len(got), err)
 	}
 	wantError(t, objects.Put(ctx, "B", append(large, 0)), sharedlog.ErrTooLarge, "4194305 bytes")
 }
@@ -187,7 +187,7 @@ func testRanges(t *testing.T, server *postgres.Server) {
 		for slot := 1; slot <= test.last; slot++ {
 			got, err := enginetest.Get(t, log, uint64(slot))
 			if string(got) != strings.Repeat(fmt.Sprint(slot), test.repeat) {
-				t.Fatalf("%s: slot %d has %d bytes, %v", test.name, slot, len(got), err)
+				t.Fatalf("%s: Get(%d) = %d bytes, %v; want the inserted data", test.name, slot, len(got), err)
 			}
 		}
 		must(t, log.Trim(t.Context(), uint64(test.last-1)))
@@ -218,7 +218,7 @@ func testStored(t *testing.T, server *postgres.Server) {
 	wantSlot(t, log, 4, "slot4")
 	fill(t, log, "slot", 5, 5)
 	if got, err := connect(t, url).Objects("pay/log/snapshots").Get(t.Context(), "head/3"); string(got) != "state" {
-		t.Errorf("the object is %q, %v", got, err)
+		t.Errorf("Get(head/3) = %q, %v; want state", got, err)
 	}
 }
 

@@ -53,6 +53,7 @@ type authenticator struct {
 // respond returns the body of the reply to a request, or nil if it needs none.
 func (a *authenticator) respond(request uint32, data []byte) ([]byte, error) {
 	continuesSCRAM := request == authSASLContinue || request == authSASLFinal
+	allowedWithBinding := request == authSASL || request == authOK && a.bound
 	switch {
 	case (a.expected != 0 || continuesSCRAM) && request != a.expected:
 		return nil, rejectf("the server did not follow SCRAM, so it has not proved that it knows the password")
@@ -60,7 +61,7 @@ func (a *authenticator) respond(request uint32, data []byte) ([]byte, error) {
 		return a.proveSCRAM(string(data))
 	case request == authSASLFinal:
 		return nil, a.verifySCRAM(string(data))
-	case request != authSASL && a.config.channelBinding == "require" && !(request == authOK && a.bound):
+	case a.config.channelBinding == "require" && !allowedWithBinding:
 		return nil, errNoBinding
 	case request == authOK:
 		a.accepted = true

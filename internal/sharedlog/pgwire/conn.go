@@ -190,7 +190,8 @@ func (c *conn) exchange(ctx context.Context, statements []Statement) ([]Rows, er
 	for err == nil && !r.complete {
 		err = r.read(c, len(statements))
 	}
-	c.broken = !stop() || err != nil
+	canceled := !stop()
+	c.broken = canceled || err != nil
 	switch {
 	case err == nil:
 		return r.results, r.failure

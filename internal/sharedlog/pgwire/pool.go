@@ -139,12 +139,13 @@ func (p *Pool) transact(ctx context.Context, c *conn, statements []Statement) ([
 	if len(results) < len(preamble) {
 		return nil, err
 	}
-	server := results[len(preamble)-1].First()
+	row := results[len(preamble)-1].First()
+	isStandby, isReadOnly := row.Bool(0), row.Bool(1)
 	switch {
-	case server.Bool(0):
+	case isStandby:
 		c.broken = true
 		return nil, errStandby
-	case server.Bool(1) && p.config.needsWritable:
+	case isReadOnly && p.config.needsWritable:
 		c.broken = true
 		return nil, errReadOnly
 	}

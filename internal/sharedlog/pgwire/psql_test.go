@@ -133,9 +133,9 @@ func (e environment) compare(t *testing.T, psql string, server *postgres.Server)
 	}
 	switch {
 	case err == nil && (e.stricter || clientResult != e.want || clientResult != psqlResult):
-		t.Errorf("%+v: connected with %q; psql: %s", e, clientResult, psqlResult)
+		t.Errorf("%+v: the client connected with %q, want %q; psql: %s", e, clientResult, e.want, psqlResult)
 	case err != nil && (!strings.Contains(err.Error(), e.want) || psqlErr == nil && !e.stricter):
-		t.Errorf("%+v: %v; psql: %s", e, err, psqlResult)
+		t.Errorf("%+v: the client failed with %v, want %q; psql: %s", e, err, e.want, psqlResult)
 	}
 }
 

@@ -127,7 +127,7 @@ func testLogIn(t *testing.T, server *postgres.Server, files testcert.Certificate
 	}
 	withoutTLS := postgrestest.StartPooler(t, server).URL()
 	if got := query(t, withoutTLS+"?sslmode=require", transport); !strings.Contains(got, "does not support TLS") {
-		t.Errorf("a server without TLS: %s", got)
+		t.Errorf("sslmode=require on a server without TLS: %s, want a rejection", got)
 	}
 }
 
@@ -138,7 +138,7 @@ func testTransaction(t *testing.T, server *postgres.Server) {
 		postgrestest.SQL(t, server, "ALTER ROLE dongne SET synchronous_commit = "+configured,
 			"ALTER ROLE dongne SET default_transaction_isolation = serializable")
 		if got := query(t, server.URL()+"?application_name=pay", settings); got != "pay read committed "+want {
-			t.Errorf("with synchronous_commit=%s, a transaction has %q", configured, got)
+			t.Errorf("with synchronous_commit=%s, a transaction has %q, want read committed and %s", configured, got, want)
 		}
 	}
 }
@@ -176,6 +176,6 @@ func testReadOnlyPeriod(t *testing.T, server *postgres.Server) {
 	_, err = server.SQL(t.Context(), "postgres", "ALTER DATABASE dongne RESET default_transaction_read_only")
 	testcheck.NoError(t, err)
 	if _, err := pool.Run(t.Context(), write); err != nil {
-		t.Errorf("the first write after the read-only period: %v", err)
+		t.Errorf("the first write after the read-only period: %v, want no error", err)
 	}
 }
