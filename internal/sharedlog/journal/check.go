@@ -116,7 +116,7 @@ type sharedPointer struct {
 }
 
 // A valueError is a fault at a path, which is built while the checker returns.
-type valueError struct{ path, fault string }
+type valueError struct{ path, problem string }
 
 // checkValue rejects invalid UTF-8, which JSON replaces. In a state it also rejects two pointers to
 // one struct, which would come back as two structs. The value must not have cycles.
@@ -126,7 +126,7 @@ func checkValue(value any, k kind) error {
 		checker = valueChecker{}
 	}
 	if e := checker.check(reflect.ValueOf(value)); e != nil {
-		return fmt.Errorf("field %q %s", strings.TrimSuffix(e.path, "."), e.fault)
+		return fmt.Errorf("field %q %s", strings.TrimSuffix(e.path, "."), e.problem)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (c valueChecker) check(v reflect.Value) *valueError {
 	switch v.Kind() {
 	case reflect.String:
 		if !utf8.ValidString(v.String()) {
-			return &valueError{fault: "is not valid UTF-8"}
+			return &valueError{problem: "is not valid UTF-8"}
 		}
 	case reflect.Pointer:
 		return c.checkPointer(v)
@@ -144,7 +144,7 @@ func (c valueChecker) check(v reflect.Value) *valueError {
 	case reflect.Map:
 		for key, element := range v.Seq2() {
 			if e := cmp.Or(c.check(key), c.check(element)); e != nil {
-				return e.under("*")
+				return e.withParent("*")
 			}
 		}
 	case reflect.Slice, reflect.Array:
@@ -153,7 +153,7 @@ func (c valueChecker) check(v reflect.Value) *valueError {
 		}
 		for i := range v.Len() {
 			if e := c.check(v.Index(i)); e != nil {
-				return e.under("*")
+				return e.withParent("*")
 			}
 		}
 	}
@@ -168,7 +168,7 @@ func (c valueChecker) checkPointer(v reflect.Value) *valueError {
 	if c != nil && t.Kind() == reflect.Struct && t.Size() > 0 && !encodesItself(t) {
 		pointer := sharedPointer{v.Pointer(), t}
 		if c[pointer] {
-			return &valueError{fault: "points to a struct that is also stored elsewhere; " +
+			return &valueError{problem: "points to a struct that is also stored elsewhere; " +
 				"store a copy or an ID, or make it a derived field"}
 		}
 		c[pointer] = true
@@ -183,13 +183,13 @@ func (c valueChecker) checkStruct(v reflect.Value) *valueError {
 			continue
 		}
 		if e := c.check(element); e != nil {
-			return e.under(f.jsonName)
+			return e.withParent(f.jsonName)
 		}
 	}
 	return nil
 }
 
-// under returns e with name prepended to its path.
-func (e *valueError) under(name string) *valueError {
-	return &valueError{name + "." + e.path, e.fault}
+// withParent returns e with name prepended to its path.
+func (e *valueError) withParent(name string) *valueError {
+	return &valueError{name + "." + e.path, e.problem}
 }

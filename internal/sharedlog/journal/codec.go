@@ -34,9 +34,9 @@ type codec struct {
 	// release is nil under Open, whose callers must keep working with what they have stored.
 	release *release
 
-	warn   func(attributes ...any) // logs a stored field that the type lacks
-	warned map[string]bool
-	unread error // describes the last such field
+	warn      func(attributes ...any) // logs a stored field that the type lacks
+	warned    map[string]bool
+	unreadErr error // describes the last such field
 }
 
 // lenientCodec returns the codec of Open.
@@ -99,10 +99,10 @@ func (c *codec) decode(stored []byte, k kind, target any) error {
 		return fmt.Errorf("%w; %s", err, c.advice(version, k, "journal.Convert"))
 	}
 	if len(unread) > 0 && !c.lenient() {
-		c.unread = fmt.Errorf("%w; %s", unreadError(unread, target),
+		c.unreadErr = fmt.Errorf("%w; %s", unreadError(unread, target),
 			c.advice(version, k, "journal.Rename or journal.Remove"))
 		if version < c.version || !c.release.listed.Load() {
-			return c.unread
+			return c.unreadErr
 		}
 		c.release.outdated.Store(true)
 	}

@@ -21,21 +21,21 @@ const (
 
 // A compactor decides when to save a snapshot, and removes the entries before it.
 type compactor[C, R any] struct {
-	journal *Journal[C, R]
-	files   *filelog.Log // nil in a shared store
-	after   time.Duration
-	retryAt time.Time // not zero while a snapshot that was due has not been saved
+	journal      *Journal[C, R]
+	files        *filelog.Log // nil in a shared store
+	compactAfter time.Duration
+	retryAt      time.Time // not zero while a snapshot that was due has not been saved
 }
 
 // startCompacting compacts a journal in the background. Call stop before closing the journal.
-func startCompacting[C, R any](j *Journal[C, R], after time.Duration) (stop func()) {
-	c := &compactor[C, R]{journal: j, after: after}
+func startCompacting[C, R any](j *Journal[C, R], compactAfter time.Duration) (stop func()) {
+	c := &compactor[C, R]{journal: j, compactAfter: compactAfter}
 	c.files, _ = j.engine.(*filelog.Log)
 	j.KeepSnapshots(live.Snapshots{
-		Every: min(compactCheckInterval, after),
-		Due:   c.due,
+		Every: min(compactCheckInterval, compactAfter),
+		Due:   c.prepareIfDue,
 		Trim:  true,
-		Saved: c.saved,
+		Saved: c.onSaved,
 	})
 
 	// A shared store distributes the snapshots and trims the log itself.
@@ -48,16 +48,16 @@ func startCompacting[C, R any](j *Journal[C, R], after time.Duration) (stop func
 	}
 }
 
-// due reports whether to save a snapshot now, and prepares for it. slots is the number of slots since
+// prepareIfDue reports whether to save a snapshot now, and prepares for it. slots is the number of slots since
 // the last one.
-func (c *compactor[C, R]) due(slots uint64, closing bool) bool {
-	if slots == 0 && !c.hasOldEntries() || c.journal.blocked() != nil {
+func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
+	if slots == 0 && !c.hasOldEntries() || c.journal.blockedErr() != nil {
 		return false
 	}
 	m := c.journal.machine
-	large := m.newBytes.Load() >= max(minCompactBytes, m.baseBytes.Load())
-	old := time.Since(time.Unix(0, m.newSince.Load())) >= c.after
-	due := large || old
+	isLarge := m.newBytes.Load() >= max(minCompactBytes, m.baseBytes.Load())
+	isOld := time.Since(time.Unix(0, m.newSince.Load())) >= c.compactAfter
+	due := isLarge || isOld
 	if !c.retryAt.IsZero() {
 		due = time.Now().After(c.retryAt)
 	}
@@ -67,7 +67,7 @@ func (c *compactor[C, R]) due(slots uint64, closing bool) bool {
 	retrying := !c.retryAt.IsZero()
 	c.retryAt = time.Now().Add(compactRetryInterval)
 	if !c.keepsAllFields() {
-		if large {
+		if isLarge {
 			c.journal.Update(func() { m.Snapshot() }) // fails only if the journal is closed
 		}
 		return false
@@ -98,7 +98,7 @@ func (c *compactor[C, R]) keepsAllFields() bool {
 	return err == nil
 }
 
-func (c *compactor[C, R]) saved(uint64) error {
+func (c *compactor[C, R]) onSaved(uint64) error {
 	c.retryAt = time.Time{}
 	return nil
 }
@@ -112,7 +112,7 @@ func (c *compactor[C, R]) startSegment() error {
 	if err := c.files.Rotate(); err != nil {
 		return err
 	}
-	if err := c.journal.Update(func() { c.journal.machine.filler = true }); err != nil {
+	if err := c.journal.Update(func() { c.journal.machine.wantsFiller = true }); err != nil {
 		return err
 	}
 	return c.journal.Fresh(context.Background()) // its turn comes after the filler's

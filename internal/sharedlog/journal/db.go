@@ -144,7 +144,7 @@ func (db *DB[S, C, R]) Read(ctx context.Context, read func(state *S) error) erro
 // Ready returns an error if the journal has stopped or its store is unreachable. Use it as
 // serve.Service.Ready.
 func (db *DB[S, C, R]) Ready(context.Context) error {
-	err := db.journal.blocked()
+	err := db.journal.blockedErr()
 	blocked, ok := errors.AsType[*blockedError](err)
 	if err != nil && (!ok || time.Since(blocked.since) > skipTimeout) {
 		return toProblem(err)

@@ -14,15 +14,15 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// newEtcd returns a function that creates the environment of one more process on a new etcd.
-func newEtcd(t *testing.T) func() env {
+// startEtcd returns a function that creates the environment of one more process on a new etcd.
+func startEtcd(t *testing.T) func() env {
 	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	return func() env { return inFiles(t).with("STORE", where) }
+	return func() env { return newFileEnv(t).with("STORE", where) }
 }
 
 func TestProcessesAgreeAfterPanics(t *testing.T) {
-	process := newEtcd(t)
-	dbs := []*notesDB{open(t, process(), buggy()), open(t, process(), buggy())}
+	newProcessEnv := startEtcd(t)
+	dbs := []*notesDB{open(t, newProcessEnv(), buggyConfig()), open(t, newProcessEnv(), buggyConfig())}
 	var writers sync.WaitGroup
 	var acknowledged sync.Map // ID to text
 	for writer := range 4 {
@@ -48,28 +48,28 @@ func TestProcessesAgreeAfterPanics(t *testing.T) {
 		want.Items[id.(int)] = note{Text: text.(string)}
 	}
 	want.index()
-	for _, db := range append(dbs, open(t, process(), correct())) {
+	for _, db := range append(dbs, open(t, newProcessEnv(), correctConfig())) {
 		wantNotes(t, db, want.String())
 	}
 }
 
 // A process with the fix may apply an entry before it learns that the writer has withdrawn it.
 func TestFixedProcessUndoesAWithdrawnEntry(t *testing.T) {
-	process := newEtcd(t)
-	fixed, old := open(t, process(), correct()), open(t, process(), buggy())
-	add(t, old, "a")
+	newProcessEnv := startEtcd(t)
+	fixed, old := open(t, newProcessEnv(), correctConfig()), open(t, newProcessEnv(), buggyConfig())
+	addNotes(t, old, "a")
 	_, err := old.Propose(t.Context(), edit{Add: &note{Text: "boom"}})
 	wantProblem(t, err, 500, "internal")
-	add(t, fixed, "b")
+	addNotes(t, fixed, "b")
 	wantNotes(t, fixed, "1:a 2:b (2)")
 	wantNotes(t, old, "1:a 2:b (2)")
 }
 
 func TestBuggyProcessKeepsAnAcknowledgedEntry(t *testing.T) {
-	process := newEtcd(t)
-	newerEnv := process()
-	old, newer := open(t, process(), correct()), open(t, newerEnv, buggy())
-	add(t, old, "boom", "a")
+	newProcessEnv := startEtcd(t)
+	newerEnv := newProcessEnv()
+	old, newer := open(t, newProcessEnv(), correctConfig()), open(t, newerEnv, buggyConfig())
+	addNotes(t, old, "boom", "a")
 	_, err := newer.Propose(t.Context(), edit{Add: &note{Text: "b"}})
 	wantProblem(t, err, 503, "log-stopped")
 	wantProblem(t, newer.Ready(t.Context()), 503, "log-stopped")
@@ -77,10 +77,10 @@ func TestBuggyProcessKeepsAnAcknowledgedEntry(t *testing.T) {
 	wantNotes(t, old, "1:boom 2:a (5)")
 
 	// One process skips the entry for all.
-	id := skipAdvice(t, openFails(t, newerEnv, buggy()))
-	wantNotes(t, open(t, newerEnv.with("JOURNAL_SKIP", id), buggy()), "1:a (1)")
+	id := skipAdvice(t, openFails(t, newerEnv, buggyConfig()))
+	wantNotes(t, open(t, newerEnv.with("JOURNAL_SKIP", id), buggyConfig()), "1:a (1)")
 	wantNotes(t, old, "1:a (1)")
-	wantNotes(t, open(t, process(), buggy()), "1:a (1)")
+	wantNotes(t, open(t, newProcessEnv(), buggyConfig()), "1:a (1)")
 }
 
 // shareSnapshot copies the snapshot of a stopped process to the store, as its upkeep would.
@@ -94,39 +94,39 @@ func shareSnapshot(t *testing.T, e env) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	place, err := store.Open(e["STORE"], e["DATA_DIR"], "notes")
+	st, err := store.Open(e["STORE"], e["DATA_DIR"], "notes")
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, _, err := place.Log(t.Context(), "journal", store.Trim)
+	log, _, err := st.Log(t.Context(), "journal", store.Trim)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	if err := place.Share(t.Context(), correct().Logger, "journal", snapshot); err != nil {
+	if err := st.Share(t.Context(), correctConfig().Logger, "journal", snapshot); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestStartIgnoresASnapshotWithASkippedEntry(t *testing.T) {
-	process := newEtcd(t)
-	writerEnv := process()
-	writer := open(t, writerEnv, correct())
-	add(t, writer, "a", "boom", "b")
+	newProcessEnv := startEtcd(t)
+	writerEnv := newProcessEnv()
+	writer := open(t, writerEnv, correctConfig())
+	addNotes(t, writer, "a", "boom", "b")
 	mustClose(t, writer) // saves a snapshot
-	id := skipAdvice(t, openFails(t, process(), buggy()))
-	add(t, open(t, process().with("JOURNAL_SKIP", id), buggy()), "c")
+	id := skipAdvice(t, openFails(t, newProcessEnv(), buggyConfig()))
+	addNotes(t, open(t, newProcessEnv().with("JOURNAL_SKIP", id), buggyConfig()), "c")
 	shareSnapshot(t, writerEnv)
 
 	const want = "1:a 2:b 3:c (3)"
-	wantNotes(t, open(t, process(), buggy()), want)   // loads the shared snapshot
-	wantNotes(t, open(t, writerEnv, correct()), want) // loads its own
+	wantNotes(t, open(t, newProcessEnv(), buggyConfig()), want) // loads the shared snapshot
+	wantNotes(t, open(t, writerEnv, correctConfig()), want)     // loads its own
 }
 
 func TestOlderProcessStopsAtANewerEntry(t *testing.T) {
-	process := newEtcd(t)
-	older := open(t, process(), shelfConfig[reviewV1](0, nil))
-	newer := open(t, process(), shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2}))
+	newProcessEnv := startEtcd(t)
+	older := open(t, newProcessEnv(), shelfConfig[reviewV1](0, nil))
+	newer := open(t, newProcessEnv(), shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2}))
 	propose(t, older, reviewV1{By: author{"v1"}})
 	if got := propose(t, newer, reviewV2{Author: author{"v2"}}); got != "[{{v1} 0} {{v2} 0}]" {
 		t.Errorf("state %s", got)
@@ -142,12 +142,12 @@ func TestOlderProcessStopsAtANewerEntry(t *testing.T) {
 }
 
 func TestOpenOnASharedStoreSkipsAWithdrawnEntry(t *testing.T) {
-	process := newEtcd(t)
+	newProcessEnv := startEtcd(t)
 	captureDefaultLog(t)
 	var journals [2]*journal.Journal[string, string]
 	for i := range journals {
 		letters := ""
-		j, err := journal.Open(t.Context(), process().get, "notes", func(_ time.Time, text string) string {
+		j, err := journal.Open(t.Context(), newProcessEnv().get, "notes", func(_ time.Time, text string) string {
 			letters += text[2:3]
 			return letters
 		})

@@ -81,7 +81,7 @@ func (n *notes) String() string {
 	return fmt.Sprintf("%s (%d)", strings.Join(list, " "), n.letters)
 }
 
-func correct() notesConfig {
+func correctConfig() notesConfig {
 	return notesConfig{
 		Service: "notes",
 		Apply:   (*notes).apply,
@@ -90,9 +90,9 @@ func correct() notesConfig {
 	}
 }
 
-// buggy panics after it has added the note "boom".
-func buggy() notesConfig {
-	config := correct()
+// buggyConfig panics after it has added the note "boom".
+func buggyConfig() notesConfig {
+	config := correctConfig()
 	config.Apply = func(n *notes, at time.Time, e edit) (int, error) {
 		id, err := n.apply(at, e)
 		if e.Add != nil && e.Add.Text == "boom" {
@@ -106,7 +106,7 @@ func buggy() notesConfig {
 // env is the environment of one process.
 type env map[string]string
 
-func inFiles(t *testing.T) env { return env{"DATA_DIR": t.TempDir()} }
+func newFileEnv(t *testing.T) env { return env{"DATA_DIR": t.TempDir()} }
 
 func (e env) get(name string) string { return e[name] }
 
@@ -116,8 +116,8 @@ func (e env) with(name, value string) env {
 	return changed
 }
 
-// crashed returns a copy of the data directory as kill -9 would leave it.
-func (e env) crashed(t *testing.T) env {
+// copyAfterCrash returns a copy of the data directory as kill -9 would leave it.
+func (e env) copyAfterCrash(t *testing.T) env {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(e["DATA_DIR"])); err != nil {
@@ -126,8 +126,8 @@ func (e env) crashed(t *testing.T) env {
 	return e.with("DATA_DIR", dir)
 }
 
-// contains reports whether any file in the data directory contains a text.
-func (e env) contains(t *testing.T, text string) (found bool) {
+// diskContains reports whether any file in the data directory contains a text.
+func (e env) diskContains(t *testing.T, text string) (found bool) {
 	t.Helper()
 	err := filepath.WalkDir(e["DATA_DIR"], func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -184,7 +184,7 @@ func wantProblem(t *testing.T, err error, status int, code string) {
 	}
 }
 
-func add(t *testing.T, db *notesDB, texts ...string) {
+func addNotes(t *testing.T, db *notesDB, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if _, err := db.Propose(t.Context(), edit{Add: &note{Text: text}}); err != nil {
@@ -193,7 +193,7 @@ func add(t *testing.T, db *notesDB, texts ...string) {
 	}
 }
 
-func list(t *testing.T, db *notesDB) (text string) {
+func listNotes(t *testing.T, db *notesDB) (text string) {
 	t.Helper()
 	err := db.Read(t.Context(), func(n *notes) error {
 		text = n.String()
@@ -207,7 +207,7 @@ func list(t *testing.T, db *notesDB) (text string) {
 
 func wantNotes(t *testing.T, db *notesDB, want string) {
 	t.Helper()
-	if got := list(t, db); got != want {
+	if got := listNotes(t, db); got != want {
 		t.Errorf("notes %q, want %q", got, want)
 	}
 }
@@ -230,24 +230,24 @@ func skipAdvice(t *testing.T, message string) string {
 }
 
 func TestRestart(t *testing.T) {
-	e := inFiles(t)
-	db := open(t, e, correct())
-	add(t, db, "a", "bb")
+	e := newFileEnv(t)
+	db := open(t, e, correctConfig())
+	addNotes(t, db, "a", "bb")
 	_, err := db.Propose(t.Context(), edit{Delete: 9})
 	wantProblem(t, err, 404, "not-found")
-	wantNotes(t, open(t, e.crashed(t), correct()), "1:a 2:bb (3)")
+	wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), "1:a 2:bb (3)")
 	mustClose(t, db)
 	_, err = db.Propose(t.Context(), edit{Delete: 1})
 	wantProblem(t, err, 503, "closing")
 
-	db = open(t, e, correct())
-	add(t, db, "c")
-	wantNotes(t, open(t, e.crashed(t), correct()), "1:a 2:bb 3:c (4)")
+	db = open(t, e, correctConfig())
+	addNotes(t, db, "c")
+	wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), "1:a 2:bb 3:c (4)")
 }
 
 func TestInvalidChangeIsNotWritten(t *testing.T) {
-	e := inFiles(t)
-	db := open(t, e, correct())
+	e := newFileEnv(t)
+	db := open(t, e, correctConfig())
 	for _, test := range []struct {
 		note   note
 		status int
@@ -259,17 +259,17 @@ func TestInvalidChangeIsNotWritten(t *testing.T) {
 	} {
 		_, err := db.Propose(t.Context(), edit{Add: &test.note})
 		wantProblem(t, err, test.status, test.code)
-		if sharedlog.OutcomeOf(err) != sharedlog.NotApplied || e.contains(t, "marker") {
+		if sharedlog.OutcomeOf(err) != sharedlog.NotApplied || e.diskContains(t, "marker") {
 			t.Errorf("%v: the change may have been written", err)
 		}
 	}
-	add(t, db, "a")
+	addNotes(t, db, "a")
 	wantNotes(t, db, "1:a (1)")
 }
 
 func TestChangeThatDoesNotDecodeIsNotWritten(t *testing.T) {
 	type change struct{ Value fmt.Stringer }
-	e := inFiles(t)
+	e := newFileEnv(t)
 	j, err := journal.Open(t.Context(), e.get, "notes", func(time.Time, change) bool { return true })
 	if err != nil {
 		t.Fatal(err)
@@ -283,12 +283,12 @@ func TestChangeThatDoesNotDecodeIsNotWritten(t *testing.T) {
 }
 
 func TestPanicFailsOneRequest(t *testing.T) {
-	e := inFiles(t)
+	e := newFileEnv(t)
 	var logged bytes.Buffer
-	config := buggy()
+	config := buggyConfig()
 	config.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	db := open(t, e, config)
-	add(t, db, "a")
+	addNotes(t, db, "a")
 	_, err := db.Propose(t.Context(), edit{Add: &note{Text: "boom"}})
 	wantProblem(t, err, 500, "internal")
 	if outcome := sharedlog.OutcomeOf(err); outcome != sharedlog.NotApplied {
@@ -297,18 +297,18 @@ func TestPanicFailsOneRequest(t *testing.T) {
 	if line := logged.String(); !strings.Contains(line, "entry=2.0-") || !strings.Contains(line, "db_test.go") {
 		t.Errorf("the log lacks the entry or the stack: %s", line)
 	}
-	add(t, db, "b")
+	addNotes(t, db, "b")
 	const want = "1:a 2:b (2)"
 	wantNotes(t, db, want)
-	wantNotes(t, open(t, e.crashed(t), buggy()), want)
-	wantNotes(t, open(t, e.crashed(t), correct()), want)
+	wantNotes(t, open(t, e.copyAfterCrash(t), buggyConfig()), want)
+	wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), want)
 }
 
 // The changes that share a slot with a panic are applied exactly once.
 func TestPanicAmongOtherChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := inFiles(t)
-		config := buggy()
+		e := newFileEnv(t)
+		config := buggyConfig()
 		apply, release := config.Apply, make(chan struct{})
 		config.Apply = func(n *notes, at time.Time, e edit) (int, error) {
 			<-release
@@ -333,13 +333,13 @@ func TestPanicAmongOtherChanges(t *testing.T) {
 		slices.Sort(acknowledged)
 		want := strings.Join(acknowledged, " ") + " (4)"
 		wantNotes(t, db, want)
-		wantNotes(t, open(t, e.crashed(t), correct()), want)
+		wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), want)
 	})
 }
 
 func TestRepeatedPanicsFailNoOtherRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := open(t, inFiles(t), buggy())
+		db := open(t, newFileEnv(t), buggyConfig())
 		var requests sync.WaitGroup
 		for _, text := range []string{"boom", "boom", "boom", "a", "b"} {
 			requests.Go(func() {
@@ -355,7 +355,7 @@ func TestRepeatedPanicsFailNoOtherRequest(t *testing.T) {
 			})
 		}
 		requests.Wait()
-		if got := list(t, db); !strings.HasSuffix(got, "(20)") {
+		if got := listNotes(t, db); !strings.HasSuffix(got, "(20)") {
 			t.Errorf("notes %q, want 20 letters", got)
 		}
 	})
@@ -363,42 +363,42 @@ func TestRepeatedPanicsFailNoOtherRequest(t *testing.T) {
 
 func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 	for _, texts := range [][]string{{"a", "boom"}, {"a", "boom", "b"}} {
-		e := inFiles(t)
-		add(t, open(t, e, correct()), texts...)
-		e = e.crashed(t)
-		message := openFails(t, e, buggy(), "entry 2.0-", "db_test.go:", "index out of range")
-		if got := list(t, open(t, e.crashed(t), correct())); !strings.Contains(got, "2:boom") {
+		e := newFileEnv(t)
+		addNotes(t, open(t, e, correctConfig()), texts...)
+		e = e.copyAfterCrash(t)
+		message := openFails(t, e, buggyConfig(), "entry 2.0-", "db_test.go:", "index out of range")
+		if got := listNotes(t, open(t, e.copyAfterCrash(t), correctConfig())); !strings.Contains(got, "2:boom") {
 			t.Errorf("after the failed start, the notes are %q", got)
 		}
-		openFails(t, e.with("JOURNAL_SKIP", "2"), buggy(), "JOURNAL_SKIP", "not an entry ID")
-		openFails(t, e.with("JOURNAL_SKIP", "2.0-00000000"), buggy(), "entry 2.0-")
+		openFails(t, e.with("JOURNAL_SKIP", "2"), buggyConfig(), "JOURNAL_SKIP", "not an entry ID")
+		openFails(t, e.with("JOURNAL_SKIP", "2.0-00000000"), buggyConfig(), "entry 2.0-")
 
 		// The skip is permanent: it needs neither the variable nor the bug.
 		e = e.with("JOURNAL_SKIP", skipAdvice(t, message))
-		want := list(t, open(t, e, buggy()))
+		want := listNotes(t, open(t, e, buggyConfig()))
 		if strings.Contains(want, "boom") || !strings.Contains(want, "1:a") {
 			t.Errorf("after the skip, the notes are %q", want)
 		}
-		wantNotes(t, open(t, e.crashed(t), buggy()), want)
-		wantNotes(t, open(t, e.crashed(t).with("JOURNAL_SKIP", ""), correct()), want)
+		wantNotes(t, open(t, e.copyAfterCrash(t), buggyConfig()), want)
+		wantNotes(t, open(t, e.copyAfterCrash(t).with("JOURNAL_SKIP", ""), correctConfig()), want)
 	}
 }
 
 func TestAdviceSkipsSeveralEntries(t *testing.T) {
-	e := inFiles(t)
-	add(t, open(t, e, correct()), "boom", "boom", "a")
-	e = e.crashed(t)
+	e := newFileEnv(t)
+	addNotes(t, open(t, e, correctConfig()), "boom", "boom", "a")
+	e = e.copyAfterCrash(t)
 	for _, entry := range []string{"entry 1.0-", "entry 2.0-"} {
-		e = e.with("JOURNAL_SKIP", skipAdvice(t, openFails(t, e, buggy(), entry)))
+		e = e.with("JOURNAL_SKIP", skipAdvice(t, openFails(t, e, buggyConfig(), entry)))
 	}
-	wantNotes(t, open(t, e, buggy()), "1:a (1)")
+	wantNotes(t, open(t, e, buggyConfig()), "1:a (1)")
 }
 
 func TestDeletedDataLeavesTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := inFiles(t)
-		db := open(t, e, correct())
-		add(t, db, "kept", "first secret", "second secret")
+		e := newFileEnv(t)
+		db := open(t, e, correctConfig())
+		addNotes(t, db, "kept", "first secret", "second secret")
 		for id, text := range []string{2: "first secret", 3: "second secret"} {
 			if text == "" {
 				continue
@@ -406,16 +406,16 @@ func TestDeletedDataLeavesTheDisk(t *testing.T) {
 			if _, err := db.Propose(t.Context(), edit{Delete: id}); err != nil {
 				t.Fatal(err)
 			}
-			if !e.contains(t, text) {
+			if !e.diskContains(t, text) {
 				t.Fatalf("%q is not on disk before the compaction", text)
 			}
 			time.Sleep(5*time.Minute + 2*time.Second)
 			synctest.Wait()
-			if e.contains(t, text) {
+			if e.diskContains(t, text) {
 				t.Errorf("%q is still on disk", text)
 			}
 		}
-		wantNotes(t, open(t, e.crashed(t), correct()), "1:kept (4)")
+		wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), "1:kept (4)")
 
 		// An idle service writes nothing.
 		before, _ := filepath.Glob(e["DATA_DIR"] + "/journal/*")
@@ -429,18 +429,18 @@ func TestDeletedDataLeavesTheDisk(t *testing.T) {
 
 func TestStartAppliesOnlyRecentChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := inFiles(t)
-		db := open(t, e, correct())
-		add(t, db, strings.Repeat("x", 300_000))
+		e := newFileEnv(t)
+		db := open(t, e, correctConfig())
+		addNotes(t, db, strings.Repeat("x", 300_000))
 		time.Sleep(2 * time.Second)
-		add(t, db, "a")
+		addNotes(t, db, "a")
 		applied := 0
-		config := correct()
+		config := correctConfig()
 		config.Apply = func(n *notes, at time.Time, e edit) (int, error) {
 			applied++
 			return n.apply(at, e)
 		}
-		open(t, e.crashed(t), config)
+		open(t, e.copyAfterCrash(t), config)
 		if applied != 1 {
 			t.Errorf("the start applied %d changes, want 1", applied)
 		}
@@ -448,9 +448,9 @@ func TestStartAppliesOnlyRecentChanges(t *testing.T) {
 }
 
 func TestDamagedSnapshot(t *testing.T) {
-	e := inFiles(t)
-	db := open(t, e, correct())
-	add(t, db, "a")
+	e := newFileEnv(t)
+	db := open(t, e, correctConfig())
+	addNotes(t, db, "a")
 	mustClose(t, db)
 	paths, _ := filepath.Glob(e["DATA_DIR"] + "/journal/*.snapshot")
 	data, err := os.ReadFile(paths[0])
@@ -461,11 +461,11 @@ func TestDamagedSnapshot(t *testing.T) {
 	if err := os.WriteFile(paths[0], data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	openFails(t, e, correct(), "snapshot is damaged", "restore a backup")
+	openFails(t, e, correctConfig(), "snapshot is damaged", "restore a backup")
 	if err := os.Remove(paths[0]); err != nil {
 		t.Fatal(err)
 	}
-	openFails(t, e, correct(), "snapshot")
+	openFails(t, e, correctConfig(), "snapshot")
 }
 
 // rejectState checks that OpenDB rejects the state type S.
@@ -473,7 +473,7 @@ func rejectState[S any](t *testing.T, index func(*S), parts ...string) {
 	t.Helper()
 	apply := func(*S, time.Time, int) (int, error) { return 0, nil }
 	config := journal.Config[S, int, int]{Service: "notes", Apply: apply, Index: index}
-	openFails(t, inFiles(t), config, parts...)
+	openFails(t, newFileEnv(t), config, parts...)
 }
 
 func TestStateThatWouldBeLostIsRejected(t *testing.T) {
@@ -507,13 +507,13 @@ func TestStateThatCannotBeSavedIsNotCompacted(t *testing.T) {
 	type state struct {
 		Notes []*note
 	}
-	for fault, damage := range map[string]func(*state){
+	for problem, damage := range map[string]func(*state){
 		"NaN":                   func(s *state) { s.Notes[0].Stars = math.NaN() },
 		"not valid UTF-8":       func(s *state) { s.Notes[0].Text = s.Notes[0].Text[:1] },
 		"also stored elsewhere": func(s *state) { s.Notes = append(s.Notes, s.Notes[0]) },
 	} {
-		e, applied := inFiles(t), 0
-		config := journal.Config[state, note, int]{Service: "notes", Logger: correct().Logger}
+		e, applied := newFileEnv(t), 0
+		config := journal.Config[state, note, int]{Service: "notes", Logger: correctConfig().Logger}
 		config.Apply = func(s *state, _ time.Time, n note) (int, error) {
 			s.Notes = append(s.Notes, &n)
 			damage(s)
@@ -524,18 +524,18 @@ func TestStateThatCannotBeSavedIsNotCompacted(t *testing.T) {
 		if _, err := db.Propose(t.Context(), note{Text: "안녕"}); err != nil {
 			t.Fatal(err)
 		}
-		wantError(t, db.Close(), fault)
+		wantError(t, db.Close(), problem)
 		open(t, e, config)
 		if applied != 2 {
-			t.Errorf("%s: the entry is gone", fault)
+			t.Errorf("%s: the entry is gone", problem)
 		}
 	}
 }
 
 func TestFailingSnapshotsDoNotFillTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := inFiles(t)
-		config := correct()
+		e := newFileEnv(t)
+		config := correctConfig()
 		config.Apply = func(n *notes, at time.Time, e edit) (int, error) {
 			if e.Add != nil {
 				e.Add.Text += "\xff" // no snapshot can store this
@@ -543,7 +543,7 @@ func TestFailingSnapshotsDoNotFillTheDisk(t *testing.T) {
 			return n.apply(at, e)
 		}
 		db := open(t, e, config)
-		add(t, db, "secret")
+		addNotes(t, db, "secret")
 		time.Sleep(15 * time.Minute)
 		if segments, _ := filepath.Glob(e["DATA_DIR"] + "/journal/*.log"); len(segments) != 2 {
 			t.Errorf("%d segments after 10 attempts, want 2", len(segments))
@@ -554,7 +554,7 @@ func TestFailingSnapshotsDoNotFillTheDisk(t *testing.T) {
 		}
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
-		if e.contains(t, "secret") {
+		if e.diskContains(t, "secret") {
 			t.Error("the deleted note is still on disk, although snapshots work again")
 		}
 	})

@@ -30,8 +30,8 @@ type blockedError struct {
 
 // A failedRequest is the error of a request that was not applied because of a panic.
 type failedRequest struct {
-	panic   *applyPanic
-	culprit bool // the request's own change panicked
+	panic       *applyPanic
+	causedPanic bool // the request's own change panicked
 }
 
 func (e *failedRequest) Error() string { return "journal: " + e.panic.String() }
@@ -78,8 +78,8 @@ func (p *applyPanic) String() string {
 	return fmt.Sprintf("entry %s panics at %s: %s", p.id, p.source, p.value)
 }
 
-// advice returns the error for an entry that panics and has not been withdrawn.
-func (p *applyPanic) advice(toSkip map[string]bool) error {
+// skipAdviceError returns the error for an entry that panics and has not been withdrawn.
+func (p *applyPanic) skipAdviceError(toSkip map[string]bool) error {
 	return fmt.Errorf("%s; it may have been acknowledged, so fix the apply function, "+
 		"or discard the entry by starting once with %s", p, skipSetting(toSkip, p.id))
 }

@@ -100,8 +100,8 @@ type modelItem struct {
 	draft              bool
 }
 
-// as returns the fields of the item in a version.
-func (m modelItem) as(version int) map[string]any {
+// fieldsInVersion returns the fields of the item in a version.
+func (m modelItem) fieldsInVersion(version int) map[string]any {
 	fields := map[string]any{"text": m.text, "stars": m.stars, "meta": rank[int]{m.rank}, "tags": m.tags,
 		"price": m.price, "draft": m.draft, "likes": m.likes}
 	if version >= 2 {
@@ -140,7 +140,7 @@ type bookRelease struct {
 
 func newBookRelease[I, L any](version int) bookRelease {
 	config := journal.Config[book[I, L], revision[I], bool]{
-		Service: "notes", Version: version, Migrations: bookMigrations(), Logger: correct().Logger,
+		Service: "notes", Version: version, Migrations: bookMigrations(), Logger: correctConfig().Logger,
 		Apply: func(b *book[I, L], _ time.Time, r revision[I]) (bool, error) {
 			delete(b.Items, r.ID)
 			if r.Item != nil {
@@ -155,7 +155,7 @@ func newBookRelease[I, L any](version int) bookRelease {
 		put := func(id int, item *modelItem) error {
 			change := revision[I]{ID: id}
 			if item != nil {
-				change.Item = new(project[I](t, item.as(version)))
+				change.Item = new(project[I](t, item.fieldsInVersion(version)))
 			}
 			_, err := db.Propose(t.Context(), change)
 			return err
@@ -163,7 +163,7 @@ func newBookRelease[I, L any](version int) bookRelease {
 		diff := func(items map[int]modelItem, limit string) (diff string) {
 			want := book[I, L]{Items: map[int]I{}}
 			for id, item := range items {
-				want.Items[id] = project[I](t, item.as(version))
+				want.Items[id] = project[I](t, item.fieldsInVersion(version))
 			}
 			if version > 1 {
 				want.Limit = project[L](t, limit)
@@ -206,7 +206,7 @@ func TestReleasesAgreeWithModel(t *testing.T) {
 		if rapid.Bool().Draw(rt, "omitempty") {
 			releases[1] = newBookRelease[item2Omitting, int](1)
 		}
-		e, items, limit := inFiles(t), map[int]modelItem{}, ""
+		e, items, limit := newFileEnv(t), map[int]modelItem{}, ""
 		var started []int
 		for range rapid.IntRange(2, 5).Draw(rt, "starts") {
 			// Start any later release, or roll back to one of the same version that has run before.
@@ -242,7 +242,7 @@ func TestReleasesAgreeWithModel(t *testing.T) {
 				rt.Fatalf("state of release %d mismatch (-want +got):\n%s", current, diff)
 			}
 			if rapid.Bool().Draw(rt, "kill") {
-				e = e.crashed(t)
+				e = e.copyAfterCrash(t)
 			} else if err := p.close(); err != nil { // saves a snapshot
 				rt.Fatalf("close: %v", err)
 			}

@@ -115,7 +115,7 @@ func replay[C, R any](ctx context.Context, st *store.Store, name string,
 	}
 	j := &Journal[C, R]{Log: log, machine: m, store: st, engine: engine}
 	err = log.Update(m.endReplay)
-	if err == nil && j.blocked() != nil {
+	if err == nil && j.blockedErr() != nil {
 		err = j.awaitUnblocked(ctx)
 	}
 	if err == nil && m.state != nil {
@@ -163,7 +163,7 @@ func (j *Journal[C, R]) finishRequest(ctx context.Context, change C, result R, e
 			outcome = sharedlog.NotApplied
 		}
 		switch {
-		case failed.culprit:
+		case failed.causedPanic:
 			cause := fmt.Errorf("journal: %s", failed.panic)
 			return result, internalError(&sharedlog.Error{Outcome: outcome, Err: cause})
 		case waitErr != nil || outcome != sharedlog.NotApplied:
@@ -179,7 +179,7 @@ func (j *Journal[C, R]) Fresh(ctx context.Context) error {
 	if err := j.Log.Fresh(ctx); err != nil {
 		return toProblem(err)
 	}
-	if j.blocked() == nil {
+	if j.blockedErr() == nil {
 		return nil
 	}
 	if err := j.awaitUnblocked(ctx); err != nil {
@@ -195,10 +195,10 @@ func (j *Journal[C, R]) AllowsFormat(ctx context.Context, format int) (bool, err
 	return allowed, toProblem(err)
 }
 
-// blocked returns why the machine does not apply changes at the moment, or nil.
-func (j *Journal[C, R]) blocked() error {
+// blockedErr returns why the machine does not apply changes at the moment, or nil.
+func (j *Journal[C, R]) blockedErr() error {
 	var err error
-	j.Read(func() { err = j.machine.blocked() })
+	j.Read(func() { err = j.machine.blockedErr() })
 	return err
 }
 
@@ -212,7 +212,7 @@ func (j *Journal[C, R]) awaitUnblocked(ctx context.Context) error {
 		if err := j.Log.Fresh(ctx); err != nil {
 			return err
 		}
-		err := j.blocked()
+		err := j.blockedErr()
 		blocked, ok := errors.AsType[*blockedError](err)
 		if !ok {
 			return err
@@ -235,7 +235,7 @@ func (j *Journal[C, R]) Close() error {
 	if err := j.Log.Close(); err != nil {
 		return err
 	}
-	return j.blocked()
+	return j.blockedErr()
 }
 
 var (

@@ -45,15 +45,15 @@ type machine[C, R any] struct {
 	entries []entry
 	next    int
 
-	replaying  bool            // the start has not reached the end of the log
-	toSkip     map[string]bool // the IDs in JOURNAL_SKIP
-	unwritten  []string        // IDs that this process must still write a skip record for
-	owedSince  time.Time       // when the start found entries for unwritten
-	filler     bool            // the compactor wants a slot without an entry
-	panic      *applyPanic     // of entries[next]
-	stopped    error           // why no entry will be applied again
-	unreadable error           // the machine stopped because it cannot decode an entry
-	staleBase  bool            // the machine stopped because base includes a skipped entry
+	replaying    bool            // the start has not reached the end of the log
+	toSkip       map[string]bool // the IDs in JOURNAL_SKIP
+	pendingSkips []string        // IDs that this process must still write a skip record for
+	pendingSince time.Time       // when the start found entries for unwritten
+	wantsFiller  bool            // the compactor wants a slot without an entry
+	panic        *applyPanic     // of entries[next]
+	stopped      error           // why no entry will be applied again
+	unreadable   error           // the machine stopped because it cannot decode an entry
+	staleBase    bool            // the machine stopped because base includes a skipped entry
 
 	// These are read by the goroutine that compacts.
 	newBytes  atomic.Int64 // of the commands since base
@@ -80,26 +80,26 @@ func (m *machine[C, R]) reset() error {
 func (m *machine[C, R]) endReplay() {
 	m.applyEntries(0, nil)
 	if m.panic != nil && m.entries[len(m.entries)-1].slot > m.entries[m.next].slot {
-		m.stop(m.panic.advice(m.toSkip))
+		m.stop(m.panic.skipAdviceError(m.toSkip))
 	}
-	for _, id := range m.unwritten {
+	for _, id := range m.pendingSkips {
 		m.logger.Warn("discarding a journal entry because of "+skipVar, "entry", id)
 	}
-	m.owedSince = time.Now()
+	m.pendingSince = time.Now()
 	m.replaying = false
 }
 
-// blocked returns why the machine accepts no changes, or nil. A *blockedError may be temporary.
-func (m *machine[C, R]) blocked() error {
+// blockedErr returns why the machine accepts no changes, or nil. A *blockedError may be temporary.
+func (m *machine[C, R]) blockedErr() error {
 	switch {
 	case m.stopped != nil:
 		return m.stopped
 	case m.panic != nil:
-		return &blockedError{stopError{m.panic.advice(m.toSkip)}, m.panic.id, m.panic.at}
-	case len(m.unwritten) > 0:
+		return &blockedError{stopError{m.panic.skipAdviceError(m.toSkip)}, m.panic.id, m.panic.at}
+	case len(m.pendingSkips) > 0:
 		err := fmt.Errorf("cannot write the record that skips entry %s; check that the store is "+
-			"writable and has free space", m.unwritten[0])
-		return &blockedError{stopError{err}, m.unwritten[0], m.owedSince}
+			"writable and has free space", m.pendingSkips[0])
+		return &blockedError{stopError{err}, m.pendingSkips[0], m.pendingSince}
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (m *machine[C, R]) stop(reason error) {
 		return
 	}
 	m.stopped = stopError{reason}
-	m.unwritten = nil
+	m.pendingSkips = nil
 	if !m.replaying { // otherwise the start returns the error
 		m.logger.Error("the journal has stopped", "error", m.stopped)
 	}
@@ -118,7 +118,7 @@ func (m *machine[C, R]) stop(reason error) {
 
 // Prepare implements sharedlog.StateMachine. Each change becomes one command.
 func (m *machine[C, R]) Prepare(_ sharedlog.Position, changes []C) []sharedlog.Prepared[R] {
-	blocked := m.blocked()
+	blocked := m.blockedErr()
 	if m.stopped == nil && m.panic != nil {
 		blocked = &failedRequest{panic: m.panic}
 	}
@@ -168,7 +168,7 @@ func (m *machine[C, R]) addCommand(e entry) {
 		m.newSince.Store(min(e.time, time.Now().UnixNano()))
 	}
 	if ids, ok := decodeSkipRecord(e.data); ok {
-		if m.panic != nil && slices.Equal(ids, m.unwritten) {
+		if m.panic != nil && slices.Equal(ids, m.pendingSkips) {
 			m.panic.withdrawn = true
 		}
 		for _, id := range ids {
@@ -177,20 +177,20 @@ func (m *machine[C, R]) addCommand(e entry) {
 		return
 	}
 	if m.panic != nil {
-		m.stop(m.panic.advice(m.toSkip))
+		m.stop(m.panic.skipAdviceError(m.toSkip))
 		return
 	}
 	if m.replaying && len(m.toSkip) > 0 && m.toSkip[e.id()] {
 		e.skipped = true
-		m.unwritten = append(m.unwritten, e.id())
+		m.pendingSkips = append(m.pendingSkips, e.id())
 	}
 	m.entries = append(m.entries, e)
 }
 
 // skipEntry discards an entry that a skip record names, even if it has been applied.
 func (m *machine[C, R]) skipEntry(id string) {
-	if i := slices.Index(m.unwritten, id); i >= 0 && m.toSkip[id] {
-		m.unwritten = slices.Delete(m.unwritten, i, i+1) // it was never applied
+	if i := slices.Index(m.pendingSkips, id); i >= 0 && m.toSkip[id] {
+		m.pendingSkips = slices.Delete(m.pendingSkips, i, i+1) // it was never applied
 		return
 	}
 	i := m.findEntry(id)
@@ -202,7 +202,7 @@ func (m *machine[C, R]) skipEntry(id string) {
 	m.entries[i].skipped = true
 	if i <= m.next && m.panic != nil {
 		m.panic = nil
-		m.unwritten = slices.DeleteFunc(m.unwritten, func(id string) bool { return !m.toSkip[id] })
+		m.pendingSkips = slices.DeleteFunc(m.pendingSkips, func(id string) bool { return !m.toSkip[id] })
 	}
 	if i < m.next {
 		m.rebuild()
@@ -238,7 +238,7 @@ func (m *machine[C, R]) applyEntries(holdBack int, results []R) {
 		e := &m.entries[m.next]
 		result, panicked := m.applyEntry(e)
 		if panicked != nil {
-			m.block(panicked)
+			m.blockOnPanic(panicked)
 			break
 		}
 		if m.stopped != nil {
@@ -292,8 +292,8 @@ func (m *machine[C, R]) migrateEmptyState(e *entry) error {
 	return m.state.load(fmt.Appendf(nil, "v%d null", version))
 }
 
-// block records that the next entry panicked, and undoes its effects if possible.
-func (m *machine[C, R]) block(p *applyPanic) {
+// blockOnPanic records that the next entry panicked, and undoes its effects if possible.
+func (m *machine[C, R]) blockOnPanic(p *applyPanic) {
 	if !m.replaying { // otherwise the start returns the error
 		m.logger.Error("panic while applying a journal entry",
 			"entry", p.id, "panic", p.value, "stack", p.stack)
@@ -312,7 +312,7 @@ func (m *machine[C, R]) rebuild() {
 	}
 	for i := 0; i < m.next && m.stopped == nil; i++ {
 		if _, p := m.applyEntry(&m.entries[i]); p != nil {
-			m.stop(p.advice(m.toSkip))
+			m.stop(p.skipAdviceError(m.toSkip))
 		}
 	}
 }
@@ -324,7 +324,7 @@ func (m *machine[C, R]) withdrawAfterPanic() {
 		return
 	}
 	for i := m.next; i < len(m.entries); i++ {
-		m.unwritten = append(m.unwritten, m.entries[i].id())
+		m.pendingSkips = append(m.pendingSkips, m.entries[i].id())
 	}
 }
 
@@ -336,22 +336,22 @@ func (m *machine[C, R]) Failure(command int) error {
 	if m.stopped != nil {
 		return m.stopped
 	}
-	return &failedRequest{panic: m.panic, culprit: command == m.entries[m.next].index}
+	return &failedRequest{panic: m.panic, causedPanic: command == m.entries[m.next].index}
 }
 
 // Repair implements sharedlog.Fallible.
 func (m *machine[C, R]) Repair() []byte {
-	if m.replaying || len(m.unwritten) == 0 && !m.filler {
+	if m.replaying || len(m.pendingSkips) == 0 && !m.wantsFiller {
 		return nil
 	}
-	m.filler = false
-	return encodeSkipRecord(m.unwritten)
+	m.wantsFiller = false
+	return encodeSkipRecord(m.pendingSkips)
 }
 
 // Snapshot implements sharedlog.StateMachine. There is no snapshot while an entry is unresolved, so
 // compaction never removes such an entry. An outdated release only frees the entries in memory.
 func (m *machine[C, R]) Snapshot() ([]byte, bool) {
-	if m.state == nil || m.replaying || m.blocked() != nil {
+	if m.state == nil || m.replaying || m.blockedErr() != nil {
 		return nil, false
 	}
 	snapshot, err := m.state.encode()
@@ -375,7 +375,7 @@ func (m *machine[C, R]) Restore(snapshot []byte) error {
 		return m.stopped
 	}
 	m.setBase(snapshot)
-	m.panic, m.unwritten = nil, nil
+	m.panic, m.pendingSkips = nil, nil
 	return nil
 }
 

@@ -29,8 +29,8 @@ func (e *fillableEngine) Create(ctx context.Context, slot uint64,
 	return e.Memory.Create(ctx, slot, data)
 }
 
-// startOwingSkipRecord returns a journal whose last entry has panicked and filled the store.
-func startOwingSkipRecord(t *testing.T) (*Journal[string, bool], *fillableEngine) {
+// startWithPendingSkipRecord returns a journal whose last entry has panicked and filled the store.
+func startWithPendingSkipRecord(t *testing.T) (*Journal[string, bool], *fillableEngine) {
 	t.Helper()
 	engine := &fillableEngine{Memory: enginetest.NewMemory()}
 	m := &machine[string, bool]{codec: &codec{version: 1}, logger: slog.New(slog.DiscardHandler)}
@@ -49,7 +49,7 @@ func startOwingSkipRecord(t *testing.T) (*Journal[string, bool], *fillableEngine
 		t.Fatal("the change succeeded despite the panic")
 	}
 	synctest.Wait()
-	if j.blocked() == nil {
+	if j.blockedErr() == nil {
 		t.Fatal("the journal is not blocked, although the store is full")
 	}
 	return j, engine
@@ -58,14 +58,14 @@ func startOwingSkipRecord(t *testing.T) (*Journal[string, bool], *fillableEngine
 // A blocked process fails /ready, so it may never receive another request.
 func TestRejectedSkipRecordIsRetriedWithoutARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j, engine := startOwingSkipRecord(t)
+		j, engine := startWithPendingSkipRecord(t)
 		time.Sleep(time.Minute)
 		if attempts := engine.rejected.Load(); attempts > 70 {
 			t.Errorf("%d attempts in a minute, want about one per second", attempts)
 		}
 		engine.full.Store(false)
 		time.Sleep(2 * time.Second)
-		if err := j.blocked(); err != nil {
+		if err := j.blockedErr(); err != nil {
 			t.Errorf("the store has space again, but: %v", err)
 		}
 	})
@@ -74,7 +74,7 @@ func TestRejectedSkipRecordIsRetriedWithoutARequest(t *testing.T) {
 // Without the skip record, the next start would fail.
 func TestCloseRetriesARejectedSkipRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j, engine := startOwingSkipRecord(t)
+		j, engine := startWithPendingSkipRecord(t)
 		engine.full.Store(false)
 		if err := j.Close(); err != nil {
 			t.Error(err)

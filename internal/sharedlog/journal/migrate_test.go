@@ -21,7 +21,7 @@ func shelfConfig[C any](version int, migrations map[int]journal.Migration) journ
 		Service:    "notes",
 		Version:    version,
 		Migrations: migrations,
-		Logger:     correct().Logger,
+		Logger:     correctConfig().Logger,
 		Apply: func(s *shelf[C], _ time.Time, change C) (string, error) {
 			s.Items = append(s.Items, change)
 			return fmt.Sprint(s.Items), nil
@@ -72,15 +72,15 @@ func propose[C any](t *testing.T, db *journal.DB[shelf[C], C, string], change C)
 }
 
 func TestMigrations(t *testing.T) {
-	e := inFiles(t)
+	e := newFileEnv(t)
 	v1 := open(t, e, shelfConfig[reviewV1](0, nil))
 	propose(t, v1, reviewV1{author{"in snapshot"}, 1<<62 + 1, true})
 	mustClose(t, v1)
 	propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{author{"v1"}, 1, true})
-	e = e.crashed(t)
+	e = e.copyAfterCrash(t)
 	v2Config := shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2})
 	propose(t, open(t, e, v2Config), reviewV2{author{"v2"}, 2})
-	e = e.crashed(t)
+	e = e.copyAfterCrash(t)
 
 	v3Config := shelfConfig[reviewV3](3, map[int]journal.Migration{2: toV2, 3: toV3})
 	v3 := open(t, e, v3Config)
@@ -88,7 +88,7 @@ func TestMigrations(t *testing.T) {
 	if got := propose(t, v3, reviewV3{author{"v3"}, "3*"}); got != want+"]" {
 		t.Errorf("state %s, want %s]", got, want)
 	}
-	openFails(t, e.crashed(t), v2Config, "entry ", "has version 3", "run the newer program")
+	openFails(t, e.copyAfterCrash(t), v2Config, "entry ", "has version 3", "run the newer program")
 	mustClose(t, v3)
 	openFails(t, e, v2Config, "snapshot", "has version 3", "run the newer program")
 	if got := propose(t, open(t, e, v3Config), reviewV3{}); got != want+" {{} }]" {
@@ -97,11 +97,11 @@ func TestMigrations(t *testing.T) {
 }
 
 func TestConvertKeepsLargeIntegers(t *testing.T) {
-	e := inFiles(t)
+	e := newFileEnv(t)
 	want := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{Stars: 1<<62 + 1})
 	keep := journal.Convert("", func(old map[string]any) (map[string]any, error) { return old, nil })
 	migrations := map[int]journal.Migration{2: {Change: []journal.Step{keep}}}
-	db := open(t, e.crashed(t), shelfConfig[reviewV1](2, migrations))
+	db := open(t, e.copyAfterCrash(t), shelfConfig[reviewV1](2, migrations))
 	err := db.Read(t.Context(), func(s *shelf[reviewV1]) error {
 		if got := fmt.Sprint(s.Items); got != want {
 			t.Errorf("state %s, want %s", got, want)
@@ -114,10 +114,10 @@ func TestConvertKeepsLargeIntegers(t *testing.T) {
 }
 
 func TestStoredDataThatDoesNotFit(t *testing.T) {
-	inSnapshot := inFiles(t)
+	inSnapshot := newFileEnv(t)
 	db := open(t, inSnapshot, shelfConfig[reviewV1](0, nil))
 	propose(t, db, reviewV1{author{"minji"}, 5, false})
-	inEntry := inSnapshot.crashed(t)
+	inEntry := inSnapshot.copyAfterCrash(t)
 	mustClose(t, db)
 
 	type nested struct {
@@ -132,7 +132,7 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 		By    author `json:"by"`
 		Stars string `json:"stars"`
 	}
-	both := func(step journal.Step) map[int]journal.Migration {
+	migrateBoth := func(step journal.Step) map[int]journal.Migration {
 		return map[int]journal.Migration{2: {Change: []journal.Step{step}, State: []journal.Step{step}}}
 	}
 	fails := journal.Convert("", func(map[string]any) (int, error) { return 0, errors.New("no\nway") })
@@ -152,16 +152,16 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 		openFails(t, e, shelfConfig[otherCase](0, nil), name, test.prefix+`stars"`)
 		openFails(t, e, shelfConfig[retyped](0, nil), name, test.prefix+`stars"`, "journal.Convert", steps)
 		openFails(t, e, shelfConfig[reviewV2](2, nil), name, "no migration to version 2")
-		openFails(t, e, shelfConfig[reviewV2](2, both(journal.Rename("typo", "author"))), name, `by"`, steps)
-		openFails(t, e, shelfConfig[reviewV2](2, both(fails)), name, "no way", steps)
-		openFails(t, e, shelfConfig[reviewV2](2, both(panics)), name, "panic: oops", steps)
-		openFails(t, e, shelfConfig[reviewV2](2, both(dropsFields)), name, "does not read", steps)
+		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(journal.Rename("typo", "author"))), name, `by"`, steps)
+		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(fails)), name, "no way", steps)
+		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(panics)), name, "panic: oops", steps)
+		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(dropsFields)), name, "does not read", steps)
 		if got := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{}); !strings.Contains(got, "minji") {
 			t.Errorf("after the failed starts, the state is %s", got)
 		}
 	}
-	openFails(t, inFiles(t), shelfConfig[reviewV2](1, both(fails)), "Migrations[2] would never run")
-	openFails(t, inFiles(t), shelfConfig[reviewV2](2, both(journal.Remove("items.*"))), "must end in a field name")
+	openFails(t, newFileEnv(t), shelfConfig[reviewV2](1, migrateBoth(fails)), "Migrations[2] would never run")
+	openFails(t, newFileEnv(t), shelfConfig[reviewV2](2, migrateBoth(journal.Remove("items.*"))), "must end in a field name")
 }
 
 // The fixture has a snapshot of version 1 with a filler, entries of versions 1 and 2, and an entry

@@ -8,17 +8,17 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// TestOnePrefix: services that are given one prefix in an etcd do not read each other's changes.
-func TestOnePrefix(t *testing.T) {
+// TestServicesWithOnePrefixAreSeparate: services that are given one prefix in an etcd do not read each other's changes.
+func TestServicesWithOnePrefixAreSeparate(t *testing.T) {
 	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
 	for _, service := range []string{"market", "desk"} {
-		apply := func(_ time.Time, by string) bool {
-			if by != service {
-				t.Errorf("%s reads a change of %s", service, by)
+		apply := func(_ time.Time, writer string) bool {
+			if writer != service {
+				t.Errorf("%s reads a change of %s", service, writer)
 			}
 			return true
 		}
-		log, err := journal.Open(t.Context(), inFiles(t).with("STORE", where).get, service, apply)
+		log, err := journal.Open(t.Context(), newFileEnv(t).with("STORE", where).get, service, apply)
 		if err != nil {
 			t.Fatal(err)
 		}

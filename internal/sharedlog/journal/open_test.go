@@ -13,11 +13,11 @@ import (
 	"dongne/internal/sharedlog/journal"
 )
 
-// TestStored opens a journal that version 69627d4 wrote.
-func TestStored(t *testing.T) {
-	set := map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}
+// TestOpenReadsStoredJournal opens a journal that version 69627d4 wrote.
+func TestOpenReadsStoredJournal(t *testing.T) {
+	vars := map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}
 	var got []int
-	lookup := func(name string) string { return set[name] }
+	lookup := func(name string) string { return vars[name] }
 	log, err := journal.Open(t.Context(), lookup, "stars", func(_ time.Time, stars int) bool {
 		got = append(got, stars)
 		return true
@@ -58,7 +58,7 @@ func replay[C any](t *testing.T, e env, changes ...C) (applied []C, err error) {
 }
 
 func TestOpenAfterTheTypeChanged(t *testing.T) {
-	e, logged := inFiles(t), captureDefaultLog(t)
+	e, logged := newFileEnv(t), captureDefaultLog(t)
 	if _, err := replay(t, e, note{Text: "a"}, note{Text: "b"}); err != nil {
 		t.Fatal(err)
 	}
@@ -73,10 +73,10 @@ func TestOpenAfterTheTypeChanged(t *testing.T) {
 }
 
 func TestOpenSurvivesAPanic(t *testing.T) {
-	e := inFiles(t)
+	e := newFileEnv(t)
 	captureDefaultLog(t)
-	third := func(_ time.Time, text string) byte { return text[2] }
-	j, err := journal.Open(t.Context(), e.get, "notes", third)
+	thirdByte := func(_ time.Time, text string) byte { return text[2] }
+	j, err := journal.Open(t.Context(), e.get, "notes", thirdByte)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,10 +91,10 @@ func TestOpenSurvivesAPanic(t *testing.T) {
 	}
 
 	// "b" was acknowledged.
-	_, err = journal.Open(t.Context(), e.get, "notes", third)
+	_, err = journal.Open(t.Context(), e.get, "notes", thirdByte)
 	wantError(t, err, "entry 4.0-")
 	t.Setenv("JOURNAL_SKIP", skipAdvice(t, err.Error()))
-	j, err = journal.Open(t.Context(), e.get, "notes", third)
+	j, err = journal.Open(t.Context(), e.get, "notes", thirdByte)
 	if err != nil {
 		t.Fatal(err)
 	}

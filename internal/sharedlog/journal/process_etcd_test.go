@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 }
 
 func runService(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-	config := buggy()
+	config := buggyConfig()
 	config.Logger = slog.New(slog.NewJSONHandler(stdout, nil))
 	config.CompactAfter = 20 * time.Millisecond
 	if apply := config.Apply; os.Getenv("EXIT_ON_BOOM") != "" {
@@ -68,14 +68,14 @@ func runService(ctx context.Context, getenv func(string) string, stdout io.Write
 }
 
 func newProcess(t *testing.T, where string) (*servetest.Process, env) {
-	e := inFiles(t).with("STORE", where)
+	e := newFileEnv(t).with("STORE", where)
 	vars := []string{"STORE=" + where, "DATA_DIR=" + e["DATA_DIR"]}
 	return &servetest.Process{Binary: servetest.Build(t), Env: vars}, e
 }
 
 func etcdStore(t *testing.T) string { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
 
-func served(t *testing.T, p *servetest.Process) string {
+func getNotes(t *testing.T, p *servetest.Process) string {
 	t.Helper()
 	return servetest.Decode[string](p.Client(t).Get("/notes").Want(200))
 }
@@ -110,7 +110,7 @@ func writeUntilKilled(p *servetest.Process, round int) (acknowledged []string) {
 }
 
 // Snapshots are saved every 20 ms here, so kill -9 also interrupts compactions.
-func TestKill(t *testing.T) {
+func TestAcknowledgedNotesSurviveKill(t *testing.T) {
 	for name, where := range map[string]string{"files": "file", "etcd": etcdStore(t)} {
 		t.Run(name, func(t *testing.T) {
 			p, _ := newProcess(t, where)
@@ -124,9 +124,9 @@ func TestKill(t *testing.T) {
 				other.Client(t).Post("/notes/boom", "").WantProblem(500, "internal")
 				acknowledged := writeUntilKilled(p, round)
 				p.Start(t)
-				got := served(t, p)
-				if len(acknowledged) < 30 || strings.Contains(got, "boom") || got != served(t, other) {
-					t.Fatalf("%d acknowledged; the processes have %q and %q", len(acknowledged), got, served(t, other))
+				got := getNotes(t, p)
+				if len(acknowledged) < 30 || strings.Contains(got, "boom") || got != getNotes(t, other) {
+					t.Fatalf("%d acknowledged; the processes have %q and %q", len(acknowledged), got, getNotes(t, other))
 				}
 				for _, item := range acknowledged {
 					if !slices.Contains(strings.Fields(got), item) {
@@ -158,18 +158,18 @@ func TestWriterDiesDuringAPanic(t *testing.T) {
 	writer.Env = append(vars, "JOURNAL_SKIP="+strings.Trim(skipAdvice(t, failed.Stderr), `"}`))
 	writer.Start(t)
 	other.Client(t).Post("/notes/b", "").Want(201)
-	if got := served(t, writer); got != "1:a 2:b (2)" || got != served(t, other) {
-		t.Errorf("the processes have %q and %q", got, served(t, other))
+	if got := getNotes(t, writer); got != "1:a 2:b (2)" || got != getNotes(t, other) {
+		t.Errorf("the processes have %q and %q", got, getNotes(t, other))
 	}
 }
 
 // trimSharedLog removes the slots before one, as the store does in a long log.
 func trimSharedLog(t *testing.T, e env, slot uint64) {
-	place, err := store.Open(e["STORE"], e["DATA_DIR"], "notes")
+	st, err := store.Open(e["STORE"], e["DATA_DIR"], "notes")
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, _, err := place.Log(t.Context(), "journal")
+	log, _, err := st.Log(t.Context(), "journal")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,8 +203,8 @@ func TestBackupAfterCompaction(t *testing.T) {
 			p.Start(t)
 			if name == "etcd" {
 				p.AwaitLog(t, "snapshot shared")
-				trimSharedLog(t, inFiles(t).with("STORE", stores[0]), 3)
-			} else if e.contains(t, `{"add":`) {
+				trimSharedLog(t, newFileEnv(t).with("STORE", stores[0]), 3)
+			} else if e.diskContains(t, `{"add":`) {
 				t.Fatal("the entries are still on disk")
 			}
 			p.Client(t).Post("/notes/d", "").Want(201)
@@ -215,7 +215,7 @@ func TestBackupAfterCompaction(t *testing.T) {
 			restored.MustRun(t, "restore", archive)
 			restored.Start(t)
 			restored.Client(t).Post("/notes/e", "").Want(201)
-			if got := served(t, restored); got != "1:a 2:b 3:c 4:d 5:e (5)" {
+			if got := getNotes(t, restored); got != "1:a 2:b 3:c 4:d 5:e (5)" {
 				t.Errorf("after the restore: %q", got)
 			}
 		})

@@ -31,11 +31,11 @@ type release struct {
 	record  string // the entry in the list
 	logger  *slog.Logger
 
-	store     *store.Store
-	seen      int         // the number of list entries that have been read
-	hasLarger bool        // the list has a release with more fields
-	listed    atomic.Bool // the list has this release
-	outdated  atomic.Bool // a snapshot could drop the fields of another release
+	store       *store.Store
+	recordsRead int         // the number of list entries that have been read
+	hasLarger   bool        // the list has a release with more fields
+	listed      atomic.Bool // the list has this release
+	outdated    atomic.Bool // a snapshot could drop the fields of another release
 }
 
 func newRelease[S, C, R any](config Config[S, C, R]) *release {
@@ -68,7 +68,7 @@ func (c *codec) readReleases(ctx context.Context, st *store.Store) error {
 func (j *Journal[C, R]) recordRelease(ctx context.Context) error {
 	release := j.machine.codec.release
 	var unread error
-	j.Read(func() { unread = j.machine.codec.unread })
+	j.Read(func() { unread = j.machine.codec.unreadErr })
 	if err := release.readList(ctx); err != nil { // a release may have started during the replay
 		return err
 	}
@@ -108,7 +108,7 @@ func (j *Journal[C, R]) recordLegacyVersion(ctx context.Context) error {
 			j.machine.rebuild()
 		}
 	})
-	return cmp.Or(err, j.blocked())
+	return cmp.Or(err, j.blockedErr())
 }
 
 // settingName returns the name of a setting of the service. Several services may share a prefix.
@@ -117,7 +117,7 @@ func (r *release) settingName(name string) string {
 }
 
 func (r *release) nextSettingName() string {
-	return r.settingName(fmt.Sprintf("v%d-%d", r.version, r.seen+1))
+	return r.settingName(fmt.Sprintf("v%d-%d", r.version, r.recordsRead+1))
 }
 
 // readList reads the list entries that were added since the last call.
@@ -146,7 +146,7 @@ func (r *release) register(ctx context.Context) error {
 // addRecord handles the next entry of the list. A larger release may fill its other fields in
 // Apply, so it makes this one outdated even if no stored change has such a field.
 func (r *release) addRecord(record string) {
-	r.seen++
+	r.recordsRead++
 	if record == r.record {
 		r.listed.Store(true)
 	}

@@ -21,9 +21,9 @@ type countingShelf struct {
 
 // The new release has a field that only Apply fills, so the old one sees no unknown field.
 func TestOldReleaseKeepsAFieldOfTheState(t *testing.T) {
-	process := newEtcd(t)
+	newProcessEnv := startEtcd(t)
 	var logged bytes.Buffer
-	oldEnv, oldConfig := process(), shelfConfig[item1](0, nil)
+	oldEnv, oldConfig := newProcessEnv(), shelfConfig[item1](0, nil)
 	oldConfig.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	newConfig := journal.Config[countingShelf, item1, int]{Service: "notes",
 		Apply: func(s *countingShelf, _ time.Time, change item1) (int, error) {
@@ -32,7 +32,7 @@ func TestOldReleaseKeepsAFieldOfTheState(t *testing.T) {
 			return s.Likes, nil
 		}}
 	old := open(t, oldEnv, oldConfig)
-	if _, err := open(t, process(), newConfig).Propose(t.Context(), item1{"like"}); err != nil {
+	if _, err := open(t, newProcessEnv(), newConfig).Propose(t.Context(), item1{"like"}); err != nil {
 		t.Fatal(err)
 	}
 	propose(t, old, item1{"a"})
@@ -52,12 +52,12 @@ func TestRemovedFieldIsNoticed(t *testing.T) {
 		propose(t, db, item2Omitting{Stars: 5})
 		mustClose(t, db)
 	}
-	e := inFiles(t)
+	e := newFileEnv(t)
 	writeStars(e)
 	openFails(t, e, without, `"items.*.stars"`, "journal.Remove")
 
 	// Removing the field that was added last is the same as a rollback.
-	e = inFiles(t)
+	e = newFileEnv(t)
 	mustClose(t, open(t, e, without))
 	writeStars(e)
 	var logged bytes.Buffer
@@ -73,7 +73,7 @@ func TestRemovedFieldIsNoticed(t *testing.T) {
 	db = open(t, e, shelfConfig[item1](2, map[int]journal.Migration{2: remove}))
 	propose(t, db, item1{"b"})
 	mustClose(t, db)
-	if e.contains(t, `"stars"`) {
+	if e.diskContains(t, `"stars"`) {
 		t.Error("the removed field is still on disk")
 	}
 }
@@ -82,7 +82,7 @@ func TestRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
 	type renamed struct {
 		Body string `json:"body"`
 	}
-	e := inFiles(t)
+	e := newFileEnv(t)
 	mustClose(t, open(t, e, shelfConfig[renamed](0, nil)))
 	db := open(t, e, shelfConfig[item1](0, nil))
 	propose(t, db, item1{"a"})
@@ -92,7 +92,7 @@ func TestRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
 
 // Both directories have an item without stars, and no snapshot. In version2, 99e0cae3 has migrated
 // that item without calling label, and has added another.
-func TestStateMigratedByReleaseStays(t *testing.T) {
+func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 	type review struct {
 		Text  string `json:"text"`
 		Stars string `json:"stars"`
@@ -109,7 +109,7 @@ func TestStateMigratedByReleaseStays(t *testing.T) {
 			if got := propose(t, open(t, e, config), review{"a", "b"}); got != want+"]" {
 				t.Errorf("%s: state %s, want %s]", dir, got, want)
 			}
-			e = e.crashed(t)
+			e = e.copyAfterCrash(t)
 		}
 	}
 }
@@ -127,16 +127,16 @@ func TestConvertOfAMissingValue(t *testing.T) {
 			Prices map[string]int `json:"prices"`
 		}
 	)
-	e := inFiles(t)
+	e := newFileEnv(t)
 	propose(t, open(t, e, shelfConfig[before](0, nil)), before{Prices: map[string]int{"krw": 5}})
 	config := func(steps ...journal.Step) journal.Config[shelf[after], after, string] {
 		return shelfConfig[after](2, map[int]journal.Migration{2: {Change: steps}})
 	}
 	invert := func(number int) (int, error) { return 10 / number, nil }
-	openFails(t, e.crashed(t), config(journal.Convert("stars", invert)), `zero value of the field "stars"`)
+	openFails(t, e.copyAfterCrash(t), config(journal.Convert("stars", invert)), `zero value of the field "stars"`)
 
 	// A nil pointer, a missing key and a field that does not exist have no value to convert.
-	db := open(t, e.crashed(t), config(journal.Convert("price", invert), journal.Convert("prices.usd", invert),
+	db := open(t, e.copyAfterCrash(t), config(journal.Convert("price", invert), journal.Convert("prices.usd", invert),
 		journal.Convert("prices.krw", invert), journal.Convert("other.field", invert)))
 	if got, want := propose(t, db, after{}), "[{0 <nil> map[krw:2]} {0 <nil> map[]}]"; got != want {
 		t.Errorf("state %s, want %s", got, want)
