@@ -115,7 +115,8 @@ type sharedPointer struct {
 	typ     reflect.Type
 }
 
-// A valueError is a fault at a path, which is built while the checker returns.
+// A valueError describes an invalid value. Its path is built from the inside out, as the recursive
+// calls return.
 type valueError struct{ path, problem string }
 
 // checkValue rejects invalid UTF-8, which JSON replaces. In a state it also rejects two pointers to

@@ -31,12 +31,13 @@ type codec struct {
 	legacyVersion int
 	newestRead    int // the highest version that decode has seen
 
-	// release is nil under Open, whose callers must keep working with what they have stored.
+	// release is nil for a journal from Open, which must keep accepting the data that its callers
+	// have stored.
 	release *release
 
 	warn      func(attributes ...any) // logs a stored field that the type lacks
 	warned    map[string]bool
-	unreadErr error // describes the last such field
+	unreadErr error // the error for the last such field
 }
 
 // lenientCodec returns the codec of Open.

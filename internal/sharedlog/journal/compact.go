@@ -68,6 +68,7 @@ func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	c.retryAt = time.Now().Add(compactRetryInterval)
 	if !c.keepsAllFields() {
 		if isLarge {
+			// No snapshot is saved, but this call frees the applied entries in memory.
 			c.journal.Update(func() { m.Snapshot() }) // fails only if the journal is closed
 		}
 		return false
@@ -81,8 +82,8 @@ func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	return true
 }
 
-// keepsAllFields reports whether a snapshot would have the fields of all releases. It returns false if
-// the store does not respond.
+// keepsAllFields reports whether a snapshot would have the fields of all releases. It returns false
+// if the store does not respond.
 func (c *compactor[C, R]) keepsAllFields() bool {
 	r := c.journal.machine.codec.release
 	if r.outdated.Load() {
@@ -103,8 +104,9 @@ func (c *compactor[C, R]) onSaved(uint64) error {
 	return nil
 }
 
-// startSegment starts a new file with a filler slot. Trimming deletes only entire files and keeps the
-// snapshot's own slot, so without this the newest entries of a quiet service would stay forever.
+// startSegment starts a new file with a filler slot. Trimming deletes only entire files and keeps
+// the snapshot's own slot, so without this the newest entries of an idle service would stay
+// forever.
 func (c *compactor[C, R]) startSegment() error {
 	if c.files == nil {
 		return nil
@@ -115,7 +117,7 @@ func (c *compactor[C, R]) startSegment() error {
 	if err := c.journal.Update(func() { c.journal.machine.wantsFiller = true }); err != nil {
 		return err
 	}
-	return c.journal.Fresh(context.Background()) // its turn comes after the filler's
+	return c.journal.Fresh(context.Background()) // returns after the filler has been written
 }
 
 // hasOldEntries reports whether the files hold more than one slot. After a snapshot, they do only if

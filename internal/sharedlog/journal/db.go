@@ -161,7 +161,7 @@ type dbState[S any] struct {
 	value     *S
 	codec     *codec
 	index     func(*S)
-	encodeErr error // of the last call of encode
+	encodeErr error // the error of the last call of encode
 }
 
 // encode implements ownedState. It verifies that the snapshot decodes, because the snapshot is about

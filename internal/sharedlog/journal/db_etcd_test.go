@@ -14,7 +14,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// startEtcd returns a function that creates the environment of one more process on a new etcd.
+// startEtcd starts an etcd, and returns a function that creates the environment for one more
+// process on it.
 func startEtcd(t *testing.T) func() env {
 	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	return func() env { return newFileEnv(t).with("STORE", where) }
@@ -76,14 +77,14 @@ func TestBuggyProcessKeepsAnAcknowledgedEntry(t *testing.T) {
 	wantError(t, newer.Close(), "entry 1.0-", "JOURNAL_SKIP")
 	wantNotes(t, old, "1:boom 2:a (5)")
 
-	// One process skips the entry for all.
+	// A skip in one process applies to all processes.
 	id := skipAdvice(t, openFails(t, newerEnv, buggyConfig()))
 	wantNotes(t, open(t, newerEnv.with("JOURNAL_SKIP", id), buggyConfig()), "1:a (1)")
 	wantNotes(t, old, "1:a (1)")
 	wantNotes(t, open(t, newProcessEnv(), buggyConfig()), "1:a (1)")
 }
 
-// shareSnapshot copies the snapshot of a stopped process to the store, as its upkeep would.
+// shareSnapshot copies the snapshot of a stopped process to the store, as store.Watch would.
 func shareSnapshot(t *testing.T, e env) {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(e["DATA_DIR"], "journal", "snapshot"))

@@ -90,7 +90,7 @@ func correctConfig() notesConfig {
 	}
 }
 
-// buggyConfig panics after it has added the note "boom".
+// buggyConfig returns a Config whose Apply panics after it has added the note "boom".
 func buggyConfig() notesConfig {
 	config := correctConfig()
 	config.Apply = func(n *notes, at time.Time, e edit) (int, error) {
@@ -502,7 +502,7 @@ func TestStateThatWouldBeLostIsRejected(t *testing.T) {
 	rejectState(t, func(n *notes) { n.LastID = 1 }, "modified stored fields")
 }
 
-// A state that a snapshot would alter keeps its entries.
+// If a snapshot would alter the state, the journal keeps its entries.
 func TestStateThatCannotBeSavedIsNotCompacted(t *testing.T) {
 	type state struct {
 		Notes []*note

@@ -23,8 +23,8 @@ var entryIDPattern = regexp.MustCompile(`^[0-9]+\.[0-9]+-[0-9a-f]{8}$`)
 // An entry is a stored change.
 type entry struct {
 	slot    uint64
-	index   int   // in the slot
-	time    int64 // of the slot, in Unix nanoseconds
+	index   int   // position in the slot
+	time    int64 // the slot's time, in Unix nanoseconds
 	data    []byte
 	skipped bool
 }

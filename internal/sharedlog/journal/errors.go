@@ -40,7 +40,7 @@ func (e *failedRequest) Is(target error) bool { return target == sharedlog.ErrSt
 
 // An applyPanic is a panic of the service's apply function.
 type applyPanic struct {
-	id        string // of the entry
+	id        string // the entry's ID
 	value     string
 	source    string // file and line
 	stack     string

@@ -16,7 +16,8 @@ import (
 	_ "dongne/internal/testsize" // gives rapid a fixed seed
 )
 
-// The items of five releases. The second exists with and without options that omit zero values.
+// These are the item types of five releases. The second release has two variants, with and without
+// options that omit zero values.
 type (
 	item1 struct {
 		Text string `json:"text"`
@@ -61,7 +62,7 @@ type (
 		Rank T `json:"rank"`
 	}
 
-	// A book has the state of a release. Apply never sets Limit.
+	// A book is the state of a release. Apply never sets Limit.
 	book[I, L any] struct {
 		Items map[int]I `json:"items"`
 		Limit L         `json:"limit"`
@@ -91,7 +92,8 @@ func bookMigrations() map[int]journal.Migration {
 	}
 }
 
-// A modelItem has the fields of all releases, as the writer set them. Those that it lacked are zero.
+// A modelItem has the fields of all releases, as the writer set them. Fields that the writer lacked
+// are zero.
 type modelItem struct {
 	text               string
 	stars, rank, likes int
@@ -117,7 +119,7 @@ func (m modelItem) fieldsInVersion(version int) map[string]any {
 	return fields
 }
 
-// project returns the fields that a type has.
+// project converts fields to the type T through JSON, which drops the fields that T lacks.
 func project[T any](t *testing.T, fields any) (value T) {
 	data, _ := json.Marshal(fields)
 	if err := json.Unmarshal(data, &value); err != nil {
@@ -181,7 +183,7 @@ func newBookRelease[I, L any](version int) bookRelease {
 	}}
 }
 
-// drawItem returns an item that a release writes, given by its index.
+// drawItem returns a random item for the release with this index.
 func drawItem(t *rapid.T, release int) modelItem {
 	number := rapid.IntRange(0, 1)
 	item := modelItem{text: rapid.SampledFrom([]string{"", "a"}).Draw(t, "text")}

@@ -40,6 +40,8 @@ func fieldsOf(t reflect.Type) []field {
 	return fields
 }
 
+// collectFields returns the flattened fields of the struct t. index is the path to t, and outer
+// lists the structs that embed it, which stops the recursion if a struct embeds itself.
 func collectFields(t reflect.Type, index []int, outer []reflect.Type) (fields []field) {
 	outer = append(slices.Clip(outer), t)
 	for f := range t.Fields() {
@@ -83,6 +85,7 @@ func unreadFields(document any, t reflect.Type) []string {
 	return slices.Sorted(maps.Keys(unread))
 }
 
+// collectUnread adds to unread the paths of the fields in value that the type t does not have.
 func collectUnread(value any, t reflect.Type, path string, unread map[string]bool) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()

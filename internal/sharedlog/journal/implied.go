@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// An implied value is what a [Convert] step made of a field that is null or not stored.
+// An implied value is the result of a [Convert] step for a field that is null or not stored.
 //
 // Such a field has its zero value, which a step must convert like a stored one. But it may also be a
 // nil pointer, which has nothing to convert, and the old type no longer exists to tell the two apart.
@@ -14,7 +14,7 @@ import (
 // reads it has a pointer there.
 type implied struct {
 	value  any
-	err    error // of the conversion
+	err    error // the error of the conversion
 	absent bool  // the field is not stored, as opposed to null
 	parent bool  // value is an object that only holds other implied values
 }

@@ -31,7 +31,7 @@ var Vars = []serve.Var{{
 	Help: "journal entries to discard permanently, separated by commas; a failed start names the entry",
 }}
 
-// Journal is a log of changes to a state that the caller keeps. Read runs a function while no change
+// Journal is a log of changes to a state that the caller owns. Read runs a function while no change
 // is being applied. Fresh and PollEvery fetch the changes of other processes.
 type Journal[C, R any] struct {
 	*live.Log[C, R]
@@ -57,7 +57,8 @@ func Open[C, R any](ctx context.Context, getenv func(string) string, service str
 	return open(ctx, getenv, service, m, os.Getenv(skipVar))
 }
 
-// open brings a machine up to the end of a service's log, without the entries that skip lists.
+// open replays a service's log into a machine. skip is the value of JOURNAL_SKIP, which lists
+// entries to leave out.
 func open[C, R any](ctx context.Context, getenv func(string) string, service string,
 	m *machine[C, R], skip string) (*Journal[C, R], error) {
 	if err := m.beginReplay(skip); err != nil {
@@ -122,7 +123,7 @@ func replay[C, R any](ctx context.Context, st *store.Store, name string,
 		err = j.recordRelease(ctx)
 	}
 	if err != nil {
-		log.Close() // it can only repeat err
+		log.Close() // its error would be the same as err
 		return nil, err
 	}
 	return j, nil
@@ -203,9 +204,11 @@ func (j *Journal[C, R]) blockedErr() error {
 }
 
 // awaitUnblocked waits until the skip record that the machine needs is in the log. It fails if the
-// machine has stopped, or if the record does not arrive in time. A record that this process owes is
-// written before Fresh returns, so only a shared log needs to wait. Another entry can panic right
-// after Fresh, however, so an entry counts as stuck only when it blocks twice in a row.
+// machine has stopped, or if the record does not arrive in time.
+//
+// If this process must write the record, it does so before Fresh returns, so only a shared log
+// needs to wait. However, another entry can panic right after Fresh, so an entry counts as stuck
+// only when it blocks twice in a row.
 func (j *Journal[C, R]) awaitUnblocked(ctx context.Context) error {
 	previous := ""
 	for {

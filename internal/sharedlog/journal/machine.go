@@ -30,14 +30,14 @@ type ownedState interface {
 // A change is written before it is applied, so one that panics is already in the log. Only the
 // process that wrote it knows that it was never acknowledged. That process withdraws it, and the
 // rest of its slot, with a skip record in the next slot. Any other process that panics on the entry
-// is blocked until the record arrives. If another change arrives first, the entry has worked
-// somewhere, and the machine stops.
+// is blocked until the record arrives. If another change arrives first, some process has applied
+// the entry successfully, and the machine stops.
 type machine[C, R any] struct {
 	apply  func(at time.Time, change C) R
 	codec  *codec
-	state  ownedState // nil under Open
+	state  ownedState // nil for a journal from Open
 	logger *slog.Logger
-	writer sharedlog.Writer // of this process's slots
+	writer sharedlog.Writer // identifies this process's slots
 
 	// The state is base with entries[:next] applied. Without an ownedState it cannot be rebuilt, so
 	// applied entries are dropped.
@@ -48,15 +48,15 @@ type machine[C, R any] struct {
 	replaying    bool            // the start has not reached the end of the log
 	toSkip       map[string]bool // the IDs in JOURNAL_SKIP
 	pendingSkips []string        // IDs that this process must still write a skip record for
-	pendingSince time.Time       // when the start found entries for unwritten
+	pendingSince time.Time       // when the replay ended, which may have added pendingSkips
 	wantsFiller  bool            // the compactor wants a slot without an entry
-	panic        *applyPanic     // of entries[next]
+	panic        *applyPanic     // the panic of entries[next], if any
 	stopped      error           // why no entry will be applied again
 	unreadable   error           // the machine stopped because it cannot decode an entry
 	staleBase    bool            // the machine stopped because base includes a skipped entry
 
-	// These are read by the goroutine that compacts.
-	newBytes  atomic.Int64 // of the commands since base
+	// The goroutine that compacts reads these fields.
+	newBytes  atomic.Int64 // total size of the commands since base
 	newSince  atomic.Int64 // time of the first of them, in Unix nanoseconds
 	baseBytes atomic.Int64
 }
@@ -79,6 +79,7 @@ func (m *machine[C, R]) reset() error {
 // endReplay applies the entries that were held back.
 func (m *machine[C, R]) endReplay() {
 	m.applyEntries(0, nil)
+	// If a later slot has entries, the writer did not withdraw the entry that panicked.
 	if m.panic != nil && m.entries[len(m.entries)-1].slot > m.entries[m.next].slot {
 		m.stop(m.panic.skipAdviceError(m.toSkip))
 	}
@@ -349,7 +350,8 @@ func (m *machine[C, R]) Repair() []byte {
 }
 
 // Snapshot implements sharedlog.StateMachine. There is no snapshot while an entry is unresolved, so
-// compaction never removes such an entry. An outdated release only frees the entries in memory.
+// compaction never removes such an entry. If the release is outdated, Snapshot frees the entries in
+// memory but returns false.
 func (m *machine[C, R]) Snapshot() ([]byte, bool) {
 	if m.state == nil || m.replaying || m.blockedErr() != nil {
 		return nil, false

@@ -21,7 +21,7 @@ import (
 //		},
 //	},
 //
-// Keep old migrations, because backups and quiet services still have old data.
+// Keep old migrations, because backups and idle services still have old data.
 type Migration struct {
 	Change []Step
 	State  []Step
@@ -85,6 +85,7 @@ func Convert[Old, New any](path string, convert func(Old) (New, error)) Step {
 			object[name] = value
 			return err
 		}
+		// The field was null or not stored, so defer the decision to resolveImplied.
 		if err != nil {
 			err = fmt.Errorf("convert the zero value of the field %q: %w", path, err)
 		}
@@ -192,7 +193,7 @@ func (s Step) run(document any) (any, error) {
 	return holder[root], err
 }
 
-// visit calls edit for everything that path selects in a value.
+// visit calls edit for each field that path selects in a value.
 func (s Step) visit(value any, path []string) error {
 	switch value := value.(type) {
 	case nil:

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/sharedlog/journal"
 )
 
-// A shelf is a state that keeps all changes.
+// A shelf is a state that stores a list of all changes.
 type shelf[C any] struct {
 	Items []C `json:"items"`
 }

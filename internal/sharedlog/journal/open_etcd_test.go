@@ -8,7 +8,7 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// TestServicesWithOnePrefixAreSeparate: services that are given one prefix in an etcd do not read each other's changes.
+// Services that use the same prefix in an etcd do not read each other's changes.
 func TestServicesWithOnePrefixAreSeparate(t *testing.T) {
 	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
 	for _, service := range []string{"market", "desk"} {

@@ -90,7 +90,7 @@ func TestOpenSurvivesAPanic(t *testing.T) {
 		t.Fatalf("after the fix: %q, %v", applied, err)
 	}
 
-	// "b" was acknowledged.
+	// The change "b" panics too, but it was acknowledged, so the start fails.
 	_, err = journal.Open(t.Context(), e.get, "notes", thirdByte)
 	wantError(t, err, "entry 4.0-")
 	t.Setenv("JOURNAL_SKIP", skipAdvice(t, err.Error()))

@@ -21,9 +21,10 @@ import (
 // A release is a program's set of stored fields.
 //
 // The data alone does not show whether a field is unknown because a later release added it, or
-// because this one has renamed or removed it. The store therefore lists the releases that have opened
-// the journal. A new release must read every stored field to get onto that list. A listed one ignores
-// unknown fields, but starts with them only if the list has a release with more fields.
+// because this one has renamed or removed it. The store therefore lists the releases that have
+// opened the journal. A new release is added to the list only if it can read every stored field. A
+// listed release ignores unknown fields, but it starts on such data only if the list has a release
+// with more fields.
 type release struct {
 	service string
 	version int
@@ -63,8 +64,8 @@ func (c *codec) readReleases(ctx context.Context, st *store.Store) error {
 	return c.release.readList(ctx)
 }
 
-// recordRelease writes the journal's settings, after the log was replayed. It fails if that replay has
-// ignored a field that no larger release can have added.
+// recordRelease writes the journal's settings, after the log was replayed. It fails if the replay
+// ignored a field, and no listed release has more fields that could explain it.
 func (j *Journal[C, R]) recordRelease(ctx context.Context) error {
 	release := j.machine.codec.release
 	var unread error

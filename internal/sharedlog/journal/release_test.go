@@ -13,7 +13,7 @@ import (
 	"dongne/internal/sharedlog/journal"
 )
 
-// A countingShelf has a field that is in no change.
+// A countingShelf is a state with a field that no change contains.
 type countingShelf struct {
 	Items []item1 `json:"items"`
 	Likes int     `json:"likes"`
@@ -90,8 +90,8 @@ func TestRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
 	openFails(t, e, shelfConfig[renamed](0, nil), `"items.*.text"`, "journal.Rename")
 }
 
-// Both directories have an item without stars, and no snapshot. In version2, 99e0cae3 has migrated
-// that item without calling label, and has added another.
+// Both directories have an item without stars, and no snapshot. In the directory version2, release
+// 99e0cae3 has migrated that item without calling label, and has added another.
 func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 	type review struct {
 		Text  string `json:"text"`
