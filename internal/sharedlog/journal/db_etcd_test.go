@@ -35,7 +35,7 @@ func TestProcessesAgreeAfterPanics(t *testing.T) {
 				}
 				id, err := dbs[writer%2].Propose(t.Context(), edit{Add: &note{Text: text}})
 				if (err != nil) != (text == "boom") {
-					t.Errorf("add %q: %v", text, err)
+					t.Errorf("add %q: %v, want an error only for boom", text, err)
 				}
 				if err == nil {
 					acknowledged.Store(id, text)
@@ -129,16 +129,16 @@ func TestOlderProcessStopsAtANewerEntry(t *testing.T) {
 	older := open(t, newProcessEnv(), shelfConfig[reviewV1](0, nil))
 	newer := open(t, newProcessEnv(), shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2}))
 	propose(t, older, reviewV1{By: author{"v1"}})
-	if got := propose(t, newer, reviewV2{Author: author{"v2"}}); got != "[{{v1} 0} {{v2} 0}]" {
-		t.Errorf("state %s", got)
+	if got, want := propose(t, newer, reviewV2{Author: author{"v2"}}), "[{{v1} 0} {{v2} 0}]"; got != want {
+		t.Errorf("state %s, want %s", got, want)
 	}
 	err := older.Read(t.Context(), func(*shelf[reviewV1]) error { return nil })
 	wantProblem(t, err, 503, "log-stopped")
 	wantError(t, err, "entry 2.0-", "has version 2")
 	_, err = older.Propose(t.Context(), reviewV1{})
 	wantProblem(t, err, 503, "log-stopped")
-	if got := propose(t, newer, reviewV2{}); got != "[{{v1} 0} {{v2} 0} {{} 0}]" {
-		t.Errorf("state %s", got)
+	if got, want := propose(t, newer, reviewV2{}), "[{{v1} 0} {{v2} 0} {{} 0}]"; got != want {
+		t.Errorf("state %s, want %s", got, want)
 	}
 }
 

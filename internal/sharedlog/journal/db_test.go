@@ -278,7 +278,7 @@ func TestChangeThatDoesNotDecodeIsNotWritten(t *testing.T) {
 	_, err = j.Propose(t.Context(), change{time.Second})
 	wantProblem(t, err, 500, "internal")
 	if slots := j.Stats().Slots; slots != 0 {
-		t.Errorf("%d slots were written", slots)
+		t.Errorf("%d slots were written, want 0", slots)
 	}
 }
 
@@ -292,7 +292,7 @@ func TestPanicFailsOneRequest(t *testing.T) {
 	_, err := db.Propose(t.Context(), edit{Add: &note{Text: "boom"}})
 	wantProblem(t, err, 500, "internal")
 	if outcome := sharedlog.OutcomeOf(err); outcome != sharedlog.NotApplied {
-		t.Errorf("outcome %s", outcome)
+		t.Errorf("OutcomeOf() = %s, want not_applied", outcome)
 	}
 	if line := logged.String(); !strings.Contains(line, "entry=2.0-") || !strings.Contains(line, "db_test.go") {
 		t.Errorf("the log lacks the entry or the stack: %s", line)
@@ -322,7 +322,7 @@ func TestPanicAmongOtherChanges(t *testing.T) {
 				id, err := db.Propose(t.Context(), edit{Add: &note{Text: text}})
 				results[i] = fmt.Sprintf("%d:%s", id, text)
 				if (err != nil) != (text == "boom") {
-					t.Errorf("add %q: %v", text, err)
+					t.Errorf("add %q: %v, want an error only for boom", text, err)
 				}
 			})
 			synctest.Wait() // the first occupies the log, so the others share the next slot
@@ -346,7 +346,7 @@ func TestRepeatedPanicsFailNoOtherRequest(t *testing.T) {
 				for range 10 {
 					_, err := db.Propose(t.Context(), edit{Add: &note{Text: text}})
 					if (err != nil) != (text == "boom") {
-						t.Errorf("add %q: %v", text, err)
+						t.Errorf("add %q: %v, want an error only for boom", text, err)
 					}
 					if err := db.Read(t.Context(), func(*notes) error { return nil }); err != nil {
 						t.Errorf("read: %v", err)
@@ -368,7 +368,7 @@ func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 		e = e.copyAfterCrash(t)
 		message := openFails(t, e, buggyConfig(), "entry 2.0-", "db_test.go:", "index out of range")
 		if got := listNotes(t, open(t, e.copyAfterCrash(t), correctConfig())); !strings.Contains(got, "2:boom") {
-			t.Errorf("after the failed start, the notes are %q", got)
+			t.Errorf("after the failed start, the notes are %q, want them to include 2:boom", got)
 		}
 		openFails(t, e.with("JOURNAL_SKIP", "2"), buggyConfig(), "JOURNAL_SKIP", "not an entry ID")
 		openFails(t, e.with("JOURNAL_SKIP", "2.0-00000000"), buggyConfig(), "entry 2.0-")
@@ -377,7 +377,7 @@ func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 		e = e.with("JOURNAL_SKIP", skipAdvice(t, message))
 		want := listNotes(t, open(t, e, buggyConfig()))
 		if strings.Contains(want, "boom") || !strings.Contains(want, "1:a") {
-			t.Errorf("after the skip, the notes are %q", want)
+			t.Errorf("after the skip, the notes are %q, want 1:a and no boom", want)
 		}
 		wantNotes(t, open(t, e.copyAfterCrash(t), buggyConfig()), want)
 		wantNotes(t, open(t, e.copyAfterCrash(t).with("JOURNAL_SKIP", ""), correctConfig()), want)
@@ -422,7 +422,7 @@ func TestDeletedDataLeavesTheDisk(t *testing.T) {
 		time.Sleep(11 * time.Minute)
 		mustClose(t, db)
 		if after, _ := filepath.Glob(e["DATA_DIR"] + "/journal/*"); !slices.Equal(before, after) {
-			t.Errorf("files %q, were %q", after, before)
+			t.Errorf("an idle service changed its files to %q, want %q", after, before)
 		}
 	})
 }
@@ -527,7 +527,7 @@ func TestStateThatCannotBeSavedIsNotCompacted(t *testing.T) {
 		wantError(t, db.Close(), problem)
 		open(t, e, config)
 		if applied != 2 {
-			t.Errorf("%s: the entry is gone", problem)
+			t.Errorf("%s: the entry was not replayed, want it to remain in the log", problem)
 		}
 	}
 }

@@ -208,7 +208,9 @@ func TestReleasesAgreeWithModel(t *testing.T) {
 		if rapid.Bool().Draw(rt, "omitempty") {
 			releases[1] = newBookRelease[item2Omitting, int](1)
 		}
-		e, items, limit := newFileEnv(t), map[int]modelItem{}, ""
+		e := newFileEnv(t)
+		items := map[int]modelItem{}
+		limit := ""
 		var started []int
 		for range rapid.IntRange(2, 5).Draw(rt, "starts") {
 			// Start any later release, or roll back to one of the same version that has run before.

@@ -154,11 +154,13 @@ func mismatchPath(e *json.UnmarshalTypeError, t reflect.Type) (path string) {
 		case kind == reflect.Pointer:
 			t = t.Elem()
 		case kind == reflect.Map || kind == reflect.Slice || kind == reflect.Array:
-			t, path = t.Elem(), joinPath(path, "*")
+			t = t.Elem()
+			path = joinPath(path, "*")
 		case kind == reflect.Struct && len(names) > 0:
 			fields := fieldsOf(t)
 			if i := slices.IndexFunc(fields, hasJSONName(names[0])); i >= 0 {
-				t, path = fields[i].Type, joinPath(path, names[0])
+				t = fields[i].Type
+				path = joinPath(path, names[0])
 			}
 			names = names[1:]
 		default:

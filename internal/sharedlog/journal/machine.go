@@ -71,7 +71,8 @@ func (m *machine[C, R]) beginReplay(skip string) (err error) {
 
 // reset returns a machine with an ownedState to the empty state, for another replay.
 func (m *machine[C, R]) reset() error {
-	m.stopped, m.staleBase = nil, false
+	m.stopped = nil
+	m.staleBase = false
 	m.replaying = true
 	return m.Restore(nil)
 }
@@ -252,7 +253,8 @@ func (m *machine[C, R]) applyEntries(holdBack int, results []R) {
 	}
 	if m.state == nil {
 		clear(m.entries[:m.next])
-		m.entries, m.next = m.entries[m.next:], 0
+		m.entries = m.entries[m.next:]
+		m.next = 0
 	}
 }
 
@@ -383,7 +385,9 @@ func (m *machine[C, R]) Restore(snapshot []byte) error {
 
 // setBase records that snapshot includes all entries so far.
 func (m *machine[C, R]) setBase(snapshot []byte) {
-	m.base, m.entries, m.next = snapshot, nil, 0
+	m.base = snapshot
+	m.entries = nil
+	m.next = 0
 	m.newBytes.Store(0)
 	m.baseBytes.Store(int64(len(snapshot)))
 }

@@ -66,7 +66,7 @@ func TestRejectedSkipRecordIsRetriedWithoutARequest(t *testing.T) {
 		engine.full.Store(false)
 		time.Sleep(2 * time.Second)
 		if err := j.blockedErr(); err != nil {
-			t.Errorf("the store has space again, but: %v", err)
+			t.Errorf("blockedErr() after the store has space again = %v, want nil", err)
 		}
 	})
 }

@@ -92,7 +92,7 @@ func TestMigrations(t *testing.T) {
 	mustClose(t, v3)
 	openFails(t, e, v2Config, "snapshot", "has version 3", "run the newer program")
 	if got := propose(t, open(t, e, v3Config), reviewV3{}); got != want+" {{} }]" {
-		t.Errorf("from the new snapshot: %s", got)
+		t.Errorf("state from the new snapshot %s, want %s and an empty review", got, want)
 	}
 }
 
@@ -157,7 +157,7 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(panics)), name, "panic: oops", steps)
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(dropsFields)), name, "does not read", steps)
 		if got := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{}); !strings.Contains(got, "minji") {
-			t.Errorf("after the failed starts, the state is %s", got)
+			t.Errorf("after the failed starts, the state is %s, want it to include minji", got)
 		}
 	}
 	openFails(t, newFileEnv(t), shelfConfig[reviewV2](1, migrateBoth(fails)), "Migrations[2] would never run")

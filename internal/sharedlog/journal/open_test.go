@@ -83,11 +83,11 @@ func TestOpenSurvivesAPanic(t *testing.T) {
 	_, err = j.Propose(t.Context(), "a")
 	wantProblem(t, err, 500, "internal")
 	if got, err := j.Propose(t.Context(), "abc"); got != 'c' || err != nil {
-		t.Errorf("the next change returned %q, %v", got, err)
+		t.Errorf("Propose() after the panic = %q, %v; want c", got, err)
 	}
 	mustClose(t, j)
 	if applied, err := replay(t, e, "b"); !slices.Equal(applied, []string{"abc", "b"}) {
-		t.Fatalf("after the fix: %q, %v", applied, err)
+		t.Fatalf("replay() after the fix = %q, %v; want abc and b", applied, err)
 	}
 
 	// The change "b" panics too, but it was acknowledged, so the start fails.
@@ -101,7 +101,7 @@ func TestOpenSurvivesAPanic(t *testing.T) {
 	mustClose(t, j)
 	t.Setenv("JOURNAL_SKIP", "")
 	if applied, err := replay[string](t, e); !slices.Equal(applied, []string{"abc"}) {
-		t.Errorf("after the skip: %q, %v", applied, err)
+		t.Errorf("replay() after the skip = %q, %v; want only abc", applied, err)
 	}
 }
 

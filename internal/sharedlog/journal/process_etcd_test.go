@@ -126,7 +126,7 @@ func TestAcknowledgedNotesSurviveKill(t *testing.T) {
 				p.Start(t)
 				got := getNotes(t, p)
 				if len(acknowledged) < 30 || strings.Contains(got, "boom") || got != getNotes(t, other) {
-					t.Fatalf("%d acknowledged; the processes have %q and %q", len(acknowledged), got, getNotes(t, other))
+					t.Fatalf("%d notes were acknowledged, and the processes have %q and %q; want at least 30, and equal notes without boom", len(acknowledged), got, getNotes(t, other))
 				}
 				for _, item := range acknowledged {
 					if !slices.Contains(strings.Fields(got), item) {
@@ -159,7 +159,7 @@ func TestWriterDiesDuringAPanic(t *testing.T) {
 	writer.Start(t)
 	other.Client(t).Post("/notes/b", "").Want(201)
 	if got := getNotes(t, writer); got != "1:a 2:b (2)" || got != getNotes(t, other) {
-		t.Errorf("the processes have %q and %q", got, getNotes(t, other))
+		t.Errorf("the processes have %q and %q, want 1:a 2:b (2) in both", got, getNotes(t, other))
 	}
 }
 
@@ -216,7 +216,7 @@ func TestBackupAfterCompaction(t *testing.T) {
 			restored.Start(t)
 			restored.Client(t).Post("/notes/e", "").Want(201)
 			if got := getNotes(t, restored); got != "1:a 2:b 3:c 4:d 5:e (5)" {
-				t.Errorf("after the restore: %q", got)
+				t.Errorf("the notes after the restore are %q, want a to e", got)
 			}
 		})
 	}
