@@ -209,7 +209,7 @@ func outcomeForExisting(stored, next entry) sharedlog.Outcome {
 // sharedlog.ErrAbsent, ErrTrimmed, ErrDamaged or ErrStopped describe the state of the log. Any
 // other error is a failed request.
 func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
-	found, data, err := l.get(ctx, slot)
+	found, data, err := l.readSlot(ctx, slot)
 	if err != nil {
 		return nil, fmt.Errorf("dynamolog: slot %d: %w", slot, err)
 	}
@@ -217,7 +217,7 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return data, nil
 }
 
-func (l *Log) get(ctx context.Context, slot uint64) (found entry, data []byte, err error) {
+func (l *Log) readSlot(ctx context.Context, slot uint64) (found entry, data []byte, err error) {
 	found, ok := l.cachedEntry(slot)
 	if !ok {
 		locateCtx, cancel := context.WithTimeoutCause(ctx, operationTimeout, errTimeout)

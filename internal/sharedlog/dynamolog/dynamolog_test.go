@@ -46,7 +46,7 @@ func wantCreate(t *testing.T, log *dynamolog.Log, slot uint64, data []byte, want
 	}
 }
 
-func TestSuite(t *testing.T) {
+func TestEngineSuite(t *testing.T) {
 	logCount, endpoint := 0, dynamodbtest.Start(t)
 	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
 		logCount++

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-func TestMemory(t *testing.T) {
+func TestMemoryPassesSuite(t *testing.T) {
 	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
 		m := enginetest.NewMemory()
 		return func(*testing.T) live.Engine { return m.Another() }

@@ -15,9 +15,9 @@ func TestPowerFailuresCatchesSkippedSyncs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(500) {
-				v := newCrashModel(seed)
-				mutate(v.files)
-				if err := v.runCrashes(20); err != nil {
+				model := newCrashModel(seed)
+				mutate(model.files)
+				if err := model.runCrashes(20); err != nil {
 					t.Logf("seed %d: %v", seed, err)
 					return
 				}

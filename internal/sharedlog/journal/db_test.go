@@ -229,7 +229,7 @@ func skipAdvice(t *testing.T, message string) string {
 	return match[1]
 }
 
-func TestRestart(t *testing.T) {
+func TestStateSurvivesRestart(t *testing.T) {
 	e := newFileEnv(t)
 	db := open(t, e, correctConfig())
 	addNotes(t, db, "a", "bb")

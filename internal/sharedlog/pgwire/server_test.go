@@ -58,7 +58,7 @@ func queryWith(t *testing.T, url string, env map[string]string, sql string) (res
 	return result
 }
 
-func TestServer(t *testing.T) {
+func TestOnRealServer(t *testing.T) {
 	files := testcert.New(t)
 	server := postgrestest.StartWith(t, postgres.Config{
 		TLS:      &postgres.TLS{Cert: files.ServerCert, Key: files.ServerKey},
