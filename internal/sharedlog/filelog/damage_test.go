@@ -134,6 +134,7 @@ func TestFlipEveryBit(t *testing.T) {
 			t.Fatalf("bit %d of byte %d: a record is gone without a report", bit%8, at)
 		}
 	}
+	// Only flips in the padding of records may go unnoticed.
 	if padding := 5 + 8; rejected < 8*(lastOffset-4*padding) {
 		t.Errorf("Open rejected %d of %d flips before the last record, want all that are not in padding", rejected, 8*lastOffset)
 	}

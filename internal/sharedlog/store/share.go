@@ -26,8 +26,8 @@ const (
 	// minShareSlots is the fewest slots between two shared snapshots. It exceeds the distance
 	// between the local snapshots of any version.
 	minShareSlots = 20_000
-	// stateBytesPerSlot makes a large state wait longer, by requiring one slot for each this many
-	// bytes.
+	// stateBytesPerSlot makes the uploads of a large state less frequent. There must be one new
+	// slot for every stateBytesPerSlot bytes of state.
 	stateBytesPerSlot = 256
 )
 
