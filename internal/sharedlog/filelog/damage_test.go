@@ -122,7 +122,9 @@ func TestFlipEveryBit(t *testing.T) {
 		switch {
 		case err != nil:
 			rejected++
-			if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), fileName(1, segmentSuffix)) || !strings.Contains(err.Error(), "byte") && at >= 8 {
+			namesFile := strings.Contains(err.Error(), fileName(1, segmentSuffix))
+			namesOffset := strings.Contains(err.Error(), "byte") || at < 8 // a wrong magic has no offset
+			if !errors.Is(err, sharedlog.ErrDamaged) || !namesFile || !namesOffset {
 				t.Fatalf("bit %d of byte %d: reopen() = %q, want ErrDamaged with the file and offset", bit%8, at, err)
 			}
 			if at >= lastOffset {

@@ -272,7 +272,8 @@ func (l *Log) loadFloor() (id uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if len(content) != floorBytes || string(content[:8]) != floorMagic || headerChecksum(content) != binary.LittleEndian.Uint32(content[12:]) {
+	wellFormed := len(content) == floorBytes && string(content[:8]) == floorMagic
+	if !wellFormed || headerChecksum(content) != binary.LittleEndian.Uint32(content[12:]) {
 		return 0, fmt.Errorf("%w: the file %s is invalid", sharedlog.ErrDamaged, floorName)
 	}
 	if version := binary.LittleEndian.Uint32(content[8:]); version != segmentVersion {

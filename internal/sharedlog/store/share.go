@@ -48,8 +48,16 @@ type sharedLog struct {
 
 // newSharedLog adds snapshots to a log, and registers it with Watch.
 func (s *Store) newSharedLog(name string, log sharedEngine, local *localSnapshot, trim Option) *sharedLog {
-	l := &sharedLog{sharedEngine: log, localSnapshot: local, store: s, name: name, trim: trim, sharedSnapshots: s.snapshotSet(name, "snapshots"), bases: s.snapshotSet(name, "base")}
-	l.turns = s.remote.objectsAt(s.prefix + "/" + name + "/turns")
+	l := &sharedLog{
+		sharedEngine:    log,
+		localSnapshot:   local,
+		store:           s,
+		name:            name,
+		trim:            trim,
+		sharedSnapshots: s.snapshotSet(name, snapshotsName),
+		bases:           s.snapshotSet(name, baseName),
+		turns:           s.remote.objectsAt(s.prefix + "/" + name + "/turns"),
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.sharedSnapshots.Rejected = s.rejected[name]
