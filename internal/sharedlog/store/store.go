@@ -54,7 +54,7 @@
 // The objects under <prefix>/settings/service-<service>/logs list the service's logs and settings.
 // The first two records are JSON; see newDirectoryMarker and sharedMarker. Earlier versions ignore all three.
 // Data without a marker is recognized by the names of its logs (names.go) and is marked at the first
-// start. Under the gateway, a prefix names the installation; Store.locate has the rule.
+// start. Under the gateway, a prefix names the installation; see Store.locateData.
 //
 // # Copying
 //
