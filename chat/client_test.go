@@ -180,7 +180,7 @@ func (s *eventStream) next(names ...string) sse.Event {
 }
 
 // wantReset skips to the next reset event, and checks that it has the code and a reason.
-func (s *feed) wantReset(code string) {
+func (s *eventStream) wantReset(code string) {
 	s.t.Helper()
 	var reset struct{ Code, Reason string }
 	testcheck.NoError(s.t, json.Unmarshal([]byte(s.next("reset").Data), &reset))
