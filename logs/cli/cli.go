@@ -45,7 +45,7 @@ var Commands = terminal.Set{
 	},
 }
 
-// lines formats a number of lines, such as "1 line" or "1,000 lines".
-func lines(n int64) string {
+// formatLineCount formats a number of lines, such as "1 line" or "1,000 lines".
+func formatLineCount(n int64) string {
 	return terminal.Count(n, "line")
 }

@@ -19,33 +19,33 @@ const dropResponse = 0
 // storedBatch is a request to /ingest that the fake service stored.
 type storedBatch struct{ query, contentType, body string }
 
-// service is a fake logs service. It rejects lines that start with "bad".
-type service struct {
-	mu      sync.Mutex
-	batches []storedBatch
-	keys    map[string]storedBatch
-	faults  []int    // the statuses of the next responses to /ingest
-	asked   []string // the queries of the searches
-	stored  func()   // called before the response to a batch
-	search  func(r *http.Request) string
-	tail    func(w http.ResponseWriter, r *http.Request)
+// fakeService is a fake logs service. It rejects lines that start with "bad".
+type fakeService struct {
+	mu            sync.Mutex
+	batches       []storedBatch
+	keys          map[string]storedBatch
+	faults        []int    // the statuses of the next responses to /ingest
+	searchQueries []string // the queries of the searches
+	onStored      func()   // called before the response to a batch
+	search        func(r *http.Request) string
+	tail          func(w http.ResponseWriter, r *http.Request)
 }
 
-func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *fakeService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch r.URL.Path {
 	case "/ingest":
 		s.ingest(w, r)
 	case "/search":
-		s.asked = append(s.asked, r.URL.Query().Encode())
+		s.searchQueries = append(s.searchQueries, r.URL.Query().Encode())
 		io.WriteString(w, s.search(r))
 	case "/tail":
 		s.tail(w, r)
 	}
 }
 
-func (s *service) ingest(w http.ResponseWriter, r *http.Request) {
+func (s *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return
@@ -76,8 +76,8 @@ func (s *service) ingest(w http.ResponseWriter, r *http.Request) {
 	if !replayed {
 		s.batches = append(s.batches, b)
 	}
-	if s.stored != nil {
-		s.stored()
+	if s.onStored != nil {
+		s.onStored()
 	}
 	if status == dropResponse {
 		panic(http.ErrAbortHandler)
@@ -103,8 +103,8 @@ func describeBatch(body string, replayed bool) (response ingestResponse) {
 	return response
 }
 
-// run runs a command against a service.
-func run(t *testing.T, s *service, stdin string, args ...string) (code int, stdout, stderr string) {
+// runCommand runs a command against a service.
+func runCommand(t *testing.T, s *fakeService, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	server := httptest.NewServer(s)
 	defer server.Close()
@@ -117,7 +117,7 @@ func run(t *testing.T, s *service, stdin string, args ...string) (code int, stdo
 	return code, out.String(), errs.String()
 }
 
-func TestHelpBelongsToService(t *testing.T) {
+func TestHelpFlagIsLeftToService(t *testing.T) {
 	if handled, _ := Commands.Run(t.Context(), []string{"-h"}, os.Getenv, nil, nil, nil); handled {
 		t.Error("-h was handled as a command")
 	}

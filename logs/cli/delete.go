@@ -45,36 +45,36 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		return terminal.Failed, errors.New(
 			"a query is required, in the same syntax as for search; use '*' to delete all lines")
 	}
-	body, err := json.Marshal(map[string]any{"q": s.query, "from": absolute(*from, time.Now()), "to": absolute(*to, time.Now()), "preview": !*yes})
+	body, err := json.Marshal(map[string]any{"q": s.query, "from": resolveLocalTime(*from, time.Now()), "to": resolveLocalTime(*to, time.Now()), "preview": !*yes})
 	if err != nil {
 		return terminal.Failed, err
 	}
-	var answer struct {
+	var response struct {
 		store.Preview
 		Number uint64
 		Q      string
 		Left   int `json:"splits_left"`
 	}
-	if err := c.Ask(ctx, http.MethodPost, "/admin/deletions", body, http.Header{"Content-Type": {"application/json"}}, &answer); err != nil {
-		return terminal.Failed, s.explain(err)
+	if err := c.Ask(ctx, http.MethodPost, "/admin/deletions", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
+		return terminal.Failed, s.annotateQueryError(err)
 	}
-	count := lines(answer.Lines)
-	if !answer.Complete {
+	count := formatLineCount(response.Lines)
+	if !response.Complete {
 		count = "at least " + count
 	}
 	if !*yes {
-		printPreview(c, answer.Preview)
+		printPreview(c, response.Preview)
 		fmt.Fprintf(c.Stdout,
 			"%s would be deleted by the query %s. Add -yes to confirm.\n",
-			count, terminal.Harmless(answer.Q, " "))
+			count, terminal.Harmless(response.Q, " "))
 		return terminal.Good, nil
 	}
 	fmt.Fprintf(c.Stdout, "%s deleted\nMatching lines in this time range are rejected for 30 days.\n"+
-		"To load them again, first run: logs delete -withdraw %d\n", count, answer.Number)
-	if answer.Left > 0 {
+		"To load them again, first run: logs delete -withdraw %d\n", count, response.Number)
+	if response.Left > 0 {
 		fmt.Fprintf(c.Stdout,
 			"%d files are still being processed in the background; "+
-				"until then, searches may return some of the lines\n", answer.Left)
+				"until then, searches may return some of the lines\n", response.Left)
 	}
 	return terminal.Good, nil
 }
@@ -82,7 +82,7 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 // printPreview prints the matched values with their counts, and some of the lines.
 func printPreview(c *terminal.Command, p store.Preview) {
 	for _, value := range slices.Sorted(maps.Keys(p.Values)) {
-		fmt.Fprintf(c.Stdout, "%12s with %s\n", lines(p.Values[value]), terminal.Harmless(value, " "))
+		fmt.Fprintf(c.Stdout, "%12s with %s\n", formatLineCount(p.Values[value]), terminal.Harmless(value, " "))
 	}
 	if len(p.Values) == store.MaxPreviewValues {
 		fmt.Fprintln(c.Stdout, "The list is full, so more values may match.")

@@ -36,13 +36,13 @@ func compareText(p *position, text content) (match, error) {
 	return matchNone, nil
 }
 
-// stamp identifies the current version of a file without reading it.
-func (f *file) stamp() string {
+// version identifies the current version of a file without reading it.
+func (f *file) version() string {
 	return fmt.Sprintf("%d %d", f.info.Size(), f.info.ModTime().UnixNano())
 }
 
-// holds reports whether a file has the text that was sent from a position.
-func (t *tracker) holds(f *file, p *position) bool {
+// hasSentText reports whether a file has the text that was sent from a position.
+func (t *tracker) hasSentText(f *file, p *position) bool {
 	result := matchNone
 	t.withContent(f, func(text content) (err error) { // after an error, the file is identified again
 		result, err = compareText(p, text)
@@ -68,11 +68,11 @@ func (t *tracker) identify(f *file, text content) error {
 	start := hashBytes(head)
 	for _, p := range t.findCandidates(f, start) {
 		result := matchFull
-		if p.Start == "" || p.Done != f.stamp() { // avoids decompressing a finished file
+		if p.Start == "" || p.Done != f.version() { // avoids decompressing a finished file
 			result, err = compareText(p, text)
 		}
 		if err == nil && result != matchNone {
-			err = t.claim(f, text, p, result)
+			err = t.resolveMatch(f, text, p, result)
 		}
 		if err != nil {
 			return readError{err}
@@ -95,7 +95,7 @@ func (t *tracker) identify(f *file, text content) error {
 // findCandidates returns the positions that a file may belong to, with the most likely first.
 func (t *tracker) findCandidates(f *file, start string) (candidates []*position) {
 	name := printablePath(f.path)
-	for _, p := range t.positions.near(name) {
+	for _, p := range t.positions.inSameDir(name) {
 		likely := p.Start == start
 		if p.Start == "" && p.File == name {
 			likely = !p.Replaced
@@ -121,10 +121,10 @@ func (t *tracker) findCandidates(f *file, start string) (candidates []*position)
 	return candidates
 }
 
-// claim decides what it means that a file matches a position. The file continues from the position,
+// resolveMatch decides what it means that a file matches a position. The file continues from the position,
 // or is a copy with nothing new, or is a different file that only starts in the same way, in which
 // case nothing changes.
-func (t *tracker) claim(f *file, text content, p *position, result match) error {
+func (t *tracker) resolveMatch(f *file, text content, p *position, result match) error {
 	name := printablePath(f.path)
 	rotated := name != p.File && isRotatedName(p.File, name)
 	original := findOriginal(f, p)
@@ -134,10 +134,10 @@ func (t *tracker) claim(f *file, text content, p *position, result match) error 
 		if err != nil {
 			return err
 		}
-		isCopy = t.holds(original, end)
+		isCopy = t.hasSentText(original, end)
 	}
 	// This check comes second, because the original can be truncated during the comparison.
-	if original != nil && !t.holds(original, p) {
+	if original != nil && !t.hasSentText(original, p) {
 		original = nil
 	}
 	switch {
@@ -230,7 +230,7 @@ func (t *tracker) isNewRotation(f *file) bool {
 	if t.follow && modified.After(t.started) {
 		return true
 	}
-	return slices.ContainsFunc(t.positions.near(f.label), func(p *position) bool {
+	return slices.ContainsFunc(t.positions.inSameDir(f.label), func(p *position) bool {
 		return p.File == f.label && !p.Since.IsZero() && modified.After(p.Since)
 	})
 }
@@ -238,7 +238,7 @@ func (t *tracker) isNewRotation(f *file) bool {
 // startFile creates the position of a new file.
 func (t *tracker) startFile(f *file) {
 	hasPredecessor := false // which may have started with the same lines
-	for _, p := range t.positions.near(f.label) {
+	for _, p := range t.positions.inSameDir(f.label) {
 		if p.File != f.label {
 			continue
 		}

@@ -40,7 +40,7 @@ type ingest struct {
 }
 
 func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	in := &ingest{Command: c, meter: meter{began: time.Now()}, warned: map[string]bool{}}
+	in := &ingest{Command: c, meter: meter{startTime: time.Now()}, warned: map[string]bool{}}
 	names, err := in.parseFlags(args)
 	if err != nil {
 		return terminal.Failed, err
@@ -49,7 +49,7 @@ func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, 
 	if err != nil {
 		return terminal.Failed, err
 	}
-	in.endless = len(streams) > 0
+	in.sizeUnknown = len(streams) > 0
 	if !in.follow {
 		in.startProgress(c)
 	}
@@ -125,9 +125,9 @@ func (in *ingest) newReader() (*format.Reader, error) {
 	return reader, reader.SetTimeLayout(in.layout)
 }
 
-// parseQuery returns the query string that tells the service how to parse lines in a format,
+// formatQuery returns the query string that tells the service how to parse lines in a format,
 // with its question mark, or "" for the defaults. It is part of the idempotency keys.
-func (in *ingest) parseQuery(format string) string {
+func (in *ingest) formatQuery(format string) string {
 	query := url.Values{}
 	if format != "auto" {
 		query.Set("format", format)
@@ -175,9 +175,9 @@ func (in *ingest) newPosition(path string, unique bool) *position {
 	if unique || in.resend {
 		id = rand.Text()
 	}
-	options := in.parseQuery(in.format) + in.charsetParameter()
+	options := in.formatQuery(in.format) + in.charsetParameter()
 	now := in.Now()
-	return &position{File: path, ID: id, Line: 1, Options: options, Since: now, used: now}
+	return &position{File: path, ID: id, Line: 1, Options: options, Since: now, lastSeen: now}
 }
 
 // sendInputs sends the files and then the streams. With -f, it runs until ctx is canceled.
@@ -189,7 +189,7 @@ func (in *ingest) sendInputs(ctx context.Context, files *fileSet, streams []stri
 	}
 	for _, name := range streams {
 		if err := in.sendStream(ctx, name); err != nil {
-			return fmt.Errorf("cannot send %q: %w; %s ingested so far", name, err, lines(in.lines.Load()))
+			return fmt.Errorf("cannot send %q: %w; %s ingested so far", name, err, formatLineCount(in.lines.Load()))
 		}
 	}
 	return nil
@@ -223,8 +223,8 @@ func (in *ingest) sendStream(ctx context.Context, name string) error {
 
 // printSummary prints the totals, and returns the exit code.
 func (in *ingest) printSummary() int {
-	elapsed := time.Since(in.began).Round(10 * time.Millisecond)
-	summary := fmt.Sprintf("%s ingested in %v", lines(in.lines.Load()), elapsed)
+	elapsed := time.Since(in.startTime).Round(10 * time.Millisecond)
+	summary := fmt.Sprintf("%s ingested in %v", formatLineCount(in.lines.Load()), elapsed)
 	if in.duplicates > 0 {
 		summary += fmt.Sprintf(", %s of which were already stored", terminal.Grouped(in.duplicates))
 	}
@@ -238,7 +238,7 @@ func (in *ingest) printSummary() int {
 	in.printf("%s", summary)
 	if in.skipped > 0 && !in.follow {
 		in.printf("Skipped %s that an earlier run sent. To send them again, use -resend.",
-			lines(in.skipped))
+			formatLineCount(in.skipped))
 	}
 	if in.rejected > 0 {
 		return terminal.Poor

@@ -104,7 +104,7 @@ func TestBatchesEndBetweenEvents(t *testing.T) {
 	}
 }
 
-func TestImportAgainOnRequest(t *testing.T) {
+func TestImportRepeatsOnlyWithResendOrOtherParseFlags(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", "\xd8\xea\n")
 	m.ingest("a.log")
@@ -184,7 +184,7 @@ func TestLabelsAndParameters(t *testing.T) {
 	}
 }
 
-func TestPatterns(t *testing.T) {
+func TestFilePatterns(t *testing.T) {
 	m := newMachine(t)
 	m.dir = filepath.Join(m.dir, "[x]")
 	testcheck.NoError(t, os.MkdirAll(filepath.Join(m.dir, "dir.log"), 0o700))
@@ -249,7 +249,7 @@ func TestStandardInput(t *testing.T) {
 	m.wantBodies(m.stdin, m.stdin)
 }
 
-func TestUTF16(t *testing.T) {
+func TestUTF16IsConverted(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", "\xff\xfea\x00\n\x00")
 	m.follow(12, map[int]func(){6: func() { m.write("a.log", "b\x00\n\x00") }}, "a.log")
@@ -261,7 +261,7 @@ func TestUTF16(t *testing.T) {
 	}
 }
 
-func TestLongLine(t *testing.T) {
+func TestOnlyLinesOverLimitAreRejected(t *testing.T) {
 	m := newMachine(t)
 	long := strings.Repeat("y", 5*batchBytes) + "\n"
 	m.write("a.log", "{}\n"+strings.Repeat("x", maxLineBytes+5*batchBytes)+"\n\xb0\n"+long+"\xb0\n")
@@ -273,8 +273,8 @@ func TestLongLine(t *testing.T) {
 	m.wantLines("{}\n\xb0\n" + long + "\xb0\n")
 }
 
-// TestCSV checks that each batch has the header, followed by complete records.
-func TestCSV(t *testing.T) {
+// TestCSVBatchesRepeatHeader checks that each batch has the header, followed by complete records.
+func TestCSVBatchesRepeatHeader(t *testing.T) {
 	const head, record = "time;text\n", "2026-12-21T10:00:00Z;\"{\n}\"\n"
 	m := newMachine(t)
 	records := strings.Repeat(record, 2*batchBytes/len(record)+1)
@@ -303,7 +303,7 @@ func TestProgressBar(t *testing.T) {
 	if got := m.formatBar(2 * time.Second); got != want {
 		t.Errorf("bar = %s, want %s", got, want)
 	}
-	m.endless = true
+	m.sizeUnknown = true
 	if got := m.formatBar(2 * time.Second); got != totals {
 		t.Errorf("bar = %s, want %s", got, totals)
 	}

@@ -34,7 +34,7 @@ func (u *upload) skipLegacyImport(ctx context.Context) error {
 		if p.Sent > 0 {
 			body = slices.Concat([]byte(p.Head), text)
 		}
-		used, err := u.isKeyUsed(ctx, batchKey(u.parseQuery(u.format)+u.textCharset(), p.Sent, body))
+		used, err := u.isKeyUsed(ctx, batchKey(u.formatQuery(u.format)+u.textCharset(), p.Sent, body))
 		if !used {
 			return err
 		}

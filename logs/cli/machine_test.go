@@ -21,7 +21,7 @@ import (
 
 // machine is a working directory with log files, a fake clock and a fake service.
 type machine struct {
-	*service
+	*fakeService
 	t         *testing.T
 	url       string
 	dir       string
@@ -32,9 +32,9 @@ type machine struct {
 }
 
 func newMachine(t *testing.T) *machine {
-	m := &machine{service: &service{}, t: t, dir: t.TempDir(), positions: t.TempDir()}
+	m := &machine{fakeService: &fakeService{}, t: t, dir: t.TempDir(), positions: t.TempDir()}
 	m.now = time.Now()
-	server := httptest.NewServer(m.service)
+	server := httptest.NewServer(m.fakeService)
 	t.Cleanup(server.Close)
 	t.Chdir(m.dir)
 	m.url = server.URL

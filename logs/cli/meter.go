@@ -15,11 +15,11 @@ const progressInterval = 200 * time.Millisecond
 
 // meter measures the progress of the ingest command.
 type meter struct {
-	began   time.Time
-	endless bool         // an input has an unknown size
-	size    atomic.Int64 // bytes to send
-	bytes   atomic.Int64 // bytes that were sent, as they are in the files
-	lines   atomic.Int64 // lines that the service accepted
+	startTime   time.Time
+	sizeUnknown bool         // an input has an unknown size
+	size        atomic.Int64 // bytes to send
+	bytes       atomic.Int64 // bytes that were sent, as they are in the files
+	lines       atomic.Int64 // lines that the service accepted
 
 	cancel  context.CancelFunc
 	showing sync.WaitGroup
@@ -35,7 +35,7 @@ func (m *meter) startProgress(c *terminal.Command) {
 	m.showing.Go(func() {
 		wait.Every(ctx, progressInterval, func(context.Context) {
 			c.Clear()
-			fmt.Fprint(c.Stderr, m.formatBar(time.Since(m.began)))
+			fmt.Fprint(c.Stderr, m.formatBar(time.Since(m.startTime)))
 		})
 		c.Clear()
 	})
@@ -52,8 +52,8 @@ func (m *meter) stopProgress() {
 func (m *meter) formatBar(elapsed time.Duration) string {
 	sent, size := float64(m.bytes.Load()), float64(m.size.Load())
 	rate := sent / max(elapsed.Seconds(), 1e-3) / 1e6
-	text := fmt.Sprintf("%s, %.1f MB/s", lines(m.lines.Load()), rate)
-	if m.endless || size == 0 || sent == 0 {
+	text := fmt.Sprintf("%s, %.1f MB/s", formatLineCount(m.lines.Load()), rate)
+	if m.sizeUnknown || size == 0 || sent == 0 {
 		return text
 	}
 	return terminal.Share(sent/size, elapsed, text, true)

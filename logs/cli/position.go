@@ -41,11 +41,11 @@ type position struct {
 	Skipping bool      `json:",omitempty"` // Sent is inside a line that is too long
 	Replaced bool      `json:",omitempty"` // a newer file was found at File
 
-	path    string    // of the JSON file; empty if the position is not saved
-	used    time.Time // when the file was last known to exist
-	dirty   bool      // the JSON file is out of date
-	resumed bool      // this run has found the file
-	holder  *file     // the file that is being sent from this position, or nil
+	path     string    // of the JSON file; empty if the position is not saved
+	lastSeen time.Time // when the file was last known to exist
+	dirty    bool      // the JSON file is out of date
+	resumed  bool      // this run has found the file
+	holder   *file     // the file that is being sent from this position, or nil
 }
 
 func (p *position) end() int64 { return max(p.Sent, p.Sending) }
@@ -58,8 +58,8 @@ func (p *position) batchEnd() int64 {
 	return p.Sending
 }
 
-// begin records that the text up to end is in flight.
-func (p *position) begin(w window, end int64) {
+// beginBatch records that the text up to end is in flight.
+func (p *position) beginBatch(w window, end int64) {
 	p.Sending = end
 	p.Before = w.fingerprint(p.Sending)
 	p.Done = ""
@@ -68,8 +68,8 @@ func (p *position) begin(w window, end int64) {
 	}
 }
 
-// commit records that the first batch in flight was stored.
-func (p *position) commit(w window) {
+// commitBatch records that the first batch in flight was stored.
+func (p *position) commitBatch(w window) {
 	end := p.batchEnd()
 	p.Line += countNewlines(w.slice(p.Sent, end))
 	p.Sent, p.Cuts = end, p.Cuts[min(1, len(p.Cuts)):]
@@ -78,8 +78,8 @@ func (p *position) commit(w window) {
 
 // skipTo moves the position to end without sending anything.
 func (p *position) skipTo(w window, end int64) {
-	p.begin(w, end)
-	p.commit(w)
+	p.beginBatch(w, end)
+	p.commitBatch(w)
 }
 
 // save writes the position atomically. Only -f needs it to be durable, because the batches of an
@@ -117,7 +117,7 @@ func loadPosition(path string) (*position, error) {
 		os.Remove(path)
 		return nil, os.ErrNotExist
 	}
-	p := &position{path: path, used: info.ModTime()}
+	p := &position{path: path, lastSeen: info.ModTime()}
 	err = json.Unmarshal(text, p)
 	offsets := slices.Concat([]int64{0, p.Sent}, p.Cuts, []int64{p.end()})
 	if err == nil && (!slices.IsSorted(offsets) || p.end()-p.Sent > 2*maxLineBytes) {
@@ -223,8 +223,8 @@ func (s *positionStore) add(p *position) {
 	s.byDir[dir] = append(s.byDir[dir], p)
 }
 
-// near returns the positions of the files that were found in the same directory as path.
-func (s *positionStore) near(path string) []*position {
+// inSameDir returns the positions of the files that were found in the same directory as path.
+func (s *positionStore) inSameDir(path string) []*position {
 	return s.byDir[filepath.Dir(path)]
 }
 

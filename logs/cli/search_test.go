@@ -17,95 +17,95 @@ import (
 	"dongne/internal/terminal"
 )
 
-const coverage = `"coverage":{"complete":true,"failed":[]}`
+const completeCoverage = `"coverage":{"complete":true,"failed":[]}`
 
-// TestSearch checks that the newest lines of several pages are printed, with the newest last.
-func TestSearch(t *testing.T) {
-	s := &service{search: func(r *http.Request) string {
+// TestSearchPrintsNewestLineLast checks that the newest lines of several pages are printed, with the newest last.
+func TestSearchPrintsNewestLineLast(t *testing.T) {
+	s := &fakeService{search: func(r *http.Request) string {
 		if r.URL.Query().Get("cursor") == "" {
-			return `{"items":[{"time":"2026-03-01T12:00:02Z","id":"b","line":{"time":"x","level":"ERROR","msg":"refused\u001b[2J","service":"pay","http":{"status":500}}}],"next":"c",` + coverage + `}`
+			return `{"items":[{"time":"2026-03-01T12:00:02Z","id":"b","line":{"time":"x","level":"ERROR","msg":"refused\u001b[2J","service":"pay","http":{"status":500}}}],"next":"c",` + completeCoverage + `}`
 		}
-		return `{"items":[{"time":"2026-03-01T12:00:01Z","id":"a","line":{ "n":1.0 }}],` + coverage + `}`
+		return `{"items":[{"time":"2026-03-01T12:00:01Z","id":"a","line":{ "n":1.0 }}],` + completeCoverage + `}`
 	}}
-	code, out, said := run(t, s, "", "search", "level:error", "-json", "-n", "1500", "x", "-from=-1h")
+	code, out, stderr := runCommand(t, s, "", "search", "level:error", "-json", "-n", "1500", "x", "-from=-1h")
 	want := `{ "n":1.0 }` + "\n" + `{"time":"x","level":"ERROR","msg":"refused\u001b[2J","service":"pay","http":{"status":500}}` + "\n"
-	if code != terminal.Good || out != want || said != "" {
-		t.Errorf("code %d, %s: %s\nwant %s", code, said, out, want)
+	if code != terminal.Good || out != want || stderr != "" {
+		t.Errorf("code %d, %s: %s\nwant %s", code, stderr, out, want)
 	}
-	asked := []string{"cursor=&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to=", "cursor=c&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to="}
-	if diff := cmp.Diff(asked, s.asked); diff != "" {
+	wantQueries := []string{"cursor=&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to=", "cursor=c&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to="}
+	if diff := cmp.Diff(wantQueries, s.searchQueries); diff != "" {
 		t.Errorf("queries (-want +got):\n%s", diff)
 	}
-	_, out, _ = run(t, s, "", "search", "--", "-x", "-n")
-	at := time.Date(2026, 3, 1, 12, 0, 1, 0, time.UTC).Local().Format("2006-01-02 15:04:05.000")
-	if want := at + " n=1.0\n" + at[:len(at)-5] + `2.000 ERROR pay refused http.status=500` + "\n"; out != want {
+	_, out, _ = runCommand(t, s, "", "search", "--", "-x", "-n")
+	firstTime := time.Date(2026, 3, 1, 12, 0, 1, 0, time.UTC).Local().Format("2006-01-02 15:04:05.000")
+	if want := firstTime + " n=1.0\n" + firstTime[:len(firstTime)-5] + `2.000 ERROR pay refused http.status=500` + "\n"; out != want {
 		t.Errorf("formatted:\n%swant\n%s", out, want)
 	}
 	s.search = func(*http.Request) string {
-		return `{"items":[{"time":"2026-03-01T12:00:01Z","id":"a","line":{"ts":"2099-01-01T00:00:00Z","time":"2026-03-01T12:00:01Z","msg":"x"}}],` + coverage + `}`
+		return `{"items":[{"time":"2026-03-01T12:00:01Z","id":"a","line":{"ts":"2099-01-01T00:00:00Z","time":"2026-03-01T12:00:01Z","msg":"x"}}],` + completeCoverage + `}`
 	}
-	if _, out, _ = run(t, s, "", "search", "--", "-x", "-n"); out != at+" x ts=2099-01-01T00:00:00Z\n" {
+	if _, out, _ = runCommand(t, s, "", "search", "--", "-x", "-n"); out != firstTime+" x ts=2099-01-01T00:00:00Z\n" {
 		t.Errorf("a line whose clock is wrong: %s", out)
 	}
-	if last := s.asked[len(s.asked)-1]; !strings.Contains(last, "q=-x+-n") {
+	if last := s.searchQueries[len(s.searchQueries)-1]; !strings.Contains(last, "q=-x+-n") {
 		t.Errorf("arguments after -- were read as flags: %s", last)
 	}
 }
 
-func TestSearchFails(t *testing.T) {
-	s := &service{search: func(*http.Request) string { return `{"items":[],` + coverage + `}` }}
-	if code, out, said := run(t, s, "", "search", "x"); code != terminal.Poor || out+said != "" {
-		t.Errorf("nothing found: code %d: %s%s", code, out, said)
+func TestSearchReportsNoMatchesAndErrors(t *testing.T) {
+	s := &fakeService{search: func(*http.Request) string { return `{"items":[],` + completeCoverage + `}` }}
+	if code, out, stderr := runCommand(t, s, "", "search", "x"); code != terminal.Poor || out+stderr != "" {
+		t.Errorf("nothing found: code %d: %s%s", code, out, stderr)
 	}
-	for near, want := range map[string]string{
+	for nearest, want := range map[string]string{
 		``: "",
 		`,"nearest":{"q":"x","time":"2026-03-01T12:00:01Z"}`:        "The most recent match is from 2026-03-01 12:00:01. Adjust -from and -to to include it.\n",
 		`,"nearest":{"q":"it's *x*","time":"2026-03-01T12:00:01Z"}`: "A similar query matches a line from 2026-03-01 12:00:01:\n  logs search 'it'\\''s *x*'\n",
 	} {
 		s.search = func(*http.Request) string {
-			return `{"items":[],"nothing":{"read":"x in y"` + near + `},` + coverage + `}`
+			return `{"items":[],"nothing":{"read":"x in y"` + nearest + `},` + completeCoverage + `}`
 		}
 		want = strings.Replace(want, "2026-03-01 12:00:01", time.Date(2026, 3, 1, 12, 0, 1, 0, time.UTC).Local().Format("2006-01-02 15:04:05"), 1)
-		if code, out, said := run(t, s, "", "search", "x"); code != terminal.Poor || out != "" || said != "logs: no lines found. Searched for x in y.\n"+want {
-			t.Errorf("nothing found: code %d: %s%s; want %s", code, out, said, want)
+		if code, out, stderr := runCommand(t, s, "", "search", "x"); code != terminal.Poor || out != "" || stderr != "logs: no lines found. Searched for x in y.\n"+want {
+			t.Errorf("nothing found: code %d: %s%s; want %s", code, out, stderr, want)
 		}
 	}
 	s.search = func(*http.Request) string {
 		return `{"items":[],"coverage":{"complete":false,"failed":[{"split":"s1","reason":"torn"}]}}`
 	}
-	if code, _, said := run(t, s, "", "search", "x"); code != terminal.Failed || said != "logs: lines may be missing: s1: torn\n" {
-		t.Errorf("a damaged split: code %d: %s", code, said)
+	if code, _, stderr := runCommand(t, s, "", "search", "x"); code != terminal.Failed || stderr != "logs: lines may be missing: s1: torn\n" {
+		t.Errorf("a damaged split: code %d: %s", code, stderr)
 	}
-	wrong := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	rejecting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(400)
 		io.WriteString(w, `{"detail":"q: column 3: want a word"}`)
 	}))
-	defer wrong.Close()
-	var said bytes.Buffer
-	_, code := Commands.Run(t.Context(), []string{"search", "a ("}, func(name string) string { return map[string]string{"LOGS_URL": wrong.URL}[name] }, nil, io.Discard, &said)
-	if want := "logs: want a word\n  a (\n    ^\n"; code != terminal.Failed || said.String() != want {
-		t.Errorf("an invalid query: code %d: %s", code, &said)
+	defer rejecting.Close()
+	var stderr bytes.Buffer
+	_, code := Commands.Run(t.Context(), []string{"search", "a ("}, func(name string) string { return map[string]string{"LOGS_URL": rejecting.URL}[name] }, nil, io.Discard, &stderr)
+	if want := "logs: want a word\n  a (\n    ^\n"; code != terminal.Failed || stderr.String() != want {
+		t.Errorf("an invalid query: code %d: %s", code, &stderr)
 	}
-	s2 := &search{query: "당근 ("}
-	if got, want := s2.explain(errors.New("q: column 4: want a word")).Error(), "want a word\n  당근 (\n       ^"; got != want {
+	korean := &search{query: "당근 ("}
+	if got, want := korean.annotateQueryError(errors.New("q: column 4: want a word")).Error(), "want a word\n  당근 (\n       ^"; got != want {
 		t.Errorf("an invalid query in Korean:\n%s\nwant\n%s", got, want)
 	}
 }
 
-// TestFollow checks that no line is printed twice, and that none is lost after a disconnect.
-func TestFollow(t *testing.T) {
+// TestFollowResumesAfterDisconnect checks that no line is printed twice, and that none is lost after a disconnect.
+func TestFollowResumesAfterDisconnect(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var positions []string
+	var lastEventIDs []string
 	event := func(n int) string {
 		return fmt.Sprintf("id: %d\ndata: {\"time\":\"2026-03-01T12:00:00Z\",\"id\":\"%d\",\"line\":{\"n\":%d}}\n\n", n, n, n)
 	}
-	s := &service{
+	s := &fakeService{
 		search: func(*http.Request) string {
-			return `{"items":[{"time":"2026-03-01T12:00:00Z","id":"1","line":{"n":1}}],` + coverage + `}`
+			return `{"items":[{"time":"2026-03-01T12:00:00Z","id":"1","line":{"n":1}}],` + completeCoverage + `}`
 		},
 		tail: func(w http.ResponseWriter, r *http.Request) {
-			switch positions = append(positions, r.Header.Get("Last-Event-ID")); len(positions) {
+			switch lastEventIDs = append(lastEventIDs, r.Header.Get("Last-Event-ID")); len(lastEventIDs) {
 			case 1:
 				io.WriteString(w, "retry: 1000\n\n"+event(1)+event(2)+"event: bye\ndata: {}\n\n")
 			case 2:
@@ -119,24 +119,24 @@ func TestFollow(t *testing.T) {
 	}
 	server := httptest.NewServer(s)
 	defer server.Close()
-	var out, said bytes.Buffer
-	c := &terminal.Command{Stdout: &out, Stderr: &said, Base: server.URL, Sleep: func(ctx context.Context, _ time.Duration) error { return ctx.Err() }}
+	var out, stderr bytes.Buffer
+	c := &terminal.Command{Stdout: &out, Stderr: &stderr, Base: server.URL, Sleep: func(ctx context.Context, _ time.Duration) error { return ctx.Err() }}
 	code, err := searchLines(ctx, c, []string{"-f", "-json"})
-	if err != nil || code != terminal.Good || out.String() != "{\"n\":1}\n{\"n\":2}\n{\"n\":5}\n" || !strings.Contains(said.String(), "lines are missing here") {
-		t.Errorf("code %d, %v: %s%s", code, err, &out, &said)
+	if err != nil || code != terminal.Good || out.String() != "{\"n\":1}\n{\"n\":2}\n{\"n\":5}\n" || !strings.Contains(stderr.String(), "lines are missing here") {
+		t.Errorf("code %d, %v: %s%s", code, err, &out, &stderr)
 	}
-	if diff := cmp.Diff([]string{"", "2", "2", "5"}, positions); diff != "" {
+	if diff := cmp.Diff([]string{"", "2", "2", "5"}, lastEventIDs); diff != "" {
 		t.Errorf("positions mismatch (-want +got):\n%s", diff)
 	}
 }
 
 func TestShowJournalEntry(t *testing.T) {
-	s := &service{search: func(*http.Request) string {
+	s := &fakeService{search: func(*http.Request) string {
 		return `{"items":[{"time":"2026-03-01T12:00:01Z","id":"a","level":"error","line":{"_text":"{}",` +
-			`"_PID":"7","SYSLOG_IDENTIFIER":"shop","MESSAGE":"\u001b[31mdeclined"}}],` + coverage + `}`
+			`"_PID":"7","SYSLOG_IDENTIFIER":"shop","MESSAGE":"\u001b[31mdeclined"}}],` + completeCoverage + `}`
 	}}
 	const want = " error shop declined _PID=7\n"
-	if _, out, _ := run(t, s, "", "search", "x"); !strings.HasSuffix(out, want) {
+	if _, out, _ := runCommand(t, s, "", "search", "x"); !strings.HasSuffix(out, want) {
 		t.Errorf("got %q, want the suffix %q", out, want)
 	}
 }

@@ -18,72 +18,72 @@ var (
 // field is a scalar of a line.
 type field struct{ path, text string }
 
-// show writes lines for people, or as they were sent.
-func (s *search) show(items []item) {
-	s.found += len(items)
-	for _, i := range items {
-		if s.raw {
-			s.out.Write(i.Line)
+// printHits writes lines for people, or as they were sent.
+func (s *search) printHits(hits []searchHit) {
+	s.printed += len(hits)
+	for _, hit := range hits {
+		if s.printJSON {
+			s.out.Write(hit.Line)
 		} else {
-			s.out.WriteString(s.sentence(i))
+			s.out.WriteString(s.formatHit(hit))
 		}
 		s.out.WriteByte('\n')
 	}
 }
 
-// sentence formats a line as its time, level, service and message, followed by its other fields.
-func (s *search) sentence(i item) string {
-	cells, err := line.Scan(i.Line, nil)
+// formatHit formats a line as its time, level, service and message, followed by its other fields.
+func (s *search) formatHit(hit searchHit) string {
+	cells, err := line.Scan(hit.Line, nil)
 	if err != nil {
-		return terminal.Harmless(string(i.Line), "\n\t")
+		return terminal.Harmless(string(hit.Line), "\n\t")
 	}
 	var fields []field
-	paths := line.Paths(i.Line, cells)
+	paths := line.Paths(hit.Line, cells)
 	for n, path := range paths {
-		text := i.Line[cells[n].Start:cells[n].End]
+		text := hit.Line[cells[n].Start:cells[n].End]
 		if cells[n].Kind == line.String {
 			text = line.Uncoloured(line.Plain(text, nil))
 		}
 		if path == "_text" { // it repeats the other fields
 			continue
 		}
-		own, ok := line.Clock{Zone: time.Local, Now: i.Time.UnixNano()}.Time(cells[n].Kind, text)
-		if wrong := ok && line.Ahead(own, i.Time.UnixNano()); wrong || !slices.Contains(line.TimeFields, path) {
+		fieldTime, ok := line.Clock{Zone: time.Local, Now: hit.Time.UnixNano()}.Time(cells[n].Kind, text)
+		if wrong := ok && line.Ahead(fieldTime, hit.Time.UnixNano()); wrong || !slices.Contains(line.TimeFields, path) {
 			fields = append(fields, field{path, terminal.Harmless(string(text), "\n\t")})
 		}
 	}
-	take := func(names []string) string {
-		at := slices.IndexFunc(fields, func(f field) bool { return slices.Contains(names, f.path) && f.text != "" })
-		if at < 0 {
+	extract := func(names []string) string {
+		index := slices.IndexFunc(fields, func(f field) bool { return slices.Contains(names, f.path) && f.text != "" })
+		if index < 0 {
 			return ""
 		}
-		text := fields[at].text
-		fields = slices.Delete(fields, at, at+1)
+		text := fields[index].text
+		fields = slices.Delete(fields, index, index+1)
 		return text
 	}
-	level, service := take(levelFields), take(serviceFields)
+	level, service := extract(levelFields), extract(serviceFields)
 	message := ""
-	if at := line.MessageIndex(paths); at >= 0 {
-		message = take(paths[at : at+1])
+	if index := line.MessageIndex(paths); index >= 0 {
+		message = extract(paths[index : index+1])
 	}
-	if i.Level != "" {
-		level = i.Level
+	if hit.Level != "" {
+		level = hit.Level
 	}
-	words := []string{s.Paint(terminal.Faint, i.Time.Local().Format("2006-01-02 15:04:05.000")), s.Paint(colourOf(level), level), s.Paint(terminal.Bold, service), message}
+	words := []string{s.Paint(terminal.Faint, hit.Time.Local().Format("2006-01-02 15:04:05.000")), s.Paint(levelColor(level), level), s.Paint(terminal.Bold, service), message}
 	for _, f := range fields {
 		words = append(words, s.Paint(terminal.Faint, f.path+"="+f.text))
 	}
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
-// colours are those of levels, by how they begin.
-var colours = map[string]string{"err": terminal.Red, "fatal": terminal.Red, "crit": terminal.Red, "panic": terminal.Red,
+// levelColors are those of levels, by how they begin.
+var levelColors = map[string]string{"err": terminal.Red, "fatal": terminal.Red, "crit": terminal.Red, "panic": terminal.Red,
 	"warn": terminal.Yellow, "info": terminal.Blue}
 
-func colourOf(level string) string {
-	for start, colour := range colours {
-		if strings.HasPrefix(strings.ToLower(level), start) {
-			return colour
+func levelColor(level string) string {
+	for prefix, color := range levelColors {
+		if strings.HasPrefix(strings.ToLower(level), prefix) {
+			return color
 		}
 	}
 	return terminal.Faint

@@ -100,7 +100,7 @@ func (in *ingest) trackFiles(ctx context.Context, set *fileSet) (err error) {
 	}
 	if err := t.sendOnce(ctx); err != nil {
 		return fmt.Errorf("%w; %s ingested so far. Run the command again to send the rest",
-			err, lines(in.lines.Load()))
+			err, formatLineCount(in.lines.Load()))
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func (t *tracker) reportUnsent() error {
 			t.printf("%s: skipped, because it is a copy of %s", f.path, f.copyOf.File)
 		case f.position == nil:
 			t.printf("%s: skipped, because it is still being written", f.path)
-		case f.position.Done != f.stamp():
+		case f.position.Done != f.version():
 			t.printf("%s:%d: this line is still being written, and is left for the next run",
 				f.path, f.position.Line)
 		}
@@ -279,13 +279,13 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 		t.closeFile(f)
 		return false
 	}
-	before := f.stamp()
+	before := f.version()
 	f.info = info
 	f.age += pollInterval
 	f.quiet += pollInterval
-	if f.stamp() != before {
+	if f.version() != before {
 		f.quiet, f.idle = 0, false
-		if f.position != nil && (f.decoded || !t.holds(f, f.position)) {
+		if f.position != nil && (f.decoded || !t.hasSentText(f, f.position)) {
 			t.release(f)
 		}
 	}
@@ -346,11 +346,11 @@ func (t *tracker) sendFile(ctx context.Context, f *file, text content) error {
 		}
 	}
 	p := f.position
-	if p.Done == f.stamp() {
+	if p.Done == f.version() {
 		f.idle = true
 		return nil
 	}
-	u := upload{ingest: t.ingest, name: f.path, text: text, position: p, flush: t.chooseFlush(f)}
+	u := upload{ingest: t.ingest, name: f.path, text: text, position: p, flush: t.chooseFlushMode(f)}
 	p.Modified = f.info.ModTime()
 	before := p.Sent
 	if err := u.run(ctx); err != nil {
@@ -361,14 +361,14 @@ func (t *tracker) sendFile(ctx context.Context, f *file, text content) error {
 		f.held = 0
 	}
 	if !u.unsent {
-		p.Done, p.dirty = f.stamp(), true
+		p.Done, p.dirty = f.version(), true
 	}
 	f.idle = !u.unsent || f.held > maxHoldTime && f.quiet >= rotatedQuietTime
 	return nil
 }
 
-// chooseFlush decides how much of the end of a file is complete.
-func (t *tracker) chooseFlush(f *file) flush {
+// chooseFlushMode decides how much of the end of a file is complete.
+func (t *tracker) chooseFlushMode(f *file) flushMode {
 	switch {
 	case (f.rotated || f.gone || f.decoded) && f.quiet >= rotatedQuietTime:
 		return flushAll
@@ -463,9 +463,9 @@ func (t *tracker) prunePositions() {
 	}
 	for _, p := range t.positions.all() {
 		if used[p] {
-			p.used = t.Now()
+			p.lastSeen = t.Now()
 		}
-		if t.Now().Sub(p.used) < positionTTL || uncertainDirs[filepath.Dir(p.File)] {
+		if t.Now().Sub(p.lastSeen) < positionTTL || uncertainDirs[filepath.Dir(p.File)] {
 			continue
 		}
 		// The position of a file outside the set belongs to another command.

@@ -17,47 +17,47 @@ import (
 // rotator writes numbered lines to a.log, and rotates it in the ways that logrotate does.
 type rotator struct {
 	*machine
-	random  *rand.Rand
+	rng     *rand.Rand
 	written strings.Builder
 	older   []string // the suffixes of a.log.1, a.log.2 and so on: "" or ".gz"
 }
 
 func (r *rotator) writeLines(name string) {
-	for range 1 + r.random.IntN(4) {
-		line := fmt.Sprintf("line %d %s\n", r.written.Len(), strings.Repeat("x", r.random.IntN(1500)))
+	for range 1 + r.rng.IntN(4) {
+		line := fmt.Sprintf("line %d %s\n", r.written.Len(), strings.Repeat("x", r.rng.IntN(1500)))
 		r.written.WriteString(line)
 		r.write(name, line)
 	}
 }
 
-// shift renames the rotated files to make room for a.log.1, and may compress the previous one.
-func (r *rotator) shift() {
+// shiftRotatedFiles renames the rotated files to make room for a.log.1, and may compress the previous one.
+func (r *rotator) shiftRotatedFiles() {
 	for i := len(r.older); i > 0; i-- {
 		suffix := r.older[i-1]
 		r.rename(fmt.Sprintf("a.log.%d%s", i, suffix), fmt.Sprintf("a.log.%d%s", i+1, suffix))
 	}
 	r.older = append([]string{""}, r.older...)
-	if len(r.older) > 1 && r.random.IntN(2) == 0 {
+	if len(r.older) > 1 && r.rng.IntN(2) == 0 {
 		r.write("a.log.2.gz", compress(r.read("a.log.2")))
 		r.remove("a.log.2")
 		r.older[1] = ".gz"
 	}
 }
 
-func (r *rotator) step() {
-	switch r.random.IntN(12) {
+func (r *rotator) randomStep() {
+	switch r.rng.IntN(12) {
 	case 0: // the program writes to the renamed file until it gets a signal
-		r.shift()
+		r.shiftRotatedFiles()
 		r.rename("a.log", "a.log.1")
 		r.writeLines("a.log.1")
 		r.write("a.log", "")
 	case 1:
-		r.shift()
+		r.shiftRotatedFiles()
 		r.write("a.log.1", r.read("a.log"))
 		r.truncate("a.log")
 	case 2:
 		r.mu.Lock()
-		r.faults = []int{[]int{dropResponse, 503, 429}[r.random.IntN(3)]}
+		r.faults = []int{[]int{dropResponse, 503, 429}[r.rng.IntN(3)]}
 		r.mu.Unlock()
 	case 3, 4, 5, 6:
 		r.writeLines("a.log")
@@ -67,18 +67,18 @@ func (r *rotator) step() {
 // runAndKill runs the command while the file changes. After a random number of batches, it restores
 // the positions as they were before the response, as if the command had been killed.
 func (r *rotator) runAndKill(args ...string) {
-	batches, polls := r.random.IntN(8), 20
-	survivors := ""
-	r.stored = func() {
+	batches, polls := r.rng.IntN(8), 20
+	savedPositions := ""
+	r.onStored = func() {
 		batches--
 		if batches == 0 {
-			survivors = r.t.TempDir()
-			testcheck.NoError(r.t, os.CopyFS(survivors, os.DirFS(r.positions)))
+			savedPositions = r.t.TempDir()
+			testcheck.NoError(r.t, os.CopyFS(savedPositions, os.DirFS(r.positions)))
 			r.cancel()
 		}
 	}
 	r.run(func() {
-		r.step()
+		r.randomStep()
 		polls--
 		if polls == 0 {
 			r.cancel()
@@ -86,24 +86,24 @@ func (r *rotator) runAndKill(args ...string) {
 	}, args...)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.stored = nil
-	if survivors != "" {
-		r.positions = survivors
+	r.onStored = nil
+	if savedPositions != "" {
+		r.positions = savedPositions
 	}
 }
 
-// TestRotation checks that each line is stored once, whatever happens to the file and the command.
-func TestRotation(t *testing.T) {
+// TestRotationStoresEachLineOnce checks that each line is stored once, whatever happens to the file and the command.
+func TestRotationStoresEachLineOnce(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 6, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := &rotator{machine: newMachine(t), random: rand.New(rand.NewPCG(seed, 1))}
+			r := &rotator{machine: newMachine(t), rng: rand.New(rand.NewPCG(seed, 1))}
 			name := []string{"a.log", "a.log*"}[seed%2]
 			r.writeLines("a.log")
 			r.ingest(name)
 			for range 5 {
-				r.runAndKill(fmt.Sprintf("-f=%t", r.random.IntN(3) > 0), name)
-				for r.random.IntN(8) > 0 {
-					r.step()
+				r.runAndKill(fmt.Sprintf("-f=%t", r.rng.IntN(3) > 0), name)
+				for r.rng.IntN(8) > 0 {
+					r.randomStep()
 				}
 			}
 			r.follow(30, nil, name)
@@ -168,8 +168,8 @@ func TestSlowCopyTruncate(t *testing.T) {
 	}
 }
 
-// TestSameStart checks that files are not mistaken for copies because they start in the same way.
-func TestSameStart(t *testing.T) {
+// TestFilesWithSameStartAreNotCopies checks that files are not mistaken for copies because they start in the same way.
+func TestFilesWithSameStartAreNotCopies(t *testing.T) {
 	for name, banner := range map[string]string{
 		"short": "starting\n",
 		"long":  jsonLines("banner", 2*fingerprintBytes),
@@ -236,8 +236,8 @@ func TestRenamedDuringPoll(t *testing.T) {
 	m.rename("a.log", "a.log.1")
 	m.write("a.log", "three\nfour\n")
 	testcheck.NoError(t, os.Chtimes("a.log", time.Time{}, m.now.Add(-time.Minute))) // read first
-	m.stored = func() {
-		m.stored = nil
+	m.onStored = func() {
+		m.onStored = nil
 		m.rename("a.log.1", "a.log.2")
 	}
 	if output := m.follow(30, nil, "a.log"); strings.Contains(output, "may be missing") {
@@ -280,7 +280,7 @@ func TestFollowHoldsIncompleteEvents(t *testing.T) {
 	m.wantBodies(firstEvent, errorLine+traceLines, nextEvent, part+rest, part)
 }
 
-func TestManyFiles(t *testing.T) {
+func TestOpenFilesAreLimited(t *testing.T) {
 	m := newMachine(t)
 	var want strings.Builder
 	for i := range maxOpenFiles + 10 {
@@ -300,7 +300,7 @@ func TestManyFiles(t *testing.T) {
 	m.wantLines(want.String())
 }
 
-func TestSameCommandTwice(t *testing.T) {
+func TestConcurrentIngestOfSameFilesFails(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", "one\n")
 	m.follow(2, map[int]func(){1: func() {

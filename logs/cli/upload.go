@@ -17,14 +17,14 @@ const (
 	maxLineBytes = 16 << 20  // one line can hold an entire JSON array
 )
 
-// flush specifies how much of the end of a text is sent. The rest waits for more text.
-type flush int
+// flushMode specifies how much of the end of a text is sent. The rest waits for more text.
+type flushMode int
 
 const (
-	flushEvents   flush = iota // all but the last event, which later lines may continue
-	flushLines                 // like flushOverdue, unless a container's line is partial
-	flushOverdue               // all lines that end with a newline
-	flushFinished              // everything, unless a container's line or a JSON object is partial
+	flushEvents   flushMode = iota // all but the last event, which later lines may continue
+	flushLines                     // like flushOverdue, unless a container's line is partial
+	flushOverdue                   // all lines that end with a newline
+	flushFinished                  // everything, unless a container's line or a JSON object is partial
 	flushAll
 )
 
@@ -44,7 +44,7 @@ type upload struct {
 	name     string // for messages
 	text     content
 	position *position
-	flush    flush
+	flush    flushMode
 
 	reader *format.Reader
 	table  *format.Table // nil unless the text is CSV
@@ -145,8 +145,8 @@ func (u *upload) sendNextBatch(ctx context.Context, w window) error {
 			u.skipLongLine(w)
 			return nil
 		}
-		u.warnIfTorn(w)
-		p.begin(w, p.Sent+int64(size))
+		u.warnIfLineGrew(w)
+		p.beginBatch(w, p.Sent+int64(size))
 		if err := p.save(u.follow); err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func (u *upload) sendNextBatch(ctx context.Context, w window) error {
 	if err := u.sendBatch(ctx, u.buildBatch(w)); err != nil {
 		return err
 	}
-	p.commit(w)
+	p.commitBatch(w)
 	return nil
 }
 
@@ -176,7 +176,7 @@ func (u *upload) measureNextBatch(w window) int {
 	return u.measureBatch(w.slice(start, w.end()), u.flushAtEnd(w))
 }
 
-func (u *upload) flushAtEnd(w window) flush {
+func (u *upload) flushAtEnd(w window) flushMode {
 	switch w.err {
 	case nil, errInterval:
 		return flushEvents
@@ -187,7 +187,7 @@ func (u *upload) flushAtEnd(w window) flush {
 }
 
 // measureBatch returns how many bytes from the start of text can be sent.
-func (u *upload) measureBatch(text []byte, mode flush) int {
+func (u *upload) measureBatch(text []byte, mode flushMode) int {
 	if mode == flushEvents && bytes.IndexByte(text, '\n') < 0 { // a fast path for very long lines
 		return 0
 	}
@@ -246,8 +246,8 @@ func (u *upload) skipLongLine(w window) {
 	p.skipTo(w, w.end()-int64(len(rest)))
 }
 
-// warnIfTorn prints a warning if the text continues a line that was sent without its end.
-func (u *upload) warnIfTorn(w window) {
+// warnIfLineGrew prints a warning if the text continues a line that was sent without its end.
+func (u *upload) warnIfLineGrew(w window) {
 	p := u.position
 	if p.Sent == 0 || bytes.ContainsAny(w.slice(p.Sent-1, p.Sent), "\n\x00") {
 		return
@@ -276,7 +276,7 @@ func (u *upload) textCharset() string {
 // buildBatch returns the batch that the position has in flight.
 func (u *upload) buildBatch(w window) *batch {
 	p := u.position
-	query := u.parseQuery(u.textFormat())
+	query := u.formatQuery(u.textFormat())
 	target := "/ingest?" + u.labelQuery(p.File)
 	if query != "" {
 		target = "/ingest" + query + "&" + u.labelQuery(p.File)
