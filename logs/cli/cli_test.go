@@ -24,9 +24,9 @@ type fakeService struct {
 	mu            sync.Mutex
 	batches       []storedBatch
 	keys          map[string]storedBatch
-	faults        []int    // the statuses of the next responses to /ingest
-	searchQueries []string // the queries of the searches
-	onStored      func()   // called before the response to a batch
+	faults        []int // the statuses of the next responses to /ingest
+	searchQueries []string
+	onStored      func() // called before the response to a batch
 	search        func(r *http.Request) string
 	tail          func(w http.ResponseWriter, r *http.Request)
 }
@@ -103,7 +103,7 @@ func describeBatch(body string, replayed bool) (response ingestResponse) {
 	return response
 }
 
-// runCommand runs a command against a service.
+// runCommand runs a command against a fake service, and returns its exit code and output.
 func runCommand(t *testing.T, s *fakeService, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	server := httptest.NewServer(s)

@@ -13,7 +13,7 @@ import (
 
 const gzipMagic = "\x1f\x8b"
 
-// unsupportedMagics start the files of xz, zstd, bzip2, lz4 and zip.
+// unsupportedMagics are the first four bytes of xz, zstd, bzip2, lz4 and zip files.
 var unsupportedMagics = []string{
 	"\xfd7zX", "\x28\xb5\x2f\xfd", "BZh9", "\x04\x22\x4d\x18", "PK\x03\x04",
 }
@@ -75,10 +75,10 @@ type streamContent struct {
 	fromUTF16  bool
 	inputBytes int64
 	buffer     []byte
-	offset     int64 // of buffer
+	offset     int64 // the position of buffer[0] in the text
 }
 
-// start begins to decode source, which is at the start of the input.
+// start resets the state and starts decoding source, which must be at the start of the input.
 func (c *streamContent) start(source io.Reader) error {
 	c.inputBytes, c.buffer, c.offset = 0, nil, 0
 	if c.file != nil {

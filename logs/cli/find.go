@@ -14,19 +14,20 @@ import (
 	"unicode/utf8"
 )
 
-// fileSet is the files that the arguments name. All paths and patterns are absolute.
+// fileSet describes the files that the command's arguments select. All paths and patterns are
+// absolute.
 type fileSet struct {
 	paths    map[string]bool
 	patterns []string
 	missing  []string // the arguments that matched nothing at the start
 }
 
-// foundFile is a regular file that a fileSet names, or a rotated file of one.
+// foundFile is a regular file that a fileSet selects, or a rotated version of such a file.
 type foundFile struct {
 	path   string
 	info   fs.FileInfo
-	origin string // the path that it was rotated from, or ""
-	listed bool   // the fileSet names it
+	origin string // for a rotated file, its path before the rotation; otherwise ""
+	listed bool   // a path or pattern of the fileSet matches it
 }
 
 // parseInputs sorts the arguments into files and streams, which are "-" and pipes. Without follow,
@@ -198,7 +199,7 @@ func findRotated(paths map[string]fs.FileInfo) map[string]string {
 	return origins
 }
 
-// isRotatedName reports whether rotation could have given the file at original the other path. For
+// isRotatedName reports whether log rotation could have renamed the file at original to path. For
 // app.log or app.log.1, examples are app.log.2.gz, app.log.old and app-2026-01-31.log.
 func isRotatedName(original, path string) bool {
 	original, path = strings.TrimSuffix(original, ".gz"), strings.TrimSuffix(path, ".gz")

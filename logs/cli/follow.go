@@ -16,18 +16,19 @@ import (
 )
 
 const (
-	maxEventBytes  = 2 << 20 // of a line of the stream
+	maxEventBytes  = 2 << 20 // the limit for one line of the event stream
 	reconnectDelay = 2 * time.Second
 )
 
-// tailStream is a stream of new lines.
+// tailStream is an open response of /tail, which streams new lines as server-sent events.
 type tailStream struct {
 	io.Closer
 	events      *sse.Reader
-	lastEventID string // the position behind the last line
+	lastEventID string // the position at which to resume after a disconnect
 }
 
-// openTail opens the stream behind a position; "" is now.
+// openTail opens a stream of the matching lines after lastEventID. If that is "", the stream starts
+// now.
 func (s *search) openTail(ctx context.Context, lastEventID string) (*tailStream, error) {
 	header := http.Header{"Accept": {"text/event-stream"}}
 	if lastEventID != "" {
@@ -40,7 +41,9 @@ func (s *search) openTail(ctx context.Context, lastEventID string) (*tailStream,
 	return &tailStream{response.Body, sse.NewReader(response.Body, maxEventBytes), lastEventID}, nil
 }
 
-// follow shows lines as they come, until ctx ends; after a cut it goes on where it was. shown are ids of lines that were there before.
+// follow prints new lines as they arrive, until ctx is canceled. After a disconnect, it resumes
+// from the last event. It skips the lines whose IDs are in shown, because the search has already
+// printed them.
 func (s *search) follow(ctx context.Context, t *tailStream, shown map[string]bool) error {
 	for {
 		err := s.printEvents(t, shown)
@@ -51,7 +54,7 @@ func (s *search) follow(ctx context.Context, t *tailStream, shown map[string]boo
 		lastEventID := t.lastEventID
 		for t = nil; t == nil; {
 			if s.Sleep(ctx, reconnectDelay) != nil {
-				return nil // it was asked to end
+				return nil // ctx was canceled
 			}
 			t, err = s.openTail(ctx, lastEventID)
 			if problem, ok := errors.AsType[*terminal.Refusal](err); ok && problem.Status < http.StatusInternalServerError {
@@ -61,7 +64,8 @@ func (s *search) follow(ctx context.Context, t *tailStream, shown map[string]boo
 	}
 }
 
-// printEvents shows what comes until the stream is cut.
+// printEvents prints the lines of a stream until it is disconnected. It fails only if it cannot
+// write the output.
 func (s *search) printEvents(t *tailStream, shown map[string]bool) error {
 	for {
 		event, err := t.events.Next()

@@ -22,7 +22,7 @@ const (
 	matchFull          // the file has the text that was sent
 )
 
-// compareText reports whether text is the one that a position describes.
+// compareText reports how well text matches the text that a position has recorded.
 func compareText(p *position, text content) (match, error) {
 	before, err := text.read(max(0, p.end()-fingerprintBytes), p.end())
 	switch {
@@ -36,12 +36,13 @@ func compareText(p *position, text content) (match, error) {
 	return matchNone, nil
 }
 
-// version identifies the current version of a file without reading it.
+// version identifies the current contents of a file by its size and modification time, without
+// reading it.
 func (f *file) version() string {
 	return fmt.Sprintf("%d %d", f.info.Size(), f.info.ModTime().UnixNano())
 }
 
-// hasSentText reports whether a file has the text that was sent from a position.
+// hasSentText reports whether a file contains the text that a position records as sent.
 func (t *tracker) hasSentText(f *file, p *position) bool {
 	result := matchNone
 	t.withContent(f, func(text content) (err error) { // after an error, the file is identified again
@@ -51,10 +52,10 @@ func (t *tracker) hasSentText(f *file, p *position) bool {
 	return result == matchFull
 }
 
-// identify gives a file its position: an existing one, or a new one if the file should be sent. A
-// copy of another file gets none.
+// identify assigns a position to a file: an existing one, or a new one if the file should be sent.
+// A file that is a copy of another file gets no position.
 func (t *tracker) identify(f *file, text content) error {
-	if f.decoded && !f.isQuiet() { // it may be only partly compressed
+	if f.decoded && !f.isQuiet() { // the compression may still be in progress
 		return nil
 	}
 	f.idle, f.copyOf = true, nil
@@ -78,13 +79,13 @@ func (t *tracker) identify(f *file, text content) error {
 			return readError{err}
 		}
 		if f.position != nil && p.end() >= fingerprintBytes {
-			p.Start = start // 69627d4 did not save it
+			p.Start = start // release 69627d4 did not save it
 		}
 		if f.position != nil || f.copyOf != nil {
 			return nil
 		}
 	}
-	if t.follow && f.rotated && f.age < quietTime { // it may be the start of a copy
+	if t.follow && f.rotated && f.age < quietTime { // it may be a copy that is still being written
 		f.idle = false
 	} else if f.listed || t.isNewRotation(f) {
 		t.startFile(f)
@@ -121,9 +122,9 @@ func (t *tracker) findCandidates(f *file, start string) (candidates []*position)
 	return candidates
 }
 
-// resolveMatch decides what it means that a file matches a position. The file continues from the position,
-// or is a copy with nothing new, or is a different file that only starts in the same way, in which
-// case nothing changes.
+// resolveMatch handles a file whose text matches a position. There are three cases. The file may
+// continue from the position, or it may be a copy with no new lines. Otherwise, it is a different
+// file that has the same start, and nothing changes.
 func (t *tracker) resolveMatch(f *file, text content, p *position, result match) error {
 	name := printablePath(f.path)
 	rotated := name != p.File && isRotatedName(p.File, name)
@@ -204,7 +205,7 @@ func (t *tracker) resumeFile(f *file, p *position) {
 		t.release(p.holder)
 	}
 	fresh := t.newPosition(p.File, false)
-	if p.Since.IsZero() { // written by 69627d4
+	if p.Since.IsZero() { // release 69627d4 wrote the position
 		p.Since, p.Options = f.info.ModTime(), fresh.Options
 		p.dirty = true
 	}
@@ -223,8 +224,8 @@ func (t *tracker) resumeFile(f *file, p *position) {
 	f.attach(p)
 }
 
-// isNewRotation reports whether a rotated file that no argument names has lines from after the time
-// when its origin was first read.
+// isNewRotation reports whether a rotated file, which no argument selects, was modified after its
+// original path was first read. Such a file may have lines that were not sent.
 func (t *tracker) isNewRotation(f *file) bool {
 	modified := f.info.ModTime()
 	if t.follow && modified.After(t.started) {
@@ -237,7 +238,7 @@ func (t *tracker) isNewRotation(f *file) bool {
 
 // startFile creates the position of a new file.
 func (t *tracker) startFile(f *file) {
-	hasPredecessor := false // which may have started with the same lines
+	hasPredecessor := false // an earlier file at this path, which may have started with the same lines
 	for _, p := range t.positions.inSameDir(f.label) {
 		if p.File != f.label {
 			continue
@@ -258,7 +259,7 @@ func (f *file) attach(p *position) {
 	p.holder, p.resumed = f, true
 }
 
-// release takes a file's position away, so that a copy of the file can continue from it.
+// release detaches a file from its position, so that a copy of the file can continue from it.
 func (t *tracker) release(f *file) {
 	if f.position == nil {
 		return

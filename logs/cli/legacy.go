@@ -44,7 +44,8 @@ func (u *upload) skipLegacyImport(ctx context.Context) error {
 	return nil
 }
 
-// measureLegacyBatch returns where 69627d4 cut a text: before the last line that starts an event.
+// measureLegacyBatch returns the length of the batch that release 69627d4 would have cut from text.
+// That release cut before the last line that starts an event.
 func (u *upload) measureLegacyBatch(text []byte) int {
 	if u.table != nil {
 		return u.measureRecords(text)

@@ -64,7 +64,7 @@ func (m *machine) remove(name string) { testcheck.NoError(m.t, os.Remove(name)) 
 
 func (m *machine) truncate(name string) { testcheck.NoError(m.t, os.Truncate(name, 0)) }
 
-// forgetKeys lets so much time pass that the service no longer recognizes a repeated batch.
+// forgetKeys advances the clock so far that the service no longer recognizes a repeated batch.
 func (m *machine) forgetKeys() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

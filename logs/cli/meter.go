@@ -16,9 +16,9 @@ const progressInterval = 200 * time.Millisecond
 // meter measures the progress of the ingest command.
 type meter struct {
 	startTime   time.Time
-	sizeUnknown bool         // an input has an unknown size
+	sizeUnknown bool         // an input is a stream
 	size        atomic.Int64 // bytes to send
-	bytes       atomic.Int64 // bytes that were sent, as they are in the files
+	bytes       atomic.Int64 // bytes that were sent, counted before decompression
 	lines       atomic.Int64 // lines that the service accepted
 
 	cancel  context.CancelFunc

@@ -32,7 +32,8 @@ type position struct {
 	Before  string // the hash of the fingerprintBytes before Sending
 	Head    string // the header of a CSV file
 
-	Cuts     []int64   `json:",omitempty"` // between the batches that 99e0cae3 had in flight
+	// The ends of earlier batches in flight; only release 99e0cae3 wrote them.
+	Cuts     []int64   `json:",omitempty"`
 	Start    string    `json:",omitempty"` // the hash of the first fingerprintBytes, once sent
 	Options  string    `json:",omitempty"` // the flags that affect parsing
 	Since    time.Time `json:",omitzero"`  // when the file was first found
@@ -41,7 +42,7 @@ type position struct {
 	Skipping bool      `json:",omitempty"` // Sent is inside a line that is too long
 	Replaced bool      `json:",omitempty"` // a newer file was found at File
 
-	path     string    // of the JSON file; empty if the position is not saved
+	path     string    // the path of the JSON file; empty if the position is not saved
 	lastSeen time.Time // when the file was last known to exist
 	dirty    bool      // the JSON file is out of date
 	resumed  bool      // this run has found the file
@@ -139,8 +140,9 @@ func hashBytes(text []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// positionName matches the name of a position file: a hash of the service's URL and File, and a
-// random part, because a path has a position for each of its rotated files. 69627d4 had only one.
+// positionName matches the name of a position file. The name has a hash of the service's URL and
+// File, and then a random part, because a path has a position for each of its rotated files.
+// Release 69627d4 had one position for each path, and no random part.
 var positionName = regexp.MustCompile(`^([0-9a-f]{32})(-[A-Z2-7]+)?\.json$`)
 
 // positionStore holds the positions for one logs service. With an empty dir, it saves nothing.
@@ -164,7 +166,7 @@ func defaultPositionsDir() (string, error) {
 	return filepath.Join(config, "dongne", "ingest"), nil
 }
 
-// lockDir creates dir, or the default directory if dir is empty, and takes the lock with a name.
+// lockDir creates dir, or the default directory if dir is empty, and acquires the named lock in it.
 func (s *positionStore) lockDir(dir, lockName string) (err error) {
 	if dir == "" {
 		dir, err = defaultPositionsDir()

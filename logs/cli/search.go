@@ -22,18 +22,19 @@ import (
 	"dongne/logs/line"
 )
 
-const maxPageLines = 1000 // lines of one answer
+const maxPageLines = 1000 // the limit for one response of /search
 
-// search is one run of the command.
+// search is one run of the search command.
 type search struct {
 	*terminal.Command
 	query, from, to string
-	printJSON       bool // lines as they were sent
+	printJSON       bool // print the stored JSON instead of formatted text
 	out             *bufio.Writer
 	printed         int
-	incomplete      bool // an answer did not rest on everything
+	incomplete      bool // a response did not cover all stored lines
 }
 
+// searchHit is a matching line in a response of /search or /tail.
 type searchHit struct {
 	Time  time.Time
 	ID    string
@@ -41,6 +42,8 @@ type searchHit struct {
 	Line  json.RawMessage
 }
 
+// searchPage is a response of /search. Nothing is set if no line matched. It describes how the
+// query was interpreted, and the nearest query that has a match.
 type searchPage struct {
 	Items   []searchHit
 	Nothing *struct {
@@ -77,7 +80,7 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	}
 	s.query, s.from, s.to = strings.Join(words, " "), resolveLocalTime(s.from, time.Now()), resolveLocalTime(s.to, time.Now())
 	var tail *tailStream
-	if *follow { // from before the search, so that nothing falls between the two
+	if *follow { // open the stream before searching, so that no line is missed between the two
 		if tail, err = s.openTail(ctx, ""); err != nil {
 			return terminal.Failed, s.annotateQueryError(err)
 		}
@@ -98,8 +101,9 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	return terminal.Good, nil
 }
 
-// resolveLocalTime returns a time that is written as in this place, where lines are shown in its zone, so that logs reads it anywhere. Of any other
-// text logs knows what it is.
+// resolveLocalTime converts a time that the user typed in the local time zone to RFC 3339 in UTC,
+// because the service may be in another zone. Any other text, such as 15m, is returned unchanged
+// for the service to parse.
 func resolveLocalTime(text string, now time.Time) string {
 	if ns, ok := (line.Clock{Zone: time.Local, Now: now.UnixNano()}).Typed(text); ok {
 		return time.Unix(0, ns).UTC().Format(time.RFC3339Nano)
@@ -107,7 +111,8 @@ func resolveLocalTime(text string, now time.Time) string {
 	return text
 }
 
-// printStored shows the lines that there are, oldest first, and returns the ids of those of the last page.
+// printStored prints the newest limit matching lines, oldest first, or all matching lines if limit
+// is 0. It returns the IDs in the page with the newest lines.
 func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[string]bool, err error) {
 	order, remaining, cursor := "desc", limit, ""
 	if limit == 0 {
@@ -137,6 +142,7 @@ func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[st
 	return lastPageIDs, s.out.Flush()
 }
 
+// fetchPage requests one page of results, and prints warnings if it is incomplete or empty.
 func (s *search) fetchPage(ctx context.Context, order, cursor string, limit int) (*searchPage, error) {
 	params := url.Values{"q": {s.query}, "from": {s.from}, "to": {s.to}, "order": {order}, "cursor": {cursor}, "limit": {strconv.Itoa(limit)}}
 	var p searchPage
@@ -154,7 +160,8 @@ func (s *search) fetchPage(ctx context.Context, order, cursor string, limit int)
 	return &p, nil
 }
 
-// explainNoMatch says how a question was read that found nothing, and what would find something.
+// explainNoMatch prints how the service interpreted a query that matched no lines, and suggests a
+// time range or a query that has a match.
 func (s *search) explainNoMatch(p *searchPage) {
 	if p.Nothing == nil {
 		return
@@ -172,12 +179,13 @@ func (s *search) explainNoMatch(p *searchPage) {
 	fmt.Fprintf(s.Stderr, "A similar query matches a line from %s:\n  logs search %s\n", matchTime, shellQuote(nearest.Q))
 }
 
-// shellQuote writes a text as one word of a shell's command.
+// shellQuote quotes text as a single shell argument.
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 var querySyntaxError = regexp.MustCompile(`^q: column (\d+): (.*)$`)
 
-// annotateQueryError shows the place in the query where it is wrong, if that is the error.
+// annotateQueryError adds the query and a caret under the faulty column to a syntax error. It
+// returns any other error unchanged.
 func (s *search) annotateQueryError(err error) error {
 	m := querySyntaxError.FindStringSubmatch(err.Error())
 	if m == nil {

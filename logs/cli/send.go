@@ -17,15 +17,15 @@ import (
 
 const (
 	maxPrintedRejections = 10
-	maxWarnings          = 10_000 // that are remembered, so that they are not repeated
+	maxWarnings          = 10_000 // the number of warnings that are remembered to avoid repeating them
 	outageRetryDelay     = 10 * time.Second
 )
 
 // batch is one request to /ingest.
 type batch struct {
-	name      string // of the input, for messages
+	name      string // the name of the input, for messages
 	firstLine int64  // the line of the input that corresponds to the first line of text
-	lines     int64  // that are not blank, without a repeated CSV header
+	lines     int64  // the number of non-blank lines, without a repeated CSV header
 	target    string // the path and query
 	charset   string // the suffix of Content-Type
 	key       string
@@ -81,8 +81,8 @@ func (in *ingest) sendBatch(ctx context.Context, b *batch) error {
 	}
 }
 
-// postBatch sends a batch with a limited number of retries. An error response that settles what
-// happened to the lines is returned as a result.
+// postBatch sends a batch with a limited number of retries. If an error response shows that the
+// lines are duplicates or were rejected, postBatch returns that as a response instead of an error.
 func (in *ingest) postBatch(ctx context.Context, b *batch) (ingestResponse, error) {
 	var response ingestResponse
 	header := http.Header{

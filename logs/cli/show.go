@@ -9,16 +9,17 @@ import (
 	"dongne/logs/line"
 )
 
-// Where a line has what is shown first; the first that is there counts.
+// The fields that may contain a line's level and service. If a line has several, the first one in
+// the line is used.
 var (
 	levelFields   = []string{"level", "severity", "levelname", "log.level"}
 	serviceFields = []string{"service", "service.name", "app", "SYSLOG_IDENTIFIER", "PROGRAM"}
 )
 
-// field is a scalar of a line.
+// field is a scalar value of a line, with its path.
 type field struct{ path, text string }
 
-// printHits writes lines for people, or as they were sent.
+// printHits prints lines as formatted text, or as JSON if the -json flag is set.
 func (s *search) printHits(hits []searchHit) {
 	s.printed += len(hits)
 	for _, hit := range hits {
@@ -52,6 +53,7 @@ func (s *search) formatHit(hit searchHit) string {
 			fields = append(fields, field{path, terminal.Harmless(string(text), "\n\t")})
 		}
 	}
+	// extract removes the first non-empty field with one of the names, and returns its text.
 	extract := func(names []string) string {
 		index := slices.IndexFunc(fields, func(f field) bool { return slices.Contains(names, f.path) && f.text != "" })
 		if index < 0 {
@@ -76,7 +78,7 @@ func (s *search) formatHit(hit searchHit) string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
-// levelColors are those of levels, by how they begin.
+// levelColors maps the prefix of a level to its color.
 var levelColors = map[string]string{"err": terminal.Red, "fatal": terminal.Red, "crit": terminal.Red, "panic": terminal.Red,
 	"warn": terminal.Yellow, "info": terminal.Blue}
 

@@ -17,15 +17,16 @@ import (
 const (
 	pollInterval = 250 * time.Millisecond
 
-	quietTime        = time.Second      // without a change, after which the last event is complete
-	maxHoldTime      = 10 * time.Second // for an event that is incomplete or keeps growing
-	rotatedQuietTime = 5 * time.Second  // without a change, after which a rotated file is complete
-	goneQuietTime    = time.Minute      // without a change, after which a deleted file is closed
-	errorRetryDelay  = 10 * time.Second // for a file that cannot be read
-	unfinishedTime   = time.Hour        // for which a writer may still finish a JSON line
+	// A file's last event is complete if the file has not changed for this long.
+	quietTime        = time.Second
+	maxHoldTime      = 10 * time.Second // how long an incomplete or growing event is held back
+	rotatedQuietTime = 5 * time.Second  // a rotated file is complete if it has not changed for this long
+	goneQuietTime    = time.Minute      // a deleted file is closed if it has not changed for this long
+	errorRetryDelay  = 10 * time.Second // the delay before an unreadable file is tried again
+	unfinishedTime   = time.Hour        // how long a writer may take to finish a JSON line
 
 	pruneInterval = time.Hour
-	positionTTL   = 30 * 24 * time.Hour // for the position of a file that no longer exists
+	positionTTL   = 30 * 24 * time.Hour // how long the position of a deleted file is retained
 
 	// maxOpenFiles limits the files that stay open, which allows reading them to their end after they
 	// are moved or deleted. Any further files are opened for each read.
@@ -38,7 +39,7 @@ type file struct {
 	label   string // the value of the file label, if the file gets a new position
 	info    fs.FileInfo
 	handle  *os.File // nil if the file is opened for each read
-	listed  bool     // an argument has named it
+	listed  bool     // an argument of the command selects it
 	rotated bool     // it has moved, or has the name of a rotated file
 	gone    bool     // it was deleted or moved elsewhere, and only the handle remains
 	decoded bool     // it is compressed or UTF-16
@@ -48,9 +49,9 @@ type file struct {
 	superseded bool      // another file continues from its position
 
 	// These times are counted in polls, so they do not advance while the service is unavailable.
-	age   time.Duration // since the file was found
-	quiet time.Duration // since the file changed
-	held  time.Duration // since the position moved, while there was more to send
+	age   time.Duration // the time since the file was found
+	quiet time.Duration // the time since the file last changed
+	held  time.Duration // the time for which unsent text has been held back
 
 	idle      bool // there is nothing to do until the file changes
 	lastError string
@@ -76,8 +77,8 @@ type tracker struct {
 
 	files     []*file
 	openFiles int
-	released  bool        // a position has lost its file, so a copy may take it over
-	replaced  []*position // whose paths have a new file, since the last warnAboutLostFiles
+	released  bool        // a position was detached from its file, so a copy may take it over
+	replaced  []*position // positions whose paths got a new file since the last warnAboutLostFiles
 }
 
 // trackFiles sends the new lines of the files: once, or with -f until ctx is canceled.
@@ -105,7 +106,8 @@ func (in *ingest) trackFiles(ctx context.Context, set *fileSet) (err error) {
 	return nil
 }
 
-// openPositions loads the saved positions. An import works without the default directory.
+// openPositions loads the saved positions. Without -f and -positions, it only prints a warning if
+// the default directory cannot be used.
 func (in *ingest) openPositions(set *fileSet) (*positionStore, error) {
 	s := &positionStore{serviceURL: in.Base, byDir: map[string][]*position{}}
 	err := s.lockDir(in.positionsDir, set.String())
@@ -238,7 +240,7 @@ func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 		if !os.SameFile(f.info, found.info) {
 			continue
 		}
-		if seen[f] != nil { // a link
+		if seen[f] != nil { // another link to a file that was already seen
 			return
 		}
 		if f.handle != nil {
@@ -328,7 +330,8 @@ func (t *tracker) sendFiles(ctx context.Context) error {
 			}
 			t.recordError(f, err)
 		}
-		t.size.Add(t.bytes.Load() - before - f.info.Size()) // remove what did not have to be sent
+		// Subtract the bytes that did not have to be sent.
+		t.size.Add(t.bytes.Load() - before - f.info.Size())
 		if f.position != nil && f.position.dirty && f.isQuiet() {
 			if err := f.position.save(t.follow); err != nil {
 				return err
@@ -367,7 +370,7 @@ func (t *tracker) sendFile(ctx context.Context, f *file, text content) error {
 	return nil
 }
 
-// chooseFlushMode decides how much of the end of a file is complete.
+// chooseFlushMode decides how much of the end of a file is complete and can be sent.
 func (t *tracker) chooseFlushMode(f *file) flushMode {
 	switch {
 	case (f.rotated || f.gone || f.decoded) && f.quiet >= rotatedQuietTime:
@@ -429,7 +432,8 @@ func (t *tracker) closeFile(f *file) {
 	}
 }
 
-// recordError prints the error of reading a file, unless it is the same as the last time.
+// recordError prints an error from reading a file, unless it is the same as the file's previous
+// error.
 func (t *tracker) recordError(f *file, err error) {
 	if errors.Is(err, errChanged) && t.follow { // this is normal during rotation
 		t.release(f)

@@ -44,6 +44,8 @@ func (r *rotator) shiftRotatedFiles() {
 	}
 }
 
+// randomStep rotates the file by renaming or by copytruncate, injects a fault, writes lines, or
+// does nothing.
 func (r *rotator) randomStep() {
 	switch r.rng.IntN(12) {
 	case 0: // the program writes to the renamed file until it gets a signal
@@ -289,7 +291,7 @@ func TestOpenFilesAreLimited(t *testing.T) {
 	before, _ := os.ReadDir("/proc/self/fd")
 	m.follow(8, map[int]func(){1: func() {
 		during, _ := os.ReadDir("/proc/self/fd")
-		if open := len(during) - len(before); open > maxOpenFiles+1 { // and the lock
+		if open := len(during) - len(before); open > maxOpenFiles+1 { // plus one for the lock file
 			t.Errorf("%d files are open", open)
 		}
 		for i := maxOpenFiles - 2; i < maxOpenFiles+10; i++ {
@@ -330,7 +332,8 @@ func TestOldPositionsAreRemoved(t *testing.T) {
 	m.wantLines("deleted.log\nidle.log\nother.txt\n")
 }
 
-// TestPositionOf69627d4 continues from a file that 69627d4 wrote after sending two lines.
+// TestPositionOf69627d4 resumes from a position file that release 69627d4 wrote after sending two
+// lines.
 func TestPositionOf69627d4(t *testing.T) {
 	fixture, err := os.ReadFile("testdata/69627d4.json")
 	testcheck.NoError(t, err)

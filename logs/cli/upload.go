@@ -17,7 +17,8 @@ const (
 	maxLineBytes = 16 << 20  // one line can hold an entire JSON array
 )
 
-// flushMode specifies how much of the end of a text is sent. The rest waits for more text.
+// flushMode specifies how much of the end of a text is sent. The rest is held back until more text
+// arrives.
 type flushMode int
 
 const (
@@ -51,7 +52,8 @@ type upload struct {
 	unsent bool          // run has left the end of the text for later
 }
 
-// window is a part of a text that includes the position, and the fingerprint before it.
+// window is the part of a text that is in memory. It starts up to fingerprintBytes before the
+// position, so that the fingerprint can be verified.
 type window struct {
 	start int64
 	text  []byte
@@ -71,7 +73,8 @@ func (w window) fingerprint(end int64) string {
 func (u *upload) run(ctx context.Context) error {
 	u.reader, _ = u.newReader() // parseFlags has validated the settings
 	p := u.position
-	if p.Sent > 0 && (p.Head != "" || p.Sent < batchBytes) { // a header alone is not detected
+	// Restore the CSV table; a header without records was not detected as one.
+	if p.Sent > 0 && (p.Head != "" || p.Sent < batchBytes) {
 		head, _ := u.text.read(0, batchBytes) // readWindow reports the error
 		u.detectTable(head)
 	}

@@ -11,7 +11,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestCopyTruncateHole rotates the file of a program that keeps its offset.
+// TestCopyTruncateHole rotates the file of a program that keeps its write offset after the
+// truncation, so that the file starts with NUL bytes.
 func TestCopyTruncateHole(t *testing.T) {
 	for _, size := range []int{100, 10_000, batchBytes + 1000} {
 		m := newMachine(t)
@@ -44,7 +45,8 @@ func TestImportKeepsOrder(t *testing.T) {
 	}
 }
 
-// TestSeveralBatchesInFlight resumes from a position of 99e0cae3, which sent several batches at once.
+// TestSeveralBatchesInFlight resumes from a position file of release 99e0cae3, which sent several
+// batches concurrently.
 func TestSeveralBatchesInFlight(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", "a\nb\nc\n")
