@@ -112,13 +112,13 @@ func runCommand(t *testing.T, s *fakeService, stdin string, args ...string) (cod
 	getenv := func(name string) string { return map[string]string{"LOGS_URL": server.URL}[name] }
 	handled, code := Commands.Run(t.Context(), args, getenv, strings.NewReader(stdin), &out, &errs)
 	if !handled {
-		t.Fatalf("%q is not handled", args)
+		t.Fatalf("Commands.Run(%q) did not handle the command", args)
 	}
 	return code, out.String(), errs.String()
 }
 
 func TestHelpFlagIsLeftToService(t *testing.T) {
 	if handled, _ := Commands.Run(t.Context(), []string{"-h"}, os.Getenv, nil, nil, nil); handled {
-		t.Error("-h was handled as a command")
+		t.Error("Commands.Run handled -h, want it to be left to the service")
 	}
 }

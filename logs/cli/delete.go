@@ -45,7 +45,12 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		return terminal.Failed, errors.New(
 			"a query is required, in the same syntax as for search; use '*' to delete all lines")
 	}
-	body, err := json.Marshal(map[string]any{"q": s.query, "from": resolveLocalTime(*from, time.Now()), "to": resolveLocalTime(*to, time.Now()), "preview": !*yes})
+	body, err := json.Marshal(map[string]any{
+		"q":       s.query,
+		"from":    resolveLocalTime(*from, time.Now()),
+		"to":      resolveLocalTime(*to, time.Now()),
+		"preview": !*yes,
+	})
 	if err != nil {
 		return terminal.Failed, err
 	}

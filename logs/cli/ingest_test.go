@@ -29,7 +29,7 @@ func TestImportWithFaults(t *testing.T) {
 	m.faults = []int{dropResponse, 503, 200, dropResponse, 429, 507}
 	code, output := m.run(func() {}, "a.log")
 	if code != terminal.Failed {
-		t.Errorf("exit code %d with a full disk", code)
+		t.Errorf("ingest with a full disk: exit code %d, want terminal.Failed", code)
 	}
 	wantOutput(t, output, "fault 507", "Run the command again")
 	m.ingest("a.log")
@@ -95,11 +95,11 @@ func TestBatchesEndBetweenEvents(t *testing.T) {
 	m.ingest("a.log.gz")
 	bodies := m.bodies()
 	if len(bodies) != 5 || strings.Join(bodies, "") != text {
-		t.Errorf("%d batches, with events that are torn or missing", len(bodies))
+		t.Errorf("got %d batches, want 5 that add up to the file", len(bodies))
 	}
 	for _, body := range bodies {
 		if !strings.HasPrefix(body, errorLine) {
-			t.Errorf("a batch starts with %.50q", body)
+			t.Errorf("a batch starts with %.50q, want the first line of an event", body)
 		}
 	}
 }
@@ -230,7 +230,7 @@ func TestDamagedFileDoesNotStopOthers(t *testing.T) {
 	m.write("b.log", nextEvent)
 	code, output := m.run(func() {}, "*")
 	if code != terminal.Failed {
-		t.Errorf("exit code %d", code)
+		t.Errorf("ingest with a damaged file: exit code %d, want terminal.Failed", code)
 	}
 	wantOutput(t, output, "cannot read a.gz: unexpected EOF", "cannot read 1 file")
 	m.wantBodies(firstEvent, nextEvent)
@@ -242,7 +242,7 @@ func TestStandardInput(t *testing.T) {
 	for range 2 {
 		code, output := m.run(func() {}, "-")
 		if code != terminal.Poor {
-			t.Errorf("exit code %d", code)
+			t.Errorf("ingest with a rejected line: exit code %d, want terminal.Poor", code)
 		}
 		wantOutput(t, output, "standard input:3: why\n2 lines ingested in ", "; 1 rejected\n")
 	}
@@ -257,7 +257,7 @@ func TestUTF16IsConverted(t *testing.T) {
 	m.ingest("-encoding", "utf-16le", "-")
 	m.wantBodies("\uFEFFa\n", "b\n", "渋谷")
 	if got := m.batches[2].contentType; got != "application/x-ndjson" {
-		t.Errorf("the converted text has the type %q", got)
+		t.Errorf("Content-Type of the converted text = %q, want no charset", got)
 	}
 }
 
@@ -267,7 +267,7 @@ func TestOnlyLinesOverLimitAreRejected(t *testing.T) {
 	m.write("a.log", "{}\n"+strings.Repeat("x", maxLineBytes+5*batchBytes)+"\n\xb0\n"+long+"\xb0\n")
 	code, output := m.run(func() {}, "a.log")
 	if code != terminal.Poor || strings.Count(output, "not UTF-8") != 1 {
-		t.Errorf("exit code %d: %s", code, output)
+		t.Errorf("ingest: exit code %d and output %s; want terminal.Poor and one warning about UTF-8", code, output)
 	}
 	wantOutput(t, output, "a.log:2: the line exceeds the limit of 16 MiB\n", "; 1 rejected\n")
 	m.wantLines("{}\n\xb0\n" + long + "\xb0\n")
@@ -284,12 +284,12 @@ func TestCSVBatchesRepeatHeader(t *testing.T) {
 	for _, body := range m.bodies() {
 		rest, ok := strings.CutPrefix(strings.TrimPrefix(body, "A title\n"), head)
 		if !ok || !strings.HasPrefix(rest, record) {
-			t.Errorf("a batch starts with %.100q", body)
+			t.Errorf("a batch starts with %.100q, want the header and a complete record", body)
 		}
 		got = append(got, rest)
 	}
 	if len(got) != 3 || strings.Join(slices.Sorted(slices.Values(got)), "") != records {
-		t.Errorf("%d batches, with records that are torn or missing", len(got))
+		t.Errorf("got %d batches, want 3 that contain all records", len(got))
 	}
 }
 
@@ -301,10 +301,10 @@ func TestProgressBar(t *testing.T) {
 	const totals = "1,234,567 lines, 12.5 MB/s"
 	want := strings.Repeat("█", 7) + strings.Repeat("░", 23) + "  25 %  " + totals + ", 6s left"
 	if got := m.formatBar(2 * time.Second); got != want {
-		t.Errorf("bar = %s, want %s", got, want)
+		t.Errorf("formatBar() = %s, want %s", got, want)
 	}
 	m.sizeUnknown = true
 	if got := m.formatBar(2 * time.Second); got != totals {
-		t.Errorf("bar = %s, want %s", got, totals)
+		t.Errorf("formatBar() with an unknown size = %s, want %s", got, totals)
 	}
 }

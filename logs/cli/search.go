@@ -78,10 +78,13 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	if *limit < 0 || *follow && s.to != "" {
 		return terminal.Failed, errors.New("-n must not be negative, and -f cannot be used with -to")
 	}
-	s.query, s.from, s.to = strings.Join(words, " "), resolveLocalTime(s.from, time.Now()), resolveLocalTime(s.to, time.Now())
+	s.query = strings.Join(words, " ")
+	s.from = resolveLocalTime(s.from, time.Now())
+	s.to = resolveLocalTime(s.to, time.Now())
 	var tail *tailStream
 	if *follow { // open the stream before searching, so that no line is missed between the two
-		if tail, err = s.openTail(ctx, ""); err != nil {
+		tail, err = s.openTail(ctx, "")
+		if err != nil {
 			return terminal.Failed, s.annotateQueryError(err)
 		}
 		defer tail.Close()
@@ -124,7 +127,8 @@ func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[st
 		if err != nil {
 			return nil, err
 		}
-		remaining, cursor = remaining-len(p.Items), p.Next
+		remaining -= len(p.Items)
+		cursor = p.Next
 		if first || limit == 0 {
 			lastPageIDs = map[string]bool{}
 			for _, hit := range p.Items {
@@ -194,7 +198,9 @@ func (s *search) annotateQueryError(err error) error {
 	column, _ := strconv.Atoi(m[1])
 	indent := ""
 	for _, r := range []rune(s.query)[:min(column-1, utf8.RuneCountInString(s.query))] {
-		if indent += " "; unicode.In(r, unicode.Hangul, unicode.Han, unicode.Hiragana, unicode.Katakana) { // these are twice as wide
+		indent += " "
+		// These characters are two columns wide in a terminal.
+		if unicode.In(r, unicode.Hangul, unicode.Han, unicode.Hiragana, unicode.Katakana) {
 			indent += " "
 		}
 	}

@@ -49,7 +49,9 @@ func (s *search) formatHit(hit searchHit) string {
 			continue
 		}
 		fieldTime, ok := line.Clock{Zone: time.Local, Now: hit.Time.UnixNano()}.Time(cells[n].Kind, text)
-		if wrong := ok && line.Ahead(fieldTime, hit.Time.UnixNano()); wrong || !slices.Contains(line.TimeFields, path) {
+		// Show a time field only if it is too far in the future to have been used as the line's time.
+		isFuture := ok && line.Ahead(fieldTime, hit.Time.UnixNano())
+		if isFuture || !slices.Contains(line.TimeFields, path) {
 			fields = append(fields, field{path, terminal.Harmless(string(text), "\n\t")})
 		}
 	}
@@ -71,7 +73,12 @@ func (s *search) formatHit(hit searchHit) string {
 	if hit.Level != "" {
 		level = hit.Level
 	}
-	words := []string{s.Paint(terminal.Faint, hit.Time.Local().Format("2006-01-02 15:04:05.000")), s.Paint(levelColor(level), level), s.Paint(terminal.Bold, service), message}
+	words := []string{
+		s.Paint(terminal.Faint, hit.Time.Local().Format("2006-01-02 15:04:05.000")),
+		s.Paint(levelColor(level), level),
+		s.Paint(terminal.Bold, service),
+		message,
+	}
 	for _, f := range fields {
 		words = append(words, s.Paint(terminal.Faint, f.path+"="+f.text))
 	}

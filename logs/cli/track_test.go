@@ -166,7 +166,7 @@ func TestSlowCopyTruncate(t *testing.T) {
 	m.ingest("a.log*")
 	m.wantLines(text + "after the copy\nnew\n")
 	if strings.Contains(output, "may be missing") {
-		t.Error(output)
+		t.Errorf("ingest -f printed %q, want no warning about missing lines", output)
 	}
 }
 
@@ -243,7 +243,7 @@ func TestRenamedDuringPoll(t *testing.T) {
 		m.rename("a.log.1", "a.log.2")
 	}
 	if output := m.follow(30, nil, "a.log"); strings.Contains(output, "may be missing") {
-		t.Error(output)
+		t.Errorf("ingest -f printed %q, want no warning about missing lines", output)
 	}
 	m.wantLines("one\ntwo\nthree\nfour\n")
 }
@@ -263,7 +263,7 @@ func TestReplacedFile(t *testing.T) {
 	}, "a.log")
 	m.wantBodies("one\n", "two\n", "other text\n")
 	if strings.Count(output, "a.log was replaced") != 1 {
-		t.Errorf("want one warning: %s", output)
+		t.Errorf("ingest -f printed %q, want one warning that a.log was replaced", output)
 	}
 }
 
@@ -292,7 +292,7 @@ func TestOpenFilesAreLimited(t *testing.T) {
 	m.follow(8, map[int]func(){1: func() {
 		during, _ := os.ReadDir("/proc/self/fd")
 		if open := len(during) - len(before); open > maxOpenFiles+1 { // plus one for the lock file
-			t.Errorf("%d files are open", open)
+			t.Errorf("%d files are open, want at most maxOpenFiles+1", open)
 		}
 		for i := maxOpenFiles - 2; i < maxOpenFiles+10; i++ {
 			m.write(fmt.Sprintf("%03d.log", i), fmt.Sprintln(i))
@@ -310,7 +310,7 @@ func TestConcurrentIngestOfSameFilesFails(t *testing.T) {
 		code, output := m.run(func() {}, "a.log")
 		m.cancel = cancel
 		if code != terminal.Failed || !strings.Contains(output, "already sending these files") {
-			t.Errorf("exit code %d: %s", code, output)
+			t.Errorf("second ingest: exit code %d and output %q, want a failure because the files are locked", code, output)
 		}
 	}}, "a.log")
 }

@@ -27,7 +27,7 @@ func TestCopyTruncateHole(t *testing.T) {
 			m.write("a.log", strings.Repeat("\x00", len(old))+"after "+name+"\n")
 			all += "before " + name + "\nafter " + name + "\n"
 			if output := m.ingest("a.log"); strings.Contains(output, "a.log") {
-				t.Errorf("got %q, want no warning", output)
+				t.Errorf("ingest printed %q, want no warning", output)
 			}
 			m.wantLines(all)
 		}
@@ -41,7 +41,7 @@ func TestImportKeepsOrder(t *testing.T) {
 	m.stdin, m.faults = text, []int{503}
 	m.ingest("-")
 	if strings.Join(m.bodies(), "") != text {
-		t.Error("the batches were stored in another order than in the input")
+		t.Error("the stored batches are not in the order of the input")
 	}
 }
 
@@ -72,7 +72,7 @@ func TestUnsupportedCompression(t *testing.T) {
 	wantOutput(t, m.ingest("a.log"), "a.log was replaced and the previous file cannot be found or read")
 	code, output := m.run(func() {}, "a.log*")
 	if code == terminal.Good {
-		t.Errorf("got the exit code %d, want a failure", code)
+		t.Errorf("ingest of an xz file: exit code %d, want a failure", code)
 	}
 	wantOutput(t, output, "cannot read a.log.1.xz: only gzip compression is supported")
 	m.wantBodies("first\n", "second\n")
