@@ -8,8 +8,8 @@ import (
 	"dongne/logs/line"
 )
 
-// output is one line that a program wrote, without the envelope that a container runtime adds.
-type output struct {
+// unwrappedLine is one line that a program wrote, without the envelope that a container runtime adds.
+type unwrappedLine struct {
 	text    []byte
 	stream  string  // "" if the line had no envelope
 	labels  []Field // from the envelope
@@ -19,57 +19,57 @@ type output struct {
 
 // unwrap removes the envelope of CRI, Docker or Compose from a line. A line without an envelope is
 // returned unchanged.
-func (s *splitter) unwrap(text []byte) output {
-	var out output
+func (s *splitter) unwrap(text []byte) unwrappedLine {
+	var out unwrappedLine
 	switch {
 	case len(text) == 0:
 	case text[0] == '{':
 		out = s.unwrapDocker(text)
 	case isDigit(text[0]):
 		out = unwrapCRI(text)
-	case s.reader.only != "text":
+	case s.reader.formatName != "text":
 		out = unwrapCompose(text)
 	}
 	if out.stream == "" {
-		return output{text: text}
+		return unwrappedLine{text: text}
 	}
 	return out
 }
 
 // unwrapCRI parses "TIME STREAM TAG TEXT", where the tag is P for a partial line and F for a full
 // one. See parseCRILog in Kubernetes' cri-client.
-func unwrapCRI(text []byte) output {
+func unwrapCRI(text []byte) unwrappedLine {
 	stamp, rest, _ := bytes.Cut(text, []byte(" "))
 	stream, rest, _ := bytes.Cut(rest, []byte(" "))
 	if string(stream) != "stdout" && string(stream) != "stderr" {
-		return output{}
+		return unwrappedLine{}
 	}
 	tag, rest, _ := bytes.Cut(rest, []byte(" "))
 	ns, ok := line.Time(line.String, stamp)
 	if !ok || string(tag) != "F" && string(tag) != "P" {
-		return output{}
+		return unwrappedLine{}
 	}
-	out := output{text: rest, stream: string(stream), time: ns, partial: tag[0] == 'P'}
+	out := unwrappedLine{text: rest, stream: string(stream), time: ns, partial: tag[0] == 'P'}
 	out.labels = []Field{{Name: "stream", Value: out.stream}}
 	return out
 }
 
 // unwrapDocker parses a line of Docker's json-file driver. The text of a partial line does not end
 // with a newline.
-func (s *splitter) unwrapDocker(raw []byte) output {
+func (s *splitter) unwrapDocker(raw []byte) unwrappedLine {
 	if !bytes.HasPrefix(raw, []byte(`{"log":"`)) {
-		return output{}
+		return unwrappedLine{}
 	}
 	var err error
 	s.cells, err = line.Scan(raw, s.cells[:0])
 	if err != nil {
-		return output{}
+		return unwrappedLine{}
 	}
-	var out output
+	var out unwrappedLine
 	for i, path := range line.Paths(raw, s.cells) {
 		cell := s.cells[i]
 		if cell.Kind != line.String {
-			return output{}
+			return unwrappedLine{}
 		}
 		value := line.Plain(raw[cell.Start:cell.End], nil)
 		switch {
@@ -84,11 +84,11 @@ func (s *splitter) unwrapDocker(raw []byte) output {
 		case strings.HasPrefix(path, "attrs."):
 			out.labels = append(out.labels, Field{Name: path, Value: string(value)})
 		default:
-			return output{}
+			return unwrappedLine{}
 		}
 	}
 	if out.time == 0 {
-		return output{}
+		return unwrappedLine{}
 	}
 	return out
 }
@@ -103,19 +103,19 @@ const maxComposePrefixBytes = 80
 
 // unwrapCompose parses "shop-1  | TEXT", as "docker compose logs" prints it. With --timestamps, the
 // text starts with the runtime's time.
-func unwrapCompose(text []byte) output {
+func unwrapCompose(text []byte) unwrappedLine {
 	bar := bytes.IndexByte(text[:min(len(text), maxComposePrefixBytes)], '|')
 	if bar < 1 || text[bar-1] != ' ' {
-		return output{}
+		return unwrappedLine{}
 	}
 	name := bytes.TrimRight(line.Uncoloured(text[:bar]), " ")
 	if !composeName.Match(name) {
-		return output{}
+		return unwrappedLine{}
 	}
 	rest := bytes.TrimPrefix(text[bar+1:], []byte(resetColor))
 	rest = bytes.TrimPrefix(rest, []byte(" "))
 	rest = bytes.TrimPrefix(rest, []byte(resetColor))
-	out := output{text: rest, stream: string(name)}
+	out := unwrappedLine{text: rest, stream: string(name)}
 	out.labels = []Field{{Name: "container", Value: out.stream}}
 	stamp, message, _ := bytes.Cut(rest, []byte(" "))
 	if len(stamp) == len("2006-01-02T15:04:05.000000000Z") && stamp[len(stamp)-1] == 'Z' {

@@ -37,26 +37,26 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	if len(start) == 0 {
 		return nil
 	}
-	if r.only != "csv" && (r.only != "" || bytes.ContainsAny(start[:1], "{[<")) {
+	if r.formatName != "csv" && (r.formatName != "" || bytes.ContainsAny(start[:1], "{[<")) {
 		return nil
 	}
 	clock := r.Clock(now)
 	text = text[:min(len(text), sampleBytes)]
 	var likely, possible *Table
 	for i := range len(separators) {
-		at := 0
+		offset := 0
 		for range maxTitleRows {
 			t := &Table{separator: separators[i]}
-			t.Start = at + t.Next(text[at:], false)
-			t.Head = text[at:t.Start]
-			at = t.Start
-			if at == len(text) {
+			t.Start = offset + t.Next(text[offset:], false)
+			t.Head = text[offset:t.Start]
+			offset = t.Start
+			if offset == len(text) {
 				break
 			}
 			if !t.parseHeader() {
 				continue
 			}
-			if t.fits(text[at:], clock) && (likely == nil || len(t.columns) > len(likely.columns)) {
+			if t.hasTimedRecords(text[offset:], clock) && (likely == nil || len(t.columns) > len(likely.columns)) {
 				likely = t
 			}
 			if possible == nil || t.Start < possible.Start ||
@@ -66,7 +66,7 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 		}
 	}
 	r.table = likely
-	if likely == nil && r.only == "csv" {
+	if likely == nil && r.formatName == "csv" {
 		r.table = possible
 	}
 	return r.table
@@ -76,7 +76,7 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 // nothing else. A name may be empty, as it is for the index column of pandas.
 func (t *Table) parseHeader() bool {
 	names := 0
-	for _, cell := range t.cells(t.Head, 0) {
+	for _, cell := range t.splitRecord(t.Head, 0) {
 		cell = strings.TrimSpace(strings.TrimPrefix(cell, "\uFEFF"))
 		if cell != "" {
 			names++
@@ -100,9 +100,9 @@ func decodeNames(columns []string) []string {
 	return strings.Split(string(names), "\n")
 }
 
-// fits reports whether at least half of the first records have a time and a value for each column.
-func (t *Table) fits(text []byte, clock line.Clock) bool {
-	rows, good := 0, 0
+// hasTimedRecords reports whether at least half of the first records have a time and a value for each column.
+func (t *Table) hasTimedRecords(text []byte, clock line.Clock) bool {
+	rows, timed := 0, 0
 	for len(text) > 0 && rows < sampleRows {
 		n := t.Next(text, false)
 		record := bytes.TrimRight(text[:n], "\r\n")
@@ -111,17 +111,17 @@ func (t *Table) fits(text []byte, clock line.Clock) bool {
 			continue
 		}
 		rows++
-		cells := t.cells(record, len(t.columns))
+		cells := t.splitRecord(record, len(t.columns))
 		if len(cells) != len(t.columns) {
 			continue
 		}
-		_, ns, _ := t.time(cells, clock)
+		_, ns, _ := t.findTime(cells, clock)
 		hasTime := ns != 0 || t.AmbiguousTime(record, clock) != nil
 		if hasTime && !splitsFraction(record, cells[0], clock) {
-			good++
+			timed++
 		}
 	}
-	return rows > 0 && 2*good >= rows
+	return rows > 0 && 2*timed >= rows
 }
 
 // splitsFraction reports whether the first cell ends within a timestamp, as in 10:00:00,250.
@@ -132,22 +132,22 @@ func splitsFraction(record []byte, first string, clock line.Clock) bool {
 
 // Next returns the length of the first record of text, including its newline. If more text may
 // follow, it returns 0 for a record that may be incomplete.
-func (t *Table) Next(text []byte, more bool) int {
-	first := true // at the start of a value
+func (t *Table) Next(text []byte, mayGrow bool) int {
+	atValueStart := true // at the start of a value
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\n':
 			return i + 1
-		case c == '"' && first:
+		case c == '"' && atValueStart:
 			end := t.findClosingQuote(text[i:])
-			if more && i+max(end, 0)+1 >= len(text) || more && end < 0 {
+			if mayGrow && i+max(end, 0)+1 >= len(text) || mayGrow && end < 0 {
 				return 0
 			}
 			i += max(end, 0)
 		}
-		first = text[i] == t.separator
+		atValueStart = text[i] == t.separator
 	}
-	if more {
+	if mayGrow {
 		return 0
 	}
 	return len(text)
@@ -178,28 +178,28 @@ func (t *Table) findClosingQuote(text []byte) int {
 	return 0
 }
 
-// cells returns the values of a record. Unless most is 0, the last of that many values has the rest
+// splitRecord returns the values of a record. Unless most is 0, the last of that many values has the rest
 // of the record, because many programs do not quote commas.
-func (t *Table) cells(record []byte, most int) (cells []string) {
+func (t *Table) splitRecord(record []byte, maxCells int) (cells []string) {
 	record = bytes.TrimRight(record, "\r\n")
 	for {
-		end := 0
+		closingQuote := 0
 		if len(record) > 0 && record[0] == '"' {
-			end = max(t.findClosingQuote(record), 0)
+			closingQuote = max(t.findClosingQuote(record), 0)
 		}
-		rest := bytes.IndexByte(record[end:], t.separator)
-		if len(cells)+1 == most || rest < 0 {
-			rest = len(record) - end
+		toSeparator := bytes.IndexByte(record[closingQuote:], t.separator)
+		if len(cells)+1 == maxCells || toSeparator < 0 {
+			toSeparator = len(record) - closingQuote
 		}
-		cell := string(record[:end+rest])
-		if end > 0 && rest <= 1 {
-			cell = strings.ReplaceAll(cell[1:end], `""`, `"`)
+		cell := string(record[:closingQuote+toSeparator])
+		if closingQuote > 0 && toSeparator <= 1 {
+			cell = strings.ReplaceAll(cell[1:closingQuote], `""`, `"`)
 		}
 		cells = append(cells, cell)
-		if end+rest == len(record) {
+		if closingQuote+toSeparator == len(record) {
 			return cells
 		}
-		record = record[end+rest+1:]
+		record = record[closingQuote+toSeparator+1:]
 	}
 }
 
@@ -208,33 +208,33 @@ func (t *Table) Blank(record []byte) bool {
 	return len(bytes.Trim(record, " \t\r\n\""+string(t.separator))) == 0
 }
 
-// time returns the time of a record, and the first and the number of the columns that hold it. The
+// findTime returns the time of a record, and the first and the number of the columns that hold it. The
 // date and the time of day may be adjacent columns. If no column name suggests a time, it uses the
 // first timestamp that is not a number.
-func (t *Table) time(cells []string, clock line.Clock) (column int, ns int64, columns int) {
-	read := func(text string) int64 {
+func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64, columns int) {
+	parse := func(text string) int64 {
 		if ns, ok := clock.Time(line.String, []byte(strings.TrimSpace(text))); ok {
 			return ns
 		}
 		return 0
 	}
-	for _, at := range t.times {
-		if at < len(cells) {
-			if ns := read(cells[at]); ns != 0 {
-				return at, ns, 1
+	for _, i := range t.times {
+		if i < len(cells) {
+			if ns := parse(cells[i]); ns != 0 {
+				return i, ns, 1
 			}
 		}
 	}
-	for at, cell := range cells {
-		if !strings.ContainsAny(cell, ":-/.") || decimal.MatchString(cell) {
+	for i, cell := range cells {
+		if !strings.ContainsAny(cell, ":-/.") || decimalPattern.MatchString(cell) {
 			continue
 		}
-		if ns := read(cell); ns != 0 {
-			return at, ns, 1
+		if ns := parse(cell); ns != 0 {
+			return i, ns, 1
 		}
-		if at+1 < len(cells) && strings.Contains(cells[at+1], ":") {
-			if ns := read(strings.TrimSpace(cell) + " " + strings.TrimSpace(cells[at+1])); ns != 0 {
-				return at, ns, 2
+		if i+1 < len(cells) && strings.Contains(cells[i+1], ":") {
+			if ns := parse(strings.TrimSpace(cell) + " " + strings.TrimSpace(cells[i+1])); ns != 0 {
+				return i, ns, 2
 			}
 		}
 	}
@@ -258,12 +258,12 @@ func (t *Table) AmbiguousTime(record []byte, clock line.Clock) []byte {
 
 // read returns the fields and the time of a record.
 func (t *Table) read(record []byte, clock line.Clock) (fields []Field, ns int64) {
-	cells := t.cells(record, len(t.columns))
-	column, ns, columns := t.time(cells, clock)
+	cells := t.splitRecord(record, len(t.columns))
+	column, ns, columns := t.findTime(cells, clock)
 	for i, cell := range cells {
 		cell = strings.TrimSpace(cell)
 		if cell != "" && t.columns[i] != "" && (i < column || i >= column+columns) {
-			fields = add(fields, t.columns[i], cell)
+			fields = appendField(fields, t.columns[i], cell)
 		}
 	}
 	return fields, ns

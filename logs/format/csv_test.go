@@ -8,8 +8,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// rows reads a text as a table, and returns what its records say, "" if it is none.
-func rows(t *testing.T, name, text string) (all string) {
+// describeTable reads a text as a table, and returns what its records say, "" if it is none.
+func describeTable(t *testing.T, name, text string) (all string) {
 	t.Helper()
 	r, err := New(name, "")
 	testcheck.NoError(t, err)
@@ -28,17 +28,17 @@ func rows(t *testing.T, name, text string) (all string) {
 	return all
 }
 
-// TestTable: the same table is read whatever program wrote it.
-func TestTable(t *testing.T) {
+// TestTableAcceptsCSVDialects: the same table is read whatever program wrote it.
+func TestTableAcceptsCSVDialects(t *testing.T) {
 	const clean = "time,level,user,message,ms\n2026-12-21T10:00:00Z,ERROR,김민지,\"not paid, \"\"again\"\"\",12\n2026-12-21T10:00:01Z,info,,\"two\nlines\",7\n"
-	want := rows(t, "", clean)
+	want := describeTable(t, "", clean)
 	if !strings.Contains(want, `1797847200[{level error false} {user 김민지 false} {message not paid, "again" false} {ms 12 true}]`) || !strings.Contains(want, "two\nlines") {
 		t.Fatal(want)
 	}
-	cells := strings.NewReplacer("time,", "time;", "level,", "level;", "user,", "user;", "message,", "message;", "Z,", "Z;", "ERROR,", "ERROR;", "info,,", "info;;", "지,", "지;", "\",", "\";")
+	toSemicolons := strings.NewReplacer("time,", "time;", "level,", "level;", "user,", "user;", "message,", "message;", "Z,", "Z;", "ERROR,", "ERROR;", "info,,", "info;;", "지,", "지;", "\",", "\";")
 	for name, text := range map[string]string{
-		"semicolons":        cells.Replace(clean),
-		"tabs":              strings.ReplaceAll(cells.Replace(clean), ";", "\t"),
+		"semicolons":        toSemicolons.Replace(clean),
+		"tabs":              strings.ReplaceAll(toSemicolons.Replace(clean), ";", "\t"),
 		"a title":           "Payments of December\n\n" + clean,
 		"an index":          strings.ReplaceAll(strings.Replace(clean, "time", ",time", 1), "2026", "7,2026"),
 		"a last separator":  strings.NewReplacer("ms\n", "ms,\n", ",12", ",12,", ",7", ",7,").Replace(clean),
@@ -54,11 +54,11 @@ func TestTable(t *testing.T) {
 		"no last line end":  strings.TrimSuffix(clean, "\n"),
 		"what Excel writes": "\uFEFF" + strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
 	} {
-		got := strings.ReplaceAll(rows(t, "", text), "\x00", "\n")
+		got := strings.ReplaceAll(describeTable(t, "", text), "\x00", "\n")
 		if got != want {
 			t.Errorf("%s: %s\nwant %s", name, got, want)
 		}
-		if got = strings.ReplaceAll(rows(t, "csv", text), "\x00", "\n"); got != want {
+		if got = strings.ReplaceAll(describeTable(t, "csv", text), "\x00", "\n"); got != want {
 			t.Errorf("%s, said to be csv: %s", name, got)
 		}
 	}
@@ -69,20 +69,20 @@ func TestTable(t *testing.T) {
 		"x\na,b\n":             "",
 		"a,b\n" + strings.Repeat("x", maxQuotedBytes+9) + ",1": "0[{a " + strings.Repeat("x", maxQuotedBytes+9) + " false} {b 1 true}]\n",
 	} {
-		if got := rows(t, "csv", text); got != want {
+		if got := describeTable(t, "csv", text); got != want {
 			t.Errorf("%.50q, said to be csv: %.200s, want %.200s", text, got, want)
 		}
 	}
 	for _, text := range []string{"", "a,b", "a,b\n1,2\n", "{\"a\":1}\n", "Starting, please wait\n2026-12-21 10:00:00,250 INFO x\n2026-12-21 10:00:01,250 INFO y\n",
 		"Starting, please wait\n2026-12-21 10:00:00 paid, again\n", "2026-12-21T10:00:00Z,a\n2026-12-21T10:00:01Z,b\n"} {
-		if got := rows(t, "", text); got != "" {
+		if got := describeTable(t, "", text); got != "" {
 			t.Errorf("%q is no table: %s", text, got)
 		}
 	}
 }
 
-// TestNext: where more may come, a record ends where it does with all that follows, or nothing is said.
-func TestNext(t *testing.T) {
+// TestNextWaitsForCompleteRecord: where more may come, a record ends where it does with all that follows, or nothing is said.
+func TestNextWaitsForCompleteRecord(t *testing.T) {
 	for _, text := range []string{"a,\"b\n\"\"c\"\r\nd,e\n", "a,\"b\"c\nd\n", "\"\",\"\"\n,\n"} {
 		table := &Table{separator: ','}
 		want := table.Next([]byte(text), false)

@@ -42,7 +42,7 @@ type Event struct {
 	// AmbiguousTime is the event's timestamp if the order of its day and month is unknown.
 	AmbiguousTime []byte
 
-	dependent bool // Time is from the previous event
+	inheritsTime bool // Time is from the previous event
 }
 
 // Events splits text into events, and yields them in the order of their first lines. now is the
@@ -75,7 +75,7 @@ func (r *Reader) Cut(text []byte, now int64) int {
 	consider := func(e Event) bool {
 		if e.Start >= end {
 			cut = e.Start
-			if !e.dependent {
+			if !e.inheritsTime {
 				independentCut = e.Start
 			}
 		}
@@ -102,8 +102,8 @@ func (r *Reader) HasPartialLine(text []byte, now int64) bool {
 	lines := text[:bytes.LastIndexByte(text, '\n')+1]
 	s := splitter{reader: r, file: lines, now: now, yield: func(Event) bool { return true }}
 	s.split()
-	return slices.ContainsFunc(s.streams, func(from *stream) bool {
-		return from.parts != nil && s.isOpen(from.parts)
+	return slices.ContainsFunc(s.streams, func(source *stream) bool {
+		return source.parts != nil && s.isOpen(source.parts)
 	})
 }
 
@@ -116,10 +116,10 @@ type splitter struct {
 	yield   func(Event) bool
 	stopped bool // yield returned false
 
-	offset  int        // of the end of the current line
-	scanned int        // no sequence of JSON objects starts between the current line and this offset
-	latest  int64      // the last time that a container runtime recorded
-	queue   []*pending // events that were not yielded yet, in the order of their first lines
+	offset  int             // of the end of the current line
+	scanned int             // no sequence of JSON objects starts between the current line and this offset
+	latest  int64           // the last time that a container runtime recorded
+	queue   []*pendingEvent // events that were not yielded yet, in the order of their first lines
 	streams []*stream
 	cells   []line.Cell
 }
@@ -127,15 +127,15 @@ type splitter struct {
 // stream is the output of one container stream, or the lines without an envelope.
 type stream struct {
 	name  string
-	event *pending // the last event
-	parts *pending // a line whose last part has not arrived
+	event *pendingEvent // the last event
+	parts *pendingEvent // a line whose last part has not arrived
 
 	previous     []byte // the last event that may have a timestamp, until it is parsed
 	previousTime int64
 }
 
-// pending is an event that later lines may continue.
-type pending struct {
+// pendingEvent is an event that later lines may continue.
+type pendingEvent struct {
 	Event
 	closed  bool
 	partial bool // Text is the first parts of a line
@@ -155,19 +155,19 @@ func (s *splitter) split() {
 		s.offset = min(start+len(text)+1, len(s.file))
 		text = bytes.TrimSuffix(bytes.TrimPrefix(text, byteOrderMark), []byte("\r"))
 		out := s.unwrap(text)
-		from := s.findStream(out.stream)
+		source := s.findStream(out.stream)
 		trimmed := bytes.TrimSpace(text)
 		switch {
 		case out.stream != "":
-			s.addPart(from, out, start)
+			s.addPart(source, out, start)
 		case afterJSON && string(trimmed) == "]": // the array started in an earlier batch
-		case s.addJSON(from, text, start):
+		case s.addJSON(source, text, start):
 			afterJSON = true
 		case s.growing && string(trimmed) == "{" && len(s.file)-start < maxEventBytes:
-			s.addLine(from, out, start)
+			s.addLine(source, out, start)
 			return // the rest of the object may not have been written yet
 		default:
-			s.addLine(from, out, start)
+			s.addLine(source, out, start)
 			afterJSON = afterJSON && len(trimmed) == 0
 		}
 		s.flush(false)
@@ -210,7 +210,7 @@ func (s *splitter) flush(all bool) {
 }
 
 // isOpen reports whether the current line may still be added to an event.
-func (s *splitter) isOpen(e *pending) bool {
+func (s *splitter) isOpen(e *pendingEvent) bool {
 	switch {
 	case e.closed:
 		return false
@@ -224,19 +224,19 @@ func (s *splitter) isOpen(e *pending) bool {
 
 // addJSON adds the JSON objects that start on a line without an envelope, and reports whether there
 // are any. An object may span lines, unless it is part of an event with a timestamp.
-func (s *splitter) addJSON(from *stream, text []byte, start int) bool {
+func (s *splitter) addJSON(source *stream, text []byte, start int) bool {
 	trimmed := bytes.TrimSpace(text)
 	if len(trimmed) == 0 || trimmed[0] != '{' && trimmed[0] != '[' {
 		return false
 	}
-	inEvent := from.event != nil && s.isOpen(from.event) && from.event.stamp != noStamp
+	inEvent := source.event != nil && s.isOpen(source.event) && source.event.stamp != noStamp
 	if inEvent && text[0] != '{' {
 		return false
 	}
 	// This check avoids scanning each line of a JSON file twice.
 	rest := s.file[s.offset:]
-	whole := looksLikeObject(trimmed) && (len(rest) == 0 || rest[0] == '{')
-	if !whole {
+	isSingleLineObject := looksLikeObject(trimmed) && (len(rest) == 0 || rest[0] == '{')
+	if !isSingleLineObject {
 		first := len(s.file) - len(bytes.TrimPrefix(s.file[start:], byteOrderMark))
 		end := s.findObjectsEnd(first)
 		switch {
@@ -247,13 +247,13 @@ func (s *splitter) addJSON(from *stream, text []byte, start int) bool {
 			return false
 		}
 	}
-	from.closeEvent()
-	from.previous = trimmed
+	source.closeEvent()
+	source.previous = trimmed
 	event := Event{Text: trimmed, Start: start, End: s.offset, JSON: true}
 	if len(s.queue) == 0 {
 		s.stopped = !s.yield(event)
 	} else {
-		s.queue = append(s.queue, &pending{Event: event, closed: true, lines: 1})
+		s.queue = append(s.queue, &pendingEvent{Event: event, closed: true, lines: 1})
 	}
 	return true
 }
@@ -308,17 +308,17 @@ func measureObjects(text []byte) (length int, ok bool) {
 
 // addPart adds a line from a container, or a part of one. Until the last part arrives, the parts
 // wait in the queue as an event of their own, which is yielded if the file ends first.
-func (s *splitter) addPart(from *stream, out output, start int) {
+func (s *splitter) addPart(source *stream, out unwrappedLine, start int) {
 	s.latest = out.time
-	parts := from.parts
+	parts := source.parts
 	if parts == nil || !s.isOpen(parts) {
 		if !out.partial {
-			s.addLine(from, out, start)
+			s.addLine(source, out, start)
 			return
 		}
-		parts = &pending{partial: true, lines: 1}
+		parts = &pendingEvent{partial: true, lines: 1}
 		parts.Event = Event{Start: start, Time: out.time, Labels: out.labels}
-		from.parts = parts
+		source.parts = parts
 		s.queue = append(s.queue, parts)
 	}
 	parts.Text = append(parts.Text, out.text...)
@@ -330,16 +330,16 @@ func (s *splitter) addPart(from *stream, out output, start int) {
 	parts.lines = 0 // so that it is not yielded
 	out.text, out.time = parts.Text, parts.Time
 	queued := len(s.queue)
-	s.addLine(from, out, parts.Start)
+	s.addLine(source, out, parts.Start)
 	if len(s.queue) > queued { // the line started an event, which takes the place of its parts
-		s.queue[slices.Index(s.queue, parts)] = from.event
+		s.queue[slices.Index(s.queue, parts)] = source.event
 		s.queue = s.queue[:queued]
 	}
 }
 
 // addLine adds a whole line to the last event of its stream, or starts an event with it.
-func (s *splitter) addLine(from *stream, out output, start int) {
-	e := from.event
+func (s *splitter) addLine(source *stream, out unwrappedLine, start int) {
+	e := source.event
 	open := e != nil && s.isOpen(e)
 	trimmed := bytes.TrimSpace(out.text)
 	if len(trimmed) == 0 {
@@ -359,53 +359,53 @@ func (s *splitter) addLine(from *stream, out output, start int) {
 		e.appendLine(out, s.offset)
 		return
 	}
-	from.closeEvent()
-	e = &pending{lines: 1, latest: out.time, stamp: found, closed: isObject}
+	source.closeEvent()
+	e = &pendingEvent{lines: 1, latest: out.time, stamp: found, closed: isObject}
 	e.Event = Event{Text: out.text, Start: start, End: s.offset, Time: out.time, Labels: out.labels}
 	e.trace = noTrace.after(out.text)
 	switch {
 	case out.time != 0:
 	case found != noStamp || isObject:
 		e.AmbiguousTime = ambiguous
-		from.previous = out.text
+		source.previous = out.text
 	default:
-		e.Time = s.previousTime(from)
-		e.dependent = e.Time != 0
+		e.Time = s.previousTime(source)
+		e.inheritsTime = e.Time != 0
 	}
-	from.event = e
+	source.event = e
 	s.queue = append(s.queue, e)
 }
 
 // previousTime returns the time of the last event of a stream that had a timestamp or was JSON. It
 // returns 0 if that event had no usable time.
-func (s *splitter) previousTime(from *stream) int64 {
-	if from.previous == nil {
-		return from.previousTime
+func (s *splitter) previousTime(source *stream) int64 {
+	if source.previous == nil {
+		return source.previousTime
 	}
-	text := bytes.Trim(from.previous, " \t\r\n,")
+	text := bytes.Trim(source.previous, " \t\r\n,")
 	cells, err := line.Scan(text, nil)
 	var ns int64
 	ok := true
 	if err == nil {
 		ns, ok = s.reader.Clock(s.now).Written(text, cells, line.Stamps(line.Paths(text, cells)))
 	} else {
-		_, ns = s.reader.Read(from.previous, s.now)
+		_, ns = s.reader.Read(source.previous, s.now)
 	}
 	if !ok {
 		ns = 0
 	}
-	from.previous, from.previousTime = nil, ns
+	source.previous, source.previousTime = nil, ns
 	return ns
 }
 
-func (from *stream) closeEvent() {
-	if from.event != nil {
-		from.event.closed = true
+func (source *stream) closeEvent() {
+	if source.event != nil {
+		source.event.closed = true
 	}
 }
 
 // continuesEvent reports whether a line that is neither blank nor JSON belongs to an event.
-func (s *splitter) continuesEvent(e *pending, text []byte, found stamp) bool {
+func (s *splitter) continuesEvent(e *pendingEvent, text []byte, found stamp) bool {
 	switch {
 	case found == labeledStamp && e.stamp == plainStamp: // such as "Date: ..." in an HTTP response
 		return true
@@ -419,7 +419,7 @@ func (s *splitter) continuesEvent(e *pending, text []byte, found stamp) bool {
 	return s.continuesTrace(e, text)
 }
 
-func (e *pending) appendLine(out output, end int) {
+func (e *pendingEvent) appendLine(out unwrappedLine, end int) {
 	if !e.copied {
 		e.Text = slices.Clone(e.Text)
 		e.copied = true

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	first  = "2026-12-21 11:00:01 ERROR first"
-	second = "2026-12-21 11:00:02 INFO second"
+	firstLine  = "2026-12-21 11:00:01 ERROR first"
+	secondLine = "2026-12-21 11:00:02 INFO second"
 
 	javaTrace   = "java.lang.IllegalStateException: no stock\n\tat a.B(C.java:1)\nCaused by: x\n\t... 2 more"
 	goPanic     = "panic: no map\n\ngoroutine 1 [running]:\nmain.(*T).f(...)\n\t/a.go:3\ncreated by main.g\n\t/a.go:4"
@@ -52,10 +52,10 @@ func docker(text string) string {
 func TestEventBoundaries(t *testing.T) {
 	const postgres = "2026-12-21 11:00:09.500 UTC [77] "
 	for name, events := range map[string][]string{
-		"any language":       {first + "\n" + javaTrace, second + "\n#0 index.php(3)\n\nno shape at all", first},
-		"Python":             {first + "\n" + pythonChain, second},
-		"times in a message": {first + "\nDate: Mon, 21 Dec 2026 10:00:00 GMT\n 2026-12-21 10:00:00\nit ended 2026-12-21 10:00:00"},
-		"JSON in a message":  {first + "\n{\n  \"a\": [\n    {\"b\":1}\n  ]\n}\n{'a': 1}", `{"a":1}`, second},
+		"any language":       {firstLine + "\n" + javaTrace, secondLine + "\n#0 index.php(3)\n\nno shape at all", firstLine},
+		"Python":             {firstLine + "\n" + pythonChain, secondLine},
+		"times in a message": {firstLine + "\nDate: Mon, 21 Dec 2026 10:00:00 GMT\n 2026-12-21 10:00:00\nit ended 2026-12-21 10:00:00"},
+		"JSON in a message":  {firstLine + "\n{\n  \"a\": [\n    {\"b\":1}\n  ]\n}\n{'a': 1}", `{"a":1}`, secondLine},
 		"formats with their own layout": {
 			"E1221 11:00:09.000001    1 main.go:7] x\nmore", "12-11 11:00:09.811 1 2 D a: x\nmore",
 			"a=1 b=2 c=3 d=4 e=5 f=6 ts=1797850809\nmore", "11:00:09.123 [main] INFO a - x\nmore",
@@ -63,8 +63,8 @@ func TestEventBoundaries(t *testing.T) {
 		"padded levels": {
 			"ERROR 2026-12-21 11:00:01 x\n more", " INFO 2026-12-21 11:00:02 y", " WARN 2026-12-21 11:00:03 z",
 		},
-		"an indented file":  {"  " + first + "\n    more", "  " + second},
-		"java.util.logging": {"Dec 21, 2026 11:00:01 AM a.B run\nSEVERE: failed\n" + javaTrace, second},
+		"an indented file":  {"  " + firstLine + "\n    more", "  " + secondLine},
+		"java.util.logging": {"Dec 21, 2026 11:00:01 AM a.B run\nSEVERE: failed\n" + javaTrace, secondLine},
 		"ambiguous dates":   {"03/04/2026 11:00:01 x\nmore", "03/04/2026 11:00:02 y"},
 		"PostgreSQL": {
 			postgres + "ERROR:  x\n" + postgres + "DETAIL:  y\n" + postgres + "STATEMENT:  SELECT\n\t1",
@@ -92,31 +92,31 @@ func TestEventBoundaries(t *testing.T) {
 func TestEventTimesAndContainers(t *testing.T) {
 	const object = `{"time":"2026-12-21T11:00:07Z"}`
 	part := strings.Repeat("x", 16<<10)
-	long := first + strings.Repeat("\nx", maxEventLines-1)
-	wide := first + strings.Repeat("\n"+part, maxEventBytes/len(part)-1)
+	long := firstLine + strings.Repeat("\nx", maxEventLines-1)
+	wide := firstLine + strings.Repeat("\n"+part, maxEventBytes/len(part)-1)
 	for _, test := range []struct {
 		name, file string
 		want       []string
 	}{
-		{"a crash", second + "\n" + goPanic, []string{second, "@2 " + goPanic}},
+		{"a crash", secondLine + "\n" + goPanic, []string{secondLine, "@2 " + goPanic}},
 		{"text after JSON", object + "\n" + javaTrace + "\nx\n{}\ny", []string{object, "@7 " + javaTrace, "@7 x", "{}", "y"}},
 		{
 			"a logger without timestamps",
-			second + "\nERROR:root:a\n" + pythonTrace + "\n" + second + "\nINFO:     b\n" + second +
-				"\n\x1b[33m[WARN]\x1b[0m c\n" + second + "\nlevel=error msg=d\n" + second + "\n[11:00:03 INF] e",
+			secondLine + "\nERROR:root:a\n" + pythonTrace + "\n" + secondLine + "\nINFO:     b\n" + secondLine +
+				"\n\x1b[33m[WARN]\x1b[0m c\n" + secondLine + "\nlevel=error msg=d\n" + secondLine + "\n[11:00:03 INF] e",
 			[]string{
-				second, "@2 ERROR:root:a\n" + pythonTrace, second, "@2 INFO:     b", second,
-				"@2 \x1b[33m[WARN]\x1b[0m c", second, "@2 level=error msg=d", second, "@2 [11:00:03 INF] e",
+				secondLine, "@2 ERROR:root:a\n" + pythonTrace, secondLine, "@2 INFO:     b", secondLine,
+				"@2 \x1b[33m[WARN]\x1b[0m c", secondLine, "@2 level=error msg=d", secondLine, "@2 [11:00:03 INF] e",
 			},
 		},
-		{"too many lines", long + "\ny\n\tz\n" + second, []string{long, "@1 y\n\tz", second}},
+		{"too many lines", long + "\ny\n\tz\n" + secondLine, []string{long, "@1 y\n\tz", secondLine}},
 		{"too many bytes", wide + "\n" + part, []string{wide, "@1 " + part}},
 		{
 			"streams",
-			cri(1, "stderr F "+first) + cri(2, "stdout F a") + cri(2, "stderr F") + cri(3, "stderr F b") + cri(4, "stdout F "),
-			[]string{"stderr @1 " + first + "\n\nb", "stdout @2 a"},
+			cri(1, "stderr F "+firstLine) + cri(2, "stdout F a") + cri(2, "stderr F") + cri(3, "stderr F b") + cri(4, "stdout F "),
+			[]string{"stderr @1 " + firstLine + "\n\nb", "stdout @2 a"},
 		},
-		{"a pause", cri(1, "stdout F "+first) + cri(9, "stdout F a"), []string{"stdout @1 " + first, "stdout @9 a"}},
+		{"a pause", cri(1, "stdout F "+firstLine) + cri(9, "stdout F a"), []string{"stdout @1 " + firstLine, "stdout @9 a"}},
 		{
 			"partial lines",
 			cri(1, `stdout P {"a":`) + cri(2, "stderr F x") + cri(3, "stdout P 1") + cri(4, "stdout F }") +
@@ -125,14 +125,14 @@ func TestEventTimesAndContainers(t *testing.T) {
 		},
 		{
 			"Docker",
-			docker(part) + docker("end\n") + docker(first+"\n") + docker("\n") + docker("a\n") + docker(second) + docker(first),
-			[]string{"stdout @3 " + part + "end", "stdout @3 " + first + "\n\na", "stdout @3 " + second, "stdout @3 " + first},
+			docker(part) + docker("end\n") + docker(firstLine+"\n") + docker("\n") + docker("a\n") + docker(secondLine) + docker(firstLine),
+			[]string{"stdout @3 " + part + "end", "stdout @3 " + firstLine + "\n\na", "stdout @3 " + secondLine, "stdout @3 " + firstLine},
 		},
 		{
 			"Compose",
-			"shop-1  | " + first + "\n\x1b[36mdb-1    | \x1b[0mready\nshop-1  | a\n" +
+			"shop-1  | " + firstLine + "\n\x1b[36mdb-1    | \x1b[0mready\nshop-1  | a\n" +
 				"db-1    | 2026-12-21T11:00:05.000000000Z {}\nINFO | b",
-			[]string{"shop-1 " + first + "\na", "db-1 ready", "db-1 @5 {}", "INFO | b"},
+			[]string{"shop-1 " + firstLine + "\na", "db-1 ready", "db-1 @5 {}", "INFO | b"},
 		},
 	} {
 		if diff := cmp.Diff(test.want, describeEvents(test.file)); diff != "" {
@@ -161,8 +161,8 @@ func TestCut(t *testing.T) {
 		{"a\n", "b\n\tat x\n"},
 		{"{}\n", "{}\n"},
 		{"{}\n", "{\n \"a\": [\n  {}\n"},
-		{first + "\n", second + "\n" + javaTrace + "\n\n"},
-		{first + "\n", second + "\n" + goPanic + "\n"},
+		{firstLine + "\n", secondLine + "\n" + javaTrace + "\n\n"},
+		{firstLine + "\n", secondLine + "\n" + goPanic + "\n"},
 		{cri(1, "stdout F a"), cri(1, "stdout F b") + cri(1, "stderr F c") + cri(1, "stderr F d")},
 		{cri(1, "stdout F a") + cri(1, "stderr F b"), cri(9, "stderr P c")},
 		{strings.Repeat("x", maxLineBytes) + "\n", "a"},
@@ -176,8 +176,8 @@ func TestCut(t *testing.T) {
 // TestCutKeepsEvents checks that a file has the same events wherever a sender stops reading it.
 func TestCutKeepsEvents(t *testing.T) {
 	pieces := []string{
-		first + "\n", javaTrace + "\n", goPanic + "\n", pythonChain + "\n", "\n", "text\n", "{}\n",
-		cri(1, "stdout F "+first), cri(1, "stdout F a"), cri(1, "stdout P b"), cri(1, "stdout F"),
+		firstLine + "\n", javaTrace + "\n", goPanic + "\n", pythonChain + "\n", "\n", "text\n", "{}\n",
+		cri(1, "stdout F "+firstLine), cri(1, "stdout F a"), cri(1, "stdout P b"), cri(1, "stdout F"),
 		cri(1, "stderr F \tc"), cri(1, "stderr P d"), cri(9, "stderr F e"), docker("f\n"), "db-1 | g\n",
 	}
 	texts := func(file string) (all []string) {
@@ -202,7 +202,7 @@ func TestCutKeepsEvents(t *testing.T) {
 func TestEventsLoseNothing(t *testing.T) {
 	fragments := []string{
 		"\n", "\n", "\r\n", " ", "\t", "{", "}", "[", `"a"`, ":", "1", "03", "2026", "-", ".", "/", "Mar",
-		"PM", "+09", "09:00:01", "panic: ", "Traceback", "\x1b[", "\xff", `{"a":1}`, first,
+		"PM", "+09", "09:00:01", "panic: ", "Traceback", "\x1b[", "\xff", `{"a":1}`, firstLine,
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		file := strings.Join(rapid.SliceOfN(rapid.SampledFrom(fragments), 10, 60).Draw(t, "fragments"), "")
@@ -217,8 +217,8 @@ func TestEventsLoseNothing(t *testing.T) {
 	})
 }
 
-// TestCrashes appends the report of each runtime to lines of several levels.
-func TestCrashes(t *testing.T) {
+// TestCrashReportBoundaries appends the report of each runtime to lines of several levels.
+func TestCrashReportBoundaries(t *testing.T) {
 	const group = "  + Exception Group Traceback (most recent call last):\n  | ExceptionGroup: a"
 	for crash, want := range map[string]string{
 		pythonChain: "error",
@@ -238,12 +238,12 @@ func TestCrashes(t *testing.T) {
 			t.Errorf("LevelIn(%q) = %q, want %q", crash, got, want)
 		}
 		for before, isFailure := range map[string]bool{
-			second: false, "started": false, first + "\n" + pythonTrace: false,
-			first: true, "level=warn msg=retry": true, "E1221 11:00:09.000001 1 a.py:7] x": true,
+			secondLine: false, "started": false, firstLine + "\n" + pythonTrace: false,
+			firstLine: true, "level=warn msg=retry": true, "E1221 11:00:09.000001 1 a.py:7] x": true,
 		} {
-			want := []string{before, crash, second}
+			want := []string{before, crash, secondLine}
 			if isFailure && strings.Contains(crash, "Traceback") {
-				want = []string{before + "\n" + crash, second}
+				want = []string{before + "\n" + crash, secondLine}
 			}
 			var got []string
 			for e := range new(Reader).Events([]byte(strings.Join(want, "\n")), now) {

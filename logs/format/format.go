@@ -29,25 +29,25 @@ type Field struct {
 // Reader parses lines. The zero value detects all formats, and assumes UTC for times without an
 // offset.
 type Reader struct {
-	only   string // the name of a format, or "" to detect it
-	zone   *time.Location
-	layout *line.Layout
-	table  *Table // nil unless the text is a table
+	formatName string // the name of a format, or "" to detect it
+	zone       *time.Location
+	layout     *line.Layout
+	table      *Table // nil unless the text is a table
 }
 
-// pair matches a name and its value in logfmt, and in the structured data of syslog. It must
+// pairPattern matches a name and its value in logfmt, and in the structured data of syslog. It must
 // follow a space, so that the parameters of a URL do not become fields.
-var pair = regexp.MustCompile(`(?:^|\s)([A-Za-z_][\w.@/-]*)=(?:"((?:[^"\\]|\\.)*)"|([^\s"\]]*))`)
+var pairPattern = regexp.MustCompile(`(?:^|\s)([A-Za-z_][\w.@/-]*)=(?:"((?:[^"\\]|\\.)*)"|([^\s"\]]*))`)
 
 // New returns a reader for the named format. "" and "auto" detect the format, and "text" parses
 // nothing. zone names the time zone of times without an offset, such as Europe/Paris, and "" means
 // UTC. New fails if either name is unknown.
 func New(name, zone string) (*Reader, error) {
-	r := &Reader{only: name}
+	r := &Reader{formatName: name}
 	if name == "auto" {
-		r.only = ""
+		r.formatName = ""
 	}
-	if known := Names(); r.only != "" && !slices.Contains(known, name) {
+	if known := Names(); r.formatName != "" && !slices.Contains(known, name) {
 		return nil, fmt.Errorf("unknown format %q; want one of %s", name, strings.Join(known, ", "))
 	}
 	if zone != "" && zone != "UTC" {
@@ -99,7 +99,7 @@ func (r *Reader) Read(text []byte, now int64) (fields []Field, ns int64) {
 	first, _, _ := bytes.Cut(text, []byte("\n"))
 	first = line.Uncoloured(first)
 	specified, hasSpecified := clock.FindLayout(first)
-	if r.only == "text" {
+	if r.formatName == "text" {
 		return nil, specified.Time
 	}
 	clock.Layout = nil // it has been tried
@@ -123,7 +123,7 @@ func (r *Reader) readFormat(text []byte, clock line.Clock) (fields []Field, ns i
 		return nil, 0
 	}
 	for _, f := range formatsByFirstByte[text[0]] {
-		if r.only != "" && r.only != f.name || !f.mayMatch(text) {
+		if r.formatName != "" && r.formatName != f.name || !f.mayMatch(text) {
 			continue
 		}
 		if fields, ns, ok := f.read(text, clock); ok {
@@ -199,7 +199,7 @@ func (f *format) read(text []byte, clock line.Clock) (fields []Field, ns int64, 
 		return nil, 0, false
 	}
 	if f.name == "logfmt" {
-		fields, ns = pairs(text, clock)
+		fields, ns = parsePairs(text, clock)
 		return fields, ns, true
 	}
 	for i, name := range f.pattern.SubexpNames() {
@@ -219,10 +219,10 @@ func (f *format) read(text []byte, clock line.Clock) (fields []Field, ns int64, 
 			fields = append(fields,
 				Field{"level", line.SyslogLevel(n), false}, Field{"facility", strconv.Itoa(n / 8), true})
 		case name == "data":
-			more, _ := pairs(m[i], clock)
+			more, _ := parsePairs(m[i], clock)
 			fields = append(fields, more...)
 		default:
-			fields = add(fields, name, value)
+			fields = appendField(fields, name, value)
 		}
 	}
 	return fields, ns, true
@@ -238,9 +238,9 @@ func (f *format) parseTime(text []byte, clock line.Clock) (ns int64, ok bool) {
 	return clock.Typed(string(text)) // logback's default has only the time of day
 }
 
-// pairs parses name=value pairs, one of which may be the time.
-func pairs(text []byte, clock line.Clock) (fields []Field, ns int64) {
-	for _, m := range pair.FindAllSubmatch(text, -1) {
+// parsePairs parses name=value pairs, one of which may be the time.
+func parsePairs(text []byte, clock line.Clock) (fields []Field, ns int64) {
+	for _, m := range pairPattern.FindAllSubmatch(text, -1) {
 		name, value := string(m[1]), string(m[3])
 		if m[2] != nil {
 			value = string(m[2])
@@ -257,20 +257,20 @@ func pairs(text []byte, clock line.Clock) (fields []Field, ns int64) {
 			}
 		}
 		if name != "msg" && value != "" { // the line's text already has the message
-			fields = add(fields, name, value)
+			fields = appendField(fields, name, value)
 		}
 	}
 	return fields, ns
 }
 
-var decimal = regexp.MustCompile(`^-?(0|[1-9]\d{0,15})(\.\d{1,15})?$`)
+var decimalPattern = regexp.MustCompile(`^-?(0|[1-9]\d{0,15})(\.\d{1,15})?$`)
 
-// add appends a field, and normalizes its value if it is the level.
-func add(fields []Field, name, value string) []Field {
+// appendField appends a field, and normalizes its value if it is the level.
+func appendField(fields []Field, name, value string) []Field {
 	if name == "level" {
 		if level := line.LevelNamed(value); level != "" {
 			value = level
 		}
 	}
-	return append(fields, Field{name, value, decimal.MatchString(value)})
+	return append(fields, Field{name, value, decimalPattern.MatchString(value)})
 }

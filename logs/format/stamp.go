@@ -20,7 +20,7 @@ const (
 func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte) {
 	text = line.Uncoloured(text)
 	clock := r.Clock(now)
-	if r.only == "text" {
+	if r.formatName == "text" {
 		if _, ok := clock.FindLayout(text); ok {
 			return plainStamp, nil
 		}

@@ -42,7 +42,7 @@ var (
 
 // startsMessage reports whether a line without a timestamp is from a logger that writes none, and
 // so is unrelated to the event before it.
-func (e *pending) startsMessage(text []byte) bool {
+func (e *pendingEvent) startsMessage(text []byte) bool {
 	if isIndented(text) || !messageHeader.Match(line.Uncoloured(text)) {
 		return false
 	}
@@ -52,7 +52,7 @@ func (e *pending) startsMessage(text []byte) bool {
 }
 
 // continuesTrace reports whether a line without a timestamp continues an event without one.
-func (s *splitter) continuesTrace(e *pending, text []byte) bool {
+func (s *splitter) continuesTrace(e *pendingEvent, text []byte) bool {
 	switch {
 	case e.trace == goTrace:
 		return isIndented(text) || hasAnyPrefix(text, goPrefixes) || goFunctionLine.Match(text)
@@ -114,14 +114,14 @@ func namesException(text []byte) bool {
 }
 
 // reportsFailure reports whether an event has the level warn or a higher one.
-func (s *splitter) reportsFailure(e *pending) bool {
+func (s *splitter) reportsFailure(e *pendingEvent) bool {
 	fields, _ := s.reader.Read(e.Text, s.now)
 	return line.IsFailure(cmp.Or(Level(fields), line.LevelIn(e.Text)))
 }
 
 // ownsTraceback reports whether text starts a Python traceback that belongs to an event. Python
 // prints the same text for an exception that was logged and for one that ends the program.
-func (s *splitter) ownsTraceback(e *pending, text []byte) bool {
+func (s *splitter) ownsTraceback(e *pendingEvent, text []byte) bool {
 	if e.trace == pythonFrames && isIndented(text) { // the last frame is a syntax error
 		return true
 	}

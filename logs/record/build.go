@@ -107,20 +107,20 @@ func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 	w := writer{buffer: append(dst, '{')}
 	switch {
 	case !isObject, !isExact && !derive:
-		w.key("msg")
+		w.writeKey("msg")
 		w.buffer = AppendString(w.buffer, e.Text)
 		isObject = false
 	case !isExact:
 		b.taken["_text"] = true
-		w.key("_text")
+		w.writeKey("_text")
 		w.buffer = AppendString(w.buffer, e.Text)
 	}
 	if timeKey != "" {
-		w.key(timeKey)
-		w.time(ns)
+		w.writeKey(timeKey)
+		w.writeTime(ns)
 	}
 	if isObject {
-		w.objectSection(c.objects[0])
+		w.writeObjectSection(c.objects[0])
 	} else {
 		w.nextSection()
 	}
@@ -128,7 +128,7 @@ func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 	b.writeEnvelope(&w, e.Metadata, Metadata)
 	w.nextSection()
 	if len(b.derived) > 0 {
-		w.comma()
+		w.writeComma()
 		w.buffer = append(w.buffer, b.derived...)
 	}
 	if isExact && endsWithNewline {
@@ -174,8 +174,8 @@ func (b *Builder) isTaken(name string) bool {
 		b.hasTime && slices.Contains(line.TimeFields, name)
 }
 
-// takeName reserves a name and returns it. If the name is taken, it gets group as a prefix.
-func (b *Builder) takeName(group Group, name string) string {
+// reserveName reserves a name and returns it. If the name is taken, it gets group as a prefix.
+func (b *Builder) reserveName(group Group, name string) string {
 	if b.isTaken(name) {
 		name = string(group) + "." + name
 	}
@@ -197,7 +197,7 @@ func (b *Builder) deriveFields(c *content) {
 				return
 			}
 		}
-		w.key(b.takeName("text", name))
+		w.writeKey(b.reserveName("text", name))
 		w.buffer = appendJSON(w.buffer, value)
 	}
 	for i := 1; i < len(c.objects); i++ {
@@ -226,8 +226,8 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 		!slices.ContainsFunc(e.Metadata, isLevel) {
 		return
 	}
-	isOutranked := c.ownLevel != "" && !b.isTaken("level")
-	if !isOutranked && statedLevel(c.objects, c.fields) != "" {
+	overridesEnvelope := c.ownLevel != "" && !b.isTaken("level")
+	if !overridesEnvelope && statedLevel(c.objects, c.fields) != "" {
 		b.taken["level"] = true
 		return
 	}
@@ -239,7 +239,7 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 		name = "severity"
 	}
 	w := writer{buffer: b.derived, hasMembers: len(b.derived) > 0}
-	w.key(b.takeName(Metadata, name))
+	w.writeKey(b.reserveName(Metadata, name))
 	b.derived = AppendString(w.buffer, level)
 }
 
@@ -294,9 +294,9 @@ func (b *Builder) writeEnvelope(w *writer, fields []Field, section Group) {
 	for _, f := range fields {
 		name := f.Name
 		if name != IndexField || section != Metadata {
-			name = b.takeName(cmp.Or(f.Group, section), name)
+			name = b.reserveName(cmp.Or(f.Group, section), name)
 		}
-		w.comma()
+		w.writeComma()
 		if name != f.Name {
 			w.buffer = append(w.buffer, ' ')
 		}
@@ -311,20 +311,20 @@ type writer struct {
 	hasMembers bool
 }
 
-// comma prepares for another member.
-func (w *writer) comma() {
+// writeComma prepares for another member.
+func (w *writer) writeComma() {
 	if w.hasMembers {
 		w.buffer = append(w.buffer, ',')
 	}
 	w.hasMembers = true
 }
 
-func (w *writer) key(name string) {
-	w.comma()
+func (w *writer) writeKey(name string) {
+	w.writeComma()
 	w.buffer = append(AppendString(w.buffer, name), ':')
 }
 
-func (w *writer) time(ns int64) {
+func (w *writer) writeTime(ns int64) {
 	w.buffer = append(w.buffer, '"')
 	w.buffer = time.Unix(0, ns).UTC().AppendFormat(w.buffer, time.RFC3339Nano)
 	w.buffer = append(w.buffer, '"')
@@ -334,11 +334,11 @@ func (w *writer) nextSection() {
 	w.buffer = append(w.buffer, separator)
 }
 
-// objectSection ends the head and writes the members of o. The comma before them belongs to the
+// writeObjectSection ends the head and writes the members of o. The comma before them belongs to the
 // head, so that the section has nothing but the line's own bytes.
-func (w *writer) objectSection(o object) {
+func (w *writer) writeObjectSection(o object) {
 	if len(o.cells) > 0 {
-		w.comma()
+		w.writeComma()
 	}
 	w.nextSection()
 	w.buffer = appendJSON(w.buffer, o.raw[1:len(o.raw)-1])

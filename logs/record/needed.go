@@ -42,14 +42,14 @@ func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 		case e.IsObject && n.ReadsText:
 			needed[i] = true
 		}
-		needed[i] = needed[i] || n.mayName(e.shape.paths[i])
+		needed[i] = needed[i] || n.mayReferTo(e.shape.paths[i])
 	}
 	return needed, slices.Contains(n.Names, "level") || slices.Contains(n.Names, "detected_level")
 }
 
-// mayName reports whether a name may refer to the value at path, or to an array or object that
+// mayReferTo reports whether a name may refer to the value at path, or to an array or object that
 // contains it. Readers differ in their prefixes and punctuation, so it ignores both.
-func (n Needs) mayName(path string) bool {
+func (n Needs) mayReferTo(path string) bool {
 	letters := Alphanumeric(path)
 	return slices.ContainsFunc(n.Names, func(name string) bool {
 		return strings.Contains(letters, Alphanumeric(name))

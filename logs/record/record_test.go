@@ -30,8 +30,8 @@ func inString(key, text string) string {
 	return `{"` + key + `":` + string(AppendString(nil, text)) + `}`
 }
 
-// describe returns labels as name=value, separated by spaces.
-func describe(labels []Label) string {
+// formatLabels returns labels as name=value, separated by spaces.
+func formatLabels(labels []Label) string {
 	var pairs []string
 	for _, label := range labels {
 		pairs = append(pairs, string(label.Name)+"="+string(label.Value))
@@ -92,7 +92,7 @@ func drawFields(t *rapid.T) (fields []Field, want string) {
 		fields = append(fields, field)
 		labels = append(labels, Label{[]byte(LabelName(name)), []byte(value)})
 	}
-	return fields, describe(labels)
+	return fields, formatLabels(labels)
 }
 
 func TestViewReturnsTheEvent(t *testing.T) {
@@ -127,7 +127,7 @@ func checkRoundTrip(t *rapid.T, builder *Builder, viewer *Viewer) {
 	}
 	entry := viewer.View(raw)
 	entry.Fields() // must not overwrite the other results
-	got := []string{string(entry.Text), describe(entry.Labels), describe(entry.Metadata)}
+	got := []string{string(entry.Text), formatLabels(entry.Labels), formatLabels(entry.Metadata)}
 	if diff := cmp.Diff([]string{text, wantLabels, wantMetadata}, got); diff != "" {
 		t.Fatalf("text, labels and metadata of %q (-want +got):\n%s", raw, diff)
 	}
@@ -146,7 +146,7 @@ func checkRoundTrip(t *rapid.T, builder *Builder, viewer *Viewer) {
 	}
 }
 
-func TestTime(t *testing.T) {
+func TestTimePrecedence(t *testing.T) {
 	const shipper, nine = "12:00:00", "09:00:00"
 	for _, test := range []struct {
 		text, zone  string
@@ -178,7 +178,7 @@ func TestTime(t *testing.T) {
 	}
 }
 
-func TestLevel(t *testing.T) {
+func TestLevelPrecedence(t *testing.T) {
 	for _, test := range []struct{ text, want string }{
 		{`{"severity":"ERROR"}`, "error"},
 		{`severity=error order=17`, "error"},
@@ -200,8 +200,8 @@ func TestLevel(t *testing.T) {
 	}
 }
 
-// TestParsedByShipper checks the form of Fluent Bit's Merge_Log, which also keeps the string.
-func TestParsedByShipper(t *testing.T) {
+// TestFieldsParsedByShipperAreNotRepeated checks the form of Fluent Bit's Merge_Log, which also keeps the string.
+func TestFieldsParsedByShipperAreNotRepeated(t *testing.T) {
 	const text = `{"log":"{\"order\":17,\"stream\":\"orders\"}","order":17,"stream":"stdout"}`
 	got := string(Unmarked(newBuilder(t, "").Append(nil, Event{Text: []byte(text)})))
 	if want := strings.TrimSuffix(text, "}") + `,"text.stream":"orders"}`; got != want {
@@ -209,7 +209,7 @@ func TestParsedByShipper(t *testing.T) {
 	}
 }
 
-func TestIndexInMessage(t *testing.T) {
+func TestMessageCannotSetIndex(t *testing.T) {
 	for _, message := range []string{`{"_index":"audit"}`, `_index=audit result=created`} {
 		raw := newBuilder(t, "").Append(nil, Event{
 			Text:       []byte(inString("message", message)),
@@ -223,7 +223,7 @@ func TestIndexInMessage(t *testing.T) {
 	}
 }
 
-func TestLimits(t *testing.T) {
+func TestDerivedFieldsRespectDepthAndSizeLimits(t *testing.T) {
 	padded := func(n int) string { return `{"order":17,"pad":"` + strings.Repeat("x", n) + `"}` }
 	nested := func(depth int) string {
 		text := padded(0)
@@ -262,8 +262,8 @@ func TestStoredRecords(t *testing.T) {
 		for _, want := range tests {
 			entry := viewer.View([]byte(want.Record))
 			got := want
-			got.Text, got.Fields = string(entry.Text), describe(entry.Fields())
-			got.Labels, got.Metadata = describe(entry.Labels), describe(entry.Metadata)
+			got.Text, got.Fields = string(entry.Text), formatLabels(entry.Fields())
+			got.Labels, got.Metadata = formatLabels(entry.Labels), formatLabels(entry.Metadata)
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", file, diff)
 			}
