@@ -8,7 +8,8 @@ import (
 	"dongne/logs/line"
 )
 
-// unwrappedLine is one line that a program wrote, without the envelope that a container runtime adds.
+// unwrappedLine is one line that a program wrote, without the envelope that a container runtime
+// adds.
 type unwrappedLine struct {
 	text    []byte
 	stream  string  // "" if the line had no envelope

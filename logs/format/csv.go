@@ -10,8 +10,8 @@ import (
 
 const (
 	separators       = ",;\t|"
-	maxTitleRows     = 10 // above the header, including empty ones
-	sampleRows       = 20 // that are checked to decide whether a text is a table
+	maxTitleRows     = 10 // the number of rows above the header, including empty ones
+	sampleRows       = 20 // the number of rows that are checked to decide whether a text is a table
 	sampleBytes      = 256 << 10
 	maxQuotedBytes   = 64 << 10 // in a longer value, the quote is an ordinary character
 	maxNameBytes     = 100
@@ -42,6 +42,9 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	}
 	clock := r.Clock(now)
 	text = text[:min(len(text), sampleBytes)]
+	// Try each separator and each candidate header row. likely is the widest table whose records
+	// have times. possible is the first table with a valid header, and is used only if the format
+	// is csv.
 	var likely, possible *Table
 	for i := range len(separators) {
 		offset := 0
@@ -130,10 +133,10 @@ func splitsFraction(record []byte, first string, clock line.Clock) bool {
 	return ok && found.End > len(first) && strings.Contains(first, ":")
 }
 
-// Next returns the length of the first record of text, including its newline. If more text may
-// follow, it returns 0 for a record that may be incomplete.
+// Next returns the length of the first record of text, including its newline. If mayGrow is true,
+// more text may follow, and Next returns 0 for a record that may be incomplete.
 func (t *Table) Next(text []byte, mayGrow bool) int {
-	atValueStart := true // at the start of a value
+	atValueStart := true
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\n':
@@ -178,8 +181,8 @@ func (t *Table) findClosingQuote(text []byte) int {
 	return 0
 }
 
-// splitRecord returns the values of a record. Unless most is 0, the last of that many values has the rest
-// of the record, because many programs do not quote commas.
+// splitRecord returns the values of a record. If maxCells is not 0, it returns at most that many,
+// and the last one contains the rest of the record, because many programs do not quote commas.
 func (t *Table) splitRecord(record []byte, maxCells int) (cells []string) {
 	record = bytes.TrimRight(record, "\r\n")
 	for {
@@ -208,9 +211,9 @@ func (t *Table) Blank(record []byte) bool {
 	return len(bytes.Trim(record, " \t\r\n\""+string(t.separator))) == 0
 }
 
-// findTime returns the time of a record, and the first and the number of the columns that hold it. The
-// date and the time of day may be adjacent columns. If no column name suggests a time, it uses the
-// first timestamp that is not a number.
+// findTime returns the time of a record, the first column that holds it, and the number of such
+// columns. The date and the time of day may be in adjacent columns. If no column name suggests a
+// time, it uses the first timestamp that is not a number.
 func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64, columns int) {
 	parse := func(text string) int64 {
 		if ns, ok := clock.Time(line.String, []byte(strings.TrimSpace(text))); ok {

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// describeTable reads a text as a table, and returns what its records say, "" if it is none.
+// describeTable parses text as a table in the named format, and returns the time and fields of each
+// record. It returns "" if the text is not a table.
 func describeTable(t *testing.T, name, text string) (all string) {
 	t.Helper()
 	r, err := New(name, "")
@@ -28,7 +29,8 @@ func describeTable(t *testing.T, name, text string) (all string) {
 	return all
 }
 
-// TestTableAcceptsCSVDialects: the same table is read whatever program wrote it.
+// TestTableAcceptsCSVDialects checks that variants of a table from different programs have the same
+// records.
 func TestTableAcceptsCSVDialects(t *testing.T) {
 	const clean = "time,level,user,message,ms\n2026-12-21T10:00:00Z,ERROR,김민지,\"not paid, \"\"again\"\"\",12\n2026-12-21T10:00:01Z,info,,\"two\nlines\",7\n"
 	want := describeTable(t, "", clean)
@@ -81,7 +83,8 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 	}
 }
 
-// TestNextWaitsForCompleteRecord: where more may come, a record ends where it does with all that follows, or nothing is said.
+// TestNextWaitsForCompleteRecord checks that for each prefix of a text, Next returns either the
+// record's final length, or 0 if the record is still incomplete.
 func TestNextWaitsForCompleteRecord(t *testing.T) {
 	for _, text := range []string{"a,\"b\n\"\"c\"\r\nd,e\n", "a,\"b\"c\nd\n", "\"\",\"\"\n,\n"} {
 		table := &Table{separator: ','}

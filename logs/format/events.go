@@ -11,9 +11,9 @@ import (
 
 const (
 	maxEventLines = 1000
-	maxEventBytes = 256 << 10 // of the file, from the start of an event to its last line
-	maxLineBytes  = 512 << 10 // of the file, for a line that a container runtime split into parts
-	maxStreams    = 64        // that are joined at the same time
+	maxEventBytes = 256 << 10 // measured in the file, from the start of an event to its last line
+	maxLineBytes  = 512 << 10 // measured in the file, for a line that a container runtime split into parts
+	maxStreams    = 64        // the number of container streams that are tracked at the same time
 
 	// maxPause is the longest pause within an event, if a container runtime recorded the times.
 	maxPause = int64(5 * time.Second)
@@ -65,10 +65,10 @@ func (r *Reader) Events(text []byte, now int64) iter.Seq[Event] {
 	}
 }
 
-// Cut returns the length of a prefix of text that has only complete events, whatever is appended to
-// text later. It returns 0 if there is no such prefix, unless text is longer than any event. If it
-// can, it leaves an event with a timestamp at the start of the rest, for later events to take their
-// time from.
+// Cut returns the length of a prefix of text that contains only complete events, no matter what is
+// appended to text later. It returns 0 if there is no such prefix, unless text is longer than any
+// event can be. If possible, it cuts before an event with a timestamp, so that the following events
+// can inherit its time.
 func (r *Reader) Cut(text []byte, now int64) int {
 	lines := text[:bytes.LastIndexByte(text, '\n')+1]
 	var cut, independentCut, end int
@@ -116,7 +116,7 @@ type splitter struct {
 	yield   func(Event) bool
 	stopped bool // yield returned false
 
-	offset  int             // of the end of the current line
+	offset  int             // the end of the current line
 	scanned int             // no sequence of JSON objects starts between the current line and this offset
 	latest  int64           // the last time that a container runtime recorded
 	queue   []*pendingEvent // events that were not yielded yet, in the order of their first lines

@@ -217,7 +217,8 @@ func TestEventsLoseNothing(t *testing.T) {
 	})
 }
 
-// TestCrashReportBoundaries appends the report of each runtime to lines of several levels.
+// TestCrashReportBoundaries puts each runtime's crash report after lines of several levels. A
+// report is a separate event, except that a Python traceback continues a warning or an error.
 func TestCrashReportBoundaries(t *testing.T) {
 	const group = "  + Exception Group Traceback (most recent call last):\n  | ExceptionGroup: a"
 	for crash, want := range map[string]string{

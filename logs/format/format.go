@@ -29,14 +29,14 @@ type Field struct {
 // Reader parses lines. The zero value detects all formats, and assumes UTC for times without an
 // offset.
 type Reader struct {
-	formatName string // the name of a format, or "" to detect it
+	formatName string // "" means that the format is detected
 	zone       *time.Location
 	layout     *line.Layout
 	table      *Table // nil unless the text is a table
 }
 
-// pairPattern matches a name and its value in logfmt, and in the structured data of syslog. It must
-// follow a space, so that the parameters of a URL do not become fields.
+// pairPattern matches a name and its value in logfmt, and in the structured data of syslog. The
+// pair must follow a space, so that the parameters of a URL do not become fields.
 var pairPattern = regexp.MustCompile(`(?:^|\s)([A-Za-z_][\w.@/-]*)=(?:"((?:[^"\\]|\\.)*)"|([^\s"\]]*))`)
 
 // New returns a reader for the named format. "" and "auto" detect the format, and "text" parses

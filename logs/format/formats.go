@@ -8,13 +8,15 @@ import (
 	"dongne/logs/line"
 )
 
+// format is a log format. firstBytes, contains and check are cheap tests that rule out most lines
+// before pattern runs.
 type format struct {
 	name       string
-	firstBytes string            // a line starts with one of these bytes, unless it is ""
-	contains   string            // a line contains this text
-	check      func([]byte) bool // a line passes this test, unless it is nil
+	firstBytes string            // if not "", a matching line starts with one of these bytes
+	contains   string            // a matching line contains this text
+	check      func([]byte) bool // if not nil, a matching line passes this test
 	pattern    *regexp.Regexp
-	layout     *line.Layout // of the time, if it cannot be detected
+	layout     *line.Layout // the layout of the time, if it cannot be detected
 }
 
 const (
@@ -121,7 +123,8 @@ var formats = []format{
 	},
 }
 
-// startsWithCapitalsOrDigits tells a level or a year from a capitalized word.
+// startsWithCapitalsOrDigits distinguishes a level or a year from a capitalized word by the second
+// byte.
 func startsWithCapitalsOrDigits(text []byte) bool { return len(text) > 1 && text[1] < 'a' }
 
 // startsWithPair reports whether the first word of text has an equals sign.

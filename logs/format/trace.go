@@ -14,11 +14,11 @@ type trace int
 
 const (
 	noTrace         trace = iota
-	pythonFrames          // the exception follows the frames
-	pythonException       // a sentence may announce a chained traceback
-	pythonChained         // that traceback follows
+	pythonFrames          // in Python's frames; the exception line comes next
+	pythonException       // after Python's exception line; a sentence may announce a chained traceback
+	pythonChained         // after that sentence; the chained traceback comes next
 	goTrace
-	nodeTrace // everything follows up to the version of Node.js
+	nodeTrace // continues up to the line with the version of Node.js
 )
 
 var (

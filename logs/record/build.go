@@ -17,22 +17,22 @@ const maxReusedNames = 1000
 
 // Builder turns events into records. It reuses its memory, so each goroutine needs its own.
 type Builder struct {
-	Reader *format.Reader // parses text lines, and has the zone of times without one; required
+	Reader *format.Reader // required; parses text lines, and supplies the zone for times without one
 	Now    int64          // when the events arrived, in Unix nanoseconds
 
 	objects [1 + maxInnerObjects]object
 	shapes  shapeCache
 	derived []byte // the derived section of the current record
 
-	outer    *shape          // of the current line, or nil if it is not an object
+	outer    *shape          // the shape of the current line, or nil if it is not an object
 	taken    map[string]bool // names in the current record, besides the names in outer
 	hasTime  bool            // the current record has a time, so line.TimeFields are taken too
 	hasIndex bool            // the current record is a document, so IndexField is taken too
 }
 
 // IsPlain reports whether [Builder.Append] would add no field to a JSON object that has no envelope
-// and no whitespace around it. The caller can then use [AppendPlain], which spares most JSON lines
-// a second scan. The cells must be those from line.Scan.
+// and no whitespace around it. The caller can then use [AppendPlain], which avoids a second scan
+// for most JSON lines. The cells must be the result of line.Scan for the object.
 func (b *Builder) IsPlain(object []byte, cells []line.Cell) bool {
 	if b.Reader.HasTimeSettings() {
 		return false
@@ -97,6 +97,7 @@ func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 
 	isObject := len(c.objects) > 0
 	text, endsWithNewline := bytes.CutSuffix(e.Text, []byte("\n"))
+	// isExact means that the object section reproduces the text, so the text is not stored twice.
 	isExact := isObject && bytes.Equal(c.objects[0].raw, text) && bytes.IndexByte(text, '\n') < 0
 	addsFields := timeKey != "" || len(e.Labels)+len(e.Metadata)+len(b.derived) > 0
 	if isExact && !addsFields && !endsWithNewline {
@@ -184,10 +185,11 @@ func (b *Builder) reserveName(group Group, name string) string {
 }
 
 // deriveFields starts the derived section with the members of the inner objects and the fields of
-// the text. It skips those that the outer object has too, because the shipper has parsed them.
+// the text. It skips a field if the outer object has the same name and value, because the shipper
+// has then already parsed it.
 func (b *Builder) deriveFields(c *content) {
 	w := writer{buffer: b.derived[:0]}
-	var outer map[string][]byte // the members of the outer object, from the first clash on
+	var outer map[string][]byte // the members of the outer object; parsed at the first name clash
 	add := func(name string, value []byte) {
 		if b.outer != nil && b.outer.hasName(name) {
 			if outer == nil {
@@ -235,7 +237,7 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 		return
 	}
 	name := "level"
-	if b.isTaken(name) { // by something that is not a level, such as a water level
+	if b.isTaken(name) { // by a field that is not a log level, such as a water level
 		name = "severity"
 	}
 	w := writer{buffer: b.derived, hasMembers: len(b.derived) > 0}
@@ -243,8 +245,9 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 	b.derived = AppendString(w.buffer, level)
 }
 
-// deriveTime returns the record's time, and its key in the head. The key is empty if there is no
-// time, or if a reader finds it without that. It reserves the names that could override the time.
+// deriveTime returns the record's time, and the key under which to write it in the head section.
+// The key is empty if there is no time, or if a reader finds the same time in the line's own
+// fields. deriveTime also reserves the names that could override the time.
 func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	hasStamps := slices.ContainsFunc(c.objects, func(o object) bool { return len(o.stamps) > 0 })
 	if e.Time == 0 && c.textTime == 0 && len(b.derived) == 0 && !b.Reader.HasTimeSettings() {
@@ -255,7 +258,7 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	switch {
 	case ns == 0 || b.readerFindsTime(c, ns):
 	case hasStamps || b.isTaken("time") || b.isTaken("@timestamp"):
-		key = "@timestamp" // it has the highest rank, and of two such keys the first counts
+		key = "@timestamp" // this name has the highest precedence, and the first of two such keys wins
 	default:
 		key = "time"
 	}
@@ -311,7 +314,7 @@ type writer struct {
 	hasMembers bool
 }
 
-// writeComma prepares for another member.
+// writeComma writes the comma before a member, unless it is the first member.
 func (w *writer) writeComma() {
 	if w.hasMembers {
 		w.buffer = append(w.buffer, ',')

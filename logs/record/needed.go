@@ -10,20 +10,20 @@ import (
 
 // Needs lists the parts of an [Entry] that a reader uses, besides its labels.
 type Needs struct {
-	Names         []string // of metadata, of fields, and of the members of a JSON text
-	Inferred      []string // further names, for records without labels
+	Names         []string // names of metadata, of fields, and of the members of a JSON text
+	Inferred      []string // further names that are needed only for records without labels
 	ReadsJSON     bool     // the reader parses the text as JSON, but uses only the named members
 	ReadsText     bool     // the reader uses any part of the text
 	ReadsMetadata bool     // the reader uses all metadata
 }
 
 // Scalars reports for each scalar of a record whether the reader may depend on its value, and
-// whether it may depend on the record's level. The result is the same for all records that differ
-// only in their scalars, and errs towards true.
+// whether the reader may depend on the record's level. The result is the same for all records that
+// differ only in their scalars. In case of doubt, it is true.
 func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 	e := new(Viewer).View(raw)
 	e.scan()
-	// A blank label may stand for {}, which is no label.
+	// A label with a nil value may be an empty object, which does not count as a label.
 	if !slices.ContainsFunc(e.Labels, func(l Label) bool { return l.Value != nil }) {
 		n.Names = slices.Concat(n.Names, n.Inferred)
 	}
@@ -47,8 +47,9 @@ func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 	return needed, slices.Contains(n.Names, "level") || slices.Contains(n.Names, "detected_level")
 }
 
-// mayReferTo reports whether a name may refer to the value at path, or to an array or object that
-// contains it. Readers differ in their prefixes and punctuation, so it ignores both.
+// mayReferTo reports whether one of n.Names may refer to the value at path, or to an array or
+// object that contains it. It ignores prefixes and punctuation, because they differ between
+// readers.
 func (n Needs) mayReferTo(path string) bool {
 	letters := Alphanumeric(path)
 	return slices.ContainsFunc(n.Names, func(name string) bool {

@@ -9,7 +9,8 @@ import (
 	"dongne/logs/line"
 )
 
-// maxInnerObjects is how many JSON objects are parsed if each is a string in the previous one.
+// maxInnerObjects limits how many levels of JSON objects are parsed when each is nested as a string
+// in the previous one.
 const maxInnerObjects = 3
 
 // object is a JSON object that line.Scan has accepted.
@@ -19,8 +20,8 @@ type object struct {
 	cells []line.Cell
 }
 
-// content is what a line contains: JSON objects, each a string in the previous one, and at most one
-// text. The text is the line itself, or a string in the last object.
+// content is a parsed line. It has JSON objects, each nested as a string in the previous one, and
+// at most one text. The text is the line itself, or a string in the last object.
 type content struct {
 	objects  []object
 	fields   []format.Field // parsed from the text
@@ -118,7 +119,8 @@ func startsLikeObject(value []byte) bool {
 	return len(value) > 0 && value[0] == '{'
 }
 
-// oddZone is a zone in which every time without a zone differs from the same time in UTC.
+// oddZone is one second ahead of UTC. If a timestamp has the same value in UTC and in oddZone, it
+// must specify its own zone.
 var oddZone = time.FixedZone("", 1)
 
 // time returns the time of a record, or 0 if it has none. The package comment has the rules.

@@ -200,7 +200,8 @@ func TestLevelPrecedence(t *testing.T) {
 	}
 }
 
-// TestFieldsParsedByShipperAreNotRepeated checks the form of Fluent Bit's Merge_Log, which also keeps the string.
+// TestFieldsParsedByShipperAreNotRepeated uses the output of Fluent Bit's Merge_Log, which has both
+// the original string and the fields that were parsed from it.
 func TestFieldsParsedByShipperAreNotRepeated(t *testing.T) {
 	const text = `{"log":"{\"order\":17,\"stream\":\"orders\"}","order":17,"stream":"stdout"}`
 	got := string(Unmarked(newBuilder(t, "").Append(nil, Event{Text: []byte(text)})))

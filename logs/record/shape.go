@@ -9,9 +9,10 @@ import (
 // maxShapeCacheBytes limits the total length of the keys and paths in a shapeCache.
 const maxShapeCacheBytes = 256 << 10
 
-// shape is what all objects with the same keys have in common.
+// shape holds the information that depends only on an object's keys, so that objects with the same
+// keys can share it.
 type shape struct {
-	paths       []string // of each scalar
+	paths       []string // the path of each scalar
 	stamps      []line.Stamp
 	levelCells  []line.LevelCell // the scalars that may hold the level; see line.LevelCells
 	levelFields int              // how many of levelCells are level fields rather than messages
@@ -46,7 +47,7 @@ func (s *shape) labelNames() []string {
 
 // shapeCache avoids parsing the same keys for every line. The zero value is ready to use.
 type shapeCache struct {
-	shapes map[string]*shape // by the text around the scalars
+	shapes map[string]*shape // keyed by the object's text without its scalars
 	bytes  int
 	key    []byte
 }

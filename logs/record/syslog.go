@@ -8,8 +8,9 @@ import (
 	"dongne/logs/line"
 )
 
-// isSyslog reports whether an object is a syslog envelope. A template of rsyslog may have no field
-// that shows this, but its msg starts with the space that follows the tag.
+// isSyslog reports whether an object is a syslog envelope. An rsyslog template may have no syslog
+// fields. Such a document is recognized by its msg, which starts with the space that follows the
+// tag.
 func (o object) isSyslog(e *Event) bool {
 	i := slices.Index(o.paths, "msg")
 	return o.hasSyslogFields || e.IsDocument && i >= 0 && o.raw[o.cells[i].Start] == ' '

@@ -9,8 +9,8 @@ import (
 // Label is a field as LogQL sees it, with its LogQL name and its value as plain text.
 type Label = struct{ Name, Value []byte }
 
-// Entry is a record that has been taken apart. It is valid until the next call of [Viewer.View],
-// and only while the record is unchanged.
+// Entry is a decoded record. It is valid until the next call of [Viewer.View], and only while the
+// record is unchanged.
 type Entry struct {
 	Text     []byte // the original line, byte for byte
 	IsObject bool   // Text is a JSON object
@@ -27,13 +27,13 @@ type Entry struct {
 	shape  *shape // nil until scan is called
 	cells  []line.Cell
 	shapes shapeCache
-	stream *Entry // the most recent labels section as raw, and its Labels
+	stream *Entry // caches the most recent labels section in raw, and its parsed Labels
 	fields []Label
-	buffer []byte // holds names and values that are not in raw as they are
+	buffer []byte // holds names and values that are not slices of raw
 }
 
-// Viewer takes records apart. The zero value is ready to use. It reuses its memory, so each
-// goroutine needs its own.
+// Viewer decodes records. The zero value is ready to use. It reuses its memory, so each goroutine
+// needs its own.
 type Viewer struct{ entry Entry }
 
 // View returns the entry of a stored record, which must be a valid JSON object.
