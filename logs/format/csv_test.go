@@ -35,33 +35,33 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 	const clean = "time,level,user,message,ms\n2026-12-21T10:00:00Z,ERROR,김민지,\"not paid, \"\"again\"\"\",12\n2026-12-21T10:00:01Z,info,,\"two\nlines\",7\n"
 	want := describeTable(t, "", clean)
 	if !strings.Contains(want, `1797847200[{level error false} {user 김민지 false} {message not paid, "again" false} {ms 12 true}]`) || !strings.Contains(want, "two\nlines") {
-		t.Fatal(want)
+		t.Fatalf("the plain table was parsed as %q, want both records with their fields", want)
 	}
 	toSemicolons := strings.NewReplacer("time,", "time;", "level,", "level;", "user,", "user;", "message,", "message;", "Z,", "Z;", "ERROR,", "ERROR;", "info,,", "info;;", "지,", "지;", "\",", "\";")
 	for name, text := range map[string]string{
-		"semicolons":        toSemicolons.Replace(clean),
-		"tabs":              strings.ReplaceAll(toSemicolons.Replace(clean), ";", "\t"),
-		"a title":           "Payments of December\n\n" + clean,
-		"an index":          strings.ReplaceAll(strings.Replace(clean, "time", ",time", 1), "2026", "7,2026"),
-		"a last separator":  strings.NewReplacer("ms\n", "ms,\n", ",12", ",12,", ",7", ",7,").Replace(clean),
-		"a title in cells":  "Payments,,,,\n,,,,\n" + clean,
-		"a mark, blanks":    "\uFEFF" + strings.ReplaceAll(clean, "time,level", "time , level"),
-		"empty rows":        strings.ReplaceAll(clean, "\n2026", "\n,,,,\n\n2026"),
-		"names in quotes":   strings.Replace(clean, "time,level", `"time","level"`, 1),
-		"another time":      strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 10"), "Z", ""),
-		"a day and a time":  strings.ReplaceAll(strings.ReplaceAll(strings.Replace(clean, "time", "date,time", 1), "T10", ",10"), "Z", ""),
-		"Korean Windows":    strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 오전 10"), "Z", ""),
-		"Korean names":      strings.Replace(clean, "time,", "일시,", 1),
-		"separator said":    "sep=,\n" + clean,
-		"no last line end":  strings.TrimSuffix(clean, "\n"),
-		"what Excel writes": "\uFEFF" + strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
+		"semicolons":                 toSemicolons.Replace(clean),
+		"tabs":                       strings.ReplaceAll(toSemicolons.Replace(clean), ";", "\t"),
+		"a title":                    "Payments of December\n\n" + clean,
+		"an index":                   strings.ReplaceAll(strings.Replace(clean, "time", ",time", 1), "2026", "7,2026"),
+		"trailing separator":         strings.NewReplacer("ms\n", "ms,\n", ",12", ",12,", ",7", ",7,").Replace(clean),
+		"a title in cells":           "Payments,,,,\n,,,,\n" + clean,
+		"byte order mark and spaces": "\uFEFF" + strings.ReplaceAll(clean, "time,level", "time , level"),
+		"empty rows":                 strings.ReplaceAll(clean, "\n2026", "\n,,,,\n\n2026"),
+		"names in quotes":            strings.Replace(clean, "time,level", `"time","level"`, 1),
+		"time without a zone":        strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 10"), "Z", ""),
+		"separate date and time":     strings.ReplaceAll(strings.ReplaceAll(strings.Replace(clean, "time", "date,time", 1), "T10", ",10"), "Z", ""),
+		"Korean Windows":             strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 오전 10"), "Z", ""),
+		"Korean names":               strings.Replace(clean, "time,", "일시,", 1),
+		"sep= line":                  "sep=,\n" + clean,
+		"no final newline":           strings.TrimSuffix(clean, "\n"),
+		"Excel":                      "\uFEFF" + strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
 	} {
 		got := strings.ReplaceAll(describeTable(t, "", text), "\x00", "\n")
 		if got != want {
-			t.Errorf("%s: %s\nwant %s", name, got, want)
+			t.Errorf("%s: records = %s\nwant %s", name, got, want)
 		}
 		if got = strings.ReplaceAll(describeTable(t, "csv", text), "\x00", "\n"); got != want {
-			t.Errorf("%s, said to be csv: %s", name, got)
+			t.Errorf("%s: records with format csv = %s, want the same as for the plain table", name, got)
 		}
 	}
 	for text, want := range map[string]string{
@@ -72,13 +72,13 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 		"a,b\n" + strings.Repeat("x", maxQuotedBytes+9) + ",1": "0[{a " + strings.Repeat("x", maxQuotedBytes+9) + " false} {b 1 true}]\n",
 	} {
 		if got := describeTable(t, "csv", text); got != want {
-			t.Errorf("%.50q, said to be csv: %.200s, want %.200s", text, got, want)
+			t.Errorf("records of %.50q with format csv = %.200s, want %.200s", text, got, want)
 		}
 	}
 	for _, text := range []string{"", "a,b", "a,b\n1,2\n", "{\"a\":1}\n", "Starting, please wait\n2026-12-21 10:00:00,250 INFO x\n2026-12-21 10:00:01,250 INFO y\n",
 		"Starting, please wait\n2026-12-21 10:00:00 paid, again\n", "2026-12-21T10:00:00Z,a\n2026-12-21T10:00:01Z,b\n"} {
 		if got := describeTable(t, "", text); got != "" {
-			t.Errorf("%q is no table: %s", text, got)
+			t.Errorf("records of %q = %s, want no table", text, got)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestNextWaitsForCompleteRecord(t *testing.T) {
 		want := table.Next([]byte(text), false)
 		for n := range text {
 			if got := table.Next([]byte(text[:n]), true); got != 0 && got != want || n >= want && got == 0 {
-				t.Errorf("the first record of %q has %d bytes, want %d", text[:n], got, want)
+				t.Errorf("Next(%q, true) = %d, want %d", text[:n], got, want)
 			}
 		}
 	}

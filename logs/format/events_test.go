@@ -168,7 +168,7 @@ func TestCut(t *testing.T) {
 		{strings.Repeat("x", maxLineBytes) + "\n", "a"},
 	} {
 		if got := new(Reader).Cut([]byte(test.sent+test.held), now); got != len(test.sent) {
-			t.Errorf("%.200q: cut at %d, want %d", test.sent+test.held, got, len(test.sent))
+			t.Errorf("Cut(%.200q) = %d, want %d", test.sent+test.held, got, len(test.sent))
 		}
 	}
 }
@@ -212,7 +212,7 @@ func TestEventsLoseNothing(t *testing.T) {
 			got = append(got, strings.Fields(string(e.Text))...)
 		}
 		if want := strings.Fields(file); !slices.Equal(want, got) {
-			t.Fatalf("got %q, want %q", got, want)
+			t.Fatalf("the words of all events = %q, want %q", got, want)
 		}
 	})
 }

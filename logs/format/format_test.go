@@ -61,7 +61,7 @@ func TestRead(t *testing.T) {
 			got += fmt.Sprintf(" %s%s%s", f.Name, map[bool]string{true: ":", false: "="}[f.Number], f.Value)
 		}
 		if got != want {
-			t.Errorf("%s\n got %s\nwant %s", text, got, want)
+			t.Errorf("Read(%s)\n got %s\nwant %s", text, got, want)
 		}
 	}
 }
@@ -70,14 +70,14 @@ func TestNew(t *testing.T) {
 	r, err := New("log4j", "Asia/Seoul")
 	testcheck.NoError(t, err)
 	if _, ns := r.Read([]byte("2026-12-21 20:00:09 INFO x"), now); time.Unix(0, ns).UTC().Hour() != 11 {
-		t.Errorf("a time in Seoul: %v", time.Unix(0, ns).UTC())
+		t.Errorf("Read of 20:00:09 in Seoul = %v, want 11:00:09 UTC", time.Unix(0, ns).UTC())
 	}
 	if fields, _ := r.Read([]byte("a=1 b=2"), now); fields != nil {
-		t.Errorf("logfmt, where log4j was wanted: %v", fields)
+		t.Errorf("Read of a logfmt line with format log4j = %v, want no fields", fields)
 	}
 	for _, bad := range [][2]string{{"nginx", ""}, {"", "Seoul"}} {
 		if _, err := New(bad[0], bad[1]); err == nil {
-			t.Errorf("New(%q) has no error", bad)
+			t.Errorf("New(%q) succeeded, want an error", bad)
 		}
 	}
 }

@@ -173,7 +173,7 @@ func TestTimePrecedence(t *testing.T) {
 		raw := newBuilder(t, test.zone).Append(nil, event)
 		got := time.Unix(0, storedTime(t, raw)).UTC().Format(time.DateTime)
 		if got != "2026-03-04 "+test.want {
-			t.Errorf("%s: got %s, want %s; the record is %s", test.text, got, test.want, raw)
+			t.Errorf("time of %s = %s, want %s; the record is %s", test.text, got, test.want, raw)
 		}
 	}
 }
@@ -190,13 +190,13 @@ func TestLevelPrecedence(t *testing.T) {
 			event.Text = []byte(test.text)
 			raw := newBuilder(t, "").Append(nil, event)
 			if got := new(Viewer).View(raw).Level(); got != test.want {
-				t.Errorf("%s: got %q, want %q", raw, got, test.want)
+				t.Errorf("Level() of %s = %q, want %q", raw, got, test.want)
 			}
 		}
 	}
 	raw := newBuilder(t, "").Append(nil, Event{Text: []byte(`{"level":"high"}`), Level: "WARN"})
 	if got := new(Viewer).View(raw).Level(); got != "warn" {
-		t.Errorf("%s: got %q, want the shipper's level", raw, got)
+		t.Errorf("Level() of %s = %q, want the shipper's level, warn", raw, got)
 	}
 }
 
@@ -206,7 +206,7 @@ func TestFieldsParsedByShipperAreNotRepeated(t *testing.T) {
 	const text = `{"log":"{\"order\":17,\"stream\":\"orders\"}","order":17,"stream":"stdout"}`
 	got := string(Unmarked(newBuilder(t, "").Append(nil, Event{Text: []byte(text)})))
 	if want := strings.TrimSuffix(text, "}") + `,"text.stream":"orders"}`; got != want {
-		t.Errorf("got %s, want %s", got, want)
+		t.Errorf("Append() = %s, want %s", got, want)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestMessageCannotSetIndex(t *testing.T) {
 		})
 		if !bytes.Contains(raw, []byte(`"_index":"app"`)) ||
 			!bytes.Contains(raw, []byte(`"text._index":"audit"`)) {
-			t.Errorf("got %s, want _index app and text._index audit", raw)
+			t.Errorf("Append() = %s, want _index app and text._index audit", raw)
 		}
 	}
 }
@@ -247,7 +247,7 @@ func TestDerivedFieldsRespectDepthAndSizeLimits(t *testing.T) {
 		entry := new(Viewer).View(raw)
 		_, parsed := entry.Field("order")
 		if len(raw) > line.BytesMax || string(entry.Text) != test.text || parsed != test.wantParsed {
-			t.Errorf("%s: got %d bytes and parsed = %t: %.200s", name, len(raw), parsed, raw)
+			t.Errorf("%s: Append returned %d bytes and parsed = %t: %.200s; want the same text within the size limit, and parsed = wantParsed", name, len(raw), parsed, raw)
 		}
 	}
 }
