@@ -215,8 +215,8 @@ func service(
 // Elasticsearch clients, and the search page to browsers.
 func rootHandler(page serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if ship.IsElastic(r) {
-			return ship.Elastic(w, r)
+		if ship.MayBeElasticClient(r) {
+			return ship.WriteElasticVersion(w, r)
 		}
 		return page(w, r)
 	}

@@ -113,7 +113,7 @@ func (h *handlers) writePage(w http.ResponseWriter, r *http.Request, s *search) 
 		}
 		result.ScrollID = api.AppendJSON(nil, s.scroll)
 	}
-	out := api.Begin(w, ship.ElasticMedia(r))
+	out := api.Begin(w, ship.ElasticMediaType(r))
 	result.write(out)
 	out.WriteByte('\n')
 	return out.Flush() // returns the first error of all writes
@@ -170,7 +170,7 @@ func readBody(r *http.Request) ([]byte, error) {
 }
 
 func writeJSON(w http.ResponseWriter, r *http.Request, v any) error {
-	out := api.Begin(w, ship.ElasticMedia(r))
+	out := api.Begin(w, ship.ElasticMediaType(r))
 	out.Write(append(api.AppendJSON(nil, v), '\n'))
 	return out.Flush()
 }

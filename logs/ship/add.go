@@ -17,13 +17,13 @@ import (
 
 // add counts and adds a JSON object that has no envelope. The batch may refer to raw.
 func (b *batch) add(raw []byte, id string) error {
-	b.count()
+	b.countLine()
 	return b.addObject(raw, id)
 }
 
 // addObject is like add, but does not count the line. It is the fast path for plain JSON.
 func (b *batch) addObject(raw []byte, id string) error {
-	raw, err := b.scan(raw)
+	raw, err := b.scanObject(raw)
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (b *batch) addObject(raw []byte, id string) error {
 		if len(event.Text) == len(raw) {
 			event.Cells = b.cells
 		}
-		return b.build(event, id)
+		return b.buildRecord(event, id)
 	}
 	raw, b.records = record.AppendPlain(b.records, raw)
 	return b.appendEntry(raw, id)
@@ -50,8 +50,8 @@ func (b *batch) addRecord(event record.Event, id string) error {
 		return b.add(event.Text, id) // which reports the limit
 	}
 	event.Text = b.toUTF8(event.Text)
-	b.count()
-	return b.build(event, id)
+	b.countLine()
+	return b.buildRecord(event, id)
 }
 
 // eventFunc receives each event of a request, or the reason why the event is invalid. It returns an
@@ -59,7 +59,7 @@ func (b *batch) addRecord(event record.Event, id string) error {
 type eventFunc func(record.Event, error) error
 
 // eventAdder returns a function that adds events to the batch, and notes their timestamps in t.
-func (b *batch) eventAdder(t *times) eventFunc {
+func (b *batch) eventAdder(t *timeRange) eventFunc {
 	number := 0
 	return func(event record.Event, err error) error {
 		number++
@@ -67,7 +67,7 @@ func (b *batch) eventAdder(t *times) eventFunc {
 			t.add(event.Time)
 			err = b.addRecord(event, "")
 		} else {
-			b.count()
+			b.countLine()
 		}
 		if err != nil {
 			b.reject(number, err)
@@ -76,8 +76,8 @@ func (b *batch) eventAdder(t *times) eventFunc {
 	}
 }
 
-// build adds the record of an event whose text is valid UTF-8.
-func (b *batch) build(event record.Event, id string) error {
+// buildRecord adds the record of an event whose text is valid UTF-8.
+func (b *batch) buildRecord(event record.Event, id string) error {
 	if len(b.labels) > 0 {
 		b.merged = append(b.merged[:0], b.labels...)
 		b.merged = append(b.merged, event.Labels...)
@@ -86,7 +86,7 @@ func (b *batch) build(event record.Event, id string) error {
 	start := len(b.records)
 	b.builder.Reader, b.builder.Now = b.reader, b.now
 	b.records = b.builder.Append(b.records, event)
-	raw, err := b.scan(b.records[start:]) // the envelope has not been validated yet
+	raw, err := b.scanObject(b.records[start:]) // the envelope has not been validated yet
 	if err != nil {
 		b.reserveRecords()
 		return err
@@ -94,9 +94,9 @@ func (b *batch) build(event record.Event, id string) error {
 	return b.appendEntry(raw, id)
 }
 
-// scan validates a JSON object, and leaves its scalars in b.cells. If the object is not valid UTF-8,
+// scanObject validates a JSON object, and leaves its scalars in b.cells. If the object is not valid UTF-8,
 // it returns a converted copy.
-func (b *batch) scan(raw []byte) (_ []byte, err error) {
+func (b *batch) scanObject(raw []byte) (_ []byte, err error) {
 	b.cells, err = line.Scan(raw, b.cells[:0])
 	if err == nil || len(raw) > line.BytesMax || utf8.Valid(raw) {
 		return raw, err
@@ -115,7 +115,7 @@ func (b *batch) toUTF8(text []byte) []byte {
 		return text
 	}
 	text = b.decodeText(text)
-	if object := escapeJSON(text); b.object(object) {
+	if object := escapeJSON(text); b.isObject(object) {
 		return object
 	}
 	return appendEscaped(nil, text, `\x`, false)
@@ -128,7 +128,7 @@ func (b *batch) appendEntry(raw []byte, id string) error {
 	err := b.check(raw, b.cells)
 	b.entries = append(b.entries, store.Entry{Line: raw, ID: id, Old: err != nil})
 	if err != nil {
-		b.old++
+		b.skipped++
 	}
 	return err
 }

@@ -36,7 +36,7 @@ const (
 type batch struct {
 	body    bytes.Buffer // decompressed
 	entries []store.Entry
-	old     int   // entries that check rejected
+	skipped int   // entries that check rejected
 	lines   int   // lines found, including rejected ones
 	err     error // fails the entire batch
 
@@ -89,42 +89,42 @@ func (h *handlers) recycleBatch(b *batch) {
 // maxTotalBytes.
 func (b *batch) reserve(n, limit int) error {
 	b.reservedBytes += n
-	all := b.totalReserved.Add(int64(n))
+	total := b.totalReserved.Add(int64(n))
 	switch {
 	case b.reservedBytes > limit:
 		return serve.Problem(http.StatusRequestEntityTooLarge, "body-too-large",
 			"the request body exceeds the limit of %d bytes after decompression, "+
 				"or %d bytes after conversion to lines",
 			maxBodyBytes, maxBatchBytes)
-	case all > maxTotalBytes:
+	case total > maxTotalBytes:
 		return store.ErrBusy
 	}
 	return nil
 }
 
-// read reads and decompresses the body.
-func (b *batch) read(r *http.Request) error {
+// readBody reads and decompresses the body.
+func (b *batch) readBody(r *http.Request) error {
 	serve.LimitBody(r, maxBodyBytes)
-	sent := &bodyReader{Reader: r.Body}
-	var plain io.Reader = sent
+	body := &bodyReader{Reader: r.Body}
+	var decompressed io.Reader = body
 	var err error
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
 	case "", "identity", "snappy": // Snappy is part of Loki's format, which decodes it later
 	case "gzip", "x-gzip":
-		plain, err = &b.gzip, b.gzip.Reset(sent)
+		decompressed, err = &b.gzip, b.gzip.Reset(body)
 	case "deflate":
-		plain, err = newDeflateReader(sent)
+		decompressed, err = newDeflateReader(body)
 	default:
 		return serve.Problem(http.StatusUnsupportedMediaType, "content-encoding",
 			"Content-Encoding %q is not supported; use gzip or deflate", encoding)
 	}
-	limited := &meteredReader{Reader: plain, batch: b}
+	limited := &meteredReader{Reader: decompressed, batch: b}
 	if err == nil {
 		_, err = b.body.ReadFrom(limited)
 	}
 	switch {
-	case sent.err != nil:
-		return sent.err // the cause, which the decompressor may have hidden
+	case body.err != nil:
+		return body.err // the cause, which the decompressor may have hidden
 	case limited.err != nil:
 		return limited.err
 	case err != nil:
@@ -135,8 +135,8 @@ func (b *batch) read(r *http.Request) error {
 
 // newDeflateReader decompresses the zlib format, which HTTP calls deflate, or the raw deflate
 // format, which some clients send instead.
-func newDeflateReader(sent io.Reader) (io.Reader, error) {
-	peeked := bufio.NewReader(sent)
+func newDeflateReader(body io.Reader) (io.Reader, error) {
+	peeked := bufio.NewReader(body)
 	head, _ := peeked.Peek(2)
 	if len(head) == 2 && head[0]&15 == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 { // RFC 1950, 2.2
 		return zlib.NewReader(peeked)
@@ -177,10 +177,10 @@ func (m *meteredReader) Read(p []byte) (int, error) {
 }
 
 // accepted returns the number of lines to store.
-func (b *batch) accepted() int { return len(b.entries) - b.old }
+func (b *batch) accepted() int { return len(b.entries) - b.skipped }
 
-// count counts a valid or invalid line, and fails the batch if it has too many.
-func (b *batch) count() {
+// countLine counts a valid or invalid line, and fails the batch if it has too many.
+func (b *batch) countLine() {
 	b.lines++
 	if b.lines > maxLines {
 		b.err = serve.Problem(http.StatusRequestEntityTooLarge, "too-many-lines",
@@ -196,22 +196,22 @@ func (b *batch) reject(number int, reason error) {
 	}
 }
 
-// times is the range of the shipper's timestamps in a batch.
-type times struct {
+// timeRange is the range of the shipper's timestamps in a batch.
+type timeRange struct {
 	min, max int64
 	isSet    bool
 }
 
-func (t *times) add(ns int64) {
+func (t *timeRange) add(ns int64) {
 	if !t.isSet {
-		*t = times{ns, ns, true}
+		*t = timeRange{ns, ns, true}
 	}
 	t.min, t.max = min(t.min, ns), max(t.max, ns)
 }
 
-// key returns an idempotency key that is derived from the body. It returns "" if a different batch
+// idempotencyKey returns an idempotency key that is derived from the body. It returns "" if a different batch
 // could have the same body, because all lines have the same timestamp or a line has none.
-func (t *times) key(b *batch) string {
+func (t *timeRange) idempotencyKey(b *batch) string {
 	if t.min == t.max || t.min == 0 {
 		return ""
 	}

@@ -13,36 +13,36 @@ import (
 	"dongne/logs/store"
 )
 
-// nowhere is a store that keeps nothing.
-type nowhere struct{}
+// discardStore is a store that keeps nothing.
+type discardStore struct{}
 
-func (nowhere) Check([]byte, []line.Cell) error { return nil }
+func (discardStore) Check([]byte, []line.Cell) error { return nil }
 
-func (nowhere) Append(context.Context, string, []store.Entry) (store.Appended, error) {
+func (discardStore) Append(context.Context, string, []store.Entry) (store.Appended, error) {
 	return store.Appended{}, nil
 }
 
-const sample = `{"time":"2026-12-18T01:25:53.123456Z","service":"pay","level":"info","trace_id":"4bf92f3577b34da6a3ce929d0e0e4736","user":"u104233","method":"POST",` +
+const sampleLine = `{"time":"2026-12-18T01:25:53.123456Z","service":"pay","level":"info","trace_id":"4bf92f3577b34da6a3ce929d0e0e4736","user":"u104233","method":"POST",` +
 	`"path":"/transfers/{transfer}/capture","status":201,"latency_ms":12.873,"http":{"bytes":1932,"proto":"HTTP/1.1","peer":"10.3.7.19"},` +
 	`"msg":"captured the hold for the listing after the buyer confirmed the handover at the station"}` + "\n"
 
 // BenchmarkReceive measures the whole handler with 2,000 lines in a body, without the store and the network.
 func BenchmarkReceive(b *testing.B) {
-	doc := strings.TrimSpace(sample)
+	doc := strings.TrimSpace(sampleLine)
 	for name, body := range map[string]string{
-		"/ingest":           strings.Repeat(sample, 2000),
-		"/ingest?label=a=b": strings.Repeat(sample, 2000),
+		"/ingest":           strings.Repeat(sampleLine, 2000),
+		"/ingest?label=a=b": strings.Repeat(sampleLine, 2000),
 		"/ingest?log4j":     strings.Repeat("2026-12-18 01:25:53,123 INFO [main] c.e.Till: captured the hold for order 17\n", 2000),
 		"/ingest?timed":     strings.Repeat("[2026-12-18 01:25:53] captured the hold for order 17 at the station\n", 2000),
 		"/ingest?untimed":   strings.Repeat("captured the hold for order 17 after 12.873 ms, from 10.3.7.19\n", 2000),
-		"/ingest?cri":       strings.Repeat("2026-12-18T01:25:53.123456789Z stdout F "+sample, 2000),
+		"/ingest?cri":       strings.Repeat("2026-12-18T01:25:53.123456789Z stdout F "+sampleLine, 2000),
 		"/ingest?array":     "[" + strings.Repeat(doc+",", 2000) + "]",
-		"/_bulk":            strings.Repeat(`{"create":{"_index":"app"}}`+"\n"+sample, 2000),
+		"/_bulk":            strings.Repeat(`{"create":{"_index":"app"}}`+"\n"+sampleLine, 2000),
 		"/v1/logs":          `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.TrimSuffix(strings.Repeat(`{"timeUnixNano":"1734485153123456789","severityNumber":9,"body":{"stringValue":"captured the hold"},"attributes":[{"key":"user","value":{"stringValue":"u104233"}}]},`, 2000), ",") + `]}]}]}`,
 		"/loki/api/v1/push": `{"streams":[{"stream":{"app":"pay"},"values":[` + strings.TrimSuffix(strings.Repeat(`["1734485153123456789",`+string(record.AppendString(nil, doc))+`],`, 2000), ",") + `]}]}`,
 	} {
 		b.Run(name, func(b *testing.B) {
-			s := newHandler(b, nowhere{}, Keys{}, "", io.Discard)
+			s := newHandler(b, discardStore{}, Keys{}, "", io.Discard)
 			b.SetBytes(int64(len(body)))
 			b.ReportAllocs()
 			for b.Loop() {

@@ -16,12 +16,12 @@ import (
 	"dongne/logs/store"
 )
 
-// action is the line that precedes a document in a bulk request.
-type action struct{ op, index, id string }
+// bulkAction is the line that precedes a document in a bulk request.
+type bulkAction struct{ op, index, id string }
 
 // bulkItem is an action of a bulk request, with its result.
 type bulkItem struct {
-	action
+	bulkAction
 	entry  int // the position of its document in the batch
 	status int
 	reason string // set if the status is an error
@@ -42,7 +42,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 	}
 	items := b.addBulkItems(body, r.PathValue("index"))
 	if len(items) == 0 {
-		return elasticError(w, http.StatusBadRequest, "parse_exception",
+		return writeElasticError(w, http.StatusBadRequest, "parse_exception",
 			"the request body contains no actions")
 	}
 	appended, err := h.storeBatch(r, b, "")
@@ -66,7 +66,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 		}
 	}
 	response := bulkResponse(h.now().Sub(start), retryItems || b.rejected > 0, items)
-	return elasticJSON(w, r, http.StatusOK, response)
+	return writeElasticJSON(w, r, http.StatusOK, response)
 }
 
 // bulkResponse encodes the response to a bulk request. The order of the members and the lack of
@@ -85,7 +85,7 @@ func bulkResponse(elapsed time.Duration, hasErrors bool, items []bulkItem) []byt
 		}
 		text = strconv.AppendInt(append(text, `,"status":`...), int64(item.status), 10)
 		if item.reason != "" {
-			text = fmt.Appendf(text, `,"error":{"type":"%s","reason":`, elasticTypes[item.status])
+			text = fmt.Appendf(text, `,"error":{"type":"%s","reason":`, elasticErrorTypes[item.status])
 			text = record.AppendString(text, item.reason)
 			text = append(text, '}')
 		}
@@ -94,8 +94,8 @@ func bulkResponse(elapsed time.Duration, hasErrors bool, items []bulkItem) []byt
 	return append(text, "]}"...)
 }
 
-// elasticTypes maps the status of a failed item to Elasticsearch's error type.
-var elasticTypes = map[int]string{
+// elasticErrorTypes maps the status of a failed item to Elasticsearch's error type.
+var elasticErrorTypes = map[int]string{
 	http.StatusBadRequest:      "document_parsing_exception",
 	http.StatusConflict:        "version_conflict_engine_exception",
 	http.StatusTooManyRequests: "es_rejected_execution_exception",
@@ -104,7 +104,7 @@ var elasticTypes = map[int]string{
 // addBulkItems adds the documents of a bulk request, and returns an item for each action. Only
 // rejected items have a status yet.
 func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem) {
-	var a action
+	var a bulkAction
 	var parsed []byte // the line that a was parsed from; actions without an _id repeat
 	var metadata []record.Field
 	for b.err == nil {
@@ -121,14 +121,14 @@ func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem
 		if a.op != "delete" {
 			document, data = b.nextDocument(data)
 		}
-		item := bulkItem{action: a, entry: len(b.entries)}
+		item := bulkItem{bulkAction: a, entry: len(b.entries)}
 		switch {
 		case err != nil:
 			parsed = nil
-			b.count()
+			b.countLine()
 		case a.op == "delete" || a.op == "update":
 			err = fmt.Errorf("%s is not supported because lines are immutable", a.op)
-			b.count()
+			b.countLine()
 		default:
 			err = b.addDocument(document, metadata, a.lineID())
 		}
@@ -181,8 +181,8 @@ func nextLine(data []byte) (raw, rest []byte) {
 // parseAction parses {"create":{"_index":"…","_id":"…"}}, and ignores options such as routing and
 // version. Like Elasticsearch, it also ignores other top-level keys: winston-elasticsearch counts
 // its attempts in one.
-func (b *batch) parseAction(raw []byte, defaultIndex string) (a action, err error) {
-	a = action{op: "index", index: defaultIndex}
+func (b *batch) parseAction(raw []byte, defaultIndex string) (a bulkAction, err error) {
+	a = bulkAction{op: "index", index: defaultIndex}
 	raw = escapeJSON(raw)
 	b.cells, err = line.Scan(raw, b.cells[:0])
 	if err != nil {
@@ -222,7 +222,7 @@ func (b *batch) parseAction(raw []byte, defaultIndex string) (a action, err erro
 }
 
 // metadata returns the field with the name of the action's index, if it has one.
-func (a action) metadata() []record.Field {
+func (a bulkAction) metadata() []record.Field {
 	if a.index == "" {
 		return nil
 	}
@@ -230,7 +230,7 @@ func (a action) metadata() []record.Field {
 }
 
 // lineID returns the ID for deduplication, or "". An _id is unique only within its index.
-func (a action) lineID() string {
+func (a bulkAction) lineID() string {
 	if a.id == "" {
 		return ""
 	}
@@ -239,28 +239,28 @@ func (a action) lineID() string {
 
 // addDocument counts and adds a document, or returns why it is rejected.
 func (b *batch) addDocument(document []byte, metadata []record.Field, id string) error {
-	b.count()
-	document, err := b.scan(document)
+	b.countLine()
+	document, err := b.scanObject(document)
 	if err != nil {
 		return err
 	}
 	replaceWithSpaces(document, '\n')
 	replaceWithSpaces(document, '\t') // or else _source would also have the field _text
 	event := record.Event{Text: document, Cells: b.cells, Metadata: metadata, IsDocument: true}
-	return b.build(event, id)
+	return b.buildRecord(event, id)
 }
 
 // singleDocument handles the requests for one document: /{index}/_doc and /{index}/_create, with
 // or without an _id.
 func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *batch) error {
-	a := action{r.PathValue("action"), r.PathValue("index"), r.PathValue("id")}
+	a := bulkAction{r.PathValue("action"), r.PathValue("index"), r.PathValue("id")}
 	body, err := b.decodeBody(r, '\n')
 	if err != nil {
 		return err
 	}
 	err = b.addDocument(bytes.TrimSpace(body), a.metadata(), a.lineID())
 	if err != nil {
-		return elasticError(w, http.StatusBadRequest, elasticTypes[http.StatusBadRequest], err.Error())
+		return writeElasticError(w, http.StatusBadRequest, elasticErrorTypes[http.StatusBadRequest], err.Error())
 	}
 	appended, err := h.storeBatch(r, b, "")
 	if err != nil {
@@ -269,7 +269,7 @@ func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *bat
 	status, result := http.StatusCreated, "created"
 	if len(appended.Seen) > 0 && appended.Seen[0] {
 		if a.op == "_create" || r.URL.Query().Get("op_type") == "create" {
-			return elasticError(w, http.StatusConflict, elasticTypes[http.StatusConflict],
+			return writeElasticError(w, http.StatusConflict, elasticErrorTypes[http.StatusConflict],
 				reasonDuplicateID)
 		}
 		status, result = http.StatusOK, "noop"
@@ -277,7 +277,7 @@ func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *bat
 	text := record.AppendString([]byte(`{"_index":`), a.index)
 	text = record.AppendString(append(text, `,"_id":`...), cmp.Or(a.id, rand.Text()))
 	text = fmt.Appendf(text, `,"_version":1,"result":"%s",%s`, result, elasticShards[1:])
-	return elasticJSON(w, r, status, text)
+	return writeElasticJSON(w, r, status, text)
 }
 
 // writeBulkFailure reports a store error so that the shipper retries. No single response does that
@@ -296,5 +296,5 @@ func writeBulkFailure(w http.ResponseWriter, r *http.Request, f storeFailure) er
 	if f.isRetryable() {
 		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter.Seconds())))
 	}
-	return elasticError(w, f.status, kind, f.err.Error())
+	return writeElasticError(w, f.status, kind, f.err.Error())
 }

@@ -9,10 +9,10 @@ import (
 )
 
 func TestBulk(t *testing.T) {
-	c, m := service(t)
+	c, m := newTestService(t)
 	for _, test := range []struct {
-		name, path, body, answer string
-		lines                    []string
+		name, path, body, response string
+		lines                      []string
 	}{
 		{"create and index", "/_bulk", `{"create":{"_index":"app"}}
 {"msg":"one"}
@@ -64,20 +64,20 @@ what
 	} {
 		reply := c.Post(test.path, test.body, "Content-Type", "application/x-ndjson").Want(200)
 		reply.Body = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(reply.Body, "{")
-		want := strings.ReplaceAll(test.answer, `R"`, `"status":400,"error":{"type":"document_parsing_exception","reason":"`)
+		want := strings.ReplaceAll(test.response, `R"`, `"status":400,"error":{"type":"document_parsing_exception","reason":"`)
 		reply.WantBody(want).WantHeader("X-Elastic-Product", "Elasticsearch")
 		m.wantLines(t, test.lines...)
 	}
 	c.Post("/_bulk", "\n").Want(400).WantText(`{"error":{"type":"parse_exception",`)
 }
 
-// TestSingle: a document alone is kept as in a bulk request.
-func TestSingle(t *testing.T) {
-	c, m := service(t)
+// TestSingleDocumentRoutes: a document alone is kept as in a bulk request.
+func TestSingleDocumentRoutes(t *testing.T) {
+	c, m := newTestService(t)
 	for _, test := range []struct {
 		path, body string
 		status     int
-		answer     string
+		response   string
 	}{
 		{"/app/_doc", "{\n \t\"a\": 1\n}\n", 201, `"result":"created","_shards":{"total":1`},
 		{"/app/_doc/7", `{"a":2}`, 201, `{"_index":"app","_id":"7","_version":1,"result":"created"`},
@@ -87,14 +87,14 @@ func TestSingle(t *testing.T) {
 		{"/app/_doc", "", 400, `"document_parsing_exception"`},
 		{"/app/_update/7", `{"doc":{}}`, 404, `"not-found"`},
 	} {
-		c.Post(test.path, test.body).Want(test.status).WantText(test.answer)
+		c.Post(test.path, test.body).Want(test.status).WantText(test.response)
 	}
 	m.wantLines(t, `{   "a": 1 ,"_index":"app"}`, `{"a":2,"_index":"app"}`)
 }
 
-// TestBulkPressure: each kind of shipper is told to come again so that it does.
-func TestBulkPressure(t *testing.T) {
-	c, m := service(t)
+// TestBulkBackpressure: each kind of shipper is told to come again so that it does.
+func TestBulkBackpressure(t *testing.T) {
+	c, m := newTestService(t)
 	const body = "{\"create\":{}}\n{\"a\":1}\n"
 	for err, status := range map[error]int{store.ErrBusy: 429, store.ErrFull: 507, store.ErrStopped: 503, store.ErrTooLarge: 413} {
 		m.err = err
@@ -114,8 +114,8 @@ func TestBulkPressure(t *testing.T) {
 	}
 }
 
-func TestElasticQuestions(t *testing.T) {
-	c, _ := service(t)
+func TestElasticHandshakeResponses(t *testing.T) {
+	c, _ := newTestService(t)
 	for _, test := range []struct{ accept, want string }{
 		{"application/vnd.elasticsearch+json; compatible-with=9,text/plain", "application/vnd.elasticsearch+json;compatible-with=9"},
 		{"application/vnd.elasticsearch+json;compatible-with=8", "application/vnd.elasticsearch+json;compatible-with=8"}, {"*/*", "application/json"},

@@ -29,8 +29,8 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	body := b.body.Bytes()
 	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	declared := charset.Label(media["charset"])
-	sent := bufio.NewReader(bytes.NewReader(body))
-	if text := charset.ConvertUTF16(sent, declared); text != sent {
+	original := bufio.NewReader(bytes.NewReader(body))
+	if text := charset.ConvertUTF16(original, declared); text != original {
 		if err := b.reserve(len(body)/2*3, maxBatchBytes); err != nil { // no unit takes more than three bytes
 			return nil, err
 		}
@@ -42,9 +42,9 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	}
 	text, firstKorean := charset.DecodeLines(body, separator, declared)
 	if valid := charset.ValidPrefix(text); valid < len(text) {
-		b.warn(1+bytes.Count(text[:valid], []byte{separator}), warningEscaped)
+		b.recordEncodingWarning(1+bytes.Count(text[:valid], []byte{separator}), warningEscaped)
 	} else if firstKorean > 0 {
-		b.warn(firstKorean, warningCP949)
+		b.recordEncodingWarning(firstKorean, warningCP949)
 	}
 	if bytes.Equal(text, body) {
 		return body, nil
@@ -52,9 +52,9 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	return text, b.reserve(len(text), maxBatchBytes)
 }
 
-// protoOrJSON returns the body of a protocol that has both forms. JSON is often a single line, so it
+// decodeProtoOrJSONBody returns the body of a protocol that has both forms. JSON is often a single line, so it
 // is decoded string by string.
-func (b *batch) protoOrJSON(r *http.Request) ([]byte, error) {
+func (b *batch) decodeProtoOrJSONBody(r *http.Request) ([]byte, error) {
 	if isProto(r) {
 		return b.body.Bytes(), nil
 	}
@@ -68,15 +68,15 @@ func (b *batch) decodeText(text []byte) []byte {
 	}
 	text, _ = charset.DecodeLines(text, '\n', charset.Encoding{})
 	if utf8.Valid(text) {
-		b.warn(b.lines+1, warningCP949)
+		b.recordEncodingWarning(b.lines+1, warningCP949)
 	} else {
-		b.warn(b.lines+1, warningEscaped)
+		b.recordEncodingWarning(b.lines+1, warningEscaped)
 	}
 	return text
 }
 
-// warn remembers the first warning about an encoding, or the first that bytes were escaped.
-func (b *batch) warn(number int, warning string) {
+// recordEncodingWarning remembers the first warning about an encoding, or the first that bytes were escaped.
+func (b *batch) recordEncodingWarning(number int, warning string) {
 	if b.encodingWarning == nil || b.encodingWarning.Reason == warningCP949 && warning == warningEscaped {
 		b.encodingWarning = &lineError{number, warning}
 	}

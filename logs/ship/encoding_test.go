@@ -11,7 +11,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-func messageOf(t *testing.T, lines []string) string {
+func singleMessage(t *testing.T, lines []string) string {
 	t.Helper()
 	var stored struct{ Msg string }
 	if len(lines) != 1 || json.Unmarshal([]byte(lines[0]), &stored) != nil {
@@ -23,7 +23,7 @@ func messageOf(t *testing.T, lines []string) string {
 // TestCharsets checks that no protocol loses bytes, and that each reports what it did.
 func TestCharsets(t *testing.T) {
 	var logged bytes.Buffer
-	m := &memory{}
+	m := &memoryStore{}
 	handler := newHandler(t, m, Keys{}, "", &logged)
 	for _, test := range []struct{ text, charset, want, warning string }{
 		{"K\xf6ln", "", `K\xf6ln`, "could not be decoded"},
@@ -36,7 +36,7 @@ func TestCharsets(t *testing.T) {
 	} {
 		check := func(protocol, report string) {
 			t.Helper()
-			got := messageOf(t, m.take())
+			got := singleMessage(t, m.takeLines())
 			warned := strings.Contains(report, "declare the encoding")
 			if got != test.want || warned != (test.warning != "") || !strings.Contains(report, test.warning) {
 				t.Errorf("%s, %#v: stored %q and reported %s", protocol, test, got, report)
@@ -55,29 +55,29 @@ func TestCharsets(t *testing.T) {
 				check(path, logged.String())
 			}
 		}
-		kind, object := "application/json"+test.charset, `{"msg":"`+test.text+`"}`
-		post("/ingest", kind, test.text, true)
-		post("/ingest", kind, object, true)
-		post("/app/_doc", kind, object, false)
-		post("/app/_bulk", kind, "{\"index\":{}}\n"+object+"\n", false)
-		post("/loki/api/v1/push", kind, `{"streams":[{"values":[["1","`+test.text+`"]]}]}`, false)
-		post("/v1/logs", kind, `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"`+test.text+`"}}]}]}]}`, true)
+		contentType, object := "application/json"+test.charset, `{"msg":"`+test.text+`"}`
+		post("/ingest", contentType, test.text, true)
+		post("/ingest", contentType, object, true)
+		post("/app/_doc", contentType, object, false)
+		post("/app/_bulk", contentType, "{\"index\":{}}\n"+object+"\n", false)
+		post("/loki/api/v1/push", contentType, `{"streams":[{"values":[["1","`+test.text+`"]]}]}`, false)
+		post("/v1/logs", contentType, `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"`+test.text+`"}}]}]}]}`, true)
 		if test.charset != "" {
 			continue
 		}
-		post("/v1/logs", "application/x-protobuf", string(message(1, message(2, message(2, message(5, message(1, test.text)))))), true)
+		post("/v1/logs", "application/x-protobuf", string(protoMessage(1, protoMessage(2, protoMessage(2, protoMessage(5, protoMessage(1, test.text)))))), true)
 		logged.Reset()
-		keep := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
-		testcheck.NoError(t, keep([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}))
+		storeMessages := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
+		testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}))
 		check("syslog", logged.String())
 	}
 }
 
 // TestBackslashInCharacter sends 表示 in Shift JIS, whose second byte is a backslash.
 func TestBackslashInCharacter(t *testing.T) {
-	c, m := service(t)
+	c, m := newTestService(t)
 	c.Post("/app/_bulk", "{\"index\":{}}\n{\"msg\":\"\x95\x5c\x8e\xa6\"}\n")
-	if got, want := messageOf(t, m.take()), `\x95\x5c\x8e\xa6`; got != want {
+	if got, want := singleMessage(t, m.takeLines()), `\x95\x5c\x8e\xa6`; got != want {
 		t.Errorf("stored %q, want %q", got, want)
 	}
 }

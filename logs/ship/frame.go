@@ -7,27 +7,27 @@ import (
 	"io"
 )
 
-var errMessageLong = fmt.Errorf("the message exceeds the limit of %d bytes", messageBytesMax)
+var errMessageTooLong = fmt.Errorf("the message exceeds the limit of %d bytes", maxMessageBytes)
 
-// frame reads the next message of a stream, which has a length prefix or ends with a line break
-// (RFC 6587, section 3.4). After errMessageLong, the next call reads the following message.
-func frame(in *bufio.Reader) (text []byte, err error) {
-	length, err := counted(in)
+// readFrame reads the next message of a stream, which has a length prefix or ends with a line break
+// (RFC 6587, section 3.4). After errMessageTooLong, the next call reads the following message.
+func readFrame(in *bufio.Reader) (text []byte, err error) {
+	length, err := readLengthPrefix(in)
 	if err != nil {
 		return nil, err
 	}
-	if length > messageBytesMax {
+	if length > maxMessageBytes {
 		if _, err := in.Discard(length); err != nil {
 			return nil, err
 		}
-		return nil, errMessageLong
+		return nil, errMessageTooLong
 	}
 	if length > 0 {
 		text = make([]byte, length)
 		n, err := io.ReadFull(in, text)
 		return text[:n], err
 	}
-	for long := false; ; {
+	for tooLong := false; ; {
 		if _, err := in.Peek(1); err != nil {
 			return text, err
 		}
@@ -36,19 +36,19 @@ func frame(in *bufio.Reader) (text []byte, err error) {
 		if end > 0 {
 			part = part[:end]
 		}
-		if long = long || len(text)+len(part) > messageBytesMax; !long {
+		if tooLong = tooLong || len(text)+len(part) > maxMessageBytes; !tooLong {
 			text = append(text, part...)
 		}
-		if in.Discard(len(part)); end > 0 && long {
-			return nil, errMessageLong
+		if in.Discard(len(part)); end > 0 && tooLong {
+			return nil, errMessageTooLong
 		} else if end > 0 {
 			return text, nil
 		}
 	}
 }
 
-// counted passes the length that a message has before it, and returns it; 0: none is there. It asks for no byte that need not come.
-func counted(in *bufio.Reader) (length int, err error) {
+// readLengthPrefix passes the length that a message has before it, and returns it; 0: none is there. It asks for no byte that need not come.
+func readLengthPrefix(in *bufio.Reader) (length int, err error) {
 	for n := 1; n < 12; n++ {
 		head, err := in.Peek(n)
 		if err != nil {

@@ -51,7 +51,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 		return serve.Problem(http.StatusBadRequest, "csv-header",
 			"no CSV header found; want a row of column names near the top, followed by the records")
 	default:
-		ambiguousTime = b.parse(body)
+		ambiguousTime = b.addEvents(body)
 	}
 	appended, err := h.storeBatch(r, b, "")
 	if errors.Is(err, store.ErrKeyReused) && len(body) > 0 && hasCommandKey(r) {
@@ -87,9 +87,9 @@ func hasCommandKey(r *http.Request) bool {
 	return commandKey.MatchString(r.Header.Get("Idempotency-Key"))
 }
 
-// parse adds the events of a body that is not a table. It returns a warning about the first
+// addEvents adds the events of a body that is not a table. It returns a warning about the first
 // timestamp that was not used because it is ambiguous, or nil.
-func (b *batch) parse(body []byte) (ambiguousTime *lineError) {
+func (b *batch) addEvents(body []byte) (ambiguousTime *lineError) {
 	text := b.addLeadingArrays(body)
 	skipped := len(body) - len(text)
 	for event := range b.reader.Events(text, b.now) {
@@ -98,7 +98,7 @@ func (b *batch) parse(body []byte) (ambiguousTime *lineError) {
 			b.rejectAt(body, skipped+event.Start, err)
 		}
 		if event.AmbiguousTime != nil && ambiguousTime == nil {
-			ambiguousTime = warnAmbiguous(lineNumber(body, skipped+event.Start), event.AmbiguousTime)
+			ambiguousTime = ambiguousTimeWarning(lineNumber(body, skipped+event.Start), event.AmbiguousTime)
 		}
 		if b.err != nil {
 			break
@@ -107,7 +107,7 @@ func (b *batch) parse(body []byte) (ambiguousTime *lineError) {
 	return ambiguousTime
 }
 
-func warnAmbiguous(number int, timestamp []byte) *lineError {
+func ambiguousTimeWarning(number int, timestamp []byte) *lineError {
 	return &lineError{number, fmt.Sprintf("the order of day, month and year in %q is ambiguous, so the "+
 		"line is indexed by its arrival time; specify a layout, for example with -time-layout "+
 		"'%%d/%%m/%%Y %%H:%%M:%%S' (over HTTP, with time_layout)", timestamp)}
@@ -121,7 +121,7 @@ func (b *batch) addEvent(event format.Event) error {
 	if bytes.IndexByte(event.Text, '\n') < 0 {
 		err := b.addObject(bytes.TrimSuffix(event.Text, []byte(",")), "")
 		if err == nil || errors.Is(err, store.ErrOld) || errors.Is(err, store.ErrDeleted) {
-			b.count()
+			b.countLine()
 			return err
 		}
 	}
@@ -152,7 +152,7 @@ func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *lineE
 			}
 			timestamp := table.AmbiguousTime(row, b.reader.Clock(b.now))
 			if timestamp != nil && ambiguousTime == nil {
-				ambiguousTime = warnAmbiguous(lineNumber(body, offset), timestamp)
+				ambiguousTime = ambiguousTimeWarning(lineNumber(body, offset), timestamp)
 			}
 		}
 		offset += len(text)
@@ -171,8 +171,8 @@ func (b *batch) rejectAt(body []byte, offset int, reason error) {
 
 func lineNumber(body []byte, offset int) int { return 1 + bytes.Count(body[:offset], []byte("\n")) }
 
-// object reports whether raw is a JSON object, and leaves its scalars in b.cells.
-func (b *batch) object(raw []byte) bool {
+// isObject reports whether raw is a JSON object, and leaves its scalars in b.cells.
+func (b *batch) isObject(raw []byte) bool {
 	var err error
 	b.cells, err = line.Scan(raw, b.cells[:0])
 	return err == nil
@@ -189,7 +189,7 @@ func (b *batch) addLeadingArrays(body []byte) []byte {
 		if !startsWithArray(start) {
 			break
 		}
-		array, rest := value(start)
+		array, rest := splitJSONValue(start)
 		if rest == nil { // the array does not end, so only its first line is known to be part of it
 			array, rest, _ = bytes.Cut(start, []byte("\n"))
 			b.addValues(array)
@@ -221,7 +221,7 @@ func (b *batch) addValues(data []byte) {
 			break
 		}
 		var raw []byte
-		raw, data = value(data)
+		raw, data = splitJSONValue(data)
 		if err := b.add(raw, ""); err != nil {
 			b.reject(number, err)
 		}
@@ -231,15 +231,15 @@ func (b *batch) addValues(data []byte) {
 	}
 }
 
-// value splits data after its first JSON value, which it finds by counting brackets. rest is nil if
+// splitJSONValue splits data after its first JSON value, which it finds by counting brackets. rest is nil if
 // the value does not end.
-func value(data []byte) (raw, rest []byte) {
+func splitJSONValue(data []byte) (raw, rest []byte) {
 	depth := 0
 	for i := 0; i < len(data); i++ {
 		c := data[i]
 		switch {
 		case c == '"':
-			i = closingQuote(data, i)
+			i = findClosingQuote(data, i)
 		case depth == 0 && i > 0 && strings.IndexByte(format.JSONSeparators, c) >= 0:
 			return data[:i], data[i:]
 		case c == '{' || c == '[':

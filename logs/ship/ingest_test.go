@@ -7,20 +7,20 @@ import (
 )
 
 func TestTimeLayout(t *testing.T) {
-	c, m := service(t)
+	c, m := newTestService(t)
 	const text = "first\n03/04/2026 09:00:01 paid\n"
 	const table = "when,what\n03/04/2026 09:00:01,paid\n"
 	for _, body := range []string{text, table} {
 		c.Post("/ingest", body).Want(200).
 			WantText(`"ambiguous_time":{"line":2,`).WantText("03/04/2026 09:00:01")
-		if lines := m.take(); strings.Contains(lines[len(lines)-1], `"time"`) {
+		if lines := m.takeLines(); strings.Contains(lines[len(lines)-1], `"time"`) {
 			t.Errorf("an ambiguous date without a layout: %q", lines)
 		}
 	}
 	path := "/ingest?time_layout=" + url.QueryEscape("%d/%m/%Y %T")
 	for _, body := range []string{text, table, `{"time":"03/04/2026 09:00:01"}`} {
 		c.Post(path, body).Want(200).WantText(`"rejected_total":0}`)
-		if lines := m.take(); !strings.Contains(lines[len(lines)-1], `"2026-04-03T09:00:01Z"`) {
+		if lines := m.takeLines(); !strings.Contains(lines[len(lines)-1], `"2026-04-03T09:00:01Z"`) {
 			t.Errorf("%q: %q", body, lines)
 		}
 	}

@@ -30,8 +30,8 @@ func (b *batch) readJSON(body []byte, v any) (warning, err error) {
 		return nil, store.ErrBusy
 	}
 	err = json.Unmarshal(body, v)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("%s: unexpected JSON %s", cmp.Or(wrong.Field, "the body"), wrong.Value), nil
+	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return fmt.Errorf("%s: unexpected JSON %s", cmp.Or(typeErr.Field, "the body"), typeErr.Value), nil
 	}
 	if err != nil {
 		return nil, serve.Problem(http.StatusBadRequest, "json-invalid", "%v", err)
@@ -44,7 +44,7 @@ func estimateValues(text []byte) (n int) {
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
 		case '"':
-			i = closingQuote(text, i)
+			i = findClosingQuote(text, i)
 		case ',', '{', '[':
 			n++
 		}
@@ -52,9 +52,9 @@ func estimateValues(text []byte) (n int) {
 	return n
 }
 
-// closingQuote returns the position of the closing quote of the string that starts at i. The result is
+// findClosingQuote returns the position of the closing quote of the string that starts at i. The result is
 // at least len(text) if the string does not end.
-func closingQuote(text []byte, i int) int {
+func findClosingQuote(text []byte, i int) int {
 	for i++; i < len(text) && text[i] != '"'; i++ {
 		if text[i] == '\\' {
 			i++
@@ -63,8 +63,8 @@ func closingQuote(text []byte, i int) int {
 	return i
 }
 
-// unquoted returns a JSON value without its quotes, if it has any.
-func unquoted(value json.RawMessage) string {
+// trimQuotes returns a JSON value without its quotes, if it has any.
+func trimQuotes(value json.RawMessage) string {
 	if len(value) >= 2 && value[0] == '"' {
 		value = value[1 : len(value)-1]
 	}

@@ -33,8 +33,8 @@ func ParseKeys(list string) (Keys, error) {
 	return k, nil
 }
 
-// has reports whether secret is a key. It takes the same time for all secrets of the same length.
-func (k Keys) has(secret string) bool {
+// contains reports whether secret is a key. It takes the same time for all secrets of the same length.
+func (k Keys) contains(secret string) bool {
 	sum, found := sha256.Sum256([]byte(secret)), 0
 	for i := range k.sums {
 		found |= subtle.ConstantTimeCompare(k.sums[i][:], sum[:])
@@ -42,23 +42,23 @@ func (k Keys) has(secret string) bool {
 	return found == 1
 }
 
-// sent reports whether an Authorization header contains a key. It can be a Bearer token, an ApiKey or
+// matchesHeader reports whether an Authorization header contains a key. It can be a Bearer token, an ApiKey or
 // a Basic password. Elastic's shippers send an ApiKey that is id:key in base64.
-func (k Keys) sent(authorization string) bool {
+func (k Keys) matchesHeader(authorization string) bool {
 	scheme, secret, _ := strings.Cut(authorization, " ")
 	scheme, secret = strings.ToLower(scheme), strings.TrimSpace(secret)
-	if scheme != "basic" && k.has(secret) {
+	if scheme != "basic" && k.contains(secret) {
 		return true
 	}
 	pair, err := base64.StdEncoding.DecodeString(secret)
 	_, password, _ := strings.Cut(string(pair), ":")
-	return err == nil && scheme != "bearer" && k.has(password)
+	return err == nil && scheme != "bearer" && k.contains(password)
 }
 
 // authorize checks that the caller may send lines. Development mode allows anonymous callers.
 func (h *handlers) authorize(w http.ResponseWriter, r *http.Request) error {
 	authorization := r.Header.Get("Authorization")
-	if authorization != "" && h.keys.sent(authorization) {
+	if authorization != "" && h.keys.matchesHeader(authorization) {
 		return nil
 	}
 	if len(r.Header["X-User"]) == 0 {

@@ -8,14 +8,14 @@ import (
 	"testing"
 )
 
-// TestAmplified: a few bytes that would become many in memory are refused before they do.
-func TestAmplified(t *testing.T) {
-	c, m := service(t)
-	label := message(1, "k", 2, message(1, strings.Repeat("x", 1<<19)))
-	records := bytes.Repeat(message(2, ""), 1000)
+// TestAmplifyingBodiesAreRejected: a few bytes that would become many in memory are refused before they do.
+func TestAmplifyingBodiesAreRejected(t *testing.T) {
+	c, m := newTestService(t)
+	label := protoMessage(1, "k", 2, protoMessage(1, strings.Repeat("x", 1<<19)))
+	records := bytes.Repeat(protoMessage(2, ""), 1000)
 	for _, test := range []struct{ name, path, media, body, want string }{
 		{"long labels", "/v1/logs", "application/x-protobuf",
-			string(message(1, message(1, message(1, label), 2, records))),
+			string(protoMessage(1, protoMessage(1, protoMessage(1, label), 2, records))),
 			"the request body exceeds the limit of"},
 		{"many records", "/v1/logs", "", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.Repeat("1,", maxJSONValues) + "1]}]}]}", "too-many-parts"},
 		{"many values", "/loki/api/v1/push", "", `{"streams":[{"values":[` + strings.Repeat("[],", maxJSONValues) + "1]}]}", "too-many-parts"},
@@ -23,7 +23,7 @@ func TestAmplified(t *testing.T) {
 	} {
 		c.Post(test.path, test.body, "Content-Type", test.media).Want(413).WantText(test.want)
 	}
-	bomb := strings.Repeat(squeezed(t, strings.Repeat(" ", 1<<20), gzipped), maxBodyBytes>>20+1)
+	bomb := strings.Repeat(compress(t, strings.Repeat(" ", 1<<20), newGzipWriter), maxBodyBytes>>20+1)
 	c.Post("/ingest", bomb, "Content-Encoding", "gzip").Want(413)
 	c.Post("/ingest", strings.Repeat(" ", maxBodyBytes+1)).Want(413)
 	c.Post("/ingest", strings.Repeat("{}\n", maxLines+1)).Want(413)

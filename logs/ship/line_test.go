@@ -2,9 +2,9 @@ package ship
 
 import "testing"
 
-// TestTexts: lines of programs, and of the files in which containers keep them, become lines with fields, whichever way they come.
-func TestTexts(t *testing.T) {
-	c, m := service(t)
+// TestTextLinesAreParsedOnEveryRoute: lines of programs, and of the files in which containers keep them, become lines with fields, whichever way they come.
+func TestTextLinesAreParsedOnEveryRoute(t *testing.T) {
+	c, m := newTestService(t)
 	for _, test := range []struct {
 		name, path, body string
 		want             []string

@@ -22,7 +22,7 @@ var (
 
 // loki handles Loki's push API. Like Loki with auth_enabled: false, it ignores X-Scope-OrgID.
 func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error {
-	body, err := b.protoOrJSON(r)
+	body, err := b.decodeProtoOrJSONBody(r)
 	if err != nil {
 		return err
 	}
@@ -30,11 +30,11 @@ func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error 
 	if isProto(r) {
 		read = b.readLokiProto
 	}
-	var times times
-	if err := read(body, b.eventAdder(&times)); err != nil {
+	var timestamps timeRange
+	if err := read(body, b.eventAdder(&timestamps)); err != nil {
 		return err
 	}
-	if _, err := h.storeBatch(r, b, times.key(b)); err != nil {
+	if _, err := h.storeBatch(r, b, timestamps.idempotencyKey(b)); err != nil {
 		return err
 	}
 	if b.accepted() == 0 {
@@ -52,7 +52,7 @@ func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error 
 }
 
 // readLokiJSON reads {"streams":[{"stream":{label: value},"values":[["ns","text",{name: value}]]}]}.
-func (b *batch) readLokiJSON(body []byte, each eventFunc) error {
+func (b *batch) readLokiJSON(body []byte, onEvent eventFunc) error {
 	var request struct {
 		Streams []struct {
 			Stream map[string]json.RawMessage
@@ -66,13 +66,13 @@ func (b *batch) readLokiJSON(body []byte, each eventFunc) error {
 	for _, stream := range request.Streams {
 		labels := sortedFields(stream.Stream)
 		for _, value := range stream.Values {
-			if err := each(parseLokiValue(value, labels)); err != nil {
+			if err := onEvent(parseLokiValue(value, labels)); err != nil {
 				return err
 			}
 		}
 	}
 	if skipped != nil {
-		return each(record.Event{}, skipped)
+		return onEvent(record.Event{}, skipped)
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func parseLokiValue(value []json.RawMessage, labels []record.Field) (record.Even
 	if len(value) < 2 {
 		return record.Event{}, errLokiValue
 	}
-	ns, err := strconv.ParseInt(unquoted(value[0]), 10, 64)
+	ns, err := strconv.ParseInt(trimQuotes(value[0]), 10, 64)
 	if err != nil {
 		return record.Event{}, errLokiValue
 	}
@@ -109,16 +109,16 @@ func sortedFields(values map[string]json.RawMessage) (fields []record.Field) {
 }
 
 // readLokiProto reads a Snappy-compressed PushRequest, as defined in Loki's push.proto.
-func (b *batch) readLokiProto(body []byte, each eventFunc) error {
-	message, err := unsnap(body, func(n int) error { return b.reserve(n, maxBatchBytes) })
+func (b *batch) readLokiProto(body []byte, onEvent eventFunc) error {
+	message, err := decodeSnappy(body, func(n int) error { return b.reserve(n, maxBatchBytes) })
 	if err == nil {
-		err = forEachMessage(message, 1, func(stream []byte) error { return readLokiStream(stream, each) })
+		err = forEachMessage(message, 1, func(stream []byte) error { return readLokiStream(stream, onEvent) })
 	}
 	return protoProblem(err)
 }
 
 // readLokiStream reads a StreamAdapter. If its labels are invalid, only its own lines are rejected.
-func readLokiStream(message []byte, each eventFunc) error {
+func readLokiStream(message []byte, onEvent eventFunc) error {
 	var labels []record.Field
 	labelsErr := forEachMessage(message, 1, func(data []byte) (err error) {
 		// Without the escapes, strconv.Unquote would replace invalid bytes with U+FFFD.
@@ -128,16 +128,16 @@ func readLokiStream(message []byte, each eventFunc) error {
 	return forEachMessage(message, 2, func(data []byte) error {
 		event := record.Event{Labels: labels}
 		err := readLokiEntry(&event, data)
-		return each(event, cmp.Or(labelsErr, err))
+		return onEvent(event, cmp.Or(labelsErr, err))
 	})
 }
 
 // readLokiEntry reads an EntryAdapter into event.
 func readLokiEntry(event *record.Event, message []byte) error {
-	return lineFields(message, func(field int, _ uint64, data []byte) error {
+	return forEachLineField(message, func(field int, _ uint64, data []byte) error {
 		switch field {
 		case 1:
-			return fields(data, func(field int, number uint64, _ []byte) error {
+			return forEachField(data, func(field int, number uint64, _ []byte) error {
 				if field == 1 { // the seconds of a google.protobuf.Timestamp
 					number *= 1e9
 				}
@@ -148,7 +148,7 @@ func readLokiEntry(event *record.Event, message []byte) error {
 			event.Text = data
 		case 3:
 			var name, value []byte
-			err := fields(data, func(field int, _ uint64, data []byte) error {
+			err := forEachField(data, func(field int, _ uint64, data []byte) error {
 				if field == 1 {
 					name = data
 				} else {
@@ -166,7 +166,7 @@ func readLokiEntry(event *record.Event, message []byte) error {
 // parseLokiLabels parses {name="value", name="value"}, in which the values are quoted as in Go.
 func parseLokiLabels(text string) (labels []record.Field, err error) {
 	if len(text) > line.BytesMax {
-		return nil, errLong
+		return nil, errLineTooLong
 	}
 	for {
 		text = strings.TrimLeft(text, "{,} ")
@@ -176,7 +176,7 @@ func parseLokiLabels(text string) (labels []record.Field, err error) {
 		name, rest, _ := strings.Cut(text, "=")
 		quoted, err := strconv.QuotedPrefix(rest)
 		if err != nil {
-			return nil, errWire
+			return nil, errInvalidProtobuf
 		}
 		value, _ := strconv.Unquote(quoted)
 		labels = append(labels, record.StringField(name, value))

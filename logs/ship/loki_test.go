@@ -18,7 +18,7 @@ var lokiLines = []string{
 }
 
 func TestLokiJSON(t *testing.T) {
-	c, m := service(t)
+	c, m := newTestService(t)
 	const body = `{"streams":[{"stream":{"level":"info","app":"a"},"values":[
 ["1734485153123456789","plain \"text\"",{"user":"u1","app":"m"}],
 ["1734485153000000000","{\"time\":1734485153000,\"level\":30,\"msg\":\"kept\"}"],
@@ -40,48 +40,48 @@ func TestLokiJSON(t *testing.T) {
 }
 
 func TestLokiProto(t *testing.T) {
-	c, m := service(t)
+	c, m := newTestService(t)
 	entry := func(seconds, nanos int, text string, meta ...any) []byte {
-		return append(message(1, message(1, seconds, 2, nanos), 2, text), message(meta...)...)
+		return append(protoMessage(1, protoMessage(1, seconds, 2, nanos), 2, text), protoMessage(meta...)...)
 	}
-	plain := message(1, message(1, `{app="a", level="info"}`,
-		2, entry(1734485153, 123456789, `plain "text"`, 3, message(1, "app", 2, "m"), 3, message(1, "user", 2, "u1")),
+	plain := protoMessage(1, protoMessage(1, `{app="a", level="info"}`,
+		2, entry(1734485153, 123456789, `plain "text"`, 3, protoMessage(1, "app", 2, "m"), 3, protoMessage(1, "user", 2, "u1")),
 		2, entry(1734485153, 0, `{"time":1734485153000,"level":30,"msg":"kept"}`), 2, entry(1734485154, 0, `{"time":"soon" }`)),
-		1, message(1, "{}", 2, entry(1734485154, 0, `{"half":`)))
-	c.Post("/loki/api/v1/push", literal(plain), protobuf...).Want(204)
+		1, protoMessage(1, "{}", 2, entry(1734485154, 0, `{"half":`)))
+	c.Post("/loki/api/v1/push", snappyLiteral(plain), protobufHeader...).Want(204)
 	m.wantLines(t, lokiLines...)
-	odd := message(1, message(1, "{app=a}", 2, entry(1, 0, "no such labels")), 1, message(1, "{}", 2, entry(1734485154, 0, "\xb0\xe1\xc1\xa6 17")))
-	c.Post("/loki/api/v1/push", literal(odd), protobuf...).Want(400).
+	invalidLabels := protoMessage(1, protoMessage(1, "{app=a}", 2, entry(1, 0, "no such labels")), 1, protoMessage(1, "{}", 2, entry(1734485154, 0, "\xb0\xe1\xc1\xa6 17")))
+	c.Post("/loki/api/v1/push", snappyLiteral(invalidLabels), protobufHeader...).Want(400).
 		WantText("1 lines were stored, and the rest were rejected; the first error is in line 1: invalid protobuf data")
 	m.wantLines(t, `{"msg":"결제 17","time":"2024-12-18T01:25:54Z"}`)
-	for _, body := range []string{"", "x", literal([]byte("x")), literal(message(1, message(1, "{app=a}")))} {
-		c.Post("/loki/api/v1/push", body, protobuf...).Want(400)
+	for _, body := range []string{"", "x", snappyLiteral([]byte("x")), snappyLiteral(protoMessage(1, protoMessage(1, "{app=a}")))} {
+		c.Post("/loki/api/v1/push", body, protobufHeader...).Want(400)
 	}
 }
 
-// literal is text in a block of snappy that compresses nothing.
-func literal(text []byte) string {
+// snappyLiteral is text in a block of snappy that compresses nothing.
+func snappyLiteral(text []byte) string {
 	n := len(text)
-	return string(appendNumber(nil, 0, uint64(n))[1:]) + string([]byte{62 << 2, byte(n - 1), byte((n - 1) >> 8), byte((n - 1) >> 16)}) + string(text)
+	return string(appendVarintField(nil, 0, uint64(n))[1:]) + string([]byte{62 << 2, byte(n - 1), byte((n - 1) >> 8), byte((n - 1) >> 16)}) + string(text)
 }
 
-func TestUnsnap(t *testing.T) {
+func TestDecodeSnappy(t *testing.T) {
 	reserve := func(int) error { return nil }
 	for _, test := range []struct{ block, want string }{
 		{"\x00", ""}, {"\x03\x08abc", "abc"}, {"\x03\xf0\x02abc", "abc"}, {"\x0a\x08abc\x0d\x03", "abcabcabca"[:10]},
 		{"\x0c\x04ab\x26\x02\x00", "abababababab"}, {"\x0c\x04ab\x27\x02\x00\x00\x00", "abababababab"},
 	} {
-		if got, err := unsnap([]byte(test.block), reserve); string(got) != test.want || err != nil {
+		if got, err := decodeSnappy([]byte(test.block), reserve); string(got) != test.want || err != nil {
 			t.Errorf("%q: %q %v, want %q", test.block, got, err, test.want)
 		}
 	}
 	for _, block := range []string{"", "\xff", "\x03", "\x03\x08ab", "\x02\x08abc", "\x04\x08abc", "\x08\x08abc\x05\x00", "\x08\x08abc\x05\x04", "\x08\x08abc\x05", "\x08\xf4", "\xff\xff\xff\xff\x0f"} {
-		if got, err := unsnap([]byte(block), reserve); !errors.Is(err, errSnappy) {
+		if got, err := decodeSnappy([]byte(block), reserve); !errors.Is(err, errInvalidSnappy) {
 			t.Errorf("%q: %q %v", block, got, err)
 		}
 	}
-	full := errors.New("full")
-	if _, err := unsnap([]byte("\x03\x08abc"), func(int) error { return full }); err != full {
+	errFull := errors.New("full")
+	if _, err := decodeSnappy([]byte("\x03\x08abc"), func(int) error { return errFull }); err != errFull {
 		t.Errorf("no room: %v", err)
 	}
 }
@@ -90,15 +90,15 @@ func FuzzLoki(f *testing.F) {
 	f.Add([]byte(`{"a":{"b":1}, "time":"x"}`), "a")
 	f.Add([]byte(`{"msg":"a=1 b=2 \\u00`), "a")
 	f.Fuzz(func(t *testing.T, text []byte, name string) {
-		b := &batch{check: nowhere{}.Check, totalReserved: new(atomic.Int64), reader: new(format.Reader)}
+		b := &batch{check: discardStore{}.Check, totalReserved: new(atomic.Int64), reader: new(format.Reader)}
 		fields := []record.Field{record.StringField(name, "v")}
 		err := b.addRecord(record.Event{Time: 1, Text: text, Labels: fields, Metadata: fields}, "")
 		if err != nil && len(text) < 100_000 {
 			t.Errorf("%q, %q: %v", text, name, err)
 		}
 		document := bytes.TrimSpace(escapeJSON(text))
-		isObject := b.object(document)
-		err = b.addDocument(document, action{index: name}.metadata(), "")
+		isObject := b.isObject(document)
+		err = b.addDocument(document, bulkAction{index: name}.metadata(), "")
 		if isObject != (err == nil) {
 			t.Errorf("document %q: got error %v, but isObject is %t", document, err, isObject)
 		}

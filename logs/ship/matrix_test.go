@@ -20,15 +20,15 @@ import (
 	"dongne/logs/store"
 )
 
-// shipped is a line with the shipper's timestamp, which is zero if the shipper sends none.
-type shipped struct {
+// shippedLine is a line with the shipper's timestamp, which is zero if the shipper sends none.
+type shippedLine struct {
 	text string
 	time time.Time
 }
 
-func (s shipped) quoted() string { return string(record.AppendString(nil, s.text)) }
+func (s shippedLine) quoted() string { return string(record.AppendString(nil, s.text)) }
 
-func (s shipped) nanoseconds() int64 {
+func (s shippedLine) nanoseconds() int64 {
 	if s.time.IsZero() {
 		return 0
 	}
@@ -36,7 +36,7 @@ func (s shipped) nanoseconds() int64 {
 }
 
 // document returns the object in which a shipper such as Filebeat passes the line on under key.
-func (s shipped) document(key string) string {
+func (s shippedLine) document(key string) string {
 	timestamp := ""
 	if !s.time.IsZero() {
 		timestamp = `"@timestamp":"` + s.time.Format(time.RFC3339Nano) + `",`
@@ -47,76 +47,76 @@ func (s shipped) document(key string) string {
 // route is one way to send a line. Except for plain /ingest, the shipper adds host=node1.
 type route struct {
 	name        string
-	send        func(c servetest.Client, m *memory, s shipped)
+	send        func(c servetest.Client, m *memoryStore, s shippedLine)
 	adds        []string // other fields that the route adds
 	clashedHost string   // the path of the shipper's host if the line has a host too
 	carrier     string   // the field of a document that carries the line, if any
 }
 
 var matrixRoutes = []route{
-	{name: "ingest", send: func(c servetest.Client, _ *memory, s shipped) {
+	{name: "ingest", send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 		c.Post("/ingest", s.text).Want(200)
 	}},
-	{name: "ingest in log", carrier: "log", send: func(c servetest.Client, _ *memory, s shipped) {
+	{name: "ingest in log", carrier: "log", send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 		c.Post("/ingest", s.document("log")).Want(200)
 	}},
 	{name: "ingest in message", carrier: "message",
-		send: func(c servetest.Client, _ *memory, s shipped) {
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/ingest", s.document("message")).Want(200)
 		}},
 	{name: "_bulk in log", carrier: "log", adds: []string{"_index"},
-		send: func(c servetest.Client, _ *memory, s shipped) {
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/pods/_bulk", `{"create":{}}`+"\n"+s.document("log")).WantText(`"errors":false`)
 		}},
 	{name: "_doc in message", carrier: "message", adds: []string{"_index"},
-		send: func(c servetest.Client, _ *memory, s shipped) {
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/pods/_doc", s.document("message")).Want(201)
 		}},
 	{name: "_doc in msg", carrier: "msg", adds: []string{"_index"},
-		send: func(c servetest.Client, _ *memory, s shipped) {
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/pods/_doc", s.document("msg")).Want(201)
 		}},
 	{name: "OTLP JSON", clashedHost: "resource.host",
-		send: func(c servetest.Client, _ *memory, s shipped) {
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/v1/logs", fmt.Sprintf(`{"resourceLogs":[{
 				"resource":{"attributes":[{"key":"host","value":{"stringValue":"node1"}}]},
 				"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d","body":{"stringValue":%s}}]}]}]}`,
 				s.nanoseconds(), s.quoted())).WantBody("{}")
 		}},
 	{name: "OTLP protobuf", clashedHost: "attributes.host",
-		send: func(c servetest.Client, _ *memory, s shipped) {
-			logRecord := message(1, uint64(s.nanoseconds()), 5, message(1, s.text),
-				6, message(1, "host", 2, message(1, "node1")))
-			body := message(1, message(2, message(2, logRecord)))
-			c.Post("/otlp/v1/logs", string(body), protobuf...).Want(200).WantBody("")
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
+			logRecord := protoMessage(1, uint64(s.nanoseconds()), 5, protoMessage(1, s.text),
+				6, protoMessage(1, "host", 2, protoMessage(1, "node1")))
+			body := protoMessage(1, protoMessage(2, protoMessage(2, logRecord)))
+			c.Post("/otlp/v1/logs", string(body), protobufHeader...).Want(200).WantBody("")
 		}},
 	{name: "Loki JSON", clashedHost: "labels.host",
-		send: func(c servetest.Client, _ *memory, s shipped) {
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			body := fmt.Sprintf(`{"streams":[{"stream":{"host":"node1"},"values":[["%d",%s]]}]}`,
 				s.nanoseconds(), s.quoted())
 			c.Post("/loki/api/v1/push", body, "X-Scope-OrgID", "ignored").Want(204)
 		}},
 	{name: "Loki protobuf", clashedHost: "metadata.host",
-		send: func(c servetest.Client, _ *memory, s shipped) {
-			entry := message(1, message(1, int(s.nanoseconds()/1e9), 2, int(s.nanoseconds()%1e9)),
-				2, s.text, 3, message(1, "host", 2, "node1"))
-			body := message(1, message(1, "{}", 2, entry))
-			c.Post("/loki/api/v1/push", literal(body), protobuf...).Want(204)
+		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
+			entry := protoMessage(1, protoMessage(1, int(s.nanoseconds()/1e9), 2, int(s.nanoseconds()%1e9)),
+				2, s.text, 3, protoMessage(1, "host", 2, "node1"))
+			body := protoMessage(1, protoMessage(1, "{}", 2, entry))
+			c.Post("/loki/api/v1/push", snappyLiteral(body), protobufHeader...).Want(204)
 		}},
 	{name: "syslog", clashedHost: "labels.host", adds: []string{"facility", "labels.level"},
-		send: func(c servetest.Client, m *memory, s shipped) {
+		send: func(c servetest.Client, m *memoryStore, s shippedLine) {
 			text := s.text // without a header, the host is the sender's address
 			if !s.time.IsZero() {
 				text = "<14>1 " + s.time.Format(time.RFC3339Nano) + " node1 - - - - " + s.text
 			}
-			keep := Syslog(m, slog.New(slog.DiscardHandler))
-			testcheck.NoError(c.T, keep([]Message{{Text: []byte(text), From: "node1"}}))
+			storeMessages := Syslog(m, slog.New(slog.DiscardHandler))
+			testcheck.NoError(c.T, storeMessages([]Message{{Text: []byte(text), From: "node1"}}))
 		}},
 }
 
 // TestRouteMatrix sends the same lines by every route, with and without a shipper's timestamp.
 func TestRouteMatrix(t *testing.T) {
-	const own = "2026-03-04T09:00:01.123Z"
+	const lineTime = "2026-03-04T09:00:01.123Z"
 	shipperTime := time.Date(2026, 3, 4, 17, 0, 1, 123456789, time.UTC)
 	for _, test := range []struct {
 		name, text  string
@@ -126,39 +126,39 @@ func TestRouteMatrix(t *testing.T) {
 		{"JSON", `{"level":"error","order":{"id":17},"paid":false}`,
 			map[string]string{"order.id": "17", "paid": "false"}, "", "error"},
 		{"JSON with a time", `{"asctime":"2026-03-04 09:00:01,123","severity":"WARNING"}`,
-			map[string]string{"asctime": "2026-03-04 09:00:01,123", "severity": "WARNING"}, own, "warn"},
+			map[string]string{"asctime": "2026-03-04 09:00:01,123", "severity": "WARNING"}, lineTime, "warn"},
 		{"JSON as a string", `{"msg":"{\"level\":50,\"order\":17}","stream":"stdout"}`,
 			map[string]string{"order": "17", "stream": "stdout"}, "", "error"},
 		{"logfmt", `level=warn order=17 user="Kim J"`,
 			map[string]string{"order": "17", "user": "Kim J"}, "", "warn"},
 		{"text with a time", `2026-03-04 09:00:01.123 [main] INFO shop.Till: paid`,
-			map[string]string{"thread": "main", "logger": "shop.Till"}, own, "info"},
+			map[string]string{"thread": "main", "logger": "shop.Till"}, lineTime, "info"},
 		{"text with a zone", `2026-03-04T18:00:01.123+09:00 WARN no stock`,
-			map[string]string{}, own, "warn"},
+			map[string]string{}, lineTime, "warn"},
 		{"JSON with a zone", `{"ts":"2026-03-04T18:00:01.123+09:00","level":"warn"}`,
-			map[string]string{"ts": "2026-03-04T18:00:01.123+09:00"}, own, "warn"},
+			map[string]string{"ts": "2026-03-04T18:00:01.123+09:00"}, lineTime, "warn"},
 		{"logfmt in message", `{"message":"level=warn order=17"}`,
 			map[string]string{"order": "17"}, "", "warn"},
 		{"text without a time", `INFO the "till" is open`, map[string]string{}, "", "info"},
 		{"stack trace", "2026-03-04 09:00:01.123 ERROR order 17 failed\n" +
 			"java.lang.IllegalStateException: no stock\n\tat shop.Till.pay(Till.java:9)",
-			map[string]string{}, own, "error"},
+			map[string]string{}, lineTime, "error"},
 		{"JSON with a clash", `{"level":"debug","host":"shop"}`,
 			map[string]string{"host": "shop"}, "", "debug"},
 		{"logfmt with a clash", `level=debug host=shop`,
 			map[string]string{"host": "shop"}, "", "debug"},
 	} {
-		c, m := service(t)
+		c, m := newTestService(t)
 		for _, r := range matrixRoutes {
-			for _, s := range []shipped{{text: test.text}, {test.text, shipperTime}} {
-				want := stored{Text: test.text, Fields: r.wantFields(test.fields)}
+			for _, s := range []shippedLine{{text: test.text}, {test.text, shipperTime}} {
+				want := storedLine{Text: test.text, Fields: r.wantFields(test.fields)}
 				want.Time, want.Level = test.time, test.level
 				keepsOwnTime := r.name == "ingest" || test.name == "JSON with a zone" && r.carrier == ""
 				if !s.time.IsZero() && !keepsOwnTime {
 					want.Time = s.time.Format(time.RFC3339Nano)
 				}
 				r.send(c, m, s)
-				if diff := cmp.Diff([]stored{want}, r.takeStored(t, m)); diff != "" {
+				if diff := cmp.Diff([]storedLine{want}, r.takeStored(t, m)); diff != "" {
 					t.Errorf("%s by %s at %v (-want +got):\n%s", test.name, r.name, s.time, diff)
 				}
 			}
@@ -167,9 +167,9 @@ func TestRouteMatrix(t *testing.T) {
 }
 
 // wantFields returns the fields of a line together with the shipper's host.
-func (r route) wantFields(own map[string]string) map[string]string {
-	fields := maps.Clone(own)
-	host, clashes := own["host"]
+func (r route) wantFields(lineFields map[string]string) map[string]string {
+	fields := maps.Clone(lineFields)
+	host, clashes := lineFields["host"]
 	switch {
 	case r.name == "ingest":
 	case !clashes:
@@ -182,19 +182,19 @@ func (r route) wantFields(own map[string]string) map[string]string {
 	return fields
 }
 
-// stored is what the store and the queries see of a record.
-type stored struct {
+// storedLine is what the store and the queries see of a record.
+type storedLine struct {
 	Text, Time, Level string
 	Fields            map[string]string
 }
 
 // takeStored returns the records that were appended since the last call.
-func (r route) takeStored(t *testing.T, m *memory) (all []stored) {
+func (r route) takeStored(t *testing.T, m *memoryStore) (all []storedLine) {
 	ignored := append([]string{"time", "@timestamp", "level", r.carrier}, r.adds...)
 	ignored = append(ignored, "msg", "message", "text.msg", "text.message")
 	for _, raw := range m.takeRecords() {
 		entry := new(record.Viewer).View(raw)
-		s := stored{Text: string(entry.Text), Level: entry.Level(), Fields: map[string]string{}}
+		s := storedLine{Text: string(entry.Text), Level: entry.Level(), Fields: map[string]string{}}
 		if r.carrier != "" {
 			var document map[string]string
 			testcheck.NoError(t, json.Unmarshal(entry.Text, &document))
@@ -215,9 +215,9 @@ func (r route) takeStored(t *testing.T, m *memory) (all []stored) {
 	return all
 }
 
-// TestTextInMsg checks the one field that is parsed only in Elasticsearch documents.
-func TestTextInMsg(t *testing.T) {
-	c, m := service(t)
+// TestTextInMsgIsParsedOnlyInDocuments checks the one field that is parsed only in Elasticsearch documents.
+func TestTextInMsgIsParsedOnlyInDocuments(t *testing.T) {
+	c, m := newTestService(t)
 	const object = `{"msg":"user=kim order=17"}`
 	c.Post("/ingest", object).Want(200)
 	c.Post("/pods/_doc", object).Want(201)
@@ -226,18 +226,18 @@ func TestTextInMsg(t *testing.T) {
 
 // TestObservedTime sends lines as a Collector does that reads a file without parsing its times.
 func TestObservedTime(t *testing.T) {
-	c, m := service(t)
-	const own, observed = "2026-03-04T09:00:01Z", "2026-03-04T17:00:00Z"
+	c, m := newTestService(t)
+	const lineTime, observed = "2026-03-04T09:00:01Z", "2026-03-04T17:00:00Z"
 	for text, want := range map[string]string{
-		`2026-03-04T09:00:01Z ERROR no stock`:                               own,
-		`ts=2026-03-04T18:00:01+09:00 level=warn`:                           own,
-		`192.0.2.7 - - [04/Mar/2026:09:00:01 +0000] "GET / HTTP/1.1" 200 1`: own,
+		`2026-03-04T09:00:01Z ERROR no stock`:                               lineTime,
+		`ts=2026-03-04T18:00:01+09:00 level=warn`:                           lineTime,
+		`192.0.2.7 - - [04/Mar/2026:09:00:01 +0000] "GET / HTTP/1.1" 200 1`: lineTime,
 		`2026-03-04 09:00:01 ERROR no stock`:                                observed,
 		`no stock`:                                                          observed,
 	} {
 		c.Post("/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{
 			"observedTimeUnixNano":"1772643600000000000",
-			"body":{"stringValue":`+shipped{text: text}.quoted()+`}}]}]}]}`).Want(200)
+			"body":{"stringValue":`+shippedLine{text: text}.quoted()+`}}]}]}]}`).Want(200)
 		if got := (route{}).takeStored(t, m)[0].Time; got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
@@ -245,7 +245,7 @@ func TestObservedTime(t *testing.T) {
 }
 
 func TestOTLPSeverity(t *testing.T) {
-	c, m := service(t)
+	c, m := newTestService(t)
 	for _, test := range []struct {
 		text   string
 		number int
@@ -266,9 +266,9 @@ func TestOTLPSeverity(t *testing.T) {
 	}
 }
 
-// TestNothingStored checks that only an empty OTLP export gets a plain 200 without storing a line.
-func TestNothingStored(t *testing.T) {
-	c, m := service(t)
+// TestRequestWithoutLinesIsReported checks that only an empty OTLP export gets a plain 200 without storing a line.
+func TestRequestWithoutLinesIsReported(t *testing.T) {
+	c, m := newTestService(t)
 	tooLong := `{"body":{"stringValue":"` + strings.Repeat("x", line.BytesMax) + `"}}`
 	for _, test := range []struct {
 		path, body string
@@ -290,16 +290,16 @@ func TestNothingStored(t *testing.T) {
 	} {
 		c.Post(test.path, test.body).Want(test.status).WantText(test.want)
 	}
-	c.Post("/v1/logs", string(message(1, "")), protobuf...).Want(200).WantText("nothing was stored")
+	c.Post("/v1/logs", string(protoMessage(1, "")), protobufHeader...).Want(200).WantText("nothing was stored")
 	c.Post("/v1/logs", `{}`).Want(200).WantBody("{}")
 	c.Post("/v1/logs", `{"resourceLogs":[]}`).Want(200).WantBody("{}")
-	c.Post("/v1/logs", "", protobuf...).Want(200).WantBody("")
+	c.Post("/v1/logs", "", protobufHeader...).Want(200).WantBody("")
 	m.wantLines(t)
 }
 
-// TestLongestLine checks that a marker does not make a line too long for the store.
-func TestLongestLine(t *testing.T) {
-	c, m := service(t)
+// TestLineOfMaximumLengthIsAccepted checks that a marker does not make a line too long for the store.
+func TestLineOfMaximumLengthIsAccepted(t *testing.T) {
+	c, m := newTestService(t)
 	longest := `{"msg":"` + strings.Repeat("x", line.BytesMax-len(`{"msg":""}`)) + `"}`
 	for _, path := range []string{"/ingest", "/ingest?time_zone=Asia/Seoul"} {
 		c.Post(path, longest).Want(200)
@@ -307,9 +307,9 @@ func TestLongestLine(t *testing.T) {
 	}
 }
 
-// TestRetryWithOtherRecords retries a body from which an earlier version built different records.
-func TestRetryWithOtherRecords(t *testing.T) {
-	c, m := service(t)
+// TestRetryAfterUpgradeSucceeds retries a body from which an earlier version built different records.
+func TestRetryAfterUpgradeSucceeds(t *testing.T) {
+	c, m := newTestService(t)
 	m.err = store.ErrKeyReused
 	const push = `{"streams":[{"values":[["1772614800000000000","a"],["1772614800000000001","b"]]}]}`
 	c.Post("/loki/api/v1/push", push).Want(204)

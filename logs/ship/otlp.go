@@ -24,7 +24,7 @@ const otlpExample = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"str
 // Rejected records are a partial success even if none was stored, because a Collector that reads
 // from Kafka stops at a message that gets a 400.
 func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error {
-	body, err := b.protoOrJSON(r)
+	body, err := b.decodeProtoOrJSONBody(r)
 	if err != nil {
 		return err
 	}
@@ -32,12 +32,12 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 	if isProto(r) {
 		read = readOTLPProto
 	}
-	var times times
-	warning, err := read(body, b.eventAdder(&times))
+	var timestamps timeRange
+	warning, err := read(body, b.eventAdder(&timestamps))
 	if err != nil {
 		return err
 	}
-	if _, err := h.storeBatch(r, b, times.key(b)); err != nil {
+	if _, err := h.storeBatch(r, b, timestamps.idempotencyKey(b)); err != nil {
 		return err
 	}
 	switch {
@@ -53,7 +53,7 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 var errNoRecords = errors.New("nothing was stored, because the export contains no log records")
 
 // readOTLPJSON calls each for every record of an export. The warning reports a skipped value.
-func (b *batch) readOTLPJSON(body []byte, each eventFunc) (warning, err error) {
+func (b *batch) readOTLPJSON(body []byte, onEvent eventFunc) (warning, err error) {
 	var request exportRequest
 	warning, err = b.readJSON(body, &request)
 	if err != nil {
@@ -66,7 +66,7 @@ func (b *batch) readOTLPJSON(body []byte, each eventFunc) (warning, err error) {
 		for _, logs := range resource.ScopeLogs {
 			converter.setScope(&logs.Scope)
 			for i := range logs.LogRecords {
-				if err := each(converter.event(&logs.LogRecords[i]), nil); err != nil {
+				if err := onEvent(converter.toEvent(&logs.LogRecords[i]), nil); err != nil {
 					return nil, err
 				}
 			}
@@ -110,7 +110,7 @@ func writeOTLPResponse(w http.ResponseWriter, r *http.Request, rejected int, war
 	if isProto(r) {
 		var body []byte
 		if warning != nil {
-			body = appendField(nil, 1, protoStatus(rejected, warning.Error()))
+			body = appendBytesField(nil, 1, protoStatus(rejected, warning.Error()))
 		}
 		return writeProto(w, http.StatusOK, body)
 	}
@@ -171,5 +171,5 @@ const (
 // protoStatus encodes a number and a text as fields 1 and 2. Both google.rpc.Status and
 // ExportLogsPartialSuccess have this form.
 func protoStatus(number int, text string) []byte {
-	return appendField(appendNumber(nil, 1, uint64(number)), 2, []byte(text))
+	return appendBytesField(appendVarintField(nil, 1, uint64(number)), 2, []byte(text))
 }

@@ -91,8 +91,8 @@ func (c *otlpConverter) setScope(s *scope) {
 	c.scopeMetadata = []record.Field{{Name: "scope", Value: value}}
 }
 
-// event returns the event of a record. As in Loki, a body that is not a string becomes JSON text.
-func (c *otlpConverter) event(r *logRecord) record.Event {
+// toEvent returns the event of a record. As in Loki, a body that is not a string becomes JSON text.
+func (c *otlpConverter) toEvent(r *logRecord) record.Event {
 	c.metadata, c.buffer = c.metadata[:0], c.buffer[:0]
 	switch {
 	case r.Body.StringValue != nil:
@@ -147,7 +147,7 @@ func parseUnixNano(value json.RawMessage) int64 {
 	if len(value) == 0 {
 		return 0 // without allocating an error
 	}
-	ns, err := strconv.ParseInt(unquoted(value), 10, 64)
+	ns, err := strconv.ParseInt(trimQuotes(value), 10, 64)
 	if err != nil {
 		return 0
 	}
@@ -213,7 +213,7 @@ func (v *anyValue) appendJSON(dst []byte) []byte {
 // appendInt appends an intValue as a JSON number. If it is not a 64-bit integer, it is appended as
 // it was sent.
 func appendInt(dst []byte, value json.RawMessage) []byte {
-	n, err := strconv.ParseInt(unquoted(value), 10, 64)
+	n, err := strconv.ParseInt(trimQuotes(value), 10, 64)
 	if err != nil {
 		return append(dst, value...)
 	}

@@ -19,14 +19,14 @@ import (
 const maxValueDepth = 64
 
 var (
-	errDeep = errors.New("the value is nested too deeply")
-	errLong = fmt.Errorf("the line exceeds the limit of %d bytes", line.BytesMax)
+	errTooDeep     = errors.New("the value is nested too deeply")
+	errLineTooLong = fmt.Errorf("the line exceeds the limit of %d bytes", line.BytesMax)
 )
 
 // readOTLPProto calls each for every record of an ExportLogsServiceRequest. It decodes one record
 // at a time, because decoded records are much larger. If a resource or a scope is invalid, only its
 // own records are rejected.
-func readOTLPProto(body []byte, each eventFunc) (warning, err error) {
+func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 	var converter otlpConverter
 	records := 0
 	err = forEachMessage(body, 1, func(resourceLogs []byte) error {
@@ -42,9 +42,9 @@ func readOTLPProto(body []byte, each eventFunc) (warning, err error) {
 				recordErr := r.read(data)
 				if err := cmp.Or(resourceErr, scopeErr, recordErr); err != nil {
 					// Converting it would copy the resource's attributes, with no limit on the total.
-					return each(record.Event{}, err)
+					return onEvent(record.Event{}, err)
 				}
-				return each(converter.event(&r), nil)
+				return onEvent(converter.toEvent(&r), nil)
 			})
 		})
 	})
@@ -59,7 +59,7 @@ func readOTLPProto(body []byte, each eventFunc) (warning, err error) {
 
 // protoProblem returns the response for an error that ended the reading of a protobuf message.
 func protoProblem(err error) error {
-	if err == errWire || err == errSnappy {
+	if err == errInvalidProtobuf || err == errInvalidSnappy {
 		return serve.Problem(http.StatusBadRequest, "protobuf-invalid", "%v", err)
 	}
 	return err
@@ -69,7 +69,7 @@ func protoProblem(err error) error {
 func readResource(resourceLogs []byte) (attributes []attribute, err error) {
 	err = forEachMessage(resourceLogs, 1, func(resource []byte) error {
 		if len(resource) > line.BytesMax {
-			return errLong
+			return errLineTooLong
 		}
 		return forEachMessage(resource, 1, func(data []byte) error {
 			return readAttribute(&attributes, data, 0)
@@ -78,17 +78,17 @@ func readResource(resourceLogs []byte) (attributes []attribute, err error) {
 	return attributes, err
 }
 
-// lineFields is like fields, but fails if the message is too long to become part of a line.
-func lineFields(message []byte, f func(field int, number uint64, data []byte) error) error {
+// forEachLineField is like fields, but fails if the message is too long to become part of a line.
+func forEachLineField(message []byte, f func(field int, number uint64, data []byte) error) error {
 	if len(message) > line.BytesMax {
-		return errLong
+		return errLineTooLong
 	}
-	return fields(message, f)
+	return forEachField(message, f)
 }
 
 // forEachMessage calls f for each length-delimited field with the given number, until it fails.
 func forEachMessage(message []byte, number int, f func([]byte) error) error {
-	return fields(message, func(field int, _ uint64, data []byte) error {
+	return forEachField(message, func(field int, _ uint64, data []byte) error {
 		if field != number {
 			return nil
 		}
@@ -98,7 +98,7 @@ func forEachMessage(message []byte, number int, f func([]byte) error) error {
 
 // read reads an InstrumentationScope.
 func (s *scope) read(message []byte) error {
-	return lineFields(message, func(field int, _ uint64, data []byte) error {
+	return forEachLineField(message, func(field int, _ uint64, data []byte) error {
 		switch field {
 		case 1:
 			s.Name = string(data)
@@ -113,7 +113,7 @@ func (s *scope) read(message []byte) error {
 
 // read reads a LogRecord.
 func (r *logRecord) read(message []byte) error {
-	return lineFields(message, func(field int, number uint64, data []byte) error {
+	return forEachLineField(message, func(field int, number uint64, data []byte) error {
 		switch field {
 		case 1:
 			r.TimeUnixNano = strconv.AppendUint(nil, number, 10)
@@ -139,9 +139,9 @@ func (r *logRecord) read(message []byte) error {
 }
 
 // readAttribute appends a KeyValue.
-func readAttribute(to *[]attribute, message []byte, depth int) error {
+func readAttribute(attributes *[]attribute, message []byte, depth int) error {
 	var a attribute
-	err := fields(message, func(field int, _ uint64, data []byte) error {
+	err := forEachField(message, func(field int, _ uint64, data []byte) error {
 		switch field {
 		case 1:
 			a.Key = string(data)
@@ -150,16 +150,16 @@ func readAttribute(to *[]attribute, message []byte, depth int) error {
 		}
 		return nil
 	})
-	*to = append(*to, a)
+	*attributes = append(*attributes, a)
 	return err
 }
 
 // read reads an AnyValue.
 func (v *anyValue) read(message []byte, depth int) error {
 	if depth == maxValueDepth {
-		return errDeep
+		return errTooDeep
 	}
-	return fields(message, func(field int, number uint64, data []byte) error {
+	return forEachField(message, func(field int, number uint64, data []byte) error {
 		*v = anyValue{}
 		switch field {
 		case 1:

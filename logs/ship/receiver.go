@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	messageBytesMax = 256 << 10
-	waitingBytesMax = 8 << 20 // of messages that are not kept yet, each of which counts for its overhead, too
-	overhead        = 128
-	connectionsMax  = 1000
-	datagramBuffer  = 4 << 20 // that the system is asked for, and gives as far as it may
-	againAfter      = time.Second
+	maxMessageBytes      = 256 << 10
+	maxQueuedBytes       = 8 << 20 // of messages that are not kept yet, each of which counts for its overhead, too
+	messageOverheadBytes = 128
+	maxConnections       = 1000
+	udpBufferBytes       = 4 << 20 // that the system is asked for, and gives as far as it may
+	retryDelay           = time.Second
 )
 
 // Message is one, as it came.
@@ -28,8 +28,8 @@ type Message struct {
 	From string // the sender's address
 }
 
-// Keep stores messages durably, or returns why it cannot now.
-type Keep func([]Message) error
+// StoreFunc stores messages durably, or returns why it cannot now.
+type StoreFunc func([]Message) error
 
 // A Receiver receives syslog messages over UDP (RFC 5426) and TCP (RFC 6587) on the same port, until
 // it is closed.
@@ -39,33 +39,33 @@ type Keep func([]Message) error
 // once the socket buffer is full. Unread messages are lost when the process exits, and after
 // kill -9 so is the batch that was being written.
 type Receiver struct {
-	keep    Keep
-	logger  *slog.Logger
-	tcp     net.Listener
-	udp     net.PacketConn
-	readers sync.WaitGroup
-	ended   context.Context // done when no reader is left
-	end     context.CancelFunc
-	kept    chan struct{} // closed when all that they read is kept
+	storeMessages StoreFunc
+	logger        *slog.Logger
+	tcp           net.Listener
+	udp           net.PacketConn
+	readers       sync.WaitGroup
+	ctx           context.Context // done when no reader is left
+	cancel        context.CancelFunc
+	writerDone    chan struct{} // closed when all that they read is kept
 
 	mu          sync.Mutex
 	changed     sync.Cond // of what follows, all guarded by mu
-	waiting     []Message
-	bytes       int
+	queue       []Message
+	queuedBytes int
 	connections map[net.Conn]bool
 	closed      bool
 }
 
-func newReceiver(keep Keep, logger *slog.Logger) *Receiver {
-	r := &Receiver{keep: keep, logger: logger, kept: make(chan struct{}), connections: map[net.Conn]bool{}}
+func newReceiver(storeMessages StoreFunc, logger *slog.Logger) *Receiver {
+	r := &Receiver{storeMessages: storeMessages, logger: logger, writerDone: make(chan struct{}), connections: map[net.Conn]bool{}}
 	r.changed.L = &r.mu
-	r.ended, r.end = context.WithCancel(context.Background())
+	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
 
 // ListenSyslog begins to receive at an address, such as 127.0.0.1:5514.
-func ListenSyslog(address string, keep Keep, logger *slog.Logger) (*Receiver, error) {
-	r := newReceiver(keep, logger)
+func ListenSyslog(address string, storeMessages StoreFunc, logger *slog.Logger) (*Receiver, error) {
+	r := newReceiver(storeMessages, logger)
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -84,10 +84,10 @@ func ListenSyslog(address string, keep Keep, logger *slog.Logger) (*Receiver, er
 	if err != nil {
 		return nil, err
 	}
-	r.udp.(*net.UDPConn).SetReadBuffer(datagramBuffer) // less is no error
-	r.readers.Go(r.accept)
-	r.readers.Go(r.datagrams)
-	go r.write()
+	r.udp.(*net.UDPConn).SetReadBuffer(udpBufferBytes) // less is no error
+	r.readers.Go(r.acceptLoop)
+	r.readers.Go(r.readDatagrams)
+	go r.writeLoop()
 	return r, nil
 }
 
@@ -112,13 +112,13 @@ func (r *Receiver) Close() error {
 // drain returns when all that was read is kept, or cannot be. No reader is left.
 func (r *Receiver) drain() {
 	r.mu.Lock()
-	r.end()
+	r.cancel()
 	r.changed.Broadcast()
 	r.mu.Unlock()
-	<-r.kept
+	<-r.writerDone
 }
 
-func (r *Receiver) datagrams() {
+func (r *Receiver) readDatagrams() {
 	buf := make([]byte, 64<<10) // no datagram is larger
 	for {
 		n, from, err := r.udp.ReadFrom(buf)
@@ -126,12 +126,12 @@ func (r *Receiver) datagrams() {
 			return
 		}
 		if err == nil {
-			r.add(append([]byte(nil), buf[:n]...), from)
+			r.enqueue(append([]byte(nil), buf[:n]...), from)
 		}
 	}
 }
 
-func (r *Receiver) accept() {
+func (r *Receiver) acceptLoop() {
 	for {
 		c, err := r.tcp.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -139,26 +139,26 @@ func (r *Receiver) accept() {
 		}
 		if err != nil { // no file descriptor is left, for one
 			r.logger.Warn("syslog: cannot accept a connection", "error", err)
-			wait.Sleep(r.ended, againAfter)
+			wait.Sleep(r.ctx, retryDelay)
 			continue
 		}
 		r.mu.Lock()
-		full := len(r.connections) == connectionsMax
+		full := len(r.connections) == maxConnections
 		if r.closed || full {
 			c.Close()
 		} else {
 			r.connections[c] = true
-			r.readers.Go(func() { r.stream(c) })
+			r.readers.Go(func() { r.readConnection(c) })
 		}
 		if r.mu.Unlock(); full {
 			r.logger.Warn(
 				"syslog: connection rejected because the connection limit is reached",
-				"from", c.RemoteAddr().String(), "connections", connectionsMax)
+				"from", c.RemoteAddr().String(), "connections", maxConnections)
 		}
 	}
 }
 
-func (r *Receiver) stream(c net.Conn) {
+func (r *Receiver) readConnection(c net.Conn) {
 	defer func() {
 		c.Close()
 		r.mu.Lock()
@@ -166,11 +166,11 @@ func (r *Receiver) stream(c net.Conn) {
 		r.mu.Unlock()
 	}()
 	for in := bufio.NewReaderSize(c, 64<<10); ; {
-		text, err := frame(in)
+		text, err := readFrame(in)
 		if len(text) > 0 {
-			r.add(text, c.RemoteAddr())
+			r.enqueue(text, c.RemoteAddr())
 		}
-		if err == errMessageLong {
+		if err == errMessageTooLong {
 			r.logger.Warn("syslog: message rejected", "from", c.RemoteAddr().String(), "error", err)
 			continue
 		}
@@ -183,47 +183,47 @@ func (r *Receiver) stream(c net.Conn) {
 	}
 }
 
-// add waits until there is room.
-func (r *Receiver) add(text []byte, from net.Addr) {
+// enqueue waits until there is room.
+func (r *Receiver) enqueue(text []byte, from net.Addr) {
 	host, _, _ := net.SplitHostPort(from.String())
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for r.bytes > waitingBytesMax && !r.closed {
+	for r.queuedBytes > maxQueuedBytes && !r.closed {
 		r.changed.Wait()
 	}
-	r.waiting = append(r.waiting, Message{text, host})
-	r.bytes += len(text) + overhead
+	r.queue = append(r.queue, Message{text, host})
+	r.queuedBytes += len(text) + messageOverheadBytes
 	r.changed.Broadcast()
 }
 
-// write keeps what waits, all of it at once.
-func (r *Receiver) write() {
-	defer close(r.kept)
+// writeLoop keeps what waits, all of it at once.
+func (r *Receiver) writeLoop() {
+	defer close(r.writerDone)
 	for {
 		r.mu.Lock()
-		for len(r.waiting) == 0 && r.ended.Err() == nil {
+		for len(r.queue) == 0 && r.ctx.Err() == nil {
 			r.changed.Wait()
 		}
-		batch := r.waiting
-		r.waiting, r.bytes = nil, 0
+		batch := r.queue
+		r.queue, r.queuedBytes = nil, 0
 		r.changed.Broadcast()
 		r.mu.Unlock()
 		if len(batch) == 0 {
 			return
 		}
-		for told := false; ; told = true {
-			err := r.keep(batch)
+		for warned := false; ; warned = true {
+			err := r.storeMessages(batch)
 			if err == nil {
 				break
 			}
-			if !told {
+			if !warned {
 				r.logger.Warn("syslog: cannot store messages; retrying", "messages", len(batch), "error", err)
 			}
-			if r.ended.Err() != nil {
+			if r.ctx.Err() != nil {
 				r.logger.Error("syslog: messages lost", "messages", len(batch), "error", err)
 				break
 			}
-			wait.Sleep(r.ended, againAfter)
+			wait.Sleep(r.ctx, retryDelay)
 		}
 	}
 }

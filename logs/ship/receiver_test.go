@@ -16,8 +16,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-func TestFrame(t *testing.T) {
-	long := strings.Repeat("x", messageBytesMax)
+func TestReadFrame(t *testing.T) {
+	long := strings.Repeat("x", maxMessageBytes)
 	for stream, want := range map[string][]string{
 		"<13>a\x00<13>b\x00":                    {"<13>a\x00", "<13>b\x00"},
 		"<13>a\n<13>b\r\n":                      {"<13>a\n", "<13>b\r\n"},
@@ -31,11 +31,11 @@ func TestFrame(t *testing.T) {
 	} {
 		var got []string
 		for in := bufio.NewReader(iotest.HalfReader(strings.NewReader(stream))); ; {
-			text, err := frame(in)
+			text, err := readFrame(in)
 			if len(text) > 0 {
 				got = append(got, string(text))
 			}
-			if err == errMessageLong {
+			if err == errMessageTooLong {
 				got = append(got, "!")
 			} else if err != nil {
 				break
@@ -47,12 +47,12 @@ func TestFrame(t *testing.T) {
 	}
 }
 
-// TestReceive: messages are kept whichever way they come, and those that were received when it closes, too.
-func TestReceive(t *testing.T) {
-	kept := make(chan Message)
+// TestReceiverAcceptsTCPAndUDP: messages are kept whichever way they come, and those that were received when it closes, too.
+func TestReceiverAcceptsTCPAndUDP(t *testing.T) {
+	stored := make(chan Message)
 	r, err := ListenSyslog("127.0.0.1:0", func(batch []Message) error {
 		for _, m := range batch {
-			kept <- m
+			stored <- m
 		}
 		return nil
 	}, slog.New(slog.DiscardHandler))
@@ -65,7 +65,7 @@ func TestReceive(t *testing.T) {
 			if _, err := io.WriteString(c, text); err != nil {
 				t.Fatal(err)
 			}
-			if m := <-kept; string(m.Text) != text || m.From != "127.0.0.1" {
+			if m := <-stored; string(m.Text) != text || m.From != "127.0.0.1" {
 				t.Errorf("%s: %+v, want %q", network, m, text)
 			}
 		}
@@ -76,32 +76,32 @@ func TestReceive(t *testing.T) {
 	testcheck.NoError(t, r.Close())
 }
 
-// TestWait: what cannot be kept is kept later, and readers wait meanwhile.
-func TestWait(t *testing.T) {
+// TestReceiverRetriesAndBlocksReaders: what cannot be kept is kept later, and readers wait meanwhile.
+func TestReceiverRetriesAndBlocksReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var kept, tries, read atomic.Int64
+		var stored, attempts, enqueued atomic.Int64
 		r := newReceiver(func(batch []Message) error {
-			if tries.Add(1) < 4 {
+			if attempts.Add(1) < 4 {
 				return errors.New("no room")
 			}
-			kept.Add(int64(len(batch)))
+			stored.Add(int64(len(batch)))
 			return nil
 		}, slog.New(slog.DiscardHandler))
-		go r.write()
-		const messages = 5 * waitingBytesMax / messageBytesMax
-		text := make([]byte, messageBytesMax)
+		go r.writeLoop()
+		const messages = 5 * maxQueuedBytes / maxMessageBytes
+		text := make([]byte, maxMessageBytes)
 		r.readers.Go(func() {
 			for range messages {
-				r.add(text, &net.UDPAddr{})
-				read.Add(1)
+				r.enqueue(text, &net.UDPAddr{})
+				enqueued.Add(1)
 			}
 		})
-		if synctest.Wait(); read.Load() == messages || tries.Load() != 1 {
-			t.Errorf("%d of %d messages are read after %d tries", read.Load(), messages, tries.Load())
+		if synctest.Wait(); enqueued.Load() == messages || attempts.Load() != 1 {
+			t.Errorf("%d of %d messages are read after %d tries", enqueued.Load(), messages, attempts.Load())
 		}
 		r.readers.Wait()
-		if r.drain(); kept.Load() != messages {
-			t.Errorf("%d of %d messages are kept", kept.Load(), messages)
+		if r.drain(); stored.Load() != messages {
+			t.Errorf("%d of %d messages are kept", stored.Load(), messages)
 		}
 	})
 }

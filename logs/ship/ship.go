@@ -77,9 +77,9 @@ type Store interface {
 // Routes returns the ingestion handlers, and those for the requests that shippers make at startup.
 // A sender needs a token with the scope logs:write, or one of keys. searches holds Elasticsearch's
 // search routes, such as "POST /_search", which are then also served under an index name.
-func Routes(to Store, keys Keys, searches map[string]serve.Handler) map[string]serve.Handler {
-	h := &handlers{store: to, keys: keys, now: time.Now}
-	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved, check: to.Check} }
+func Routes(dest Store, keys Keys, searches map[string]serve.Handler) map[string]serve.Handler {
+	h := &handlers{store: dest, keys: keys, now: time.Now}
+	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved, check: dest.Check} }
 	bulk := h.newHandler(h.bulk, writeBulkFailure)
 	document := h.newHandler(h.singleDocument, writeBulkFailure)
 	routes := elasticRoutes(bulk, document, searches)
@@ -127,7 +127,7 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 	if err := h.authorize(w, r); err != nil {
 		return err
 	}
-	if err := b.read(r); err != nil {
+	if err := b.readBody(r); err != nil {
 		return err
 	}
 	b.now = h.now().UnixNano()
@@ -141,20 +141,20 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 // storeBatch stores the batch durably. If the request has no idempotency key, it uses bodyKey,
 // which is a hash of the body or "".
 func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.Appended, error) {
-	given, err := serve.IdempotencyKey(r)
+	requestKey, err := serve.IdempotencyKey(r)
 	if err != nil {
 		return store.Appended{}, err
 	}
-	if given != "" && b.body.Len() == 0 {
+	if requestKey != "" && b.body.Len() == 0 {
 		// With an empty body, a client checks whether a key was used. The store skips an old entry,
 		// and does not remember its key.
-		return h.store.Append(r.Context(), given, []store.Entry{{Old: true}})
+		return h.store.Append(r.Context(), requestKey, []store.Entry{{Old: true}})
 	}
 	if b.err != nil || len(b.entries) == 0 {
 		return store.Appended{}, b.err
 	}
-	appended, err := h.store.Append(r.Context(), cmp.Or(given, bodyKey), b.entries)
-	if given == "" && errors.Is(err, store.ErrKeyReused) {
+	appended, err := h.store.Append(r.Context(), cmp.Or(requestKey, bodyKey), b.entries)
+	if requestKey == "" && errors.Is(err, store.ErrKeyReused) {
 		// The body is the same, so this is a retry, although an earlier version built other records.
 		return store.Appended{Replayed: true}, nil
 	}

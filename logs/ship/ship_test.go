@@ -30,22 +30,22 @@ import (
 	"dongne/logs/store"
 )
 
-// memory is a Store in memory.
-type memory struct {
+// memoryStore is a Store in memory.
+type memoryStore struct {
 	mu    sync.Mutex
 	lines [][]byte        // guarded by mu
 	seen  map[string]bool // IDs and keys; guarded by mu
 	err   error           // what Append answers; guarded by mu
 }
 
-func (m *memory) Check([]byte, []line.Cell) error { return nil }
+func (m *memoryStore) Check([]byte, []line.Cell) error { return nil }
 
-func (m *memory) Append(_ context.Context, key string, entries []store.Entry) (store.Appended, error) {
+func (m *memoryStore) Append(_ context.Context, key string, entries []store.Entry) (store.Appended, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	answer := store.Appended{Replayed: key != "" && m.seen["key:"+key]}
-	if m.err != nil || answer.Replayed {
-		return answer, m.err
+	response := store.Appended{Replayed: key != "" && m.seen["key:"+key]}
+	if m.err != nil || response.Replayed {
+		return response, m.err
 	}
 	if m.seen == nil {
 		m.seen = map[string]bool{}
@@ -56,25 +56,25 @@ func (m *memory) Append(_ context.Context, key string, entries []store.Entry) (s
 			panic(fmt.Sprintf("%.100q: %v", e.Line, err))
 		}
 		seen := e.ID != "" && m.seen[e.ID]
-		answer.Seen = append(answer.Seen, seen)
+		response.Seen = append(response.Seen, seen)
 		if !seen {
 			m.lines = append(m.lines, bytes.Clone(e.Line))
 		}
 		m.seen[e.ID] = true
 	}
-	return answer, nil
+	return response, nil
 }
 
 // takeRecords returns the records that were appended since the last call.
-func (m *memory) takeRecords() (records [][]byte) {
+func (m *memoryStore) takeRecords() (records [][]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	records, m.lines = m.lines, nil
 	return records
 }
 
-// take is like takeRecords, but returns the records as users see them.
-func (m *memory) take() (lines []string) {
+// takeLines is like takeRecords, but returns the records as users see them.
+func (m *memoryStore) takeLines() (lines []string) {
 	for _, raw := range m.takeRecords() {
 		lines = append(lines, string(record.Unmarked(raw)))
 	}
@@ -82,35 +82,35 @@ func (m *memory) take() (lines []string) {
 }
 
 // wantLines fails the test unless exactly these lines were appended since the last call.
-func (m *memory) wantLines(t testing.TB, want ...string) {
+func (m *memoryStore) wantLines(t testing.TB, want ...string) {
 	t.Helper()
-	if diff := cmp.Diff(want, m.take()); diff != "" {
+	if diff := cmp.Diff(want, m.takeLines()); diff != "" {
 		t.Errorf("lines (-want +got):\n%.2000s", diff)
 	}
 }
 
 // newHandler serves the routes for a store, and writes its log to logged.
-func newHandler(t testing.TB, to Store, keys Keys, authURL string, logged io.Writer) http.Handler {
+func newHandler(t testing.TB, dest Store, keys Keys, authURL string, logged io.Writer) http.Handler {
 	t.Helper()
 	getenv := serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] })
-	handler, err := serve.New(t.Context(), getenv, logged, serve.Service{Name: "logs", Routes: Routes(to, keys, nil)})
+	handler, err := serve.New(t.Context(), getenv, logged, serve.Service{Name: "logs", Routes: Routes(dest, keys, nil)})
 	testcheck.NoError(t, err)
 	return handler
 }
 
-func service(t testing.TB) (servetest.Client, *memory) {
-	m := &memory{}
+func newTestService(t testing.TB) (servetest.Client, *memoryStore) {
+	m := &memoryStore{}
 	return servetest.Serve(t, newHandler(t, m, Keys{}, "", io.Discard)), m
 }
 
-var protobuf = []string{"Content-Type", "application/x-protobuf"}
+var protobufHeader = []string{"Content-Type", "application/x-protobuf"}
 
 func TestIngest(t *testing.T) {
-	c, m := service(t)
+	c, m := newTestService(t)
 	for _, test := range []struct {
 		name, body string
 		lines      []string
-		answer     string
+		response   string
 	}{
 		{"lines", "{\"a\":1}\r\n\n  {\"a\": 2}\t\n{\"a\":3}", []string{`{"a":1}`, `{"a": 2}`, `{"a":3}`}, `{"accepted":3,"duplicates":0,"rejected":[],"rejected_total":0}`},
 		{"texts between objects", "{\"a\":1}\nhello\n{\"a\":\n{\"a\":4} {\"a\":5} or so\n{\"a\":6}\n", []string{`{"a":1}`, `{"msg":"hello"}`, `{"msg":"{\"a\":"}`, `{"msg":"{\"a\":4} {\"a\":5} or so"}`, `{"a":6}`},
@@ -142,22 +142,22 @@ func TestIngest(t *testing.T) {
 		{"carriage returns alone", "one\rtwo\r{}\r", []string{`{"msg":"one"}`, `{"msg":"two"}`, `{}`}, ""},
 	} {
 		c.Post("/ingest", test.body, "Content-Type", "application/x-www-form-urlencoded").
-			Want(200).WantText(test.answer)
+			Want(200).WantText(test.response)
 		m.wantLines(t, test.lines...)
 	}
 	c.Post("/ingest", strings.Repeat("x", line.BytesMax+1)).Want(400).
 		WantText("all lines (1) were rejected; the first error is: byte 1048577: a line may have at most")
 }
 
-// TestOddLines: what the package comment says of them.
-func TestOddLines(t *testing.T) {
-	c, m := service(t)
+// TestEdgeCaseLines: what the package comment says of them.
+func TestEdgeCaseLines(t *testing.T) {
+	c, m := newTestService(t)
 	var object strings.Builder
 	for i := range 10_000 {
 		fmt.Fprintf(&object, `"f%d":%d,`, i, i)
 	}
 	fields := "{" + object.String() + `"end":1}`
-	for _, test := range []struct{ name, raw, kept, reason string }{
+	for _, test := range []struct{ name, raw, stored, reason string }{
 		{"invalid UTF-8", "{\"a\":\"x\xff\xfey\xe2\x82\"}", `{"a":"x\\xff\\xfey\\xe2\\x82"}`, ""},
 		{"lone surrogate", `{"a":"\ud800"}`, `{"a":"\ud800"}`, ""},
 		{"escaped NUL", `{"a":"\u0000"}`, `{"a":"\u0000"}`, ""},
@@ -172,55 +172,55 @@ func TestOddLines(t *testing.T) {
 		{"before 1970, nanoseconds", `{"time":"1931-05-04T01:02:03.123456789Z"}`, `{"time":"1931-05-04T01:02:03.123456789Z"}`, ""},
 	} {
 		c.Post("/ingest", "{\"first\":1}\n"+test.raw+"\n{\"a\":[\"another type\"]}\n").Want(200).WantText(test.reason)
-		want := []string{`{"first":1}`, test.kept, `{"a":["another type"]}`}
-		if test.kept == "" {
+		want := []string{`{"first":1}`, test.stored, `{"a":["another type"]}`}
+		if test.stored == "" {
 			want = slices.Delete(want, 1, 2)
 		}
 		m.wantLines(t, want...)
 	}
 }
 
-func squeezed(t testing.TB, text string, with func(io.Writer) io.WriteCloser) string {
+func compress(t testing.TB, text string, newWriter func(io.Writer) io.WriteCloser) string {
 	t.Helper()
 	var out bytes.Buffer
-	w := with(&out)
+	w := newWriter(&out)
 	_, err := io.WriteString(w, text)
 	testcheck.NoError(t, errors.Join(err, w.Close()))
 	return out.String()
 }
 
-func gzipped(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }
+func newGzipWriter(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }
 
-func TestEncodings(t *testing.T) {
-	c, m := service(t)
+func TestContentEncodings(t *testing.T) {
+	c, m := newTestService(t)
 	const text = `{"a":1}`
-	raw := func(w io.Writer) io.WriteCloser { f, _ := flate.NewWriter(w, 6); return f }
-	zipped := squeezed(t, text, gzipped)
+	newFlateWriter := func(w io.Writer) io.WriteCloser { f, _ := flate.NewWriter(w, 6); return f }
+	zipped := compress(t, text, newGzipWriter)
 	for _, test := range []struct {
 		name, encoding, body string
 		status               int
 	}{
 		{"gzip", "gzip", zipped, 200},
-		{"gzip in parts", "GZIP", zipped + squeezed(t, "\n", gzipped), 200},
-		{"zlib", "deflate", squeezed(t, text, func(w io.Writer) io.WriteCloser { return zlib.NewWriter(w) }), 200},
-		{"deflate", "deflate", squeezed(t, text, raw), 200},
+		{"gzip in parts", "GZIP", zipped + compress(t, "\n", newGzipWriter), 200},
+		{"zlib", "deflate", compress(t, text, func(w io.Writer) io.WriteCloser { return zlib.NewWriter(w) }), 200},
+		{"deflate", "deflate", compress(t, text, newFlateWriter), 200},
 		{"unknown", "zstd", text, 415},
 		{"no gzip", "gzip", text, 400},
 		{"half of it", "gzip", zipped[:len(zipped)/2], 400},
 		{"another checksum", "gzip", zipped[:len(zipped)-6] + "xxxxxx", 400},
 	} {
 		reply := c.Post("/ingest", test.body, "Content-Encoding", test.encoding)
-		lines := m.take()
+		lines := m.takeLines()
 		if reply.Status != test.status || reply.Status == 200 && !slices.Equal(lines, []string{text}) {
 			t.Errorf("%s: %v, %d lines", test.name, reply, len(lines))
 		}
 	}
 }
 
-// TestRoom: all bodies together have a limit, and each gives back what it took.
-func TestRoom(t *testing.T) {
+// TestTotalMemoryIsLimitedAndReleased: all bodies together have a limit, and each gives back what it took.
+func TestTotalMemoryIsLimitedAndReleased(t *testing.T) {
 	h := &handlers{}
-	h.batches.New = func() any { return &batch{check: nowhere{}.Check, totalReserved: &h.totalReserved} }
+	h.batches.New = func() any { return &batch{check: discardStore{}.Check, totalReserved: &h.totalReserved} }
 	var all []*batch
 	for range maxTotalBytes / maxBodyBytes {
 		b := h.batches.New().(*batch)
@@ -239,13 +239,13 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-// TestRoomOfJSON: values that are read as a whole take far more room than their text, which is given back, too.
-func TestRoomOfJSON(t *testing.T) {
+// TestDecodedJSONMemoryIsLimitedAndReleased: values that are read as a whole take far more room than their text, which is given back, too.
+func TestDecodedJSONMemoryIsLimitedAndReleased(t *testing.T) {
 	h := &handlers{}
 	text := []byte("[" + strings.Repeat("0,", maxJSONValues-1) + "0]")
 	var all []*batch
 	read := func() error {
-		b := &batch{check: nowhere{}.Check, totalReserved: &h.totalReserved}
+		b := &batch{check: discardStore{}.Check, totalReserved: &h.totalReserved}
 		all = append(all, b)
 		err := b.reserve(len(text), maxBodyBytes)
 		if err == nil {
@@ -264,22 +264,22 @@ func TestRoomOfJSON(t *testing.T) {
 	}
 }
 
-func TestAgain(t *testing.T) {
-	c, m := service(t)
+func TestRetryWithIdempotencyKeyIsNotStored(t *testing.T) {
+	c, m := newTestService(t)
 	c = c.With("Idempotency-Key", "k")
 	c.Post("/ingest", "{}\n{}").WantText(`{"accepted":2,"duplicates":0`).WantHeader("Idempotency-Replayed", "")
 	c.Post("/ingest", "{}\n{}").WantText(`{"accepted":2,"duplicates":2`).WantHeader("Idempotency-Replayed", "true")
 	m.wantLines(t, "{}", "{}")
 }
 
-func TestKeys(t *testing.T) {
+func TestIngestKeys(t *testing.T) {
 	if _, err := ParseKeys("0123456789abcdef,short"); err == nil || strings.Contains(err.Error(), "short") || !strings.Contains(err.Error(), "key 2") {
 		t.Errorf("a short key: %v", err)
 	}
 	keys, err := ParseKeys("0123456789abcdef, another-secret-key,")
 	testcheck.NoError(t, err)
 	auth := servetest.NewAuth(t)
-	c := servetest.Serve(t, newHandler(t, &memory{}, keys, auth.URL, io.Discard))
+	c := servetest.Serve(t, newHandler(t, &memoryStore{}, keys, auth.URL, io.Discard))
 	c.AwaitReady()
 	for authorization, want := range map[string]int{
 		"Bearer 0123456789abcdef": 200, "ApiKey another-secret-key": 200, "bearer another-secret-key": 200,
@@ -298,11 +298,11 @@ func FuzzIngest(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		b := &batch{check: nowhere{}.Check, totalReserved: new(atomic.Int64), reader: new(format.Reader)}
+		b := &batch{check: discardStore{}.Check, totalReserved: new(atomic.Int64), reader: new(format.Reader)}
 		if table := b.reader.Table(body, 0); table != nil {
 			b.addTable(slices.Clone(body), table)
 		} else {
-			b.parse(slices.Clone(body))
+			b.addEvents(slices.Clone(body))
 		}
 		if b.lines != len(b.entries)+b.rejected {
 			t.Errorf("%d lines, %d kept, %d rejected", b.lines, len(b.entries), b.rejected)
@@ -312,7 +312,7 @@ func FuzzIngest(f *testing.F) {
 				t.Errorf("kept %q", e.Line)
 			}
 		}
-		if object := bytes.TrimSpace(body); b.object(object) && !bytes.Contains(object, []byte("\n")) && b.rejected > 0 {
+		if object := bytes.TrimSpace(body); b.isObject(object) && !bytes.Contains(object, []byte("\n")) && b.rejected > 0 {
 			t.Errorf("rejects %q", body)
 		}
 	})

@@ -14,11 +14,11 @@ import (
 
 // Syslog returns a function that stores syslog messages as lines. Syslog has no responses, so it
 // logs a warning about messages that are rejected or are not UTF-8.
-func Syslog(to Store, logger *slog.Logger) Keep {
+func Syslog(dest Store, logger *slog.Logger) StoreFunc {
 	totalReserved := new(atomic.Int64)
 	return func(messages []Message) error {
 		b := &batch{
-			totalReserved: totalReserved, check: to.Check,
+			totalReserved: totalReserved, check: dest.Check,
 			reader: new(format.Reader), now: time.Now().UnixNano(),
 		}
 		defer func() { totalReserved.Add(-int64(b.reservedBytes)) }()
@@ -39,7 +39,7 @@ func Syslog(to Store, logger *slog.Logger) Keep {
 		if b.err != nil || len(b.entries) == 0 {
 			return b.err
 		}
-		_, err := to.Append(context.Background(), "", b.entries)
+		_, err := dest.Append(context.Background(), "", b.entries)
 		return err
 	}
 }
@@ -52,8 +52,8 @@ func (b *batch) syslogEvent(m Message) record.Event {
 	header, ns, text := format.Syslog(message, line.Clock{Zone: time.Local, Now: b.now})
 	text = bytes.ReplaceAll(text, []byte("#033["), []byte("\x1b[")) // a color code from rsyslog
 	event := record.Event{Time: ns, Text: text}
-	if own := line.LevelIn(text); format.Level(header) == line.DefaultSyslogLevel && own != "info" {
-		event.Level = own
+	if textLevel := line.LevelIn(text); format.Level(header) == line.DefaultSyslogLevel && textLevel != "info" {
+		event.Level = textLevel
 	}
 	hasHost := false
 	for _, f := range header {

@@ -13,8 +13,8 @@ import (
 
 // TestSystemdService sends the output of a service, which has the priority info, by every route.
 func TestSystemdService(t *testing.T) {
-	c, m := service(t)
-	quote := func(text string) string { return shipped{text: text}.quoted() }
+	c, m := newTestService(t)
+	quote := func(text string) string { return shippedLine{text: text}.quoted() }
 	escape := strings.NewReplacer("\x1b", "#033").Replace // as rsyslog does
 	routes := map[string]func(text string) (sent string){
 		"rsyslog": func(text string) string {
@@ -49,8 +49,8 @@ func TestSystemdService(t *testing.T) {
 			sent := wrap(test.text)
 			switch name {
 			case "syslog":
-				keep := Syslog(m, slog.New(slog.DiscardHandler))
-				testcheck.NoError(t, keep([]Message{{Text: []byte("<30>1 - - - - - - " + sent)}}))
+				storeMessages := Syslog(m, slog.New(slog.DiscardHandler))
+				testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<30>1 - - - - - - " + sent)}}))
 			case "journalctl":
 				c.Post("/ingest", sent).Want(200)
 			default:
@@ -80,9 +80,9 @@ func TestSystemdService(t *testing.T) {
 	}
 }
 
-// TestLevelOfEnvelopeStays checks the lines whose message must not override their level field.
-func TestLevelOfEnvelopeStays(t *testing.T) {
-	c, m := service(t)
+// TestMessageDoesNotOverrideExplicitLevel checks the lines whose message must not override their level field.
+func TestMessageDoesNotOverrideExplicitLevel(t *testing.T) {
+	c, m := newTestService(t)
 	for document, want := range map[string]string{
 		`{"level":"info","service":"shop","msg":"DEBUG mode is on"}`: "info",
 		`{"level":"error","message":"level=debug user=kim"}`:         "error",
@@ -98,8 +98,8 @@ func TestLevelOfEnvelopeStays(t *testing.T) {
 	}
 }
 
-func TestLeadingNULs(t *testing.T) {
-	c, m := service(t)
+func TestLeadingNULsAreSkipped(t *testing.T) {
+	c, m := newTestService(t)
 	c.Post("/ingest", "\x00\x00\x00"+`{"a":1}`).Want(200)
 	m.wantLines(t, `{"a":1}`)
 }

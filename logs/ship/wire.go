@@ -8,13 +8,13 @@ import (
 )
 
 var (
-	errWire   = errors.New("invalid protobuf data")
-	errSnappy = errors.New("invalid Snappy data")
+	errInvalidProtobuf = errors.New("invalid protobuf data")
+	errInvalidSnappy   = errors.New("invalid Snappy data")
 )
 
-// fields calls f for each field of a protobuf message, until f fails. It passes a length-delimited
+// forEachField calls f for each field of a protobuf message, until f fails. It passes a length-delimited
 // value as data, and any other value as number.
-func fields(message []byte, f func(field int, number uint64, data []byte) error) error {
+func forEachField(message []byte, f func(field int, number uint64, data []byte) error) error {
 	for r := wire.NewReader(message); r.Len() > 0; {
 		var number uint64
 		var data []byte
@@ -29,10 +29,10 @@ func fields(message []byte, f func(field int, number uint64, data []byte) error)
 		case 5:
 			number = uint64(r.Uint32())
 		default:
-			return errWire
+			return errInvalidProtobuf
 		}
 		if r.Err() != nil {
-			return errWire
+			return errInvalidProtobuf
 		}
 		if err := f(int(tag>>3), number, data); err != nil {
 			return err
@@ -41,29 +41,29 @@ func fields(message []byte, f func(field int, number uint64, data []byte) error)
 	return nil
 }
 
-func appendNumber(dst []byte, field int, number uint64) []byte {
+func appendVarintField(dst []byte, field int, number uint64) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(field)<<3), number)
 }
 
-func appendField(dst []byte, field int, data []byte) []byte {
+func appendBytesField(dst []byte, field int, data []byte) []byte {
 	return wire.AppendString(binary.AppendUvarint(dst, uint64(field)<<3|2), data)
 }
 
-// unsnap decompresses a Snappy block (github.com/google/snappy, format_description.txt). It first
+// decodeSnappy decompresses a Snappy block (github.com/google/snappy, format_description.txt). It first
 // calls reserve with the decompressed length, and fails if that fails.
-func unsnap(data []byte, reserve func(n int) error) ([]byte, error) {
+func decodeSnappy(data []byte, reserve func(n int) error) ([]byte, error) {
 	length, n := binary.Uvarint(data)
 	if n <= 0 || length > maxBodyBytes {
-		return nil, errSnappy
+		return nil, errInvalidSnappy
 	}
 	if err := reserve(int(length)); err != nil {
 		return nil, err
 	}
 	out := make([]byte, 0, length)
 	for data = data[n:]; len(data) > 0; {
-		size, offset, rest := snapElement(data)
+		size, offset, rest := parseSnappyElement(data)
 		if rest == nil || size > cap(out)-len(out) || offset > len(out) || offset == 0 && size > len(rest) {
-			return nil, errSnappy
+			return nil, errInvalidSnappy
 		}
 		if data = rest; offset == 0 {
 			out, data = append(out, rest[:size]...), rest[size:]
@@ -76,14 +76,14 @@ func unsnap(data []byte, reserve func(n int) error) ([]byte, error) {
 		}
 	}
 	if len(out) != int(length) {
-		return nil, errSnappy
+		return nil, errInvalidSnappy
 	}
 	return out, nil
 }
 
-// snapElement returns the size of the next element, and how far back its bytes are copied from. If
+// parseSnappyElement returns the size of the next element, and how far back its bytes are copied from. If
 // offset is 0, they are at the start of rest. If the element is invalid, rest is nil.
-func snapElement(data []byte) (size, offset int, rest []byte) {
+func parseSnappyElement(data []byte) (size, offset int, rest []byte) {
 	tag := data[0]
 	size, extra := int(tag>>2)+1, 0 // extra: bytes of a number after the tag
 	switch tag & 3 {

@@ -66,7 +66,7 @@ func elasticRoutes(bulk, document serve.Handler, searches map[string]serve.Handl
 // searched. The route's method is GET, since HEAD would conflict with routes such as GET /search.
 func indexExists(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
-		return Elastic(w, r)
+		return WriteElasticVersion(w, r)
 	}
 	return writeFixedElasticResponse(w, r)
 }
@@ -79,10 +79,10 @@ func createIndex(w http.ResponseWriter, r *http.Request, b *batch) error {
 		Mappings any `json:"mappings"`
 	}
 	if b.body.Len() > 0 && serve.Unmarshal(b.body.Bytes(), &definition) != nil {
-		return elasticError(w, http.StatusBadRequest, "parse_exception",
+		return writeElasticError(w, http.StatusBadRequest, "parse_exception",
 			"want a JSON object with only settings and mappings; to send lines, use POST /ingest")
 	}
-	return elasticJSON(w, r, http.StatusOK, []byte(`{"acknowledged":true,"shards_acknowledged":true}`))
+	return writeElasticJSON(w, r, http.StatusOK, []byte(`{"acknowledged":true,"shards_acknowledged":true}`))
 }
 
 // writeFixedElasticResponse sends the fixed response for the first segment of the path that has one.
@@ -93,24 +93,24 @@ func writeFixedElasticResponse(w http.ResponseWriter, r *http.Request) error {
 			response = `{"acknowledged":true}` // as if it had been set up
 		}
 		if ok {
-			return elasticJSON(w, r, http.StatusOK, []byte(response))
+			return writeElasticJSON(w, r, http.StatusOK, []byte(response))
 		}
 	}
 	return serve.Problem(http.StatusNotFound, "not-found", "no route matches this path")
 }
 
-// Elastic responds to GET / and HEAD / with Elasticsearch's version information.
-func Elastic(w http.ResponseWriter, r *http.Request) error {
-	return elasticJSON(w, r, http.StatusOK, []byte(elasticVersion))
+// WriteElasticVersion responds to GET / and HEAD / with Elasticsearch's version information.
+func WriteElasticVersion(w http.ResponseWriter, r *http.Request) error {
+	return writeElasticJSON(w, r, http.StatusOK, []byte(elasticVersion))
 }
 
-// IsElastic reports whether GET / may be from an Elasticsearch client. Only browsers request HTML.
-func IsElastic(r *http.Request) bool {
+// MayBeElasticClient reports whether GET / may be from an Elasticsearch client. Only browsers request HTML.
+func MayBeElasticClient(r *http.Request) bool {
 	return !strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 
-// ElasticMedia returns the media type that an Elasticsearch client requests. Some accept no other.
-func ElasticMedia(r *http.Request) string {
+// ElasticMediaType returns the media type that an Elasticsearch client requests. Some accept no other.
+func ElasticMediaType(r *http.Request) string {
 	accept := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
 	for _, version := range []string{"8", "9"} {
 		media := "application/vnd.elasticsearch+json;compatible-with=" + version
@@ -121,8 +121,8 @@ func ElasticMedia(r *http.Request) string {
 	return "application/json"
 }
 
-func elasticJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) error {
-	return writeElastic(w, status, ElasticMedia(r), body)
+func writeElasticJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) error {
+	return writeElastic(w, status, ElasticMediaType(r), body)
 }
 
 // writeElastic names the product in the response, because Elastic's clients accept no other.
@@ -131,7 +131,7 @@ func writeElastic(w http.ResponseWriter, status int, media string, body []byte) 
 	return writeBody(w, status, media, body)
 }
 
-func elasticError(w http.ResponseWriter, status int, kind, reason string) error {
+func writeElasticError(w http.ResponseWriter, status int, kind, reason string) error {
 	body := record.AppendString([]byte(`{"error":{"type":`), kind)
 	body = record.AppendString(append(body, `,"reason":`...), reason)
 	return writeElastic(w, status, "application/json", fmt.Appendf(body, `},"status":%d}`, status))
