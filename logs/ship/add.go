@@ -12,8 +12,8 @@ import (
 	"dongne/logs/store"
 )
 
-// The methods in this file turn the lines of every route into records. They return the reason if a
-// line is rejected. id is the line's ID for deduplication, or "" if it has none.
+// The methods in this file turn the lines of every route into records. If a line is rejected, they
+// return the reason. id is the line's ID for deduplication, or "" if it has none.
 
 // add counts and adds a JSON object that has no envelope. The batch may refer to raw.
 func (b *batch) add(raw []byte, id string) error {
@@ -47,7 +47,7 @@ func (b *batch) addObject(raw []byte, id string) error {
 // addRecord counts and adds a line of any format, with its envelope. The text may have any encoding.
 func (b *batch) addRecord(event record.Event, id string) error {
 	if len(event.Text) > line.BytesMax {
-		return b.add(event.Text, id) // which reports the limit
+		return b.add(event.Text, id) // add rejects it with an error that states the limit
 	}
 	event.Text = b.toUTF8(event.Text)
 	b.countLine()
@@ -58,7 +58,7 @@ func (b *batch) addRecord(event record.Event, id string) error {
 // error if the entire request has failed.
 type eventFunc func(record.Event, error) error
 
-// eventAdder returns a function that adds events to the batch, and notes their timestamps in t.
+// eventAdder returns a function that adds events to the batch, and records their timestamps in t.
 func (b *batch) eventAdder(t *timeRange) eventFunc {
 	number := 0
 	return func(event record.Event, err error) error {
@@ -121,8 +121,8 @@ func (b *batch) toUTF8(text []byte) []byte {
 	return appendEscaped(nil, text, `\x`, false)
 }
 
-// appendEntry adds a record whose scalars are in b.cells. A record that the store rejects is
-// added too, but marked, so that a retry of the batch has the same checksum.
+// appendEntry adds a record whose scalars are in b.cells. If b.check rejects the record, it is
+// still added, but marked as Old, so that a retry of the batch has the same checksum.
 func (b *batch) appendEntry(raw []byte, id string) error {
 	b.reserveRecords()
 	err := b.check(raw, b.cells)

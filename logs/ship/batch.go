@@ -25,10 +25,11 @@ const (
 	maxBatchBytes     = 80 << 20  // for a body plus the records that are built from it
 	maxTotalBytes     = 160 << 20 // for all batches in progress
 	maxLines          = 1 << 19   // per batch
-	maxReportedErrors = 100       // rejected lines whose reason is reported
-	maxJSONValues     = 1 << 20   // values in a JSON body that is decoded in one piece
-	bytesPerJSONValue = 80        // reserved per value; one can use 300, so the largest bodies run singly
-	maxReusedBytes    = 4 << 20   // for a buffer that is reused
+	maxReportedErrors = 100       // the number of rejected lines whose reason is reported
+	maxJSONValues     = 1 << 20   // for a JSON body that is decoded in one piece
+	// Memory reserved per value; one may use 300, so only one of the largest bodies fits at a time.
+	bytesPerJSONValue = 80
+	maxReusedBytes    = 4 << 20 // for a buffer that is reused
 	maxReusedEntries  = 1 << 16
 )
 
@@ -36,13 +37,13 @@ const (
 type batch struct {
 	body    bytes.Buffer // decompressed
 	entries []store.Entry
-	skipped int   // entries that check rejected
+	skipped int   // the number of entries that check rejected
 	lines   int   // lines found, including rejected ones
 	err     error // fails the entire batch
 
 	rejected        int
 	lineErrors      []lineError // the first maxReportedErrors rejected lines
-	encodingWarning *lineError  // the first line with escaped bytes, or else the first in CP949
+	encodingWarning *lineError  // the first line with escaped bytes, or else the first line in CP949
 	decoded         bool        // decodeBody has handled the encoding of all lines
 
 	reader *format.Reader // parses text lines
@@ -138,7 +139,8 @@ func (b *batch) readBody(r *http.Request) error {
 func newDeflateReader(body io.Reader) (io.Reader, error) {
 	peeked := bufio.NewReader(body)
 	head, _ := peeked.Peek(2)
-	if len(head) == 2 && head[0]&15 == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 { // RFC 1950, 2.2
+	// A zlib header has the compression method 8 and is a multiple of 31 (RFC 1950, section 2.2).
+	if len(head) == 2 && head[0]&15 == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 {
 		return zlib.NewReader(peeked)
 	}
 	return flate.NewReader(peeked), nil
@@ -209,7 +211,7 @@ func (t *timeRange) add(ns int64) {
 	t.min, t.max = min(t.min, ns), max(t.max, ns)
 }
 
-// idempotencyKey returns an idempotency key that is derived from the body. It returns "" if a different batch
+// idempotencyKey returns a key that is derived from the body. It returns "" if a different batch
 // could have the same body, because all lines have the same timestamp or a line has none.
 func (t *timeRange) idempotencyKey(b *batch) string {
 	if t.min == t.max || t.min == 0 {

@@ -13,7 +13,7 @@ import (
 	"dongne/logs/store"
 )
 
-// discardStore is a store that keeps nothing.
+// discardStore is a Store that discards all lines.
 type discardStore struct{}
 
 func (discardStore) Check([]byte, []line.Cell) error { return nil }

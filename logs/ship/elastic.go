@@ -101,11 +101,12 @@ var elasticErrorTypes = map[int]string{
 	http.StatusTooManyRequests: "es_rejected_execution_exception",
 }
 
-// addBulkItems adds the documents of a bulk request, and returns an item for each action. Only
-// rejected items have a status yet.
+// addBulkItems adds the documents of a bulk request, and returns an item for each action. It sets
+// the status of rejected items only.
 func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem) {
 	var a bulkAction
-	var parsed []byte // the line that a was parsed from; actions without an _id repeat
+	// The line that a was parsed from; consecutive actions without an _id are often identical.
+	var parsed []byte
 	var metadata []record.Field
 	for b.err == nil {
 		var actionLine, document []byte
@@ -245,7 +246,7 @@ func (b *batch) addDocument(document []byte, metadata []record.Field, id string)
 		return err
 	}
 	replaceWithSpaces(document, '\n')
-	replaceWithSpaces(document, '\t') // or else _source would also have the field _text
+	replaceWithSpaces(document, '\t') // otherwise _source would also have the field _text
 	event := record.Event{Text: document, Cells: b.cells, Metadata: metadata, IsDocument: true}
 	return b.buildRecord(event, id)
 }

@@ -9,8 +9,9 @@ import (
 	"dongne/logs/record"
 )
 
-// Before they send anything, Elasticsearch shippers check the version, the license, and the templates
-// and policies that they would set up. These have no meaning here, so every name is reported to exist.
+// Before they send any lines, Elasticsearch shippers check the version, the license, and the
+// templates and policies that they would set up. These have no meaning here, so the service reports
+// that each of them exists.
 const (
 	elasticVersion = `{"name":"dongne","cluster_name":"dongne","cluster_uuid":"dongne",` +
 		`"version":{"number":"8.19.0","build_flavor":"default",` +
@@ -63,7 +64,7 @@ func elasticRoutes(bulk, document serve.Handler, searches map[string]serve.Handl
 }
 
 // indexExists handles HEAD /{index}. Every index exists, because any name can be written to and
-// searched. The route's method is GET, since HEAD would conflict with routes such as GET /search.
+// searched. The route's method is GET, because HEAD would conflict with routes such as GET /search.
 func indexExists(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return WriteElasticVersion(w, r)
@@ -109,7 +110,8 @@ func MayBeElasticClient(r *http.Request) bool {
 	return !strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 
-// ElasticMediaType returns the media type that an Elasticsearch client requests. Some accept no other.
+// ElasticMediaType returns the media type that an Elasticsearch client requests. Some clients
+// reject a response of any other type.
 func ElasticMediaType(r *http.Request) string {
 	accept := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
 	for _, version := range []string{"8", "9"} {
@@ -125,7 +127,8 @@ func writeElasticJSON(w http.ResponseWriter, r *http.Request, status int, body [
 	return writeElastic(w, status, ElasticMediaType(r), body)
 }
 
-// writeElastic names the product in the response, because Elastic's clients accept no other.
+// writeElastic writes a response with the header X-Elastic-Product, which Elastic's clients
+// require.
 func writeElastic(w http.ResponseWriter, status int, media string, body []byte) error {
 	w.Header().Set("X-Elastic-Product", "Elasticsearch")
 	return writeBody(w, status, media, body)

@@ -64,6 +64,7 @@ what
 	} {
 		reply := c.Post(test.path, test.body, "Content-Type", "application/x-ndjson").Want(200)
 		reply.Body = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(reply.Body, "{")
+		// In the table, R" abbreviates the status and error type of a rejected item.
 		want := strings.ReplaceAll(test.response, `R"`, `"status":400,"error":{"type":"document_parsing_exception","reason":"`)
 		reply.WantBody(want).WantHeader("X-Elastic-Product", "Elasticsearch")
 		m.wantLines(t, test.lines...)
@@ -71,7 +72,8 @@ what
 	c.Post("/_bulk", "\n").Want(400).WantText(`{"error":{"type":"parse_exception",`)
 }
 
-// TestSingleDocumentRoutes: a document alone is kept as in a bulk request.
+// TestSingleDocumentRoutes checks that a single document is stored in the same way as in a bulk
+// request.
 func TestSingleDocumentRoutes(t *testing.T) {
 	c, m := newTestService(t)
 	for _, test := range []struct {
@@ -92,7 +94,7 @@ func TestSingleDocumentRoutes(t *testing.T) {
 	m.wantLines(t, `{   "a": 1 ,"_index":"app"}`, `{"a":2,"_index":"app"}`)
 }
 
-// TestBulkBackpressure: each kind of shipper is told to come again so that it does.
+// TestBulkBackpressure checks that each kind of shipper gets the response that makes it retry.
 func TestBulkBackpressure(t *testing.T) {
 	c, m := newTestService(t)
 	const body = "{\"create\":{}}\n{\"a\":1}\n"

@@ -12,8 +12,8 @@ import (
 	"dongne/internal/charset"
 )
 
-// A line is never rejected for its encoding. These warnings go into the response where the protocol
-// has room for them, and into the service's log.
+// A line is never rejected for its encoding. These warnings go into the service's log, and into the
+// response if the protocol supports that.
 const (
 	encodingAdvice = `declare the encoding, for example with -encoding windows-1252 (over HTTP, with ` +
 		`charset=windows-1252 in Content-Type), or convert the text: iconv -f ENCODING -t UTF-8`
@@ -22,8 +22,9 @@ const (
 	warningEscaped = `bytes that could not be decoded were stored as \xNN; ` + encodingAdvice
 )
 
-// decodeBody returns a text body with as many lines as possible converted to UTF-8, where separator
-// ends a line. The remaining invalid bytes are escaped later, in the way that their line needs.
+// decodeBody returns a text body with as many lines as possible converted to UTF-8. Lines end with
+// separator. The remaining invalid bytes are escaped later, because the escape depends on whether
+// the line is JSON.
 func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	b.decoded = true
 	body := b.body.Bytes()
@@ -31,10 +32,11 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	declared := charset.Label(media["charset"])
 	original := bufio.NewReader(bytes.NewReader(body))
 	if text := charset.ConvertUTF16(original, declared); text != original {
-		if err := b.reserve(len(body)/2*3, maxBatchBytes); err != nil { // no unit takes more than three bytes
+		// A UTF-16 code unit needs at most 3 bytes.
+		if err := b.reserve(len(body)/2*3, maxBatchBytes); err != nil {
 			return nil, err
 		}
-		body, _ = io.ReadAll(text) // it is in memory
+		body, _ = io.ReadAll(text) // reading from memory cannot fail
 		declared = charset.Encoding{}
 	}
 	if !declared.IsDeclared() && utf8.Valid(body) {
@@ -52,8 +54,8 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	return text, b.reserve(len(text), maxBatchBytes)
 }
 
-// decodeProtoOrJSONBody returns the body of a protocol that has both forms. JSON is often a single line, so it
-// is decoded string by string.
+// decodeProtoOrJSONBody returns a protobuf body unchanged, and converts a JSON body to UTF-8. JSON
+// is often a single line, so it is converted string by string.
 func (b *batch) decodeProtoOrJSONBody(r *http.Request) ([]byte, error) {
 	if isProto(r) {
 		return b.body.Bytes(), nil
@@ -75,7 +77,8 @@ func (b *batch) decodeText(text []byte) []byte {
 	return text
 }
 
-// recordEncodingWarning remembers the first warning about an encoding, or the first that bytes were escaped.
+// recordEncodingWarning stores the batch's first warning about an encoding. A warning about escaped
+// bytes replaces one about CP949.
 func (b *batch) recordEncodingWarning(number int, warning string) {
 	if b.encodingWarning == nil || b.encodingWarning.Reason == warningCP949 && warning == warningEscaped {
 		b.encodingWarning = &lineError{number, warning}
@@ -99,7 +102,7 @@ func (b *batch) escapeBody(body []byte) ([]byte, error) {
 	return escapeJSON(body), nil
 }
 
-// escapeJSON returns JSON in which each invalid byte of a string reads as \xNN.
+// escapeJSON returns JSON in which each invalid byte of a string is replaced by the text \xNN.
 func escapeJSON(text []byte) []byte {
 	if utf8.Valid(text) {
 		return text

@@ -11,6 +11,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
+// singleMessage returns the field msg of the only line in lines.
 func singleMessage(t *testing.T, lines []string) string {
 	t.Helper()
 	var stored struct{ Msg string }
@@ -20,7 +21,8 @@ func singleMessage(t *testing.T, lines []string) string {
 	return stored.Msg
 }
 
-// TestCharsets checks that no protocol loses bytes, and that each reports what it did.
+// TestCharsets checks that no protocol loses bytes, and that each warns if it guessed or escaped an
+// encoding.
 func TestCharsets(t *testing.T) {
 	var logged bytes.Buffer
 	m := &memoryStore{}

@@ -9,8 +9,9 @@ import (
 
 var errMessageTooLong = fmt.Errorf("the message exceeds the limit of %d bytes", maxMessageBytes)
 
-// readFrame reads the next message of a stream, which has a length prefix or ends with a line break
-// (RFC 6587, section 3.4). After errMessageTooLong, the next call reads the following message.
+// readFrame reads the next syslog message from a TCP stream. A message has a length prefix or ends
+// with a line break (RFC 6587, section 3.4). After errMessageTooLong, the next call reads the
+// following message.
 func readFrame(in *bufio.Reader) (text []byte, err error) {
 	length, err := readLengthPrefix(in)
 	if err != nil {
@@ -27,6 +28,7 @@ func readFrame(in *bufio.Reader) (text []byte, err error) {
 		n, err := io.ReadFull(in, text)
 		return text[:n], err
 	}
+	// There is no length prefix, so read up to the delimiter. Discard a message that is too long.
 	for tooLong := false; ; {
 		if _, err := in.Peek(1); err != nil {
 			return text, err
@@ -47,13 +49,15 @@ func readFrame(in *bufio.Reader) (text []byte, err error) {
 	}
 }
 
-// readLengthPrefix passes the length that a message has before it, and returns it; 0: none is there. It asks for no byte that need not come.
+// readLengthPrefix consumes the length before a message, such as "5 " in "5 <13>a", and returns it.
+// If there is no such prefix, it consumes nothing and returns 0. It peeks one byte at a time, so
+// that it does not block on bytes that the sender may never send.
 func readLengthPrefix(in *bufio.Reader) (length int, err error) {
 	for n := 1; n < 12; n++ {
 		head, err := in.Peek(n)
 		if err != nil {
 			if n > 1 {
-				err = nil // frame reads what is there
+				err = nil // readFrame returns the buffered digits as a message
 			}
 			return 0, err
 		}

@@ -141,7 +141,7 @@ func (b *batch) addFileText(event format.Event) error {
 	return b.addRecord(record.Event{Time: event.Time, Text: event.Text, Labels: labels}, "")
 }
 
-// addTable adds the records of a table, and returns the same warning as parse.
+// addTable adds the records of a table, and returns the same kind of warning as addEvents.
 func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *lineError) {
 	for offset := table.Start; offset < len(body) && b.err == nil; {
 		text := body[offset:][:table.Next(body[offset:], false)]

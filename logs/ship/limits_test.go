@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestAmplifyingBodiesAreRejected: a few bytes that would become many in memory are refused before they do.
+// TestAmplifyingBodiesAreRejected sends small bodies that would expand to a lot of memory.
 func TestAmplifyingBodiesAreRejected(t *testing.T) {
 	c, m := newTestService(t)
 	label := protoMessage(1, "k", 2, protoMessage(1, strings.Repeat("x", 1<<19)))

@@ -2,7 +2,8 @@ package ship
 
 import "testing"
 
-// TestTextLinesAreParsedOnEveryRoute: lines of programs, and of the files in which containers keep them, become lines with fields, whichever way they come.
+// TestTextLinesAreParsedOnEveryRoute checks that fields are parsed from the output of programs and
+// from container log files.
 func TestTextLinesAreParsedOnEveryRoute(t *testing.T) {
 	c, m := newTestService(t)
 	for _, test := range []struct {

@@ -24,7 +24,7 @@ func TestLokiJSON(t *testing.T) {
 ["1734485153000000000","{\"time\":1734485153000,\"level\":30,\"msg\":\"kept\"}"],
 ["1734485154000000000","{\"time\":\"soon\" }"],["now","x"],["1"],7,[null,null],null,[]]},
 {"values":[["1734485154000000000","{\"half\":"]]}]}`
-	for range 2 { // the second time it adds nothing
+	for range 2 { // the second request is a duplicate
 		c.Post("/loki/api/v1/push", body).Want(400).
 			WantText(`"4 lines were stored, and the rest were rejected; the first error is in line 4: want [\"Unix ns\",\"text\"]"`)
 	}
@@ -59,7 +59,7 @@ func TestLokiProto(t *testing.T) {
 	}
 }
 
-// snappyLiteral is text in a block of snappy that compresses nothing.
+// snappyLiteral encodes text as a Snappy block with a single literal.
 func snappyLiteral(text []byte) string {
 	n := len(text)
 	return string(appendVarintField(nil, 0, uint64(n))[1:]) + string([]byte{62 << 2, byte(n - 1), byte((n - 1) >> 8), byte((n - 1) >> 16)}) + string(text)

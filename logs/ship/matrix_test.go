@@ -35,7 +35,7 @@ func (s shippedLine) nanoseconds() int64 {
 	return s.time.UnixNano()
 }
 
-// document returns the object in which a shipper such as Filebeat passes the line on under key.
+// document returns the JSON object that a shipper such as Filebeat sends, with the line under key.
 func (s shippedLine) document(key string) string {
 	timestamp := ""
 	if !s.time.IsZero() {
@@ -182,7 +182,7 @@ func (r route) wantFields(lineFields map[string]string) map[string]string {
 	return fields
 }
 
-// storedLine is what the store and the queries see of a record.
+// storedLine is the content of a record as the store and the queries see it.
 type storedLine struct {
 	Text, Time, Level string
 	Fields            map[string]string
@@ -215,7 +215,6 @@ func (r route) takeStored(t *testing.T, m *memoryStore) (all []storedLine) {
 	return all
 }
 
-// TestTextInMsgIsParsedOnlyInDocuments checks the one field that is parsed only in Elasticsearch documents.
 func TestTextInMsgIsParsedOnlyInDocuments(t *testing.T) {
 	c, m := newTestService(t)
 	const object = `{"msg":"user=kim order=17"}`
@@ -224,7 +223,8 @@ func TestTextInMsgIsParsedOnlyInDocuments(t *testing.T) {
 	m.wantLines(t, object, `{"msg":"user=kim order=17","_index":"pods","user":"kim","order":17}`)
 }
 
-// TestObservedTime sends lines as a Collector does that reads a file without parsing its times.
+// TestObservedTime sends records that have only an observed time, as an OpenTelemetry Collector
+// does when it reads a file without parsing its timestamps.
 func TestObservedTime(t *testing.T) {
 	c, m := newTestService(t)
 	const lineTime, observed = "2026-03-04T09:00:01Z", "2026-03-04T17:00:00Z"

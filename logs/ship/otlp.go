@@ -52,7 +52,7 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 // errNoRecords is the warning for an export that has resources, but no records.
 var errNoRecords = errors.New("nothing was stored, because the export contains no log records")
 
-// readOTLPJSON calls each for every record of an export. The warning reports a skipped value.
+// readOTLPJSON calls onEvent for every record of an export. The warning reports a skipped value.
 func (b *batch) readOTLPJSON(body []byte, onEvent eventFunc) (warning, err error) {
 	var request exportRequest
 	warning, err = b.readJSON(body, &request)

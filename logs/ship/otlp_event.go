@@ -56,12 +56,12 @@ var labelAttributes = []string{
 	"service.name", "service.namespace",
 }
 
-// otlpConverter converts log records to events. Each event is valid until the next call of event.
+// otlpConverter converts log records to events. Each event is valid until the next call of toEvent.
 type otlpConverter struct {
 	labels, resourceMetadata, scopeMetadata []record.Field
 
-	metadata []record.Field // of the current event
-	buffer   []byte         // its text and the values of its own metadata
+	metadata []record.Field // the metadata of the current event
+	buffer   []byte         // the current event's text, and the values of its own metadata
 }
 
 // setResource sets the resource of the following records.
@@ -77,7 +77,8 @@ func (c *otlpConverter) setResource(attributes []attribute) {
 	}
 }
 
-// setScope sets the scope of the following records. It becomes the object in their field scope.
+// setScope sets the scope of the following records. It is stored as an object in the metadata field
+// "scope".
 func (c *otlpConverter) setScope(s *scope) {
 	c.scopeMetadata = nil
 	if s.Name == "" && len(s.Attributes) == 0 {

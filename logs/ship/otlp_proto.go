@@ -23,9 +23,9 @@ var (
 	errLineTooLong = fmt.Errorf("the line exceeds the limit of %d bytes", line.BytesMax)
 )
 
-// readOTLPProto calls each for every record of an ExportLogsServiceRequest. It decodes one record
-// at a time, because decoded records are much larger. If a resource or a scope is invalid, only its
-// own records are rejected.
+// readOTLPProto calls onEvent for every record of an ExportLogsServiceRequest. It decodes one
+// record at a time, because decoded records are much larger. If a resource or a scope is invalid,
+// only its own records are rejected.
 func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 	var converter otlpConverter
 	records := 0
@@ -78,7 +78,8 @@ func readResource(resourceLogs []byte) (attributes []attribute, err error) {
 	return attributes, err
 }
 
-// forEachLineField is like fields, but fails if the message is too long to become part of a line.
+// forEachLineField is like forEachField, but fails if the message is too long to become part of a
+// line.
 func forEachLineField(message []byte, f func(field int, number uint64, data []byte) error) error {
 	if len(message) > line.BytesMax {
 		return errLineTooLong
@@ -138,7 +139,7 @@ func (r *logRecord) read(message []byte) error {
 	})
 }
 
-// readAttribute appends a KeyValue.
+// readAttribute decodes a KeyValue message and appends it to attributes.
 func readAttribute(attributes *[]attribute, message []byte, depth int) error {
 	var a attribute
 	err := forEachField(message, func(field int, _ uint64, data []byte) error {

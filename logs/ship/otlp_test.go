@@ -30,7 +30,9 @@ var exportLines = []string{
 		`"level":"notice"}`,
 }
 
-// protoMessage makes a protobuf message of fields: a number and what it holds.
+// protoMessage encodes a protobuf message. Its arguments alternate between field numbers and
+// values. An int is a varint, a uint64 or uint32 has a fixed size, and a string or []byte is
+// length-delimited.
 func protoMessage(pairs ...any) (out []byte) {
 	for i := 0; i < len(pairs); i += 2 {
 		field := pairs[i].(int)
@@ -50,6 +52,7 @@ func protoMessage(pairs ...any) (out []byte) {
 	return out
 }
 
+// exportProto returns the protobuf form of exportJSON, with extraFields appended to its ScopeLogs.
 func exportProto(extraFields ...any) string {
 	text := func(s string) []byte { return protoMessage(1, s) }
 	pair := func(key string, value []byte) []byte { return protoMessage(1, key, 2, value) }
@@ -68,7 +71,7 @@ func TestOTLP(t *testing.T) {
 		{"application/x-protobuf", exportProto(), ""},
 	} {
 		c, m := newTestService(t)
-		for range 2 { // the second time it adds nothing
+		for range 2 { // the second request is a duplicate
 			c.Post("/v1/logs", compress(t, test.body, newGzipWriter), "Content-Type", test.media, "Content-Encoding", "gzip").
 				Want(200).WantBody(test.response).WantHeader("Content-Type", test.media)
 		}
@@ -76,7 +79,6 @@ func TestOTLP(t *testing.T) {
 	}
 }
 
-// TestOTLPRejectsOnlyInvalidRecords: a bad record costs no other.
 func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 	c, m := newTestService(t)
 	deep := protoMessage(3, 1)

@@ -15,20 +15,20 @@ import (
 
 const (
 	maxMessageBytes      = 256 << 10
-	maxQueuedBytes       = 8 << 20 // of messages that are not kept yet, each of which counts for its overhead, too
+	maxQueuedBytes       = 8 << 20 // for messages that are not stored yet, including their overhead
 	messageOverheadBytes = 128
 	maxConnections       = 1000
-	udpBufferBytes       = 4 << 20 // that the system is asked for, and gives as far as it may
+	udpBufferBytes       = 4 << 20 // the requested socket buffer; the kernel may grant less
 	retryDelay           = time.Second
 )
 
-// Message is one, as it came.
+// Message is a syslog message as it was received.
 type Message struct {
 	Text []byte
 	From string // the sender's address
 }
 
-// StoreFunc stores messages durably, or returns why it cannot now.
+// StoreFunc stores messages durably. If it returns an error, the Receiver calls it again later.
 type StoreFunc func([]Message) error
 
 // A Receiver receives syslog messages over UDP (RFC 5426) and TCP (RFC 6587) on the same port, until
@@ -44,12 +44,12 @@ type Receiver struct {
 	tcp           net.Listener
 	udp           net.PacketConn
 	readers       sync.WaitGroup
-	ctx           context.Context // done when no reader is left
+	ctx           context.Context // canceled when all readers have exited
 	cancel        context.CancelFunc
-	writerDone    chan struct{} // closed when all that they read is kept
+	writerDone    chan struct{} // closed when writeLoop has returned
 
 	mu          sync.Mutex
-	changed     sync.Cond // of what follows, all guarded by mu
+	changed     sync.Cond // signals a change to the following fields, which mu guards
 	queue       []Message
 	queuedBytes int
 	connections map[net.Conn]bool
@@ -63,14 +63,16 @@ func newReceiver(storeMessages StoreFunc, logger *slog.Logger) *Receiver {
 	return r
 }
 
-// ListenSyslog begins to receive at an address, such as 127.0.0.1:5514.
+// ListenSyslog starts receiving messages at an address, such as 127.0.0.1:5514, and passes them to
+// storeMessages. It fails if it cannot listen on both TCP and UDP.
 func ListenSyslog(address string, storeMessages StoreFunc, logger *slog.Logger) (*Receiver, error) {
 	r := newReceiver(storeMessages, logger)
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-	for range 10 { // a port that is free for TCP may be taken for UDP; where any will do there is another
+	// A port that is free for TCP may be in use for UDP. With port 0, try another one.
+	for range 10 {
 		if r.tcp, err = net.Listen("tcp", address); err != nil {
 			return nil, err
 		}
@@ -84,17 +86,18 @@ func ListenSyslog(address string, storeMessages StoreFunc, logger *slog.Logger) 
 	if err != nil {
 		return nil, err
 	}
-	r.udp.(*net.UDPConn).SetReadBuffer(udpBufferBytes) // less is no error
+	r.udp.(*net.UDPConn).SetReadBuffer(udpBufferBytes) // a smaller buffer is acceptable
 	r.readers.Go(r.acceptLoop)
 	r.readers.Go(r.readDatagrams)
 	go r.writeLoop()
 	return r, nil
 }
 
-// Address returns where it listens.
+// Address returns the address that the Receiver listens on.
 func (r *Receiver) Address() string { return r.tcp.Addr().String() }
 
-// Close ends the receiving, and returns when all that was received is kept, or cannot be.
+// Close stops receiving. It returns when all received messages are stored, or have failed to be
+// stored.
 func (r *Receiver) Close() error {
 	err := errors.Join(r.tcp.Close(), r.udp.Close())
 	r.mu.Lock()
@@ -109,7 +112,8 @@ func (r *Receiver) Close() error {
 	return err
 }
 
-// drain returns when all that was read is kept, or cannot be. No reader is left.
+// drain waits until writeLoop has stored or dropped all queued messages. All readers must have
+// exited.
 func (r *Receiver) drain() {
 	r.mu.Lock()
 	r.cancel()
@@ -137,7 +141,7 @@ func (r *Receiver) acceptLoop() {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // no file descriptor is left, for one
+		if err != nil { // for example, the process has run out of file descriptors
 			r.logger.Warn("syslog: cannot accept a connection", "error", err)
 			wait.Sleep(r.ctx, retryDelay)
 			continue
@@ -183,7 +187,7 @@ func (r *Receiver) readConnection(c net.Conn) {
 	}
 }
 
-// enqueue waits until there is room.
+// enqueue adds a message to the queue. It blocks while the queue is full.
 func (r *Receiver) enqueue(text []byte, from net.Addr) {
 	host, _, _ := net.SplitHostPort(from.String())
 	r.mu.Lock()
@@ -196,7 +200,8 @@ func (r *Receiver) enqueue(text []byte, from net.Addr) {
 	r.changed.Broadcast()
 }
 
-// writeLoop keeps what waits, all of it at once.
+// writeLoop repeatedly stores all queued messages as one batch. It retries a failed batch until the
+// Receiver is closed, and returns when the Receiver is closed and the queue is empty.
 func (r *Receiver) writeLoop() {
 	defer close(r.writerDone)
 	for {

@@ -16,6 +16,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
+// TestReadFrame uses "!" for a message that was rejected as too long.
 func TestReadFrame(t *testing.T) {
 	long := strings.Repeat("x", maxMessageBytes)
 	for stream, want := range map[string][]string{
@@ -47,7 +48,6 @@ func TestReadFrame(t *testing.T) {
 	}
 }
 
-// TestReceiverAcceptsTCPAndUDP: messages are kept whichever way they come, and those that were received when it closes, too.
 func TestReceiverAcceptsTCPAndUDP(t *testing.T) {
 	stored := make(chan Message)
 	r, err := ListenSyslog("127.0.0.1:0", func(batch []Message) error {
@@ -61,7 +61,7 @@ func TestReceiverAcceptsTCPAndUDP(t *testing.T) {
 		c, err := net.Dial(network, r.Address())
 		testcheck.NoError(t, err)
 		defer c.Close()
-		for _, text := range []string{"<13>a\n", "<13>b\n"} { // of which each is a datagram
+		for _, text := range []string{"<13>a\n", "<13>b\n"} { // over UDP, each is one datagram
 			if _, err := io.WriteString(c, text); err != nil {
 				t.Fatal(err)
 			}
@@ -76,7 +76,8 @@ func TestReceiverAcceptsTCPAndUDP(t *testing.T) {
 	testcheck.NoError(t, r.Close())
 }
 
-// TestReceiverRetriesAndBlocksReaders: what cannot be kept is kept later, and readers wait meanwhile.
+// TestReceiverRetriesAndBlocksReaders checks that a failed batch is stored later, and that readers
+// block meanwhile.
 func TestReceiverRetriesAndBlocksReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stored, attempts, enqueued atomic.Int64

@@ -74,8 +74,8 @@ type Store interface {
 	Check(raw []byte, cells []line.Cell) error
 }
 
-// Routes returns the ingestion handlers, and those for the requests that shippers make at startup.
-// A sender needs a token with the scope logs:write, or one of keys. searches holds Elasticsearch's
+// Routes returns the handlers for ingestion, and for the requests that shippers make at startup. A
+// sender needs a token with the scope logs:write, or one of keys. searches holds Elasticsearch's
 // search routes, such as "POST /_search", which are then also served under an index name.
 func Routes(dest Store, keys Keys, searches map[string]serve.Handler) map[string]serve.Handler {
 	h := &handlers{store: dest, keys: keys, now: time.Now}
@@ -146,8 +146,8 @@ func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.
 		return store.Appended{}, err
 	}
 	if requestKey != "" && b.body.Len() == 0 {
-		// With an empty body, a client checks whether a key was used. The store skips an old entry,
-		// and does not remember its key.
+		// A client sends an empty body to check whether a key was used. The store skips an entry
+		// that is marked Old, and does not remember its key.
 		return h.store.Append(r.Context(), requestKey, []store.Entry{{Old: true}})
 	}
 	if b.err != nil || len(b.entries) == 0 {
@@ -155,7 +155,8 @@ func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.
 	}
 	appended, err := h.store.Append(r.Context(), cmp.Or(requestKey, bodyKey), b.entries)
 	if requestKey == "" && errors.Is(err, store.ErrKeyReused) {
-		// The body is the same, so this is a retry, although an earlier version built other records.
+		// The body is the same, so this is a retry, although an earlier version built different
+		// records from it.
 		return store.Appended{Replayed: true}, nil
 	}
 	return appended, err

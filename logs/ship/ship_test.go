@@ -30,12 +30,12 @@ import (
 	"dongne/logs/store"
 )
 
-// memoryStore is a Store in memory.
+// memoryStore is an in-memory Store.
 type memoryStore struct {
 	mu    sync.Mutex
 	lines [][]byte        // guarded by mu
 	seen  map[string]bool // IDs and keys; guarded by mu
-	err   error           // what Append answers; guarded by mu
+	err   error           // the error that Append returns; guarded by mu
 }
 
 func (m *memoryStore) Check([]byte, []line.Cell) error { return nil }
@@ -98,6 +98,7 @@ func newHandler(t testing.TB, dest Store, keys Keys, authURL string, logged io.W
 	return handler
 }
 
+// newTestService serves the routes without authentication, and returns a client and the store.
 func newTestService(t testing.TB) (servetest.Client, *memoryStore) {
 	m := &memoryStore{}
 	return servetest.Serve(t, newHandler(t, m, Keys{}, "", io.Discard)), m
@@ -149,7 +150,7 @@ func TestIngest(t *testing.T) {
 		WantText("all lines (1) were rejected; the first error is: byte 1048577: a line may have at most")
 }
 
-// TestEdgeCaseLines: what the package comment says of them.
+// TestEdgeCaseLines checks the edge cases that the package comment lists.
 func TestEdgeCaseLines(t *testing.T) {
 	c, m := newTestService(t)
 	var object strings.Builder
@@ -217,7 +218,6 @@ func TestContentEncodings(t *testing.T) {
 	}
 }
 
-// TestTotalMemoryIsLimitedAndReleased: all bodies together have a limit, and each gives back what it took.
 func TestTotalMemoryIsLimitedAndReleased(t *testing.T) {
 	h := &handlers{}
 	h.batches.New = func() any { return &batch{check: discardStore{}.Check, totalReserved: &h.totalReserved} }
@@ -239,7 +239,8 @@ func TestTotalMemoryIsLimitedAndReleased(t *testing.T) {
 	}
 }
 
-// TestDecodedJSONMemoryIsLimitedAndReleased: values that are read as a whole take far more room than their text, which is given back, too.
+// TestDecodedJSONMemoryIsLimitedAndReleased checks the reservation for decoded values, which need
+// far more memory than their text.
 func TestDecodedJSONMemoryIsLimitedAndReleased(t *testing.T) {
 	h := &handlers{}
 	text := []byte("[" + strings.Repeat("0,", maxJSONValues-1) + "0]")

@@ -80,7 +80,6 @@ func TestSystemdService(t *testing.T) {
 	}
 }
 
-// TestMessageDoesNotOverrideExplicitLevel checks the lines whose message must not override their level field.
 func TestMessageDoesNotOverrideExplicitLevel(t *testing.T) {
 	c, m := newTestService(t)
 	for document, want := range map[string]string{

@@ -19,6 +19,7 @@ func forEachField(message []byte, f func(field int, number uint64, data []byte) 
 		var number uint64
 		var data []byte
 		tag := r.Uvarint()
+		// The low three bits of a tag are the wire type, and the rest is the field number.
 		switch tag & 7 {
 		case 0:
 			number = r.Uvarint()
@@ -81,11 +82,13 @@ func decodeSnappy(data []byte, reserve func(n int) error) ([]byte, error) {
 	return out, nil
 }
 
-// parseSnappyElement returns the size of the next element, and how far back its bytes are copied from. If
-// offset is 0, they are at the start of rest. If the element is invalid, rest is nil.
+// parseSnappyElement parses the header of the element at the start of data. It returns the
+// element's decompressed size, and how far back in the output its bytes are copied from. An offset
+// of 0 means a literal, whose bytes are at the start of rest. If the element is invalid, rest is
+// nil.
 func parseSnappyElement(data []byte) (size, offset int, rest []byte) {
 	tag := data[0]
-	size, extra := int(tag>>2)+1, 0 // extra: bytes of a number after the tag
+	size, extra := int(tag>>2)+1, 0 // extra is the number of length or offset bytes after the tag
 	switch tag & 3 {
 	case 0:
 		extra = max(0, size-60)
