@@ -48,8 +48,9 @@ func BenchmarkReceive(b *testing.B) {
 			for b.Loop() {
 				r := httptest.NewRequest("POST", "http://127.0.0.1"+name, bytes.NewReader([]byte(body)))
 				w := httptest.NewRecorder()
-				if s.ServeHTTP(w, r); w.Code >= 300 {
-					b.Fatal(w.Code, w.Body)
+				s.ServeHTTP(w, r)
+				if w.Code >= 300 {
+					b.Fatalf("POST %s = %d %s, want success", name, w.Code, w.Body)
 				}
 			}
 		})

@@ -20,10 +20,10 @@ func TestBulk(t *testing.T) {
 { }
 `, `{"errors":false,"items":[{"create":{"_index":"app","status":201}},{"index":{"_index":"b\"c","_id":"7","status":201}}]}`,
 			[]string{`{"msg":"one","_index":"app"}`, `{ "_index":"b\"c"}`}},
-		{"the path's index, no end of line", "/logs-x/_bulk", "{\"create\":{}}\n{\"a\":1}\r\n{\"create\":{}}\n{\"a\":2}",
+		{"index from the path, no final newline", "/logs-x/_bulk", "{\"create\":{}}\n{\"a\":1}\r\n{\"create\":{}}\n{\"a\":2}",
 			`{"errors":false,"items":[{"create":{"_index":"logs-x","status":201}},{"create":{"_index":"logs-x","status":201}}]}`,
 			[]string{`{"a":1,"_index":"logs-x"}`, `{"a":2,"_index":"logs-x"}`}},
-		{"seen before", "/_bulk", `{"create":{"_index":"b\"c","_id":"7"}}
+		{"duplicate IDs", "/_bulk", `{"create":{"_index":"b\"c","_id":"7"}}
 {"a":1}
 {"index":{"_index":"b\"c","_id":7}}
 {"a":1}
@@ -31,7 +31,7 @@ func TestBulk(t *testing.T) {
 {"a":1}`, `{"errors":false,"items":[{"create":{"_index":"b\"c","_id":"7","status":409,"error":{"type":"version_conflict_engine_exception",` +
 			`"reason":"a line with this _id already exists"}}},{"index":{"_index":"b\"c","_id":"7","status":200}},{"create":{"_index":"other","_id":"7","status":201}}]}`,
 			[]string{`{"a":1,"_index":"other"}`}},
-		{"errors by item", "/i/_bulk", `{"update":{"_id":"1"}}
+		{"errors in single items", "/i/_bulk", `{"update":{"_id":"1"}}
 {"doc":{}}
 {"delete":{"_id":"1"}}
 {"create":{}}
@@ -47,7 +47,7 @@ what
 			`{"index":{"_index":"i",R"invalid action: byte 1: want a JSON object"}}},{"index":{"_index":"i",R"unknown action \"upsert\""}}},` +
 			`{"create":{"_index":"i","status":201}},{"create":{"_index":"i",R"byte 1: want a JSON object"}}}]}`,
 			[]string{`{"a":2,"_index":"i"}`}},
-		{"what an action may have beside", "/_bulk", `{"index":{"_index":"w","pipeline":null,"routing":"r","version":3,"_type":"_doc","require_alias":false},"attempts":0}
+		{"extra options in an action", "/_bulk", `{"index":{"_index":"w","pipeline":null,"routing":"r","version":3,"_type":"_doc","require_alias":false},"attempts":0}
 {"a":1}
 {"attempts":{"_id":"no"},"index":{"_index":"w","op_type":"create","_id":"1","dynamic_templates":{"_id":"no"}}}
 {"a":2}
@@ -58,7 +58,7 @@ what
 			`{"errors":true,"items":[{"index":{"_index":"e",R"byte 1: want a JSON object"}}},{"index":{"_index":"e","status":201}},` +
 				`{"create":{"_index":"e",R"byte 1: want a JSON object"}}},{"create":{"_index":"e","status":201}}]}`,
 			[]string{`{"a":2,"_index":"e"}`, `{"a":4,"_index":"e"}`}},
-		{"empty lines between all", "/e/_bulk", "\n{\"index\":{}}\n\n{\"a\":1}\n\n{\"index\":{}}\n\n{\"a\":2}\n\n",
+		{"empty lines between all lines", "/e/_bulk", "\n{\"index\":{}}\n\n{\"a\":1}\n\n{\"index\":{}}\n\n{\"a\":2}\n\n",
 			`{"errors":false,"items":[{"index":{"_index":"e","status":201}},{"index":{"_index":"e","status":201}}]}`,
 			[]string{`{"a":1,"_index":"e"}`, `{"a":2,"_index":"e"}`}},
 	} {
@@ -101,8 +101,9 @@ func TestBulkBackpressure(t *testing.T) {
 	for err, status := range map[error]int{store.ErrBusy: 429, store.ErrFull: 507, store.ErrStopped: 503, store.ErrTooLarge: 413} {
 		m.err = err
 		reply := c.Post("/_bulk", body, "User-Agent", "Vector/0.1").Want(status).WantText(`{"error":{"type":"`)
-		if retry := reply.Header.Get("Retry-After"); (retry == "1") != (status != 413) {
-			t.Errorf("%v: Retry-After %q", reply, retry)
+		wantRetry := status != 413
+		if retry := reply.Header.Get("Retry-After"); (retry == "1") != wantRetry {
+			t.Errorf("%v: Retry-After = %q, want 1 unless the status is 413", reply, retry)
 		}
 	}
 	m.err = store.ErrFull
@@ -112,7 +113,7 @@ func TestBulkBackpressure(t *testing.T) {
 	request := c.Request("PUT", "/_bulk", body)
 	request.Header.Set("User-Agent", "") // rsyslog sends none
 	if reply, err := c.Send(request); err == nil {
-		t.Errorf("a client that ignores the status got %v", reply)
+		t.Errorf("PUT /_bulk without a User-Agent = %v, want the connection to be closed", reply)
 	}
 }
 

@@ -41,7 +41,7 @@ func TestCharsets(t *testing.T) {
 			got := singleMessage(t, m.takeLines())
 			warned := strings.Contains(report, "declare the encoding")
 			if got != test.want || warned != (test.warning != "") || !strings.Contains(report, test.warning) {
-				t.Errorf("%s, %#v: stored %q and reported %s", protocol, test, got, report)
+				t.Errorf("%s: stored %q and reported %s; want %#v", protocol, got, report, test)
 			}
 		}
 		post := func(path, contentType, body string, warnsInResponse bool) {

@@ -38,12 +38,15 @@ func readFrame(in *bufio.Reader) (text []byte, err error) {
 		if end > 0 {
 			part = part[:end]
 		}
-		if tooLong = tooLong || len(text)+len(part) > maxMessageBytes; !tooLong {
+		tooLong = tooLong || len(text)+len(part) > maxMessageBytes
+		if !tooLong {
 			text = append(text, part...)
 		}
-		if in.Discard(len(part)); end > 0 && tooLong {
+		in.Discard(len(part))
+		if end > 0 && tooLong {
 			return nil, errMessageTooLong
-		} else if end > 0 {
+		}
+		if end > 0 {
 			return text, nil
 		}
 	}
@@ -65,7 +68,8 @@ func readLengthPrefix(in *bufio.Reader) (length int, err error) {
 		case c >= '0' && c <= '9' && !(n == 1 && c == '0'):
 			length = length*10 + int(c-'0')
 		case c == ' ' && length > 0:
-			if head, _ = in.Peek(n + 1); len(head) <= n || head[n] != '<' {
+			head, _ = in.Peek(n + 1)
+			if len(head) <= n || head[n] != '<' {
 				return 0, nil
 			}
 			in.Discard(n)

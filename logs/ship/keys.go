@@ -65,7 +65,8 @@ func (h *handlers) authorize(w http.ResponseWriter, r *http.Request) error {
 		r.Header.Set("X-User", "shipper") // ignored if callers need tokens
 	}
 	_, err := serve.Scope(r, writeScope)
-	if scheme, _, _ := strings.Cut(authorization, " "); err != nil && authorization != "" && !strings.EqualFold(scheme, "bearer") {
+	scheme, _, _ := strings.Cut(authorization, " ")
+	if err != nil && authorization != "" && !strings.EqualFold(scheme, "bearer") {
 		w.Header().Set("WWW-Authenticate", `Basic realm="logs"`)
 		return serve.Problem(http.StatusUnauthorized, "key-unknown",
 			"the key is not listed in INGEST_KEYS")

@@ -13,9 +13,9 @@ func TestTextLinesAreParsedOnEveryRoute(t *testing.T) {
 		{"a stack trace", "/ingest", "2026-12-21 11:00:09 ERROR it broke\r\n\tat a.B(C.java:1)\r\nCaused by: x\r\n  ... 2 more\r\n2026-12-21 11:00:10 INFO on\r\n", []string{
 			`{"msg":"2026-12-21 11:00:09 ERROR it broke\n\tat a.B(C.java:1)\nCaused by: x\n  ... 2 more","time":"2026-12-21T11:00:09Z","level":"error"}`,
 			`{"msg":"2026-12-21 11:00:10 INFO on","time":"2026-12-21T11:00:10Z","level":"info"}`}},
-		{"Python's", "/ingest", "ERROR:root:it broke\nTraceback (most recent call last):\n  File \"x.py\", line 1\nValueError: x\nnext\n {\"a\":1}\n", []string{
+		{"a Python traceback", "/ingest", "ERROR:root:it broke\nTraceback (most recent call last):\n  File \"x.py\", line 1\nValueError: x\nnext\n {\"a\":1}\n", []string{
 			`{"msg":"ERROR:root:it broke\nTraceback (most recent call last):\n  File \"x.py\", line 1\nValueError: x","level":"error","logger":"root"}`, `{"msg":"next"}`, `{"a":1}`}},
-		{"an odd line", "/ingest", "[main] it said \"no\n{\"msg\":\"good\"}\n", []string{`{"msg":"[main] it said \"no"}`, `{"msg":"good"}`}},
+		{"text with a bracket and a quote", "/ingest", "[main] it said \"no\n{\"msg\":\"good\"}\n", []string{`{"msg":"[main] it said \"no"}`, `{"msg":"good"}`}},
 		{"CRI", "/ingest", "2026-12-21T11:00:09.5Z stderr F it broke\n2026-12-21T11:00:09.6Z stdout F {\"level\":\"info\"}\n", []string{
 			`{"msg":"it broke","time":"2026-12-21T11:00:09.5Z","stream":"stderr"}`, `{"time":"2026-12-21T11:00:09.6Z","level":"info","stream":"stdout"}`}},
 		{"Docker", "/ingest", `{"log":"{\"level\":50}\n","stream":"stdout","time":"2026-12-21T11:00:09.5Z"}` + "\n" + `{"log":"x","other":1}`, []string{
@@ -43,7 +43,7 @@ func TestTextLinesAreParsedOnEveryRoute(t *testing.T) {
 			`{"msg":"ERROR:root:it broke","time":"2026-12-21T11:00:09Z","level":"error","logger":"root"}`}},
 	} {
 		if reply := c.Post(test.path, test.body); reply.Status >= 300 {
-			t.Errorf("%s: %v", test.name, reply)
+			t.Errorf("%s: POST = %v, want success", test.name, reply)
 		}
 		m.wantLines(t, test.want...)
 	}

@@ -136,7 +136,7 @@ func readLokiStream(message []byte, onEvent eventFunc) error {
 func readLokiEntry(event *record.Event, message []byte) error {
 	return forEachLineField(message, func(field int, _ uint64, data []byte) error {
 		switch field {
-		case 1:
+		case 1: // the timestamp
 			return forEachField(data, func(field int, number uint64, _ []byte) error {
 				if field == 1 { // the seconds of a google.protobuf.Timestamp
 					number *= 1e9
@@ -144,9 +144,9 @@ func readLokiEntry(event *record.Event, message []byte) error {
 				event.Time += int64(number)
 				return nil
 			})
-		case 2:
+		case 2: // the line
 			event.Text = data
-		case 3:
+		case 3: // structured metadata, as a name and a value
 			var name, value []byte
 			err := forEachField(data, func(field int, _ uint64, data []byte) error {
 				if field == 1 {

@@ -62,7 +62,10 @@ func TestLokiProto(t *testing.T) {
 // snappyLiteral encodes text as a Snappy block with a single literal.
 func snappyLiteral(text []byte) string {
 	n := len(text)
-	return string(appendVarintField(nil, 0, uint64(n))[1:]) + string([]byte{62 << 2, byte(n - 1), byte((n - 1) >> 8), byte((n - 1) >> 16)}) + string(text)
+	header := appendVarintField(nil, 0, uint64(n))[1:] // the length as a varint, without the tag
+	// The tag 62 introduces a literal whose length minus one is in the next three bytes.
+	tag := []byte{62 << 2, byte(n - 1), byte((n - 1) >> 8), byte((n - 1) >> 16)}
+	return string(header) + string(tag) + string(text)
 }
 
 func TestDecodeSnappy(t *testing.T) {
@@ -72,17 +75,17 @@ func TestDecodeSnappy(t *testing.T) {
 		{"\x0c\x04ab\x26\x02\x00", "abababababab"}, {"\x0c\x04ab\x27\x02\x00\x00\x00", "abababababab"},
 	} {
 		if got, err := decodeSnappy([]byte(test.block), reserve); string(got) != test.want || err != nil {
-			t.Errorf("%q: %q %v, want %q", test.block, got, err, test.want)
+			t.Errorf("decodeSnappy(%q) = %q, %v; want %q", test.block, got, err, test.want)
 		}
 	}
 	for _, block := range []string{"", "\xff", "\x03", "\x03\x08ab", "\x02\x08abc", "\x04\x08abc", "\x08\x08abc\x05\x00", "\x08\x08abc\x05\x04", "\x08\x08abc\x05", "\x08\xf4", "\xff\xff\xff\xff\x0f"} {
 		if got, err := decodeSnappy([]byte(block), reserve); !errors.Is(err, errInvalidSnappy) {
-			t.Errorf("%q: %q %v", block, got, err)
+			t.Errorf("decodeSnappy(%q) = %q, %v; want errInvalidSnappy", block, got, err)
 		}
 	}
 	errFull := errors.New("full")
 	if _, err := decodeSnappy([]byte("\x03\x08abc"), func(int) error { return errFull }); err != errFull {
-		t.Errorf("no room: %v", err)
+		t.Errorf("decodeSnappy with a failing reserve returned %v, want that error", err)
 	}
 }
 
@@ -94,13 +97,13 @@ func FuzzLoki(f *testing.F) {
 		fields := []record.Field{record.StringField(name, "v")}
 		err := b.addRecord(record.Event{Time: 1, Text: text, Labels: fields, Metadata: fields}, "")
 		if err != nil && len(text) < 100_000 {
-			t.Errorf("%q, %q: %v", text, name, err)
+			t.Errorf("addRecord(%q) with the label %q = %v, want nil", text, name, err)
 		}
 		document := bytes.TrimSpace(escapeJSON(text))
 		isObject := b.isObject(document)
 		err = b.addDocument(document, bulkAction{index: name}.metadata(), "")
 		if isObject != (err == nil) {
-			t.Errorf("document %q: got error %v, but isObject is %t", document, err, isObject)
+			t.Errorf("addDocument(%q) = %v, but isObject = %t; want an error only for a non-object", document, err, isObject)
 		}
 	})
 }

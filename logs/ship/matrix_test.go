@@ -239,7 +239,7 @@ func TestObservedTime(t *testing.T) {
 			"observedTimeUnixNano":"1772643600000000000",
 			"body":{"stringValue":`+shippedLine{text: text}.quoted()+`}}]}]}]}`).Want(200)
 		if got := (route{}).takeStored(t, m)[0].Time; got != want {
-			t.Errorf("%s: got %s, want %s", text, got, want)
+			t.Errorf("stored time of %s = %s, want %s", text, got, want)
 		}
 	}
 }
@@ -261,7 +261,7 @@ func TestOTLPSeverity(t *testing.T) {
 			`","severityNumber":`+strconv.Itoa(test.number)+`}]}]}]}`).Want(200)
 		raw := m.takeRecords()[0]
 		if got := line.LevelOf(raw); got != test.want || !strings.Contains(string(raw), test.text) {
-			t.Errorf("%s: got level %q, want %q and the original text", raw, got, test.want)
+			t.Errorf("LevelOf(%s) = %q, want %q and the original severity text in the record", raw, got, test.want)
 		}
 	}
 }

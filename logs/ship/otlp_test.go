@@ -89,7 +89,7 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 	c.Post("/v1/logs", body, protobufHeader...).Want(200).
 		WantBody(string(protoMessage(1, protoMessage(1, 3, 2, "record 3: the value is nested too deeply"))))
 	if lines := m.takeLines(); len(lines) != 3 || !strings.HasPrefix(lines[2], `{"msg":"\\xffgood"`) {
-		t.Errorf("%d lines: %.1000q", len(lines), lines)
+		t.Errorf("stored %d lines: %.1000q; want the 3 valid records", len(lines), lines)
 	}
 	invalidResource := protoMessage(1, protoMessage(1, protoMessage(1, protoMessage(1, "k", 2, deep)), 2, protoMessage(2, protoMessage(5, protoMessage(1, "of an odd resource")))))
 	c.Post("/v1/logs", string(invalidResource)+exportProto(), protobufHeader...).Want(200)
@@ -102,7 +102,7 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 		Want(200).
 		WantText(`{"partialSuccess":{"rejectedLogRecords":"0","errorMessage":"ResourceLogs`)
 	if lines := m.takeLines(); len(lines) != 3 {
-		t.Errorf("%q", lines)
+		t.Errorf("stored %q, want 3 lines", lines)
 	}
 	c.Post("/v1/logs", "{]").WantProblem(400, "json-invalid")
 	c.Post("/v1/logs", "{]", protobufHeader...).Want(400).WantHeader(protobufHeader[0], protobufHeader[1]).

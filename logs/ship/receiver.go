@@ -79,7 +79,8 @@ func ListenSyslog(address string, storeMessages StoreFunc, logger *slog.Logger) 
 		if r.udp, err = net.ListenPacket("udp", r.tcp.Addr().String()); err == nil {
 			break
 		}
-		if r.tcp.Close(); port != "0" {
+		r.tcp.Close()
+		if port != "0" {
 			return nil, err
 		}
 	}
@@ -154,7 +155,8 @@ func (r *Receiver) acceptLoop() {
 			r.connections[c] = true
 			r.readers.Go(func() { r.readConnection(c) })
 		}
-		if r.mu.Unlock(); full {
+		r.mu.Unlock()
+		if full {
 			r.logger.Warn(
 				"syslog: connection rejected because the connection limit is reached",
 				"from", c.RemoteAddr().String(), "connections", maxConnections)

@@ -43,7 +43,7 @@ func TestReadFrame(t *testing.T) {
 			}
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("%.40q: %.80q, want %.80q", stream, got, want)
+			t.Errorf("frames of %.40q = %.80q, want %.80q", stream, got, want)
 		}
 	}
 }
@@ -66,12 +66,12 @@ func TestReceiverAcceptsTCPAndUDP(t *testing.T) {
 				t.Fatal(err)
 			}
 			if m := <-stored; string(m.Text) != text || m.From != "127.0.0.1" {
-				t.Errorf("%s: %+v, want %q", network, m, text)
+				t.Errorf("over %s: stored %+v, want %q from 127.0.0.1", network, m, text)
 			}
 		}
 	}
 	if _, err := ListenSyslog(r.Address(), nil, nil); err == nil {
-		t.Error("a second one listens at the same address")
+		t.Error("ListenSyslog on an address in use succeeded, want an error")
 	}
 	testcheck.NoError(t, r.Close())
 }
@@ -97,12 +97,15 @@ func TestReceiverRetriesAndBlocksReaders(t *testing.T) {
 				enqueued.Add(1)
 			}
 		})
-		if synctest.Wait(); enqueued.Load() == messages || attempts.Load() != 1 {
-			t.Errorf("%d of %d messages are read after %d tries", enqueued.Load(), messages, attempts.Load())
+		synctest.Wait()
+		if enqueued.Load() == messages || attempts.Load() != 1 {
+			t.Errorf("%d of %d messages were enqueued after %d attempts, want a blocked reader after 1",
+				enqueued.Load(), messages, attempts.Load())
 		}
 		r.readers.Wait()
-		if r.drain(); stored.Load() != messages {
-			t.Errorf("%d of %d messages are kept", stored.Load(), messages)
+		r.drain()
+		if stored.Load() != messages {
+			t.Errorf("stored %d messages, want %d", stored.Load(), messages)
 		}
 	})
 }

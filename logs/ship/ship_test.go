@@ -53,7 +53,7 @@ func (m *memoryStore) Append(_ context.Context, key string, entries []store.Entr
 	m.seen["key:"+key] = true
 	for _, e := range entries {
 		if _, err := line.Scan(e.Line, nil); err != nil || bytes.ContainsRune(e.Line, '\n') {
-			panic(fmt.Sprintf("%.100q: %v", e.Line, err))
+			panic(fmt.Sprintf("Append got %.100q (%v), want one line of valid JSON", e.Line, err))
 		}
 		seen := e.ID != "" && m.seen[e.ID]
 		response.Seen = append(response.Seen, seen)
@@ -119,28 +119,28 @@ func TestIngest(t *testing.T) {
 		{"texts", "\uFEFFpaid\r\n\r\n\tat shop.Till (\"x\")\r\n \n\uFEFF{\"a\":1}\r\nno line end", []string{`{"msg":"paid"}`, `{"msg":"\tat shop.Till (\"x\")"}`, `{"a":1}`, `{"msg":"no line end"}`}, ""},
 		{"texts in brackets", "[main] it said \"no\n{\"a\":1}\n[10:07] {\"a\":2}\n[{\"a\":3}] \"x\n", []string{`{"msg":"[main] it said \"no"}`, `{"a":1}`, `{"msg":"[10:07] {\"a\":2}"}`, `{"msg":"[{\"a\":3}] \"x"}`}, ""},
 		{"a text that begins like an array", "[{\"a\":1}] \"x\n{\"a\":2}\n", []string{`{"msg":"[{\"a\":1}] \"x"}`, `{"a":2}`}, ""},
-		{"a text behind an array", "[{\"a\":1}]\n[{\"a\":2}]\nit said \"no\n{\"a\":3}", []string{`{"a":1}`, `{"a":2}`, `{"msg":"it said \"no"}`, `{"a":3}`}, ""},
-		{"a text behind one over lines", "{\n\"a\":1}\nit said \"no\n{\"a\":\n2},\n", []string{`{ "a":1}`, `{"msg":"it said \"no"}`, `{"a": 2}`}, ""},
+		{"text after an array", "[{\"a\":1}]\n[{\"a\":2}]\nit said \"no\n{\"a\":3}", []string{`{"a":1}`, `{"a":2}`, `{"msg":"it said \"no"}`, `{"a":3}`}, ""},
+		{"text after a multi-line object", "{\n\"a\":1}\nit said \"no\n{\"a\":\n2},\n", []string{`{ "a":1}`, `{"msg":"it said \"no"}`, `{"a": 2}`}, ""},
 		{"the first part of an array", "[\n{\"a\":1},\n{\n\"a\":2},\n", []string{`{"a":1}`, `{ "a":2}`}, ""},
-		{"its last part", "{\"a\":3},\n{\"a\":4}\n]\n", []string{`{"a":3}`, `{"a":4}`}, ""},
-		{"no object in an array", "[5, {\"a\":1}]", []string{`{"a":1}`}, `{"accepted":1,"duplicates":0,"rejected":[{"line":1,"reason":"byte 1: want a JSON object"}],"rejected_total":1}`},
+		{"the last part of an array", "{\"a\":3},\n{\"a\":4}\n]\n", []string{`{"a":3}`, `{"a":4}`}, ""},
+		{"a number in an array", "[5, {\"a\":1}]", []string{`{"a":1}`}, `{"accepted":1,"duplicates":0,"rejected":[{"line":1,"reason":"byte 1: want a JSON object"}],"rejected_total":1}`},
 		{"UTF-16", "\xff\xfe\x10\xac1\x00\n\x00{\x00}\x00", []string{`{"msg":"감1"}`, `{}`}, ""},
-		{"UTF-16, the higher byte first", "\x00{\x00}\x00\r\x00\n\xac\x10", []string{`{}`, `{"msg":"감"}`}, ""},
+		{"UTF-16, big-endian", "\x00{\x00}\x00\r\x00\n\xac\x10", []string{`{}`, `{"msg":"감"}`}, ""},
 		{"CP949", "one\n\xb0\xe1\xc1\xa6 17\n{\"a\":\"\xc8\xab\"}\n", []string{`{"msg":"one"}`, `{"msg":"결제 17"}`, `{"a":"홍"}`},
 			`{"accepted":3,"duplicates":0,"rejected":[],"rejected_total":0,"not_utf8":{"line":2,"reason":` + strconv.Quote(warningCP949) + `}}`},
-		{"CP949 beside UTF-8", "결제\n\xb0\xe1\xc1\xa6\n{\"a\":\"\xb0\xe1\xc1\xa6\"}\n", []string{`{"msg":"결제"}`, `{"msg":"결제"}`, `{"a":"결제"}`}, ""},
+		{"CP949 mixed with UTF-8", "결제\n\xb0\xe1\xc1\xa6\n{\"a\":\"\xb0\xe1\xc1\xa6\"}\n", []string{`{"msg":"결제"}`, `{"msg":"결제"}`, `{"a":"결제"}`}, ""},
 		{"a table in CP949 with a stray byte", "\xc0\xcf\xbd\xc3,\xc0\xcc\xb8\xa7\n2026-12-21T10:00:00Z,\xb0\xe1\xc1\xa6\n2026-12-21T10:00:00Z,\xff\n", []string{
 			`{"msg":"2026-12-21T10:00:00Z,결제","time":"2026-12-21T10:00:00Z","이름":"결제"}`, `{"msg":"2026-12-21T10:00:00Z,\\xff","time":"2026-12-21T10:00:00Z","이름":"\\xff"}`}, ""},
 		{"Latin-1", "one\n21\xb0C\n", []string{`{"msg":"one"}`, `{"msg":"21\\xb0C"}`},
 			`{"accepted":2,"duplicates":0,"rejected":[],"rejected_total":0,"not_utf8":{"line":2,"reason":` + strconv.Quote(warningEscaped) + `}}`},
 		{"array", ` [{"a":"],\"{"}, {"a":[{"b":[2]}]},5,{"a":nil},{"a":3}]`, []string{`{"a":"],\"{"}`, `{"a":[{"b":[2]}]}`, `{"a":3}`},
 			`{"accepted":3,"duplicates":0,"rejected":[{"line":3,"reason":"byte 1: want a JSON object"},{"line":4,"reason":"byte 6: want a JSON value"}],"rejected_total":2}`},
-		{"array over lines", "[\n{\"a\":1}\n,{\n\"a\":2}\n]", []string{`{"a":1}`, `{ "a":2}`}, ""},
+		{"multi-line array", "[\n{\"a\":1}\n,{\n\"a\":2}\n]", []string{`{"a":1}`, `{ "a":2}`}, ""},
 		{"array that does not end", `[{"a":1},{"a":`, []string{`{"a":1}`}, ""},
-		{"one over lines", "{\n  \"a\": {\n \"b\": 1 }\n}\n", []string{`{   "a": {  "b": 1 } }`}, ""},
+		{"multi-line object", "{\n  \"a\": {\n \"b\": 1 }\n}\n", []string{`{   "a": {  "b": 1 } }`}, ""},
 		{"curl -d @file", `{"a":1}{"a":2}{"a":3}`, []string{`{"a":1}`, `{"a":2}`, `{"a":3}`}, ""},
 		{"byte order mark", "\uFEFF{\"a\":1}", []string{`{"a":1}`}, ""},
-		{"carriage returns alone", "one\rtwo\r{}\r", []string{`{"msg":"one"}`, `{"msg":"two"}`, `{}`}, ""},
+		{"only carriage returns", "one\rtwo\r{}\r", []string{`{"msg":"one"}`, `{"msg":"two"}`, `{}`}, ""},
 	} {
 		c.Post("/ingest", test.body, "Content-Type", "application/x-www-form-urlencoded").
 			Want(200).WantText(test.response)
@@ -163,7 +163,7 @@ func TestEdgeCaseLines(t *testing.T) {
 		{"lone surrogate", `{"a":"\ud800"}`, `{"a":"\ud800"}`, ""},
 		{"escaped NUL", `{"a":"\u0000"}`, `{"a":"\u0000"}`, ""},
 		{"NUL", "{\"a\":\"\x00\"}", `{"msg":"{\"a\":\"\u0000\"}"}`, ""},
-		{"a key twice", `{"a":1,"a":"2"}`, `{"a":1,"a":"2"}`, ""},
+		{"duplicate key", `{"a":1,"a":"2"}`, `{"a":1,"a":"2"}`, ""},
 		{"large and precise numbers", `{"a":9007199254740993,"b":1e999,"c":0.1000000000000000055511151231257827}`, `{"a":9007199254740993,"b":1e999,"c":0.1000000000000000055511151231257827}`, ""},
 		{"3 MB", `{"a":"` + strings.Repeat("x", 3<<20) + `"}`, "", "a line may have at most 1048576 bytes"},
 		{"depth 10,000", strings.Repeat(`{"a":`, 10_000) + "1" + strings.Repeat("}", 10_000),
@@ -206,14 +206,14 @@ func TestContentEncodings(t *testing.T) {
 		{"zlib", "deflate", compress(t, text, func(w io.Writer) io.WriteCloser { return zlib.NewWriter(w) }), 200},
 		{"deflate", "deflate", compress(t, text, newFlateWriter), 200},
 		{"unknown", "zstd", text, 415},
-		{"no gzip", "gzip", text, 400},
-		{"half of it", "gzip", zipped[:len(zipped)/2], 400},
-		{"another checksum", "gzip", zipped[:len(zipped)-6] + "xxxxxx", 400},
+		{"not gzip", "gzip", text, 400},
+		{"truncated", "gzip", zipped[:len(zipped)/2], 400},
+		{"wrong checksum", "gzip", zipped[:len(zipped)-6] + "xxxxxx", 400},
 	} {
 		reply := c.Post("/ingest", test.body, "Content-Encoding", test.encoding)
 		lines := m.takeLines()
 		if reply.Status != test.status || reply.Status == 200 && !slices.Equal(lines, []string{text}) {
-			t.Errorf("%s: %v, %d lines", test.name, reply, len(lines))
+			t.Errorf("%s: POST /ingest = %v and stored %q; want status %d, and the line if that is 200", test.name, reply, lines, test.status)
 		}
 	}
 }
@@ -229,13 +229,13 @@ func TestTotalMemoryIsLimitedAndReleased(t *testing.T) {
 	}
 	late := h.batches.New().(*batch)
 	if err := late.reserve(1, maxBodyBytes); err != store.ErrBusy {
-		t.Errorf("one byte more: %v", err)
+		t.Errorf("reserve over the total limit = %v, want ErrBusy", err)
 	}
 	for _, b := range append(all, late) {
 		h.recycleBatch(b)
 	}
 	if left := h.totalReserved.Load(); left != 0 {
-		t.Errorf("%d bytes are still taken", left)
+		t.Errorf("%d bytes are still reserved after recycling, want 0", left)
 	}
 }
 
@@ -255,13 +255,13 @@ func TestDecodedJSONMemoryIsLimitedAndReleased(t *testing.T) {
 		return err
 	}
 	if first, second := read(), read(); first != nil || second != store.ErrBusy {
-		t.Errorf("two of the largest at once: %v, %v; want the second to be refused", first, second)
+		t.Errorf("two concurrent readJSON calls of the maximum size = %v, %v; want nil, ErrBusy", first, second)
 	}
 	for _, b := range all {
 		h.recycleBatch(b)
 	}
 	if left := h.totalReserved.Load(); left != 0 {
-		t.Errorf("%d bytes are still taken", left)
+		t.Errorf("%d bytes are still reserved after recycling, want 0", left)
 	}
 }
 
@@ -275,7 +275,7 @@ func TestRetryWithIdempotencyKeyIsNotStored(t *testing.T) {
 
 func TestIngestKeys(t *testing.T) {
 	if _, err := ParseKeys("0123456789abcdef,short"); err == nil || strings.Contains(err.Error(), "short") || !strings.Contains(err.Error(), "key 2") {
-		t.Errorf("a short key: %v", err)
+		t.Errorf("ParseKeys with a short key = %v, want an error that names key 2 without revealing it", err)
 	}
 	keys, err := ParseKeys("0123456789abcdef, another-secret-key,")
 	testcheck.NoError(t, err)
@@ -289,7 +289,7 @@ func TestIngestKeys(t *testing.T) {
 		"Bearer " + auth.Token("ana", "logs:write"): 200, "Bearer " + auth.Token("ana", "logs:read"): 403,
 	} {
 		if reply := c.Post("/ingest", "{}", "Authorization", authorization); reply.Status != want {
-			t.Errorf("%q: %v, want %d", authorization, reply, want)
+			t.Errorf("POST /ingest with Authorization %q = %v, want %d", authorization, reply, want)
 		}
 	}
 }
@@ -306,15 +306,15 @@ func FuzzIngest(f *testing.F) {
 			b.addEvents(slices.Clone(body))
 		}
 		if b.lines != len(b.entries)+b.rejected {
-			t.Errorf("%d lines, %d kept, %d rejected", b.lines, len(b.entries), b.rejected)
+			t.Errorf("counted %d lines, want the sum of %d entries and %d rejections", b.lines, len(b.entries), b.rejected)
 		}
 		for _, e := range b.entries {
 			if !json.Valid(e.Line) || !utf8.Valid(e.Line) || e.Line[0] != '{' || bytes.ContainsRune(e.Line, '\n') {
-				t.Errorf("kept %q", e.Line)
+				t.Errorf("stored %q, want a JSON object in UTF-8 on one line", e.Line)
 			}
 		}
 		if object := bytes.TrimSpace(body); b.isObject(object) && !bytes.Contains(object, []byte("\n")) && b.rejected > 0 {
-			t.Errorf("rejects %q", body)
+			t.Errorf("the valid object %q was rejected, want it to be accepted", body)
 		}
 	})
 }

@@ -70,7 +70,7 @@ func TestSystemdService(t *testing.T) {
 			for i, cell := range cells {
 				value := string(raw[cell.Start:cell.End])
 				if paths[i] == "level" && line.LevelNamed(value) != test.level {
-					t.Errorf("%s: level:%s finds %s, want only level:%s", name, value, raw, test.level)
+					t.Errorf("%s: the field level is %s in %s, want %s", name, value, raw, test.level)
 				}
 				if i == line.MessageIndex(paths) && !strings.Contains(value, "declined") {
 					t.Errorf("%s: got the message %q in %s, want the word declined", name, value, raw)
@@ -92,7 +92,7 @@ func TestMessageDoesNotOverrideExplicitLevel(t *testing.T) {
 	} {
 		c.Post("/system/_doc", document).Want(201)
 		if got := line.LevelOf(m.takeRecords()[0]); got != want {
-			t.Errorf("%s: got the level %q, want %q", document, got, want)
+			t.Errorf("LevelOf(%s) = %q, want %q", document, got, want)
 		}
 	}
 }

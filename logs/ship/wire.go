@@ -63,10 +63,15 @@ func decodeSnappy(data []byte, reserve func(n int) error) ([]byte, error) {
 	out := make([]byte, 0, length)
 	for data = data[n:]; len(data) > 0; {
 		size, offset, rest := parseSnappyElement(data)
-		if rest == nil || size > cap(out)-len(out) || offset > len(out) || offset == 0 && size > len(rest) {
+		if rest == nil || size > cap(out)-len(out) || offset > len(out) {
 			return nil, errInvalidSnappy
 		}
-		if data = rest; offset == 0 {
+		isLiteral := offset == 0
+		if isLiteral && size > len(rest) {
+			return nil, errInvalidSnappy
+		}
+		data = rest
+		if isLiteral {
 			out, data = append(out, rest[:size]...), rest[size:]
 			continue
 		}
@@ -90,13 +95,13 @@ func parseSnappyElement(data []byte) (size, offset int, rest []byte) {
 	tag := data[0]
 	size, extra := int(tag>>2)+1, 0 // extra is the number of length or offset bytes after the tag
 	switch tag & 3 {
-	case 0:
+	case 0: // a literal; a size above 60 is in the following bytes
 		extra = max(0, size-60)
-	case 1:
+	case 1: // a copy with an 11-bit offset
 		size, extra = int(tag>>2&7)+4, 1
-	case 2:
+	case 2: // a copy with a 2-byte offset
 		extra = 2
-	case 3:
+	case 3: // a copy with a 4-byte offset
 		extra = 4
 	}
 	if len(data) < 1+extra {
