@@ -20,11 +20,11 @@ const (
 // An aggregation is a named aggregation of a request.
 type aggregation struct {
 	name string
-	definition
+	aggregationDefinition
 }
 
-// A definition is the parsed form of an aggregation.
-type definition interface {
+// A aggregationDefinition is the parsed form of an aggregation.
+type aggregationDefinition interface {
 	// newCollector returns the aggregation's initial state for one parent bucket.
 	newCollector() collector
 }
@@ -124,7 +124,7 @@ func (p *parser) parseAggregations(raw json.RawMessage, depth int) ([]*aggregati
 	var aggregations []*aggregation
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		members := byName[name]
-		subs, err := p.parseAggregations(firstPresent(members["aggs"], members["aggregations"]), depth+1)
+		subAggregations, err := p.parseAggregations(firstPresent(members["aggs"], members["aggregations"]), depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -135,7 +135,7 @@ func (p *parser) parseAggregations(raw json.RawMessage, depth int) ([]*aggregati
 			return nil, parseError(
 				"aggs: [%s]: want exactly one aggregation type, not %d", name, len(kinds))
 		}
-		d, err := p.parseDefinition(kinds[0], members[kinds[0]], subs)
+		d, err := p.parseDefinition(kinds[0], members[kinds[0]], subAggregations)
 		if err != nil {
 			return nil, err
 		}
@@ -153,17 +153,17 @@ func (p *parser) countAggregations(n int) error {
 }
 
 func (p *parser) parseDefinition(
-	kind string, raw json.RawMessage, subs []*aggregation,
-) (definition, error) {
+	kind string, raw json.RawMessage, subAggregations []*aggregation,
+) (aggregationDefinition, error) {
 	switch kind {
 	case "terms":
-		return p.parseTermsAggregation(raw, subs)
+		return p.parseTermsAggregation(raw, subAggregations)
 	case "date_histogram":
-		return p.parseHistogram(raw, subs)
+		return p.parseHistogram(raw, subAggregations)
 	case "filter", "filters", "missing":
-		return p.parseFilters(kind, raw, subs)
+		return p.parseFilters(kind, raw, subAggregations)
 	case "avg", "cardinality", "max", "min", "percentiles", "stats", "sum", "value_count":
-		if len(subs) > 0 {
+		if len(subAggregations) > 0 {
 			return nil, badRequest("aggregation_initialization_exception",
 				"an aggregation of type [%s] cannot accept sub-aggregations", kind)
 		}
@@ -181,7 +181,7 @@ func (p *parser) useField(kind, name string) error {
 	if name == "_id" && kind != "value_count" || strings.Contains(name, "*") {
 		return parseError("%s: the field [%s] is not supported", kind, name)
 	}
-	if !isTime(name) {
+	if !isTimeField(name) {
 		p.fieldNames = append(p.fieldNames, name)
 	}
 	return nil

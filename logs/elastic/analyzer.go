@@ -21,13 +21,13 @@ const (
 	letter
 	digit
 	katakana
-	connector // joins letters, digits and katakana, like _
-	midLetter // joins two letters, like :
-	midDigit  // joins two digits, like ,
-	midEither // joins two letters or two digits, like .
-	extender  // belongs to the previous character, like a combining accent
-	single    // is a token by itself: Han, Hiragana and emoji
-	unspaced  // belongs to a script without spaces, like Thai; each run is one token
+	connector  // joins letters, digits and katakana, like _
+	midLetter  // joins two letters, like :
+	midDigit   // joins two digits, like ,
+	midEither  // joins two letters or two digits, like .
+	extender   // belongs to the previous character, like a combining accent
+	standalone // is a token by itself: Han, Hiragana and emoji
+	unspaced   // belongs to a script without spaces, like Thai; each run is one token
 )
 
 func classify(r rune) wordClass {
@@ -57,7 +57,7 @@ func classify(r rune) wordClass {
 	case unicode.Is(unicode.Katakana, r), r == 'ー':
 		return katakana
 	case unicode.In(r, unicode.Han, unicode.Hiragana), isEmoji(r):
-		return single
+		return standalone
 	case unicode.Is(unicode.Pc, r):
 		return connector
 	case !unicode.IsLetter(r) && !unicode.Is(unicode.Nl, r):
@@ -108,7 +108,7 @@ func nextSegment(text string) (length int, isToken bool) {
 		class, size := firstClass(text[length:])
 		if class != extender {
 			following, _ := firstClass(text[length+size:])
-			if !joins(last, class, following) {
+			if !continuesToken(last, class, following) {
 				break
 			}
 			last = class
@@ -124,15 +124,15 @@ func firstClass(text string) (class wordClass, size int) {
 	return classify(r), size
 }
 
-// joins reports whether a character continues the token that ends with the previous one.
-func joins(previous, class, following wordClass) bool {
+// continuesToken reports whether a character continues the token that ends with the previous one.
+func continuesToken(previous, class, following wordClass) bool {
 	switch class {
 	case letter, digit:
-		return previous != katakana && previous != single && previous != unspaced
+		return previous != katakana && previous != standalone && previous != unspaced
 	case katakana:
 		return previous == katakana || previous == connector
 	case connector:
-		return previous != single && previous != unspaced
+		return previous != standalone && previous != unspaced
 	case midLetter:
 		return previous == letter && following == letter
 	case midDigit:

@@ -60,7 +60,7 @@ func (s selector) equal(text string) *query.Node { return query.Equals(string(s)
 // words of the index, except in scripts without spaces, where it is part of a word.
 func (s selector) token(token string) *query.Node {
 	class, _ := firstClass(token)
-	if class == single || class == katakana || class == unspaced || len(token) >= maxTokenRunes {
+	if class == standalone || class == katakana || class == unspaced || len(token) >= maxTokenRunes {
 		return s.substring(token)
 	}
 	var words []*query.Node

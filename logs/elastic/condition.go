@@ -11,7 +11,7 @@ import (
 type condition struct {
 	matches    func(*document) bool
 	candidates *query.Node // selects at least the lines that match
-	span       span        // contains at least the times of the lines that match
+	span       timeSpan    // contains at least the times of the lines that match
 	exact      bool        // every candidate in the span matches, so no line needs to be decoded
 	readsTime  bool        // matches depends on the document's time
 }
@@ -32,10 +32,10 @@ func (c *condition) matchingTimes(d *document, times []int64) []int64 {
 
 func matchAll() *condition { return matchSpan(allTime) }
 
-func matchNone() *condition { return matchSpan(span{}) }
+func matchNone() *condition { return matchSpan(timeSpan{}) }
 
 // matchSpan matches the lines whose time is in a span.
-func matchSpan(s span) *condition {
+func matchSpan(s timeSpan) *condition {
 	return &condition{
 		matches:    func(d *document) bool { return s.contains(d.time) },
 		candidates: everyLine(),
@@ -47,19 +47,19 @@ func matchSpan(s span) *condition {
 
 // allOf matches the documents that all conditions match.
 func allOf(conditions ...*condition) *condition {
-	all := matchAll()
+	combined := matchAll()
 	var candidates []*query.Node
 	for _, c := range conditions {
 		candidates = append(candidates, c.candidates)
-		all.span = all.span.intersect(c.span)
-		all.exact = all.exact && c.exact
-		all.readsTime = all.readsTime || c.readsTime
+		combined.span = combined.span.intersect(c.span)
+		combined.exact = combined.exact && c.exact
+		combined.readsTime = combined.readsTime || c.readsTime
 	}
-	all.candidates = intersection(candidates...)
-	all.matches = func(d *document) bool {
+	combined.candidates = intersection(candidates...)
+	combined.matches = func(d *document) bool {
 		return !slices.ContainsFunc(conditions, func(c *condition) bool { return !c.matches(d) })
 	}
-	return all
+	return combined
 }
 
 // anyOf matches the documents that one or more conditions match.
@@ -73,16 +73,16 @@ func atLeast(n int, conditions []*condition) *condition {
 	if n == len(conditions) {
 		return allOf(conditions...)
 	}
-	some := &condition{span: conditions[0].span, exact: n == 1}
+	combined := &condition{span: conditions[0].span, exact: n == 1}
 	var candidates []*query.Node
 	for _, c := range conditions {
 		candidates = append(candidates, c.candidates)
-		some.span = some.span.cover(c.span)
-		some.exact = some.exact && c.exact && c.span == conditions[0].span
-		some.readsTime = some.readsTime || c.readsTime
+		combined.span = combined.span.cover(c.span)
+		combined.exact = combined.exact && c.exact && c.span == conditions[0].span
+		combined.readsTime = combined.readsTime || c.readsTime
 	}
-	some.candidates = union(candidates...)
-	some.matches = func(d *document) bool {
+	combined.candidates = union(candidates...)
+	combined.matches = func(d *document) bool {
 		missing := n
 		for _, c := range conditions {
 			if c.matches(d) {
@@ -94,7 +94,7 @@ func atLeast(n int, conditions []*condition) *condition {
 		}
 		return false
 	}
-	return some
+	return combined
 }
 
 // not matches the documents that c does not match.

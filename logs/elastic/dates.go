@@ -14,26 +14,28 @@ import (
 
 const day = 24 * time.Hour
 
-// A span is a range of Unix nanoseconds that excludes its end.
-type span struct{ from, to int64 }
+// A timeSpan is a range of Unix nanoseconds that excludes its end.
+type timeSpan struct{ from, to int64 }
 
-var allTime = span{math.MinInt64, math.MaxInt64}
+var allTime = timeSpan{math.MinInt64, math.MaxInt64}
 
-func (s span) isEmpty() bool { return s.from >= s.to }
+func (s timeSpan) isEmpty() bool { return s.from >= s.to }
 
-func (s span) contains(ns int64) bool { return s.from <= ns && ns < s.to }
+func (s timeSpan) contains(ns int64) bool { return s.from <= ns && ns < s.to }
 
-func (s span) intersect(o span) span { return span{max(s.from, o.from), min(s.to, o.to)} }
+func (s timeSpan) intersect(o timeSpan) timeSpan {
+	return timeSpan{max(s.from, o.from), min(s.to, o.to)}
+}
 
 // cover returns the shortest span that contains both spans.
-func (s span) cover(o span) span {
+func (s timeSpan) cover(o timeSpan) timeSpan {
 	if s.isEmpty() {
 		return o
 	}
 	if o.isEmpty() {
 		return s
 	}
-	return span{min(s.from, o.from), max(s.to, o.to)}
+	return timeSpan{min(s.from, o.from), max(s.to, o.to)}
 }
 
 // A calendar parses and formats the dates of a request.
@@ -43,9 +45,9 @@ type calendar struct {
 	format string         // in Elasticsearch's syntax; empty for the default
 }
 
-// with returns the calendar for the options format and time_zone. A zone is an offset such as
+// withOptions returns the calendar for the options format and time_zone. A zone is an offset such as
 // +09:00, or a name such as Asia/Seoul.
-func (c calendar) with(format, zone string) (calendar, error) {
+func (c calendar) withOptions(format, zone string) (calendar, error) {
 	c.format = format
 	c.zone = time.UTC
 	if zone == "" || zone == "Z" {
@@ -69,7 +71,7 @@ func (c calendar) with(format, zone string) (calendar, error) {
 //
 // See "Date math" in Elasticsearch's reference, and "Missing date components" and "Date math and
 // rounding" on the page about the range query.
-func (c calendar) parse(text string) (span, error) {
+func (c calendar) parse(text string) (timeSpan, error) {
 	anchor, steps, hasMath := strings.Cut(text, "||")
 	if !hasMath && strings.HasPrefix(text, "now") {
 		anchor, steps = "now", strings.TrimPrefix(text, "now")
@@ -86,9 +88,9 @@ func (c calendar) parse(text string) (span, error) {
 		last = step.apply(last.In(c.zone), true)
 	}
 	if err != nil {
-		return span{}, badRequest("parse_exception", "failed to parse date field [%s]: %v", text, err)
+		return timeSpan{}, badRequest("parse_exception", "failed to parse date field [%s]: %v", text, err)
 	}
-	return span{unixNano(from), unixNano(last.Add(1))}, nil
+	return timeSpan{unixNano(from), unixNano(last.Add(1))}, nil
 }
 
 // unixNano is like Time.UnixNano, but returns the nearest value for a time that does not fit.

@@ -7,8 +7,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestDates follows Elasticsearch's documentation of range queries and date math.
-func TestDates(t *testing.T) {
+// TestCalendarParse follows Elasticsearch's documentation of range queries and date math.
+func TestCalendarParse(t *testing.T) {
 	base := calendar{now: time.Date(2026, 3, 1, 12, 34, 56, 789, time.UTC), zone: time.UTC} // a Sunday
 	for _, test := range []struct{ text, format, zone, from, to string }{
 		{"now", "", "", "2026-03-01T12:34:56.000000789Z", "2026-03-01T12:34:56.00000079Z"},
@@ -33,7 +33,7 @@ func TestDates(t *testing.T) {
 		{"03/02/2026", "epoch_millis||dd/MM/yyyy", "", "2026-02-03T00:00:00Z", "2026-02-04T00:00:00Z"},
 		{"9999-12-31", "", "", "2262-04-11T23:47:16.854775807Z", "2262-04-11T23:47:16.854775807Z"},
 	} {
-		c, err := base.with(test.format, test.zone)
+		c, err := base.withOptions(test.format, test.zone)
 		testcheck.NoError(t, err)
 		got, err := c.parse(test.text)
 		from := time.Unix(0, got.from).UTC().Format(time.RFC3339Nano)
@@ -49,7 +49,7 @@ func TestDates(t *testing.T) {
 			t.Errorf("%q: got %v, want an error", text, got)
 		}
 	}
-	if _, err := base.with("", "Asia/Nowhere"); err == nil {
+	if _, err := base.withOptions("", "Asia/Nowhere"); err == nil {
 		t.Error("an unknown time zone was accepted")
 	}
 }

@@ -66,9 +66,9 @@ var differences = []difference{
 	},
 }
 
-func TestDifferences(t *testing.T) {
+func TestDocumentedDifferencesFromOpenSearch(t *testing.T) {
 	for _, d := range differences {
-		got, _ := runSearch(open(t, d.documents()...), defaultIndex, d.search)
+		got, _ := runSearch(newClientWithLines(t, d.documents()...), defaultIndex, d.search)
 		if toJSON(got) != d.want {
 			t.Errorf("%s: got %s, want %s", d.name, toJSON(got), d.want)
 		}

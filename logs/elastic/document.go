@@ -51,8 +51,8 @@ func (d *document) load(time int64, raw []byte) {
 	d.layout = d.findLayout(raw)
 	d.values = slices.Grow(d.values[:0], len(d.layout.cells))[:len(d.layout.cells)]
 	text := string(raw)
-	for i, at := range d.layout.cells {
-		cell := d.cells[at]
+	for i, cellIndex := range d.layout.cells {
+		cell := d.cells[cellIndex]
 		v := &d.values[i]
 		*v = value{kind: cell.Kind, text: text[cell.Start:cell.End]}
 		if v.kind == line.String && strings.IndexByte(v.text, '\\') >= 0 {
@@ -147,12 +147,12 @@ func (v value) hasKeyword() bool {
 	return len(v.text) <= ignoreAbove || len(utf16.Encode([]rune(v.text))) <= ignoreAbove
 }
 
-// isTime reports whether a field name is @timestamp or one of its aliases.
-func isTime(name string) bool { return slices.Contains(line.TimeFields, name) }
+// isTimeField reports whether a field name is @timestamp or one of its aliases.
+func isTimeField(name string) bool { return slices.Contains(line.TimeFields, name) }
 
 // comparesTime reports whether comparing a field with a text refers to the line's time. An alias
 // such as time or ts may instead be a duration, or a Unix time in another unit. So a number is compared
 // with the alias's own value.
 func comparesTime(name, text string) bool {
-	return name == line.TimeFields[0] || isTime(name) && !isNumber(text)
+	return name == line.TimeFields[0] || isTimeField(name) && !isNumber(text)
 }

@@ -58,9 +58,9 @@ func Routes(engine Engine) map[string]serve.Handler { return routes(engine, time
 func routes(engine Engine, now func() time.Time) map[string]serve.Handler {
 	h := &handlers{engine: engine, now: now}
 	all := map[string]serve.Handler{
-		"GET /_mapping":          wrap(h.mapping),
-		"POST /_search/scroll":   wrap(h.scroll),
-		"DELETE /_search/scroll": wrap(clearScroll),
+		"GET /_mapping":          wrapHandler(h.mapping),
+		"POST /_search/scroll":   wrapHandler(h.scroll),
+		"DELETE /_search/scroll": wrapHandler(clearScroll),
 	}
 	for path, handle := range map[string]serve.Handler{
 		"/_search":     h.search,
@@ -68,15 +68,15 @@ func routes(engine Engine, now func() time.Time) map[string]serve.Handler {
 		"/_msearch":    h.multiSearch,
 		"/_field_caps": h.fieldCaps,
 	} {
-		all["GET "+path] = wrap(handle)
-		all["POST "+path] = wrap(handle)
+		all["GET "+path] = wrapHandler(handle)
+		all["POST "+path] = wrapHandler(handle)
 	}
 	return all
 }
 
-// wrap adds authorization and a timeout to a handler, and writes its errors in Elasticsearch's
+// wrapHandler adds authorization and a timeout to a handler, and writes its errors in Elasticsearch's
 // format.
-func wrap(handle serve.Handler) serve.Handler {
+func wrapHandler(handle serve.Handler) serve.Handler {
 	return serve.Scoped(api.Read, func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("X-Elastic-Product", "Elasticsearch") // Elastic's clients require it
 		err := api.WithTimeout(handle)(w, r)
@@ -102,7 +102,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 
 // writePage runs a search and writes its result.
 func (h *handlers) writePage(w http.ResponseWriter, r *http.Request, s *search) error {
-	result, err := h.run(r.Context(), s)
+	result, err := h.runSearch(r.Context(), s)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (h *handlers) count(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.size = 0
 	s.trackTotal = true
-	result, err := h.run(r.Context(), s)
+	result, err := h.runSearch(r.Context(), s)
 	if err != nil {
 		return err
 	}

@@ -23,8 +23,8 @@ import (
 // now is the time in all tests.
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// open stores lines and returns a client that searches them.
-func open(t testing.TB, lines ...string) servetest.Client {
+// newClientWithLines stores lines and returns a client that searches them.
+func newClientWithLines(t testing.TB, lines ...string) servetest.Client {
 	t.Helper()
 	return newClient(t, newStore(t, lines...), "")
 }
@@ -95,10 +95,10 @@ func postSearch(c servetest.Client, path, body string) *searchResponse {
 	return servetest.Decode[*searchResponse](c.Post(path, body).Want(200))
 }
 
-// TestGrafana sends the requests of Grafana's Elasticsearch data source (pkg/tsdb/elasticsearch in
+// TestGrafanaRequests sends the requests of Grafana's Elasticsearch data source (pkg/tsdb/elasticsearch in
 // Grafana): log lines, two graphs, the log volume by level, and the slowest service of each filter.
-func TestGrafana(t *testing.T) {
-	c := open(t,
+func TestGrafanaRequests(t *testing.T) {
+	c := newClientWithLines(t,
 		`{"@timestamp":"2022-11-14T10:40:37.218400Z","_index":"logs-a",`+
 			`"service":"pay","level":"ERROR","ms":4,"msg":"a"}`,
 		`{"@timestamp":"2022-11-14T10:40:38.218Z","_index":"logs-a",`+

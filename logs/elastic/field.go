@@ -21,10 +21,10 @@ func (f field) isText() bool { return !f.isPattern() && !strings.HasSuffix(f.nam
 
 // includes reports whether the name refers to the values at a path, or with a suffix, to a subfield.
 func (f field) includes(path, suffix string) bool {
-	if f.isPattern() && (isTime(path) || path == indexField) {
+	if f.isPattern() && (isTimeField(path) || path == indexField) {
 		return false
 	}
-	return f.name == "*" || matchStars(f.name, path+suffix)
+	return f.name == "*" || matchGlob(f.name, path+suffix)
 }
 
 // selector returns a selector that covers the values at the name without a suffix.
@@ -54,7 +54,7 @@ type fieldTest struct {
 
 // matchField returns the condition that a field passes a test.
 func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
-	if isTime(f.name) && t.number == nil || f.name == indexField || f.name == "_id" {
+	if isTimeField(f.name) && t.number == nil || f.name == indexField || f.name == "_id" {
 		return nil, parseError("this kind of query is not supported on the field [%s]", f.name)
 	}
 	if err := p.countClauses(1); err != nil {
@@ -67,7 +67,7 @@ func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 		c.exact = false
 		c.matches = func(d *document) bool {
 			return slices.ContainsFunc(d.layout.paths, func(path string) bool {
-				return include(path) && t.matchesTogether(d.get(path))
+				return include(path) && t.matchesAllTokens(d.get(path))
 			})
 		}
 	}
@@ -116,8 +116,8 @@ func (t *fieldTest) matches(v value) bool {
 	return false
 }
 
-// matchesTogether tests all values of a field, for a test with allTokens.
-func (t *fieldTest) matchesTogether(values []value) bool {
+// matchesAllTokens tests all values of a field, for a test with allTokens.
+func (t *fieldTest) matchesAllTokens(values []value) bool {
 	for _, test := range t.allTokens {
 		passes := func(v value) bool {
 			if v.kind == line.String {
@@ -157,7 +157,7 @@ func (c typeCheck) selectLines(passing bool) *query.Node {
 	return matchValues(func(path string) bool { return path == c.path }, test, everyLine()).candidates
 }
 
-func (c typeCheck) failure() error {
+func (c typeCheck) toError() error {
 	if !c.strings {
 		return illegalArgument("the aggregation needs numbers, but the field [%s] has none", c.path)
 	}

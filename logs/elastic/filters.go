@@ -10,16 +10,16 @@ import (
 // filters is the aggregation filters, which has a bucket for each condition. It also implements
 // filter and missing, which have one condition.
 type filters struct {
-	kind       string
-	conditions []*condition
-	names      []string // by condition; nil if the request has an array
-	subs       []*aggregation
+	kind            string
+	conditions      []*condition
+	names           []string // by condition; nil if the request has an array
+	subAggregations []*aggregation
 }
 
 func (p *parser) parseFilters(
-	kind string, raw json.RawMessage, subs []*aggregation,
+	kind string, raw json.RawMessage, subAggregations []*aggregation,
 ) (*filters, error) {
-	f := &filters{kind: kind, subs: subs}
+	f := &filters{kind: kind, subAggregations: subAggregations}
 	switch kind {
 	case "filter":
 		c, err := p.parseQuery(raw, 0)
@@ -32,7 +32,7 @@ func (p *parser) parseFilters(
 			return nil, err
 		}
 		isMissing := func(d *document) bool {
-			return !isTime(options.Field) && len(d.appendFieldValues(nil, options.Field)) == 0
+			return !isTimeField(options.Field) && len(d.appendFieldValues(nil, options.Field)) == 0
 		}
 		f.conditions = []*condition{{matches: isMissing}}
 		return f, nil
@@ -80,7 +80,7 @@ func (c *filtersCollector) typeName() string { return c.kind }
 
 func (c *filtersCollector) bucket(i int, state *aggregationState) *bucket {
 	if c.buckets[i] == nil {
-		c.buckets[i] = state.newBucket(c.subs, 0)
+		c.buckets[i] = state.newBucket(c.subAggregations, 0)
 	}
 	return c.buckets[i]
 }

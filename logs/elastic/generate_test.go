@@ -68,9 +68,9 @@ func (g generator) documents(count int) []string {
 	step := 16 * day / time.Duration(count)
 	var documents []string
 	for n := range count {
-		at := firstTime.Add(time.Duration(n) * step).Add(pick(g, 0, time.Duration(g.Int64N(int64(step/2)))))
+		timestamp := firstTime.Add(time.Duration(n) * step).Add(pick(g, 0, time.Duration(g.Int64N(int64(step/2)))))
 		d := object{
-			"@timestamp": at.Format(defaultLayout),
+			"@timestamp": timestamp.Format(defaultLayout),
 			"n":          n,
 			"level":      text("level"),
 			"message":    g.sentence(1+g.IntN(6)) + pick(g, "", "", "", strings.Repeat(" long", 52)),
@@ -196,14 +196,14 @@ func (g generator) luceneClause(depth int) string {
 	case 7, 8, 9:
 		return name + ":" + g.luceneTerm(text)
 	case 10:
-		return "(" + g.lucene(func() string { return g.luceneClause(depth - 1) }) + ")"
+		return "(" + g.joinClauses(func() string { return g.luceneClause(depth - 1) }) + ")"
 	}
 	values := stringValues[strings.TrimSuffix(name, keywordSuffix)]
-	return name + ":(" + g.lucene(func() string { return g.luceneTerm(pick(g, values...)) }) + ")"
+	return name + ":(" + g.joinClauses(func() string { return g.luceneTerm(pick(g, values...)) }) + ")"
 }
 
-// lucene joins some clauses with operators.
-func (g generator) lucene(clause func() string) string {
+// joinClauses joins some clauses with operators.
+func (g generator) joinClauses(clause func() string) string {
 	var b strings.Builder
 	for i := range 1 + g.IntN(3) {
 		if i > 0 {
@@ -216,22 +216,22 @@ func (g generator) lucene(clause func() string) string {
 }
 
 func (g generator) queryString() object {
-	options := object{"query": g.lucene(func() string { return g.luceneClause(2) })}
-	g.maybe(options, "default_operator", "AND", "or")
-	g.maybe(options, "analyze_wildcard", true)
+	options := object{"query": g.joinClauses(func() string { return g.luceneClause(2) })}
+	g.maybeSet(options, "default_operator", "AND", "or")
+	g.maybeSet(options, "analyze_wildcard", true)
 	if !unixMillis.MatchString(options["query"].(string)) {
-		g.maybe(options, "time_zone", "+09:00")
+		g.maybeSet(options, "time_zone", "+09:00")
 	}
 	if g.IntN(2) == 0 {
-		g.maybe(options, "default_field", "message", "level.keyword", "*")
+		g.maybeSet(options, "default_field", "message", "level.keyword", "*")
 	} else {
-		g.maybe(options, "fields", []string{"message^2", "tags"}, []string{"k8s.*", "url.keyword"})
+		g.maybeSet(options, "fields", []string{"message^2", "tags"}, []string{"k8s.*", "url.keyword"})
 	}
 	return object{"query_string": options}
 }
 
-// maybe sets an option to one of the values, in a third of the calls.
-func (g generator) maybe(options object, name string, values ...any) {
+// maybeSet sets an option to one of the values, in a third of the calls.
+func (g generator) maybeSet(options object, name string, values ...any) {
 	if g.IntN(3) == 0 {
 		options[name] = pick(g, values...)
 	}
@@ -248,8 +248,8 @@ func (g generator) query(depth int) object {
 		return object{"match_phrase": object{name: object{"query": text, "slop": pick(g, 0, 0, 2)}}}
 	case 2:
 		options := object{"query": text, "type": pick(g, "best_fields", "phrase")}
-		g.maybe(options, "fields", []string{name, "user"}, []string{"*.keyword"})
-		g.maybe(options, "operator", "and")
+		g.maybeSet(options, "fields", []string{name, "user"}, []string{"*.keyword"})
+		g.maybeSet(options, "operator", "and")
 		return object{"multi_match": options}
 	case 3:
 		ignoreCase := g.IntN(3) == 0 && text != ""
@@ -276,7 +276,7 @@ func (g generator) query(depth int) object {
 		date := g.date()
 		options := object{pick(g, "gt", "gte", "lt", "lte"): date}
 		if !unixMillis.MatchString(date) {
-			g.maybe(options, "time_zone", "+09:00", "Europe/Paris")
+			g.maybeSet(options, "time_zone", "+09:00", "Europe/Paris")
 		}
 		return object{"range": object{"@timestamp": options}}
 	case 8, 9:
@@ -284,10 +284,10 @@ func (g generator) query(depth int) object {
 	}
 	options := object{}
 	for _, role := range []string{"must", "filter", "must_not", "should"} {
-		g.maybe(options, role, g.query(depth-1))
+		g.maybeSet(options, role, g.query(depth-1))
 	}
-	g.maybe(options, "should", []object{g.query(depth - 1), g.query(0), g.query(0)})
-	g.maybe(options, "minimum_should_match", 0, 1, 2, -1, "67%")
+	g.maybeSet(options, "should", []object{g.query(depth - 1), g.query(0), g.query(0)})
+	g.maybeSet(options, "minimum_should_match", 0, 1, 2, -1, "67%")
 	return object{"bool": options}
 }
 
@@ -306,32 +306,32 @@ func (g generator) aggregation(depth int) object {
 	if depth == 0 {
 		return g.metric()
 	}
-	subs := object{"sub": g.aggregation(g.IntN(depth))}
+	subAggregations := object{"sub": g.aggregation(g.IntN(depth))}
 	a := object{}
-	g.maybe(a, "aggs", subs)
+	g.maybeSet(a, "aggs", subAggregations)
 	keyword := pick(g, stringFields...) + keywordSuffix
 	switch g.IntN(5) {
 	case 0, 1:
 		options := object{"field": pick(g, keyword, keyword, pick(g, numberFields...), "ok")}
-		g.maybe(options, "size", 1, 3)
+		g.maybeSet(options, "size", 1, 3)
 		if options["field"] != "message.keyword" && options["size"] == nil {
-			g.maybe(options, "min_doc_count", 5) // otherwise, sum_other_doc_count depends on shard_size
+			g.maybeSet(options, "min_doc_count", 5) // otherwise, sum_other_doc_count depends on shard_size
 		}
-		g.maybe(options, "order", object{"_key": "desc"}, object{"_count": "asc"}, object{"by": "desc"},
+		g.maybeSet(options, "order", object{"_key": "desc"}, object{"_count": "asc"}, object{"by": "desc"},
 			[]object{{"by": "asc"}, {"_key": "desc"}})
 		if options["field"] == keyword {
-			g.maybe(options, "missing", "none", "prod")
+			g.maybeSet(options, "missing", "none", "prod")
 		}
-		subs["by"] = object{pick(g, "avg", "max", "sum"): object{"field": "took"}}
-		return object{"terms": options, "aggs": subs}
+		subAggregations["by"] = object{pick(g, "avg", "max", "sum"): object{"field": "took"}}
+		return object{"terms": options, "aggs": subAggregations}
 	case 2:
 		options := pick(g,
 			object{"field": "@timestamp", "fixed_interval": pick(g, "36h", "7d", "5000m", "1d", "150m", "2h")},
 			object{"field": "@timestamp", "calendar_interval": pick(g, "day", "week", "1M", "quarter")})
-		g.maybe(options, "time_zone", "+09:00", "Asia/Seoul", "Europe/Paris", "America/New_York")
-		g.maybe(options, "offset", "+6h", "-30m")
-		g.maybe(options, "min_doc_count", 1)
-		g.maybe(options, "extended_bounds", object{"min": "2025-10-18", "max": 1762560000000})
+		g.maybeSet(options, "time_zone", "+09:00", "Asia/Seoul", "Europe/Paris", "America/New_York")
+		g.maybeSet(options, "offset", "+6h", "-30m")
+		g.maybeSet(options, "min_doc_count", 1)
+		g.maybeSet(options, "extended_bounds", object{"min": "2025-10-18", "max": 1762560000000})
 		a["date_histogram"] = options
 	case 3:
 		a["filters"] = object{"filters": pick[any](g,

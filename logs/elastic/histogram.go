@@ -16,10 +16,10 @@ type histogram struct {
 	offset   int64 // nanoseconds by which all buckets are shifted
 	zone     *time.Location
 
-	minDocCount int64
-	bounds      []int64 // times that must have a bucket if empty buckets are included
-	format      timeFormatter
-	subs        []*aggregation
+	minDocCount     int64
+	bounds          []int64 // times that must have a bucket if empty buckets are included
+	format          timeFormatter
+	subAggregations []*aggregation
 }
 
 // calendarUnits are the values of calendar_interval, with their units in date math.
@@ -39,22 +39,22 @@ type histogramOptions struct {
 	Keyed                           bool
 }
 
-func (p *parser) parseHistogram(raw json.RawMessage, subs []*aggregation) (*histogram, error) {
+func (p *parser) parseHistogram(raw json.RawMessage, subAggregations []*aggregation) (*histogram, error) {
 	options := histogramOptions{MinDocCount: "0"}
 	if err := decode(raw, &options, "date_histogram"); err != nil {
 		return nil, err
 	}
-	if !isTime(options.Field) {
+	if !isTimeField(options.Field) {
 		return nil, parseError("date_histogram: want the time field, not [%s]", options.Field)
 	}
 	if options.Keyed {
 		return nil, parseError("date_histogram: keyed is not supported")
 	}
-	c, err := p.calendar.with(options.Format, options.TimeZone)
+	c, err := p.calendar.withOptions(options.Format, options.TimeZone)
 	if err != nil {
 		return nil, err
 	}
-	h := &histogram{zone: c.zone, subs: subs}
+	h := &histogram{zone: c.zone, subAggregations: subAggregations}
 	var formatErr, countErr error
 	h.format, formatErr = c.formatter()
 	h.minDocCount, countErr = parseMinDocCount(options.MinDocCount)
@@ -93,11 +93,11 @@ func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 		if err != nil {
 			return err
 		}
-		own := c
+		boundCalendar := c
 		if raw[0] != '"' {
-			own.format = "epoch_millis"
+			boundCalendar.format = "epoch_millis"
 		}
-		s, err := own.parse(text)
+		s, err := boundCalendar.parse(text)
 		if err != nil {
 			return err
 		}
@@ -127,15 +127,15 @@ func startOfInterval(ns, interval int64, zone *time.Location) int64 {
 	_, offset := t.Zone()
 	local := ns + int64(offset)*1e9
 	start := ns - (local%interval+interval)%interval
-	changed, _ := t.ZoneBounds()
-	if changed.IsZero() || start >= unixNano(changed) {
+	zoneStart, _ := t.ZoneBounds()
+	if zoneStart.IsZero() || start >= unixNano(zoneStart) {
 		return start
 	}
-	_, previousOffset := changed.Add(-1).Zone()
-	if start+int64(offset-previousOffset)*1e9 >= unixNano(changed) {
-		return unixNano(changed)
+	_, previousOffset := zoneStart.Add(-1).Zone()
+	if start+int64(offset-previousOffset)*1e9 >= unixNano(zoneStart) {
+		return unixNano(zoneStart)
 	}
-	return startOfInterval(unixNano(changed)-1, interval, zone)
+	return startOfInterval(unixNano(zoneStart)-1, interval, zone)
 }
 
 func (h *histogram) newCollector() collector {
@@ -153,7 +153,7 @@ func (c *histogramCollector) typeName() string { return "date_histogram" }
 func (c *histogramCollector) bucketAt(start int64, state *aggregationState) *bucket {
 	b := c.buckets[start]
 	if b == nil {
-		b = state.newBucket(c.subs, entryBytes)
+		b = state.newBucket(c.subAggregations, entryBytes)
 		c.buckets[start] = b
 	}
 	return b

@@ -43,13 +43,13 @@ func matchIndex(name string) *condition {
 		return matchAll()
 	}
 	candidates := query.Satisfies(indexField, func(kind line.Kind, text []byte) bool {
-		return kind == line.String && matchStars(name, string(text))
+		return kind == line.String && matchGlob(name, string(text))
 	})
-	if matchStars(name, defaultIndex) {
+	if matchGlob(name, defaultIndex) {
 		candidates = union(candidates, query.Negate(selector(indexField).anyString()))
 	}
 	return &condition{
-		matches:    func(d *document) bool { return matchStars(name, d.index()) },
+		matches:    func(d *document) bool { return matchGlob(name, d.index()) },
 		candidates: candidates,
 		span:       allTime,
 		exact:      true,

@@ -52,34 +52,36 @@ const (
 	rangeSyntax     = `[\[{]\s*` + boundSyntax + ` \s*TO \s*` + boundSyntax + `\s*[\]}]`
 )
 
-var rangeBounds = anchored(rangeSyntax)
+var rangeBounds = compileAnchored(rangeSyntax)
 
 // lexerRules define the lexemes. The longest match wins, and then the earliest rule.
 var lexerRules = []struct {
 	kind   lexemeKind
 	syntax *regexp.Regexp
 }{
-	{lexWhitespace, anchored(spaceSyntax + `+`)},
-	{lexAnd, anchored(`AND|&&`)},
-	{lexOr, anchored(`OR|\|\|`)},
-	{lexNot, anchored(`NOT|!|-`)},
-	{lexPlus, anchored(`\+`)},
-	{lexOpen, anchored(`\(`)},
-	{lexClose, anchored(`\)`)},
-	{lexColon, anchored(`:`)},
-	{lexBoost, anchored(`\^\d+(?:\.\d+)?`)},
-	{lexSlop, anchored(`~(?:\d+(?:\.\d+)?)?` + termCharSyntax + `*`)},
-	{lexBare, anchored(`[+\-!]` + spaceSyntax)},
-	{lexPhrase, anchored(phraseSyntax)},
-	{lexRegexp, anchored(`/(?:\\/|[^/])*/`)},
+	{lexWhitespace, compileAnchored(spaceSyntax + `+`)},
+	{lexAnd, compileAnchored(`AND|&&`)},
+	{lexOr, compileAnchored(`OR|\|\|`)},
+	{lexNot, compileAnchored(`NOT|!|-`)},
+	{lexPlus, compileAnchored(`\+`)},
+	{lexOpen, compileAnchored(`\(`)},
+	{lexClose, compileAnchored(`\)`)},
+	{lexColon, compileAnchored(`:`)},
+	{lexBoost, compileAnchored(`\^\d+(?:\.\d+)?`)},
+	{lexSlop, compileAnchored(`~(?:\d+(?:\.\d+)?)?` + termCharSyntax + `*`)},
+	{lexBare, compileAnchored(`[+\-!]` + spaceSyntax)},
+	{lexPhrase, compileAnchored(phraseSyntax)},
+	{lexRegexp, compileAnchored(`/(?:\\/|[^/])*/`)},
 	{lexRange, rangeBounds},
-	{lexTerm, anchored(termStartSyntax + termCharSyntax + `*`)},
-	{lexStar, anchored(`\*`)},
-	{lexPrefix, anchored(termStartSyntax + termCharSyntax + `*\*`)},
-	{lexWildcard, anchored(`(?:` + termStartSyntax + `|[*?])(?:` + termCharSyntax + `|[*?])*`)},
+	{lexTerm, compileAnchored(termStartSyntax + termCharSyntax + `*`)},
+	{lexStar, compileAnchored(`\*`)},
+	{lexPrefix, compileAnchored(termStartSyntax + termCharSyntax + `*\*`)},
+	{lexWildcard, compileAnchored(`(?:` + termStartSyntax + `|[*?])(?:` + termCharSyntax + `|[*?])*`)},
 }
 
-func anchored(syntax string) *regexp.Regexp { return regexp.MustCompile(`(?s)^(?:` + syntax + `)`) }
+func compileAnchored(syntax string) *regexp.Regexp {
+	return regexp.MustCompile(`(?s)^(?:` + syntax + `)`)
+}
 
 // lex returns the lexemes of a query.
 func lex(text string) ([]lexeme, error) {

@@ -19,7 +19,7 @@ func (h *handlers) fieldTypes(ctx context.Context) (map[string]string, error) {
 	for _, f := range fields {
 		switch {
 		case f.Path == indexField:
-		case isTime(f.Path):
+		case isTimeField(f.Path):
 			types[f.Path] = "date"
 		case slices.Contains(f.Kinds, "string"):
 			types[f.Path] = "text"
@@ -96,7 +96,7 @@ func (h *handlers) fieldCaps(w http.ResponseWriter, r *http.Request) error {
 	}
 	fields := map[string]map[string]capability{}
 	add := func(name, fieldType string) {
-		if slices.ContainsFunc(patterns, func(p string) bool { return matchStars(p, name) }) {
+		if slices.ContainsFunc(patterns, func(p string) bool { return matchGlob(p, name) }) {
 			c := capability{fieldType, name == indexField, true, fieldType != "text"}
 			fields[name] = map[string]capability{fieldType: c}
 		}

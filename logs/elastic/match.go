@@ -22,17 +22,17 @@ type matchOptions struct {
 	prefix bool // the last token is a prefix, and so is the entire text for a keyword
 }
 
-// match returns the condition of a full-text query. It returns nil if the field is a text field and
+// matchText returns the condition of a full-text query. It returns nil if the field is a text field and
 // the text has no tokens.
-func (p *parser) match(f field, text string, options matchOptions) (*condition, error) {
-	if (isTime(f.name) || f.name == indexField) && !options.prefix {
-		return p.term(f, text, false)
+func (p *parser) matchText(f field, text string, options matchOptions) (*condition, error) {
+	if (isTimeField(f.name) || f.name == indexField) && !options.prefix {
+		return p.matchTerm(f, text, false)
 	}
 	tokens := slices.Collect(analyze(text))
 	if len(tokens) == 0 && f.isText() {
 		return nil, nil
 	}
-	if err := cmp.Or(p.countClauses(max(0, len(tokens)-1)), options.check(tokens)); err != nil {
+	if err := cmp.Or(p.countClauses(max(0, len(tokens)-1)), options.validate(tokens)); err != nil {
 		return nil, err
 	}
 	t := p.equalTest(f, text)
@@ -46,7 +46,7 @@ func (p *parser) match(f field, text string, options matchOptions) (*condition, 
 	return p.matchField(f, t)
 }
 
-func (o matchOptions) check(tokens []string) error {
+func (o matchOptions) validate(tokens []string) error {
 	if o.slop < 0 || o.slop > maxSlop {
 		return parseError("slop must be from 0 to %d, not %d", maxSlop, o.slop)
 	}
@@ -111,8 +111,8 @@ func containsPhrase(tokens, phrase []string, slop int) bool {
 	return false
 }
 
-// term returns the condition of a term query, whose text is not analyzed.
-func (p *parser) term(f field, text string, ignoreCase bool) (*condition, error) {
+// matchTerm returns the condition of a term query, whose text is not analyzed.
+func (p *parser) matchTerm(f field, text string, ignoreCase bool) (*condition, error) {
 	if comparesTime(f.name, text) {
 		s, err := p.calendar.parse(text)
 		if err != nil {
@@ -150,7 +150,7 @@ func (p *parser) equalTest(f field, text string) *fieldTest {
 		t.boolean = text
 	}
 	_, isDate := detectDate(text)
-	if isDate && !f.isPattern() || isTime(f.name) {
+	if isDate && !f.isPattern() || isTimeField(f.name) {
 		if s, err := p.calendar.parse(text); err == nil {
 			t.date = s.contains
 		}
@@ -169,17 +169,17 @@ func (p *parser) matchPatterns(f field, text, keyword *pattern) (*condition, err
 	})
 }
 
-// exists returns the condition that a field has a value, or is an object with a value in it.
-func (p *parser) exists(name string) (*condition, error) {
+// matchExists returns the condition that a field has a value, or is an object with a value in it.
+func (p *parser) matchExists(name string) (*condition, error) {
 	if name == "" {
 		return nil, parseError("exists: a field is required")
 	}
-	if isTime(name) || name == indexField || name == "_id" || name == "*" {
+	if isTimeField(name) || name == indexField || name == "_id" || name == "*" {
 		return matchAll(), p.countClauses(1)
 	}
 	f, members := field{name: name}, name+".*"
 	p.fieldNames = append(p.fieldNames, name, members)
-	isField := func(path string) bool { return f.includes(path, "") || matchStars(members, path) }
+	isField := func(path string) bool { return f.includes(path, "") || matchGlob(members, path) }
 	isKeyword := func(path string) bool { return f.includes(path, keywordSuffix) }
 	return anyOf(
 		matchValues(isField, value.exists, everyLine()),

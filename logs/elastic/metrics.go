@@ -51,7 +51,7 @@ func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) 
 	}
 	switch {
 	case kind == "value_count":
-	case isTime(m.field):
+	case isTimeField(m.field):
 		if kind != "min" && kind != "max" {
 			return nil, parseError("%s: the time field supports only min, max and value_count", kind)
 		}
@@ -69,7 +69,7 @@ func findMetric(aggregations []*aggregation, path string) (int, string, error) {
 		name, valueName, _ = strings.Cut(path, ".")
 	}
 	for i, a := range aggregations {
-		m, isMetric := a.definition.(*metric)
+		m, isMetric := a.aggregationDefinition.(*metric)
 		if a.name != name || !isMetric {
 			continue
 		}
@@ -99,7 +99,7 @@ type metricCollector struct {
 }
 
 func (c *metricCollector) collect(d *document, times []int64, state *aggregationState) {
-	if isTime(c.field) || c.field == "_id" {
+	if isTimeField(c.field) || c.field == "_id" {
 		for _, ns := range times {
 			c.addNumber(float64(unixMilli(ns)), 1, state)
 		}
@@ -204,7 +204,7 @@ func (c *metricCollector) result(*aggregationState) map[string]any {
 		result["values"] = c.percentiles()
 	default:
 		result["value"] = api.Finite(c.value(c.kind))
-		if isTime(c.field) && c.kind != "value_count" && c.count > 0 {
+		if isTimeField(c.field) && c.kind != "value_count" && c.count > 0 {
 			t := time.UnixMilli(int64(c.value(c.kind)))
 			result["value_as_string"] = t.UTC().Format(defaultLayout)
 		}

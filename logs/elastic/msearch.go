@@ -72,5 +72,5 @@ func (h *handlers) runWithHeader(r *http.Request, header, body []byte) (*result,
 	if err != nil {
 		return nil, err
 	}
-	return h.run(r.Context(), s)
+	return h.runSearch(r.Context(), s)
 }

@@ -34,12 +34,12 @@ func testGenerated(t *testing.T, url string) {
 	g := newGenerator(testsize.Seed(t))
 	documents := g.documents(300)
 	theirs := servetest.NewClient(t, url)
-	load(theirs, "generated", documents)
+	loadDocuments(theirs, "generated", documents)
 	s := newStore(t)
 	ours := newClient(t, s, "")
-	load(ours, "generated", documents[:200])
+	loadDocuments(ours, "generated", documents[:200])
 	testcheck.NoError(t, s.Compact(t.Context())) // so that there are lines in a split and in memory
-	load(ours, "generated", documents[200:])
+	loadDocuments(ours, "generated", documents[200:])
 
 	searches := testsize.Number(t, "DONGNE_SEARCHES", 5000)
 	var equal, selective, bothReject, weReject, failures int
@@ -84,7 +84,7 @@ func testGenerated(t *testing.T, url string) {
 // difference still exists.
 func testRecorded(t *testing.T, url string) {
 	theirs := servetest.NewClient(t, url)
-	load(theirs, "recorded", recordedDocuments())
+	loadDocuments(theirs, "recorded", recordedDocuments())
 	var recording strings.Builder
 	for _, line := range readLines(t, recordedFile) {
 		search, recorded, _ := strings.Cut(line, "\t")
@@ -99,7 +99,7 @@ func testRecorded(t *testing.T, url string) {
 	}
 	for i, d := range differences {
 		index := fmt.Sprint("difference", i)
-		load(theirs, index, d.documents())
+		loadDocuments(theirs, index, d.documents())
 		if got, _ := runSearch(theirs, index, d.search); toJSON(got) == d.want {
 			t.Errorf("%s: OpenSearch also returns %s", d.name, d.want)
 		}

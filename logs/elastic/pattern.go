@@ -48,7 +48,7 @@ func prefixSyntax(text string) (expression, literal string, err error) {
 // wildcardSyntax translates a pattern in which * is any text, ? is any character, and a backslash
 // escapes the next character.
 func wildcardSyntax(text string) (expression, literal string, err error) {
-	run := "" // the characters since the last wildcard
+	literalRun := "" // the characters since the last wildcard
 	escaped := false
 	for i, r := range text {
 		switch {
@@ -57,17 +57,17 @@ func wildcardSyntax(text string) (expression, literal string, err error) {
 			continue
 		case r == '*' && !escaped:
 			expression += ".*"
-			run = ""
+			literalRun = ""
 		case r == '?' && !escaped:
 			expression += "."
-			run = ""
+			literalRun = ""
 		default:
 			expression += regexp.QuoteMeta(string(r))
-			run += string(r)
+			literalRun += string(r)
 		}
 		escaped = false
-		if len(run) > len(literal) {
-			literal = run
+		if len(literalRun) > len(literal) {
+			literal = literalRun
 		}
 	}
 	return expression, literal, nil
@@ -121,8 +121,8 @@ func regexpSyntax(text string) (expression, literal string, err error) {
 	return expression, literal, nil
 }
 
-// matchStars reports whether a name matches a pattern in which * is any text.
-func matchStars(pattern, name string) bool {
+// matchGlob reports whether a name matches a pattern in which * is any text.
+func matchGlob(pattern, name string) bool {
 	prefix, pattern, found := strings.Cut(pattern, "*")
 	if !found {
 		return name == prefix

@@ -73,7 +73,7 @@ func (p *parser) parseQuery(raw json.RawMessage, depth int) (*condition, error) 
 		if err := decode(body, &options, kind); err != nil {
 			return nil, err
 		}
-		return p.exists(options.Field)
+		return p.matchExists(options.Field)
 	case "query_string":
 		return p.parseQueryString(body)
 	case "multi_match":
@@ -221,8 +221,8 @@ func (p *parser) matchFullText(
 	if err := cmp.Or(textErr, operatorErr); err != nil {
 		return nil, err
 	}
-	c, err := inAnyField(fields, func(f field) (*condition, error) {
-		return p.match(f, text, matchOptions{all: all, phrase: phrase, slop: options.Slop})
+	c, err := matchAnyField(fields, func(f field) (*condition, error) {
+		return p.matchText(f, text, matchOptions{all: all, phrase: phrase, slop: options.Slop})
 	})
 	return cmp.Or(c, matchNone()), err
 }
@@ -240,9 +240,9 @@ func parseFields(names []string, lenient bool) []field {
 	return fields
 }
 
-// inAnyField combines the conditions that build returns for the fields. It ignores nil conditions,
+// matchAnyField combines the conditions that build returns for the fields. It ignores nil conditions,
 // and returns nil if there are no others.
-func inAnyField(fields []field, build func(field) (*condition, error)) (*condition, error) {
+func matchAnyField(fields []field, build func(field) (*condition, error)) (*condition, error) {
 	if len(fields) > maxClauses {
 		return nil, parseError("a query may name at most %d fields", maxClauses)
 	}
@@ -290,9 +290,9 @@ func (p *parser) parseTermLevel(kind string, f field, raw json.RawMessage) (*con
 	var syntax patternSyntax
 	switch {
 	case kind == "term", kind == "wildcard" && f.name == indexField:
-		return p.term(f, text, options.CaseInsensitive)
+		return p.matchTerm(f, text, options.CaseInsensitive)
 	case kind == "prefix" && f.name == indexField:
-		return p.term(f, text+"*", false)
+		return p.matchTerm(f, text+"*", false)
 	case kind == "prefix":
 		syntax = prefixSyntax
 	case kind == "wildcard":
@@ -321,7 +321,7 @@ func (p *parser) parseTerms(f field, raw json.RawMessage) (*condition, error) {
 		if err != nil {
 			return nil, err
 		}
-		conditions[i], err = p.term(f, text, false)
+		conditions[i], err = p.matchTerm(f, text, false)
 		if err != nil {
 			return nil, err
 		}
@@ -343,12 +343,12 @@ func (p *parser) parseRange(f field, raw json.RawMessage) (*condition, error) {
 	}
 	low, lowErr := parseBound(options.GT, options.GTE, options.From, options.IncludeLower)
 	high, highErr := parseBound(options.LT, options.LTE, options.To, options.IncludeUpper)
-	c, zoneErr := p.calendar.with(options.Format, options.TimeZone)
+	c, zoneErr := p.calendar.withOptions(options.Format, options.TimeZone)
 	if err := cmp.Or(lowErr, highErr, zoneErr); err != nil {
 		return nil, err
 	}
 	if !low.set && !high.set {
-		return p.exists(f.name)
+		return p.matchExists(f.name)
 	}
 	r := valueRange{low, high}
 	return p.matchRange(f, r, r, c)

@@ -33,10 +33,10 @@ type queryStringOptions struct {
 //	clause = [ field ":" ] ( term | "(" query ")" ) [ boost ]
 type luceneParser struct {
 	*parser
-	options    queryStringOptions
-	defaultAnd bool
-	zoned      calendar // with time_zone, which OpenSearch does not apply to phrases
-	lexemes    []lexeme // that have not been consumed yet
+	options       queryStringOptions
+	defaultAnd    bool
+	zonedCalendar calendar // with time_zone, which OpenSearch does not apply to phrases
+	lexemes       []lexeme // that have not been consumed yet
 }
 
 func (p *parser) parseQueryString(raw json.RawMessage) (*condition, error) {
@@ -54,11 +54,11 @@ func (p *parser) parseQueryString(raw json.RawMessage) (*condition, error) {
 		options.Fields = []string{options.DefaultField}
 	}
 	defaultAnd, operatorErr := parseOperator(options.DefaultOperator)
-	zoned, zoneErr := p.calendar.with("", options.TimeZone)
+	zonedCalendar, zoneErr := p.calendar.withOptions("", options.TimeZone)
 	if err := cmp.Or(operatorErr, zoneErr); err != nil {
 		return nil, err
 	}
-	l := luceneParser{parser: p, options: options, defaultAnd: defaultAnd, zoned: zoned}
+	l := luceneParser{parser: p, options: options, defaultAnd: defaultAnd, zonedCalendar: zonedCalendar}
 	c, err := l.parse(*options.Query)
 	if err != nil {
 		return nil, badRequest("query_shard_exception",
@@ -210,7 +210,7 @@ func (l *luceneParser) parseClause(fields []field, depth int) (*condition, error
 	case slop != "" && term.kind != lexPhrase:
 		return nil, fmt.Errorf("the fuzzy query [%s%s] is not supported", term.text, slop)
 	}
-	return inAnyField(fields, func(f field) (*condition, error) {
+	return matchAnyField(fields, func(f field) (*condition, error) {
 		return l.termCondition(f, term, slop)
 	})
 }
@@ -222,7 +222,7 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 	}
 	switch term.kind {
 	case lexStar:
-		return l.exists(f.name)
+		return l.matchExists(f.name)
 	case lexRange:
 		return l.rangeCondition(f, term.text)
 	case lexPrefix:
@@ -253,10 +253,10 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 	}
 	switch {
 	case f.name == "_exists_":
-		return l.exists(text)
+		return l.matchExists(text)
 	case !options.phrase && len(text) > 1 && (text[0] == '<' || text[0] == '>'):
 		return l.comparisonCondition(f, text)
-	case !options.phrase && isTime(f.name):
+	case !options.phrase && isTimeField(f.name):
 		b := bound{text: text, set: true, inclusive: true}
 		return l.matchLuceneRange(f, valueRange{b, b})
 	}
@@ -265,7 +265,7 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 	if len(l.options.Fields) == 0 && (options.phrase || !strings.Contains(text, " ")) {
 		f.lenient = true
 	}
-	return l.match(f, text, options)
+	return l.matchText(f, text, options)
 }
 
 func trimDelimiters(text string) string { return text[1 : len(text)-1] }
@@ -290,12 +290,12 @@ func (l *luceneParser) prefixCondition(f field, escaped string) (*condition, err
 		return nil, err
 	}
 	if f.name == indexField {
-		return l.term(f, prefix+"*", false)
+		return l.matchTerm(f, prefix+"*", false)
 	}
 	if !l.options.AnalyzeWildcard {
 		return l.patternCondition(f, prefixSyntax, prefix)
 	}
-	return l.match(f, prefix, matchOptions{all: l.defaultAnd, prefix: true})
+	return l.matchText(f, prefix, matchOptions{all: l.defaultAnd, prefix: true})
 }
 
 // rangeCondition returns the condition for a range such as [1 TO 5}.
@@ -337,5 +337,5 @@ func (l *luceneParser) matchLuceneRange(f field, r valueRange) (*condition, erro
 	lower := r
 	lower.low.text = strings.ToLower(r.low.text)
 	lower.high.text = strings.ToLower(r.high.text)
-	return l.matchRange(f, r, lower, l.zoned)
+	return l.matchRange(f, r, lower, l.zonedCalendar)
 }

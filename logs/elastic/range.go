@@ -32,12 +32,12 @@ func (r valueRange) contains(text string, compare func(a, b string) int) bool {
 }
 
 // span interprets the bounds as dates.
-func (r valueRange) span(c calendar) (span, error) {
+func (r valueRange) span(c calendar) (timeSpan, error) {
 	within := allTime
 	if r.low.set {
 		s, err := c.parse(r.low.text)
 		if err != nil {
-			return span{}, err
+			return timeSpan{}, err
 		}
 		within.from = s.to
 		if r.low.inclusive {
@@ -47,7 +47,7 @@ func (r valueRange) span(c calendar) (span, error) {
 	if r.high.set {
 		s, err := c.parse(r.high.text)
 		if err != nil {
-			return span{}, err
+			return timeSpan{}, err
 		}
 		within.to = s.from
 		if r.high.inclusive {
@@ -64,7 +64,7 @@ func (p *parser) matchRange(f field, r, tokenRange valueRange, c calendar) (*con
 		return nil, parseError("a range needs the name of one field, not [%s]", f.name)
 	}
 	dates, err := r.span(c)
-	if comparesTime(f.name, cmp.Or(r.low.text, r.high.text)) || isTime(f.name) && c.format != "" {
+	if comparesTime(f.name, cmp.Or(r.low.text, r.high.text)) || isTimeField(f.name) && c.format != "" {
 		return matchSpan(dates), cmp.Or(err, p.countClauses(1))
 	}
 	containsToken := func(token string) bool { return tokenRange.contains(token, strings.Compare) }

@@ -29,8 +29,8 @@ type outcome struct {
 	Aggregations any   `json:",omitempty"`
 }
 
-// load adds documents to an index. OpenSearch creates it with one shard and a dynamic mapping.
-func load(c servetest.Client, index string, documents []string) {
+// loadDocuments adds documents to an index. OpenSearch creates it with one shard and a dynamic mapping.
+func loadDocuments(c servetest.Client, index string, documents []string) {
 	c.T.Helper()
 	const action = "{\"index\":{}}\n"
 	body := action + strings.Join(documents, "\n"+action) + "\n"
@@ -105,13 +105,13 @@ func readLines(t *testing.T, name string) []string {
 	return lines
 }
 
-// TestRecorded compares our results with the results that were recorded from a real OpenSearch.
-func TestRecorded(t *testing.T) {
+// TestMatchesRecordedOpenSearchResults compares our results with the results that were recorded from a real OpenSearch.
+func TestMatchesRecordedOpenSearchResults(t *testing.T) {
 	documents := recordedDocuments()
 	s := newStore(t, documents[:80]...)
 	testcheck.NoError(t, s.Compact(t.Context())) // so that there are lines in a split and in memory
 	c := newClient(t, s, "")
-	load(c, defaultIndex, documents[80:])
+	loadDocuments(c, defaultIndex, documents[80:])
 	for _, line := range readLines(t, recordedFile) {
 		search, want, _ := strings.Cut(line, "\t")
 		got, rejection := runSearch(c, defaultIndex, search)
@@ -135,7 +135,7 @@ func TestFilterWithinQuery(t *testing.T) {
 func TestStoreAgreesWithDocuments(t *testing.T) {
 	g := newGenerator(2)
 	documents := g.documents(120)
-	c := open(t, documents...)
+	c := newClientWithLines(t, documents...)
 	for range 150 {
 		query := g.query(2)
 		selected, _ := runSearch(c, defaultIndex, toJSON(object{"query": query}))

@@ -53,8 +53,8 @@ type search struct {
 	size, from int
 	sortKeys   []sortKey
 	ascending  bool
-	after      *position // nil for the first page
-	scroll     *scroll   // nil unless the client asked for one
+	after      *pagePosition // nil for the first page
+	scroll     *scroll       // nil unless the client asked for one
 
 	trackTotal bool
 	totalAsInt bool

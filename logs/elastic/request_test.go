@@ -28,7 +28,7 @@ func TestPagination(t *testing.T) {
 			want = append(want, n)
 		}
 	}
-	c := open(t, lines...)
+	c := newClientWithLines(t, lines...)
 	const query = `{"bool":{"must_not":{"bool":{"must_not":` + // so that every line is a candidate
 		`{"match":{"tags":{"query":"a b","operator":"and"}}}}}}}`
 	for _, sort := range []string{
@@ -65,8 +65,8 @@ func TestPagination(t *testing.T) {
 	}
 }
 
-func TestIndices(t *testing.T) {
-	c := open(t, `{"n":1,"_index":"logs-a"}`, `{"n":2,"_index":"logs-b"}`, `{"n":3,"_index":"logs"}`,
+func TestIndexSelection(t *testing.T) {
+	c := newClientWithLines(t, `{"n":1,"_index":"logs-a"}`, `{"n":2,"_index":"logs-b"}`, `{"n":3,"_index":"logs"}`,
 		`{"n":4}`, `{"n":5,"_index":"shop.1"}`)
 	indices := []string{"", "logs-a", "logs-b", "logs", "logs", "shop.1"}
 	for path, want := range map[string][]int{
@@ -96,7 +96,7 @@ func TestIndices(t *testing.T) {
 
 // TestFieldNames covers the fields that the generated documents lack.
 func TestFieldNames(t *testing.T) {
-	c := open(t,
+	c := newClientWithLines(t,
 		`{"n":1,"search":{"keyword":"Red bike"},"seen":"2026-03-01T20:30:00+09:00","ts":3,"@timestamp":"2026-02-01T00:00:00Z"}`,
 		`{"n":2,"search":"bike","@timestamp":"2026-02-02T00:00:00Z","ts":70,"seen":"2026-02-01T00:00:00Z"}`)
 	for q, want := range map[string][]int{
@@ -116,14 +116,14 @@ func TestFieldNames(t *testing.T) {
 	}
 }
 
-// TestSource checks that _source has the selected fields, in their original spelling.
-func TestSource(t *testing.T) {
+// TestSourceFiltering checks that _source has the selected fields, in their original spelling.
+func TestSourceFiltering(t *testing.T) {
 	const (
 		a    = `"a":{"b":1.0,"c":{"d":"é\u00e9"}}`
 		ab   = `"ab":[{"x":1,"y":2},{"y":3},7]`
 		line = `{ ` + a + `,` + ab + `,"z":null,"e":{} }`
 	)
-	c := open(t, line)
+	c := newClientWithLines(t, line)
 	for source, want := range map[string]string{
 		`true`:                              line,
 		`[]`:                                line,
@@ -144,9 +144,9 @@ func TestSource(t *testing.T) {
 		`"sort":[1772366400000]}]}}`)
 }
 
-// TestRejections checks that an error has Elasticsearch's format, and names the cause.
-func TestRejections(t *testing.T) {
-	c := open(t, `{"n":1,"s":"x"}`)
+// TestInvalidSearchesAreRejected checks that an error has Elasticsearch's format, and names the cause.
+func TestInvalidSearchesAreRejected(t *testing.T) {
+	c := newClientWithLines(t, `{"n":1,"s":"x"}`)
 	query := func(q string) string { return `{"query":` + q + `}` }
 	lucene := func(q string) string { return query(`{"query_string":{"query":` + toJSON(q) + `}}`) }
 	agg := func(a string) string { return `{"aggs":{"a":` + a + `}}` }
@@ -224,7 +224,7 @@ func TestAggregationMemoryLimit(t *testing.T) {
 	for i := range values {
 		values[i] = fmt.Sprint(i)
 	}
-	c := open(t, `{"a":[`+strings.Join(values, ",")+`]}`)
+	c := newClientWithLines(t, `{"a":[`+strings.Join(values, ",")+`]}`)
 	const pairs = `{"aggs":{"a":{"terms":{"field":"a"},"aggs":{"b":{"terms":{"field":"a"}}}}}}`
 	c.Post("/_search", pairs).Want(400).WantText("the aggregations need more than 64 MiB")
 }
@@ -249,8 +249,8 @@ func (s incompleteStore) ScanValues(
 	return s.coverage, nil
 }
 
-// TestIncompleteCoverage checks that a search fails instead of returning a partial result.
-func TestIncompleteCoverage(t *testing.T) {
+// TestIncompleteCoverageFailsSearch checks that a search fails instead of returning a partial result.
+func TestIncompleteCoverageFailsSearch(t *testing.T) {
 	for want, coverage := range map[string]store.Coverage{
 		"exceeded its time limit": {},
 		"split s1 is unreadable":  {Failed: []store.Failure{{Split: "s1", Reason: "damaged"}}},
@@ -267,7 +267,7 @@ func TestIncompleteCoverage(t *testing.T) {
 }
 
 func TestCount(t *testing.T) {
-	c := open(t, `{"s":"a b"}`, `{"s":"a","t":"b"}`)
+	c := newClientWithLines(t, `{"s":"a b"}`, `{"s":"a","t":"b"}`)
 	const shards = `"_shards":{"total":1,"successful":1,"skipped":0,"failed":0}`
 	c.Get("/_count?q=a+b").WantBody(`{"count":2,` + shards + `}`)
 	c.Get("/_count?q=a+b&default_operator=AND").WantBody(`{"count":1,` + shards + `}`)
@@ -277,7 +277,7 @@ func TestCount(t *testing.T) {
 }
 
 func TestMapping(t *testing.T) {
-	c := open(t, `{"time":"2026-02-01T00:00:00Z","http":{"status":200},"ok":true,"s":"a"}`)
+	c := newClientWithLines(t, `{"time":"2026-02-01T00:00:00Z","http":{"status":200},"ok":true,"s":"a"}`)
 	c.Get("/_mapping").WantBody(`{"logs":{"mappings":{"properties":{"@timestamp":{"type":"date"},` +
 		`"http":{"properties":{"status":{"type":"double"}}},"ok":{"type":"boolean"},` +
 		`"s":{"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}},` +
@@ -300,13 +300,13 @@ func TestMultiSearchErrors(t *testing.T) {
 {"query":{"knn":{}}}
 `
 	type statuses struct{ Responses []struct{ Status int } }
-	got := servetest.Decode[statuses](open(t, `{"n":1}`).Post("/_msearch", body).Want(200))
+	got := servetest.Decode[statuses](newClientWithLines(t, `{"n":1}`).Post("/_msearch", body).Want(200))
 	if fmt.Sprint(got.Responses) != "[{200} {400} {400}]" {
 		t.Errorf("got the statuses %v, want 200, 400 and 400", got.Responses)
 	}
 }
 
-func TestScopes(t *testing.T) {
+func TestSearchRequiresReadScope(t *testing.T) {
 	auth := servetest.NewAuth(t)
 	c := newClient(t, newStore(t, `{"n":1}`), auth.URL)
 	c.Check = nil // the server framework responds without Elasticsearch's header
@@ -317,7 +317,7 @@ func TestScopes(t *testing.T) {
 }
 
 func TestCompressedBody(t *testing.T) {
-	c := open(t, `{"n":1}`, `{"n":2}`)
+	c := newClientWithLines(t, `{"n":1}`, `{"n":2}`)
 	for body, want := range map[string]string{
 		`{"query":{"term":{"n":2}}}`:                    `{"count":1,`,
 		`{"query":` + strings.Repeat(" ", maxBodyBytes): `content_too_long_exception`,
@@ -334,7 +334,7 @@ func TestCompressedBody(t *testing.T) {
 
 // TestTypedKeys checks the prefixes by which typed clients decode aggregations.
 func TestTypedKeys(t *testing.T) {
-	open(t, `{"s":"a","n":1,"f":0.5}`).Post("/_search?typed_keys=true&size=0", `{"aggs":{
+	newClientWithLines(t, `{"s":"a","n":1,"f":0.5}`).Post("/_search?typed_keys=true&size=0", `{"aggs":{
 		"a":{"terms":{"field":"s"},"aggs":{"b":{"avg":{"field":"n"}}}},
 		"c":{"terms":{"field":"n"}},
 		"d":{"percentiles":{"field":"n"}},

@@ -39,7 +39,7 @@ func (h *handlers) scroll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	s.scroll, s.start = &state, h.now()
-	s.from, s.after = 0, &position{cursor: state.Cursor}
+	s.from, s.after = 0, &pagePosition{cursor: state.Cursor}
 	// Only the first page has a total and aggregations, because they read every matching line.
 	s.trackTotal, s.totalAsInt, s.aggregations = false, false, nil
 	return h.writePage(w, r, s)

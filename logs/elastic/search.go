@@ -11,8 +11,8 @@ import (
 	"dongne/logs/store"
 )
 
-// run runs a search. If it succeeds, the caller must release the result.
-func (h *handlers) run(ctx context.Context, s *search) (*result, error) {
+// runSearch runs a search. If it succeeds, the caller must release the result.
+func (h *handlers) runSearch(ctx context.Context, s *search) (*result, error) {
 	r := &result{search: s}
 	err := h.checkTypes(ctx, r)
 	if err == nil {
@@ -33,7 +33,7 @@ func (h *handlers) run(ctx context.Context, s *search) (*result, error) {
 func (h *handlers) release(r *result) { h.heldBytes.Add(-r.heldBytes) }
 
 // storeQuery returns the store's arguments for the candidates in a span.
-func storeQuery(candidates *query.Node, within span) (q *query.Query, from, to int64) {
+func storeQuery(candidates *query.Node, within timeSpan) (q *query.Query, from, to int64) {
 	if within.isEmpty() {
 		return &query.Query{Root: query.Negate(everyLine())}, 0, 1
 	}
@@ -61,7 +61,7 @@ func (h *handlers) checkTypes(ctx context.Context, r *result) error {
 			return err
 		}
 		if fails {
-			return check.failure()
+			return check.toError()
 		}
 	}
 	return nil
@@ -134,7 +134,7 @@ func (h *handlers) aggregate(ctx context.Context, r *result) error {
 func (h *handlers) fillBucket(
 	ctx context.Context, r *result, c *condition, b *bucket, state *aggregationState,
 ) error {
-	if !c.exact || slices.ContainsFunc(b.collectors, readsLines) {
+	if !c.exact || slices.ContainsFunc(b.collectors, needsLines) {
 		return h.scanIntoBucket(ctx, r, c, b, state)
 	}
 	q, from, to := storeQuery(c.candidates, c.span)
@@ -154,8 +154,8 @@ func (h *handlers) fillBucket(
 	return nil
 }
 
-// readsLines reports whether a collector is anything other than filters with exact conditions.
-func readsLines(c collector) bool {
+// needsLines reports whether a collector is anything other than filters with exact conditions.
+func needsLines(c collector) bool {
 	f, ok := c.(*filtersCollector)
 	return !ok || slices.ContainsFunc(f.conditions, func(c *condition) bool { return !c.exact })
 }
@@ -193,7 +193,7 @@ func (s *search) neededValues(raw []byte) (needed []bool, level bool) {
 	needed = make([]bool, len(cells))
 	for i, path := range line.Paths(raw, cells) {
 		needed[i] = path == indexField || slices.ContainsFunc(s.scannedFields, func(name string) bool {
-			return matchStars(name, path) || matchStars(name, path+keywordSuffix)
+			return matchGlob(name, path) || matchGlob(name, path+keywordSuffix)
 		})
 	}
 	return needed, false

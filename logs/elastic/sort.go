@@ -19,10 +19,10 @@ type sortKey struct {
 
 var tiebreakers = []string{"_doc", "_shard_doc", "_id", "_score"}
 
-// A position is where a search with search_after continues.
-type position struct {
-	cursor string // of the previous hit, if the sort has a tiebreaker
-	span   span   // otherwise, the times after the previous hit
+// A pagePosition is where a search with search_after continues.
+type pagePosition struct {
+	cursor string   // of the previous hit, if the sort has a tiebreaker
+	span   timeSpan // otherwise, the times after the previous hit
 }
 
 // parseSort parses "name", {"name": "desc"}, {"name": {"order": "desc"}}, or an array of these.
@@ -73,7 +73,7 @@ func (s *search) addSortKey(name string, raw json.RawMessage) error {
 		s.sortKeys = append(s.sortKeys, sortKey{})
 		return nil
 	}
-	if !isTime(name) || slices.ContainsFunc(s.sortKeys, func(k sortKey) bool { return k.isTime }) {
+	if !isTimeField(name) || slices.ContainsFunc(s.sortKeys, func(k sortKey) bool { return k.isTime }) {
 		return parseError("sort: cannot sort by [%s]; "+
 			"only the time field, optionally followed by _doc, is supported", name)
 	}
@@ -97,7 +97,7 @@ func (s *search) parseSearchAfter(values []json.RawMessage) error {
 		return illegalArgument(
 			"search_after has %d value(s) but sort has %d.", len(values), len(s.sortKeys))
 	}
-	s.after = &position{span: allTime}
+	s.after = &pagePosition{span: allTime}
 	for i, key := range s.sortKeys {
 		text, err := decodeScalar(values[i], "search_after")
 		if err != nil {

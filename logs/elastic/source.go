@@ -30,7 +30,7 @@ func (s *pathSet) isEmpty() bool { return len(s.exact) == 0 }
 
 func (s *pathSet) contains(path string) bool {
 	for end := len(path); end >= 0; end = strings.LastIndexByte(path[:end], '.') {
-		matches := func(pattern string) bool { return matchStars(pattern, path[:end]) }
+		matches := func(pattern string) bool { return matchGlob(pattern, path[:end]) }
 		if s.exact[path[:end]] || slices.ContainsFunc(s.patterns, matches) {
 			return true
 		}
@@ -169,7 +169,7 @@ func (s *search) parseHitFields(lists ...json.RawMessage) error {
 		}
 		err := decode(element, target, "fields")
 		f := hitField{name: options.Field}
-		if err == nil && isTime(f.name) {
+		if err == nil && isTimeField(f.name) {
 			f.format, err = calendar{zone: time.UTC, format: options.Format}.formatter()
 		}
 		if err != nil {
@@ -191,7 +191,7 @@ func hitFieldValues(fields []hitField, d *document) map[string][]any {
 		names := []string{f.name}
 		if strings.Contains(f.name, "*") {
 			names = slices.DeleteFunc(slices.Clone(d.layout.paths), func(path string) bool {
-				return !matchStars(f.name, path)
+				return !matchGlob(f.name, path)
 			})
 		}
 		for _, name := range names {

@@ -14,12 +14,12 @@ import (
 
 // terms is the aggregation terms, which has a bucket for each value of a field.
 type terms struct {
-	field       string
-	size        int
-	minDocCount int64
-	missing     *termKey // the key for documents without a value; nil to leave them out
-	order       []termOrder
-	subs        []*aggregation
+	field           string
+	size            int
+	minDocCount     int64
+	missing         *termKey // the key for documents without a value; nil to leave them out
+	order           []termOrder
+	subAggregations []*aggregation
 }
 
 // A termKey identifies a value. Equal numbers have the same key, whatever their spelling.
@@ -57,7 +57,7 @@ type termOrder struct {
 	descending bool
 }
 
-func (p *parser) parseTermsAggregation(raw json.RawMessage, subs []*aggregation) (*terms, error) {
+func (p *parser) parseTermsAggregation(raw json.RawMessage, subAggregations []*aggregation) (*terms, error) {
 	options := struct {
 		Field          string
 		Size           json.Number
@@ -74,10 +74,10 @@ func (p *parser) parseTermsAggregation(raw json.RawMessage, subs []*aggregation)
 	if err != nil {
 		return nil, err
 	}
-	if isTime(options.Field) {
+	if isTimeField(options.Field) {
 		return nil, parseError("terms: the time field is not supported; use a date_histogram")
 	}
-	t := &terms{field: options.Field, subs: subs}
+	t := &terms{field: options.Field, subAggregations: subAggregations}
 	t.size, err = strconv.Atoi(string(options.Size))
 	if err != nil || t.size < 1 {
 		return nil, illegalArgument("[size] must be a positive integer. Found [%s]", options.Size)
@@ -134,7 +134,7 @@ func (t *terms) parseOrder(raw json.RawMessage) error {
 			return parseError("order: want asc or desc, not %s", direction)
 		}
 		if by != "_count" && by != "_key" && by != "_term" {
-			order.metric, order.by, err = findMetric(t.subs, by)
+			order.metric, order.by, err = findMetric(t.subAggregations, by)
 			if err != nil {
 				return err
 			}
@@ -180,7 +180,7 @@ func (c *termsCollector) collectKey(
 	b := c.buckets[key]
 	if b == nil {
 		key.text = strings.Clone(key.text)
-		b = &termBucket{bucket: state.newBucket(c.subs, entryBytes+len(key.text)), key: key}
+		b = &termBucket{bucket: state.newBucket(c.subAggregations, entryBytes+len(key.text)), key: key}
 		c.buckets[key] = b
 	}
 	if b.lastDocument != c.documents {
