@@ -12,9 +12,9 @@ const (
 	maxAggregationDepth = 10
 
 	maxResponseBuckets  = 65_535   // OpenSearch's default for search.max_buckets
-	maxAggregationBytes = 64 << 20 // of one search's buckets and values, by the estimates below
-	bucketBytes         = 100      // of a bucket, and of each collector in it
-	entryBytes          = 32       // of a map entry, without the text of its key
+	maxAggregationBytes = 64 << 20 // for one search's buckets and values, using the estimates below
+	bucketBytes         = 100      // the estimated size of a bucket, and of each collector in it
+	entryBytes          = 32       // the estimated size of a map entry, without the text of its key
 )
 
 // An aggregation is a named aggregation of a request.
@@ -23,7 +23,7 @@ type aggregation struct {
 	aggregationDefinition
 }
 
-// A aggregationDefinition is the parsed form of an aggregation.
+// An aggregationDefinition is the parsed form of an aggregation.
 type aggregationDefinition interface {
 	// newCollector returns the aggregation's initial state for one parent bucket.
 	newCollector() collector
@@ -31,7 +31,8 @@ type aggregationDefinition interface {
 
 // A collector computes an aggregation of the documents in one bucket.
 type collector interface {
-	// collect adds one copy of a document for each of the times, of which there is at least one.
+	// collect adds a document once for each element of times, which is not empty. The store passes
+	// lines that differ only in their time as one document.
 	collect(d *document, times []int64, state *aggregationState)
 	result(*aggregationState) map[string]any
 	// typeName returns the prefix of the aggregation's name for typed_keys.
@@ -59,7 +60,7 @@ func (s *aggregationState) reserve(bytes int) {
 type bucket struct {
 	count        int64
 	aggregations []*aggregation
-	collectors   []collector // by aggregation
+	collectors   []collector // parallel to aggregations
 }
 
 func (s *aggregationState) newBucket(aggregations []*aggregation, keyBytes int) *bucket {
@@ -172,8 +173,8 @@ func (p *parser) parseDefinition(
 	return nil, parseError("aggs: [%s] is not supported", kind)
 }
 
-// useField records that an aggregation reads a field. It fails unless the name refers to one field
-// that documents contain.
+// useField records that an aggregation reads a field. It fails if the name is empty or a pattern,
+// or is _id in an aggregation other than value_count.
 func (p *parser) useField(kind, name string) error {
 	if name == "" {
 		return parseError("%s: a field is required", kind)

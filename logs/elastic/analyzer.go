@@ -124,7 +124,8 @@ func firstClass(text string) (class wordClass, size int) {
 	return classify(r), size
 }
 
-// continuesToken reports whether a character continues the token that ends with the previous one.
+// continuesToken reports whether a character of the given class continues a token, given the
+// classes of the characters before and after it.
 func continuesToken(previous, class, following wordClass) bool {
 	switch class {
 	case letter, digit:

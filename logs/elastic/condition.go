@@ -13,7 +13,7 @@ type condition struct {
 	candidates *query.Node // selects at least the lines that match
 	span       timeSpan    // contains at least the times of the lines that match
 	exact      bool        // every candidate in the span matches, so no line needs to be decoded
-	readsTime  bool        // matches depends on the document's time
+	readsTime  bool        // the result of matches depends on the document's time
 }
 
 // matchingTimes returns the times at which a document matches. It changes the document's time.
@@ -101,7 +101,7 @@ func atLeast(n int, conditions []*condition) *condition {
 func not(c *condition) *condition {
 	negated := &condition{
 		matches:    func(d *document) bool { return !c.matches(d) },
-		candidates: everyLine(), // a candidate of c may not match c, so it cannot be skipped
+		candidates: everyLine(), // a candidate of c does not necessarily match c, so no line can be skipped
 		span:       allTime,
 		readsTime:  c.readsTime,
 	}

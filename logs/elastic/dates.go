@@ -45,7 +45,8 @@ type calendar struct {
 	format string         // in Elasticsearch's syntax; empty for the default
 }
 
-// withOptions returns the calendar for the options format and time_zone. A zone is an offset such as
+// withOptions returns a copy of the calendar with the request options format and time_zone. A zone
+// is an offset such as +09:00, or a name such as Asia/Seoul.
 // +09:00, or a name such as Asia/Seoul.
 func (c calendar) withOptions(format, zone string) (calendar, error) {
 	c.format = format
@@ -66,7 +67,7 @@ func (c calendar) withOptions(format, zone string) (calendar, error) {
 	return c, nil
 }
 
-// parse returns the period that a date stands for. For example, now/d is a day, and 2026-12-21T10:30
+// parse returns the period that a date denotes. For example, now/d is a day, and 2026-12-21T10:30
 // is a minute. The bounds gte and lt are at the start of the period, and gt and lte are at its end.
 //
 // See "Date math" in Elasticsearch's reference, and "Missing date components" and "Date math and
@@ -146,7 +147,8 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 	if isNumber {
 		return parseUnixTime(text, time.Millisecond)
 	}
-	// OpenSearch rejects the remaining forms, which are the ones of /search, such as 15m.
+	// The remaining forms, such as 15m, are accepted because /search accepts them. OpenSearch
+	// rejects them.
 	if ago, ok := parseDuration(strings.TrimPrefix(text, "-")); ok && ago > 0 {
 		return c.now.Add(-ago), 1, nil
 	}
@@ -294,7 +296,7 @@ func startOfUnit(t time.Time, unit byte) time.Time {
 		return t.Truncate(time.Minute).Add(-time.Duration(t.Minute()) * time.Minute)
 	}
 	start := time.Date(year, month, date, 0, 0, 0, 0, t.Location())
-	if start.Hour() == 23 { // the clocks skip this midnight, and Date chose the hour before it
+	if start.Hour() == 23 { // daylight saving time skips this midnight, so time.Date chose 23:00
 		_, start = start.ZoneBounds()
 	}
 	return start

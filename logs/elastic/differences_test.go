@@ -9,7 +9,7 @@ import (
 // docs/logs-elasticsearch.md lists them, and TestOpenSearch checks that they differ.
 type difference struct {
 	name    string
-	members []string // of each document, apart from its time and number
+	members []string // the members of each document, apart from its time and number
 	search  string
 	want    string // our outcome, as JSON
 }

@@ -10,12 +10,12 @@ import (
 
 const (
 	indexField   = "_index"
-	defaultIndex = "logs" // of lines that were sent without an index
+	defaultIndex = "logs" // for lines that were sent without an index
 
 	keywordSuffix = ".keyword"
 	ignoreAbove   = 256 // longer strings have no keyword, as in OpenSearch's dynamic mapping
 
-	maxLayoutBytes = 256 << 10 // of the keys in one document's cache of layouts
+	maxLayoutBytes = 256 << 10 // the total size of the keys in one document's cache of layouts
 )
 
 // A document is a decoded line. It reuses its memory for the next line, so each goroutine needs its
@@ -34,8 +34,8 @@ type document struct {
 // A layout describes all lines that have the same keys in the same order.
 type layout struct {
 	paths  []string
-	bounds map[string][2]int // by path: the start and end of its values
-	cells  []int             // by value: its position in the line
+	bounds map[string][2]int // for each path, the start and end of its values in document.values
+	cells  []int             // for each value, the index of its cell in the line
 }
 
 // A value is a scalar in a document.
@@ -151,8 +151,8 @@ func (v value) hasKeyword() bool {
 func isTimeField(name string) bool { return slices.Contains(line.TimeFields, name) }
 
 // comparesTime reports whether comparing a field with a text refers to the line's time. An alias
-// such as time or ts may instead be a duration, or a Unix time in another unit. So a number is compared
-// with the alias's own value.
+// such as time or ts may instead hold a duration, or a Unix time in another unit. A number is
+// therefore compared with the alias's own value.
 func comparesTime(name, text string) bool {
 	return name == line.TimeFields[0] || isTimeField(name) && !isNumber(text)
 }

@@ -32,8 +32,8 @@ import (
 )
 
 const (
-	maxHeldBytes = 128 << 20 // of hits in all responses that have not been written yet
-	maxBodyBytes = 1 << 20   // of a request body after decompression
+	maxHeldBytes = 128 << 20 // for the hits in all responses that have not been written yet
+	maxBodyBytes = 1 << 20   // for a request body after decompression
 )
 
 // Engine is the part of a store that this package uses.

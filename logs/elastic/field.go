@@ -19,7 +19,8 @@ func (f field) isPattern() bool { return strings.Contains(f.name, "*") }
 // isText reports whether the name refers to one field, and not to a keyword subfield.
 func (f field) isText() bool { return !f.isPattern() && !strings.HasSuffix(f.name, keywordSuffix) }
 
-// includes reports whether the name refers to the values at a path, or with a suffix, to a subfield.
+// includes reports whether the field's name matches path plus suffix. The suffix is "" or names a
+// subfield. A pattern never matches the time or the index name.
 func (f field) includes(path, suffix string) bool {
 	if f.isPattern() && (isTimeField(path) || path == indexField) {
 		return false
@@ -27,7 +28,8 @@ func (f field) includes(path, suffix string) bool {
 	return f.name == "*" || matchGlob(f.name, path+suffix)
 }
 
-// selector returns a selector that covers the values at the name without a suffix.
+// selector returns an index selector that covers the field's values. It removes suffix from the
+// name.
 func (f field) selector(suffix string) selector {
 	if f.isPattern() {
 		return ""
@@ -77,7 +79,7 @@ func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 		}
 		return c, nil
 	}
-	// c also applies to a.keyword, because an object can have a member with that name.
+	// c is needed for a name such as a.keyword too, because the object a can have a member keyword.
 	return anyOf(c, matchValues(
 		func(path string) bool { return f.includes(path, keywordSuffix) },
 		func(v value) bool { return v.hasKeyword() && t.keyword(v.text) },
@@ -116,7 +118,7 @@ func (t *fieldTest) matches(v value) bool {
 	return false
 }
 
-// matchesAllTokens tests all values of a field, for a test with allTokens.
+// matchesAllTokens reports whether each test in t.allTokens accepts one of a field's values.
 func (t *fieldTest) matchesAllTokens(values []value) bool {
 	for _, test := range t.allTokens {
 		passes := func(v value) bool {

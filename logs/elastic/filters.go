@@ -7,12 +7,12 @@ import (
 	"slices"
 )
 
-// filters is the aggregation filters, which has a bucket for each condition. It also implements
-// filter and missing, which have one condition.
+// filters implements the filters aggregation, which has a bucket for each condition. It also
+// implements the filter and missing aggregations, which have one condition.
 type filters struct {
 	kind            string
 	conditions      []*condition
-	names           []string // by condition; nil if the request has an array
+	names           []string // parallel to conditions; nil if the request has an array
 	subAggregations []*aggregation
 }
 
@@ -73,7 +73,7 @@ func (f *filters) newCollector() collector {
 
 type filtersCollector struct {
 	*filters
-	buckets []*bucket // by condition; nil until it is needed
+	buckets []*bucket // parallel to conditions; each is nil until it is needed
 }
 
 func (c *filtersCollector) typeName() string { return c.kind }

@@ -146,7 +146,8 @@ func escape(text string) string {
 	return b.String()
 }
 
-// wildcard returns a pattern that matches a text, with the text escaped by a function.
+// wildcard returns a wildcard pattern that matches text. It passes the literal parts through
+// escape.
 func (g generator) wildcard(text string, escape func(string) string) string {
 	runes := []rune(text)
 	i := g.IntN(len(runes) + 1)
@@ -202,7 +203,7 @@ func (g generator) luceneClause(depth int) string {
 	return name + ":(" + g.joinClauses(func() string { return g.luceneTerm(pick(g, values...)) }) + ")"
 }
 
-// joinClauses joins some clauses with operators.
+// joinClauses joins one to three generated clauses with random operators.
 func (g generator) joinClauses(clause func() string) string {
 	var b strings.Builder
 	for i := range 1 + g.IntN(3) {

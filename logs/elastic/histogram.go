@@ -9,9 +9,10 @@ import (
 	"time"
 )
 
-// histogram is the aggregation date_histogram, which has a bucket for each interval of time.
+// histogram implements the date_histogram aggregation, which has a bucket for each interval of
+// time.
 type histogram struct {
-	unit     byte  // of date math, for a calendar_interval; otherwise 0
+	unit     byte  // the date math unit of a calendar_interval; otherwise 0
 	interval int64 // nanoseconds, for a fixed_interval
 	offset   int64 // nanoseconds by which all buckets are shifted
 	zone     *time.Location
@@ -131,6 +132,7 @@ func startOfInterval(ns, interval int64, zone *time.Location) int64 {
 	if zoneStart.IsZero() || start >= unixNano(zoneStart) {
 		return start
 	}
+	// The zone's offset changed after start, so start was computed with the wrong offset.
 	_, previousOffset := zoneStart.Add(-1).Zone()
 	if start+int64(offset-previousOffset)*1e9 >= unixNano(zoneStart) {
 		return unixNano(zoneStart)
@@ -144,7 +146,7 @@ func (h *histogram) newCollector() collector {
 
 type histogramCollector struct {
 	*histogram
-	buckets map[int64]*bucket // by start
+	buckets map[int64]*bucket // keyed by start time
 }
 
 func (c *histogramCollector) typeName() string { return "date_histogram" }
@@ -159,8 +161,8 @@ func (c *histogramCollector) bucketAt(start int64, state *aggregationState) *buc
 	return b
 }
 
-// collect halves the times until each part is in one bucket. They are usually in order, so it
-// computes far fewer starts than there are times.
+// collect recursively splits times in half until each part falls into one bucket. The times are
+// usually sorted, so this computes far fewer bucket starts than there are times.
 func (c *histogramCollector) collect(d *document, times []int64, state *aggregationState) {
 	start := c.startOf(slices.Max(times))
 	if slices.Min(times) >= start || len(times) == 1 {
@@ -196,7 +198,7 @@ func (c *histogramCollector) addEmptyBuckets(state *aggregationState) {
 	first := c.startOf(slices.Min(times))
 	start := c.startOf(slices.Max(times))
 	c.bucketAt(start, state)
-	// A search that exceeds one of the limits will be rejected.
+	// Stop at the limits, because a search that exceeds them will be rejected anyway.
 	for start > first && state.err == nil && len(c.buckets) <= maxResponseBuckets {
 		previous := c.startOf(start - 1)
 		if previous >= start { // at the earliest time that Unix nanoseconds can represent

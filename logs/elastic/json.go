@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// The functions in this file take the name of the request's part, which they put in errors.
+// The functions in this file have a parameter part, which names the part of the request in error
+// messages.
 
 // decode decodes JSON into v. It rejects unknown members, so that no option is silently ignored.
 func decode(raw []byte, v any, part string) error {
@@ -71,7 +72,8 @@ func isAbsent(raw json.RawMessage) bool { return len(raw) == 0 || string(raw) ==
 
 func isObject(raw json.RawMessage) bool { return len(raw) > 0 && raw[0] == '{' }
 
-// firstPresent returns the first value that is present, for members that have several names.
+// firstPresent returns the first value that is neither missing nor null. It is for members that
+// have several names.
 func firstPresent(values ...json.RawMessage) json.RawMessage {
 	for _, raw := range values {
 		if !isAbsent(raw) {

@@ -9,7 +9,8 @@ import (
 	"dongne/logs/line"
 )
 
-// fieldTypes returns the type of each field of the newest lines, by path. All indices share it.
+// fieldTypes returns the type of each field of the newest lines, by path. All indices share this
+// mapping.
 func (h *handlers) fieldTypes(ctx context.Context) (map[string]string, error) {
 	fields, err := h.engine.Fields(ctx)
 	if err != nil {
@@ -32,7 +33,8 @@ func (h *handlers) fieldTypes(ctx context.Context) (map[string]string, error) {
 	return types, nil
 }
 
-// A property is a field in a mapping. It can have both a type and properties, because lines differ.
+// A property is a field in a mapping. It can have both a type and properties, because a field can
+// be a scalar in one line and an object in another.
 type property struct {
 	Type        string               `json:"type,omitempty"`
 	IgnoreAbove int                  `json:"ignore_above,omitempty"`

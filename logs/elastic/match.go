@@ -128,7 +128,8 @@ func (p *parser) matchTerm(f field, text string, ignoreCase bool) (*condition, e
 		t.keyword = func(s string) bool { return lowerASCII(s) == lowerASCII(text) }
 		t.keywordCandidates = func(s selector) *query.Node { return s.substring(text) }
 	}
-	// OpenSearch tests only the tokens. Clients that know nothing of .keyword expect the value.
+	// OpenSearch tests only the tokens. The entire value matches too, because clients that do not
+	// use .keyword expect that.
 	t.text = func(s string) bool { return t.keyword(s) || anyToken(s, t.keyword) }
 	t.textCandidates = func(s selector) *query.Node {
 		return union(s.token(strings.ToLower(text)), t.keywordCandidates(s))

@@ -38,7 +38,7 @@ func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) 
 	}
 	m := &metric{kind: kind, field: options.Field, keyed: options.Keyed}
 	m.missing = string(options.Missing)
-	if m.missing != "" && kind == "cardinality" { // the field's type would decide what it equals
+	if m.missing != "" && kind == "cardinality" { // its effect would depend on the field's type
 		return nil, parseError("cardinality: missing is not supported")
 	}
 	for _, text := range options.Percents {
@@ -110,7 +110,8 @@ func (c *metricCollector) collect(d *document, times []int64, state *aggregation
 	if len(values) == 0 && c.missing != "" {
 		values = append(values, value{line.Number, c.missing})
 	}
-	if c.kind == "value_count" { // a keyword that an array repeats counts once, but a number does not
+	// A repeated string in an array counts once, but a repeated number counts each time.
+	if c.kind == "value_count" {
 		slices.SortFunc(values, func(a, b value) int { return cmp.Compare(a.text, b.text) })
 		values = slices.CompactFunc(values, func(a, b value) bool {
 			return a == b && a.kind == line.String

@@ -12,7 +12,7 @@ const maxPatternBytes = 1000 // OpenSearch's default for index.max_regex_length
 // A pattern matches entire tokens or keywords.
 type pattern struct {
 	*regexp.Regexp
-	literal string // is contained in every match, apart from case
+	literal string // every match contains this text, ignoring case
 }
 
 // A patternSyntax translates a pattern to Go's syntax. It also returns a literal part of the

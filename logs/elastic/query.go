@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxDepth   = 50   // of nested queries
+	maxDepth   = 50   // for nested queries
 	maxClauses = 1024 // OpenSearch's default for indices.query.bool.max_clause_count
 )
 
@@ -19,7 +19,7 @@ type parser struct {
 	clauses      int
 	aggregations int
 	typeChecks   []typeCheck // must pass before the search runs
-	fieldNames   []string    // and patterns, of all fields that have been used
+	fieldNames   []string    // the names and patterns of all fields that the search uses
 }
 
 // countClauses adds to the number of clauses, and fails if the search has too many.
@@ -37,7 +37,8 @@ func (p *parser) requireType(check typeCheck) {
 	}
 }
 
-// scoring has the option that every query accepts, and that affects only the score.
+// scoring holds the option boost, which every query accepts. It is ignored, because it affects only
+// the score.
 type scoring struct{ Boost any }
 
 // parseQuery parses a query of the JSON query DSL.
@@ -240,8 +241,8 @@ func parseFields(names []string, lenient bool) []field {
 	return fields
 }
 
-// matchAnyField combines the conditions that build returns for the fields. It ignores nil conditions,
-// and returns nil if there are no others.
+// matchAnyField returns the condition that at least one field matches, where build returns the
+// condition for a field. It ignores nil conditions, and returns nil if all are nil.
 func matchAnyField(fields []field, build func(field) (*condition, error)) (*condition, error) {
 	if len(fields) > maxClauses {
 		return nil, parseError("a query may name at most %d fields", maxClauses)

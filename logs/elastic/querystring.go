@@ -35,8 +35,8 @@ type luceneParser struct {
 	*parser
 	options       queryStringOptions
 	defaultAnd    bool
-	zonedCalendar calendar // with time_zone, which OpenSearch does not apply to phrases
-	lexemes       []lexeme // that have not been consumed yet
+	zonedCalendar calendar // applies time_zone; not used for phrases, as in OpenSearch
+	lexemes       []lexeme // the lexemes that have not been consumed yet
 }
 
 func (p *parser) parseQueryString(raw json.RawMessage) (*condition, error) {
@@ -117,7 +117,8 @@ type luceneClause struct {
 // parseClauses parses clauses up to the end of the query or group.
 //
 // Lucene's operators have no precedence. Each one only marks its two neighbors as required or
-// optional (QueryParserBase.addClause). So a OR b AND c requires b and c, and a has no effect.
+// optional (QueryParserBase.addClause). For example, "a OR b AND c" requires b and c, and a has no
+// effect.
 func (l *luceneParser) parseClauses(fields []field, depth int) (*condition, error) {
 	if depth > maxDepth {
 		return nil, fmt.Errorf("groups are nested more than %d levels deep", maxDepth)
@@ -260,8 +261,9 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 		b := bound{text: text, set: true, inclusive: true}
 		return l.matchLuceneRange(f, valueRange{b, b})
 	}
-	// Without fields, OpenSearch is lenient. One value of the wrong type really is in no line, as in
-	// status:(500 OR unknown). Several values, as in status:(500 503), are probably a mistake.
+	// Without the option fields, OpenSearch is lenient about types. A single value of the wrong
+	// type, as in status:(500 OR unknown), simply matches no line. Several values, as in
+	// status:(500 503), are probably a mistake, so they are still reported.
 	if len(l.options.Fields) == 0 && (options.phrase || !strings.Contains(text, " ")) {
 		f.lenient = true
 	}

@@ -121,7 +121,8 @@ func TestMatchesRecordedOpenSearchResults(t *testing.T) {
 	}
 }
 
-// TestFilterWithinQuery checks a filter that must decode lines, in a query that the store evaluates.
+// TestFilterWithinQuery checks a filter aggregation that must decode lines, combined with a query
+// that the store evaluates without decoding.
 func TestFilterWithinQuery(t *testing.T) {
 	s := newStore(t, `{"a":"x","b":"y z"}`, `{"a":"x","b":"y"}`, `{"a":"w","b":"y z"}`)
 	testcheck.NoError(t, s.Compact(t.Context()))

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	defaultSize = 10     // of hits, and of the buckets of a terms aggregation
+	defaultSize = 10     // the default number of hits, and of buckets in a terms aggregation
 	maxHits     = 10_000 // OpenSearch's default for index.max_result_window
 )
 
@@ -63,7 +63,8 @@ type search struct {
 	fields     []hitField
 }
 
-// ignoredParameters are URL parameters that have no effect, or whose value has none.
+// ignoredParameters are URL parameters that are accepted but have no effect. For scroll, only the
+// value is ignored.
 var ignoredParameters = []string{
 	"allow_no_indices", "allow_partial_search_results", "batched_reduce_size",
 	"ccs_minimize_roundtrips", "error_trace", "expand_wildcards", "filter_path", "human",

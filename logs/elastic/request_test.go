@@ -229,7 +229,7 @@ func TestAggregationMemoryLimit(t *testing.T) {
 	c.Post("/_search", pairs).Want(400).WantText("the aggregations need more than 64 MiB")
 }
 
-// incompleteStore reports a coverage instead of the real one.
+// incompleteStore returns no lines, and reports a fixed coverage.
 type incompleteStore struct {
 	*store.Store
 	coverage store.Coverage

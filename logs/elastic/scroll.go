@@ -13,8 +13,8 @@ type scroll struct {
 	Indices    string
 	Parameters url.Values
 	Body       []byte
-	Now        time.Time // of the first page, so that date math gives the same range on every page
-	Cursor     string    // of the last hit so far
+	Now        time.Time // the time of the first page, so that date math gives the same range on every page
+	Cursor     string    // the cursor of the last hit so far
 }
 
 // scroll handles POST /_search/scroll.

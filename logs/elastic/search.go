@@ -29,7 +29,7 @@ func (h *handlers) runSearch(ctx context.Context, s *search) (*result, error) {
 	return r, nil
 }
 
-// release returns the memory of a result's hits to the shared limit.
+// release releases the memory that was reserved for a result's hits.
 func (h *handlers) release(r *result) { h.heldBytes.Add(-r.heldBytes) }
 
 // storeQuery returns the store's arguments for the candidates in a span.
@@ -129,8 +129,8 @@ func (h *handlers) aggregate(ctx context.Context, r *result) error {
 }
 
 // fillBucket adds the lines that match a condition to a bucket. If the bucket has no aggregations
-// except exact filters, the store counts the lines without reading them, and each filter becomes a
-// query of its own, which can use the index.
+// except exact filters, the store counts the lines without reading them. Each filter then becomes a
+// separate query, which can use the index.
 func (h *handlers) fillBucket(
 	ctx context.Context, r *result, c *condition, b *bucket, state *aggregationState,
 ) error {
@@ -154,7 +154,8 @@ func (h *handlers) fillBucket(
 	return nil
 }
 
-// needsLines reports whether a collector is anything other than filters with exact conditions.
+// needsLines reports whether a collector needs decoded lines. Only filters with exact conditions do
+// not.
 func needsLines(c collector) bool {
 	f, ok := c.(*filtersCollector)
 	return !ok || slices.ContainsFunc(f.conditions, func(c *condition) bool { return !c.exact })

@@ -19,9 +19,9 @@ type sortKey struct {
 
 var tiebreakers = []string{"_doc", "_shard_doc", "_id", "_score"}
 
-// A pagePosition is where a search with search_after continues.
+// A pagePosition is the point at which a search with search_after or a scroll continues.
 type pagePosition struct {
-	cursor string   // of the previous hit, if the sort has a tiebreaker
+	cursor string   // the previous hit's cursor, if the sort has a tiebreaker
 	span   timeSpan // otherwise, the times after the previous hit
 }
 

@@ -20,7 +20,7 @@ type sourceFilter struct {
 	includes, excludes pathSet // an empty includes selects everything
 }
 
-// A pathSet is a set of dotted paths. A path also stands for all paths under it.
+// A pathSet is a set of dotted paths. A path also selects all paths under it.
 type pathSet struct {
 	exact    map[string]bool
 	patterns []string // with *

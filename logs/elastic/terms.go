@@ -12,7 +12,7 @@ import (
 	"dongne/logs/line"
 )
 
-// terms is the aggregation terms, which has a bucket for each value of a field.
+// terms implements the terms aggregation, which has a bucket for each value of a field.
 type terms struct {
 	field           string
 	size            int
@@ -37,7 +37,8 @@ func keyOf(v value) termKey {
 	return termKey(v)
 }
 
-// compare orders numbers by value, and all other keys by their bytes after the numbers.
+// compare orders numbers by value. All other keys follow the numbers, and are ordered by their
+// bytes.
 func (k termKey) compare(o termKey) int {
 	switch {
 	case k.kind == line.Number && o.kind == line.Number:
@@ -152,7 +153,7 @@ func (t *terms) newCollector() collector {
 type termsCollector struct {
 	*terms
 	buckets   map[termKey]*termBucket
-	documents int64   // collected so far
+	documents int64   // the number of documents collected so far
 	values    []value // reused for each document
 }
 
@@ -171,7 +172,7 @@ func (c *termsCollector) collect(d *document, times []int64, state *aggregationS
 	for _, v := range c.values {
 		c.collectKey(keyOf(v), d, times, state)
 	}
-	clear(c.values) // they refer to the entire line
+	clear(c.values) // the values would keep the entire line in memory
 }
 
 func (c *termsCollector) collectKey(
@@ -189,6 +190,8 @@ func (c *termsCollector) collectKey(
 	}
 }
 
+// typeName returns OpenSearch's name for terms of strings (sterms), doubles (dterms) or longs
+// (lterms).
 func (c *termsCollector) typeName() string {
 	name := "sterms"
 	for key := range c.buckets {
