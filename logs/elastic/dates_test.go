@@ -39,17 +39,17 @@ func TestCalendarParse(t *testing.T) {
 		from := time.Unix(0, got.from).UTC().Format(time.RFC3339Nano)
 		to := time.Unix(0, got.to).UTC().Format(time.RFC3339Nano)
 		if err != nil || from != test.from || to != test.to {
-			t.Errorf("%+v: got %s to %s, %v", test, from, to, err)
+			t.Errorf("parse(%q) with format %q and zone %q = %s to %s, %v; want %s to %s", test.text, test.format, test.zone, from, to, err, test.from, test.to)
 		}
 	}
 	for _, text := range []string{
 		"", "nowhere", "now-", "now-1", "now-1q", "now*2d", "now-9999999d", "2026||/", "||+1d",
 	} {
 		if got, err := base.parse(text); err == nil {
-			t.Errorf("%q: got %v, want an error", text, got)
+			t.Errorf("parse(%q) = %v, want an error", text, got)
 		}
 	}
 	if _, err := base.withOptions("", "Asia/Nowhere"); err == nil {
-		t.Error("an unknown time zone was accepted")
+		t.Error("withOptions with an unknown time zone succeeded, want an error")
 	}
 }

@@ -70,7 +70,7 @@ func TestDocumentedDifferencesFromOpenSearch(t *testing.T) {
 	for _, d := range differences {
 		got, _ := runSearch(newClientWithLines(t, d.documents()...), defaultIndex, d.search)
 		if toJSON(got) != d.want {
-			t.Errorf("%s: got %s, want %s", d.name, toJSON(got), d.want)
+			t.Errorf("%s: search returned %s, want %s", d.name, toJSON(got), d.want)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func testGenerated(t *testing.T, url string) {
 		got, ourRejection := runSearch(ours, "generated", search)
 		switch {
 		case got.Rejected && !strings.HasPrefix(ourRejection, "400"):
-			t.Errorf("%s\n%s", search, ourRejection)
+			t.Errorf("%s\nlogs returned %s, want a result or a 400", search, ourRejection)
 		case got.Rejected && want.Rejected:
 			bothReject++
 		case got.Rejected:
@@ -76,7 +76,7 @@ func testGenerated(t *testing.T, url string) {
 		t.Errorf("logs rejected more than %d%% of the valid searches", maxRejectedPercent)
 	}
 	if selective < searches/2 {
-		t.Error("too few searches match some documents but not all")
+		t.Errorf("%d searches match some documents but not all, want at least %d", selective, searches/2)
 	}
 }
 

@@ -77,7 +77,9 @@ func (p *parser) matchRange(f field, r, tokenRange valueRange, c calendar) (*con
 	if err == nil {
 		t.date = dates.contains
 	}
-	if isNumber(r.low.text) == r.low.set && isNumber(r.high.text) == r.high.set {
+	lowIsValid := isNumber(r.low.text) == r.low.set // a number, or not set
+	highIsValid := isNumber(r.high.text) == r.high.set
+	if lowIsValid && highIsValid {
 		t.number = func(token string) bool { return r.contains(token, compareNumbers) }
 	}
 	return p.matchField(f, t)

@@ -116,7 +116,7 @@ func TestMatchesRecordedOpenSearchResults(t *testing.T) {
 		search, want, _ := strings.Cut(line, "\t")
 		got, rejection := runSearch(c, defaultIndex, search)
 		if got.digest() != want || got.Rejected && !strings.HasPrefix(rejection, "400") {
-			t.Errorf("%s: got %s, want %s\n%+v %s", search, got.digest(), want, got, rejection)
+			t.Errorf("%s: digest = %s, want %s\n%+v %s", search, got.digest(), want, got, rejection)
 		}
 	}
 }
@@ -149,7 +149,7 @@ func TestStoreAgreesWithDocuments(t *testing.T) {
 		want := object{"a": object{"doc_count": float64(selected.Total)}, "b": object{"value": 0.0}}
 		diff := cmp.Diff(want, scanned.Aggregations)
 		if !scanned.Rejected && diff != "" || len(selected.Hits) != selected.Total {
-			t.Errorf("%s: %d hits (-total +scan):\n%s", toJSON(query), len(selected.Hits), diff)
+			t.Errorf("%s: the indexed search has %d hits, want the same total as a scan (-total +scan):\n%s", toJSON(query), len(selected.Hits), diff)
 		}
 	}
 }

@@ -50,18 +50,18 @@ func TestPagination(t *testing.T) {
 			slices.Reverse(got)
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", sort, got, want)
+			t.Errorf("pages with sort %s have the lines %v, want %v", sort, got, want)
 		}
 	}
 	// Without a tiebreaker, the rest of the millisecond is skipped, as in Elasticsearch.
 	first := postSearch(c, "/_search", `{"size":1,"sort":"time"}`).Hits.Hits[0]
 	body := fmt.Sprintf(`{"size":3,"sort":"time","search_after":%s}`, first.Sort)
 	if got := postSearch(c, "/_search", body).numbers(); !slices.Equal(got, []int{20, 21, 22}) {
-		t.Errorf("after the first time: got %v", got)
+		t.Errorf("search_after without a tiebreaker returned the lines %v, want [20 21 22]", got)
 	}
 	got := postSearch(c, "/_search?from=5&size=2&sort=time:asc", "").numbers()
 	if !slices.Equal(got, []int{5, 6}) {
-		t.Errorf("from 5: got %v", got)
+		t.Errorf("from=5&size=2 returned the lines %v, want [5 6]", got)
 	}
 }
 
@@ -84,7 +84,7 @@ func TestIndexSelection(t *testing.T) {
 	} {
 		response := postSearch(c, path, `{"sort":"time"}`)
 		if got := response.numbers(); !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", path, got, want)
+			t.Errorf("POST %s returned the lines %v, want %v", path, got, want)
 		}
 		for _, hit := range response.Hits.Hits {
 			if want := indices[hit.Source.N]; hit.Index != want {
@@ -111,7 +111,7 @@ func TestFieldNames(t *testing.T) {
 	} {
 		got := postSearch(c, "/_search?sort=time&q="+url.QueryEscape(q), "").numbers()
 		if !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", q, got, want)
+			t.Errorf("q=%s returned the lines %v, want %v", q, got, want)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func TestInvalidSearchesAreRejected(t *testing.T) {
 		e := response.Error
 		if response.Status != 400 || !strings.Contains(e.Reason, test.want) ||
 			!slices.Equal(e.RootCause, []cause{e.cause}) {
-			t.Errorf("%.300s: got %+v, want %s", test.body, response, test.want)
+			t.Errorf("POST /_search %.300s = %+v, want an error with %s", test.body, response, test.want)
 		}
 	}
 	for path, want := range map[string]string{
@@ -302,7 +302,7 @@ func TestMultiSearchErrors(t *testing.T) {
 	type statuses struct{ Responses []struct{ Status int } }
 	got := servetest.Decode[statuses](newClientWithLines(t, `{"n":1}`).Post("/_msearch", body).Want(200))
 	if fmt.Sprint(got.Responses) != "[{200} {400} {400}]" {
-		t.Errorf("got the statuses %v, want 200, 400 and 400", got.Responses)
+		t.Errorf("the statuses of _msearch = %v, want 200, 400 and 400", got.Responses)
 	}
 }
 
