@@ -12,23 +12,23 @@ import (
 	"dongne/logs/logql/metric"
 )
 
-// size is the number of lines in a group, and the length of their texts.
-type size struct{ lines, bytes int64 }
+// groupSize is the number of lines in a group, and the length of their texts.
+type groupSize struct{ lines, bytes int64 }
 
-// groups holds the sizes of groups of lines, by the labels that each group has in common.
-type groups map[metric.Labels]*size
+// groupSizes holds the sizes of groups of lines, by the labels that each group has in common.
+type groupSizes map[metric.Labels]*groupSize
 
-func (g groups) merge(other groups) {
+func (g groupSizes) merge(other groupSizes) {
 	for labels, s := range other {
 		if g[labels] == nil {
-			g[labels] = &size{}
+			g[labels] = &groupSize{}
 		}
 		g[labels].lines += s.lines
 		g[labels].bytes += s.bytes
 	}
 }
 
-func (g groups) total() (total size) {
+func (g groupSizes) total() (total groupSize) {
 	for _, s := range g {
 		total.lines += s.lines
 		total.bytes += s.bytes
@@ -36,25 +36,25 @@ func (g groups) total() (total size) {
 	return total
 }
 
-func (g groups) sortedLabels() []metric.Labels {
+func (g groupSizes) sortedLabels() []metric.Labels {
 	return slices.SortedFunc(maps.Keys(g), metric.Labels.Compare)
 }
 
 // sizeSampleLines is about how many lines measureLines reads to estimate sizes.
 const sizeSampleLines = 25_000
 
-// selectLines describes the lines in the request's time range that match a selector. They are
+// newSampleQuery describes the lines in the request's time range that match a selector. They are
 // grouped by the given labels, or by stream if there are none.
-func (r *request) selectLines(selector string, by ...string) (sampling, error) {
+func (r *request) newSampleQuery(selector string, by ...string) (sampleQuery, error) {
 	times, err := r.timeRange()
 	if err != nil {
-		return sampling{}, err
+		return sampleQuery{}, err
 	}
 	q, err := parseLogQuery(selector)
 	if err != nil {
-		return sampling{}, err
+		return sampleQuery{}, err
 	}
-	s := sampling{aggregation: &logql.RangeAggregation{Op: "count_over_time", Query: q}, times: times}
+	s := sampleQuery{aggregation: &logql.RangeAggregation{Op: "count_over_time", Query: q}, times: times}
 	if len(by) > 0 {
 		s.aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(by)))}
 		return s, nil
@@ -64,9 +64,9 @@ func (r *request) selectLines(selector string, by ...string) (sampling, error) {
 	return s, err
 }
 
-// countLines counts the lines of selectLines. The bytes in its result have no meaning.
-func (r *request) countLines(selector string, by ...string) (groups, error) {
-	s, err := r.selectLines(selector, by...)
+// countLines counts the lines of newSampleQuery. The bytes in its result have no meaning.
+func (r *request) countLines(selector string, by ...string) (groupSizes, error) {
+	s, err := r.newSampleQuery(selector, by...)
 	if err != nil {
 		return nil, err
 	}
@@ -75,8 +75,8 @@ func (r *request) countLines(selector string, by ...string) (groups, error) {
 
 // measureLines is countLines with the bytes of each group. Reading a line's text takes many times as
 // long as counting the line, so it estimates the bytes from a sample if there are many lines.
-func (r *request) measureLines(selector string, by ...string) (groups, error) {
-	s, err := r.selectLines(selector, by...)
+func (r *request) measureLines(selector string, by ...string) (groupSizes, error) {
+	s, err := r.newSampleQuery(selector, by...)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (r *request) measureLines(selector string, by ...string) (groups, error) {
 	}
 	splits := r.splitsScanned
 	s.aggregation.Op = "bytes_over_time"
-	var sampled groups
+	var sampled groupSizes
 	for s.oneIn = int(all.total().lines / sizeSampleLines); ; s.oneIn /= 4 {
 		sampled, err = r.readGroups(s)
 		r.splitsScanned = splits
@@ -99,37 +99,37 @@ func (r *request) measureLines(selector string, by ...string) (groups, error) {
 	}
 	total := sampled.total()
 	for labels, group := range all {
-		known := cmp.Or(sampled[labels], &total)
-		group.bytes = int64(float64(group.lines) * float64(known.bytes) / float64(known.lines))
+		measured := cmp.Or(sampled[labels], &total)
+		group.bytes = int64(float64(group.lines) * float64(measured.bytes) / float64(measured.lines))
 	}
 	return all, nil
 }
 
 // readGroups counts the samples of each group, and adds up their values as its bytes.
-func (r *request) readGroups(s sampling) (groups, error) {
-	var parts []groups
+func (r *request) readGroups(s sampleQuery) (groupSizes, error) {
+	var parts []groupSizes
 	err := r.readSamples(s, func() sampleVisitor {
-		part := groups{}
+		part := groupSizes{}
 		parts = append(parts, part)
 		return func(times []int64, s sample) error {
 			return r.addLines(part, s.labels, int64(len(times)), int64(s.value))
 		}
 	})
-	all := groups{}
+	all := groupSizes{}
 	for _, part := range parts {
 		all.merge(part)
 	}
 	return all, err
 }
 
-func (r *request) addLines(g groups, labels []byte, lines, bytesPerLine int64) error {
+func (r *request) addLines(g groupSizes, labels []byte, lines, bytesPerLine int64) error {
 	s := g[metric.Labels(labels)]
 	if s == nil {
 		// The response holds the labels in a map, and then as JSON.
 		if err := r.Reserve(8*labelBytes + 3*len(labels)); err != nil {
 			return err
 		}
-		s = &size{}
+		s = &groupSize{}
 		g[metric.Labels(labels)] = s
 	}
 	s.lines += lines
@@ -137,9 +137,9 @@ func (r *request) addLines(g groups, labels []byte, lines, bytesPerLine int64) e
 	return nil
 }
 
-// labels responds with the names of all stream labels.
-func (r *request) labels(w http.ResponseWriter) error {
-	s, err := r.selectLines(r.form.Get("query"))
+// listLabels responds with the names of all stream labels.
+func (r *request) listLabels(w http.ResponseWriter) error {
+	s, err := r.newSampleQuery(r.form.Get("query"))
 	if err != nil {
 		return err
 	}
@@ -163,8 +163,8 @@ func (r *request) labels(w http.ResponseWriter) error {
 	return writeData(w, append([]string{}, slices.Sorted(maps.Keys(names))...))
 }
 
-// labelValues responds with the values of a label, or of any other field.
-func (r *request) labelValues(w http.ResponseWriter) error {
+// listLabelValues responds with the values of a label, or of any other field.
+func (r *request) listLabelValues(w http.ResponseWriter) error {
 	name := r.http.PathValue("name")
 	byValue, err := r.countLines(r.form.Get("query"), name)
 	if err != nil {
@@ -179,13 +179,13 @@ func (r *request) labelValues(w http.ResponseWriter) error {
 	return writeData(w, values)
 }
 
-// series responds with the labels of the streams that match any of the selectors.
-func (r *request) series(w http.ResponseWriter) error {
+// listSeries responds with the labels of the streams that match any of the selectors.
+func (r *request) listSeries(w http.ResponseWriter) error {
 	selectors := slices.Concat(r.form["match"], r.form["match[]"])
 	if len(selectors) == 0 {
 		selectors = []string{"{}"}
 	}
-	all := groups{}
+	all := groupSizes{}
 	for _, selector := range selectors {
 		streams, err := r.countLines(selector)
 		if err != nil {
@@ -200,9 +200,9 @@ func (r *request) series(w http.ResponseWriter) error {
 	return writeData(w, result)
 }
 
-// stats responds with the number of streams, lines and bytes that match a selector. It reports the
+// indexStats responds with the number of streams, lines and bytes that match a selector. It reports the
 // splits that it has read as chunks.
-func (r *request) stats(w http.ResponseWriter) error {
+func (r *request) indexStats(w http.ResponseWriter) error {
 	streams, err := r.measureLines(r.form.Get("query"))
 	if err != nil {
 		return err
@@ -214,9 +214,9 @@ func (r *request) stats(w http.ResponseWriter) error {
 	})
 }
 
-// volume responds with the bytes that match a selector, largest group first. It groups them by
+// indexVolume responds with the bytes that match a selector, largest group first. It groups them by
 // targetLabels, or else by the labels in the selector.
-func (r *request) volume(w http.ResponseWriter) error {
+func (r *request) indexVolume(w http.ResponseWriter) error {
 	if by := r.form.Get("aggregateBy"); by != "" && by != "series" {
 		return serve.Invalid("aggregateBy", "only series is supported, not %.40q", by)
 	}

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// TestSizesOfManyLines checks that the counts stay exact when the bytes come from a sample, and
+// TestSampledSizesKeepExactCounts checks that the counts stay exact when the bytes come from a sample, and
 // that each group has its own average length.
-func TestSizesOfManyLines(t *testing.T) {
-	c := start(t)
+func TestSampledSizesKeepExactCounts(t *testing.T) {
+	c := startServer(t)
 	const pairs = sizeSampleLines + 5000
 	const short, long = `{"time":%d,"app":"a"}`, `{"time":%d,"app":"b","msg":"a longer line"}`
 	var body strings.Builder
@@ -28,7 +28,7 @@ func TestSizesOfManyLines(t *testing.T) {
 }
 
 func TestLabelsOmitEmptyFields(t *testing.T) {
-	c := start(t)
+	c := startServer(t)
 	text := fmt.Sprintf(`{"time":%d,"app":"a","zone":""}`+"\n", now-1)
 	c.Post("/ingest", text, "Content-Type", "").Want(200)
 	c.Get("/loki/api/v1/labels").Want(200).WantText(`"data":["app"]`)

@@ -19,8 +19,8 @@ const (
 	textField    = "msg" // holds the text of a line that is not a JSON object
 )
 
-// candidates returns an index query that selects at least every record that matches q.
-func candidates(q *logql.LogQuery) *query.Query {
+// candidateQuery returns an index query that selects at least every record that matches q.
+func candidateQuery(q *logql.LogQuery) *query.Query {
 	conditions := q.Conditions()
 	var terms []*query.Node
 	for _, matcher := range conditions.Labels {
@@ -42,17 +42,17 @@ func candidates(q *logql.LogQuery) *query.Query {
 	return &query.Query{Root: allOf(terms...)}
 }
 
-func everything() *query.Node { return &query.Node{Op: query.All} }
+func everyRecord() *query.Node { return &query.Node{Op: query.All} }
 
-func isEverything(node *query.Node) bool { return node.Op == query.All }
+func isEveryRecord(node *query.Node) bool { return node.Op == query.All }
 
 func allOf(nodes ...*query.Node) *query.Node {
-	return query.Join(query.And, slices.DeleteFunc(nodes, isEverything)...)
+	return query.Join(query.And, slices.DeleteFunc(nodes, isEveryRecord)...)
 }
 
 func anyOf(nodes ...*query.Node) *query.Node {
-	if slices.ContainsFunc(nodes, isEverything) {
-		return everything()
+	if slices.ContainsFunc(nodes, isEveryRecord) {
+		return everyRecord()
 	}
 	return query.Join(query.Or, nodes...)
 }
@@ -64,11 +64,11 @@ func satisfies(accept func(value []byte) bool) *query.Node {
 // labelCandidates selects the records in which a label, metadata or another field may satisfy m.
 func labelCandidates(m *logql.Matcher) *query.Node {
 	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") { // Such a label need not be stored.
-		return everything()
+		return everyRecord()
 	}
 	if m.Name == serviceLabel && m.Matches([]byte(unknownService)) ||
 		m.Name == levelLabel && m.Matches([]byte(unknownLevel)) {
-		return everything()
+		return everyRecord()
 	}
 	var value *query.Node
 	switch {
@@ -133,7 +133,7 @@ func mayMatchArray(m *logql.Matcher) bool {
 // and the unescaped values of a JSON line, so it looks for each fragment in both.
 func textCandidates(literal logql.Literal) *query.Node {
 	var terms []*query.Node
-	for _, fragment := range fragments(literal.Text) {
+	for _, fragment := range splitFragments(literal.Text) {
 		inValue := query.Contains("", fragment)
 		inPath := func(path string) bool { return strings.Contains(path, fragment) }
 		if literal.IgnoreCase {
@@ -155,16 +155,16 @@ func textCandidates(literal logql.Literal) *query.Node {
 
 func isObject(raw []byte) bool { return !record.IsText(raw) }
 
-// escapeEnd matches the start of a text as far as it could be the end of a JSON escape sequence.
-var escapeEnd = regexp.MustCompile(`^(?i:u[0-9a-f]{0,4}|[0-9a-f]{1,4}|[nrt])`)
+// escapeSuffix matches the start of a text as far as it could be the end of a JSON escape sequence.
+var escapeSuffix = regexp.MustCompile(`^(?i:u[0-9a-f]{0,4}|[0-9a-f]{1,4}|[nrt])`)
 
-// fragments returns the longest parts of a text that, wherever the text appears in JSON, lie within
+// splitFragments returns the longest parts of a text that, wherever the text appears in JSON, lie within
 // one key or value and outside any escape sequence.
-func fragments(text string) []string {
+func splitFragments(text string) []string {
 	isDelimiter := func(c rune) bool { return c == utf8.RuneError || strings.ContainsRune(`"{}[]:,`, c) }
 	var parts []string
 	for afterBackslash := range strings.SplitSeq(text, `\`) { // The text itself may follow one.
-		unescaped := afterBackslash[len(escapeEnd.FindString(afterBackslash)):]
+		unescaped := afterBackslash[len(escapeSuffix.FindString(afterBackslash)):]
 		for part := range strings.FieldsFuncSeq(unescaped, isDelimiter) {
 			if trimmed := strings.TrimSpace(part); trimmed != "" {
 				parts = append(parts, trimmed)
@@ -182,7 +182,7 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 		return anyOf(labelCandidates(e.Matcher), memberCandidates(e.Name, e.MayMatch))
 	}
 	if e.Regexp != nil || e.Negated {
-		return everything()
+		return everyRecord()
 	}
 	// A parser may have replaced invalid characters with spaces, so split the value there too.
 	inText := textCandidates(logql.Literal{Text: strings.ReplaceAll(e.Value, " ", ",")})
@@ -197,7 +197,7 @@ func comparisonCandidates(c logql.Comparison) *query.Node {
 	isDerived := strings.HasPrefix(c.Name, "__") ||
 		c.Name == "level" || c.Name == levelLabel || c.Name == serviceLabel
 	if isDerived || c.Parser != "" && c.Parser != "json" {
-		return everything()
+		return everyRecord()
 	}
 	// A label or metadata may be an array, of which the index has only the elements.
 	isDeclared := memoize(func(blank []byte) bool {

@@ -109,7 +109,7 @@ func (g generator) query(raw []byte) string {
 	}
 	if parser != "" {
 		q, _ := parseLogQuery("{}" + parser)
-		reader := newReader(logql.NewPipeline(q, logql.Env{}), nil)
+		reader := newRecordReader(logql.NewPipeline(q, logql.Env{}), nil)
 		reader.load(0, raw)
 		reader.process()
 		for _, label := range reader.pipeline.Labels() {
@@ -166,7 +166,7 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 				t.Fatalf("%s: %v", text, err)
 			}
 			selected := selectCandidates(t, lines, q)
-			reader := newReader(logql.NewPipeline(q, logql.Env{}), nil)
+			reader := newRecordReader(logql.NewPipeline(q, logql.Env{}), nil)
 			anyMatch := false
 			for _, raw := range records {
 				reader.load(0, raw)
@@ -192,7 +192,7 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 func selectCandidates(t *testing.T, lines *store.Store, q *logql.LogQuery) map[string]bool {
 	var mu sync.Mutex
 	selected := map[string]bool{}
-	_, err := lines.Scan(t.Context(), store.Scan{Query: candidates(q)}, func() func(int64, []byte) error {
+	_, err := lines.Scan(t.Context(), store.Scan{Query: candidateQuery(q)}, func() func(int64, []byte) error {
 		return func(_ int64, raw []byte) error {
 			mu.Lock()
 			defer mu.Unlock()

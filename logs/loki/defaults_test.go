@@ -10,7 +10,7 @@ import (
 // TestLabelsAgreeWithLoki checks which labels a query sees on pushed lines. Loki 3.7.8 with its
 // default limits returns the same counts.
 func TestLabelsAgreeWithLoki(t *testing.T) {
-	c := start(t)
+	c := startServer(t)
 	c.Post("/loki/api/v1/push", `{"streams":[
 {"stream":{"job":"j","app":"shop"},"values":[
  ["1766003000000000000","{\"status\":500,\"user\":\"kim\"}",{"user":""}],

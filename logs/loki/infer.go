@@ -27,8 +27,8 @@ var messageFields = []string{"msg", "message", "log", "body", "event"}
 // fields such as service and host, but not IDs.
 func (r *request) inferLabels(q *logql.LogQuery, times timeRange) ([]string, error) {
 	selector := &logql.LogQuery{Selector: q.Selector}
-	reader := newReader(logql.NewPipeline(selector, r.env()), nil)
-	search := store.Search{Query: candidates(selector), Limit: sampleLines, To: times.from}
+	reader := newRecordReader(logql.NewPipeline(selector, r.env()), nil)
+	search := store.Search{Query: candidateQuery(selector), Limit: sampleLines, To: times.from}
 	fields := fieldSample{}
 	for part := range int64(sampleParts) {
 		search.From = search.To

@@ -19,7 +19,7 @@ func (r *request) queryLogs(w http.ResponseWriter, q *logql.LogQuery, times time
 	if err := r.rejectUnlessZero("interval"); err != nil {
 		return err
 	}
-	forward, err := r.forward()
+	forward, err := r.isForward()
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (r *request) queryLogs(w http.ResponseWriter, q *logql.LogQuery, times time
 			return err
 		}
 	}
-	streams, err := r.groupByStream(newReader(logql.NewPipeline(q, r.env()), inferred), hits)
+	streams, err := r.groupByStream(newRecordReader(logql.NewPipeline(q, r.env()), inferred), hits)
 	if err != nil {
 		return err
 	}
@@ -50,11 +50,11 @@ func (r *request) findLines(q *logql.LogQuery, times timeRange, forward bool) ([
 	if err != nil {
 		return nil, err
 	}
-	readers := sync.Pool{New: func() any { return newReader(logql.NewPipeline(q, r.env()), nil) }}
+	readers := sync.Pool{New: func() any { return newRecordReader(logql.NewPipeline(q, r.env()), nil) }}
 	search := store.Search{
-		Query: candidates(q), From: times.from, To: times.to, Ascending: forward,
+		Query: candidateQuery(q), From: times.from, To: times.to, Ascending: forward,
 		Accept: func(time int64, raw []byte) bool {
-			reader := readers.Get().(*reader)
+			reader := readers.Get().(*recordReader)
 			defer readers.Put(reader)
 			reader.load(time, raw)
 			matches, err := reader.process()
@@ -81,7 +81,7 @@ func (r *request) findLines(q *logql.LogQuery, times timeRange, forward bool) ([
 
 // groupByStream runs the pipeline on some lines, and returns the streams of those that match. The
 // streams are sorted by their labels, and each stream's lines stay in order.
-func (r *request) groupByStream(reader *reader, hits []store.Hit) ([]*streamJSON, error) {
+func (r *request) groupByStream(reader *recordReader, hits []store.Hit) ([]*streamJSON, error) {
 	categorize := r.encodingFlags() != nil
 	streams := map[metric.Labels]*streamJSON{}
 	for _, hit := range hits {
@@ -101,10 +101,10 @@ func (r *request) groupByStream(reader *reader, hits []store.Hit) ([]*streamJSON
 		for _, label := range reader.pipeline.Labels() {
 			name, value := string(label.Name), string(label.Value)
 			memory += labelBytes + len(name) + len(value)
-			switch kind := reader.kindOf(label); {
-			case categorize && kind == logql.Parsed:
+			switch opcode := reader.kindOf(label); {
+			case categorize && opcode == logql.Parsed:
 				categories.Parsed[name] = value
-			case categorize && kind == logql.Metadata:
+			case categorize && opcode == logql.Metadata:
 				categories.Metadata[name] = value
 			default:
 				encoded = metric.AppendLabel(encoded, name, value)
@@ -138,7 +138,7 @@ const labelBytes = 64
 //
 // A line with declared labels gets detected_level, which Grafana uses for colors. A text line
 // without them gets all its fields, because earlier versions stored labels and metadata as fields.
-func (r *reader) showExtraFields() {
+func (r *recordReader) showExtraFields() {
 	if len(r.view.Labels) > 0 {
 		r.entry.Inferred = []string{levelLabel}
 	} else if !r.view.IsObject {
@@ -154,7 +154,7 @@ func (r *reader) showExtraFields() {
 // kindOf returns the category in which to show a label of the current entry. An inferred label stays
 // a stream label if a parser extracts the same value, because Grafana finds a line's context by its
 // stream labels. The fields from showExtraFields are metadata.
-func (r *reader) kindOf(label logql.ResultLabel) logql.Kind {
+func (r *recordReader) kindOf(label logql.ResultLabel) logql.Kind {
 	if len(r.view.Labels) > 0 {
 		return label.Kind
 	}

@@ -72,11 +72,11 @@ func (s *server) routes() map[string]serve.Handler {
 	for path, handle := range map[string]func(*request, http.ResponseWriter) error{
 		"query_range":         (*request).queryRange,
 		"query":               (*request).queryInstant,
-		"labels":              (*request).labels,
-		"label/{name}/values": (*request).labelValues,
-		"series":              (*request).series,
-		"index/stats":         (*request).stats,
-		"index/volume":        (*request).volume,
+		"labels":              (*request).listLabels,
+		"label/{name}/values": (*request).listLabelValues,
+		"series":              (*request).listSeries,
+		"index/stats":         (*request).indexStats,
+		"index/volume":        (*request).indexVolume,
 	} {
 		handler := api.WithTimeout(s.handler(handle))
 		routes["GET /loki/api/v1/"+path] = handler
@@ -87,10 +87,10 @@ func (s *server) routes() map[string]serve.Handler {
 
 // request holds the parameters of a request, and counts the resources that it uses.
 type request struct {
-	server  *server
-	http    *http.Request
-	form    url.Values
-	started time.Time
+	server    *server
+	http      *http.Request
+	form      url.Values
+	startTime time.Time
 
 	bytesRead     int64 // from the storage
 	splitsScanned int
@@ -103,7 +103,7 @@ func (s *server) handler(handle func(*request, http.ResponseWriter) error) serve
 	return serve.Scoped(api.Read, func(w http.ResponseWriter, httpRequest *http.Request) error {
 		form, err := parseForm(httpRequest)
 		if err == nil {
-			r := &request{server: s, http: httpRequest, form: form, started: s.now()}
+			r := &request{server: s, http: httpRequest, form: form, startTime: s.now()}
 			defer r.release()
 			err = handle(r, w)
 		}
@@ -145,9 +145,9 @@ func invalidQuery(err error) error {
 // Reserve counts memory that the request is about to use. It fails if a limit is exceeded or the
 // request's time is up, and is safe for concurrent use.
 func (r *request) Reserve(bytes int) error {
-	own := r.reservedBytes.Add(int64(bytes))
+	requestBytes := r.reservedBytes.Add(int64(bytes))
 	total := r.server.reservedBytes.Add(int64(bytes))
-	if own > r.server.maxRequestBytes {
+	if requestBytes > r.server.maxRequestBytes {
 		return fmt.Errorf("%w: the query needs more than %d MiB of memory; use a shorter time range "+
 			"or a lower limit, or group by fewer labels", store.ErrTooMuch, r.server.maxRequestBytes>>20)
 	}
@@ -201,7 +201,7 @@ func (r *request) queryRange(w http.ResponseWriter) error {
 
 // queryInstant runs a metric query at a single time.
 func (r *request) queryInstant(w http.ResponseWriter) error {
-	at, err := r.timeParam("time", r.started.UnixNano())
+	evalTime, err := r.timeParam("time", r.startTime.UnixNano())
 	if err != nil {
 		return err
 	}
@@ -212,7 +212,7 @@ func (r *request) queryInstant(w http.ResponseWriter) error {
 	if _, ok := expr.(*logql.LogQuery); ok {
 		return serve.Invalid("query", "a log query needs a time range; send it to query_range")
 	}
-	series, err := metric.Evaluate(expr, metric.Steps{Start: at, Interval: 1, Count: 1}, r)
+	series, err := metric.Evaluate(expr, metric.Steps{Start: evalTime, Interval: 1, Count: 1}, r)
 	if err != nil {
 		return err
 	}

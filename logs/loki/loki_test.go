@@ -37,9 +37,9 @@ func openStore(t *testing.T) *store.Store {
 	return lines
 }
 
-// start serves an empty store on a TCP port, which the tests of WebSockets need. The options can
+// startServer serves an empty store on a TCP port, which the tests of WebSockets need. The options can
 // change the server first.
-func start(t *testing.T, options ...func(*server)) servetest.Client {
+func startServer(t *testing.T, options ...func(*server)) servetest.Client {
 	t.Helper()
 	lines := openStore(t)
 	s := &server{engine: lines, now: clock, maxRequestBytes: maxRequestBytes}
@@ -59,26 +59,26 @@ func start(t *testing.T, options ...func(*server)) servetest.Client {
 
 // Most tests use these lines: two streams from a Loki client, and objects without declared labels.
 const (
-	streamsSent = `{"streams":[
+	sampleStreams = `{"streams":[
 {"stream":{"app":"shop","env":"prod"},"values":[
 ["1766000000000000000","order 1 paid by card",{"order":"1"}],["1766000060000000000","order 2 refused: \"no funds\"",{"order":"2"}],["1766000120000000000","order 3 paid by card",{"order":"3"}]]},
 {"stream":{"app":"till","env":"prod","level":"warn"},"values":[["1766000030000000000","the till of the shop is open"]]}]}`
-	objectsSent = `{"time":1766000010,"level":"info","service":"pay","http":{"status":200},"ms":10,"msg":"done"}
+	sampleObjects = `{"time":1766000010,"level":"info","service":"pay","http":{"status":200},"ms":10,"msg":"done"}
 {"time":1766000070,"level":"error","service":"pay","http":{"status":503},"ms":30,"msg":"bank is away"}
 {"time":1766000130,"level":"error","service":"pay","http":{"status":500},"ms":50,"msg":"bank is away"}
 `
 )
 
-func send(c servetest.Client) {
-	c.Post("/loki/api/v1/push", streamsSent).Want(204)
-	c.Post("/ingest", objectsSent, "Content-Type", "").Want(200)
+func ingestSamples(c servetest.Client) {
+	c.Post("/loki/api/v1/push", sampleStreams).Want(204)
+	c.Post("/ingest", sampleObjects, "Content-Type", "").Want(200)
 }
 
-// TestClients sends the requests of Loki's clients, by GET and by POST. Each paragraph of a file has
+// TestRecordedClientRequests sends the requests of Loki's clients, by GET and by POST. Each paragraph of a file has
 // a comment, the request, its headers and the response.
-func TestClients(t *testing.T) {
-	c := start(t)
-	send(c)
+func TestRecordedClientRequests(t *testing.T) {
+	c := startServer(t)
+	ingestSamples(c)
 	for _, client := range []string{"grafana", "logcli", "others"} {
 		text, err := os.ReadFile("testdata/" + client + ".txt")
 		testcheck.NoError(t, err)
@@ -103,10 +103,10 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// TestEmptyRange checks that the range from 0 to 0 has no lines, like every other empty range.
-func TestEmptyRange(t *testing.T) {
-	c := start(t)
-	send(c)
+// TestEmptyRangeHasNoLines checks that the range from 0 to 0 has no lines, like every other empty range.
+func TestEmptyRangeHasNoLines(t *testing.T) {
+	c := startServer(t)
+	ingestSamples(c)
 	c.Get("/loki/api/v1/query_range?query=%7B%7D&start=0&end=0").Want(200).WantText(`"result":[]`)
 }
 
@@ -114,10 +114,10 @@ func rangeURL(query string, parameters ...string) string {
 	return "/loki/api/v1/query_range?query=" + url.QueryEscape(query) + "&" + strings.Join(parameters, "&")
 }
 
-// TestPipelineError checks that a line with __error__ fails a query only if it is in a window.
-func TestPipelineError(t *testing.T) {
-	c := start(t)
-	send(c)
+// TestPipelineErrorFailsQueryOnlyInWindow checks that a line with __error__ fails a query only if it is in a window.
+func TestPipelineErrorFailsQueryOnlyInWindow(t *testing.T) {
+	c := startServer(t)
+	ingestSamples(c)
 	const query = `sum by (ms) (count_over_time({} | json [5s]))`
 	c.Get(rangeURL(query, "start=1766000010", "end=1766000130", "step=60")).Want(200)
 	c.Get(rangeURL(query, "start=1766000010", "end=1766000130", "step=10")).
@@ -125,12 +125,12 @@ func TestPipelineError(t *testing.T) {
 }
 
 func TestPostNeedsAForm(t *testing.T) {
-	start(t).Post("/loki/api/v1/labels", `{"query":"{}"}`).Want(400).WantText("x-www-form-urlencoded")
+	startServer(t).Post("/loki/api/v1/labels", `{"query":"{}"}`).Want(400).WantText("x-www-form-urlencoded")
 }
 
 func TestTenantHeaderIsIgnored(t *testing.T) {
-	c := start(t)
-	c.Post("/loki/api/v1/push", streamsSent, "X-Scope-OrgID", "a").Want(204)
+	c := startServer(t)
+	c.Post("/loki/api/v1/push", sampleStreams, "X-Scope-OrgID", "a").Want(204)
 	c.Get("/loki/api/v1/label/app/values", "X-Scope-OrgID", "b").WantText(`["shop","till"]`)
 }
 
@@ -158,7 +158,7 @@ func (e hookedEngine) ScanValues(
 
 // TestLimitIsFilled checks that neither short pages nor rejected candidates shorten a result.
 func TestLimitIsFilled(t *testing.T) {
-	c := start(t, func(s *server) { s.engine = hookedEngine{s.engine, 2, store.Coverage{Complete: true}} })
+	c := startServer(t, func(s *server) { s.engine = hookedEngine{s.engine, 2, store.Coverage{Complete: true}} })
 	var lines strings.Builder
 	for i := range 3000 {
 		fmt.Fprintf(&lines, `{"time":%d,"n":%d}`+"\n", now-3000+i, i)
@@ -197,8 +197,8 @@ func TestNoPartialResults(t *testing.T) {
 		{func(s *server) { s.maxRequestBytes = 100 }, 400, "MiB of memory"},
 		{func(s *server) { s.reservedBytes.Store(maxTotalBytes) }, 429, "retry later"},
 	} {
-		c := start(t, test.option)
-		send(c)
+		c := startServer(t, test.option)
+		ingestSamples(c)
 		for _, path := range []string{rangeURL(`{}`), rangeURL(`sum(rate({}[1h]))`), "/loki/api/v1/labels"} {
 			c.Get(path).Want(test.status).WantText(test.want)
 		}

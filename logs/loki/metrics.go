@@ -6,7 +6,7 @@ import "dongne/logs/logql/metric"
 // makes a request a [metric.Source].
 func (r *request) Read(samples *metric.Range) error {
 	aggregation := samples.Aggregation
-	s := sampling{aggregation: aggregation, covers: samples.Covers}
+	s := sampleQuery{aggregation: aggregation, covers: samples.Covers}
 	s.times.from, s.times.to = samples.Bounds()
 	if grouping := aggregation.Grouping; grouping == nil || grouping.Without {
 		var err error

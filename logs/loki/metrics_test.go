@@ -16,49 +16,49 @@ import (
 
 // point is a value at a time, as Loki's clients decode it.
 type point struct {
-	at    float64
+	time  float64
 	value string
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (p *point) UnmarshalJSON(text []byte) error {
-	return json.Unmarshal(text, &[]any{&p.at, &p.value})
+	return json.Unmarshal(text, &[]any{&p.time, &p.value})
 }
 
-// TestRanges checks that a window excludes its start and includes its end, for any step and range.
+// TestMetricWindowsAndStepAlignment checks that a window excludes its start and includes its end, for any step and range.
 // The points are at multiples of the step, and reach at least to both ends of the request's range.
-func TestRanges(t *testing.T) {
-	server := start(t)
-	random := rand.New(rand.NewPCG(1, 1))
+func TestMetricWindowsAndStepAlignment(t *testing.T) {
+	server := startServer(t)
+	rng := rand.New(rand.NewPCG(1, 1))
 	var lines strings.Builder
 	times := map[string][]int64{}
 	for range 300 {
-		at := now*1000 - 600_000 + random.Int64N(600_000)/250*250
-		level := []string{"info", "error"}[random.IntN(2)]
-		times[level] = append(times[level], at)
-		fmt.Fprintf(&lines, `{"time":%d,"level":%q}`+"\n", at, level)
+		lineTime := now*1000 - 600_000 + rng.Int64N(600_000)/250*250
+		level := []string{"info", "error"}[rng.IntN(2)]
+		times[level] = append(times[level], lineTime)
+		fmt.Fprintf(&lines, `{"time":%d,"level":%q}`+"\n", lineTime, level)
 	}
 	server.Post("/ingest", lines.String(), "Content-Type", "").Want(200)
 	for range 50 {
-		from := now*1000 - 700_000 + random.Int64N(500_000)/250*250
-		step, window := 250*(1+random.Int64N(200)), 250*(1+random.Int64N(400))
-		offset := 1000 * random.Int64N(2)
-		to := from + random.Int64N(300_000)
+		from := now*1000 - 700_000 + rng.Int64N(500_000)/250*250
+		step, window := 250*(1+rng.Int64N(200)), 250*(1+rng.Int64N(400))
+		offset := 1000 * rng.Int64N(2)
+		to := from + rng.Int64N(300_000)
 		q := fmt.Sprintf("sum by (level) (count_over_time({}[%dms]", window)
 		if offset > 0 {
 			q += " offset 1s"
 		}
 		want := map[string][]point{}
-		for level, all := range times {
-			for at := from - from%step; at < to+step; at += step {
+		for level, lineTimes := range times {
+			for stepTime := from - from%step; stepTime < to+step; stepTime += step {
 				n := 0
-				for _, line := range all {
-					if line > at-offset-window && line <= at-offset {
+				for _, lineTime := range lineTimes {
+					if lineTime > stepTime-offset-window && lineTime <= stepTime-offset {
 						n++
 					}
 				}
 				if n > 0 {
-					want[level] = append(want[level], point{float64(at) / 1000, strconv.Itoa(n)})
+					want[level] = append(want[level], point{float64(stepTime) / 1000, strconv.Itoa(n)})
 				}
 			}
 		}

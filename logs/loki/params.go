@@ -84,7 +84,7 @@ func (r *request) durationParam(name string, fallback time.Duration) (time.Durat
 
 // timeRange returns the range that start, end and since specify.
 func (r *request) timeRange() (timeRange, error) {
-	now := r.started.UnixNano()
+	now := r.startTime.UnixNano()
 	to, err := r.timeParam("end", now)
 	if err != nil {
 		return timeRange{}, err
@@ -140,8 +140,8 @@ func (r *request) limit() (int, error) {
 	return limit, nil
 }
 
-// forward reports whether the oldest lines come first.
-func (r *request) forward() (bool, error) {
+// isForward reports whether the oldest lines come first.
+func (r *request) isForward() (bool, error) {
 	direction := strings.ToLower(r.form.Get("direction"))
 	if direction != "" && direction != "forward" && direction != "backward" {
 		return false, serve.Invalid("direction", "want forward or backward, not %.40q", direction)

@@ -11,8 +11,8 @@ import (
 	"dongne/logs/store"
 )
 
-// reader runs a pipeline on stored records. It is not safe for concurrent use.
-type reader struct {
+// recordReader runs a pipeline on stored records. It is not safe for concurrent use.
+type recordReader struct {
 	pipeline *logql.Pipeline
 	inferred []string // the stream labels of lines that have no declared labels
 	viewer   record.Viewer
@@ -20,19 +20,19 @@ type reader struct {
 	entry    logql.Entry
 }
 
-func newReader(pipeline *logql.Pipeline, inferred []string) *reader {
-	r := &reader{pipeline: pipeline, inferred: inferred}
+func newRecordReader(pipeline *logql.Pipeline, inferred []string) *recordReader {
+	r := &recordReader{pipeline: pipeline, inferred: inferred}
 	r.entry.Field = func(name string) ([]byte, bool) { return fieldOrDefault(r.view, name) }
 	return r
 }
 
 // env returns the environment of the request's pipelines.
 func (r *request) env() logql.Env {
-	return logql.Env{Now: r.started, LoadLocation: time.LoadLocation, Canceled: r.http.Context().Err}
+	return logql.Env{Now: r.startTime, LoadLocation: time.LoadLocation, Canceled: r.http.Context().Err}
 }
 
 // load makes a record the current entry.
-func (r *reader) load(time int64, raw []byte) {
+func (r *recordReader) load(time int64, raw []byte) {
 	r.view = r.viewer.View(raw)
 	r.entry.Time = time
 	r.entry.Text = r.view.Text
@@ -47,7 +47,7 @@ func (r *reader) load(time int64, raw []byte) {
 }
 
 // process runs the pipeline on the current entry, and reports whether the entry matches.
-func (r *reader) process() (bool, error) {
+func (r *recordReader) process() (bool, error) {
 	matches, err := r.pipeline.Process(&r.entry)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return false, err

@@ -17,7 +17,7 @@ func TestReaderStopsAtTheDeadline(t *testing.T) {
 	r := &request{http: httptest.NewRequestWithContext(ctx, "GET", "/", nil)}
 	q, err := parseLogQuery(`{} | json`)
 	testcheck.NoError(t, err)
-	reader := newReader(logql.NewPipeline(q, r.env()), nil)
+	reader := newRecordReader(logql.NewPipeline(q, r.env()), nil)
 	reader.load(1, []byte(`{"a":1}`))
 	if matches, err := reader.process(); matches || err != context.DeadlineExceeded {
 		t.Errorf("got %v, %v; want %v", matches, err, context.DeadlineExceeded)

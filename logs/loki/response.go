@@ -45,7 +45,7 @@ func (r *request) writeResult(w http.ResponseWriter, resultType string, result a
 		flags = r.encodingFlags()
 	}
 	summary := map[string]any{
-		"execTime":            r.server.now().Sub(r.started).Seconds(),
+		"execTime":            r.server.now().Sub(r.startTime).Seconds(),
 		"totalBytesProcessed": r.bytesRead,
 	}
 	return writeData(w, struct {

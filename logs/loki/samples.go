@@ -22,8 +22,8 @@ type sample struct {
 	value  float64
 }
 
-// sampling describes which samples to read.
-type sampling struct {
+// sampleQuery describes which samples to read.
+type sampleQuery struct {
 	aggregation *logql.RangeAggregation
 	times       timeRange
 	covers      func(time int64) bool // selects times within the range; nil selects all
@@ -34,7 +34,7 @@ type sampling struct {
 
 // needs returns everything that a sample depends on, or nil if it may depend on the complete record
 // and on its time.
-func (s *sampling) needs() *record.Needs {
+func (s *sampleQuery) needs() *record.Needs {
 	inputs, ok := s.aggregation.Inputs()
 	if !ok {
 		return nil
@@ -55,12 +55,12 @@ type sampleVisitor func(times []int64, s sample) error
 //
 // The store reads only the values that the query needs, and leaves the others blank. Most records
 // are then identical to an earlier one, so the pipeline runs only on the few distinct ones.
-func (r *request) readSamples(s sampling, newVisitor func() sampleVisitor) error {
+func (r *request) readSamples(s sampleQuery, newVisitor func() sampleVisitor) error {
 	if s.times.from == s.times.to { // The store would take 0 to 0 to mean all time.
 		return nil
 	}
 	scan := store.Scan{
-		Query: candidates(s.aggregation.Query), From: s.times.from, To: s.times.to, OneIn: s.oneIn,
+		Query: candidateQuery(s.aggregation.Query), From: s.times.from, To: s.times.to, OneIn: s.oneIn,
 	}
 	needs := s.needs()
 	if needs != nil {
@@ -69,8 +69,8 @@ func (r *request) readSamples(s sampling, newVisitor func() sampleVisitor) error
 	var cachedBytes atomic.Int64
 	coverage, err := r.server.engine.ScanValues(r.http.Context(), scan,
 		func() func([]int64, []byte) error {
-			worker := &sampler{sampling: s, needs: needs, visit: newVisitor()}
-			worker.reader = newReader(logql.NewSampler(s.aggregation, r.env()), s.inferred)
+			worker := &sampler{sampleQuery: s, needs: needs, visit: newVisitor()}
+			worker.reader = newRecordReader(logql.NewSampler(s.aggregation, r.env()), s.inferred)
 			worker.allCacheBytes = &cachedBytes
 			return worker.read
 		})
@@ -83,9 +83,9 @@ func (r *request) readSamples(s sampling, newVisitor func() sampleVisitor) error
 
 // sampler turns the records of one worker into samples.
 type sampler struct {
-	sampling
+	sampleQuery
 	needs         *record.Needs
-	reader        *reader
+	reader        *recordReader
 	visit         sampleVisitor
 	labels        []byte
 	cache         map[string]sample // by record
@@ -100,18 +100,18 @@ func (s *sampler) read(times []int64, raw []byte) error {
 			times = times[1:]
 			continue
 		}
-		shared := len(times)
+		timesPerSample := len(times)
 		if s.needs == nil {
-			shared = 1
+			timesPerSample = 1
 		}
 		result, err := s.lookUp(times[0], raw)
 		if err == nil && result.isKept {
-			err = s.visit(times[:shared], result)
+			err = s.visit(times[:timesPerSample], result)
 		}
 		if err != nil {
 			return err
 		}
-		times = times[shared:]
+		times = times[timesPerSample:]
 	}
 	return nil
 }

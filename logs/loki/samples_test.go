@@ -45,8 +45,8 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 64) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}
 		lines := openStore(t)
-		records := g.fill(t, lines)
-		found, err := lines.Search(t.Context(), store.Search{Query: candidates(&logql.LogQuery{}), Limit: maxLimit})
+		records := g.fillStore(t, lines)
+		found, err := lines.Search(t.Context(), store.Search{Query: candidateQuery(&logql.LogQuery{}), Limit: maxLimit})
 		testcheck.NoError(t, err)
 		r := &request{server: &server{engine: lines}, http: httptest.NewRequest("GET", "/", nil)}
 
@@ -54,14 +54,14 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 		if testsize.Racing {
 			queries = 60
 		}
-		var shortened int
+		var optimized int
 		for range queries {
 			text := g.aggregation(pick(g, records...))
 			expr, err := logql.Parse(text)
 			if err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
-			s := sampling{times: timeRange{-1 << 62, 1 << 62}}
+			s := sampleQuery{times: timeRange{-1 << 62, 1 << 62}}
 			s.aggregation = expr.(*logql.VectorAggregation).Operand.(*logql.RangeAggregation)
 			if g.IntN(4) == 0 {
 				s.aggregation.Grouping = pick(g, nil, &logql.Grouping{Without: true, Labels: []string{"host"}})
@@ -79,18 +79,18 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 				t.Fatalf("seed %d: %s (-want +got):\n%s", seed, text, cmp.Diff(want, got))
 			}
 			if s.needs() != nil && len(want) > 0 {
-				shortened++
+				optimized++
 			}
 		}
-		if shortened < queries/4 {
-			t.Errorf("only %d queries skip columns and have samples", shortened)
+		if optimized < queries/4 {
+			t.Errorf("only %d queries skip columns and have samples", optimized)
 		}
 	}
 }
 
-// fill stores random records, some in a split and some in memory. Each has copies with other
+// fillStore stores random records, some in a split and some in memory. Each has copies with other
 // values, so that columns get dictionaries.
-func (g generator) fill(t *testing.T, lines *store.Store) (records [][]byte) {
+func (g generator) fillStore(t *testing.T, lines *store.Store) (records [][]byte) {
 	reader, err := format.New("", "")
 	testcheck.NoError(t, err)
 	builder := record.Builder{Reader: reader, Now: now * 1e9}
@@ -115,8 +115,8 @@ func (g generator) fill(t *testing.T, lines *store.Store) (records [][]byte) {
 	return records
 }
 
-func plainSamples(s sampling, hits []store.Hit) (samples, errors []string) {
-	reader := newReader(logql.NewSampler(s.aggregation, logql.Env{}), s.inferred)
+func plainSamples(s sampleQuery, hits []store.Hit) (samples, errors []string) {
+	reader := newRecordReader(logql.NewSampler(s.aggregation, logql.Env{}), s.inferred)
 	for _, hit := range hits {
 		reader.load(hit.Time, hit.Line)
 		matches, err := reader.process()
@@ -138,7 +138,7 @@ func plainSamples(s sampling, hits []store.Hit) (samples, errors []string) {
 	return samples, errors
 }
 
-func collectSamples(r *request, s sampling) ([]string, error) {
+func collectSamples(r *request, s sampleQuery) ([]string, error) {
 	var byWorker []*[]string
 	err := r.readSamples(s, func() sampleVisitor {
 		samples := new([]string)

@@ -35,7 +35,7 @@ const (
 	closeError  = 1011
 )
 
-var errFrame = errors.New("invalid WebSocket frame from the client")
+var errInvalidFrame = errors.New("invalid WebSocket frame from the client")
 
 // socket is the server's end of a WebSocket (RFC 6455). It sends text messages, and ignores all of
 // the client's frames except ping and close.
@@ -104,8 +104,8 @@ func (s *socket) close(status uint16, reason string) {
 	s.conn.Close()
 }
 
-// listen responds to pings until the client closes the socket or the connection fails.
-func (s *socket) listen() error {
+// readLoop responds to pings until the client closes the socket or the connection fails.
+func (s *socket) readLoop() error {
 	for {
 		opcode, payload, err := s.readFrame()
 		if err == nil && opcode == framePing {
@@ -136,7 +136,7 @@ func (s *socket) readFrame() (opcode byte, payload []byte, err error) {
 		return 0, nil, err
 	}
 	if !masked || length > maxFrameBytes {
-		return 0, nil, errFrame
+		return 0, nil, errInvalidFrame
 	}
 	data := make([]byte, 4+length)
 	_, err = io.ReadFull(s.reader, data)

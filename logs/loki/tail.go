@@ -43,14 +43,14 @@ func (r *request) tail(w http.ResponseWriter) error {
 	defer background.Wait()
 	background.Go(func() {
 		defer cancel()
-		f.socket.listen()
+		f.socket.readLoop()
 	})
 	background.Go(func() {
 		defer cancel()
 		api.KeepAlive(ctx, func() error { return f.socket.writeFrame(framePing, nil) })
 	})
 
-	err = r.server.engine.Tail(ctx, candidates(f.query), "", f.receive)
+	err = r.server.engine.Tail(ctx, candidateQuery(f.query), "", f.receive)
 	if problem, ok := errors.AsType[*serve.Error](toProblem(err)); ok {
 		f.socket.close(closeError, serve.Detail(problem))
 	} else if ctx.Err() == nil {
@@ -66,7 +66,7 @@ type follower struct {
 	request *request
 	query   *logql.LogQuery
 	from    int64
-	reader  *reader
+	reader  *recordReader
 	socket  *socket
 	initial map[string]bool // the IDs of the lines in the first message, which Tail may repeat
 }
@@ -91,7 +91,7 @@ func (r *request) newFollower() (*follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	reader := newReader(logql.NewPipeline(q, r.env()), inferred)
+	reader := newRecordReader(logql.NewPipeline(q, r.env()), inferred)
 	return &follower{request: r, query: q, from: times.from, reader: reader}, nil
 }
 
@@ -106,7 +106,7 @@ func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	r := f.request
 	ctx, cancel := context.WithTimeout(r.http.Context(), firstSearchTimeout)
 	defer cancel()
-	search := &request{server: r.server, http: r.http.WithContext(ctx), form: r.form, started: r.started}
+	search := &request{server: r.server, http: r.http.WithContext(ctx), form: r.form, startTime: r.startTime}
 	defer search.release()
 	hits, err := search.findLines(f.query, timeRange{f.from, math.MaxInt64}, false)
 	if err != nil {

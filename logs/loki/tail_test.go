@@ -14,14 +14,14 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// client is the client's end of a WebSocket.
-type client struct {
-	t    *testing.T
-	conn net.Conn
-	from *bufio.Reader
+// socketClient is the client's end of a WebSocket.
+type socketClient struct {
+	t      *testing.T
+	conn   net.Conn
+	reader *bufio.Reader
 }
 
-func dial(t *testing.T, base, path string) *client {
+func dial(t *testing.T, base, path string) *socketClient {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(base, "http://"))
 	testcheck.NoError(t, err)
@@ -30,8 +30,8 @@ func dial(t *testing.T, base, path string) *client {
 	const key, hash = "dGhlIHNhbXBsZSBub25jZQ==", "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
 	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\n\r\n", path, conn.RemoteAddr(), key)
-	c := &client{t, conn, bufio.NewReader(conn)}
-	response, err := http.ReadResponse(c.from, nil)
+	c := &socketClient{t, conn, bufio.NewReader(conn)}
+	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil || response.StatusCode != 101 || response.Header.Get("Sec-WebSocket-Accept") != hash {
 		t.Fatalf("%v %+v", err, response)
 	}
@@ -39,11 +39,11 @@ func dial(t *testing.T, base, path string) *client {
 }
 
 // send sends a masked frame.
-func (c *client) send(kind byte, text string) {
+func (c *socketClient) send(opcode byte, text string) {
 	c.t.Helper()
-	frame := []byte{0x80 | kind, 0x80 | byte(len(text)), 1, 2, 3, 4}
+	frame := []byte{0x80 | opcode, 0x80 | byte(len(text)), 1, 2, 3, 4}
 	if len(text) > 125 {
-		frame = append(binary.BigEndian.AppendUint16([]byte{0x80 | kind, 0x80 | 126}, uint16(len(text))), 1, 2, 3, 4)
+		frame = append(binary.BigEndian.AppendUint16([]byte{0x80 | opcode, 0x80 | 126}, uint16(len(text))), 1, 2, 3, 4)
 	}
 	mask := frame[len(frame)-4:]
 	for i := range len(text) {
@@ -54,64 +54,64 @@ func (c *client) send(kind byte, text string) {
 	}
 }
 
-// want reads a frame, and fails the test if it is not the given one.
-func (c *client) want(kind byte, text string) {
+// wantFrame reads a frame, and fails the test if it is not the given one.
+func (c *socketClient) wantFrame(opcode byte, text string) {
 	c.t.Helper()
 	head := make([]byte, 2)
-	if _, err := io.ReadFull(c.from, head); err != nil {
+	if _, err := io.ReadFull(c.reader, head); err != nil {
 		c.t.Fatal(err)
 	}
 	n := int(head[1])
 	if n == 126 {
-		long := make([]byte, 2)
-		if _, err := io.ReadFull(c.from, long); err != nil {
+		extendedLength := make([]byte, 2)
+		if _, err := io.ReadFull(c.reader, extendedLength); err != nil {
 			c.t.Fatal(err)
 		}
-		n = int(binary.BigEndian.Uint16(long))
+		n = int(binary.BigEndian.Uint16(extendedLength))
 	}
 	payload := make([]byte, n)
-	if _, err := io.ReadFull(c.from, payload); err != nil || head[0] != 0x80|kind || string(payload) != text {
-		c.t.Fatalf("%x %s (%v)\nwant %x %s", head[0], payload, err, 0x80|kind, text)
+	if _, err := io.ReadFull(c.reader, payload); err != nil || head[0] != 0x80|opcode || string(payload) != text {
+		c.t.Fatalf("%x %s (%v)\nwant %x %s", head[0], payload, err, 0x80|opcode, text)
 	}
 }
 
 func tailURL(query string) string { return "/loki/api/v1/tail?query=" + url.QueryEscape(query) }
 
-// TestTail checks that the newest lines arrive first, and then each new line once.
-func TestTail(t *testing.T) {
-	server := start(t)
-	send(server)
+// TestTailSendsExistingThenNewLines checks that the newest lines arrive first, and then each new line once.
+func TestTailSendsExistingThenNewLines(t *testing.T) {
+	server := startServer(t)
+	ingestSamples(server)
 	c := dial(t, server.URL, tailURL(`{env="prod"} |= "paid"`)+"&limit=1&start=1766000000")
-	c.want(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
+	c.wantFrame(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
 	for _, text := range []string{"order 4 refused", "order 5 paid"} {
 		push := `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","` + text + `"]]}]}`
 		server.Post("/loki/api/v1/push", push).Want(204)
 	}
-	c.want(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
+	c.wantFrame(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
 	c.send(framePing, "are you there?")
-	c.want(framePong, "are you there?")
+	c.wantFrame(framePong, "are you there?")
 	c.send(frameText, strings.Repeat("is ignored ...", 20))
 	c.send(frameClose, "\x03\xe8")
-	c.want(frameClose, "\x03\xe8")
-	if _, err := c.from.ReadByte(); err != io.EOF {
+	c.wantFrame(frameClose, "\x03\xe8")
+	if _, err := c.reader.ReadByte(); err != io.EOF {
 		t.Errorf("after the end: %v", err)
 	}
 }
 
 // TestTailReportsErrors checks that a failure closes the socket with the reason.
 func TestTailReportsErrors(t *testing.T) {
-	server := start(t, func(s *server) { s.maxRequestBytes = 1 })
-	send(server)
+	server := startServer(t, func(s *server) { s.maxRequestBytes = 1 })
+	ingestSamples(server)
 	c := dial(t, server.URL, tailURL(`{}`))
-	frame, err := io.ReadAll(c.from)
+	frame, err := io.ReadAll(c.reader)
 	if err != nil || !strings.Contains(string(frame), "\x03\xf3a limit is exceeded") {
 		t.Errorf("got %q and %v, want a close frame with status 1011 and the reason", frame, err)
 	}
 }
 
-// TestTailRejected checks that a tail needs a WebSocket, a log query and the same origin.
-func TestTailRejected(t *testing.T) {
-	server := start(t)
+// TestInvalidTailRequestsAreRejected checks that a tail needs a WebSocket, a log query and the same origin.
+func TestInvalidTailRequestsAreRejected(t *testing.T) {
+	server := startServer(t)
 	socket := []string{
 		"Upgrade", "websocket", "Connection", "Upgrade",
 		"Sec-WebSocket-Key", "x", "Sec-WebSocket-Version", "13",
