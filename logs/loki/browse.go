@@ -12,10 +12,10 @@ import (
 	"dongne/logs/logql/metric"
 )
 
-// groupSize is the number of lines in a group, and the length of their texts.
+// groupSize is the number of lines in a group, and the total length of their text.
 type groupSize struct{ lines, bytes int64 }
 
-// groupSizes holds the sizes of groups of lines, by the labels that each group has in common.
+// groupSizes maps the labels of each group of lines to the group's size.
 type groupSizes map[metric.Labels]*groupSize
 
 func (g groupSizes) merge(other groupSizes) {
@@ -43,8 +43,8 @@ func (g groupSizes) sortedLabels() []metric.Labels {
 // sizeSampleLines is about how many lines measureLines reads to estimate sizes.
 const sizeSampleLines = 25_000
 
-// newSampleQuery describes the lines in the request's time range that match a selector. They are
-// grouped by the given labels, or by stream if there are none.
+// newSampleQuery returns the query for the lines in the request's time range that match a selector.
+// The lines are grouped by the given labels, or by stream if there are none.
 func (r *request) newSampleQuery(selector string, by ...string) (sampleQuery, error) {
 	times, err := r.timeRange()
 	if err != nil {
@@ -64,7 +64,8 @@ func (r *request) newSampleQuery(selector string, by ...string) (sampleQuery, er
 	return s, err
 }
 
-// countLines counts the lines of newSampleQuery. The bytes in its result have no meaning.
+// countLines counts the lines that match a selector, grouped as in newSampleQuery. Only the line
+// counts in its result are meaningful.
 func (r *request) countLines(selector string, by ...string) (groupSizes, error) {
 	s, err := r.newSampleQuery(selector, by...)
 	if err != nil {
@@ -73,8 +74,9 @@ func (r *request) countLines(selector string, by ...string) (groupSizes, error) 
 	return r.readGroups(s)
 }
 
-// measureLines is countLines with the bytes of each group. Reading a line's text takes many times as
-// long as counting the line, so it estimates the bytes from a sample if there are many lines.
+// measureLines is like countLines, but also returns the bytes of each group. Reading a line's text
+// is many times slower than counting the line, so it estimates the bytes from a sample if there are
+// many lines.
 func (r *request) measureLines(selector string, by ...string) (groupSizes, error) {
 	s, err := r.newSampleQuery(selector, by...)
 	if err != nil {
@@ -87,6 +89,8 @@ func (r *request) measureLines(selector string, by ...string) (groupSizes, error
 	splits := r.splitsScanned
 	s.aggregation.Op = "bytes_over_time"
 	var sampled groupSizes
+	// If the sample is empty, try one that is four times as dense. With oneIn <= 1, all lines are
+	// read, and the result is exact.
 	for s.oneIn = int(all.total().lines / sizeSampleLines); ; s.oneIn /= 4 {
 		sampled, err = r.readGroups(s)
 		r.splitsScanned = splits
@@ -105,7 +109,7 @@ func (r *request) measureLines(selector string, by ...string) (groupSizes, error
 	return all, nil
 }
 
-// readGroups counts the samples of each group, and adds up their values as its bytes.
+// readGroups counts the samples of each group, and sums their values in the group's bytes field.
 func (r *request) readGroups(s sampleQuery) (groupSizes, error) {
 	var parts []groupSizes
 	err := r.readSamples(s, func() sampleVisitor {
@@ -145,7 +149,7 @@ func (r *request) listLabels(w http.ResponseWriter) error {
 	}
 	names := map[string]string{}
 	if !s.aggregation.Query.HasStages() {
-		// An inferred label occurs in the sample, except perhaps for the level. Reading the others
+		// Each inferred label is known to occur, except perhaps for level. Reading the other labels
 		// from every line would only multiply the number of groups.
 		for _, name := range s.inferred {
 			names[name] = ""

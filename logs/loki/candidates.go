@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxFragments = 4     // of a line filter's text that the index looks for
+	maxFragments = 4     // the number of fragments of a line filter's text to look up in the index
 	textField    = "msg" // holds the text of a line that is not a JSON object
 )
 
@@ -63,7 +63,7 @@ func satisfies(accept func(value []byte) bool) *query.Node {
 
 // labelCandidates selects the records in which a label, metadata or another field may satisfy m.
 func labelCandidates(m *logql.Matcher) *query.Node {
-	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") { // Such a label need not be stored.
+	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") { // A record may match without storing the label.
 		return everyRecord()
 	}
 	if m.Name == serviceLabel && m.Matches([]byte(unknownService)) ||
@@ -155,15 +155,17 @@ func textCandidates(literal logql.Literal) *query.Node {
 
 func isObject(raw []byte) bool { return !record.IsText(raw) }
 
-// escapeSuffix matches the start of a text as far as it could be the end of a JSON escape sequence.
+// escapeSuffix matches the prefix of a text that could be the rest of a JSON escape sequence, if a
+// backslash preceded it.
 var escapeSuffix = regexp.MustCompile(`^(?i:u[0-9a-f]{0,4}|[0-9a-f]{1,4}|[nrt])`)
 
-// splitFragments returns the longest parts of a text that, wherever the text appears in JSON, lie within
-// one key or value and outside any escape sequence.
+// splitFragments returns the longest parts of text that are safe to look up in the index. Wherever
+// text appears in JSON, each part is inside a single key or value, and outside any escape sequence.
 func splitFragments(text string) []string {
 	isDelimiter := func(c rune) bool { return c == utf8.RuneError || strings.ContainsRune(`"{}[]:,`, c) }
 	var parts []string
-	for afterBackslash := range strings.SplitSeq(text, `\`) { // The text itself may follow one.
+	// The first part is trimmed too, because the text itself may follow a backslash in the line.
+	for afterBackslash := range strings.SplitSeq(text, `\`) {
 		unescaped := afterBackslash[len(escapeSuffix.FindString(afterBackslash)):]
 		for part := range strings.FieldsFuncSeq(unescaped, isDelimiter) {
 			if trimmed := strings.TrimSpace(part); trimmed != "" {
@@ -176,7 +178,7 @@ func splitFragments(text string) []string {
 }
 
 // extractedCandidates selects the records in which a matcher may hold after a parser has run. The
-// label is then either the record's own, or comes from its text.
+// label is then either stored with the record, or extracted from its text.
 func extractedCandidates(e logql.Extracted) *query.Node {
 	if e.Parser == "json" {
 		return anyOf(labelCandidates(e.Matcher), memberCandidates(e.Name, e.MayMatch))
@@ -186,7 +188,7 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 	}
 	// A parser may have replaced invalid characters with spaces, so split the value there too.
 	inText := textCandidates(logql.Literal{Text: strings.ReplaceAll(e.Value, " ", ",")})
-	if e.Parser == "logfmt" { // It resolves escape sequences in quoted values.
+	if e.Parser == "logfmt" { // logfmt resolves escape sequences in quoted values.
 		inText = anyOf(inText, query.Contains(textField, `\`))
 	}
 	return anyOf(labelCandidates(e.Matcher), inText)
@@ -209,7 +211,8 @@ func comparisonCandidates(c logql.Comparison) *query.Node {
 	return anyOf(query.Shape(isDeclared), memberCandidates(c.Name, c.Keeps))
 }
 
-// memberCandidates selects the records from whose text json may extract a label that accept accepts.
+// memberCandidates selects the records from which the json stage may extract a label with the given
+// name and a value that satisfies accept.
 func memberCandidates(name string, accept func(value []byte) bool) *query.Node {
 	// The parser trims keys and skips empty ones, so compare only letters and digits.
 	want := record.Alphanumeric(name)

@@ -82,7 +82,7 @@ func (g generator) fields() (fields []record.Field) {
 	return fields
 }
 
-// record returns a record of this version or of an earlier one.
+// record returns a random record, in the format of this release or of an earlier one.
 func (g generator) record(builder *record.Builder) []byte {
 	switch g.IntN(6) {
 	case 0:

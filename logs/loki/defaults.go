@@ -23,7 +23,7 @@ var serviceSources = []string{
 // it returns the value that Loki would have added, if there is one.
 func fieldOrDefault(entry *record.Entry, name string) ([]byte, bool) {
 	if name == textField && !entry.IsObject && len(entry.Labels) > 0 {
-		return nil, false // This is only where we store the text. It must not pass for logfmt's msg.
+		return nil, false // The field only stores the text, and must not be mistaken for logfmt's msg.
 	}
 	value, found := entry.Field(name)
 	if found || len(entry.Labels) == 0 {

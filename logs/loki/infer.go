@@ -12,8 +12,8 @@ import (
 
 const (
 	sampleParts   = 4    // The sample is spread over this many parts of the time range.
-	sampleLines   = 1000 // from each part
-	maxValueBytes = 100  // of an inferred label
+	sampleLines   = 1000 // the number of lines that are sampled from each part
+	maxValueBytes = 100  // the maximum length of an inferred label's value
 )
 
 // messageFields are never labels, however often their values repeat.
@@ -22,9 +22,9 @@ var messageFields = []string{"msg", "message", "log", "body", "event"}
 // inferLabels returns the sorted names of the fields that act as stream labels in lines whose
 // sender declared none. It decides from a sample of the lines that match a query's selector.
 //
-// The level is always a label. Another field is one if its values are short strings, and it has no
-// more distinct values than lines per value. That allows 31 values in 1,000 lines, which includes
-// fields such as service and host, but not IDs.
+// The level is always a label. Another field is a label if its values are short strings, and the
+// square of its number of distinct values is at most its number of lines. That allows 31 values in
+// 1,000 lines, which includes fields such as service and host, but not IDs.
 func (r *request) inferLabels(q *logql.LogQuery, times timeRange) ([]string, error) {
 	selector := &logql.LogQuery{Selector: q.Selector}
 	reader := newRecordReader(logql.NewPipeline(selector, r.env()), nil)

@@ -110,7 +110,7 @@ func (r *request) groupByStream(reader *recordReader, hits []store.Hit) ([]*stre
 				encoded = metric.AppendLabel(encoded, name, value)
 			}
 		}
-		if err := r.Reserve(2 * memory); err != nil { // once here, and once as JSON
+		if err := r.Reserve(2 * memory); err != nil { // The data is held once here, and once as JSON.
 			return nil, err
 		}
 		labels := metric.Labels(encoded)
@@ -133,8 +133,8 @@ func (r *request) groupByStream(reader *recordReader, hits []store.Hit) ([]*stre
 // labelBytes estimates the memory that a map entry needs besides its name and value.
 const labelBytes = 64
 
-// showExtraFields makes the pipeline report the current entry's fields that a user could not see
-// otherwise.
+// showExtraFields adds fields of the current entry to the pipeline's result, if a user could not
+// see them otherwise.
 //
 // A line with declared labels gets detected_level, which Grafana uses for colors. A text line
 // without them gets all its fields, because earlier versions stored labels and metadata as fields.

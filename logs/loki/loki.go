@@ -37,7 +37,7 @@ import (
 // These limit the memory for series, samples and responses.
 const (
 	maxRequestBytes = 256 << 20
-	maxTotalBytes   = 512 << 20 // of all requests
+	maxTotalBytes   = 512 << 20 // for all requests together
 )
 
 // Engine is the part of a store that this package uses.
@@ -92,7 +92,7 @@ type request struct {
 	form      url.Values
 	startTime time.Time
 
-	bytesRead     int64 // from the storage
+	bytesRead     int64 // bytes read from storage
 	splitsScanned int
 	reservedBytes atomic.Int64
 }
@@ -160,7 +160,8 @@ func (r *request) Reserve(bytes int) error {
 // release returns all memory that the request has reserved.
 func (r *request) release() { r.server.reservedBytes.Add(-r.reservedBytes.Swap(0)) }
 
-// checkCoverage counts what the store has read, and fails if it has skipped any lines.
+// checkCoverage adds the bytes that the store has read to r.bytesRead, and fails if the store has
+// skipped any lines.
 func (r *request) checkCoverage(c store.Coverage) error {
 	r.bytesRead += c.BytesRead
 	if c.Complete {

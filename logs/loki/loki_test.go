@@ -134,7 +134,7 @@ func TestTenantHeaderIsIgnored(t *testing.T) {
 	c.Get("/loki/api/v1/label/app/values", "X-Scope-OrgID", "b").WantText(`["shop","till"]`)
 }
 
-// hookedEngine changes the searches of a store, and the coverage that it reports.
+// hookedEngine wraps a store. It limits the lines in each page, and reports a fixed coverage.
 type hookedEngine struct {
 	Engine
 	pageLines int

@@ -140,7 +140,7 @@ func (r *request) limit() (int, error) {
 	return limit, nil
 }
 
-// isForward reports whether the oldest lines come first.
+// isForward reports whether the parameter direction puts the oldest lines first.
 func (r *request) isForward() (bool, error) {
 	direction := strings.ToLower(r.form.Get("direction"))
 	if direction != "" && direction != "forward" && direction != "backward" {
@@ -149,7 +149,7 @@ func (r *request) isForward() (bool, error) {
 	return direction == "forward", nil
 }
 
-// rejectUnlessZero fails if the request uses an unsupported parameter.
+// rejectUnlessZero fails if the request sets an unsupported duration parameter to anything but 0.
 func (r *request) rejectUnlessZero(name string) error {
 	duration, err := r.durationParam(name, 0)
 	if err == nil && duration != 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 // categorizeFlag is sent by clients that want a line's metadata and parsed labels next to the line.
-// For other clients, they are part of the stream's labels.
+// Other clients get them as part of the stream's labels.
 const categorizeFlag = "categorize-labels"
 
 // encodingFlags returns the flags that the client sent and that this package supports.

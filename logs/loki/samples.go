@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	maxCacheBytes   = 16 << 20 // of the samples that all workers of a scan remember
-	cacheEntryBytes = 96       // in addition to the record and the labels
+	maxCacheBytes   = 16 << 20 // for the samples that all workers of a scan cache
+	cacheEntryBytes = 96       // the overhead of a cache entry, in addition to the record and the labels
 )
 
 // sample is the result of a pipeline for one record.
@@ -32,8 +32,8 @@ type sampleQuery struct {
 	oneIn       int                   // see store.Scan
 }
 
-// needs returns everything that a sample depends on, or nil if it may depend on the complete record
-// and on its time.
+// needs returns the parts of a record that a sample depends on, or nil if it may depend on the
+// complete record and on its time.
 func (s *sampleQuery) needs() *record.Needs {
 	inputs, ok := s.aggregation.Inputs()
 	if !ok {
@@ -48,7 +48,8 @@ func (s *sampleQuery) needs() *record.Needs {
 	}
 }
 
-// sampleVisitor receives a sample and its times, of which at least the first is covered.
+// sampleVisitor receives a sample and its times. At least the first time satisfies
+// sampleQuery.covers.
 type sampleVisitor func(times []int64, s sample) error
 
 // readSamples passes the samples that the pipeline keeps to one visitor per worker.
@@ -56,7 +57,7 @@ type sampleVisitor func(times []int64, s sample) error
 // The store reads only the values that the query needs, and leaves the others blank. Most records
 // are then identical to an earlier one, so the pipeline runs only on the few distinct ones.
 func (r *request) readSamples(s sampleQuery, newVisitor func() sampleVisitor) error {
-	if s.times.from == s.times.to { // The store would take 0 to 0 to mean all time.
+	if s.times.from == s.times.to { // The store would interpret the range from 0 to 0 as all time.
 		return nil
 	}
 	scan := store.Scan{
@@ -88,9 +89,9 @@ type sampler struct {
 	reader        *recordReader
 	visit         sampleVisitor
 	labels        []byte
-	cache         map[string]sample // by record
+	cache         map[string]sample // keyed by record
 	cacheBytes    int64
-	allCacheBytes *atomic.Int64 // of all workers
+	allCacheBytes *atomic.Int64 // the sum of cacheBytes over all workers
 }
 
 // read visits the samples of a record that occurs at the given times.
@@ -100,6 +101,7 @@ func (s *sampler) read(times []int64, raw []byte) error {
 			times = times[1:]
 			continue
 		}
+		// If the sample may depend on the time, evaluate the record once for each time.
 		timesPerSample := len(times)
 		if s.needs == nil {
 			timesPerSample = 1

@@ -115,6 +115,8 @@ func (g generator) fillStore(t *testing.T, lines *store.Store) (records [][]byte
 	return records
 }
 
+// plainSamples runs the pipeline on each complete record, and returns the sorted samples and any
+// errors.
 func plainSamples(s sampleQuery, hits []store.Hit) (samples, errors []string) {
 	reader := newRecordReader(logql.NewSampler(s.aggregation, logql.Env{}), s.inferred)
 	for _, hit := range hits {

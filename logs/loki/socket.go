@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxFrameBytes = 64 << 10 // from the client
+	maxFrameBytes = 64 << 10 // for a frame from the client
 	writeTimeout  = 10 * time.Second
 )
 
@@ -49,7 +49,7 @@ type socket struct {
 // let them open WebSockets with the user's credentials.
 func upgrade(w http.ResponseWriter, r *http.Request) (*socket, error) {
 	asPost := *r
-	asPost.Method = http.MethodPost // The check allows every GET.
+	asPost.Method = http.MethodPost // serve.CrossOrigin allows every GET.
 	if err := serve.CrossOrigin(&asPost); err != nil {
 		return nil, err
 	}
@@ -63,6 +63,7 @@ func upgrade(w http.ResponseWriter, r *http.Request) (*socket, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The suffix is the fixed GUID of RFC 6455, section 1.3.
 	sum := sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
 	s := &socket{conn: conn, reader: buffered.Reader}
 	err = s.write([]byte("HTTP/1.1 101 Switching Protocols\r\n" +
@@ -84,6 +85,8 @@ func (s *socket) write(data []byte) error {
 
 // writeFrame sends a message in a single frame.
 func (s *socket) writeFrame(opcode byte, payload []byte) error {
+	// The first byte has the FIN bit and the opcode. A length of 126 or 127 means that the real
+	// length follows in 2 or 8 bytes.
 	frame := []byte{1<<7 | opcode}
 	switch n := len(payload); {
 	case n < 126:
@@ -96,7 +99,7 @@ func (s *socket) writeFrame(opcode byte, payload []byte) error {
 	return s.write(append(frame, payload...))
 }
 
-// close sends a close frame if the client is still there, and closes the connection.
+// close tries to send a close frame, and closes the connection.
 func (s *socket) close(status uint16, reason string) {
 	const maxReasonBytes = 123 // A control frame has at most 125 bytes.
 	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")

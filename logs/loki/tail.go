@@ -71,7 +71,8 @@ type follower struct {
 	initial map[string]bool // the IDs of the lines in the first message, which Tail may repeat
 }
 
-// newFollower validates the parameters, while an error can still be an HTTP response.
+// newFollower validates the parameters of a tail request. It runs before the WebSocket upgrade, so
+// that an error can still be sent as an HTTP response.
 func (r *request) newFollower() (*follower, error) {
 	times, err := r.timeRange()
 	if err != nil {
@@ -95,8 +96,9 @@ func (r *request) newFollower() (*follower, error) {
 	return &follower{request: r, query: q, from: times.from, reader: reader}, nil
 }
 
-// receive is the callback of [store.Store.Tail]. Its first call has no lines. Only then does it
-// search for existing lines, so that no line falls between the search and the tail.
+// receive is the callback of [store.Store.Tail]. The first call has no lines, and shows that the
+// tail has started. receive searches for the existing lines in that call, so that no line is missed
+// between the search and the tail.
 func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	defer f.request.release()
 	if f.initial != nil {
