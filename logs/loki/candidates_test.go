@@ -163,7 +163,7 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 			text := g.query(pick(g, records...))
 			q, err := parseLogQuery(text)
 			if err != nil {
-				t.Fatalf("%s: %v", text, err)
+				t.Fatalf("parseLogQuery(%q) failed: %v", text, err)
 			}
 			selected := selectCandidates(t, lines, q)
 			reader := newRecordReader(logql.NewPipeline(q, logql.Env{}), nil)
@@ -184,7 +184,7 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 			}
 		}
 		if matched < queries/2 || narrowed < queries/5 {
-			t.Errorf("only %d queries have matches, and the index narrows %d", matched, narrowed)
+			t.Errorf("%d queries have matches and the index narrows %d, want at least a half and a fifth of them", matched, narrowed)
 		}
 	}
 }

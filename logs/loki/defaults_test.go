@@ -37,7 +37,7 @@ func TestLabelsAgreeWithLoki(t *testing.T) {
 			got += series.Value.value
 		}
 		if got != want {
-			t.Errorf("%s: got %q lines, want %q", query, got, want)
+			t.Errorf("count_over_time of %s = %q, want %q", query, got, want)
 		}
 	}
 }

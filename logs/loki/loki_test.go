@@ -97,7 +97,7 @@ func TestRecordedClientRequests(t *testing.T) {
 			route, form, _ := strings.Cut(path, "?")
 			headers = append(headers, "Content-Type", "application/x-www-form-urlencoded")
 			if posted := c.Post(route, form, headers...).Body; posted != got {
-				t.Errorf("%s: %s\n POST %s  GET %s", client, comment, posted, got)
+				t.Errorf("%s: %s\n POST returned %s want the response to GET, %s", client, comment, posted, got)
 			}
 		}
 	}
@@ -177,7 +177,7 @@ func TestLimitIsFilled(t *testing.T) {
 			got = append(got, value[1])
 		}
 		if strings.Join(got, " ") != want {
-			t.Errorf("%s: got %v, want %s", direction, got, want)
+			t.Errorf("query_range with direction %s returned %v, want %s", direction, got, want)
 		}
 	}
 }
@@ -213,7 +213,7 @@ func TestMemoryIsReleased(t *testing.T) {
 	for step, status := range map[string]int{"step=1h": 200, "step=1s": 400} {
 		servetest.Serve(t, service).Get(rangeURL(`vector(1)`, step)).Want(status)
 		if bytes := s.reservedBytes.Load(); bytes != 0 {
-			t.Errorf("%s leaves %d bytes reserved", step, bytes)
+			t.Errorf("after a query with %s, %d bytes are reserved, want 0", step, bytes)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func TestMetricWindowsAndStepAlignment(t *testing.T) {
 			found[series.Metric["level"]] = series.Values
 		}
 		if diff := cmp.Diff(want, found, cmp.AllowUnexported(point{})); diff != "" {
-			t.Fatalf("%v (-want +got):\n%s", parameters, diff)
+			t.Fatalf("query_range with %v (-want +got):\n%s", parameters, diff)
 		}
 	}
 }

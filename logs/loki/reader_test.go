@@ -20,6 +20,6 @@ func TestReaderStopsAtTheDeadline(t *testing.T) {
 	reader := newRecordReader(logql.NewPipeline(q, r.env()), nil)
 	reader.load(1, []byte(`{"a":1}`))
 	if matches, err := reader.process(); matches || err != context.DeadlineExceeded {
-		t.Errorf("got %v, %v; want %v", matches, err, context.DeadlineExceeded)
+		t.Errorf("process() = %v, %v; want false, %v", matches, err, context.DeadlineExceeded)
 	}
 }

@@ -144,7 +144,8 @@ func (s *sampler) lookUp(time int64, raw []byte) (sample, error) {
 // evaluate runs the pipeline. The sample's labels are valid until the next call.
 func (s *sampler) evaluate(time int64, raw []byte) (sample, error) {
 	s.reader.load(time, raw)
-	if matches, err := s.reader.process(); !matches {
+	matches, err := s.reader.process()
+	if !matches {
 		return sample{}, err
 	}
 	s.labels = s.labels[:0]

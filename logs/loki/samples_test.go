@@ -59,7 +59,7 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 			text := g.aggregation(pick(g, records...))
 			expr, err := logql.Parse(text)
 			if err != nil {
-				t.Fatalf("%s: %v", text, err)
+				t.Fatalf("Parse(%q) failed: %v", text, err)
 			}
 			s := sampleQuery{times: timeRange{-1 << 62, 1 << 62}}
 			s.aggregation = expr.(*logql.VectorAggregation).Operand.(*logql.RangeAggregation)
@@ -83,7 +83,7 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 			}
 		}
 		if optimized < queries/4 {
-			t.Errorf("only %d queries skip columns and have samples", optimized)
+			t.Errorf("%d queries skip columns and have samples, want at least a quarter of them", optimized)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func dial(t *testing.T, base, path string) *socketClient {
 	c := &socketClient{t, conn, bufio.NewReader(conn)}
 	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil || response.StatusCode != 101 || response.Header.Get("Sec-WebSocket-Accept") != hash {
-		t.Fatalf("%v %+v", err, response)
+		t.Fatalf("WebSocket handshake = %v, %+v; want status 101 and the accept hash", err, response)
 	}
 	return c
 }
@@ -71,7 +71,7 @@ func (c *socketClient) wantFrame(opcode byte, text string) {
 	}
 	payload := make([]byte, n)
 	if _, err := io.ReadFull(c.reader, payload); err != nil || head[0] != 0x80|opcode || string(payload) != text {
-		c.t.Fatalf("%x %s (%v)\nwant %x %s", head[0], payload, err, 0x80|opcode, text)
+		c.t.Fatalf("read the frame %x %s (%v)\nwant %x %s", head[0], payload, err, 0x80|opcode, text)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestTailSendsExistingThenNewLines(t *testing.T) {
 	c.send(frameClose, "\x03\xe8")
 	c.wantFrame(frameClose, "\x03\xe8")
 	if _, err := c.reader.ReadByte(); err != io.EOF {
-		t.Errorf("after the end: %v", err)
+		t.Errorf("reading after the close frame returned %v, want io.EOF", err)
 	}
 }
 
