@@ -110,8 +110,8 @@ func TestSamplerAgreesWithFullExtraction(t *testing.T) {
 		for _, text := range texts {
 			wantKeep := checkConditions(rt, full, newEntry(text))
 			keep := checkConditions(rt, sampler, newEntry(text))
-			want, _ := full.get(label)
-			got, _ := sampler.get(label)
+			want, _ := full.getLabel(label)
+			got, _ := sampler.getLabel(label)
 			if keep != wantKeep || keep && !bytes.Equal(got, want) {
 				rt.Fatalf("%s: got %v, %q; want %v, %q", text, keep, got, wantKeep, want)
 			}

@@ -114,7 +114,7 @@ func requiredLiterals(re *syntax.Regexp) []Literal {
 		return requiredLiterals(re.Sub[0])
 	case syntax.OpConcat:
 		for _, sub := range re.Sub {
-			if candidate := requiredLiterals(sub); shortest(candidate) > shortest(literals) {
+			if candidate := requiredLiterals(sub); shortestLength(candidate) > shortestLength(literals) {
 				literals = candidate
 			}
 		}
@@ -137,8 +137,8 @@ func lowerIfASCII(r rune) rune {
 	return r
 }
 
-// shortest returns the length of the shortest literal, or 0 if there are none.
-func shortest(literals []Literal) int {
+// shortestLength returns the length of the shortest literal, or 0 if there are none.
+func shortestLength(literals []Literal) int {
 	if literals == nil {
 		return 0
 	}
@@ -156,7 +156,7 @@ func isLabelFilter(s stage) bool {
 
 // run makes a Matcher a label filter.
 func (m *Matcher) run(p *Pipeline) bool {
-	value, _ := p.get(m.Name)
+	value, _ := p.getLabel(m.Name)
 	return p.matches(m, value)
 }
 
@@ -174,7 +174,7 @@ type numberFilter struct {
 }
 
 func (f *numberFilter) run(p *Pipeline) bool {
-	text, ok := p.get(f.label)
+	text, ok := p.getLabel(f.label)
 	if !ok || f.label == errorLabel || !p.chargeScan(1, len(text)) {
 		return false
 	}

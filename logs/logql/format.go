@@ -8,7 +8,7 @@ import (
 const templateError = "TemplateFormatErr"
 
 // lineFormat is the stage line_format. If its template fails, the text does not change.
-type lineFormat struct{ format *format }
+type lineFormat struct{ format *stageTemplate }
 
 func (s lineFormat) run(p *Pipeline) bool {
 	text, err := p.render(s.format)
@@ -26,12 +26,12 @@ type labelFormat []assignment
 // assignment sets a label from a template or, if format is nil, by renaming the source label.
 type assignment struct {
 	label  []byte
-	format *format
+	format *stageTemplate
 	source string
 }
 
-// rendering is the result of a template.
-type rendering struct {
+// renderResult is the result of a template.
+type renderResult struct {
 	text []byte
 	err  error
 }
@@ -39,7 +39,7 @@ type rendering struct {
 // run applies the assignments in order. As in Loki (log/fmt.go), all templates of one stage see the
 // labels as they are when the first template is reached.
 func (s labelFormat) run(p *Pipeline) bool {
-	var pending []rendering
+	var pending []renderResult
 	for i, a := range s {
 		if a.format == nil {
 			p.rename(a.source, a.label)
@@ -51,28 +51,28 @@ func (s labelFormat) run(p *Pipeline) bool {
 		if result := pending[0]; result.err != nil {
 			p.setError(templateError, result.err)
 		} else {
-			p.set(a.label, result.text)
+			p.setLabel(a.label, result.text)
 		}
 		pending = pending[1:]
 	}
 	return true
 }
 
-func (p *Pipeline) renderAll(assignments []assignment) []rendering {
+func (p *Pipeline) renderAll(assignments []assignment) []renderResult {
 	p.rendered = p.rendered[:0]
 	for _, a := range assignments {
 		if a.format != nil {
 			text, err := p.render(a.format)
-			p.rendered = append(p.rendered, rendering{text, err})
+			p.rendered = append(p.rendered, renderResult{text, err})
 		}
 	}
 	return p.rendered
 }
 
 func (p *Pipeline) rename(source string, destination []byte) {
-	if value, ok := p.get(source); ok && source != errorLabel {
-		p.set(destination, value)
-		p.remove(source)
+	if value, ok := p.getLabel(source); ok && source != errorLabel {
+		p.setLabel(destination, value)
+		p.removeLabel(source)
 	}
 }
 

@@ -77,6 +77,6 @@ func (f *ipFilter) run(p *Pipeline) bool {
 	if len(p.errorKind) > 0 {
 		return true
 	}
-	value, ok := p.get(f.label)
+	value, ok := p.getLabel(f.label)
 	return ok && p.chargeScan(1, len(value)) && f.addresses.matches(value) != f.negated
 }

@@ -34,7 +34,7 @@ func (p *Pipeline) extractObject(object []byte, depth int) error {
 	}
 	prefixSize := len(p.name)
 	s := scanJSON(object, '{')
-	for !p.hasWanted() {
+	for !p.hasAllWanted() {
 		if !s.next() {
 			return s.err
 		}
@@ -55,7 +55,7 @@ func (p *Pipeline) extractObject(object []byte, depth int) error {
 		case len(p.scratch) > maxScratchBytes: // Every name repeats the prefix.
 			return errTooMuchOutput
 		default:
-			p.extract(save(p, p.name), p.decodeJSON(s.value))
+			p.addExtracted(copyToScratch(p, p.name), p.decodeJSON(s.value))
 		}
 	}
 	return nil
@@ -145,7 +145,7 @@ func (extractions jsonPathParser) run(p *Pipeline) bool {
 			continue
 		}
 		if value := p.followPath(p.text, e.path); value != nil {
-			p.overwrite(e.label, p.decodeJSON(value))
+			p.overwriteExtracted(e.label, p.decodeJSON(value))
 		} else if s := findSlot(p, e.label); s == nil || s.removed {
 			p.setSlot(s, e.label, nil)
 		}
@@ -194,7 +194,7 @@ func (unpackParser) run(p *Pipeline) bool {
 		return true
 	}
 	err := p.unpack()
-	if err != nil && !p.hasWanted() {
+	if err != nil && !p.hasAllWanted() {
 		p.setParserError(jsonError, err)
 	}
 	return true
@@ -221,7 +221,7 @@ func (p *Pipeline) unpack() error {
 		if s.value[0] != '"' || string(key) == packedTextKey || len(p.name) == 0 || !p.wants(p.name) {
 			continue
 		}
-		p.extract(save(p, p.name), p.decodeJSON(s.value))
+		p.addExtracted(copyToScratch(p, p.name), p.decodeJSON(s.value))
 	}
 	p.text = text
 	return nil

@@ -33,9 +33,9 @@ type ResultLabel struct {
 	Kind Kind
 }
 
-// slot holds a label of the current entry. A removed label keeps its slot, which hides the field of
+// labelSlot holds a label of the current entry. A removed label keeps its slot, which hides the field of
 // the same name.
-type slot struct {
+type labelSlot struct {
 	ResultLabel
 	removed bool
 
@@ -53,7 +53,7 @@ func findLabel(labels []Label, name string) ([]byte, bool) {
 }
 
 // findSlot returns nil if there is no such slot.
-func findSlot[T string | []byte](p *Pipeline, name T) *slot {
+func findSlot[T string | []byte](p *Pipeline, name T) *labelSlot {
 	if len(p.labels) > maxUnindexedSlots {
 		return p.findIndexedSlot(string(name))
 	}
@@ -66,7 +66,7 @@ func findSlot[T string | []byte](p *Pipeline, name T) *slot {
 }
 
 // findIndexedSlot adds any new slots to the index, and looks a name up in it.
-func (p *Pipeline) findIndexedSlot(name string) *slot {
+func (p *Pipeline) findIndexedSlot(name string) *labelSlot {
 	if p.slotIndex == nil {
 		p.slotIndex = map[string]int{}
 	}
@@ -91,8 +91,8 @@ func containsName(names []string, name []byte) bool {
 	return false
 }
 
-// get returns the current value of a label, or else of the entry's field with that name.
-func (p *Pipeline) get(name string) ([]byte, bool) {
+// getLabel returns the current value of a label, or else of the entry's field with that name.
+func (p *Pipeline) getLabel(name string) ([]byte, bool) {
 	switch name {
 	case errorLabel:
 		return p.errorKind, len(p.errorKind) > 0
@@ -113,15 +113,15 @@ func (p *Pipeline) get(name string) ([]byte, bool) {
 	return p.entry.Field(name)
 }
 
-// set adds or overwrites a label. The name and the value must be valid until the next entry.
-func (p *Pipeline) set(name, value []byte) {
+// setLabel adds or overwrites a label. The name and the value must be valid until the next entry.
+func (p *Pipeline) setLabel(name, value []byte) {
 	p.setSlot(findSlot(p, name), name, value)
 }
 
 // setSlot is set for a caller that has already looked for the slot.
-func (p *Pipeline) setSlot(s *slot, name, value []byte) {
+func (p *Pipeline) setSlot(s *labelSlot, name, value []byte) {
 	if s == nil {
-		p.labels = append(p.labels, slot{})
+		p.labels = append(p.labels, labelSlot{})
 		s = &p.labels[len(p.labels)-1]
 	}
 	if s.Kind != Parsed && containsName(p.wanted, name) {
@@ -131,9 +131,9 @@ func (p *Pipeline) setSlot(s *slot, name, value []byte) {
 	s.removed = false
 }
 
-// extract adds a label that a parser has found. If the entry came with that name, the label gets
+// addExtracted adds a label that a parser has found. If the entry came with that name, the label gets
 // the clash suffix. If the label was extracted before, the first value stays.
-func (p *Pipeline) extract(name, value []byte) {
+func (p *Pipeline) addExtracted(name, value []byte) {
 	s := findSlot(p, name)
 	if s.clashes() {
 		name = p.addClashSuffix(name)
@@ -144,17 +144,17 @@ func (p *Pipeline) extract(name, value []byte) {
 	}
 }
 
-// overwrite is extract for a parser with expressions, which replaces an earlier value.
-func (p *Pipeline) overwrite(name, value []byte) {
+// overwriteExtracted is extract for a parser with expressions, which replaces an earlier value.
+func (p *Pipeline) overwriteExtracted(name, value []byte) {
 	if findSlot(p, name).clashes() {
 		name = p.addClashSuffix(name)
 	}
-	p.set(name, value)
+	p.setLabel(name, value)
 }
 
 // clashes reports whether s, which may be nil, is metadata or has the name of a stream label. As in
 // Loki, a stream label clashes even after it has been dropped or overwritten.
-func (s *slot) clashes() bool {
+func (s *labelSlot) clashes() bool {
 	return s != nil && (s.inStream || s.inMetadata && s.Kind == Metadata && !s.removed)
 }
 
@@ -165,21 +165,21 @@ func (p *Pipeline) addClashSuffix(name []byte) []byte {
 	return p.scratchFrom(start)
 }
 
-// remove removes a label, and hides the field of that name.
-func (p *Pipeline) remove(name string) {
+// removeLabel removes a label, and hides the field of that name.
+func (p *Pipeline) removeLabel(name string) {
 	switch s := findSlot(p, name); {
 	case name == errorLabel:
 		p.errorKind = nil
 	case name == errorDetailsLabel:
 		p.errorDetails = nil
 	case s == nil:
-		p.hideField(save(p, name))
+		p.hideField(copyToScratch(p, name))
 	default:
 		p.removeSlot(s)
 	}
 }
 
-func (p *Pipeline) removeSlot(s *slot) {
+func (p *Pipeline) removeSlot(s *labelSlot) {
 	if s.Kind == Parsed && containsName(p.wanted, s.Name) {
 		p.missing++
 	}
@@ -190,7 +190,7 @@ func (p *Pipeline) removeSlot(s *slot) {
 // for those that it did not find, so that an unrelated field cannot pass for its result.
 func (p *Pipeline) hideField(name []byte) {
 	if findSlot(p, name) == nil {
-		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{Label{Name: name}, Metadata}, removed: true})
+		p.labels = append(p.labels, labelSlot{ResultLabel: ResultLabel{Label{Name: name}, Metadata}, removed: true})
 	}
 }
 
@@ -199,7 +199,7 @@ func (p *Pipeline) promoteField(name string) {
 	if findSlot(p, name) != nil || name == errorLabel || name == errorDetailsLabel {
 		return
 	}
-	value, ok := p.get(name)
+	value, ok := p.getLabel(name)
 	if !ok {
 		return
 	}
@@ -207,7 +207,7 @@ func (p *Pipeline) promoteField(name string) {
 	if name != "detected_level" && slices.Contains(p.entry.Inferred, name) {
 		kind = Stream
 	}
-	p.labels = append(p.labels, slot{ResultLabel: ResultLabel{Label{save(p, name), value}, kind}})
+	p.labels = append(p.labels, labelSlot{ResultLabel: ResultLabel{Label{copyToScratch(p, name), value}, kind}})
 }
 
 func (p *Pipeline) promoteFields(names []string) {
@@ -226,9 +226,9 @@ func (p *Pipeline) appendLabels(dst []ResultLabel) []ResultLabel {
 	if len(p.errorKind) == 0 {
 		return dst
 	}
-	dst = append(dst, ResultLabel{Label{save(p, errorLabel), p.errorKind}, Parsed})
+	dst = append(dst, ResultLabel{Label{copyToScratch(p, errorLabel), p.errorKind}, Parsed})
 	if len(p.errorDetails) > 0 {
-		dst = append(dst, ResultLabel{Label{save(p, errorDetailsLabel), p.errorDetails}, Parsed})
+		dst = append(dst, ResultLabel{Label{copyToScratch(p, errorDetailsLabel), p.errorDetails}, Parsed})
 	}
 	return dst
 }
@@ -253,9 +253,9 @@ func (p *Pipeline) mayWant(key []byte) bool {
 	return false
 }
 
-// hasWanted reports whether every label that the query needs has been extracted. Parsers then stop,
+// hasAllWanted reports whether every label that the query needs has been extracted. Parsers then stop,
 // as Loki's do, and so do not report errors in the rest of the line.
-func (p *Pipeline) hasWanted() bool { return !p.wantsAll && p.missing == 0 }
+func (p *Pipeline) hasAllWanted() bool { return !p.wantsAll && p.missing == 0 }
 
 // appendLabelName appends key to the start of a label name, with an underscore between them. It
 // trims spaces from key, and replaces each character that Prometheus does not allow in a name.
@@ -308,7 +308,7 @@ type dropLabels []*Matcher
 func (d dropLabels) run(p *Pipeline) bool {
 	for _, m := range d {
 		if m.run(p) {
-			p.remove(m.Name)
+			p.removeLabel(m.Name)
 		}
 	}
 	return true

@@ -66,7 +66,7 @@ func TestLongLineLimits(t *testing.T) {
 	}
 }
 
-func TestCanceled(t *testing.T) {
+func TestCancellationStopsPipeline(t *testing.T) {
 	canceled := errors.New("canceled")
 	for _, stages := range []string{
 		strings.Repeat("| logfmt", 20),
@@ -87,7 +87,7 @@ func TestCanceled(t *testing.T) {
 	}
 }
 
-func TestManyMatches(t *testing.T) {
+func TestCountHandlesManyMatches(t *testing.T) {
 	got, err := formatLine(t, `{{count "x|y{999}" __line__}}`, strings.Repeat("x", 5000))
 	if got != "5000" || err != nil {
 		t.Errorf("got %q, %v; want 5000", got, err)

@@ -30,11 +30,11 @@ func (s *logfmtParser) run(p *Pipeline) bool {
 	}
 	for _, e := range s.extractions {
 		if !findSlot(p, e.label).clashes() {
-			p.set(e.label, nil)
+			p.setLabel(e.label, nil)
 		}
 	}
 	rest := p.text
-	for s.extractions != nil || !p.hasWanted() {
+	for s.extractions != nil || !p.hasAllWanted() {
 		for len(rest) > 0 && rest[0] <= ' ' {
 			rest = rest[1:]
 		}
@@ -69,13 +69,13 @@ func (s *logfmtParser) extractPair(p *Pipeline, pair logfmtPair) error {
 	p.name = appendLabelName(p.name[:0], pair.key)
 	for _, e := range s.extractions {
 		if bytes.Equal(e.key, p.name) {
-			p.overwrite(e.label, replaceInvalidUTF8(value))
+			p.overwriteExtracted(e.label, replaceInvalidUTF8(value))
 		}
 	}
 	if s.extractions != nil || len(p.name) == 0 || !p.wants(p.name) || len(value) == 0 && !s.keepEmpty {
 		return nil
 	}
-	p.extract(save(p, p.name), replaceInvalidUTF8(value))
+	p.addExtracted(copyToScratch(p, p.name), replaceInvalidUTF8(value))
 	return nil
 }
 

@@ -45,17 +45,17 @@ type parser struct {
 	depth, operands, regexpInstructions int
 }
 
-func (p *parser) failf(at token, format string, args ...any) {
+func (p *parser) failf(position token, format string, args ...any) {
 	if p.err == nil {
-		p.err = newError(p.query, at.offset, fmt.Sprintf(format, args...))
+		p.err = newError(p.query, position.offset, fmt.Sprintf(format, args...))
 	}
 	p.tokens = p.tokens[len(p.tokens)-1:]
 }
 
-// check fails at a token if err is not nil.
-func (p *parser) check(at token, err error) {
+// failOnError fails at a token if err is not nil.
+func (p *parser) failOnError(position token, err error) {
 	if err != nil {
-		p.failf(at, "%v", err)
+		p.failf(position, "%v", err)
 	}
 }
 
@@ -103,8 +103,8 @@ func (p *parser) expectKind(kind tokenKind, description string) token {
 func (p *parser) expectLabel() token  { return p.expectKind(nameToken, "a label name") }
 func (p *parser) expectString() token { return p.expectKind(stringToken, "a quoted string") }
 
-// open consumes an opening parenthesis, and close consumes the matching one.
-func (p *parser) open() {
+// openParen consumes an opening parenthesis, and close consumes the matching one.
+func (p *parser) openParen() {
 	p.depth++
 	if p.depth > maxNestingDepth {
 		p.failf(p.peek(), "parentheses are nested more than %d levels deep", maxNestingDepth)
@@ -112,7 +112,7 @@ func (p *parser) open() {
 	p.expect("(")
 }
 
-func (p *parser) close() {
+func (p *parser) closeParen() {
 	p.depth--
 	p.expect(")")
 }
@@ -161,7 +161,7 @@ func (p *parser) parseDuration() time.Duration {
 // result is valid only if parsing has not failed.
 func (p *parser) compileRegexp(t token, prefix, suffix string) sizedRegexp {
 	re, err := compileSized(prefix, t.text, suffix, maxRegexpInstructions-p.regexpInstructions)
-	p.check(t, err)
+	p.failOnError(t, err)
 	p.regexpInstructions += re.instructions
 	return re
 }

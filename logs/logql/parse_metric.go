@@ -101,9 +101,9 @@ func (p *parser) parseOperand() Expr {
 		}
 		return q
 	case t.is("("):
-		p.open()
+		p.openParen()
 		e := p.parseBinary(0)
-		p.close()
+		p.closeParen()
 		return e
 	}
 	return p.parseCall(p.next())
@@ -119,9 +119,9 @@ func (p *parser) parseCall(name token) Expr {
 	case name.is("label_replace"):
 		return p.parseLabelReplace(name)
 	case name.is("vector"):
-		p.open()
+		p.openParen()
 		v := &Vector{p.parseNumber()}
-		p.close()
+		p.closeParen()
 		return v
 	case name.is("approx_topk"):
 		p.failf(name, "the function %s is not supported; use topk", name)
@@ -136,19 +136,19 @@ func (p *parser) parseCall(name token) Expr {
 func (p *parser) parseVectorAggregation(name token) Expr {
 	v := &VectorAggregation{Op: strings.ToLower(name.text)}
 	grouping := p.parseGrouping()
-	p.open()
+	p.openParen()
 	if name.is("topk", "bottomk") {
-		at := p.peek()
+		argument := p.peek()
 		k := p.parseNumber()
 		if k < 1 || k != math.Trunc(k) {
-			p.failf(at, "%s needs a positive integer, not %v", v.Op, k)
+			p.failf(argument, "%s needs a positive integer, not %v", v.Op, k)
 		}
 		v.K = int(min(k, math.MaxInt32))
 		p.expect(",")
 	}
 	v.Operand = p.parseBinary(0)
 	p.requireMetric(name, v.Operand)
-	p.close()
+	p.closeParen()
 	if grouping == nil {
 		grouping = p.parseGrouping()
 	}
@@ -168,12 +168,12 @@ func (p *parser) parseVectorAggregation(name token) Expr {
 func (p *parser) parseRangeAggregation(name token) Expr {
 	r := &RangeAggregation{Op: strings.ToLower(name.text), Query: &LogQuery{}}
 	r.Grouping = p.parseGrouping()
-	p.open()
+	p.openParen()
 	if r.Op == "quantile_over_time" {
-		at := p.peek()
+		argument := p.peek()
 		r.Quantile = p.parseNumber()
 		if r.Quantile < 0 || r.Quantile > 1 {
-			p.failf(at, "%s needs a quantile from 0 to 1, not %v", r.Op, r.Quantile)
+			p.failf(argument, "%s needs a quantile from 0 to 1, not %v", r.Op, r.Quantile)
 		}
 		p.expect(",")
 	}
@@ -181,7 +181,7 @@ func (p *parser) parseRangeAggregation(name token) Expr {
 	if r.Range == 0 {
 		p.failf(p.peek(), "expected a range such as [5m], found %s", p.peek())
 	}
-	p.close()
+	p.closeParen()
 	if r.Grouping == nil {
 		r.Grouping = p.parseGrouping()
 	}
@@ -202,9 +202,9 @@ func (p *parser) parseRangeAggregation(name token) Expr {
 // of the range, and any prefix may be in parentheses.
 func (p *parser) parseLogRange(r *RangeAggregation) {
 	if p.peek().is("(") {
-		p.open()
+		p.openParen()
 		p.parseLogRange(r)
-		p.close()
+		p.closeParen()
 	} else {
 		r.Query.Selector = p.parseSelector()
 		p.parseStages(r.Query, r)
@@ -212,10 +212,10 @@ func (p *parser) parseLogRange(r *RangeAggregation) {
 	if r.Range != 0 || !p.accept("[") {
 		return
 	}
-	at := p.peek()
+	rangeToken := p.peek()
 	r.Range = p.parseDuration()
 	if r.Range <= 0 {
-		p.failf(at, "the range must be positive")
+		p.failf(rangeToken, "the range must be positive")
 	}
 	if p.peek().is(":") {
 		p.failf(p.peek(), "subqueries are not supported")
@@ -228,7 +228,7 @@ func (p *parser) parseLogRange(r *RangeAggregation) {
 }
 
 func (p *parser) parseLabelReplace(name token) Expr {
-	p.open()
+	p.openParen()
 	l := &LabelReplace{Operand: p.parseBinary(0)}
 	p.requireMetric(name, l.Operand)
 	for _, argument := range []*string{&l.Destination, &l.Replacement, &l.Source} {
@@ -237,7 +237,7 @@ func (p *parser) parseLabelReplace(name token) Expr {
 	}
 	p.expect(",")
 	l.Regexp = p.compileRegexp(p.expectString(), "^(?:", ")$").Regexp
-	p.close()
+	p.closeParen()
 	return l
 }
 
@@ -252,9 +252,9 @@ func (p *parser) parseGrouping() *Grouping {
 
 func (p *parser) parseLabelList() []string {
 	var names []string
-	p.open()
+	p.openParen()
 	p.parseList(")", func() { names = append(names, p.expectLabel().text) })
-	p.close()
+	p.closeParen()
 	return sortedSet(names)
 }
 

@@ -74,9 +74,9 @@ func (p *parser) parseUnwrap(keyword token, r *RangeAggregation) {
 	default:
 		p.failf(name, "the conversion %s is not supported; use duration or bytes", name)
 	}
-	p.open()
+	p.openParen()
 	r.Unwrap.Label = p.expectLabel().text
-	p.close()
+	p.closeParen()
 }
 
 // parseStage parses what follows a |.
@@ -91,7 +91,7 @@ func (p *parser) parseStage() stage {
 	case p.accept("pattern"):
 		t := p.expectString()
 		s, err := newPatternParser(t.text)
-		p.check(t, err)
+		p.failOnError(t, err)
 		return s
 	case p.accept("regexp"):
 		return p.parseRegexp()
@@ -136,7 +136,7 @@ func (p *parser) parseTextMatcher(op token) textMatcher {
 		return newRegexpMatcher(re)
 	case op.is("|>", "!>"):
 		m, err := newPatternMatcher(t.text)
-		p.check(t, err)
+		p.failOnError(t, err)
 		return m
 	}
 	return substring(t.text)
@@ -144,11 +144,11 @@ func (p *parser) parseTextMatcher(op token) textMatcher {
 
 func (p *parser) parseIPRange() ipRange {
 	p.expect("ip")
-	p.open()
+	p.openParen()
 	t := p.expectString()
 	r, err := newIPRange(t.text)
-	p.check(t, err)
-	p.close()
+	p.failOnError(t, err)
+	p.closeParen()
 	return r
 }
 
@@ -172,7 +172,7 @@ func (p *parser) parseJSON() stage {
 	var s jsonPathParser
 	p.parseExtractions(func(label, expression token) {
 		path, err := parseJSONPath(expression.text)
-		p.check(expression, err)
+		p.failOnError(expression, err)
 		s = append(s, jsonExtraction{[]byte(label.text), path})
 	})
 	if s == nil {
@@ -210,14 +210,14 @@ func (p *parser) parseRegexp() stage {
 		return nil
 	}
 	s, err := newRegexpParser(re)
-	p.check(t, err)
+	p.failOnError(t, err)
 	return s
 }
 
-func (p *parser) parseTemplate() *format {
+func (p *parser) parseTemplate() *stageTemplate {
 	t := p.expectString()
-	f, err := newFormat(t.text)
-	p.check(t, err)
+	f, err := newStageTemplate(t.text)
+	p.failOnError(t, err)
 	return f
 }
 
@@ -287,9 +287,9 @@ func (p *parser) parseAllFilter() stage {
 
 func (p *parser) parseLabelFilter() stage {
 	if p.peek().is("(") {
-		p.open()
+		p.openParen()
 		f := p.parseAnyFilter()
-		p.close()
+		p.closeParen()
 		return f
 	}
 	label := p.expectKind(nameToken, "a label filter or a stage such as json")

@@ -71,7 +71,7 @@ func (s *patternParser) run(p *Pipeline) bool {
 	rest, matching := bytes.CutPrefix(p.text, s.prefix)
 	matching = matching && len(p.text) > 0
 	for i := range s.captures {
-		if p.hasWanted() {
+		if p.hasAllWanted() {
 			break
 		}
 		c := &s.captures[i]
@@ -87,7 +87,7 @@ func (s *patternParser) run(p *Pipeline) bool {
 			value, rest, matching = bytes.Cut(rest, c.delimiter)
 		}
 		if wanted {
-			p.extract(c.name, value)
+			p.addExtracted(c.name, value)
 		}
 	}
 	return true
@@ -151,7 +151,7 @@ func newRegexpParser(re sizedRegexp) (*regexpParser, error) {
 }
 
 func (s *regexpParser) run(p *Pipeline) bool {
-	if p.hasWanted() {
+	if p.hasAllWanted() {
 		return true
 	}
 	var bounds []int
@@ -164,9 +164,9 @@ func (s *regexpParser) run(p *Pipeline) bool {
 		case bounds == nil:
 			p.hideField(name)
 		case bounds[2*i] < 0: // an optional group that did not match
-			p.extract(name, nil)
+			p.addExtracted(name, nil)
 		default:
-			p.extract(name, p.text[bounds[2*i]:bounds[2*i+1]])
+			p.addExtracted(name, p.text[bounds[2*i]:bounds[2*i+1]])
 		}
 	}
 	return true

@@ -59,7 +59,7 @@ type Pipeline struct {
 	entry        *Entry
 	text         []byte
 	value        float64
-	labels       []slot
+	labels       []labelSlot
 	slotIndex    map[string]int // the positions of labels[:indexedSlots], if there are many
 	indexedSlots int
 	missing      int    // the number of wanted labels that have not been extracted
@@ -75,7 +75,7 @@ type Pipeline struct {
 	// Buffers that are reused for each entry.
 	scratch  []byte // only grows during an entry, so slices of it stay valid
 	name     []byte // the label name that a parser is building
-	rendered []rendering
+	rendered []renderResult
 	result   []ResultLabel
 
 	template *template.Template // has the functions of this pipeline; created on first use
@@ -127,7 +127,7 @@ func (p *Pipeline) Process(e *Entry) (bool, error) {
 	if p.aggregation == nil {
 		return true, nil
 	}
-	if !p.takeSample() {
+	if !p.extractSample() {
 		return false, p.limitErr
 	}
 	if len(p.errorKind) > 0 && !p.errorWanted {
@@ -184,18 +184,18 @@ func (p *Pipeline) reset(e *Entry) {
 	p.labels = p.labels[:0]
 	p.slotIndex, p.indexedSlots = nil, 0
 	for _, l := range e.Labels {
-		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Stream}, inStream: true})
+		p.labels = append(p.labels, labelSlot{ResultLabel: ResultLabel{l, Stream}, inStream: true})
 	}
 	for _, l := range e.Metadata {
 		if s := findSlot(p, l.Name); s != nil && s.inStream {
 			l.Name = p.addClashSuffix(l.Name)
 		}
-		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Metadata}, inMetadata: true})
+		p.labels = append(p.labels, labelSlot{ResultLabel: ResultLabel{l, Metadata}, inMetadata: true})
 	}
 }
 
-// takeSample sets p.value, and reports whether the entry has a sample.
-func (p *Pipeline) takeSample() bool {
+// extractSample sets p.value, and reports whether the entry has a sample.
+func (p *Pipeline) extractSample() bool {
 	unwrap := p.aggregation.Unwrap
 	if unwrap == nil {
 		p.value = 1
@@ -204,7 +204,7 @@ func (p *Pipeline) takeSample() bool {
 		}
 		return true
 	}
-	text, _ := p.get(unwrap.Label)
+	text, _ := p.getLabel(unwrap.Label)
 	if len(text) == 0 {
 		return false
 	}
@@ -229,8 +229,8 @@ func (p *Pipeline) sampleError() error {
 
 // setError sets the labels __error__ and __error_details__.
 func (p *Pipeline) setError(kind string, details error) {
-	p.errorKind = save(p, kind)
-	p.errorDetails = save(p, details.Error())
+	p.errorKind = copyToScratch(p, kind)
+	p.errorDetails = copyToScratch(p, details.Error())
 }
 
 // setParserError is setError for a parser. As in Loki (log/parser_hints.go), such an error does not
@@ -240,8 +240,8 @@ func (p *Pipeline) setParserError(kind string, details error) {
 	p.errorWanted = slices.Contains(p.wanted, errorLabel)
 }
 
-// save returns a copy of text that is valid until the next entry.
-func save[T string | []byte](p *Pipeline, text T) []byte {
+// copyToScratch returns a copy of text that is valid until the next entry.
+func copyToScratch[T string | []byte](p *Pipeline, text T) []byte {
 	start := len(p.scratch)
 	p.scratch = append(p.scratch, text...)
 	return p.scratchFrom(start)
@@ -256,8 +256,8 @@ func (p *Pipeline) Labels() []ResultLabel {
 	r := p.aggregation
 	if r != nil && r.Grouping != nil && !r.Grouping.Without {
 		for _, name := range r.Grouping.Labels {
-			if value, _ := p.get(name); len(value) > 0 {
-				p.result = append(p.result, ResultLabel{Label{save(p, name), value}, Parsed})
+			if value, _ := p.getLabel(name); len(value) > 0 {
+				p.result = append(p.result, ResultLabel{Label{copyToScratch(p, name), value}, Parsed})
 			}
 		}
 		return p.result
@@ -314,7 +314,7 @@ func (u *labelUsage) addStages(stages []stage) {
 	}
 }
 
-func (u *labelUsage) addFormat(f *format) {
+func (u *labelUsage) addFormat(f *stageTemplate) {
 	u.names = append(u.names, f.usage.names...)
 	u.all = u.all || f.usage.all
 }

@@ -62,9 +62,9 @@ func compile(t testing.TB, query string) *Pipeline {
 	return firstPipeline(e)
 }
 
-// describe runs a query and returns "dropped", an error, or the labels followed by any sample. It
+// describeResult runs a query and returns "dropped", an error, or the labels followed by any sample. It
 // omits the details of errors.
-func describe(t *testing.T, query string, e *Entry) string {
+func describeResult(t *testing.T, query string, e *Entry) string {
 	t.Helper()
 	p := compile(t, query)
 	p.Process(newEntry(`{"left":"over" a=b`)) // Nothing may remain of an earlier entry.
@@ -136,7 +136,7 @@ func TestParsers(t *testing.T) {
 		{`| logfmt | label_format b=a, job="{{.b}}!", c="{{.job}}", d=none`, `a=1`, "b=1 c=api job=1!"},
 		{`| label_format a="{{div 1 0}}", b="2"`, ``, "__error__=TemplateFormatErr b=2 job=api"},
 	} {
-		if got := describe(t, `{job="api"} `+c.stages, newEntry(c.text)); got != c.want {
+		if got := describeResult(t, `{job="api"} `+c.stages, newEntry(c.text)); got != c.want {
 			t.Errorf("%s on %q:\n got %s\nwant %s", c.stages, c.text, got, c.want)
 		}
 	}
@@ -167,7 +167,7 @@ func TestFilters(t *testing.T) {
 		`| logfmt | (status=500 or word="x"), size=1B`:    false,
 		`| logfmt | status=500 word="abc" | took != 1.5s`: false,
 	} {
-		if got := describe(t, `{job="api"} `+stages, newEntry(text)); (got != "dropped") != want {
+		if got := describeResult(t, `{job="api"} `+stages, newEntry(text)); (got != "dropped") != want {
 			t.Errorf("%s: got %s, want kept = %v", stages, got, want)
 		}
 	}
@@ -201,7 +201,7 @@ func TestSamples(t *testing.T) {
 		{`sum(rate({} | json | __error__!="" [1m]))`, "text", "1"},
 		{`sum by (__error__) (rate({} | json [1m]))`, "text", "__error__=JSONParserErr 1"},
 	} {
-		if got := describe(t, c.query, newEntry(c.text)); got != c.want {
+		if got := describeResult(t, c.query, newEntry(c.text)); got != c.want {
 			t.Errorf("%s on %q:\n got %s\nwant %s", c.query, c.text, got, c.want)
 		}
 	}
@@ -213,24 +213,24 @@ func TestMetadataAndFields(t *testing.T) {
 	fields := parseLabels("job=field host=field ms=3 zone=z")
 	e.Field = func(name string) ([]byte, bool) { return findLabel(fields, name) }
 	e.Inferred = []string{"zone"}
-	const own = "job=api job_extracted=m trace=t"
+	const entryLabels = "job=api job_extracted=m trace=t"
 	for query, want := range map[string]string{
-		`{job="api", trace="t", host="field"}`: own + " zone=z",
+		`{job="api", trace="t", host="field"}`: entryLabels + " zone=z",
 		`{job="field"}`:                        "dropped",
-		`{} | ms > 2 | drop zone`:              own,
-		`{} | logfmt`:                          "host=parsed " + own + " trace_extracted=parsed",
+		`{} | ms > 2 | drop zone`:              entryLabels,
+		`{} | logfmt`:                          "host=parsed " + entryLabels + " trace_extracted=parsed",
 		`{} | keep host`:                       "host=field",
 		`{} | keep job | ms="3"`:               "dropped",
 		`{} | drop ms | ms="3"`:                "dropped",
-		`{} | label_format z=zone`:             own + " z=z",
+		`{} | label_format z=zone`:             entryLabels + " z=z",
 		`{} | pattern "x<host>" | host!=""`:    "dropped",
 		`{} | regexp "(?P<host>x)" | host!=""`: "dropped",
 		`{} | json host | host!=""`:            "dropped",
 
 		`sum by (host) (rate({} [1m]))`:                      "host=field 1",
-		`max by (host) (max_over_time({} | unwrap ms [1m]))`: "host=field " + own + " zone=z 3",
+		`max by (host) (max_over_time({} | unwrap ms [1m]))`: "host=field " + entryLabels + " zone=z 3",
 	} {
-		if got := describe(t, query, e); got != want {
+		if got := describeResult(t, query, e); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", query, got, want)
 		}
 	}

@@ -16,8 +16,8 @@ const (
 	meterFunction = "_meter"
 )
 
-// format is a parsed template of line_format or label_format.
-type format struct {
+// stageTemplate is a parsed template of line_format or label_format.
+type stageTemplate struct {
 	tree  *parse.Tree
 	usage labelUsage
 
@@ -30,7 +30,7 @@ type format struct {
 // piece is some text or, if label is not empty, the value of a label.
 type piece struct{ text, label string }
 
-func newFormat(source string) (*format, error) {
+func newStageTemplate(source string) (*stageTemplate, error) {
 	t, err := template.New("line").Funcs(new(Pipeline).templateFunctions()).Parse(source)
 	if err != nil {
 		return nil, fmt.Errorf("invalid %w", err) // the message starts with "template:"
@@ -38,7 +38,7 @@ func newFormat(source string) (*format, error) {
 	if len(t.Templates()) > 1 {
 		return nil, errors.New("the template actions define and block are not supported")
 	}
-	f := &format{tree: t.Tree}
+	f := &stageTemplate{tree: t.Tree}
 	f.pieces, f.simple = splitSimple(t.Root)
 	return f, f.instrument(t.Root)
 }
@@ -67,7 +67,7 @@ func splitSimple(root *parse.ListNode) ([]piece, bool) {
 
 // instrument records the labels that the nodes read, and makes every pipeline and every iteration of
 // a loop call the meter. text/template has no other way to stop a template.
-func (f *format) instrument(nodes ...parse.Node) error {
+func (f *stageTemplate) instrument(nodes ...parse.Node) error {
 	for _, node := range nodes {
 		var children []parse.Node
 		switch n := node.(type) {
@@ -194,7 +194,7 @@ func measure(value any) (size, count int) {
 }
 
 // render executes a template for the current entry. A label that the entry lacks is empty.
-func (p *Pipeline) render(f *format) ([]byte, error) {
+func (p *Pipeline) render(f *stageTemplate) ([]byte, error) {
 	if !f.simple {
 		return p.execute(f)
 	}
@@ -204,7 +204,7 @@ func (p *Pipeline) render(f *format) ([]byte, error) {
 			p.scratch = append(p.scratch, piece.text...)
 			continue
 		}
-		value, _ := p.get(piece.label)
+		value, _ := p.getLabel(piece.label)
 		if _, err := (scratchWriter{p}).Write(value); err != nil {
 			return nil, err
 		}
@@ -212,7 +212,7 @@ func (p *Pipeline) render(f *format) ([]byte, error) {
 	return p.scratchFrom(start), nil
 }
 
-func (p *Pipeline) execute(f *format) ([]byte, error) {
+func (p *Pipeline) execute(f *stageTemplate) ([]byte, error) {
 	t, err := p.bindTemplate(f)
 	if err != nil {
 		return nil, err
@@ -225,7 +225,7 @@ func (p *Pipeline) execute(f *format) ([]byte, error) {
 		}
 	}
 	for _, name := range f.usage.names {
-		if value, ok := p.get(name); ok {
+		if value, ok := p.getLabel(name); ok {
 			labels[name] = string(value)
 		}
 	}
@@ -235,7 +235,7 @@ func (p *Pipeline) execute(f *format) ([]byte, error) {
 }
 
 // bindTemplate returns f as a template whose functions belong to p.
-func (p *Pipeline) bindTemplate(f *format) (*template.Template, error) {
+func (p *Pipeline) bindTemplate(f *stageTemplate) (*template.Template, error) {
 	if p.template == nil {
 		p.template = template.New("line").Option("missingkey=zero").Funcs(p.templateFunctions())
 	}

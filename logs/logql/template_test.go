@@ -9,7 +9,7 @@ func formatLine(t *testing.T, template, text string) (string, error) {
 	t.Helper()
 	p := compile(t, "{} | logfmt | line_format `"+template+"`")
 	_, err := p.Process(newEntry(text))
-	if kind, failed := p.get(errorLabel); failed && string(p.Text()) == text {
+	if kind, failed := p.getLabel(errorLabel); failed && string(p.Text()) == text {
 		return string(kind), err
 	}
 	return string(p.Text()), err

@@ -43,8 +43,8 @@ type stepSpan struct{ first, last int32 }
 func (r *Range) stepsAt(time int64) stepSpan {
 	from, _ := r.Bounds()
 	first := int64(0)
-	if late := time - r.windowEnd(0); late > 0 {
-		first = (late-1)/r.steps.Interval + 1
+	if afterFirstWindow := time - r.windowEnd(0); afterFirstWindow > 0 {
+		first = (afterFirstWindow-1)/r.steps.Interval + 1
 	}
 	last := min((time-from)/r.steps.Interval, int64(r.steps.Count-1))
 	return stepSpan{int32(first), int32(last)}
@@ -75,10 +75,10 @@ type Accumulator struct {
 
 // seriesData holds either the panes or the samples of a series.
 type seriesData struct {
-	panes   []pane
-	samples []Point
-	index   map[stepSpan]int // positions in panes
-	recent  int              // the pane of the previous sample, which the next one is probably in
+	panes    []pane
+	samples  []Point
+	index    map[stepSpan]int // positions in panes
+	lastPane int              // the pane of the previous sample, which the next one is probably in
 }
 
 type pane struct {
@@ -104,12 +104,12 @@ func (a *Accumulator) Add(labels []byte, time int64, value float64) error {
 		return a.addSample(s, Point{time, value})
 	}
 	steps := a.parent.stepsAt(time)
-	if len(s.panes) == 0 || s.panes[s.recent].steps != steps {
+	if len(s.panes) == 0 || s.panes[s.lastPane].steps != steps {
 		if err := a.selectPane(s, steps); err != nil {
 			return err
 		}
 	}
-	s.panes[s.recent].merge(summarize(time, value))
+	s.panes[s.lastPane].merge(summarize(time, value))
 	return nil
 }
 
@@ -128,13 +128,13 @@ func (a *Accumulator) selectPane(s *seriesData, steps stepSpan) error {
 		s.index = map[stepSpan]int{s.panes[0].steps: 0}
 	}
 	if i, found := s.index[steps]; found {
-		s.recent = i
+		s.lastPane = i
 		return nil
 	}
-	s.recent = len(s.panes)
+	s.lastPane = len(s.panes)
 	s.panes = append(s.panes, pane{steps: steps})
 	if s.index != nil {
-		s.index[steps] = s.recent
+		s.index[steps] = s.lastPane
 	}
 	return a.parent.reserve(paneBytes)
 }

@@ -113,23 +113,23 @@ func filterByMatch(values, others vector, matching logql.Grouping, wantMatch boo
 // join combines the elements of two vectors whose matching labels are equal. It fails if a match is
 // ambiguous.
 func join(expr *logql.Binary, left, right vector) (vector, error) {
-	many, one, oneSide := left, right, "right"
+	manySide, oneSide, oneSideName := left, right, "right"
 	if expr.GroupRight {
-		many, one, oneSide = right, left, "left"
+		manySide, oneSide, oneSideName = right, left, "left"
 	}
 	partners := map[Labels]element{}
-	for _, v := range one {
+	for _, v := range oneSide {
 		key := v.labels.group(expr.Matching)
 		if _, found := partners[key]; found {
 			return nil, errorf("several series on the %s side of %s have the matching labels %v; "+
-				"aggregate that side, or match on more labels", oneSide, expr.Op, key)
+				"aggregate that side, or match on more labels", oneSideName, expr.Op, key)
 		}
 		partners[key] = v
 	}
 	filters, grouped := isFilter(expr), expr.GroupLeft || expr.GroupRight
 	var result vector
 	seen := map[[2]Labels]bool{}
-	for _, v := range many {
+	for _, v := range manySide {
 		key := v.labels.group(expr.Matching)
 		partner, found := partners[key]
 		if !found {

@@ -59,7 +59,7 @@ func (s *testSource) Read(r *Range) error {
 	return nil
 }
 
-func run(t testing.TB, query string, steps Steps, source Source) ([]Series, error) {
+func evaluateQuery(t testing.TB, query string, steps Steps, source Source) ([]Series, error) {
 	t.Helper()
 	expr, err := logql.Parse(query)
 	testcheck.NoError(t, err)
@@ -197,17 +197,17 @@ func TestVectorAggregationsAgreeWithNaive(t *testing.T) {
 // TestOperators checks results that follow from the "Binary operators" and "Metric queries"
 // sections of Loki's documentation. In a query, $name stands for the series of that name.
 func TestOperators(t *testing.T) {
-	at := func(seconds int64, value float64, pairs ...string) testSample {
+	sampleAt := func(seconds int64, value float64, pairs ...string) testSample {
 		return testSample{labelsOf(pairs...), Point{seconds * 1e9, value}}
 	}
 	samples := map[string][]testSample{
 		"errors": {
-			at(60, 6, "app", "a", "code", "500"), at(60, 2, "app", "a", "code", "503"),
-			at(60, 5, "app", "b", "code", "500"),
+			sampleAt(60, 6, "app", "a", "code", "500"), sampleAt(60, 2, "app", "a", "code", "503"),
+			sampleAt(60, 5, "app", "b", "code", "500"),
 		},
-		"total":   {at(60, 20, "app", "a", "team", "x"), at(60, 0, "app", "c", "team", "y")},
-		"nan":     {at(60, math.NaN(), "n", "1"), at(60, 2, "n", "2"), at(60, 1, "n", "3")},
-		"counter": {at(10, 100), at(20, 110), at(30, 120), at(40, 10), at(50, 20), at(60, 30)},
+		"total":   {sampleAt(60, 20, "app", "a", "team", "x"), sampleAt(60, 0, "app", "c", "team", "y")},
+		"nan":     {sampleAt(60, math.NaN(), "n", "1"), sampleAt(60, 2, "n", "2"), sampleAt(60, 1, "n", "3")},
+		"counter": {sampleAt(10, 100), sampleAt(20, 110), sampleAt(30, 120), sampleAt(40, 10), sampleAt(50, 20), sampleAt(60, 30)},
 		"none":    nil,
 	}
 	for query, want := range map[string]string{
@@ -250,7 +250,7 @@ func TestOperators(t *testing.T) {
 		for name := range maps.Keys(samples) {
 			text = strings.ReplaceAll(text, "$"+name, `last_over_time({job="`+name+`"} | unwrap v [1m])`)
 		}
-		series, err := run(t, text, Steps{60e9, 1, 1}, &testSource{samples: samples})
+		series, err := evaluateQuery(t, text, Steps{60e9, 1, 1}, &testSource{samples: samples})
 		var results []string
 		for _, s := range series {
 			results = append(results, fmt.Sprint(s.Labels, " ", s.Points[0].Value))
@@ -265,7 +265,7 @@ func TestOperators(t *testing.T) {
 	}
 }
 
-func TestLimits(t *testing.T) {
+func TestMemoryAndSeriesLimits(t *testing.T) {
 	var oneSeries, manySeries []testSample
 	for i := range 20_000 {
 		oneSeries = append(oneSeries, testSample{Point: Point{int64(i) * 1e6, 1}})
@@ -288,7 +288,7 @@ func TestLimits(t *testing.T) {
 		{`topk(3, rate({job="many"}[5s]))`, 0, "<nil>"},
 		{growing, 100_000, "out of memory"},
 	} {
-		_, err := run(t, test.query, Steps{1, 2e9, 10}, &testSource{samples: samples, maxBytes: test.maxBytes})
+		_, err := evaluateQuery(t, test.query, Steps{1, 2e9, 10}, &testSource{samples: samples, maxBytes: test.maxBytes})
 		if !strings.HasPrefix(fmt.Sprint(err), test.want) {
 			t.Errorf("%.60s: got %v, want %s", test.query, err, test.want)
 		}
@@ -296,7 +296,7 @@ func TestLimits(t *testing.T) {
 }
 
 func TestWindowsMustNotOverflow(t *testing.T) {
-	_, err := run(t, `rate({job="a"}[100y] offset 100y)`, Steps{-4e18, 1, 1}, &testSource{})
+	_, err := evaluateQuery(t, `rate({job="a"}[100y] offset 100y)`, Steps{-4e18, 1, 1}, &testSource{})
 	if _, ok := errors.AsType[*Error](err); !ok {
 		t.Errorf("got %v, want an *Error", err)
 	}
