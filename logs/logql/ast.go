@@ -5,11 +5,11 @@
 // query, and [NewSampler] compiles the input of a range aggregation. [LogQuery.Conditions] tells an
 // index which entries it can skip.
 //
-// The language is defined by https://grafana.com/docs/loki/latest/query/. Where that is silent, the
-// comments cite files in Loki's pkg/logql. We extend it in three ways: a selector may match every
-// stream, as {} does; a label that an entry lacks falls back to [Entry.Field]; and the grammar
-// accepts a few harmless forms that Loki rejects, such as a trailing comma or a pattern that
-// captures nothing.
+// The language is defined by https://grafana.com/docs/loki/latest/query/. For behavior that those
+// pages do not specify, the comments cite files in Loki's pkg/logql. We extend the language in
+// three ways. A selector may match every stream, as {} does. A label that an entry lacks falls back
+// to [Entry.Field]. The grammar accepts a few harmless forms that Loki rejects, such as a trailing
+// comma or a pattern that captures nothing.
 //
 // Where Loki's code contradicts its documentation, we follow the documentation: the regular
 // expression of a label filter is always anchored, a comma binds more tightly than or, and a line
@@ -47,11 +47,11 @@ type RangeAggregation struct {
 	outerLabels []string // labels that the enclosing expressions refer to
 }
 
-// Unwrap takes the sample from a label.
+// Unwrap is the stage unwrap, which uses a label's value as the sample.
 type Unwrap struct {
 	Label   string
 	convert converter
-	stages  []stage // that run after the conversion; Loki allows only label filters
+	stages  []stage // the stages after the conversion; Loki allows only label filters
 }
 
 // VectorAggregation aggregates series at each step.
@@ -120,11 +120,11 @@ type Matcher struct {
 	Negated     bool           // the operator is != or !~
 	Regexp      *regexp.Regexp // Value anchored at both ends, for =~ and !~; otherwise nil
 
-	instructions int // of Regexp
+	instructions int // the estimated size of Regexp; see estimateInstructions
 }
 
-// MayMatch is Matches for an index. It also returns true for a value that is too long to test, so
-// that a Pipeline gets to report the error.
+// MayMatch is like Matches, but for use by an index. It also returns true for a value that is too
+// long to test, so that a Pipeline sees the entry and reports the error.
 func (m *Matcher) MayMatch(value []byte) bool {
 	return int64(m.instructions)*int64(len(value)) > maxScannedBytes || m.Matches(value)
 }

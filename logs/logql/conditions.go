@@ -5,7 +5,7 @@ import "strings"
 // Conditions hold for every entry that a query keeps. An index can use any of them to skip entries,
 // but only a Pipeline decides which entries match.
 type Conditions struct {
-	// Labels hold for the entry's label of that name, or else for its metadata or field.
+	// Each of Labels matches the entry's label of that name, or else its metadata or field.
 	Labels []*Matcher
 
 	// Text has a list for each line filter. The original text contains one literal of each list.

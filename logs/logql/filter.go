@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// lineFilter keeps the lines that match any of its alternatives, or none if it is negated.
+// lineFilter keeps the lines that match any of its alternatives. If it is negated, it keeps the
+// lines that match none.
 type lineFilter struct {
 	alternatives []textMatcher
 	negated      bool
@@ -17,7 +18,7 @@ type lineFilter struct {
 type textMatcher interface {
 	matches(text []byte) bool
 
-	// passes returns how many passes over the text matches can cost; see maxScannedBytes.
+	// passes returns the worst-case cost of matches, in passes over the text; see maxScannedBytes.
 	passes() int
 
 	// literals returns strings of which every matching text contains at least one, or nil.
@@ -56,7 +57,7 @@ type regexpMatcher struct {
 }
 
 func newRegexpMatcher(re sizedRegexp) *regexpMatcher {
-	tree, _ := syntax.Parse(re.String(), syntax.Perl) // it has compiled
+	tree, _ := syntax.Parse(re.String(), syntax.Perl) // cannot fail, because re has compiled
 	m := &regexpMatcher{re: re, required: requiredLiterals(tree)}
 	for _, l := range m.required {
 		m.needles = append(m.needles, []byte(l.Text))
@@ -102,7 +103,7 @@ func requiredLiterals(re *syntax.Regexp) []Literal {
 	var literals []Literal
 	switch re.Op {
 	case syntax.OpLiteral:
-		if slices.Contains(re.Rune, utf8.RuneError) { // which also matches any invalid byte
+		if slices.Contains(re.Rune, utf8.RuneError) { // U+FFFD also matches any invalid byte
 			return nil
 		}
 		l := Literal{Text: string(re.Rune), IgnoreCase: re.Flags&syntax.FoldCase != 0}
@@ -154,13 +155,13 @@ func isLabelFilter(s stage) bool {
 	return false
 }
 
-// run makes a Matcher a label filter.
+// run implements stage, so that a Matcher can be used as a label filter.
 func (m *Matcher) run(p *Pipeline) bool {
 	value, _ := p.getLabel(m.Name)
 	return p.matches(m, value)
 }
 
-// matches is Matcher.Matches within the pipeline's limits.
+// matches is like Matcher.Matches, but counts the work against the pipeline's limits.
 func (p *Pipeline) matches(m *Matcher, value []byte) bool {
 	return p.chargeScan(m.instructions, len(value)) && m.Matches(value)
 }
@@ -188,7 +189,7 @@ func (f *numberFilter) run(p *Pipeline) bool {
 	return f.compare(n)
 }
 
-// keeps reports whether the filter keeps an entry whose label has a value.
+// keeps reports whether the filter keeps an entry whose label has the given value.
 func (f *numberFilter) keeps(value []byte) bool {
 	n, err := f.convert(value)
 	return err != nil || f.compare(n)
@@ -210,7 +211,7 @@ func (f *numberFilter) compare(n float64) bool {
 	return n == f.value
 }
 
-// allFilter joins label filters with and. As in Loki, all of them run, and any may set __error__.
+// allFilter joins label filters with "and". As in Loki, all of them run, and any may set __error__.
 type allFilter []stage
 
 func (filters allFilter) run(p *Pipeline) bool {
@@ -221,7 +222,7 @@ func (filters allFilter) run(p *Pipeline) bool {
 	return keep
 }
 
-// anyFilter joins label filters with or.
+// anyFilter joins label filters with "or".
 type anyFilter []stage
 
 func (filters anyFilter) run(p *Pipeline) bool {

@@ -30,7 +30,7 @@ type assignment struct {
 	source string
 }
 
-// renderResult is the result of a template.
+// renderResult is the output or the error of a template.
 type renderResult struct {
 	text []byte
 	err  error

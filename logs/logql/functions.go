@@ -126,7 +126,7 @@ func fromJSON(s string) any {
 }
 
 // expandingFunctions returns the functions whose result can be many times the size of their
-// arguments. They charge for the result before they build it.
+// arguments. They count the result's size against the limits (see chargeStep) before they build it.
 func (p *Pipeline) expandingFunctions() template.FuncMap {
 	return template.FuncMap{
 		"repeat":  p.repeat,
@@ -239,7 +239,8 @@ func (p *Pipeline) countMatches(expression, s string) (int, error) {
 		return 0, p.limitErr
 	}
 	// The search for each match can read all of s, as it does for x*y|x, and cannot be interrupted.
-	// Doubling the number of searches lets a canceled query stop.
+	// So start with a few matches and double the limit, checking for cancellation between the
+	// rounds.
 	limit := 1 + maxScannedBytes/(re.instructions*len(s)+1)
 	for {
 		limit = min(limit, maxTemplateSteps)

@@ -73,7 +73,7 @@ func fold[T any](convert func(any) T, combine func(a, b T) T) func(any, ...any) 
 	}
 }
 
-// foldDecimal is fold in decimal arithmetic, in which 0.1 + 0.2 is 0.3.
+// foldDecimal is like fold, but uses decimal arithmetic, in which 0.1 + 0.2 is exactly 0.3.
 func foldDecimal(operation func(result, a, b *big.Rat) *big.Rat) func(any, ...any) float64 {
 	toDecimal := func(v any) *big.Rat {
 		r, _ := new(big.Rat).SetString(fmt.Sprint(toFloat(v)))
@@ -92,7 +92,8 @@ func divideDecimal(result, a, b *big.Rat) *big.Rat {
 	return result
 }
 
-// round rounds to some decimal places. It rounds up from the given fraction, by default 0.5.
+// round rounds v to the given number of decimal places. It rounds up if the remaining fraction is
+// at least threshold, which defaults to 0.5.
 func round(v any, places int, threshold ...float64) float64 {
 	threshold = append(threshold, 0.5)
 	scale := math.Pow10(places)

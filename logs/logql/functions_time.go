@@ -19,7 +19,7 @@ func (p *Pipeline) timeFunctions() template.FuncMap {
 		if len(cache) == maxCachedLocations {
 			clear(cache)
 		}
-		cache[name] = time.UTC // as in Loki, also for an unknown zone
+		cache[name] = time.UTC // as in Loki, an unknown zone means UTC
 		if p.env.LoadLocation != nil {
 			if location, err := p.env.LoadLocation(name); err == nil {
 				cache[name] = location
@@ -44,7 +44,8 @@ func (p *Pipeline) timeFunctions() template.FuncMap {
 	}
 }
 
-// formatTime formats a time or Unix seconds. As in Loki, any other value stands for the current time.
+// formatTime formats a time or Unix seconds. As in Loki, it formats the current time for any other
+// value.
 func (p *Pipeline) formatTime(layout string, value any) string {
 	t := p.env.Now
 	switch value := value.(type) {

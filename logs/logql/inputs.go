@@ -49,7 +49,7 @@ func (r *RangeAggregation) Inputs() (in Inputs, ok bool) {
 			for _, e := range s {
 				in.Names = append(in.Names, e.memberName())
 			}
-		case dropLabels: // It changes only the labels that it tests.
+		case dropLabels: // drop changes only the labels that it tests.
 		case keepLabels:
 			for _, m := range s {
 				in.Names = append(in.Names, m.Name)

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// ipRange is the argument of ip(): a CIDR prefix if that is valid, and otherwise an inclusive range.
+// ipRange is the argument of ip(). It is a CIDR prefix if prefix is valid, and otherwise the
+// inclusive range from first to last.
 type ipRange struct {
 	prefix      netip.Prefix
 	first, last netip.Addr
@@ -41,8 +42,8 @@ func (r ipRange) contains(text []byte) bool {
 	return r.first.Compare(a) <= 0 && a.Compare(r.last) <= 0
 }
 
-// matches reports whether text contains an address in the range. An address is a longest run of the
-// characters that its family allows.
+// matches reports whether text contains an address in the range. It tries each maximal run of the
+// characters that the address family allows.
 func (r ipRange) matches(text []byte) bool {
 	alphabet, separator := "0123456789.", byte('.')
 	if r.prefix.Addr().Is6() || r.first.Is6() {

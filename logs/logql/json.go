@@ -61,6 +61,7 @@ func (p *Pipeline) extractObject(object []byte, depth int) error {
 	return nil
 }
 
+// wantsPrefix reports whether the query needs a label whose name starts with prefix.
 func (p *Pipeline) wantsPrefix(prefix []byte) bool {
 	for _, name := range p.wanted {
 		if len(name) >= len(prefix) && name[:len(prefix)] == string(prefix) {

@@ -24,7 +24,7 @@ type jsonScanner struct {
 	closing byte // } or ]
 	err     error
 
-	key   []byte // of the current member of an object; still escaped
+	key   []byte // the key of the current member of an object, still escaped
 	value []byte // the source text of the current member
 }
 
@@ -85,7 +85,7 @@ func (s *jsonScanner) fail() bool {
 	return false
 }
 
-// byteAt returns 0 after the end of text.
+// byteAt returns text[i], or 0 if i is past the end of text.
 func byteAt(text []byte, i int) byte {
 	if i < len(text) {
 		return text[i]

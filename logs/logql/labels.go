@@ -33,13 +33,13 @@ type ResultLabel struct {
 	Kind Kind
 }
 
-// labelSlot holds a label of the current entry. A removed label keeps its slot, which hides the field of
-// the same name.
+// labelSlot holds a label of the current entry. A removed label keeps its slot, which hides the
+// field of the same name.
 type labelSlot struct {
 	ResultLabel
 	removed bool
 
-	// The entry came with a stream label or with metadata of this name.
+	// These fields record that the entry originally had a stream label or metadata with this name.
 	inStream, inMetadata bool
 }
 
@@ -52,7 +52,7 @@ func findLabel(labels []Label, name string) ([]byte, bool) {
 	return nil, false
 }
 
-// findSlot returns nil if there is no such slot.
+// findSlot returns the slot of the label with the given name, or nil if there is none.
 func findSlot[T string | []byte](p *Pipeline, name T) *labelSlot {
 	if len(p.labels) > maxUnindexedSlots {
 		return p.findIndexedSlot(string(name))
@@ -118,7 +118,8 @@ func (p *Pipeline) setLabel(name, value []byte) {
 	p.setSlot(findSlot(p, name), name, value)
 }
 
-// setSlot is set for a caller that has already looked for the slot.
+// setSlot is like setLabel, for a caller that has already looked up the slot. s is nil if there is
+// none.
 func (p *Pipeline) setSlot(s *labelSlot, name, value []byte) {
 	if s == nil {
 		p.labels = append(p.labels, labelSlot{})
@@ -131,8 +132,8 @@ func (p *Pipeline) setSlot(s *labelSlot, name, value []byte) {
 	s.removed = false
 }
 
-// addExtracted adds a label that a parser has found. If the entry came with that name, the label gets
-// the clash suffix. If the label was extracted before, the first value stays.
+// addExtracted adds a label that a parser has found. If the entry originally had that name, the
+// label gets the clash suffix. If the label was extracted before, it keeps its first value.
 func (p *Pipeline) addExtracted(name, value []byte) {
 	s := findSlot(p, name)
 	if s.clashes() {
@@ -144,7 +145,8 @@ func (p *Pipeline) addExtracted(name, value []byte) {
 	}
 }
 
-// overwriteExtracted is extract for a parser with expressions, which replaces an earlier value.
+// overwriteExtracted is like addExtracted, but replaces an earlier value. Parsers with expressions
+// use it.
 func (p *Pipeline) overwriteExtracted(name, value []byte) {
 	if findSlot(p, name).clashes() {
 		name = p.addClashSuffix(name)
@@ -187,7 +189,7 @@ func (p *Pipeline) removeSlot(s *labelSlot) {
 }
 
 // hideField stops a name from falling back to Entry.Field. A parser that names its labels calls it
-// for those that it did not find, so that an unrelated field cannot pass for its result.
+// for each label that it did not find, so that an unrelated field is not mistaken for its result.
 func (p *Pipeline) hideField(name []byte) {
 	if findSlot(p, name) == nil {
 		p.labels = append(p.labels, labelSlot{ResultLabel: ResultLabel{Label{Name: name}, Metadata}, removed: true})
@@ -257,8 +259,8 @@ func (p *Pipeline) mayWant(key []byte) bool {
 // as Loki's do, and so do not report errors in the rest of the line.
 func (p *Pipeline) hasAllWanted() bool { return !p.wantsAll && p.missing == 0 }
 
-// appendLabelName appends key to the start of a label name, with an underscore between them. It
-// trims spaces from key, and replaces each character that Prometheus does not allow in a name.
+// appendLabelName appends key to a partial label name, with an underscore between them. It trims
+// spaces from key, and replaces each character that Prometheus does not allow in a name.
 func appendLabelName(name, key []byte) []byte {
 	key = bytes.TrimSpace(key)
 	if len(key) == 0 {

@@ -42,7 +42,8 @@ func (p *Pipeline) hasFailed() bool {
 	return p.limitErr != nil
 }
 
-// chargeScan counts some passes over a text, and reports whether they may start.
+// chargeScan counts passes over a text of size bytes against maxScannedBytes, and reports whether
+// the entry is still within its limits.
 func (p *Pipeline) chargeScan(passes, size int) bool {
 	p.scannedBytes += int64(passes) * int64(size)
 	if p.scannedBytes > maxScannedBytes {
@@ -51,8 +52,9 @@ func (p *Pipeline) chargeScan(passes, size int) bool {
 	return p.limitErr == nil
 }
 
-// chargeStep counts a template's step that handles size bytes, and returns an error if the template
-// must stop. The size is a float so that callers can multiply without overflow.
+// chargeStep counts one template step that handles size bytes against maxTemplateSteps, and returns
+// an error if the template must stop. The size is a float so that callers can multiply without
+// overflow.
 func (p *Pipeline) chargeStep(size float64) error {
 	p.steps += 1 + int(min(max(size, 0)/bytesPerStep, maxTemplateSteps))
 	if p.steps > maxTemplateSteps {

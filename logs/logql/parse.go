@@ -12,7 +12,7 @@ const (
 	maxQueryBytes         = 128 << 10 // as in Loki
 	maxNestingDepth       = 50
 	maxOperands           = 500
-	maxRegexpInstructions = 200_000 // of all regular expressions in a query
+	maxRegexpInstructions = 200_000 // for all regular expressions in a query together
 )
 
 // Parse parses and validates a log query or a metric query. Any error is an *Error.
@@ -52,7 +52,7 @@ func (p *parser) failf(position token, format string, args ...any) {
 	p.tokens = p.tokens[len(p.tokens)-1:]
 }
 
-// failOnError fails at a token if err is not nil.
+// failOnError records err as a parse error at a token, unless err is nil.
 func (p *parser) failOnError(position token, err error) {
 	if err != nil {
 		p.failf(position, "%v", err)
@@ -103,7 +103,8 @@ func (p *parser) expectKind(kind tokenKind, description string) token {
 func (p *parser) expectLabel() token  { return p.expectKind(nameToken, "a label name") }
 func (p *parser) expectString() token { return p.expectKind(stringToken, "a quoted string") }
 
-// openParen consumes an opening parenthesis, and close consumes the matching one.
+// openParen consumes an opening parenthesis, and limits the nesting depth. closeParen consumes the
+// matching one.
 func (p *parser) openParen() {
 	p.depth++
 	if p.depth > maxNestingDepth {

@@ -69,7 +69,8 @@ func (p *parser) requireMetric(operation token, operand Expr) {
 	}
 }
 
-// parseModifiers parses what may follow an operator, such as bool on (a) group_left (b).
+// parseModifiers parses the modifiers that may follow an operator, such as "bool on (a) group_left
+// (b)".
 func (p *parser) parseModifiers(b *Binary) {
 	b.Bool = p.accept("bool")
 	b.Matching.Without = !p.peek().is("on")

@@ -79,7 +79,7 @@ func (p *parser) parseUnwrap(keyword token, r *RangeAggregation) {
 	p.closeParen()
 }
 
-// parseStage parses what follows a |.
+// parseStage parses the stage after a "|".
 func (p *parser) parseStage() stage {
 	switch {
 	case p.accept("json"):
@@ -261,7 +261,7 @@ func (p *parser) parseLabelChoices() []*Matcher {
 	}
 }
 
-// parseAnyFilter parses label filters that are joined by or.
+// parseAnyFilter parses label filters that are joined by "or".
 func (p *parser) parseAnyFilter() stage {
 	filters := anyFilter{p.parseAllFilter()}
 	for p.accept("or") {
@@ -273,7 +273,7 @@ func (p *parser) parseAnyFilter() stage {
 	return filters
 }
 
-// parseAllFilter parses label filters that are joined by and, a comma or a space.
+// parseAllFilter parses label filters that are joined by "and", a comma or a space.
 func (p *parser) parseAllFilter() stage {
 	filters := allFilter{p.parseLabelFilter()}
 	for p.accept("and", ",") || p.peek().is("(") || p.peek().kind == nameToken && !p.peek().is("or") {

@@ -104,8 +104,9 @@ func newPatternMatcher(text string) (*patternMatcher, error) {
 	return &patternMatcher{p}, err
 }
 
-// matches follows Loki (log/pattern/pattern.go): each literal matches at its first occurrence, the
-// prefix need not be at the start, no capture is empty, and the pattern ends where the text does.
+// matches follows Loki (log/pattern/pattern.go). Each literal matches at its first occurrence, and
+// the prefix need not be at the start of the text. No capture may be empty, and the pattern must
+// end where the text ends.
 func (m *patternMatcher) matches(text []byte) bool {
 	_, rest, found := bytes.Cut(text, m.prefix)
 	if !found {

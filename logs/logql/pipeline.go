@@ -29,7 +29,7 @@ type Entry struct {
 	Inferred []string
 }
 
-// Env is the part of the outside world that a pipeline uses.
+// Env provides a pipeline with the current time, time zones and cancellation.
 type Env struct {
 	Now          time.Time
 	LoadLocation func(name string) (*time.Location, error) // if nil, only UTC is available
@@ -89,7 +89,7 @@ func NewPipeline(q *LogQuery, env Env) *Pipeline {
 
 // NewSampler returns a pipeline that produces the samples for a range aggregation.
 func NewSampler(r *RangeAggregation, env Env) *Pipeline {
-	if r.Op == "absent_over_time" { // which ignores the labels of its samples
+	if r.Op == "absent_over_time" { // This function ignores the labels of its samples.
 		ungrouped := *r
 		ungrouped.Grouping = &Grouping{}
 		r = &ungrouped
@@ -216,7 +216,8 @@ func (p *Pipeline) extractSample() bool {
 	return p.runStages(unwrap.stages)
 }
 
-// sampleError describes a sample that has an error. Its start is the same as in Loki.
+// sampleError returns the error for a sample that has the label __error__. The message starts with
+// the same words as Loki's.
 func (p *Pipeline) sampleError() error {
 	var series []string
 	for _, l := range p.entry.Labels {
@@ -233,8 +234,9 @@ func (p *Pipeline) setError(kind string, details error) {
 	p.errorDetails = copyToScratch(p, details.Error())
 }
 
-// setParserError is setError for a parser. As in Loki (log/parser_hints.go), such an error does not
-// fail a grouped metric query that refers to __error__, so that the query can count errors.
+// setParserError is like setError, but for a parser. As in Loki (log/parser_hints.go), such an
+// error does not fail a grouped metric query that refers to __error__, so that the query can count
+// errors.
 func (p *Pipeline) setParserError(kind string, details error) {
 	p.setError(kind, details)
 	p.errorWanted = slices.Contains(p.wanted, errorLabel)
@@ -274,7 +276,7 @@ func (p *Pipeline) Labels() []ResultLabel {
 	return p.result
 }
 
-// omits reports whether the series of an aggregation that has no by clause omit a label.
+// omits reports whether a label is left out of the series of an aggregation without a by clause.
 func (r *RangeAggregation) omits(l ResultLabel) bool {
 	return len(l.Value) == 0 ||
 		r.Unwrap != nil && r.Unwrap.Label == string(l.Name) ||

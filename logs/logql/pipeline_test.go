@@ -10,7 +10,7 @@ import (
 )
 
 // The expected values in this package follow https://grafana.com/docs/loki/latest/query/, or the
-// file of Loki that the tested code cites.
+// Loki source file that the tested code cites.
 
 var testEnv = Env{
 	Now: time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC),
@@ -67,7 +67,7 @@ func compile(t testing.TB, query string) *Pipeline {
 func describeResult(t *testing.T, query string, e *Entry) string {
 	t.Helper()
 	p := compile(t, query)
-	p.Process(newEntry(`{"left":"over" a=b`)) // Nothing may remain of an earlier entry.
+	p.Process(newEntry(`{"left":"over" a=b`)) // No state may remain from this earlier entry.
 	keep, err := p.Process(e)
 	if err != nil {
 		message, _, _ := strings.Cut(err.Error(), " for series")

@@ -65,8 +65,9 @@ func splitSimple(root *parse.ListNode) ([]piece, bool) {
 	return pieces, true
 }
 
-// instrument records the labels that the nodes read, and makes every pipeline and every iteration of
-// a loop call the meter. text/template has no other way to stop a template.
+// instrument records the labels that the nodes read. It also inserts calls of Pipeline.meter into
+// every template pipeline and every iteration of a loop, because text/template has no other way to
+// stop a template.
 func (f *stageTemplate) instrument(nodes ...parse.Node) error {
 	for _, node := range nodes {
 		var children []parse.Node
@@ -127,7 +128,8 @@ func insertMeters(pipe *parse.PipeNode) {
 	pipe.Cmds = commands
 }
 
-// mayBeLarge reports whether an argument needs a meter. A pipeline has its own.
+// mayBeLarge reports whether an argument needs a call of the meter. A nested pipeline already has
+// one.
 func mayBeLarge(argument parse.Node) bool {
 	switch n := argument.(type) {
 	case *parse.NumberNode, *parse.BoolNode, *parse.NilNode, *parse.PipeNode:
@@ -154,13 +156,14 @@ func newEmptyAction() parse.Node {
 	return &parse.ActionNode{NodeType: parse.NodeAction, Pipe: newPipe(newCommand(empty))}
 }
 
-// meter charges for a value, and passes it on.
+// meter counts a value's size against the template's limit, and returns the value unchanged.
 func (p *Pipeline) meter(value any) (any, error) {
 	size, _ := measure(value)
 	return value, p.chargeStep(float64(size))
 }
 
-// measure returns roughly the bytes in a value, and the number of keys and values that it contains.
+// measure estimates the size of a value in bytes, and the number of keys and values that it
+// contains.
 func measure(value any) (size, count int) {
 	add := func(v any) {
 		s, c := measure(v)

@@ -39,7 +39,7 @@ func (r *Range) Covers(time int64) bool {
 // stepSpan is the steps from first to last, inclusive.
 type stepSpan struct{ first, last int32 }
 
-// stepsAt returns the steps whose windows contain a time, which must be covered.
+// stepsAt returns the steps whose windows contain a time. Covers must be true for that time.
 func (r *Range) stepsAt(time int64) stepSpan {
 	from, _ := r.Bounds()
 	first := int64(0)
@@ -50,8 +50,8 @@ func (r *Range) stepsAt(time int64) stepSpan {
 	return stepSpan{int32(first), int32(last)}
 }
 
-// NewAccumulator returns an accumulator for some of the samples. Calls must not be concurrent, but
-// each accumulator can then be used by a different goroutine.
+// NewAccumulator returns an accumulator for a share of the samples. Calls must not be concurrent,
+// but each accumulator can then be used by a different goroutine.
 func (r *Range) NewAccumulator() *Accumulator {
 	op := r.Aggregation.Op
 	a := &Accumulator{
@@ -78,7 +78,7 @@ type seriesData struct {
 	panes    []pane
 	samples  []Point
 	index    map[stepSpan]int // positions in panes
-	lastPane int              // the pane of the previous sample, which the next one is probably in
+	lastPane int              // the pane of the previous sample, which probably contains the next one too
 }
 
 type pane struct {
@@ -122,7 +122,7 @@ func (a *Accumulator) addSample(s *seriesData, sample Point) error {
 	return a.parent.reserve((cap(s.samples) - oldCap) * pointBytes)
 }
 
-// selectPane sets s.recent to the pane for some steps, and creates that pane if necessary.
+// selectPane sets s.lastPane to the pane for the given steps, and creates that pane if necessary.
 func (a *Accumulator) selectPane(s *seriesData, steps stepSpan) error {
 	if len(s.panes) == 1 { // Many series have only one pane, and need no index.
 		s.index = map[stepSpan]int{s.panes[0].steps: 0}
@@ -160,7 +160,7 @@ func (r *Range) merge() map[Labels]*seriesData {
 type summary struct {
 	count, sum  float64
 	squares     float64 // the sum of the squared differences from the mean
-	min, max    float64 // NaN only if all samples are
+	min, max    float64 // NaN only if all samples are NaN
 	first, last Point
 }
 

@@ -6,8 +6,8 @@
 // per step. Then the vector aggregations (aggregate.go) and binary operators (binary.go) run one
 // step at a time.
 //
-// The results are defined by https://grafana.com/docs/loki/latest/query/metric_queries/. Where that
-// page is silent, the comments cite files in Loki's pkg/logql.
+// The results are defined by https://grafana.com/docs/loki/latest/query/metric_queries/. For
+// behavior that the page does not specify, the comments cite files in Loki's pkg/logql.
 package metric
 
 import (
@@ -202,8 +202,8 @@ func (e *evaluator) compileRange(expr *logql.RangeAggregation) (operator, error)
 	}, nil
 }
 
-// absentLabels returns the labels of absent_over_time's result, which are those that the selector
-// mentions exactly once, with =.
+// absentLabels returns the labels of absent_over_time's result. They are the labels that appear
+// exactly once in the selector, with the operator =.
 func absentLabels(selector []*logql.Matcher) Labels {
 	mentions := map[string]int{}
 	for _, m := range selector {

@@ -32,8 +32,8 @@ type testSample struct {
 	Point
 }
 
-// testSource has samples for each value of a selector's first matcher. It deals them out to three
-// accumulators, and fails when maxBytes are reserved.
+// testSource has samples for each value of a selector's first matcher. It distributes them over
+// three accumulators, and fails when more than maxBytes are reserved.
 type testSource struct {
 	samples            map[string][]testSample
 	reserved, maxBytes int
