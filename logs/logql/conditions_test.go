@@ -41,7 +41,7 @@ func TestConditions(t *testing.T) {
 			got = append(got, e.Parser+":"+e.Name)
 		}
 		if got := strings.Join(got, " "); got != want {
-			t.Errorf("%s:\n got %s\nwant %s", query, got, want)
+			t.Errorf("Conditions() of %s:\n got %s\nwant %s", query, got, want)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestRegexpFilterAgreesWithRegexp(t *testing.T) {
 		re, p := regexp.MustCompile(expression), compile(t, "{} |~ `"+expression+"`")
 		for _, text := range rapid.SliceOfN(texts, 20, 20).Draw(rt, "texts") {
 			if got := checkConditions(rt, p, newEntry(text)); got != re.MatchString(text) {
-				rt.Fatalf("%q: kept = %v", text, got)
+				rt.Fatalf("Process(%q) = %v, want %v as in package regexp", text, got, !got)
 			}
 		}
 	})
@@ -113,7 +113,7 @@ func TestSamplerAgreesWithFullExtraction(t *testing.T) {
 			want, _ := full.getLabel(label)
 			got, _ := sampler.getLabel(label)
 			if keep != wantKeep || keep && !bytes.Equal(got, want) {
-				rt.Fatalf("%s: got %v, %q; want %v, %q", text, keep, got, wantKeep, want)
+				rt.Fatalf("on %s, the sampler returned %v, %q; want %v, %q", text, keep, got, wantKeep, want)
 			}
 		}
 	})

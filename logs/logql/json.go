@@ -51,7 +51,7 @@ func (p *Pipeline) extractObject(object []byte, depth int) error {
 			if err := p.extractObject(s.value, depth+1); err != nil {
 				return err
 			}
-		case first == '{' || first == '[' || first == 'n' || len(p.name) == 0 || !p.wants(p.name):
+		case first == '{' || first == '[' || first == 'n' || len(p.name) == 0 || !p.wants(p.name): // Skip it.
 		case len(p.scratch) > maxScratchBytes: // Every name repeats the prefix.
 			return errTooMuchOutput
 		default:

@@ -31,7 +31,7 @@ func TestTemplateLimits(t *testing.T) {
 		strings.Repeat("{{.a}}", 200):                              errTooMuchOutput,
 	} {
 		if _, err := formatLine(t, template, text); !errors.Is(err, want) {
-			t.Errorf("%.60s: got %v, want %v", template, err, want)
+			t.Errorf("line_format %.60s returned %v, want %v", template, err, want)
 		}
 	}
 }
@@ -51,18 +51,18 @@ func TestLongLineLimits(t *testing.T) {
 	} {
 		e := &Entry{Text: []byte(text), Labels: parseLabels("a=" + text)}
 		if _, err := compile(t, query).Process(e); !errors.Is(err, errTooMuchScanning) {
-			t.Errorf("%.60s: got %v, want %v", query, err, errTooMuchScanning)
+			t.Errorf("Process with %.60s returned %v, want %v", query, err, errTooMuchScanning)
 		}
 	}
 
 	m := compile(t, `{a=~"`+slow+`"}`).query.Selector[0]
 	if m.MayMatch([]byte("x")) || !m.MayMatch([]byte(text)) {
-		t.Error("MayMatch must test a short value, and accept one that is too long to test")
+		t.Error("MayMatch returned the wrong result; want false for a short mismatch, and true for a value that is too long to test")
 	}
 
 	longNames := `{"` + text[:1<<19] + `":{` + strings.Repeat(`"a":1,`, 80_000) + `"a":1}}`
 	if _, err := compile(t, `{} | json`).Process(newEntry(longNames)); !errors.Is(err, errTooMuchOutput) {
-		t.Errorf("long names: got %v, want %v", err, errTooMuchOutput)
+		t.Errorf("Process of JSON with long names returned %v, want %v", err, errTooMuchOutput)
 	}
 }
 
@@ -82,7 +82,7 @@ func TestCancellationStopsPipeline(t *testing.T) {
 			return canceled
 		}
 		if keep, err := p.Process(newEntry("a=1")); keep || err != canceled || calls != 10 {
-			t.Errorf("%s: got %v, %v after %d calls; want the error after 10", stages, keep, err, calls)
+			t.Errorf("Process with %s = %v, %v after %d calls of Canceled; want the error after 10", stages, keep, err, calls)
 		}
 	}
 }
@@ -90,7 +90,7 @@ func TestCancellationStopsPipeline(t *testing.T) {
 func TestCountHandlesManyMatches(t *testing.T) {
 	got, err := formatLine(t, `{{count "x|y{999}" __line__}}`, strings.Repeat("x", 5000))
 	if got != "5000" || err != nil {
-		t.Errorf("got %q, %v; want 5000", got, err)
+		t.Errorf("count = %q, %v; want 5000", got, err)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestLineWithManyLabels(t *testing.T) {
 		p := compile(t, `{} | `+parser+` | k9999="9999", k0="0", job_extracted="x" | drop k7`)
 		for range 2 {
 			if keep, err := p.Process(e); !keep || len(p.Labels()) != keys+1 {
-				t.Errorf("%s: got %v, %v and %d labels; want %d", parser, keep, err, len(p.Labels()), keys+1)
+				t.Errorf("Process with %s = %v, %v and %d labels; want true and %d", parser, keep, err, len(p.Labels()), keys+1)
 			}
 			e.Metadata, e.Labels = e.Labels, nil
 		}

@@ -72,7 +72,8 @@ func (s *logfmtParser) extractPair(p *Pipeline, pair logfmtPair) error {
 			p.overwriteExtracted(e.label, replaceInvalidUTF8(value))
 		}
 	}
-	if s.extractions != nil || len(p.name) == 0 || !p.wants(p.name) || len(value) == 0 && !s.keepEmpty {
+	isWanted := s.extractions == nil && len(p.name) > 0 && p.wants(p.name)
+	if !isWanted || len(value) == 0 && !s.keepEmpty {
 		return nil
 	}
 	p.addExtracted(copyToScratch(p, p.name), replaceInvalidUTF8(value))

@@ -276,7 +276,12 @@ func (p *parser) parseAnyFilter() stage {
 // parseAllFilter parses label filters that are joined by "and", a comma or a space.
 func (p *parser) parseAllFilter() stage {
 	filters := allFilter{p.parseLabelFilter()}
-	for p.accept("and", ",") || p.peek().is("(") || p.peek().kind == nameToken && !p.peek().is("or") {
+	for {
+		hasConjunction := p.accept("and", ",")
+		startsFilter := p.peek().is("(") || p.peek().kind == nameToken && !p.peek().is("or")
+		if !hasConjunction && !startsFilter {
+			break
+		}
 		filters = append(filters, p.parseLabelFilter())
 	}
 	if len(filters) == 1 {

@@ -64,7 +64,7 @@ func TestParse(t *testing.T) {
 	} {
 		e, err := Parse(query)
 		if got := outline(e); got != want {
-			t.Errorf("%s:\n got %s, %v\nwant %s", query, got, err, want)
+			t.Errorf("Parse(%s):\n got %s, %v\nwant %s", query, got, err, want)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestParseErrors(t *testing.T) {
 		{strings.Repeat(" ", maxQueryBytes+1), "the limit is 131072"},
 	} {
 		if _, err := Parse(test[0]); err == nil || !strings.Contains(err.Error(), test[1]) {
-			t.Errorf("%.60s:\n got %v\nwant %s", test[0], err, test[1])
+			t.Errorf("Parse(%.60s):\n got %v\nwant %s", test[0], err, test[1])
 		}
 	}
 }
@@ -140,7 +140,7 @@ func TestParseDuration(t *testing.T) {
 		"100y": maxDuration, "100y1s": 0, "99999y": 0, "": 0, "5": 0, "1.2.3s": 0, "1s ": 0,
 	} {
 		if got, ok := ParseDuration(text); got != want || ok != (want != 0) {
-			t.Errorf("%q: got %v, %v; want %v", text, got, ok, want)
+			t.Errorf("ParseDuration(%q) = %v, %v; want %v", text, got, ok, want)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func FuzzQuery(f *testing.F) {
 	f.Fuzz(func(t *testing.T, query, text string) {
 		e, err := Parse(query)
 		if _, ok := errors.AsType[*Error](err); (e == nil) != ok {
-			t.Fatalf("got %v and the error %v", e, err)
+			t.Fatalf("Parse returned %v, %v; want either an expression or an *Error", e, err)
 		}
 		if p := firstPipeline(e); p != nil {
 			checkConditions(t, p, newEntry(text))

@@ -57,7 +57,7 @@ func compile(t testing.TB, query string) *Pipeline {
 	t.Helper()
 	e, err := Parse(query)
 	if err != nil {
-		t.Fatalf("%s: %v", query, err)
+		t.Fatalf("Parse(%q) failed: %v", query, err)
 	}
 	return firstPipeline(e)
 }
@@ -168,7 +168,7 @@ func TestFilters(t *testing.T) {
 		`| logfmt | status=500 word="abc" | took != 1.5s`: false,
 	} {
 		if got := describeResult(t, `{job="api"} `+stages, newEntry(text)); (got != "dropped") != want {
-			t.Errorf("%s: got %s, want kept = %v", stages, got, want)
+			t.Errorf("running %s gave %s, want kept = %v", stages, got, want)
 		}
 	}
 }
@@ -259,12 +259,12 @@ func TestCommonQueriesDoNotAllocate(t *testing.T) {
 		p, e := compile(t, query), newEntry(text)
 		allocations := testing.AllocsPerRun(10, func() {
 			if keep, err := p.Process(e); !keep {
-				t.Fatalf("%s dropped the entry: %v", query, err)
+				t.Fatalf("Process with %s = false, %v; want the entry to be kept", query, err)
 			}
 			p.Labels()
 		})
 		if allocations > 0 {
-			t.Errorf("%s allocates %v times per entry", query, allocations)
+			t.Errorf("%s allocates %v times per entry, want 0", query, allocations)
 		}
 	}
 }

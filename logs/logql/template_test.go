@@ -51,7 +51,7 @@ func TestTemplates(t *testing.T) {
 		`{{duration .job}}`: templateError, `{{.job.x}}`: templateError, `{{count "(" .job}}`: templateError,
 	} {
 		if got, err := formatLine(t, template, text); got != want || err != nil {
-			t.Errorf("%s:\n got %q, %v\nwant %q", template, got, err, want)
+			t.Errorf("line_format %s:\n got %q, %v\nwant %q", template, got, err, want)
 		}
 	}
 }
@@ -60,6 +60,6 @@ func TestDecolorize(t *testing.T) {
 	p := compile(t, `{} | decolorize |= "ERROR: a"`)
 	keep, err := p.Process(newEntry("\x1b[1;31mERROR\x1b[0m: a\x1b[K\x1b(B [0m"))
 	if want := "ERROR: a [0m"; !keep || string(p.Text()) != want {
-		t.Errorf("got %q, %v, %v; want %q", p.Text(), keep, err, want)
+		t.Errorf("decolorize gave %q, %v, %v; want %q", p.Text(), keep, err, want)
 	}
 }

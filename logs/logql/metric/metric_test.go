@@ -152,7 +152,7 @@ func checkPoints(t *rapid.T, expr logql.Expr, steps Steps, samples []testSample,
 		got[s.Labels] = s.Points
 	}
 	if diff := cmp.Diff(want, got, cmpopts.EquateApprox(1e-9, 1e-6)); diff != "" {
-		t.Fatalf("(-want +got):\n%s", diff)
+		t.Fatalf("Evaluate (-want +got):\n%s", diff)
 	}
 }
 
@@ -260,7 +260,7 @@ func TestOperators(t *testing.T) {
 			got = "error: " + err.Error()
 		}
 		if got != want && (err == nil || want == "" || !strings.HasPrefix(got, want)) {
-			t.Errorf("%s\n got %s\nwant %s", query, got, want)
+			t.Errorf("Evaluate(%s)\n got %s\nwant %s", query, got, want)
 		}
 	}
 }
@@ -290,7 +290,7 @@ func TestMemoryAndSeriesLimits(t *testing.T) {
 	} {
 		_, err := evaluateQuery(t, test.query, Steps{1, 2e9, 10}, &testSource{samples: samples, maxBytes: test.maxBytes})
 		if !strings.HasPrefix(fmt.Sprint(err), test.want) {
-			t.Errorf("%.60s: got %v, want %s", test.query, err, test.want)
+			t.Errorf("Evaluate(%.60s) returned the error %v, want %s", test.query, err, test.want)
 		}
 	}
 }
@@ -298,6 +298,6 @@ func TestMemoryAndSeriesLimits(t *testing.T) {
 func TestWindowsMustNotOverflow(t *testing.T) {
 	_, err := evaluateQuery(t, `rate({job="a"}[100y] offset 100y)`, Steps{-4e18, 1, 1}, &testSource{})
 	if _, ok := errors.AsType[*Error](err); !ok {
-		t.Errorf("got %v, want an *Error", err)
+		t.Errorf("Evaluate returned the error %v, want an *Error", err)
 	}
 }
