@@ -59,7 +59,7 @@ var ErrLimit = fmt.Errorf("the limit of %d alerts is reached; delete one first",
 
 // Engine counts the lines that match a query. [store.Store] implements it.
 type Engine interface {
-	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
+	Aggregate(context.Context, store.Aggregation) (store.AggregationResult, error)
 }
 
 // Options configures [Open]. Zero fields select the defaults.

@@ -32,13 +32,13 @@ import (
 // fakeEngine returns the result that the test sets for every query.
 type fakeEngine struct {
 	mu     sync.Mutex
-	calls  int               // guarded by mu
-	last   store.Aggregation // guarded by mu
-	result store.Aggregated  // guarded by mu
-	err    error             // guarded by mu
+	calls  int                     // guarded by mu
+	last   store.Aggregation       // guarded by mu
+	result store.AggregationResult // guarded by mu
+	err    error                   // guarded by mu
 }
 
-func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Aggregated, error) {
+func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.AggregationResult, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.calls++
@@ -50,7 +50,7 @@ func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Ag
 func (e *fakeEngine) setResult(count int64, complete bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.result, e.err = store.Aggregated{Total: count, Coverage: store.Coverage{Complete: complete}}, err
+	e.result, e.err = store.AggregationResult{Total: count, Coverage: store.Coverage{Complete: complete}}, err
 }
 
 // endpoint records the events that it receives, and responds with a fixed status.
@@ -294,15 +294,15 @@ func TestRoutesManageAlerts(t *testing.T) {
 	testcheck.NoError(t, err)
 	c := servetest.Serve(t, servetest.Record(t, "logs", handler))
 	c.AwaitReady()
-	both := auth.Token("root", api.Read, api.Write)
+	both := auth.Token("root", api.ReadScope, api.WriteScope)
 	const good = `{"q":"level:error","count":">10","within":"5m","url":"https://hooks.example/"}`
 	for _, step := range []struct {
 		token, method, path, body string
 		status                    int
 		want                      string
 	}{
-		{auth.Token("ana", api.Read), "PUT", "/alerts/bank", good, 403, "logs:write"},
-		{auth.Token("shop", api.Write), "GET", "/alerts", "", 403, "logs:read"},
+		{auth.Token("ana", api.ReadScope), "PUT", "/alerts/bank", good, 403, "logs:write"},
+		{auth.Token("shop", api.WriteScope), "GET", "/alerts", "", 403, "logs:read"},
 		{both, "PUT", "/alerts/bank", good, 201, `"secret":"whsec_`},
 		{both, "PUT", "/alerts/bank", strings.Replace(good, "10", "20", 1), 200, `"count":">20"`},
 		{both, "GET", "/alerts", "", 200, `"name":"bank","q":"level:error","count":">20","within":"5m","url":"https://hooks.example/","state":`},

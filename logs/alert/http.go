@@ -101,7 +101,7 @@ func (a *Alerts) Routes() map[string]serve.Handler {
 }
 
 func withScopes(handle serve.Handler) serve.Handler {
-	return serve.Scoped(api.Read, serve.Scoped(api.Write, handle))
+	return serve.Scoped(api.ReadScope, serve.Scoped(api.WriteScope, handle))
 }
 
 func (a *Alerts) list(w http.ResponseWriter, _ *http.Request) error {

@@ -98,9 +98,9 @@ func newGroupJSON(q *store.Aggregation, g *store.Group) groupJSON {
 	if q.Of == "" {
 		return out
 	}
-	out.Min, out.Max, out.Sum = Finite(g.Min), Finite(g.Max), Finite(g.Sum)
+	out.Min, out.Max, out.Sum = FiniteOrNil(g.Min), FiniteOrNil(g.Max), FiniteOrNil(g.Sum)
 	for i, value := range g.Percentiles {
-		if Finite(value) == nil {
+		if FiniteOrNil(value) == nil {
 			continue
 		}
 		if out.P == nil {
@@ -111,8 +111,8 @@ func newGroupJSON(q *store.Aggregation, g *store.Group) groupJSON {
 	return out
 }
 
-// Finite returns a pointer to n, or nil if n is NaN or infinite, which JSON cannot represent.
-func Finite(n float64) *float64 {
+// FiniteOrNil returns a pointer to n, or nil if n is NaN or infinite, which JSON cannot represent.
+func FiniteOrNil(n float64) *float64 {
 	if math.IsNaN(n) || math.IsInf(n, 0) {
 		return nil
 	}

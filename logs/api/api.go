@@ -19,8 +19,8 @@ import (
 
 // These are the scopes that the routes require.
 const (
-	Read  = "logs:read"  // to search
-	Write = "logs:write" // to send lines, and to run compaction and retention
+	ReadScope  = "logs:read"  // to search
+	WriteScope = "logs:write" // to send lines, and to run compaction and retention
 )
 
 const (
@@ -31,8 +31,8 @@ const (
 
 // Engine is the part of [store.Store] that this package uses.
 type Engine interface {
-	Search(context.Context, store.Search) (store.Found, error)
-	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
+	Search(context.Context, store.Search) (store.SearchResult, error)
+	Aggregate(context.Context, store.Aggregation) (store.AggregationResult, error)
 	HasField(ctx context.Context, path string, from, to int64) (bool, error)
 	Tail(ctx context.Context, q *query.Query, last string, emit func(hits []store.Hit, at string, reset bool) error) error
 	Fields(context.Context) ([]store.Field, error)
@@ -56,12 +56,12 @@ func Routes(engine Engine) map[string]serve.Handler {
 		"GET /search":           searchRoute(h.search),
 		"POST /search":          searchRoute(h.search),
 		"GET /aggregate":        searchRoute(h.aggregate),
-		"GET /tail":             withScope(Read, h.tail),
+		"GET /tail":             withScope(ReadScope, h.tail),
 		"GET /splits":           searchRoute(h.splits),
 		"GET /fields":           searchRoute(h.fields),
 		"GET /stats":            searchRoute(h.stats),
-		"POST /admin/compact":   withScope(Write, h.maintenance(Engine.Compact)),
-		"POST /admin/retention": withScope(Write, h.maintenance(Engine.Retain)),
+		"POST /admin/compact":   withScope(WriteScope, h.maintenance(Engine.Compact)),
+		"POST /admin/retention": withScope(WriteScope, h.maintenance(Engine.Retain)),
 		"GET /admin/deletions":  withScope(serve.AdminScope, h.deletions),
 		"POST /admin/deletions": withScope(serve.AdminScope, h.delete),
 
@@ -93,7 +93,9 @@ func (h handlers) reserveMemory(hits []store.Hit) (release func(), err error) {
 }
 
 // searchRoute wraps a handler so that it requires the Read scope and has the search timeout.
-func searchRoute(handle serve.Handler) serve.Handler { return withScope(Read, WithTimeout(handle)) }
+func searchRoute(handle serve.Handler) serve.Handler {
+	return withScope(ReadScope, WithTimeout(handle))
+}
 
 // WithTimeout limits how long a search may take. After that, the store returns what it has found.
 func WithTimeout(handle serve.Handler) serve.Handler {
@@ -115,12 +117,12 @@ var errorMappings = []struct {
 	status int
 	code   string
 }{
-	{store.ErrTooMuch, http.StatusBadRequest, "too-much"},
-	{store.ErrCursor, http.StatusBadRequest, "cursor-invalid"},
+	{store.ErrLimitExceeded, http.StatusBadRequest, "too-much"},
+	{store.ErrInvalidCursor, http.StatusBadRequest, "cursor-invalid"},
 	{catalog.ErrUnfinished, http.StatusTooManyRequests, "busy"},
 	{store.ErrTooManyQueries, http.StatusTooManyRequests, "busy"},
 	{store.ErrBusy, http.StatusTooManyRequests, "busy"},
-	{store.ErrFull, http.StatusInsufficientStorage, "disk-full"},
+	{store.ErrDiskFull, http.StatusInsufficientStorage, "disk-full"},
 	{store.ErrStopped, http.StatusServiceUnavailable, "stopped"},
 	// If the store has no partial result.
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "too-slow"},

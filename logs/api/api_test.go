@@ -29,18 +29,18 @@ type fakeEngine struct {
 	Engine
 	search      store.Search
 	aggregation store.Aggregation
-	found       store.Found
-	aggregated  store.Aggregated
+	found       store.SearchResult
+	aggregated  store.AggregationResult
 	err         error
 	compacted   bool
 }
 
-func (e *fakeEngine) Search(_ context.Context, s store.Search) (store.Found, error) {
+func (e *fakeEngine) Search(_ context.Context, s store.Search) (store.SearchResult, error) {
 	e.search = s
 	return e.found, e.err
 }
 
-func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Aggregated, error) {
+func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.AggregationResult, error) {
 	e.aggregation = q
 	return e.aggregated, e.err
 }
@@ -84,7 +84,7 @@ const fullCoverageJSON = `{"splits":3,"searched":1,"pruned":2,"failed":[],"bytes
 // A line must be returned exactly as it was stored, even where a JSON encoder would change it.
 func TestLinesAreReturnedUnchanged(t *testing.T) {
 	unusual := `{ "a" : 1.0e+2,"a":12345678901234567890, "s":"<b>\u003c\/\ud800 ` + "\u2028" + `" }`
-	e := &fakeEngine{found: store.Found{Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(unusual)}, {Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: fullCoverage}}
+	e := &fakeEngine{found: store.SearchResult{Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(unusual)}, {Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: fullCoverage}}
 	c := open(t, e, nil)
 	want := `{"items":[` + "\n" + `{"time":"1970-01-01T00:00:00.000000005Z","id":"i\"1","line":` + unusual + "},\n" +
 		`{"time":"1969-12-31T23:59:59.999999999Z","id":"i2","line":{}}` + "\n" + `],"next":"n","coverage":` + fullCoverageJSON + "}\n"
@@ -187,11 +187,11 @@ func TestErrorsMapToProblems(t *testing.T) {
 		}
 	}
 	for err, want := range map[error]string{
-		fmt.Errorf("%w: why", store.ErrTooMuch): "400 too-much a limit is exceeded: why",
-		store.ErrCursor:                         "400 cursor-invalid invalid cursor",
-		context.DeadlineExceeded:                "503 too-slow context deadline exceeded",
-		store.ErrTooManyQueries:                 "429 busy too many concurrent searches; retry later",
-		io.ErrClosedPipe:                        "500 internal ",
+		fmt.Errorf("%w: why", store.ErrLimitExceeded): "400 too-much a limit is exceeded: why",
+		store.ErrInvalidCursor:                        "400 cursor-invalid invalid cursor",
+		context.DeadlineExceeded:                      "503 too-slow context deadline exceeded",
+		store.ErrTooManyQueries:                       "429 busy too many concurrent searches; retry later",
+		io.ErrClosedPipe:                              "500 internal ",
 	} {
 		e.err = err
 		r := c.Post("/search", `{"q":"x"}`)
@@ -229,7 +229,7 @@ func problem(r *servetest.Reply) string {
 
 func TestAggregate(t *testing.T) {
 	nan := math.NaN()
-	e := &fakeEngine{aggregated: store.Aggregated{Total: 12, Other: 1, Coverage: fullCoverage, Groups: []store.Group{
+	e := &fakeEngine{aggregated: store.AggregationResult{Total: 12, Other: 1, Coverage: fullCoverage, Groups: []store.Group{
 		{Time: now.UnixNano(), By: []string{`"error"`, "500"}, Count: 9, Min: 1, Max: 3.5, Sum: 12, Percentiles: []float64{2, 3.25}},
 		{Time: now.Add(time.Minute).UnixNano(), By: []string{"", "12345678901234567890"}, Count: 2, Min: nan, Max: nan, Sum: math.Inf(1), Percentiles: []float64{nan, nan}},
 	}}}
@@ -251,9 +251,9 @@ func TestAggregate(t *testing.T) {
 // open.
 func TestRoutesRequireScopes(t *testing.T) {
 	auth := servetest.NewAuth(t)
-	c := open(t, &fakeEngine{found: store.Found{Coverage: fullCoverage}}, map[string]string{"AUTH_URL": auth.URL})
+	c := open(t, &fakeEngine{found: store.SearchResult{Coverage: fullCoverage}}, map[string]string{"AUTH_URL": auth.URL})
 	c.AwaitReady()
-	reader, writer := auth.Token("ana", Read), auth.Token("root", Write)
+	reader, writer := auth.Token("ana", ReadScope), auth.Token("root", WriteScope)
 	for _, test := range []struct {
 		method, path, token string
 		want                int
@@ -325,7 +325,7 @@ func TestTail(t *testing.T) {
 // A response without lines explains how the query was parsed, and suggests the most similar query
 // that has matches.
 func TestEmptyResultSuggestsQuery(t *testing.T) {
-	e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.Found{Coverage: fullCoverage}}}
+	e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.SearchResult{Coverage: fullCoverage}}}
 	client := open(t, e, nil)
 	for _, c := range []struct{ finds, path, want string }{
 		{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
@@ -349,7 +349,7 @@ type singleQueryEngine struct {
 	finds string
 }
 
-func (c *singleQueryEngine) Search(_ context.Context, s store.Search) (store.Found, error) {
+func (c *singleQueryEngine) Search(_ context.Context, s store.Search) (store.SearchResult, error) {
 	found := c.found
 	if strings.EqualFold(s.Query.String(), c.finds) && s.From == 0 && s.Cursor == "" {
 		found.Hits = []store.Hit{{Time: 5, ID: "i", Line: []byte(`{}`)}}

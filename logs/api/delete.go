@@ -67,7 +67,7 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	}
 	now := h.now()
 	if request.To == "" {
-		request.To = timeParam(now.Add(time.Duration(line.AheadMax)).Format(time.RFC3339Nano))
+		request.To = timeParam(now.Add(time.Duration(line.MaxClockSkew)).Format(time.RFC3339Nano))
 	}
 	span, err := parseTimeRange(string(request.From), string(request.To), now)
 	if err != nil {

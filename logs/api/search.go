@@ -108,7 +108,7 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 		Coverage store.Coverage `json:"coverage"`
 		Nothing  *emptyHint     `json:"nothing,omitempty"`
 	}{found.Next, found.Coverage, hint})
-	out := Begin(w, "application/json")
+	out := BeginResponse(w, "application/json")
 	out.WriteString(`{"items":[`)
 	var item []byte
 	for i, hit := range found.Hits {
@@ -126,8 +126,8 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 	return out.Flush() // returns the first error of all writes
 }
 
-// Begin sets the headers of a response and returns a buffered writer for its body.
-func Begin(w http.ResponseWriter, contentType string) *bufio.Writer {
+// BeginResponse sets the headers of a response and returns a buffered writer for its body.
+func BeginResponse(w http.ResponseWriter, contentType string) *bufio.Writer {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Cache-Control", "no-store")
 	return bufio.NewWriterSize(w, writeBufferBytes)

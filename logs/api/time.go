@@ -52,7 +52,7 @@ func parseTime(text string, now time.Time) (int64, error) {
 	if ns, ok := line.Unix([]byte(text)); ok {
 		return ns, nil
 	}
-	if ns, ok := (line.Clock{Now: now.UnixNano()}).Typed(text); ok {
+	if ns, ok := (line.Clock{Now: now.UnixNano()}).ParseUserTime(text); ok {
 		return ns, nil
 	}
 	return 0, errTime

@@ -43,14 +43,14 @@ func (s *search) formatHit(hit searchHit) string {
 	for n, path := range paths {
 		text := hit.Line[cells[n].Start:cells[n].End]
 		if cells[n].Kind == line.String {
-			text = line.Uncoloured(line.Plain(text, nil))
+			text = line.StripColors(line.Unescape(text, nil))
 		}
 		if path == "_text" { // it repeats the other fields
 			continue
 		}
 		fieldTime, ok := line.Clock{Zone: time.Local, Now: hit.Time.UnixNano()}.Time(cells[n].Kind, text)
 		// Show a time field only if it is too far in the future to have been used as the line's time.
-		isFuture := ok && line.Ahead(fieldTime, hit.Time.UnixNano())
+		isFuture := ok && line.IsTooFarAhead(fieldTime, hit.Time.UnixNano())
 		if isFuture || !slices.Contains(line.TimeFields, path) {
 			fields = append(fields, field{path, terminal.Harmless(string(text), "\n\t")})
 		}

@@ -86,7 +86,7 @@ func (s selector) substring(text string) *query.Node {
 
 // splitWords returns the words of a text, as the index defines them.
 func splitWords(text string) []string {
-	return strings.FieldsFunc(text, func(r rune) bool { return !line.InWord(r) })
+	return strings.FieldsFunc(text, func(r rune) bool { return !line.IsWordRune(r) })
 }
 
 // matchValues returns the exact condition that a value in one of the included fields passes a test.

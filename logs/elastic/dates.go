@@ -152,7 +152,7 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 	if ago, ok := parseDuration(strings.TrimPrefix(text, "-")); ok && ago > 0 {
 		return c.now.Add(-ago), 1, nil
 	}
-	if ns, ok := (line.Clock{Zone: c.zone, Now: c.now.UnixNano()}).Typed(text); ok {
+	if ns, ok := (line.Clock{Zone: c.zone, Now: c.now.UnixNano()}).ParseUserTime(text); ok {
 		return time.Unix(0, ns), precision("05", text), nil
 	}
 	return time.Time{}, 0, errors.New(

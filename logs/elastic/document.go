@@ -56,7 +56,7 @@ func (d *document) load(time int64, raw []byte) {
 		v := &d.values[i]
 		*v = value{kind: cell.Kind, text: text[cell.Start:cell.End]}
 		if v.kind == line.String && strings.IndexByte(v.text, '\\') >= 0 {
-			v.text = string(line.Plain(raw[cell.Start:cell.End], nil))
+			v.text = string(line.Unescape(raw[cell.Start:cell.End], nil))
 		}
 	}
 }

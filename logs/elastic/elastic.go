@@ -38,10 +38,10 @@ const (
 
 // Engine is the part of a store that this package uses.
 type Engine interface {
-	Search(context.Context, store.Search) (store.Found, error)
+	Search(context.Context, store.Search) (store.SearchResult, error)
 	ScanValues(ctx context.Context, scan store.Scan,
 		newVisitor func() func(times []int64, raw []byte) error) (store.Coverage, error)
-	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
+	Aggregate(context.Context, store.Aggregation) (store.AggregationResult, error)
 	Fields(context.Context) ([]store.Field, error)
 }
 
@@ -77,7 +77,7 @@ func routes(engine Engine, now func() time.Time) map[string]serve.Handler {
 // wrapHandler adds authorization and a timeout to a handler, and writes its errors in Elasticsearch's
 // format.
 func wrapHandler(handle serve.Handler) serve.Handler {
-	return serve.Scoped(api.Read, func(w http.ResponseWriter, r *http.Request) error {
+	return serve.Scoped(api.ReadScope, func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("X-Elastic-Product", "Elasticsearch") // Elastic's clients require it
 		err := api.WithTimeout(handle)(w, r)
 		e := toRequestError(err)
@@ -113,7 +113,7 @@ func (h *handlers) writePage(w http.ResponseWriter, r *http.Request, s *search) 
 		}
 		result.ScrollID = api.AppendJSON(nil, s.scroll)
 	}
-	out := api.Begin(w, ship.ElasticMediaType(r))
+	out := api.BeginResponse(w, ship.ElasticMediaType(r))
 	result.write(out)
 	out.WriteByte('\n')
 	return out.Flush() // returns the first error of all writes
@@ -170,7 +170,7 @@ func readBody(r *http.Request) ([]byte, error) {
 }
 
 func writeJSON(w http.ResponseWriter, r *http.Request, v any) error {
-	out := api.Begin(w, ship.ElasticMediaType(r))
+	out := api.BeginResponse(w, ship.ElasticMediaType(r))
 	out.Write(append(api.AppendJSON(nil, v), '\n'))
 	return out.Flush()
 }

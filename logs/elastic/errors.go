@@ -39,9 +39,9 @@ func toRequestError(err error) *requestError {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return errTimeout
-	case errors.Is(err, store.ErrTooMuch):
+	case errors.Is(err, store.ErrLimitExceeded):
 		return &requestError{http.StatusBadRequest, "too_many_buckets_exception", err.Error()}
-	case errors.Is(err, store.ErrCursor):
+	case errors.Is(err, store.ErrInvalidCursor):
 		return &requestError{http.StatusBadRequest, "illegal_argument_exception", err.Error()}
 	case errors.Is(err, store.ErrTooManyQueries):
 		return &requestError{http.StatusTooManyRequests, "es_rejected_execution_exception", err.Error()}

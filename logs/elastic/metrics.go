@@ -199,12 +199,12 @@ func (c *metricCollector) result(*aggregationState) map[string]any {
 	switch c.kind {
 	case "stats":
 		for _, name := range statsValues {
-			result[name] = api.Finite(c.value(name))
+			result[name] = api.FiniteOrNil(c.value(name))
 		}
 	case "percentiles":
 		result["values"] = c.percentiles()
 	default:
-		result["value"] = api.Finite(c.value(c.kind))
+		result["value"] = api.FiniteOrNil(c.value(c.kind))
 		if isTimeField(c.field) && c.kind != "value_count" && c.count > 0 {
 			t := time.UnixMilli(int64(c.value(c.kind)))
 			result["value_as_string"] = t.UTC().Format(defaultLayout)
@@ -221,8 +221,8 @@ func (c *metricCollector) percentiles() any {
 		if !strings.Contains(name, ".") {
 			name += ".0" // as Java formats it
 		}
-		byName[name] = api.Finite(n)
-		list = append(list, map[string]any{"key": c.percents[i], "value": api.Finite(n)})
+		byName[name] = api.FiniteOrNil(n)
+		list = append(list, map[string]any{"key": c.percents[i], "value": api.FiniteOrNil(n)})
 	}
 	if c.keyed {
 		return byName

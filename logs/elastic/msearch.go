@@ -26,7 +26,7 @@ func (h *handlers) multiSearch(w http.ResponseWriter, r *http.Request) error {
 		return illegalArgument("want 1 to %d searches, each preceded by a header line", maxSearches)
 	}
 	start := h.now()
-	out := api.Begin(w, ship.ElasticMediaType(r))
+	out := api.BeginResponse(w, ship.ElasticMediaType(r))
 	out.WriteString(`{"responses":[`)
 	for i := 0; i < len(lines); i += 2 {
 		if i > 0 {

@@ -235,12 +235,12 @@ type incompleteStore struct {
 	coverage store.Coverage
 }
 
-func (s incompleteStore) Search(context.Context, store.Search) (store.Found, error) {
-	return store.Found{Coverage: s.coverage}, nil
+func (s incompleteStore) Search(context.Context, store.Search) (store.SearchResult, error) {
+	return store.SearchResult{Coverage: s.coverage}, nil
 }
 
-func (s incompleteStore) Aggregate(context.Context, store.Aggregation) (store.Aggregated, error) {
-	return store.Aggregated{Coverage: s.coverage}, nil
+func (s incompleteStore) Aggregate(context.Context, store.Aggregation) (store.AggregationResult, error) {
+	return store.AggregationResult{Coverage: s.coverage}, nil
 }
 
 func (s incompleteStore) ScanValues(
@@ -312,8 +312,8 @@ func TestSearchRequiresReadScope(t *testing.T) {
 	c.Check = nil // the server framework responds without Elasticsearch's header
 	c.AwaitReady()
 	c.Get("/_count").Want(401)
-	c.Bearer(auth.Token("ana", api.Write)).Get("/_count").Want(403)
-	c.Bearer(auth.Token("ana", api.Read)).Get("/_count").Want(200)
+	c.Bearer(auth.Token("ana", api.WriteScope)).Get("/_count").Want(403)
+	c.Bearer(auth.Token("ana", api.ReadScope)).Get("/_count").Want(200)
 }
 
 func TestCompressedBody(t *testing.T) {

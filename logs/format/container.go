@@ -72,7 +72,7 @@ func (s *splitter) unwrapDocker(raw []byte) unwrappedLine {
 		if cell.Kind != line.String {
 			return unwrappedLine{}
 		}
-		value := line.Plain(raw[cell.Start:cell.End], nil)
+		value := line.Unescape(raw[cell.Start:cell.End], nil)
 		switch {
 		case path == "log":
 			out.partial = len(value) >= minDockerPartBytes && !bytes.HasSuffix(value, []byte("\n"))
@@ -109,7 +109,7 @@ func unwrapCompose(text []byte) unwrappedLine {
 	if bar < 1 || text[bar-1] != ' ' {
 		return unwrappedLine{}
 	}
-	name := bytes.TrimRight(line.Uncoloured(text[:bar]), " ")
+	name := bytes.TrimRight(line.StripColors(text[:bar]), " ")
 	if !composeName.Match(name) {
 		return unwrappedLine{}
 	}

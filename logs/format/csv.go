@@ -90,8 +90,8 @@ func (t *Table) parseHeader() bool {
 		}
 		t.columns = append(t.columns, cell)
 	}
-	for _, stamp := range line.Stamps(decodeNames(t.columns)) {
-		t.times = append(t.times, stamp.At)
+	for _, stamp := range line.TimeCells(decodeNames(t.columns)) {
+		t.times = append(t.times, stamp.Index)
 	}
 	return names > 1
 }
@@ -129,7 +129,7 @@ func (t *Table) hasTimedRecords(text []byte, clock line.Clock) bool {
 
 // splitsFraction reports whether the first cell ends within a timestamp, as in 10:00:00,250.
 func splitsFraction(record []byte, first string, clock line.Clock) bool {
-	found, ok := clock.Leading(record)
+	found, ok := clock.LeadingTimestamp(record)
 	return ok && found.End > len(first) && strings.Contains(first, ":")
 }
 
@@ -249,7 +249,7 @@ func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64
 func (t *Table) AmbiguousTime(record []byte, clock line.Clock) []byte {
 	for cell := range bytes.SplitSeq(record, []byte{t.separator}) {
 		cell = bytes.Trim(cell, ` "`)
-		if found, ok := clock.Leading(cell); !ok || !found.Ambiguous || found.End < len(cell) {
+		if found, ok := clock.LeadingTimestamp(cell); !ok || !found.Ambiguous || found.End < len(cell) {
 			continue
 		}
 		if _, ns := t.read(record, clock); ns == 0 {

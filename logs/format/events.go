@@ -295,7 +295,7 @@ func IsJSONObjects(text []byte) bool {
 func measureObjects(text []byte) (length int, ok bool) {
 	for rest := text; ; {
 		rest = bytes.TrimLeft(rest, JSONSeparators)
-		n := line.Object(rest)
+		n := line.ObjectLength(rest)
 		if n == 0 {
 			return len(text) - len(rest), false
 		}
@@ -387,7 +387,7 @@ func (s *splitter) previousTime(source *stream) int64 {
 	var ns int64
 	ok := true
 	if err == nil {
-		ns, ok = s.reader.Clock(s.now).Written(text, cells, line.Stamps(line.Paths(text, cells)))
+		ns, ok = s.reader.Clock(s.now).LineTime(text, cells, line.TimeCells(line.Paths(text, cells)))
 	} else {
 		_, ns = s.reader.Read(source.previous, s.now)
 	}

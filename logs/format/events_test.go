@@ -235,7 +235,7 @@ func TestCrashReportBoundaries(t *testing.T) {
 		"/srv/bin/www:1\nthrow 3\n^\n3\n\nNode.js v20":                                        "error",
 		"node:fs:573\n  f(\n  ^\n\nError: ENOENT\n\nNode.js v20":                              "error",
 	} {
-		if got := line.LevelIn([]byte(crash)); got != want {
+		if got := line.LevelInMessage([]byte(crash)); got != want {
 			t.Errorf("LevelIn(%q) = %q, want %q", crash, got, want)
 		}
 		for before, isFailure := range map[string]bool{

@@ -97,7 +97,7 @@ func (r *Reader) Read(text []byte, now int64) (fields []Field, ns int64) {
 		return r.table.read(text, clock)
 	}
 	first, _, _ := bytes.Cut(text, []byte("\n"))
-	first = line.Uncoloured(first)
+	first = line.StripColors(first)
 	specified, hasSpecified := clock.FindLayout(first)
 	if r.formatName == "text" {
 		return nil, specified.Time
@@ -142,7 +142,7 @@ func readLevelColumn(text []byte) []Field {
 			break
 		}
 		if len(column) >= 3 && !isDigit(column[0]) {
-			if level := line.LevelNamed(string(column)); level != "" {
+			if level := line.ParseLevel(string(column)); level != "" {
 				return []Field{{Name: "level", Value: level}}
 			}
 		}
@@ -159,7 +159,7 @@ func Level(fields []Field) string {
 	}
 	cells, count := line.LevelCells(names)
 	for _, cell := range cells[:count] {
-		if level := line.LevelNamed(fields[cell.At].Value); level != "" {
+		if level := line.ParseLevel(fields[cell.Index].Value); level != "" {
 			return level
 		}
 	}
@@ -235,7 +235,7 @@ func (f *format) parseTime(text []byte, clock line.Clock) (ns int64, ok bool) {
 	if ns, ok := clock.Time(line.String, text); ok {
 		return ns, true
 	}
-	return clock.Typed(string(text)) // logback's default has only the time of day
+	return clock.ParseUserTime(string(text)) // logback's default has only the time of day
 }
 
 // parsePairs parses name=value pairs, one of which may be the time.
@@ -268,7 +268,7 @@ var decimalPattern = regexp.MustCompile(`^-?(0|[1-9]\d{0,15})(\.\d{1,15})?$`)
 // appendField appends a field, and normalizes its value if it is the level.
 func appendField(fields []Field, name, value string) []Field {
 	if name == "level" {
-		if level := line.LevelNamed(value); level != "" {
+		if level := line.ParseLevel(value); level != "" {
 			value = level
 		}
 	}

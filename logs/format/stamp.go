@@ -18,7 +18,7 @@ const (
 // findStamp returns the kind of timestamp that a line has, and its text if Read does not use it
 // because it is ambiguous. For most lines, it is much faster than Read.
 func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte) {
-	text = line.Uncoloured(text)
+	text = line.StripColors(text)
 	clock := r.Clock(now)
 	if r.formatName == "text" {
 		if _, ok := clock.FindLayout(text); ok {

@@ -43,12 +43,12 @@ var (
 // startsMessage reports whether a line without a timestamp is from a logger that writes none, and
 // so is unrelated to the event before it.
 func (e *pendingEvent) startsMessage(text []byte) bool {
-	if isIndented(text) || !messageHeader.Match(line.Uncoloured(text)) {
+	if isIndented(text) || !messageHeader.Match(line.StripColors(text)) {
 		return false
 	}
 	// java.util.logging writes the time on one line, and "LEVEL: message" on the next.
 	level, _, _ := bytes.Cut(text, []byte(": "))
-	return e.lines > 1 || line.LevelNamed(string(level)) == "" || line.LevelIn(e.Text) != ""
+	return e.lines > 1 || line.ParseLevel(string(level)) == "" || line.LevelInMessage(e.Text) != ""
 }
 
 // continuesTrace reports whether a line without a timestamp continues an event without one.
@@ -116,7 +116,7 @@ func namesException(text []byte) bool {
 // reportsFailure reports whether an event has the level warn or a higher one.
 func (s *splitter) reportsFailure(e *pendingEvent) bool {
 	fields, _ := s.reader.Read(e.Text, s.now)
-	return line.IsFailure(cmp.Or(Level(fields), line.LevelIn(e.Text)))
+	return line.IsFailure(cmp.Or(Level(fields), line.LevelInMessage(e.Text)))
 }
 
 // ownsTraceback reports whether text starts a Python traceback that belongs to an event. Python

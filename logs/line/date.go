@@ -2,13 +2,13 @@ package line
 
 import "slices"
 
-// Leading returns the timestamp that text starts with. A timestamp has a date and a time of day:
+// LeadingTimestamp returns the timestamp that text starts with. A timestamp has a date and a time of day:
 //
 //	[weekday] date [AM|PM] time [AM|PM] [zone] [year]
 //
 // The date has numbers or an English month name, in any common order, and may lack the year. A date
 // or a time of day alone is not a timestamp, because it could be a version or a duration.
-func (clock Clock) Leading(text []byte) (Timestamp, bool) {
+func (clock Clock) LeadingTimestamp(text []byte) (Timestamp, bool) {
 	if !mayStartDate(text) {
 		return Timestamp{}, false
 	}

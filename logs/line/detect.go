@@ -68,7 +68,7 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 		field = field[:measureField(field)]
 		if !prefix.ended {
 			start := pos + measureTimeKey(field)
-			if found, ok := clock.Leading(text[start:]); ok {
+			if found, ok := clock.LeadingTimestamp(text[start:]); ok {
 				found.Start, found.End = start, start+found.End
 				found.Labeled = prefix.labeled
 				if !prefix.accepts(text, found) {
@@ -107,7 +107,7 @@ func (h *header) add(field []byte, inBrackets bool) {
 		return
 	}
 	isWord := letters == len(name) && letters > 1
-	isLevel := isWord && LevelNamed(string(name)) != ""
+	isLevel := isWord && ParseLevel(string(name)) != ""
 	isLabel := hasColon && letters > 0 && !isLevel
 	h.fields++
 	h.ended = h.fields > maxPrefixFields || isWord && !isLevel && h.wordSeen ||

@@ -58,8 +58,8 @@ func SyslogLevel(priority int) string {
 	return [...]string{"fatal", "fatal", "fatal", "error", "warn", "info", "info", "debug"}[priority%8]
 }
 
-// LevelNamed returns the level that a word or a number means, or "" if it has no common meaning.
-func LevelNamed(text string) string { return commonScale.level(text) }
+// ParseLevel returns the level that a word or a number means, or "" if it has no common meaning.
+func ParseLevel(text string) string { return commonScale.level(text) }
 
 // level returns the level that a word or a number means on this scale, or "".
 func (s scale) level(text string) string {
@@ -104,7 +104,7 @@ var (
 
 // LevelCell is a scalar that may have the level of a line.
 type LevelCell struct {
-	At    int // the index of the scalar
+	Index int // the index of the scalar
 	scale scale
 }
 
@@ -150,7 +150,7 @@ func (c LevelCell) Level(raw []byte, cell Cell) string {
 	}
 	text := raw[cell.Start:cell.End]
 	if c.scale == messageScale {
-		return LevelIn(Plain(text, nil))
+		return LevelInMessage(Unescape(text, nil))
 	}
 	return c.scale.level(string(text))
 }
@@ -160,7 +160,7 @@ func (c LevelCell) Level(raw []byte, cell Cell) string {
 // currentLevels in package split.
 func Level(raw []byte, cells []Cell, candidates []LevelCell) string {
 	for _, candidate := range candidates {
-		if level := candidate.Level(raw, cells[candidate.At]); level != "" {
+		if level := candidate.Level(raw, cells[candidate.Index]); level != "" {
 			return level
 		}
 	}

@@ -88,7 +88,7 @@ func TestLevelIn(t *testing.T) {
 		"info": {`INFO:     127.0.0.1:5 - "GET /DEBUG HTTP/1.1" 200`, "INFO:web:::1 - -" + date},
 	} {
 		for _, text := range texts {
-			if got := LevelIn([]byte(text)); got != want {
+			if got := LevelInMessage([]byte(text)); got != want {
 				t.Errorf("LevelIn(%q) = %q, want %q", text, got, want)
 			}
 		}

@@ -23,7 +23,7 @@ func describeScalars(raw []byte, cells []Cell) (all []string) {
 		c := cells[i]
 		text := raw[c.Start:c.End]
 		if c.Kind == String {
-			text = Plain(text, nil)
+			text = Unescape(text, nil)
 		}
 		all = append(all, fmt.Sprintf("%s=%s:%v", path, text, c.Kind))
 	}
@@ -79,7 +79,7 @@ func nestingDepth(raw []byte) (deepest int) {
 func compareWithEncodingJSON(t *testing.T, raw []byte) {
 	cells, err := Scan(raw, nil)
 	want := json.Valid(raw) && bytes.HasPrefix(bytes.TrimLeft(raw, " \t\r\n"), []byte("{")) && utf8.Valid(raw)
-	if want && nestingDepth(raw) > DepthMax {
+	if want && nestingDepth(raw) > MaxDepth {
 		want = false
 	}
 	if (err == nil) != want {
@@ -152,7 +152,7 @@ func TestScanErrors(t *testing.T) {
 		{`{"a":"\q"}`, 6, "invalid escape sequence"},
 		{`{"a":1}x`, 7, "unexpected data after"},
 		{`{"a":12.x}`, 8, "want a JSON value"},
-		{`{"a":"` + strings.Repeat("x", BytesMax) + `"}`, BytesMax, "at most 1048576 bytes"},
+		{`{"a":"` + strings.Repeat("x", MaxBytes) + `"}`, MaxBytes, "at most 1048576 bytes"},
 	} {
 		_, err := Scan([]byte(test.raw), nil)
 		var e *Error
@@ -319,7 +319,7 @@ func TestAhead(t *testing.T) {
 		{"2025-12-29T09:00:00Z", "1970-01-01T00:00:10Z", false},
 		{"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true},
 	} {
-		if got := Ahead(parse(test.written), parse(test.arrival)); got != test.want {
+		if got := IsTooFarAhead(parse(test.written), parse(test.arrival)); got != test.want {
 			t.Errorf("Ahead(%s, %s) = %t, want %t", test.written, test.arrival, got, test.want)
 		}
 	}

@@ -67,11 +67,11 @@ func IsFailure(level string) bool { return level == "warn" || level == "error" |
 // StartsCrash reports whether text starts like a runtime's report of an uncaught exception.
 func StartsCrash(text []byte) bool { return crashStart.Match(text) }
 
-// LevelIn returns the first level in the header of a message that is in uppercase, in brackets or
+// LevelInMessage returns the first level in the header of a message that is in uppercase, in brackets or
 // followed by a colon. Text after the header does not count, because a visitor may have written it.
 // A crash report or an exception is an error. Otherwise, it returns "".
-func LevelIn(message []byte) string {
-	message = Uncoloured(message)
+func LevelInMessage(message []byte) string {
+	message = StripColors(message)
 	text := message[:min(len(message), maxLevelPrefixBytes)]
 	if errorStart.Match(text) {
 		return "error"

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// BytesMax is the maximum length of a line.
-	BytesMax = 1 << 20
-	// DepthMax is the maximum nesting depth of a line. The scanner uses one bit of a uint64 for
+	// MaxBytes is the maximum length of a line.
+	MaxBytes = 1 << 20
+	// MaxDepth is the maximum nesting depth of a line. The scanner uses one bit of a uint64 for
 	// each level.
-	DepthMax = 64
+	MaxDepth = 64
 )
 
 // Kind is the JSON type of a scalar.
@@ -67,8 +67,8 @@ func syntaxError(offset int, format string, args ...any) error {
 // Scan checks that raw is one JSON object with only whitespace around it, and appends its scalars
 // to cells in order. The error is an *Error.
 func Scan(raw []byte, cells []Cell) ([]Cell, error) {
-	if len(raw) > BytesMax {
-		return cells, syntaxError(BytesMax, "a line may have at most %d bytes, but this line has %d", BytesMax, len(raw))
+	if len(raw) > MaxBytes {
+		return cells, syntaxError(MaxBytes, "a line may have at most %d bytes, but this line has %d", MaxBytes, len(raw))
 	}
 	s := scanner{raw: raw, cells: cells}
 	end, err := s.scanObject()
@@ -85,10 +85,10 @@ func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	return s.cells, nil
 }
 
-// Object returns the length of the JSON object at the start of raw, ignoring what follows. It
+// ObjectLength returns the length of the JSON object at the start of raw, ignoring what follows. It
 // returns 0 if there is no object that could be a line.
-func Object(raw []byte) int {
-	s := scanner{raw: raw[:min(len(raw), BytesMax)]}
+func ObjectLength(raw []byte) int {
+	s := scanner{raw: raw[:min(len(raw), MaxBytes)]}
 	end, err := s.scanObject()
 	if err != nil {
 		return 0
@@ -174,8 +174,8 @@ func (s *scanner) scanObject() (int, error) {
 			state = wantCommaOrEnd
 			continue
 		}
-		if depth == DepthMax {
-			return i, syntaxError(i, "nested deeper than %d levels", DepthMax)
+		if depth == MaxDepth {
+			return i, syntaxError(i, "nested deeper than %d levels", MaxDepth)
 		}
 		openedAt = i
 		isObject <<= 1

@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// Plain returns the content of a String cell with its escapes resolved. It uses buf if that is
+// Unescape returns the content of a String cell with its escapes resolved. It uses buf if that is
 // large enough. If text has no escapes, it returns text itself.
-func Plain(text, buf []byte) []byte {
+func Unescape(text, buf []byte) []byte {
 	i := bytes.IndexByte(text, '\\')
 	if i < 0 {
 		return text
@@ -98,7 +98,7 @@ func (w *pathWalker) walk(i int, path string) int {
 		childPath := path
 		if inObject {
 			end, _ := w.scanString(i + 1)
-			childPath = string(Plain(w.raw[i+1:end], nil))
+			childPath = string(Unescape(w.raw[i+1:end], nil))
 			if path != "" {
 				childPath = path + "." + childPath
 			}

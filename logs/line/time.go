@@ -58,14 +58,14 @@ func findRanked(paths []string, names map[string]int) (found []int) {
 	return found
 }
 
-// Stamp is the index of a scalar that may have the time of a line. Nanos is the index of a scalar
+// TimeCell is the index of a scalar that may have the time of a line. Nanos is the index of a scalar
 // with its nanoseconds, or -1.
-type Stamp struct{ At, Nanos int }
+type TimeCell struct{ Index, Nanos int }
 
-// Stamps returns the scalars that may have the time of a line, in order of precedence.
-func Stamps(paths []string) (all []Stamp) {
+// TimeCells returns the scalars that may have the time of a line, in order of precedence.
+func TimeCells(paths []string) (all []TimeCell) {
 	for _, i := range findRanked(paths, timeRanks) {
-		s := Stamp{i, -1}
+		s := TimeCell{i, -1}
 		if parent, ok := strings.CutSuffix(strings.ToLower(paths[i]), ".seconds"); ok {
 			s.Nanos = indexFold(paths, parent+".nanos")
 		} else if strings.EqualFold(paths[i], "instant.epochSecond") {
@@ -80,13 +80,13 @@ func indexFold(paths []string, name string) int {
 	return slices.IndexFunc(paths, func(path string) bool { return strings.EqualFold(path, name) })
 }
 
-// Written returns the time that is written in a line. It uses the first of the stamps that holds a
+// LineTime returns the time that is written in a line. It uses the first of the stamps that holds a
 // valid time.
-func (clock Clock) Written(raw []byte, cells []Cell, stamps []Stamp) (ns int64, ok bool) {
+func (clock Clock) LineTime(raw []byte, cells []Cell, stamps []TimeCell) (ns int64, ok bool) {
 	var buf [64]byte
 	for _, s := range stamps {
-		cell := cells[s.At]
-		ns, ok = clock.Time(cell.Kind, Plain(raw[cell.Start:cell.End], buf[:]))
+		cell := cells[s.Index]
+		ns, ok = clock.Time(cell.Kind, Unescape(raw[cell.Start:cell.End], buf[:]))
 		if !ok {
 			continue
 		}
@@ -100,17 +100,19 @@ func (clock Clock) Written(raw []byte, cells []Cell, stamps []Stamp) (ns int64, 
 	return 0, false
 }
 
-// AheadMax is how far the time of a line may be ahead of its arrival, in ns. Synchronized clocks
+// MaxClockSkew is how far the time of a line may be ahead of its arrival, in ns. Synchronized clocks
 // differ by less.
-const AheadMax = int64(30 * time.Minute)
+const MaxClockSkew = int64(30 * time.Minute)
 
 // minClockTime is the start of 2026 in Unix ns. If the server's clock is earlier, it is not set.
 const minClockTime = 1767225600 * int64(time.Second)
 
-// Ahead reports whether the time of a line is too far ahead of its arrival, both in Unix ns. Such a
+// IsTooFarAhead reports whether the time of a line is too far ahead of its arrival, both in Unix ns. Such a
 // line is indexed by its arrival, because it would otherwise sort before all current lines and
 // outlive the retention period.
-func Ahead(written, arrival int64) bool { return written-AheadMax > max(arrival, minClockTime) }
+func IsTooFarAhead(written, arrival int64) bool {
+	return written-MaxClockSkew > max(arrival, minClockTime)
+}
 
 // minUnixTime is the start of 1990 in Unix ns. A smaller number is probably a duration.
 const minUnixTime = 631152000 * int64(time.Second)
@@ -135,7 +137,7 @@ func (clock Clock) Time(kind Kind, plain []byte) (ns int64, ok bool) {
 	if ns, ok := Unix(plain); ok || kind == Number {
 		return ns, ok && ns >= minUnixTime
 	}
-	found, ok := clock.Leading(plain)
+	found, ok := clock.LeadingTimestamp(plain)
 	return found.Time, ok && !found.Ambiguous && found.End == len(plain)
 }
 

@@ -11,10 +11,10 @@ var typedLayouts = []*Layout{
 	MustParseLayout("%R"),
 }
 
-// Typed parses a time that a user typed. A date alone means the start of that day, and a time of
+// ParseUserTime parses a time that a user typed. A date alone means the start of that day, and a time of
 // day means the latest such time up to clock.Now.
-func (clock Clock) Typed(text string) (ns int64, ok bool) {
-	if found, ok := clock.Leading([]byte(text)); ok && found.End == len(text) {
+func (clock Clock) ParseUserTime(text string) (ns int64, ok bool) {
+	if found, ok := clock.LeadingTimestamp([]byte(text)); ok && found.End == len(text) {
 		return found.Time, !found.Ambiguous
 	}
 	for _, layout := range typedLayouts {

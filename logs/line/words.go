@@ -8,16 +8,16 @@ import (
 	"unicode/utf8"
 )
 
-// inWord is InWord as a table for ASCII.
+// inWord is IsWordRune as a table for ASCII.
 var inWord = func() (table [utf8.RuneSelf]bool) {
 	for c := range table {
-		table[c] = InWord(rune(c))
+		table[c] = IsWordRune(rune(c))
 	}
 	return table
 }()
 
-// InWord reports whether a character can be part of a word.
-func InWord(r rune) bool {
+// IsWordRune reports whether a character can be part of a word.
+func IsWordRune(r rune) bool {
 	return r == '_' || unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
 }
 
@@ -40,8 +40,8 @@ func controlSequenceLength(text []byte) int {
 	return 1
 }
 
-// Uncoloured returns text without color codes and other terminal control sequences.
-func Uncoloured(text []byte) []byte {
+// StripColors returns text without color codes and other terminal control sequences.
+func StripColors(text []byte) []byte {
 	i := bytes.IndexByte(text, escapeCode)
 	if i < 0 {
 		return text
@@ -72,7 +72,7 @@ func NextWord(text []byte, pos int) (start, end int) {
 			continue
 		}
 		r, n := utf8.DecodeRune(text[start:])
-		if InWord(r) {
+		if IsWordRune(r) {
 			break
 		}
 		start += n
@@ -87,7 +87,7 @@ func NextWord(text []byte, pos int) (start, end int) {
 			continue
 		}
 		r, n := utf8.DecodeRune(text[end:])
-		if !InWord(r) {
+		if !IsWordRune(r) {
 			break
 		}
 		end += n
@@ -103,7 +103,7 @@ func SkipTo(text []byte, from, i int) int {
 	}
 	for i > from {
 		r, n := utf8.DecodeLastRune(text[from:i])
-		if r < utf8.RuneSelf && !inWord[r] || r >= utf8.RuneSelf && !InWord(r) {
+		if r < utf8.RuneSelf && !inWord[r] || r >= utf8.RuneSelf && !IsWordRune(r) {
 			break
 		}
 		i -= n

@@ -172,7 +172,7 @@ func (p *Pipeline) unescape(text []byte) ([]byte, bool) {
 		return nil, false
 	}
 	start := len(p.scratch)
-	p.scratch = append(p.scratch, line.Plain(text, p.scratch[start:])...)
+	p.scratch = append(p.scratch, line.Unescape(text, p.scratch[start:])...)
 	return p.scratchFrom(start), true
 }
 

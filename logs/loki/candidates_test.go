@@ -58,7 +58,7 @@ func (g generator) object(depth int) string {
 	return "{" + strings.Join(members, pick(g, ",", ", ", ",\t")) + "}"
 }
 
-func unescape(text string) string { return string(line.Plain([]byte(text), nil)) }
+func unescape(text string) string { return string(line.Unescape([]byte(text), nil)) }
 
 func (g generator) text() string {
 	switch g.IntN(5) {

@@ -42,7 +42,7 @@ const (
 
 // Engine is the part of a store that this package uses.
 type Engine interface {
-	Search(context.Context, store.Search) (store.Found, error)
+	Search(context.Context, store.Search) (store.SearchResult, error)
 	ScanValues(ctx context.Context, scan store.Scan,
 		newVisitor func() func(times []int64, raw []byte) error) (store.Coverage, error)
 	Tail(ctx context.Context, q *query.Query, last string,
@@ -100,7 +100,7 @@ type request struct {
 // handler checks the caller's scope and runs handle. Like Loki, it returns errors as plain text,
 // which Grafana shows to the user.
 func (s *server) handler(handle func(*request, http.ResponseWriter) error) serve.Handler {
-	return serve.Scoped(api.Read, func(w http.ResponseWriter, httpRequest *http.Request) error {
+	return serve.Scoped(api.ReadScope, func(w http.ResponseWriter, httpRequest *http.Request) error {
 		form, err := parseForm(httpRequest)
 		if err == nil {
 			r := &request{server: s, http: httpRequest, form: form, startTime: s.now()}
@@ -149,7 +149,7 @@ func (r *request) Reserve(bytes int) error {
 	total := r.server.reservedBytes.Add(int64(bytes))
 	if requestBytes > r.server.maxRequestBytes {
 		return fmt.Errorf("%w: the query needs more than %d MiB of memory; use a shorter time range "+
-			"or a lower limit, or group by fewer labels", store.ErrTooMuch, r.server.maxRequestBytes>>20)
+			"or a lower limit, or group by fewer labels", store.ErrLimitExceeded, r.server.maxRequestBytes>>20)
 	}
 	if total > maxTotalBytes {
 		return store.ErrTooManyQueries

@@ -141,7 +141,7 @@ type hookedEngine struct {
 	coverage  store.Coverage
 }
 
-func (e hookedEngine) Search(ctx context.Context, search store.Search) (store.Found, error) {
+func (e hookedEngine) Search(ctx context.Context, search store.Search) (store.SearchResult, error) {
 	search.Limit = min(search.Limit, e.pageLines)
 	found, err := e.Engine.Search(ctx, search)
 	found.Coverage = e.coverage

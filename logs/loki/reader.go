@@ -59,13 +59,13 @@ func (r *recordReader) process() (bool, error) {
 }
 
 // search returns one page of a search.
-func (r *request) search(search store.Search) (store.Found, error) {
+func (r *request) search(search store.Search) (store.SearchResult, error) {
 	if search.From == search.To {
-		return store.Found{}, nil
+		return store.SearchResult{}, nil
 	}
 	found, err := r.server.engine.Search(r.http.Context(), search)
 	if err != nil {
-		return store.Found{}, err
+		return store.SearchResult{}, err
 	}
 	return found, r.checkCoverage(found.Coverage)
 }

@@ -84,9 +84,9 @@ func Join(op Op, nodes ...*Node) *Node {
 // Negate returns a node that matches the lines that n does not match.
 func Negate(n *Node) *Node {
 	if n.Op == Not {
-		return n.Kids[0]
+		return n.Children[0]
 	}
-	return &Node{Op: Not, Kids: []*Node{n}}
+	return &Node{Op: Not, Children: []*Node{n}}
 }
 
 func newTerm(leaf Leaf) *Node {

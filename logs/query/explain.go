@@ -14,12 +14,12 @@ func (n *Node) explain() string {
 	case All:
 		return "every line"
 	case Not:
-		return "not (" + n.Kids[0].explain() + ")"
+		return "not (" + n.Children[0].explain() + ")"
 	case Term:
 		return n.Leaf.explain()
 	}
 	var children []string
-	for _, child := range n.Kids {
+	for _, child := range n.Children {
 		if text := child.explain(); child.Op == Or {
 			children = append(children, "("+text+")")
 		} else {
@@ -72,7 +72,7 @@ func (l *Leaf) explain() string {
 func (q *Query) Suggest(text string) (all []string) {
 	children := []*Node{q.Root}
 	if q.Root.Op == And {
-		children = q.Root.Kids
+		children = q.Root.Children
 	}
 	add := func(terms ...string) {
 		if suggestion := strings.Join(terms, " "); suggestion != "" && suggestion != q.String() && !slices.Contains(all, suggestion) {
@@ -142,7 +142,7 @@ func (l *Leaf) broaderTerms() (all []string) {
 			field+Quote(ph.text)+"~0",
 			field+"("+strings.Join(words, " ")+")",
 			field+"("+strings.Join(words, " OR ")+")")
-	case len(ph.words) == 1 && len(ph.text) <= PatternBytesMax-2:
+	case len(ph.words) == 1 && len(ph.text) <= MaxPatternBytes-2:
 		all = append(all, field+"*"+ph.text+"*")
 	}
 	if field != "" {

@@ -121,7 +121,7 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 
 // matchLongList tries each phrase whose first word is in the value, at most once.
 func (l *Leaf) matchLongList(kind line.Kind, plain []byte) bool {
-	var tried [maxSpellings*WordsMax/64 + 1]uint64
+	var tried [maxSpellings*MaxWords/64 + 1]uint64
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
 		for _, i := range l.byFirstWord[line.Hash(plain[start:end])] {
 			if tried[i/64]>>(i%64)&1 == 0 && l.phrases[i].matches(kind, plain) {
@@ -290,5 +290,5 @@ func Quote(text string) string {
 
 // isBareRune reports whether a character can appear unescaped at an offset in a word.
 func isBareRune(offset int, r rune) bool {
-	return r == '.' || r == '/' || r == '@' || r == '-' && offset > 0 || line.InWord(r)
+	return r == '.' || r == '/' || r == '@' || r == '-' && offset > 0 || line.IsWordRune(r)
 }

@@ -19,7 +19,7 @@ type pair struct {
 // digit, as in C:\Users, and at the end of the text, a backslash is literal.
 func isEscaped(rest string) bool {
 	r, n := utf8.DecodeRuneInString(rest)
-	return n > 0 && !line.InWord(r)
+	return n > 0 && !line.IsWordRune(r)
 }
 
 // findPairs returns the pairs in a text, by the offset of their opening character.

@@ -13,14 +13,14 @@ import (
 // These are the limits of a query. They bound the time of Parse and Match. In the worst case, Match
 // takes time proportional to the number of words in the query times the number in the value.
 const (
-	TextBytesMax    = 64 << 10
-	WordsMax        = 1000 // in all terms, counting range bounds and slop
-	PhraseWordsMax  = 100
-	SlopMax         = 100
-	DepthMax        = 50  // levels of nested parentheses
-	StarsMax        = 2   // * wildcards in one word
-	PatternBytesMax = 100 // the length of a word with wildcards
-	RegexpBytesMax  = 1000
+	MaxTextBytes    = 64 << 10
+	MaxWords        = 1000 // in all terms, counting range bounds and slop
+	MaxPhraseWords  = 100
+	MaxSlop         = 100
+	MaxDepth        = 50  // levels of nested parentheses
+	MaxWildcards    = 2   // * wildcards in one word
+	MaxPatternBytes = 100 // the length of a word with wildcards
+	MaxRegexpBytes  = 1000
 )
 
 var keywords = []string{"AND", "OR", "NOT", "TO", "IN"}
@@ -37,9 +37,9 @@ func Read(text string, isField func(name string) bool) (*Query, error) {
 }
 
 func parseWith(text string, p parser) (*Query, error) {
-	if len(text) > TextBytesMax {
-		return nil, p.errorAt(TextBytesMax,
-			"a query may have at most %d bytes, but this query has %d", TextBytesMax, len(text))
+	if len(text) > MaxTextBytes {
+		return nil, p.errorAt(MaxTextBytes,
+			"a query may have at most %d bytes, but this query has %d", MaxTextBytes, len(text))
 	}
 	for i, r := range text {
 		if _, n := utf8.DecodeRuneInString(text[i:]); r == utf8.RuneError && n == 1 {
@@ -150,9 +150,9 @@ func join(op Op, children []*Node) *Node {
 	n := &Node{Op: op}
 	for _, child := range children {
 		if child.Op == op {
-			n.Kids = append(n.Kids, child.Kids...)
+			n.Children = append(n.Children, child.Children...)
 		} else {
-			n.Kids = append(n.Kids, child)
+			n.Children = append(n.Children, child)
 		}
 	}
 	return n
@@ -178,7 +178,7 @@ func (p *parser) acceptNegation() bool {
 		return p.acceptKeyword("NOT")
 	}
 	r, _ := utf8.DecodeRuneInString(strings.TrimLeft(p.text[p.pos:], "-"))
-	ok := line.InWord(r) || strings.ContainsRune(`"(*?/@.\`, r)
+	ok := line.IsWordRune(r) || strings.ContainsRune(`"(*?/@.\`, r)
 	if ok {
 		p.pos++
 	}
@@ -248,7 +248,7 @@ func (p *parser) parseAmbiguous(name string) (*Node, error) {
 		err := p.parsePhrase(asField, "")
 		if err == nil && p.pos == end { // both readings cover the same text
 			asField.prepare()
-			return &Node{Op: Or, Kids: []*Node{{Op: Term, Leaf: asField}, {Op: Term, Leaf: asText}}}, nil
+			return &Node{Op: Or, Children: []*Node{{Op: Term, Leaf: asField}, {Op: Term, Leaf: asText}}}, nil
 		}
 	}
 	p.pos = end
@@ -258,8 +258,8 @@ func (p *parser) parseAmbiguous(name string) (*Node, error) {
 // parseGroup parses a query in parentheses. end is the offset of the closing one.
 func (p *parser) parseGroup(field string, end int) (*Node, error) {
 	p.depth++
-	if p.depth > DepthMax {
-		return nil, p.errorAt(p.pos, "parentheses are nested more than %d levels deep", DepthMax)
+	if p.depth > MaxDepth {
+		return nil, p.errorAt(p.pos, "parentheses are nested more than %d levels deep", MaxDepth)
 	}
 	text := p.text
 	p.text = text[:end]
@@ -317,7 +317,7 @@ func (p *parser) atOperator() bool {
 	case '<', '>':
 		bound := strings.TrimPrefix(rest, "=")
 		return !strings.ContainsAny(bound, "<>") &&
-			(strings.HasPrefix(bound, "*") || strings.ContainsFunc(bound, line.InWord))
+			(strings.HasPrefix(bound, "*") || strings.ContainsFunc(bound, line.IsWordRune))
 	case '[', '{':
 		return p.canParse(func() error { return p.parseRange(&Leaf{}) })
 	case 'I':
@@ -409,11 +409,11 @@ func (p *parser) readValue(stops string) (string, error) {
 	return "", p.errorAt(start, "want a word or a quoted phrase before %c", c)
 }
 
-// countWords adds the words of the term at pos to the query's total, and fails above WordsMax.
+// countWords adds the words of the term at pos to the query's total, and fails above MaxWords.
 func (p *parser) countWords(pos, words int) error {
 	p.words += words
-	if p.words > WordsMax {
-		return p.errorAt(pos, "the query exceeds the limit of %d words", WordsMax)
+	if p.words > MaxWords {
+		return p.errorAt(pos, "the query exceeds the limit of %d words", MaxWords)
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ func nextPattern(text string, pos int) (start, end int) {
 	skip := func(pos int, inWord bool) int {
 		for pos < len(text) {
 			r, n := utf8.DecodeRuneInString(text[pos:])
-			if (text[pos] >= anyOne || line.InWord(r)) != inWord {
+			if (text[pos] >= anyOne || line.IsWordRune(r)) != inWord {
 				break
 			}
 			pos += n
@@ -167,7 +167,7 @@ func withoutColors(text []byte) []byte {
 	plain := make([]byte, 0, len(text))
 	for pos := 0; pos < len(text); {
 		start, end := line.NextWord(text, pos)
-		separators := line.Uncoloured(text[pos:start])
+		separators := line.StripColors(text[pos:start])
 		if len(separators) == 0 && pos > 0 {
 			separators = text[pos:start]
 		}
@@ -267,14 +267,14 @@ func (ph *phrase) restFollows(text []byte, pos int) bool {
 	return true
 }
 
-// hashes returns the distinct hashes of the first PhraseWordsMax words, except those with
+// hashes returns the distinct hashes of the first MaxPhraseWords words, except those with
 // wildcards. Unless the index has word prefixes (withPrefixes), it also omits the words that match
 // as a prefix.
 func (ph *phrase) hashes(withPrefixes bool) (all []uint32) {
 	if strings.IndexByte(ph.text, escapeCode) >= 0 {
 		return nil // some of its words are parts of color codes, which are not indexed
 	}
-	for _, w := range ph.words[:min(len(ph.words), PhraseWordsMax)] {
+	for _, w := range ph.words[:min(len(ph.words), MaxPhraseWords)] {
 		if hasWildcard(w.pattern) || w.isPrefix && !withPrefixes {
 			continue
 		}

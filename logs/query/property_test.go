@@ -235,7 +235,7 @@ func TestMatchRowAgreesWithNaiveMatcher(t *testing.T) {
 func checkRoundTrip(t rapid.TB, q *Query) {
 	t.Helper()
 	text := q.String()
-	if len(text) > TextBytesMax {
+	if len(text) > MaxTextBytes {
 		return
 	}
 	if again, err := Parse(text); err != nil || !reflect.DeepEqual(again, q) {
@@ -246,7 +246,7 @@ func checkRoundTrip(t rapid.TB, q *Query) {
 // checkWords fails if a value matches although it lacks the words that Leaf.Words requires.
 func checkWords(t rapid.TB, n *Node, row []Cell) {
 	t.Helper()
-	for _, child := range n.Kids {
+	for _, child := range n.Children {
 		checkWords(t, child, row)
 	}
 	if n.Op != Term || n.Leaf.Words(true) == nil {
@@ -296,7 +296,7 @@ func TestUnicodeCaseAssumptions(t *testing.T) {
 		if lower != r && (r >= 0x80 || lower >= 0x80) && !hasOtherEncodings(lower) {
 			t.Errorf("the lower case of %c is %c, but hasOtherEncodings is false for it", r, lower)
 		}
-		if unicode.ToLower(lower) != lower || line.InWord(r) != line.InWord(lower) {
+		if unicode.ToLower(lower) != lower || line.IsWordRune(r) != line.IsWordRune(lower) {
 			t.Errorf("%c: want ToLower to be idempotent and to preserve InWord", r)
 		}
 	}

@@ -95,9 +95,9 @@ const (
 // Node is a part of a query. And and Or have at least two children. A child never has the same
 // operator as its parent.
 type Node struct {
-	Op   Op
-	Kids []*Node
-	Leaf *Leaf // set only for a Term
+	Op       Op
+	Children []*Node
+	Leaf     *Leaf // set only for a Term
 }
 
 // Cell is one value of a line.
@@ -116,7 +116,7 @@ func (n *Node) match(row, named []Cell) bool {
 	case All:
 		return true
 	case Not:
-		return !n.Kids[0].match(row, named)
+		return !n.Children[0].match(row, named)
 	case Term:
 		if n.Leaf.AcceptShape != nil || n.Leaf.IsLevel {
 			return true
@@ -129,7 +129,7 @@ func (n *Node) match(row, named []Cell) bool {
 		return slices.ContainsFunc(named, func(c Cell) bool { return n.Leaf.Path == c.Path && n.Leaf.Match(c.Kind, c.Plain) })
 	}
 	// An Or stops at the first match, and an And at the first mismatch.
-	for _, child := range n.Kids {
+	for _, child := range n.Children {
 		if child.match(row, named) == (n.Op == Or) {
 			return n.Op == Or
 		}
@@ -138,7 +138,7 @@ func (n *Node) match(row, named []Cell) bool {
 }
 
 // String returns the canonical form of the query. Parse reads it as the same query, unless it is
-// longer than TextBytesMax.
+// longer than MaxTextBytes.
 func (q *Query) String() string {
 	var b strings.Builder
 	q.Root.write(&b)
@@ -151,11 +151,11 @@ func (n *Node) write(b *strings.Builder) {
 		b.WriteByte('*')
 	case Not:
 		b.WriteString("NOT ")
-		n.Kids[0].writeWithin(b, n.Op)
+		n.Children[0].writeWithin(b, n.Op)
 	case Term:
 		n.Leaf.write(b)
 	default:
-		for i, child := range n.Kids {
+		for i, child := range n.Children {
 			if i > 0 {
 				b.WriteString(map[Op]string{And: " ", Or: " OR "}[n.Op])
 			}

@@ -31,7 +31,7 @@ func tree(n *Node) string {
 		return (&Query{n}).String()
 	}
 	var children []string
-	for _, child := range n.Kids {
+	for _, child := range n.Children {
 		children = append(children, tree(child))
 	}
 	return fmt.Sprintf("%s(%s)", map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(children, ", "))
@@ -109,19 +109,19 @@ func TestParseErrors(t *testing.T) {
 
 		{`x *a*b*c*`, 3, "at most 2 *"},
 		{strings.Repeat("a?", 51), 1, "at most 100 bytes, but this word has 102"},
-		{strings.Repeat("a OR ", 10_000) + "a", 5*WordsMax + 1, "the limit of 1000 words"},
-		{strings.Repeat(`"a b c d" `, 1000), 10*WordsMax/4 + 1, "the limit of 1000 words"},
-		{"a:IN [" + strings.Repeat("a,", 10_000) + "]", 2*WordsMax + 7, "the limit of 1000 words"},
-		{strings.Repeat("a ", 100_000), TextBytesMax + 1, "at most 65536 bytes, but this query has 200000"},
+		{strings.Repeat("a OR ", 10_000) + "a", 5*MaxWords + 1, "the limit of 1000 words"},
+		{strings.Repeat(`"a b c d" `, 1000), 10*MaxWords/4 + 1, "the limit of 1000 words"},
+		{"a:IN [" + strings.Repeat("a,", 10_000) + "]", 2*MaxWords + 7, "the limit of 1000 words"},
+		{strings.Repeat("a ", 100_000), MaxTextBytes + 1, "at most 65536 bytes, but this query has 200000"},
 		{strings.Repeat("NOT ", 10_000), 40_001, "unexpected end of the query"},
 		{`x "` + strings.Repeat("a ", 101) + `"`, 3, "at most 100 words, but this phrase has 101"},
-		{strings.Repeat("é", 1<<19), TextBytesMax/2 + 1, "this query has 1048576"},
-		{strings.Repeat("(", 10_000) + "a" + strings.Repeat(")", 10_000), DepthMax + 1,
+		{strings.Repeat("é", 1<<19), MaxTextBytes/2 + 1, "this query has 1048576"},
+		{strings.Repeat("(", 10_000) + "a" + strings.Repeat(")", 10_000), MaxDepth + 1,
 			"parentheses are nested more than 50"},
-		{strings.Repeat("-(", 10_000) + "a" + strings.Repeat(")", 10_000), 2*DepthMax + 2,
+		{strings.Repeat("-(", 10_000) + "a" + strings.Repeat(")", 10_000), 2*MaxDepth + 2,
 			"parentheses are nested more than 50"},
-		{strings.Repeat(`"`, TextBytesMax-1), 1, "empty search term"},
-		{strings.Repeat(`a:`, TextBytesMax/2), 3, "at most 100 words, but this phrase has 32767"},
+		{strings.Repeat(`"`, MaxTextBytes-1), 1, "empty search term"},
+		{strings.Repeat(`a:`, MaxTextBytes/2), 3, "at most 100 words, but this phrase has 32767"},
 	} {
 		var syntaxErr *Error
 		q, err := Parse(c.text)
@@ -348,7 +348,7 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 	longWord, manyWords := []byte(strings.Repeat("a", size)), []byte(strings.Repeat("a ", size/2))
 	for _, text := range []string{
 		strings.Repeat("a", 30_000), strings.Repeat("a", 10_000) + "c" + strings.Repeat("a", 10_000), "*" + strings.Repeat("a", 90) + "b*a", "*" + strings.Repeat("?", 97) + "b",
-		`"` + strings.Repeat("a ", PhraseWordsMax-1) + `b"~100`, "IN [" + strings.Repeat("a-b ", 50) + "]",
+		`"` + strings.Repeat("a ", MaxPhraseWords-1) + `b"~100`, "IN [" + strings.Repeat("a-b ", 50) + "]",
 	} {
 		q := mustParse(t, text)
 		if q.Root.Leaf.Match(line.String, longWord) || q.Root.Leaf.Match(line.String, manyWords) {
@@ -460,7 +460,7 @@ func TestExplainAndSuggest(t *testing.T) {
 // TestLongestList checks that the last word of a list is found when all others have the maximum
 // number of spellings.
 func TestLongestList(t *testing.T) {
-	q := mustParse(t, "IN ["+strings.Repeat("한? ", WordsMax-1)+"last]")
+	q := mustParse(t, "IN ["+strings.Repeat("한? ", MaxWords-1)+"last]")
 	if !q.Root.Leaf.Match(line.String, []byte("the last")) {
 		t.Error("the last word of the list is not found")
 	}

@@ -47,10 +47,10 @@ func (p *parser) parseRegexp(l *Leaf) (err error) {
 	start := p.pos + 1
 	end := p.pairs[start].end
 	l.test, l.low.text = testRegexp, p.text[start+1:end]
-	if len(l.low.text) > RegexpBytesMax {
+	if len(l.low.text) > MaxRegexpBytes {
 		return p.errorAt(start,
 			"a regular expression may have at most %d bytes, but it has %d",
-			RegexpBytesMax, len(l.low.text))
+			MaxRegexpBytes, len(l.low.text))
 	}
 	if l.pattern, err = regexp.Compile(l.low.text); err != nil {
 		return p.errorAt(start, "%s", strings.TrimPrefix(err.Error(), "error parsing regexp: "))
@@ -79,8 +79,8 @@ func (p *parser) parsePhrase(l *Leaf, stops string) error {
 		p.pos++
 		pos := p.pos
 		slop, err := strconv.Atoi(p.readWord(stops))
-		if err != nil || slop > SlopMax {
-			return p.errorAt(pos, "want a number of words after ~, at most %d", SlopMax)
+		if err != nil || slop > MaxSlop {
+			return p.errorAt(pos, "want a number of words after ~, at most %d", MaxSlop)
 		}
 		ph = newNear(ph.text, slop)
 	}
@@ -111,7 +111,7 @@ func trimStars(text string) string {
 	if first, _ := nextPattern(text, start); first == start {
 		start = 0
 	}
-	if r, _ := utf8.DecodeLastRuneInString(text[:end]); text[end-1] == anyOne || line.InWord(r) {
+	if r, _ := utf8.DecodeLastRuneInString(text[:end]); text[end-1] == anyOne || line.IsWordRune(r) {
 		end = len(text)
 	}
 	return text[start:end]
@@ -122,17 +122,17 @@ func (p *parser) checkPhrase(start int, ph *phrase) error {
 	switch n := len(ph.words); {
 	case ph.text == "":
 		return p.errorAt(start, `empty search term; want a word, or ="" to match an empty value`)
-	case n > PhraseWordsMax:
-		return p.errorAt(start, "a phrase may have at most %d words, but this phrase has %d", PhraseWordsMax, n)
+	case n > MaxPhraseWords:
+		return p.errorAt(start, "a phrase may have at most %d words, but this phrase has %d", MaxPhraseWords, n)
 	}
 	for _, w := range ph.words {
-		if strings.Count(w.pattern, star) > StarsMax {
-			return p.errorAt(start, "a word may have at most %d * wildcards; quote it to search for * itself", StarsMax)
+		if strings.Count(w.pattern, star) > MaxWildcards {
+			return p.errorAt(start, "a word may have at most %d * wildcards; quote it to search for * itself", MaxWildcards)
 		}
-		if hasWildcard(w.pattern) && len(w.pattern) > PatternBytesMax {
+		if hasWildcard(w.pattern) && len(w.pattern) > MaxPatternBytes {
 			return p.errorAt(start,
 				"a word with wildcards may have at most %d bytes, but this word has %d",
-				PatternBytesMax, len(w.pattern))
+				MaxPatternBytes, len(w.pattern))
 		}
 	}
 	return nil

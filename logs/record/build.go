@@ -55,7 +55,7 @@ func (b *Builder) IsPlain(object []byte, cells []line.Cell) bool {
 
 // hasContent reports whether fields or a time may be parsed from the content of a JSON string.
 func (b *Builder) hasContent(value []byte) bool {
-	text := line.Plain(value, nil)
+	text := line.Unescape(value, nil)
 	fields, ns := b.Reader.Read(text, b.Now)
 	return len(fields) > 0 || ns != 0 || startsLikeObject(bytes.TrimSpace(text))
 }
@@ -75,7 +75,7 @@ func AppendPlain(buffer, object []byte) (record, extended []byte) {
 func (b *Builder) Append(dst []byte, e Event) []byte {
 	start := len(dst)
 	dst = b.appendRecord(dst, &e, true)
-	if len(dst)-start > line.BytesMax {
+	if len(dst)-start > line.MaxBytes {
 		dst = b.appendRecord(dst[:start], &e, false)
 	}
 	return dst
@@ -150,7 +150,7 @@ func appendBare(dst, object []byte) []byte {
 // needsBareMarker reports whether an object could be mistaken for a text line of an earlier version.
 // An object of the maximum length has no room for the marker, so LogQL shows only its message.
 func needsBareMarker(object []byte) bool {
-	return bytes.HasPrefix(object, []byte(textPrefix)) && len(object) < line.BytesMax
+	return bytes.HasPrefix(object, []byte(textPrefix)) && len(object) < line.MaxBytes
 }
 
 // startRecord releases all names that the line itself does not use. It reserves IndexField, so that
@@ -283,11 +283,11 @@ func (b *Builder) readerFindsTime(c *content, ns int64) bool {
 	for _, f := range c.fields {
 		paths = append(paths, f.Name)
 	}
-	stamps := line.Stamps(paths)
-	if stamps[0].At >= len(outer.paths) || stamps[0].Nanos >= len(outer.paths) {
+	stamps := line.TimeCells(paths)
+	if stamps[0].Index >= len(outer.paths) || stamps[0].Nanos >= len(outer.paths) {
 		return false
 	}
-	first, _ := line.Clock{Now: b.Now}.Written(outer.raw, outer.cells, stamps[:1])
+	first, _ := line.Clock{Now: b.Now}.LineTime(outer.raw, outer.cells, stamps[:1])
 	return first == ns
 }
 

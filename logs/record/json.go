@@ -69,7 +69,7 @@ func members(object []byte) iter.Seq[member] {
 			m := member{afterSpace: start > 0 && rest[start-1] == ' '}
 			rest = rest[start:]
 			n := stringLength(rest)
-			m.key = line.Plain(rest[1:n-1], nil)
+			m.key = line.Unescape(rest[1:n-1], nil)
 			rest = bytes.TrimLeft(rest[n:], ": \t\r\n")
 			n = valueLength(rest)
 			if n == 0 {

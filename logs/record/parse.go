@@ -96,10 +96,10 @@ func (o object) innerLine(isDocument bool) (text []byte, readFormats bool) {
 		}
 		isText := path != "msg" || isDocument
 		if startsLikeObject(value) {
-			return line.Plain(value, nil), isText
+			return line.Unescape(value, nil), isText
 		}
 		if isText && (text == nil || path == "log") {
-			text = line.Plain(value, nil)
+			text = line.Unescape(value, nil)
 		}
 	}
 	return text, true
@@ -143,13 +143,13 @@ func (c *content) textHasZone(clock line.Clock) bool {
 		return false
 	}
 	clock.Zone = oddZone
-	found, _ := clock.Find(line.Uncoloured(c.text))
+	found, _ := clock.Find(line.StripColors(c.text))
 	return found.Time == c.textTime
 }
 
 // time returns the time in the object's fields, or 0 if there is none.
 func (o object) time(clock line.Clock) int64 {
-	ns, _ := clock.Written(o.raw, o.cells, o.stamps)
+	ns, _ := clock.LineTime(o.raw, o.cells, o.stamps)
 	return ns
 }
 

@@ -45,7 +45,7 @@ func storedTime(t rapid.TB, raw []byte) int64 {
 	if err != nil {
 		t.Fatalf("invalid record %q: %v", raw, err)
 	}
-	ns, _ := line.Clock{Now: noon}.Written(raw, cells, line.Stamps(line.Paths(raw, cells)))
+	ns, _ := line.Clock{Now: noon}.LineTime(raw, cells, line.TimeCells(line.Paths(raw, cells)))
 	return ns
 }
 
@@ -239,14 +239,14 @@ func TestDerivedFieldsRespectDepthAndSizeLimits(t *testing.T) {
 	}{
 		"at the depth limit":       {nested(maxInnerObjects), true},
 		"over the depth limit":     {nested(maxInnerObjects + 1), false},
-		"fits twice":               {inString("log", padded(line.BytesMax/3)), true},
-		"fits once":                {inString("log", padded(line.BytesMax*2/3)), false},
-		"fits once, with newlines": {padded(line.BytesMax*2/3) + "\n\n", false},
+		"fits twice":               {inString("log", padded(line.MaxBytes/3)), true},
+		"fits once":                {inString("log", padded(line.MaxBytes*2/3)), false},
+		"fits once, with newlines": {padded(line.MaxBytes*2/3) + "\n\n", false},
 	} {
 		raw := newBuilder(t, "").Append(nil, Event{Text: []byte(test.text), Time: noon})
 		entry := new(Viewer).View(raw)
 		_, parsed := entry.Field("order")
-		if len(raw) > line.BytesMax || string(entry.Text) != test.text || parsed != test.wantParsed {
+		if len(raw) > line.MaxBytes || string(entry.Text) != test.text || parsed != test.wantParsed {
 			t.Errorf("%s: Append returned %d bytes and parsed = %t: %.200s; want the same text within the size limit, and parsed = wantParsed", name, len(raw), parsed, raw)
 		}
 	}

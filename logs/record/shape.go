@@ -13,7 +13,7 @@ const maxShapeCacheBytes = 256 << 10
 // keys can share it.
 type shape struct {
 	paths       []string // the path of each scalar
-	stamps      []line.Stamp
+	stamps      []line.TimeCell
 	levelCells  []line.LevelCell // the scalars that may hold the level; see line.LevelCells
 	levelFields int              // how many of levelCells are level fields rather than messages
 
@@ -67,7 +67,7 @@ func (c *shapeCache) get(object []byte, cells []line.Cell) *shape {
 
 	s := &shape{paths: line.Paths(object, cells)}
 	s.hasSyslogFields = line.IsSyslog(s.paths)
-	s.stamps = line.Stamps(s.paths)
+	s.stamps = line.TimeCells(s.paths)
 	s.levelCells, s.levelFields = line.LevelCells(s.paths)
 	if c.shapes == nil || c.bytes > maxShapeCacheBytes {
 		c.shapes, c.bytes = map[string]*shape{}, 0

@@ -39,7 +39,7 @@ func (b *Builder) decodeMessage(o object) object {
 func (b *Builder) preferOwnLevel(c *content) {
 	outer, own := statedLevel(c.objects[:1], nil), statedLevel(c.objects[1:], c.fields)
 	if own == "" && outer == line.DefaultSyslogLevel {
-		own = line.LevelIn(c.text)
+		own = line.LevelInMessage(c.text)
 	}
 	if own == "" || own == outer {
 		return

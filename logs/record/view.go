@@ -198,7 +198,7 @@ func (e *Entry) unescape(text []byte) []byte {
 		return text
 	}
 	start := len(e.buffer)
-	e.buffer = append(e.buffer, line.Plain(text, e.buffer[start:])...)
+	e.buffer = append(e.buffer, line.Unescape(text, e.buffer[start:])...)
 	return e.bufferFrom(start)
 }
 

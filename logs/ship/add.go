@@ -46,7 +46,7 @@ func (b *batch) addObject(raw []byte, id string) error {
 
 // addRecord counts and adds a line of any format, with its envelope. The text may have any encoding.
 func (b *batch) addRecord(event record.Event, id string) error {
-	if len(event.Text) > line.BytesMax {
+	if len(event.Text) > line.MaxBytes {
 		return b.add(event.Text, id) // add rejects it with an error that states the limit
 	}
 	event.Text = b.toUTF8(event.Text)
@@ -98,7 +98,7 @@ func (b *batch) buildRecord(event record.Event, id string) error {
 // it returns a converted copy.
 func (b *batch) scanObject(raw []byte) (_ []byte, err error) {
 	b.cells, err = line.Scan(raw, b.cells[:0])
-	if err == nil || len(raw) > line.BytesMax || utf8.Valid(raw) {
+	if err == nil || len(raw) > line.MaxBytes || utf8.Valid(raw) {
 		return raw, err
 	}
 	start := len(b.records)
@@ -126,7 +126,7 @@ func (b *batch) toUTF8(text []byte) []byte {
 func (b *batch) appendEntry(raw []byte, id string) error {
 	b.reserveRecords()
 	err := b.check(raw, b.cells)
-	b.entries = append(b.entries, store.Entry{Line: raw, ID: id, Old: err != nil})
+	b.entries = append(b.entries, store.Entry{Line: raw, ID: id, Rejected: err != nil})
 	if err != nil {
 		b.skipped++
 	}

@@ -18,8 +18,8 @@ type discardStore struct{}
 
 func (discardStore) Check([]byte, []line.Cell) error { return nil }
 
-func (discardStore) Append(context.Context, string, []store.Entry) (store.Appended, error) {
-	return store.Appended{}, nil
+func (discardStore) Append(context.Context, string, []store.Entry) (store.AppendResult, error) {
+	return store.AppendResult{}, nil
 }
 
 const sampleLine = `{"time":"2026-12-18T01:25:53.123456Z","service":"pay","level":"info","trace_id":"4bf92f3577b34da6a3ce929d0e0e4736","user":"u104233","method":"POST",` +

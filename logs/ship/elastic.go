@@ -47,7 +47,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 	}
 	appended, err := h.storeBatch(r, b, "")
 	retryItems := r.Header.Get("X-Elastic-Client-Meta") != "" && // see writeBulkFailure
-		(errors.Is(err, store.ErrBusy) || errors.Is(err, store.ErrFull))
+		(errors.Is(err, store.ErrBusy) || errors.Is(err, store.ErrDiskFull))
 	if err != nil && !retryItems {
 		return err
 	}
@@ -57,7 +57,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 		case item.status != 0:
 		case retryItems:
 			item.status, item.reason = http.StatusTooManyRequests, "nothing was stored; retry the request"
-		case appended.Seen == nil || !appended.Seen[item.entry]:
+		case appended.IsDuplicate == nil || !appended.IsDuplicate[item.entry]:
 			item.status = http.StatusCreated
 		case item.op == "create":
 			item.status, item.reason = http.StatusConflict, reasonDuplicateID
@@ -203,7 +203,7 @@ func (b *batch) parseAction(raw []byte, defaultIndex string) (a bulkAction, err 
 		if cell.Kind != line.String && cell.Kind != line.Number {
 			continue
 		}
-		value := string(line.Plain(raw[cell.Start:cell.End], nil))
+		value := string(line.Unescape(raw[cell.Start:cell.End], nil))
 		switch option {
 		case "_index":
 			a.index = value
@@ -268,7 +268,7 @@ func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *bat
 		return err
 	}
 	status, result := http.StatusCreated, "created"
-	if len(appended.Seen) > 0 && appended.Seen[0] {
+	if len(appended.IsDuplicate) > 0 && appended.IsDuplicate[0] {
 		if a.op == "_create" || r.URL.Query().Get("op_type") == "create" {
 			return writeElasticError(w, http.StatusConflict, elasticErrorTypes[http.StatusConflict],
 				reasonDuplicateID)

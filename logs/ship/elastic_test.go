@@ -98,7 +98,7 @@ func TestSingleDocumentRoutes(t *testing.T) {
 func TestBulkBackpressure(t *testing.T) {
 	c, m := newTestService(t)
 	const body = "{\"create\":{}}\n{\"a\":1}\n"
-	for err, status := range map[error]int{store.ErrBusy: 429, store.ErrFull: 507, store.ErrStopped: 503, store.ErrTooLarge: 413} {
+	for err, status := range map[error]int{store.ErrBusy: 429, store.ErrDiskFull: 507, store.ErrStopped: 503, store.ErrTooLarge: 413} {
 		m.err = err
 		reply := c.Post("/_bulk", body, "User-Agent", "Vector/0.1").Want(status).WantText(`{"error":{"type":"`)
 		wantRetry := status != 413
@@ -106,7 +106,7 @@ func TestBulkBackpressure(t *testing.T) {
 			t.Errorf("%v: Retry-After = %q, want 1 unless the status is 413", reply, retry)
 		}
 	}
-	m.err = store.ErrFull
+	m.err = store.ErrDiskFull
 	c.Post("/_bulk", body, "X-Elastic-Client-Meta", "es=9.0.0,js=20.0.0").Want(200).
 		WantText(`"errors":true`, `"status":429,"error":{"type":"es_rejected_execution_exception"`)
 

@@ -55,7 +55,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 	}
 	appended, err := h.storeBatch(r, b, "")
 	if errors.Is(err, store.ErrKeyReused) && len(body) > 0 && hasCommandKey(r) {
-		appended, err = store.Appended{Replayed: true}, nil
+		appended, err = store.AppendResult{Replayed: true}, nil
 	}
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func (b *batch) addEvent(event format.Event) error {
 	}
 	if bytes.IndexByte(event.Text, '\n') < 0 {
 		err := b.addObject(bytes.TrimSuffix(event.Text, []byte(",")), "")
-		if err == nil || errors.Is(err, store.ErrOld) || errors.Is(err, store.ErrDeleted) {
+		if err == nil || errors.Is(err, store.ErrTooOld) || errors.Is(err, store.ErrDeleted) {
 			b.countLine()
 			return err
 		}

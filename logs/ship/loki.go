@@ -88,7 +88,7 @@ func parseLokiValue(value []json.RawMessage, labels []record.Field) (record.Even
 	}
 	event := record.Event{Time: ns, Text: value[1], Labels: labels}
 	if event.Text[0] == '"' {
-		event.Text = line.Plain(event.Text[1:len(event.Text)-1], nil)
+		event.Text = line.Unescape(event.Text[1:len(event.Text)-1], nil)
 	}
 	if len(value) > 2 {
 		var metadata map[string]json.RawMessage
@@ -165,7 +165,7 @@ func readLokiEntry(event *record.Event, message []byte) error {
 
 // parseLokiLabels parses {name="value", name="value"}, in which the values are quoted as in Go.
 func parseLokiLabels(text string) (labels []record.Field, err error) {
-	if len(text) > line.BytesMax {
+	if len(text) > line.MaxBytes {
 		return nil, errLineTooLong
 	}
 	for {

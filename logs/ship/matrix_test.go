@@ -202,7 +202,7 @@ func (r route) takeStored(t *testing.T, m *memoryStore) (all []storedLine) {
 		}
 		cells, _ := line.Scan(raw, nil)
 		paths := line.Paths(raw, cells)
-		if ns, ok := (line.Clock{}).Written(raw, cells, line.Stamps(paths)); ok {
+		if ns, ok := (line.Clock{}).LineTime(raw, cells, line.TimeCells(paths)); ok {
 			s.Time = time.Unix(0, ns).UTC().Format(time.RFC3339Nano)
 		}
 		for i, path := range paths {
@@ -269,7 +269,7 @@ func TestOTLPSeverity(t *testing.T) {
 // TestRequestWithoutLinesIsReported checks that only an empty OTLP export gets a plain 200 without storing a line.
 func TestRequestWithoutLinesIsReported(t *testing.T) {
 	c, m := newTestService(t)
-	tooLong := `{"body":{"stringValue":"` + strings.Repeat("x", line.BytesMax) + `"}}`
+	tooLong := `{"body":{"stringValue":"` + strings.Repeat("x", line.MaxBytes) + `"}}`
 	for _, test := range []struct {
 		path, body string
 		status     int
@@ -300,7 +300,7 @@ func TestRequestWithoutLinesIsReported(t *testing.T) {
 // TestLineOfMaximumLengthIsAccepted checks that a marker does not make a line too long for the store.
 func TestLineOfMaximumLengthIsAccepted(t *testing.T) {
 	c, m := newTestService(t)
-	longest := `{"msg":"` + strings.Repeat("x", line.BytesMax-len(`{"msg":""}`)) + `"}`
+	longest := `{"msg":"` + strings.Repeat("x", line.MaxBytes-len(`{"msg":""}`)) + `"}`
 	for _, path := range []string{"/ingest", "/ingest?time_zone=Asia/Seoul"} {
 		c.Post(path, longest).Want(200)
 		m.wantLines(t, longest)

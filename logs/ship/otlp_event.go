@@ -163,7 +163,7 @@ func (r *logRecord) level() string {
 	if r.SeverityNumber < 1 || r.SeverityNumber > 4*len(names) {
 		return r.SeverityText
 	}
-	if line.LevelNamed(r.SeverityText) != "" && r.SeverityText[0] > '9' {
+	if line.ParseLevel(r.SeverityText) != "" && r.SeverityText[0] > '9' {
 		return r.SeverityText
 	}
 	return names[(r.SeverityNumber-1)/4]

@@ -20,7 +20,7 @@ const maxValueDepth = 64
 
 var (
 	errTooDeep     = errors.New("the value is nested too deeply")
-	errLineTooLong = fmt.Errorf("the line exceeds the limit of %d bytes", line.BytesMax)
+	errLineTooLong = fmt.Errorf("the line exceeds the limit of %d bytes", line.MaxBytes)
 )
 
 // readOTLPProto calls onEvent for every record of an ExportLogsServiceRequest. It decodes one
@@ -68,7 +68,7 @@ func protoProblem(err error) error {
 // readResource returns the attributes of the resource in a ResourceLogs message.
 func readResource(resourceLogs []byte) (attributes []attribute, err error) {
 	err = forEachMessage(resourceLogs, 1, func(resource []byte) error {
-		if len(resource) > line.BytesMax {
+		if len(resource) > line.MaxBytes {
 			return errLineTooLong
 		}
 		return forEachMessage(resource, 1, func(data []byte) error {
@@ -81,7 +81,7 @@ func readResource(resourceLogs []byte) (attributes []attribute, err error) {
 // forEachLineField is like forEachField, but fails if the message is too long to become part of a
 // line.
 func forEachLineField(message []byte, f func(field int, number uint64, data []byte) error) error {
-	if len(message) > line.BytesMax {
+	if len(message) > line.MaxBytes {
 		return errLineTooLong
 	}
 	return forEachField(message, f)

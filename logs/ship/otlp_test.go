@@ -111,7 +111,7 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 
 func TestOTLPBackpressure(t *testing.T) {
 	c, m := newTestService(t)
-	for err, want := range map[error]int{store.ErrBusy: 429, store.ErrFull: 503, store.ErrStopped: 503} {
+	for err, want := range map[error]int{store.ErrBusy: 429, store.ErrDiskFull: 503, store.ErrStopped: 503} {
 		m.err = err
 		c.Post("/v1/logs", exportJSON).Want(want).
 			WantBody(`{"code":14,"message":"`+err.Error()+`"}`).

@@ -70,7 +70,7 @@ const (
 
 // Store is the part of store.Store that ingestion needs.
 type Store interface {
-	Append(ctx context.Context, key string, entries []store.Entry) (store.Appended, error)
+	Append(ctx context.Context, key string, entries []store.Entry) (store.AppendResult, error)
 	Check(raw []byte, cells []line.Cell) error
 }
 
@@ -140,24 +140,24 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 
 // storeBatch stores the batch durably. If the request has no idempotency key, it uses bodyKey,
 // which is a hash of the body or "".
-func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.Appended, error) {
+func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.AppendResult, error) {
 	requestKey, err := serve.IdempotencyKey(r)
 	if err != nil {
-		return store.Appended{}, err
+		return store.AppendResult{}, err
 	}
 	if requestKey != "" && b.body.Len() == 0 {
 		// A client sends an empty body to check whether a key was used. The store skips an entry
 		// that is marked Old, and does not remember its key.
-		return h.store.Append(r.Context(), requestKey, []store.Entry{{Old: true}})
+		return h.store.Append(r.Context(), requestKey, []store.Entry{{Rejected: true}})
 	}
 	if b.err != nil || len(b.entries) == 0 {
-		return store.Appended{}, b.err
+		return store.AppendResult{}, b.err
 	}
 	appended, err := h.store.Append(r.Context(), cmp.Or(requestKey, bodyKey), b.entries)
 	if requestKey == "" && errors.Is(err, store.ErrKeyReused) {
 		// The body is the same, so this is a retry, although an earlier version built different
 		// records from it.
-		return store.Appended{Replayed: true}, nil
+		return store.AppendResult{Replayed: true}, nil
 	}
 	return appended, err
 }
@@ -172,7 +172,7 @@ type storeFailure struct {
 
 var storeFailures = []storeFailure{
 	{store.ErrBusy, http.StatusTooManyRequests, "busy", "not_applied"},
-	{store.ErrFull, http.StatusInsufficientStorage, "disk-full", "not_applied"},
+	{store.ErrDiskFull, http.StatusInsufficientStorage, "disk-full", "not_applied"},
 	{store.ErrStopped, http.StatusServiceUnavailable, "stopped", "unknown"},
 	{store.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency-key-reused", "not_applied"},
 	{store.ErrTooLarge, http.StatusRequestEntityTooLarge, "batch-too-large", "not_applied"},

@@ -40,10 +40,10 @@ type memoryStore struct {
 
 func (m *memoryStore) Check([]byte, []line.Cell) error { return nil }
 
-func (m *memoryStore) Append(_ context.Context, key string, entries []store.Entry) (store.Appended, error) {
+func (m *memoryStore) Append(_ context.Context, key string, entries []store.Entry) (store.AppendResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	response := store.Appended{Replayed: key != "" && m.seen["key:"+key]}
+	response := store.AppendResult{Replayed: key != "" && m.seen["key:"+key]}
 	if m.err != nil || response.Replayed {
 		return response, m.err
 	}
@@ -56,7 +56,7 @@ func (m *memoryStore) Append(_ context.Context, key string, entries []store.Entr
 			panic(fmt.Sprintf("Append got %.100q (%v), want one line of valid JSON", e.Line, err))
 		}
 		seen := e.ID != "" && m.seen[e.ID]
-		response.Seen = append(response.Seen, seen)
+		response.IsDuplicate = append(response.IsDuplicate, seen)
 		if !seen {
 			m.lines = append(m.lines, bytes.Clone(e.Line))
 		}
@@ -146,7 +146,7 @@ func TestIngest(t *testing.T) {
 			Want(200).WantText(test.response)
 		m.wantLines(t, test.lines...)
 	}
-	c.Post("/ingest", strings.Repeat("x", line.BytesMax+1)).Want(400).
+	c.Post("/ingest", strings.Repeat("x", line.MaxBytes+1)).Want(400).
 		WantText("all lines (1) were rejected; the first error is: byte 1048577: a line may have at most")
 }
 

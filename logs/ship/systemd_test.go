@@ -69,7 +69,7 @@ func TestSystemdService(t *testing.T) {
 			paths := line.Paths(raw, cells)
 			for i, cell := range cells {
 				value := string(raw[cell.Start:cell.End])
-				if paths[i] == "level" && line.LevelNamed(value) != test.level {
+				if paths[i] == "level" && line.ParseLevel(value) != test.level {
 					t.Errorf("%s: the field level is %s in %s, want %s", name, value, raw, test.level)
 				}
 				if i == line.MessageIndex(paths) && !strings.Contains(value, "declined") {

@@ -119,7 +119,7 @@ type shape struct {
 type knownShape struct {
 	shape
 	fields []field
-	times  []line.Stamp     // the scalars that may hold the line's time
+	times  []line.TimeCell  // the scalars that may hold the line's time
 	levels []line.LevelCell // the scalars that may hold its level
 	block  *content
 	id     uint16
@@ -195,7 +195,7 @@ func (b *Builder) Full() bool { return b.Lines() == BlockRows || b.rawBytes >= m
 // time, it gets the time arrival (Unix ns). timed reports whether the line contains a time. Add
 // fails if line.Scan rejects the line.
 func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed bool, err error) {
-	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.Stamp) (lineTime int64) {
+	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.TimeCell) (lineTime int64) {
 		lineTime, timed = TimeOf(raw, cells, stamps, arrival)
 		return lineTime
 	})
@@ -204,12 +204,12 @@ func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed b
 
 // AddAt appends a line whose time is known.
 func (b *Builder) AddAt(writer, number uint64, raw []byte, lineTime int64) error {
-	return b.add(writer, number, raw, func([]line.Cell, []line.Stamp) int64 { return lineTime })
+	return b.add(writer, number, raw, func([]line.Cell, []line.TimeCell) int64 { return lineTime })
 }
 
 // add scans a line, and appends its scalars to the columns of the open block. timeOf returns the
 // line's time from its cells and possible timestamps.
-func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell, []line.Stamp) int64) error {
+func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell, []line.TimeCell) int64) error {
 	cells, err := line.Scan(raw, b.scanned[:0])
 	b.scanned = cells
 	if err != nil {
@@ -260,9 +260,9 @@ func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell
 }
 
 // TimeOf returns the time in a line, or arrival if there is none or it is too far in the future.
-func TimeOf(raw []byte, cells []line.Cell, stamps []line.Stamp, arrival int64) (lineTime int64, timed bool) {
-	ns, ok := line.Clock{Now: arrival}.Written(raw, cells, stamps)
-	if !ok || line.Ahead(ns, arrival) {
+func TimeOf(raw []byte, cells []line.Cell, stamps []line.TimeCell, arrival int64) (lineTime int64, timed bool) {
+	ns, ok := line.Clock{Now: arrival}.LineTime(raw, cells, stamps)
+	if !ok || line.IsTooFarAhead(ns, arrival) {
 		return arrival, ok
 	}
 	return ns, true
@@ -309,7 +309,7 @@ func newShape(raw []byte, cells []line.Cell) *knownShape {
 
 // locateTimeAndLevel records which of the paths may hold a line's time and level.
 func (k *knownShape) locateTimeAndLevel(paths []string) {
-	k.times = line.Stamps(paths)
+	k.times = line.TimeCells(paths)
 	k.levels, _ = line.LevelCells(paths)
 }
 

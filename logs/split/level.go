@@ -43,7 +43,7 @@ func (view *BlockView) matchLevels(ctx context.Context, leaf *query.Leaf, candid
 // levelName normalizes a value of the field level, like the level column. The value and the result
 // are JSON, except that the result for an empty string is "".
 func levelName(text string) string {
-	if level := line.LevelNamed(strings.Trim(text, `"`)); level != "" {
+	if level := line.ParseLevel(strings.Trim(text, `"`)); level != "" {
 		return `"` + level + `"`
 	}
 	if text == `""` {

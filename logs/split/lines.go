@@ -120,9 +120,9 @@ func (r *LineReader) usesOf(view *BlockView, shape int) []scalarUse {
 		}
 		cells, levelFields := line.LevelCells(paths)
 		for i, cell := range cells {
-			uses[cell.At] = usedAsValue
-			if i >= levelFields && view.Block.columns[columns[cell.At]].form == quoted {
-				uses[cell.At] = usedAsLevel
+			uses[cell.Index] = usedAsValue
+			if i >= levelFields && view.Block.columns[columns[cell.Index]].form == quoted {
+				uses[cell.Index] = usedAsLevel
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func merge(ctx context.Context, files [][]byte, now int64) (data []byte, footer 
 	latest := min(views[0].Min, now)
 	for i, view := range views {
 		err := view.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
-			if line.Ahead(t, now) {
+			if line.IsTooFarAhead(t, now) {
 				t = latest
 			}
 			latest = max(latest, min(t, now))

@@ -65,7 +65,7 @@ func (view *BlockView) levelSourcesOf(s shape) levelSources {
 	cells, _ := line.LevelCells(paths)
 	sources := levelSources{cells: cells}
 	for _, cell := range cells {
-		sources.columns = append(sources.columns, s.columns[cell.At])
+		sources.columns = append(sources.columns, s.columns[cell.Index])
 	}
 	return sources
 }

@@ -213,7 +213,7 @@ func appendWordHashes(node *query.Node, withPrefixes bool, words []uint32) []uin
 		}
 	}
 	if node.Op != query.Not {
-		for _, child := range node.Kids {
+		for _, child := range node.Children {
 			words = appendWordHashes(child, withPrefixes, words)
 		}
 	}
@@ -237,7 +237,7 @@ func candidateGranules(ctx context.Context, s Set, node *query.Node) ([]uint8, e
 	if node.Op == query.Or {
 		clear(granules)
 	}
-	for _, child := range node.Kids {
+	for _, child := range node.Children {
 		childGranules, err := candidateGranules(ctx, s, child)
 		if err != nil {
 			return nil, err

@@ -143,12 +143,12 @@ func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
 		p := parsedLine{raw: string(raw), time: arrival}
 		paths := line.Paths(raw, cells)
 		for i, c := range cells {
-			p.row = append(p.row, query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)})
+			p.row = append(p.row, query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Unescape(raw[c.Start:c.End], nil)})
 		}
 		if level := line.LevelOf(raw); level != "" {
 			p.named = append(p.named, query.Cell{Path: "level", Kind: line.String, Plain: []byte(level)})
 		}
-		if ns, ok := (line.Clock{Now: arrival}).Written(raw, cells, line.Stamps(paths)); ok && !line.Ahead(ns, arrival) {
+		if ns, ok := (line.Clock{Now: arrival}).LineTime(raw, cells, line.TimeCells(paths)); ok && !line.IsTooFarAhead(ns, arrival) {
 			p.time = ns
 		}
 		all = append(all, p)

@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	// GroupsMax is the maximum number of groups in a Tally.
-	GroupsMax = 100_000
+	// MaxGroups is the maximum number of groups in a Tally.
+	MaxGroups = 100_000
 
 	maxGroupValueBytes = 32 << 20      // the total length of the groups' values
 	maxCachedPairs     = 4 * BlockRows // value pairs of a block whose groups are cached
 )
 
 // ErrGroups means that a Tally has exceeded its limits.
-var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values", GroupsMax, maxGroupValueBytes>>20)
+var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values", MaxGroups, maxGroupValueBytes>>20)
 
 // Count describes an aggregation.
 type Count struct {
@@ -60,7 +60,7 @@ func (t *Tally) group(key Key) (*Group, error) {
 	g := t.Groups[key]
 	if g == nil {
 		valueBytes := t.valueBytes + len(key.By[0]) + len(key.By[1])
-		if len(t.Groups) == GroupsMax || valueBytes > maxGroupValueBytes {
+		if len(t.Groups) == MaxGroups || valueBytes > maxGroupValueBytes {
 			return nil, ErrGroups
 		}
 		t.valueBytes = valueBytes

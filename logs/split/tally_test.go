@@ -9,7 +9,7 @@ import (
 
 // TestTallyIsBounded checks the limits on the number of groups and on the size of their values.
 func TestTallyIsBounded(t *testing.T) {
-	for _, test := range []struct{ size, want int }{{1, GroupsMax}, {1 << 20, maxGroupValueBytes>>20 - 1}} {
+	for _, test := range []struct{ size, want int }{{1, MaxGroups}, {1 << 20, maxGroupValueBytes>>20 - 1}} {
 		tally, long, n := NewTally(), strings.Repeat("x", test.size), 0
 		var err error
 		for ; err == nil; n++ {

@@ -84,7 +84,7 @@ func (t *templates) get(text []byte) *template {
 
 // hashWords records the hashes of a template's constant words.
 func (t *template) hashWords(text []byte) {
-	plain := line.Plain(text, nil)
+	plain := line.Unescape(text, nil)
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
 		t.words = append(t.words, line.Hash(plain[start:end]))
 		t.hasNonASCII = t.hasNonASCII || !isASCII(plain[start:end])
@@ -203,7 +203,7 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	for _, i := range verbatims {
 		out = append(append(out, v.at(i)...), variableEnd)
 		if c != nil {
-			e.words.addText(line.Plain(v.at(i), nil), c.granule(i))
+			e.words.addText(line.Unescape(v.at(i), nil), c.granule(i))
 		}
 	}
 	filter := e.words.filter
@@ -269,7 +269,7 @@ func (e *encoder) indexTemplate(t *template, v *values, c *column) {
 	for _, i := range t.texts {
 		granules |= c.granule(i)
 		if t.hasNonASCII {
-			e.words.addText(line.Plain(v.at(i), nil), c.granule(i))
+			e.words.addText(line.Unescape(v.at(i), nil), c.granule(i))
 		}
 	}
 	for _, hash := range t.words {

@@ -317,7 +317,7 @@ func (view *BlockView) match(ctx context.Context, node *query.Node, candidates l
 		return candidates, nil
 	case query.And:
 		for _, cheap := range []bool{true, false} { // cheap terms leave fewer lines for the others
-			for _, child := range node.Kids {
+			for _, child := range node.Children {
 				if isCheap(child) != cheap {
 					continue
 				}
@@ -329,7 +329,7 @@ func (view *BlockView) match(ctx context.Context, node *query.Node, candidates l
 		return candidates, nil
 	case query.Or:
 		rest := candidates
-		for _, child := range node.Kids {
+		for _, child := range node.Children {
 			found, err := view.match(ctx, child, rest)
 			if err != nil {
 				return matched, err
@@ -341,7 +341,7 @@ func (view *BlockView) match(ctx context.Context, node *query.Node, candidates l
 		}
 		return matched, nil
 	case query.Not:
-		found, err := view.match(ctx, node.Kids[0], candidates)
+		found, err := view.match(ctx, node.Children[0], candidates)
 		for i := range candidates {
 			matched[i] = candidates[i] &^ found[i]
 		}
@@ -488,7 +488,7 @@ func valueMatches(leaf *query.Leaf, f form, text []byte, buf *scratch) bool {
 		return true
 	}
 	if f == quoted {
-		return leaf.Match(line.String, line.Plain(text, buf.plain[:]))
+		return leaf.Match(line.String, line.Unescape(text, buf.plain[:]))
 	}
 	return leaf.Match(f.kind(text), text)
 }

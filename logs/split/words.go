@@ -32,12 +32,12 @@ func (e *encoder) addWords(c *column, v *values, ids []uint16) {
 	}
 	for i := range v.ends {
 		if c.form != wholeLine {
-			e.words.addText(line.Plain(v.at(i), nil), granules[i])
+			e.words.addText(line.Unescape(v.at(i), nil), granules[i])
 			continue
 		}
 		eachCell(v.at(i), func(f field, text []byte) {
 			if f.searchable() {
-				e.words.addText(line.Plain(text, nil), granules[i])
+				e.words.addText(line.Unescape(text, nil), granules[i])
 			}
 		})
 	}

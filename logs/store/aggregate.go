@@ -15,15 +15,15 @@ import (
 // maxTimeBuckets is the maximum number of time buckets in a result.
 const maxTimeBuckets = 10_000
 
-// Aggregate counts the matching lines by group. It returns [ErrTooMuch] if there are too many
+// Aggregate counts the matching lines by group. It returns [ErrLimitExceeded] if there are too many
 // groups or time buckets.
-func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error) {
+func (s *Store) Aggregate(ctx context.Context, q Aggregation) (AggregationResult, error) {
 	// An open-ended time range is bounded by the limit on groups instead.
 	closed := q.From > math.MinInt64 && q.To < math.MaxInt64
 	if q.Interval > 0 && closed && uint64(q.To-q.From)/uint64(q.Interval) > maxTimeBuckets {
-		return Aggregated{}, fmt.Errorf(
+		return AggregationResult{}, fmt.Errorf(
 			"%w: more than %d time buckets; use a longer interval or a shorter time range",
-			ErrTooMuch, maxTimeBuckets)
+			ErrLimitExceeded, maxTimeBuckets)
 	}
 	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
 	defer finish()
@@ -32,10 +32,10 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error
 		return tgt.view.Count(ctx, &count, tgt.granules, t)
 	})
 	if errors.Is(err, split.ErrGroups) {
-		return Aggregated{}, fmt.Errorf("%w: %w", ErrTooMuch, err)
+		return AggregationResult{}, fmt.Errorf("%w: %w", ErrLimitExceeded, err)
 	}
 	if err != nil {
-		return Aggregated{}, err
+		return AggregationResult{}, err
 	}
 	out := sortGroups(tally, &q)
 	out.Coverage = run.finalCoverage(ctx)
@@ -76,8 +76,8 @@ func (run *queryRun) countBlocks(ctx context.Context, countBlock blockCounter) (
 }
 
 // sortGroups sorts the groups by time and then by descending count, and applies the limit.
-func sortGroups(t *split.Tally, q *Aggregation) Aggregated {
-	out := Aggregated{Total: t.Total, Groups: make([]Group, 0, len(t.Groups))}
+func sortGroups(t *split.Tally, q *Aggregation) AggregationResult {
+	out := AggregationResult{Total: t.Total, Groups: make([]Group, 0, len(t.Groups))}
 	for key, g := range t.Groups {
 		by := slices.Clone(key.By[:min(len(q.By), len(key.By))])
 		// A tally's key has room for two values. With more fields, the second value holds the rest,

@@ -78,7 +78,7 @@ func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Del
 	}
 	d, err := s.catalog.Delete(ctx, catalog.Deletion{Query: text, From: from, To: to, At: s.options.Now().UnixNano()})
 	if errors.Is(err, catalog.ErrDeletions) {
-		err = fmt.Errorf("%w: %w", ErrTooMuch, err)
+		err = fmt.Errorf("%w: %w", ErrLimitExceeded, err)
 	}
 	if err != nil {
 		return Deletion{}, err
@@ -114,7 +114,7 @@ func (s *Store) Withdraw(ctx context.Context, number uint64) error {
 func deletionText(q *query.Query) (string, error) {
 	text := q.String()
 	if len(text) > maxDeletionQueryBytes {
-		return "", fmt.Errorf("%w: the query of a deletion may have at most %d bytes", ErrTooMuch, maxDeletionQueryBytes)
+		return "", fmt.Errorf("%w: the query of a deletion may have at most %d bytes", ErrLimitExceeded, maxDeletionQueryBytes)
 	}
 	stored, err := query.Parse(text)
 	if err != nil || stored.String() != text {

@@ -128,7 +128,7 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 }
 
 // retentionByQuery checks that each line expires at the age of the first rule that it matches,
-// while other lines in its split remain. Check must reject an expired line with ErrOld.
+// while other lines in its split remain. Check must reject an expired line with ErrTooOld.
 func retentionByQuery(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) {
@@ -158,7 +158,7 @@ func retentionByQuery(t *testing.T) {
 		if a, err := s.Append(t.Context(), "key", batch); a.Replayed != replayed || err != nil {
 			t.Errorf("Append: %+v, %v, want replayed: %v", a, err, replayed)
 		}
-		batch[0].Old = true
+		batch[0].Rejected = true
 	}
 	if _, err := s.Append(t.Context(), "", batch); err != nil || s.Stats().Lines != 3 {
 		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines", s.Stats().Lines, err)
@@ -172,7 +172,7 @@ func retentionByQuery(t *testing.T) {
 		raw := fmt.Appendf(nil, line, now.Add(-11*time.Hour).Format(time.RFC3339))
 		cells, err := logline.Scan(raw, nil)
 		testcheck.NoError(t, err)
-		if err := s.Check(raw, cells); errors.Is(err, ErrOld) != old {
+		if err := s.Check(raw, cells); errors.Is(err, ErrTooOld) != old {
 			t.Errorf("Check(%s) = %v, want ErrOld: %v", raw, err, old)
 		}
 	}

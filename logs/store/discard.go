@@ -53,7 +53,7 @@ func valuesOf(raw []byte) (values, named []query.Cell, err error) {
 	paths := line.Paths(raw, cells)
 	values = make([]query.Cell, len(cells))
 	for i, c := range cells {
-		values[i] = query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)}
+		values[i] = query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Unescape(raw[c.Start:c.End], nil)}
 	}
 	levelCells, _ := line.LevelCells(paths)
 	if level := line.Level(raw, cells, levelCells); level != "" {

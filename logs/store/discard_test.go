@@ -95,7 +95,7 @@ func retentionWithLyingIndex(t *testing.T) {
 			for _, r := range rows[:20] { // arriving lines are checked without any search
 				cells, err := line.Scan([]byte(r.raw), nil)
 				testcheck.NoError(t, err)
-				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrOld) != (isPay(&r) == payExpires) {
+				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrTooOld) != (isPay(&r) == payExpires) {
 					t.Errorf("%s with %s: Check(%s) = %v, want ErrOld only if its rule has expired", faulty.name, rules, r.raw, err)
 				}
 			}

@@ -87,7 +87,7 @@ func TestFullDisk(t *testing.T) {
 		s := sender{T: t, rng: rand.New(rand.NewPCG(1, 1))}
 		options := func(o *Options) { o.segmentBytes = 1 << 20 }
 		logs := open(t, dir, options)
-		s.fill(logs, ErrFull)
+		s.fill(logs, ErrDiskFull)
 		wantLines(t, logs, "full", s.lines...)
 		testcheck.NoError(t, logs.Close())
 		if err := os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
@@ -95,7 +95,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		logs = open(t, dir, options)
 		wantLines(t, logs, "restarted", s.lines...)
-		s.fill(logs, ErrFull)
+		s.fill(logs, ErrDiskFull)
 		free()
 		testcheck.NoError(t, logs.Compact(t.Context()))
 		testcheck.NoError(t, s.send(logs))
@@ -113,7 +113,7 @@ func TestFullJournal(t *testing.T) {
 		logs := open(t, dir, func(o *Options) { o.segmentBytes, o.Bucket = 1<<20, shared })
 		rejected := 0
 		for len(s.lines) < 1500 {
-			if err := s.send(logs); errors.Is(err, ErrFull) && rejected < 100 {
+			if err := s.send(logs); errors.Is(err, ErrDiskFull) && rejected < 100 {
 				rejected++
 				time.Sleep(time.Second) // as a client does
 			} else if err != nil {

@@ -283,7 +283,7 @@ func (s *Store) fixFutureTimes(ctx context.Context) error {
 		again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) ([]byte, int64, []*split.Sealed, error) {
 			return split.Redate(ctx, files[0], now)
 		}, func(intact []catalog.Split) []catalog.Split {
-			ahead := slices.DeleteFunc(intact, func(o catalog.Split) bool { return !line.Ahead(o.Max, now) })
+			ahead := slices.DeleteFunc(intact, func(o catalog.Split) bool { return !line.IsTooFarAhead(o.Max, now) })
 			return ahead[:min(1, len(ahead))]
 		})
 		if !again || err != nil {

@@ -37,7 +37,7 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	paths := line.Paths([]byte(raw), cells)
 	for i, c := range cells {
 		text := raw[c.Start:c.End]
-		r.cells = append(r.cells, query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain([]byte(text), nil)})
+		r.cells = append(r.cells, query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Unescape([]byte(text), nil)})
 		if c.Kind == line.String {
 			text = `"` + text + `"`
 		} else if c.Kind == line.Empty {
@@ -48,7 +48,7 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	if level := line.LevelOf([]byte(raw)); level != "" { // it takes precedence over a field named level
 		r.named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
-	if ns, ok := (line.Clock{Now: arrival}).Written([]byte(raw), cells, line.Stamps(paths)); ok && !line.Ahead(ns, arrival) {
+	if ns, ok := (line.Clock{Now: arrival}).LineTime([]byte(raw), cells, line.TimeCells(paths)); ok && !line.IsTooFarAhead(ns, arrival) {
 		r.time = ns
 	}
 	return r

@@ -111,13 +111,13 @@ func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 type stampCache struct {
 	seed    maphash.Seed
 	mu      sync.RWMutex
-	byShape map[uint64][]line.Stamp // by a hash of the text around the scalars; guarded by mu
+	byShape map[uint64][]line.TimeCell // by a hash of the text around the scalars; guarded by mu
 }
 
 const maxCachedShapes = 4096
 
 // get returns the possible timestamps of a line. cells are its scalars.
-func (s *stampCache) get(raw []byte, cells []line.Cell) []line.Stamp {
+func (s *stampCache) get(raw []byte, cells []line.Cell) []line.TimeCell {
 	hash, start := uint64(len(cells)), uint32(0)
 	for _, cell := range cells {
 		hash = hash*0x9e3779b97f4a7c15 ^ maphash.Bytes(s.seed, raw[start:cell.Start])
@@ -127,11 +127,11 @@ func (s *stampCache) get(raw []byte, cells []line.Cell) []line.Stamp {
 	found, ok := s.byShape[hash]
 	s.mu.RUnlock()
 	if !ok {
-		found = line.Stamps(line.Paths(raw, cells))
+		found = line.TimeCells(line.Paths(raw, cells))
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.byShape == nil || len(s.byShape) == maxCachedShapes {
-			s.byShape = map[uint64][]line.Stamp{}
+			s.byShape = map[uint64][]line.TimeCell{}
 		}
 		s.byShape[hash] = found
 	}
@@ -139,7 +139,7 @@ func (s *stampCache) get(raw []byte, cells []line.Cell) []line.Stamp {
 }
 
 // Check returns an error if a new line must be rejected, because it would be deleted as soon as it
-// was stored. The error wraps ErrOld or ErrDeleted. cells are the line's scalars from line.Scan.
+// was stored. The error wraps ErrTooOld or ErrDeleted. cells are the line's scalars from line.Scan.
 func (s *Store) Check(raw []byte, cells []line.Cell) error {
 	r, active := s.options.Retention, s.active.Load()
 	if active.filters == nil && !slices.ContainsFunc(r, func(rule Rule) bool { return rule.Age > 0 }) {
@@ -158,5 +158,5 @@ func (s *Store) Check(raw []byte, cells []line.Cell) error {
 	if !discard || err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: its time is %s", ErrOld, time.Unix(0, t).UTC().Format(time.RFC3339))
+	return fmt.Errorf("%w: its time is %s", ErrTooOld, time.Unix(0, t).UTC().Format(time.RFC3339))
 }

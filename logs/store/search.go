@@ -180,14 +180,14 @@ func (run *queryRun) expandSplit(ctx context.Context, tgt target) []target {
 
 // Search returns a page of matching lines. It reads blocks in time order, and stops when the page
 // cannot change any more.
-func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
+func (s *Store) Search(ctx context.Context, q Search) (SearchResult, error) {
 	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
 	defer finish()
 	f := finder{queryRun: run, limit: q.Limit, ascending: q.Ascending, accept: q.Accept}
 	if q.Cursor != "" {
 		after, err := readCursor(q.Cursor)
 		if err != nil {
-			return Found{}, err
+			return SearchResult{}, err
 		}
 		f.after = after
 		if q.Ascending {
@@ -198,21 +198,21 @@ func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
 	}
 	var err error
 	if f.targets, err = run.targets(ctx); err != nil {
-		return Found{}, cmp.Or(cancelCause(ctx), err)
+		return SearchResult{}, cmp.Or(cancelCause(ctx), err)
 	}
 	for f.readRound(ctx) {
 	}
 	if err := cancelCause(ctx); err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
-	var found Found
+	var found SearchResult
 	source := "" // stays empty if the entire page is in memory
 	for i := range f.rows {
 		source = cmp.Or(source, f.rows[i].Source())
 	}
 	err = run.runStep(context.WithoutCancel(ctx), source, func() { found = f.readPage(ctx) })
 	if err = cmp.Or(err, cancelCause(ctx)); err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
 	found.Coverage = run.finalCoverage(ctx)
 	return found, nil
@@ -344,7 +344,7 @@ func (f *finder) add(rows []split.Row) {
 
 // readPage reconstructs the lines of the rows that were found, and sets the cursor if there are
 // more.
-func (f *finder) readPage(ctx context.Context) (found Found) {
+func (f *finder) readPage(ctx context.Context) (found SearchResult) {
 	bytes := 0
 	for i := range f.rows {
 		row := &f.rows[i]
@@ -377,7 +377,7 @@ func cursorOf(row *split.Row) string {
 func readCursor(text string) (*split.Row, error) {
 	data, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(data) != 24 {
-		return nil, fmt.Errorf("%w: %.40q", ErrCursor, text)
+		return nil, fmt.Errorf("%w: %.40q", ErrInvalidCursor, text)
 	}
 	return &split.Row{Time: int64(binary.BigEndian.Uint64(data)), Writer: binary.BigEndian.Uint64(data[8:]), Number: binary.BigEndian.Uint64(data[16:])}, nil
 }

@@ -113,7 +113,7 @@ func TestDuplicateKeysAndIDsAreStoredOnce(t *testing.T) {
 	s := open(t, dir, nil)
 	batch := entries(`{"n":1}`, `{"n":2}`, `{"n":3}`)
 	batch[0].ID, batch[2].ID = "one", "one"
-	check := func(key string, batch []Entry, want Appended, wantErr error) {
+	check := func(key string, batch []Entry, want AppendResult, wantErr error) {
 		t.Helper()
 		got, err := s.Append(t.Context(), key, batch)
 		if diff := cmp.Diff(want, got); diff != "" || !errors.Is(err, wantErr) {
@@ -122,14 +122,14 @@ func TestDuplicateKeysAndIDsAreStoredOnce(t *testing.T) {
 	}
 	checkRetries := func() {
 		t.Helper()
-		check("k", batch, Appended{Replayed: true}, nil)
-		check("k", batch[:1], Appended{}, ErrKeyReused)
-		check("", batch[:1], Appended{Seen: []bool{true}}, nil)
+		check("k", batch, AppendResult{Replayed: true}, nil)
+		check("k", batch[:1], AppendResult{}, ErrKeyReused)
+		check("", batch[:1], AppendResult{IsDuplicate: []bool{true}}, nil)
 		if got := allLines(t, s); len(got) != 2 {
 			t.Errorf("the store has %q, want two lines", got)
 		}
 	}
-	check("k", batch, Appended{Seen: []bool{false, false, true}, Untimed: 2}, nil)
+	check("k", batch, AppendResult{IsDuplicate: []bool{false, false, true}, Untimed: 2}, nil)
 	checkRetries()
 	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
@@ -157,15 +157,15 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 	dir := t.TempDir()
 	journal := filepath.Join(dir, "journal")
 	s := open(t, dir, nil)
-	add := func(key, line, id string, want Appended) {
+	add := func(key, line, id string, want AppendResult) {
 		t.Helper()
 		got, err := s.Append(t.Context(), key, []Entry{{Line: []byte(line), ID: id}})
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("Append(%q, %s) = %v (-want +got):\n%s", key, line, err, diff)
 		}
 	}
-	add("a", `{"n":1}`, "", Appended{Untimed: 1})
-	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", Appended{})
+	add("a", `{"n":1}`, "", AppendResult{Untimed: 1})
+	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", AppendResult{})
 	before := t.TempDir()
 	testcheck.NoError(t, os.CopyFS(before, os.DirFS(journal)))
 	testcheck.NoError(t, errors.Join(
@@ -175,9 +175,9 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 		os.CopyFS(journal, os.DirFS(before)),
 	))
 	s = open(t, dir, nil)
-	add("a", `{"n":1}`, "", Appended{Replayed: true})
-	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", Appended{Seen: []bool{true}})
-	add("c", `{"n":3}`, "d", Appended{Untimed: 1})
+	add("a", `{"n":1}`, "", AppendResult{Replayed: true})
+	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", AppendResult{IsDuplicate: []bool{true}})
+	add("c", `{"n":3}`, "d", AppendResult{Untimed: 1})
 	for range 2 { // from a split and memory, and from splits
 		if got := pages(t, s, Search{Query: parse(t, "n:*"), Limit: 10}); len(got) != 3 {
 			t.Errorf("Search() = %q, want three lines", got)

@@ -13,36 +13,36 @@ import (
 var (
 	// ErrBusy means that too many writes are waiting. The same batch may succeed later.
 	ErrBusy = errors.New("too many writes are pending; retry later")
-	// ErrFull means that the disk has no space left. No line of the batch was stored.
-	ErrFull = errors.New("the disk is full")
+	// ErrDiskFull means that the disk has no space left. No line of the batch was stored.
+	ErrDiskFull = errors.New("the disk is full")
 	// ErrStopped means that the store rejects all writes until it is restarted.
 	ErrStopped = errors.New("the store rejects writes until the service is restarted")
 	// ErrKeyReused means that an earlier batch had the same key and different lines.
 	ErrKeyReused = errors.New("the idempotency key was already used with different lines")
-	// ErrTooLarge means that a batch exceeds BatchBytesMax.
+	// ErrTooLarge means that a batch exceeds MaxBatchBytes.
 	ErrTooLarge = errors.New("the batch is too large")
-	// ErrTooMuch means that a query or its result exceeds a limit.
-	ErrTooMuch = errors.New("a limit is exceeded")
-	// ErrOld means that a line is older than RETENTION allows.
-	ErrOld = errors.New("the line is older than RETENTION allows")
+	// ErrLimitExceeded means that a query or its result exceeds a limit.
+	ErrLimitExceeded = errors.New("a limit is exceeded")
+	// ErrTooOld means that a line is older than RETENTION allows.
+	ErrTooOld = errors.New("the line is older than RETENTION allows")
 	// ErrDeleted means that an active deletion covers a line.
 	ErrDeleted = errors.New("the line matches deletion")
-	// ErrCursor means that a cursor is malformed.
-	ErrCursor = errors.New("invalid cursor")
+	// ErrInvalidCursor means that a cursor is malformed.
+	ErrInvalidCursor = errors.New("invalid cursor")
 )
 
 // Entry is a line to store.
 type Entry struct {
-	Line []byte // a JSON object that line.Scan accepts; the store copies it
-	ID   string // optional; a line with a duplicate ID is not stored again
-	Old  bool   // Check rejected it; it is not stored, but helps to identify a retried batch
+	Line     []byte // a JSON object that line.Scan accepts; the store copies it
+	ID       string // optional; a line with a duplicate ID is not stored again
+	Rejected bool   // Check rejected it; it is not stored, but helps to identify a retried batch
 }
 
-// Appended is the result of storing a batch.
-type Appended struct {
-	Replayed bool   // the batch is a retry, so nothing was added
-	Seen     []bool // whether each entry's ID is a duplicate; nil if none is
-	Untimed  int    // the number of added lines that contain no time
+// AppendResult is the result of storing a batch.
+type AppendResult struct {
+	Replayed    bool   // the batch is a retry, so nothing was added
+	IsDuplicate []bool // whether each entry's ID is a duplicate; nil if none is
+	Untimed     int    // the number of added lines that contain no time
 }
 
 // Search describes a page of matching lines.
@@ -84,8 +84,8 @@ func (h *Hit) Cursor() string {
 	return cursorOf(&row)
 }
 
-// Found is a page of hits.
-type Found struct {
+// SearchResult is a page of hits.
+type SearchResult struct {
 	Hits     []Hit
 	Next     string // cursor of the next page; "" at the end
 	Coverage Coverage
@@ -130,8 +130,8 @@ type Group struct {
 	Percentiles   []float64
 }
 
-// Aggregated is the result of an Aggregation.
-type Aggregated struct {
+// AggregationResult is the result of an Aggregation.
+type AggregationResult struct {
 	Groups   []Group
 	Total    int64 // lines that match
 	Other    int64 // matching lines in groups beyond the limit

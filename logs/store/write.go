@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// BatchBytesMax limits the size of one Append in the journal. Each entry counts as the length
+	// MaxBatchBytes limits the size of one Append in the journal. Each entry counts as the length
 	// of its line plus entryOverheadBytes.
-	BatchBytesMax = 48 << 20
+	MaxBatchBytes = 48 << 20
 
 	// The most that a line's length and ID add to a slot.
 	entryOverheadBytes = binary.MaxVarintLen32 + dedupEntryBytes
@@ -35,23 +35,23 @@ type request struct {
 	first   uint64 // the number of its first new line
 	lines   int    // how many of its lines are new
 
-	result Appended
+	result AppendResult
 	err    error
 	done   chan struct{} // closed when result and err are set
 }
 
 // Append stores a batch atomically, and returns when its lines are durable and searchable. If key
 // is not empty, a retry of the same batch is stored only once.
-func (s *Store) Append(ctx context.Context, key string, entries []Entry) (Appended, error) {
+func (s *Store) Append(ctx context.Context, key string, entries []Entry) (AppendResult, error) {
 	if ctx.Err() != nil || len(entries) == 0 {
-		return Appended{}, ctx.Err()
+		return AppendResult{}, ctx.Err()
 	}
 	r := &request{key: key, entries: entries}
 	for _, e := range entries {
 		r.bytes += int64(len(e.Line)) + int64(entryOverheadBytes)
 	}
-	if r.bytes > BatchBytesMax {
-		return Appended{}, fmt.Errorf("%w: %d bytes", ErrTooLarge, r.bytes)
+	if r.bytes > MaxBatchBytes {
+		return AppendResult{}, fmt.Errorf("%w: %d bytes", ErrTooLarge, r.bytes)
 	}
 	if key != "" {
 		r.sum = batchChecksum(entries)
@@ -61,10 +61,10 @@ func (s *Store) Append(ctx context.Context, key string, entries []Entry) (Append
 
 // submit queues a request and waits for its result. It cannot be canceled, because the writer reads
 // the caller's entries.
-func (s *Store) submit(r *request) (Appended, error) {
+func (s *Store) submit(r *request) (AppendResult, error) {
 	r.done = make(chan struct{})
 	if err := s.enqueue(r); err != nil {
-		return Appended{}, err
+		return AppendResult{}, err
 	}
 	<-r.done
 	return r.result, r.err
@@ -143,7 +143,7 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 				}
 				continue
 			}
-			if !slices.ContainsFunc(r.entries, func(e Entry) bool { return !e.Old }) {
+			if !slices.ContainsFunc(r.entries, func(e Entry) bool { return !e.Rejected }) {
 				continue // a batch that stores nothing does not use up its key
 			}
 			ids = append(ids, key)
@@ -151,16 +151,16 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 		}
 		r.first = s.nextLine + uint64(lines)
 		for i, e := range r.entries {
-			if e.Old {
+			if e.Rejected {
 				continue
 			}
 			if e.ID != "" {
 				line := dedupEntry{id: hashID('i', e.ID)}
 				if _, ok := s.lookUpID(pending, line.id); ok {
-					if r.result.Seen == nil {
-						r.result.Seen = make([]bool, len(r.entries))
+					if r.result.IsDuplicate == nil {
+						r.result.IsDuplicate = make([]bool, len(r.entries))
 					}
-					r.result.Seen[i] = true
+					r.result.IsDuplicate[i] = true
 					continue
 				}
 				ids = append(ids, line)
@@ -178,14 +178,14 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	}
 	for _, r := range group {
 		if err != nil && len(r.entries) > 0 {
-			r.result, r.err = Appended{}, err
+			r.result, r.err = AppendResult{}, err
 		} else if r.lines > 0 {
 			from, _ := slices.BinarySearch(s.untimed, r.first)
 			to, _ := slices.BinarySearch(s.untimed, r.first+uint64(r.lines))
 			r.result.Untimed = to - from
 		}
 	}
-	s.publishWhenDue(group, now, errors.Is(err, ErrFull))
+	s.publishWhenDue(group, now, errors.Is(err, ErrDiskFull))
 	return data
 }
 
@@ -202,7 +202,7 @@ func (s *Store) commit(data []byte) error {
 	outcome, err := s.journal.Create(context.Background(), s.lastSlot+1, data)
 	switch {
 	case errors.Is(err, sharedlog.ErrFull):
-		return fmt.Errorf("%w: %w", ErrFull, err)
+		return fmt.Errorf("%w: %w", ErrDiskFull, err)
 	case err != nil || outcome != sharedlog.Created:
 		return fmt.Errorf("%w: slot %d: %v: %v", ErrStopped, s.lastSlot+1, outcome, err)
 	}

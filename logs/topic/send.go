@@ -200,12 +200,12 @@ func parseMessage(text []byte, keys keySource, cells []line.Cell) (m queue.Messa
 	case err == nil && keys.field != "":
 		for i, path := range line.Paths(text, cells) {
 			if path == keys.field && cells[i].Kind != line.Null && cells[i].Kind != line.Empty {
-				m.Key = line.Plain(text[cells[i].Start:cells[i].End], nil)
+				m.Key = line.Unescape(text[cells[i].Start:cells[i].End], nil)
 				break
 			}
 		}
 	case err == nil:
-	case len(text) > line.BytesMax || !utf8.Valid(text):
+	case len(text) > line.MaxBytes || !utf8.Valid(text):
 		return m, cells, err
 	case !json.Valid(text):
 		m.Value = quote(text)

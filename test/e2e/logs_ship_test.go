@@ -238,13 +238,13 @@ type moody struct {
 func (m *moody) Check([]byte, []line.Cell) error { return nil }
 
 // Append implements ship.Store.
-func (m *moody) Append(_ context.Context, key string, entries []store.Entry) (store.Appended, error) {
+func (m *moody) Append(_ context.Context, key string, entries []store.Entry) (store.AppendResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.calls++; m.calls%3 == 1 {
-		return store.Appended{}, []error{store.ErrBusy, store.ErrFull}[m.calls/3%2]
+		return store.AppendResult{}, []error{store.ErrBusy, store.ErrDiskFull}[m.calls/3%2]
 	}
-	answer := store.Appended{Replayed: key != "" && m.seen[key]}
+	answer := store.AppendResult{Replayed: key != "" && m.seen[key]}
 	if answer.Replayed {
 		return answer, nil
 	}
@@ -254,7 +254,7 @@ func (m *moody) Append(_ context.Context, key string, entries []store.Entry) (st
 		if err := json.Unmarshal(e.Line, &line); err != nil {
 			m.t.Errorf("%s: %v", e.Line, err)
 		}
-		answer.Seen = append(answer.Seen, e.ID != "" && m.seen[e.ID])
+		answer.IsDuplicate = append(answer.IsDuplicate, e.ID != "" && m.seen[e.ID])
 		if e.ID == "" || !m.seen[e.ID] {
 			m.lines = append(m.lines, line.N)
 		}
