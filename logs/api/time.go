@@ -22,7 +22,7 @@ var (
 
 // parseTime returns a time in Unix ns. It accepts:
 //
-//   - the formats of line.Clock.Typed, in UTC unless they have a zone
+//   - the formats of line.Clock.ParseUserTime, in UTC unless they have a zone
 //   - a Unix time in s, ms, µs or ns, depending on its magnitude
 //   - a time relative to now, such as now, now-1d or -15m; 15m is the same as -15m
 func parseTime(text string, now time.Time) (int64, error) {

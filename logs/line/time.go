@@ -120,7 +120,7 @@ const minUnixTime = 631152000 * int64(time.Second)
 // Time is [Clock.Time] for a timestamp that has its year, in UTC unless it has an offset.
 func Time(kind Kind, plain []byte) (ns int64, ok bool) { return Clock{}.Time(kind, plain) }
 
-// Time parses a scalar that consists of a timestamp (see [Clock.Leading]) or a Unix time (see
+// Time parses a scalar that consists of a timestamp (see [Clock.LeadingTimestamp]) or a Unix time (see
 // [Unix]). It fails for an ambiguous date, and outside the years 1678 to 2261.
 func (clock Clock) Time(kind Kind, plain []byte) (ns int64, ok bool) {
 	if kind != Number && kind != String {

@@ -90,7 +90,7 @@ func (l *Leaf) Words(withPrefixes bool) [][]uint32 {
 	return l.wordsWithoutPrefixes
 }
 
-// Match reports whether a value matches. plain is the result of line.Plain for a string, and the
+// Match reports whether a value matches. plain is the result of line.Unescape for a string, and the
 // JSON token for any other kind. Match allocates only to remove color codes.
 func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	switch {

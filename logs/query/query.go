@@ -104,7 +104,7 @@ type Node struct {
 type Cell struct {
 	Path  string
 	Kind  line.Kind
-	Plain []byte // as from line.Plain, or the token's text
+	Plain []byte // as from line.Unescape, or the token's text
 }
 
 // MatchRow reports whether a line with the values in row matches. The values in named match only

@@ -70,8 +70,8 @@ func AppendPlain(buffer, object []byte) (record, extended []byte) {
 	return extended[len(buffer):], extended
 }
 
-// Append appends the record of an event to dst. The record may exceed line.BytesMax or
-// line.DepthMax if the event does, so validate it with line.Scan.
+// Append appends the record of an event to dst. The record may exceed line.MaxBytes or
+// line.MaxDepth if the event does, so validate it with line.Scan.
 func (b *Builder) Append(dst []byte, e Event) []byte {
 	start := len(dst)
 	dst = b.appendRecord(dst, &e, true)

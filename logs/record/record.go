@@ -50,7 +50,7 @@
 // objects, msg is the message of a structured logger, or the text of a record that was exported.
 //
 // Strings are parsed up to three levels deep. If the derived fields would make a record longer than
-// line.BytesMax, they are left out.
+// line.MaxBytes, they are left out.
 //
 // # Time
 //

@@ -122,7 +122,7 @@ func (b *batch) toUTF8(text []byte) []byte {
 }
 
 // appendEntry adds a record whose scalars are in b.cells. If b.check rejects the record, it is
-// still added, but marked as Old, so that a retry of the batch has the same checksum.
+// still added, but marked as Rejected, so that a retry of the batch has the same checksum.
 func (b *batch) appendEntry(raw []byte, id string) error {
 	b.reserveRecords()
 	err := b.check(raw, b.cells)

@@ -38,7 +38,7 @@
 //   - Numbers are stored as written, regardless of their size and precision.
 //   - A line over 1 MiB is rejected. The number of fields is not limited.
 //   - A timestamp has nanosecond precision, and may range from the year 1678 to 30 minutes after
-//     the line's arrival (line.AheadMax). A line with any other timestamp is indexed by its arrival
+//     the line's arrival (line.MaxClockSkew). A line with any other timestamp is indexed by its arrival
 //     time. A line is rejected if it is older than RETENTION allows, or a deletion covers it.
 //
 // # Backpressure
@@ -147,7 +147,7 @@ func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.
 	}
 	if requestKey != "" && b.body.Len() == 0 {
 		// A client sends an empty body to check whether a key was used. The store skips an entry
-		// that is marked Old, and does not remember its key.
+		// that is marked Rejected, and does not remember its key.
 		return h.store.Append(r.Context(), requestKey, []store.Entry{{Rejected: true}})
 	}
 	if b.err != nil || len(b.entries) == 0 {

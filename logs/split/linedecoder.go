@@ -36,7 +36,7 @@ func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 				}
 			}
 			d.addColumn(view.content.columns[source], repeat)
-		default: // The level column replaces a message. line.LevelIn recognizes "error:".
+		default: // The level column replaces a message. line.LevelInMessage recognizes "error:".
 			d.addColumn(view.content.columns[source], 0)
 			d.suffix = append(d.suffix, ':')
 		}

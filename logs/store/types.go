@@ -51,7 +51,7 @@ type Search struct {
 	From, To  int64 // Unix ns, To exclusive; both 0 for all time
 	Limit     int
 	Ascending bool   // oldest first instead of newest first
-	Cursor    string // Found.Next of the previous page, or "" for the first page
+	Cursor    string // SearchResult.Next of the previous page, or "" for the first page
 
 	// Accept, if it is not nil, decides which of the query's matches are returned and count
 	// towards Limit. It is called concurrently, also for lines beyond the page, and must follow
@@ -120,7 +120,7 @@ type Aggregation struct {
 	Limit       int       // the maximum number of groups: the largest, or with Interval the earliest
 }
 
-// Group is one row of an Aggregated.
+// Group is one row of an AggregationResult.
 type Group struct {
 	Time          int64    // start of the bucket, Unix ns
 	By            []string // the values as JSON, or "" for a missing value
