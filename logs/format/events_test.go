@@ -236,7 +236,7 @@ func TestCrashReportBoundaries(t *testing.T) {
 		"node:fs:573\n  f(\n  ^\n\nError: ENOENT\n\nNode.js v20":                              "error",
 	} {
 		if got := line.LevelInMessage([]byte(crash)); got != want {
-			t.Errorf("LevelIn(%q) = %q, want %q", crash, got, want)
+			t.Errorf("LevelInMessage(%q) = %q, want %q", crash, got, want)
 		}
 		for before, isFailure := range map[string]bool{
 			secondLine: false, "started": false, firstLine + "\n" + pythonTrace: false,

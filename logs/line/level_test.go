@@ -89,7 +89,7 @@ func TestLevelIn(t *testing.T) {
 	} {
 		for _, text := range texts {
 			if got := LevelInMessage([]byte(text)); got != want {
-				t.Errorf("LevelIn(%q) = %q, want %q", text, got, want)
+				t.Errorf("LevelInMessage(%q) = %q, want %q", text, got, want)
 			}
 		}
 	}

@@ -320,7 +320,7 @@ func TestAhead(t *testing.T) {
 		{"2099-01-01T00:00:00Z", "1970-01-01T00:00:10Z", true},
 	} {
 		if got := IsTooFarAhead(parse(test.written), parse(test.arrival)); got != test.want {
-			t.Errorf("Ahead(%s, %s) = %t, want %t", test.written, test.arrival, got, test.want)
+			t.Errorf("IsTooFarAhead(%s, %s) = %t, want %t", test.written, test.arrival, got, test.want)
 		}
 	}
 }

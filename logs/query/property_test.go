@@ -297,7 +297,7 @@ func TestUnicodeCaseAssumptions(t *testing.T) {
 			t.Errorf("the lower case of %c is %c, but hasOtherEncodings is false for it", r, lower)
 		}
 		if unicode.ToLower(lower) != lower || line.IsWordRune(r) != line.IsWordRune(lower) {
-			t.Errorf("%c: want ToLower to be idempotent and to preserve InWord", r)
+			t.Errorf("%c: want ToLower to be idempotent and to preserve IsWordRune", r)
 		}
 	}
 }

@@ -173,7 +173,7 @@ func retentionByQuery(t *testing.T) {
 		cells, err := logline.Scan(raw, nil)
 		testcheck.NoError(t, err)
 		if err := s.Check(raw, cells); errors.Is(err, ErrTooOld) != old {
-			t.Errorf("Check(%s) = %v, want ErrOld: %v", raw, err, old)
+			t.Errorf("Check(%s) = %v, want ErrTooOld: %v", raw, err, old)
 		}
 	}
 }

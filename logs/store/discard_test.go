@@ -96,7 +96,7 @@ func retentionWithLyingIndex(t *testing.T) {
 				cells, err := line.Scan([]byte(r.raw), nil)
 				testcheck.NoError(t, err)
 				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrTooOld) != (isPay(&r) == payExpires) {
-					t.Errorf("%s with %s: Check(%s) = %v, want ErrOld only if its rule has expired", faulty.name, rules, r.raw, err)
+					t.Errorf("%s with %s: Check(%s) = %v, want ErrTooOld only if its rule has expired", faulty.name, rules, r.raw, err)
 				}
 			}
 		}
