@@ -92,7 +92,7 @@ func (h handlers) reserveMemory(hits []store.Hit) (release func(), err error) {
 	return release, nil
 }
 
-// searchRoute wraps a handler so that it requires the Read scope and has the search timeout.
+// searchRoute wraps a handler so that it requires ReadScope and has the search timeout.
 func searchRoute(handle serve.Handler) serve.Handler {
 	return withScope(ReadScope, WithTimeout(handle))
 }

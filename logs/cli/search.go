@@ -117,6 +117,8 @@ func resolveLocalTime(text string, now time.Time) string {
 // printStored prints the newest limit matching lines, oldest first, or all matching lines if limit
 // is 0. It returns the IDs in the page with the newest lines.
 func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[string]bool, err error) {
+	// With a limit, fetch the newest lines first and reverse them at the end. Without one, fetch
+	// the oldest first and print each page as it arrives.
 	order, remaining, cursor := "desc", limit, ""
 	if limit == 0 {
 		order, remaining = "asc", math.MaxInt

@@ -56,6 +56,7 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 		"no final newline":           strings.TrimSuffix(clean, "\n"),
 		"Excel":                      "\uFEFF" + strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
 	} {
+		// The Excel case protects the newline within a value from its CRLF conversion as a NUL.
 		got := strings.ReplaceAll(describeTable(t, "", text), "\x00", "\n")
 		if got != want {
 			t.Errorf("%s: records = %s\nwant %s", name, got, want)

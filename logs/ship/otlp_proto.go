@@ -29,6 +29,8 @@ var (
 func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 	var converter otlpConverter
 	records := 0
+	// At each level, field 1 of the message describes the source, and field 2 is the list of
+	// children. The request itself has only the list of ResourceLogs, in field 1.
 	err = forEachMessage(body, 1, func(resourceLogs []byte) error {
 		attributes, resourceErr := readResource(resourceLogs)
 		converter.setResource(attributes)

@@ -94,6 +94,8 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 	invalidResource := protoMessage(1, protoMessage(1, protoMessage(1, protoMessage(1, "k", 2, deep)), 2, protoMessage(2, protoMessage(5, protoMessage(1, "of an odd resource")))))
 	c.Post("/v1/logs", string(invalidResource)+exportProto(), protobufHeader...).Want(200)
 	m.wantLines(t, exportLines...)
+	// In JSON, a record that is too deep is rejected, and a value of the wrong type is only a
+	// warning.
 	arrays := strings.Repeat(`{"arrayValue":{"values":[`, 100) + strings.Repeat("]}}", 100)
 	body = strings.Replace(exportJSON, `{"boolValue":true}`, arrays, 1)
 	c.Post("/v1/logs", body).Want(200).
@@ -104,6 +106,7 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 	if lines := m.takeLines(); len(lines) != 3 {
 		t.Errorf("stored %q, want 3 lines", lines)
 	}
+	// A malformed body is reported in the encoding of the request.
 	c.Post("/v1/logs", "{]").WantProblem(400, "json-invalid")
 	c.Post("/v1/logs", "{]", protobufHeader...).Want(400).WantHeader(protobufHeader[0], protobufHeader[1]).
 		WantBody(string(protoMessage(1, 3, 2, "invalid protobuf data")))
