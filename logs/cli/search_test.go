@@ -19,75 +19,122 @@ import (
 
 const completeCoverage = `"coverage":{"complete":true,"failed":[]}`
 
-// TestSearchPrintsNewestLineLast checks that the newest lines of several pages are printed, with the newest last.
+// searchResponse returns a complete response of /search with the given members.
+func searchResponse(members string) string { return `{` + members + `,` + completeCoverage + `}` }
+
+// newSearchService returns a fake service that has the same response to every search.
+func newSearchService(response string) *fakeService {
+	return &fakeService{search: func(*http.Request) string { return response }}
+}
+
+// localTime formats a second of the minute 2026-03-01T12:00Z in the local time zone.
+func localTime(second int) string {
+	return time.Date(2026, 3, 1, 12, 0, second, 0, time.UTC).Local().Format(time.DateTime)
+}
+
+// TestSearchPrintsNewestLineLast serves two pages, with the newest line on the first.
 func TestSearchPrintsNewestLineLast(t *testing.T) {
+	const older = `{ "n":1.0 }`
+	const newer = `{"time":"x","level":"ERROR","msg":"refused\u001b[2J","service":"pay",` +
+		`"http":{"status":500}}`
 	s := &fakeService{search: func(r *http.Request) string {
 		if r.URL.Query().Get("cursor") == "" {
-			return `{"items":[{"time":"2026-03-01T12:00:02Z","id":"b","line":{"time":"x","level":"ERROR","msg":"refused\u001b[2J","service":"pay","http":{"status":500}}}],"next":"c",` + completeCoverage + `}`
+			return searchResponse(
+				`"items":[{"time":"2026-03-01T12:00:02Z","id":"b","line":` + newer + `}],"next":"c"`)
 		}
-		return `{"items":[{"time":"2026-03-01T12:00:01Z","id":"a","line":{ "n":1.0 }}],` + completeCoverage + `}`
+		return searchResponse(`"items":[{"time":"2026-03-01T12:00:01Z","id":"a","line":` + older + `}]`)
 	}}
-	code, out, stderr := runCommand(t, s, "", "search", "level:error", "-json", "-n", "1500", "x", "-from=-1h")
-	want := `{ "n":1.0 }` + "\n" + `{"time":"x","level":"ERROR","msg":"refused\u001b[2J","service":"pay","http":{"status":500}}` + "\n"
+
+	code, out, stderr := runCommand(t, s, "",
+		"search", "level:error", "-json", "-n", "1500", "x", "-from=-1h")
+	want := older + "\n" + newer + "\n"
 	if code != terminal.Good || out != want || stderr != "" {
-		t.Errorf("search -json: exit code %d, stderr %q, stdout:\n%swant success and:\n%s", code, stderr, out, want)
+		t.Errorf("search -json: exit code %d, stderr %q, stdout:\n%swant success and:\n%s",
+			code, stderr, out, want)
 	}
-	wantQueries := []string{"cursor=&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to=", "cursor=c&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to="}
+	wantQueries := []string{
+		"cursor=&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to=",
+		"cursor=c&from=-1h&limit=1000&order=desc&q=level%3Aerror+x&to=",
+	}
 	if diff := cmp.Diff(wantQueries, s.searchQueries); diff != "" {
 		t.Errorf("queries (-want +got):\n%s", diff)
 	}
+
+	// Without -json, the lines are formatted.
 	_, out, _ = runCommand(t, s, "", "search", "--", "-x", "-n")
-	firstTime := time.Date(2026, 3, 1, 12, 0, 1, 0, time.UTC).Local().Format("2006-01-02 15:04:05.000")
-	if want := firstTime + " n=1.0\n" + firstTime[:len(firstTime)-5] + `2.000 ERROR pay refused http.status=500` + "\n"; out != want {
+	want = localTime(1) + ".000 n=1.0\n" +
+		localTime(2) + ".000 ERROR pay refused http.status=500\n"
+	if out != want {
 		t.Errorf("search printed:\n%swant:\n%s", out, want)
-	}
-	s.search = func(*http.Request) string {
-		return `{"items":[{"time":"2026-03-01T12:00:01Z","id":"a","line":{"ts":"2099-01-01T00:00:00Z","time":"2026-03-01T12:00:01Z","msg":"x"}}],` + completeCoverage + `}`
-	}
-	if _, out, _ = runCommand(t, s, "", "search", "--", "-x", "-n"); out != firstTime+" x ts=2099-01-01T00:00:00Z\n" {
-		t.Errorf("search printed %q, want only the time field that is in the future", out)
 	}
 	if last := s.searchQueries[len(s.searchQueries)-1]; !strings.Contains(last, "q=-x+-n") {
 		t.Errorf("the request was %s, want the arguments after -- as its query", last)
 	}
 }
 
-func TestSearchReportsNoMatchesAndErrors(t *testing.T) {
-	s := &fakeService{search: func(*http.Request) string { return `{"items":[],` + completeCoverage + `}` }}
-	if code, out, stderr := runCommand(t, s, "", "search", "x"); code != terminal.Poor || out+stderr != "" {
-		t.Errorf("search without matches: exit code %d, stdout %q, stderr %q; want terminal.Poor and no output", code, out, stderr)
+func TestSearchShowsTimeFieldOnlyIfInFuture(t *testing.T) {
+	s := newSearchService(searchResponse(`"items":[{"time":"2026-03-01T12:00:01Z","id":"a",` +
+		`"line":{"ts":"2099-01-01T00:00:00Z","time":"2026-03-01T12:00:01Z","msg":"x"}}]`))
+	_, out, _ := runCommand(t, s, "", "search", "x")
+	if want := localTime(1) + ".000 x ts=2099-01-01T00:00:00Z\n"; out != want {
+		t.Errorf("search printed %q, want %q", out, want)
 	}
-	for nearest, want := range map[string]string{
-		``: "",
-		`,"nearest":{"q":"x","time":"2026-03-01T12:00:01Z"}`:        "The most recent match is from 2026-03-01 12:00:01. Adjust -from and -to to include it.\n",
-		`,"nearest":{"q":"it's *x*","time":"2026-03-01T12:00:01Z"}`: "A similar query matches a line from 2026-03-01 12:00:01:\n  logs search 'it'\\''s *x*'\n",
+}
+
+func TestSearchExplainsNoMatch(t *testing.T) {
+	const explanation = "logs: no lines found. Searched for x in y.\n"
+	for _, test := range []struct{ members, want string }{
+		{`"items":[]`, ""},
+		{`"items":[],"nothing":{"read":"x in y"}`, explanation},
+		{
+			`"items":[],"nothing":{"read":"x in y","nearest":{"q":"x","time":"2026-03-01T12:00:01Z"}}`,
+			explanation + "The most recent match is from " + localTime(1) +
+				". Adjust -from and -to to include it.\n",
+		},
+		{
+			`"items":[],"nothing":{"read":"x in y",` +
+				`"nearest":{"q":"it's *x*","time":"2026-03-01T12:00:01Z"}}`,
+			explanation + "A similar query matches a line from " + localTime(1) +
+				":\n  logs search 'it'\\''s *x*'\n",
+		},
 	} {
-		s.search = func(*http.Request) string {
-			return `{"items":[],"nothing":{"read":"x in y"` + nearest + `},` + completeCoverage + `}`
+		s := newSearchService(searchResponse(test.members))
+		code, out, stderr := runCommand(t, s, "", "search", "x")
+		if code != terminal.Poor || out != "" || stderr != test.want {
+			t.Errorf("search: exit code %d, stdout %q, stderr %q; want terminal.Poor and stderr %q",
+				code, out, stderr, test.want)
 		}
-		want = strings.Replace(want, "2026-03-01 12:00:01", time.Date(2026, 3, 1, 12, 0, 1, 0, time.UTC).Local().Format("2006-01-02 15:04:05"), 1)
-		if code, out, stderr := runCommand(t, s, "", "search", "x"); code != terminal.Poor || out != "" || stderr != "logs: no lines found. Searched for x in y.\n"+want {
-			t.Errorf("search without matches: exit code %d, stdout %q, stderr %q; want terminal.Poor and the hint %q", code, out, stderr, want)
-		}
 	}
-	s.search = func(*http.Request) string {
-		return `{"items":[],"coverage":{"complete":false,"failed":[{"split":"s1","reason":"torn"}]}}`
+}
+
+func TestSearchFailsIfSplitIsDamaged(t *testing.T) {
+	s := newSearchService(
+		`{"items":[],"coverage":{"complete":false,"failed":[{"split":"s1","reason":"torn"}]}}`)
+	code, _, stderr := runCommand(t, s, "", "search", "x")
+	const want = "logs: lines may be missing: s1: torn\n"
+	if code != terminal.Failed || stderr != want {
+		t.Errorf("search: exit code %d, stderr %q; want terminal.Failed and %q", code, stderr, want)
 	}
-	if code, _, stderr := runCommand(t, s, "", "search", "x"); code != terminal.Failed || stderr != "logs: lines may be missing: s1: torn\n" {
-		t.Errorf("search with a damaged split: exit code %d, stderr %q; want terminal.Failed and a warning", code, stderr)
-	}
-	rejecting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+}
+
+func TestSearchMarksColumnOfSyntaxError(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(400)
 		io.WriteString(w, `{"detail":"q: column 3: want a word"}`)
 	}))
-	defer rejecting.Close()
+	defer server.Close()
+	getenv := func(name string) string { return map[string]string{"LOGS_URL": server.URL}[name] }
 	var stderr bytes.Buffer
-	_, code := Commands.Run(t.Context(), []string{"search", "a ("}, func(name string) string { return map[string]string{"LOGS_URL": rejecting.URL}[name] }, nil, io.Discard, &stderr)
-	if want := "logs: want a word\n  a (\n    ^\n"; code != terminal.Failed || stderr.String() != want {
-		t.Errorf("search with an invalid query: exit code %d, stderr %q; want terminal.Failed and a caret at column 3", code, &stderr)
+	_, code := Commands.Run(t.Context(), []string{"search", "a ("}, getenv, nil, io.Discard, &stderr)
+	want := "logs: want a word\n  a (\n    ^\n"
+	if code != terminal.Failed || stderr.String() != want {
+		t.Errorf("search: exit code %d, stderr %q; want terminal.Failed and %q", code, &stderr, want)
 	}
+
+	// A Korean character is two columns wide.
 	korean := &search{query: "당근 ("}
-	if got, want := korean.annotateQueryError(errors.New("q: column 4: want a word")).Error(), "want a word\n  당근 (\n       ^"; got != want {
+	got := korean.annotateQueryError(errors.New("q: column 4: want a word")).Error()
+	if want := "want a word\n  당근 (\n       ^"; got != want {
 		t.Errorf("annotateQueryError for a Korean query:\n%s\nwant:\n%s", got, want)
 	}
 }
@@ -107,11 +154,11 @@ func TestFollowResumesAfterDisconnect(t *testing.T) {
 		tail: func(w http.ResponseWriter, r *http.Request) {
 			lastEventIDs = append(lastEventIDs, r.Header.Get("Last-Event-ID"))
 			switch len(lastEventIDs) {
-			case 1:
+			case 1: // Line 1 repeats the search's result. Then the service shuts down.
 				io.WriteString(w, "retry: 1000\n\n"+event(1)+event(2)+"event: bye\ndata: {}\n\n")
 			case 2:
 				w.WriteHeader(http.StatusBadGateway)
-			case 3:
+			case 3: // Lines 3 and 4 are lost, and the connection breaks within line 6.
 				io.WriteString(w, "event: reset\ndata: {}\n\n:\n\n"+event(5)+"id: 6\ndata: {\"time\"")
 			default:
 				cancel()
@@ -121,11 +168,14 @@ func TestFollowResumesAfterDisconnect(t *testing.T) {
 	server := httptest.NewServer(s)
 	defer server.Close()
 	var out, stderr bytes.Buffer
-	c := &terminal.Command{Stdout: &out, Stderr: &stderr, Base: server.URL, Sleep: func(ctx context.Context, _ time.Duration) error { return ctx.Err() }}
+	c := &terminal.Command{Stdout: &out, Stderr: &stderr, Base: server.URL}
+	c.Sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	code, err := searchLines(ctx, c, []string{"-f", "-json"})
-	if err != nil || code != terminal.Good || out.String() != "{\"n\":1}\n{\"n\":2}\n{\"n\":5}\n" || !strings.Contains(stderr.String(), "lines are missing here") {
-		t.Errorf("search -f = %d, %v with stdout %q and stderr %q; want lines 1, 2 and 5, and a warning about missing lines", code, err, &out, &stderr)
+	const want = "{\"n\":1}\n{\"n\":2}\n{\"n\":5}\n"
+	if err != nil || code != terminal.Good || out.String() != want {
+		t.Errorf("search -f = %d, %v and printed %q; want success and %q", code, err, &out, want)
 	}
+	wantOutput(t, stderr.String(), "lines are missing here")
 	if diff := cmp.Diff([]string{"", "2", "2", "5"}, lastEventIDs); diff != "" {
 		t.Errorf("Last-Event-ID headers (-want +got):\n%s", diff)
 	}

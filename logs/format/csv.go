@@ -143,10 +143,13 @@ func (t *Table) Next(text []byte, mayGrow bool) int {
 			return i + 1
 		case c == '"' && atValueStart:
 			end := t.findClosingQuote(text[i:])
-			if mayGrow && i+max(end, 0)+1 >= len(text) || mayGrow && end < 0 {
+			isUnclosed := end < 0
+			end = max(end, 0)
+			// A quote at the very end may turn out to be the first half of an escaped quote.
+			if mayGrow && (isUnclosed || i+end+1 >= len(text)) {
 				return 0
 			}
-			i += max(end, 0)
+			i += end
 		}
 		atValueStart = text[i] == t.separator
 	}

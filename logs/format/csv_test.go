@@ -32,9 +32,13 @@ func describeTable(t *testing.T, name, text string) (all string) {
 // TestTableAcceptsCSVDialects checks that variants of a table from different programs have the same
 // records.
 func TestTableAcceptsCSVDialects(t *testing.T) {
-	const clean = "time,level,user,message,ms\n2026-12-21T10:00:00Z,ERROR,김민지,\"not paid, \"\"again\"\"\",12\n2026-12-21T10:00:01Z,info,,\"two\nlines\",7\n"
+	const clean = "time,level,user,message,ms\n" +
+		"2026-12-21T10:00:00Z,ERROR,김민지,\"not paid, \"\"again\"\"\",12\n" +
+		"2026-12-21T10:00:01Z,info,,\"two\nlines\",7\n"
 	want := describeTable(t, "", clean)
-	if !strings.Contains(want, `1797847200[{level error false} {user 김민지 false} {message not paid, "again" false} {ms 12 true}]`) || !strings.Contains(want, "two\nlines") {
+	const firstRecord = `1797847200[{level error false} {user 김민지 false} ` +
+		`{message not paid, "again" false} {ms 12 true}]`
+	if !strings.Contains(want, firstRecord) || !strings.Contains(want, "two\nlines") {
 		t.Fatalf("the plain table was parsed as %q, want both records with their fields", want)
 	}
 	toSemicolons := strings.NewReplacer("time,", "time;", "level,", "level;", "user,", "user;", "message,", "message;", "Z,", "Z;", "ERROR,", "ERROR;", "info,,", "info;;", "지,", "지;", "\",", "\";")
@@ -61,10 +65,16 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 		if got != want {
 			t.Errorf("%s: records = %s\nwant %s", name, got, want)
 		}
-		if got = strings.ReplaceAll(describeTable(t, "csv", text), "\x00", "\n"); got != want {
+		got = strings.ReplaceAll(describeTable(t, "csv", text), "\x00", "\n")
+		if got != want {
 			t.Errorf("%s: records with format csv = %s, want the same as for the plain table", name, got)
 		}
 	}
+}
+
+// TestTableWithFormatCSVAcceptsMalformedRecords covers extra separators, stray quotes and a value
+// that is very long. Each field is printed as {name value isNumber}.
+func TestTableWithFormatCSVAcceptsMalformedRecords(t *testing.T) {
 	for text, want := range map[string]string{
 		"a;b\n1;2;3\n":         "0[{a 1 true} {b 2;3 false}]\n",
 		"a,b\n\"open,2\n3,4\n": "0[{a \"open false} {b 2 true}]\n0[{a 3 true} {b 4 true}]\n",
@@ -76,8 +86,18 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 			t.Errorf("records of %.50q with format csv = %.200s, want %.200s", text, got, want)
 		}
 	}
-	for _, text := range []string{"", "a,b", "a,b\n1,2\n", "{\"a\":1}\n", "Starting, please wait\n2026-12-21 10:00:00,250 INFO x\n2026-12-21 10:00:01,250 INFO y\n",
-		"Starting, please wait\n2026-12-21 10:00:00 paid, again\n", "2026-12-21T10:00:00Z,a\n2026-12-21T10:00:01Z,b\n"} {
+}
+
+func TestOtherTextIsNotDetectedAsTable(t *testing.T) {
+	for _, text := range []string{
+		"",
+		"a,b",
+		"a,b\n1,2\n",
+		"{\"a\":1}\n",
+		"Starting, please wait\n2026-12-21 10:00:00,250 INFO x\n2026-12-21 10:00:01,250 INFO y\n",
+		"Starting, please wait\n2026-12-21 10:00:00 paid, again\n",
+		"2026-12-21T10:00:00Z,a\n2026-12-21T10:00:01Z,b\n",
+	} {
 		if got := describeTable(t, "", text); got != "" {
 			t.Errorf("records of %q = %s, want no table", text, got)
 		}

@@ -41,20 +41,40 @@ func TestLokiJSON(t *testing.T) {
 
 func TestLokiProto(t *testing.T) {
 	c, m := newTestService(t)
-	entry := func(seconds, nanos int, text string, meta ...any) []byte {
-		return append(protoMessage(1, protoMessage(1, seconds, 2, nanos), 2, text), protoMessage(meta...)...)
+	// entry encodes an EntryAdapter. metadata alternates between names and values.
+	entry := func(seconds, nanos int, text string, metadata ...string) []byte {
+		encoded := protoMessage(1, protoMessage(1, seconds, 2, nanos), 2, text)
+		for i := 0; i < len(metadata); i += 2 {
+			encoded = appendBytesField(encoded, 3, protoMessage(1, metadata[i], 2, metadata[i+1]))
+		}
+		return encoded
 	}
-	plain := protoMessage(1, protoMessage(1, `{app="a", level="info"}`,
-		2, entry(1734485153, 123456789, `plain "text"`, 3, protoMessage(1, "app", 2, "m"), 3, protoMessage(1, "user", 2, "u1")),
-		2, entry(1734485153, 0, `{"time":1734485153000,"level":30,"msg":"kept"}`), 2, entry(1734485154, 0, `{"time":"soon" }`)),
-		1, protoMessage(1, "{}", 2, entry(1734485154, 0, `{"half":`)))
+	// stream encodes a PushRequest with one stream. Concatenating two gives one with both streams.
+	stream := func(labels string, entries ...[]byte) []byte {
+		encoded := protoMessage(1, labels)
+		for _, e := range entries {
+			encoded = appendBytesField(encoded, 2, e)
+		}
+		return protoMessage(1, encoded)
+	}
+
+	plain := append(
+		stream(`{app="a", level="info"}`,
+			entry(1734485153, 123456789, `plain "text"`, "app", "m", "user", "u1"),
+			entry(1734485153, 0, `{"time":1734485153000,"level":30,"msg":"kept"}`),
+			entry(1734485154, 0, `{"time":"soon" }`)),
+		stream("{}", entry(1734485154, 0, `{"half":`))...)
 	c.Post("/loki/api/v1/push", snappyLiteral(plain), protobufHeader...).Want(204)
 	m.wantLines(t, lokiLines...)
-	invalidLabels := protoMessage(1, protoMessage(1, "{app=a}", 2, entry(1, 0, "no such labels")), 1, protoMessage(1, "{}", 2, entry(1734485154, 0, "\xb0\xe1\xc1\xa6 17")))
+
+	// Invalid labels affect only their own stream. The second stream's line is in CP949.
+	invalidLabels := append(
+		stream("{app=a}", entry(1, 0, "no such labels")),
+		stream("{}", entry(1734485154, 0, "\xb0\xe1\xc1\xa6 17"))...)
 	c.Post("/loki/api/v1/push", snappyLiteral(invalidLabels), protobufHeader...).Want(400).
 		WantText("1 lines were stored, and the rest were rejected; the first error is in line 1: invalid protobuf data")
 	m.wantLines(t, `{"msg":"결제 17","time":"2024-12-18T01:25:54Z"}`)
-	for _, body := range []string{"", "x", snappyLiteral([]byte("x")), snappyLiteral(protoMessage(1, protoMessage(1, "{app=a}")))} {
+	for _, body := range []string{"", "x", snappyLiteral([]byte("x")), snappyLiteral(stream("{app=a}"))} {
 		c.Post("/loki/api/v1/push", body, protobufHeader...).Want(400)
 	}
 }
@@ -71,14 +91,30 @@ func snappyLiteral(text []byte) string {
 func TestDecodeSnappy(t *testing.T) {
 	reserve := func(int) error { return nil }
 	for _, test := range []struct{ block, want string }{
-		{"\x00", ""}, {"\x03\x08abc", "abc"}, {"\x03\xf0\x02abc", "abc"}, {"\x0a\x08abc\x0d\x03", "abcabcabca"[:10]},
-		{"\x0c\x04ab\x26\x02\x00", "abababababab"}, {"\x0c\x04ab\x27\x02\x00\x00\x00", "abababababab"},
+		{"\x00", ""},
+		{"\x03\x08abc", "abc"},                             // a literal with its length in the tag
+		{"\x03\xf0\x02abc", "abc"},                         // a literal with its length after the tag
+		{"\x0a\x08abc\x0d\x03", "abcabcabca"},              // a copy with an 11-bit offset
+		{"\x0c\x04ab\x26\x02\x00", "abababababab"},         // a copy with a 2-byte offset
+		{"\x0c\x04ab\x27\x02\x00\x00\x00", "abababababab"}, // a copy with a 4-byte offset
 	} {
 		if got, err := decodeSnappy([]byte(test.block), reserve); string(got) != test.want || err != nil {
 			t.Errorf("decodeSnappy(%q) = %q, %v; want %q", test.block, got, err, test.want)
 		}
 	}
-	for _, block := range []string{"", "\xff", "\x03", "\x03\x08ab", "\x02\x08abc", "\x04\x08abc", "\x08\x08abc\x05\x00", "\x08\x08abc\x05\x04", "\x08\x08abc\x05", "\x08\xf4", "\xff\xff\xff\xff\x0f"} {
+	for _, block := range []string{
+		"",                     // no length
+		"\xff",                 // a truncated length
+		"\x03",                 // no elements
+		"\x03\x08ab",           // a truncated literal
+		"\x02\x08abc",          // more output than the length
+		"\x04\x08abc",          // less output than the length
+		"\x08\x08abc\x05\x00",  // the offset 0
+		"\x08\x08abc\x05\x04",  // an offset before the start
+		"\x08\x08abc\x05",      // a missing offset
+		"\x08\xf4",             // a missing literal length
+		"\xff\xff\xff\xff\x0f", // a length over the limit
+	} {
 		if got, err := decodeSnappy([]byte(block), reserve); !errors.Is(err, errInvalidSnappy) {
 			t.Errorf("decodeSnappy(%q) = %q, %v; want errInvalidSnappy", block, got, err)
 		}

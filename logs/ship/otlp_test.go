@@ -52,17 +52,56 @@ func protoMessage(pairs ...any) (out []byte) {
 	return out
 }
 
-// exportProto returns the protobuf form of exportJSON, with extraFields appended to its ScopeLogs.
-func exportProto(extraFields ...any) string {
-	text := func(s string) []byte { return protoMessage(1, s) }
-	pair := func(key string, value []byte) []byte { return protoMessage(1, key, 2, value) }
-	first := protoMessage(1, uint64(1734485153123456789), 11, uint64(1), 2, 9, 5, text("a \"text\"\n"), 8, uint32(1),
-		9, "\x4b\xf9\x2f\x35\x77\xb3\x4d\xa6\xa3\xce\x92\x9d\x0e\x0e\x47\x36", 10, "\x00\xf0\x67\xaa\x0b\xa9\x02\xb7",
-		6, pair("msg", protoMessage(3, -9007199254740993)), 6, pair("host", protoMessage(4, math.Float64bits(0.5))), 6, pair("ok", protoMessage(2, 1)),
-		6, pair("all", protoMessage(5, protoMessage(1, text("x"), 1, protoMessage(6, protoMessage(1, pair("k", protoMessage(7, "\x00\x01")))), 1, ""))))
-	second := protoMessage(11, uint64(1734485154000000000), 2, 10, 3, "notice", 5, protoMessage(6, protoMessage(1, pair("a", protoMessage(3, 1)))), 12, "e")
-	records := append(protoMessage(1, protoMessage(1, "lib", 2, "1.2"), 2, first, 2, second), protoMessage(extraFields...)...)
-	return string(protoMessage(1, protoMessage(1, protoMessage(1, pair("service.name", text("pay")), 1, pair("host", text("r"))), 2, records)))
+// These functions encode the variants of an OTLP AnyValue, and a KeyValue.
+func stringValue(s string) []byte              { return protoMessage(1, s) }
+func intValue(n int) []byte                    { return protoMessage(3, n) }
+func keyValue(key string, value []byte) []byte { return protoMessage(1, key, 2, value) }
+func kvlistValue(pair []byte) []byte           { return protoMessage(6, protoMessage(1, pair)) }
+
+func arrayValue(elements ...[]byte) []byte {
+	var array []byte
+	for _, element := range elements {
+		array = appendBytesField(array, 1, element)
+	}
+	return protoMessage(5, array)
+}
+
+// recordWithBody encodes a LogRecord that has only a body.
+func recordWithBody(body []byte) []byte { return protoMessage(5, body) }
+
+// exportProto returns the protobuf form of exportJSON, with extraRecords after its own records.
+func exportProto(extraRecords ...[]byte) string {
+	bytesValue := protoMessage(7, "\x00\x01")
+	first := protoMessage(
+		1, uint64(1734485153123456789), // time
+		11, uint64(1), // observed time
+		2, 9, // severity number
+		5, stringValue("a \"text\"\n"), // body
+		8, uint32(1), // flags
+		9, "\x4b\xf9\x2f\x35\x77\xb3\x4d\xa6\xa3\xce\x92\x9d\x0e\x0e\x47\x36", // trace ID
+		10, "\x00\xf0\x67\xaa\x0b\xa9\x02\xb7", // span ID
+		6, keyValue("msg", intValue(-9007199254740993)), // attributes
+		6, keyValue("host", protoMessage(4, math.Float64bits(0.5))),
+		6, keyValue("ok", protoMessage(2, 1)),
+		6, keyValue("all", arrayValue(stringValue("x"), kvlistValue(keyValue("k", bytesValue)), nil)),
+	)
+	second := protoMessage(
+		11, uint64(1734485154000000000), // observed time
+		2, 10, // severity number
+		3, "notice", // severity text
+		5, kvlistValue(keyValue("a", intValue(1))), // body
+		12, "e", // event name
+	)
+	scopeLogs := protoMessage(1, protoMessage(1, "lib", 2, "1.2"), 2, first, 2, second)
+	for _, logRecord := range extraRecords {
+		scopeLogs = appendBytesField(scopeLogs, 2, logRecord)
+	}
+	resource := protoMessage(
+		1, keyValue("service.name", stringValue("pay")),
+		1, keyValue("host", stringValue("r")),
+	)
+	resourceLogs := protoMessage(1, resource, 2, scopeLogs)
+	return string(protoMessage(1, resourceLogs))
 }
 
 func TestOTLP(t *testing.T) {
@@ -81,17 +120,28 @@ func TestOTLP(t *testing.T) {
 
 func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 	c, m := newTestService(t)
-	deep := protoMessage(3, 1)
+	tooDeep := intValue(1)
 	for range 1000 {
-		deep = protoMessage(5, protoMessage(1, deep))
+		tooDeep = arrayValue(tooDeep)
 	}
-	body := exportProto(2, protoMessage(5, deep), 2, "\xff", 2, protoMessage(5, protoMessage(1, strings.Repeat("x", 1<<20))), 2, protoMessage(5, protoMessage(1, "\xffgood")))
+
+	// Three invalid records, and one that is valid although it is not UTF-8.
+	body := exportProto(
+		recordWithBody(tooDeep),
+		[]byte("\xff"),
+		recordWithBody(stringValue(strings.Repeat("x", 1<<20))),
+		recordWithBody(stringValue("\xffgood")),
+	)
 	c.Post("/v1/logs", body, protobufHeader...).Want(200).
 		WantBody(string(protoMessage(1, protoMessage(1, 3, 2, "record 3: the value is nested too deeply"))))
 	if lines := m.takeLines(); len(lines) != 3 || !strings.HasPrefix(lines[2], `{"msg":"\\xffgood"`) {
 		t.Errorf("stored %d lines: %.1000q; want the 3 valid records", len(lines), lines)
 	}
-	invalidResource := protoMessage(1, protoMessage(1, protoMessage(1, protoMessage(1, "k", 2, deep)), 2, protoMessage(2, protoMessage(5, protoMessage(1, "of an odd resource")))))
+
+	// An invalid resource affects only its own records.
+	resource := protoMessage(1, keyValue("k", tooDeep))
+	scopeLogs := protoMessage(2, recordWithBody(stringValue("of an odd resource")))
+	invalidResource := protoMessage(1, protoMessage(1, resource, 2, scopeLogs))
 	c.Post("/v1/logs", string(invalidResource)+exportProto(), protobufHeader...).Want(200)
 	m.wantLines(t, exportLines...)
 	// In JSON, a record that is too deep is rejected, and a value of the wrong type is only a

@@ -73,10 +73,12 @@ func ListenSyslog(address string, storeMessages StoreFunc, logger *slog.Logger) 
 	}
 	// A port that is free for TCP may be in use for UDP. With port 0, try another one.
 	for range 10 {
-		if r.tcp, err = net.Listen("tcp", address); err != nil {
+		r.tcp, err = net.Listen("tcp", address)
+		if err != nil {
 			return nil, err
 		}
-		if r.udp, err = net.ListenPacket("udp", r.tcp.Addr().String()); err == nil {
+		r.udp, err = net.ListenPacket("udp", r.tcp.Addr().String())
+		if err == nil {
 			break
 		}
 		r.tcp.Close()

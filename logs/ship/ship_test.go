@@ -274,7 +274,8 @@ func TestRetryWithIdempotencyKeyIsNotStored(t *testing.T) {
 }
 
 func TestIngestKeys(t *testing.T) {
-	if _, err := ParseKeys("0123456789abcdef,short"); err == nil || strings.Contains(err.Error(), "short") || !strings.Contains(err.Error(), "key 2") {
+	_, err := ParseKeys("0123456789abcdef,short")
+	if err == nil || strings.Contains(err.Error(), "short") || !strings.Contains(err.Error(), "key 2") {
 		t.Errorf("ParseKeys with a short key = %v, want an error that names key 2 without revealing it", err)
 	}
 	keys, err := ParseKeys("0123456789abcdef, another-secret-key,")
@@ -283,10 +284,17 @@ func TestIngestKeys(t *testing.T) {
 	c := servetest.Serve(t, newHandler(t, &memoryStore{}, keys, auth.URL, io.Discard))
 	c.AwaitReady()
 	for authorization, want := range map[string]int{
-		"Bearer 0123456789abcdef": 200, "ApiKey another-secret-key": 200, "bearer another-secret-key": 200,
-		"Basic aWQ6MDEyMzQ1Njc4OWFiY2RlZg==": 200, "ApiKey aWQ6MDEyMzQ1Njc4OWFiY2RlZg==": 200, // id:0123456789abcdef
-		"Basic MDEyMzQ1Njc4OWFiY2RlZjppZA==": 401, "Basic 0123456789abcdef": 401, "ApiKey 0123456789abcdeF": 401, "Bearer 0123456789abcdeF": 401,
-		"Bearer " + auth.Token("ana", "logs:write"): 200, "Bearer " + auth.Token("ana", "logs:read"): 403,
+		"Bearer 0123456789abcdef":                   200,
+		"ApiKey another-secret-key":                 200,
+		"bearer another-secret-key":                 200,
+		"Basic aWQ6MDEyMzQ1Njc4OWFiY2RlZg==":        200, // id:0123456789abcdef
+		"ApiKey aWQ6MDEyMzQ1Njc4OWFiY2RlZg==":       200, // the same
+		"Basic MDEyMzQ1Njc4OWFiY2RlZjppZA==":        401, // the key as the user name
+		"Basic 0123456789abcdef":                    401, // not in base64
+		"ApiKey 0123456789abcdeF":                   401,
+		"Bearer 0123456789abcdeF":                   401,
+		"Bearer " + auth.Token("ana", "logs:write"): 200,
+		"Bearer " + auth.Token("ana", "logs:read"):  403,
 	} {
 		if reply := c.Post("/ingest", "{}", "Authorization", authorization); reply.Status != want {
 			t.Errorf("POST /ingest with Authorization %q = %v, want %d", authorization, reply, want)
