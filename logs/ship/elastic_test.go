@@ -14,24 +14,41 @@ func TestBulk(t *testing.T) {
 		name, path, body, response string
 		lines                      []string
 	}{
-		{"create and index", "/_bulk", `{"create":{"_index":"app"}}
+		{
+			"create and index",
+			"/_bulk",
+			`{"create":{"_index":"app"}}
 {"msg":"one"}
 {"index":{"_index": "b\"c","_type":"_doc","_id":"7"}}
 { }
-`, `{"errors":false,"items":[{"create":{"_index":"app","status":201}},{"index":{"_index":"b\"c","_id":"7","status":201}}]}`,
-			[]string{`{"msg":"one","_index":"app"}`, `{ "_index":"b\"c"}`}},
-		{"index from the path, no final newline", "/logs-x/_bulk", "{\"create\":{}}\n{\"a\":1}\r\n{\"create\":{}}\n{\"a\":2}",
+`,
+			`{"errors":false,"items":[{"create":{"_index":"app","status":201}},{"index":{"_index":"b\"c","_id":"7","status":201}}]}`,
+			[]string{`{"msg":"one","_index":"app"}`, `{ "_index":"b\"c"}`},
+		},
+		{
+			"index from the path, no final newline",
+			"/logs-x/_bulk",
+			"{\"create\":{}}\n{\"a\":1}\r\n{\"create\":{}}\n{\"a\":2}",
 			`{"errors":false,"items":[{"create":{"_index":"logs-x","status":201}},{"create":{"_index":"logs-x","status":201}}]}`,
-			[]string{`{"a":1,"_index":"logs-x"}`, `{"a":2,"_index":"logs-x"}`}},
-		{"duplicate IDs", "/_bulk", `{"create":{"_index":"b\"c","_id":"7"}}
+			[]string{`{"a":1,"_index":"logs-x"}`, `{"a":2,"_index":"logs-x"}`},
+		},
+		{
+			"duplicate IDs",
+			"/_bulk",
+			`{"create":{"_index":"b\"c","_id":"7"}}
 {"a":1}
 {"index":{"_index":"b\"c","_id":7}}
 {"a":1}
 {"create":{"_index":"other","_id":"7"}}
-{"a":1}`, `{"errors":false,"items":[{"create":{"_index":"b\"c","_id":"7","status":409,"error":{"type":"version_conflict_engine_exception",` +
-			`"reason":"a line with this _id already exists"}}},{"index":{"_index":"b\"c","_id":"7","status":200}},{"create":{"_index":"other","_id":"7","status":201}}]}`,
-			[]string{`{"a":1,"_index":"other"}`}},
-		{"errors in single items", "/i/_bulk", `{"update":{"_id":"1"}}
+{"a":1}`,
+			`{"errors":false,"items":[{"create":{"_index":"b\"c","_id":"7","status":409,"error":{"type":"version_conflict_engine_exception",` +
+				`"reason":"a line with this _id already exists"}}},{"index":{"_index":"b\"c","_id":"7","status":200}},{"create":{"_index":"other","_id":"7","status":201}}]}`,
+			[]string{`{"a":1,"_index":"other"}`},
+		},
+		{
+			"errors in single items",
+			"/i/_bulk",
+			`{"update":{"_id":"1"}}
 {"doc":{}}
 {"delete":{"_id":"1"}}
 {"create":{}}
@@ -42,25 +59,40 @@ what
 {"a":1}
 {"create":{}}
 {"a":2}
-{"create":{}}`, `{"errors":true,"items":[{"update":{"_index":"i","_id":"1",R"update is not supported because lines are immutable"}}},` +
-			`{"delete":{"_index":"i","_id":"1",R"delete is not supported because lines are immutable"}}},{"create":{"_index":"i",R"byte 6: want a JSON value"}}},` +
-			`{"index":{"_index":"i",R"invalid action: byte 1: want a JSON object"}}},{"index":{"_index":"i",R"unknown action \"upsert\""}}},` +
-			`{"create":{"_index":"i","status":201}},{"create":{"_index":"i",R"byte 1: want a JSON object"}}}]}`,
-			[]string{`{"a":2,"_index":"i"}`}},
-		{"extra options in an action", "/_bulk", `{"index":{"_index":"w","pipeline":null,"routing":"r","version":3,"_type":"_doc","require_alias":false},"attempts":0}
+{"create":{}}`,
+			`{"errors":true,"items":[{"update":{"_index":"i","_id":"1",R"update is not supported because lines are immutable"}}},` +
+				`{"delete":{"_index":"i","_id":"1",R"delete is not supported because lines are immutable"}}},{"create":{"_index":"i",R"byte 6: want a JSON value"}}},` +
+				`{"index":{"_index":"i",R"invalid action: byte 1: want a JSON object"}}},{"index":{"_index":"i",R"unknown action \"upsert\""}}},` +
+				`{"create":{"_index":"i","status":201}},{"create":{"_index":"i",R"byte 1: want a JSON object"}}}]}`,
+			[]string{`{"a":2,"_index":"i"}`},
+		},
+		{
+			"extra options in an action",
+			"/_bulk",
+			`{"index":{"_index":"w","pipeline":null,"routing":"r","version":3,"_type":"_doc","require_alias":false},"attempts":0}
 {"a":1}
 {"attempts":{"_id":"no"},"index":{"_index":"w","op_type":"create","_id":"1","dynamic_templates":{"_id":"no"}}}
 {"a":2}
 {"index":{"_index":"w","op_type":"index","_id":"1"}}
-{"a":2}`, `{"errors":false,"items":[{"index":{"_index":"w","status":201}},{"create":{"_index":"w","_id":"1","status":201}},{"index":{"_index":"w","_id":"1","status":200}}]}`,
-			[]string{`{"a":1,"_index":"w"}`, `{"a":2,"_index":"w"}`}},
-		{"an empty document", "/e/_bulk", "{\"index\":{}}\n\n{\"index\":{}}\n{\"a\":2}\n{\"create\":{}}\r\n\r\n\n{\"create\":{}}\n{\"a\":4}\n",
+{"a":2}`,
+			`{"errors":false,"items":[{"index":{"_index":"w","status":201}},{"create":{"_index":"w","_id":"1","status":201}},{"index":{"_index":"w","_id":"1","status":200}}]}`,
+			[]string{`{"a":1,"_index":"w"}`, `{"a":2,"_index":"w"}`},
+		},
+		{
+			"an empty document",
+			"/e/_bulk",
+			"{\"index\":{}}\n\n{\"index\":{}}\n{\"a\":2}\n{\"create\":{}}\r\n\r\n\n{\"create\":{}}\n{\"a\":4}\n",
 			`{"errors":true,"items":[{"index":{"_index":"e",R"byte 1: want a JSON object"}}},{"index":{"_index":"e","status":201}},` +
 				`{"create":{"_index":"e",R"byte 1: want a JSON object"}}},{"create":{"_index":"e","status":201}}]}`,
-			[]string{`{"a":2,"_index":"e"}`, `{"a":4,"_index":"e"}`}},
-		{"empty lines between all lines", "/e/_bulk", "\n{\"index\":{}}\n\n{\"a\":1}\n\n{\"index\":{}}\n\n{\"a\":2}\n\n",
+			[]string{`{"a":2,"_index":"e"}`, `{"a":4,"_index":"e"}`},
+		},
+		{
+			"empty lines between all lines",
+			"/e/_bulk",
+			"\n{\"index\":{}}\n\n{\"a\":1}\n\n{\"index\":{}}\n\n{\"a\":2}\n\n",
 			`{"errors":false,"items":[{"index":{"_index":"e","status":201}},{"index":{"_index":"e","status":201}}]}`,
-			[]string{`{"a":1,"_index":"e"}`, `{"a":2,"_index":"e"}`}},
+			[]string{`{"a":1,"_index":"e"}`, `{"a":2,"_index":"e"}`},
+		},
 	} {
 		reply := c.Post(test.path, test.body, "Content-Type", "application/x-ndjson").Want(200)
 		reply.Body = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(reply.Body, "{")
@@ -120,7 +152,10 @@ func TestBulkBackpressure(t *testing.T) {
 func TestElasticHandshakeResponses(t *testing.T) {
 	c, _ := newTestService(t)
 	for _, test := range []struct{ accept, want string }{
-		{"application/vnd.elasticsearch+json; compatible-with=9,text/plain", "application/vnd.elasticsearch+json;compatible-with=9"},
+		{
+			"application/vnd.elasticsearch+json; compatible-with=9,text/plain",
+			"application/vnd.elasticsearch+json;compatible-with=9",
+		},
 		{"application/vnd.elasticsearch+json;compatible-with=8", "application/vnd.elasticsearch+json;compatible-with=8"}, {"*/*", "application/json"},
 	} {
 		c.Post("/_all/_refresh", "", "Accept", test.accept).

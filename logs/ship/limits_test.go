@@ -17,8 +17,20 @@ func TestAmplifyingBodiesAreRejected(t *testing.T) {
 		{"long labels", "/v1/logs", "application/x-protobuf",
 			string(protoMessage(1, protoMessage(1, protoMessage(1, label), 2, records))),
 			"the request body exceeds the limit of"},
-		{"many records", "/v1/logs", "", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.Repeat("1,", maxJSONValues) + "1]}]}]}", "too-many-parts"},
-		{"many values", "/loki/api/v1/push", "", `{"streams":[{"values":[` + strings.Repeat("[],", maxJSONValues) + "1]}]}", "too-many-parts"},
+		{
+			"many records",
+			"/v1/logs",
+			"",
+			`{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.Repeat("1,", maxJSONValues) + "1]}]}]}",
+			"too-many-parts",
+		},
+		{
+			"many values",
+			"/loki/api/v1/push",
+			"",
+			`{"streams":[{"values":[` + strings.Repeat("[],", maxJSONValues) + "1]}]}",
+			"too-many-parts",
+		},
 		{"many lines", "/_bulk", "", strings.Repeat("{\"delete\":{}}\n", maxLines+1), "too-many-lines"},
 	} {
 		c.Post(test.path, test.body, "Content-Type", test.media).Want(413).WantText(test.want)
