@@ -76,13 +76,13 @@ func Seed(t testing.TB) uint64 {
 
 // Seeds returns consecutive seeds, starting at Seed. It returns as many as DONGNE_SEEDS specifies,
 // up to limit. Without that variable it returns usual seeds, or one if DONGNE_SEED is a number.
-func Seeds(t testing.TB, usual, limit int) []uint64 {
+func Seeds(t testing.TB, defaultValue, limit int) []uint64 {
 	t.Helper()
 	if text := os.Getenv(seedVariable); text != "" && text != "random" {
-		usual = 1
+		defaultValue = 1
 	}
 	first := Seed(t)
-	seeds := make([]uint64, min(Number(t, "DONGNE_SEEDS", usual), limit))
+	seeds := make([]uint64, min(Number(t, "DONGNE_SEEDS", defaultValue), limit))
 	for i := range seeds {
 		seeds[i] = first + uint64(i)
 	}
@@ -97,11 +97,11 @@ func Kills(t testing.TB) int {
 
 // Number returns the value of an environment variable, or usual if it is not set. It stops the
 // test if the value is not an integer.
-func Number(t testing.TB, name string, usual int) int {
+func Number(t testing.TB, name string, defaultValue int) int {
 	t.Helper()
 	text := os.Getenv(name)
 	if text == "" {
-		return usual
+		return defaultValue
 	}
 	if name == seedVariable && text == "random" {
 		return freshSeed

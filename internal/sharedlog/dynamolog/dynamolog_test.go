@@ -347,7 +347,7 @@ func TestPermanentErrors(t *testing.T) {
 				t.Errorf("the request lacks a signature or the session token: %v", r.Header)
 			}
 			io.Copy(io.Discard, r.Body)
-			dynamodbtest.Answer(w, http.StatusBadRequest, dynamodbtest.Refusal("com.amazon.coral.service#"+name, message))
+			dynamodbtest.WriteResponse(w, http.StatusBadRequest, dynamodbtest.ErrorBody("com.amazon.coral.service#"+name, message))
 		})
 	}
 	for name, c := range map[string]struct {

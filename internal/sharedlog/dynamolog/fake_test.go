@@ -88,11 +88,11 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 		c = f.chooseFault(operation)
 	}
 	apply := func() (int, string) { return f.Do(operation, body) }
-	status, reply := http.StatusInternalServerError, dynamodbtest.Refusal("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
+	status, reply := http.StatusInternalServerError, dynamodbtest.ErrorBody("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
 	w := httptest.NewRecorder()
 	switch c {
 	case throttles:
-		status, reply = http.StatusBadRequest, dynamodbtest.Refusal("com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException", "too fast")
+		status, reply = http.StatusBadRequest, dynamodbtest.ErrorBody("com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException", "too fast")
 	case fails:
 	case appliesLater:
 		f.delayed = append(f.delayed, func() { apply() })
@@ -109,7 +109,7 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errors.New("connection reset")
 	case truncatesReply:
 		status, reply = apply()
-		dynamodbtest.Answer(w, status, reply)
+		dynamodbtest.WriteResponse(w, status, reply)
 		w.Body.Truncate(len(reply) / 2)
 		return w.Result(), nil
 	case appliesTwice:
@@ -123,7 +123,7 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 	default:
 		status, reply = apply()
 	}
-	dynamodbtest.Answer(w, status, reply)
+	dynamodbtest.WriteResponse(w, status, reply)
 	return w.Result(), nil
 }
 

@@ -30,7 +30,7 @@ func (f responder) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	status, response := f(strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "DynamoDB_20120810."), body)
 	w := httptest.NewRecorder()
-	dynamodbtest.Answer(w, status, response)
+	dynamodbtest.WriteResponse(w, status, response)
 	return w.Result(), nil
 }
 
@@ -110,7 +110,7 @@ func TestReplicatedWriteConflict(t *testing.T) {
 				return memory.Do(operation, body)
 			}
 			conflicts--
-			return http.StatusBadRequest, dynamodbtest.Refusal(conflict, "another region is writing")
+			return http.StatusBadRequest, dynamodbtest.ErrorBody(conflict, "another region is writing")
 		}).log(t)
 		wantCreate(t, log, 1, []byte("1"), sharedlog.Created)
 

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	startsMax     = 5 // attempts to find a free port
+	maxStarts     = 5 // attempts to find a free port
 	healthTimeout = 500 * time.Millisecond
 )
 
@@ -57,7 +57,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 		Process: daemon.Process{Path: program, Output: config.Output},
 		client:  &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
 	}
-	for range startsMax {
+	for range maxStarts {
 		err = s.startOnFreePort(ctx, filepath.Join(config.Dir, "dynalite"))
 		if !errors.Is(err, daemon.ErrPortTaken) {
 			break

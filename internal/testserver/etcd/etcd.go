@@ -26,7 +26,7 @@ import (
 const (
 	heartbeatMillis = 100                    // between the leader's heartbeats
 	electionMillis  = 1000                   // without a heartbeat, after which an election begins
-	startsMax       = 5                      // attempts to find free ports
+	maxStarts       = 5                      // attempts to find free ports
 	statusTimeout   = 500 * time.Millisecond // of one question to one server
 )
 
@@ -88,10 +88,10 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 		}
 		config.Program = path
 	}
-	output := &shared{w: cmp.Or(config.Output, io.Discard)}
+	output := &lockedWriter{w: cmp.Or(config.Output, io.Discard)}
 	var failures []error
-	for attempt := range startsMax {
-		c, err := start(ctx, config, attempt, output)
+	for attempt := range maxStarts {
+		c, err := startOnFreePorts(ctx, config, attempt, output)
 		if err == nil {
 			return c, nil
 		}
@@ -103,7 +103,7 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 	return nil, fmt.Errorf("etcd: start: %w", errors.Join(failures...))
 }
 
-func start(ctx context.Context, config Config, attempt int, output io.Writer) (*Cluster, error) {
+func startOnFreePorts(ctx context.Context, config Config, attempt int, output io.Writer) (*Cluster, error) {
 	c := &Cluster{}
 	addrs, err := subprocess.FreeAddrs(2 * config.Nodes) // etcd must be told those of all peers before any of them runs
 	if err != nil {
@@ -209,7 +209,7 @@ func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	err := daemon.Poll(ctx, func() (bool, error) {
 		var term uint64
 		for i, s := range c.statuses(ctx, c.nodes) {
-			if s.leads() && s.Term > term {
+			if s.isLeader() && s.Term > term {
 				leader, term = i, s.Term
 			}
 		}
@@ -257,13 +257,13 @@ func (c *Cluster) statuses(ctx context.Context, nodes []*node) []status {
 	return all
 }
 
-// shared lets several servers write to one writer.
-type shared struct {
+// lockedWriter lets several servers write to one writer.
+type lockedWriter struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-func (s *shared) Write(p []byte) (int, error) {
+func (s *lockedWriter) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.w.Write(p)

@@ -18,95 +18,95 @@ import (
 )
 
 const (
-	soon = time.Second / 2 // for what should not happen
-	late = time.Minute     // for what should
+	shortTimeout = time.Second / 2 // for what should not happen
+	longTimeout  = time.Minute     // for what should
 )
 
 // serves says whether a server answers a linearizable read within a time.
-func serves(t *testing.T, endpoint string, within time.Duration) bool {
+func serves(t *testing.T, endpoint string, timeout time.Duration) bool {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	url := "http://" + endpoint + "/v3/kv/range"
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(`{"key":"YQ=="}`))
 	must(t, err)
-	answer, err := http.DefaultClient.Do(r)
+	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return false
 	}
-	answer.Body.Close()
-	return answer.StatusCode == http.StatusOK
+	response.Body.Close()
+	return response.StatusCode == http.StatusOK
 }
 
-func within(t *testing.T) context.Context {
+func contextWithTimeout(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func TestOneServer(t *testing.T) {
+func TestServerCanBePausedKilledAndRestarted(t *testing.T) {
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1})
-	if leader, err := c.Leader(within(t)); leader != 0 || err != nil {
+	if leader, err := c.Leader(contextWithTimeout(t)); leader != 0 || err != nil {
 		t.Errorf("leader %d, %v", leader, err)
 	}
 	endpoint := c.Endpoints()[0]
-	if !serves(t, endpoint, late) {
+	if !serves(t, endpoint, longTimeout) {
 		t.Error("it does not serve after Start")
 	}
 	must(t, c.Pause(0))
-	if serves(t, endpoint, soon) {
+	if serves(t, endpoint, shortTimeout) {
 		t.Error("it serves while paused")
 	}
 	if err := c.Kill(0); err != nil { // a paused process dies too
 		t.Fatal(err)
 	}
-	if serves(t, endpoint, soon) {
+	if serves(t, endpoint, shortTimeout) {
 		t.Error("it serves after Kill")
 	}
 	if err := c.Resume(0); err == nil {
 		t.Error("a dead server resumes")
 	}
-	must(t, c.Restart(within(t), 0))
-	if !serves(t, endpoint, late) {
+	must(t, c.Restart(contextWithTimeout(t), 0))
+	if !serves(t, endpoint, longTimeout) {
 		t.Error("it does not serve after Restart")
 	}
 }
 
 // The two that are left elect another leader; the one that was killed joins again.
-func TestLeaderKilled(t *testing.T) {
+func TestClusterSurvivesKilledLeader(t *testing.T) {
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 3})
-	first, err := c.Leader(within(t))
+	first, err := c.Leader(contextWithTimeout(t))
 	must(t, err)
 	must(t, c.Kill(first))
-	second, err := c.Leader(within(t))
+	second, err := c.Leader(contextWithTimeout(t))
 	if err != nil || second == first {
 		t.Errorf("leader %d after %d was killed, %v", second, first, err)
 	}
-	must(t, c.Restart(within(t), first))
+	must(t, c.Restart(contextWithTimeout(t), first))
 	for i, endpoint := range c.Endpoints() {
-		if !serves(t, endpoint, late) {
+		if !serves(t, endpoint, longTimeout) {
 			t.Errorf("server %d does not serve", i)
 		}
 	}
 }
 
-// lines hands on what is written to it.
-type lines chan string
+// chanWriter hands on what is written to it.
+type chanWriter chan string
 
-func (l lines) Write(p []byte) (int, error) {
+func (l chanWriter) Write(p []byte) (int, error) {
 	l <- string(p)
 	return len(p), nil
 }
 
 // A port that somebody else took while the server was down is waited for, as long as the caller likes.
-func TestPortTaken(t *testing.T) {
-	output := make(lines, 1000)
+func TestRestartWaitsForPort(t *testing.T) {
+	output := make(chanWriter, 1000)
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1, Output: output})
 	must(t, c.Kill(0))
-	ctx, cancel := context.WithCancel(within(t))
-	thief, err := net.Listen("tcp", c.Endpoints()[0])
+	ctx, cancel := context.WithCancel(contextWithTimeout(t))
+	blocker, err := net.Listen("tcp", c.Endpoints()[0])
 	for err != nil && ctx.Err() == nil { // somebody's outgoing connection may have it for a while
-		thief, err = net.Listen("tcp", c.Endpoints()[0])
+		blocker, err = net.Listen("tcp", c.Endpoints()[0])
 	}
 	must(t, err)
 	restarted := make(chan error, 1)
@@ -118,11 +118,11 @@ func TestPortTaken(t *testing.T) {
 	if err := <-restarted; err == nil {
 		t.Error("two listen on one port")
 	}
-	ctx = within(t)
+	ctx = contextWithTimeout(t)
 	go restart()
 	for !strings.Contains(<-output, "address already in use") {
 	}
-	thief.Close()
+	blocker.Close()
 	if err := <-restarted; err != nil {
 		t.Error(err)
 	}
@@ -147,11 +147,11 @@ func TestAdvertise(t *testing.T) {
 	}
 }
 
-func TestStartFails(t *testing.T) {
+func TestStartExplainsFailures(t *testing.T) {
 	start := func(config etcd.Config) string {
 		t.Helper()
 		config.Dir = t.TempDir()
-		c, err := etcd.Start(within(t), config)
+		c, err := etcd.Start(contextWithTimeout(t), config)
 		if err == nil {
 			c.Close()
 			t.Fatalf("Start(%+v) succeeds", config)
@@ -174,27 +174,27 @@ func TestStartFails(t *testing.T) {
 }
 
 // A cluster that is full takes no writes, still answers reads, and goes on once somebody has made room.
-func TestFull(t *testing.T) {
+func TestFillAndDrain(t *testing.T) {
 	c, err := etcd.Start(t.Context(), etcd.Config{Dir: t.TempDir(), Nodes: 1, QuotaBytes: 16 << 20})
 	must(t, err)
 	t.Cleanup(func() { c.Close() })
-	ask := func(path, body string) int {
+	post := func(path, body string) int {
 		t.Helper()
-		answer, err := http.Post("http://"+c.Endpoints()[0]+path, "application/json", strings.NewReader(body))
+		response, err := http.Post("http://"+c.Endpoints()[0]+path, "application/json", strings.NewReader(body))
 		must(t, err)
-		answer.Body.Close()
-		return answer.StatusCode
+		response.Body.Close()
+		return response.StatusCode
 	}
 	const put, read = `{"key":"YQ==","value":"YQ=="}`, `{"key":"YQ=="}`
 	must(t, c.Fill(t.Context()))
-	if status := ask("/v3/kv/put", put); status == http.StatusOK {
+	if status := post("/v3/kv/put", put); status == http.StatusOK {
 		t.Error("a full cluster takes a write")
 	}
-	if status := ask("/v3/kv/range", read); status != http.StatusOK {
+	if status := post("/v3/kv/range", read); status != http.StatusOK {
 		t.Errorf("a read of a full cluster: %d", status)
 	}
 	must(t, c.Drain(t.Context()))
-	if status := ask("/v3/kv/put", put); status != http.StatusOK {
+	if status := post("/v3/kv/put", put); status != http.StatusOK {
 		t.Errorf("a write with room again: %d", status)
 	}
 }

@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	fillKey   = "etcd-fill/" // below it lies what Fill puts in
-	fillBytes = 1 << 20
+	fillPrefix = "etcd-fill/" // below it lies what Fill puts in
+	fillBytes  = 1 << 20
 )
 
 // Fill writes until the cluster takes no more, as Config.QuotaBytes is used up: every write is refused from then on, reads are not.
 func (c *Cluster) Fill(ctx context.Context) error {
 	put := map[string][]byte{"value": bytes.Repeat([]byte{1}, fillBytes)}
 	for i := 0; ; i++ {
-		put["key"] = fmt.Append(nil, fillKey, i)
+		put["key"] = fmt.Append(nil, fillPrefix, i)
 		err := c.nodes[0].call(ctx, "/v3/kv/put", put, nil)
 		switch {
 		case err != nil && strings.Contains(err.Error(), "database space exceeded"):
@@ -32,7 +32,7 @@ func (c *Cluster) Fill(ctx context.Context) error {
 // All servers must run.
 func (c *Cluster) Drain(ctx context.Context) error {
 	first := c.nodes[0]
-	filled := map[string][]byte{"key": []byte(fillKey), "range_end": []byte("etcd-fill0")}
+	filled := map[string][]byte{"key": []byte(fillPrefix), "range_end": []byte("etcd-fill0")}
 	var deleted struct{ Header struct{ Revision string } }
 	if err := first.call(ctx, "/v3/kv/deleterange", filled, &deleted); err != nil {
 		return err

@@ -53,7 +53,7 @@ type status struct {
 	Term   uint64 `json:"raftTerm,string"`
 }
 
-func (s status) leads() bool { return s.Leader != 0 && s.Leader == s.Header.Member }
+func (s status) isLeader() bool { return s.Leader != 0 && s.Leader == s.Header.Member }
 
 // status returns the zero status if the server does not respond in time.
 func (n *node) status(ctx context.Context) (s status) {

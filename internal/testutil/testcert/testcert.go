@@ -32,23 +32,23 @@ type Certificates struct {
 func New(t testing.TB) Certificates {
 	t.Helper()
 	dir := t.TempDir()
-	file := func(name, kind string, der []byte) string {
+	writePEM := func(name, kind string, der []byte) string {
 		path := filepath.Join(dir, name)
 		testcheck.NoError(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 		return path
 	}
 	serial := int64(0)
-	sign := func(template, by *x509.Certificate, with crypto.Signer) (*ecdsa.PrivateKey, []byte) {
+	sign := func(template, issuer *x509.Certificate, issuerKey crypto.Signer) (*ecdsa.PrivateKey, []byte) {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 		testcheck.NoError(t, err)
-		if with == nil {
-			with = key
+		if issuerKey == nil {
+			issuerKey = key
 		}
 		serial++
 		template.SerialNumber = big.NewInt(serial)
 		template.NotBefore = time.Now().Add(-time.Hour)
 		template.NotAfter = time.Now().Add(time.Hour)
-		der, err := x509.CreateCertificate(rand.Reader, template, by, key.Public(), with)
+		der, err := x509.CreateCertificate(rand.Reader, template, issuer, key.Public(), issuerKey)
 		testcheck.NoError(t, err)
 		return key, der
 	}
@@ -58,9 +58,9 @@ func New(t testing.TB) Certificates {
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageCertSign,
 	}
-	authority, der := sign(ca, ca, nil)
-	c := Certificates{CA: file("ca.pem", "CERTIFICATE", der)}
-	pair := func(name string, subject pkix.Name) (string, string) {
+	caKey, der := sign(ca, ca, nil)
+	c := Certificates{CA: writePEM("ca.pem", "CERTIFICATE", der)}
+	writeKeyPair := func(name string, subject pkix.Name) (string, string) {
 		// etcd's gateway is a client of its own server, with the server's certificate.
 		template := &x509.Certificate{
 			Subject:     subject,
@@ -68,13 +68,13 @@ func New(t testing.TB) Certificates {
 			KeyUsage:    x509.KeyUsageDigitalSignature,
 			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		}
-		key, der := sign(template, ca, authority)
+		key, der := sign(template, ca, caKey)
 		private, err := x509.MarshalECPrivateKey(key)
 		testcheck.NoError(t, err)
-		return file(name+".pem", "CERTIFICATE", der), file(name+"-key.pem", "EC PRIVATE KEY", private)
+		return writePEM(name+".pem", "CERTIFICATE", der), writePEM(name+"-key.pem", "EC PRIVATE KEY", private)
 	}
-	c.ServerCert, c.ServerKey = pair("server", pkix.Name{CommonName: "server"})
-	c.ClientCert, c.ClientKey = pair("client", pkix.Name{}) // etcd with users rejects a common name
+	c.ServerCert, c.ServerKey = writeKeyPair("server", pkix.Name{CommonName: "server"})
+	c.ClientCert, c.ClientKey = writeKeyPair("client", pkix.Name{}) // etcd with users rejects a common name
 	return c
 }
 

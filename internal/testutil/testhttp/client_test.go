@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestRequests(t *testing.T) {
+func TestClientEncodesHeadersAndBodies(t *testing.T) {
 	c := Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		h := r.Header
@@ -32,7 +32,7 @@ type countingTest struct {
 func (c *countingTest) Errorf(string, ...any) { c.failures++ }
 func (c *countingTest) Fatalf(string, ...any) { c.failures++ }
 
-func TestExpectations(t *testing.T) {
+func TestReplyReportsUnmetExpectations(t *testing.T) {
 	r := Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(404)

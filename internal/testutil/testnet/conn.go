@@ -19,9 +19,9 @@ type conn struct {
 	peer    *conn
 	changed *sync.Cond // shared by both ends; its lock guards the fields below
 
-	unread              bytes.Buffer // written by the peer
-	closed, writeClosed bool
-	reading, writing    deadline
+	unread                      bytes.Buffer // written by the peer
+	closed, writeClosed         bool
+	readDeadline, writeDeadline deadline
 }
 
 type deadline struct {
@@ -53,7 +53,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		switch {
 		case c.closed:
 			return 0, c.opError("read", net.ErrClosed)
-		case c.reading.passed():
+		case c.readDeadline.passed():
 			return 0, c.opError("read", os.ErrDeadlineExceeded)
 		case c.unread.Len() > 0 || len(p) == 0:
 			c.changed.Broadcast()
@@ -72,7 +72,7 @@ func (c *conn) Write(p []byte) (written int, err error) {
 		switch {
 		case c.closed:
 			return written, c.opError("write", net.ErrClosed)
-		case c.writing.passed():
+		case c.writeDeadline.passed():
 			return written, c.opError("write", os.ErrDeadlineExceeded)
 		case c.writeClosed || c.peer.closed:
 			return written, c.opError("write", syscall.EPIPE)
@@ -107,8 +107,8 @@ func (c *conn) Close() error {
 // CloseWrite sends EOF to the peer, as net.TCPConn's method does.
 func (c *conn) CloseWrite() error { return c.update(func() { c.writeClosed = true }) }
 
-func (c *conn) SetReadDeadline(at time.Time) error  { return c.setDeadline(&c.reading, at) }
-func (c *conn) SetWriteDeadline(at time.Time) error { return c.setDeadline(&c.writing, at) }
+func (c *conn) SetReadDeadline(at time.Time) error  { return c.setDeadline(&c.readDeadline, at) }
+func (c *conn) SetWriteDeadline(at time.Time) error { return c.setDeadline(&c.writeDeadline, at) }
 
 func (c *conn) SetDeadline(at time.Time) error {
 	c.SetReadDeadline(at)

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestConnection(t *testing.T) {
+func TestConnectionBehavesLikeTCP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wantError := func(err, want error) {
 			t.Helper()

@@ -17,15 +17,15 @@ const maxPause = 20 * time.Millisecond
 
 // Eventually polls condition until it returns true. It stops the test after Timeout, or as soon as
 // the test has failed for another reason. what describes the condition: "the node is ready".
-func Eventually(t testing.TB, what string, condition func() bool) {
+func Eventually(t testing.TB, description string, condition func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(Timeout)
 	for pause := time.Millisecond; !condition(); pause = min(pause+pause/4, maxPause) {
 		if t.Failed() {
-			t.Fatalf("stopped waiting until %s, because the test has failed", what)
+			t.Fatalf("stopped waiting until %s, because the test has failed", description)
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("timed out after %v waiting until %s", Timeout, what)
+			t.Fatalf("timed out after %v waiting until %s", Timeout, description)
 		}
 		time.Sleep(pause)
 	}
@@ -33,12 +33,12 @@ func Eventually(t testing.TB, what string, condition func() bool) {
 
 // Receive returns the next value from c, or the zero value if c is closed. It stops the test after
 // Timeout. what names the value: "the first event".
-func Receive[T any](t testing.TB, what string, c <-chan T) (value T) {
+func Receive[T any](t testing.TB, description string, c <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-c:
 	case <-time.After(Timeout):
-		t.Fatalf("timed out after %v waiting for %s", Timeout, what)
+		t.Fatalf("timed out after %v waiting for %s", Timeout, description)
 	}
 	return value
 }

@@ -20,12 +20,12 @@ func (f *fakeTest) Fatalf(string, ...any) {
 	runtime.Goexit()
 }
 
-func TestWaits(t *testing.T) {
+func TestWaitsEndOnSuccessOrTimeout(t *testing.T) {
 	never := func() bool { return false }
 	for name, c := range map[string]struct {
-		wait  func(*fakeTest)
-		takes time.Duration
-		fails bool
+		wait         func(*fakeTest)
+		wantDuration time.Duration
+		wantFailure  bool
 	}{
 		"condition holds later": {func(f *fakeTest) {
 			end := time.Now().Add(time.Minute)
@@ -44,8 +44,8 @@ func TestWaits(t *testing.T) {
 			}()
 			<-done
 			took := time.Since(start).Truncate(time.Second)
-			if took != c.takes || fake.failed != c.fails {
-				t.Errorf("%s: took %v, failed %v; want %v, %v", name, took, fake.failed, c.takes, c.fails)
+			if took != c.wantDuration || fake.failed != c.wantFailure {
+				t.Errorf("%s: took %v, failed %v; want %v, %v", name, took, fake.failed, c.wantDuration, c.wantFailure)
 			}
 		})
 	}

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	itemBytesMax = 400 << 10
-	pageBytesMax = 1 << 20
-	writesMax    = 25
+	maxItemBytes   = 400 << 10
+	maxPageBytes   = 1 << 20
+	maxBatchWrites = 25
 )
 
 // Value is an attribute.
@@ -55,8 +55,8 @@ func (m *Memory) Items() map[string]Item {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := map[string]Item{}
-	for key, i := range m.items {
-		all[key[1]] = i
+	for key, item := range m.items {
+		all[key[1]] = item
 	}
 	return all
 }
@@ -66,12 +66,12 @@ func (m *Memory) Replace(log string, items map[string]Item) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.items)
-	for name, i := range items {
-		m.items[[2]string{log, name}] = i
+	for name, item := range items {
+		m.items[[2]string{log, name}] = item
 	}
 }
 
-type write struct {
+type writeRequest struct {
 	PutRequest    *struct{ Item Item }
 	DeleteRequest *struct{ Key Item }
 }
@@ -87,16 +87,16 @@ type request struct {
 	ExclusiveStartKey         Item
 	Select                    string
 	ScanIndexForward          *bool
-	RequestItems              map[string][]write
+	RequestItems              map[string][]writeRequest
 }
 
-// refusal is an error that DynamoDB answers with.
-type refusal struct{ name, message string }
+// apiError is an error that DynamoDB answers with.
+type apiError struct{ name, message string }
 
-func (r refusal) Error() string { return r.name + ": " + r.message }
+func (r apiError) Error() string { return r.name + ": " + r.message }
 
-func invalid(format string, args ...any) error {
-	return refusal{"com.amazon.coral.validate#ValidationException", fmt.Sprintf(format, args...)}
+func validationError(format string, args ...any) error {
+	return apiError{"com.amazon.coral.validate#ValidationException", fmt.Sprintf(format, args...)}
 }
 
 // ServeHTTP answers a request.
@@ -105,19 +105,19 @@ func (m *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // the client is gone, and so is its request
 	}
-	status, answer := m.Do(r.Header.Get("X-Amz-Target"), body)
-	Answer(w, status, answer)
+	status, response := m.Do(r.Header.Get("X-Amz-Target"), body)
+	WriteResponse(w, status, response)
 }
 
-// Answer writes an answer with its checksum.
-func Answer(w http.ResponseWriter, status int, answer string) {
-	w.Header().Set("X-Amz-Crc32", strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(answer))), 10))
+// WriteResponse writes an answer with its checksum.
+func WriteResponse(w http.ResponseWriter, status int, body string) {
+	w.Header().Set("X-Amz-Crc32", strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(body))), 10))
 	w.WriteHeader(status)
-	io.WriteString(w, answer)
+	io.WriteString(w, body)
 }
 
-// Refusal is how DynamoDB words an error.
-func Refusal(name, message string) string {
+// ErrorBody is how DynamoDB words an error.
+func ErrorBody(name, message string) string {
 	return fmt.Sprintf(`{"__type":%q,"message":%q}`, name, message)
 }
 
@@ -125,144 +125,144 @@ func Refusal(name, message string) string {
 func (m *Memory) Do(target string, body []byte) (int, string) {
 	var r request
 	err := json.Unmarshal(body, &r)
-	var found any
+	var result any
 	if err == nil {
 		m.mu.Lock()
-		found, err = m.do(strings.TrimPrefix(target, "DynamoDB_20120810."), r)
+		result, err = m.execute(strings.TrimPrefix(target, "DynamoDB_20120810."), r)
 		m.mu.Unlock()
 	}
-	if refused, ok := err.(refusal); ok {
-		return http.StatusBadRequest, Refusal(refused.name, refused.message)
+	if apiErr, ok := err.(apiError); ok {
+		return http.StatusBadRequest, ErrorBody(apiErr.name, apiErr.message)
 	}
 	if err != nil {
-		return http.StatusBadRequest, Refusal("com.amazon.coral.service#SerializationException", err.Error())
+		return http.StatusBadRequest, ErrorBody("com.amazon.coral.service#SerializationException", err.Error())
 	}
-	answer, err := json.Marshal(found)
+	response, err := json.Marshal(result)
 	if err != nil {
 		panic(err)
 	}
-	return http.StatusOK, string(answer)
+	return http.StatusOK, string(response)
 }
 
-func (m *Memory) do(operation string, r request) (any, error) {
+func (m *Memory) execute(operation string, r request) (any, error) {
 	if (operation == "GetItem" || operation == "Query") && !r.ConsistentRead {
-		return nil, invalid("the fake requires ConsistentRead, because a log cannot use stale reads")
+		return nil, validationError("the fake requires ConsistentRead, because a log cannot use stale reads")
 	}
 	switch operation {
 	case "GetItem":
-		key, err := m.key(r.Key, true)
+		key, err := m.primaryKey(r.Key, true)
 		if found := m.items[key]; found != nil && err == nil {
 			return map[string]Item{"Item": found}, nil
 		}
 		return struct{}{}, err
 	case "PutItem":
-		return struct{}{}, m.change(r, r.Item, func(Item) (Item, error) { return r.Item, nil })
+		return struct{}{}, m.replaceItem(r, r.Item, func(Item) (Item, error) { return r.Item, nil })
 	case "UpdateItem":
-		return struct{}{}, m.change(r, r.Key, func(old Item) (Item, error) { return r.update(old) })
+		return struct{}{}, m.replaceItem(r, r.Key, func(old Item) (Item, error) { return r.applyUpdate(old) })
 	case "Query":
 		return m.query(r)
 	case "BatchWriteItem":
-		return m.batch(r)
+		return m.batchWrite(r)
 	}
-	return nil, refusal{"com.amazon.coral.service#UnknownOperationException", operation}
+	return nil, apiError{"com.amazon.coral.service#UnknownOperationException", operation}
 }
 
-// key returns the values of an item's keys; alone: it has nothing else.
-func (m *Memory) key(i Item, alone bool) (key [2]string, err error) {
-	key = [2]string{i[m.keys[0]].S, i[m.keys[1]].S}
-	if key[0] == "" || key[1] == "" || alone && len(i) != 2 {
-		return key, invalid("The provided key element does not match the schema")
+// primaryKey returns the values of an item's keys; alone: it has nothing else.
+func (m *Memory) primaryKey(item Item, keysOnly bool) (key [2]string, err error) {
+	key = [2]string{item[m.keys[0]].S, item[m.keys[1]].S}
+	if key[0] == "" || key[1] == "" || keysOnly && len(item) != 2 {
+		return key, validationError("The provided key element does not match the schema")
 	}
 	return key, nil
 }
 
-// change replaces an item if the condition holds.
-func (m *Memory) change(r request, keys Item, to func(old Item) (Item, error)) error {
-	key, err := m.key(keys, r.Item == nil)
+// replaceItem replaces an item if the condition holds.
+func (m *Memory) replaceItem(r request, keys Item, transform func(old Item) (Item, error)) error {
+	key, err := m.primaryKey(keys, r.Item == nil)
 	if err != nil {
 		return err
 	}
-	holds, err := r.holds(m.items[key])
+	holds, err := r.evalCondition(m.items[key])
 	if err != nil {
 		return err
 	}
 	if !holds {
-		return refusal{"com.amazonaws.dynamodb.v20120810#ConditionalCheckFailedException", "The conditional request failed"}
+		return apiError{"com.amazonaws.dynamodb.v20120810#ConditionalCheckFailedException", "The conditional request failed"}
 	}
-	next, err := to(m.items[key])
+	next, err := transform(m.items[key])
 	if err != nil {
 		return err
 	}
-	if size(next) > itemBytesMax {
-		return invalid("Item size has exceeded the maximum allowed size")
+	if itemBytes(next) > maxItemBytes {
+		return validationError("Item size has exceeded the maximum allowed size")
 	}
 	m.items[key] = next
 	return nil
 }
 
-func size(i Item) (bytes int) {
-	for name, v := range i {
+func itemBytes(item Item) (bytes int) {
+	for name, v := range item {
 		bytes += len(name) + len(v.S) + len(v.N)/2 + len(v.B)
 	}
 	return bytes
 }
 
-// holds says whether the condition does: alternatives without parentheses.
-func (r request) holds(i Item) (bool, error) {
+// evalCondition says whether the condition does: alternatives without parentheses.
+func (r request) evalCondition(item Item) (bool, error) {
 	if r.ConditionExpression == "" {
 		return true, nil
 	}
-	any := false
+	anyHolds := false
 	for alternative := range strings.SplitSeq(r.ConditionExpression, " OR ") {
-		all := true
+		allHold := true
 		for term := range strings.SplitSeq(alternative, " AND ") {
-			holds, err := r.term(i, term)
+			holds, err := r.evalTerm(item, term)
 			if err != nil {
 				return false, err
 			}
-			all = all && holds
+			allHold = allHold && holds
 		}
-		any = any || all
+		anyHolds = anyHolds || allHold
 	}
-	return any, nil
+	return anyHolds, nil
 }
 
-func (r request) term(i Item, term string) (bool, error) {
+func (r request) evalTerm(i Item, term string) (bool, error) {
 	if name, ok := strings.CutPrefix(term, "attribute_not_exists("); ok {
 		_, exists := i[r.ExpressionAttributeNames[strings.TrimSuffix(name, ")")]]
 		return !exists, nil
 	}
 	words := strings.Fields(term)
 	if len(words) != 3 || r.ExpressionAttributeNames[words[0]] == "" {
-		return false, invalid("Invalid ConditionExpression: %q", term)
+		return false, validationError("Invalid ConditionExpression: %q", term)
 	}
-	has, exists := i[r.ExpressionAttributeNames[words[0]]]
-	want, given := r.ExpressionAttributeValues[words[2]]
-	if !given {
-		return false, invalid("An expression attribute value used in expression is not defined: %s", words[2])
+	actual, exists := i[r.ExpressionAttributeNames[words[0]]]
+	want, defined := r.ExpressionAttributeValues[words[2]]
+	if !defined {
+		return false, validationError("An expression attribute value used in expression is not defined: %s", words[2])
 	}
 	switch words[1] {
 	case "=":
-		return exists && has.equal(want), nil
+		return exists && actual.equal(want), nil
 	case "<":
 		// Slot numbers have no sign and no leading zeros.
-		return exists && cmp.Or(len(has.N)-len(want.N), cmp.Compare(has.N, want.N)) < 0, nil
+		return exists && cmp.Or(len(actual.N)-len(want.N), cmp.Compare(actual.N, want.N)) < 0, nil
 	}
-	return false, invalid("the fake does not support the comparison %q", term)
+	return false, validationError("the fake does not support the comparison %q", term)
 }
 
-// update does "SET #a = :a, #b = :b REMOVE #c".
-func (r request) update(old Item) (Item, error) {
+// applyUpdate does "SET #a = :a, #b = :b REMOVE #c".
+func (r request) applyUpdate(old Item) (Item, error) {
 	next := maps.Clone(old)
 	if next == nil {
 		next = maps.Clone(r.Key)
 	}
 	set, remove, _ := strings.Cut(strings.TrimPrefix(r.UpdateExpression, "SET "), " REMOVE ")
 	for assignment := range strings.SplitSeq(set, ", ") {
-		name, to, _ := strings.Cut(assignment, " = ")
-		v, given := r.ExpressionAttributeValues[to]
-		if !given || r.ExpressionAttributeNames[name] == "" {
-			return nil, invalid("Invalid UpdateExpression: %q", assignment)
+		name, placeholder, _ := strings.Cut(assignment, " = ")
+		v, defined := r.ExpressionAttributeValues[placeholder]
+		if !defined || r.ExpressionAttributeNames[name] == "" {
+			return nil, validationError("Invalid UpdateExpression: %q", assignment)
 		}
 		next[r.ExpressionAttributeNames[name]] = v
 	}
@@ -273,20 +273,20 @@ func (r request) update(old Item) (Item, error) {
 func (m *Memory) query(r request) (any, error) {
 	want := fmt.Sprintf("#%s = :log AND #%s BETWEEN :from AND :to", m.keys[0], m.keys[1])
 	if r.KeyConditionExpression != want {
-		return nil, invalid("the fake does not support the query %q", r.KeyConditionExpression)
+		return nil, validationError("the fake does not support the query %q", r.KeyConditionExpression)
 	}
 	v := r.ExpressionAttributeValues
 	direction := 1
 	if r.ScanIndexForward != nil && !*r.ScanIndexForward {
 		direction = -1
 	}
-	follows := func(name string) bool {
+	isAfterStartKey := func(name string) bool {
 		start := r.ExclusiveStartKey[m.keys[1]].S
 		return start == "" || cmp.Compare(name, start) == direction
 	}
 	var keys [][2]string
 	for key := range m.items {
-		if key[0] == v[":log"].S && key[1] >= v[":from"].S && key[1] <= v[":to"].S && follows(key[1]) {
+		if key[0] == v[":log"].S && key[1] >= v[":from"].S && key[1] <= v[":to"].S && isAfterStartKey(key[1]) {
 			keys = append(keys, key)
 		}
 	}
@@ -298,27 +298,27 @@ func (m *Memory) query(r request) (any, error) {
 	}
 	bytes := 0
 	for _, key := range keys {
-		found := m.items[key]
+		item := m.items[key]
 		page.Count++
 		if r.Select != "COUNT" {
-			page.Items = append(page.Items, found)
+			page.Items = append(page.Items, item)
 		}
-		if bytes += size(found); bytes >= pageBytesMax { // the last one may go beyond it
-			page.LastEvaluatedKey = Item{m.keys[0]: found[m.keys[0]], m.keys[1]: found[m.keys[1]]}
+		if bytes += itemBytes(item); bytes >= maxPageBytes { // the last one may go beyond it
+			page.LastEvaluatedKey = Item{m.keys[0]: item[m.keys[0]], m.keys[1]: item[m.keys[1]]}
 			break
 		}
 	}
 	return page, nil
 }
 
-func (m *Memory) batch(r request) (any, error) {
+func (m *Memory) batchWrite(r request) (any, error) {
 	for _, writes := range r.RequestItems {
-		if len(writes) == 0 || len(writes) > writesMax {
-			return nil, invalid("the batch has %d writes, want 1 to %d", len(writes), writesMax)
+		if len(writes) == 0 || len(writes) > maxBatchWrites {
+			return nil, validationError("the batch has %d writes, want 1 to %d", len(writes), maxBatchWrites)
 		}
 		for _, w := range writes {
 			if w.DeleteRequest != nil {
-				key, err := m.key(w.DeleteRequest.Key, true)
+				key, err := m.primaryKey(w.DeleteRequest.Key, true)
 				if err != nil {
 					return nil, err
 				}
@@ -326,7 +326,7 @@ func (m *Memory) batch(r request) (any, error) {
 				continue
 			}
 			put := w.PutRequest.Item
-			if err := m.change(request{Item: put}, put, func(Item) (Item, error) { return put, nil }); err != nil {
+			if err := m.replaceItem(request{Item: put}, put, func(Item) (Item, error) { return put, nil }); err != nil {
 				return nil, err
 			}
 		}

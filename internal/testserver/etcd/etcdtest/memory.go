@@ -66,11 +66,11 @@ type txnOp struct {
 
 // Do performs a request and returns the status and body of its answer.
 func (m *Memory) Do(path string, body []byte) (int, string) {
-	bad := func(message string) (int, string) {
+	badRequest := func(message string) (int, string) {
 		return http.StatusBadRequest, fmt.Sprintf(`{"error":%q,"message":%q,"code":3}`, message, message)
 	}
 	if len(body) > 2<<20 {
-		return bad("etcdserver: request is too large")
+		return badRequest("etcdserver: request is too large")
 	}
 	var r rangeRequest
 	var t txn
@@ -81,19 +81,19 @@ func (m *Memory) Do(path string, body []byte) (int, string) {
 		err = json.Unmarshal(body, &r)
 	}
 	if err != nil {
-		return bad(err.Error())
+		return badRequest(err.Error())
 	}
 	switch path {
 	case "/v3/kv/range":
-		return http.StatusOK, m.find(r)
+		return http.StatusOK, m.readRange(r)
 	case "/v3/kv/deleterange":
-		return http.StatusOK, m.delete(r, m.Revision+1)
+		return http.StatusOK, m.deleteRange(r, m.Revision+1)
 	case "/v3/kv/compaction":
 		if r.AsOf <= m.Compacted {
-			return bad("etcdserver: mvcc: required revision has been compacted")
+			return badRequest("etcdserver: mvcc: required revision has been compacted")
 		}
 		if r.AsOf > m.Revision {
-			return bad("etcdserver: mvcc: required revision is a future revision")
+			return badRequest("etcdserver: mvcc: required revision is a future revision")
 		}
 		m.Compacted = r.AsOf
 		return http.StatusOK, m.header()
@@ -104,17 +104,17 @@ func (m *Memory) Do(path string, body []byte) (int, string) {
 	if m.Full && slices.ContainsFunc(t.Success, func(o txnOp) bool { return o.Put != nil }) {
 		return NoSpace()
 	}
-	answer, err := m.transact(t, m.Revision+1)
+	response, err := m.transact(t, m.Revision+1)
 	if err != nil {
-		return bad(err.Error())
+		return badRequest(err.Error())
 	}
-	return http.StatusOK, answer
+	return http.StatusOK, response
 }
 
 func (m *Memory) transact(t txn, next int64) (string, error) {
 	ops, succeeded := t.Success, `"succeeded":true,`
 	for _, c := range t.Compare {
-		holds, err := m.holds(c)
+		holds, err := m.evalComparison(c)
 		if err != nil {
 			return "", err
 		}
@@ -122,36 +122,36 @@ func (m *Memory) transact(t txn, next int64) (string, error) {
 			ops, succeeded = t.Failure, ""
 		}
 	}
-	var answers []string
+	var responses []string
 	for _, op := range ops {
 		switch {
 		case op.Put != nil:
 			m.Keys[string(op.Put.Key)] = Value{op.Put.Value, next}
 			m.Revision = next
-			answers = append(answers, fmt.Sprintf(`{"response_put":%s}`, m.header()))
+			responses = append(responses, fmt.Sprintf(`{"response_put":%s}`, m.header()))
 		case op.Range != nil:
-			answers = append(answers, fmt.Sprintf(`{"response_range":%s}`, m.find(*op.Range)))
+			responses = append(responses, fmt.Sprintf(`{"response_range":%s}`, m.readRange(*op.Range)))
 		case op.Delete != nil:
-			answers = append(answers, fmt.Sprintf(`{"response_delete_range":%s}`, m.delete(*op.Delete, next)))
+			responses = append(responses, fmt.Sprintf(`{"response_delete_range":%s}`, m.deleteRange(*op.Delete, next)))
 		case op.Txn != nil:
-			answer, err := m.transact(*op.Txn, next)
+			response, err := m.transact(*op.Txn, next)
 			if err != nil {
 				return "", err
 			}
-			answers = append(answers, fmt.Sprintf(`{"response_txn":%s}`, answer))
+			responses = append(responses, fmt.Sprintf(`{"response_txn":%s}`, response))
 		}
 	}
-	const answer = `{"header":{"revision":"%d"},%s"responses":[%s]}`
-	return fmt.Sprintf(answer, m.Revision, succeeded, strings.Join(answers, ",")), nil
+	const response = `{"header":{"revision":"%d"},%s"responses":[%s]}`
+	return fmt.Sprintf(response, m.Revision, succeeded, strings.Join(responses, ",")), nil
 }
 
-// holds says whether a comparison does. One with a value never does where there is none.
-func (m *Memory) holds(c rangeRequest) (bool, error) {
+// evalComparison says whether a comparison does. One with a value never does where there is none.
+func (m *Memory) evalComparison(c rangeRequest) (bool, error) {
 	kv, exists := m.Keys[string(c.Key)]
 	order := bytes.Compare(kv.Data, c.Value)
 	switch c.Target + " " + c.Result + " " + c.Revision {
 	case "CREATE EQUAL 0":
-		return len(m.keys(c)) == 0, nil
+		return len(m.keysInRange(c)) == 0, nil
 	case "VALUE EQUAL ":
 		return exists && order == 0, nil
 	case "VALUE GREATER ":
@@ -164,8 +164,8 @@ func (m *Memory) holds(c rangeRequest) (bool, error) {
 
 func (m *Memory) header() string { return fmt.Sprintf(`{"header":{"revision":"%d"}}`, m.Revision) }
 
-// keys returns the keys of a range, sorted.
-func (m *Memory) keys(r rangeRequest) (keys []string) {
+// keysInRange returns the keys of a range, sorted.
+func (m *Memory) keysInRange(r rangeRequest) (keys []string) {
 	if len(r.End) == 0 {
 		if value, exists := m.Keys[string(r.Key)]; exists && (r.AsOf == 0 || value.Created <= r.AsOf) {
 			keys = append(keys, string(r.Key))
@@ -173,8 +173,8 @@ func (m *Memory) keys(r rangeRequest) (keys []string) {
 		return keys
 	}
 	for key := range m.Keys {
-		below := key < string(r.End) || string(r.End) == "\x00" // a zero byte: there is no end
-		if key >= string(r.Key) && below && (r.AsOf == 0 || m.Keys[key].Created <= r.AsOf) {
+		beforeEnd := key < string(r.End) || string(r.End) == "\x00" // a zero byte: there is no end
+		if key >= string(r.Key) && beforeEnd && (r.AsOf == 0 || m.Keys[key].Created <= r.AsOf) {
 			keys = append(keys, key)
 		}
 	}
@@ -185,20 +185,20 @@ func (m *Memory) keys(r rangeRequest) (keys []string) {
 	return keys
 }
 
-func (m *Memory) find(r rangeRequest) string {
-	keys := m.keys(r)
+func (m *Memory) readRange(r rangeRequest) string {
+	keys := m.keysInRange(r)
 	count := len(keys)
 	if r.Limit > 0 {
 		keys = keys[:min(len(keys), r.Limit)]
 	}
-	type found struct {
+	type keyValue struct {
 		Key     []byte `json:"key"`
 		Created int64  `json:"create_revision,string"`
 		Value   []byte `json:"value,omitempty"`
 	}
-	var all []found
+	var all []keyValue
 	for _, key := range keys {
-		kv := found{[]byte(key), m.Keys[key].Created, m.Keys[key].Data}
+		kv := keyValue{[]byte(key), m.Keys[key].Created, m.Keys[key].Data}
 		if r.KeysOnly {
 			kv.Value = nil
 		}
@@ -214,8 +214,8 @@ func (m *Memory) find(r rangeRequest) string {
 	return fmt.Sprintf(`{"header":{"revision":"%d"},"kvs":%s,"count":"%d"}`, m.Revision, kvs, count)
 }
 
-func (m *Memory) delete(r rangeRequest, revision int64) string {
-	for _, key := range m.keys(r) {
+func (m *Memory) deleteRange(r rangeRequest, revision int64) string {
+	for _, key := range m.keysInRange(r) {
 		delete(m.Keys, key)
 		m.Revision = revision
 	}

@@ -26,11 +26,11 @@ type Root struct {
 type User struct{ Name, Password, Prefix string }
 
 // Protect gives a cluster users, and turns authentication on. secure is nil without TLS.
-func Protect(t testing.TB, cluster *etcd.Cluster, secure *tls.Config, users ...User) *Root {
+func Protect(t testing.TB, cluster *etcd.Cluster, tlsConfig *tls.Config, users ...User) *Root {
 	t.Helper()
-	r := &Root{t: t, client: &http.Client{Transport: &http.Transport{TLSClientConfig: secure}}, url: "http://" + cluster.Endpoints()[0]}
+	r := &Root{t: t, client: &http.Client{Transport: &http.Transport{TLSClientConfig: tlsConfig}}, url: "http://" + cluster.Endpoints()[0]}
 	t.Cleanup(r.client.CloseIdleConnections)
-	if secure != nil {
+	if tlsConfig != nil {
 		r.url = "https://" + cluster.Endpoints()[0]
 	}
 	r.do("/v3/auth/role/add", object{"name": "root"})
