@@ -2,5 +2,5 @@
 
 package testsize
 
-// Racing says whether the race detector is on.
+// Racing reports whether the race detector is on.
 const Racing = false

@@ -26,7 +26,7 @@ import (
 
 const seedVariable = "DONGNE_SEED"
 
-// freshSeed stands for DONGNE_SEED=random in this process.
+// freshSeed is the seed that this process uses for DONGNE_SEED=random.
 var freshSeed = 1 + rand.IntN(1<<30)
 
 // Tests have small heaps, which the default setting would collect hundreds of times.
@@ -75,7 +75,8 @@ func Seed(t testing.TB) uint64 {
 }
 
 // Seeds returns consecutive seeds, starting at Seed. It returns as many as DONGNE_SEEDS specifies,
-// up to limit. Without that variable it returns usual seeds, or one if DONGNE_SEED is a number.
+// up to limit. Without that variable it returns defaultValue seeds, or one if DONGNE_SEED is a
+// number.
 func Seeds(t testing.TB, defaultValue, limit int) []uint64 {
 	t.Helper()
 	if text := os.Getenv(seedVariable); text != "" && text != "random" {
@@ -95,8 +96,8 @@ func Kills(t testing.TB) int {
 	return Number(t, "DONGNE_KILLS", 1)
 }
 
-// Number returns the value of an environment variable, or usual if it is not set. It stops the
-// test if the value is not an integer.
+// Number returns the value of an environment variable, or defaultValue if it is not set. It stops
+// the test if the value is not an integer.
 func Number(t testing.TB, name string, defaultValue int) int {
 	t.Helper()
 	text := os.Getenv(name)

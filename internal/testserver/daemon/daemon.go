@@ -40,12 +40,13 @@ type Process struct {
 	Env    []string         // variables in addition to PATH
 	Dir    string           // the working directory; empty means the current one
 	User   *subprocess.User // nil means the current user
-	Output io.Writer        // receives both outputs; nil discards them
+	Output io.Writer        // receives stdout and stderr; nil discards them
 
 	mu  sync.Mutex
 	run *run // nil before Launch; guarded by mu
 }
 
+// A run is one execution of the program. It is the writer for the process's output.
 type run struct {
 	cmd    *exec.Cmd
 	group  subprocess.Group
@@ -143,7 +144,8 @@ func (p *Process) Stop(signal syscall.Signal) error {
 	return nil
 }
 
-// Pause sends SIGSTOP and waits until it has taken effect. Connections stay open, and get no response.
+// Pause sends SIGSTOP and waits until it has taken effect. Connections stay open, but requests get
+// no response.
 func (p *Process) Pause() error {
 	r, err := p.running()
 	if err != nil {
@@ -169,7 +171,8 @@ func (r *run) stopped() bool {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", r.cmd.Process.Pid)) // a valid pattern
 	for _, path := range threads {
 		stat, err := os.ReadFile(path)
-		// The state follows the name, which is in parentheses and may contain some itself.
+		// The state follows the command name, which is in parentheses and may itself contain
+		// parentheses.
 		state := stat[bytes.LastIndexByte(stat, ')')+1:]
 		if err == nil && !bytes.HasPrefix(state, []byte(" T")) {
 			return false

@@ -33,11 +33,11 @@ func Find() (string, error) {
 	return path, nil
 }
 
-// Config says what Start starts.
+// Config configures a server.
 type Config struct {
-	Dir    string    // where it keeps its tables
-	Tables []string  // that it makes, with the keys of a log
-	Output io.Writer // of its own log; nil discards it
+	Dir    string    // the directory for the server's data
+	Tables []string  // the tables to create, with the key schema of a shared log
+	Output io.Writer // receives the server's log; nil discards it
 }
 
 // Server is a running dynalite. Launch starts it again on the same data and port.
@@ -47,7 +47,7 @@ type Server struct {
 	client *http.Client
 }
 
-// Start starts it, and returns when it has the tables. ctx bounds the start alone.
+// Start starts dynalite and returns when its tables exist. ctx limits only the start.
 func Start(ctx context.Context, config Config) (*Server, error) {
 	program, err := Find()
 	if err != nil {
@@ -88,7 +88,7 @@ func (s *Server) startOnFreePort(ctx context.Context, dir string) error {
 	return s.Await(ctx)
 }
 
-// Addr is where it listens: "host:port".
+// Addr returns the server's address, as host:port.
 func (s *Server) Addr() string { return s.addr }
 
 // Await waits until the server responds. It fails if the server exits.
@@ -100,8 +100,8 @@ func (s *Server) Await(ctx context.Context) error {
 	})
 }
 
-// createTable creates a table with the keys of a log, and waits until it is active. Before that,
-// reads and writes fail as if it did not exist.
+// createTable creates a table with the key schema of a shared log, and waits until it is active.
+// Before that, reads and writes fail as if it did not exist.
 func (s *Server) createTable(ctx context.Context, name string) error {
 	request := fmt.Sprintf(`{"TableName":%q,"BillingMode":"PAY_PER_REQUEST",
 		"AttributeDefinitions":[{"AttributeName":"log","AttributeType":"S"},{"AttributeName":"item","AttributeType":"S"}],

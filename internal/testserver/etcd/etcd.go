@@ -24,10 +24,10 @@ import (
 )
 
 const (
-	heartbeatMillis = 100                    // between the leader's heartbeats
-	electionMillis  = 1000                   // without a heartbeat, after which an election begins
+	heartbeatMillis = 100                    // the interval of the leader's heartbeats
+	electionMillis  = 1000                   // an election starts after this long without a heartbeat
 	maxStarts       = 5                      // attempts to find free ports
-	statusTimeout   = 500 * time.Millisecond // of one question to one server
+	statusTimeout   = 500 * time.Millisecond // for one status request to one server
 )
 
 // Find returns the path of the etcd program, or an error that says how to get it.
@@ -39,43 +39,46 @@ func Find() (string, error) {
 	return path, nil
 }
 
-// Link is a way into a server.
+// Link is the kind of a connection to a server.
 type Link string
 
 const (
-	Client Link = "client" // from programs that store something
+	Client Link = "client" // from clients
 	Peer   Link = "peer"   // from the other servers
 )
 
-// Config says what Start starts.
+// Config configures a cluster.
 type Config struct {
-	Dir    string    // of the data: one directory in it per server
-	Nodes  int       // 1 or 3; 0 is 1
-	Output io.Writer // of the servers' own logs, in whole writes one at a time; nil discards them
-	// Program is the path of etcd; empty: Find.
+	Dir    string    // the data directory, with a subdirectory for each server
+	Nodes  int       // 1 or 3; the default is 1
+	Output io.Writer // receives the servers' logs, one write at a time; nil discards them
+	// Program is the path of etcd. The default is the result of Find.
 	Program string
-	// QuotaBytes bounds the database, beyond which etcd refuses writes; 0: etcd's default of 2 GB.
+	// QuotaBytes is the database size above which etcd rejects writes. Zero selects etcd's default
+	// of 2 GB.
 	QuotaBytes int64
-	// TLS secures the client links; nil: they are not. Peers go on without.
+	// TLS, if set, encrypts client connections. Connections between peers are never encrypted.
 	TLS *TLS
-	// Advertise, if set, is called once per server and link before the servers start. It returns the address
-	// ("host:port") at which others reach what listens on listen, a relay in front of it for instance.
+	// Advertise, if set, is called once per server and link before the servers start. It receives
+	// the address that the server listens on, and returns the address (host:port) that clients or
+	// peers should use, such as a relay's.
 	Advertise func(node int, link Link, listen string) (string, error)
 }
 
-// TLS is what the servers show their clients, and want of them.
+// TLS holds the servers' certificate and their requirements for client certificates.
 type TLS struct {
-	Cert, Key string      // files in PEM
-	ClientCA  string      // file of who signs the clients' certificates; empty: they need none
-	Client    *tls.Config // with which this package asks how the servers are
+	Cert, Key string      // paths of PEM files
+	ClientCA  string      // path of the CA that signs client certificates; if empty, clients need none
+	Client    *tls.Config // used for this package's status requests
 }
 
-// Cluster is a running cluster. Its nodes count from 0. Its methods may be called by any number of goroutines.
+// Cluster is a running cluster. Its nodes are numbered from 0. It is safe for concurrent use.
 type Cluster struct {
 	nodes []*node
 }
 
-// Start starts the servers and returns when there is a leader and every server answers. ctx bounds the start alone.
+// Start starts the servers and returns when there is a leader and every server responds. ctx limits
+// only the start.
 func Start(ctx context.Context, config Config) (*Cluster, error) {
 	config.Nodes = cmp.Or(config.Nodes, 1)
 	if config.Nodes != 1 && config.Nodes != 3 {
@@ -96,7 +99,8 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 			return c, nil
 		}
 		failures = append(failures, err)
-		if !errors.Is(err, daemon.ErrPortTaken) || config.Advertise != nil { // relays that were made are not made again
+		// Advertise must be called only once per link.
+		if !errors.Is(err, daemon.ErrPortTaken) || config.Advertise != nil {
 			break
 		}
 	}
@@ -105,7 +109,8 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 
 func startOnFreePorts(ctx context.Context, config Config, attempt int, output io.Writer) (*Cluster, error) {
 	c := &Cluster{}
-	addrs, err := subprocess.FreeAddrs(2 * config.Nodes) // etcd must be told those of all peers before any of them runs
+	// Etcd needs all peer addresses before any server starts.
+	addrs, err := subprocess.FreeAddrs(2 * config.Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +140,8 @@ func startOnFreePorts(ctx context.Context, config Config, attempt int, output io
 	return c, nil
 }
 
-// newNode makes a server that listens on the first two addresses, and does not run yet.
+// newNode configures a server that listens on the first two addresses. It does not start the
+// server.
 func newNode(config Config, i int, addrs []string, output io.Writer) (*node, error) {
 	n := &node{
 		name:       "n" + strconv.Itoa(i),
@@ -171,11 +177,13 @@ func (c *Cluster) Endpoints() []string {
 	return all
 }
 
-// Kill ends a server by SIGKILL, and returns when it is gone. Killing one that does not run is no error.
+// Kill sends SIGKILL to a server and waits for it to exit. It does nothing if the server is not
+// running.
 func (c *Cluster) Kill(node int) error { return c.nodes[node].Kill() }
 
-// Restart starts a server that was killed, on the same data and ports, and returns when it answers and knows a leader:
-// so not before a majority of the servers run. One that runs is killed first.
+// Restart starts a server again with the same data and ports. A server that is still running is
+// killed first. Restart returns when the server responds and knows the leader, which requires that
+// a majority of the servers is running.
 func (c *Cluster) Restart(ctx context.Context, node int) error {
 	for {
 		if err := c.Launch(node); err != nil {
@@ -189,21 +197,23 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	}
 }
 
-// Launch is Restart without waiting, so that several servers can be started before the first can answer.
+// Launch is Restart without waiting. Use it to start several servers when there is no majority.
 func (c *Cluster) Launch(node int) error { return c.nodes[node].Launch() }
 
-// Await returns when a server answers and knows a leader.
+// Await waits until a server responds and knows the leader.
 func (c *Cluster) Await(ctx context.Context, node int) error {
 	return c.await(ctx, c.nodes[node:node+1])
 }
 
-// Pause stops a server by SIGSTOP, and returns when it has stopped: its connections stay open and nothing answers.
+// Pause sends SIGSTOP to a server and waits until it has stopped. Connections stay open, but
+// requests get no response.
 func (c *Cluster) Pause(node int) error { return c.nodes[node].Pause() }
 
-// Resume lets a paused server go on.
+// Resume continues a paused server.
 func (c *Cluster) Resume(node int) error { return c.nodes[node].Resume() }
 
-// Leader returns the node that leads, as soon as there is one: of several that think so, the one of the highest term.
+// Leader waits until there is a leader and returns its number. If several nodes claim to lead, it
+// returns the node with the highest term.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	leader := -1
 	err := daemon.Poll(ctx, func() (bool, error) {
@@ -221,7 +231,7 @@ func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	return leader, nil
 }
 
-// Close kills all servers and returns when they are gone.
+// Close kills all servers and waits for them to exit.
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, n := range c.nodes {
@@ -230,7 +240,8 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// await returns when all of some servers answer and know a leader, or when one of them ends.
+// await waits until all the given servers respond and know the leader. It fails if one of them
+// exits.
 func (c *Cluster) await(ctx context.Context, nodes []*node) error {
 	err := daemon.Poll(ctx, func() (bool, error) {
 		for _, n := range nodes {
@@ -246,7 +257,8 @@ func (c *Cluster) await(ctx context.Context, nodes []*node) error {
 	return nil
 }
 
-// statuses asks all of some servers at once; the status of one that does not answer is zero.
+// statuses queries the given servers concurrently. A server that does not respond has the zero
+// status.
 func (c *Cluster) statuses(ctx context.Context, nodes []*node) []status {
 	all := make([]status, len(nodes))
 	var wg sync.WaitGroup

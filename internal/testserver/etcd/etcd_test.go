@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	shortTimeout = time.Second / 2 // for what should not happen
-	longTimeout  = time.Minute     // for what should
+	shortTimeout = time.Second / 2 // for a request that should fail
+	longTimeout  = time.Minute     // for a request that should succeed
 )
 
-// serves says whether a server answers a linearizable read within a time.
+// serves reports whether a server responds to a linearizable read within the timeout.
 func serves(t *testing.T, endpoint string, timeout time.Duration) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
@@ -72,7 +72,7 @@ func TestServerCanBePausedKilledAndRestarted(t *testing.T) {
 	}
 }
 
-// The two that are left elect another leader; the one that was killed joins again.
+// The two remaining servers elect a new leader, and the killed server rejoins.
 func TestClusterSurvivesKilledLeader(t *testing.T) {
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 3})
 	first, err := c.Leader(contextWithTimeout(t))
@@ -90,7 +90,7 @@ func TestClusterSurvivesKilledLeader(t *testing.T) {
 	}
 }
 
-// chanWriter hands on what is written to it.
+// chanWriter sends each write to a channel.
 type chanWriter chan string
 
 func (l chanWriter) Write(p []byte) (int, error) {
@@ -98,14 +98,15 @@ func (l chanWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A port that somebody else took while the server was down is waited for, as long as the caller likes.
+// If another program takes the port while the server is down, Restart retries until its context
+// ends.
 func TestRestartWaitsForPort(t *testing.T) {
 	output := make(chanWriter, 1000)
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1, Output: output})
 	must(t, c.Kill(0))
 	ctx, cancel := context.WithCancel(contextWithTimeout(t))
 	blocker, err := net.Listen("tcp", c.Endpoints()[0])
-	for err != nil && ctx.Err() == nil { // somebody's outgoing connection may have it for a while
+	for err != nil && ctx.Err() == nil { // an outgoing connection may hold the port for a while
 		blocker, err = net.Listen("tcp", c.Endpoints()[0])
 	}
 	must(t, err)
@@ -128,7 +129,7 @@ func TestRestartWaitsForPort(t *testing.T) {
 	}
 }
 
-// Advertise puts something in front of every link, and sees the address to forward to.
+// Advertise is called for every link, and its result replaces the server's address.
 func TestAdvertise(t *testing.T) {
 	var links []etcd.Link
 	advertise := func(node int, link etcd.Link, listen string) (string, error) {
@@ -161,7 +162,7 @@ func TestStartExplainsFailures(t *testing.T) {
 	if got, want := start(etcd.Config{Nodes: 2}), "want 1 or 3"; !strings.Contains(got, want) {
 		t.Errorf("error %q, want %q", got, want)
 	}
-	// The test's own program is no etcd: it refuses the flags and ends.
+	// The test binary stands in for a broken etcd. It rejects the flags and exits.
 	program, err := os.Executable()
 	must(t, err)
 	if got, want := start(etcd.Config{Program: program}), "flag provided but not defined"; !strings.Contains(got, want) {
@@ -173,7 +174,7 @@ func TestStartExplainsFailures(t *testing.T) {
 	}
 }
 
-// A cluster that is full takes no writes, still answers reads, and goes on once somebody has made room.
+// A full cluster rejects writes but serves reads. It accepts writes again after Drain.
 func TestFillAndDrain(t *testing.T) {
 	c, err := etcd.Start(t.Context(), etcd.Config{Dir: t.TempDir(), Nodes: 1, QuotaBytes: 16 << 20})
 	must(t, err)

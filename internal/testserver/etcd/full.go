@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	fillPrefix = "etcd-fill/" // below it lies what Fill puts in
+	fillPrefix = "etcd-fill/" // of the keys that Fill writes
 	fillBytes  = 1 << 20
 )
 
-// Fill writes until the cluster takes no more, as Config.QuotaBytes is used up: every write is refused from then on, reads are not.
+// Fill writes until Config.QuotaBytes is used up. The cluster then rejects all writes, but still
+// serves reads.
 func (c *Cluster) Fill(ctx context.Context) error {
 	put := map[string][]byte{"value": bytes.Repeat([]byte{1}, fillBytes)}
 	for i := 0; ; i++ {
@@ -28,8 +29,8 @@ func (c *Cluster) Fill(ctx context.Context) error {
 	}
 }
 
-// Drain makes room again, as an operator does: it deletes what Fill wrote, compacts, defragments each server, and takes back the alarm.
-// All servers must run.
+// Drain frees space as an operator would. It deletes the keys that Fill wrote, compacts,
+// defragments each server and clears the alarm. All servers must be running.
 func (c *Cluster) Drain(ctx context.Context) error {
 	first := c.nodes[0]
 	filled := map[string][]byte{"key": []byte(fillPrefix), "range_end": []byte("etcd-fill0")}

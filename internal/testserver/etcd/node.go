@@ -12,7 +12,7 @@ import (
 type node struct {
 	daemon.Process
 	name, dir          string
-	scheme             string          // of the client link
+	scheme             string          // http or https, for client connections
 	listen, advertised map[Link]string // "host:port"
 	client             *http.Client
 }
@@ -44,7 +44,7 @@ func (n *node) arguments(members string, config Config) []string {
 	return args
 }
 
-// status is what a server says of itself.
+// status is a server's response to a status request.
 type status struct {
 	Header struct {
 		Member uint64 `json:"member_id,string"`

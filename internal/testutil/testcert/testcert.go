@@ -38,6 +38,8 @@ func New(t testing.TB) Certificates {
 		return path
 	}
 	serial := int64(0)
+	// sign generates a key and a certificate for it. The certificate is self-signed if issuerKey is
+	// nil.
 	sign := func(template, issuer *x509.Certificate, issuerKey crypto.Signer) (*ecdsa.PrivateKey, []byte) {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 		testcheck.NoError(t, err)

@@ -20,7 +20,7 @@ const (
 // used twice. The zero value is ready to use.
 type Network struct {
 	mu        sync.Mutex
-	ports     int                  // assigned so far
+	ports     int                  // the number of ports assigned so far
 	listeners map[string]*listener // the open ones, by port
 }
 

@@ -16,7 +16,8 @@ const Timeout = 3 * time.Minute
 const maxPause = 20 * time.Millisecond
 
 // Eventually polls condition until it returns true. It stops the test after Timeout, or as soon as
-// the test has failed for another reason. what describes the condition: "the node is ready".
+// the test has failed for another reason. description states the condition, such as "the node is
+// ready".
 func Eventually(t testing.TB, description string, condition func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(Timeout)
@@ -32,7 +33,7 @@ func Eventually(t testing.TB, description string, condition func() bool) {
 }
 
 // Receive returns the next value from c, or the zero value if c is closed. It stops the test after
-// Timeout. what names the value: "the first event".
+// Timeout. description names the value, such as "the first event".
 func Receive[T any](t testing.TB, description string, c <-chan T) (value T) {
 	t.Helper()
 	select {

@@ -11,7 +11,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// Start starts a dynalite that has Table and ends with the test, and returns its URL.
+// Start starts dynalite with the table Table, and returns its URL. The server stops when the test
+// ends.
 func Start(t testing.TB) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)

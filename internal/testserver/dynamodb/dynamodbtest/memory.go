@@ -14,13 +14,14 @@ import (
 	"sync"
 )
 
+// These are DynamoDB's limits.
 const (
 	maxItemBytes   = 400 << 10
 	maxPageBytes   = 1 << 20
 	maxBatchWrites = 25
 )
 
-// Value is an attribute.
+// Value is an attribute value: a string, a number or binary data.
 type Value struct {
 	S string `json:",omitempty"`
 	N string `json:",omitempty"`
@@ -31,26 +32,29 @@ func (v Value) equal(other Value) bool {
 	return v.S == other.S && v.N == other.N && string(v.B) == string(other.B)
 }
 
-// Item is one of a table.
+// Item is a row of a table. It maps attribute names to values.
 type Item map[string]Value
 
-// Memory is the part of DynamoDB that a log uses, in memory: one table, with a partition and a sort key that are strings. It writes its
-// answers as DynamoDB does. Any number of goroutines may use it.
+// Memory is an in-memory fake of the part of DynamoDB that a shared log uses. It has one table,
+// whose partition key and sort key are strings. It encodes responses as DynamoDB does, and is safe
+// for concurrent use.
 type Memory struct {
 	keys [2]string // the names of the partition and the sort key
 
 	mu    sync.Mutex
-	items map[[2]string]Item // guarded by mu; by the values of both keys
+	items map[[2]string]Item // by partition key and sort key; guarded by mu
 }
 
-// NewMemory returns a table without items. Its keys are "log" and "item" unless others are named.
+// NewMemory returns an empty table. keys names its partition key and sort key, which default to
+// "log" and "item".
 func NewMemory(keys ...string) *Memory {
 	m := &Memory{keys: [2]string{"log", "item"}, items: map[[2]string]Item{}}
 	copy(m.keys[:], keys)
 	return m
 }
 
-// Items returns a copy of the table, by sort keys: the logs of a test have one partition key.
+// Items returns a copy of the table, indexed by sort key. It assumes that all items have the same
+// partition key.
 func (m *Memory) Items() map[string]Item {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -61,7 +65,7 @@ func (m *Memory) Items() map[string]Item {
 	return all
 }
 
-// Replace makes the table have other items, as a restored backup does.
+// Replace replaces all items of the table, as restoring a backup would. log is their partition key.
 func (m *Memory) Replace(log string, items map[string]Item) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,7 +94,7 @@ type request struct {
 	RequestItems              map[string][]writeRequest
 }
 
-// apiError is an error that DynamoDB answers with.
+// apiError is an error response of DynamoDB.
 type apiError struct{ name, message string }
 
 func (r apiError) Error() string { return r.name + ": " + r.message }
@@ -99,29 +103,29 @@ func validationError(format string, args ...any) error {
 	return apiError{"com.amazon.coral.validate#ValidationException", fmt.Sprintf(format, args...)}
 }
 
-// ServeHTTP answers a request.
+// ServeHTTP handles a request of DynamoDB's API.
 func (m *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
-		return // the client is gone, and so is its request
+		return // the client has disconnected
 	}
 	status, response := m.Do(r.Header.Get("X-Amz-Target"), body)
 	WriteResponse(w, status, response)
 }
 
-// WriteResponse writes an answer with its checksum.
+// WriteResponse writes a response with its checksum header.
 func WriteResponse(w http.ResponseWriter, status int, body string) {
 	w.Header().Set("X-Amz-Crc32", strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(body))), 10))
 	w.WriteHeader(status)
 	io.WriteString(w, body)
 }
 
-// ErrorBody is how DynamoDB words an error.
+// ErrorBody returns the body of an error response in DynamoDB's format.
 func ErrorBody(name, message string) string {
 	return fmt.Sprintf(`{"__type":%q,"message":%q}`, name, message)
 }
 
-// Do performs a request, and returns the status and the body of its answer.
+// Do executes a request and returns the status and body of the response.
 func (m *Memory) Do(target string, body []byte) (int, string) {
 	var r request
 	err := json.Unmarshal(body, &r)
@@ -167,7 +171,8 @@ func (m *Memory) execute(operation string, r request) (any, error) {
 	return nil, apiError{"com.amazon.coral.service#UnknownOperationException", operation}
 }
 
-// primaryKey returns the values of an item's keys; alone: it has nothing else.
+// primaryKey returns the values of an item's partition key and sort key. If keysOnly is set, it
+// fails if the item has other attributes.
 func (m *Memory) primaryKey(item Item, keysOnly bool) (key [2]string, err error) {
 	key = [2]string{item[m.keys[0]].S, item[m.keys[1]].S}
 	if key[0] == "" || key[1] == "" || keysOnly && len(item) != 2 {
@@ -176,7 +181,7 @@ func (m *Memory) primaryKey(item Item, keysOnly bool) (key [2]string, err error)
 	return key, nil
 }
 
-// replaceItem replaces an item if the condition holds.
+// replaceItem replaces an item with the result of transform, if the request's condition holds.
 func (m *Memory) replaceItem(r request, keys Item, transform func(old Item) (Item, error)) error {
 	key, err := m.primaryKey(keys, r.Item == nil)
 	if err != nil {
@@ -207,7 +212,8 @@ func itemBytes(item Item) (bytes int) {
 	return bytes
 }
 
-// evalCondition says whether the condition does: alternatives without parentheses.
+// evalCondition reports whether the item satisfies the condition expression. It supports AND and
+// OR, but no parentheses.
 func (r request) evalCondition(item Item) (bool, error) {
 	if r.ConditionExpression == "" {
 		return true, nil
@@ -245,13 +251,13 @@ func (r request) evalTerm(i Item, term string) (bool, error) {
 	case "=":
 		return exists && actual.equal(want), nil
 	case "<":
-		// Slot numbers have no sign and no leading zeros.
+		// Slot numbers have no sign and no leading zeros, so the shorter number is the smaller one.
 		return exists && cmp.Or(len(actual.N)-len(want.N), cmp.Compare(actual.N, want.N)) < 0, nil
 	}
 	return false, validationError("the fake does not support the comparison %q", term)
 }
 
-// applyUpdate does "SET #a = :a, #b = :b REMOVE #c".
+// applyUpdate evaluates an update expression of the form "SET #a = :a, #b = :b REMOVE #c".
 func (r request) applyUpdate(old Item) (Item, error) {
 	next := maps.Clone(old)
 	if next == nil {

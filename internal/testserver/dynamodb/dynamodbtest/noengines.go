@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Start starts a DynamoDB in memory that ends with the test, and returns its URL.
+// Start starts an in-memory DynamoDB and returns its URL. The server stops when the test ends.
 func Start(t testing.TB) string {
 	s := httptest.NewServer(NewMemory())
 	t.Cleanup(s.Close)

@@ -11,13 +11,13 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// Start starts a cluster of 1 or 3 servers that ends with the test: real ones, as tests are built with -tags system.
+// Start starts a cluster of 1 or 3 real servers that stops when the test ends.
 func Start(t testing.TB, nodes int) *etcd.Cluster {
 	t.Helper()
 	return StartWith(t, etcd.Config{Nodes: nodes})
 }
 
-// StartWith starts real servers. Dir is a temporary one of the test when empty.
+// StartWith starts real servers. config.Dir defaults to a temporary directory of the test.
 func StartWith(t testing.TB, config etcd.Config) *etcd.Cluster {
 	t.Helper()
 	if config.Dir == "" {

@@ -2,9 +2,9 @@
 // installed program, and [Start] runs the real server.
 package etcdtest
 
-// Cluster is what tests do with an etcd. Its servers are counted from 0. With the build
-// tag system, Start returns an *etcd.Cluster, which can do more.
+// Cluster is the part of an etcd cluster that all tests can use. Its servers are numbered from 0.
+// With the build tag system, Start returns an *etcd.Cluster, which has more methods.
 type Cluster interface {
 	Endpoints() []string // host:port of each server
-	Kill(node int) error // it refuses connections
+	Kill(node int) error // afterwards, the server refuses connections
 }

@@ -10,33 +10,34 @@ import (
 	"strings"
 )
 
-// Memory is the part of etcd's gateway that a log uses, in memory: keys with their create revisions, transactions, ranges. It writes
-// its answers as etcd does: what is zero, false or empty is left out. One goroutine uses it at a time.
+// Memory is an in-memory fake of the part of etcd's JSON gateway that a shared log uses: keys with
+// create revisions, transactions and ranges. Like etcd, it omits zero, false and empty fields from
+// responses. It is not safe for concurrent use.
 type Memory struct {
-	Revision int64 // 1 at first
+	Revision int64 // starts at 1
 	Keys     map[string]Value
-	Full     bool // writes are refused for want of space
+	Full     bool // if set, writes fail with NoSpace
 
-	Compacted int64 // revision up to which it was compacted
+	Compacted int64 // the revision of the last compaction
 }
 
-// Value is what a key has, and the revision that made the key.
+// Value is the data of a key and the revision that created the key.
 type Value struct {
 	Data    []byte
 	Created int64
 }
 
-// NewMemory returns one without keys.
+// NewMemory returns a Memory without keys.
 func NewMemory() Memory { return Memory{Revision: 1, Keys: map[string]Value{}} }
 
-// NoSpace is how a full etcd answers a write.
+// NoSpace returns the status and body with which a full etcd rejects a write.
 func NoSpace() (int, string) {
 	const message = "etcdserver: mvcc: database space exceeded"
 	return http.StatusTooManyRequests, fmt.Sprintf(`{"error":%q,"message":%q,"code":8}`, message, message)
 }
 
-// rangeRequest is a range or delete request, or a comparison with the create revision 0 or a value, all of which have a key and
-// an end.
+// rangeRequest is a range request, a delete request, or a comparison in a transaction. All three
+// have a key and a range end.
 type rangeRequest struct {
 	Key      []byte
 	End      []byte `json:"range_end"`
@@ -47,7 +48,8 @@ type rangeRequest struct {
 	Result   string
 	Revision string `json:"create_revision"`
 	Value    []byte
-	AsOf     int64 `json:"revision,string"` // without the keys that were made later; those that were deleted since are missing
+	// Hides keys created after this revision; deleted keys do not reappear.
+	AsOf int64 `json:"revision,string"`
 }
 
 type txn struct {
@@ -64,7 +66,7 @@ type txnOp struct {
 	Txn    *txn          `json:"request_txn"`
 }
 
-// Do performs a request and returns the status and body of its answer.
+// Do executes a request and returns the status and body of the response.
 func (m *Memory) Do(path string, body []byte) (int, string) {
 	badRequest := func(message string) (int, string) {
 		return http.StatusBadRequest, fmt.Sprintf(`{"error":%q,"message":%q,"code":3}`, message, message)
@@ -111,6 +113,8 @@ func (m *Memory) Do(path string, body []byte) (int, string) {
 	return http.StatusOK, response
 }
 
+// transact executes a transaction, whose writes get the revision next, and returns the response
+// body.
 func (m *Memory) transact(t txn, next int64) (string, error) {
 	ops, succeeded := t.Success, `"succeeded":true,`
 	for _, c := range t.Compare {
@@ -145,7 +149,8 @@ func (m *Memory) transact(t txn, next int64) (string, error) {
 	return fmt.Sprintf(response, m.Revision, succeeded, strings.Join(responses, ",")), nil
 }
 
-// evalComparison says whether a comparison does. One with a value never does where there is none.
+// evalComparison reports whether a comparison holds. A comparison of values is false if the key
+// does not exist.
 func (m *Memory) evalComparison(c rangeRequest) (bool, error) {
 	kv, exists := m.Keys[string(c.Key)]
 	order := bytes.Compare(kv.Data, c.Value)
@@ -173,7 +178,7 @@ func (m *Memory) keysInRange(r rangeRequest) (keys []string) {
 		return keys
 	}
 	for key := range m.Keys {
-		beforeEnd := key < string(r.End) || string(r.End) == "\x00" // a zero byte: there is no end
+		beforeEnd := key < string(r.End) || string(r.End) == "\x00" // a zero byte means no upper bound
 		if key >= string(r.Key) && beforeEnd && (r.AsOf == 0 || m.Keys[key].Created <= r.AsOf) {
 			keys = append(keys, key)
 		}

@@ -10,17 +10,18 @@ import (
 	"testing"
 )
 
-// cluster is several servers of one Memory.
+// cluster is a group of HTTP servers that share one Memory.
 type cluster []*httptest.Server
 
-// Start starts a cluster in memory that ends with the test. Unlike a real one, it needs no majority.
+// Start starts an in-memory cluster that stops when the test ends. Unlike a real cluster, it needs
+// no majority.
 func Start(t testing.TB, nodes int) Cluster {
 	var mu sync.Mutex
 	memory := NewMemory()
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			return // the client is gone, and so is its request
+			return // the client has disconnected
 		}
 		mu.Lock()
 		status, response := memory.Do(r.URL.Path, body)

@@ -25,7 +25,8 @@ type Root struct {
 // A User may read and write all keys that begin with Prefix.
 type User struct{ Name, Password, Prefix string }
 
-// Protect gives a cluster users, and turns authentication on. secure is nil without TLS.
+// Protect creates users and turns on authentication. tlsConfig is nil if the cluster does not use
+// TLS.
 func Protect(t testing.TB, cluster *etcd.Cluster, tlsConfig *tls.Config, users ...User) *Root {
 	t.Helper()
 	r := &Root{t: t, client: &http.Client{Transport: &http.Transport{TLSClientConfig: tlsConfig}}, url: "http://" + cluster.Endpoints()[0]}
@@ -37,6 +38,7 @@ func Protect(t testing.TB, cluster *etcd.Cluster, tlsConfig *tls.Config, users .
 	r.do("/v3/auth/user/add", object{"name": "root", "password": rootPassword})
 	r.do("/v3/auth/user/grant", object{"user": "root", "role": "root"})
 	for _, u := range users {
+		// The range of keys with a prefix ends at the prefix with its last byte incremented.
 		end := []byte(u.Prefix)
 		end[len(end)-1]++
 		r.do("/v3/auth/role/add", object{"name": u.Name})
@@ -57,11 +59,12 @@ func (r *Root) logIn() {
 	r.token = r.do("/v3/auth/authenticate", object{"name": "root", "password": rootPassword})
 }
 
-// SetPassword changes a user's password, also to what it is: his tokens end.
+// SetPassword sets a user's password. This revokes the user's tokens, even if the password stays
+// the same.
 func (r *Root) SetPassword(user, password string) {
 	r.t.Helper()
 	r.do("/v3/auth/user/changepw", object{"name": user, "password": password})
-	r.logIn() // after a change of users every token is old
+	r.logIn() // any change to a user invalidates all tokens
 }
 
 // do sends a request that must succeed. It returns the token in the response, if there is one.
