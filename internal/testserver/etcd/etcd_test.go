@@ -47,28 +47,28 @@ func contextWithTimeout(t *testing.T) context.Context {
 func TestServerCanBePausedKilledAndRestarted(t *testing.T) {
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1})
 	if leader, err := c.Leader(contextWithTimeout(t)); leader != 0 || err != nil {
-		t.Errorf("leader %d, %v", leader, err)
+		t.Errorf("Leader() = %d, %v; want 0", leader, err)
 	}
 	endpoint := c.Endpoints()[0]
 	if !serves(t, endpoint, longTimeout) {
-		t.Error("it does not serve after Start")
+		t.Error("the server does not serve reads after Start")
 	}
 	must(t, c.Pause(0))
 	if serves(t, endpoint, shortTimeout) {
-		t.Error("it serves while paused")
+		t.Error("the server serves reads while paused")
 	}
 	if err := c.Kill(0); err != nil { // a paused process dies too
 		t.Fatal(err)
 	}
 	if serves(t, endpoint, shortTimeout) {
-		t.Error("it serves after Kill")
+		t.Error("the server serves reads after Kill")
 	}
 	if err := c.Resume(0); err == nil {
-		t.Error("a dead server resumes")
+		t.Error("Resume of a killed server succeeded, want an error")
 	}
 	must(t, c.Restart(contextWithTimeout(t), 0))
 	if !serves(t, endpoint, longTimeout) {
-		t.Error("it does not serve after Restart")
+		t.Error("the server does not serve reads after Restart")
 	}
 }
 
@@ -80,7 +80,7 @@ func TestClusterSurvivesKilledLeader(t *testing.T) {
 	must(t, c.Kill(first))
 	second, err := c.Leader(contextWithTimeout(t))
 	if err != nil || second == first {
-		t.Errorf("leader %d after %d was killed, %v", second, first, err)
+		t.Errorf("Leader() = %d after node %d was killed (error %v), want another node", second, first, err)
 	}
 	must(t, c.Restart(contextWithTimeout(t), first))
 	for i, endpoint := range c.Endpoints() {
@@ -117,7 +117,7 @@ func TestRestartWaitsForPort(t *testing.T) {
 	}
 	cancel()
 	if err := <-restarted; err == nil {
-		t.Error("two listen on one port")
+		t.Error("Restart succeeded while the port was in use, want an error")
 	}
 	ctx = contextWithTimeout(t)
 	go restart()
@@ -141,7 +141,7 @@ func TestAdvertise(t *testing.T) {
 	}
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1, Advertise: advertise})
 	if want := []etcd.Link{etcd.Client, etcd.Peer}; !slices.Equal(links, want) {
-		t.Errorf("Advertise was asked for %v, want %v", links, want)
+		t.Errorf("Advertise was called for %v, want %v", links, want)
 	}
 	if got, want := c.Endpoints(), []string{"client.test:1"}; !slices.Equal(got, want) {
 		t.Errorf("endpoints %v, want %v", got, want)
@@ -166,7 +166,7 @@ func TestStartExplainsFailures(t *testing.T) {
 	program, err := os.Executable()
 	must(t, err)
 	if got, want := start(etcd.Config{Program: program}), "flag provided but not defined"; !strings.Contains(got, want) {
-		t.Errorf("error %q, want its last words %q", got, want)
+		t.Errorf("Start failed with %q, want the program's last output %q", got, want)
 	}
 	t.Setenv("PATH", "")
 	if got, want := start(etcd.Config{}), "apt-get install etcd-server"; !strings.Contains(got, want) {
@@ -189,14 +189,14 @@ func TestFillAndDrain(t *testing.T) {
 	const put, read = `{"key":"YQ==","value":"YQ=="}`, `{"key":"YQ=="}`
 	must(t, c.Fill(t.Context()))
 	if status := post("/v3/kv/put", put); status == http.StatusOK {
-		t.Error("a full cluster takes a write")
+		t.Error("a write to a full cluster succeeded, want an error")
 	}
 	if status := post("/v3/kv/range", read); status != http.StatusOK {
-		t.Errorf("a read of a full cluster: %d", status)
+		t.Errorf("a read from a full cluster returned %d, want 200", status)
 	}
 	must(t, c.Drain(t.Context()))
 	if status := post("/v3/kv/put", put); status != http.StatusOK {
-		t.Errorf("a write with room again: %d", status)
+		t.Errorf("a write after Drain returned %d, want 200", status)
 	}
 }
 

@@ -41,7 +41,7 @@ func TestConnectionBehavesLikeTCP(t *testing.T) {
 		}()
 		got, err := io.ReadAll(server)
 		if err != nil || n != bufferBytes || !bytes.Equal(got, sent) {
-			t.Errorf("buffered %d bytes and read %d of %d: %v", n, len(got), len(sent), err)
+			t.Errorf("Write buffered %d bytes, want %d; ReadAll returned %d bytes and %v, want the %d that were sent", n, bufferBytes, len(got), err, len(sent))
 		}
 
 		client.Close()

@@ -309,7 +309,8 @@ func (m *Memory) query(r request) (any, error) {
 		if r.Select != "COUNT" {
 			page.Items = append(page.Items, item)
 		}
-		if bytes += itemBytes(item); bytes >= maxPageBytes { // the last one may go beyond it
+		bytes += itemBytes(item)
+		if bytes >= maxPageBytes { // the last item may exceed the limit
 			page.LastEvaluatedKey = Item{m.keys[0]: item[m.keys[0]], m.keys[1]: item[m.keys[1]]}
 			break
 		}
