@@ -33,9 +33,9 @@ const CommandHelp = "erase removes deleted messages from disk while chat is stop
 func Command(getenv func(string) string) serve.Command {
 	run := func(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 		if err := runErase(ctx, c, args, serve.NewSettings(getenv)); err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
-		return terminal.Good, nil
+		return terminal.ExitOK, nil
 	}
 	set := &terminal.Set{
 		Service: "chat",

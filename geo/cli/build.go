@@ -35,21 +35,21 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 		"keep the IDs that unchanged regions have in this `dataset`, as an upload does")
 	rest, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if _, err := time.Parse(time.DateOnly, in.validFrom); err != nil && in.validFrom != "" {
-		return terminal.Failed, fmt.Errorf("-valid-from %s: want a date such as 2026-01-31", in.validFrom)
+		return terminal.ExitFailed, fmt.Errorf("-valid-from %s: want a date such as 2026-01-31", in.validFrom)
 	}
 	in.names = append(in.names, rest...)
 	start := c.Now()
 	d, err := buildInput(ctx, c, in)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if *previous != "" {
 		d, err = keepIDs(d, *previous, in.Options)
 		if err != nil {
-			return terminal.Failed, fmt.Errorf("-previous %s: %w", *previous, err)
+			return terminal.ExitFailed, fmt.Errorf("-previous %s: %w", *previous, err)
 		}
 	}
 	d.ValidFrom = cmp.Or(in.validFrom, d.ValidFrom) // a built dataset already has a start date
@@ -65,7 +65,7 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 	}
 	data := dataset.Encode(d)
 	if err := os.WriteFile(*out, data, 0o644); err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	fmt.Fprintf(c.Stderr, "%s: version %s, %.1f MB\n",
 		*out, dataset.VersionOf(data), float64(len(data))/1e6)
@@ -97,7 +97,7 @@ func printReport(c *terminal.Command, r *source.Report) (code int) {
 		shown := 0
 		for _, f := range r.Findings {
 			if f.Refused {
-				code = terminal.Poor
+				code = terminal.ExitIncomplete
 			}
 			if f.Kind != kind || shown == findingsShown {
 				continue
@@ -110,11 +110,11 @@ func printReport(c *terminal.Command, r *source.Report) (code int) {
 			if where != "" {
 				text = strings.TrimSpace(where) + ": " + text
 			}
-			fmt.Fprintln(c.Stderr, "          "+c.Paint(terminal.Faint, terminal.Harmless(text, "")))
+			fmt.Fprintln(c.Stderr, "          "+c.Paint(terminal.Faint, terminal.EscapeControls(text, "")))
 		}
 	}
 	if r.Repaired.Area > 0 {
-		fmt.Fprintln(c.Stderr, terminal.Harmless(r.Repaired.String(), ""))
+		fmt.Fprintln(c.Stderr, terminal.EscapeControls(r.Repaired.String(), ""))
 	}
 	return code
 }
@@ -127,33 +127,33 @@ func writeBlocks(ctx context.Context, c *terminal.Command, args []string) (int, 
 	pictures := flags.String("pictures", "", "write an SVG picture of each stage to this `directory`")
 	rest, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	in.names = append(in.names, rest...)
 	d, err := buildInput(ctx, c, in)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if len(d.Pictures) == 0 {
-		return terminal.Failed, errors.New(
+		return terminal.ExitFailed, errors.New(
 			"the input has no buildings (points without names), which are required to create blocks")
 	}
 	if *pictures != "" {
 		for _, p := range d.Pictures {
 			path := filepath.Join(*pictures, p.Name+".svg")
 			if err := os.WriteFile(path, []byte(p.SVG), 0o644); err != nil {
-				return terminal.Failed, err
+				return terminal.ExitFailed, err
 			}
 		}
 	}
 	if *out == "" || *out == "-" {
-		return terminal.Good, writeFeatures(bufio.NewWriter(c.Stdout), d.Coverage)
+		return terminal.ExitOK, writeFeatures(bufio.NewWriter(c.Stdout), d.Coverage)
 	}
 	file, err := os.Create(*out)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
-	return terminal.Good, errors.Join(writeFeatures(bufio.NewWriter(file), d.Coverage), file.Close())
+	return terminal.ExitOK, errors.Join(writeFeatures(bufio.NewWriter(file), d.Coverage), file.Close())
 }
 
 // writeFeatures writes the regions of the finest layer, one feature per line.

@@ -102,12 +102,12 @@ func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Da
 		totalBytes += size
 	}
 	start, lastShown := c.Now(), time.Time{}
-	defer c.Clear()
+	defer c.ClearProgress()
 	showProgress := func(stage string, share float64) {
-		if now := c.Now(); c.Progress && now.Sub(lastShown) >= progressInterval {
+		if now := c.Now(); c.ShowProgress && now.Sub(lastShown) >= progressInterval {
 			lastShown = now
-			c.Clear()
-			fmt.Fprint(c.Stderr, terminal.Share(max(share, 0.001), now.Sub(start), stage, true))
+			c.ClearProgress()
+			fmt.Fprint(c.Stderr, terminal.FormatProgress(max(share, 0.001), now.Sub(start), stage, true))
 		}
 	}
 	validFrom := cmp.Or(in.validFrom, start.Format(time.DateOnly))

@@ -20,15 +20,15 @@ const changesShown = 10 // per kind
 func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags, in := flag.NewFlagSet("diff", flag.ContinueOnError), input{}
 	in.addFormatFlags(flags)
-	asJSON := flags.Bool("json", !c.People,
+	asJSON := flags.Bool("json", !c.Interactive,
 		"print the full result as JSON, including the areas that moved between regions; "+
 			"the default if standard output is not a terminal")
 	names, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if len(names) != 2 {
-		return terminal.Failed, errors.New("diff requires two files: geo diff OLD NEW")
+		return terminal.ExitFailed, errors.New("diff requires two files: geo diff OLD NEW")
 	}
 	var coverages [2]*region.Coverage
 	for i, name := range names {
@@ -38,15 +38,15 @@ func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int,
 			d, err = buildInput(ctx, c, input{names: []string{name}})
 		}
 		if err != nil {
-			return terminal.Failed, fmt.Errorf("%s: %w", name, err)
+			return terminal.ExitFailed, fmt.Errorf("%s: %w", name, err)
 		}
 		coverages[i] = d.Coverage
 	}
 	d := diff.Compare(coverages[0], coverages[1])
-	code := terminal.Good
+	code := terminal.ExitOK
 	for i := range d.Layers {
 		if changes := groupChanges(&d.Layers[i]); len(changes) > 0 {
-			code = terminal.Poor
+			code = terminal.ExitIncomplete
 		}
 	}
 	if *asJSON {
@@ -108,7 +108,7 @@ func printLayerDiff(c *terminal.Command, l *diff.Layer) {
 				fmt.Fprintln(c.Stdout, "           …")
 				break
 			}
-			fmt.Fprintln(c.Stdout, "           "+terminal.Harmless(text, ""))
+			fmt.Fprintln(c.Stdout, "           "+terminal.EscapeControls(text, ""))
 		}
 	}
 }

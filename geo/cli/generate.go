@@ -23,14 +23,14 @@ func generate(_ context.Context, c *terminal.Command, args []string) (int, error
 	flags.BoolVar(&o.Faults, "faults", false, "add the defects that are common in real data")
 	rest, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if len(rest) > 0 {
-		return terminal.Failed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
+		return terminal.ExitFailed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
 	}
 	signal.Ignore(syscall.SIGPIPE) // so that Write returns EPIPE instead
 	if err := demo.Write(c.Stdout, o); !errors.Is(err, syscall.EPIPE) {
-		return terminal.Good, err
+		return terminal.ExitOK, err
 	}
-	return terminal.Good, nil
+	return terminal.ExitOK, nil
 }

@@ -30,19 +30,19 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 	at := flags.String("at", "", "use the dataset that is active on this `date`; if unset, today")
 	points, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if len(points) == 0 {
-		return terminal.Failed, errors.New("no point given; want LON,LAT such as 127.1,37.5")
+		return terminal.ExitFailed, errors.New("no point given; want LON,LAT such as 127.1,37.5")
 	}
 	if *at != "" && len(in.names) > 0 {
-		return terminal.Failed, errors.New("-at cannot be combined with -in, because a file has no history")
+		return terminal.ExitFailed, errors.New("-at cannot be combined with -in, because a file has no history")
 	}
 	find := remoteLookup(ctx, c, *at)
 	if len(in.names) > 0 {
 		d, err := buildInput(ctx, c, in)
 		if err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
 		find = func(lon, lat float64) (lookupResult, error) { return locate(d, plane.At(lon, lat)), nil }
 	}
@@ -50,21 +50,21 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 	if len(points) == 1 && points[0] == "-" {
 		lines = bufio.NewScanner(c.Stdin)
 	}
-	code := terminal.Good
+	code := terminal.ExitOK
 	for lines.Scan() {
 		lon, lat, err := parsePoint(lines.Text())
 		if err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
 		result, err := find(lon, lat)
 		if err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
 		if len(result.Regions) == 0 {
-			code = terminal.Poor
+			code = terminal.ExitIncomplete
 		}
 		if _, err := fmt.Fprintln(c.Stdout, result.format(lines.Text())); err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
 	}
 	return code, lines.Err()
@@ -74,7 +74,7 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 func remoteLookup(ctx context.Context, c *terminal.Command, at string) func(lon, lat float64) (lookupResult, error) {
 	return func(lon, lat float64) (result lookupResult, err error) {
 		query := url.Values{"lon": {fmt.Sprint(lon)}, "lat": {fmt.Sprint(lat)}, "at": {at}}
-		err = c.Ask(ctx, http.MethodGet, "/lookup?"+query.Encode(), nil, nil, &result)
+		err = c.Call(ctx, http.MethodGet, "/lookup?"+query.Encode(), nil, nil, &result)
 		return result, err
 	}
 }
@@ -119,5 +119,5 @@ func (f lookupResult) format(point string) string {
 	if f.Border != nil {
 		border = fmt.Sprintf("%.1f m", *f.Border)
 	}
-	return terminal.Harmless(strings.Join([]string{point, names, id, border}, "\t"), "\t")
+	return terminal.EscapeControls(strings.Join([]string{point, names, id, border}, "\t"), "\t")
 }

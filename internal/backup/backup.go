@@ -247,8 +247,8 @@ func commands(name string, open func() (place, error)) *terminal.Set {
 func command(run func(context.Context, *terminal.Command, []string) error) terminal.Func {
 	return func(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 		if err := run(ctx, c, args); err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
-		return terminal.Good, nil
+		return terminal.ExitOK, nil
 	}
 }

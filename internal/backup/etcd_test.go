@@ -152,7 +152,7 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 		_, code := gateway("chat", "pay").Run(ctx, []string{"restore", "-"}, os.Getenv,
 			strings.NewReader(archive), io.Discard, io.Discard)
 		cancel()
-		if code == terminal.Good {
+		if code == terminal.ExitOK {
 			if write < 8 {
 				t.Errorf("the restore ended after %d writes", write-1)
 			}

@@ -96,7 +96,7 @@ func TestInterruptedMoveCommand(t *testing.T) {
 		useEnvironment(t, proxy+from, dir)
 		_, code := gateway(services...).Run(ctx, []string{"move", proxy + to}, os.Getenv, nil, io.Discard, io.Discard)
 		cancel()
-		if code == terminal.Good {
+		if code == terminal.ExitOK {
 			if write < 10 {
 				t.Errorf("the move ended after %d writes", write-1)
 			}

@@ -138,7 +138,7 @@ func TestInterruptedRestoreOfFiles(t *testing.T) {
 		_, code := standalone("pay").Run(ctx, []string{"restore", "-"}, os.Getenv,
 			strings.NewReader(archive), io.Discard, io.Discard)
 		cancel()
-		if code == terminal.Good {
+		if code == terminal.ExitOK {
 			if write < 8 {
 				t.Errorf("the restore ended after %d writes", write-1)
 			}

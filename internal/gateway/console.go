@@ -103,7 +103,7 @@ func summarizeLine(line []byte) string {
 		pause, _ := time.ParseDuration(entry.Restart)
 		pause = pause.Round(10 * time.Millisecond)
 		text = fmt.Sprintf("%s exited (%s); restarting in %v", entry.Child, entry.Error, pause)
-		return terminal.Harmless(text, "")
+		return terminal.EscapeControls(text, "")
 	case entry.Route != "" && entry.Status >= 500:
 		text = fmt.Sprintf("%s: %s %s returned %d", entry.Service, entry.Method, path, entry.Status)
 	case entry.Route != "":
@@ -115,5 +115,5 @@ func summarizeLine(line []byte) string {
 	if entry.Stack != "" {
 		text += "\n" + entry.Stack
 	}
-	return terminal.Harmless(text, "\n\t")
+	return terminal.EscapeControls(text, "\n\t")
 }

@@ -12,12 +12,12 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestSignalWithoutCommand: a service that is told to end while it looks for a command does end. The child does nothing but look.
-func TestSignalWithoutCommand(t *testing.T) {
+// TestDispatchWithoutCommandDoesNotCatchSignals: a service that is told to end while it looks for a command does end. The child does nothing but look.
+func TestDispatchWithoutCommandDoesNotCatchSignals(t *testing.T) {
 	const child = "DONGNE_TEST_CHILD"
 	if os.Getenv(child) != "" {
 		time.AfterFunc(time.Millisecond, func() { fmt.Println("looking") }) // at any moment of it
-		for began := time.Now(); time.Since(began) < 20*time.Second; {      // which a test that passes does not wait for
+		for start := time.Now(); time.Since(start) < 20*time.Second; {      // which a test that passes does not wait for
 			new(Set).Dispatch(nil)
 		}
 		return

@@ -25,9 +25,9 @@ import (
 
 // Exit codes. As with grep, 1 is a result.
 const (
-	Good   = 0
-	Poor   = 1 // some of it was rejected; nothing was found
-	Failed = 2
+	ExitOK         = 0
+	ExitIncomplete = 1 // some of it was rejected; nothing was found
+	ExitFailed     = 2
 )
 
 // Command is what a command has from outside.
@@ -38,7 +38,7 @@ type Command struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 
-	People, Colours, Progress bool // whether somebody looks at Stdout, sees colours there, and looks at Stderr
+	Interactive, Colors, ShowProgress bool // whether somebody looks at Stdout, sees colours there, and looks at Stderr
 
 	Now   func() time.Time
 	Sleep func(context.Context, time.Duration) error
@@ -65,8 +65,8 @@ func (s *Set) Main() {
 // Dispatch is the set as a serve.Command: Run with the environment and the streams of the process.
 // SIGINT and SIGTERM cancel the command's context.
 func (s *Set) Dispatch(args []string) (exitCode int, handled bool) {
-	if !s.has(args) {
-		return Good, false // before signals are caught: one that is meant for the service would be lost
+	if !s.hasCommand(args) {
+		return ExitOK, false // before signals are caught: one that is meant for the service would be lost
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -74,19 +74,19 @@ func (s *Set) Dispatch(args []string) (exitCode int, handled bool) {
 	return exitCode, true
 }
 
-func (s *Set) has(args []string) bool { return len(args) > 0 && s.Funcs[args[0]] != nil }
+func (s *Set) hasCommand(args []string) bool { return len(args) > 0 && s.Funcs[args[0]] != nil }
 
 // Run does what the first argument says, and returns the exit code; handled is false if that is no command of the set.
 func (s *Set) Run(ctx context.Context, args []string, getenv func(string) string, in io.Reader, stdout, stderr io.Writer) (handled bool, code int) {
-	if !s.has(args) {
-		return false, Good
+	if !s.hasCommand(args) {
+		return false, ExitOK
 	}
 	urlVariable := serve.ServiceVariable(getenv, s.Service, "URL")
 	token := getenv(serve.ServiceVariable(getenv, s.Service, "TOKEN"))
 	c := &Command{
 		Service: s.Service, Usage: s.Usage, Token: token, Stdin: in, Stdout: stdout, Stderr: stderr,
-		People: IsTerminal(stdout), Colours: IsTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
-		Progress: IsTerminal(stderr) && getenv("TERM") != "dumb", Now: time.Now, Sleep: wait.Sleep,
+		Interactive: IsTerminal(stdout), Colors: IsTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
+		ShowProgress: IsTerminal(stderr) && getenv("TERM") != "dumb", Now: time.Now, Sleep: wait.Sleep,
 	}
 	base, err := serve.ParseURL(cmp.Or(getenv(urlVariable), fmt.Sprintf("http://127.0.0.1:%d", s.Port)))
 	if err != nil {
@@ -97,10 +97,10 @@ func (s *Set) Run(ctx context.Context, args []string, getenv func(string) string
 	}
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		return true, Good
+		return true, ExitOK
 	case err != nil:
 		fmt.Fprintf(stderr, "%s: %v\n", s.Service, err)
-		return true, Failed
+		return true, ExitFailed
 	}
 	return true, code
 }
@@ -111,12 +111,12 @@ func IsTerminal(w io.Writer) bool {
 	if !ok {
 		return false
 	}
-	about, err := f.Stat()
-	if err != nil || about.Mode()&os.ModeCharDevice == 0 {
+	info, err := f.Stat()
+	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
 		return false
 	}
-	nowhere, err := os.Stat(os.DevNull) // a character device, too
-	return err != nil || !os.SameFile(about, nowhere)
+	devNull, err := os.Stat(os.DevNull) // a character device, too
+	return err != nil || !os.SameFile(info, devNull)
 }
 
 // Parse reads flags, which may stand before, between and after the other arguments; those it returns.
@@ -128,7 +128,7 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 	}
 	for len(args) > 0 {
 		end := 0
-		for end < len(args) && (!noFlag(args[end]) || end > 0 && wantsValue(flags, args[end-1])) {
+		for end < len(args) && (!isDashedWord(args[end]) || end > 0 && takesValue(flags, args[end-1])) {
 			end++
 		}
 		if err := flags.Parse(args[:end]); err != nil {
@@ -146,13 +146,13 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 	return rest, nil
 }
 
-// noFlag says whether an argument only looks like a flag: a word that is not to be there, such as -부품, or a number.
-func noFlag(arg string) bool {
+// isDashedWord says whether an argument only looks like a flag: a word that is not to be there, such as -부품, or a number.
+func isDashedWord(arg string) bool {
 	return len(arg) > 1 && arg[0] == '-' && (arg[1] >= utf8.RuneSelf || arg[1] >= '0' && arg[1] <= '9')
 }
 
-// wantsValue says whether an argument is a flag whose value is the next one.
-func wantsValue(flags *flag.FlagSet, arg string) bool {
+// takesValue says whether an argument is a flag whose value is the next one.
+func takesValue(flags *flag.FlagSet, arg string) bool {
 	f := flags.Lookup(strings.TrimLeft(arg, "-"))
 	if f == nil || arg[0] != '-' {
 		return false

@@ -42,54 +42,54 @@ func TestRun(t *testing.T) {
 		"where": func(_ context.Context, c *Command, args []string) (int, error) {
 			_, err := c.Parse(flag.NewFlagSet("where", flag.ContinueOnError), args)
 			c.Stdout.Write([]byte(c.Base + " " + c.Token))
-			return Poor, err
+			return ExitIncomplete, err
 		},
 	}}
 	for _, run := range []struct {
-		args, url string
-		handled   bool
-		code      int
-		out, said string
+		args, url      string
+		handled        bool
+		code           int
+		stdout, stderr string
 	}{
-		{"where", "", true, Poor, "http://127.0.0.1:8086 secret", ""},
-		{"where", "https://a.example/logs/", true, Poor, "https://a.example/logs secret", ""},
-		{"where", "a.example", true, Failed, "", "logs: LOGS_URL="},
-		{"where -h", "", true, Good, "", "usage\nFlags for where:"},
-		{"where -x", "", true, Failed, "", "flag provided but not defined: -x"},
-		{"-h", "", false, Good, "", ""},
-		{"", "", false, Good, "", ""},
+		{"where", "", true, ExitIncomplete, "http://127.0.0.1:8086 secret", ""},
+		{"where", "https://a.example/logs/", true, ExitIncomplete, "https://a.example/logs secret", ""},
+		{"where", "a.example", true, ExitFailed, "", "logs: LOGS_URL="},
+		{"where -h", "", true, ExitOK, "", "usage\nFlags for where:"},
+		{"where -x", "", true, ExitFailed, "", "flag provided but not defined: -x"},
+		{"-h", "", false, ExitOK, "", ""},
+		{"", "", false, ExitOK, "", ""},
 	} {
-		var out, said bytes.Buffer
+		var stdout, stderr bytes.Buffer
 		env := map[string]string{"LOGS_URL": run.url, "LOGS_TOKEN": "secret"}
-		handled, code := set.Run(t.Context(), strings.Fields(run.args), func(name string) string { return env[name] }, nil, &out, &said)
-		if handled != run.handled || code != run.code || !strings.HasPrefix(out.String(), run.out) || !strings.HasPrefix(said.String(), run.said) {
-			t.Errorf("%q at %q: %v, code %d: %s%s", run.args, run.url, handled, code, &out, &said)
+		handled, code := set.Run(t.Context(), strings.Fields(run.args), func(name string) string { return env[name] }, nil, &stdout, &stderr)
+		if handled != run.handled || code != run.code || !strings.HasPrefix(stdout.String(), run.stdout) || !strings.HasPrefix(stderr.String(), run.stderr) {
+			t.Errorf("%q at %q: %v, code %d: %s%s", run.args, run.url, handled, code, &stdout, &stderr)
 		}
 	}
 }
 
-func TestInsistBacksOffFromRetryAfter(t *testing.T) {
+func TestRetryBacksOffFromRetryAfter(t *testing.T) {
 	var seconds []float64
 	c := &Command{Stderr: &bytes.Buffer{}, Sleep: func(_ context.Context, d time.Duration) error {
 		seconds = append(seconds, d.Seconds())
 		return nil
 	}}
-	c.Insist(t.Context(), func() error { return &Refusal{Status: 503, After: time.Second} })
+	c.Retry(t.Context(), func() error { return &ResponseError{Status: 503, RetryAfter: time.Second} })
 	if diff := cmp.Diff([]float64{1, 2, 4, 8, 10, 10, 10, 10, 10}, seconds); diff != "" {
 		t.Errorf("delays (-want +got):\n%s", diff)
 	}
 }
 
-func TestShow(t *testing.T) {
+func TestFormatting(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", -999: "-999", 1000: "1,000", -1234567: "-1,234,567"} {
 		if got := Grouped(n); got != want {
 			t.Errorf("Grouped(%d) = %s, want %s", n, got, want)
 		}
 	}
-	if got, want := Share(0.5, 2*time.Second, "all", true), strings.Repeat("█", 15)+strings.Repeat("░", 15)+"  50 %  all, 2s left"; got != want {
+	if got, want := FormatProgress(0.5, 2*time.Second, "all", true), strings.Repeat("█", 15)+strings.Repeat("░", 15)+"  50 %  all, 2s left"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	if got, want := Harmless("가\x1b[2J\t\n", "\t"), "가\\u001b[2J\t\\u000a"; got != want {
+	if got, want := EscapeControls("가\x1b[2J\t\n", "\t"), "가\\u001b[2J\t\\u000a"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -82,9 +82,9 @@ type streamContent struct {
 func (c *streamContent) start(source io.Reader) error {
 	c.inputBytes, c.buffer, c.offset = 0, nil, 0
 	if c.file != nil {
-		source = terminal.Counted{Reader: source, Bytes: &c.inputBytes}
+		source = terminal.CountingReader{Reader: source, Bytes: &c.inputBytes}
 	}
-	inflated, err := terminal.Inflated(source)
+	inflated, err := terminal.Decompress(source)
 	if err != nil {
 		return err
 	}

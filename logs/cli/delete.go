@@ -27,22 +27,22 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		"accept new lines again that the deletion with this `number` covers; restores no lines")
 	words, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if *withdraw > 0 {
 		if len(words) > 0 {
-			return terminal.Failed, errors.New("-withdraw cannot be used with a query")
+			return terminal.ExitFailed, errors.New("-withdraw cannot be used with a query")
 		}
-		err = c.Ask(ctx, http.MethodDelete, fmt.Sprint("/admin/deletions/", *withdraw), nil, nil, nil)
+		err = c.Call(ctx, http.MethodDelete, fmt.Sprint("/admin/deletions/", *withdraw), nil, nil, nil)
 		if err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
 		fmt.Fprintln(c.Stdout, "The deletion is withdrawn, and no longer rejects lines.")
-		return terminal.Good, nil
+		return terminal.ExitOK, nil
 	}
 	s := &search{Command: c, query: strings.Join(words, " ")}
 	if s.query == "" {
-		return terminal.Failed, errors.New(
+		return terminal.ExitFailed, errors.New(
 			"a query is required, in the same syntax as for search; use '*' to delete all lines")
 	}
 	body, err := json.Marshal(map[string]any{
@@ -52,7 +52,7 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		"preview": !*yes,
 	})
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	var response struct {
 		store.Preview
@@ -60,8 +60,8 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		Q      string
 		Left   int `json:"splits_left"`
 	}
-	if err := c.Ask(ctx, http.MethodPost, "/admin/deletions", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
-		return terminal.Failed, s.annotateQueryError(err)
+	if err := c.Call(ctx, http.MethodPost, "/admin/deletions", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
+		return terminal.ExitFailed, s.annotateQueryError(err)
 	}
 	count := formatLineCount(response.Lines)
 	if !response.Complete {
@@ -71,8 +71,8 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		printPreview(c, response.Preview)
 		fmt.Fprintf(c.Stdout,
 			"%s would be deleted by the query %s. Add -yes to confirm.\n",
-			count, terminal.Harmless(response.Q, " "))
-		return terminal.Good, nil
+			count, terminal.EscapeControls(response.Q, " "))
+		return terminal.ExitOK, nil
 	}
 	fmt.Fprintf(c.Stdout, "%s deleted\nMatching lines in this time range are rejected for 30 days.\n"+
 		"To load them again, first run: logs delete -withdraw %d\n", count, response.Number)
@@ -81,18 +81,18 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 			"%d files are still being processed in the background; "+
 				"until then, searches may return some of the lines\n", response.Left)
 	}
-	return terminal.Good, nil
+	return terminal.ExitOK, nil
 }
 
 // printPreview prints the matched values with their counts, and some of the lines.
 func printPreview(c *terminal.Command, p store.Preview) {
 	for _, value := range slices.Sorted(maps.Keys(p.Values)) {
-		fmt.Fprintf(c.Stdout, "%12s with %s\n", formatLineCount(p.Values[value]), terminal.Harmless(value, " "))
+		fmt.Fprintf(c.Stdout, "%12s with %s\n", formatLineCount(p.Values[value]), terminal.EscapeControls(value, " "))
 	}
 	if len(p.Values) == store.MaxPreviewValues {
 		fmt.Fprintln(c.Stdout, "The list is full, so more values may match.")
 	}
 	for _, sample := range p.Samples {
-		fmt.Fprintf(c.Stdout, "For example: %.300s\n", terminal.Harmless(string(sample), " "))
+		fmt.Fprintf(c.Stdout, "For example: %.300s\n", terminal.EscapeControls(string(sample), " "))
 	}
 }

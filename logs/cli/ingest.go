@@ -43,11 +43,11 @@ func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, 
 	in := &ingest{Command: c, meter: meter{startTime: time.Now()}, warned: map[string]bool{}}
 	names, err := in.parseFlags(args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	files, streams, err := parseInputs(names, in.follow)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	in.sizeUnknown = len(streams) > 0
 	if !in.follow {
@@ -56,7 +56,7 @@ func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, 
 	err = in.sendInputs(ctx, files, streams)
 	in.stopProgress()
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	return in.printSummary(), nil
 }
@@ -241,13 +241,13 @@ func (in *ingest) printSummary() int {
 			formatLineCount(in.skipped))
 	}
 	if in.rejected > 0 {
-		return terminal.Poor
+		return terminal.ExitIncomplete
 	}
-	return terminal.Good
+	return terminal.ExitOK
 }
 
 // printf prints a line on standard error, in place of the progress bar.
 func (in *ingest) printf(format string, args ...any) {
-	in.Clear()
-	fmt.Fprintln(in.Stderr, terminal.Harmless(fmt.Sprintf(format, args...), ""))
+	in.ClearProgress()
+	fmt.Fprintln(in.Stderr, terminal.EscapeControls(fmt.Sprintf(format, args...), ""))
 }

@@ -28,8 +28,8 @@ func TestImportWithFaults(t *testing.T) {
 	m.write("a.log", text)
 	m.faults = []int{dropResponse, 503, 200, dropResponse, 429, 507}
 	code, output := m.run(func() {}, "a.log")
-	if code != terminal.Failed {
-		t.Errorf("ingest with a full disk: exit code %d, want terminal.Failed", code)
+	if code != terminal.ExitFailed {
+		t.Errorf("ingest with a full disk: exit code %d, want terminal.ExitFailed", code)
 	}
 	wantOutput(t, output, "fault 507", "Run the command again")
 	m.ingest("a.log")
@@ -216,7 +216,7 @@ func TestInvalidArguments(t *testing.T) {
 		"-format xml a.log":  "unknown format",
 	} {
 		code, output := m.run(func() {}, strings.Fields(args)...)
-		if code != terminal.Failed || !strings.Contains(output, want) {
+		if code != terminal.ExitFailed || !strings.Contains(output, want) {
 			t.Errorf("ingest %s: exit code %d: %s; want %q", args, code, output, want)
 		}
 	}
@@ -229,8 +229,8 @@ func TestDamagedFileDoesNotStopOthers(t *testing.T) {
 	m.write("a.gz", compressed[:len(compressed)-4])
 	m.write("b.log", nextEvent)
 	code, output := m.run(func() {}, "*")
-	if code != terminal.Failed {
-		t.Errorf("ingest with a damaged file: exit code %d, want terminal.Failed", code)
+	if code != terminal.ExitFailed {
+		t.Errorf("ingest with a damaged file: exit code %d, want terminal.ExitFailed", code)
 	}
 	wantOutput(t, output, "cannot read a.gz: unexpected EOF", "cannot read 1 file")
 	m.wantBodies(firstEvent, nextEvent)
@@ -241,8 +241,8 @@ func TestStandardInput(t *testing.T) {
 	m.stdin = "{}\n\nbad\n{}\n"
 	for range 2 {
 		code, output := m.run(func() {}, "-")
-		if code != terminal.Poor {
-			t.Errorf("ingest with a rejected line: exit code %d, want terminal.Poor", code)
+		if code != terminal.ExitIncomplete {
+			t.Errorf("ingest with a rejected line: exit code %d, want terminal.ExitIncomplete", code)
 		}
 		wantOutput(t, output, "standard input:3: why\n2 lines ingested in ", "; 1 rejected\n")
 	}
@@ -266,8 +266,8 @@ func TestOnlyLinesOverLimitAreRejected(t *testing.T) {
 	long := strings.Repeat("y", 5*batchBytes) + "\n"
 	m.write("a.log", "{}\n"+strings.Repeat("x", maxLineBytes+5*batchBytes)+"\n\xb0\n"+long+"\xb0\n")
 	code, output := m.run(func() {}, "a.log")
-	if code != terminal.Poor || strings.Count(output, "not UTF-8") != 1 {
-		t.Errorf("ingest: exit code %d and output %s; want terminal.Poor and one warning about UTF-8", code, output)
+	if code != terminal.ExitIncomplete || strings.Count(output, "not UTF-8") != 1 {
+		t.Errorf("ingest: exit code %d and output %s; want terminal.ExitIncomplete and one warning about UTF-8", code, output)
 	}
 	wantOutput(t, output, "a.log:2: the line exceeds the limit of 16 MiB\n", "; 1 rejected\n")
 	m.wantLines("{}\n\xb0\n" + long + "\xb0\n")

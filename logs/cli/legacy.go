@@ -69,8 +69,8 @@ func (u *upload) measureLegacyBatch(text []byte) int {
 // an empty batch, which stores nothing and conflicts only with a batch that had lines.
 func (in *ingest) isKeyUsed(ctx context.Context, key string) (bool, error) {
 	header := http.Header{"Idempotency-Key": {key}}
-	err := in.Insist(ctx, func() error {
-		return in.Ask(ctx, http.MethodPost, "/ingest", nil, header, nil)
+	err := in.Retry(ctx, func() error {
+		return in.Call(ctx, http.MethodPost, "/ingest", nil, header, nil)
 	})
 	if isPermanent(err) {
 		return isKeyReused(err), nil

@@ -99,7 +99,7 @@ func (m *machine) run(onSleep func(), args ...string) (code int, output string) 
 func (m *machine) ingest(args ...string) (output string) {
 	m.t.Helper()
 	code, output := m.run(func() {}, args...)
-	if code != terminal.Good {
+	if code != terminal.ExitOK {
 		m.t.Fatalf("ingest %q: exit code %d: %s", args, code, output)
 	}
 	return output
@@ -118,7 +118,7 @@ func (m *machine) follow(polls int, steps map[int]func(), args ...string) (outpu
 			m.cancel()
 		}
 	}, append([]string{"-f"}, args...)...)
-	if code != terminal.Good {
+	if code != terminal.ExitOK {
 		m.t.Fatalf("ingest -f %q: exit code %d: %s", args, code, output)
 	}
 	return output

@@ -27,17 +27,17 @@ type meter struct {
 
 // startProgress shows a progress bar until stopProgress, if standard error is a terminal.
 func (m *meter) startProgress(c *terminal.Command) {
-	if !c.Progress {
+	if !c.ShowProgress {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	m.showing.Go(func() {
 		wait.Every(ctx, progressInterval, func(context.Context) {
-			c.Clear()
+			c.ClearProgress()
 			fmt.Fprint(c.Stderr, m.formatBar(time.Since(m.startTime)))
 		})
-		c.Clear()
+		c.ClearProgress()
 	})
 }
 
@@ -56,5 +56,5 @@ func (m *meter) formatBar(elapsed time.Duration) string {
 	if m.sizeUnknown || size == 0 || sent == 0 {
 		return text
 	}
-	return terminal.Share(sent/size, elapsed, text, true)
+	return terminal.FormatProgress(sent/size, elapsed, text, true)
 }

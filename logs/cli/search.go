@@ -73,10 +73,10 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	follow := flags.Bool("f", false, "follow: keep running and show new lines as they arrive")
 	words, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if *limit < 0 || *follow && s.to != "" {
-		return terminal.Failed, errors.New("-n must not be negative, and -f cannot be used with -to")
+		return terminal.ExitFailed, errors.New("-n must not be negative, and -f cannot be used with -to")
 	}
 	s.query = strings.Join(words, " ")
 	s.from = resolveLocalTime(s.from, time.Now())
@@ -85,7 +85,7 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	if *follow { // open the stream before searching, so that no line is missed between the two
 		tail, err = s.openTail(ctx, "")
 		if err != nil {
-			return terminal.Failed, s.annotateQueryError(err)
+			return terminal.ExitFailed, s.annotateQueryError(err)
 		}
 		defer tail.Close()
 	}
@@ -95,13 +95,13 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	}
 	switch {
 	case err != nil:
-		return terminal.Failed, s.annotateQueryError(err)
+		return terminal.ExitFailed, s.annotateQueryError(err)
 	case s.incomplete:
-		return terminal.Failed, nil
+		return terminal.ExitFailed, nil
 	case s.printed == 0 && !*follow:
-		return terminal.Poor, nil
+		return terminal.ExitIncomplete, nil
 	}
-	return terminal.Good, nil
+	return terminal.ExitOK, nil
 }
 
 // resolveLocalTime converts a time that the user typed in the local time zone to RFC 3339 in UTC,
@@ -152,7 +152,7 @@ func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[st
 func (s *search) fetchPage(ctx context.Context, order, cursor string, limit int) (*searchPage, error) {
 	params := url.Values{"q": {s.query}, "from": {s.from}, "to": {s.to}, "order": {order}, "cursor": {cursor}, "limit": {strconv.Itoa(limit)}}
 	var p searchPage
-	if err := s.Ask(ctx, http.MethodGet, "/search?"+params.Encode(), nil, nil, &p); err != nil {
+	if err := s.Call(ctx, http.MethodGet, "/search?"+params.Encode(), nil, nil, &p); err != nil {
 		return nil, err
 	}
 	for _, f := range p.Coverage.Failed {
@@ -172,7 +172,7 @@ func (s *search) explainNoMatch(p *searchPage) {
 	if p.Nothing == nil {
 		return
 	}
-	fmt.Fprintf(s.Stderr, "logs: no lines found. Searched for %s.\n", terminal.Harmless(p.Nothing.Read, " "))
+	fmt.Fprintf(s.Stderr, "logs: no lines found. Searched for %s.\n", terminal.EscapeControls(p.Nothing.Read, " "))
 	nearest := p.Nothing.Nearest
 	if nearest == nil {
 		return

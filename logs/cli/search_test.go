@@ -48,7 +48,7 @@ func TestSearchPrintsNewestLineLast(t *testing.T) {
 	code, out, stderr := runCommand(t, s, "",
 		"search", "level:error", "-json", "-n", "1500", "x", "-from=-1h")
 	want := older + "\n" + newer + "\n"
-	if code != terminal.Good || out != want || stderr != "" {
+	if code != terminal.ExitOK || out != want || stderr != "" {
 		t.Errorf("search -json: exit code %d, stderr %q, stdout:\n%swant success and:\n%s",
 			code, stderr, out, want)
 	}
@@ -100,8 +100,8 @@ func TestSearchExplainsNoMatch(t *testing.T) {
 	} {
 		s := newSearchService(searchResponse(test.members))
 		code, out, stderr := runCommand(t, s, "", "search", "x")
-		if code != terminal.Poor || out != "" || stderr != test.want {
-			t.Errorf("search: exit code %d, stdout %q, stderr %q; want terminal.Poor and stderr %q",
+		if code != terminal.ExitIncomplete || out != "" || stderr != test.want {
+			t.Errorf("search: exit code %d, stdout %q, stderr %q; want terminal.ExitIncomplete and stderr %q",
 				code, out, stderr, test.want)
 		}
 	}
@@ -112,8 +112,8 @@ func TestSearchFailsIfSplitIsDamaged(t *testing.T) {
 		`{"items":[],"coverage":{"complete":false,"failed":[{"split":"s1","reason":"torn"}]}}`)
 	code, _, stderr := runCommand(t, s, "", "search", "x")
 	const want = "logs: lines may be missing: s1: torn\n"
-	if code != terminal.Failed || stderr != want {
-		t.Errorf("search: exit code %d, stderr %q; want terminal.Failed and %q", code, stderr, want)
+	if code != terminal.ExitFailed || stderr != want {
+		t.Errorf("search: exit code %d, stderr %q; want terminal.ExitFailed and %q", code, stderr, want)
 	}
 }
 
@@ -127,8 +127,8 @@ func TestSearchMarksColumnOfSyntaxError(t *testing.T) {
 	var stderr bytes.Buffer
 	_, code := Commands.Run(t.Context(), []string{"search", "a ("}, getenv, nil, io.Discard, &stderr)
 	want := "logs: want a word\n  a (\n    ^\n"
-	if code != terminal.Failed || stderr.String() != want {
-		t.Errorf("search: exit code %d, stderr %q; want terminal.Failed and %q", code, &stderr, want)
+	if code != terminal.ExitFailed || stderr.String() != want {
+		t.Errorf("search: exit code %d, stderr %q; want terminal.ExitFailed and %q", code, &stderr, want)
 	}
 
 	// A Korean character is two columns wide.
@@ -172,7 +172,7 @@ func TestFollowResumesAfterDisconnect(t *testing.T) {
 	c.Sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	code, err := searchLines(ctx, c, []string{"-f", "-json"})
 	const want = "{\"n\":1}\n{\"n\":2}\n{\"n\":5}\n"
-	if err != nil || code != terminal.Good || out.String() != want {
+	if err != nil || code != terminal.ExitOK || out.String() != want {
 		t.Errorf("search -f = %d, %v and printed %q; want success and %q", code, err, &out, want)
 	}
 	wantOutput(t, stderr.String(), "lines are missing here")

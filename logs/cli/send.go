@@ -89,10 +89,10 @@ func (in *ingest) postBatch(ctx context.Context, b *batch) (ingestResponse, erro
 		"Idempotency-Key": {b.key},
 		"Content-Type":    {"application/x-ndjson" + b.charset},
 	}
-	err := in.Insist(ctx, func() error {
-		return in.Ask(ctx, http.MethodPost, b.target, b.text, header, &response)
+	err := in.Retry(ctx, func() error {
+		return in.Call(ctx, http.MethodPost, b.target, b.text, header, &response)
 	})
-	problem, ok := errors.AsType[*terminal.Refusal](err)
+	problem, ok := errors.AsType[*terminal.ResponseError](err)
 	switch {
 	case !ok:
 		return response, err
@@ -110,12 +110,12 @@ func (in *ingest) postBatch(ctx context.Context, b *batch) (ingestResponse, erro
 
 // isPermanent reports whether the service rejected a request, so that a retry would fail too.
 func isPermanent(err error) bool {
-	problem, ok := errors.AsType[*terminal.Refusal](err)
+	problem, ok := errors.AsType[*terminal.ResponseError](err)
 	return ok && problem.Status < 500 && problem.Status != http.StatusTooManyRequests
 }
 
 func isKeyReused(err error) bool {
-	problem, ok := errors.AsType[*terminal.Refusal](err)
+	problem, ok := errors.AsType[*terminal.ResponseError](err)
 	return ok && problem.Code == "idempotency-key-reused"
 }
 

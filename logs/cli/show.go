@@ -36,7 +36,7 @@ func (s *search) printHits(hits []searchHit) {
 func (s *search) formatHit(hit searchHit) string {
 	cells, err := line.Scan(hit.Line, nil)
 	if err != nil {
-		return terminal.Harmless(string(hit.Line), "\n\t")
+		return terminal.EscapeControls(string(hit.Line), "\n\t")
 	}
 	var fields []field
 	paths := line.Paths(hit.Line, cells)
@@ -52,7 +52,7 @@ func (s *search) formatHit(hit searchHit) string {
 		// Show a time field only if it is too far in the future to have been used as the line's time.
 		isFuture := ok && line.IsTooFarAhead(fieldTime, hit.Time.UnixNano())
 		if isFuture || !slices.Contains(line.TimeFields, path) {
-			fields = append(fields, field{path, terminal.Harmless(string(text), "\n\t")})
+			fields = append(fields, field{path, terminal.EscapeControls(string(text), "\n\t")})
 		}
 	}
 	// extract removes the first non-empty field with one of the names, and returns its text.

@@ -309,7 +309,7 @@ func TestConcurrentIngestOfSameFilesFails(t *testing.T) {
 		cancel := m.cancel
 		code, output := m.run(func() {}, "a.log")
 		m.cancel = cancel
-		if code != terminal.Failed || !strings.Contains(output, "already sending these files") {
+		if code != terminal.ExitFailed || !strings.Contains(output, "already sending these files") {
 			t.Errorf("second ingest: exit code %d and output %q, want a failure because the files are locked", code, output)
 		}
 	}}, "a.log")

@@ -71,7 +71,7 @@ func TestUnsupportedCompression(t *testing.T) {
 	m.write("a.log", "second\n")
 	wantOutput(t, m.ingest("a.log"), "a.log was replaced and the previous file cannot be found or read")
 	code, output := m.run(func() {}, "a.log*")
-	if code == terminal.Good {
+	if code == terminal.ExitOK {
 		t.Errorf("ingest of an xz file: exit code %d, want a failure", code)
 	}
 	wantOutput(t, output, "cannot read a.log.1.xz: only gzip compression is supported")

@@ -103,7 +103,7 @@ func run(t *testing.T, s *fakeServer, stdin string, args ...string) (code int, s
 
 func TestGenerate(t *testing.T) {
 	code, out, stderr := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50")
-	if _, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50", "-seed=1"); code != terminal.Good || stderr != "" || again != out {
+	if _, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50", "-seed=1"); code != terminal.ExitOK || stderr != "" || again != out {
 		t.Errorf("generate exited with %d and printed %q, want success and no message; same output for the same seed: %v", code, stderr, again == out)
 	}
 	lines := strings.Split(strings.TrimSpace(out), "\n")
@@ -123,7 +123,7 @@ func TestGenerate(t *testing.T) {
 	reader.Close()
 	defer writer.Close()
 	var errOut bytes.Buffer
-	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }, nil, writer, &errOut); code != terminal.Good || errOut.Len() > 0 {
+	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }, nil, writer, &errOut); code != terminal.ExitOK || errOut.Len() > 0 {
 		t.Errorf("generate into a closed pipe exited with %d and printed %q, want success and no message", code, &errOut)
 	}
 }
@@ -148,7 +148,7 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	var stderr bytes.Buffer
 	var slept []time.Duration
 	c := &terminal.Command{Service: "search", Stderr: &stderr, Base: server.URL, Now: time.Now, Sleep: func(_ context.Context, d time.Duration) error { slept = append(slept, d); return nil }}
-	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.Good || !strings.Contains(stderr.String(), " listings stored in ") {
+	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.ExitOK || !strings.Contains(stderr.String(), " listings stored in ") {
 		t.Errorf("load() = %d, %v and printed %q, want success and a summary", code, err, &stderr)
 	}
 	const maxGatewayBytes = 1 << 20
@@ -169,13 +169,13 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 func TestLoadMessagesAndExitCodes(t *testing.T) {
 	s := &fakeServer{}
 	code, _, stderr := run(t, s, "{}\n\nbad\n{}\n", "load", "-")
-	if code != terminal.Poor ||
+	if code != terminal.ExitIncomplete ||
 		!strings.HasPrefix(stderr, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") ||
 		!strings.HasSuffix(stderr, "; 1 line rejected\n") {
 		t.Errorf("load with an invalid line exited with %d and printed %q, want Poor with the rejection and a summary", code, stderr)
 	}
 	code, _, stderr = run(t, s, regionsJSON, "load", "-regions", "-")
-	if code != terminal.Good || stderr != "" || string(s.bodies[1]) != regionsJSON {
+	if code != terminal.ExitOK || stderr != "" || string(s.bodies[1]) != regionsJSON {
 		t.Errorf("load -regions exited with %d and printed %q, want success, no message and the file sent unchanged", code, stderr)
 	}
 	run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-")
@@ -184,11 +184,11 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	}
 	s.faults = []int{507}
 	code, _, stderr = run(t, s, "{}", "load", "-")
-	if code != terminal.Failed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
+	if code != terminal.ExitFailed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
 		t.Errorf("load with a full disk exited with %d and printed %q, want Failed with the server's error", code, stderr)
 	}
 	for _, args := range [][]string{{"load"}, {"load", "none.ndjson"}, {"load", "-x"}, {"find", "-n", "0"}, {"find", "-near", "1,2"}, {"find", "-region", "솔"}, {"generate", "-what", "x"}, {"generate", "x"}} {
-		if code, _, stderr := run(t, s, "", args...); code != terminal.Failed || stderr == "" {
+		if code, _, stderr := run(t, s, "", args...); code != terminal.ExitFailed || stderr == "" {
 			t.Errorf("%q exited with %d and printed %q, want Failed with a message", args, code, stderr)
 		}
 	}
@@ -231,7 +231,7 @@ func TestFind(t *testing.T) {
 		return `{"items":[{"document":{"id":"b","title":"자전거","region":"x"},"score":1,"km":2.25}],"total":2,"coverage":{"complete":false,"shards_total":4,"answered":3,"doc_share":0.75}}`
 	}}
 	code, out, stderr := run(t, s, "", "find", "전기", "-region", "솔내구,r3", "-n", "150", "자전거", "-sort=newest", "-near", "127,37.5,6")
-	if code != terminal.Failed || strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, `{"document":{"id":"a"`) {
+	if code != terminal.ExitFailed || strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, `{"document":{"id":"a"`) {
 		t.Errorf("find exited with %d and printed %s, want Failed and two lines of JSON", code, out)
 	}
 	if want := "search: no exact matches; showing results for similar words\nsearch: results may be incomplete: 3 of 4 shards responded, covering 75% of the listings\n"; stderr != want {
@@ -245,7 +245,7 @@ func TestFind(t *testing.T) {
 	server := httptest.NewServer(s)
 	defer server.Close()
 	var terminalOut bytes.Buffer
-	c := &terminal.Command{Stdout: &terminalOut, Stderr: io.Discard, Base: server.URL, People: true, Colours: true}
+	c := &terminal.Command{Stdout: &terminalOut, Stderr: io.Discard, Base: server.URL, Interactive: true, Colors: true}
 	if _, err := find(t.Context(), c, []string{"자전거"}); err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +262,7 @@ func TestFind(t *testing.T) {
 	if diff := cmp.Diff(wantSearches, s.searches); diff != "" {
 		t.Errorf("search requests for words that look like flags (-want +got):\n%s", diff)
 	}
-	if code, out, stderr := run(t, s, "", "find", "x"); code != terminal.Poor || out+stderr != "" {
+	if code, out, stderr := run(t, s, "", "find", "x"); code != terminal.ExitIncomplete || out+stderr != "" {
 		t.Errorf("find without results exited with %d and printed %s%s, want Poor and no output", code, out, stderr)
 	}
 }
@@ -276,7 +276,7 @@ func TestMeter(t *testing.T) {
 	m.show(c) // too early
 	now = now.Add(linesEvery)
 	m.show(c)
-	c.Progress = true
+	c.ShowProgress = true
 	now = now.Add(barEvery)
 	m.show(c)
 	want := " 25 %  1,234,567 listings, 102,880/s, 2.1 MB/s, 36s left\n\r\x1b[K███████░░░░░░░░░░░░░░░░░░░░░░░  25 %  1,234,567 listings, 101,194/s, 2.0 MB/s, 37s left"

@@ -30,7 +30,7 @@ func TestLoadEncodings(t *testing.T) {
 		s := &fakeServer{}
 		code, _, stderr := run(t, s, test.stdin, strings.Fields(test.args)...)
 		for _, want := range test.message {
-			if code != terminal.Failed || len(s.bodies) != test.requests || !strings.Contains(stderr, want) {
+			if code != terminal.ExitFailed || len(s.bodies) != test.requests || !strings.Contains(stderr, want) {
 				t.Errorf("%s: code %d after %d requests: %s; want %d requests and %s",
 					test.args, code, len(s.bodies), stderr, test.requests, want)
 			}
@@ -38,7 +38,7 @@ func TestLoadEncodings(t *testing.T) {
 	}
 	s := &fakeServer{}
 	code, _, stderr := run(t, s, "", "load", "-encoding", "CP1252", "late")
-	if code != terminal.Good || string(s.bodies[2]) != `{"title":"Kühlschrank"}`+"\n" {
+	if code != terminal.ExitOK || string(s.bodies[2]) != `{"title":"Kühlschrank"}`+"\n" {
 		t.Errorf("load -encoding CP1252 exited with %d and printed %q, want success and the title in UTF-8", code, stderr)
 	}
 }

@@ -73,24 +73,24 @@ func find(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	flags.StringVar(&q.Match, "match", "",
 		"matching `mode`: parts (default) also matches parts of words; words matches only complete words")
 	limit := flags.Int("n", 20, "maximum `number` of listings to print")
-	asJSON := flags.Bool("json", !c.People,
+	asJSON := flags.Bool("json", !c.Interactive,
 		"print each result as a line of JSON; on by default if the output is not a terminal")
 	words, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if *limit < 1 {
-		return terminal.Failed, fmt.Errorf("-n must be at least 1, got %d", *limit)
+		return terminal.ExitFailed, fmt.Errorf("-n must be at least 1, got %d", *limit)
 	}
 	var regions struct{ Items []shard.Region }
 	if *region != "" || !*asJSON {
-		if err := c.Ask(ctx, http.MethodGet, "/regions", nil, nil, &regions); err != nil {
-			return terminal.Failed, err
+		if err := c.Call(ctx, http.MethodGet, "/regions", nil, nil, &regions); err != nil {
+			return terminal.ExitFailed, err
 		}
 	}
 	if *region != "" {
 		if q.Region, err = resolveRegions(*region, regions.Items); err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
 	}
 	q.Q = strings.Join(words, " ")
@@ -139,16 +139,16 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 	for _, r := range regions {
 		names[r.ID] = r.Parent + " " + r.Name
 	}
-	code, shown := terminal.Good, 0
+	code, shown := terminal.ExitOK, 0
 	for first := true; shown < limit && (first || q.Cursor != ""); first = false {
 		q.Limit = min(limit-shown, maxPageSize)
 		body, err := json.Marshal(q)
 		if err != nil {
-			return terminal.Failed, err
+			return terminal.ExitFailed, err
 		}
 		var response searchResponse
-		if err := c.Ask(ctx, http.MethodPost, "/search", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
-			return terminal.Failed, err
+		if err := c.Call(ctx, http.MethodPost, "/search", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
+			return terminal.ExitFailed, err
 		}
 		if len(response.Places) > 0 && first {
 			fmt.Fprintln(c.Stderr, "search: showing results in", strings.Join(response.Places, " "))
@@ -158,14 +158,14 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 		}
 		for _, result := range response.Items {
 			if err := printResult(c, result, asJSON, names, response.Currency); err != nil {
-				return terminal.Failed, err
+				return terminal.ExitFailed, err
 			}
 		}
 		if coverage := response.Coverage; !coverage.Complete {
 			fmt.Fprintf(c.Stderr,
 				"search: results may be incomplete: %d of %d shards responded, covering %.0f%% of the listings\n",
 				coverage.Answered, coverage.Total, 100*coverage.Share)
-			code = terminal.Failed
+			code = terminal.ExitFailed
 		}
 		shown += len(response.Items)
 		q.Cursor = response.Next
@@ -179,7 +179,7 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 		}
 	}
 	if shown == 0 {
-		return max(code, terminal.Poor), nil
+		return max(code, terminal.ExitIncomplete), nil
 	}
 	return code, nil
 }
@@ -194,7 +194,7 @@ func formatPrice(price int64, currency *api.Currency) string {
 	if currency.Decimals > 0 {
 		text += fmt.Sprintf(".%0*d", currency.Decimals, price%unit)
 	}
-	return text + " " + terminal.Harmless(string(currency.Code), "")
+	return text + " " + terminal.EscapeControls(string(currency.Code), "")
 }
 
 // printResult prints a result as JSON, or as a line with its score, price, title and region.
@@ -220,7 +220,7 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 		price = fmt.Sprintf("%16s", price)
 	}
 	for n, piece := range i.Highlights.Title {
-		piece = terminal.Harmless(piece, "")
+		piece = terminal.EscapeControls(piece, "")
 		if n%2 == 1 {
 			piece = c.Paint(terminal.Bold, piece)
 		}
@@ -238,6 +238,6 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 		details += fmt.Sprintf(", %s more by this seller", terminal.Grouped(i.MoreBySeller))
 	}
 	_, err := fmt.Fprintf(c.Stdout, "%s%12s  %s  %s\n", score, price,
-		cmp.Or(title, terminal.Harmless(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.Harmless(details, "")))
+		cmp.Or(title, terminal.EscapeControls(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.EscapeControls(details, "")))
 	return err
 }

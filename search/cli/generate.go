@@ -29,15 +29,15 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 	rest, err := c.Parse(flags, args)
 	switch {
 	case err != nil:
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	case len(rest) > 0:
-		return terminal.Failed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
+		return terminal.ExitFailed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
 	case *n < 0:
-		return terminal.Failed, fmt.Errorf("-n must not be negative, got %d", *n)
+		return terminal.ExitFailed, fmt.Errorf("-n must not be negative, got %d", *n)
 	case *count < 1 || *count > maxRegions:
-		return terminal.Failed, fmt.Errorf("-regions must be between 1 and %d, got %d", maxRegions, *count)
+		return terminal.ExitFailed, fmt.Errorf("-regions must be between 1 and %d, got %d", maxRegions, *count)
 	case *kind != "listings" && *kind != "regions":
-		return terminal.Failed, fmt.Errorf("-what must be listings or regions, got %q", *kind)
+		return terminal.ExitFailed, fmt.Errorf("-what must be listings or regions, got %q", *kind)
 	}
 	signal.Ignore(syscall.SIGPIPE) // a closed pipe then makes the write fail with EPIPE
 	out := bufio.NewWriterSize(c.Stdout, 1<<16)
@@ -53,7 +53,7 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 		}
 	}
 	if err = errors.Join(err, out.Flush()); errors.Is(err, syscall.EPIPE) {
-		return terminal.Good, nil
+		return terminal.ExitOK, nil
 	}
-	return terminal.Good, errors.Join(err, ctx.Err())
+	return terminal.ExitOK, errors.Join(err, ctx.Err())
 }

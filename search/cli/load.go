@@ -72,14 +72,14 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 		"load a JSON file of regions instead of listings; it replaces all existing regions")
 	files, err := c.Parse(flags, args)
 	if err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	if len(files) == 0 || *regions && len(files) > 1 {
-		return terminal.Failed, errors.New(
+		return terminal.ExitFailed, errors.New(
 			"load requires one or more files (exactly one with -regions); use - for standard input")
 	}
 	if err := l.checkFiles(files); err != nil {
-		return terminal.Failed, err
+		return terminal.ExitFailed, err
 	}
 	send := l.sendListings
 	if *regions {
@@ -88,13 +88,13 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	for _, file := range files {
 		err := l.open(file, func(name string, text *bufio.Reader) error { return send(ctx, name, text) })
 		if err != nil {
-			c.Clear()
-			return terminal.Failed, l.describeFailure(err)
+			c.ClearProgress()
+			return terminal.ExitFailed, l.describeFailure(err)
 		}
 	}
-	c.Clear()
+	c.ClearProgress()
 	if *regions {
-		return terminal.Good, nil
+		return terminal.ExitOK, nil
 	}
 	return l.printSummary(), nil
 }
@@ -133,10 +133,10 @@ func (l *loader) printSummary() int {
 	}
 	if l.rejected > 0 {
 		fmt.Fprintf(l.Stderr, "; %s rejected\n", terminal.Count(l.rejected, "line"))
-		return terminal.Poor
+		return terminal.ExitIncomplete
 	}
 	fmt.Fprintln(l.Stderr)
-	return terminal.Good
+	return terminal.ExitOK
 }
 
 // describeFailure adds the number of listings that were already stored to an error.
@@ -174,7 +174,7 @@ func (l *loader) open(file string, read func(name string, text *bufio.Reader) er
 		defer f.Close()
 		source = f
 	}
-	text, err := terminal.Inflated(terminal.Counted{Reader: source, Bytes: &l.read})
+	text, err := terminal.Decompress(terminal.CountingReader{Reader: source, Bytes: &l.read})
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -237,8 +237,8 @@ func (l *loader) sendListings(ctx context.Context, name string, text *bufio.Read
 func (l *loader) printColumns(file string, s *convert.Summary) {
 	printLine := func(label string, items ...string) {
 		if text := strings.Join(items, ", "); text != "" {
-			l.Clear()
-			fmt.Fprintf(l.Stderr, "%s: %s: %s\n", file, label, terminal.Harmless(text, ""))
+			l.ClearProgress()
+			fmt.Fprintf(l.Stderr, "%s: %s: %s\n", file, label, terminal.EscapeControls(text, ""))
 		}
 	}
 	printLine("columns used as attributes", s.Columns...)
@@ -250,10 +250,10 @@ func (l *loader) printColumns(file string, s *convert.Summary) {
 func (l *loader) printCauses(file string, causes *convert.Causes) {
 	causes.Sort()
 	if len(causes.All) > 0 {
-		l.Clear()
+		l.ClearProgress()
 	}
 	for _, c := range causes.All[:min(len(causes.All), maxCausesShown)] {
-		fmt.Fprintf(l.Stderr, "%s:%d: %s", file, c.Lines[0], terminal.Harmless(c.Reason, ""))
+		fmt.Fprintf(l.Stderr, "%s:%d: %s", file, c.Lines[0], terminal.EscapeControls(c.Reason, ""))
 		if c.Count > 1 {
 			more := ""
 			if c.Count > int64(len(c.Lines)) {
@@ -306,5 +306,5 @@ func (l *loader) sendBatch(ctx context.Context, b *batch, causes *convert.Causes
 // send sends a request, and retries it after temporary failures.
 func (l *loader) send(ctx context.Context, method, path string, body []byte,
 	header http.Header, response any) error {
-	return l.Insist(ctx, func() error { return l.Ask(ctx, method, path, body, header, response) })
+	return l.Retry(ctx, func() error { return l.Call(ctx, method, path, body, header, response) })
 }

@@ -22,13 +22,13 @@ type meter struct {
 // show prints the progress if an update is due: as a bar on a terminal, and otherwise as a line.
 func (m *meter) show(c *terminal.Command) {
 	now, every, end := c.Now(), linesEvery, "\n"
-	if c.Progress {
+	if c.ShowProgress {
 		every, end = barEvery, ""
 	}
 	if now.Sub(m.lastShown) >= every {
 		m.lastShown = now
-		c.Clear()
-		fmt.Fprint(c.Stderr, m.text(now.Sub(m.start), c.Progress), end)
+		c.ClearProgress()
+		fmt.Fprint(c.Stderr, m.text(now.Sub(m.start), c.ShowProgress), end)
 	}
 }
 
@@ -40,5 +40,5 @@ func (m *meter) text(elapsed time.Duration, bar bool) string {
 	if m.size == 0 || m.read == 0 {
 		return text
 	}
-	return terminal.Share(float64(m.read)/float64(m.size), elapsed, text, bar)
+	return terminal.FormatProgress(float64(m.read)/float64(m.size), elapsed, text, bar)
 }

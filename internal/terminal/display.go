@@ -1,0 +1,107 @@
+package terminal
+
+import (
+	"bufio"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// Looks of a text on a terminal.
+const (
+	Red, Yellow, Blue, Faint, Bold = "\x1b[31m", "\x1b[33m", "\x1b[36m", "\x1b[2m", "\x1b[1m"
+
+	resetStyle = "\x1b[0m" // ends them
+)
+
+// Paint gives a text a look, if that is seen.
+func (c *Command) Paint(style, text string) string {
+	if !c.Colors || style == "" || text == "" {
+		return text
+	}
+	return style + text + resetStyle
+}
+
+// EscapeControls makes control characters visible but for those that keep lets pass: one in somebody's text must not command the terminal.
+func EscapeControls(text, keep string) string {
+	needsEscape := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(keep, r) }
+	if strings.IndexFunc(text, needsEscape) < 0 {
+		return text
+	}
+	var b strings.Builder
+	for _, r := range text {
+		if needsEscape(r) {
+			fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
+
+// Grouped writes a number with commas.
+func Grouped(n int64) string {
+	text := strconv.FormatInt(n, 10)
+	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// Count formats a number and a noun: "1 listing", "1,200 listings".
+func Count(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return Grouped(n) + " " + noun
+}
+
+// ClearProgress takes the bar away, if there is one.
+func (c *Command) ClearProgress() {
+	if c.ShowProgress {
+		fmt.Fprint(c.Stderr, "\r\x1b[K")
+	}
+}
+
+const barWidth = 30
+
+// FormatProgress says how much is done after a time and when the rest will be, around a text; with a bar, if that is seen.
+func FormatProgress(fraction float64, elapsed time.Duration, text string, showBar bool) string {
+	fraction = min(fraction, 1)
+	remaining := time.Duration((1/fraction - 1) * float64(elapsed)).Round(time.Second)
+	text = fmt.Sprintf("%3.0f %%  %s, %v left", fraction*100, text, remaining)
+	if full := int(fraction * barWidth); showBar {
+		text = strings.Repeat("█", full) + strings.Repeat("░", barWidth-full) + " " + text
+	}
+	return text
+}
+
+// Decompress reads gzip as what is in it, and everything else as it is.
+func Decompress(r io.Reader) (*bufio.Reader, error) {
+	buffered := bufio.NewReaderSize(r, 1<<16)
+	if magic, _ := buffered.Peek(2); string(magic) != "\x1f\x8b" {
+		return buffered, nil
+	}
+	z, err := gzip.NewReader(buffered)
+	if err != nil {
+		return nil, err
+	}
+	return bufio.NewReaderSize(z, 1<<16), nil
+}
+
+// CountingReader adds what is read to Bytes.
+type CountingReader struct {
+	io.Reader
+	Bytes *int64
+}
+
+// Read implements io.Reader.
+func (c CountingReader) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	*c.Bytes += int64(n)
+	return n, err
+}

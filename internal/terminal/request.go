@@ -1,0 +1,112 @@
+package terminal
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"dongne/internal/serve"
+)
+
+const (
+	responseTimeout = 60 * time.Second // of a service
+	maxAttempts     = 10               // of one request
+	minRetryDelay   = 200 * time.Millisecond
+	maxRetryDelay   = 10 * time.Second // between two tries, unless the service asks for more
+)
+
+// ResponseError is an answer that is no success.
+type ResponseError struct {
+	Status     int
+	Code       string
+	Detail     string
+	RetryAfter time.Duration // when the same request may succeed
+}
+
+// Error says it in the service's words.
+func (r *ResponseError) Error() string { return r.Detail }
+
+// Send makes a request; the answer has no time limit. The error is a *Refusal if there was an answer.
+func (c *Command) Send(ctx context.Context, method, path string, body io.Reader, header http.Header) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, c.Base+path, body)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(r.Header, header)
+	if c.Token != "" {
+		r.Header.Set("Authorization", "Bearer "+c.Token)
+	}
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		if cause, ok := errors.AsType[*url.Error](err); ok {
+			err = cause.Err // without the URL, which has the whole question
+		}
+		return nil, fmt.Errorf("cannot reach %s: %w", serve.Redact(c.Base), err)
+	}
+	if response.StatusCode < 300 {
+		return response, nil
+	}
+	defer response.Body.Close()
+	var problem struct{ Code, Title, Detail string }
+	json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&problem) // what is no problem leaves it empty
+	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
+	detail := cmp.Or(problem.Detail, problem.Title, serve.Redact(c.Base)+" returned "+response.Status)
+	return nil, &ResponseError{response.StatusCode, problem.Code, detail, time.Duration(seconds) * time.Second}
+}
+
+// Call sends a request and reads the JSON of the answer into answer, unless that is nil.
+func (c *Command) Call(ctx context.Context, method, path string, body []byte, header http.Header, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	defer cancel()
+	response, err := c.Send(ctx, method, path, bytes.NewReader(body), header)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if result == nil {
+		return nil
+	}
+	if err := json.NewDecoder(response.Body).Decode(result); err != nil {
+		return fmt.Errorf("the response is incomplete or invalid: %w", err)
+	}
+	return nil
+}
+
+// Retry repeats try until it succeeds, or cannot.
+func (c *Command) Retry(ctx context.Context, try func() error) error {
+	delay := minRetryDelay
+	for attempt := 1; ; attempt++ {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		rejection, hasResponse := errors.AsType[*ResponseError](err)
+		retryable := !hasResponse || rejection.Status == http.StatusTooManyRequests || rejection.Status >= 502 && rejection.Status <= 504
+		if !retryable || attempt == maxAttempts {
+			return err
+		}
+		if hasResponse {
+			delay = max(delay, rejection.RetryAfter)
+		}
+		if delay >= time.Second {
+			c.ClearProgress()
+			fmt.Fprintf(c.Stderr, "%s: %v; retrying in %v\n", c.Service, err, delay.Round(time.Second))
+		}
+		if c.Sleep(ctx, delay) != nil {
+			return context.Cause(ctx)
+		}
+		delay = min(2*delay, maxRetryDelay) // unlike wait.Backoff, this continues from a Retry-After
+	}
+}
