@@ -11,14 +11,14 @@ import (
 	"unicode"
 )
 
-// Looks of a text on a terminal.
+// These ANSI escape sequences set the style of text on a terminal.
 const (
 	Red, Yellow, Blue, Faint, Bold = "\x1b[31m", "\x1b[33m", "\x1b[36m", "\x1b[2m", "\x1b[1m"
 
-	resetStyle = "\x1b[0m" // ends them
+	resetStyle = "\x1b[0m"
 )
 
-// Paint gives a text a look, if that is seen.
+// Paint returns text in the given style, or unchanged if colors are off.
 func (c *Command) Paint(style, text string) string {
 	if !c.Colors || style == "" || text == "" {
 		return text
@@ -26,7 +26,8 @@ func (c *Command) Paint(style, text string) string {
 	return style + text + resetStyle
 }
 
-// EscapeControls makes control characters visible but for those that keep lets pass: one in somebody's text must not command the terminal.
+// EscapeControls replaces control characters with \uXXXX, except for those in keep. This prevents
+// untrusted text from sending commands to the terminal.
 func EscapeControls(text, keep string) string {
 	needsEscape := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(keep, r) }
 	if strings.IndexFunc(text, needsEscape) < 0 {
@@ -60,7 +61,7 @@ func Count(n int64, noun string) string {
 	return Grouped(n) + " " + noun
 }
 
-// ClearProgress takes the bar away, if there is one.
+// ClearProgress erases the progress bar, if there is one.
 func (c *Command) ClearProgress() {
 	if c.ShowProgress {
 		fmt.Fprint(c.Stderr, "\r\x1b[K")
@@ -69,7 +70,8 @@ func (c *Command) ClearProgress() {
 
 const barWidth = 30
 
-// FormatProgress says how much is done after a time and when the rest will be, around a text; with a bar, if that is seen.
+// FormatProgress returns a line with the percentage that is done, text, and the estimated remaining
+// time. If showBar is set, the line starts with a progress bar.
 func FormatProgress(fraction float64, elapsed time.Duration, text string, showBar bool) string {
 	fraction = min(fraction, 1)
 	remaining := time.Duration((1/fraction - 1) * float64(elapsed)).Round(time.Second)
@@ -80,7 +82,8 @@ func FormatProgress(fraction float64, elapsed time.Duration, text string, showBa
 	return text
 }
 
-// Decompress reads gzip as what is in it, and everything else as it is.
+// Decompress returns a reader that decompresses r if it is gzip-compressed, and otherwise reads it
+// unchanged.
 func Decompress(r io.Reader) (*bufio.Reader, error) {
 	buffered := bufio.NewReaderSize(r, 1<<16)
 	if magic, _ := buffered.Peek(2); string(magic) != "\x1f\x8b" {
@@ -93,7 +96,7 @@ func Decompress(r io.Reader) (*bufio.Reader, error) {
 	return bufio.NewReaderSize(z, 1<<16), nil
 }
 
-// CountingReader adds what is read to Bytes.
+// CountingReader adds the number of bytes that it reads to *Bytes.
 type CountingReader struct {
 	io.Reader
 	Bytes *int64

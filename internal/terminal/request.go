@@ -18,24 +18,25 @@ import (
 )
 
 const (
-	responseTimeout = 60 * time.Second // of a service
-	maxAttempts     = 10               // of one request
+	responseTimeout = 60 * time.Second
+	maxAttempts     = 10 // per request
 	minRetryDelay   = 200 * time.Millisecond
-	maxRetryDelay   = 10 * time.Second // between two tries, unless the service asks for more
+	maxRetryDelay   = 10 * time.Second // unless Retry-After is longer
 )
 
-// ResponseError is an answer that is no success.
+// ResponseError is an error response from the service.
 type ResponseError struct {
 	Status     int
 	Code       string
 	Detail     string
-	RetryAfter time.Duration // when the same request may succeed
+	RetryAfter time.Duration // from the Retry-After header
 }
 
-// Error says it in the service's words.
+// Error returns the service's description of the problem.
 func (r *ResponseError) Error() string { return r.Detail }
 
-// Send makes a request; the answer has no time limit. The error is a *Refusal if there was an answer.
+// Send sends a request, without a timeout. If the service responds with a status of 300 or higher,
+// the error is a *ResponseError.
 func (c *Command) Send(ctx context.Context, method, path string, body io.Reader, header http.Header) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.Base+path, body)
 	if err != nil {
@@ -48,7 +49,7 @@ func (c *Command) Send(ctx context.Context, method, path string, body io.Reader,
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		if cause, ok := errors.AsType[*url.Error](err); ok {
-			err = cause.Err // without the URL, which has the whole question
+			err = cause.Err // drop the URL, which contains the entire query
 		}
 		return nil, fmt.Errorf("cannot reach %s: %w", serve.Redact(c.Base), err)
 	}
@@ -57,13 +58,15 @@ func (c *Command) Send(ctx context.Context, method, path string, body io.Reader,
 	}
 	defer response.Body.Close()
 	var problem struct{ Code, Title, Detail string }
-	json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&problem) // what is no problem leaves it empty
+	// Other bodies leave problem empty.
+	json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&problem)
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	detail := cmp.Or(problem.Detail, problem.Title, serve.Redact(c.Base)+" returned "+response.Status)
 	return nil, &ResponseError{response.StatusCode, problem.Code, detail, time.Duration(seconds) * time.Second}
 }
 
-// Call sends a request and reads the JSON of the answer into answer, unless that is nil.
+// Call sends a request with a timeout, and decodes the JSON response into result unless that is
+// nil.
 func (c *Command) Call(ctx context.Context, method, path string, body []byte, header http.Header, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
@@ -81,7 +84,8 @@ func (c *Command) Call(ctx context.Context, method, path string, body []byte, he
 	return nil
 }
 
-// Retry repeats try until it succeeds, or cannot.
+// Retry calls try until it succeeds, with exponential backoff. It retries if there was no response
+// or the status was 429, 502, 503 or 504, and gives up after maxAttempts.
 func (c *Command) Retry(ctx context.Context, try func() error) error {
 	delay := minRetryDelay
 	for attempt := 1; ; attempt++ {

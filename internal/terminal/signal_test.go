@@ -12,12 +12,14 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestDispatchWithoutCommandDoesNotCatchSignals: a service that is told to end while it looks for a command does end. The child does nothing but look.
+// SIGTERM must terminate a service that is still checking its arguments for a command. The child
+// process calls Dispatch in a loop, so that the signal arrives at an arbitrary point in it.
 func TestDispatchWithoutCommandDoesNotCatchSignals(t *testing.T) {
 	const child = "DONGNE_TEST_CHILD"
 	if os.Getenv(child) != "" {
-		time.AfterFunc(time.Millisecond, func() { fmt.Println("looking") }) // at any moment of it
-		for start := time.Now(); time.Since(start) < 20*time.Second; {      // which a test that passes does not wait for
+		time.AfterFunc(time.Millisecond, func() { fmt.Println("looking") })
+		// A passing test kills the child long before this.
+		for start := time.Now(); time.Since(start) < 20*time.Second; {
 			new(Set).Dispatch(nil)
 		}
 		return

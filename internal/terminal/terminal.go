@@ -23,18 +23,18 @@ import (
 	"dongne/internal/wait"
 )
 
-// Exit codes. As with grep, 1 is a result.
+// These are the exit codes. As with grep, 1 describes a result and not a failure.
 const (
 	ExitOK         = 0
-	ExitIncomplete = 1 // some of it was rejected; nothing was found
+	ExitIncomplete = 1 // some input was rejected, or nothing was found
 	ExitFailed     = 2
 )
 
-// Command is what a command has from outside.
+// Command is the environment in which a command runs.
 type Command struct {
-	Service        string // that it asks, such as logs
-	Usage          string // of all commands of the service
-	Base, Token    string // where the service is, and what it wants to see
+	Service        string // the name of the service, such as logs
+	Usage          string // the help text for all of the service's commands
+	Base, Token    string // the service's URL and the access token
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 
@@ -44,13 +44,14 @@ type Command struct {
 	Sleep func(context.Context, time.Duration) error
 }
 
-// Func is a command; it returns the exit code, or an error.
+// Func implements a command. It returns the exit code or an error.
 type Func func(ctx context.Context, c *Command, args []string) (int, error)
 
-// Set is the commands of a service. <SERVICE>_URL says where it runs, <SERVICE>_TOKEN is an access token if it wants one.
+// Set lists the commands of a service. They read the service's address from <SERVICE>_URL and an
+// optional access token from <SERVICE>_TOKEN.
 type Set struct {
 	Service string
-	Port    int // where it runs, unless somebody says so
+	Port    int // the local port to use if <SERVICE>_URL is unset
 	Usage   string
 	Funcs   map[string]Func
 }
@@ -62,11 +63,11 @@ func (s *Set) Main() {
 	}
 }
 
-// Dispatch is the set as a serve.Command: Run with the environment and the streams of the process.
-// SIGINT and SIGTERM cancel the command's context.
+// Dispatch calls Run with the environment and standard streams of the process. It is a
+// serve.Command. SIGINT and SIGTERM cancel the command's context.
 func (s *Set) Dispatch(args []string) (exitCode int, handled bool) {
 	if !s.hasCommand(args) {
-		return ExitOK, false // before signals are caught: one that is meant for the service would be lost
+		return ExitOK, false // return before catching signals, or the service could miss one
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -76,7 +77,8 @@ func (s *Set) Dispatch(args []string) (exitCode int, handled bool) {
 
 func (s *Set) hasCommand(args []string) bool { return len(args) > 0 && s.Funcs[args[0]] != nil }
 
-// Run does what the first argument says, and returns the exit code; handled is false if that is no command of the set.
+// Run runs the command that the first argument names, and returns its exit code. handled is false
+// if the set has no such command.
 func (s *Set) Run(ctx context.Context, args []string, getenv func(string) string, in io.Reader, stdout, stderr io.Writer) (handled bool, code int) {
 	if !s.hasCommand(args) {
 		return false, ExitOK
@@ -105,7 +107,7 @@ func (s *Set) Run(ctx context.Context, args []string, getenv func(string) string
 	return true, code
 }
 
-// IsTerminal says whether somebody may be looking at what is written to w.
+// IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -119,7 +121,8 @@ func IsTerminal(w io.Writer) bool {
 	return err != nil || !os.SameFile(info, devNull)
 }
 
-// Parse reads flags, which may stand before, between and after the other arguments; those it returns.
+// Parse parses flags that appear before, between or after the positional arguments, and returns the
+// positional arguments.
 func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err error) {
 	flags.SetOutput(c.Stderr)
 	flags.Usage = func() {
@@ -127,6 +130,8 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 		flags.PrintDefaults()
 	}
 	for len(args) > 0 {
+		// Hide the next argument that only looks like a flag from the flag package, unless it is a
+		// flag's value.
 		end := 0
 		for end < len(args) && (!isDashedWord(args[end]) || end > 0 && takesValue(flags, args[end-1])) {
 			end++
@@ -146,12 +151,13 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 	return rest, nil
 }
 
-// isDashedWord says whether an argument only looks like a flag: a word that is not to be there, such as -부품, or a number.
+// isDashedWord reports whether an argument starts with a dash but is not a flag. It is then a
+// negative number or an excluded search term, such as -부품.
 func isDashedWord(arg string) bool {
 	return len(arg) > 1 && arg[0] == '-' && (arg[1] >= utf8.RuneSelf || arg[1] >= '0' && arg[1] <= '9')
 }
 
-// takesValue says whether an argument is a flag whose value is the next one.
+// takesValue reports whether arg is a flag whose value is the next argument.
 func takesValue(flags *flag.FlagSet, arg string) bool {
 	f := flags.Lookup(strings.TrimLeft(arg, "-"))
 	if f == nil || arg[0] != '-' {

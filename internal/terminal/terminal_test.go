@@ -11,7 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestParse: flags stand anywhere, and what only looks like one is a word, or the value of a flag.
+// Flags can appear anywhere. An argument that only looks like a flag is a positional argument or a
+// flag's value.
 func TestParse(t *testing.T) {
 	type parsed struct {
 		Rest  []string
