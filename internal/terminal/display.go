@@ -76,7 +76,8 @@ func FormatProgress(fraction float64, elapsed time.Duration, text string, showBa
 	fraction = min(fraction, 1)
 	remaining := time.Duration((1/fraction - 1) * float64(elapsed)).Round(time.Second)
 	text = fmt.Sprintf("%3.0f %%  %s, %v left", fraction*100, text, remaining)
-	if full := int(fraction * barWidth); showBar {
+	if showBar {
+		full := int(fraction * barWidth)
 		text = strings.Repeat("█", full) + strings.Repeat("░", barWidth-full) + " " + text
 	}
 	return text

@@ -34,7 +34,7 @@ func TestDispatchWithoutCommandDoesNotCatchSignals(t *testing.T) {
 		p.AwaitLine(t, "looking")
 		p.Signal(t, syscall.SIGTERM)
 		if code := p.Wait(t); code != -1 {
-			t.Fatalf("exit code %d, want that the signal ends it", code)
+			t.Fatalf("exit code %d, want -1 (terminated by the signal)", code)
 		}
 	}
 }

@@ -38,7 +38,9 @@ type Command struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 
-	Interactive, Colors, ShowProgress bool // whether somebody looks at Stdout, sees colours there, and looks at Stderr
+	Interactive  bool // Stdout is a terminal
+	Colors       bool // Stdout supports colors
+	ShowProgress bool // Stderr is a terminal that can show a progress bar
 
 	Now   func() time.Time
 	Sleep func(context.Context, time.Duration) error

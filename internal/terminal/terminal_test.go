@@ -33,7 +33,7 @@ func TestParse(t *testing.T) {
 		var err error
 		got.Rest, err = (&Command{Stderr: &bytes.Buffer{}}).Parse(flags, strings.Fields(line))
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
-			t.Errorf("%q: %v (-want +got):\n%s", line, err, diff)
+			t.Errorf("Parse(%q) returned error %v and (-want +got):\n%s", line, err, diff)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestRun(t *testing.T) {
 		env := map[string]string{"LOGS_URL": run.url, "LOGS_TOKEN": "secret"}
 		handled, code := set.Run(t.Context(), strings.Fields(run.args), func(name string) string { return env[name] }, nil, &stdout, &stderr)
 		if handled != run.handled || code != run.code || !strings.HasPrefix(stdout.String(), run.stdout) || !strings.HasPrefix(stderr.String(), run.stderr) {
-			t.Errorf("%q at %q: %v, code %d: %s%s", run.args, run.url, handled, code, &stdout, &stderr)
+			t.Errorf("Run(%q) with LOGS_URL=%q = %v, %d, stdout %q, stderr %q; want %+v", run.args, run.url, handled, code, &stdout, &stderr, run)
 		}
 	}
 }
@@ -88,9 +88,9 @@ func TestFormatting(t *testing.T) {
 		}
 	}
 	if got, want := FormatProgress(0.5, 2*time.Second, "all", true), strings.Repeat("█", 15)+strings.Repeat("░", 15)+"  50 %  all, 2s left"; got != want {
-		t.Errorf("%s, want %s", got, want)
+		t.Errorf("FormatProgress() = %s, want %s", got, want)
 	}
 	if got, want := EscapeControls("가\x1b[2J\t\n", "\t"), "가\\u001b[2J\t\\u000a"; got != want {
-		t.Errorf("%q, want %q", got, want)
+		t.Errorf("EscapeControls() = %q, want %q", got, want)
 	}
 }
