@@ -15,7 +15,7 @@ import (
 //
 // Versions without markers saved all keys under a prefix for every service that was given that
 // prefix. In such an archive, the service that a log is listed under need not be its owner.
-func (p place) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog, error) {
+func (p dataLocation) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog, error) {
 	shared := u.sharedPrefix()
 	assigned := map[string][]*stagedLog{}
 	for service := range u.ids {
@@ -50,7 +50,7 @@ func (u *unpacked) servicesListing(name string) (services []string) {
 }
 
 // ownerOf returns the service that wrote a log, or "" if it is not the one that is being restored.
-func (p place) ownerOf(log *stagedLog, u *unpacked, shared bool, s *stage) (string, error) {
+func (p dataLocation) ownerOf(log *stagedLog, u *unpacked, shared bool, s *stage) (string, error) {
 	_, marked := u.ids[log.service]
 	if !shared && (marked || !store.IsBuiltIn(log.service)) {
 		return log.service, nil

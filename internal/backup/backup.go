@@ -122,8 +122,8 @@ Set DATA_DIR and STORE to the values that NAME runs with.
 const Help = "Use backup FILE to back up the data without downtime, restore FILE to restore it, " +
 	"and move URL to move it to another store (add -h for details)."
 
-// place is where a program keeps its data.
-type place struct {
+// dataLocation is where a program keeps its data.
+type dataLocation struct {
 	service  string   // "" for the gateway, whose directory has a subdirectory for each service
 	services []string // that this executable has
 	dir      string
@@ -136,7 +136,7 @@ type place struct {
 	newCounter func(ctx context.Context, service string) (Counter, error)
 }
 
-func (p place) dirOf(service string) string {
+func (p dataLocation) dirOf(service string) string {
 	if p.service != "" {
 		return p.dir
 	}
@@ -150,7 +150,7 @@ type Layout struct {
 }
 
 // converter returns nil if a service has the same layout in all stores.
-func (p place) converter(service string) store.Converter {
+func (p dataLocation) converter(service string) store.Converter {
 	for _, layout := range p.layouts {
 		if layout.Service == service {
 			return layout.Convert
@@ -162,12 +162,12 @@ func (p place) converter(service string) store.Converter {
 // Command returns the commands backup, restore, backup-key and move of a service, for serve.Program.
 // vars are the service's variables. If counter is nil, a backup reports the number of records.
 func Command(service string, vars []serve.Var, counter Counter, layouts ...Layout) serve.Command {
-	return one(service, vars, counter, layouts...).Dispatch
+	return serviceCommands(service, vars, counter, layouts...).Dispatch
 }
 
 // Main runs the command on the command line and exits, if that is one of Command.
 // Otherwise it returns. It is for services that call serve.Main.
-func Main(service string, vars []serve.Var) { one(service, vars, nil).Main() }
+func Main(service string, vars []serve.Var) { serviceCommands(service, vars, nil).Main() }
 
 // FindExecutable returns the path of a service's executable, and a function to call after its use.
 type FindExecutable func(ctx context.Context, service string) (path string, release func(), err error)
@@ -175,18 +175,18 @@ type FindExecutable func(ctx context.Context, service string) (path string, rele
 // GatewayCommand is Command for the gateway, whose DATA_DIR has a subdirectory for each service. It
 // runs the executables of the services to count their data.
 func GatewayCommand(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) serve.Command {
-	return all(vars, services, find, layouts...).Dispatch
+	return gatewayCommands(vars, services, find, layouts...).Dispatch
 }
 
-func one(service string, vars []serve.Var, counter Counter, layouts ...Layout) *terminal.Set {
-	set := commands(service, func() (place, error) {
+func serviceCommands(service string, vars []serve.Var, counter Counter, layouts ...Layout) *terminal.Set {
+	set := newCommandSet(service, func() (dataLocation, error) {
 		getenv := serve.Env(vars, os.Getenv)
-		p := place{service: service, services: []string{service}, dir: getenv("DATA_DIR"), layouts: layouts}
+		p := dataLocation{service: service, services: []string{service}, dir: getenv("DATA_DIR"), layouts: layouts}
 		p.newCounter = func(context.Context, string) (Counter, error) {
 			if counter == nil {
 				return nil, nil
 			}
-			return guard(counter), nil
+			return newGuardedCounter(counter), nil
 		}
 		if !slices.ContainsFunc(vars, func(v serve.Var) bool { return v.Name == "STORE" }) {
 			return p, nil
@@ -199,10 +199,10 @@ func one(service string, vars []serve.Var, counter Counter, layouts ...Layout) *
 	return set
 }
 
-func all(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) *terminal.Set {
-	return commands("dongne", func() (place, error) {
+func gatewayCommands(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) *terminal.Set {
+	return newCommandSet("dongne", func() (dataLocation, error) {
 		getenv := serve.Env(append(vars, store.Vars...), os.Getenv)
-		p := place{services: services, dir: getenv("DATA_DIR"), layouts: layouts}
+		p := dataLocation{services: services, dir: getenv("DATA_DIR"), layouts: layouts}
 		p.newCounter = func(ctx context.Context, service string) (Counter, error) {
 			if !slices.Contains(countedServices, service) {
 				return nil, nil
@@ -214,20 +214,20 @@ func all(vars []serve.Var, services []string, find FindExecutable, layouts ...La
 }
 
 // withStore validates STORE and adds it to the place.
-func (p place) withStore(where string) (place, error) {
-	s, err := store.Open(where, "", "any")
+func (p dataLocation) withStore(storeURL string) (dataLocation, error) {
+	s, err := store.Open(storeURL, "", "any")
 	if err != nil {
 		return p, fmt.Errorf("STORE: %w", err)
 	}
-	p.store, p.hasStore, p.isShared = where, true, s.Shared()
+	p.store, p.hasStore, p.isShared = storeURL, true, s.Shared()
 	return p, nil
 }
 
-// commands are those of a program; open says where its data is.
-func commands(name string, open func() (place, error)) *terminal.Set {
-	with := func(f func(context.Context, place, *terminal.Command, []string) error) terminal.Func {
-		return command(func(ctx context.Context, c *terminal.Command, args []string) error {
-			p, err := open()
+// newCommandSet are those of a program; open says where its data is.
+func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.Set {
+	withLocation := func(f func(context.Context, dataLocation, *terminal.Command, []string) error) terminal.Func {
+		return withExitCode(func(ctx context.Context, c *terminal.Command, args []string) error {
+			p, err := locate()
 			if err != nil {
 				return err
 			}
@@ -235,16 +235,16 @@ func commands(name string, open func() (place, error)) *terminal.Set {
 		})
 	}
 	return &terminal.Set{Service: name, Port: 1, Usage: strings.ReplaceAll(usage, "NAME", name), Funcs: map[string]terminal.Func{
-		"backup":             with(backup),
-		"restore":            with(restore),
-		"move":               with(move),
-		store.ConfirmCommand: with(confirmUpgrade),
-		"backup-key":         command(makeKey),
+		"backup":             withLocation(backup),
+		"restore":            withLocation(restore),
+		"move":               withLocation(move),
+		store.ConfirmCommand: withLocation(confirmUpgrade),
+		"backup-key":         withExitCode(generateKey),
 	}}
 }
 
-// command turns a function that can only succeed or fail into a terminal.Func.
-func command(run func(context.Context, *terminal.Command, []string) error) terminal.Func {
+// withExitCode turns a function that can only succeed or fail into a terminal.Func.
+func withExitCode(run func(context.Context, *terminal.Command, []string) error) terminal.Func {
 	return func(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 		if err := run(ctx, c, args); err != nil {
 			return terminal.ExitFailed, err

@@ -18,39 +18,39 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// said is what a command did.
-type said struct {
-	code     int
-	out, err string
+// result is what a command did.
+type result struct {
+	exitCode       int
+	stdout, stderr string
 }
 
-func say(t *testing.T, set *terminal.Set, in io.Reader, args ...string) said {
+func runCommand(t *testing.T, set *terminal.Set, in io.Reader, args ...string) result {
 	t.Helper()
-	var out, err bytes.Buffer
-	handled, code := set.Run(t.Context(), args, os.Getenv, in, &out, &err)
+	var stdout, stderr bytes.Buffer
+	handled, code := set.Run(t.Context(), args, os.Getenv, in, &stdout, &stderr)
 	if !handled {
 		t.Fatalf("%q is no command", args)
 	}
-	return said{code, out.String(), err.String()}
+	return result{code, stdout.String(), stderr.String()}
 }
 
-func (s said) good(t *testing.T) said {
+func (s result) wantSuccess(t *testing.T) result {
 	t.Helper()
-	if s.code != 0 {
-		t.Fatalf("exit code %d: %s", s.code, s.err)
+	if s.exitCode != 0 {
+		t.Fatalf("exit code %d: %s", s.exitCode, s.stderr)
 	}
 	return s
 }
 
-func (s said) bad(t *testing.T, want string) {
+func (s result) wantFailure(t *testing.T, want string) {
 	t.Helper()
-	if s.code == 0 || !strings.Contains(s.err, want) {
-		t.Errorf("exit code %d, %q; want %q", s.code, s.err, want)
+	if s.exitCode == 0 || !strings.Contains(s.stderr, want) {
+		t.Errorf("exit code %d, %q; want %q", s.exitCode, s.stderr, want)
 	}
 }
 
-// tree returns the files below a folder, with what is in them.
-func tree(t *testing.T, dir string) map[string]string {
+// readTree returns the files below a folder, with what is in them.
+func readTree(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
@@ -65,7 +65,7 @@ func tree(t *testing.T, dir string) map[string]string {
 	return found
 }
 
-func fill(t *testing.T, files map[string]string) (dir string) {
+func tempDirWith(t *testing.T, files map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for name, text := range files {
@@ -76,92 +76,92 @@ func fill(t *testing.T, files map[string]string) (dir string) {
 	return dir
 }
 
-// gateway returns the commands of a gateway that has no executables of its services.
-func gateway(services ...string) *terminal.Set {
+// testGateway returns the commands of a gateway that has no executables of its services.
+func testGateway(services ...string) *terminal.Set {
 	find := func(context.Context, string) (string, func(), error) { return "", nil, fs.ErrNotExist }
-	return all([]serve.Var{{Name: "DATA_DIR"}}, services, find)
+	return gatewayCommands([]serve.Var{{Name: "DATA_DIR"}}, services, find)
 }
 
-// TestCommands backs up all services, and restores all or one, with and without a key. What is not the expected backup, or would overwrite
+// TestBackupAndRestoreCommands backs up all services, and restores all or one, with and without a key. What is not the expected backup, or would overwrite
 // something, is refused, and leaves nothing.
-func TestCommands(t *testing.T) {
+func TestBackupAndRestoreCommands(t *testing.T) {
 	files := map[string]string{"logins.json": "{}", "geo/today": "land", "geo/deep/er/file": strings.Repeat("x", 3*chunkBytes), "pay/empty": ""}
-	with := map[string]string{"programs/CACHEDIR.TAG": "", "programs/pay": "built", "pay/LOCK": "17"}
+	withExcluded := map[string]string{"programs/CACHEDIR.TAG": "", "programs/pay": "built", "pay/LOCK": "17"}
 	for name, text := range files {
-		with[name] = text
+		withExcluded[name] = text
 	}
-	dongne, geo := gateway("geo", "pay"), withoutStore("geo")
-	t.Setenv("DATA_DIR", fill(t, with))
-	out := t.TempDir()
-	file, secret := filepath.Join(out, "backup"), filepath.Join(out, "key")
-	hash := strings.TrimSpace(say(t, dongne, nil, "backup", file).good(t).out)
-	say(t, dongne, nil, "backup", file).bad(t, "exists")
-	say(t, dongne, nil, "restore", file).bad(t, "not empty")
+	dongne, geo := testGateway("geo", "pay"), withoutStore("geo")
+	t.Setenv("DATA_DIR", tempDirWith(t, withExcluded))
+	outDir := t.TempDir()
+	file, keyFile := filepath.Join(outDir, "backup"), filepath.Join(outDir, "key")
+	hash := strings.TrimSpace(runCommand(t, dongne, nil, "backup", file).wantSuccess(t).stdout)
+	runCommand(t, dongne, nil, "backup", file).wantFailure(t, "exists")
+	runCommand(t, dongne, nil, "restore", file).wantFailure(t, "not empty")
 
-	to := filepath.Join(out, "below", "data")
-	t.Setenv("DATA_DIR", to)
-	say(t, dongne, nil, "restore", file, "-expect", strings.Repeat("0", 64)).bad(t, hash)
-	say(t, dongne, nil, "restore", secret).bad(t, "no such file")
-	if entries, _ := os.ReadDir(filepath.Dir(to)); len(entries) > 0 {
+	target := filepath.Join(outDir, "below", "data")
+	t.Setenv("DATA_DIR", target)
+	runCommand(t, dongne, nil, "restore", file, "-expect", strings.Repeat("0", 64)).wantFailure(t, hash)
+	runCommand(t, dongne, nil, "restore", keyFile).wantFailure(t, "no such file")
+	if entries, _ := os.ReadDir(filepath.Dir(target)); len(entries) > 0 {
 		t.Errorf("a refused restore left %v", entries)
 	}
-	say(t, dongne, nil, "restore", "-expect", hash, file).good(t)
-	wantTree(t, to, files)
-	if _, err := os.Stat(filepath.Join(to, "programs")); err == nil {
+	runCommand(t, dongne, nil, "restore", "-expect", hash, file).wantSuccess(t)
+	wantTree(t, target, files)
+	if _, err := os.Stat(filepath.Join(target, "programs")); err == nil {
 		t.Error("a folder for built programs was restored")
 	}
 
-	public := strings.TrimSpace(say(t, dongne, nil, "backup-key", secret).good(t).out)
-	say(t, dongne, nil, "backup-key", secret).bad(t, "exists")
-	stream := say(t, dongne, nil, "backup", "-to", public, "-").good(t)
+	public := strings.TrimSpace(runCommand(t, dongne, nil, "backup-key", keyFile).wantSuccess(t).stdout)
+	runCommand(t, dongne, nil, "backup-key", keyFile).wantFailure(t, "exists")
+	stream := runCommand(t, dongne, nil, "backup", "-to", public, "-").wantSuccess(t)
 	t.Setenv("DATA_DIR", t.TempDir())
-	restoreFrom(t, geo, stream.out).bad(t, "-key")
-	say(t, geo, strings.NewReader(stream.out[:len(stream.out)-9]), "restore", "-key", secret,
-		"-").bad(t, "it is truncated")
-	say(t, geo, strings.NewReader(stream.out), "restore", "-key", secret, "-").good(t)
+	restoreFrom(t, geo, stream.stdout).wantFailure(t, "-key")
+	runCommand(t, geo, strings.NewReader(stream.stdout[:len(stream.stdout)-9]), "restore", "-key", keyFile,
+		"-").wantFailure(t, "it is truncated")
+	runCommand(t, geo, strings.NewReader(stream.stdout), "restore", "-key", keyFile, "-").wantSuccess(t)
 	want := map[string]string{"today": "land", "deep/er/file": files["geo/deep/er/file"]}
 	wantTree(t, os.Getenv("DATA_DIR"), want)
-	t.Setenv("DATA_DIR", filepath.Join(out, "nowhere"))
-	say(t, geo, nil, "backup", filepath.Join(out, "other")).bad(t, "no such file")
-	say(t, withoutStore("chat"), nil, "restore", file).bad(t, "no data for chat")
-	if left := tree(t, out); len(left) != 2+len(files) {
+	t.Setenv("DATA_DIR", filepath.Join(outDir, "nowhere"))
+	runCommand(t, geo, nil, "backup", filepath.Join(outDir, "other")).wantFailure(t, "no such file")
+	runCommand(t, withoutStore("chat"), nil, "restore", file).wantFailure(t, "no data for chat")
+	if left := readTree(t, outDir); len(left) != 2+len(files) {
 		t.Errorf("there are %d files at the end", len(left))
 	}
 }
 
-// TestInPlace: a folder that has to stay itself, as it holds programs that were built, gets the files.
-func TestInPlace(t *testing.T) {
+// TestRestoreKeepsCacheDirectory: a folder that has to stay itself, as it holds programs that were built, gets the files.
+func TestRestoreKeepsCacheDirectory(t *testing.T) {
 	geo := withoutStore("geo")
-	t.Setenv("DATA_DIR", fill(t, map[string]string{"a/b": "c"}))
-	stream := save(t, geo)
-	t.Setenv("DATA_DIR", fill(t, map[string]string{"programs/CACHEDIR.TAG": ""}))
-	restoreFrom(t, geo, stream.out).good(t)
+	t.Setenv("DATA_DIR", tempDirWith(t, map[string]string{"a/b": "c"}))
+	stream := mustBackUp(t, geo)
+	t.Setenv("DATA_DIR", tempDirWith(t, map[string]string{"programs/CACHEDIR.TAG": ""}))
+	restoreFrom(t, geo, stream.stdout).wantSuccess(t)
 	wantTree(t, os.Getenv("DATA_DIR"), map[string]string{"a/b": "c", "programs/CACHEDIR.TAG": ""})
 }
 
 var must = testcheck.NoError
 
-// save runs the command backup, which must succeed. Its output is the archive.
-func save(t *testing.T, set *terminal.Set) said {
+// mustBackUp runs the command backup, which must succeed. Its output is the archive.
+func mustBackUp(t *testing.T, set *terminal.Set) result {
 	t.Helper()
-	return say(t, set, nil, "backup", "-").good(t)
+	return runCommand(t, set, nil, "backup", "-").wantSuccess(t)
 }
 
-func restoreFrom(t *testing.T, set *terminal.Set, archive string) said {
+func restoreFrom(t *testing.T, set *terminal.Set, archive string) result {
 	t.Helper()
-	return say(t, set, strings.NewReader(archive), "restore", "-")
+	return runCommand(t, set, strings.NewReader(archive), "restore", "-")
 }
 
 func wantTree(t *testing.T, dir string, want map[string]string) {
 	t.Helper()
-	if diff := cmp.Diff(want, tree(t, dir)); diff != "" {
+	if diff := cmp.Diff(want, readTree(t, dir)); diff != "" {
 		t.Errorf("files in %s (-want +got):\n%s", dir, diff)
 	}
 }
 
-func openStore(t *testing.T, where, dir, service string) *store.Store {
+func openStore(t *testing.T, storeURL, dir, service string) *store.Store {
 	t.Helper()
-	s, err := store.Open(where, dir, service)
+	s, err := store.Open(storeURL, dir, service)
 	must(t, err)
 	return s
 }
@@ -176,4 +176,6 @@ func openLog(t *testing.T, service, name string) store.Log {
 }
 
 // withoutStore returns the commands of a service that has only files.
-func withoutStore(service string) *terminal.Set { return one(service, serve.Common(service, 1), nil) }
+func withoutStore(service string) *terminal.Set {
+	return serviceCommands(service, serve.Common(service, 1), nil)
+}

@@ -94,9 +94,9 @@ func Commands(item Item) ([]sharedlog.Command, error) {
 	return batch.Commands, nil
 }
 
-// tally receives the items of one service. It verifies that no slot is missing, passes the items to
+// serviceCount receives the items of one service. It verifies that no slot is missing, passes the items to
 // the service's Counter, and keeps generic counts for the case that there is none or that it fails.
-type tally struct {
+type serviceCount struct {
 	counter Counter // nil if there is none
 	failure error   // of the counter
 
@@ -105,7 +105,7 @@ type tally struct {
 	slot           uint64
 }
 
-func (t *tally) add(item Item) {
+func (t *serviceCount) add(item Item) {
 	if item.Kind == File {
 		t.files++
 	}
@@ -114,7 +114,7 @@ func (t *tally) add(item Item) {
 	}
 }
 
-func (t *tally) addSlot(log string, slot uint64, data []byte) error {
+func (t *serviceCount) addSlot(log string, slot uint64, data []byte) error {
 	if log == t.log && slot != t.slot+1 {
 		return errMissingSlot(log, t.slot+1)
 	}
@@ -133,7 +133,7 @@ func errMissingSlot(log string, slot uint64) error {
 }
 
 // summary ends the count. It must be called, because a Counter may have a process to wait for.
-func (t *tally) summary() string {
+func (t *serviceCount) summary() string {
 	generic := []string{Count(t.records, "record")}
 	if t.files > 0 {
 		generic = append(generic, Count(t.files, "file"))
@@ -163,7 +163,7 @@ type guardedCounter struct {
 
 const checkMemoryEveryBytes = 1 << 20
 
-func guard(counter Counter) *guardedCounter {
+func newGuardedCounter(counter Counter) *guardedCounter {
 	return &guardedCounter{counter: counter, maxMemoryBytes: memory.Available(os.DirFS("/")) / 2}
 }
 

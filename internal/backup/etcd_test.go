@@ -29,9 +29,9 @@ import (
 func newEtcd(t *testing.T) string { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
 
 // keysUnder returns all keys under a prefix of the etcd.
-func keysUnder(t *testing.T, where, prefix string) []string {
+func keysUnder(t *testing.T, storeURL, prefix string) []string {
 	t.Helper()
-	cluster, _ := openStore(t, where, "", "any").Etcd()
+	cluster, _ := openStore(t, storeURL, "", "any").Etcd()
 	keys, err := cluster.Objects(prefix).Names(t.Context(), "", "~")
 	must(t, err)
 	return keys
@@ -41,7 +41,7 @@ func TestRestoreUnderAnotherPrefix(t *testing.T) {
 	etcd := newEtcd(t)
 	archive, dir := backUpChatAndPay(t, etcd), t.TempDir()
 	useEnvironment(t, etcd+"/restored", dir)
-	restoreFrom(t, gateway("chat", "pay"), archive).good(t)
+	restoreFrom(t, testGateway("chat", "pay"), archive).wantSuccess(t)
 	for _, service := range []string{"chat", "pay"} {
 		if _, err := runService(t, "file", filepath.Join(dir, service), service); err == nil {
 			t.Errorf("%s starts without STORE on the restored directory", service)
@@ -54,20 +54,20 @@ func TestRestoreUnderAnotherPrefix(t *testing.T) {
 
 // A gateway can restore every backup that it makes, whatever else is in its directory.
 func TestRemovedServiceIsRestored(t *testing.T) {
-	etcd, dir := newEtcd(t), fill(t, map[string]string{"my notes/today": "text"})
+	etcd, dir := newEtcd(t), tempDirWith(t, map[string]string{"my notes/today": "text"})
 	for _, service := range []string{"chat", "pay"} {
 		mustRun(t, etcd, filepath.Join(dir, service), service, service)
 	}
 	useEnvironment(t, etcd, dir)
-	archive := save(t, gateway("chat")).out
+	archive := mustBackUp(t, testGateway("chat")).stdout
 
 	dir = t.TempDir()
 	useEnvironment(t, etcd+"/new", dir)
-	restoreFrom(t, gateway("chat"), archive).good(t)
+	restoreFrom(t, testGateway("chat"), archive).wantSuccess(t)
 	if got := mustRun(t, etcd+"/new", filepath.Join(dir, "pay"), "pay"); got != "pay" {
 		t.Errorf("pay has %q", got)
 	}
-	if got := tree(t, dir)["my notes/today"]; got != "text" {
+	if got := readTree(t, dir)["my notes/today"]; got != "text" {
 		t.Errorf("the file that belongs to no service has %q", got)
 	}
 }
@@ -83,9 +83,9 @@ func TestBackupWarnsAboutExternalData(t *testing.T) {
 	} {
 		t.Setenv(name, value)
 	}
-	dongne := gateway("chat", "geo", "logs", "pay", "photos", "search")
+	dongne := testGateway("chat", "geo", "logs", "pay", "photos", "search")
 	var got []string
-	for line := range strings.Lines(save(t, dongne).err) {
+	for line := range strings.Lines(mustBackUp(t, dongne).stderr) {
 		if strings.HasPrefix(line, "warning") {
 			got = append(got, line)
 		}
@@ -109,12 +109,12 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 		commands     *terminal.Set
 		prefix, want string
 	}{
-		{gateway("chat", "pay"), "taken", "already has data of pay"},
+		{testGateway("chat", "pay"), "taken", "already has data of pay"},
 		{standalone("pay"), "chats", "already has the log chats/shard-0"},
 	} {
 		before, dir := keysUnder(t, etcd, c.prefix), filepath.Join(t.TempDir(), "data")
 		useEnvironment(t, etcd+"/"+c.prefix, dir)
-		say(t, c.commands, strings.NewReader(archive), "restore", "-").bad(t, c.want)
+		runCommand(t, c.commands, strings.NewReader(archive), "restore", "-").wantFailure(t, c.want)
 		if diff := cmp.Diff(before, keysUnder(t, etcd, c.prefix)); diff != "" {
 			t.Errorf("keys under %s (-before +after):\n%s", c.prefix, diff)
 		}
@@ -149,7 +149,7 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 		prefix, dir := "/attempt"+strings.Repeat("x", int(write)), t.TempDir()
 		ctx, cancel := context.WithCancel(t.Context())
 		useEnvironment(t, interruptingProxy(t, etcd, write, cancel)+prefix, dir)
-		_, code := gateway("chat", "pay").Run(ctx, []string{"restore", "-"}, os.Getenv,
+		_, code := testGateway("chat", "pay").Run(ctx, []string{"restore", "-"}, os.Getenv,
 			strings.NewReader(archive), io.Discard, io.Discard)
 		cancel()
 		if code == terminal.ExitOK {
@@ -173,8 +173,8 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 				t.Errorf("write %d: %s on another machine has %q, %v", write, service, got, err)
 			}
 		}
-		say(t, gateway("chat", "pay"), nil, "backup", "-").bad(t, "is not complete")
-		restoreFrom(t, gateway("chat", "pay"), archive).good(t)
+		runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "is not complete")
+		restoreFrom(t, testGateway("chat", "pay"), archive).wantSuccess(t)
 		for _, service := range []string{"chat", "pay"} {
 			if got := mustRun(t, etcd+prefix, filepath.Join(dir, service), service); got != service+" second" {
 				t.Errorf("write %d: after the second attempt %s has %q", write, service, got)
@@ -197,7 +197,7 @@ func TestRestoreTakesOver(t *testing.T) {
 	must(t, err)
 	must(t, errors.Join(first.Begin(t.Context()), first.Copy(t.Context())))
 	useEnvironment(t, etcd+"/new", t.TempDir())
-	restoreFrom(t, standalone("pay"), archive).good(t)
+	restoreFrom(t, standalone("pay"), archive).wantSuccess(t)
 	if first.Copy(t.Context()) == nil || first.Complete(t.Context()) == nil {
 		t.Error("the first restore can still write")
 	}
@@ -213,11 +213,11 @@ func TestRestoreTakesOver(t *testing.T) {
 // accounts and one transfer.
 func TestRestoreReleasedBackups(t *testing.T) {
 	etcd := newEtcd(t)
-	dongne := gateway("auth", "chat", "geo", "logs", "pay", "search")
+	dongne := testGateway("auth", "chat", "geo", "logs", "pay", "search")
 	for name, c := range map[string]struct {
-		commands      *terminal.Set
-		where, backup string
-		want          []string
+		commands         *terminal.Set
+		storeURL, backup string
+		want             []string
 	}{
 		"one prefix":      {dongne, etcd + "/a", "prefix", []string{"auth: 1 record", "pay: 3 records, 1 file"}},
 		"one prefix, pay": {standalone("pay"), etcd + "/b", "prefix", []string{"pay: 3 records, 1 file"}},
@@ -226,9 +226,9 @@ func TestRestoreReleasedBackups(t *testing.T) {
 		"files":           {standalone("pay"), "file", "files", []string{"pay: 3 records, 1 file"}},
 		"files into etcd": {standalone("pay"), etcd + "/e", "files", []string{"pay: 3 records, 1 file"}},
 	} {
-		useEnvironment(t, c.where, t.TempDir())
-		say(t, c.commands, nil, "restore", "testdata/69627d4-"+c.backup+".backup").good(t)
-		lines := strings.Split(say(t, c.commands, nil, "backup", "-").good(t).err, "\n")
+		useEnvironment(t, c.storeURL, t.TempDir())
+		runCommand(t, c.commands, nil, "restore", "testdata/69627d4-"+c.backup+".backup").wantSuccess(t)
+		lines := strings.Split(runCommand(t, c.commands, nil, "backup", "-").wantSuccess(t).stderr, "\n")
 		lines = lines[:len(lines)-3] // the total, the hash, and what follows the last newline
 		for i := range lines {
 			lines[i], _, _ = strings.Cut(lines[i], " (")
@@ -238,18 +238,18 @@ func TestRestoreReleasedBackups(t *testing.T) {
 		}
 	}
 	useEnvironment(t, etcd+"/d", t.TempDir())
-	say(t, standalone("chat"), nil, "restore", "testdata/69627d4-prefix.backup").bad(t, "no data for chat")
+	runCommand(t, standalone("chat"), nil, "restore", "testdata/69627d4-prefix.backup").wantFailure(t, "no data for chat")
 	useEnvironment(t, "file", t.TempDir())
-	say(t, dongne, nil, "restore", "testdata/69627d4-without-store.backup").bad(t, "lacks the data of pay")
+	runCommand(t, dongne, nil, "restore", "testdata/69627d4-without-store.backup").wantFailure(t, "lacks the data of pay")
 }
 
 // A backup reads two logs at the same revision while they are being written in turn. It is restored
 // under another, empty prefix.
-func TestEtcd(t *testing.T) {
+func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 	etcd, pay := newEtcd(t), standalone("pay")
 	t.Setenv("DATA_DIR", filepath.Join(t.TempDir(), "data"))
 	t.Setenv("STORE", etcd)
-	say(t, pay, nil, "backup", "-").bad(t, "no data for pay")
+	runCommand(t, pay, nil, "backup", "-").wantFailure(t, "no data for pay")
 	open := func() []store.Log { return []store.Log{openLog(t, "pay", "log-0"), openLog(t, "pay", "log-1")} }
 	value := func(slot uint64) []byte { return bytes.Repeat([]byte{byte(slot)}, int(slot%7)*1000+1) }
 	logs, enough, stop := open(), make(chan struct{}), make(chan struct{})
@@ -276,13 +276,13 @@ func TestEtcd(t *testing.T) {
 		}
 	})
 	<-enough
-	stream := say(t, pay, nil, "backup", "-")
+	stream := runCommand(t, pay, nil, "backup", "-")
 	close(stop)
 	group.Wait()
-	stream.good(t)
-	restoreFrom(t, pay, stream.out).bad(t, "nothing is overwritten")
+	stream.wantSuccess(t)
+	restoreFrom(t, pay, stream.stdout).wantFailure(t, "nothing is overwritten")
 	t.Setenv("STORE", etcd+"/again")
-	restoreFrom(t, pay, stream.out).good(t)
+	restoreFrom(t, pay, stream.stdout).wantSuccess(t)
 	var tails []uint64
 	for _, log := range open() {
 		slot := uint64(1)
@@ -301,16 +301,16 @@ func TestEtcd(t *testing.T) {
 
 // A restore brings back both a service's journal in etcd and its own files. The files that pay
 // derives from its log are left out.
-func TestFilesBesideEtcd(t *testing.T) {
+func TestRestoreOfFilesAndEtcdTogether(t *testing.T) {
 	services := []string{"pay", "photos"}
-	useEnvironment(t, newEtcd(t), fill(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
+	useEnvironment(t, newEtcd(t), tempDirWith(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
 	for _, service := range services {
 		enginetest.MustCreate(t, openLog(t, service, "journal"), 1, []byte(service))
 	}
-	stream := save(t, gateway(services...))
+	stream := mustBackUp(t, testGateway(services...))
 	useEnvironment(t, newEtcd(t), t.TempDir())
-	restoreFrom(t, gateway(services...), stream.out).good(t)
-	restored := tree(t, os.Getenv("DATA_DIR"))
+	restoreFrom(t, testGateway(services...), stream.stdout).wantSuccess(t)
+	restored := readTree(t, os.Getenv("DATA_DIR"))
 	maps.DeleteFunc(restored, func(name, _ string) bool { return filepath.Base(name) == store.MarkerName })
 	if diff := cmp.Diff(map[string]string{"photos/originals/1": "sent"}, restored); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)
@@ -333,16 +333,16 @@ func TestBackupNeedsTheRightStore(t *testing.T) {
 				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // as the real pay has it
 			must(t, err)
 		}
-		for _, where := range []string{"", etcd, etcd + "/city", empty + "/town"} {
-			useEnvironment(t, where, pay)
-			say(t, standalone("pay"), nil, "backup", "-").bad(t, "STORE")
-			say(t, gateway("chat", "pay"), nil, "backup", "-").bad(t, "run `pay backup`")
-			useEnvironment(t, where, dir)
-			say(t, gateway("chat", "pay"), nil, "backup", "-").bad(t, "STORE")
-			say(t, gateway("chat"), nil, "backup", "-").bad(t, "STORE")
+		for _, storeURL := range []string{"", etcd, etcd + "/city", empty + "/town"} {
+			useEnvironment(t, storeURL, pay)
+			runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "STORE")
+			runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "run `pay backup`")
+			useEnvironment(t, storeURL, dir)
+			runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "STORE")
+			runCommand(t, testGateway("chat"), nil, "backup", "-").wantFailure(t, "STORE")
 		}
 		useEnvironment(t, etcd+"/town", dir)
-		if got := save(t, gateway("chat")).err; !strings.HasPrefix(got, "pay: 1 record") {
+		if got := mustBackUp(t, testGateway("chat")).stderr; !strings.HasPrefix(got, "pay: 1 record") {
 			t.Errorf("the backup reports %q", got)
 		}
 	}
@@ -353,8 +353,8 @@ func TestBackupHasEachKeyOnce(t *testing.T) {
 	mustRun(t, etcd+"/town", t.TempDir(), "pay", "the payment")
 	mustRun(t, store.ForInstallation(etcd+"/town"), t.TempDir(), "chat", "the message")
 	useEnvironment(t, etcd+"/town", t.TempDir())
-	archive := save(t, gateway("auth", "chat", "geo", "pay")).out
-	opened, err := newOpener(strings.NewReader(archive), nil)
+	archive := mustBackUp(t, testGateway("auth", "chat", "geo", "pay")).stdout
+	opened, err := newArchiveReader(strings.NewReader(archive), nil)
 	must(t, err)
 	content, err := io.ReadAll(opened)
 	for _, value := range []string{"the payment", "the message"} {
@@ -371,12 +371,12 @@ func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
 	cluster, prefix := openStore(t, etcd, dir, "notes").Etcd()
 	shard := cluster.Objects(prefix + "/shard-0")
 	must(t, shard.Put(t.Context(), "snapshots/head/00000000000000000002-0", []byte("garbage")))
-	backup := save(t, standalone("notes"))
-	if !strings.Contains(backup.err, "00000000000000000002-0 is damaged") {
-		t.Errorf("the backup reports %q", backup.err)
+	backup := mustBackUp(t, standalone("notes"))
+	if !strings.Contains(backup.stderr, "00000000000000000002-0 is damaged") {
+		t.Errorf("the backup reports %q", backup.stderr)
 	}
 	must(t, shard.Put(t.Context(), "floor/00000000000000000002", nil))
-	say(t, standalone("notes"), nil, "backup", "-").bad(t, "its log was trimmed")
+	runCommand(t, standalone("notes"), nil, "backup", "-").wantFailure(t, "its log was trimmed")
 }
 
 // A log that lacks a slot is not backed up as if it ended there.
@@ -387,5 +387,5 @@ func TestBackupOfLogWithGap(t *testing.T) {
 	cluster, prefix := openStore(t, etcd, dir, "pay").Etcd()
 	slot := numberedKey("shard-0", slotPart, 1)
 	must(t, cluster.Objects(prefix).Delete(t.Context(), slot, slot+"~"))
-	say(t, standalone("pay"), nil, "backup", "-").bad(t, "log damaged: dongne/pay/shard-0 lacks slot 1")
+	runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "log damaged: dongne/pay/shard-0 lacks slot 1")
 }

@@ -16,7 +16,7 @@ var externalStores = map[string]struct{ variable, noun string }{
 }
 
 // externalData describes the data of a service that a backup cannot reach, or returns "".
-func (p place) externalData(service string, shared sources) string {
+func (p dataLocation) externalData(service string, shared sources) string {
 	isGateway := p.service == ""
 	prefix := serve.VariablePrefix(service)
 	urlVariable := serve.ServiceVariable(os.Getenv, service, "URL")

@@ -12,31 +12,31 @@ import (
 )
 
 // write writes the files to an archive, below a prefix.
-func (f *folder) write(ctx context.Context, to *tar.Writer, prefix string) error {
-	for _, h := range f.files {
+func (f *capture) write(ctx context.Context, archive *tar.Writer, prefix string) error {
+	for _, captured := range f.files {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if h.omit {
+		if captured.omit {
 			continue
 		}
-		header := &tar.Header{Format: tar.FormatPAX, Name: prefix + h.name, Mode: int64(h.info.Mode().Perm()), ModTime: h.info.ModTime()}
-		if h.file == nil {
+		header := &tar.Header{Format: tar.FormatPAX, Name: prefix + captured.name, Mode: int64(captured.info.Mode().Perm()), ModTime: captured.info.ModTime()}
+		if captured.file == nil {
 			header.Typeflag = tar.TypeDir
-			if err := to.WriteHeader(header); err != nil {
+			if err := archive.WriteHeader(header); err != nil {
 				return err
 			}
 			continue
 		}
-		header.Size = h.bytes
-		if err := to.WriteHeader(header); err != nil {
+		header.Size = captured.size
+		if err := archive.WriteHeader(header); err != nil {
 			return err
 		}
-		if n, err := io.Copy(to, h.content()); err != nil {
-			return fmt.Errorf("%s: %w", h.file.Name(), err)
-		} else if n < h.bytes {
+		if n, err := io.Copy(archive, captured.content()); err != nil {
+			return fmt.Errorf("%s: %w", captured.file.Name(), err)
+		} else if n < captured.size {
 			return fmt.Errorf("%s was truncated to %d bytes while it was being copied; run the backup again",
-				h.file.Name(), n)
+				captured.file.Name(), n)
 		}
 	}
 	return nil
@@ -44,14 +44,14 @@ func (f *folder) write(ctx context.Context, to *tar.Writer, prefix string) error
 
 // extract writes a file or folder of an archive below root, durably but for its name.
 func extract(root, name string, header *tar.Header, data io.Reader) error {
-	to := filepath.Join(root, filepath.FromSlash(name))
+	target := filepath.Join(root, filepath.FromSlash(name))
 	if header.Typeflag == tar.TypeDir {
-		return os.MkdirAll(to, fs.FileMode(header.Mode).Perm()|0o700)
+		return os.MkdirAll(target, fs.FileMode(header.Mode).Perm()|0o700)
 	}
-	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fs.FileMode(header.Mode).Perm())
+	file, err := os.OpenFile(target, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fs.FileMode(header.Mode).Perm())
 	if err != nil {
 		return err
 	}
@@ -59,5 +59,5 @@ func extract(root, name string, header *tar.Header, data io.Reader) error {
 	if err == nil {
 		err = file.Sync()
 	}
-	return errors.Join(err, file.Close(), os.Chtimes(to, header.ModTime, header.ModTime))
+	return errors.Join(err, file.Close(), os.Chtimes(target, header.ModTime, header.ModTime))
 }

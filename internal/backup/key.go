@@ -19,10 +19,10 @@ const (
 	privatePrefix = "dongne-backup-private-"
 )
 
-var keyText = base64.RawURLEncoding
+var keyEncoding = base64.RawURLEncoding
 
-// makeKey makes a private key in a new file, and prints the public one.
-func makeKey(_ context.Context, c *terminal.Command, args []string) error {
+// generateKey makes a private key in a new file, and prints the public one.
+func generateKey(_ context.Context, c *terminal.Command, args []string) error {
 	args, err := c.Parse(flag.NewFlagSet("backup-key", flag.ContinueOnError), args)
 	if err != nil {
 		return err
@@ -42,18 +42,18 @@ func makeKey(_ context.Context, c *terminal.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(file, privatePrefix+keyText.EncodeToString(secret))
+	_, err = fmt.Fprintln(file, privatePrefix+keyEncoding.EncodeToString(secret))
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	fmt.Fprintln(c.Stdout, publicPrefix+keyText.EncodeToString(key.PublicKey().Bytes()))
+	fmt.Fprintln(c.Stdout, publicPrefix+keyEncoding.EncodeToString(key.PublicKey().Bytes()))
 	return nil
 }
 
-// publicKey reads what makeKey printed.
-func publicKey(text string) (hpke.PublicKey, error) {
+// parsePublicKey reads what generateKey printed.
+func parsePublicKey(text string) (hpke.PublicKey, error) {
 	rest, ok := strings.CutPrefix(text, publicPrefix)
-	raw, err := keyText.DecodeString(rest)
+	raw, err := keyEncoding.DecodeString(rest)
 	if !ok || err != nil {
 		return nil, fmt.Errorf("-to: invalid public key; use the key that backup-key printed, "+
 			"which starts with %s", publicPrefix)
@@ -65,8 +65,8 @@ func publicKey(text string) (hpke.PublicKey, error) {
 	return key, nil
 }
 
-// privateKey reads a file of makeKey. No error repeats what is in it.
-func privateKey(file string) (hpke.PrivateKey, error) {
+// readPrivateKey reads a file of generateKey. No error repeats what is in it.
+func readPrivateKey(file string) (hpke.PrivateKey, error) {
 	if file == "" {
 		return nil, errors.New("the backup is encrypted; pass the file with its private key as -key FILE")
 	}
@@ -75,7 +75,7 @@ func privateKey(file string) (hpke.PrivateKey, error) {
 		return nil, fmt.Errorf("-key: %w", err)
 	}
 	rest, ok := strings.CutPrefix(strings.TrimSpace(string(text)), privatePrefix)
-	raw, err := keyText.DecodeString(rest)
+	raw, err := keyEncoding.DecodeString(rest)
 	key, keyErr := kem().NewPrivateKey(raw)
 	if !ok || err != nil || keyErr != nil {
 		return nil, fmt.Errorf("-key: %s does not contain a private key from backup-key", file)

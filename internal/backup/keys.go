@@ -44,7 +44,7 @@ type stagedLog struct {
 	dir           string
 	bounds        sharedlog.Bounds
 	objects       []string       // the keys of the objects, without the log's name
-	damage        error          // matters only if the log is restored
+	damageErr     error          // matters only if the log is restored
 	firstValue    sharedlog.Hash // of its first key
 }
 
@@ -105,7 +105,7 @@ func (w *keyStager) addNumbered(part, digits string, value []byte) error {
 		_, err := w.buffer.Write(value)
 		return err
 	default:
-		log.damage = fmt.Errorf("%w: slot %d of the log %s is missing",
+		log.damageErr = fmt.Errorf("%w: slot %d of the log %s is missing",
 			sharedlog.ErrDamaged, log.bounds.Last+1, log.name)
 	}
 	return nil
@@ -150,15 +150,15 @@ func (l *stagedLog) addObject(key string, value []byte) error {
 func openStaged(ctx context.Context, service, id string, logs []*stagedLog) (*store.Source, error) {
 	source := &store.Source{Shared: true, ID: id, Settings: map[string]string{}}
 	for _, log := range logs {
-		if log.damage != nil {
-			return nil, log.damage
+		if log.damageErr != nil {
+			return nil, log.damageErr
 		}
 		if log.bounds.Last == 0 {
 			continue
 		}
 		stored := store.StoredLog{
 			Name: log.name, Bounds: log.bounds, Read: log.read,
-			Snapshots: log.set(snapshotsPart), Bases: log.set(basePart),
+			Snapshots: log.snapshotSet(snapshotsPart), Bases: log.snapshotSet(basePart),
 		}
 		if err := source.AddStored(ctx, service, stored); err != nil {
 			return nil, err
@@ -207,18 +207,18 @@ func (l *stagedLog) Get(ctx context.Context, wanted uint64) (found []byte, err e
 // Trim implements snapshots.Log.
 func (l *stagedLog) Trim(context.Context, uint64) error { return errors.ErrUnsupported }
 
-func (l *stagedLog) set(part string) snapshots.Set {
-	return snapshots.Set{Objects: stagedObjects{log: l, under: part + "/"}, Log: func() snapshots.Log { return l }}
+func (l *stagedLog) snapshotSet(part string) snapshots.Set {
+	return snapshots.Set{Objects: stagedObjects{log: l, prefix: part + "/"}, Log: func() snapshots.Log { return l }}
 }
 
 // stagedObjects is a snapshots.Objects that can only be read.
 type stagedObjects struct {
-	log   *stagedLog
-	under string
+	log    *stagedLog
+	prefix string
 }
 
 func (o stagedObjects) Get(_ context.Context, name string) ([]byte, error) {
-	data, err := os.ReadFile(filepath.Join(o.log.dir, filepath.FromSlash(o.under+name)))
+	data, err := os.ReadFile(filepath.Join(o.log.dir, filepath.FromSlash(o.prefix+name)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, sharedlog.ErrAbsent
 	}
@@ -227,7 +227,7 @@ func (o stagedObjects) Get(_ context.Context, name string) ([]byte, error) {
 
 func (o stagedObjects) Names(_ context.Context, from, to string) (names []string, err error) {
 	for _, key := range o.log.objects {
-		name, ok := strings.CutPrefix(key, o.under)
+		name, ok := strings.CutPrefix(key, o.prefix)
 		if ok && from <= name && name < to {
 			names = append(names, name)
 		}

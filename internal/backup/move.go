@@ -33,7 +33,7 @@ type serviceMove struct {
 }
 
 // move is the command.
-func move(ctx context.Context, p place, c *terminal.Command, args []string) error {
+func move(ctx context.Context, p dataLocation, c *terminal.Command, args []string) error {
 	args, err := c.Parse(flag.NewFlagSet("move", flag.ContinueOnError), args)
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func move(ctx context.Context, p place, c *terminal.Command, args []string) erro
 }
 
 // readTarget returns the target of a move in the form that store.Open accepts.
-func (p place) readTarget(args []string) (string, error) {
+func (p dataLocation) readTarget(args []string) (string, error) {
 	if url := os.Getenv(newPrefix + "STORE"); url != "" {
 		args = append(args, url)
 	}
@@ -97,7 +97,7 @@ func (p place) readTarget(args []string) (string, error) {
 
 // planMoves plans the move of each service that has data in STORE. The caller must close the moves,
 // also after an error.
-func (p place) planMoves(ctx context.Context, target string, notes io.Writer) (moves []serviceMove, err error) {
+func (p dataLocation) planMoves(ctx context.Context, target string, notes io.Writer) (moves []serviceMove, err error) {
 	services := p.services
 	if p.service == "" {
 		services, err = p.servicesToMove(target, notes)
@@ -124,7 +124,7 @@ func (p place) planMoves(ctx context.Context, target string, notes io.Writer) (m
 
 // servicesToMove returns the services of a gateway that may have data in STORE. Its directory may
 // hold services that this executable does not have.
-func (p place) servicesToMove(target string, notes io.Writer) (services []string, err error) {
+func (p dataLocation) servicesToMove(target string, notes io.Writer) (services []string, err error) {
 	owner, err := store.OwnerOf(p.dir)
 	if err != nil {
 		return nil, err
@@ -146,11 +146,11 @@ func (p place) servicesToMove(target string, notes io.Writer) (services []string
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		moves, err := p.mayMove(name, target, notes)
+		movable, err := p.mayMove(name, target, notes)
 		if err != nil {
 			return nil, err
 		}
-		if moves {
+		if movable {
 			services = append(services, name)
 		}
 	}
@@ -159,7 +159,7 @@ func (p place) servicesToMove(target string, notes io.Writer) (services []string
 
 // mayMove reports whether a subdirectory of the gateway's, which need not exist, belongs to a service
 // of that name that follows STORE.
-func (p place) mayMove(name, target string, notes io.Writer) (bool, error) {
+func (p dataLocation) mayMove(name, target string, notes io.Writer) (bool, error) {
 	path := p.dirOf(name)
 	if store.IsMoving(path) {
 		return true, nil
@@ -257,7 +257,7 @@ func switchAll(ctx context.Context, moves []serviceMove) error {
 	return nil
 }
 
-func (p place) reportMoves(c *terminal.Command, moves []serviceMove, target string) {
+func (p dataLocation) reportMoves(c *terminal.Command, moves []serviceMove, target string) {
 	var retired []string
 	for _, m := range moves {
 		printWarnings(c.Stderr, m.Warnings)

@@ -18,25 +18,25 @@ func TestMoveArguments(t *testing.T) {
 	dir := t.TempDir()
 	useEnvironment(t, "file", dir)
 	pay, etcd := standalone("pay"), newEtcd(t)
-	say(t, pay, nil, "move").bad(t, "needs the new store")
-	say(t, pay, nil, "move", "").bad(t, "needs the new store")
-	say(t, pay, nil, "move", "file").bad(t, "already selects the new store")
-	say(t, pay, nil, "move", etcd).bad(t, "found no data to move")
-	say(t, withoutStore("geo"), nil, "move", etcd).bad(t, "always stores its data in files")
-	rejected := say(t, pay, nil, "move", "mysql://me:hush@db")
-	rejected.bad(t, "invalid new store")
-	if strings.Contains(rejected.err, "hush") {
-		t.Errorf("the error shows the password: %s", rejected.err)
+	runCommand(t, pay, nil, "move").wantFailure(t, "needs the new store")
+	runCommand(t, pay, nil, "move", "").wantFailure(t, "needs the new store")
+	runCommand(t, pay, nil, "move", "file").wantFailure(t, "already selects the new store")
+	runCommand(t, pay, nil, "move", etcd).wantFailure(t, "found no data to move")
+	runCommand(t, withoutStore("geo"), nil, "move", etcd).wantFailure(t, "always stores its data in files")
+	rejected := runCommand(t, pay, nil, "move", "mysql://me:hush@db")
+	rejected.wantFailure(t, "invalid new store")
+	if strings.Contains(rejected.stderr, "hush") {
+		t.Errorf("the error shows the password: %s", rejected.stderr)
 	}
 	t.Setenv("NEW_STORE_CA", "missing.pem")
-	say(t, pay, nil, "move", "etcds://127.0.0.1:1").bad(t, "missing.pem")
+	runCommand(t, pay, nil, "move", "etcds://127.0.0.1:1").wantFailure(t, "missing.pem")
 	wantTree(t, dir, map[string]string{})
 
 	mustRun(t, "file", dir, "pay", "a")
-	say(t, gateway("pay"), nil, "move", etcd).bad(t, "run `pay move`")
+	runCommand(t, testGateway("pay"), nil, "move", etcd).wantFailure(t, "run `pay move`")
 	t.Setenv("NEW_STORE", etcd)
-	say(t, pay, nil, "move", etcd).bad(t, "needs the new store")
-	if report := say(t, pay, nil, "move").good(t).out; !strings.HasPrefix(report, "pay: 1 record (1 slot, ") {
+	runCommand(t, pay, nil, "move", etcd).wantFailure(t, "needs the new store")
+	if report := runCommand(t, pay, nil, "move").wantSuccess(t).stdout; !strings.HasPrefix(report, "pay: 1 record (1 slot, ") {
 		t.Errorf("the move reports\n%s", report)
 	}
 }
@@ -44,25 +44,25 @@ func TestMoveArguments(t *testing.T) {
 // The gateway moves every service that follows STORE, even one that it does not have, and nothing else.
 func TestMoveInstallation(t *testing.T) {
 	etcd := newEtcd(t) + "/town"
-	dir := fill(t, map[string]string{"geo/versions/1": "land", "photos/originals/1": "sent", "logins.json": "{}"})
+	dir := tempDirWith(t, map[string]string{"geo/versions/1": "land", "photos/originals/1": "sent", "logins.json": "{}"})
 	mustRun(t, "file", filepath.Join(dir, "pay"), "pay", "money")
 	must(t, os.CopyFS(filepath.Join(dir, "pay.old"), os.DirFS(filepath.Join(dir, "pay"))))
 	writeSlot(t, dir, "photos", "journal", []byte("photo"))
 	writeSlot(t, dir, "logs", "journal", []byte("line"))
 	otherFiles := func() map[string]string {
-		files := tree(t, dir)
+		files := readTree(t, dir)
 		maps.DeleteFunc(files, func(name, _ string) bool {
 			return strings.HasPrefix(name, "pay/") || strings.HasPrefix(name, "photos/") && name != "photos/originals/1"
 		})
 		return files
 	}
-	before, dongne := otherFiles(), gateway("auth", "geo", "logs", "pay")
+	before, dongne := otherFiles(), testGateway("auth", "geo", "logs", "pay")
 	for _, pair := range [][2]string{{"file", etcd}, {etcd, "file"}} {
 		useEnvironment(t, pair[0], dir)
 		for _, want := range []string{" verified in ", " already copied to "} {
-			moved := say(t, dongne, nil, "move", pair[1]).good(t)
-			if strings.Count(moved.out, want) != 2 || !strings.Contains(moved.err, "pay.old is another directory") {
-				t.Errorf("the move to %s reports\n%s%s", pair[1], moved.err, moved.out)
+			moved := runCommand(t, dongne, nil, "move", pair[1]).wantSuccess(t)
+			if strings.Count(moved.stdout, want) != 2 || !strings.Contains(moved.stderr, "pay.old is another directory") {
+				t.Errorf("the move to %s reports\n%s%s", pair[1], moved.stderr, moved.stdout)
 			}
 		}
 		if got := mustRun(t, pair[1], filepath.Join(dir, "pay"), "pay"); got != "money" {
@@ -74,8 +74,8 @@ func TestMoveInstallation(t *testing.T) {
 	}
 	archive := backUpFiles(t, dir)
 	useEnvironment(t, "file", t.TempDir())
-	restoreFrom(t, dongne, archive).good(t)
-	for name := range tree(t, os.Getenv("DATA_DIR")) {
+	restoreFrom(t, dongne, archive).wantSuccess(t)
+	for name := range readTree(t, os.Getenv("DATA_DIR")) {
 		if strings.Contains(name, "before-move") {
 			t.Errorf("the backup has %s", name)
 		}
@@ -94,7 +94,7 @@ func TestInterruptedMoveCommand(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		proxy := interruptingProxy(t, etcd, write, cancel)
 		useEnvironment(t, proxy+from, dir)
-		_, code := gateway(services...).Run(ctx, []string{"move", proxy + to}, os.Getenv, nil, io.Discard, io.Discard)
+		_, code := testGateway(services...).Run(ctx, []string{"move", proxy + to}, os.Getenv, nil, io.Discard, io.Discard)
 		cancel()
 		if code == terminal.ExitOK {
 			if write < 10 {
@@ -109,7 +109,7 @@ func TestInterruptedMoveCommand(t *testing.T) {
 				t.Errorf("write %d: %s has %q in the new store, and %v in the old", write, service, got, oldErr)
 			}
 		}
-		say(t, gateway(services...), nil, "move", proxy+to).good(t)
+		runCommand(t, testGateway(services...), nil, "move", proxy+to).wantSuccess(t)
 		for _, service := range services {
 			if got := mustRun(t, etcd+to, filepath.Join(dir, service), service); got != service {
 				t.Errorf("write %d: after the second attempt %s has %q", write, service, got)

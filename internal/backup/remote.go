@@ -73,8 +73,8 @@ func (r *remoteCounter) Summary() (string, error) {
 
 // serveCounter returns countCommand.
 func serveCounter(counter Counter) terminal.Func {
-	return command(func(_ context.Context, c *terminal.Command, _ []string) error {
-		guarded := guard(counter)
+	return withExitCode(func(_ context.Context, c *terminal.Command, _ []string) error {
+		guarded := newGuardedCounter(counter)
 		readErr := readItems(c.Stdin, guarded)
 		summary, err := guarded.Summary()
 		if err := cmp.Or(readErr, err); err != nil {

@@ -20,7 +20,7 @@ import (
 )
 
 // restore is the command.
-func restore(ctx context.Context, p place, c *terminal.Command, args []string) (err error) {
+func restore(ctx context.Context, p dataLocation, c *terminal.Command, args []string) (err error) {
 	flags := flag.NewFlagSet("restore", flag.ContinueOnError)
 	expect := flags.String("expect", "", "restore the backup only if its SHA-256 is `HASH`")
 	key := flags.String("key", "", "decrypt the backup with the private key in `FILE`")
@@ -39,7 +39,7 @@ func restore(ctx context.Context, p place, c *terminal.Command, args []string) (
 		defer file.Close()
 		from = file
 	}
-	archive, err := newOpener(from, func() (hpke.PrivateKey, error) { return privateKey(*key) })
+	archive, err := newArchiveReader(from, func() (hpke.PrivateKey, error) { return readPrivateKey(*key) })
 	if err != nil {
 		return err
 	}
@@ -116,8 +116,8 @@ func (c *serviceCopy) removeStoreFiles() error {
 
 // planRestore stages the archive, makes all checks and fills in plan. It writes only to the staging
 // directory.
-func (p place) planRestore(
-	ctx context.Context, plan *restorePlan, archive *opener, expectedHash string, s *stage,
+func (p dataLocation) planRestore(
+	ctx context.Context, plan *restorePlan, archive *archiveReader, expectedHash string, s *stage,
 ) error {
 	u, err := p.unpack(ctx, archive, s)
 	if err != nil {
@@ -166,7 +166,7 @@ func (p place) planRestore(
 
 // openFileSources prepares the restore of a backup of files into a shared store. The settings and
 // logs of each service that follows STORE go to the store, and all other files go to DATA_DIR.
-func (p place) openFileSources(ctx context.Context, plan *restorePlan, s *stage) error {
+func (p dataLocation) openFileSources(ctx context.Context, plan *restorePlan, s *stage) error {
 	entries, err := os.ReadDir(s.files())
 	if err != nil {
 		return err
@@ -198,7 +198,7 @@ func (p place) openFileSources(ctx context.Context, plan *restorePlan, s *stage)
 }
 
 // followsStore reports whether a directory has logs in files that the service will look for in STORE.
-func (p place) followsStore(service, path string) (bool, error) {
+func (p dataLocation) followsStore(service, path string) (bool, error) {
 	if !slices.Contains(p.services, service) {
 		// It may belong to a service that was removed, or be a copy such as pay.old.
 		owner, err := store.OwnerOf(path)

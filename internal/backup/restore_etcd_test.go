@@ -45,7 +45,7 @@ func writeTrimmed(t *testing.T, dir string, floor uint64) {
 func backUpFiles(t *testing.T, dir string) string {
 	t.Helper()
 	useEnvironment(t, "file", dir)
-	return save(t, gateway()).out
+	return mustBackUp(t, testGateway()).stdout
 }
 
 func writeSlot(t *testing.T, dir, service, name string, data []byte) {
@@ -57,7 +57,7 @@ func writeSlot(t *testing.T, dir, service, name string, data []byte) {
 }
 
 func TestRestoreFilesIntoEtcd(t *testing.T) {
-	etcd, dir := newEtcd(t)+"/town", fill(t, map[string]string{"photos/originals/1": "sent"})
+	etcd, dir := newEtcd(t)+"/town", tempDirWith(t, map[string]string{"photos/originals/1": "sent"})
 	writeTrimmed(t, filepath.Join(dir, "pay"), 3)
 	_, err := openStore(t, "file", filepath.Join(dir, "pay"), "pay").Setting(t.Context(), "shards", "1")
 	must(t, err)
@@ -65,11 +65,11 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 	largest := bytes.Repeat([]byte("x"), live.LargeBatchBytes+8)
 	writeSlot(t, dir, "photos", "journal", largest)
 	writeSlot(t, dir, "logs", "journal", []byte("line"))
-	archive, before := backUpFiles(t, dir), tree(t, dir)
+	archive, before := backUpFiles(t, dir), readTree(t, dir)
 
 	dir = t.TempDir()
 	useEnvironment(t, etcd, dir)
-	report := restoreFrom(t, gateway("logs", "pay", "photos"), archive).good(t).err
+	report := restoreFrom(t, testGateway("logs", "pay", "photos"), archive).wantSuccess(t).stderr
 	if !strings.Contains(report, "pay: 2 records (2 slots, ") || !strings.Contains(report, `"town/pay"`) {
 		t.Errorf("the restore reports\n%s", report)
 	}
@@ -77,7 +77,7 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 		moved := strings.HasPrefix(name, "pay/") || strings.HasPrefix(name, "photos/journal/")
 		return filepath.Base(name) == lockName || moved && name != "pay/store.json"
 	})
-	if diff := cmp.Diff(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(tree(t, dir)))); diff != "" {
+	if diff := cmp.Diff(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(readTree(t, dir)))); diff != "" {
 		t.Errorf("local files (-want +got):\n%s", diff)
 	}
 	if _, err := runService(t, "file", filepath.Join(dir, "pay"), "pay"); err == nil {
@@ -116,7 +116,7 @@ func TestRejectedRestoreOfFilesWritesNothing(t *testing.T) {
 		prepare(dir)
 		archive, target := backUpFiles(t, dir), filepath.Join(t.TempDir(), "data")
 		useEnvironment(t, etcd, target)
-		restoreFrom(t, gateway(), archive).bad(t, want)
+		restoreFrom(t, testGateway(), archive).wantFailure(t, want)
 		if keys := keysUnder(t, etcd, "dongne"); len(keys) > 0 {
 			t.Errorf("after %q, etcd has %q", want, keys)
 		}
@@ -151,7 +151,7 @@ func TestInterruptedRestoreOfFiles(t *testing.T) {
 				t.Errorf("write %d: pay starts with %v", write, err)
 			}
 		}
-		restoreFrom(t, standalone("pay"), archive).good(t)
+		restoreFrom(t, standalone("pay"), archive).wantSuccess(t)
 		if got := mustRun(t, etcd+prefix, dir, "pay"); got != "a b c d" {
 			t.Errorf("write %d: after the second attempt pay has %q", write, got)
 		}

@@ -19,18 +19,18 @@ import (
 
 // standalone returns the commands of a service that has STORE.
 func standalone(service string) *terminal.Set {
-	return one(service, append(serve.Common(service, 1), store.Vars...), nil)
+	return serviceCommands(service, append(serve.Common(service, 1), store.Vars...), nil)
 }
 
-func useEnvironment(t *testing.T, where, dir string) {
-	t.Setenv("STORE", where)
+func useEnvironment(t *testing.T, storeURL, dir string) {
+	t.Setenv("STORE", storeURL)
 	t.Setenv("DATA_DIR", dir)
 }
 
 // runService starts a service with one log, appends items, takes a snapshot and returns all items.
-func runService(t *testing.T, where, dir, service string, items ...string) (string, error) {
+func runService(t *testing.T, storeURL, dir, service string, items ...string) (string, error) {
 	t.Helper()
-	s := openStore(t, where, dir, service)
+	s := openStore(t, storeURL, dir, service)
 	if err := s.Await(t.Context(), slog.New(slog.DiscardHandler)); err != nil {
 		return "", err
 	}
@@ -54,9 +54,9 @@ func runService(t *testing.T, where, dir, service string, items ...string) (stri
 	return strings.Join(journal.Items(), " "), err
 }
 
-func mustRun(t *testing.T, where, dir, service string, items ...string) string {
+func mustRun(t *testing.T, storeURL, dir, service string, items ...string) string {
 	t.Helper()
-	all, err := runService(t, where, dir, service, items...)
+	all, err := runService(t, storeURL, dir, service, items...)
 	if err != nil {
 		t.Fatalf("run %s: %v", service, err)
 	}
@@ -64,35 +64,35 @@ func mustRun(t *testing.T, where, dir, service string, items ...string) string {
 }
 
 // backUpChatAndPay returns a gateway's backup of two services that use the same log name.
-func backUpChatAndPay(t *testing.T, where string) string {
+func backUpChatAndPay(t *testing.T, storeURL string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for _, service := range []string{"chat", "pay"} {
-		mustRun(t, store.ForInstallation(where), filepath.Join(dir, service), service, service, "second")
+		mustRun(t, store.ForInstallation(storeURL), filepath.Join(dir, service), service, service, "second")
 	}
-	useEnvironment(t, where, dir)
-	return say(t, gateway("chat", "pay"), nil, "backup", "-").good(t).out
+	useEnvironment(t, storeURL, dir)
+	return runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantSuccess(t).stdout
 }
 
-func TestMountPoint(t *testing.T) {
-	useEnvironment(t, "file", fill(t, map[string]string{"geo/a": "b", "lost+found/#12": "old"}))
-	backup := save(t, gateway("geo"))
-	if strings.Contains(backup.err, "lost+found") {
-		t.Errorf("the backup reports lost+found:\n%s", backup.err)
+func TestLostAndFoundIsIgnored(t *testing.T) {
+	useEnvironment(t, "file", tempDirWith(t, map[string]string{"geo/a": "b", "lost+found/#12": "old"}))
+	backup := mustBackUp(t, testGateway("geo"))
+	if strings.Contains(backup.stderr, "lost+found") {
+		t.Errorf("the backup reports lost+found:\n%s", backup.stderr)
 	}
 	var earlier bytes.Buffer // earlier versions saved the directory
-	sealer, err := newSealer(&earlier, nil)
+	writer, err := newArchiveWriter(&earlier, nil)
 	must(t, err)
-	content := tar.NewWriter(sealer)
+	content := tar.NewWriter(writer)
 	for _, name := range []string{"files/geo/a", "files/lost+found/#12"} {
 		err = errors.Join(err, content.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: 1}))
 		io.WriteString(content, "b") // Close reports a failure
 	}
-	must(t, errors.Join(err, content.Close(), sealer.Close()))
-	for _, archive := range []string{backup.out, earlier.String()} {
-		dir := fill(t, map[string]string{"lost+found/#34": "new"})
+	must(t, errors.Join(err, content.Close(), writer.Close()))
+	for _, archive := range []string{backup.stdout, earlier.String()} {
+		dir := tempDirWith(t, map[string]string{"lost+found/#34": "new"})
 		useEnvironment(t, "file", dir)
-		restoreFrom(t, gateway("geo"), archive).good(t)
+		restoreFrom(t, testGateway("geo"), archive).wantSuccess(t)
 		want := map[string]string{"geo/a": "b", "lost+found/#34": "new"}
 		wantTree(t, dir, want)
 	}
@@ -100,23 +100,23 @@ func TestMountPoint(t *testing.T) {
 
 // A restore that is killed while it cleans up leaves a directory, which later backups include.
 func TestLeftoverOfCompletedRestore(t *testing.T) {
-	useEnvironment(t, "file", fill(t, map[string]string{"geo/a": "b", ".restoring.done/id": "x"}))
-	archive := save(t, gateway("geo")).out
+	useEnvironment(t, "file", tempDirWith(t, map[string]string{"geo/a": "b", ".restoring.done/id": "x"}))
+	archive := mustBackUp(t, testGateway("geo")).stdout
 	useEnvironment(t, "file", t.TempDir())
-	restoreFrom(t, gateway("geo"), archive).good(t)
+	restoreFrom(t, testGateway("geo"), archive).wantSuccess(t)
 }
 
 func TestInterruptedRestoreIntoFiles(t *testing.T) {
 	archive := backUpChatAndPay(t, "file")
 	// The process was killed after it had moved chat into place, and before pay.
-	dir := fill(t, map[string]string{".restoring/moved": "chat\x00pay", ".restoring/files/pay/half": "", "chat/old": ""})
+	dir := tempDirWith(t, map[string]string{".restoring/moved": "chat\x00pay", ".restoring/files/pay/half": "", "chat/old": ""})
 	useEnvironment(t, "file", dir)
-	restoreFrom(t, gateway("chat", "pay"), archive[:len(archive)-1]).bad(t, "truncated")
+	restoreFrom(t, testGateway("chat", "pay"), archive[:len(archive)-1]).wantFailure(t, "truncated")
 	if _, err := runService(t, "file", filepath.Join(dir, "pay"), "pay"); err == nil {
 		t.Error("pay starts although the restore is incomplete")
 	}
-	restoreFrom(t, gateway("chat", "pay"), archive).good(t)
-	for name := range tree(t, dir) {
+	restoreFrom(t, testGateway("chat", "pay"), archive).wantSuccess(t)
+	for name := range readTree(t, dir) {
 		if strings.HasPrefix(name, ".restoring") || name == "chat/old" || name == "pay/half" {
 			t.Errorf("%s is left", name)
 		}

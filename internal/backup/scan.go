@@ -21,10 +21,10 @@ import (
 // scan reads the data of one service before its files are written to the archive. It verifies the logs
 // and snapshots, decides which damaged snapshots to leave out, and counts.
 type scan struct {
-	tally
+	serviceCount
 	service  string
-	root     string  // starts the names of the service's files
-	held     []*held // the service's files
+	root     string          // starts the names of the service's files
+	files    []*capturedFile // the service's files
 	warnings io.Writer
 }
 
@@ -33,15 +33,15 @@ var snapshotName = regexp.MustCompile(`^\d{20}\.snapshot$`)
 // fileLog is the directory of a log in a backup.
 type fileLog struct {
 	name                string
-	segments, snapshots []*held // oldest first
-	floor               *held   // nil unless the log was trimmed
+	segments, snapshots []*capturedFile // oldest first
+	floor               *capturedFile   // nil unless the log was trimmed
 }
 
 // run scans the files. It then writes the data from a shared store, if any, so that it is read once.
 func (s *scan) run(ctx context.Context, shared *store.Source, archive *tar.Writer) error {
 	logs := s.fileLogs()
-	for _, h := range s.held {
-		if err := s.scanFile(h, logs, shared); err != nil {
+	for _, captured := range s.files {
+		if err := s.scanFile(captured, logs, shared); err != nil {
 			return err
 		}
 	}
@@ -59,8 +59,8 @@ func (s *scan) run(ctx context.Context, shared *store.Source, archive *tar.Write
 // fileLogs returns the directories that have segments.
 func (s *scan) fileLogs() (logs []*fileLog) {
 	byName := map[string]*fileLog{}
-	for _, h := range s.held {
-		dir, base := path.Split(strings.TrimPrefix(h.name, s.root))
+	for _, captured := range s.files {
+		dir, base := path.Split(strings.TrimPrefix(captured.name, s.root))
 		log := byName[dir]
 		if log == nil {
 			log = &fileLog{name: strings.TrimSuffix(dir, "/")}
@@ -69,54 +69,54 @@ func (s *scan) fileLogs() (logs []*fileLog) {
 		}
 		switch {
 		case segmentName.MatchString(base):
-			log.segments = append(log.segments, h)
+			log.segments = append(log.segments, captured)
 		case snapshotName.MatchString(base):
-			log.snapshots = append(log.snapshots, h)
+			log.snapshots = append(log.snapshots, captured)
 		case base == "floor":
-			log.floor = h
+			log.floor = captured
 		}
 	}
 	return slices.DeleteFunc(logs, func(log *fileLog) bool { return len(log.segments) == 0 })
 }
 
-func (l *fileLog) has(h *held) bool {
-	return h == l.floor || slices.Contains(l.segments, h) || slices.Contains(l.snapshots, h)
+func (l *fileLog) has(captured *capturedFile) bool {
+	return captured == l.floor || slices.Contains(l.segments, captured) || slices.Contains(l.snapshots, captured)
 }
 
 // scanFile handles a file that is not part of a log.
-func (s *scan) scanFile(h *held, logs []*fileLog, shared *store.Source) error {
-	name := strings.TrimPrefix(h.name, s.root)
+func (s *scan) scanFile(captured *capturedFile, logs []*fileLog, shared *store.Source) error {
+	name := strings.TrimPrefix(captured.name, s.root)
 	switch {
-	case h.file == nil || slices.ContainsFunc(logs, func(log *fileLog) bool { return log.has(h) }):
+	case captured.file == nil || slices.ContainsFunc(logs, func(log *fileLog) bool { return log.has(captured) }):
 	case name == store.MarkerName:
-		h.omit = shared != nil // a restore writes it, with the new prefix
-	case shared != nil && path.Base(name) == "snapshot" && isSnapshotFile(h):
-		h.omit = true // it may be newer than the log in the backup
+		captured.omit = shared != nil // a restore writes it, with the new prefix
+	case shared != nil && path.Base(name) == "snapshot" && isSnapshotFile(captured):
+		captured.omit = true // it may be newer than the log in the backup
 	case s.service == "chat" && name == "snapshot":
-		intact, err := endsWithOwnHash(h)
+		intact, err := endsWithOwnHash(captured)
 		if err != nil {
 			return err
 		}
 		if !intact {
-			s.warnDamaged(h.file.Name(), errors.New("it does not match its hash"))
-			h.omit = true
+			s.warnDamaged(captured.file.Name(), errors.New("it does not match its hash"))
+			captured.omit = true
 		}
 	default:
-		s.add(Item{Kind: File, Name: name, Size: h.bytes, Body: h.content()})
+		s.add(Item{Kind: File, Name: name, Size: captured.size, Body: captured.content()})
 	}
 	return nil
 }
 
 // isSnapshotFile reports whether a file starts like a snapshot of a shared log.
-func isSnapshotFile(h *held) bool {
-	_, err := sharedlog.ReadHead(h.content())
+func isSnapshotFile(captured *capturedFile) bool {
+	_, err := sharedlog.ReadHead(captured.content())
 	return err == nil
 }
 
 // endsWithOwnHash verifies chat's snapshot, which ends with the SHA-256 of all bytes before that.
-func endsWithOwnHash(h *held) (bool, error) {
-	content, sum := h.content(), sha256.New()
-	if _, err := io.CopyN(sum, content, max(0, h.bytes-sha256.Size)); err != nil {
+func endsWithOwnHash(captured *capturedFile) (bool, error) {
+	content, sum := captured.content(), sha256.New()
+	if _, err := io.CopyN(sum, content, max(0, captured.size-sha256.Size)); err != nil {
 		return false, err
 	}
 	stored, err := io.ReadAll(content)
@@ -135,8 +135,8 @@ func (s *scan) scanFileLog(ctx context.Context, log *fileLog) error {
 	if log.floor == nil {
 		s.log, s.slot = log.name, 0 // so that addSlot requires slot 1
 	}
-	for _, h := range log.segments {
-		err := filelog.ReadSegment(h.file, h.bytes, func(slot uint64, data []byte) error {
+	for _, captured := range log.segments {
+		err := filelog.ReadSegment(captured.file, captured.size, func(slot uint64, data []byte) error {
 			return errors.Join(ctx.Err(), s.addSlot(log.name, slot, data))
 		})
 		if err != nil {
@@ -155,13 +155,13 @@ func (s *scan) scanSnapshotFile(log *fileLog) error {
 	newest := log.snapshots[len(log.snapshots)-1]
 	head, err := sharedlog.ReadHead(newest.content())
 	if err == nil {
-		err = head.Verify(newest.file, newest.bytes)
+		err = head.Verify(newest.file, newest.size)
 	}
 	if err == nil && log.floor != nil {
 		if path.Base(log.segments[0].name) > fmt.Sprintf("%020d.log", head.Slot+1) {
 			return errMissingSlot(log.name, head.Slot+1)
 		}
-		s.add(Item{Kind: Snapshot, Name: log.name, Size: newest.bytes, Body: newest.content()})
+		s.add(Item{Kind: Snapshot, Name: log.name, Size: newest.size, Body: newest.content()})
 	}
 	if !errors.Is(err, sharedlog.ErrDamaged) {
 		return err
@@ -170,8 +170,8 @@ func (s *scan) scanSnapshotFile(log *fileLog) error {
 		return errTrimmed(s.service, newest.file.Name(), err)
 	}
 	s.warnDamaged(newest.file.Name(), err)
-	for _, h := range log.snapshots {
-		h.omit = true
+	for _, captured := range log.snapshots {
+		captured.omit = true
 	}
 	if log.floor != nil {
 		log.floor.omit = true

@@ -25,14 +25,14 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 		must(t, err)
 	}
 	damage(t, func(log *filelog.Log) error { return log.Trim(2) })
-	backup := save(t, standalone("pay"))
-	if !strings.Contains(backup.err, "00000000000000000002.snapshot is damaged") {
-		t.Errorf("the backup reports %q", backup.err)
+	backup := mustBackUp(t, standalone("pay"))
+	if !strings.Contains(backup.stderr, "00000000000000000002.snapshot is damaged") {
+		t.Errorf("the backup reports %q", backup.stderr)
 	}
 	dir := t.TempDir()
 	useEnvironment(t, "file", dir)
-	restoreFrom(t, standalone("pay"), backup.out).good(t)
-	if _, found := tree(t, dir)["shard-0/00000000000000000002.snapshot"]; found {
+	restoreFrom(t, standalone("pay"), backup.stdout).wantSuccess(t)
+	if _, found := readTree(t, dir)["shard-0/00000000000000000002.snapshot"]; found {
 		t.Error("the damaged snapshot was restored")
 	}
 	if got := mustRun(t, "file", dir, "pay"); got != "a b" {
@@ -40,7 +40,7 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 	}
 
 	damage(t, func(log *filelog.Log) error { return errors.Join(log.Trim(3), log.Purge()) })
-	say(t, standalone("pay"), nil, "backup", "-").bad(t, "its log was trimmed")
+	runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "its log was trimmed")
 }
 
 func TestBackupWithoutOldestSegment(t *testing.T) {
@@ -58,10 +58,10 @@ func TestBackupWithoutOldestSegment(t *testing.T) {
 			must(t, log.Trim(3))
 		}
 		must(t, log.Close())
-		save(t, standalone("pay"))
+		mustBackUp(t, standalone("pay"))
 		must(t, os.Remove(filepath.Join(dir, "shard-0", fmt.Sprintf("%020d.log", oldest))))
 		want := fmt.Sprintf("slot %d of the log shard-0 is missing", oldest)
-		say(t, standalone("pay"), nil, "backup", "-").bad(t, want)
+		runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, want)
 	}
 }
 
@@ -75,8 +75,8 @@ func TestFailingCounterKeepsTheBackup(t *testing.T) {
 	dir := t.TempDir()
 	useEnvironment(t, "file", dir)
 	mustRun(t, "file", dir, "pay", "a", "b")
-	pay := one("pay", append(serve.Common("pay", 1), store.Vars...), panickingCounter{})
-	got := save(t, pay).err
+	pay := serviceCommands("pay", append(serve.Common("pay", 1), store.Vars...), panickingCounter{})
+	got := mustBackUp(t, pay).stderr
 	if !strings.HasPrefix(got, "pay: 2 records, 1 file (no detailed count: ") {
 		t.Errorf("the backup reports %q", got)
 	}

@@ -17,7 +17,7 @@ type sources map[string]*store.Source
 
 // findSources finds where every service has its data. It fails unless all of it can be read with
 // this STORE.
-func (p place) findSources(ctx context.Context) (sources, error) {
+func (p dataLocation) findSources(ctx context.Context) (sources, error) {
 	services, err := p.servicesWithData(ctx)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ var serviceName = regexp.MustCompile(`^[\w.-]+$`)
 
 // servicesWithData returns the services to look for. The gateway's directory may hold services that
 // this executable does not have.
-func (p place) servicesWithData(ctx context.Context) ([]string, error) {
+func (p dataLocation) servicesWithData(ctx context.Context) ([]string, error) {
 	if p.service != "" {
 		return []string{p.service}, nil
 	}
@@ -83,7 +83,7 @@ func (p place) servicesWithData(ctx context.Context) ([]string, error) {
 
 // serviceIn returns the service whose data is in a subdirectory of the gateway's. That is usually
 // its name, but a second process of pay may use data/p2. Such a directory must match STORE too.
-func (p place) serviceIn(ctx context.Context, name string) (string, error) {
+func (p dataLocation) serviceIn(ctx context.Context, name string) (string, error) {
 	path := filepath.Join(p.dir, name)
 	owner, err := store.OwnerOf(path)
 	if err != nil || owner == "" || owner == name {
@@ -101,7 +101,7 @@ func (p place) serviceIn(ctx context.Context, name string) (string, error) {
 }
 
 // checkGatewayDirectory rejects the directory of a single service whose data is not in it.
-func (p place) checkGatewayDirectory() error {
+func (p dataLocation) checkGatewayDirectory() error {
 	if err := store.CheckRestored(p.dir); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (p place) checkGatewayDirectory() error {
 }
 
 // sharedSource returns the store of a service that has data in a shared store, and nil for any other service.
-func (p place) sharedSource(ctx context.Context, service string) (*store.Store, error) {
+func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.Store, error) {
 	path := p.dirOf(service)
 	dir, err := store.ReadDirectory(path, service)
 	if err != nil {

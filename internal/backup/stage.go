@@ -67,9 +67,9 @@ func openStage(target string) (*stage, error) {
 	return s, nil
 }
 
-func (s *stage) files() string { return filepath.Join(s.dir, filesFolder) }
+func (s *stage) files() string { return filepath.Join(s.dir, filesDir) }
 
-func (s *stage) keys() string { return filepath.Join(s.dir, keysFolder) }
+func (s *stage) keys() string { return filepath.Join(s.dir, keysDir) }
 
 // reset empties the staging directory, and reads or creates the ID.
 func (s *stage) reset() error {

@@ -21,7 +21,7 @@ type unpacked struct {
 }
 
 // unpack reads an archive to its end, so that it is verified, and stages what this restore needs.
-func (p place) unpack(ctx context.Context, archive io.Reader, s *stage) (u *unpacked, err error) {
+func (p dataLocation) unpack(ctx context.Context, archive io.Reader, s *stage) (u *unpacked, err error) {
 	u = &unpacked{ids: map[string]string{}, shards: map[string]string{}}
 	keys := &keyStager{dir: s.keys(), unpacked: u}
 	defer func() { err = errors.Join(err, keys.close()) }()
@@ -36,9 +36,9 @@ func (p place) unpack(ctx context.Context, archive io.Reader, s *stage) (u *unpa
 		kind, name, _ := strings.Cut(header.Name, "/")
 		service, key, _ := strings.Cut(name, "/")
 		switch {
-		case !filepath.IsLocal(name) || kind != filesFolder && kind != keysFolder:
+		case !filepath.IsLocal(name) || kind != filesDir && kind != keysDir:
 			err = fmt.Errorf("the backup has an unexpected entry %q", header.Name)
-		case kind == keysFolder:
+		case kind == keysDir:
 			err = keys.add(service, key, content) // also of other services: see assignLogs
 		case slices.Contains(strings.Split(name, "/"), lostFound): // earlier versions saved it
 		case p.service == "" || p.service == service:

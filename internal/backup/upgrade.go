@@ -12,7 +12,7 @@ import (
 
 // confirmUpgrade allows the newest format for each of the program's services that has data. It is in
 // this package because it finds the data in the same way as a backup.
-func confirmUpgrade(ctx context.Context, p place, c *terminal.Command, args []string) error {
+func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, args []string) error {
 	args, err := c.Parse(flag.NewFlagSet(store.ConfirmCommand, flag.ContinueOnError), args)
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func confirmUpgrade(ctx context.Context, p place, c *terminal.Command, args []st
 	return errors.Join(errs...)
 }
 
-func (p place) confirmFormat(ctx context.Context, service string) (changed bool, err error) {
+func (p dataLocation) confirmFormat(ctx context.Context, service string) (changed bool, err error) {
 	s, err := store.Open(p.store, p.dirOf(service), service)
 	if err != nil {
 		return false, err

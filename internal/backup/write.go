@@ -20,12 +20,12 @@ import (
 
 // The folders of an archive.
 const (
-	filesFolder = "files"
-	keysFolder  = "keys"
+	filesDir = "files"
+	keysDir  = "keys"
 )
 
 // backup is the command.
-func backup(ctx context.Context, p place, c *terminal.Command, args []string) (err error) {
+func backup(ctx context.Context, p dataLocation, c *terminal.Command, args []string) (err error) {
 	flags := flag.NewFlagSet("backup", flag.ContinueOnError)
 	to := flags.String("to", "", "encrypt the backup with this public `KEY` from backup-key")
 	if args, err = c.Parse(flags, args); err != nil {
@@ -36,7 +36,7 @@ func backup(ctx context.Context, p place, c *terminal.Command, args []string) (e
 	}
 	var public hpke.PublicKey
 	if *to != "" {
-		if public, err = publicKey(*to); err != nil {
+		if public, err = parsePublicKey(*to); err != nil {
 			return err
 		}
 	}
@@ -66,7 +66,7 @@ func backup(ctx context.Context, p place, c *terminal.Command, args []string) (e
 }
 
 // write writes an archive, describes its content on report, and returns its hash.
-func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, report io.Writer) (hash string, err error) {
+func (p dataLocation) write(ctx context.Context, out io.Writer, public hpke.PublicKey, report io.Writer) (hash string, err error) {
 	shared, err := p.findSources(ctx)
 	if err != nil {
 		return "", err
@@ -76,7 +76,7 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 		return "", err
 	}
 	defer files.Close()
-	archive, err := newSealer(to, public)
+	archive, err := newArchiveWriter(out, public)
 	if err != nil {
 		return "", err
 	}
@@ -91,7 +91,7 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 		}
 		summaries = append(summaries, s.service+": "+summary)
 	}
-	if err := files.write(ctx, content, path.Join(filesFolder, p.service)+"/"); err != nil {
+	if err := files.write(ctx, content, path.Join(filesDir, p.service)+"/"); err != nil {
 		return "", err
 	}
 	if err := errors.Join(content.Close(), archive.Close()); err != nil {
@@ -114,12 +114,12 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 
 // openFiles opens the files to save. It leaves out the directory of a built-in service in a shared
 // store, which holds only derived data that may be newer than the logs in the backup.
-func (p place) openFiles(ctx context.Context, shared sources) (*folder, error) {
+func (p dataLocation) openFiles(ctx context.Context, shared sources) (*capture, error) {
 	derived := func(service string) bool { return shared[service] != nil && store.IsBuiltIn(service) }
 	if derived(p.service) {
-		return &folder{}, nil
+		return &capture{}, nil
 	}
-	files, err := moment(ctx, p.dir, func(name string) bool {
+	files, err := captureFiles(ctx, p.dir, func(name string) bool {
 		if p.service != "" {
 			return store.IsMoveDirectory(name)
 		}
@@ -133,22 +133,22 @@ func (p place) openFiles(ctx context.Context, shared sources) (*folder, error) {
 }
 
 // newScans returns a scan for each service that has files or keys, sorted by name.
-func (p place) newScans(files *folder, shared sources, warnings io.Writer) []*scan {
+func (p dataLocation) newScans(files *capture, shared sources, warnings io.Writer) []*scan {
 	if p.service != "" {
-		return []*scan{{service: p.service, held: files.files, warnings: warnings}}
+		return []*scan{{service: p.service, files: files.files, warnings: warnings}}
 	}
-	byService := map[string][]*held{}
+	byService := map[string][]*capturedFile{}
 	for service := range shared {
 		byService[service] = nil
 	}
-	for _, h := range files.files {
-		if service, _, inDirectory := strings.Cut(h.name, "/"); inDirectory {
-			byService[service] = append(byService[service], h)
+	for _, captured := range files.files {
+		if service, _, inDirectory := strings.Cut(captured.name, "/"); inDirectory {
+			byService[service] = append(byService[service], captured)
 		}
 	}
 	var scans []*scan
 	for _, service := range slices.Sorted(maps.Keys(byService)) {
-		scans = append(scans, &scan{service: service, root: service + "/", held: byService[service], warnings: warnings})
+		scans = append(scans, &scan{service: service, root: service + "/", files: byService[service], warnings: warnings})
 	}
 	return scans
 }

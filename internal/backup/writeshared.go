@@ -26,7 +26,7 @@ func numberedKey(log, part string, number uint64) string {
 func (s *scan) writeShared(ctx context.Context, source *store.Source, archive *tar.Writer) error {
 	printWarnings(s.warnings, source.Warnings)
 	put := func(key string, value []byte) error {
-		name := path.Join(keysFolder, s.service, key)
+		name := path.Join(keysDir, s.service, key)
 		header := &tar.Header{Format: tar.FormatPAX, Name: name, Mode: 0o600, Size: int64(len(value))}
 		if err := archive.WriteHeader(header); err != nil {
 			return err

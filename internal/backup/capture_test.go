@@ -14,12 +14,12 @@ import (
 	"dongne/internal/testsize"
 )
 
-const chainLogs = 4
+const logCount = 4
 
-// chain writes numbers from 1 on, each to one log after the other, with snapshots, trims and new segments now and then, until it is told to
+// writeRoundRobin writes numbers from 1 on, each to one log after the other, with snapshots, trims and new segments now and then, until it is told to
 // stop.
-func chain(t *testing.T, dir string, stop <-chan struct{}) {
-	var logs [chainLogs]*filelog.Log
+func writeRoundRobin(t *testing.T, dir string, stop <-chan struct{}) {
+	var logs [logCount]*filelog.Log
 	for i := range logs {
 		log, _, err := filelog.Open(filepath.Join(dir, fmt.Sprint("log-", i)), filelog.Options{SegmentBytes: 2048})
 		if err != nil {
@@ -50,10 +50,10 @@ func chain(t *testing.T, dir string, stop <-chan struct{}) {
 	}
 }
 
-// TestDamagedLog: a log with a record that is no longer as it was written is not backed up, whether it stands in the last segment or before.
-func TestDamagedLog(t *testing.T) { synctest.Test(t, testDamagedLog) }
+// TestBackupRejectsDamagedLog: a log with a record that is no longer as it was written is not backed up, whether it stands in the last segment or before.
+func TestBackupRejectsDamagedLog(t *testing.T) { synctest.Test(t, testBackupRejectsDamagedLog) }
 
-func testDamagedLog(t *testing.T) {
+func testBackupRejectsDamagedLog(t *testing.T) {
 	dir := t.TempDir()
 	log, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 2048})
 	must(t, err)
@@ -69,7 +69,7 @@ func testDamagedLog(t *testing.T) {
 	}
 	t.Setenv("DATA_DIR", dir)
 	geo := withoutStore("geo")
-	save(t, geo)
+	mustBackUp(t, geo)
 	for _, segment := range segments {
 		content, err := os.ReadFile(segment)
 		must(t, err)
@@ -77,39 +77,39 @@ func testDamagedLog(t *testing.T) {
 			content[500] ^= change
 			must(t, os.WriteFile(segment, content, 0o600))
 			if content[500] != 0 {
-				say(t, geo, nil, "backup", "-").bad(t, filepath.Base(segment)+" at byte ")
+				runCommand(t, geo, nil, "backup", "-").wantFailure(t, filepath.Base(segment)+" at byte ")
 			}
 		}
 	}
-	save(t, geo)
+	mustBackUp(t, geo)
 }
 
-// TestMoment: of logs that are written one after the other, a moment has in each as many slots as in the next, or one more in all before
+// TestCaptureIsConsistentUnderWrites: of logs that are written one after the other, a moment has in each as many slots as in the next, or one more in all before
 // some one. Restored, they open.
-func TestMoment(t *testing.T) {
+func TestCaptureIsConsistentUnderWrites(t *testing.T) {
 	dir, stop := t.TempDir(), make(chan struct{})
 	var group sync.WaitGroup
-	group.Go(func() { chain(t, dir, stop) })
+	group.Go(func() { writeRoundRobin(t, dir, stop) })
 	defer group.Wait()
 	defer close(stop)
 	for range testsize.Fewer(200) {
-		f, err := moment(t.Context(), dir, func(string) bool { return false })
+		f, err := captureFiles(t.Context(), dir, func(string) bool { return false })
 		must(t, err)
 		copied := t.TempDir()
-		for _, h := range f.files {
-			path := filepath.Join(copied, h.name)
-			if h.file == nil {
+		for _, captured := range f.files {
+			path := filepath.Join(copied, captured.name)
+			if captured.file == nil {
 				err = os.Mkdir(path, 0o700)
 			} else {
-				content := make([]byte, h.bytes)
-				if _, err = h.file.ReadAt(content, 0); err == nil {
+				content := make([]byte, captured.size)
+				if _, err = captured.file.ReadAt(content, 0); err == nil {
 					err = os.WriteFile(path, content, 0o600)
 				}
 			}
 			must(t, err)
 		}
 		f.Close()
-		tails := make([]uint64, chainLogs)
+		tails := make([]uint64, logCount)
 		for i := range tails {
 			log, report, err := filelog.Open(filepath.Join(copied, fmt.Sprint("log-", i)), filelog.Options{})
 			must(t, err)
@@ -123,7 +123,7 @@ func TestMoment(t *testing.T) {
 				t.Fatalf("no moment: the logs end at %d", tails)
 			}
 		}
-		if tails[0] > tails[chainLogs-1]+1 {
+		if tails[0] > tails[logCount-1]+1 {
 			t.Fatalf("no moment: the logs end at %d", tails)
 		}
 	}

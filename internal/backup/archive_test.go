@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// sealed returns an archive of some bytes.
-func sealed(t *testing.T, public hpke.PublicKey, content []byte) []byte {
+// writeArchive returns an archive of some bytes.
+func writeArchive(t *testing.T, public hpke.PublicKey, content []byte) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	s, err := newSealer(&out, public)
+	s, err := newArchiveWriter(&out, public)
 	must(t, err)
 	if _, err := s.Write(content); err != nil {
 		t.Fatal(err)
@@ -23,9 +23,9 @@ func sealed(t *testing.T, public hpke.PublicKey, content []byte) []byte {
 	return out.Bytes()
 }
 
-// opened returns what is in an archive, up to the first error.
-func opened(archive []byte, private hpke.PrivateKey) ([]byte, error) {
-	o, err := newOpener(bytes.NewReader(archive), func() (hpke.PrivateKey, error) {
+// readArchive returns what is in an archive, up to the first error.
+func readArchive(archive []byte, private hpke.PrivateKey) ([]byte, error) {
+	o, err := newArchiveReader(bytes.NewReader(archive), func() (hpke.PrivateKey, error) {
 		if private == nil {
 			return nil, errors.New("no key")
 		}
@@ -44,62 +44,62 @@ func newKey(t *testing.T) hpke.PrivateKey {
 	return key
 }
 
-// TestSealed: what goes in comes out, whatever its length, and with a key for its holder alone.
-func TestSealed(t *testing.T) {
+// TestArchiveRoundTrip: what goes in comes out, whatever its length, and with a key for its holder alone.
+func TestArchiveRoundTrip(t *testing.T) {
 	key := newKey(t)
 	for _, size := range []int{0, 1, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3 * chunkBytes} {
 		content := bytes.Repeat([]byte{7}, size)
-		if got, err := opened(sealed(t, nil, content), nil); err != nil || !bytes.Equal(got, content) {
+		if got, err := readArchive(writeArchive(t, nil, content), nil); err != nil || !bytes.Equal(got, content) {
 			t.Errorf("%d bytes: %d came out, %v", size, len(got), err)
 		}
-		archive := sealed(t, key.PublicKey(), content)
-		if got, err := opened(archive, key); err != nil || !bytes.Equal(got, content) {
+		archive := writeArchive(t, key.PublicKey(), content)
+		if got, err := readArchive(archive, key); err != nil || !bytes.Equal(got, content) {
 			t.Errorf("%d bytes for a key: %d came out, %v", size, len(got), err)
 		}
 		for _, other := range []hpke.PrivateKey{nil, newKey(t)} {
-			if _, err := opened(archive, other); err == nil {
+			if _, err := readArchive(archive, other); err == nil {
 				t.Errorf("%d bytes for a key were opened with %v", size, other)
 			}
 		}
 	}
 }
 
-// TestDamaged: an archive of which any byte has changed, which ends anywhere before its end, or goes on after it, is refused.
-func TestDamaged(t *testing.T) {
+// TestDamagedArchiveIsRejected: an archive of which any byte has changed, which ends anywhere before its end, or goes on after it, is refused.
+func TestDamagedArchiveIsRejected(t *testing.T) {
 	key := newKey(t)
 	for _, public := range []hpke.PublicKey{nil, key.PublicKey()} {
-		archive := sealed(t, public, []byte("some files"))
+		archive := writeArchive(t, public, []byte("some files"))
 		for i := range archive {
 			for _, bit := range []byte{1, 0x80} {
 				changed := bytes.Clone(archive)
 				changed[i] ^= bit
-				if got, err := opened(changed, key); err == nil || len(got) > 0 {
+				if got, err := readArchive(changed, key); err == nil || len(got) > 0 {
 					t.Errorf("byte %d of %d changed: %q came out, %v", i, len(archive), got, err)
 				}
 			}
-			if _, err := opened(archive[:i], key); !errors.Is(err, errDamaged) {
+			if _, err := readArchive(archive[:i], key); !errors.Is(err, errDamaged) {
 				t.Errorf("%d of %d bytes: %v", i, len(archive), err)
 			}
 		}
-		if _, err := opened(append(archive, 0), key); !errors.Is(err, errDamaged) {
+		if _, err := readArchive(append(archive, 0), key); !errors.Is(err, errDamaged) {
 			t.Errorf("a byte more: %v", err)
 		}
 	}
 }
 
-// TestMixed: of an archive whose chunks are not its own, or not in their order, the error says what is wrong.
-func TestMixed(t *testing.T) {
+// TestErrorDescribesMisplacedChunks: of an archive whose chunks are not its own, or not in their order, the error says what is wrong.
+func TestErrorDescribesMisplacedChunks(t *testing.T) {
 	content := bytes.Repeat([]byte{7}, 3*chunkBytes+5)
-	cut := func(archive []byte) (parts [][]byte) {
-		header := fixedBytes + keyBytes
+	splitChunks := func(archive []byte) (parts [][]byte) {
+		header := fixedHeaderBytes + keyBytes
 		parts = append(parts, archive[:header])
 		for rest := archive[header:]; len(rest) > 0; {
-			n := min(len(rest), chunkHeadBytes+chunkBytes+16)
+			n := min(len(rest), chunkHeaderBytes+chunkBytes+16)
 			parts, rest = append(parts, rest[:n]), rest[n:]
 		}
 		return parts
 	}
-	a, b := cut(sealed(t, nil, content)), cut(sealed(t, nil, content))
+	a, b := splitChunks(writeArchive(t, nil, content)), splitChunks(writeArchive(t, nil, content))
 	for want, parts := range map[string][][]byte{
 		"": a,
 		"chunk 1 is corrupt or belongs to another backup": {a[0], a[1], b[2], a[3], a[4]},
@@ -113,7 +113,7 @@ func TestMixed(t *testing.T) {
 		"it is truncated in its header":                   {a[0][:20]},
 		fmt.Sprintf("version %d", version+1):              {a[0][:8], {version + 1}, a[0][9:], a[1]},
 	} {
-		_, err := opened(bytes.Join(parts, nil), nil)
+		_, err := readArchive(bytes.Join(parts, nil), nil)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q: %v", want, err)
 		}

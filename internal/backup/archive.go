@@ -1,0 +1,251 @@
+package backup
+
+import (
+	"bufio"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/ecdh"
+	"crypto/hpke"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+)
+
+const (
+	magic             = "dongneBK"
+	version           = 1
+	fixedHeaderBytes  = 18 // of the header, before the key
+	keyBytes          = 32
+	encryptedKeyBytes = 32 + keyBytes + 16
+	idBytes           = 8
+	chunkBytes        = 64 << 10 // sealed at once
+	chunkHeaderBytes  = 20
+	lastChunk         = 1 << 31 // in the length of the last one
+	hpkeInfo          = "dongne backup"
+)
+
+// The kinds of keys in a header.
+const (
+	plainKey     = 0
+	encryptedKey = 1
+)
+
+// errDamaged: an archive is not as it was written.
+var errDamaged = errors.New("the backup is damaged")
+
+// archiveWriter writes an archive. What is written to it comes out of an opener.
+type archiveWriter struct {
+	out    io.Writer
+	sum    hash.Hash // of the archive
+	bytes  int64     // of it
+	chunks chunkCipher
+	buffer []byte // less than a chunk, or a whole one of which it is not known whether it is the last
+}
+
+// chunkCipher seals and opens those of one archive, in order.
+type chunkCipher struct {
+	aead       cipher.AEAD
+	headerHash [sha256.Size]byte
+	id         [idBytes]byte
+	next       uint64
+}
+
+func newChunkCipher(header, key []byte) (c chunkCipher, err error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return c, err
+	}
+	c.aead, err = cipher.NewGCM(block)
+	c.headerHash, c.id = sha256.Sum256(header), [idBytes]byte(header[10:])
+	return c, err
+}
+
+// nonce is that of the next chunk: a key seals one archive, so none comes twice.
+func (c *chunkCipher) nonce() []byte {
+	return binary.LittleEndian.AppendUint64(make([]byte, 4, 12), c.next)
+}
+
+// appendHeader appends the head of the next chunk.
+func (c *chunkCipher) appendHeader(b []byte, length uint32) []byte {
+	b = binary.LittleEndian.AppendUint64(append(b, c.id[:]...), c.next)
+	return binary.LittleEndian.AppendUint32(b, length)
+}
+
+// newArchiveWriter begins an archive, for the holder of the private key if there is a public one.
+func newArchiveWriter(w io.Writer, public hpke.PublicKey) (*archiveWriter, error) {
+	header, key := append([]byte(magic), version, plainKey), make([]byte, keyBytes)
+	var id [idBytes]byte
+	rand.Read(id[:]) // never fails, as that below
+	rand.Read(key)
+	header = append(header, id[:]...)
+	if public == nil {
+		header = append(header, key...)
+	} else {
+		sealed, err := hpke.Seal(public, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(hpkeInfo), key)
+		if err != nil {
+			return nil, err
+		}
+		header[9] = encryptedKey
+		header = append(header, sealed...)
+	}
+	chunks, err := newChunkCipher(header, key)
+	if err != nil {
+		return nil, err
+	}
+	s := &archiveWriter{sum: sha256.New(), bytes: int64(len(header)), chunks: chunks}
+	s.out = io.MultiWriter(w, s.sum)
+	_, err = s.out.Write(header)
+	return s, err
+}
+
+func (s *archiveWriter) Write(p []byte) (n int, err error) {
+	for n < len(p) {
+		if len(s.buffer) == chunkBytes {
+			if err := s.writeChunk(0); err != nil {
+				return n, err
+			}
+		}
+		count := min(len(p)-n, chunkBytes-len(s.buffer))
+		s.buffer = append(s.buffer, p[n:n+count]...)
+		n += count
+	}
+	return n, nil
+}
+
+func (s *archiveWriter) writeChunk(flags uint32) error {
+	head := s.chunks.appendHeader(nil, uint32(len(s.buffer)+s.chunks.aead.Overhead())|flags)
+	chunk := s.chunks.aead.Seal(head, s.chunks.nonce(), s.buffer, append(s.chunks.headerHash[:], head...))
+	s.chunks.next++
+	s.bytes += int64(len(chunk))
+	s.buffer = s.buffer[:0]
+	_, err := s.out.Write(chunk)
+	return err
+}
+
+// Close writes the last chunk. It does not close what the archive is written to.
+func (s *archiveWriter) Close() error { return s.writeChunk(lastChunk) }
+
+// Hash is that of the archive, once it is closed.
+func (s *archiveWriter) Hash() string { return fmt.Sprintf("%x", s.sum.Sum(nil)) }
+
+// archiveReader reads an archive. It hands out nothing that was changed, and io.EOF only at its true end.
+type archiveReader struct {
+	in     *bufio.Reader
+	sum    hash.Hash
+	chunks chunkCipher
+	unread []byte // of the chunk that was read last
+	ended  bool
+	buffer []byte
+}
+
+// newArchiveReader reads the header. private is asked for a key only if the archive wants one.
+func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error)) (*archiveReader, error) {
+	o := &archiveReader{in: bufio.NewReaderSize(r, 2*chunkBytes), sum: sha256.New()}
+	header := make([]byte, fixedHeaderBytes, fixedHeaderBytes+encryptedKeyBytes)
+	if err := o.readFull(header, "in its header"); err != nil {
+		return nil, err
+	}
+	switch {
+	case string(header[:8]) != magic:
+		return nil, errors.New("the file is not a dongne backup")
+	case header[8] != version:
+		return nil, fmt.Errorf("the backup has format version %d, but this program supports only version %d",
+			header[8], version)
+	case header[9] != plainKey && header[9] != encryptedKey:
+		return nil, fmt.Errorf("%w: invalid key information in its header", errDamaged)
+	}
+	key := header[fixedHeaderBytes : fixedHeaderBytes+keyBytes]
+	if header[9] == encryptedKey {
+		key = header[fixedHeaderBytes : fixedHeaderBytes+encryptedKeyBytes]
+	}
+	if err := o.readFull(key, "in its header"); err != nil {
+		return nil, err
+	}
+	header = header[:fixedHeaderBytes+len(key)]
+	if header[9] == encryptedKey {
+		privateKey, err := loadPrivateKey()
+		if err != nil {
+			return nil, err
+		}
+		if key, err = hpke.Open(privateKey, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(hpkeInfo), key); err != nil {
+			return nil, errors.New("cannot decrypt the backup: the key is wrong, or the header is damaged")
+		}
+	}
+	var err error
+	o.chunks, err = newChunkCipher(header, key)
+	return o, err
+}
+
+// readFull fills p, and says where an archive ends that is too short.
+func (o *archiveReader) readFull(p []byte, position string) error {
+	n, err := io.ReadFull(o.in, p)
+	o.sum.Write(p[:n])
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		err = fmt.Errorf("%w: it is truncated %s", errDamaged, position)
+	}
+	return err
+}
+
+func (o *archiveReader) Read(p []byte) (int, error) {
+	for len(o.unread) == 0 {
+		if o.ended {
+			return 0, io.EOF
+		}
+		if err := o.readChunk(); err != nil {
+			return 0, err
+		}
+	}
+	n := copy(p, o.unread)
+	o.unread = o.unread[n:]
+	return n, nil
+}
+
+// readChunk reads the next chunk.
+func (o *archiveReader) readChunk() error {
+	c, head := &o.chunks, make([]byte, chunkHeaderBytes)
+	if err := o.readFull(head, fmt.Sprintf("before chunk %d", c.next)); err != nil {
+		return err
+	}
+	number, length := binary.LittleEndian.Uint64(head[8:]), binary.LittleEndian.Uint32(head[16:])
+	size := int(length &^ lastChunk)
+	switch {
+	case [idBytes]byte(head) != c.id:
+		return fmt.Errorf("%w: chunk %d is corrupt or belongs to another backup", errDamaged, c.next)
+	case number != c.next:
+		return fmt.Errorf("%w: expected chunk %d, but found chunk %d", errDamaged, c.next, number)
+	case size < c.aead.Overhead() || size > chunkBytes+c.aead.Overhead():
+		return fmt.Errorf("%w: chunk %d has an invalid length", errDamaged, c.next)
+	}
+	if cap(o.buffer) < size {
+		o.buffer = make([]byte, chunkBytes+c.aead.Overhead())
+	}
+	ciphertext := o.buffer[:size]
+	if err := o.readFull(ciphertext, fmt.Sprintf("in chunk %d", c.next)); err != nil {
+		return err
+	}
+	var err error
+	if o.unread, err = c.aead.Open(ciphertext[:0], c.nonce(), ciphertext, append(c.headerHash[:], head...)); err != nil {
+		return fmt.Errorf("%w: chunk %d or the header is corrupt", errDamaged, c.next)
+	}
+	c.next++
+	o.ended = length&lastChunk != 0
+	if !o.ended {
+		return nil
+	}
+	if _, err := o.in.ReadByte(); err == nil {
+		return fmt.Errorf("%w: unexpected data after the last chunk", errDamaged)
+	} else if !errors.Is(err, io.EOF) {
+		return err
+	}
+	return nil
+}
+
+// Hash is that of the archive, once it was read to its end.
+func (o *archiveReader) Hash() string { return fmt.Sprintf("%x", o.sum.Sum(nil)) }
+
+// kem is what keys are for.
+func kem() hpke.KEM { return hpke.DHKEM(ecdh.X25519()) }
