@@ -16,37 +16,38 @@ import (
 )
 
 const (
-	magic             = "dongneBK"
-	version           = 1
-	fixedHeaderBytes  = 18 // of the header, before the key
-	keyBytes          = 32
+	magic            = "dongneBK"
+	version          = 1
+	fixedHeaderBytes = 18 // the part of the header before the key
+	keyBytes         = 32
+	// HPKE adds an encapsulated key and an authentication tag.
 	encryptedKeyBytes = 32 + keyBytes + 16
 	idBytes           = 8
-	chunkBytes        = 64 << 10 // sealed at once
+	chunkBytes        = 64 << 10 // of plaintext in one chunk
 	chunkHeaderBytes  = 20
-	lastChunk         = 1 << 31 // in the length of the last one
+	lastChunk         = 1 << 31 // a flag in the length field
 	hpkeInfo          = "dongne backup"
 )
 
-// The kinds of keys in a header.
+// Byte 9 of the header specifies whether the data key is encrypted.
 const (
 	plainKey     = 0
 	encryptedKey = 1
 )
 
-// errDamaged: an archive is not as it was written.
+// errDamaged means that an archive has changed since it was written.
 var errDamaged = errors.New("the backup is damaged")
 
-// archiveWriter writes an archive. What is written to it comes out of an opener.
+// An archiveWriter encrypts a stream into an archive. An archiveReader decrypts it.
 type archiveWriter struct {
 	out    io.Writer
 	sum    hash.Hash // of the archive
-	bytes  int64     // of it
+	bytes  int64     // written to out so far
 	chunks chunkCipher
-	buffer []byte // less than a chunk, or a whole one of which it is not known whether it is the last
+	buffer []byte // up to one chunk; a full chunk waits here until it is known whether it is the last
 }
 
-// chunkCipher seals and opens those of one archive, in order.
+// A chunkCipher encrypts or decrypts the chunks of one archive, in order.
 type chunkCipher struct {
 	aead       cipher.AEAD
 	headerHash [sha256.Size]byte
@@ -64,22 +65,24 @@ func newChunkCipher(header, key []byte) (c chunkCipher, err error) {
 	return c, err
 }
 
-// nonce is that of the next chunk: a key seals one archive, so none comes twice.
+// nonce returns the nonce of the next chunk. Each key is used for only one archive, so no nonce
+// repeats.
 func (c *chunkCipher) nonce() []byte {
 	return binary.LittleEndian.AppendUint64(make([]byte, 4, 12), c.next)
 }
 
-// appendHeader appends the head of the next chunk.
+// appendHeader appends the header of the next chunk to b.
 func (c *chunkCipher) appendHeader(b []byte, length uint32) []byte {
 	b = binary.LittleEndian.AppendUint64(append(b, c.id[:]...), c.next)
 	return binary.LittleEndian.AppendUint32(b, length)
 }
 
-// newArchiveWriter begins an archive, for the holder of the private key if there is a public one.
+// newArchiveWriter writes the header of a new archive. If public is not nil, the data key is
+// encrypted to it.
 func newArchiveWriter(w io.Writer, public hpke.PublicKey) (*archiveWriter, error) {
 	header, key := append([]byte(magic), version, plainKey), make([]byte, keyBytes)
 	var id [idBytes]byte
-	rand.Read(id[:]) // never fails, as that below
+	rand.Read(id[:]) // crypto/rand.Read never fails
 	rand.Read(key)
 	header = append(header, id[:]...)
 	if public == nil {
@@ -116,6 +119,7 @@ func (s *archiveWriter) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
+// writeChunk encrypts and writes the buffer. flags is lastChunk or 0.
 func (s *archiveWriter) writeChunk(flags uint32) error {
 	head := s.chunks.appendHeader(nil, uint32(len(s.buffer)+s.chunks.aead.Overhead())|flags)
 	chunk := s.chunks.aead.Seal(head, s.chunks.nonce(), s.buffer, append(s.chunks.headerHash[:], head...))
@@ -126,23 +130,25 @@ func (s *archiveWriter) writeChunk(flags uint32) error {
 	return err
 }
 
-// Close writes the last chunk. It does not close what the archive is written to.
+// Close writes the last chunk. It does not close the underlying writer.
 func (s *archiveWriter) Close() error { return s.writeChunk(lastChunk) }
 
-// Hash is that of the archive, once it is closed.
+// Hash returns the archive's SHA-256 in hex. Call it after Close.
 func (s *archiveWriter) Hash() string { return fmt.Sprintf("%x", s.sum.Sum(nil)) }
 
-// archiveReader reads an archive. It hands out nothing that was changed, and io.EOF only at its true end.
+// An archiveReader decrypts an archive. It returns only authenticated data, and io.EOF only after
+// the last chunk.
 type archiveReader struct {
 	in     *bufio.Reader
 	sum    hash.Hash
 	chunks chunkCipher
-	unread []byte // of the chunk that was read last
+	unread []byte // plaintext of the current chunk
 	ended  bool
 	buffer []byte
 }
 
-// newArchiveReader reads the header. private is asked for a key only if the archive wants one.
+// newArchiveReader reads the header of an archive. It calls loadPrivateKey only if the data key is
+// encrypted.
 func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error)) (*archiveReader, error) {
 	o := &archiveReader{in: bufio.NewReaderSize(r, 2*chunkBytes), sum: sha256.New()}
 	header := make([]byte, fixedHeaderBytes, fixedHeaderBytes+encryptedKeyBytes)
@@ -180,7 +186,7 @@ func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error
 	return o, err
 }
 
-// readFull fills p, and says where an archive ends that is too short.
+// readFull fills p. If the archive is truncated, the error mentions position.
 func (o *archiveReader) readFull(p []byte, position string) error {
 	n, err := io.ReadFull(o.in, p)
 	o.sum.Write(p[:n])
@@ -204,7 +210,7 @@ func (o *archiveReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// readChunk reads the next chunk.
+// readChunk reads, verifies and decrypts the next chunk.
 func (o *archiveReader) readChunk() error {
 	c, head := &o.chunks, make([]byte, chunkHeaderBytes)
 	if err := o.readFull(head, fmt.Sprintf("before chunk %d", c.next)); err != nil {
@@ -244,8 +250,8 @@ func (o *archiveReader) readChunk() error {
 	return nil
 }
 
-// Hash is that of the archive, once it was read to its end.
+// Hash returns the archive's SHA-256 in hex. Call it after reading to the end.
 func (o *archiveReader) Hash() string { return fmt.Sprintf("%x", o.sum.Sum(nil)) }
 
-// kem is what keys are for.
+// kem returns the key encapsulation mechanism of backup keys.
 func kem() hpke.KEM { return hpke.DHKEM(ecdh.X25519()) }

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// writeArchive returns an archive of some bytes.
+// writeArchive returns an archive with the given content.
 func writeArchive(t *testing.T, public hpke.PublicKey, content []byte) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -23,7 +23,7 @@ func writeArchive(t *testing.T, public hpke.PublicKey, content []byte) []byte {
 	return out.Bytes()
 }
 
-// readArchive returns what is in an archive, up to the first error.
+// readArchive returns the content of an archive, up to the first error.
 func readArchive(archive []byte, private hpke.PrivateKey) ([]byte, error) {
 	o, err := newArchiveReader(bytes.NewReader(archive), func() (hpke.PrivateKey, error) {
 		if private == nil {
@@ -44,7 +44,8 @@ func newKey(t *testing.T) hpke.PrivateKey {
 	return key
 }
 
-// TestArchiveRoundTrip: what goes in comes out, whatever its length, and with a key for its holder alone.
+// Content of any length survives a round trip. An encrypted archive can be read only with its
+// private key.
 func TestArchiveRoundTrip(t *testing.T) {
 	key := newKey(t)
 	for _, size := range []int{0, 1, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3 * chunkBytes} {
@@ -64,7 +65,8 @@ func TestArchiveRoundTrip(t *testing.T) {
 	}
 }
 
-// TestDamagedArchiveIsRejected: an archive of which any byte has changed, which ends anywhere before its end, or goes on after it, is refused.
+// An archive is rejected if any byte has changed, if it is truncated anywhere, or if data follows
+// its end.
 func TestDamagedArchiveIsRejected(t *testing.T) {
 	key := newKey(t)
 	for _, public := range []hpke.PublicKey{nil, key.PublicKey()} {
@@ -87,7 +89,7 @@ func TestDamagedArchiveIsRejected(t *testing.T) {
 	}
 }
 
-// TestErrorDescribesMisplacedChunks: of an archive whose chunks are not its own, or not in their order, the error says what is wrong.
+// If chunks are missing, reordered or from another archive, the error says so.
 func TestErrorDescribesMisplacedChunks(t *testing.T) {
 	content := bytes.Repeat([]byte{7}, 3*chunkBytes+5)
 	splitChunks := func(archive []byte) (parts [][]byte) {

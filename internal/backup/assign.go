@@ -61,7 +61,7 @@ func (p dataLocation) ownerOf(log *stagedLog, u *unpacked, shared bool, s *stage
 	if !shared {
 		return log.service, nil
 	}
-	// A service with logs of its own has a subdirectory for each.
+	// A service with custom logs has a subdirectory for each of them.
 	for _, service := range u.servicesListing(log.name) {
 		if _, err := os.Stat(filepath.Join(s.files(), service, log.name)); err == nil {
 			return service, nil

@@ -17,7 +17,7 @@
 //
 // The services are crash-safe: a killed process leaves every acknowledged write on disk, and the
 // next start cleans up unfinished ones. A copy of all files at one instant is therefore a valid
-// backup. This package takes that copy without pausing or contacting the services (moment.go),
+// backup. This package takes that copy without pausing or contacting the services (capture.go),
 // which is possible because they have only three kinds of files:
 //
 //   - Immutable files never change once they have their final name. After they are opened, they
@@ -29,7 +29,7 @@
 // A backup first opens all files. It then reads the end position of every log, and repeats that
 // until two consecutive passes agree (a double collect). Between those two passes, all logs ended
 // at these positions at the same time. A pass takes microseconds, so the passes soon agree even
-// under load. If the list of files is also unchanged, the backup has found its instant. Otherwise
+// under load. If the list of files is also unchanged, the backup has a consistent view. Otherwise
 // it opens the new files and tries again. It reads the contents afterwards, with no time limit.
 //
 // Pausing the writers with a signal would not work everywhere. It needs their process IDs, which
@@ -41,7 +41,8 @@
 //
 // # Archive format
 //
-// An archive is a header followed by chunks (seal.go). Integers are little-endian. The header is:
+// An archive is a header followed by chunks (archive.go). Integers are little-endian. The header
+// is:
 //
 //	offset  size  content
 //	     0     8  magic, "dongneBK"
@@ -118,18 +119,18 @@ const usage = `Usage:
 Set DATA_DIR and STORE to the values that NAME runs with.
 `
 
-// Help is for the -h of the programs.
+// Help describes the commands in a program's -h output.
 const Help = "Use backup FILE to back up the data without downtime, restore FILE to restore it, " +
 	"and move URL to move it to another store (add -h for details)."
 
-// dataLocation is where a program keeps its data.
+// dataLocation describes where a program stores its data.
 type dataLocation struct {
 	service  string   // "" for the gateway, whose directory has a subdirectory for each service
-	services []string // that this executable has
+	services []string // the services that this executable contains
 	dir      string
-	store    string // for store.Open
+	store    string // the argument for store.Open
 	hasStore bool   // the program has the variable STORE
-	isShared bool   // STORE is not files
+	isShared bool   // STORE selects a shared store instead of files
 	layouts  []Layout
 
 	// newCounter returns nil if the service has no Counter.
@@ -165,8 +166,8 @@ func Command(service string, vars []serve.Var, counter Counter, layouts ...Layou
 	return serviceCommands(service, vars, counter, layouts...).Dispatch
 }
 
-// Main runs the command on the command line and exits, if that is one of Command.
-// Otherwise it returns. It is for services that call serve.Main.
+// Main runs the command that os.Args names and exits, if it is one of the commands that Command
+// provides. Otherwise it returns. It is for services that call serve.Main.
 func Main(service string, vars []serve.Var) { serviceCommands(service, vars, nil).Main() }
 
 // FindExecutable returns the path of a service's executable, and a function to call after its use.
@@ -213,7 +214,7 @@ func gatewayCommands(vars []serve.Var, services []string, find FindExecutable, l
 	})
 }
 
-// withStore validates STORE and adds it to the place.
+// withStore validates STORE and returns a copy of p that uses it.
 func (p dataLocation) withStore(storeURL string) (dataLocation, error) {
 	s, err := store.Open(storeURL, "", "any")
 	if err != nil {
@@ -223,7 +224,8 @@ func (p dataLocation) withStore(storeURL string) (dataLocation, error) {
 	return p, nil
 }
 
-// newCommandSet are those of a program; open says where its data is.
+// newCommandSet returns the commands of a program. Each command calls locate to find the program's
+// data.
 func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.Set {
 	withLocation := func(f func(context.Context, dataLocation, *terminal.Command, []string) error) terminal.Func {
 		return withExitCode(func(ctx context.Context, c *terminal.Command, args []string) error {

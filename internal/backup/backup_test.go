@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// result is what a command did.
+// result is the exit code and output of a command.
 type result struct {
 	exitCode       int
 	stdout, stderr string
@@ -49,7 +49,7 @@ func (s result) wantFailure(t *testing.T, want string) {
 	}
 }
 
-// readTree returns the files below a folder, with what is in them.
+// readTree returns the contents of all files under dir, by relative path.
 func readTree(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -82,8 +82,8 @@ func testGateway(services ...string) *terminal.Set {
 	return gatewayCommands([]serve.Var{{Name: "DATA_DIR"}}, services, find)
 }
 
-// TestBackupAndRestoreCommands backs up all services, and restores all or one, with and without a key. What is not the expected backup, or would overwrite
-// something, is refused, and leaves nothing.
+// The test backs up all services, and restores all or one of them, with and without encryption. A
+// restore fails and leaves nothing behind if the backup has the wrong hash or the target has data.
 func TestBackupAndRestoreCommands(t *testing.T) {
 	files := map[string]string{"logins.json": "{}", "geo/today": "land", "geo/deep/er/file": strings.Repeat("x", 3*chunkBytes), "pay/empty": ""}
 	withExcluded := map[string]string{"programs/CACHEDIR.TAG": "", "programs/pay": "built", "pay/LOCK": "17"}
@@ -129,7 +129,8 @@ func TestBackupAndRestoreCommands(t *testing.T) {
 	}
 }
 
-// TestRestoreKeepsCacheDirectory: a folder that has to stay itself, as it holds programs that were built, gets the files.
+// A restore accepts a target that contains only a cache directory, and leaves that directory in
+// place.
 func TestRestoreKeepsCacheDirectory(t *testing.T) {
 	geo := withoutStore("geo")
 	t.Setenv("DATA_DIR", tempDirWith(t, map[string]string{"a/b": "c"}))

@@ -17,33 +17,34 @@ import (
 )
 
 const (
-	lockName                  = "LOCK"         // of a folder; says who uses it now
-	cacheTag                  = "CACHEDIR.TAG" // marks a folder that backups leave out: https://bford.info/cachedir/
+	lockName                  = "LOCK"         // a directory's lock file, which is not backed up
+	cacheTag                  = "CACHEDIR.TAG" // marks a directory that backups leave out: https://bford.info/cachedir/
 	lostFound                 = "lost+found"   // belongs to the file system at a mount point; only root can read it
-	maxDepth                  = 32             // below each other: a link may lead back
-	maxListings               = 10_000         // for a moment
-	partialRecordTimeout      = time.Second    // that a record may take to be written
+	maxDepth                  = 32             // of nested directories, in case symbolic links form a loop
+	maxListings               = 10_000         // attempts to find a consistent view
+	partialRecordTimeout      = time.Second    // how long writing a record may take
 	partialRecordPollInterval = time.Millisecond
 )
 
-// segmentName is what package filelog calls a segment.
+// segmentName matches the names of package filelog's segments.
 var segmentName = regexp.MustCompile(`^\d{20}\.log$`)
 
 // firstSegment is the name of the segment that has slot 1.
 const firstSegment = "00000000000000000001.log"
 
-// capturedFile is a file as it was at one moment. It is open, so that it can be read even when its name was given to another, or deleted.
+// A capturedFile is a file as it was at the instant of the backup. It is open, so it can be read
+// even after it is replaced or deleted.
 type capturedFile struct {
-	name          string // with slashes, below the folder; a folder's own ends with one
+	name          string // relative to the root, with slashes; a directory's name ends with a slash
 	info          fs.FileInfo
-	file          *os.File          // nil: a folder
-	tail          *filelog.Follower // of a log's last segment; of others nil
-	size          int64             // that it had in that moment
-	partialRecord bool              // what follows them is no record, or not yet
+	file          *os.File          // nil for a directory
+	tail          *filelog.Follower // nil unless the file is the last segment of a log
+	size          int64             // at the instant of the backup
+	partialRecord bool              // the bytes after size are not a complete record yet
 	omit          bool              // it is left out of the archive
 }
 
-// content returns the bytes that the file had in that moment.
+// content returns the bytes that the file had at the instant of the backup.
 func (captured *capturedFile) content() *io.SectionReader {
 	return io.NewSectionReader(captured.file, 0, captured.size)
 }
@@ -55,11 +56,11 @@ func (captured *capturedFile) close() error {
 	return captured.file.Close()
 }
 
-// capture is what there is below root.
+// A capture is a consistent view of all files under root.
 type capture struct {
 	root  string
-	skip  func(name string) bool // folders
-	files []*capturedFile        // in the order of their names
+	skip  func(name string) bool // selects directories to leave out
+	files []*capturedFile        // sorted by name
 }
 
 // Close closes all files.
@@ -70,8 +71,8 @@ func (f *capture) Close() {
 	f.files = nil
 }
 
-// captureFiles opens the files below root as they are at one moment: one in which no log grew, between two looks at which the same files were
-// there.
+// captureFiles opens the files under root as they were at one instant. At that instant no log was
+// growing, and the listings before and after it found the same files.
 func captureFiles(ctx context.Context, root string, skip func(name string) bool) (*capture, error) {
 	f := &capture{root: root, skip: skip}
 	err := f.findConsistentView(ctx)
@@ -99,7 +100,8 @@ func (f *capture) findConsistentView(ctx context.Context) error {
 		"try again when the load is lower", f.root)
 }
 
-// collectLogEnds reads where the logs end until no end moves from one reading to the next: between the two, all were there at once.
+// collectLogEnds reads the end positions of all logs until two consecutive passes agree. Between
+// those two passes, all logs ended at these positions at the same time.
 func (f *capture) collectLogEnds(ctx context.Context) error {
 	for moved := true; moved; {
 		if err := ctx.Err(); err != nil {
@@ -121,8 +123,9 @@ func (f *capture) collectLogEnds(ctx context.Context) error {
 	return nil
 }
 
-// checkPartialRecords makes sure that what followed the end of a log in that moment was a record that was being written, or one that a process left
-// when it ended, and no damage that would hide what comes after.
+// checkPartialRecords checks the bytes that followed the last complete record of each log. They may
+// be a record that was still being written, or a torn record from a crash. It fails if they are
+// corruption that would hide later records.
 func (f *capture) checkPartialRecords(ctx context.Context) error {
 	for _, captured := range f.files {
 		for start := time.Now(); captured.partialRecord; {
@@ -143,7 +146,8 @@ func (f *capture) checkPartialRecords(ctx context.Context) error {
 	return nil
 }
 
-// relist opens what is there now, and says whether that is what was there the last time.
+// relist lists and opens the current files, and reports whether they are the same as in the
+// previous listing.
 func (f *capture) relist() (unchanged bool, err error) {
 	l := listing{capture: f, previous: map[string]*capturedFile{}, unchanged: true}
 	for _, captured := range f.files {
@@ -157,14 +161,15 @@ func (f *capture) relist() (unchanged bool, err error) {
 	return l.unchanged && len(l.previous) == 0, err
 }
 
-// listing is one that is under way.
+// A listing is one walk of the directory tree.
 type listing struct {
 	*capture
-	previous  map[string]*capturedFile // what was there, and was not found yet
-	unchanged bool                     // so far
+	previous  map[string]*capturedFile // files of the previous listing that this one has not found yet
+	unchanged bool                     // no difference has been found so far
 }
 
-// addDir adds a folder, with what is in it. about is nil of the first, which is not a part of itself.
+// addDir adds a directory and its contents. dirInfo is nil for the root, which gets no entry of its
+// own.
 func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) error {
 	dir := filepath.Join(l.root, filepath.FromSlash(relativeDir))
 	entries, err := os.ReadDir(dir) // sorted
@@ -175,7 +180,7 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		return fmt.Errorf("%s: directories are nested more than %d deep; check for a symbolic link loop",
 			dir, maxDepth)
 	}
-	lastSegment := "" // segment
+	lastSegment := ""
 	for _, e := range entries {
 		if e.Name() == cacheTag {
 			return nil
@@ -189,7 +194,8 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 	}
 	for _, e := range entries {
 		name := path.Join(relativeDir, e.Name())
-		info, err := os.Stat(filepath.Join(dir, e.Name())) // links are followed: a folder may be on another disk
+		// Follow links, because a directory may be on another disk.
+		info, err := os.Stat(filepath.Join(dir, e.Name()))
 		switch {
 		case err != nil:
 		case info.IsDir() && e.Name() != lostFound && !l.skip(name):
@@ -197,7 +203,7 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		case info.Mode().IsRegular() && e.Name() != lockName && !l.reuse(name, info, e.Name() == lastSegment):
 			err = l.open(name, e.Name() == lastSegment)
 		}
-		if errors.Is(err, fs.ErrNotExist) { // deleted by now, or a link to nothing
+		if errors.Is(err, fs.ErrNotExist) { // deleted in the meantime, or a dangling link
 			continue
 		}
 		if err != nil {
@@ -207,7 +213,8 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 	return nil
 }
 
-// reuse adds a file that was there the last time and is as it was.
+// reuse adds a file from the previous listing if it is unchanged, and reports whether it did. Only
+// the last segment of a log may have changed its size.
 func (l *listing) reuse(name string, info fs.FileInfo, isLastSegment bool) bool {
 	captured := l.previous[name]
 	if captured == nil || !os.SameFile(captured.info, info) || isLastSegment != (captured.tail != nil) || captured.file != nil && !isLastSegment && captured.size != info.Size() {
@@ -219,7 +226,7 @@ func (l *listing) reuse(name string, info fs.FileInfo, isLastSegment bool) bool 
 	return true
 }
 
-// open adds a file that is new.
+// open opens and adds a file that is new or has changed.
 func (l *listing) open(name string, isLastSegment bool) error {
 	file, err := os.Open(filepath.Join(l.root, filepath.FromSlash(name)))
 	if errors.Is(err, syscall.EMFILE) {
@@ -229,7 +236,7 @@ func (l *listing) open(name string, isLastSegment bool) error {
 		return err
 	}
 	captured := &capturedFile{name: name, file: file}
-	l.files = append(l.files, captured) // which closes it
+	l.files = append(l.files, captured) // so that Close closes it
 	if captured.info, err = file.Stat(); err != nil {
 		return err
 	}

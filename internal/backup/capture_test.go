@@ -16,8 +16,8 @@ import (
 
 const logCount = 4
 
-// writeRoundRobin writes numbers from 1 on, each to one log after the other, with snapshots, trims and new segments now and then, until it is told to
-// stop.
+// writeRoundRobin writes slot 1 to each log in turn, then slot 2, and so on, until stop is closed.
+// It regularly takes snapshots, trims the logs and starts new segments.
 func writeRoundRobin(t *testing.T, dir string, stop <-chan struct{}) {
 	var logs [logCount]*filelog.Log
 	for i := range logs {
@@ -50,7 +50,8 @@ func writeRoundRobin(t *testing.T, dir string, stop <-chan struct{}) {
 	}
 }
 
-// TestBackupRejectsDamagedLog: a log with a record that is no longer as it was written is not backed up, whether it stands in the last segment or before.
+// A backup fails if a log has a corrupt record, whether that is in the last segment or an earlier
+// one.
 func TestBackupRejectsDamagedLog(t *testing.T) { synctest.Test(t, testBackupRejectsDamagedLog) }
 
 func testBackupRejectsDamagedLog(t *testing.T) {
@@ -73,7 +74,7 @@ func testBackupRejectsDamagedLog(t *testing.T) {
 	for _, segment := range segments {
 		content, err := os.ReadFile(segment)
 		must(t, err)
-		for _, change := range []byte{1, 1} { // and back
+		for _, change := range []byte{1, 1} { // flip a bit, then flip it back
 			content[500] ^= change
 			must(t, os.WriteFile(segment, content, 0o600))
 			if content[500] != 0 {
@@ -84,8 +85,9 @@ func testBackupRejectsDamagedLog(t *testing.T) {
 	mustBackUp(t, geo)
 }
 
-// TestCaptureIsConsistentUnderWrites: of logs that are written one after the other, a moment has in each as many slots as in the next, or one more in all before
-// some one. Restored, they open.
+// The logs are written in turn, so at any instant their lengths do not increase from the first log
+// to the last, and differ by at most one. A capture must have that property, and its logs must open
+// without repair.
 func TestCaptureIsConsistentUnderWrites(t *testing.T) {
 	dir, stop := t.TempDir(), make(chan struct{})
 	var group sync.WaitGroup

@@ -30,7 +30,7 @@ const (
 // "shards" in a shared store is the file settings/shards, and the base of a log is the file <log>/base.
 type Item struct {
 	Kind Kind
-	Name string // of the file, relative to the data directory, or of the log
+	Name string // a file's path relative to the data directory, or a log's name
 	Slot uint64
 	Size int64
 	Body io.Reader // valid during Add
@@ -94,14 +94,15 @@ func Commands(item Item) ([]sharedlog.Command, error) {
 	return batch.Commands, nil
 }
 
-// serviceCount receives the items of one service. It verifies that no slot is missing, passes the items to
-// the service's Counter, and keeps generic counts for the case that there is none or that it fails.
+// serviceCount receives the items of one service. It verifies that no slot is missing, and passes
+// the items to the service's Counter. It also keeps generic counts, in case there is no Counter or
+// it fails.
 type serviceCount struct {
 	counter Counter // nil if there is none
-	failure error   // of the counter
+	failure error   // the counter's first error
 
 	records, files int
-	log            string // of the last slot
+	log            string // the log of the last slot that was added
 	slot           uint64
 }
 
@@ -122,7 +123,7 @@ func (t *serviceCount) addSlot(log string, slot uint64, data []byte) error {
 	if batch, err := sharedlog.DecodeBatch(data); err == nil {
 		t.records += len(batch.Commands)
 	} else {
-		t.records++ // a log with a format of its own
+		t.records++ // this log does not use the batch format
 	}
 	t.add(itemOf(Slot, log, slot, data))
 	return nil
@@ -157,7 +158,7 @@ func (t *serviceCount) summary() string {
 type guardedCounter struct {
 	counter        Counter
 	maxMemoryBytes int64
-	uncheckedBytes int64 // of the items since the last check
+	uncheckedBytes int64 // the size of the items since the last memory check
 	failure        error
 }
 
@@ -184,7 +185,8 @@ func (g *guardedCounter) Add(item Item) (err error) {
 	return g.counter.Add(item)
 }
 
-// Summary calls the Counter's even after a failure, because that may delete temporary files.
+// Summary calls the wrapped Counter even after a failure, because its Summary may delete temporary
+// files.
 func (g *guardedCounter) Summary() (summary string, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {

@@ -124,7 +124,8 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 	}
 }
 
-// interruptingProxy forwards to an etcd, and calls interrupt instead of forwarding one write.
+// interruptingProxy returns the URL of a proxy for an etcd. When the write with the given number
+// arrives, the proxy calls interrupt and drops the request.
 func interruptingProxy(t *testing.T, etcd string, write int64, interrupt func()) string {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(etcd, "etcd://")})
 	var writes atomic.Int64
@@ -183,7 +184,7 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 	}
 }
 
-// A second restore removes the logs of an incomplete one, which can then write nothing more.
+// A second restore removes the logs of an incomplete restore, which then cannot write any more.
 func TestRestoreTakesOver(t *testing.T) {
 	etcd, other := newEtcd(t), t.TempDir()
 	archive := backUpChatAndPay(t, etcd)

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// externalStores lists the variables that select another system for a service's data if they are URLs.
+// externalStores lists, by service, the variable that moves data to an external system when it is
+// set to a URL.
 var externalStores = map[string]struct{ variable, noun string }{
 	"logs":   {"STORAGE", "bucket"},
 	"photos": {"STORAGE", "bucket"},

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 )
 
-// write writes the files to an archive, below a prefix.
+// write adds the files to an archive, with prefix before each name.
 func (f *capture) write(ctx context.Context, archive *tar.Writer, prefix string) error {
 	for _, captured := range f.files {
 		if err := ctx.Err(); err != nil {
@@ -42,7 +42,8 @@ func (f *capture) write(ctx context.Context, archive *tar.Writer, prefix string)
 	return nil
 }
 
-// extract writes a file or folder of an archive below root, durably but for its name.
+// extract creates a file or directory from an archive under root. It syncs a file's content, but
+// not its directory entry.
 func extract(root, name string, header *tar.Header, data io.Reader) error {
 	target := filepath.Join(root, filepath.FromSlash(name))
 	if header.Typeflag == tar.TypeDir {

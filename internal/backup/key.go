@@ -13,7 +13,7 @@ import (
 	"dongne/internal/terminal"
 )
 
-// Keys are texts: what they are, and 32 bytes in base64url.
+// The text form of a key is one of these prefixes, followed by 32 bytes in base64url.
 const (
 	publicPrefix  = "dongne-backup-to-"
 	privatePrefix = "dongne-backup-private-"
@@ -21,7 +21,8 @@ const (
 
 var keyEncoding = base64.RawURLEncoding
 
-// generateKey makes a private key in a new file, and prints the public one.
+// generateKey implements backup-key. It writes a private key to a new file and prints the public
+// key.
 func generateKey(_ context.Context, c *terminal.Command, args []string) error {
 	args, err := c.Parse(flag.NewFlagSet("backup-key", flag.ContinueOnError), args)
 	if err != nil {
@@ -50,7 +51,7 @@ func generateKey(_ context.Context, c *terminal.Command, args []string) error {
 	return nil
 }
 
-// parsePublicKey reads what generateKey printed.
+// parsePublicKey parses a key that generateKey printed.
 func parsePublicKey(text string) (hpke.PublicKey, error) {
 	rest, ok := strings.CutPrefix(text, publicPrefix)
 	raw, err := keyEncoding.DecodeString(rest)
@@ -65,7 +66,7 @@ func parsePublicKey(text string) (hpke.PublicKey, error) {
 	return key, nil
 }
 
-// readPrivateKey reads a file of generateKey. No error repeats what is in it.
+// readPrivateKey reads a file that generateKey wrote. Its errors never contain the file's content.
 func readPrivateKey(file string) (hpke.PrivateKey, error) {
 	if file == "" {
 		return nil, errors.New("the backup is encrypted; pass the file with its private key as -key FILE")

@@ -45,15 +45,15 @@ type stagedLog struct {
 	bounds        sharedlog.Bounds
 	objects       []string       // the keys of the objects, without the log's name
 	damageErr     error          // matters only if the log is restored
-	firstValue    sharedlog.Hash // of its first key
+	firstValue    sharedlog.Hash // the hash of the value of the log's first key
 }
 
 // keyStager stages keys. In an archive, the keys of a log follow each other in sorted order.
 type keyStager struct {
 	dir      string
 	unpacked *unpacked
-	log      *stagedLog // the open one
-	file     *os.File   // with its slots
+	log      *stagedLog // the log that is being staged
+	file     *os.File   // receives that log's slots
 	buffer   *bufio.Writer
 }
 

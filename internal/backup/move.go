@@ -32,7 +32,7 @@ type serviceMove struct {
 	service string
 }
 
-// move is the command.
+// move implements the move command.
 func move(ctx context.Context, p dataLocation, c *terminal.Command, args []string) error {
 	args, err := c.Parse(flag.NewFlagSet("move", flag.ContinueOnError), args)
 	if err != nil {
@@ -157,8 +157,8 @@ func (p dataLocation) servicesToMove(target string, notes io.Writer) (services [
 	return services, nil
 }
 
-// mayMove reports whether a subdirectory of the gateway's, which need not exist, belongs to a service
-// of that name that follows STORE.
+// mayMove reports whether a subdirectory of the gateway's DATA_DIR belongs to a service of the same
+// name that uses STORE. The subdirectory need not exist.
 func (p dataLocation) mayMove(name, target string, notes io.Writer) (bool, error) {
 	path := p.dirOf(name)
 	if store.IsMoving(path) {
@@ -237,7 +237,8 @@ func unfenceAll(ctx context.Context, moves []serviceMove) (err error) {
 	return err
 }
 
-// switchAll takes all services off their sources before it lets any of them start on the target.
+// switchAll detaches all services from their sources before it lets any of them start on the
+// target.
 func switchAll(ctx context.Context, moves []serviceMove) error {
 	for _, m := range moves {
 		if err := m.Seal(ctx); err != nil {

@@ -21,7 +21,8 @@ import (
 // writes the summary to standard output.
 const countCommand = "backup-count"
 
-// countedServices have countCommand. The gateway runs no other executable: it may ignore arguments.
+// countedServices are the services that support countCommand. The gateway runs no other executable,
+// because that might ignore its arguments and start serving.
 var countedServices = []string{"auth", "chat", "geo", "logs", "pay", "search"}
 
 // remoteCounter is a Counter in another process.
@@ -71,7 +72,7 @@ func (r *remoteCounter) Summary() (string, error) {
 	return strings.TrimSpace(r.stdout.String()), sendErr
 }
 
-// serveCounter returns countCommand.
+// serveCounter returns the implementation of countCommand.
 func serveCounter(counter Counter) terminal.Func {
 	return withExitCode(func(_ context.Context, c *terminal.Command, _ []string) error {
 		guarded := newGuardedCounter(counter)

@@ -19,7 +19,7 @@ import (
 	"dongne/internal/terminal"
 )
 
-// restore is the command.
+// restore implements the restore command.
 func restore(ctx context.Context, p dataLocation, c *terminal.Command, args []string) (err error) {
 	flags := flag.NewFlagSet("restore", flag.ContinueOnError)
 	expect := flags.String("expect", "", "restore the backup only if its SHA-256 is `HASH`")
@@ -70,7 +70,7 @@ type restorePlan struct {
 	*unpacked
 	root      string // the staged directory whose entries go into DATA_DIR
 	copies    []*serviceCopy
-	installed int // files and directories in DATA_DIR, after apply
+	installed int // the number of files and directories in DATA_DIR after apply
 }
 
 // serviceCopy is the part of a restore that writes the settings and logs of one service. There is
@@ -78,7 +78,7 @@ type restorePlan struct {
 type serviceCopy struct {
 	*store.Restore
 	service string
-	dir     string // staged
+	dir     string // the service's directory in the staging directory
 	source  *store.Source
 }
 

@@ -23,7 +23,7 @@ import (
 type scan struct {
 	serviceCount
 	service  string
-	root     string          // starts the names of the service's files
+	root     string          // the prefix of the names of the service's files
 	files    []*capturedFile // the service's files
 	warnings io.Writer
 }
@@ -113,7 +113,7 @@ func isSnapshotFile(captured *capturedFile) bool {
 	return err == nil
 }
 
-// endsWithOwnHash verifies chat's snapshot, which ends with the SHA-256 of all bytes before that.
+// endsWithOwnHash verifies chat's snapshot, which ends with the SHA-256 of all preceding bytes.
 func endsWithOwnHash(captured *capturedFile) (bool, error) {
 	content, sum := captured.content(), sha256.New()
 	if _, err := io.CopyN(sum, content, max(0, captured.size-sha256.Size)); err != nil {

@@ -65,7 +65,7 @@ func TestBackupWithoutOldestSegment(t *testing.T) {
 	}
 }
 
-// panickingCounter stands for a service that finds an entry of a later version.
+// panickingCounter simulates a service that finds an entry from a later version.
 type panickingCounter struct{}
 
 func (panickingCounter) Add(Item) error           { panic("unknown entry") }

@@ -117,7 +117,8 @@ func (p dataLocation) checkGatewayDirectory() error {
 	return err
 }
 
-// sharedSource returns the store of a service that has data in a shared store, and nil for any other service.
+// sharedSource returns the store of a service that has data in a shared store, and nil for any
+// other service.
 func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.Store, error) {
 	path := p.dirOf(service)
 	dir, err := store.ReadDirectory(path, service)

@@ -13,9 +13,10 @@ import (
 
 // unpacked describes an archive whose content is in the staging directory.
 type unpacked struct {
-	files   int
-	logs    []*stagedLog
-	ids     map[string]string // of the data, by service; backups of versions without markers have none
+	files int
+	logs  []*stagedLog
+	// The ID of each service's data; backups of versions without markers have none.
+	ids     map[string]string
 	shards  map[string]string // by service: the value of store.ShardsLog among its keys
 	foreign int               // keys that are not part of any log
 }
@@ -39,7 +40,7 @@ func (p dataLocation) unpack(ctx context.Context, archive io.Reader, s *stage) (
 		case !filepath.IsLocal(name) || kind != filesDir && kind != keysDir:
 			err = fmt.Errorf("the backup has an unexpected entry %q", header.Name)
 		case kind == keysDir:
-			err = keys.add(service, key, content) // also of other services: see assignLogs
+			err = keys.add(service, key, content) // other services' keys are needed too; see assignLogs
 		case slices.Contains(strings.Split(name, "/"), lostFound): // earlier versions saved it
 		case p.service == "" || p.service == service:
 			u.files++

@@ -18,13 +18,13 @@ import (
 	"dongne/internal/terminal"
 )
 
-// The folders of an archive.
+// These are the top-level directories of an archive.
 const (
 	filesDir = "files"
 	keysDir  = "keys"
 )
 
-// backup is the command.
+// backup implements the backup command.
 func backup(ctx context.Context, p dataLocation, c *terminal.Command, args []string) (err error) {
 	flags := flag.NewFlagSet("backup", flag.ContinueOnError)
 	to := flags.String("to", "", "encrypt the backup with this public `KEY` from backup-key")
