@@ -51,15 +51,15 @@ func TestArchiveRoundTrip(t *testing.T) {
 	for _, size := range []int{0, 1, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3 * chunkBytes} {
 		content := bytes.Repeat([]byte{7}, size)
 		if got, err := readArchive(writeArchive(t, nil, content), nil); err != nil || !bytes.Equal(got, content) {
-			t.Errorf("%d bytes: %d came out, %v", size, len(got), err)
+			t.Errorf("wrote %d bytes, but read %d with error %v; want the same content", size, len(got), err)
 		}
 		archive := writeArchive(t, key.PublicKey(), content)
 		if got, err := readArchive(archive, key); err != nil || !bytes.Equal(got, content) {
-			t.Errorf("%d bytes for a key: %d came out, %v", size, len(got), err)
+			t.Errorf("encrypted %d bytes, but read %d with error %v; want the same content", size, len(got), err)
 		}
 		for _, other := range []hpke.PrivateKey{nil, newKey(t)} {
 			if _, err := readArchive(archive, other); err == nil {
-				t.Errorf("%d bytes for a key were opened with %v", size, other)
+				t.Errorf("an encrypted archive of %d bytes was read with the wrong key %v, want an error", size, other)
 			}
 		}
 	}
@@ -76,15 +76,15 @@ func TestDamagedArchiveIsRejected(t *testing.T) {
 				changed := bytes.Clone(archive)
 				changed[i] ^= bit
 				if got, err := readArchive(changed, key); err == nil || len(got) > 0 {
-					t.Errorf("byte %d of %d changed: %q came out, %v", i, len(archive), got, err)
+					t.Errorf("with byte %d of %d changed, readArchive = %q, %v; want only an error", i, len(archive), got, err)
 				}
 			}
 			if _, err := readArchive(archive[:i], key); !errors.Is(err, errDamaged) {
-				t.Errorf("%d of %d bytes: %v", i, len(archive), err)
+				t.Errorf("readArchive of the first %d of %d bytes returned %v, want errDamaged", i, len(archive), err)
 			}
 		}
 		if _, err := readArchive(append(archive, 0), key); !errors.Is(err, errDamaged) {
-			t.Errorf("a byte more: %v", err)
+			t.Errorf("readArchive with an extra byte returned %v, want errDamaged", err)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestErrorDescribesMisplacedChunks(t *testing.T) {
 	} {
 		_, err := readArchive(bytes.Join(parts, nil), nil)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("want %q: %v", want, err)
+			t.Errorf("readArchive returned %v, want %q", err, want)
 		}
 	}
 }

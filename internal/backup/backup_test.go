@@ -29,7 +29,7 @@ func runCommand(t *testing.T, set *terminal.Set, in io.Reader, args ...string) r
 	var stdout, stderr bytes.Buffer
 	handled, code := set.Run(t.Context(), args, os.Getenv, in, &stdout, &stderr)
 	if !handled {
-		t.Fatalf("%q is no command", args)
+		t.Fatalf("Run(%q) did not find the command", args)
 	}
 	return result{code, stdout.String(), stderr.String()}
 }
@@ -37,7 +37,7 @@ func runCommand(t *testing.T, set *terminal.Set, in io.Reader, args ...string) r
 func (s result) wantSuccess(t *testing.T) result {
 	t.Helper()
 	if s.exitCode != 0 {
-		t.Fatalf("exit code %d: %s", s.exitCode, s.stderr)
+		t.Fatalf("exit code %d, want 0; stderr: %s", s.exitCode, s.stderr)
 	}
 	return s
 }
@@ -45,7 +45,7 @@ func (s result) wantSuccess(t *testing.T) result {
 func (s result) wantFailure(t *testing.T, want string) {
 	t.Helper()
 	if s.exitCode == 0 || !strings.Contains(s.stderr, want) {
-		t.Errorf("exit code %d, %q; want %q", s.exitCode, s.stderr, want)
+		t.Errorf("exit code %d, stderr %q; want a failure that mentions %q", s.exitCode, s.stderr, want)
 	}
 }
 
@@ -103,12 +103,12 @@ func TestBackupAndRestoreCommands(t *testing.T) {
 	runCommand(t, dongne, nil, "restore", file, "-expect", strings.Repeat("0", 64)).wantFailure(t, hash)
 	runCommand(t, dongne, nil, "restore", keyFile).wantFailure(t, "no such file")
 	if entries, _ := os.ReadDir(filepath.Dir(target)); len(entries) > 0 {
-		t.Errorf("a refused restore left %v", entries)
+		t.Errorf("a rejected restore left %v, want no files", entries)
 	}
 	runCommand(t, dongne, nil, "restore", "-expect", hash, file).wantSuccess(t)
 	wantTree(t, target, files)
 	if _, err := os.Stat(filepath.Join(target, "programs")); err == nil {
-		t.Error("a folder for built programs was restored")
+		t.Error("the cache directory programs was restored, want it excluded")
 	}
 
 	public := strings.TrimSpace(runCommand(t, dongne, nil, "backup-key", keyFile).wantSuccess(t).stdout)
@@ -125,7 +125,7 @@ func TestBackupAndRestoreCommands(t *testing.T) {
 	runCommand(t, geo, nil, "backup", filepath.Join(outDir, "other")).wantFailure(t, "no such file")
 	runCommand(t, withoutStore("chat"), nil, "restore", file).wantFailure(t, "no data for chat")
 	if left := readTree(t, outDir); len(left) != 2+len(files) {
-		t.Errorf("there are %d files at the end", len(left))
+		t.Errorf("%d files are left at the end, want %d", len(left), 2+len(files))
 	}
 }
 

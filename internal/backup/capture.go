@@ -189,8 +189,11 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 			lastSegment = e.Name()
 		}
 	}
-	if dirInfo != nil && !l.reuse(relativeDir+"/", dirInfo, false) {
-		l.files = append(l.files, &capturedFile{name: relativeDir + "/", info: dirInfo})
+	if dirInfo != nil {
+		reused := l.reuse(relativeDir+"/", dirInfo, false)
+		if !reused {
+			l.files = append(l.files, &capturedFile{name: relativeDir + "/", info: dirInfo})
+		}
 	}
 	for _, e := range entries {
 		name := path.Join(relativeDir, e.Name())
@@ -200,8 +203,12 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		case err != nil:
 		case info.IsDir() && e.Name() != lostFound && !l.skip(name):
 			err = l.addDir(name, info, depth+1)
-		case info.Mode().IsRegular() && e.Name() != lockName && !l.reuse(name, info, e.Name() == lastSegment):
-			err = l.open(name, e.Name() == lastSegment)
+		case info.Mode().IsRegular() && e.Name() != lockName:
+			isLastSegment := e.Name() == lastSegment
+			reused := l.reuse(name, info, isLastSegment)
+			if !reused {
+				err = l.open(name, isLastSegment)
+			}
 		}
 		if errors.Is(err, fs.ErrNotExist) { // deleted in the meantime, or a dangling link
 			continue
@@ -217,7 +224,9 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 // the last segment of a log may have changed its size.
 func (l *listing) reuse(name string, info fs.FileInfo, isLastSegment bool) bool {
 	captured := l.previous[name]
-	if captured == nil || !os.SameFile(captured.info, info) || isLastSegment != (captured.tail != nil) || captured.file != nil && !isLastSegment && captured.size != info.Size() {
+	unchanged := captured != nil && os.SameFile(captured.info, info) && isLastSegment == (captured.tail != nil) &&
+		(captured.file == nil || isLastSegment || captured.size == info.Size())
+	if !unchanged {
 		l.unchanged = false
 		return false
 	}
@@ -240,8 +249,9 @@ func (l *listing) open(name string, isLastSegment bool) error {
 	if captured.info, err = file.Stat(); err != nil {
 		return err
 	}
-	if captured.size = captured.info.Size(); isLastSegment {
-		captured.size = -1 // it was not read yet
+	captured.size = captured.info.Size()
+	if isLastSegment {
+		captured.size = -1 // collectLogEnds sets it
 		captured.tail, err = filelog.Follow(file)
 	}
 	return err

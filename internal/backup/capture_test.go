@@ -66,7 +66,7 @@ func testBackupRejectsDamagedLog(t *testing.T) {
 	log.Close()
 	segments, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	if err != nil || len(segments) != 2 {
-		t.Fatalf("segments %q, %v", segments, err)
+		t.Fatalf("found the segments %q (error %v), want two", segments, err)
 	}
 	t.Setenv("DATA_DIR", dir)
 	geo := withoutStore("geo")
@@ -116,17 +116,18 @@ func TestCaptureIsConsistentUnderWrites(t *testing.T) {
 			log, report, err := filelog.Open(filepath.Join(copied, fmt.Sprint("log-", i)), filelog.Options{})
 			must(t, err)
 			log.Close()
-			if tails[i] = report.Tail; report.Cut.Bytes > 0 {
-				t.Errorf("log %d: %v", i, report)
+			tails[i] = report.Tail
+			if report.Cut.Bytes > 0 {
+				t.Errorf("opening log %d reported %v, want no torn record", i, report)
 			}
 		}
 		for i := range tails[1:] {
 			if tails[i] < tails[i+1] {
-				t.Fatalf("no moment: the logs end at %d", tails)
+				t.Fatalf("the logs end at slots %d, want no log ahead of an earlier one", tails)
 			}
 		}
 		if tails[0] > tails[logCount-1]+1 {
-			t.Fatalf("no moment: the logs end at %d", tails)
+			t.Fatalf("the logs end at slots %d, want them at most one apart", tails)
 		}
 	}
 }

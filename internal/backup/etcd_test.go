@@ -47,7 +47,7 @@ func TestRestoreUnderAnotherPrefix(t *testing.T) {
 			t.Errorf("%s starts without STORE on the restored directory", service)
 		}
 		if got := mustRun(t, etcd+"/restored", filepath.Join(dir, service), service); got != service+" second" {
-			t.Errorf("%s has %q", service, got)
+			t.Errorf("%s has the items %q, want the two that were backed up", service, got)
 		}
 	}
 }
@@ -65,10 +65,10 @@ func TestRemovedServiceIsRestored(t *testing.T) {
 	useEnvironment(t, etcd+"/new", dir)
 	restoreFrom(t, testGateway("chat"), archive).wantSuccess(t)
 	if got := mustRun(t, etcd+"/new", filepath.Join(dir, "pay"), "pay"); got != "pay" {
-		t.Errorf("pay has %q", got)
+		t.Errorf("pay has the items %q, want \"pay\"", got)
 	}
 	if got := readTree(t, dir)["my notes/today"]; got != "text" {
-		t.Errorf("the file that belongs to no service has %q", got)
+		t.Errorf("the file that belongs to no service contains %q, want \"text\"", got)
 	}
 }
 
@@ -155,14 +155,14 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 		cancel()
 		if code == terminal.ExitOK {
 			if write < 8 {
-				t.Errorf("the restore ended after %d writes", write-1)
+				t.Errorf("the restore finished after %d writes, want at least 7", write-1)
 			}
 			return
 		}
 		for _, service := range []string{"chat", "pay"} {
 			_, err := runService(t, etcd+prefix, filepath.Join(dir, service), service)
 			if err == nil || !strings.Contains(err.Error(), "is not complete") {
-				t.Errorf("write %d: %s in the target directory: %v", write, service, err)
+				t.Errorf("write %d: starting %s in the target directory returned %v, want an incomplete restore", write, service, err)
 			}
 			if len(keysUnder(t, etcd, prefix[1:]+"/"+service)) == 0 {
 				continue
@@ -171,14 +171,14 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 			restored := err == nil && got == service+" second"
 			rejected := err != nil && strings.Contains(err.Error(), "is not complete")
 			if !restored && !rejected {
-				t.Errorf("write %d: %s on another machine has %q, %v", write, service, got, err)
+				t.Errorf("write %d: %s on another machine has %q, %v; want all items or an incomplete restore", write, service, got, err)
 			}
 		}
 		runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "is not complete")
 		restoreFrom(t, testGateway("chat", "pay"), archive).wantSuccess(t)
 		for _, service := range []string{"chat", "pay"} {
 			if got := mustRun(t, etcd+prefix, filepath.Join(dir, service), service); got != service+" second" {
-				t.Errorf("write %d: after the second attempt %s has %q", write, service, got)
+				t.Errorf("write %d: after the second attempt %s has %q, want both items", write, service, got)
 			}
 		}
 	}
@@ -203,10 +203,10 @@ func TestRestoreTakesOver(t *testing.T) {
 		t.Error("the first restore can still write")
 	}
 	if got, err := openStore(t, etcd+"/new", "", "pay").Setting(t.Context(), "stale", "new"); got != "new" {
-		t.Errorf("the setting of the first restore is %q, %v", got, err)
+		t.Errorf("Setting() = %q, %v; want \"new\", because the first restore's value was removed", got, err)
 	}
 	if got := mustRun(t, etcd+"/new", t.TempDir(), "pay"); got != "pay second" {
-		t.Errorf("pay has %q", got)
+		t.Errorf("pay has the items %q, want \"pay second\"", got)
 	}
 }
 
@@ -259,7 +259,7 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 		for slot := uint64(1); ; slot++ {
 			for _, log := range logs {
 				if outcome, err := log.Create(context.Background(), slot, value(slot)); outcome != sharedlog.Created {
-					t.Errorf("slot %d: %v, %v", slot, outcome, err)
+					t.Errorf("Create(slot %d) = %v, %v; want Created", slot, outcome, err)
 					close(enough)
 					return
 				}
@@ -289,14 +289,14 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 		slot := uint64(1)
 		for data, err := log.Get(t.Context(), slot); err == nil; data, err = log.Get(t.Context(), slot) {
 			if !bytes.Equal(data, value(slot)) {
-				t.Fatalf("slot %d is another", slot)
+				t.Fatalf("slot %d differs from the data that was written", slot)
 			}
 			slot++
 		}
 		tails = append(tails, slot-1)
 	}
 	if tails[0] < 200 || tails[0]-tails[1] > 1 {
-		t.Errorf("the logs end at %d", tails)
+		t.Errorf("the logs end at slots %d, want at least 200 and at most one apart", tails)
 	}
 }
 
@@ -318,7 +318,7 @@ func TestRestoreOfFilesAndEtcdTogether(t *testing.T) {
 	}
 	for _, service := range services {
 		if data, err := openLog(t, service, "journal").Get(t.Context(), 1); string(data) != service {
-			t.Errorf("the journal of %s has %q, %v", service, data, err)
+			t.Errorf("the journal of %s has %q, %v; want the service's name", service, data, err)
 		}
 	}
 }
@@ -344,7 +344,7 @@ func TestBackupNeedsTheRightStore(t *testing.T) {
 		}
 		useEnvironment(t, etcd+"/town", dir)
 		if got := mustBackUp(t, testGateway("chat")).stderr; !strings.HasPrefix(got, "pay: 1 record") {
-			t.Errorf("the backup reports %q", got)
+			t.Errorf("the backup reports %q, want one record of pay", got)
 		}
 	}
 }
@@ -360,7 +360,7 @@ func TestBackupHasEachKeyOnce(t *testing.T) {
 	content, err := io.ReadAll(opened)
 	for _, value := range []string{"the payment", "the message"} {
 		if n := strings.Count(string(content), value); n != 1 || err != nil {
-			t.Errorf("the backup has %q %d times: %v", value, n, err)
+			t.Errorf("the backup has %q %d times (error %v), want once", value, n, err)
 		}
 	}
 }
@@ -374,7 +374,7 @@ func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
 	must(t, shard.Put(t.Context(), "snapshots/head/00000000000000000002-0", []byte("garbage")))
 	backup := mustBackUp(t, standalone("notes"))
 	if !strings.Contains(backup.stderr, "00000000000000000002-0 is damaged") {
-		t.Errorf("the backup reports %q", backup.stderr)
+		t.Errorf("the backup reports %q, want a warning about the damaged snapshot", backup.stderr)
 	}
 	must(t, shard.Put(t.Context(), "floor/00000000000000000002", nil))
 	runCommand(t, standalone("notes"), nil, "backup", "-").wantFailure(t, "its log was trimmed")

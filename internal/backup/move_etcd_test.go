@@ -37,7 +37,7 @@ func TestMoveArguments(t *testing.T) {
 	t.Setenv("NEW_STORE", etcd)
 	runCommand(t, pay, nil, "move", etcd).wantFailure(t, "needs the new store")
 	if report := runCommand(t, pay, nil, "move").wantSuccess(t).stdout; !strings.HasPrefix(report, "pay: 1 record (1 slot, ") {
-		t.Errorf("the move reports\n%s", report)
+		t.Errorf("the move reports\n%s\nwant one record of pay", report)
 	}
 }
 
@@ -62,11 +62,11 @@ func TestMoveInstallation(t *testing.T) {
 		for _, want := range []string{" verified in ", " already copied to "} {
 			moved := runCommand(t, dongne, nil, "move", pair[1]).wantSuccess(t)
 			if strings.Count(moved.stdout, want) != 2 || !strings.Contains(moved.stderr, "pay.old is another directory") {
-				t.Errorf("the move to %s reports\n%s%s", pair[1], moved.stderr, moved.stdout)
+				t.Errorf("the move to %s reports\n%s%s\nwant %q twice, and a warning about pay.old", pair[1], moved.stderr, moved.stdout, want)
 			}
 		}
 		if got := mustRun(t, pair[1], filepath.Join(dir, "pay"), "pay"); got != "money" {
-			t.Errorf("pay has %q", got)
+			t.Errorf("pay has the items %q, want \"money\"", got)
 		}
 	}
 	if diff := cmp.Diff(before, otherFiles()); diff != "" {
@@ -77,7 +77,7 @@ func TestMoveInstallation(t *testing.T) {
 	restoreFrom(t, dongne, archive).wantSuccess(t)
 	for name := range readTree(t, os.Getenv("DATA_DIR")) {
 		if strings.Contains(name, "before-move") {
-			t.Errorf("the backup has %s", name)
+			t.Errorf("the backup contains %s, want no data from before the move", name)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func TestInterruptedMoveCommand(t *testing.T) {
 		cancel()
 		if code == terminal.ExitOK {
 			if write < 10 {
-				t.Errorf("the move ended after %d writes", write-1)
+				t.Errorf("the move finished after %d writes, want at least 9", write-1)
 			}
 			return
 		}
@@ -106,13 +106,13 @@ func TestInterruptedMoveCommand(t *testing.T) {
 			_, oldErr := runService(t, etcd+from, filepath.Join(dir, service), service)
 			got, newErr := runService(t, etcd+to, filepath.Join(dir, service), service)
 			if newErr == nil && (oldErr == nil || got != service) {
-				t.Errorf("write %d: %s has %q in the new store, and %v in the old", write, service, got, oldErr)
+				t.Errorf("write %d: %s starts on the new store with %q, and on the old with error %v; want complete data in only one store", write, service, got, oldErr)
 			}
 		}
 		runCommand(t, testGateway(services...), nil, "move", proxy+to).wantSuccess(t)
 		for _, service := range services {
 			if got := mustRun(t, etcd+to, filepath.Join(dir, service), service); got != service {
-				t.Errorf("write %d: after the second attempt %s has %q", write, service, got)
+				t.Errorf("write %d: after the second attempt %s has %q, want its item", write, service, got)
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 	useEnvironment(t, etcd, dir)
 	report := restoreFrom(t, testGateway("logs", "pay", "photos"), archive).wantSuccess(t).stderr
 	if !strings.Contains(report, "pay: 2 records (2 slots, ") || !strings.Contains(report, `"town/pay"`) {
-		t.Errorf("the restore reports\n%s", report)
+		t.Errorf("the restore reports\n%s\nwant two records of pay under town/pay", report)
 	}
 	maps.DeleteFunc(before, func(name, _ string) bool {
 		moved := strings.HasPrefix(name, "pay/") || strings.HasPrefix(name, "photos/journal/")
@@ -85,18 +85,18 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 	}
 	mustRun(t, etcd, filepath.Join(dir, "pay"), "pay", "e")
 	if got := mustRun(t, etcd, t.TempDir(), "pay"); got != "a b c d e" {
-		t.Errorf("a second process has %q", got)
+		t.Errorf("a second process has the items %q, want a to e", got)
 	}
 	if _, err := openLog(t, "pay", "shard-0").Get(t.Context(), 2); !errors.Is(err, sharedlog.ErrTrimmed) {
-		t.Errorf("a trimmed slot: %v", err)
+		t.Errorf("Get of a trimmed slot returned %v, want ErrTrimmed", err)
 	}
 	if got, err := openStore(t, etcd, "", "pay").Setting(t.Context(), "shards", "2"); got != "1" {
-		t.Errorf("the setting is %q, %v", got, err)
+		t.Errorf("Setting(shards) = %q, %v; want \"1\"", got, err)
 	}
 	name, err := openStore(t, etcd, "", "photos").JournalName(t.Context())
 	must(t, err)
 	if data, err := enginetest.Get(t, openLog(t, "photos", name), 1); !bytes.Equal(data, largest) {
-		t.Errorf("the journal has %d bytes, %v", len(data), err)
+		t.Errorf("the journal's slot has %d bytes (error %v), want the large value that was written", len(data), err)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestRejectedRestoreOfFilesWritesNothing(t *testing.T) {
 		useEnvironment(t, etcd, target)
 		restoreFrom(t, testGateway(), archive).wantFailure(t, want)
 		if keys := keysUnder(t, etcd, "dongne"); len(keys) > 0 {
-			t.Errorf("after %q, etcd has %q", want, keys)
+			t.Errorf("after the error %q, etcd has the keys %q, want none", want, keys)
 		}
 		if _, err := os.Stat(target); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the directory exists after %q: %v", want, err)
@@ -140,7 +140,7 @@ func TestInterruptedRestoreOfFiles(t *testing.T) {
 		cancel()
 		if code == terminal.ExitOK {
 			if write < 8 {
-				t.Errorf("the restore ended after %d writes", write-1)
+				t.Errorf("the restore finished after %d writes, want at least 7", write-1)
 			}
 			return
 		}
@@ -148,12 +148,12 @@ func TestInterruptedRestoreOfFiles(t *testing.T) {
 		for _, dir := range dirs[:min(write, 2)] { // etcd is unchanged before the first write
 			_, err := runService(t, etcd+prefix, dir, "pay")
 			if err == nil || !strings.Contains(err.Error(), "is not complete") {
-				t.Errorf("write %d: pay starts with %v", write, err)
+				t.Errorf("write %d: starting pay returned %v, want an incomplete restore", write, err)
 			}
 		}
 		restoreFrom(t, standalone("pay"), archive).wantSuccess(t)
 		if got := mustRun(t, etcd+prefix, dir, "pay"); got != "a b c d" {
-			t.Errorf("write %d: after the second attempt pay has %q", write, got)
+			t.Errorf("write %d: after the second attempt pay has %q, want a to d", write, got)
 		}
 	}
 }

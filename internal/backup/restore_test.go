@@ -118,10 +118,10 @@ func TestInterruptedRestoreIntoFiles(t *testing.T) {
 	restoreFrom(t, testGateway("chat", "pay"), archive).wantSuccess(t)
 	for name := range readTree(t, dir) {
 		if strings.HasPrefix(name, ".restoring") || name == "chat/old" || name == "pay/half" {
-			t.Errorf("%s is left", name)
+			t.Errorf("%s is left from the interrupted restore, want it removed", name)
 		}
 	}
 	if got := mustRun(t, "file", filepath.Join(dir, "pay"), "pay"); got != "pay second" {
-		t.Errorf("pay has %q", got)
+		t.Errorf("pay has the items %q, want \"pay second\"", got)
 	}
 }

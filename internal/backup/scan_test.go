@@ -27,7 +27,7 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 	damage(t, func(log *filelog.Log) error { return log.Trim(2) })
 	backup := mustBackUp(t, standalone("pay"))
 	if !strings.Contains(backup.stderr, "00000000000000000002.snapshot is damaged") {
-		t.Errorf("the backup reports %q", backup.stderr)
+		t.Errorf("the backup reports %q, want a warning about the damaged snapshot", backup.stderr)
 	}
 	dir := t.TempDir()
 	useEnvironment(t, "file", dir)
@@ -36,7 +36,7 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 		t.Error("the damaged snapshot was restored")
 	}
 	if got := mustRun(t, "file", dir, "pay"); got != "a b" {
-		t.Errorf("pay has %q", got)
+		t.Errorf("pay has the items %q, want \"a b\"", got)
 	}
 
 	damage(t, func(log *filelog.Log) error { return errors.Join(log.Trim(3), log.Purge()) })
@@ -78,10 +78,10 @@ func TestFailingCounterKeepsTheBackup(t *testing.T) {
 	pay := serviceCommands("pay", append(serve.Common("pay", 1), store.Vars...), panickingCounter{})
 	got := mustBackUp(t, pay).stderr
 	if !strings.HasPrefix(got, "pay: 2 records, 1 file (no detailed count: ") {
-		t.Errorf("the backup reports %q", got)
+		t.Errorf("the backup reports %q, want the generic counts", got)
 	}
 	limited := &guardedCounter{counter: panickingCounter{}, maxMemoryBytes: 1}
 	if err := limited.Add(Item{Size: checkMemoryEveryBytes}); err == nil || !strings.Contains(err.Error(), "memory") {
-		t.Errorf("Add without memory: %v", err)
+		t.Errorf("Add above the memory limit returned %v, want an error about memory", err)
 	}
 }
