@@ -4,7 +4,7 @@ package text
 
 import "testing"
 
-func TestAllocations(t *testing.T) {
+func TestHotPathsDoNotAllocate(t *testing.T) {
 	const title = "삼천리 자전거 26인치 팝니다 CAFE\u0301 👨‍👩‍👧 ㅋㅋ"
 	buf, bytes := make([]byte, 0, 1024), []byte(title)
 	keys := make([]uint32, 0, 1024)

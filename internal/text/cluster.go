@@ -8,48 +8,48 @@ import (
 	"dongne/internal/nfc"
 )
 
-// clusterRunesMax is the most characters that are looked at together: one, and marks that combine with it. More marks are left out.
-const clusterRunesMax = 31
+// maxClusterRunes is the most characters that are looked at together: one, and marks that combine with it. More marks are left out.
+const maxClusterRunes = 31
 
 // cluster is a character and what combines with it, folded. Nothing beyond a cluster combines with any of it.
 type cluster struct {
-	runes [clusterRunesMax]rune
+	runes [maxClusterRunes]rune
 	n     int
 }
 
-// span is neighbouring characters, and what becomes of each of them.
-type span struct {
+// replacementRange is neighbouring characters, and what becomes of each of them.
+type replacementRange struct {
 	first, last rune
 	to          []rune
 }
 
-var replaced = load() // sorted
+var replacementRanges = parseReplacements() // sorted
 
-func load() (all []span) {
+func parseReplacements() (all []replacementRange) {
 	for word := range strings.SplitSeq(replacements, " ") {
 		r := []rune(word)
-		all = append(all, span{first: r[0], last: r[0] + rune(len(r)-2), to: r[1:]})
+		all = append(all, replacementRange{first: r[0], last: r[0] + rune(len(r)-2), to: r[1:]})
 	}
 	return all
 }
 
-// replace returns what becomes of r.
-func replace(r rune) rune {
-	i, _ := slices.BinarySearchFunc(replaced, r, func(s span, r rune) int { return int(s.last - r) })
-	if i < len(replaced) && r >= replaced[i].first {
-		return replaced[i].to[r-replaced[i].first]
+// replaceRune returns what becomes of r.
+func replaceRune(r rune) rune {
+	i, _ := slices.BinarySearchFunc(replacementRanges, r, func(s replacementRange, r rune) int { return int(s.last - r) })
+	if i < len(replacementRanges) && r >= replacementRanges[i].first {
+		return replacementRanges[i].to[r-replacementRanges[i].first]
 	}
 	return r
 }
 
-// settled says of most characters that nothing but their case is folded when they stand alone: those of Latin, Korean and emoji among them.
-func settled(r rune) bool {
+// needsOnlyLowercasing says of most characters that nothing but their case is folded when they stand alone: those of Latin, Korean and emoji among them.
+func needsOnlyLowercasing(r rune) bool {
 	return r < 0x340 || r >= 0x3040 && r < 0xf900 || r >= 0x1f000 && r < 0x2f800
 }
 
 // add appends what r consists of, in lower case and of usual width.
 func (c *cluster) add(r rune) {
-	r = unicode.ToLower(replace(r))
+	r = unicode.ToLower(replaceRune(r))
 	switch parts := nfc.Parts(r); {
 	case parts[0] != 0:
 		for _, part := range parts {
@@ -57,20 +57,20 @@ func (c *cluster) add(r rune) {
 				c.add(part)
 			}
 		}
-	case !selects(r):
-		c.put(r)
+	case !isVariationSelector(r):
+		c.appendRune(r)
 	}
 }
 
-func (c *cluster) put(r rune) {
+func (c *cluster) appendRune(r rune) {
 	if c.n < len(c.runes) {
 		c.runes[c.n] = r
 		c.n++
 	}
 }
 
-// selects says whether r only chooses how the character before it looks, such as the colours of an emoji or the frame of a digit.
-func selects(r rune) bool {
+// isVariationSelector says whether r only chooses how the character before it looks, such as the colours of an emoji or the frame of a digit.
+func isVariationSelector(r rune) bool {
 	return r >= 0xfe00 && r <= 0xfe0f || r >= 0xe0100 && r <= 0xe01ef || r == 0x20e3
 }
 

@@ -11,8 +11,8 @@ type form []element
 // An element matches any character from first to last, and other.
 type element struct{ first, last, other rune }
 
-func (e element) exact() bool     { return e.first == e.last && e.other == e.first }
-func (e element) has(r rune) bool { return r >= e.first && r <= e.last || r == e.other }
+func (e element) exact() bool         { return e.first == e.last && e.other == e.first }
+func (e element) matches(r rune) bool { return r >= e.first && r <= e.last || r == e.other }
 
 // exact reports whether the form matches only one sequence of characters.
 func (f form) exact() bool {
@@ -22,7 +22,7 @@ func (f form) exact() bool {
 // partForms returns the forms that match the characters anywhere in a word. A single consonant
 // matches only itself, because too many syllables start with it.
 func partForms(runes []rune) []form {
-	typed := separate(runes)
+	typed := splitConsonantPairs(runes)
 	switch {
 	case len(typed) == 1:
 		return []form{literalForm(runes)}
@@ -37,7 +37,7 @@ func partForms(runes []rune) []form {
 // These syllables are adjacent in Unicode. Its last consonant may also become the first consonant
 // of the next syllable (갑, 가방).
 func prefixForms(runes []rune) []form {
-	typed := separate(runes)
+	typed := splitConsonantPairs(runes)
 	all := []form{initialsForm(typed)}
 	if len(typed) > len(runes) {
 		all = append(all, literalForm(runes))
@@ -47,14 +47,14 @@ func prefixForms(runes []rune) []form {
 		return all
 	}
 	last := &all[0][len(typed)-1].last
-	i := *last - syllable0
-	if i%finals == 0 {
-		*last += (vowelGrows[i/finals%vowels]+1)*finals - 1
+	index := *last - firstSyllable
+	if index%finals == 0 {
+		*last += (vowelExtensions[index/finals%vowels]+1)*finals - 1
 		return all
 	}
-	*last += finalGrows[i%finals]
-	rest, moved := release(runes[n])
-	return append(all, initialsForm(append(separate(runes[:n]), rest, moved)))
+	*last += finalExtensions[index%finals]
+	rest, moved := splitLastConsonant(runes[n])
+	return append(all, initialsForm(append(splitConsonantPairs(runes[:n]), rest, moved)))
 }
 
 // literalForm returns the form that matches exactly these characters.
@@ -71,18 +71,18 @@ func initialsForm(runes []rune) form {
 	f := literalForm(runes)
 	for i, r := range runes {
 		if lead := slices.Index(leadJamo[:], r); lead >= 0 {
-			first := syllable0 + rune(lead)*vowels*finals
+			first := firstSyllable + rune(lead)*vowels*finals
 			f[i] = element{first, first + vowels*finals - 1, r}
 		}
 	}
 	return f
 }
 
-// separate splits consonant pairs into two characters, because a keyboard joins ㄱ and ㅅ into ㄳ.
-func separate(runes []rune) []rune {
+// splitConsonantPairs splits consonant pairs into two characters, because a keyboard joins ㄱ and ㅅ into ㄳ.
+func splitConsonantPairs(runes []rune) []rune {
 	typed := make([]rune, 0, len(runes))
 	for _, r := range runes {
-		if pair, two := pairs[r]; two {
+		if pair, isPair := consonantPairs[r]; isPair {
 			typed = append(typed, pair[:]...)
 		} else {
 			typed = append(typed, r)
@@ -94,12 +94,12 @@ func separate(runes []rune) []rune {
 // find returns the first match of the form in a word. If prefix is true, the match must be at the
 // start.
 func (f form) find(word []byte, prefix bool) (class Class, start, end int) {
-	before := rune(0)
+	previous := rune(0)
 	for at := 0; at < len(word); {
 		r, n := utf8.DecodeRune(word[at:])
-		if f[0].has(r) {
+		if f[0].matches(r) {
 			end, last := f.matchAt(word, at)
-			if end > 0 && (prefix || !continuesWord(before, r) && !continuesWord(last, firstRune(word[end:]))) {
+			if end > 0 && (prefix || !continuesWord(previous, r) && !continuesWord(last, firstRune(word[end:]))) {
 				if at == 0 && (end == len(word) || endsWithParticle(len(f), last, word[end:])) {
 					return Inflected, at, end
 				}
@@ -109,7 +109,7 @@ func (f form) find(word []byte, prefix bool) (class Class, start, end int) {
 		if prefix {
 			break
 		}
-		before = r
+		previous = r
 		at += n
 	}
 	return None, 0, 0
@@ -120,7 +120,7 @@ func (f form) find(word []byte, prefix bool) (class Class, start, end int) {
 func (f form) matchAt(word []byte, at int) (end int, last rune) {
 	for _, e := range f {
 		r, n := utf8.DecodeRune(word[at:])
-		if n == 0 || !e.has(r) {
+		if n == 0 || !e.matches(r) {
 			return 0, 0
 		}
 		at += n

@@ -6,7 +6,7 @@ import (
 	"dongne/internal/text"
 )
 
-func TestKeyboard(t *testing.T) {
+func TestKeyboardLayoutConversion(t *testing.T) {
 	for keys, hangul := range map[string]string{
 		"dkdlvhs14": "아이폰14", "dmlwk": "의자", "whRl": "조끼", "ekfrtkfy": "닭사료", "ekfrl": "달기", "rhoscksgdms": "괜찮은", "tlrP": "시계",
 		"dkQk": "아빠", "wkwjsr": "자전ㄱ", "iphone": "ㅑㅔㅙㅜㄷ", "nike": "ㅜㅑㅏㄷ", "": "",

@@ -26,21 +26,21 @@ func hashCharacter(r rune) uint32 { return hash(characterKey, 0, uint32(r)) }
 
 // AppendKeys appends the keys under which a dictionary lists a folded word. Keys may repeat.
 func AppendKeys(keys []uint32, word []byte) []uint32 {
-	before := rune(0)
+	previous := rune(0)
 	respelled := false // whether the skeleton may differ from the word
 	for at := 0; at < len(word); {
 		r, n := utf8.DecodeRune(word[at:])
 		at += n
-		keys = append(keys, hashPair(before, r), hashCharacter(r))
-		if a, b := initial(before), initial(r); a != 0 && b != 0 {
+		keys = append(keys, hashPair(previous, r), hashCharacter(r))
+		if a, b := initialConsonant(previous), initialConsonant(r); a != 0 && b != 0 {
 			keys = append(keys, hash(initialsKey, uint32(a), uint32(b)))
-		} else if before == 0 && isSyllable(r) {
-			keys = append(keys, hash(openingKey, 0, uint32(r-(r-syllable0)%finals)))
+		} else if previous == 0 && isSyllable(r) {
+			keys = append(keys, hash(openingKey, 0, uint32(r-(r-firstSyllable)%finals)))
 		}
-		if n > 1 && !isSyllable(r) || r == 'e' && takesUmlaut(before) {
+		if n > 1 && !isSyllable(r) || r == 'e' && takesUmlaut(previous) {
 			respelled = true
 		}
-		before = r
+		previous = r
 	}
 	if respelled {
 		keys = appendSkeletonKeys(keys, word)
@@ -59,10 +59,10 @@ func appendSkeletonKeys(keys []uint32, word []byte) []uint32 {
 	if slices.Contains(plain, 'e') { // the skeleton may lose it
 		keys = append(keys, hashCharacter('e'))
 	}
-	before := rune(0)
+	previous := rune(0)
 	for _, r := range skeleton(plain) {
-		keys = append(keys, hashPair(before, r), hashCharacter(r))
-		before = r
+		keys = append(keys, hashPair(previous, r), hashCharacter(r))
+		previous = r
 	}
 	return keys
 }
@@ -105,16 +105,16 @@ func (f form) keys(prefix bool) [][]uint32 {
 		return f[0].openingKeys()
 	}
 	var keys []uint32
-	before := element{}
+	previous := element{}
 	for i, e := range f {
 		if i > 0 || prefix {
-			if before.exact() && e.exact() {
-				keys = append(keys, hashPair(before.first, e.first))
-			} else if a, b := initial(before.first), initial(e.first); a != 0 && b != 0 {
+			if previous.exact() && e.exact() {
+				keys = append(keys, hashPair(previous.first, e.first))
+			} else if a, b := initialConsonant(previous.first), initialConsonant(e.first); a != 0 && b != 0 {
 				keys = append(keys, hash(initialsKey, uint32(a), uint32(b)))
 			}
 		}
-		before = e
+		previous = e
 	}
 	for _, e := range f {
 		if e.exact() && (len(keys) == 0 || !f.exact()) {
@@ -127,7 +127,7 @@ func (f form) keys(prefix bool) [][]uint32 {
 // openingKeys returns the keys of the words that start with a character that the element matches.
 func (e element) openingKeys() [][]uint32 {
 	keys := [][]uint32{{hashPair(0, e.other)}}
-	for r := e.first - (e.first-syllable0)%finals; r <= e.last; r += finals {
+	for r := e.first - (e.first-firstSyllable)%finals; r <= e.last; r += finals {
 		keys = append(keys, []uint32{hash(openingKey, 0, uint32(r))})
 	}
 	return keys

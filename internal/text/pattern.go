@@ -47,7 +47,7 @@ type Pattern struct {
 	Word string // folded
 	Mode Mode
 
-	sought   []byte    // Word without its Korean particle
+	query    []byte    // Word without its Korean particle
 	accents  accents   // of sought
 	variants []variant // for a word with Latin letters or kana, and no Hangul
 	forms    []form    // for any other word
@@ -61,26 +61,26 @@ func Compile(word string, mode Mode) *Pattern {
 	if mode == Whole {
 		return p // a dictionary looks up the word itself, so it needs no keys
 	}
-	sought := []byte(word)
+	query := []byte(word)
 	if mode != Prefix {
-		sought = stem(sought)
+		query = stem(query)
 	}
-	p.sought = sought
-	p.accents = accentsOf(sought)
-	p.variants = compileVariants(sought, mode)
+	p.query = query
+	p.accents = accentsOf(query)
+	p.variants = compileVariants(query, mode)
 	switch {
 	case p.variants != nil:
 		p.keys = [][]uint32{variantKeys(p.variants, mode == Prefix)}
 	case mode == Prefix:
 		p.forms = prefixForms([]rune(word))
 	default:
-		p.forms = partForms([]rune(string(sought)))
+		p.forms = partForms([]rune(string(query)))
 	}
 	for _, f := range p.forms {
 		p.keys = append(p.keys, f.keys(mode == Prefix)...)
 	}
 	if mode == Similar && (p.variants != nil || len(p.forms) == 1 && p.forms[0].exact()) {
-		if all := appendTypoLetters(nil, sought); len(all) >= minTypoLetters {
+		if all := appendTypoLetters(nil, query); len(all) >= minTypoLetters {
 			p.letters = all
 			p.keys = append(p.keys, typoKeys(all)...)
 		}
@@ -130,8 +130,8 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 // characters, the last of which is last. A single syllable is often the start of another noun
 // (사과, 지도), so it accepts only unambiguous particles.
 func endsWithParticle(n int, last rune, rest []byte) bool {
-	p := particle(rest)
-	return p&follows(last) != 0 && (n > 1 || p&sure != 0)
+	flags := lookupParticle(rest)
+	return flags&flagsAfter(last) != 0 && (n > 1 || flags&unambiguous != 0)
 }
 
 // continuesWord reports whether b continues the number or alphabetic word that contains a. A match
@@ -139,7 +139,7 @@ func endsWithParticle(n int, last rune, rest []byte) bool {
 // words, so a match can start or end at any of their characters.
 func continuesWord(a, b rune) bool {
 	const firstEastAsian = 0x2e80
-	return a != 0 && b != 0 && a < firstEastAsian && b < firstEastAsian && digit(a) == digit(b)
+	return a != 0 && b != 0 && a < firstEastAsian && b < firstEastAsian && isDigit(a) == isDigit(b)
 }
 
-func digit(r rune) bool { return r >= '0' && r <= '9' }
+func isDigit(r rune) bool { return r >= '0' && r <= '9' }

@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// listed says whether the pattern's keys lead to a word that is listed under keys.
-func listed(p *Pattern, keys []uint32) bool {
+// keysLeadTo says whether the pattern's keys lead to a word that is listed under keys.
+func keysLeadTo(p *Pattern, keys []uint32) bool {
 	return p.Mode == Whole || slices.ContainsFunc(p.Keys(), func(all []uint32) bool {
 		return len(all) > 0 && !slices.ContainsFunc(all, func(key uint32) bool { return !slices.Contains(keys, key) })
 	})
@@ -16,16 +16,16 @@ func listed(p *Pattern, keys []uint32) bool {
 
 func TestFind(t *testing.T) {
 	for _, c := range []struct {
-		sought string
-		mode   Mode
-		word   string
-		want   string
+		query string
+		mode  Mode
+		word  string
+		want  string
 	}{
 		{"자전거", Parts, "전기자전거를", "자전거"}, {"ㅈㅈㄱ", Parts, "자전거를", "자전거"}, {"자전거에서", Parts, "자전거도", "자전거"}, {"자ㅈ", Prefix, "자전거", "자전"},
 		{"자잔거", Similar, "자전거를", "자전거"}, {"자전거", Whole, "자전거", "자전거"}, {"phone", Parts, "갤럭시phone14", "phone"}, {"헬멧", Parts, "자전거", ""},
 	} {
-		if _, start, end := Compile(c.sought, c.mode).Find([]byte(c.word)); c.word[start:end] != c.want {
-			t.Errorf("Compile(%q, %d).Find(%q) is %q, want %q", c.sought, c.mode, c.word, c.word[start:end], c.want)
+		if _, start, end := Compile(c.query, c.mode).Find([]byte(c.word)); c.word[start:end] != c.want {
+			t.Errorf("Compile(%q, %d).Find(%q) is %q, want %q", c.query, c.mode, c.word, c.word[start:end], c.want)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestMatch(t *testing.T) {
 		for word := range c.wants {
 			p := Compile(c.word, c.mode)
 			got[word] = p.Match([]byte(word))
-			if got[word] != None && !listed(p, AppendKeys(nil, []byte(word))) {
+			if got[word] != None && !keysLeadTo(p, AppendKeys(nil, []byte(word))) {
 				t.Errorf("the keys of Compile(%q, %d) do not lead to %q", c.word, c.mode, word)
 			}
 		}

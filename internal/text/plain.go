@@ -102,12 +102,12 @@ func byteRange(word []byte, first, limit int) (start, end int) {
 	var buf [maxPlainRunes]rune
 	plain := buf[:0]
 	for at, r := range string(word) {
-		before := len(plain)
+		previous := len(plain)
 		plain = appendPlainRune(plain, r)
-		if before <= first {
+		if previous <= first {
 			start = at
 		}
-		if before >= limit && len(plain) > before {
+		if previous >= limit && len(plain) > previous {
 			return start, at
 		}
 	}

@@ -11,44 +11,44 @@ import (
 )
 
 // syllables draws words of few different syllables, so that they often have something in common.
-func syllables(least, most int) *rapid.Generator[string] {
-	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]rune("가각갃고과구귀기나날낡다달닭라를마만바방밖밥사상아에서은을이자전값")), least, most), func(r []rune) string {
+func syllables(minLength, maxLength int) *rapid.Generator[string] {
+	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]rune("가각갃고과구귀기나날낡다달닭라를마만바방밖밥사상아에서은을이자전값")), minLength, maxLength), func(r []rune) string {
 		return string(r)
 	})
 }
 
 // A dictionary finds every word that answers.
-func TestKeysFindWhatMatches(t *testing.T) {
+func TestKeysFindEveryMatchingWord(t *testing.T) {
 	mixed := rapid.StringOfN(rapid.SampledFrom([]rune("가고나자전거달닭를은ㄱㅈㄳㅋㅏab12é一👍")), 1, 8, -1)
 	matched := 0
 	check(t, func(t *rapid.T) {
 		word := rapid.OneOf(mixed, syllables(1, 6)).Draw(t, "word")
-		sought := rapid.OneOf(mixed, syllables(1, 6), rapid.Just(word)).Draw(t, "sought")
+		query := rapid.OneOf(mixed, syllables(1, 6), rapid.Just(word)).Draw(t, "sought")
 		if rapid.Bool().Draw(t, "part") {
 			runes := []rune(word)
 			from := rapid.IntRange(0, len(runes)-1).Draw(t, "from")
 			runes = slices.Clone(runes[from:rapid.IntRange(from+1, len(runes)).Draw(t, "to")])
 			at := rapid.IntRange(0, len(runes)-1).Draw(t, "at")
-			if by := rapid.SampledFrom([]rune("가간강ㄱㅈab1")).Draw(t, "by"); rapid.Bool().Draw(t, "other") {
-				runes[at] = by
-			} else if i := initial(runes[at]); i != 0 {
+			if replacement := rapid.SampledFrom([]rune("가간강ㄱㅈab1")).Draw(t, "by"); rapid.Bool().Draw(t, "other") {
+				runes[at] = replacement
+			} else if i := initialConsonant(runes[at]); i != 0 {
 				runes[at] = i
 			}
-			sought = string(runes)
+			query = string(runes)
 		}
 		keys := AppendKeys(nil, []byte(word))
-		if most := 5*utf8.RuneCountInString(word) + 3; len(keys) > most {
-			t.Fatalf("AppendKeys(%q): %d keys, want at most %d", word, len(keys), most)
+		if maxKeys := 5*utf8.RuneCountInString(word) + 3; len(keys) > maxKeys {
+			t.Fatalf("AppendKeys(%q): %d keys, want at most %d", word, len(keys), maxKeys)
 		}
 		for mode := Whole; mode <= Similar; mode++ {
-			p := Compile(sought, mode)
+			p := Compile(query, mode)
 			class := p.Match([]byte(word))
 			if class == None {
 				continue
 			}
 			matched++
-			if !listed(p, keys) {
-				t.Fatalf("Compile(%q, %d) matches %q as %d, but none of its keys leads there", sought, mode, word, class)
+			if !keysLeadTo(p, keys) {
+				t.Fatalf("Compile(%q, %d) matches %q as %d, but none of its keys leads there", query, mode, word, class)
 			}
 		}
 	})
@@ -60,43 +60,43 @@ func TestKeysFindWhatMatches(t *testing.T) {
 // Whoever looks for two or more syllables finds all words that have them.
 func TestPartsAreFound(t *testing.T) {
 	check(t, func(t *rapid.T) {
-		word, sought := syllables(1, 8).Draw(t, "word"), syllables(2, 3).Draw(t, "sought")
+		word, query := syllables(1, 8).Draw(t, "word"), syllables(2, 3).Draw(t, "sought")
 		if part := []rune(word); len(part) >= 2 && rapid.Bool().Draw(t, "part") {
 			from := rapid.IntRange(0, len(part)-2).Draw(t, "from")
-			sought = string(part[from:rapid.IntRange(from+2, len(part)).Draw(t, "to")])
+			query = string(part[from:rapid.IntRange(from+2, len(part)).Draw(t, "to")])
 		}
-		class := Compile(sought, Parts).Match([]byte(word))
-		if strings.Contains(word, sought) && class < Part {
-			t.Fatalf("Compile(%q, Parts).Match(%q) = %d", sought, word, class)
+		class := Compile(query, Parts).Match([]byte(word))
+		if strings.Contains(word, query) && class < Part {
+			t.Fatalf("Compile(%q, Parts).Match(%q) = %d", query, word, class)
 		}
-		if noun := string(stem([]byte(sought))); !strings.Contains(word, noun) && class != None {
-			t.Fatalf("Compile(%q, Parts).Match(%q) = %d without %q in it", sought, word, class, noun)
+		if noun := string(stem([]byte(query))); !strings.Contains(word, noun) && class != None {
+			t.Fatalf("Compile(%q, Parts).Match(%q) = %d without %q in it", query, word, class, noun)
 		}
 	})
 }
 
-// keyboard writes what a Korean keyboard with two sets of keys shows after some keys.
-func keyboard(keys []rune) string {
+// simulateKeyboard writes what a Korean keyboard with two sets of keys shows after some keys.
+func simulateKeyboard(keys []rune) string {
 	var out []rune
 	for _, key := range keys {
 		last := rune(0)
 		if len(out) > 0 {
 			last = out[len(out)-1]
 		}
-		i := last - syllable0
+		i := last - firstSyllable
 		vowel := key >= 'ㅏ'
 		switch {
 		case vowel && isSyllable(last) && i%finals > 0: // the last consonant moves on
-			rest, moved := release(last)
+			rest, moved := splitLastConsonant(last)
 			out = append(out[:len(out)-1], rest, syllableOf(moved, key))
-		case vowel && isSyllable(last) && grown['ㅏ'+i/finals%vowels][key] != 0:
-			out[len(out)-1] = syllableOf(initial(last), grown['ㅏ'+i/finals%vowels][key])
+		case vowel && isSyllable(last) && compoundVowels['ㅏ'+i/finals%vowels][key] != 0:
+			out[len(out)-1] = syllableOf(initialConsonant(last), compoundVowels['ㅏ'+i/finals%vowels][key])
 		case vowel && slices.Contains(leadJamo[:], last):
 			out[len(out)-1] = syllableOf(last, key)
 		case !vowel && isSyllable(last) && i%finals == 0 && slices.Contains(finalJamo[:], key):
 			out[len(out)-1] += rune(slices.Index(finalJamo[:], key))
-		case !vowel && isSyllable(last) && together(finalJamo[i%finals], key) != 0:
-			out[len(out)-1] += rune(slices.Index(finalJamo[:], together(finalJamo[i%finals], key))) - i%finals
+		case !vowel && isSyllable(last) && compoundConsonant(finalJamo[i%finals], key) != 0:
+			out[len(out)-1] += rune(slices.Index(finalJamo[:], compoundConsonant(finalJamo[i%finals], key))) - i%finals
 		default:
 			out = append(out, key)
 		}
@@ -104,13 +104,13 @@ func keyboard(keys []rune) string {
 	return string(out)
 }
 
-// grown is the vowels that are typed as two.
-var grown = map[rune]map[rune]rune{
+// compoundVowels is the vowels that are typed as two.
+var compoundVowels = map[rune]map[rune]rune{
 	'ㅗ': {'ㅏ': 'ㅘ', 'ㅐ': 'ㅙ', 'ㅣ': 'ㅚ'}, 'ㅜ': {'ㅓ': 'ㅝ', 'ㅔ': 'ㅞ', 'ㅣ': 'ㅟ'}, 'ㅡ': {'ㅣ': 'ㅢ'},
 }
 
-func together(a, b rune) rune {
-	for whole, pair := range pairs {
+func compoundConsonant(a, b rune) rune {
+	for whole, pair := range consonantPairs {
 		if pair == [2]rune{a, b} {
 			return whole
 		}
@@ -119,13 +119,13 @@ func together(a, b rune) rune {
 }
 
 func syllableOf(lead, vowel rune) rune {
-	return syllable0 + (rune(slices.Index(leadJamo[:], lead))*vowels+vowel-'ㅏ')*finals
+	return firstSyllable + (rune(slices.Index(leadJamo[:], lead))*vowels+vowel-'ㅏ')*finals
 }
 
-// strokes returns the keys that write a word.
-func strokes(word string) (keys []rune) {
-	for _, letter := range separate(letters(nil, []byte(word))) {
-		for first, seconds := range grown {
+// keystrokes returns the keys that write a word.
+func keystrokes(word string) (keys []rune) {
+	for _, letter := range splitConsonantPairs(appendLetters(nil, []byte(word))) {
+		for first, seconds := range compoundVowels {
 			for second, whole := range seconds {
 				if whole == letter {
 					keys = append(keys, first)
@@ -139,16 +139,16 @@ func strokes(word string) (keys []rune) {
 }
 
 // Somebody who types a word is led to it by every key.
-func TestTyping(t *testing.T) {
-	if got := keyboard(strokes("닭갈비과자값이")); got != "닭갈비과자값이" {
+func TestPrefixMatchesAfterEveryKeystroke(t *testing.T) {
+	if got := simulateKeyboard(keystrokes("닭갈비과자값이")); got != "닭갈비과자값이" {
 		t.Fatalf("the keyboard of this test writes %q", got)
 	}
-	anySyllables := rapid.StringOfN(rapid.RuneFrom(nil, &unicode.RangeTable{R16: []unicode.Range16{{Lo: syllable0, Hi: syllable9, Stride: 1}}}), 1, 4, -1)
+	anySyllables := rapid.StringOfN(rapid.RuneFrom(nil, &unicode.RangeTable{R16: []unicode.Range16{{Lo: firstSyllable, Hi: lastSyllable, Stride: 1}}}), 1, 4, -1)
 	check(t, func(t *rapid.T) {
 		word := rapid.OneOf(syllables(1, 5), anySyllables).Draw(t, "word")
-		keys := strokes(word)
+		keys := keystrokes(word)
 		for n := 1; n <= len(keys); n++ {
-			if typed := keyboard(keys[:n]); Compile(typed, Prefix).Match([]byte(word)) == None {
+			if typed := simulateKeyboard(keys[:n]); Compile(typed, Prefix).Match([]byte(word)) == None {
 				t.Fatalf("Compile(%q, Prefix) does not lead to %q", typed, word)
 			}
 		}
@@ -162,7 +162,7 @@ func TestWithinOneEdit(t *testing.T) {
 		a, b := letters.Draw(t, "a"), letters.Draw(t, "b")
 		want := slices.Equal(a, b)
 		try := func(changed []rune, touched ...rune) {
-			want = want || slices.Equal(changed, b) && !slices.ContainsFunc(touched, digit)
+			want = want || slices.Equal(changed, b) && !slices.ContainsFunc(touched, isDigit)
 		}
 		for i := range len(a) + 1 {
 			for _, r := range "abc" {

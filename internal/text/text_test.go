@@ -101,8 +101,8 @@ func check(t *testing.T, f func(*rapid.T)) {
 	rapid.Check(t, f)
 }
 
-// texts draws texts of characters that mean something to words and to folding, and of any others.
-func texts() *rapid.Generator[string] {
+// randomTexts draws texts of characters that mean something to words and to folding, and of any others.
+func randomTexts() *rapid.Generator[string] {
 	special := []rune("가각힣ㄱㅏㄳㅤ一 -<aZİéĆ0９Ａﾡｶﾞ★❤☕🚲👍🏽🇰🇷\u1100\u1161\u11a8\u0300\u0301\u0323\u0338\u0344\u0345\u3099\u093c\u0958\u0f73\u0e31\u200d\ufe0f\u20e3\U000e0067\U0001d15e\ufffd")
 	return rapid.Map(rapid.SliceOfN(rapid.OneOf(rapid.SampledFrom(special), rapid.SampledFrom(special), rapid.Rune()), 0, 100), func(r []rune) string {
 		return string(r)
@@ -110,9 +110,9 @@ func texts() *rapid.Generator[string] {
 }
 
 // What folding and words promise each other: the search for a word and the mark on it in a text depend on it.
-func TestFoldedWords(t *testing.T) {
+func TestFoldPreservesWordBoundaries(t *testing.T) {
 	check(t, func(t *rapid.T) {
-		s := texts().Draw(t, "text")
+		s := randomTexts().Draw(t, "text")
 		folded := fold(s)
 		if again := fold(folded); again != folded {
 			t.Fatalf("folded %+q, folded again %+q", folded, again)
@@ -134,7 +134,7 @@ func TestFoldedWords(t *testing.T) {
 }
 
 // A megabyte that was made to hurt takes time in proportion to its length, and has the same words before and after.
-func TestHostileText(t *testing.T) {
+func TestWorstCaseTextKeepsItsWords(t *testing.T) {
 	var s string
 	pieces := []string{"가", "*", "\u0301", "a\u0301", "\u1161", "👨\u200d", "🇰", "🏽", "\xed\xa0\x80", "\u202e", "ㄳ"}
 	for _, piece := range pieces {
@@ -174,10 +174,10 @@ func BenchmarkNext(b *testing.B) {
 
 func BenchmarkMatch(b *testing.B) {
 	for _, c := range []struct {
-		name, sought string
-		mode         Mode
-		word         string
-		want         Class
+		name, query string
+		mode        Mode
+		word        string
+		want        Class
 	}{
 		{"part", "자전거", Parts, "전기자전거를", Part},
 		{"particle", "자전거", Parts, "자전거에서", Inflected},
@@ -189,7 +189,7 @@ func BenchmarkMatch(b *testing.B) {
 		{"latin", "phone", Parts, "smartphones", Compound},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			p, word := Compile(c.sought, c.mode), []byte(c.word)
+			p, word := Compile(c.query, c.mode), []byte(c.word)
 			for b.Loop() {
 				if p.Match(word) != c.want {
 					b.Fatal("wrong class")

@@ -12,7 +12,7 @@ const minTypoLetters = 4
 // appendTypoLetters appends the letters in which a typo is counted. A Korean syllable has two or
 // three, and accents are ignored.
 func appendTypoLetters(buf []rune, word []byte) []rune {
-	all := letters(buf, word)
+	all := appendLetters(buf, word)
 	for i := len(buf); i < len(all); i++ {
 		if r := all[i]; r >= utf8.RuneSelf && mayBeLatin(r) {
 			plain := plainLetter(r)
@@ -36,7 +36,7 @@ func withinOneEdit(a, b []rune) bool {
 	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
-	if slices.ContainsFunc(a, digit) || slices.ContainsFunc(b, digit) {
+	if slices.ContainsFunc(a, isDigit) || slices.ContainsFunc(b, isDigit) {
 		return false
 	}
 	swapped := len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]

@@ -24,7 +24,7 @@ const minLooseLetters = 5
 func compileVariants(word []byte, mode Mode) []variant {
 	plain := appendPlain(nil, word)
 	hasVariants := slices.ContainsFunc(plain, isLatin) || slices.ContainsFunc(plain, isHiragana)
-	if !hasVariants || slices.ContainsFunc(plain, func(r rune) bool { return initial(r) != 0 }) {
+	if !hasVariants || slices.ContainsFunc(plain, func(r rune) bool { return initialConsonant(r) != 0 }) {
 		return nil
 	}
 	all := []variant{{letters: plain, class: Respelled}}
@@ -101,7 +101,7 @@ func (p *Pattern) matchVariant(v *variant, word []byte, plain []rune, start int)
 	joinsLeft := start > 0 && continuesWord(plain[start-1], plain[start])
 	joinsRight := end < len(plain) && continuesWord(plain[end-1], plain[end])
 	if p.Mode == Prefix || !joinsLeft && !joinsRight {
-		if bytes.Contains(word, p.sought) {
+		if bytes.Contains(word, p.query) {
 			return Part, end
 		}
 		return Compound, end
@@ -120,7 +120,7 @@ func (p *Pattern) matchVariant(v *variant, word []byte, plain []rune, start int)
 
 // wholeClass returns the class of a word that consists of a variant, apart from Korean particles.
 func (p *Pattern) wholeClass(v *variant, noun []byte) Class {
-	if bytes.Equal(noun, p.sought) {
+	if bytes.Equal(noun, p.query) {
 		return Inflected
 	}
 	return v.class

@@ -16,7 +16,7 @@ func checkClass(t *testing.T, query string, mode Mode, word string, want Class) 
 	if got := p.Match(folded); got != want {
 		t.Errorf("Compile(%q, %d).Match(%q) = %d, want %d", query, mode, word, got, want)
 	}
-	if want != None && !listed(p, AppendKeys(nil, folded)) {
+	if want != None && !keysLeadTo(p, AppendKeys(nil, folded)) {
 		t.Errorf("the keys of Compile(%q, %d) do not lead to %q", query, mode, word)
 	}
 }
@@ -37,7 +37,7 @@ func checkGroups(t *testing.T, groups string, want Class) {
 	}
 }
 
-func TestSpellings(t *testing.T) {
+func TestAlternativeSpellingsMatch(t *testing.T) {
 	checkGroups(t, `Kühlschrank/kuehlschrank/kuhlschrank Anhängerkupplung/Anhaengerkupplung
 		schön/schon schön/schoen Tür/tuer Öl/oel Menü/menue Fußball/fussball Größe/groesse
 		Áo/ao Nguyễn/nguyen đường/duong Łódź/lodz søster/soester/soster cœur/coeur Æble/aeble
@@ -45,7 +45,7 @@ func TestSpellings(t *testing.T) {
 		りんご/リンゴ りんご/ﾘﾝｺﾞ お茶/オ茶`, Respelled)
 }
 
-func TestTypedAccents(t *testing.T) {
+func TestDifferentAccentsDoNotMatch(t *testing.T) {
 	const different = `giấy/giày/giây dép/đẹp bàn/bán/bạn đá/dà/đa här/hår pâte/pâté`
 	checkGroups(t, different, None)
 	checkGroups(t, `hòa/hoà/hoa đá/ðá/da ışık/işik șapte/şapte søt/söt größe/grösse`, Respelled)
@@ -56,7 +56,7 @@ func TestTypedAccents(t *testing.T) {
 	checkClass(t, "café", Parts, "cafébühne", Compound) // only the matching part counts
 }
 
-func TestPlurals(t *testing.T) {
+func TestSingularsAndPluralsMatch(t *testing.T) {
 	checkGroups(t, `bag/bags box/boxes battery/batteries shoe/shoes watch/watches glass/glasses
 		tomato/tomatoes knife/knives shelf/shelves tv/tvs toy/toys hoodie/hoodies
 		Fahrrad/Fahrräder Fahrrad/Fahrraeder Lampe/Lampen Stuhl/Stühle Haus/Häuser Buch/Bücher
@@ -65,13 +65,13 @@ func TestPlurals(t *testing.T) {
 		sabana/sábanas pantalón/pantalones lápiz/lapices bateau/bateaux fiets/fietsen`, Plural)
 }
 
-func TestUnrelatedWords(t *testing.T) {
+func TestUnrelatedWordsDoNotMatch(t *testing.T) {
 	checkGroups(t, `pot/poet to/toe schon/schoen statue/status blue/bluse new/news car/cares
 		plan/plane plan/planes flow/flower hat/hate ham/hammer bus/bu ps4/ps45
 		мой/мои ёж/еж कल/काल कम/कुम ปา/ป่า かき/がき ハン/パン καλός/καλος`, None)
 }
 
-func TestCompounds(t *testing.T) {
+func TestPartsOfCompoundsMatch(t *testing.T) {
 	for _, c := range []struct{ query, matches, rejects string }{
 		{"fahrrad", "Kinderfahrrad Fahrradhelm Kinderfahrradhelm Damenfahrräder", "fahrradxl"},
 		{"fahrräder", "Kinderfahrrad", ""},
@@ -177,7 +177,7 @@ func TestKeysFindVariants(t *testing.T) {
 				if start >= end || !utf8.ValidString(word[start:end]) {
 					t.Fatalf("Compile(%q, %d).Find(%q) = %d..%d", query, mode, word, start, end)
 				}
-				if !listed(p, AppendKeys(nil, []byte(word))) {
+				if !keysLeadTo(p, AppendKeys(nil, []byte(word))) {
 					t.Fatalf("Compile(%q, %d) matches %q, but its keys do not", query, mode, word)
 				}
 			}

@@ -23,85 +23,85 @@ const WordRunesMax = 63
 // Folding does not change the number or the order of the words.
 func Next[T string | []byte](text T, at int) (start, end int) {
 	from := at
-	for at < len(text) && text[at] < 0x80 && !alphanumeric(text[at]) {
+	for at < len(text) && text[at] < 0x80 && !isAlphanumeric(text[at]) {
 		at++
 	}
 	from = max(from, at-1) // the next character may combine with this one
 	i, n := at, 0
 	for ; i < len(text) && n < WordRunesMax; n++ {
 		if text[i] < 0x80 {
-			if !alphanumeric(text[i]) {
+			if !isAlphanumeric(text[i]) {
 				return at, i
 			}
 			i++
-		} else if i+2 < len(text) && common(text[i], text[i+1], text[i+2]) {
+		} else if i+2 < len(text) && isCommonCJK(text[i], text[i+1], text[i+2]) {
 			i += 3
 		} else {
-			return next(text, from)
+			return nextUnicode(text, from)
 		}
 	}
 	if i < len(text) {
-		return next(text, from)
+		return nextUnicode(text, from)
 	}
 	return at, i
 }
 
-func alphanumeric(b byte) bool { return b|0x20-'a' < 26 || b-'0' < 10 }
+func isAlphanumeric(b byte) bool { return b|0x20-'a' < 26 || b-'0' < 10 }
 
-// next is Next for all characters.
-func next[T string | []byte](text T, at int) (start, end int) {
+// nextUnicode is Next for all characters.
+func nextUnicode[T string | []byte](text T, at int) (start, end int) {
 	var c cluster
 	for start, end = at, at; start < len(text); start = end {
-		end = read(&c, text, start)
+		end = readCluster(&c, text, start)
 		switch kindOf(c.runes[0]) {
 		case letter:
 			for n := c.n; end < len(text); {
-				further := read(&c, text, end)
+				nextEnd := readCluster(&c, text, end)
 				if kind := kindOf(c.runes[0]); kind != letter && kind != mark || n+c.n > WordRunesMax {
 					break
 				}
 				n += c.n
-				end = further
+				end = nextEnd
 			}
 			return start, end
 		case emoji:
-			return start, sequence(text, end, &c)
+			return start, emojiEnd(text, end, &c)
 		}
 	}
 	return start, start
 }
 
-// sequence returns the end of an emoji whose first cluster is c and ends at end. The emoji includes
+// emojiEnd returns the end of an emoji whose first cluster is c and ends at end. The emoji includes
 // a skin tone, the second half of a flag, the letters of a regional flag, and any joined emoji.
-func sequence[T string | []byte](text T, end int, c *cluster) int {
+func emojiEnd[T string | []byte](text T, end int, c *cluster) int {
 	n := c.n
-	flag := regional(c.runes[0])
+	flag := isRegionalIndicator(c.runes[0])
 	for end < len(text) {
-		further := read(c, text, end)
-		r, more := c.runes[0], c.n
+		nextEnd := readCluster(c, text, end)
+		r, added := c.runes[0], c.n
 		switch {
-		case flag && regional(r):
-			return further
-		case r == joiner && further < len(text):
-			further = read(c, text, further)
-			if more += c.n; kindOf(c.runes[0]) != emoji {
+		case flag && isRegionalIndicator(r):
+			return nextEnd
+		case r == zeroWidthJoiner && nextEnd < len(text):
+			nextEnd = readCluster(c, text, nextEnd)
+			if added += c.n; kindOf(c.runes[0]) != emoji {
 				return end
 			}
 		case r >= 0x1f3fb && r <= 0x1f3ff, r >= 0xe0020 && r <= 0xe007f:
 		default:
 			return end
 		}
-		if n += more; n > WordRunesMax {
+		if n += added; n > WordRunesMax {
 			return end
 		}
-		end = further
+		end = nextEnd
 	}
 	return end
 }
 
-const joiner = 0x200d
+const zeroWidthJoiner = 0x200d
 
-func regional(r rune) bool { return r >= 0x1f1e6 && r <= 0x1f1ff }
+func isRegionalIndicator(r rune) bool { return r >= 0x1f1e6 && r <= 0x1f1ff }
 
 // kind is the role of a character in splitting words.
 type kind uint8
@@ -113,9 +113,9 @@ const (
 	emoji
 )
 
-// pictures has the first and last character of each range of emoji below U+1F000. It omits symbols
+// emojiRanges has the first and last character of each range of emoji below U+1F000. It omits symbols
 // that are commonly used as bullets and arrows.
-var pictures = []rune("⌚⌛⌨⌨⏏⏏⏩⏳⏸⏺☀☄☎☎☔☕☘☘☝☝☠☠☢☣☦☦☪☪☮☯☸☺♈♓♠♠♣♣♥♦♨♨♻♻♾♿⚒⚗⚙⚙⚛⚜⚠⚡⚰⚱⚽⚾⛄⛅⛈⛈⛎⛏⛑⛑⛓⛔⛩⛪⛰⛵⛷⛺⛽⛽✂✂✅✅✈✍✏✏✒✒✨✨❄❄❣❤⭐⭐")
+var emojiRanges = []rune("⌚⌛⌨⌨⏏⏏⏩⏳⏸⏺☀☄☎☎☔☕☘☘☝☝☠☠☢☣☦☦☪☪☮☯☸☺♈♓♠♠♣♣♥♦♨♨♻♻♾♿⚒⚗⚙⚙⚛⚜⚠⚡⚰⚱⚽⚾⛄⛅⛈⛈⛎⛏⛑⛑⛓⛔⛩⛪⛰⛵⛷⛺⛽⛽✂✂✅✅✈✍✏✏✒✒✨✨❄❄❣❤⭐⭐")
 
 func kindOf(r rune) kind {
 	switch {
@@ -130,7 +130,7 @@ func kindOf(r rune) kind {
 	case unicode.IsMark(r):
 		return mark
 	}
-	if i, found := slices.BinarySearch(pictures, r); found || i%2 == 1 {
+	if i, found := slices.BinarySearch(emojiRanges, r); found || i%2 == 1 {
 		return emoji
 	}
 	return separator
