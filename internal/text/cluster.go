@@ -8,16 +8,17 @@ import (
 	"dongne/internal/nfc"
 )
 
-// maxClusterRunes is the most characters that are looked at together: one, and marks that combine with it. More marks are left out.
+// maxClusterRunes limits the size of a cluster. Additional combining marks are dropped.
 const maxClusterRunes = 31
 
-// cluster is a character and what combines with it, folded. Nothing beyond a cluster combines with any of it.
+// A cluster is a base character and its combining marks, in folded form. Characters never combine
+// across clusters.
 type cluster struct {
 	runes [maxClusterRunes]rune
 	n     int
 }
 
-// replacementRange is neighbouring characters, and what becomes of each of them.
+// A replacementRange maps the consecutive characters from first to last to the characters in to.
 type replacementRange struct {
 	first, last rune
 	to          []rune
@@ -33,7 +34,7 @@ func parseReplacements() (all []replacementRange) {
 	return all
 }
 
-// replaceRune returns what becomes of r.
+// replaceRune returns the replacement of r from table.go, or r if it has none.
 func replaceRune(r rune) rune {
 	i, _ := slices.BinarySearchFunc(replacementRanges, r, func(s replacementRange, r rune) int { return int(s.last - r) })
 	if i < len(replacementRanges) && r >= replacementRanges[i].first {
@@ -42,12 +43,13 @@ func replaceRune(r rune) rune {
 	return r
 }
 
-// needsOnlyLowercasing says of most characters that nothing but their case is folded when they stand alone: those of Latin, Korean and emoji among them.
+// needsOnlyLowercasing reports whether r is in a range where folding a character without marks
+// changes only its case. These ranges cover Latin, Korean and emoji.
 func needsOnlyLowercasing(r rune) bool {
 	return r < 0x340 || r >= 0x3040 && r < 0xf900 || r >= 0x1f000 && r < 0x2f800
 }
 
-// add appends what r consists of, in lower case and of usual width.
+// add appends the decomposition of r, in lowercase and normal width.
 func (c *cluster) add(r rune) {
 	r = unicode.ToLower(replaceRune(r))
 	switch parts := nfc.Parts(r); {
@@ -69,12 +71,14 @@ func (c *cluster) appendRune(r rune) {
 	}
 }
 
-// isVariationSelector says whether r only chooses how the character before it looks, such as the colours of an emoji or the frame of a digit.
+// isVariationSelector reports whether r changes only the appearance of the previous character. That
+// includes U+20E3, which draws a keycap around a digit.
 func isVariationSelector(r rune) bool {
 	return r >= 0xfe00 && r <= 0xfe0f || r >= 0xe0100 && r <= 0xe01ef || r == 0x20e3
 }
 
-// compose makes one character of several. A small i keeps no other dot on top of it: İ is i, too.
+// compose combines the characters of the cluster as NFC does. It also removes a dot above after i,
+// so that İ folds to i.
 func (c *cluster) compose() {
 	c.n = len(nfc.Compose(c.runes[:c.n]))
 	if c.n > 1 && c.runes[0] == 'i' && c.runes[1] == 0x307 {

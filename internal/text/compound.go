@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A position is a set of places in a compound word.
+// A position is a set of positions in a compound word.
 type position uint8
 
 const (

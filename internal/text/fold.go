@@ -7,8 +7,8 @@ import (
 	"dongne/internal/nfc"
 )
 
-// Fold appends the searchable form of s, which is valid UTF-8: NFC, one letter case, one width, no variation selectors.
-// To fold it once more changes nothing.
+// Fold appends the searchable form of s to buf. That form is valid UTF-8 in NFC, in lowercase and
+// normal width, without variation selectors. Fold is idempotent.
 func Fold(buf []byte, s string) []byte {
 	var c cluster
 	for at := 0; at < len(s); {
@@ -31,8 +31,9 @@ func Fold(buf []byte, s string) []byte {
 	return buf
 }
 
-// simplePrefix returns how many bytes at the front of s are ASCII and common characters with which nothing combines, and whether there are
-// capitals among them.
+// simplePrefix returns the length of the prefix of s that needs no folding except for ASCII case,
+// and whether it has uppercase letters. If a character follows that needs full folding, the prefix
+// excludes the character before it, because the two may combine.
 func simplePrefix(s string) (n int, hasUpper bool) {
 	lastStart := 0
 	for n < len(s) {
@@ -51,13 +52,17 @@ func simplePrefix(s string) (n int, hasUpper bool) {
 
 func isASCIIUpper(b byte) bool { return b-'A' < 26 }
 
-// isCommonCJK says whether three bytes are a letter that folding leaves as it is: a Hangul syllable, ㄱ to ㅣ, or U+4E00 to U+9FFF.
+// isCommonCJK reports whether three bytes are the UTF-8 encoding of a letter that folding never
+// changes: a Hangul syllable, ㄱ to ㅣ, or U+4E00 to U+9FFF.
 func isCommonCJK(a, b, c byte) bool {
+	// Decode the three bytes. The subtraction removes the marker bits of the lead byte.
 	r := (uint32(a)<<12 | uint32(b&0x3f)<<6 | uint32(c&0x3f)) - 0xe0000
+	// The first test checks that b and c are continuation bytes. The range tests rely on unsigned
+	// wraparound.
 	return (b^0x80|c^0x80) < 0x40 && (r-firstSyllable <= lastSyllable-firstSyllable || r-0x4e00 <= 0x9fff-0x4e00 || r-'ㄱ' <= 'ㅣ'-'ㄱ')
 }
 
-// readCluster folds the cluster that begins at at, and returns its end.
+// readCluster folds the cluster that starts at text[at] into c, and returns the offset of its end.
 func readCluster[T string | []byte](c *cluster, text T, at int) int {
 	r, n := decodeRune(text, at)
 	at += n

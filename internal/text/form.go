@@ -8,7 +8,7 @@ import (
 // A form is a sequence of characters that a matching word contains.
 type form []element
 
-// An element matches any character from first to last, and other.
+// An element matches any character from first to last. It also matches the character other.
 type element struct{ first, last, other rune }
 
 func (e element) exact() bool         { return e.first == e.last && e.other == e.first }
@@ -46,6 +46,7 @@ func prefixForms(runes []rune) []form {
 	if n < 0 || !isSyllable(runes[n]) {
 		return all
 	}
+	// Extend the range of the last element to all syllables that more keystrokes can produce.
 	last := &all[0][len(typed)-1].last
 	index := *last - firstSyllable
 	if index%finals == 0 {

@@ -2,7 +2,8 @@ package text
 
 import "slices"
 
-// A Hangul syllable is one of 19 leading consonants, one of 21 vowels and one of 27 final consonants or none.
+// A Hangul syllable consists of one of 19 leading consonants, one of 21 vowels, and one of 27 final
+// consonants or none. Its code point is firstSyllable + (lead*vowels + vowel)*finals + final.
 const (
 	firstSyllable = '가'
 	lastSyllable  = '힣'
@@ -11,17 +12,20 @@ const (
 	finals        = 28
 )
 
-// The consonants as they stand alone, in the order of leads and of finals; so do the vowels from ㅏ on.
+// leadJamo and finalJamo map the index of a leading or final consonant to its standalone letter
+// (jamo). The standalone vowels need no table, because they are consecutive from ㅏ.
 var (
 	leadJamo  = [leads]rune([]rune("ㄱㄲㄴㄷㄸㄹㅁㅂㅃㅅㅆㅇㅈㅉㅊㅋㅌㅍㅎ"))
 	finalJamo = [finals]rune([]rune("\x00ㄱㄲㄳㄴㄵㄶㄷㄹㄺㄻㄼㄽㄾㄿㅀㅁㅂㅄㅅㅆㅇㅈㅊㅋㅌㅍㅎ"))
 )
 
-// consonantPairs are the consonants that are typed as two.
+// consonantPairs maps each compound consonant to the two keys that type it.
 var consonantPairs = map[rune][2]rune{'ㄳ': {'ㄱ', 'ㅅ'}, 'ㄵ': {'ㄴ', 'ㅈ'}, 'ㄶ': {'ㄴ', 'ㅎ'}, 'ㄺ': {'ㄹ', 'ㄱ'}, 'ㄻ': {'ㄹ', 'ㅁ'}, 'ㄼ': {'ㄹ', 'ㅂ'},
 	'ㄽ': {'ㄹ', 'ㅅ'}, 'ㄾ': {'ㄹ', 'ㅌ'}, 'ㄿ': {'ㄹ', 'ㅍ'}, 'ㅀ': {'ㄹ', 'ㅎ'}, 'ㅄ': {'ㅂ', 'ㅅ'}}
 
-// vowelExtensions and finalExtensions are how many vowels and finals follow on one, in their order, that begin with it on a keyboard: ㅗ, ㅘ, ㅙ, ㅚ.
+// vowelExtensions and finalExtensions count, for each vowel or final consonant, the letters that
+// another keystroke can turn it into. These letters follow it in Unicode order. For example, ㅗ has
+// three: ㅘ, ㅙ and ㅚ.
 var (
 	vowelExtensions = [vowels]rune{8: 3, 13: 3, 18: 1}
 	finalExtensions = [finals]rune{1: 2, 4: 2, 8: 7, 17: 1}
@@ -29,7 +33,8 @@ var (
 
 func isSyllable(r rune) bool { return r >= firstSyllable && r <= lastSyllable }
 
-// initialConsonant returns the consonant with which a syllable begins, a consonant itself, and 0 for anything else.
+// initialConsonant returns the first consonant of a syllable. It returns r if that is a consonant,
+// and 0 for any other character.
 func initialConsonant(r rune) rune {
 	switch {
 	case isSyllable(r):
@@ -40,7 +45,8 @@ func initialConsonant(r rune) rune {
 	return 0
 }
 
-// splitLastConsonant returns a syllable without its last consonant, and that: what becomes of 닭 when ㅏ is typed.
+// splitLastConsonant returns a syllable without its last consonant, and that consonant. For
+// example, typing ㅏ after 닭 leaves 달 and moves ㄱ to the next syllable.
 func splitLastConsonant(syllable rune) (rest, moved rune) {
 	final := (syllable - firstSyllable) % finals
 	if pair, isPair := consonantPairs[finalJamo[final]]; isPair {
@@ -49,7 +55,8 @@ func splitLastConsonant(syllable rune) (rest, moved rune) {
 	return syllable - final, finalJamo[final]
 }
 
-// appendLetters appends the letters of a folded word: of a syllable its two or three, of anything else the characters.
+// appendLetters appends the letters of a folded word. It splits each Hangul syllable into its two
+// or three jamo, and copies other characters.
 func appendLetters(buf []rune, word []byte) []rune {
 	for _, r := range string(word) {
 		if !isSyllable(r) {

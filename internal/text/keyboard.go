@@ -6,16 +6,18 @@ import (
 	"unicode"
 )
 
-// The Korean two-set keyboard (KS X 5002, as libhangul's table "2" has it): the letters, and at the same places the keys of a QWERTY keyboard
-// that type them. A capital is a key with Shift.
+// keyboardJamo and keyboardKeys describe the Korean two-set keyboard (KS X 5002, as in libhangul's
+// table "2"). The QWERTY key at each index of keyboardKeys types the letter at the same index of
+// keyboardJamo. An uppercase key is pressed with Shift.
 var keyboardJamo = []rune("ㅂㅈㄷㄱㅅㅛㅕㅑㅐㅔㅁㄴㅇㄹㅎㅗㅓㅏㅣㅋㅌㅊㅍㅠㅜㅡㅃㅉㄸㄲㅆㅒㅖ")
 
 const keyboardKeys = "qwertyuiopasdfghjklzxcvbnmQWERTOP"
 
-// diphthongs are the vowels that are typed as two.
+// diphthongs maps each compound vowel to the two keys that type it.
 var diphthongs = map[rune][2]rune{'ㅘ': {'ㅗ', 'ㅏ'}, 'ㅙ': {'ㅗ', 'ㅐ'}, 'ㅚ': {'ㅗ', 'ㅣ'}, 'ㅝ': {'ㅜ', 'ㅓ'}, 'ㅞ': {'ㅜ', 'ㅔ'}, 'ㅟ': {'ㅜ', 'ㅣ'}, 'ㅢ': {'ㅡ', 'ㅣ'}}
 
-// InLatin returns what the keys of a folded word write while the keyboard is set to English: iphone for ㅑㅔㅙㅜㄷ. What is no Hangul stays.
+// InLatin returns the text that the keystrokes of a folded word produce in the English layout, such
+// as iphone for ㅑㅔㅙㅜㄷ. Characters other than Hangul are unchanged.
 func InLatin(word string) string {
 	var keys strings.Builder
 	for _, letter := range appendLetters(nil, []byte(word)) {
@@ -35,7 +37,8 @@ func InLatin(word string) string {
 	return keys.String()
 }
 
-// InHangul returns what the keys of a word write while the keyboard is set to Korean: 아이폰 for dkdlvhs. What is no Latin letter stays.
+// InHangul returns the text that the keystrokes of a word produce in the Korean layout, such as 아이폰
+// for dkdlvhs. Characters other than Latin letters are unchanged.
 func InHangul(word string) string {
 	var jamo, written []rune
 	for _, r := range word {
@@ -55,7 +58,8 @@ func InHangul(word string) string {
 	return string(written)
 }
 
-// composeSyllable returns the syllable that some letters begin with, or else the first letter, and how many of them that takes.
+// composeSyllable returns the syllable that the letters start with, and the number of letters that
+// it uses. If they do not start with a syllable, it returns the first letter.
 func composeSyllable(jamo []rune) (r rune, n int) {
 	vowelAt := func(i int) bool { return i < len(jamo) && jamo[i] >= 'ㅏ' && jamo[i] <= 'ㅣ' }
 	lead := slices.Index(leadJamo[:], jamo[0])
@@ -77,7 +81,8 @@ func composeSyllable(jamo []rune) (r rune, n int) {
 	return r, n
 }
 
-// joinPair returns the letter of a table that is typed as the first two of some, or else the first one, and how many that are.
+// joinPair returns the compound letter in table that the first two letters form, or else the first
+// letter. n is the number of letters used.
 func joinPair(table map[rune][2]rune, jamo []rune) (r rune, n int) {
 	for letter, pair := range table {
 		if len(jamo) > 1 && pair == [2]rune(jamo) {

@@ -72,7 +72,7 @@ func appendSkeletonKeys(keys []uint32, word []byte) []uint32 {
 // not modify the result.
 func (p *Pattern) Keys() [][]uint32 { return p.keys }
 
-// variantKeys returns keys that every word has that contains one of the variants.
+// variantKeys returns keys that are shared by all words that contain one of the variants.
 func variantKeys(variants []variant, prefix bool) []uint32 {
 	shared := skeleton(slices.Clone(variants[0].letters))
 	for _, v := range variants[1:] {
@@ -133,10 +133,12 @@ func (e element) openingKeys() [][]uint32 {
 	return keys
 }
 
-// hashFront returns the key for the first half of a word of n letters that starts like all.
+// hashFront returns the key for the first half of a word that has n letters and starts with the
+// same letters as all.
 func hashFront(all []rune, n int) uint32 { return hashHalf(frontKey, n, all[:n/2]) }
 
-// hashBack returns the key for the second half of a word of n letters that ends like all.
+// hashBack returns the key for the second half of a word that has n letters and ends with the same
+// letters as all.
 func hashBack(all []rune, n int) uint32 { return hashHalf(backKey, n, all[len(all)-(n-n/2):]) }
 
 func hashHalf(kind uint32, n int, letters []rune) uint32 {
@@ -147,8 +149,8 @@ func hashHalf(kind uint32, n int, letters []rune) uint32 {
 	return h
 }
 
-// typoKeys returns the keys of the words that are within one edit of all. An edit leaves one half
-// unchanged, unless it swaps the two letters in the middle.
+// typoKeys returns the keys of the words that are within one edit of the letters in all. An edit
+// leaves one half unchanged, unless it swaps the two letters in the middle.
 func typoKeys(all []rune) [][]uint32 {
 	var keys [][]uint32
 	for n := max(len(all)-1, minTypoLetters); n <= len(all)+1; n++ {

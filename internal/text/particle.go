@@ -5,18 +5,20 @@ import (
 	"unicode/utf8"
 )
 
-// particleFlags says behind which syllables a particle stands, and whether a noun hardly ever ends like it.
+// particleFlags specifies which syllables a Korean particle can follow, and whether it is
+// unambiguous.
 type particleFlags uint8
 
 const (
 	afterVowel particleFlags = 1 << iota
 	afterConsonant
+	// An unambiguous particle is hardly ever the end of a noun.
 	unambiguous
 	afterAny = afterVowel | afterConsonant
 )
 
-// lookupParticle says when s is a particle, or several, or the end of a sentence: what follows a noun without a space.
-// 0: it is none.
+// lookupParticle returns the flags of s if it is a particle, a sequence of particles or a sentence
+// ending. All of these follow a noun without a space. Otherwise it returns 0.
 func lookupParticle(s []byte) particleFlags {
 	switch string(s) {
 	case "를", "에서", "에서는", "에서도", "에게", "에게는", "에게서", "한테", "께서", "까지", "부터", "처럼", "에는":
@@ -41,7 +43,9 @@ const (
 	maxParticleBytes = 3 * syllableBytes
 )
 
-// flagsAfter says after what r is: a syllable that ends with a vowel or with a consonant; of anything else nobody knows how it is read.
+// flagsAfter returns the flag that a particle needs to follow r, which depends on whether the
+// syllable ends in a vowel or a consonant. Any particle can follow other characters, because their
+// pronunciation is unknown.
 func flagsAfter(r rune) particleFlags {
 	switch {
 	case r < firstSyllable || r > lastSyllable:
@@ -52,11 +56,13 @@ func flagsAfter(r rune) particleFlags {
 	return afterConsonant
 }
 
-// stem returns a folded word without a particle that nouns hardly ever end like, if two characters or more are left.
+// stem removes an unambiguous particle from a folded word, if at least two characters remain.
 func stem(word []byte) []byte { return trimParticle(word, unambiguous) }
 
-// Bare returns a folded word without the particle with which a Pattern takes it, if two characters or more are left. Nouns end like that, too:
-// 고양이 is a cat, and not a town with a particle. What ends a sentence stays: hardly anybody asks so, but for an electric blanket, 전기요.
+// Bare removes an ambiguous particle from a folded word, if at least two characters remain. The
+// result is only a guess, because nouns can have the same endings: 고양이 means cat, and is not the
+// town 고양 with a particle. Bare does not remove sentence endings, which are rare in queries. For
+// example, 전기요 is an electric blanket. It also returns the word unchanged if Stem would shorten it.
 func Bare(word string) string {
 	whole := []byte(word)
 	if len(stem(whole)) < len(whole) || strings.HasSuffix(word, "요") || strings.HasSuffix(word, "다") {
@@ -65,7 +71,8 @@ func Bare(word string) string {
 	return string(trimParticle(whole, afterAny))
 }
 
-// trimParticle leaves out the longest particle that is one of some.
+// trimParticle removes the longest particle that has one of the allowed flags and can follow the
+// preceding syllable. At least two characters must remain.
 func trimParticle(word []byte, allowed particleFlags) []byte {
 	end := len(word)
 	for at := len(word) - syllableBytes; at > 0 && len(word)-at <= maxParticleBytes; at -= syllableBytes {

@@ -7,7 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// keysLeadTo says whether the pattern's keys lead to a word that is listed under keys.
+// keysLeadTo reports whether a dictionary lookup with the pattern's keys finds a word that has the
+// given keys.
 func keysLeadTo(p *Pattern, keys []uint32) bool {
 	return p.Mode == Whole || slices.ContainsFunc(p.Keys(), func(all []uint32) bool {
 		return len(all) > 0 && !slices.ContainsFunc(all, func(key uint32) bool { return !slices.Contains(keys, key) })

@@ -10,14 +10,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// syllables draws words of few different syllables, so that they often have something in common.
+// syllables generates words from a small set of syllables, so that they often overlap.
 func syllables(minLength, maxLength int) *rapid.Generator[string] {
 	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]rune("가각갃고과구귀기나날낡다달닭라를마만바방밖밥사상아에서은을이자전값")), minLength, maxLength), func(r []rune) string {
 		return string(r)
 	})
 }
 
-// A dictionary finds every word that answers.
+// A dictionary lookup by keys finds every word that matches the pattern.
 func TestKeysFindEveryMatchingWord(t *testing.T) {
 	mixed := rapid.StringOfN(rapid.SampledFrom([]rune("가고나자전거달닭를은ㄱㅈㄳㅋㅏab12é一👍")), 1, 8, -1)
 	matched := 0
@@ -57,7 +57,7 @@ func TestKeysFindEveryMatchingWord(t *testing.T) {
 	}
 }
 
-// Whoever looks for two or more syllables finds all words that have them.
+// A query of two or more syllables matches every word that contains it.
 func TestPartsAreFound(t *testing.T) {
 	check(t, func(t *rapid.T) {
 		word, query := syllables(1, 8).Draw(t, "word"), syllables(2, 3).Draw(t, "sought")
@@ -75,7 +75,8 @@ func TestPartsAreFound(t *testing.T) {
 	})
 }
 
-// simulateKeyboard writes what a Korean keyboard with two sets of keys shows after some keys.
+// simulateKeyboard returns the text that a Korean two-set keyboard shows after the given
+// keystrokes.
 func simulateKeyboard(keys []rune) string {
 	var out []rune
 	for _, key := range keys {
@@ -86,7 +87,7 @@ func simulateKeyboard(keys []rune) string {
 		i := last - firstSyllable
 		vowel := key >= 'ㅏ'
 		switch {
-		case vowel && isSyllable(last) && i%finals > 0: // the last consonant moves on
+		case vowel && isSyllable(last) && i%finals > 0: // the last consonant moves to the next syllable
 			rest, moved := splitLastConsonant(last)
 			out = append(out[:len(out)-1], rest, syllableOf(moved, key))
 		case vowel && isSyllable(last) && compoundVowels['ㅏ'+i/finals%vowels][key] != 0:
@@ -104,7 +105,7 @@ func simulateKeyboard(keys []rune) string {
 	return string(out)
 }
 
-// compoundVowels is the vowels that are typed as two.
+// compoundVowels maps two consecutive vowel keys to the vowel that they form.
 var compoundVowels = map[rune]map[rune]rune{
 	'ㅗ': {'ㅏ': 'ㅘ', 'ㅐ': 'ㅙ', 'ㅣ': 'ㅚ'}, 'ㅜ': {'ㅓ': 'ㅝ', 'ㅔ': 'ㅞ', 'ㅣ': 'ㅟ'}, 'ㅡ': {'ㅣ': 'ㅢ'},
 }
@@ -122,7 +123,7 @@ func syllableOf(lead, vowel rune) rune {
 	return firstSyllable + (rune(slices.Index(leadJamo[:], lead))*vowels+vowel-'ㅏ')*finals
 }
 
-// keystrokes returns the keys that write a word.
+// keystrokes returns the keys that type a word.
 func keystrokes(word string) (keys []rune) {
 	for _, letter := range splitConsonantPairs(appendLetters(nil, []byte(word))) {
 		for first, seconds := range compoundVowels {
@@ -138,7 +139,7 @@ func keystrokes(word string) (keys []rune) {
 	return keys
 }
 
-// Somebody who types a word is led to it by every key.
+// After every keystroke of a word, the text typed so far matches that word as a prefix.
 func TestPrefixMatchesAfterEveryKeystroke(t *testing.T) {
 	if got := simulateKeyboard(keystrokes("닭갈비과자값이")); got != "닭갈비과자값이" {
 		t.Fatalf("the keyboard of this test writes %q", got)
@@ -155,7 +156,7 @@ func TestPrefixMatchesAfterEveryKeystroke(t *testing.T) {
 	})
 }
 
-// withinOneEdit agrees with a search through everything that one mistake makes of a word.
+// withinOneEdit agrees with a naive search through all single edits of a word.
 func TestWithinOneEdit(t *testing.T) {
 	letters := rapid.SliceOfN(rapid.SampledFrom([]rune("abc1")), minTypoLetters, 6)
 	check(t, func(t *rapid.T) {

@@ -18,7 +18,7 @@ import (
 
 func fold(s string) string { return string(Fold(nil, s)) }
 
-// words returns the words of a text, and fails when Next does not find the same in bytes.
+// words returns the words that Next finds in a text.
 func words[T string | []byte](text T) (all []string) {
 	for start, end := Next(text, 0); start < len(text); start, end = Next(text, end) {
 		all = append(all, string(text[start:end]))
@@ -49,12 +49,14 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// The digest is that of what golang.org/x/text v0.43.0 makes of the same texts: lower-cased between norm.NFD and norm.NFC, narrow and wide
-// characters as they usually are, without variation selectors. It speaks for every character and its place among marks.
+// The expected digest was computed with golang.org/x/text v0.43.0 on the same inputs: norm.NFD,
+// lowercasing and norm.NFC, with normal width and without variation selectors. It covers every
+// character and its order among combining marks.
 func TestFoldEveryCharacter(t *testing.T) {
 	digest := fnv.New64a()
 	for r := rune(1); r < 0x30000; r++ {
-		if !utf16.IsSurrogate(r) && !unicode.Is(unicode.Unified_Ideograph, r) && r != 'İ' { // i, without another dot on top of it
+		// Fold maps İ to i without a second dot, unlike x/text.
+		if !utf16.IsSurrogate(r) && !unicode.Is(unicode.Unified_Ideograph, r) && r != 'İ' {
 			digest.Write(Fold(nil, string([]rune{r, ' ', 'e', r, 0x323})))
 		}
 	}
@@ -101,7 +103,8 @@ func check(t *testing.T, f func(*rapid.T)) {
 	rapid.Check(t, f)
 }
 
-// randomTexts draws texts of characters that mean something to words and to folding, and of any others.
+// randomTexts generates texts that mix arbitrary characters with those that matter for folding and
+// word splitting.
 func randomTexts() *rapid.Generator[string] {
 	special := []rune("가각힣ㄱㅏㄳㅤ一 -<aZİéĆ0９Ａﾡｶﾞ★❤☕🚲👍🏽🇰🇷\u1100\u1161\u11a8\u0300\u0301\u0323\u0338\u0344\u0345\u3099\u093c\u0958\u0f73\u0e31\u200d\ufe0f\u20e3\U000e0067\U0001d15e\ufffd")
 	return rapid.Map(rapid.SliceOfN(rapid.OneOf(rapid.SampledFrom(special), rapid.SampledFrom(special), rapid.Rune()), 0, 100), func(r []rune) string {
@@ -109,7 +112,8 @@ func randomTexts() *rapid.Generator[string] {
 	})
 }
 
-// What folding and words promise each other: the search for a word and the mark on it in a text depend on it.
+// Fold is idempotent, and folding a text does not change its word boundaries. Searching and
+// highlighting depend on both.
 func TestFoldPreservesWordBoundaries(t *testing.T) {
 	check(t, func(t *rapid.T) {
 		s := randomTexts().Draw(t, "text")
@@ -133,7 +137,7 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 	})
 }
 
-// A megabyte that was made to hurt takes time in proportion to its length, and has the same words before and after.
+// A megabyte of worst-case input takes linear time, and has the same number of words after folding.
 func TestWorstCaseTextKeepsItsWords(t *testing.T) {
 	var s string
 	pieces := []string{"가", "*", "\u0301", "a\u0301", "\u1161", "👨\u200d", "🇰", "🏽", "\xed\xa0\x80", "\u202e", "ㄳ"}

@@ -33,7 +33,8 @@ func compileVariants(word []byte, mode Mode) []variant {
 	}
 	typed := string(plain)
 	all[0].positions = partPositions(typed)
-	// A compound has the number of its last part, so singulars and plurals match only at the end.
+	// The last part of a compound decides whether it is singular or plural, so these variants match
+	// only at the end.
 	for _, plural := range plurals(typed) {
 		plural.class = Plural
 		plural.positions = all[0].positions & atEnd
@@ -155,6 +156,8 @@ func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlau
 				lastLost = !isUmlaut(got) && !gotE
 				lostUmlaut = lostUmlaut || lastLost
 			}
+			// Skip the e of ae, oe or ue on one side if the other side spells the umlaut with one
+			// letter.
 			switch {
 			case wantE && !gotE && (isUmlaut(got) || mayBeUmlaut(v.letters, i, typedLetters-1)):
 				i++

@@ -27,6 +27,7 @@ func Next[T string | []byte](text T, at int) (start, end int) {
 		at++
 	}
 	from = max(from, at-1) // the next character may combine with this one
+	// The fast path handles words of ASCII and common CJK characters.
 	i, n := at, 0
 	for ; i < len(text) && n < WordRunesMax; n++ {
 		if text[i] < 0x80 {
@@ -48,7 +49,7 @@ func Next[T string | []byte](text T, at int) (start, end int) {
 
 func isAlphanumeric(b byte) bool { return b|0x20-'a' < 26 || b-'0' < 10 }
 
-// nextUnicode is Next for all characters.
+// nextUnicode is the slow path of Next, which handles all characters.
 func nextUnicode[T string | []byte](text T, at int) (start, end int) {
 	var c cluster
 	for start, end = at, at; start < len(text); start = end {
@@ -130,6 +131,7 @@ func kindOf(r rune) kind {
 	case unicode.IsMark(r):
 		return mark
 	}
+	// An odd index means that r is inside a range.
 	if i, found := slices.BinarySearch(emojiRanges, r); found || i%2 == 1 {
 		return emoji
 	}
