@@ -22,7 +22,7 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 		"AppendKeys": func() { AppendKeys(keys, word) },
 	} {
 		if n := testing.AllocsPerRun(100, f); n != 0 {
-			t.Errorf("%s allocates %v times", name, n)
+			t.Errorf("%s allocates %v times, want 0", name, n)
 		}
 	}
 }

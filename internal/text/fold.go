@@ -21,7 +21,8 @@ func Fold(buf []byte, s string) []byte {
 				}
 			}
 		}
-		if at += n; at < len(s) {
+		at += n
+		if at < len(s) {
 			at = readCluster(&c, s, at)
 			for _, r := range c.runes[:c.n] {
 				buf = utf8.AppendRune(buf, r)
@@ -78,7 +79,8 @@ func readCluster[T string | []byte](c *cluster, text T, at int) int {
 	c.add(r)
 	for nfc.Combines(next) {
 		c.add(next)
-		if at += n; at == len(text) {
+		at += n
+		if at == len(text) {
 			break
 		}
 		next, n = decodeRune(text, at)

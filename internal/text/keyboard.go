@@ -67,7 +67,8 @@ func composeSyllable(jamo []rune) (r rune, n int) {
 		return joinPair(diphthongs, jamo)
 	}
 	vowel, n := joinPair(diphthongs, jamo[1:])
-	r, n = firstSyllable+(rune(lead)*vowels+vowel-'ㅏ')*finals, n+1
+	r = firstSyllable + (rune(lead)*vowels+vowel-'ㅏ')*finals
+	n++                                 // for the leading consonant
 	if n == len(jamo) || vowelAt(n+1) { // a consonant before a vowel begins the next syllable
 		return r, n
 	}

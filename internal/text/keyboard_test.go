@@ -19,12 +19,12 @@ func TestKeyboardLayoutConversion(t *testing.T) {
 		}
 	}
 	if got := text.InHangul("DKDLVHS"); got != "아이폰" {
-		t.Errorf("InHangul with Shift where it does nothing = %q", got)
+		t.Errorf("InHangul(DKDLVHS) = %q, want 아이폰", got)
 	}
 	for r := '가'; r <= '힣'; r++ {
 		word := string([]rune{r, r, '까', r})
 		if got := text.InHangul(text.InLatin(word)); got != word {
-			t.Fatalf("%s is typed as %s, which writes %s", word, text.InLatin(word), got)
+			t.Fatalf("InLatin(%s) = %s, but InHangul of that = %s; want the original word", word, text.InLatin(word), got)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func TestKeysFindEveryMatchingWord(t *testing.T) {
 		}
 	})
 	if matched == 0 {
-		t.Error("nothing matched")
+		t.Error("no generated pattern matched its word, so the test checked nothing")
 	}
 }
 
@@ -67,10 +67,10 @@ func TestPartsAreFound(t *testing.T) {
 		}
 		class := Compile(query, Parts).Match([]byte(word))
 		if strings.Contains(word, query) && class < Part {
-			t.Fatalf("Compile(%q, Parts).Match(%q) = %d", query, word, class)
+			t.Fatalf("Compile(%q, Parts).Match(%q) = %d, want at least Part", query, word, class)
 		}
 		if noun := string(stem([]byte(query))); !strings.Contains(word, noun) && class != None {
-			t.Fatalf("Compile(%q, Parts).Match(%q) = %d without %q in it", query, word, class, noun)
+			t.Fatalf("Compile(%q, Parts).Match(%q) = %d, want None because the word does not contain %q", query, word, class, noun)
 		}
 	})
 }
@@ -142,7 +142,7 @@ func keystrokes(word string) (keys []rune) {
 // After every keystroke of a word, the text typed so far matches that word as a prefix.
 func TestPrefixMatchesAfterEveryKeystroke(t *testing.T) {
 	if got := simulateKeyboard(keystrokes("닭갈비과자값이")); got != "닭갈비과자값이" {
-		t.Fatalf("the keyboard of this test writes %q", got)
+		t.Fatalf("simulateKeyboard(keystrokes(word)) = %q, want the original word", got)
 	}
 	anySyllables := rapid.StringOfN(rapid.RuneFrom(nil, &unicode.RangeTable{R16: []unicode.Range16{{Lo: firstSyllable, Hi: lastSyllable, Stride: 1}}}), 1, 4, -1)
 	check(t, func(t *rapid.T) {
@@ -150,7 +150,7 @@ func TestPrefixMatchesAfterEveryKeystroke(t *testing.T) {
 		keys := keystrokes(word)
 		for n := 1; n <= len(keys); n++ {
 			if typed := simulateKeyboard(keys[:n]); Compile(typed, Prefix).Match([]byte(word)) == None {
-				t.Fatalf("Compile(%q, Prefix) does not lead to %q", typed, word)
+				t.Fatalf("Compile(%q, Prefix).Match(%q) = None, want a match", typed, word)
 			}
 		}
 	})

@@ -61,7 +61,7 @@ func TestFoldEveryCharacter(t *testing.T) {
 		}
 	}
 	if got := digest.Sum64(); got != 0x6da69d69e0618741 {
-		t.Errorf("digest %#x; table.go is of Unicode 15.0.0, package unicode of %s", got, unicode.Version)
+		t.Errorf("digest = %#x, want 0x6da69d69e0618741; table.go has Unicode 15.0.0, and package unicode has %s", got, unicode.Version)
 	}
 }
 
@@ -119,7 +119,7 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 		s := randomTexts().Draw(t, "text")
 		folded := fold(s)
 		if again := fold(folded); again != folded {
-			t.Fatalf("folded %+q, folded again %+q", folded, again)
+			t.Fatalf("Fold is not idempotent: it returned %+q, and then %+q", folded, again)
 		}
 		var want []string
 		for _, word := range words(s) {
@@ -131,7 +131,7 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 		}
 		for _, word := range got {
 			if n := utf8.RuneCountInString(word); n == 0 || n > WordRunesMax {
-				t.Fatalf("a word of %d characters: %+q", n, word)
+				t.Fatalf("Next returned a word of %d characters, want 1 to WordRunesMax: %+q", n, word)
 			}
 		}
 	})
@@ -145,7 +145,7 @@ func TestWorstCaseTextKeepsItsWords(t *testing.T) {
 		s += strings.Repeat(piece, testsize.Fewer(1<<20)/len(pieces)/len(piece)) + " "
 	}
 	if got, want := len(words(Fold(nil, s))), len(words(s)); got != want {
-		t.Errorf("%d words, and %d when it is folded", want, got)
+		t.Errorf("the text has %d words, but %d after folding; want the same number", want, got)
 	}
 }
 
@@ -196,7 +196,7 @@ func BenchmarkMatch(b *testing.B) {
 			p, word := Compile(c.query, c.mode), []byte(c.word)
 			for b.Loop() {
 				if p.Match(word) != c.want {
-					b.Fatal("wrong class")
+					b.Fatalf("Match(%q) = %d, want %d", word, p.Match(word), c.want)
 				}
 			}
 		})

@@ -85,14 +85,16 @@ func emojiEnd[T string | []byte](text T, end int, c *cluster) int {
 			return nextEnd
 		case r == zeroWidthJoiner && nextEnd < len(text):
 			nextEnd = readCluster(c, text, nextEnd)
-			if added += c.n; kindOf(c.runes[0]) != emoji {
+			added += c.n
+			if kindOf(c.runes[0]) != emoji {
 				return end
 			}
-		case r >= 0x1f3fb && r <= 0x1f3ff, r >= 0xe0020 && r <= 0xe007f:
+		case r >= 0x1f3fb && r <= 0x1f3ff, r >= 0xe0020 && r <= 0xe007f: // skin tones and flag tags
 		default:
 			return end
 		}
-		if n += added; n > WordRunesMax {
+		n += added
+		if n > WordRunesMax {
 			return end
 		}
 		end = nextEnd
