@@ -54,7 +54,7 @@ var faults = []struct {
 			}
 		}
 	}},
-	{"decomposed-name", func(_ *rand.Rand, f *feature) { f.name = nfc.Divide(f.name) }},
+	{"decomposed-name", func(_ *rand.Rand, f *feature) { f.name = nfc.Decompose(f.name) }},
 	{"duplicate-id", func(*rand.Rand, *feature) {}}, // injectFaults duplicates the feature
 }
 

@@ -26,19 +26,19 @@ func TestString(t *testing.T) {
 	}
 }
 
-// TestEveryCharacter: what a character consists of becomes that character again, another one of the same, or stays what it is.
-func TestEveryCharacter(t *testing.T) {
+// TestEveryDecompositionRecomposes: what a character consists of becomes that character again, another one of the same, or stays what it is.
+func TestEveryDecompositionRecomposes(t *testing.T) {
 	composed := 0
 	for r := range rune(0x30000) {
 		if Parts(r) == ([3]rune{}) {
 			continue
 		}
-		parts := string(divide(nil, r))
-		again := String(parts)
-		if again == string(r) {
+		parts := string(appendDecomposed(nil, r))
+		recomposed := String(parts)
+		if recomposed == string(r) {
 			composed++
-		} else if first, size := utf8.DecodeRuneInString(again); again != parts && (size < len(again) || string(divide(nil, first)) != parts) {
-			t.Errorf("%U %c is %+q, and that is %+q", r, r, parts, again)
+		} else if first, size := utf8.DecodeRuneInString(recomposed); recomposed != parts && (size < len(recomposed) || string(appendDecomposed(nil, first)) != parts) {
+			t.Errorf("%U %c is %+q, and that is %+q", r, r, parts, recomposed)
 		}
 	}
 	if want := syllables + 938; composed < want {

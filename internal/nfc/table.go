@@ -26,8 +26,8 @@ const compositions = "" +
 	"\U000114b9\U000114bb \U000114bd\U000114b9\U000114be \U000115af\U000115b8\U000115ba\U000115b9\U000115bb \U00011930\U00011935" +
 	"\U00011938"
 
-// divisions: a character, then its parts, which do not become one again.
-const divisions = "" +
+// decompositions: a character, then its parts, which do not become one again.
+const decompositions = "" +
 	"\u0344\u0308\u0301 \u0958\u0915\u093c \u0959\u0916\u093c \u095a\u0917\u093c \u095b\u091c\u093c \u095c\u0921\u093c " +
 	"\u095d\u0922\u093c \u095e\u092b\u093c \u095f\u092f\u093c \u09dc\u09a1\u09bc \u09dd\u09a2\u09bc \u09df\u09af\u09bc " +
 	"\u0a33\u0a32\u0a3c \u0a36\u0a38\u0a3c \u0a59\u0a16\u0a3c \u0a5a\u0a17\u0a3c \u0a5b\u0a1c\u0a3c \u0a5e\u0a2b\u0a3c " +

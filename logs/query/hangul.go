@@ -23,7 +23,7 @@ func continuesSyllable(r rune) bool { return r >= 0x1160 && r <= 0x11ff }
 func composeHangul(text string) string { return mapRuns(text, isJamo, nfc.String) }
 
 // decomposeHangul replaces syllables with their jamo.
-func decomposeHangul(text string) string { return mapRuns(text, isSyllable, nfc.Divide) }
+func decomposeHangul(text string) string { return mapRuns(text, isSyllable, nfc.Decompose) }
 
 // mapRuns applies convert to each run of characters for which inRun is true.
 func mapRuns(text string, inRun func(rune) bool, convert func(string) string) string {
