@@ -11,7 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// A Hangul syllable is one of 19 leading consonants, one of 21 vowels and one of 27 final consonants or none.
+// A Hangul syllable consists of one of 19 leading consonants, one of 21 vowels, and one of 27 final
+// consonants or none.
 const (
 	syllableBase = '가'
 	syllables    = leads * vowels * finals
@@ -20,17 +21,17 @@ const (
 	finals       = 28
 	leadBase     = 0x1100
 	vowelBase    = 0x1161
-	finalBase    = 0x11a7 // none
+	finalBase    = 0x11a7 // stands for no final consonant
 )
 
-// tables is what table.go says.
+// tables is the parsed form of the data in table.go.
 type tables struct {
-	composed   map[[2]rune]rune // what two characters become
-	decomposed map[rune][3]rune // what characters consist of; 0 is nothing
+	composed   map[[2]rune]rune // the composition of each pair
+	decomposed map[rune][3]rune // the parts of each character, padded with zeros
 	marks      []classRange     // sorted
 }
 
-// classRange is neighbouring characters and their combining class.
+// A classRange is a range of characters with the same combining class.
 type classRange struct {
 	first, last rune
 	class       uint8
@@ -68,7 +69,7 @@ func parseTables() *tables {
 	return t
 }
 
-// findClassRange returns the span in which r is, or nil.
+// findClassRange returns the range that contains r, or nil.
 func findClassRange(r rune) *classRange {
 	spans := unicodeData.marks
 	low, high := 0, len(spans)
@@ -87,7 +88,7 @@ func findClassRange(r rune) *classRange {
 
 func isSyllable(r rune) bool { return uint32(r-syllableBase) < syllables }
 
-// Combines says whether r combines with what stands before it, or only chooses how that looks.
+// Combines reports whether r combines with the preceding character or selects its appearance.
 func Combines(r rune) bool { return r >= 0x300 && !isSyllable(r) && findClassRange(r) != nil }
 
 // combiningClass returns r's canonical combining class.
@@ -98,7 +99,8 @@ func combiningClass(r rune) uint8 {
 	return findClassRange(r).class
 }
 
-// Parts returns what a character consists of, which may have parts itself; 0 is nothing, and all of them 0: it has none.
+// Parts returns the canonical decomposition of r, padded with zeros. The parts may be decomposable
+// themselves. The result is all zeros if r has no decomposition.
 func Parts(r rune) [3]rune {
 	if isSyllable(r) {
 		i := r - syllableBase
@@ -109,6 +111,7 @@ func Parts(r rune) [3]rune {
 		return parts
 	}
 	parts := unicodeData.decomposed[r]
+	// The tables contain only lowercase letters.
 	if lower := lowercaseOf(r); parts[0] == 0 && lower != 0 {
 		if parts = unicodeData.decomposed[lower]; parts[0] != 0 {
 			parts[0] = unicode.ToUpper(parts[0])
@@ -117,7 +120,7 @@ func Parts(r rune) [3]rune {
 	return parts
 }
 
-// lowercaseOf returns the small letter of a capital one, or 0.
+// lowercaseOf returns the lowercase form of an uppercase letter, or 0 for any other character.
 func lowercaseOf(r rune) rune {
 	if lower := unicode.ToLower(r); lower != r && unicode.ToUpper(lower) == r {
 		return lower
@@ -125,8 +128,9 @@ func lowercaseOf(r rune) rune {
 	return 0
 }
 
-// Compose puts marks into their order, and makes one character of several; it returns what is left of all, in the same place. There is one
-// character in it that does not combine, at its front.
+// Compose sorts the marks of a cluster into canonical order and composes them. It works in place
+// and returns the shortened slice. A cluster is one base character followed by combining
+// characters.
 func Compose(cluster []rune) []rune {
 	for i := 1; i < len(cluster); i++ {
 		for k := i; k > 0 && combiningClass(cluster[k]) > 0 && combiningClass(cluster[k-1]) > combiningClass(cluster[k]); k-- {
@@ -151,7 +155,7 @@ func Compose(cluster []rune) []rune {
 	return kept
 }
 
-// composePair returns the character that two become, or 0.
+// composePair returns the composition of two characters, or 0 if there is none.
 func composePair(a, b rune) rune {
 	switch {
 	case a >= leadBase && a < leadBase+leads && b >= vowelBase && b < vowelBase+vowels:
@@ -162,7 +166,8 @@ func composePair(a, b rune) rune {
 	composite := unicodeData.composed[[2]rune{a, b}]
 	if lower := lowercaseOf(a); composite == 0 && lower != 0 {
 		composite = unicodeData.composed[[2]rune{lower, b}]
-		if capital := unicode.ToUpper(composite); capital != composite { // there is none of ẖ
+		// Some letters, such as ẖ, have no uppercase form.
+		if capital := unicode.ToUpper(composite); capital != composite {
 			return capital
 		}
 		return 0
@@ -170,7 +175,8 @@ func composePair(a, b rune) rune {
 	return composite
 }
 
-// String composes a text. Characters that Unicode holds to be others, such as the second code of a hanja, stay what they are.
+// String returns s in composed form. Unlike full NFC, it does not replace singletons, such as the
+// compatibility code of a hanja.
 func String(s string) string {
 	if !strings.ContainsFunc(s, Combines) {
 		return s
@@ -193,7 +199,7 @@ func String(s string) string {
 	return string(buf)
 }
 
-// Decompose returns a text with what its characters consist of.
+// Decompose returns s with every character replaced by its full decomposition.
 func Decompose(s string) string {
 	var all []rune
 	for _, r := range s {

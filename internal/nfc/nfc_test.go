@@ -26,7 +26,8 @@ func TestString(t *testing.T) {
 	}
 }
 
-// TestEveryDecompositionRecomposes: what a character consists of becomes that character again, another one of the same, or stays what it is.
+// Composing the decomposition of a character gives that character or an equivalent one, or leaves
+// the decomposition unchanged.
 func TestEveryDecompositionRecomposes(t *testing.T) {
 	composed := 0
 	for r := range rune(0x30000) {

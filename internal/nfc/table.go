@@ -1,10 +1,12 @@
 package nfc
 
-// These tables are made of UnicodeData.txt and CompositionExclusions.txt of Unicode 15.0, the version of this Go's package unicode: the
-// canonical decompositions and combining classes. Of letters with two cases only the lower one stands here, but for İ, whose lower one
-// is i. Each is words with a space between them.
+// These tables are generated from UnicodeData.txt and CompositionExclusions.txt of Unicode 15.0,
+// the same version as Go's package unicode. They contain the canonical decompositions and combining
+// classes. Uppercase letters are omitted, except for İ, whose lowercase form is i. Entries are
+// separated by spaces.
 
-// compositions: what combines with a character before it, then such characters, each with what the two become.
+// In compositions, each entry is a combining character, followed by pairs of a base character and
+// their composition.
 const compositions = "" +
 	"\u0300aàeèiìoòuùüǜnǹеѐиѝēḕōṑwẁâầăằêềôồơờưừyỳἀἂἁἃἐἒἑἓἠἢἡἣἰἲἱἳὀὂὁὃὐὒὑὓὠὢὡὣαὰεὲηὴιὶοὸυὺωὼ᾿῍ϊῒ῾῝ϋῢ¨῭ \u0301aáeéiíoóuúyýcćlĺnńrŕsś" +
 	"zźüǘgǵåǻæǽøǿ¨΅ϊΐαάεέηήιίϋΰοόυύωώϒϓгѓкќçḉēḗïḯkḱmḿõṍōṓpṕũṹwẃâấăắêếôốơớưứἀἄἁἅἐἔἑἕἠἤἡἥἰἴἱἵὀὄὁὅὐὔὑὕὠὤὡὥ᾿῎῾῞ \u0302aâeêiîoôuûcĉgĝhĥ" +
@@ -26,7 +28,8 @@ const compositions = "" +
 	"\U000114b9\U000114bb \U000114bd\U000114b9\U000114be \U000115af\U000115b8\U000115ba\U000115b9\U000115bb \U00011930\U00011935" +
 	"\U00011938"
 
-// decompositions: a character, then its parts, which do not become one again.
+// In decompositions, each entry is a character that is excluded from composition, followed by its
+// parts.
 const decompositions = "" +
 	"\u0344\u0308\u0301 \u0958\u0915\u093c \u0959\u0916\u093c \u095a\u0917\u093c \u095b\u091c\u093c \u095c\u0921\u093c " +
 	"\u095d\u0922\u093c \u095e\u092b\u093c \u095f\u092f\u093c \u09dc\u09a1\u09bc \u09dd\u09a2\u09bc \u09df\u09af\u09bc " +
@@ -47,7 +50,8 @@ const decompositions = "" +
 	"\U0001d1bc\U0001d1ba\U0001d165 \U0001d1bd\U0001d1b9\U0001d165\U0001d16e \U0001d1be\U0001d1ba\U0001d165\U0001d16e " +
 	"\U0001d1bf\U0001d1b9\U0001d165\U0001d16f \U0001d1c0\U0001d1ba\U0001d165\U0001d16f"
 
-// marks: a combining class, then the characters that have it. Class 0 are those that combine all the same, and those that are left out.
+// In marks, each entry is a combining class and the hexadecimal ranges of its characters. The entry
+// for class 0 lists characters that combine despite their class, and variation selectors.
 const marks = "" +
 	"0:9be,9d7,b3e,b56-b57,bbe,bd7,cc2,cd5-cd6,d3e,d57,dcf,ddf,f73,f75,f81,102e,1161-1175,11a8-11c2,1b35,20e3,fe00-fe0f,ff9e-ff9f," +
 	"11127,1133e,11357,114b0,114ba,114bd,115af,11930,e0100-e01ef 1:334-338,1cd4,1ce2-1ce8,20d2-20d3,20d8-20da,20e5-20e6,20ea-20eb," +
