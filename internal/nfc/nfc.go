@@ -113,7 +113,8 @@ func Parts(r rune) [3]rune {
 	parts := unicodeData.decomposed[r]
 	// The tables contain only lowercase letters.
 	if lower := lowercaseOf(r); parts[0] == 0 && lower != 0 {
-		if parts = unicodeData.decomposed[lower]; parts[0] != 0 {
+		parts = unicodeData.decomposed[lower]
+		if parts[0] != 0 {
 			parts[0] = unicode.ToUpper(parts[0])
 		}
 	}
@@ -137,7 +138,9 @@ func Compose(cluster []rune) []rune {
 			cluster[k], cluster[k-1] = cluster[k-1], cluster[k]
 		}
 	}
-	kept, starter, previousClass := cluster[:0], -1, uint8(0) // start: the last character that is no mark; before: the class of what stands last
+	kept := cluster[:0]
+	starter := -1             // the index in kept of the last character with class 0
+	previousClass := uint8(0) // of the last character in kept
 	for _, r := range cluster {
 		class := combiningClass(r)
 		if starter >= 0 && (starter == len(kept)-1 || previousClass < class) {

@@ -39,7 +39,7 @@ func TestEveryDecompositionRecomposes(t *testing.T) {
 		if recomposed == string(r) {
 			composed++
 		} else if first, size := utf8.DecodeRuneInString(recomposed); recomposed != parts && (size < len(recomposed) || string(appendDecomposed(nil, first)) != parts) {
-			t.Errorf("%U %c is %+q, and that is %+q", r, r, parts, recomposed)
+			t.Errorf("%U %c decomposes to %+q, which composes to %+q; want an equivalent character", r, r, parts, recomposed)
 		}
 	}
 	if want := syllables + 938; composed < want {
