@@ -87,10 +87,10 @@ func (l *land) pointNear(rng *rand.Rand, i int, center country.Point) country.Po
 func (l *land) isInland(cell int, p country.Point) bool {
 	for _, c := range l.cells[cell] {
 		factor := 1.0
-		if l.owner[c.Behind] == sea {
+		if l.owner[c.Neighbor] == sea {
 			factor = 2
 		}
-		if p.Km(l.sites[c.Behind].Point) < factor*p.Km(l.sites[cell].Point) {
+		if p.Km(l.sites[c.Neighbor].Point) < factor*p.Km(l.sites[cell].Point) {
 			return false
 		}
 	}

@@ -59,7 +59,7 @@ func interpolate(a, b country.Point, fraction float64) country.Point {
 // neighborAt returns the cell across a side of a cell. The side's index wraps around.
 func (l *land) neighborAt(cell, side int) int {
 	n := len(l.cells[cell])
-	return l.cells[cell][(side+n)%n].Behind
+	return l.cells[cell][(side+n)%n].Neighbor
 }
 
 // corner returns the point where a side starts, which is the circumcenter of three sites. It sorts

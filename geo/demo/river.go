@@ -34,11 +34,11 @@ func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
 			arc := l.arc(i, s)
 			from, to := node(arc[0]), node(arc[len(arc)-1])
 			switch {
-			case l.owner[c.Behind] == sea:
+			case l.owner[c.Neighbor] == sea:
 				if rng.IntN(mouthOneIn) == 0 {
 					mouths = append(mouths, from)
 				}
-			case c.Behind > i && from != to:
+			case c.Neighbor > i && from != to:
 				km := l.corner(i, s).Km(l.corner(i, s+1))
 				cost := km * (0.5 + 2*rng.Float64())
 				graph[from], graph[to] = append(graph[from], link{to, cost}), append(graph[to], link{from, cost})
@@ -74,7 +74,7 @@ func (l *land) streams(riverBorders map[[2]int]bool) (all []feature) {
 	rng := l.newRNG(tributaryStream)
 	for i := range l.places {
 		for s, c := range l.cells[i] {
-			if !riverBorders[[2]int{i, c.Behind}] {
+			if !riverBorders[[2]int{i, c.Neighbor}] {
 				continue
 			}
 			if rng.IntN(streamOneIn) == 0 {

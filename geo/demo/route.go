@@ -61,10 +61,10 @@ func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int
 	graph, gates := make([][]link, len(l.places)), map[[2]int]gate{}
 	for i := range graph {
 		for s, c := range l.cells[i] {
-			if c.Behind > i && l.owner[c.Behind] != sea && len(l.arc(i, s)) >= minGatePoints {
-				km := l.sites[i].Km(l.sites[c.Behind].Point) * (1 + rng.Float64())
-				graph[i], graph[c.Behind] = append(graph[i], link{c.Behind, km}), append(graph[c.Behind], link{i, km})
-				gates[[2]int{i, c.Behind}] = l.gateAt(i, s, net.gateOffset)
+			if c.Neighbor > i && l.owner[c.Neighbor] != sea && len(l.arc(i, s)) >= minGatePoints {
+				km := l.sites[i].Km(l.sites[c.Neighbor].Point) * (1 + rng.Float64())
+				graph[i], graph[c.Neighbor] = append(graph[i], link{c.Neighbor, km}), append(graph[c.Neighbor], link{i, km})
+				gates[[2]int{i, c.Neighbor}] = l.gateAt(i, s, net.gateOffset)
 			}
 		}
 	}

@@ -41,10 +41,10 @@ func (l *land) placePolygons() [][]polygon {
 	for i := range shapes {
 		l.maybeAddHole(rng, i, shapes)
 	}
-	facesLand := func(c country.Corner) bool { return c.Behind >= 0 && l.owner[c.Behind] != sea }
+	facesLand := func(c country.Corner) bool { return c.Neighbor >= 0 && l.owner[c.Neighbor] != sea }
 	for i := len(l.places); i < len(l.cells); i++ {
 		if at := slices.IndexFunc(l.cells[i], facesLand); at >= 0 && rng.IntN(islandOneIn) == 0 {
-			owner := l.owner[l.cells[i][at].Behind]
+			owner := l.owner[l.cells[i][at].Neighbor]
 			shapes[owner] = append(shapes[owner], polygon{blob(rng, l.sites[i].Point, l.freeRadius(i)*(0.2+0.8*rng.Float64()))})
 		}
 	}
@@ -62,14 +62,14 @@ func (l *land) chooseEnclaves() map[int][]int {
 	rng, absorbed := l.newRNG(enclaveStream), map[int][]int{}
 	taken := map[int]bool{}
 	for i, cell := range l.cells[:len(l.places)] {
-		free := !slices.ContainsFunc(cell, func(c country.Corner) bool { return l.owner[c.Behind] == sea || taken[c.Behind] })
+		free := !slices.ContainsFunc(cell, func(c country.Corner) bool { return l.owner[c.Neighbor] == sea || taken[c.Neighbor] })
 		if rng.IntN(enclaveOneIn) > 0 || !free {
 			continue
 		}
-		host := cell[rng.IntN(len(cell))].Behind
+		host := cell[rng.IntN(len(cell))].Neighbor
 		l.owner[i], absorbed[host] = host, []int{i}
 		for _, c := range cell {
-			taken[c.Behind] = true
+			taken[c.Neighbor] = true
 		}
 	}
 	return absorbed
@@ -81,7 +81,7 @@ func (l *land) outline(cells ...int) []plane.Point {
 	var first plane.Point
 	for _, cell := range cells {
 		for side, c := range l.cells[cell] {
-			if l.owner[c.Behind] == l.owner[cell] {
+			if l.owner[c.Neighbor] == l.owner[cell] {
 				continue
 			}
 			if arc := l.arc(cell, side); len(arc) > 1 {
@@ -125,8 +125,8 @@ func (l *land) maybeAddHole(rng *rand.Rand, i int, shapes [][]polygon) {
 func (l *land) freeRadius(cell int) float64 {
 	nearest := math.Inf(1)
 	for _, c := range l.cells[cell] {
-		if c.Behind >= 0 {
-			nearest = min(nearest, l.sites[cell].Km(l.sites[c.Behind].Point)/2)
+		if c.Neighbor >= 0 {
+			nearest = min(nearest, l.sites[cell].Km(l.sites[c.Neighbor].Point)/2)
 		}
 	}
 	return nearest * (1 - maxWander) * 0.9

@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// RegionsUsual is how many neighbourhoods the country has. With another number of them it is larger or smaller, and as dense.
-const RegionsUsual = 3500
+// DefaultRegions is how many neighbourhoods the country has. With another number of them it is larger or smaller, and as dense.
+const DefaultRegions = 3500
 
 // The country of development, which geo and search have in common.
 const (
@@ -23,8 +23,8 @@ const (
 )
 
 const (
-	luck   = 1   // stream of a seed: others take other ones
-	townKm = 1.5 // between neighbourhoods of a town in the countryside
+	rngStream = 1   // stream of a seed: others take other ones
+	townKm    = 1.5 // between neighbourhoods of a town in the countryside
 )
 
 // Place is a neighbourhood.
@@ -38,19 +38,19 @@ type Place struct {
 	Neighbors                  []int   // indexes of the places with a border in common, ascending; none is on the other side of water
 }
 
-// part is an ellipse of land, without the parts that stand before it.
-type part struct {
+// area is an ellipse of land, without the parts that stand before it.
+type area struct {
 	province      string
 	city          bool
 	island        int // its number; 0: the mainland
 	lon, lat      float64
 	width, height float64 // half of each, in km
 	districts     int
-	regions       int     // of RegionsUsual
+	regions       int     // of DefaultRegions
 	towns         float64 // share of the neighbourhoods that lie in towns
 }
 
-var parts = []part{
+var areas = []area{
 	{"한빛특별시", true, 0, 126.99, 37.55, 17, 11, 25, 425, 0},
 	{"너른바다광역시", true, 0, 129.06, 35.2, 15, 15, 16, 205, 0},
 	{"갯마루광역시", true, 0, 126.68, 37.47, 9, 15, 9, 150, 0},
@@ -74,101 +74,101 @@ var parts = []part{
 	{"바람도", false, 5, 126.3, 33.95, 4, 4, 1, 2, 0},
 }
 
-// spot is where a neighbourhood lies.
-type spot struct {
+// location is where a neighbourhood lies.
+type location struct {
 	Site
-	part, district int
-	urban          bool
+	areaIndex, district int
+	urban               bool
 }
 
-type country struct {
-	luck  *rand.Rand
-	scale float64
-	names [2][]string // halves
-	spots []spot
-	taken []Point // that the next spot keeps away from
+type generator struct {
+	rng       *rand.Rand
+	scale     float64
+	names     [2][]string // halves
+	locations []location
+	taken     []Point // that the next spot keeps away from
 }
 
 // New returns n neighbourhoods, district by district.
 func New(seed uint64, n int) []Place {
-	c := &country{luck: rand.New(rand.NewPCG(seed, luck)), scale: math.Sqrt(float64(n) / RegionsUsual),
+	c := &generator{rng: rand.New(rand.NewPCG(seed, rngStream)), scale: math.Sqrt(float64(n) / DefaultRegions),
 		names: [2][]string{strings.Fields(nameFirst), strings.Fields(nameSecond)}}
-	all := 0
-	for _, p := range parts {
-		all += p.regions
+	totalRegions := 0
+	for _, p := range areas {
+		totalRegions += p.regions
 	}
-	before, districts := 0, 0
-	for i, p := range parts {
-		regions := (before+p.regions)*n/all - before*n/all
-		before += p.regions
+	regionsBefore, districts := 0, 0
+	for i, p := range areas {
+		regions := (regionsBefore+p.regions)*n/totalRegions - regionsBefore*n/totalRegions
+		regionsBefore += p.regions
 		if regions > 0 {
-			districts += c.settle(i, regions, districts)
+			districts += c.populateArea(i, regions, districts)
 		}
 	}
-	slices.SortStableFunc(c.spots, func(a, b spot) int { return a.district - b.district })
-	return c.describe()
+	slices.SortStableFunc(c.locations, func(a, b location) int { return a.district - b.district })
+	return c.buildPlaces()
 }
 
-// settle finds places for n neighbourhoods in a part, and returns the number of its districts, whose numbers begin at first.
-func (c *country) settle(i, n, first int) int {
-	p, count := parts[i], max(1, parts[i].districts*n/parts[i].regions)
+// populateArea finds places for n neighbourhoods in a part, and returns the number of its districts, whose numbers begin at first.
+func (c *generator) populateArea(i, n, firstDistrict int) int {
+	p, districtCount := areas[i], max(1, areas[i].districts*n/areas[i].regions)
 	c.taken = c.taken[:0]
-	centres := make([]Point, count)
-	for d := range centres {
-		centres[d] = c.farthest(func() Point { return c.within(i) })
+	centers := make([]Point, districtCount)
+	for d := range centers {
+		centers[d] = c.bestCandidate(func() Point { return c.randomInArea(i) })
 	}
-	radius := townKm * math.Sqrt(float64(n)*p.towns/float64(count)/math.Pi)
+	radius := townKm * math.Sqrt(float64(n)*p.towns/float64(districtCount)/math.Pi)
 	for range n {
-		urban, town := c.luck.Float64() < p.towns, centres[c.luck.IntN(count)]
-		at := c.farthest(func() Point {
+		urban, town := c.rng.Float64() < p.towns, centers[c.rng.IntN(districtCount)]
+		at := c.bestCandidate(func() Point {
 			if urban {
-				return c.around(town, radius, radius)
+				return c.randomInEllipse(town, radius, radius)
 			}
-			return c.within(i)
+			return c.randomInArea(i)
 		})
 		nearest := 0
-		for d, centre := range centres {
-			if at.square(centre) < at.square(centres[nearest]) {
+		for d, center := range centers {
+			if at.squaredDistance(center) < at.squaredDistance(centers[nearest]) {
 				nearest = d
 			}
 		}
-		c.spots = append(c.spots, spot{Site{at, p.island}, i, first + nearest, urban || p.city})
+		c.locations = append(c.locations, location{Site{at, p.island}, i, firstDistrict + nearest, urban || p.city})
 	}
-	return count
+	return districtCount
 }
 
-// farthest returns the one of several candidates that is farthest from all that it returned before: so places spread evenly, but not
+// bestCandidate returns the one of several candidates that is farthest from all that it returned before: so places spread evenly, but not
 // like a grid (D. Mitchell, Spectrally optimal sampling for distribution ray tracing, 1991).
-func (c *country) farthest(candidate func() Point) (best Point) {
-	far := -1.0
+func (c *generator) bestCandidate(candidate func() Point) (best Point) {
+	bestDistance := -1.0
 	for range 10 {
 		at, nearest := candidate(), math.Inf(1)
 		for _, t := range c.taken {
-			nearest = min(nearest, at.square(t))
+			nearest = min(nearest, at.squaredDistance(t))
 		}
-		if nearest > far {
-			best, far = at, nearest
+		if nearest > bestDistance {
+			best, bestDistance = at, nearest
 		}
 	}
 	c.taken = append(c.taken, best)
 	return best
 }
 
-// around returns a place in an ellipse.
-func (c *country) around(middle Point, width, height float64) Point {
-	r, angle := math.Sqrt(c.luck.Float64()), 2*math.Pi*c.luck.Float64()
-	return Point{middle.X + width*r*math.Cos(angle), middle.Y + height*r*math.Sin(angle)}
+// randomInEllipse returns a place in an ellipse.
+func (c *generator) randomInEllipse(center Point, width, height float64) Point {
+	r, angle := math.Sqrt(c.rng.Float64()), 2*math.Pi*c.rng.Float64()
+	return Point{center.X + width*r*math.Cos(angle), center.Y + height*r*math.Sin(angle)}
 }
 
-// within returns a place in a part.
-func (c *country) within(i int) Point {
-	middle := func(p part) Point {
-		return Point{(p.lon - middleLon) * KmPerLon * c.scale, (p.lat - middleLat) * KmPerLat * c.scale}
+// randomInArea returns a place in a part.
+func (c *generator) randomInArea(i int) Point {
+	center := func(p area) Point {
+		return Point{(p.lon - centerLon) * KmPerLon * c.scale, (p.lat - centerLat) * KmPerLat * c.scale}
 	}
 	for {
-		at := c.around(middle(parts[i]), parts[i].width*c.scale, parts[i].height*c.scale)
-		if !slices.ContainsFunc(parts[:i], func(p part) bool {
-			m := middle(p)
+		at := c.randomInEllipse(center(areas[i]), areas[i].width*c.scale, areas[i].height*c.scale)
+		if !slices.ContainsFunc(areas[:i], func(p area) bool {
+			m := center(p)
 			return math.Hypot((at.X-m.X)/p.width, (at.Y-m.Y)/p.height) < c.scale
 		}) {
 			return at
@@ -176,36 +176,38 @@ func (c *country) within(i int) Point {
 	}
 }
 
-// describe gives the spots names, borders and people.
-func (c *country) describe() []Place {
-	places, sites := make([]Place, len(c.spots)), make([]Site, len(c.spots))
-	next := 0 // number in the district
-	for i, s := range c.spots {
-		if next++; i == 0 || s.district != c.spots[i-1].district {
-			next = 0
+// buildPlaces gives the spots names, borders and people.
+func (c *generator) buildPlaces() []Place {
+	places, sites := make([]Place, len(c.locations)), make([]Site, len(c.locations))
+	indexInDistrict := 0 // number in the district
+	for i, s := range c.locations {
+		if indexInDistrict++; i == 0 || s.district != c.locations[i-1].district {
+			indexInDistrict = 0
 		}
-		p := parts[s.part]
-		people := 0.15
+		p := areas[s.areaIndex]
+		density := 0.15
 		if s.urban {
-			people = 1
+			density = 1
 		}
-		people *= math.Exp(0.8 * c.luck.NormFloat64())
-		some := func(of float64) float64 { return math.Ceil(of * people * math.Exp(0.35*c.luck.NormFloat64())) }
+		density *= math.Exp(0.8 * c.rng.NormFloat64())
+		randomCount := func(typical float64) float64 {
+			return math.Ceil(typical * density * math.Exp(0.35*c.rng.NormFloat64()))
+		}
 		places[i] = Place{
-			Point: s.Point, ID: fmt.Sprintf("r%04d", i+1), Name: c.root(s.district*31+next) + ending(s.urban, next, "동", "읍", "면"),
-			District: c.root(s.district) + ending(p.city, s.district%3, "구", "시", "군"), Province: p.province, Urban: s.urban,
-			Listings: some(1000), Searches: some(4000), People: some(800),
+			Point: s.Point, ID: fmt.Sprintf("r%04d", i+1), Name: c.baseName(s.district*31+indexInDistrict) + nameSuffix(s.urban, indexInDistrict, "동", "읍", "면"),
+			District: c.baseName(s.district) + nameSuffix(p.city, s.district%3, "구", "시", "군"), Province: p.province, Urban: s.urban,
+			Listings: randomCount(1000), Searches: randomCount(4000), People: randomCount(800),
 		}
 		sites[i] = s.Site
 	}
-	for i, others := range borders(sites) {
+	for i, others := range adjacentSites(sites) {
 		places[i].Neighbors = others
 	}
 	return places
 }
 
-// ending is what follows a name: in a city, of a first place and of others.
-func ending(urban bool, n int, city, first, other string) string {
+// nameSuffix is what follows a name: in a city, of a first place and of others.
+func nameSuffix(urban bool, n int, city, first, other string) string {
 	switch {
 	case urban:
 		return city
@@ -215,8 +217,8 @@ func ending(urban bool, n int, city, first, other string) string {
 	return other
 }
 
-// root is the n-th name: neither two districts nor two neighbourhoods of one have the same.
-func (c *country) root(n int) string {
+// baseName is the n-th name: neither two districts nor two neighbourhoods of one have the same.
+func (c *generator) baseName(n int) string {
 	first, second := c.names[0], c.names[1]
 	n = n * 397 % (len(first) * len(second))
 	return first[n%len(first)] + second[n/len(first)]

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// km is the distance to the nearest neighbour.
-func km(places []Place, i int) float64 {
+// nearestNeighborKm is the distance to the nearest neighbour.
+func nearestNeighborKm(places []Place, i int) float64 {
 	nearest := math.Inf(1)
 	for _, other := range places[i].Neighbors {
 		nearest = min(nearest, places[i].Km(places[other].Point))
@@ -17,13 +17,13 @@ func km(places []Place, i int) float64 {
 }
 
 func TestNew(t *testing.T) {
-	for _, n := range []int{0, 1, 10, 100, RegionsUsual} {
+	for _, n := range []int{0, 1, 10, 100, DefaultRegions} {
 		places := New(7, n)
 		ids, names, districts, borders := map[string]bool{}, map[string]bool{}, map[string]string{}, 0
 		for i, p := range places {
 			ids[p.ID], names[p.District+p.Name] = true, true
-			if before, ok := districts[p.District]; ok && before != p.Province {
-				t.Errorf("%s lies in %s and in %s", p.District, before, p.Province)
+			if province, ok := districts[p.District]; ok && province != p.Province {
+				t.Errorf("%s lies in %s and in %s", p.District, province, p.Province)
 			}
 			districts[p.District] = p.Province
 			borders += len(p.Neighbors)
@@ -36,18 +36,18 @@ func TestNew(t *testing.T) {
 		if len(places) != n || len(ids) != n || len(names) != n {
 			t.Fatalf("%d places, %d ids, %d names, want %d", len(places), len(ids), len(names), n)
 		}
-		if n < RegionsUsual {
+		if n < DefaultRegions {
 			continue
 		}
 		if mean := float64(borders) / float64(n); mean < 5 || mean > 6 || len(districts) < 220 || len(districts) > 260 {
 			t.Errorf("%d districts; %.1f neighbours of a place", len(districts), mean)
 		}
-		if pieces := pieces(places); pieces != 6 {
+		if pieces := countComponents(places); pieces != 6 {
 			t.Errorf("the mainland and the islands are %d pieces, want 6", pieces)
 		}
 		near := make([]float64, n)
 		for i := range near {
-			near[i] = km(places, i)
+			near[i] = nearestNeighborKm(places, i)
 		}
 		slices.Sort(near)
 		if near[n/10] < 0.5 || near[n/2] > 2 || near[n*9/10] < 5 || near[n*9/10] > 15 {
@@ -59,8 +59,8 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// pieces counts what no border connects.
-func pieces(places []Place) (n int) {
+// countComponents counts what no border connects.
+func countComponents(places []Place) (n int) {
 	seen := make([]bool, len(places))
 	for i := range places {
 		if seen[i] {
@@ -80,6 +80,6 @@ func pieces(places []Place) (n int) {
 
 func BenchmarkNew(b *testing.B) {
 	for b.Loop() {
-		New(1, RegionsUsual)
+		New(1, DefaultRegions)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // RegionsUsual is the default number of neighborhoods.
-const RegionsUsual = country.RegionsUsual
+const RegionsUsual = country.DefaultRegions
 
 // Each generator has its own random stream, so that they do not affect each other. Package country
 // uses stream 1.
