@@ -7,46 +7,47 @@ import (
 )
 
 const (
-	maxCellRadiusKm = 20   // how far a neighbourhood goes where there is no other
-	minBorderKm     = 0.02 // what is shorter is a corner
+	maxCellRadiusKm = 20   // half the width of a cell that has no neighbors
+	minBorderKm     = 0.02 // cells that share a shorter edge only touch at a corner
 )
 
-// The country is drawn on a plane around its middle.
+// Coordinates are projected onto a plane around the center of the country.
 const (
 	centerLon, centerLat = 127.8, 36.3
 	KmPerLat, KmPerLon   = 111.2, 89.6
 )
 
-// Point is a place on the plane, in km.
+// Point is a position on the plane, in kilometers.
 type Point struct{ X, Y float64 }
 
-// LonLat returns it in degrees.
+// LonLat returns the point's longitude and latitude in degrees.
 func (p Point) LonLat() (lon, lat float64) { return centerLon + p.X/KmPerLon, centerLat + p.Y/KmPerLat }
 
-// Km is the distance.
+// Km returns the distance from p to q in kilometers.
 func (p Point) Km(q Point) float64 { return math.Sqrt(p.squaredDistance(q)) }
 
-// squaredDistance is that of the distance.
 func (p Point) squaredDistance(q Point) float64 { return (p.X-q.X)*(p.X-q.X) + (p.Y-q.Y)*(p.Y-q.Y) }
 
-// Site is what land belongs to: on its island, what is nearer to it than to any other.
+// A Site is the center of a Voronoi cell. The cell contains the points that are nearer to it than
+// to any other site on the same island.
 type Site struct {
 	Point
 	Island int
 }
 
-// Corner is one of a cell's, and the site behind the side that begins there: -1 is nobody.
+// A Corner is a vertex of a cell. Neighbor is the index of the site across the edge that starts at
+// this vertex, or -1 if there is none.
 type Corner struct {
 	Point
 	Neighbor int
 }
 
-// adjacentSites returns which sites lie next to which, ascending.
+// adjacentSites returns the sorted indexes of each site's neighbors.
 func adjacentSites(sites []Site) [][]int {
 	neighbors := make([][]int, len(sites))
 	for i, polygon := range Cells(sites) {
 		for n, c := range polygon {
-			if c.Neighbor > i && c.Km(polygon[(n+1)%len(polygon)].Point) > minBorderKm { // the other would say the same, but for rounding
+			if c.Neighbor > i && c.Km(polygon[(n+1)%len(polygon)].Point) > minBorderKm {
 				neighbors[i], neighbors[c.Neighbor] = append(neighbors[i], c.Neighbor), append(neighbors[c.Neighbor], i)
 			}
 		}
@@ -57,9 +58,9 @@ func adjacentSites(sites []Site) [][]int {
 	return neighbors
 }
 
-// Cells returns the land of each site (its Voronoi cell), counter-clockwise.
+// Cells returns the Voronoi cell of each site, with the corners in counterclockwise order.
 func Cells(sites []Site) [][]Corner {
-	byY := make([]int, len(sites)) // from south to north
+	byY := make([]int, len(sites)) // site indexes, from south to north
 	for i := range byY {
 		byY[i] = i
 	}
@@ -71,13 +72,16 @@ func Cells(sites []Site) [][]Corner {
 	return cells
 }
 
-// voronoiCell returns the land of the site north[at].
+// voronoiCell returns the cell of the site byY[at]. It starts with a square and clips it against
+// nearby sites, scanning north and south until the sites are too far away to matter.
 func voronoiCell(sites []Site, byY []int, at int) []Corner {
 	site := sites[byY[at]]
 	polygon := []Corner{}
 	for _, c := range [][2]float64{{-1, -1}, {1, -1}, {1, 1}, {-1, 1}} {
 		polygon = append(polygon, Corner{Point{site.X + maxCellRadiusKm*c[0], site.Y + maxCellRadiusKm*c[1]}, -1})
 	}
+	// radius is the distance to the farthest corner. Only a site within twice that can clip the
+	// cell.
 	radius := maxCellRadiusKm * math.Sqrt2
 	for offset, inReach := 1, true; inReach; offset++ {
 		inReach = false
@@ -97,9 +101,9 @@ func voronoiCell(sites []Site, byY []int, at int) []Corner {
 	return polygon
 }
 
-// clip takes away what is nearer to other than to me; behind is the number of other.
+// clip removes the part of the polygon that is nearer to other than to site.
 func clip(polygon []Corner, site, other Point, otherIndex int) []Corner {
-	pastBisector := func(p Point) float64 { // how far, in units that do not matter
+	pastBisector := func(p Point) float64 { // positive on other's side; the scale is arbitrary
 		return (p.X-(site.X+other.X)/2)*(other.X-site.X) + (p.Y-(site.Y+other.Y)/2)*(other.Y-site.Y)
 	}
 	if !slices.ContainsFunc(polygon, func(c Corner) bool { return pastBisector(c.Point) > 0 }) {
@@ -115,7 +119,7 @@ func clip(polygon []Corner, site, other Point, otherIndex int) []Corner {
 		if from <= 0 != (to <= 0) {
 			fraction := from / (from - to)
 			c := Corner{Point{a.X + fraction*(b.X-a.X), a.Y + fraction*(b.Y-a.Y)}, a.Neighbor}
-			if from <= 0 { // here the new border begins
+			if from <= 0 { // the edge shared with other starts here
 				c.Neighbor = otherIndex
 			}
 			clipped = append(clipped, c)

@@ -13,41 +13,43 @@ import (
 	"strings"
 )
 
-// DefaultRegions is how many neighbourhoods the country has. With another number of them it is larger or smaller, and as dense.
+// DefaultRegions is the number of neighborhoods of the full-size country. Another number scales its
+// area, so that the density stays the same.
 const DefaultRegions = 3500
 
-// The country of development, which geo and search have in common.
+// DemoSeed and DemoRegions define the country that geo and search both use in development.
 const (
 	DemoSeed    = 1
 	DemoRegions = 300
 )
 
 const (
-	rngStream = 1   // stream of a seed: others take other ones
-	townKm    = 1.5 // between neighbourhoods of a town in the countryside
+	rngStream = 1   // other generators use other streams of the same seed
+	townKm    = 1.5 // the distance between neighborhoods in a rural town
 )
 
-// Place is a neighbourhood.
+// Place is a neighborhood.
 type Place struct {
 	Point
 	ID, Name           string
 	District, Province string
 	Urban              bool
 
-	Listings, Searches, People float64 // how many there are
-	Neighbors                  []int   // indexes of the places with a border in common, ascending; none is on the other side of water
+	Listings, Searches, People float64 // synthetic counts
+	Neighbors                  []int   // sorted indexes of the places that share a land border with it
 }
 
-// area is an ellipse of land, without the parts that stand before it.
+// An area is an elliptical part of a province. Where areas overlap, the land belongs to the earlier
+// one.
 type area struct {
 	province      string
 	city          bool
-	island        int // its number; 0: the mainland
+	island        int // 0 is the mainland
 	lon, lat      float64
-	width, height float64 // half of each, in km
+	width, height float64 // the semi-axes, in km
 	districts     int
-	regions       int     // of DefaultRegions
-	towns         float64 // share of the neighbourhoods that lie in towns
+	regions       int     // its share of DefaultRegions
+	towns         float64 // the fraction of its neighborhoods that are in towns
 }
 
 var areas = []area{
@@ -74,7 +76,7 @@ var areas = []area{
 	{"바람도", false, 5, 126.3, 33.95, 4, 4, 1, 2, 0},
 }
 
-// location is where a neighbourhood lies.
+// A location is the position of a neighborhood and the area and district that contain it.
 type location struct {
 	Site
 	areaIndex, district int
@@ -84,12 +86,12 @@ type location struct {
 type generator struct {
 	rng       *rand.Rand
 	scale     float64
-	names     [2][]string // halves
+	names     [2][]string // first and second halves of place names
 	locations []location
-	taken     []Point // that the next spot keeps away from
+	taken     []Point // points that the next one should be far from
 }
 
-// New returns n neighbourhoods, district by district.
+// New returns n neighborhoods, sorted by district.
 func New(seed uint64, n int) []Place {
 	c := &generator{rng: rand.New(rand.NewPCG(seed, rngStream)), scale: math.Sqrt(float64(n) / DefaultRegions),
 		names: [2][]string{strings.Fields(nameFirst), strings.Fields(nameSecond)}}
@@ -109,7 +111,8 @@ func New(seed uint64, n int) []Place {
 	return c.buildPlaces()
 }
 
-// populateArea finds places for n neighbourhoods in a part, and returns the number of its districts, whose numbers begin at first.
+// populateArea places n neighborhoods in areas[i], and returns the number of districts that it
+// created. They are numbered from firstDistrict.
 func (c *generator) populateArea(i, n, firstDistrict int) int {
 	p, districtCount := areas[i], max(1, areas[i].districts*n/areas[i].regions)
 	c.taken = c.taken[:0]
@@ -137,8 +140,9 @@ func (c *generator) populateArea(i, n, firstDistrict int) int {
 	return districtCount
 }
 
-// bestCandidate returns the one of several candidates that is farthest from all that it returned before: so places spread evenly, but not
-// like a grid (D. Mitchell, Spectrally optimal sampling for distribution ray tracing, 1991).
+// bestCandidate draws ten candidates and returns the one that is farthest from all earlier results.
+// This spreads points evenly, but not in a grid (D. Mitchell, Spectrally optimal sampling for
+// distribution ray tracing, 1991).
 func (c *generator) bestCandidate(candidate func() Point) (best Point) {
 	bestDistance := -1.0
 	for range 10 {
@@ -154,13 +158,13 @@ func (c *generator) bestCandidate(candidate func() Point) (best Point) {
 	return best
 }
 
-// randomInEllipse returns a place in an ellipse.
+// randomInEllipse returns a uniformly distributed point in an ellipse.
 func (c *generator) randomInEllipse(center Point, width, height float64) Point {
 	r, angle := math.Sqrt(c.rng.Float64()), 2*math.Pi*c.rng.Float64()
 	return Point{center.X + width*r*math.Cos(angle), center.Y + height*r*math.Sin(angle)}
 }
 
-// randomInArea returns a place in a part.
+// randomInArea returns a random point in areas[i] that is not in an earlier area.
 func (c *generator) randomInArea(i int) Point {
 	center := func(p area) Point {
 		return Point{(p.lon - centerLon) * KmPerLon * c.scale, (p.lat - centerLat) * KmPerLat * c.scale}
@@ -176,10 +180,10 @@ func (c *generator) randomInArea(i int) Point {
 	}
 }
 
-// buildPlaces gives the spots names, borders and people.
+// buildPlaces turns the locations into places with names, neighbors and counts.
 func (c *generator) buildPlaces() []Place {
 	places, sites := make([]Place, len(c.locations)), make([]Site, len(c.locations))
-	indexInDistrict := 0 // number in the district
+	indexInDistrict := 0
 	for i, s := range c.locations {
 		if indexInDistrict++; i == 0 || s.district != c.locations[i-1].district {
 			indexInDistrict = 0
@@ -206,7 +210,8 @@ func (c *generator) buildPlaces() []Place {
 	return places
 }
 
-// nameSuffix is what follows a name: in a city, of a first place and of others.
+// nameSuffix returns city for an urban place. For a rural place, it returns first if n is 0, and
+// other if not.
 func nameSuffix(urban bool, n int, city, first, other string) string {
 	switch {
 	case urban:
@@ -217,14 +222,15 @@ func nameSuffix(urban bool, n int, city, first, other string) string {
 	return other
 }
 
-// baseName is the n-th name: neither two districts nor two neighbourhoods of one have the same.
+// baseName returns the nth name. Different numbers give different names, so no two districts and no
+// two neighborhoods of a district share one.
 func (c *generator) baseName(n int) string {
 	first, second := c.names[0], c.names[1]
 	n = n * 397 % (len(first) * len(second))
 	return first[n%len(first)] + second[n/len(first)]
 }
 
-// Halves of names of places.
+// A place name combines a word from each of these lists.
 const (
 	nameFirst  = "새 한 큰 솔 달 별 해 물 꽃 돌 참 늘 온 빛 단 은 청 밤 솜 들 갈 매 잣 버들 하늘 구름 바람 노을 이슬 여울 푸른 너른 고운 높은 맑은"
 	nameSecond = "빛 솔 내 들 뫼 마루 샘 벌 골 터 숲 결 누리 나루 다리 고개 바위 우물 언덕 가람 마을 자락 모퉁이 여울 둔지 배미 뜰 섬 못 말 재 실"

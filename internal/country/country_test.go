@@ -7,7 +7,6 @@ import (
 	"testing"
 )
 
-// nearestNeighborKm is the distance to the nearest neighbour.
 func nearestNeighborKm(places []Place, i int) float64 {
 	nearest := math.Inf(1)
 	for _, other := range places[i].Neighbors {
@@ -59,7 +58,7 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// countComponents counts what no border connects.
+// countComponents returns the number of connected groups of places.
 func countComponents(places []Place) (n int) {
 	seen := make([]bool, len(places))
 	for i := range places {
