@@ -47,8 +47,10 @@ func adjacentSites(sites []Site) [][]int {
 	neighbors := make([][]int, len(sites))
 	for i, polygon := range Cells(sites) {
 		for n, c := range polygon {
+			// Examine each edge from one side only, so that rounding cannot make the result asymmetric.
 			if c.Neighbor > i && c.Km(polygon[(n+1)%len(polygon)].Point) > minBorderKm {
-				neighbors[i], neighbors[c.Neighbor] = append(neighbors[i], c.Neighbor), append(neighbors[c.Neighbor], i)
+				neighbors[i] = append(neighbors[i], c.Neighbor)
+				neighbors[c.Neighbor] = append(neighbors[c.Neighbor], i)
 			}
 		}
 	}
@@ -91,7 +93,8 @@ func voronoiCell(sites []Site, byY []int, at int) []Corner {
 			}
 			inReach = true
 			if other := sites[byY[i]]; other.Island == site.Island && site.Km(other.Point) < 2*radius {
-				polygon, radius = clip(polygon, site.Point, other.Point, byY[i]), 0
+				polygon = clip(polygon, site.Point, other.Point, byY[i])
+				radius = 0
 				for _, c := range polygon {
 					radius = max(radius, site.Km(c.Point))
 				}
@@ -116,7 +119,7 @@ func clip(polygon []Corner, site, other Point, otherIndex int) []Corner {
 		if from <= 0 {
 			clipped = append(clipped, a)
 		}
-		if from <= 0 != (to <= 0) {
+		if (from <= 0) != (to <= 0) { // the edge crosses the bisector
 			fraction := from / (from - to)
 			c := Corner{Point{a.X + fraction*(b.X-a.X), a.Y + fraction*(b.Y-a.Y)}, a.Neighbor}
 			if from <= 0 { // the edge shared with other starts here

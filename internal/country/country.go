@@ -185,7 +185,8 @@ func (c *generator) buildPlaces() []Place {
 	places, sites := make([]Place, len(c.locations)), make([]Site, len(c.locations))
 	indexInDistrict := 0
 	for i, s := range c.locations {
-		if indexInDistrict++; i == 0 || s.district != c.locations[i-1].district {
+		indexInDistrict++
+		if i == 0 || s.district != c.locations[i-1].district {
 			indexInDistrict = 0
 		}
 		p := areas[s.areaIndex]

@@ -22,13 +22,13 @@ func TestNew(t *testing.T) {
 		for i, p := range places {
 			ids[p.ID], names[p.District+p.Name] = true, true
 			if province, ok := districts[p.District]; ok && province != p.Province {
-				t.Errorf("%s lies in %s and in %s", p.District, province, p.Province)
+				t.Errorf("district %s is in both %s and %s, want one province", p.District, province, p.Province)
 			}
 			districts[p.District] = p.Province
 			borders += len(p.Neighbors)
 			for _, other := range p.Neighbors {
 				if other == i || !slices.Contains(places[other].Neighbors, i) {
-					t.Fatalf("%s lies next to %s, and not the other way round", p.ID, places[other].ID)
+					t.Fatalf("%s has the neighbor %s, want a different place that lists it as a neighbor too", p.ID, places[other].ID)
 				}
 			}
 		}
@@ -39,10 +39,10 @@ func TestNew(t *testing.T) {
 			continue
 		}
 		if mean := float64(borders) / float64(n); mean < 5 || mean > 6 || len(districts) < 220 || len(districts) > 260 {
-			t.Errorf("%d districts; %.1f neighbours of a place", len(districts), mean)
+			t.Errorf("%d districts and %.1f neighbors per place, want 220 to 260 and 5 to 6", len(districts), mean)
 		}
-		if pieces := countComponents(places); pieces != 6 {
-			t.Errorf("the mainland and the islands are %d pieces, want 6", pieces)
+		if components := countComponents(places); components != 6 {
+			t.Errorf("the mainland and the islands form %d components, want 6", components)
 		}
 		near := make([]float64, n)
 		for i := range near {
@@ -50,11 +50,11 @@ func TestNew(t *testing.T) {
 		}
 		slices.Sort(near)
 		if near[n/10] < 0.5 || near[n/2] > 2 || near[n*9/10] < 5 || near[n*9/10] > 15 {
-			t.Errorf("km to the nearest neighbour: %.1f, %.1f, %.1f at 10, 50, 90 %%", near[n/10], near[n/2], near[n*9/10])
+			t.Errorf("km to the nearest neighbor at the 10th, 50th and 90th percentile: %.1f, %.1f, %.1f; want at least 0.5, at most 2, and 5 to 15", near[n/10], near[n/2], near[n*9/10])
 		}
 	}
 	if !reflect.DeepEqual(New(7, 50), New(7, 50)) || reflect.DeepEqual(New(7, 50), New(8, 50)) {
-		t.Error("a seed does not make one country, or all make the same")
+		t.Error("want New to return the same country for one seed, and different ones for different seeds")
 	}
 }
 
@@ -68,7 +68,8 @@ func countComponents(places []Place) (n int) {
 		n++
 		for todo := []int{i}; len(todo) > 0; {
 			at := todo[len(todo)-1]
-			if todo = todo[:len(todo)-1]; !seen[at] {
+			todo = todo[:len(todo)-1]
+			if !seen[at] {
 				seen[at] = true
 				todo = append(todo, places[at].Neighbors...)
 			}
