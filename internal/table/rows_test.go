@@ -15,9 +15,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// all returns all rows of a text, and their lines.
-func all(t interface{ Fatal(...any) }, text io.Reader, separator byte) (rows [][]string, lines []int) {
-	for r := newRows(text, separator); ; {
+// readAllRows returns all rows of a text, and their lines.
+func readAllRows(t interface{ Fatal(...any) }, text io.Reader, separator byte) (rows [][]string, lines []int) {
+	for r := newRowReader(text, separator); ; {
 		row, line, err := r.read()
 		if err == io.EOF {
 			return rows, lines
@@ -29,8 +29,8 @@ func all(t interface{ Fatal(...any) }, text io.Reader, separator byte) (rows [][
 	}
 }
 
-// TestStandard: what is written by the standard is read as encoding/csv does it.
-func TestStandard(t *testing.T) {
+// TestValidCSVMatchesEncodingCSV: what is written by the standard is read as encoding/csv does it.
+func TestValidCSVMatchesEncodingCSV(t *testing.T) {
 	cell := rapid.StringOfN(rapid.SampledFrom([]rune("a가 ,;\"\n\r")), 0, 8, -1)
 	rapid.Check(t, func(t *rapid.T) {
 		var text bytes.Buffer
@@ -53,15 +53,15 @@ func TestStandard(t *testing.T) {
 			line, _ := r.FieldPos(0)
 			want, wantLines = append(want, row), append(wantLines, line)
 		}
-		got, lines := all(t, iotest.OneByteReader(&text), byte(w.Comma))
+		got, lines := readAllRows(t, iotest.OneByteReader(&text), byte(w.Comma))
 		if diff := cmp.Diff(want, got) + cmp.Diff(wantLines, lines); diff != "" {
 			t.Fatalf("rows mismatch (-want +got):\n%s", diff)
 		}
 	})
 }
 
-// TestQuotes: a quote too many or too few costs no row behind it.
-func TestQuotes(t *testing.T) {
+// TestUnbalancedQuotesAffectOnlyTheirRow: a quote too many or too few costs no row behind it.
+func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
 	for text, want := range map[string]string{
 		"\"new\" bike,1\nb,2\nc,\"3\"\n":          `1["\"new\" bike" "1"] 2["b" "2"] 3["c" "3"] `,
 		"a,\"new\" bike\nb,2\n":                   `1["a" "\"new\" bike"] 2["b" "2"] `,
@@ -74,7 +74,7 @@ func TestQuotes(t *testing.T) {
 		"\"two\r\nlines\" , \"\"\"x\"\"\"\r\nb\r": `1["two\nlines" " \"\"\"x\"\"\""] 3["b"] `,
 		"\"\",\"\"\n\n\r\n\"\"":                   `1["" ""] 4[""] `,
 	} {
-		rows, lines := all(t, strings.NewReader(text), ',')
+		rows, lines := readAllRows(t, strings.NewReader(text), ',')
 		got := ""
 		for i, row := range rows {
 			got += fmt.Sprintf("%d%q ", lines[i], row)
@@ -85,11 +85,11 @@ func TestQuotes(t *testing.T) {
 	}
 }
 
-// TestLongLine: a line is not searched again for each of its cells or quotes. That would take a hundred times as long.
-func TestLongLine(t *testing.T) {
+// TestLongLineTakesLinearTime: a line is not searched again for each of its cells or quotes. That would take a hundred times as long.
+func TestLongLineTakesLinearTime(t *testing.T) {
 	times := testsize.Fewer(200_000)
 	for part, cells := range map[string]int{`x,`: times + 1, `"x"y,`: times + 1, `""y,`: times + 1, `"x`: 1} {
-		if rows, _ := all(t, strings.NewReader(strings.Repeat(part, times)+"\n"), ','); len(rows) != 1 || len(rows[0]) != cells {
+		if rows, _ := readAllRows(t, strings.NewReader(strings.Repeat(part, times)+"\n"), ','); len(rows) != 1 || len(rows[0]) != cells {
 			t.Errorf("%s, %d times: %d rows, want one of %d cells", part, times, len(rows), cells)
 		}
 	}

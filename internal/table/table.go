@@ -16,22 +16,22 @@ import (
 )
 
 const (
-	separators  = ",;\t|"
-	sampleBytes = 1 << 20 // that tell the separator and the header
-	sampleRows  = 100
-	titlesMax   = 20 // rows above the header
+	separators   = ",;\t|"
+	sampleBytes  = 1 << 20 // that tell the separator and the header
+	sampleRows   = 100
+	maxTitleRows = 20 // rows above the header
 )
 
 // Reader is a table whose header is read.
 type Reader struct {
-	Header []string // trimmed; a column without a name is ""
-	rows   *rows
-	first  int // the number of the line with which rows begins
-	named  int // the number of columns up to the last one with a name
+	Header       []string // trimmed; a column without a name is ""
+	rows         *rowReader
+	firstLine    int // the number of the line with which rows begins
+	namedColumns int // the number of columns up to the last one with a name
 }
 
-// ErrNone says that a text is no table: it has no two columns.
-var ErrNone = errors.New(
+// ErrNotCSV says that a text is no table: it has no two columns.
+var ErrNotCSV = errors.New(
 	"the text is not valid CSV: expected a header and rows, with values separated by commas, semicolons or tabs")
 
 // ErrExtraCells is wrapped by the error for a row with a value after the last named column. Any of
@@ -41,28 +41,28 @@ var ErrExtraCells = errors.New("the row has more cells than the header; " +
 
 // New reads the header of a table.
 func New(text io.Reader) (*Reader, error) {
-	from := bufio.NewReaderSize(text, sampleBytes)
-	if mark, _ := from.Peek(3); string(mark) == "\ufeff" {
-		from.Discard(len(mark))
+	input := bufio.NewReaderSize(text, sampleBytes)
+	if mark, _ := input.Peek(3); string(mark) == "\ufeff" {
+		input.Discard(len(mark))
 	}
-	sample, err := from.Peek(sampleBytes)
+	sample, err := input.Peek(sampleBytes)
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
-	if onlyReturns(sample) {
-		from = bufio.NewReaderSize(carriageReturns{from}, sampleBytes)
-		sample, _ = from.Peek(sampleBytes)
+	if hasCRLineEndings(sample) {
+		input = bufio.NewReaderSize(crToLFReader{input}, sampleBytes)
+		sample, _ = input.Peek(sampleBytes)
 	}
 	first := 1
 	if sep, rest, found := bytes.Cut(sample, []byte("\n")); found && len(sep) > 4 && strings.EqualFold(string(sep[:4]), "sep=") {
-		from.Discard(len(sep) + 1)
+		input.Discard(len(sep) + 1)
 		sample, first = rest, 2
 	}
-	separator, titles := shape(sample)
+	separator, titles := detectLayout(sample)
 	if separator == 0 {
-		return nil, ErrNone
+		return nil, ErrNotCSV
 	}
-	r := &Reader{rows: newRows(from, separator), first: first}
+	r := &Reader{rows: newRowReader(input, separator), firstLine: first}
 	for range titles + 1 {
 		if r.Header, _, err = r.rows.read(); err != nil {
 			return nil, fmt.Errorf("read the header row: %w", err)
@@ -72,15 +72,15 @@ func New(text io.Reader) (*Reader, error) {
 	for i, name := range r.Header {
 		r.Header[i] = strings.TrimSpace(name)
 		if isFilled(name) {
-			r.named = i + 1
+			r.namedColumns = i + 1
 		}
 	}
 	return r, nil
 }
 
-// onlyReturns says whether lines end with carriage returns alone. Line feeds may still be in quotes, where they divide the lines of a cell.
-func onlyReturns(sample []byte) bool {
-	quoted, some := false, false
+// hasCRLineEndings says whether lines end with carriage returns alone. Line feeds may still be in quotes, where they divide the lines of a cell.
+func hasCRLineEndings(sample []byte) bool {
+	quoted, foundCR := false, false
 	for _, c := range sample {
 		switch {
 		case c == '"':
@@ -88,16 +88,16 @@ func onlyReturns(sample []byte) bool {
 		case c == '\n' && !quoted:
 			return false
 		case c == '\r' && !quoted:
-			some = true
+			foundCR = true
 		}
 	}
-	return some
+	return foundCR
 }
 
-// carriageReturns is a text whose lines end with them alone, as spreadsheets on a Mac save it.
-type carriageReturns struct{ text io.Reader }
+// crToLFReader is a text whose lines end with them alone, as spreadsheets on a Mac save it.
+type crToLFReader struct{ text io.Reader }
 
-func (c carriageReturns) Read(p []byte) (int, error) {
+func (c crToLFReader) Read(p []byte) (int, error) {
 	n, err := c.text.Read(p)
 	for i, b := range p[:n] {
 		if b == '\r' {
@@ -113,12 +113,12 @@ type rowShape struct {
 	hasNumber     bool
 }
 
-// shape returns the separator that gives the most rows the same width, or 0 if there is none. It
+// detectLayout returns the separator that gives the most rows the same width, or 0 if there is none. It
 // also returns the number of rows above the header.
-func shape(sample []byte) (separator byte, titles int) {
+func detectLayout(sample []byte) (separator byte, titles int) {
 	best := 0
 	for _, s := range []byte(separators) {
-		rows, widths := newRows(bytes.NewReader(sample), s), map[int]int{}
+		rows, widths := newRowReader(bytes.NewReader(sample), s), map[int]int{}
 		var all []rowShape
 		for len(all) < sampleRows {
 			row, _, err := rows.read()
@@ -134,14 +134,14 @@ func shape(sample []byte) (separator byte, titles int) {
 			}
 			all = append(all, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
 		}
-		width, most := 0, 0
+		width, rowsWithWidth := 0, 0
 		for w, n := range widths {
-			if w > 1 && (n > most || n == most && w > width) {
-				width, most = w, n
+			if w > 1 && (n > rowsWithWidth || n == rowsWithWidth && w > width) {
+				width, rowsWithWidth = w, n
 			}
 		}
-		if header := findHeader(all, width); most > best && header >= 0 {
-			separator, titles, best = s, header, most
+		if header := findHeader(all, width); rowsWithWidth > best && header >= 0 {
+			separator, titles, best = s, header, rowsWithWidth
 		}
 	}
 	return separator, titles
@@ -157,7 +157,7 @@ func findHeader(all []rowShape, width int) int {
 			fullest = max(fullest, row.filled)
 		}
 	}
-	for i, row := range all[:min(len(all), titlesMax+1)] {
+	for i, row := range all[:min(len(all), maxTitleRows+1)] {
 		next := all[min(i+1, len(all)-1)]
 		fits := row.width == width || row.width < width && row.filled >= fullest ||
 			next.width == width && next.hasNumber
@@ -183,8 +183,8 @@ func (r *Reader) Next() (values []string, line int, err error) {
 		}
 	}
 	values = append(values, make([]string, len(r.Header))...)
-	line += r.first - 1
-	if slices.ContainsFunc(values[r.named:], isFilled) {
+	line += r.firstLine - 1
+	if slices.ContainsFunc(values[r.namedColumns:], isFilled) {
 		err = fmt.Errorf("line %d: %w", line, ErrExtraCells)
 	}
 	return values[:len(r.Header)], line, err

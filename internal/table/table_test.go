@@ -53,13 +53,13 @@ func TestNew(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "\n\n", "한 줄", "한 줄\n두 줄\n"} {
-		if r, err := table.New(strings.NewReader(text)); !errors.Is(err, table.ErrNone) {
+		if r, err := table.New(strings.NewReader(text)); !errors.Is(err, table.ErrNotCSV) {
 			t.Errorf("New(%q) = %v, %v; want ErrNone", text, r, err)
 		}
 	}
 }
 
-func TestRowWidths(t *testing.T) {
+func TestRowsWithMissingOrExtraCells(t *testing.T) {
 	// want has the header and the rows. A row with extra cells is marked with ! and its line number.
 	for text, want := range map[string]string{
 		"a,b\nx,1,200\ny,2\nz,3\n":                 "a|b !2 y|2 z|3",
