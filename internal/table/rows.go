@@ -7,19 +7,21 @@ import (
 	"strings"
 )
 
-// maxCellBytes is how far the end of a cell of several lines is looked for.
+// maxCellBytes limits the search for the closing quote of a multiline cell.
 const maxCellBytes = 16 << 20
 
-// rowReader reads rows as RFC 4180 has them, and as programs and people write them who do not know it: a cell such as "new" bike begins with a quote, but is not in
-// quotes. encoding/csv looks for the end of such a cell in the rows behind it, and with LazyQuotes takes them for its text.
+// A rowReader reads rows in the format of RFC 4180, and tolerates common mistakes with quotes. For
+// example, the cell `"new" bike` starts with a quote but is not quoted. encoding/csv would search
+// the following rows for the end of that cell, and with LazyQuotes it would include them in its
+// value.
 type rowReader struct {
 	text      *bufio.Reader
 	separator byte
-	buffer    []byte // whole lines that are not read yet
-	pos       int    // where the next row begins there
-	line      int    // on which that is, from 1
-	row       []byte // the values of a row, one behind the other
-	ends      []int  // of each
+	buffer    []byte // complete lines that were read from text
+	pos       int    // the offset in buffer of the next unparsed byte
+	line      int    // the line number of the next row, starting at 1
+	row       []byte // the values of the current row, concatenated
+	ends      []int  // the end offset of each value in row
 	values    []string
 }
 
@@ -27,7 +29,7 @@ func newRowReader(text io.Reader, separator byte) *rowReader {
 	return &rowReader{text: bufio.NewReader(text), separator: separator, line: 1}
 }
 
-// bufferLine reads one line more, and says whether there was one.
+// bufferLine appends the next line to the buffer, and reports whether there was one.
 func (r *rowReader) bufferLine() (bool, error) {
 	for before := len(r.buffer); ; {
 		part, err := r.text.ReadSlice('\n')
@@ -40,7 +42,8 @@ func (r *rowReader) bufferLine() (bool, error) {
 	}
 }
 
-// read returns the values of the next row that is no empty line, and the line on which it begins. They are good until the next call.
+// read returns the values of the next row and the number of its first line. It skips empty lines.
+// The values are valid until the next call.
 func (r *rowReader) read() (values []string, line int, err error) {
 	for {
 		if r.pos == len(r.buffer) {
@@ -85,7 +88,7 @@ func (r *rowReader) lineEnd(from int) int {
 	return from + len(bytes.TrimRight(line, "\r"))
 }
 
-// skipLine goes on with the line behind the one on which something is.
+// skipLine moves to the start of the line after the one that contains from.
 func (r *rowReader) skipLine(from int) {
 	if end := bytes.IndexByte(r.buffer[from:], '\n'); end >= 0 {
 		r.pos = from + end + 1
@@ -94,7 +97,7 @@ func (r *rowReader) skipLine(from int) {
 	}
 }
 
-// readCell takes one, and says whether another follows in the row.
+// readCell appends the next cell to the row, and reports whether the row has more cells.
 func (r *rowReader) readCell() (more bool, err error) {
 	if r.pos < len(r.buffer) && r.buffer[r.pos] == '"' {
 		if end, err := r.readQuotedCell(); err != nil || end > 0 {
@@ -105,14 +108,15 @@ func (r *rowReader) readCell() (more bool, err error) {
 	for end < len(r.buffer) && r.buffer[end] != r.separator && r.buffer[end] != '\n' {
 		end++
 	}
-	if end == len(r.buffer) || r.buffer[end] == '\n' { // the last of its line
+	if end == len(r.buffer) || r.buffer[end] == '\n' { // the last cell of the row
 		end = r.lineEnd(r.pos)
 	}
 	r.row = append(r.row, r.buffer[r.pos:end]...)
 	return r.skipDelimiter(end), nil
 }
 
-// skipDelimiter goes on behind a cell that ends somewhere, and what follows it.
+// skipDelimiter moves past the separator or line break that follows the cell ending at end. It
+// reports whether the row has more cells.
 func (r *rowReader) skipDelimiter(end int) (more bool) {
 	if end < len(r.buffer) && r.buffer[end] == r.separator {
 		r.pos = end + 1
@@ -122,11 +126,14 @@ func (r *rowReader) skipDelimiter(end int) (more bool) {
 	return false
 }
 
-// readQuotedCell takes the text of a cell that is in quotes, and returns where that ends; 0: it only begins with one. A quote within it is there twice, or anywhere but
-// at the beginning or the end of what may be a cell, if the cell has one line.
+// readQuotedCell appends the value of a quoted cell to the row, and returns the offset of the
+// cell's end. It returns 0 and appends nothing if the cell only starts with a quote.
+//
+// A quote inside the value is normally doubled. In a cell on one line, a single (stray) quote is
+// accepted too, unless it is directly after a separator, where it probably opens another cell.
 func (r *rowReader) readQuotedCell() (end int, err error) {
 	valueStart, from := len(r.row), r.pos+1
-	hasStrayQuote, multiline := false, false // so far
+	hasStrayQuote, multiline := false, false
 	for {
 		text, _, found := bytes.Cut(r.buffer[from:], []byte(`"`))
 		multiline = multiline || bytes.IndexByte(text, '\n') >= 0
@@ -142,7 +149,7 @@ func (r *rowReader) readQuotedCell() (end int, err error) {
 			}
 			continue
 		}
-		afterSeparator := r.buffer[from-1] == r.separator // another cell, unless this one is by the standard
+		afterSeparator := r.buffer[from-1] == r.separator
 		if from++; from < len(r.buffer) && r.buffer[from] == '"' && !(hasStrayQuote && afterSeparator) {
 			r.row, from = append(r.row, '"'), from+1
 			continue

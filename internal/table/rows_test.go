@@ -15,7 +15,7 @@ import (
 	"dongne/internal/testsize"
 )
 
-// readAllRows returns all rows of a text, and their lines.
+// readAllRows returns all rows of a text and their line numbers.
 func readAllRows(t interface{ Fatal(...any) }, text io.Reader, separator byte) (rows [][]string, lines []int) {
 	for r := newRowReader(text, separator); ; {
 		row, line, err := r.read()
@@ -29,7 +29,7 @@ func readAllRows(t interface{ Fatal(...any) }, text io.Reader, separator byte) (
 	}
 }
 
-// TestValidCSVMatchesEncodingCSV: what is written by the standard is read as encoding/csv does it.
+// Valid CSV is read exactly as encoding/csv reads it.
 func TestValidCSVMatchesEncodingCSV(t *testing.T) {
 	cell := rapid.StringOfN(rapid.SampledFrom([]rune("a가 ,;\"\n\r")), 0, 8, -1)
 	rapid.Check(t, func(t *rapid.T) {
@@ -60,7 +60,7 @@ func TestValidCSVMatchesEncodingCSV(t *testing.T) {
 	})
 }
 
-// TestUnbalancedQuotesAffectOnlyTheirRow: a quote too many or too few costs no row behind it.
+// A missing or extra quote does not swallow the following rows.
 func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
 	for text, want := range map[string]string{
 		"\"new\" bike,1\nb,2\nc,\"3\"\n":          `1["\"new\" bike" "1"] 2["b" "2"] 3["c" "3"] `,
@@ -85,7 +85,8 @@ func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
 	}
 }
 
-// TestLongLineTakesLinearTime: a line is not searched again for each of its cells or quotes. That would take a hundred times as long.
+// A long line is not scanned again for each cell or quote, which would take a hundred times as
+// long.
 func TestLongLineTakesLinearTime(t *testing.T) {
 	times := testsize.Fewer(200_000)
 	for part, cells := range map[string]int{`x,`: times + 1, `"x"y,`: times + 1, `""y,`: times + 1, `"x`: 1} {

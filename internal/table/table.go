@@ -17,20 +17,20 @@ import (
 
 const (
 	separators   = ",;\t|"
-	sampleBytes  = 1 << 20 // that tell the separator and the header
+	sampleBytes  = 1 << 20 // examined to detect the separator and the header
 	sampleRows   = 100
 	maxTitleRows = 20 // rows above the header
 )
 
-// Reader is a table whose header is read.
+// Reader reads the rows that follow a table's header.
 type Reader struct {
 	Header       []string // trimmed; a column without a name is ""
 	rows         *rowReader
-	firstLine    int // the number of the line with which rows begins
+	firstLine    int // the line number in the file at which rows starts
 	namedColumns int // the number of columns up to the last one with a name
 }
 
-// ErrNotCSV says that a text is no table: it has no two columns.
+// ErrNotCSV means that no separator splits the text into at least two columns.
 var ErrNotCSV = errors.New(
 	"the text is not valid CSV: expected a header and rows, with values separated by commas, semicolons or tabs")
 
@@ -78,7 +78,8 @@ func New(text io.Reader) (*Reader, error) {
 	return r, nil
 }
 
-// hasCRLineEndings says whether lines end with carriage returns alone. Line feeds may still be in quotes, where they divide the lines of a cell.
+// hasCRLineEndings reports whether lines end with a carriage return only. It ignores line feeds
+// inside quoted cells.
 func hasCRLineEndings(sample []byte) bool {
 	quoted, foundCR := false, false
 	for _, c := range sample {
@@ -94,7 +95,7 @@ func hasCRLineEndings(sample []byte) bool {
 	return foundCR
 }
 
-// crToLFReader is a text whose lines end with them alone, as spreadsheets on a Mac save it.
+// crToLFReader replaces carriage returns with line feeds, for files from spreadsheets on a Mac.
 type crToLFReader struct{ text io.Reader }
 
 func (c crToLFReader) Read(p []byte) (int, error) {
