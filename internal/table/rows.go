@@ -73,7 +73,8 @@ func (r *rowReader) read() (values []string, line int, err error) {
 	r.line += bytes.Count(r.buffer[from:r.pos], []byte("\n"))
 	all, start := string(r.row), 0
 	for _, end := range r.ends {
-		r.values, start = append(r.values, all[start:end]), end
+		r.values = append(r.values, all[start:end])
+		start = end
 	}
 	return r.values, line, nil
 }
@@ -140,7 +141,8 @@ func (r *rowReader) readQuotedCell() (end int, err error) {
 		if hasStrayQuote && (!found || multiline) {
 			break
 		}
-		r.row, from = append(r.row, text...), from+len(text)
+		r.row = append(r.row, text...)
+		from += len(text)
 		if !found {
 			if more, err := r.bufferLine(); err != nil {
 				return 0, err
@@ -150,8 +152,12 @@ func (r *rowReader) readQuotedCell() (end int, err error) {
 			continue
 		}
 		afterSeparator := r.buffer[from-1] == r.separator
-		if from++; from < len(r.buffer) && r.buffer[from] == '"' && !(hasStrayQuote && afterSeparator) {
-			r.row, from = append(r.row, '"'), from+1
+		from++ // skip the quote
+		doubled := from < len(r.buffer) && r.buffer[from] == '"'
+		// Two quotes after a separator are an escaped quote only if the cell is well formed so far.
+		if doubled && !(hasStrayQuote && afterSeparator) {
+			r.row = append(r.row, '"')
+			from++
 			continue
 		}
 		if end, ok := r.cellEnd(from); ok {
@@ -163,7 +169,8 @@ func (r *rowReader) readQuotedCell() (end int, err error) {
 		if afterSeparator || multiline {
 			break
 		}
-		r.row, hasStrayQuote = append(r.row, '"'), true
+		r.row = append(r.row, '"')
+		hasStrayQuote = true
 	}
 	r.row = r.row[:valueStart]
 	return 0, nil

@@ -80,7 +80,7 @@ func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
 			got += fmt.Sprintf("%d%q ", lines[i], row)
 		}
 		if got != want {
-			t.Errorf("%q: %s, want %s", text, got, want)
+			t.Errorf("the rows of %q are %s, want %s", text, got, want)
 		}
 	}
 }

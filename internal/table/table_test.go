@@ -39,7 +39,7 @@ func TestNew(t *testing.T) {
 			got += fmt.Sprint(rows, " ", values, " ")
 		}
 		if got != want {
-			t.Errorf("%s: %s, want %s", name, got, want)
+			t.Errorf("%s: read %s, want %s", name, got, want)
 		}
 	}
 	for text, want := range map[string][]string{
@@ -54,7 +54,7 @@ func TestNew(t *testing.T) {
 	}
 	for _, text := range []string{"", "\n\n", "한 줄", "한 줄\n두 줄\n"} {
 		if r, err := table.New(strings.NewReader(text)); !errors.Is(err, table.ErrNotCSV) {
-			t.Errorf("New(%q) = %v, %v; want ErrNone", text, r, err)
+			t.Errorf("New(%q) = %v, %v; want ErrNotCSV", text, r, err)
 		}
 	}
 }
