@@ -153,7 +153,7 @@ func (e Encoding) IsIncomplete(rest []byte) bool {
 	case e == utf8Encoding:
 		return !utf8.FullRune(rest)
 	case e == cp949:
-		return len(rest) == 1 && rest[0] >= leadMin && rest[0] != 0xff
+		return len(rest) == 1 && rest[0] >= minLead && rest[0] != 0xff
 	}
 	return e.isUTF16() && len(rest) < 4
 }

@@ -14,8 +14,8 @@ import (
 	"unicode/utf16"
 )
 
-// TestTable: all codes and their characters are those of index-euc-kr.txt (Encoding Standard, 2024-09-18), of whose two columns this is the hash.
-func TestTable(t *testing.T) {
+// TestCP949TableMatchesEncodingStandard: all codes and their characters are those of index-euc-kr.txt (Encoding Standard, 2024-09-18), of whose two columns this is the hash.
+func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 	sum, known := sha256.New(), 0
 	for code, c := range codes {
 		if c != 0 {
@@ -39,7 +39,7 @@ const (
 	bikeSJIS     = "\x8e\xa9\x93\x5d\x8e\xd4"
 )
 
-func named(t *testing.T, name string) (e Encoding) {
+func encodingNamed(t *testing.T, name string) (e Encoding) {
 	t.Helper()
 	if err := e.Set(name); err != nil {
 		t.Fatal(err)
@@ -72,20 +72,20 @@ func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 func TestRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 100 {
-		text, packed := []rune(korean), []byte(koreanCP949)
+		text, cp949Bytes := []rune(korean), []byte(koreanCP949)
 		for range random.IntN(400) {
 			code := random.IntN(len(codes))
 			if code%3 == 0 || codes[code] == 0 {
 				c := 1 + random.IntN(127)
-				text, packed = append(text, rune(c)), append(packed, byte(c))
+				text, cp949Bytes = append(text, rune(c)), append(cp949Bytes, byte(c))
 				continue
 			}
 			text = append(text, rune(codes[code]))
-			packed = append(packed, byte(code/trails+leadMin), byte(code%trails+trailMin))
+			cp949Bytes = append(cp949Bytes, byte(code/trailCount+minLead), byte(code%trailCount+minTrail))
 		}
 		want := string(text)
 		for e, encoded := range map[Encoding]string{
-			cp949: string(packed), utf8Encoding: want, utf16BE: toUTF16(want, binary.BigEndian),
+			cp949: string(cp949Bytes), utf8Encoding: want, utf16BE: toUTF16(want, binary.BigEndian),
 		} {
 			got, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(encoded)), e))
 			if string(got) != want || err != nil {
@@ -105,17 +105,17 @@ func TestReaderDecodes(t *testing.T) {
 	}{
 		{"empty", "", Encoding{}, ""},
 		{"UTF-8", korean, Encoding{}, korean},
-		{"UTF-8 with a mark", "\ufeffé", named(t, "cp1251"), "é"},
+		{"UTF-8 with a mark", "\ufeffé", encodingNamed(t, "cp1251"), "é"},
 		{"CP949", koreanCP949, Encoding{}, korean},
 		{"CP949 after much ASCII", ascii + koreanCP949, Encoding{}, ascii + korean},
 		{"CP949 that is clear only later", "\xc2\xfb" + ascii + koreanCP949, Encoding{}, "찰" + ascii + korean},
 		{"UTF-16LE", toUTF16("\ufeff😀"+korean, le), Encoding{}, "😀" + korean},
-		{"UTF-16BE", toUTF16("\ufeff"+korean, be), named(t, "utf-16le"), korean},
+		{"UTF-16BE", toUTF16("\ufeff"+korean, be), encodingNamed(t, "utf-16le"), korean},
 		{"UTF-16LE without a mark", toUTF16("가"+korean, le), Encoding{}, "가" + korean},
 		{"UTF-16BE without a mark", toUTF16(korean, be), Encoding{}, korean},
 		{"Cyrillic UTF-16 without a mark", toUTF16("имя;цена\n", le), Encoding{}, "имя;цена\n"},
-		{"declared UTF-16", toUTF16("渋谷区", le), named(t, "UTF-16"), "渋谷区"},
-		{"declared windows-1252", fridge1252 + "\x80", named(t, "latin1"), "Kühlschrank€"},
+		{"declared UTF-16", toUTF16("渋谷区", le), encodingNamed(t, "UTF-16"), "渋谷区"},
+		{"declared windows-1252", fridge1252 + "\x80", encodingNamed(t, "latin1"), "Kühlschrank€"},
 		{"declared windows-1251", arbat1251, Label("ANSI 1251"), "Арбат "},
 		{"declared CP949 that is valid UTF-8", chickenCP949, Label("euc-kr"), "치킨"},
 		{"default label on Latin-1", fridge1252, Label("ISO-8859-1"), "Kühlschrank"},
@@ -151,9 +151,9 @@ func TestReaderRejects(t *testing.T) {
 		{"UTF-8 and a bad byte", "Zürich\nab\xff\n", Encoding{}, "line 2: unknown encoding"},
 		{"UTF-8, then CP949", korean + ascii + koreanCP949, Encoding{}, "line 20002: the text at"},
 		{"CP949, then a bad byte", koreanCP949 + ascii + "\xff", Encoding{}, `line 20002: the text at "\xff" is not valid CP949`},
-		{"declared UTF-8", koreanCP949, named(t, "utf-8"), "is not valid UTF-8"},
+		{"declared UTF-8", koreanCP949, encodingNamed(t, "utf-8"), "is not valid UTF-8"},
 		{"a UTF-8 mark on CP949", "\ufeff" + koreanCP949, Encoding{}, "is not valid UTF-8"},
-		{"an undefined byte", "a\n\xe9\x81", named(t, "cp1252"), `line 2: the text at "\x81" is not valid WINDOWS-1252`},
+		{"an undefined byte", "a\n\xe9\x81", encodingNamed(t, "cp1252"), `line 2: the text at "\x81" is not valid WINDOWS-1252`},
 		{"an unpaired surrogate", "\xff\xfe\n\x00\x00\xd8a\x00", Encoding{}, "line 2: the text at"},
 		{"half a unit", "a\x00b\x00c", Encoding{}, "is not valid UTF-16LE"},
 		{"unsupported", "a\n" + errorGBK, Label("gb2312"), "line 2: the encoding GBK is not supported. Convert the file: iconv -f GBK"},
@@ -192,7 +192,7 @@ func TestKoreanDetection(t *testing.T) {
 func TestLongKorean(t *testing.T) {
 	var text []byte
 	for _, c := range "역삼동에서 자전거와 의자를 팝니다. 직거래만 가능합니다" + ksx1001 {
-		if lead, trail, ok := encode(c); ok {
+		if lead, trail, ok := encodeCP949(c); ok {
 			text = append(text, byte(lead), byte(trail))
 		}
 	}
@@ -201,7 +201,7 @@ func TestLongKorean(t *testing.T) {
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestEncodingAliases(t *testing.T) {
 	for want, spellings := range map[string][]string{
 		"windows-1252": {"Windows-1252", "CP1252", "latin1", "ISO_8859-1", "1252"},
 		"windows-1251": {"cp1251", "ANSI 1251", "win1251", "x-cp1251"},
@@ -213,7 +213,7 @@ func TestNames(t *testing.T) {
 		"utf-8":        {"UTF8", "65001"},
 	} {
 		for _, name := range spellings {
-			if got := named(t, name).String(); got != want {
+			if got := encodingNamed(t, name).String(); got != want {
 				t.Errorf("Set(%q) selects %s, want %s", name, got, want)
 			}
 		}
@@ -228,7 +228,7 @@ func TestNames(t *testing.T) {
 }
 
 func TestConvertUTF16(t *testing.T) {
-	for sent, want := range map[string]string{
+	for input, want := range map[string]string{
 		"": "", "{": "{", "{}": "{}", "한": "한", "ab\x00": "ab\x00",
 		"\xff\xfe": "\ufeff", "\xfe\xff\x00a": "\ufeffa", "a\x00": "a", "\x00a": "a",
 		"a\x00\x3e\xd8\x55\xdd!\x00": "a🥕!",
@@ -236,9 +236,9 @@ func TestConvertUTF16(t *testing.T) {
 		"a\x00\x3e\xd8":              "a\xed\xa0\xbe",
 		"a\x00b":                     `a\x62`,
 	} {
-		got, err := io.ReadAll(ConvertUTF16(bufio.NewReader(strings.NewReader(sent)), Encoding{}))
+		got, err := io.ReadAll(ConvertUTF16(bufio.NewReader(strings.NewReader(input)), Encoding{}))
 		if string(got) != want || err != nil {
-			t.Errorf("ConvertUTF16(%q) = %q, %v; want %q", sent, got, err, want)
+			t.Errorf("ConvertUTF16(%q) = %q, %v; want %q", input, got, err, want)
 		}
 	}
 }

@@ -6,15 +6,15 @@ import "unicode/utf8"
 // symbols of KS X 1001; CP949 adds the other 8,822 syllables. The second byte of a character is
 // never a quote, a backslash, a separator or a line break, so text can be split before decoding.
 const (
-	leadMin, trailMin = 0x81, 0x41 // the first bytes of a code of two
-	trails            = 0xff - trailMin
+	minLead, minTrail = 0x81, 0x41 // the first bytes of a code of two
+	trailCount        = 0xff - minTrail
 	firstRow          = 0xa1 // of KS X 1001, in both bytes
 	hangul, hangulEnd = '가', '힣' + 1
 )
 
 // codes has the character of each code of two bytes, in the order of the Encoding Standard's index; 0: none.
-var codes = func() (table [(0xff - leadMin) * trails]uint16) {
-	usual := [hangulEnd - hangul]bool{}
+var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
+	inKSX1001 := [hangulEnd - hangul]bool{}
 	lead, trail := firstRow, firstRow
 	for _, c := range ksx1001 {
 		if c == '\n' {
@@ -22,23 +22,23 @@ var codes = func() (table [(0xff - leadMin) * trails]uint16) {
 			continue
 		}
 		if c != ' ' {
-			table[(lead-leadMin)*trails+trail-trailMin] = uint16(c)
+			table[(lead-minLead)*trailCount+trail-minTrail] = uint16(c)
 		}
 		if c >= hangul && c < hangulEnd {
-			usual[c-hangul] = true
+			inKSX1001[c-hangul] = true
 		}
 		trail++
 	}
 	next := 0 // of the other syllables, which stand in their order
 	for code := range table {
-		lead, trail := code/trails+leadMin, code%trails+trailMin
-		if lead >= firstRow && trail >= firstRow || trail > 'Z' && trail < 'a' || trail > 'z' && trail < leadMin {
+		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
+		if lead >= firstRow && trail >= firstRow || trail > 'Z' && trail < 'a' || trail > 'z' && trail < minLead {
 			continue
 		}
-		for next < len(usual) && usual[next] {
+		for next < len(inKSX1001) && inKSX1001[next] {
 			next++
 		}
-		if next == len(usual) {
+		if next == len(inKSX1001) {
 			break
 		}
 		table[code] = uint16(hangul + next)
@@ -57,13 +57,13 @@ var codeOf = func() (table [1 << 16]uint16) {
 	return table
 }()
 
-// encode returns the two bytes of a character beyond ASCII.
-func encode(r rune) (lead, trail int, ok bool) {
+// encodeCP949 returns the two bytes of a character beyond ASCII.
+func encodeCP949(r rune) (lead, trail int, ok bool) {
 	if r >= rune(len(codeOf)) || codeOf[r] == 0 {
 		return 0, 0, false
 	}
 	code := int(codeOf[r]) - 1
-	return code/trails + leadMin, code%trails + trailMin, true
+	return code/trailCount + minLead, code%trailCount + minTrail, true
 }
 
 // decodeCP949 returns the first character of text and its length, which is 0 if it is invalid.
@@ -71,10 +71,10 @@ func decodeCP949(text []byte) (r rune, n int) {
 	if text[0] < utf8.RuneSelf {
 		return rune(text[0]), 1
 	}
-	if len(text) < 2 || text[0] < leadMin || text[0] == 0xff || text[1] < trailMin || text[1] == 0xff {
+	if len(text) < 2 || text[0] < minLead || text[0] == 0xff || text[1] < minTrail || text[1] == 0xff {
 		return 0, 0
 	}
-	if r = rune(codes[int(text[0]-leadMin)*trails+int(text[1]-trailMin)]); r == 0 {
+	if r = rune(codes[int(text[0]-minLead)*trailCount+int(text[1]-minTrail)]); r == 0 {
 		return 0, 0
 	}
 	return r, 2

@@ -21,7 +21,7 @@ const (
 var scores = func() (table [len(codes)]int8) {
 	const lastPunctuationRow, lastSymbolRow = 0xa3, 0xa9
 	for code, c := range codes {
-		lead, trail := code/trails+leadMin, code%trails+trailMin
+		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
 		switch {
 		case lead < firstRow || trail < firstRow:
 			table[code] = foreignScore

@@ -8,12 +8,12 @@ import (
 
 // Reread returns what a text was before somebody read it as Latin-1 or windows-1252: ZÃ¼rich was Zürich, and »õºûµ¿ was 새빛동. ok is false if it was
 // nothing else.
-func Reread(text string) (was string, ok bool) {
+func Reread(text string) (original string, ok bool) {
 	if isASCII(text) {
 		return "", false
 	}
 	bytes := make([]byte, 0, len(text))
-	row, longest := 0, 0 // letters that are not ASCII, one after the other
+	run, longest := 0, 0 // letters that are not ASCII, one after the other
 	for _, c := range text {
 		if i := slices.Index(codePages[windows1252.name], c); c > 0xff && i >= 0 {
 			c = 0x80 + rune(i)
@@ -21,10 +21,10 @@ func Reread(text string) (was string, ok bool) {
 		if c > 0xff {
 			return "", false
 		}
-		if row++; c < utf8.RuneSelf {
-			row = 0
+		if run++; c < utf8.RuneSelf {
+			run = 0
 		}
-		longest = max(longest, row)
+		longest = max(longest, run)
 		bytes = append(bytes, byte(c))
 	}
 	if utf8.Valid(bytes) {
@@ -48,8 +48,8 @@ func IsReadAsCP949(text string) bool {
 		if c < utf8.RuneSelf {
 			continue
 		}
-		lead, trail, known := encode(c)
-		if !known || !inUTF8(lead) || trail >= utf8.RuneSelf && !inUTF8(trail) {
+		lead, trail, known := encodeCP949(c)
+		if !known || !occursInKoreanUTF8(lead) || trail >= utf8.RuneSelf && !occursInKoreanUTF8(trail) {
 			return false
 		}
 		rare = rare || lead < firstRow || trail < firstRow
@@ -57,7 +57,7 @@ func IsReadAsCP949(text string) bool {
 	return rare
 }
 
-func inUTF8(b int) bool { return b >= 0x80 && b < 0xc0 || b >= 0xe0 && b < 0xf0 }
+func occursInKoreanUTF8(b int) bool { return b >= 0x80 && b < 0xc0 || b >= 0xe0 && b < 0xf0 }
 
 func isASCII(text string) bool {
 	return !strings.ContainsFunc(text, func(c rune) bool { return c >= utf8.RuneSelf })

@@ -93,8 +93,8 @@ func (r *Reader) fill() error {
 }
 
 // peek returns all buffered bytes of the source, and an error if there are fewer than least.
-func (r *Reader) peek(least int) ([]byte, error) {
-	_, err := r.source.Peek(least)
+func (r *Reader) peek(minBytes int) ([]byte, error) {
+	_, err := r.source.Peek(minBytes)
 	text, _ := r.source.Peek(r.source.Buffered())
 	return text, err
 }
