@@ -14,7 +14,8 @@ import (
 	"unicode/utf16"
 )
 
-// TestCP949TableMatchesEncodingStandard: all codes and their characters are those of index-euc-kr.txt (Encoding Standard, 2024-09-18), of whose two columns this is the hash.
+// The expected hash was computed from the codes and characters in index-euc-kr.txt of the Encoding
+// Standard (2024-09-18).
 func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 	sum, known := sha256.New(), 0
 	for code, c := range codes {
@@ -171,7 +172,7 @@ func TestReaderRejects(t *testing.T) {
 	}
 }
 
-// TestKoreanDetection uses texts that are all valid CP949, and all usual syllables there.
+// The texts are all valid CP949 and consist of common syllables in it, but only some are Korean.
 func TestKoreanDetection(t *testing.T) {
 	for text, want := range map[string]bool{
 		"\xbc\xad\xbf\xef":         true,  // 서울

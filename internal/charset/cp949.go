@@ -2,17 +2,18 @@ package charset
 
 import "unicode/utf8"
 
-// CP949 (UHC, windows-949) extends EUC-KR. EUC-KR has the 2,350 usual syllables, the hanja and the
-// symbols of KS X 1001; CP949 adds the other 8,822 syllables. The second byte of a character is
+// CP949 (UHC, windows-949) extends EUC-KR. EUC-KR has the 2,350 common syllables, the hanja and the
+// symbols of KS X 1001, and CP949 adds the other 8,822 syllables. The second byte of a character is
 // never a quote, a backslash, a separator or a line break, so text can be split before decoding.
 const (
-	minLead, minTrail = 0x81, 0x41 // the first bytes of a code of two
+	minLead, minTrail = 0x81, 0x41 // the lowest first and second byte of a two-byte code
 	trailCount        = 0xff - minTrail
-	firstRow          = 0xa1 // of KS X 1001, in both bytes
+	firstRow          = 0xa1 // in KS X 1001, both bytes are at least this
 	hangul, hangulEnd = '가', '힣' + 1
 )
 
-// codes has the character of each code of two bytes, in the order of the Encoding Standard's index; 0: none.
+// codes maps each two-byte code to its character, or to 0 if it has none. It is indexed like the
+// Encoding Standard's index.
 var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
 	inKSX1001 := [hangulEnd - hangul]bool{}
 	lead, trail := firstRow, firstRow
@@ -29,7 +30,9 @@ var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
 		}
 		trail++
 	}
-	next := 0 // of the other syllables, which stand in their order
+	// The other syllables fill the codes outside KS X 1001 in Unicode order. Their second byte is
+	// an ASCII letter or at least 0x81.
+	next := 0
 	for code := range table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
 		if lead >= firstRow && trail >= firstRow || trail > 'Z' && trail < 'a' || trail > 'z' && trail < minLead {
@@ -47,7 +50,7 @@ var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
 	return table
 }()
 
-// codeOf is the reverse of codes: the place of each character there, plus 1.
+// codeOf is the inverse of codes. It maps a character to its index in codes plus 1, or to 0.
 var codeOf = func() (table [1 << 16]uint16) {
 	for code, c := range codes {
 		if c != 0 {
@@ -57,7 +60,8 @@ var codeOf = func() (table [1 << 16]uint16) {
 	return table
 }()
 
-// encodeCP949 returns the two bytes of a character beyond ASCII.
+// encodeCP949 returns the two bytes of a non-ASCII character. ok is false if CP949 does not have
+// it.
 func encodeCP949(r rune) (lead, trail int, ok bool) {
 	if r >= rune(len(codeOf)) || codeOf[r] == 0 {
 		return 0, 0, false

@@ -10,7 +10,7 @@ const excerptBytes = 24
 
 // Error reports a line that cannot be decoded.
 type Error struct {
-	Line int64 // from 1
+	Line int64 // starting at 1
 	Problem
 }
 

@@ -25,7 +25,7 @@ var scores = func() (table [len(codes)]int8) {
 		switch {
 		case lead < firstRow || trail < firstRow:
 			table[code] = foreignScore
-		case lead <= lastPunctuationRow: // the same in GBK and EUC-JP, so it says nothing
+		case lead <= lastPunctuationRow: // the same in GBK and EUC-JP, so it scores 0
 		case lead <= lastSymbolRow || c >= hangul && c < hangulEnd:
 			table[code] = uncommonScore
 		default:

@@ -6,14 +6,15 @@ import (
 	"unicode/utf8"
 )
 
-// Reread returns what a text was before somebody read it as Latin-1 or windows-1252: ZÃ¼rich was Zürich, and »õºûµ¿ was 새빛동. ok is false if it was
-// nothing else.
+// Reread returns the original of a text that was wrongly decoded as Latin-1 or windows-1252. For
+// example, ZÃ¼rich was Zürich, and »õºûµ¿ was 새빛동. ok is false if the text does not look
+// misdecoded.
 func Reread(text string) (original string, ok bool) {
 	if isASCII(text) {
 		return "", false
 	}
 	bytes := make([]byte, 0, len(text))
-	run, longest := 0, 0 // letters that are not ASCII, one after the other
+	run, longest := 0, 0 // lengths of runs of non-ASCII characters
 	for _, c := range text {
 		if i := slices.Index(codePages[windows1252.name], c); c > 0xff && i >= 0 {
 			c = 0x80 + rune(i)
@@ -30,8 +31,8 @@ func Reread(text string) (original string, ok bool) {
 	if utf8.Valid(bytes) {
 		return string(bytes), true
 	}
-	// No language has four such letters in a row, but Öö is a name. The text is wrong as it
-	// stands, so less evidence is enough here: it must only not speak against Korean.
+	// Western words do not have four non-ASCII letters in a row, although they can have two, as in
+	// Öö. A text with such a run is already known to be wrong, so a neutral Korean score is enough.
 	korean, rest := cp949.Decode(nil, bytes)
 	if longest >= 4 && len(rest) == 0 && koreanScore(bytes) >= 0 {
 		return string(korean), true
@@ -39,9 +40,11 @@ func Reread(text string) (original string, ok bool) {
 	return "", false
 }
 
-// IsReadAsCP949 says whether a text is what is left of Korean in UTF-8 that somebody read as CP949: 꽦궡3룞 was 성내3동. Some of its bytes are lost.
+// IsReadAsCP949 reports whether a text is Korean UTF-8 that was wrongly decoded as CP949. For
+// example, 꽦궡3룞 was 성내3동. Such a text cannot be repaired, because some of its bytes are lost.
 //
-// Korean syllables are E0 to EF and two of 80 to BF in UTF-8. Read in pairs, some of them are syllables that nobody uses.
+// In UTF-8, a Korean syllable is a byte from E0 to EF and two bytes from 80 to BF. When these bytes
+// are decoded in pairs, some pairs are very rare syllables.
 func IsReadAsCP949(text string) bool {
 	rare := false
 	for _, c := range text {

@@ -68,8 +68,8 @@ var (
 	vendorPrefix = regexp.MustCompile(`^x?(?:windows|win|cp|ms|ibm|dos|ansi|oem|iso)(\d)`)
 )
 
-// normalize removes what spellings of a name differ in: Windows-1251, cp1251 and "ANSI 1251" all
-// become 1251, and ISO_8859-5 becomes 88595.
+// normalize removes case, punctuation and vendor prefixes from a name. Windows-1251, cp1251 and
+// "ANSI 1251" all become 1251, and ISO_8859-5 becomes 88595.
 func normalize(name string) string {
 	name = punctuation.ReplaceAllString(strings.ToLower(name), "")
 	return vendorPrefix.ReplaceAllString(name, "$1")

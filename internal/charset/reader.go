@@ -92,14 +92,15 @@ func (r *Reader) fill() error {
 	return r.handleInvalid(rest)
 }
 
-// peek returns all buffered bytes of the source, and an error if there are fewer than least.
+// peek returns all buffered bytes of the source, and an error if there are fewer than minBytes.
 func (r *Reader) peek(minBytes int) ([]byte, error) {
 	_, err := r.source.Peek(minBytes)
 	text, _ := r.source.Peek(r.source.Buffered())
 	return text, err
 }
 
-// start handles the encodings that show in the first bytes.
+// start detects the encodings that can be recognized from the first bytes, and skips a byte order
+// mark.
 func (r *Reader) start() error {
 	r.started = true
 	if _, err := r.peek(4); err != nil && err != io.EOF {

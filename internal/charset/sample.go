@@ -24,8 +24,8 @@ type Sample struct {
 	utf8Runes   []rune // distinct and not ASCII, from before the first invalid byte
 	notDeclared bool   // some bytes are invalid in the declared encoding
 	korean      koreanEvidence
-	nonASCII    int // bytes
-	inLongRuns  int // bytes
+	nonASCII    int // the number of non-ASCII bytes
+	inLongRuns  int // how many of them are in long runs
 	scratch     []byte
 }
 

@@ -1,6 +1,7 @@
 package charset
 
-// ksx1001 is the table of KS X 1001, a row from 0xa1a1 on in a line each, as the WHATWG's index-euc-kr.txt has it; a blank is a code without a character.
+// ksx1001 is the table of KS X 1001, from the WHATWG's index-euc-kr.txt. Each line is one row of
+// codes, starting at 0xa1a1. A space is a code without a character.
 const ksx1001 = "" +
 	"\u3000、。·‥…¨〃\u00ad―∥＼∼‘’“”〔〕〈〉《》「」『』【】±×÷≠≤≥∞∴°′″℃Å￠￡￥♂♀∠⊥⌒∂∇≡≒§※☆★○●◎◇◆□■△▲▽▼→←↑↓↔〓≪≫√∽∝∵∫∬∈∋⊆⊇⊂⊃∪∩∧∨￢\n" +
 	"⇒⇔∀∃´～ˇ˘˝˚˙¸˛¡¿ː∮∑∏¤℉‰◁◀▷▶♤♠♡♥♧♣⊙◈▣◐◑▒▤▥▨▧▦▩♨☏☎☜☞¶†‡↕↗↙↖↘♭♩♪♬㉿㈜№㏇™㏂㏘℡€®\n" +
