@@ -25,7 +25,7 @@ func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 		}
 	}
 	if got := fmt.Sprintf("%x", sum.Sum(nil)); known != 17048 || got != "a626ac20b444175a1ade7bec5dc0ed3b402b86c2023c07bc60baf4ffa103f2de" {
-		t.Errorf("%d codes, hash %s", known, got)
+		t.Errorf("the table has %d codes and the hash %s, want 17048 and a626ac20…", known, got)
 	}
 }
 
@@ -168,7 +168,7 @@ func TestReaderRejects(t *testing.T) {
 	}
 	source := io.MultiReader(strings.NewReader(koreanCP949), iotest.ErrReader(iotest.ErrTimeout))
 	if _, err := io.ReadAll(NewDecoder(source, Encoding{})); err != iotest.ErrTimeout {
-		t.Errorf("the error of the source is lost: %v", err)
+		t.Errorf("ReadAll returned %v, want the source's error", err)
 	}
 }
 

@@ -78,7 +78,8 @@ func decodeCP949(text []byte) (r rune, n int) {
 	if len(text) < 2 || text[0] < minLead || text[0] == 0xff || text[1] < minTrail || text[1] == 0xff {
 		return 0, 0
 	}
-	if r = rune(codes[int(text[0]-minLead)*trailCount+int(text[1]-minTrail)]); r == 0 {
+	r = rune(codes[int(text[0]-minLead)*trailCount+int(text[1]-minTrail)])
+	if r == 0 {
 		return 0, 0
 	}
 	return r, 2

@@ -13,16 +13,16 @@ func TestDeprecated(t *testing.T) {
 		ascii + saebit: ascii + "새빛동", "새빛동": "새빛동", "a\x00b\x00": "ab", "K\xf6ln": "K\xf6ln", "": "",
 	} {
 		if got, err := io.ReadAll(NewReader(strings.NewReader(text))); string(got) != want || err != nil {
-			t.Errorf("NewReader(%.20q) reads %.20q, %v", text, got, err)
+			t.Errorf("NewReader(%.20q) reads %.20q, %v; want %.20q", text, got, err, want)
 		}
 	}
 	if out, rest := FromCP949(nil, []byte(saebit+"\xff")); string(out) != "새빛동" || len(rest) != 1 {
-		t.Errorf("FromCP949 returns %q, %q", out, rest)
+		t.Errorf("FromCP949() = %q, %q; want 새빛동 and the invalid byte", out, rest)
 	}
 	if !IsCP949([]byte(saebit)) || IsCP949([]byte("21\xb0C")) {
 		t.Error("IsCP949 confuses Korean and Latin-1")
 	}
 	if got := FromWindows1252([]byte("\x80\x81\xe9")); got != "€\u0081é" {
-		t.Errorf("FromWindows1252 returns %q", got)
+		t.Errorf("FromWindows1252() = %q, want €, U+0081 and é", got)
 	}
 }

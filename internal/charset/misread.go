@@ -22,8 +22,10 @@ func Reread(text string) (original string, ok bool) {
 		if c > 0xff {
 			return "", false
 		}
-		if run++; c < utf8.RuneSelf {
+		if c < utf8.RuneSelf {
 			run = 0
+		} else {
+			run++
 		}
 		longest = max(longest, run)
 		bytes = append(bytes, byte(c))
