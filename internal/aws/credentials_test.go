@@ -13,24 +13,24 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// issuer gives keys as STS and as an agent of containers do, each time others, to who shows the token of the day.
-type issuer struct {
-	token string
-	holds time.Duration
-	given int
-	fails bool
+// fakeProvider gives keys as STS and as an agent of containers do, each time others, to who shows the token of the day.
+type fakeProvider struct {
+	token    string
+	lifetime time.Duration
+	issued   int
+	fails    bool
 }
 
-func (i *issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if i.fails || r.Header.Get("Authorization") != i.token && r.FormValue("WebIdentityToken") != i.token {
+func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if p.fails || r.Header.Get("Authorization") != p.token && r.FormValue("WebIdentityToken") != p.token {
 		w.WriteHeader(403)
-		fmt.Fprintf(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>%s</Message></Error></ErrorResponse>", i.token)
+		fmt.Fprintf(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>%s</Message></Error></ErrorResponse>", p.token)
 		return
 	}
-	i.given++
-	ends := time.Now().Add(i.holds).UTC().Format(time.RFC3339)
+	p.issued++
+	expires := time.Now().Add(p.lifetime).UTC().Format(time.RFC3339)
 	if r.Method == http.MethodGet {
-		fmt.Fprintf(w, `{"AccessKeyId":"id%d","SecretAccessKey":"secret","Token":"session","Expiration":%q}`, i.given, ends)
+		fmt.Fprintf(w, `{"AccessKeyId":"id%d","SecretAccessKey":"secret","Token":"session","Expiration":%q}`, p.issued, expires)
 		return
 	}
 	if r.FormValue("Action") != "AssumeRoleWithWebIdentity" || r.FormValue("Version") != "2011-06-15" || r.FormValue("RoleArn") != "arn:role" || r.FormValue("RoleSessionName") != "dongne" {
@@ -39,50 +39,50 @@ func (i *issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>`+
 		`<SessionToken>session</SessionToken><SecretAccessKey>secret</SecretAccessKey><Expiration>%s</Expiration><AccessKeyId>id%d</AccessKeyId>`+
-		`</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, ends, i.given)
+		`</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, expires, p.issued)
 }
 
 // Keys are asked for once, renewed before they end with the token that is in the file by then, and used until they end when that fails.
-func TestRenewal(t *testing.T) {
+func TestTemporaryKeysAreRefreshed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
-	i := &issuer{}
-	server := httptest.NewServer(i)
+	provider := &fakeProvider{}
+	server := httptest.NewServer(provider)
 	defer server.Close()
 	for name, env := range map[string]map[string]string{
 		"web identity": {"AWS_WEB_IDENTITY_TOKEN_FILE": file, "AWS_ROLE_ARN": "arn:role", "AWS_ENDPOINT_URL_STS": server.URL},
 		"container":    {"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL + "/v1", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": file, "AWS_CONTAINER_AUTHORIZATION_TOKEN": "old"},
 	} {
-		*i = issuer{token: "hush1", holds: time.Hour}
+		*provider = fakeProvider{token: "hush1", lifetime: time.Hour}
 		c, err := Environment(func(name string) string { return env[name] })
 		testcheck.NoError(t, err)
-		want := func(when, id string) {
+		wantKeys := func(step, id string) {
 			t.Helper()
 			k, err := c.Keys(t.Context())
 			if k.ID != id || (err == nil) != (id != "") || err != nil && strings.Contains(err.Error(), "hush") || id != "" && k != (Keys{id, "secret", "session"}) {
-				t.Errorf("%s, %s: %+v, %v, want %s", name, when, k, err, id)
+				t.Errorf("%s, %s: %+v, %v, want %s", name, step, k, err, id)
 			}
 		}
-		pass := func(d time.Duration) { c.expires, c.retryAt = c.expires.Add(-d), c.retryAt.Add(-d) }
-		want("no file yet", "")
+		advanceClock := func(d time.Duration) { c.expires, c.retryAt = c.expires.Add(-d), c.retryAt.Add(-d) }
+		wantKeys("no file yet", "")
 		os.WriteFile(file, []byte("hush1\n"), 0o600)
-		want("first", "id1")
-		want("again", "id1")
-		i.token = "hush2"
-		pass(56 * time.Minute)
-		want("the token is old", "id1")
+		wantKeys("first", "id1")
+		wantKeys("again", "id1")
+		provider.token = "hush2"
+		advanceClock(56 * time.Minute)
+		wantKeys("the token is old", "id1")
 		os.WriteFile(file, []byte("hush2\n"), 0o600)
-		want("not asked again at once", "id1")
-		pass(time.Minute)
-		want("renewed", "id2")
-		i.fails = true
-		pass(time.Hour)
-		want("ended", "")
+		wantKeys("not asked again at once", "id1")
+		advanceClock(time.Minute)
+		wantKeys("renewed", "id2")
+		provider.fails = true
+		advanceClock(time.Hour)
+		wantKeys("ended", "")
 		os.Remove(file)
 	}
 }
 
 // What no variable names is not asked; what is wrong is named, without a secret.
-func TestEnvironment(t *testing.T) {
+func TestEnvironmentValidatesVariables(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "are not set",
 		"AWS_ACCESS_KEY_ID=hush":        "must be set together",

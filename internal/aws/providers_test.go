@@ -59,7 +59,7 @@ func TestContainerURL(t *testing.T) {
 	}
 }
 
-func TestECS(t *testing.T) {
+func TestECSCredentialsAndErrors(t *testing.T) {
 	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/abort/hush" {
 			panic(http.ErrAbortHandler)

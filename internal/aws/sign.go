@@ -24,34 +24,34 @@ type Keys struct {
 
 // Sign adds the headers of AWS's Signature Version 4, which covers the method, the path, the query, every header that the request
 // has by now, and the SHA-256 of its body, as Sum has it. https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
-func Sign(q *http.Request, k Keys, region, service, bodySum string, now time.Time) {
-	stamp := now.UTC().Format("20060102T150405Z")
-	scope := stamp[:8] + "/" + region + "/" + service + "/aws4_request"
-	q.Header.Set("X-Amz-Date", stamp)
+func Sign(request *http.Request, k Keys, region, service, bodySum string, now time.Time) {
+	timestamp := now.UTC().Format("20060102T150405Z")
+	scope := timestamp[:8] + "/" + region + "/" + service + "/aws4_request"
+	request.Header.Set("X-Amz-Date", timestamp)
 	if k.Session != "" {
-		q.Header.Set("X-Amz-Security-Token", k.Session)
+		request.Header.Set("X-Amz-Security-Token", k.Session)
 	}
-	headers := map[string]string{"host": q.URL.Host}
-	for name, values := range q.Header {
+	headers := map[string]string{"host": request.URL.Host}
+	for name, values := range request.Header {
 		headers[strings.ToLower(name)] = strings.TrimSpace(values[0])
 	}
 	names := slices.Sorted(maps.Keys(headers))
-	canonical := q.Method + "\n" + q.URL.EscapedPath() + "\n" + q.URL.RawQuery + "\n"
+	canonical := request.Method + "\n" + request.URL.EscapedPath() + "\n" + request.URL.RawQuery + "\n"
 	for _, name := range names {
 		canonical += name + ":" + headers[name] + "\n"
 	}
-	signed := strings.Join(names, ";")
-	canonical += "\n" + signed + "\n" + bodySum
+	signedHeaders := strings.Join(names, ";")
+	canonical += "\n" + signedHeaders + "\n" + bodySum
 
 	key := []byte("AWS4" + k.Secret)
 	for _, part := range strings.Split(scope, "/") {
-		key = mac(key, part)
+		key = hmacSHA256(key, part)
 	}
-	signature := hex.EncodeToString(mac(key, "AWS4-HMAC-SHA256\n"+stamp+"\n"+scope+"\n"+Sum([]byte(canonical))))
-	q.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+k.ID+"/"+scope+",SignedHeaders="+signed+",Signature="+signature)
+	signature := hex.EncodeToString(hmacSHA256(key, "AWS4-HMAC-SHA256\n"+timestamp+"\n"+scope+"\n"+Sum([]byte(canonical))))
+	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+k.ID+"/"+scope+",SignedHeaders="+signedHeaders+",Signature="+signature)
 }
 
-func mac(key []byte, text string) []byte {
+func hmacSHA256(key []byte, text string) []byte {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte(text))
 	return h.Sum(nil)

@@ -30,17 +30,17 @@ func TestSignPublishedExamples(t *testing.T) {
 		{"GET", "?max-keys=2&prefix=J", "", nil,
 			"host;x-amz-content-sha256;x-amz-date", "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"},
 	} {
-		q, err := http.NewRequest(c.method, "https://examplebucket.s3.amazonaws.com/"+c.target, strings.NewReader(c.body))
+		request, err := http.NewRequest(c.method, "https://examplebucket.s3.amazonaws.com/"+c.target, strings.NewReader(c.body))
 		testcheck.NoError(t, err)
 		for name, value := range c.header {
-			q.Header.Set(name, value)
+			request.Header.Set(name, value)
 		}
 		sum := aws.Sum([]byte(c.body))
-		q.Header.Set("X-Amz-Content-Sha256", sum) // which S3 wants
-		aws.Sign(q, example, "us-east-1", "s3", sum, time.Date(2013, 5, 24, 0, 0, 0, 0, time.UTC))
+		request.Header.Set("X-Amz-Content-Sha256", sum) // which S3 wants
+		aws.Sign(request, example, "us-east-1", "s3", sum, time.Date(2013, 5, 24, 0, 0, 0, 0, time.UTC))
 		want := "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request,SignedHeaders=" + c.signed +
 			",Signature=" + c.signature
-		if got := q.Header.Get("Authorization"); got != want {
+		if got := request.Header.Get("Authorization"); got != want {
 			t.Errorf("%s %s:\n got %s\nwant %s", c.method, c.target, got, want)
 		}
 	}
@@ -48,13 +48,13 @@ func TestSignPublishedExamples(t *testing.T) {
 
 // The request post-vanilla of Amazon's own signing test suite: another service than S3 needs no header with the sum of the body.
 func TestSignOtherService(t *testing.T) {
-	q, err := http.NewRequest("POST", "https://example.amazonaws.com/", nil)
+	request, err := http.NewRequest("POST", "https://example.amazonaws.com/", nil)
 	testcheck.NoError(t, err)
 	keys := aws.Keys{ID: "AKIDEXAMPLE", Secret: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"}
-	aws.Sign(q, keys, "us-east-1", "service", aws.Sum(nil), time.Date(2015, 8, 30, 12, 36, 0, 0, time.UTC))
+	aws.Sign(request, keys, "us-east-1", "service", aws.Sum(nil), time.Date(2015, 8, 30, 12, 36, 0, 0, time.UTC))
 	want := "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20150830/us-east-1/service/aws4_request,SignedHeaders=host;x-amz-date," +
 		"Signature=5da7c1a2acd57cee7505fc6676e4e544621c30862966e37dddb68e92efbe5d6b"
-	if got := q.Header.Get("Authorization"); got != want {
+	if got := request.Header.Get("Authorization"); got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 }

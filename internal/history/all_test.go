@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestAll compares an index in memory with one that is spread over runs and buffers.
-func TestAll(t *testing.T) {
+// TestAllIsIndependentOfFlushes compares an index in memory with one that is spread over runs and buffers.
+func TestAllIsIndependentOfFlushes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	groups := []uint64{0, 1, 2, random.Uint64(), random.Uint64(), 1<<64 - 1}
 	memory, saved, disk := declare(New()), declare(New()), newDisk()

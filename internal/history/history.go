@@ -64,25 +64,25 @@ type Store struct {
 // New returns an empty store.
 func New() *Store { return &Store{} }
 
-// A checker computes the checksums of one file.
-type checker struct {
+// A checksummer computes the checksums of one file.
+type checksummer struct {
 	file string
 	seed uint32
 }
 
-func newChecker(file string, salt uint32) checker {
-	return checker{file: file, seed: wire.Checksum([]byte(file)) ^ salt}
+func newChecksummer(file string, salt uint32) checksummer {
+	return checksummer{file: file, seed: wire.Checksum([]byte(file)) ^ salt}
 }
 
 // sum returns the checksum of data at an offset in the file. It depends on the store, the file's
 // name and the offset, so that data in the wrong place is detected too.
-func (c checker) sum(data []byte, offset int) uint32 {
+func (c checksummer) sum(data []byte, offset int) uint32 {
 	return crc32.Update(c.seed+uint32(offset), wire.Castagnoli, data)
 }
 
 // read returns size bytes at an offset in the file's content, and verifies the checksum that follows
 // them. It panics with a *DamageError if they are missing or damaged.
-func (c checker) read(content []byte, offset, size int) []byte {
+func (c checksummer) read(content []byte, offset, size int) []byte {
 	if size < 0 || size > len(content)-offset-wire.ChecksumBytes {
 		panic(&DamageError{File: c.file, Offset: offset})
 	}

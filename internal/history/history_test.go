@@ -137,8 +137,8 @@ func TestModel(t *testing.T) {
 	keys := rapid.Custom(func(t *rapid.T) Key {
 		return Key{number.Draw(t, "group"), number.Draw(t, "item")}
 	})
-	bytesOf := func(t *rapid.T, least, most int) []byte {
-		return rapid.SliceOfN(rapid.Byte(), least, most).Draw(t, "bytes")
+	bytesOf := func(t *rapid.T, minLength, maxLength int) []byte {
+		return rapid.SliceOfN(rapid.Byte(), minLength, maxLength).Draw(t, "bytes")
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		disk := newDisk()
@@ -207,7 +207,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-func TestManyGroups(t *testing.T) {
+func TestIndexScalesToManyGroups(t *testing.T) {
 	const flushes, groupsPerFlush = 50, 400
 	disk := newDisk()
 	p := declare(New())
@@ -246,8 +246,8 @@ func detectsDamage(f func()) (detected bool) {
 	return false
 }
 
-// TestDamage changes every byte of every file. Both Verify and the reads must notice it.
-func TestDamage(t *testing.T) {
+// TestEveryDamagedByteIsDetected changes every byte of every file. Both Verify and the reads must notice it.
+func TestEveryDamagedByteIsDetected(t *testing.T) {
 	p := declare(Load(7, nil))
 	var refs []uint64
 	for i := range uint64(4) {

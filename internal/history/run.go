@@ -20,7 +20,7 @@ import (
 // hash order, so a run of any size can be written with a fixed amount of memory.
 type run struct {
 	File
-	checker
+	checksummer
 }
 
 const (
@@ -35,7 +35,9 @@ const (
 	writeChunkBytes = 256 << 10
 )
 
-func newRun(f File, salt uint32) *run { return &run{File: f, checker: newChecker(f.Name(), salt)} }
+func newRun(f File, salt uint32) *run {
+	return &run{File: f, checksummer: newChecksummer(f.Name(), salt)}
+}
 
 // A row is a row of a run, without its checksum.
 type row []byte
@@ -159,8 +161,8 @@ type runWriter struct {
 func newRunWriter(r *run, file io.WriterAt) *runWriter {
 	return &runWriter{
 		run:     r,
-		buckets: section{checker: r.checker, file: file},
-		rows:    section{checker: r.checker, file: file, offset: r.Buckets * bucketBytes},
+		buckets: section{checksummer: r.checksummer, file: file},
+		rows:    section{checksummer: r.checksummer, file: file, offset: r.Buckets * bucketBytes},
 	}
 }
 
@@ -210,7 +212,7 @@ func (w *runWriter) err() error { return cmp.Or(w.buckets.err, w.rows.err) }
 
 // A section buffers consecutive records of a file. It writes nothing after its first error.
 type section struct {
-	checker
+	checksummer
 	file   io.WriterAt
 	offset int // of chunk in the file
 	chunk  []byte

@@ -11,7 +11,7 @@ import (
 // endian). In a table, a record is a row. In a blob list, it is the blob's length as a uvarint and
 // then the blob.
 type stream struct {
-	checker
+	checksummer
 	rowBytes int    // 0 for a blob list
 	saved    []byte // the records that are in the file
 	recent   []byte // the records that follow them
@@ -19,7 +19,7 @@ type stream struct {
 }
 
 func (s *Store) declareStream(name string, rowBytes int) *stream {
-	st := &stream{checker: newChecker(name, s.salt), rowBytes: rowBytes}
+	st := &stream{checksummer: newChecksummer(name, s.salt), rowBytes: rowBytes}
 	for _, f := range s.takeFiles(name) {
 		st.saved = f.Content
 		st.frozen = len(f.Content)
@@ -111,7 +111,7 @@ func (b *Blobs) Get(ref uint64) []byte {
 }
 
 // readBlob verifies and returns the blob at an offset in a file, and the offset of the next one.
-func (c checker) readBlob(content []byte, offset int) (blob []byte, next int) {
+func (c checksummer) readBlob(content []byte, offset int) (blob []byte, next int) {
 	length, prefixBytes := binary.Uvarint(content[offset:])
 	if prefixBytes <= 0 || length > uint64(len(content)) {
 		panic(&DamageError{File: c.file, Offset: offset})

@@ -8,7 +8,7 @@ import (
 )
 
 // Addresses that one program gets differ, also when nearly all ports of the machine come by.
-func TestFreeAddrs(t *testing.T) {
+func TestFreeAddrsAreDistinct(t *testing.T) {
 	for range testsize.Fewer(100) {
 		addrs, err := FreeAddrs(64)
 		if err != nil {

@@ -29,7 +29,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-func TestErrors(t *testing.T) {
+func TestReaderErrorsReportOffsets(t *testing.T) {
 	for _, c := range []struct {
 		data string
 		read func(*Reader)

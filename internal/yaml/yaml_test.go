@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// valid are documents and their values in JSON.
-var valid = []struct{ text, json string }{
+// validDocuments are documents and their values in JSON.
+var validDocuments = []struct{ text, json string }{
 	{"", `null`},
 	{"\ufeff# comment\n---\r\na: 1 # comment\r\nb:\r\n", `{"a":1,"b":null}`},
 	{`"b c": "x: \"y\" # z"` + "\n'200': 'it''s'", `{"b c":"x: \"y\" # z","200":"it's"}`},
@@ -40,8 +40,8 @@ var valid = []struct{ text, json string }{
 	{"? a\n: b: 1\n  c: 2\n? d\ne: 3", `{"a":{"b":1,"c":2},"d":null,"e":3}`},
 }
 
-func TestValues(t *testing.T) {
-	for _, tt := range valid {
+func TestValidDocumentsHaveExpectedValues(t *testing.T) {
+	for _, tt := range validDocuments {
 		var want any
 		if err := json.Unmarshal([]byte(tt.json), &want); err != nil {
 			t.Fatal(err)
@@ -55,7 +55,7 @@ func TestValues(t *testing.T) {
 }
 
 // An error names its line, and leaves the entries around it readable.
-func TestErrors(t *testing.T) {
+func TestErrorAffectsOnlyItsEntry(t *testing.T) {
 	for _, bad := range []string{
 		"a: *x", "a: &x [*x]", "a: *b* c", "a: !x 1", "a: |0", "a: > b", "<<: 1", "a: \xff", "a: \x00",
 		`a: "\ud83d"`, "a: @b", "a: b: c", "a: - b", `a: "b" c`, `a: "\q"`,
@@ -75,7 +75,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-func TestNodes(t *testing.T) {
+func TestNodesAreReadableDespiteErrors(t *testing.T) {
 	root, err := Parse([]byte("a:\n  b: Sell: things\n  c:\n  - d\n"))
 	got := fmt.Sprintln(err != nil, root.Get("a", "b").Text(), root.Get("a", "c").Line,
 		root.Get("a", "c").Children()[0].Line, root.Get("x", "y").Children())
@@ -84,7 +84,7 @@ func TestNodes(t *testing.T) {
 	}
 }
 
-func TestSecondDocument(t *testing.T) {
+func TestSecondDocumentIsRejected(t *testing.T) {
 	_, err := Parse([]byte("a: 1\n---\nb: 2\n"))
 	if err == nil || !strings.HasPrefix(err.Error(), "line 3: a second document") {
 		t.Errorf("got error %v", err)
@@ -104,7 +104,7 @@ func TestAliasLimits(t *testing.T) {
 	}
 }
 
-func TestWrite(t *testing.T) {
+func TestWriteYAMLAndJSON(t *testing.T) {
 	const source = `{z: 3.1.0, "200": [a, {b: "1", c: [no]}, [], 12345678901234567890], d: "e\n f\n", g: "h: i"}`
 	const wantYAML = `z: 3.1.0
 "200":
@@ -129,7 +129,7 @@ g: "h: i"
 
 // Whatever can be read is written as valid JSON, and as YAML that has the same value.
 func FuzzRoundTrip(f *testing.F) {
-	for _, tt := range valid {
+	for _, tt := range validDocuments {
 		f.Add([]byte(tt.text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -138,7 +138,7 @@ func (n *notebook) readAll() error {
 	return errors.Join(err, wrong)
 }
 
-func (n *notebook) want(t *testing.T, count uint64, replayed int) {
+func (n *notebook) wantNotes(t *testing.T, count uint64, replayed int) {
 	t.Helper()
 	testcheck.NoError(t, n.readAll())
 	if n.count != count || n.replayed != replayed {
@@ -146,7 +146,7 @@ func (n *notebook) want(t *testing.T, count uint64, replayed int) {
 	}
 }
 
-func TestRestart(t *testing.T) {
+func TestRestartReplaysNoSlots(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
 	n.write(t, 5)
@@ -157,7 +157,7 @@ func TestRestart(t *testing.T) {
 	if !disk.IsCache(filepath.Join(config.DataDir, DirName)) {
 		t.Error("the directory is not marked as a cache")
 	}
-	open(t, config).want(t, 5, 0)
+	open(t, config).wantNotes(t, 5, 0)
 }
 
 // A crash during a save leaves the old manifest, longer tables and runs that are not listed.
@@ -173,7 +173,7 @@ func TestCrashDuringSave(t *testing.T) {
 	testcheck.NoError(t, os.WriteFile(n.dir.manifestPath(), oldManifest, 0o600))
 
 	n = open(t, config)
-	n.want(t, 6, 1)
+	n.wantNotes(t, 6, 1)
 	if _, err := os.Stat(filepath.Join(n.dir.Path(), "numbers.2")); err == nil {
 		t.Error("a run that the manifest does not list was not deleted")
 	}
@@ -207,7 +207,7 @@ func TestBackgroundWork(t *testing.T) {
 		return len(runs) <= 9 // each run is at least twice as large as the next one
 	})
 	n.close(t)
-	open(t, config).want(t, 400, 0)
+	open(t, config).wantNotes(t, 400, 0)
 }
 
 func flipByte(path string) error {
@@ -232,7 +232,7 @@ func TestDamageAtStartup(t *testing.T) {
 				n.write(t, 3)
 				n.close(t)
 				testcheck.NoError(t, damage(filepath.Join(n.dir.Path(), name)))
-				open(t, config).want(t, 3, 3)
+				open(t, config).wantNotes(t, 3, 3)
 			})
 		}
 	}
@@ -255,21 +255,21 @@ func TestDamageWhileRunning(t *testing.T) {
 			if _, err := os.Stat(n.dir.manifestPath()); err == nil {
 				t.Error("the damaged checkpoint was kept")
 			}
-			open(t, config).want(t, 3, 3)
+			open(t, config).wantNotes(t, 3, 3)
 		})
 	}
 }
 
-func TestOtherFormat(t *testing.T) {
+func TestCheckpointWithOtherFormatIsRebuilt(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
 	n.write(t, 3)
 	n.close(t)
 	config.Format = "test-2"
-	open(t, config).want(t, 3, 3)
+	open(t, config).wantNotes(t, 3, 3)
 }
 
-func TestLogLostSlots(t *testing.T) {
+func TestOpenFailsIfLogLostSlots(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
 	n.write(t, 3)
@@ -280,7 +280,7 @@ func TestLogLostSlots(t *testing.T) {
 		t.Fatalf("Open: %v, want ErrAhead and the directory to delete", err)
 	}
 	testcheck.NoError(t, os.RemoveAll(n.dir.Path()))
-	open(t, config).want(t, 0, 0)
+	open(t, config).wantNotes(t, 0, 0)
 }
 
 func TestRebuildIfAhead(t *testing.T) {
@@ -290,7 +290,7 @@ func TestRebuildIfAhead(t *testing.T) {
 	n.write(t, 3)
 	n.close(t)
 	config.Logs = []live.Engine{enginetest.NewMemory()}
-	open(t, config).want(t, 0, 0)
+	open(t, config).wantNotes(t, 0, 0)
 }
 
 func TestStoreBrieflyUnreachable(t *testing.T) {
@@ -308,10 +308,10 @@ func TestStoreBrieflyUnreachable(t *testing.T) {
 		return nil
 	}
 	config.Logs = []live.Engine{engine}
-	open(t, config).want(t, 3, 0)
+	open(t, config).wantNotes(t, 3, 0)
 }
 
-func TestAbandonedDirectory(t *testing.T) {
+func TestOnlyAbandonedCheckpointsAreDeleted(t *testing.T) {
 	config := newConfig(t)
 	first, abandoned, running, recent := open(t, config), open(t, config), open(t, config), open(t, config)
 	for _, n := range []*notebook{first, abandoned, running, recent} {
@@ -349,7 +349,7 @@ func TestLargeMergeFreesSpace(t *testing.T) {
 		return len(runs) == 1
 	})
 	n.close(t)
-	open(t, config).want(t, 20, 0)
+	open(t, config).wantNotes(t, 20, 0)
 }
 
 func TestTwoProcessesInOneDirectory(t *testing.T) {
@@ -357,11 +357,11 @@ func TestTwoProcessesInOneDirectory(t *testing.T) {
 	first := open(t, config)
 	first.write(t, 3)
 	testcheck.NoError(t, first.dir.Save())
-	open(t, config).want(t, 3, 3)
-	first.want(t, 3, 3)
+	open(t, config).wantNotes(t, 3, 3)
+	first.wantNotes(t, 3, 3)
 }
 
-func TestFailedSave(t *testing.T) {
+func TestFailedSaveLosesNoData(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
 	obstacle := filepath.Join(n.dir.Path(), manifestName+".tmp")
@@ -370,10 +370,10 @@ func TestFailedSave(t *testing.T) {
 	if n.dir.Save() == nil {
 		t.Fatal("Save succeeded without a manifest")
 	}
-	n.want(t, 3, 3)
+	n.wantNotes(t, 3, 3)
 	testcheck.NoError(t, os.Remove(obstacle))
 	n.close(t)
-	open(t, config).want(t, 3, 0)
+	open(t, config).wantNotes(t, 3, 0)
 }
 
 func TestMetricShowsFailingSaves(t *testing.T) {
@@ -403,7 +403,7 @@ func TestMetricShowsFailingSaves(t *testing.T) {
 	})
 }
 
-func TestSavingKeepsFailing(t *testing.T) {
+func TestOwnerStopsIfSavesKeepFailing(t *testing.T) {
 	config := newConfig(t)
 	config.SaveBytes = 100
 	n := open(t, config)
@@ -455,17 +455,17 @@ func TestSharedCheckpoint(t *testing.T) {
 	first.write(t, 1)
 	shared := testwait.Receive(t, "the upload", uploads)
 	first.write(t, 2)
-	open(t, configWith(&remoteLog{stored: shared})).want(t, 3, 2)
+	open(t, configWith(&remoteLog{stored: shared})).wantNotes(t, 3, 2)
 
 	for _, damaged := range [][]byte{
 		shared[:len(shared)-1],
 		bytes.ReplaceAll(shared, []byte("note 0"), []byte("note 9")),
 		bytes.Repeat([]byte{0xff}, 20),
 	} {
-		open(t, configWith(&remoteLog{stored: damaged})).want(t, 3, 3)
+		open(t, configWith(&remoteLog{stored: damaged})).wantNotes(t, 3, 3)
 	}
 	engine = enginetest.NewMemory() // the checkpoint is now from another log
-	open(t, configWith(&remoteLog{stored: shared})).want(t, 0, 0)
+	open(t, configWith(&remoteLog{stored: shared})).wantNotes(t, 0, 0)
 }
 
 // fullRemote is a Remote that has no space for a checkpoint.

@@ -33,7 +33,7 @@ func TestStartOnFullDisk(t *testing.T) {
 	config.DataDir = dir
 	open(t, config).close(t)
 	n = open(t, config)
-	n.want(t, 3, 3)
+	n.wantNotes(t, 3, 3)
 	if err := n.dir.Save(); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("Save: %v, want ENOSPC", err)
 	}
@@ -44,7 +44,7 @@ func TestStartOnFullDisk(t *testing.T) {
 	if !disk.IsCache(filepath.Join(dir, DirName)) {
 		t.Error("the directory is not marked as a cache")
 	}
-	open(t, config).want(t, 4, 0)
+	open(t, config).wantNotes(t, 4, 0)
 }
 
 func TestDirectoryOfAnotherUser(t *testing.T) {
