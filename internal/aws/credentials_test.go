@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// fakeProvider gives keys as STS and as an agent of containers do, each time others, to who shows the token of the day.
+// fakeProvider acts as both STS and a container credentials endpoint. It issues new keys for every
+// request that has the current token.
 type fakeProvider struct {
 	token    string
 	lifetime time.Duration
@@ -42,7 +43,8 @@ func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		`</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, expires, p.issued)
 }
 
-// Keys are asked for once, renewed before they end with the token that is in the file by then, and used until they end when that fails.
+// Keys are cached, and refreshed before they expire with the token that is in the file at that
+// time. If a refresh fails, the old keys are used until they expire.
 func TestTemporaryKeysAreRefreshed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	provider := &fakeProvider{}
@@ -55,6 +57,7 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 		*provider = fakeProvider{token: "hush1", lifetime: time.Hour}
 		c, err := Environment(func(name string) string { return env[name] })
 		testcheck.NoError(t, err)
+		// wantKeys expects the keys with this ID, or an error without the token if id is empty.
 		wantKeys := func(step, id string) {
 			t.Helper()
 			k, err := c.Keys(t.Context())
@@ -81,7 +84,8 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 	}
 }
 
-// What no variable names is not asked; what is wrong is named, without a secret.
+// Environment uses only providers that the variables select. Its errors name the wrong variable,
+// but never contain a secret ("hush").
 func TestEnvironmentValidatesVariables(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "are not set",

@@ -19,11 +19,12 @@ import (
 // Keys are the credentials of a client.
 type Keys struct {
 	ID, Secret string
-	Session    string // of temporary ones; else empty
+	Session    string // the session token of temporary keys; otherwise empty
 }
 
-// Sign adds the headers of AWS's Signature Version 4, which covers the method, the path, the query, every header that the request
-// has by now, and the SHA-256 of its body, as Sum has it. https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
+// Sign adds the headers of AWS Signature Version 4. The signature covers the method, the path, the
+// query, all headers that are set so far, and bodySum, which is the result of Sum for the body. See
+// https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html.
 func Sign(request *http.Request, k Keys, region, service, bodySum string, now time.Time) {
 	timestamp := now.UTC().Format("20060102T150405Z")
 	scope := timestamp[:8] + "/" + region + "/" + service + "/aws4_request"
@@ -57,7 +58,7 @@ func hmacSHA256(key []byte, text string) []byte {
 	return h.Sum(nil)
 }
 
-// Sum returns the SHA-256 in hexadecimal digits.
+// Sum returns the SHA-256 of data in hex.
 func Sum(data []byte) string {
 	s := sha256.Sum256(data)
 	return hex.EncodeToString(s[:])

@@ -36,7 +36,7 @@ func TestSignPublishedExamples(t *testing.T) {
 			request.Header.Set(name, value)
 		}
 		sum := aws.Sum([]byte(c.body))
-		request.Header.Set("X-Amz-Content-Sha256", sum) // which S3 wants
+		request.Header.Set("X-Amz-Content-Sha256", sum) // S3 requires this header
 		aws.Sign(request, example, "us-east-1", "s3", sum, time.Date(2013, 5, 24, 0, 0, 0, 0, time.UTC))
 		want := "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request,SignedHeaders=" + c.signed +
 			",Signature=" + c.signature
@@ -46,7 +46,8 @@ func TestSignPublishedExamples(t *testing.T) {
 	}
 }
 
-// The request post-vanilla of Amazon's own signing test suite: another service than S3 needs no header with the sum of the body.
+// This is the request post-vanilla from Amazon's signing test suite. Unlike S3, other services need
+// no header with the body's hash.
 func TestSignOtherService(t *testing.T) {
 	request, err := http.NewRequest("POST", "https://example.amazonaws.com/", nil)
 	testcheck.NoError(t, err)

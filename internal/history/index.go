@@ -114,7 +114,7 @@ const (
 func (x *Index) scan(from Key, step int, yield func(uint64, []byte) bool) {
 	cursors := x.seek(make([]cursor, 0, 8), from, step)
 	for len(cursors) > 0 {
-		next := &cursors[0] // of several cursors at the same item, the first has the newest value
+		next := &cursors[0] // if several cursors are at the same item, the first has the newest value
 		for i := range cursors {
 			c := &cursors[i]
 			if step == ascending && c.item < next.item || step == descending && c.item > next.item {

@@ -67,7 +67,7 @@ const minSweepKeys = 1024
 type Keyed struct {
 	Rate    Rate
 	buckets map[string]Bucket
-	sweepAt int // number of keys
+	sweepAt int // the number of keys that triggers the next sweep
 }
 
 // Take reports whether key may have an event at now, and counts the event if it may.

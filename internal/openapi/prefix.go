@@ -57,7 +57,7 @@ func (d *Document) prefixOperationIDs(prefix string) {
 	}
 }
 
-// isMerged reports whether the value at keys is in a part of a document that Merger.Add takes.
+// isMerged reports whether the value at keys is in a part of a document that Merger.Add includes.
 func isMerged(keys []string) bool {
 	switch keys[0] {
 	case "paths":

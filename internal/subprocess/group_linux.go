@@ -2,7 +2,8 @@ package subprocess
 
 import "syscall"
 
-// OwnGroup puts a child into a process group of its own, and lets it end with the thread that starts it.
+// OwnGroup returns attributes that put a child into its own process group. The kernel kills the
+// child when the thread that started it exits.
 func OwnGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -4,5 +4,6 @@ package subprocess
 
 import "syscall"
 
-// OwnGroup can ask for no more here: only Linux ends a child with its parent.
+// OwnGroup returns attributes that put a child into its own process group. Only Linux can also kill
+// the child when its parent exits.
 func OwnGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -7,13 +7,13 @@ import (
 	"syscall"
 )
 
-// Signals that hold a process up and let it go on; not every system has them.
+// Stop and Continue pause and resume a process. Windows does not support them.
 const (
 	Stop     = syscall.SIGSTOP
 	Continue = syscall.SIGCONT
 )
 
-// A Group is a process with all that it starts.
+// A Group is a process and all of its descendants.
 type Group struct{ id int }
 
 // StartAs is Start as another user, which only root can do. A nil user is the current one.
@@ -28,5 +28,5 @@ func StartAs(cmd *exec.Cmd, user *User) (Group, error) {
 	return Group{cmd.Process.Pid}, nil
 }
 
-// Signal reaches every process of the group.
+// Signal sends s to every process in the group.
 func (g Group) Signal(s syscall.Signal) error { return syscall.Kill(-g.id, s) }

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// Windows has no such signals.
+// Stop and Continue are placeholders, because Windows has no such signals.
 const (
 	Stop     syscall.Signal = -1
 	Continue syscall.Signal = -2
@@ -20,13 +20,14 @@ var (
 	terminateJob = kernel.NewProc("TerminateJobObject")
 )
 
-// A Group is a process with all that it starts, which Windows calls a job.
+// A Group is a process and all of its descendants, which Windows calls a job.
 type Group struct {
 	process *os.Process
 	job     uintptr
 }
 
-// OwnGroup lets a terminal's Ctrl-C reach the parent alone.
+// OwnGroup returns attributes that put a child into its own process group, so that Ctrl-C in a
+// terminal reaches only the parent.
 func OwnGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }
@@ -40,12 +41,14 @@ func StartAs(cmd *exec.Cmd, user *User) (Group, error) {
 	if err := cmd.Start(); err != nil {
 		return Group{}, err
 	}
-	job, _, _ := createJob.Call(0, 0) // without one, or for a process that has ended already, there is only the process
+	// If creating or assigning the job fails, the group contains only the process itself.
+	job, _, _ := createJob.Call(0, 0)
 	cmd.Process.WithHandle(func(process uintptr) { assignToJob.Call(job, process) })
 	return Group{cmd.Process, job}, nil
 }
 
-// Signal ends every process of the group, whatever the signal: Windows has no other. Stop and Continue are not supported.
+// Signal terminates every process in the group, because that is the only signal that Windows has.
+// It fails for Stop and Continue.
 func (g Group) Signal(s syscall.Signal) error {
 	if s == Stop || s == Continue {
 		return errors.ErrUnsupported

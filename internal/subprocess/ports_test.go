@@ -7,7 +7,6 @@ import (
 	"dongne/internal/testsize"
 )
 
-// Addresses that one program gets differ, also when nearly all ports of the machine come by.
 func TestFreeAddrsAreDistinct(t *testing.T) {
 	for range testsize.Fewer(100) {
 		addrs, err := FreeAddrs(64)

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// outputWait is how long the output of an ended process is still read: a
-// process of its own that holds the pipe open must not hold its parent up for
-// ever. On a busy machine the last lines may take seconds.
+// outputWait limits how long the output of a process is read after it has exited. Without a limit,
+// a descendant that holds the pipe open would block Wait forever. On a busy machine, the last lines
+// may take seconds to arrive.
 const outputWait = 10 * time.Second
 
 // A Process is one run of a program.
@@ -21,11 +21,12 @@ type Process struct {
 	logs []io.Closer
 }
 
-// Exec starts the program at path with the environment env, in a process group
-// of its own so that a terminal's Ctrl-C reaches the parent alone. On Linux
-// the kernel kills it when the thread that called Exec ends, which is how even
-// a parent that was killed leaves no orphan; the caller keeps that thread
-// locked for as long as the process lives.
+// Exec starts the program at path with the environment env. It gets its own process group, so that
+// Ctrl-C in a terminal reaches only the parent.
+//
+// On Linux, the kernel kills the child when the thread that called Exec exits, so even a killed
+// parent leaves no orphan. The caller must therefore keep that thread locked while the process
+// runs.
 func Exec(path string, env []string, stdout, stderr io.WriteCloser) (*Process, error) {
 	cmd := exec.Command(path)
 	cmd.Env = env
@@ -38,23 +39,23 @@ func Exec(path string, env []string, stdout, stderr io.WriteCloser) (*Process, e
 	return &Process{group, cmd, []io.Closer{stdout, stderr}}, nil
 }
 
-// Pid returns the number of the process.
+// Pid returns the process ID.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
-// Wait returns when the process has ended and its output was passed on; the
-// error says how, nil meaning exit code 0. It is called once.
+// Wait waits until the process has exited and its output has been copied. It returns nil if the
+// exit code is 0. Call it only once.
 func (p *Process) Wait() error {
 	err := p.cmd.Wait()
 	for _, l := range p.logs {
-		l.Close() // a failing output has failed its writes before
+		l.Close() // a broken output has already failed in Write
 	}
 	return err
 }
 
-// Terminate asks the process to end (SIGTERM).
+// Terminate sends SIGTERM to the process.
 func (p *Process) Terminate() error { return p.cmd.Process.Signal(syscall.SIGTERM) }
 
-// Kill ends the process and all of its group (SIGKILL).
+// Kill sends SIGKILL to the process and the rest of its group.
 func (p *Process) Kill() error { return p.Signal(syscall.SIGKILL) }
 
 // User identifies a Unix user and its primary group.

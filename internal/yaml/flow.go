@@ -40,7 +40,7 @@ type flowReader struct {
 	text string
 	at   int
 
-	lineNumber int // of the position counted
+	lineNumber int // the line number at the offset counted
 	counted    int
 }
 

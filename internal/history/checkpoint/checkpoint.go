@@ -109,9 +109,9 @@ type Dir struct {
 	logs    []logPosition
 	retired []string // the runs that merges have replaced since the last checkpoint began
 
-	unsavedBytes atomic.Int64 // of history
+	unsavedBytes atomic.Int64 // the history that is only in memory
 	unsavedSlots atomic.Int64
-	stateBytes   atomic.Int64 // of the live state in the last checkpoint
+	stateBytes   atomic.Int64 // the size of the live state in the last checkpoint
 	saveFailed   atomic.Bool  // the last attempt to save a checkpoint failed
 
 	saving    sync.Mutex // held while a checkpoint is saved, and while its files are opened for sharing

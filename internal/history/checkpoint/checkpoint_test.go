@@ -138,6 +138,8 @@ func (n *notebook) readAll() error {
 	return errors.Join(err, wrong)
 }
 
+// wantNotes checks the text of every note, their number, and how many slots this process has
+// applied.
 func (n *notebook) wantNotes(t *testing.T, count uint64, replayed int) {
 	t.Helper()
 	testcheck.NoError(t, n.readAll())

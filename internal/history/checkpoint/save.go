@@ -153,7 +153,8 @@ func Metrics(w io.Writer, dirs ...*Dir) {
 	).Sample(failing)
 }
 
-// save requires d.saving. The owner can continue to read and write while the files are written.
+// save saves a checkpoint. The caller must hold d.saving. The owner can continue to read and write
+// while the files are written.
 func (d *Dir) save() error {
 	start := time.Now()
 	if err := d.lockDirectory(); err != nil {
