@@ -61,25 +61,29 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 		wantKeys := func(step, id string) {
 			t.Helper()
 			k, err := c.Keys(t.Context())
-			if k.ID != id || (err == nil) != (id != "") || err != nil && strings.Contains(err.Error(), "hush") || id != "" && k != (Keys{id, "secret", "session"}) {
-				t.Errorf("%s, %s: %+v, %v, want %s", name, step, k, err, id)
+			ok := err == nil && k == Keys{id, "secret", "session"}
+			if id == "" {
+				ok = k.ID == "" && err != nil && !strings.Contains(err.Error(), "hush")
+			}
+			if !ok {
+				t.Errorf("%s, %s: Keys() = %+v, %v; want the ID %q", name, step, k, err, id)
 			}
 		}
 		advanceClock := func(d time.Duration) { c.expires, c.retryAt = c.expires.Add(-d), c.retryAt.Add(-d) }
 		wantKeys("no file yet", "")
 		os.WriteFile(file, []byte("hush1\n"), 0o600)
 		wantKeys("first", "id1")
-		wantKeys("again", "id1")
+		wantKeys("cached", "id1")
 		provider.token = "hush2"
 		advanceClock(56 * time.Minute)
-		wantKeys("the token is old", "id1")
+		wantKeys("the refresh fails with the old token", "id1")
 		os.WriteFile(file, []byte("hush2\n"), 0o600)
-		wantKeys("not asked again at once", "id1")
+		wantKeys("no immediate retry", "id1")
 		advanceClock(time.Minute)
 		wantKeys("renewed", "id2")
 		provider.fails = true
 		advanceClock(time.Hour)
-		wantKeys("ended", "")
+		wantKeys("expired", "")
 		os.Remove(file)
 	}
 }
@@ -106,7 +110,7 @@ func TestEnvironmentValidatesVariables(t *testing.T) {
 		}
 		_, err := Environment(func(name string) string { return env[name] })
 		if err == nil != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush")) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("Environment with %s returned %v, want %q and no secret", text, err, want)
 		}
 	}
 }

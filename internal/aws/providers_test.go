@@ -54,7 +54,7 @@ func TestContainerURL(t *testing.T) {
 		env := variables{relativeURI: test.relative, "AWS_CONTAINER_CREDENTIALS_FULL_URI": test.full}
 		got, err := containerURL(env.get, ecsEndpoint)
 		if got != test.want || (err != nil) != (test.want == "") {
-			t.Errorf("%+v: got %q, %v", test, got, err)
+			t.Errorf("containerURL for %+v = %q, %v", test, got, err)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestECSCredentialsAndErrors(t *testing.T) {
 		return c.Keys(t.Context())
 	}
 	if keys, err := fetch("/v2/credentials/hush"); err != nil || keys != (Keys{"id", "secret", "session"}) {
-		t.Errorf("got %+v, %v", keys, err)
+		t.Errorf("Keys() = %+v, %v; want the agent's keys", keys, err)
 	}
 	if _, err := fetch("/other"); err == nil || !strings.Contains(err.Error(), "returned 404") {
 		t.Errorf("with an unknown path: %v, want the status", err)
@@ -102,7 +102,7 @@ func TestOnlyAccessDeniedIsPermanent(t *testing.T) {
 		testcheck.NoError(t, err)
 		_, err = c.Keys(t.Context())
 		if err == nil || errors.Is(err, ErrDenied) != (code == "AccessDenied") {
-			t.Errorf("%s: %v", code, err)
+			t.Errorf("with the code %s, Keys returned %v; want an error that wraps ErrDenied only for AccessDenied", code, err)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func TestRegion(t *testing.T) {
 		"ap-northeast-2": {"AWS_DEFAULT_REGION": "eu-west-1", "AWS_REGION": "ap-northeast-2"},
 	} {
 		if got := Region(env.get); got != want {
-			t.Errorf("%v: got %s, want %s", env, got, want)
+			t.Errorf("Region(%v) = %s, want %s", env, got, want)
 		}
 	}
 }

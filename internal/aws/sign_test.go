@@ -56,6 +56,6 @@ func TestSignOtherService(t *testing.T) {
 	want := "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20150830/us-east-1/service/aws4_request,SignedHeaders=host;x-amz-date," +
 		"Signature=5da7c1a2acd57cee7505fc6676e4e544621c30862966e37dddb68e92efbe5d6b"
 	if got := request.Header.Get("Authorization"); got != want {
-		t.Errorf("\n got %s\nwant %s", got, want)
+		t.Errorf("Sign set Authorization to\n     %s\nwant %s", got, want)
 	}
 }

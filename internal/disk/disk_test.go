@@ -43,7 +43,7 @@ func TestWriteFileAfterCrash(t *testing.T) {
 	os.WriteFile(path+".tmp", []byte("left by a crash"), 0o600)
 	err := WriteFile(path, []byte("new"), Options{})
 	if got, _ := os.ReadFile(path); err != nil || string(got) != "new" {
-		t.Errorf("WriteFile: %v, content %q", err, got)
+		t.Errorf("WriteFile returned %v and left the content %q, want \"new\"", err, got)
 	}
 }
 

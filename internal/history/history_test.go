@@ -219,7 +219,7 @@ func TestIndexScalesToManyGroups(t *testing.T) {
 		}
 	}
 	if unsaved := p.store.UnsavedBytes(); unsaved != 0 {
-		t.Errorf("%d bytes are still in memory", unsaved)
+		t.Errorf("UnsavedBytes() = %d after a flush, want 0", unsaved)
 	}
 	if runs := len(p.index.runs); runs > bits.Len(flushes) {
 		t.Errorf("%d runs after %d flushes, want a logarithmic number", runs, flushes)
@@ -228,7 +228,7 @@ func TestIndexScalesToManyGroups(t *testing.T) {
 	for i := range uint64(flushes * groupsPerFlush) {
 		value, _ := p.index.Get(Key{Group: i})
 		if !bytes.Equal(value, []byte{byte(i), byte(i >> 8)}) {
-			t.Fatalf("group %d has the value %v", i, value)
+			t.Fatalf("Get(group %d) = %v, want the group's number", i, value)
 		}
 		start, end := p.index.runs[0].candidates(hashGroup(1<<32 + i))
 		if start < end {
@@ -289,7 +289,7 @@ func TestManyFailedFlushes(t *testing.T) {
 		p.index.Put(Key{Group: i}, []byte{0, 0})
 		p.index.Put(Key{Group: 0}, []byte{0, byte(i)})
 		if p.store.Freeze().Write(disk) == nil {
-			t.Fatal("Write succeeded")
+			t.Fatal("Write to a full disk succeeded, want an error")
 		}
 	}
 	disk.err = nil

@@ -181,7 +181,7 @@ func TestMergeRejectsTakenNames(t *testing.T) {
 		before := string(m.YAML())
 		second := m.Add("a_b", spec("c"))
 		if first != nil || second == nil || !strings.HasPrefix(second.Error(), `line 2: "a_b_c"`) {
-			t.Errorf("%s: got errors %v and %v", template, first, second)
+			t.Errorf("%s: the two calls of Add returned %v and %v, want nil and a name conflict on line 2", template, first, second)
 		}
 		if string(m.YAML()) != before {
 			t.Errorf("%s: the failed Add changed the spec", template)
@@ -215,7 +215,7 @@ func TestParseErrors(t *testing.T) {
 	}
 	for _, text := range []string{"", "[]", `swagger: "2.0"`, "openapi: 3.2.0"} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), "supported") {
-			t.Errorf("%q: got error %v", text, err)
+			t.Errorf("Parse(%q) returned %v, want an unsupported version", text, err)
 		}
 	}
 }

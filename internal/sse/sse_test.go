@@ -17,7 +17,7 @@ func TestAppend(t *testing.T) {
 	want := "id: 7\nevent: message\ndata: a\ndata: id: 8\ndata: \ndata: b\ndata: \n\n" +
 		"data: \n\nid: 9\n\nretry: 1500\n\nretry: 0\n\n"
 	if string(b) != want {
-		t.Errorf("got %q, want %q", b, want)
+		t.Errorf("the Append functions wrote %q, want %q", b, want)
 	}
 }
 

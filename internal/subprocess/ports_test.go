@@ -13,8 +13,9 @@ func TestFreeAddrsAreDistinct(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if slices.Sort(addrs); len(slices.Compact(addrs)) != 64 {
-			t.Fatal("an address was given twice")
+		slices.Sort(addrs)
+		if distinct := len(slices.Compact(addrs)); distinct != 64 {
+			t.Fatalf("FreeAddrs(64) returned %d distinct addresses, want 64", distinct)
 		}
 	}
 }

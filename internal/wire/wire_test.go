@@ -24,7 +24,7 @@ func TestRoundTrip(t *testing.T) {
 		got := []any{r.Byte(), r.Below(1), r.Uvarint(), r.Varint(), r.Text(), r.Uint16(), r.Uint32(), r.Uint64()}
 		whole := size == len(b)
 		if err := r.Close(); (err == nil) != whole || slices.Equal(got, want) != whole {
-			t.Errorf("%d of %d bytes: got %v, %v", size, len(b), got, err)
+			t.Errorf("reading %d of %d bytes returned %v, %v; want the values only from complete data, and otherwise an error", size, len(b), got, err)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func TestReaderErrorsReportOffsets(t *testing.T) {
 func TestFirstErrorStays(t *testing.T) {
 	r := NewReader([]byte("\x81\x00abc"))
 	if x := r.Uvarint(); x != 1 || r.Err() != nil {
-		t.Fatalf("a padded varint: got %d, %v", x, r.Err())
+		t.Fatalf("Uvarint of a padded varint = %d, %v; want 1", x, r.Err())
 	}
 	r.FailAt(0, "first: %w", io.EOF)
 	r.Failf("second")
@@ -62,21 +62,21 @@ func TestFirstErrorStays(t *testing.T) {
 		t.Error("the reader continued after a failure")
 	}
 	if err := r.Close(); !errors.Is(err, io.EOF) || err.Error() != "offset 0: first: EOF" {
-		t.Errorf("got %v", err)
+		t.Errorf("Close() = %v, want the first failure", err)
 	}
 }
 
 func TestChecksum(t *testing.T) {
 	b := AppendChecksum([]byte("-123456789"), 1)[1:]
 	if string(b) != "123456789\x83\x92\x06\xe3" { // the check value of CRC-32C
-		t.Errorf("got %q", b)
+		t.Errorf("AppendChecksum() = %q, want the standard check value of CRC-32C at the end", b)
 	}
 	if body, ok := CutChecksum(b); !ok || string(body) != "123456789" {
-		t.Errorf("got %q, %t", body, ok)
+		t.Errorf("CutChecksum() = %q, %t; want the original data", body, ok)
 	}
 	for size := range len(b) {
 		if _, ok := CutChecksum(b[:size]); ok {
-			t.Errorf("accepted the first %d bytes", size)
+			t.Errorf("CutChecksum accepted the first %d bytes, want only the complete data", size)
 		}
 	}
 }

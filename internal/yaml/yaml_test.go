@@ -80,14 +80,14 @@ func TestNodesAreReadableDespiteErrors(t *testing.T) {
 	got := fmt.Sprintln(err != nil, root.Get("a", "b").Text(), root.Get("a", "c").Line,
 		root.Get("a", "c").Children()[0].Line, root.Get("x", "y").Children())
 	if want := "true Sell: things 3 4 []\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("error, text, line numbers and missing children = %q, want %q", got, want)
 	}
 }
 
 func TestSecondDocumentIsRejected(t *testing.T) {
 	_, err := Parse([]byte("a: 1\n---\nb: 2\n"))
 	if err == nil || !strings.HasPrefix(err.Error(), "line 3: a second document") {
-		t.Errorf("got error %v", err)
+		t.Errorf("Parse returned %v, want an error about a second document on line 3", err)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestAliasLimits(t *testing.T) {
 			text += fmt.Sprintf("- &aa%s %s\n", strings.Repeat("a", i), previous)
 		}
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), "aliases expand") {
-			t.Errorf("%s: got error %v", name, err)
+			t.Errorf("%s: Parse returned %v, want an error about the alias limits", name, err)
 		}
 	}
 }

@@ -198,7 +198,7 @@ func TestBackgroundWork(t *testing.T) {
 	for range 400 {
 		n.write(t, 1)
 		if unsaved := n.dir.unsavedBytes.Load(); unsaved > failFactor*2000 {
-			t.Errorf("%d bytes of history are in memory", unsaved)
+			t.Errorf("%d bytes of history are in memory, want at most failFactor times SaveBytes", unsaved)
 		}
 	}
 	stop()
@@ -413,7 +413,7 @@ func TestOwnerStopsIfSavesKeepFailing(t *testing.T) {
 	n.write(t, 10)
 	err := testwait.Receive(t, "the failure", n.failures)
 	if !strings.Contains(err.Error(), "cannot save the history") {
-		t.Errorf("the owner got %v", err)
+		t.Errorf("OnFailure received %v, want an error about saving the history", err)
 	}
 }
 
