@@ -11,13 +11,13 @@ import (
 )
 
 // With AUTH_URL a service verifies tokens itself, and a revocation ends that session's streams.
-func TestWithAuth(t *testing.T) {
+func TestServiceVerifiesTokensWithAuthURL(t *testing.T) {
 	auth := servetest.NewAuth(t)
 	values := map[string]string{"AUTH_URL": auth.URL, "HOST": "0.0.0.0"} // New does not listen
 	ctx, shutDown := context.WithCancel(t.Context())
 	defer shutDown()
 	handler, err := serve.New(ctx, serve.Env(nil, func(name string) string { return values[name] }), io.Discard,
-		serve.Service{Streams: []string{"GET /stream"}, Routes: map[string]serve.Handler{"GET /stream": stream}})
+		serve.Service{Streams: []string{"GET /stream"}, Routes: map[string]serve.Handler{"GET /stream": streamUntilDraining}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,8 +38,8 @@ func TestWithAuth(t *testing.T) {
 	other.Next()
 }
 
-// stream sends one event, when it has to end.
-func stream(w http.ResponseWriter, r *http.Request) error {
+// streamUntilDraining sends one event, when it has to end.
+func streamUntilDraining(w http.ResponseWriter, r *http.Request) error {
 	if _, err := serve.User(r); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func bareHandler() http.Handler {
 	return mux
 }
 
-func shellHandler(b *testing.B, stdout io.Writer) http.Handler {
+func frameworkHandler(b *testing.B, stdout io.Writer) http.Handler {
 	s, err := New(b.Context(), env(), stdout, Service{Routes: map[string]Handler{
 		"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error { _, err := w.Write(benchBody); return err },
 	}})
@@ -73,11 +73,11 @@ func BenchmarkShell(b *testing.B) {
 			bare = float64(b.Elapsed().Nanoseconds()) / float64(b.N)
 		})
 		b.Run(kind.name+"/shell", func(b *testing.B) {
-			kind.run(b, shellHandler(b, io.Discard))
-			shell := float64(b.Elapsed().Nanoseconds()) / float64(b.N)
+			kind.run(b, frameworkHandler(b, io.Discard))
+			withFramework := float64(b.Elapsed().Nanoseconds()) / float64(b.N)
 			if bare > 0 {
-				b.ReportMetric(shell/bare, "x-bare")
-				b.ReportMetric(shell-bare, "ns-more/op")
+				b.ReportMetric(withFramework/bare, "x-bare")
+				b.ReportMetric(withFramework-bare, "ns-more/op")
 			}
 		})
 	}
@@ -101,7 +101,7 @@ func BenchmarkShip(b *testing.B) {
 			s.Write(line)
 		}
 	})
-	b.Run("request", func(b *testing.B) { inProcess(b, shellHandler(b, s)) })
+	b.Run("request", func(b *testing.B) { inProcess(b, frameworkHandler(b, s)) })
 	b.ReportMetric(float64(s.dropped.Load()), "dropped")
 }
 

@@ -20,7 +20,7 @@ import (
 
 func TestHealth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := handler(t, Service{Name: "chat"})
+		c := serveHandler(t, Service{Name: "chat"})
 		time.Sleep(time.Second)
 		c.Get("/health").WantText(`{"service":"chat","version":"`, `","uptime_seconds":1,"commit":"`,
 			`"commit_time":"`, `"dirty":`)
@@ -43,15 +43,15 @@ func TestParseBuild(t *testing.T) {
 }
 
 func TestReady(t *testing.T) {
-	notYet, lost := errors.New("replaying the log"), ""
-	c := handler(t, Service{Ready: func(context.Context) error { return notYet }, WriteFailure: func() string { return lost }})
+	readyErr, writeFailure := errors.New("replaying the log"), ""
+	c := serveHandler(t, Service{Ready: func(context.Context) error { return readyErr }, WriteFailure: func() string { return writeFailure }})
 	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"replaying the log"`).WantHeader("Retry-After", "1")
 	c.wantLogged(0, "level", "INFO")
-	notYet = Problem(503, "log-stopped", "it has stopped")
+	readyErr = Problem(503, "log-stopped", "it has stopped")
 	c.Get("/ready").WantProblem(503, "log-stopped")
-	notYet = nil
+	readyErr = nil
 	c.Get("/ready").Want(200).WantBody(`{"ready":true}`)
-	lost = "the store is full"
+	writeFailure = "the store is full"
 	c.Get("/ready").Want(200).WantBody(`{"ready":true,"writes_lost":"the store is full"}`)
 }
 
@@ -67,22 +67,22 @@ func TestNewDrainsWhenItsContextEnds(t *testing.T) {
 	})
 }
 
-func TestOutsideOfARequest(t *testing.T) {
+func TestHelpersDoNothingOutsideOfARequest(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	if Draining(r.Context()) != nil || TraceID(r.Context()) != "" || Address(r).IsValid() {
 		t.Error("Draining, TraceID or Address has a result")
 	}
 	Logger(r.Context()).Info("goes nowhere")
 	AfterTokenInvalid(r, func() { t.Error("AfterTokenInvalid calls its function") })()
-	wantError(t, asUser(nil, r), "not a request")
+	wantError(t, echoUser(nil, r), "not a request")
 }
 
 func TestMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := handler(t, Service{
+		c := serveHandler(t, Service{
 			Streams: []string{"GET /stream"},
 			Metrics: func(w io.Writer) { fmt.Fprintln(w, "chat_rooms 7") },
-			Routes: routes{"GET /stream": ok, "GET /{d}": func(w http.ResponseWriter, r *http.Request) error {
+			Routes: routes{"GET /stream": okHandler, "GET /{d}": func(w http.ResponseWriter, r *http.Request) error {
 				d, _ := time.ParseDuration(r.PathValue("d"))
 				time.Sleep(d)
 				return nil

@@ -38,8 +38,8 @@ func TestEnvPanicsAtUndeclaredName(t *testing.T) {
 	mustPanic(t, "PEERS is not declared", func() { Env(nil, func(string) string { return "x" })("PEERS") })
 }
 
-// TestVariableAgain: a list that a service shares with others may have a variable that it declares itself.
-func TestVariableAgain(t *testing.T) {
+// TestLastDeclarationOfVariableWins: a list that a service shares with others may have a variable that it declares itself.
+func TestLastDeclarationOfVariableWins(t *testing.T) {
 	getenv := Env([]Var{{Name: "AWS_REGION", Default: "a", Secret: true}, {Name: "AWS_REGION", Default: "b"}}, func(string) string { return "" })
 	if got := getenv("AWS_REGION"); got != "b" {
 		t.Errorf("default = %q, want the last one", got)
@@ -122,7 +122,7 @@ PORT="x": want an integer from 0 to 65535`
 	}
 }
 
-func TestValues(t *testing.T) {
+func TestIntDurationAndURLValidateValues(t *testing.T) {
 	get := func(value string) func(string) string { return func(string) string { return value } }
 	for _, value := range []string{"", "x", "1.5", "0", "11", "99999999999999999999"} {
 		_, err := Int(get(value), "N", 1, 10)
@@ -171,9 +171,9 @@ func TestBadVariableStopsTheStart(t *testing.T) {
 
 func TestBadServiceStopsTheStart(t *testing.T) {
 	for want, service := range map[string]Service{
-		"GET rooms":      {Routes: routes{"GET rooms": ok}},
-		"GET /a/{x}/b":   {Routes: routes{"GET /a/{x}/b": ok, "GET /a/b/{y}": ok}},
-		"conflicts":      {Routes: routes{"GET /health": ok}},
+		"GET rooms":      {Routes: routes{"GET rooms": okHandler}},
+		"GET /a/{x}/b":   {Routes: routes{"GET /a/{x}/b": okHandler, "GET /a/b/{y}": okHandler}},
+		"conflicts":      {Routes: routes{"GET /health": okHandler}},
 		"no handler":     {Routes: routes{"GET /a": nil}},
 		"GET /no-stream": {Streams: []string{"GET /no-stream"}},
 		"GET /no-strict": {RevocationCheckedRoutes: []string{"GET /no-strict"}},

@@ -12,8 +12,8 @@ import (
 )
 
 // A body and an answer last as long as bytes come and go; who stops is cut off in time.
-func TestPace(t *testing.T) {
-	body := func(w http.ResponseWriter, r *http.Request) error {
+func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
+	readSlowBody := func(w http.ResponseWriter, r *http.Request) error {
 		n, err := io.Copy(io.Discard, r.Body)
 		if err != nil {
 			return err
@@ -22,7 +22,7 @@ func TestPace(t *testing.T) {
 		fmt.Fprint(w, n)
 		return nil
 	}
-	answer := func(w http.ResponseWriter, r *http.Request) error {
+	respondSlowly := func(w http.ResponseWriter, r *http.Request) error {
 		for range 10 {
 			time.Sleep(writeTimeout - time.Second)
 			fmt.Fprint(w, "x")
@@ -32,7 +32,7 @@ func TestPace(t *testing.T) {
 		}
 		return nil
 	}
-	patient := func(w http.ResponseWriter, r *http.Request) error {
+	extendTimeout := func(w http.ResponseWriter, r *http.Request) error {
 		ExtendWriteTimeout(r, time.Hour)
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			return err
@@ -51,27 +51,27 @@ func TestPace(t *testing.T) {
 		{"/patient", readTimeout - 2*time.Second, "200 "},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			service := Service{Routes: routes{"POST /body": body, "POST /answer": answer, "POST /patient": patient}}
-			ours := start(t, service).
+			service := Service{Routes: routes{"POST /body": readSlowBody, "POST /answer": respondSlowly, "POST /patient": extendTimeout}}
+			conn := runServer(t, service).
 				dial("POST " + c.path + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\n")
 			sent := make(chan struct{})
-			defer func() { ours.Close(); <-sent }()
+			defer func() { conn.Close(); <-sent }()
 			go func() {
 				defer close(sent)
 				for range 10 {
 					time.Sleep(c.pause)
-					if _, err := io.WriteString(ours, "x"); err != nil {
+					if _, err := io.WriteString(conn, "x"); err != nil {
 						return
 					}
 				}
 			}()
-			got, err := http.ReadResponse(bufio.NewReader(ours), nil)
+			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 			if err != nil {
 				t.Fatalf("%s, %v: %v", c.path, c.pause, err)
 			}
-			text, err := io.ReadAll(got.Body)
-			if said := fmt.Sprintf("%d %s", got.StatusCode, text); err != nil || !strings.HasPrefix(said, c.want) {
-				t.Errorf("%s, %v: %s, %v, want %s", c.path, c.pause, said, err, c.want)
+			text, err := io.ReadAll(response.Body)
+			if got := fmt.Sprintf("%d %s", response.StatusCode, text); err != nil || !strings.HasPrefix(got, c.want) {
+				t.Errorf("%s, %v: %s, %v, want %s", c.path, c.pause, got, err, c.want)
 			}
 		})
 	}

@@ -132,7 +132,7 @@ func TestDecode(t *testing.T) {
 }
 
 func TestDecodeContentType(t *testing.T) {
-	c := handler(t, Service{Routes: routes{"POST /": func(w http.ResponseWriter, r *http.Request) error {
+	c := serveHandler(t, Service{Routes: routes{"POST /": func(w http.ResponseWriter, r *http.Request) error {
 		var text string
 		if err := Decode(r, &text); err != nil {
 			return err
@@ -223,9 +223,9 @@ func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 			return
 		}
 		o := objects[rapid.IntRange(0, len(objects)-1).Draw(t, "object")]
-		again := rapid.IntRange(0, len(o.keys)-1).Draw(t, "key")
+		duplicate := rapid.IntRange(0, len(o.keys)-1).Draw(t, "key")
 		at := rapid.IntRange(0, len(o.keys)).Draw(t, "at")
-		o.keys = slices.Insert(o.keys, at, o.keys[again])
+		o.keys = slices.Insert(o.keys, at, o.keys[duplicate])
 		o.values = slices.Insert(o.values, at, &node{text: "1"})
 		text.Reset()
 		root.render(&text)

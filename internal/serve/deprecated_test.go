@@ -9,13 +9,13 @@ import (
 // The deprecated fields of Service work alone and next to the fields that replace them.
 func TestDeprecatedFields(t *testing.T) {
 	errOld, errNew := errors.New("old"), errors.New("new")
-	verifier := newFake(nil)
+	verifier := newFakeVerifier(nil)
 	verifier.setAge(maxRevocationsAge + 1)
-	c := handler(t, Service{
+	c := serveHandler(t, Service{
 		Verifier: verifier,
 		Routes: routes{
-			"GET /quiet": ok, "GET /old": failing(errOld), "GET /new": failing(errNew),
-			"POST /old": ok, "POST /new": ok,
+			"GET /quiet": okHandler, "GET /old": failWith(errOld), "GET /new": failWith(errNew),
+			"POST /old": okHandler, "POST /new": okHandler,
 		},
 		Guard: func(w http.ResponseWriter, r *http.Request) error {
 			r.Pattern = r.URL.Query().Get("route")
@@ -23,13 +23,13 @@ func TestDeprecatedFields(t *testing.T) {
 		},
 		ErrorMappings:           []ErrorMapping{MapError(errNew, 410, "new")},
 		RevocationCheckedRoutes: []string{"POST /new"},
-		DynamicRoutes:           routes{"new": ok},
+		DynamicRoutes:           routes{"new": okHandler},
 
 		Refusals: []Refusal{Refuse(errOld, 409, "old"), Refuse(errNew, 409, "old")},
 		Quiet:    []string{"GET /quiet"},
 		Strict:   []string{"POST /old"},
 		Lost:     func() string { return "the store is full" },
-		Chosen:   routes{"old": ok, "new": failing(errOld)},
+		Chosen:   routes{"old": okHandler, "new": failWith(errOld)},
 	})
 	c.Get("/quiet").Want(200)
 	c.Get("/old").WantProblem(409, "old")

@@ -14,9 +14,9 @@ import (
 )
 
 // What a process is set up with is for administrators alone; on loopback without an auth, for everybody there.
-func TestProcess(t *testing.T) {
-	f := newFake(map[string]*token.Claims{"minji": claims("minji", "chat", "administrator"), "root": claims("root", AdminScope)})
-	c := handler(t, Service{Name: "chat", Verifier: f}, "LOGS_KEY", "hush", "LOG_LEVEL", "warn")
+func TestProcessRouteRequiresAdmin(t *testing.T) {
+	f := newFakeVerifier(map[string]*token.Claims{"minji": newClaims("minji", "chat", "administrator"), "root": newClaims("root", AdminScope)})
+	c := serveHandler(t, Service{Name: "chat", Verifier: f}, "LOGS_KEY", "hush", "LOG_LEVEL", "warn")
 	c.As("root").Get(ProcessPath).Want(401)
 	c.Bearer("nonsense").Get(ProcessPath).Want(401)
 	c.Bearer("minji").Get(ProcessPath).Want(403)
@@ -27,13 +27,13 @@ func TestProcess(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" || got.Version == "" || got.Commit == "" || got.Started.IsZero() {
 		t.Errorf("the process mismatch (-want +got):\n%s", diff)
 	}
-	open := handler(t, Service{})
+	open := serveHandler(t, Service{})
 	open.Get(ProcessPath).Want(200)
 	open.Get(ProcessPath, "Host", "evil.example").Want(421)
 }
 
 // No secret shows, whatever says that it is one.
-func TestSettings(t *testing.T) {
+func TestDescribeHidesSecrets(t *testing.T) {
 	vars := []Var{{Name: "SEED", Secret: true}, {Name: "PEER_SECRET"}, {Name: "SESSION_TOKEN"}, {Name: "STORE", Default: "file"}, {Name: "PEERS"},
 		{Name: "ENGINE"}, {Name: "SHARDS", Default: "4"}, {Name: "LONG"}}
 	values := map[string]string{"SEED": "hush", "PEER_SECRET": "hush", "SESSION_TOKEN": "hush", "LOGS_KEY": "hush", "SHARDS": "4", "PORT": "8082",

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-func TestDocs(t *testing.T) {
+func TestServiceRouteReplacesDocsPage(t *testing.T) {
 	const page, own = "<title>API reference</title>", "the service's route"
 	for _, c := range []struct{ pattern, path, want string }{
 		{"GET /rooms", "/docs", page},
@@ -29,7 +29,7 @@ func TestDocs(t *testing.T) {
 	} {
 		t.Run(c.pattern+" "+c.path, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				client := handler(t, Service{Routes: routes{
+				client := serveHandler(t, Service{Routes: routes{
 					c.pattern: func(w http.ResponseWriter, _ *http.Request) error {
 						_, err := io.WriteString(w, own)
 						return err

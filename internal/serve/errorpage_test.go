@@ -33,7 +33,7 @@ func TestNavigates(t *testing.T) {
 }
 
 func TestErrorPage(t *testing.T) {
-	c := handler(t, Service{Routes: routes{"GET /a": func(w http.ResponseWriter, r *http.Request) error {
+	c := serveHandler(t, Service{Routes: routes{"GET /a": func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Disposition", "attachment")
 		return Problem(429, "too-fast", "wait, <script>{{code}}</script>").RetryAfter(time.Second)
 	}}})

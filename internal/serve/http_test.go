@@ -19,10 +19,10 @@ import (
 
 func TestAccessLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := handler(t, Service{Routes: routes{"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error {
+		c := serveHandler(t, Service{Routes: routes{"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error {
 			Logger(r.Context()).Info("inside")
 			time.Sleep(1500 * time.Microsecond)
-			return asUser(w, r)
+			return echoUser(w, r)
 		}}})
 		c.As("minji").Get("/rooms/secret?token=secret", "Traceparent", sampleParent)
 		want := map[string]any{
@@ -41,8 +41,8 @@ func TestAccessLog(t *testing.T) {
 
 // At the default level, a route in DebugLogRoutes logs only its failures.
 func TestDebugLogRoutes(t *testing.T) {
-	c := handler(t, Service{DebugLogRoutes: []string{"GET /quiet"},
-		Routes: routes{"GET /loud": ok, "GET /quiet": asUser}})
+	c := serveHandler(t, Service{DebugLogRoutes: []string{"GET /quiet"},
+		Routes: routes{"GET /loud": okHandler, "GET /quiet": echoUser}})
 	c.As("minji").Get("/quiet")
 	c.Get("/quiet")
 	c.Get("/loud")
@@ -50,9 +50,9 @@ func TestDebugLogRoutes(t *testing.T) {
 	c.wantLogged(1, "route", "GET /loud")
 }
 
-func TestUnmatched(t *testing.T) {
-	c := handler(t, Service{Routes: routes{
-		"GET /a": ok, "POST /a": ok, "GET /tree/": ok,
+func TestUnmatchedRequestsGetProblems(t *testing.T) {
+	c := serveHandler(t, Service{Routes: routes{
+		"GET /a": okHandler, "POST /a": okHandler, "GET /tree/": okHandler,
 		"GET /own404": func(w http.ResponseWriter, r *http.Request) error { w.WriteHeader(404); return nil },
 	}})
 	if r := c.Get("/nowhere").WantProblem(404, "not-found"); strings.Contains(r.Body, "outcome") {
@@ -67,15 +67,15 @@ func TestUnmatched(t *testing.T) {
 
 func TestHandlerErrors(t *testing.T) {
 	cause := errors.New("disk on fire")
-	c := handler(t, Service{Routes: routes{
+	c := serveHandler(t, Service{Routes: routes{
 		"GET /known": func(w http.ResponseWriter, r *http.Request) error {
 			w.Header().Set("ETag", `"x"`)
 			p := Problem(409, "room-exists", "room %s exists", "a").RetryAfter(1500 * time.Millisecond)
 			return fmt.Errorf("wrapped: %w", p)
 		},
-		"GET /unknown": failing(cause),
-		"GET /because": failing(Problem(507, "disk-full", "the disk is full").Because(cause)),
-		"GET /silent":  failing(nil),
+		"GET /unknown": failWith(cause),
+		"GET /because": failWith(Problem(507, "disk-full", "the disk is full").Because(cause)),
+		"GET /silent":  failWith(nil),
 		"GET /unjson":  func(w http.ResponseWriter, r *http.Request) error { return JSON(w, 200, func() {}) },
 		"GET /partial": func(w http.ResponseWriter, r *http.Request) error { io.WriteString(w, "half"); return cause },
 	}})
@@ -92,12 +92,12 @@ func TestHandlerErrors(t *testing.T) {
 	c.Get("/silent").Want(200).WantBody("")
 	c.wantLogged(3, "status", 200.0)
 	c.Get("/unjson").WantProblem(500, "internal")
-	c.wantCut("/partial")
+	c.wantAborted("/partial")
 	c.wantLogged(5, "aborted", true, "status", 200.0, "error", "disk on fire")
 }
 
 func TestPanics(t *testing.T) {
-	c := handler(t, Service{Routes: routes{"GET /{when}": func(w http.ResponseWriter, r *http.Request) error {
+	c := serveHandler(t, Service{Routes: routes{"GET /{when}": func(w http.ResponseWriter, r *http.Request) error {
 		switch r.PathValue("when") {
 		case "status":
 			w.WriteHeader(1000)
@@ -118,7 +118,7 @@ func TestPanics(t *testing.T) {
 	}
 	c.wantLogged(0, "error", "panic: secret", "status", 500.0)
 	for i, path := range []string{"/buffered", "/flushed", "/abort", "/hijacked"} {
-		c.wantCut(path)
+		c.wantAborted(path)
 		line := c.logLine("request", i+1)
 		hasStack := strings.Contains(fmt.Sprint(line["stack"]), "TestPanics")
 		if line["aborted"] != true && line["hijacked"] != true || hasStack == (path == "/abort") {
@@ -129,8 +129,8 @@ func TestPanics(t *testing.T) {
 }
 
 // An aborted response is a warning, unless the client has left.
-func TestClientLeaves(t *testing.T) {
-	c := handler(t, Service{Routes: routes{
+func TestLogLevelOfAbortedResponses(t *testing.T) {
+	c := serveHandler(t, Service{Routes: routes{
 		"GET /abort": func(w http.ResponseWriter, r *http.Request) error { panic(http.ErrAbortHandler) },
 		"GET /stream": func(w http.ResponseWriter, r *http.Request) error {
 			flush(w)
@@ -139,7 +139,7 @@ func TestClientLeaves(t *testing.T) {
 		},
 		"GET /wait": untilCanceled,
 	}})
-	c.wantCut("/abort")
+	c.wantAborted("/abort")
 	c.wantLogged(0, "level", "WARN", "aborted", true)
 	c.Open("GET", "/stream", nil).Body.Close()
 	c.wantLogged(1, "level", "INFO", "aborted", true)
@@ -171,7 +171,7 @@ func discardBody(w http.ResponseWriter, r *http.Request) error {
 
 func TestBodyLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := handler(t, Service{Routes: bodyRoutes})
+		c := serveHandler(t, Service{Routes: bodyRoutes})
 		for path, limit := range map[string]int{"/json": maxBodyBytes, "/raw": maxBodyBytes, "/20": 20} {
 			for _, size := range []int{limit, limit + 1, 4 * maxBodyBytes} {
 				body := "1" + strings.Repeat(" ", size-1)
@@ -190,7 +190,7 @@ func TestBodyLimit(t *testing.T) {
 
 func TestHeaderAndURILimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := start(t, Service{Routes: routes{"GET /": ok}})
+		c := runServer(t, Service{Routes: routes{"GET /": okHandler}})
 		c.Get("/"+strings.Repeat("x", maxURIBytes)).WantProblem(414, "uri-too-long")
 		c.Get("/", "X-Long", strings.Repeat("x", maxHeaderBytes/2)).Want(200)
 		c.Get("/", "X-Long", strings.Repeat("x", maxHeaderBytes)).WantProblem(431, "header-too-large")
@@ -198,7 +198,7 @@ func TestHeaderAndURILimits(t *testing.T) {
 	})
 }
 
-func TestStalledRequest(t *testing.T) {
+func TestStalledRequestTimesOut(t *testing.T) {
 	const rest = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{"
 	const timedOut = `(?s)^HTTP/1.1 408 .*Connection: close.*"body-timeout".*"retryable":true}$`
 	for _, tt := range []struct {
@@ -210,9 +210,9 @@ func TestStalledRequest(t *testing.T) {
 		{"POST /raw" + rest, timedOut, readTimeout},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			began := time.Now()
-			got, err := io.ReadAll(start(t, Service{Routes: bodyRoutes}).dial(tt.request))
-			if took := time.Since(began); err != nil || took != tt.after || !regexp.MustCompile(tt.want).Match(got) {
+			startTime := time.Now()
+			got, err := io.ReadAll(runServer(t, Service{Routes: bodyRoutes}).dial(tt.request))
+			if took := time.Since(startTime); err != nil || took != tt.after || !regexp.MustCompile(tt.want).Match(got) {
 				t.Errorf("%q: after %v: %q, %v; want %q after %v", tt.request, took, got, err, tt.want, tt.after)
 			}
 		})
@@ -221,9 +221,9 @@ func TestStalledRequest(t *testing.T) {
 
 func TestOnlyStreamsOutliveTheTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := start(t, Service{Streams: []string{"GET /declared"}, Routes: routes{
-			"GET /declared": slow,
-			"GET /found":    streaming(slow),
+		c := runServer(t, Service{Streams: []string{"GET /declared"}, Routes: routes{
+			"GET /declared": slowHandler,
+			"GET /found":    streaming(slowHandler),
 			"GET /unread": func(w http.ResponseWriter, r *http.Request) error {
 				_, err := w.Write(make([]byte, 1<<20))
 				return err
@@ -236,8 +236,8 @@ func TestOnlyStreamsOutliveTheTimeouts(t *testing.T) {
 	})
 }
 
-// slow sends the header immediately, and the body after more than the timeouts.
-func slow(w http.ResponseWriter, r *http.Request) error {
+// slowHandler sends the header immediately, and the body after more than the timeouts.
+func slowHandler(w http.ResponseWriter, r *http.Request) error {
 	flush(w)
 	if err := wait.Sleep(r.Context(), readTimeout+writeTimeout+time.Second); err != nil {
 		return err
@@ -258,12 +258,12 @@ func streaming(h Handler) Handler {
 
 func TestConcurrencyLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := handler(t, Service{Streams: []string{"GET /stream"}, Routes: routes{
-			"GET /hold": slow, "GET /stream": slow, "GET /late": streaming(slow), "/a": ok,
+		c := serveHandler(t, Service{Streams: []string{"GET /stream"}, Routes: routes{
+			"GET /hold": slowHandler, "GET /stream": slowHandler, "GET /late": streaming(slowHandler), "/a": okHandler,
 		}})
-		for _, g := range []semaphore{c.server.requests, c.server.streams} {
-			for len(g) < cap(g)-1 { // leave room for one
-				g.tryAcquire()
+		for _, slots := range []semaphore{c.server.requests, c.server.streams} {
+			for len(slots) < cap(slots)-1 { // leave room for one
+				slots.tryAcquire()
 			}
 		}
 		c.Open("GET", "/stream", nil)
@@ -282,8 +282,8 @@ func TestConcurrencyLimits(t *testing.T) {
 	})
 }
 
-func TestOnlyLoopbackNamesAndOwnPages(t *testing.T) {
-	c := handler(t, Service{Routes: routes{"/a": ok}})
+func TestDevelopmentModeRejectsForeignHostsAndOrigins(t *testing.T) {
+	c := serveHandler(t, Service{Routes: routes{"/a": okHandler}})
 	hosts := "localhost localhost:1 LOCALHOST 127.0.0.1:9 127.9.9.9 [::1]:9 [::1] app.localhost:1"
 	for host := range strings.FieldsSeq(hosts) {
 		c.Get("/a", "Host", host).Want(200)
@@ -303,10 +303,10 @@ func TestOnlyLoopbackNamesAndOwnPages(t *testing.T) {
 // The guard sees every request before any route. It may change it, reject it, or send it to a route
 // that the mux does not know.
 func TestGuard(t *testing.T) {
-	c := handler(t, Service{
+	c := serveHandler(t, Service{
 		AnyOrigin:     true,
-		Routes:        routes{"POST /a": asUser},
-		DynamicRoutes: routes{"other/": ok},
+		Routes:        routes{"POST /a": echoUser},
+		DynamicRoutes: routes{"other/": okHandler},
 		Guard: func(w http.ResponseWriter, r *http.Request) error {
 			switch r.URL.Path {
 			case "/closed":
@@ -326,7 +326,7 @@ func TestGuard(t *testing.T) {
 }
 
 func TestIdempotencyKey(t *testing.T) {
-	c := handler(t, Service{Routes: routes{"GET /": func(w http.ResponseWriter, r *http.Request) error {
+	c := serveHandler(t, Service{Routes: routes{"GET /": func(w http.ResponseWriter, r *http.Request) error {
 		key, err := IdempotencyKey(r)
 		w.Header().Set("Key", key)
 		return err
@@ -342,11 +342,11 @@ func TestIdempotencyKey(t *testing.T) {
 }
 
 // An EventSource gives up at a status like 503, so it gets a retry field if the error is temporary.
-func TestEventSourceComesBack(t *testing.T) {
+func TestEventSourceGetsRetryField(t *testing.T) {
 	down := Problem(503, "away", "not now")
-	c := handler(t, Service{Routes: routes{
-		"/temporary":     failing(down.RetryAfter(2 * time.Second)),
-		"GET /permanent": failing(down),
+	c := serveHandler(t, Service{Routes: routes{
+		"/temporary":     failWith(down.RetryAfter(2 * time.Second)),
+		"GET /permanent": failWith(down),
 	}})
 	source := c.With("Accept", "text/event-stream", "Cache-Control", "no-cache")
 	reply := source.Get("/temporary").Want(200).WantHeader("Content-Type", "text/event-stream")

@@ -18,8 +18,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// fake is a Verifier that knows its tokens by heart.
-type fake struct {
+// fakeVerifier is a Verifier that knows its tokens by heart.
+type fakeVerifier struct {
 	mu      sync.Mutex
 	tokens  map[string]*token.Claims
 	err     error // of all others
@@ -29,21 +29,21 @@ type fake struct {
 	revoked []string           // guarded by mu: sessions
 }
 
-func newFake(tokens map[string]*token.Claims) *fake {
-	return &fake{tokens: tokens, err: errors.New("unknown"), watches: map[*func()]string{}}
+func newFakeVerifier(tokens map[string]*token.Claims) *fakeVerifier {
+	return &fakeVerifier{tokens: tokens, err: errors.New("unknown"), watches: map[*func()]string{}}
 }
 
-func (f *fake) Verify(raw string) (*token.Claims, error) {
+func (f *fakeVerifier) Verify(raw string) (*token.Claims, error) {
 	if c := f.tokens[raw]; c != nil {
 		return c, nil
 	}
 	return nil, f.err
 }
 
-func (f *fake) AfterRevoked(c *token.Claims, do func()) (stop func()) {
+func (f *fakeVerifier) AfterRevoked(c *token.Claims, callback func()) (stop func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	key := &do
+	key := &callback
 	f.watches[key] = c.Session
 	return func() {
 		f.mu.Lock()
@@ -52,55 +52,55 @@ func (f *fake) AfterRevoked(c *token.Claims, do func()) (stop func()) {
 	}
 }
 
-func (f *fake) Revoked(c *token.Claims) bool {
+func (f *fakeVerifier) Revoked(c *token.Claims) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Contains(f.revoked, c.Session)
 }
 
-func (f *fake) revoke(session string) {
+func (f *fakeVerifier) revoke(session string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.revoked = append(f.revoked, session)
-	for do, of := range f.watches {
-		if of == session {
-			go (*do)()
+	for callback, watchedSession := range f.watches {
+		if watchedSession == session {
+			go (*callback)()
 		}
 	}
 }
 
-func (f *fake) watched() int {
+func (f *fakeVerifier) watchCount() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.watches)
 }
 
-func (f *fake) Age() time.Duration {
+func (f *fakeVerifier) Age() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.age
 }
 
-func (f *fake) setAge(age time.Duration) {
+func (f *fakeVerifier) setAge(age time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.age = age
 }
 
-func (f *fake) Ready() error        { return f.ready }
-func (f *fake) Metrics(w io.Writer) { fmt.Fprintln(w, "fake_metric 1") }
+func (f *fakeVerifier) Ready() error        { return f.ready }
+func (f *fakeVerifier) Metrics(w io.Writer) { fmt.Fprintln(w, "fake_metric 1") }
 
-func claims(user string, scopes ...string) *token.Claims {
+func newClaims(user string, scopes ...string) *token.Claims {
 	return &token.Claims{Subject: user, Session: "s_" + user, Scope: scopes, Expires: time.Now().Add(5 * time.Minute)}
 }
 
 // With a verifier, the caller is the token's bearer, and X-User is ignored.
 func TestCaller(t *testing.T) {
-	f := newFake(map[string]*token.Claims{
-		"ana": claims("ana"), "admin": claims("svc", "pay:read", "admin"), "prefix": claims("svc", "adm"),
-		"odd": claims("a b"), "long": claims(strings.Repeat("a", 65)),
+	f := newFakeVerifier(map[string]*token.Claims{
+		"ana": newClaims("ana"), "admin": newClaims("svc", "pay:read", "admin"), "prefix": newClaims("svc", "adm"),
+		"odd": newClaims("a b"), "long": newClaims(strings.Repeat("a", 65)),
 	})
-	c := handler(t, Service{Verifier: f, Routes: routes{"GET /me": asUser, "GET /admin": Scoped("admin", asUser)}})
+	c := serveHandler(t, Service{Verifier: f, Routes: routes{"GET /me": echoUser, "GET /admin": Scoped("admin", echoUser)}})
 	const auth, challenge = "Authorization", "WWW-Authenticate"
 	c.Bearer("ana").As("bo").Get("/me").WantBody("ana")
 	c.wantLogged(0, "user", "ana")
@@ -129,9 +129,9 @@ func TestCaller(t *testing.T) {
 }
 
 // Without a verifier, the caller is X-User and has every scope, and a token is ignored.
-func TestOpenMode(t *testing.T) {
-	c := handler(t, Service{RevocationCheckedRoutes: []string{"GET /me"}, Routes: routes{
-		"GET /me": asUser, "GET /scoped": Scoped("anything", asUser),
+func TestDevelopmentModeTrustsUserHeader(t *testing.T) {
+	c := serveHandler(t, Service{RevocationCheckedRoutes: []string{"GET /me"}, Routes: routes{
+		"GET /me": echoUser, "GET /scoped": Scoped("anything", echoUser),
 	}})
 	for _, user := range []string{"a", "Az0._-", strings.Repeat("a", 64)} {
 		c.Bearer("ana").As(user).Get("/scoped").WantBody(user)
@@ -146,23 +146,23 @@ func TestOpenMode(t *testing.T) {
 // A limited key works where one of its scopes is required or allowed. User alone rejects it.
 func TestLimitedKey(t *testing.T) {
 	limited := func(scopes ...string) *token.Claims {
-		c := claims("ann", scopes...)
+		c := newClaims("ann", scopes...)
 		c.Audience = []string{token.LimitedAudience}
 		return c
 	}
-	f := newFake(map[string]*token.Claims{
-		"login": claims("ann"), "notes": limited("notes:read"), "logs": limited("logs:read"), "none": limited(),
+	f := newFakeVerifier(map[string]*token.Claims{
+		"login": newClaims("ann"), "notes": limited("notes:read"), "logs": limited("logs:read"), "none": limited(),
 	})
-	c := handler(t, Service{Verifier: f, Routes: routes{
-		"GET /ordinary": asUser,
-		"GET /scoped":   Scoped("notes:read", asUser),
+	c := serveHandler(t, Service{Verifier: f, Routes: routes{
+		"GET /ordinary": echoUser,
+		"GET /scoped":   Scoped("notes:read", echoUser),
 		"GET /allowed": func(w http.ResponseWriter, r *http.Request) error {
 			AllowScopes(r, "notes:read")
-			return asUser(w, r)
+			return echoUser(w, r)
 		},
 		"GET /fallback": func(w http.ResponseWriter, r *http.Request) error {
 			Scope(r, "notes:read")
-			return asUser(w, r)
+			return echoUser(w, r)
 		},
 	}})
 	for raw, statuses := range map[string][]int{
@@ -179,21 +179,21 @@ func TestLimitedKey(t *testing.T) {
 
 // A caller who is identified in another way has the rights of their token while that is valid.
 func TestSetCaller(t *testing.T) {
-	f, expired := newFake(nil), claims("ana")
+	f, expired := newFakeVerifier(nil), newClaims("ana")
 	f.revoke("s_bo")
 	expired.Expires = time.Now().Add(-time.Second)
-	tokens := map[string]*token.Claims{"/valid": claims("ana"), "/expired": expired, "/revoked": claims("bo")}
+	tokens := map[string]*token.Claims{"/valid": newClaims("ana"), "/expired": expired, "/revoked": newClaims("bo")}
 	service := Service{Routes: routes{"GET /": func(w http.ResponseWriter, r *http.Request) error {
 		if err := SetCaller(r, Identity{User: "ana", Claims: tokens[r.URL.Path]}); err != nil {
 			return err
 		}
-		return asUser(w, r)
+		return echoUser(w, r)
 	}}}
-	open := handler(t, service)
+	open := serveHandler(t, service)
 	open.Get("/none").WantBody("ana")
 	open.Get("/valid").Want(401)
 	service.Verifier = f
-	c := handler(t, service)
+	c := serveHandler(t, service)
 	c.Get("/valid").WantBody("ana")
 	for _, path := range []string{"/expired", "/revoked", "/none"} {
 		c.Get(path).Want(401)
@@ -201,14 +201,14 @@ func TestSetCaller(t *testing.T) {
 }
 
 func TestWhoami(t *testing.T) {
-	ana := claims("ana", "pay:read", "x")
+	ana := newClaims("ana", "pay:read", "x")
 	ana.Expires = time.Date(2100, 1, 2, 3, 4, 5, 0, time.UTC)
-	c := handler(t, Service{Verifier: newFake(map[string]*token.Claims{"ana": ana})})
+	c := serveHandler(t, Service{Verifier: newFakeVerifier(map[string]*token.Claims{"ana": ana})})
 	c.Bearer("ana").Get("/whoami").
 		WantBody(`{"user":"ana","scope":["pay:read","x"],"open":false,"expires_at":"2100-01-02T03:04:05Z"}`)
 	c.Get("/whoami").WantProblem(401, "unauthenticated")
 	c.Bearer("bo").Get("/whoami").WantProblem(401, "token-invalid")
-	open := handler(t, Service{})
+	open := serveHandler(t, Service{})
 	open.Get("/whoami").WantBody(`{"user":"","scope":[],"open":true}`)
 	open.As("bo").Get("/whoami").WantBody(`{"user":"bo","scope":[],"open":true}`)
 	open.As("a b").Get("/whoami").WantProblem(400, "user-invalid")
@@ -216,11 +216,11 @@ func TestWhoami(t *testing.T) {
 
 // Only RevocationCheckedRoutes are closed while the list of revoked tokens is out of date.
 func TestRevocationCheckedRoutes(t *testing.T) {
-	f := newFake(nil)
-	c := handler(t, Service{
+	f := newFakeVerifier(nil)
+	c := serveHandler(t, Service{
 		Verifier:                f,
 		RevocationCheckedRoutes: []string{"POST /money"},
-		Routes:                  routes{"POST /money": ok, "GET /money": ok},
+		Routes:                  routes{"POST /money": okHandler, "GET /money": okHandler},
 	})
 	f.setAge(maxRevocationsAge)
 	c.Post("/money", nil).Want(200)
@@ -231,9 +231,9 @@ func TestRevocationCheckedRoutes(t *testing.T) {
 
 // A service is not ready until it can verify tokens, and its metrics include the verifier's.
 func TestReadyWaitsForKeys(t *testing.T) {
-	f := newFake(nil)
+	f := newFakeVerifier(nil)
 	f.ready = errors.New("no keys yet")
-	c := handler(t, Service{Verifier: f})
+	c := serveHandler(t, Service{Verifier: f})
 	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"no keys yet"`)
 	f.ready = nil
 	c.Get("/ready").Want(200)
@@ -255,9 +255,9 @@ func TestAddress(t *testing.T) {
 		{"127.0.0.1", "192.0.2.1", "192.0.2.1 true"},
 		{"127.0.0.0/8, 10.0.0.0/8", "192.0.2.9, 192.0.2.1, 10.1.1.1", "192.0.2.1 true"},
 	} {
-		handler(t, service, "TRUSTED_PROXIES", tt.trusted).Get("/", name, tt.forwarded).WantBody(tt.want)
+		serveHandler(t, service, "TRUSTED_PROXIES", tt.trusted).Get("/", name, tt.forwarded).WantBody(tt.want)
 	}
-	handler(t, service, "TRUSTED_PROXIES", "127.0.0.0/8").getWith("/", name, "192.0.2.9", name, "junk").
+	serveHandler(t, service, "TRUSTED_PROXIES", "127.0.0.0/8").getWith("/", name, "192.0.2.9", name, "junk").
 		WantBody("127.0.0.1 true")
 }
 
@@ -276,23 +276,23 @@ func afterUser(f func(w http.ResponseWriter, r *http.Request)) Handler {
 // for what outlives its handler. Nothing is left behind. In virtual time.
 func TestStreamEndsWithItsToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began := time.Now()
-		f := newFake(map[string]*token.Claims{"ana": claims("ana"), "bo": claims("bo")})
-		f.tokens["bo"].Expires = began.Add(90 * time.Second)
+		startTime := time.Now()
+		f := newFakeVerifier(map[string]*token.Claims{"ana": newClaims("ana"), "bo": newClaims("bo")})
+		f.tokens["bo"].Expires = startTime.Add(90 * time.Second)
 		ended := make(chan string, 10)
 		stops := make(chan func(), 10)
-		tell := func(r *http.Request, what string) {
-			ended <- fmt.Sprintf("%s of %s after %v", what, r.URL.Query().Get("as"), time.Since(began))
+		report := func(r *http.Request, event string) {
+			ended <- fmt.Sprintf("%s of %s after %v", event, r.URL.Query().Get("as"), time.Since(startTime))
 		}
-		c := handler(t, Service{Verifier: f, Streams: []string{"GET /stream"}, Routes: routes{
+		c := serveHandler(t, Service{Verifier: f, Streams: []string{"GET /stream"}, Routes: routes{
 			"GET /stream": afterUser(func(w http.ResponseWriter, r *http.Request) {
 				flush(w)
 				<-Draining(r.Context())
 				<-Draining(r.Context()) // it may be called again
-				tell(r, "draining")
+				report(r, "draining")
 			}),
 			"GET /outlived": afterUser(func(w http.ResponseWriter, r *http.Request) {
-				stops <- AfterTokenInvalid(r, func() { tell(r, "after") })
+				stops <- AfterTokenInvalid(r, func() { report(r, "after") })
 			}),
 		}})
 		for _, path := range []string{"/stream?as=ana", "/stream?as=bo", "/outlived?as=ana", "/outlived?as=bo", "/outlived?as=bo"} {
@@ -318,15 +318,15 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("ends mismatch (-want +got):\n%s", diff)
 		}
-		if n := f.watched(); n != 2 { // those that outlived their handlers and were never stopped
+		if n := f.watchCount(); n != 2 { // those that outlived their handlers and were never stopped
 			t.Errorf("%d watches are left, want 2", n)
 		}
 	})
 }
 
-// TestAfterTokenInOpenMode: without a token there is no end.
-func TestAfterTokenInOpenMode(t *testing.T) {
-	handler(t, Service{Routes: routes{"GET /": afterUser(func(w http.ResponseWriter, r *http.Request) {
+// TestAfterTokenInvalidNeverFiresWithoutToken: without a token there is no end.
+func TestAfterTokenInvalidNeverFiresWithoutToken(t *testing.T) {
+	serveHandler(t, Service{Routes: routes{"GET /": afterUser(func(w http.ResponseWriter, r *http.Request) {
 		AfterTokenInvalid(r, func() { t.Error("called without a token") })()
 	})}}).As("ana").Get("/").Want(200)
 }

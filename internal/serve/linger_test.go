@@ -10,9 +10,9 @@ import (
 )
 
 // The 413 does not wait for the body, and the client can go on sending for lingerTimeout.
-func TestLinger(t *testing.T) {
+func TestServerLingersAfterEarlyResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := start(t, Service{Routes: bodyRoutes}).
+		conn := runServer(t, Service{Routes: bodyRoutes}).
 			dial("POST /raw HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n\r\nx")
 		defer conn.Close()
 		sent := time.Now()
@@ -53,7 +53,7 @@ func TestStalledBodyClosesConnection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				conn := start(t, Service{Routes: routes{"POST /a": c.handler}}).
+				conn := runServer(t, Service{Routes: routes{"POST /a": c.handler}}).
 					dial("POST /a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n")
 				in := bufio.NewReader(conn)
 				sent := time.Now()
@@ -78,7 +78,7 @@ func TestStalledBodyClosesConnection(t *testing.T) {
 // A lingering request holds no slot, and delays a shutdown by at most lingerTimeout.
 func TestLingerDuringShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := start(t, Service{Routes: bodyRoutes})
+		f := runServer(t, Service{Routes: bodyRoutes})
 		conn := f.dial("POST /raw HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n\r\n")
 		if _, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil {
 			t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 )
 
 // A service manager hears that the service listens, and that it ends; what the service starts knows nothing of it.
-func TestNotify(t *testing.T) {
+func TestServiceManagerIsNotified(t *testing.T) {
 	sockets := []string{filepath.Join(t.TempDir(), "notify")}
 	if runtime.GOOS == "linux" {
 		sockets = append(sockets, "@"+t.TempDir())
@@ -26,7 +26,7 @@ func TestNotify(t *testing.T) {
 		}
 		defer manager.Close()
 		manager.SetReadDeadline(time.Now().Add(testwait.Timeout))
-		hear := func(want string) {
+		wantNotification := func(want string) {
 			t.Helper()
 			datagram := make([]byte, 100)
 			n, err := manager.Read(datagram)
@@ -44,9 +44,9 @@ func TestNotify(t *testing.T) {
 			defer stop()
 			ended := make(chan error, 1)
 			go func() { ended <- Run(ctx, getenv, stdout, Service{Name: "test"}) }()
-			hear("READY=1")
+			wantNotification("READY=1")
 			stop()
-			hear("STOPPING=1")
+			wantNotification("STOPPING=1")
 			return <-ended
 		}
 		if code := (Program{Run: run}).execute(nil, io.Discard, os.Stderr); code != 0 {
@@ -56,7 +56,7 @@ func TestNotify(t *testing.T) {
 }
 
 // A service goes on without its manager.
-func TestNotifyNobody(t *testing.T) {
+func TestServiceRunsWithoutServiceManager(t *testing.T) {
 	c := listen(t, Service{}, notifySocket, filepath.Join(t.TempDir(), "none"))
 	if got := c.logLine("cannot notify the service manager", 0)["state"]; got != "READY=1" {
 		t.Errorf("it failed to send %v, want READY=1", got)

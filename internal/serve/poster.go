@@ -29,10 +29,10 @@ type poster struct {
 	closed       chan struct{} // closed when loop returns
 }
 
-func newPoster(to *url.URL, timeout time.Duration) *poster {
+func newPoster(target *url.URL, timeout time.Duration) *poster {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	p := &poster{
-		url:    to.String(),
+		url:    target.String(),
 		client: &http.Client{Timeout: timeout, Transport: transport},
 		queued: make(chan struct{}, 1),
 		full:   make(chan struct{}, 1),

@@ -48,7 +48,7 @@ type loadTrigger struct {
 // check processes the reading at time now. It sets hot if a resource is over the threshold, in which
 // case the flight recorder should run. If the load has stayed high for long enough to write profiles,
 // reason is "cpu" or "memory". Otherwise it is empty.
-func (t *loadTrigger) check(now time.Time, r reading) (hot bool, reason string) {
+func (t *loadTrigger) check(now time.Time, r reading) (overThreshold bool, reason string) {
 	if now.Before(t.cooldownUntil) {
 		return false, ""
 	}
@@ -129,8 +129,8 @@ func startProfiler(dir string, limit cgroup, log *slog.Logger) (stop func()) {
 // check reads the load, and writes profiles if it has been high for long enough.
 func (p *profiler) check(ctx context.Context, now time.Time) {
 	r := p.read(now)
-	hot, reason := p.trigger.check(now, r)
-	p.setRecording(hot)
+	overThreshold, reason := p.trigger.check(now, r)
+	p.setRecording(overThreshold)
 	if reason != "" {
 		p.writeProfiles(ctx, now, reason, r)
 		p.setRecording(false)

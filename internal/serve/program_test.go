@@ -87,9 +87,9 @@ func TestProcessShipsItsLog(t *testing.T) {
 	if !regexp.MustCompile(want).MatchString(first) {
 		t.Errorf("the first batch is %s", first)
 	}
-	began := time.Now()
+	startTime := time.Now()
 	p.End(t)
-	mayHaveGivenUp := time.Since(began) >= 2*time.Second // on a busy machine
+	mayHaveGivenUp := time.Since(startTime) >= 2*time.Second // on a busy machine
 	var rest string
 	for len(batches) > 0 {
 		rest += <-batches

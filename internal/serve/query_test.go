@@ -12,7 +12,7 @@ import (
 )
 
 func TestListAndLimit(t *testing.T) {
-	c := handler(t, Service{Routes: routes{
+	c := serveHandler(t, Service{Routes: routes{
 		"GET /n": func(w http.ResponseWriter, r *http.Request) error {
 			n, err := Limit(r, 20, 200)
 			if err != nil {
@@ -34,7 +34,7 @@ func TestListAndLimit(t *testing.T) {
 func TestPage(t *testing.T) {
 	const script, style = "\nlet a = 1 < 2\n", "p { color: red }"
 	html := "<!doctype html><style>" + style + "</style><p>x</p><script>" + script + "</script>"
-	c := handler(t, Service{Routes: routes{
+	c := serveHandler(t, Service{Routes: routes{
 		"GET /{$}":       Page([]byte(html)),
 		"GET /shop":      PageWith([]byte(html), "form-action 'self'; img-src https:"),
 		"GET /modular":   Page([]byte(html + `<link rel="modulepreload" href="client.js">`)),
@@ -44,23 +44,23 @@ func TestPage(t *testing.T) {
 		sum := sha256.Sum256([]byte(text))
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 	}
-	const policy, usual = "Content-Security-Policy", "form-action 'none'; img-src 'self' data:"
-	want := "default-src 'none'; connect-src 'self'; base-uri 'none'; frame-ancestors 'none'; " + usual +
+	const policy, defaultRules = "Content-Security-Policy", "form-action 'none'; img-src 'self' data:"
+	want := "default-src 'none'; connect-src 'self'; base-uri 'none'; frame-ancestors 'none'; " + defaultRules +
 		"; script-src " + hash(script) + "; style-src " + hash(style)
 	c.Get("/").WantBody(html).WantHeader("Content-Type", "text/html; charset=utf-8").WantHeader(policy, want)
-	c.Get("/shop").WantHeader(policy, strings.Replace(want, usual, "form-action 'self'; img-src https:", 1))
+	c.Get("/shop").WantHeader(policy, strings.Replace(want, defaultRules, "form-action 'self'; img-src https:", 1))
 	c.Get("/modular").WantHeader(policy, strings.Replace(want, "; style-src", " 'self'; style-src", 1))
 	c.Get("/client.js").WantBody("export {}").WantHeader("Content-Type", "text/javascript; charset=utf-8")
 }
 
-func TestRefusals(t *testing.T) {
+func TestErrorMappings(t *testing.T) {
 	unknown, busy := errors.New("no such room"), errors.New("too fast")
-	c := handler(t, Service{
+	c := serveHandler(t, Service{
 		ErrorMappings: []ErrorMapping{MapError(unknown, 404, "room-unknown"), MapError(busy, 429, "too-fast")},
 		Routes: routes{
-			"GET /unknown": failing(fmt.Errorf("room a: %w", unknown)),
-			"GET /busy":    failing(busy),
-			"GET /other":   failing(io.EOF),
+			"GET /unknown": failWith(fmt.Errorf("room a: %w", unknown)),
+			"GET /busy":    failWith(busy),
+			"GET /other":   failWith(io.EOF),
 		},
 	})
 	c.Get("/unknown").WantProblem(404, "room-unknown").WantText(`"detail":"room a: no such room"`)

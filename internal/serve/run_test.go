@@ -27,20 +27,20 @@ func (f *fixture) wantRunning() {
 	}
 }
 
-func TestShutdownEndsStreamsAndWaitsForRequests(t *testing.T) {
+func TestShutdownClosesStreamsAndWaitsForRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *fixture
-		c = start(t, Service{Streams: []string{"GET /stream"}, Routes: routes{
+		c = runServer(t, Service{Streams: []string{"GET /stream"}, Routes: routes{
 			"GET /stream": func(w http.ResponseWriter, r *http.Request) error {
 				flush(w)
 				<-Draining(r.Context())
-				c.wantCut("/ready") // a client that reconnects immediately must reach another node
+				c.wantAborted("/ready") // a client that reconnects immediately must reach another node
 				_, err := io.WriteString(w, "bye")
 				return err
 			},
 			"GET /slow": func(w http.ResponseWriter, r *http.Request) error {
 				time.Sleep(drainTimeout / 2)
-				return ok(w, r)
+				return okHandler(w, r)
 			},
 		}})
 		stream := c.Open("GET", "/stream", nil)
@@ -51,7 +51,7 @@ func TestShutdownEndsStreamsAndWaitsForRequests(t *testing.T) {
 			t.Errorf("the stream ends with %q, %v; want bye", rest, err)
 		}
 		c.wantRunning()
-		if err := c.end(); err != nil {
+		if err := c.shutDown(); err != nil {
 			t.Error(err)
 		}
 		if line := c.logLine("draining", 0); line["requests"] != 1.0 || line["streams"] != 1.0 {
@@ -61,26 +61,26 @@ func TestShutdownEndsStreamsAndWaitsForRequests(t *testing.T) {
 }
 
 // After drainTimeout, a handler that respects its context gets to respond. Others are abandoned.
-func TestShutdownCutsRequests(t *testing.T) {
+func TestShutdownCancelsRequestsAfterTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
-		c := start(t, Service{Routes: routes{
+		c := runServer(t, Service{Routes: routes{
 			"GET /polite": untilCanceled,
 			"GET /stuck":  func(w http.ResponseWriter, r *http.Request) error { <-release; return nil },
 		}})
 		var clients sync.WaitGroup
 		clients.Go(func() { c.Get("/polite").WantProblem(503, "cut") })
-		clients.Go(func() { c.wantCut("/stuck") })
+		clients.Go(func() { c.wantAborted("/stuck") })
 		synctest.Wait()
-		wantError(t, c.end(), "timed out after 15s; canceled 2 requests")
+		wantError(t, c.shutDown(), "timed out after 15s; canceled 2 requests")
 		clients.Wait()
 	})
 }
 
 func TestShutdownWaitsForHijackedHandlers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := start(t, Service{Streams: []string{"GET /"}, Routes: routes{
+		c := runServer(t, Service{Streams: []string{"GET /"}, Routes: routes{
 			"GET /": func(w http.ResponseWriter, r *http.Request) error {
 				conn, _, _ := http.NewResponseController(w).Hijack()
 				<-Draining(r.Context())
@@ -92,7 +92,7 @@ func TestShutdownWaitsForHijackedHandlers(t *testing.T) {
 		synctest.Wait()
 		c.stop()
 		c.wantRunning()
-		if err := c.end(); err != nil {
+		if err := c.shutDown(); err != nil {
 			t.Error(err)
 		}
 		c.wantLogged(0, "hijacked", true, "status", nil)
@@ -101,12 +101,12 @@ func TestShutdownWaitsForHijackedHandlers(t *testing.T) {
 
 func TestShutdownDoesNotWaitForUnusedConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := start(t, Service{})
+		c := runServer(t, Service{})
 		c.dial("")
 		synctest.Wait()
-		began := time.Now()
-		if err := c.end(); err != nil || time.Since(began) >= time.Second {
-			t.Errorf("Run returned %v after %v", err, time.Since(began))
+		startTime := time.Now()
+		if err := c.shutDown(); err != nil || time.Since(startTime) >= time.Second {
+			t.Errorf("Run returned %v after %v", err, time.Since(startTime))
 		}
 	})
 }
@@ -121,14 +121,14 @@ func listen(t *testing.T, service Service, pairs ...string) *fixture {
 }
 
 // Whoever starts a service on a free port learns the address, whatever LOG_LEVEL is.
-func TestListening(t *testing.T) {
+func TestAddressIsLoggedAtAnyLevel(t *testing.T) {
 	c := listen(t, Service{}, "LOG_LEVEL", "error")
 	c.Get("/health").Want(200)
 	port := c.URL[strings.LastIndex(c.URL, ":")+1:]
 	wantError(t, Run(t.Context(), env("PORT", port), io.Discard, Service{}), "PORT", port)
 }
 
-func TestListener(t *testing.T) {
+func TestCustomListener(t *testing.T) {
 	certificate := httptest.NewTLSServer(nil)
 	defer certificate.Close()
 	c := listen(t, Service{
@@ -152,36 +152,36 @@ func TestDebugAddr(t *testing.T) {
 		c.Get(path).Want(404)
 	}
 	c.Get(debug+"/debug/vars", "Host", "evil.example").Want(421)
-	c.end()
-	c.wantCut(debug + "/debug/vars")
+	c.shutDown()
+	c.wantAborted(debug + "/debug/vars")
 }
 
 // A terminal signals all of its foreground group, and timeout(1) its child and then the group: that is one wish to end.
-func TestSignalsWithinAMomentAreOne(t *testing.T) {
+func TestRepeatedSignalsCountAsOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		signals, ended, begun := make(chan os.Signal, 1), false, time.Now()
-		cut := time.Duration(-1) // when, from the first signal on
+		signals, canceled, startTime := make(chan os.Signal, 1), false, time.Now()
+		returnedAfter := time.Duration(-1) // when, from the first signal on
 		go func() {
-			awaitSignals(signals, func() { ended = true })
-			cut = time.Since(begun)
+			awaitSignals(signals, func() { canceled = true })
+			returnedAfter = time.Since(startTime)
 		}()
 		synctest.Wait()
-		if ended {
+		if canceled {
 			t.Error("the context ended before a signal")
 		}
 		for _, at := range []time.Duration{0, 0, repeatedSignalWindow - 1, time.Minute} {
-			time.Sleep(at - time.Since(begun))
-			if cut >= 0 {
-				t.Fatalf("cut off %v after the first signal, want not before %v", cut, at)
+			time.Sleep(at - time.Since(startTime))
+			if returnedAfter >= 0 {
+				t.Fatalf("cut off %v after the first signal, want not before %v", returnedAfter, at)
 			}
 			signals <- syscall.SIGTERM
 			synctest.Wait()
-			if !ended {
+			if !canceled {
 				t.Error("the context goes on after a signal")
 			}
 		}
-		if cut != time.Minute {
-			t.Errorf("cut off %v after the first signal, want %v", cut, time.Minute)
+		if returnedAfter != time.Minute {
+			t.Errorf("cut off %v after the first signal, want %v", returnedAfter, time.Minute)
 		}
 	})
 }

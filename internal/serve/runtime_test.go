@@ -83,20 +83,20 @@ func TestSetMemoryLimit(t *testing.T) {
 	}
 }
 
-// feed gives a watch one reading per interval and returns at which checks it wanted profiles.
-func feed(w *loadTrigger, at *time.Time, readings ...reading) (fired []int) {
+// feedReadings gives a watch one reading per interval and returns at which checks it wanted profiles.
+func feedReadings(trigger *loadTrigger, at *time.Time, readings ...reading) (fired []int) {
 	for i, r := range readings {
 		*at = at.Add(profileInterval)
-		if _, reason := w.check(*at, r); reason != "" {
+		if _, reason := trigger.check(*at, r); reason != "" {
 			fired = append(fired, i+1)
 		}
 	}
 	return fired
 }
 
-func times(n int, r reading) []reading { return slices.Repeat([]reading{r}, n) }
+func repeatReading(n int, r reading) []reading { return slices.Repeat([]reading{r}, n) }
 
-func TestWatch(t *testing.T) {
+func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
 	high, low := reading{cpu: profileThreshold}, reading{cpu: profileThreshold - 0.01}
 	memory := reading{memory: 0.9}
 	cooldown := int(profileCooldown / profileInterval)
@@ -104,36 +104,36 @@ func TestWatch(t *testing.T) {
 		readings []reading
 		want     []int
 	}{
-		"stays high": {times(minProfileChecks, high), []int{minProfileChecks}},
-		"memory":     {times(minProfileChecks, memory), []int{minProfileChecks}},
-		"short peak": {append(times(minProfileChecks-1, high), low), nil},
-		"two short peaks": {append(append(times(minProfileChecks-1, high), low),
-			times(minProfileChecks-1, high)...), nil},
-		"one after another": {append(times(minProfileChecks-1, high), times(minProfileChecks-1, memory)...), nil},
-		"cool-down": {times(minProfileChecks+cooldown+minProfileChecks, high),
+		"stays high": {repeatReading(minProfileChecks, high), []int{minProfileChecks}},
+		"memory":     {repeatReading(minProfileChecks, memory), []int{minProfileChecks}},
+		"short peak": {append(repeatReading(minProfileChecks-1, high), low), nil},
+		"two short peaks": {append(append(repeatReading(minProfileChecks-1, high), low),
+			repeatReading(minProfileChecks-1, high)...), nil},
+		"one after another": {append(repeatReading(minProfileChecks-1, high), repeatReading(minProfileChecks-1, memory)...), nil},
+		"cool-down": {repeatReading(minProfileChecks+cooldown+minProfileChecks, high),
 			[]int{minProfileChecks, minProfileChecks + cooldown + minProfileChecks - 1}},
 	} {
-		var w loadTrigger
+		var trigger loadTrigger
 		at := time.Unix(0, 0)
-		if diff := cmp.Diff(tt.want, feed(&w, &at, tt.readings...)); diff != "" {
+		if diff := cmp.Diff(tt.want, feedReadings(&trigger, &at, tt.readings...)); diff != "" {
 			t.Errorf("%s: profiled at checks (-want +got):\n%s", name, diff)
 		}
 	}
-	var w loadTrigger
-	if hot, _ := w.check(time.Unix(0, 0), low); hot {
+	var trigger loadTrigger
+	if overThreshold, _ := trigger.check(time.Unix(0, 0), low); overThreshold {
 		t.Error("hot below the threshold")
 	}
-	if hot, _ := w.check(time.Unix(0, 0), high); !hot {
+	if overThreshold, _ := trigger.check(time.Unix(0, 0), high); !overThreshold {
 		t.Error("not hot over the threshold")
 	}
 }
 
 func TestProfilerWritesFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "profiles")
-	var hot []bool
+	var overThreshold []bool
 	p := &profiler{dir: dir, log: slog.New(slog.DiscardHandler)}
 	p.read = func(time.Time) reading {
-		hot = append(hot, p.recorder != nil)
+		overThreshold = append(overThreshold, p.recorder != nil)
 		return reading{cpu: 1}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -153,8 +153,8 @@ func TestProfilerWritesFiles(t *testing.T) {
 			t.Errorf("%s begins with %q (%v), want %q", name, b[:min(8, len(b))], err, magic)
 		}
 	}
-	if hot[0] || !hot[1] || hot[minProfileChecks] || p.recorder != nil {
-		t.Errorf("flight recorder at the checks: %v, at the end %v; want it from the first hot check to the profiles", hot, p.recorder)
+	if overThreshold[0] || !overThreshold[1] || overThreshold[minProfileChecks] || p.recorder != nil {
+		t.Errorf("flight recorder at the checks: %v, at the end %v; want it from the first hot check to the profiles", overThreshold, p.recorder)
 	}
 }
 
@@ -185,8 +185,8 @@ func TestUsage(t *testing.T) {
 	}
 	last := u.lastCPU
 	u.lastCPU -= 3 * time.Second // as if 3 s of CPU had gone by in 2 s of 2 CPUs, and what the test itself uses
-	if r, most := u.read(at.Add(2*time.Second)), (3*time.Second+processCPU()-last).Seconds()/4; r.cpu < 0.75 || r.cpu > most {
-		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, most)
+	if r, maxCPU := u.read(at.Add(2*time.Second)), (3*time.Second+processCPU()-last).Seconds()/4; r.cpu < 0.75 || r.cpu > maxCPU {
+		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, maxCPU)
 	}
 	if r := (&usage{cpus: 1}).read(at); r.memory != 0 {
 		t.Errorf("without a limit: %+v", r)

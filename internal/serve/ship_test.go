@@ -20,8 +20,8 @@ import (
 
 // fakeLogs is a logs service without a network, as far as a Shipper sees it: what comes again under the same key adds nothing.
 type fakeLogs struct {
-	// answer says what becomes of the nth request, from 0: a status, or an error; took: the lines were taken before that. nil: 200.
-	answer func(nth int, r *http.Request) (status int, took bool, err error)
+	// respond says what becomes of the nth request, from 0: a status, or an error; took: the lines were taken before that. nil: 200.
+	respond func(nth int, r *http.Request) (status int, stored bool, err error)
 
 	mu       sync.Mutex
 	lines    []string        // taken; guarded by mu
@@ -35,12 +35,12 @@ func (f *fakeLogs) RoundTrip(r *http.Request) (*http.Response, error) {
 	nth := len(f.requests)
 	f.requests = append(f.requests, time.Now())
 	f.mu.Unlock()
-	status, took, err := 200, true, error(nil)
-	if f.answer != nil {
-		status, took, err = f.answer(nth, r)
+	status, stored, err := 200, true, error(nil)
+	if f.respond != nil {
+		status, stored, err = f.respond(nth, r)
 	}
-	if took {
-		f.take(r)
+	if stored {
+		f.store(r)
 	}
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (f *fakeLogs) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (f *fakeLogs) take(r *http.Request) {
+func (f *fakeLogs) store(r *http.Request) {
 	body := io.Reader(r.Body)
 	if r.Header.Get("Content-Encoding") == "gzip" {
 		body, _ = gzip.NewReader(r.Body)
@@ -79,16 +79,16 @@ func (f *fakeLogs) counts() (requests, lines int) {
 	return len(f.requests), len(f.lines)
 }
 
-// shipping runs story with a Shipper to f, in virtual time; host is where logs is.
-func shipping(t *testing.T, f *fakeLogs, host string, story func(t *testing.T, s *Shipper, out *logs)) {
+// withShipper runs story with a Shipper to f, in virtual time; host is where logs is.
+func withShipper(t *testing.T, f *fakeLogs, host string, test func(t *testing.T, s *Shipper, out *logBuffer)) {
 	synctest.Test(t, func(t *testing.T) {
-		var out logs
+		var out logBuffer
 		s := newShipper(&url.URL{Scheme: "http", Host: host}, "secret", "chat", &out)
 		s.poster.client.Transport = f
 		s.label = []byte(`{"service":"chat","process":"a/1",`)
 		go s.poster.loop(shipInterval, s.flush)
 		defer s.Close()
-		story(t, s, &out)
+		test(t, s, &out)
 	})
 }
 
@@ -99,10 +99,10 @@ func wantCounts(t *testing.T, s *Shipper, shipped, dropped uint64) {
 	}
 }
 
-func TestShipLines(t *testing.T) {
+func TestShipperLabelsAndFiltersLines(t *testing.T) {
 	for _, host := range []string{"localhost:8086", "logs.example"} { // as they are, and compressed
 		f := &fakeLogs{}
-		shipping(t, f, host, func(t *testing.T, s *Shipper, out *logs) {
+		withShipper(t, f, host, func(t *testing.T, s *Shipper, out *logBuffer) {
 			lines := []string{
 				`{"msg":"a"}`, `{"service":"geo","msg":"b"}`, `{"msg":"services"}`,
 				`not a log line`, `{"msg":"request","route":"POST /ingest","status":200}`, // which stay here
@@ -133,10 +133,10 @@ func TestShipLines(t *testing.T) {
 	}
 }
 
-// TestShipBatches: however many lines come, and however fast logs is, they go together.
-func TestShipBatches(t *testing.T) {
+// TestShipperBatchesLines: however many lines come, and however fast logs is, they go together.
+func TestShipperBatchesLines(t *testing.T) {
 	f := &fakeLogs{}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
+	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 		for range 110 {
 			s.Write([]byte(`{"msg":"a"}` + "\n"))
 			time.Sleep(9 * time.Millisecond)
@@ -154,9 +154,9 @@ func TestShipBatches(t *testing.T) {
 	})
 }
 
-// TestShipAgain: what fails or may have failed is sent again with growing pauses, and is there once.
-func TestShipAgain(t *testing.T) {
-	f := &fakeLogs{answer: func(nth int, _ *http.Request) (int, bool, error) {
+// TestShipperRetriesWithoutDuplicates: what fails or may have failed is sent again with growing pauses, and is there once.
+func TestShipperRetriesWithoutDuplicates(t *testing.T) {
+	f := &fakeLogs{respond: func(nth int, _ *http.Request) (int, bool, error) {
 		switch nth {
 		case 0:
 			return 0, false, errors.New("refused")
@@ -169,7 +169,7 @@ func TestShipAgain(t *testing.T) {
 		}
 		return 200, true, nil
 	}}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
+	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 		s.Write([]byte(`{"msg":"a"}` + "\n"))
 		time.Sleep(time.Minute)
 		if requests, lines := f.counts(); requests != 6 || lines != 1 || len(f.keys) != 1 {
@@ -184,15 +184,15 @@ func TestShipAgain(t *testing.T) {
 	})
 }
 
-// TestShipRefused: what logs will never take is not sent again, and does not hold up what comes after it.
-func TestShipRefused(t *testing.T) {
-	f := &fakeLogs{answer: func(nth int, _ *http.Request) (int, bool, error) {
+// TestShipperDropsRejectedBatches: what logs will never take is not sent again, and does not hold up what comes after it.
+func TestShipperDropsRejectedBatches(t *testing.T) {
+	f := &fakeLogs{respond: func(nth int, _ *http.Request) (int, bool, error) {
 		if nth < 3 {
 			return 401, false, nil
 		}
 		return 200, true, nil
 	}}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
+	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 		for range 4 {
 			s.Write([]byte(`{"msg":"a"}` + "\n"))
 			time.Sleep(shipInterval)
@@ -205,16 +205,16 @@ func TestShipRefused(t *testing.T) {
 	})
 }
 
-// TestShipDrops: while logs is away, writing goes on without waiting; the oldest lines are kept, the others counted.
-func TestShipDrops(t *testing.T) {
-	var back atomic.Bool
-	f := &fakeLogs{answer: func(int, *http.Request) (int, bool, error) {
-		if !back.Load() {
+// TestShipperDropsNewestLinesWhenQueueIsFull: while logs is away, writing goes on without waiting; the oldest lines are kept, the others counted.
+func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
+	var available atomic.Bool
+	f := &fakeLogs{respond: func(int, *http.Request) (int, bool, error) {
+		if !available.Load() {
 			return 0, false, errors.New("refused")
 		}
 		return 200, true, nil
 	}}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
+	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 		const size, first = 64 << 10, 10
 		line := func(i int) string { return fmt.Sprintf(`{"n":%d,"text":"%s"}`, i, strings.Repeat("x", size)) + "\n" }
 		n := 0
@@ -222,40 +222,40 @@ func TestShipDrops(t *testing.T) {
 			s.Write([]byte(line(n)))
 		}
 		synctest.Wait() // both are taken, and one of them under way
-		began := time.Now()
+		startTime := time.Now()
 		for ; n < 100; n++ {
 			s.Write([]byte(line(n)))
 		}
-		if took := time.Since(began); took != 0 {
+		if took := time.Since(startTime); took != 0 {
 			t.Errorf("writing waited for %v", took)
 		}
 		time.Sleep(time.Minute)
 		if !strings.Contains(out.String(), `"msg":"cannot send log lines to LOGS_URL"`) {
 			t.Error("the output does not say that lines are lost")
 		}
-		back.Store(true)
+		available.Store(true)
 		time.Sleep(maxShipBackoff)
 		synctest.Wait()
-		_, kept := f.counts()
-		if least := maxShipBatches * (maxShipBatchBytes/size - 1); kept < least || kept > least+2*first {
-			t.Errorf("%d lines arrived, want about %d", kept, least)
+		_, delivered := f.counts()
+		if minLines := maxShipBatches * (maxShipBatchBytes/size - 1); delivered < minLines || delivered > minLines+2*first {
+			t.Errorf("%d lines arrived, want about %d", delivered, minLines)
 		}
 		for i, got := range f.lines {
 			if !strings.Contains(got, fmt.Sprintf(`"n":%d,`, i)) {
 				t.Fatalf("line %d is %.60s", i, got)
 			}
 		}
-		wantCounts(t, s, uint64(kept), uint64(n-kept))
+		wantCounts(t, s, uint64(delivered), uint64(n-delivered))
 		s.Write([]byte(`{"text":"` + strings.Repeat("x", maxShipBatchBytes) + `"}` + "\n"))
-		wantCounts(t, s, uint64(kept), uint64(n-kept+1))
+		wantCounts(t, s, uint64(delivered), uint64(n-delivered+1))
 	})
 }
 
 func TestShipClose(t *testing.T) {
 	for _, c := range []struct {
 		name             string
-		answer           func(int, *http.Request) (int, bool, error)
-		took             time.Duration
+		respond          func(int, *http.Request) (int, bool, error)
+		wantDuration     time.Duration
 		shipped, dropped uint64
 	}{
 		{"there", nil, 0, 2, 0},
@@ -266,16 +266,16 @@ func TestShipClose(t *testing.T) {
 		}, flushTimeout, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			shipping(t, &fakeLogs{answer: c.answer}, "localhost", func(t *testing.T, s *Shipper, out *logs) {
+			withShipper(t, &fakeLogs{respond: c.respond}, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 				s.Write([]byte(`{"msg":"a"}` + "\n"))
 				if c.name == "away" {
 					time.Sleep(time.Minute) // into a pause between two tries
 				}
 				s.Write([]byte(`{"msg":"b"}` + "\n"))
-				began := time.Now()
+				startTime := time.Now()
 				s.Close()
-				if took := time.Since(began); took != c.took {
-					t.Errorf("Close took %v, want %v", took, c.took)
+				if took := time.Since(startTime); took != c.wantDuration {
+					t.Errorf("Close took %v, want %v", took, c.wantDuration)
 				}
 				wantCounts(t, s, c.shipped, c.dropped)
 				s.Write([]byte(`{"msg":"late"}` + "\n"))

@@ -8,7 +8,7 @@ import (
 const smallSpec = "openapi: 3.1.0\ninfo: {title: t}\nservers: [{url: 'http://127.0.0.1:1'}]\npaths: {}\n"
 
 func TestSpecFormats(t *testing.T) {
-	c := handler(t, Service{OpenAPI: []byte(smallSpec)})
+	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec)})
 	c.Get("/openapi.yaml", "Host", "localhost:7").WantHeader("Content-Type", "application/yaml").
 		WantHeader("Cache-Control", "no-store").WantHeader("X-Content-Type-Options", "nosniff").
 		WantText("openapi: 3.1.0\ninfo:\n  title: t\nservers:\n  - url: /\n", "- url: http://localhost:7\n")
@@ -17,7 +17,7 @@ func TestSpecFormats(t *testing.T) {
 }
 
 func TestSpecServers(t *testing.T) {
-	c := handler(t, Service{OpenAPI: []byte(smallSpec)})
+	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec)})
 	const relative, absolute = `","description":"Relative to this document"}`, `,{"url":"`
 	for _, tt := range []struct{ proto, host, prefix, want string }{
 		{"", "", "", "/" + relative + absolute + `http://localhost:7"`},
@@ -34,7 +34,7 @@ func TestSpecServers(t *testing.T) {
 
 func TestSpecIsRenderedOnce(t *testing.T) {
 	const items = 10_000
-	c := handler(t, Service{OpenAPI: []byte(smallSpec + "x-items:\n" + strings.Repeat("- 1a\n", items))})
+	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec + "x-items:\n" + strings.Repeat("- 1a\n", items))})
 	for _, path := range []string{"/openapi.yaml", "/openapi.json"} {
 		if allocs := testing.AllocsPerRun(1, func() { c.Get(path).Want(200) }); allocs >= items {
 			t.Errorf("GET %s allocates %v times for a spec with %d items", path, allocs, items)
@@ -43,7 +43,7 @@ func TestSpecIsRenderedOnce(t *testing.T) {
 }
 
 func TestInvalidSpec(t *testing.T) {
-	c := handler(t, Service{OpenAPI: []byte("a: b: c")})
+	c := serveHandler(t, Service{OpenAPI: []byte("a: b: c")})
 	c.Get("/openapi.yaml").Want(200).WantBody("a: b: c")
 	c.Get("/openapi.json").WantProblem(500, "spec-invalid").WantText("line 1")
 }
@@ -52,6 +52,6 @@ func TestServiceOverridesOptionalRoute(t *testing.T) {
 	for pattern, want := range map[string]int{
 		"GET /openapi.json": 200, "/openapi.json": 200, "POST /openapi.json": 404, "GET /{name}": 404,
 	} {
-		handler(t, Service{Routes: routes{pattern: ok}}).Get("/openapi.json").Want(want)
+		serveHandler(t, Service{Routes: routes{pattern: okHandler}}).Get("/openapi.json").Want(want)
 	}
 }

@@ -16,19 +16,19 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// logs collects what is written to it. It is safe for concurrent use.
-type logs struct {
+// logBuffer collects what is written to it. It is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (l *logs) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(p)
 }
 
-func (l *logs) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
@@ -50,7 +50,7 @@ type routes = map[string]Handler
 type fixture struct {
 	testhttp.Client
 	server  *Server
-	log     logs
+	log     logBuffer
 	network testnet.Network
 
 	stop context.CancelFunc // these two are set by launch
@@ -68,16 +68,16 @@ func newFixture(t *testing.T, service Service, pairs ...string) *fixture {
 	return f
 }
 
-// handler serves a service without the timeouts and the shutdown of Run.
-func handler(t *testing.T, service Service, pairs ...string) *fixture {
+// serveHandler serves a service without the timeouts and the shutdown of Run.
+func serveHandler(t *testing.T, service Service, pairs ...string) *fixture {
 	f := newFixture(t, service, pairs...)
 	f.Client = testhttp.ServeOn(t, &f.network, f.server)
 	f.Check = checkProblem
 	return f
 }
 
-// start runs a service as Run does, until the test ends. Call it in a synctest bubble.
-func start(t *testing.T, service Service, pairs ...string) *fixture {
+// runServer runs a service as Run does, until the test ends. Call it in a synctest bubble.
+func runServer(t *testing.T, service Service, pairs ...string) *fixture {
 	f := newFixture(t, service, pairs...)
 	listener := f.network.Listen()
 	f.server.service.Listener = func(socket net.Listener) (net.Listener, error) { return listener, socket.Close() }
@@ -98,8 +98,8 @@ func (f *fixture) launch() {
 	f.T.Cleanup(func() { <-f.done })
 }
 
-// end stops a launched server, and returns the error of Run.
-func (f *fixture) end() error {
+// shutDown stops a launched server, and returns the error of Run.
+func (f *fixture) shutDown() error {
 	f.stop()
 	return <-f.done
 }
@@ -154,8 +154,8 @@ func (f *fixture) dial(text string) net.Conn {
 	return conn
 }
 
-// wantCut checks that the response to a GET is incomplete.
-func (f *fixture) wantCut(path string) {
+// wantAborted checks that the response to a GET is incomplete.
+func (f *fixture) wantAborted(path string) {
 	f.T.Helper()
 	f.HTTP.CloseIdleConnections() // a GET would be retried if a reused connection is cut
 	if reply, err := f.Try("GET", path, nil); err == nil {
@@ -188,16 +188,16 @@ const (
 	retryable  = `"retryable":true`
 )
 
-// ok is a handler that responds with {}.
-func ok(w http.ResponseWriter, r *http.Request) error { return JSON(w, 200, struct{}{}) }
+// okHandler is a handler that responds with {}.
+func okHandler(w http.ResponseWriter, r *http.Request) error { return JSON(w, 200, struct{}{}) }
 
-// failing returns a handler that returns err.
-func failing(err error) Handler {
+// failWith returns a handler that returns err.
+func failWith(err error) Handler {
 	return func(http.ResponseWriter, *http.Request) error { return err }
 }
 
-// asUser is a handler that requires a caller, and responds with their name.
-func asUser(w http.ResponseWriter, r *http.Request) error {
+// echoUser is a handler that requires a caller, and responds with their name.
+func echoUser(w http.ResponseWriter, r *http.Request) error {
 	user, err := User(r)
 	if err == nil {
 		io.WriteString(w, user)

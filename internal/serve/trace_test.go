@@ -53,17 +53,17 @@ func TestTraceparent(t *testing.T) {
 func TestTraceparentRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		random := func() uint64 { return rapid.Uint64Min(1).Draw(t, "random") }
-		begun := newTrace(http.Header{}, random)
-		begun.sampled = rapid.Bool().Draw(t, "sampled")
-		next := newTrace(http.Header{"Traceparent": {begun.traceparent(begun.span)}}, random)
-		if next.id != begun.id || next.parent != begun.span || next.sampled != begun.sampled {
-			t.Fatalf("%+v continues as %+v", begun, next)
+		first := newTrace(http.Header{}, random)
+		first.sampled = rapid.Bool().Draw(t, "sampled")
+		next := newTrace(http.Header{"Traceparent": {first.traceparent(first.span)}}, random)
+		if next.id != first.id || next.parent != first.span || next.sampled != first.sampled {
+			t.Fatalf("%+v continues as %+v", first, next)
 		}
 	})
 }
 
-func TestTraceOfARequest(t *testing.T) {
-	c := handler(t, Service{Routes: routes{"GET /{$}": func(w http.ResponseWriter, r *http.Request) error {
+func TestRequestContinuesOrStartsTrace(t *testing.T) {
+	c := serveHandler(t, Service{Routes: routes{"GET /{$}": func(w http.ResponseWriter, r *http.Request) error {
 		_, err := io.WriteString(w, TraceID(r.Context()))
 		return err
 	}}})
@@ -78,9 +78,9 @@ func TestTraceOfARequest(t *testing.T) {
 	}
 }
 
-// collector starts an OpenTelemetry collector that responds with status, or hangs if that is 0. It
+// startCollector starts an OpenTelemetry collector that responds with status, or hangs if that is 0. It
 // returns an exporter for it that does not run yet, and the batches that arrive.
-func collector(t *testing.T, status int) (*exporter, <-chan []otlpSpan) {
+func startCollector(t *testing.T, status int) (*exporter, <-chan []otlpSpan) {
 	batches := make(chan []otlpSpan, 100)
 	c := testhttp.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var request struct {
@@ -111,7 +111,7 @@ func collector(t *testing.T, status int) (*exporter, <-chan []otlpSpan) {
 }
 
 // A sampled request and the call that it makes are spans, which the shutdown sends.
-func TestSpansOfACall(t *testing.T) {
+func TestServerAndClientSpansAreExported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sent http.Header
 		upstream := testhttp.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -119,7 +119,7 @@ func TestSpansOfACall(t *testing.T) {
 			time.Sleep(time.Second)
 		}))
 		upstream.HTTP.Transport = Transport(upstream.HTTP.Transport)
-		c := start(t, Service{Routes: routes{"GET /call/{id}": func(w http.ResponseWriter, r *http.Request) error {
+		c := runServer(t, Service{Routes: routes{"GET /call/{id}": func(w http.ResponseWriter, r *http.Request) error {
 			request := upstream.Request("GET", "/", nil, "Traceparent", "copied").WithContext(r.Context())
 			_, err := upstream.Send(request)
 			if got := request.Header.Get("Traceparent"); got != "copied" {
@@ -127,14 +127,14 @@ func TestSpansOfACall(t *testing.T) {
 			}
 			return err
 		}}})
-		e, batches := collector(t, 200)
+		e, batches := startCollector(t, 200)
 		c.server.spans = e
 		go e.run()
 		c.getWith("/call/7", "Traceparent", sampleParent, "Tracestate", "a=1", "Tracestate", "b=2")
 		unsampled := strings.TrimSuffix(sampleParent, "1") + "0"
 		c.Get("/metrics", "Traceparent", unsampled).
 			WantText(`trace_spans_total{outcome="exported"} 0`, `trace_spans_total{outcome="dropped"} 0`)
-		c.end()
+		c.shutDown()
 
 		spans := <-batches
 		call, own := spans[0].SpanID, spans[1].SpanID
@@ -161,7 +161,7 @@ func TestSpansOfACall(t *testing.T) {
 }
 
 func TestExporterFromSettings(t *testing.T) {
-	e := handler(t, Service{}, "OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector.test/x").server.spans
+	e := serveHandler(t, Service{}, "OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector.test/x").server.spans
 	e.close() // without spans, it sends nothing
 	if e.url != "http://collector.test/x/v1/traces" {
 		t.Errorf("spans go to %s", e.url)
@@ -171,17 +171,17 @@ func TestExporterFromSettings(t *testing.T) {
 // A batch is sent when it is full, and otherwise at the next tick.
 func TestExporterBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, batches := collector(t, 200)
+		e, batches := startCollector(t, 200)
 		go e.run()
-		began := time.Now()
+		startTime := time.Now()
 		for range maxBatchSpans + 1 {
 			e.add(span{})
 		}
-		if n := len(<-batches); n != maxBatchSpans || time.Since(began) != 0 {
-			t.Errorf("the first batch has %d spans, after %v", n, time.Since(began))
+		if n := len(<-batches); n != maxBatchSpans || time.Since(startTime) != 0 {
+			t.Errorf("the first batch has %d spans, after %v", n, time.Since(startTime))
 		}
-		if n := len(<-batches); n != 1 || time.Since(began) != spanInterval {
-			t.Errorf("the second batch has %d spans, after %v", n, time.Since(began))
+		if n := len(<-batches); n != 1 || time.Since(startTime) != spanInterval {
+			t.Errorf("the second batch has %d spans, after %v", n, time.Since(startTime))
 		}
 		e.close()
 		if e.exported.Load() != maxBatchSpans+1 || e.dropped.Load() != 0 {
@@ -194,15 +194,15 @@ func TestExporterBatches(t *testing.T) {
 func TestExporterDrops(t *testing.T) {
 	for status, closeTakes := range map[int]time.Duration{503: 0, 0: flushTimeout} {
 		synctest.Test(t, func(t *testing.T) {
-			e, _ := collector(t, status)
+			e, _ := startCollector(t, status)
 			for range maxQueuedSpans + 3 {
 				e.add(span{})
 			}
 			go e.run()
-			began := time.Now()
+			startTime := time.Now()
 			e.close()
-			if e.dropped.Load() != maxQueuedSpans+3 || time.Since(began) != closeTakes {
-				t.Errorf("status %d: dropped %d, closed after %v", status, e.dropped.Load(), time.Since(began))
+			if e.dropped.Load() != maxQueuedSpans+3 || time.Since(startTime) != closeTakes {
+				t.Errorf("status %d: dropped %d, closed after %v", status, e.dropped.Load(), time.Since(startTime))
 			}
 		})
 	}
