@@ -38,7 +38,7 @@ func TestServiceVerifiesTokensWithAuthURL(t *testing.T) {
 	other.Next()
 }
 
-// streamUntilDraining sends one event, when it has to end.
+// streamUntilDraining keeps a stream open until it has to close, and then sends one event.
 func streamUntilDraining(w http.ResponseWriter, r *http.Request) error {
 	if _, err := serve.User(r); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// nullWriter is a ResponseWriter that costs next to nothing.
+// nullWriter is a ResponseWriter that discards everything.
 type nullWriter struct{ header http.Header }
 
 func (w nullWriter) Header() http.Header         { return w.header }
@@ -45,7 +45,7 @@ func inProcess(b *testing.B, h http.Handler) {
 	}
 }
 
-// overLoopback times requests of one client over a kept connection.
+// overLoopback times the requests of one client over a keep-alive connection.
 func overLoopback(b *testing.B, h http.Handler) {
 	srv := httptest.NewServer(h)
 	defer srv.Close()
@@ -61,7 +61,8 @@ func overLoopback(b *testing.B, h http.Handler) {
 	}
 }
 
-// BenchmarkShell is the cost of the shell (trace, limits, log line, metrics) beside net/http's mux alone, with the ratio.
+// BenchmarkShell measures the overhead of the server framework (tracing, limits, access log and
+// metrics) compared with a bare http.ServeMux.
 func BenchmarkShell(b *testing.B) {
 	for _, kind := range []struct {
 		name string
@@ -83,7 +84,8 @@ func BenchmarkShell(b *testing.B) {
 	}
 }
 
-// BenchmarkShip is the cost of a log line that goes to LOGS_URL: to the request alone, and with the sending.
+// BenchmarkShip measures the cost of shipping a log line to LOGS_URL, for a single Write and for an
+// entire request.
 func BenchmarkShip(b *testing.B) {
 	logs := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) }))
 	defer logs.Close()

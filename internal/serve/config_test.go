@@ -38,7 +38,7 @@ func TestEnvPanicsAtUndeclaredName(t *testing.T) {
 	mustPanic(t, "PEERS is not declared", func() { Env(nil, func(string) string { return "x" })("PEERS") })
 }
 
-// TestLastDeclarationOfVariableWins: a list that a service shares with others may have a variable that it declares itself.
+// A service may redeclare a variable from a shared list.
 func TestLastDeclarationOfVariableWins(t *testing.T) {
 	getenv := Env([]Var{{Name: "AWS_REGION", Default: "a", Secret: true}, {Name: "AWS_REGION", Default: "b"}}, func(string) string { return "" })
 	if got := getenv("AWS_REGION"); got != "b" {

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// A body and an answer last as long as bytes come and go; who stops is cut off in time.
+// A request body and a response may take any time as long as data keeps flowing. A client that
+// stalls gets a timeout.
 func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
 	readSlowBody := func(w http.ResponseWriter, r *http.Request) error {
 		n, err := io.Copy(io.Discard, r.Body)

@@ -43,7 +43,7 @@ type message struct {
 	private string //lint:ignore U1000 encoding/json must not see it
 }
 
-// level decodes itself, and refuses what is over 9.
+// level has its own UnmarshalJSON, which rejects numbers over 9.
 type level int
 
 func (l *level) UnmarshalJSON(text []byte) error {
@@ -150,7 +150,8 @@ func TestDecodeContentType(t *testing.T) {
 	c.Post("/", body, "Content-Encoding", "gzip").WantProblem(415, "content-encoding")
 }
 
-// node is a random JSON value; objects keep their order, so that a key can be made to come twice.
+// node is a random JSON value. An object stores its keys in a slice, so that the test can add a
+// duplicate.
 type node struct {
 	text   string // of a scalar
 	keys   []string
@@ -201,8 +202,8 @@ func drawNode(t *rapid.T, depth int, objects *[]*node) *node {
 	return n
 }
 
-// TestDecodeAgreesWithEncodingJSON: any value without a duplicate key decodes as encoding/json has it; one key more that
-// stands in the same object already, anywhere, and it is refused.
+// A value without duplicate keys decodes exactly as with encoding/json. After one key is duplicated
+// at any depth, it is rejected.
 func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var objects []*node
@@ -236,7 +237,7 @@ func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 	})
 }
 
-// FuzzDecode: whatever comes in, Unmarshal does not panic, and what it lets pass encoding/json lets pass too.
+// Unmarshal never panics, and accepts only input that encoding/json accepts too.
 func FuzzDecode(f *testing.F) {
 	for _, s := range []string{`{"text":"\ud800\udc00"}`, `[{"a":[1,2,{"b":null}]}]`, `"\u`, "{\"\xff\":1}", ` 1 `, `{"any":{"":{}}}`} {
 		f.Add([]byte(s))

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What a process is set up with is for administrators alone; on loopback without an auth, for everybody there.
+// Only administrators can see the settings of a process. In development mode, any local client can.
 func TestProcessRouteRequiresAdmin(t *testing.T) {
 	f := newFakeVerifier(map[string]*token.Claims{"minji": newClaims("minji", "chat", "administrator"), "root": newClaims("root", AdminScope)})
 	c := serveHandler(t, Service{Name: "chat", Verifier: f}, "LOGS_KEY", "hush", "LOG_LEVEL", "warn")
@@ -32,7 +32,7 @@ func TestProcessRouteRequiresAdmin(t *testing.T) {
 	open.Get(ProcessPath, "Host", "evil.example").Want(421)
 }
 
-// No secret shows, whatever says that it is one.
+// Describe hides variables that are declared or named as secrets, and the credentials in URLs.
 func TestDescribeHidesSecrets(t *testing.T) {
 	vars := []Var{{Name: "SEED", Secret: true}, {Name: "PEER_SECRET"}, {Name: "SESSION_TOKEN"}, {Name: "STORE", Default: "file"}, {Name: "PEERS"},
 		{Name: "ENGINE"}, {Name: "SHARDS", Default: "4"}, {Name: "LONG"}}

@@ -341,7 +341,8 @@ func TestIdempotencyKey(t *testing.T) {
 	c.getWith("/", name, "k", name, "k").WantProblem(400, "idempotency-key-invalid")
 }
 
-// An EventSource gives up at a status like 503, so it gets a retry field if the error is temporary.
+// An EventSource stops reconnecting after a status such as 503, so it gets a retry field instead if
+// the error is temporary.
 func TestEventSourceGetsRetryField(t *testing.T) {
 	down := Problem(503, "away", "not now")
 	c := serveHandler(t, Service{Routes: routes{

@@ -18,15 +18,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// fakeVerifier is a Verifier that knows its tokens by heart.
+// fakeVerifier is a Verifier with a fixed set of valid tokens.
 type fakeVerifier struct {
 	mu      sync.Mutex
 	tokens  map[string]*token.Claims
-	err     error // of all others
+	err     error // returned for all other tokens
 	age     time.Duration
 	ready   error
-	watches map[*func()]string // guarded by mu: what to call → the session
-	revoked []string           // guarded by mu: sessions
+	watches map[*func()]string // the session of each AfterRevoked callback; guarded by mu
+	revoked []string           // session IDs; guarded by mu
 }
 
 func newFakeVerifier(tokens map[string]*token.Claims) *fakeVerifier {
@@ -124,7 +124,7 @@ func TestCaller(t *testing.T) {
 	c.Bearer("admin").Get("/admin").WantBody("svc")
 	c.Bearer("prefix").Get("/admin").WantProblem(403, "scope-missing").
 		WantHeader(challenge, `Bearer error="insufficient_scope", scope="admin"`)
-	f.err = verify.ErrUnavailable // which says nothing against the token
+	f.err = verify.ErrUnavailable // the token may still be valid
 	c.Bearer("nobody").Get("/me").WantProblem(503, "auth-away").WantText(retryable).WantHeader(challenge, "")
 }
 
@@ -143,7 +143,7 @@ func TestDevelopmentModeTrustsUserHeader(t *testing.T) {
 	c.Bearer("ana").Get("/me").WantProblem(401, "unauthenticated").WantHeader("WWW-Authenticate", "Bearer")
 }
 
-// A limited key works where one of its scopes is required or allowed. User alone rejects it.
+// A limited key works on routes that require or allow one of its scopes. Other routes reject it.
 func TestLimitedKey(t *testing.T) {
 	limited := func(scopes ...string) *token.Claims {
 		c := newClaims("ann", scopes...)
@@ -177,7 +177,7 @@ func TestLimitedKey(t *testing.T) {
 	}
 }
 
-// A caller who is identified in another way has the rights of their token while that is valid.
+// SetCaller accepts a caller only while their token is valid.
 func TestSetCaller(t *testing.T) {
 	f, expired := newFakeVerifier(nil), newClaims("ana")
 	f.revoke("s_bo")
@@ -214,7 +214,7 @@ func TestWhoami(t *testing.T) {
 	open.As("a b").Get("/whoami").WantProblem(400, "user-invalid")
 }
 
-// Only RevocationCheckedRoutes are closed while the list of revoked tokens is out of date.
+// Only RevocationCheckedRoutes fail while the list of revoked tokens is out of date.
 func TestRevocationCheckedRoutes(t *testing.T) {
 	f := newFakeVerifier(nil)
 	c := serveHandler(t, Service{
@@ -272,8 +272,8 @@ func afterUser(f func(w http.ResponseWriter, r *http.Request)) Handler {
 	}
 }
 
-// TestStreamEndsWithItsToken: Draining says when the token of a stream's caller ends or is revoked, and AfterTokenInvalid does
-// for what outlives its handler. Nothing is left behind. In virtual time.
+// Draining signals a stream when its caller's token expires or is revoked. AfterTokenInvalid does
+// the same for work that outlives its handler. Neither leaks a watch.
 func TestStreamEndsWithItsToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		startTime := time.Now()
@@ -301,7 +301,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		}
 		<-stops
 		<-stops
-		(<-stops)() // the last one is not told any more
+		(<-stops)() // cancel the last callback
 		<-time.After(30 * time.Second)
 		f.revoke("s_ana")
 		synctest.Wait()
@@ -313,18 +313,18 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 			got = append(got, line)
 		}
 		slices.Sort(got)
-		// The one that is not stopped after its revocation is told again when its token ends.
+		// A callback that is not canceled after the revocation is called again when the token
+		// expires.
 		want := []string{"after of ana after 30s", "after of ana after 5m0s", "after of bo after 1m30s", "draining of ana after 30s", "draining of bo after 1m30s"}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("ends mismatch (-want +got):\n%s", diff)
 		}
-		if n := f.watchCount(); n != 2 { // those that outlived their handlers and were never stopped
+		if n := f.watchCount(); n != 2 { // the two callbacks that were never canceled
 			t.Errorf("%d watches are left, want 2", n)
 		}
 	})
 }
 
-// TestAfterTokenInvalidNeverFiresWithoutToken: without a token there is no end.
 func TestAfterTokenInvalidNeverFiresWithoutToken(t *testing.T) {
 	serveHandler(t, Service{Routes: routes{"GET /": afterUser(func(w http.ResponseWriter, r *http.Request) {
 		AfterTokenInvalid(r, func() { t.Error("called without a token") })()

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// The 413 does not wait for the body, and the client can go on sending for lingerTimeout.
+// The 413 is sent without waiting for the body, and the client can continue to send for
+// lingerTimeout.
 func TestServerLingersAfterEarlyResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := runServer(t, Service{Routes: bodyRoutes}).

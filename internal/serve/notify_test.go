@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A service manager hears that the service listens, and that it ends; what the service starts knows nothing of it.
+// The service manager is notified when the service is ready and when it stops. Child processes do
+// not inherit the socket.
 func TestServiceManagerIsNotified(t *testing.T) {
 	sockets := []string{filepath.Join(t.TempDir(), "notify")}
 	if runtime.GOOS == "linux" {
@@ -55,7 +56,6 @@ func TestServiceManagerIsNotified(t *testing.T) {
 	}
 }
 
-// A service goes on without its manager.
 func TestServiceRunsWithoutServiceManager(t *testing.T) {
 	c := listen(t, Service{}, notifySocket, filepath.Join(t.TempDir(), "none"))
 	if got := c.logLine("cannot notify the service manager", 0)["state"]; got != "READY=1" {

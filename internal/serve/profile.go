@@ -45,9 +45,9 @@ type loadTrigger struct {
 	cooldownUntil       time.Time
 }
 
-// check processes the reading at time now. It sets hot if a resource is over the threshold, in which
-// case the flight recorder should run. If the load has stayed high for long enough to write profiles,
-// reason is "cpu" or "memory". Otherwise it is empty.
+// check processes the reading at time now. It sets overThreshold if a resource is over the
+// threshold, in which case the flight recorder should run. If the load has stayed high for long
+// enough to write profiles, reason is "cpu" or "memory". Otherwise it is empty.
 func (t *loadTrigger) check(now time.Time, r reading) (overThreshold bool, reason string) {
 	if now.Before(t.cooldownUntil) {
 		return false, ""

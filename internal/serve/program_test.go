@@ -71,7 +71,8 @@ func TestProcessReportsInvalidVariables(t *testing.T) {
 	}
 }
 
-// LOGS_URL gets a service's lines from the first to the last, and /metrics counts them.
+// LOGS_URL receives all of a service's log lines, from the first to the last, and /metrics counts
+// them.
 func TestProcessShipsItsLog(t *testing.T) {
 	batches := make(chan string, 1000)
 	logs := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

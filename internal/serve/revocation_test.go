@@ -10,13 +10,15 @@ import (
 	"dongne/internal/token"
 )
 
-// A stream may outlive its token, but neither its session nor the time for which the end of one would be heard of.
+// A stream may outlive its token. It closes when its session ends, or when the revocation feed has
+// been down for so long that a revocation could be missed.
 func TestSessionOver(t *testing.T) {
 	const openFor = time.Hour + time.Minute/2
 	for _, tt := range []struct {
-		name  string
-		setUp func(f *fakeVerifier, c *token.Claims) // before the stream, whose token ends after 5 minutes
-		later func(f *fakeVerifier, s *Server)       // when it has been open for a while
+		name string
+		// Runs before the stream opens; its token expires after 5 minutes.
+		setUp func(f *fakeVerifier, c *token.Claims)
+		later func(f *fakeVerifier, s *Server) // runs after openFor
 		want  time.Duration
 	}{
 		{"nothing happens", nil, func(*fakeVerifier, *Server) {}, maxSessionIdle + 6*time.Minute},

@@ -120,7 +120,8 @@ func listen(t *testing.T, service Service, pairs ...string) *fixture {
 	return f
 }
 
-// Whoever starts a service on a free port learns the address, whatever LOG_LEVEL is.
+// The address is logged at any LOG_LEVEL, so that a parent process can learn the port. A second
+// service on the same port fails.
 func TestAddressIsLoggedAtAnyLevel(t *testing.T) {
 	c := listen(t, Service{}, "LOG_LEVEL", "error")
 	c.Get("/health").Want(200)
@@ -136,7 +137,7 @@ func TestCustomListener(t *testing.T) {
 		Listener: func(l net.Listener) (net.Listener, error) { return tls.NewListener(l, certificate.TLS), nil },
 	})
 	c.HTTP = certificate.Client()
-	c.Get("/health").Want(200) // with TLS only if the URL says https
+	c.Get("/health").Want(200) // this succeeds only if the logged URL starts with https
 
 	broken := func(l net.Listener) (net.Listener, error) { return nil, errors.Join(l.Close(), io.EOF) }
 	wantError(t, Run(t.Context(), env(), io.Discard, Service{Listener: broken}), "EOF")
@@ -156,11 +157,12 @@ func TestDebugAddr(t *testing.T) {
 	c.wantAborted(debug + "/debug/vars")
 }
 
-// A terminal signals all of its foreground group, and timeout(1) its child and then the group: that is one wish to end.
+// One request to stop can arrive as two signals. A terminal signals its entire foreground group,
+// and timeout(1) signals its child and then the group.
 func TestRepeatedSignalsCountAsOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		signals, canceled, startTime := make(chan os.Signal, 1), false, time.Now()
-		returnedAfter := time.Duration(-1) // when, from the first signal on
+		returnedAfter := time.Duration(-1) // the time from the first signal until awaitSignals returns
 		go func() {
 			awaitSignals(signals, func() { canceled = true })
 			returnedAfter = time.Since(startTime)

@@ -83,7 +83,8 @@ func TestSetMemoryLimit(t *testing.T) {
 	}
 }
 
-// feedReadings gives a watch one reading per interval and returns at which checks it wanted profiles.
+// feedReadings passes one reading per interval to the trigger, and returns the numbers of the
+// checks at which it fired.
 func feedReadings(trigger *loadTrigger, at *time.Time, readings ...reading) (fired []int) {
 	for i, r := range readings {
 		*at = at.Add(profileInterval)
@@ -137,7 +138,7 @@ func TestProfilerWritesFiles(t *testing.T) {
 		return reading{cpu: 1}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	cancel() // which ends the CPU profile early
+	cancel() // ends the CPU profile early
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for range minProfileChecks + 1 {
 		p.check(ctx, at)
@@ -184,7 +185,7 @@ func TestUsage(t *testing.T) {
 		t.Errorf("first reading = %+v, want no CPU yet, some memory", r)
 	}
 	last := u.lastCPU
-	u.lastCPU -= 3 * time.Second // as if 3 s of CPU had gone by in 2 s of 2 CPUs, and what the test itself uses
+	u.lastCPU -= 3 * time.Second // simulate 3 s of CPU time in 2 s on 2 CPUs; the test adds a little more
 	if r, maxCPU := u.read(at.Add(2*time.Second)), (3*time.Second+processCPU()-last).Seconds()/4; r.cpu < 0.75 || r.cpu > maxCPU {
 		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, maxCPU)
 	}

@@ -18,14 +18,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// fakeLogs is a logs service without a network, as far as a Shipper sees it: what comes again under the same key adds nothing.
+// fakeLogs is an in-memory logs service, which serves as a Shipper's transport. It ignores a batch
+// whose idempotency key it has already seen.
 type fakeLogs struct {
-	// respond says what becomes of the nth request, from 0: a status, or an error; took: the lines were taken before that. nil: 200.
+	// respond decides the outcome of the nth request, counting from 0. It returns a status or an
+	// error, and whether the lines were stored. If it is nil, every request gets a 200.
 	respond func(nth int, r *http.Request) (status int, stored bool, err error)
 
 	mu       sync.Mutex
-	lines    []string        // taken; guarded by mu
-	keys     map[string]bool // of what was taken; guarded by mu
+	lines    []string        // the stored lines; guarded by mu
+	keys     map[string]bool // the idempotency keys of the stored batches; guarded by mu
 	requests []time.Time     // guarded by mu
 }
 
@@ -51,6 +53,8 @@ func (f *fakeLogs) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
+// store adds the lines of a request. For a malformed request it also adds a description, which
+// makes the test fail.
 func (f *fakeLogs) store(r *http.Request) {
 	body := io.Reader(r.Body)
 	if r.Header.Get("Content-Encoding") == "gzip" {
@@ -72,14 +76,15 @@ func (f *fakeLogs) store(r *http.Request) {
 	f.keys[key] = true
 }
 
-// counts returns how many requests came, and how many lines were taken.
+// counts returns the number of requests and of stored lines.
 func (f *fakeLogs) counts() (requests, lines int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.requests), len(f.lines)
 }
 
-// withShipper runs story with a Shipper to f, in virtual time; host is where logs is.
+// withShipper runs test in virtual time, with a Shipper that sends to f. host is the address of the
+// logs service.
 func withShipper(t *testing.T, f *fakeLogs, host string, test func(t *testing.T, s *Shipper, out *logBuffer)) {
 	synctest.Test(t, func(t *testing.T) {
 		var out logBuffer
@@ -100,12 +105,13 @@ func wantCounts(t *testing.T, s *Shipper, shipped, dropped uint64) {
 }
 
 func TestShipperLabelsAndFiltersLines(t *testing.T) {
-	for _, host := range []string{"localhost:8086", "logs.example"} { // as they are, and compressed
+	for _, host := range []string{"localhost:8086", "logs.example"} { // without and with compression
 		f := &fakeLogs{}
 		withShipper(t, f, host, func(t *testing.T, s *Shipper, out *logBuffer) {
 			lines := []string{
 				`{"msg":"a"}`, `{"service":"geo","msg":"b"}`, `{"msg":"services"}`,
-				`not a log line`, `{"msg":"request","route":"POST /ingest","status":200}`, // which stay here
+				// These two are not shipped.
+				`not a log line`, `{"msg":"request","route":"POST /ingest","status":200}`,
 			}
 			for _, line := range lines {
 				if n, err := s.Write([]byte(line + "\n")); n != len(line)+1 || err != nil {
@@ -133,7 +139,7 @@ func TestShipperLabelsAndFiltersLines(t *testing.T) {
 	}
 }
 
-// TestShipperBatchesLines: however many lines come, and however fast logs is, they go together.
+// A batch is sent once per interval, or as soon as it is full.
 func TestShipperBatchesLines(t *testing.T) {
 	f := &fakeLogs{}
 	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
@@ -144,7 +150,7 @@ func TestShipperBatchesLines(t *testing.T) {
 		if requests, lines := f.counts(); requests != 3 || lines != 84 {
 			t.Errorf("%d requests brought %d lines within 990 ms, want 3 with the 84 of the first 750", requests, lines)
 		}
-		for range 20 { // more than a batch takes
+		for range 20 { // more than fit into one batch
 			s.Write([]byte(`{"text":"` + strings.Repeat("x", maxShipBatchBytes/16) + `"}` + "\n"))
 		}
 		synctest.Wait()
@@ -154,7 +160,8 @@ func TestShipperBatchesLines(t *testing.T) {
 	})
 }
 
-// TestShipperRetriesWithoutDuplicates: what fails or may have failed is sent again with growing pauses, and is there once.
+// A batch that has failed, or whose response was lost, is retried with backoff and stored only
+// once.
 func TestShipperRetriesWithoutDuplicates(t *testing.T) {
 	f := &fakeLogs{respond: func(nth int, _ *http.Request) (int, bool, error) {
 		switch nth {
@@ -184,7 +191,7 @@ func TestShipperRetriesWithoutDuplicates(t *testing.T) {
 	})
 }
 
-// TestShipperDropsRejectedBatches: what logs will never take is not sent again, and does not hold up what comes after it.
+// A batch that is rejected permanently is not retried, and does not delay later batches.
 func TestShipperDropsRejectedBatches(t *testing.T) {
 	f := &fakeLogs{respond: func(nth int, _ *http.Request) (int, bool, error) {
 		if nth < 3 {
@@ -205,7 +212,8 @@ func TestShipperDropsRejectedBatches(t *testing.T) {
 	})
 }
 
-// TestShipperDropsNewestLinesWhenQueueIsFull: while logs is away, writing goes on without waiting; the oldest lines are kept, the others counted.
+// While the logs service is down, Write does not block. The oldest lines stay queued, and newer
+// ones are dropped and counted.
 func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 	var available atomic.Bool
 	f := &fakeLogs{respond: func(int, *http.Request) (int, bool, error) {
@@ -218,10 +226,10 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 		const size, first = 64 << 10, 10
 		line := func(i int) string { return fmt.Sprintf(`{"n":%d,"text":"%s"}`, i, strings.Repeat("x", size)) + "\n" }
 		n := 0
-		for ; n < first; n++ { // a full batch, and one begun
+		for ; n < first; n++ { // fill one batch and start another
 			s.Write([]byte(line(n)))
 		}
-		synctest.Wait() // both are taken, and one of them under way
+		synctest.Wait() // the first batch is now being sent
 		startTime := time.Now()
 		for ; n < 100; n++ {
 			s.Write([]byte(line(n)))
@@ -269,7 +277,7 @@ func TestShipClose(t *testing.T) {
 			withShipper(t, &fakeLogs{respond: c.respond}, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 				s.Write([]byte(`{"msg":"a"}` + "\n"))
 				if c.name == "away" {
-					time.Sleep(time.Minute) // into a pause between two tries
+					time.Sleep(time.Minute) // so that Close interrupts a retry delay
 				}
 				s.Write([]byte(`{"msg":"b"}` + "\n"))
 				startTime := time.Now()

@@ -154,7 +154,7 @@ func (f *fixture) dial(text string) net.Conn {
 	return conn
 }
 
-// wantAborted checks that the response to a GET is incomplete.
+// wantAborted checks that a GET fails without a complete response.
 func (f *fixture) wantAborted(path string) {
 	f.T.Helper()
 	f.HTTP.CloseIdleConnections() // a GET would be retried if a reused connection is cut

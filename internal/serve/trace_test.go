@@ -110,7 +110,7 @@ func startCollector(t *testing.T, status int) (*exporter, <-chan []otlpSpan) {
 	return e, batches
 }
 
-// A sampled request and the call that it makes are spans, which the shutdown sends.
+// A sampled request and its outgoing call each produce a span. The spans are exported at shutdown.
 func TestServerAndClientSpansAreExported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sent http.Header
