@@ -70,10 +70,10 @@ func TestNewDrainsWhenItsContextEnds(t *testing.T) {
 func TestHelpersDoNothingOutsideOfARequest(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	if Draining(r.Context()) != nil || TraceID(r.Context()) != "" || Address(r).IsValid() {
-		t.Error("Draining, TraceID or Address has a result")
+		t.Error("Draining, TraceID or Address returned a value outside of a request, want zero values")
 	}
 	Logger(r.Context()).Info("goes nowhere")
-	AfterTokenInvalid(r, func() { t.Error("AfterTokenInvalid calls its function") })()
+	AfterTokenInvalid(r, func() { t.Error("AfterTokenInvalid called its function outside of a request") })()
 	wantError(t, echoUser(nil, r), "not a request")
 }
 
@@ -112,7 +112,7 @@ chat_rooms 7
 			reply.WantText("\n" + m.name + " ")
 		}
 		if strings.Contains(reply.Body, "secret") || strings.Contains(reply.Body, `count{route="GET /stream"}`) {
-			t.Errorf("the metrics have a path, or the duration of a stream:\n%s", reply.Body)
+			t.Errorf("the metrics contain a request path or the duration of a stream, want neither:\n%s", reply.Body)
 		}
 	})
 }

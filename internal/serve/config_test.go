@@ -42,7 +42,7 @@ func TestEnvPanicsAtUndeclaredName(t *testing.T) {
 func TestLastDeclarationOfVariableWins(t *testing.T) {
 	getenv := Env([]Var{{Name: "AWS_REGION", Default: "a", Secret: true}, {Name: "AWS_REGION", Default: "b"}}, func(string) string { return "" })
 	if got := getenv("AWS_REGION"); got != "b" {
-		t.Errorf("default = %q, want the last one", got)
+		t.Errorf("getenv(AWS_REGION) = %q, want the last default, b", got)
 	}
 }
 
@@ -58,7 +58,7 @@ func TestHelpListsEveryVariable(t *testing.T) {
 		}
 	}
 	if !strings.HasPrefix(out.String(), "chat: rooms\n") {
-		t.Errorf("-h does not begin with what the service is:\n%s", out.String())
+		t.Errorf("-h does not start with Program.About:\n%s", out.String())
 	}
 }
 
@@ -80,7 +80,7 @@ func TestProgramArguments(t *testing.T) {
 		p := Program{Commands: []Command{seven}, AcceptsArgs: tt.acceptsArgs}
 		code := p.execute(strings.Fields(tt.args), io.Discard, &stderr)
 		if code != tt.code || !strings.Contains(stderr.String(), tt.stderr) {
-			t.Errorf("%+v: exit code %d, stderr %q", tt, code, &stderr)
+			t.Errorf("execute(%q) with AcceptsArgs=%v = %d, stderr %q; want %d, %q", tt.args, tt.acceptsArgs, code, &stderr, tt.code, tt.stderr)
 		}
 	}
 }
@@ -131,20 +131,20 @@ func TestIntDurationAndURLValidateValues(t *testing.T) {
 		wantError(t, err, `D="`+value+`"`)
 	}
 	if n, err := Int(get("10"), "N", 1, 10); n != 10 || err != nil {
-		t.Errorf("Int(10) = %d, %v", n, err)
+		t.Errorf("Int(10) = %d, %v; want 10", n, err)
 	}
 	if d, err := Duration(get("1.5s"), "D", time.Second, time.Minute); d != 1500*time.Millisecond || err != nil {
-		t.Errorf("Duration(1.5s) = %v, %v", d, err)
+		t.Errorf("Duration(1.5s) = %v, %v; want 1.5s", d, err)
 	}
 	if u, err := URL(get(""), "U"); u != nil || err != nil {
 		t.Errorf("URL() = %v, %v; want nil, nil", u, err)
 	}
 	if u, err := URL(get("http://h:80/x/"), "U"); err != nil || u.String() != "http://h:80/x" {
-		t.Errorf("URL = %v, %v", u, err)
+		t.Errorf("URL() = %v, %v; want the URL without its trailing slash", u, err)
 	}
 	for _, value := range []string{"h:80", "ftp://h", "http://", "http://h:0", "http://h:99999", "http://h?a=b", "http://h#f", "http://%zz", "http://u:secret@h?x=1"} {
 		if u, err := URL(get(value), "U"); err == nil || !strings.Contains(err.Error(), "U") || strings.Contains(err.Error(), "secret") {
-			t.Errorf("URL(%q) = %v, %v; want an error that names U and tells no password", value, u, err)
+			t.Errorf("URL(%q) = %v, %v; want an error that names U and hides the password", value, u, err)
 		}
 	}
 }
@@ -209,6 +209,6 @@ func TestServiceVariable(t *testing.T) {
 
 func TestVariablePrefix(t *testing.T) {
 	if got := VariablePrefix("user-profile2"); got != "USER_PROFILE2_" {
-		t.Errorf("prefix is %s", got)
+		t.Errorf("VariablePrefix(user-profile2) = %s, want USER_PROFILE2_", got)
 	}
 }

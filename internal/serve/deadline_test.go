@@ -68,11 +68,11 @@ func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
 			}()
 			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 			if err != nil {
-				t.Fatalf("%s, %v: %v", c.path, c.pause, err)
+				t.Fatalf("POST %s with pauses of %v: %v", c.path, c.pause, err)
 			}
 			text, err := io.ReadAll(response.Body)
 			if got := fmt.Sprintf("%d %s", response.StatusCode, text); err != nil || !strings.HasPrefix(got, c.want) {
-				t.Errorf("%s, %v: %s, %v, want %s", c.path, c.pause, got, err, c.want)
+				t.Errorf("POST %s with pauses of %v = %s, %v; want %s", c.path, c.pause, got, err, c.want)
 			}
 		})
 	}

@@ -115,17 +115,17 @@ func TestDecode(t *testing.T) {
 		var e *Error
 		switch {
 		case tt.code == "" && err != nil:
-			t.Errorf("decode(%.60s) = %v, want nil", tt.body, err)
+			t.Errorf("Unmarshal(%.60s) = %v, want nil", tt.body, err)
 		case tt.code == "":
 			var want message
 			if err := json.Unmarshal([]byte(tt.body), &want); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(want, m, cmp.AllowUnexported(message{}, base{})); diff != "" {
-				t.Errorf("decode(%.60s) mismatch (-want +got):\n%s", tt.body, diff)
+				t.Errorf("Unmarshal(%.60s) mismatch (-want +got):\n%s", tt.body, diff)
 			}
 		case !errors.As(err, &e) || e.Status() != 400 || e.Code() != tt.code || !strings.Contains(e.detail, tt.detail):
-			t.Errorf("decode(%.60s) = %v, want 400 %s with %q", tt.body, err, tt.code, tt.detail)
+			t.Errorf("Unmarshal(%.60s) = %v, want 400 %s with %q", tt.body, err, tt.code, tt.detail)
 		}
 	}
 	mustPanic(t, "non-pointer", func() { Unmarshal([]byte("{}"), message{}) })
@@ -212,13 +212,13 @@ func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 		root.render(&text)
 		var want, got any
 		if err := json.Unmarshal(text.Bytes(), &want); err != nil {
-			t.Fatalf("the test made bad JSON: %v: %s", err, text.Bytes())
+			t.Fatalf("the test generated invalid JSON: %v: %s", err, text.Bytes())
 		}
 		if err := Unmarshal(text.Bytes(), &got); err != nil {
-			t.Fatalf("decode(%s) = %v", text.Bytes(), err)
+			t.Fatalf("Unmarshal(%s) = %v, want nil", text.Bytes(), err)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Fatalf("decode(%s) mismatch (-want +got):\n%s", text.Bytes(), diff)
+			t.Fatalf("Unmarshal(%s) mismatch (-want +got):\n%s", text.Bytes(), diff)
 		}
 		if len(objects) == 0 {
 			return
@@ -232,7 +232,7 @@ func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 		root.render(&text)
 		var e *Error
 		if err := Unmarshal(text.Bytes(), &got); !errors.As(err, &e) || e.Code() != "json-duplicate" {
-			t.Fatalf("decode(%s) = %v, want json-duplicate", text.Bytes(), err)
+			t.Fatalf("Unmarshal(%s) = %v, want json-duplicate", text.Bytes(), err)
 		}
 	})
 }
@@ -246,10 +246,10 @@ func FuzzDecode(f *testing.F) {
 		var m message
 		var a any
 		if Unmarshal(data, &m) == nil && json.Unmarshal(data, &m) != nil {
-			t.Errorf("message %q passes here alone", data)
+			t.Errorf("Unmarshal accepts %q as a message, but encoding/json rejects it", data)
 		}
 		if Unmarshal(data, &a) == nil && json.Unmarshal(data, &a) != nil {
-			t.Errorf("any %q passes here alone", data)
+			t.Errorf("Unmarshal accepts %q as any, but encoding/json rejects it", data)
 		}
 	})
 }

@@ -25,7 +25,7 @@ func TestProcessRouteRequiresAdmin(t *testing.T) {
 	want := Process{Service: "chat", Host: host, PID: os.Getpid(), Version: got.Version, Commit: got.Commit, Go: runtime.Version(), Started: got.Started,
 		Settings: []Setting{{Name: "LOG_LEVEL", Value: "warn"}, {Name: "LOGS_KEY", Secret: true}}}
 	if diff := cmp.Diff(want, got); diff != "" || got.Version == "" || got.Commit == "" || got.Started.IsZero() {
-		t.Errorf("the process mismatch (-want +got):\n%s", diff)
+		t.Errorf("the process must have a version, commit and start time, and match (-want +got):\n%s", diff)
 	}
 	open := serveHandler(t, Service{})
 	open.Get(ProcessPath).Want(200)

@@ -34,7 +34,7 @@ func TestAccessLog(t *testing.T) {
 			t.Errorf("log line mismatch (-want +got):\n%s", diff)
 		}
 		if line := c.logLine("inside", 0); line["trace_id"] != sampleTrace {
-			t.Errorf("the handler's line lacks the trace: %v", line)
+			t.Errorf("the handler's log line is %v, want the request's trace ID in it", line)
 		}
 	})
 }
@@ -56,7 +56,7 @@ func TestUnmatchedRequestsGetProblems(t *testing.T) {
 		"GET /own404": func(w http.ResponseWriter, r *http.Request) error { w.WriteHeader(404); return nil },
 	}})
 	if r := c.Get("/nowhere").WantProblem(404, "not-found"); strings.Contains(r.Body, "outcome") {
-		t.Errorf("a read has an outcome: %v", r)
+		t.Errorf("the response to a GET has an outcome, want none: %v", r)
 	}
 	c.wantLogged(0, "route", "unmatched")
 	c.Delete("/a").WantProblem(405, "method-not-allowed").WantText(notApplied).WantHeader("Allow", "GET, HEAD, POST")
@@ -122,7 +122,7 @@ func TestPanics(t *testing.T) {
 		line := c.logLine("request", i+1)
 		hasStack := strings.Contains(fmt.Sprint(line["stack"]), "TestPanics")
 		if line["aborted"] != true && line["hijacked"] != true || hasStack == (path == "/abort") {
-			t.Errorf("log line of %s = %v", path, line)
+			t.Errorf("the log line of %s is %v, want aborted or hijacked, and a stack trace except for /abort", path, line)
 		}
 	}
 	c.Get("/status").WantProblem(500, "internal")

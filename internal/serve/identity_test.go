@@ -317,7 +317,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		// expires.
 		want := []string{"after of ana after 30s", "after of ana after 5m0s", "after of bo after 1m30s", "draining of ana after 30s", "draining of bo after 1m30s"}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("ends mismatch (-want +got):\n%s", diff)
+			t.Errorf("notifications (-want +got):\n%s", diff)
 		}
 		if n := f.watchCount(); n != 2 { // the two callbacks that were never canceled
 			t.Errorf("%d watches are left, want 2", n)
@@ -327,6 +327,6 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 
 func TestAfterTokenInvalidNeverFiresWithoutToken(t *testing.T) {
 	serveHandler(t, Service{Routes: routes{"GET /": afterUser(func(w http.ResponseWriter, r *http.Request) {
-		AfterTokenInvalid(r, func() { t.Error("called without a token") })()
+		AfterTokenInvalid(r, func() { t.Error("AfterTokenInvalid called its function for a caller without a token") })()
 	})}}).As("ana").Get("/").Want(200)
 }

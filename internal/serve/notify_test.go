@@ -32,14 +32,14 @@ func TestServiceManagerIsNotified(t *testing.T) {
 			datagram := make([]byte, 100)
 			n, err := manager.Read(datagram)
 			if got := string(datagram[:n]); got != want || err != nil {
-				t.Errorf("%s: the manager hears %q, %v; want %q", socket, got, err, want)
+				t.Errorf("%s: the service manager received %q, %v; want %q", socket, got, err, want)
 			}
 		}
 		t.Setenv(notifySocket, socket)
 		t.Setenv("DATA_DIR", t.TempDir())
 		run := func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 			if value, set := os.LookupEnv(notifySocket); set {
-				t.Errorf("a child would get %s=%s", notifySocket, value)
+				t.Errorf("child processes would inherit %s=%s, want it unset", notifySocket, value)
 			}
 			ctx, stop := context.WithCancel(ctx)
 			defer stop()
@@ -51,7 +51,7 @@ func TestServiceManagerIsNotified(t *testing.T) {
 			return <-ended
 		}
 		if code := (Program{Run: run}).execute(nil, io.Discard, os.Stderr); code != 0 {
-			t.Errorf("%s: exit code %d", socket, code)
+			t.Errorf("%s: exit code %d, want 0", socket, code)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestServiceManagerIsNotified(t *testing.T) {
 func TestServiceRunsWithoutServiceManager(t *testing.T) {
 	c := listen(t, Service{}, notifySocket, filepath.Join(t.TempDir(), "none"))
 	if got := c.logLine("cannot notify the service manager", 0)["state"]; got != "READY=1" {
-		t.Errorf("it failed to send %v, want READY=1", got)
+		t.Errorf("the warning has the state %v, want READY=1", got)
 	}
 	c.Get("/health").Want(200)
 }

@@ -86,7 +86,7 @@ func TestProcessShipsItsLog(t *testing.T) {
 	first := testwait.Receive(t, "the first batch", batches)
 	want := fmt.Sprintf(`^Bearer secret {"service":"child","process":"[^"]*/%d",`, p.Pid())
 	if !regexp.MustCompile(want).MatchString(first) {
-		t.Errorf("the first batch is %s", first)
+		t.Errorf("the first batch is %s, want a match for %s", first, want)
 	}
 	startTime := time.Now()
 	p.End(t)
@@ -96,6 +96,6 @@ func TestProcessShipsItsLog(t *testing.T) {
 		rest += <-batches
 	}
 	if !strings.Contains(rest, `"msg":"stopped"`) && !mayHaveGivenUp {
-		t.Errorf("the last line is not in %s", rest)
+		t.Errorf("the remaining batches are %s, want the line \"stopped\" in them", rest)
 	}
 }

@@ -106,7 +106,7 @@ func TestShutdownDoesNotWaitForUnusedConnections(t *testing.T) {
 		synctest.Wait()
 		startTime := time.Now()
 		if err := c.shutDown(); err != nil || time.Since(startTime) >= time.Second {
-			t.Errorf("Run returned %v after %v", err, time.Since(startTime))
+			t.Errorf("Run returned %v after %v, want nil within a second", err, time.Since(startTime))
 		}
 	})
 }
@@ -169,21 +169,21 @@ func TestRepeatedSignalsCountAsOne(t *testing.T) {
 		}()
 		synctest.Wait()
 		if canceled {
-			t.Error("the context ended before a signal")
+			t.Error("awaitSignals called cancel before any signal")
 		}
 		for _, at := range []time.Duration{0, 0, repeatedSignalWindow - 1, time.Minute} {
 			time.Sleep(at - time.Since(startTime))
 			if returnedAfter >= 0 {
-				t.Fatalf("cut off %v after the first signal, want not before %v", returnedAfter, at)
+				t.Fatalf("awaitSignals returned %v after the first signal, want not before %v", returnedAfter, at)
 			}
 			signals <- syscall.SIGTERM
 			synctest.Wait()
 			if !canceled {
-				t.Error("the context goes on after a signal")
+				t.Error("awaitSignals did not call cancel after a signal")
 			}
 		}
 		if returnedAfter != time.Minute {
-			t.Errorf("cut off %v after the first signal, want %v", returnedAfter, time.Minute)
+			t.Errorf("awaitSignals returned %v after the first signal, want %v", returnedAfter, time.Minute)
 		}
 	})
 }

@@ -33,7 +33,7 @@ func TestReadCgroup(t *testing.T) {
 			"sys/fs/cgroup/memory.max": file("max"),
 			"sys/fs/cgroup/cpu.max":    file("max 100000"),
 		}, cgroup{}},
-		"v2, the group above is smaller": {fstest.MapFS{
+		"v2, the parent group has lower limits": {fstest.MapFS{
 			"proc/self/cgroup":                 file("0::/pod/app"),
 			"sys/fs/cgroup/pod/app/memory.max": file("2000"),
 			"sys/fs/cgroup/pod/memory.max":     file("1000"),
@@ -69,10 +69,10 @@ func TestSetMemoryLimit(t *testing.T) {
 	before := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(before)
 	if got := setMemoryLimit(0, ""); got != 0 || debug.SetMemoryLimit(-1) != before {
-		t.Errorf("without a container limit: %d", got)
+		t.Errorf("setMemoryLimit without a container limit = %d, want 0 and no change", got)
 	}
 	if got := setMemoryLimit(1<<40, "1GiB"); got != 0 || debug.SetMemoryLimit(-1) != before {
-		t.Errorf("beside GOMEMLIMIT: %d", got)
+		t.Errorf("setMemoryLimit with GOMEMLIMIT set = %d, want 0 and no change", got)
 	}
 	const want = 9 * (10 << 40) / 10
 	if got := setMemoryLimit(10<<40, ""); got != want || debug.SetMemoryLimit(-1) != want {
@@ -110,7 +110,7 @@ func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
 		"short peak": {append(repeatReading(minProfileChecks-1, high), low), nil},
 		"two short peaks": {append(append(repeatReading(minProfileChecks-1, high), low),
 			repeatReading(minProfileChecks-1, high)...), nil},
-		"one after another": {append(repeatReading(minProfileChecks-1, high), repeatReading(minProfileChecks-1, memory)...), nil},
+		"a CPU peak, then a memory peak": {append(repeatReading(minProfileChecks-1, high), repeatReading(minProfileChecks-1, memory)...), nil},
 		"cool-down": {repeatReading(minProfileChecks+cooldown+minProfileChecks, high),
 			[]int{minProfileChecks, minProfileChecks + cooldown + minProfileChecks - 1}},
 	} {
@@ -122,10 +122,10 @@ func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
 	}
 	var trigger loadTrigger
 	if overThreshold, _ := trigger.check(time.Unix(0, 0), low); overThreshold {
-		t.Error("hot below the threshold")
+		t.Error("check reports a low reading as over the threshold")
 	}
 	if overThreshold, _ := trigger.check(time.Unix(0, 0), high); !overThreshold {
-		t.Error("not hot over the threshold")
+		t.Error("check does not report a high reading as over the threshold")
 	}
 }
 
@@ -155,7 +155,7 @@ func TestProfilerWritesFiles(t *testing.T) {
 		}
 	}
 	if overThreshold[0] || !overThreshold[1] || overThreshold[minProfileChecks] || p.recorder != nil {
-		t.Errorf("flight recorder at the checks: %v, at the end %v; want it from the first hot check to the profiles", overThreshold, p.recorder)
+		t.Errorf("the flight recorder's state at each check is %v, and %v at the end; want it on only from the first high reading until the profiles are written", overThreshold, p.recorder)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestPruneKeepsTheNewest(t *testing.T) {
 		left[i] = filepath.Base(left[i])
 	}
 	if diff := cmp.Diff([]string{"2-b", "3-a"}, left); diff != "" {
-		t.Errorf("left mismatch (-want +got):\n%s", diff)
+		t.Errorf("remaining files (-want +got):\n%s", diff)
 	}
 }
 
@@ -190,6 +190,6 @@ func TestUsage(t *testing.T) {
 		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, maxCPU)
 	}
 	if r := (&usage{cpus: 1}).read(at); r.memory != 0 {
-		t.Errorf("without a limit: %+v", r)
+		t.Errorf("the reading without a memory limit is %+v, want memory 0", r)
 	}
 }

@@ -115,11 +115,11 @@ func TestShipperLabelsAndFiltersLines(t *testing.T) {
 			}
 			for _, line := range lines {
 				if n, err := s.Write([]byte(line + "\n")); n != len(line)+1 || err != nil {
-					t.Errorf("Write(%q) = %d, %v", line, n, err)
+					t.Errorf("Write(%q) = %d, %v; want the full length", line, n, err)
 				}
 			}
 			if requests, _ := f.counts(); requests != 0 {
-				t.Errorf("%d requests at once: the lines did not wait for others", requests)
+				t.Errorf("%d requests were sent immediately, want 0 until shipInterval has passed", requests)
 			}
 			time.Sleep(shipInterval)
 			synctest.Wait()
@@ -148,7 +148,7 @@ func TestShipperBatchesLines(t *testing.T) {
 			time.Sleep(9 * time.Millisecond)
 		}
 		if requests, lines := f.counts(); requests != 3 || lines != 84 {
-			t.Errorf("%d requests brought %d lines within 990 ms, want 3 with the 84 of the first 750", requests, lines)
+			t.Errorf("after 990 ms, %d requests delivered %d lines; want 3 requests with the 84 lines of the first 750 ms", requests, lines)
 		}
 		for range 20 { // more than fit into one batch
 			s.Write([]byte(`{"text":"` + strings.Repeat("x", maxShipBatchBytes/16) + `"}` + "\n"))
@@ -168,7 +168,7 @@ func TestShipperRetriesWithoutDuplicates(t *testing.T) {
 		case 0:
 			return 0, false, errors.New("refused")
 		case 1, 2:
-			return 0, true, errors.New("the answer was lost")
+			return 0, true, errors.New("the response was lost")
 		case 3:
 			return 429, false, nil
 		case 4:
@@ -180,7 +180,7 @@ func TestShipperRetriesWithoutDuplicates(t *testing.T) {
 		s.Write([]byte(`{"msg":"a"}` + "\n"))
 		time.Sleep(time.Minute)
 		if requests, lines := f.counts(); requests != 6 || lines != 1 || len(f.keys) != 1 {
-			t.Errorf("%d requests under %d keys brought %d lines, want 6, 1 and 1", requests, len(f.keys), lines)
+			t.Errorf("%d requests with %d idempotency keys delivered %d lines, want 6, 1 and 1", requests, len(f.keys), lines)
 		}
 		for i, ceiling := 1, minShipBackoff; i < len(f.requests); i, ceiling = i+1, min(2*ceiling, maxShipBackoff) {
 			if pause := f.requests[i].Sub(f.requests[i-1]); pause < ceiling/2 || pause > ceiling {
@@ -207,7 +207,7 @@ func TestShipperDropsRejectedBatches(t *testing.T) {
 		}
 		wantCounts(t, s, 1, 3)
 		if n := strings.Count(out.String(), "401 Unauthorized"); n != 1 {
-			t.Errorf("the output says %d times what is wrong, want once:\n%s", n, out.String())
+			t.Errorf("the output reports the 401 %d times, want once:\n%s", n, out.String())
 		}
 	})
 }
@@ -235,11 +235,11 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 			s.Write([]byte(line(n)))
 		}
 		if took := time.Since(startTime); took != 0 {
-			t.Errorf("writing waited for %v", took)
+			t.Errorf("Write blocked for %v, want no delay", took)
 		}
 		time.Sleep(time.Minute)
 		if !strings.Contains(out.String(), `"msg":"cannot send log lines to LOGS_URL"`) {
-			t.Error("the output does not say that lines are lost")
+			t.Error("the output has no warning about lost lines")
 		}
 		available.Store(true)
 		time.Sleep(maxShipBackoff)
@@ -250,7 +250,7 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 		}
 		for i, got := range f.lines {
 			if !strings.Contains(got, fmt.Sprintf(`"n":%d,`, i)) {
-				t.Fatalf("line %d is %.60s", i, got)
+				t.Fatalf("line %d is %.60s, want the lines in their original order", i, got)
 			}
 		}
 		wantCounts(t, s, uint64(delivered), uint64(n-delivered))
@@ -266,8 +266,8 @@ func TestShipClose(t *testing.T) {
 		wantDuration     time.Duration
 		shipped, dropped uint64
 	}{
-		{"there", nil, 0, 2, 0},
-		{"away", func(int, *http.Request) (int, bool, error) { return 0, false, errors.New("refused") }, 0, 0, 2},
+		{"available", nil, 0, 2, 0},
+		{"down", func(int, *http.Request) (int, bool, error) { return 0, false, errors.New("refused") }, 0, 0, 2},
 		{"hanging", func(_ int, r *http.Request) (int, bool, error) {
 			<-r.Context().Done()
 			return 0, false, r.Context().Err()
@@ -276,7 +276,7 @@ func TestShipClose(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			withShipper(t, &fakeLogs{respond: c.respond}, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 				s.Write([]byte(`{"msg":"a"}` + "\n"))
-				if c.name == "away" {
+				if c.name == "down" {
 					time.Sleep(time.Minute) // so that Close interrupts a retry delay
 				}
 				s.Write([]byte(`{"msg":"b"}` + "\n"))
@@ -288,7 +288,7 @@ func TestShipClose(t *testing.T) {
 				wantCounts(t, s, c.shipped, c.dropped)
 				s.Write([]byte(`{"msg":"late"}` + "\n"))
 				if !strings.HasSuffix(out.String(), `{"msg":"late"}`+"\n") {
-					t.Errorf("a line after the end is not in the output %q", out.String())
+					t.Errorf("the output is %q, want it to end with the line written after Close", out.String())
 				}
 			})
 		})

@@ -37,7 +37,7 @@ func TestSpecIsRenderedOnce(t *testing.T) {
 	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec + "x-items:\n" + strings.Repeat("- 1a\n", items))})
 	for _, path := range []string{"/openapi.yaml", "/openapi.json"} {
 		if allocs := testing.AllocsPerRun(1, func() { c.Get(path).Want(200) }); allocs >= items {
-			t.Errorf("GET %s allocates %v times for a spec with %d items", path, allocs, items)
+			t.Errorf("GET %s allocates %v times, want fewer than the spec's %d items", path, allocs, items)
 		}
 	}
 }

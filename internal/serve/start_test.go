@@ -159,7 +159,7 @@ func (f *fixture) wantAborted(path string) {
 	f.T.Helper()
 	f.HTTP.CloseIdleConnections() // a GET would be retried if a reused connection is cut
 	if reply, err := f.Try("GET", path, nil); err == nil {
-		f.T.Errorf("%v, want a cut connection", reply)
+		f.T.Errorf("%v, want an aborted connection", reply)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestTraceparentRoundTrip(t *testing.T) {
 		first.sampled = rapid.Bool().Draw(t, "sampled")
 		next := newTrace(http.Header{"Traceparent": {first.traceparent(first.span)}}, random)
 		if next.id != first.id || next.parent != first.span || next.sampled != first.sampled {
-			t.Fatalf("%+v continues as %+v", first, next)
+			t.Fatalf("the trace %+v continues as %+v, want the same ID and flag, and the first span as parent", first, next)
 		}
 	})
 }
@@ -91,11 +91,11 @@ func startCollector(t *testing.T, status int) (*exporter, <-chan []otlpSpan) {
 		}
 		err := json.NewDecoder(r.Body).Decode(&request)
 		if err != nil || r.Method+r.URL.Path != "POST/v1/traces" || checkJSONType(r.Header) != nil {
-			t.Errorf("the collector got %s %s: %v", r.Method, r.URL, err)
+			t.Errorf("the collector got %s %s (error %v), want JSON in POST /v1/traces", r.Method, r.URL, err)
 		}
 		resource := request.ResourceSpans[0]
 		if !cmp.Equal(resource.Resource.Attributes, []otlpAttribute{otlpString("service.name", "chat")}) {
-			t.Errorf("the resource is %v", resource.Resource)
+			t.Errorf("the resource is %v, want service.name chat", resource.Resource)
 		}
 		batches <- resource.ScopeSpans[0].Spans
 		if status == 0 {
@@ -151,11 +151,11 @@ func TestServerAndClientSpansAreExported(t *testing.T) {
 			t.Errorf("spans mismatch (-want +got):\n%s", diff)
 		}
 		if sent.Get("Traceparent") != "00-"+sampleTrace+"-"+call+"-01" || sent.Get("Tracestate") != "a=1,b=2" {
-			t.Errorf("the upstream got %v", sent)
+			t.Errorf("the upstream got the headers %v, want the client span's traceparent and the combined tracestate", sent)
 		}
 		upstream.Get("/")
 		if sent.Get("Traceparent") != "" {
-			t.Errorf("outside of a request, the upstream got %v", sent)
+			t.Errorf("outside of a request, the upstream got the headers %v, want no traceparent", sent)
 		}
 	})
 }
@@ -164,7 +164,7 @@ func TestExporterFromSettings(t *testing.T) {
 	e := serveHandler(t, Service{}, "OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector.test/x").server.spans
 	e.close() // without spans, it sends nothing
 	if e.url != "http://collector.test/x/v1/traces" {
-		t.Errorf("spans go to %s", e.url)
+		t.Errorf("spans go to %s, want /v1/traces under the endpoint", e.url)
 	}
 }
 
@@ -178,10 +178,10 @@ func TestExporterBatches(t *testing.T) {
 			e.add(span{})
 		}
 		if n := len(<-batches); n != maxBatchSpans || time.Since(startTime) != 0 {
-			t.Errorf("the first batch has %d spans, after %v", n, time.Since(startTime))
+			t.Errorf("the first batch has %d spans after %v, want a full batch immediately", n, time.Since(startTime))
 		}
 		if n := len(<-batches); n != 1 || time.Since(startTime) != spanInterval {
-			t.Errorf("the second batch has %d spans, after %v", n, time.Since(startTime))
+			t.Errorf("the second batch has %d spans after %v, want 1 after spanInterval", n, time.Since(startTime))
 		}
 		e.close()
 		if e.exported.Load() != maxBatchSpans+1 || e.dropped.Load() != 0 {
@@ -202,7 +202,7 @@ func TestExporterDrops(t *testing.T) {
 			startTime := time.Now()
 			e.close()
 			if e.dropped.Load() != maxQueuedSpans+3 || time.Since(startTime) != closeTakes {
-				t.Errorf("status %d: dropped %d, closed after %v", status, e.dropped.Load(), time.Since(startTime))
+				t.Errorf("status %d: dropped %d spans and closed after %v, want all spans and %v", status, e.dropped.Load(), time.Since(startTime), closeTakes)
 			}
 		})
 	}
@@ -213,6 +213,6 @@ func TestSpanIDsAreNeverZero(t *testing.T) {
 	random := func() uint64 { n++; return n / 4 } // three zeros first
 	tc := newTrace(http.Header{}, random)
 	if tc.id == [16]byte{} || tc.span == [8]byte{} {
-		t.Errorf("trace %s, span %s", hex.EncodeToString(tc.id[:]), hex.EncodeToString(tc.span[:]))
+		t.Errorf("newTrace returned the trace ID %s and span ID %s, want neither to be zero", hex.EncodeToString(tc.id[:]), hex.EncodeToString(tc.span[:]))
 	}
 }
