@@ -19,15 +19,15 @@ import (
 type Auth struct {
 	URL string
 
-	t    testing.TB
-	key  *token.Private
-	gone chan struct{} // closed at the end
+	t       testing.TB
+	key     *token.Private
+	stopped chan struct{} // closed at the end
 
 	mu       sync.Mutex
 	tokens   int            // signed so far; guarded by mu
 	revoked  []string       // ids of sessions, in order; guarded by mu
 	statuses []statusChange // in order; guarded by mu
-	more     chan struct{}  // closed with the next revocation or status; guarded by mu
+	changed  chan struct{}  // closed with the next revocation or status; guarded by mu
 }
 
 // NewAuth starts an Auth, which stops when the test ends.
@@ -41,13 +41,13 @@ func NewAuth(t testing.TB) *Auth {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &Auth{t: t, key: key, gone: make(chan struct{}), more: make(chan struct{})}
+	a := &Auth{t: t, key: key, stopped: make(chan struct{}), changed: make(chan struct{})}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /.well-known/oauth-authorization-server", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"issuer":%q}`, a.URL)
 	})
 	mux.HandleFunc("GET /.well-known/jwks.json", func(w http.ResponseWriter, _ *http.Request) { w.Write(keys) })
-	mux.HandleFunc("GET /revocations", a.feed)
+	mux.HandleFunc("GET /revocations", a.streamRevocations)
 	mux.HandleFunc("POST /oauth2/token", a.issueToken)
 	mux.HandleFunc("GET /people", a.listPeople)
 	mux.HandleFunc("GET /people/events", a.streamPeople)
@@ -55,7 +55,7 @@ func NewAuth(t testing.TB) *Auth {
 	server := httptest.NewUnstartedServer(mux)
 	a.URL = "http://" + server.Listener.Addr().String() // before the handlers can read it
 	server.Start()
-	t.Cleanup(func() { close(a.gone); server.Close() })
+	t.Cleanup(func() { close(a.stopped); server.Close() })
 	return a
 }
 
@@ -106,36 +106,36 @@ func (a *Auth) Revoke(session string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.revoked = append(a.revoked, session)
-	close(a.more)
-	a.more = make(chan struct{})
+	close(a.changed)
+	a.changed = make(chan struct{})
 }
 
-// feed streams all revocations from the first one. Verifiers ignore duplicates.
-func (a *Auth) feed(w http.ResponseWriter, r *http.Request) {
+// streamRevocations streams all revocations from the first one. Verifiers ignore duplicates.
+func (a *Auth) streamRevocations(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	alive := time.NewTicker(time.Second)
 	defer alive.Stop()
-	for told := 0; ; {
+	for sent := 0; ; {
 		a.mu.Lock()
-		revoked, more := a.revoked, a.more
+		revoked, changed := a.revoked, a.changed
 		a.mu.Unlock()
 		var events []byte
-		for ; told < len(revoked); told++ {
+		for ; sent < len(revoked); sent++ {
 			expires := time.Now().Add(6 * time.Minute).UTC().Format(time.RFC3339)
 			data := fmt.Appendf(nil, `{"seq":%d,"kind":"session","id":%q,"expires_at":%q}`,
-				told+1, revoked[told], expires)
+				sent+1, revoked[sent], expires)
 			events = sse.Append(events, "", "revocation", data)
 		}
-		w.Write(sse.Append(events, "", "alive", fmt.Appendf(nil, `{"seq":%d}`, told)))
+		w.Write(sse.Append(events, "", "alive", fmt.Appendf(nil, `{"seq":%d}`, sent)))
 		if http.NewResponseController(w).Flush() != nil {
 			return
 		}
 		select {
-		case <-more:
+		case <-changed:
 		case <-alive.C:
 		case <-r.Context().Done():
 			return
-		case <-a.gone:
+		case <-a.stopped:
 			return
 		}
 	}

@@ -35,7 +35,7 @@ func Contract(t testing.TB, service string, spec []byte, handler http.Handler) h
 	if err != nil {
 		t.Fatalf("openapi.yaml: %v", err)
 	}
-	return watch(t, handler, func(exchanges []Exchange) {
+	return recordExchanges(t, handler, func(exchanges []Exchange) {
 		for _, e := range exchanges {
 			if err := document.Check(e); err != nil {
 				t.Errorf("%s %s: the %d response does not match openapi.yaml: %v",
@@ -43,7 +43,7 @@ func Contract(t testing.TB, service string, spec []byte, handler http.Handler) h
 			}
 		}
 		if dir := os.Getenv(exchangesVariable); dir != "" {
-			save(t, filepath.Join(dir, service+".jsonl"), exchanges)
+			saveExchanges(t, filepath.Join(dir, service+".jsonl"), exchanges)
 		}
 	})
 }
@@ -160,7 +160,7 @@ func (d *Document) checkHeader(header *yaml.Node, values []string) error {
 		return nil
 	}
 	// A header is text, which may stand for a number, a boolean, JSON or a comma-separated list.
-	err = d.validate(schema, values[0], newPlace(name))
+	err = d.validate(schema, values[0], newLocation(name))
 	if err == nil {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (d *Document) checkHeader(header *yaml.Node, values []string) error {
 		scalars = append(scalars, decodeOrText(item))
 	}
 	for _, value := range []any{decodeOrText(values[0]), texts, scalars} {
-		if d.validate(schema, value, newPlace(name)) == nil {
+		if d.validate(schema, value, newLocation(name)) == nil {
 			return nil
 		}
 	}
@@ -212,16 +212,16 @@ func (d *Document) checkContent(content *yaml.Node, e Exchange) error {
 		}
 	}
 	if contentType != "application/json" && !strings.HasSuffix(contentType, "+json") {
-		return d.validate(schema, string(body), newPlace("body (not JSON, so checked as one string)"))
+		return d.validate(schema, string(body), newLocation("body (not JSON, so checked as one string)"))
 	}
 	value, err := decodeJSON(body)
 	if err != nil {
 		return fmt.Errorf("the body is not valid JSON: %w", err)
 	}
 	if contentType == "application/problem+json" { // its fields come from serve, not from the service
-		return d.validate(schema, value, newPlace("body"))
+		return d.validate(schema, value, newLocation("body"))
 	}
-	return d.validateDeclared(schema, value, newPlace("body"))
+	return d.validateDeclared(schema, value, newLocation("body"))
 }
 
 // findMediaType returns the most specific entry of content that covers a content type, or nil.

@@ -48,7 +48,7 @@ components:
         either: { anyOf: [{ type: boolean }, { const: maybe }] }
 `
 
-func answer(status int, body string) Exchange {
+func newExchange(status int, body string) Exchange {
 	e := Exchange{Method: "GET", Route: "GET /items/{id}", Response: Response{Status: status}}
 	e.Response.Header = http.Header{"Content-Type": {"application/json"}, "Retry-After": {"1"}}
 	e.Response.Body = body
@@ -63,50 +63,50 @@ func TestCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spoiled := func(e Exchange, spoil func(*Exchange)) Exchange { spoil(&e); return e }
-	const good = `{"id":"abc"}`
+	modified := func(e Exchange, modify func(*Exchange)) Exchange { modify(&e); return e }
+	const validBody = `{"id":"abc"}`
 	for name, tt := range map[string]struct {
 		e    Exchange
 		want string // what the error says; "": there is none
 	}{
-		"an item":              {answer(200, `{"id":"abc","at":"2026-12-22T02:31:44.5Z","stars":5,"kind":1,"tags":["a"],"either":"maybe"}`), ""},
-		"null, where it may":   {answer(200, `{"id":"abc","tags":null}`), ""},
-		"nothing":              {answer(204, ``), ""},
-		"a problem":            {answer(404, `{"code":"c"}`), ""},
-		"a problem with more":  {answer(404, `{"code":"c","outcome":"unknown"}`), ""},
-		"HEAD":                 {spoiled(answer(200, ``), func(e *Exchange) { e.Method = "HEAD" }), ""},
-		"a list in a header":   {spoiled(answer(200, good), func(e *Exchange) { e.Response.Header.Set("X-Pages", "1, 2") }), ""},
-		"a wrong list":         {spoiled(answer(200, good), func(e *Exchange) { e.Response.Header.Set("X-Pages", "1, a") }), "X-Pages"},
-		"any status":           {spoiled(answer(500, `{"code":"c"}`), func(e *Exchange) { e.Route = "GET /any" }), ""},
-		"the shell's own":      {spoiled(answer(200, `{}`), func(e *Exchange) { e.Route = "GET /health" }), ""},
-		"the API reference":    {spoiled(answer(200, `{}`), func(e *Exchange) { e.Route = "GET /docs/{$}" }), ""},
-		"refused by the shell": {spoiled(answer(421, `{"code":"c"}`), func(e *Exchange) { e.Route = "" }), ""},
+		"an item":              {newExchange(200, `{"id":"abc","at":"2026-12-22T02:31:44.5Z","stars":5,"kind":1,"tags":["a"],"either":"maybe"}`), ""},
+		"null, where it may":   {newExchange(200, `{"id":"abc","tags":null}`), ""},
+		"nothing":              {newExchange(204, ``), ""},
+		"a problem":            {newExchange(404, `{"code":"c"}`), ""},
+		"a problem with more":  {newExchange(404, `{"code":"c","outcome":"unknown"}`), ""},
+		"HEAD":                 {modified(newExchange(200, ``), func(e *Exchange) { e.Method = "HEAD" }), ""},
+		"a list in a header":   {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("X-Pages", "1, 2") }), ""},
+		"a wrong list":         {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("X-Pages", "1, a") }), "X-Pages"},
+		"any status":           {modified(newExchange(500, `{"code":"c"}`), func(e *Exchange) { e.Route = "GET /any" }), ""},
+		"the shell's own":      {modified(newExchange(200, `{}`), func(e *Exchange) { e.Route = "GET /health" }), ""},
+		"the API reference":    {modified(newExchange(200, `{}`), func(e *Exchange) { e.Route = "GET /docs/{$}" }), ""},
+		"refused by the shell": {modified(newExchange(421, `{"code":"c"}`), func(e *Exchange) { e.Route = "" }), ""},
 
-		"another status":           {answer(201, good), "status"},
-		"another route":            {spoiled(answer(200, good), func(e *Exchange) { e.Route = "GET /hidden" }), "GET /hidden is missing"},
-		"another method":           {spoiled(answer(200, good), func(e *Exchange) { e.Method = "PUT" }), "PUT /items/{id} is missing"},
-		"another content type":     {spoiled(answer(200, good), func(e *Exchange) { e.Response.Header.Set("Content-Type", "text/html") }), "text/html is not"},
-		"no content type":          {spoiled(answer(200, good), func(e *Exchange) { e.Response.Header.Del("Content-Type") }), "Content-Type"},
-		"a header missing":         {spoiled(answer(200, good), func(e *Exchange) { e.Response.Header.Del("Retry-After") }), "Retry-After is missing"},
-		"a header of another type": {spoiled(answer(200, good), func(e *Exchange) { e.Response.Header.Set("Retry-After", "soon") }), "Retry-After is"},
-		"a body where none is":     {answer(204, good), "has no content"},
-		"no body":                  {answer(200, ``), "JSON"},
-		"two values":               {answer(200, good+good), "after top-level value"},
-		"a field missing":          {answer(200, `{}`), "required"},
-		"a field too many":         {answer(200, `{"id":"abc","secret":1}`), "body.secret is not in the schema"},
-		"another type":             {answer(200, `{"id":7}`), `body.id is 7, but line 33 requires type: "string"`},
-		"another form":             {answer(200, `{"id":"ABC"}`), "pattern"},
-		"too long":                 {answer(200, `{"id":"abcdef"}`), "maxLength"},
-		"no time":                  {answer(200, `{"id":"abc","at":"yesterday"}`), "date-time"},
-		"no whole number":          {answer(200, `{"id":"abc","stars":1.5}`), "integer"},
-		"too few":                  {answer(200, `{"id":"abc","stars":0}`), "minimum"},
-		"too many":                 {answer(200, `{"id":"abc","stars":6}`), "maximum"},
-		"none of the words":        {answer(200, `{"id":"abc","kind":"1"}`), "enum"},
-		"a long list":              {answer(200, `{"id":"abc","tags":["a","b","c"]}`), "maxItems"},
-		"an item of another type":  {answer(200, `{"id":"abc","tags":["a",1]}`), "body.tags[1]"},
-		"neither":                  {answer(200, `{"id":"abc","either":"no"}`), "anyOf"},
-		"a problem without code":   {answer(404, `{}`), "required"},
-		"a refusal that is none":   {spoiled(answer(200, good), func(e *Exchange) { e.Route = "" }), "400 or higher"},
+		"another status":           {newExchange(201, validBody), "status"},
+		"another route":            {modified(newExchange(200, validBody), func(e *Exchange) { e.Route = "GET /hidden" }), "GET /hidden is missing"},
+		"another method":           {modified(newExchange(200, validBody), func(e *Exchange) { e.Method = "PUT" }), "PUT /items/{id} is missing"},
+		"another content type":     {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("Content-Type", "text/html") }), "text/html is not"},
+		"no content type":          {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Del("Content-Type") }), "Content-Type"},
+		"a header missing":         {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Del("Retry-After") }), "Retry-After is missing"},
+		"a header of another type": {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("Retry-After", "soon") }), "Retry-After is"},
+		"a body where none is":     {newExchange(204, validBody), "has no content"},
+		"no body":                  {newExchange(200, ``), "JSON"},
+		"two values":               {newExchange(200, validBody+validBody), "after top-level value"},
+		"a field missing":          {newExchange(200, `{}`), "required"},
+		"a field too many":         {newExchange(200, `{"id":"abc","secret":1}`), "body.secret is not in the schema"},
+		"another type":             {newExchange(200, `{"id":7}`), `body.id is 7, but line 33 requires type: "string"`},
+		"another form":             {newExchange(200, `{"id":"ABC"}`), "pattern"},
+		"too long":                 {newExchange(200, `{"id":"abcdef"}`), "maxLength"},
+		"no time":                  {newExchange(200, `{"id":"abc","at":"yesterday"}`), "date-time"},
+		"no whole number":          {newExchange(200, `{"id":"abc","stars":1.5}`), "integer"},
+		"too few":                  {newExchange(200, `{"id":"abc","stars":0}`), "minimum"},
+		"too many":                 {newExchange(200, `{"id":"abc","stars":6}`), "maximum"},
+		"none of the words":        {newExchange(200, `{"id":"abc","kind":"1"}`), "enum"},
+		"a long list":              {newExchange(200, `{"id":"abc","tags":["a","b","c"]}`), "maxItems"},
+		"an item of another type":  {newExchange(200, `{"id":"abc","tags":["a",1]}`), "body.tags[1]"},
+		"neither":                  {newExchange(200, `{"id":"abc","either":"no"}`), "anyOf"},
+		"a problem without code":   {newExchange(404, `{}`), "required"},
+		"a refusal that is none":   {modified(newExchange(200, validBody), func(e *Exchange) { e.Route = "" }), "400 or higher"},
 	} {
 		switch err := d.Check(tt.e); {
 		case tt.want == "" && err != nil:
@@ -117,28 +117,28 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestMisspelledField(t *testing.T) {
+func TestMisspelledSpecFieldIsUncheckable(t *testing.T) {
 	d, _ := ReadDocument([]byte(strings.Replace(document, "  schema: { $ref", "  shema: { $ref", 1)))
-	if err := d.Check(answer(200, `{"id":"abc"}`)); !isUncheckable(err) {
+	if err := d.Check(newExchange(200, `{"id":"abc"}`)); !isUncheckable(err) {
 		t.Errorf("got error %v", err)
 	}
 }
 
-// failures is a test that notes its errors.
-type failures struct {
+// recordingTest is a test that notes its errors.
+type recordingTest struct {
 	testing.TB
 	cleanups []func()
 	errors   []string
 }
 
-func (f *failures) Cleanup(end func()) { f.cleanups = append(f.cleanups, end) }
-func (f *failures) Errorf(format string, args ...any) {
+func (f *recordingTest) Cleanup(cleanup func()) { f.cleanups = append(f.cleanups, cleanup) }
+func (f *recordingTest) Errorf(format string, args ...any) {
 	f.errors = append(f.errors, fmt.Sprintf(format, args...))
 }
 
 func TestContract(t *testing.T) {
-	for body, wrong := range map[string]int{`{"id":"abc"}`: 0, `{"id":7}`: 1} {
-		inner := &failures{TB: t}
+	for body, wantErrors := range map[string]int{`{"id":"abc"}`: 0, `{"id":7}`: 1} {
+		inner := &recordingTest{TB: t}
 		mux := http.NewServeMux()
 		mux.HandleFunc("GET /items/{id}", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
@@ -146,11 +146,11 @@ func TestContract(t *testing.T) {
 			io.WriteString(w, body)
 		})
 		Serve(t, Contract(inner, "test", []byte(document), mux)).Get("/items/1").WantBody(body)
-		for _, end := range inner.cleanups {
-			end()
+		for _, cleanup := range inner.cleanups {
+			cleanup()
 		}
-		if len(inner.errors) != wrong {
-			t.Errorf("%s: errors are %q, want %d", body, inner.errors, wrong)
+		if len(inner.errors) != wantErrors {
+			t.Errorf("%s: errors are %q, want %d", body, inner.errors, wantErrors)
 		}
 	}
 }

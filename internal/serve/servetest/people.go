@@ -25,8 +25,8 @@ func (a *Auth) SetStatus(user, status string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.statuses = append(a.statuses, statusChange{user, status})
-	close(a.more)
-	a.more = make(chan struct{})
+	close(a.changed)
+	a.changed = make(chan struct{})
 }
 
 // issueToken accepts any client credentials.
@@ -55,13 +55,13 @@ func (a *Auth) listPeople(w http.ResponseWriter, r *http.Request) {
 
 func (a *Auth) streamPeople(w http.ResponseWriter, r *http.Request) {
 	serve.SetEventStream(w.Header())
-	sent, err := strconv.Atoi(r.Header.Get("Last-Event-ID"))
+	sent, parseErr := strconv.Atoi(r.Header.Get("Last-Event-ID"))
 	for {
 		a.mu.Lock()
-		changes, more := a.statuses, a.more
+		changes, changed := a.statuses, a.changed
 		a.mu.Unlock()
-		if err != nil {
-			sent, err = len(changes), nil
+		if parseErr != nil {
+			sent, parseErr = len(changes), nil
 			w.Write(sse.AppendID(nil, strconv.Itoa(sent)))
 		}
 		for ; sent < len(changes); sent++ {
@@ -70,8 +70,8 @@ func (a *Auth) streamPeople(w http.ResponseWriter, r *http.Request) {
 		}
 		http.NewResponseController(w).Flush()
 		select {
-		case <-more:
-		case <-a.gone:
+		case <-changed:
+		case <-a.stopped:
 			return
 		case <-r.Context().Done():
 			return

@@ -43,7 +43,7 @@ type Process struct {
 type run struct {
 	cmd            *exec.Cmd
 	group          subprocess.Group
-	stdout, stderr kept
+	stdout, stderr limitedBuffer
 	exited         chan struct{}  // closed when the output is complete, too
 	awaited        map[string]int // how many lines awaitLine has returned for each description
 }
@@ -95,7 +95,7 @@ func (p *Process) Launch(t testing.TB) {
 	})
 }
 
-func tail(output *kept) string {
+func tail(output *limitedBuffer) string {
 	text := output.String()
 	return text[max(0, len(text)-maxLoggedBytes):]
 }
@@ -171,16 +171,16 @@ func (p *Process) AwaitLog(t testing.TB, msg string, attributes ...string) LogLi
 	}))
 }
 
-func (p *Process) awaitLine(t testing.TB, what string, matches func(string) bool) (found string) {
+func (p *Process) awaitLine(t testing.TB, description string, matches func(string) bool) (found string) {
 	t.Helper()
 	r := p.run
-	skip := r.awaited[what]
-	r.awaited[what]++
-	offsets := map[*kept]int{}
-	testwait.Eventually(t, p.Binary+" prints "+what, func() bool {
+	skip := r.awaited[description]
+	r.awaited[description]++
+	offsets := map[*limitedBuffer]int{}
+	testwait.Eventually(t, p.Binary+" prints "+description, func() bool {
 		exited := r.hasExited()
-		for _, output := range []*kept{&r.stdout, &r.stderr} {
-			for line := range strings.Lines(output.from(offsets[output])) {
+		for _, output := range []*limitedBuffer{&r.stdout, &r.stderr} {
+			for line := range strings.Lines(output.stringFrom(offsets[output])) {
 				text, complete := strings.CutSuffix(line, "\n")
 				if !complete {
 					break
@@ -197,7 +197,7 @@ func (p *Process) awaitLine(t testing.TB, what string, matches func(string) bool
 			}
 		}
 		if exited {
-			t.Fatalf("%s exited before it printed %s", p.Binary, what)
+			t.Fatalf("%s exited before it printed %s", p.Binary, description)
 		}
 		return false
 	})

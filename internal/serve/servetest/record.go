@@ -20,8 +20,8 @@ import (
 const exchangesVariable = "DONGNE_EXCHANGES"
 
 const (
-	bodyBytesMax   = 1 << 20  // kept of a body
-	streamBytesMax = 64 << 10 // kept of a hijacked connection
+	maxBodyBytes   = 1 << 20  // kept of a body
+	maxStreamBytes = 64 << 10 // kept of a hijacked connection
 )
 
 // An Exchange is a recorded request with its response. See the package comment for the fields.
@@ -61,40 +61,40 @@ func Record(t testing.TB, service string, handler http.Handler) http.Handler {
 	if dir == "" {
 		return handler
 	}
-	return record(t, filepath.Join(dir, service+".jsonl"), handler)
+	return recordToFile(t, filepath.Join(dir, service+".jsonl"), handler)
 }
 
-func record(t testing.TB, file string, handler http.Handler) http.Handler {
-	return watch(t, handler, func(exchanges []Exchange) { save(t, file, exchanges) })
+func recordToFile(t testing.TB, file string, handler http.Handler) http.Handler {
+	return recordExchanges(t, handler, func(exchanges []Exchange) { saveExchanges(t, file, exchanges) })
 }
 
-// watch returns handler, wrapped so that look gets all of its exchanges when the test ends.
-func watch(t testing.TB, handler http.Handler, look func([]Exchange)) http.Handler {
+// recordExchanges returns handler, wrapped so that look gets all of its exchanges when the test ends.
+func recordExchanges(t testing.TB, handler http.Handler, report func([]Exchange)) http.Handler {
 	rec := &recorder{test: t.Name(), handler: handler}
-	t.Cleanup(func() { look(rec.exchanges()) })
+	t.Cleanup(func() { report(rec.stop()) })
 	return rec
 }
 
 type recorder struct {
 	test    string
 	handler http.Handler
-	inside  sync.WaitGroup // handlers; net/http does not wait for those that hijacked
+	running sync.WaitGroup // handlers; net/http does not wait for those that hijacked
 	mu      sync.Mutex
-	done    []*writer // guarded by mu
-	relays  []*relay  // guarded by mu
-	ended   bool      // guarded by mu; a server that was started again within a test stops after that, and its peers still ask
+	done    []*recordingWriter // guarded by mu
+	relays  []*relay           // guarded by mu
+	ended   bool               // guarded by mu; a server that was started again within a test stops after that, and its peers still ask
 }
 
 // ServeHTTP implements http.Handler.
 func (rec *recorder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !rec.enter() {
+	if !rec.beginRequest() {
 		rec.handler.ServeHTTP(w, r)
 		return
 	}
-	defer rec.inside.Done()
-	rw := &writer{
+	defer rec.running.Done()
+	rw := &recordingWriter{
 		ResponseWriter: w, recorder: rec, isHead: r.Method == http.MethodHead,
-		request: kept{max: bodyBytesMax}, response: kept{max: bodyBytesMax},
+		request: limitedBuffer{max: maxBodyBytes}, response: limitedBuffer{max: maxBodyBytes},
 	}
 	rw.exchange = Exchange{
 		Test: rec.test, Method: r.Method, URL: r.RequestURI, Host: r.Host,
@@ -110,25 +110,25 @@ func (rec *recorder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec.done = append(rec.done, rw)
 }
 
-// enter counts a handler that begins, unless nothing is recorded any more.
-func (rec *recorder) enter() bool {
+// beginRequest counts a handler that begins, unless nothing is recorded any more.
+func (rec *recorder) beginRequest() bool {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
 	if !rec.ended {
-		rec.inside.Add(1)
+		rec.running.Add(1)
 	}
 	return !rec.ended
 }
 
-// exchanges ends what still runs and returns everything.
-func (rec *recorder) exchanges() []Exchange {
+// stop ends what still runs and returns everything.
+func (rec *recorder) stop() []Exchange {
 	rec.mu.Lock()
 	rec.ended = true
 	for _, r := range rec.relays {
-		r.end()
+		r.close()
 	}
 	rec.mu.Unlock()
-	rec.inside.Wait()
+	rec.running.Wait()
 	var all []Exchange
 	for _, w := range rec.done {
 		all = append(all, w.finish())
@@ -136,8 +136,8 @@ func (rec *recorder) exchanges() []Exchange {
 	return all
 }
 
-// save appends exchanges to file, with one write.
-func save(t testing.TB, file string, exchanges []Exchange) {
+// saveExchanges appends exchanges to file, with one write.
+func saveExchanges(t testing.TB, file string, exchanges []Exchange) {
 	t.Helper()
 	var lines bytes.Buffer
 	enc := json.NewEncoder(&lines)
@@ -164,9 +164,9 @@ func appendTo(file string, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// kept stores the first max bytes that are written to it. It is safe for concurrent use, because an
+// limitedBuffer stores the first max bytes that are written to it. It is safe for concurrent use, because an
 // HTTP handler may read and write concurrently.
-type kept struct {
+type limitedBuffer struct {
 	max       int
 	mu        sync.Mutex
 	bytes     []byte // guarded by mu
@@ -174,64 +174,64 @@ type kept struct {
 }
 
 // Write keeps what fits and never fails.
-func (k *kept) Write(p []byte) (int, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	n := min(len(p), k.max-len(k.bytes))
-	k.bytes = append(k.bytes, p[:n]...)
-	k.truncated = k.truncated || n < len(p)
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	n := min(len(p), b.max-len(b.bytes))
+	b.bytes = append(b.bytes, p[:n]...)
+	b.truncated = b.truncated || n < len(p)
 	return len(p), nil
 }
 
 // String returns all bytes that were kept.
-func (k *kept) String() string { return k.from(0) }
+func (b *limitedBuffer) String() string { return b.stringFrom(0) }
 
-// from returns the bytes that were kept, starting at offset.
-func (k *kept) from(offset int) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return string(k.bytes[offset:])
+// stringFrom returns the bytes that were kept, starting at offset.
+func (b *limitedBuffer) stringFrom(offset int) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return string(b.bytes[offset:])
 }
 
-// fill puts what was kept into m.
-func (k *kept) fill(m *Message) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	m.Truncated = k.truncated
-	if m.Base64 = !utf8.Valid(k.bytes); m.Base64 {
-		m.Body = base64.StdEncoding.EncodeToString(k.bytes)
+// copyTo puts what was kept into m.
+func (b *limitedBuffer) copyTo(m *Message) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	m.Truncated = b.truncated
+	if m.Base64 = !utf8.Valid(b.bytes); m.Base64 {
+		m.Body = base64.StdEncoding.EncodeToString(b.bytes)
 	} else {
-		m.Body = string(k.bytes)
+		m.Body = string(b.bytes)
 	}
 }
 
 type teeBody struct {
 	io.ReadCloser
-	kept *kept
+	buffer *limitedBuffer
 }
 
 // Read implements io.Reader.
 func (b teeBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.kept.Write(p[:n])
+	b.buffer.Write(p[:n])
 	return n, err
 }
 
-// writer records a handler's response.
-type writer struct {
+// recordingWriter records a handler's response.
+type recordingWriter struct {
 	http.ResponseWriter
 	recorder          *recorder
 	exchange          Exchange
 	isHead            bool
-	request, response kept
+	request, response limitedBuffer
 	relay             *relay // after Hijack
 }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (w *writer) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w *recordingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // WriteHeader notes the head.
-func (w *writer) WriteHeader(status int) {
+func (w *recordingWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 	if w.exchange.Response.Status == 0 && (status >= 200 || status == http.StatusSwitchingProtocols) {
 		w.exchange.Response.Status = status
@@ -240,7 +240,7 @@ func (w *writer) WriteHeader(status int) {
 }
 
 // Write notes the body.
-func (w *writer) Write(p []byte) (int, error) {
+func (w *recordingWriter) Write(p []byte) (int, error) {
 	if w.exchange.Response.Status == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
@@ -252,7 +252,7 @@ func (w *writer) Write(p []byte) (int, error) {
 }
 
 // FlushError records that the response is a stream.
-func (w *writer) FlushError() error {
+func (w *recordingWriter) FlushError() error {
 	if w.exchange.Response.Status == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
@@ -261,7 +261,7 @@ func (w *writer) FlushError() error {
 }
 
 // Hijack hands a relayed connection out.
-func (w *writer) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+func (w *recordingWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	client, buffered, err := http.NewResponseController(w.ResponseWriter).Hijack()
 	if err != nil {
 		return nil, nil, err
@@ -280,9 +280,9 @@ func (w *writer) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 }
 
 // finish completes the exchange, after its handler and its relay ended.
-func (w *writer) finish() Exchange {
+func (w *recordingWriter) finish() Exchange {
 	e := &w.exchange
-	w.request.fill(&e.Request)
+	w.request.copyTo(&e.Request)
 	if w.relay != nil {
 		w.relay.parseResponse(e.Method, &e.Response)
 		return *e
@@ -290,7 +290,7 @@ func (w *writer) finish() Exchange {
 	if e.Response.Status == 0 { // net/http sends this for a handler that wrote nothing
 		e.Response.Status, e.Response.Header = http.StatusOK, w.Header().Clone()
 	}
-	w.response.fill(&e.Response.Message)
+	w.response.copyTo(&e.Response.Message)
 	return *e
 }
 
@@ -298,7 +298,7 @@ func (w *writer) finish() Exchange {
 type relay struct {
 	client, outer net.Conn
 	copies        sync.WaitGroup
-	sent          kept
+	sent          limitedBuffer
 }
 
 // connPair returns the two ends of a TCP connection through loopback.
@@ -320,7 +320,7 @@ func connPair() (inner, outer net.Conn, err error) {
 
 // startRelay relays until the handler's side is closed. The end of what the client sends is passed on.
 func startRelay(client net.Conn, fromClient io.Reader, outer net.Conn) *relay {
-	r := &relay{client: client, outer: outer, sent: kept{max: streamBytesMax}}
+	r := &relay{client: client, outer: outer, sent: limitedBuffer{max: maxStreamBytes}}
 	r.copies.Go(func() {
 		io.Copy(outer, fromClient)
 		outer.(*net.TCPConn).CloseWrite()
@@ -333,7 +333,7 @@ func startRelay(client net.Conn, fromClient io.Reader, outer net.Conn) *relay {
 	return r
 }
 
-func (r *relay) end() {
+func (r *relay) close() {
 	r.client.Close()
 	r.outer.Close()
 	r.copies.Wait()
@@ -341,17 +341,17 @@ func (r *relay) end() {
 
 // parseResponse parses the relayed bytes as an HTTP/1.1 response. If they are not one, the status is 0
 // and the body holds all of them.
-func (r *relay) parseResponse(method string, to *Response) {
+func (r *relay) parseResponse(method string, response *Response) {
 	raw := bufio.NewReader(bytes.NewReader(r.sent.bytes))
 	resp, err := http.ReadResponse(raw, &http.Request{Method: method})
 	if err != nil {
-		r.sent.fill(&to.Message)
+		r.sent.copyTo(&response.Message)
 		return
 	}
 	defer resp.Body.Close()
-	body := kept{max: streamBytesMax}
+	body := limitedBuffer{max: maxStreamBytes}
 	io.Copy(&body, resp.Body) // ends with an error where the stream was cut: that is its end
-	to.Status, to.Header = resp.StatusCode, resp.Header
-	body.fill(&to.Message)
-	to.Truncated = r.sent.truncated
+	response.Status, response.Header = resp.StatusCode, resp.Header
+	body.copyTo(&response.Message)
+	response.Truncated = r.sent.truncated
 }

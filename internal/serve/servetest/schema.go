@@ -15,19 +15,21 @@ import (
 // maxSchemaDepth limits the schemas that apply inside each other, so that a cycle is an error.
 const maxSchemaDepth = 1000
 
-// A place is where in a response a value is.
-type place struct {
+// A location is where in a response a value is.
+type location struct {
 	path  string       // "body.items[0]"
 	depth int          // of schemas
 	notes *[]fieldNote // about the whole body, from the schemas that have matched so far
 }
 
-func newPlace(path string) place { return place{path: path, notes: new([]fieldNote)} }
+func newLocation(path string) location { return location{path: path, notes: new([]fieldNote)} }
 
-func (p place) property(name string) place { return place{p.path + "." + name, p.depth, p.notes} }
+func (p location) property(name string) location {
+	return location{p.path + "." + name, p.depth, p.notes}
+}
 
-func (p place) item(i int) place {
-	return place{fmt.Sprintf("%s[%d]", p.path, i), p.depth, p.notes}
+func (p location) item(i int) location {
+	return location{fmt.Sprintf("%s[%d]", p.path, i), p.depth, p.notes}
 }
 
 // An uncheckable error means that it is unknown whether a value is valid. Unlike a mismatch, it also
@@ -41,7 +43,7 @@ func cannotCheck(keyword *yaml.Node, reason string) error {
 }
 
 // require returns an error that shows the value and the keyword, unless ok is true.
-func require(ok bool, keyword *yaml.Node, value any, at place) error {
+func require(ok bool, keyword *yaml.Node, value any, at location) error {
 	if ok {
 		return nil
 	}
@@ -58,7 +60,7 @@ var passiveKeywords = strings.Fields(`
 
 // validate returns nil if value, which comes from decodeJSON, matches the schema. A nil schema
 // matches every value.
-func (d *Document) validate(schema *yaml.Node, value any, at place) error {
+func (d *Document) validate(schema *yaml.Node, value any, at location) error {
 	if schema == nil {
 		return nil
 	}
@@ -111,7 +113,7 @@ func checkShape(keyword *yaml.Node) error {
 	return nil
 }
 
-func (d *Document) checkKeyword(schema, keyword *yaml.Node, value any, at place) error {
+func (d *Document) checkKeyword(schema, keyword *yaml.Node, value any, at location) error {
 	switch keyword.Key {
 	case "$ref", "allOf", "anyOf", "oneOf", "not", "if":
 		return d.checkCombination(schema, keyword, value, at)
@@ -142,7 +144,7 @@ func (d *Document) checkKeyword(schema, keyword *yaml.Node, value any, at place)
 }
 
 // matches reports whether a value is valid. It fails only if that is unknown.
-func (d *Document) matches(schema *yaml.Node, value any, at place) (bool, error) {
+func (d *Document) matches(schema *yaml.Node, value any, at location) (bool, error) {
 	err := d.validate(schema, value, at)
 	if isUncheckable(err) {
 		return false, err
@@ -156,7 +158,7 @@ func isUncheckable(err error) bool {
 }
 
 // checkCombination checks the keywords that apply other schemas to the same value.
-func (d *Document) checkCombination(schema, keyword *yaml.Node, value any, at place) error {
+func (d *Document) checkCombination(schema, keyword *yaml.Node, value any, at location) error {
 	switch keyword.Key {
 	case "$ref":
 		target, err := d.spec.Resolve(keyword)
@@ -187,7 +189,7 @@ func (d *Document) checkCombination(schema, keyword *yaml.Node, value any, at pl
 }
 
 // checkAlternatives tries every alternative, because each one that matches may declare fields.
-func (d *Document) checkAlternatives(keyword *yaml.Node, value any, at place) error {
+func (d *Document) checkAlternatives(keyword *yaml.Node, value any, at location) error {
 	var mismatches []string
 	for _, alternative := range keyword.Children() {
 		err := d.validate(alternative, value, at)

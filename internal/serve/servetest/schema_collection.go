@@ -12,7 +12,7 @@ import (
 )
 
 // checkObject checks the keywords for objects. Other values always pass.
-func (d *Document) checkObject(schema, keyword *yaml.Node, value any, at place) error {
+func (d *Document) checkObject(schema, keyword *yaml.Node, value any, at location) error {
 	object, ok := value.(map[string]any)
 	if !ok {
 		return nil
@@ -24,7 +24,7 @@ func (d *Document) checkObject(schema, keyword *yaml.Node, value any, at place) 
 		var err error
 		switch keyword.Key {
 		case "propertyNames":
-			err = d.validate(keyword, name, place{"a property name of " + at.path, at.depth, at.notes})
+			err = d.validate(keyword, name, location{"a property name of " + at.path, at.depth, at.notes})
 		case "dependentRequired":
 			err = d.checkRequired(schema, keyword.Get(name), object, at)
 		case "dependentSchemas":
@@ -40,7 +40,7 @@ func (d *Document) checkObject(schema, keyword *yaml.Node, value any, at place) 
 }
 
 // checkRequired skips write-only properties, which are required only in requests.
-func (d *Document) checkRequired(schema, names *yaml.Node, object map[string]any, at place) error {
+func (d *Document) checkRequired(schema, names *yaml.Node, object map[string]any, at location) error {
 	for _, name := range names.Children() {
 		property := schema.Get("properties", name.Text())
 		target, _ := d.spec.Deref(property) // nil after an error
@@ -54,7 +54,7 @@ func (d *Document) checkRequired(schema, names *yaml.Node, object map[string]any
 
 // checkProperty validates one property against the schemas that a keyword has for it.
 func (d *Document) checkProperty(schema, keyword *yaml.Node, object map[string]any, name string,
-	at place) error {
+	at location) error {
 	schemas, err := matchPatternProperties(schema, name)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func matchPatternProperties(schema *yaml.Node, name string) (schemas []*yaml.Nod
 // evaluates reports whether a schema, or a schema that it combines and the object matches, covers
 // a property: JSON Schema Core 2020-12, section 11.3. It fails only if that is unknown.
 func (d *Document) evaluates(schema *yaml.Node, object map[string]any, name string,
-	at place) (bool, error) {
+	at location) (bool, error) {
 	patterns, err := matchPatternProperties(schema, name)
 	if err != nil {
 		return false, err
@@ -129,7 +129,7 @@ func (d *Document) evaluates(schema *yaml.Node, object map[string]any, name stri
 
 // combinedSchemas returns the other schemas that a schema applies to the same object, except "not".
 func (d *Document) combinedSchemas(schema *yaml.Node, object map[string]any,
-	at place) ([]*yaml.Node, error) {
+	at location) ([]*yaml.Node, error) {
 	parts := slices.Concat(schema.Get("allOf").Children(), schema.Get("anyOf").Children(),
 		schema.Get("oneOf").Children())
 	if uri := schema.Get("$ref"); uri != nil {
@@ -159,7 +159,7 @@ func (d *Document) combinedSchemas(schema *yaml.Node, object map[string]any,
 }
 
 // checkArray checks the keywords for arrays. Other values always pass.
-func (d *Document) checkArray(schema, keyword *yaml.Node, value any, at place) error {
+func (d *Document) checkArray(schema, keyword *yaml.Node, value any, at location) error {
 	items, ok := value.([]any)
 	if !ok {
 		return nil
@@ -186,7 +186,7 @@ func (d *Document) checkArray(schema, keyword *yaml.Node, value any, at place) e
 	return nil
 }
 
-func (d *Document) checkContains(schema *yaml.Node, items []any, at place) error {
+func (d *Document) checkContains(schema *yaml.Node, items []any, at location) error {
 	contains, count := schema.Get("contains"), 0
 	for i, item := range items {
 		ok, err := d.matches(contains, item, at.item(i))

@@ -65,7 +65,7 @@ func equalsNode(value any, n *yaml.Node) bool {
 
 var typeNames = []string{"null", "boolean", "string", "number", "integer", "array", "object"}
 
-func checkType(keyword *yaml.Node, value any, at place) error {
+func checkType(keyword *yaml.Node, value any, at location) error {
 	names := keyword.Children()
 	if keyword.Kind == yaml.Scalar {
 		names = []*yaml.Node{keyword}
@@ -99,7 +99,7 @@ func hasType(value any, name string) bool {
 }
 
 // checkBound checks a keyword that limits a number, or the size of a string, array or object.
-func checkBound(keyword *yaml.Node, value any, at place) error {
+func checkBound(keyword *yaml.Node, value any, at location) error {
 	bound := toNumber(json.Number(keyword.Literal()))
 	if bound == nil {
 		return cannotCheck(keyword, "must be a number")
@@ -152,7 +152,7 @@ func measure(keyword string, value any) *big.Rat {
 	return big.NewRat(int64(size), 1)
 }
 
-func checkPattern(keyword *yaml.Node, value any, at place) error {
+func checkPattern(keyword *yaml.Node, value any, at location) error {
 	pattern, err := compilePattern(keyword, keyword.Text())
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ components:
 	if err != nil {
 		t.Fatalf("%s: %v", schema, err)
 	}
-	return d.Check(answer(201, body))
+	return d.Check(newExchange(201, body))
 }
 
 const base = `$ref: "#/components/schemas/Base"`

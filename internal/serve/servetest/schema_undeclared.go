@@ -16,7 +16,7 @@ type fieldNote struct {
 // validateDeclared is like validate, but also fails for a field that none of the matching schemas
 // declares. JSON Schema allows such a field, so that clients accept the responses of later versions,
 // but a service must not send one that its own spec lacks.
-func (d *Document) validateDeclared(schema *yaml.Node, value any, at place) error {
+func (d *Document) validateDeclared(schema *yaml.Node, value any, at location) error {
 	if err := d.validate(schema, value, at); err != nil {
 		return err
 	}

@@ -48,22 +48,22 @@ components:
     get: {}
 `
 
-func handle(http.ResponseWriter, *http.Request) error { return nil }
+func noopHandler(http.ResponseWriter, *http.Request) error { return nil }
 
-func table(patterns ...string) map[string]serve.Handler {
+func routeTable(patterns ...string) map[string]serve.Handler {
 	m := map[string]serve.Handler{}
 	for _, p := range patterns {
-		m[p] = handle
+		m[p] = noopHandler
 	}
 	return m
 }
 
 func TestRoutesAgree(t *testing.T) {
-	Routes(t, []byte(spec), table("GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /{$}"))
-	Routes(t, []byte(spec), table("GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /", "/mount/"))
+	Routes(t, []byte(spec), routeTable("GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /{$}"))
+	Routes(t, []byte(spec), routeTable("GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /", "/mount/"))
 	const head = "openapi: 3.0.3\npaths:\n  x-note: 1\n"
-	Routes(t, []byte(head+"  /files/{path}: {get: {}, head: {}, x-a: 1}"), table("GET /files/{path...}"))
-	Routes(t, []byte(head+"  /x: {post: {}}\n  /x:batch: {$ref: '#/paths/~1x'}"), table("POST /x", "POST /x:batch"))
+	Routes(t, []byte(head+"  /files/{path}: {get: {}, head: {}, x-a: 1}"), routeTable("GET /files/{path...}"))
+	Routes(t, []byte(head+"  /x: {post: {}}\n  /x:batch: {$ref: '#/paths/~1x'}"), routeTable("POST /x", "POST /x:batch"))
 }
 
 // TestRoutesCatchesMutants: every way in which document and table can differ is found.
@@ -96,8 +96,8 @@ func TestRoutesCatchesMutants(t *testing.T) {
 	}
 }
 
-// shell is a service with one route of every kind.
-func shell(t *testing.T) http.Handler {
+// newTestService is a service with one route of every kind.
+func newTestService(t *testing.T) http.Handler {
 	env := serve.Env(nil, func(string) string { return "" })
 	s, err := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
 		"POST /echo/{id}": func(w http.ResponseWriter, r *http.Request) error {
@@ -109,10 +109,10 @@ func shell(t *testing.T) http.Handler {
 		},
 		"GET /binary": func(w http.ResponseWriter, r *http.Request) error { _, err := w.Write([]byte{0xff, 0}); return err },
 		"GET /large": func(w http.ResponseWriter, r *http.Request) error {
-			_, err := w.Write(bytes.Repeat([]byte("a"), bodyBytesMax+1))
+			_, err := w.Write(bytes.Repeat([]byte("a"), maxBodyBytes+1))
 			return err
 		},
-		"GET /nothing": handle,
+		"GET /nothing": noopHandler,
 		"GET /abort":   func(w http.ResponseWriter, r *http.Request) error { panic(http.ErrAbortHandler) },
 		"GET /flush": func(w http.ResponseWriter, r *http.Request) error {
 			w.Header().Set("Content-Type", "text/event-stream")
@@ -146,14 +146,14 @@ func shell(t *testing.T) http.Handler {
 	return s
 }
 
-// recorded plays requests against a recorded service and returns the record by URL.
-func recorded(t *testing.T, play func(Client)) map[string]Exchange {
+// recordRequests plays requests against a recorded service and returns the record by URL.
+func recordRequests(t *testing.T, sendRequests func(Client)) map[string]Exchange {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "sub", "test.jsonl")
 	t.Run("service", func(t *testing.T) {
-		srv := httptest.NewServer(record(t, file, shell(t)))
+		srv := httptest.NewServer(recordToFile(t, file, newTestService(t)))
 		defer srv.Close()
-		play(NewClient(t, srv.URL))
+		sendRequests(NewClient(t, srv.URL))
 	})
 	f, err := os.Open(file)
 	if err != nil {
@@ -174,7 +174,7 @@ func recorded(t *testing.T, play func(Client)) map[string]Exchange {
 
 func TestRecord(t *testing.T) {
 	var host string
-	got := recorded(t, func(c Client) {
+	got := recordRequests(t, func(c Client) {
 		host = strings.TrimPrefix(c.URL, "http://")
 		c.Post("/echo/7?q=1", `{"a": "<동네>"}`)
 		for _, path := range []string{"/binary", "/large", "/nothing", "/flush", "/missing"} {
@@ -203,7 +203,7 @@ func TestRecord(t *testing.T) {
 	if e := got["/binary"]; !e.Response.Base64 || e.Response.Body != base64.StdEncoding.EncodeToString([]byte{0xff, 0}) {
 		t.Errorf("binary = %+v", e.Response)
 	}
-	if e := got["/large"]; !e.Response.Truncated || len(e.Response.Body) != bodyBytesMax || e.Response.Status != 200 {
+	if e := got["/large"]; !e.Response.Truncated || len(e.Response.Body) != maxBodyBytes || e.Response.Status != 200 {
 		t.Errorf("large: %d bytes, truncated %v", len(e.Response.Body), e.Response.Truncated)
 	}
 	if e := got["/nothing"]; e.Response.Status != 200 || e.Response.Body != "" || e.Stream {
@@ -215,13 +215,13 @@ func TestRecord(t *testing.T) {
 	if e := got["/missing"]; e.Route != "" || e.Response.Status != 404 || e.Response.Header.Get("Content-Type") != "application/problem+json" {
 		t.Errorf("missing = %+v", e)
 	}
-	if e, there := got["/abort"]; there {
+	if e, found := got["/abort"]; found {
 		t.Errorf("a cut exchange is recorded: %+v", e)
 	}
 }
 
 func TestRecordHijacked(t *testing.T) {
-	got := recorded(t, func(c Client) {
+	got := recordRequests(t, func(c Client) {
 		stream := c.Stream("/hijack")
 		defer stream.Close() // the relay has to end both sides
 		if event := stream.Next(); event.Data != "1" {
@@ -242,11 +242,11 @@ func TestRecordIsOffByDefault(t *testing.T) {
 	}
 }
 
-func TestRecordWritesWhereTheVariableSays(t *testing.T) {
+func TestRecordWritesToConfiguredDirectory(t *testing.T) {
 	dir := t.TempDir()
 	t.Run("service", func(t *testing.T) {
 		t.Setenv("DONGNE_EXCHANGES", dir)
-		Serve(t, Record(t, "chat", shell(t))).Get("/nothing")
+		Serve(t, Record(t, "chat", newTestService(t))).Get("/nothing")
 	})
 	if b, err := os.ReadFile(filepath.Join(dir, "chat.jsonl")); err != nil || bytes.Count(b, []byte("\n")) != 1 {
 		t.Errorf("chat.jsonl = %q, %v; want one line", b, err)
