@@ -21,13 +21,13 @@ type Auth struct {
 
 	t       testing.TB
 	key     *token.Private
-	stopped chan struct{} // closed at the end
+	stopped chan struct{} // closed when the test ends
 
 	mu       sync.Mutex
-	tokens   int            // signed so far; guarded by mu
-	revoked  []string       // ids of sessions, in order; guarded by mu
+	tokens   int            // the number of tokens signed so far; guarded by mu
+	revoked  []string       // session IDs, in order; guarded by mu
 	statuses []statusChange // in order; guarded by mu
-	changed  chan struct{}  // closed with the next revocation or status; guarded by mu
+	changed  chan struct{}  // closed and replaced at each revocation or status change; guarded by mu
 }
 
 // NewAuth starts an Auth, which stops when the test ends.

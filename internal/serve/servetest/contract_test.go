@@ -67,7 +67,7 @@ func TestCheck(t *testing.T) {
 	const validBody = `{"id":"abc"}`
 	for name, tt := range map[string]struct {
 		e    Exchange
-		want string // what the error says; "": there is none
+		want string // a part of the error, or "" if the response is valid
 	}{
 		"an item":              {newExchange(200, `{"id":"abc","at":"2026-12-22T02:31:44.5Z","stars":5,"kind":1,"tags":["a"],"either":"maybe"}`), ""},
 		"null, where it may":   {newExchange(200, `{"id":"abc","tags":null}`), ""},
@@ -124,7 +124,7 @@ func TestMisspelledSpecFieldIsUncheckable(t *testing.T) {
 	}
 }
 
-// recordingTest is a test that notes its errors.
+// recordingTest records errors and cleanup functions instead of passing them to the real test.
 type recordingTest struct {
 	testing.TB
 	cleanups []func()

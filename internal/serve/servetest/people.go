@@ -60,6 +60,7 @@ func (a *Auth) streamPeople(w http.ResponseWriter, r *http.Request) {
 		a.mu.Lock()
 		changes, changed := a.statuses, a.changed
 		a.mu.Unlock()
+		// Without Last-Event-ID, the stream starts at the current end of the feed.
 		if parseErr != nil {
 			sent, parseErr = len(changes), nil
 			w.Write(sse.AppendID(nil, strconv.Itoa(sent)))

@@ -36,7 +36,7 @@ type Process struct {
 	Addr   string    // host:port, set by Start
 
 	addrMu sync.Mutex
-	run    *run // the latest
+	run    *run // the most recent execution
 }
 
 // A run is one execution of a Process.

@@ -20,8 +20,8 @@ import (
 const exchangesVariable = "DONGNE_EXCHANGES"
 
 const (
-	maxBodyBytes   = 1 << 20  // kept of a body
-	maxStreamBytes = 64 << 10 // kept of a hijacked connection
+	maxBodyBytes   = 1 << 20  // recorded of each body
+	maxStreamBytes = 64 << 10 // recorded of each hijacked connection
 )
 
 // An Exchange is a recorded request with its response. See the package comment for the fields.
@@ -68,7 +68,7 @@ func recordToFile(t testing.TB, file string, handler http.Handler) http.Handler 
 	return recordExchanges(t, handler, func(exchanges []Exchange) { saveExchanges(t, file, exchanges) })
 }
 
-// recordExchanges returns handler, wrapped so that look gets all of its exchanges when the test ends.
+// recordExchanges wraps handler, and calls report with all of its exchanges when the test ends.
 func recordExchanges(t testing.TB, handler http.Handler, report func([]Exchange)) http.Handler {
 	rec := &recorder{test: t.Name(), handler: handler}
 	t.Cleanup(func() { report(rec.stop()) })
@@ -78,11 +78,14 @@ func recordExchanges(t testing.TB, handler http.Handler, report func([]Exchange)
 type recorder struct {
 	test    string
 	handler http.Handler
-	running sync.WaitGroup // handlers; net/http does not wait for those that hijacked
+	// Counts handlers, because net/http does not wait for one that has hijacked its connection.
+	running sync.WaitGroup
 	mu      sync.Mutex
 	done    []*recordingWriter // guarded by mu
 	relays  []*relay           // guarded by mu
-	ended   bool               // guarded by mu; a server that was started again within a test stops after that, and its peers still ask
+	// ended is guarded by mu. Requests can still arrive after recording has ended, because a server
+	// that was restarted during the test stops later.
+	ended bool
 }
 
 // ServeHTTP implements http.Handler.
@@ -103,14 +106,14 @@ func (rec *recorder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Body != nil {
 		r.Body = teeBody{r.Body, &rw.request}
 	}
-	rec.handler.ServeHTTP(rw, r) // a panic, that is a cut connection, is not recorded
+	rec.handler.ServeHTTP(rw, r) // an aborted request panics here, and is not recorded
 	rw.exchange.Route = r.Pattern
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
 	rec.done = append(rec.done, rw)
 }
 
-// beginRequest counts a handler that begins, unless nothing is recorded any more.
+// beginRequest registers a running handler. It returns false if recording has ended.
 func (rec *recorder) beginRequest() bool {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
@@ -120,7 +123,7 @@ func (rec *recorder) beginRequest() bool {
 	return !rec.ended
 }
 
-// stop ends what still runs and returns everything.
+// stop ends the recording, closes the relays, waits for the handlers and returns all exchanges.
 func (rec *recorder) stop() []Exchange {
 	rec.mu.Lock()
 	rec.ended = true
@@ -164,8 +167,8 @@ func appendTo(file string, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// limitedBuffer stores the first max bytes that are written to it. It is safe for concurrent use, because an
-// HTTP handler may read and write concurrently.
+// A limitedBuffer stores the first max bytes that are written to it. It is safe for concurrent use,
+// because an HTTP handler may read and write concurrently.
 type limitedBuffer struct {
 	max       int
 	mu        sync.Mutex
@@ -173,7 +176,7 @@ type limitedBuffer struct {
 	truncated bool   // guarded by mu
 }
 
-// Write keeps what fits and never fails.
+// Write stores the bytes that fit, and never fails.
 func (b *limitedBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -183,17 +186,17 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// String returns all bytes that were kept.
+// String returns all stored bytes.
 func (b *limitedBuffer) String() string { return b.stringFrom(0) }
 
-// stringFrom returns the bytes that were kept, starting at offset.
+// stringFrom returns the stored bytes, starting at offset.
 func (b *limitedBuffer) stringFrom(offset int) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return string(b.bytes[offset:])
 }
 
-// copyTo puts what was kept into m.
+// copyTo sets the body of m to the stored bytes.
 func (b *limitedBuffer) copyTo(m *Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -230,7 +233,7 @@ type recordingWriter struct {
 // Unwrap lets http.ResponseController reach the connection.
 func (w *recordingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// WriteHeader notes the head.
+// WriteHeader records the status and the headers.
 func (w *recordingWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 	if w.exchange.Response.Status == 0 && (status >= 200 || status == http.StatusSwitchingProtocols) {
@@ -239,7 +242,7 @@ func (w *recordingWriter) WriteHeader(status int) {
 	}
 }
 
-// Write notes the body.
+// Write records the body.
 func (w *recordingWriter) Write(p []byte) (int, error) {
 	if w.exchange.Response.Status == 0 {
 		w.WriteHeader(http.StatusOK)
@@ -260,7 +263,7 @@ func (w *recordingWriter) FlushError() error {
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
-// Hijack hands a relayed connection out.
+// Hijack gives the handler a new connection, which is relayed to the client.
 func (w *recordingWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	client, buffered, err := http.NewResponseController(w.ResponseWriter).Hijack()
 	if err != nil {
@@ -279,7 +282,7 @@ func (w *recordingWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return inner, bufio.NewReadWriter(bufio.NewReader(inner), bufio.NewWriter(inner)), nil
 }
 
-// finish completes the exchange, after its handler and its relay ended.
+// finish returns the complete exchange. Call it after the handler and the relay have ended.
 func (w *recordingWriter) finish() Exchange {
 	e := &w.exchange
 	w.request.copyTo(&e.Request)
@@ -318,7 +321,8 @@ func connPair() (inner, outer net.Conn, err error) {
 	return inner, outer, nil
 }
 
-// startRelay relays until the handler's side is closed. The end of what the client sends is passed on.
+// startRelay copies in both directions until the handler closes its side. It also forwards the
+// client's EOF.
 func startRelay(client net.Conn, fromClient io.Reader, outer net.Conn) *relay {
 	r := &relay{client: client, outer: outer, sent: limitedBuffer{max: maxStreamBytes}}
 	r.copies.Go(func() {
@@ -350,7 +354,7 @@ func (r *relay) parseResponse(method string, response *Response) {
 	}
 	defer resp.Body.Close()
 	body := limitedBuffer{max: maxStreamBytes}
-	io.Copy(&body, resp.Body) // ends with an error where the stream was cut: that is its end
+	io.Copy(&body, resp.Body) // a stream that was cut off ends with an error, which is expected
 	response.Status, response.Header = resp.StatusCode, resp.Header
 	body.copyTo(&response.Message)
 	response.Truncated = r.sent.truncated

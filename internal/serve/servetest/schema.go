@@ -15,11 +15,11 @@ import (
 // maxSchemaDepth limits the schemas that apply inside each other, so that a cycle is an error.
 const maxSchemaDepth = 1000
 
-// A location is where in a response a value is.
+// A location is the position of a value in a response.
 type location struct {
 	path  string       // "body.items[0]"
-	depth int          // of schemas
-	notes *[]fieldNote // about the whole body, from the schemas that have matched so far
+	depth int          // the nesting depth of schemas
+	notes *[]fieldNote // collected for the whole body, from the schemas that have matched so far
 }
 
 func newLocation(path string) location { return location{path: path, notes: new([]fieldNote)} }

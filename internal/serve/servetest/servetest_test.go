@@ -66,7 +66,7 @@ func TestRoutesAgree(t *testing.T) {
 	Routes(t, []byte(head+"  /x: {post: {}}\n  /x:batch: {$ref: '#/paths/~1x'}"), routeTable("POST /x", "POST /x:batch"))
 }
 
-// TestRoutesCatchesMutants: every way in which document and table can differ is found.
+// Routes detects every way in which a spec and a route table can differ.
 func TestRoutesCatchesMutants(t *testing.T) {
 	all := []string{"GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /{$}"}
 	for name, tt := range map[string]struct {
@@ -96,7 +96,7 @@ func TestRoutesCatchesMutants(t *testing.T) {
 	}
 }
 
-// newTestService is a service with one route of every kind.
+// newTestService returns a service with one route for each kind of response.
 func newTestService(t *testing.T) http.Handler {
 	env := serve.Env(nil, func(string) string { return "" })
 	s, err := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
@@ -131,11 +131,11 @@ func newTestService(t *testing.T) http.Handler {
 			if !ok {
 				return fmt.Errorf("hijacked connection is a %T", conn)
 			}
-			go func() { // the stream outlives its handler, on the file descriptor alone
+			go func() { // the stream outlives its handler, and uses only the raw connection
 				defer tcp.Close()
 				rw.WriteString("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nConnection: close\r\n\r\ndata: 1\n\n")
 				rw.Flush()
-				io.Copy(io.Discard, tcp) // until the client is gone
+				io.Copy(io.Discard, tcp) // until the client disconnects
 			}()
 			return nil
 		},
@@ -146,7 +146,8 @@ func newTestService(t *testing.T) http.Handler {
 	return s
 }
 
-// recordRequests plays requests against a recorded service and returns the record by URL.
+// recordRequests calls sendRequests with a client for a test service, and returns the recorded
+// exchanges by URL.
 func recordRequests(t *testing.T, sendRequests func(Client)) map[string]Exchange {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "sub", "test.jsonl")
@@ -223,7 +224,7 @@ func TestRecord(t *testing.T) {
 func TestRecordHijacked(t *testing.T) {
 	got := recordRequests(t, func(c Client) {
 		stream := c.Stream("/hijack")
-		defer stream.Close() // the relay has to end both sides
+		defer stream.Close() // the relay must then close both sides
 		if event := stream.Next(); event.Data != "1" {
 			t.Errorf("first event = %v", event)
 		}
