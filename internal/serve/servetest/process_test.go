@@ -22,16 +22,16 @@ while :; do sleep 0.01; done`
 	got := fmt.Sprintln(p.URL(), p.AwaitLog(t, "listening", "service", "chat").Pid,
 		p.AwaitLine(t, `^n=(\d)$`)[1], p.AwaitLine(t, `^n=(\d)$`)[1])
 	if want := "http://own:0 7 1 2\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("URL, logged PID and the two matched lines = %q, want %q", got, want)
 	}
 	if got := p.Run(t, "-c", "pwd; echo $N >&2; exit 3"); got != (Result{3, "/\n", "2\n"}) {
-		t.Errorf("Run: %+v", got)
+		t.Errorf("Run() = %+v, want exit code 3, the directory on stdout and $N on stderr", got)
 	}
 	p.End(t)
 	p.Start(t)
 	p.Signal(t, syscall.SIGKILL)
 	if code := p.Wait(t); code != -1 {
-		t.Errorf("exit code after SIGKILL: %d", code)
+		t.Errorf("the exit code after SIGKILL is %d, want -1", code)
 	}
 }
 
@@ -47,6 +47,6 @@ func TestProgram(t *testing.T) {
 	}
 	p := &Process{Binary: filepath.Join(Programs(t, "."), "hello")}
 	if got := p.Run(t); strings.TrimSpace(got.Stderr) != "hello" {
-		t.Errorf("Run: %+v", got)
+		t.Errorf("Run() = %+v, want hello on stderr", got)
 	}
 }

@@ -201,7 +201,8 @@ func (b *limitedBuffer) copyTo(m *Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m.Truncated = b.truncated
-	if m.Base64 = !utf8.Valid(b.bytes); m.Base64 {
+	m.Base64 = !utf8.Valid(b.bytes)
+	if m.Base64 {
 		m.Body = base64.StdEncoding.EncodeToString(b.bytes)
 	} else {
 		m.Body = string(b.bytes)

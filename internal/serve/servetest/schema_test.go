@@ -140,7 +140,7 @@ func TestUncheckable(t *testing.T) {
 				schema := strings.Replace(outer, "%", schema, 1)
 				err := checkBody(t, "3.1.0", schema, body)
 				if !isUncheckable(err) || !strings.Contains(err.Error(), "line 10") {
-					t.Errorf("%s: got error %v", schema, err)
+					t.Errorf("%s: Check() = %v, want an uncheckable error on line 10", schema, err)
 				}
 			}
 		}

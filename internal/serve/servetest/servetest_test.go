@@ -74,20 +74,20 @@ func TestRoutesCatchesMutants(t *testing.T) {
 		patterns []string
 		want     string
 	}{
-		"route missing":         {spec, all[1:], `"GET /rooms" is in openapi.yaml, but not served`},
-		"route too many":        {spec, append([]string{"GET /x"}, all...), `"GET /x" is served, but not in openapi.yaml`},
-		"other method":          {strings.Replace(spec, "post:", "put:", 1), all, `"PUT /rooms" is in openapi.yaml, but not served`},
-		"other parameter":       {strings.Replace(spec, "{room}", "{id}", 1), all, `"GET /rooms/{id}" is in openapi.yaml, but not served`},
-		"no method":             {spec, append([]string{"/x"}, all...), `"/x" has no method`},
-		"path twice":            {strings.Replace(spec, "\"/rooms/{room}\":", "/rooms:", 1), all, `duplicate key "/rooms"`},
-		"method twice":          {strings.Replace(spec, "post:", "get:", 1), all, `duplicate key "get"`},
-		"tab":                   {strings.Replace(spec, "    post", "\tpost", 1), all, "line 11"},
-		"indented by three":     {strings.Replace(spec, "    post", "   post", 1), all, "indented"},
-		"not a method":          {strings.Replace(spec, "post:", "fetch:", 1), all, "not a method"},
-		"no paths":              {"openapi: 3.1.0\n", all, "is served, but not"},
-		"cannot be merged":      {spec + "    a: {$ref: '#/b'}", all, `line 28: "#/b" does not exist`},
-		"shell's own by POST":   {strings.Replace(spec, "/health:\n    get", "/health:\n    post", 1), all, `"POST /health"`},
-		"path not of the table": {strings.Replace(spec, "  /:\n", "  /page:\n", 1), all, `"GET /page"`},
+		"route missing":           {spec, all[1:], `"GET /rooms" is in openapi.yaml, but not served`},
+		"extra route":             {spec, append([]string{"GET /x"}, all...), `"GET /x" is served, but not in openapi.yaml`},
+		"other method":            {strings.Replace(spec, "post:", "put:", 1), all, `"PUT /rooms" is in openapi.yaml, but not served`},
+		"other parameter":         {strings.Replace(spec, "{room}", "{id}", 1), all, `"GET /rooms/{id}" is in openapi.yaml, but not served`},
+		"no method":               {spec, append([]string{"/x"}, all...), `"/x" has no method`},
+		"path twice":              {strings.Replace(spec, "\"/rooms/{room}\":", "/rooms:", 1), all, `duplicate key "/rooms"`},
+		"method twice":            {strings.Replace(spec, "post:", "get:", 1), all, `duplicate key "get"`},
+		"tab":                     {strings.Replace(spec, "    post", "\tpost", 1), all, "line 11"},
+		"indented by three":       {strings.Replace(spec, "    post", "   post", 1), all, "indented"},
+		"not a method":            {strings.Replace(spec, "post:", "fetch:", 1), all, "not a method"},
+		"no paths":                {"openapi: 3.1.0\n", all, "is served, but not"},
+		"cannot be merged":        {spec + "    a: {$ref: '#/b'}", all, `line 28: "#/b" does not exist`},
+		"POST on a built-in path": {strings.Replace(spec, "/health:\n    get", "/health:\n    post", 1), all, `"POST /health"`},
+		"path not in the table":   {strings.Replace(spec, "  /:\n", "  /page:\n", 1), all, `"GET /page"`},
 	} {
 		problems := strings.Join(compare([]byte(tt.spec), tt.patterns), "\n")
 		if !strings.Contains(problems, tt.want) {
@@ -182,15 +182,15 @@ func TestRecord(t *testing.T) {
 			c.Get(path)
 		}
 		if _, err := c.Try("GET", "/abort", nil); err == nil {
-			t.Error("abort: want a cut connection")
+			t.Error("GET /abort succeeded, want an aborted connection")
 		}
 	})
 	e := got["/echo/7?q=1"]
 	if ct := e.Request.Header.Get("Content-Type"); ct != "application/json" {
-		t.Errorf("request's Content-Type = %q", ct)
+		t.Errorf("the request's Content-Type is %q, want application/json", ct)
 	}
 	if ct := e.Response.Header.Get("Content-Type"); ct != "application/json" {
-		t.Errorf("answer's Content-Type = %q", ct)
+		t.Errorf("the response's Content-Type is %q, want application/json", ct)
 	}
 	e.Request.Header, e.Response.Header = nil, nil
 	want := Exchange{
@@ -202,22 +202,22 @@ func TestRecord(t *testing.T) {
 		t.Errorf("exchange mismatch (-want +got):\n%s", diff)
 	}
 	if e := got["/binary"]; !e.Response.Base64 || e.Response.Body != base64.StdEncoding.EncodeToString([]byte{0xff, 0}) {
-		t.Errorf("binary = %+v", e.Response)
+		t.Errorf("/binary was recorded as %+v, want a body in base64", e.Response)
 	}
 	if e := got["/large"]; !e.Response.Truncated || len(e.Response.Body) != maxBodyBytes || e.Response.Status != 200 {
-		t.Errorf("large: %d bytes, truncated %v", len(e.Response.Body), e.Response.Truncated)
+		t.Errorf("/large was recorded with %d bytes and Truncated %v, want a 200 that is truncated at maxBodyBytes", len(e.Response.Body), e.Response.Truncated)
 	}
 	if e := got["/nothing"]; e.Response.Status != 200 || e.Response.Body != "" || e.Stream {
-		t.Errorf("nothing = %+v", e)
+		t.Errorf("/nothing was recorded as %+v, want an empty 200", e)
 	}
 	if e := got["/flush"]; !e.Stream || e.Response.Status != 200 || e.Response.Body != "data: 1\n\n" || e.Response.Header.Get("Content-Type") != "text/event-stream" {
-		t.Errorf("flush = %+v", e)
+		t.Errorf("/flush was recorded as %+v, want an event stream with one event", e)
 	}
 	if e := got["/missing"]; e.Route != "" || e.Response.Status != 404 || e.Response.Header.Get("Content-Type") != "application/problem+json" {
-		t.Errorf("missing = %+v", e)
+		t.Errorf("/missing was recorded as %+v, want a 404 problem without a route", e)
 	}
 	if e, found := got["/abort"]; found {
-		t.Errorf("a cut exchange is recorded: %+v", e)
+		t.Errorf("/abort was recorded as %+v, want no record", e)
 	}
 }
 
@@ -226,12 +226,12 @@ func TestRecordHijacked(t *testing.T) {
 		stream := c.Stream("/hijack")
 		defer stream.Close() // the relay must then close both sides
 		if event := stream.Next(); event.Data != "1" {
-			t.Errorf("first event = %v", event)
+			t.Errorf("the first event is %v, want the data 1", event)
 		}
 	})
 	e := got["/hijack"]
 	if !e.Stream || e.Response.Status != 200 || e.Response.Header.Get("Content-Type") != "text/event-stream" || e.Response.Body != "data: 1\n\n" || e.Route != "GET /hijack" {
-		t.Errorf("hijacked exchange = %+v", e)
+		t.Errorf("/hijack was recorded as %+v, want an event stream with one event", e)
 	}
 }
 

@@ -40,7 +40,7 @@ func TestStored(t *testing.T) {
 
 	first, second := servetest.Stored(t, archive), servetest.Stored(t, archive)
 	if first == second {
-		t.Errorf("two tests share the folder %s", first)
+		t.Errorf("Stored returned %s twice, want separate directories", first)
 	}
 	file := filepath.Join(second, "log", "1")
 	if data, err := os.ReadFile(file); err != nil || string(data) != "one" {
