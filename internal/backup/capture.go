@@ -45,15 +45,15 @@ type capturedFile struct {
 }
 
 // content returns the bytes that the file had at the instant of the backup.
-func (captured *capturedFile) content() *io.SectionReader {
-	return io.NewSectionReader(captured.file, 0, captured.size)
+func (f *capturedFile) content() *io.SectionReader {
+	return io.NewSectionReader(f.file, 0, f.size)
 }
 
-func (captured *capturedFile) close() error {
-	if captured.file == nil {
+func (f *capturedFile) close() error {
+	if f.file == nil {
 		return nil
 	}
-	return captured.file.Close()
+	return f.file.Close()
 }
 
 // A capture is a consistent view of all files under root.
@@ -64,51 +64,51 @@ type capture struct {
 }
 
 // Close closes all files.
-func (f *capture) Close() {
-	for _, captured := range f.files {
+func (c *capture) Close() {
+	for _, captured := range c.files {
 		captured.close() // nothing was written
 	}
-	f.files = nil
+	c.files = nil
 }
 
 // captureFiles opens the files under root as they were at one instant. At that instant no log was
 // growing, and the listings before and after it found the same files.
 func captureFiles(ctx context.Context, root string, skip func(name string) bool) (*capture, error) {
-	f := &capture{root: root, skip: skip}
-	err := f.findConsistentView(ctx)
+	c := &capture{root: root, skip: skip}
+	err := c.findConsistentView(ctx)
 	if err != nil {
-		f.Close()
+		c.Close()
 		return nil, err
 	}
-	return f, nil
+	return c, nil
 }
 
-func (f *capture) findConsistentView(ctx context.Context) error {
+func (c *capture) findConsistentView(ctx context.Context) error {
 	for range maxListings {
-		unchanged, err := f.relist()
+		unchanged, err := c.relist()
 		if err != nil {
 			return err
 		}
 		if unchanged {
-			return f.checkPartialRecords(ctx)
+			return c.checkPartialRecords(ctx)
 		}
-		if err := f.collectLogEnds(ctx); err != nil {
+		if err := c.collectLogEnds(ctx); err != nil {
 			return err
 		}
 	}
 	return fmt.Errorf("%s: files are being created and deleted too quickly for a consistent copy; "+
-		"try again when the load is lower", f.root)
+		"try again when the load is lower", c.root)
 }
 
 // collectLogEnds reads the end positions of all logs until two consecutive passes agree. Between
 // those two passes, all logs ended at these positions at the same time.
-func (f *capture) collectLogEnds(ctx context.Context) error {
+func (c *capture) collectLogEnds(ctx context.Context) error {
 	for moved := true; moved; {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		moved = false
-		for _, captured := range f.files {
+		for _, captured := range c.files {
 			if captured.tail == nil {
 				continue
 			}
@@ -126,8 +126,8 @@ func (f *capture) collectLogEnds(ctx context.Context) error {
 // checkPartialRecords checks the bytes that followed the last complete record of each log. They may
 // be a record that was still being written, or a torn record from a crash. It fails if they are
 // corruption that would hide later records.
-func (f *capture) checkPartialRecords(ctx context.Context) error {
-	for _, captured := range f.files {
+func (c *capture) checkPartialRecords(ctx context.Context) error {
+	for _, captured := range c.files {
 		for start := time.Now(); captured.partialRecord; {
 			end, settled, err := captured.tail.End()
 			if err == nil && end == captured.size && !settled {
@@ -148,12 +148,12 @@ func (f *capture) checkPartialRecords(ctx context.Context) error {
 
 // relist lists and opens the current files, and reports whether they are the same as in the
 // previous listing.
-func (f *capture) relist() (unchanged bool, err error) {
-	l := listing{capture: f, previous: map[string]*capturedFile{}, unchanged: true}
-	for _, captured := range f.files {
+func (c *capture) relist() (unchanged bool, err error) {
+	l := listing{capture: c, previous: map[string]*capturedFile{}, unchanged: true}
+	for _, captured := range c.files {
 		l.previous[captured.name] = captured
 	}
-	f.files = nil
+	c.files = nil
 	err = l.addDir("", nil, 0)
 	for _, captured := range l.previous {
 		captured.close()

@@ -12,8 +12,8 @@ import (
 )
 
 // write adds the files to an archive, with prefix before each name.
-func (f *capture) write(ctx context.Context, archive *tar.Writer, prefix string) error {
-	for _, captured := range f.files {
+func (c *capture) write(ctx context.Context, archive *tar.Writer, prefix string) error {
+	for _, captured := range c.files {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

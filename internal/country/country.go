@@ -93,41 +93,41 @@ type generator struct {
 
 // New returns n neighborhoods, sorted by district.
 func New(seed uint64, n int) []Place {
-	c := &generator{rng: rand.New(rand.NewPCG(seed, rngStream)), scale: math.Sqrt(float64(n) / DefaultRegions),
+	g := &generator{rng: rand.New(rand.NewPCG(seed, rngStream)), scale: math.Sqrt(float64(n) / DefaultRegions),
 		names: [2][]string{strings.Fields(nameFirst), strings.Fields(nameSecond)}}
 	totalRegions := 0
-	for _, p := range areas {
-		totalRegions += p.regions
+	for _, a := range areas {
+		totalRegions += a.regions
 	}
 	regionsBefore, districts := 0, 0
-	for i, p := range areas {
-		regions := (regionsBefore+p.regions)*n/totalRegions - regionsBefore*n/totalRegions
-		regionsBefore += p.regions
+	for i, a := range areas {
+		regions := (regionsBefore+a.regions)*n/totalRegions - regionsBefore*n/totalRegions
+		regionsBefore += a.regions
 		if regions > 0 {
-			districts += c.populateArea(i, regions, districts)
+			districts += g.populateArea(i, regions, districts)
 		}
 	}
-	slices.SortStableFunc(c.locations, func(a, b location) int { return a.district - b.district })
-	return c.buildPlaces()
+	slices.SortStableFunc(g.locations, func(a, b location) int { return a.district - b.district })
+	return g.buildPlaces()
 }
 
 // populateArea places n neighborhoods in areas[i], and returns the number of districts that it
 // created. They are numbered from firstDistrict.
-func (c *generator) populateArea(i, n, firstDistrict int) int {
-	p, districtCount := areas[i], max(1, areas[i].districts*n/areas[i].regions)
-	c.taken = c.taken[:0]
+func (g *generator) populateArea(i, n, firstDistrict int) int {
+	a, districtCount := areas[i], max(1, areas[i].districts*n/areas[i].regions)
+	g.taken = g.taken[:0]
 	centers := make([]Point, districtCount)
 	for d := range centers {
-		centers[d] = c.bestCandidate(func() Point { return c.randomInArea(i) })
+		centers[d] = g.bestCandidate(func() Point { return g.randomInArea(i) })
 	}
-	radius := townKm * math.Sqrt(float64(n)*p.towns/float64(districtCount)/math.Pi)
+	radius := townKm * math.Sqrt(float64(n)*a.towns/float64(districtCount)/math.Pi)
 	for range n {
-		urban, town := c.rng.Float64() < p.towns, centers[c.rng.IntN(districtCount)]
-		at := c.bestCandidate(func() Point {
+		urban, town := g.rng.Float64() < a.towns, centers[g.rng.IntN(districtCount)]
+		at := g.bestCandidate(func() Point {
 			if urban {
-				return c.randomInEllipse(town, radius, radius)
+				return g.randomInEllipse(town, radius, radius)
 			}
-			return c.randomInArea(i)
+			return g.randomInArea(i)
 		})
 		nearest := 0
 		for d, center := range centers {
@@ -135,7 +135,7 @@ func (c *generator) populateArea(i, n, firstDistrict int) int {
 				nearest = d
 			}
 		}
-		c.locations = append(c.locations, location{Site{at, p.island}, i, firstDistrict + nearest, urban || p.city})
+		g.locations = append(g.locations, location{Site{at, a.island}, i, firstDistrict + nearest, urban || a.city})
 	}
 	return districtCount
 }
@@ -143,37 +143,37 @@ func (c *generator) populateArea(i, n, firstDistrict int) int {
 // bestCandidate draws ten candidates and returns the one that is farthest from all earlier results.
 // This spreads points evenly, but not in a grid (D. Mitchell, Spectrally optimal sampling for
 // distribution ray tracing, 1991).
-func (c *generator) bestCandidate(candidate func() Point) (best Point) {
+func (g *generator) bestCandidate(candidate func() Point) (best Point) {
 	bestDistance := -1.0
 	for range 10 {
 		at, nearest := candidate(), math.Inf(1)
-		for _, t := range c.taken {
+		for _, t := range g.taken {
 			nearest = min(nearest, at.squaredDistance(t))
 		}
 		if nearest > bestDistance {
 			best, bestDistance = at, nearest
 		}
 	}
-	c.taken = append(c.taken, best)
+	g.taken = append(g.taken, best)
 	return best
 }
 
 // randomInEllipse returns a uniformly distributed point in an ellipse.
-func (c *generator) randomInEllipse(center Point, width, height float64) Point {
-	r, angle := math.Sqrt(c.rng.Float64()), 2*math.Pi*c.rng.Float64()
+func (g *generator) randomInEllipse(center Point, width, height float64) Point {
+	r, angle := math.Sqrt(g.rng.Float64()), 2*math.Pi*g.rng.Float64()
 	return Point{center.X + width*r*math.Cos(angle), center.Y + height*r*math.Sin(angle)}
 }
 
 // randomInArea returns a random point in areas[i] that is not in an earlier area.
-func (c *generator) randomInArea(i int) Point {
-	center := func(p area) Point {
-		return Point{(p.lon - centerLon) * KmPerLon * c.scale, (p.lat - centerLat) * KmPerLat * c.scale}
+func (g *generator) randomInArea(i int) Point {
+	center := func(a area) Point {
+		return Point{(a.lon - centerLon) * KmPerLon * g.scale, (a.lat - centerLat) * KmPerLat * g.scale}
 	}
 	for {
-		at := c.randomInEllipse(center(areas[i]), areas[i].width*c.scale, areas[i].height*c.scale)
-		if !slices.ContainsFunc(areas[:i], func(p area) bool {
-			m := center(p)
-			return math.Hypot((at.X-m.X)/p.width, (at.Y-m.Y)/p.height) < c.scale
+		at := g.randomInEllipse(center(areas[i]), areas[i].width*g.scale, areas[i].height*g.scale)
+		if !slices.ContainsFunc(areas[:i], func(a area) bool {
+			m := center(a)
+			return math.Hypot((at.X-m.X)/a.width, (at.Y-m.Y)/a.height) < g.scale
 		}) {
 			return at
 		}
@@ -181,29 +181,29 @@ func (c *generator) randomInArea(i int) Point {
 }
 
 // buildPlaces turns the locations into places with names, neighbors and counts.
-func (c *generator) buildPlaces() []Place {
-	places, sites := make([]Place, len(c.locations)), make([]Site, len(c.locations))
+func (g *generator) buildPlaces() []Place {
+	places, sites := make([]Place, len(g.locations)), make([]Site, len(g.locations))
 	indexInDistrict := 0
-	for i, s := range c.locations {
+	for i, loc := range g.locations {
 		indexInDistrict++
-		if i == 0 || s.district != c.locations[i-1].district {
+		if i == 0 || loc.district != g.locations[i-1].district {
 			indexInDistrict = 0
 		}
-		p := areas[s.areaIndex]
+		a := areas[loc.areaIndex]
 		density := 0.15
-		if s.urban {
+		if loc.urban {
 			density = 1
 		}
-		density *= math.Exp(0.8 * c.rng.NormFloat64())
+		density *= math.Exp(0.8 * g.rng.NormFloat64())
 		randomCount := func(typical float64) float64 {
-			return math.Ceil(typical * density * math.Exp(0.35*c.rng.NormFloat64()))
+			return math.Ceil(typical * density * math.Exp(0.35*g.rng.NormFloat64()))
 		}
 		places[i] = Place{
-			Point: s.Point, ID: fmt.Sprintf("r%04d", i+1), Name: c.baseName(s.district*31+indexInDistrict) + nameSuffix(s.urban, indexInDistrict, "동", "읍", "면"),
-			District: c.baseName(s.district) + nameSuffix(p.city, s.district%3, "구", "시", "군"), Province: p.province, Urban: s.urban,
+			Point: loc.Point, ID: fmt.Sprintf("r%04d", i+1), Name: g.baseName(loc.district*31+indexInDistrict) + nameSuffix(loc.urban, indexInDistrict, "동", "읍", "면"),
+			District: g.baseName(loc.district) + nameSuffix(a.city, loc.district%3, "구", "시", "군"), Province: a.province, Urban: loc.urban,
 			Listings: randomCount(1000), Searches: randomCount(4000), People: randomCount(800),
 		}
-		sites[i] = s.Site
+		sites[i] = loc.Site
 	}
 	for i, others := range adjacentSites(sites) {
 		places[i].Neighbors = others
@@ -225,8 +225,8 @@ func nameSuffix(urban bool, n int, city, first, other string) string {
 
 // baseName returns the nth name. Different numbers give different names, so no two districts and no
 // two neighborhoods of a district share one.
-func (c *generator) baseName(n int) string {
-	first, second := c.names[0], c.names[1]
+func (g *generator) baseName(n int) string {
+	first, second := g.names[0], g.names[1]
 	n = n * 397 % (len(first) * len(second))
 	return first[n%len(first)] + second[n/len(first)]
 }

@@ -95,7 +95,7 @@ func newClaims(user string, scopes ...string) *token.Claims {
 }
 
 // With a verifier, the caller is the token's bearer, and X-User is ignored.
-func TestCaller(t *testing.T) {
+func TestCallerComesFromBearerToken(t *testing.T) {
 	f := newFakeVerifier(map[string]*token.Claims{
 		"ana": newClaims("ana"), "admin": newClaims("svc", "pay:read", "admin"), "prefix": newClaims("svc", "adm"),
 		"odd": newClaims("a b"), "long": newClaims(strings.Repeat("a", 65)),

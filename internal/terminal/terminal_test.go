@@ -13,7 +13,7 @@ import (
 
 // Flags can appear anywhere. An argument that only looks like a flag is a positional argument or a
 // flag's value.
-func TestParse(t *testing.T) {
+func TestParseAcceptsFlagsAnywhere(t *testing.T) {
 	type parsed struct {
 		Rest  []string
 		Value string
@@ -38,7 +38,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestRun(t *testing.T) {
+func TestRunDispatchesAndReportsErrors(t *testing.T) {
 	set := Set{Service: "logs", Port: 8086, Usage: "usage", Funcs: map[string]Func{
 		"where": func(_ context.Context, c *Command, args []string) (int, error) {
 			_, err := c.Parse(flag.NewFlagSet("where", flag.ContinueOnError), args)
