@@ -179,6 +179,7 @@ func GatewayCommand(vars []serve.Var, services []string, find FindExecutable, la
 	return gatewayCommands(vars, services, find, layouts...).Dispatch
 }
 
+// serviceCommands returns the commands of a single service.
 func serviceCommands(service string, vars []serve.Var, counter Counter, layouts ...Layout) *terminal.Set {
 	set := newCommandSet(service, func() (dataLocation, error) {
 		getenv := serve.Env(vars, os.Getenv)
@@ -200,6 +201,7 @@ func serviceCommands(service string, vars []serve.Var, counter Counter, layouts 
 	return set
 }
 
+// gatewayCommands returns the commands of the gateway, which cover all services.
 func gatewayCommands(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) *terminal.Set {
 	return newCommandSet("dongne", func() (dataLocation, error) {
 		getenv := serve.Env(append(vars, store.Vars...), os.Getenv)

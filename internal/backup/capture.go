@@ -83,6 +83,8 @@ func captureFiles(ctx context.Context, root string, skip func(name string) bool)
 	return c, nil
 }
 
+// findConsistentView alternates between listing the files and reading the ends of the logs, until a
+// listing is the same as the previous one.
 func (c *capture) findConsistentView(ctx context.Context) error {
 	for range maxListings {
 		unchanged, err := c.relist()
@@ -155,6 +157,7 @@ func (c *capture) relist() (unchanged bool, err error) {
 	}
 	c.files = nil
 	err = l.addDir("", nil, 0)
+	// Close the files that have been deleted or have changed.
 	for _, captured := range l.previous {
 		captured.close()
 	}

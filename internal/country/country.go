@@ -101,6 +101,7 @@ func New(seed uint64, n int) []Place {
 	}
 	regionsBefore, districts := 0, 0
 	for i, a := range areas {
+		// Round the running total instead of each share, so that the shares add up to n.
 		regions := (regionsBefore+a.regions)*n/totalRegions - regionsBefore*n/totalRegions
 		regionsBefore += a.regions
 		if regions > 0 {
@@ -120,6 +121,7 @@ func (g *generator) populateArea(i, n, firstDistrict int) int {
 	for d := range centers {
 		centers[d] = g.bestCandidate(func() Point { return g.randomInArea(i) })
 	}
+	// Each district has one town at its center, which is large enough for its urban neighborhoods.
 	radius := townKm * math.Sqrt(float64(n)*a.towns/float64(districtCount)/math.Pi)
 	for range n {
 		urban, town := g.rng.Float64() < a.towns, centers[g.rng.IntN(districtCount)]
@@ -190,6 +192,7 @@ func (g *generator) buildPlaces() []Place {
 			indexInDistrict = 0
 		}
 		a := areas[loc.areaIndex]
+		// Counts are log-normally distributed, and much lower in the countryside.
 		density := 0.15
 		if loc.urban {
 			density = 1
@@ -227,6 +230,7 @@ func nameSuffix(urban bool, n int, city, first, other string) string {
 // two neighborhoods of a district share one.
 func (g *generator) baseName(n int) string {
 	first, second := g.names[0], g.names[1]
+	// 397 is coprime to the number of names, so this shuffles them without collisions.
 	n = n * 397 % (len(first) * len(second))
 	return first[n%len(first)] + second[n/len(first)]
 }

@@ -133,6 +133,7 @@ func lowercaseOf(r rune) rune {
 // and returns the shortened slice. A cluster is one base character followed by combining
 // characters.
 func Compose(cluster []rune) []rune {
+	// Sort the marks by combining class, with a stable insertion sort.
 	for i := 1; i < len(cluster); i++ {
 		for k := i; k > 0 && combiningClass(cluster[k]) > 0 && combiningClass(cluster[k-1]) > combiningClass(cluster[k]); k-- {
 			cluster[k], cluster[k-1] = cluster[k-1], cluster[k]
@@ -143,6 +144,8 @@ func Compose(cluster []rune) []rune {
 	previousClass := uint8(0) // of the last character in kept
 	for _, r := range cluster {
 		class := combiningClass(r)
+		// A mark can combine with the starter unless a mark of the same or a higher class is
+		// between them.
 		if starter >= 0 && (starter == len(kept)-1 || previousClass < class) {
 			if composite := composePair(kept[starter], r); composite != 0 {
 				kept[starter] = composite

@@ -72,6 +72,7 @@ func composeSyllable(jamo []rune) (r rune, n int) {
 	if n == len(jamo) || vowelAt(n+1) { // a consonant before a vowel begins the next syllable
 		return r, n
 	}
+	// A compound consonant before a vowel is split, and its second half starts the next syllable.
 	final, finalLength := joinPair(consonantPairs, jamo[n:])
 	if vowelAt(n + finalLength) {
 		final, finalLength = jamo[n], 1
