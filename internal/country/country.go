@@ -201,9 +201,11 @@ func (g *generator) buildPlaces() []Place {
 		randomCount := func(typical float64) float64 {
 			return math.Ceil(typical * density * math.Exp(0.35*g.rng.NormFloat64()))
 		}
+		name := g.baseName(loc.district*31+indexInDistrict) + nameSuffix(loc.urban, indexInDistrict, "동", "읍", "면")
+		district := g.baseName(loc.district) + nameSuffix(a.city, loc.district%3, "구", "시", "군")
 		places[i] = Place{
-			Point: loc.Point, ID: fmt.Sprintf("r%04d", i+1), Name: g.baseName(loc.district*31+indexInDistrict) + nameSuffix(loc.urban, indexInDistrict, "동", "읍", "면"),
-			District: g.baseName(loc.district) + nameSuffix(a.city, loc.district%3, "구", "시", "군"), Province: a.province, Urban: loc.urban,
+			Point: loc.Point, ID: fmt.Sprintf("r%04d", i+1), Name: name,
+			District: district, Province: a.province, Urban: loc.urban,
 			Listings: randomCount(1000), Searches: randomCount(4000), People: randomCount(800),
 		}
 		sites[i] = loc.Site
