@@ -90,7 +90,7 @@ func keepIDs(d *dataset.Dataset, path string, o source.Options) (*dataset.Datase
 }
 
 // printReport prints the count and the first findings of each kind, and the repaired area. It
-// returns terminal.Poor if a feature was dropped.
+// returns terminal.ExitIncomplete if a feature was dropped.
 func printReport(c *terminal.Command, r *source.Report) (code int) {
 	for _, kind := range r.Kinds() {
 		fmt.Fprintf(c.Stderr, "%8s  %s\n", terminal.Grouped(int64(r.Counts[kind])), kind)
