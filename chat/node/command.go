@@ -13,6 +13,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
+	"dongne/internal/units"
 )
 
 const usage = `Usage:
@@ -78,7 +79,7 @@ func runErase(ctx context.Context, c *terminal.Command, args []string, env *serv
 		return err
 	}
 	fmt.Fprintf(c.Stdout, "%s: message texts erased: %s, log entries: %s\n",
-		dir, terminal.Grouped(int64(erased.Messages)), terminal.Grouped(int64(erased.Entries)))
+		dir, units.Grouped(erased.Messages), units.Grouped(erased.Entries))
 	return warnOfOldCopies(c.Stderr, dir)
 }
 

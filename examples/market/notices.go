@@ -2,8 +2,9 @@ package main
 
 import (
 	"net/http"
-	"strconv"
 	"strings"
+
+	"dongne/internal/units"
 )
 
 // A notice is a system message that reports a change of a listing in one of its rooms.
@@ -74,22 +75,13 @@ var (
 
 // fill returns the notice for a listing. buyer is empty unless the notice is about that buyer.
 func (t template) fill(l *Listing, buyer string, price int64) notice {
-	amount := groupDigits(price)
+	amount := units.Grouped(price)
 	text := translation{
 		English: strings.ReplaceAll(t.english, "{price}", amount),
 		Korean:  strings.ReplaceAll(t.korean, "{price}", amount),
 	}
 	data := noticeData{Buyer: buyer, Listing: l.ID, Price: price, Text: text}
 	return notice{Type: t.typ, Text: text.Korean + " · " + text.English, Data: data}
-}
-
-// groupDigits formats 45000 as "45,000".
-func groupDigits(n int64) string {
-	digits := strconv.FormatInt(n, 10)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
 }
 
 // notify queues a notice for a room. Notices about a payment are essential, which means that chat

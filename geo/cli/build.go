@@ -20,6 +20,7 @@ import (
 	"dongne/geo/source"
 	"dongne/geo/tile"
 	"dongne/internal/terminal"
+	"dongne/internal/units"
 )
 
 const findingsShown = 3 // per kind
@@ -55,7 +56,7 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 	d.ValidFrom = cmp.Or(in.validFrom, d.ValidFrom) // a built dataset already has a start date
 	var layers []string
 	for _, l := range d.Coverage.Layers() {
-		layers = append(layers, l.Name+" "+terminal.Grouped(int64(len(l.Regions))))
+		layers = append(layers, l.Name+" "+units.Grouped(len(l.Regions)))
 	}
 	fmt.Fprintf(c.Stderr, "%s; built in %v\n",
 		strings.Join(layers, ", "), c.Now().Sub(start).Round(10*time.Millisecond))
@@ -93,7 +94,7 @@ func keepIDs(d *dataset.Dataset, path string, o source.Options) (*dataset.Datase
 // returns terminal.ExitIncomplete if a feature was dropped.
 func printReport(c *terminal.Command, r *source.Report) (code int) {
 	for _, kind := range r.Kinds() {
-		fmt.Fprintf(c.Stderr, "%8s  %s\n", terminal.Grouped(int64(r.Counts[kind])), kind)
+		fmt.Fprintf(c.Stderr, "%8s  %s\n", units.Grouped(r.Counts[kind]), kind)
 		shown := 0
 		for _, f := range r.Findings {
 			if f.Refused {

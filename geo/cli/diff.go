@@ -11,6 +11,7 @@ import (
 	"dongne/geo/diff"
 	"dongne/geo/region"
 	"dongne/internal/terminal"
+	"dongne/internal/units"
 )
 
 const changesShown = 10 // per kind
@@ -102,7 +103,7 @@ func groupChanges(l *diff.Layer) (groups []changeGroup) {
 func printLayerDiff(c *terminal.Command, l *diff.Layer) {
 	fmt.Fprintf(c.Stdout, "%s: %.2f %% of the land was reassigned\n", l.Name, 100*l.Changed)
 	for _, change := range groupChanges(l) {
-		fmt.Fprintf(c.Stdout, "%8s %s\n", terminal.Grouped(int64(len(change.regions))), change.kind)
+		fmt.Fprintf(c.Stdout, "%8s %s\n", units.Grouped(len(change.regions)), change.kind)
 		for i, text := range change.regions {
 			if i == changesShown {
 				fmt.Fprintln(c.Stdout, "           …")

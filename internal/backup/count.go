@@ -11,7 +11,7 @@ import (
 
 	"dongne/internal/memory"
 	"dongne/internal/sharedlog"
-	"dongne/internal/terminal"
+	"dongne/internal/units"
 )
 
 // Kind is the type of an Item.
@@ -56,7 +56,7 @@ type Counter interface {
 }
 
 // Count formats a number and a noun: "1 account", "1,200 accounts".
-func Count(n int, noun string) string { return terminal.Count(int64(n), noun) }
+func Count(n int, noun string) string { return units.Count(n, noun) }
 
 // Replay returns a function that applies the snapshot and the slots of one log to a machine.
 func Replay[Q, R any](machine sharedlog.StateMachine[Q, R]) func(Item) error {

@@ -15,6 +15,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
+	"dongne/internal/units"
 )
 
 const (
@@ -222,7 +223,7 @@ func progressPrinter(c *terminal.Command, service string) func(step, log string,
 	return func(step, log string, slot uint64) {
 		if c.Now().Sub(printed) >= progressInterval {
 			printed = c.Now()
-			fmt.Fprintf(c.Stderr, "%s: %s %s up to slot %s\n", service, step, log, terminal.Grouped(int64(slot)))
+			fmt.Fprintf(c.Stderr, "%s: %s %s up to slot %s\n", service, step, log, units.Grouped(int64(slot)))
 		}
 	}
 }
@@ -291,7 +292,7 @@ func (p dataLocation) reportMoves(c *terminal.Command, moves []serviceMove, targ
 }
 
 func describeTotals(t store.Totals) string {
-	details := fmt.Sprintf("%s, %s", Count(t.Slots, "slot"), terminal.Count(t.Bytes, "byte"))
+	details := fmt.Sprintf("%s, %s", Count(t.Slots, "slot"), units.Count(t.Bytes, "byte"))
 	if t.Resumed > 0 {
 		details += fmt.Sprintf("; %s from an earlier attempt", Count(t.Resumed, "slot"))
 	}

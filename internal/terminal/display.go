@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -42,23 +41,6 @@ func EscapeControls(text, keep string) string {
 		}
 	}
 	return b.String()
-}
-
-// Grouped writes a number with commas.
-func Grouped(n int64) string {
-	text := strconv.FormatInt(n, 10)
-	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
-}
-
-// Count formats a number and a noun: "1 listing", "1,200 listings".
-func Count(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return Grouped(n) + " " + noun
 }
 
 // ClearProgress erases the progress bar, if there is one.

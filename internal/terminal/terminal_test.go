@@ -82,11 +82,6 @@ func TestRetryBacksOffFromRetryAfter(t *testing.T) {
 }
 
 func TestFormatting(t *testing.T) {
-	for n, want := range map[int64]string{0: "0", -999: "-999", 1000: "1,000", -1234567: "-1,234,567"} {
-		if got := Grouped(n); got != want {
-			t.Errorf("Grouped(%d) = %s, want %s", n, got, want)
-		}
-	}
 	if got, want := FormatProgress(0.5, 2*time.Second, "all", true), strings.Repeat("█", 15)+strings.Repeat("░", 15)+"  50 %  all, 2s left"; got != want {
 		t.Errorf("FormatProgress() = %s, want %s", got, want)
 	}

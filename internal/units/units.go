@@ -59,9 +59,13 @@ func Grouped[N int | int64](n N) string {
 	return text
 }
 
-// Count formats a number and a noun whose plural ends in s: "1 listing", "1,200 listings".
+// Count formats a number and a noun with a regular plural: "1 listing", "1,200 processes".
 func Count[N int | int64](n N, noun string) string {
-	if n != 1 {
+	switch {
+	case n == 1:
+	case strings.HasSuffix(noun, "s"):
+		noun += "es"
+	default:
 		noun += "s"
 	}
 	return Grouped(n) + " " + noun

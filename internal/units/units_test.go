@@ -54,4 +54,7 @@ func TestCount(t *testing.T) {
 			t.Errorf("Count(%d) = %q, want %q", n, got, want)
 		}
 	}
+	if got, want := Count(2, "process"), "2 processes"; got != want {
+		t.Errorf("Count(2, process) = %q, want %q", got, want)
+	}
 }

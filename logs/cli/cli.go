@@ -16,7 +16,10 @@
 // follow.go streams new lines for search -f.
 package cli
 
-import "dongne/internal/terminal"
+import (
+	"dongne/internal/terminal"
+	"dongne/internal/units"
+)
 
 const usage = `Usage:
 
@@ -47,5 +50,5 @@ var Commands = terminal.Set{
 
 // formatLineCount formats a number of lines, such as "1 line" or "1,000 lines".
 func formatLineCount(n int64) string {
-	return terminal.Count(n, "line")
+	return units.Count(n, "line")
 }

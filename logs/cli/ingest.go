@@ -16,6 +16,7 @@ import (
 
 	"dongne/internal/charset"
 	"dongne/internal/terminal"
+	"dongne/internal/units"
 	"dongne/logs/format"
 	"dongne/logs/ship"
 )
@@ -226,14 +227,14 @@ func (in *ingest) printSummary() int {
 	elapsed := time.Since(in.startTime).Round(10 * time.Millisecond)
 	summary := fmt.Sprintf("%s ingested in %v", formatLineCount(in.lines.Load()), elapsed)
 	if in.duplicates > 0 {
-		summary += fmt.Sprintf(", %s of which were already stored", terminal.Grouped(in.duplicates))
+		summary += fmt.Sprintf(", %s of which were already stored", units.Grouped(in.duplicates))
 	}
 	if in.untimed > 0 {
 		summary += fmt.Sprintf("; %s without a timestamp, indexed by arrival time",
-			terminal.Grouped(in.untimed))
+			units.Grouped(in.untimed))
 	}
 	if in.rejected > 0 {
-		summary += fmt.Sprintf("; %s rejected", terminal.Grouped(in.rejected))
+		summary += fmt.Sprintf("; %s rejected", units.Grouped(in.rejected))
 	}
 	in.printf("%s", summary)
 	if in.skipped > 0 && !in.follow {

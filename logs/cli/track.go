@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dongne/internal/disk"
-	"dongne/internal/terminal"
+	"dongne/internal/units"
 )
 
 const (
@@ -195,7 +195,7 @@ func (t *tracker) reportUnsent() error {
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("cannot read %s", terminal.Count(failed, "file"))
+		return fmt.Errorf("cannot read %s", units.Count(failed, "file"))
 	}
 	return nil
 }

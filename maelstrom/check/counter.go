@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/raw"
@@ -271,7 +272,7 @@ func (c *counterRun) checkStaleness(j *judge) edn.Map {
 				c.node(worst.done), c.at(worst.done), seconds(worstAge))
 		}
 		j.note("%d of %s returned a stale value, which this workload allows%s",
-			count, plural(len(c.reads), "read"), stalest)
+			count, units.Count(len(c.reads), "read"), stalest)
 	}
 	return edn.Of("read-count", len(c.reads), "stale-count", count, "worst-stale-ms", worstAge.Milliseconds())
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
 )
@@ -65,7 +66,7 @@ func (c opCounts) requireSuccess(faultsRequested bool, j *judge) {
 	var attempts []string
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
 		if completions := c.byF[f]; !c.succeeded[f] && !completions.mayFailByChance(f) {
-			attempts = append(attempts, fmt.Sprintf("no %s succeeded in %s", f, plural(completions.total(), "attempt")))
+			attempts = append(attempts, fmt.Sprintf("no %s succeeded in %s", f, units.Count(completions.total(), "attempt")))
 		}
 	}
 	switch {
@@ -78,7 +79,7 @@ func (c opCounts) requireSuccess(faultsRequested bool, j *judge) {
 	if c.invoked == 0 {
 		j.markUntested("clients made no requests")
 	} else if c.all[history.OK] == 0 {
-		j.markUntested("no operation succeeded in %s", plural(c.invoked, "attempt"))
+		j.markUntested("no operation succeeded in %s", units.Count(c.invoked, "attempt"))
 	}
 }
 
@@ -91,7 +92,7 @@ func (c opCounts) requireAvailability(minFraction float64, j *judge) {
 	}
 	if float64(c.all[history.OK]) < minFraction*float64(requested) {
 		j.markInvalid(fmt.Sprintf("availability is too low: only %d of %s succeeded, but --availability requires %.6g%%",
-			c.all[history.OK], plural(requested, "operation"), 100*minFraction))
+			c.all[history.OK], units.Count(requested, "operation"), 100*minFraction))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/workload"
@@ -244,7 +245,7 @@ func (k *kafkaRun) noteCrashes(j *judge) {
 	}
 	if crashes > 0 {
 		j.note("the unknown outcomes include %s. This is expected: the kafka workload crashes its "+
-			"own clients on purpose, so that new clients have to resume reading", plural(crashes, "client restart"))
+			"own clients on purpose, so that new clients have to resume reading", units.Count(crashes, "client restart"))
 	}
 }
 

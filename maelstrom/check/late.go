@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 )
 
@@ -30,7 +31,7 @@ func (j *judge) addRunConditions(ops *operations) {
 	}
 	if timeouts > 0 && lag.Worst > lag.Timeout/10 {
 		effects = append(effects, fmt.Sprintf("%s timed out after %s, possibly because of that delay",
-			plural(timeouts, "request"), seconds(lag.Timeout)))
+			units.Count(timeouts, "request"), seconds(lag.Timeout)))
 	}
 	if ops.maxStaleness > 0 && lag.Worst > ops.maxStaleness/10 && j.verdict() == False {
 		effects = append(effects, "that delay can make reads stale")

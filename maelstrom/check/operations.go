@@ -165,14 +165,6 @@ func truncate[T ~string | ~[]byte](text T) string {
 	return strings.ToValidUTF8(string(text[:maxQuotedBytes]), "") + "…"
 }
 
-// plural returns a count with its noun: "1 read", "2 reads".
-func plural(count int, noun string) string {
-	if count == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", count, noun)
-}
-
 // joinAnd returns "a, b and c", or "a, b, c, d, e and 7 more".
 func joinAnd(items []string) string { return joinWith(items, "and") }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 )
 
@@ -41,11 +42,11 @@ func checkProgress(ops *operations, j *judge) {
 			example := afterFaults[max(0, slices.IndexFunc(afterFaults, func(i int) bool { return !ops.isDecided(i) }))]
 			stopped.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+
 				"after the last fault had ended. One %s",
-				plural(len(afterFaults), "write"), node, ops.describeFailure(ops.partner[example]))
+				units.Count(len(afterFaults), "write"), node, ops.describeFailure(ops.partner[example]))
 		} else if 2*len(failed) > len(nodeWrites) {
 			rejecting.record(node, "a node rejects most writes: %d of %s on %s failed "+
 				"while no fault was active. The first %s",
-				len(failed), plural(len(nodeWrites), "write"), node, ops.describeFailure(ops.partner[failed[0]]))
+				len(failed), units.Count(len(nodeWrites), "write"), node, ops.describeFailure(ops.partner[failed[0]]))
 		}
 	}
 	if !ops.Simulated && unserved.count+stopped.count+rejecting.count > 0 {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/cluster"
 	"dongne/maelstrom/nodelog"
 	"dongne/maelstrom/report"
@@ -115,5 +116,5 @@ func (c *console) logProgress(s cluster.Status) {
 func statusLine(s cluster.Status) string {
 	return fmt.Sprintf("%6.1f s %s: %d ops, %d ok, %d failed, %d unknown; %s, %d dropped; lag %.1f ms",
 		s.Elapsed.Seconds(), s.Phase, s.Invoked, s.OK, s.Failed, s.Unsure,
-		report.Plural(s.Faults, "fault"), s.Dropped, float64(s.Lag.Microseconds())/1000)
+		units.Count(s.Faults, "fault"), s.Dropped, float64(s.Lag.Microseconds())/1000)
 }

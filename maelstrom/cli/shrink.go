@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/explain"
 	"dongne/maelstrom/history"
@@ -54,7 +55,7 @@ func (s *simulation) shrinkRun(printLine func(string), dir string, o options, ou
 	}
 	description := describeRun(smallest, shrunk)
 	printLine("")
-	printLine(fmt.Sprintf("Smallest failing run, found after %s in %.1f s:", report.Plural(trials, "trial"), elapsed.Seconds()))
+	printLine(fmt.Sprintf("Smallest failing run, found after %s in %.1f s:", units.Count(trials, "trial"), elapsed.Seconds()))
 	for _, line := range description {
 		printLine("  " + line)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dongne/internal/sim"
+	"dongne/internal/units"
 	"dongne/maelstrom/cluster"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
@@ -152,7 +153,7 @@ func watchInterrupts(ctx context.Context) (first <-chan struct{}, second context
 	return interrupted, second, func() { cancel(nil) }
 }
 
-func describeNodeCount(n int) string { return report.Plural(n, "node") }
+func describeNodeCount(n int) string { return units.Count(n, "node") }
 
 func describeFaultKinds(kinds []string) string {
 	if len(kinds) == 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/raw"
 )
@@ -124,7 +125,7 @@ func (s wrongSum) explainDeltas(deltas *stream, killedAt time.Duration) []findin
 	}
 	text := fmt.Sprintf("Clients sent the other nodes %s "+
 		"of %d, but %s received %[2]d in %[4]d %[5]s messages and added it every time.",
-		plural(sent[delta], "add"), delta, s.node, received[delta], deltas.kind)
+		units.Count(sent[delta], "add"), delta, s.node, received[delta], deltas.kind)
 	advice := "Give each add a unique ID, and ignore an ID that the node has already applied. " +
 		"A message can arrive twice when its sender retries."
 	return []finding{s.newFinding(CounterAppliedTwice, text, advice)}

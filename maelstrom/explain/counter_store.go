@@ -1,6 +1,10 @@
 package explain
 
-import "fmt"
+import (
+	"fmt"
+
+	"dongne/internal/units"
+)
 
 // A lag is how far a node's last view of a register is behind the register.
 type lag struct {
@@ -98,7 +102,7 @@ func (s wrongSum) explainOverwrites(viewLag lag, l *ledger) []finding {
 	}
 	text, evidence := describeOverwrite(r, l, example)
 	text = fmt.Sprintf("Adds were overwritten: %s In total, %s like this lost %d.",
-		text, plural(count, "write"), l.lost)
+		text, units.Count(count, "write"), l.lost)
 	if viewLag.amount != 0 {
 		text += fmt.Sprintf(" The key ended at %d, but %s returned an older value.",
 			s.value+viewLag.amount, s.node)
@@ -126,7 +130,7 @@ func (s wrongSum) explainRepeatedWrites(r *register, l *ledger) []finding {
 		return nil
 	}
 	text := fmt.Sprintf("Clients sent %s of %d, but the nodes added %[2]d to %s %s.",
-		plural(sent[delta], "add"), delta, r, formatTimes(l.applied[delta]))
+		units.Count(sent[delta], "add"), delta, r, formatTimes(l.applied[delta]))
 	advice := "Apply each add to the store once, on the node that received it from the client. " +
 		"Do not repeat a write or cas that timed out, because it may have succeeded: reply with " +
 		"error 0 (timeout), or store an ID with each add so that you can detect a duplicate."

@@ -66,14 +66,6 @@ func formatTimes(n int) string {
 	return fmt.Sprintf("%d times", n)
 }
 
-// plural returns "1 add" or "2 adds".
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 const maxListed = 8
 
 // joinNodes returns "n0, n1 and n2". It shortens a list of more than maxListed nodes.

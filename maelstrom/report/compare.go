@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 )
 
@@ -114,7 +115,7 @@ func (s storedSummary) FirstReason() string {
 // list.
 func (s storedSummary) operationFigures() (list []history.Setting) {
 	for _, f := range s.Functions {
-		list = append(list, history.Setting{Name: f.Name + ", ok", Value: fmt.Sprintf("%s of %s", formatCount(f.OK), formatCount(f.Invoked))})
+		list = append(list, history.Setting{Name: f.Name + ", ok", Value: fmt.Sprintf("%s of %s", units.Grouped(f.OK), units.Grouped(f.Invoked))})
 		for i, name := range []string{"median", "95th percentile", "maximum"} {
 			if i < len(f.Latencies) {
 				list = append(list, history.Setting{Name: f.Name + ", " + name, Value: f.Latencies[i]})
@@ -165,7 +166,7 @@ func describeChange(first, second string) string {
 		return ""
 	}
 	if b >= 10*a {
-		return fmt.Sprintf("× %s", formatCount(int(b/a+.5)))
+		return fmt.Sprintf("× %s", units.Grouped(int(b/a+.5)))
 	}
 	return fmt.Sprintf("%+.0f %%", 100*(b-a)/a)
 }

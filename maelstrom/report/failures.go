@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/nodelog"
 )
@@ -30,7 +31,7 @@ type errorGroup struct {
 }
 
 func (g *errorGroup) String() string {
-	line := formatCount(g.count) + " × " + g.code
+	line := units.Grouped(g.count) + " × " + g.code
 	if g.text != "" {
 		line += ": " + g.text
 	}
@@ -53,7 +54,7 @@ func ErrorReplies(run *history.Run) (lines []string) {
 		rest += g.count
 	}
 	if rest > 0 {
-		lines = append(lines, formatCount(rest)+" × other errors (see history.txt)")
+		lines = append(lines, units.Grouped(rest)+" × other errors (see history.txt)")
 	}
 	return lines
 }
@@ -105,7 +106,7 @@ func Timeouts(run *history.Run) string {
 	if total == 0 {
 		return ""
 	}
-	sentence := Plural(total, "request") + " got no reply in time"
+	sentence := units.Count(total, "request") + " got no reply in time"
 	if len(nodes) > maxNodesNamed {
 		return fmt.Sprintf("%s from %d nodes", sentence, len(nodes))
 	}
@@ -126,12 +127,4 @@ func findTimeouts(run *history.Run) (total int, nodes []string) {
 	}
 	delete(silent, "") // a history from another program names no nodes
 	return total, slices.SortedFunc(maps.Keys(silent), compareNames)
-}
-
-// Plural returns "1 node" or "5 nodes", for a noun whose plural ends in s.
-func Plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return formatCount(n) + " " + noun + "s"
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
@@ -125,12 +126,12 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 		list.add("propagation", "incomplete")
 	} else if len(stable) > 0 {
 		perOperation()
-		list.add("median propagation time", "%s ms", formatCount(stable.Int("0.5")))
-		list.add("maximum propagation time", "%s ms", formatCount(stable.Int("1")))
+		list.add("median propagation time", "%s ms", units.Grouped(stable.Int("0.5")))
+		list.add("maximum propagation time", "%s ms", units.Grouped(stable.Int("1")))
 	}
 	// The counter workloads.
 	if reads, found := workload.Get("read-count").(int); found && workload.Get("stale-count") != nil {
-		list.add("stale reads", "%s of %s", formatCount(workload.Int("stale-count")), formatCount(reads))
+		list.add("stale reads", "%s of %s", units.Grouped(workload.Int("stale-count")), units.Grouped(reads))
 		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))
 		perOperation()
 	}
@@ -139,7 +140,7 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 		perOperation()
 	}
 	// These apply to every workload.
-	list.add("successful operations", "%s of %s", formatCount(len(ok)), formatCount(invoked))
+	list.add("successful operations", "%s of %s", units.Grouped(len(ok)), units.Grouped(invoked))
 	if len(ok) > 0 {
 		list.add("median latency", "%s", formatQuantiles(ok, 0.5)[0])
 	}
@@ -153,13 +154,13 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 // allFigures returns the figures for the report's statistics section.
 func allFigures(run *history.Run, results check.Results) (list figureList) {
 	invoked, ok := countOperations(run)
-	list.add("operations", "%s", formatCount(invoked))
+	list.add("operations", "%s", units.Grouped(invoked))
 	if invoked > 0 {
 		list.add("availability", "%.2f %%", 100*float64(len(ok))/float64(invoked))
 	}
 	if run.Journal.All.Sent > 0 {
-		list.add("messages", "%s", formatCount(run.Journal.All.Sent))
-		list.add("dropped by faults", "%s", formatCount(run.Journal.Dropped))
+		list.add("messages", "%s", units.Grouped(run.Journal.All.Sent))
+		list.add("dropped by faults", "%s", units.Grouped(run.Journal.Dropped))
 	}
 	if invoked > 0 && run.Journal.All.Sent > 0 {
 		list.addMessagesPerOperation(run, invoked)
@@ -169,10 +170,10 @@ func allFigures(run *history.Run, results check.Results) (list figureList) {
 	stable, _ := Propagation(results)
 	for _, p := range stable {
 		ms := stable.Int(fmt.Sprint(p.Key))
-		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms", formatCount(ms))
+		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms", units.Grouped(ms))
 	}
 	if n, found := workload.Get("read-count").(int); found { // the counter workloads
-		list.add("reads", "%s", formatCount(n))
+		list.add("reads", "%s", units.Grouped(n))
 		list.add("stale reads", "%v", workload.Get("stale-count"))
 		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))
 	}
@@ -181,7 +182,7 @@ func allFigures(run *history.Run, results check.Results) (list figureList) {
 		{"unknown-count", "payments with unknown outcome"}, {"repeat-count", "payments sent again"},
 	} {
 		if n, found := workload.Get(f.field).(int); found {
-			list.add(f.name, "%s", formatCount(n))
+			list.add(f.name, "%s", units.Grouped(n))
 		}
 	}
 	return list

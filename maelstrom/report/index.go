@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
@@ -36,7 +37,7 @@ var (
 )
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
-	"seconds": seconds, "count": formatCount, "linkTimes": linkTimes, "plural": Plural, "printable": printable,
+	"seconds": seconds, "count": units.Grouped[int], "linkTimes": linkTimes, "plural": units.Count[int], "printable": printable,
 	"script": script, "style": style, "scriptHash": scriptHash, "extension": path.Ext, "notes": check.Results.Notes,
 }).ParseFS(assets, "*.html"))
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
 )
@@ -240,7 +241,7 @@ func (d *diagram) y(row int) float64 { return float64(messagesTop + rowHeight*ro
 func (d *diagram) notice() string {
 	switch {
 	case d.partial:
-		return "The diagram shows only the first " + formatCount(d.eventCount) + " events."
+		return "The diagram shows only the first " + units.Grouped(d.eventCount) + " events."
 	case len(d.rows) == 0:
 		return "No messages."
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 )
 
@@ -116,7 +117,7 @@ func drawLatency(w *bufio.Writer, run *history.Run) error {
 	}
 	if drawn < total {
 		p.drawText(plotRight, 20, "end",
-			fmt.Sprintf("showing %s of %s points, including the slowest and fastest", formatCount(drawn), formatCount(total)))
+			fmt.Sprintf("showing %s of %s points, including the slowest and fastest", units.Grouped(drawn), units.Grouped(total)))
 	}
 	p.finish()
 	return nil

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 )
@@ -137,7 +138,7 @@ func Find(store, selector string) (dir string, err error) {
 		n += len(all)
 	}
 	if n < 0 || n >= len(all) {
-		return "", fmt.Errorf("report: no run %s in %s, which contains %s", selector, store, Plural(len(all), "run"))
+		return "", fmt.Errorf("report: no run %s in %s, which contains %s", selector, store, units.Count(len(all), "run"))
 	}
 	return filepath.Join(store, all[n].Folder), nil
 }

@@ -232,11 +232,6 @@ func TestTextFormatting(t *testing.T) {
 			t.Errorf("truncate(long text that starts with %q, 4) = %q, want 4 characters", c.in, got)
 		}
 	}
-	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
-		if got := formatCount(n); got != want {
-			t.Errorf("formatCount(%d) = %s, want %s", n, got, want)
-		}
-	}
 	if got := fmt.Sprintln(formatLatency(1500*time.Microsecond), seconds(1500*time.Millisecond)); got != "1.5 ms 1.50 s\n" {
 		t.Errorf("formatLatency(1.5ms) and seconds(1.5s) = %q, want 1.5 ms and 1.50 s", got)
 	}

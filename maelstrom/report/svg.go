@@ -5,10 +5,10 @@ import (
 	"encoding/xml"
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 )
 
@@ -91,18 +91,9 @@ func formatLatency(d time.Duration) string {
 	ms := float64(d) / float64(time.Millisecond)
 	switch {
 	case ms >= 100:
-		return formatCount(int(math.Round(ms))) + " ms"
+		return units.Grouped(int(math.Round(ms))) + " ms"
 	case ms >= 1:
 		return fmt.Sprintf("%.1f ms", ms)
 	}
 	return fmt.Sprintf("%.2f ms", ms)
-}
-
-// formatCount formats a non-negative number with commas between the thousands.
-func formatCount(n int) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
 )
 
@@ -51,7 +52,7 @@ func writeTimeline(w *bufio.Writer, run *history.Run, rootPath string) error {
 	rows, processes := timelineExtent(run)
 	fmt.Fprintf(w, timelineHead, escape(run.Workload), rootPath, style("timeline.css"))
 	if rows < len(run.Ops) {
-		fmt.Fprintf(w, "<p>The timeline shows only the first %s operations.</p>\n", formatCount(maxTimelineOps))
+		fmt.Fprintf(w, "<p>The timeline shows only the first %s operations.</p>\n", units.Grouped(maxTimelineOps))
 	}
 	fmt.Fprintf(w, `<div id="ops" style="width:%dpx;height:%dpx">`+"\n",
 		timelineLeft+processWidth*len(processes), entryTop(rows+1))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/services/books"
 )
 
@@ -173,10 +174,10 @@ func checkPhantoms(o *chatObservations) (violations books.Violations) {
 		for _, a := range slices.SortedFunc(maps.Keys(missing), byUser) {
 			switch n := missing[a]; {
 			case n > 0:
-				violations.Add("%s lacks the deletion marker for %s by %s", where, books.Count(n, "message"), a.user)
+				violations.Add("%s lacks the deletion marker for %s by %s", where, units.Count(n, "message"), a.user)
 			case n < 0:
 				violations.Add("%s marks %s by %s as deleted without a matching request",
-					where, books.Count(-n, "message"), a.user)
+					where, units.Count(-n, "message"), a.user)
 			}
 		}
 	})
@@ -340,7 +341,7 @@ func compareHistories(a, b *userView, room string) (violations books.Violations)
 		}
 	}
 	if len(x) != len(y) {
-		violations.Add("room %s has %s %s, but %d %s", room, books.Count(len(x), "message"), whereA, len(y), whereB)
+		violations.Add("room %s has %s %s, but %d %s", room, units.Count(len(x), "message"), whereA, len(y), whereB)
 	}
 	return violations
 }
@@ -404,7 +405,7 @@ func checkUnread(o *chatObservations) (violations books.Violations) {
 			if l.Unread < minCount || l.Unread > maxCount {
 				violations.Add("%s reports %s for %s in room %s, but with the read position %q the count "+
 					"must be between %d and %d",
-					v.node, books.Count(l.Unread, "unread message"), v.user, l.ID, l.Read, minCount, maxCount)
+					v.node, units.Count(l.Unread, "unread message"), v.user, l.ID, l.Read, minCount, maxCount)
 			}
 		}
 		for _, id := range sortedKeys(o.rooms) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/internal/wait"
 	"dongne/maelstrom/raw"
 	"dongne/maelstrom/services/books"
@@ -59,7 +60,7 @@ func (p *payer) openAccounts(ctx context.Context) error {
 		for request.Decision() == books.Undecided || request.Decision() == books.Abandoned {
 			if !p.retryOnce(ctx, request, requestTimeout) && wait.Sleep(ctx, maxRetryDelay) != nil {
 				return fmt.Errorf("%s has no final response after %s: %w",
-					request, books.Count(request.UnknownAttempts+request.DeclinedAttempts, "attempt"), context.Cause(ctx))
+					request, units.Count(request.UnknownAttempts+request.DeclinedAttempts, "attempt"), context.Cause(ctx))
 			}
 		}
 		if request.Decision() != books.Applied {

@@ -34,11 +34,11 @@ import (
 	"dongne/internal/testserver/dynamodb"
 	"dongne/internal/testserver/etcd"
 	"dongne/internal/testserver/postgres"
+	"dongne/internal/units"
 	"dongne/internal/wait"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/books"
 )
 
 // Limits of Options.
@@ -224,7 +224,7 @@ func (r *run) runPhases(ctx context.Context) error {
 		return fmt.Errorf("cannot set up the clients: %w", err)
 	}
 	r.Log("Starting %s on %s for %v.",
-		books.Count(r.Concurrency, "writer"), books.Count(len(r.cluster.names), "node"), r.TimeLimit)
+		units.Count(r.Concurrency, "writer"), units.Count(len(r.cluster.names), "node"), r.TimeLimit)
 	start := r.record.now()
 	steps := planFaults(r.Seed, r.Nemesis, r.cluster.groups(), r.cluster.hasLink, r.Interval, r.TimeLimit)
 	for i := range steps {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/services/books"
 )
 
@@ -33,30 +34,30 @@ func (r *run) describeFaults() []string {
 		switch kind {
 		case partition:
 			text = fmt.Sprintf("%s closed or refused %s and dropped %s.",
-				books.Count(r.nemesis.faults[kind], "partition"),
-				books.Count(c.stats.Cut.Load()+c.stats.Refused.Load(), "connection"),
-				books.Count(c.stats.DroppedBytes.Load(), "byte"))
+				units.Count(r.nemesis.faults[kind], "partition"),
+				units.Count(c.stats.Cut.Load()+c.stats.Refused.Load(), "connection"),
+				units.Count(c.stats.DroppedBytes.Load(), "byte"))
 		case kill:
-			text = fmt.Sprintf("The harness killed %s with SIGKILL.", books.Count(c.killed, "process"))
+			text = fmt.Sprintf("The harness killed %s with SIGKILL.", units.Count(c.killed, "process"))
 			if r.Store == postgresStore {
-				text = fmt.Sprintf("The harness killed %s.", books.Count(c.killed, "process"))
+				text = fmt.Sprintf("The harness killed %s.", units.Count(c.killed, "process"))
 			}
 		case pause:
-			text = fmt.Sprintf("The harness paused %s with SIGSTOP.", books.Count(c.paused, "process"))
+			text = fmt.Sprintf("The harness paused %s with SIGSTOP.", units.Count(c.paused, "process"))
 		case delay:
 			text = fmt.Sprintf("The network was slowed down %s, which delayed %s.",
-				books.Count(r.nemesis.faults[kind], "time"), books.Count(c.stats.DelayedBytes.Load(), "byte"))
+				units.Count(r.nemesis.faults[kind], "time"), units.Count(c.stats.DelayedBytes.Load(), "byte"))
 		case clock:
 			text = fmt.Sprintf("A node was restarted with a wrong clock %s.",
-				books.Count(r.nemesis.faults[kind], "time"))
+				units.Count(r.nemesis.faults[kind], "time"))
 		case storeFull:
-			text = fmt.Sprintf("The store was filled to its quota %s.", books.Count(c.storage.filled, "time"))
+			text = fmt.Sprintf("The store was filled to its quota %s.", units.Count(c.storage.filled, "time"))
 		case storeRestart:
 			text = fmt.Sprintf("The store was shut down and restarted %s.",
-				books.Count(c.storage.stopped, "time"))
+				units.Count(c.storage.stopped, "time"))
 		case restore:
 			text = fmt.Sprintf("A node's data directory was replaced with an older copy %s.",
-				books.Count(r.nemesis.restored, "time"))
+				units.Count(r.nemesis.restored, "time"))
 		}
 		sentences = append(sentences, text)
 	}
@@ -67,13 +68,13 @@ func (cw *chatWorkload) summarize() Summary {
 	c := cw.count()
 	s := Summary{
 		Operations: []string{
-			fmt.Sprintf("%s sent %s to %s: %s.", books.Count(cw.Concurrency, "writer"),
-				books.Count(c.sends, "message"), books.Count(len(cw.observations.rooms), "room"),
+			fmt.Sprintf("%s sent %s to %s: %s.", units.Count(cw.Concurrency, "writer"),
+				units.Count(c.sends, "message"), units.Count(len(cw.observations.rooms), "room"),
 				describeOutcomes(c.acknowledged, c.sends-c.acknowledged-c.indeterminate, c.indeterminate)),
-			fmt.Sprintf("They also made %s and %s, and retried a request %s.", books.Count(c.edits, "edit"),
-				books.Count(c.deletions, "deletion"), books.Count(c.retries, "time")),
-			fmt.Sprintf("%s followed the rooms and opened %s.", books.Count(cw.Readers, "reader"),
-				books.Count(c.moves, "stream")),
+			fmt.Sprintf("They also made %s and %s, and retried a request %s.", units.Count(c.edits, "edit"),
+				units.Count(c.deletions, "deletion"), units.Count(c.retries, "time")),
+			fmt.Sprintf("%s followed the rooms and opened %s.", units.Count(cw.Readers, "reader"),
+				units.Count(c.moves, "stream")),
 		},
 		Checks: []string{
 			"No acknowledged message, edit or deletion is lost, and no message appears twice.",
@@ -91,13 +92,13 @@ func (p *payWorkload) summarize() Summary {
 	c := p.count()
 	s := Summary{
 		Operations: []string{
-			fmt.Sprintf("%s sent %s: %s.", books.Count(p.Concurrency, "writer"),
-				books.Count(len(p.history.Requests), "write request"),
+			fmt.Sprintf("%s sent %s: %s.", units.Count(p.Concurrency, "writer"),
+				units.Count(len(p.history.Requests), "write request"),
 				describeOutcomes(c.acknowledged, c.rejected+c.abandoned, c.undecided)),
 			fmt.Sprintf("They retried %s after an unknown outcome, and replayed a completed one %s.",
-				books.Count(c.resolved, "request"), books.Count(c.replays, "time")),
-			fmt.Sprintf("They also read %s and %s.", books.Count(len(p.history.Reads), "balance"),
-				books.Count(len(p.history.StatementReads), "statement")),
+				units.Count(c.resolved, "request"), units.Count(c.replays, "time")),
+			fmt.Sprintf("They also read %s and %s.", units.Count(len(p.history.Reads), "balance"),
+				units.Count(len(p.history.StatementReads), "statement")),
 		},
 		Checks: []string{
 			"Each acknowledged request was applied exactly once, and no rejected request was applied.",
@@ -109,7 +110,7 @@ func (p *payWorkload) summarize() Summary {
 	if p.Shards > 1 && len(p.history.FinalStates) > 0 {
 		started, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
 		s.Operations = append(s.Operations, fmt.Sprintf("%s crossed shards, including %d aborted.",
-			books.Count(started, "transfer"), aborted))
+			units.Count(started, "transfer"), aborted))
 		s.Checks = append(s.Checks, "Each transfer between shards was committed or aborted on all of its shards.")
 	}
 	return s
@@ -118,11 +119,11 @@ func (p *payWorkload) summarize() Summary {
 func (t *trade) summarize() Summary {
 	return Summary{
 		Operations: []string{
-			fmt.Sprintf("%s created %s and sold %d.", books.Count(t.Concurrency+leaverCount, "seller"),
-				books.Count(len(t.listings), "listing"), t.count((*tradeView).isSold)),
+			fmt.Sprintf("%s created %s and sold %d.", units.Count(t.Concurrency+leaverCount, "seller"),
+				units.Count(len(t.listings), "listing"), t.count((*tradeView).isSold)),
 			fmt.Sprintf("An operator disabled, enabled or deleted a seller %s, which left %s without one.",
-				books.Count(t.statusChanges, "time"),
-				books.Count(t.count((*tradeView).hasGoneSeller), "listing")),
+				units.Count(t.statusChanges, "time"),
+				units.Count(t.count((*tradeView).hasGoneSeller), "listing")),
 		},
 		Checks: []string{
 			"Each acknowledged listing exists exactly once.",

@@ -4,10 +4,10 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/report"
 	"dongne/maelstrom/simulate"
 )
 
@@ -59,7 +59,7 @@ func varyGossip(rng *rand.Rand, s *simulate.Schedule) {
 func verifiedBroadcast(run *history.Run) []string {
 	ok := countOK(run)
 	return []string{
-		"every node ended with all " + report.Plural(ok["broadcast"], "acknowledged value"),
-		"none of " + report.Plural(ok["read"], "read") + " had a value without its predecessors (causal order)",
+		"every node ended with all " + units.Count(ok["broadcast"], "acknowledged value"),
+		"none of " + units.Count(ok["read"], "read") + " had a value without its predecessors (causal order)",
 	}
 }

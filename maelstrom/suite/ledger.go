@@ -3,8 +3,8 @@ package suite
 import (
 	"math/rand/v2"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/report"
 	"dongne/maelstrom/simulate"
 )
 
@@ -35,8 +35,8 @@ func verifiedBank(run *history.Run) []string {
 	ok := countOK(run)
 	payments := ok["transfer"] + ok["hold"] + ok["capture"] + ok["void"] + ok["refund"]
 	return []string{
-		report.Plural(payments, "acknowledged request") +
+		units.Count(payments, "acknowledged request") +
 			" to move or hold money took effect once, even if repeated",
-		report.Plural(ok["read"], "read") + " showed the same total and no overdrawn account",
+		units.Count(ok["read"], "read") + " showed the same total and no overdrawn account",
 	}
 }

@@ -4,10 +4,10 @@ import (
 	"math/rand/v2"
 
 	"dongne/internal/sim"
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/report"
 	"dongne/maelstrom/simulate"
 )
 
@@ -57,7 +57,7 @@ func varyLog(rng *rand.Rand, s *simulate.Schedule) {
 func verifiedCounter(run *history.Run) []string {
 	ok := countOK(run)
 	return []string{
-		"the final sum on every node included all " + report.Plural(ok["add"], "acknowledged add"),
-		"none of " + report.Plural(ok["read"], "read") + " was stale, and no node wrote an add to the log twice",
+		"the final sum on every node included all " + units.Count(ok["add"], "acknowledged add"),
+		"none of " + units.Count(ok["read"], "read") + " was stale, and no node wrote an add to the log twice",
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"dongne/internal/sim"
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/cluster"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/report"
 )
 
 const (
@@ -111,7 +111,7 @@ func whyInconclusive(run *history.Run, results check.Results, kinds []string) st
 	case results.Valid == check.False:
 		return ""
 	case results.Outcomes.OK < minRealOps:
-		return fmt.Sprintf("only %s succeeded", report.Plural(results.Outcomes.OK, "operation"))
+		return fmt.Sprintf("only %s succeeded", units.Count(results.Outcomes.OK, "operation"))
 	}
 	for _, kind := range kinds {
 		dropped := func(f history.Fault) bool { return f.Name == kind && len(droppedBy(run, f)) > 0 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dongne/internal/sim"
+	"dongne/internal/units"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/report"
 	"dongne/maelstrom/simulate"
 	"dongne/maelstrom/workload"
 )
@@ -69,7 +69,7 @@ func (c Check) scenario(seed uint64) (simulate.Schedule, error) {
 
 // describeScenario returns the choices of a seed that help to understand its failure.
 func describeScenario(s simulate.Schedule) string {
-	text := fmt.Sprintf("%s with %s; faults: %s", report.Plural(len(s.Nodes), "node"),
+	text := fmt.Sprintf("%s with %s; faults: %s", units.Count(len(s.Nodes), "node"),
 		strings.Join(s.Args, " "), strings.Join(s.Kinds, ", "))
 	if s.Restored != "" {
 		text += "; " + s.Restored + " restarts from old backups"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
-	"dongne/maelstrom/report"
 	"dongne/maelstrom/simulate"
 )
 
@@ -39,7 +39,7 @@ func (r *Result) Simulate(ctx context.Context, first, last uint64, progress func
 		}
 	}
 	if s := r.simulated; s.untested >= s.passed {
-		seeds := report.Plural(s.untested+s.passed, "seed")
+		seeds := units.Count(s.untested+s.passed, "seed")
 		r.Abort(fmt.Sprintf("%d of %s tested nothing: no message was dropped, "+
 			"or too few operations succeeded. Try other seeds.", s.untested, seeds))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/raw"
@@ -51,10 +52,10 @@ func (r *Result) Summary() report.Section {
 }
 
 func (s simulation) String() string {
-	text := fmt.Sprintf("%s passed, with %s and %s", report.Plural(s.passed, "seed"),
-		report.Plural(s.faults, "fault"), report.Plural(s.dropped, "dropped network message"))
+	text := fmt.Sprintf("%s passed, with %s and %s", units.Count(s.passed, "seed"),
+		units.Count(s.faults, "fault"), units.Count(s.dropped, "dropped network message"))
 	if s.untested > 0 {
-		text += "; " + report.Plural(s.untested, "other seed") + " tested nothing"
+		text += "; " + units.Count(s.untested, "other seed") + " tested nothing"
 	}
 	return text
 }
@@ -85,7 +86,7 @@ func describeCut(cut map[string][]string) string {
 }
 
 func describeLosses(run *history.Run) string {
-	text := fmt.Sprintf("%d of %s", run.Journal.Dropped, report.Plural(run.Journal.Servers.Sent, "network message"))
+	text := fmt.Sprintf("%d of %s", run.Journal.Dropped, units.Count(run.Journal.Servers.Sent, "network message"))
 	confirmations := 0
 	for _, f := range run.Faults() {
 		for _, e := range droppedBy(run, f) {
@@ -95,7 +96,7 @@ func describeLosses(run *history.Run) string {
 		}
 	}
 	if confirmations > 0 {
-		text += fmt.Sprintf("; %s applied %s whose reply was lost", store, report.Plural(confirmations, "write"))
+		text += fmt.Sprintf("; %s applied %s whose reply was lost", store, units.Count(confirmations, "write"))
 	}
 	return text
 }

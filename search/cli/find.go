@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"dongne/internal/terminal"
+	"dongne/internal/units"
 	"dongne/search/api"
 	"dongne/search/shard"
 )
@@ -170,10 +171,10 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 		shown += len(response.Items)
 		q.Cursor = response.Next
 		if !asJSON && (q.Cursor == "" || shown >= limit) {
-			summary := fmt.Sprintf("%s of %s found", terminal.Grouped(int64(shown)), terminal.Grouped(response.Total))
+			summary := fmt.Sprintf("%s of %s found", units.Grouped(shown), units.Grouped(response.Total))
 			if int64(shown) > response.Total {
 				summary = fmt.Sprintf("%s found, %s without guesses",
-					terminal.Grouped(int64(shown)), terminal.Grouped(response.Total))
+					units.Grouped(shown), units.Grouped(response.Total))
 			}
 			fmt.Fprintln(c.Stderr, c.Paint(terminal.Faint, summary))
 		}
@@ -187,10 +188,10 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 // formatPrice formats a price in minor units, such as 1,299.00 EUR. currency may be nil.
 func formatPrice(price int64, currency *api.Currency) string {
 	if currency == nil {
-		return terminal.Grouped(price)
+		return units.Grouped(price)
 	}
 	unit := int64(math.Pow10(currency.Decimals))
-	text := terminal.Grouped(price / unit)
+	text := units.Grouped(price / unit)
 	if currency.Decimals > 0 {
 		text += fmt.Sprintf(".%0*d", currency.Decimals, price%unit)
 	}
@@ -235,7 +236,7 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 		details += ", similar result"
 	}
 	if i.MoreBySeller > 0 {
-		details += fmt.Sprintf(", %s more by this seller", terminal.Grouped(i.MoreBySeller))
+		details += fmt.Sprintf(", %s more by this seller", units.Grouped(i.MoreBySeller))
 	}
 	_, err := fmt.Fprintf(c.Stdout, "%s%12s  %s  %s\n", score, price,
 		cmp.Or(title, terminal.EscapeControls(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.EscapeControls(details, "")))

@@ -18,6 +18,7 @@ import (
 	"dongne/internal/charset"
 	"dongne/internal/serve"
 	"dongne/internal/terminal"
+	"dongne/internal/units"
 	"dongne/search/convert"
 )
 
@@ -126,13 +127,13 @@ func (l *loader) checkFiles(files []string) error {
 // printSummary prints the totals of all files, and returns the exit code.
 func (l *loader) printSummary() int {
 	elapsed := max(l.Now().Sub(l.start), time.Millisecond)
-	fmt.Fprintf(l.Stderr, "%s stored in %v, %s/s", terminal.Count(l.documents, "listing"),
-		elapsed.Round(10*time.Millisecond), terminal.Grouped(int64(float64(l.documents)/elapsed.Seconds())))
+	fmt.Fprintf(l.Stderr, "%s stored in %v, %s/s", units.Count(l.documents, "listing"),
+		elapsed.Round(10*time.Millisecond), units.Grouped(int64(float64(l.documents)/elapsed.Seconds())))
 	if l.skipped > 0 {
-		fmt.Fprintf(l.Stderr, "; %s with only an extra image skipped", terminal.Count(l.skipped, "row"))
+		fmt.Fprintf(l.Stderr, "; %s with only an extra image skipped", units.Count(l.skipped, "row"))
 	}
 	if l.rejected > 0 {
-		fmt.Fprintf(l.Stderr, "; %s rejected\n", terminal.Count(l.rejected, "line"))
+		fmt.Fprintf(l.Stderr, "; %s rejected\n", units.Count(l.rejected, "line"))
 		return terminal.ExitIncomplete
 	}
 	fmt.Fprintln(l.Stderr)
@@ -146,7 +147,7 @@ func (l *loader) describeFailure(err error) error {
 		separator = "\n" // it ends with a command
 	}
 	return fmt.Errorf("%w%s%s stored so far. It is safe to load the same files again",
-		err, separator, terminal.Count(l.documents, "listing"))
+		err, separator, units.Count(l.documents, "listing"))
 }
 
 // checkEncoding reads a file to its end, and fails if it cannot be decoded.
@@ -260,7 +261,7 @@ func (l *loader) printCauses(file string, causes *convert.Causes) {
 				more = ", …"
 			}
 			numbers := strings.Trim(strings.ReplaceAll(fmt.Sprint(c.Lines), " ", ", "), "[]")
-			fmt.Fprintf(l.Stderr, " (%s lines like this: %s%s)", terminal.Grouped(c.Count), numbers, more)
+			fmt.Fprintf(l.Stderr, " (%s lines like this: %s%s)", units.Grouped(c.Count), numbers, more)
 		}
 		fmt.Fprintln(l.Stderr)
 	}

@@ -249,17 +249,6 @@ type Violations []string
 // Add appends a violation, formatted as by fmt.Sprintf.
 func (c *Violations) Add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
 
-// Count returns a number with a noun that has a regular plural, such as "1 room" or "3 rooms".
-func Count[N int | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	if strings.HasSuffix(noun, "s") {
-		return fmt.Sprintf("%d %ses", n, noun)
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 const maxExamples = 3 // violations that are reported for each check
 
 // FirstFew returns the first few violations of a check, followed by the number of omitted ones.

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"dongne/internal/units"
 )
 
 // An analysis is a history together with the data that the checks derive from it.
@@ -95,7 +97,7 @@ func checkDecided(run *analysis) (violations Violations) {
 	for _, r := range run.Requests {
 		if r.Decision() == Undecided {
 			violations.Add("%s has no final response after %s, although all faults had ended",
-				r, Count(r.UnknownAttempts+r.DeclinedAttempts, "attempt"))
+				r, units.Count(r.UnknownAttempts+r.DeclinedAttempts, "attempt"))
 		}
 	}
 	return violations
@@ -519,7 +521,7 @@ func compareEvents(a, b FinalState) (violations Violations) {
 		x, y := onA[source], onB[source]
 		for k := range max(len(x), len(y)) {
 			if k >= len(x) || k >= len(y) {
-				violations.Add("%s has %s on %s, but %d on %s", source, Count(len(x), "event"), a.Node, len(y), b.Node)
+				violations.Add("%s has %s on %s, but %d on %s", source, units.Count(len(x), "event"), a.Node, len(y), b.Node)
 				break
 			}
 			if !sameJSON(x[k], y[k]) {
@@ -580,7 +582,7 @@ func checkPolls(run *analysis) (violations Violations) {
 			final := all[e.Source]
 			if k >= len(final) {
 				violations.Add("%s polled event %s from %s as number %d of %s, which has only %s at the end",
-					p.Poller, e.ID, p.Node, k+1, e.Source, Count(len(final), "event"))
+					p.Poller, e.ID, p.Node, k+1, e.Source, units.Count(len(final), "event"))
 				break
 			}
 			if !sameJSON(final[k], e) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"dongne/internal/units"
 )
 
 // An effect is a transfer or an account that an acknowledged request created.
@@ -109,7 +111,7 @@ func parseApplied(r *Request, requested requestBody) (effects []*effect, rejecti
 	json.Unmarshal(r.Body, &sent) // the harness encoded this body
 	if err := json.Unmarshal(body, &got); err != nil || len(got.Items) != len(sent.Items) {
 		return nil, nil, Violations{fmt.Sprintf("%s has %s, but the response does not have a result "+
-			"for each: %.200q", r, Count(len(sent.Items), "item"), body)}
+			"for each: %.200q", r, units.Count(len(sent.Items), "item"), body)}
 	}
 	for i, item := range got.Items {
 		if item.Status/100 == 2 {
