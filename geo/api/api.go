@@ -13,7 +13,7 @@ import (
 	"dongne/geo/archive"
 	"dongne/geo/dataset"
 	"dongne/geo/demo"
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 	"dongne/internal/serve"
 )
 
@@ -124,7 +124,7 @@ func Demo(a *archive.Archive) (archive.Run, error) {
 	}
 	reader, writer := io.Pipe()
 	go func() {
-		o := demo.Options{Seed: country.DemoSeed, Regions: country.DemoRegions, Buildings: demoBuildings}
+		o := demo.Options{Seed: samplecountry.DemoSeed, Regions: samplecountry.DemoRegions, Buildings: demoBuildings}
 		writer.CloseWithError(demo.Write(writer, o))
 	}()
 	defer reader.Close() // stops the writer if Add fails

@@ -15,8 +15,8 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/geo/blocks"
 	"dongne/geo/dataset"
-	"dongne/geo/narrow"
 	"dongne/geo/outline"
 	"dongne/geo/plane"
 	"dongne/geo/region"
@@ -84,7 +84,7 @@ func splitIntoBlocks(c *region.Coverage,
 	slices.SortFunc(data.Buildings, func(a, b source.Building) int {
 		return cmp.Or(a.Point.Compare(b.Point), cmp.Compare(a.Weight, b.Weight))
 	})
-	return narrow.Divide(c, data.Barriers, data.Buildings, narrow.Options{})
+	return blocks.Divide(c, data.Barriers, data.Buildings, blocks.Options{})
 }
 
 // shareOf returns an area as a fraction of all land. The result is capped at 1, because several

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"dongne/geo/blocks"
 	"dongne/geo/dataset"
-	"dongne/geo/narrow"
 	"dongne/geo/region"
 	"dongne/geo/source"
 )
@@ -44,7 +44,7 @@ func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, 
 			before:   layerView{previous.Coverage, previousLayer(previous.Coverage, d.Coverage, i)},
 			after:    layerView{d.Coverage, i},
 			regions:  slices.Clone(layer.Regions),
-			blocks:   i == 0 && layer.Name == narrow.Layer && len(d.Pictures) > 0 && len(layers) > 1,
+			blocks:   i == 0 && layer.Name == blocks.Layer && len(d.Pictures) > 0 && len(layers) > 1,
 			explicit: hasExplicitIDs(layer.Name, o.ID, levels, &d.Report),
 		}
 		if m.blocks {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"dongne/geo/demo"
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 	"dongne/internal/terminal"
 )
 
@@ -18,7 +18,7 @@ func generate(_ context.Context, c *terminal.Command, args []string) (int, error
 	flags := flag.NewFlagSet("generate", flag.ContinueOnError)
 	var o demo.Options
 	flags.Uint64Var(&o.Seed, "seed", 1, "random `seed`; each seed generates a different country")
-	flags.IntVar(&o.Regions, "regions", country.DefaultRegions, "`number` of neighborhoods")
+	flags.IntVar(&o.Regions, "regions", samplecountry.DefaultRegions, "`number` of neighborhoods")
 	flags.IntVar(&o.Buildings, "buildings", 200_000, "`number` of buildings")
 	flags.BoolVar(&o.Faults, "faults", false, "add the defects that are common in real data")
 	rest, err := c.Parse(flags, args)

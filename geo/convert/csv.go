@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/table"
+	"dongne/internal/csvtable"
 )
 
 // wktPattern matches a WKT geometry (OGC 06-103r4, section 7), with an optional SRID prefix from
@@ -33,7 +33,7 @@ const maxLookaheadRows = 1000
 // Table converts a CSV file with a WKT column. The first geometry determines the column and, if it
 // has an SRID, the coordinate system.
 func Table(text io.Reader) (File, error) {
-	rows, err := table.New(text)
+	rows, err := csvtable.New(text)
 	if err != nil {
 		return File{}, err
 	}

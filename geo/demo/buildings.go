@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 )
 
 const (
@@ -39,8 +39,8 @@ func (l *land) parks() (all []feature) {
 
 // buildings yields the location and population of n buildings. Each neighborhood gets a share that
 // is proportional to its population.
-func (l *land) buildings(n int) iter.Seq2[country.Point, int] {
-	return func(yield func(country.Point, int) bool) {
+func (l *land) buildings(n int) iter.Seq2[samplecountry.Point, int] {
+	return func(yield func(samplecountry.Point, int) bool) {
 		rng, totalPeople, earlierPeople := l.newRNG(buildingStream), 0.0, 0.0
 		for _, p := range l.places {
 			totalPeople += p.People
@@ -61,8 +61,8 @@ func (l *land) buildings(n int) iter.Seq2[country.Point, int] {
 }
 
 // clusterCenters returns random centers for the clusters of neighborhood i.
-func (l *land) clusterCenters(rng *rand.Rand, i int) []country.Point {
-	centers := make([]country.Point, 1+rng.IntN(maxClusters))
+func (l *land) clusterCenters(rng *rand.Rand, i int) []samplecountry.Point {
+	centers := make([]samplecountry.Point, 1+rng.IntN(maxClusters))
 	for c := range centers {
 		side := rng.IntN(len(l.cells[i]))
 		edge := interpolate(l.corner(i, side), l.corner(i, side+1), rng.Float64())
@@ -73,10 +73,10 @@ func (l *land) clusterCenters(rng *rand.Rand, i int) []country.Point {
 
 // pointNear returns a random inland point of neighborhood i near center. After each failed try, it
 // moves closer to the neighborhood's site.
-func (l *land) pointNear(rng *rand.Rand, i int, center country.Point) country.Point {
+func (l *land) pointNear(rng *rand.Rand, i int, center samplecountry.Point) samplecountry.Point {
 	for spread, try := l.freeRadius(i)*clusterSpread, 0.0; ; try++ {
 		at := interpolate(center, l.sites[i].Point, min(try/maxTries, 1))
-		at = country.Point{X: at.X + spread*rng.NormFloat64(), Y: at.Y + spread*rng.NormFloat64()}
+		at = samplecountry.Point{X: at.X + spread*rng.NormFloat64(), Y: at.Y + spread*rng.NormFloat64()}
 		if l.isInland(i, at) {
 			return at
 		}
@@ -84,7 +84,7 @@ func (l *land) pointNear(rng *rand.Rand, i int, center country.Point) country.Po
 }
 
 // isInland reports whether p is in a cell and not close to the sea.
-func (l *land) isInland(cell int, p country.Point) bool {
+func (l *land) isInland(cell int, p samplecountry.Point) bool {
 	for _, c := range l.cells[cell] {
 		factor := 1.0
 		if l.owner[c.Neighbor] == sea {

@@ -1,5 +1,5 @@
 // Package demo writes a synthetic country as GeoJSON (RFC 7946), with one feature per line. [Write]
-// gives borders to the neighborhoods of package country, and adds rivers, roads, railways, parks,
+// gives borders to the neighborhoods of package samplecountry, and adds rivers, roads, railways, parks,
 // bridges and buildings. The same options always produce the same output.
 //
 // The features have these properties, where weight is a number of people:

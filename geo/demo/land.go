@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"dongne/geo/plane"
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 )
 
 const (
@@ -27,33 +27,33 @@ const sea = -1
 // never cross.
 type land struct {
 	seed   uint64
-	places []country.Place
-	sites  []country.Site
-	cells  [][]country.Corner
+	places []samplecountry.Place
+	sites  []samplecountry.Site
+	cells  [][]samplecountry.Corner
 	owner  []int // the place that owns each cell, or sea
 	arcs   map[[2]int][]plane.Point
 }
 
 func newLand(seed uint64, regions int) *land {
-	l := &land{seed: seed, places: country.New(seed, regions), arcs: map[[2]int][]plane.Point{}}
+	l := &land{seed: seed, places: samplecountry.New(seed, regions), arcs: map[[2]int][]plane.Point{}}
 	for i, p := range l.places {
-		l.sites, l.owner = append(l.sites, country.Site{Point: p.Point}), append(l.owner, i)
+		l.sites, l.owner = append(l.sites, samplecountry.Site{Point: p.Point}), append(l.owner, i)
 	}
 	for _, p := range seaSites(l.newRNG(seaStream), l.places) {
-		l.sites, l.owner = append(l.sites, country.Site{Point: p}), append(l.owner, sea)
+		l.sites, l.owner = append(l.sites, samplecountry.Site{Point: p}), append(l.owner, sea)
 	}
-	l.cells = country.Cells(l.sites)
+	l.cells = samplecountry.Cells(l.sites)
 	return l
 }
 
 // newRNG returns the generator for one random stream.
 func (l *land) newRNG(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(l.seed, stream)) }
 
-func toGrid(p country.Point) plane.Point { return plane.At(p.LonLat()) }
+func toGrid(p samplecountry.Point) plane.Point { return plane.At(p.LonLat()) }
 
 // interpolate returns the point at a fraction of the way from a to b.
-func interpolate(a, b country.Point, fraction float64) country.Point {
-	return country.Point{X: a.X + fraction*(b.X-a.X), Y: a.Y + fraction*(b.Y-a.Y)}
+func interpolate(a, b samplecountry.Point, fraction float64) samplecountry.Point {
+	return samplecountry.Point{X: a.X + fraction*(b.X-a.X), Y: a.Y + fraction*(b.Y-a.Y)}
 }
 
 // neighborAt returns the cell across a side of a cell. The side's index wraps around.
@@ -64,7 +64,7 @@ func (l *land) neighborAt(cell, side int) int {
 
 // corner returns the point where a side starts, which is the circumcenter of three sites. It sorts
 // the sites first, so that all three cells get exactly the same result.
-func (l *land) corner(cell, side int) country.Point {
+func (l *land) corner(cell, side int) samplecountry.Point {
 	i, j, k := cell, l.neighborAt(cell, side-1), l.neighborAt(cell, side)
 	i, j = min(i, j), max(i, j)
 	j, k = min(j, k), max(j, k)
@@ -72,7 +72,7 @@ func (l *land) corner(cell, side int) country.Point {
 	a, b, c := l.sites[i], l.sites[j], l.sites[k]
 	bx, by, cx, cy := b.X-a.X, b.Y-a.Y, c.X-a.X, c.Y-a.Y
 	b2, c2, area := bx*bx+by*by, cx*cx+cy*cy, 2*(bx*cy-by*cx)
-	return country.Point{X: a.X + (cy*b2-by*c2)/area, Y: a.Y + (bx*c2-cx*b2)/area}
+	return samplecountry.Point{X: a.X + (cy*b2-by*c2)/area, Y: a.Y + (bx*c2-cx*b2)/area}
 }
 
 // arc returns the border along one side of a cell, counterclockwise around the cell. Both adjacent
@@ -97,7 +97,7 @@ func (l *land) arc(cell, side int) []plane.Point {
 
 // roughBorder returns a fractal line between two corners, counterclockwise around the first of the
 // two cells.
-func (l *land) roughBorder(cells [2]int, from, to country.Point) []plane.Point {
+func (l *land) roughBorder(cells [2]int, from, to samplecountry.Point) []plane.Point {
 	arc := []plane.Point{toGrid(from)}
 	if arc[0] == toGrid(to) {
 		return arc
@@ -126,7 +126,7 @@ func (l *land) roughBorder(cells [2]int, from, to country.Point) []plane.Point {
 			limit = min(limit, maxWander*siteDistance*(1-t)/(1-foot))
 		}
 		height *= limit
-		p := toGrid(country.Point{X: from.X + t*length*dx - height*dy, Y: from.Y + t*length*dy + height*dx})
+		p := toGrid(samplecountry.Point{X: from.X + t*length*dx - height*dy, Y: from.Y + t*length*dy + height*dx})
 		if t == 1 {
 			p = toGrid(to)
 		}
@@ -157,18 +157,18 @@ func fractal(rng *rand.Rand, subdivisions int, roughness float64) []float64 {
 
 // seaSites returns the sites of the sea and lake cells that bound the land. It selects them from a
 // jittered grid around the places.
-func seaSites(rng *rand.Rand, places []country.Place) []country.Point {
+func seaSites(rng *rand.Rand, places []samplecountry.Place) []samplecountry.Point {
 	const reach = 8 // in grid steps; places farther away are ignored
-	low, high := country.Point{X: math.Inf(1), Y: math.Inf(1)}, country.Point{X: math.Inf(-1), Y: math.Inf(-1)}
+	low, high := samplecountry.Point{X: math.Inf(1), Y: math.Inf(1)}, samplecountry.Point{X: math.Inf(-1), Y: math.Inf(-1)}
 	for _, p := range places {
-		low, high = country.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, country.Point{X: max(high.X, p.X), Y: max(high.Y, p.Y)}
+		low, high = samplecountry.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, samplecountry.Point{X: max(high.X, p.X), Y: max(high.Y, p.Y)}
 	}
 	width, height := int((high.X-low.X)/seaSpacingKm)+2*reach+2, int((high.Y-low.Y)/seaSpacingKm)+2*reach+2
 	// distanceKm holds each point's distance to the nearest neighborhood.
-	points, distanceKm := make([]country.Point, width*height), make([]float64, width*height)
+	points, distanceKm := make([]samplecountry.Point, width*height), make([]float64, width*height)
 	for i := range points {
 		x, y := float64(i%width-reach)+0.7*rng.Float64(), float64(i/width-reach)+0.7*rng.Float64()
-		points[i] = country.Point{X: low.X + seaSpacingKm*x, Y: low.Y + seaSpacingKm*y}
+		points[i] = samplecountry.Point{X: low.X + seaSpacingKm*x, Y: low.Y + seaSpacingKm*y}
 		distanceKm[i] = math.Inf(1)
 	}
 	for _, p := range places {
@@ -184,7 +184,7 @@ func seaSites(rng *rand.Rand, places []country.Place) []country.Point {
 		isWater[i] = distanceKm[i] > minSeaDistanceKm+(maxSeaDistanceKm-minSeaDistanceKm)*noise*noise*(0.5+rng.Float64())
 	}
 	isOpenSea := floodFill(isWater, width)
-	var sites []country.Point
+	var sites []samplecountry.Point
 	for i, p := range points {
 		if (isOpenSea[i] || distanceKm[i] > maxSeaDistanceKm) && distanceKm[i] < maxSeaDistanceKm+2*seaSpacingKm {
 			sites = append(sites, p)

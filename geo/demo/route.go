@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"dongne/geo/plane"
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 )
 
 const (
@@ -111,9 +111,9 @@ func routeFeatures(rng *rand.Rand, kind string, stops []plane.Point) []feature {
 // bridge returns a short road that crosses a line at a right angle, at the point with index at.
 func bridge(line []plane.Point, at int) feature {
 	a, b := line[max(at-1, 0)], line[min(at+1, len(line)-1)]
-	dx, dy := float64(b.X-a.X)*country.KmPerLon, float64(b.Y-a.Y)*country.KmPerLat
+	dx, dy := float64(b.X-a.X)*samplecountry.KmPerLon, float64(b.Y-a.Y)*samplecountry.KmPerLat
 	fraction := halfBridgeKm * plane.Unit / math.Hypot(dx, dy)
-	x, y := int32(-dy*fraction/country.KmPerLon), int32(dx*fraction/country.KmPerLat)
+	x, y := int32(-dy*fraction/samplecountry.KmPerLon), int32(dx*fraction/samplecountry.KmPerLat)
 	p := line[at]
 	return feature{kind: "road", bridge: true, line: []plane.Point{{X: p.X - x, Y: p.Y - y}, p, {X: p.X + x, Y: p.Y + y}}}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"dongne/geo/plane"
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 )
 
 const (
@@ -41,7 +41,7 @@ func (l *land) placePolygons() [][]polygon {
 	for i := range shapes {
 		l.maybeAddHole(rng, i, shapes)
 	}
-	facesLand := func(c country.Corner) bool { return c.Neighbor >= 0 && l.owner[c.Neighbor] != sea }
+	facesLand := func(c samplecountry.Corner) bool { return c.Neighbor >= 0 && l.owner[c.Neighbor] != sea }
 	for i := len(l.places); i < len(l.cells); i++ {
 		if at := slices.IndexFunc(l.cells[i], facesLand); at >= 0 && rng.IntN(islandOneIn) == 0 {
 			owner := l.owner[l.cells[i][at].Neighbor]
@@ -62,7 +62,7 @@ func (l *land) chooseEnclaves() map[int][]int {
 	rng, absorbed := l.newRNG(enclaveStream), map[int][]int{}
 	taken := map[int]bool{}
 	for i, cell := range l.cells[:len(l.places)] {
-		free := !slices.ContainsFunc(cell, func(c country.Corner) bool { return l.owner[c.Neighbor] == sea || taken[c.Neighbor] })
+		free := !slices.ContainsFunc(cell, func(c samplecountry.Corner) bool { return l.owner[c.Neighbor] == sea || taken[c.Neighbor] })
 		if rng.IntN(enclaveOneIn) > 0 || !free {
 			continue
 		}
@@ -134,23 +134,23 @@ func (l *land) freeRadius(cell int) float64 {
 
 // freeCircle returns a circle between a cell's site and one side that no border enters. It is the
 // incircle of a triangle.
-func (l *land) freeCircle(cell, side int) (center country.Point, radius float64) {
+func (l *land) freeCircle(cell, side int) (center samplecountry.Point, radius float64) {
 	a, fraction := l.sites[cell].Point, (1-maxWander)*0.95
 	b, c := interpolate(a, l.corner(cell, side), fraction), interpolate(a, l.corner(cell, side+1), fraction)
 	ab, bc, ca := a.Km(b), b.Km(c), c.Km(a)
 	perimeter := ab + bc + ca
-	center = country.Point{X: (a.X*bc + b.X*ca + c.X*ab) / perimeter, Y: (a.Y*bc + b.Y*ca + c.Y*ab) / perimeter}
+	center = samplecountry.Point{X: (a.X*bc + b.X*ca + c.X*ab) / perimeter, Y: (a.Y*bc + b.Y*ca + c.Y*ab) / perimeter}
 	return center, math.Abs((b.X-a.X)*(c.Y-a.Y)-(b.Y-a.Y)*(c.X-a.X)) / perimeter
 }
 
 // blob returns an irregular ring around center, between 0.4 and 1 times radius away from it.
-func blob(rng *rand.Rand, center country.Point, radius float64) []plane.Point {
+func blob(rng *rand.Rand, center samplecountry.Point, radius float64) []plane.Point {
 	var ring []plane.Point
 	heights := fractal(rng, 6, 0.75)
 	for i, h := range heights {
 		angle := 2 * math.Pi * float64(i) / float64(len(heights)-1)
 		r := radius * (0.7 + 0.3*h)
-		p := toGrid(country.Point{X: center.X + r*math.Cos(angle), Y: center.Y + r*math.Sin(angle)})
+		p := toGrid(samplecountry.Point{X: center.X + r*math.Cos(angle), Y: center.Y + r*math.Sin(angle)})
 		if len(ring) == 0 || p != ring[len(ring)-1] {
 			ring = append(ring, p)
 		}

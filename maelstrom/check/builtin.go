@@ -7,7 +7,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // This file has the rules that go beyond the workloads. Chat and pay depend on them, so maelstrom
@@ -36,7 +36,7 @@ func checkCausalOrder(ops *operations, j *judge) {
 			continue
 		}
 		returned, missing := new(big.Int), new(big.Int)
-		for value := range raw.Elements(op.Value) {
+		for value := range rawjson.Elements(op.Value) {
 			if n, ok := indexOf[string(value)]; ok { // another rule reports unknown values
 				returned.SetBit(returned, n, 1)
 			}
@@ -106,11 +106,11 @@ func writtenSlots(events []history.Event) []writtenSlot {
 		if e.Received {
 			continue
 		}
-		switch string(raw.Get(e.Body, "type")) {
+		switch string(rawjson.Get(e.Body, "type")) {
 		case `"cas"`:
-			proposed[requestID{e.Src, string(raw.Get(e.Body, "msg_id"))}] = raw.Get(e.Body, "to")
+			proposed[requestID{e.Src, string(rawjson.Get(e.Body, "msg_id"))}] = rawjson.Get(e.Body, "to")
 		case `"cas_ok"`:
-			value := proposed[requestID{e.Dest, string(raw.Get(e.Body, "in_reply_to"))}]
+			value := proposed[requestID{e.Dest, string(rawjson.Get(e.Body, "in_reply_to"))}]
 			if batch, ok := decodeSlot(value); ok {
 				slots = append(slots, writtenSlot{batch, e.Dest})
 			}
@@ -121,7 +121,7 @@ func writtenSlots(events []history.Event) []writtenSlot {
 
 // decodeSlot decodes a value in the store, which is a JSON string with a batch in base64.
 func decodeSlot(value json.RawMessage) (*sharedlog.Batch, bool) {
-	text, _ := raw.Text(value)
+	text, _ := rawjson.Text(value)
 	data, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
 		return nil, false

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/units"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A counterRun holds the adds and reads of a counter history.
@@ -113,7 +113,7 @@ func newCounterRun(ops *operations, malformed *rule) *counterRun {
 
 // parseDelta parses a delta that the harness generated, which is always valid.
 func parseDelta(value json.RawMessage) int64 {
-	n, _ := raw.Integer(value)
+	n, _ := rawjson.Integer(value)
 	return n
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // checkEcho requires every echo request to get its text back, unless the node was killed or paused
@@ -52,7 +52,7 @@ func echoMatches(reply, sent json.RawMessage) bool {
 
 // echoField returns the "echo" member of a reply's body, or the whole body if it has none.
 func echoField(reply json.RawMessage) json.RawMessage {
-	if value := raw.Get(reply, "echo"); value != nil {
+	if value := rawjson.Get(reply, "echo"); value != nil {
 		return value
 	}
 	return reply

@@ -10,7 +10,7 @@ import (
 
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // checkUniqueIDs requires all generated IDs to be different.
@@ -72,7 +72,7 @@ func classifyNumber(value []byte) (large, rounded bool) {
 	if err != nil || math.Abs(f) < 1<<53 {
 		return false, false
 	}
-	return true, bytes.Equal(raw.Marshal(f), value)
+	return true, bytes.Equal(rawjson.Marshal(f), value)
 }
 
 const maxListedDuplicates = 48 // the limit in upstream's results

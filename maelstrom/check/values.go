@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"dongne/maelstrom/edn"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // This file compares JSON values as Clojure does. For example, 1 differs from 1.0, and the order of
@@ -112,7 +112,7 @@ func sortByValue[T any](items []T, value func(T) []byte) (ok bool) {
 // appendElements appends the elements of a JSON array to dst. It returns false for any other JSON
 // value.
 func appendElements(dst [][]byte, array []byte) ([][]byte, bool) {
-	for element := range raw.Elements(array) {
+	for element := range rawjson.Elements(array) {
 		dst = append(dst, element)
 	}
 	return dst, bytes.HasPrefix(array, []byte("["))
@@ -129,7 +129,7 @@ const maxSmallInt = 1 << 20
 
 // intern returns the value's number, and whether it is new.
 func (x *interner) intern(value []byte) (n int, isNew bool) {
-	if i, ok := raw.Integer(value); ok && 0 <= i && i < maxSmallInt {
+	if i, ok := rawjson.Integer(value); ok && 0 <= i && i < maxSmallInt {
 		if missing := int(i) + 1 - len(x.small); missing > 0 {
 			x.small = append(x.small, make([]int, missing)...)
 		}

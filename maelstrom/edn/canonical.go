@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // Canonical returns the same text for all JSON values that Clojure considers equal, and for no
@@ -40,7 +40,7 @@ func reencode(text []byte) string {
 
 // Decode decodes JSON with numbers as json.Number, so that they lose no digits.
 func Decode(text []byte) (value any, err error) {
-	if _, ok := raw.Integer(text); ok {
+	if _, ok := rawjson.Integer(text); ok {
 		return json.Number(text), nil // fast path for the most common values
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 type (
@@ -214,8 +214,8 @@ func appendRaw(b []byte, text []byte) []byte {
 	for i := 0; i < len(text); {
 		switch c := text[i]; c {
 		case '"':
-			end := raw.SkipValue(text, i)
-			s, _ := raw.Text(text[i:end])
+			end := rawjson.SkipValue(text, i)
+			s, _ := rawjson.Text(text[i:end])
 			b = appendString(b, s)
 			i = end
 			continue
@@ -245,7 +245,7 @@ func (m Map) MarshalJSON() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		b = append(append(raw.Append(b, keyText(p.Key)), ':'), value...)
+		b = append(append(rawjson.Append(b, keyText(p.Key)), ':'), value...)
 	}
 	return append(b, '}'), nil
 }

@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A Reader reads a sequence of EDN or JSON values, and returns each as JSON. Keywords and symbols
@@ -141,7 +141,7 @@ func (r *Reader) appendCollection(b []byte, closer byte, isMap bool, depth int) 
 			return nil, err
 		}
 		if isMap && n%2 == 0 && b[start] != '"' {
-			b = raw.Append(b[:start], string(b[start:])) // JSON keys must be strings
+			b = rawjson.Append(b[:start], string(b[start:])) // JSON keys must be strings
 		}
 	}
 }
@@ -189,7 +189,7 @@ func (r *Reader) appendString(b []byte) ([]byte, error) {
 	if json.Unmarshal(append(text, '"'), &s) != nil {
 		return nil, r.errorf("invalid escape sequence in the string %.40s", r.text[start:r.pos])
 	}
-	return raw.Append(b, s), nil
+	return rawjson.Append(b, s), nil
 }
 
 // appendAtom reads a number, a boolean, nil, a keyword or a symbol, and appends it as JSON.
@@ -214,5 +214,5 @@ func (r *Reader) appendAtom(b []byte) ([]byte, error) {
 	case r.isJSON:
 		return nil, r.errorf("%.40q is not a valid JSON value", word)
 	}
-	return raw.Append(b, strings.TrimLeft(word, ":")), nil
+	return rawjson.Append(b, strings.TrimLeft(word, ":")), nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A value is an integer that a client sent.
@@ -166,7 +166,7 @@ func (s *scanner) scanBody(i int, e *history.Event) {
 	s.event, s.now = i, e.Time
 	top := s.root.child(typeOf(e))
 	withStore := isStore(e.Src) || isStore(e.Dest)
-	for m := range raw.Members(e.Body) {
+	for m := range rawjson.Members(e.Body) {
 		if !isProtocolField(m.Name) && (!withStore || isStoredCollection(m)) {
 			s.scan(m.Value, top.child(string(m.Name)), false)
 		}
@@ -175,7 +175,7 @@ func (s *scanner) scanBody(i int, e *history.Event) {
 
 // isStoredCollection reports whether a field of a store's message is an array or object that is
 // being read or written. A single number in a store may be a counter instead of a value.
-func isStoredCollection(m raw.Member) bool {
+func isStoredCollection(m rawjson.Member) bool {
 	name := string(m.Name)
 	return (name == "value" || name == "to") && bytes.ContainsAny(m.Value, "[{")
 }
@@ -191,11 +191,11 @@ func (s *scanner) scan(b []byte, path *bodyPath, inArray bool) {
 	case c == '[':
 		s.scanArray(b, path, inArray)
 	case c == '"' && len(b) > 2 && (b[1] == '{' || b[1] == '[' || isDigit(b[1])):
-		if text, ok := raw.Text(b); ok {
+		if text, ok := rawjson.Text(b); ok {
 			s.scan([]byte(text), path.child(embeddedJSON), inArray)
 		}
 	case c == '-' || isDigit(c):
-		if n, ok := raw.Integer(b); ok {
+		if n, ok := rawjson.Integer(b); ok {
 			s.scanInteger(n, path)
 		}
 	}
@@ -204,9 +204,9 @@ func (s *scanner) scan(b []byte, path *bodyPath, inArray bool) {
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 func (s *scanner) scanObject(b []byte, path *bodyPath) {
-	for m := range raw.Members(b) {
+	for m := range rawjson.Members(b) {
 		name := string(m.Name)
-		if n, ok := raw.Integer(m.Name); ok {
+		if n, ok := rawjson.Integer(m.Name); ok {
 			name = intFieldValue
 			s.scanInteger(n, path.child(intFieldName))
 		}
@@ -221,7 +221,7 @@ func (s *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 	length := len(columns)
 	if inArray {
 		length = 0
-		for range raw.Elements(b) {
+		for range rawjson.Elements(b) {
 			length++
 			if length == len(columns) {
 				break
@@ -229,7 +229,7 @@ func (s *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 		}
 	}
 	i := 0
-	for element := range raw.Elements(b) {
+	for element := range rawjson.Elements(b) {
 		elementPath := allColumns
 		if length < len(columns) {
 			elementPath = path.child(columns[length][i])

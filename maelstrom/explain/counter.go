@@ -8,7 +8,7 @@ import (
 
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A counter holds the facts about a g-counter or pn-counter run.
@@ -47,7 +47,7 @@ func (j *journal) explainCounter(missing []check.Missing) []finding {
 	c := &counter{journal: j, adds: j.listAdds(), ledgers: map[*register]*ledger{}}
 	var findings []finding
 	for _, m := range missing {
-		deficit, _ := raw.Integer(m.Value)
+		deficit, _ := rawjson.Integer(m.Value)
 		if deficit == 0 {
 			continue
 		}
@@ -68,7 +68,7 @@ func (j *journal) listAdds() []add {
 			continue
 		}
 		a := add{node: j.nodeOf(i), start: op.Time, end: j.Elapsed}
-		a.delta, _ = raw.Integer(op.Value)
+		a.delta, _ = rawjson.Integer(op.Value)
 		if j.partner[i] >= 0 {
 			done := &j.Ops[j.partner[i]]
 			a.end = done.Time
@@ -84,7 +84,7 @@ func (j *journal) listAdds() []add {
 // read of an integer.
 func (j *journal) readAt(done int) (counterRead, bool) {
 	op := &j.Ops[done]
-	value, isInteger := raw.Integer(op.Value)
+	value, isInteger := rawjson.Integer(op.Value)
 	read := counterRead{j.nodeOf(done), value, j.invokedAt(done), op.Time, done}
 	return read, op.F == "read" && op.Type == history.OK && isInteger
 }

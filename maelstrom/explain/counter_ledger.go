@@ -3,7 +3,7 @@ package explain
 import (
 	"slices"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A ledger interprets the writes to a register as adds. Each write has a base, the value that its
@@ -31,7 +31,7 @@ func parseCount(text string) (int64, bool) {
 	if text == "" {
 		return 0, true
 	}
-	return raw.Integer([]byte(text))
+	return rawjson.Integer([]byte(text))
 }
 
 // ledgerOf returns the ledger of a register, or nil if it holds anything other than integers.

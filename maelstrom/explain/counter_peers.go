@@ -7,7 +7,7 @@ import (
 
 	"dongne/internal/units"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 const adviceSendTotals = "Have each node periodically send the total of its own adds instead of " +
@@ -40,8 +40,8 @@ func (j *journal) streamsTo(node string, from, to time.Duration) []*stream {
 		if _, dropped := j.dropReason(e); !e.Received && !dropped {
 			continue
 		}
-		for m := range raw.Members(e.Body) {
-			value, isInteger := raw.Integer(m.Value)
+		for m := range rawjson.Members(e.Body) {
+			value, isInteger := rawjson.Integer(m.Value)
 			if !isInteger || isProtocolField(m.Name) {
 				continue
 			}

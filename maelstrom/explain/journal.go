@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A journal indexes the messages and faults of a run. An "event" in this package is an index into
@@ -151,8 +151,8 @@ func (j *journal) findRequest(node, kind string, from time.Duration, n int64) in
 		if e.Received || e.Dest != node || !history.IsClient(e.Src) || typeOf(e) != strconv.Quote(kind) {
 			continue
 		}
-		for m := range raw.Members(e.Body) {
-			value, isInteger := raw.Integer(m.Value)
+		for m := range rawjson.Members(e.Body) {
+			value, isInteger := rawjson.Integer(m.Value)
 			if n < 0 || isInteger && value == n && !isProtocolField(m.Name) {
 				return i
 			}
@@ -202,7 +202,7 @@ func (j *journal) firstMessageID(events []int) int64 {
 }
 
 // bodyField returns a field of a message's body as JSON, or "" if there is none.
-func bodyField(e *history.Event, name string) string { return string(raw.Get(e.Body, name)) }
+func bodyField(e *history.Event, name string) string { return string(rawjson.Get(e.Body, name)) }
 
 // typeOf returns the type of a message as JSON, with its quotes.
 func typeOf(e *history.Event) string { return cmp.Or(bodyField(e, "type"), "null") }

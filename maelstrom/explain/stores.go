@@ -6,7 +6,7 @@ import (
 
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // The key-value stores. Package network defines what each may return.
@@ -95,7 +95,7 @@ const codeKeyDoesNotExist = "20"
 func (j *journal) recordReply(r *register, request *history.Event, event int) {
 	reply := &j.events[event]
 	v := view{exchange: exchange{j.sendEvent(request), event, reply.Time}}
-	v.kind, _ = raw.Text(raw.Get(request.Body, "type"))
+	v.kind, _ = rawjson.Text(rawjson.Get(request.Body, "type"))
 	switch kind := typeOf(reply); {
 	case kind == `"read_ok"`:
 		v.value = bodyField(reply, "value")

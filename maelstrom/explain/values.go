@@ -7,7 +7,7 @@ import (
 
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // An absence holds the facts about one value that one read lacks.
@@ -106,7 +106,7 @@ func (j *journal) newScanner() *scanner {
 		if op.F != "broadcast" && op.F != "add" {
 			continue
 		}
-		n, isInteger := raw.Integer(op.Value)
+		n, isInteger := rawjson.Integer(op.Value)
 		if isInteger && 0 <= n && n <= int64(len(j.Ops)) && s.find(n) == nil {
 			s.add(&value{n: n, sent: op.Time, invocation: i, sentTo: j.nodeBit(j.nodeOf(i))})
 		}
@@ -121,7 +121,7 @@ func (j *journal) nodeBit(node string) uint64 {
 
 // findJSON returns the value that a JSON text represents, or nil if no client sent it.
 func (s *scanner) findJSON(text []byte) *value {
-	n, isInteger := raw.Integer(text)
+	n, isInteger := rawjson.Integer(text)
 	if !isInteger {
 		return nil
 	}
@@ -191,7 +191,7 @@ func (j *journal) scanReads(s *scanner) (hidden bool) {
 			continue
 		}
 		node := j.nodeBit(j.nodeOf(i))
-		for element := range raw.Elements(op.Value) {
+		for element := range rawjson.Elements(op.Value) {
 			v := s.findJSON(element)
 			if v == nil {
 				continue

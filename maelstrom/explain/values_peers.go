@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 const (
@@ -59,8 +59,8 @@ func (a *absence) explain() (finding, bool) {
 
 // listNonIntegers returns the elements of the read that are not integers, as JSON.
 func (a *absence) listNonIntegers() (elements []string) {
-	for element := range raw.Elements(a.Ops[a.read].Value) {
-		if _, isInteger := raw.Integer(element); !isInteger {
+	for element := range rawjson.Elements(a.Ops[a.read].Value) {
+		if _, isInteger := rawjson.Integer(element); !isInteger {
 			elements = append(elements, string(element))
 		}
 	}

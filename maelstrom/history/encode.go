@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/edn"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // WriteEDN writes ops in the format of Jepsen's history.edn, one map per line.
@@ -60,7 +60,7 @@ func (op *Op) ednValue() any {
 	switch {
 	case op.F == "echo" && op.Type == OK && bytes.HasPrefix(op.Value, []byte("{")):
 		reply := edn.Map{}
-		for m := range raw.Members(op.Value) {
+		for m := range rawjson.Members(op.Value) {
 			key := any(string(m.Name))
 			if slices.Contains([]string{"type", "echo", "in_reply_to", "msg_id"}, string(m.Name)) {
 				key = edn.Keyword(m.Name)
@@ -70,7 +70,7 @@ func (op *Op) ednValue() any {
 		return reply
 	case slices.Contains([]string{"txn", "send", "poll"}, op.F) && bytes.HasPrefix(op.Value, []byte("[")):
 		steps := edn.Vector{}
-		for step := range raw.Elements(op.Value) {
+		for step := range rawjson.Elements(op.Value) {
 			steps = append(steps, microOpToEDN(step))
 		}
 		return steps
@@ -80,13 +80,13 @@ func (op *Op) ednValue() any {
 
 func microOpToEDN(step json.RawMessage) any {
 	parts := edn.Vector{}
-	for part := range raw.Elements(step) {
+	for part := range rawjson.Elements(step) {
 		parts = append(parts, edn.Raw(part))
 	}
 	if len(parts) == 0 {
 		return edn.Raw(step) // a node's malformed reply stays as it is
 	}
-	if name, _ := raw.Text(parts[0].(edn.Raw)); slices.Contains(microOps, name) {
+	if name, _ := rawjson.Text(parts[0].(edn.Raw)); slices.Contains(microOps, name) {
 		parts[0] = edn.Keyword(name)
 	}
 	return parts
@@ -107,14 +107,14 @@ func (e Error) EDN() any {
 // ["isolated", {"n1": ["n2"]}] becomes [:isolated {"n1" #{"n2"}}], and "network-healed" becomes
 // :network-healed.
 func nemesisValue(value json.RawMessage) any {
-	if word, ok := raw.Text(value); ok {
+	if word, ok := rawjson.Text(value); ok {
 		return edn.Keyword(word)
 	}
 	var pair []json.RawMessage
 	if json.Unmarshal(value, &pair) != nil || len(pair) != 2 {
 		return edn.Raw(value)
 	}
-	word, ok := raw.Text(pair[0])
+	word, ok := rawjson.Text(pair[0])
 	if !ok {
 		return edn.Raw(value)
 	}
@@ -123,7 +123,7 @@ func nemesisValue(value json.RawMessage) any {
 		return edn.Vector{edn.Keyword(word), edn.Raw(pair[1])}
 	}
 	var cut edn.Map
-	for m := range raw.Members(pair[1]) { // keeps the order of the receivers
+	for m := range rawjson.Members(pair[1]) { // keeps the order of the receivers
 		senders := edn.Set{}
 		for _, name := range isolated[string(m.Name)] {
 			senders = append(senders, name)

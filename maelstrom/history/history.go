@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A Type says whether an Op is an invocation or a completion, and gives a completion's outcome.
@@ -246,7 +246,7 @@ type Targets struct {
 
 // Targets parses the affected nodes from the fault's value.
 func (f Fault) Targets() Targets {
-	parts := slices.Collect(raw.Elements(f.Value))
+	parts := slices.Collect(rawjson.Elements(f.Value))
 	var t Targets
 	switch {
 	case len(parts) != 2:

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/edn"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // Read parses a history in Jepsen's format, in EDN or JSON. The operations may follow each other or
@@ -66,9 +66,9 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 	}
 	op := Op{Index: index, Time: time.Duration(index) * time.Millisecond}
 	typeText := "missing"
-	for m := range raw.Members(object) {
-		text, isText := raw.Text(m.Value)
-		number, isInteger := raw.Integer(m.Value)
+	for m := range rawjson.Members(object) {
+		text, isText := rawjson.Text(m.Value)
+		number, isInteger := rawjson.Integer(m.Value)
 		switch name := string(m.Name); {
 		case string(m.Value) == "null":
 		case name == "type":
@@ -109,11 +109,11 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 // readError parses an error of the form :name, [:name "text"] or "text". Keywords have already
 // become strings, so a string counts as a name unless it contains a space.
 func readError(value json.RawMessage) Error {
-	text, isText := raw.Text(value)
-	parts := slices.Collect(raw.Elements(value))
+	text, isText := rawjson.Text(value)
+	parts := slices.Collect(rawjson.Elements(value))
 	if len(parts) == 2 {
-		name, _ := raw.Text(parts[0])
-		message, _ := raw.Text(parts[1])
+		name, _ := rawjson.Text(parts[0])
+		message, _ := rawjson.Text(parts[1])
 		return Error{name, message}
 	}
 	switch {

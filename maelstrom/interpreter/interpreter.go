@@ -20,7 +20,7 @@ import (
 
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 	"dongne/maelstrom/workload"
 )
 
@@ -420,7 +420,7 @@ func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workloa
 
 // encodeWithMsgID encodes body as a JSON object, and adds a msg_id field.
 func encodeWithMsgID(body any, id int64) json.RawMessage {
-	b := raw.Append(nil, body)
+	b := rawjson.Append(nil, body)
 	b = append(b[:len(b)-1], `,"msg_id":`...) // overwrites the closing brace
 	return append(strconv.AppendInt(b, id, 10), '}')
 }
@@ -503,13 +503,13 @@ func (p *Interpreter) handleSetupReply(w *worker, head network.Head, body json.R
 }
 
 func (p *Interpreter) setupType() string {
-	head, _ := network.ParseHead(raw.Marshal(p.Workload.Setup))
+	head, _ := network.ParseHead(rawjson.Marshal(p.Workload.Setup))
 	return head.Type
 }
 
 // handleErrorReply completes an operation whose reply has the type "error".
 func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map[string]json.RawMessage) {
-	code, ok := raw.Integer(members["code"])
+	code, ok := rawjson.Integer(members["code"])
 	if !ok && string(members["code"]) != "null" {
 		op := w.newOp(history.Info, w.invocation.Value)
 		op.Exception = "an error without an integer code"
@@ -517,7 +517,7 @@ func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map
 		p.complete(now, w, op)
 		return
 	}
-	text, _ := raw.Text(members["text"]) // the text is optional
+	text, _ := rawjson.Text(members["text"]) // the text is optional
 	reason := history.Error{Name: history.ErrorName(int(code)), Text: text}
 	// Only a code that the protocol does not define is recorded as a custom code.
 	if _, named := history.ErrorCode(reason.Name); named {
@@ -614,7 +614,7 @@ func (p *Interpreter) FaultDone(now time.Duration, f *Fault) {
 func (p *Interpreter) record(now time.Duration, op history.Op) {
 	op.Index = len(p.ops)
 	op.Time = now - p.mainStart
-	op.Value = raw.Compact(op.Value)
+	op.Value = rawjson.Compact(op.Value)
 	p.ops = append(p.ops, op)
 	switch {
 	case op.Process == history.Nemesis:

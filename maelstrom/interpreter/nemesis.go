@@ -8,7 +8,7 @@ import (
 
 	"dongne/internal/sim"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A Fault is an operation of the nemesis. It either starts one fault, or ends all faults of its
@@ -186,7 +186,7 @@ func (n *nemesis) stopFault(kind string) Fault {
 }
 
 func historyValue(label string, details any) json.RawMessage {
-	return raw.Marshal([]any{label, details})
+	return rawjson.Marshal([]any{label, details})
 }
 
 // randomPartition picks one of Jepsen's four kinds of partition. In a small cluster, some kinds cut

@@ -7,7 +7,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 func counterMutants() []Mutant {
@@ -140,14 +140,14 @@ func (p *casCounter) emptyValue() json.RawMessage {
 // updatedValue returns the value that an add stores.
 func (p *casCounter) updatedValue(t *casTask) json.RawMessage {
 	if p.isSet {
-		return raw.Marshal(append(raw.Unmarshal[[]json.RawMessage](t.value), t.request.Element))
+		return rawjson.Marshal(append(rawjson.Unmarshal[[]json.RawMessage](t.value), t.request.Element))
 	}
 	sum := parseInt(t.value) + t.delta
 	if p.narrow {
 		// Keep the low narrowBits bits, and extend the sign.
 		sum = sum << (64 - narrowBits) >> (64 - narrowBits)
 	}
-	return raw.Marshal(sum)
+	return rawjson.Marshal(sum)
 }
 
 // Receive implements Program.
@@ -281,8 +281,8 @@ func (m *nonDeduplicatingCounter) Apply(b *sharedlog.Batch) []node.CounterResult
 	renamed := &sharedlog.Batch{Slot: b.Slot}
 	for _, command := range b.Commands {
 		m.adds++
-		add := node.CounterRequest{Number: m.adds, Delta: raw.Unmarshal[node.CounterRequest](command.Data).Delta}
-		renamed.Commands = append(renamed.Commands, sharedlog.Command{Data: raw.Marshal(add)})
+		add := node.CounterRequest{Number: m.adds, Delta: rawjson.Unmarshal[node.CounterRequest](command.Data).Delta}
+		renamed.Commands = append(renamed.Commands, sharedlog.Command{Data: rawjson.Marshal(add)})
 	}
 	return m.Counter.Apply(renamed)
 }

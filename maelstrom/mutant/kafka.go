@@ -9,7 +9,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 func kafkaMutants() []Mutant {
@@ -27,8 +27,8 @@ func kafkaMutants() []Mutant {
 			"", "phantom",
 			onPoll(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 				last := all[len(all)-1]
-				offset := raw.Marshal(parseInt(last[0]) + 1)
-				message := raw.Marshal(parseInt(last[1]) + 1)
+				offset := rawjson.Marshal(parseInt(last[0]) + 1)
+				message := rawjson.Marshal(parseInt(last[1]) + 1)
 				return append(all, node.KafkaMessage{offset, message})
 			})),
 		mutant("kafka-denies", "applies every tenth send but replies with an error", "", "refused",
@@ -92,7 +92,7 @@ func kafkaMutants() []Mutant {
 
 // parseInt returns a JSON integer, or 0 if text is not one.
 func parseInt(text json.RawMessage) int64 {
-	n, _ := raw.Integer(text)
+	n, _ := rawjson.Integer(text)
 	return n
 }
 
@@ -183,7 +183,7 @@ func (m offsetSwappingKafka) pollSwapped(key string, from int64, into map[string
 	for _, message := range m.Poll(map[string]int64{key: from &^ 1})[key] {
 		offset := parseInt(message[0]) ^ 1
 		if offset >= from {
-			into[key] = append(into[key], node.KafkaMessage{raw.Marshal(offset), message[1]})
+			into[key] = append(into[key], node.KafkaMessage{rawjson.Marshal(offset), message[1]})
 		}
 	}
 	slices.SortFunc(into[key], func(a, b node.KafkaMessage) int {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 func linKVMutants() []Mutant {
@@ -73,14 +73,14 @@ func listAppendMutants() []Mutant {
 		mutant("append-disorder", "sometimes swaps the last two elements of a list",
 			"", "incompatible-order",
 			onTxnRead(correct("txn-list-append"), func(list json.RawMessage) json.RawMessage {
-				all := raw.Unmarshal[[]json.RawMessage](list)
+				all := rawjson.Unmarshal[[]json.RawMessage](list)
 				slices.Reverse(all[max(0, len(all)-2):])
-				return raw.Marshal(all)
+				return rawjson.Marshal(all)
 			})),
 		mutant("append-phantom", "sometimes returns an element that no client appended",
 			"", "garbage-read",
 			onTxnRead(correct("txn-list-append"), func(list json.RawMessage) json.RawMessage {
-				return raw.Marshal(append(raw.Unmarshal[[]json.RawMessage](list), json.RawMessage("-1000")))
+				return rawjson.Marshal(append(rawjson.Unmarshal[[]json.RawMessage](list), json.RawMessage("-1000")))
 			})),
 		mutant("append-other-answer", "leaves the last step out of every seventh reply",
 			"", "other-answer",

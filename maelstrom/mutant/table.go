@@ -9,7 +9,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A flawedTable is like node.Table, but runs each transaction with a txnRunner, which may have a
@@ -69,7 +69,7 @@ func (t *flawedTable) Apply(b *sharedlog.Batch) (outcomes []node.Outcome) {
 
 func decodeTransactions(b *sharedlog.Batch) (all []node.Transaction) {
 	for _, command := range b.Commands {
-		all = append(all, raw.Unmarshal[node.Transaction](command.Data))
+		all = append(all, rawjson.Unmarshal[node.Transaction](command.Data))
 	}
 	return all
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // correct returns the correct program of a workload.
@@ -145,9 +145,9 @@ func (p *delayedApply) Receive(now time.Duration, src string, data json.RawMessa
 
 // withoutMsgID returns the request without its msg_id, so that it gets no response.
 func withoutMsgID(data json.RawMessage) json.RawMessage {
-	members := raw.Unmarshal[map[string]json.RawMessage](data)
+	members := rawjson.Unmarshal[map[string]json.RawMessage](data)
 	delete(members, "msg_id")
-	return raw.Marshal(members)
+	return rawjson.Marshal(members)
 }
 
 // Ready implements Program.

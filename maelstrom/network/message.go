@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A Message is sent from one endpoint to another.
@@ -65,7 +65,7 @@ func ParseLine(line []byte) (Message, error) {
 	}
 	var m Message
 	seen := map[string]bool{}
-	for member := range raw.Members(line) {
+	for member := range rawjson.Members(line) {
 		name := string(member.Name)
 		if seen[name] {
 			return m, fmt.Errorf("byte %d: %q appears twice in the message", member.At, name)
@@ -88,9 +88,9 @@ func (m *Message) setField(name string, value json.RawMessage) error {
 	var ok bool
 	switch name {
 	case "src":
-		m.Src, ok = raw.Text(value)
+		m.Src, ok = rawjson.Text(value)
 	case "dest":
-		m.Dest, ok = raw.Text(value)
+		m.Dest, ok = rawjson.Text(value)
 	case "body":
 		m.Body = value
 		if value[0] != '{' {
@@ -98,7 +98,7 @@ func (m *Message) setField(name string, value json.RawMessage) error {
 		}
 		return nil
 	case "id":
-		if _, ok := raw.Integer(value); !ok && string(value) != "null" {
+		if _, ok := rawjson.Integer(value); !ok && string(value) != "null" {
 			return fmt.Errorf("\"id\" must be an integer, not %.40s", value)
 		}
 		return nil
@@ -151,7 +151,7 @@ type Head struct {
 
 // ParseHead returns the common fields of a body. It fails if one of them has the wrong type.
 func ParseHead(body json.RawMessage) (head Head, err error) {
-	for m := range raw.Members(body) {
+	for m := range rawjson.Members(body) {
 		if err = head.SetMember(m); err != nil {
 			break
 		}
@@ -162,7 +162,7 @@ func ParseHead(body json.RawMessage) (head Head, err error) {
 // ParseBody is like ParseHead, but also returns all members of the body by name.
 func ParseBody(body json.RawMessage) (head Head, members map[string]json.RawMessage, err error) {
 	members = map[string]json.RawMessage{}
-	for m := range raw.Members(body) {
+	for m := range rawjson.Members(body) {
 		members[string(m.Name)] = m.Value
 		err = cmp.Or(err, head.SetMember(m))
 	}
@@ -171,14 +171,14 @@ func ParseBody(body json.RawMessage) (head Head, members map[string]json.RawMess
 
 // SetMember stores a member of a body if it is one of the common fields, and ignores it otherwise.
 // A null value counts as absent. It fails if the value has the wrong type.
-func (h *Head) SetMember(m raw.Member) error {
+func (h *Head) SetMember(m rawjson.Member) error {
 	ok := string(m.Value) == "null"
 	want := "an integer"
 	switch string(m.Name) {
 	case "type":
 		want = "a string"
 		if !ok {
-			h.Type, ok = raw.Text(m.Value)
+			h.Type, ok = rawjson.Text(m.Value)
 		}
 	case "msg_id":
 		if !ok {
@@ -198,6 +198,6 @@ func (h *Head) SetMember(m raw.Member) error {
 }
 
 func parseInteger(value json.RawMessage) (*int64, bool) {
-	n, ok := raw.Integer(value)
+	n, ok := rawjson.Integer(value)
 	return &n, ok
 }

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // Never is a time later than any other. It means that nothing is scheduled.
@@ -261,7 +261,7 @@ func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 		return
 	}
 	j.Bodies += len(m.Body)
-	j.Events = append(j.Events, history.Event{Time: now, ID: m.ID, Received: received, Src: m.Src, Dest: m.Dest, Body: raw.Compact(m.Body)})
+	j.Events = append(j.Events, history.Event{Time: now, ID: m.ID, Received: received, Src: m.Src, Dest: m.Dest, Body: rawjson.Compact(m.Body)})
 }
 
 // isInit reports whether a body has the type init or init_ok.

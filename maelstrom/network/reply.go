@@ -3,7 +3,7 @@ package network
 import (
 	"encoding/json"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // Serve lets a service handle a message and returns its reply, or false if it does not reply.
@@ -18,7 +18,7 @@ func Serve(s Service, m Message) (Message, bool) {
 // inReplyTo adds in_reply_to to a service's reply if the request has a msg_id. The node chooses
 // that value, and any JSON value is echoed, as by upstream's services (src/maelstrom/service.clj).
 func inReplyTo(request, reply json.RawMessage) json.RawMessage {
-	id := raw.Get(request, "msg_id")
+	id := rawjson.Get(request, "msg_id")
 	if id == nil || string(id) == "null" {
 		return reply
 	}

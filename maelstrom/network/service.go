@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 
 	"dongne/maelstrom/edn"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // This file has the services that Maelstrom adds to the network. Three are key-value stores: lin-kv
@@ -86,11 +86,11 @@ func (s *server) Handle(src string, body json.RawMessage) (json.RawMessage, bool
 // parse parses a request. If the request is invalid, it returns the error reply instead.
 func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMessage) {
 	members := map[string]json.RawMessage{}
-	for m := range raw.Members(body) {
+	for m := range rawjson.Members(body) {
 		members[string(m.Name)] = m.Value
 	}
 	var isString bool
-	q.kind, isString = raw.Text(members["type"])
+	q.kind, isString = rawjson.Text(members["type"])
 	if !isString {
 		return q, errorBody(codeMalformedRequest, `the body needs a "type" that is a string`)
 	}
@@ -138,7 +138,7 @@ func (q request) apply(current string) (next string, stored bool, reply json.Raw
 }
 
 func errorBody(code int, format string, args ...any) json.RawMessage {
-	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, raw.Marshal(fmt.Sprintf(format, args...)))
+	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, rawjson.Marshal(fmt.Sprintf(format, args...)))
 }
 
 // A linKV is a linearizable store. It has a single copy of the data, in canonical JSON.

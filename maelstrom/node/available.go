@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // available is a Program that runs transactions on its local registers, even during a partition. It
@@ -79,7 +79,7 @@ func (p *available) handle(now time.Duration, r Request) Body {
 	for _, key := range slices.Sorted(maps.Keys(written)) {
 		c.Writes = append(c.Writes, [2]json.RawMessage{json.RawMessage(key), written[key]})
 	}
-	value := raw.Marshal(c)
+	value := rawjson.Marshal(c)
 	if len(value) > maxValueBytes {
 		return ErrorBody(CodeMalformedRequest, "the transaction writes %d bytes, but the limit is %d",
 			len(value), maxValueBytes)

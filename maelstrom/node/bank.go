@@ -18,7 +18,7 @@ import (
 	"slices"
 
 	"dongne/internal/sharedlog"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 	"dongne/pay/ledger"
 )
 
@@ -295,4 +295,4 @@ func (m *Bank) Balances() map[string][2]int64 {
 func (m *Bank) Snapshot() ([]byte, bool) { return nil, false }
 
 // Amount returns an amount of the bank's currency, which has no fractions, as a number.
-func Amount(m ledger.Money) int64 { return raw.Unmarshal[int64]([]byte(m.Amount)) }
+func Amount(m ledger.Money) int64 { return rawjson.Unmarshal[int64]([]byte(m.Amount)) }

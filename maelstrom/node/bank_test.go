@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 	"dongne/pay/ledger"
 )
 
@@ -82,7 +82,7 @@ func (b *testCluster) awaitReplies() {
 }
 
 func (b *testCluster) deliver(from string, m Message) {
-	data := raw.Marshal(m.Body)
+	data := rawjson.Marshal(m.Body)
 	switch {
 	case m.To == "seq-kv":
 		if reply, ok := network.Serve(b.kv, network.Message{Src: from, Body: data}); ok {

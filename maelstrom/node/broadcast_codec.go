@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"dongne/internal/gossip"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // gossipBody encodes a gossip.Message as JSON that is readable in a message diagram. Vectors use
@@ -28,7 +28,7 @@ func messageFlags(m *gossip.Message) ([4]string, [4]*bool) {
 // escaping.
 func (m gossipBody) MarshalJSON() ([]byte, error) { return m.AppendJSON(nil), nil }
 
-// AppendJSON implements raw.Appender.
+// AppendJSON implements rawjson.Appender.
 func (m gossipBody) AppendJSON(b []byte) []byte {
 	b = appendNumber(append(b, `{"type":"gossip"`...), "sender", m.Sender)
 	if m.Heard > 0 {
@@ -76,7 +76,7 @@ func appendVector(b []byte, v gossip.Vector) []byte {
 // decodeGossip decodes a gossipBody. It ignores unknown fields, and compacts the entries' Data.
 func decodeGossip(data json.RawMessage) (m gossip.Message, err error) {
 	hasSender := false
-	for member := range raw.Members(data) {
+	for member := range rawjson.Members(data) {
 		name := string(member.Name)
 		hasSender = hasSender || name == "sender"
 		if err := setGossipField(&m, name, member.Value); err != nil {
@@ -97,8 +97,8 @@ func setGossipField(m *gossip.Message, name string, value json.RawMessage) (err 
 		m.Heard, err = parseNumber(value)
 	case "flags":
 		names, set := messageFlags(m)
-		for element := range raw.Elements(value) {
-			flag, _ := raw.Text(element)
+		for element := range rawjson.Elements(value) {
+			flag, _ := rawjson.Text(element)
 			i := slices.Index(names[:], flag)
 			if i < 0 {
 				return fmt.Errorf("%.20s is not a known flag", element)
@@ -111,8 +111,8 @@ func setGossipField(m *gossip.Message, name string, value json.RawMessage) (err 
 	case "vector":
 		m.Vector, err = parseVector(value)
 	case "entries":
-		for element := range raw.Elements(value) {
-			e, err := parseEntry(slices.Collect(raw.Elements(element)))
+		for element := range rawjson.Elements(value) {
+			e, err := parseEntry(slices.Collect(rawjson.Elements(element)))
 			if err != nil {
 				return fmt.Errorf("entry %d: %w", len(m.Entries), err)
 			}
@@ -143,12 +143,12 @@ func parseEntry(parts []json.RawMessage) (e gossip.Entry, err error) {
 	if _, self := e.Deps[e.Origin]; self {
 		return e, fmt.Errorf("%s depends on itself", e.Origin)
 	}
-	e.Data = raw.Marshal(parts[2])
+	e.Data = rawjson.Marshal(parts[2])
 	return e, nil
 }
 
 func parseVector(quoted json.RawMessage) (gossip.Vector, error) {
-	text, ok := raw.Text(quoted)
+	text, ok := rawjson.Text(quoted)
 	if !ok {
 		return nil, fmt.Errorf("%.20s is not a string", quoted)
 	}
@@ -158,7 +158,7 @@ func parseVector(quoted json.RawMessage) (gossip.Vector, error) {
 func formatNumber(n uint64) string { return strconv.FormatUint(n, 36) }
 
 func parseNumber(quoted json.RawMessage) (uint64, error) {
-	text, _ := raw.Text(quoted)
+	text, _ := rawjson.Text(quoted)
 	n, err := strconv.ParseUint(text, 36, 64)
 	if err != nil {
 		return 0, fmt.Errorf("%.20s is not a number in base 36", quoted)

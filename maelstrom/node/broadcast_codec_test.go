@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dongne/internal/gossip"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 
 	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
@@ -51,7 +51,7 @@ var (
 func TestGossipRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := genMessage.Draw(t, "message")
-		text := raw.Marshal(gossipBody{want})
+		text := rawjson.Marshal(gossipBody{want})
 		got, err := decodeGossip(text)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Errorf("decodeGossip(%s) mismatch (-want +got): %v\n%s", text, err, diff)
@@ -63,7 +63,7 @@ func TestGossipIsReadable(t *testing.T) {
 	m := gossip.Message{Sender: 35, Ask: true, Vector: gossip.Vector{{Node: "n0", Incarnation: 36}: 5}, Entries: []gossip.Entry{
 		{Origin: gossip.Origin{Node: "n0", Incarnation: 36}, Seq: 5, Deps: gossip.Vector{{Node: "n1", Incarnation: 1}: 2}, Data: []byte("17")}}}
 	want := `{"type":"gossip","sender":"z","flags":["ask"],"vector":"n0.10:5","entries":[["n0.10:5","n1.1:2",17]]}`
-	if got := string(raw.Marshal(gossipBody{m})); got != want {
+	if got := string(rawjson.Marshal(gossipBody{m})); got != want {
 		t.Errorf("gossipBody is %s, want %s", got, want)
 	}
 }

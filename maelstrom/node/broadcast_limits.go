@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"dongne/internal/gossip"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // Every message is one line, and Maelstrom's Go library cannot read a line of 64 KiB. These limits
@@ -21,7 +21,7 @@ func checkValue(r Request, field string, given json.RawMessage) (value json.RawM
 	if given == nil {
 		return nil, r.missing(field)
 	}
-	value = raw.Marshal(given) // escaped as on every later hop, so its length is final
+	value = rawjson.Marshal(given) // escaped as on every later hop, so its length is final
 	if len(value) > maxValueBytes {
 		return nil, ErrorBody(CodeMalformedRequest, "the %s is %d bytes long, but the limit is %d",
 			field, len(value), maxValueBytes)

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A CounterRequest is an add or a read. Client and Number identify an add.
@@ -155,7 +155,7 @@ func (m *Counter) Prepare(
 			prepared[i].Done = true
 			prepared[i].Result = CounterResult{Slot: at.Slot - 1, Value: m.sum}
 		} else {
-			prepared[i].Commands = [][]byte{raw.Marshal(q)}
+			prepared[i].Commands = [][]byte{rawjson.Marshal(q)}
 		}
 	}
 	return prepared
@@ -188,7 +188,7 @@ type counterSnapshot struct {
 
 // Snapshot implements sharedlog.StateMachine.
 func (m *Counter) Snapshot() ([]byte, bool) {
-	return raw.Marshal(counterSnapshot{m.sum, m.applied.order}), true
+	return rawjson.Marshal(counterSnapshot{m.sum, m.applied.order}), true
 }
 
 // Restore implements sharedlog.StateMachine.

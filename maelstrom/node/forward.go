@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // This file forwards requests to one node, the proposer. Any node may write to the log, but nodes
@@ -150,7 +150,7 @@ func (p *replicated[Q, R]) abandonForward(now time.Duration) {
 func encodePrefix[T any](items []T) (encoded []json.RawMessage) {
 	size := 0
 	for _, item := range items {
-		text := raw.Marshal(item)
+		text := rawjson.Marshal(item)
 		size += len(text)
 		if len(encoded) > 0 && size > maxForwardBytes {
 			break

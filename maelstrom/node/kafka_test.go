@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/sharedlog"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // Every node can serve every log from any offset, and returns the committed offsets.
@@ -48,7 +48,7 @@ func TestKafkaPollIsBounded(t *testing.T) {
 	seen, polls := int64(0), 0
 	for ; seen < messages && polls < 10; polls++ {
 		for _, message := range m.Poll(map[string]int64{"9": seen})["9"] {
-			if raw.Unmarshal[int64](message[0]) != seen {
+			if rawjson.Unmarshal[int64](message[0]) != seen {
 				t.Fatalf("offset %s, want %d", message[0], seen)
 			}
 			seen++

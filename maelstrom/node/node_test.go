@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 func TestProgramsListsEveryWorkload(t *testing.T) {
@@ -53,7 +53,7 @@ func sendRequest(p Program, data string) (out Output, sent []string) {
 	p.Receive(0, "c1", json.RawMessage(data))
 	out = p.Ready(0)
 	for _, m := range out.Send {
-		sent = append(sent, m.To+" "+string(raw.Marshal(m.Body)))
+		sent = append(sent, m.To+" "+string(rawjson.Marshal(m.Body)))
 	}
 	return out, sent
 }
@@ -241,7 +241,7 @@ func TestBroadcastLinesAreBounded(t *testing.T) {
 		for now := maxStartupDelay; now < 20*time.Second; now += 50 * time.Millisecond {
 			for from, pair := range [][2]Program{{a, b}, {b, a}} {
 				for _, m := range pair[0].Ready(now).Send {
-					line := raw.Marshal(m.Body)
+					line := rawjson.Marshal(m.Body)
 					if len(line) > maxLineBytes {
 						t.Errorf("the node sent a line of %d bytes, want at most %d", len(line), maxLineBytes)
 					}

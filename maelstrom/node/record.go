@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"time"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A recordedCall is a line of a recording. It is either the start of a program, or one call of a
@@ -77,7 +77,7 @@ func (r *recorder) Persisted(now time.Duration, count int) {
 // Ready implements Program.
 func (r *recorder) Ready(now time.Duration) Output {
 	out := r.Program.Ready(now)
-	r.record(recordedCall{Now: now, Output: raw.Marshal(out)})
+	r.record(recordedCall{Now: now, Output: rawjson.Marshal(out)})
 	return out
 }
 
@@ -124,7 +124,7 @@ func (e *recordedCall) replay(p Program) error {
 	case e.Written > 0:
 		p.Persisted(e.Now, e.Written)
 	default:
-		out := raw.Marshal(p.Ready(e.Now))
+		out := rawjson.Marshal(p.Ready(e.Now))
 		if !bytes.Equal(withoutErrorTexts(out), withoutErrorTexts(e.Output)) {
 			return fmt.Errorf("the program's output is %.300s, but the recording has %.300s", out, e.Output)
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A program repeats its outputs for the same inputs, and Replay reports any difference.
@@ -73,7 +73,7 @@ func TestReplayIgnoresErrorTexts(t *testing.T) {
 func TestReplayIgnoresRejectionTexts(t *testing.T) {
 	compared := func(reason string) string {
 		reply := forwardReply(1, []BankResult{{Refused: reason}}, false)
-		return string(withoutErrorTexts(raw.Marshal(reply)))
+		return string(withoutErrorTexts(rawjson.Marshal(reply)))
 	}
 	rejected := compared(`account "1" is closed`)
 	if reworded := compared("the account is closed"); reworded != rejected {

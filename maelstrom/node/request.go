@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A Request is a received message: a client's request, or a reply from a service or another node.
@@ -42,7 +42,7 @@ const (
 // error to reply with.
 func ParseRequest(src string, data json.RawMessage) (r Request, errBody Body) {
 	r.Src, r.Data = src, data
-	for m := range raw.Members(data) {
+	for m := range rawjson.Members(data) {
 		if err := r.setMember(m); err != nil {
 			return r, ErrorBody(CodeMalformedRequest, "the request is malformed: %v", err)
 		}
@@ -50,7 +50,7 @@ func ParseRequest(src string, data json.RawMessage) (r Request, errBody Body) {
 	return r, nil
 }
 
-func (r *Request) setMember(m raw.Member) error {
+func (r *Request) setMember(m rawjson.Member) error {
 	switch string(m.Name) {
 	case "echo":
 		r.Echo = m.Value
@@ -67,7 +67,7 @@ func (r *Request) setMember(m raw.Member) error {
 	case "results":
 		r.Results = m.Value
 	case "code":
-		r.Code, _ = raw.Integer(m.Value)
+		r.Code, _ = rawjson.Integer(m.Value)
 	case "topology":
 		return json.Unmarshal(m.Value, &r.Topology)
 	}
@@ -77,7 +77,7 @@ func (r *Request) setMember(m raw.Member) error {
 // decode unmarshals the whole body into v, with raw values in compact form. It returns the error to
 // reply with if the body does not fit v.
 func (r Request) decode(v any) (errBody Body) {
-	if err := json.Unmarshal(raw.Marshal(r.Data), v); err != nil {
+	if err := json.Unmarshal(rawjson.Marshal(r.Data), v); err != nil {
 		return ErrorBody(CodeMalformedRequest, "the %s request is malformed: %v", r.Type, err)
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"dongne/internal/sharedlog"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // The micro-operations of transactions, by the names that clients give them.
@@ -112,7 +112,7 @@ func (t *Table) Prepare(_ sharedlog.Position, requests []Transaction) []TablePre
 		if q.ReadsOnly() {
 			prepared[i] = TablePrepared{Done: true, Result: t.run(q)}
 		} else {
-			prepared[i].Commands = [][]byte{raw.Marshal(q)}
+			prepared[i].Commands = [][]byte{rawjson.Marshal(q)}
 		}
 	}
 	return prepared

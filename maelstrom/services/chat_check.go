@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dongne/internal/units"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // This file has chat's checks. They are pure functions of what the clients observed.
@@ -57,17 +57,17 @@ type streamLog struct {
 // checkChat runs all checks, and returns the violations with the most informative ones first.
 func checkChat(o *chatObservations) []string {
 	var reasons []string
-	for _, c := range []func(*chatObservations) books.Violations{
+	for _, c := range []func(*chatObservations) paycheck.Violations{
 		checkFetched, checkLost, checkPhantoms, checkEditsAndDeletions, checkStreams,
 		checkOrder, checkReaderTexts, checkAgreement, checkUnread, checkResets,
 	} {
-		reasons = append(reasons, books.FirstFew(c(o))...)
+		reasons = append(reasons, paycheck.FirstFew(c(o))...)
 	}
 	return reasons
 }
 
 // checkFetched checks that every node returned its final state.
-func checkFetched(o *chatObservations) (violations books.Violations) {
+func checkFetched(o *chatObservations) (violations paycheck.Violations) {
 	for _, v := range o.views {
 		if v.err != nil {
 			violations.Add("%s did not return the rooms and histories of %s at the end: %v",
@@ -116,7 +116,7 @@ func (m *sentMessage) isLost(textCounts map[string]int) bool {
 
 // checkLost checks that each acknowledged message is in every history exactly once, unless a client
 // tried to delete it. A message with an unknown outcome may appear at most once.
-func checkLost(o *chatObservations) (violations books.Violations) {
+func checkLost(o *chatObservations) (violations paycheck.Violations) {
 	o.forEachHistory(func(where string, _ *userView, room string, history []message) {
 		textCounts := countTexts(history)
 		for _, m := range o.sent {
@@ -139,7 +139,7 @@ type author struct{ room, user string }
 
 // checkPhantoms checks that each message in a history was sent to that room by that user, and that
 // the messages marked as deleted match the deletions that clients requested.
-func checkPhantoms(o *chatObservations) (violations books.Violations) {
+func checkPhantoms(o *chatObservations) (violations paycheck.Violations) {
 	allowed := map[message]bool{} // keyed by room, author and text only
 	for _, m := range o.sent {
 		if m.posted == never {
@@ -185,7 +185,7 @@ func checkPhantoms(o *chatObservations) (violations books.Violations) {
 }
 
 // checkEditsAndDeletions checks that acknowledged edits and deletions took effect.
-func checkEditsAndDeletions(o *chatObservations) (violations books.Violations) {
+func checkEditsAndDeletions(o *chatObservations) (violations paycheck.Violations) {
 	o.forEachHistory(func(where string, _ *userView, room string, history []message) {
 		textCounts := countTexts(history)
 		for _, m := range o.sent {
@@ -204,7 +204,7 @@ func checkEditsAndDeletions(o *chatObservations) (violations books.Violations) {
 }
 
 // checkStreams checks that no stream delivered a message twice or a malformed event.
-func checkStreams(o *chatObservations) (violations books.Violations) {
+func checkStreams(o *chatObservations) (violations paycheck.Violations) {
 	for _, r := range o.readers {
 		for _, w := range r.violations {
 			violations.Add("the stream of %s %s", r.user, w)
@@ -215,7 +215,7 @@ func checkStreams(o *chatObservations) (violations books.Violations) {
 
 // checkOrder checks that every stream delivered a room's messages in the order of its history. Chat
 // guarantees that only with a shared store.
-func checkOrder(o *chatObservations) (violations books.Violations) {
+func checkOrder(o *chatObservations) (violations paycheck.Violations) {
 	if !o.ordered {
 		return nil
 	}
@@ -231,7 +231,7 @@ func checkOrder(o *chatObservations) (violations books.Violations) {
 
 // compareOrder reports the messages that a reader's streams delivered in a different order than the
 // histories.
-func (r *streamLog) compareOrder(v *userView) (violations books.Violations) {
+func (r *streamLog) compareOrder(v *userView) (violations paycheck.Violations) {
 	position := map[string]int{} // the position in its history, starting at 1, by message ID
 	for _, history := range v.histories {
 		for i, m := range history {
@@ -256,7 +256,7 @@ func (r *streamLog) compareOrder(v *userView) (violations books.Violations) {
 }
 
 // checkReaderTexts checks that the messages that each reader received match the histories.
-func checkReaderTexts(o *chatObservations) (violations books.Violations) {
+func checkReaderTexts(o *chatObservations) (violations paycheck.Violations) {
 	for _, r := range o.readers {
 		for i := range o.views {
 			if v := &o.views[i]; v.user == r.user && v.err == nil {
@@ -269,7 +269,7 @@ func checkReaderTexts(o *chatObservations) (violations books.Violations) {
 }
 
 // compareStream reports the differences between a reader's messages and a node's histories.
-func compareStream(r *streamLog, v *userView) (violations books.Violations) {
+func compareStream(r *streamLog, v *userView) (violations paycheck.Violations) {
 	unmatched := maps.Clone(r.texts)
 	for _, room := range sortedKeys(v.histories) {
 		for _, m := range v.histories[room] {
@@ -298,7 +298,7 @@ func compareStream(r *streamLog, v *userView) (violations books.Violations) {
 
 // checkAgreement checks that histories are sorted by ID, and that all nodes return the same
 // histories and room lists.
-func checkAgreement(o *chatObservations) (violations books.Violations) {
+func checkAgreement(o *chatObservations) (violations paycheck.Violations) {
 	firstByRoom := map[string]*userView{}
 	o.forEachHistory(func(where string, v *userView, room string, history []message) {
 		for i := 1; i < len(history); i++ {
@@ -329,14 +329,14 @@ func checkAgreement(o *chatObservations) (violations books.Violations) {
 }
 
 // compareHistories reports the first difference between two views of a room's history.
-func compareHistories(a, b *userView, room string) (violations books.Violations) {
+func compareHistories(a, b *userView, room string) (violations paycheck.Violations) {
 	whereA := fmt.Sprintf("on %s (read by %s)", a.node, a.user)
 	whereB := fmt.Sprintf("on %s (read by %s)", b.node, b.user)
 	x, y := a.histories[room], b.histories[room]
 	for i := range min(len(x), len(y)) {
 		if x[i] != y[i] {
 			violations.Add("the histories of room %s differ at position %d: %s",
-				room, i+1, books.Difference(x[i], y[i], whereA, whereB))
+				room, i+1, paycheck.Difference(x[i], y[i], whereA, whereB))
 			return violations
 		}
 	}
@@ -348,7 +348,7 @@ func compareHistories(a, b *userView, room string) (violations books.Violations)
 
 // compareRoomLists reports each room that two nodes list differently for one user. If the nodes
 // agree about every room, it compares the order of the lists.
-func compareRoomLists(a, b *userView) (violations books.Violations) {
+func compareRoomLists(a, b *userView) (violations paycheck.Violations) {
 	idsA, idsB := a.roomIDs(), b.roomIDs()
 	for i, id := range idsA {
 		k := slices.Index(idsB, id)
@@ -356,7 +356,7 @@ func compareRoomLists(a, b *userView) (violations books.Violations) {
 			violations.Add("%s lists room %s for %s, but %s does not", a.node, id, a.user, b.node)
 			continue
 		}
-		if diff := books.Difference(a.rooms[i], b.rooms[k], "on "+a.node, "on "+b.node); diff != "" {
+		if diff := paycheck.Difference(a.rooms[i], b.rooms[k], "on "+a.node, "on "+b.node); diff != "" {
 			violations.Add("%s and %s disagree about room %s for %s: %s", a.node, b.node, id, a.user, diff)
 		}
 	}
@@ -383,7 +383,7 @@ func (v *userView) roomIDs() []string {
 // checkUnread checks each user's room list: the rooms, their members and the unread counts. Other
 // users' messages after the read position are unread. Earlier ones may be unread too, if they
 // arrived late.
-func checkUnread(o *chatObservations) (violations books.Violations) {
+func checkUnread(o *chatObservations) (violations paycheck.Violations) {
 	histories := map[[2]string][]message{} // by node and room; all members see the same history
 	o.forEachHistory(func(_ string, v *userView, room string, history []message) {
 		histories[[2]string{v.node, room}] = history
@@ -444,7 +444,7 @@ var legacyResetCodes = map[string]string{
 }
 
 // checkResets checks that streams were reset only in the cases that chat documents.
-func checkResets(o *chatObservations) (violations books.Violations) {
+func checkResets(o *chatObservations) (violations paycheck.Violations) {
 	allowed := map[string]bool{
 		resetTooOld:     o.requests > maxReplayEntries,
 		resetTooLarge:   o.textBytes+entryOverheadBytes*o.requests > maxReplayBytes,

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // healthyChat returns the observations of a correct run with two nodes. Messages m0 to m2 were
@@ -73,7 +73,7 @@ func TestHealthyChatRunHasNoViolations(t *testing.T) {
 func TestEachChatCheckFindsItsViolations(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		check  func(*chatObservations) books.Violations
+		check  func(*chatObservations) paycheck.Violations
 		mutate func(*chatObservations)
 		want   string // part of the expected violation, or "" if there must be none
 	}{

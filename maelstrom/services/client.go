@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/maelstrom/raw"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/rawjson"
+	"dongne/maelstrom/services/paycheck"
 )
 
 const (
@@ -60,7 +60,7 @@ func isNotApplied(err error) bool {
 		return false
 	}
 	if status.outcome != "" {
-		return status.outcome == books.NotApplied
+		return status.outcome == paycheck.NotApplied
 	}
 	return status.status/100 == 4 && status.status != http.StatusConflict
 }
@@ -68,7 +68,7 @@ func isNotApplied(err error) bool {
 func (c *client) newRequest(ctx context.Context, node, method, path string, body any) (*http.Request, error) {
 	var content io.Reader
 	if body != nil {
-		content = bytes.NewReader(raw.Marshal(body))
+		content = bytes.NewReader(rawjson.Marshal(body))
 	}
 	r, err := http.NewRequestWithContext(ctx, method, c.url[node]+path, content)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"dongne/internal/wait"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 	"dongne/maelstrom/report"
 	"dongne/maelstrom/services/relay"
 )
@@ -62,8 +62,8 @@ var progressLines = map[string][2]string{
 
 // runStep carries out a step, records it in the history, and prints it if it begins or ends a fault.
 func (n *nemesis) runStep(ctx context.Context, s step) {
-	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.operation, Value: raw.Marshal(s.invocationValue())})
-	result := raw.Marshal(n.applyStep(ctx, s))
+	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.operation, Value: rawjson.Marshal(s.invocationValue())})
+	result := rawjson.Marshal(n.applyStep(ctx, s))
 	at := n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.operation, Value: result})
 	for kind, ops := range faultOperations {
 		switch {

@@ -14,7 +14,7 @@ import (
 
 	"dongne/internal/wait"
 	"dongne/maelstrom/edn"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 const (
@@ -45,7 +45,7 @@ type payWorkload struct {
 	followers       []*follower
 	cancelFollowers context.CancelFunc
 	followersDone   sync.WaitGroup
-	history         books.History
+	history         paycheck.History
 	pendingAtEnd    int // requests that had no final response when the last fault ended
 }
 
@@ -125,9 +125,9 @@ func (p *payWorkload) awaitExpiries(ctx context.Context) {
 
 // accountsAgree reports whether all nodes return the same state for every account.
 func (p *payWorkload) accountsAgree(ctx context.Context) bool {
-	var first []books.Account
+	var first []paycheck.Account
 	for i, name := range p.names {
-		all := make([]books.Account, len(p.pool.accountIDs()))
+		all := make([]paycheck.Account, len(p.pool.accountIDs()))
 		for k, id := range p.pool.accountIDs() {
 			if p.payers[0].client.get(ctx, name, "/accounts/"+id, &all[k]) != nil {
 				return false
@@ -184,7 +184,7 @@ func (p *payWorkload) fetchFinalState(ctx context.Context) {
 		p.history.Reads = append(p.history.Reads, w.reads...)
 		p.history.StatementReads = append(p.history.StatementReads, w.statementReads...)
 	}
-	slices.SortStableFunc(p.history.Requests, func(a, b *books.Request) int { return cmp.Compare(a.SentAt, b.SentAt) })
+	slices.SortStableFunc(p.history.Requests, func(a, b *paycheck.Request) int { return cmp.Compare(a.SentAt, b.SentAt) })
 	for _, f := range p.followers {
 		p.history.Polls = append(p.history.Polls, f.polls...)
 	}
@@ -207,7 +207,7 @@ func (p *payWorkload) stop() {
 
 // payCounts are the outcomes of the clients' requests.
 type payCounts struct {
-	acknowledged, rejected, abandoned, undecided int             // by books.Decision
+	acknowledged, rejected, abandoned, undecided int             // by paycheck.Decision
 	resolved                                     int             // completed after an attempt with an unknown outcome
 	replays                                      int             // final responses after the first
 	byKind                                       map[string]int  // acknowledged requests
@@ -218,14 +218,14 @@ func (p *payWorkload) count() payCounts {
 	count := payCounts{byKind: map[string]int{}}
 	for _, r := range p.history.Requests {
 		switch r.Decision() {
-		case books.Applied:
+		case paycheck.Applied:
 			count.acknowledged++
 			count.byKind[requestKind(r)]++
-		case books.Rejected:
+		case paycheck.Rejected:
 			count.rejected++
-		case books.Abandoned:
+		case paycheck.Abandoned:
 			count.abandoned++
-		case books.Undecided:
+		case paycheck.Undecided:
 			count.undecided++
 		}
 		if len(r.Responses) > 0 {
@@ -261,22 +261,22 @@ func (p *payWorkload) check(recovery time.Duration) checkResult {
 	if len(p.history.FinalStates) > 0 {
 		fields = fields.With("events", len(p.history.FinalStates[0].Events))
 		if p.Shards > 1 {
-			started, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
+			started, aborted := paycheck.CountCrossShard(p.history.FinalStates[0].Events)
 			fields = fields.With("between-shards", started).With("aborted", aborted)
 		}
 	}
-	return checkResult{acknowledged: count.acknowledged, violations: books.Check(&p.history),
+	return checkResult{acknowledged: count.acknowledged, violations: paycheck.Check(&p.history),
 		fields: fields.With("recovery-ms", milliseconds(recovery)).With("ack-latencies", quantiles(count.latencies))}
 }
 
 // requestKind returns the kind of an acknowledged request, such as "hold" or "batch".
-func requestKind(r *books.Request) string {
+func requestKind(r *paycheck.Request) string {
 	var transfer struct{ Kind, Status string }
 	json.Unmarshal(r.Responses[0].Body, &transfer) // the checks report a malformed body
 	switch {
-	case r.Path == books.AccountsPath:
+	case r.Path == paycheck.AccountsPath:
 		return "account"
-	case r.Path == books.BatchPath:
+	case r.Path == paycheck.BatchPath:
 		return "batch"
 	case strings.HasSuffix(r.Path, "/void") && transfer.Status == "failed":
 		return "cancel"

@@ -12,7 +12,7 @@ import (
 
 	"dongne/internal/wait"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // Probabilities of a payer's choices. A value of n means one time in n.
@@ -33,10 +33,10 @@ type payer struct {
 	sharded     bool
 	versions    map[string]int // the last version that the payer read, by account
 
-	requests       []*books.Request
-	postponed      []*books.Request // requests that have no final response, and may still be applied
-	reads          []books.Read
-	statementReads []books.StatementRead
+	requests       []*paycheck.Request
+	postponed      []*paycheck.Request // requests that have no final response, and may still be applied
+	reads          []paycheck.Read
+	statementReads []paycheck.StatementRead
 }
 
 // run sends requests until ctx is done, and then waits for the request in flight to finish or time
@@ -62,7 +62,7 @@ func (p *payer) run(ctx context.Context) {
 
 // submit sends a new request, and retries it on other nodes. It returns when the request has a
 // final response, or when it randomly abandons or postpones the request.
-func (p *payer) submit(ctx context.Context, request *books.Request) {
+func (p *payer) submit(ctx context.Context, request *paycheck.Request) {
 	p.requests = append(p.requests, request)
 	end, sentAt := p.begin(operationName(request), historyValue(request))
 	request.SentAt = sentAt
@@ -93,11 +93,11 @@ func (p *payer) submit(ctx context.Context, request *books.Request) {
 }
 
 // operationName returns the name of a request's operation in the history.
-func operationName(request *books.Request) string {
-	if request.Path == books.AccountsPath {
+func operationName(request *paycheck.Request) string {
+	if request.Path == paycheck.AccountsPath {
 		return "open"
 	}
-	if request.Path == books.BatchPath {
+	if request.Path == paycheck.BatchPath {
 		return "batch"
 	}
 	if i := strings.LastIndexByte(request.Path, '/'); i > 0 {
@@ -106,13 +106,13 @@ func operationName(request *books.Request) string {
 	return "transfer"
 }
 
-func historyValue(request *books.Request) any {
+func historyValue(request *paycheck.Request) any {
 	return map[string]any{"key": request.Key, "body": json.RawMessage(request.Body)}
 }
 
 // recordFinalResponse completes a request's operation in the history. It adds any new account or
 // transfer to the pool, so that all clients can use it.
-func (p *payer) recordFinalResponse(request *books.Request, node string, end func(history.Type, string, any, error) time.Duration) {
+func (p *payer) recordFinalResponse(request *paycheck.Request, node string, end func(history.Type, string, any, error) time.Duration) {
 	response := request.Responses[0]
 	if response.Status/100 != 2 {
 		end(history.Fail, node, historyValue(request), parseProblem(response.Status, response.Body))
@@ -120,13 +120,13 @@ func (p *payer) recordFinalResponse(request *books.Request, node string, end fun
 	}
 	end(history.OK, node, json.RawMessage(response.Body), nil)
 	var created struct {
-		books.Transfer
-		Items []struct{ Transfer books.Transfer }
+		paycheck.Transfer
+		Items []struct{ Transfer paycheck.Transfer }
 	}
 	if json.Unmarshal(response.Body, &created) != nil {
 		return // the checks report a malformed body
 	}
-	if request.Path == books.AccountsPath {
+	if request.Path == paycheck.AccountsPath {
 		p.pool.addAccount(created.ID)
 		return
 	}
@@ -138,13 +138,13 @@ func (p *payer) recordFinalResponse(request *books.Request, node string, end fun
 
 // tryOnce sends a request to one node, and returns nil if the response is final. Otherwise it
 // counts the failed attempt in the request. It waits until the timeout, even if ctx is canceled.
-func (p *payer) tryOnce(ctx context.Context, request *books.Request, node string, timeout time.Duration) error {
+func (p *payer) tryOnce(ctx context.Context, request *paycheck.Request, node string, timeout time.Duration) error {
 	response, err := p.send(ctx, request, node, timeout)
 	if err != nil {
 		request.UnknownAttempts++
 		return err
 	}
-	final, maybeApplied := books.Classify(response.status, response.body)
+	final, maybeApplied := paycheck.Classify(response.status, response.body)
 	switch {
 	case final:
 		return nil
@@ -160,7 +160,7 @@ func (p *payer) tryOnce(ctx context.Context, request *books.Request, node string
 }
 
 // send makes one attempt, and appends the response to the request if it is final.
-func (p *payer) send(ctx context.Context, request *books.Request, node string, timeout time.Duration) (rawResponse, error) {
+func (p *payer) send(ctx context.Context, request *paycheck.Request, node string, timeout time.Duration) (rawResponse, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	header := map[string]string{"Idempotency-Key": request.Key}
@@ -172,8 +172,8 @@ func (p *payer) send(ctx context.Context, request *books.Request, node string, t
 	if err != nil {
 		return response, err
 	}
-	if final, _ := books.Classify(response.status, response.body); final {
-		request.Responses = append(request.Responses, books.Response{Node: node, SentAt: sentAt, ReceivedAt: p.record.now(), Status: response.status, Body: response.body, Replayed: response.replayed})
+	if final, _ := paycheck.Classify(response.status, response.body); final {
+		request.Responses = append(request.Responses, paycheck.Response{Node: node, SentAt: sentAt, ReceivedAt: p.record.now(), Status: response.status, Body: response.body, Replayed: response.replayed})
 	}
 	return response, nil
 }
@@ -187,7 +187,7 @@ func (p *payer) retryPostponed(ctx context.Context) {
 }
 
 // retryOnce sends a request to a random node, and reports whether it got a final response.
-func (p *payer) retryOnce(ctx context.Context, request *books.Request, timeout time.Duration) bool {
+func (p *payer) retryOnce(ctx context.Context, request *paycheck.Request, timeout time.Duration) bool {
 	p.randomNode()
 	node := p.node()
 	end, _ := p.begin("retry "+operationName(request), historyValue(request))
@@ -202,7 +202,7 @@ func (p *payer) retryOnce(ctx context.Context, request *books.Request, timeout t
 // replay sends a completed request again, so that the checks can compare the responses. It returns
 // false if this attempt got no final response. It skips a request that is not completed, and
 // returns true.
-func (p *payer) replay(ctx context.Context, request *books.Request, timeout time.Duration) bool {
+func (p *payer) replay(ctx context.Context, request *paycheck.Request, timeout time.Duration) bool {
 	if len(request.Responses) == 0 {
 		return true
 	}
@@ -266,18 +266,18 @@ func (p *payer) get(ctx context.Context, operation, path string, v any) (node st
 }
 
 func (p *payer) readAccount(ctx context.Context, id string) {
-	var a books.Account
+	var a paycheck.Account
 	if node, sentAt, receivedAt, ok := p.get(ctx, "read", "/accounts/"+id, &a); ok {
-		p.reads = append(p.reads, books.Read{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Account: a})
+		p.reads = append(p.reads, paycheck.Read{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Account: a})
 		p.versions[id] = a.Version
 	}
 }
 
 func (p *payer) readStatement(ctx context.Context, id string) {
-	var s books.Statement
+	var s paycheck.Statement
 	path := "/accounts/" + id + "/entries?limit=" + strconv.Itoa(payPageSize)
 	if node, sentAt, receivedAt, ok := p.get(ctx, "statement", path, &s); ok {
-		p.statementReads = append(p.statementReads, books.StatementRead{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Statement: s})
+		p.statementReads = append(p.statementReads, paycheck.StatementRead{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Statement: s})
 	}
 }
 
@@ -285,7 +285,7 @@ func (p *payer) readStatement(ctx context.Context, id string) {
 type follower struct {
 	user
 	pool  *targetPool
-	polls []books.Poll // without the empty ones
+	polls []paycheck.Poll // without the empty ones
 }
 
 func (f *follower) run(ctx context.Context) {
@@ -302,7 +302,7 @@ func (f *follower) run(ctx context.Context) {
 		}
 		end, _ := f.begin("poll", cursor)
 		end(history.OK, node, map[string]any{"events": len(page.Items), "next": page.Next}, nil)
-		f.polls = append(f.polls, books.Poll{Node: node, Poller: f.client.user, Events: page.Items})
+		f.polls = append(f.polls, paycheck.Poll{Node: node, Poller: f.client.user, Events: page.Items})
 		cursor = page.Next
 		for _, e := range page.Items {
 			if e.StartsCrossShard() {

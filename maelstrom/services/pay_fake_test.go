@@ -14,8 +14,8 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/maelstrom/raw"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/rawjson"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // A fakePay is a small in-memory implementation of pay, which all nodes share. It can lose requests
@@ -26,17 +26,17 @@ type fakePay struct {
 	mu            sync.Mutex
 	lossy         bool // randomly lose requests and responses
 	rng           *rand.Rand
-	accounts      map[string]*books.Account
-	entries       map[string][]books.Entry
-	events        []books.Event
-	transfers     map[string]*books.Transfer
+	accounts      map[string]*paycheck.Account
+	entries       map[string][]paycheck.Entry
+	events        []paycheck.Event
+	transfers     map[string]*paycheck.Transfer
 	payees        map[string]string // of holds
 	responses     map[string]savedResponse
 	opportunities int    // how often the bug could have been triggered
 	triggered     int    // how often it was triggered
 	onEnough      func() // called whenever the bug has been triggered often enough
 	// The accounts before the clients started, for the bug "a stale node".
-	stale map[string]books.Account
+	stale map[string]paycheck.Account
 }
 
 // A savedResponse is the response that is stored under an idempotency key.
@@ -50,14 +50,14 @@ type savedResponse struct {
 type fakeRequest struct {
 	ID, Currency, Kind, From, To, Memo, Recipient, Account string
 	Overdraft, Hold, Final, Linked                         bool
-	Amount                                                 *books.Money
-	Legs                                                   []books.Leg
+	Amount                                                 *paycheck.Money
+	Legs                                                   []paycheck.Leg
 	Items                                                  []fakeRequest
 }
 
 func newFakePay(bug string) *fakePay {
-	return &fakePay{bug: bug, rng: rand.New(rand.NewPCG(1, 2)), accounts: map[string]*books.Account{}, entries: map[string][]books.Entry{},
-		transfers: map[string]*books.Transfer{}, payees: map[string]string{}, responses: map[string]savedResponse{}, stale: map[string]books.Account{}, onEnough: func() {}}
+	return &fakePay{bug: bug, rng: rand.New(rand.NewPCG(1, 2)), accounts: map[string]*paycheck.Account{}, entries: map[string][]paycheck.Entry{},
+		transfers: map[string]*paycheck.Transfer{}, payees: map[string]string{}, responses: map[string]savedResponse{}, stale: map[string]paycheck.Account{}, onEnough: func() {}}
 }
 
 // triggerSometimes is like trigger, but triggers the bug only on every third call.
@@ -107,11 +107,11 @@ func (f *fakePay) handler(number int) http.Handler {
 
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.WriteHeader(status)
-	w.Write(raw.Marshal(v))
+	w.Write(rawjson.Marshal(v))
 }
 
 func reject(status int, code, outcome string) (int, any) {
-	return status, books.Problem{Code: code, Status: status, Outcome: outcome, Retryable: status == 503}
+	return status, paycheck.Problem{Code: code, Status: status, Outcome: outcome, Retryable: status == 503}
 }
 
 // post executes a request at most once for each idempotency key. If f is lossy, it sometimes
@@ -121,7 +121,7 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	s, known := f.responses[key]
 	if !known && f.lossy && f.rng.IntN(10) == 0 {
-		outcome := []string{books.NotApplied, books.Unknown}[f.rng.IntN(2)]
+		outcome := []string{paycheck.NotApplied, paycheck.Unknown}[f.rng.IntN(2)]
 		status, problem := reject(503, "unavailable", outcome)
 		writeJSON(w, status, problem)
 		return
@@ -136,13 +136,13 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 		if f.bug == "" && f.opportunities > 600 {
 			f.trigger("") // ends a run without a bug after enough requests
 		}
-		s = savedResponse{status: status, body: raw.Marshal(v), lost: f.lossy && f.rng.IntN(10) == 0}
+		s = savedResponse{status: status, body: rawjson.Marshal(v), lost: f.lossy && f.rng.IntN(10) == 0}
 		f.responses[key] = s
 		if s.lost {
-			outcome := books.Unknown
+			outcome := paycheck.Unknown
 			// The check needs the memo to match the event with the request.
 			if request.Memo != "" && f.trigger("applied but reported as not_applied") {
-				outcome = books.NotApplied
+				outcome = paycheck.NotApplied
 			}
 			status, problem := reject(503, "outcome-unknown", outcome)
 			writeJSON(w, status, problem)
@@ -170,18 +170,18 @@ func (f *fakePay) execute(path string, request *fakeRequest) (int, any) {
 	case path == "/transfers:batch":
 		return 200, map[string]any{"items": f.applyBatch(request.Items)}
 	case f.transfers[parts[1]] == nil:
-		return reject(404, "transfer-unknown", books.NotApplied)
+		return reject(404, "transfer-unknown", paycheck.NotApplied)
 	}
 	return f.actOn(f.transfers[parts[1]], parts[2], request)
 }
 
 func (f *fakePay) openAccount(request *fakeRequest) (int, any) {
 	if f.accounts[request.ID] != nil {
-		return reject(409, "account-exists", books.NotApplied)
+		return reject(409, "account-exists", paycheck.NotApplied)
 	}
-	a := &books.Account{ID: request.ID, Currency: request.Currency, Kind: request.Kind, Overdraft: request.Overdraft}
+	a := &paycheck.Account{ID: request.ID, Currency: request.Currency, Kind: request.Kind, Overdraft: request.Overdraft}
 	f.addEvent("account.opened", request.ID, a)
-	a.Posted, a.Held, a.Available = &books.Money{Currency: currency}, &books.Money{Currency: currency}, &books.Money{Currency: currency}
+	a.Posted, a.Held, a.Available = &paycheck.Money{Currency: currency}, &paycheck.Money{Currency: currency}, &paycheck.Money{Currency: currency}
 	a.Version = 1
 	f.accounts[request.ID] = a
 	return 201, a
@@ -189,8 +189,8 @@ func (f *fakePay) openAccount(request *fakeRequest) (int, any) {
 
 func (f *fakePay) addEvent(kind, subject string, v any) {
 	n := int64(len(f.events) + 1)
-	f.events = append(f.events, books.Event{ID: fmt.Sprint("0-", n), Source: "/pay/shards/0",
-		Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: raw.Marshal(v)})
+	f.events = append(f.events, paycheck.Event{ID: fmt.Sprint("0-", n), Source: "/pay/shards/0",
+		Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: rawjson.Marshal(v)})
 }
 
 func (f *fakePay) applyBatch(items []fakeRequest) []any {
@@ -228,13 +228,13 @@ func (f *fakePay) applyChain(items []fakeRequest) (results []any) {
 	}
 	if failed > 0 && f.trigger("chain is partly applied") {
 		for range items[failed+1:] {
-			status, p := reject(409, "linked-failed", books.NotApplied)
+			status, p := reject(409, "linked-failed", paycheck.NotApplied)
 			results = append(results, map[string]any{"status": status, "problem": p})
 		}
 		return results
 	}
 	f.restore(before)
-	status, p := reject(409, "linked-failed", books.NotApplied)
+	status, p := reject(409, "linked-failed", paycheck.NotApplied)
 	rolledBack := make([]any, len(items))
 	for i := range rolledBack {
 		rolledBack[i] = map[string]any{"status": status, "problem": p}
@@ -288,22 +288,22 @@ func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 
 // createTransfer creates a transfer, a hold or a claimable.
 func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
-	t := &books.Transfer{Kind: "transfer", Memo: request.Memo, Legs: request.Legs}
+	t := &paycheck.Transfer{Kind: "transfer", Memo: request.Memo, Legs: request.Legs}
 	if request.Amount != nil {
 		t.Amount = *request.Amount
 	}
-	leg := func(account string, amount int64) books.Leg {
-		return books.Leg{Account: account, Amount: books.Money{Amount: amount, Currency: currency}}
+	leg := func(account string, amount int64) paycheck.Leg {
+		return paycheck.Leg{Account: account, Amount: paycheck.Money{Amount: amount, Currency: currency}}
 	}
 	switch {
 	case request.Recipient != "":
 		t.Kind = "claimable"
 		if f.accounts["@claims.KRW.0"] == nil {
-			f.accounts["@claims.KRW.0"] = &books.Account{ID: "@claims.KRW.0", Overdraft: true, Posted: &books.Money{Currency: currency}, Held: &books.Money{}, Available: &books.Money{}}
+			f.accounts["@claims.KRW.0"] = &paycheck.Account{ID: "@claims.KRW.0", Overdraft: true, Posted: &paycheck.Money{Currency: currency}, Held: &paycheck.Money{}, Available: &paycheck.Money{}}
 		}
-		t.Legs = []books.Leg{leg(request.From, -t.Amount.Amount), leg("@claims.KRW.0", t.Amount.Amount)}
+		t.Legs = []paycheck.Leg{leg(request.From, -t.Amount.Amount), leg("@claims.KRW.0", t.Amount.Amount)}
 	case request.From != "":
-		t.Legs = []books.Leg{leg(request.From, -t.Amount.Amount), leg(request.To, t.Amount.Amount)}
+		t.Legs = []paycheck.Leg{leg(request.From, -t.Amount.Amount), leg(request.To, t.Amount.Amount)}
 	default:
 		for _, l := range request.Legs {
 			t.Amount.Amount += max(0, l.Amount.Amount)
@@ -315,14 +315,14 @@ func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
 	}
 	t.Kind = "hold"
 	if !f.changeBalance(request.From, 0, t.Amount.Amount) {
-		return reject(409, "insufficient-funds", books.NotApplied)
+		return reject(409, "insufficient-funds", paycheck.NotApplied)
 	}
 	return f.recordTransfer(t)
 }
 
 // postLegs posts the legs of t and adds them to the statements. For a capture, it first releases
 // the given amount of the hold.
-func (f *fakePay) postLegs(t *books.Transfer, hold *books.Transfer, released int64) (int, any) {
+func (f *fakePay) postLegs(t *paycheck.Transfer, hold *paycheck.Transfer, released int64) (int, any) {
 	before := f.snapshot()
 	if hold != nil {
 		f.accounts[hold.Legs[0].Account].Held.Amount -= released
@@ -336,7 +336,7 @@ func (f *fakePay) postLegs(t *books.Transfer, hold *books.Transfer, released int
 				continue
 			}
 			f.restore(before)
-			return reject(409, "insufficient-funds", books.NotApplied)
+			return reject(409, "insufficient-funds", paycheck.NotApplied)
 		}
 	}
 	if f.triggerSometimes("acknowledged but lost") {
@@ -360,18 +360,18 @@ func (f *fakePay) postLegs(t *books.Transfer, hold *books.Transfer, released int
 		if f.triggerSometimes("a gap in the statement") {
 			number++
 		}
-		f.entries[l.Account] = append(f.entries[l.Account], books.Entry{Entry: number, Transfer: t.ID, Kind: t.Kind, Amount: amount, Balance: a.Posted.Amount, Memo: memo})
+		f.entries[l.Account] = append(f.entries[l.Account], paycheck.Entry{Entry: number, Transfer: t.ID, Kind: t.Kind, Amount: amount, Balance: a.Posted.Amount, Memo: memo})
 	}
 	return status, v
 }
 
 // recordTransfer assigns an ID to a transfer, stores it and emits its event. The response does not
 // include the totals.
-func (f *fakePay) recordTransfer(t *books.Transfer) (int, any) {
+func (f *fakePay) recordTransfer(t *paycheck.Transfer) (int, any) {
 	t.ID = fmt.Sprint("tr_", len(f.events)+1)
 	f.addEvent("transfer."+t.Kind, t.ID, t)
 	response := *t
-	krw := func(amount int64) *books.Money { return &books.Money{Amount: amount, Currency: currency} }
+	krw := func(amount int64) *paycheck.Money { return &paycheck.Money{Amount: amount, Currency: currency} }
 	switch t.Kind {
 	case "hold", "claimable":
 		t.Captured, t.Voided, t.Remaining, t.Refunded = krw(0), krw(0), krw(t.Amount.Amount), krw(0)
@@ -383,11 +383,11 @@ func (f *fakePay) recordTransfer(t *books.Transfer) (int, any) {
 }
 
 // actOn applies a capture, void, claim or refund to an earlier transfer.
-func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequest) (int, any) {
+func (f *fakePay) actOn(parent *paycheck.Transfer, action string, request *fakeRequest) (int, any) {
 	pending := parent.Remaining != nil && parent.Remaining.Amount > 0
-	t := &books.Transfer{Parent: parent.ID, Amount: parent.Amount}
-	leg := func(l books.Leg, amount int64) books.Leg {
-		return books.Leg{Account: l.Account, Amount: books.Money{Amount: amount, Currency: currency}}
+	t := &paycheck.Transfer{Parent: parent.ID, Amount: parent.Amount}
+	leg := func(l paycheck.Leg, amount int64) paycheck.Leg {
+		return paycheck.Leg{Account: l.Account, Amount: paycheck.Money{Amount: amount, Currency: currency}}
 	}
 	if action == "refund" {
 		return f.refund(parent, t, request, leg)
@@ -395,7 +395,7 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 	canOvercapture := action == "capture" && parent.Kind == "hold" && f.bug == "captured twice"
 	wrongKind := (parent.Kind == "hold") == (action == "claim") || parent.Kind == "claimable" && action == "capture"
 	if !pending && !canOvercapture || wrongKind {
-		return reject(409, "not-pending", books.NotApplied)
+		return reject(409, "not-pending", paycheck.NotApplied)
 	}
 	t.Amount = *parent.Remaining
 	if action == "capture" && request.Amount != nil {
@@ -404,14 +404,14 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 	if !pending {
 		t.Amount.Amount = 1
 	} else if t.Amount.Amount > parent.Remaining.Amount {
-		return reject(409, "amount-exceeds", books.NotApplied)
+		return reject(409, "amount-exceeds", paycheck.NotApplied)
 	}
 	amount := t.Amount.Amount
 	var status int
 	var v any
 	switch {
 	case action == "capture":
-		t.Kind, t.Legs = "capture", []books.Leg{leg(parent.Legs[0], -amount), leg(parent.Legs[1], amount)}
+		t.Kind, t.Legs = "capture", []paycheck.Leg{leg(parent.Legs[0], -amount), leg(parent.Legs[1], amount)}
 		rest := int64(0)
 		if request.Final {
 			rest = parent.Remaining.Amount - amount
@@ -426,7 +426,7 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 			}
 		}
 	case action == "claim":
-		t.Kind, t.Legs = "claim", []books.Leg{leg(parent.Legs[1], -amount), leg(books.Leg{Account: request.Account}, amount)}
+		t.Kind, t.Legs = "claim", []paycheck.Leg{leg(parent.Legs[1], -amount), leg(paycheck.Leg{Account: request.Account}, amount)}
 		status, v = f.postLegs(t, nil, 0)
 		if status == 201 {
 			*parent.Captured = plus(parent.Captured, amount)
@@ -435,7 +435,7 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 			f.accounts[parent.Legs[0].Account].Version++
 		}
 	case parent.Kind == "claimable":
-		t.Kind, t.Legs = "return", []books.Leg{leg(parent.Legs[1], -amount), leg(parent.Legs[0], amount)}
+		t.Kind, t.Legs = "return", []paycheck.Leg{leg(parent.Legs[1], -amount), leg(parent.Legs[0], amount)}
 		status, v = f.postLegs(t, nil, 0)
 		if status == 201 {
 			*parent.Voided = plus(parent.Voided, amount)
@@ -453,23 +453,23 @@ func (f *fakePay) actOn(parent *books.Transfer, action string, request *fakeRequ
 	return status, v
 }
 
-func (f *fakePay) refund(parent, t *books.Transfer, request *fakeRequest, leg func(books.Leg, int64) books.Leg) (int, any) {
+func (f *fakePay) refund(parent, t *paycheck.Transfer, request *fakeRequest, leg func(paycheck.Leg, int64) paycheck.Leg) (int, any) {
 	if parent.Captured == nil || len(parent.Legs) != 2 || parent.Captured.Amount == 0 || parent.Kind == "claimable" {
-		return reject(409, "not-pending", books.NotApplied)
+		return reject(409, "not-pending", paycheck.NotApplied)
 	}
 	refundable := parent.Captured.Amount - parent.Refunded.Amount
 	limit := refundable
 	if f.bug == "refunded twice" {
 		limit = parent.Captured.Amount
 	}
-	t.Kind, t.Amount = "refund", books.Money{Amount: limit, Currency: currency}
+	t.Kind, t.Amount = "refund", paycheck.Money{Amount: limit, Currency: currency}
 	if request.Amount != nil {
 		t.Amount = *request.Amount
 	}
 	if t.Amount.Amount > limit || limit == 0 {
-		return reject(409, "amount-exceeds", books.NotApplied)
+		return reject(409, "amount-exceeds", paycheck.NotApplied)
 	}
-	t.Legs = []books.Leg{leg(parent.Legs[1], -t.Amount.Amount), leg(parent.Legs[0], t.Amount.Amount)}
+	t.Legs = []paycheck.Leg{leg(parent.Legs[1], -t.Amount.Amount), leg(parent.Legs[0], t.Amount.Amount)}
 	status, v := f.postLegs(t, nil, 0)
 	if status == 201 {
 		*parent.Refunded = plus(parent.Refunded, t.Amount.Amount)
@@ -480,8 +480,8 @@ func (f *fakePay) refund(parent, t *books.Transfer, request *fakeRequest, leg fu
 	return status, v
 }
 
-func plus(m *books.Money, amount int64) books.Money {
-	return books.Money{Amount: m.Amount + amount, Currency: currency}
+func plus(m *paycheck.Money, amount int64) paycheck.Money {
+	return paycheck.Money{Amount: m.Amount + amount, Currency: currency}
 }
 
 func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
@@ -505,12 +505,12 @@ func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 	case parts[0] == "transfers":
 		writeJSON(w, 200, f.transfers[parts[1]])
 	case f.accounts[parts[1]] == nil:
-		status, p := reject(404, "account-unknown", books.NotApplied)
+		status, p := reject(404, "account-unknown", paycheck.NotApplied)
 		writeJSON(w, status, p)
 	case len(parts) == 3:
 		entries := f.entries[parts[1]]
 		start, end := pageRange("cursor", len(entries))
-		s := books.Statement{Account: parts[1], Items: entries[start:end]}
+		s := paycheck.Statement{Account: parts[1], Items: entries[start:end]}
 		if start > 0 {
 			s.Opening = entries[start-1].Balance
 		}
@@ -532,7 +532,7 @@ func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 }
 
 // cloneAccount returns a deep copy of an account.
-func cloneAccount(a *books.Account) books.Account {
+func cloneAccount(a *paycheck.Account) paycheck.Account {
 	b, posted, held, available := *a, *a.Posted, *a.Held, *a.Available
 	b.Posted, b.Held, b.Available = &posted, &held, &available
 	return b

@@ -12,7 +12,7 @@ import (
 
 	"dongne/internal/wait"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // A stateFetcher fetches the final state of one pay node.
@@ -24,8 +24,8 @@ type stateFetcher struct {
 
 // fetchAll fetches the node's events, the given accounts and the system accounts with their
 // statements, and the transfers that have totals.
-func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.FinalState {
-	state := books.FinalState{Node: f.node, Accounts: map[string]books.Account{}, Statements: map[string][]books.Statement{}, Transfers: map[string]books.Transfer{}}
+func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) paycheck.FinalState {
+	state := paycheck.FinalState{Node: f.node, Accounts: map[string]paycheck.Account{}, Statements: map[string][]paycheck.Statement{}, Transfers: map[string]paycheck.Transfer{}}
 	end, _ := f.begin("look", nil)
 	state.Events, state.Err = f.fetchEvents(ctx)
 	if state.Err != nil {
@@ -39,7 +39,7 @@ func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) books.Fi
 	}
 	for _, id := range transfersWithTotals(state.Events) {
 		jobs = append(jobs, func() error {
-			var t books.Transfer
+			var t paycheck.Transfer
 			err := f.get(ctx, "/transfers/"+id, &t)
 			mu.Lock()
 			defer mu.Unlock()
@@ -93,18 +93,18 @@ func (f *stateFetcher) get(ctx context.Context, path string, v any) (err error) 
 
 // fetchAccount adds an account and all pages of its statement to state. It skips a system account
 // that pay does not expose.
-func (f *stateFetcher) fetchAccount(ctx context.Context, state *books.FinalState, mu *sync.Mutex, id string) error {
-	var a books.Account
+func (f *stateFetcher) fetchAccount(ctx context.Context, state *paycheck.FinalState, mu *sync.Mutex, id string) error {
+	var a paycheck.Account
 	if err := f.get(ctx, "/accounts/"+url.PathEscape(id), &a); err != nil {
 		var status statusError
-		if strings.HasPrefix(id, books.SystemPrefix) && errors.As(err, &status) && status.status == http.StatusNotFound {
+		if strings.HasPrefix(id, paycheck.SystemPrefix) && errors.As(err, &status) && status.status == http.StatusNotFound {
 			return nil
 		}
 		return err
 	}
-	var pages []books.Statement
+	var pages []paycheck.Statement
 	for cursor := ""; len(pages) < maxPages; {
-		var page books.Statement
+		var page paycheck.Statement
 		path := fmt.Sprintf("/accounts/%s/entries?limit=%d&cursor=%s", url.PathEscape(id), payPageSize, url.QueryEscape(cursor))
 		if err := f.get(ctx, path, &page); err != nil {
 			return err
@@ -123,7 +123,7 @@ func (f *stateFetcher) fetchAccount(ctx context.Context, state *books.FinalState
 
 // An eventsPage is a response to GET /events.
 type eventsPage struct {
-	Items []books.Event
+	Items []paycheck.Event
 	Next  string
 }
 
@@ -131,7 +131,7 @@ func eventsPath(cursor string) string {
 	return fmt.Sprintf("/events?limit=%d&after=%s", payPageSize, url.QueryEscape(cursor))
 }
 
-func (f *stateFetcher) fetchEvents(ctx context.Context) (all []books.Event, err error) {
+func (f *stateFetcher) fetchEvents(ctx context.Context) (all []paycheck.Event, err error) {
 	cursor := ""
 	for range maxPages {
 		var page eventsPage
@@ -149,15 +149,15 @@ func (f *stateFetcher) fetchEvents(ctx context.Context) (all []books.Event, err 
 
 // systemAccounts returns the system accounts that appear in the events' legs, and the transit
 // accounts that their transfers use.
-func (f *stateFetcher) systemAccounts(events []books.Event) []string {
+func (f *stateFetcher) systemAccounts(events []paycheck.Event) []string {
 	found := map[string]bool{}
 	for i := range events {
 		t, ok := events[i].Transfer()
 		if ok && events[i].IsCrossShard() {
-			found[books.TransitAccount(t.Amount.Currency, events[i].Source)] = true
+			found[paycheck.TransitAccount(t.Amount.Currency, events[i].Source)] = true
 		}
 		for _, leg := range t.Legs {
-			if strings.HasPrefix(leg.Account, books.SystemPrefix) {
+			if strings.HasPrefix(leg.Account, paycheck.SystemPrefix) {
 				found[leg.Account] = true
 			}
 		}
@@ -167,7 +167,7 @@ func (f *stateFetcher) systemAccounts(events []books.Event) []string {
 
 // transfersWithTotals returns the IDs of the holds, claimables and refunded transfers. Pay reports
 // totals for these, which their events do not contain.
-func transfersWithTotals(events []books.Event) []string {
+func transfersWithTotals(events []paycheck.Event) []string {
 	found := map[string]bool{}
 	for _, e := range events {
 		switch t, _ := e.Transfer(); t.Kind {

@@ -9,8 +9,8 @@ import (
 
 	"dongne/internal/units"
 	"dongne/internal/wait"
-	"dongne/maelstrom/raw"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/rawjson"
+	"dongne/maelstrom/services/paycheck"
 )
 
 const (
@@ -44,26 +44,26 @@ func (p *payer) openAccounts(ctx context.Context) error {
 		accounts = append(accounts, object{"id": wallet(i)})
 		deposits[wallet(i)] = walletBalance
 	}
-	var requests []*books.Request
+	var requests []*paycheck.Request
 	for _, a := range accounts {
 		a["currency"] = currency
-		requests = append(requests, p.newRequest(books.AccountsPath, a))
+		requests = append(requests, p.newRequest(paycheck.AccountsPath, a))
 	}
 	for _, id := range sortedKeys(deposits) {
-		requests = append(requests, p.newRequest(books.TransfersPath,
+		requests = append(requests, p.newRequest(paycheck.TransfersPath,
 			object{"from": bank, "to": id, "amount": money(deposits[id]), "memo": p.memo(len(requests))}))
 	}
 	for i, request := range requests {
 		request.Key = fmt.Sprintf("set-up-%d", i)
 		p.submit(ctx, request)
 		p.postponed = nil
-		for request.Decision() == books.Undecided || request.Decision() == books.Abandoned {
+		for request.Decision() == paycheck.Undecided || request.Decision() == paycheck.Abandoned {
 			if !p.retryOnce(ctx, request, requestTimeout) && wait.Sleep(ctx, maxRetryDelay) != nil {
 				return fmt.Errorf("%s has no final response after %s: %w",
 					request, units.Count(request.UnknownAttempts+request.DeclinedAttempts, "attempt"), context.Cause(ctx))
 			}
 		}
-		if request.Decision() != books.Applied {
+		if request.Decision() != paycheck.Applied {
 			return fmt.Errorf("%s was rejected with HTTP %d: %.200s",
 				request, request.Responses[0].Status, request.Responses[0].Body)
 		}
@@ -72,9 +72,9 @@ func (p *payer) openAccounts(ctx context.Context) error {
 }
 
 // newRequest returns a POST request with a new idempotency key.
-func (p *payer) newRequest(path string, body any) *books.Request {
-	return &books.Request{User: p.client.user, Key: fmt.Sprintf("%s-%d", p.client.user, len(p.requests)),
-		Method: http.MethodPost, Path: path, Body: raw.Marshal(body)}
+func (p *payer) newRequest(path string, body any) *paycheck.Request {
+	return &paycheck.Request{User: p.client.user, Key: fmt.Sprintf("%s-%d", p.client.user, len(p.requests)),
+		Method: http.MethodPost, Path: path, Body: rawjson.Marshal(body)}
 }
 
 // memo returns a memo that is unique in the run, for item i of the next request.
@@ -110,8 +110,8 @@ func (p *payer) randomPair() (from, to string) {
 
 // randomRequest returns a write request whose kind depends on roll, a random number below 100. It
 // returns nil if that kind needs an earlier transfer and there is none yet.
-func (p *payer) randomRequest(roll int) *books.Request {
-	actOn := func(id, action string, body any) *books.Request {
+func (p *payer) randomRequest(roll int) *paycheck.Request {
+	actOn := func(id, action string, body any) *paycheck.Request {
 		if id == "" {
 			return nil
 		}
@@ -121,12 +121,12 @@ func (p *payer) randomRequest(roll int) *books.Request {
 	case roll < 46:
 		return p.randomPayment()
 	case roll < 51:
-		return p.newRequest(books.TransfersPath, p.splitBody())
+		return p.newRequest(paycheck.TransfersPath, p.splitBody())
 	case roll < 54:
 		_, to := p.randomPair()
-		return p.newRequest(books.TransfersPath, p.transferBody(bank, to, 0))
+		return p.newRequest(paycheck.TransfersPath, p.transferBody(bank, to, 0))
 	case roll < 67:
-		return p.newRequest(books.TransfersPath, p.holdBody(0))
+		return p.newRequest(paycheck.TransfersPath, p.holdBody(0))
 	case roll < 76:
 		return actOn(p.pool.pick(p.rng, toCapture), "capture", p.captureBody())
 	case roll < 80:
@@ -138,7 +138,7 @@ func (p *payer) randomRequest(roll int) *books.Request {
 		return actOn(p.pool.pick(p.rng, toRefund), "refund", p.refundBody())
 	case roll < 90:
 		from, _ := p.randomPair()
-		return p.newRequest(books.TransfersPath,
+		return p.newRequest(paycheck.TransfersPath,
 			object{"from": from, "amount": money(p.randomAmount()), "recipient": "somebody", "memo": p.memo(0)})
 	case roll < 94:
 		if p.rng.IntN(3) == 0 {
@@ -146,17 +146,17 @@ func (p *payer) randomRequest(roll int) *books.Request {
 		}
 		return actOn(p.pool.pick(p.rng, toClaim), "claim", object{"account": p.randomAccount()})
 	case roll < 99:
-		return p.newRequest(books.BatchPath, object{"items": p.batchItems()})
+		return p.newRequest(paycheck.BatchPath, object{"items": p.batchItems()})
 	}
-	return p.newRequest(books.AccountsPath, object{"id": fmt.Sprint("x", p.rng.IntN(maxExtraAccounts)), "currency": currency})
+	return p.newRequest(paycheck.AccountsPath, object{"id": fmt.Sprint("x", p.rng.IntN(maxExtraAccounts)), "currency": currency})
 }
 
-func (p *payer) randomPayment() *books.Request {
+func (p *payer) randomPayment() *paycheck.Request {
 	from, to := p.randomPair()
 	if p.sharded && p.rng.IntN(missingPayeeOneIn) == 0 {
-		to = fmt.Sprint(books.MissingAccountPrefix, p.rng.IntN(maxExtraAccounts))
+		to = fmt.Sprint(paycheck.MissingAccountPrefix, p.rng.IntN(maxExtraAccounts))
 	}
-	request := p.newRequest(books.TransfersPath, p.transferBody(from, to, 0))
+	request := p.newRequest(paycheck.TransfersPath, p.transferBody(from, to, 0))
 	if version, known := p.versions[from]; known && p.rng.IntN(ifMatchOneIn) == 0 {
 		request.IfMatch = fmt.Sprintf(`"v%d"`, version)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 const maxRecentTransfers = 24 // for each action
@@ -40,7 +40,7 @@ func (p *targetPool) addTarget(action, id string) {
 }
 
 // addTransfer records the action that a newly acknowledged transfer makes possible.
-func (p *targetPool) addTransfer(t books.Transfer) {
+func (p *targetPool) addTransfer(t paycheck.Transfer) {
 	switch t.Kind {
 	case "hold":
 		p.addTarget(toCapture, t.ID)

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 const maxFakeRunTime = 5 * time.Minute // until a bug has been triggered often enough
@@ -78,7 +78,7 @@ func expectViolation(t *testing.T, bug, want string, p *payWorkload) {
 	t.Helper()
 	result := p.check(0)
 	for _, r := range p.history.Requests {
-		if r.Decision() == books.Undecided {
+		if r.Decision() == paycheck.Undecided {
 			t.Errorf("%s has no final response", r)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // maxFindings limits the findings that a run records. One is enough to make the run invalid.
@@ -67,9 +67,9 @@ type process struct {
 // completion, and returns the time of that.
 func (p *process) begin(operation string, value any) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {
 	at = p.record.add(history.Op{Process: p.number, Type: history.Invoke, F: operation,
-		Value: raw.Marshal(value), Final: p.final})
+		Value: rawjson.Marshal(value), Final: p.final})
 	return func(t history.Type, node string, value any, err error) time.Duration {
-		op := history.Op{Process: p.number, Type: t, F: operation, Value: raw.Marshal(value), Node: node, Final: p.final}
+		op := history.Op{Process: p.number, Type: t, F: operation, Value: rawjson.Marshal(value), Node: node, Final: p.final}
 		if err != nil {
 			op.Error.Text = err.Error()
 		}

@@ -8,7 +8,7 @@ import (
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // history returns the run in the form that package report takes.
@@ -26,7 +26,7 @@ func (r *run) results() check.Results {
 	for _, f := range r.record.findings {
 		found = append(found, f.Text)
 	}
-	res.Reasons = slices.Concat(books.FirstFew(found), result.violations, r.verifyErrors)
+	res.Reasons = slices.Concat(paycheck.FirstFew(found), result.violations, r.verifyErrors)
 	switch {
 	case len(res.Reasons) > 0:
 		res.Ours = check.False

@@ -13,7 +13,7 @@ import (
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 	"dongne/maelstrom/report"
 )
 
@@ -57,7 +57,7 @@ func TestStoredReasons(t *testing.T) {
 	observed.views[3].rooms[0].Read = "1"
 	r.workload = &chatWorkload{run: &r, observations: *observed}
 	var stored struct{ Strict struct{ Reasons []string } }
-	if err := json.Unmarshal(raw.Marshal(r.results().Fields), &stored); err != nil {
+	if err := json.Unmarshal(rawjson.Marshal(r.results().Fields), &stored); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{`n1 and n2 disagree about room A for w0: read is "" on n1, but "1" on n2.`}

@@ -15,7 +15,7 @@
 //     once. Readers follow their streams, which must match the histories.
 //   - pay: clients transfer, hold, capture, void, refund and claim money, singly and in batches,
 //     between a few accounts and across shards. They retry each request with its key until they get
-//     a final response. Package books has the checks.
+//     a final response. Package paycheck has the checks.
 //   - market: traders create listings and compete to buy them, while an operator disables, enables
 //     and deletes sellers. At the end, auth, market, pay and search must agree about each listing.
 package services

@@ -19,7 +19,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sim"
 	"dongne/internal/testutil/testcheck"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 	"dongne/maelstrom/services/relay"
 )
 
@@ -37,7 +37,7 @@ func TestOnEtcd(t *testing.T) {
 				Nemesis: basicFaults, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8,
 				Binary: servetest.Program(t, "dongne/"+workload)})
 			if p, ok := r.workload.(*payWorkload); ok && test.shards > 1 {
-				if started, _ := books.CountCrossShard(p.history.FinalStates[0].Events); started == 0 {
+				if started, _ := paycheck.CountCrossShard(p.history.FinalStates[0].Events); started == 0 {
 					t.Error("the run has no transfer between shards, want at least one")
 				}
 			}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dongne/internal/units"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // A Summary describes a run in complete sentences. The counters behind it are in the results.
@@ -108,7 +108,7 @@ func (p *payWorkload) summarize() Summary {
 		},
 	}
 	if p.Shards > 1 && len(p.history.FinalStates) > 0 {
-		started, aborted := books.CountCrossShard(p.history.FinalStates[0].Events)
+		started, aborted := paycheck.CountCrossShard(p.history.FinalStates[0].Events)
 		s.Operations = append(s.Operations, fmt.Sprintf("%s crossed shards, including %d aborted.",
 			units.Count(started, "transfer"), aborted))
 		s.Checks = append(s.Checks, "Each transfer between shards was committed or aborted on all of its shards.")

@@ -14,8 +14,8 @@ import (
 	"sync"
 
 	"dongne/internal/wait"
-	"dongne/maelstrom/raw"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/rawjson"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // trade is the workload of the example market. Each service is one process, and the links between
@@ -36,7 +36,7 @@ type trade struct {
 
 	statusChanges int // that auth has acknowledged
 	observed      []*tradeView
-	failed        books.Violations // requests that failed in the last observation
+	failed        paycheck.Violations // requests that failed in the last observation
 }
 
 // tradePrograms are the processes of the workload.
@@ -161,8 +161,8 @@ func (t *trade) authEnv() []string {
 	}
 	return []string{
 		"ISSUER=" + t.cluster.url("auth"), // the default changes with the port at every start
-		"SEED=" + string(raw.Marshal(users)),
-		"CLIENTS=" + string(raw.Marshal(services)),
+		"SEED=" + string(rawjson.Marshal(users)),
+		"CLIENTS=" + string(rawjson.Marshal(services)),
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"dongne/internal/wait"
 	"dongne/maelstrom/edn"
-	"dongne/maelstrom/services/books"
+	"dongne/maelstrom/services/paycheck"
 )
 
 // A tradeView is what the services report about one listing at the end.
@@ -169,7 +169,7 @@ func checkTrade(all []*tradeView) []string {
 			v.checkGone(payments, report)
 		}
 	}
-	return books.FirstFew(violations)
+	return paycheck.FirstFew(violations)
 }
 
 // checkActive checks a listing whose seller is active, or was enabled again.
@@ -231,7 +231,7 @@ func (v *tradeView) isSold() bool        { return v.Status == "sold" }
 func (v *tradeView) hasGoneSeller() bool { return v.seller != userActive }
 
 func (t *trade) check(recovery time.Duration) checkResult {
-	violations := slices.Concat(books.FirstFew(t.staleResults), books.FirstFew(t.failed), checkTrade(t.observed))
+	violations := slices.Concat(paycheck.FirstFew(t.staleResults), paycheck.FirstFew(t.failed), checkTrade(t.observed))
 	return checkResult{acknowledged: len(t.listings), violations: violations, fields: edn.Of(
 		"offered", len(t.listings),
 		"sold", t.count((*tradeView).isSold),

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // planted is an echo program with a planted bug. It replies incorrectly once its process has
@@ -44,7 +44,7 @@ func plantedSpec(needs ...string) node.Spec {
 }
 
 func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
-	m := raw.Unmarshal[struct {
+	m := rawjson.Unmarshal[struct {
 		beat
 		Echo  json.RawMessage
 		MsgID int `json:"msg_id"`

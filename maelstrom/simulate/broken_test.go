@@ -14,7 +14,7 @@ import (
 	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // These are mutants of the harness itself. If the network or a service violates its guarantee, a
@@ -75,7 +75,7 @@ func withMessageLoss(latency sim.Latency) sim.Latency {
 
 // callService sends a request to a service, and returns its reply.
 func callService(s network.Service, src string, query jsonObject) json.RawMessage {
-	reply, _ := s.Handle(src, raw.Marshal(query))
+	reply, _ := s.Handle(src, rawjson.Marshal(query))
 	return reply
 }
 

@@ -8,7 +8,7 @@ import (
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A host is the simulated machine of one node, with its process, clock and disk.
@@ -202,7 +202,7 @@ func (h *host) runProgram() {
 
 func (h *host) performOutput(out node.Output) {
 	for _, m := range out.Send {
-		h.sendOrReport(network.Message{Src: h.name, Dest: m.To, Body: raw.Append(nil, m.Body)})
+		h.sendOrReport(network.Message{Src: h.name, Dest: m.To, Body: rawjson.Append(nil, m.Body)})
 	}
 	for _, line := range out.Print {
 		m, finding := network.Inspect(h.name, []byte(line), false, h)

@@ -11,7 +11,7 @@ import (
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 	"dongne/maelstrom/workload"
 )
 
@@ -34,7 +34,7 @@ func TestBroadcastWithoutDisk(t *testing.T) {
 func finalValues(ops []history.Op) (all []string) {
 	for _, op := range ops {
 		if op.Final && op.Type == history.OK {
-			values := raw.Unmarshal[[]int](op.Value)
+			values := rawjson.Unmarshal[[]int](op.Value)
 			slices.Sort(values)
 			all = append(all, fmt.Sprint(values))
 		}

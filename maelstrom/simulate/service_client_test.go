@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // serviceClientSpec returns a program that handles each client request with a series of queries to
@@ -33,7 +33,7 @@ type client struct {
 }
 
 func (a *serviceClient) Receive(_ time.Duration, src string, body json.RawMessage) {
-	response := raw.Unmarshal[jsonObject](body)
+	response := rawjson.Unmarshal[jsonObject](body)
 	c := client{src, response}
 	if src == a.service {
 		c = a.waiting[response["in_reply_to"]]

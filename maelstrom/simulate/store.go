@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // badReplies are the replies of a faulty store, by the kind of fault and the type of request. Only
@@ -22,7 +22,7 @@ func (w *world) intercept(m network.Message) network.Message {
 	if f == nil {
 		return m
 	}
-	format := badReplies[f.Kind+" "+string(raw.Get(m.Body, "type"))]
+	format := badReplies[f.Kind+" "+string(rawjson.Get(m.Body, "type"))]
 	if format == "" || w.replyRand.Float64() >= f.Probability {
 		return m
 	}
@@ -30,7 +30,7 @@ func (w *world) intercept(m network.Message) network.Message {
 		w.hosts[m.Src].damaged = true
 		w.transmit(m)
 	}
-	body := fmt.Appendf(nil, format, raw.Get(m.Body, "msg_id"))
+	body := fmt.Appendf(nil, format, rawjson.Get(m.Body, "msg_id"))
 	reply := network.Message{Src: m.Dest, Dest: m.Src, Body: body}
 	w.recordSent(&reply)
 	return reply

@@ -9,7 +9,7 @@ import (
 	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 	"dongne/maelstrom/report"
 )
 
@@ -90,7 +90,7 @@ func describeLosses(run *history.Run) string {
 	confirmations := 0
 	for _, f := range run.Faults() {
 		for _, e := range droppedBy(run, f) {
-			if string(raw.Get(e.Body, "type")) == `"cas_ok"` {
+			if string(rawjson.Get(e.Body, "type")) == `"cas_ok"` {
 				confirmations++
 			}
 		}

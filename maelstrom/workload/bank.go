@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // The bank's accounts are named "0" to "7". They open with 10 to 80, so that some soon run empty.
@@ -116,7 +116,7 @@ func (b *bank) newPayment(rng *rand.Rand, f string) Invocation {
 func (b *bank) newRequest(f string, v BankValue) Invocation {
 	b.lastID++
 	v.ID = strconv.Itoa(b.lastID)
-	inv := Invocation{f, raw.Marshal(v)}
+	inv := Invocation{f, rawjson.Marshal(v)}
 	b.recent = appendBounded(b.recent, inv, maxRepeatable)
 	return inv
 }

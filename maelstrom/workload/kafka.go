@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // These constants give the clients the same mix of operations as Jepsen's (jepsen/tests/kafka.clj).
@@ -136,7 +136,7 @@ func (k *kafka) randomSendOrPoll(rng *rand.Rand) Invocation {
 }
 
 func assignTo(keys map[string]int64) Invocation {
-	return Invocation{"assign", raw.Marshal(slices.Sorted(maps.Keys(keys)))}
+	return Invocation{"assign", rawjson.Marshal(slices.Sorted(maps.Keys(keys)))}
 }
 
 // Finish runs the final phase: a new client is assigned all keys and polls them from the beginning
@@ -195,7 +195,7 @@ func (k *kafka) send(inv Invocation, reply json.RawMessage) (*Exchange, json.Raw
 }
 
 func (k *kafka) assign(c *consumer, inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
-	keys := raw.Unmarshal[[]string](inv.Value)
+	keys := rawjson.Unmarshal[[]string](inv.Value)
 	var committed map[string]int64
 	if c.remaining == nil { // in the final phase, the client starts at 0 without asking the node
 		if reply == nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // A broker is a correct in-memory node for kafka's clients.
@@ -39,7 +39,7 @@ func (b *broker) execute(k *kafka, worker Worker, inv Invocation) json.RawMessag
 		if next == nil {
 			return value
 		}
-		request := raw.Marshal(next.Request)
+		request := rawjson.Marshal(next.Request)
 		b.requests = append(b.requests, string(request))
 		reply = b.handle(request)
 		if reply == nil {
@@ -84,7 +84,7 @@ func (b *broker) handle(request json.RawMessage) json.RawMessage {
 		}
 		result = found
 	}
-	return raw.Marshal(result)
+	return rawjson.Marshal(result)
 }
 
 // A client polls from its own position, or else from the committed offset or the beginning. It

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 const (
@@ -94,6 +94,6 @@ func requestLinKV(inv Invocation) Exchange {
 
 // splitPair returns the two elements of an array that this package wrote.
 func splitPair(array json.RawMessage) (first, second json.RawMessage) {
-	pair := raw.Unmarshal[[2]json.RawMessage](array)
+	pair := rawjson.Unmarshal[[2]json.RawMessage](array)
 	return pair[0], pair[1]
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 // An Invocation is an operation for a client to perform.
@@ -121,7 +121,7 @@ func (s Shape) Read(inv Invocation, head network.Head, body json.RawMessage, mem
 		return nil, fmt.Errorf("the reply to %s has type %q, but it must have type %q", inv.F, head.Type, s.Type)
 	}
 	value, ok := members[s.Member]
-	for member := range raw.Members(body) {
+	for member := range rawjson.Members(body) {
 		name := string(member.Name)
 		if slices.Contains([]string{"type", "in_reply_to", "msg_id", s.Member}, name) {
 			continue
@@ -143,7 +143,7 @@ func (s Shape) Read(inv Invocation, head network.Head, body json.RawMessage, mem
 	if s.Array && value[0] != '[' {
 		return nil, fmt.Errorf("the field %q of %s must be an array, not %.40s", s.Member, s.Type, value)
 	}
-	if _, isInteger := raw.Integer(value); s.Integer && !isInteger {
+	if _, isInteger := rawjson.Integer(value); s.Integer && !isInteger {
 		return nil, fmt.Errorf("the field %q of %s must be an integer, not %.40s", s.Member, s.Type, value)
 	}
 	if s.Whole {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/raw"
+	"dongne/maelstrom/rawjson"
 )
 
 func nodeNames(n int) (names []string) {
@@ -91,7 +91,7 @@ func TestExchanges(t *testing.T) {
 	} {
 		inv := Invocation{c.f, json.RawMessage(c.value)}
 		x := newWorkload(t, c.workload, Options{}).Request(inv)
-		request, result := string(raw.Marshal(x.Request)), readReply(x.Reply, inv, c.reply)
+		request, result := string(rawjson.Marshal(x.Request)), readReply(x.Reply, inv, c.reply)
 		if request != c.request || result != c.result {
 			t.Errorf("%s %s: got the request %s and the result %s, want %s and %s", c.workload, c.f, request, result, c.request, c.result)
 		}
@@ -105,7 +105,7 @@ func TestSetupAndFinal(t *testing.T) {
 		"bank":      `{"accounts":{"0":10,"1":20,"2":30,"3":40,"4":50,"5":60,"6":70,"7":80},"type":"open"} read`,
 	} {
 		w := newWorkload(t, name, Options{Topology: map[string][]string{"n0": {"n1"}}})
-		if got := string(raw.Marshal(w.Setup)) + " " + w.Final.F; got != want {
+		if got := string(rawjson.Marshal(w.Setup)) + " " + w.Final.F; got != want {
 			t.Errorf("%s: setup and final operation %s, want %s", name, got, want)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 	"dongne/internal/serve"
 	"dongne/search/demo"
 	"dongne/search/node"
@@ -41,14 +41,14 @@ func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
 	}
 	regions := h.engine.Regions()
 	if len(regions) == 0 {
-		regions = demo.Regions(country.DemoSeed, country.DemoRegions)
+		regions = demo.Regions(samplecountry.DemoSeed, samplecountry.DemoRegions)
 		if err := h.engine.SetRegions(r.Context(), regions); err != nil {
 			return err
 		}
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Cache-Control", "no-store")
-	lines, listing := json.NewEncoder(w), demo.Listings(country.DemoSeed, regions)
+	lines, listing := json.NewEncoder(w), demo.Listings(samplecountry.DemoSeed, regions)
 	for loaded := 0; loaded < demoListings; {
 		batch := make([]node.Write, demoBatch)
 		for i := range batch {

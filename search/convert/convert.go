@@ -18,7 +18,7 @@ import (
 	"io"
 
 	"dongne/internal/charset"
-	"dongne/internal/table"
+	"dongne/internal/csvtable"
 )
 
 // MaxLineBytes limits the size of a listing as JSON. Any valid listing fits, also with escapes.
@@ -105,11 +105,11 @@ func openDecoded(text *bufio.Reader, o *Options) (*Reader, error) {
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
-	_, err = table.New(bytes.NewReader(sample))
+	_, err = csvtable.New(bytes.NewReader(sample))
 	if err != nil || jsonLinePattern.Match(sample) { // JSON lines whose first line is damaged
 		return readObjects(newLineReader(text).next, o), nil
 	}
-	rows, err := table.New(text)
+	rows, err := csvtable.New(text)
 	if err != nil {
 		return nil, err
 	}

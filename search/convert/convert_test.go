@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/csvtable"
 	"dongne/internal/serve"
-	"dongne/internal/table"
 	"dongne/internal/testutil/testcheck"
 	"dongne/search/convert"
 )
@@ -97,7 +97,7 @@ func TestOpen(t *testing.T) {
 		"CP949 table": {"id,\xc1\xa6\xb8\xf1,region\n7,\xc0\xc7\xc0\xda,r1\n", "",
 			[]string{`2 {"id":"7","region":"r1","title":"의자"}`}},
 		"extra cells": {"id,title,region,price\n7,a,r,1,200\n8,b,r,5,,\n9,c,r,6\n", "", []string{
-			`2 {"id":"7","price":"1","region":"r","title":"a"} ! ` + table.ErrExtraCells.Error(),
+			`2 {"id":"7","price":"1","region":"r","title":"a"} ! ` + csvtable.ErrExtraCells.Error(),
 			`3 {"id":"8","price":"5","region":"r","title":"b"}`,
 			`4 {"id":"9","price":"6","region":"r","title":"c"}`}},
 		"objects with different keys": {`[{"ID":7,"Name":" a ","price":5,"size":{"w": 1},"lon":null},` +

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/table"
+	"dongne/internal/csvtable"
 )
 
 // maxHeaderBytes limits a table's header as JSON, because each row repeats the column names.
@@ -50,7 +50,7 @@ func newRowConverter(header []string, o *Options, summary *Summary) (*rowConvert
 }
 
 // readTable returns a reader for the rows of a table. It fails if the header is unusable.
-func readTable(rows *table.Reader, o *Options) (*Reader, error) {
+func readTable(rows *csvtable.Reader, o *Options) (*Reader, error) {
 	r := &Reader{Table: true}
 	converter, err := newRowConverter(rows.Header, o, &r.Summary)
 	if err != nil {
@@ -59,7 +59,7 @@ func readTable(rows *table.Reader, o *Options) (*Reader, error) {
 	r.HasDates = converter.layout.has("created_at")
 	r.next = func() (Line, error) {
 		cells, number, err := rows.Next()
-		if err != nil && !errors.Is(err, table.ErrExtraCells) {
+		if err != nil && !errors.Is(err, csvtable.ErrExtraCells) {
 			return Line{}, err
 		}
 		return converter.convert(Line{Number: int64(number), Err: errors.Unwrap(err)}, cells, nil)

@@ -7,12 +7,12 @@ package demo
 import (
 	"math"
 
-	"dongne/internal/country"
+	"dongne/internal/samplecountry"
 	"dongne/search/shard"
 )
 
 // RegionsUsual is the default number of neighborhoods.
-const RegionsUsual = country.DefaultRegions
+const RegionsUsual = samplecountry.DefaultRegions
 
 // Each generator has its own random stream, so that they do not affect each other. Package country
 // uses stream 1.
@@ -21,9 +21,9 @@ const (
 	queryStream
 )
 
-// Regions returns n neighborhoods from package country.
+// Regions returns n neighborhoods from package samplecountry.
 func Regions(seed uint64, n int) []shard.Region {
-	places := country.New(seed, n)
+	places := samplecountry.New(seed, n)
 	regions := make([]shard.Region, len(places))
 	for i, p := range places {
 		lon, lat := p.LonLat()

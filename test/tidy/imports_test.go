@@ -15,8 +15,8 @@ const porcupine = "github.com/anishathalye/porcupine"
 // import.
 var cores = strings.Fields(`
 	auth/realm auth/throttle chat/room pay/ledger
-	geo/narrow geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
-	internal/charset internal/country internal/currency internal/gossip internal/history
+	geo/blocks geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
+	internal/charset internal/samplecountry internal/currency internal/gossip internal/history
 	internal/limit internal/nfc internal/queue
 	internal/sharedlog internal/sim internal/text internal/token internal/wire internal/yaml
 	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant

@@ -1,0 +1,124 @@
+package blocks
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+
+	"dongne/geo/outline"
+	"dongne/geo/region"
+)
+
+const (
+	bridgeMeters   = 10.0 // a bridge counts as an open border of this length
+	minWidthMeters = 25.0 // a piece with a smaller average width is merged
+)
+
+// mergeSmallPieces merges each piece that is too thin or has too few people into the neighbor with
+// which it shares the longest open border. It then merges the remaining unpopulated pieces across
+// their longest border of any kind. minPeople holds the target for each region.
+func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
+	isSmall := func(p *piece) bool { return p.people < minPeople[p.region]/2 || 2*p.area < minWidthMeters*p.perimeter }
+	l.mergeRepeatedly(isSmall, func(b link) float64 {
+		if b.bridge {
+			b.open += bridgeMeters
+		}
+		return b.open
+	})
+	l.mergeRepeatedly(func(p *piece) bool { return p.people == 0 }, func(b link) float64 { return b.open + b.closed })
+}
+
+// mergeRepeatedly merges small pieces, the least populous first, into the neighbor whose link has
+// the highest score. It stops when no small piece has a link with a positive score.
+func (l *pieceMap) mergeRepeatedly(isSmall func(p *piece) bool, score func(b link) float64) {
+	for changed := true; changed; {
+		changed = false
+		for _, i := range l.byPopulation() {
+			best, bestScore := int32(none), 0.0
+			if l.root(i) != i || !isSmall(&l.pieces[i]) {
+				continue
+			}
+			for j, between := range l.pieces[i].links {
+				if w := score(between); w > bestScore || w == bestScore && w > 0 && j < best {
+					best, bestScore = j, w
+				}
+			}
+			if best != none {
+				l.merge(i, best)
+				changed = true
+			}
+		}
+	}
+}
+
+// byPopulation returns the pieces that are in a region, sorted by ascending population.
+func (l *pieceMap) byPopulation() (pieces []int32) {
+	for i := range l.pieces {
+		if l.root(int32(i)) == int32(i) && l.pieces[i].region != none {
+			pieces = append(pieces, int32(i))
+		}
+	}
+	slices.SortFunc(pieces, func(i, j int32) int {
+		a, b := &l.pieces[i], &l.pieces[j]
+		return cmp.Or(cmp.Compare(a.people, b.people), cmp.Compare(a.area, b.area), cmp.Compare(i, j))
+	})
+	return pieces
+}
+
+// merge merges piece i into another piece.
+func (l *pieceMap) merge(i, into int32) {
+	p, q := &l.pieces[i], &l.pieces[into]
+	between := q.links[i]
+	q.people += p.people
+	q.area += p.area
+	q.perimeter = q.perimeter + p.perimeter - 2*(between.open+between.closed)
+	for j, b := range p.links {
+		delete(l.pieces[j].links, i)
+		if j != into {
+			l.addLink(into, j, b)
+		}
+	}
+	p.links = nil
+	l.disjointSets.union(into, i)
+}
+
+// coverage returns c with a new first layer, in which each piece is a block. A region's blocks are
+// numbered by descending population.
+func (l *pieceMap) coverage(c *region.Coverage) (*region.Coverage, error) {
+	piecesOf := map[int32][]int32{} // by region
+	for _, i := range slices.Backward(l.byPopulation()) {
+		r := l.pieces[i].region
+		// An unpopulated island joins the region's first block.
+		if l.pieces[i].people == 0 && len(piecesOf[r]) > 0 {
+			l.union(piecesOf[r][0], i)
+			continue
+		}
+		piecesOf[r] = append(piecesOf[r], i)
+	}
+	layer, roots := region.Layer{Name: Layer}, map[string]int32{}
+	for _, r := range slices.Sorted(maps.Keys(piecesOf)) {
+		parent := c.Region(0, r)
+		for n, root := range piecesOf[r] {
+			block := region.Region{ID: parent.ID + "-" + strconv.Itoa(n+1), Name: parent.Name, Parent: r}
+			if len(piecesOf[r]) > 1 {
+				block.Name += " " + strconv.Itoa(n+1)
+			}
+			layer.Regions = append(layer.Regions, block)
+			roots[block.ID] = root
+		}
+	}
+	slices.SortFunc(layer.Regions, func(a, b region.Region) int { return cmp.Compare(a.ID, b.ID) })
+	labelOf := map[int32]int32{}
+	for i, b := range layer.Regions {
+		labelOf[roots[b.ID]] = int32(i)
+	}
+	labels := make([]int32, len(l.Faces))
+	for i := range labels {
+		labels[i] = none
+		if label, ok := labelOf[l.root(int32(i))]; ok {
+			labels[i] = label
+		}
+	}
+	return outline.Coverage(l.Arrangement, labels, append([]region.Layer{layer}, c.Layers()...)...)
+}

@@ -1,0 +1,192 @@
+// Package csvtable reads CSV files (RFC 4180) as spreadsheets export them. Values may be separated by
+// commas, semicolons, tabs or vertical bars. The header may be preceded by title rows, empty rows,
+// or Excel's "sep=;" line. The input must be UTF-8; use package charset to convert other encodings.
+//
+// New finds the header and returns a Reader, and Reader.Next returns each row.
+package csvtable
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+const (
+	separators   = ",;\t|"
+	sampleBytes  = 1 << 20 // examined to detect the separator and the header
+	sampleRows   = 100
+	maxTitleRows = 20 // rows above the header
+)
+
+// Reader reads the rows that follow a table's header.
+type Reader struct {
+	Header       []string // trimmed; a column without a name is ""
+	rows         *rowReader
+	firstLine    int // the line number in the file at which rows starts
+	namedColumns int // the number of columns up to the last one with a name
+}
+
+// ErrNotCSV means that no separator splits the text into at least two columns.
+var ErrNotCSV = errors.New(
+	"the text is not valid CSV: expected a header and rows, with values separated by commas, semicolons or tabs")
+
+// ErrExtraCells is wrapped by the error for a row with a value after the last named column. Any of
+// its cells may be in the wrong column.
+var ErrExtraCells = errors.New("the row has more cells than the header; " +
+	"put quotes around a value that contains the separator, or give the extra column a name")
+
+// New reads the header of a table.
+func New(text io.Reader) (*Reader, error) {
+	input := bufio.NewReaderSize(text, sampleBytes)
+	if mark, _ := input.Peek(3); string(mark) == "\ufeff" {
+		input.Discard(len(mark))
+	}
+	sample, err := input.Peek(sampleBytes)
+	if err != nil && err != io.EOF {
+		return nil, err
+	}
+	if hasCRLineEndings(sample) {
+		input = bufio.NewReaderSize(crToLFReader{input}, sampleBytes)
+		sample, _ = input.Peek(sampleBytes)
+	}
+	first := 1
+	if sep, rest, found := bytes.Cut(sample, []byte("\n")); found && len(sep) > 4 && strings.EqualFold(string(sep[:4]), "sep=") {
+		input.Discard(len(sep) + 1)
+		sample, first = rest, 2
+	}
+	separator, titles := detectLayout(sample)
+	if separator == 0 {
+		return nil, ErrNotCSV
+	}
+	r := &Reader{rows: newRowReader(input, separator), firstLine: first}
+	for range titles + 1 {
+		if r.Header, _, err = r.rows.read(); err != nil {
+			return nil, fmt.Errorf("read the header row: %w", err)
+		}
+	}
+	r.Header = append([]string(nil), r.Header...)
+	for i, name := range r.Header {
+		r.Header[i] = strings.TrimSpace(name)
+		if isFilled(name) {
+			r.namedColumns = i + 1
+		}
+	}
+	return r, nil
+}
+
+// hasCRLineEndings reports whether lines end with a carriage return only. It ignores line feeds
+// inside quoted cells.
+func hasCRLineEndings(sample []byte) bool {
+	quoted, foundCR := false, false
+	for _, c := range sample {
+		switch {
+		case c == '"':
+			quoted = !quoted
+		case c == '\n' && !quoted:
+			return false
+		case c == '\r' && !quoted:
+			foundCR = true
+		}
+	}
+	return foundCR
+}
+
+// crToLFReader replaces carriage returns with line feeds, for files from spreadsheets on a Mac.
+type crToLFReader struct{ text io.Reader }
+
+func (c crToLFReader) Read(p []byte) (int, error) {
+	n, err := c.text.Read(p)
+	for i, b := range p[:n] {
+		if b == '\r' {
+			p[i] = '\n'
+		}
+	}
+	return n, err
+}
+
+// rowShape describes a row in the sample.
+type rowShape struct {
+	width, filled int // the number of cells, and of those that are not empty
+	hasNumber     bool
+}
+
+// detectLayout returns the separator that gives the most rows the same width, or 0 if there is none. It
+// also returns the number of rows above the header.
+func detectLayout(sample []byte) (separator byte, titles int) {
+	best := 0
+	for _, s := range []byte(separators) {
+		rows, widths := newRowReader(bytes.NewReader(sample), s), map[int]int{}
+		var all []rowShape
+		for len(all) < sampleRows {
+			row, _, err := rows.read()
+			if err != nil {
+				break
+			}
+			widths[len(row)]++
+			filled := 0
+			for _, value := range row {
+				if isFilled(value) {
+					filled++
+				}
+			}
+			all = append(all, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
+		}
+		width, rowsWithWidth := 0, 0
+		for w, n := range widths {
+			if w > 1 && (n > rowsWithWidth || n == rowsWithWidth && w > width) {
+				width, rowsWithWidth = w, n
+			}
+		}
+		if header := findHeader(all, width); rowsWithWidth > best && header >= 0 {
+			separator, titles, best = s, header, rowsWithWidth
+		}
+	}
+	return separator, titles
+}
+
+// findHeader returns the index of the header among rows that mostly have the given width, or -1.
+// Unlike a title, the header has more than half as many values as the fullest row. It may have
+// another width if the rows' extra cells are empty, or if the next row is data.
+func findHeader(all []rowShape, width int) int {
+	fullest := 0
+	for _, row := range all {
+		if row.width == width {
+			fullest = max(fullest, row.filled)
+		}
+	}
+	for i, row := range all[:min(len(all), maxTitleRows+1)] {
+		next := all[min(i+1, len(all)-1)]
+		fits := row.width == width || row.width < width && row.filled >= fullest ||
+			next.width == width && next.hasNumber
+		if fits && row.width > 1 && 2*row.filled > fullest {
+			return i
+		}
+	}
+	return -1
+}
+
+func isFilled(cell string) bool { return strings.TrimSpace(cell) != "" }
+
+func isNumber(cell string) bool { return isFilled(cell) && strings.Trim(cell, "0123456789. ") == "" }
+
+// Next returns the next row that is not empty, with one value for each column, and its line number.
+// The values are valid until the next call. It returns io.EOF at the end. With ErrExtraCells it also
+// returns the row, and you can continue to read.
+func (r *Reader) Next() (values []string, line int, err error) {
+	for !slices.ContainsFunc(values, isFilled) {
+		values, line, err = r.rows.read()
+		if err != nil {
+			return nil, 0, err
+		}
+	}
+	values = append(values, make([]string, len(r.Header))...)
+	line += r.firstLine - 1
+	if slices.ContainsFunc(values[r.namedColumns:], isFilled) {
+		err = fmt.Errorf("line %d: %w", line, ErrExtraCells)
+	}
+	return values[:len(r.Header)], line, err
+}

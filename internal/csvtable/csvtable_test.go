@@ -1,0 +1,93 @@
+package csvtable_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/internal/csvtable"
+)
+
+func TestNew(t *testing.T) {
+	const want = "[이름 가격 메모] 1 [의자 1,000 한 개] 2 [책상  ] "
+	for name, text := range map[string]string{
+		"plain":      "이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",
+		"semicolons": "\ufeff이름;가격;메모\r\n의자;1,000;한 개\r\n책상;;\r\n",
+		"Excel":      "sep=;\n이름;가격;메모\n의자;1,000;한 개\n책상\n",
+		"tabs":       "이름\t가격 \t메모\n의자\t1,000\t한 개\n책상\t\t\n",
+		"Mac":        "이름,가격,메모\r의자,\"1,000\",한 개\r책상,,\r",
+		"titles":     "중고 물건, 2026년\n,,\n\n이름,가격,메모\n의자,\"1,000\",한 개\n,,\n책상,,\n",
+	} {
+		r, err := csvtable.New(strings.NewReader(text))
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		got, rows := fmt.Sprint(r.Header, " "), 0
+		for {
+			values, _, err := r.Next()
+			if err == io.EOF {
+				break
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			rows++
+			got += fmt.Sprint(rows, " ", values, " ")
+		}
+		if got != want {
+			t.Errorf("%s: read %s, want %s", name, got, want)
+		}
+	}
+	for text, want := range map[string][]string{
+		",이름,가격\n0,의자,1000\n1,책상,2000\n":      {"", "이름", "가격"}, // pandas
+		"이름,가격,\n의자,1000,\n책상,2000,\n":        {"이름", "가격", ""},
+		"이름,\"메\n모\"\r의자,\r":                  {"이름", "메\n모"}, // a Mac, with a cell of two lines
+		"재고 목록,,\n이름,가격,메모\n의자,,\n책상,2000,\n": {"이름", "가격", "메모"},
+	} {
+		if r, err := csvtable.New(strings.NewReader(text)); err != nil || !slices.Equal(r.Header, want) {
+			t.Errorf("New(%q) = %+v, %v; want the header %q", text, r, err, want)
+		}
+	}
+	for _, text := range []string{"", "\n\n", "한 줄", "한 줄\n두 줄\n"} {
+		if r, err := csvtable.New(strings.NewReader(text)); !errors.Is(err, csvtable.ErrNotCSV) {
+			t.Errorf("New(%q) = %v, %v; want ErrNotCSV", text, r, err)
+		}
+	}
+}
+
+func TestRowsWithMissingOrExtraCells(t *testing.T) {
+	// want has the header and the rows. A row with extra cells is marked with ! and its line number.
+	for text, want := range map[string]string{
+		"a,b\nx,1,200\ny,2\nz,3\n":                 "a|b !2 y|2 z|3",
+		"a,b\nx,1,200\n":                           "a|b !2",
+		"a,b,\nx,1,200\ny,2,\n":                    "a|b| !2 y|2|",
+		"a,b\nx,y\n,,z\nx,y\n":                     "a|b x|y !3 x|y",
+		"a,b\nx,y, \nz,w,\n":                       "a|b x|y z|w",
+		"a,b,c\nx,1\ny,2\n":                        "a|b|c x|1| y|2|",
+		"Shop, Main St, 2026\na,b\nx,1\ny,2\n":     "a|b x|1 y|2",
+		"a,b\r\r\nx,\"y, z\"\r\r\n\r\r\nv,w\r\r\n": "a|b x|y, z v|w",
+	} {
+		r, err := csvtable.New(strings.NewReader(text))
+		if err != nil {
+			t.Fatalf("New(%q): %v", text, err)
+		}
+		got := strings.Join(r.Header, "|")
+		for err != io.EOF {
+			var values []string
+			var line int
+			values, line, err = r.Next()
+			if errors.Is(err, csvtable.ErrExtraCells) {
+				got += fmt.Sprint(" !", line)
+			} else if err == nil {
+				got += " " + strings.Join(values, "|")
+			}
+		}
+		if got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}

@@ -1,0 +1,265 @@
+package paycheck
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+)
+
+// This file checks that each account is linearizable (Herlihy and Wing, 1990).
+//
+// The events of an account are totally ordered. Each event took effect after its request was first
+// sent, and before the first final response. So a read that started after that response must
+// reflect the event, and a read that finished before the request must not. The checks place the
+// reads between the events, in the order of the account's versions. They find no violation if and
+// only if such an order exists, and they take only as long as sorting.
+
+// A timeBounds gives the minimum and maximum number of an account's events that can have been
+// applied at a given time. A number n identifies the account's state after its first n events.
+type timeBounds struct {
+	ackTimes  []time.Duration // the times of the acknowledgements, sorted
+	maxAcked  []int           // for each of ackTimes, the highest event number acknowledged so far
+	maxSentAt []time.Duration // for each event, the latest request time of it and all earlier events
+}
+
+func newTimeBounds(events []*ledgerEvent) *timeBounds {
+	type acknowledgement struct {
+		at time.Duration
+		n  int
+	}
+	var acks []acknowledgement
+	b := &timeBounds{}
+	sentAt := time.Duration(0)
+	for i, ev := range events {
+		if e := ev.effect; e != nil {
+			acks = append(acks, acknowledgement{e.acknowledgedAt(), i + 1})
+		}
+		sentAt = max(sentAt, ev.sentAt)
+		b.maxSentAt = append(b.maxSentAt, sentAt)
+	}
+	slices.SortFunc(acks, func(a, b acknowledgement) int { return cmp.Compare(a.at, b.at) })
+	latest := 0
+	for _, a := range acks {
+		latest = max(latest, a.n)
+		b.ackTimes = append(b.ackTimes, a.at)
+		b.maxAcked = append(b.maxAcked, latest)
+	}
+	return b
+}
+
+// minApplied returns how many events must have been applied at a time, because they or a later
+// event had been acknowledged.
+func (b *timeBounds) minApplied(at time.Duration) int {
+	i := sort.Search(len(b.ackTimes), func(i int) bool { return b.ackTimes[i] >= at })
+	if i == 0 {
+		return 0
+	}
+	return b.maxAcked[i-1]
+}
+
+// maxApplied returns how many events can have been applied at a time. The next event had not been
+// requested yet.
+func (b *timeBounds) maxApplied(at time.Duration) int {
+	return sort.Search(len(b.maxSentAt), func(i int) bool { return b.maxSentAt[i] > at })
+}
+
+// bounds returns the account's time bounds. Call it only after all events were replayed.
+func (acct *accountHistory) bounds() *timeBounds {
+	if acct.cachedBounds == nil {
+		acct.cachedBounds = newTimeBounds(acct.events)
+	}
+	return acct.cachedBounds
+}
+
+// checkOrder checks that the order of an account's events respects real time: no event was
+// acknowledged before an earlier event was requested.
+func checkOrder(run *analysis) (violations Violations) {
+	for _, id := range sortedKeys(run.ledger.accounts) {
+		latestSentAt := time.Duration(-1)
+		var latest *ledgerEvent // the event that was requested at latestSentAt
+		for _, ev := range run.ledger.accounts[id].events {
+			if ev.effect == nil {
+				continue
+			}
+			if ev.effect.acknowledgedAt() < latestSentAt {
+				violations.Add("event %s of account %s was acknowledged before event %s was requested, "+
+					"but follows it in the ledger", ev.event.ID, id, latest.event.ID)
+			}
+			if ev.effect.request.SentAt > latestSentAt {
+				latestSentAt, latest = ev.effect.request.SentAt, ev
+			}
+		}
+	}
+	return violations
+}
+
+// checkReads checks that every read returned a state that the account had between the request and
+// the response, that versions never decrease, and that each version has one state.
+func checkReads(run *analysis) (violations Violations) {
+	byAccount := map[string][]Read{}
+	for _, r := range run.Reads {
+		byAccount[r.Account.ID] = append(byAccount[r.Account.ID], r)
+		violations = append(violations, checkAccount(r.Node, &r.Account)...)
+	}
+	for _, id := range sortedKeys(byAccount) {
+		acct := run.ledger.accounts[id]
+		if acct == nil {
+			violations.Add("%s returned account %s, which was never opened", byAccount[id][0].Node, id)
+			continue
+		}
+		violations = append(violations, checkVersions(byAccount[id])...)
+		violations = append(violations, linearizeReads(byAccount[id], acct, acct.bounds())...)
+	}
+	return violations
+}
+
+// linearizeReads matches an account's reads, in the order of their versions, with the earliest states
+// that they may have returned. All reads of one version must match the same state.
+func linearizeReads(reads []Read, acct *accountHistory, bounds *timeBounds) (violations Violations) {
+	slices.SortStableFunc(reads, func(a, b Read) int { return cmp.Compare(a.Account.Version, b.Account.Version) })
+	previous := 0
+	for len(reads) > 0 {
+		n := 1
+		for n < len(reads) && reads[n].Account.Version == reads[0].Account.Version {
+			n++
+		}
+		sameVersion := reads[:n]
+		reads = reads[n:]
+		earliest, latest := previous+1, len(acct.states)
+		for i := range sameVersion {
+			r := &sameVersion[i]
+			if stateOf(&r.Account) != stateOf(&sameVersion[0].Account) {
+				violations.Add("version %d of account %s has two states: %s returned %v, and %s returned %v",
+					r.Account.Version, r.Account.ID, sameVersion[0].Node, stateOf(&sameVersion[0].Account),
+					r.Node, stateOf(&r.Account))
+			}
+			earliest = max(earliest, bounds.minApplied(r.SentAt))
+			latest = min(latest, bounds.maxApplied(r.ReceivedAt))
+		}
+		position := earliest
+		for position <= latest && acct.states[position-1] != stateOf(&sameVersion[0].Account) {
+			position++
+		}
+		if position > latest {
+			violations = append(violations, explainMisplacedRead(sameVersion, acct, bounds, previous))
+			continue
+		}
+		previous = position
+	}
+	return violations
+}
+
+// explainMisplacedRead describes one of the reads of a version that could not be linearized.
+// previous is the number of the state that the preceding version matched.
+func explainMisplacedRead(sameVersion []Read, acct *accountHistory, bounds *timeBounds, previous int) string {
+	r := &sameVersion[0]
+	for i := range sameVersion { // prefer a read that is impossible on its own
+		s := &sameVersion[i]
+		latest := bounds.maxApplied(s.ReceivedAt)
+		earliest := min(latest, max(0, bounds.minApplied(s.SentAt)-1))
+		if !slices.Contains(acct.states[earliest:latest], stateOf(&s.Account)) {
+			r = s
+		}
+	}
+	return fmt.Sprintf("%s returned account %s at version %d with %v, but the account was not in "+
+		"that state during the read (%.3f s to %.3f s). At that time it had reached change %d to %d "+
+		"out of %d, and the previous version that was read matches change %d",
+		r.Node, r.Account.ID, r.Account.Version, stateOf(&r.Account), r.SentAt.Seconds(), r.ReceivedAt.Seconds(),
+		bounds.minApplied(r.SentAt), bounds.maxApplied(r.ReceivedAt), len(acct.states), previous)
+}
+
+// checkVersions checks that a read that starts after another has finished does not return an older
+// version.
+func checkVersions(reads []Read) (violations Violations) {
+	type endpoint struct {
+		at         time.Duration
+		isResponse bool
+		read       *Read
+	}
+	var endpoints []endpoint
+	for i := range reads {
+		endpoints = append(endpoints, endpoint{reads[i].SentAt, false, &reads[i]}, endpoint{reads[i].ReceivedAt, true, &reads[i]})
+	}
+	slices.SortStableFunc(endpoints, func(a, b endpoint) int {
+		if c := cmp.Compare(a.at, b.at); c != 0 || a.isResponse == b.isResponse {
+			return c
+		} else if b.isResponse { // at equal times, requests come first, so the reads count as concurrent
+			return -1
+		}
+		return 1
+	})
+	var newest *Read // the finished read with the highest version
+	newestAtStart := map[*Read]*Read{}
+	for _, m := range endpoints {
+		switch {
+		case !m.isResponse:
+			newestAtStart[m.read] = newest
+		case newest == nil || m.read.Account.Version > newest.Account.Version:
+			newest = m.read
+		}
+		if before := newestAtStart[m.read]; m.isResponse && before != nil && m.read.Account.Version < before.Account.Version {
+			violations.Add("stale read: %s returned account %s at version %d after %s had returned version %d",
+				m.read.Node, m.read.Account.ID, m.read.Account.Version, before.Node, before.Account.Version)
+		}
+	}
+	return violations
+}
+
+// checkStatementReads checks that each statement that was read during the run is a prefix of the final
+// statement, and ends with an entry that was the last one at some time during the read.
+func checkStatementReads(run *analysis) (violations Violations) {
+	for i := range run.StatementReads {
+		p := &run.StatementReads[i]
+		id := p.Statement.Account
+		acct := run.ledger.accounts[id]
+		if acct == nil {
+			violations.Add("%s returned a statement of account %s, which was never opened", p.Node, id)
+			continue
+		}
+		violations = append(violations, checkPage(p.Node, id, &p.Statement, 0, 0)...)
+		n := len(p.Statement.Items)
+		if index := firstMismatch(p.Statement.Items, acct.entries[:min(n, len(acct.entries))]); index >= 0 {
+			violations.Add("entry %d of the statement of %s changed: %s",
+				index+1, id, entryDifference(p.Statement.Items, acct.entries, index, "in a read from "+p.Node, "at the end"))
+			continue
+		}
+		minEntries := acct.stateAfter(acct.bounds().minApplied(p.SentAt)).entries
+		maxEntries := acct.stateAfter(acct.bounds().maxApplied(p.ReceivedAt)).entries
+		if n > maxEntries || n < minEntries && p.Statement.Next == "" {
+			violations.Add("%s returned the statement of %s up to entry %d, but during the read (%.3f s "+
+				"to %.3f s) its last entry was between %d and %d",
+				p.Node, id, n, p.SentAt.Seconds(), p.ReceivedAt.Seconds(), minEntries, maxEntries)
+		}
+	}
+	return violations
+}
+
+// checkInsufficientFunds checks that a payment was rejected for insufficient funds only if the payer lacked
+// the money at some time during the request. It skips the items of a batch, because earlier items
+// may have spent the money.
+func checkInsufficientFunds(run *analysis) (violations Violations) {
+	for i := range run.rejections {
+		r := &run.rejections[i]
+		payer := run.ledger.accounts[r.body.From]
+		payee := run.ledger.accounts[r.body.To]
+		payeeIsAsset := payee != nil && payee.account.Kind == "asset"
+		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payeeIsAsset || r.request.Path != TransfersPath {
+			continue // paying an asset account lowers its balance, so the payee may lack the funds
+		}
+		bounds := payer.bounds()
+		lackedFunds := false
+		for n := bounds.minApplied(r.request.SentAt); n <= bounds.maxApplied(r.request.Responses[0].ReceivedAt); n++ {
+			lackedFunds = lackedFunds || payer.stateAfter(n).available() < r.body.Amount.Amount
+		}
+		if !lackedFunds {
+			violations.Add("%s was rejected for insufficient funds, but %s had at least %d available "+
+				"throughout the request", r.request, r.body.From, r.body.Amount.Amount)
+		}
+	}
+	return violations
+}
+
+// TransfersPath is the path at which pay creates transfers, holds and claimables.
+const TransfersPath = "/transfers"
