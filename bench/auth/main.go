@@ -32,10 +32,10 @@ import (
 // options are the flags.
 type options struct {
 	report.Options
-	clients int
-	logins  int
-	ends    int
-	profile string
+	clients         int
+	logins          int
+	revocationCount int
+	profile         string
 }
 
 func main() {
@@ -43,7 +43,7 @@ func main() {
 	o.Register(3, "verify", "refresh", "introspect", "logins", "revoke")
 	flag.IntVar(&o.clients, "clients", 64, "number of clients in the refresh and introspect parts")
 	flag.IntVar(&o.logins, "logins", 100, "number of concurrent logins in the logins part")
-	flag.IntVar(&o.ends, "ends", 200, "number of sessions to revoke, one at a time, in the revoke part")
+	flag.IntVar(&o.revocationCount, "ends", 200, "number of sessions to revoke, one at a time, in the revoke part")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for CPU profiles of auth during refresh and introspect; if unset, none are saved")
 	flag.Parse()
@@ -54,17 +54,17 @@ func main() {
 type bench struct {
 	*report.Report
 	options
-	auth string // programs
-	chat string
+	authProgram string // programs
+	chatProgram string
 }
 
 func (o options) run(ctx context.Context, r *report.Report) (err error) {
 	b := &bench{Report: r, options: o}
 	r.Step("building auth and chat")
-	if b.auth, err = proc.Build(ctx, r.Dir, "dongne/auth"); err != nil {
+	if b.authProgram, err = proc.Build(ctx, r.Dir, "dongne/auth"); err != nil {
 		return err
 	}
-	if b.chat, err = proc.Build(ctx, r.Dir, "dongne/chat"); err != nil {
+	if b.chatProgram, err = proc.Build(ctx, r.Dir, "dongne/chat"); err != nil {
 		return err
 	}
 	r.Part("verify", 2, b.verify)

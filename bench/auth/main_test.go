@@ -11,7 +11,7 @@ import (
 )
 
 func TestRunPrintsEveryGoal(t *testing.T) {
-	o := options{Options: report.Options{Seconds: 0.4, Rounds: 1}, clients: 4, logins: 4, ends: 4}
+	o := options{Options: report.Options{Seconds: 0.4, Rounds: 1}, clients: 4, logins: 4, revocationCount: 4}
 	reporttest.Run(t, o.run, "verifying a new token", "verifying a cached token",
 		"refresh requests per CPU second",
 		"introspect requests per CPU second",
@@ -20,21 +20,21 @@ func TestRunPrintsEveryGoal(t *testing.T) {
 }
 
 // What is checked of every answer fails where the answer is another one.
-func TestChecksCatch(t *testing.T) {
+func TestChecksDetectWrongResponses(t *testing.T) {
 	dir := t.TempDir()
 	program := must(proc.Build(t.Context(), dir, "dongne/auth"))
 	auth := must(authserver.Start(t.Context(), program, dir+"/data", 1))
 	defer auth.Stop()
-	sessions := must(auth.Sessions(t.Context(), 2))
+	sessions := must(auth.CreateSessions(t.Context(), 2))
 	conn := must(load.DialHTTP(t.Context(), auth.Addr))
 	defer conn.Close()
-	if err := active(conn, sessions[0].Access, true); err != nil {
+	if err := checkActive(conn, sessions[0].Access, true); err != nil {
 		t.Errorf("a good token: %v", err)
 	}
-	if active(conn, sessions[0].Access, false) == nil || active(conn, sessions[0].Access+"A", true) == nil {
+	if checkActive(conn, sessions[0].Access, false) == nil || checkActive(conn, sessions[0].Access+"A", true) == nil {
 		t.Error("active takes what it is not told to take")
 	}
-	if _, err := probe(t.Context(), auth.Addr, authserver.Pair{Access: "no.good.token"}, 50e6); err == nil {
+	if _, err := probeLatency(t.Context(), auth.Addr, authserver.Tokens{Access: "no.good.token"}, 50e6); err == nil {
 		t.Error("probe takes a refusal for an answer")
 	}
 }

@@ -29,7 +29,7 @@ const (
 func (b *bench) verify(ctx context.Context) error {
 	const raw, uncached, cached = "only the signature (crypto/ecdsa)", "a new token", "a cached token"
 
-	calls, closeAll, err := verifications(ctx)
+	calls, closeAll, err := newVerifyFuncs(ctx)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (b *bench) verify(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, report.Rows(raw, uncached, cached),
 		func(_ context.Context, row int, _ string) (report.Figures, error) {
 			runtime.GC()
-			seconds, err := proc.Each(proc.Own, b.Duration()/2, func(batch int) (err error) {
+			seconds, err := proc.CPUSecondsPerCall(proc.OwnCPU, b.Duration()/2, func(batch int) (err error) {
 				for i := 0; i < callsPerCheck && err == nil; i++ {
 					err = calls[row](batch*callsPerCheck + i)
 				}
@@ -51,8 +51,8 @@ func (b *bench) verify(ctx context.Context) error {
 	return nil
 }
 
-// verifications are a bare signature's, an uncached token's and a remembered one's.
-func verifications(ctx context.Context) (calls [3]func(i int) error, closeAll func(), err error) {
+// newVerifyFuncs are a bare signature's, an uncached token's and a remembered one's.
+func newVerifyFuncs(ctx context.Context) (calls [3]func(i int) error, closeAll func(), err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return calls, nil, err

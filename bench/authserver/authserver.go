@@ -15,32 +15,32 @@ import (
 )
 
 const (
-	adminLogin  = "admin"
-	password    = "a-long-password-of-a-benchmark"
-	clientID    = "bench"
-	legacyLife  = time.Hour
-	legacyTypes = "urn:dongne:params:oauth:token-type:legacy-session"
-	exchange    = "urn:ietf:params:oauth:grant-type:token-exchange"
+	adminLogin          = "admin"
+	password            = "a-long-password-of-a-benchmark"
+	clientID            = "bench"
+	legacyTokenLifetime = time.Hour
+	legacyTokenType     = "urn:dongne:params:oauth:token-type:legacy-session"
+	tokenExchangeGrant  = "urn:ietf:params:oauth:grant-type:token-exchange"
 )
 
 // ClientSecret is the secret of the client "bench", which may introspect.
 const ClientSecret = "a-secret-of-a-client-of-a-benchmark"
 
-// A Pair is what a log-in gives.
-type Pair struct {
+// A Tokens is what a log-in gives.
+type Tokens struct {
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
 }
 
 // Bearer is the header line of a request with the access token.
-func (p Pair) Bearer() string { return "Authorization: Bearer " + p.Access + "\r\n" }
+func (t Tokens) Bearer() string { return "Authorization: Bearer " + t.Access + "\r\n" }
 
 // A Server is a running auth.
 type Server struct {
 	*proc.Server
 
 	users int
-	admin Pair
+	admin Tokens
 }
 
 // Start runs program with its data in dir, with an administrator and the users "user0", "user1" and
@@ -58,13 +58,13 @@ func Start(ctx context.Context, program, dir string, users int) (*Server, error)
 	}
 	s := &Server{Server: server, users: users}
 	s.admin, err = s.logIn(ctx, adminLogin)
-	return s, s.StopOn(err)
+	return s, s.StopOnError(err)
 }
 
 func userLogin(i int) string { return fmt.Sprintf("user%d", i) }
 
 // LogIn logs user number i in, which takes auth as long as a password's hash.
-func (s *Server) LogIn(ctx context.Context, i int) (Pair, error) {
+func (s *Server) LogIn(ctx context.Context, i int) (Tokens, error) {
 	return s.logIn(ctx, userLogin(i%s.users))
 }
 
@@ -75,54 +75,54 @@ func credentials(login string) []byte {
 	return fmt.Appendf(nil, `{"login":%q,"password":%q}`, login, password)
 }
 
-func (s *Server) logIn(ctx context.Context, login string) (p Pair, err error) {
-	err = s.ask(ctx, "POST", "/login", load.JSON, credentials(login), &p)
+func (s *Server) logIn(ctx context.Context, login string) (p Tokens, err error) {
+	err = s.callJSON(ctx, "POST", "/login", load.JSON, credentials(login), &p)
 	return p, err
 }
 
-// Sessions returns n new sessions, spread over the users, without hashing n passwords: each for a token of an older system.
-func (s *Server) Sessions(ctx context.Context, n int) ([]Pair, error) {
+// CreateSessions returns n new sessions, spread over the users, without hashing n passwords: each for a token of an older system.
+func (s *Server) CreateSessions(ctx context.Context, n int) ([]Tokens, error) {
 	ids := make([]string, s.users)
 	for i := range ids {
-		pair, err := s.LogIn(ctx, i)
+		tokens, err := s.LogIn(ctx, i)
 		if err != nil {
 			return nil, err
 		}
 		var user struct {
 			ID string `json:"sub"`
 		}
-		if err := s.ask(ctx, "GET", "/userinfo", pair.Bearer(), nil, &user); err != nil {
+		if err := s.callJSON(ctx, "GET", "/userinfo", tokens.Bearer(), nil, &user); err != nil {
 			return nil, err
 		}
 		ids[i] = user.ID
 	}
-	var table bytes.Buffer
-	stamp, expires := time.Now().UnixNano(), time.Now().Add(legacyLife).UTC().Format(time.RFC3339)
-	token := func(i int) string { return fmt.Sprintf("legacy-%d-%d", stamp, i) }
+	var importBody bytes.Buffer
+	uniquePrefix, expires := time.Now().UnixNano(), time.Now().Add(legacyTokenLifetime).UTC().Format(time.RFC3339)
+	legacyToken := func(i int) string { return fmt.Sprintf("legacy-%d-%d", uniquePrefix, i) }
 	for i := range n {
-		fmt.Fprintf(&table, "{\"token\":%q,\"user\":%q,\"expires_at\":%q}\n", token(i), ids[i%len(ids)], expires)
+		fmt.Fprintf(&importBody, "{\"token\":%q,\"user\":%q,\"expires_at\":%q}\n", legacyToken(i), ids[i%len(ids)], expires)
 	}
-	if err := s.ask(ctx, "POST", "/migrate", s.admin.Bearer()+"Content-Type: application/x-ndjson\r\n", table.Bytes(), nil); err != nil {
+	if err := s.callJSON(ctx, "POST", "/migrate", s.admin.Bearer()+"Content-Type: application/x-ndjson\r\n", importBody.Bytes(), nil); err != nil {
 		return nil, err
 	}
-	pairs := make([]Pair, n)
-	for i := range pairs {
-		form := "grant_type=" + exchange + "&subject_token_type=" + legacyTypes + "&subject_token=" + token(i)
-		if err := s.ask(ctx, "POST", "/oauth2/token", FormType, []byte(form), &pairs[i]); err != nil {
+	sessions := make([]Tokens, n)
+	for i := range sessions {
+		form := "grant_type=" + tokenExchangeGrant + "&subject_token_type=" + legacyTokenType + "&subject_token=" + legacyToken(i)
+		if err := s.callJSON(ctx, "POST", "/oauth2/token", FormType, []byte(form), &sessions[i]); err != nil {
 			return nil, err
 		}
 	}
-	return pairs, nil
+	return sessions, nil
 }
 
 // FormType is the header line of a form.
 const FormType = "Content-Type: application/x-www-form-urlencoded\r\n"
 
-// ask sends a request over a connection of its own and reads the answer into to, unless that is nil.
-func (s *Server) ask(ctx context.Context, method, path, headers string, body []byte, to any) error {
-	answer, err := load.Send(ctx, s.Addr, http.StatusOK, method, path, headers, body)
-	if err != nil || to == nil {
+// callJSON sends a request over a connection of its own and reads the answer into to, unless that is nil.
+func (s *Server) callJSON(ctx context.Context, method, path, headers string, body []byte, result any) error {
+	response, err := load.Send(ctx, s.Addr, http.StatusOK, method, path, headers, body)
+	if err != nil || result == nil {
 		return err
 	}
-	return json.Unmarshal(answer, to)
+	return json.Unmarshal(response, result)
 }

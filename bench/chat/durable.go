@@ -17,13 +17,13 @@ func measureDurable(ctx context.Context, sys system, dir string, o options) (rep
 		return nil, err
 	}
 	defer s.Stop()
-	publishers, err := s.connect(ctx, o.ackers, o.ackers)
+	publishers, err := s.connect(ctx, o.durablePublishers, o.durablePublishers)
 	if err != nil {
 		return nil, err
 	}
 	var sent atomic.Int64
-	window := s.Profiled(o.profile, "durable-"+sys.name, o.Duration())
-	figures, err := s.Steady(ctx, o.ackers, 1, o.Duration(), window, func(client, _ int) error {
+	window := s.ProfiledWindow(o.profile, "durable-"+sys.name, o.Duration())
+	figures, err := s.MeasureSteadyState(ctx, o.durablePublishers, 1, o.Duration(), window, func(client, _ int) error {
 		return publishers[client].publish(int(sent.Add(1)-1), 1)
 	})
 	for _, p := range publishers {
@@ -32,7 +32,7 @@ func measureDurable(ctx context.Context, sys system, dir string, o options) (rep
 	if err != nil {
 		return nil, err
 	}
-	stored, err := s.stored(ctx)
+	stored, err := s.countStored(ctx)
 	if err == nil && stored != int(sent.Load()) {
 		err = fmt.Errorf("%d messages were acknowledged, but the server stored %d", sent.Load(), stored)
 	}

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// aheadMax is how many texts all publishers together may be ahead of the slowest stream. It closes the loop: no server
-	// has to drop anything, and none is idle. It is no more than the streams get in a second, so that they soon have the rest, but for aheadMin.
-	aheadMax = 2048
-	aheadMin = 64
+	// maxLead is how many texts all publishers together may be ahead of the slowest stream. It closes the loop: no server
+	// has to drop anything, and none is idle. It is no more than the streams get in a second, so that they soon have the rest, but for minLead.
+	maxLead = 2048
+	minLead = 64
 	// latencyRate is the modest rate at which latency is measured.
-	latencyRate = 50 // texts per second
-	trial       = 3  // a number of texts in flight is tried out for one part in so many of a measurement
-	hurry       = 8  // no other is, when there is less time than for so many of them
+	latencyRate   = 50 // texts per second
+	trialDivisor  = 3  // a number of texts in flight is tried out for one part in so many of a measurement
+	minTrialsLeft = 8  // no other is, when there is less time than for so many of them
 )
 
 // inFlightChoices are how many texts a publisher may have in flight; each system gets what suits it best.
@@ -33,7 +33,7 @@ func fanOutRooms(o options) []room {
 	for i := range o.streams {
 		r.members = append(r.members, fmt.Sprintf("u%d", i))
 	}
-	for i := range max(o.publishers, o.ackers) {
+	for i := range max(o.publishers, o.durablePublishers) {
 		r.members = append(r.members, fmt.Sprintf("p%d", i))
 	}
 	return []room{r}
@@ -49,65 +49,65 @@ func measureFanOut(ctx context.Context, log *report.Report, sys system, dir stri
 	}
 	defer s.Stop()
 	log.Step("  opening %d streams", o.streams)
-	s.streams.Count = o.streams
-	crowd, err := load.Open(ctx, s.streams)
+	s.streamConfig.Count = o.streams
+	streamGroup, err := load.OpenStreams(ctx, s.streamConfig)
 	if err != nil {
 		return nil, err
 	}
-	defer crowd.Close()
-	r := &fanOutRun{Report: log, name: sys.name, server: s, crowd: crowd}
-	took, err := r.latencies(ctx, o)
+	defer streamGroup.Close()
+	r := &fanOutRun{Report: log, name: sys.name, server: s, streamGroup: streamGroup}
+	latencies, err := r.measureLatency(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	if inFlight == 0 {
-		if inFlight, err = r.choose(ctx, o); err != nil {
+		if inFlight, err = r.chooseInFlight(ctx, o); err != nil {
 			return nil, err
 		}
 	}
-	figures, err := r.throughput(ctx, o, inFlight)
+	figures, err := r.measureThroughput(ctx, o, inFlight)
 	if err != nil {
 		return nil, err
 	}
-	figures.Add("", report.Latency(took))
+	figures.Add("", report.Latency(latencies))
 	figures["in flight"] = float64(inFlight)
-	_, err = crowd.Check(r.next)
+	_, err = streamGroup.Check(r.next)
 	return figures, err
 }
 
 // fanOutRun hands out the numbers of the texts.
 type fanOutRun struct {
 	*report.Report
-	name   string // of the system
-	server *server
-	crowd  *load.Crowd
+	name        string // of the system
+	server      *server
+	streamGroup *load.StreamGroup
 
-	mu      sync.Mutex
-	next    int           // guarded by mu
-	stopped bool          // guarded by mu
-	from    load.Progress // guarded by mu; when publishing began
+	mu            sync.Mutex
+	next          int           // guarded by mu
+	stopped       bool          // guarded by mu
+	startProgress load.Progress // guarded by mu; when publishing began
 }
 
 // start lets the publishers take numbers.
 func (r *fanOutRun) start() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.stopped, r.from = false, r.crowd.Progress()
-	r.from.Time = time.Now()
+	r.stopped, r.startProgress = false, r.streamGroup.Progress()
+	r.startProgress.Time = time.Now()
 }
 
-// ahead is how far the publishers may be ahead of the slowest stream.
-func (r *fanOutRun) ahead() int {
+// allowedLead is how far the publishers may be ahead of the slowest stream.
+func (r *fanOutRun) allowedLead() int {
 	r.mu.Lock()
-	from := r.from
+	startProgress := r.startProgress
 	r.mu.Unlock()
-	inSecond := float64(r.crowd.Progress().Slowest-from.Slowest) / time.Since(from.Time).Seconds()
-	return int(min(max(inSecond, aheadMin), aheadMax))
+	perSecond := float64(r.streamGroup.Progress().Slowest-startProgress.Slowest) / time.Since(startProgress.Time).Seconds()
+	return int(min(max(perSecond, minLead), maxLead))
 }
 
-// take hands out n numbers as soon as the slowest stream is near enough, and none when the run is over. Numbers that are
+// reserveNumbers hands out n numbers as soon as the slowest stream is near enough, and none when the run is over. Numbers that are
 // handed out have to be published.
-func (r *fanOutRun) take(n int) (first int, ok bool, err error) {
+func (r *fanOutRun) reserveNumbers(n int) (first int, ok bool, err error) {
 	r.mu.Lock()
 	if r.stopped {
 		r.mu.Unlock()
@@ -116,7 +116,7 @@ func (r *fanOutRun) take(n int) (first int, ok bool, err error) {
 	first = r.next
 	r.next += n
 	r.mu.Unlock()
-	return first, true, r.crowd.Wait(first + n - max(n, r.ahead()))
+	return first, true, r.streamGroup.Wait(first + n - max(n, r.allowedLead()))
 }
 
 func (r *fanOutRun) stop() {
@@ -125,9 +125,9 @@ func (r *fanOutRun) stop() {
 	r.stopped = true
 }
 
-// latencies measures the time from the moment at which a text is due to its arrival on the last stream, for as long as a
+// measureLatency measures the time from the moment at which a text is due to its arrival on the last stream, for as long as a
 // measurement takes.
-func (r *fanOutRun) latencies(ctx context.Context, o options) ([]time.Duration, error) {
+func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Duration, error) {
 	r.Step("  measuring latency")
 	p, err := r.server.publisher(ctx, 0)
 	if err != nil {
@@ -137,76 +137,76 @@ func (r *fanOutRun) latencies(ctx context.Context, o options) ([]time.Duration, 
 	if err := r.publishOne(p); err != nil { // warm-up
 		return nil, err
 	}
-	if err := r.crowd.Wait(r.next); err != nil {
+	if err := r.streamGroup.Wait(r.next); err != nil {
 		return nil, err
 	}
 	arrived := make([]time.Time, 0, 1024) // on every stream, from text r.next on
-	from := r.next
-	r.crowd.Observe(func(at load.Progress) {
-		for len(arrived) < at.Slowest-from {
-			arrived = append(arrived, at.Time)
+	firstNumber := r.next
+	r.streamGroup.Observe(func(progress load.Progress) {
+		for len(arrived) < progress.Slowest-firstNumber {
+			arrived = append(arrived, progress.Time)
 		}
 	})
 	var due []time.Time
-	begin := time.Now()
+	start := time.Now()
 	for range int(max(1, o.Seconds*latencyRate)) {
-		if time.Since(begin) > 2*o.Duration() {
+		if time.Since(start) > 2*o.Duration() {
 			break // it cannot keep up with even this rate
 		}
-		at := begin.Add(time.Duration(len(due)) * time.Second / latencyRate)
-		if err := wait.Sleep(ctx, time.Until(at)); err != nil {
+		dueTime := start.Add(time.Duration(len(due)) * time.Second / latencyRate)
+		if err := wait.Sleep(ctx, time.Until(dueTime)); err != nil {
 			return nil, err
 		}
-		due = append(due, at)
+		due = append(due, dueTime)
 		if err := r.publishOne(p); err != nil {
 			return nil, err
 		}
 	}
-	if err := r.crowd.Wait(r.next); err != nil {
+	if err := r.streamGroup.Wait(r.next); err != nil {
 		return nil, err
 	}
-	r.crowd.Observe(nil)
-	took := make([]time.Duration, len(due))
+	r.streamGroup.Observe(nil)
+	latencies := make([]time.Duration, len(due))
 	for i := range due {
-		took[i] = arrived[i].Sub(due[i])
+		latencies[i] = arrived[i].Sub(due[i])
 	}
-	return took, nil
+	return latencies, nil
 }
 
 func (r *fanOutRun) publishOne(p publisher) error {
-	first, _, err := r.take(1)
+	first, _, err := r.reserveNumbers(1)
 	if err != nil {
 		return err
 	}
 	return p.publish(first, 1)
 }
 
-// choose tries how many texts in flight suit the system best. More are not tried where fewer were better.
-func (r *fanOutRun) choose(ctx context.Context, o options) (best int, err error) {
-	o.Seconds, o.profile = o.Seconds/trial, ""
+// chooseInFlight tries how many texts in flight suit the system best. More are not tried where fewer were better.
+func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, err error) {
+	o.Seconds, o.profile = o.Seconds/trialDivisor, ""
 	best, fastest := inFlightChoices[0], 0.0
 	for _, n := range inFlightChoices {
-		began := time.Now()
-		figures, err := r.throughput(ctx, o, n)
+		start := time.Now()
+		figures, err := r.measureThroughput(ctx, o, n)
 		if err != nil {
 			return 0, fmt.Errorf("with %d messages in flight: %w", n, err)
 		}
-		if err := r.crowd.Wait(r.next); err != nil {
+		if err := r.streamGroup.Wait(r.next); err != nil {
 			return 0, err
 		}
 		if figures["deliveries/s"] <= fastest {
 			break
 		}
 		best, fastest = n, figures["deliveries/s"]
-		if report.Left(ctx) < hurry*time.Since(began) {
+		if report.TimeLeft(ctx) < minTrialsLeft*time.Since(start) {
 			break
 		}
 	}
 	return best, nil
 }
 
-// throughput publishes as fast as the streams come along: a warm-up, then the measured time.
-func (r *fanOutRun) throughput(ctx context.Context, o options, inFlight int) (report.Figures, error) {
+// measureThroughput publishes as fast as the streams come along: a warm-up, then the measured time.
+func (r *fanOutRun) measureThroughput(ctx context.Context, o options, inFlight int) (report.Figures, error) {
 	r.Step("  measuring throughput with %d messages in flight", inFlight)
 	r.start()
 	connections, batch := o.publishers*inFlight, 1
@@ -219,24 +219,24 @@ func (r *fanOutRun) throughput(ctx context.Context, o options, inFlight int) (re
 	}
 	done := make(chan error, 1)
 	go func() {
-		done <- load.Together(connections, func(i int) error { return r.publish(publishers[i], batch) })
+		done <- load.RunConcurrently(connections, func(i int) error { return r.publishUntilStopped(publishers[i], batch) })
 	}()
-	figures, err := r.measure(ctx, o)
+	figures, err := r.measureWindow(ctx, o)
 	r.stop()
 	return figures, errors.Join(err, <-done)
 }
 
-// publish publishes batches of texts until the run is stopped, and then closes p.
-func (r *fanOutRun) publish(p publisher, batch int) error {
+// publishUntilStopped publishes batches of texts until the run is stopped, and then closes p.
+func (r *fanOutRun) publishUntilStopped(p publisher, batch int) error {
 	defer p.close()
 	for {
-		first, ok, err := r.take(batch)
+		first, ok, err := r.reserveNumbers(batch)
 		if err == nil && ok {
 			err = p.publish(first, batch)
 		}
 		if err != nil {
 			r.stop()
-			r.crowd.Fail(err) // what is not published will not arrive
+			r.streamGroup.Fail(err) // what is not published will not arrive
 		}
 		if err != nil || !ok {
 			return err
@@ -244,33 +244,33 @@ func (r *fanOutRun) publish(p publisher, batch int) error {
 	}
 }
 
-func (r *fanOutRun) measure(ctx context.Context, o options) (report.Figures, error) {
+func (r *fanOutRun) measureWindow(ctx context.Context, o options) (report.Figures, error) {
 	if err := wait.Sleep(ctx, o.Duration()/4); err != nil {
 		return nil, err
 	}
-	begin, err := r.snapshot(ctx)
+	before, err := r.takeSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
-	window := r.server.Profiled(o.profile, "fanout-"+r.name, o.Duration())
+	window := r.server.ProfiledWindow(o.profile, "fanout-"+r.name, o.Duration())
 	if err := window(ctx); err != nil {
 		return nil, err
 	}
-	end, err := r.snapshot(ctx)
-	return end.since(begin), err
+	after, err := r.takeSnapshot(ctx)
+	return after.figuresSince(before), err
 }
 
 // snapshot is the state of all counters at a moment.
 type snapshot struct {
-	crowd              load.Progress
+	progress           load.Progress
 	server, reader     time.Duration // CPU
 	others             time.Duration // CPU of all but these and this process
 	writes, deliveries float64
 }
 
-func (r *fanOutRun) snapshot(ctx context.Context) (s snapshot, err error) {
-	if r.server.writes != nil {
-		if s.writes, s.deliveries, err = r.server.writes(ctx); err != nil {
+func (r *fanOutRun) takeSnapshot(ctx context.Context) (s snapshot, err error) {
+	if r.server.countWrites != nil {
+		if s.writes, s.deliveries, err = r.server.countWrites(ctx); err != nil {
 			return s, err
 		}
 	}
@@ -278,31 +278,31 @@ func (r *fanOutRun) snapshot(ctx context.Context) (s snapshot, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.reader, _ = proc.Of(r.crowd.Pid()).CPU() // if it is gone, the next Wait says so
-	s.crowd = r.crowd.Progress()
-	s.others, err = proc.Others(s.server + s.reader)
+	s.reader, _ = proc.FromPid(r.streamGroup.Pid()).CPU() // if it is gone, the next Wait says so
+	s.progress = r.streamGroup.Progress()
+	s.others, err = proc.OtherProcessesCPU(s.server + s.reader)
 	return s, err
 }
 
-// since returns the figures of the time between two reports of the crowd.
-func (end snapshot) since(begin snapshot) report.Figures {
-	seconds := end.crowd.Time.Sub(begin.crowd.Time).Seconds()
+// figuresSince returns the figures of the time between two reports of the crowd.
+func (after snapshot) figuresSince(before snapshot) report.Figures {
+	seconds := after.progress.Time.Sub(before.progress.Time).Seconds()
 	if seconds <= 0 {
 		return report.Figures{} // nothing was delivered, which the check of the total reports
 	}
-	deliveries, cpu := float64(end.crowd.Total-begin.crowd.Total), (end.server - begin.server).Seconds()
+	deliveries, cpu := float64(after.progress.Total-before.progress.Total), (after.server - before.server).Seconds()
 	figures := report.Figures{
-		"publishes/s":              float64(end.crowd.Slowest-begin.crowd.Slowest) / seconds,
+		"publishes/s":              float64(after.progress.Slowest-before.progress.Slowest) / seconds,
 		"deliveries/s":             deliveries / seconds,
 		"server cores":             cpu / seconds,
-		"reader cores":             (end.reader - begin.reader).Seconds() / seconds,
-		"cores of other processes": (end.others - begin.others).Seconds() / seconds,
+		"reader cores":             (after.reader - before.reader).Seconds() / seconds,
+		"cores of other processes": (after.others - before.others).Seconds() / seconds,
 	}
 	if cpu > 0 {
 		figures["per CPU s of the server"] = deliveries / cpu
 	}
-	if counted := end.deliveries - begin.deliveries; counted > 0 {
-		figures["write calls/delivery"] = (end.writes - begin.writes) / counted
+	if counted := after.deliveries - before.deliveries; counted > 0 {
+		figures["write calls/delivery"] = (after.writes - before.writes) / counted
 	}
 	return figures
 }

@@ -51,27 +51,27 @@ func (b *benchmark) history(ctx context.Context) error {
 	current := &installation{program: b.program, messages: small, limitMiB: b.limitMiB}
 	large := &installation{program: b.program, messages: b.messages, limitMiB: b.limitMiB}
 	baseline := &installation{program: b.baseline, messages: small}
-	current.name = "dongne, " + report.Count(small)
-	large.name = "dongne, " + report.Count(b.messages)
-	baseline.name = "baseline, " + report.Count(small)
+	current.name = "dongne, " + report.FormatCount(small)
+	large.name = "dongne, " + report.FormatCount(b.messages)
+	baseline.name = "baseline, " + report.FormatCount(small)
 	all := []*installation{baseline, current, large}
 	rows := report.Rows(baseline.name, current.name, large.name)
-	for i, in := range all {
-		if in.program == "" {
-			rows[i].Absent = "skipped: set -baseline to an earlier executable of chat"
+	for i, inst := range all {
+		if inst.program == "" {
+			rows[i].SkipReason = "skipped: set -baseline to an earlier executable of chat"
 			continue
 		}
-		in.dir = filepath.Join(b.Dir, fmt.Sprint("history", i))
-		if in.limitMiB > 0 {
+		inst.dir = filepath.Join(b.Dir, fmt.Sprint("history", i))
+		if inst.limitMiB > 0 {
 			var err error
-			in.cgroup, err = proc.NewCgroup(int64(in.limitMiB) * mebibyte)
+			inst.cgroup, err = proc.NewCgroup(int64(inst.limitMiB) * mebibyte)
 			if err != nil {
 				return fmt.Errorf("-limit: %w", err)
 			}
-			defer in.cgroup.Remove()
+			defer inst.cgroup.Remove()
 		}
-		if err := b.prepare(ctx, in); err != nil {
-			return fmt.Errorf("%s: %w", in.name, err)
+		if err := b.prepare(ctx, inst); err != nil {
+			return fmt.Errorf("%s: %w", inst.name, err)
 		}
 	}
 	results := b.Compare(ctx, b.Rounds, rows,
@@ -79,13 +79,13 @@ func (b *benchmark) history(ctx context.Context) error {
 			return b.measureInstallation(ctx, all[i])
 		})
 	results.Table(b.Title("history: messages in %s rooms, %d writers, %d readers of %d messages",
-		report.Count(b.rooms), b.ackers, pageReaders, pageMessages),
+		report.FormatCount(b.rooms), b.durablePublishers, pageReaders, pageMessages),
 		report.Number(replayFigure, "%.1f s"), report.Number(readyFigure, "%.2f s").WithRange(),
 		report.Number(anonFigure, "%.0f MiB"),
-		report.Whole("writes/s").Of("write "+proc.Rate), report.Whole("per CPU s").Of("write "+proc.PerCPU),
+		report.Integer("writes/s").Of("write "+proc.Rate), report.Integer("per CPU s").Of("write "+proc.PerCPU),
 		report.Millis("p99").Of("write p99"),
-		report.Whole("newest pages/s").Of("page "+proc.Rate), report.Whole("per CPU s").Of("page "+proc.PerCPU),
-		report.Whole("old pages/s").Of("old page "+proc.Rate))
+		report.Integer("newest pages/s").Of("page "+proc.Rate), report.Integer("per CPU s").Of("page "+proc.PerCPU),
+		report.Integer("old pages/s").Of("old page "+proc.Rate))
 	if b.limitMiB > 0 && len(results.Row(large.name).Rounds) > 0 {
 		fmt.Fprintf(b.Out, "  dongne ran under a memory limit of %d MiB, and the baseline without one\n\n", b.limitMiB)
 	}
@@ -99,54 +99,54 @@ func (b *benchmark) history(ctx context.Context) error {
 }
 
 // prepare generates an installation's log, lets the executable read it, and stops it cleanly.
-func (b *benchmark) prepare(ctx context.Context, in *installation) error {
-	b.Step("%s: writing the log", in.name)
+func (b *benchmark) prepare(ctx context.Context, inst *installation) error {
+	b.Step("%s: writing the log", inst.name)
 	var err error
-	in.log, err = writeBigLog(ctx, in.dir, b.rooms, in.messages)
+	inst.log, err = writeBigLog(ctx, inst.dir, b.rooms, inst.messages)
 	if err != nil {
 		return err
 	}
-	b.Step("%s: first start", in.name)
-	s, took, err := b.startInstallation(ctx, in)
+	b.Step("%s: first start", inst.name)
+	s, startupTime, err := b.startInstallation(ctx, inst)
 	if err != nil {
 		return err
 	}
 	defer s.Kill()
-	in.replay = took
-	return s.End(ctx)
+	inst.replay = startupTime
+	return s.Terminate(ctx)
 }
 
 // startInstallation returns a server that is ready, and how long that took.
-func (b *benchmark) startInstallation(ctx context.Context, in *installation) (*proc.Server, time.Duration, error) {
+func (b *benchmark) startInstallation(ctx context.Context, inst *installation) (*proc.Server, time.Duration, error) {
 	start := time.Now()
 	env := []string{"SENDS_PER_SECOND=1000000"}
-	s, err := proc.StartService(ctx, in.dir, env, in.cgroup.Command(in.program)...)
+	s, err := proc.StartService(ctx, inst.dir, env, inst.cgroup.Command(inst.program)...)
 	return s, time.Since(start), err
 }
 
 // measureInstallation reads and writes, kills the server, and measures how long it takes to come
 // back. It fails unless the server then has every message that it acknowledged.
-func (b *benchmark) measureInstallation(ctx context.Context, in *installation) (report.Figures, error) {
-	s, _, err := b.startInstallation(ctx, in)
+func (b *benchmark) measureInstallation(ctx context.Context, inst *installation) (report.Figures, error) {
+	s, _, err := b.startInstallation(ctx, inst)
 	if err != nil {
 		return nil, err
 	}
-	figures, err := b.measureRequests(ctx, s, in)
+	figures, err := b.measureRequests(ctx, s, inst)
 	if err != nil {
-		return nil, s.StopOn(err)
+		return nil, s.StopOnError(err)
 	}
 	before, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
 	s.Kill()
 	if err != nil {
 		return nil, err
 	}
-	s, took, err := b.startInstallation(ctx, in)
+	s, startupTime, err := b.startInstallation(ctx, inst)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Kill()
-	figures[readyFigure] = took.Seconds()
-	figures[replayFigure] = in.replay.Seconds()
+	figures[readyFigure] = startupTime.Seconds()
+	figures[replayFigure] = inst.replay.Seconds()
 	after, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
 	if err == nil && after[0] != before[0] {
 		err = fmt.Errorf("the log had %.0f entries before the kill, and %.0f after it", before[0], after[0])
@@ -155,8 +155,8 @@ func (b *benchmark) measureInstallation(ctx context.Context, in *installation) (
 }
 
 // measureRequests measures each kind of request in turn, and the highest memory use after any of them.
-func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, in *installation) (report.Figures, error) {
-	if err := in.log.warmUp(ctx, s.Addr); err != nil {
+func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, inst *installation) (report.Figures, error) {
+	if err := inst.log.warmUp(ctx, s.Addr); err != nil {
 		return nil, err
 	}
 	figures := report.Figures{}
@@ -165,9 +165,9 @@ func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, in *ins
 		clients int
 		send    func(*load.HTTP, *rand.Rand) error
 	}{
-		{"page", pageReaders, in.log.readNewestPage},
-		{"old page", pageReaders, in.log.readOldPage},
-		{"write", b.ackers, in.log.post},
+		{"page", pageReaders, inst.log.readNewestPage},
+		{"old page", pageReaders, inst.log.readOldPage},
+		{"write", b.durablePublishers, inst.log.post},
 	} {
 		conns, err := load.DialAll(ctx, s.Addr, kind.clients)
 		if err != nil {
@@ -177,8 +177,8 @@ func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, in *ins
 		for i := range randoms {
 			randoms[i] = rand.New(rand.NewPCG(rand.Uint64(), 0))
 		}
-		window := s.Profiled(b.profile, filepath.Base(in.dir)+" "+kind.name, b.Duration())
-		measured, err := s.Steady(ctx, kind.clients, 1, b.Duration(), window, func(client, _ int) error {
+		window := s.ProfiledWindow(b.profile, filepath.Base(inst.dir)+" "+kind.name, b.Duration())
+		measured, err := s.MeasureSteadyState(ctx, kind.clients, 1, b.Duration(), window, func(client, _ int) error {
 			return kind.send(conns[client], randoms[client])
 		})
 		conns.Close()
@@ -186,7 +186,7 @@ func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, in *ins
 			return nil, err
 		}
 		figures.Add(kind.name+" ", measured)
-		anonymous, err := s.Anonymous()
+		anonymous, err := s.AnonymousMemory()
 		if err != nil {
 			return nil, err
 		}

@@ -31,34 +31,34 @@ func idleRooms(streams int) []room {
 
 // measureIdle opens streams that get nothing, and returns the server's bytes of memory for each.
 func measureIdle(ctx context.Context, sys system, dir string, o options) (report.Figures, error) {
-	s, err := sys.start(ctx, dir, idleRooms(o.idlers))
+	s, err := sys.start(ctx, dir, idleRooms(o.idleStreams))
 	if err != nil {
 		return nil, err
 	}
 	defer s.Stop()
 	interval := min(settleStep, o.Duration())
-	before, err := s.Settle(ctx, interval, settleSteps, settleShare)
+	before, err := s.StableMemory(ctx, interval, settleSteps, settleShare)
 	if err != nil {
 		return nil, err
 	}
-	s.streams.Count = o.idlers
-	crowd, err := load.Open(ctx, s.streams)
+	s.streamConfig.Count = o.idleStreams
+	streamGroup, err := load.OpenStreams(ctx, s.streamConfig)
 	if err != nil {
 		return nil, err
 	}
-	defer crowd.Close()
+	defer streamGroup.Close()
 	opened, err := s.Memory()
 	if err != nil {
 		return nil, err
 	}
-	after, err := s.Settle(ctx, interval, settleSteps, settleShare)
+	after, err := s.StableMemory(ctx, interval, settleSteps, settleShare)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := crowd.Check(0); err != nil { // all are still open
+	if _, err := streamGroup.Check(0); err != nil { // all are still open
 		return nil, err
 	}
-	n := float64(o.idlers)
+	n := float64(o.idleStreams)
 	return report.Figures{
 		"PSS":           (after.PSS - before.PSS) / n,
 		"RSS":           (after.RSS - before.RSS) / n,

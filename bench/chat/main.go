@@ -33,25 +33,25 @@ import (
 // options are the flags.
 type options struct {
 	report.Options
-	streams    int
-	publishers int
-	idlers     int
-	ackers     int
-	profile    string
-	messages   int
-	rooms      int
-	limitMiB   int
-	baseline   string
+	streams           int
+	publishers        int
+	idleStreams       int
+	durablePublishers int
+	profile           string
+	messages          int
+	rooms             int
+	limitMiB          int
+	baseline          string
 }
 
 func main() {
-	load.Main()
+	load.RunReaderIfChild()
 	var o options
 	o.Register(2, "fanout", "idle", "durable", "history")
 	flag.IntVar(&o.streams, "streams", 1000, "number of streams in the fanout part, at most 1,900")
 	flag.IntVar(&o.publishers, "publishers", 8, "number of publishers in the fanout part")
-	flag.IntVar(&o.idlers, "idle", 5000, "number of streams in the idle part; ulimit -n must allow this many")
-	flag.IntVar(&o.ackers, "ackers", 64, "number of publishers in the durable and history parts")
+	flag.IntVar(&o.idleStreams, "idle", 5000, "number of streams in the idle part; ulimit -n must allow this many")
+	flag.IntVar(&o.durablePublishers, "ackers", 64, "number of publishers in the durable and history parts")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for profiles of the servers written in Go; if unset, none are saved")
 	flag.IntVar(&o.messages, "messages", 10_000_000, "number of messages in the history part's large log")

@@ -14,28 +14,28 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	load.Main()
+	load.RunReaderIfChild()
 	code := m.Run()
-	os.RemoveAll(programs)
+	os.RemoveAll(programsDir)
 	os.Exit(code)
 }
 
-// programs is the folder of what findAll has built.
-var programs string
+// programsDir is the folder of what findAll has built.
+var programsDir string
 
 // findAll finds the systems once for all tests: linking nats-server takes seconds.
 var findAll = sync.OnceValues(func() (systems, error) {
 	var err error
-	if programs, err = os.MkdirTemp("", "dongne-bench-test-"); err != nil {
+	if programsDir, err = os.MkdirTemp("", "dongne-bench-test-"); err != nil {
 		return systems{}, err
 	}
-	return findSystems(context.Background(), programs)
+	return findSystems(context.Background(), programsDir)
 })
 
-var tiny = options{Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idlers: 100, ackers: 8}
+var tiny = options{Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idleStreams: 100, durablePublishers: 8}
 
-// present are the systems that can be started here, ours first.
-func present(t *testing.T) []system {
+// availableSystems are the systems that can be started here, ours first.
+func availableSystems(t *testing.T) []system {
 	all, err := findAll()
 	if err != nil {
 		t.Fatal(err)
@@ -43,8 +43,8 @@ func present(t *testing.T) []system {
 	found := []system{all.chat}
 
 	for _, sys := range append(all.core, all.nchan) {
-		if sys.absent != "" {
-			t.Log(sys.name, sys.absent)
+		if sys.skipReason != "" {
+			t.Log(sys.name, sys.skipReason)
 		} else {
 			found = append(found, sys)
 		}
@@ -53,7 +53,7 @@ func present(t *testing.T) []system {
 }
 
 func TestEveryDeliveryIsCounted(t *testing.T) {
-	for _, sys := range present(t) {
+	for _, sys := range availableSystems(t) {
 		t.Run(sys.name, func(t *testing.T) {
 			for _, inFlight := range []int{1, 8} { // one alone, and pipelined or over many connections
 				f, err := measureFanOut(t.Context(), &report.Report{}, sys, t.TempDir(), tiny, inFlight)
@@ -74,8 +74,8 @@ func TestMeasurePrintsEveryGoal(t *testing.T) {
 		"\ndurable messages per second ÷ JetStream: ")
 }
 
-// spoiled is sys with publishers that treat one text otherwise.
-func spoiled(sys system, spoil func(p publisher, i int) error) system {
+// withFault is sys with publishers that treat one text otherwise.
+func withFault(sys system, fault func(p publisher, i int) error) system {
 	start := sys.start
 	sys.start = func(ctx context.Context, dir string, rooms []room) (*server, error) {
 		s, err := start(ctx, dir, rooms)
@@ -85,44 +85,44 @@ func spoiled(sys system, spoil func(p publisher, i int) error) system {
 		inner := s.publisher
 		s.publisher = func(ctx context.Context, i int) (publisher, error) {
 			p, err := inner(ctx, i)
-			return spoiler{p, spoil}, err
+			return faultyPublisher{p, fault}, err
 		}
 		return s, nil
 	}
 	return sys
 }
 
-type spoiler struct {
+type faultyPublisher struct {
 	publisher
-	spoil func(p publisher, i int) error
+	fault func(p publisher, i int) error
 }
 
-func (s spoiler) publish(first, n int) error {
+func (s faultyPublisher) publish(first, n int) error {
 	if first == 3 {
-		return s.spoil(s.publisher, first)
+		return s.fault(s.publisher, first)
 	}
 	return s.publisher.publish(first, n)
 }
 
-func TestMeasurementsCatch(t *testing.T) {
-	chat := present(t)[0]
-	another := spoiled(chat, func(p publisher, i int) error { return p.publish(1_000_000, 1) })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, another, t.TempDir(), tiny, 1); err == nil ||
+func TestMeasurementsDetectFaults(t *testing.T) {
+	chat := availableSystems(t)[0]
+	replaced := withFault(chat, func(p publisher, i int) error { return p.publish(1_000_000, 1) })
+	if _, err := measureFanOut(t.Context(), &report.Report{}, replaced, t.TempDir(), tiny, 1); err == nil ||
 		!strings.Contains(err.Error(), "sampled streams are incorrect") {
 		t.Errorf("a text in the place of another: error %v", err)
 	}
-	extra := spoiled(chat, func(p publisher, i int) error { return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1)) })
+	extra := withFault(chat, func(p publisher, i int) error { return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1)) })
 	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tiny, 1); err == nil ||
 		!strings.Contains(err.Error(), "the streams received") {
 		t.Errorf("a text too many: error %v", err)
 	}
-	forgotten := spoiled(chat, func(publisher, int) error { return nil })
-	if _, err := measureDurable(t.Context(), forgotten, t.TempDir(), tiny); err == nil ||
+	dropped := withFault(chat, func(publisher, int) error { return nil })
+	if _, err := measureDurable(t.Context(), dropped, t.TempDir(), tiny); err == nil ||
 		!strings.Contains(err.Error(), "were acknowledged, but the server stored") {
 		t.Errorf("an acknowledged text that is not kept: error %v", err)
 	}
-	refused := spoiled(chat, func(publisher, int) error { return errors.New("refused") })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, refused, t.TempDir(), tiny, 1); err == nil ||
+	rejected := withFault(chat, func(publisher, int) error { return errors.New("refused") })
+	if _, err := measureFanOut(t.Context(), &report.Report{}, rejected, t.TempDir(), tiny, 1); err == nil ||
 		!strings.Contains(err.Error(), "refused") {
 		t.Errorf("a refused text: error %v", err)
 	}

@@ -39,26 +39,26 @@ func natsServer(program string, jetStream bool) func(context.Context, string, []
 		}
 		nats.Debug = addrs[1]
 		s := &server{Server: nats, pipelined: true}
-		s.streams = load.Streams{Addr: s.Addr, Rooms: names(rooms), Ready: "PONG\r\n",
+		s.streamConfig = load.StreamConfig{Addr: s.Addr, Rooms: roomNames(rooms), Ready: "PONG\r\n",
 			Request: natsConnect + "SUB {room} 1\r\nPING\r\n"}
 		s.publisher = func(ctx context.Context, i int) (publisher, error) {
 			conn, err := dialNATS(ctx, s.Addr)
 			return &natsPublisher{conn: conn, subject: rooms[0].name}, err
 		}
 		if jetStream {
-			err = s.keep(ctx, s.Addr, rooms[0].name)
+			err = s.enableJetStream(ctx, s.Addr, rooms[0].name)
 		}
-		return s, s.StopOn(err)
+		return s, s.StopOnError(err)
 	}
 }
 
 const natsConnect = "CONNECT {\"verbose\":false,\"pedantic\":false,\"lang\":\"go\",\"version\":\"1\"}\r\n"
 
-// keep creates the stream that stores the subject, and makes the server one that acknowledges.
-func (s *server) keep(ctx context.Context, addr, subject string) error {
-	order, _ := json.Marshal(map[string]any{"name": "BENCH", "subjects": []string{subject}, "storage": "file",
+// enableJetStream creates the stream that stores the subject, and makes the server one that acknowledges.
+func (s *server) enableJetStream(ctx context.Context, addr, subject string) error {
+	streamConfig, _ := json.Marshal(map[string]any{"name": "BENCH", "subjects": []string{subject}, "storage": "file",
 		"retention": "limits", "discard": "old", "num_replicas": 1, "max_consumers": -1, "max_msgs": -1, "max_bytes": -1})
-	if _, err := askNATS(ctx, addr, "$JS.API.STREAM.CREATE.BENCH", order); err != nil {
+	if _, err := requestNATS(ctx, addr, "$JS.API.STREAM.CREATE.BENCH", streamConfig); err != nil {
 		return fmt.Errorf("create a JetStream stream: %w", err)
 	}
 	s.pipelined = false
@@ -66,20 +66,20 @@ func (s *server) keep(ctx context.Context, addr, subject string) error {
 		conn, err := dialNATS(ctx, addr)
 		return &jetStreamPublisher{conn: conn, subject: subject}, err
 	}
-	s.stored = func(ctx context.Context) (int, error) {
-		answer, err := askNATS(ctx, addr, "$JS.API.STREAM.INFO.BENCH", nil)
+	s.countStored = func(ctx context.Context) (int, error) {
+		response, err := requestNATS(ctx, addr, "$JS.API.STREAM.INFO.BENCH", nil)
 		if err != nil {
 			return 0, err
 		}
 		var info struct{ State struct{ Messages int } }
-		err = json.Unmarshal(answer, &info)
+		err = json.Unmarshal(response, &info)
 		return info.State.Messages, err
 	}
 	return nil
 }
 
-// askNATS makes a request over a connection of its own.
-func askNATS(ctx context.Context, addr, subject string, body []byte) ([]byte, error) {
+// requestNATS makes a request over a connection of its own.
+func requestNATS(ctx context.Context, addr, subject string, body []byte) ([]byte, error) {
 	conn, err := dialNATS(ctx, addr)
 	if err != nil {
 		return nil, err
@@ -157,15 +157,15 @@ func (c *natsConn) request(subject string, body []byte) ([]byte, error) {
 				return nil, err
 			}
 		case len(fields) == 4 && fields[0] == "MSG":
-			return c.message(fields[3])
+			return c.readPayload(fields[3])
 		case strings.HasPrefix(line, "MSG"), strings.HasPrefix(line, "-ERR"):
 			return nil, fmt.Errorf("nats-server: %s", line)
 		}
 	}
 }
 
-// message reads the payload of a MSG.
-func (c *natsConn) message(length string) ([]byte, error) {
+// readPayload reads the payload of a MSG.
+func (c *natsConn) readPayload(length string) ([]byte, error) {
 	n, err := strconv.Atoi(length)
 	if err != nil || n < 0 {
 		return nil, fmt.Errorf("nats-server: invalid message length %q", length)
@@ -174,8 +174,8 @@ func (c *natsConn) message(length string) ([]byte, error) {
 	if _, err := io.ReadFull(c.r, c.buf); err != nil {
 		return nil, err
 	}
-	var answer struct{ Error any }
-	if err := json.Unmarshal(c.buf[:n], &answer); err != nil || answer.Error != nil {
+	var response struct{ Error any }
+	if err := json.Unmarshal(c.buf[:n], &response); err != nil || response.Error != nil {
 		return nil, fmt.Errorf("nats-server: %s", c.buf)
 	}
 	return c.buf[:n], nil
@@ -191,8 +191,8 @@ type natsPublisher struct {
 func (p *natsPublisher) publish(first, n int) error {
 	p.buf = p.buf[:0]
 	for i := first; i < first+n; i++ {
-		p.buf = fmt.Appendf(p.buf, "PUB %s %d\r\n", p.subject, load.TextBytes)
-		p.buf = append(load.AppendText(p.buf, i), "\r\n"...)
+		p.buf = fmt.Appendf(p.buf, "PUB %s %d\r\n", p.subject, load.MessageBytes)
+		p.buf = append(load.AppendMessage(p.buf, i), "\r\n"...)
 	}
 	_, err := p.conn.conn.Write(p.buf)
 	return err
@@ -209,13 +209,13 @@ func (p *natsPublisher) close() {
 type jetStreamPublisher struct {
 	conn    *natsConn
 	subject string
-	text    []byte
+	message []byte
 }
 
 func (p *jetStreamPublisher) publish(first, n int) error {
 	for i := first; i < first+n; i++ {
-		p.text = load.AppendText(p.text[:0], i)
-		if _, err := p.conn.request(p.subject, p.text); err != nil {
+		p.message = load.AppendMessage(p.message[:0], i)
+		if _, err := p.conn.request(p.subject, p.message); err != nil {
 			return err
 		}
 	}

@@ -52,7 +52,7 @@ func startNchan(ctx context.Context, dir string, rooms []room) (*server, error) 
 		return nil, err
 	}
 	s := &server{Server: nginx}
-	s.streams = load.Streams{Addr: s.Addr, Rooms: names(rooms), Ready: "\r\n\r\n",
+	s.streamConfig = load.StreamConfig{Addr: s.Addr, Rooms: roomNames(rooms), Ready: "\r\n\r\n",
 		Request: "GET /sub/{room} HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n"}
 	s.publisher = func(ctx context.Context, i int) (publisher, error) {
 		conn, err := load.DialHTTP(ctx, s.Addr)
@@ -62,21 +62,21 @@ func startNchan(ctx context.Context, dir string, rooms []room) (*server, error) 
 }
 
 type nchanPublisher struct {
-	conn *load.HTTP
-	path string
-	text []byte
+	conn    *load.HTTP
+	path    string
+	message []byte
 }
 
 func (p *nchanPublisher) publish(first, n int) error {
 	for i := first; i < first+n; i++ {
-		p.text = load.AppendText(p.text[:0], i)
-		status, answer, err := p.conn.Do("POST", p.path, "Content-Type: text/plain\r\n", p.text)
+		p.message = load.AppendMessage(p.message[:0], i)
+		status, response, err := p.conn.Do("POST", p.path, "Content-Type: text/plain\r\n", p.message)
 		if err != nil {
 			return err
 		}
 		// 201: to streams that are there; 202: the streams get it in their turn.
 		if status != http.StatusCreated && status != http.StatusAccepted {
-			return fmt.Errorf("publish: status %d: %s", status, answer)
+			return fmt.Errorf("publish: status %d: %s", status, response)
 		}
 	}
 	return nil

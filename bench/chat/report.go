@@ -25,7 +25,7 @@ type benchmark struct {
 
 func rows(all []system) (rows []report.Row) {
 	for _, sys := range all {
-		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
+		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.skipReason})
 	}
 	return rows
 }
@@ -41,8 +41,8 @@ func (b *benchmark) fanOut(ctx context.Context) error {
 		})
 	results.Table(b.Title("fan-out: %d publishers, %d streams, latency at %d messages/s", b.publishers,
 		b.streams, latencyRate),
-		report.Whole("in flight"), report.Whole("publishes/s"), report.Whole("deliveries/s").WithRange(),
-		report.Whole("per CPU s of the server"), report.Number("server cores", "%.2f"),
+		report.Integer("in flight"), report.Integer("publishes/s"), report.Integer("deliveries/s").WithRange(),
+		report.Integer("per CPU s of the server"), report.Number("server cores", "%.2f"),
 		report.Number("reader cores", "%.2f"), report.Number("cores of other processes", "%.2f"),
 		report.Number("write calls/delivery", "%.4f"), report.Millis("p50"), report.Millis("p99"))
 	fastest := 0.0
@@ -60,8 +60,8 @@ func (b *benchmark) idle(ctx context.Context) error {
 		func(ctx context.Context, i int, dir string) (report.Figures, error) {
 			return measureIdle(ctx, all[i], dir, b.options)
 		})
-	results.Table(b.Title("idle: bytes of server memory per idle stream, %d streams", b.idlers),
-		report.Whole("PSS").WithRange(), report.Whole("RSS"), report.Whole("RSS before GC"))
+	results.Table(b.Title("idle: bytes of server memory per idle stream, %d streams", b.idleStreams),
+		report.Integer("PSS").WithRange(), report.Integer("RSS"), report.Integer("RSS before GC"))
 	b.Goal("memory per idle stream, KiB", "≤", results.Median(b.chat.name, "PSS")/1024,
 		float64(idleBytesGoal)/1024)
 	b.Goal("memory per idle stream ÷ nchan", "≤", results.Ratio(b.chat.name, b.nchan.name, "PSS"), idleGoal)
@@ -70,7 +70,7 @@ func (b *benchmark) idle(ctx context.Context) error {
 
 func (b *benchmark) durable(ctx context.Context) error {
 	all := []system{b.chat, b.jetStream}
-	var disk proc.Disk
+	var disk proc.DiskRates
 	results := b.Compare(ctx, b.Rounds, rows(all),
 		func(ctx context.Context, i int, dir string) (report.Figures, error) {
 			if err := disk.Measure(ctx, dir, b.Duration()/4); err != nil {
@@ -78,9 +78,9 @@ func (b *benchmark) durable(ctx context.Context) error {
 			}
 			return measureDurable(ctx, all[i], dir, b.options)
 		})
-	results.Table(b.Title("durable: %d publishers, each waiting for its acknowledgment", b.ackers),
-		report.Whole("messages/s").Of(proc.Rate).WithRange(),
-		report.Whole("per CPU s of the server").Of(proc.PerCPU),
+	results.Table(b.Title("durable: %d publishers, each waiting for its acknowledgment", b.durablePublishers),
+		report.Integer("messages/s").Of(proc.Rate).WithRange(),
+		report.Integer("per CPU s of the server").Of(proc.PerCPU),
 		report.Number("cores of other processes", "%.2f").Of(proc.OtherCores),
 		report.Number("disk flushes/message", "%.3f").Of(proc.DiskFlushes),
 		report.Millis("p50"), report.Millis("p99"))

@@ -28,14 +28,14 @@ type publisher interface {
 // server is a running system.
 type server struct {
 	*proc.Server
-	streams load.Streams // without Count
+	streamConfig load.StreamConfig // without Count
 	// publisher connects publisher number i, which publishes to the first room.
 	publisher func(ctx context.Context, i int) (publisher, error)
 	// pipelined: a publisher has many texts in flight on its one connection. Otherwise it takes a connection for each.
 	pipelined bool
 
-	stored func(ctx context.Context) (int, error) // texts that the server keeps; nil: it cannot say
-	writes func(ctx context.Context) (writes, deliveries float64, err error)
+	countStored func(ctx context.Context) (int, error) // texts that the server keeps; nil: it cannot say
+	countWrites func(ctx context.Context) (writes, deliveries float64, err error)
 }
 
 // connect opens n connections, which take turns at being each of some publishers.
@@ -47,8 +47,8 @@ func (s *server) connect(ctx context.Context, n, publishers int) (all []publishe
 	return all, err
 }
 
-// names returns the names of rooms.
-func names(rooms []room) (names []string) {
+// roomNames returns the names of rooms.
+func roomNames(rooms []room) (names []string) {
 	for _, r := range rooms {
 		names = append(names, r.name)
 	}
@@ -57,9 +57,9 @@ func names(rooms []room) (names []string) {
 
 // system is something to measure.
 type system struct {
-	name   string
-	absent string // how to get it; empty if it is there
-	start  func(ctx context.Context, dir string, rooms []room) (*server, error)
+	name       string
+	skipReason string // how to get it; empty if it is there
+	start      func(ctx context.Context, dir string, rooms []room) (*server, error)
 }
 
 const natsCore = "NATS core" // how the names of its versions begin
@@ -81,17 +81,17 @@ func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	s.chat = system{name: "dongne", start: chatServer(s.program)}
 
 	s.nchan = system{name: "nchan"}
-	if _, version, err := proc.Installed("nginx", "-v"); err != nil {
-		s.nchan.absent = "skipped: run apt-get install nginx libnginx-mod-nchan"
+	if _, version, err := proc.InstalledVersion("nginx", "-v"); err != nil {
+		s.nchan.skipReason = "skipped: run apt-get install nginx libnginx-mod-nchan"
 	} else if _, err := os.Stat(nchanModule); err != nil {
-		s.nchan.absent = "skipped: run apt-get install libnginx-mod-nchan"
+		s.nchan.skipReason = "skipped: run apt-get install libnginx-mod-nchan"
 	} else {
 		s.nchan = system{name: s.nchan.name + " on nginx " + version, start: startNchan}
 	}
 
 	core := system{name: natsCore}
-	if nats, version, err := proc.Installed("nats-server", "-v"); err != nil {
-		core.absent = "skipped: run apt-get install nats-server"
+	if nats, version, err := proc.InstalledVersion("nats-server", "-v"); err != nil {
+		core.skipReason = "skipped: run apt-get install nats-server"
 	} else {
 		core = system{name: core.name + " " + version, start: natsServer(nats, false)}
 	}
@@ -99,9 +99,9 @@ func findSystems(ctx context.Context, dir string) (s systems, err error) {
 
 	s.jetStream = system{name: "JetStream (syncing every write)"}
 	if nats, err := proc.Build(ctx, dir, "github.com/nats-io/nats-server/v2"); err != nil {
-		s.jetStream.absent = fmt.Sprintf("skipped: go build github.com/nats-io/nats-server/v2: %v", err)
-	} else if _, version, err := proc.Installed(nats, "-v"); err != nil {
-		s.jetStream.absent = fmt.Sprintf("skipped: %v", err)
+		s.jetStream.skipReason = fmt.Sprintf("skipped: go build github.com/nats-io/nats-server/v2: %v", err)
+	} else if _, version, err := proc.InstalledVersion(nats, "-v"); err != nil {
+		s.jetStream.skipReason = fmt.Sprintf("skipped: %v", err)
 	} else {
 		s.core = append(s.core, system{name: natsCore + " " + version, start: natsServer(nats, false)})
 		s.jetStream = system{name: s.jetStream.name + " " + version, start: natsServer(nats, true)}
@@ -119,19 +119,19 @@ func chatServer(program string) func(context.Context, string, []room) (*server, 
 		s := &server{Server: chat}
 		ids, err := createRooms(ctx, s.Addr, rooms)
 		if err != nil {
-			return nil, s.StopOn(err)
+			return nil, s.StopOnError(err)
 		}
-		s.streams = load.Streams{Addr: s.Addr, Rooms: ids, Ready: "\r\n\r\n",
+		s.streamConfig = load.StreamConfig{Addr: s.Addr, Rooms: ids, Ready: "\r\n\r\n",
 			Request: "GET /stream HTTP/1.1\r\nHost: localhost\r\nX-User: u{stream}\r\n\r\n"}
 		s.publisher = func(ctx context.Context, i int) (publisher, error) {
 			conn, err := load.DialHTTP(ctx, s.Addr)
 			return &chatPublisher{conn: conn, user: "p" + strconv.Itoa(i), room: ids[0]}, err
 		}
-		s.writes = func(ctx context.Context) (writes, deliveries float64, err error) {
+		s.countWrites = func(ctx context.Context) (writes, deliveries float64, err error) {
 			m, err := load.Metrics(ctx, s.Addr, "chat_stream_writes_total", "chat_stream_deliveries_total")
 			return m[0], m[1], err
 		}
-		s.stored = func(ctx context.Context) (int, error) {
+		s.countStored = func(ctx context.Context) (int, error) {
 			m, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
 			return int(m[0]) - len(rooms), err
 		}
@@ -149,12 +149,12 @@ func createRooms(ctx context.Context, addr string, rooms []room) ([]string, erro
 	ids := make([]string, len(rooms))
 	for i, r := range rooms {
 		body, _ := json.Marshal(map[string]any{"kind": "group", "name": r.name, "members": r.members})
-		answer, err := conn.Expect(http.StatusCreated, "POST", "/rooms", "X-User: "+r.members[0]+"\r\n"+load.JSON, body)
+		response, err := conn.Expect(http.StatusCreated, "POST", "/rooms", "X-User: "+r.members[0]+"\r\n"+load.JSON, body)
 		if err != nil {
 			return nil, err
 		}
 		var created struct{ ID string }
-		if err := json.Unmarshal(answer, &created); err != nil {
+		if err := json.Unmarshal(response, &created); err != nil {
 			return nil, err
 		}
 		ids[i] = created.ID
@@ -172,7 +172,7 @@ type chatPublisher struct {
 
 func (p *chatPublisher) publish(first, n int) error {
 	for i := first; i < first+n; i++ {
-		p.body = append(load.AppendText(append(p.body[:0], `{"text":"`...), i), `"}`...)
+		p.body = append(load.AppendMessage(append(p.body[:0], `{"text":"`...), i), `"}`...)
 		headers := "X-User: " + p.user + "\r\nContent-Type: application/json\r\nIdempotency-Key: k" + strconv.Itoa(i) + "\r\n"
 		if _, err := p.conn.Expect(http.StatusCreated, "POST", "/rooms/"+p.room+"/messages",
 			headers, p.body); err != nil {

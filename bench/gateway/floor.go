@@ -40,7 +40,7 @@ func startHandler(kind string) starter {
 			return nil, err
 		}
 		setting := fmt.Sprintf("%s=%s %s %s", childVariable, kind, addr, to.upstream)
-		return proc.Serve(ctx, addr, []string{setting}, load.Itself)
+		return proc.Serve(ctx, addr, []string{setting}, load.SelfExecutable)
 	}
 }
 

@@ -60,7 +60,7 @@ type options struct {
 }
 
 func main() {
-	proc.Child(childVariable, serveHandler)
+	proc.RunIfChild(childVariable, serveHandler)
 	var o options
 	o.Register(5)
 	flag.IntVar(&o.connections, "connections", 64, "number of connections that wrk opens")
@@ -104,7 +104,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	defer auth.Stop()
 	var rows []report.Row
 	for _, sys := range systems {
-		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
+		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.skipReason})
 	}
 	measureRow := func(ctx context.Context, i int, dir string) (report.Figures, error) {
 		return measure(ctx, systems[i], dir, auth, upstream, o)
@@ -136,7 +136,7 @@ func (o options) print(r *report.Report, results report.Results) {
 		report.Number(cpu, "%.1f µs").WithRange(),
 		report.Number("share of auth", "%.1f µs"),
 		report.Number(ratio, "%.2f"),
-		report.Whole("requests/s").WithRange(),
+		report.Integer("requests/s").WithRange(),
 		report.Millis("p50"),
 		report.Millis("p99"),
 		report.Number("cores of other processes", "%.2f"))

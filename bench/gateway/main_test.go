@@ -16,7 +16,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	proc.Child(childVariable, serveHandler)
+	proc.RunIfChild(childVariable, serveHandler)
 	os.Exit(m.Run())
 }
 

@@ -45,9 +45,9 @@ func measure(ctx context.Context, sys system, dir string, auth *authserver.Serve
 	if _, err := runWrk(ctx, url, header, o.connections, warmupTime); err != nil {
 		return nil, err
 	}
-	profileErr := load.Profiling(ctx, o.profileDir, sys.name, server.Debug, o.Duration())
+	profileErr := load.StartCPUProfile(ctx, o.profileDir, sys.name, server.Debug, o.Duration())
 	var result wrkResult
-	spent, err := spentAll([]proc.Clock{server.CPU, auth.CPU, proc.Busy}, func() (err error) {
+	spent, err := cpuSecondsByClock([]proc.Clock{server.CPU, auth.CPU, proc.MachineCPU}, func() (err error) {
 		result, err = runWrk(ctx, url, header, o.connections, o.Duration())
 		return err
 	})
@@ -67,13 +67,13 @@ func measure(ctx context.Context, sys system, dir string, auth *authserver.Serve
 	return figures, errors.Join(<-profileErr, checkSystem(ctx, sys, server, tokens))
 }
 
-// spentAll calls f, and returns the seconds by which each clock advanced meanwhile.
-func spentAll(clocks []proc.Clock, f func() error) (seconds []float64, err error) {
+// cpuSecondsByClock calls f, and returns the seconds by which each clock advanced meanwhile.
+func cpuSecondsByClock(clocks []proc.Clock, f func() error) (seconds []float64, err error) {
 	if len(clocks) == 0 {
 		return nil, f()
 	}
-	first, err := proc.Spent(clocks[0], func() (err error) {
-		seconds, err = spentAll(clocks[1:], f)
+	first, err := proc.CPUSecondsDuring(clocks[0], func() (err error) {
+		seconds, err = cpuSecondsByClock(clocks[1:], f)
 		return err
 	})
 	return append([]float64{first}, seconds...), err
@@ -81,7 +81,7 @@ func spentAll(clocks []proc.Clock, f func() error) (seconds []float64, err error
 
 // checkSystem returns an error if a system does not do the work that it is measured for. Every
 // system must send the complete response, and a proxy must forward requests without routePrefix.
-func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens authserver.Pair) error {
+func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens authserver.Tokens) error {
 	conn, err := load.DialHTTP(ctx, server.Addr)
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens au
 		return fmt.Errorf("the upstream did not receive the caller's identity: %q", head)
 	}
 
-	forged := authserver.Pair{Access: tokens.Access[:len(tokens.Access)-4] + "AAAA"}
+	forged := authserver.Tokens{Access: tokens.Access[:len(tokens.Access)-4] + "AAAA"}
 	for _, headers := range []string{"", "X-Auth-Request-User: user1\r\n", forged.Bearer()} {
 		status, body, err := conn.Do("GET", routePrefix+echoPath, headers, nil)
 		if err != nil {

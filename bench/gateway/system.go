@@ -23,7 +23,7 @@ type backends struct {
 type system struct {
 	name          string
 	authenticates bool
-	absent        string // how to install it; empty if it is installed
+	skipReason    string // how to install it; empty if it is installed
 	start         starter
 }
 
@@ -57,19 +57,19 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 	if err != nil {
 		return nil, "", err
 	}
-	noNginx, noCaddy := proc.Absent("nginx", "nginx"), proc.Absent("caddy", "caddy")
+	noNginx, noCaddy := proc.SkipReason("nginx", "nginx"), proc.SkipReason("caddy", "caddy")
 	// The gateway and its main peer are adjacent, so that a change in the machine's speed is likely
 	// to affect both.
 	return []system{
 		{name: ours, authenticates: true, start: startGateway(gateway, "required")},
-		{name: nginxAuth, absent: noNginx, authenticates: true, start: startNginx(nginxAuthRequest)},
+		{name: nginxAuth, skipReason: noNginx, authenticates: true, start: startNginx(nginxAuthRequest)},
 		{name: floorMinimal, start: startHandler(kindMinimal)},
 		{name: floorBare, start: startHandler(kindBare)},
 		{name: oursAnonymous, start: startGateway(gateway, "optional")},
 		{name: reverseProxy, start: startHandler(kindReverse)},
-		{name: nginxBare, absent: noNginx, start: startNginx("")},
-		{name: caddyBare, absent: noCaddy, start: startCaddy(false)},
-		{name: caddyAuth, absent: noCaddy, authenticates: true, start: startCaddy(true)},
+		{name: nginxBare, skipReason: noNginx, start: startNginx("")},
+		{name: caddyBare, skipReason: noCaddy, start: startCaddy(false)},
+		{name: caddyAuth, skipReason: noCaddy, authenticates: true, start: startCaddy(true)},
 	}, auth, nil
 }
 

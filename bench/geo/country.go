@@ -51,7 +51,7 @@ func (b *benchmark) makeCountry(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	cpu, err := proc.Spent(proc.Own, func() error {
+	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
 		d, err := build.File(ctx, file, 0, source.Options{}, firstDay, func(string, float64) {})
 		if err != nil {
 			return err
@@ -67,7 +67,7 @@ func (b *benchmark) makeCountry(ctx context.Context) error {
 		corners += len(c.coverage.Arc(int32(i)).Points)
 	}
 	fmt.Fprintf(b.Out, "%s regions, whose shared borders have %s vertices; built in %.1f s\n\n",
-		report.Count(len(c.regions())), report.Count(corners), time.Since(began).Seconds())
+		report.FormatCount(len(c.regions())), report.FormatCount(corners), time.Since(began).Seconds())
 	b.Goal("building the dataset from GeoJSON, CPU s", "≤", cpu, buildGoal)
 	b.country = c
 	return nil

@@ -40,12 +40,12 @@ func (b *benchmark) startService(ctx context.Context) (*service, error) {
 	if err != nil {
 		return nil, err
 	}
-	server, err := proc.Launch(ctx, dir, []string{serverVariable + "=1"}, load.Itself)
+	server, err := proc.Launch(ctx, dir, []string{serverVariable + "=1"}, load.SelfExecutable)
 	if err != nil {
 		return nil, err
 	}
 	s := &service{server}
-	return s, s.StopOn(s.fill(ctx, data))
+	return s, s.StopOnError(s.fill(ctx, data))
 }
 
 // fill uploads a data set, and waits until it is in force.
@@ -56,7 +56,7 @@ func (s *service) fill(ctx context.Context, set []byte) error {
 		return err
 	}
 	version := dataset.VersionOf(set)
-	return s.Await(ctx, func() error {
+	return s.WaitUntil(ctx, func() error {
 		answer, err := load.Get(ctx, s.Addr, "/lookup?lon=127&lat=37")
 		if !bytes.Contains(answer, []byte(version)) {
 			return fmt.Errorf("version %s did not become active: %.300s (%v)", version, answer, err)
@@ -72,7 +72,7 @@ func (b *benchmark) http(ctx context.Context) error {
 		return err
 	}
 	defer s.Stop()
-	half, cancel := report.Share(ctx, 0.5)
+	half, cancel := report.WithTimeShare(ctx, 0.5)
 	defer cancel()
 	b.batch(half, s)
 	b.single(ctx, s)
@@ -89,13 +89,13 @@ func (b *benchmark) batch(ctx context.Context, s *service) {
 				cpu, err := s.batch(ctx, b.country, places, b.Duration())
 				return report.Figures{rate: batchPlaces / cpu}, err
 			}
-			cpu, err := proc.Each(b.postgis.server.CPU, b.Duration(), func(int) error {
+			cpu, err := proc.CPUSecondsPerCall(b.postgis.server.CPU, b.Duration(), func(int) error {
 				_, _, err := b.postgis.join(ctx, places)
 				return err
 			})
 			return report.Figures{rate: batchPlaces / cpu}, err
 		})
-	results.Table(report.Count(batchPlaces)+" points per batch lookup (dongne over HTTP)", report.Whole(rate))
+	results.Table(report.FormatCount(batchPlaces)+" points per batch lookup (dongne over HTTP)", report.Integer(rate))
 	b.Goal("points per CPU second in HTTP batches", "≥", results.Median(oursName, rate), batchGoal)
 	b.Goal("points per CPU second in HTTP batches ÷ a join in PostGIS", "≥",
 		results.Ratio(oursName, postgisName, rate), batchPeerGoal)
@@ -119,7 +119,7 @@ func (s *service) batch(ctx context.Context, c *country, places []orb.Point, d t
 	if err != nil {
 		return 0, err
 	}
-	return proc.Each(s.CPU, d, func(int) error {
+	return proc.CPUSecondsPerCall(s.CPU, d, func(int) error {
 		_, err := conn.Post("/lookup:batch", load.JSON, text)
 		return err
 	})
@@ -158,7 +158,7 @@ func (b *benchmark) single(ctx context.Context, s *service) {
 		return s.ask(ctx, paths[i], load.For(b.Duration()))
 	})
 	results.Table("single HTTP requests",
-		report.Number("CPU µs", "%.1f"), report.Whole("per CPU s").Of(proc.PerCPU), report.Millis("p99"))
+		report.Number("CPU µs", "%.1f"), report.Integer("per CPU s").Of(proc.PerCPU), report.Millis("p99"))
 	b.Goal("HTTP lookups per CPU second ÷ an empty handler", "≥",
 		results.Ratio(rows[1].Name, rows[0].Name, proc.PerCPU), singleGoal)
 }
@@ -183,7 +183,7 @@ func (s *service) ask(ctx context.Context, paths []string, window load.Window) (
 			return nil, err
 		}
 	}
-	figures, err := s.Drive(ctx, clients, window, func(conn *load.HTTP, client, i int) error {
+	figures, err := s.MeasureClients(ctx, clients, window, func(conn *load.HTTP, client, i int) error {
 		_, err := conn.Get(paths[(client*len(paths)/clients+i)%len(paths)])
 		return err
 	})

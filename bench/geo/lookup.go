@@ -48,7 +48,7 @@ func (b *benchmark) lookup(ctx context.Context) error {
 		if rows[i].Name == postgisName {
 			l, err = b.postgis.measure(ctx, places, b.Duration())
 		} else {
-			l, err = proc.Alone[located](ctx,
+			l, err = proc.RunInWorker[located](ctx,
 				task{rows[i].Name, b.country.text, b.country.set, b.seed, b.places, b.Duration()})
 		}
 		if err != nil {
@@ -58,11 +58,11 @@ func (b *benchmark) lookup(ctx context.Context) error {
 		return l.Figures, nil
 	})
 	ours := results.Row(oursName)
-	if right := ours.Median("correct"); ours.Absent == "" && right < rightMin {
+	if right := ours.Median("correct"); ours.SkipReason == "" && right < rightMin {
 		b.Failed = errors.Join(b.Failed, fmt.Errorf("only %.3f %% of the lookups were correct", right))
 	}
 	results.Table("single point lookups",
-		report.Whole(rate), report.Number(p99, "%.2f"), report.Whole("allocations"),
+		report.Integer(rate), report.Number(p99, "%.2f"), report.Integer("allocations"),
 		report.Number("correct", percent), report.Number(single, percent), report.Number(heap, "%.1f"))
 	for _, peer := range []string{tidwallName, s2Name} {
 		b.Goal("lookups per CPU second ÷ "+peer, "≥", results.Ratio(oursName, peer, rate), lookupGoal)
@@ -96,7 +96,7 @@ func (p *postgis) measure(ctx context.Context, places []orb.Point, d time.Durati
 			singles++
 		}
 	}
-	cpu, err := proc.Each(p.server.CPU, d, func(i int) error {
+	cpu, err := proc.CPUSecondsPerCall(p.server.CPU, d, func(i int) error {
 		_, err := p.locate(ctx, places[i%len(places)])
 		return err
 	})

@@ -75,8 +75,8 @@ func main() {
 
 // child is the whole program when it is a child of the benchmark.
 func child() {
-	proc.Worker(task.measure)
-	proc.Child(serverVariable, serveGeo)
+	proc.RunIfWorker(task.measure)
+	proc.RunIfChild(serverVariable, serveGeo)
 }
 
 // benchmark measures and prints.
@@ -93,7 +93,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	b := &benchmark{Report: r, options: o}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 
-	r.Step("generating a country of %s regions", report.Count(o.regions))
+	r.Step("generating a country of %s regions", report.FormatCount(o.regions))
 	if err := b.makeCountry(ctx); err != nil {
 		return err
 	}
@@ -112,11 +112,11 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 
 // setUp starts the peers that the wanted parts need and that take long to start.
 func (b *benchmark) setUp(ctx context.Context) {
-	ctx, cancel := report.Share(ctx, setUpShare)
+	ctx, cancel := report.WithTimeShare(ctx, setUpShare)
 	defer cancel()
 	if b.Wants("simplify") || b.Wants("triangles") {
 		b.Step("installing mapshaper and d3-delaunay")
-		if err := proc.NPM(ctx, nodeFiles, b.Dir); err != nil {
+		if err := proc.InstallNodePackages(ctx, nodeFiles, b.Dir); err != nil {
 			b.node.absent = absence(ctx, b.Report, "the Node.js peers", err)
 		}
 	}
@@ -130,5 +130,5 @@ func (b *benchmark) setUp(ctx context.Context) {
 
 // withPostGIS returns the rows of a comparison between ours and PostGIS.
 func (b *benchmark) withPostGIS(ctx context.Context) []report.Row {
-	return []report.Row{{Name: oursName}, {Name: postgisName, Absent: b.postgis.ready(ctx)}}
+	return []report.Row{{Name: oursName}, {Name: postgisName, SkipReason: b.postgis.ready(ctx)}}
 }

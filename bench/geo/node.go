@@ -24,7 +24,7 @@ func absence(ctx context.Context, r *report.Report, name string, err error) stri
 	if ctx.Err() == nil {
 		return "skipped: " + strings.ReplaceAll(err.Error(), "\n", " ")
 	}
-	r.Miss("setting up %s", name)
+	r.NoteSkipped("setting up %s", name)
 	return "not measured: out of time during setup"
 }
 
@@ -32,5 +32,5 @@ func absence(ctx context.Context, r *report.Report, name string, err error) stri
 func (n *node) do(ctx context.Context, result any, args ...string) error {
 	cmd := exec.CommandContext(ctx, "node", append([]string{"peers.mjs"}, args...)...)
 	cmd.Dir = n.dir
-	return proc.Decode(cmd, result)
+	return proc.RunAndDecode(cmd, result)
 }

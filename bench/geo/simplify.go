@@ -37,7 +37,7 @@ func (b *benchmark) simplify(ctx context.Context) error {
 	for _, s := range shapes {
 		source = append(source, s.polygons)
 	}
-	rows := []report.Row{{Name: oursName}, {Name: mapshaperName, Absent: b.node.absent}, {Name: "orb"}}
+	rows := []report.Row{{Name: oursName}, {Name: mapshaperName, SkipReason: b.node.absent}, {Name: "orb"}}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
 		switch i {
 		case 0:
@@ -48,14 +48,14 @@ func (b *benchmark) simplify(ctx context.Context) error {
 			return compare(source, after, cpu), err
 		}
 		var after []orb.MultiPolygon
-		cpu, err := proc.Spent(proc.Own, func() error {
+		cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
 			after = simplifyEach(source, share)
 			return nil
 		})
 		return compare(source, after, cpu), err
 	})
 	results.Table("simplification", report.Number("CPU s", "%.2f"), report.Number("points remaining", percent),
-		report.Number("neighbors preserved", percent), report.Whole("regions lost"))
+		report.Number("neighbors preserved", percent), report.Integer("regions lost"))
 	b.Goal("neighbors preserved by simplification, percent", "≥",
 		results.Median(oursName, "neighbors preserved"), 100)
 	return nil
@@ -89,7 +89,7 @@ func (c *country) outline(d time.Duration) (cpu float64, err error) {
 		a := c.coverage.Arc(int32(i))
 		arcs[i] = plane.Arc{Points: a.Points, Left: a.Left, Right: a.Right}
 	}
-	return proc.Each(proc.Own, d, func(int) error {
+	return proc.CPUSecondsPerCall(proc.OwnCPU, d, func(int) error {
 		outline.Zooms(arcs)
 		return nil
 	})

@@ -27,7 +27,7 @@ func (b *benchmark) swapping(ctx context.Context) error {
 		return err
 	}
 	version, swaps := dataset.VersionOf(next), (b.swaps+b.Rounds-1)/b.Rounds
-	rows := report.Rows("no replacements", report.Count(swaps)+" replacements")
+	rows := report.Rows("no replacements", report.FormatCount(swaps)+" replacements")
 	windows := []load.Window{load.For(b.Duration()),
 		func(ctx context.Context) error { return s.swap(ctx, version, swaps) }}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {

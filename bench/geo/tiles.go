@@ -26,7 +26,7 @@ func (b *benchmark) adjacency(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			var pairs int
-			clock, count := proc.Own, func(int) error {
+			clock, count := proc.OwnCPU, func(int) error {
 				pairs = b.country.pairs()
 				return nil
 			}
@@ -34,10 +34,10 @@ func (b *benchmark) adjacency(ctx context.Context) error {
 				clock = b.postgis.server.CPU
 				count = func(int) error { return b.postgis.conn.QueryRow(ctx, touchQuery).Scan(&pairs) }
 			}
-			cpu, err := proc.Each(clock, b.Duration(), count)
+			cpu, err := proc.CPUSecondsPerCall(clock, b.Duration(), count)
 			return report.Figures{"CPU ms": cpu * 1e3, "pairs": float64(pairs)}, err
 		})
-	results.Table("finding all pairs of neighbors", report.Number("CPU ms", "%.1f"), report.Whole("pairs"))
+	results.Table("finding all pairs of neighbors", report.Number("CPU ms", "%.1f"), report.Integer("pairs"))
 	b.Goal("finding neighbors, speedup over ST_Touches", "≥",
 		results.Ratio(postgisName, oursName, "CPU ms"), adjacencyGoal)
 	return nil
@@ -60,7 +60,7 @@ type tileKey struct{ z, x, y int }
 // tiles compares encoding uncached vector tiles with the same layer, attributes, extent and buffer.
 // PostGIS draws every point at every zoom level, whereas dongne draws simplified borders.
 func (b *benchmark) tiles(ctx context.Context) error {
-	half, cancel := report.Share(ctx, 0.5)
+	half, cancel := report.WithTimeShare(ctx, 0.5)
 	defer cancel()
 	b.tilesAt(half, 8)
 	b.tilesAt(ctx, 10)
@@ -75,12 +75,12 @@ func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 				return encode(b.postgis.server.CPU, tiles, b.Duration(),
 					func(k tileKey) ([]byte, error) { return b.postgis.tile(ctx, k) })
 			}
-			return encode(proc.Own, tiles, b.Duration(), func(k tileKey) ([]byte, error) {
+			return encode(proc.OwnCPU, tiles, b.Duration(), func(k tileKey) ([]byte, error) {
 				return tile.Encode(b.country.coverage, []int{finest}, k.z, k.x, k.y)
 			})
 		})
 	results.Table(fmt.Sprintf("%d uncached tiles at zoom %d", len(tiles), zoom),
-		report.Number("CPU ms per tile", "%.2f"), report.Whole("bytes per tile"))
+		report.Number("CPU ms per tile", "%.2f"), report.Integer("bytes per tile"))
 	b.Goal(fmt.Sprintf("tiles at zoom %d, speedup over ST_AsMVT", zoom), "≥",
 		results.Ratio(postgisName, oursName, "CPU ms per tile"), tileGoal)
 }
@@ -89,7 +89,7 @@ func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 func encode(clock proc.Clock, tiles []tileKey, d time.Duration,
 	make func(tileKey) ([]byte, error)) (report.Figures, error) {
 	var bytes int
-	cpu, err := proc.Each(clock, d, func(int) error {
+	cpu, err := proc.CPUSecondsPerCall(clock, d, func(int) error {
 		bytes = 0
 		for _, k := range tiles {
 			made, err := make(k)

@@ -29,7 +29,7 @@ type triangulated struct {
 
 func (b *benchmark) triangles(ctx context.Context) error {
 	places := b.country.places(b.seed, b.seeds)
-	rows := []report.Row{{Name: oursName}, {Name: d3Name, Absent: b.node.absent}}
+	rows := []report.Row{{Name: oursName}, {Name: d3Name, SkipReason: b.node.absent}}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
 		var t triangulated
 		if i == 0 {
@@ -39,8 +39,8 @@ func (b *benchmark) triangles(ctx context.Context) error {
 		}
 		return report.Figures{"CPU ms": t.Seconds * 1e3, "triangles": float64(t.Triangles)}, err
 	})
-	results.Table("Delaunay triangulation of "+report.Count(len(places))+" points",
-		report.Number("CPU ms", "%.1f"), report.Whole("triangles"))
+	results.Table("Delaunay triangulation of "+report.FormatCount(len(places))+" points",
+		report.Number("CPU ms", "%.1f"), report.Integer("triangles"))
 	b.Goal("CPU time of the triangulation ÷ "+d3Name, "≤", results.Ratio(oursName, d3Name, "CPU ms"),
 		trianglesGoal)
 	return nil
@@ -51,7 +51,7 @@ func triangulate(places []orb.Point, d time.Duration) (t triangulated, err error
 	for i, at := range places {
 		points[i] = plane.At(at[0], at[1])
 	}
-	t.Seconds, err = proc.Each(proc.Own, d, func(int) error {
+	t.Seconds, err = proc.CPUSecondsPerCall(proc.OwnCPU, d, func(int) error {
 		t.Triangles = len(delaunay.New(points).From) / 3
 		return nil
 	})

@@ -64,7 +64,7 @@ func (t task) time(e engine, places []orb.Point, l *located) error {
 		l.Answers = append(l.Answers, e.locate(p))
 	}
 	n, allocs := 0, mallocs()
-	cpu, err := proc.Each(proc.Own, t.Length, func(int) error {
+	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Length, func(int) error {
 		for _, p := range places {
 			e.locate(p)
 		}

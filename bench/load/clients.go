@@ -11,9 +11,9 @@ import (
 	"dongne/internal/wait"
 )
 
-// Together calls f with 0 to n-1 concurrently, and returns the error of the lowest number. The
+// RunConcurrently calls f with 0 to n-1 concurrently, and returns the error of the lowest number. The
 // other errors are left out, because one client's failure usually makes the others fail too.
-func Together(n int, f func(i int) error) error {
+func RunConcurrently(n int, f func(i int) error) error {
 	errs := make([]error, n)
 	var group sync.WaitGroup
 	for i := range n {
@@ -23,9 +23,9 @@ func Together(n int, f func(i int) error) error {
 	return cmp.Or(errs...)
 }
 
-// Parallel is Together for clients that each have a connection to addr.
-func Parallel(ctx context.Context, addr string, n int, f func(conn *HTTP, client int) error) error {
-	return Together(n, func(client int) error {
+// RunClients is Together for clients that each have a connection to addr.
+func RunClients(ctx context.Context, addr string, n int, f func(conn *HTTP, client int) error) error {
+	return RunConcurrently(n, func(client int) error {
 		conn, err := DialHTTP(ctx, addr)
 		if err != nil {
 			return err
@@ -72,23 +72,23 @@ func For(d time.Duration) Window {
 func Repeat(ctx context.Context, clients int, window Window, step func(client, i int) error) ([]time.Duration, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	took := make([][]time.Duration, clients)
+	latencies := make([][]time.Duration, clients)
 	var stopped atomic.Bool
 	var group sync.WaitGroup
 	for client := range clients {
 		group.Go(func() {
 			for i := 0; i == 0 || !stopped.Load(); i++ {
-				began := time.Now()
+				start := time.Now()
 				if err := step(client, i); err != nil {
 					fail(err)
 					return
 				}
-				took[client] = append(took[client], time.Since(began))
+				latencies[client] = append(latencies[client], time.Since(start))
 			}
 		})
 	}
 	err := window(ctx)
 	stopped.Store(true)
 	group.Wait()
-	return slices.Concat(took...), cmp.Or(context.Cause(ctx), err)
+	return slices.Concat(latencies...), cmp.Or(context.Cause(ctx), err)
 }

@@ -31,12 +31,12 @@ func Metrics(ctx context.Context, addr string, names ...string) ([]float64, erro
 		return values, err
 	}
 	for line := range strings.Lines(string(text)) {
-		at := strings.LastIndexByte(strings.TrimSpace(line), ' ')
-		if at < 0 || line[0] == '#' {
+		space := strings.LastIndexByte(strings.TrimSpace(line), ' ')
+		if space < 0 || line[0] == '#' {
 			continue
 		}
-		series, _, _ := strings.Cut(line[:at], "{")
-		value, err := strconv.ParseFloat(strings.TrimSpace(line[at:]), 64)
+		series, _, _ := strings.Cut(line[:space], "{")
+		value, err := strconv.ParseFloat(strings.TrimSpace(line[space:]), 64)
 		if err != nil {
 			return values, fmt.Errorf("metrics: %q: %w", line, err)
 		}

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-const bodyBytesMax = 256 << 20 // of a response
+const maxResponseBytes = 256 << 20 // of a response
 
 // JSON is the header line of a JSON body.
 const JSON = "Content-Type: application/json\r\n"
@@ -21,15 +21,15 @@ const JSON = "Content-Type: application/json\r\n"
 // HTTP is a keep-alive connection with one request in flight: HTTP/1.1 with as little client as possible, so that what
 // is measured is the server.
 type HTTP struct {
-	conn net.Conn
-	r    *bufio.Reader
-	stop func() bool
-	host string
-	buf  []byte
+	conn        net.Conn
+	r           *bufio.Reader
+	cancelClose func() bool
+	host        string
+	buf         []byte
 
-	// Watch is the name of an answer's header, and Watched its value in the last answer, empty when it had none.
-	Watch   string
-	Watched string
+	// WatchHeader is the name of an answer's header, and Watched its value in the last answer, empty when it had none.
+	WatchHeader  string
+	WatchedValue string
 }
 
 // DialHTTP connects. The connection is closed when ctx ends.
@@ -38,12 +38,12 @@ func DialHTTP(ctx context.Context, addr string) (*HTTP, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &HTTP{conn: conn, r: bufio.NewReader(conn), stop: context.AfterFunc(ctx, func() { conn.Close() }), host: addr}, nil
+	return &HTTP{conn: conn, r: bufio.NewReader(conn), cancelClose: context.AfterFunc(ctx, func() { conn.Close() }), host: addr}, nil
 }
 
 // Close closes the connection.
 func (c *HTTP) Close() {
-	c.stop()
+	c.cancelClose()
 	c.conn.Close()
 }
 
@@ -65,12 +65,12 @@ func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error
 	if err != nil {
 		return 0, nil, fmt.Errorf("invalid status line: %q", line)
 	}
-	length, err := c.head(status)
+	length, err := c.readHeaders(status)
 	if err != nil {
 		return 0, nil, err
 	}
-	if length == chunked {
-		err = c.chunks()
+	if length == chunkedLength {
+		err = c.readChunkedBody()
 		return status, c.buf, err
 	}
 	c.buf = slices.Grow(c.buf[:0], length)[:length]
@@ -97,8 +97,8 @@ func (c *HTTP) Post(path, headers string, body []byte) ([]byte, error) {
 	return c.Expect(http.StatusOK, "POST", path, headers, body)
 }
 
-// chunks reads a body in chunks, without trailers, to its end.
-func (c *HTTP) chunks() error {
+// readChunkedBody reads a body in chunks, without trailers, to its end.
+func (c *HTTP) readChunkedBody() error {
 	c.buf = c.buf[:0]
 	for {
 		line, err := c.r.ReadSlice('\n')
@@ -107,12 +107,12 @@ func (c *HTTP) chunks() error {
 		}
 		size, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte(";"))
 		n, err := strconv.ParseUint(string(size), 16, 31)
-		if err != nil || len(c.buf)+int(n) > bodyBytesMax {
+		if err != nil || len(c.buf)+int(n) > maxResponseBytes {
 			return fmt.Errorf("invalid chunk size %q", line)
 		}
-		at := len(c.buf)
+		offset := len(c.buf)
 		c.buf = append(c.buf, make([]byte, n)...)
-		if _, err := io.ReadFull(c.r, c.buf[at:]); err != nil {
+		if _, err := io.ReadFull(c.r, c.buf[offset:]); err != nil {
 			return err
 		}
 		if line, err := c.r.ReadSlice('\n'); err != nil || len(bytes.TrimSpace(line)) > 0 {
@@ -124,15 +124,15 @@ func (c *HTTP) chunks() error {
 	}
 }
 
-const chunked = -2 // in place of a body's length
+const chunkedLength = -2 // in place of a body's length
 
-// head reads to the end of the head and returns the length of the body.
-func (c *HTTP) head(status int) (int, error) {
+// readHeaders reads to the end of the head and returns the length of the body.
+func (c *HTTP) readHeaders(status int) (int, error) {
 	length := -1
 	if status == http.StatusNoContent {
 		length = 0
 	}
-	c.Watched = ""
+	c.WatchedValue = ""
 	for {
 		line, err := c.r.ReadSlice('\n')
 		if err != nil {
@@ -146,13 +146,13 @@ func (c *HTTP) head(status int) (int, error) {
 			return length, nil
 		case bytes.EqualFold(name, []byte("Content-Length")):
 			length, err = strconv.Atoi(string(bytes.TrimSpace(value)))
-			if err != nil || length < 0 || length > bodyBytesMax {
+			if err != nil || length < 0 || length > maxResponseBytes {
 				return 0, fmt.Errorf("invalid Content-Length %q", value)
 			}
 		case bytes.EqualFold(name, []byte("Transfer-Encoding")):
-			length = chunked
-		case c.Watch != "" && strings.EqualFold(string(name), c.Watch):
-			c.Watched = string(bytes.TrimSpace(value))
+			length = chunkedLength
+		case c.WatchHeader != "" && strings.EqualFold(string(name), c.WatchHeader):
+			c.WatchedValue = string(bytes.TrimSpace(value))
 		}
 	}
 }

@@ -16,65 +16,65 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	Main()
+	RunReaderIfChild()
 	os.Exit(m.Run())
 }
 
-// texts are the texts with these numbers, each in what a server may put around it.
-func texts(numbers ...int) []byte {
+// framedMessages are the texts with these numbers, each in what a server may put around it.
+func framedMessages(numbers ...int) []byte {
 	var b []byte
 	for _, n := range numbers {
-		b = append(AppendText(append(b, "id: 7\ndata: "...), n), "\n\n"...)
+		b = append(AppendMessage(append(b, "id: 7\ndata: "...), n), "\n\n"...)
 	}
 	return b
 }
 
-func TestTextHasItsLength(t *testing.T) {
-	if text := AppendText(nil, 123); len(text) != TextBytes || bytes.IndexByte(text, mark) != TextBytes-1 {
-		t.Errorf("AppendText(nil, 123) = %q, want %d bytes with the mark at the end", text, TextBytes)
+func TestMessageHasFixedLengthAndEndMarker(t *testing.T) {
+	if text := AppendMessage(nil, 123); len(text) != MessageBytes || bytes.IndexByte(text, endMarker) != MessageBytes-1 {
+		t.Errorf("AppendText(nil, 123) = %q, want %d bytes with the mark at the end", text, MessageBytes)
 	}
 }
 
-func TestSampleTakesTextsCutAnywhere(t *testing.T) {
-	stream := texts(1, 0, 2)
+func TestCheckerAcceptsStreamSplitAtAnyByte(t *testing.T) {
+	stream := framedMessages(1, 0, 2)
 	for cut := range len(stream) {
-		s := sample{}
-		s.read(stream[:cut])
-		s.read(stream[cut:])
+		s := streamChecker{}
+		s.consume(stream[:cut])
+		s.consume(stream[cut:])
 		if err := s.finish(3); err != nil {
 			t.Fatalf("cut at %d: %v", cut, err)
 		}
 	}
 }
 
-func TestSampleCatches(t *testing.T) {
-	damaged := texts(0, 1, 2)
+func TestCheckerRejectsIncorrectStreams(t *testing.T) {
+	damaged := framedMessages(0, 1, 2)
 	damaged[len(damaged)-50] ^= 1
 	for name, stream := range map[string][]byte{
-		"a duplicate":                 texts(0, 1, 1, 2),
-		"a duplicate in place of one": texts(0, 1, 1),
-		"a loss":                      texts(0, 2),
-		"a stranger":                  texts(0, 1, 3),
+		"a duplicate":                 framedMessages(0, 1, 1, 2),
+		"a duplicate in place of one": framedMessages(0, 1, 1),
+		"a loss":                      framedMessages(0, 2),
+		"a stranger":                  framedMessages(0, 1, 3),
 		"damage":                      damaged,
-		"a mark alone":                append(texts(0, 1), mark),
+		"a mark alone":                append(framedMessages(0, 1), endMarker),
 	} {
-		s := sample{}
-		s.read(stream)
+		s := streamChecker{}
+		s.consume(stream)
 		if s.finish(3) == nil {
 			t.Errorf("finish(3) after %s: no error", name)
 		}
 	}
 }
 
-// hall is a server that sends to each of its streams what a test says.
-type hall struct {
+// streamServer is a server that sends to each of its streams what a test says.
+type streamServer struct {
 	addr  string
 	conns chan net.Conn
 }
 
-func newHall(t *testing.T) *hall {
+func newStreamServer(t *testing.T) *streamServer {
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	h := &hall{l.Addr().String(), make(chan net.Conn, 1000)}
+	server := &streamServer{l.Addr().String(), make(chan net.Conn, 1000)}
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -85,102 +85,102 @@ func newHall(t *testing.T) *hall {
 			request := make([]byte, len("hello 000"))
 			conn.Read(request)
 			fmt.Fprint(conn, "welcome\n")
-			h.conns <- conn
+			server.conns <- conn
 		}
 	}()
-	return h
+	return server
 }
 
-// openCrowd opens a crowd and returns the server's ends of its streams.
-func openCrowd(t *testing.T, count int) (*Crowd, []net.Conn) {
-	h := newHall(t)
-	crowd := must(Open(t.Context(), Streams{Addr: h.addr, Count: count, Rooms: []string{"a", "b"},
+// openTestStreams opens a crowd and returns the server's ends of its streams.
+func openTestStreams(t *testing.T, count int) (*StreamGroup, []net.Conn) {
+	server := newStreamServer(t)
+	streams := must(OpenStreams(t.Context(), StreamConfig{Addr: server.addr, Count: count, Rooms: []string{"a", "b"},
 		Request: "hello {stream}", Ready: "welcome\n"}))
-	t.Cleanup(crowd.Close)
+	t.Cleanup(streams.Close)
 	conns := make([]net.Conn, count)
 	for i := range conns {
-		conns[i] = <-h.conns
+		conns[i] = <-server.conns
 		t.Cleanup(func() { conns[i].Close() })
 	}
-	return crowd, conns
+	return streams, conns
 }
 
-func TestCrowdCountsEveryStream(t *testing.T) {
-	crowd, conns := openCrowd(t, 120)
+func TestStreamGroupCountsEveryStream(t *testing.T) {
+	streams, conns := openTestStreams(t, 120)
 	for _, conn := range conns {
-		conn.Write(texts(0, 1, 2))
+		conn.Write(framedMessages(0, 1, 2))
 	}
-	checked, err := crowd.Check(3)
-	want := Checked{Total: 360, Slowest: 3, Fastest: 3, Sampled: 3}
+	checked, err := streams.Check(3)
+	want := CheckResult{Total: 360, Slowest: 3, Fastest: 3, Sampled: 3}
 	if got := fmt.Sprint(checked); err != nil || got != fmt.Sprint(want) {
 		t.Errorf("Check(3) = %v, %v; want %v", got, err, want)
 	}
-	if at := crowd.Progress(); at.Slowest != 3 || at.Total != 360 || at.Time.IsZero() {
-		t.Errorf("Progress() = %+v, want 3 texts on the slowest of 360", at)
+	if progress := streams.Progress(); progress.Slowest != 3 || progress.Total != 360 || progress.Time.IsZero() {
+		t.Errorf("Progress() = %+v, want 3 texts on the slowest of 360", progress)
 	}
 }
 
-func TestCrowdCatches(t *testing.T) {
+func TestStreamGroupDetectsIncorrectDelivery(t *testing.T) {
 	for name, test := range map[string]struct {
-		last func(conns []net.Conn)
-		want string
+		finalStep func(conns []net.Conn)
+		want      string
 	}{
-		"a text too many on one stream": {func(conns []net.Conn) { conns[7].Write(texts(1)) },
+		"a text too many on one stream": {func(conns []net.Conn) { conns[7].Write(framedMessages(1)) },
 			"the streams received 2 to 3"},
 		"the wrong text": {func(conns []net.Conn) {}, "sampled streams are incorrect"},
 		"a stream that ends": {func(conns []net.Conn) { conns[3].Close() },
 			"the server closed a stream"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			crowd, conns := openCrowd(t, 10)
+			streams, conns := openTestStreams(t, 10)
 			second := 1
 			if name == "the wrong text" {
 				second = 0
 			}
 			for _, conn := range conns {
-				conn.Write(texts(0, second))
+				conn.Write(framedMessages(0, second))
 			}
-			if err := crowd.Wait(2); err != nil {
+			if err := streams.Wait(2); err != nil {
 				t.Fatal(err)
 			}
-			test.last(conns)
+			test.finalStep(conns)
 			n := 2
 			if strings.HasSuffix(name, "ends") {
 				n = 3 // never comes
 			}
-			if _, err := crowd.Check(n); err == nil || !strings.Contains(err.Error(), test.want) {
+			if _, err := streams.Check(n); err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("Check(%d): error %v, want one with %q", n, err, test.want)
 			}
 		})
 	}
 }
 
-func TestCrowdEndsWithItsContext(t *testing.T) {
-	h := newHall(t)
+func TestStreamGroupFailsWhenContextIsCanceled(t *testing.T) {
+	server := newStreamServer(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	crowd := must(Open(ctx, Streams{Addr: h.addr, Count: 2, Rooms: []string{"a"}, Request: "hello",
+	streams := must(OpenStreams(ctx, StreamConfig{Addr: server.addr, Count: 2, Rooms: []string{"a"}, Request: "hello",
 		Ready: "welcome\n"}))
-	defer crowd.Close()
+	defer streams.Close()
 	cancel()
-	if crowd.Wait(1) == nil {
+	if streams.Wait(1) == nil {
 		t.Error("Wait(1) after the end of the context: no error")
 	}
 }
 
-func TestOpenSaysWhatTheServerSaid(t *testing.T) {
+func TestOpenStreamsErrorIncludesResponse(t *testing.T) {
 	srv := httptest.NewServer(http.NotFoundHandler())
 	defer srv.Close()
-	_, err := Open(t.Context(), Streams{Addr: srv.Listener.Addr().String(), Count: 1, Rooms: []string{"a"},
+	_, err := OpenStreams(t.Context(), StreamConfig{Addr: srv.Listener.Addr().String(), Count: 1, Rooms: []string{"a"},
 		Request: "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", Ready: "\r\n\r\n"})
 	if err == nil || !strings.Contains(err.Error(), "404 Not Found") {
 		t.Errorf("Open: error %v, want one with the answer's status", err)
 	}
 }
 
-func TestHTTPKeepsItsConnection(t *testing.T) {
-	peers := map[string]bool{}
+func TestHTTPReusesConnection(t *testing.T) {
+	clientAddrs := map[string]bool{}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		peers[r.RemoteAddr] = true
+		clientAddrs[r.RemoteAddr] = true
 		var body bytes.Buffer
 		body.ReadFrom(r.Body)
 		w.WriteHeader(http.StatusCreated)
@@ -195,8 +195,8 @@ func TestHTTPKeepsItsConnection(t *testing.T) {
 			t.Fatalf("Do = %d, %q, %v; want 201, %q", status, body, err, want)
 		}
 	}
-	if len(peers) != 1 {
-		t.Errorf("%d connections were used, want 1", len(peers))
+	if len(clientAddrs) != 1 {
+		t.Errorf("%d connections were used, want 1", len(clientAddrs))
 	}
 }
 
@@ -214,27 +214,27 @@ func TestHTTPReadsChunksAndAHeader(t *testing.T) {
 	defer srv.Close()
 	conn := must(DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
-	conn.Watch = "x-mark"
+	conn.WatchHeader = "x-mark"
 	for range 2 {
-		if status, body, err := conn.Do("GET", "/chunks", "", nil); status != 200 || string(body) != want || err != nil || conn.Watched != "yes" {
-			t.Fatalf("Do(/chunks) = %d, %d bytes, %v, mark %q; want 200, %d bytes, mark yes", status, len(body), err, conn.Watched, len(want))
+		if status, body, err := conn.Do("GET", "/chunks", "", nil); status != 200 || string(body) != want || err != nil || conn.WatchedValue != "yes" {
+			t.Fatalf("Do(/chunks) = %d, %d bytes, %v, mark %q; want 200, %d bytes, mark yes", status, len(body), err, conn.WatchedValue, len(want))
 		}
-		if status, body, err := conn.Do("GET", "/empty", "", nil); status != 200 || len(body) > 0 || err != nil || conn.Watched != "" {
-			t.Fatalf("Do(/empty) = %d, %q, %v, mark %q; want 200 and nothing", status, body, err, conn.Watched)
+		if status, body, err := conn.Do("GET", "/empty", "", nil); status != 200 || len(body) > 0 || err != nil || conn.WatchedValue != "" {
+			t.Fatalf("Do(/empty) = %d, %q, %v, mark %q; want 200 and nothing", status, body, err, conn.WatchedValue)
 		}
 	}
 }
 
 func TestRepeatStopsAtTheFirstError(t *testing.T) {
 	broken := errors.New("broken")
-	took, err := Repeat(t.Context(), 1, For(time.Hour), func(_, i int) error {
+	latencies, err := Repeat(t.Context(), 1, For(time.Hour), func(_, i int) error {
 		if i == 3 {
 			return broken
 		}
 		return nil
 	})
-	if len(took) != 3 || err != broken {
-		t.Errorf("Repeat = %d durations, %v; want 3, %v", len(took), err, broken)
+	if len(latencies) != 3 || err != broken {
+		t.Errorf("Repeat = %d durations, %v; want 3, %v", len(latencies), err, broken)
 	}
 }
 
@@ -256,12 +256,12 @@ func TestSaveProfile(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL) }))
 	defer srv.Close()
 	dir, addr := t.TempDir(), srv.Listener.Addr().String()
-	for _, none := range [][2]string{{"", addr}, {dir, ""}} {
-		if err := SaveProfile(t.Context(), none[0], "none", none[1], "profile", time.Second); err != nil {
+	for _, dirAndAddr := range [][2]string{{"", addr}, {dir, ""}} {
+		if err := SaveProfile(t.Context(), dirAndAddr[0], "none", dirAndAddr[1], "profile", time.Second); err != nil {
 			t.Errorf("without a folder or an address: %v", err)
 		}
 	}
-	if err := <-Profiling(t.Context(), dir, "NATS core, 2", addr, 3*time.Second); err != nil {
+	if err := <-StartCPUProfile(t.Context(), dir, "NATS core, 2", addr, 3*time.Second); err != nil {
 		t.Fatal(err)
 	}
 	files, err := filepath.Glob(dir + "/*")

@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	readerEnv    = "DONGNE_BENCH_READER" // set: this process is a crowd's reader
-	readBytes    = 256 << 10
-	headBytesMax = 16 << 10 // of an answer before the streams's first text
-	openers      = 16       // streams that are being opened at a time
-	quiet        = 100 * time.Millisecond
-	sampleEvery  = 50 // one stream in so many is checked in full
+	readerEnv         = "DONGNE_BENCH_READER" // set: this process is a crowd's reader
+	readBytes         = 256 << 10
+	maxHandshakeBytes = 16 << 10 // of an answer before the streams's first text
+	openers           = 16       // streams that are being opened at a time
+	idleTimeout       = 100 * time.Millisecond
+	sampleInterval    = 50 // one stream in so many is checked in full
 )
 
-// Streams says what a crowd opens.
-type Streams struct {
+// StreamConfig says what a crowd opens.
+type StreamConfig struct {
 	Addr  string   // host:port
 	Count int      // streams
 	Rooms []string // stream i is in room i modulo their number
@@ -36,24 +36,24 @@ type Streams struct {
 	Ready string
 }
 
-func (s *Streams) request(i int) string {
+func (s *StreamConfig) request(i int) string {
 	return strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", s.Rooms[i%len(s.Rooms)]).Replace(s.Request)
 }
 
-// Checked is what a crowd has read in the end.
-type Checked struct {
+// CheckResult is what a crowd has read in the end.
+type CheckResult struct {
 	Total, Slowest, Fastest int // texts: of all streams, of the stream with the fewest, with the most
 	Sampled                 int // streams that were checked in full
 	Errors                  []string
 }
 
-// Main is the whole program when this process was started as a crowd's reader. It belongs at the start of main, and of
+// RunReaderIfChild is the whole program when this process was started as a crowd's reader. It belongs at the start of main, and of
 // TestMain.
-func Main() {
+func RunReaderIfChild() {
 	if os.Getenv(readerEnv) == "" {
 		return
 	}
-	if err := read(os.Stdin, os.Stdout); err != nil {
+	if err := runReader(os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stdout, "failed", err)
 		os.Exit(1)
 	}
@@ -64,25 +64,25 @@ func Main() {
 type reader struct {
 	fds     []int
 	counts  []int // by file descriptor; -1: not a stream
-	samples map[int]*sample
+	samples map[int]*streamChecker
 	total   int
 	slowest int
 }
 
-// read opens the streams that the first line of in describes, says "ready", and then "at <slowest> <total> <unix ns>"
+// runReader opens the streams that the first line of in describes, says "ready", and then "at <slowest> <total> <unix ns>"
 // whenever the slowest stream has advanced. "check <n>" is answered when nothing has come for a while. It ends with in.
-func read(in io.Reader, out io.Writer) error {
+func runReader(in io.Reader, out io.Writer) error {
 	commands := bufio.NewReader(in)
 	line, err := commands.ReadBytes('\n')
 	if err != nil {
 		return err
 	}
-	var streams Streams
-	if err := json.Unmarshal(line, &streams); err != nil {
+	var config StreamConfig
+	if err := json.Unmarshal(line, &config); err != nil {
 		return err
 	}
-	r := reader{samples: map[int]*sample{}}
-	if err := r.open(&streams); err != nil {
+	r := reader{samples: map[int]*streamChecker{}}
+	if err := r.openAll(&config); err != nil {
 		return err
 	}
 	fmt.Fprintln(out, "ready")
@@ -101,14 +101,14 @@ func read(in io.Reader, out io.Writer) error {
 	return r.loop(checks, out)
 }
 
-// open opens all streams.
-func (r *reader) open(s *Streams) error {
+// openAll opens all streams.
+func (r *reader) openAll(s *StreamConfig) error {
 	addr, err := netip.ParseAddrPort(s.Addr)
 	if err != nil {
 		return err
 	}
 	r.fds = make([]int, s.Count)
-	err = Together(openers, func(opener int) (err error) {
+	err = RunConcurrently(openers, func(opener int) (err error) {
 		for i := opener; i < s.Count && err == nil; i += openers {
 			r.fds[i], err = openStream(addr, s.request(i), s.Ready)
 		}
@@ -120,8 +120,8 @@ func (r *reader) open(s *Streams) error {
 	r.counts = slices.Repeat([]int{-1}, slices.Max(r.fds)+1)
 	for i, fd := range r.fds {
 		r.counts[fd] = 0
-		if i%sampleEvery == 0 {
-			r.samples[fd] = &sample{}
+		if i%sampleInterval == 0 {
+			r.samples[fd] = &streamChecker{}
 		}
 	}
 	return nil
@@ -139,17 +139,17 @@ func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	if _, err := syscall.Write(fd, []byte(request)); err != nil {
 		return 0, fmt.Errorf("write: %w", err)
 	}
-	var head []byte
+	var handshake []byte
 	buf := make([]byte, 4096)
-	for !bytes.Contains(head, []byte(ready)) {
+	for !bytes.Contains(handshake, []byte(ready)) {
 		n, err := syscall.Read(fd, buf)
-		if err != nil || n <= 0 || len(head)+n > headBytesMax {
-			return 0, fmt.Errorf("the stream did not open (%v): %q", err, head)
+		if err != nil || n <= 0 || len(handshake)+n > maxHandshakeBytes {
+			return 0, fmt.Errorf("the stream did not open (%v): %q", err, handshake)
 		}
-		head = append(head, buf[:n]...)
+		handshake = append(handshake, buf[:n]...)
 	}
-	if bytes.HasPrefix(head, []byte("HTTP/")) && !bytes.HasPrefix(head, []byte("HTTP/1.1 200 ")) {
-		return 0, fmt.Errorf("the server rejected the stream: %q", head)
+	if bytes.HasPrefix(handshake, []byte("HTTP/")) && !bytes.HasPrefix(handshake, []byte("HTTP/1.1 200 ")) {
+		return 0, fmt.Errorf("the server rejected the stream: %q", handshake)
 	}
 	return fd, nil
 }
@@ -169,17 +169,17 @@ func (r *reader) loop(checks <-chan int, out io.Writer) error {
 	}
 	events, buf := make([]syscall.EpollEvent, len(r.fds)), make([]byte, readBytes)
 	for {
-		n, err := syscall.EpollWait(epoll, events, int(quiet.Milliseconds()))
+		n, err := syscall.EpollWait(epoll, events, int(idleTimeout.Milliseconds()))
 		if err != nil && err != syscall.EINTR {
 			return fmt.Errorf("epoll: %w", err)
 		}
 		for _, e := range events[:max(n, 0)] {
-			if err := r.readSome(int(e.Fd), buf); err != nil {
+			if err := r.readStream(int(e.Fd), buf); err != nil {
 				return err
 			}
 		}
 		if n > 0 {
-			r.report(out)
+			r.reportProgress(out)
 			continue
 		}
 		select {
@@ -187,14 +187,14 @@ func (r *reader) loop(checks <-chan int, out io.Writer) error {
 			if !ok {
 				return nil
 			}
-			answer, _ := json.Marshal(r.check(n))
-			fmt.Fprintf(out, "checked %s\n", answer)
+			result, _ := json.Marshal(r.check(n))
+			fmt.Fprintf(out, "checked %s\n", result)
 		default:
 		}
 	}
 }
 
-func (r *reader) readSome(fd int, buf []byte) error {
+func (r *reader) readStream(fd int, buf []byte) error {
 	n, err := syscall.Read(fd, buf)
 	if err == syscall.EINTR {
 		return nil
@@ -202,16 +202,16 @@ func (r *reader) readSome(fd int, buf []byte) error {
 	if err != nil || n <= 0 {
 		return fmt.Errorf("the server closed a stream after %d messages (%v)", r.counts[fd], err)
 	}
-	texts := bytes.Count(buf[:n], []byte{mark})
-	r.counts[fd] += texts
-	r.total += texts
+	messages := bytes.Count(buf[:n], []byte{endMarker})
+	r.counts[fd] += messages
+	r.total += messages
 	if s := r.samples[fd]; s != nil {
-		s.read(buf[:n])
+		s.consume(buf[:n])
 	}
 	return nil
 }
 
-func (r *reader) report(out io.Writer) {
+func (r *reader) reportProgress(out io.Writer) {
 	slowest := r.total
 	for _, fd := range r.fds {
 		slowest = min(slowest, r.counts[fd])
@@ -223,8 +223,8 @@ func (r *reader) report(out io.Writer) {
 }
 
 // check says what came, when texts 0 to n-1 were published to every stream.
-func (r *reader) check(n int) Checked {
-	c := Checked{Total: r.total, Slowest: r.total, Sampled: len(r.samples)}
+func (r *reader) check(n int) CheckResult {
+	c := CheckResult{Total: r.total, Slowest: r.total, Sampled: len(r.samples)}
 	for _, fd := range r.fds {
 		c.Slowest = min(c.Slowest, r.counts[fd])
 		c.Fastest = max(c.Fastest, r.counts[fd])

@@ -99,7 +99,7 @@ func askCold(ctx context.Context, s3 *s3test.Server, program, dir string, env []
 func (b *benchmark) cold(ctx context.Context, d *dataset) error {
 	rows := report.Rows(oursName)
 	if _, err := s3test.Find(); err != nil {
-		rows[0].Absent = "skipped: " + err.Error()
+		rows[0].SkipReason = "skipped: " + err.Error()
 	}
 	results := b.Compare(ctx, 1, rows, func(ctx context.Context, _ int, dir string) (report.Figures, error) {
 		return measureCold(ctx, b.program, dir, d)
@@ -107,10 +107,10 @@ func (b *benchmark) cold(ctx context.Context, d *dataset) error {
 	title := fmt.Sprintf(
 		"finding a trace ID with empty caches, in a bucket that takes %v per request; median of %d starts",
 		requestTime, coldStarts)
-	results.Table(title, report.Millis("query time"), report.Whole("round trips"), report.Whole("GETs"),
-		report.Whole("KB"), report.Whole("GETs at startup"), report.Whole("KB at startup"),
-		report.Whole("MB in the bucket"))
-	if ours := results.Rows[0]; ours.Absent == "" {
+	results.Table(title, report.Millis("query time"), report.Integer("round trips"), report.Integer("GETs"),
+		report.Integer("KB"), report.Integer("GETs at startup"), report.Integer("KB at startup"),
+		report.Integer("MB in the bucket"))
+	if ours := results.Rows[0]; ours.SkipReason == "" {
 		b.Goal("trace ID with empty caches, round trips", "≤", max(ours.Median("round trips"), 1), roundsGoal)
 		b.Goal("trace ID with empty caches, % of the bucket fetched", "≤",
 			100*ours.Median("MB in total")/ours.Median("MB in the bucket"), shareGoal)

@@ -80,7 +80,7 @@ func (o options) measure(ctx context.Context, r *report.Report, program string) 
 	b := benchmark{r, o, program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 	all := append([]system{ours(program, o.profile)}, peers(r.Dir)...)
-	r.Step("generating %s lines and computing the expected results", report.Count(o.lines))
+	r.Step("generating %s lines and computing the expected results", report.FormatCount(o.lines))
 	d, err := gather(ctx, o.seed, o.lines)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func ours(program, profiles string) system {
 		if err != nil {
 			return nil, loaded{}, err
 		}
-		profiled := load.Profiling(ctx, profiles, "logs-ingest", s.Debug, profileTime)
+		profiled := load.StartCPUProfile(ctx, profiles, "logs-ingest", s.Debug, profileTime)
 		l, err := s.load(ctx, d)
 		if err == nil {
 			err = <-profiled
@@ -98,7 +98,7 @@ func (s *service) spent(ctx context.Context, q *question) (seconds, count float6
 // end adds the most memory that was held, and the disk: what the service needs no longer was deleted meanwhile.
 func (s *service) end(l *loaded) (err error) {
 	if l.disk, err = proc.DiskBytes(s.Dir); err == nil {
-		l.peak, err = s.Peak()
+		l.peak, err = s.PeakMemory()
 	}
 	return err
 }

@@ -21,9 +21,9 @@ import (
 // peers are what anyone can install. The two that read gzip's files share them, in the folder.
 func peers(dir string) []system {
 	files := &archive{dir: filepath.Join(dir, "gzip")}
-	ripgrep := system{name: "ripgrep on gzip", absent: proc.Absent("rg", "ripgrep"), open: files.open("rg -zIN")}
+	ripgrep := system{name: "ripgrep on gzip", absent: proc.SkipReason("rg", "ripgrep"), open: files.open("rg -zIN")}
 	lite := system{name: "SQLite FTS5", open: openSQLite}
-	if _, version, err := proc.Installed("sqlite3", "--version"); err != nil {
+	if _, version, err := proc.InstalledVersion("sqlite3", "--version"); err != nil {
 		lite.absent = "skipped: run apt-get install sqlite3"
 	} else {
 		lite.name += " " + version

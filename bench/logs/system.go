@@ -108,7 +108,7 @@ func (s *store) askOften(ctx context.Context, q *question, o options) (_ report.
 		err := ask()
 		return report.Latency(took), err
 	}
-	cpu, err := proc.Spent(s.cpu, ask)
+	cpu, err := proc.CPUSecondsDuring(s.cpu, ask)
 	figures := report.Latency(took)
 	if err != nil {
 		return nil, err

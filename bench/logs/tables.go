@@ -27,14 +27,14 @@ type benchmark struct {
 func (b *benchmark) measureAll(ctx context.Context, all []system, d *dataset) report.Results {
 	var rows []report.Row
 	for _, sys := range all {
-		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
+		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.absent})
 	}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
 		return measureSystem(ctx, all[i], dir, d, b.options)
 	})
 	bytes := float64(d.bytes)
 	title := fmt.Sprintf("ingestion of %s lines with an average of %.0f bytes, %.0f MB in total",
-		report.Count(d.lines), bytes/float64(d.lines), bytes/1e6)
+		report.FormatCount(d.lines), bytes/float64(d.lines), bytes/1e6)
 	results.Table(title, report.Number("seconds", "%.1f"), report.Number("MB/s", "%.1f"),
 		report.Number("CPU s", "%.1f"), report.Number("MB per CPU s", "%.1f"),
 		report.Number("CPU s with merges", "%.1f"),
@@ -58,7 +58,7 @@ func times(ratio float64) string {
 	if ratio < 10 {
 		return twoDecimals(ratio)
 	}
-	return report.Count(ratio)
+	return report.FormatCount(ratio)
 }
 
 // compare measures systems, of which ours is the first, and prints the time of each question and
@@ -68,7 +68,7 @@ func (b *benchmark) compare(ctx context.Context, all []system, d *dataset, goals
 	results.Table("median query times with warm caches, in ms; every result is verified",
 		d.columns("p50", twoDecimals)...)
 	ours := results.Rows[0]
-	if ours.Absent != "" {
+	if ours.SkipReason != "" {
 		return nil
 	}
 	results.Rows = results.Rows[1:]

@@ -75,7 +75,7 @@ const (
 )
 
 func main() {
-	proc.Child(peerEnv, runPeer)
+	proc.RunIfChild(peerEnv, runPeer)
 	o := options{clients: []int{clientsMax, 16, 1}, batchers: clientsMax, calm: calmTime}
 	o.Register(1, "transfers", "batch", "storm")
 	flag.Float64Var(&o.warm, "warm", 1,
@@ -141,7 +141,7 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 	cells, before := make([][]cell, len(all)), make([]bool, len(all))
 	var rows []report.Row
 	for i, sys := range all {
-		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
+		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.absent})
 		cells[i] = cellsOf(sys, o)
 	}
 	b.results = r.Compare(ctx, o.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
@@ -158,7 +158,7 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 			return nil, report.ErrNoTime
 		}
 		for _, c := range left {
-			r.Miss("%s: %s, %d clients", all[i].name, c.part, c.clients)
+			r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
 		}
 		cells[i], before[i] = cells[i][:done], true
 		return figures, nil
@@ -216,11 +216,11 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	longest := 2 * o.Duration()
 	for i, c := range cells {
 		began := time.Now()
-		if report.Left(ctx) < 2*(longest+reading+c.more(o)) {
+		if report.TimeLeft(ctx) < 2*(longest+reading+c.more(o)) {
 			break
 		}
 		d.clients, d.seed, d.length = c.clients, o.seed^uint64(i+1)<<32, o.Duration()
-		d.window = s.Profiled(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.length)
+		d.window = s.ProfiledWindow(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.length)
 		got, err := d.measure(ctx, c.part, o.calm)
 		if err != nil {
 			return nil, 0, fmt.Errorf("%s, %d clients: %w", c.part, c.clients, err)

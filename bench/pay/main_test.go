@@ -19,7 +19,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	proc.Child(peerEnv, runPeer)
+	proc.RunIfChild(peerEnv, runPeer)
 	os.Exit(m.Run())
 }
 
@@ -107,7 +107,7 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 	}
 	var out strings.Builder
 	b := benchmark{Report: &report.Report{Out: &out},
-		options: options{batchers: 64, items: []int{100, 1000}}, disk: proc.Disk{1000}}
+		options: options{batchers: 64, items: []int{100, 1000}}, disk: proc.DiskRates{1000}}
 	b.results.Rows = []report.Row{
 		row(oursName, 0, 40, 500, 70, 80, 900),
 		row(procedureName, 0, 2, 0, 7, 10, 0),

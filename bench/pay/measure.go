@@ -54,7 +54,7 @@ func (d driver) drive(ctx context.Context, operations int,
 		return nil, err
 	}
 	defer conns.Close()
-	return d.Steady(ctx, d.clients, operations, d.length, d.window, func(client, i int) error {
+	return d.MeasureSteadyState(ctx, d.clients, operations, d.length, d.window, func(client, i int) error {
 		return step(conns[client], client, i)
 	})
 }

@@ -58,9 +58,9 @@ func (h *holder) open(ctx context.Context, name string, accounts int) error {
 	if _, err := h.start(ctx); err != nil {
 		return err
 	}
-	h.Step("%s: creating %s accounts", name, report.Count(accounts+1))
+	h.Step("%s: creating %s accounts", name, report.FormatCount(accounts+1))
 	const fields = `,"overdraft":true`
-	return h.pay.StopOn(createAccounts(ctx, h.pay.Addr, accounts, fields, fields))
+	return h.pay.StopOnError(createAccounts(ctx, h.pay.Addr, accounts, fields, fields))
 }
 
 // stop ends the pay that was started last.
@@ -92,7 +92,7 @@ func (h *holder) newSources(clients int) []*orders {
 func (h *holder) transfer(ctx context.Context, transfers int) error {
 	batches := (transfers + memoryItems - 1) / memoryItems
 	sources := h.newSources(memoryClients)
-	return load.Parallel(ctx, h.pay.Addr, memoryClients, func(conn *load.HTTP, client int) error {
+	return load.RunClients(ctx, h.pay.Addr, memoryClients, func(conn *load.HTTP, client int) error {
 		var poster batcher
 		for b := client; b < batches; b += memoryClients {
 			items := min(memoryItems, transfers-b*memoryItems)
@@ -115,10 +115,10 @@ func (h *holder) check(ctx context.Context) error {
 
 // settle waits until the memory of the idle process has stopped changing, and returns its RssAnon.
 func (h *holder) settle(ctx context.Context) (float64, error) {
-	if _, err := h.pay.Settle(ctx, h.calm/7, settleSteps, settleShare); err != nil {
+	if _, err := h.pay.StableMemory(ctx, h.calm/7, settleSteps, settleShare); err != nil {
 		return 0, err
 	}
-	return h.pay.Anonymous()
+	return h.pay.AnonymousMemory()
 }
 
 // The figures of a ledger of one size.
@@ -193,12 +193,12 @@ func (h *holder) checkLimit() error {
 // grow adds transfers until the ledger has at least the given number, and measures the process's
 // memory and its restarts.
 func (h *holder) grow(ctx context.Context, name string, transfers int) (report.Row, error) {
-	row := report.Row{Name: fmt.Sprintf("%s, %s transfers", name, report.Count(transfers))}
+	row := report.Row{Name: fmt.Sprintf("%s, %s transfers", name, report.FormatCount(transfers))}
 	h.Step("%s: loading", row.Name)
 	missing := max(memoryItems, transfers-int(h.t.acked.Load()))
 	began := time.Now()
 	var peak float64
-	cpuSeconds, err := proc.Spent(h.pay.CPU, func() (err error) {
+	cpuSeconds, err := proc.CPUSecondsDuring(h.pay.CPU, func() (err error) {
 		peak, err = h.peakDuring(ctx, func() error { return h.transfer(ctx, missing) })
 		return err
 	})
@@ -240,7 +240,7 @@ func (h *holder) grow(ctx context.Context, name string, transfers int) (report.R
 func (h *holder) peakDuring(ctx context.Context, f func() error) (float64, error) {
 	var peak float64
 	sample := func(context.Context) {
-		bytes, _ := h.pay.Anonymous() // if the process has died, f fails
+		bytes, _ := h.pay.AnonymousMemory() // if the process has died, f fails
 		peak = max(peak, bytes)
 	}
 	sampling, stop := context.WithCancel(ctx)
@@ -298,7 +298,7 @@ func (h *holder) compareSpeed(ctx context.Context, name string, baseline *holder
 
 // driver returns a driver whose CPU profile, if one is wanted, has the given name.
 func (h *holder) driver(clients int, name string) driver {
-	window := h.pay.Profiled(h.profile, filepath.Base(h.dir)+"-"+name, h.Duration())
+	window := h.pay.ProfiledWindow(h.profile, filepath.Base(h.dir)+"-"+name, h.Duration())
 	return driver{server: h.pay, clients: clients, length: h.Duration(), window: window}
 }
 
@@ -334,17 +334,17 @@ func (h *holder) printGrowth(sizes, speeds []report.Row) {
 		limit = fmt.Sprintf("the current version ran under a memory limit of %d MiB", h.limitMiB)
 	}
 	h.Table(fmt.Sprintf("%s accounts; every transfer has a memo, a reference and a key; %s",
-		report.Count(h.accounts), limit), sizes,
-		report.Whole(loadRate), report.Whole(loadPerCPU), report.Whole(peakMemory),
-		report.Whole(idleMemory), report.Whole(diskUse), report.Number(readySeconds, "%.2f").WithRange())
+		report.FormatCount(h.accounts), limit), sizes,
+		report.Integer(loadRate), report.Integer(loadPerCPU), report.Integer(peakMemory),
+		report.Integer(idleMemory), report.Integer(diskUse), report.Number(readySeconds, "%.2f").WithRange())
 	for _, w := range workloads {
 		title := fmt.Sprintf("%s; a page has up to %d entries", w.name, h.pageEntries())
 		if w.name == workloads[0].name {
 			title = fmt.Sprintf("%s, %d clients", w.name, clientsMax)
 		}
 		h.Table(h.Title("%s", title), speeds,
-			report.Whole("per second").Of(w.name+": "+proc.Rate).WithRange(),
-			report.Whole("per CPU second").Of(w.name+": "+proc.PerCPU).WithRange())
+			report.Integer("per second").Of(w.name+": "+proc.Rate).WithRange(),
+			report.Integer("per CPU second").Of(w.name+": "+proc.PerCPU).WithRange())
 	}
 
 	goal := func(figure string, of, to report.Row, toName, sign string, want float64) {

@@ -159,7 +159,7 @@ var traceID = regexp.MustCompile(`"trace_id":"[0-9a-f]*",`)
 // send makes a payment and returns its answer, and the answer's body without its trace id.
 func send(conn *load.HTTP, p payment) (answered, []byte, error) {
 	body := fmt.Appendf(nil, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`, p.from, p.to, p.amount, currency)
-	conn.Watch = "Idempotency-Replayed"
+	conn.WatchHeader = "Idempotency-Replayed"
 	status, text, err := conn.Do("POST", "/transfers?wait=10s", keyHeader(p.key), body)
 	if err != nil {
 		return answered{}, nil, err
@@ -168,7 +168,7 @@ func send(conn *load.HTTP, p payment) (answered, []byte, error) {
 	if err := json.Unmarshal(text, &problem); err != nil {
 		return answered{}, nil, fmt.Errorf("status %d: %q: %w", status, text, err)
 	}
-	return answered{status, problem.Code, conn.Watched == "true"}, traceID.ReplaceAll(text, nil), nil
+	return answered{status, problem.Code, conn.WatchedValue == "true"}, traceID.ReplaceAll(text, nil), nil
 }
 
 // draw makes a payment of few accounts that is often refused, or comes again, or comes again with another body.
@@ -324,7 +324,7 @@ func rush(ctx context.Context, s *server, seed uint64) error {
 		made  = map[string]int{}      // guarded by mu: answers that were no replay
 		t     = newTally(fewAccounts)
 	)
-	err = load.Parallel(ctx, s.Addr, clients, func(conn *load.HTTP, client int) error {
+	err = load.RunClients(ctx, s.Addr, clients, func(conn *load.HTTP, client int) error {
 		source := newOrders(seed, client/2, fewAccounts, false) // two clients have the same orders
 		for range each {
 			o := source.next()

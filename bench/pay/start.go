@@ -20,8 +20,8 @@ const (
 
 // measureStarts prints pay's startup time and memory on an etcd with many transfers.
 func (h holder) measureStarts(ctx context.Context) error {
-	if absent := proc.Absent("etcd", "etcd-server"); absent != "" {
-		h.Miss("startup with etcd: %s", absent)
+	if absent := proc.SkipReason("etcd", "etcd-server"); absent != "" {
+		h.NoteSkipped("startup with etcd: %s", absent)
 		return nil
 	}
 	etcd, err := startEtcd(ctx, h.Dir)
@@ -39,7 +39,7 @@ func (h holder) measureStarts(ctx context.Context) error {
 		return err
 	}
 	defer h.stop()
-	h.Step("creating %s transfers in etcd", report.Count(h.recovered))
+	h.Step("creating %s transfers in etcd", report.FormatCount(h.recovered))
 	if err := h.transfer(ctx, h.recovered); err != nil {
 		return err
 	}
@@ -73,21 +73,21 @@ func (h *holder) printStart(ctx context.Context, from string) error {
 	if err != nil {
 		return err
 	}
-	memory, err := h.pay.Anonymous()
+	memory, err := h.pay.AnonymousMemory()
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(h.Out, "%s transfers in etcd, starting from %s: "+
 		"ready after %.2f s (%.2f s of CPU), with an RssAnon of %s MiB\n",
-		report.Count(int(h.t.acked.Load())), from, took.Seconds(), cpu.Seconds(),
-		report.Count(memory/mebibyte))
+		report.FormatCount(int(h.t.acked.Load())), from, took.Seconds(), cpu.Seconds(),
+		report.FormatCount(memory/mebibyte))
 	return h.check(ctx)
 }
 
 // shareLatest replaces the shared checkpoint with a recent one, which pay by itself does only every 10
 // minutes. It deletes the checkpoint, and adds transfers until pay has saved and uploaded the next.
 func (h *holder) shareLatest(ctx context.Context, client *clientv3.Client) error {
-	if err := h.pay.End(ctx); err != nil { // so that no upload is in progress
+	if err := h.pay.Terminate(ctx); err != nil { // so that no upload is in progress
 		return err
 	}
 	if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {

@@ -39,12 +39,12 @@ func (d driver) storm(ctx context.Context, calm time.Duration) (report.Figures, 
 	}
 	f, err := d.drive(ctx, 1, func(conn *load.HTTP, client, i int) error {
 		r := replays[(i*d.clients+client)%len(replays)]
-		conn.Watch = "Idempotency-Replayed"
+		conn.WatchHeader = "Idempotency-Replayed"
 		status, answer, err := conn.Do("POST", "/transfers", r.headers, r.body)
-		if err == nil && (status != http.StatusCreated || conn.Watched != "true" || !bytes.Equal(answer, r.answer)) {
+		if err == nil && (status != http.StatusCreated || conn.WatchedValue != "true" || !bytes.Equal(answer, r.answer)) {
 			err = fmt.Errorf("unexpected response to a repeated request: "+
 				"status %d, replayed %q: %s; the original response was %s",
-				status, conn.Watched, answer, r.answer)
+				status, conn.WatchedValue, answer, r.answer)
 		}
 		return err
 	})
@@ -102,7 +102,7 @@ func (s *server) payEffects(ctx context.Context) (effects, error) {
 		return e, err
 	}
 	e.metrics = fmt.Sprint(counts)
-	if e.written, err = s.Written(); err != nil {
+	if e.written, err = s.BytesWritten(); err != nil {
 		return e, err
 	}
 	e.files, err = filesOf(s.Dir)

@@ -49,7 +49,7 @@ func (start starter) on(database func(ctx context.Context, dir string) (*proc.Se
 		c.Database = db.Addr
 		s, err := start(ctx, c)
 		if err != nil {
-			return nil, db.StopOn(err)
+			return nil, db.StopOnError(err)
 		}
 		s.Database = db
 		return s, nil
@@ -74,7 +74,7 @@ func findSystems(program string) []system {
 	startPostgres := func(ctx context.Context, dir string) (*proc.Server, error) {
 		return postgres.Start(ctx, bin, dir)
 	}
-	noEtcd := proc.Absent("etcd", "etcd-server")
+	noEtcd := proc.SkipReason("etcd", "etcd-server")
 	return []system{
 		{name: procedureName, absent: noPostgres, start: peerServer("procedure").on(startPostgres)},
 		{name: oursName, batches: true, storms: true, start: payServer(program)},
@@ -96,7 +96,7 @@ func peerServer(engine string) starter {
 		}
 		c.Engine, c.Addr = engine, addr
 		text, _ := json.Marshal(c) // of strings and numbers
-		peer, err := proc.Serve(ctx, addr, []string{peerEnv + "=" + string(text)}, load.Itself)
+		peer, err := proc.Serve(ctx, addr, []string{peerEnv + "=" + string(text)}, load.SelfExecutable)
 		s := &server{Server: peer}
 		s.books = func(ctx context.Context) (books, error) { return peerBooks(ctx, addr) }
 		s.settle = func(ctx context.Context, clients int) error {
@@ -123,7 +123,7 @@ func payServer(program string) starter {
 		if err != nil {
 			return nil, err
 		}
-		return s, s.StopOn(openAccounts(ctx, s.Addr, c.Accounts, c.Opening))
+		return s, s.StopOnError(openAccounts(ctx, s.Addr, c.Accounts, c.Opening))
 	}
 }
 
@@ -176,7 +176,7 @@ func openAccounts(ctx context.Context, addr string, accounts int, opening int64)
 
 // createAccounts creates the bank and the other accounts, each with some more JSON fields.
 func createAccounts(ctx context.Context, addr string, accounts int, bankFields, otherFields string) error {
-	return load.Parallel(ctx, addr, clientsMax, func(conn *load.HTTP, client int) error {
+	return load.RunClients(ctx, addr, clientsMax, func(conn *load.HTTP, client int) error {
 		for i := client; i <= accounts; i += clientsMax {
 			fields := otherFields
 			if i == bank {

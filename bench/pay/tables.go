@@ -27,7 +27,7 @@ type benchmark struct {
 	*report.Report
 	options
 	results report.Results
-	disk    proc.Disk
+	disk    proc.DiskRates
 }
 
 // print prints the tables of the cells that were measured of each system, and notes the goals.
@@ -57,11 +57,11 @@ func (b *benchmark) table(title, part string, cells [][]cell) {
 	for i, row := range b.results.Rows {
 		before := len(clients)
 		for _, c := range cells[i] {
-			if c.part == part && row.Absent == "" {
+			if c.part == part && row.SkipReason == "" {
 				clients = append(clients, c.clients)
 			}
 		}
-		if row.Absent != "" || len(clients) > before {
+		if row.SkipReason != "" || len(clients) > before {
 			results.Rows = append(results.Rows, row)
 		}
 	}
@@ -73,12 +73,12 @@ func (b *benchmark) table(title, part string, cells [][]cell) {
 	var columns []report.Column
 	for _, n := range slices.Compact(clients) {
 		columns = append(columns,
-			report.Whole(fmt.Sprintf("%d clients", n)).Of(cell{part, n}.figure(proc.Rate)).WithRange())
+			report.Integer(fmt.Sprintf("%d clients", n)).Of(cell{part, n}.figure(proc.Rate)).WithRange())
 	}
 	columns = append(columns,
 		report.Millis("p50").Of(most.figure("p50")),
 		report.Millis("p99").Of(most.figure("p99")),
-		report.Whole("per CPU s of the server").Of(most.figure(proc.PerCPU)),
+		report.Integer("per CPU s of the server").Of(most.figure(proc.PerCPU)),
 		report.Number("disk flushes/transfer", "%.4f").Of(most.figure(proc.DiskFlushes)),
 		report.Number("cores of other processes", "%.2f").Of(most.figure(proc.OtherCores)))
 	results.Table(b.Title("%s", title), columns...)
@@ -102,7 +102,7 @@ func (b *benchmark) noteGoals() {
 				ours/rate(boltBatchName, uniformPart, n), uniformBoltGoal)
 		}
 		b.Goal("one client ÷ the disk's rate", "≥",
-			rate(oursName, uniformPart, 1)/report.Mid(b.disk), oneClientGoal)
+			rate(oursName, uniformPart, 1)/report.Median(b.disk), oneClientGoal)
 		b.Goal("hot account ÷ random accounts, 64 clients", "≥", ours/rate(oursName, uniformPart, 64),
 			hotUniformGoal)
 		b.Goal("on PostgreSQL: hot account, 64 clients ÷ its procedure", "≥",

@@ -9,7 +9,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	proc.Worker(task.measure)
+	proc.RunIfWorker(task.measure)
 	os.Exit(m.Run())
 }
 

@@ -17,7 +17,7 @@ var settings = []string{
 }
 
 // Find returns the directory of PostgreSQL's programs. If there is none, absent says how to get it.
-func Find() (bin, absent string) {
+func Find() (bin, skipReason string) {
 	bin, err := postgres.Find()
 	if err != nil {
 		return "", "skipped: run apt-get install postgresql-15"
@@ -38,7 +38,7 @@ func Start(ctx context.Context, bin, dir string) (*proc.Server, error) {
 		return nil, err
 	}
 	return &proc.Server{
-		Process:  proc.Of(server.Pid()),
+		Process:  proc.FromPid(server.Pid()),
 		Addr:     server.AdminURL(""),
 		Shutdown: func() { server.Close() },
 	}, nil

@@ -109,8 +109,8 @@ func (c *Cgroup) Remove() error {
 	return os.Remove(c.dir)
 }
 
-// Anonymous returns the process's RssAnon in bytes, which is the memory that the kernel cannot reclaim
+// AnonymousMemory returns the process's RssAnon in bytes, which is the memory that the kernel cannot reclaim
 // without swap.
-func (p *Process) Anonymous() (bytes float64, err error) {
-	return Status(strconv.Itoa(p.cmd.Process.Pid), "RssAnon")
+func (p *Process) AnonymousMemory() (bytes float64, err error) {
+	return StatusBytes(strconv.Itoa(p.cmd.Process.Pid), "RssAnon")
 }

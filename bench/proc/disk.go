@@ -17,18 +17,18 @@ const (
 	rawBlockBytes = 4 << 10
 )
 
-// Disk is the disk's own rate in several measurements, sorted: how often per second a block of an
+// DiskRates is the disk's own rate in several measurements, sorted: how often per second a block of an
 // allocated file can be overwritten and synced.
-type Disk []float64
+type DiskRates []float64
 
 // String returns the line that reports the rate.
-func (disk Disk) String() string {
+func (disk DiskRates) String() string {
 	return fmt.Sprintf("the disk's rate: %s write + fdatasync/s %s",
-		report.Count(report.Mid(disk)), report.Span(disk, report.Count))
+		report.FormatCount(report.Median(disk)), report.FormatRange(disk, report.FormatCount))
 }
 
 // Measure adds a measurement of length d in dir.
-func (disk *Disk) Measure(ctx context.Context, dir string, d time.Duration) error {
+func (disk *DiskRates) Measure(ctx context.Context, dir string, d time.Duration) error {
 	f, err := os.Create(filepath.Join(dir, "raw"))
 	if err != nil {
 		return err
@@ -42,8 +42,8 @@ func (disk *Disk) Measure(ctx context.Context, dir string, d time.Duration) erro
 		return err
 	}
 	block := make([]byte, rawBlockBytes)
-	begin, n := time.Now(), 0
-	for ; time.Since(begin) < d && ctx.Err() == nil; n++ {
+	start, n := time.Now(), 0
+	for ; time.Since(start) < d && ctx.Err() == nil; n++ {
 		if _, err := f.WriteAt(block, int64(n*rawBlockBytes%rawFileBytes)); err != nil {
 			return err
 		}
@@ -51,13 +51,13 @@ func (disk *Disk) Measure(ctx context.Context, dir string, d time.Duration) erro
 			return err
 		}
 	}
-	*disk = append(*disk, float64(n)/time.Since(begin).Seconds())
+	*disk = append(*disk, float64(n)/time.Since(start).Seconds())
 	slices.Sort(*disk)
 	return ctx.Err()
 }
 
-// Written is how many bytes the process and its living descendants have sent towards the disk, in pages that they made dirty.
-func (p *Process) Written() (bytes float64, err error) {
-	sums, err := p.sum("io", "write_bytes")
+// BytesWritten is how many bytes the process and its living descendants have sent towards the disk, in pages that they made dirty.
+func (p *Process) BytesWritten() (bytes float64, err error) {
+	sums, err := p.sumProcFields("io", "write_bytes")
 	return sums[0], err
 }

@@ -23,9 +23,9 @@ const (
 )
 
 const (
-	responsesMin = 2   // per client in a measurement, on average: fewer say little about a rate
-	stretchMax   = 10  // times its length that a measurement may take to get them
-	steady       = 200 // memory has settled when it changes by less than one part in this many
+	minResponses  = 2   // per client in a measurement, on average: fewer say little about a rate
+	maxExtension  = 10  // times its length that a measurement may take to get them
+	stableDivisor = 200 // memory has settled when it changes by less than one part in this many
 )
 
 // usage is a reading of the counters of a server and of the machine.
@@ -35,7 +35,7 @@ type usage struct {
 	flushes     int
 }
 
-func (s *Server) usage() (u usage, err error) {
+func (s *Server) readUsage() (u usage, err error) {
 	for server := s; server != nil; server = server.Database {
 		cpu, err := server.CPU()
 		if err != nil {
@@ -43,92 +43,92 @@ func (s *Server) usage() (u usage, err error) {
 		}
 		u.cpu += cpu
 	}
-	u.flushes, _ = Flushes(os.TempDir())
-	u.others, err = Others(u.cpu)
+	u.flushes, _ = DiskFlushCount(os.TempDir())
+	u.others, err = OtherProcessesCPU(u.cpu)
 	u.time = time.Now()
 	return u, err
 }
 
-// since returns the figures of the operations that were done since an earlier reading.
-func (u usage) since(begin usage, operations int64, took []time.Duration) report.Figures {
-	n, seconds := float64(operations), u.time.Sub(begin.time).Seconds()
-	cpu := max(u.cpu-begin.cpu, time.Second/clockTicks).Seconds()
-	f := report.Latency(took)
+// figuresSince returns the figures of the operations that were done since an earlier reading.
+func (u usage) figuresSince(before usage, operations int64, latencies []time.Duration) report.Figures {
+	n, seconds := float64(operations), u.time.Sub(before.time).Seconds()
+	cpu := max(u.cpu-before.cpu, time.Second/clockTicks).Seconds()
+	f := report.Latency(latencies)
 	f[Rate], f[PerCPU], f[Cores] = n/seconds, n/cpu, cpu/seconds
-	f[OtherCores] = (u.others - begin.others).Seconds() / seconds
-	f[DiskFlushes] = float64(u.flushes-begin.flushes) / max(n, 1)
+	f[OtherCores] = (u.others - before.others).Seconds() / seconds
+	f[DiskFlushes] = float64(u.flushes-before.flushes) / max(n, 1)
 	return f
 }
 
-// Drive measures the server under load.Repeat, from the first request to the last. Each client has
+// MeasureClients measures the server under load.Repeat, from the first request to the last. Each client has
 // a connection of its own.
-func (s *Server) Drive(ctx context.Context, clients int, window load.Window,
+func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Window,
 	step func(conn *load.HTTP, client, i int) error) (report.Figures, error) {
 	conns, err := load.DialAll(ctx, s.Addr, clients)
 	if err != nil {
 		return nil, err
 	}
 	defer conns.Close()
-	begin, err := s.usage()
+	before, err := s.readUsage()
 	if err != nil {
 		return nil, err
 	}
-	took, err := load.Repeat(ctx, clients, window, func(client, i int) error { return step(conns[client], client, i) })
+	latencies, err := load.Repeat(ctx, clients, window, func(client, i int) error { return step(conns[client], client, i) })
 	if err != nil {
 		return nil, err
 	}
-	end, err := s.usage()
-	return end.since(begin, int64(len(took)), took), err
+	after, err := s.readUsage()
+	return after.figuresSince(before, int64(len(latencies)), latencies), err
 }
 
-// Steady measures the server under load.Repeat while all clients are busy: after a warm-up of d/4,
+// MeasureSteadyState measures the server under load.Repeat while all clients are busy: after a warm-up of d/4,
 // for a window of length d, and longer if there were too few responses. A step counts as the given
 // number of operations.
-func (s *Server) Steady(ctx context.Context, clients, operations int, d time.Duration,
+func (s *Server) MeasureSteadyState(ctx context.Context, clients, operations int, d time.Duration,
 	window load.Window, step func(client, i int) error) (report.Figures, error) {
-	var begin, end usage
+	var before, after usage
 	var responses atomic.Int64
 	var counted int64
 	measure := func(ctx context.Context) (err error) {
 		if err := wait.Sleep(ctx, d/4); err != nil {
 			return err
 		}
-		if begin, err = s.usage(); err != nil {
+		if before, err = s.readUsage(); err != nil {
 			return err
 		}
 		responses.Store(0)
 		err = window(ctx)
-		for err == nil && responses.Load() < int64(responsesMin*clients) && time.Since(begin.time) < stretchMax*d {
+		for err == nil && responses.Load() < int64(minResponses*clients) && time.Since(before.time) < maxExtension*d {
 			err = wait.Sleep(ctx, d/10)
 		}
 		if err != nil {
 			return err
 		}
-		end, err = s.usage()
+		after, err = s.readUsage()
 		counted = responses.Load()
 		return err
 	}
-	took, err := load.Repeat(ctx, clients, measure, func(client, i int) error {
+	latencies, err := load.Repeat(ctx, clients, measure, func(client, i int) error {
 		defer responses.Add(1)
 		return step(client, i)
 	})
-	return end.since(begin, counted*int64(operations), took), err
+	return after.figuresSince(before, counted*int64(operations), latencies), err
 }
 
-// Profiled returns a window of length d, during which the server's CPU profile is saved in dir if
+// ProfiledWindow returns a window of length d, during which the server's CPU profile is saved in dir if
 // that is not empty.
-func (s *Server) Profiled(dir, name string, d time.Duration) load.Window {
+func (s *Server) ProfiledWindow(dir, name string, d time.Duration) load.Window {
 	return func(ctx context.Context) error {
-		saved := load.Profiling(ctx, dir, name, s.Debug, d)
+		saved := load.StartCPUProfile(ctx, dir, name, s.Debug, d)
 		return errors.Join(wait.Sleep(ctx, d), <-saved)
 	}
 }
 
-// Settle has the server collect its garbage, if it can be asked to, and returns its memory once that
+// StableMemory has the server collect its garbage, if it can be asked to, and returns its memory once that
 // stops changing: the Go runtime returns pages slowly. It checks at least once, and gives up after
 // some steps or after a share of the remaining time.
-func (s *Server) Settle(ctx context.Context, interval time.Duration, steps int, share float64) (m Memory, err error) {
-	began, limit := time.Now(), share*report.Left(ctx).Seconds()
+func (s *Server) StableMemory(ctx context.Context, interval time.Duration, steps int, share float64) (m Memory, err error) {
+	start, limit := time.Now(), share*report.TimeLeft(ctx).Seconds()
 	for range steps {
 		if s.Debug != "" {
 			if _, err := load.Get(ctx, s.Debug, "/debug/pprof/heap?gc=1"); err != nil {
@@ -138,9 +138,9 @@ func (s *Server) Settle(ctx context.Context, interval time.Duration, steps int, 
 		if err := wait.Sleep(ctx, interval); err != nil {
 			return m, err
 		}
-		last := m.RSS
+		previousRSS := m.RSS
 		m, err = s.Memory()
-		if err != nil || math.Abs(m.RSS-last) < m.RSS/steady || time.Since(began).Seconds() > limit {
+		if err != nil || math.Abs(m.RSS-previousRSS) < m.RSS/stableDivisor || time.Since(start).Seconds() > limit {
 			break
 		}
 	}

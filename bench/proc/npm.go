@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// NPM copies files into dir and installs what node/package-lock.json pins, into dir/node.
-func NPM(ctx context.Context, files fs.FS, dir string) error {
+// InstallNodePackages copies files into dir and installs what node/package-lock.json pins, into dir/node.
+func InstallNodePackages(ctx context.Context, files fs.FS, dir string) error {
 	for _, program := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(program); err != nil {
 			return fmt.Errorf("run apt-get install nodejs npm: %w", err)

@@ -21,17 +21,17 @@ import (
 )
 
 const (
-	stopTime   = 5 * time.Second // that a process has to end by itself
-	retryTime  = 10 * time.Millisecond
-	outputKept = 4 << 10 // bytes of a process's output, for the error message
-	clockTicks = 100     // per second in /proc/<pid>/stat: USER_HZ, the same on every Linux architecture that Go knows
+	stopTimeout    = 5 * time.Second // that a process has to end by itself
+	pollInterval   = 10 * time.Millisecond
+	maxOutputBytes = 4 << 10 // bytes of a process's output, for the error message
+	clockTicks     = 100     // per second in /proc/<pid>/stat: USER_HZ, the same on every Linux architecture that Go knows
 )
 
 // Process is a running child process with its descendants: they share a process group of its own, or are its children's
 // children, as PostgreSQL's, which each make a group.
 type Process struct {
 	cmd    *exec.Cmd
-	output tail
+	output tailBuffer
 	exited chan struct{}
 }
 
@@ -52,21 +52,21 @@ func Start(env []string, name string, args ...string) (*Process, error) {
 	return p, nil
 }
 
-// Of returns a process that was started in another way, for measuring only.
-func Of(pid int) *Process { return &Process{cmd: &exec.Cmd{Process: &os.Process{Pid: pid}}} }
+// FromPid returns a process that was started in another way, for measuring only.
+func FromPid(pid int) *Process { return &Process{cmd: &exec.Cmd{Process: &os.Process{Pid: pid}}} }
 
 // Stop ends the process and its descendants: politely, then by force.
 func (p *Process) Stop() {
 	p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-p.exited:
-	case <-time.After(stopTime):
+	case <-time.After(stopTimeout):
 	}
 	p.Kill()
 }
 
-// End ends the process politely, however long that takes it.
-func (p *Process) End(ctx context.Context) error {
+// Terminate ends the process politely, however long that takes it.
+func (p *Process) Terminate(ctx context.Context) error {
 	p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-p.exited:
@@ -80,25 +80,25 @@ func (p *Process) End(ctx context.Context) error {
 func (p *Process) Kill() {
 	syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // an empty group answers ESRCH
 	<-p.exited
-	for late := time.Now().Add(stopTime); p.alive() && time.Now().Before(late); {
-		time.Sleep(retryTime) // a killed process dies in its own time
+	for deadline := time.Now().Add(stopTimeout); p.alive() && time.Now().Before(deadline); {
+		time.Sleep(pollInterval) // a killed process dies in its own time
 	}
 }
 
 // alive reports whether the process or a descendant runs.
 func (p *Process) alive() bool {
-	return p.each(func(string, []string) error { return nil }) == nil
+	return p.forEachProcess(func(string, []string) error { return nil }) == nil
 }
 
-// Await calls ready until it succeeds, and fails when the process or ctx ends first.
-func (p *Process) Await(ctx context.Context, ready func() error) error {
+// WaitUntil calls ready until it succeeds, and fails when the process or ctx ends first.
+func (p *Process) WaitUntil(ctx context.Context, ready func() error) error {
 	for {
 		err := ready()
 		if err == nil {
 			return nil
 		}
 		select {
-		case <-time.After(retryTime):
+		case <-time.After(pollInterval):
 		case <-ctx.Done():
 			return fmt.Errorf("%s did not become ready: %w (%v)", p.cmd.Path, err, ctx.Err())
 		case <-p.exited:
@@ -110,7 +110,7 @@ func (p *Process) Await(ctx context.Context, ready func() error) error {
 // CPU is the user and system time of the process and its living descendants, in steps of 10 ms.
 func (p *Process) CPU() (time.Duration, error) {
 	var ticks int
-	err := p.each(func(_ string, fields []string) error {
+	err := p.forEachProcess(func(_ string, fields []string) error {
 		var user, system int
 		_, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
 		ticks += user + system
@@ -124,17 +124,17 @@ type Memory struct{ RSS, PSS float64 }
 
 // Memory reads smaps_rollup.
 func (p *Process) Memory() (Memory, error) {
-	kib, err := p.sum("smaps_rollup", "Rss", "Pss")
+	kib, err := p.sumProcFields("smaps_rollup", "Rss", "Pss")
 	return Memory{RSS: kib[0] * 1024, PSS: kib[1] * 1024}, err
 }
 
-// sum adds up named numbers of a file in /proc over the process and its descendants.
-func (p *Process) sum(file string, names ...string) ([]float64, error) {
+// sumProcFields adds up named numbers of a file in /proc over the process and its descendants.
+func (p *Process) sumProcFields(file string, names ...string) ([]float64, error) {
 	sums := make([]float64, len(names))
-	err := p.each(func(dir string, _ []string) error {
+	err := p.forEachProcess(func(dir string, _ []string) error {
 		text, err := os.ReadFile(filepath.Join(dir, file))
 		for i, name := range names {
-			n, _ := field(text, name) // a process that is exiting has no memory left
+			n, _ := parseProcField(text, name) // a process that is exiting has no memory left
 			sums[i] += n
 		}
 		return err
@@ -142,21 +142,21 @@ func (p *Process) sum(file string, names ...string) ([]float64, error) {
 	return sums, err
 }
 
-// field returns the number in the line "name: number" of a file in /proc.
-func field(text []byte, name string) (n float64, err error) {
+// parseProcField returns the number in the line "name: number" of a file in /proc.
+func parseProcField(text []byte, name string) (n float64, err error) {
 	_, after, _ := strings.Cut(string(text), "\n"+name+":")
 	_, err = fmt.Sscan(after, &n)
 	return n, err
 }
 
-// Peak is the most memory that the process itself has held so far.
-func (p *Process) Peak() (bytes float64, err error) {
-	return Status(strconv.Itoa(p.cmd.Process.Pid), "VmHWM")
+// PeakMemory is the most memory that the process itself has held so far.
+func (p *Process) PeakMemory() (bytes float64, err error) {
+	return StatusBytes(strconv.Itoa(p.cmd.Process.Pid), "VmHWM")
 }
 
-// each calls f for every process of the group and every descendant: its folder in /proc, and the fields of its stat file
+// forEachProcess calls f for every process of the group and every descendant: its folder in /proc, and the fields of its stat file
 // from the state on.
-func (p *Process) each(f func(dir string, fields []string) error) error {
+func (p *Process) forEachProcess(f func(dir string, fields []string) error) error {
 	root := strconv.Itoa(p.cmd.Process.Pid)
 	dirs, err := filepath.Glob("/proc/[0-9]*")
 	stats, parents := map[string][]string{}, map[string]string{}
@@ -171,7 +171,7 @@ func (p *Process) each(f func(dir string, fields []string) error) error {
 			stats[dir], parents[filepath.Base(dir)] = fields, fields[1]
 		}
 	}
-	descends := func(pid string) bool {
+	isDescendant := func(pid string) bool {
 		for steps := 0; pid != root && pid != "" && steps < len(parents); steps++ { // read over a time, it may hold a circle
 			pid = parents[pid]
 		}
@@ -180,7 +180,7 @@ func (p *Process) each(f func(dir string, fields []string) error) error {
 	found := false
 	for _, dir := range dirs {
 		fields := stats[dir]
-		if fields == nil || fields[2] != root && !descends(filepath.Base(dir)) {
+		if fields == nil || fields[2] != root && !isDescendant(filepath.Base(dir)) {
 			continue
 		}
 		if err := f(dir, fields); err != nil {
@@ -206,22 +206,22 @@ func FreeAddr() (string, error) {
 	return addrs[0], nil
 }
 
-// tail keeps the end of what is written to it.
-type tail struct {
-	mu   sync.Mutex
-	kept []byte // guarded by mu
+// tailBuffer keeps the end of what is written to it.
+type tailBuffer struct {
+	mu  sync.Mutex
+	buf []byte // guarded by mu
 }
 
-func (t *tail) Write(p []byte) (int, error) {
+func (t *tailBuffer) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.kept = append(t.kept, p...)
-	t.kept = t.kept[max(0, len(t.kept)-outputKept):]
+	t.buf = append(t.buf, p...)
+	t.buf = t.buf[max(0, len(t.buf)-maxOutputBytes):]
 	return len(p), nil
 }
 
-func (t *tail) String() string {
+func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return string(t.kept)
+	return string(t.buf)
 }

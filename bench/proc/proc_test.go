@@ -13,12 +13,12 @@ import (
 	"time"
 )
 
-func TestProcessGroupIsMeasuredAndEnds(t *testing.T) {
+func TestProcessGroupIsMeasuredAndStopped(t *testing.T) {
 	// A shell and a child of it that ignores SIGTERM.
 	p := must(Start(nil, "sh", "-c",
 		`trap "" TERM; sleep 600 & i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done; echo done >&2; wait`))
 	notYet := errors.New("not yet")
-	err := p.Await(t.Context(), func() error {
+	err := p.WaitUntil(t.Context(), func() error {
 		if cpu, err := p.CPU(); err != nil || cpu == 0 || !strings.Contains(p.output.String(), "done") {
 			return errors.Join(notYet, err)
 		}
@@ -41,7 +41,7 @@ func TestProcessGroupIsMeasuredAndEnds(t *testing.T) {
 	}
 }
 
-func TestDescendantsWithGroupsOfTheirOwnAreMeasured(t *testing.T) {
+func TestDescendantsInOtherGroupsAreMeasured(t *testing.T) {
 	file := t.TempDir() + "/written"
 	p, err := Start([]string{"FILE=" + file}, "sh", "-c",
 		`setsid sh -c 'i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; head -c 1000000 /dev/zero >$FILE.part; mv $FILE.part $FILE; sleep 600' & wait`)
@@ -49,15 +49,15 @@ func TestDescendantsWithGroupsOfTheirOwnAreMeasured(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Stop()
-	if err := p.Await(t.Context(), func() error { _, err := os.Stat(file); return err }); err != nil {
+	if err := p.WaitUntil(t.Context(), func() error { _, err := os.Stat(file); return err }); err != nil {
 		t.Fatal(err)
 	}
 	if cpu, err := p.CPU(); err != nil || cpu < 2*time.Second/clockTicks {
 		t.Errorf("CPU() = %v, %v; want the grandchild's time, at least 20 ms", cpu, err)
 	}
-	err = p.Await(t.Context(), func() error { // the sleep begins a moment after the file is there
+	err = p.WaitUntil(t.Context(), func() error { // the sleep begins a moment after the file is there
 		found := 0
-		p.each(func(string, []string) error { found++; return nil })
+		p.forEachProcess(func(string, []string) error { found++; return nil })
 		if found != 3 {
 			return fmt.Errorf("%d processes were found, want the shell, its child and the sleep", found)
 		}
@@ -73,7 +73,7 @@ func TestDescendantsWithGroupsOfTheirOwnAreMeasured(t *testing.T) {
 
 // grandchildren are the processes of p that are not in its group.
 func grandchildren(p *Process) (pids []int) {
-	p.each(func(dir string, fields []string) error {
+	p.forEachProcess(func(dir string, fields []string) error {
 		pid, err := strconv.Atoi(filepath.Base(dir))
 		if err == nil && fields[2] != strconv.Itoa(p.cmd.Process.Pid) {
 			pids = append(pids, pid)
@@ -83,7 +83,7 @@ func grandchildren(p *Process) (pids []int) {
 	return pids
 }
 
-func TestWrittenCountsWhatIsWritten(t *testing.T) {
+func TestBytesWrittenGrowsWithFileWrites(t *testing.T) {
 	dir := t.TempDir()
 	p, err := Start([]string{"DIR=" + dir}, "sh", "-c", // a shell of its own writes with a builtin
 		`x=$(printf %065536d 0); printf %s "$x" >$DIR/a; echo >$DIR/one; while [ ! -e $DIR/go ]; do sleep 0.01; done; `+
@@ -92,24 +92,24 @@ func TestWrittenCountsWhatIsWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Stop()
-	written := func(mark string) float64 {
-		if err := p.Await(t.Context(), func() error { _, err := os.Stat(dir + "/" + mark); return err }); err != nil {
+	bytesWrittenAt := func(markerFile string) float64 {
+		if err := p.WaitUntil(t.Context(), func() error { _, err := os.Stat(dir + "/" + markerFile); return err }); err != nil {
 			t.Fatal(err)
 		}
-		n := must(p.Written())
+		n := must(p.BytesWritten())
 		return n
 	}
-	before := written("one")
+	before := bytesWrittenAt("one")
 	if err := os.WriteFile(dir+"/go", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if after := written("two"); after-before < 65536 && after != 0 { // 0: a file system without a disk of its own
+	if after := bytesWrittenAt("two"); after-before < 65536 && after != 0 { // 0: a file system without a disk of its own
 		t.Errorf("Written() grew by %v bytes, want at least 65,536", after-before)
 	}
 }
 
-func TestDiskRate(t *testing.T) {
-	var disk Disk
+func TestDiskRateIsPositive(t *testing.T) {
+	var disk DiskRates
 	if err := disk.Measure(t.Context(), t.TempDir(), 20*time.Millisecond); err != nil || disk[0] <= 0 {
 		t.Errorf("Measure gave %v, %v; want more than 0 per second", disk, err)
 	}
@@ -125,19 +125,19 @@ func TestBuildUsesProgramsFromDirectory(t *testing.T) {
 }
 
 func TestInstalledFindsTheVersion(t *testing.T) {
-	path, version, err := Installed("go", "version")
+	path, version, err := InstalledVersion("go", "version")
 	if err != nil || path == "" || !strings.HasPrefix("go"+version, runtime.Version()) {
 		t.Errorf("Installed(go) = %q, %q, %v; want %s", path, version, err, runtime.Version())
 	}
-	if _, _, err := Installed("no-such-program", "-v"); err == nil {
+	if _, _, err := InstalledVersion("no-such-program", "-v"); err == nil {
 		t.Error("Installed(no-such-program): no error")
 	}
 }
 
-func TestAwaitSaysWhyAProcessEnded(t *testing.T) {
+func TestWaitUntilReportsExitStatusAndOutput(t *testing.T) {
 	p := must(Start([]string{"WORD=sorry"}, "sh", "-c", "echo $WORD; exit 3"))
 	defer p.Stop()
-	err := p.Await(t.Context(), func() error { return errors.New("not yet") })
+	err := p.WaitUntil(t.Context(), func() error { return errors.New("not yet") })
 	if err == nil || !strings.Contains(err.Error(), "exit status 3: sorry") {
 		t.Errorf("Await: error %v, want one with the exit status and the output", err)
 	}
@@ -148,7 +148,7 @@ func TestAwaitSaysWhyAProcessEnded(t *testing.T) {
 
 func TestFlushesCountsSync(t *testing.T) {
 	dir := t.TempDir()
-	before, err := Flushes(dir)
+	before, err := DiskFlushCount(dir)
 	if err != nil {
 		t.Skip(err) // a file system without a disk of its own
 	}
@@ -160,18 +160,18 @@ func TestFlushesCountsSync(t *testing.T) {
 	if err := f.Sync(); err != nil {
 		t.Fatal(err)
 	}
-	after, err := Flushes(dir)
+	after, err := DiskFlushCount(dir)
 	if err != nil || after <= before {
 		t.Errorf("Flushes after a sync = %d, %v; want more than %d", after, err, before)
 	}
 }
 
 func TestTailKeepsTheEnd(t *testing.T) {
-	var out tail
-	out.Write([]byte(strings.Repeat("a", outputKept)))
+	var out tailBuffer
+	out.Write([]byte(strings.Repeat("a", maxOutputBytes)))
 	out.Write([]byte("end"))
-	if got := out.String(); len(got) != outputKept || !strings.HasSuffix(got, "aend") {
-		t.Errorf("kept %d bytes ending in %q, want %d ending in \"aend\"", len(got), got[len(got)-4:], outputKept)
+	if got := out.String(); len(got) != maxOutputBytes || !strings.HasSuffix(got, "aend") {
+		t.Errorf("kept %d bytes ending in %q, want %d ending in \"aend\"", len(got), got[len(got)-4:], maxOutputBytes)
 	}
 }
 

@@ -20,9 +20,9 @@ const programsVariable = "DONGNE_BENCH_PROGRAMS"
 // Build builds a command of this module's graph into dir and returns its file. If programsVariable
 // is set, it returns our own commands from that directory instead.
 func Build(ctx context.Context, dir, path string) (string, error) {
-	built := os.Getenv(programsVariable)
-	if module, _, _ := strings.Cut(path, "/"); built != "" && module == "dongne" {
-		return filepath.Abs(filepath.Join(built, filepath.Base(path)))
+	prebuiltDir := os.Getenv(programsVariable)
+	if module, _, _ := strings.Cut(path, "/"); prebuiltDir != "" && module == "dongne" {
+		return filepath.Abs(filepath.Join(prebuiltDir, filepath.Base(path)))
 	}
 	program := filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
 	if out, err := exec.CommandContext(ctx, "go", "build", "-o", program, path).CombinedOutput(); err != nil {
@@ -41,28 +41,28 @@ func Install(ctx context.Context, dir, path, version string) (string, error) {
 	return filepath.Join(dir, filepath.Base(path)), nil
 }
 
-// Absent says which Debian package to install if a program is missing, and is empty otherwise.
-func Absent(program, debian string) string {
+// SkipReason says which Debian package to install if a program is missing, and is empty otherwise.
+func SkipReason(program, debianPackage string) string {
 	if _, err := exec.LookPath(program); err != nil {
-		return "skipped: run apt-get install " + debian
+		return "skipped: run apt-get install " + debianPackage
 	}
 	return ""
 }
 
-// Installed finds a program and asks it for its version, the part with digits and dots of what it says.
-func Installed(name, flag string) (path, version string, err error) {
+// InstalledVersion finds a program and asks it for its version, the part with digits and dots of what it says.
+func InstalledVersion(name, versionFlag string) (path, version string, err error) {
 	if path, err = exec.LookPath(name); err != nil {
 		return "", "", err
 	}
-	out, err := exec.Command(path, flag).CombinedOutput()
+	out, err := exec.Command(path, versionFlag).CombinedOutput()
 	if err != nil {
-		return "", "", fmt.Errorf("%s %s: %w: %s", path, flag, err, out)
+		return "", "", fmt.Errorf("%s %s: %w: %s", path, versionFlag, err, out)
 	}
-	at := strings.IndexAny(string(out), "0123456789")
-	if at < 0 {
-		return "", "", fmt.Errorf("%s %s: no version in %q", path, flag, out)
+	firstDigit := strings.IndexAny(string(out), "0123456789")
+	if firstDigit < 0 {
+		return "", "", fmt.Errorf("%s %s: no version in %q", path, versionFlag, out)
 	}
-	version, _, _ = strings.Cut(strings.Fields(string(out)[at:])[0], "+")
+	version, _, _ = strings.Cut(strings.Fields(string(out)[firstDigit:])[0], "+")
 	return path, version, nil
 }
 

@@ -19,9 +19,9 @@ import (
 // workerVariable is set in the environment of a process that Alone has started.
 const workerVariable = "DONGNE_BENCH_WORKER"
 
-// Child makes this process do nothing but run, if an environment variable is set. Call it at the
+// RunIfChild makes this process do nothing but run, if an environment variable is set. Call it at the
 // start of main and of TestMain. run gets the variable's value, and its context ends with SIGTERM.
-func Child(variable string, run func(ctx context.Context, value string) error) {
+func RunIfChild(variable string, run func(ctx context.Context, value string) error) {
 	value := os.Getenv(variable)
 	if value == "" {
 		return
@@ -35,9 +35,9 @@ func Child(variable string, run func(ctx context.Context, value string) error) {
 	os.Exit(0)
 }
 
-// Worker is Child for a process that Alone has started.
-func Worker[Task, Result any](do func(Task) (Result, error)) {
-	Child(workerVariable, func(context.Context, string) error {
+// RunIfWorker is Child for a process that Alone has started.
+func RunIfWorker[Task, Result any](do func(Task) (Result, error)) {
+	RunIfChild(workerVariable, func(context.Context, string) error {
 		var task Task
 		if err := json.NewDecoder(os.Stdin).Decode(&task); err != nil {
 			return err
@@ -50,23 +50,23 @@ func Worker[Task, Result any](do func(Task) (Result, error)) {
 	})
 }
 
-// Alone starts this program again and has its Worker do a task, so that the memory of the process
+// RunInWorker starts this program again and has its Worker do a task, so that the memory of the process
 // is the task's alone. The task and the result are passed as JSON.
-func Alone[Result any](ctx context.Context, task any) (result Result, err error) {
+func RunInWorker[Result any](ctx context.Context, task any) (result Result, err error) {
 	text, err := json.Marshal(task)
 	if err != nil {
 		return result, err
 	}
-	cmd := exec.CommandContext(ctx, load.Itself)
+	cmd := exec.CommandContext(ctx, load.SelfExecutable)
 	cmd.Env = append(os.Environ(), workerVariable+"=1")
 	cmd.Stdin = bytes.NewReader(text)
-	err = Decode(cmd, &result)
+	err = RunAndDecode(cmd, &result)
 	return result, err
 }
 
-// Decode runs a command and decodes its output, which is JSON. The error of a command that fails
+// RunAndDecode runs a command and decodes its output, which is JSON. The error of a command that fails
 // includes the start of its standard error.
-func Decode(cmd *exec.Cmd, result any) error {
+func RunAndDecode(cmd *exec.Cmd, result any) error {
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -77,13 +77,13 @@ func Decode(cmd *exec.Cmd, result any) error {
 	return json.Unmarshal(out, result)
 }
 
-// Status reads a number of bytes, such as VmHWM, from the status of a process: its number, or "self".
-func Status(pid, name string) (float64, error) {
+// StatusBytes reads a number of bytes, such as VmHWM, from the status of a process: its number, or "self".
+func StatusBytes(pid, name string) (float64, error) {
 	text, err := os.ReadFile("/proc/" + pid + "/status")
 	if err != nil {
 		return 0, err
 	}
-	kib, err := field(text, name)
+	kib, err := parseProcField(text, name)
 	if err != nil {
 		return 0, fmt.Errorf("%s of process %s: %w", name, pid, err)
 	}

@@ -8,26 +8,26 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	Worker(func(n int) (int, error) { return 2 * n, nil })
+	RunIfWorker(func(n int) (int, error) { return 2 * n, nil })
 	os.Exit(m.Run())
 }
 
-func TestAloneTakesAndReturnsJSON(t *testing.T) {
-	if twice, err := Alone[int](t.Context(), 21); err != nil || twice != 42 {
+func TestRunInWorkerReturnsResultOrError(t *testing.T) {
+	if twice, err := RunInWorker[int](t.Context(), 21); err != nil || twice != 42 {
 		t.Errorf("Alone(21) = %d, %v; want 42", twice, err)
 	}
-	if _, err := Alone[int](t.Context(), "text"); err == nil ||
+	if _, err := RunInWorker[int](t.Context(), "text"); err == nil ||
 		!strings.Contains(err.Error(), "cannot unmarshal string") {
 		t.Errorf("Alone of a task that fails: error %v, want what the process said", err)
 	}
 }
 
 func TestStatusIsInBytes(t *testing.T) {
-	held, most := must(Status("self", "VmRSS")), must(Status("self", "VmHWM"))
-	if held < 1<<20 || most < held/2 || most > 1<<40 {
-		t.Errorf("VmRSS %v, VmHWM %v; want some MiB", held, most)
+	rss, peak := must(StatusBytes("self", "VmRSS")), must(StatusBytes("self", "VmHWM"))
+	if rss < 1<<20 || peak < rss/2 || peak > 1<<40 {
+		t.Errorf("VmRSS %v, VmHWM %v; want some MiB", rss, peak)
 	}
-	if _, err := Status("self", "VmNone"); err == nil {
+	if _, err := StatusBytes("self", "VmNone"); err == nil {
 		t.Error("Status of what is not there: no error")
 	}
 }

@@ -40,7 +40,7 @@ func Serve(ctx context.Context, addr string, env []string, command ...string) (*
 		return nil, err
 	}
 	s := &Server{Process: p, Addr: addr}
-	return s, s.StopOn(p.Await(ctx, func() error {
+	return s, s.StopOnError(p.WaitUntil(ctx, func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
 			conn.Close()
@@ -49,8 +49,8 @@ func Serve(ctx context.Context, addr string, env []string, command ...string) (*
 	}))
 }
 
-// StopOn returns err, and stops the server if err is not nil.
-func (s *Server) StopOn(err error) error {
+// StopOnError returns err, and stops the server if err is not nil.
+func (s *Server) StopOnError(err error) error {
 	if err != nil {
 		s.Stop()
 	}
@@ -81,7 +81,7 @@ func StartService(ctx context.Context, dir string, env []string, command ...stri
 	if err != nil {
 		return nil, err
 	}
-	return s, s.StopOn(s.Await(ctx, func() error {
+	return s, s.StopOnError(s.WaitUntil(ctx, func() error {
 		_, err := load.Get(ctx, s.Addr, "/ready")
 		return err
 	}))

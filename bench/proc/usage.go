@@ -12,8 +12,8 @@ import (
 // A Clock returns the CPU time that something has used so far. Own and Process.CPU are clocks.
 type Clock func() (time.Duration, error)
 
-// Spent returns the CPU seconds that a clock counts while f runs.
-func Spent(c Clock, f func() error) (float64, error) {
+// CPUSecondsDuring returns the CPU seconds that a clock counts while f runs.
+func CPUSecondsDuring(c Clock, f func() error) (float64, error) {
 	before, err := c()
 	if err != nil {
 		return 0, err
@@ -25,19 +25,19 @@ func Spent(c Clock, f func() error) (float64, error) {
 	return (after - before).Seconds(), err
 }
 
-// Each calls f with 0, 1, 2 and so on until d has passed and the clock has advanced. It returns the
+// CPUSecondsPerCall calls f with 0, 1, 2 and so on until d has passed and the clock has advanced. It returns the
 // CPU seconds of one call.
-func Each(c Clock, d time.Duration, f func(i int) error) (float64, error) {
+func CPUSecondsPerCall(c Clock, d time.Duration, f func(i int) error) (float64, error) {
 	before, err := c()
 	if err != nil {
 		return 0, err
 	}
-	began := time.Now()
+	start := time.Now()
 	for i := 0; ; i++ {
 		if err := f(i); err != nil {
 			return 0, err
 		}
-		if time.Since(began) < d {
+		if time.Since(start) < d {
 			continue
 		}
 		if after, err := c(); err != nil || after > before {
@@ -46,8 +46,8 @@ func Each(c Clock, d time.Duration, f func(i int) error) (float64, error) {
 	}
 }
 
-// Busy is the time that all processors together have spent on anything since boot, of whatever process.
-func Busy() (time.Duration, error) {
+// MachineCPU is the time that all processors together have spent on anything since boot, of whatever process.
+func MachineCPU() (time.Duration, error) {
 	text, err := os.ReadFile("/proc/stat")
 	if err != nil {
 		return 0, err
@@ -69,25 +69,25 @@ func Busy() (time.Duration, error) {
 	return time.Duration(ticks) * time.Second / clockTicks, nil
 }
 
-// Others is the CPU time of everything on this machine but this process and those whose time is known.
-func Others(known time.Duration) (time.Duration, error) {
-	busy, err := Busy()
+// OtherProcessesCPU is the CPU time of everything on this machine but this process and those whose time is known.
+func OtherProcessesCPU(known time.Duration) (time.Duration, error) {
+	busy, err := MachineCPU()
 	if err != nil {
 		return 0, err
 	}
-	own, err := Own()
+	own, err := OwnCPU()
 	return busy - own - known, err
 }
 
-// Own is the CPU time of this process.
-func Own() (time.Duration, error) {
+// OwnCPU is the CPU time of this process.
+func OwnCPU() (time.Duration, error) {
 	var usage syscall.Rusage
 	err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), err
 }
 
-// Flushes counts the cache flushes that the disk under path has completed since boot, of all processes.
-func Flushes(path string) (int, error) {
+// DiskFlushCount counts the cache flushes that the disk under path has completed since boot, of all processes.
+func DiskFlushCount(path string) (int, error) {
 	var stat syscall.Stat_t
 	if err := syscall.Stat(path, &stat); err != nil {
 		return 0, err

@@ -19,19 +19,19 @@ func (f Figures) Add(prefix string, other Figures) {
 
 // Latency returns the figures "p50", "p95" and "p99" of some durations, in milliseconds. It sorts
 // took, and returns no figures if that is empty.
-func Latency(took []time.Duration) Figures {
-	n := len(took)
+func Latency(latencies []time.Duration) Figures {
+	n := len(latencies)
 	if n == 0 {
 		return Figures{}
 	}
-	slices.Sort(took)
+	slices.Sort(latencies)
 	millis := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-	return Figures{"p50": millis(Mid(took)), "p95": millis(took[n*95/100]), "p99": millis(took[n*99/100])}
+	return Figures{"p50": millis(Median(latencies)), "p95": millis(latencies[n*95/100]), "p99": millis(latencies[n*99/100])}
 }
 
-// Mid returns the median of sorted values, or 0 if there are none. For an even number of values, it
+// Median returns the median of sorted values, or 0 if there are none. For an even number of values, it
 // returns the mean of the two in the middle.
-func Mid[N float64 | time.Duration](sorted []N) N {
+func Median[N float64 | time.Duration](sorted []N) N {
 	n := len(sorted)
 	if n == 0 {
 		return 0
@@ -39,19 +39,19 @@ func Mid[N float64 | time.Duration](sorted []N) N {
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }
 
-// Span writes the least and the most of sorted figures.
-func Span(sorted []float64, write func(float64) string) string {
+// FormatRange writes the least and the most of sorted figures.
+func FormatRange(sorted []float64, format func(float64) string) string {
 	if len(sorted) == 0 {
 		return ""
 	}
-	return "(" + write(sorted[0]) + ".." + write(sorted[len(sorted)-1]) + ")"
+	return "(" + format(sorted[0]) + ".." + format(sorted[len(sorted)-1]) + ")"
 }
 
-// Count writes a whole number with a comma at every thousand.
-func Count[N int | float64](n N) string {
+// FormatCount writes a whole number with a comma at every thousand.
+func FormatCount[N int | float64](n N) string {
 	text := fmt.Sprintf("%.0f", float64(n))
-	for at := len(text) - 3; at > 0 && text[at-1] != '-'; at -= 3 {
-		text = text[:at] + "," + text[at:]
+	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
+		text = text[:i] + "," + text[i:]
 	}
 	return text
 }

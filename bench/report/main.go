@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	usualBudget = 4 * time.Minute
-	endTime     = 30 * time.Second // after the budget, for stopping servers, deleting files and printing
+	defaultBudget = 4 * time.Minute
+	cleanupTime   = 30 * time.Second // after the budget, for stopping servers, deleting files and printing
 )
 
 // Options are the flags that all benchmarks have.
@@ -31,7 +31,7 @@ type Options struct {
 // Register makes the flags. A benchmark without parts has no -only.
 func (o *Options) Register(seconds float64, parts ...string) {
 	o.parts = parts
-	flag.DurationVar(&o.Budget, "budget", usualBudget,
+	flag.DurationVar(&o.Budget, "budget", defaultBudget,
 		"time limit for the entire run, divided among the measurements")
 	flag.Float64Var(&o.Seconds, "seconds", seconds, "duration of each measurement, in seconds")
 	flag.IntVar(&o.Rounds, "rounds", 3, "how many times to measure each system; fewer if the budget runs out")
@@ -54,14 +54,14 @@ func (o Options) Wants(part string) bool {
 	return o.Only == "" || slices.Contains(strings.Split(o.Only, ","), part)
 }
 
-// check refuses values with which nothing would be measured.
-func (o Options) check() error {
+// validate refuses values with which nothing would be measured.
+func (o Options) validate() error {
 	if o.Budget <= 0 || o.Seconds <= 0 || o.Rounds < 1 {
 		return errors.New("-budget, -seconds and -rounds must be greater than 0")
 	}
-	for word := range strings.SplitSeq(o.Only, ",") {
-		if o.Only != "" && !slices.Contains(o.parts, word) {
-			return fmt.Errorf("-only: unknown part %q; available: %s", word, strings.Join(o.parts, ", "))
+	for name := range strings.SplitSeq(o.Only, ",") {
+		if o.Only != "" && !slices.Contains(o.parts, name) {
+			return fmt.Errorf("-only: unknown part %q; available: %s", name, strings.Join(o.parts, ", "))
 		}
 	}
 	return nil
@@ -76,16 +76,16 @@ func Main(name string, o Options, run func(context.Context, *Report) error) {
 		}
 		os.Exit(code)
 	}
-	if err := o.check(); err != nil {
+	if err := o.validate(); err != nil {
 		exit(2, err)
 	}
-	dir, err := temporary()
+	dir, err := createTempDir()
 	if err != nil {
 		exit(1, err)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err = within(ctx, o.Budget, run, func() {
+	err = runWithBudget(ctx, o.Budget, run, func() {
 		os.RemoveAll(dir)
 		// The kernel then stops the child processes.
 		exit(1, errors.New("the benchmark did not stop in time and was aborted"))
@@ -97,8 +97,8 @@ func Main(name string, o Options, run func(context.Context, *Report) error) {
 	exit(0, nil)
 }
 
-// temporary makes the folder in which this process and its children put temporary files. Servers that run as another user get through it.
-func temporary() (string, error) {
+// createTempDir makes the folder in which this process and its children put temporary files. Servers that run as another user get through it.
+func createTempDir() (string, error) {
 	dir, err := os.MkdirTemp("", "dongne-bench-")
 	if err != nil {
 		return "", err
@@ -106,26 +106,26 @@ func temporary() (string, error) {
 	return dir, errors.Join(os.Chmod(dir, 0o711), os.Setenv("TMPDIR", dir))
 }
 
-// within gives run its budget, and calls giveUp when it has not returned a while after the end of that, or of ctx.
-func within(ctx context.Context, budget time.Duration, run func(context.Context, *Report) error, giveUp func()) error {
-	limited, cancel := context.WithTimeout(ctx, budget)
+// runWithBudget gives run its budget, and calls giveUp when it has not returned a while after the end of that, or of ctx.
+func runWithBudget(ctx context.Context, budget time.Duration, run func(context.Context, *Report) error, giveUp func()) error {
+	budgetCtx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
 	returned := make(chan struct{})
 	defer close(returned)
-	context.AfterFunc(limited, func() {
+	context.AfterFunc(budgetCtx, func() {
 		select {
 		case <-returned:
-		case <-time.After(endTime):
+		case <-time.After(cleanupTime):
 			giveUp()
 		}
 	})
 	r := &Report{Out: os.Stdout, Log: os.Stderr, Dir: os.TempDir()}
-	r.Step("starting; the run takes at most %v", budget+endTime)
-	err := run(limited, r)
+	r.Step("starting; the run takes at most %v", budget+cleanupTime)
+	err := run(budgetCtx, r)
 	if ctx.Err() != nil {
 		return errors.Join(err, errors.New("interrupted"))
 	}
-	if err != nil && r.Failed == nil && limited.Err() != nil {
+	if err != nil && r.Failed == nil && budgetCtx.Err() != nil {
 		return fmt.Errorf("nothing was measured within %v (increase -budget): %w", budget, err)
 	}
 	return err

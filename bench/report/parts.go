@@ -26,54 +26,54 @@ func (r *Report) Part(name string, weight int, run func(ctx context.Context) err
 // time and leaves what it does not need to the later ones, so add the longest one last.
 func (r *Report) Run(ctx context.Context, o Options) error {
 	r.parts = slices.DeleteFunc(r.parts, func(p part) bool { return !o.Wants(p.name) })
-	weights := 0
+	remainingWeight := 0
 	for _, part := range r.parts {
-		weights += part.weight
+		remainingWeight += part.weight
 	}
 	for _, part := range r.parts {
-		r.part = part.name
-		r.run(ctx, part, float64(part.weight)/float64(weights))
-		r.part = ""
-		weights -= part.weight
+		r.currentPart = part.name
+		r.runPart(ctx, part, float64(part.weight)/float64(remainingWeight))
+		r.currentPart = ""
+		remainingWeight -= part.weight
 	}
 	return r.Finish()
 }
 
-func (r *Report) run(ctx context.Context, part part, share float64) {
+func (r *Report) runPart(ctx context.Context, part part, share float64) {
 	if ctx.Err() != nil {
-		r.missing = append(r.missing, part.name)
+		r.skipped = append(r.skipped, part.name)
 		return
 	}
-	ctx, cancel := Share(ctx, share)
+	ctx, cancel := WithTimeShare(ctx, share)
 	defer cancel()
-	r.doing = ""
-	if err := part.run(ctx); over(ctx) && err != nil { // of a connection that was closed, or the like
-		r.missing = append(r.missing, strings.TrimSuffix(r.named(r.doing), ": "))
+	r.lastStep = ""
+	if err := part.run(ctx); isExpired(ctx) && err != nil { // of a connection that was closed, or the like
+		r.skipped = append(r.skipped, strings.TrimSuffix(r.withPartName(r.lastStep), ": "))
 	} else if err != nil {
 		r.Failed = errors.Join(r.Failed, fmt.Errorf("%s: %w", part.name, err))
 	}
 }
 
-// Miss notes something that there was no time for.
-func (r *Report) Miss(format string, args ...any) {
-	r.missing = append(r.missing, r.named(fmt.Sprintf(format, args...)))
+// NoteSkipped notes something that there was no time for.
+func (r *Report) NoteSkipped(format string, args ...any) {
+	r.skipped = append(r.skipped, r.withPartName(fmt.Sprintf(format, args...)))
 }
 
-// Left is how much time there is until ctx ends by itself.
-func Left(ctx context.Context) time.Duration {
+// TimeLeft is how much time there is until ctx ends by itself.
+func TimeLeft(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline)
 	}
 	return math.MaxInt64
 }
 
-// Share gives a share of the time that is left.
-func Share(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
+// WithTimeShare gives a share of the time that is left.
+func WithTimeShare(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); !ok {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, time.Duration(share*float64(Left(ctx))))
+	return context.WithTimeout(ctx, time.Duration(share*float64(TimeLeft(ctx))))
 }
 
-// over reports whether ctx has ended or must end now: a connection that knows its deadline may fail a moment before.
-func over(ctx context.Context) bool { return ctx.Err() != nil || Left(ctx) <= 0 }
+// isExpired reports whether ctx has ended or must end now: a connection that knows its deadline may fail a moment before.
+func isExpired(ctx context.Context) bool { return ctx.Err() != nil || TimeLeft(ctx) <= 0 }

@@ -19,12 +19,12 @@ type Report struct {
 	Dir    string    // for temporary files; Main deletes it
 	Failed error     // joined
 
-	parts   []part
-	part    string // that is measured
-	doing   string // the last step
-	began   time.Time
-	goals   []string
-	missing []string // what there was no time for
+	parts       []part
+	currentPart string // that is measured
+	lastStep    string // the last step
+	start       time.Time
+	goals       []string
+	skipped     []string // what there was no time for
 }
 
 // Goal notes a goal; sign is ≥ or ≤. A figure that is no number, for want of a peer, is not measured.
@@ -46,29 +46,29 @@ func (r *Report) Finish() error {
 	for _, line := range r.goals {
 		fmt.Fprintln(r.Out, line)
 	}
-	if len(r.missing) > 0 {
+	if len(r.skipped) > 0 {
 		fmt.Fprintf(r.Out, "\nnot measured within the time limit (increase -budget):\n  %s\n",
-			strings.Join(r.missing, "\n  "))
+			strings.Join(r.skipped, "\n  "))
 	}
 	return r.Failed
 }
 
 // Step says on the log what is done now.
 func (r *Report) Step(format string, args ...any) {
-	r.doing = fmt.Sprintf(format, args...)
+	r.lastStep = fmt.Sprintf(format, args...)
 	if r.Log == nil {
 		return
 	}
-	if r.began.IsZero() {
-		r.began = time.Now()
+	if r.start.IsZero() {
+		r.start = time.Now()
 	}
-	fmt.Fprintf(r.Log, "%4.0f s  %s\n", time.Since(r.began).Seconds(), r.named(r.doing))
+	fmt.Fprintf(r.Log, "%4.0f s  %s\n", time.Since(r.start).Seconds(), r.withPartName(r.lastStep))
 }
 
-// named puts the part that is measured before a text.
-func (r *Report) named(text string) string {
-	if r.part == "" {
+// withPartName puts the part that is measured before a text.
+func (r *Report) withPartName(text string) string {
+	if r.currentPart == "" {
 		return text
 	}
-	return r.part + ": " + text
+	return r.currentPart + ": " + text
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestReport(t *testing.T) {
+func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 	var out strings.Builder
 	broken := errors.New("no such luck")
 	r := &Report{Out: &out}
-	rows := []Row{{Name: "ours"}, {Name: "peer", Absent: "skipped: run apt-get install peer"}, {Name: "other"}}
+	rows := []Row{{Name: "ours"}, {Name: "peer", SkipReason: "skipped: run apt-get install peer"}, {Name: "other"}}
 	measured := 0
 	results := r.Compare(t.Context(), 3, rows, func(_ context.Context, i int, _ string) (Figures, error) {
 		if rows[i].Name == "other" {
@@ -26,7 +26,7 @@ func TestReport(t *testing.T) {
 		measured++
 		return Figures{"n": float64(1000 * measured)}, nil
 	})
-	results.Table("title", Whole("figure").Of("n").WithRange(), Millis("unknown"))
+	results.Table("title", Integer("figure").Of("n").WithRange(), Millis("unknown"))
 	for _, want := range []string{"title; medians of 3 rounds\n", "ours    2,000   (1,000..3,000)  -\n",
 		"  peer: skipped: run apt-get install peer\n", "  other: failed: no such luck\n"} {
 		if !strings.Contains(out.String(), want) {
@@ -39,19 +39,19 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// rounds measures systems that take so many seconds each, one number for each round, and returns how many results each has.
-func rounds(t *testing.T, seconds time.Duration, n int,
-	takes map[string][]int) (counts map[string]int, results Results, printed string) {
-	rows := Rows(slices.Sorted(maps.Keys(takes))...)
+// compareWithBudget measures systems that take so many seconds each, one number for each round, and returns how many results each has.
+func compareWithBudget(t *testing.T, seconds time.Duration, n int,
+	roundSeconds map[string][]int) (counts map[string]int, results Results, printed string) {
+	rows := Rows(slices.Sorted(maps.Keys(roundSeconds))...)
 	ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
 	defer cancel()
 	var out strings.Builder
-	r, asked := &Report{Out: &out}, map[string]int{}
+	r, calls := &Report{Out: &out}, map[string]int{}
 	results = r.Compare(ctx, n, rows, func(ctx context.Context, i int, _ string) (Figures, error) {
 		name := rows[i].Name
-		asked[name]++
+		calls[name]++
 		select {
-		case <-time.After(time.Duration(takes[name][asked[name]-1]) * time.Second):
+		case <-time.After(time.Duration(roundSeconds[name][calls[name]-1]) * time.Second):
 			return Figures{}, nil
 		case <-ctx.Done():
 			return nil, errors.New("a connection was closed")
@@ -59,7 +59,7 @@ func rounds(t *testing.T, seconds time.Duration, n int,
 	})
 	counts = map[string]int{}
 	for _, row := range results.Rows {
-		if row.Absent == "" {
+		if row.SkipReason == "" {
 			counts[row.Name] = len(row.Rounds)
 		}
 	}
@@ -69,12 +69,12 @@ func rounds(t *testing.T, seconds time.Duration, n int,
 	return counts, results, out.String()
 }
 
-func TestRoundsFitTheTime(t *testing.T) {
+func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
 	const never = 1000
 	for name, test := range map[string]struct {
-		takes   map[string][]int
-		want    map[string]int
-		missing string
+		roundSeconds map[string][]int
+		want         map[string]int
+		missing      string
 	}{
 		"all":                            {map[string][]int{"a": {1, 1, 1}, "b": {2, 2, 2}}, map[string]int{"a": 3, "b": 3}, ""},
 		"no third round":                 {map[string][]int{"a": {20, 20}, "b": {20, 20}}, map[string]int{"a": 2, "b": 2}, ""},
@@ -83,13 +83,13 @@ func TestRoundsFitTheTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				began := time.Now()
-				got, results, printed := rounds(t, 100, 3, test.takes)
+				start := time.Now()
+				got, results, printed := compareWithBudget(t, 100, 3, test.roundSeconds)
 				if diff := cmp.Diff(test.want, got); diff != "" {
 					t.Errorf("results (-want +got):\n%s", diff)
 				}
-				if took := time.Since(began); took > 100*time.Second {
-					t.Errorf("it took %v of 100 s", took)
+				if elapsed := time.Since(start); elapsed > 100*time.Second {
+					t.Errorf("it took %v of 100 s", elapsed)
 				}
 				if results.rounds != slices.Max(slices.Collect(maps.Values(test.want))) {
 					t.Errorf("%d rounds are said to have run, want %v", results.rounds, test.want)
@@ -98,8 +98,8 @@ func TestRoundsFitTheTime(t *testing.T) {
 				if missing != (test.missing != "") || !strings.Contains(printed, test.missing) {
 					t.Errorf("printed %q, want what is missing: %q", printed, test.missing)
 				}
-				if test.missing != "" && results.Row(test.missing).Absent != noTime {
-					t.Errorf("the remark on %s is %q", test.missing, results.Row(test.missing).Absent)
+				if test.missing != "" && results.Row(test.missing).SkipReason != outOfTimeReason {
+					t.Errorf("the remark on %s is %q", test.missing, results.Row(test.missing).SkipReason)
 				}
 			})
 		})
@@ -114,7 +114,7 @@ func TestPartsShareTheTime(t *testing.T) {
 		r, shares, broken := &Report{Out: &out}, map[string]time.Duration{}, errors.New("broken")
 		part := func(name string, weight int, run func(ctx context.Context) error) {
 			r.Part(name, weight, func(ctx context.Context) error {
-				shares[name] = Left(ctx)
+				shares[name] = TimeLeft(ctx)
 				return run(ctx)
 			})
 		}
@@ -140,42 +140,42 @@ func TestPartsShareTheTime(t *testing.T) {
 	})
 }
 
-func TestWithinGivesUpOnWhatDoesNotEnd(t *testing.T) {
+func TestRunWithBudgetGivesUpOnlyIfRunHangs(t *testing.T) {
 	for name, test := range map[string]struct {
-		run  func(ctx context.Context)
-		ends time.Duration // 0: it is not given up
+		run             func(ctx context.Context)
+		wantGiveUpAfter time.Duration // 0: it is not given up
 	}{
 		"done early":           {func(context.Context) {}, 0},
 		"ends with its budget": {func(ctx context.Context) { <-ctx.Done() }, 0},
-		"cleans up for long":   {func(ctx context.Context) { <-ctx.Done(); time.Sleep(endTime - time.Second) }, 0},
-		"does not end":         {func(context.Context) { time.Sleep(time.Hour) }, time.Minute + endTime},
+		"cleans up for long":   {func(ctx context.Context) { <-ctx.Done(); time.Sleep(cleanupTime - time.Second) }, 0},
+		"does not end":         {func(context.Context) { time.Sleep(time.Hour) }, time.Minute + cleanupTime},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				began, gaveUp := time.Now(), time.Duration(0)
-				err := within(t.Context(), time.Minute, func(ctx context.Context, _ *Report) error {
+				start, gaveUp := time.Now(), time.Duration(0)
+				err := runWithBudget(t.Context(), time.Minute, func(ctx context.Context, _ *Report) error {
 					test.run(ctx)
 					return nil
-				}, func() { gaveUp = time.Since(began) })
+				}, func() { gaveUp = time.Since(start) })
 				synctest.Wait()
-				if err != nil || gaveUp != test.ends {
-					t.Errorf("within = %v, given up after %v; want %v", err, gaveUp, test.ends)
+				if err != nil || gaveUp != test.wantGiveUpAfter {
+					t.Errorf("within = %v, given up after %v; want %v", err, gaveUp, test.wantGiveUpAfter)
 				}
 			})
 		})
 	}
 }
 
-func TestOptionsRefuseWhatMeasuresNothing(t *testing.T) {
-	good := Options{Budget: time.Minute, Seconds: 1, Rounds: 1, parts: []string{"a", "b"}}
+func TestValidateRejectsInvalidOptions(t *testing.T) {
+	valid := Options{Budget: time.Minute, Seconds: 1, Rounds: 1, parts: []string{"a", "b"}}
 	for want, change := range map[string]func(o *Options){
 		"": func(*Options) {},
 		`-only: unknown part "c"; available: a, b`:             func(o *Options) { o.Only = "a,c" },
 		"-budget, -seconds and -rounds must be greater than 0": func(o *Options) { o.Rounds = 0 },
 	} {
-		o, got := good, ""
+		o, got := valid, ""
 		change(&o)
-		if err := o.check(); err != nil {
+		if err := o.validate(); err != nil {
 			got = err.Error()
 		}
 		if got != want {
@@ -184,7 +184,7 @@ func TestOptionsRefuseWhatMeasuresNothing(t *testing.T) {
 	}
 }
 
-func TestGoals(t *testing.T) {
+func TestGoalPrintsVerdict(t *testing.T) {
 	zero := 0.0
 	for _, test := range []struct {
 		sign      string
@@ -208,23 +208,23 @@ func TestGoals(t *testing.T) {
 	}
 }
 
-func TestFigures(t *testing.T) {
+func TestFormatCountMedianAndLatency(t *testing.T) {
 	for n, want := range map[float64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", -100: "-100"} {
-		if got := Count(n); got != want {
+		if got := FormatCount(n); got != want {
 			t.Errorf("Count(%v) = %q, want %q", n, got, want)
 		}
 	}
-	if got := Mid([]float64{1, 2, 3, 10}); got != 2.5 {
+	if got := Median([]float64{1, 2, 3, 10}); got != 2.5 {
 		t.Errorf("Mid of four figures = %v, want 2.5", got)
 	}
-	if got := Mid[float64](nil); got != 0 {
+	if got := Median[float64](nil); got != 0 {
 		t.Errorf("Mid(nil) = %v, want 0", got)
 	}
-	took := make([]time.Duration, 200)
-	for i := range took {
-		took[i] = time.Duration(2*(199-i)) * time.Millisecond
+	elapsed := make([]time.Duration, 200)
+	for i := range elapsed {
+		elapsed[i] = time.Duration(2*(199-i)) * time.Millisecond
 	}
-	if got, want := Latency(took), (Figures{"p50": 199, "p95": 380, "p99": 396}); !maps.Equal(got, want) {
+	if got, want := Latency(elapsed), (Figures{"p50": 199, "p95": 380, "p99": 396}); !maps.Equal(got, want) {
 		t.Errorf("Latency(0, 2 to 398 ms) = %v, want %v", got, want)
 	}
 }

@@ -33,8 +33,8 @@ func (r Results) Median(name, figure string) float64 { return r.Row(name).Median
 
 // Ratio divides the median of one row's figure by another row's median. Goal recognizes the result
 // if one of them was not measured.
-func (r Results) Ratio(of, to, figure string) float64 {
-	return r.Median(of, figure) / r.Median(to, figure)
+func (r Results) Ratio(numerator, denominator, figure string) float64 {
+	return r.Median(numerator, figure) / r.Median(denominator, figure)
 }
 
 // Table prints the rows under a title that says how many rounds there were.
@@ -53,9 +53,9 @@ func (r Results) Table(title string, columns ...Column) {
 var ErrNoTime = errors.New("out of time")
 
 const (
-	noTime = "not measured: out of time"
-	// generosity is how many times its equal share of the time a system may take in the first round, since some need longer than others.
-	generosity = 1.5
+	outOfTimeReason = "not measured: out of time"
+	// firstRoundAllowance is how many times its equal share of the time a system may take in the first round, since some need longer than others.
+	firstRoundAllowance = 1.5
 )
 
 // A Measure measures row i once. dir is an empty directory that is deleted afterwards.
@@ -69,11 +69,11 @@ func (r *Report) Compare(ctx context.Context, n int, rows []Row, measure Measure
 	results := Results{Rows: slices.Clone(rows), report: r}
 	var longest time.Duration
 	for round := range n {
-		if round > 0 && Left(ctx) < longest {
+		if round > 0 && TimeLeft(ctx) < longest {
 			r.Step("not enough time for another round")
 			break
 		}
-		got, took := r.round(ctx, round, n, results.Rows, measure)
+		got, elapsed := r.measureRound(ctx, round, n, results.Rows, measure)
 		if got == nil {
 			r.Step("discarding round %d, which ran out of time", round+1)
 		}
@@ -83,19 +83,19 @@ func (r *Report) Compare(ctx context.Context, n int, rows []Row, measure Measure
 		for i, figures := range got {
 			results.Rows[i].Rounds = append(results.Rows[i].Rounds, figures)
 		}
-		longest = max(longest, took)
+		longest = max(longest, elapsed)
 		results.rounds++
 	}
 	return results
 }
 
-// round measures all rows that are not absent. It returns their figures by index and the time that
+// measureRound measures all rows that are not absent. It returns their figures by index and the time that
 // the successful measurements took, or nil if the time ran out in a round other than the first.
-func (r *Report) round(ctx context.Context, round, n int, rows []Row,
-	measure Measure) (got map[int]Figures, took time.Duration) {
+func (r *Report) measureRound(ctx context.Context, round, n int, rows []Row,
+	measure Measure) (got map[int]Figures, elapsed time.Duration) {
 	var pending []int
 	for i, row := range rows {
-		if row.Absent == "" {
+		if row.SkipReason == "" {
 			pending = append(pending, i)
 		}
 	}
@@ -105,32 +105,32 @@ func (r *Report) round(ctx context.Context, round, n int, rows []Row,
 		r.Step("round %d of at most %d: %s", round+1, n, name)
 		share := 1.0
 		if round == 0 {
-			share = min(1, generosity/float64(len(pending)-done))
+			share = min(1, firstRoundAllowance/float64(len(pending)-done))
 		}
-		began := time.Now()
-		figures, err := measure.once(ctx, share, i)
+		start := time.Now()
+		figures, err := measure.runOnce(ctx, share, i)
 		switch {
 		case err == nil:
 			got[i] = figures
-			took += time.Since(began)
+			elapsed += time.Since(start)
 		case !errors.Is(err, ErrNoTime):
-			rows[i] = Row{Name: name, Absent: "failed: " + strings.ReplaceAll(err.Error(), "\n", " ")}
+			rows[i] = Row{Name: name, SkipReason: "failed: " + strings.ReplaceAll(err.Error(), "\n", " ")}
 			r.Failed = errors.Join(r.Failed, fmt.Errorf("%s: %w", name, err))
 		case round == 0:
-			rows[i].Absent = noTime
-			r.Miss("%s", name)
+			rows[i].SkipReason = outOfTimeReason
+			r.NoteSkipped("%s", name)
 		default:
-			return nil, took
+			return nil, elapsed
 		}
 	}
-	return got, took
+	return got, elapsed
 }
 
-// once measures row i within a share of the remaining time. Any failure after that is ErrNoTime.
-func (measure Measure) once(ctx context.Context, share float64, i int) (Figures, error) {
-	ctx, cancel := Share(ctx, share)
+// runOnce measures row i within a share of the remaining time. Any failure after that is ErrNoTime.
+func (measure Measure) runOnce(ctx context.Context, share float64, i int) (Figures, error) {
+	ctx, cancel := WithTimeShare(ctx, share)
 	defer cancel()
-	if over(ctx) {
+	if isExpired(ctx) {
 		return nil, ErrNoTime
 	}
 	dir, err := os.MkdirTemp("", "dongne-bench-")
@@ -139,7 +139,7 @@ func (measure Measure) once(ctx context.Context, share float64, i int) (Figures,
 	}
 	defer os.RemoveAll(dir)
 	figures, err := measure(ctx, i, dir)
-	if err != nil && over(ctx) {
+	if err != nil && isExpired(ctx) {
 		return nil, ErrNoTime
 	}
 	return figures, err

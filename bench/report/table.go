@@ -9,9 +9,9 @@ import (
 
 // Row is a system in a table.
 type Row struct {
-	Name   string
-	Absent string    // why it has no figures; empty if it can be measured
-	Rounds []Figures // filled in by Compare
+	Name       string
+	SkipReason string    // why it has no figures; empty if it can be measured
+	Rounds     []Figures // filled in by Compare
 }
 
 // Rows returns a row for each name.
@@ -34,7 +34,7 @@ func (r Row) Values(figure string) (values []float64) {
 }
 
 // Median returns the median of a figure over the rounds, or 0 if it was not measured.
-func (r Row) Median(figure string) float64 { return Mid(r.Values(figure)) }
+func (r Row) Median(figure string) float64 { return Median(r.Values(figure)) }
 
 // Set adds a figure that was derived from the medians, so that a column can print it.
 func (r Row) Set(figure string, value float64) {
@@ -60,8 +60,8 @@ func Number(heading, format string) Column {
 	return Formatted(heading, func(value float64) string { return fmt.Sprintf(format, value) })
 }
 
-// Whole is Formatted with Count.
-func Whole(heading string) Column { return Formatted(heading, Count) }
+// Integer is Formatted with Count.
+func Integer(heading string) Column { return Formatted(heading, FormatCount) }
 
 // Millis is Formatted for milliseconds.
 func Millis(heading string) Column { return Number(heading, "%.2f ms") }
@@ -92,8 +92,8 @@ func (r *Report) Table(title string, rows []Row, columns ...Column) {
 	fmt.Fprintln(w)
 	var remarks strings.Builder
 	for _, row := range rows {
-		if row.Absent != "" {
-			fmt.Fprintf(&remarks, "  %s: %s\n", row.Name, row.Absent)
+		if row.SkipReason != "" {
+			fmt.Fprintf(&remarks, "  %s: %s\n", row.Name, row.SkipReason)
 			continue
 		}
 		fmt.Fprint(w, "  ", row.Name)
@@ -109,10 +109,10 @@ func (r *Report) Table(title string, rows []Row, columns ...Column) {
 func (c Column) cell(row Row) string {
 	text, values := "-", row.Values(c.figure)
 	if len(values) > 0 {
-		text = c.format(Mid(values))
+		text = c.format(Median(values))
 	}
 	if c.withRange {
-		text += "\t" + Span(values, c.format)
+		text += "\t" + FormatRange(values, c.format)
 	}
 	return text
 }

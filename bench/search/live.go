@@ -125,7 +125,7 @@ func (b *benchmark) live(ctx context.Context) error {
 			return m.Figures, err
 		})
 	ours := results.Rows[0]
-	if ours.Absent == "" {
+	if ours.SkipReason == "" {
 		b.Step("verifying the results")
 		if err := checkAll(ctx, learnLive(b.seed, b.documents, regions), kinds, answers); err != nil {
 			return err
@@ -133,7 +133,7 @@ func (b *benchmark) live(ctx context.Context) error {
 	}
 	title := fmt.Sprintf(
 		"%s listings with all fields, one in %d deleted or replaced; every result is verified",
-		report.Count(b.documents), changeEvery)
+		report.FormatCount(b.documents), changeEvery)
 	results.Table(title, answerColumns(kinds)...)
 	for i, k := range kinds {
 		b.Goal(k.name+": p99 in ms", "≤", ours.Median(figure(i, "p99"))/1e3, latencyGoal)

@@ -49,7 +49,7 @@ type options struct {
 var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, documents: 5000, asks: 50, seed: 1}
 
 func main() {
-	proc.Worker(task.measure)
+	proc.RunIfWorker(task.measure)
 	var o options
 	o.Register(1, "meaning", "titles", "word", "live", "route", "service")
 	flag.IntVar(&o.documents, "n", 50_000, "number of listings to generate")

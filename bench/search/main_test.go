@@ -11,7 +11,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	proc.Worker(task.measure)
+	proc.RunIfWorker(task.measure)
 	os.Exit(m.Run())
 }
 

@@ -64,10 +64,10 @@ func (b *benchmark) reportQuality(c *collection, results report.Results) {
 		columns = append(columns, report.Number(name, "%.3f"))
 	}
 	title := fmt.Sprintf("%d synthetic queries on %s titles; the relevance judgments are model-labelled",
-		len(c.queries), report.Count(len(c.titles)))
-	results.Table(title, append(columns, report.Whole("CPU µs"))...)
+		len(c.queries), report.FormatCount(len(c.titles)))
+	results.Table(title, append(columns, report.Integer("CPU µs"))...)
 	ours := results.Rows[0]
-	if ours.Absent != "" {
+	if ours.SkipReason != "" {
 		return
 	}
 	recall := ours.Median("recall")

@@ -92,7 +92,7 @@ func (c *country) needed(q question) []*index.Index {
 // route measures what it saves to ask only the shards of the regions that a question is about.
 func (b *benchmark) route(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
-	b.Step("indexing %s listings twice", report.Count(b.documents))
+	b.Step("indexing %s listings twice", report.FormatCount(b.documents))
 	c, err := openCountry(b.Dir, b.seed, b.documents, regions)
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (b *benchmark) route(ctx context.Context) error {
 		return report.Figures{"CPU µs": cpu * 1e6}, nil
 	})
 	results.Table(fmt.Sprintf("search box text, in a region and its neighbors, %d shards", routeShards),
-		report.Whole("CPU µs"))
+		report.Integer("CPU µs"))
 	b.Goal("CPU time on the relevant shards ÷ one index with a filter", "≤",
 		results.Ratio(rows[0].Name, rows[1].Name, "CPU µs"), filteredGoal)
 	b.Goal("CPU time on the relevant shards ÷ all shards", "≤",
@@ -135,7 +135,7 @@ func (b *benchmark) route(ctx context.Context) error {
 func (c *country) time(questions []question, of func(question) []*index.Index,
 	d time.Duration) (answers [][]hit, cpu float64, err error) {
 	answers = make([][]hit, len(questions))
-	cpu, err = proc.Each(proc.Own, d, func(int) error {
+	cpu, err = proc.CPUSecondsPerCall(proc.OwnCPU, d, func(int) error {
 		for i, q := range questions {
 			f, err := search(of(q), c.lexicon, q, top, false)
 			if err != nil {

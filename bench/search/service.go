@@ -100,7 +100,7 @@ func (s service) ask(ctx context.Context, paths []string, clients int, d time.Du
 	}
 	defer conns.Close()
 	measure := func(ctx context.Context) (err error) {
-		figures, err = s.Drive(ctx, clients, load.For(d), func(conn *load.HTTP, client, i int) error {
+		figures, err = s.MeasureClients(ctx, clients, load.For(d), func(conn *load.HTTP, client, i int) error {
 			path := paths[(client*len(paths)/clients+i)%len(paths)]
 			answer, err := conn.Get(path)
 			if err == nil && !bytes.Contains(answer, []byte(`"complete":true`)) {
@@ -158,7 +158,7 @@ func (b *benchmark) service(ctx context.Context) error {
 		return err
 	}
 	defer s.Stop()
-	b.Step("sending %s listings", report.Count(b.documents))
+	b.Step("sending %s listings", report.FormatCount(b.documents))
 	begin := time.Now()
 	if err := s.fill(ctx, regions, lines); err != nil {
 		return err
@@ -168,7 +168,7 @@ func (b *benchmark) service(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintf(b.Out, "the service ingested %s listings (%d MB) in %.1f s, using %.1f s of CPU\n\n",
-		report.Count(b.documents), len(lines)/1e6, time.Since(begin).Seconds(), cpu.Seconds())
+		report.FormatCount(b.documents), len(lines)/1e6, time.Since(begin).Seconds(), cpu.Seconds())
 	b.stutter(ctx, s)
 	b.crowds(ctx, s)
 	return nil
@@ -190,7 +190,7 @@ func (b *benchmark) stutter(ctx context.Context, s service) {
 			return err
 		})
 	})
-	results.Table("searches over HTTP, one client", report.Whole("searches/s").Of(proc.Rate),
+	results.Table("searches over HTTP, one client", report.Integer("searches/s").Of(proc.Rate),
 		report.Millis("p50"), report.Millis("p99"))
 	b.Goal("p99 with 5 writes per second ÷ without writes", "≤",
 		results.Ratio(rows[1].Name, rows[0].Name, "p99"), stutterGoal)
@@ -218,7 +218,7 @@ func (b *benchmark) crowds(ctx context.Context, s service) {
 		return figures, nil
 	})
 	results.Table("search box text over HTTP, with concurrent writes",
-		report.Whole("searches/s").Of(proc.Rate), report.Whole("per CPU s").Of(proc.PerCPU),
+		report.Integer("searches/s").Of(proc.Rate), report.Integer("per CPU s").Of(proc.PerCPU),
 		report.Millis("p50"), report.Millis("p99"), report.Millis(foundAfter))
 	b.Goal("p99 delay until an acknowledged write is searchable, ms", "≤",
 		results.Median(rows[1].Name, foundAfter), freshGoal)

@@ -80,7 +80,7 @@ func (b *benchmark) titles(ctx context.Context) error {
 			asked, job.Profile = kinds[:peerKinds], ""
 		}
 		job.Questions = questionsOf(asked)
-		m, err := proc.Alone[measured](ctx, job)
+		m, err := proc.RunInWorker[measured](ctx, job)
 		if err != nil {
 			return nil, err
 		}
@@ -95,17 +95,17 @@ func (b *benchmark) titles(ctx context.Context) error {
 		answers[i] = m.Answers
 		return m.Figures, nil
 	})
-	results.Table(fmt.Sprintf("indexing %s titles in batches of %d", report.Count(b.documents), batchTitles),
-		report.Number("seconds", "%.2f"), report.Number("CPU s", "%.2f"), report.Whole("titles per CPU s"),
+	results.Table(fmt.Sprintf("indexing %s titles in batches of %d", report.FormatCount(b.documents), batchTitles),
+		report.Number("seconds", "%.2f"), report.Number("CPU s", "%.2f"), report.Integer("titles per CPU s"),
 		report.Number("CPU s with merges", "%.2f"), report.Number("MB on disk", "%.1f"),
 		report.Number("disk ÷ text size", "%.2f"), report.Number("peak MiB", "%.0f"),
 		report.Number("MiB afterwards", "%.0f"))
 	results.Table("top ten results; every result is verified", answerColumns(kinds)...)
-	if results.Row(oursName).Absent != "" {
+	if results.Row(oursName).SkipReason != "" {
 		return nil
 	}
 	b.noteTitleGoals(results)
-	if results.Row(fts5Name).Absent == "" {
+	if results.Row(fts5Name).SkipReason == "" {
 		b.Goal("largest difference from FTS5's scores, in millionths", "≤",
 			1e6*furthest(answers[0], answers[2]), 1e6*scoreTolerance)
 	}
@@ -116,7 +116,7 @@ func (b *benchmark) titles(ctx context.Context) error {
 func withPeers(bleve, sqlite string) []report.Row {
 	rows := report.Rows(oursName, bleve, sqlite)
 	if sqliteVersion() == "" {
-		rows[2].Absent = "skipped: run apt-get install sqlite3"
+		rows[2].SkipReason = "skipped: run apt-get install sqlite3"
 	}
 	return rows
 }
@@ -130,8 +130,8 @@ func questionsOf(kinds []kind) (lists [][]question) {
 
 func answerColumns(kinds []kind) (columns []report.Column) {
 	for i, k := range kinds {
-		columns = append(columns, report.Whole(k.name+": CPU µs").Of(figure(i, "CPU")),
-			report.Whole("p50 µs").Of(figure(i, "p50")), report.Whole("p99 µs").Of(figure(i, "p99")))
+		columns = append(columns, report.Integer(k.name+": CPU µs").Of(figure(i, "CPU")),
+			report.Integer("p50 µs").Of(figure(i, "p50")), report.Integer("p99 µs").Of(figure(i, "p99")))
 	}
 	return columns
 }

@@ -66,7 +66,7 @@ func (b *benchmark) word(ctx context.Context) error {
 	}
 	fmt.Fprintf(b.Out, "searching over HTTP for one of the %d most common words in %s titles: "+
 		"%.0f µs of CPU with the default matching, %.0f µs as a whole word\n\n",
-		commonWords, report.Count(len(titles)), cpu[0], cpu[1])
+		commonWords, report.FormatCount(len(titles)), cpu[0], cpu[1])
 	b.Goal("CPU time of a common word with the default matching ÷ as a whole word", "≤", cpu[0]/cpu[1],
 		wordGoal)
 	return nil

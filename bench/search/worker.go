@@ -91,7 +91,7 @@ func (t task) measure() (m measured, err error) {
 // indexTitles returns what it costs until the last title is on disk, and until the index has its final form.
 func indexTitles(e engine, titles []string, dir string) (report.Figures, error) {
 	begin := time.Now()
-	cpu, err := proc.Spent(proc.Own, func() (err error) {
+	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() (err error) {
 		for first := 0; first < len(titles) && err == nil; first += batchTitles {
 			err = e.add(first, titles[first:min(first+batchTitles, len(titles))])
 		}
@@ -101,11 +101,11 @@ func indexTitles(e engine, titles []string, dir string) (report.Figures, error) 
 		return nil, err
 	}
 	seconds := time.Since(begin).Seconds()
-	merging, err := proc.Spent(proc.Own, e.settle)
+	merging, err := proc.CPUSecondsDuring(proc.OwnCPU, e.settle)
 	if err != nil {
 		return nil, err
 	}
-	peak, err := proc.Status("self", "VmHWM")
+	peak, err := proc.StatusBytes("self", "VmHWM")
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func (t task) time(e engine, list int, figures report.Figures) error {
 	defer end()
 	hits := make([]hit, 0, top)
 	var took []time.Duration
-	cpu, err := proc.Each(proc.Own, t.Length, func(int) error {
+	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Length, func(int) error {
 		for _, q := range t.Questions[list] {
 			asked := time.Now()
 			if _, err := e.best(q, hits[:0]); err != nil {
@@ -202,5 +202,5 @@ func resident(reset bool) (float64, error) {
 			return 0, err
 		}
 	}
-	return proc.Status("self", "VmRSS")
+	return proc.StatusBytes("self", "VmRSS")
 }

@@ -2,7 +2,7 @@
 //
 // [HTTP] is a minimal HTTP/1.1 client, and [Repeat] runs concurrent clients in a closed loop. A
 // [Crowd] reads thousands of streams cheaply in a separate process. It counts and verifies the
-// numbered messages that [AppendText] generates.
+// numbered messages that [AppendMessage] generates.
 package load
 
 import (
@@ -12,49 +12,49 @@ import (
 )
 
 const (
-	// TextBytes is the length of every published text.
-	TextBytes = 100
-	// mark ends every text and is nowhere else in what a server sends, so that counting it counts deliveries, the same
+	// MessageBytes is the length of every published text.
+	MessageBytes = 100
+	// endMarker ends every text and is nowhere else in what a server sends, so that counting it counts deliveries, the same
 	// way for every protocol.
-	mark         = '~'
+	endMarker    = '~'
 	numberDigits = 10
 )
 
 // filler is the same in every text; nothing in it needs an escape in JSON.
-var filler = bytes.Repeat([]byte("the quick brown fox jumps over the lazy dog "), 3)[:TextBytes-numberDigits-1]
+var filler = bytes.Repeat([]byte("the quick brown fox jumps over the lazy dog "), 3)[:MessageBytes-numberDigits-1]
 
-// AppendText appends text number n, which is TextBytes long.
-func AppendText(dst []byte, n int) []byte {
+// AppendMessage appends text number n, which is MessageBytes long.
+func AppendMessage(dst []byte, n int) []byte {
 	dst = fmt.Appendf(dst, "%0*d", numberDigits, n)
 	dst = append(dst, filler...)
-	return append(dst, mark)
+	return append(dst, endMarker)
 }
 
-// A sample checks one stream in full: every text must be whole, and come once.
-type sample struct {
-	carry []byte // the end of what was read, not yet with its mark
-	seen  []bool // by number
-	count int
-	err   error // the first
+// A streamChecker checks one stream in full: every text must be whole, and come once.
+type streamChecker struct {
+	partial []byte // the end of what was read, not yet with its mark
+	seen    []bool // by number
+	count   int
+	err     error // the first
 }
 
-// read takes what the stream sent next.
-func (s *sample) read(p []byte) {
-	s.carry = append(s.carry, p...)
+// consume takes what the stream sent next.
+func (s *streamChecker) consume(p []byte) {
+	s.partial = append(s.partial, p...)
 	for {
-		end := bytes.IndexByte(s.carry, mark)
+		end := bytes.IndexByte(s.partial, endMarker)
 		if end < 0 {
 			break
 		}
-		s.text(s.carry[:end])
-		s.carry = s.carry[end+1:]
+		s.checkMessage(s.partial[:end])
+		s.partial = s.partial[end+1:]
 	}
-	s.carry = append([]byte(nil), s.carry...)
+	s.partial = append([]byte(nil), s.partial...)
 }
 
-// text takes all that came since the last mark.
-func (s *sample) text(p []byte) {
-	p = p[max(0, len(p)-TextBytes+1):]
+// checkMessage takes all that came since the last mark.
+func (s *streamChecker) checkMessage(p []byte) {
+	p = p[max(0, len(p)-MessageBytes+1):]
 	digits := p[:min(len(p), numberDigits)]
 	n, err := strconv.Atoi(string(digits))
 	switch {
@@ -72,7 +72,7 @@ func (s *sample) text(p []byte) {
 }
 
 // finish reports whether texts 0 to n-1 came, each once, and nothing else.
-func (s *sample) finish(n int) error {
+func (s *streamChecker) finish(n int) error {
 	if s.err == nil && s.count != n {
 		s.fail("received %d messages, but %d were published", s.count, n)
 	}
@@ -82,7 +82,7 @@ func (s *sample) finish(n int) error {
 	return s.err
 }
 
-func (s *sample) fail(format string, args ...any) {
+func (s *streamChecker) fail(format string, args ...any) {
 	if s.err == nil {
 		s.err = fmt.Errorf(format, args...)
 	}

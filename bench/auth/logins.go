@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dongne/bench/authserver"
+	"dongne/bench/load"
+	"dongne/bench/proc"
+	"dongne/bench/report"
+	"dongne/internal/wait"
+)
+
+const (
+	slowdownGoal     = 2.0 // of the p99 without log-ins, at most
+	probeConnections = 8   // connections that are asked in turn
+	probeInterval    = 2 * time.Millisecond
+)
+
+var verifiers = []string{"chat, with AUTH_URL", "auth itself"}
+
+// logIns measures verification beside log-ins.
+func (b *bench) logIns(ctx context.Context) error {
+	// One measurement yields both rows. The names of its figures begin with the row's name.
+	results := b.Compare(ctx, b.Rounds, report.Rows(verifiers[0]), b.measureLoginBurst)
+	measured := results.Rows[0]
+	results.Rows = nil
+	for _, name := range verifiers {
+		figures := report.Figures{"logins/s": measured.Median("logins/s"),
+			"rejected logins/s": measured.Median("rejected logins/s")}
+		for _, quantile := range []string{"p50", "p99"} {
+			figures[quantile] = measured.Median(name + " alone " + quantile)
+			figures[quantile+" during logins"] = measured.Median(name + " beside " + quantile)
+		}
+		ratio := figures["p99 during logins"] / figures["p99"]
+		figures["p99 slowdown"] = ratio
+		results.Rows = append(results.Rows,
+			report.Row{Name: name, SkipReason: measured.SkipReason, Rounds: []report.Figures{figures}})
+		b.Goal("p99 during logins ÷ without logins, "+name, "≤", ratio, slowdownGoal)
+	}
+	results.Table(b.Title("one authenticated GET every %v, without and with %d concurrent logins",
+		probeInterval, b.logins),
+		report.Millis("p50"), report.Millis("p99"),
+		report.Millis("p50 during logins"), report.Millis("p99 during logins"),
+		report.Number("p99 slowdown", "%.2f"), report.Number("logins/s", "%.1f"),
+		report.Integer("rejected logins/s"))
+	return nil
+}
+
+// measureLoginBurst is one measurement: alone first, and then beside log-ins.
+func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (report.Figures, error) {
+	auth, err := authserver.Start(ctx, b.authProgram, filepath.Join(dir, "auth"), 4)
+	if err != nil {
+		return nil, err
+	}
+	defer auth.Stop()
+	chat, err := proc.StartService(ctx, filepath.Join(dir, "chat"), []string{"AUTH_URL=http://" + auth.Addr}, b.chatProgram)
+	if err != nil {
+		return nil, err
+	}
+	defer chat.Stop()
+	tokens, err := auth.LogIn(ctx, 0)
+	if err != nil {
+		return nil, err
+	}
+	figures := report.Figures{}
+	// Both are probed at the same time, so that any other load on the machine affects both.
+	probeBoth := func(phase string) error {
+		addrs, both := []string{chat.Addr, auth.Addr}, make([]report.Figures, 2)
+		err := load.RunConcurrently(2, func(i int) (err error) {
+			both[i], err = probeLatency(ctx, addrs[i], tokens, b.Duration())
+			return err
+		})
+		for i, name := range verifiers {
+			figures.Add(name+phase, both[i])
+		}
+		return err
+	}
+	if err := probeBoth(" alone "); err != nil {
+		return nil, err
+	}
+
+	var succeeded, rejected atomic.Int64
+	loginCtx, stopLogins := context.WithCancel(ctx)
+	defer stopLogins()
+	start, loginsDone := time.Now(), make(chan error, 1)
+	go func() {
+		loginsDone <- load.RunClients(loginCtx, auth.Addr, b.logins, func(conn *load.HTTP, client int) error {
+			return keepLoggingIn(loginCtx, conn, auth.LogInBody(client), &succeeded, &rejected)
+		})
+	}()
+	for err == nil && succeeded.Load() == 0 && len(loginsDone) == 0 { // the queue is full once the first is in
+		err = wait.Sleep(ctx, probeInterval)
+	}
+	if succeeded.Load() == 0 {
+		stopLogins()
+		return nil, errors.Join(errors.New("no login succeeded during the measurement"), err, <-loginsDone)
+	}
+	err = probeBoth(" beside ")
+	seconds := time.Since(start).Seconds()
+	figures["logins/s"] = float64(succeeded.Load()) / seconds
+	figures["rejected logins/s"] = float64(rejected.Load()) / seconds
+	stopLogins()
+	return figures, errors.Join(err, <-loginsDone)
+}
+
+// probeLatency asks a service who calls, at a steady pace and whatever the answers take, over connections in turn. A request that is
+// late because the one before it on its connection took so long counts from when it was due. Those that wait as long again after the end are no
+// longer sent, and count with the time that they have waited.
+func probeLatency(ctx context.Context, addr string, tokens authserver.Tokens, d time.Duration) (report.Figures, error) {
+	conns, err := load.DialAll(ctx, addr, probeConnections)
+	if err != nil {
+		return nil, err
+	}
+	defer conns.Close()
+	start, due := time.Now(), make(chan time.Time, d/probeInterval+1)
+	go func() {
+		defer close(due)
+		for tick := time.Tick(probeInterval); time.Since(start) < d; {
+			due <- <-tick
+		}
+	}()
+	latencies := make([][]time.Duration, probeConnections)
+	err = load.RunConcurrently(probeConnections, func(i int) error {
+		for dueTime := range due {
+			if time.Since(start) < 2*d {
+				if _, err := conns[i].Expect(http.StatusOK, "GET", "/whoami", tokens.Bearer(), nil); err != nil {
+					return err
+				}
+			}
+			latencies[i] = append(latencies[i], time.Since(dueTime))
+		}
+		return nil
+	})
+	return report.Latency(slices.Concat(latencies...)), err
+}
+
+// keepLoggingIn logs in repeatedly until ctx ends. It pauses for a second after a 429 or 503.
+func keepLoggingIn(ctx context.Context, conn *load.HTTP, body []byte, succeeded, rejected *atomic.Int64) error {
+	for {
+		status, response, err := conn.Do("POST", "/login", load.JSON, body)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return err
+		case status == http.StatusOK:
+			succeeded.Add(1)
+		case status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests:
+			rejected.Add(1)
+			if wait.Sleep(ctx, time.Second) != nil {
+				return nil
+			}
+		default:
+			return fmt.Errorf("login: status %d: %s", status, response)
+		}
+	}
+}
