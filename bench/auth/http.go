@@ -16,9 +16,9 @@ import (
 const oursName = "dongne"
 
 const (
-	refreshGoal     = 2000.0   // per second and core, at least
-	introspectGoal  = 10_000.0 // likewise
-	sessionsPerUser = 50       // of a user; auth keeps 100
+	refreshGoal     = 2000.0   // minimum requests per CPU second
+	introspectGoal  = 10_000.0 // minimum requests per CPU second
+	sessionsPerUser = 50       // auth allows 100
 )
 
 // A session is the state of one client.
@@ -27,11 +27,11 @@ type session struct {
 	previousRefresh string // the refresh token before the current one
 }
 
-// A request makes a request for a session and checks the response.
+// A request function sends a request for a session and checks the response.
 type request func(s *session, conn *load.HTTP) error
 
-// measureSessions measures a part, with a new auth in each round. Every session repeats step, and calls
-// check once at the end.
+// measureSessions measures one part of the benchmark, with a new auth server in each round. Every
+// session calls step in a loop, and then calls check once.
 func (b *bench) measureSessions(ctx context.Context, part, title string, goal float64, step, check request) error {
 	results := b.Compare(ctx, b.Rounds, report.Rows(oursName),
 		func(ctx context.Context, _ int, dir string) (report.Figures, error) {
@@ -65,7 +65,7 @@ func (b *bench) measureSessions(ctx context.Context, part, title string, goal fl
 	return nil
 }
 
-// startWithSessions starts an auth that has n sessions.
+// startWithSessions starts an auth server and creates n sessions.
 func (b *bench) startWithSessions(ctx context.Context, dir string,
 	n int) (*authserver.Server, []authserver.Tokens, error) {
 	auth, err := authserver.Start(ctx, b.authProgram, dir, 1+n/sessionsPerUser)
@@ -76,7 +76,7 @@ func (b *bench) startWithSessions(ctx context.Context, dir string,
 	return auth, sessionTokens, auth.StopOnError(err)
 }
 
-// refresh measures chains of refreshes.
+// refresh measures clients that each refresh their session in a loop.
 func (b *bench) refresh(ctx context.Context) error {
 	title := b.Title("durable refreshes, %d clients", b.clients)
 	return b.measureSessions(ctx, "refresh", title, refreshGoal, (*session).refresh, (*session).checkRotated)
@@ -97,6 +97,7 @@ func (s *session) refresh(conn *load.HTTP) error {
 	return nil
 }
 
+// checkRotated verifies that the current tokens are active and the previous refresh token is not.
 func (s *session) checkRotated(conn *load.HTTP) error {
 	return errors.Join(checkActive(conn, s.Refresh, true), checkActive(conn, s.previousRefresh, false), s.introspect(conn))
 }
@@ -105,7 +106,7 @@ func (s *session) introspect(conn *load.HTTP) error { return checkActive(conn, s
 
 const clientLogin = "client_id=bench&client_secret=" + authserver.ClientSecret
 
-// checkActive says whether a token is what it should be, by introspection.
+// checkActive introspects a token, and returns an error unless its "active" field equals want.
 func checkActive(conn *load.HTTP, token string, want bool) error {
 	response, err := conn.Post("/oauth2/introspect", authserver.FormType, []byte(clientLogin+"&token="+token))
 	if err == nil && strings.Contains(string(response), `"active":true`) != want {

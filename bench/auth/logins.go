@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	slowdownGoal     = 2.0 // of the p99 without log-ins, at most
-	probeConnections = 8   // connections that are asked in turn
+	slowdownGoal     = 2.0 // maximum ratio of the p99 during logins to the p99 without logins
+	probeConnections = 8
 	probeInterval    = 2 * time.Millisecond
 )
 
 var verifiers = []string{"chat, with AUTH_URL", "auth itself"}
 
-// logIns measures verification beside log-ins.
+// logIns measures how much concurrent logins slow down authenticated requests.
 func (b *bench) logIns(ctx context.Context) error {
-	// One measurement yields both rows. The names of its figures begin with the row's name.
+	// One measurement yields both rows. The name of each of its figures starts with the row's name.
 	results := b.Compare(ctx, b.Rounds, report.Rows(verifiers[0]), b.measureLoginBurst)
 	measured := results.Rows[0]
 	results.Rows = nil
@@ -53,7 +53,8 @@ func (b *bench) logIns(ctx context.Context) error {
 	return nil
 }
 
-// measureLoginBurst is one measurement: alone first, and then beside log-ins.
+// measureLoginBurst measures request latency first without logins, and then during concurrent
+// logins.
 func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (report.Figures, error) {
 	auth, err := authserver.Start(ctx, b.authProgram, filepath.Join(dir, "auth"), 4)
 	if err != nil {
@@ -95,7 +96,8 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 			return keepLoggingIn(loginCtx, conn, auth.LogInBody(client), &succeeded, &rejected)
 		})
 	}()
-	for err == nil && succeeded.Load() == 0 && len(loginsDone) == 0 { // the queue is full once the first is in
+	// The hashing queue is full by the time the first login succeeds.
+	for err == nil && succeeded.Load() == 0 && len(loginsDone) == 0 {
 		err = wait.Sleep(ctx, probeInterval)
 	}
 	if succeeded.Load() == 0 {
@@ -110,9 +112,10 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 	return figures, errors.Join(err, <-loginsDone)
 }
 
-// probeLatency asks a service who calls, at a steady pace and whatever the answers take, over connections in turn. A request that is
-// late because the one before it on its connection took so long counts from when it was due. Those that wait as long again after the end are no
-// longer sent, and count with the time that they have waited.
+// probeLatency sends GET /whoami at a fixed rate for the duration d, over several connections, and
+// returns the latency percentiles. Latency is measured from the time a request was due, so it
+// includes any wait for a free connection. Requests that are still waiting after 2*d are not sent,
+// and their wait counts as their latency.
 func probeLatency(ctx context.Context, addr string, tokens authserver.Tokens, d time.Duration) (report.Figures, error) {
 	conns, err := load.DialAll(ctx, addr, probeConnections)
 	if err != nil {

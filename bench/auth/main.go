@@ -50,11 +50,11 @@ func main() {
 	report.Main("auth", o.Options, o.run)
 }
 
-// A bench is one run.
+// A bench holds the state of one benchmark run.
 type bench struct {
 	*report.Report
 	options
-	authProgram string // programs
+	authProgram string
 	chatProgram string
 }
 

@@ -19,7 +19,7 @@ func TestRunPrintsEveryGoal(t *testing.T) {
 		"revocation p99")
 }
 
-// What is checked of every answer fails where the answer is another one.
+// The benchmark's response checks must fail when auth returns an unexpected response.
 func TestChecksDetectWrongResponses(t *testing.T) {
 	dir := t.TempDir()
 	program := must(proc.Build(t.Context(), dir, "dongne/auth"))

@@ -14,9 +14,10 @@ import (
 	"dongne/internal/verify"
 )
 
-const revokeGoal = 100.0 // ms at p99, at most
+const revokeGoal = 100.0 // maximum p99, in ms
 
-// revoke measures how long an ended session's token is still taken by a verifier that follows auth's feed.
+// revoke measures how long a verifier that follows auth's revocation feed still accepts the token
+// of a revoked session.
 func (b *bench) revoke(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, report.Rows(oursName), b.measureRevocations)
 	title := fmt.Sprintf("delay until another service rejects a revoked token, %d sessions; (min..max) in parentheses",
@@ -53,7 +54,8 @@ func (b *bench) measureRevocations(ctx context.Context, _ int, dir string) (repo
 	return report.Latency(latencies), nil
 }
 
-// timeRevocation ends a session and waits until its token, good before, is refused.
+// timeRevocation revokes a session, and returns the time until the verifier rejects its access
+// token.
 func timeRevocation(ctx context.Context, conn *load.HTTP, v *verify.Verifier, session authserver.Tokens) (time.Duration, error) {
 	claims, err := v.Verify(session.Access)
 	if err != nil {

@@ -19,10 +19,10 @@ import (
 
 const (
 	issuer        = "http://127.0.0.1/auth"
-	uncachedGoal  = 80.0 // µs of CPU, at most
+	uncachedGoal  = 80.0 // maximum CPU time, in µs
 	cachedGoal    = 1.0
-	cachedTokens  = 1000 // that the verifier remembers and is asked for in turn
-	callsPerCheck = 64   // between two looks at the clock
+	cachedTokens  = 1000 // number of cached tokens, which are verified in turn
+	callsPerCheck = 64   // verifications between two clock readings
 )
 
 // verify measures the verification of tokens in this process.
@@ -51,7 +51,8 @@ func (b *bench) verify(ctx context.Context) error {
 	return nil
 }
 
-// newVerifyFuncs are a bare signature's, an uncached token's and a remembered one's.
+// newVerifyFuncs returns the three functions to measure. They verify a bare ECDSA signature, a
+// token without the cache, and a cached token.
 func newVerifyFuncs(ctx context.Context) (calls [3]func(i int) error, closeAll func(), err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -95,6 +96,7 @@ func newVerifyFuncs(ctx context.Context) (calls [3]func(i int) error, closeAll f
 		runtime.Gosched()
 	}
 	calls[2] = func(i int) error { _, err := v.Verify(tokens[i%cachedTokens]); return err }
+	// Fill the verifier's cache.
 	for i := range tokens {
 		if err := calls[2](i); err != nil {
 			v.Close()
@@ -104,7 +106,7 @@ func newVerifyFuncs(ctx context.Context) (calls [3]func(i int) error, closeAll f
 	return calls, v.Close, nil
 }
 
-// fixedSource is an auth with one key and no revocations.
+// fixedSource is a fake auth service with one key and no revocations.
 type fixedSource struct{ key *token.Key }
 
 func (s fixedSource) Metadata(context.Context) (string, error) { return issuer, nil }

@@ -26,16 +26,16 @@ const (
 // ClientSecret is the secret of the client "bench", which may introspect.
 const ClientSecret = "a-secret-of-a-client-of-a-benchmark"
 
-// A Tokens is what a log-in gives.
+// Tokens are the tokens of one session.
 type Tokens struct {
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
 }
 
-// Bearer is the header line of a request with the access token.
+// Bearer returns the Authorization header line for the access token.
 func (t Tokens) Bearer() string { return "Authorization: Bearer " + t.Access + "\r\n" }
 
-// A Server is a running auth.
+// A Server is a running auth service.
 type Server struct {
 	*proc.Server
 
@@ -63,12 +63,12 @@ func Start(ctx context.Context, program, dir string, users int) (*Server, error)
 
 func userLogin(i int) string { return fmt.Sprintf("user%d", i) }
 
-// LogIn logs user number i in, which takes auth as long as a password's hash.
+// LogIn logs in as user number i. It is slow, because auth has to hash the password.
 func (s *Server) LogIn(ctx context.Context, i int) (Tokens, error) {
 	return s.logIn(ctx, userLogin(i%s.users))
 }
 
-// LogInBody is the body of POST /login for user number i.
+// LogInBody returns the body of POST /login for user number i.
 func (s *Server) LogInBody(i int) []byte { return credentials(userLogin(i % s.users)) }
 
 func credentials(login string) []byte {
@@ -80,7 +80,8 @@ func (s *Server) logIn(ctx context.Context, login string) (p Tokens, err error) 
 	return p, err
 }
 
-// CreateSessions returns n new sessions, spread over the users, without hashing n passwords: each for a token of an older system.
+// CreateSessions creates n sessions, spread over the users. To avoid hashing n passwords, it
+// imports n legacy session tokens and exchanges each for a new session.
 func (s *Server) CreateSessions(ctx context.Context, n int) ([]Tokens, error) {
 	ids := make([]string, s.users)
 	for i := range ids {
@@ -115,10 +116,11 @@ func (s *Server) CreateSessions(ctx context.Context, n int) ([]Tokens, error) {
 	return sessions, nil
 }
 
-// FormType is the header line of a form.
+// FormType is the Content-Type header line for a URL-encoded form.
 const FormType = "Content-Type: application/x-www-form-urlencoded\r\n"
 
-// callJSON sends a request over a connection of its own and reads the answer into to, unless that is nil.
+// callJSON sends a request on a new connection, and decodes the response into result unless that is
+// nil. It fails unless the status is 200.
 func (s *Server) callJSON(ctx context.Context, method, path, headers string, body []byte, result any) error {
 	response, err := load.Send(ctx, s.Addr, http.StatusOK, method, path, headers, body)
 	if err != nil || result == nil {

@@ -8,8 +8,9 @@ import (
 	"dongne/bench/report"
 )
 
-// measureDurable has publishers send, each one text at a time, and wait for the server to say that it is on disk. It
-// fails unless the server in the end keeps exactly what it acknowledged.
+// measureDurable runs publishers that each send one message at a time, and wait for the server to
+// acknowledge that it is on disk. It fails unless the number of stored messages then equals the
+// number of acknowledged ones.
 func measureDurable(ctx context.Context, sys system, dir string, o options) (report.Figures, error) {
 	o.streams = 0
 	s, err := sys.start(ctx, dir, fanOutRooms(o))

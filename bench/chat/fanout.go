@@ -14,20 +14,23 @@ import (
 )
 
 const (
-	// maxLead is how many texts all publishers together may be ahead of the slowest stream. It closes the loop: no server
-	// has to drop anything, and none is idle. It is no more than the streams get in a second, so that they soon have the rest, but for minLead.
+	// maxLead and minLead bound how many messages the publishers may be ahead of the slowest
+	// stream. This flow control keeps the server busy without making it drop messages. Within these
+	// bounds, the lead is what the streams receive in one second, so they catch up soon after
+	// publishing stops.
 	maxLead = 2048
 	minLead = 64
 	// latencyRate is the modest rate at which latency is measured.
-	latencyRate   = 50 // texts per second
-	trialDivisor  = 3  // a number of texts in flight is tried out for one part in so many of a measurement
-	minTrialsLeft = 8  // no other is, when there is less time than for so many of them
+	latencyRate   = 50 // messages per second
+	trialDivisor  = 3  // a trial of an in-flight limit lasts 1/trialDivisor of a measurement
+	minTrialsLeft = 8  // trials stop when the remaining time is too short for this many
 )
 
-// inFlightChoices are how many texts a publisher may have in flight; each system gets what suits it best.
+// inFlightChoices are the candidates for the number of messages that a publisher has in flight.
+// Each system is measured with the one that gives it the highest throughput.
 var inFlightChoices = []int{8, 64, 256}
 
-// fanOutRooms is one room with everybody in it.
+// fanOutRooms returns a single room whose members are all stream users and all publishers.
 func fanOutRooms(o options) []room {
 	r := room{name: "room"}
 	for i := range o.streams {
@@ -39,8 +42,9 @@ func fanOutRooms(o options) []room {
 	return []room{r}
 }
 
-// measureFanOut starts the system, opens the streams, and measures. It fails unless every text came once on every stream. inFlight is how many texts
-// a publisher has in flight; 0: what suits the system best is tried out before.
+// measureFanOut starts the system, opens the streams, and measures latency and throughput. It fails
+// unless every stream received every message once. inFlight is the number of messages in flight per
+// publisher. If it is 0, short trials choose the best value first.
 func measureFanOut(ctx context.Context, log *report.Report, sys system, dir string, o options,
 	inFlight int) (report.Figures, error) {
 	s, err := sys.start(ctx, dir, fanOutRooms(o))
@@ -75,7 +79,7 @@ func measureFanOut(ctx context.Context, log *report.Report, sys system, dir stri
 	return figures, err
 }
 
-// fanOutRun hands out the numbers of the texts.
+// A fanOutRun is one fan-out measurement. It assigns message numbers to the publishers.
 type fanOutRun struct {
 	*report.Report
 	name        string // of the system
@@ -83,12 +87,12 @@ type fanOutRun struct {
 	streamGroup *load.StreamGroup
 
 	mu            sync.Mutex
-	next          int           // guarded by mu
+	next          int           // guarded by mu; the next message number
 	stopped       bool          // guarded by mu
 	startProgress load.Progress // guarded by mu; when publishing began
 }
 
-// start lets the publishers take numbers.
+// start enables reserveNumbers, and records the progress at which publishing starts.
 func (r *fanOutRun) start() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,7 +100,7 @@ func (r *fanOutRun) start() {
 	r.startProgress.Time = time.Now()
 }
 
-// allowedLead is how far the publishers may be ahead of the slowest stream.
+// allowedLead returns how many messages the publishers may be ahead of the slowest stream.
 func (r *fanOutRun) allowedLead() int {
 	r.mu.Lock()
 	startProgress := r.startProgress
@@ -105,8 +109,9 @@ func (r *fanOutRun) allowedLead() int {
 	return int(min(max(perSecond, minLead), maxLead))
 }
 
-// reserveNumbers hands out n numbers as soon as the slowest stream is near enough, and none when the run is over. Numbers that are
-// handed out have to be published.
+// reserveNumbers reserves n consecutive message numbers, and waits until the slowest stream is
+// within the allowed lead. ok is false if the run has stopped. The caller must publish every
+// reserved number.
 func (r *fanOutRun) reserveNumbers(n int) (first int, ok bool, err error) {
 	r.mu.Lock()
 	if r.stopped {
@@ -125,8 +130,8 @@ func (r *fanOutRun) stop() {
 	r.stopped = true
 }
 
-// measureLatency measures the time from the moment at which a text is due to its arrival on the last stream, for as long as a
-// measurement takes.
+// measureLatency publishes at latencyRate for the duration of a measurement. For each message, it
+// returns the time from when it was due until it had arrived on all streams.
 func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Duration, error) {
 	r.Step("  measuring latency")
 	p, err := r.server.publisher(ctx, 0)
@@ -140,7 +145,7 @@ func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Durat
 	if err := r.streamGroup.Wait(r.next); err != nil {
 		return nil, err
 	}
-	arrived := make([]time.Time, 0, 1024) // on every stream, from text r.next on
+	arrived := make([]time.Time, 0, 1024) // when message firstNumber+i had reached all streams
 	firstNumber := r.next
 	r.streamGroup.Observe(func(progress load.Progress) {
 		for len(arrived) < progress.Slowest-firstNumber {
@@ -151,7 +156,7 @@ func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Durat
 	start := time.Now()
 	for range int(max(1, o.Seconds*latencyRate)) {
 		if time.Since(start) > 2*o.Duration() {
-			break // it cannot keep up with even this rate
+			break // the system cannot keep up even with this rate
 		}
 		dueTime := start.Add(time.Duration(len(due)) * time.Second / latencyRate)
 		if err := wait.Sleep(ctx, time.Until(dueTime)); err != nil {
@@ -181,7 +186,8 @@ func (r *fanOutRun) publishOne(p publisher) error {
 	return p.publish(first, 1)
 }
 
-// chooseInFlight tries how many texts in flight suit the system best. More are not tried where fewer were better.
+// chooseInFlight returns the value of inFlightChoices with the highest throughput. It tries them in
+// increasing order, and stops when throughput no longer improves or time is short.
 func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, err error) {
 	o.Seconds, o.profile = o.Seconds/trialDivisor, ""
 	best, fastest := inFlightChoices[0], 0.0
@@ -205,7 +211,7 @@ func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, er
 	return best, nil
 }
 
-// measureThroughput publishes as fast as the streams come along: a warm-up, then the measured time.
+// measureThroughput publishes as fast as the streams can receive, and measures after a warm-up.
 func (r *fanOutRun) measureThroughput(ctx context.Context, o options, inFlight int) (report.Figures, error) {
 	r.Step("  measuring throughput with %d messages in flight", inFlight)
 	r.start()
@@ -226,7 +232,7 @@ func (r *fanOutRun) measureThroughput(ctx context.Context, o options, inFlight i
 	return figures, errors.Join(err, <-done)
 }
 
-// publishUntilStopped publishes batches of texts until the run is stopped, and then closes p.
+// publishUntilStopped publishes batches of messages until the run is stopped, and then closes p.
 func (r *fanOutRun) publishUntilStopped(p publisher, batch int) error {
 	defer p.close()
 	for {
@@ -236,7 +242,7 @@ func (r *fanOutRun) publishUntilStopped(p publisher, batch int) error {
 		}
 		if err != nil {
 			r.stop()
-			r.streamGroup.Fail(err) // what is not published will not arrive
+			r.streamGroup.Fail(err) // wake the waiters, because the reserved messages will never arrive
 		}
 		if err != nil || !ok {
 			return err
@@ -244,6 +250,7 @@ func (r *fanOutRun) publishUntilStopped(p publisher, batch int) error {
 	}
 }
 
+// measureWindow waits for the warm-up, and then returns the figures for one measurement window.
 func (r *fanOutRun) measureWindow(ctx context.Context, o options) (report.Figures, error) {
 	if err := wait.Sleep(ctx, o.Duration()/4); err != nil {
 		return nil, err
@@ -260,11 +267,11 @@ func (r *fanOutRun) measureWindow(ctx context.Context, o options) (report.Figure
 	return after.figuresSince(before), err
 }
 
-// snapshot is the state of all counters at a moment.
+// A snapshot holds the values of all counters at one moment.
 type snapshot struct {
 	progress           load.Progress
-	server, reader     time.Duration // CPU
-	others             time.Duration // CPU of all but these and this process
+	server, reader     time.Duration // CPU time
+	others             time.Duration // CPU time of all processes except the server, the reader and this one
 	writes, deliveries float64
 }
 
@@ -278,17 +285,18 @@ func (r *fanOutRun) takeSnapshot(ctx context.Context) (s snapshot, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.reader, _ = proc.FromPid(r.streamGroup.Pid()).CPU() // if it is gone, the next Wait says so
+	// If the reader has exited, the next Wait reports it.
+	s.reader, _ = proc.FromPid(r.streamGroup.Pid()).CPU()
 	s.progress = r.streamGroup.Progress()
 	s.others, err = proc.OtherProcessesCPU(s.server + s.reader)
 	return s, err
 }
 
-// figuresSince returns the figures of the time between two reports of the crowd.
+// figuresSince returns the figures for the time between two snapshots.
 func (after snapshot) figuresSince(before snapshot) report.Figures {
 	seconds := after.progress.Time.Sub(before.progress.Time).Seconds()
 	if seconds <= 0 {
-		return report.Figures{} // nothing was delivered, which the check of the total reports
+		return report.Figures{} // nothing was delivered; the final Check reports that
 	}
 	deliveries, cpu := float64(after.progress.Total-before.progress.Total), (after.server - before.server).Seconds()
 	figures := report.Figures{

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	smallShare   = 10 // the small log has this fraction of the messages
+	smallShare   = 10 // the small log has 1/smallShare of the messages
 	pageMessages = 50
 	pageReaders  = 4
 
@@ -39,7 +39,7 @@ type installation struct {
 	dir    string
 	log    *bigLog
 	cgroup *proc.Cgroup  // nil if there is no memory limit
-	replay time.Duration // of the first start, which reads the entire log
+	replay time.Duration // duration of the first start, which reads the entire log
 }
 
 // history measures how chat's memory, startup time and speed depend on the number of messages.
@@ -116,7 +116,7 @@ func (b *benchmark) prepare(ctx context.Context, inst *installation) error {
 	return s.Terminate(ctx)
 }
 
-// startInstallation returns a server that is ready, and how long that took.
+// startInstallation starts the server, and returns it with the time that it took to become ready.
 func (b *benchmark) startInstallation(ctx context.Context, inst *installation) (*proc.Server, time.Duration, error) {
 	start := time.Now()
 	env := []string{"SENDS_PER_SECOND=1000000"}
@@ -124,8 +124,8 @@ func (b *benchmark) startInstallation(ctx context.Context, inst *installation) (
 	return s, time.Since(start), err
 }
 
-// measureInstallation reads and writes, kills the server, and measures how long it takes to come
-// back. It fails unless the server then has every message that it acknowledged.
+// measureInstallation measures reads and writes, kills the server, and measures its restart time.
+// It fails unless the server then has every message that it acknowledged.
 func (b *benchmark) measureInstallation(ctx context.Context, inst *installation) (report.Figures, error) {
 	s, _, err := b.startInstallation(ctx, inst)
 	if err != nil {

@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	idleRoomStreams = 50 // streams in one room, each of a user of its own
+	idleRoomStreams = 50 // streams per room, each with a different user
 
+	// These limit how long to wait for the server's memory use to stabilize.
 	settleStep  = time.Second
-	settleSteps = 20  // at most
-	settleShare = 0.2 // of the remaining time, at most
+	settleSteps = 20  // maximum number of steps
+	settleShare = 0.2 // maximum fraction of the remaining time
 )
 
 func idleRooms(streams int) []room {
@@ -22,14 +23,15 @@ func idleRooms(streams int) []room {
 	for i := range rooms {
 		rooms[i].name = fmt.Sprintf("room%d", i)
 	}
-	for i := range streams { // as load.Streams spreads them
+	for i := range streams { // the same assignment as in load.StreamConfig
 		r := &rooms[i%len(rooms)]
 		r.members = append(r.members, fmt.Sprintf("u%d", i))
 	}
 	return rooms
 }
 
-// measureIdle opens streams that get nothing, and returns the server's bytes of memory for each.
+// measureIdle opens streams that receive no messages, and returns the server's memory per stream in
+// bytes.
 func measureIdle(ctx context.Context, sys system, dir string, o options) (report.Figures, error) {
 	s, err := sys.start(ctx, dir, idleRooms(o.idleStreams))
 	if err != nil {
@@ -55,7 +57,7 @@ func measureIdle(ctx context.Context, sys system, dir string, o options) (report
 	if err != nil {
 		return nil, err
 	}
-	if _, err := streamGroup.Check(0); err != nil { // all are still open
+	if _, err := streamGroup.Check(0); err != nil { // verifies that all streams are still open
 		return nil, err
 	}
 	n := float64(o.idleStreams)

@@ -64,7 +64,8 @@ func main() {
 	report.Main("chat", o.Options, o.run)
 }
 
-// run measures and prints. What goes wrong with a system stands in its row, and in the error.
+// run runs the selected parts and prints the results. If a system fails, its row shows the error,
+// and run also returns it.
 func (o options) run(ctx context.Context, r *report.Report) error {
 	b := benchmark{Report: r, options: o}
 	var err error

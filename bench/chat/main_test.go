@@ -20,10 +20,10 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// programsDir is the folder of what findAll has built.
+// programsDir holds the executables that findAll builds.
 var programsDir string
 
-// findAll finds the systems once for all tests: linking nats-server takes seconds.
+// findAll finds the systems once for all tests, because linking nats-server takes seconds.
 var findAll = sync.OnceValues(func() (systems, error) {
 	var err error
 	if programsDir, err = os.MkdirTemp("", "dongne-bench-test-"); err != nil {
@@ -34,7 +34,7 @@ var findAll = sync.OnceValues(func() (systems, error) {
 
 var tiny = options{Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idleStreams: 100, durablePublishers: 8}
 
-// availableSystems are the systems that can be started here, ours first.
+// availableSystems returns the systems that can be started on this machine, with dongne first.
 func availableSystems(t *testing.T) []system {
 	all, err := findAll()
 	if err != nil {
@@ -55,7 +55,7 @@ func availableSystems(t *testing.T) []system {
 func TestEveryDeliveryIsCounted(t *testing.T) {
 	for _, sys := range availableSystems(t) {
 		t.Run(sys.name, func(t *testing.T) {
-			for _, inFlight := range []int{1, 8} { // one alone, and pipelined or over many connections
+			for _, inFlight := range []int{1, 8} { // 8 uses pipelining or several connections
 				f, err := measureFanOut(t.Context(), &report.Report{}, sys, t.TempDir(), tiny, inFlight)
 				if err != nil {
 					t.Fatalf("%d in flight: %v", inFlight, err)
@@ -74,7 +74,7 @@ func TestMeasurePrintsEveryGoal(t *testing.T) {
 		"\ndurable messages per second ÷ JetStream: ")
 }
 
-// withFault is sys with publishers that treat one text otherwise.
+// withFault returns a copy of sys whose publishers call fault instead of publishing message 3.
 func withFault(sys system, fault func(p publisher, i int) error) system {
 	start := sys.start
 	sys.start = func(ctx context.Context, dir string, rooms []room) (*server, error) {

@@ -17,8 +17,8 @@ import (
 	"dongne/bench/proc"
 )
 
-// natsServer starts a nats-server; with jetStream it stores what is published to the first room in a file stream with
-// one replica and syncs before each acknowledgement.
+// natsServer returns a function that starts nats-server. With jetStream, the server stores the
+// first room's messages in a file stream with one replica, and syncs before each acknowledgment.
 func natsServer(program string, jetStream bool) func(context.Context, string, []room) (*server, error) {
 	return func(ctx context.Context, dir string, rooms []room) (*server, error) {
 		addrs, ports, err := proc.FreeAddrs(2)
@@ -54,7 +54,8 @@ func natsServer(program string, jetStream bool) func(context.Context, string, []
 
 const natsConnect = "CONNECT {\"verbose\":false,\"pedantic\":false,\"lang\":\"go\",\"version\":\"1\"}\r\n"
 
-// enableJetStream creates the stream that stores the subject, and makes the server one that acknowledges.
+// enableJetStream creates a JetStream stream that stores the subject, and switches s to publishers
+// that wait for acknowledgments.
 func (s *server) enableJetStream(ctx context.Context, addr, subject string) error {
 	streamConfig, _ := json.Marshal(map[string]any{"name": "BENCH", "subjects": []string{subject}, "storage": "file",
 		"retention": "limits", "discard": "old", "num_replicas": 1, "max_consumers": -1, "max_msgs": -1, "max_bytes": -1})
@@ -78,7 +79,7 @@ func (s *server) enableJetStream(ctx context.Context, addr, subject string) erro
 	return nil
 }
 
-// requestNATS makes a request over a connection of its own.
+// requestNATS sends a request on a new connection and returns the reply.
 func requestNATS(ctx context.Context, addr, subject string, body []byte) ([]byte, error) {
 	conn, err := dialNATS(ctx, addr)
 	if err != nil {
@@ -88,7 +89,7 @@ func requestNATS(ctx context.Context, addr, subject string, body []byte) ([]byte
 	return conn.request(subject, body)
 }
 
-// natsConn speaks the NATS client protocol.
+// A natsConn is a minimal NATS client.
 type natsConn struct {
 	conn  net.Conn
 	r     *bufio.Reader
@@ -99,7 +100,8 @@ type natsConn struct {
 
 const natsInbox = "_INBOX.b"
 
-// dialNATS connects and subscribes to an inbox of its own. The connection is closed when ctx ends.
+// dialNATS connects and subscribes to a unique inbox for replies. The connection is closed when ctx
+// is canceled.
 func dialNATS(ctx context.Context, addr string) (*natsConn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -116,7 +118,7 @@ func dialNATS(ctx context.Context, addr string) (*natsConn, error) {
 	return c, nil
 }
 
-// ping returns when the server has taken everything that was written before.
+// ping returns once the server has processed everything that was written before.
 func (c *natsConn) ping() error {
 	if _, err := c.conn.Write([]byte("PING\r\n")); err != nil {
 		return err
@@ -139,7 +141,7 @@ func (c *natsConn) close() {
 	c.conn.Close()
 }
 
-// request publishes and waits for the answer, which is JSON: one that has an "error" is an error.
+// request publishes body and returns the JSON reply. It fails if the reply has an "error" field.
 func (c *natsConn) request(subject string, body []byte) ([]byte, error) {
 	c.buf = fmt.Appendf(c.buf[:0], "PUB %s %s %d\r\n%s\r\n", subject, c.inbox, len(body), body)
 	if _, err := c.conn.Write(c.buf); err != nil {
@@ -164,7 +166,7 @@ func (c *natsConn) request(subject string, body []byte) ([]byte, error) {
 	}
 }
 
-// readPayload reads the payload of a MSG.
+// readPayload reads the payload of a MSG, which is length bytes followed by \r\n.
 func (c *natsConn) readPayload(length string) ([]byte, error) {
 	n, err := strconv.Atoi(length)
 	if err != nil || n < 0 {
@@ -181,7 +183,7 @@ func (c *natsConn) readPayload(length string) ([]byte, error) {
 	return c.buf[:n], nil
 }
 
-// natsPublisher pipelines: NATS core answers nothing.
+// A natsPublisher pipelines its messages, because NATS core sends no acknowledgments.
 type natsPublisher struct {
 	conn    *natsConn
 	subject string
@@ -198,14 +200,14 @@ func (p *natsPublisher) publish(first, n int) error {
 	return err
 }
 
-// close pings first: a connection that is closed while the server's own pings lie unread is reset, and what the server
-// has not read of it is lost.
+// close pings the server before it closes the connection. Closing a connection with unread pings
+// from the server would reset it, and the server would lose the messages that it has not read yet.
 func (p *natsPublisher) close() {
-	p.conn.ping() // a failure shows as texts that do not arrive
+	p.conn.ping() // if this fails, the check reports missing messages
 	p.conn.close()
 }
 
-// jetStreamPublisher waits for the acknowledgement of each text.
+// A jetStreamPublisher waits for the acknowledgment of each message.
 type jetStreamPublisher struct {
 	conn    *natsConn
 	subject string

@@ -9,9 +9,10 @@ import (
 	"dongne/bench/proc"
 )
 
-const nchanModule = "/usr/lib/nginx/modules/ngx_nchan_module.so" // Debian's place for it
+const nchanModule = "/usr/lib/nginx/modules/ngx_nchan_module.so" // the path in Debian
 
-// nchanConfig wants: folder, address, module. Messages stay in memory alone.
+// nchanConfig is a format whose arguments are a directory, the listen address and the module's
+// path. Messages are stored only in memory.
 const nchanConfig = `load_module %[3]s;
 daemon off;
 user root;
@@ -74,7 +75,7 @@ func (p *nchanPublisher) publish(first, n int) error {
 		if err != nil {
 			return err
 		}
-		// 201: to streams that are there; 202: the streams get it in their turn.
+		// 201 means that the message was sent to subscribers, and 202 that it was queued for them.
 		if status != http.StatusCreated && status != http.StatusAccepted {
 			return fmt.Errorf("publish: status %d: %s", status, response)
 		}

@@ -8,12 +8,12 @@ import (
 	"dongne/bench/report"
 )
 
-// The goals: our figure over the peer's.
+// The goals. All except idleBytesGoal are ratios of dongne's figure to a peer's.
 const (
-	fanOutGoal    = 3.0  // at least, over the fastest NATS core
-	idleBytesGoal = 2560 // at most
-	idleGoal      = 0.25 // at most, over nchan
-	durableGoal   = 4.0  // at least, over JetStream
+	fanOutGoal    = 3.0  // minimum, relative to the fastest NATS core
+	idleBytesGoal = 2560 // maximum bytes per idle stream
+	idleGoal      = 0.25 // maximum, relative to nchan
+	durableGoal   = 4.0  // minimum, relative to JetStream
 )
 
 // benchmark measures every system in turn, several times, and prints the medians.
@@ -32,7 +32,7 @@ func rows(all []system) (rows []report.Row) {
 
 func (b *benchmark) fanOut(ctx context.Context) error {
 	all := append([]system{b.chat, b.nchan}, b.core...)
-	inFlight := make([]int, len(all)) // as it was chosen in the first round
+	inFlight := make([]int, len(all)) // chosen in the first round, and reused in later ones
 	results := b.Compare(ctx, b.Rounds, rows(all),
 		func(ctx context.Context, i int, dir string) (report.Figures, error) {
 			figures, err := measureFanOut(ctx, b.Report, all[i], dir, b.options, inFlight[i])

@@ -12,14 +12,16 @@ import (
 	"dongne/bench/proc"
 )
 
-// room is what streams listen to: a room, a subject, a channel.
+// A room is a group of streams that receive the same messages. NATS calls it a subject, and nchan a
+// channel.
 type room struct {
 	name    string
 	members []string
 }
 
-// publisher publishes texts. publish returns when the server has answered all n of them, or, where it does not answer,
-// when they are written.
+// A publisher publishes the messages with the numbers first to first+n-1. publish returns when the
+// server has acknowledged all of them, or when they are written if the server sends no
+// acknowledgments.
 type publisher interface {
 	publish(first, n int) error
 	close()
@@ -28,17 +30,19 @@ type publisher interface {
 // server is a running system.
 type server struct {
 	*proc.Server
-	streamConfig load.StreamConfig // without Count
+	streamConfig load.StreamConfig // the caller sets Count
 	// publisher connects publisher number i, which publishes to the first room.
 	publisher func(ctx context.Context, i int) (publisher, error)
-	// pipelined: a publisher has many texts in flight on its one connection. Otherwise it takes a connection for each.
+	// pipelined is true if a publisher can have many messages in flight on one connection.
+	// Otherwise it needs one connection per message in flight.
 	pipelined bool
 
-	countStored func(ctx context.Context) (int, error) // texts that the server keeps; nil: it cannot say
+	// Returns the number of stored messages; nil if unsupported.
+	countStored func(ctx context.Context) (int, error)
 	countWrites func(ctx context.Context) (writes, deliveries float64, err error)
 }
 
-// connect opens n connections, which take turns at being each of some publishers.
+// connect opens n connections. Connection i acts as publisher number i%publishers.
 func (s *server) connect(ctx context.Context, n, publishers int) (all []publisher, err error) {
 	all = make([]publisher, n)
 	for i := 0; i < n && err == nil; i++ {
@@ -47,7 +51,6 @@ func (s *server) connect(ctx context.Context, n, publishers int) (all []publishe
 	return all, err
 }
 
-// roomNames returns the names of rooms.
 func roomNames(rooms []room) (names []string) {
 	for _, r := range rooms {
 		names = append(names, r.name)
@@ -55,16 +58,16 @@ func roomNames(rooms []room) (names []string) {
 	return names
 }
 
-// system is something to measure.
+// A system is a server to measure.
 type system struct {
 	name       string
-	skipReason string // how to get it; empty if it is there
+	skipReason string // how to install it; empty if it is installed
 	start      func(ctx context.Context, dir string, rooms []room) (*server, error)
 }
 
-const natsCore = "NATS core" // how the names of its versions begin
+const natsCore = "NATS core" // prefix of the row names; the version follows
 
-// systems are all that can be measured here.
+// systems holds all systems that the benchmark compares.
 type systems struct {
 	program     string // chat's executable
 	chat, nchan system
@@ -72,7 +75,8 @@ type systems struct {
 	jetStream   system
 }
 
-// findSystems builds what go.mod names and looks for what is installed. Only ours must be there.
+// findSystems builds chat and the nats-server that go.mod pins, and looks for the installed peers.
+// It fails only if chat cannot be built.
 func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	s.program, err = proc.Build(ctx, dir, "dongne/chat")
 	if err != nil {
@@ -109,7 +113,8 @@ func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	return s, nil
 }
 
-// chatServer starts our chat: durable, one line per request not logged, as the peers do not log them either.
+// chatServer returns a function that starts dongne's chat with durable writes. Like the peers, it
+// does not log requests.
 func chatServer(program string) func(context.Context, string, []room) (*server, error) {
 	return func(ctx context.Context, dir string, rooms []room) (*server, error) {
 		chat, err := proc.StartService(ctx, dir, []string{"SENDS_PER_SECOND=1000000"}, program)
@@ -139,7 +144,7 @@ func chatServer(program string) func(context.Context, string, []room) (*server, 
 	}
 }
 
-// createRooms makes the rooms, of whose members the first creates it, and returns their ids.
+// createRooms creates each room as its first member, and returns the room IDs.
 func createRooms(ctx context.Context, addr string, rooms []room) ([]string, error) {
 	conn, err := load.DialHTTP(ctx, addr)
 	if err != nil {
@@ -162,7 +167,7 @@ func createRooms(ctx context.Context, addr string, rooms []room) ([]string, erro
 	return ids, nil
 }
 
-// chatPublisher posts messages, each with an idempotency key as every client should.
+// A chatPublisher posts messages, each with an idempotency key as every client should.
 type chatPublisher struct {
 	conn *load.HTTP
 	user string

@@ -11,8 +11,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// RunConcurrently calls f with 0 to n-1 concurrently, and returns the error of the lowest number. The
-// other errors are left out, because one client's failure usually makes the others fail too.
+// RunConcurrently calls f(0) to f(n-1) concurrently, and returns the error with the lowest index.
+// It drops the other errors, because one client's failure usually makes the others fail too.
 func RunConcurrently(n int, f func(i int) error) error {
 	errs := make([]error, n)
 	var group sync.WaitGroup
@@ -23,7 +23,7 @@ func RunConcurrently(n int, f func(i int) error) error {
 	return cmp.Or(errs...)
 }
 
-// RunClients is Together for clients that each have a connection to addr.
+// RunClients is like RunConcurrently, but gives each client its own connection to addr.
 func RunClients(ctx context.Context, addr string, n int, f func(conn *HTTP, client int) error) error {
 	return RunConcurrently(n, func(client int) error {
 		conn, err := DialHTTP(ctx, addr)
@@ -38,7 +38,7 @@ func RunClients(ctx context.Context, addr string, n int, f func(conn *HTTP, clie
 // Conns are the connections of several clients.
 type Conns []*HTTP
 
-// DialAll opens n connections, or none.
+// DialAll opens n connections. If one fails, it closes the others and returns the error.
 func DialAll(ctx context.Context, addr string, n int) (Conns, error) {
 	var conns Conns
 	for range n {
@@ -59,7 +59,8 @@ func (conns Conns) Close() {
 	}
 }
 
-// A Window returns when the clients of a measurement should stop, and when ctx ends.
+// A Window defines the duration of a measurement. It blocks until the clients should stop or ctx is
+// canceled.
 type Window func(ctx context.Context) error
 
 // For returns a window of a fixed length.

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Send is Expect over a connection of its own: an idle one would count as the server's memory.
+// Send is like HTTP.Expect, but uses a new connection and closes it. An idle connection would add
+// to the server's measured memory.
 func Send(ctx context.Context, addr string, status int, method, path, headers string, body []byte) ([]byte, error) {
 	conn, err := DialHTTP(ctx, addr)
 	if err != nil {
@@ -23,7 +24,8 @@ func Get(ctx context.Context, addr, path string) ([]byte, error) {
 	return Send(ctx, addr, http.StatusOK, "GET", path, "", nil)
 }
 
-// Metrics reads metrics from /metrics of addr in the order of their names, each the sum over its labels.
+// Metrics fetches /metrics from addr and returns the values of the named metrics, in the same
+// order. Each value is the sum over all labels. It fails if a metric is missing.
 func Metrics(ctx context.Context, addr string, names ...string) ([]float64, error) {
 	values, sums := make([]float64, len(names)), map[string]float64{}
 	text, err := Get(ctx, addr, "/metrics")

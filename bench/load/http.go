@@ -13,13 +13,13 @@ import (
 	"strings"
 )
 
-const maxResponseBytes = 256 << 20 // of a response
+const maxResponseBytes = 256 << 20
 
 // JSON is the header line of a JSON body.
 const JSON = "Content-Type: application/json\r\n"
 
-// HTTP is a keep-alive connection with one request in flight: HTTP/1.1 with as little client as possible, so that what
-// is measured is the server.
+// HTTP is a minimal HTTP/1.1 client on one keep-alive connection, with one request in flight. It
+// does as little work as possible, so that the benchmark measures the server.
 type HTTP struct {
 	conn        net.Conn
 	r           *bufio.Reader
@@ -27,12 +27,13 @@ type HTTP struct {
 	host        string
 	buf         []byte
 
-	// WatchHeader is the name of an answer's header, and Watched its value in the last answer, empty when it had none.
+	// WatchHeader is the name of a response header to record. WatchedValue is its value in the last
+	// response, or empty if the header was missing.
 	WatchHeader  string
 	WatchedValue string
 }
 
-// DialHTTP connects. The connection is closed when ctx ends.
+// DialHTTP connects to addr. The connection is closed when ctx is canceled.
 func DialHTTP(ctx context.Context, addr string) (*HTTP, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -47,8 +48,8 @@ func (c *HTTP) Close() {
 	c.conn.Close()
 }
 
-// Do sends a request and returns the answer's status and body, which is valid until the next call. Headers are whole
-// lines, each ended by \r\n.
+// Do sends a request and returns the response's status and body. The body is valid until the next
+// call. headers consists of complete header lines, each ending in \r\n.
 func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error) {
 	c.buf = fmt.Appendf(c.buf[:0], "%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n%s", method, path, c.host, headers, len(body), body)
 	if _, err := c.conn.Write(c.buf); err != nil {
@@ -97,7 +98,7 @@ func (c *HTTP) Post(path, headers string, body []byte) ([]byte, error) {
 	return c.Expect(http.StatusOK, "POST", path, headers, body)
 }
 
-// readChunkedBody reads a body in chunks, without trailers, to its end.
+// readChunkedBody reads a chunked body into c.buf. It does not support trailers.
 func (c *HTTP) readChunkedBody() error {
 	c.buf = c.buf[:0]
 	for {
@@ -124,9 +125,9 @@ func (c *HTTP) readChunkedBody() error {
 	}
 }
 
-const chunkedLength = -2 // in place of a body's length
+const chunkedLength = -2 // the body length that readHeaders returns for a chunked body
 
-// readHeaders reads to the end of the head and returns the length of the body.
+// readHeaders reads the response headers, and returns the body's length or chunkedLength.
 func (c *HTTP) readHeaders(status int) (int, error) {
 	length := -1
 	if status == http.StatusNoContent {

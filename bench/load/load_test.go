@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// framedMessages are the texts with these numbers, each in what a server may put around it.
+// framedMessages returns the messages with the given numbers, framed as server-sent events.
 func framedMessages(numbers ...int) []byte {
 	var b []byte
 	for _, n := range numbers {
@@ -66,7 +66,7 @@ func TestCheckerRejectsIncorrectStreams(t *testing.T) {
 	}
 }
 
-// streamServer is a server that sends to each of its streams what a test says.
+// A streamServer accepts streams and passes their connections to the test, which writes to them.
 type streamServer struct {
 	addr  string
 	conns chan net.Conn
@@ -91,7 +91,8 @@ func newStreamServer(t *testing.T) *streamServer {
 	return server
 }
 
-// openTestStreams opens a crowd and returns the server's ends of its streams.
+// openTestStreams opens count streams, and returns the group and the server's side of each
+// connection.
 func openTestStreams(t *testing.T, count int) (*StreamGroup, []net.Conn) {
 	server := newStreamServer(t)
 	streams := must(OpenStreams(t.Context(), StreamConfig{Addr: server.addr, Count: count, Rooms: []string{"a", "b"},
@@ -146,7 +147,7 @@ func TestStreamGroupDetectsIncorrectDelivery(t *testing.T) {
 			test.finalStep(conns)
 			n := 2
 			if strings.HasSuffix(name, "ends") {
-				n = 3 // never comes
+				n = 3 // the third message is never sent
 			}
 			if _, err := streams.Check(n); err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("Check(%d): error %v, want one with %q", n, err, test.want)

@@ -1,8 +1,8 @@
 // Package load generates the load for the benchmarks.
 //
 // [HTTP] is a minimal HTTP/1.1 client, and [Repeat] runs concurrent clients in a closed loop. A
-// [Crowd] reads thousands of streams cheaply in a separate process. It counts and verifies the
-// numbered messages that [AppendMessage] generates.
+// [StreamGroup] reads thousands of streams cheaply in a separate process. It counts and verifies
+// the numbered messages that [AppendMessage] generates.
 package load
 
 import (
@@ -12,33 +12,34 @@ import (
 )
 
 const (
-	// MessageBytes is the length of every published text.
+	// MessageBytes is the length of every published message.
 	MessageBytes = 100
-	// endMarker ends every text and is nowhere else in what a server sends, so that counting it counts deliveries, the same
-	// way for every protocol.
+	// endMarker is the last byte of every message, and appears nowhere else in a server's output.
+	// Counting it therefore counts deliveries, in the same way for every protocol.
 	endMarker    = '~'
 	numberDigits = 10
 )
 
-// filler is the same in every text; nothing in it needs an escape in JSON.
+// filler pads every message to MessageBytes. It needs no escaping in JSON.
 var filler = bytes.Repeat([]byte("the quick brown fox jumps over the lazy dog "), 3)[:MessageBytes-numberDigits-1]
 
-// AppendMessage appends text number n, which is MessageBytes long.
+// AppendMessage appends message number n, which consists of the number, filler and endMarker.
 func AppendMessage(dst []byte, n int) []byte {
 	dst = fmt.Appendf(dst, "%0*d", numberDigits, n)
 	dst = append(dst, filler...)
 	return append(dst, endMarker)
 }
 
-// A streamChecker checks one stream in full: every text must be whole, and come once.
+// A streamChecker verifies the content of one stream. Every message must arrive intact and exactly
+// once.
 type streamChecker struct {
-	partial []byte // the end of what was read, not yet with its mark
-	seen    []bool // by number
+	partial []byte // the bytes received after the last endMarker
+	seen    []bool // indexed by message number
 	count   int
-	err     error // the first
+	err     error // the first failure
 }
 
-// consume takes what the stream sent next.
+// consume processes the next bytes of the stream.
 func (s *streamChecker) consume(p []byte) {
 	s.partial = append(s.partial, p...)
 	for {
@@ -52,7 +53,8 @@ func (s *streamChecker) consume(p []byte) {
 	s.partial = append([]byte(nil), s.partial...)
 }
 
-// checkMessage takes all that came since the last mark.
+// checkMessage verifies and records the message at the end of p. p holds the bytes between two end
+// markers, so it may start with protocol framing.
 func (s *streamChecker) checkMessage(p []byte) {
 	p = p[max(0, len(p)-MessageBytes+1):]
 	digits := p[:min(len(p), numberDigits)]
@@ -71,7 +73,7 @@ func (s *streamChecker) checkMessage(p []byte) {
 	s.count++
 }
 
-// finish reports whether texts 0 to n-1 came, each once, and nothing else.
+// finish returns an error unless the stream received exactly the messages 0 to n-1, each once.
 func (s *streamChecker) finish(n int) error {
 	if s.err == nil && s.count != n {
 		s.fail("received %d messages, but %d were published", s.count, n)

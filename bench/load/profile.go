@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// SaveProfile writes a profile of a server written in Go to a folder. kind is "profile", of the CPU, or another one of net/http/pprof; one that takes time
-// takes d. Without a folder or the server's address of profiles it does nothing.
+// SaveProfile fetches a pprof profile from a Go server and writes it to dir. kind is a profile name
+// of net/http/pprof, such as "profile" for the CPU, and d is the sampling time. It does nothing if
+// dir or debugAddr is empty.
 func SaveProfile(ctx context.Context, dir, name, debugAddr, kind string, d time.Duration) error {
 	if dir == "" || debugAddr == "" {
 		return nil
@@ -23,7 +24,7 @@ func SaveProfile(ctx context.Context, dir, name, debugAddr, kind string, d time.
 	return os.WriteFile(filepath.Join(dir, name+"."+kind+".pprof"), profile, 0o600)
 }
 
-// StartCPUProfile is SaveProfile of the CPU beside what else is done. The channel says when it has ended, and how.
+// StartCPUProfile saves a CPU profile in the background. The channel receives SaveProfile's result.
 func StartCPUProfile(ctx context.Context, dir, name, debugAddr string, d time.Duration) <-chan error {
 	saved := make(chan error, 1)
 	go func() { saved <- SaveProfile(ctx, dir, name, debugAddr, "profile", d) }()

@@ -17,22 +17,23 @@ import (
 )
 
 const (
-	readerEnv         = "DONGNE_BENCH_READER" // set: this process is a crowd's reader
+	readerEnv         = "DONGNE_BENCH_READER" // set in the child process of a StreamGroup
 	readBytes         = 256 << 10
-	maxHandshakeBytes = 16 << 10 // of an answer before the streams's first text
-	openers           = 16       // streams that are being opened at a time
+	maxHandshakeBytes = 16 << 10 // limit for the response before a stream's first message
+	openers           = 16       // streams that are opened concurrently
 	idleTimeout       = 100 * time.Millisecond
-	sampleInterval    = 50 // one stream in so many is checked in full
+	sampleInterval    = 50 // one in this many streams has its content verified
 )
 
-// StreamConfig says what a crowd opens.
+// A StreamConfig describes the streams that OpenStreams opens.
 type StreamConfig struct {
 	Addr  string   // host:port
-	Count int      // streams
-	Rooms []string // stream i is in room i modulo their number
-	// Request is what each stream sends, with {stream} and {room} to be replaced by its number and its room's name.
+	Count int      // number of streams
+	Rooms []string // stream i is in Rooms[i%len(Rooms)]
+	// Request is the request that opens a stream. {stream} is replaced by the stream's number, and
+	// {room} by its room's name.
 	Request string
-	// Ready is what the server sends when the stream is open, at the end of it.
+	// Ready is the end of the server's handshake. The stream is open once it has been received.
 	Ready string
 }
 
@@ -40,15 +41,15 @@ func (s *StreamConfig) request(i int) string {
 	return strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", s.Rooms[i%len(s.Rooms)]).Replace(s.Request)
 }
 
-// CheckResult is what a crowd has read in the end.
+// A CheckResult summarizes the messages that a StreamGroup has received.
 type CheckResult struct {
-	Total, Slowest, Fastest int // texts: of all streams, of the stream with the fewest, with the most
-	Sampled                 int // streams that were checked in full
+	Total, Slowest, Fastest int // messages on all streams, and the minimum and maximum per stream
+	Sampled                 int // number of streams whose content was verified
 	Errors                  []string
 }
 
-// RunReaderIfChild is the whole program when this process was started as a crowd's reader. It belongs at the start of main, and of
-// TestMain.
+// RunReaderIfChild runs the stream reader and exits, if OpenStreams started this process. Otherwise
+// it returns. Call it at the start of main and of TestMain.
 func RunReaderIfChild() {
 	if os.Getenv(readerEnv) == "" {
 		return
@@ -60,17 +61,20 @@ func RunReaderIfChild() {
 	os.Exit(0)
 }
 
-// reader counts the texts of all streams in one thread: a single epoll and a single buffer, whatever the server is.
+// A reader counts the messages on all streams. It uses one thread, one epoll instance and one
+// buffer, and works the same way for every server.
 type reader struct {
 	fds     []int
-	counts  []int // by file descriptor; -1: not a stream
+	counts  []int // messages by file descriptor; -1 if the descriptor is not a stream
 	samples map[int]*streamChecker
 	total   int
 	slowest int
 }
 
-// runReader opens the streams that the first line of in describes, says "ready", and then "at <slowest> <total> <unix ns>"
-// whenever the slowest stream has advanced. "check <n>" is answered when nothing has come for a while. It ends with in.
+// runReader is the child process's main loop. The first line of in is a StreamConfig in JSON. It
+// opens those streams and prints "ready". It then prints "at <slowest> <total> <unix ns>" whenever
+// the slowest stream advances. It responds to the command "check <n>" once the streams have been
+// idle for idleTimeout, and returns when in is closed.
 func runReader(in io.Reader, out io.Writer) error {
 	commands := bufio.NewReader(in)
 	line, err := commands.ReadBytes('\n')
@@ -101,7 +105,6 @@ func runReader(in io.Reader, out io.Writer) error {
 	return r.loop(checks, out)
 }
 
-// openAll opens all streams.
 func (r *reader) openAll(s *StreamConfig) error {
 	addr, err := netip.ParseAddrPort(s.Addr)
 	if err != nil {
@@ -127,7 +130,8 @@ func (r *reader) openAll(s *StreamConfig) error {
 	return nil
 }
 
-// openStream connects, sends the request and reads to the end of the server's readiness.
+// openStream connects, sends the request, and reads until it has received ready. It returns the
+// socket's file descriptor.
 func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -154,7 +158,7 @@ func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	return fd, nil
 }
 
-// loop reads until checks is closed.
+// loop reads all streams until checks is closed. It handles a check only when the streams are idle.
 func (r *reader) loop(checks <-chan int, out io.Writer) error {
 	runtime.LockOSThread()
 	epoll, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
@@ -194,6 +198,7 @@ func (r *reader) loop(checks <-chan int, out io.Writer) error {
 	}
 }
 
+// readStream reads once from a stream, and counts the messages by their end markers.
 func (r *reader) readStream(fd int, buf []byte) error {
 	n, err := syscall.Read(fd, buf)
 	if err == syscall.EINTR {
@@ -211,6 +216,7 @@ func (r *reader) readStream(fd int, buf []byte) error {
 	return nil
 }
 
+// reportProgress prints an "at" line if the slowest stream has advanced.
 func (r *reader) reportProgress(out io.Writer) {
 	slowest := r.total
 	for _, fd := range r.fds {
@@ -222,7 +228,8 @@ func (r *reader) reportProgress(out io.Writer) {
 	}
 }
 
-// check says what came, when texts 0 to n-1 were published to every stream.
+// check counts the received messages, and verifies that each sampled stream received exactly the
+// messages 0 to n-1.
 func (r *reader) check(n int) CheckResult {
 	c := CheckResult{Total: r.total, Slowest: r.total, Sampled: len(r.samples)}
 	for _, fd := range r.fds {

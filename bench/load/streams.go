@@ -15,31 +15,33 @@ import (
 	"time"
 )
 
-// SelfExecutable is the path with which this program starts itself again.
+// SelfExecutable is the path that this program uses to start another copy of itself.
 const SelfExecutable = "/proc/self/exe"
 
-// Progress is how far a crowd has come.
+// Progress counts the messages that the streams of a StreamGroup have received.
 type Progress struct {
-	Slowest int // texts that every stream has
-	Total   int // texts of all streams together
+	Slowest int // messages on the stream that has received the fewest
+	Total   int // messages on all streams
 	Time    time.Time
 }
 
-// StreamGroup is many streams, read by a process of their own: this program again.
+// A StreamGroup is a set of client streams. A child process, which runs this same program, opens
+// and reads them (see reader.go).
 type StreamGroup struct {
 	cmd          *exec.Cmd
 	stdin        io.WriteCloser
-	checkResults chan CheckResult // closed with the process
+	checkResults chan CheckResult // closed when the child process exits
 	cancelKill   func() bool
 
 	mu       sync.Mutex
-	changed  *sync.Cond     // of mu
+	changed  *sync.Cond     // uses mu; signals a change of progress or err
 	progress Progress       // guarded by mu
 	observer func(Progress) // guarded by mu; may be nil
-	err      error          // guarded by mu; why nothing more will come
+	err      error          // guarded by mu; the first failure
 }
 
-// OpenStreams starts a crowd and returns when every stream is open. The crowd ends with ctx.
+// OpenStreams starts the child process and returns when every stream is open. The process is killed
+// when ctx is canceled.
 func OpenStreams(ctx context.Context, s StreamConfig) (*StreamGroup, error) {
 	c := &StreamGroup{cmd: exec.Command(SelfExecutable), checkResults: make(chan CheckResult)}
 	c.changed = sync.NewCond(&c.mu)
@@ -59,7 +61,7 @@ func OpenStreams(ctx context.Context, s StreamConfig) (*StreamGroup, error) {
 	}
 	c.cancelKill = context.AfterFunc(ctx, func() { c.cmd.Process.Kill() })
 	configJSON, _ := json.Marshal(s)
-	c.stdin.Write(append(configJSON, '\n')) // a reader that is gone shows below
+	c.stdin.Write(append(configJSON, '\n')) // if this fails, the read below fails too
 	lines := bufio.NewReader(stdout)
 	firstLine, err := lines.ReadString('\n')
 	if err != nil || firstLine != "ready\n" {
@@ -71,7 +73,7 @@ func OpenStreams(ctx context.Context, s StreamConfig) (*StreamGroup, error) {
 	return c, nil
 }
 
-// readReports takes what the process says until it ends.
+// readReports handles the child process's output lines until the process exits.
 func (c *StreamGroup) readReports(lines *bufio.Reader) {
 	defer close(c.checkResults)
 	for {
@@ -96,6 +98,7 @@ func (c *StreamGroup) readReports(lines *bufio.Reader) {
 	}
 }
 
+// updateProgress parses a report of the form "<slowest> <total> <unix ns>", and wakes the waiters.
 func (c *StreamGroup) updateProgress(report string) {
 	var numbers [3]int
 	for i, field := range strings.Fields(report) {
@@ -110,7 +113,7 @@ func (c *StreamGroup) updateProgress(report string) {
 	c.changed.Broadcast()
 }
 
-// Fail ends all waiting with err, now and later, unless something failed before.
+// Fail makes all current and future calls of Wait return err. Only the first failure is recorded.
 func (c *StreamGroup) Fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -120,7 +123,8 @@ func (c *StreamGroup) Fail(err error) {
 	c.changed.Broadcast()
 }
 
-// Wait returns when every stream has n texts, or none will any more.
+// Wait blocks until every stream has received n messages. It returns an error if the group has
+// failed.
 func (c *StreamGroup) Wait(n int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,22 +134,23 @@ func (c *StreamGroup) Wait(n int) error {
 	return c.err
 }
 
-// Progress returns how far the crowd is.
+// Progress returns the latest message counts.
 func (c *StreamGroup) Progress() Progress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.progress
 }
 
-// Observe calls f with every step from now on. f must not call the crowd.
+// Observe registers f to be called on every progress report. f must not call the group's methods.
 func (c *StreamGroup) Observe(f func(Progress)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.observer = f
 }
 
-// Check waits until every stream has n texts and nothing more comes, and fails unless texts 0 to n-1 came on every stream
-// and nothing else did. It returns what came in any case.
+// Check waits until every stream has received n messages and the streams are idle. It returns an
+// error unless every stream received exactly the messages 0 to n-1. If the counts or the messages
+// are wrong, it also returns the result.
 func (c *StreamGroup) Check(n int) (CheckResult, error) {
 	if err := c.Wait(n); err != nil {
 		return CheckResult{}, err
@@ -165,10 +170,10 @@ func (c *StreamGroup) Check(n int) (CheckResult, error) {
 	return result, nil
 }
 
-// Pid returns the id of the process that reads the streams.
+// Pid returns the ID of the process that reads the streams.
 func (c *StreamGroup) Pid() int { return c.cmd.Process.Pid }
 
-// Close ends the streams.
+// Close kills the child process, which closes the streams.
 func (c *StreamGroup) Close() {
 	c.cancelKill()
 	c.stdin.Close()

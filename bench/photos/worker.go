@@ -35,7 +35,7 @@ const (
 	total     = "total"
 )
 
-// A task is the measurement of one system, in a process of its own.
+// A task is the measurement of one system, which runs in a separate process.
 type task struct {
 	System, Photo, DataDir string
 	Length                 time.Duration

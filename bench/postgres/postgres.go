@@ -16,7 +16,8 @@ var settings = []string{
 	"checkpoint_timeout=1h", "max_connections=100", "jit=off", "dynamic_shared_memory_type=posix",
 }
 
-// Find returns the directory of PostgreSQL's programs. If there is none, absent says how to get it.
+// Find returns the directory of PostgreSQL's executables. If PostgreSQL is not installed, it
+// returns an installation hint in skipReason.
 func Find() (bin, skipReason string) {
 	bin, err := postgres.Find()
 	if err != nil {

@@ -74,8 +74,8 @@ func (c *Cgroup) write(name, value string) error {
 	return errors.Join(err, f.Close())
 }
 
-// Command returns a command that joins the group and then becomes the given one. The program thus
-// sees the limit from its start, as it would in a container.
+// Command wraps a command in a shell script that joins the group and then executes the command. The
+// program thus sees the limit from its start, as it would in a container.
 func (c *Cgroup) Command(command ...string) []string {
 	if c == nil {
 		return command

@@ -17,8 +17,8 @@ const (
 	rawBlockBytes = 4 << 10
 )
 
-// DiskRates is the disk's own rate in several measurements, sorted: how often per second a block of an
-// allocated file can be overwritten and synced.
+// DiskRates holds sorted measurements of the disk's raw sync rate, which is how many times per
+// second a block of a preallocated file can be overwritten and synced.
 type DiskRates []float64
 
 // String returns the line that reports the rate.
@@ -27,7 +27,8 @@ func (disk DiskRates) String() string {
 		report.FormatCount(report.Median(disk)), report.FormatRange(disk, report.FormatCount))
 }
 
-// Measure adds a measurement of length d in dir.
+// Measure measures the sync rate for the duration d with a temporary file in dir, and adds the
+// result.
 func (disk *DiskRates) Measure(ctx context.Context, dir string, d time.Duration) error {
 	f, err := os.Create(filepath.Join(dir, "raw"))
 	if err != nil {
@@ -56,7 +57,8 @@ func (disk *DiskRates) Measure(ctx context.Context, dir string, d time.Duration)
 	return ctx.Err()
 }
 
-// BytesWritten is how many bytes the process and its living descendants have sent towards the disk, in pages that they made dirty.
+// BytesWritten returns how many bytes the process and its running descendants have written to
+// storage. The kernel counts a page when it becomes dirty.
 func (p *Process) BytesWritten() (bytes float64, err error) {
 	sums, err := p.sumProcFields("io", "write_bytes")
 	return sums[0], err

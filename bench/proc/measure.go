@@ -13,7 +13,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// The figures that Drive and Steady return, besides the ones from report.Latency.
+// The names of the figures that MeasureClients and MeasureSteadyState return, in addition to the
+// percentiles from report.Latency.
 const (
 	Rate        = "operations per second"
 	PerCPU      = "operations per CPU second of the server"
@@ -23,9 +24,9 @@ const (
 )
 
 const (
-	minResponses  = 2   // per client in a measurement, on average: fewer say little about a rate
-	maxExtension  = 10  // times its length that a measurement may take to get them
-	stableDivisor = 200 // memory has settled when it changes by less than one part in this many
+	minResponses  = 2   // average responses per client that a meaningful rate needs
+	maxExtension  = 10  // a measurement may take this many times longer to reach minResponses
+	stableDivisor = 200 // memory is stable when it changes by less than 1/stableDivisor
 )
 
 // usage is a reading of the counters of a server and of the machine.
@@ -49,7 +50,7 @@ func (s *Server) readUsage() (u usage, err error) {
 	return u, err
 }
 
-// figuresSince returns the figures of the operations that were done since an earlier reading.
+// figuresSince returns the figures for the operations between an earlier reading and u.
 func (u usage) figuresSince(before usage, operations int64, latencies []time.Duration) report.Figures {
 	n, seconds := float64(operations), u.time.Sub(before.time).Seconds()
 	cpu := max(u.cpu-before.cpu, time.Second/clockTicks).Seconds()
@@ -60,8 +61,8 @@ func (u usage) figuresSince(before usage, operations int64, latencies []time.Dur
 	return f
 }
 
-// MeasureClients measures the server under load.Repeat, from the first request to the last. Each client has
-// a connection of its own.
+// MeasureClients measures the server under load.Repeat, from the first request to the last. Each
+// client has its own connection.
 func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Window,
 	step func(conn *load.HTTP, client, i int) error) (report.Figures, error) {
 	conns, err := load.DialAll(ctx, s.Addr, clients)
@@ -124,9 +125,10 @@ func (s *Server) ProfiledWindow(dir, name string, d time.Duration) load.Window {
 	}
 }
 
-// StableMemory has the server collect its garbage, if it can be asked to, and returns its memory once that
-// stops changing: the Go runtime returns pages slowly. It checks at least once, and gives up after
-// some steps or after a share of the remaining time.
+// StableMemory triggers garbage collections, if the server has a pprof address, and returns the
+// server's memory use once it stops changing. That takes a while, because the Go runtime releases
+// pages slowly. It measures at least once, and at most steps times. It also stops after using the
+// fraction share of the time until ctx's deadline.
 func (s *Server) StableMemory(ctx context.Context, interval time.Duration, steps int, share float64) (m Memory, err error) {
 	start, limit := time.Now(), share*report.TimeLeft(ctx).Seconds()
 	for range steps {

@@ -1,9 +1,9 @@
 // Package proc runs the servers of a benchmark as child processes, and reads their CPU, memory and
 // disk use from /proc. It works only on Linux.
 //
-// [Build] compiles a service, [StartService] starts it as a [Server], and [Server.Drive] measures
-// it under load. [Alone] runs a task in a separate process, so that its memory can be measured in
-// isolation.
+// [Build] compiles a service, [StartService] starts it as a [Server], and [Server.MeasureClients]
+// measures it under load. [RunInWorker] runs a task in a separate process, so that its memory can
+// be measured in isolation.
 package proc
 
 import (
@@ -21,26 +21,29 @@ import (
 )
 
 const (
-	stopTimeout    = 5 * time.Second // that a process has to end by itself
+	stopTimeout    = 5 * time.Second // how long a process gets to exit after a signal
 	pollInterval   = 10 * time.Millisecond
-	maxOutputBytes = 4 << 10 // bytes of a process's output, for the error message
-	clockTicks     = 100     // per second in /proc/<pid>/stat: USER_HZ, the same on every Linux architecture that Go knows
+	maxOutputBytes = 4 << 10 // how much of a process's output is kept for error messages
+	// Per second in /proc/<pid>/stat; USER_HZ is the same on all Linux architectures that Go
+	// supports.
+	clockTicks = 100
 )
 
-// Process is a running child process with its descendants: they share a process group of its own, or are its children's
-// children, as PostgreSQL's, which each make a group.
+// A Process is a running child process in its own process group. Measurements include all members
+// of that group, and also descendants that have created their own groups, as PostgreSQL's do.
 type Process struct {
 	cmd    *exec.Cmd
 	output tailBuffer
 	exited chan struct{}
 }
 
-// Start runs a program with env added to this process's environment. It ends when this process does, whatever ends it.
+// Start runs a program with env added to this process's environment. The kernel sends the program
+// SIGTERM when this process exits, even after a crash.
 func Start(env []string, name string, args ...string) (*Process, error) {
 	p := &Process{cmd: exec.Command(name, args...), exited: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), env...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.output, &p.output
-	p.cmd.WaitDelay = time.Second // for output that a descendant holds open
+	p.cmd.WaitDelay = time.Second // in case a descendant keeps the output pipe open
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
@@ -52,10 +55,11 @@ func Start(env []string, name string, args ...string) (*Process, error) {
 	return p, nil
 }
 
-// FromPid returns a process that was started in another way, for measuring only.
+// FromPid returns a Process for a program that Start did not start. It can only be measured, not
+// stopped.
 func FromPid(pid int) *Process { return &Process{cmd: &exec.Cmd{Process: &os.Process{Pid: pid}}} }
 
-// Stop ends the process and its descendants: politely, then by force.
+// Stop sends SIGTERM, waits up to stopTimeout for the process to exit, and then kills its group.
 func (p *Process) Stop() {
 	p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
@@ -65,7 +69,7 @@ func (p *Process) Stop() {
 	p.Kill()
 }
 
-// Terminate ends the process politely, however long that takes it.
+// Terminate sends SIGTERM and waits until the process exits or ctx is canceled.
 func (p *Process) Terminate(ctx context.Context) error {
 	p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
@@ -76,21 +80,22 @@ func (p *Process) Terminate(ctx context.Context) error {
 	}
 }
 
-// Kill ends the process and its group at once, as kill -9 does.
+// Kill sends SIGKILL to the process group, and waits for its processes to exit.
 func (p *Process) Kill() {
-	syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // an empty group answers ESRCH
+	syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // fails with ESRCH if the group is empty
 	<-p.exited
 	for deadline := time.Now().Add(stopTimeout); p.alive() && time.Now().Before(deadline); {
-		time.Sleep(pollInterval) // a killed process dies in its own time
+		time.Sleep(pollInterval) // killed processes do not exit immediately
 	}
 }
 
-// alive reports whether the process or a descendant runs.
+// alive reports whether the process or one of its descendants is running.
 func (p *Process) alive() bool {
 	return p.forEachProcess(func(string, []string) error { return nil }) == nil
 }
 
-// WaitUntil calls ready until it succeeds, and fails when the process or ctx ends first.
+// WaitUntil polls ready until it returns nil. It fails if the process exits or ctx is canceled
+// first.
 func (p *Process) WaitUntil(ctx context.Context, ready func() error) error {
 	for {
 		err := ready()
@@ -107,7 +112,8 @@ func (p *Process) WaitUntil(ctx context.Context, ready func() error) error {
 	}
 }
 
-// CPU is the user and system time of the process and its living descendants, in steps of 10 ms.
+// CPU returns the user and system time of the process and its running descendants, with a
+// resolution of 10 ms.
 func (p *Process) CPU() (time.Duration, error) {
 	var ticks int
 	err := p.forEachProcess(func(_ string, fields []string) error {
@@ -119,16 +125,18 @@ func (p *Process) CPU() (time.Duration, error) {
 	return time.Duration(ticks) * time.Second / clockTicks, err
 }
 
-// Memory is what a process and its descendants hold, in bytes. RSS counts a page shared by two of them twice, PSS once.
+// Memory is the memory use of a process and its descendants, in bytes. RSS counts a shared page
+// once for each process, and PSS divides it among them.
 type Memory struct{ RSS, PSS float64 }
 
-// Memory reads smaps_rollup.
+// Memory returns the current memory use, from smaps_rollup.
 func (p *Process) Memory() (Memory, error) {
 	kib, err := p.sumProcFields("smaps_rollup", "Rss", "Pss")
 	return Memory{RSS: kib[0] * 1024, PSS: kib[1] * 1024}, err
 }
 
-// sumProcFields adds up named numbers of a file in /proc over the process and its descendants.
+// sumProcFields reads /proc/<pid>/<file> for the process and its descendants, and returns the sum
+// of each named field.
 func (p *Process) sumProcFields(file string, names ...string) ([]float64, error) {
 	sums := make([]float64, len(names))
 	err := p.forEachProcess(func(dir string, _ []string) error {
@@ -149,13 +157,14 @@ func parseProcField(text []byte, name string) (n float64, err error) {
 	return n, err
 }
 
-// PeakMemory is the most memory that the process itself has held so far.
+// PeakMemory returns the peak RSS of the process, without its descendants.
 func (p *Process) PeakMemory() (bytes float64, err error) {
 	return StatusBytes(strconv.Itoa(p.cmd.Process.Pid), "VmHWM")
 }
 
-// forEachProcess calls f for every process of the group and every descendant: its folder in /proc, and the fields of its stat file
-// from the state on.
+// forEachProcess calls f for every member of the process group and every descendant. f receives the
+// process's directory in /proc, and the fields of its stat file after the command name: state,
+// parent, group and so on, with utime and stime at 11 and 12. It fails if no process is running.
 func (p *Process) forEachProcess(f func(dir string, fields []string) error) error {
 	root := strconv.Itoa(p.cmd.Process.Pid)
 	dirs, err := filepath.Glob("/proc/[0-9]*")
@@ -163,16 +172,17 @@ func (p *Process) forEachProcess(f func(dir string, fields []string) error) erro
 	for _, dir := range dirs {
 		stat, err := os.ReadFile(filepath.Join(dir, "stat"))
 		if err != nil {
-			continue // it ended meanwhile
+			continue // the process has exited
 		}
-		// The name before the state is in parentheses and may hold anything.
+		// The command name is in parentheses, and may contain any character.
 		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 		if len(fields) >= 13 && fields[0] != "Z" {
 			stats[dir], parents[filepath.Base(dir)] = fields, fields[1]
 		}
 	}
 	isDescendant := func(pid string) bool {
-		for steps := 0; pid != root && pid != "" && steps < len(parents); steps++ { // read over a time, it may hold a circle
+		// Pid reuse during the scan could create a cycle.
+		for steps := 0; pid != root && pid != "" && steps < len(parents); steps++ {
 			pid = parents[pid]
 		}
 		return pid == root
@@ -185,7 +195,7 @@ func (p *Process) forEachProcess(f func(dir string, fields []string) error) erro
 		}
 		if err := f(dir, fields); err != nil {
 			if _, statErr := os.Stat(dir); statErr != nil {
-				continue // it ended meanwhile
+				continue // the process has exited
 			}
 			return fmt.Errorf("%s: %w", dir, err)
 		}
@@ -206,7 +216,7 @@ func FreeAddr() (string, error) {
 	return addrs[0], nil
 }
 
-// tailBuffer keeps the end of what is written to it.
+// A tailBuffer is a writer that keeps the last maxOutputBytes bytes.
 type tailBuffer struct {
 	mu  sync.Mutex
 	buf []byte // guarded by mu

@@ -14,7 +14,7 @@ import (
 )
 
 func TestProcessGroupIsMeasuredAndStopped(t *testing.T) {
-	// A shell and a child of it that ignores SIGTERM.
+	// Start a shell with a child process. Both ignore SIGTERM.
 	p := must(Start(nil, "sh", "-c",
 		`trap "" TERM; sleep 600 & i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done; echo done >&2; wait`))
 	notYet := errors.New("not yet")
@@ -34,7 +34,7 @@ func TestProcessGroupIsMeasuredAndStopped(t *testing.T) {
 	if !p.alive() {
 		t.Error("no process of the group runs before Stop")
 	}
-	syscall.Kill(p.cmd.Process.Pid, syscall.SIGKILL) // its child is left
+	syscall.Kill(p.cmd.Process.Pid, syscall.SIGKILL) // kills the shell but not its child
 	p.Stop()
 	if p.alive() {
 		t.Error("a process of the group still runs after Stop")
@@ -55,7 +55,7 @@ func TestDescendantsInOtherGroupsAreMeasured(t *testing.T) {
 	if cpu, err := p.CPU(); err != nil || cpu < 2*time.Second/clockTicks {
 		t.Errorf("CPU() = %v, %v; want the grandchild's time, at least 20 ms", cpu, err)
 	}
-	err = p.WaitUntil(t.Context(), func() error { // the sleep begins a moment after the file is there
+	err = p.WaitUntil(t.Context(), func() error { // sleep starts shortly after the file appears
 		found := 0
 		p.forEachProcess(func(string, []string) error { found++; return nil })
 		if found != 3 {
@@ -71,7 +71,7 @@ func TestDescendantsInOtherGroupsAreMeasured(t *testing.T) {
 	}
 }
 
-// grandchildren are the processes of p that are not in its group.
+// grandchildren returns the descendants of p that are not in its process group.
 func grandchildren(p *Process) (pids []int) {
 	p.forEachProcess(func(dir string, fields []string) error {
 		pid, err := strconv.Atoi(filepath.Base(dir))
@@ -85,7 +85,7 @@ func grandchildren(p *Process) (pids []int) {
 
 func TestBytesWrittenGrowsWithFileWrites(t *testing.T) {
 	dir := t.TempDir()
-	p, err := Start([]string{"DIR=" + dir}, "sh", "-c", // a shell of its own writes with a builtin
+	p, err := Start([]string{"DIR=" + dir}, "sh", "-c", // printf is a builtin, so the shell itself writes
 		`x=$(printf %065536d 0); printf %s "$x" >$DIR/a; echo >$DIR/one; while [ ! -e $DIR/go ]; do sleep 0.01; done; `+
 			`printf %s "$x" >$DIR/b; echo >$DIR/two; sleep 600`)
 	if err != nil {
@@ -103,7 +103,8 @@ func TestBytesWrittenGrowsWithFileWrites(t *testing.T) {
 	if err := os.WriteFile(dir+"/go", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if after := bytesWrittenAt("two"); after-before < 65536 && after != 0 { // 0: a file system without a disk of its own
+	// The count is 0 on file systems such as tmpfs.
+	if after := bytesWrittenAt("two"); after-before < 65536 && after != 0 {
 		t.Errorf("Written() grew by %v bytes, want at least 65,536", after-before)
 	}
 }
@@ -150,7 +151,7 @@ func TestFlushesCountsSync(t *testing.T) {
 	dir := t.TempDir()
 	before, err := DiskFlushCount(dir)
 	if err != nil {
-		t.Skip(err) // a file system without a disk of its own
+		t.Skip(err) // the file system has no block device
 	}
 	f := must(os.Create(dir + "/file"))
 	defer f.Close()

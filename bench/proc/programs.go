@@ -17,8 +17,9 @@ import (
 // then measured instead of this tree's programs.
 const programsVariable = "DONGNE_BENCH_PROGRAMS"
 
-// Build builds a command of this module's graph into dir and returns its file. If programsVariable
-// is set, it returns our own commands from that directory instead.
+// Build compiles a command from this module or its dependencies into dir, and returns the
+// executable's path. If programsVariable is set, it returns dongne's commands from that directory
+// instead.
 func Build(ctx context.Context, dir, path string) (string, error) {
 	prebuiltDir := os.Getenv(programsVariable)
 	if module, _, _ := strings.Cut(path, "/"); prebuiltDir != "" && module == "dongne" {
@@ -31,7 +32,8 @@ func Build(ctx context.Context, dir, path string) (string, error) {
 	return program, nil
 }
 
-// Install builds a command of another module, at a version, into dir and returns its file.
+// Install compiles a version of another module's command into dir, and returns the executable's
+// path.
 func Install(ctx context.Context, dir, path, version string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", "install", path+"@"+version)
 	cmd.Env = append(os.Environ(), "GOBIN="+dir)
@@ -41,7 +43,7 @@ func Install(ctx context.Context, dir, path, version string) (string, error) {
 	return filepath.Join(dir, filepath.Base(path)), nil
 }
 
-// SkipReason says which Debian package to install if a program is missing, and is empty otherwise.
+// SkipReason returns an installation hint if program is not in PATH, and "" otherwise.
 func SkipReason(program, debianPackage string) string {
 	if _, err := exec.LookPath(program); err != nil {
 		return "skipped: run apt-get install " + debianPackage
@@ -49,7 +51,8 @@ func SkipReason(program, debianPackage string) string {
 	return ""
 }
 
-// InstalledVersion finds a program and asks it for its version, the part with digits and dots of what it says.
+// InstalledVersion finds a program in PATH and runs it with versionFlag. The version is the part of
+// the output from the first digit to the next space or "+".
 func InstalledVersion(name, versionFlag string) (path, version string, err error) {
 	if path, err = exec.LookPath(name); err != nil {
 		return "", "", err

@@ -16,11 +16,12 @@ import (
 	"dongne/bench/load"
 )
 
-// workerVariable is set in the environment of a process that Alone has started.
+// workerVariable is set in the environment of a process that RunInWorker has started.
 const workerVariable = "DONGNE_BENCH_WORKER"
 
-// RunIfChild makes this process do nothing but run, if an environment variable is set. Call it at the
-// start of main and of TestMain. run gets the variable's value, and its context ends with SIGTERM.
+// RunIfChild calls run and then exits, if the environment variable is set. Otherwise it returns.
+// Call it at the start of main and of TestMain. run receives the variable's value, and its context
+// is canceled on SIGTERM.
 func RunIfChild(variable string, run func(ctx context.Context, value string) error) {
 	value := os.Getenv(variable)
 	if value == "" {
@@ -35,7 +36,8 @@ func RunIfChild(variable string, run func(ctx context.Context, value string) err
 	os.Exit(0)
 }
 
-// RunIfWorker is Child for a process that Alone has started.
+// RunIfWorker calls do with the task from standard input, prints the result and exits, if
+// RunInWorker started this process. Otherwise it returns.
 func RunIfWorker[Task, Result any](do func(Task) (Result, error)) {
 	RunIfChild(workerVariable, func(context.Context, string) error {
 		var task Task
@@ -50,8 +52,8 @@ func RunIfWorker[Task, Result any](do func(Task) (Result, error)) {
 	})
 }
 
-// RunInWorker starts this program again and has its Worker do a task, so that the memory of the process
-// is the task's alone. The task and the result are passed as JSON.
+// RunInWorker runs a task in a new copy of this program, which must call RunIfWorker. The memory
+// use of that process thus belongs only to the task. The task and the result are passed as JSON.
 func RunInWorker[Result any](ctx context.Context, task any) (result Result, err error) {
 	text, err := json.Marshal(task)
 	if err != nil {
@@ -77,7 +79,8 @@ func RunAndDecode(cmd *exec.Cmd, result any) error {
 	return json.Unmarshal(out, result)
 }
 
-// StatusBytes reads a number of bytes, such as VmHWM, from the status of a process: its number, or "self".
+// StatusBytes returns a memory field of /proc/<pid>/status, such as VmHWM, in bytes. pid is a
+// number or "self".
 func StatusBytes(pid, name string) (float64, error) {
 	text, err := os.ReadFile("/proc/" + pid + "/status")
 	if err != nil {
@@ -90,11 +93,11 @@ func StatusBytes(pid, name string) (float64, error) {
 	return kib * 1024, nil
 }
 
-// DiskBytes is what the files below a folder take of the disk.
+// DiskBytes returns the disk space that is allocated to the files under dir.
 func DiskBytes(dir string) (bytes float64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // deleted meanwhile
+			return nil // the file was deleted during the walk
 		}
 		if err != nil || !entry.Type().IsRegular() {
 			return err

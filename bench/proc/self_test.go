@@ -43,10 +43,10 @@ func TestDiskBytesCountsBlocks(t *testing.T) {
 	if _, err := f.Write(make([]byte, 10_000)); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Sync(); err != nil { // before that it may have no blocks
+	if err := f.Sync(); err != nil { // blocks may not be allocated before the sync
 		t.Fatal(err)
 	}
-	if err := f.Truncate(1 << 30); err != nil { // a hole takes nothing
+	if err := f.Truncate(1 << 30); err != nil { // a sparse region uses no space
 		t.Fatal(err)
 	}
 	if bytes, err := DiskBytes(dir); err != nil || bytes < 10_000 || bytes > 1<<20 {

@@ -15,12 +15,12 @@ type Server struct {
 	*Process
 	Addr     string
 	Debug    string  // address of net/http/pprof; empty if it has none
-	Dir      string  // where it keeps its data
-	Database *Server // counted and stopped with it; nil if it has none
+	Dir      string  // data directory
+	Database *Server // measured and stopped with the server; may be nil
 	Shutdown func()  // if set, Stop calls it instead of signaling the process
 }
 
-// Stop ends the server and its database.
+// Stop stops the server and its database.
 func (s *Server) Stop() {
 	if s.Shutdown != nil {
 		s.Shutdown()
@@ -57,8 +57,8 @@ func (s *Server) StopOnError(err error) error {
 	return err
 }
 
-// Launch is Serve for one of our services, on free ports and with its data in dir. The service runs
-// alone and does not log requests, as the peers do not either; env can override that.
+// Launch is like Serve for a dongne service, on free ports and with its data in dir. The service
+// runs standalone, and like the peers it does not log requests. env can override these settings.
 func Launch(ctx context.Context, dir string, env []string, command ...string) (*Server, error) {
 	addrs, ports, err := FreeAddrs(2)
 	if err != nil {
@@ -75,7 +75,7 @@ func Launch(ctx context.Context, dir string, env []string, command ...string) (*
 	return s, nil
 }
 
-// StartService is Launch, and then waits until /ready succeeds.
+// StartService calls Launch, and then waits until /ready succeeds.
 func StartService(ctx context.Context, dir string, env []string, command ...string) (*Server, error) {
 	s, err := Launch(ctx, dir, env, command...)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A Clock returns the CPU time that something has used so far. Own and Process.CPU are clocks.
+// A Clock returns the CPU time that has been used so far. OwnCPU and Process.CPU are clocks.
 type Clock func() (time.Duration, error)
 
 // CPUSecondsDuring returns the CPU seconds that a clock counts while f runs.
@@ -46,7 +46,7 @@ func CPUSecondsPerCall(c Clock, d time.Duration, f func(i int) error) (float64, 
 	}
 }
 
-// MachineCPU is the time that all processors together have spent on anything since boot, of whatever process.
+// MachineCPU returns the total time that all CPUs have been busy since boot.
 func MachineCPU() (time.Duration, error) {
 	text, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -57,6 +57,7 @@ func MachineCPU() (time.Duration, error) {
 	line, _, _ := strings.Cut(string(text), "\n")
 	ticks := 0
 	for i, field := range strings.Fields(line) {
+		// Skip the label, the idle and iowait ticks, and the guest ticks.
 		if i == 0 || i == 4 || i == 5 || i > 8 {
 			continue
 		}
@@ -69,7 +70,8 @@ func MachineCPU() (time.Duration, error) {
 	return time.Duration(ticks) * time.Second / clockTicks, nil
 }
 
-// OtherProcessesCPU is the CPU time of everything on this machine but this process and those whose time is known.
+// OtherProcessesCPU returns MachineCPU minus this process's CPU time and minus known, which is the
+// CPU time of the processes being measured.
 func OtherProcessesCPU(known time.Duration) (time.Duration, error) {
 	busy, err := MachineCPU()
 	if err != nil {
@@ -79,20 +81,23 @@ func OtherProcessesCPU(known time.Duration) (time.Duration, error) {
 	return busy - own - known, err
 }
 
-// OwnCPU is the CPU time of this process.
+// OwnCPU returns the CPU time of this process.
 func OwnCPU() (time.Duration, error) {
 	var usage syscall.Rusage
 	err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), err
 }
 
-// DiskFlushCount counts the cache flushes that the disk under path has completed since boot, of all processes.
+// DiskFlushCount returns how many cache flushes the disk that holds path has completed since boot,
+// for all processes.
 func DiskFlushCount(path string) (int, error) {
 	var stat syscall.Stat_t
 	if err := syscall.Stat(path, &stat); err != nil {
 		return 0, err
 	}
-	// The kernel's new_encode_dev: 12 bits of major amid 20 bits of minor.
+	// Decode the device number as the kernel's new_encode_dev encodes it. From the lowest bit, it
+	// has 8 bits of the minor number, 12 bits of the major number, and 12 more bits of the minor
+	// number.
 	major, minor := stat.Dev>>8&0xfff, stat.Dev&0xff|stat.Dev>>12&0xfff00
 	text, err := os.ReadFile("/proc/diskstats")
 	if err != nil {

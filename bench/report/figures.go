@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Figures are the numbers that one measurement produced, by name, each in the unit in which it is
-// printed. A figure that was not measured is left out.
+// Figures are the named results of one measurement, each in the unit in which it is printed. A
+// figure that was not measured is omitted.
 type Figures map[string]float64
 
 // Add copies the figures of other, with a prefix before their names.
@@ -17,8 +17,8 @@ func (f Figures) Add(prefix string, other Figures) {
 	}
 }
 
-// Latency returns the figures "p50", "p95" and "p99" of some durations, in milliseconds. It sorts
-// took, and returns no figures if that is empty.
+// Latency returns the figures "p50", "p95" and "p99", in milliseconds. It sorts latencies in place,
+// and returns no figures if the slice is empty.
 func Latency(latencies []time.Duration) Figures {
 	n := len(latencies)
 	if n == 0 {
@@ -39,7 +39,7 @@ func Median[N float64 | time.Duration](sorted []N) N {
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }
 
-// FormatRange writes the least and the most of sorted figures.
+// FormatRange formats the minimum and maximum of sorted values as "(min..max)".
 func FormatRange(sorted []float64, format func(float64) string) string {
 	if len(sorted) == 0 {
 		return ""
@@ -47,7 +47,7 @@ func FormatRange(sorted []float64, format func(float64) string) string {
 	return "(" + format(sorted[0]) + ".." + format(sorted[len(sorted)-1]) + ")"
 }
 
-// FormatCount writes a whole number with a comma at every thousand.
+// FormatCount rounds n to an integer and formats it with thousands separators.
 func FormatCount[N int | float64](n N) string {
 	text := fmt.Sprintf("%.0f", float64(n))
 	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {

@@ -21,14 +21,15 @@ const (
 // Options are the flags that all benchmarks have.
 type Options struct {
 	Budget  time.Duration
-	Seconds float64 // that a measurement takes
-	Rounds  int     // at most
-	Only    string  // some of the parts; empty: all
+	Seconds float64 // duration of each measurement
+	Rounds  int     // maximum number of rounds
+	Only    string  // comma-separated parts to run; empty means all
 
 	parts []string
 }
 
-// Register makes the flags. A benchmark without parts has no -only.
+// Register defines the common flags. seconds is the default of -seconds. The flag -only is defined
+// only if there are parts.
 func (o *Options) Register(seconds float64, parts ...string) {
 	o.parts = parts
 	flag.DurationVar(&o.Budget, "budget", defaultBudget,
@@ -41,7 +42,7 @@ func (o *Options) Register(seconds float64, parts ...string) {
 	}
 }
 
-// Duration is the length of a measurement.
+// Duration returns the length of one measurement.
 func (o Options) Duration() time.Duration { return time.Duration(o.Seconds * float64(time.Second)) }
 
 // Title formats the title of a table, and adds how long each measurement took.
@@ -54,7 +55,7 @@ func (o Options) Wants(part string) bool {
 	return o.Only == "" || slices.Contains(strings.Split(o.Only, ","), part)
 }
 
-// validate refuses values with which nothing would be measured.
+// validate rejects nonpositive values and unknown parts.
 func (o Options) validate() error {
 	if o.Budget <= 0 || o.Seconds <= 0 || o.Rounds < 1 {
 		return errors.New("-budget, -seconds and -rounds must be greater than 0")
@@ -67,8 +68,9 @@ func (o Options) validate() error {
 	return nil
 }
 
-// Main is the main function of a benchmark, after its flags are parsed. It ends the process: soon after the budget, whatever run does, and with a
-// code that is not zero if anything failed. All temporary files go into a folder that it deletes.
+// Main runs a benchmark and exits the process. Call it after parsing the flags. It exits at most
+// cleanupTime after the budget has run out, even if run hangs. The exit code is nonzero if anything
+// failed. All temporary files go into one directory, which Main deletes.
 func Main(name string, o Options, run func(context.Context, *Report) error) {
 	exit := func(code int, err error) {
 		if err != nil {
@@ -97,7 +99,8 @@ func Main(name string, o Options, run func(context.Context, *Report) error) {
 	exit(0, nil)
 }
 
-// createTempDir makes the folder in which this process and its children put temporary files. Servers that run as another user get through it.
+// createTempDir creates a directory and sets TMPDIR to it, for this process and its children. Its
+// mode lets servers that run as another user reach their subdirectories.
 func createTempDir() (string, error) {
 	dir, err := os.MkdirTemp("", "dongne-bench-")
 	if err != nil {
@@ -106,7 +109,8 @@ func createTempDir() (string, error) {
 	return dir, errors.Join(os.Chmod(dir, 0o711), os.Setenv("TMPDIR", dir))
 }
 
-// runWithBudget gives run its budget, and calls giveUp when it has not returned a while after the end of that, or of ctx.
+// runWithBudget calls run with a context that expires after budget. It calls giveUp if run has not
+// returned cleanupTime after that context has expired or ctx was canceled.
 func runWithBudget(ctx context.Context, budget time.Duration, run func(context.Context, *Report) error, giveUp func()) error {
 	budgetCtx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()

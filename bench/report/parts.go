@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// part is a piece of a benchmark that can be measured without the others.
+// A part is a section of a benchmark that can run independently.
 type part struct {
 	name   string
 	weight int // its share of the time, relative to the others
@@ -22,8 +22,8 @@ func (r *Report) Part(name string, weight int, run func(ctx context.Context) err
 	r.parts = append(r.parts, part{name, weight, run})
 }
 
-// Run runs the wanted parts in order and then calls Finish. Each gets its share of the remaining
-// time and leaves what it does not need to the later ones, so add the longest one last.
+// Run runs the selected parts in order and then calls Finish. Each part gets its share of the
+// remaining time. Unused time goes to the later parts, so add the longest part last.
 func (r *Report) Run(ctx context.Context, o Options) error {
 	r.parts = slices.DeleteFunc(r.parts, func(p part) bool { return !o.Wants(p.name) })
 	remainingWeight := 0
@@ -39,6 +39,7 @@ func (r *Report) Run(ctx context.Context, o Options) error {
 	return r.Finish()
 }
 
+// runPart runs a part within a share of the remaining time, and records a timeout or a failure.
 func (r *Report) runPart(ctx context.Context, part part, share float64) {
 	if ctx.Err() != nil {
 		r.skipped = append(r.skipped, part.name)
@@ -54,12 +55,12 @@ func (r *Report) runPart(ctx context.Context, part part, share float64) {
 	}
 }
 
-// NoteSkipped notes something that there was no time for.
+// NoteSkipped records a measurement that was skipped for lack of time.
 func (r *Report) NoteSkipped(format string, args ...any) {
 	r.skipped = append(r.skipped, r.withPartName(fmt.Sprintf(format, args...)))
 }
 
-// TimeLeft is how much time there is until ctx ends by itself.
+// TimeLeft returns the time until ctx's deadline, or the maximum duration if it has none.
 func TimeLeft(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline)
@@ -67,7 +68,7 @@ func TimeLeft(ctx context.Context) time.Duration {
 	return math.MaxInt64
 }
 
-// WithTimeShare gives a share of the time that is left.
+// WithTimeShare returns a context that expires after the fraction share of ctx's remaining time.
 func WithTimeShare(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); !ok {
 		return context.WithCancel(ctx)
@@ -75,5 +76,6 @@ func WithTimeShare(ctx context.Context, share float64) (context.Context, context
 	return context.WithTimeout(ctx, time.Duration(share*float64(TimeLeft(ctx))))
 }
 
-// isExpired reports whether ctx has ended or must end now: a connection that knows its deadline may fail a moment before.
+// isExpired reports whether ctx is done or its deadline has passed. A connection with the same
+// deadline can fail slightly before ctx.Err is set.
 func isExpired(ctx context.Context) bool { return ctx.Err() != nil || TimeLeft(ctx) <= 0 }

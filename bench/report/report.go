@@ -12,22 +12,23 @@ import (
 	"time"
 )
 
-// Report collects what is found about systems and goals.
+// A Report collects and prints the results of a benchmark.
 type Report struct {
 	Out    io.Writer
-	Log    io.Writer // gets a line for each step; nil: nobody reads them
+	Log    io.Writer // receives a line for each step; may be nil
 	Dir    string    // for temporary files; Main deletes it
-	Failed error     // joined
+	Failed error     // all failures, joined
 
 	parts       []part
-	currentPart string // that is measured
-	lastStep    string // the last step
+	currentPart string // name of the running part
+	lastStep    string
 	start       time.Time
 	goals       []string
-	skipped     []string // what there was no time for
+	skipped     []string // measurements that were skipped for lack of time
 }
 
-// Goal notes a goal; sign is ≥ or ≤. A figure that is no number, for want of a peer, is not measured.
+// Goal records whether got meets the goal want. sign is "≥" or "≤". If got is not a positive finite
+// number, as in a ratio to a missing peer, the goal is reported as not measured.
 func (r *Report) Goal(name, sign string, got, want float64) {
 	verdict := "missed"
 	switch {
@@ -40,8 +41,8 @@ func (r *Report) Goal(name, sign string, got, want float64) {
 	r.goals = append(r.goals, fmt.Sprintf("%s: %.2f (goal %s %.2f: %s)", name, got, sign, want, verdict))
 }
 
-// Finish prints the goals in the order in which they were noted, and what there was no time for.
-// It returns r.Failed.
+// Finish prints the goals in the order in which they were recorded, and then the measurements that
+// were skipped for lack of time. It returns r.Failed.
 func (r *Report) Finish() error {
 	for _, line := range r.goals {
 		fmt.Fprintln(r.Out, line)
@@ -53,7 +54,7 @@ func (r *Report) Finish() error {
 	return r.Failed
 }
 
-// Step says on the log what is done now.
+// Step logs the step that the benchmark is starting, with the elapsed time.
 func (r *Report) Step(format string, args ...any) {
 	r.lastStep = fmt.Sprintf(format, args...)
 	if r.Log == nil {
@@ -65,7 +66,7 @@ func (r *Report) Step(format string, args ...any) {
 	fmt.Fprintf(r.Log, "%4.0f s  %s\n", time.Since(r.start).Seconds(), r.withPartName(r.lastStep))
 }
 
-// withPartName puts the part that is measured before a text.
+// withPartName prefixes text with the name of the running part, if there is one.
 func (r *Report) withPartName(text string) string {
 	if r.currentPart == "" {
 		return text

@@ -39,7 +39,9 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 	}
 }
 
-// compareWithBudget measures systems that take so many seconds each, one number for each round, and returns how many results each has.
+// compareWithBudget runs Compare for up to n rounds, with a budget in seconds. roundSeconds lists
+// how long each system takes in each round. It returns the number of results per system, the
+// results and the output.
 func compareWithBudget(t *testing.T, seconds time.Duration, n int,
 	roundSeconds map[string][]int) (counts map[string]int, results Results, printed string) {
 	rows := Rows(slices.Sorted(maps.Keys(roundSeconds))...)
@@ -143,7 +145,7 @@ func TestPartsShareTheTime(t *testing.T) {
 func TestRunWithBudgetGivesUpOnlyIfRunHangs(t *testing.T) {
 	for name, test := range map[string]struct {
 		run             func(ctx context.Context)
-		wantGiveUpAfter time.Duration // 0: it is not given up
+		wantGiveUpAfter time.Duration // 0 if giveUp must not be called
 	}{
 		"done early":           {func(context.Context) {}, 0},
 		"ends with its budget": {func(ctx context.Context) { <-ctx.Done() }, 0},

@@ -31,8 +31,8 @@ func (r Results) Row(name string) Row {
 // Median returns the median of a row's figure, or 0 if it was not measured.
 func (r Results) Median(name, figure string) float64 { return r.Row(name).Median(figure) }
 
-// Ratio divides the median of one row's figure by another row's median. Goal recognizes the result
-// if one of them was not measured.
+// Ratio divides the median of one row's figure by another row's median. If either was not measured,
+// the result is 0, infinite or NaN, which Goal reports as not measured.
 func (r Results) Ratio(numerator, denominator, figure string) float64 {
 	return r.Median(numerator, figure) / r.Median(denominator, figure)
 }
@@ -49,22 +49,23 @@ func (r Results) Table(title string, columns ...Column) {
 	r.report.Table(title+"; "+rounds, r.Rows, columns...)
 }
 
-// ErrNoTime is the error of a measurement that was not begun, as it would not have come to its end.
+// ErrNoTime means that a measurement was skipped or canceled for lack of time.
 var ErrNoTime = errors.New("out of time")
 
 const (
 	outOfTimeReason = "not measured: out of time"
-	// firstRoundAllowance is how many times its equal share of the time a system may take in the first round, since some need longer than others.
+	// firstRoundAllowance multiplies a system's equal share of the time in the first round, because
+	// some systems need longer than others.
 	firstRoundAllowance = 1.5
 )
 
 // A Measure measures row i once. dir is an empty directory that is deleted afterwards.
 type Measure func(ctx context.Context, i int, dir string) (Figures, error)
 
-// Compare measures every row once, then all again, n times at most. A row that fails, or has no
-// time in the first round, loses its figures, and its Absent says why. Another round begins only if
-// there is time for the longest one so far, and a round that is cut short does not count, so all
-// rows have the same number of rounds.
+// Compare measures all rows in turn, for at most n rounds. If a row fails, or runs out of time in
+// the first round, its figures are dropped and its SkipReason is set. Another round starts only if
+// the remaining time is enough for the longest round so far. An incomplete round is discarded, so
+// all rows have the same number of rounds.
 func (r *Report) Compare(ctx context.Context, n int, rows []Row, measure Measure) Results {
 	results := Results{Rows: slices.Clone(rows), report: r}
 	var longest time.Duration
@@ -89,8 +90,9 @@ func (r *Report) Compare(ctx context.Context, n int, rows []Row, measure Measure
 	return results
 }
 
-// measureRound measures all rows that are not absent. It returns their figures by index and the time that
-// the successful measurements took, or nil if the time ran out in a round other than the first.
+// measureRound measures all rows that are not skipped. It returns their figures by row index, and
+// the time that the successful measurements took. It returns nil if the time ran out in a round
+// other than the first.
 func (r *Report) measureRound(ctx context.Context, round, n int, rows []Row,
 	measure Measure) (got map[int]Figures, elapsed time.Duration) {
 	var pending []int
@@ -126,7 +128,8 @@ func (r *Report) measureRound(ctx context.Context, round, n int, rows []Row,
 	return got, elapsed
 }
 
-// runOnce measures row i within a share of the remaining time. Any failure after that is ErrNoTime.
+// runOnce measures row i within a share of the remaining time. It returns ErrNoTime for any failure
+// after that deadline.
 func (measure Measure) runOnce(ctx context.Context, share float64, i int) (Figures, error) {
 	ctx, cancel := WithTimeShare(ctx, share)
 	defer cancel()

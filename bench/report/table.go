@@ -7,10 +7,10 @@ import (
 	"text/tabwriter"
 )
 
-// Row is a system in a table.
+// A Row holds the results of one system.
 type Row struct {
 	Name       string
-	SkipReason string    // why it has no figures; empty if it can be measured
+	SkipReason string    // why the row has no figures; empty if it can be measured
 	Rounds     []Figures // filled in by Compare
 }
 
@@ -22,7 +22,7 @@ func Rows(names ...string) (rows []Row) {
 	return rows
 }
 
-// Values returns a figure of all rounds that have it, sorted.
+// Values returns the sorted values of a figure, from all rounds that have it.
 func (r Row) Values(figure string) (values []float64) {
 	for _, figures := range r.Rounds {
 		if value, ok := figures[figure]; ok {
@@ -55,24 +55,25 @@ func Formatted(heading string, format func(float64) string) Column {
 	return Column{heading: heading, figure: heading, format: format}
 }
 
-// Number is Formatted with a format of package fmt.
+// Number returns a column that formats its figure with a Printf format.
 func Number(heading, format string) Column {
 	return Formatted(heading, func(value float64) string { return fmt.Sprintf(format, value) })
 }
 
-// Integer is Formatted with Count.
+// Integer returns a column that formats its figure with FormatCount.
 func Integer(heading string) Column { return Formatted(heading, FormatCount) }
 
-// Millis is Formatted for milliseconds.
+// Millis returns a column for a figure in milliseconds.
 func Millis(heading string) Column { return Number(heading, "%.2f ms") }
 
-// Of returns the column for a figure whose name differs from the heading.
+// Of returns a copy of the column that prints the named figure. Use it when the figure's name
+// differs from the heading.
 func (c Column) Of(figure string) Column {
 	c.figure = figure
 	return c
 }
 
-// WithRange returns the column followed by one with the minimum and the maximum of the rounds.
+// WithRange returns a copy of the column that also prints the minimum and maximum of all rounds.
 func (c Column) WithRange() Column {
 	c.withRange = true
 	return c

@@ -11,7 +11,7 @@ import (
 )
 
 // Run runs a benchmark, and fails the test unless it measures every system and prints all of wants.
-// A peer may be absent, except where CI is set.
+// A peer may be skipped unless the environment variable CI is set.
 func Run(t *testing.T, run func(context.Context, *report.Report) error, wants ...string) {
 	t.Helper()
 	var out strings.Builder
