@@ -93,7 +93,8 @@ func (s *session) refresh(conn *load.HTTP) error {
 	if err != nil || next.Refresh == "" || next.Refresh == s.Refresh || next.Access == s.Access {
 		return fmt.Errorf("refresh: the response has no new tokens: %s", response)
 	}
-	s.previousRefresh, s.Tokens = s.Refresh, next
+	s.previousRefresh = s.Refresh
+	s.Tokens = next
 	return nil
 }
 

@@ -90,7 +90,8 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 	var succeeded, rejected atomic.Int64
 	loginCtx, stopLogins := context.WithCancel(ctx)
 	defer stopLogins()
-	start, loginsDone := time.Now(), make(chan error, 1)
+	start := time.Now()
+	loginsDone := make(chan error, 1)
 	go func() {
 		loginsDone <- load.RunClients(loginCtx, auth.Addr, b.logins, func(conn *load.HTTP, client int) error {
 			return keepLoggingIn(loginCtx, conn, auth.LogInBody(client), &succeeded, &rejected)
@@ -122,7 +123,8 @@ func probeLatency(ctx context.Context, addr string, tokens authserver.Tokens, d 
 		return nil, err
 	}
 	defer conns.Close()
-	start, due := time.Now(), make(chan time.Time, d/probeInterval+1)
+	start := time.Now()
+	due := make(chan time.Time, d/probeInterval+1)
 	go func() {
 		defer close(due)
 		for tick := time.Tick(probeInterval); time.Since(start) < d; {

@@ -29,13 +29,13 @@ func TestChecksDetectWrongResponses(t *testing.T) {
 	conn := must(load.DialHTTP(t.Context(), auth.Addr))
 	defer conn.Close()
 	if err := checkActive(conn, sessions[0].Access, true); err != nil {
-		t.Errorf("a good token: %v", err)
+		t.Errorf("checkActive(valid token, true) = %v, want nil", err)
 	}
 	if checkActive(conn, sessions[0].Access, false) == nil || checkActive(conn, sessions[0].Access+"A", true) == nil {
-		t.Error("active takes what it is not told to take")
+		t.Error("checkActive(valid token, false) or checkActive(corrupt token, true) = nil, want errors from both")
 	}
 	if _, err := probeLatency(t.Context(), auth.Addr, authserver.Tokens{Access: "no.good.token"}, 50e6); err == nil {
-		t.Error("probe takes a refusal for an answer")
+		t.Error("probeLatency with an invalid token succeeded, want an error")
 	}
 }
 

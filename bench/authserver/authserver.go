@@ -98,7 +98,8 @@ func (s *Server) CreateSessions(ctx context.Context, n int) ([]Tokens, error) {
 		ids[i] = user.ID
 	}
 	var importBody bytes.Buffer
-	uniquePrefix, expires := time.Now().UnixNano(), time.Now().Add(legacyTokenLifetime).UTC().Format(time.RFC3339)
+	uniquePrefix := time.Now().UnixNano()
+	expires := time.Now().Add(legacyTokenLifetime).UTC().Format(time.RFC3339)
 	legacyToken := func(i int) string { return fmt.Sprintf("legacy-%d-%d", uniquePrefix, i) }
 	for i := range n {
 		fmt.Fprintf(&importBody, "{\"token\":%q,\"user\":%q,\"expires_at\":%q}\n", legacyToken(i), ids[i%len(ids)], expires)

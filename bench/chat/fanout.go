@@ -96,7 +96,8 @@ type fanOutRun struct {
 func (r *fanOutRun) start() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.stopped, r.startProgress = false, r.streamGroup.Progress()
+	r.stopped = false
+	r.startProgress = r.streamGroup.Progress()
 	r.startProgress.Time = time.Now()
 }
 
@@ -189,8 +190,10 @@ func (r *fanOutRun) publishOne(p publisher) error {
 // chooseInFlight returns the value of inFlightChoices with the highest throughput. It tries them in
 // increasing order, and stops when throughput no longer improves or time is short.
 func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, err error) {
-	o.Seconds, o.profile = o.Seconds/trialDivisor, ""
-	best, fastest := inFlightChoices[0], 0.0
+	o.Seconds /= trialDivisor
+	o.profile = ""
+	best = inFlightChoices[0]
+	fastest := 0.0
 	for _, n := range inFlightChoices {
 		start := time.Now()
 		figures, err := r.measureThroughput(ctx, o, n)
@@ -298,7 +301,8 @@ func (after snapshot) figuresSince(before snapshot) report.Figures {
 	if seconds <= 0 {
 		return report.Figures{} // nothing was delivered; the final Check reports that
 	}
-	deliveries, cpu := float64(after.progress.Total-before.progress.Total), (after.server - before.server).Seconds()
+	deliveries := float64(after.progress.Total - before.progress.Total)
+	cpu := (after.server - before.server).Seconds()
 	figures := report.Figures{
 		"publishes/s":              float64(after.progress.Slowest-before.progress.Slowest) / seconds,
 		"deliveries/s":             deliveries / seconds,

@@ -89,7 +89,7 @@ func (b *benchmark) history(ctx context.Context) error {
 	if b.limitMiB > 0 && len(results.Row(large.name).Rounds) > 0 {
 		fmt.Fprintf(b.Out, "  dongne ran under a memory limit of %d MiB, and the baseline without one\n\n", b.limitMiB)
 	}
-	b.Goal("RssAnon ÷ that with a tenth of the messages", "≤",
+	b.Goal("RssAnon, large log ÷ small log", "≤",
 		results.Ratio(large.name, current.name, anonFigure), memoryGrowthGoal)
 	relative := func(figure string) float64 { return results.Ratio(large.name, baseline.name, figure) }
 	b.Goal("time until ready after kill -9 ÷ baseline", "≤", relative(readyFigure), 1)

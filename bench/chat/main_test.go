@@ -61,7 +61,7 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 					t.Fatalf("%d in flight: %v", inFlight, err)
 				}
 				if f["deliveries/s"] <= 0 || f["p50"] <= 0 || f["p99"] < f["p50"] {
-					t.Errorf("%d in flight: figures %+v are not possible", inFlight, f)
+					t.Errorf("measureFanOut with %d in flight = %+v, want deliveries/s > 0 and p99 ≥ p50 > 0", inFlight, f)
 				}
 			}
 		})
@@ -109,22 +109,22 @@ func TestMeasurementsDetectFaults(t *testing.T) {
 	replaced := withFault(chat, func(p publisher, i int) error { return p.publish(1_000_000, 1) })
 	if _, err := measureFanOut(t.Context(), &report.Report{}, replaced, t.TempDir(), tiny, 1); err == nil ||
 		!strings.Contains(err.Error(), "sampled streams are incorrect") {
-		t.Errorf("a text in the place of another: error %v", err)
+		t.Errorf("measureFanOut with a replaced message: error %v, want incorrect streams", err)
 	}
 	extra := withFault(chat, func(p publisher, i int) error { return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1)) })
 	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tiny, 1); err == nil ||
 		!strings.Contains(err.Error(), "the streams received") {
-		t.Errorf("a text too many: error %v", err)
+		t.Errorf("measureFanOut with an extra message: error %v, want a wrong message count", err)
 	}
 	dropped := withFault(chat, func(publisher, int) error { return nil })
 	if _, err := measureDurable(t.Context(), dropped, t.TempDir(), tiny); err == nil ||
 		!strings.Contains(err.Error(), "were acknowledged, but the server stored") {
-		t.Errorf("an acknowledged text that is not kept: error %v", err)
+		t.Errorf("measureDurable with a dropped message: error %v, want a wrong stored count", err)
 	}
 	rejected := withFault(chat, func(publisher, int) error { return errors.New("refused") })
 	if _, err := measureFanOut(t.Context(), &report.Report{}, rejected, t.TempDir(), tiny, 1); err == nil ||
 		!strings.Contains(err.Error(), "refused") {
-		t.Errorf("a refused text: error %v", err)
+		t.Errorf("measureFanOut with a rejected message: error %v, want the publisher's error", err)
 	}
 }
 
@@ -137,7 +137,7 @@ func TestHistoryPrintsEveryGoal(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.baseline = all.program
-	reporttest.Run(t, o.run, "\nRssAnon ÷ that with a tenth of the messages: ",
+	reporttest.Run(t, o.run, "\nRssAnon, large log ÷ small log: ",
 		"\ntime until ready after kill -9 ÷ baseline: ", "\nwrites per second ÷ baseline: ",
 		"\nnewest pages per second ÷ baseline: ")
 }

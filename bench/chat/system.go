@@ -177,7 +177,9 @@ type chatPublisher struct {
 
 func (p *chatPublisher) publish(first, n int) error {
 	for i := first; i < first+n; i++ {
-		p.body = append(load.AppendMessage(append(p.body[:0], `{"text":"`...), i), `"}`...)
+		p.body = append(p.body[:0], `{"text":"`...)
+		p.body = load.AppendMessage(p.body, i)
+		p.body = append(p.body, `"}`...)
 		headers := "X-User: " + p.user + "\r\nContent-Type: application/json\r\nIdempotency-Key: k" + strconv.Itoa(i) + "\r\n"
 		if _, err := p.conn.Expect(http.StatusCreated, "POST", "/rooms/"+p.room+"/messages",
 			headers, p.body); err != nil {

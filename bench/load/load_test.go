@@ -31,7 +31,7 @@ func framedMessages(numbers ...int) []byte {
 
 func TestMessageHasFixedLengthAndEndMarker(t *testing.T) {
 	if text := AppendMessage(nil, 123); len(text) != MessageBytes || bytes.IndexByte(text, endMarker) != MessageBytes-1 {
-		t.Errorf("AppendText(nil, 123) = %q, want %d bytes with the mark at the end", text, MessageBytes)
+		t.Errorf("AppendMessage(nil, 123) = %q, want %d bytes ending in the marker", text, MessageBytes)
 	}
 }
 
@@ -42,7 +42,7 @@ func TestCheckerAcceptsStreamSplitAtAnyByte(t *testing.T) {
 		s.consume(stream[:cut])
 		s.consume(stream[cut:])
 		if err := s.finish(3); err != nil {
-			t.Fatalf("cut at %d: %v", cut, err)
+			t.Fatalf("finish(3) for a stream split at byte %d = %v, want nil", cut, err)
 		}
 	}
 }
@@ -51,17 +51,17 @@ func TestCheckerRejectsIncorrectStreams(t *testing.T) {
 	damaged := framedMessages(0, 1, 2)
 	damaged[len(damaged)-50] ^= 1
 	for name, stream := range map[string][]byte{
-		"a duplicate":                 framedMessages(0, 1, 1, 2),
-		"a duplicate in place of one": framedMessages(0, 1, 1),
-		"a loss":                      framedMessages(0, 2),
-		"a stranger":                  framedMessages(0, 1, 3),
-		"damage":                      damaged,
-		"a mark alone":                append(framedMessages(0, 1), endMarker),
+		"a duplicate": framedMessages(0, 1, 1, 2),
+		"a duplicate instead of the last message": framedMessages(0, 1, 1),
+		"a missing message":                       framedMessages(0, 2),
+		"an unpublished message":                  framedMessages(0, 1, 3),
+		"a corrupt message":                       damaged,
+		"a marker without a message":              append(framedMessages(0, 1), endMarker),
 	} {
 		s := streamChecker{}
 		s.consume(stream)
 		if s.finish(3) == nil {
-			t.Errorf("finish(3) after %s: no error", name)
+			t.Errorf("finish(3) after %s = nil, want an error", name)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestStreamGroupCountsEveryStream(t *testing.T) {
 		t.Errorf("Check(3) = %v, %v; want %v", got, err, want)
 	}
 	if progress := streams.Progress(); progress.Slowest != 3 || progress.Total != 360 || progress.Time.IsZero() {
-		t.Errorf("Progress() = %+v, want 3 texts on the slowest of 360", progress)
+		t.Errorf("Progress() = %+v, want Slowest 3, Total 360 and a time", progress)
 	}
 }
 
@@ -126,16 +126,16 @@ func TestStreamGroupDetectsIncorrectDelivery(t *testing.T) {
 		finalStep func(conns []net.Conn)
 		want      string
 	}{
-		"a text too many on one stream": {func(conns []net.Conn) { conns[7].Write(framedMessages(1)) },
+		"an extra message on one stream": {func(conns []net.Conn) { conns[7].Write(framedMessages(1)) },
 			"the streams received 2 to 3"},
-		"the wrong text": {func(conns []net.Conn) {}, "sampled streams are incorrect"},
+		"the wrong message": {func(conns []net.Conn) {}, "sampled streams are incorrect"},
 		"a stream that ends": {func(conns []net.Conn) { conns[3].Close() },
 			"the server closed a stream"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			streams, conns := openTestStreams(t, 10)
 			second := 1
-			if name == "the wrong text" {
+			if name == "the wrong message" {
 				second = 0
 			}
 			for _, conn := range conns {
@@ -164,7 +164,7 @@ func TestStreamGroupFailsWhenContextIsCanceled(t *testing.T) {
 	defer streams.Close()
 	cancel()
 	if streams.Wait(1) == nil {
-		t.Error("Wait(1) after the end of the context: no error")
+		t.Error("Wait(1) after canceling the context = nil, want an error")
 	}
 }
 
@@ -174,7 +174,7 @@ func TestOpenStreamsErrorIncludesResponse(t *testing.T) {
 	_, err := OpenStreams(t.Context(), StreamConfig{Addr: srv.Listener.Addr().String(), Count: 1, Rooms: []string{"a"},
 		Request: "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", Ready: "\r\n\r\n"})
 	if err == nil || !strings.Contains(err.Error(), "404 Not Found") {
-		t.Errorf("Open: error %v, want one with the answer's status", err)
+		t.Errorf("OpenStreams: error %v, want one that contains the response's status", err)
 	}
 }
 
@@ -259,7 +259,7 @@ func TestSaveProfile(t *testing.T) {
 	dir, addr := t.TempDir(), srv.Listener.Addr().String()
 	for _, dirAndAddr := range [][2]string{{"", addr}, {dir, ""}} {
 		if err := SaveProfile(t.Context(), dirAndAddr[0], "none", dirAndAddr[1], "profile", time.Second); err != nil {
-			t.Errorf("without a folder or an address: %v", err)
+			t.Errorf("SaveProfile without a directory or an address = %v, want nil", err)
 		}
 	}
 	if err := <-StartCPUProfile(t.Context(), dir, "NATS core, 2", addr, 3*time.Second); err != nil {
@@ -267,10 +267,10 @@ func TestSaveProfile(t *testing.T) {
 	}
 	files, err := filepath.Glob(dir + "/*")
 	if err != nil || len(files) != 1 || filepath.Base(files[0]) != "NATS-core-2.profile.pprof" {
-		t.Fatalf("the folder has %q, %v", files, err)
+		t.Fatalf("Glob = %q, %v; want only NATS-core-2.profile.pprof", files, err)
 	}
 	if text, err := os.ReadFile(files[0]); err != nil || string(text) != "/debug/pprof/profile?seconds=3" {
-		t.Errorf("the file has %q, %v; want what the server gave for 3 seconds", text, err)
+		t.Errorf("the profile contains %q, %v; want the response to /debug/pprof/profile?seconds=3", text, err)
 	}
 }
 

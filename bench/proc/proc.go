@@ -177,7 +177,8 @@ func (p *Process) forEachProcess(f func(dir string, fields []string) error) erro
 		// The command name is in parentheses, and may contain any character.
 		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 		if len(fields) >= 13 && fields[0] != "Z" {
-			stats[dir], parents[filepath.Base(dir)] = fields, fields[1]
+			stats[dir] = fields
+			parents[filepath.Base(dir)] = fields[1]
 		}
 	}
 	isDescendant := func(pid string) bool {

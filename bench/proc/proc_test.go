@@ -32,12 +32,12 @@ func TestProcessGroupIsMeasuredAndStopped(t *testing.T) {
 		t.Errorf("Memory() = %+v, %v; want RSS ≥ PSS > 0", m, err)
 	}
 	if !p.alive() {
-		t.Error("no process of the group runs before Stop")
+		t.Error("alive() before Stop = false, want true")
 	}
 	syscall.Kill(p.cmd.Process.Pid, syscall.SIGKILL) // kills the shell but not its child
 	p.Stop()
 	if p.alive() {
-		t.Error("a process of the group still runs after Stop")
+		t.Error("alive() after Stop = true, want false")
 	}
 }
 
@@ -105,7 +105,7 @@ func TestBytesWrittenGrowsWithFileWrites(t *testing.T) {
 	}
 	// The count is 0 on file systems such as tmpfs.
 	if after := bytesWrittenAt("two"); after-before < 65536 && after != 0 {
-		t.Errorf("Written() grew by %v bytes, want at least 65,536", after-before)
+		t.Errorf("BytesWritten() grew by %v bytes, want at least 65,536", after-before)
 	}
 }
 
@@ -128,10 +128,10 @@ func TestBuildUsesProgramsFromDirectory(t *testing.T) {
 func TestInstalledFindsTheVersion(t *testing.T) {
 	path, version, err := InstalledVersion("go", "version")
 	if err != nil || path == "" || !strings.HasPrefix("go"+version, runtime.Version()) {
-		t.Errorf("Installed(go) = %q, %q, %v; want %s", path, version, err, runtime.Version())
+		t.Errorf("InstalledVersion(go) = %q, %q, %v; want %s", path, version, err, runtime.Version())
 	}
 	if _, _, err := InstalledVersion("no-such-program", "-v"); err == nil {
-		t.Error("Installed(no-such-program): no error")
+		t.Error("InstalledVersion(no-such-program) succeeded, want an error")
 	}
 }
 
@@ -140,10 +140,10 @@ func TestWaitUntilReportsExitStatusAndOutput(t *testing.T) {
 	defer p.Stop()
 	err := p.WaitUntil(t.Context(), func() error { return errors.New("not yet") })
 	if err == nil || !strings.Contains(err.Error(), "exit status 3: sorry") {
-		t.Errorf("Await: error %v, want one with the exit status and the output", err)
+		t.Errorf("WaitUntil: error %v, want one with the exit status and the output", err)
 	}
 	if _, err := p.CPU(); err == nil {
-		t.Error("CPU() of a process that has ended: no error")
+		t.Error("CPU() succeeded after the process exited, want an error")
 	}
 }
 
@@ -163,7 +163,7 @@ func TestFlushesCountsSync(t *testing.T) {
 	}
 	after, err := DiskFlushCount(dir)
 	if err != nil || after <= before {
-		t.Errorf("Flushes after a sync = %d, %v; want more than %d", after, err, before)
+		t.Errorf("DiskFlushCount after a sync = %d, %v; want more than %d", after, err, before)
 	}
 }
 

@@ -14,21 +14,21 @@ func TestMain(m *testing.M) {
 
 func TestRunInWorkerReturnsResultOrError(t *testing.T) {
 	if twice, err := RunInWorker[int](t.Context(), 21); err != nil || twice != 42 {
-		t.Errorf("Alone(21) = %d, %v; want 42", twice, err)
+		t.Errorf("RunInWorker(21) = %d, %v; want 42", twice, err)
 	}
 	if _, err := RunInWorker[int](t.Context(), "text"); err == nil ||
 		!strings.Contains(err.Error(), "cannot unmarshal string") {
-		t.Errorf("Alone of a task that fails: error %v, want what the process said", err)
+		t.Errorf("RunInWorker with an invalid task: error %v, want the worker's error message", err)
 	}
 }
 
 func TestStatusIsInBytes(t *testing.T) {
 	rss, peak := must(StatusBytes("self", "VmRSS")), must(StatusBytes("self", "VmHWM"))
 	if rss < 1<<20 || peak < rss/2 || peak > 1<<40 {
-		t.Errorf("VmRSS %v, VmHWM %v; want some MiB", rss, peak)
+		t.Errorf("StatusBytes: VmRSS = %v, VmHWM = %v; want several MiB each", rss, peak)
 	}
 	if _, err := StatusBytes("self", "VmNone"); err == nil {
-		t.Error("Status of what is not there: no error")
+		t.Error("StatusBytes(VmNone) succeeded, want an error")
 	}
 }
 
@@ -50,6 +50,6 @@ func TestDiskBytesCountsBlocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	if bytes, err := DiskBytes(dir); err != nil || bytes < 10_000 || bytes > 1<<20 {
-		t.Errorf("DiskBytes = %v, %v; want what 10,000 bytes take", bytes, err)
+		t.Errorf("DiskBytes = %v, %v; want between 10,000 bytes and 1 MiB", bytes, err)
 	}
 }

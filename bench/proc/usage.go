@@ -98,7 +98,8 @@ func DiskFlushCount(path string) (int, error) {
 	// Decode the device number as the kernel's new_encode_dev encodes it. From the lowest bit, it
 	// has 8 bits of the minor number, 12 bits of the major number, and 12 more bits of the minor
 	// number.
-	major, minor := stat.Dev>>8&0xfff, stat.Dev&0xff|stat.Dev>>12&0xfff00
+	major := (stat.Dev >> 8) & 0xfff
+	minor := (stat.Dev & 0xff) | ((stat.Dev >> 12) & 0xfff00)
 	text, err := os.ReadFile("/proc/diskstats")
 	if err != nil {
 		return 0, err

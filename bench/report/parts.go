@@ -48,7 +48,9 @@ func (r *Report) runPart(ctx context.Context, part part, share float64) {
 	ctx, cancel := WithTimeShare(ctx, share)
 	defer cancel()
 	r.lastStep = ""
-	if err := part.run(ctx); isExpired(ctx) && err != nil { // of a connection that was closed, or the like
+	err := part.run(ctx)
+	if isExpired(ctx) && err != nil {
+		// The deadline caused the error, for example by closing a connection.
 		r.skipped = append(r.skipped, strings.TrimSuffix(r.withPartName(r.lastStep), ": "))
 	} else if err != nil {
 		r.Failed = errors.Join(r.Failed, fmt.Errorf("%s: %w", part.name, err))

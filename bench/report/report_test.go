@@ -30,7 +30,7 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 	for _, want := range []string{"title; medians of 3 rounds\n", "ours    2,000   (1,000..3,000)  -\n",
 		"  peer: skipped: run apt-get install peer\n", "  other: failed: no such luck\n"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("the table has no %q:\n%s", want, &out)
+			t.Errorf("the table does not contain %q:\n%s", want, &out)
 		}
 	}
 
@@ -66,7 +66,7 @@ func compareWithBudget(t *testing.T, seconds time.Duration, n int,
 		}
 	}
 	if r.Finish() != nil {
-		t.Errorf("Failed = %v, though only time was missing", r.Failed)
+		t.Errorf("Failed = %v, want nil because running out of time is not a failure", r.Failed)
 	}
 	return counts, results, out.String()
 }
@@ -78,10 +78,10 @@ func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
 		want         map[string]int
 		missing      string
 	}{
-		"all":                            {map[string][]int{"a": {1, 1, 1}, "b": {2, 2, 2}}, map[string]int{"a": 3, "b": 3}, ""},
-		"no third round":                 {map[string][]int{"a": {20, 20}, "b": {20, 20}}, map[string]int{"a": 2, "b": 2}, ""},
-		"half a round does not count":    {map[string][]int{"a": {1, 1}, "b": {1, never}}, map[string]int{"a": 1, "b": 1}, ""},
-		"one that hangs leaves the rest": {map[string][]int{"a": {never}, "b": {1, 1, 1}}, map[string]int{"b": 3}, "a"},
+		"all rounds fit":                              {map[string][]int{"a": {1, 1, 1}, "b": {2, 2, 2}}, map[string]int{"a": 3, "b": 3}, ""},
+		"no third round":                              {map[string][]int{"a": {20, 20}, "b": {20, 20}}, map[string]int{"a": 2, "b": 2}, ""},
+		"an incomplete round is discarded":            {map[string][]int{"a": {1, 1}, "b": {1, never}}, map[string]int{"a": 1, "b": 1}, ""},
+		"a hanging system leaves time for the others": {map[string][]int{"a": {never}, "b": {1, 1, 1}}, map[string]int{"b": 3}, "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -91,17 +91,17 @@ func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
 					t.Errorf("results (-want +got):\n%s", diff)
 				}
 				if elapsed := time.Since(start); elapsed > 100*time.Second {
-					t.Errorf("it took %v of 100 s", elapsed)
+					t.Errorf("Compare took %v, want at most 100 s", elapsed)
 				}
 				if results.rounds != slices.Max(slices.Collect(maps.Values(test.want))) {
-					t.Errorf("%d rounds are said to have run, want %v", results.rounds, test.want)
+					t.Errorf("Compare reported %d rounds, want the maximum of %v", results.rounds, test.want)
 				}
 				missing := strings.Contains(printed, "not measured within the time limit (increase -budget):")
 				if missing != (test.missing != "") || !strings.Contains(printed, test.missing) {
-					t.Errorf("printed %q, want what is missing: %q", printed, test.missing)
+					t.Errorf("Finish printed %q, want it to list %q as not measured", printed, test.missing)
 				}
 				if test.missing != "" && results.Row(test.missing).SkipReason != outOfTimeReason {
-					t.Errorf("the remark on %s is %q", test.missing, results.Row(test.missing).SkipReason)
+					t.Errorf("SkipReason of %s = %q, want %q", test.missing, results.Row(test.missing).SkipReason, outOfTimeReason)
 				}
 			})
 		})
@@ -137,7 +137,7 @@ func TestPartsShareTheTime(t *testing.T) {
 		}
 
 		if got := r.Failed.Error(); got != "failing: broken" || !strings.Contains(out.String(), "\n  endless\n  last: opening accounts\n") {
-			t.Errorf("Failed = %v, printed %q; want what failed, and that two had no time", got, &out)
+			t.Errorf("Failed = %v, output %q; want failing to fail, and endless and last to be listed as not measured", got, &out)
 		}
 	})
 }
@@ -149,8 +149,8 @@ func TestRunWithBudgetGivesUpOnlyIfRunHangs(t *testing.T) {
 	}{
 		"done early":           {func(context.Context) {}, 0},
 		"ends with its budget": {func(ctx context.Context) { <-ctx.Done() }, 0},
-		"cleans up for long":   {func(ctx context.Context) { <-ctx.Done(); time.Sleep(cleanupTime - time.Second) }, 0},
-		"does not end":         {func(context.Context) { time.Sleep(time.Hour) }, time.Minute + cleanupTime},
+		"slow cleanup":         {func(ctx context.Context) { <-ctx.Done(); time.Sleep(cleanupTime - time.Second) }, 0},
+		"hangs":                {func(context.Context) { time.Sleep(time.Hour) }, time.Minute + cleanupTime},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -161,7 +161,7 @@ func TestRunWithBudgetGivesUpOnlyIfRunHangs(t *testing.T) {
 				}, func() { gaveUp = time.Since(start) })
 				synctest.Wait()
 				if err != nil || gaveUp != test.wantGiveUpAfter {
-					t.Errorf("within = %v, given up after %v; want %v", err, gaveUp, test.wantGiveUpAfter)
+					t.Errorf("runWithBudget = %v and gave up after %v; want nil and %v", err, gaveUp, test.wantGiveUpAfter)
 				}
 			})
 		})
@@ -181,7 +181,7 @@ func TestValidateRejectsInvalidOptions(t *testing.T) {
 			got = err.Error()
 		}
 		if got != want {
-			t.Errorf("check of %+v: %q, want %q", o, got, want)
+			t.Errorf("validate(%+v) = %q, want %q", o, got, want)
 		}
 	}
 }
@@ -213,14 +213,14 @@ func TestGoalPrintsVerdict(t *testing.T) {
 func TestFormatCountMedianAndLatency(t *testing.T) {
 	for n, want := range map[float64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", -100: "-100"} {
 		if got := FormatCount(n); got != want {
-			t.Errorf("Count(%v) = %q, want %q", n, got, want)
+			t.Errorf("FormatCount(%v) = %q, want %q", n, got, want)
 		}
 	}
 	if got := Median([]float64{1, 2, 3, 10}); got != 2.5 {
-		t.Errorf("Mid of four figures = %v, want 2.5", got)
+		t.Errorf("Median(1, 2, 3, 10) = %v, want 2.5", got)
 	}
 	if got := Median[float64](nil); got != 0 {
-		t.Errorf("Mid(nil) = %v, want 0", got)
+		t.Errorf("Median(nil) = %v, want 0", got)
 	}
 	elapsed := make([]time.Duration, 200)
 	for i := range elapsed {
