@@ -25,21 +25,21 @@ import (
 )
 
 const (
-	finest    = 0    // layer
-	buildGoal = 10.0 // CPU seconds for a whole country, at most
-	firstDay  = "2026-01-01"
+	finestLayer = 0    // layer
+	buildGoal   = 10.0 // CPU seconds for a whole country, at most
+	firstDay    = "2026-01-01"
 )
 
 // country is the made-up country: the file that others read, and the data set that we make of it.
 type country struct {
-	text, set string // files
-	coverage  *region.Coverage
+	geoJSONFile, datasetFile string // files
+	coverage                 *region.Coverage
 }
 
-// makeCountry makes up the country, and builds its data set.
-func (b *benchmark) makeCountry(ctx context.Context) error {
-	c := &country{text: filepath.Join(b.Dir, "country.json"), set: filepath.Join(b.Dir, "country.geo")}
-	file, err := os.Create(c.text)
+// generateCountry makes up the country, and builds its data set.
+func (b *benchmark) generateCountry(ctx context.Context) error {
+	c := &country{geoJSONFile: filepath.Join(b.Dir, "country.json"), datasetFile: filepath.Join(b.Dir, "country.geo")}
+	file, err := os.Create(c.geoJSONFile)
 	if err != nil {
 		return err
 	}
@@ -50,34 +50,34 @@ func (b *benchmark) makeCountry(ctx context.Context) error {
 	if _, err := file.Seek(0, 0); err != nil {
 		return err
 	}
-	began := time.Now()
+	start := time.Now()
 	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
 		d, err := build.File(ctx, file, 0, source.Options{}, firstDay, func(string, float64) {})
 		if err != nil {
 			return err
 		}
 		c.coverage = d.Coverage
-		return os.WriteFile(c.set, dataset.Encode(d), 0o644)
+		return os.WriteFile(c.datasetFile, dataset.Encode(d), 0o644)
 	})
 	if err != nil {
 		return err
 	}
-	corners := 0
+	vertices := 0
 	for i := range c.coverage.Arcs() {
-		corners += len(c.coverage.Arc(int32(i)).Points)
+		vertices += len(c.coverage.Arc(int32(i)).Points)
 	}
 	fmt.Fprintf(b.Out, "%s regions, whose shared borders have %s vertices; built in %.1f s\n\n",
-		report.FormatCount(len(c.regions())), report.FormatCount(corners), time.Since(began).Seconds())
+		report.FormatCount(len(c.regions())), report.FormatCount(vertices), time.Since(start).Seconds())
 	b.Goal("building the dataset from GeoJSON, CPU s", "≤", cpu, buildGoal)
 	b.country = c
 	return nil
 }
 
-func (c *country) regions() []region.Region { return c.coverage.Layers()[finest].Regions }
+func (c *country) regions() []region.Region { return c.coverage.Layers()[finestLayer].Regions }
 
-// open reads the data set.
-func (c *country) open() error {
-	data, err := os.ReadFile(c.set)
+// loadDataset reads the data set.
+func (c *country) loadDataset() error {
+	data, err := os.ReadFile(c.datasetFile)
 	if err != nil {
 		return err
 	}
@@ -94,9 +94,9 @@ type shape struct {
 	polygons         orb.MultiPolygon // shells run counter-clockwise, holes clockwise
 }
 
-// shapes reads the regions, in the order of their numbers.
-func (c *country) shapes() (shapes []shape, err error) {
-	file, err := os.Open(c.text)
+// readShapes reads the regions, in the order of their numbers.
+func (c *country) readShapes() (shapes []shape, err error) {
+	file, err := os.Open(c.geoJSONFile)
 	if err != nil {
 		return nil, err
 	}
@@ -117,11 +117,11 @@ func (c *country) shapes() (shapes []shape, err error) {
 			continue // a river, a road
 		}
 		s := shape{f.ID, f.Properties.Name, f.Properties.District, make(orb.MultiPolygon, 1)}
-		to := any(&s.polygons)
+		target := any(&s.polygons)
 		if f.Geometry.Type == "Polygon" {
-			to = &s.polygons[0]
+			target = &s.polygons[0]
 		}
-		if err := json.Unmarshal(f.Geometry.Coordinates, to); err != nil {
+		if err := json.Unmarshal(f.Geometry.Coordinates, target); err != nil {
 			return nil, err
 		}
 		shapes = append(shapes, s)
@@ -130,45 +130,45 @@ func (c *country) shapes() (shapes []shape, err error) {
 	return shapes, nil
 }
 
-// places returns n places in degrees, each in the box around a region that is drawn first, so that towns have as many as their regions are small.
-func (c *country) places(seed uint64, n int) []orb.Point {
-	luck, places := rand.New(rand.NewPCG(seed, 1)), make([]orb.Point, n)
-	for i := range places {
-		box := c.coverage.Facts(finest, int32(luck.IntN(len(c.regions())))).Box
-		places[i] = degrees(plane.Point{X: box.Min.X + luck.Int32N(box.Max.X-box.Min.X+1), Y: box.Min.Y + luck.Int32N(box.Max.Y-box.Min.Y+1)})
+// randomPoints returns n places in degrees, each in the box around a region that is drawn first, so that towns have as many as their regions are small.
+func (c *country) randomPoints(seed uint64, n int) []orb.Point {
+	rng, points := rand.New(rand.NewPCG(seed, 1)), make([]orb.Point, n)
+	for i := range points {
+		box := c.coverage.Facts(finestLayer, int32(rng.IntN(len(c.regions())))).Box
+		points[i] = toDegrees(plane.Point{X: box.Min.X + rng.Int32N(box.Max.X-box.Min.X+1), Y: box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+1)})
 	}
-	return places
+	return points
 }
 
-// border returns all corners of borders between two regions, and the middle of each edge between them; none on the coast.
-func (c *country) border() (places []orb.Point) {
+// borderPoints returns all corners of borders between two regions, and the middle of each edge between them; none on the coast.
+func (c *country) borderPoints() (points []orb.Point) {
 	coast := map[plane.Point]bool{}
-	inner := func(a region.Arc) bool { return a.Left != region.None && a.Right != region.None }
+	isInland := func(a region.Arc) bool { return a.Left != region.None && a.Right != region.None }
 	for i := range c.coverage.Arcs() {
-		if a := c.coverage.Arc(int32(i)); !inner(a) {
+		if a := c.coverage.Arc(int32(i)); !isInland(a) {
 			coast[a.Points[0]], coast[a.Points[len(a.Points)-1]] = true, true
 		}
 	}
 	seen := map[plane.Point]bool{}
 	for i := range c.coverage.Arcs() {
 		a := c.coverage.Arc(int32(i))
-		if !inner(a) {
+		if !isInland(a) {
 			continue
 		}
 		for j, p := range a.Points {
 			if !coast[p] && !seen[p] {
-				seen[p], places = true, append(places, degrees(p))
+				seen[p], points = true, append(points, toDegrees(p))
 			}
 			if j > 0 {
-				q, r := degrees(a.Points[j-1]), degrees(p)
-				places = append(places, orb.Point{(q[0] + r[0]) / 2, (q[1] + r[1]) / 2})
+				q, r := toDegrees(a.Points[j-1]), toDegrees(p)
+				points = append(points, orb.Point{(q[0] + r[0]) / 2, (q[1] + r[1]) / 2})
 			}
 		}
 	}
-	return places
+	return points
 }
 
-func degrees(p plane.Point) orb.Point {
+func toDegrees(p plane.Point) orb.Point {
 	lon, lat := p.LonLat()
 	return orb.Point{lon, lat}
 }

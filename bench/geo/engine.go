@@ -33,11 +33,11 @@ const (
 // engines open the country.
 var engines = map[string]func(c *country) (engine, error){
 	oursName: func(c *country) (engine, error) {
-		err := c.open()
-		return ours{c.coverage}, err
+		err := c.loadDataset()
+		return dongneEngine{c.coverage}, err
 	},
 	tidwallName: func(c *country) (engine, error) {
-		return openBoxes(c, func(p orb.Polygon) polygon {
+		return openRTree(c, func(p orb.Polygon) polygon {
 			var rings [][]geometry.Point
 			for _, ring := range p {
 				points := make([]geometry.Point, len(ring))
@@ -50,62 +50,62 @@ var engines = map[string]func(c *country) (engine, error){
 		})
 	},
 	orbName: func(c *country) (engine, error) {
-		return openBoxes(c, func(p orb.Polygon) polygon { return orbPolygon(p) })
+		return openRTree(c, func(p orb.Polygon) polygon { return orbPolygon(p) })
 	},
-	s2Name: openSphere,
-	h3Name: openHexagons,
+	s2Name: openS2,
+	h3Name: openH3,
 }
 
-type ours struct{ *region.Coverage }
+type dongneEngine struct{ *region.Coverage }
 
-func (o ours) locate(p orb.Point) int32 { return o.Locate(plane.At(p[0], p[1])) }
+func (o dongneEngine) locate(p orb.Point) int32 { return o.Locate(plane.At(p[0], p[1])) }
 
-func (o ours) count(p orb.Point) int { return one(o.locate(p)) }
+func (o dongneEngine) count(p orb.Point) int { return countIfFound(o.locate(p)) }
 
-// one is how many regions have a place, for an engine that knows of no second one.
-func one(found int32) int {
+// countIfFound is how many regions have a place, for an engine that knows of no second one.
+func countIfFound(found int32) int {
 	if found == region.None {
 		return 0
 	}
 	return 1
 }
 
-// boxes are polygons in an R-tree.
-type boxes struct{ tree rtree.RTreeG[entry] }
+// rtreeEngine are polygons in an R-tree.
+type rtreeEngine struct{ tree rtree.RTreeG[rtreeEntry] }
 
-type entry struct {
+type rtreeEntry struct {
 	number int32
 	polygon
 }
 
-type polygon interface{ has(p orb.Point) bool }
+type polygon interface{ contains(p orb.Point) bool }
 
 type tidwallPolygon struct{ *geometry.Poly }
 
-func (t tidwallPolygon) has(p orb.Point) bool {
+func (t tidwallPolygon) contains(p orb.Point) bool {
 	return t.ContainsPoint(geometry.Point{X: p[0], Y: p[1]})
 }
 
 type orbPolygon orb.Polygon
 
-func (o orbPolygon) has(p orb.Point) bool { return planar.PolygonContains(orb.Polygon(o), p) }
+func (o orbPolygon) contains(p orb.Point) bool { return planar.PolygonContains(orb.Polygon(o), p) }
 
-func openBoxes(c *country, convert func(orb.Polygon) polygon) (engine, error) {
-	b := &boxes{}
-	shapes, err := c.shapes()
+func openRTree(c *country, convert func(orb.Polygon) polygon) (engine, error) {
+	b := &rtreeEngine{}
+	shapes, err := c.readShapes()
 	for i, s := range shapes {
 		for _, p := range s.polygons {
 			box := p.Bound()
-			b.tree.Insert(box.Min, box.Max, entry{int32(i), convert(p)})
+			b.tree.Insert(box.Min, box.Max, rtreeEntry{int32(i), convert(p)})
 		}
 	}
 	return b, err
 }
 
-func (b *boxes) locate(p orb.Point) int32 {
+func (b *rtreeEngine) locate(p orb.Point) int32 {
 	found := int32(region.None)
-	b.tree.Search(p, p, func(_, _ [2]float64, e entry) bool {
-		if e.has(p) {
+	b.tree.Search(p, p, func(_, _ [2]float64, e rtreeEntry) bool {
+		if e.contains(p) {
 			found = e.number
 		}
 		return found == region.None
@@ -113,9 +113,9 @@ func (b *boxes) locate(p orb.Point) int32 {
 	return found
 }
 
-func (b *boxes) count(p orb.Point) (n int) {
-	b.tree.Search(p, p, func(_, _ [2]float64, e entry) bool {
-		if e.has(p) {
+func (b *rtreeEngine) count(p orb.Point) (n int) {
+	b.tree.Search(p, p, func(_, _ [2]float64, e rtreeEntry) bool {
+		if e.contains(p) {
 			n++
 		}
 		return true
@@ -123,54 +123,54 @@ func (b *boxes) count(p orb.Point) (n int) {
 	return n
 }
 
-// sphere is S2's index. With its semi-open model one polygon of those that meet in a corner has it.
-type sphere struct{ *s2.ContainsPointQuery }
+// s2Engine is S2's index. With its semi-open model one polygon of those that meet in a corner has it.
+type s2Engine struct{ *s2.ContainsPointQuery }
 
-// numbered is a shape that knows whose it is.
-type numbered struct {
+// s2Shape is a shape that knows whose it is.
+type s2Shape struct {
 	*s2.LaxPolygon
 	number int32
 }
 
-func openSphere(c *country) (engine, error) {
+func openS2(c *country) (engine, error) {
 	index := s2.NewShapeIndex()
-	shapes, err := c.shapes()
+	shapes, err := c.readShapes()
 	for i, s := range shapes {
 		var loops [][]s2.Point
 		for _, p := range s.polygons {
 			for _, ring := range p {
 				loop := make([]s2.Point, len(ring)-1)
 				for j := range loop {
-					loop[j] = onSphere(ring[j])
+					loop[j] = toS2Point(ring[j])
 				}
 				loops = append(loops, loop)
 			}
 		}
-		index.Add(numbered{s2.LaxPolygonFromPoints(loops), int32(i)})
+		index.Add(s2Shape{s2.LaxPolygonFromPoints(loops), int32(i)})
 	}
 	index.Build()
-	return sphere{s2.NewContainsPointQuery(index, s2.VertexModelSemiOpen)}, err
+	return s2Engine{s2.NewContainsPointQuery(index, s2.VertexModelSemiOpen)}, err
 }
 
-func onSphere(p orb.Point) s2.Point { return s2.PointFromLatLng(s2.LatLngFromDegrees(p[1], p[0])) }
+func toS2Point(p orb.Point) s2.Point { return s2.PointFromLatLng(s2.LatLngFromDegrees(p[1], p[0])) }
 
-func (s sphere) locate(p orb.Point) int32 {
-	if found := s.ContainingShapes(onSphere(p)); len(found) > 0 {
-		return found[0].(numbered).number
+func (s s2Engine) locate(p orb.Point) int32 {
+	if found := s.ContainingShapes(toS2Point(p)); len(found) > 0 {
+		return found[0].(s2Shape).number
 	}
 	return region.None
 }
 
-func (s sphere) count(p orb.Point) int { return len(s.ContainingShapes(onSphere(p))) }
+func (s s2Engine) count(p orb.Point) int { return len(s.ContainingShapes(toS2Point(p))) }
 
-// hexagons are the regions as cells: each has those whose centre it has.
-type hexagons map[h3.Cell]int32
+// h3Engine are the regions as cells: each has those whose centre it has.
+type h3Engine map[h3.Cell]int32
 
-const resolution = 9 // 0.1 km²
+const h3Resolution = 9 // 0.1 km²
 
-func openHexagons(c *country) (engine, error) {
-	cells := hexagons{}
-	shapes, err := c.shapes()
+func openH3(c *country) (engine, error) {
+	cells := h3Engine{}
+	shapes, err := c.readShapes()
 	for i, s := range shapes {
 		for _, p := range s.polygons {
 			var loops []h3.GeoLoop
@@ -181,22 +181,22 @@ func openHexagons(c *country) (engine, error) {
 				}
 				loops = append(loops, loop)
 			}
-			for _, cell := range h3.PolygonToCells(h3.GeoPolygon{GeoLoop: loops[0], Holes: loops[1:]}, resolution) {
+			for _, cell := range h3.PolygonToCells(h3.GeoPolygon{GeoLoop: loops[0], Holes: loops[1:]}, h3Resolution) {
 				cells[cell] = int32(i)
 			}
 		}
 	}
 	if err == nil && len(cells) == 0 {
-		err = fmt.Errorf("H3 found no cells at resolution %d", resolution)
+		err = fmt.Errorf("H3 found no cells at resolution %d", h3Resolution)
 	}
 	return cells, err
 }
 
-func (h hexagons) locate(p orb.Point) int32 {
-	if number, ok := h[h3.LatLngToCell(h3.LatLng{Lat: p[1], Lng: p[0]}, resolution)]; ok {
+func (h h3Engine) locate(p orb.Point) int32 {
+	if number, ok := h[h3.LatLngToCell(h3.LatLng{Lat: p[1], Lng: p[0]}, h3Resolution)]; ok {
 		return number
 	}
 	return region.None
 }
 
-func (h hexagons) count(p orb.Point) int { return one(h.locate(p)) }
+func (h h3Engine) count(p orb.Point) int { return countIfFound(h.locate(p)) }

@@ -37,44 +37,44 @@ import (
 // options are the flags.
 type options struct {
 	report.Options
-	regions int
-	places  int // asked for their regions
-	seeds   int // of triangles
-	swaps   int // of data sets
-	seed    uint64
+	regions        int
+	lookupPoints   int // asked for their regions
+	trianglePoints int // of triangles
+	swaps          int // of data sets
+	seed           uint64
 }
 
 // quick is what a test has time for.
-var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, regions: 60, places: 500, seeds: 1000, swaps: 4, seed: 1}
+var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, regions: 60, lookupPoints: 500, trianglePoints: 1000, swaps: 4, seed: 1}
 
-const setUpShare = 0.4 // of the time, at most, for starting peers
+const setupShare = 0.4 // of the time, at most, for starting peers
 
 // serverVariable tells this program to be geo.
 const serverVariable = "DONGNE_BENCH_GEO"
 
 func main() {
-	child()
+	runIfChild()
 	var o options
 	o.Register(1, "lookup", "simplify", "triangles", "adjacency", "tiles", "http", "swaps")
 	flag.IntVar(&o.regions, "regions", 1000, "number of regions in the synthetic country")
-	flag.IntVar(&o.places, "places", 20_000, "number of points to look up in the lookup part")
-	flag.IntVar(&o.seeds, "points", 100_000, "number of points to triangulate in the triangles part")
+	flag.IntVar(&o.lookupPoints, "places", 20_000, "number of points to look up in the lookup part")
+	flag.IntVar(&o.trianglePoints, "points", 100_000, "number of points to triangulate in the triangles part")
 	flag.IntVar(&o.swaps, "swaps", 150, "how many times to replace the active dataset in the swaps part")
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed for the country and the points")
-	small := flag.Bool("quick", false,
+	useQuick := flag.Bool("quick", false,
 		"run every part on a small input, as a smoke test; the figures are not meaningful")
 	flag.Parse()
-	if *small {
-		all := o.Options
-		all.Seconds, all.Rounds = quick.Seconds, quick.Rounds
+	if *useQuick {
+		common := o.Options
+		common.Seconds, common.Rounds = quick.Seconds, quick.Rounds
 		o = quick
-		o.Options = all
+		o.Options = common
 	}
 	report.Main("geo", o.Options, o.run)
 }
 
-// child is the whole program when it is a child of the benchmark.
-func child() {
+// runIfChild is the whole program when it is a child of the benchmark.
+func runIfChild() {
 	proc.RunIfWorker(task.measure)
 	proc.RunIfChild(serverVariable, serveGeo)
 }
@@ -85,7 +85,7 @@ type benchmark struct {
 	options
 	country *country
 	postgis *postgis
-	node    *node
+	node    *nodePeers
 }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
@@ -94,16 +94,16 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 
 	r.Step("generating a country of %s regions", report.FormatCount(o.regions))
-	if err := b.makeCountry(ctx); err != nil {
+	if err := b.generateCountry(ctx); err != nil {
 		return err
 	}
-	b.postgis, b.node = &postgis{country: b.country, report: r}, &node{dir: filepath.Join(r.Dir, "node")}
+	b.postgis, b.node = &postgis{country: b.country, report: r}, &nodePeers{dir: filepath.Join(r.Dir, "node")}
 	defer b.postgis.stop()
 	b.setUp(ctx)
 	r.Part("adjacency", 1, b.adjacency)
 	r.Part("tiles", 2, b.tiles)
 	r.Part("http", 4, b.http)
-	r.Part("swaps", 3, b.swapping)
+	r.Part("swaps", 3, b.measureSwaps)
 	r.Part("triangles", 2, b.triangles)
 	r.Part("simplify", 3, b.simplify)
 	r.Part("lookup", 8, b.lookup)
@@ -112,23 +112,23 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 
 // setUp starts the peers that the wanted parts need and that take long to start.
 func (b *benchmark) setUp(ctx context.Context) {
-	ctx, cancel := report.WithTimeShare(ctx, setUpShare)
+	ctx, cancel := report.WithTimeShare(ctx, setupShare)
 	defer cancel()
 	if b.Wants("simplify") || b.Wants("triangles") {
 		b.Step("installing mapshaper and d3-delaunay")
 		if err := proc.InstallNodePackages(ctx, nodeFiles, b.Dir); err != nil {
-			b.node.absent = absence(ctx, b.Report, "the Node.js peers", err)
+			b.node.skipReason = setupSkipReason(ctx, b.Report, "the Node.js peers", err)
 		}
 	}
 	if b.Wants("lookup") || b.Wants("adjacency") || b.Wants("tiles") || b.Wants("http") {
 		b.Step("loading the country into PostGIS")
 		if err := b.postgis.open(ctx); err != nil {
-			b.postgis.absent = absence(ctx, b.Report, postgisName, err)
+			b.postgis.skipReason = setupSkipReason(ctx, b.Report, postgisName, err)
 		}
 	}
 }
 
 // withPostGIS returns the rows of a comparison between ours and PostGIS.
 func (b *benchmark) withPostGIS(ctx context.Context) []report.Row {
-	return []report.Row{{Name: oursName}, {Name: postgisName, SkipReason: b.postgis.ready(ctx)}}
+	return []report.Row{{Name: oursName}, {Name: postgisName, SkipReason: b.postgis.reconnectIfClosed(ctx)}}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	child()
+	runIfChild()
 	os.Exit(m.Run())
 }
 
@@ -30,46 +30,46 @@ func TestRunPrintsEveryFigure(t *testing.T) {
 		"p99 of lookups during replacements ÷ without replacements: ")
 }
 
-// small returns a benchmark with a country of a few regions.
-func small(t *testing.T) *benchmark {
+// newSmallBenchmark returns a benchmark with a country of a few regions.
+func newSmallBenchmark(t *testing.T) *benchmark {
 	b := &benchmark{Report: &report.Report{Out: t.Output(), Dir: t.TempDir()}, options: quick}
-	if err := b.makeCountry(t.Context()); err != nil {
+	if err := b.generateCountry(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return b
 }
 
-func TestRightCatches(t *testing.T) {
-	b := small(t)
-	places := b.country.places(1, 200)
-	answers := make([]int32, len(places))
-	for i, at := range places {
-		answers[i] = ours{b.country.coverage}.locate(at)
+func TestPercentCorrectCountsMistakes(t *testing.T) {
+	b := newSmallBenchmark(t)
+	points := b.country.randomPoints(1, 200)
+	regions := make([]int32, len(points))
+	for i, point := range points {
+		regions[i] = dongneEngine{b.country.coverage}.locate(point)
 	}
-	spoilt := append([]int32{answers[0] + 1}, answers[1:]...)
-	truth, err := b.country.truth(places)
-	if good, bad := percentRight(answers, truth), percentRight(spoilt, truth); err != nil ||
+	withMistake := append([]int32{regions[0] + 1}, regions[1:]...)
+	truth, err := b.country.expectedRegions(points)
+	if good, bad := percentCorrect(regions, truth), percentCorrect(withMistake, truth); err != nil ||
 		good != 100 || bad != 99.5 {
 		t.Errorf("%v %% of the good answers are right, and %v %% of those with one mistake (%v)", good, bad, err)
 	}
 }
 
-func TestCheckCatches(t *testing.T) {
-	c := small(t).country
-	at := degrees(c.coverage.Facts(finest, 0).Label)
-	for answer, good := range map[string]bool{
+func TestCheckBatchResponseRejectsWrongRegions(t *testing.T) {
+	c := newSmallBenchmark(t).country
+	point := toDegrees(c.coverage.Facts(finestLayer, 0).Label)
+	for response, valid := range map[string]bool{
 		`{"items":[{"ids":["r0001"]}]}`: true,
 		`{"items":[{"ids":["r0002"]}]}`: false,
 		`{"items":[{"ids":[]}]}`:        false,
 		`{"items":[]}`:                  false,
 	} {
-		if err := c.check([]orb.Point{at}, []byte(answer)); (err == nil) != good {
-			t.Errorf("check(%s) = %v, want an error: %t", answer, err, !good)
+		if err := c.checkBatchResponse([]orb.Point{point}, []byte(response)); (err == nil) != valid {
+			t.Errorf("check(%s) = %v, want an error: %t", response, err, !valid)
 		}
 	}
 }
 
-func TestCompareCatches(t *testing.T) {
+func TestCompareShapesDetectsGapsAndLostRegions(t *testing.T) {
 	square := func(x, width float64) orb.MultiPolygon {
 		return orb.MultiPolygon{{{{x, 0}, {x + width, 0}, {x + width, 1}, {x, 1}, {x, 0}}}}
 	}
@@ -82,7 +82,7 @@ func TestCompareCatches(t *testing.T) {
 		"a gap":    {[]orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)}, 50, 0},
 		"a loss":   {[]orb.MultiPolygon{square(0, 1), square(1, 1), nil}, 50, 1},
 	} {
-		s := compare(before, test.after, 0)
+		s := compareShapes(before, test.after, 0)
 		if s["neighbors preserved"] != test.pairs || s["regions lost"] != test.lost {
 			t.Errorf("compare with %s = %+v, want %v %% of the neighbours and %v regions lost",
 				name, s, test.pairs, test.lost)

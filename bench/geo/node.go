@@ -13,14 +13,14 @@ import (
 //go:embed node
 var nodeFiles embed.FS
 
-// node is what runs on Node.js.
-type node struct {
-	dir    string
-	absent string // why it is not there; empty: it is
+// nodePeers is what runs on Node.js.
+type nodePeers struct {
+	dir        string
+	skipReason string // why it is not there; empty: it is
 }
 
-// absence says why a peer could not be set up.
-func absence(ctx context.Context, r *report.Report, name string, err error) string {
+// setupSkipReason says why a peer could not be set up.
+func setupSkipReason(ctx context.Context, r *report.Report, name string, err error) string {
 	if ctx.Err() == nil {
 		return "skipped: " + strings.ReplaceAll(err.Error(), "\n", " ")
 	}
@@ -28,8 +28,8 @@ func absence(ctx context.Context, r *report.Report, name string, err error) stri
 	return "not measured: out of time during setup"
 }
 
-// do runs a task of peers.mjs.
-func (n *node) do(ctx context.Context, result any, args ...string) error {
+// runTask runs a task of peers.mjs.
+func (n *nodePeers) runTask(ctx context.Context, result any, args ...string) error {
 	cmd := exec.CommandContext(ctx, "node", append([]string{"peers.mjs"}, args...)...)
 	cmd.Dir = n.dir
 	return proc.RunAndDecode(cmd, result)

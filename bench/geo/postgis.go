@@ -19,10 +19,10 @@ import (
 type postgis struct {
 	country *country
 
-	absent string // why it is not there; empty: it is
-	report *report.Report
-	server *proc.Server
-	conn   *pgx.Conn
+	skipReason string // why it is not there; empty: it is
+	report     *report.Report
+	server     *proc.Server
+	conn       *pgx.Conn
 }
 
 // schema keeps shapes uncompressed, so that nothing has to be unpacked for a question.
@@ -36,19 +36,19 @@ var indexes = []string{
 	"VACUUM FULL ANALYZE",
 }
 
-// ready connects again if necessary, and returns why it is not there, if so.
-func (p *postgis) ready(ctx context.Context) (absent string) {
-	if p.absent == "" && p.conn.IsClosed() { // as it is by a question that took too long
+// reconnectIfClosed connects again if necessary, and returns why it is not there, if so.
+func (p *postgis) reconnectIfClosed(ctx context.Context) (skipReason string) {
+	if p.skipReason == "" && p.conn.IsClosed() { // as it is by a question that took too long
 		if err := p.connect(ctx); err != nil {
-			p.absent = absence(ctx, p.report, postgisName, err)
+			p.skipReason = setupSkipReason(ctx, p.report, postgisName, err)
 		}
 	}
-	return p.absent
+	return p.skipReason
 }
 
 func (p *postgis) open(ctx context.Context) error {
-	bin, absent := postgres.Find()
-	if absent != "" {
+	bin, skipReason := postgres.Find()
+	if skipReason != "" {
 		return errors.New("run apt-get install postgresql-15-postgis-3")
 	}
 	var err error
@@ -61,7 +61,7 @@ func (p *postgis) open(ctx context.Context) error {
 	if _, err := p.conn.Exec(ctx, schema); err != nil {
 		return fmt.Errorf("%w (run apt-get install postgresql-15-postgis-3)", err)
 	}
-	return p.fill(ctx)
+	return p.insertRegions(ctx)
 }
 
 // connect connects, with a single process for each question.
@@ -72,8 +72,8 @@ func (p *postgis) connect(ctx context.Context) (err error) {
 	return err
 }
 
-func (p *postgis) fill(ctx context.Context) error {
-	shapes, err := p.country.shapes()
+func (p *postgis) insertRegions(ctx context.Context) error {
+	shapes, err := p.country.readShapes()
 	if err != nil {
 		return err
 	}
@@ -104,11 +104,11 @@ func (p *postgis) stop() {
 }
 
 // join asks for the regions of many places at once: for each place the last one that has it, or region.None, and how many have it.
-func (p *postgis) join(ctx context.Context, places []orb.Point) (numbers []int32, counts []int, err error) {
-	x, y := make([]float64, len(places)), make([]float64, len(places))
-	numbers, counts = make([]int32, len(places)), make([]int, len(places))
-	for i, at := range places {
-		x[i], y[i], numbers[i] = at[0], at[1], region.None
+func (p *postgis) join(ctx context.Context, points []orb.Point) (numbers []int32, counts []int, err error) {
+	x, y := make([]float64, len(points)), make([]float64, len(points))
+	numbers, counts = make([]int32, len(points)), make([]int, len(points))
+	for i, point := range points {
+		x[i], y[i], numbers[i] = point[0], point[1], region.None
 	}
 	rows, err := p.conn.Query(ctx, "SELECT p.n, r.number FROM unnest($1::float8[], $2::float8[]) WITH ORDINALITY AS p (x, y, n) JOIN regions r "+
 		"ON ST_Contains(r.geom, ST_SetSRID(ST_MakePoint(p.x, p.y), 4326))", x, y)
@@ -126,9 +126,9 @@ func (p *postgis) join(ctx context.Context, places []orb.Point) (numbers []int32
 }
 
 // locate asks for the region of a place.
-func (p *postgis) locate(ctx context.Context, at orb.Point) (number int32, err error) {
+func (p *postgis) locate(ctx context.Context, point orb.Point) (number int32, err error) {
 	err = p.conn.QueryRow(ctx, "SELECT number FROM regions WHERE ST_Contains(geom, ST_SetSRID(ST_MakePoint($1, $2), 4326)) LIMIT 1",
-		at[0], at[1]).Scan(&number)
+		point[0], point[1]).Scan(&number)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return region.None, nil
 	}

@@ -24,9 +24,9 @@ func serveGeo(ctx context.Context, _ string) error {
 		return err
 	}
 	defer a.Close()
-	nothing := func(http.ResponseWriter, *http.Request) error { return nil }
-	routes := api.Routes(a, nothing)
-	routes["GET "+emptyPath] = nothing
+	emptyHandler := func(http.ResponseWriter, *http.Request) error { return nil }
+	routes := api.Routes(a, emptyHandler)
+	routes["GET "+emptyPath] = emptyHandler
 	return serve.Run(ctx, getenv, os.Stdout,
 		serve.Service{Name: "geo", Routes: routes, Streams: api.Streams, ErrorMappings: api.ErrorMappings})
 }

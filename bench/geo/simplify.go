@@ -27,52 +27,52 @@ const (
 
 // simplify compares how regions look with fewer points. Neighbours are regions with an edge in common: the same two corners.
 func (b *benchmark) simplify(ctx context.Context) error {
-	shapes, err := b.country.shapes()
+	shapes, err := b.country.readShapes()
 	if err != nil {
 		return err
 	}
-	drawn := [2][]orb.MultiPolygon{b.country.draw(region.MaxZoom), b.country.draw(simplifyZoom)}
-	share := float64(corners(drawn[1])) / float64(corners(drawn[0]))
+	drawn := [2][]orb.MultiPolygon{b.country.polygonsAtZoom(region.MaxZoom), b.country.polygonsAtZoom(simplifyZoom)}
+	share := float64(countVertices(drawn[1])) / float64(countVertices(drawn[0]))
 	var source []orb.MultiPolygon
 	for _, s := range shapes {
 		source = append(source, s.polygons)
 	}
-	rows := []report.Row{{Name: oursName}, {Name: mapshaperName, SkipReason: b.node.absent}, {Name: "orb"}}
+	rows := []report.Row{{Name: oursName}, {Name: mapshaperName, SkipReason: b.node.skipReason}, {Name: "orb"}}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
 		switch i {
 		case 0:
-			cpu, err := b.country.outline(b.Duration())
-			return compare(drawn[0], drawn[1], cpu), err
+			cpu, err := b.country.measureSimplification(b.Duration())
+			return compareShapes(drawn[0], drawn[1], cpu), err
 		case 1:
 			after, cpu, err := b.node.simplify(ctx, source, share)
-			return compare(source, after, cpu), err
+			return compareShapes(source, after, cpu), err
 		}
 		var after []orb.MultiPolygon
 		cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
 			after = simplifyEach(source, share)
 			return nil
 		})
-		return compare(source, after, cpu), err
+		return compareShapes(source, after, cpu), err
 	})
-	results.Table("simplification", report.Number("CPU s", "%.2f"), report.Number("points remaining", percent),
-		report.Number("neighbors preserved", percent), report.Integer("regions lost"))
+	results.Table("simplification", report.Number("CPU s", "%.2f"), report.Number("points remaining", percentFormat),
+		report.Number("neighbors preserved", percentFormat), report.Integer("regions lost"))
 	b.Goal("neighbors preserved by simplification, percent", "≥",
 		results.Median(oursName, "neighbors preserved"), 100)
 	return nil
 }
 
-// draw returns the regions as they are shown at a zoom.
-func (c *country) draw(zoom int) []orb.MultiPolygon {
+// polygonsAtZoom returns the regions as they are shown at a zoom.
+func (c *country) polygonsAtZoom(zoom int) []orb.MultiPolygon {
 	all := make([]orb.MultiPolygon, len(c.regions()))
 	var points []plane.Point
 	for number := range all {
-		for _, p := range c.coverage.Polygons(finest, int32(number)) {
+		for _, p := range c.coverage.Polygons(finestLayer, int32(number)) {
 			var polygon orb.Polygon
 			for _, r := range p {
 				points = c.coverage.AppendRing(points[:0], r, zoom)
 				ring := make(orb.Ring, len(points))
-				for i, at := range points {
-					ring[i] = degrees(at)
+				for i, point := range points {
+					ring[i] = toDegrees(point)
 				}
 				polygon = append(polygon, ring)
 			}
@@ -82,8 +82,8 @@ func (c *country) draw(zoom int) []orb.MultiPolygon {
 	return all
 }
 
-// outline finds out what is needed at every zoom, and returns the CPU seconds that this takes.
-func (c *country) outline(d time.Duration) (cpu float64, err error) {
+// measureSimplification finds out what is needed at every zoom, and returns the CPU seconds that this takes.
+func (c *country) measureSimplification(d time.Duration) (cpu float64, err error) {
 	arcs := make([]plane.Arc, c.coverage.Arcs())
 	for i := range arcs {
 		a := c.coverage.Arc(int32(i))
@@ -100,19 +100,19 @@ func simplifyEach(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 	after := make([]orb.MultiPolygon, len(all))
 	for i, polygons := range all {
 		for _, polygon := range polygons {
-			var fewer orb.Polygon
+			var simplified orb.Polygon
 			for _, ring := range polygon {
 				keep := max(4, int(share*float64(len(ring))))
-				fewer = append(fewer, simplifier.Visvalingam(math.MaxFloat64, keep).Ring(ring.Clone()))
+				simplified = append(simplified, simplifier.Visvalingam(math.MaxFloat64, keep).Ring(ring.Clone()))
 			}
-			after[i] = append(after[i], fewer)
+			after[i] = append(after[i], simplified)
 		}
 	}
 	return after
 }
 
 // simplify has mapshaper do it.
-func (n *node) simplify(ctx context.Context, all []orb.MultiPolygon, share float64) (after []orb.MultiPolygon, cpu float64, err error) {
+func (n *nodePeers) simplify(ctx context.Context, all []orb.MultiPolygon, share float64) (after []orb.MultiPolygon, cpu float64, err error) {
 	type object map[string]any
 	features := make([]object, len(all))
 	for i, polygons := range all {
@@ -126,40 +126,40 @@ func (n *node) simplify(ctx context.Context, all []orb.MultiPolygon, share float
 	if err := os.WriteFile(file, text, 0o644); err != nil {
 		return nil, 0, err
 	}
-	var answer struct {
+	var response struct {
 		Seconds float64
 		Shapes  []orb.MultiPolygon
 	}
-	err = n.do(ctx, &answer, "simplify", file, strconv.FormatFloat(share, 'f', -1, 64))
-	if err == nil && len(answer.Shapes) != len(all) {
-		return nil, 0, fmt.Errorf("mapshaper returned %d of %d regions", len(answer.Shapes), len(all))
+	err = n.runTask(ctx, &response, "simplify", file, strconv.FormatFloat(share, 'f', -1, 64))
+	if err == nil && len(response.Shapes) != len(all) {
+		return nil, 0, fmt.Errorf("mapshaper returned %d of %d regions", len(response.Shapes), len(all))
 	}
-	return answer.Shapes, answer.Seconds, err
+	return response.Shapes, response.Seconds, err
 }
 
-// compare returns what is left of the country. A region is lost if it has no land any more.
-func compare(before, after []orb.MultiPolygon, cpu float64) report.Figures {
-	old, now := neighbours(before), neighbours(after)
+// compareShapes returns what is left of the country. A region is lost if it has no land any more.
+func compareShapes(before, after []orb.MultiPolygon, cpu float64) report.Figures {
+	pairsBefore, pairsAfter := neighborPairs(before), neighborPairs(after)
 	var kept, lost float64
-	for pair := range old {
-		if now[pair] {
+	for pair := range pairsBefore {
+		if pairsAfter[pair] {
 			kept++
 		}
 	}
 	for i, polygons := range after {
-		if len(before[i]) > 0 && corners(after[i:i+1]) < 3 || len(polygons) == 0 {
+		if len(before[i]) > 0 && countVertices(after[i:i+1]) < 3 || len(polygons) == 0 {
 			lost++
 		}
 	}
 	return report.Figures{
 		"CPU s":               cpu,
-		"points remaining":    100 * float64(corners(after)) / float64(corners(before)),
-		"neighbors preserved": 100 * kept / float64(len(old)),
+		"points remaining":    100 * float64(countVertices(after)) / float64(countVertices(before)),
+		"neighbors preserved": 100 * kept / float64(len(pairsBefore)),
 		"regions lost":        lost,
 	}
 }
 
-func corners(all []orb.MultiPolygon) (n int) {
+func countVertices(all []orb.MultiPolygon) (n int) {
 	for _, polygons := range all {
 		for _, polygon := range polygons {
 			for _, ring := range polygon {
@@ -170,8 +170,8 @@ func corners(all []orb.MultiPolygon) (n int) {
 	return n
 }
 
-// neighbours returns the pairs of regions with an edge in common.
-func neighbours(all []orb.MultiPolygon) map[[2]int]bool {
+// neighborPairs returns the pairs of regions with an edge in common.
+func neighborPairs(all []orb.MultiPolygon) map[[2]int]bool {
 	pairs, owners := map[[2]int]bool{}, map[[2]orb.Point]int{}
 	for number, polygons := range all {
 		for _, polygon := range polygons {

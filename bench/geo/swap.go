@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	swapP99Goal = 1.5 // times the p99 without swaps
-	swapEvery   = 50 * time.Millisecond
-	secondDay   = "2026-01-02"
+	swapP99Goal  = 1.5 // times the p99 without swaps
+	swapInterval = 50 * time.Millisecond
+	secondDay    = "2026-01-02"
 )
 
-// swapping measures how long lookups take while one data set replaces another and is taken back, again and again.
-func (b *benchmark) swapping(ctx context.Context) error {
+// measureSwaps measures how long lookups take while one data set replaces another and is taken back, again and again.
+func (b *benchmark) measureSwaps(ctx context.Context) error {
 	s, err := b.startService(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.Stop()
 	next := dataset.Encode(&dataset.Dataset{ValidFrom: secondDay, Coverage: b.country.coverage})
-	if err := s.fill(ctx, next); err != nil {
+	if err := s.uploadDataset(ctx, next); err != nil {
 		return err
 	}
 	version, swaps := dataset.VersionOf(next), (b.swaps+b.Rounds-1)/b.Rounds
@@ -31,7 +31,7 @@ func (b *benchmark) swapping(ctx context.Context) error {
 	windows := []load.Window{load.For(b.Duration()),
 		func(ctx context.Context) error { return s.swap(ctx, version, swaps) }}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-		return s.ask(ctx, b.lookups(), windows[i])
+		return s.measurePaths(ctx, b.lookupPaths(), windows[i])
 	})
 	results.Table("lookups while the active dataset is replaced 20 times per second", report.Millis("p99"))
 	b.Goal("p99 of lookups during replacements ÷ without replacements", "≤",
@@ -46,15 +46,15 @@ func (s *service) swap(ctx context.Context, version string, times int) error {
 		return err
 	}
 	defer conn.Close()
-	pace := time.Tick(swapEvery)
+	ticks := time.Tick(swapInterval)
 	for i := range times + times%2 {
 		select {
-		case <-pace:
+		case <-ticks:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		order := [...]string{"rollback", "activate"}[i%2]
-		if _, err := conn.Post("/datasets/"+version+"/"+order, load.JSON, []byte(`{"force":true}`)); err != nil {
+		action := [...]string{"rollback", "activate"}[i%2]
+		if _, err := conn.Post("/datasets/"+version+"/"+action, load.JSON, []byte(`{"force":true}`)); err != nil {
 			return err
 		}
 	}

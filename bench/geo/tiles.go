@@ -15,7 +15,7 @@ import (
 const (
 	adjacencyGoal = 10.0 // times as fast as ST_Touches
 	tileGoal      = 10.0 // times as fast as ST_AsMVT
-	tilesMax      = 60   // for each zoom level
+	maxTiles      = 60   // for each zoom level
 )
 
 const touchQuery = "SELECT count(*) FROM regions a JOIN regions b ON a.number < b.number AND ST_Touches(a.geom, b.geom)"
@@ -27,7 +27,7 @@ func (b *benchmark) adjacency(ctx context.Context) error {
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			var pairs int
 			clock, count := proc.OwnCPU, func(int) error {
-				pairs = b.country.pairs()
+				pairs = b.country.countNeighborPairs()
 				return nil
 			}
 			if i == 1 {
@@ -43,11 +43,11 @@ func (b *benchmark) adjacency(ctx context.Context) error {
 	return nil
 }
 
-// pairs counts the pairs of neighbors.
-func (c *country) pairs() (pairs int) {
+// countNeighborPairs counts the pairs of neighbors.
+func (c *country) countNeighborPairs() (pairs int) {
 	for number := range int32(len(c.regions())) {
-		for _, near := range c.coverage.Neighbors(finest, number) {
-			if near.Region > number {
+		for _, neighbor := range c.coverage.Neighbors(finestLayer, number) {
+			if neighbor.Region > number {
 				pairs++
 			}
 		}
@@ -60,9 +60,9 @@ type tileKey struct{ z, x, y int }
 // tiles compares encoding uncached vector tiles with the same layer, attributes, extent and buffer.
 // PostGIS draws every point at every zoom level, whereas dongne draws simplified borders.
 func (b *benchmark) tiles(ctx context.Context) error {
-	half, cancel := report.WithTimeShare(ctx, 0.5)
+	firstHalf, cancel := report.WithTimeShare(ctx, 0.5)
 	defer cancel()
-	b.tilesAt(half, 8)
+	b.tilesAt(firstHalf, 8)
 	b.tilesAt(ctx, 10)
 	return nil
 }
@@ -72,11 +72,11 @@ func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			if i == 1 {
-				return encode(b.postgis.server.CPU, tiles, b.Duration(),
+				return measureEncoding(b.postgis.server.CPU, tiles, b.Duration(),
 					func(k tileKey) ([]byte, error) { return b.postgis.tile(ctx, k) })
 			}
-			return encode(proc.OwnCPU, tiles, b.Duration(), func(k tileKey) ([]byte, error) {
-				return tile.Encode(b.country.coverage, []int{finest}, k.z, k.x, k.y)
+			return measureEncoding(proc.OwnCPU, tiles, b.Duration(), func(k tileKey) ([]byte, error) {
+				return tile.Encode(b.country.coverage, []int{finestLayer}, k.z, k.x, k.y)
 			})
 		})
 	results.Table(fmt.Sprintf("%d uncached tiles at zoom %d", len(tiles), zoom),
@@ -85,18 +85,18 @@ func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 		results.Ratio(postgisName, oursName, "CPU ms per tile"), tileGoal)
 }
 
-// encode encodes all tiles repeatedly, and returns the mean CPU time and size.
-func encode(clock proc.Clock, tiles []tileKey, d time.Duration,
-	make func(tileKey) ([]byte, error)) (report.Figures, error) {
+// measureEncoding encodes all tiles repeatedly, and returns the mean CPU time and size.
+func measureEncoding(clock proc.Clock, tiles []tileKey, d time.Duration,
+	encodeTile func(tileKey) ([]byte, error)) (report.Figures, error) {
 	var bytes int
 	cpu, err := proc.CPUSecondsPerCall(clock, d, func(int) error {
 		bytes = 0
 		for _, k := range tiles {
-			made, err := make(k)
+			encoded, err := encodeTile(k)
 			if err != nil {
 				return err
 			}
-			bytes += len(made)
+			bytes += len(encoded)
 		}
 		return nil
 	})
@@ -111,9 +111,9 @@ const tileQuery = `SELECT ST_AsMVT(t, 'neighbourhood', 4096, 'geom') FROM (
 	SELECT id, name, parent, ST_AsMVTGeom(mercator, ST_TileEnvelope($1, $2, $3), 4096, 64) AS geom
 	FROM regions WHERE mercator && ST_TileEnvelope($1, $2, $3, margin => 64.0 / 4096)) AS t`
 
-func (p *postgis) tile(ctx context.Context, k tileKey) (made []byte, err error) {
-	err = p.conn.QueryRow(ctx, tileQuery, k.z, k.x, k.y).Scan(&made)
-	return made, err
+func (p *postgis) tile(ctx context.Context, k tileKey) (encoded []byte, err error) {
+	err = p.conn.QueryRow(ctx, tileQuery, k.z, k.x, k.y).Scan(&encoded)
+	return encoded, err
 }
 
 // tiles returns the tiles of a zoom level that contain the center of a region, or a sample of them.
@@ -121,13 +121,13 @@ func (c *country) tiles(zoom int) (tiles []tileKey) {
 	seen := map[tileKey]bool{}
 	var all []tileKey
 	for number := range c.regions() {
-		lon, lat := c.coverage.Facts(finest, int32(number)).Label.LonLat()
+		lon, lat := c.coverage.Facts(finestLayer, int32(number)).Label.LonLat()
 		k := tileOf(lon, lat, zoom)
 		if !seen[k] {
 			seen[k], all = true, append(all, k)
 		}
 	}
-	for i := 0; i < len(all); i += 1 + len(all)/tilesMax {
+	for i := 0; i < len(all); i += 1 + len(all)/maxTiles {
 		tiles = append(tiles, all[i])
 	}
 	return tiles

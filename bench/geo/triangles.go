@@ -21,53 +21,53 @@ const (
 	trianglesGoal = 1.0 // times the CPU of d3-delaunay
 )
 
-// triangulated is how many triangles there are, and what they cost.
-type triangulated struct {
+// triangulation is how many triangles there are, and what they cost.
+type triangulation struct {
 	Seconds   float64 // of the CPU
 	Triangles int
 }
 
 func (b *benchmark) triangles(ctx context.Context) error {
-	places := b.country.places(b.seed, b.seeds)
-	rows := []report.Row{{Name: oursName}, {Name: d3Name, SkipReason: b.node.absent}}
+	points := b.country.randomPoints(b.seed, b.trianglePoints)
+	rows := []report.Row{{Name: oursName}, {Name: d3Name, SkipReason: b.node.skipReason}}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
-		var t triangulated
+		var t triangulation
 		if i == 0 {
-			t, err = triangulate(places, b.Duration())
+			t, err = triangulate(points, b.Duration())
 		} else {
-			t, err = b.node.triangles(ctx, places)
+			t, err = b.node.triangles(ctx, points)
 		}
 		return report.Figures{"CPU ms": t.Seconds * 1e3, "triangles": float64(t.Triangles)}, err
 	})
-	results.Table("Delaunay triangulation of "+report.FormatCount(len(places))+" points",
+	results.Table("Delaunay triangulation of "+report.FormatCount(len(points))+" points",
 		report.Number("CPU ms", "%.1f"), report.Integer("triangles"))
 	b.Goal("CPU time of the triangulation ÷ "+d3Name, "≤", results.Ratio(oursName, d3Name, "CPU ms"),
 		trianglesGoal)
 	return nil
 }
 
-func triangulate(places []orb.Point, d time.Duration) (t triangulated, err error) {
-	points := make([]plane.Point, len(places))
-	for i, at := range places {
-		points[i] = plane.At(at[0], at[1])
+func triangulate(points []orb.Point, d time.Duration) (t triangulation, err error) {
+	planePoints := make([]plane.Point, len(points))
+	for i, point := range points {
+		planePoints[i] = plane.At(point[0], point[1])
 	}
 	t.Seconds, err = proc.CPUSecondsPerCall(proc.OwnCPU, d, func(int) error {
-		t.Triangles = len(delaunay.New(points).From) / 3
+		t.Triangles = len(delaunay.New(planePoints).From) / 3
 		return nil
 	})
 	return t, err
 }
 
-func (n *node) triangles(ctx context.Context, places []orb.Point) (t triangulated, err error) {
-	var bytes []byte
-	for _, at := range places {
-		for _, v := range at {
-			bytes = binary.LittleEndian.AppendUint64(bytes, math.Float64bits(math.Round(v*plane.Unit)))
+func (n *nodePeers) triangles(ctx context.Context, points []orb.Point) (t triangulation, err error) {
+	var data []byte
+	for _, point := range points {
+		for _, v := range point {
+			data = binary.LittleEndian.AppendUint64(data, math.Float64bits(math.Round(v*plane.Unit)))
 		}
 	}
 	file := filepath.Join(n.dir, "points")
-	if err := os.WriteFile(file, bytes, 0o644); err != nil {
+	if err := os.WriteFile(file, data, 0o644); err != nil {
 		return t, err
 	}
-	return t, n.do(ctx, &t, "triangles", file)
+	return t, n.runTask(ctx, &t, "triangles", file)
 }

@@ -12,74 +12,74 @@ import (
 
 // task is what a worker does: a process for one engine.
 type task struct {
-	System    string
-	Text, Set string // files of the country
-	Seed      uint64
-	Places    int
-	Length    time.Duration
+	System                   string
+	GeoJSONFile, DatasetFile string // files of the country
+	Seed                     uint64
+	Points                   int
+	Length                   time.Duration
 }
 
-// located is how an engine answers.
-type located struct {
+// lookupResult is how an engine answers.
+type lookupResult struct {
 	Figures report.Figures
-	Answers []int32
+	Regions []int32
 }
 
-func (t task) measure() (l located, err error) {
-	c := &country{text: t.Text, set: t.Set}
-	if err := c.open(); err != nil {
-		return l, err
+func (t task) measure() (result lookupResult, err error) {
+	c := &country{geoJSONFile: t.GeoJSONFile, datasetFile: t.DatasetFile}
+	if err := c.loadDataset(); err != nil {
+		return result, err
 	}
-	places, border := c.places(t.Seed, t.Places), c.border()
+	points, border := c.randomPoints(t.Seed, t.Points), c.borderPoints()
 	c.coverage = nil
-	before := live()
+	before := liveHeapBytes()
 	e, err := engines[t.System](c)
 	if err != nil {
-		return l, err
+		return result, err
 	}
 	c.coverage = nil // the engine has its own
-	l.Figures = report.Figures{heap: (live() - before) / 1e6}
+	result.Figures = report.Figures{heapFigure: (liveHeapBytes() - before) / 1e6}
 	if t.System == oursName {
-		most, err := mostLive(c.open)
+		peak, err := peakHeapBytes(c.loadDataset)
 		if err != nil {
-			return l, err
+			return result, err
 		}
-		l.Figures[swap] = (most - before) / 1e6
+		result.Figures[swapHeapFigure] = (peak - before) / 1e6
 		c.coverage = nil
 	}
-	singles := 0.0
+	inOneRegion := 0.0
 	for _, p := range border {
 		if e.count(p) == 1 {
-			singles++
+			inOneRegion++
 		}
 	}
-	l.Figures[single] = 100 * singles / float64(len(border))
-	err = t.time(e, places, &l)
-	return l, err
+	result.Figures[oneRegionFigure] = 100 * inOneRegion / float64(len(border))
+	err = t.timeLookups(e, points, &result)
+	return result, err
 }
 
-// time asks for all places, again and again.
-func (t task) time(e engine, places []orb.Point, l *located) error {
-	for _, p := range places {
-		l.Answers = append(l.Answers, e.locate(p))
+// timeLookups asks for all places, again and again.
+func (t task) timeLookups(e engine, points []orb.Point, result *lookupResult) error {
+	for _, p := range points {
+		result.Regions = append(result.Regions, e.locate(p))
 	}
 	n, allocs := 0, mallocs()
 	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Length, func(int) error {
-		for _, p := range places {
+		for _, p := range points {
 			e.locate(p)
 		}
-		n += len(places)
+		n += len(points)
 		return nil
 	})
-	l.Figures["allocations"] = float64((mallocs() - allocs) / uint64(n))
-	l.Figures[rate] = float64(len(places)) / cpu
-	took := make([]time.Duration, len(places))
-	for i, p := range places {
-		asked := time.Now()
+	result.Figures["allocations"] = float64((mallocs() - allocs) / uint64(n))
+	result.Figures[rateFigure] = float64(len(points)) / cpu
+	latencies := make([]time.Duration, len(points))
+	for i, p := range points {
+		start := time.Now()
 		e.locate(p)
-		took[i] = time.Since(asked)
+		latencies[i] = time.Since(start)
 	}
-	l.Figures[p99] = report.Latency(took)["p99"] * 1e3
+	result.Figures[p99Figure] = report.Latency(latencies)["p99"] * 1e3
 	return err
 }
 
@@ -89,24 +89,24 @@ func mallocs() uint64 {
 	return m.Mallocs
 }
 
-// live returns how many bytes of the heap are in use.
-func live() float64 {
+// liveHeapBytes returns how many bytes of the heap are in use.
+func liveHeapBytes() float64 {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	return float64(m.HeapAlloc)
 }
 
-// mostLive returns the most bytes that are in use while f runs, as often as one can look.
-func mostLive(f func() error) (most float64, err error) {
+// peakHeapBytes returns the most bytes that are in use while f runs, as often as one can look.
+func peakHeapBytes(f func() error) (peak float64, err error) {
 	done := make(chan error)
 	go func() { done <- f() }()
 	for {
 		select {
 		case err := <-done:
-			return max(most, live()), err
+			return max(peak, liveHeapBytes()), err
 		default:
-			most = max(most, live())
+			peak = max(peak, liveHeapBytes())
 		}
 	}
 }

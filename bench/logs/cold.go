@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	requestTime = 50 * time.Millisecond  // that each request to the bucket takes
-	countTime   = 400 * time.Millisecond // that it takes while rounds are counted: all else is little beside it
-	coldStarts  = 5
+	bucketDelay   = 50 * time.Millisecond  // that each request to the bucket takes
+	countingDelay = 400 * time.Millisecond // that it takes while rounds are counted: all else is little beside it
+	coldStarts    = 5
 
-	roundsGoal = 3.0 // at most, one after the other
-	shareGoal  = 1.0 // at most, % of the bytes in the bucket
+	roundTripsGoal = 3.0 // at most, one after the other
+	shareGoal      = 1.0 // at most, % of the bytes in the bucket
 )
 
 // measureCold has one service fill a bucket and others, each new, look for the needle there.
@@ -31,11 +31,11 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	}
 	defer s3.Close()
 	env := append(s3.Environ(), "STORAGE="+s3.Spec(""))
-	writer, err := start(ctx, program, filepath.Join(dir, "writer"), env...)
+	writer, err := startService(ctx, program, filepath.Join(dir, "writer"), env...)
 	if err != nil {
 		return nil, err
 	}
-	_, err = writer.load(ctx, d)
+	_, err = writer.ingestAndCompact(ctx, d)
 	writer.close()
 	if err != nil {
 		return nil, err
@@ -44,18 +44,18 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	if err != nil {
 		return nil, err
 	}
-	ask := func(i int) (report.Figures, error) {
-		return askCold(ctx, s3, program, filepath.Join(dir, fmt.Sprint("searcher", i)), env, d.questions[0])
+	queryOnce := func(i int) (report.Figures, error) {
+		return queryCold(ctx, s3, program, filepath.Join(dir, fmt.Sprint("searcher", i)), env, d.queries[0])
 	}
-	s3.Delay(countTime)
-	counted, err := ask(coldStarts)
+	s3.Delay(countingDelay)
+	counted, err := queryOnce(coldStarts)
 	if err != nil {
 		return nil, err
 	}
-	s3.Delay(requestTime)
+	s3.Delay(bucketDelay)
 	var starts report.Row
 	for i := range coldStarts {
-		figures, err := ask(i)
+		figures, err := queryOnce(i)
 		if err != nil {
 			return nil, err
 		}
@@ -64,7 +64,7 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	medians := report.Figures{
 		"MB in the bucket": stored / 1e6,
 		// Requests that run in parallel count as one round trip.
-		"round trips": math.Floor(counted["query time"] / float64(countTime.Milliseconds())),
+		"round trips": math.Floor(counted["query time"] / float64(countingDelay.Milliseconds())),
 	}
 	for name := range counted {
 		medians[name] = starts.Median(name)
@@ -72,26 +72,26 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	return medians, nil
 }
 
-// askCold starts a service without local data, and counts what it reads from the bucket during its
+// queryCold starts a service without local data, and counts what it reads from the bucket during its
 // start and during one query.
-func askCold(ctx context.Context, s3 *s3test.Server, program, dir string, env []string,
-	q *question) (report.Figures, error) {
+func queryCold(ctx context.Context, s3 *s3test.Server, program, dir string, env []string,
+	q *querySpec) (report.Figures, error) {
 	before := s3.Counts()
-	searcher, err := start(ctx, program, dir, env...)
+	searcher, err := startService(ctx, program, dir, env...)
 	if err != nil {
 		return nil, err
 	}
 	defer searcher.close()
-	started := s3.Counts()
-	took, err := searcher.ask(ctx, q)
-	answered := s3.Counts()
+	afterStart := s3.Counts()
+	elapsed, err := searcher.query(ctx, q)
+	afterQuery := s3.Counts()
 	return report.Figures{
-		"query time":      took.Seconds() * 1e3,
-		"GETs":            float64(answered.Requests["GET"] - started.Requests["GET"]),
-		"KB":              float64(answered.Written-started.Written) / 1e3,
-		"GETs at startup": float64(started.Requests["GET"] - before.Requests["GET"]),
-		"KB at startup":   float64(started.Written-before.Written) / 1e3,
-		"MB in total":     float64(answered.Written-before.Written) / 1e6,
+		"query time":      elapsed.Seconds() * 1e3,
+		"GETs":            float64(afterQuery.Requests["GET"] - afterStart.Requests["GET"]),
+		"KB":              float64(afterQuery.Written-afterStart.Written) / 1e3,
+		"GETs at startup": float64(afterStart.Requests["GET"] - before.Requests["GET"]),
+		"KB at startup":   float64(afterStart.Written-before.Written) / 1e3,
+		"MB in total":     float64(afterQuery.Written-before.Written) / 1e6,
 	}, err
 }
 
@@ -106,12 +106,12 @@ func (b *benchmark) cold(ctx context.Context, d *dataset) error {
 	})
 	title := fmt.Sprintf(
 		"finding a trace ID with empty caches, in a bucket that takes %v per request; median of %d starts",
-		requestTime, coldStarts)
+		bucketDelay, coldStarts)
 	results.Table(title, report.Millis("query time"), report.Integer("round trips"), report.Integer("GETs"),
 		report.Integer("KB"), report.Integer("GETs at startup"), report.Integer("KB at startup"),
 		report.Integer("MB in the bucket"))
 	if ours := results.Rows[0]; ours.SkipReason == "" {
-		b.Goal("trace ID with empty caches, round trips", "≤", max(ours.Median("round trips"), 1), roundsGoal)
+		b.Goal("trace ID with empty caches, round trips", "≤", max(ours.Median("round trips"), 1), roundTripsGoal)
 		b.Goal("trace ID with empty caches, % of the bucket fetched", "≤",
 			100*ours.Median("MB in total")/ours.Median("MB in the bucket"), shareGoal)
 	}

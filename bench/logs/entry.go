@@ -15,15 +15,15 @@ type entry struct {
 
 type value struct{ key, text []byte } // text as it stands in the line, without quotes
 
-// read takes another line, which must stay as it is while the entry is used.
-func (e *entry) read(line []byte) {
+// parse takes another line, which must stay as it is while the entry is used.
+func (e *entry) parse(line []byte) {
 	e.line, e.values, e.words = line, e.values[:0], e.words[:0]
 	var key []byte
-	for at := 0; at < len(line); {
-		end := at + 1
-		switch line[at] {
+	for pos := 0; pos < len(line); {
+		end := pos + 1
+		switch line[pos] {
 		case '{', '}', '[', ']', ',', ':':
-			at++
+			pos++
 			continue
 		case '"':
 			for ; line[end] != '"'; end++ {
@@ -31,39 +31,39 @@ func (e *entry) read(line []byte) {
 					end++
 				}
 			}
-			at, end = at+1, end+1
+			pos, end = pos+1, end+1
 			if line[end] == ':' {
-				key, at = line[at:end-1], end
+				key, pos = line[pos:end-1], end
 				continue
 			}
-			e.add(key, line[at:end-1])
+			e.addValue(key, line[pos:end-1])
 		default:
-			end = at + bytes.IndexAny(line[at:], ",]}")
-			e.add(key, line[at:end])
+			end = pos + bytes.IndexAny(line[pos:], ",]}")
+			e.addValue(key, line[pos:end])
 		}
-		at = end
+		pos = end
 	}
 }
 
-func (e *entry) add(key, text []byte) {
+func (e *entry) addValue(key, text []byte) {
 	e.values = append(e.values, value{key, text})
-	begin := 0
-	for at, c := range text {
-		if !inWord(c) {
-			if at > begin {
-				e.words = append(e.words, text[begin:at])
+	wordStart := 0
+	for i, c := range text {
+		if !isWordByte(c) {
+			if i > wordStart {
+				e.words = append(e.words, text[wordStart:i])
 			}
-			begin = at + 1
+			wordStart = i + 1
 		}
 	}
-	if begin < len(text) {
-		e.words = append(e.words, text[begin:])
+	if wordStart < len(text) {
+		e.words = append(e.words, text[wordStart:])
 	}
 	e.words = append(e.words, nil)
 }
 
-// inWord: all that is not ASCII in the lines is letters.
-func inWord(c byte) bool {
+// isWordByte: all that is not ASCII in the lines is letters.
+func isWordByte(c byte) bool {
 	return c >= utf8.RuneSelf || c == '_' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 }
 
@@ -77,14 +77,14 @@ func (e *entry) get(key string) []byte {
 	return nil
 }
 
-// says reports whether a value has these words one after the other, in whatever case.
-func (e *entry) says(phrase ...string) bool {
-	for at := 0; at+len(phrase) <= len(e.words); at++ {
-		found := 0
-		for found < len(phrase) && len(e.words[at+found]) == len(phrase[found]) && bytes.EqualFold(e.words[at+found], []byte(phrase[found])) {
-			found++
+// containsPhrase reports whether a value has these words one after the other, in whatever case.
+func (e *entry) containsPhrase(phrase ...string) bool {
+	for first := 0; first+len(phrase) <= len(e.words); first++ {
+		matched := 0
+		for matched < len(phrase) && len(e.words[first+matched]) == len(phrase[matched]) && bytes.EqualFold(e.words[first+matched], []byte(phrase[matched])) {
+			matched++
 		}
-		if found == len(phrase) {
+		if matched == len(phrase) {
 			return true
 		}
 	}

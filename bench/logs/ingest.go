@@ -17,58 +17,58 @@ import (
 const (
 	batchBytes = 1_000_000
 	clients    = 4                      // each sends one batch at a time
-	busyTime   = 100 * time.Millisecond // the delay before a retry after status 429
+	retryDelay = 100 * time.Millisecond // the delay before a retry after status 429
 )
 
 // ingest sends all lines, and returns the first batch and the cost so far.
-func (s *service) ingest(ctx context.Context, d *dataset, post poster) (first batch, l loaded, err error) {
-	begin := time.Now()
-	if first, err = d.send(ctx, s.Addr, post); err != nil {
-		return first, l, err
+func (s *service) ingest(ctx context.Context, d *dataset, post poster) (first batch, cost ingestCost, err error) {
+	start := time.Now()
+	if first, err = d.sendAll(ctx, s.Addr, post); err != nil {
+		return first, cost, err
 	}
-	l.seconds = time.Since(begin).Seconds()
+	cost.seconds = time.Since(start).Seconds()
 	cpu, err := s.CPU()
-	l.cpu = cpu.Seconds()
-	return first, l, errors.Join(err, s.connect(ctx))
+	cost.cpu = cpu.Seconds()
+	return first, cost, errors.Join(err, s.connect(ctx))
 }
 
-// load sends all lines and compacts them. It fails unless the service then has each line once.
-func (s *service) load(ctx context.Context, d *dataset) (loaded, error) {
+// ingestAndCompact sends all lines and compacts them. It fails unless the service then has each line once.
+func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost, error) {
 	post := batch.post
 	if d.pushed {
 		post = pushTo("/loki/api/v1/push")
 	}
-	first, l, err := s.ingest(ctx, d, post)
+	first, cost, err := s.ingest(ctx, d, post)
 	if err != nil {
-		return l, err
+		return cost, err
 	}
 	if _, err := s.conn.Post("/admin/compact", "", nil); err != nil {
-		return l, err
+		return cost, err
 	}
 	cpu, err := s.CPU()
 	if err != nil {
-		return l, err
+		return cost, err
 	}
-	l.settled = cpu.Seconds()
+	cost.cpuWithMerges = cpu.Seconds()
 	if !d.pushed { // Only /ingest batches are sent with an idempotency key.
 		if err := first.post(ctx, s.conn); err != nil {
-			return l, fmt.Errorf("resend the first batch: %w", err)
+			return cost, fmt.Errorf("resend the first batch: %w", err)
 		}
 	}
 	text, err := s.conn.Get("/stats")
 	if err != nil {
-		return l, err
+		return cost, err
 	}
 	var stats struct {
 		Lines int
 		Files float64 `json:"stored_bytes"`
 	}
 	if err := json.Unmarshal(text, &stats); err != nil || stats.Lines != d.lines {
-		return l, fmt.Errorf("%d lines were acknowledged, but the service stored %d (%v): %s", d.lines,
+		return cost, fmt.Errorf("%d lines were acknowledged, but the service stored %d (%v): %s", d.lines,
 			stats.Lines, err, text)
 	}
-	l.files = stats.Files
-	return l, nil
+	cost.diskWithoutJournal = stats.Files
+	return cost, nil
 }
 
 // batch is some lines that are sent together.
@@ -80,23 +80,23 @@ type batch struct {
 // poster sends a batch until it is acknowledged.
 type poster func(b batch, ctx context.Context, conn *load.HTTP) error
 
-// send sends all lines, each batch until it is acknowledged, and returns the first batch.
-func (d *dataset) send(ctx context.Context, addr string, post poster) (batch, error) {
+// sendAll sends all lines, each batch until it is acknowledged, and returns the first batch.
+func (d *dataset) sendAll(ctx context.Context, addr string, post poster) (batch, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	batches, first := make(chan batch, clients), batch{}
 	var group sync.WaitGroup
 	for range clients {
 		group.Go(func() {
-			if err := sendFrom(ctx, addr, batches, post); err != nil {
+			if err := sendBatches(ctx, addr, batches, post); err != nil {
 				cancel(err)
 			}
 		})
 	}
-	source := d.source()
-	for number, left := 0, d.lines; left > 0 && ctx.Err() == nil; number++ {
+	source := d.newSource()
+	for number, remaining := 0, d.lines; remaining > 0 && ctx.Err() == nil; number++ {
 		b := batch{number: number, body: make([]byte, 0, batchBytes+4<<10)}
-		for ; left > 0 && len(b.body) < batchBytes; left-- {
+		for ; remaining > 0 && len(b.body) < batchBytes; remaining-- {
 			b.body = source.Append(b.body)
 			b.lines++
 		}
@@ -113,7 +113,7 @@ func (d *dataset) send(ctx context.Context, addr string, post poster) (batch, er
 	return first, context.Cause(ctx)
 }
 
-func sendFrom(ctx context.Context, addr string, batches <-chan batch, post poster) error {
+func sendBatches(ctx context.Context, addr string, batches <-chan batch, post poster) error {
 	conn, err := load.DialHTTP(ctx, addr)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func (b batch) post(ctx context.Context, conn *load.HTTP) error {
 	headers := "Content-Type: application/x-ndjson\r\nIdempotency-Key: batch-" + strconv.Itoa(b.number) + "\r\n"
 	status, body, err := conn.Do("POST", "/ingest", headers, b.body)
 	for err == nil && status == http.StatusTooManyRequests {
-		if err = wait.Sleep(ctx, busyTime); err == nil {
+		if err = wait.Sleep(ctx, retryDelay); err == nil {
 			status, body, err = conn.Do("POST", "/ingest", headers, b.body)
 		}
 	}

@@ -21,14 +21,14 @@ const (
 
 // panels returns the queries of two dashboard panels. VictoriaLogs splits JSON lines into fields
 // when it receives them, so its first query needs no parser. Its word filters use its index.
-func panels() []*question {
-	return []*question{
+func panels() []*querySpec {
+	return []*querySpec{
 		{
 			name: "json",
 			path: rangeQuery(`sum by (service, status) (count_over_time(` +
 				`{job="app"} | json | status >= 400 [5m]))`),
 			logsql: `{job="app"} status:>=400 | stats by (_time:5m, service, status) count() lines`,
-			truth: newPanel([]string{"service", "status"}, func(e *entry) bool {
+			expected: newPanel([]string{"service", "status"}, func(e *entry) bool {
 				return !isAccessLine(e) && string(e.get("status")) >= "400"
 			}),
 		},
@@ -38,7 +38,7 @@ func panels() []*question {
 				"| pattern `" + accessPattern + "` " + `| method = "GET" [5m]))`),
 			logsql: `{job="nginx"} "/listings" | extract '` + accessPattern + `' ` +
 				`| filter method:=GET | stats by (_time:5m, status) count() lines`,
-			truth: newPanel([]string{"status"}, func(e *entry) bool {
+			expected: newPanel([]string{"status"}, func(e *entry) bool {
 				return isAccessLine(e) && string(e.get("method")) == "GET" &&
 					bytes.Contains(e.get("path"), []byte("/listings"))
 			}),
@@ -53,25 +53,25 @@ func rangeQuery(query string) string {
 		midnight.UnixNano(), midnight.Add(24*time.Hour).UnixNano(), panelStep, url.QueryEscape(query))
 }
 
-// gatherPanels returns generated lines that are pushed with labels, and the panels' true results.
-func gatherPanels(ctx context.Context, seed uint64, lines int) (*dataset, error) {
-	d := &dataset{seed: seed, lines: lines, pushed: true, questions: panels()}
-	d.source = func() source { return day.New(seed, lines) }
-	return d, d.learn(ctx)
+// generatePanelDataset returns generated lines that are pushed with labels, and the panels' true results.
+func generatePanelDataset(ctx context.Context, seed uint64, lines int) (*dataset, error) {
+	d := &dataset{seed: seed, lines: lines, pushed: true, queries: panels()}
+	d.newSource = func() lineSource { return day.New(seed, lines) }
+	return d, d.computeExpected(ctx)
 }
 
 // dashboards compares the CPU time of LogQL queries and their equivalents in VictoriaLogs.
 func (b *benchmark) dashboards(ctx context.Context) error {
-	d, err := gatherPanels(ctx, b.seed, b.lines)
+	d, err := generatePanelDataset(ctx, b.seed, b.lines)
 	if err != nil {
 		return err
 	}
 	b.Step("building VictoriaLogs")
-	peer := victoria(ctx, b.Dir)
-	results := b.measureAll(ctx, []system{ours(b.program, ""), peer}, d)
+	peer := buildVictoria(ctx, b.Dir)
+	results := b.measureAll(ctx, []system{dongneSystem(b.program, ""), peer}, d)
 	results.Table("ms of CPU time per dashboard query; every result is verified",
 		d.columns("cpu", twoDecimals)...)
-	for _, q := range d.questions {
+	for _, q := range d.queries {
 		ratio := results.Ratio(oursName, peer.name, q.name+" cpu")
 		b.Goal("dongne ÷ "+victoriaName+", CPU for LogQL with "+q.name, "≤", ratio, 1)
 	}
@@ -108,18 +108,18 @@ func (p *panel) add(e *entry) {
 	if !p.match(e) {
 		return
 	}
-	at, _ := time.Parse(time.RFC3339Nano, string(e.get("time"))) // pushBody checks it
+	timestamp, _ := time.Parse(time.RFC3339Nano, string(e.get("time"))) // pushBody checks it
 	series := p.series(func(field string) string { return string(e.get(field)) })
-	p.windows[point{at.Add(panelStep - 1).Truncate(panelStep).Unix(), series}]++
-	p.buckets[point{at.Truncate(panelStep).Unix(), series}]++
+	p.windows[point{timestamp.Add(panelStep - 1).Truncate(panelStep).Unix(), series}]++
+	p.buckets[point{timestamp.Truncate(panelStep).Unix(), series}]++
 }
 
 func (p *panel) rows() int { return len(p.buckets) }
 
 // check compares a response of Loki's API with the true result.
-func (p *panel) check(a *answer) error {
+func (p *panel) check(response *queryResponse) error {
 	got := map[point]int{}
-	for _, result := range a.Data.Result {
+	for _, result := range response.Data.Result {
 		series := p.series(func(field string) string { return result.Metric[field] })
 		for _, value := range result.Values {
 			seconds, _ := value[0].Int64() // An invalid number fails the comparison.

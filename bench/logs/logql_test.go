@@ -12,14 +12,14 @@ func TestPanelsAreVerified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := gatherPanels(t.Context(), 1, 3000)
+	d, err := generatePanelDataset(t.Context(), 1, 3000)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := measureSystem(t.Context(), ours(program, ""), t.TempDir(), d, tiny); err != nil {
+	if _, err := measureSystem(t.Context(), dongneSystem(program, ""), t.TempDir(), d, tiny); err != nil {
 		t.Fatal(err)
 	}
-	for _, q := range d.questions {
+	for _, q := range d.queries {
 		err := q.check([]byte(`{"status":"success","data":{"result":[]}}`))
 		if err == nil || !strings.Contains(err.Error(), "expected points") {
 			t.Errorf("%s: an empty result gives the error %v", q.name, err)

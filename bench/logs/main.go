@@ -42,10 +42,10 @@ type options struct {
 	report.Options
 	lines     int
 	peerLines int // 0 for the same as lines
-	asks      int // the maximum number of runs of a query
+	maxRuns   int // the maximum number of runs of a query
 	seed      uint64
 	profile   string
-	public    string // a directory
+	publicDir string // a directory
 }
 
 func main() {
@@ -54,12 +54,12 @@ func main() {
 	flag.IntVar(&o.lines, "lines", 100_000, "number of log lines to generate")
 	flag.IntVar(&o.peerLines, "peer-lines", 0,
 		"number of log lines in the peers part; if 0, the same as -lines")
-	flag.IntVar(&o.asks, "asks", 100,
+	flag.IntVar(&o.maxRuns, "asks", 100,
 		"how many times to run each query; fewer if that takes longer than -seconds")
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed for the log lines")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for a CPU profile of the logs service during ingestion; if unset, none is saved")
-	flag.StringVar(&o.public, "public", os.Getenv("PUBLIC_LINES"),
+	flag.StringVar(&o.publicDir, "public", os.Getenv("PUBLIC_LINES"),
 		"`directory` of *.log files, such as logpai/loghub's samples, for the comparison with VictoriaLogs")
 	flag.Parse()
 	report.Main("logs", o.Options, o.run)
@@ -79,27 +79,27 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 func (o options) measure(ctx context.Context, r *report.Report, program string) error {
 	b := benchmark{r, o, program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
-	all := append([]system{ours(program, o.profile)}, peers(r.Dir)...)
+	all := append([]system{dongneSystem(program, o.profile)}, peers(r.Dir)...)
 	r.Step("generating %s lines and computing the expected results", report.FormatCount(o.lines))
-	d, err := gather(ctx, o.seed, o.lines)
+	d, err := generateDataset(ctx, o.seed, o.lines)
 	if err != nil {
 		return err
 	}
-	apart := o.peerLines != 0 && o.peerLines != o.lines
-	if apart || !o.Wants("peers") {
+	fewerForPeers := o.peerLines != 0 && o.peerLines != o.lines
+	if fewerForPeers || !o.Wants("peers") {
 		r.Part("ours", 2, func(ctx context.Context) error { return b.compare(ctx, all[:1], d, true) })
 	}
 	r.Part("cold", 1, func(ctx context.Context) error { return b.cold(ctx, d) })
-	r.Part("victoria", 4, b.versus)
+	r.Part("victoria", 4, b.compareWithVictoria)
 	r.Part("logql", 3, b.dashboards)
 	r.Part("peers", 6, func(ctx context.Context) error {
-		few := d
-		if apart {
-			if few, err = gather(ctx, o.seed, o.peerLines); err != nil {
+		peerDataset := d
+		if fewerForPeers {
+			if peerDataset, err = generateDataset(ctx, o.seed, o.peerLines); err != nil {
 				return err
 			}
 		}
-		return b.compare(ctx, all, few, !apart)
+		return b.compare(ctx, all, peerDataset, !fewerForPeers)
 	})
 	return r.Run(ctx, o.Options)
 }

@@ -16,11 +16,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	serveFake()
+	serveFakeIfChild()
 	os.Exit(m.Run())
 }
 
-var tiny = options{Options: report.Options{Seconds: 1, Rounds: 1}, lines: 10_000, asks: 1, seed: 1}
+var tiny = options{Options: report.Options{Seconds: 1, Rounds: 1}, lines: 10_000, maxRuns: 1, seed: 1}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
 	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/logs")
@@ -29,20 +29,20 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 	}
 	o := tiny
 	o.Only = "ours,cold"
-	expect(t, o, program, "dongne's query times, in ms", "trace ID with empty caches, round trips: ",
+	checkOutput(t, o, program, "dongne's query times, in ms", "trace ID with empty caches, round trips: ",
 		"trace ID with empty caches, % of the bucket fetched: ")
 }
 
 // The truth agrees with another reading of the lines, and with the peers.
-func TestTruth(t *testing.T) {
+func TestExpectedResultsMatchFakeAndPeers(t *testing.T) {
 	t.Setenv("FAKE_LOGS", "")
 	o := tiny
 	o.Only = "ours,peers"
-	expect(t, o, os.Args[0], "ripgrep on gzip", "zgrep", "SQLite FTS5", "query times as multiples of dongne's")
+	checkOutput(t, o, os.Args[0], "ripgrep on gzip", "zgrep", "SQLite FTS5", "query times as multiples of dongne's")
 }
 
-// expect runs the benchmark and fails unless it prints these, every goal, and figures of every system.
-func expect(t *testing.T, o options, program string, wants ...string) {
+// checkOutput runs the benchmark and fails unless it prints these, every goal, and figures of every system.
+func checkOutput(t *testing.T, o options, program string, wants ...string) {
 	t.Helper()
 	run := func(ctx context.Context, r *report.Report) error { return o.measure(ctx, r, program) }
 	reporttest.Run(t, run, append(wants, "ingestion, MB per CPU second: ", "disk, bytes per line: ",
@@ -51,21 +51,21 @@ func expect(t *testing.T, o options, program string, wants ...string) {
 		"newest 100, ms: ")...)
 }
 
-func TestMeasurementsCatch(t *testing.T) {
-	d, err := gather(t.Context(), 1, 2000)
+func TestMeasurementsDetectBugs(t *testing.T) {
+	d, err := generateDataset(t.Context(), 1, 2000)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for spoil, want := range map[string]string{
+	for bug, want := range map[string]string{
 		"loses":         "2000 lines were acknowledged, but the service stored 1999",
 		"doubles":       "2000 lines were acknowledged, but the service stored 4000",
 		"hides":         "the response is incomplete",
 		"finds another": "the returned lines differ from the matching lines",
 		"miscounts":     "expected groups",
 	} {
-		t.Run(spoil, func(t *testing.T) {
-			t.Setenv("FAKE_LOGS", spoil)
-			_, err := measureSystem(t.Context(), ours(os.Args[0], ""), t.TempDir(), d, tiny)
+		t.Run(bug, func(t *testing.T) {
+			t.Setenv("FAKE_LOGS", bug)
+			_, err := measureSystem(t.Context(), dongneSystem(os.Args[0], ""), t.TempDir(), d, tiny)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("measureSystem: error %v, want one with %q", err, want)
 			}
@@ -73,21 +73,21 @@ func TestMeasurementsCatch(t *testing.T) {
 	}
 }
 
-func TestPublicFlag(t *testing.T) {
+func TestPublicFlagUnsetOrEmptyDirectory(t *testing.T) {
 	var out strings.Builder
 	b := benchmark{Report: &report.Report{Out: &out}, options: tiny}
 	b.lines = 2000
-	if _, err := b.gatherPublic(t.Context()); err != nil || !strings.Contains(out.String(), "set -public") {
+	if _, err := b.generatePublicDataset(t.Context()); err != nil || !strings.Contains(out.String(), "set -public") {
 		t.Errorf("without -public: error %v, printed %q; want generated lines and a hint", err, &out)
 	}
-	b.public = t.TempDir()
-	if _, err := b.gatherPublic(t.Context()); err == nil || !strings.Contains(err.Error(), "-public: no *.log") {
+	b.publicDir = t.TempDir()
+	if _, err := b.generatePublicDataset(t.Context()); err == nil || !strings.Contains(err.Error(), "-public: no *.log") {
 		t.Errorf("with an empty directory: error %v, want one that names -public", err)
 	}
 }
 
 // The truth about public lines agrees with another reading of them, and only their numbers are others.
-func TestPublicLines(t *testing.T) {
+func TestPublicLinesDifferOnlyInNumbers(t *testing.T) {
 	t.Setenv("FAKE_LOGS", "")
 	const text = "17:04:31 sshd[24200]: \"Failed password\" for root from 173.234.31.186: C:\\new 1024011234567"
 	dir := t.TempDir()
@@ -97,23 +97,23 @@ func TestPublicLines(t *testing.T) {
 		}
 	}
 	o := tiny
-	o.lines, o.public = 500, dir
+	o.lines, o.publicDir = 500, dir
 	b := benchmark{Report: &report.Report{Out: io.Discard}, options: o}
-	d, err := b.gatherPublic(t.Context())
+	d, err := b.generatePublicDataset(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := measureSystem(t.Context(), ours(os.Args[0], ""), t.TempDir(), d, o); err != nil {
+	if _, err := measureSystem(t.Context(), dongneSystem(os.Args[0], ""), t.TempDir(), d, o); err != nil {
 		t.Error(err)
 	}
 	digits, seen := regexp.MustCompile(`\d`), map[string]bool{}
-	d.each(func(line []byte) error {
+	d.forEachLine(func(line []byte) error {
 		var got struct{ Service, Msg string }
 		if err := json.Unmarshal(line, &got); err != nil {
 			t.Errorf("%s: %v", line, err)
 		}
-		blank := digits.ReplaceAllString(strings.TrimSuffix(got.Msg, " again"), "#")
-		if blank != digits.ReplaceAllString(text, "#") || got.Service != "linux" && got.Service != "openssh" {
+		masked := digits.ReplaceAllString(strings.TrimSuffix(got.Msg, " again"), "#")
+		if masked != digits.ReplaceAllString(text, "#") || got.Service != "linux" && got.Service != "openssh" {
 			t.Errorf("%s is not made of %s", line, text)
 		}
 		seen[got.Msg] = true

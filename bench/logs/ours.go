@@ -11,7 +11,7 @@ import (
 	"dongne/bench/proc"
 )
 
-const profileTime = 20 * time.Second // of taking the lines
+const ingestProfileTime = 20 * time.Second // of taking the lines
 
 // service is a running logs service.
 type service struct {
@@ -19,28 +19,28 @@ type service struct {
 	conn *load.HTTP // for questions; nil until the first, since the service closes one that says nothing
 }
 
-// ours is the logs service with its data in a folder; profiles is another, for what it does meanwhile.
-func ours(program, profiles string) system {
-	return system{name: oursName, open: func(ctx context.Context, dir string, d *dataset) (*store, loaded, error) {
-		s, err := start(ctx, program, filepath.Join(dir, "data"))
+// dongneSystem is the logs service with its data in a folder; profiles is another, for what it does meanwhile.
+func dongneSystem(program, profileDir string) system {
+	return system{name: oursName, open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
+		s, err := startService(ctx, program, filepath.Join(dir, "data"))
 		if err != nil {
-			return nil, loaded{}, err
+			return nil, ingestCost{}, err
 		}
-		profiled := load.StartCPUProfile(ctx, profiles, "logs-ingest", s.Debug, profileTime)
-		l, err := s.load(ctx, d)
+		profiled := load.StartCPUProfile(ctx, profileDir, "logs-ingest", s.Debug, ingestProfileTime)
+		cost, err := s.ingestAndCompact(ctx, d)
 		if err == nil {
 			err = <-profiled
 		}
 		if err != nil {
 			s.close()
-			return nil, l, err
+			return nil, cost, err
 		}
-		return &store{ask: s.ask, close: s.close, cpu: s.CPU, end: s.end, spent: s.spent}, l, nil
+		return &loadedSystem{query: s.query, close: s.close, cpu: s.CPU, addFinalCosts: s.addFinalCosts, serverTime: s.serverTime}, cost, nil
 	}}
 }
 
-// start starts the service with dir, which need not be there, for its data.
-func start(ctx context.Context, program, dir string, env ...string) (*service, error) {
+// startService starts the service with dir, which need not be there, for its data.
+func startService(ctx context.Context, program, dir string, env ...string) (*service, error) {
 	env = append([]string{"INGEST_KEYS=", "STORAGE=", "RETENTION=", "RETENTION_BYTES="}, env...)
 	server, err := proc.Launch(ctx, dir, env, program)
 	return &service{Server: server}, err
@@ -61,21 +61,21 @@ func (s *service) connect(ctx context.Context) (err error) {
 	return err
 }
 
-func (s *service) ask(ctx context.Context, q *question) (time.Duration, error) {
+func (s *service) query(ctx context.Context, q *querySpec) (time.Duration, error) {
 	if err := s.connect(ctx); err != nil {
 		return 0, err
 	}
-	begin := time.Now()
-	answer, err := s.conn.Get(q.path)
-	took := time.Since(begin)
+	start := time.Now()
+	body, err := s.conn.Get(q.path)
+	elapsed := time.Since(start)
 	if err != nil {
 		return 0, err
 	}
-	return took, q.check(answer)
+	return elapsed, q.check(body)
 }
 
-// spent is how much time the service has spent on requests like a question's, and how many there were.
-func (s *service) spent(ctx context.Context, q *question) (seconds, count float64, err error) {
+// serverTime is how much time the service has spent on requests like a question's, and how many there were.
+func (s *service) serverTime(ctx context.Context, q *querySpec) (seconds, count float64, err error) {
 	route, _, _ := strings.Cut(q.path, "?")
 	text, err := load.Get(ctx, s.Addr, "/metrics")
 	for line := range strings.Lines(string(text)) {
@@ -95,10 +95,10 @@ func (s *service) spent(ctx context.Context, q *question) (seconds, count float6
 	return seconds, count, err
 }
 
-// end adds the most memory that was held, and the disk: what the service needs no longer was deleted meanwhile.
-func (s *service) end(l *loaded) (err error) {
-	if l.disk, err = proc.DiskBytes(s.Dir); err == nil {
-		l.peak, err = s.PeakMemory()
+// addFinalCosts adds the most memory that was held, and the disk: what the service needs no longer was deleted meanwhile.
+func (s *service) addFinalCosts(cost *ingestCost) (err error) {
+	if cost.disk, err = proc.DiskBytes(s.Dir); err == nil {
+		cost.peakMemory, err = s.PeakMemory()
 	}
 	return err
 }

@@ -21,50 +21,52 @@ import (
 // peers are what anyone can install. The two that read gzip's files share them, in the folder.
 func peers(dir string) []system {
 	files := &archive{dir: filepath.Join(dir, "gzip")}
-	ripgrep := system{name: "ripgrep on gzip", absent: proc.SkipReason("rg", "ripgrep"), open: files.open("rg -zIN")}
-	lite := system{name: "SQLite FTS5", open: openSQLite}
+	ripgrep := system{name: "ripgrep on gzip", skipReason: proc.SkipReason("rg", "ripgrep"), open: files.open("rg -zIN")}
+	sqliteSystem := system{name: "SQLite FTS5", open: openSQLite}
 	if _, version, err := proc.InstalledVersion("sqlite3", "--version"); err != nil {
-		lite.absent = "skipped: run apt-get install sqlite3"
+		sqliteSystem.skipReason = "skipped: run apt-get install sqlite3"
 	} else {
-		lite.name += " " + version
+		sqliteSystem.name += " " + version
 	}
-	return []system{ripgrep, {name: "zgrep", open: files.open("zgrep -h")}, lite}
+	return []system{ripgrep, {name: "zgrep", open: files.open("zgrep -h")}, sqliteSystem}
 }
 
-// cpu is what an ended program has used, in seconds.
-func cpu(state *os.ProcessState) float64 { return (state.UserTime() + state.SystemTime()).Seconds() }
+// cpuSecondsOf is what an ended program has used, in seconds.
+func cpuSecondsOf(state *os.ProcessState) float64 {
+	return (state.UserTime() + state.SystemTime()).Seconds()
+}
 
 // archive is compressed files, one for each hour of the day.
 type archive struct {
 	dir string
 
-	packed *dataset // whose lines the files hold
-	packer string   // the program that they were packed for; its next round packs them again
-	cost   loaded   // of making them
+	dataset       *dataset   // whose lines the files hold
+	compressedFor string     // the program that they were packed for; its next round packs them again
+	cost          ingestCost // of making them
 }
 
-func (a *archive) open(grep string) func(context.Context, string, *dataset) (*store, loaded, error) {
-	return func(ctx context.Context, _ string, d *dataset) (*store, loaded, error) {
-		if a.packed != d || a.packer == grep {
-			if err := a.pack(ctx, d); err != nil {
-				return nil, loaded{}, err
+func (a *archive) open(grep string) func(context.Context, string, *dataset) (*loadedSystem, ingestCost, error) {
+	return func(ctx context.Context, _ string, d *dataset) (*loadedSystem, ingestCost, error) {
+		if a.dataset != d || a.compressedFor == grep {
+			if err := a.compress(ctx, d); err != nil {
+				return nil, ingestCost{}, err
 			}
-			a.packed, a.packer = d, grep
+			a.dataset, a.compressedFor = d, grep
 		}
-		return &store{ask: a.asker(grep), close: func() {}}, a.cost, nil
+		return &loadedSystem{query: a.queryFunc(grep), close: func() {}}, a.cost, nil
 	}
 }
 
-// pack writes each line to the file of its hour.
-func (a *archive) pack(ctx context.Context, d *dataset) error {
+// compress writes each line to the file of its hour.
+func (a *archive) compress(ctx context.Context, d *dataset) error {
 	if err := errors.Join(os.RemoveAll(a.dir), os.Mkdir(a.dir, 0o700)); err != nil {
 		return err
 	}
-	begin, hours := time.Now(), map[string]*packer{}
-	failed := d.each(func(line []byte) error {
+	start, hours := time.Now(), map[string]*gzipWriter{}
+	writeErr := d.forEachLine(func(line []byte) error {
 		hour := string(line[len(`{"time":"`+day.Date+"T"):][:2])
 		if hours[hour] == nil {
-			p, err := pack(ctx, filepath.Join(a.dir, hour+".gz"))
+			p, err := startGzip(ctx, filepath.Join(a.dir, hour+".gz"))
 			if err != nil {
 				return err
 			}
@@ -73,27 +75,27 @@ func (a *archive) pack(ctx context.Context, d *dataset) error {
 		_, err := hours[hour].Write(line)
 		return err
 	})
-	a.cost = loaded{}
+	a.cost = ingestCost{}
 	for _, p := range hours {
 		used, err := p.close()
-		failed = errors.Join(failed, err)
+		writeErr = errors.Join(writeErr, err)
 		a.cost.cpu += used
 	}
-	a.cost.seconds, a.cost.settled = time.Since(begin).Seconds(), a.cost.cpu
+	a.cost.seconds, a.cost.cpuWithMerges = time.Since(start).Seconds(), a.cost.cpu
 	disk, err := proc.DiskBytes(a.dir)
 	a.cost.disk = disk
-	return errors.Join(failed, err)
+	return errors.Join(writeErr, err)
 }
 
-// packer is a running gzip.
-type packer struct {
+// gzipWriter is a running gzip.
+type gzipWriter struct {
 	*bufio.Writer
 	in  io.Closer
 	out *os.File
 	cmd *exec.Cmd
 }
 
-func pack(ctx context.Context, name string) (*packer, error) {
+func startGzip(ctx context.Context, name string) (*gzipWriter, error) {
 	out, err := os.Create(name)
 	if err != nil {
 		return nil, err
@@ -108,18 +110,18 @@ func pack(ctx context.Context, name string) (*packer, error) {
 		out.Close()
 		return nil, err
 	}
-	return &packer{bufio.NewWriterSize(in, 64<<10), in, out, cmd}, nil
+	return &gzipWriter{bufio.NewWriterSize(in, 64<<10), in, out, cmd}, nil
 }
 
-func (p *packer) close() (cpuSeconds float64, err error) {
+func (p *gzipWriter) close() (cpuSeconds float64, err error) {
 	err = errors.Join(p.Flush(), p.in.Close(), p.cmd.Wait(), p.out.Close())
-	return cpu(p.cmd.ProcessState), err
+	return cpuSecondsOf(p.cmd.ProcessState), err
 }
 
-// asker returns what reads the files anew for each question, byte by byte, which is quicker than by characters.
-func (a *archive) asker(grep string) func(context.Context, *question) (time.Duration, error) {
-	env := append(os.Environ(), "LC_ALL=C", "READ="+grep, "DAY="+a.dir+"/*.gz", "HOUR="+a.dir+"/"+hour+".gz", "LAST="+a.dir+"/23.gz")
-	return func(ctx context.Context, q *question) (time.Duration, error) {
+// queryFunc returns what reads the files anew for each question, byte by byte, which is quicker than by characters.
+func (a *archive) queryFunc(grep string) func(context.Context, *querySpec) (time.Duration, error) {
+	env := append(os.Environ(), "LC_ALL=C", "READ="+grep, "DAY="+a.dir+"/*.gz", "HOUR="+a.dir+"/"+queryHour+".gz", "LAST="+a.dir+"/23.gz")
+	return func(ctx context.Context, q *querySpec) (time.Duration, error) {
 		if q.grep == "" {
 			return 0, errors.ErrUnsupported
 		}
@@ -127,18 +129,18 @@ func (a *archive) asker(grep string) func(context.Context, *question) (time.Dura
 		cmd.Env = env
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // the whole pipeline
-		var problem bytes.Buffer
-		cmd.Stderr = &problem
-		begin := time.Now()
+		var stderr bytes.Buffer
+		cmd.Stderr = &stderr
+		start := time.Now()
 		out, err := cmd.Output()
-		took := time.Since(begin)
+		elapsed := time.Since(start)
 		if cmd.ProcessState != nil && cmd.ProcessState.ExitCode() == 1 {
 			err = nil // nothing found
 		}
-		if got := bytes.Count(out, []byte("\n")); err != nil || got != q.truth.rows() {
-			return 0, fmt.Errorf("got %d lines, want %d (%v): %s", got, q.truth.rows(), err,
-				strings.TrimSpace(problem.String()))
+		if got := bytes.Count(out, []byte("\n")); err != nil || got != q.expected.rows() {
+			return 0, fmt.Errorf("got %d lines, want %d (%v): %s", got, q.expected.rows(), err,
+				strings.TrimSpace(stderr.String()))
 		}
-		return took, nil
+		return elapsed, nil
 	}
 }

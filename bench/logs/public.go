@@ -10,15 +10,15 @@ import (
 	"dongne/bench/logs/public"
 )
 
-// gatherPublic is gather for the files in the directory -public, and fails if it has none. If the
+// generatePublicDataset is gather for the files in the directory -public, and fails if it has none. If the
 // flag is not set, it says so and uses generated lines.
-func (b *benchmark) gatherPublic(ctx context.Context) (*dataset, error) {
+func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error) {
 	o := b.options
-	if o.public == "" {
+	if o.publicDir == "" {
 		fmt.Fprint(b.Out, "using generated lines; to compare on real logs, set -public to a directory of *.log files\n\n")
-		return gather(ctx, o.seed, o.lines)
+		return generateDataset(ctx, o.seed, o.lines)
 	}
-	files, err := public.Read(o.public)
+	files, err := public.Read(o.publicDir)
 	if err != nil {
 		return nil, fmt.Errorf("-public: %w", err)
 	}
@@ -26,23 +26,23 @@ func (b *benchmark) gatherPublic(ctx context.Context) (*dataset, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dataset{seed: o.seed, lines: o.lines, source: func() source { return files.New(o.seed, date, o.lines) }}
-	d.questions = publicQuestions(needle(d.source(), o.lines/5))
-	return d, d.learn(ctx)
+	d := &dataset{seed: o.seed, lines: o.lines, newSource: func() lineSource { return files.New(o.seed, date, o.lines) }}
+	d.queries = publicQueries(findRareWord(d.newSource(), o.lines/5))
+	return d, d.computeExpected(ctx)
 }
 
-// needle returns the word with the most digits among some lines from one on.
-func needle(s source, from int) (word string) {
-	const among = 200
+// findRareWord returns the word with the most digits among some lines from one on.
+func findRareWord(s lineSource, from int) (word string) {
+	const scannedLines = 200
 	var line []byte
 	var e entry
-	most := 0
-	for i := range from + among {
+	maxDigits := 0
+	for i := range from + scannedLines {
 		line = s.Append(line[:0])
 		if i < from {
 			continue
 		}
-		e.read(line[:len(line)-1])
+		e.parse(line[:len(line)-1])
 		for _, w := range e.words {
 			digits := 0
 			for _, c := range w {
@@ -50,49 +50,51 @@ func needle(s source, from int) (word string) {
 					digits++
 				}
 			}
-			if digits > most {
-				word, most = string(w), digits
+			if digits > maxDigits {
+				word, maxDigits = string(w), digits
 			}
 		}
 	}
 	return word
 }
 
-// publicQuestions are those on public lines. All ignore the case of letters.
-func publicQuestions(needle string) []*question {
-	says := func(phrase ...string) func(e *entry) bool { return func(e *entry) bool { return e.says(phrase...) } }
-	count := func(text string) *question {
-		return &question{name: "count " + text, path: aggregate("q=%22" + strings.ReplaceAll(text, " ", "+") + "%22"),
-			logsql: fmt.Sprintf("i(%q) | stats count()", text), truth: &total{match: says(strings.Fields(text)...)}}
+// publicQueries are those on public lines. All ignore the case of letters.
+func publicQueries(rareWord string) []*querySpec {
+	matchPhrase := func(phrase ...string) func(e *entry) bool {
+		return func(e *entry) bool { return e.containsPhrase(phrase...) }
 	}
-	return []*question{
-		{name: "rare number", path: search(needle, false), logsql: needle, truth: &found{match: says(needle)}},
-		{name: "phrase", path: search(`"identification string from"`, false), logsql: `i("identification string from")`,
-			truth: &found{match: says("identification", "string", "from")}},
-		{name: "2 words in 1 h", path: search("authentication AND root", true),
-			logsql: "i(authentication) i(root) _time:" + day.Date + "T" + hour + "Z",
-			truth: &found{match: func(e *entry) bool {
-				return strings.HasPrefix(string(e.get("time")), day.Date+"T"+hour) && e.says("authentication") && e.says("root")
+	count := func(text string) *querySpec {
+		return &querySpec{name: "count " + text, path: aggregatePath("q=%22" + strings.ReplaceAll(text, " ", "+") + "%22"),
+			logsql: fmt.Sprintf("i(%q) | stats count()", text), expected: &matchCount{match: matchPhrase(strings.Fields(text)...)}}
+	}
+	return []*querySpec{
+		{name: "rare number", path: searchPath(rareWord, false), logsql: rareWord, expected: &matchingLines{match: matchPhrase(rareWord)}},
+		{name: "phrase", path: searchPath(`"identification string from"`, false), logsql: `i("identification string from")`,
+			expected: &matchingLines{match: matchPhrase("identification", "string", "from")}},
+		{name: "2 words in 1 h", path: searchPath("authentication AND root", true),
+			logsql: "i(authentication) i(root) _time:" + day.Date + "T" + queryHour + "Z",
+			expected: &matchingLines{match: func(e *entry) bool {
+				return strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) && e.containsPhrase("authentication") && e.containsPhrase("root")
 			}}},
-		{name: "count by service and hour", path: aggregate("by=service&interval=1h"),
-			logsql: "* | stats by (_time:1h, service) count()",
-			truth:  &groups{interval: 60, by: "service"}},
-		{name: "newest 100", path: fmt.Sprintf("/search?limit=%d", newestMax), logsql: fmt.Sprintf("* | sort by (_time desc) limit %d", newestMax),
-			truth: &newest{}},
+		{name: "count by service and hour", path: aggregatePath("by=service&interval=1h"),
+			logsql:   "* | stats by (_time:1h, service) count()",
+			expected: &groupCounts{interval: 60, by: "service"}},
+		{name: "newest 100", path: fmt.Sprintf("/search?limit=%d", newestLimit), logsql: fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
+			expected: &newestLines{}},
 		count("info"), count("error"), count("authentication failure"), count("failed password for root"), count("99"),
 	}
 }
 
-// versus measures ours and VictoriaLogs on the same lines. The goal is that ours needs no more CPU
+// compareWithVictoria measures ours and VictoriaLogs on the same lines. The goal is that ours needs no more CPU
 // time, disk or memory. Its journal is not counted, as it does not grow with the lines that are kept.
-func (b *benchmark) versus(ctx context.Context) error {
-	d, err := b.gatherPublic(ctx)
+func (b *benchmark) compareWithVictoria(ctx context.Context) error {
+	d, err := b.generatePublicDataset(ctx)
 	if err != nil {
 		return err
 	}
 	b.Step("building VictoriaLogs")
-	peer := victoria(ctx, b.Dir)
-	results := b.measureAll(ctx, []system{ours(b.program, ""), peer}, d)
+	peer := buildVictoria(ctx, b.Dir)
+	results := b.measureAll(ctx, []system{dongneSystem(b.program, ""), peer}, d)
 	results.Table("ms of CPU time per query; every result is verified", d.columns("cpu", twoDecimals)...)
 	goal := func(name, figure string) {
 		b.Goal("dongne ÷ "+victoriaName+", "+name, "≤", results.Ratio(oursName, peer.name, figure), 1)
@@ -100,7 +102,7 @@ func (b *benchmark) versus(ctx context.Context) error {
 	goal("CPU for ingestion", "CPU s with merges")
 	goal("disk without journal", "bytes without journal")
 	goal("peak memory", "peak MiB")
-	for _, q := range d.questions {
+	for _, q := range d.queries {
 		goal("CPU for "+q.name, q.name+" cpu")
 	}
 	return nil

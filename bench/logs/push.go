@@ -34,7 +34,7 @@ func pushTo(path string) poster {
 			if status != http.StatusTooManyRequests {
 				return fmt.Errorf("push batch %d: status %d: %.500s", b.number, status, body)
 			}
-			if err := wait.Sleep(ctx, busyTime); err != nil {
+			if err := wait.Sleep(ctx, retryDelay); err != nil {
 				return err
 			}
 		}
@@ -51,14 +51,14 @@ func pushBody(lines []byte) ([]byte, error) {
 	streams := map[string]*stream{}
 	var e entry
 	for line := range bytes.Lines(lines) {
-		e.read(line[:len(line)-1])
-		at, err := time.Parse(time.RFC3339Nano, string(e.get("time")))
+		e.parse(line[:len(line)-1])
+		timestamp, err := time.Parse(time.RFC3339Nano, string(e.get("time")))
 		if err != nil {
 			return nil, err
 		}
 		job, text := "app", string(e.line)
 		if isAccessLine(&e) {
-			job, text = "nginx", accessLine(&e, at)
+			job, text = "nginx", accessLine(&e, timestamp)
 		}
 		container := string(e.get("service"))
 		s := streams[container]
@@ -66,7 +66,7 @@ func pushBody(lines []byte) ([]byte, error) {
 			s = &stream{Labels: map[string]string{"job": job, "namespace": "market", "container": container}}
 			streams[container] = s
 		}
-		s.Values = append(s.Values, [2]string{strconv.FormatInt(at.UnixNano(), 10), text})
+		s.Values = append(s.Values, [2]string{strconv.FormatInt(timestamp.UnixNano(), 10), text})
 	}
 	var sorted []*stream
 	for _, container := range slices.Sorted(maps.Keys(streams)) {
@@ -76,8 +76,8 @@ func pushBody(lines []byte) ([]byte, error) {
 }
 
 // accessLine formats a generated line in nginx's combined log format.
-func accessLine(e *entry, at time.Time) string {
+func accessLine(e *entry, timestamp time.Time) string {
 	return fmt.Sprintf(`%s - %s [%s] "%s %s HTTP/1.1" %s %s "-" "%s"`,
-		e.get("ip"), e.get("user"), at.Format("02/Jan/2006:15:04:05 -0700"),
+		e.get("ip"), e.get("user"), timestamp.Format("02/Jan/2006:15:04:05 -0700"),
 		e.get("method"), e.get("path"), e.get("status"), e.get("bytes"), e.get("app"))
 }

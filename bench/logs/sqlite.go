@@ -19,7 +19,7 @@ import (
 // The lines with what the questions on numbers need, and an index over the words of all values that does not keep them again. Nothing is
 // safe from a crash, which is quicker.
 const (
-	sqliteTables = `pragma journal_mode = off;
+	sqliteImportScript = `pragma journal_mode = off;
 pragma synchronous = off;
 pragma cache_size = -200000;
 create table log(time text, level text, service text, line text);
@@ -30,7 +30,7 @@ create virtual table words using fts5(text, content = '', tokenize = "unicode61 
 create index by_time on log(time, level, service);
 `
 	columnEnd, rowEnd = 0x1f, 0x1e // of .mode ascii
-	sqliteEnd         = "-- end of the answer"
+	sqliteEndMarker   = "-- end of the answer"
 )
 
 // sqlite is a running sqlite3 that gets statements on its input.
@@ -40,62 +40,62 @@ type sqlite struct {
 	out *bufio.Reader
 }
 
-func openSQLite(ctx context.Context, dir string, d *dataset) (*store, loaded, error) {
+func openSQLite(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
 	name := filepath.Join(dir, "logs.db")
-	begin := time.Now()
-	used, err := fillSQLite(ctx, name, d)
-	l := loaded{seconds: time.Since(begin).Seconds(), cpu: used, settled: used}
+	start := time.Now()
+	cpuSeconds, err := importIntoSQLite(ctx, name, d)
+	cost := ingestCost{seconds: time.Since(start).Seconds(), cpu: cpuSeconds, cpuWithMerges: cpuSeconds}
 	if err != nil {
-		return nil, l, err
+		return nil, cost, err
 	}
-	if l.disk, err = proc.DiskBytes(dir); err != nil {
-		return nil, l, err
+	if cost.disk, err = proc.DiskBytes(dir); err != nil {
+		return nil, cost, err
 	}
 	s := &sqlite{cmd: exec.CommandContext(ctx, "sqlite3", "-batch", name)}
 	if s.in, err = s.cmd.StdinPipe(); err != nil {
-		return nil, l, err
+		return nil, cost, err
 	}
 	out, err := s.cmd.StdoutPipe()
 	if err != nil {
-		return nil, l, err
+		return nil, cost, err
 	}
 	s.cmd.Stderr = s.cmd.Stdout
 	s.out = bufio.NewReaderSize(out, 64<<10)
-	return &store{ask: s.ask, close: s.close}, l, s.cmd.Start()
+	return &loadedSystem{query: s.query, close: s.close}, cost, s.cmd.Start()
 }
 
-// fillSQLite makes the database from two streams: the rows of each table.
-func fillSQLite(ctx context.Context, name string, d *dataset) (cpuSeconds float64, err error) {
+// importIntoSQLite makes the database from two streams: the rows of each table.
+func importIntoSQLite(ctx context.Context, name string, d *dataset) (cpuSeconds float64, err error) {
 	cmd := exec.CommandContext(ctx, "sqlite3", "-batch", "-bail", name)
-	cmd.Stdin = strings.NewReader(sqliteTables)
+	cmd.Stdin = strings.NewReader(sqliteImportScript)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
-	fed := make(chan error, 2)
+	writeErrs := make(chan error, 2)
 	for _, row := range []func(dst []byte, e *entry) []byte{logRow, wordsRow} {
 		r, w, err := os.Pipe()
 		if err != nil {
 			return 0, err
 		}
 		cmd.ExtraFiles = append(cmd.ExtraFiles, r)
-		go func() { fed <- errors.Join(feed(w, d, row), w.Close()) }()
+		go func() { writeErrs <- errors.Join(writeRows(w, d, row), w.Close()) }()
 	}
 	err = cmd.Run()
 	for _, r := range cmd.ExtraFiles {
 		r.Close() // so that a feeder ends that nobody listened to
 	}
-	if err = errors.Join(err, <-fed, <-fed); err != nil || out.Len() > len("off\n") {
+	if err = errors.Join(err, <-writeErrs, <-writeErrs); err != nil || out.Len() > len("off\n") {
 		return 0, fmt.Errorf("sqlite3: %w: %s", err, &out)
 	}
-	return cpu(cmd.ProcessState), nil
+	return cpuSecondsOf(cmd.ProcessState), nil
 }
 
-func feed(w io.Writer, d *dataset, row func(dst []byte, e *entry) []byte) error {
+func writeRows(w io.Writer, d *dataset, appendRow func(dst []byte, e *entry) []byte) error {
 	buffered := bufio.NewWriterSize(w, 64<<10)
 	var e entry
 	var text []byte
-	err := d.each(func(line []byte) error {
-		e.read(line[:len(line)-1])
-		text = append(row(text[:0], &e), rowEnd)
+	err := d.forEachLine(func(line []byte) error {
+		e.parse(line[:len(line)-1])
+		text = append(appendRow(text[:0], &e), rowEnd)
 		_, err := buffered.Write(text)
 		return err
 	})
@@ -116,12 +116,12 @@ func wordsRow(dst []byte, e *entry) []byte {
 	return dst
 }
 
-func (s *sqlite) ask(_ context.Context, q *question) (time.Duration, error) {
+func (s *sqlite) query(_ context.Context, q *querySpec) (time.Duration, error) {
 	if q.sql == "" {
 		return 0, errors.ErrUnsupported
 	}
-	begin := time.Now()
-	if _, err := fmt.Fprintf(s.in, "%s;\n.print %q\n", q.sql, sqliteEnd); err != nil {
+	start := time.Now()
+	if _, err := fmt.Fprintf(s.in, "%s;\n.print %q\n", q.sql, sqliteEndMarker); err != nil {
 		return 0, err
 	}
 	rows, first := 0, ""
@@ -130,18 +130,18 @@ func (s *sqlite) ask(_ context.Context, q *question) (time.Duration, error) {
 		if err != nil {
 			return 0, err
 		}
-		if line == sqliteEnd+"\n" {
+		if line == sqliteEndMarker+"\n" {
 			break
 		}
 		if rows++; rows == 1 {
 			first = line
 		}
 	}
-	took := time.Since(begin)
-	if rows != q.truth.rows() {
-		return 0, fmt.Errorf("got %d rows, want %d: %.200s", rows, q.truth.rows(), first)
+	elapsed := time.Since(start)
+	if rows != q.expected.rows() {
+		return 0, fmt.Errorf("got %d rows, want %d: %.200s", rows, q.expected.rows(), first)
 	}
-	return took, nil
+	return elapsed, nil
 }
 
 func (s *sqlite) close() {

@@ -27,7 +27,7 @@ type benchmark struct {
 func (b *benchmark) measureAll(ctx context.Context, all []system, d *dataset) report.Results {
 	var rows []report.Row
 	for _, sys := range all {
-		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.absent})
+		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.skipReason})
 	}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
 		return measureSystem(ctx, all[i], dir, d, b.options)
@@ -45,7 +45,7 @@ func (b *benchmark) measureAll(ctx context.Context, all []system, d *dataset) re
 
 // columns returns a column for one figure of each question.
 func (d *dataset) columns(figure string, format func(float64) string) (columns []report.Column) {
-	for _, q := range d.questions {
+	for _, q := range d.queries {
 		columns = append(columns, report.Formatted(q.name, format).Of(q.name+" "+figure))
 	}
 	return columns
@@ -53,8 +53,8 @@ func (d *dataset) columns(figure string, format func(float64) string) (columns [
 
 func twoDecimals(n float64) string { return fmt.Sprintf("%.2f", n) }
 
-// times formats a ratio, without decimals if it is large.
-func times(ratio float64) string {
+// formatRatio formats a ratio, without decimals if it is large.
+func formatRatio(ratio float64) string {
 	if ratio < 10 {
 		return twoDecimals(ratio)
 	}
@@ -73,12 +73,12 @@ func (b *benchmark) compare(ctx context.Context, all []system, d *dataset, goals
 	}
 	results.Rows = results.Rows[1:]
 	p95, inside := report.Figures{}, report.Figures{}
-	for _, q := range d.questions {
+	for _, q := range d.queries {
 		p95[q.name+" ms"] = ours.Median(q.name + " p95")
 		inside[q.name+" ms"] = ours.Median(q.name + " inside")
 		for _, peer := range results.Rows {
-			if took := peer.Median(q.name + " p50"); took > 0 {
-				peer.Set(q.name+" ratio", took/ours.Median(q.name+" p50"))
+			if elapsed := peer.Median(q.name + " p50"); elapsed > 0 {
+				peer.Set(q.name+" ratio", elapsed/ours.Median(q.name+" p50"))
 			}
 		}
 	}
@@ -87,19 +87,19 @@ func (b *benchmark) compare(ctx context.Context, all []system, d *dataset, goals
 		{Name: "mean inside the service", Rounds: []report.Figures{inside}},
 	}, d.columns("ms", twoDecimals)...)
 	if len(results.Rows) > 0 {
-		results.Table("query times as multiples of dongne's", d.columns("ratio", times)...)
+		results.Table("query times as multiples of dongne's", d.columns("ratio", formatRatio)...)
 	}
 	if goals {
-		b.noteGoals(ours, d)
+		b.recordGoals(ours, d)
 	}
 	return nil
 }
 
-func (b *benchmark) noteGoals(ours report.Row, d *dataset) {
+func (b *benchmark) recordGoals(ours report.Row, d *dataset) {
 	b.Goal("ingestion, MB per CPU second", "≥", ours.Median("MB per CPU s"), rateGoal)
 	b.Goal("disk, bytes per line", "≤", ours.Median("bytes per line"), diskGoal)
 	b.Goal("peak memory, MiB", "≤", ours.Median("peak MiB"), memoryGoal)
-	for _, q := range d.questions {
+	for _, q := range d.queries {
 		if q.goal > 0 {
 			b.Goal(q.name+", ms", "≤", ours.Median(q.name+" p50"), q.goal)
 		}

@@ -21,30 +21,30 @@ const (
 	mergeTime = 500 * time.Millisecond // the time that a requested merge needs to start
 )
 
-// victoria builds VictoriaLogs. It acknowledges lines before they are on disk, which favors it.
-func victoria(ctx context.Context, dir string) system {
+// buildVictoria builds VictoriaLogs. It acknowledges lines before they are on disk, which favors it.
+func buildVictoria(ctx context.Context, dir string) system {
 	program, err := proc.Install(ctx, dir, victoriaModule+"/app/victoria-logs", victoriaVersion)
 	if err != nil {
-		return system{name: victoriaName, absent: "skipped: " + err.Error()}
+		return system{name: victoriaName, skipReason: "skipped: " + err.Error()}
 	}
-	return system{name: victoriaName + " " + victoriaVersion, open: func(ctx context.Context, dir string, d *dataset) (*store, loaded, error) {
+	return system{name: victoriaName + " " + victoriaVersion, open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
 		addr, err := proc.FreeAddr()
 		if err != nil {
-			return nil, loaded{}, err
+			return nil, ingestCost{}, err
 		}
 		server, err := proc.Serve(ctx, addr, nil, program, "-storageDataPath="+dir, "-httpListenAddr="+addr,
 			"-retentionPeriod=100y", "-inmemoryDataFlushInterval=1s")
 		if err != nil {
-			return nil, loaded{}, err
+			return nil, ingestCost{}, err
 		}
 		server.Dir = dir
 		s := &service{Server: server}
-		l, err := s.loadVictoria(ctx, d)
+		cost, err := s.loadVictoria(ctx, d)
 		if err != nil {
 			s.close()
-			return nil, l, err
+			return nil, cost, err
 		}
-		return &store{ask: s.askVictoria, close: s.close, cpu: s.CPU, end: s.end}, l, nil
+		return &loadedSystem{query: s.queryVictoria, close: s.close, cpu: s.CPU, addFinalCosts: s.addFinalCosts}, cost, nil
 	}}
 }
 
@@ -56,53 +56,53 @@ func postVictoria(b batch, _ context.Context, conn *load.HTTP) error {
 }
 
 // loadVictoria sends all lines, and waits until they are merged.
-func (s *service) loadVictoria(ctx context.Context, d *dataset) (loaded, error) {
+func (s *service) loadVictoria(ctx context.Context, d *dataset) (ingestCost, error) {
 	post := postVictoria
 	if d.pushed {
 		post = pushTo("/insert/loki/api/v1/push?_msg_field=msg")
 	}
-	_, l, err := s.ingest(ctx, d, post)
+	_, cost, err := s.ingest(ctx, d, post)
 	if err != nil {
-		return l, err
+		return cost, err
 	}
 	for _, path := range []string{"/internal/force_flush", "/internal/force_merge"} {
 		if _, err := s.conn.Get(path); err != nil {
-			return l, err
+			return cost, err
 		}
 	}
 	for merging := true; merging; {
 		if err := wait.Sleep(ctx, mergeTime); err != nil {
-			return l, err
+			return cost, err
 		}
 		metrics, err := s.conn.Get("/metrics")
 		if err != nil {
-			return l, err
+			return cost, err
 		}
 		merging = !bytes.Contains(metrics, []byte("\nvl_active_force_merges 0\n"))
 	}
 	cpu, err := s.CPU()
-	l.settled = cpu.Seconds()
-	return l, err
+	cost.cpuWithMerges = cpu.Seconds()
+	return cost, err
 }
 
-func (s *service) askVictoria(_ context.Context, q *question) (time.Duration, error) {
+func (s *service) queryVictoria(_ context.Context, q *querySpec) (time.Duration, error) {
 	if q.logsql == "" {
 		return 0, errors.ErrUnsupported
 	}
-	begin := time.Now()
-	answer, err := s.conn.Get("/select/logsql/query?query=" + url.QueryEscape(q.logsql))
-	took := time.Since(begin)
+	start := time.Now()
+	body, err := s.conn.Get("/select/logsql/query?query=" + url.QueryEscape(q.logsql))
+	elapsed := time.Since(start)
 	if err != nil {
 		return 0, err
 	}
-	if got := bytes.Count(answer, []byte("\n")); got != q.truth.rows() {
-		return 0, fmt.Errorf("got %d rows, want %d: %.200s", got, q.truth.rows(), answer)
+	if got := bytes.Count(body, []byte("\n")); got != q.expected.rows() {
+		return 0, fmt.Errorf("got %d rows, want %d: %.200s", got, q.expected.rows(), body)
 	}
-	if t, ok := q.truth.(*total); ok && !bytes.Contains(answer, fmt.Appendf(nil, `"%d"`, t.count)) {
-		return 0, fmt.Errorf("got %s, want %d", answer, t.count)
+	if t, ok := q.expected.(*matchCount); ok && !bytes.Contains(body, fmt.Appendf(nil, `"%d"`, t.count)) {
+		return 0, fmt.Errorf("got %s, want %d", body, t.count)
 	}
-	if p, ok := q.truth.(*panel); ok {
-		return took, p.checkVictoria(answer)
+	if p, ok := q.expected.(*panel); ok {
+		return elapsed, p.checkVictoria(body)
 	}
-	return took, nil
+	return elapsed, nil
 }

@@ -22,13 +22,13 @@ const (
 	RefusedEvery = 20_000
 
 	openRequests    = 64 // whose lines are interleaved
-	requestLinesMax = 4  // of a request; it has at least one
+	maxRequestLines = 4  // of a request; it has at least one
 	lateLines       = 50 // about so many lines may overtake one
-	noonShare       = 0.5
+	dailyVariation  = 0.5
 	dayMicros       = 24 * 60 * 60 * 1_000_000
-	wordTable       = 1 << 16
-	wordsMin        = 6 // of a free text
-	wordsMax        = 18
+	wordTableSize   = 1 << 16
+	minWords        = 6 // of a free text
+	maxWords        = 18
 )
 
 // Day is a source of lines.
@@ -44,12 +44,12 @@ type Day struct {
 
 // request is what its lines have in common.
 type request struct {
-	left, lines int // still to be written, and in all
-	trace       [32]byte
-	route       *route
-	path        []byte
-	common      []byte // fields at the end of its lines
-	user        uint64
+	remaining, lines int // still to be written, and in all
+	trace            [32]byte
+	route            *route
+	path             []byte
+	common           []byte // fields at the end of its lines
+	user             uint64
 }
 
 // New returns a source of n lines that are spread over the day.
@@ -77,36 +77,36 @@ func putTraceID(id *[32]byte, seed, request uint64) {
 	hex.Encode(id[:], raw[:])
 }
 
-// below draws a number from 0 to n-1.
-func (d *Day) below(n int) int {
+// intN draws a number from 0 to n-1.
+func (d *Day) intN(n int) int {
 	high, _ := bits.Mul64(d.random.Uint64(), uint64(n))
 	return int(high)
 }
 
 // pick draws one of several.
-func pick[T any](d *Day, from []T) T { return from[d.below(len(from))] }
+func pick[T any](d *Day, from []T) T { return from[d.intN(len(from))] }
 
 // Append appends the next line and its newline; after the last line it appends nothing.
 func (d *Day) Append(dst []byte) []byte {
 	if d.written == d.lines {
 		return dst
 	}
-	r := &d.open[d.below(openRequests)]
-	if r.left == 0 {
-		d.begin(r)
+	r := &d.open[d.intN(openRequests)]
+	if r.remaining == 0 {
+		d.startRequest(r)
 	}
-	at, service := r.lines-r.left, r.route.service
-	if r.left--; at == 0 && r.lines > 1 {
+	lineIndex, service := r.lines-r.remaining, r.route.service
+	if r.remaining--; lineIndex == 0 && r.lines > 1 {
 		service = auth
-	} else if r.left == 0 {
+	} else if r.remaining == 0 {
 		service = gateway
 	}
-	kind := d.kind()
+	kind := d.pickKind()
 	text := pick(d, service.texts[kind.texts])
-	if d.below(RefusedEvery) == 0 {
-		kind, text = &kinds[len(kinds)-1], pick(d, refused)
+	if d.intN(RefusedEvery) == 0 {
+		kind, text = &kinds[len(kinds)-1], pick(d, refusedTexts)
 	}
-	dst = appendTime(append(dst, `{"time":"`+Date+`T`...), d.time())
+	dst = appendTime(append(dst, `{"time":"`+Date+`T`...), d.nextTime())
 	d.written++
 	dst = append(append(dst, `Z","level":"`...), kind.level...)
 	dst = append(append(dst, `","service":"`...), service.name...)
@@ -120,24 +120,24 @@ func (d *Day) Append(dst []byte) []byte {
 	return d.appendText(append(append(dst, '"'), r.common...), "#}}\n")
 }
 
-// begin lets another request take the place of one that is over.
-func (d *Day) begin(r *request) {
-	r.lines = 1 + d.below(requestLinesMax)
-	r.left = r.lines
+// startRequest lets another request take the place of one that is over.
+func (d *Day) startRequest(r *request) {
+	r.lines = 1 + d.intN(maxRequestLines)
+	r.remaining = r.lines
 	putTraceID(&r.trace, d.seed, d.requests)
 	d.requests++
-	r.route = &routes[d.below(len(routes))]
+	r.route = &routes[d.intN(len(routes))]
 	r.path = d.appendText(r.path[:0], r.route.path)
-	r.user = uint64(d.below(1 + d.below(2_000_000))) // some are here more often
+	r.user = uint64(d.intN(1 + d.intN(2_000_000))) // some are here more often
 	r.common = append(append(r.common[:0], `,"region":"`...), pick(d, regions)...)
 	r.common = append(append(r.common, `","http":{"app":"`...), pick(d, apps)...)
 	r.common = d.appendText(append(r.common, `","ip":"10.`...), "@.@.@")
 	r.common = append(r.common, `","bytes":`...)
 }
 
-// kind draws a line's level with what goes with it.
-func (d *Day) kind() *kind {
-	n := d.below(1000)
+// pickKind draws a line's level with what goes with it.
+func (d *Day) pickKind() *kind {
+	n := d.intN(1000)
 	for i := range kinds {
 		if n -= kinds[i].perMille; n < 0 {
 			return &kinds[i]
@@ -146,10 +146,10 @@ func (d *Day) kind() *kind {
 	panic("day: the weights of the levels do not add up to 1000")
 }
 
-// time is the next line's, in microseconds of the day: there is more to do at noon than at midnight, and some lines are late.
-func (d *Day) time() int {
-	part := (float64(d.written) + lateLines*(1-float64(d.below(1<<20))/(1<<20))) / float64(d.lines+lateLines)
-	return int(dayMicros * (part + noonShare*math.Sin(2*math.Pi*part)/(2*math.Pi)))
+// nextTime is the next line's, in microseconds of the day: there is more to do at noon than at midnight, and some lines are late.
+func (d *Day) nextTime() int {
+	progress := (float64(d.written) + lateLines*(1-float64(d.intN(1<<20))/(1<<20))) / float64(d.lines+lateLines)
+	return int(dayMicros * (progress + dailyVariation*math.Sin(2*math.Pi*progress)/(2*math.Pi)))
 }
 
 func appendTime(dst []byte, micros int) []byte {
@@ -185,7 +185,7 @@ func (d *Day) appendText(dst []byte, text string) []byte {
 			dst = strconv.AppendUint(dst, d.random.Uint64()&0xff, 10)
 		case '*':
 			dst = append(dst, pick(d, d.words)...)
-			for range wordsMin - 1 + d.below(wordsMax-wordsMin+1) {
+			for range minWords - 1 + d.intN(maxWords-minWords+1) {
 				dst = append(append(dst, ' '), pick(d, d.words)...)
 			}
 		default:
@@ -198,13 +198,13 @@ func (d *Day) appendText(dst []byte, text string) []byte {
 // zipfWords holds the word of rank n about 1/n as often as the first.
 func zipfWords() []string {
 	const harmonic = 12 // about the sum of 1/n over the ranks
-	table := make([]string, 0, wordTable)
-	for rank := 1; len(table) < wordTable; rank++ {
+	table := make([]string, 0, wordTableSize)
+	for rank := 1; len(table) < wordTableSize; rank++ {
 		word := syllables[rank%len(syllables)] + syllables[rank/len(syllables)%len(syllables)]
 		if rank >= len(syllables)*len(syllables) {
 			word += syllables[rank/len(syllables)/len(syllables)]
 		}
-		for range min(max(1, wordTable/harmonic/rank), wordTable-len(table)) {
+		for range min(max(1, wordTableSize/harmonic/rank), wordTableSize-len(table)) {
 			table = append(table, word)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-func TestLines(t *testing.T) {
+func TestLinesAreDeterministicJSONOfExpectedSize(t *testing.T) {
 	a, b, other := New(1, 1000), New(1, 1000), New(2, 1000)
-	sum, late, last := 0, 0, ""
+	totalBytes, late, previousTime := 0, 0, ""
 	for range 1000 {
 		line := a.Append(nil)
 		if string(line) != string(b.Append(nil)) || string(line) == string(other.Append(nil)) {
@@ -18,13 +18,13 @@ func TestLines(t *testing.T) {
 		if err := json.Unmarshal(line, &fields); err != nil || !strings.HasPrefix(fields.Time, Date) {
 			t.Fatalf("%v: %s", err, line)
 		}
-		if fields.Time < last {
+		if fields.Time < previousTime {
 			late++
 		}
-		last = fields.Time
-		sum += len(line)
+		previousTime = fields.Time
+		totalBytes += len(line)
 	}
-	if end := a.Append(nil); len(end) != 0 || sum/1000 < 370 || sum/1000 > 405 || late == 0 {
-		t.Errorf("%d bytes after the end, lines of %d bytes, %d of them late; want 0, about 387, some", len(end), sum/1000, late)
+	if extra := a.Append(nil); len(extra) != 0 || totalBytes/1000 < 370 || totalBytes/1000 > 405 || late == 0 {
+		t.Errorf("%d bytes after the end, lines of %d bytes, %d of them late; want 0, about 387, some", len(extra), totalBytes/1000, late)
 	}
 }

@@ -16,17 +16,17 @@ type kind struct {
 
 // The places of a service's texts.
 const (
-	fine = iota
-	strange
-	failed
+	normalTexts = iota
+	warningTexts
+	errorTexts
 )
 
 // kinds ends with the errors.
 var kinds = []kind{
-	{"info", 915, []int{200, 200, 200, 200, 200, 201, 204, 304}, fine},
-	{"debug", 40, []int{200}, fine},
-	{"warn", 30, []int{400, 404, 404, 409, 429}, strange},
-	{"error", 15, []int{500, 502, 503, 504}, failed},
+	{"info", 915, []int{200, 200, 200, 200, 200, 201, 204, 304}, normalTexts},
+	{"debug", 40, []int{200}, normalTexts},
+	{"warn", 30, []int{400, 404, 404, 409, 429}, warningTexts},
+	{"error", 15, []int{500, 502, 503, 504}, errorTexts},
 }
 
 var (
@@ -62,8 +62,8 @@ var (
 	}}
 )
 
-// refused are the texts that say "connection refused"; no other has either word.
-var refused = []string{"dial tcp 10.0.@.@:5432: connection refused", "Connection refused by replica @"}
+// refusedTexts are the texts that say "connection refused"; no other has either word.
+var refusedTexts = []string{"dial tcp 10.0.@.@:5432: connection refused", "Connection refused by replica @"}
 
 // route is what a request may ask for.
 type route struct {

@@ -37,7 +37,7 @@ func Read(dir string) (Files, error) {
 		f := file{program: strings.TrimSuffix(program, ".log")}
 		for line := range bytes.Lines(data) {
 			if line = bytes.TrimSpace(line); len(line) > 0 {
-				f.lines = append(f.lines, quoted(line))
+				f.lines = append(f.lines, escapeJSON(line))
 			}
 		}
 		files = append(files, f)
@@ -45,8 +45,8 @@ func Read(dir string) (Files, error) {
 	return files, nil
 }
 
-// quoted writes a text as in a JSON string. Control characters, such as tabs, become blanks.
-func quoted(text []byte) (out []byte) {
+// escapeJSON writes a text as in a JSON string. Control characters, such as tabs, become blanks.
+func escapeJSON(text []byte) (out []byte) {
 	for _, c := range bytes.ToValidUTF8(text, []byte("?")) {
 		switch {
 		case c == '"' || c == '\\':
@@ -63,11 +63,11 @@ func quoted(text []byte) (out []byte) {
 // Source makes JSON objects with a time, a service, which is the program, and the program's line as msg. Programs take turns at random, and begin anew
 // when their lines are over, with other numbers.
 type Source struct {
-	files   Files
-	random  *rand.Rand
-	next    []int // line, by file
-	at      time.Time
-	spacing time.Duration
+	files    Files
+	random   *rand.Rand
+	next     []int // line, by file
+	nextTime time.Time
+	spacing  time.Duration
 }
 
 // New returns a source of n lines that are spread over a day. The same seed and files give the same lines.
@@ -80,8 +80,8 @@ func (s *Source) Append(dst []byte) []byte {
 	i := s.random.IntN(len(s.files))
 	f, n := &s.files[i], s.next[i]
 	s.next[i]++
-	dst = s.at.AppendFormat(append(dst, `{"time":"`...), "2006-01-02T15:04:05.000Z")
-	s.at = s.at.Add(s.spacing)
+	dst = s.nextTime.AppendFormat(append(dst, `{"time":"`...), "2006-01-02T15:04:05.000Z")
+	s.nextTime = s.nextTime.Add(s.spacing)
 	dst = append(append(append(dst, `","service":"`...), f.program...), `","msg":"`...)
 	dst = renumber(dst, f.lines[n%len(f.lines)], uint64(n/len(f.lines)))
 	return append(dst, "\"}\n"...)
@@ -89,33 +89,33 @@ func (s *Source) Append(dst []byte) []byte {
 
 // renumber appends a text with other numbers, of as many digits: in one round through a file a number always becomes the same one. The first has its own.
 func renumber(dst, text []byte, round uint64) []byte {
-	for at := 0; at < len(text); {
-		end := at
+	for start := 0; start < len(text); {
+		end := start
 		for end < len(text) && text[end]-'0' < 10 {
 			end++
 		}
-		if end == at || round == 0 {
-			dst = append(dst, text[at])
-			at++
+		if end == start || round == 0 {
+			dst = append(dst, text[start])
+			start++
 			continue
 		}
-		sum := round
+		hash := round
 		mix := func(c byte) {
-			sum = (sum ^ uint64(c)) * 0x9e3779b97f4a7c15
-			sum ^= sum >> 32
+			hash = (hash ^ uint64(c)) * 0x9e3779b97f4a7c15
+			hash ^= hash >> 32
 		}
-		for _, c := range text[at:end] {
+		for _, c := range text[start:end] {
 			mix(c)
 		}
-		for i := at; i < end; i++ {
+		for i := start; i < end; i++ {
 			mix(0)
-			digit := byte(sum % 10)
-			if i == at && text[i] != '0' {
+			digit := byte(hash % 10)
+			if i == start && text[i] != '0' {
 				digit = 1 + digit%9 // no number begins with 0 that did not
 			}
 			dst = append(dst, '0'+digit)
 		}
-		at = end
+		start = end
 	}
 	return dst
 }

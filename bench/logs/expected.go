@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// answer is a response of the logs service to any query.
-type answer struct {
+// queryResponse is a response of the logs service to any query.
+type queryResponse struct {
 	Items []struct {
 		Time          time.Time
 		Line          json.RawMessage   // for a search
@@ -35,42 +35,42 @@ type answer struct {
 }
 
 // check compares a response of the logs service with the true result.
-func (q *question) check(body []byte) error {
-	var a answer
-	if err := json.Unmarshal(body, &a); err != nil {
+func (q *querySpec) check(body []byte) error {
+	var response queryResponse
+	if err := json.Unmarshal(body, &response); err != nil {
 		return fmt.Errorf("decode the response: %w: %.200q", err, body)
 	}
-	if !a.Coverage.Complete && a.Status != "success" {
+	if !response.Coverage.Complete && response.Status != "success" {
 		return fmt.Errorf("the response is incomplete: %.200q", body)
 	}
-	return q.truth.check(&a)
+	return q.expected.check(&response)
 }
 
-// found is the lines that match.
-type found struct {
+// matchingLines is the lines that match.
+type matchingLines struct {
 	match func(e *entry) bool
 	count int
 	sum   uint64 // of their checksums
 }
 
-func (f *found) add(e *entry) {
+func (f *matchingLines) add(e *entry) {
 	if f.match(e) {
 		f.count++
 		f.sum += uint64(crc32.ChecksumIEEE(e.line))
 	}
 }
 
-func (f *found) rows() int { return f.count }
+func (f *matchingLines) rows() int { return f.count }
 
-func (f *found) check(a *answer) error {
+func (f *matchingLines) check(response *queryResponse) error {
 	var sum uint64
-	for _, item := range a.Items {
+	for _, item := range response.Items {
 		sum += uint64(crc32.ChecksumIEEE(item.Line))
 	}
-	return compare(len(a.Items), sum, f.count, f.sum)
+	return compareLines(len(response.Items), sum, f.count, f.sum)
 }
 
-func compare(count int, sum uint64, wantCount int, wantSum uint64) error {
+func compareLines(count int, sum uint64, wantCount int, wantSum uint64) error {
 	if count != wantCount {
 		return fmt.Errorf("got %d lines, want %d", count, wantCount)
 	}
@@ -80,67 +80,67 @@ func compare(count int, sum uint64, wantCount int, wantSum uint64) error {
 	return nil
 }
 
-// newest is the most recent lines, newest first.
-type newest []timed
+// newestLines is the most recent lines, newest first.
+type newestLines []timedChecksum
 
-type timed struct {
+type timedChecksum struct {
 	time string
 	sum  uint64
 }
 
-func (n *newest) add(e *entry) {
-	at := string(e.get("time"))
-	place, _ := slices.BinarySearchFunc(*n, at, func(t timed, at string) int {
+func (n *newestLines) add(e *entry) {
+	timestamp := string(e.get("time"))
+	index, _ := slices.BinarySearchFunc(*n, timestamp, func(t timedChecksum, at string) int {
 		if t.time > at {
 			return -1
 		}
 		return 1
 	})
-	if place < newestMax {
-		*n = slices.Insert(*n, place, timed{at, uint64(crc32.ChecksumIEEE(e.line))})
-		*n = (*n)[:min(len(*n), newestMax)]
+	if index < newestLimit {
+		*n = slices.Insert(*n, index, timedChecksum{timestamp, uint64(crc32.ChecksumIEEE(e.line))})
+		*n = (*n)[:min(len(*n), newestLimit)]
 	}
 }
 
-func (n *newest) rows() int { return len(*n) }
+func (n *newestLines) rows() int { return len(*n) }
 
-func (n *newest) check(a *answer) error {
+func (n *newestLines) check(response *queryResponse) error {
 	var sum, want uint64
-	for i, item := range a.Items {
+	for i, item := range response.Items {
 		sum += uint64(crc32.ChecksumIEEE(item.Line))
-		if i > 0 && item.Time.After(a.Items[i-1].Time) {
+		if i > 0 && item.Time.After(response.Items[i-1].Time) {
 			return fmt.Errorf("line %d is newer than the previous line", i)
 		}
 	}
 	for _, t := range *n {
 		want += t.sum
 	}
-	return compare(len(a.Items), sum, len(*n), want)
+	return compareLines(len(response.Items), sum, len(*n), want)
 }
 
-// total is how many lines match.
-type total struct {
+// matchCount is how many lines match.
+type matchCount struct {
 	match func(e *entry) bool
 	count int
 }
 
-func (t *total) add(e *entry) {
+func (t *matchCount) add(e *entry) {
 	if t.match(e) {
 		t.count++
 	}
 }
 
-func (t *total) rows() int { return 1 }
+func (t *matchCount) rows() int { return 1 }
 
-func (t *total) check(a *answer) error {
-	if a.Total != t.count {
-		return fmt.Errorf("got %d lines, want %d", a.Total, t.count)
+func (t *matchCount) check(response *queryResponse) error {
+	if response.Total != t.count {
+		return fmt.Errorf("got %d lines, want %d", response.Total, t.count)
 	}
 	return nil
 }
 
-// groups counts lines by time and a field.
-type groups struct {
+// groupCounts counts lines by time and a field.
+type groupCounts struct {
 	interval int // in minutes; 0 for the entire day
 	by       string
 	counts   map[group]int
@@ -151,24 +151,24 @@ type group struct {
 	by     string
 }
 
-func (g *groups) add(e *entry) {
+func (g *groupCounts) add(e *entry) {
 	if g.counts == nil {
 		g.counts = map[group]int{}
 	}
 	key := group{by: string(e.get(g.by))}
 	if g.interval > 0 {
-		at := e.get("time")
-		hour, minute := int(at[11]-'0')*10+int(at[12]-'0'), int(at[14]-'0')*10+int(at[15]-'0')
+		timestamp := e.get("time")
+		hour, minute := int(timestamp[11]-'0')*10+int(timestamp[12]-'0'), int(timestamp[14]-'0')*10+int(timestamp[15]-'0')
 		key.minute = (hour*60 + minute) / g.interval * g.interval
 	}
 	g.counts[key]++
 }
 
-func (g *groups) rows() int { return len(g.counts) }
+func (g *groupCounts) rows() int { return len(g.counts) }
 
-func (g *groups) check(a *answer) error {
+func (g *groupCounts) check(response *queryResponse) error {
 	got, total := map[group]int{}, 0
-	for _, item := range a.Items {
+	for _, item := range response.Items {
 		key := group{by: item.By[g.by]}
 		if g.interval > 0 {
 			key.minute = item.Time.UTC().Hour()*60 + item.Time.UTC().Minute()
@@ -176,15 +176,15 @@ func (g *groups) check(a *answer) error {
 		got[key] += item.Count
 		total += item.Count
 	}
-	if !maps.Equal(got, g.counts) || a.Total != total {
+	if !maps.Equal(got, g.counts) || response.Total != total {
 		return fmt.Errorf("got %d groups with %d of %d lines, which differ from the %d expected groups",
-			len(got), total, a.Total, len(g.counts))
+			len(got), total, response.Total, len(g.counts))
 	}
 	return nil
 }
 
-// spread is the distribution of a field's numbers.
-type spread struct {
+// distribution is the distribution of a field's numbers.
+type distribution struct {
 	key     string
 	numbers []float64
 	sorted  bool
@@ -196,23 +196,23 @@ const (
 	sumTolerance   = 1e-9
 )
 
-func (s *spread) add(e *entry) {
+func (s *distribution) add(e *entry) {
 	if n, err := strconv.ParseFloat(string(e.get(s.key)), 64); err == nil {
 		s.numbers = append(s.numbers, n)
 	}
 }
 
-func (s *spread) rows() int { return 1 }
+func (s *distribution) rows() int { return 1 }
 
-func (s *spread) check(a *answer) error {
+func (s *distribution) check(response *queryResponse) error {
 	if !s.sorted {
 		slices.Sort(s.numbers)
 		s.sorted = true
 	}
-	if len(a.Items) != 1 || a.Items[0].Count != len(s.numbers) {
-		return fmt.Errorf("got %+v, want one group of %d lines", a.Items, len(s.numbers))
+	if len(response.Items) != 1 || response.Items[0].Count != len(s.numbers) {
+		return fmt.Errorf("got %+v, want one group of %d lines", response.Items, len(s.numbers))
 	}
-	got, sum := a.Items[0], 0.0
+	got, sum := response.Items[0], 0.0
 	for _, n := range s.numbers {
 		sum += n
 	}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"dongne/bench/logs/day"
+)
+
+// querySpec is one query in the language of every system, with its true result.
+type querySpec struct {
+	name string
+	goal float64 // the latency goal of the logs service in ms, or 0
+	path string  // the request to the logs service
+	// grep is a shell command that can use $READ, which searches compressed files, $DAY, $HOUR and
+	// $LAST. sql is for SQLite, and logsql for VictoriaLogs. Each prints truth.rows lines. A system
+	// is skipped if its query is empty.
+	grep, sql, logsql string
+	expected          expectation
+}
+
+// expectation computes the expected result of a query from all lines.
+type expectation interface {
+	add(e *entry)
+	check(response *queryResponse) error // verifies a response of the logs service
+	rows() int                           // the number of rows in a peer's response
+}
+
+// dataset is the lines of a run and the questions on them.
+type dataset struct {
+	seed      uint64
+	newSource func() lineSource // returns the same lines each time
+	lines     int
+	bytes     int
+	pushed    bool // the lines are sent with labels, by Loki's push API
+	queries   []*querySpec
+}
+
+// lineSource appends the next line, which is JSON with a time on day.Date and a service, and its newline.
+type lineSource interface{ Append(dst []byte) []byte }
+
+const (
+	queryHour     = "14" // for queries that cover one hour
+	searchLimit   = 10_000
+	newestLimit   = 100
+	sqlMatchWords = " from words join log on log.rowid = words.rowid where words match "
+)
+
+// generateDataset generates the lines of a day, and computes the expected results.
+func generateDataset(ctx context.Context, seed uint64, lines int) (*dataset, error) {
+	d := &dataset{seed: seed, lines: lines, queries: generatedQueries(day.TraceID(seed, uint64(lines/5)))}
+	d.newSource = func() lineSource { return day.New(seed, lines) }
+	return d, d.computeExpected(ctx)
+}
+
+func (d *dataset) computeExpected(ctx context.Context) error {
+	var e entry
+	return d.forEachLine(func(line []byte) error {
+		d.bytes += len(line)
+		e.parse(line[:len(line)-1])
+		for _, q := range d.queries {
+			q.expected.add(&e)
+		}
+		return ctx.Err()
+	})
+}
+
+// forEachLine calls f with every line, which is valid until f returns and ends with its newline.
+func (d *dataset) forEachLine(f func(line []byte) error) error {
+	source := d.newSource()
+	var line []byte
+	for range d.lines {
+		line = source.Append(line[:0])
+		if err := f(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// generatedQueries returns the queries for the generated lines.
+func generatedQueries(trace string) []*querySpec {
+	const missingWord = "xylophone"
+	return []*querySpec{
+		{name: "trace ID", goal: 2, path: searchPath(trace, false),
+			grep: "$READ " + trace + " $DAY", sql: "select line" + sqlMatchWords + "'" + trace + "'",
+			logsql:   "trace_id:" + trace,
+			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase(trace) }}},
+		{name: "2 words and level in 1 h", goal: 6, path: searchPath("level:error AND payment AND timeout", true),
+			grep: `$READ '"level":"error"' $HOUR | grep -iw payment | grep -iw timeout`,
+			sql: "select line" + sqlMatchWords + "'payment timeout' and level = 'error' and time >= '" +
+				day.Date + "T" + queryHour + "' and time < '" + day.Date + "T" + queryHour + "~'",
+			logsql: "level:error i(payment) i(timeout) _time:" + day.Date + "T" + queryHour + "Z",
+			expected: &matchingLines{match: func(e *entry) bool {
+				return string(e.get("level")) == "error" && strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) &&
+					e.containsPhrase("payment") && e.containsPhrase("timeout")
+			}}},
+		{name: "phrase", goal: 20, path: searchPath(`"connection refused"`, false),
+			grep: "$READ -iw 'connection refused' $DAY", sql: "select line" + sqlMatchWords + `'"connection refused"'`,
+			logsql:   `i("connection refused")`,
+			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase("connection", "refused") }}},
+		{name: "common phrase", path: searchPath(`"bank timeout"`, false),
+			grep: "$READ -iw 'bank timeout' $DAY", sql: "select line" + sqlMatchWords + `'"bank timeout"'`,
+			logsql:   `i("bank timeout")`,
+			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase("bank", "timeout") }}},
+		{name: "count by level and hour", goal: 20, path: aggregatePath("by=level&interval=1h"),
+			grep:     `for file in $DAY; do $READ -o '"level":"[a-z]*"' $file | sort | uniq -c; done`,
+			sql:      "select substr(time, 1, 13), level, count(*) from log group by 1, 2",
+			logsql:   "* | stats by (_time:1h, level) count()",
+			expected: &groupCounts{interval: 60, by: "level"}},
+		{name: "count by level and 5 min", path: aggregatePath("by=level&interval=5m"),
+			sql:      "select substr(time, 1, 13), substr(time, 15, 2) / 5, level, count(*) from log group by 1, 2, 3",
+			logsql:   "* | stats by (_time:5m, level) count()",
+			expected: &groupCounts{interval: 5, by: "level"}},
+		{name: "newest 100", goal: 3, path: fmt.Sprintf("/search?limit=%d", newestLimit),
+			grep: fmt.Sprintf("$READ '' $LAST | sort | tail -n %d", newestLimit),
+			sql:  fmt.Sprintf("select line from log order by time desc limit %d", newestLimit), logsql: fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
+			expected: &newestLines{}},
+		{name: "count by service", path: aggregatePath("by=service"),
+			grep: `$READ -o '"service":"[a-z]*"' $DAY | sort | uniq -c`, sql: "select service, count(*) from log group by 1",
+			logsql:   "* | stats by (service) count()",
+			expected: &groupCounts{by: "service"}},
+		{name: "percentiles", path: aggregatePath("of=latency_ms&p=50,95,99"), logsql: "* | stats min(latency_ms), max(latency_ms), sum(latency_ms), quantile(0.5, latency_ms), quantile(0.95, latency_ms), quantile(0.99, latency_ms)",
+			expected: &distribution{key: "latency_ms"}},
+		{name: "word that does not occur", path: searchPath(missingWord, false), grep: "$READ -iw " + missingWord + " $DAY",
+			sql: "select line" + sqlMatchWords + "'" + missingWord + "'", logsql: "i(" + missingWord + ")",
+			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase(missingWord) }}},
+	}
+}
+
+// searchPath is the path of a query over the day, or over the one hour.
+func searchPath(query string, oneHour bool) string {
+	from, to := day.Date+"T00:00:00Z", day.Date+"T23:59:59.999999999Z"
+	if oneHour {
+		from, to = day.Date+"T"+queryHour+":00:00Z", day.Date+"T"+queryHour+":59:59.999999999Z"
+	}
+	return fmt.Sprintf("/search?limit=%d&q=%s&from=%s&to=%s", searchLimit, url.QueryEscape(query), from, to)
+}
+
+func aggregatePath(params string) string {
+	return fmt.Sprintf("/aggregate?limit=%d&%s", searchLimit, params)
+}
