@@ -25,18 +25,19 @@ import (
 )
 
 const (
-	finestLayer = 0    // layer
-	buildGoal   = 10.0 // CPU seconds for a whole country, at most
+	finestLayer = 0    // index of the layer with the smallest regions
+	buildGoal   = 10.0 // maximum CPU seconds for the entire country
 	firstDay    = "2026-01-01"
 )
 
-// country is the made-up country: the file that others read, and the data set that we make of it.
+// A country is the synthetic input. The peers read its GeoJSON file, and dongne reads the dataset
+// that is built from that file.
 type country struct {
-	geoJSONFile, datasetFile string // files
+	geoJSONFile, datasetFile string
 	coverage                 *region.Coverage
 }
 
-// generateCountry makes up the country, and builds its data set.
+// generateCountry writes the country's GeoJSON file, and measures the time to build its dataset.
 func (b *benchmark) generateCountry(ctx context.Context) error {
 	c := &country{geoJSONFile: filepath.Join(b.Dir, "country.json"), datasetFile: filepath.Join(b.Dir, "country.geo")}
 	file, err := os.Create(c.geoJSONFile)
@@ -75,7 +76,7 @@ func (b *benchmark) generateCountry(ctx context.Context) error {
 
 func (c *country) regions() []region.Region { return c.coverage.Layers()[finestLayer].Regions }
 
-// loadDataset reads the data set.
+// loadDataset reads the dataset file into c.coverage.
 func (c *country) loadDataset() error {
 	data, err := os.ReadFile(c.datasetFile)
 	if err != nil {
@@ -88,13 +89,14 @@ func (c *country) loadDataset() error {
 	return err
 }
 
-// shape is a region as the file has it.
+// A shape is a region from the GeoJSON file.
 type shape struct {
 	id, name, parent string
 	polygons         orb.MultiPolygon // shells run counter-clockwise, holes clockwise
 }
 
-// readShapes reads the regions, in the order of their numbers.
+// readShapes reads the regions from the GeoJSON file. It sorts them by ID, so that an index is a
+// region number.
 func (c *country) readShapes() (shapes []shape, err error) {
 	file, err := os.Open(c.geoJSONFile)
 	if err != nil {
@@ -114,7 +116,7 @@ func (c *country) readShapes() (shapes []shape, err error) {
 			return nil, err
 		}
 		if f.ID == "" {
-			continue // a river, a road
+			continue // not a region, such as a river or a road
 		}
 		s := shape{f.ID, f.Properties.Name, f.Properties.District, make(orb.MultiPolygon, 1)}
 		target := any(&s.polygons)
@@ -130,7 +132,8 @@ func (c *country) readShapes() (shapes []shape, err error) {
 	return shapes, nil
 }
 
-// randomPoints returns n places in degrees, each in the box around a region that is drawn first, so that towns have as many as their regions are small.
+// randomPoints returns n points in degrees. For each, it picks a random region and then a point in
+// its bounding box, so towns with many small regions get more points.
 func (c *country) randomPoints(seed uint64, n int) []orb.Point {
 	rng, points := rand.New(rand.NewPCG(seed, 1)), make([]orb.Point, n)
 	for i := range points {
@@ -140,7 +143,8 @@ func (c *country) randomPoints(seed uint64, n int) []orb.Point {
 	return points
 }
 
-// borderPoints returns all corners of borders between two regions, and the middle of each edge between them; none on the coast.
+// borderPoints returns the vertices of all borders between two regions, and the midpoint of each of
+// their edges. It omits vertices on the coast.
 func (c *country) borderPoints() (points []orb.Point) {
 	coast := map[plane.Point]bool{}
 	isInland := func(a region.Arc) bool { return a.Left != region.None && a.Right != region.None }

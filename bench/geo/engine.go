@@ -14,10 +14,11 @@ import (
 	"dongne/geo/region"
 )
 
-// engine knows, in this process, in which region a place lies. Places are degrees, as questions come, and regions are numbers.
+// An engine is an in-process index that finds the region of a point. Points are in degrees, as in
+// HTTP requests, and regions are identified by their numbers.
 type engine interface {
-	locate(p orb.Point) int32 // the first region that says it has the place, or region.None
-	count(p orb.Point) int    // how many regions say so
+	locate(p orb.Point) int32 // returns the first region that contains p, or region.None
+	count(p orb.Point) int    // returns the number of regions that contain p
 }
 
 // The names of the systems in the report.
@@ -30,7 +31,7 @@ const (
 	postgisName = "PostGIS"
 )
 
-// engines open the country.
+// engines maps each system's name to a function that loads the country into its engine.
 var engines = map[string]func(c *country) (engine, error){
 	oursName: func(c *country) (engine, error) {
 		err := c.loadDataset()
@@ -62,7 +63,7 @@ func (o dongneEngine) locate(p orb.Point) int32 { return o.Locate(plane.At(p[0],
 
 func (o dongneEngine) count(p orb.Point) int { return countIfFound(o.locate(p)) }
 
-// countIfFound is how many regions have a place, for an engine that knows of no second one.
+// countIfFound implements count for an engine that returns at most one region per point.
 func countIfFound(found int32) int {
 	if found == region.None {
 		return 0
@@ -70,7 +71,7 @@ func countIfFound(found int32) int {
 	return 1
 }
 
-// rtreeEngine are polygons in an R-tree.
+// An rtreeEngine finds candidate polygons by their bounding boxes, and then tests each one.
 type rtreeEngine struct{ tree rtree.RTreeG[rtreeEntry] }
 
 type rtreeEntry struct {
@@ -123,10 +124,11 @@ func (b *rtreeEngine) count(p orb.Point) (n int) {
 	return n
 }
 
-// s2Engine is S2's index. With its semi-open model one polygon of those that meet in a corner has it.
+// An s2Engine queries an S2 ShapeIndex. In the semi-open vertex model, a shared vertex belongs to
+// exactly one polygon.
 type s2Engine struct{ *s2.ContainsPointQuery }
 
-// s2Shape is a shape that knows whose it is.
+// An s2Shape is a polygon with its region's number.
 type s2Shape struct {
 	*s2.LaxPolygon
 	number int32
@@ -163,10 +165,10 @@ func (s s2Engine) locate(p orb.Point) int32 {
 
 func (s s2Engine) count(p orb.Point) int { return len(s.ContainingShapes(toS2Point(p))) }
 
-// h3Engine are the regions as cells: each has those whose centre it has.
+// An h3Engine maps each H3 cell to the region that contains the cell's center.
 type h3Engine map[h3.Cell]int32
 
-const h3Resolution = 9 // 0.1 km²
+const h3Resolution = 9 // cells of 0.1 km²
 
 func openH3(c *country) (engine, error) {
 	cells := h3Engine{}

@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	batchGoal     = 500_000.0 // points per CPU second
-	batchPeerGoal = 10.0      // times those of a join in PostGIS
-	singleGoal    = 0.9       // of what a handler that does nothing answers
-	batchPoints   = 10_000    // in a request
-	clients       = 4         // that ask for one place at a time
+	batchGoal     = 500_000.0 // minimum points per CPU second
+	batchPeerGoal = 10.0      // minimum ratio to a join in PostGIS
+	singleGoal    = 0.9       // minimum ratio to the request rate of an empty handler
+	batchPoints   = 10_000    // points per batch request
+	clients       = 4         // concurrent clients for single requests
 )
 
-// service is our geo with the country, in a process of its own.
+// A service is dongne's geo service, running in a child process with the country loaded.
 type service struct{ *proc.Server }
 
 func (b *benchmark) startService(ctx context.Context) (*service, error) {
@@ -48,7 +48,7 @@ func (b *benchmark) startService(ctx context.Context) (*service, error) {
 	return s, s.StopOnError(s.uploadDataset(ctx, data))
 }
 
-// uploadDataset uploads a data set, and waits until it is in force.
+// uploadDataset uploads a dataset and waits until it is active.
 func (s *service) uploadDataset(ctx context.Context, data []byte) error {
 	_, err := load.Send(ctx, s.Addr, http.StatusAccepted, "POST", "/datasets?activate=true&force=true",
 		"Content-Type: application/octet-stream\r\n", data)
@@ -65,7 +65,7 @@ func (s *service) uploadDataset(ctx context.Context, data []byte) error {
 	})
 }
 
-// http measures the service.
+// http measures the service over HTTP, with batches and with single requests.
 func (b *benchmark) http(ctx context.Context) error {
 	s, err := b.startService(ctx)
 	if err != nil {
@@ -79,7 +79,8 @@ func (b *benchmark) http(ctx context.Context) error {
 	return nil
 }
 
-// compareBatches compares many places in one question. Ours says how far the next border is, too.
+// compareBatches compares batch lookups with a join in PostGIS. dongne also computes each point's
+// distance to the nearest border.
 func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 	const rate = "points per CPU s"
 	points := b.country.randomPoints(b.seed, batchPoints)
@@ -101,7 +102,8 @@ func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 		results.Ratio(oursName, postgisName, rate), batchPeerGoal)
 }
 
-// measureBatch returns the service's CPU seconds for a request with all places, whose answer is checked once.
+// measureBatch returns the service's CPU seconds for one request with all points. It verifies the
+// first response.
 func (s *service) measureBatch(ctx context.Context, c *country, points []orb.Point, d time.Duration) (cpu float64, err error) {
 	request, err := json.Marshal(map[string]any{"points": points, "layers": []string{c.coverage.Layers()[finestLayer].Name}})
 	if err != nil {
@@ -125,7 +127,7 @@ func (s *service) measureBatch(ctx context.Context, c *country, points []orb.Poi
 	})
 }
 
-// checkBatchResponse compares a batch's answer with the data set.
+// checkBatchResponse compares the response to a batch lookup with the dataset.
 func (c *country) checkBatchResponse(points []orb.Point, body []byte) error {
 	var response struct{ Items []struct{ IDs []string } }
 	if err := json.Unmarshal(body, &response); err != nil {
@@ -146,7 +148,8 @@ func (c *country) checkBatchResponse(points []orb.Point, body []byte) error {
 	return nil
 }
 
-// compareSingleRequests compares a place a request with the least that a request can cost.
+// compareSingleRequests compares lookups and cached tiles with an empty handler, which shows the
+// minimum cost of a request.
 func (b *benchmark) compareSingleRequests(ctx context.Context, s *service) {
 	var tiles []string
 	for _, k := range b.country.tiles(10) {
@@ -163,7 +166,7 @@ func (b *benchmark) compareSingleRequests(ctx context.Context, s *service) {
 		results.Ratio(rows[1].Name, rows[0].Name, proc.PerCPU), singleGoal)
 }
 
-// lookupPaths returns questions for places.
+// lookupPaths returns the request paths for 1,000 random points.
 func (b *benchmark) lookupPaths() (paths []string) {
 	for _, point := range b.country.randomPoints(b.seed, 1000) {
 		paths = append(paths, fmt.Sprintf("/lookup?lon=%.7f&lat=%.7f", point[0], point[1]))
@@ -171,7 +174,8 @@ func (b *benchmark) lookupPaths() (paths []string) {
 	return paths
 }
 
-// measurePaths has clients request paths in turn during a window. Before that, each path is requested once.
+// measurePaths measures clients that cycle through paths during the window. It first requests each
+// path once, to warm the caches.
 func (s *service) measurePaths(ctx context.Context, paths []string, window load.Window) (report.Figures, error) {
 	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {

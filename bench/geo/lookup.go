@@ -16,26 +16,26 @@ import (
 )
 
 const (
-	lookupGoal        = 8.0    // times the lookups of tidwall's and S2's for a CPU second
-	p99Goal           = 2.0    // µs
-	heapGoal          = 20     // MB for a country
-	swapGoal          = 2.2    // times that while it is replaced
-	minCorrectPercent = 99.99  // percent
-	maxCheckedPoints  = 20_000 // answers, and places on borders for PostGIS
+	lookupGoal        = 8.0 // minimum ratio to tidwall's and S2's lookups per CPU second
+	p99Goal           = 2.0 // maximum, in µs
+	heapGoal          = 20  // maximum MB for one dataset
+	swapGoal          = 2.2 // maximum ratio of the heap during a replacement to the normal heap
+	minCorrectPercent = 99.99
+	maxCheckedPoints  = 20_000 // limits the verified results, and the border points for PostGIS
 )
 
 // The figures of a lookup.
 const (
 	rateFigure      = "per CPU s"
 	p99Figure       = "p99 µs"
-	oneRegionFigure = "border points in exactly one region" // percent of the places on borders
-	heapFigure      = "heap, MB"                            // that is live while the engine waits for questions
+	oneRegionFigure = "border points in exactly one region" // in percent
+	heapFigure      = "heap, MB"                            // the live heap of an idle engine
 	swapHeapFigure  = "heap during a replacement, MB"
 )
 
 const percentFormat = "%.2f %%"
 
-// lookup compares systems by how they find the region of a place.
+// lookup compares the speed, accuracy and memory use of point lookups.
 func (b *benchmark) lookup(ctx context.Context) error {
 	rows := append(report.Rows(oursName, tidwallName, s2Name, orbName, h3Name), b.withPostGIS(ctx)[1])
 	points := b.country.randomPoints(b.seed, b.lookupPoints)
@@ -75,7 +75,7 @@ func (b *benchmark) lookup(ctx context.Context) error {
 	return nil
 }
 
-// measure asks PostGIS, whose heap is not ours to look at.
+// measure measures lookups in PostGIS. It does not measure memory.
 func (p *postgis) measure(ctx context.Context, points []orb.Point, d time.Duration) (result lookupResult, err error) {
 	checked := points[:min(len(points), maxCheckedPoints)]
 	if result.Regions, _, err = p.join(ctx, checked); err != nil {
@@ -104,8 +104,7 @@ func (p *postgis) measure(ctx context.Context, points []orb.Point, d time.Durati
 	return result, err
 }
 
-// expectedRegions returns the region of each place by the plain rule: a ray from inside a region crosses an
-// odd number of its edges.
+// expectedRegions finds each point's region by ray casting, independently of all engines.
 func (c *country) expectedRegions(points []orb.Point) ([]int32, error) {
 	shapes, err := c.readShapes()
 	expected := slices.Repeat([]int32{region.None}, len(points))
@@ -120,7 +119,7 @@ func (c *country) expectedRegions(points []orb.Point) ([]int32, error) {
 	return expected, err
 }
 
-// percentCorrect returns the percentage of the first len(truth) results that match truth.
+// percentCorrect returns the percentage of the first len(want) results that match want.
 func percentCorrect(got, want []int32) float64 {
 	correct := 0.0
 	for i, number := range want {
@@ -131,7 +130,8 @@ func percentCorrect(got, want []int32) float64 {
 	return 100 * correct / float64(len(want))
 }
 
-// polygonsContain counts the edges to the east, exactly.
+// polygonsContain reports whether a ray from p to the east crosses an odd number of edges. It uses
+// exact integer arithmetic.
 func polygonsContain(p plane.Point, polygons orb.MultiPolygon) (inside bool) {
 	for _, polygon := range polygons {
 		for _, ring := range polygon {

@@ -38,18 +38,18 @@ import (
 type options struct {
 	report.Options
 	regions        int
-	lookupPoints   int // asked for their regions
-	trianglePoints int // of triangles
-	swaps          int // of data sets
+	lookupPoints   int
+	trianglePoints int
+	swaps          int // number of dataset replacements
 	seed           uint64
 }
 
-// quick is what a test has time for.
+// quick holds options that are small enough for a test.
 var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, regions: 60, lookupPoints: 500, trianglePoints: 1000, swaps: 4, seed: 1}
 
-const setupShare = 0.4 // of the time, at most, for starting peers
+const setupShare = 0.4 // maximum fraction of the time for starting the peers
 
-// serverVariable tells this program to be geo.
+// serverVariable makes this program run the geo service.
 const serverVariable = "DONGNE_BENCH_GEO"
 
 func main() {
@@ -73,13 +73,14 @@ func main() {
 	report.Main("geo", o.Options, o.run)
 }
 
-// runIfChild is the whole program when it is a child of the benchmark.
+// runIfChild runs a worker or the geo service and exits, if the benchmark started this process for
+// that purpose.
 func runIfChild() {
 	proc.RunIfWorker(task.measure)
 	proc.RunIfChild(serverVariable, serveGeo)
 }
 
-// benchmark measures and prints.
+// A benchmark holds the state of one run.
 type benchmark struct {
 	*report.Report
 	options
@@ -88,7 +89,8 @@ type benchmark struct {
 	node    *nodePeers
 }
 
-// run measures and prints. What goes wrong with a system stands in its row, and in the error.
+// run runs the selected parts and prints the results. If a system fails, its row shows the error,
+// and run also returns it.
 func (o options) run(ctx context.Context, r *report.Report) error {
 	b := &benchmark{Report: r, options: o}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
@@ -110,7 +112,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	return r.Run(ctx, o.Options)
 }
 
-// setUp starts the peers that the wanted parts need and that take long to start.
+// setUp starts the slow-starting peers that the selected parts need.
 func (b *benchmark) setUp(ctx context.Context) {
 	ctx, cancel := report.WithTimeShare(ctx, setupShare)
 	defer cancel()
@@ -128,7 +130,7 @@ func (b *benchmark) setUp(ctx context.Context) {
 	}
 }
 
-// withPostGIS returns the rows of a comparison between ours and PostGIS.
+// withPostGIS returns the rows of a comparison between dongne and PostGIS.
 func (b *benchmark) withPostGIS(ctx context.Context) []report.Row {
 	return []report.Row{{Name: oursName}, {Name: postgisName, SkipReason: b.postgis.reconnectIfClosed(ctx)}}
 }

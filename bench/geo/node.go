@@ -13,13 +13,13 @@ import (
 //go:embed node
 var nodeFiles embed.FS
 
-// nodePeers is what runs on Node.js.
+// nodePeers runs the peers that are written for Node.js.
 type nodePeers struct {
 	dir        string
-	skipReason string // why it is not there; empty: it is
+	skipReason string // why the peers are unavailable; empty if they are installed
 }
 
-// setupSkipReason says why a peer could not be set up.
+// setupSkipReason returns the SkipReason for a peer whose setup failed with err or timed out.
 func setupSkipReason(ctx context.Context, r *report.Report, name string, err error) string {
 	if ctx.Err() == nil {
 		return "skipped: " + strings.ReplaceAll(err.Error(), "\n", " ")
@@ -28,7 +28,7 @@ func setupSkipReason(ctx context.Context, r *report.Report, name string, err err
 	return "not measured: out of time during setup"
 }
 
-// runTask runs a task of peers.mjs.
+// runTask runs a task of peers.mjs and decodes its JSON output into result.
 func (n *nodePeers) runTask(ctx context.Context, result any, args ...string) error {
 	cmd := exec.CommandContext(ctx, "node", append([]string{"peers.mjs"}, args...)...)
 	cmd.Dir = n.dir

@@ -15,17 +15,18 @@ import (
 	"dongne/geo/region"
 )
 
-// postgis is a database with the country. All queries use one connection and one process.
+// postgis is a PostGIS database that contains the country. All queries use one connection and one
+// backend process.
 type postgis struct {
 	country *country
 
-	skipReason string // why it is not there; empty: it is
+	skipReason string // why PostGIS is unavailable; empty if it is running
 	report     *report.Report
 	server     *proc.Server
 	conn       *pgx.Conn
 }
 
-// schema keeps shapes uncompressed, so that nothing has to be unpacked for a question.
+// schema stores the shapes uncompressed, so that queries do not have to decompress them.
 const schema = `CREATE EXTENSION postgis;
 CREATE TABLE regions (number int, id text, name text, parent text, geom geometry(MultiPolygon, 4326), mercator geometry(MultiPolygon, 3857));
 ALTER TABLE regions ALTER geom SET STORAGE EXTERNAL, ALTER mercator SET STORAGE EXTERNAL;`
@@ -36,9 +37,10 @@ var indexes = []string{
 	"VACUUM FULL ANALYZE",
 }
 
-// reconnectIfClosed connects again if necessary, and returns why it is not there, if so.
+// reconnectIfClosed reopens the connection if necessary. It returns why PostGIS is unavailable, or
+// "" if it is ready.
 func (p *postgis) reconnectIfClosed(ctx context.Context) (skipReason string) {
-	if p.skipReason == "" && p.conn.IsClosed() { // as it is by a question that took too long
+	if p.skipReason == "" && p.conn.IsClosed() { // a query that times out closes the connection
 		if err := p.connect(ctx); err != nil {
 			p.skipReason = setupSkipReason(ctx, p.report, postgisName, err)
 		}
@@ -64,7 +66,7 @@ func (p *postgis) open(ctx context.Context) error {
 	return p.insertRegions(ctx)
 }
 
-// connect connects, with a single process for each question.
+// connect opens the connection and disables parallel queries.
 func (p *postgis) connect(ctx context.Context) (err error) {
 	if p.conn, err = pgx.Connect(ctx, p.server.Addr); err == nil {
 		_, err = p.conn.Exec(ctx, "SET max_parallel_workers_per_gather = 0")
@@ -103,7 +105,8 @@ func (p *postgis) stop() {
 	}
 }
 
-// join asks for the regions of many places at once: for each place the last one that has it, or region.None, and how many have it.
+// join looks up many points in one query. For each point, it returns the last region that contains
+// it (or region.None), and the number of regions that contain it.
 func (p *postgis) join(ctx context.Context, points []orb.Point) (numbers []int32, counts []int, err error) {
 	x, y := make([]float64, len(points)), make([]float64, len(points))
 	numbers, counts = make([]int32, len(points)), make([]int, len(points))
@@ -125,7 +128,7 @@ func (p *postgis) join(ctx context.Context, points []orb.Point) (numbers []int32
 	return numbers, counts, err
 }
 
-// locate asks for the region of a place.
+// locate returns the region that contains a point, or region.None.
 func (p *postgis) locate(ctx context.Context, point orb.Point) (number int32, err error) {
 	err = p.conn.QueryRow(ctx, "SELECT number FROM regions WHERE ST_Contains(geom, ST_SetSRID(ST_MakePoint($1, $2), 4326)) LIMIT 1",
 		point[0], point[1]).Scan(&number)

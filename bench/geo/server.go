@@ -16,7 +16,7 @@ import (
 
 const emptyPath = "/empty"
 
-// serveGeo is what the program geo is, with one more handler, which does nothing.
+// serveGeo runs the geo service with an additional route, emptyPath, whose handler does nothing.
 func serveGeo(ctx context.Context, _ string) error {
 	getenv := serve.Env(serve.Common("geo", 0), os.Getenv)
 	a, err := archive.Open(archive.Config{Dir: getenv("DATA_DIR"), Build: buildFile})

@@ -22,10 +22,11 @@ import (
 
 const (
 	mapshaperName = "mapshaper"
-	simplifyZoom  = 9 // at which ours is drawn; the others keep as large a share of the points
+	simplifyZoom  = 9 // dongne's zoom level; the peers keep the same fraction of the points
 )
 
-// simplify compares how regions look with fewer points. Neighbours are regions with an edge in common: the same two corners.
+// simplify compares the results of simplifying all regions. Two regions count as neighbors if they
+// share an edge, which means the same two vertices.
 func (b *benchmark) simplify(ctx context.Context) error {
 	shapes, err := b.country.readShapes()
 	if err != nil {
@@ -61,7 +62,7 @@ func (b *benchmark) simplify(ctx context.Context) error {
 	return nil
 }
 
-// polygonsAtZoom returns the regions as they are shown at a zoom.
+// polygonsAtZoom returns the regions as dongne draws them at a zoom level.
 func (c *country) polygonsAtZoom(zoom int) []orb.MultiPolygon {
 	all := make([]orb.MultiPolygon, len(c.regions()))
 	var points []plane.Point
@@ -82,7 +83,8 @@ func (c *country) polygonsAtZoom(zoom int) []orb.MultiPolygon {
 	return all
 }
 
-// measureSimplification finds out what is needed at every zoom, and returns the CPU seconds that this takes.
+// measureSimplification returns the CPU seconds that dongne needs to choose the points for all zoom
+// levels.
 func (c *country) measureSimplification(d time.Duration) (cpu float64, err error) {
 	arcs := make([]plane.Arc, c.coverage.Arcs())
 	for i := range arcs {
@@ -95,7 +97,8 @@ func (c *country) measureSimplification(d time.Duration) (cpu float64, err error
 	})
 }
 
-// simplifyEach simplifies every ring for itself, as orb does.
+// simplifyEach simplifies with orb, which treats each ring separately. It keeps the fraction share
+// of the points.
 func simplifyEach(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 	after := make([]orb.MultiPolygon, len(all))
 	for i, polygons := range all {
@@ -111,7 +114,7 @@ func simplifyEach(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 	return after
 }
 
-// simplify has mapshaper do it.
+// simplify simplifies the regions with mapshaper, and returns the result and the CPU seconds.
 func (n *nodePeers) simplify(ctx context.Context, all []orb.MultiPolygon, share float64) (after []orb.MultiPolygon, cpu float64, err error) {
 	type object map[string]any
 	features := make([]object, len(all))
@@ -137,7 +140,8 @@ func (n *nodePeers) simplify(ctx context.Context, all []orb.MultiPolygon, share 
 	return response.Shapes, response.Seconds, err
 }
 
-// compareShapes returns what is left of the country. A region is lost if it has no land any more.
+// compareShapes returns the figures that describe a simplification's quality. A region counts as
+// lost if it has no area left.
 func compareShapes(before, after []orb.MultiPolygon, cpu float64) report.Figures {
 	pairsBefore, pairsAfter := neighborPairs(before), neighborPairs(after)
 	var kept, lost float64
@@ -170,7 +174,7 @@ func countVertices(all []orb.MultiPolygon) (n int) {
 	return n
 }
 
-// neighborPairs returns the pairs of regions with an edge in common.
+// neighborPairs returns the pairs of regions that share an edge.
 func neighborPairs(all []orb.MultiPolygon) map[[2]int]bool {
 	pairs, owners := map[[2]int]bool{}, map[[2]orb.Point]int{}
 	for number, polygons := range all {
@@ -178,6 +182,8 @@ func neighborPairs(all []orb.MultiPolygon) map[[2]int]bool {
 			for _, ring := range polygon {
 				for i := range ring[1:] {
 					edge := [2]orb.Point{ring[i], ring[i+1]}
+					// Order the endpoints, because the two regions traverse the edge in opposite
+					// directions.
 					if edge[1][0] < edge[0][0] || edge[1][0] == edge[0][0] && edge[1][1] < edge[0][1] {
 						edge[0], edge[1] = edge[1], edge[0]
 					}

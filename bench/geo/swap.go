@@ -10,12 +10,13 @@ import (
 )
 
 const (
-	swapP99Goal  = 1.5 // times the p99 without swaps
+	swapP99Goal  = 1.5 // maximum ratio to the p99 without replacements
 	swapInterval = 50 * time.Millisecond
 	secondDay    = "2026-01-02"
 )
 
-// measureSwaps measures how long lookups take while one data set replaces another and is taken back, again and again.
+// measureSwaps measures lookup latency while a second dataset is repeatedly activated and rolled
+// back.
 func (b *benchmark) measureSwaps(ctx context.Context) error {
 	s, err := b.startService(ctx)
 	if err != nil {
@@ -39,7 +40,8 @@ func (b *benchmark) measureSwaps(ctx context.Context) error {
 	return nil
 }
 
-// swap takes back the version that was activated last, activates it again, and so on, so many times in all.
+// swap alternately rolls back and activates a version, once per swapInterval. It rounds times up to
+// an even number, so that the version is active at the end.
 func (s *service) swap(ctx context.Context, version string, times int) error {
 	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {

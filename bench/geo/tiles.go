@@ -43,7 +43,6 @@ func (b *benchmark) adjacency(ctx context.Context) error {
 	return nil
 }
 
-// countNeighborPairs counts the pairs of neighbors.
 func (c *country) countNeighborPairs() (pairs int) {
 	for number := range int32(len(c.regions())) {
 		for _, neighbor := range c.coverage.Neighbors(finestLayer, number) {
@@ -85,7 +84,7 @@ func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 		results.Ratio(postgisName, oursName, "CPU ms per tile"), tileGoal)
 }
 
-// measureEncoding encodes all tiles repeatedly, and returns the mean CPU time and size.
+// measureEncoding encodes all tiles repeatedly, and returns the mean CPU time and size per tile.
 func measureEncoding(clock proc.Clock, tiles []tileKey, d time.Duration,
 	encodeTile func(tileKey) ([]byte, error)) (report.Figures, error) {
 	var bytes int

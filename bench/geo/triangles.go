@@ -18,12 +18,12 @@ import (
 
 const (
 	d3Name        = "d3-delaunay"
-	trianglesGoal = 1.0 // times the CPU of d3-delaunay
+	trianglesGoal = 1.0 // maximum ratio to d3-delaunay's CPU time
 )
 
-// triangulation is how many triangles there are, and what they cost.
+// A triangulation is the result of one Delaunay triangulation.
 type triangulation struct {
-	Seconds   float64 // of the CPU
+	Seconds   float64 // CPU time
 	Triangles int
 }
 
@@ -58,6 +58,8 @@ func triangulate(points []orb.Point, d time.Duration) (t triangulation, err erro
 	return t, err
 }
 
+// triangles triangulates the points with d3-delaunay. It passes them in a file of little-endian
+// doubles.
 func (n *nodePeers) triangles(ctx context.Context, points []orb.Point) (t triangulation, err error) {
 	var data []byte
 	for _, point := range points {

@@ -10,21 +10,23 @@ import (
 	"dongne/bench/report"
 )
 
-// task is what a worker does: a process for one engine.
+// A task is the measurement of one engine. It runs in a worker process, so that the engine's heap
+// can be measured in isolation.
 type task struct {
 	System                   string
-	GeoJSONFile, DatasetFile string // files of the country
+	GeoJSONFile, DatasetFile string
 	Seed                     uint64
 	Points                   int
 	Length                   time.Duration
 }
 
-// lookupResult is how an engine answers.
+// A lookupResult holds an engine's figures, and the region that it found for each point.
 type lookupResult struct {
 	Figures report.Figures
 	Regions []int32
 }
 
+// measure loads the engine, and measures its heap, its results on borders and its speed.
 func (t task) measure() (result lookupResult, err error) {
 	c := &country{geoJSONFile: t.GeoJSONFile, datasetFile: t.DatasetFile}
 	if err := c.loadDataset(); err != nil {
@@ -37,7 +39,7 @@ func (t task) measure() (result lookupResult, err error) {
 	if err != nil {
 		return result, err
 	}
-	c.coverage = nil // the engine has its own
+	c.coverage = nil // the engine keeps its own reference if it needs one
 	result.Figures = report.Figures{heapFigure: (liveHeapBytes() - before) / 1e6}
 	if t.System == oursName {
 		peak, err := peakHeapBytes(c.loadDataset)
@@ -58,7 +60,8 @@ func (t task) measure() (result lookupResult, err error) {
 	return result, err
 }
 
-// timeLookups asks for all places, again and again.
+// timeLookups records the region of each point, and measures the lookup rate, the allocations per
+// lookup and the p99 latency.
 func (t task) timeLookups(e engine, points []orb.Point, result *lookupResult) error {
 	for _, p := range points {
 		result.Regions = append(result.Regions, e.locate(p))
@@ -89,7 +92,7 @@ func mallocs() uint64 {
 	return m.Mallocs
 }
 
-// liveHeapBytes returns how many bytes of the heap are in use.
+// liveHeapBytes collects garbage and returns the size of the live heap.
 func liveHeapBytes() float64 {
 	var m runtime.MemStats
 	runtime.GC()
@@ -97,7 +100,7 @@ func liveHeapBytes() float64 {
 	return float64(m.HeapAlloc)
 }
 
-// peakHeapBytes returns the most bytes that are in use while f runs, as often as one can look.
+// peakHeapBytes samples the live heap continuously while f runs, and returns the maximum.
 func peakHeapBytes(f func() error) (peak float64, err error) {
 	done := make(chan error)
 	go func() { done <- f() }()

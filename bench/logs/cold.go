@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	bucketDelay   = 50 * time.Millisecond  // that each request to the bucket takes
-	countingDelay = 400 * time.Millisecond // that it takes while rounds are counted: all else is little beside it
+	bucketDelay   = 50 * time.Millisecond  // added to each request to the bucket
+	countingDelay = 400 * time.Millisecond // used while counting round trips; it dwarfs all other time
 	coldStarts    = 5
 
-	roundTripsGoal = 3.0 // at most, one after the other
-	shareGoal      = 1.0 // at most, % of the bytes in the bucket
+	roundTripsGoal = 3.0 // maximum sequential requests
+	shareGoal      = 1.0 // maximum percentage of the bucket's bytes that is fetched
 )
 
-// measureCold has one service fill a bucket and others, each new, look for the needle there.
-// It returns the medians of their figures.
+// measureCold fills a bucket with one service, and then searches it for a trace ID from several new
+// services with empty caches. It returns the medians of their figures.
 func measureCold(ctx context.Context, program, dir string, d *dataset) (report.Figures, error) {
 	files := filepath.Join(dir, "bucket")
 	s3, err := s3test.Start(ctx, files, d.seed)
@@ -95,7 +95,7 @@ func queryCold(ctx context.Context, s3 *s3test.Server, program, dir string, env 
 	}, err
 }
 
-// cold measures and prints what a new searcher needs.
+// cold measures and prints the cost of a search with empty caches.
 func (b *benchmark) cold(ctx context.Context, d *dataset) error {
 	rows := report.Rows(oursName)
 	if _, err := s3test.Find(); err != nil {

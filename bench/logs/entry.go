@@ -5,17 +5,18 @@ import (
 	"unicode/utf8"
 )
 
-// entry is a line as the truth sees it: read by the simplest code that can read what package day writes, and by nothing of the
-// service that is measured.
+// An entry is a parsed log line, from which the expected results are computed. The parser shares no
+// code with the logs service, and handles only the JSON that the line sources generate.
 type entry struct {
 	line   []byte // without its newline
 	values []value
-	words  [][]byte // of all values, with a nil after each value's
+	words  [][]byte // the words of all values, with a nil after each value
 }
 
-type value struct{ key, text []byte } // text as it stands in the line, without quotes
+type value struct{ key, text []byte } // text is the raw JSON value, without quotes
 
-// parse takes another line, which must stay as it is while the entry is used.
+// parse replaces the entry's content with line. The caller must not modify line while the entry is
+// in use. Nested objects are flattened.
 func (e *entry) parse(line []byte) {
 	e.line, e.values, e.words = line, e.values[:0], e.words[:0]
 	var key []byte
@@ -45,6 +46,7 @@ func (e *entry) parse(line []byte) {
 	}
 }
 
+// addValue records a field's value and splits it into words.
 func (e *entry) addValue(key, text []byte) {
 	e.values = append(e.values, value{key, text})
 	wordStart := 0
@@ -62,12 +64,13 @@ func (e *entry) addValue(key, text []byte) {
 	e.words = append(e.words, nil)
 }
 
-// isWordByte: all that is not ASCII in the lines is letters.
+// isWordByte reports whether c is part of a word. All non-ASCII characters in the lines are
+// letters.
 func isWordByte(c byte) bool {
 	return c >= utf8.RuneSelf || c == '_' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 }
 
-// get returns the first value of a field, by its own name.
+// get returns the first value with the given key, at any nesting level, or nil.
 func (e *entry) get(key string) []byte {
 	for _, v := range e.values {
 		if string(v.key) == key {
@@ -77,7 +80,7 @@ func (e *entry) get(key string) []byte {
 	return nil
 }
 
-// containsPhrase reports whether a value has these words one after the other, in whatever case.
+// containsPhrase reports whether a value contains these consecutive words, ignoring case.
 func (e *entry) containsPhrase(phrase ...string) bool {
 	for first := 0; first+len(phrase) <= len(e.words); first++ {
 		matched := 0

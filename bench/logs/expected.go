@@ -34,7 +34,7 @@ type queryResponse struct {
 	}
 }
 
-// check compares a response of the logs service with the true result.
+// check compares a response of the logs service with the expected result.
 func (q *querySpec) check(body []byte) error {
 	var response queryResponse
 	if err := json.Unmarshal(body, &response); err != nil {
@@ -46,11 +46,11 @@ func (q *querySpec) check(body []byte) error {
 	return q.expected.check(&response)
 }
 
-// matchingLines is the lines that match.
+// matchingLines expects all lines that match, in any order.
 type matchingLines struct {
 	match func(e *entry) bool
 	count int
-	sum   uint64 // of their checksums
+	sum   uint64 // the sum of their checksums
 }
 
 func (f *matchingLines) add(e *entry) {
@@ -80,7 +80,7 @@ func compareLines(count int, sum uint64, wantCount int, wantSum uint64) error {
 	return nil
 }
 
-// newestLines is the most recent lines, newest first.
+// newestLines expects the newestLimit most recent lines, newest first.
 type newestLines []timedChecksum
 
 type timedChecksum struct {
@@ -118,7 +118,7 @@ func (n *newestLines) check(response *queryResponse) error {
 	return compareLines(len(response.Items), sum, len(*n), want)
 }
 
-// matchCount is how many lines match.
+// matchCount expects the number of lines that match.
 type matchCount struct {
 	match func(e *entry) bool
 	count int
@@ -139,7 +139,7 @@ func (t *matchCount) check(response *queryResponse) error {
 	return nil
 }
 
-// groupCounts counts lines by time and a field.
+// groupCounts expects the number of lines for each time interval and value of a field.
 type groupCounts struct {
 	interval int // in minutes; 0 for the entire day
 	by       string
@@ -183,7 +183,7 @@ func (g *groupCounts) check(response *queryResponse) error {
 	return nil
 }
 
-// distribution is the distribution of a field's numbers.
+// distribution expects the minimum, maximum, sum and percentiles of a numeric field.
 type distribution struct {
 	key     string
 	numbers []float64

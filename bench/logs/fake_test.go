@@ -17,8 +17,9 @@ import (
 	"time"
 )
 
-// fakeService answers as the service must, from memory and by brute force, so that the truth is compared with another reading of the lines.
-// spoil makes it a mutant.
+// A fakeService implements the logs service's API in memory, by brute force. It is a second,
+// independent implementation to check the expected results against. If bug is set, it has that
+// deliberate bug.
 type fakeService struct {
 	bug        string
 	keys       map[string]bool
@@ -29,11 +30,12 @@ type fakeService struct {
 type fakeLine struct {
 	raw    json.RawMessage
 	fields map[string]any
-	words  []string // of a value, then "" before the next value's
+	words  []string // the words of all values, with "" after each value
 	time   time.Time
 }
 
-// serveFakeIfChild makes this process a fake if it was started as one.
+// serveFakeIfChild runs a fakeService and never returns, if FAKE_LOGS is set. The variable's value
+// selects the bug.
 func serveFakeIfChild() {
 	bug, ok := os.LookupEnv("FAKE_LOGS")
 	if !ok {
@@ -60,7 +62,7 @@ func serveFakeIfChild() {
 	})
 	var mu sync.Mutex
 	fmt.Println(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock() // request at a time
+		mu.Lock() // one request at a time
 		defer mu.Unlock()
 		mux.ServeHTTP(w, r)
 	})))
@@ -102,7 +104,7 @@ func (f *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"accepted":%d}`, n)
 }
 
-// matches knows as much of the query language as the questions need.
+// matches implements the subset of the query language that the benchmark uses.
 func (line *fakeLine) matches(query string) bool {
 	for part := range strings.SplitSeq(query, " AND ") {
 		field, value, found := strings.Cut(part, ":")

@@ -20,7 +20,7 @@ const (
 	retryDelay = 100 * time.Millisecond // the delay before a retry after status 429
 )
 
-// ingest sends all lines, and returns the first batch and the cost so far.
+// ingest sends all lines. It returns the first batch, and the time and CPU that ingestion took.
 func (s *service) ingest(ctx context.Context, d *dataset, post poster) (first batch, cost ingestCost, err error) {
 	start := time.Now()
 	if first, err = d.sendAll(ctx, s.Addr, post); err != nil {
@@ -32,7 +32,8 @@ func (s *service) ingest(ctx context.Context, d *dataset, post poster) (first ba
 	return first, cost, errors.Join(err, s.connect(ctx))
 }
 
-// ingestAndCompact sends all lines and compacts them. It fails unless the service then has each line once.
+// ingestAndCompact sends all lines and compacts them. It fails unless the service then stores each
+// line exactly once.
 func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost, error) {
 	post := batch.post
 	if d.pushed {
@@ -71,16 +72,16 @@ func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost,
 	return cost, nil
 }
 
-// batch is some lines that are sent together.
+// A batch holds the lines of one request.
 type batch struct {
 	number, lines int
 	body          []byte
 }
 
-// poster sends a batch until it is acknowledged.
+// A poster sends a batch, and retries until it is acknowledged.
 type poster func(b batch, ctx context.Context, conn *load.HTTP) error
 
-// sendAll sends all lines, each batch until it is acknowledged, and returns the first batch.
+// sendAll sends all lines in batches from concurrent clients, and returns the first batch.
 func (d *dataset) sendAll(ctx context.Context, addr string, post poster) (batch, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

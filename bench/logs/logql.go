@@ -53,7 +53,8 @@ func rangeQuery(query string) string {
 		midnight.UnixNano(), midnight.Add(24*time.Hour).UnixNano(), panelStep, url.QueryEscape(query))
 }
 
-// generatePanelDataset returns generated lines that are pushed with labels, and the panels' true results.
+// generatePanelDataset returns generated lines that are pushed with labels, and the panels'
+// expected results.
 func generatePanelDataset(ctx context.Context, seed uint64, lines int) (*dataset, error) {
 	d := &dataset{seed: seed, lines: lines, pushed: true, queries: panels()}
 	d.newSource = func() lineSource { return day.New(seed, lines) }
@@ -78,8 +79,9 @@ func (b *benchmark) dashboards(ctx context.Context) error {
 	return nil
 }
 
-// panel is the true result of a query that counts lines by time and by some fields. A LogQL window
-// includes its end, and a bucket of VictoriaLogs includes its start, so it counts both ways.
+// A panel is the expected result of a query that counts lines by time and by some fields. A LogQL
+// window includes its end, but a bucket of VictoriaLogs includes its start, so the panel counts
+// both ways.
 type panel struct {
 	by               []string
 	match            func(e *entry) bool
@@ -116,7 +118,7 @@ func (p *panel) add(e *entry) {
 
 func (p *panel) rows() int { return len(p.buckets) }
 
-// check compares a response of Loki's API with the true result.
+// check compares a response of Loki's API with the expected result.
 func (p *panel) check(response *queryResponse) error {
 	got := map[point]int{}
 	for _, result := range response.Data.Result {
@@ -130,7 +132,7 @@ func (p *panel) check(response *queryResponse) error {
 	return comparePoints(got, p.windows)
 }
 
-// checkVictoria compares a response of VictoriaLogs with the true result.
+// checkVictoria compares a response of VictoriaLogs with the expected result.
 func (p *panel) checkVictoria(body []byte) error {
 	got := map[point]int{}
 	for line := range bytes.Lines(body) {

@@ -45,7 +45,7 @@ type options struct {
 	maxRuns   int // the maximum number of runs of a query
 	seed      uint64
 	profile   string
-	publicDir string // a directory
+	publicDir string
 }
 
 func main() {
@@ -75,7 +75,8 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	return o.measure(ctx, r, program)
 }
 
-// measure measures the built service and the peers, which get as many lines or fewer.
+// measure measures the logs executable in program, and the peers. The peers get -peer-lines lines
+// if that is set.
 func (o options) measure(ctx context.Context, r *report.Report, program string) error {
 	b := benchmark{r, o, program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)

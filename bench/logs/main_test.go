@@ -33,7 +33,7 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 		"trace ID with empty caches, % of the bucket fetched: ")
 }
 
-// The truth agrees with another reading of the lines, and with the peers.
+// The expected results must agree with the fake service and with the peers.
 func TestExpectedResultsMatchFakeAndPeers(t *testing.T) {
 	t.Setenv("FAKE_LOGS", "")
 	o := tiny
@@ -41,7 +41,8 @@ func TestExpectedResultsMatchFakeAndPeers(t *testing.T) {
 	checkOutput(t, o, os.Args[0], "ripgrep on gzip", "zgrep", "SQLite FTS5", "query times as multiples of dongne's")
 }
 
-// checkOutput runs the benchmark and fails unless it prints these, every goal, and figures of every system.
+// checkOutput runs the benchmark, and fails unless it prints wants, every goal, and figures for
+// every system.
 func checkOutput(t *testing.T, o options, program string, wants ...string) {
 	t.Helper()
 	run := func(ctx context.Context, r *report.Report) error { return o.measure(ctx, r, program) }
@@ -86,7 +87,8 @@ func TestPublicFlagUnsetOrEmptyDirectory(t *testing.T) {
 	}
 }
 
-// The truth about public lines agrees with another reading of them, and only their numbers are others.
+// The expected results for public lines must agree with the fake service, and the generated lines
+// must differ from the samples only in their numbers.
 func TestPublicLinesDifferOnlyInNumbers(t *testing.T) {
 	t.Setenv("FAKE_LOGS", "")
 	const text = "17:04:31 sshd[24200]: \"Failed password\" for root from 173.234.31.186: C:\\new 1024011234567"

@@ -11,15 +11,16 @@ import (
 	"dongne/bench/proc"
 )
 
-const ingestProfileTime = 20 * time.Second // of taking the lines
+const ingestProfileTime = 20 * time.Second
 
 // service is a running logs service.
 type service struct {
 	*proc.Server
-	conn *load.HTTP // for questions; nil until the first, since the service closes one that says nothing
+	conn *load.HTTP // for queries; opened on first use, because the service closes silent connections
 }
 
-// dongneSystem is the logs service with its data in a folder; profiles is another, for what it does meanwhile.
+// dongneSystem returns the logs service as a system. If profileDir is set, a CPU profile of the
+// ingestion is saved there.
 func dongneSystem(program, profileDir string) system {
 	return system{name: oursName, open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
 		s, err := startService(ctx, program, filepath.Join(dir, "data"))
@@ -39,7 +40,7 @@ func dongneSystem(program, profileDir string) system {
 	}}
 }
 
-// startService starts the service with dir, which need not be there, for its data.
+// startService starts the logs service with its data in dir, which need not exist.
 func startService(ctx context.Context, program, dir string, env ...string) (*service, error) {
 	env = append([]string{"INGEST_KEYS=", "STORAGE=", "RETENTION=", "RETENTION_BYTES="}, env...)
 	server, err := proc.Launch(ctx, dir, env, program)
@@ -53,7 +54,7 @@ func (s *service) close() {
 	s.Stop()
 }
 
-// connect makes the connection for questions, unless it is there.
+// connect opens the connection for queries, unless it is already open.
 func (s *service) connect(ctx context.Context) (err error) {
 	if s.conn == nil {
 		s.conn, err = load.DialHTTP(ctx, s.Addr)
@@ -74,7 +75,8 @@ func (s *service) query(ctx context.Context, q *querySpec) (time.Duration, error
 	return elapsed, q.check(body)
 }
 
-// serverTime is how much time the service has spent on requests like a question's, and how many there were.
+// serverTime returns the total duration and number of requests to q's route, from the service's
+// metrics.
 func (s *service) serverTime(ctx context.Context, q *querySpec) (seconds, count float64, err error) {
 	route, _, _ := strings.Cut(q.path, "?")
 	text, err := load.Get(ctx, s.Addr, "/metrics")
@@ -95,7 +97,8 @@ func (s *service) serverTime(ctx context.Context, q *querySpec) (seconds, count 
 	return seconds, count, err
 }
 
-// addFinalCosts adds the most memory that was held, and the disk: what the service needs no longer was deleted meanwhile.
+// addFinalCosts records the disk use and the peak memory. It is called after the queries, by which
+// time the service has deleted its obsolete files.
 func (s *service) addFinalCosts(cost *ingestCost) (err error) {
 	if cost.disk, err = proc.DiskBytes(s.Dir); err == nil {
 		cost.peakMemory, err = s.PeakMemory()

@@ -18,7 +18,7 @@ import (
 	"dongne/bench/proc"
 )
 
-// peers are what anyone can install. The two that read gzip's files share them, in the folder.
+// peers returns ripgrep, zgrep and SQLite. ripgrep and zgrep share the same gzip files under dir.
 func peers(dir string) []system {
 	files := &archive{dir: filepath.Join(dir, "gzip")}
 	ripgrep := system{name: "ripgrep on gzip", skipReason: proc.SkipReason("rg", "ripgrep"), open: files.open("rg -zIN")}
@@ -31,18 +31,18 @@ func peers(dir string) []system {
 	return []system{ripgrep, {name: "zgrep", open: files.open("zgrep -h")}, sqliteSystem}
 }
 
-// cpuSecondsOf is what an ended program has used, in seconds.
+// cpuSecondsOf returns the CPU time of a process that has exited.
 func cpuSecondsOf(state *os.ProcessState) float64 {
 	return (state.UserTime() + state.SystemTime()).Seconds()
 }
 
-// archive is compressed files, one for each hour of the day.
+// An archive is a directory of gzip files, one for each hour of the day.
 type archive struct {
 	dir string
 
-	dataset       *dataset   // whose lines the files hold
-	compressedFor string     // the program that they were packed for; its next round packs them again
-	cost          ingestCost // of making them
+	dataset       *dataset   // the dataset that the files contain
+	compressedFor string     // the grep command for which they were written; its next round rewrites them
+	cost          ingestCost // the cost of writing them
 }
 
 func (a *archive) open(grep string) func(context.Context, string, *dataset) (*loadedSystem, ingestCost, error) {
@@ -57,7 +57,7 @@ func (a *archive) open(grep string) func(context.Context, string, *dataset) (*lo
 	}
 }
 
-// compress writes each line to the file of its hour.
+// compress writes each line to the gzip file of its hour, and records the cost.
 func (a *archive) compress(ctx context.Context, d *dataset) error {
 	if err := errors.Join(os.RemoveAll(a.dir), os.Mkdir(a.dir, 0o700)); err != nil {
 		return err
@@ -87,7 +87,7 @@ func (a *archive) compress(ctx context.Context, d *dataset) error {
 	return errors.Join(writeErr, err)
 }
 
-// gzipWriter is a running gzip.
+// A gzipWriter writes to a file through a gzip process.
 type gzipWriter struct {
 	*bufio.Writer
 	in  io.Closer
@@ -118,7 +118,8 @@ func (p *gzipWriter) close() (cpuSeconds float64, err error) {
 	return cpuSecondsOf(p.cmd.ProcessState), err
 }
 
-// queryFunc returns what reads the files anew for each question, byte by byte, which is quicker than by characters.
+// queryFunc returns a function that runs a query's grep pipeline on the files. It sets LC_ALL=C,
+// because matching bytes is faster than matching characters.
 func (a *archive) queryFunc(grep string) func(context.Context, *querySpec) (time.Duration, error) {
 	env := append(os.Environ(), "LC_ALL=C", "READ="+grep, "DAY="+a.dir+"/*.gz", "HOUR="+a.dir+"/"+queryHour+".gz", "LAST="+a.dir+"/23.gz")
 	return func(ctx context.Context, q *querySpec) (time.Duration, error) {
@@ -128,14 +129,15 @@ func (a *archive) queryFunc(grep string) func(context.Context, *querySpec) (time
 		cmd := exec.CommandContext(ctx, "sh", "-c", q.grep)
 		cmd.Env = env
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // the whole pipeline
+		// Kills the entire pipeline.
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr
 		start := time.Now()
 		out, err := cmd.Output()
 		elapsed := time.Since(start)
 		if cmd.ProcessState != nil && cmd.ProcessState.ExitCode() == 1 {
-			err = nil // nothing found
+			err = nil // grep found no match
 		}
 		if got := bytes.Count(out, []byte("\n")); err != nil || got != q.expected.rows() {
 			return 0, fmt.Errorf("got %d lines, want %d (%v): %s", got, q.expected.rows(), err,

@@ -10,8 +10,9 @@ import (
 	"dongne/bench/logs/public"
 )
 
-// generatePublicDataset is gather for the files in the directory -public, and fails if it has none. If the
-// flag is not set, it says so and uses generated lines.
+// generatePublicDataset is like generateDataset, but generates the lines from the samples in the
+// directory -public. It fails if the directory has none. If the flag is not set, it prints a hint
+// and uses synthetic lines.
 func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error) {
 	o := b.options
 	if o.publicDir == "" {
@@ -31,7 +32,8 @@ func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error)
 	return d, d.computeExpected(ctx)
 }
 
-// findRareWord returns the word with the most digits among some lines from one on.
+// findRareWord returns the word with the most digits in the 200 lines that start at line number
+// from. Such a word is likely to be rare.
 func findRareWord(s lineSource, from int) (word string) {
 	const scannedLines = 200
 	var line []byte
@@ -58,7 +60,7 @@ func findRareWord(s lineSource, from int) (word string) {
 	return word
 }
 
-// publicQueries are those on public lines. All ignore the case of letters.
+// publicQueries returns the queries for the public lines. All of them are case-insensitive.
 func publicQueries(rareWord string) []*querySpec {
 	matchPhrase := func(phrase ...string) func(e *entry) bool {
 		return func(e *entry) bool { return e.containsPhrase(phrase...) }
@@ -85,8 +87,9 @@ func publicQueries(rareWord string) []*querySpec {
 	}
 }
 
-// compareWithVictoria measures ours and VictoriaLogs on the same lines. The goal is that ours needs no more CPU
-// time, disk or memory. Its journal is not counted, as it does not grow with the lines that are kept.
+// compareWithVictoria measures dongne and VictoriaLogs on the same lines. The goal is that dongne
+// needs no more CPU time, disk or memory. dongne's journal is not counted, because it does not grow
+// with the number of stored lines.
 func (b *benchmark) compareWithVictoria(ctx context.Context) error {
 	d, err := b.generatePublicDataset(ctx)
 	if err != nil {

@@ -9,26 +9,27 @@ import (
 	"dongne/bench/logs/day"
 )
 
-// querySpec is one query in the language of every system, with its true result.
+// A querySpec is one query in the language of every system, with its expected result.
 type querySpec struct {
 	name string
 	goal float64 // the latency goal of the logs service in ms, or 0
 	path string  // the request to the logs service
-	// grep is a shell command that can use $READ, which searches compressed files, $DAY, $HOUR and
-	// $LAST. sql is for SQLite, and logsql for VictoriaLogs. Each prints truth.rows lines. A system
-	// is skipped if its query is empty.
+	// grep is a shell command. It can use $READ, the command that searches compressed files, and
+	// the files $DAY (all), $HOUR (queryHour) and $LAST (the last hour). sql is for SQLite, and
+	// logsql for VictoriaLogs. Each must print expected.rows() lines. A system is skipped if its
+	// query is empty.
 	grep, sql, logsql string
 	expected          expectation
 }
 
-// expectation computes the expected result of a query from all lines.
+// An expectation computes the correct result of a query. Every line is passed to add.
 type expectation interface {
 	add(e *entry)
 	check(response *queryResponse) error // verifies a response of the logs service
 	rows() int                           // the number of rows in a peer's response
 }
 
-// dataset is the lines of a run and the questions on them.
+// A dataset describes the lines of a run and the queries on them.
 type dataset struct {
 	seed      uint64
 	newSource func() lineSource // returns the same lines each time
@@ -38,7 +39,8 @@ type dataset struct {
 	queries   []*querySpec
 }
 
-// lineSource appends the next line, which is JSON with a time on day.Date and a service, and its newline.
+// A lineSource generates log lines. Append appends the next line and a newline. A line is a JSON
+// object with a time on day.Date and a service.
 type lineSource interface{ Append(dst []byte) []byte }
 
 const (
@@ -55,6 +57,7 @@ func generateDataset(ctx context.Context, seed uint64, lines int) (*dataset, err
 	return d, d.computeExpected(ctx)
 }
 
+// computeExpected passes every line to each query's expectation, and sums the sizes of the lines.
 func (d *dataset) computeExpected(ctx context.Context) error {
 	var e entry
 	return d.forEachLine(func(line []byte) error {
@@ -67,7 +70,7 @@ func (d *dataset) computeExpected(ctx context.Context) error {
 	})
 }
 
-// forEachLine calls f with every line, which is valid until f returns and ends with its newline.
+// forEachLine calls f with every line, including its newline. The line is valid until f returns.
 func (d *dataset) forEachLine(f func(line []byte) error) error {
 	source := d.newSource()
 	var line []byte
@@ -130,7 +133,8 @@ func generatedQueries(trace string) []*querySpec {
 	}
 }
 
-// searchPath is the path of a query over the day, or over the one hour.
+// searchPath returns the request path for a search over the entire day, or over queryHour if
+// oneHour is set.
 func searchPath(query string, oneHour bool) string {
 	from, to := day.Date+"T00:00:00Z", day.Date+"T23:59:59.999999999Z"
 	if oneHour {

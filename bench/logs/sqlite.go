@@ -16,8 +16,9 @@ import (
 	"dongne/bench/proc"
 )
 
-// The lines with what the questions on numbers need, and an index over the words of all values that does not keep them again. Nothing is
-// safe from a crash, which is quicker.
+// sqliteImportScript creates two tables. log has the lines and the columns that the aggregations
+// need. words is a contentless full-text index of all values. Journaling and syncing are off, which
+// is faster but not crash-safe.
 const (
 	sqliteImportScript = `pragma journal_mode = off;
 pragma synchronous = off;
@@ -29,11 +30,11 @@ create virtual table words using fts5(text, content = '', tokenize = "unicode61 
 .import /dev/fd/4 words
 create index by_time on log(time, level, service);
 `
-	columnEnd, rowEnd = 0x1f, 0x1e // of .mode ascii
+	columnEnd, rowEnd = 0x1f, 0x1e // the separators of ".mode ascii"
 	sqliteEndMarker   = "-- end of the answer"
 )
 
-// sqlite is a running sqlite3 that gets statements on its input.
+// sqlite is a running sqlite3 shell that reads statements from its standard input.
 type sqlite struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser
@@ -64,7 +65,7 @@ func openSQLite(ctx context.Context, dir string, d *dataset) (*loadedSystem, ing
 	return &loadedSystem{query: s.query, close: s.close}, cost, s.cmd.Start()
 }
 
-// importIntoSQLite makes the database from two streams: the rows of each table.
+// importIntoSQLite creates the database. The rows of the two tables are streamed through two pipes.
 func importIntoSQLite(ctx context.Context, name string, d *dataset) (cpuSeconds float64, err error) {
 	cmd := exec.CommandContext(ctx, "sqlite3", "-batch", "-bail", name)
 	cmd.Stdin = strings.NewReader(sqliteImportScript)
@@ -81,8 +82,9 @@ func importIntoSQLite(ctx context.Context, name string, d *dataset) (cpuSeconds 
 	}
 	err = cmd.Run()
 	for _, r := range cmd.ExtraFiles {
-		r.Close() // so that a feeder ends that nobody listened to
+		r.Close() // unblocks a writer whose pipe sqlite3 did not read
 	}
+	// The only expected output is "off", from the journal_mode pragma.
 	if err = errors.Join(err, <-writeErrs, <-writeErrs); err != nil || out.Len() > len("off\n") {
 		return 0, fmt.Errorf("sqlite3: %w: %s", err, &out)
 	}

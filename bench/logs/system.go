@@ -11,39 +11,41 @@ import (
 	"dongne/bench/report"
 )
 
-// system is something to measure.
+// A system is a log store to measure.
 type system struct {
 	name       string
-	skipReason string // how to get it
-	// open takes all lines of the dataset into a folder and returns what answers questions on them.
+	skipReason string // how to install it; empty if it is installed
+	// open loads all lines of the dataset into a new instance under dir. It returns the instance
+	// and the cost of loading.
 	open func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error)
 }
 
-// loadedSystem answers questions.
+// A loadedSystem is a system that contains a dataset and can be queried.
 type loadedSystem struct {
-	// query returns how long the answer took. It fails when that is not the true one, and with errors.ErrUnsupported when the question
-	// is not for this system.
+	// query runs q and returns its latency. It fails if the result is wrong, and returns
+	// errors.ErrUnsupported if q has no version for this system.
 	query func(ctx context.Context, q *querySpec) (time.Duration, error)
 	close func()
-	cpu   proc.Clock // that the system has spent; nil: not known
+	cpu   proc.Clock // the system's CPU time; nil if unknown
 
-	// What only ours can say, or nil. end is called after the last question, and adds what is known then. spent is the time that went
-	// into requests like a question's.
+	// These are optional. addFinalCosts is called after the last query, and records disk and memory
+	// use. serverTime returns the total duration and number of requests to q's route, as the server
+	// measures them.
 	addFinalCosts func(cost *ingestCost) error
 	serverTime    func(ctx context.Context, q *querySpec) (seconds, count float64, err error)
 }
 
-// ingestCost is what taking the lines has cost.
+// An ingestCost holds the resources that a system needed to ingest a dataset.
 type ingestCost struct {
 	seconds            float64
-	cpu                float64 // seconds, until the last line was acknowledged
-	cpuWithMerges      float64 // CPU seconds until the lines had their final form
+	cpu                float64 // CPU seconds until the last line was acknowledged
+	cpuWithMerges      float64 // CPU seconds until compaction had finished
 	disk               float64 // bytes
-	diskWithoutJournal float64 // bytes of it in files that stay; 0: all
-	peakMemory         float64 // bytes of memory; 0: not measured
+	diskWithoutJournal float64 // bytes in permanent files; 0 if that equals disk
+	peakMemory         float64 // bytes; 0 if not measured
 }
 
-// figures returns the cost of taking a dataset, under the headings of its table.
+// figures returns the cost of ingesting d, under the headings of the ingestion table.
 func (cost ingestCost) figures(d *dataset) report.Figures {
 	megabytes, lines := float64(d.bytes)/1e6, float64(d.lines)
 	f := report.Figures{
@@ -61,8 +63,8 @@ func (cost ingestCost) figures(d *dataset) report.Figures {
 	return f
 }
 
-// measureSystem loads a system and asks it everything. The names of a question's figures begin with
-// its name and a space.
+// measureSystem loads the dataset into a system and runs every query. The name of each query's
+// figure starts with the query's name and a space.
 func measureSystem(ctx context.Context, sys system, dir string, d *dataset, o options) (report.Figures, error) {
 	s, cost, err := sys.open(ctx, dir, d)
 	if err != nil {
@@ -84,8 +86,9 @@ func measureSystem(ctx context.Context, sys system, dir string, d *dataset, o op
 	return figures, err
 }
 
-// measureQuery returns the latency of a question and, if the store can tell, the means of its CPU time
-// ("cpu") and of the time within the server ("inside"), all in milliseconds.
+// measureQuery runs a query repeatedly and returns its latency percentiles. If the system supports
+// it, the figures also include the mean CPU time ("cpu") and the mean time inside the server
+// ("inside"). All are in milliseconds.
 func (s *loadedSystem) measureQuery(ctx context.Context, q *querySpec, o options) (_ report.Figures, err error) {
 	var seconds, count float64
 	if s.serverTime != nil {
@@ -95,6 +98,7 @@ func (s *loadedSystem) measureQuery(ctx context.Context, q *querySpec, o options
 	}
 	var latencies []time.Duration
 	runQueries := func() error {
+		// Run at least once, and then until -asks or -seconds is reached.
 		for start := time.Now(); len(latencies) == 0 || len(latencies) < o.maxRuns && time.Since(start) < o.Duration(); {
 			d, err := s.query(ctx, q)
 			if err != nil {

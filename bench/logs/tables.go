@@ -7,23 +7,23 @@ import (
 	"dongne/bench/report"
 )
 
-// The goals of taking the lines in, beside those of the questions.
+// The goals for ingestion. The goals for queries are in their querySpec.
 const (
-	rateGoal   = 34.0  // at least, MB per CPU second
-	diskGoal   = 66.0  // at most, bytes a line: 330 MB of 5,000,000
-	memoryGoal = 480.0 // at most, MiB
+	rateGoal   = 34.0  // minimum MB per CPU second
+	diskGoal   = 66.0  // maximum bytes per line, which is 330 MB for 5,000,000 lines
+	memoryGoal = 480.0 // maximum MiB
 )
 
 const oursName = "dongne"
 
-// benchmark measures and prints.
+// A benchmark holds the state of one run.
 type benchmark struct {
 	*report.Report
 	options
-	program string // ours
+	program string // the logs service's executable
 }
 
-// measureAll measures systems in turn on the same lines, and prints what taking them has cost.
+// measureAll measures the systems in turn on the same lines, and prints the cost of ingestion.
 func (b *benchmark) measureAll(ctx context.Context, all []system, d *dataset) report.Results {
 	var rows []report.Row
 	for _, sys := range all {
@@ -43,7 +43,7 @@ func (b *benchmark) measureAll(ctx context.Context, all []system, d *dataset) re
 	return results
 }
 
-// columns returns a column for one figure of each question.
+// columns returns one column per query, for the given figure.
 func (d *dataset) columns(figure string, format func(float64) string) (columns []report.Column) {
 	for _, q := range d.queries {
 		columns = append(columns, report.Formatted(q.name, format).Of(q.name+" "+figure))
@@ -61,8 +61,8 @@ func formatRatio(ratio float64) string {
 	return report.FormatCount(ratio)
 }
 
-// compare measures systems, of which ours is the first, and prints the time of each question and
-// the peers' times relative to ours.
+// compare measures the systems, of which dongne must be the first. It prints the time of each
+// query, and the peers' times relative to dongne's.
 func (b *benchmark) compare(ctx context.Context, all []system, d *dataset, goals bool) error {
 	results := b.measureAll(ctx, all, d)
 	results.Table("median query times with warm caches, in ms; every result is verified",

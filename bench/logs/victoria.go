@@ -21,7 +21,8 @@ const (
 	mergeTime = 500 * time.Millisecond // the time that a requested merge needs to start
 )
 
-// buildVictoria builds VictoriaLogs. It acknowledges lines before they are on disk, which favors it.
+// buildVictoria builds VictoriaLogs and returns it as a system. VictoriaLogs acknowledges lines
+// before they are on disk, which favors it.
 func buildVictoria(ctx context.Context, dir string) system {
 	program, err := proc.Install(ctx, dir, victoriaModule+"/app/victoria-logs", victoriaVersion)
 	if err != nil {

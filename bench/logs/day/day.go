@@ -18,20 +18,20 @@ const (
 	// Date is the day of all lines, in UTC.
 	Date = "2026-03-02"
 
-	// RefusedEvery is how many lines there are for one that says "connection refused".
+	// RefusedEvery is the average number of lines per line that contains "connection refused".
 	RefusedEvery = 20_000
 
-	openRequests    = 64 // whose lines are interleaved
-	maxRequestLines = 4  // of a request; it has at least one
-	lateLines       = 50 // about so many lines may overtake one
+	openRequests    = 64 // requests whose lines are interleaved
+	maxRequestLines = 4  // a request has at least one line
+	lateLines       = 50 // a line can be out of order by about this many lines
 	dailyVariation  = 0.5
 	dayMicros       = 24 * 60 * 60 * 1_000_000
 	wordTableSize   = 1 << 16
-	minWords        = 6 // of a free text
+	minWords        = 6 // words in a random phrase
 	maxWords        = 18
 )
 
-// Day is a source of lines.
+// A Day generates the lines of one day.
 type Day struct {
 	random   rand.PCG
 	seed     uint64
@@ -39,12 +39,12 @@ type Day struct {
 	written  int
 	requests uint64
 	open     [openRequests]request
-	words    []string // drawn evenly from here, a word's frequency follows Zipf's law
+	words    []string // a uniform pick from this table follows Zipf's law
 }
 
-// request is what its lines have in common.
+// A request holds the fields that the lines of one request share.
 type request struct {
-	remaining, lines int // still to be written, and in all
+	remaining, lines int // lines still to be written, and in total
 	trace            [32]byte
 	route            *route
 	path             []byte
@@ -57,8 +57,8 @@ func New(seed uint64, n int) *Day {
 	return &Day{random: *rand.NewPCG(seed, 0), seed: seed, lines: n, words: zipfWords()}
 }
 
-// TraceID is the trace_id of a request, which some lines share. Requests count from 0 and begin in this order; there are about
-// three lines to one.
+// TraceID returns the trace_id of the request with the given number. Requests are numbered from 0
+// in the order in which they start, and have about three lines each.
 func TraceID(seed, request uint64) string {
 	var id [32]byte
 	putTraceID(&id, seed, request)
@@ -77,16 +77,16 @@ func putTraceID(id *[32]byte, seed, request uint64) {
 	hex.Encode(id[:], raw[:])
 }
 
-// intN draws a number from 0 to n-1.
+// intN returns a random number from 0 to n-1.
 func (d *Day) intN(n int) int {
 	high, _ := bits.Mul64(d.random.Uint64(), uint64(n))
 	return int(high)
 }
 
-// pick draws one of several.
+// pick returns a random element.
 func pick[T any](d *Day, from []T) T { return from[d.intN(len(from))] }
 
-// Append appends the next line and its newline; after the last line it appends nothing.
+// Append appends the next line and a newline. After the last line, it appends nothing.
 func (d *Day) Append(dst []byte) []byte {
 	if d.written == d.lines {
 		return dst
@@ -120,7 +120,7 @@ func (d *Day) Append(dst []byte) []byte {
 	return d.appendText(append(append(dst, '"'), r.common...), "#}}\n")
 }
 
-// startRequest lets another request take the place of one that is over.
+// startRequest replaces the finished request r with a new one.
 func (d *Day) startRequest(r *request) {
 	r.lines = 1 + d.intN(maxRequestLines)
 	r.remaining = r.lines
@@ -128,14 +128,14 @@ func (d *Day) startRequest(r *request) {
 	d.requests++
 	r.route = &routes[d.intN(len(routes))]
 	r.path = d.appendText(r.path[:0], r.route.path)
-	r.user = uint64(d.intN(1 + d.intN(2_000_000))) // some are here more often
+	r.user = uint64(d.intN(1 + d.intN(2_000_000))) // low user numbers are more frequent
 	r.common = append(append(r.common[:0], `,"region":"`...), pick(d, regions)...)
 	r.common = append(append(r.common, `","http":{"app":"`...), pick(d, apps)...)
 	r.common = d.appendText(append(r.common, `","ip":"10.`...), "@.@.@")
 	r.common = append(r.common, `","bytes":`...)
 }
 
-// pickKind draws a line's level with what goes with it.
+// pickKind returns a random kind of line, weighted by perMille.
 func (d *Day) pickKind() *kind {
 	n := d.intN(1000)
 	for i := range kinds {
@@ -146,7 +146,8 @@ func (d *Day) pickKind() *kind {
 	panic("day: the weights of the levels do not add up to 1000")
 }
 
-// nextTime is the next line's, in microseconds of the day: there is more to do at noon than at midnight, and some lines are late.
+// nextTime returns the next line's time, in microseconds since midnight. Lines are denser at noon
+// than at midnight, and random jitter puts some of them out of order.
 func (d *Day) nextTime() int {
 	progress := (float64(d.written) + lateLines*(1-float64(d.intN(1<<20))/(1<<20))) / float64(d.lines+lateLines)
 	return int(dayMicros * (progress + dailyVariation*math.Sin(2*math.Pi*progress)/(2*math.Pi)))
@@ -167,7 +168,8 @@ func appendTime(dst []byte, micros int) []byte {
 	return dst
 }
 
-// appendLatency appends milliseconds with two decimals, most of them few, some of them many.
+// appendLatency appends a latency in milliseconds with two decimals. The distribution has a long
+// tail: each doubling is half as likely.
 func (d *Day) appendLatency(dst []byte) []byte {
 	n := d.random.Uint64()
 	hundredths := (n>>32&0xff + 40) << min(bits.TrailingZeros32(uint32(n)), 12)
@@ -175,7 +177,8 @@ func (d *Day) appendLatency(dst []byte) []byte {
 	return append(dst, '.', byte('0'+hundredths/10%10), byte('0'+hundredths%10))
 }
 
-// appendText appends a text with a number for each #, one below 256 for each @, and a few words for each *.
+// appendText appends a template. It replaces # with a random number, @ with a random number below
+// 256, and * with a random phrase.
 func (d *Day) appendText(dst []byte, text string) []byte {
 	for i := range len(text) {
 		switch text[i] {
@@ -195,7 +198,8 @@ func (d *Day) appendText(dst []byte, text string) []byte {
 	return dst
 }
 
-// zipfWords holds the word of rank n about 1/n as often as the first.
+// zipfWords returns a table in which the word of rank n appears about 1/n times as often as the
+// first word.
 func zipfWords() []string {
 	const harmonic = 12 // about the sum of 1/n over the ranks
 	table := make([]string, 0, wordTableSize)

@@ -1,12 +1,13 @@
 package day
 
-// service is a source of lines.
+// A service has a name and the message templates that it logs.
 type service struct {
 	name  string
-	texts [3][]string // by kind.texts
+	texts [3][]string // indexed by kind.texts
 }
 
-// kind is a level with what goes with it.
+// A kind is a log level with its frequency, its HTTP statuses and the index of its message
+// templates.
 type kind struct {
 	level    string
 	perMille int
@@ -14,14 +15,14 @@ type kind struct {
 	texts    int
 }
 
-// The places of a service's texts.
+// The indexes of service.texts.
 const (
 	normalTexts = iota
 	warningTexts
 	errorTexts
 )
 
-// kinds ends with the errors.
+// kinds lists all kinds. The error kind must be last.
 var kinds = []kind{
 	{"info", 915, []int{200, 200, 200, 200, 200, 201, 204, 304}, normalTexts},
 	{"debug", 40, []int{200}, normalTexts},
@@ -62,10 +63,11 @@ var (
 	}}
 )
 
-// refusedTexts are the texts that say "connection refused"; no other has either word.
+// refusedTexts are the templates that contain "connection refused". No other template contains
+// either word.
 var refusedTexts = []string{"dial tcp 10.0.@.@:5432: connection refused", "Connection refused by replica @"}
 
-// route is what a request may ask for.
+// A route is an endpoint that a request can call.
 type route struct {
 	service      *service
 	method, path string

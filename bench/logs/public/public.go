@@ -13,15 +13,16 @@ import (
 	"time"
 )
 
-// Files are the lines of several programs, one a file.
+// Files holds sample logs, with one file per program.
 type Files []file
 
 type file struct {
 	program string
-	lines   [][]byte // as in JSON strings
+	lines   [][]byte // escaped for use in a JSON string
 }
 
-// Read reads the *.log files of a folder. A file's name up to the first _ is that of its program.
+// Read reads the *.log files in dir. A file's name up to the first underscore is its program's
+// name.
 func Read(dir string) (Files, error) {
 	names, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	if err != nil || len(names) == 0 {
@@ -45,7 +46,8 @@ func Read(dir string) (Files, error) {
 	return files, nil
 }
 
-// escapeJSON writes a text as in a JSON string. Control characters, such as tabs, become blanks.
+// escapeJSON escapes text for use in a JSON string. It replaces control characters, such as tabs,
+// with spaces.
 func escapeJSON(text []byte) (out []byte) {
 	for _, c := range bytes.ToValidUTF8(text, []byte("?")) {
 		switch {
@@ -60,12 +62,13 @@ func escapeJSON(text []byte) (out []byte) {
 	return out
 }
 
-// Source makes JSON objects with a time, a service, which is the program, and the program's line as msg. Programs take turns at random, and begin anew
-// when their lines are over, with other numbers.
+// A Source generates JSON lines with the fields time, service (the program's name) and msg (a line
+// of its sample). It picks a random program for each line. When a sample is exhausted, it starts
+// over with different numbers.
 type Source struct {
 	files    Files
 	random   *rand.Rand
-	next     []int // line, by file
+	next     []int // number of lines generated from each file
 	nextTime time.Time
 	spacing  time.Duration
 }
@@ -87,7 +90,9 @@ func (s *Source) Append(dst []byte) []byte {
 	return append(dst, "\"}\n"...)
 }
 
-// renumber appends a text with other numbers, of as many digits: in one round through a file a number always becomes the same one. The first has its own.
+// renumber appends text with each number replaced by another one of the same length. The
+// replacement depends only on the number and on round, which counts the passes through the file.
+// Round 0 keeps the original numbers.
 func renumber(dst, text []byte, round uint64) []byte {
 	for start := 0; start < len(text); {
 		end := start
@@ -111,7 +116,7 @@ func renumber(dst, text []byte, round uint64) []byte {
 			mix(0)
 			digit := byte(hash % 10)
 			if i == start && text[i] != '0' {
-				digit = 1 + digit%9 // no number begins with 0 that did not
+				digit = 1 + digit%9 // avoid a new leading zero
 			}
 			dst = append(dst, '0'+digit)
 		}
