@@ -135,10 +135,13 @@ func (c *country) readShapes() (shapes []shape, err error) {
 // randomPoints returns n points in degrees. For each, it picks a random region and then a point in
 // its bounding box, so towns with many small regions get more points.
 func (c *country) randomPoints(seed uint64, n int) []orb.Point {
-	rng, points := rand.New(rand.NewPCG(seed, 1)), make([]orb.Point, n)
+	rng := rand.New(rand.NewPCG(seed, 1))
+	points := make([]orb.Point, n)
 	for i := range points {
 		box := c.coverage.Facts(finestLayer, int32(rng.IntN(len(c.regions())))).Box
-		points[i] = toDegrees(plane.Point{X: box.Min.X + rng.Int32N(box.Max.X-box.Min.X+1), Y: box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+1)})
+		x := box.Min.X + rng.Int32N(box.Max.X-box.Min.X+1)
+		y := box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+1)
+		points[i] = toDegrees(plane.Point{X: x, Y: y})
 	}
 	return points
 }
@@ -161,7 +164,8 @@ func (c *country) borderPoints() (points []orb.Point) {
 		}
 		for j, p := range a.Points {
 			if !coast[p] && !seen[p] {
-				seen[p], points = true, append(points, toDegrees(p))
+				seen[p] = true
+				points = append(points, toDegrees(p))
 			}
 			if j > 0 {
 				q, r := toDegrees(a.Points[j-1]), toDegrees(p)

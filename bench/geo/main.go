@@ -99,7 +99,8 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	if err := b.generateCountry(ctx); err != nil {
 		return err
 	}
-	b.postgis, b.node = &postgis{country: b.country, report: r}, &nodePeers{dir: filepath.Join(r.Dir, "node")}
+	b.postgis = &postgis{country: b.country, report: r}
+	b.node = &nodePeers{dir: filepath.Join(r.Dir, "node")}
 	defer b.postgis.stop()
 	b.setUp(ctx)
 	r.Part("adjacency", 1, b.adjacency)

@@ -50,7 +50,7 @@ func TestPercentCorrectCountsMistakes(t *testing.T) {
 	truth, err := b.country.expectedRegions(points)
 	if good, bad := percentCorrect(regions, truth), percentCorrect(withMistake, truth); err != nil ||
 		good != 100 || bad != 99.5 {
-		t.Errorf("%v %% of the good answers are right, and %v %% of those with one mistake (%v)", good, bad, err)
+		t.Errorf("percentCorrect = %v, and %v with one mistake (error %v); want 100 and 99.5", good, bad, err)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestCheckBatchResponseRejectsWrongRegions(t *testing.T) {
 		`{"items":[]}`:                  false,
 	} {
 		if err := c.checkBatchResponse([]orb.Point{point}, []byte(response)); (err == nil) != valid {
-			t.Errorf("check(%s) = %v, want an error: %t", response, err, !valid)
+			t.Errorf("checkBatchResponse(%s) = %v, want an error: %t", response, err, !valid)
 		}
 	}
 }
@@ -78,13 +78,13 @@ func TestCompareShapesDetectsGapsAndLostRegions(t *testing.T) {
 		after       []orb.MultiPolygon
 		pairs, lost float64
 	}{
-		"the same": {before, 100, 0},
-		"a gap":    {[]orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)}, 50, 0},
-		"a loss":   {[]orb.MultiPolygon{square(0, 1), square(1, 1), nil}, 50, 1},
+		"no change":     {before, 100, 0},
+		"a gap":         {[]orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)}, 50, 0},
+		"a lost region": {[]orb.MultiPolygon{square(0, 1), square(1, 1), nil}, 50, 1},
 	} {
 		s := compareShapes(before, test.after, 0)
 		if s["neighbors preserved"] != test.pairs || s["regions lost"] != test.lost {
-			t.Errorf("compare with %s = %+v, want %v %% of the neighbours and %v regions lost",
+			t.Errorf("compareShapes with %s = %+v, want %v %% of the neighbors preserved and %v regions lost",
 				name, s, test.pairs, test.lost)
 		}
 	}

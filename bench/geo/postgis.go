@@ -111,7 +111,8 @@ func (p *postgis) join(ctx context.Context, points []orb.Point) (numbers []int32
 	x, y := make([]float64, len(points)), make([]float64, len(points))
 	numbers, counts = make([]int32, len(points)), make([]int, len(points))
 	for i, point := range points {
-		x[i], y[i], numbers[i] = point[0], point[1], region.None
+		x[i], y[i] = point[0], point[1]
+		numbers[i] = region.None
 	}
 	rows, err := p.conn.Query(ctx, "SELECT p.n, r.number FROM unnest($1::float8[], $2::float8[]) WITH ORDINALITY AS p (x, y, n) JOIN regions r "+
 		"ON ST_Contains(r.geom, ST_SetSRID(ST_MakePoint(p.x, p.y), 4326))", x, y)

@@ -27,7 +27,8 @@ func (b *benchmark) measureSwaps(ctx context.Context) error {
 	if err := s.uploadDataset(ctx, next); err != nil {
 		return err
 	}
-	version, swaps := dataset.VersionOf(next), (b.swaps+b.Rounds-1)/b.Rounds
+	version := dataset.VersionOf(next)
+	swaps := (b.swaps + b.Rounds - 1) / b.Rounds // per round
 	rows := report.Rows("no replacements", report.FormatCount(swaps)+" replacements")
 	windows := []load.Window{load.For(b.Duration()),
 		func(ctx context.Context) error { return s.swap(ctx, version, swaps) }}

@@ -123,7 +123,8 @@ func (c *country) tiles(zoom int) (tiles []tileKey) {
 		lon, lat := c.coverage.Facts(finestLayer, int32(number)).Label.LonLat()
 		k := tileOf(lon, lat, zoom)
 		if !seen[k] {
-			seen[k], all = true, append(all, k)
+			seen[k] = true
+			all = append(all, k)
 		}
 	}
 	for i := 0; i < len(all); i += 1 + len(all)/maxTiles {

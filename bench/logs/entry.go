@@ -32,9 +32,11 @@ func (e *entry) parse(line []byte) {
 					end++
 				}
 			}
-			pos, end = pos+1, end+1
+			pos++ // skip the opening quote
+			end++ // include the closing quote
 			if line[end] == ':' {
-				key, pos = line[pos:end-1], end
+				key = line[pos : end-1]
+				pos = end
 				continue
 			}
 			e.addValue(key, line[pos:end-1])

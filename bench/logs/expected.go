@@ -158,7 +158,9 @@ func (g *groupCounts) add(e *entry) {
 	key := group{by: string(e.get(g.by))}
 	if g.interval > 0 {
 		timestamp := e.get("time")
-		hour, minute := int(timestamp[11]-'0')*10+int(timestamp[12]-'0'), int(timestamp[14]-'0')*10+int(timestamp[15]-'0')
+		// The timestamp has the form 2006-01-02T15:04:05.
+		hour := int(timestamp[11]-'0')*10 + int(timestamp[12]-'0')
+		minute := int(timestamp[14]-'0')*10 + int(timestamp[15]-'0')
 		key.minute = (hour*60 + minute) / g.interval * g.interval
 	}
 	g.counts[key]++

@@ -84,10 +84,10 @@ func (line *fakeLine) addWords(v any) {
 
 func (f *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	key, n := r.Header.Get("Idempotency-Key"), 0
-	replayed := f.keys[key] && f.bug != "doubles"
+	replayed := f.keys[key] && f.bug != "duplicates lines"
 	f.keys[key] = true
 	for lines := bufio.NewScanner(r.Body); lines.Scan(); n++ {
-		if replayed || f.bug == "loses" && len(f.lines) == 100 && n == 100 {
+		if replayed || f.bug == "loses a line" && len(f.lines) == 100 && n == 100 {
 			continue
 		}
 		line := fakeLine{raw: slices.Clone(lines.Bytes())}
@@ -138,7 +138,7 @@ func (f *fakeService) search(w http.ResponseWriter, r *http.Request) {
 	slices.SortFunc(items, func(a, b item) int { return b.Time.Compare(a.Time) })
 	limit, _ := strconv.Atoi(r.FormValue("limit"))
 	items = items[:min(limit, len(items))]
-	if f.bug == "finds another" && len(items) > 0 {
+	if f.bug == "returns a wrong line" && len(items) > 0 {
 		items[0].Line = f.lines[0].raw
 	}
 	f.respond(w, map[string]any{"items": items})
@@ -146,7 +146,7 @@ func (f *fakeService) search(w http.ResponseWriter, r *http.Request) {
 
 func (f *fakeService) respond(w http.ResponseWriter, body map[string]any) {
 	f.queryCount++
-	body["coverage"] = map[string]any{"complete": f.bug != "hides"}
+	body["coverage"] = map[string]any{"complete": f.bug != "reports incomplete coverage"}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	enc.Encode(body)

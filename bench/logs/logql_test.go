@@ -22,7 +22,7 @@ func TestPanelsAreVerified(t *testing.T) {
 	for _, q := range d.queries {
 		err := q.check([]byte(`{"status":"success","data":{"result":[]}}`))
 		if err == nil || !strings.Contains(err.Error(), "expected points") {
-			t.Errorf("%s: an empty result gives the error %v", q.name, err)
+			t.Errorf("check of %s with an empty result: error %v, want one about the expected points", q.name, err)
 		}
 	}
 }

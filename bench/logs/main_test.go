@@ -58,11 +58,11 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for bug, want := range map[string]string{
-		"loses":         "2000 lines were acknowledged, but the service stored 1999",
-		"doubles":       "2000 lines were acknowledged, but the service stored 4000",
-		"hides":         "the response is incomplete",
-		"finds another": "the returned lines differ from the matching lines",
-		"miscounts":     "expected groups",
+		"loses a line":                "2000 lines were acknowledged, but the service stored 1999",
+		"duplicates lines":            "2000 lines were acknowledged, but the service stored 4000",
+		"reports incomplete coverage": "the response is incomplete",
+		"returns a wrong line":        "the returned lines differ from the matching lines",
+		"miscounts":                   "expected groups",
 	} {
 		t.Run(bug, func(t *testing.T) {
 			t.Setenv("FAKE_LOGS", bug)
@@ -112,16 +112,16 @@ func TestPublicLinesDifferOnlyInNumbers(t *testing.T) {
 	d.forEachLine(func(line []byte) error {
 		var got struct{ Service, Msg string }
 		if err := json.Unmarshal(line, &got); err != nil {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("Unmarshal(%s) = %v, want valid JSON", line, err)
 		}
 		masked := digits.ReplaceAllString(strings.TrimSuffix(got.Msg, " again"), "#")
 		if masked != digits.ReplaceAllString(text, "#") || got.Service != "linux" && got.Service != "openssh" {
-			t.Errorf("%s is not made of %s", line, text)
+			t.Errorf("generated %s, want the service linux or openssh and the message %s with other numbers", line, text)
 		}
 		seen[got.Msg] = true
 		return nil
 	})
 	if len(seen) < 100 {
-		t.Errorf("500 lines have %d texts", len(seen))
+		t.Errorf("500 lines have %d distinct messages, want at least 100", len(seen))
 	}
 }

@@ -64,7 +64,8 @@ func (a *archive) compress(ctx context.Context, d *dataset) error {
 	}
 	start, hours := time.Now(), map[string]*gzipWriter{}
 	writeErr := d.forEachLine(func(line []byte) error {
-		hour := string(line[len(`{"time":"`+day.Date+"T"):][:2])
+		const timePrefix = `{"time":"` + day.Date + "T"
+		hour := string(line[len(timePrefix):][:2])
 		if hours[hour] == nil {
 			p, err := startGzip(ctx, filepath.Join(a.dir, hour+".gz"))
 			if err != nil {
@@ -81,7 +82,8 @@ func (a *archive) compress(ctx context.Context, d *dataset) error {
 		writeErr = errors.Join(writeErr, err)
 		a.cost.cpu += used
 	}
-	a.cost.seconds, a.cost.cpuWithMerges = time.Since(start).Seconds(), a.cost.cpu
+	a.cost.seconds = time.Since(start).Seconds()
+	a.cost.cpuWithMerges = a.cost.cpu
 	disk, err := proc.DiskBytes(a.dir)
 	a.cost.disk = disk
 	return errors.Join(writeErr, err)

@@ -53,7 +53,8 @@ func findRareWord(s lineSource, from int) (word string) {
 				}
 			}
 			if digits > maxDigits {
-				word, maxDigits = string(w), digits
+				word = string(w)
+				maxDigits = digits
 			}
 		}
 	}

@@ -135,7 +135,8 @@ func (s *sqlite) query(_ context.Context, q *querySpec) (time.Duration, error) {
 		if line == sqliteEndMarker+"\n" {
 			break
 		}
-		if rows++; rows == 1 {
+		rows++
+		if rows == 1 {
 			first = line
 		}
 	}

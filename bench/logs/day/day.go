@@ -95,8 +95,11 @@ func (d *Day) Append(dst []byte) []byte {
 	if r.remaining == 0 {
 		d.startRequest(r)
 	}
-	lineIndex, service := r.lines-r.remaining, r.route.service
-	if r.remaining--; lineIndex == 0 && r.lines > 1 {
+	// A request's last line comes from the gateway. If it has several lines, the first comes from auth.
+	lineIndex := r.lines - r.remaining
+	service := r.route.service
+	r.remaining--
+	if lineIndex == 0 && r.lines > 1 {
 		service = auth
 	} else if r.remaining == 0 {
 		service = gateway
@@ -139,7 +142,8 @@ func (d *Day) startRequest(r *request) {
 func (d *Day) pickKind() *kind {
 	n := d.intN(1000)
 	for i := range kinds {
-		if n -= kinds[i].perMille; n < 0 {
+		n -= kinds[i].perMille
+		if n < 0 {
 			return &kinds[i]
 		}
 	}
@@ -149,7 +153,8 @@ func (d *Day) pickKind() *kind {
 // nextTime returns the next line's time, in microseconds since midnight. Lines are denser at noon
 // than at midnight, and random jitter puts some of them out of order.
 func (d *Day) nextTime() int {
-	progress := (float64(d.written) + lateLines*(1-float64(d.intN(1<<20))/(1<<20))) / float64(d.lines+lateLines)
+	jitter := lateLines * (1 - float64(d.intN(1<<20))/(1<<20))
+	progress := (float64(d.written) + jitter) / float64(d.lines+lateLines)
 	return int(dayMicros * (progress + dailyVariation*math.Sin(2*math.Pi*progress)/(2*math.Pi)))
 }
 

@@ -12,11 +12,11 @@ func TestLinesAreDeterministicJSONOfExpectedSize(t *testing.T) {
 	for range 1000 {
 		line := a.Append(nil)
 		if string(line) != string(b.Append(nil)) || string(line) == string(other.Append(nil)) {
-			t.Fatal("the lines do not depend on the seed alone")
+			t.Fatal("Append returned different lines for the same seed, or the same line for different seeds")
 		}
 		var fields struct{ Time string }
 		if err := json.Unmarshal(line, &fields); err != nil || !strings.HasPrefix(fields.Time, Date) {
-			t.Fatalf("%v: %s", err, line)
+			t.Fatalf("Unmarshal: error %v for the line %s, want JSON with a time on Date", err, line)
 		}
 		if fields.Time < previousTime {
 			late++
@@ -25,6 +25,6 @@ func TestLinesAreDeterministicJSONOfExpectedSize(t *testing.T) {
 		totalBytes += len(line)
 	}
 	if extra := a.Append(nil); len(extra) != 0 || totalBytes/1000 < 370 || totalBytes/1000 > 405 || late == 0 {
-		t.Errorf("%d bytes after the end, lines of %d bytes, %d of them late; want 0, about 387, some", len(extra), totalBytes/1000, late)
+		t.Errorf("got %d bytes after the last line, %d bytes per line and %d late lines; want 0, about 387 and at least 1", len(extra), totalBytes/1000, late)
 	}
 }
