@@ -12,12 +12,12 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-const boltDelay = time.Millisecond // that a batch waits for as many payments as there are clients, at most
+const boltMaxBatchDelay = time.Millisecond // that a batch waits for as many payments as there are clients, at most
 
 var errBoltTable = errors.New("bbolt: a bucket in the database file is corrupt")
 
-// boltBooks is the engine on bbolt, an embedded B+ tree: accounts by name, transfers by number, keys with their results.
-type boltBooks struct {
+// boltEngine is the engine on bbolt, an embedded B+ tree: accounts by name, transfers by number, keys with their results.
+type boltEngine struct {
 	db     *bolt.DB
 	update func(func(*bolt.Tx) error) error // db.Update or db.Batch
 }
@@ -28,7 +28,7 @@ func openBoltBatch(_ context.Context, c config) (engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.db.MaxBatchSize, e.db.MaxBatchDelay = clientsMax, boltDelay
+	e.db.MaxBatchSize, e.db.MaxBatchDelay = maxClients, boltMaxBatchDelay
 	e.update = e.db.Batch
 	return e, nil
 }
@@ -45,7 +45,7 @@ func openBoltUpdate(_ context.Context, c config) (engine, error) {
 
 // openBolt creates the tables and the accounts. Each commit is synced, the free list is not written, as bbolt advises
 // for speed.
-func openBolt(c config) (*boltBooks, error) {
+func openBolt(c config) (*boltEngine, error) {
 	db, err := bolt.Open(filepath.Join(c.Dir, "books"), 0o600, &bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
 		InitialMmapSize: 1 << 30})
 	if err != nil {
@@ -59,7 +59,7 @@ func openBolt(c config) (*boltBooks, error) {
 		}
 		accounts := tx.Bucket([]byte("accounts"))
 		for i := range c.Accounts + 1 {
-			if err := accounts.Put([]byte(accountName(i)), boltNumber(c.balance(i))); err != nil {
+			if err := accounts.Put([]byte(accountName(i)), encodeInt64(c.openingBalance(i))); err != nil {
 				return err
 			}
 		}
@@ -68,20 +68,20 @@ func openBolt(c config) (*boltBooks, error) {
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &boltBooks{db: db}, nil
+	return &boltEngine{db: db}, nil
 }
 
-func boltNumber(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
+func encodeInt64(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
-// boltPayment is a payment without its key, as transfers and keys keep it.
-func boltPayment(p payment) []byte {
-	b := boltNumber(p.amount)
+// encodePayment is a payment without its key, as transfers and keys keep it.
+func encodePayment(p payment) []byte {
+	b := encodeInt64(p.amount)
 	b = append(b, byte(len(p.from)))
 	b = append(b, p.from...)
 	return append(b, p.to...)
 }
 
-func (e *boltBooks) pay(_ context.Context, p payment) (result, error) {
+func (e *boltEngine) pay(_ context.Context, p payment) (result, error) {
 	var r result
 	err := e.update(func(tx *bolt.Tx) (err error) { // Batch may call it more than once
 		r, err = boltPay(tx, p)
@@ -92,18 +92,18 @@ func (e *boltBooks) pay(_ context.Context, p payment) (result, error) {
 
 // boltPay pays p or finds it paid. A key's value is the status, the transfer's number and the payment.
 func boltPay(tx *bolt.Tx, p payment) (result, error) {
-	keys, body := tx.Bucket([]byte("keys")), boltPayment(p)
-	if known := keys.Get([]byte(p.key)); known != nil {
-		if len(known) < 9 {
+	keys, body := tx.Bucket([]byte("keys")), encodePayment(p)
+	if stored := keys.Get([]byte(p.key)); stored != nil {
+		if len(stored) < 9 {
 			return result{}, errBoltTable
 		}
-		if !bytes.Equal(known[9:], body) {
-			return result{status: reused}, nil
+		if !bytes.Equal(stored[9:], body) {
+			return result{status: keyReused}, nil
 		}
-		return boltResult(known, true), nil
+		return decodeBoltResult(stored, true), nil
 	}
 	value := append([]byte{byte(posted), 0, 0, 0, 0, 0, 0, 0, 0}, body...)
-	outcome, err := boltMove(tx.Bucket([]byte("accounts")), p)
+	outcome, err := boltUpdateBalances(tx.Bucket([]byte("accounts")), p)
 	if err != nil {
 		return result{}, err
 	}
@@ -122,26 +122,26 @@ func boltPay(tx *bolt.Tx, p payment) (result, error) {
 	if err := keys.Put([]byte(p.key), value); err != nil {
 		return result{}, err
 	}
-	return boltResult(value, false), nil
+	return decodeBoltResult(value, false), nil
 }
 
-// boltMove changes the two balances, or says why not.
-func boltMove(accounts *bolt.Bucket, p payment) (status, error) {
+// boltUpdateBalances changes the two balances, or says why not.
+func boltUpdateBalances(accounts *bolt.Bucket, p payment) (status, error) {
 	from, to := accounts.Get([]byte(p.from)), accounts.Get([]byte(p.to))
 	if from == nil || to == nil {
-		return unknown, nil
+		return unknownAccount, nil
 	}
 	if len(from) != 8 || len(to) != 8 {
 		return 0, errBoltTable
 	}
-	paying, paid := int64(binary.BigEndian.Uint64(from))-p.amount, int64(binary.BigEndian.Uint64(to))+p.amount
-	if paying < 0 && p.from != accountName(bank) {
-		return short, nil
+	payerBalance, payeeBalance := int64(binary.BigEndian.Uint64(from))-p.amount, int64(binary.BigEndian.Uint64(to))+p.amount
+	if payerBalance < 0 && p.from != accountName(bank) {
+		return insufficientFunds, nil
 	}
-	return posted, errors.Join(accounts.Put([]byte(p.from), boltNumber(paying)), accounts.Put([]byte(p.to), boltNumber(paid)))
+	return posted, errors.Join(accounts.Put([]byte(p.from), encodeInt64(payerBalance)), accounts.Put([]byte(p.to), encodeInt64(payeeBalance)))
 }
 
-func boltResult(value []byte, replayed bool) result {
+func decodeBoltResult(value []byte, replayed bool) result {
 	r := result{status: status(value[0]), replayed: replayed}
 	if r.status == posted {
 		r.transfer = strconv.FormatUint(binary.BigEndian.Uint64(value[1:]), 10)
@@ -149,25 +149,25 @@ func boltResult(value []byte, replayed bool) result {
 	return r
 }
 
-func (e *boltBooks) books(context.Context) (books, error) {
-	kept := books{Balances: map[string]int64{}}
+func (e *boltEngine) readLedger(context.Context) (ledgerState, error) {
+	ledger := ledgerState{Balances: map[string]int64{}}
 	err := e.db.View(func(tx *bolt.Tx) error {
-		kept.Transfers = tx.Bucket([]byte("transfers")).Stats().KeyN
+		ledger.Transfers = tx.Bucket([]byte("transfers")).Stats().KeyN
 		return tx.Bucket([]byte("accounts")).ForEach(func(name, balance []byte) error {
 			if len(balance) != 8 {
 				return errBoltTable
 			}
-			kept.Balances[string(name)] = int64(binary.BigEndian.Uint64(balance))
+			ledger.Balances[string(name)] = int64(binary.BigEndian.Uint64(balance))
 			return nil
 		})
 	})
-	return kept, err
+	return ledger, err
 }
 
-// settle makes a batch full with a payment of each client, as no more can come.
-func (e *boltBooks) settle(_ context.Context, clients int) error {
+// prepare makes a batch full with a payment of each client, as no more can come.
+func (e *boltEngine) prepare(_ context.Context, clients int) error {
 	e.db.MaxBatchSize = clients
 	return nil
 }
 
-func (e *boltBooks) close() error { return e.db.Close() }
+func (e *boltEngine) close() error { return e.db.Close() }

@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	combinedMax = 64   // transfers in a commit, but for a batch, which is one commit
-	queueMax    = 1024 // calls that wait to be combined
+	maxGroupPayments = 64   // transfers in a commit, but for a batch, which is one commit
+	maxQueuedCalls   = 1024 // calls that wait to be combined
 )
 
 // combiner is the engine that gathers what comes while a commit is under way and applies it in the next, in sets.
 type combiner struct {
-	procedure
-	calls chan *call
-	stop  context.CancelFunc
-	ended chan struct{} // closed when the loop has ended
+	procedureEngine
+	calls    chan *call
+	stop     context.CancelFunc
+	loopDone chan struct{} // closed when the loop has ended
 }
 
 // call is payments that wait for their commit.
@@ -29,19 +29,19 @@ type call struct {
 
 func openCombiner(ctx context.Context, c config) (engine, error) {
 	// The planner takes an unnested array for 100 rows and would scan all accounts for them.
-	pool, err := openBooks(ctx, c, 2, map[string]string{"enable_hashjoin": "off", "enable_mergejoin": "off", "enable_seqscan": "off"})
+	pool, err := openPostgresLedger(ctx, c, 2, map[string]string{"enable_hashjoin": "off", "enable_mergejoin": "off", "enable_seqscan": "off"})
 	if err != nil {
 		return nil, err
 	}
-	looping, stop := context.WithCancel(context.Background())
-	e := &combiner{procedure{pool, c.Database}, make(chan *call, queueMax), stop, make(chan struct{})}
-	go e.loop(looping)
+	loopCtx, stop := context.WithCancel(context.Background())
+	e := &combiner{procedureEngine{pool, c.Database}, make(chan *call, maxQueuedCalls), stop, make(chan struct{})}
+	go e.loop(loopCtx)
 	return e, nil
 }
 
 // loop commits one gathering after the other: a second one at a time would wait for the first one's rows.
 func (e *combiner) loop(ctx context.Context) {
-	defer close(e.ended)
+	defer close(e.loopDone)
 	var next *call // that had no room
 	for ctx.Err() == nil {
 		first := next
@@ -52,37 +52,37 @@ func (e *combiner) loop(ctx context.Context) {
 				return
 			}
 		}
-		var gathered []*call
-		gathered, next = e.gather(first)
-		e.commit(ctx, gathered)
+		var group []*call
+		group, next = e.collectGroup(first)
+		e.commit(ctx, group)
 	}
 }
 
-// gather takes first and what else is there for one commit, and the call that had no room any more, if there was one.
-func (e *combiner) gather(first *call) (gathered []*call, next *call) {
-	gathered = []*call{first}
-	for n := len(first.payments); n < combinedMax; {
+// collectGroup takes first and what else is there for one commit, and the call that had no room any more, if there was one.
+func (e *combiner) collectGroup(first *call) (group []*call, next *call) {
+	group = []*call{first}
+	for n := len(first.payments); n < maxGroupPayments; {
 		select {
 		case c := <-e.calls:
-			if n += len(c.payments); n > combinedMax {
-				return gathered, c
+			if n += len(c.payments); n > maxGroupPayments {
+				return group, c
 			}
-			gathered = append(gathered, c)
+			group = append(group, c)
 		default:
-			return gathered, nil
+			return group, nil
 		}
 	}
-	return gathered, nil
+	return group, nil
 }
 
 // commit pays all calls' payments and answers them. It is not bound to any caller's context: the others wait for it too.
-func (e *combiner) commit(ctx context.Context, gathered []*call) {
+func (e *combiner) commit(ctx context.Context, group []*call) {
 	var all []payment
-	for _, c := range gathered {
+	for _, c := range group {
 		all = append(all, c.payments...)
 	}
-	results, err := e.payTogether(ctx, all)
-	for _, c := range gathered {
+	results, err := e.callPayMany(ctx, all)
+	for _, c := range group {
 		if c.err = err; err == nil {
 			c.results, results = results[:len(c.payments)], results[len(c.payments):]
 		}
@@ -90,7 +90,7 @@ func (e *combiner) commit(ctx context.Context, gathered []*call) {
 	}
 }
 
-func (e *combiner) payTogether(ctx context.Context, ps []payment) ([]result, error) {
+func (e *combiner) callPayMany(ctx context.Context, ps []payment) ([]result, error) {
 	keys, from, to, amounts := make([]string, len(ps)), make([]string, len(ps)), make([]string, len(ps)), make([]int64, len(ps))
 	for i, p := range ps {
 		keys[i], from[i], to[i], amounts[i] = p.key, p.from, p.to, p.amount
@@ -129,7 +129,7 @@ func (e *combiner) payMany(ctx context.Context, ps []payment) ([]result, error) 
 	c := &call{payments: ps, done: make(chan struct{})}
 	select {
 	case e.calls <- c:
-	case <-e.ended:
+	case <-e.loopDone:
 		return nil, net.ErrClosed
 	}
 	select {
@@ -137,13 +137,13 @@ func (e *combiner) payMany(ctx context.Context, ps []payment) ([]result, error) 
 		return c.results, c.err
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-e.ended:
+	case <-e.loopDone:
 		return nil, net.ErrClosed
 	}
 }
 
 func (e *combiner) close() error {
 	e.stop()
-	<-e.ended
-	return e.procedure.close()
+	<-e.loopDone
+	return e.procedureEngine.close()
 }

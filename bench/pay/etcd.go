@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	etcdOpsMax   = 100 // of a transaction; etcd takes 128
-	etcdDialTime = 10 * time.Second
+	maxEtcdOps      = 100 // of a transaction; etcd takes 128
+	etcdDialTimeout = 10 * time.Second
 )
 
 // startEtcd starts a single etcd in dir, with a sync before each acknowledgement as always.
@@ -32,48 +32,48 @@ func startEtcd(ctx context.Context, dir string) (*proc.Server, error) {
 		"--log-level", "error")
 }
 
-// cas is the engine that compares and swaps two accounts in one transaction of etcd, and tries again when another was
+// casEngine is the engine that compares and swaps two accounts in one transaction of etcd, and tries again when another was
 // faster. The keys are a/ACCOUNT with the balance, t/KEY and k/KEY.
-type cas struct{ client *clientv3.Client }
+type casEngine struct{ client *clientv3.Client }
 
 func openCAS(ctx context.Context, c config) (engine, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.Database}, DialTimeout: etcdDialTime})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.Database}, DialTimeout: etcdDialTimeout})
 	if err != nil {
 		return nil, err
 	}
 	var puts []clientv3.Op
 	for i := range c.Accounts + 1 {
-		puts = append(puts, clientv3.OpPut("a/"+accountName(i), strconv.FormatInt(c.balance(i), 10)))
-		if len(puts) == etcdOpsMax || i == c.Accounts {
+		puts = append(puts, clientv3.OpPut("a/"+accountName(i), strconv.FormatInt(c.openingBalance(i), 10)))
+		if len(puts) == maxEtcdOps || i == c.Accounts {
 			if _, err := client.Txn(ctx).Then(puts...).Commit(); err != nil {
 				return nil, errors.Join(err, client.Close())
 			}
 			puts = puts[:0]
 		}
 	}
-	return &cas{client}, nil
+	return &casEngine{client}, nil
 }
 
 // pay reads both accounts and the key, and then swaps; the transaction that fails brings what it found for the next try.
-func (e *cas) pay(ctx context.Context, p payment) (result, error) {
+func (e *casEngine) pay(ctx context.Context, p payment) (result, error) {
 	gets := []clientv3.Op{clientv3.OpGet("a/" + p.from), clientv3.OpGet("a/" + p.to), clientv3.OpGet("k/" + p.key)}
 	body := strings.Join([]string{p.from, p.to, strconv.FormatInt(p.amount, 10)}, " ")
-	found, err := e.client.Txn(ctx).Then(gets...).Commit()
+	response, err := e.client.Txn(ctx).Then(gets...).Commit()
 	for err == nil {
-		from, to, key := casGot(found, 0), casGot(found, 1), casGot(found, 2)
+		from, to, key := casValueAt(response, 0), casValueAt(response, 1), casValueAt(response, 2)
 		if key.exists {
-			return casKnown(p, key.value, body)
+			return casStoredResult(p, key.value, body)
 		}
-		outcome, puts, moveErr := casMove(p, body, from, to)
+		outcome, puts, moveErr := casPlanTransfer(p, body, from, to)
 		if moveErr != nil {
 			return result{}, moveErr
 		}
-		found, err = e.client.Txn(ctx).If(
+		response, err = e.client.Txn(ctx).If(
 			clientv3.Compare(clientv3.ModRevision("a/"+p.from), "=", from.revision),
 			clientv3.Compare(clientv3.ModRevision("a/"+p.to), "=", to.revision),
 			clientv3.Compare(clientv3.CreateRevision("k/"+p.key), "=", 0),
 		).Then(puts...).Else(gets...).Commit()
-		if err == nil && found.Succeeded {
+		if err == nil && response.Succeeded {
 			r := result{status: outcome}
 			if outcome == posted {
 				r.transfer = p.key
@@ -91,23 +91,23 @@ type casValue struct {
 	revision int64
 }
 
-func casGot(found *clientv3.TxnResponse, i int) casValue {
-	kvs := found.Responses[i].GetResponseRange().Kvs
+func casValueAt(response *clientv3.TxnResponse, i int) casValue {
+	kvs := response.Responses[i].GetResponseRange().Kvs
 	if len(kvs) == 0 {
 		return casValue{}
 	}
 	return casValue{true, string(kvs[0].Value), kvs[0].ModRevision}
 }
 
-// casKnown is the result under a known key, whose value is the status and the payment.
-func casKnown(p payment, value, body string) (result, error) {
-	text, known, _ := strings.Cut(value, " ")
-	number, err := strconv.Atoi(text)
+// casStoredResult is the result under a known key, whose value is the status and the payment.
+func casStoredResult(p payment, value, body string) (result, error) {
+	statusText, storedBody, _ := strings.Cut(value, " ")
+	number, err := strconv.Atoi(statusText)
 	if err != nil {
 		return result{}, fmt.Errorf("etcd: key %s: %w", p.key, err)
 	}
-	if known != body {
-		return result{status: reused}, nil
+	if storedBody != body {
+		return result{status: keyReused}, nil
 	}
 	r := result{status: status(number), replayed: true}
 	if r.status == posted {
@@ -116,51 +116,51 @@ func casKnown(p payment, value, body string) (result, error) {
 	return r, nil
 }
 
-// casMove is what a transfer puts, or its refusal.
-func casMove(p payment, body string, from, to casValue) (status, []clientv3.Op, error) {
-	refusal := func(s status) (status, []clientv3.Op, error) {
+// casPlanTransfer is what a transfer puts, or its refusal.
+func casPlanTransfer(p payment, body string, from, to casValue) (status, []clientv3.Op, error) {
+	reject := func(s status) (status, []clientv3.Op, error) {
 		return s, []clientv3.Op{clientv3.OpPut("k/"+p.key, fmt.Sprintf("%d %s", s, body))}, nil
 	}
 	if !from.exists || !to.exists {
-		return refusal(unknown)
+		return reject(unknownAccount)
 	}
-	paying, fromErr := strconv.ParseInt(from.value, 10, 64)
-	paid, toErr := strconv.ParseInt(to.value, 10, 64)
+	payerBalance, fromErr := strconv.ParseInt(from.value, 10, 64)
+	payeeBalance, toErr := strconv.ParseInt(to.value, 10, 64)
 	if err := errors.Join(fromErr, toErr); err != nil {
 		return 0, nil, fmt.Errorf("etcd: parse a balance: %w", err)
 	}
-	if paying < p.amount && p.from != accountName(bank) {
-		return refusal(short)
+	if payerBalance < p.amount && p.from != accountName(bank) {
+		return reject(insufficientFunds)
 	}
 	return posted, []clientv3.Op{
-		clientv3.OpPut("a/"+p.from, strconv.FormatInt(paying-p.amount, 10)),
-		clientv3.OpPut("a/"+p.to, strconv.FormatInt(paid+p.amount, 10)),
+		clientv3.OpPut("a/"+p.from, strconv.FormatInt(payerBalance-p.amount, 10)),
+		clientv3.OpPut("a/"+p.to, strconv.FormatInt(payeeBalance+p.amount, 10)),
 		clientv3.OpPut("t/"+p.key, body),
 		clientv3.OpPut("k/"+p.key, fmt.Sprintf("%d %s", posted, body)),
 	}, nil
 }
 
-func (e *cas) books(ctx context.Context) (books, error) {
-	kept := books{Balances: map[string]int64{}}
+func (e *casEngine) readLedger(ctx context.Context) (ledgerState, error) {
+	ledger := ledgerState{Balances: map[string]int64{}}
 	transfers, err := e.client.Get(ctx, "t/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err != nil {
-		return kept, err
+		return ledger, err
 	}
-	kept.Transfers = int(transfers.Count)
+	ledger.Transfers = int(transfers.Count)
 	accounts, err := e.client.Get(ctx, "a/", clientv3.WithPrefix())
 	if err != nil {
-		return kept, err
+		return ledger, err
 	}
 	for _, kv := range accounts.Kvs {
 		balance, err := strconv.ParseInt(string(kv.Value), 10, 64)
 		if err != nil {
-			return kept, fmt.Errorf("etcd: %s: %w", kv.Key, err)
+			return ledger, fmt.Errorf("etcd: %s: %w", kv.Key, err)
 		}
-		kept.Balances[strings.TrimPrefix(string(kv.Key), "a/")] = balance
+		ledger.Balances[strings.TrimPrefix(string(kv.Key), "a/")] = balance
 	}
-	return kept, nil
+	return ledger, nil
 }
 
-func (e *cas) settle(context.Context, int) error { return nil }
+func (e *casEngine) prepare(context.Context, int) error { return nil }
 
-func (e *cas) close() error { return e.client.Close() }
+func (e *casEngine) close() error { return e.client.Close() }

@@ -48,20 +48,20 @@ import (
 // options are the flags.
 type options struct {
 	report.Options
-	warm      float64
-	accounts  int
-	clients   []int // at a time, of transfers; the most of them, of replays
-	batchers  int   // clients that post batches
-	items     []int // of a batch
-	systems   string
-	seed      uint64
-	memory    bool
-	transfers int
-	recovered int
-	baseline  string
-	limitMiB  int64
-	profile   string
-	calm      time.Duration // without any change, after which nothing more follows from what was done
+	warmupSeconds float64
+	accounts      int
+	clients       []int // at a time, of transfers; the most of them, of replays
+	batchClients  int   // clients that post batches
+	items         []int // of a batch
+	systems       string
+	seed          uint64
+	memory        bool
+	transfers     int
+	recovered     int
+	baseline      string
+	limitMiB      int64
+	profile       string
+	quietPeriod   time.Duration // without any change, after which nothing more follows from what was done
 }
 
 // wantsSystem reports whether one of the wanted words is in the name.
@@ -70,18 +70,18 @@ func (o options) wantsSystem(name string) bool {
 }
 
 const (
-	usualAccounts  = 1000
-	memoryAccounts = 100_000
+	defaultAccounts = 1000
+	memoryAccounts  = 100_000
 )
 
 func main() {
 	proc.RunIfChild(peerEnv, runPeer)
-	o := options{clients: []int{clientsMax, 16, 1}, batchers: clientsMax, calm: calmTime}
+	o := options{clients: []int{maxClients, 16, 1}, batchClients: maxClients, quietPeriod: defaultQuietPeriod}
 	o.Register(1, "transfers", "batch", "storm")
-	flag.Float64Var(&o.warm, "warm", 1,
+	flag.Float64Var(&o.warmupSeconds, "warm", 1,
 		"duration of the warm-up before a system's first measurement, in seconds")
 	flag.IntVar(&o.accounts, "accounts", 0,
-		fmt.Sprintf("number of accounts; if 0, %d, or %d with -memory", usualAccounts, memoryAccounts))
+		fmt.Sprintf("number of accounts; if 0, %d, or %d with -memory", defaultAccounts, memoryAccounts))
 	items := flag.Int("items", 100, "number of transfers per batch")
 	flag.StringVar(&o.systems, "systems", "",
 		"measure only systems whose name contains one of these comma-separated words, "+
@@ -102,7 +102,7 @@ func main() {
 	flag.Parse()
 	o.items = []int{*items}
 	if o.accounts == 0 {
-		o.accounts = usualAccounts
+		o.accounts = defaultAccounts
 		if o.memory {
 			o.accounts = memoryAccounts
 		}
@@ -138,10 +138,10 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 // measure measures all systems in turn, as often as there are rounds. What there was no time for in the first round is left out in the others.
 func measure(ctx context.Context, o options, all []system, r *report.Report) error {
 	b := benchmark{Report: r, options: o}
-	cells, before := make([][]cell, len(all)), make([]bool, len(all))
+	cells, hasRun := make([][]cell, len(all)), make([]bool, len(all))
 	var rows []report.Row
 	for i, sys := range all {
-		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.absent})
+		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.skipReason})
 		cells[i] = cellsOf(sys, o)
 	}
 	b.results = r.Compare(ctx, o.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
@@ -153,14 +153,14 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 		if err != nil {
 			return nil, err
 		}
-		left := cells[i][done:]
-		if done == 0 || before[i] && len(left) > 0 {
+		skipped := cells[i][done:]
+		if done == 0 || hasRun[i] && len(skipped) > 0 {
 			return nil, report.ErrNoTime
 		}
-		for _, c := range left {
+		for _, c := range skipped {
 			r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
 		}
-		cells[i], before[i] = cells[i][:done], true
+		cells[i], hasRun[i] = cells[i][:done], true
 		return figures, nil
 	})
 	b.print(cells)
@@ -187,64 +187,64 @@ const (
 )
 
 const (
-	batchEnd = 5               // times the length of a measurement
-	calmTime = 7 * time.Second // longer than between two looks whether a snapshot is due
+	batchDrainFactor   = 5               // times the length of a measurement
+	defaultQuietPeriod = 7 * time.Second // longer than between two looks whether a snapshot is due
 )
 
 // measureSystem starts a system, warms it up, and measures as many cells as there is time for, in
 // order. It fails unless the system's books hold exactly what was acknowledged in the end.
 func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	o options) (figures report.Figures, done int, err error) {
-	s, err := sys.start(ctx, config{Dir: dir, Accounts: o.accounts, Opening: opening})
+	s, err := sys.start(ctx, config{Dir: dir, Accounts: o.accounts, Opening: defaultOpeningBalance})
 	if err != nil {
 		return nil, 0, err
 	}
 	defer s.Stop()
-	began := time.Now()
-	before, err := s.books(ctx)
+	start := time.Now()
+	before, err := s.readLedger(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	reading := time.Since(began)
-	warm := time.Duration(o.warm * float64(time.Second))
-	d := driver{server: s, tally: newTally(o.accounts), clients: clientsMax, seed: o.seed,
-		length: warm, window: load.For(warm)}
-	if _, err := d.transfers(ctx, false); err != nil {
+	readLedgerTime := time.Since(start)
+	warmup := time.Duration(o.warmupSeconds * float64(time.Second))
+	d := driver{server: s, tally: newTally(o.accounts), clients: maxClients, seed: o.seed,
+		length: warmup, window: load.For(warmup)}
+	if _, err := d.measureTransfers(ctx, false); err != nil {
 		return nil, 0, fmt.Errorf("warm-up: %w", err)
 	}
 	figures = report.Figures{}
 	longest := 2 * o.Duration()
 	for i, c := range cells {
-		began := time.Now()
-		if report.TimeLeft(ctx) < 2*(longest+reading+c.more(o)) {
+		start := time.Now()
+		if report.TimeLeft(ctx) < 2*(longest+readLedgerTime+c.extraTime(o)) {
 			break
 		}
 		d.clients, d.seed, d.length = c.clients, o.seed^uint64(i+1)<<32, o.Duration()
 		d.window = s.ProfiledWindow(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.length)
-		got, err := d.measure(ctx, c.part, o.calm)
+		got, err := d.measure(ctx, c.part, o.quietPeriod)
 		if err != nil {
 			return nil, 0, fmt.Errorf("%s, %d clients: %w", c.part, c.clients, err)
 		}
 		figures.Add(c.figure(""), got)
 		done++
-		longest = max(longest, time.Since(began)-c.more(o))
+		longest = max(longest, time.Since(start)-c.extraTime(o))
 	}
-	after, err := s.books(ctx)
+	after, err := s.readLedger(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
 	return figures, done, d.tally.check(before, after)
 }
 
-// more is how much longer than transfers a cell may take: replays wait for calm, and the last batches of all clients must end.
-func (c cell) more(o options) time.Duration {
+// extraTime is how much longer than transfers a cell may take: replays wait for calm, and the last batches of all clients must end.
+func (c cell) extraTime(o options) time.Duration {
 	switch c.part {
 	case stormPart:
-		return o.calm
+		return o.quietPeriod
 	case hotPart, uniformPart:
 		return 0
 	}
-	return batchEnd * o.Duration()
+	return batchDrainFactor * o.Duration()
 }
 
 // cellsOf are the measurements of a system, in their order.
@@ -257,7 +257,7 @@ func cellsOf(sys system, o options) []cell {
 	}
 	if o.Wants("batch") && sys.batches {
 		for _, items := range o.items {
-			cells = append(cells, cell{fmt.Sprint(batchPart, items), o.batchers})
+			cells = append(cells, cell{fmt.Sprint(batchPart, items), o.batchClients})
 		}
 	}
 	if o.Wants("storm") && sys.storms {

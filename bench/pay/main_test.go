@@ -23,8 +23,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-var tiny = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warm: 0.1, accounts: 20, clients: []int{1, 16, 64}, batchers: 2, items: []int{5, 50}, seed: 1,
-	calm: 200 * time.Millisecond, transfers: 3000, recovered: 3000}
+var tiny = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warmupSeconds: 0.1, accounts: 20, clients: []int{1, 16, 64}, batchClients: 2, items: []int{5, 50}, seed: 1,
+	quietPeriod: 200 * time.Millisecond, transfers: 3000, recovered: 3000}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
 	reporttest.Run(t, tiny.run, "hot account, 64 clients ÷ PostgreSQL's procedure: ",
@@ -39,17 +39,17 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 }
 
 // memorySystem is an engine in memory as a system.
-func memorySystem(t *testing.T, spoil string) system {
+func memorySystem(t *testing.T, bug string) system {
 	return system{name: "memory", batches: true, storms: true,
 		start: func(_ context.Context, c config) (*server, error) {
-			m := newMemory(c.Accounts, c.Opening)
-			m.spoil = spoil
+			m := newMemoryEngine(c.Accounts, c.Opening)
+			m.bug = bug
 			return memoryServer(t, m), nil
 		}}
 }
 
-func TestMeasurementsCatch(t *testing.T) {
-	for spoil, want := range map[string]string{
+func TestMeasurementsDetectBugs(t *testing.T) {
+	for bug, want := range map[string]string{
 		"":              "",
 		"loses":         "its acknowledged transfers add up to",
 		"mints":         "its acknowledged transfers add up to",
@@ -57,10 +57,10 @@ func TestMeasurementsCatch(t *testing.T) {
 		"pays again":    "repeated requests changed the state",
 		"forgets keys":  `replayed ""`,
 	} {
-		t.Run(spoil, func(t *testing.T) {
+		t.Run(bug, func(t *testing.T) {
 			o := tiny
-			o.Seconds, o.clients, o.calm = 0.05, []int{1, 8}, 50*time.Millisecond
-			sys := memorySystem(t, spoil)
+			o.Seconds, o.clients, o.quietPeriod = 0.05, []int{1, 8}, 50*time.Millisecond
+			sys := memorySystem(t, bug)
 			cells := cellsOf(sys, o)
 			f, done, err := measureSystem(t.Context(), sys, "", cells, o)
 			if want == "" && (err != nil || done != 7) {
@@ -79,7 +79,7 @@ func TestMeasurementsCatch(t *testing.T) {
 	}
 }
 
-func TestInsistAsksAgainWhatBecameOfIt(t *testing.T) {
+func TestPostRetriesWithSameKeyAfter503(t *testing.T) {
 	var keys []string
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if keys = append(keys, r.Header.Get("Idempotency-Key")); len(keys) == 1 {
@@ -91,12 +91,12 @@ func TestInsistAsksAgainWhatBecameOfIt(t *testing.T) {
 	defer srv.Close()
 	conn := must(load.DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
-	if err := post(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil); err != nil || !slices.Equal(keys, []string{"k1", "k1"}) {
+	if err := postTransfer(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil); err != nil || !slices.Equal(keys, []string{"k1", "k1"}) {
 		t.Errorf("post: %v, under the keys %q; want k1 twice", err, keys)
 	}
 }
 
-func TestGoalsAreOursOverThePeers(t *testing.T) {
+func TestGoalsAreRatiosToPeers(t *testing.T) {
 	row := func(name string, hot16, hot64, uniform1, uniform16, uniform64, batch float64) report.Row {
 		m := report.Figures{}
 		for c, rate := range map[cell]float64{{hotPart, 16}: hot16, {hotPart, 64}: hot64, {uniformPart, 1}: uniform1,
@@ -107,7 +107,7 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 	}
 	var out strings.Builder
 	b := benchmark{Report: &report.Report{Out: &out},
-		options: options{batchers: 64, items: []int{100, 1000}}, disk: proc.DiskRates{1000}}
+		options: options{batchClients: 64, items: []int{100, 1000}}, disk: proc.DiskRates{1000}}
 	b.results.Rows = []report.Row{
 		row(oursName, 0, 40, 500, 70, 80, 900),
 		row(procedureName, 0, 2, 0, 7, 10, 0),
@@ -117,7 +117,7 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 		row(oursEtcdName, 0, 330, 0, 0, 0, 0),
 		row(casName, 0, 3, 0, 0, 0, 0),
 	}
-	b.noteGoals()
+	b.recordGoals()
 	b.Finish()
 	for _, want := range []string{"hot account, 64 clients ÷ PostgreSQL's procedure: 20.00 (",
 		"hot account, 64 clients ÷ PostgreSQL with 64 per commit: 4.00 (",
@@ -138,7 +138,7 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 	}
 }
 
-func TestMemoryAndRecovery(t *testing.T) {
+func TestMemoryModePrintsEveryGoal(t *testing.T) {
 	o := tiny
 	o.memory = true
 	o.baseline = must(proc.Build(t.Context(), t.TempDir(), "dongne/pay"))
@@ -148,11 +148,11 @@ func TestMemoryAndRecovery(t *testing.T) {
 		"from its own checkpoint: ready after ", "from another process's checkpoint: ", "from the full log: ")
 }
 
-func TestFilesOfSeesEveryChange(t *testing.T) {
+func TestListFilesReflectsChangesExceptProfiles(t *testing.T) {
 	dir := t.TempDir()
 	list := func() string {
 		t.Helper()
-		text := must(filesOf(dir))
+		text := must(listFiles(dir))
 		return text
 	}
 	write := func(name, text string) {
@@ -166,16 +166,16 @@ func TestFilesOfSeesEveryChange(t *testing.T) {
 	}
 	empty := list()
 	write("log", "one")
-	one := list()
+	written := list()
 	if err := os.Chtimes(filepath.Join(dir, "log"), time.Unix(1, 0), time.Unix(1, 0)); err != nil {
 		t.Fatal(err)
 	}
 	touched := list()
 	write("profiles/cpu", "x")
-	if one == empty || touched == one || list() != touched {
-		t.Errorf("the lists are %q, %q, %q and %q", empty, one, touched, list())
+	if written == empty || touched == written || list() != touched {
+		t.Errorf("the lists are %q, %q, %q and %q", empty, written, touched, list())
 	}
-	if !strings.Contains(one, fmt.Sprintf("%s 3 ", filepath.Join(dir, "log"))) {
-		t.Errorf("the list is %q, want the name and the size", one)
+	if !strings.Contains(written, fmt.Sprintf("%s 3 ", filepath.Join(dir, "log"))) {
+		t.Errorf("the list is %q, want the name and the size", written)
 	}
 }

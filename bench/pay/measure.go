@@ -24,30 +24,30 @@ type driver struct {
 }
 
 // measure makes the server ready for a part and measures it.
-func (d driver) measure(ctx context.Context, part string, calm time.Duration) (report.Figures, error) {
-	if d.settle != nil {
-		if err := d.settle(ctx, d.clients); err != nil {
+func (d driver) measure(ctx context.Context, part string, quietPeriod time.Duration) (report.Figures, error) {
+	if d.prepare != nil {
+		if err := d.prepare(ctx, d.clients); err != nil {
 			return nil, fmt.Errorf("prepare for the measurement: %w", err)
 		}
 	}
 	switch part {
 	case hotPart, uniformPart:
-		return d.transfers(ctx, part == hotPart)
+		return d.measureTransfers(ctx, part == hotPart)
 	case stormPart:
-		return d.storm(ctx, calm)
+		return d.measureStorm(ctx, quietPeriod)
 	}
 	items, err := strconv.Atoi(strings.TrimPrefix(part, batchPart))
 	if err != nil {
 		return nil, err
 	}
-	sources, batchers := d.sources(false), make([]batcher, d.clients)
-	return d.drive(ctx, items, func(conn *load.HTTP, client, _ int) error {
+	sources, batchers := d.newOrderSources(false), make([]batcher, d.clients)
+	return d.measureSteps(ctx, items, func(conn *load.HTTP, client, _ int) error {
 		return batchers[client].postNext(conn, sources[client], items, d.tally)
 	})
 }
 
-// drive measures clients that repeat a step, which counts as some operations.
-func (d driver) drive(ctx context.Context, operations int,
+// measureSteps measures clients that repeat a step, which counts as some operations.
+func (d driver) measureSteps(ctx context.Context, operations int,
 	step func(conn *load.HTTP, client, i int) error) (report.Figures, error) {
 	conns, err := load.DialAll(ctx, d.Addr, d.clients)
 	if err != nil {
@@ -59,46 +59,46 @@ func (d driver) drive(ctx context.Context, operations int,
 	})
 }
 
-// sources returns the orders of each client.
-func (d driver) sources(hot bool) (sources []*orders) {
+// newOrderSources returns the orders of each client.
+func (d driver) newOrderSources(hot bool) (sources []*orderSource) {
 	for client := range d.clients {
-		sources = append(sources, newOrders(d.seed, client, len(d.tally.moved)-1, hot))
+		sources = append(sources, newOrderSource(d.seed, client, len(d.tally.netChange)-1, hot))
 	}
 	return sources
 }
 
-// transfers measures single transfers.
-func (d driver) transfers(ctx context.Context, hot bool) (report.Figures, error) {
-	sources, bodies := d.sources(hot), make([][256]byte, d.clients)
-	return d.drive(ctx, 1, func(conn *load.HTTP, client, _ int) error {
+// measureTransfers measures single transfers.
+func (d driver) measureTransfers(ctx context.Context, hot bool) (report.Figures, error) {
+	sources, bodies := d.newOrderSources(hot), make([][256]byte, d.clients)
+	return d.measureSteps(ctx, 1, func(conn *load.HTTP, client, _ int) error {
 		o := sources[client].next()
 		d.tally.add(o) // a transfer that is not acknowledged fails the measurement
-		return post(conn, o, bodies[client][:])
+		return postTransfer(conn, o, bodies[client][:])
 	})
 }
 
 const (
-	busyTime = 100 * time.Millisecond // before a request is sent again
-	triesMax = 20
+	retryDelay  = 100 * time.Millisecond // before a request is sent again
+	maxAttempts = 20
 )
 
-// insist posts a body under an idempotency key, and again when the server is busy or says that it does not know what became of it.
-func insist(conn *load.HTTP, path, key string, body []byte) (status int, answer []byte, err error) {
-	for range triesMax {
-		status, answer, err = conn.Do("POST", path, keyHeader(key), body)
+// postWithRetry posts a body under an idempotency key, and again when the server is busy or says that it does not know what became of it.
+func postWithRetry(conn *load.HTTP, path, key string, body []byte) (status int, response []byte, err error) {
+	for range maxAttempts {
+		status, response, err = conn.Do("POST", path, keyHeader(key), body)
 		if err != nil || status != http.StatusServiceUnavailable {
 			break
 		}
-		time.Sleep(busyTime)
+		time.Sleep(retryDelay)
 	}
-	return status, answer, err
+	return status, response, err
 }
 
-// post makes the order and fails unless it is posted.
-func post(conn *load.HTTP, o order, body []byte) error {
-	status, answer, err := insist(conn, "/transfers", o.key, o.appendBody(body[:0]))
+// postTransfer makes the order and fails unless it is posted.
+func postTransfer(conn *load.HTTP, o order, body []byte) error {
+	status, response, err := postWithRetry(conn, "/transfers", o.key, o.appendBody(body[:0]))
 	if err == nil && status != http.StatusCreated {
-		err = fmt.Errorf("create a transfer: status %d: %s", status, answer)
+		err = fmt.Errorf("create a transfer: status %d: %s", status, response)
 	}
 	return err
 }
@@ -107,7 +107,7 @@ func post(conn *load.HTTP, o order, body []byte) error {
 type batcher struct{ body []byte }
 
 // postNext posts the next n orders of a source and adds them to a tally.
-func (b *batcher) postNext(conn *load.HTTP, source *orders, n int, t *tally) error {
+func (b *batcher) postNext(conn *load.HTTP, source *orderSource, n int, t *tally) error {
 	batch := make([]order, n)
 	for i := range batch {
 		batch[i] = source.next()
@@ -126,13 +126,13 @@ func (b *batcher) post(conn *load.HTTP, key string, batch []order) error {
 		b.body = o.appendItem(b.body)
 	}
 	b.body = append(b.body, `]}`...)
-	status, answer, err := insist(conn, "/transfers:batch", key, b.body)
+	status, response, err := postWithRetry(conn, "/transfers:batch", key, b.body)
 	if err != nil {
 		return err
 	}
-	if made := bytes.Count(answer, []byte(`"status":201`)); status != http.StatusOK || made != len(batch) {
-		return fmt.Errorf("create a batch: status %d, %d of %d items posted: %.400s", status, made,
-			len(batch), answer)
+	if created := bytes.Count(response, []byte(`"status":201`)); status != http.StatusOK || created != len(batch) {
+		return fmt.Errorf("create a batch: status %d, %d of %d items posted: %.400s", status, created,
+			len(batch), response)
 	}
 	return nil
 }

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	memoryClients = 16
-	memoryItems   = 1000 // of a batch
-	settleSteps   = 30   // at most
-	settleShare   = 0.1  // of the remaining time, at most
-	sampleEvery   = 50 * time.Millisecond
-	kills         = 3   // after each of which the time until ready is measured
-	busyAccounts  = 100 // whose statements are read again and again
-	mebibyte      = 1 << 20
+	memoryClients   = 16
+	memoryBatchSize = 1000 // of a batch
+	settleSteps     = 30   // at most
+	settleShare     = 0.1  // of the remaining time, at most
+	sampleInterval  = 50 * time.Millisecond
+	restartCount    = 3   // after each of which the time until ready is measured
+	busyAccounts    = 100 // whose statements are read again and again
+	mebibyte        = 1 << 20
 )
 
 // measureMemory measures how pay's memory, startup time and speed change with the size of its history.
@@ -31,17 +31,17 @@ func measureMemory(ctx context.Context, program string, o options, r *report.Rep
 	if o.transfers < 10 {
 		return errors.New("-transfers must be at least 10")
 	}
-	h := holder{Report: r, options: o, program: program}
+	inst := installation{Report: r, options: o, program: program}
 	if o.recovered > 0 {
-		r.Part("start", 1, h.measureStarts)
+		r.Part("start", 1, inst.measureStarts)
 	}
-	r.Part("memory", 3, h.measureGrowth)
+	r.Part("memory", 3, inst.measureGrowth)
 	return r.Run(ctx, report.Options{})
 }
 
-// holder runs a pay executable on a directory that outlives its process. Each part works on a copy
+// installation runs a pay executable on a directory that outlives its process. Each part works on a copy
 // of it.
-type holder struct {
+type installation struct {
 	*report.Report
 	options
 	program string
@@ -49,54 +49,54 @@ type holder struct {
 
 	pay       *server
 	dir, etcd string
-	t         *tally
+	tally     *tally
 }
 
 // open starts pay in a new directory, and opens accounts that need no opening balance.
-func (h *holder) open(ctx context.Context, name string, accounts int) error {
-	h.dir, h.t = filepath.Join(h.Dir, name), newTally(accounts)
-	if _, err := h.start(ctx); err != nil {
+func (inst *installation) open(ctx context.Context, name string, accounts int) error {
+	inst.dir, inst.tally = filepath.Join(inst.Dir, name), newTally(accounts)
+	if _, err := inst.start(ctx); err != nil {
 		return err
 	}
-	h.Step("%s: creating %s accounts", name, report.FormatCount(accounts+1))
+	inst.Step("%s: creating %s accounts", name, report.FormatCount(accounts+1))
 	const fields = `,"overdraft":true`
-	return h.pay.StopOnError(createAccounts(ctx, h.pay.Addr, accounts, fields, fields))
+	return inst.pay.StopOnError(createAccounts(ctx, inst.pay.Addr, accounts, fields, fields))
 }
 
 // stop ends the pay that was started last.
-func (h *holder) stop() { h.pay.Stop() }
+func (inst *installation) stop() { inst.pay.Stop() }
 
 // start starts pay and returns how long it took until it was ready.
-func (h *holder) start(ctx context.Context) (time.Duration, error) {
-	began := time.Now()
-	pay, err := startPay(ctx, h.cgroup.Command(h.program), h.dir, h.etcd)
+func (inst *installation) start(ctx context.Context) (time.Duration, error) {
+	start := time.Now()
+	pay, err := startPay(ctx, inst.cgroup.Command(inst.program), inst.dir, inst.etcd)
 	if err == nil {
-		h.pay = pay
+		inst.pay = pay
 	}
-	return time.Since(began), err
+	return time.Since(start), err
 }
 
 // newSources returns orders with a memo, a reference and a key that has not been used before.
-func (h *holder) newSources(clients int) []*orders {
-	h.seed++
-	var sources []*orders
+func (inst *installation) newSources(clients int) []*orderSource {
+	inst.seed++
+	var sources []*orderSource
 	for client := range clients {
-		source := newOrders(h.seed, client, len(h.t.moved)-1, false)
-		source.described = true
+		source := newOrderSource(inst.seed, client, len(inst.tally.netChange)-1, false)
+		source.withDetails = true
 		sources = append(sources, source)
 	}
 	return sources
 }
 
-// transfer makes that many transfers in batches.
-func (h *holder) transfer(ctx context.Context, transfers int) error {
-	batches := (transfers + memoryItems - 1) / memoryItems
-	sources := h.newSources(memoryClients)
-	return load.RunClients(ctx, h.pay.Addr, memoryClients, func(conn *load.HTTP, client int) error {
+// postTransfers makes that many transfers in batches.
+func (inst *installation) postTransfers(ctx context.Context, transfers int) error {
+	batches := (transfers + memoryBatchSize - 1) / memoryBatchSize
+	sources := inst.newSources(memoryClients)
+	return load.RunClients(ctx, inst.pay.Addr, memoryClients, func(conn *load.HTTP, client int) error {
 		var poster batcher
 		for b := client; b < batches; b += memoryClients {
-			items := min(memoryItems, transfers-b*memoryItems)
-			if err := poster.postNext(conn, sources[client], items, h.t); err != nil {
+			items := min(memoryBatchSize, transfers-b*memoryBatchSize)
+			if err := poster.postNext(conn, sources[client], items, inst.tally); err != nil {
 				return err
 			}
 		}
@@ -104,21 +104,21 @@ func (h *holder) transfer(ctx context.Context, transfers int) error {
 	})
 }
 
-// check fails unless the books hold what was acknowledged. All may be below zero here.
-func (h *holder) check(ctx context.Context) error {
-	kept, err := h.pay.books(ctx)
+// checkLedger fails unless the books hold what was acknowledged. All may be below zero here.
+func (inst *installation) checkLedger(ctx context.Context) error {
+	ledger, err := inst.pay.readLedger(ctx)
 	if err != nil {
 		return err
 	}
-	return h.t.checkMoves(books{}, kept)
+	return inst.tally.checkMoves(ledgerState{}, ledger)
 }
 
-// settle waits until the memory of the idle process has stopped changing, and returns its RssAnon.
-func (h *holder) settle(ctx context.Context) (float64, error) {
-	if _, err := h.pay.StableMemory(ctx, h.calm/7, settleSteps, settleShare); err != nil {
+// idleAnonMemory waits until the memory of the idle process has stopped changing, and returns its RssAnon.
+func (inst *installation) idleAnonMemory(ctx context.Context) (float64, error) {
+	if _, err := inst.pay.StableMemory(ctx, inst.quietPeriod/7, settleSteps, settleShare); err != nil {
 		return 0, err
 	}
-	return h.pay.AnonymousMemory()
+	return inst.pay.AnonymousMemory()
 }
 
 // The figures of a ledger of one size.
@@ -133,13 +133,13 @@ const (
 
 // measureGrowth measures this version at a tenth of the transfers and at all of them. It measures the
 // baseline at a tenth and without a memory limit, because it may need memory for every transfer.
-func (h holder) measureGrowth(ctx context.Context) error {
-	small := h.transfers / 10
-	var baseline *holder
+func (inst installation) measureGrowth(ctx context.Context) error {
+	small := inst.transfers / 10
+	var baseline *installation
 	var sizes, speeds []report.Row
-	if h.baseline != "" {
-		baseline = &holder{Report: h.Report, options: h.options, program: h.baseline}
-		if err := baseline.open(ctx, "baseline", h.accounts); err != nil {
+	if inst.baseline != "" {
+		baseline = &installation{Report: inst.Report, options: inst.options, program: inst.baseline}
+		if err := baseline.open(ctx, "baseline", inst.accounts); err != nil {
 			return err
 		}
 		defer baseline.stop()
@@ -150,77 +150,77 @@ func (h holder) measureGrowth(ctx context.Context) error {
 		sizes = append(sizes, row)
 	}
 
-	if h.limitMiB > 0 {
+	if inst.limitMiB > 0 {
 		var err error
-		h.cgroup, err = proc.NewCgroup(h.limitMiB * mebibyte)
+		inst.cgroup, err = proc.NewCgroup(inst.limitMiB * mebibyte)
 		if err != nil {
-			fmt.Fprintf(h.Out, "running WITHOUT a memory limit: %v\n\n", err)
+			fmt.Fprintf(inst.Out, "running WITHOUT a memory limit: %v\n\n", err)
 		}
-		defer h.cgroup.Remove()
+		defer inst.cgroup.Remove()
 	}
-	if err := h.open(ctx, "current", h.accounts); err != nil {
+	if err := inst.open(ctx, "current", inst.accounts); err != nil {
 		return err
 	}
-	defer h.stop()
-	for _, transfers := range []int{small, h.transfers} {
-		row, err := h.grow(ctx, "current", transfers)
+	defer inst.stop()
+	for _, transfers := range []int{small, inst.transfers} {
+		row, err := inst.grow(ctx, "current", transfers)
 		if err != nil {
-			return errors.Join(err, h.checkLimit())
+			return errors.Join(err, inst.checkLimit())
 		}
 		sizes = append(sizes, row)
-		rows, err := h.compareSpeed(ctx, row.Name, baseline)
+		rows, err := inst.compareSpeed(ctx, row.Name, baseline)
 		if err != nil {
-			return errors.Join(err, h.checkLimit())
+			return errors.Join(err, inst.checkLimit())
 		}
 		speeds = append(speeds, rows...)
 	}
-	if err := errors.Join(h.checkLimit(), h.check(ctx)); err != nil {
+	if err := errors.Join(inst.checkLimit(), inst.checkLedger(ctx)); err != nil {
 		return err
 	}
-	h.printGrowth(sizes, speeds)
+	inst.printGrowth(sizes, speeds)
 	return nil
 }
 
 // checkLimit fails if pay was killed for exceeding its memory limit.
-func (h *holder) checkLimit() error {
-	killed, err := h.cgroup.Kills()
+func (inst *installation) checkLimit() error {
+	killed, err := inst.cgroup.Kills()
 	if killed > 0 {
-		return fmt.Errorf("pay exceeded its memory limit of %d MiB and was killed", h.limitMiB)
+		return fmt.Errorf("pay exceeded its memory limit of %d MiB and was killed", inst.limitMiB)
 	}
 	return err
 }
 
 // grow adds transfers until the ledger has at least the given number, and measures the process's
 // memory and its restarts.
-func (h *holder) grow(ctx context.Context, name string, transfers int) (report.Row, error) {
+func (inst *installation) grow(ctx context.Context, name string, transfers int) (report.Row, error) {
 	row := report.Row{Name: fmt.Sprintf("%s, %s transfers", name, report.FormatCount(transfers))}
-	h.Step("%s: loading", row.Name)
-	missing := max(memoryItems, transfers-int(h.t.acked.Load()))
-	began := time.Now()
+	inst.Step("%s: loading", row.Name)
+	missing := max(memoryBatchSize, transfers-int(inst.tally.acked.Load()))
+	start := time.Now()
 	var peak float64
-	cpuSeconds, err := proc.CPUSecondsDuring(h.pay.CPU, func() (err error) {
-		peak, err = h.peakDuring(ctx, func() error { return h.transfer(ctx, missing) })
+	cpuSeconds, err := proc.CPUSecondsDuring(inst.pay.CPU, func() (err error) {
+		peak, err = inst.peakDuring(ctx, func() error { return inst.postTransfers(ctx, missing) })
 		return err
 	})
 	if err != nil {
 		return row, err
 	}
-	rate := float64(missing) / time.Since(began).Seconds()
-	if err := wait.Sleep(ctx, h.calm); err != nil { // the baseline may save a snapshot
+	rate := float64(missing) / time.Since(start).Seconds()
+	if err := wait.Sleep(ctx, inst.quietPeriod); err != nil { // the baseline may save a snapshot
 		return row, err
 	}
-	idle, err := h.settle(ctx)
+	idle, err := inst.idleAnonMemory(ctx)
 	if err != nil {
 		return row, err
 	}
-	disk, err := proc.DiskBytes(h.dir)
+	disk, err := proc.DiskBytes(inst.dir)
 	if err != nil {
 		return row, err
 	}
-	h.Step("%s: restarting after kill -9", row.Name)
-	for range kills {
-		h.pay.Kill()
-		took, err := h.start(ctx)
+	inst.Step("%s: restarting after kill -9", row.Name)
+	for range restartCount {
+		inst.pay.Kill()
+		elapsed, err := inst.start(ctx)
 		if err != nil {
 			return row, err
 		}
@@ -230,24 +230,24 @@ func (h *holder) grow(ctx context.Context, name string, transfers int) (report.R
 			peakMemory:   peak / mebibyte,
 			idleMemory:   idle / mebibyte,
 			diskUse:      disk / mebibyte,
-			readySeconds: took.Seconds(),
+			readySeconds: elapsed.Seconds(),
 		})
 	}
-	return row, h.check(ctx)
+	return row, inst.checkLedger(ctx)
 }
 
 // peakDuring returns the largest RssAnon that it sees while f runs.
-func (h *holder) peakDuring(ctx context.Context, f func() error) (float64, error) {
+func (inst *installation) peakDuring(ctx context.Context, f func() error) (float64, error) {
 	var peak float64
 	sample := func(context.Context) {
-		bytes, _ := h.pay.AnonymousMemory() // if the process has died, f fails
+		bytes, _ := inst.pay.AnonymousMemory() // if the process has died, f fails
 		peak = max(peak, bytes)
 	}
 	sampling, stop := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		wait.Every(sampling, sampleEvery, sample)
+		wait.Every(sampling, sampleInterval, sample)
 	}()
 	err := f()
 	stop()
@@ -259,32 +259,32 @@ func (h *holder) peakDuring(ctx context.Context, f func() error) (float64, error
 // A workload is one kind of request whose speed is compared.
 type workload struct {
 	name    string
-	measure func(h *holder, ctx context.Context) (report.Figures, error)
+	measure func(inst *installation, ctx context.Context) (report.Figures, error)
 }
 
 var workloads = []workload{
-	{"transfers", (*holder).measureTransfers},
-	{"pages of any account", func(h *holder, ctx context.Context) (report.Figures, error) {
-		return h.measurePages(ctx, h.accounts)
+	{"transfers", (*installation).measureTransfers},
+	{"pages of any account", func(inst *installation, ctx context.Context) (report.Figures, error) {
+		return inst.measurePages(ctx, inst.accounts)
 	}},
-	{"pages of busy accounts", func(h *holder, ctx context.Context) (report.Figures, error) {
-		return h.measurePages(ctx, min(h.accounts, busyAccounts))
+	{"pages of busy accounts", func(inst *installation, ctx context.Context) (report.Figures, error) {
+		return inst.measurePages(ctx, min(inst.accounts, busyAccounts))
 	}},
 }
 
 // compareSpeed measures the workloads, in turns with the baseline if there is one. It returns the row
 // of this version, followed by the baseline's.
-func (h *holder) compareSpeed(ctx context.Context, name string, baseline *holder) ([]report.Row, error) {
-	h.Step("%s: measuring the speed", name)
-	holders, rows := []*holder{h}, report.Rows(name)
+func (inst *installation) compareSpeed(ctx context.Context, name string, baseline *installation) ([]report.Row, error) {
+	inst.Step("%s: measuring the speed", name)
+	holders, rows := []*installation{inst}, report.Rows(name)
 	if baseline != nil {
 		holders, rows = append(holders, baseline), report.Rows(name, "  baseline, in turns with it")
 	}
-	for range h.Rounds {
-		for i, one := range holders {
+	for range inst.Rounds {
+		for i, subject := range holders {
 			round := report.Figures{}
 			for _, w := range workloads {
-				figures, err := w.measure(one, ctx)
+				figures, err := w.measure(subject, ctx)
 				if err != nil {
 					return nil, fmt.Errorf("%s: %s: %w", rows[i].Name, w.name, err)
 				}
@@ -296,31 +296,33 @@ func (h *holder) compareSpeed(ctx context.Context, name string, baseline *holder
 	return rows, nil
 }
 
-// driver returns a driver whose CPU profile, if one is wanted, has the given name.
-func (h *holder) driver(clients int, name string) driver {
-	window := h.pay.ProfiledWindow(h.profile, filepath.Base(h.dir)+"-"+name, h.Duration())
-	return driver{server: h.pay, clients: clients, length: h.Duration(), window: window}
+// newDriver returns a driver whose CPU profile, if one is wanted, has the given name.
+func (inst *installation) newDriver(clients int, name string) driver {
+	window := inst.pay.ProfiledWindow(inst.profile, filepath.Base(inst.dir)+"-"+name, inst.Duration())
+	return driver{server: inst.pay, clients: clients, length: inst.Duration(), window: window}
 }
 
 // measureTransfers measures single transfers between random accounts.
-func (h *holder) measureTransfers(ctx context.Context) (report.Figures, error) {
-	sources, bodies := h.newSources(clientsMax), make([][256]byte, clientsMax)
-	return h.driver(clientsMax, "transfers").drive(ctx, 1, func(conn *load.HTTP, client, _ int) error {
+func (inst *installation) measureTransfers(ctx context.Context) (report.Figures, error) {
+	sources, bodies := inst.newSources(maxClients), make([][256]byte, maxClients)
+	return inst.newDriver(maxClients, "transfers").measureSteps(ctx, 1, func(conn *load.HTTP, client, _ int) error {
 		o := sources[client].next()
-		h.t.add(o) // a transfer that is not acknowledged fails the measurement
-		return post(conn, o, bodies[client][:])
+		inst.tally.add(o) // a transfer that is not acknowledged fails the measurement
+		return postTransfer(conn, o, bodies[client][:])
 	})
 }
 
 // pageEntries is the size of a statement page. It is what an average account has in the smaller
 // ledger, so that the pages of both ledgers are about equally long.
-func (h *holder) pageEntries() int { return min(max(1, 2*(h.transfers/10)/h.accounts), 100) }
+func (inst *installation) pageEntries() int {
+	return min(max(1, 2*(inst.transfers/10)/inst.accounts), 100)
+}
 
 // measurePages measures the newest statement page of a random account out of the given number.
-func (h *holder) measurePages(ctx context.Context, accounts int) (report.Figures, error) {
-	query := fmt.Sprintf("/entries?order=newest&limit=%d", h.pageEntries())
-	d := h.driver(memoryClients, fmt.Sprint("pages-", accounts))
-	return d.drive(ctx, 1, func(conn *load.HTTP, _, _ int) error {
+func (inst *installation) measurePages(ctx context.Context, accounts int) (report.Figures, error) {
+	query := fmt.Sprintf("/entries?order=newest&limit=%d", inst.pageEntries())
+	d := inst.newDriver(memoryClients, fmt.Sprint("pages-", accounts))
+	return d.measureSteps(ctx, 1, func(conn *load.HTTP, _, _ int) error {
 		path := "/accounts/" + accountName(1+rand.IntN(accounts)) + query
 		_, err := conn.Expect(http.StatusOK, "GET", path, userHeader, nil)
 		return err
@@ -328,33 +330,33 @@ func (h *holder) measurePages(ctx context.Context, accounts int) (report.Figures
 }
 
 // printGrowth prints the tables and notes the goals. sizes starts with the baseline, if there is one.
-func (h *holder) printGrowth(sizes, speeds []report.Row) {
+func (inst *installation) printGrowth(sizes, speeds []report.Row) {
 	limit := "no memory limit"
-	if h.cgroup != nil {
-		limit = fmt.Sprintf("the current version ran under a memory limit of %d MiB", h.limitMiB)
+	if inst.cgroup != nil {
+		limit = fmt.Sprintf("the current version ran under a memory limit of %d MiB", inst.limitMiB)
 	}
-	h.Table(fmt.Sprintf("%s accounts; every transfer has a memo, a reference and a key; %s",
-		report.FormatCount(h.accounts), limit), sizes,
+	inst.Table(fmt.Sprintf("%s accounts; every transfer has a memo, a reference and a key; %s",
+		report.FormatCount(inst.accounts), limit), sizes,
 		report.Integer(loadRate), report.Integer(loadPerCPU), report.Integer(peakMemory),
 		report.Integer(idleMemory), report.Integer(diskUse), report.Number(readySeconds, "%.2f").WithRange())
 	for _, w := range workloads {
-		title := fmt.Sprintf("%s; a page has up to %d entries", w.name, h.pageEntries())
+		title := fmt.Sprintf("%s; a page has up to %d entries", w.name, inst.pageEntries())
 		if w.name == workloads[0].name {
-			title = fmt.Sprintf("%s, %d clients", w.name, clientsMax)
+			title = fmt.Sprintf("%s, %d clients", w.name, maxClients)
 		}
-		h.Table(h.Title("%s", title), speeds,
+		inst.Table(inst.Title("%s", title), speeds,
 			report.Integer("per second").Of(w.name+": "+proc.Rate).WithRange(),
 			report.Integer("per CPU second").Of(w.name+": "+proc.PerCPU).WithRange())
 	}
 
-	goal := func(figure string, of, to report.Row, toName, sign string, want float64) {
-		name := fmt.Sprintf("%s; %s ÷ %s", figure, of.Name, toName)
-		h.Goal(name, sign, of.Median(figure)/to.Median(figure), want)
+	goal := func(figure string, numerator, denominator report.Row, toName, sign string, want float64) {
+		name := fmt.Sprintf("%s; %s ÷ %s", figure, numerator.Name, toName)
+		inst.Goal(name, sign, numerator.Median(figure)/denominator.Median(figure), want)
 	}
 	small, large := sizes[len(sizes)-2], sizes[len(sizes)-1]
 	goal(peakMemory, large, small, small.Name, "≤", 1.5)
 	goal(idleMemory, large, small, small.Name, "≤", 1.5)
-	if h.baseline == "" {
+	if inst.baseline == "" {
 		return
 	}
 	goal(readySeconds, large, sizes[0], sizes[0].Name, "≤", 1)

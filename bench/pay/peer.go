@@ -12,7 +12,7 @@ import (
 
 const (
 	peerEnv      = "DONGNE_BENCH_PEER" // set: this process serves a peer, and the value is its config
-	bodyBytesMax = 1 << 20
+	maxBodyBytes = 1 << 20
 )
 
 // config says how to start a system. Engine and Addr are for a peer's process.
@@ -25,8 +25,8 @@ type config struct {
 	Opening  int64  // balance of each account, from the bank
 }
 
-// balance returns the opening balance of account i.
-func (c config) balance(i int) int64 {
+// openingBalance returns the opening balance of account i.
+func (c config) openingBalance(i int) int64 {
 	if i == bank {
 		return -int64(c.Accounts) * c.Opening
 	}
@@ -37,10 +37,10 @@ func (c config) balance(i int) int64 {
 type status int16
 
 const (
-	posted  status = 1
-	short   status = 2 // the payer's balance is too small
-	unknown status = 3 // an account does not exist
-	reused  status = 4 // the key belongs to another transfer
+	posted            status = 1
+	insufficientFunds status = 2 // the payer's balance is too small
+	unknownAccount    status = 3 // an account does not exist
+	keyReused         status = 4 // the key belongs to another transfer
 )
 
 // payment is a transfer to make.
@@ -59,10 +59,10 @@ type result struct {
 // engine keeps accounts, transfers and keys durably: when pay returns, they are on disk.
 type engine interface {
 	pay(ctx context.Context, p payment) (result, error)
-	books(ctx context.Context) (books, error)
-	// settle makes ready for a measurement with so many clients: what the manual advises to do after a bulk load, and
+	readLedger(ctx context.Context) (ledgerState, error)
+	// prepare makes ready for a measurement with so many clients: what the manual advises to do after a bulk load, and
 	// settings that fit their number. There are no payments meanwhile.
-	settle(ctx context.Context, clients int) error
+	prepare(ctx context.Context, clients int) error
 	close() error
 }
 
@@ -81,9 +81,9 @@ var engines = map[string]func(context.Context, config) (engine, error){
 }
 
 // runPeer serves an engine until ctx ends. text is a config in JSON.
-func runPeer(ctx context.Context, text string) error {
+func runPeer(ctx context.Context, configJSON string) error {
 	var c config
-	if err := json.Unmarshal([]byte(text), &c); err != nil {
+	if err := json.Unmarshal([]byte(configJSON), &c); err != nil {
 		return err
 	}
 	e, err := engines[c.Engine](ctx, c)
@@ -102,16 +102,16 @@ func runPeer(ctx context.Context, text string) error {
 func peerHandler(e engine) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /transfers", func(w http.ResponseWriter, r *http.Request) { servePayment(e, w, r) })
-	if many, ok := e.(batchEngine); ok {
-		mux.HandleFunc("POST /transfers:batch", func(w http.ResponseWriter, r *http.Request) { servePayments(many, w, r) })
+	if batchCapable, ok := e.(batchEngine); ok {
+		mux.HandleFunc("POST /transfers:batch", func(w http.ResponseWriter, r *http.Request) { servePayments(batchCapable, w, r) })
 	}
 	mux.HandleFunc("GET /books", func(w http.ResponseWriter, r *http.Request) {
-		kept, err := e.books(r.Context())
-		answer(w, http.StatusOK, kept, err)
+		ledger, err := e.readLedger(r.Context())
+		writeJSON(w, http.StatusOK, ledger, err)
 	})
 	mux.HandleFunc("POST /settle", func(w http.ResponseWriter, r *http.Request) {
 		clients, err := strconv.Atoi(r.FormValue("clients"))
-		answer(w, http.StatusOK, struct{}{}, cmp.Or(err, e.settle(r.Context(), max(1, clients))))
+		writeJSON(w, http.StatusOK, struct{}{}, cmp.Or(err, e.prepare(r.Context(), max(1, clients))))
 	})
 	return mux
 }
@@ -127,7 +127,7 @@ type wirePayment struct {
 	} `json:"amount"`
 }
 
-func (p *wirePayment) payment(key string) (payment, error) {
+func (p *wirePayment) toPayment(key string) (payment, error) {
 	amount, err := strconv.ParseInt(p.Amount.Amount, 10, 64)
 	if err != nil || amount <= 0 || p.Amount.Currency != currency || p.From == p.To || key == "" {
 		return payment{}, fmt.Errorf("invalid transfer or missing idempotency key: %+v, key %q", *p, key)
@@ -148,13 +148,13 @@ type wireTransfer struct {
 	Status string `json:"status"`
 }
 
-func (r result) wire() wireResult {
+func (r result) toWire() wireResult {
 	switch r.status {
 	case posted:
 		return wireResult{http.StatusCreated, r.replayed, &wireTransfer{r.transfer, "posted"}, ""}
-	case short:
+	case insufficientFunds:
 		return wireResult{http.StatusConflict, r.replayed, nil, "insufficient-funds"}
-	case unknown:
+	case unknownAccount:
 		return wireResult{http.StatusNotFound, r.replayed, nil, "account-unknown"}
 	default:
 		return wireResult{http.StatusUnprocessableEntity, false, nil, "idempotency-key-reused"}
@@ -163,41 +163,41 @@ func (r result) wire() wireResult {
 
 func servePayment(e engine, w http.ResponseWriter, r *http.Request) {
 	var body wirePayment
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, bodyBytesMax)).Decode(&body); err != nil {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes)).Decode(&body); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	p, err := body.payment(r.Header.Get("Idempotency-Key"))
+	p, err := body.toPayment(r.Header.Get("Idempotency-Key"))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	done, err := e.pay(r.Context(), p)
-	wire := done.wire()
+	res, err := e.pay(r.Context(), p)
+	wire := res.toWire()
 	code := wire.Status
 	if wire.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
 	wire.Status, wire.Replayed = 0, false
 	if wire.Transfer != nil {
-		answer(w, code, wire.Transfer, err)
+		writeJSON(w, code, wire.Transfer, err)
 		return
 	}
-	answer(w, code, wire, err)
+	writeJSON(w, code, wire, err)
 }
 
 func servePayments(e batchEngine, w http.ResponseWriter, r *http.Request) {
 	var body struct {
 		Items []wirePayment `json:"items"`
 	}
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, bodyBytesMax)).Decode(&body); err != nil {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes)).Decode(&body); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
 	payments := make([]payment, len(body.Items))
 	for i := range body.Items {
 		var err error
-		if payments[i], err = body.Items[i].payment(body.Items[i].Key); err != nil {
+		if payments[i], err = body.Items[i].toPayment(body.Items[i].Key); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
@@ -205,12 +205,12 @@ func servePayments(e batchEngine, w http.ResponseWriter, r *http.Request) {
 	results, err := e.payMany(r.Context(), payments)
 	wires := make([]wireResult, len(results))
 	for i, result := range results {
-		wires[i] = result.wire()
+		wires[i] = result.toWire()
 	}
-	answer(w, http.StatusOK, map[string]any{"items": wires}, err)
+	writeJSON(w, http.StatusOK, map[string]any{"items": wires}, err)
 }
 
-func answer(w http.ResponseWriter, code int, body any, err error) {
+func writeJSON(w http.ResponseWriter, code int, body any, err error) {
 	text, encodeErr := json.Marshal(body)
 	if err := cmp.Or(err, encodeErr); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

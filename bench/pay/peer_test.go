@@ -28,18 +28,18 @@ const (
 	smallOpening = 100
 )
 
-// memory is an engine in memory, and the model of all others.
-type memory struct {
+// memoryEngine is an engine in memory, and the model of all others.
+type memoryEngine struct {
 	mu       sync.Mutex
 	balances map[string]int64   // guarded by mu
 	keys     map[string]payment // guarded by mu
 	results  map[string]result  // guarded by mu, by key
 	count    int                // guarded by mu: transfers
-	spoil    string             // what a mutant does wrong
+	bug      string             // what a mutant does wrong
 }
 
-func newMemory(accounts int, opening int64) *memory {
-	m := &memory{balances: map[string]int64{}, keys: map[string]payment{}, results: map[string]result{}}
+func newMemoryEngine(accounts int, opening int64) *memoryEngine {
+	m := &memoryEngine{balances: map[string]int64{}, keys: map[string]payment{}, results: map[string]result{}}
 	m.balances[accountName(bank)] = -int64(accounts) * opening
 	for i := 1; i <= accounts; i++ {
 		m.balances[accountName(i)] = opening
@@ -47,37 +47,37 @@ func newMemory(accounts int, opening int64) *memory {
 	return m
 }
 
-func (m *memory) pay(_ context.Context, p payment) (result, error) {
+func (m *memoryEngine) pay(_ context.Context, p payment) (result, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if known, ok := m.keys[p.key]; ok && m.spoil != "forgets keys" {
-		if known != p {
-			return result{status: reused}, nil
+	if earlier, ok := m.keys[p.key]; ok && m.bug != "forgets keys" {
+		if earlier != p {
+			return result{status: keyReused}, nil
 		}
 		r := m.results[p.key]
-		r.replayed = m.spoil != "hides replays"
-		if m.spoil == "pays again" {
+		r.replayed = m.bug != "hides replays"
+		if m.bug == "pays again" {
 			m.balances[p.from] -= p.amount
 			m.balances[p.to] += p.amount
 		}
 		return r, nil
 	}
 	r := result{status: posted}
-	from, known := m.balances[p.from]
-	_, alsoKnown := m.balances[p.to]
+	payerBalance, payerExists := m.balances[p.from]
+	_, payeeExists := m.balances[p.to]
 	switch {
-	case !known || !alsoKnown:
-		r.status = unknown
-	case from < p.amount && p.from != accountName(bank) && m.spoil != "overdraws":
-		r.status = short
+	case !payerExists || !payeeExists:
+		r.status = unknownAccount
+	case payerBalance < p.amount && p.from != accountName(bank) && m.bug != "overdraws":
+		r.status = insufficientFunds
 	default:
 		m.count++
 		r.transfer = strconv.Itoa(m.count)
-		if m.spoil != "loses" || m.count%100 != 50 {
+		if m.bug != "loses" || m.count%100 != 50 {
 			m.balances[p.from] -= p.amount
 			m.balances[p.to] += p.amount
 		}
-		if m.spoil == "mints" && m.count == 50 {
+		if m.bug == "mints" && m.count == 50 {
 			m.balances[p.to] += p.amount
 		}
 	}
@@ -85,7 +85,7 @@ func (m *memory) pay(_ context.Context, p payment) (result, error) {
 	return r, nil
 }
 
-func (m *memory) payMany(ctx context.Context, ps []payment) ([]result, error) {
+func (m *memoryEngine) payMany(ctx context.Context, ps []payment) ([]result, error) {
 	results := make([]result, len(ps))
 	for i, p := range ps {
 		results[i], _ = m.pay(ctx, p)
@@ -93,42 +93,42 @@ func (m *memory) payMany(ctx context.Context, ps []payment) ([]result, error) {
 	return results, nil
 }
 
-func (m *memory) books(context.Context) (books, error) {
+func (m *memoryEngine) readLedger(context.Context) (ledgerState, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return books{maps.Clone(m.balances), m.count}, nil
+	return ledgerState{maps.Clone(m.balances), m.count}, nil
 }
 
-func (m *memory) settle(context.Context, int) error { return nil }
-func (m *memory) close() error                      { return nil }
+func (m *memoryEngine) prepare(context.Context, int) error { return nil }
+func (m *memoryEngine) close() error                       { return nil }
 
 // memoryServer serves an engine in memory in this process.
-func memoryServer(t *testing.T, m *memory) *server {
+func memoryServer(t *testing.T, m *memoryEngine) *server {
 	srv := httptest.NewServer(peerHandler(m))
 	t.Cleanup(srv.Close)
 	addr := srv.Listener.Addr().String()
 	idle := must(proc.Start(nil, "sleep", "600")) // stands in for its process
 	t.Cleanup(idle.Stop)
 	return &server{
-		Server: &proc.Server{Process: idle, Addr: addr},
-		books:  func(ctx context.Context) (books, error) { return peerBooks(ctx, addr) },
-		effects: func(ctx context.Context) (effects, error) {
-			kept, err := m.books(ctx)
-			return effects{transfers: kept.Transfers, balances: fmt.Sprint(kept.Balances)}, err
+		Server:     &proc.Server{Process: idle, Addr: addr},
+		readLedger: func(ctx context.Context) (ledgerState, error) { return readPeerLedger(ctx, addr) },
+		readEffects: func(ctx context.Context) (effects, error) {
+			ledger, err := m.readLedger(ctx)
+			return effects{transfers: ledger.Transfers, balances: fmt.Sprint(ledger.Balances)}, err
 		},
 	}
 }
 
-// everySystem runs f beside each system, freshly started with few accounts. A peer that is not installed is a failure where
+// forEachSystem runs f beside each system, freshly started with few accounts. A peer that is not installed is a failure where
 // CI is set.
-func everySystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
+func forEachSystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
 	for _, sys := range findSystems(must(proc.Build(t.Context(), t.TempDir(), "dongne/pay"))) {
 		t.Run(sys.name, func(t *testing.T) {
-			if sys.absent != "" {
+			if sys.skipReason != "" {
 				if os.Getenv("CI") != "" {
-					t.Fatal(sys.absent)
+					t.Fatal(sys.skipReason)
 				}
-				t.Skip(sys.absent)
+				t.Skip(sys.skipReason)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
@@ -141,38 +141,38 @@ func everySystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
 	}
 }
 
-// answered is an answer to a transfer, without what systems do not share.
-type answered struct {
+// outcome is an answer to a transfer, without what systems do not share.
+type outcome struct {
 	status   int
 	code     string // of a refusal
 	replayed bool
 }
 
-func (r result) answered() answered {
-	w := r.wire()
-	return answered{w.Status, w.Code, w.Replayed}
+func (r result) toOutcome() outcome {
+	w := r.toWire()
+	return outcome{w.Status, w.Code, w.Replayed}
 }
 
 // traceID is what even a replay's body has of its own.
 var traceID = regexp.MustCompile(`"trace_id":"[0-9a-f]*",`)
 
-// send makes a payment and returns its answer, and the answer's body without its trace id.
-func send(conn *load.HTTP, p payment) (answered, []byte, error) {
+// sendPayment makes a payment and returns its answer, and the answer's body without its trace id.
+func sendPayment(conn *load.HTTP, p payment) (outcome, []byte, error) {
 	body := fmt.Appendf(nil, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`, p.from, p.to, p.amount, currency)
 	conn.WatchHeader = "Idempotency-Replayed"
 	status, text, err := conn.Do("POST", "/transfers?wait=10s", keyHeader(p.key), body)
 	if err != nil {
-		return answered{}, nil, err
+		return outcome{}, nil, err
 	}
 	var problem struct{ Code string }
 	if err := json.Unmarshal(text, &problem); err != nil {
-		return answered{}, nil, fmt.Errorf("status %d: %q: %w", status, text, err)
+		return outcome{}, nil, fmt.Errorf("status %d: %q: %w", status, text, err)
 	}
-	return answered{status, problem.Code, conn.WatchedValue == "true"}, traceID.ReplaceAll(text, nil), nil
+	return outcome{status, problem.Code, conn.WatchedValue == "true"}, traceID.ReplaceAll(text, nil), nil
 }
 
-// draw makes a payment of few accounts that is often refused, or comes again, or comes again with another body.
-func (s *story) draw() payment {
+// nextPayment makes a payment of few accounts that is often refused, or comes again, or comes again with another body.
+func (s *scenario) nextPayment() payment {
 	if len(s.earlier) > 0 && s.rng.IntN(4) == 0 {
 		p := s.earlier[s.rng.IntN(len(s.earlier))]
 		if s.rng.IntN(3) == 0 {
@@ -195,52 +195,52 @@ func (s *story) draw() payment {
 	return p
 }
 
-func seeded(t *testing.T) *rand.Rand {
+func newRNG(t *testing.T) *rand.Rand {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	return rand.New(rand.NewPCG(seed, 1))
 }
 
-func TestSystemsAsTheModel(t *testing.T) {
-	everySystem(t, func(t *testing.T, sys system, s *server) {
-		before := must(s.books(t.Context()))
+func TestSystemsMatchModel(t *testing.T) {
+	forEachSystem(t, func(t *testing.T, sys system, s *server) {
+		before := must(s.readLedger(t.Context()))
 		conn := must(load.DialHTTP(t.Context(), s.Addr))
 		defer conn.Close()
-		rng := seeded(t)
-		story := story{rng: rng, model: newMemory(fewAccounts, smallOpening), conn: conn}
-		t.Run("one by one", story.oneByOne)
+		rng := newRNG(t)
+		sc := scenario{rng: rng, model: newMemoryEngine(fewAccounts, smallOpening), conn: conn}
+		t.Run("one by one", sc.testSingleTransfers)
 		if sys.batches {
-			t.Run("batches", story.batches)
+			t.Run("batches", sc.testBatches)
 		}
-		after := must(s.books(t.Context()))
-		got, want := fmt.Sprint(after.Transfers-before.Transfers, after.Balances), fmt.Sprint(story.model.count, story.model.balances)
+		after := must(s.readLedger(t.Context()))
+		got, want := fmt.Sprint(after.Transfers-before.Transfers, after.Balances), fmt.Sprint(sc.model.count, sc.model.balances)
 		if got != want {
 			t.Errorf("the books are %s, the model's %s", got, want)
 		}
 		t.Run("rush", func(t *testing.T) {
-			if err := rush(t.Context(), s, rng.Uint64()); err != nil {
+			if err := checkConcurrentPayments(t.Context(), s, rng.Uint64()); err != nil {
 				t.Error(err)
 			}
 		})
 	})
 }
 
-// story is what one client does to a system and to the model.
-type story struct {
+// scenario is what one client does to a system and to the model.
+type scenario struct {
 	rng     *rand.Rand
-	model   *memory
+	model   *memoryEngine
 	conn    *load.HTTP
 	earlier []payment // with an answer of their own
 	n       int       // payments so far
 }
 
-func (s *story) oneByOne(t *testing.T) {
-	bodies, seen := map[string][]byte{}, map[answered]int{}
+func (s *scenario) testSingleTransfers(t *testing.T) {
+	bodies, seen := map[string][]byte{}, map[outcome]int{}
 	for range 300 {
-		p := s.draw()
-		modelled, _ := s.model.pay(t.Context(), p)
-		want := modelled.answered()
-		got, body, err := send(s.conn, p)
+		p := s.nextPayment()
+		modelResult, _ := s.model.pay(t.Context(), p)
+		want := modelResult.toOutcome()
+		got, body, err := sendPayment(s.conn, p)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -261,20 +261,20 @@ func (s *story) oneByOne(t *testing.T) {
 	}
 }
 
-func (s *story) batches(t *testing.T) {
+func (s *scenario) testBatches(t *testing.T) {
 	for round := range 60 {
 		var items []string
-		var want []answered
+		var want []outcome
 		keys := map[string]bool{}
 		for range 1 + s.rng.IntN(8) {
-			p := s.draw()
+			p := s.nextPayment()
 			if keys[p.key] { // what that means within one batch is each system's own
 				continue
 			}
 			keys[p.key] = true
-			modelled, _ := s.model.pay(t.Context(), p)
-			want = append(want, modelled.answered())
-			if !modelled.replayed && modelled.status != reused {
+			modelResult, _ := s.model.pay(t.Context(), p)
+			want = append(want, modelResult.toOutcome())
+			if !modelResult.replayed && modelResult.status != keyReused {
 				s.earlier = append(s.earlier, p)
 			}
 			items = append(items, fmt.Sprintf(`{"key":%q,"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`,
@@ -285,14 +285,14 @@ func (s *story) batches(t *testing.T) {
 		if err != nil || status != http.StatusOK {
 			t.Fatalf("batch %d: status %d: %s (%v)", round, status, text, err)
 		}
-		if diff := cmp.Diff(want, itemAnswers(t, text), cmp.AllowUnexported(answered{})); diff != "" {
+		if diff := cmp.Diff(want, parseBatchOutcomes(t, text), cmp.AllowUnexported(outcome{})); diff != "" {
 			t.Fatalf("batch %d of %s: answers (-want +got)\n%s", round, items, diff)
 		}
 	}
 }
 
-// itemAnswers reads what a batch answered.
-func itemAnswers(t *testing.T, text []byte) []answered {
+// parseBatchOutcomes reads what a batch answered.
+func parseBatchOutcomes(t *testing.T, text []byte) []outcome {
 	var body struct {
 		Items []struct {
 			Status   int
@@ -304,31 +304,31 @@ func itemAnswers(t *testing.T, text []byte) []answered {
 	if err := json.Unmarshal(text, &body); err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
-	var got []answered
+	var got []outcome
 	for _, item := range body.Items {
-		got = append(got, answered{item.Status, item.Code + item.Problem.Code, item.Replayed})
+		got = append(got, outcome{item.Status, item.Code + item.Problem.Code, item.Replayed})
 	}
 	return got
 }
 
-// rush has clients pay from few accounts at the same time, every payment twice, and checks the answers and the books.
-func rush(ctx context.Context, s *server, seed uint64) error {
-	const clients, each = 16, 60
-	before, err := s.books(ctx)
+// checkConcurrentPayments has clients pay from few accounts at the same time, every payment twice, and checks the answers and the books.
+func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error {
+	const clients, paymentsPerClient = 16, 60
+	before, err := s.readLedger(ctx)
 	if err != nil {
 		return err
 	}
 	var (
-		mu    sync.Mutex
-		first = map[string]answered{} // guarded by mu, by key
-		made  = map[string]int{}      // guarded by mu: answers that were no replay
-		t     = newTally(fewAccounts)
+		mu           sync.Mutex
+		first        = map[string]outcome{} // guarded by mu, by key
+		originals    = map[string]int{}     // guarded by mu: answers that were no replay
+		acknowledged = newTally(fewAccounts)
 	)
 	err = load.RunClients(ctx, s.Addr, clients, func(conn *load.HTTP, client int) error {
-		source := newOrders(seed, client/2, fewAccounts, false) // two clients have the same orders
-		for range each {
+		source := newOrderSource(seed, client/2, fewAccounts, false) // two clients have the same orders
+		for range paymentsPerClient {
 			o := source.next()
-			got, body, err := send(conn, payment{o.key, accountName(o.from), accountName(o.to), o.amount})
+			got, body, err := sendPayment(conn, payment{o.key, accountName(o.from), accountName(o.to), o.amount})
 			if err != nil {
 				return err
 			}
@@ -337,10 +337,10 @@ func rush(ctx context.Context, s *server, seed uint64) error {
 			}
 			mu.Lock()
 			if !got.replayed {
-				made[o.key]++
+				originals[o.key]++
 			}
 			if got.status == http.StatusCreated && !got.replayed {
-				t.add(o)
+				acknowledged.add(o)
 			}
 			got.replayed = false
 			other, ok := first[o.key]
@@ -355,33 +355,33 @@ func rush(ctx context.Context, s *server, seed uint64) error {
 	if err != nil {
 		return err
 	}
-	for key, n := range made {
+	for key, n := range originals {
 		if n != 1 {
 			return fmt.Errorf("key %s: %d answers are no replay", key, n)
 		}
 	}
-	if len(first) != clients/2*each || int(t.acked.Load()) == len(first) || t.acked.Load() == 0 {
-		return fmt.Errorf("%d payments, %d of them posted: want %d, some refused", len(first), t.acked.Load(), clients/2*each)
+	if len(first) != clients/2*paymentsPerClient || int(acknowledged.acked.Load()) == len(first) || acknowledged.acked.Load() == 0 {
+		return fmt.Errorf("%d payments, %d of them posted: want %d, some refused", len(first), acknowledged.acked.Load(), clients/2*paymentsPerClient)
 	}
-	after, err := s.books(ctx)
+	after, err := s.readLedger(ctx)
 	if err != nil {
 		return err
 	}
-	return t.check(before, after)
+	return acknowledged.check(before, after)
 }
 
-func TestRushCatches(t *testing.T) {
-	for spoil, want := range map[string]string{
+func TestConcurrentPaymentsDetectBugs(t *testing.T) {
+	for bug, want := range map[string]string{
 		"":             "",
 		"forgets keys": "and {status:",
 		"overdraws":    "want 480, some refused",
 		"loses":        "its acknowledged transfers add up to",
 		"mints":        "its acknowledged transfers add up to",
 	} {
-		t.Run(spoil, func(t *testing.T) {
-			m := newMemory(fewAccounts, smallOpening)
-			m.spoil = spoil
-			err := rush(t.Context(), memoryServer(t, m), 1)
+		t.Run(bug, func(t *testing.T) {
+			m := newMemoryEngine(fewAccounts, smallOpening)
+			m.bug = bug
+			err := checkConcurrentPayments(t.Context(), memoryServer(t, m), 1)
 			if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 				t.Errorf("rush: error %v, want %q", err, want)
 			}
@@ -389,11 +389,11 @@ func TestRushCatches(t *testing.T) {
 	}
 }
 
-func TestTallyCatches(t *testing.T) {
-	before := books{map[string]int64{"bank": -200, "a1": 100, "a2": 100}, 2}
+func TestTallyRejectsWrongLedgers(t *testing.T) {
+	before := ledgerState{map[string]int64{"bank": -200, "a1": 100, "a2": 100}, 2}
 	tallied := newTally(2)
 	tallied.add(order{key: "k", from: 1, to: 2, amount: 30})
-	for want, after := range map[string]books{
+	for want, after := range map[string]ledgerState{
 		"":                 {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 3},
 		"the ledger has 2": {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 4},
 		"its acknowledged transfers add up to 70": {map[string]int64{"bank": -200, "a1": 60, "a2": 140}, 3},
@@ -405,23 +405,23 @@ func TestTallyCatches(t *testing.T) {
 			t.Errorf("check(%v): error %v, want %q", after, err, want)
 		}
 	}
-	uneven := books{map[string]int64{"bank": -199, "a1": 100, "a2": 100}, 2}
-	if err := newTally(2).check(uneven, uneven); err == nil || !strings.Contains(err.Error(), "the sum of all balances is 1") {
+	unbalanced := ledgerState{map[string]int64{"bank": -199, "a1": 100, "a2": 100}, 2}
+	if err := newTally(2).check(unbalanced, unbalanced); err == nil || !strings.Contains(err.Error(), "the sum of all balances is 1") {
 		t.Errorf("check of uneven books: error %v", err)
 	}
-	below := books{map[string]int64{"bank": -199, "a1": 200, "a2": -1}, 2}
-	if err := newTally(2).check(below, below); err == nil || !strings.Contains(err.Error(), "the balance of a2 is -1") {
+	overdrawn := ledgerState{map[string]int64{"bank": -199, "a1": 200, "a2": -1}, 2}
+	if err := newTally(2).check(overdrawn, overdrawn); err == nil || !strings.Contains(err.Error(), "the balance of a2 is -1") {
 		t.Errorf("check of a balance below zero: error %v", err)
 	}
 }
 
-func TestOrdersAreDrawnAsSaid(t *testing.T) {
+func TestOrderSourceDistribution(t *testing.T) {
 	keys, hotFrom, hotTo, pairs := map[string]bool{}, 0, 0, map[[2]int]int{}
 	for client := range 2 {
-		hot, even := newOrders(7, client, 5, true), newOrders(8, client, 5, false)
+		hot, uniform := newOrderSource(7, client, 5, true), newOrderSource(8, client, 5, false)
 		for range 1000 {
-			for _, o := range []order{hot.next(), even.next()} {
-				if o.from == o.to || min(o.from, o.to) < 1 || max(o.from, o.to) > 5 || o.amount < 1 || o.amount > amounts || keys[o.key] {
+			for _, o := range []order{hot.next(), uniform.next()} {
+				if o.from == o.to || min(o.from, o.to) < 1 || max(o.from, o.to) > 5 || o.amount < 1 || o.amount > maxAmount || keys[o.key] {
 					t.Fatalf("order %+v", o)
 				}
 				keys[o.key] = true
@@ -429,9 +429,9 @@ func TestOrdersAreDrawnAsSaid(t *testing.T) {
 			}
 		}
 	}
-	hot := newOrders(9, 0, 5, true)
+	hot := newOrderSource(9, 0, 5, true)
 	for range 1000 {
-		switch o := hot.next(); hotOne {
+		switch o := hot.next(); hotAccount {
 		case o.from:
 			hotFrom++
 		case o.to:

@@ -14,22 +14,22 @@ import (
 //go:embed postgres.sql
 var postgresSchema string
 
-// procedure is the engine that calls pay once for each transfer, over a pool with a connection for each client.
-type procedure struct {
+// procedureEngine is the engine that calls pay once for each transfer, over a pool with a connection for each client.
+type procedureEngine struct {
 	pool     *pgxpool.Pool
 	database string
 }
 
 func openProcedure(ctx context.Context, c config) (engine, error) {
-	pool, err := openBooks(ctx, c, clientsMax, nil)
+	pool, err := openPostgresLedger(ctx, c, maxClients, nil)
 	if err != nil {
 		return nil, err
 	}
-	return &procedure{pool, c.Database}, nil
+	return &procedureEngine{pool, c.Database}, nil
 }
 
-// openBooks makes the schema and the accounts and returns a pool of that many open connections.
-func openBooks(ctx context.Context, c config, connections int, params map[string]string) (*pgxpool.Pool, error) {
+// openPostgresLedger makes the schema and the accounts and returns a pool of that many open connections.
+func openPostgresLedger(ctx context.Context, c config, connections int, params map[string]string) (*pgxpool.Pool, error) {
 	settings, err := pgxpool.ParseConfig(c.Database)
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func openBooks(ctx context.Context, c config, connections int, params map[string
 		return nil, err
 	}
 	for _, statement := range []string{postgresSchema,
-		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`, accountName(bank), c.balance(bank)),
+		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`, accountName(bank), c.openingBalance(bank)),
 		fmt.Sprintf(`INSERT INTO accounts SELECT 'a' || i, %d, false FROM generate_series(1, %d) AS i`, c.Opening, c.Accounts),
 		"VACUUM ANALYZE", "CHECKPOINT"} {
 		if _, err := pool.Exec(ctx, statement); err != nil {
@@ -52,7 +52,7 @@ func openBooks(ctx context.Context, c config, connections int, params map[string
 	return pool, nil
 }
 
-func (e *procedure) pay(ctx context.Context, p payment) (result, error) {
+func (e *procedureEngine) pay(ctx context.Context, p payment) (result, error) {
 	row := e.pool.QueryRow(ctx, "SELECT status, transfer, replayed FROM pay($1, $2, $3, $4)", p.key, p.from, p.to, p.amount)
 	return scanResult(row)
 }
@@ -69,48 +69,48 @@ func scanResult(row pgx.Row) (result, error) {
 	return r, nil
 }
 
-// books uses a connection of its own: the pool's may have settings that fit nothing but payments.
-func (e *procedure) books(ctx context.Context) (books, error) {
-	kept := books{Balances: map[string]int64{}}
+// readLedger uses a connection of its own: the pool's may have settings that fit nothing but payments.
+func (e *procedureEngine) readLedger(ctx context.Context) (ledgerState, error) {
+	ledger := ledgerState{Balances: map[string]int64{}}
 	conn, err := pgx.Connect(ctx, e.database)
 	if err != nil {
-		return kept, err
+		return ledger, err
 	}
 	defer conn.Close(ctx)
 	// Each transfer must have its two entries and its key: what has not, or what is too many, is not counted as one.
 	const count = `SELECT count(*) FROM transfers t
 		JOIN (SELECT transfer FROM entries GROUP BY 1 HAVING count(*) = 2 AND sum(amount) = 0) e ON e.transfer = t.id
 		JOIN keys k ON k.transfer = t.id AND (k.payer, k.payee, k.amount, k.status) = (t.payer, t.payee, t.amount, 1)`
-	if err := conn.QueryRow(ctx, count).Scan(&kept.Transfers); err != nil {
-		return kept, err
+	if err := conn.QueryRow(ctx, count).Scan(&ledger.Transfers); err != nil {
+		return ledger, err
 	}
 	var entries int
 	if err := conn.QueryRow(ctx, "SELECT count(*) FROM entries").Scan(&entries); err != nil {
-		return kept, err
+		return ledger, err
 	}
-	if entries != 2*kept.Transfers {
-		return kept, fmt.Errorf("found %d complete transfers and %d entries, want two entries per transfer",
-			kept.Transfers, entries)
+	if entries != 2*ledger.Transfers {
+		return ledger, fmt.Errorf("found %d complete transfers and %d entries, want two entries per transfer",
+			ledger.Transfers, entries)
 	}
 	rows, err := conn.Query(ctx, "SELECT id, balance FROM accounts")
 	if err != nil {
-		return kept, err
+		return ledger, err
 	}
 	var id string
 	var balance int64
 	_, err = pgx.ForEachRow(rows, []any{&id, &balance}, func() error {
-		kept.Balances[id] = balance
+		ledger.Balances[id] = balance
 		return nil
 	})
-	return kept, err
+	return ledger, err
 }
 
-func (e *procedure) settle(ctx context.Context, _ int) error {
+func (e *procedureEngine) prepare(ctx context.Context, _ int) error {
 	_, err := e.pool.Exec(ctx, "VACUUM ANALYZE")
 	return err
 }
 
-func (e *procedure) close() error {
+func (e *procedureEngine) close() error {
 	e.pool.Close()
 	return nil
 }

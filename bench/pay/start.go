@@ -14,86 +14,86 @@ import (
 )
 
 const (
-	sharedCheckpoints = "dongne/pay/shard-0/checkpoints/" // see package snapshots
-	sharedPoll        = 50 * time.Millisecond
+	sharedCheckpoints      = "dongne/pay/shard-0/checkpoints/" // see package snapshots
+	checkpointPollInterval = 50 * time.Millisecond
 )
 
 // measureStarts prints pay's startup time and memory on an etcd with many transfers.
-func (h holder) measureStarts(ctx context.Context) error {
-	if absent := proc.SkipReason("etcd", "etcd-server"); absent != "" {
-		h.NoteSkipped("startup with etcd: %s", absent)
+func (inst installation) measureStarts(ctx context.Context) error {
+	if skipReason := proc.SkipReason("etcd", "etcd-server"); skipReason != "" {
+		inst.NoteSkipped("startup with etcd: %s", skipReason)
 		return nil
 	}
-	etcd, err := startEtcd(ctx, h.Dir)
+	etcd, err := startEtcd(ctx, inst.Dir)
 	if err != nil {
 		return err
 	}
 	defer etcd.Stop()
-	h.etcd = etcd.Addr
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{h.etcd}, DialTimeout: etcdDialTime})
+	inst.etcd = etcd.Addr
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{inst.etcd}, DialTimeout: etcdDialTimeout})
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	if err := h.open(ctx, "start", min(h.accounts, 10_000)); err != nil {
+	if err := inst.open(ctx, "start", min(inst.accounts, 10_000)); err != nil {
 		return err
 	}
-	defer h.stop()
-	h.Step("creating %s transfers in etcd", report.FormatCount(h.recovered))
-	if err := h.transfer(ctx, h.recovered); err != nil {
+	defer inst.stop()
+	inst.Step("creating %s transfers in etcd", report.FormatCount(inst.recovered))
+	if err := inst.postTransfers(ctx, inst.recovered); err != nil {
 		return err
 	}
-	if err := h.shareLatest(ctx, client); err != nil {
+	if err := inst.refreshSharedCheckpoint(ctx, client); err != nil {
 		return err
 	}
 
 	for i, from := range []string{"its own checkpoint", "another process's checkpoint", "the full log"} {
-		h.pay.Kill() // it leaves the checkpoints as they are
+		inst.pay.Kill() // it leaves the checkpoints as they are
 		if i > 0 {
-			h.dir = filepath.Join(h.Dir, fmt.Sprint("empty", i))
+			inst.dir = filepath.Join(inst.Dir, fmt.Sprint("empty", i))
 		}
 		if i == 2 {
 			if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
 				return err
 			}
 		}
-		if err := h.printStart(ctx, from); err != nil {
+		if err := inst.printStart(ctx, from); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (h *holder) printStart(ctx context.Context, from string) error {
-	took, err := h.start(ctx)
+func (inst *installation) printStart(ctx context.Context, from string) error {
+	elapsed, err := inst.start(ctx)
 	if err != nil {
 		return err
 	}
-	cpu, err := h.pay.CPU()
+	cpu, err := inst.pay.CPU()
 	if err != nil {
 		return err
 	}
-	memory, err := h.pay.AnonymousMemory()
+	memory, err := inst.pay.AnonymousMemory()
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(h.Out, "%s transfers in etcd, starting from %s: "+
+	fmt.Fprintf(inst.Out, "%s transfers in etcd, starting from %s: "+
 		"ready after %.2f s (%.2f s of CPU), with an RssAnon of %s MiB\n",
-		report.FormatCount(int(h.t.acked.Load())), from, took.Seconds(), cpu.Seconds(),
+		report.FormatCount(int(inst.tally.acked.Load())), from, elapsed.Seconds(), cpu.Seconds(),
 		report.FormatCount(memory/mebibyte))
-	return h.check(ctx)
+	return inst.checkLedger(ctx)
 }
 
-// shareLatest replaces the shared checkpoint with a recent one, which pay by itself does only every 10
+// refreshSharedCheckpoint replaces the shared checkpoint with a recent one, which pay by itself does only every 10
 // minutes. It deletes the checkpoint, and adds transfers until pay has saved and uploaded the next.
-func (h *holder) shareLatest(ctx context.Context, client *clientv3.Client) error {
-	if err := h.pay.Terminate(ctx); err != nil { // so that no upload is in progress
+func (inst *installation) refreshSharedCheckpoint(ctx context.Context, client *clientv3.Client) error {
+	if err := inst.pay.Terminate(ctx); err != nil { // so that no upload is in progress
 		return err
 	}
 	if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
 		return err
 	}
-	if _, err := h.start(ctx); err != nil {
+	if _, err := inst.start(ctx); err != nil {
 		return err
 	}
 	for {
@@ -101,10 +101,10 @@ func (h *holder) shareLatest(ctx context.Context, client *clientv3.Client) error
 		if err != nil || heads.Count > 0 {
 			return err
 		}
-		if err := h.transfer(ctx, memoryItems); err != nil {
+		if err := inst.postTransfers(ctx, memoryBatchSize); err != nil {
 			return err
 		}
-		if err := wait.Sleep(ctx, sharedPoll); err != nil {
+		if err := wait.Sleep(ctx, checkpointPollInterval); err != nil {
 			return err
 		}
 	}

@@ -20,61 +20,61 @@ const stormOrders = 1000 // that are made before, and then sent again and again
 
 // replay is a transfer that was made, ready to be sent again.
 type replay struct {
-	headers string
-	body    []byte
-	answer  []byte // the first
+	headers       string
+	body          []byte
+	firstResponse []byte // the first
 }
 
-// storm replays acknowledged transfers. It fails unless every response equals the original one and
+// measureStorm replays acknowledged transfers. It fails unless every response equals the original one and
 // is marked as a replay, no balance, entry, record or log slot changes, and nothing is written to
 // disk.
-func (d driver) storm(ctx context.Context, calm time.Duration) (report.Figures, error) {
-	replays, err := d.makeReplays(ctx)
+func (d driver) measureStorm(ctx context.Context, quietPeriod time.Duration) (report.Figures, error) {
+	replays, err := d.createReplays(ctx)
 	if err != nil {
 		return nil, err
 	}
-	before, err := calmEffects(ctx, d.server, calm)
+	before, err := waitForStableEffects(ctx, d.server, quietPeriod)
 	if err != nil {
 		return nil, err
 	}
-	f, err := d.drive(ctx, 1, func(conn *load.HTTP, client, i int) error {
+	f, err := d.measureSteps(ctx, 1, func(conn *load.HTTP, client, i int) error {
 		r := replays[(i*d.clients+client)%len(replays)]
 		conn.WatchHeader = "Idempotency-Replayed"
-		status, answer, err := conn.Do("POST", "/transfers", r.headers, r.body)
-		if err == nil && (status != http.StatusCreated || conn.WatchedValue != "true" || !bytes.Equal(answer, r.answer)) {
+		status, response, err := conn.Do("POST", "/transfers", r.headers, r.body)
+		if err == nil && (status != http.StatusCreated || conn.WatchedValue != "true" || !bytes.Equal(response, r.firstResponse)) {
 			err = fmt.Errorf("unexpected response to a repeated request: "+
 				"status %d, replayed %q: %s; the original response was %s",
-				status, conn.WatchedValue, answer, r.answer)
+				status, conn.WatchedValue, response, r.firstResponse)
 		}
 		return err
 	})
 	if err != nil {
 		return f, err
 	}
-	after, err := d.effects(ctx)
+	after, err := d.readEffects(ctx)
 	if err == nil && after != before {
 		err = fmt.Errorf("repeated requests changed the state: before %.1000v, after %.1000v", before, after)
 	}
 	return f, err
 }
 
-// makeReplays makes the transfers that will be sent again.
-func (d driver) makeReplays(ctx context.Context) ([]replay, error) {
+// createReplays makes the transfers that will be sent again.
+func (d driver) createReplays(ctx context.Context) ([]replay, error) {
 	conn, err := load.DialHTTP(ctx, d.Addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	source := d.sources(false)[0]
+	source := d.newOrderSources(false)[0]
 	replays := make([]replay, stormOrders)
 	for i := range replays {
 		o := source.next()
 		replays[i] = replay{headers: keyHeader(o.key), body: o.appendBody(nil)}
-		answer, err := conn.Expect(http.StatusCreated, "POST", "/transfers", replays[i].headers, replays[i].body)
+		response, err := conn.Expect(http.StatusCreated, "POST", "/transfers", replays[i].headers, replays[i].body)
 		if err != nil {
 			return nil, err
 		}
-		replays[i].answer = bytes.Clone(answer)
+		replays[i].firstResponse = bytes.Clone(response)
 		d.tally.add(o)
 	}
 	return replays, nil
@@ -91,11 +91,11 @@ type effects struct {
 
 // payEffects reads them of our pay, with a store of its own.
 func (s *server) payEffects(ctx context.Context) (effects, error) {
-	kept, err := s.books(ctx)
+	ledger, err := s.readLedger(ctx)
 	if err != nil {
 		return effects{}, err
 	}
-	e := effects{transfers: kept.Transfers, balances: fmt.Sprint(kept.Balances)}
+	e := effects{transfers: ledger.Transfers, balances: fmt.Sprint(ledger.Balances)}
 	counts, err := load.Metrics(ctx, s.Addr, "pay_records_total", "pay_postings_total",
 		"pay_keys_total", "pay_slots_total")
 	if err != nil {
@@ -105,37 +105,37 @@ func (s *server) payEffects(ctx context.Context) (effects, error) {
 	if e.written, err = s.BytesWritten(); err != nil {
 		return e, err
 	}
-	e.files, err = filesOf(s.Dir)
+	e.files, err = listFiles(s.Dir)
 	return e, err
 }
 
 const (
-	calmSteps = 35 // looks in a calm time
-	calmTries = 20 // times that long, at most
+	pollsPerQuietPeriod = 35 // looks in a calm time
+	maxQuietPeriods     = 20 // times that long, at most
 )
 
-// calmEffects waits until nothing has changed for as long as calm: nothing more follows, such as a snapshot.
-func calmEffects(ctx context.Context, s *server, calm time.Duration) (effects, error) {
-	last, err := s.effects(ctx)
-	for same, looks := 0, 0; err == nil && same < calmSteps; looks++ {
-		if looks == calmSteps*calmTries {
+// waitForStableEffects waits until nothing has changed for as long as calm: nothing more follows, such as a snapshot.
+func waitForStableEffects(ctx context.Context, s *server, quietPeriod time.Duration) (effects, error) {
+	last, err := s.readEffects(ctx)
+	for unchanged, polls := 0, 0; err == nil && unchanged < pollsPerQuietPeriod; polls++ {
+		if polls == pollsPerQuietPeriod*maxQuietPeriods {
 			return last, errors.New("the ledger keeps changing although no requests are being sent")
 		}
-		if err := wait.Sleep(ctx, calm/calmSteps); err != nil {
+		if err := wait.Sleep(ctx, quietPeriod/pollsPerQuietPeriod); err != nil {
 			return last, err
 		}
 		var e effects
-		if e, err = s.effects(ctx); e != last {
-			same = 0
+		if e, err = s.readEffects(ctx); e != last {
+			unchanged = 0
 		}
 		last = e
-		same++
+		unchanged++
 	}
 	return last, err
 }
 
-// filesOf lists the files of a folder, but for the profiles that every service keeps of itself.
-func filesOf(dir string) (string, error) {
+// listFiles lists the files of a folder, but for the profiles that every service keeps of itself.
+func listFiles(dir string) (string, error) {
 	var list strings.Builder
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {

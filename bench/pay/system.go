@@ -15,34 +15,34 @@ import (
 	"dongne/bench/proc"
 )
 
-const clientsMax = 64 // at a time, of every measurement
+const maxClients = 64 // at a time, of every measurement
 
 // server is a running system with its accounts.
 type server struct {
 	*proc.Server
-	books func(ctx context.Context) (books, error)
-	// settle makes a peer ready for a measurement with so many clients; nil: nothing is to be done.
-	settle func(ctx context.Context, clients int) error
-	// effects is all that a transfer changes; nil: it cannot be told.
-	effects func(ctx context.Context) (effects, error)
+	readLedger func(ctx context.Context) (ledgerState, error)
+	// prepare makes a peer ready for a measurement with so many clients; nil: nothing is to be done.
+	prepare func(ctx context.Context, clients int) error
+	// readEffects is all that a transfer changes; nil: it cannot be told.
+	readEffects func(ctx context.Context) (effects, error)
 }
 
 // system is something to measure.
 type system struct {
-	name    string
-	batches bool   // it has POST /transfers:batch
-	storms  bool   // it is measured with replays
-	absent  string // why it is not here, with the way to get it; empty: it is
-	start   starter
+	name       string
+	batches    bool   // it has POST /transfers:batch
+	storms     bool   // it is measured with replays
+	skipReason string // why it is not here, with the way to get it; empty: it is
+	start      starter
 }
 
 // A starter starts a system, with its accounts.
 type starter func(ctx context.Context, c config) (*server, error)
 
-// on returns a starter that starts a database first, and passes its address on.
-func (start starter) on(database func(ctx context.Context, dir string) (*proc.Server, error)) starter {
+// withDatabase returns a starter that starts a database first, and passes its address on.
+func (start starter) withDatabase(startDatabase func(ctx context.Context, dir string) (*proc.Server, error)) starter {
 	return func(ctx context.Context, c config) (*server, error) {
-		db, err := database(ctx, c.Dir)
+		db, err := startDatabase(ctx, c.Dir)
 		if err != nil {
 			return nil, err
 		}
@@ -76,14 +76,14 @@ func findSystems(program string) []system {
 	}
 	noEtcd := proc.SkipReason("etcd", "etcd-server")
 	return []system{
-		{name: procedureName, absent: noPostgres, start: peerServer("procedure").on(startPostgres)},
+		{name: procedureName, skipReason: noPostgres, start: peerServer("procedure").withDatabase(startPostgres)},
 		{name: oursName, batches: true, storms: true, start: payServer(program)},
-		{name: oursPostgresName, batches: true, absent: noPostgres, start: payServer(program).on(startPostgres)},
-		{name: combinerName, batches: true, absent: noPostgres, start: peerServer("combiner").on(startPostgres)},
+		{name: oursPostgresName, batches: true, skipReason: noPostgres, start: payServer(program).withDatabase(startPostgres)},
+		{name: combinerName, batches: true, skipReason: noPostgres, start: peerServer("combiner").withDatabase(startPostgres)},
 		{name: boltBatchName, start: peerServer("bolt-batch")},
 		{name: boltUpdateName, start: peerServer("bolt-update")},
-		{name: casName, absent: noEtcd, start: peerServer("etcd-cas").on(startEtcd)},
-		{name: oursEtcdName, batches: true, absent: noEtcd, start: payServer(program).on(startEtcd)},
+		{name: casName, skipReason: noEtcd, start: peerServer("etcd-cas").withDatabase(startEtcd)},
+		{name: oursEtcdName, batches: true, skipReason: noEtcd, start: payServer(program).withDatabase(startEtcd)},
 	}
 }
 
@@ -98,8 +98,8 @@ func peerServer(engine string) starter {
 		text, _ := json.Marshal(c) // of strings and numbers
 		peer, err := proc.Serve(ctx, addr, []string{peerEnv + "=" + string(text)}, load.SelfExecutable)
 		s := &server{Server: peer}
-		s.books = func(ctx context.Context) (books, error) { return peerBooks(ctx, addr) }
-		s.settle = func(ctx context.Context, clients int) error {
+		s.readLedger = func(ctx context.Context) (ledgerState, error) { return readPeerLedger(ctx, addr) }
+		s.prepare = func(ctx context.Context, clients int) error {
 			_, err := load.Send(ctx, addr, http.StatusOK, "POST", fmt.Sprintf("/settle?clients=%d", clients), "", nil)
 			return err
 		}
@@ -107,13 +107,13 @@ func peerServer(engine string) starter {
 	}
 }
 
-func peerBooks(ctx context.Context, addr string) (books, error) {
-	var kept books
+func readPeerLedger(ctx context.Context, addr string) (ledgerState, error) {
+	var ledger ledgerState
 	text, err := load.Get(ctx, addr, "/books")
 	if err != nil {
-		return kept, err
+		return ledger, err
 	}
-	return kept, json.Unmarshal(text, &kept)
+	return ledger, json.Unmarshal(text, &ledger)
 }
 
 // payServer starts our pay with its accounts.
@@ -138,7 +138,7 @@ func startPay(ctx context.Context, command []string, dir, database string) (*ser
 	}
 	pay, err := proc.StartService(ctx, filepath.Join(dir, "pay"), env, command...)
 	s := &server{Server: pay}
-	s.books, s.effects = s.payBooks, s.payEffects
+	s.readLedger, s.readEffects = s.readPayLedger, s.payEffects
 	return s, err
 }
 
@@ -176,8 +176,8 @@ func openAccounts(ctx context.Context, addr string, accounts int, opening int64)
 
 // createAccounts creates the bank and the other accounts, each with some more JSON fields.
 func createAccounts(ctx context.Context, addr string, accounts int, bankFields, otherFields string) error {
-	return load.RunClients(ctx, addr, clientsMax, func(conn *load.HTTP, client int) error {
-		for i := client; i <= accounts; i += clientsMax {
+	return load.RunClients(ctx, addr, maxClients, func(conn *load.HTTP, client int) error {
+		for i := client; i <= accounts; i += maxClients {
 			fields := otherFields
 			if i == bank {
 				fields = bankFields
@@ -192,35 +192,35 @@ func createAccounts(ctx context.Context, addr string, accounts int, bankFields, 
 	})
 }
 
-// payBooks reads all accounts, page after page. A transfer between two accounts has two entries.
-func (s *server) payBooks(ctx context.Context) (books, error) {
-	kept, entries := books{Balances: map[string]int64{}}, 0
+// readPayLedger reads all accounts, page after page. A transfer between two accounts has two entries.
+func (s *server) readPayLedger(ctx context.Context) (ledgerState, error) {
+	ledger, entries := ledgerState{Balances: map[string]int64{}}, 0
 	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
-		return kept, err
+		return ledger, err
 	}
 	defer conn.Close()
 	path := fmt.Sprintf("/accounts?limit=%d", pageItems)
 	for cursor := ""; ; {
-		answer, err := conn.Expect(http.StatusOK, "GET", path+cursor, userHeader, nil)
+		response, err := conn.Expect(http.StatusOK, "GET", path+cursor, userHeader, nil)
 		if err != nil {
-			return kept, err
+			return ledger, err
 		}
-		next, more, err := kept.addPage(answer)
+		next, pageEntries, err := ledger.addPage(response)
 		if err != nil {
-			return kept, err
+			return ledger, err
 		}
-		entries += more
+		entries += pageEntries
 		if next == "" {
-			kept.Transfers = entries / 2
-			return kept, nil
+			ledger.Transfers = entries / 2
+			return ledger, nil
 		}
 		cursor = "&cursor=" + next
 	}
 }
 
 // addPage takes a page of accounts and returns the next one's cursor and how many entries the accounts have.
-func (b *books) addPage(page []byte) (next string, entries int, err error) {
+func (b *ledgerState) addPage(page []byte) (next string, entries int, err error) {
 	var body struct {
 		Items []struct {
 			ID, Kind string

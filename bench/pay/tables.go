@@ -33,24 +33,24 @@ type benchmark struct {
 // print prints the tables of the cells that were measured of each system, and notes the goals.
 func (b *benchmark) print(cells [][]cell) {
 	if b.Wants("transfers") {
-		b.table("transfers per second, random accounts", uniformPart, cells)
-		b.table("transfers per second, hot account", hotPart, cells)
+		b.printTable("transfers per second, random accounts", uniformPart, cells)
+		b.printTable("transfers per second, hot account", hotPart, cells)
 		fmt.Fprintf(b.Out, "%v\n\n", b.disk)
 	}
 	if b.Wants("batch") {
 		for _, items := range b.items {
 			part := fmt.Sprint(batchPart, items)
-			b.table("transfers per second in "+part, part, cells)
+			b.printTable("transfers per second in "+part, part, cells)
 		}
 	}
 	if b.Wants("storm") {
-		b.table("repeated requests per second, verified to write nothing", stormPart, cells)
+		b.printTable("repeated requests per second, verified to write nothing", stormPart, cells)
 	}
-	b.noteGoals()
+	b.recordGoals()
 }
 
-// table prints a part for all systems that have it: a rate for each number of clients, the rest for the most clients.
-func (b *benchmark) table(title, part string, cells [][]cell) {
+// printTable prints a part for all systems that have it: a rate for each number of clients, the rest for the most clients.
+func (b *benchmark) printTable(title, part string, cells [][]cell) {
 	results := b.results
 	results.Rows = nil
 	var clients []int
@@ -69,22 +69,22 @@ func (b *benchmark) table(title, part string, cells [][]cell) {
 		return // nobody had time for it, which the end says
 	}
 	slices.Sort(clients)
-	most := cell{part, slices.Max(clients)}
+	mostClients := cell{part, slices.Max(clients)}
 	var columns []report.Column
 	for _, n := range slices.Compact(clients) {
 		columns = append(columns,
 			report.Integer(fmt.Sprintf("%d clients", n)).Of(cell{part, n}.figure(proc.Rate)).WithRange())
 	}
 	columns = append(columns,
-		report.Millis("p50").Of(most.figure("p50")),
-		report.Millis("p99").Of(most.figure("p99")),
-		report.Integer("per CPU s of the server").Of(most.figure(proc.PerCPU)),
-		report.Number("disk flushes/transfer", "%.4f").Of(most.figure(proc.DiskFlushes)),
-		report.Number("cores of other processes", "%.2f").Of(most.figure(proc.OtherCores)))
+		report.Millis("p50").Of(mostClients.figure("p50")),
+		report.Millis("p99").Of(mostClients.figure("p99")),
+		report.Integer("per CPU s of the server").Of(mostClients.figure(proc.PerCPU)),
+		report.Number("disk flushes/transfer", "%.4f").Of(mostClients.figure(proc.DiskFlushes)),
+		report.Number("cores of other processes", "%.2f").Of(mostClients.figure(proc.OtherCores)))
 	results.Table(b.Title("%s", title), columns...)
 }
 
-func (b *benchmark) noteGoals() {
+func (b *benchmark) recordGoals() {
 	rate := func(name, part string, clients int) float64 {
 		return b.results.Median(name, cell{part, clients}.figure(proc.Rate))
 	}
@@ -112,13 +112,13 @@ func (b *benchmark) noteGoals() {
 	}
 	if b.Wants("batch") {
 		part := fmt.Sprint(batchPart, slices.Max(b.items))
-		ours := rate(oursName, part, b.batchers)
+		ours := rate(oursName, part, b.batchClients)
 		if b.Wants("transfers") {
 			b.Goal(part+" transfers ÷ single transfers in PostgreSQL with 64 per commit", "≥",
 				ours/rate(combinerName, uniformPart, 64), batchGoal)
 		}
 		b.Goal(part+" transfers ÷ the same batches in PostgreSQL", "≥",
-			ours/rate(combinerName, part, b.batchers), batchGoal)
+			ours/rate(combinerName, part, b.batchClients), batchGoal)
 	}
 	if b.Wants("storm") {
 		b.Goal("repeated requests per second", "≥", rate(oursName, stormPart, 64), stormGoal)
