@@ -12,17 +12,19 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-const boltMaxBatchDelay = time.Millisecond // that a batch waits for as many payments as there are clients, at most
+const boltMaxBatchDelay = time.Millisecond // how long a batch waits for a payment from every client
 
 var errBoltTable = errors.New("bbolt: a bucket in the database file is corrupt")
 
-// boltEngine is the engine on bbolt, an embedded B+ tree: accounts by name, transfers by number, keys with their results.
+// A boltEngine stores the ledger in bbolt, an embedded B+ tree. Its buckets hold balances by
+// account name, transfers by number, and results by idempotency key.
 type boltEngine struct {
 	db     *bolt.DB
 	update func(func(*bolt.Tx) error) error // db.Update or db.Batch
 }
 
-// openBoltBatch combines concurrent payments in a commit, by bbolt's own Batch.
+// openBoltBatch opens an engine that combines concurrent payments into one commit with bbolt's
+// Batch.
 func openBoltBatch(_ context.Context, c config) (engine, error) {
 	e, err := openBolt(c)
 	if err != nil {
@@ -33,7 +35,7 @@ func openBoltBatch(_ context.Context, c config) (engine, error) {
 	return e, nil
 }
 
-// openBoltUpdate commits every payment by itself.
+// openBoltUpdate opens an engine that commits every payment separately.
 func openBoltUpdate(_ context.Context, c config) (engine, error) {
 	e, err := openBolt(c)
 	if err != nil {
@@ -43,8 +45,8 @@ func openBoltUpdate(_ context.Context, c config) (engine, error) {
 	return e, nil
 }
 
-// openBolt creates the tables and the accounts. Each commit is synced, the free list is not written, as bbolt advises
-// for speed.
+// openBolt creates the buckets and the accounts. Each commit is synced. The free list is not
+// written, which bbolt recommends for speed.
 func openBolt(c config) (*boltEngine, error) {
 	db, err := bolt.Open(filepath.Join(c.Dir, "books"), 0o600, &bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
 		InitialMmapSize: 1 << 30})
@@ -73,7 +75,7 @@ func openBolt(c config) (*boltEngine, error) {
 
 func encodeInt64(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
-// encodePayment is a payment without its key, as transfers and keys keep it.
+// encodePayment encodes a payment without its key, for the transfers and keys buckets.
 func encodePayment(p payment) []byte {
 	b := encodeInt64(p.amount)
 	b = append(b, byte(len(p.from)))
@@ -90,7 +92,8 @@ func (e *boltEngine) pay(_ context.Context, p payment) (result, error) {
 	return r, err
 }
 
-// boltPay pays p or finds it paid. A key's value is the status, the transfer's number and the payment.
+// boltPay applies p, or returns the stored result if its key is known. A value in the keys bucket
+// consists of the status (1 byte), the transfer's number (8 bytes) and the encoded payment.
 func boltPay(tx *bolt.Tx, p payment) (result, error) {
 	keys, body := tx.Bucket([]byte("keys")), encodePayment(p)
 	if stored := keys.Get([]byte(p.key)); stored != nil {
@@ -109,7 +112,7 @@ func boltPay(tx *bolt.Tx, p payment) (result, error) {
 	}
 	if value[0] = byte(outcome); outcome == posted {
 		transfers := tx.Bucket([]byte("transfers"))
-		transfers.FillPercent = 1 // they come in order
+		transfers.FillPercent = 1 // keys are only appended, so pages can be full
 		id, err := transfers.NextSequence()
 		if err != nil {
 			return result{}, err
@@ -125,7 +128,8 @@ func boltPay(tx *bolt.Tx, p payment) (result, error) {
 	return decodeBoltResult(value, false), nil
 }
 
-// boltUpdateBalances changes the two balances, or says why not.
+// boltUpdateBalances moves the amount between the two accounts, or returns the status that rejects
+// the payment.
 func boltUpdateBalances(accounts *bolt.Bucket, p payment) (status, error) {
 	from, to := accounts.Get([]byte(p.from)), accounts.Get([]byte(p.to))
 	if from == nil || to == nil {
@@ -164,7 +168,8 @@ func (e *boltEngine) readLedger(context.Context) (ledgerState, error) {
 	return ledger, err
 }
 
-// prepare makes a batch full with a payment of each client, as no more can come.
+// prepare sets the batch size to the number of clients. Each client has one payment in flight, so a
+// larger batch could never fill up.
 func (e *boltEngine) prepare(_ context.Context, clients int) error {
 	e.db.MaxBatchSize = clients
 	return nil

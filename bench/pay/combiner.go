@@ -7,28 +7,30 @@ import (
 )
 
 const (
-	maxGroupPayments = 64   // transfers in a commit, but for a batch, which is one commit
-	maxQueuedCalls   = 1024 // calls that wait to be combined
+	maxGroupPayments = 64   // per commit; a larger batch request still gets one commit
+	maxQueuedCalls   = 1024 // calls that wait for the next commit
 )
 
-// combiner is the engine that gathers what comes while a commit is under way and applies it in the next, in sets.
+// A combiner is a PostgreSQL engine with group commit. It queues the payments that arrive during a
+// commit, and applies them together in the next one, with set-based SQL.
 type combiner struct {
 	procedureEngine
 	calls    chan *call
 	stop     context.CancelFunc
-	loopDone chan struct{} // closed when the loop has ended
+	loopDone chan struct{} // closed when loop has returned
 }
 
-// call is payments that wait for their commit.
+// A call holds the payments of one request while they wait for their commit.
 type call struct {
 	payments []payment
 	results  []result
 	err      error
-	done     chan struct{} // closed with the results or the error
+	done     chan struct{} // closed once results or err is set
 }
 
 func openCombiner(ctx context.Context, c config) (engine, error) {
-	// The planner takes an unnested array for 100 rows and would scan all accounts for them.
+	// The planner assumes that an unnested array has 100 rows, and would scan all accounts to join
+	// them.
 	pool, err := openPostgresLedger(ctx, c, 2, map[string]string{"enable_hashjoin": "off", "enable_mergejoin": "off", "enable_seqscan": "off"})
 	if err != nil {
 		return nil, err
@@ -39,10 +41,11 @@ func openCombiner(ctx context.Context, c config) (engine, error) {
 	return e, nil
 }
 
-// loop commits one gathering after the other: a second one at a time would wait for the first one's rows.
+// loop commits one group at a time. A concurrent second commit would only wait for the first one's
+// row locks.
 func (e *combiner) loop(ctx context.Context) {
 	defer close(e.loopDone)
-	var next *call // that had no room
+	var next *call // the call that did not fit into the previous group
 	for ctx.Err() == nil {
 		first := next
 		if next = nil; first == nil {
@@ -58,7 +61,8 @@ func (e *combiner) loop(ctx context.Context) {
 	}
 }
 
-// collectGroup takes first and what else is there for one commit, and the call that had no room any more, if there was one.
+// collectGroup returns first and as many queued calls as fit into one commit. If it has dequeued a
+// call that does not fit, it returns that call as next.
 func (e *combiner) collectGroup(first *call) (group []*call, next *call) {
 	group = []*call{first}
 	for n := len(first.payments); n < maxGroupPayments; {
@@ -75,7 +79,8 @@ func (e *combiner) collectGroup(first *call) (group []*call, next *call) {
 	return group, nil
 }
 
-// commit pays all calls' payments and answers them. It is not bound to any caller's context: the others wait for it too.
+// commit applies the payments of all calls in a group, and delivers the results. It does not use a
+// caller's context, because one canceled caller must not fail the others.
 func (e *combiner) commit(ctx context.Context, group []*call) {
 	var all []payment
 	for _, c := range group {

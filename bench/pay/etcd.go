@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	maxEtcdOps      = 100 // of a transaction; etcd takes 128
+	maxEtcdOps      = 100 // per transaction; etcd allows 128
 	etcdDialTimeout = 10 * time.Second
 )
 
-// startEtcd starts a single etcd in dir, with a sync before each acknowledgement as always.
+// startEtcd starts a single-node etcd in dir. Like any etcd, it syncs before each acknowledgment.
 func startEtcd(ctx context.Context, dir string) (*proc.Server, error) {
 	addrs, _, err := proc.FreeAddrs(2)
 	if err != nil {
@@ -32,8 +32,9 @@ func startEtcd(ctx context.Context, dir string) (*proc.Server, error) {
 		"--log-level", "error")
 }
 
-// casEngine is the engine that compares and swaps two accounts in one transaction of etcd, and tries again when another was
-// faster. The keys are a/ACCOUNT with the balance, t/KEY and k/KEY.
+// A casEngine updates two accounts with a compare-and-swap in one etcd transaction, and retries on
+// a conflict. The key a/ACCOUNT holds a balance, t/KEY a transfer, and k/KEY the result for an
+// idempotency key.
 type casEngine struct{ client *clientv3.Client }
 
 func openCAS(ctx context.Context, c config) (engine, error) {
@@ -54,7 +55,8 @@ func openCAS(ctx context.Context, c config) (engine, error) {
 	return &casEngine{client}, nil
 }
 
-// pay reads both accounts and the key, and then swaps; the transaction that fails brings what it found for the next try.
+// pay reads both accounts and the idempotency key, and then tries the compare-and-swap. A failed
+// transaction returns the current values for the next attempt.
 func (e *casEngine) pay(ctx context.Context, p payment) (result, error) {
 	gets := []clientv3.Op{clientv3.OpGet("a/" + p.from), clientv3.OpGet("a/" + p.to), clientv3.OpGet("k/" + p.key)}
 	body := strings.Join([]string{p.from, p.to, strconv.FormatInt(p.amount, 10)}, " ")
@@ -84,7 +86,7 @@ func (e *casEngine) pay(ctx context.Context, p payment) (result, error) {
 	return result{}, err
 }
 
-// casValue is a key's value; revision is 0 of one that does not exist.
+// A casValue is the value of an etcd key. revision is 0 if the key does not exist.
 type casValue struct {
 	exists   bool
 	value    string
@@ -99,7 +101,8 @@ func casValueAt(response *clientv3.TxnResponse, i int) casValue {
 	return casValue{true, string(kvs[0].Value), kvs[0].ModRevision}
 }
 
-// casStoredResult is the result under a known key, whose value is the status and the payment.
+// casStoredResult returns the result for an idempotency key that was used before. value is the
+// stored status and payment.
 func casStoredResult(p payment, value, body string) (result, error) {
 	statusText, storedBody, _ := strings.Cut(value, " ")
 	number, err := strconv.Atoi(statusText)
@@ -116,7 +119,8 @@ func casStoredResult(p payment, value, body string) (result, error) {
 	return r, nil
 }
 
-// casPlanTransfer is what a transfer puts, or its refusal.
+// casPlanTransfer returns a payment's status and the writes that record it. A rejected payment
+// writes only its idempotency key.
 func casPlanTransfer(p payment, body string, from, to casValue) (status, []clientv3.Op, error) {
 	reject := func(s status) (status, []clientv3.Op, error) {
 		return s, []clientv3.Op{clientv3.OpPut("k/"+p.key, fmt.Sprintf("%d %s", s, body))}, nil

@@ -50,9 +50,9 @@ type options struct {
 	report.Options
 	warmupSeconds float64
 	accounts      int
-	clients       []int // at a time, of transfers; the most of them, of replays
+	clients       []int // client counts for transfers; the storm part uses the largest
 	batchClients  int   // clients that post batches
-	items         []int // of a batch
+	items         []int // batch sizes
 	systems       string
 	seed          uint64
 	memory        bool
@@ -61,10 +61,10 @@ type options struct {
 	baseline      string
 	limitMiB      int64
 	profile       string
-	quietPeriod   time.Duration // without any change, after which nothing more follows from what was done
+	quietPeriod   time.Duration // how long nothing must change before a server counts as idle
 }
 
-// wantsSystem reports whether one of the wanted words is in the name.
+// wantsSystem reports whether name contains one of the words in -systems.
 func (o options) wantsSystem(name string) bool {
 	return slices.ContainsFunc(strings.Split(o.systems, ","), func(word string) bool { return strings.Contains(name, word) })
 }
@@ -113,7 +113,8 @@ func main() {
 	report.Main("pay", o.Options, o.run)
 }
 
-// run measures and prints. What goes wrong with a system stands in its row, and in the error.
+// run runs the selected parts and prints the results. If a system fails, its row shows the error,
+// and run also returns it.
 func (o options) run(ctx context.Context, r *report.Report) error {
 	if slices.Min(o.items) < 1 || o.accounts < 2 {
 		return errors.New("-items must be at least 1, and -accounts at least 2")
@@ -135,7 +136,8 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	return measure(ctx, o, all, r)
 }
 
-// measure measures all systems in turn, as often as there are rounds. What there was no time for in the first round is left out in the others.
+// measure measures all systems in turn, in each round. Cells that were skipped for lack of time in
+// the first round are also skipped in later rounds.
 func measure(ctx context.Context, o options, all []system, r *report.Report) error {
 	b := benchmark{Report: r, options: o}
 	cells, hasRun := make([][]cell, len(all)), make([]bool, len(all))
@@ -167,7 +169,7 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 	return r.Finish()
 }
 
-// cell is one measurement of a system.
+// A cell is one measurement of a system: a workload with a number of clients.
 type cell struct {
 	part    string
 	clients int
@@ -178,21 +180,23 @@ func (c cell) figure(name string) string {
 	return fmt.Sprintf("%s, %d clients: %s", c.part, c.clients, name)
 }
 
-// The parts of a cell.
+// The values of cell.part.
 const (
 	hotPart     = "hot"
 	uniformPart = "uniform"
-	batchPart   = "batches of " // and the number of items
+	batchPart   = "batches of " // followed by the batch size
 	stormPart   = "storm"
 )
 
 const (
-	batchDrainFactor   = 5               // times the length of a measurement
-	defaultQuietPeriod = 7 * time.Second // longer than between two looks whether a snapshot is due
+	batchDrainFactor = 5 // the last batches may take this many measurement lengths to finish
+	// Longer than the interval at which pay checks whether a snapshot is due.
+	defaultQuietPeriod = 7 * time.Second
 )
 
-// measureSystem starts a system, warms it up, and measures as many cells as there is time for, in
-// order. It fails unless the system's books hold exactly what was acknowledged in the end.
+// measureSystem starts a system, warms it up, and measures the cells in order until time runs
+// short. It returns the figures and the number of measured cells. It fails unless the system's
+// ledger then holds exactly the acknowledged transfers.
 func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	o options) (figures report.Figures, done int, err error) {
 	s, err := sys.start(ctx, config{Dir: dir, Accounts: o.accounts, Opening: defaultOpeningBalance})
@@ -236,7 +240,8 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	return figures, done, d.tally.check(before, after)
 }
 
-// extraTime is how much longer than transfers a cell may take: replays wait for calm, and the last batches of all clients must end.
+// extraTime returns how much longer than single transfers a cell may take. A storm first waits for
+// the server to become idle, and a batch cell waits for every client's last batch.
 func (c cell) extraTime(o options) time.Duration {
 	switch c.part {
 	case stormPart:
@@ -247,7 +252,7 @@ func (c cell) extraTime(o options) time.Duration {
 	return batchDrainFactor * o.Duration()
 }
 
-// cellsOf are the measurements of a system, in their order.
+// cellsOf returns the cells to measure for a system, in order.
 func cellsOf(sys system, o options) []cell {
 	var cells []cell
 	if o.Wants("transfers") {

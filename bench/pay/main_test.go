@@ -38,7 +38,7 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 		"repeated requests per second: ", "write + fdatasync/s")
 }
 
-// memorySystem is an engine in memory as a system.
+// memorySystem returns a system that serves a memoryEngine with the given bug.
 func memorySystem(t *testing.T, bug string) system {
 	return system{name: "memory", batches: true, storms: true,
 		start: func(_ context.Context, c config) (*server, error) {

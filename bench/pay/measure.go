@@ -13,17 +13,17 @@ import (
 	"dongne/bench/report"
 )
 
-// driver makes one measurement of a server.
+// A driver runs one measurement against a server.
 type driver struct {
 	*server
 	tally   *tally
 	clients int
 	seed    uint64
 	length  time.Duration
-	window  load.Window // of that length
+	window  load.Window // lasts for length
 }
 
-// measure makes the server ready for a part and measures it.
+// measure prepares the server and measures one part.
 func (d driver) measure(ctx context.Context, part string, quietPeriod time.Duration) (report.Figures, error) {
 	if d.prepare != nil {
 		if err := d.prepare(ctx, d.clients); err != nil {
@@ -46,7 +46,8 @@ func (d driver) measure(ctx context.Context, part string, quietPeriod time.Durat
 	})
 }
 
-// measureSteps measures clients that repeat a step, which counts as some operations.
+// measureSteps measures clients that call step in a loop. Each step counts as the given number of
+// operations.
 func (d driver) measureSteps(ctx context.Context, operations int,
 	step func(conn *load.HTTP, client, i int) error) (report.Figures, error) {
 	conns, err := load.DialAll(ctx, d.Addr, d.clients)
@@ -59,7 +60,7 @@ func (d driver) measureSteps(ctx context.Context, operations int,
 	})
 }
 
-// newOrderSources returns the orders of each client.
+// newOrderSources returns an order source for each client.
 func (d driver) newOrderSources(hot bool) (sources []*orderSource) {
 	for client := range d.clients {
 		sources = append(sources, newOrderSource(d.seed, client, len(d.tally.netChange)-1, hot))
@@ -78,11 +79,12 @@ func (d driver) measureTransfers(ctx context.Context, hot bool) (report.Figures,
 }
 
 const (
-	retryDelay  = 100 * time.Millisecond // before a request is sent again
+	retryDelay  = 100 * time.Millisecond
 	maxAttempts = 20
 )
 
-// postWithRetry posts a body under an idempotency key, and again when the server is busy or says that it does not know what became of it.
+// postWithRetry posts a body with an idempotency key. It retries after status 503, which means that
+// the server is busy or the outcome is unknown.
 func postWithRetry(conn *load.HTTP, path, key string, body []byte) (status int, response []byte, err error) {
 	for range maxAttempts {
 		status, response, err = conn.Do("POST", path, keyHeader(key), body)
@@ -94,7 +96,7 @@ func postWithRetry(conn *load.HTTP, path, key string, body []byte) (status int, 
 	return status, response, err
 }
 
-// postTransfer makes the order and fails unless it is posted.
+// postTransfer sends one order, and fails unless the transfer is posted. body is a scratch buffer.
 func postTransfer(conn *load.HTTP, o order, body []byte) error {
 	status, response, err := postWithRetry(conn, "/transfers", o.key, o.appendBody(body[:0]))
 	if err == nil && status != http.StatusCreated {
@@ -116,7 +118,7 @@ func (b *batcher) postNext(conn *load.HTTP, source *orderSource, n int, t *tally
 	return b.post(conn, batch[0].key+"-batch", batch)
 }
 
-// post makes the orders and fails unless all are posted.
+// post sends the orders as one batch, and fails unless all are posted.
 func (b *batcher) post(conn *load.HTTP, key string, batch []order) error {
 	b.body = append(b.body[:0], `{"items":[`...)
 	for i, o := range batch {

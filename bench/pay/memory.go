@@ -17,12 +17,12 @@ import (
 
 const (
 	memoryClients   = 16
-	memoryBatchSize = 1000 // of a batch
-	settleSteps     = 30   // at most
-	settleShare     = 0.1  // of the remaining time, at most
+	memoryBatchSize = 1000
+	settleSteps     = 30  // maximum steps to wait for stable memory
+	settleShare     = 0.1 // maximum fraction of the remaining time for that wait
 	sampleInterval  = 50 * time.Millisecond
-	restartCount    = 3   // after each of which the time until ready is measured
-	busyAccounts    = 100 // whose statements are read again and again
+	restartCount    = 3   // kills, each followed by a timed restart
+	busyAccounts    = 100 // accounts whose statements are read repeatedly
 	mebibyte        = 1 << 20
 )
 
@@ -39,8 +39,8 @@ func measureMemory(ctx context.Context, program string, o options, r *report.Rep
 	return r.Run(ctx, report.Options{})
 }
 
-// installation runs a pay executable on a directory that outlives its process. Each part works on a copy
-// of it.
+// An installation is a pay executable with a data directory that survives restarts. Each part of
+// the benchmark works on its own copy of the struct.
 type installation struct {
 	*report.Report
 	options
@@ -63,7 +63,7 @@ func (inst *installation) open(ctx context.Context, name string, accounts int) e
 	return inst.pay.StopOnError(createAccounts(ctx, inst.pay.Addr, accounts, fields, fields))
 }
 
-// stop ends the pay that was started last.
+// stop stops the most recently started process.
 func (inst *installation) stop() { inst.pay.Stop() }
 
 // start starts pay and returns how long it took until it was ready.
@@ -76,7 +76,7 @@ func (inst *installation) start(ctx context.Context) (time.Duration, error) {
 	return time.Since(start), err
 }
 
-// newSources returns orders with a memo, a reference and a key that has not been used before.
+// newSources returns order sources whose orders have a memo, a reference and a new idempotency key.
 func (inst *installation) newSources(clients int) []*orderSource {
 	inst.seed++
 	var sources []*orderSource
@@ -88,7 +88,7 @@ func (inst *installation) newSources(clients int) []*orderSource {
 	return sources
 }
 
-// postTransfers makes that many transfers in batches.
+// postTransfers posts the given number of transfers in batches.
 func (inst *installation) postTransfers(ctx context.Context, transfers int) error {
 	batches := (transfers + memoryBatchSize - 1) / memoryBatchSize
 	sources := inst.newSources(memoryClients)
@@ -104,7 +104,8 @@ func (inst *installation) postTransfers(ctx context.Context, transfers int) erro
 	})
 }
 
-// checkLedger fails unless the books hold what was acknowledged. All may be below zero here.
+// checkLedger fails unless the ledger holds exactly the acknowledged transfers. It allows negative
+// balances, because every account here has an overdraft.
 func (inst *installation) checkLedger(ctx context.Context) error {
 	ledger, err := inst.pay.readLedger(ctx)
 	if err != nil {
@@ -113,7 +114,8 @@ func (inst *installation) checkLedger(ctx context.Context) error {
 	return inst.tally.checkMoves(ledgerState{}, ledger)
 }
 
-// idleAnonMemory waits until the memory of the idle process has stopped changing, and returns its RssAnon.
+// idleAnonMemory waits until the memory of the idle process has stopped changing, and returns its
+// RssAnon.
 func (inst *installation) idleAnonMemory(ctx context.Context) (float64, error) {
 	if _, err := inst.pay.StableMemory(ctx, inst.quietPeriod/7, settleSteps, settleShare); err != nil {
 		return 0, err
@@ -121,7 +123,7 @@ func (inst *installation) idleAnonMemory(ctx context.Context) (float64, error) {
 	return inst.pay.AnonymousMemory()
 }
 
-// The figures of a ledger of one size.
+// The names of the figures for a ledger of one size.
 const (
 	loadRate     = "loaded per second"
 	loadPerCPU   = "per CPU second"
@@ -312,8 +314,8 @@ func (inst *installation) measureTransfers(ctx context.Context) (report.Figures,
 	})
 }
 
-// pageEntries is the size of a statement page. It is what an average account has in the smaller
-// ledger, so that the pages of both ledgers are about equally long.
+// pageEntries returns the size of a statement page. It equals the average number of entries per
+// account in the smaller ledger, so that the pages of both ledgers are about equally long.
 func (inst *installation) pageEntries() int {
 	return min(max(1, 2*(inst.transfers/10)/inst.accounts), 100)
 }

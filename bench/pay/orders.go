@@ -9,13 +9,13 @@ import (
 
 const (
 	currency              = "KRW"
-	bank                  = 0             // the account that every other account's opening balance came from
-	defaultOpeningBalance = 1_000_000_000 // minor units of each account: no measured transfer is refused
-	hotAccount            = 1             // the hot account
-	maxAmount             = 100           // a transfer moves 1 to this
+	bank                  = 0             // the account that pays all opening balances
+	defaultOpeningBalance = 1_000_000_000 // in minor units; so large that no measured transfer is rejected
+	hotAccount            = 1             // involved in every transfer of the hot workload
+	maxAmount             = 100           // amounts range from 1 to maxAmount
 )
 
-// accountName names account i, of which bank is the only one that may go below zero.
+// accountName returns the ID of account i. Only the bank may have a negative balance.
 func accountName(i int) string {
 	if i == bank {
 		return "bank"
@@ -23,7 +23,7 @@ func accountName(i int) string {
 	return "a" + strconv.Itoa(i)
 }
 
-// order is a transfer to make, by the accounts' numbers.
+// An order is a transfer to send. from and to are account numbers.
 type order struct {
 	key      string
 	from, to int
@@ -31,7 +31,7 @@ type order struct {
 	details  string // more JSON fields, each preceded by a comma
 }
 
-// appendBody appends the order as pay's POST /transfers takes it, without its key.
+// appendBody appends the order as the body of POST /transfers. The key is sent in a header instead.
 func (o order) appendBody(dst []byte) []byte {
 	return fmt.Appendf(dst, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}%s}`,
 		accountName(o.from), accountName(o.to), o.amount, currency, o.details)
@@ -43,20 +43,22 @@ func (o order) appendItem(dst []byte) []byte {
 		o.key, accountName(o.from), accountName(o.to), o.amount, currency, o.details)
 }
 
-// orderSource makes the orders of one client.
+// An orderSource generates the random orders of one client.
 type orderSource struct {
 	rng         *rand.Rand
-	accounts    int // numbers 1 to this
+	accounts    int // orders use the account numbers 1 to accounts
 	hot         bool
-	withDetails bool // each order has a memo and a reference of its own
+	withDetails bool // each order has a memo and a unique reference
 }
 
-// newOrderSource gives a client of a run orders whose keys no other client of any run with another seed has.
+// newOrderSource returns the source for one client. Sources with different seeds or clients
+// generate different keys.
 func newOrderSource(seed uint64, client, accounts int, hot bool) *orderSource {
 	return &orderSource{rng: rand.New(rand.NewPCG(seed, uint64(client))), accounts: accounts, hot: hot}
 }
 
-// next draws two accounts evenly, or the hot one and another in either direction. The key is 128 random bits, as UUIDs are.
+// next returns an order between two distinct random accounts. If o.hot is set, one of them is the
+// hot account, as payer or payee. The key has 128 random bits, like a UUID.
 func (o *orderSource) next() order {
 	from := 1 + o.rng.IntN(o.accounts)
 	to := 1 + o.rng.IntN(o.accounts-1)
@@ -76,16 +78,16 @@ func (o *orderSource) next() order {
 	return next
 }
 
-// ledgerState are a system's balances and how many transfers made them.
+// A ledgerState holds a system's balances and its number of transfers.
 type ledgerState struct {
-	Balances  map[string]int64 `json:"balances"` // all of them, those we own positive: their sum is 0
+	Balances  map[string]int64 `json:"balances"` // includes the bank's negative balance, so the sum is 0
 	Transfers int              `json:"transfers"`
 }
 
-// tally is what was acknowledged.
+// A tally sums the acknowledged transfers.
 type tally struct {
-	netChange []atomic.Int64 // by account
-	acked     atomic.Int64   // transfers
+	netChange []atomic.Int64 // by account number
+	acked     atomic.Int64   // number of transfers
 }
 
 func newTally(accounts int) *tally { return &tally{netChange: make([]atomic.Int64, accounts+1)} }
@@ -96,7 +98,7 @@ func (t *tally) add(o order) {
 	t.acked.Add(1)
 }
 
-// checkMoves fails unless after is before with exactly the acknowledged transfers.
+// checkMoves fails unless before and after differ by exactly the acknowledged transfers.
 func (t *tally) checkMoves(before, after ledgerState) error {
 	if got, want := after.Transfers-before.Transfers, int(t.acked.Load()); got != want {
 		return fmt.Errorf("%d transfers were acknowledged, but the ledger has %d", want, got)

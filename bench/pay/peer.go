@@ -11,21 +11,21 @@ import (
 )
 
 const (
-	peerEnv      = "DONGNE_BENCH_PEER" // set: this process serves a peer, and the value is its config
+	peerEnv      = "DONGNE_BENCH_PEER" // set in a peer's process; the value is its config in JSON
 	maxBodyBytes = 1 << 20
 )
 
-// config says how to start a system. Engine and Addr are for a peer's process.
+// A config describes how to start a system. Only peers use Engine and Addr.
 type config struct {
 	Engine   string
-	Addr     string // to listen on, host:port
-	Dir      string // of its own
-	Database string // where its database is, if that is a process of its own
-	Accounts int    // besides the bank
-	Opening  int64  // balance of each account, from the bank
+	Addr     string // listen address, as host:port
+	Dir      string // data directory
+	Database string // address of the database server, if there is one
+	Accounts int    // number of accounts, not counting the bank
+	Opening  int64  // initial balance of each account, paid by the bank
 }
 
-// openingBalance returns the opening balance of account i.
+// openingBalance returns the initial balance of account i.
 func (c config) openingBalance(i int) int64 {
 	if i == bank {
 		return -int64(c.Accounts) * c.Opening
@@ -33,45 +33,48 @@ func (c config) openingBalance(i int) int64 {
 	return c.Opening
 }
 
-// status is what became of a transfer: the first three are final for its key.
+// A status is the outcome of a transfer. All except keyReused are stored with the idempotency key.
 type status int16
 
 const (
 	posted            status = 1
-	insufficientFunds status = 2 // the payer's balance is too small
-	unknownAccount    status = 3 // an account does not exist
-	keyReused         status = 4 // the key belongs to another transfer
+	insufficientFunds status = 2
+	unknownAccount    status = 3
+	keyReused         status = 4 // the key was already used for a different transfer
 )
 
-// payment is a transfer to make.
+// A payment is a request for a transfer.
 type payment struct {
 	key, from, to string
 	amount        int64
 }
 
-// result is what became of a payment. Replayed: it was an earlier one with the same key.
+// A result is the outcome of a payment. If replayed is set, it is the stored outcome of an earlier
+// payment with the same key.
 type result struct {
 	status   status
-	transfer string // id, of what was posted
+	transfer string // ID of the posted transfer
 	replayed bool
 }
 
-// engine keeps accounts, transfers and keys durably: when pay returns, they are on disk.
+// An engine stores accounts, transfers and idempotency keys. When pay returns, the transfer is on
+// disk.
 type engine interface {
 	pay(ctx context.Context, p payment) (result, error)
 	readLedger(ctx context.Context) (ledgerState, error)
-	// prepare makes ready for a measurement with so many clients: what the manual advises to do after a bulk load, and
-	// settings that fit their number. There are no payments meanwhile.
+	// prepare gets the engine ready for a measurement with the given number of clients. It does
+	// what the product's manual recommends after a bulk load, and tunes settings for that many
+	// clients. No payments run concurrently with it.
 	prepare(ctx context.Context, clients int) error
 	close() error
 }
 
-// batchEngine pays many, in their order, in one commit.
+// A batchEngine applies several payments in order, in one commit.
 type batchEngine interface {
 	payMany(ctx context.Context, ps []payment) ([]result, error)
 }
 
-// engines are all engines that a peer's process can serve, opened and filled with accounts.
+// engines maps each peer engine's name to a function that opens it and creates the accounts.
 var engines = map[string]func(context.Context, config) (engine, error){
 	"procedure":   openProcedure,
 	"combiner":    openCombiner,
@@ -80,7 +83,7 @@ var engines = map[string]func(context.Context, config) (engine, error){
 	"etcd-cas":    openCAS,
 }
 
-// runPeer serves an engine until ctx ends. text is a config in JSON.
+// runPeer serves the engine that configJSON describes, until ctx is canceled.
 func runPeer(ctx context.Context, configJSON string) error {
 	var c config
 	if err := json.Unmarshal([]byte(configJSON), &c); err != nil {
@@ -98,7 +101,8 @@ func runPeer(ctx context.Context, configJSON string) error {
 	return e.close()
 }
 
-// peerHandler is HTTP around an engine and as little of it as can be: the bodies are pay's, with fewer fields in the answers.
+// peerHandler returns a minimal HTTP API for an engine. It accepts the pay service's request
+// bodies, but its responses have fewer fields.
 func peerHandler(e engine) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /transfers", func(w http.ResponseWriter, r *http.Request) { servePayment(e, w, r) })
@@ -116,7 +120,7 @@ func peerHandler(e engine) http.Handler {
 	return mux
 }
 
-// wirePayment is a transfer in JSON.
+// A wirePayment is the JSON form of a payment.
 type wirePayment struct {
 	Key    string `json:"key"`
 	From   string `json:"from"`
@@ -135,9 +139,9 @@ func (p *wirePayment) toPayment(key string) (payment, error) {
 	return payment{key, p.From, p.To, amount}, nil
 }
 
-// wireResult answers a transfer in JSON.
+// A wireResult is the JSON form of a result.
 type wireResult struct {
-	Status   int           `json:"status,omitempty"` // of an item in a batch
+	Status   int           `json:"status,omitempty"` // set only for the items of a batch
 	Replayed bool          `json:"replayed,omitempty"`
 	Transfer *wireTransfer `json:"transfer,omitempty"`
 	Code     string        `json:"code,omitempty"`
@@ -178,6 +182,7 @@ func servePayment(e engine, w http.ResponseWriter, r *http.Request) {
 	if wire.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
+	// A single transfer reports these two in the status line and a header, not in the body.
 	wire.Status, wire.Replayed = 0, false
 	if wire.Transfer != nil {
 		writeJSON(w, code, wire.Transfer, err)
@@ -210,6 +215,7 @@ func servePayments(e batchEngine, w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]any{"items": wires}, err)
 }
 
+// writeJSON sends body with the status code, or status 500 if err is not nil.
 func writeJSON(w http.ResponseWriter, code int, body any, err error) {
 	text, encodeErr := json.Marshal(body)
 	if err := cmp.Or(err, encodeErr); err != nil {

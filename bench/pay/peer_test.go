@@ -28,14 +28,14 @@ const (
 	smallOpening = 100
 )
 
-// memoryEngine is an engine in memory, and the model of all others.
+// A memoryEngine is an in-memory engine. It is the model that all systems are compared with.
 type memoryEngine struct {
 	mu       sync.Mutex
 	balances map[string]int64   // guarded by mu
 	keys     map[string]payment // guarded by mu
 	results  map[string]result  // guarded by mu, by key
-	count    int                // guarded by mu: transfers
-	bug      string             // what a mutant does wrong
+	count    int                // guarded by mu; number of transfers
+	bug      string             // a deliberate bug for the checks to detect; empty for none
 }
 
 func newMemoryEngine(accounts int, opening int64) *memoryEngine {
@@ -102,12 +102,12 @@ func (m *memoryEngine) readLedger(context.Context) (ledgerState, error) {
 func (m *memoryEngine) prepare(context.Context, int) error { return nil }
 func (m *memoryEngine) close() error                       { return nil }
 
-// memoryServer serves an engine in memory in this process.
+// memoryServer serves m over HTTP in this process.
 func memoryServer(t *testing.T, m *memoryEngine) *server {
 	srv := httptest.NewServer(peerHandler(m))
 	t.Cleanup(srv.Close)
 	addr := srv.Listener.Addr().String()
-	idle := must(proc.Start(nil, "sleep", "600")) // stands in for its process
+	idle := must(proc.Start(nil, "sleep", "600")) // a placeholder for the server's process
 	t.Cleanup(idle.Stop)
 	return &server{
 		Server:     &proc.Server{Process: idle, Addr: addr},
@@ -119,8 +119,8 @@ func memoryServer(t *testing.T, m *memoryEngine) *server {
 	}
 }
 
-// forEachSystem runs f beside each system, freshly started with few accounts. A peer that is not installed is a failure where
-// CI is set.
+// forEachSystem runs f as a subtest for each system, newly started with a few accounts. A peer that
+// is not installed is skipped, or fails the test if CI is set.
 func forEachSystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
 	for _, sys := range findSystems(must(proc.Build(t.Context(), t.TempDir(), "dongne/pay"))) {
 		t.Run(sys.name, func(t *testing.T) {
@@ -141,10 +141,10 @@ func forEachSystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
 	}
 }
 
-// outcome is an answer to a transfer, without what systems do not share.
+// An outcome holds the parts of a transfer's response that all systems have in common.
 type outcome struct {
 	status   int
-	code     string // of a refusal
+	code     string // the problem code of a rejection
 	replayed bool
 }
 
@@ -153,10 +153,10 @@ func (r result) toOutcome() outcome {
 	return outcome{w.Status, w.Code, w.Replayed}
 }
 
-// traceID is what even a replay's body has of its own.
+// traceID matches the only part of a response body that differs in a replay.
 var traceID = regexp.MustCompile(`"trace_id":"[0-9a-f]*",`)
 
-// sendPayment makes a payment and returns its answer, and the answer's body without its trace id.
+// sendPayment sends a payment. It returns the outcome, and the response body without its trace ID.
 func sendPayment(conn *load.HTTP, p payment) (outcome, []byte, error) {
 	body := fmt.Appendf(nil, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`, p.from, p.to, p.amount, currency)
 	conn.WatchHeader = "Idempotency-Replayed"
@@ -171,7 +171,8 @@ func sendPayment(conn *load.HTTP, p payment) (outcome, []byte, error) {
 	return outcome{status, problem.Code, conn.WatchedValue == "true"}, traceID.ReplaceAll(text, nil), nil
 }
 
-// nextPayment makes a payment of few accounts that is often refused, or comes again, or comes again with another body.
+// nextPayment returns a random payment between a few accounts. Many are rejected, repeat an earlier
+// payment, or reuse its key with another amount.
 func (s *scenario) nextPayment() payment {
 	if len(s.earlier) > 0 && s.rng.IntN(4) == 0 {
 		p := s.earlier[s.rng.IntN(len(s.earlier))]
@@ -225,12 +226,12 @@ func TestSystemsMatchModel(t *testing.T) {
 	})
 }
 
-// scenario is what one client does to a system and to the model.
+// A scenario sends the same random payments to a system and to the model, from one client.
 type scenario struct {
 	rng     *rand.Rand
 	model   *memoryEngine
 	conn    *load.HTTP
-	earlier []payment // with an answer of their own
+	earlier []payment // payments that were the first to use their key
 	n       int       // payments so far
 }
 
@@ -268,7 +269,7 @@ func (s *scenario) testBatches(t *testing.T) {
 		keys := map[string]bool{}
 		for range 1 + s.rng.IntN(8) {
 			p := s.nextPayment()
-			if keys[p.key] { // what that means within one batch is each system's own
+			if keys[p.key] { // systems differ in how they treat a repeated key within a batch
 				continue
 			}
 			keys[p.key] = true
@@ -291,13 +292,13 @@ func (s *scenario) testBatches(t *testing.T) {
 	}
 }
 
-// parseBatchOutcomes reads what a batch answered.
+// parseBatchOutcomes returns the outcome of each item in a batch response.
 func parseBatchOutcomes(t *testing.T, text []byte) []outcome {
 	var body struct {
 		Items []struct {
 			Status   int
 			Replayed bool
-			Code     string // as the peers have it
+			Code     string // the peers put the code here, and pay in Problem
 			Problem  struct{ Code string }
 		}
 	}
@@ -311,7 +312,8 @@ func parseBatchOutcomes(t *testing.T, text []byte) []outcome {
 	return got
 }
 
-// checkConcurrentPayments has clients pay from few accounts at the same time, every payment twice, and checks the answers and the books.
+// checkConcurrentPayments sends payments between a few accounts from concurrent clients, each
+// payment twice. It then checks the responses and the ledger.
 func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error {
 	const clients, paymentsPerClient = 16, 60
 	before, err := s.readLedger(ctx)
@@ -321,7 +323,7 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 	var (
 		mu           sync.Mutex
 		first        = map[string]outcome{} // guarded by mu, by key
-		originals    = map[string]int{}     // guarded by mu: answers that were no replay
+		originals    = map[string]int{}     // guarded by mu; responses per key that were not replays
 		acknowledged = newTally(fewAccounts)
 	)
 	err = load.RunClients(ctx, s.Addr, clients, func(conn *load.HTTP, client int) error {

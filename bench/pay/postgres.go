@@ -14,7 +14,8 @@ import (
 //go:embed postgres.sql
 var postgresSchema string
 
-// procedureEngine is the engine that calls pay once for each transfer, over a pool with a connection for each client.
+// A procedureEngine calls the SQL function pay once for each transfer. Its pool has a connection
+// for each client.
 type procedureEngine struct {
 	pool     *pgxpool.Pool
 	database string
@@ -28,7 +29,8 @@ func openProcedure(ctx context.Context, c config) (engine, error) {
 	return &procedureEngine{pool, c.Database}, nil
 }
 
-// openPostgresLedger makes the schema and the accounts and returns a pool of that many open connections.
+// openPostgresLedger creates the schema and the accounts, and returns a pool with the given number
+// of connections.
 func openPostgresLedger(ctx context.Context, c config, connections int, params map[string]string) (*pgxpool.Pool, error) {
 	settings, err := pgxpool.ParseConfig(c.Database)
 	if err != nil {
@@ -69,7 +71,8 @@ func scanResult(row pgx.Row) (result, error) {
 	return r, nil
 }
 
-// readLedger uses a connection of its own: the pool's may have settings that fit nothing but payments.
+// readLedger uses a separate connection, because the pool's planner settings may suit only
+// payments.
 func (e *procedureEngine) readLedger(ctx context.Context) (ledgerState, error) {
 	ledger := ledgerState{Balances: map[string]int64{}}
 	conn, err := pgx.Connect(ctx, e.database)
@@ -77,7 +80,7 @@ func (e *procedureEngine) readLedger(ctx context.Context) (ledgerState, error) {
 		return ledger, err
 	}
 	defer conn.Close(ctx)
-	// Each transfer must have its two entries and its key: what has not, or what is too many, is not counted as one.
+	// Count only transfers that have exactly two balanced entries and a matching key.
 	const count = `SELECT count(*) FROM transfers t
 		JOIN (SELECT transfer FROM entries GROUP BY 1 HAVING count(*) = 2 AND sum(amount) = 0) e ON e.transfer = t.id
 		JOIN keys k ON k.transfer = t.id AND (k.payer, k.payee, k.amount, k.status) = (t.payer, t.payee, t.amount, 1)`

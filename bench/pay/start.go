@@ -48,7 +48,7 @@ func (inst installation) measureStarts(ctx context.Context) error {
 	}
 
 	for i, from := range []string{"its own checkpoint", "another process's checkpoint", "the full log"} {
-		inst.pay.Kill() // it leaves the checkpoints as they are
+		inst.pay.Kill() // unlike Stop, this saves no checkpoint
 		if i > 0 {
 			inst.dir = filepath.Join(inst.Dir, fmt.Sprint("empty", i))
 		}
@@ -84,8 +84,9 @@ func (inst *installation) printStart(ctx context.Context, from string) error {
 	return inst.checkLedger(ctx)
 }
 
-// refreshSharedCheckpoint replaces the shared checkpoint with a recent one, which pay by itself does only every 10
-// minutes. It deletes the checkpoint, and adds transfers until pay has saved and uploaded the next.
+// refreshSharedCheckpoint replaces the shared checkpoint with a recent one, which pay normally does
+// only every 10 minutes. It deletes the checkpoint, and adds transfers until pay has saved and
+// uploaded the next one.
 func (inst *installation) refreshSharedCheckpoint(ctx context.Context, client *clientv3.Client) error {
 	if err := inst.pay.Terminate(ctx); err != nil { // so that no upload is in progress
 		return err

@@ -16,13 +16,13 @@ import (
 	"dongne/internal/wait"
 )
 
-const stormOrders = 1000 // that are made before, and then sent again and again
+const stormOrders = 1000 // transfers that are created first and then replayed
 
-// replay is a transfer that was made, ready to be sent again.
+// A replay is a completed transfer request that can be sent again.
 type replay struct {
 	headers       string
 	body          []byte
-	firstResponse []byte // the first
+	firstResponse []byte
 }
 
 // measureStorm replays acknowledged transfers. It fails unless every response equals the original one and
@@ -58,7 +58,7 @@ func (d driver) measureStorm(ctx context.Context, quietPeriod time.Duration) (re
 	return f, err
 }
 
-// createReplays makes the transfers that will be sent again.
+// createReplays creates the transfers that the storm sends again.
 func (d driver) createReplays(ctx context.Context) ([]replay, error) {
 	conn, err := load.DialHTTP(ctx, d.Addr)
 	if err != nil {
@@ -80,16 +80,16 @@ func (d driver) createReplays(ctx context.Context) ([]replay, error) {
 	return replays, nil
 }
 
-// effects is everything that a transfer changes and a replay must not.
+// effects holds everything that a transfer changes and a replay must not change.
 type effects struct {
 	transfers int
 	balances  string
-	metrics   string  // records, entries, keys and slots of the log
-	written   float64 // bytes towards the disk
-	files     string  // names, sizes and times of ours
+	metrics   string  // the counts of records, entries, keys and log slots
+	written   float64 // bytes written to storage
+	files     string  // the names, sizes and modification times of the data files
 }
 
-// payEffects reads them of our pay, with a store of its own.
+// payEffects reads the effects from a pay service that stores its data in files.
 func (s *server) payEffects(ctx context.Context) (effects, error) {
 	ledger, err := s.readLedger(ctx)
 	if err != nil {
@@ -110,11 +110,12 @@ func (s *server) payEffects(ctx context.Context) (effects, error) {
 }
 
 const (
-	pollsPerQuietPeriod = 35 // looks in a calm time
-	maxQuietPeriods     = 20 // times that long, at most
+	pollsPerQuietPeriod = 35
+	maxQuietPeriods     = 20 // waitForStableEffects gives up after this many
 )
 
-// waitForStableEffects waits until nothing has changed for as long as calm: nothing more follows, such as a snapshot.
+// waitForStableEffects waits until the effects have not changed for quietPeriod, and returns them.
+// Background work, such as a snapshot, has finished by then.
 func waitForStableEffects(ctx context.Context, s *server, quietPeriod time.Duration) (effects, error) {
 	last, err := s.readEffects(ctx)
 	for unchanged, polls := 0, 0; err == nil && unchanged < pollsPerQuietPeriod; polls++ {
@@ -134,7 +135,8 @@ func waitForStableEffects(ctx context.Context, s *server, quietPeriod time.Durat
 	return last, err
 }
 
-// listFiles lists the files of a folder, but for the profiles that every service keeps of itself.
+// listFiles lists the path, size and modification time of every file under dir. It skips the
+// profiles that every service saves periodically.
 func listFiles(dir string) (string, error) {
 	var list strings.Builder
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {

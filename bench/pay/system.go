@@ -15,31 +15,32 @@ import (
 	"dongne/bench/proc"
 )
 
-const maxClients = 64 // at a time, of every measurement
+const maxClients = 64 // concurrent clients in any measurement
 
-// server is a running system with its accounts.
+// A server is a running system with its accounts.
 type server struct {
 	*proc.Server
 	readLedger func(ctx context.Context) (ledgerState, error)
-	// prepare makes a peer ready for a measurement with so many clients; nil: nothing is to be done.
+	// prepare gets a peer ready for a measurement with the given number of clients. It may be nil.
 	prepare func(ctx context.Context, clients int) error
-	// readEffects is all that a transfer changes; nil: it cannot be told.
+	// readEffects returns all state that a transfer changes. It is nil for the peers.
 	readEffects func(ctx context.Context) (effects, error)
 }
 
-// system is something to measure.
+// A system is a ledger implementation to measure.
 type system struct {
 	name       string
 	batches    bool   // it has POST /transfers:batch
 	storms     bool   // it is measured with replays
-	skipReason string // why it is not here, with the way to get it; empty: it is
+	skipReason string // how to install it; empty if it is installed
 	start      starter
 }
 
 // A starter starts a system, with its accounts.
 type starter func(ctx context.Context, c config) (*server, error)
 
-// withDatabase returns a starter that starts a database first, and passes its address on.
+// withDatabase returns a starter that first starts a database, and then starts the system with that
+// database's address.
 func (start starter) withDatabase(startDatabase func(ctx context.Context, dir string) (*proc.Server, error)) starter {
 	return func(ctx context.Context, c config) (*server, error) {
 		db, err := startDatabase(ctx, c.Dir)
@@ -68,7 +69,8 @@ const (
 	oursEtcdName     = "ours (dongne pay), etcd"
 )
 
-// findSystems looks for what is installed. program is ours. The order is the one in which they are measured.
+// findSystems returns all systems in the order in which they are measured, and marks those that are
+// not installed. program is the pay executable.
 func findSystems(program string) []system {
 	bin, noPostgres := postgres.Find()
 	startPostgres := func(ctx context.Context, dir string) (*proc.Server, error) {
@@ -87,7 +89,7 @@ func findSystems(program string) []system {
 	}
 }
 
-// peerServer starts an engine behind HTTP, in a process of its own: this program again.
+// peerServer returns a starter that serves an engine over HTTP, in a new copy of this program.
 func peerServer(engine string) starter {
 	return func(ctx context.Context, c config) (*server, error) {
 		addr, err := proc.FreeAddr()
@@ -95,7 +97,7 @@ func peerServer(engine string) starter {
 			return nil, err
 		}
 		c.Engine, c.Addr = engine, addr
-		text, _ := json.Marshal(c) // of strings and numbers
+		text, _ := json.Marshal(c) // a config has only strings and numbers, so this cannot fail
 		peer, err := proc.Serve(ctx, addr, []string{peerEnv + "=" + string(text)}, load.SelfExecutable)
 		s := &server{Server: peer}
 		s.readLedger = func(ctx context.Context) (ledgerState, error) { return readPeerLedger(ctx, addr) }
@@ -116,7 +118,7 @@ func readPeerLedger(ctx context.Context, addr string) (ledgerState, error) {
 	return ledger, json.Unmarshal(text, &ledger)
 }
 
-// payServer starts our pay with its accounts.
+// payServer returns a starter that starts the pay service and opens its accounts.
 func payServer(program string) starter {
 	return func(ctx context.Context, c config) (*server, error) {
 		s, err := startPay(ctx, []string{program}, c.Dir, c.Database)
@@ -127,7 +129,8 @@ func payServer(program string) starter {
 	}
 }
 
-// startPay starts our pay. database is a PostgreSQL URL, the address of an etcd, or empty for files.
+// startPay starts the pay service. database is a PostgreSQL URL, the address of an etcd, or empty
+// for files.
 func startPay(ctx context.Context, command []string, dir, database string) (*server, error) {
 	env := []string{"SHARDS=1"}
 	switch {
@@ -148,10 +151,11 @@ const (
 	pageItems  = 500 // accounts in a page
 )
 
-// keyHeader is all headers of an unsafe request with this idempotency key.
+// keyHeader returns all header lines for a write request with the given idempotency key.
 func keyHeader(key string) string { return userHeader + "Idempotency-Key: " + key + "\r\n" }
 
-// openAccounts creates the bank, an asset of ours, and the accounts, and gives each its opening balance from the bank.
+// openAccounts creates the bank as an asset account, and the other accounts. It then transfers each
+// opening balance from the bank.
 func openAccounts(ctx context.Context, addr string, accounts int, opening int64) error {
 	if err := createAccounts(ctx, addr, accounts, `,"kind":"asset"`, ""); err != nil {
 		return err
@@ -174,7 +178,8 @@ func openAccounts(ctx context.Context, addr string, accounts int, opening int64)
 	return nil
 }
 
-// createAccounts creates the bank and the other accounts, each with some more JSON fields.
+// createAccounts creates the bank and the other accounts. bankFields and otherFields are additional
+// JSON fields, each preceded by a comma.
 func createAccounts(ctx context.Context, addr string, accounts int, bankFields, otherFields string) error {
 	return load.RunClients(ctx, addr, maxClients, func(conn *load.HTTP, client int) error {
 		for i := client; i <= accounts; i += maxClients {
@@ -192,7 +197,8 @@ func createAccounts(ctx context.Context, addr string, accounts int, bankFields, 
 	})
 }
 
-// readPayLedger reads all accounts, page after page. A transfer between two accounts has two entries.
+// readPayLedger reads all pages of accounts. It derives the number of transfers from the entries,
+// of which each transfer has two.
 func (s *server) readPayLedger(ctx context.Context) (ledgerState, error) {
 	ledger, entries := ledgerState{Balances: map[string]int64{}}, 0
 	conn, err := load.DialHTTP(ctx, s.Addr)
@@ -219,7 +225,8 @@ func (s *server) readPayLedger(ctx context.Context) (ledgerState, error) {
 	}
 }
 
-// addPage takes a page of accounts and returns the next one's cursor and how many entries the accounts have.
+// addPage records the balances in a page of accounts. It returns the next page's cursor and the
+// accounts' total number of entries.
 func (b *ledgerState) addPage(page []byte) (next string, entries int, err error) {
 	var body struct {
 		Items []struct {
@@ -236,7 +243,7 @@ func (b *ledgerState) addPage(page []byte) (next string, entries int, err error)
 	}
 	for _, account := range body.Items {
 		balance := account.Posted.Amount
-		if account.Kind == "asset" { // whose balance grows by what is paid from it
+		if account.Kind == "asset" { // an asset's balance grows when it pays
 			balance = -balance
 		}
 		n, err := strconv.Atoi(account.Entries.String())

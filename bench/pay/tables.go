@@ -8,21 +8,21 @@ import (
 	"dongne/bench/report"
 )
 
-// The goals: our figure over the peer's, all at least.
+// The goals are minimums. Unless noted, each is the ratio of dongne's rate to a peer's.
 const (
 	hotProcedureGoal     = 20.0
 	hotCombinerGoal      = 0.7
 	uniformProcedureGoal = 2.5
 	uniformBoltGoal      = 1.5
-	oneClientGoal        = 0.7  // over the disk's own rate
-	hotUniformGoal       = 0.9  // ours over ours
-	batchGoal            = 2.0  // items, over the combiner's single transfers
-	postgresGoal         = 10.0 // ours on PostgreSQL, over the procedure
+	oneClientGoal        = 0.7  // relative to the disk's sync rate
+	hotUniformGoal       = 0.9  // dongne's hot rate relative to its uniform rate
+	batchGoal            = 2.0  // batch items relative to the combiner's single transfers
+	postgresGoal         = 10.0 // dongne on PostgreSQL relative to the stored procedure
 	etcdGoal             = 100.0
-	stormGoal            = 30_000.0 // per second
+	stormGoal            = 30_000.0 // requests per second
 )
 
-// benchmark is what was measured, and prints the medians.
+// A benchmark holds the results of a run and prints them.
 type benchmark struct {
 	*report.Report
 	options
@@ -30,7 +30,7 @@ type benchmark struct {
 	disk    proc.DiskRates
 }
 
-// print prints the tables of the cells that were measured of each system, and notes the goals.
+// print prints the tables and records the goals. cells lists the measured cells of each system.
 func (b *benchmark) print(cells [][]cell) {
 	if b.Wants("transfers") {
 		b.printTable("transfers per second, random accounts", uniformPart, cells)
@@ -49,7 +49,8 @@ func (b *benchmark) print(cells [][]cell) {
 	b.recordGoals()
 }
 
-// printTable prints a part for all systems that have it: a rate for each number of clients, the rest for the most clients.
+// printTable prints one part for all systems that support it. It shows the rate for each number of
+// clients, and the other figures for the largest number.
 func (b *benchmark) printTable(title, part string, cells [][]cell) {
 	results := b.results
 	results.Rows = nil
@@ -66,7 +67,7 @@ func (b *benchmark) printTable(title, part string, cells [][]cell) {
 		}
 	}
 	if len(clients) == 0 {
-		return // nobody had time for it, which the end says
+		return // every system ran out of time, which Finish reports
 	}
 	slices.Sort(clients)
 	mostClients := cell{part, slices.Max(clients)}
