@@ -110,7 +110,8 @@ func boltPay(tx *bolt.Tx, p payment) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	if value[0] = byte(outcome); outcome == posted {
+	value[0] = byte(outcome)
+	if outcome == posted {
 		transfers := tx.Bucket([]byte("transfers"))
 		transfers.FillPercent = 1 // keys are only appended, so pages can be full
 		id, err := transfers.NextSequence()
@@ -138,7 +139,8 @@ func boltUpdateBalances(accounts *bolt.Bucket, p payment) (status, error) {
 	if len(from) != 8 || len(to) != 8 {
 		return 0, errBoltTable
 	}
-	payerBalance, payeeBalance := int64(binary.BigEndian.Uint64(from))-p.amount, int64(binary.BigEndian.Uint64(to))+p.amount
+	payerBalance := int64(binary.BigEndian.Uint64(from)) - p.amount
+	payeeBalance := int64(binary.BigEndian.Uint64(to)) + p.amount
 	if payerBalance < 0 && p.from != accountName(bank) {
 		return insufficientFunds, nil
 	}

@@ -48,7 +48,8 @@ func (e *combiner) loop(ctx context.Context) {
 	var next *call // the call that did not fit into the previous group
 	for ctx.Err() == nil {
 		first := next
-		if next = nil; first == nil {
+		next = nil
+		if first == nil {
 			select {
 			case first = <-e.calls:
 			case <-ctx.Done():
@@ -68,7 +69,8 @@ func (e *combiner) collectGroup(first *call) (group []*call, next *call) {
 	for n := len(first.payments); n < maxGroupPayments; {
 		select {
 		case c := <-e.calls:
-			if n += len(c.payments); n > maxGroupPayments {
+			n += len(c.payments)
+			if n > maxGroupPayments {
 				return group, c
 			}
 			group = append(group, c)
@@ -88,15 +90,20 @@ func (e *combiner) commit(ctx context.Context, group []*call) {
 	}
 	results, err := e.callPayMany(ctx, all)
 	for _, c := range group {
-		if c.err = err; err == nil {
-			c.results, results = results[:len(c.payments)], results[len(c.payments):]
+		c.err = err
+		if err == nil {
+			c.results = results[:len(c.payments)]
+			results = results[len(c.payments):]
 		}
 		close(c.done)
 	}
 }
 
 func (e *combiner) callPayMany(ctx context.Context, ps []payment) ([]result, error) {
-	keys, from, to, amounts := make([]string, len(ps)), make([]string, len(ps)), make([]string, len(ps)), make([]int64, len(ps))
+	keys := make([]string, len(ps))
+	from := make([]string, len(ps))
+	to := make([]string, len(ps))
+	amounts := make([]int64, len(ps))
 	for i, p := range ps {
 		keys[i], from[i], to[i], amounts[i] = p.key, p.from, p.to, p.amount
 	}

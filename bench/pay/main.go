@@ -162,7 +162,8 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 		for _, c := range skipped {
 			r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
 		}
-		cells[i], hasRun[i] = cells[i][:done], true
+		cells[i] = cells[i][:done]
+		hasRun[i] = true
 		return figures, nil
 	})
 	b.print(cells)
@@ -223,7 +224,9 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 		if report.TimeLeft(ctx) < 2*(longest+readLedgerTime+c.extraTime(o)) {
 			break
 		}
-		d.clients, d.seed, d.length = c.clients, o.seed^uint64(i+1)<<32, o.Duration()
+		d.clients = c.clients
+		d.seed = o.seed ^ (uint64(i+1) << 32) // new idempotency keys for each cell
+		d.length = o.Duration()
 		d.window = s.ProfiledWindow(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.length)
 		got, err := d.measure(ctx, c.part, o.quietPeriod)
 		if err != nil {

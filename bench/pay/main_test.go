@@ -64,7 +64,7 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 			cells := cellsOf(sys, o)
 			f, done, err := measureSystem(t.Context(), sys, "", cells, o)
 			if want == "" && (err != nil || done != 7) {
-				t.Errorf("measureSystem: %d figures, error %v; want 7", done, err)
+				t.Errorf("measureSystem measured %d cells, error %v; want 7 and nil", done, err)
 			}
 			if want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 				t.Errorf("measureSystem: error %v, want one with %q", err, want)
@@ -72,7 +72,7 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 			for _, c := range cells {
 				p50 := f[c.figure("p50")]
 				if want == "" && (f[c.figure(proc.Rate)] <= 0 || p50 <= 0 || f[c.figure("p99")] < p50) {
-					t.Errorf("%+v: figures %+v are not possible", c, f)
+					t.Errorf("cell %+v has the figures %+v, want a rate > 0 and p99 ≥ p50 > 0", c, f)
 				}
 			}
 		})
@@ -82,7 +82,8 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 func TestPostRetriesWithSameKeyAfter503(t *testing.T) {
 	var keys []string
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if keys = append(keys, r.Header.Get("Idempotency-Key")); len(keys) == 1 {
+		keys = append(keys, r.Header.Get("Idempotency-Key"))
+		if len(keys) == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
@@ -92,7 +93,7 @@ func TestPostRetriesWithSameKeyAfter503(t *testing.T) {
 	conn := must(load.DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
 	if err := postTransfer(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil); err != nil || !slices.Equal(keys, []string{"k1", "k1"}) {
-		t.Errorf("post: %v, under the keys %q; want k1 twice", err, keys)
+		t.Errorf("postTransfer = %v with the keys %q, want nil and k1 twice", err, keys)
 	}
 }
 
@@ -133,7 +134,7 @@ func TestGoalsAreRatiosToPeers(t *testing.T) {
 		"transfers ÷ the same batches in PostgreSQL: 9.00 (",
 		"repeated requests per second: 60000.00 (goal ≥ 30000.00: met)"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("the goals have no %q:\n%s", want, &out)
+			t.Errorf("the output does not contain %q:\n%s", want, &out)
 		}
 	}
 }
@@ -173,9 +174,9 @@ func TestListFilesReflectsChangesExceptProfiles(t *testing.T) {
 	touched := list()
 	write("profiles/cpu", "x")
 	if written == empty || touched == written || list() != touched {
-		t.Errorf("the lists are %q, %q, %q and %q", empty, written, touched, list())
+		t.Errorf("listFiles = %q when empty, %q after a write, %q after Chtimes and %q after a profile; want a change in each step except the last", empty, written, touched, list())
 	}
 	if !strings.Contains(written, fmt.Sprintf("%s 3 ", filepath.Join(dir, "log"))) {
-		t.Errorf("the list is %q, want the name and the size", written)
+		t.Errorf("listFiles = %q, want the file's path and size", written)
 	}
 }

@@ -54,7 +54,8 @@ type installation struct {
 
 // open starts pay in a new directory, and opens accounts that need no opening balance.
 func (inst *installation) open(ctx context.Context, name string, accounts int) error {
-	inst.dir, inst.tally = filepath.Join(inst.Dir, name), newTally(accounts)
+	inst.dir = filepath.Join(inst.Dir, name)
+	inst.tally = newTally(accounts)
 	if _, err := inst.start(ctx); err != nil {
 		return err
 	}

@@ -216,9 +216,9 @@ func TestSystemsMatchModel(t *testing.T) {
 		after := must(s.readLedger(t.Context()))
 		got, want := fmt.Sprint(after.Transfers-before.Transfers, after.Balances), fmt.Sprint(sc.model.count, sc.model.balances)
 		if got != want {
-			t.Errorf("the books are %s, the model's %s", got, want)
+			t.Errorf("the transfer count and balances are %s, want the model's %s", got, want)
 		}
-		t.Run("rush", func(t *testing.T) {
+		t.Run("concurrent", func(t *testing.T) {
 			if err := checkConcurrentPayments(t.Context(), s, rng.Uint64()); err != nil {
 				t.Error(err)
 			}
@@ -246,10 +246,10 @@ func (s *scenario) testSingleTransfers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got != want {
-			t.Fatalf("payment %d, %+v: answer %+v (%s), want %+v", s.n, p, got, body, want)
+			t.Fatalf("payment %d, %+v: got %+v (%s), want %+v", s.n, p, got, body, want)
 		}
 		if first := bodies[p.key]; got.replayed && !bytes.Equal(first, body) {
-			t.Fatalf("payment %d: the first answer was %s, the replay is %s", s.n, first, body)
+			t.Fatalf("payment %d: the first response was %s and the replay is %s, want them equal", s.n, first, body)
 		}
 		if !got.replayed && got.status != http.StatusUnprocessableEntity {
 			bodies[p.key] = body
@@ -258,7 +258,7 @@ func (s *scenario) testSingleTransfers(t *testing.T) {
 		seen[got]++
 	}
 	if len(seen) < 6 {
-		t.Errorf("only these answers were seen: %v", seen)
+		t.Errorf("the payments had the outcomes %v, want at least 6 different ones", seen)
 	}
 }
 
@@ -284,10 +284,10 @@ func (s *scenario) testBatches(t *testing.T) {
 		status, text, err := s.conn.Do("POST", "/transfers:batch", keyHeader(fmt.Sprintf("batch-%d", round)),
 			[]byte(`{"items":[`+strings.Join(items, ",")+`]}`))
 		if err != nil || status != http.StatusOK {
-			t.Fatalf("batch %d: status %d: %s (%v)", round, status, text, err)
+			t.Fatalf("batch %d: status %d: %s (%v), want status 200", round, status, text, err)
 		}
 		if diff := cmp.Diff(want, parseBatchOutcomes(t, text), cmp.AllowUnexported(outcome{})); diff != "" {
-			t.Fatalf("batch %d of %s: answers (-want +got)\n%s", round, items, diff)
+			t.Fatalf("batch %d of %s: outcomes (-want +got):\n%s", round, items, diff)
 		}
 	}
 }
@@ -303,7 +303,7 @@ func parseBatchOutcomes(t *testing.T, text []byte) []outcome {
 		}
 	}
 	if err := json.Unmarshal(text, &body); err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("Unmarshal(%s) = %v, want a batch response", text, err)
 	}
 	var got []outcome
 	for _, item := range body.Items {
@@ -335,7 +335,7 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 				return err
 			}
 			if got.status != http.StatusCreated && got.code != "insufficient-funds" {
-				return fmt.Errorf("key %s: %+v: %s", o.key, got, body)
+				return fmt.Errorf("key %s: got %+v: %s; want status 201 or insufficient-funds", o.key, got, body)
 			}
 			mu.Lock()
 			if !got.replayed {
@@ -349,7 +349,7 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 			first[o.key] = got
 			mu.Unlock()
 			if ok && other != got {
-				return fmt.Errorf("key %s: both %+v and %+v", o.key, got, other)
+				return fmt.Errorf("key %s: got both %+v and %+v, want the same outcome", o.key, got, other)
 			}
 		}
 		return nil
@@ -359,11 +359,11 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 	}
 	for key, n := range originals {
 		if n != 1 {
-			return fmt.Errorf("key %s: %d answers are no replay", key, n)
+			return fmt.Errorf("key %s: %d responses are not replays, want 1", key, n)
 		}
 	}
 	if len(first) != clients/2*paymentsPerClient || int(acknowledged.acked.Load()) == len(first) || acknowledged.acked.Load() == 0 {
-		return fmt.Errorf("%d payments, %d of them posted: want %d, some refused", len(first), acknowledged.acked.Load(), clients/2*paymentsPerClient)
+		return fmt.Errorf("%d payments, %d of them posted; want %d, some rejected", len(first), acknowledged.acked.Load(), clients/2*paymentsPerClient)
 	}
 	after, err := s.readLedger(ctx)
 	if err != nil {
@@ -376,7 +376,7 @@ func TestConcurrentPaymentsDetectBugs(t *testing.T) {
 	for bug, want := range map[string]string{
 		"":             "",
 		"forgets keys": "and {status:",
-		"overdraws":    "want 480, some refused",
+		"overdraws":    "want 480, some rejected",
 		"loses":        "its acknowledged transfers add up to",
 		"mints":        "its acknowledged transfers add up to",
 	} {
@@ -385,7 +385,7 @@ func TestConcurrentPaymentsDetectBugs(t *testing.T) {
 			m.bug = bug
 			err := checkConcurrentPayments(t.Context(), memoryServer(t, m), 1)
 			if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-				t.Errorf("rush: error %v, want %q", err, want)
+				t.Errorf("checkConcurrentPayments: error %v, want %q", err, want)
 			}
 		})
 	}
@@ -409,22 +409,24 @@ func TestTallyRejectsWrongLedgers(t *testing.T) {
 	}
 	unbalanced := ledgerState{map[string]int64{"bank": -199, "a1": 100, "a2": 100}, 2}
 	if err := newTally(2).check(unbalanced, unbalanced); err == nil || !strings.Contains(err.Error(), "the sum of all balances is 1") {
-		t.Errorf("check of uneven books: error %v", err)
+		t.Errorf("check of an unbalanced ledger: error %v, want one about the sum of all balances", err)
 	}
 	overdrawn := ledgerState{map[string]int64{"bank": -199, "a1": 200, "a2": -1}, 2}
 	if err := newTally(2).check(overdrawn, overdrawn); err == nil || !strings.Contains(err.Error(), "the balance of a2 is -1") {
-		t.Errorf("check of a balance below zero: error %v", err)
+		t.Errorf("check of an overdrawn account: error %v, want one about the balance of a2", err)
 	}
 }
 
 func TestOrderSourceDistribution(t *testing.T) {
-	keys, hotFrom, hotTo, pairs := map[string]bool{}, 0, 0, map[[2]int]int{}
+	keys := map[string]bool{}
+	pairs := map[[2]int]int{}
+	hotFrom, hotTo := 0, 0
 	for client := range 2 {
 		hot, uniform := newOrderSource(7, client, 5, true), newOrderSource(8, client, 5, false)
 		for range 1000 {
 			for _, o := range []order{hot.next(), uniform.next()} {
 				if o.from == o.to || min(o.from, o.to) < 1 || max(o.from, o.to) > 5 || o.amount < 1 || o.amount > maxAmount || keys[o.key] {
-					t.Fatalf("order %+v", o)
+					t.Fatalf("next() = %+v, want two different accounts from 1 to 5, a valid amount and a new key", o)
 				}
 				keys[o.key] = true
 				pairs[[2]int{o.from, o.to}]++
@@ -441,7 +443,7 @@ func TestOrderSourceDistribution(t *testing.T) {
 		}
 	}
 	if hotFrom < 400 || hotTo < 400 || hotFrom+hotTo != 1000 {
-		t.Errorf("the hot account paid %d times and was paid %d times of 1000", hotFrom, hotTo)
+		t.Errorf("the hot account paid %d times and was paid %d times, want 1000 in total and at least 400 each", hotFrom, hotTo)
 	}
 	if len(pairs) != 20 {
 		t.Errorf("%d pairs of accounts were drawn, want all 20", len(pairs))

@@ -126,7 +126,8 @@ func waitForStableEffects(ctx context.Context, s *server, quietPeriod time.Durat
 			return last, err
 		}
 		var e effects
-		if e, err = s.readEffects(ctx); e != last {
+		e, err = s.readEffects(ctx)
+		if e != last {
 			unchanged = 0
 		}
 		last = e
