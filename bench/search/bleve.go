@@ -17,9 +17,9 @@ import (
 
 const bleveVersion = "2.5.7"
 
-// bleves is Bleve at its quickest: documents made by hand, no reflection; words with frequencies and lengths but no places
+// bleveEngine is Bleve at its quickest: documents made by hand, no reflection; words with frequencies and lengths but no places
 // and no columns; a tokenizer that splits and folds in one go. A batch returns when it is on disk.
-type bleves struct {
+type bleveEngine struct {
 	index    bleve.Index
 	analyzer analysis.Analyzer
 }
@@ -30,37 +30,37 @@ func openBleve(dir string) (engine, error) {
 	mapping := bleve.NewIndexMapping()
 	mapping.ScoringModel = index.BM25Scoring
 	x, err := bleve.NewUsing(filepath.Join(dir, "bleve"), mapping, scorch.Name, scorch.Name, nil)
-	return &bleves{x, &analysis.DefaultAnalyzer{Tokenizer: words{}}}, err
+	return &bleveEngine{x, &analysis.DefaultAnalyzer{Tokenizer: wordTokenizer{}}}, err
 }
 
-// words are runs of letters and digits. The titles are ASCII and Hangul, where lowering a letter does not change its length.
-type words struct{}
+// wordTokenizer are runs of letters and digits. The titles are ASCII and Hangul, where lowering a letter does not change its length.
+type wordTokenizer struct{}
 
-func (words) Tokenize(text []byte) analysis.TokenStream {
+func (wordTokenizer) Tokenize(text []byte) analysis.TokenStream {
 	tokens := make([]analysis.Token, 0, 16)
 	start := -1
-	end := func(at int) {
+	endToken := func(pos int) {
 		if start >= 0 {
-			tokens = append(tokens, analysis.Token{Term: text[start:at], Start: start, End: at, Position: len(tokens) + 1})
+			tokens = append(tokens, analysis.Token{Term: text[start:pos], Start: start, End: pos, Position: len(tokens) + 1})
 			start = -1
 		}
 	}
-	for at := 0; at < len(text); {
-		r, size := rune(text[at]), 1
+	for pos := 0; pos < len(text); {
+		r, size := rune(text[pos]), 1
 		switch {
 		case 'A' <= r && r <= 'Z':
-			text[at] += 'a' - 'A'
+			text[pos] += 'a' - 'A'
 		case r >= utf8.RuneSelf:
-			r, size = utf8.DecodeRune(text[at:])
+			r, size = utf8.DecodeRune(text[pos:])
 		}
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) {
-			end(at)
+			endToken(pos)
 		} else if start < 0 {
-			start = at
+			start = pos
 		}
-		at += size
+		pos += size
 	}
-	end(len(text))
+	endToken(len(text))
 	stream := make(analysis.TokenStream, len(tokens))
 	for i := range tokens {
 		stream[i] = &tokens[i]
@@ -68,7 +68,7 @@ func (words) Tokenize(text []byte) analysis.TokenStream {
 	return stream
 }
 
-func (b *bleves) add(first int, titles []string) error {
+func (b *bleveEngine) addTitles(first int, titles []string) error {
 	batch := b.index.NewBatch()
 	for i, title := range titles {
 		d := document.NewDocument(strconv.Itoa(first + i))
@@ -80,8 +80,8 @@ func (b *bleves) add(first int, titles []string) error {
 	return b.index.Batch(batch)
 }
 
-// settle merges the index into one segment.
-func (b *bleves) settle() error {
+// optimize merges the index into one segment.
+func (b *bleveEngine) optimize() error {
 	advanced, err := b.index.Advanced()
 	if err != nil {
 		return err
@@ -89,28 +89,28 @@ func (b *bleves) settle() error {
 	return advanced.(*scorch.Scorch).ForceMerge(context.Background(), nil)
 }
 
-func (b *bleves) search(q question, size int) (*bleve.SearchResult, error) {
+func (b *bleveEngine) search(q searchQuery, size int) (*bleve.SearchResult, error) {
 	parts := make([]query.Query, len(q.Words))
 	for i, word := range q.Words {
 		term := query.NewTermQuery(word)
 		term.SetField(bleveField)
 		parts[i] = term
 	}
-	var all query.Query = query.NewConjunctionQuery(parts)
+	var combined query.Query = query.NewConjunctionQuery(parts)
 	if q.Any {
-		all = query.NewDisjunctionQuery(parts)
+		combined = query.NewDisjunctionQuery(parts)
 	}
-	r := bleve.NewSearchRequestOptions(all, size, 0, false)
+	r := bleve.NewSearchRequestOptions(combined, size, 0, false)
 	r.Fields = []string{bleveField}
 	return b.index.Search(r)
 }
 
-func (b *bleves) best(q question, hits []hit) ([]hit, error) {
-	found, err := b.search(q, top)
+func (b *bleveEngine) topHits(q searchQuery, hits []hit) ([]hit, error) {
+	result, err := b.search(q, topK)
 	if err != nil {
 		return hits, err
 	}
-	for _, h := range found.Hits {
+	for _, h := range result.Hits {
 		number, err := strconv.Atoi(h.ID)
 		if err != nil {
 			return hits, err
@@ -121,12 +121,12 @@ func (b *bleves) best(q question, hits []hit) ([]hit, error) {
 	return hits, nil
 }
 
-func (b *bleves) total(q question) (int, error) {
-	found, err := b.search(q, 0)
+func (b *bleveEngine) countMatches(q searchQuery) (int, error) {
+	result, err := b.search(q, 0)
 	if err != nil {
 		return 0, err
 	}
-	return int(found.Total), nil
+	return int(result.Total), nil
 }
 
-func (b *bleves) close() error { return b.index.Close() }
+func (b *bleveEngine) close() error { return b.index.Close() }

@@ -39,7 +39,7 @@ func loadCollection(titlesFile, language string) (*collection, error) {
 	c := &collection{language: language}
 	for line := range strings.Lines(string(data)) {
 		title := strings.TrimSpace(line)
-		if title != "" && len(title) <= titleBytesMax && !strings.ContainsFunc(title, unicode.IsControl) {
+		if title != "" && len(title) <= maxTitleBytes && !strings.ContainsFunc(title, unicode.IsControl) {
 			c.titles = append(c.titles, title)
 		}
 	}
@@ -90,9 +90,9 @@ func applyJudgments(judgments string, titles []string) (queries []judgedQuery, e
 // normalizeTitles returns the lowercase words of each title, with a space around every word. It
 // does not use package text, so that the judgments are independent of the code that they test.
 func normalizeTitles(titles []string) (normalized []string) {
-	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) }
+	isNotLetter := func(r rune) bool { return !unicode.IsLetter(r) }
 	for _, title := range titles {
-		words := strings.FieldsFunc(strings.ToLower(title), isSeparator)
+		words := strings.FieldsFunc(strings.ToLower(title), isNotLetter)
 		normalized = append(normalized, " "+strings.Join(words, " ")+" ")
 	}
 	return normalized

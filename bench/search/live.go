@@ -16,52 +16,52 @@ import (
 )
 
 const (
-	latencyGoal = 0.5 // ms that one answer in a hundred may take longer, in process
-	diskGoal    = 1.3 // times the listings as lines of JSON, at most
-	changeEvery = 10  // of so many listings one is deleted or replaced, and nothing of that is forgotten yet
+	latencyGoal    = 0.5 // ms that one answer in a hundred may take longer, in process
+	diskGoal       = 1.3 // times the listings as lines of JSON, at most
+	changeInterval = 10  // of so many listings one is deleted or replaced, and nothing of that is forgotten yet
 )
 
-// live is listings with all that they have, in a shard where some were deleted and others replaced.
-type live struct {
-	*ours
+// liveIndex is listings with all that they have, in a shard where some were deleted and others replaced.
+type liveIndex struct {
+	*dongneEngine
 	disk float64 // bytes, before the changes
 }
 
-func openLive(dir string, seed uint64, n int, regions []shard.Region) (*live, error) {
-	e, err := openOurs(dir)
+func openLiveIndex(dir string, seed uint64, n int, regions []shard.Region) (*liveIndex, error) {
+	e, err := openDongne(dir)
 	if err != nil {
 		return nil, err
 	}
-	l := &live{ours: e.(*ours)}
-	next, seq := listings(seed, regions), uint64(0)
+	l := &liveIndex{dongneEngine: e.(*dongneEngine)}
+	next, seq := listingGenerator(seed, regions), uint64(0)
 	for first := 0; first < n; first += batchTitles {
 		var writes []index.Write
 		for range min(batchTitles, n-first) {
 			seq++
-			writes = append(writes, write(seq, next()))
+			writes = append(writes, newWrite(seq, next()))
 		}
 		l.Apply(seq, writes)
 	}
-	if err := l.settle(); err != nil {
+	if err := l.optimize(); err != nil {
 		return nil, err
 	}
 	if l.disk, err = proc.DiskBytes(dir); err != nil {
 		return nil, err
 	}
 	var changes []index.Write
-	for number := 0; number < n; number += changeEvery {
+	for number := 0; number < n; number += changeInterval {
 		seq++
-		changes = append(changes, index.Write{Seq: seq, ID: strconv.Itoa(number), Document: changed(next, number)})
+		changes = append(changes, index.Write{Seq: seq, ID: strconv.Itoa(number), Document: replacementFor(next, number)})
 	}
 	l.Apply(seq, changes)
-	_, failed := l.Checkpoint()
+	_, checkpointErr := l.Checkpoint()
 	l.lexicon, err = l.Lexicon()
-	return l, errors.Join(err, failed)
+	return l, errors.Join(err, checkpointErr)
 }
 
-// changed returns what takes the place of a listing; nil: it is deleted.
-func changed(next func() segment.Document, number int) *segment.Document {
-	if number%(2*changeEvery) == 0 {
+// replacementFor returns what takes the place of a listing; nil: it is deleted.
+func replacementFor(next func() segment.Document, number int) *segment.Document {
+	if number%(2*changeInterval) == 0 {
 		return nil
 	}
 	d := next()
@@ -69,23 +69,23 @@ func changed(next func() segment.Document, number int) *segment.Document {
 	return &d
 }
 
-// learnLive learns the same listings.
-func learnLive(seed uint64, n int, regions []shard.Region) *truth {
-	t, next := newTruth(n), listings(seed, regions)
+// newLiveReference learns the same listings.
+func newLiveReference(seed uint64, n int, regions []shard.Region) *referenceIndex {
+	t, next := newReferenceIndex(n), listingGenerator(seed, regions)
 	for number := range n {
 		d := next()
 		t.set(number, &d)
 	}
-	for number := 0; number < n; number += changeEvery {
-		t.set(number, changed(next, number))
+	for number := 0; number < n; number += changeInterval {
+		t.set(number, replacementFor(next, number))
 	}
 	return t
 }
 
-// liveKinds are questions with a filter, and such as people type.
-func (b *benchmark) liveKinds(regions []shard.Region) []kind {
-	filtered, asTyped := kind{name: "2-3 words and a filter"}, kind{name: "search box text in a few regions"}
-	for i, q := range ask(b.seed, makeTitles(b.seed, b.documents), b.asks, false) {
+// liveQuerySets are questions with a filter, and such as people type.
+func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
+	filtered, searchBox := querySet{name: "2-3 words and a filter"}, querySet{name: "search box text in a few regions"}
+	for i, q := range randomQueries(b.seed, generateTitles(b.seed, b.documents), b.queryCount, false) {
 		low, high := int64(10_000), int64(100_000)
 		q.Filter = fmt.Sprintf("price:%d..%d", low, high)
 		q.keep = func(d *segment.Document) bool { return d.Price >= low && d.Price <= high }
@@ -96,49 +96,49 @@ func (b *benchmark) liveKinds(regions []shard.Region) []kind {
 					func(f segment.Field) bool { return f.Name == "condition" && f.Value == "새상품" })
 			}
 		}
-		filtered.questions = append(filtered.questions, q)
+		filtered.queries = append(filtered.queries, q)
 	}
-	for next := demo.Queries(b.seed, regions); len(asTyped.questions) < b.asks; {
+	for next := demo.Queries(b.seed, regions); len(searchBox.queries) < b.queryCount; {
 		if q := next(); q.Near == nil {
-			asTyped.questions = append(asTyped.questions, typed(q))
+			searchBox.queries = append(searchBox.queries, searchBoxQuery(q))
 		}
 	}
-	return []kind{filtered, asTyped}
+	return []querySet{filtered, searchBox}
 }
 
 // live measures answers among deletions, with filters and within regions.
 func (b *benchmark) live(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
-	kinds := b.liveKinds(regions)
-	var answers [][]found
+	sets := b.liveQuerySets(regions)
+	var got [][]searchResult
 	results := b.Compare(ctx, b.Rounds, report.Rows(oursName),
 		func(_ context.Context, _ int, dir string) (report.Figures, error) {
-			l, err := openLive(dir, b.seed, b.documents, regions)
+			l, err := openLiveIndex(dir, b.seed, b.documents, regions)
 			if err != nil {
 				return nil, err
 			}
 			defer l.Close()
-			m := measured{Figures: report.Figures{"disk": l.disk}}
-			t := task{Questions: questionsOf(kinds), Length: b.Duration(), Profile: b.profile, name: "live"}
-			err = t.answer(l, &m)
-			answers = m.Answers
+			m := workerResult{Figures: report.Figures{"disk": l.disk}}
+			t := task{Queries: queryLists(sets), Length: b.Duration(), Profile: b.profile, profileName: "live"}
+			err = t.measureQueries(l, &m)
+			got = m.Results
 			return m.Figures, err
 		})
 	ours := results.Rows[0]
 	if ours.SkipReason == "" {
 		b.Step("verifying the results")
-		if err := checkAll(ctx, learnLive(b.seed, b.documents, regions), kinds, answers); err != nil {
+		if err := checkResults(ctx, newLiveReference(b.seed, b.documents, regions), sets, got); err != nil {
 			return err
 		}
 	}
 	title := fmt.Sprintf(
 		"%s listings with all fields, one in %d deleted or replaced; every result is verified",
-		report.FormatCount(b.documents), changeEvery)
-	results.Table(title, answerColumns(kinds)...)
-	for i, k := range kinds {
-		b.Goal(k.name+": p99 in ms", "≤", ours.Median(figure(i, "p99"))/1e3, latencyGoal)
+		report.FormatCount(b.documents), changeInterval)
+	results.Table(title, queryColumns(sets)...)
+	for i, k := range sets {
+		b.Goal(k.name+": p99 in ms", "≤", ours.Median(figureName(i, "p99"))/1e3, latencyGoal)
 	}
-	lines, err := b.generated(ctx, "listings", b.documents)
+	lines, err := b.generate(ctx, "listings", b.documents)
 	if err != nil {
 		return err
 	}
@@ -147,15 +147,15 @@ func (b *benchmark) live(ctx context.Context) error {
 	return nil
 }
 
-// checkAll compares all answers with the truth.
-func checkAll(ctx context.Context, t *truth, kinds []kind, answers [][]found) error {
-	for k := range kinds {
-		for i, q := range kinds[k].questions {
+// checkResults compares all answers with the truth.
+func checkResults(ctx context.Context, t *referenceIndex, sets []querySet, got [][]searchResult) error {
+	for k := range sets {
+		for i, q := range sets[k].queries {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if err := t.check(q, t.answer(q), answers[k][i], true); err != nil {
-				return fmt.Errorf("%s %q: %w", kinds[k].name, q, err)
+			if err := t.check(q, t.search(q), got[k][i], true); err != nil {
+				return fmt.Errorf("%s %q: %w", sets[k].name, q, err)
 			}
 		}
 	}

@@ -37,35 +37,35 @@ import (
 // options are the flags.
 type options struct {
 	report.Options
-	documents int
-	asks      int // number of different queries of each kind
-	seed      uint64
-	profile   string
-	file      string // of titles
-	language  string // of the titles, if they have relevance judgments
+	documents  int
+	queryCount int // number of different queries of each kind
+	seed       uint64
+	profile    string
+	titlesFile string // of titles
+	language   string // of the titles, if they have relevance judgments
 }
 
 // quick contains the options of a smoke test.
-var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, documents: 5000, asks: 50, seed: 1}
+var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, documents: 5000, queryCount: 50, seed: 1}
 
 func main() {
 	proc.RunIfWorker(task.measure)
 	var o options
 	o.Register(1, "meaning", "titles", "word", "live", "route", "service")
 	flag.IntVar(&o.documents, "n", 50_000, "number of listings to generate")
-	flag.IntVar(&o.asks, "asks", 200, "number of different queries of each kind")
+	flag.IntVar(&o.queryCount, "asks", 200, "number of different queries of each kind")
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed for the listings and queries")
-	flag.StringVar(&o.file, "titles", "",
+	flag.StringVar(&o.titlesFile, "titles", "",
 		"file with one real title per line, for the titles and word parts; if unset, titles are generated")
 	flag.StringVar(&o.language, "language", "",
 		"language of -titles (en or de), for the meaning part; if unset, it generates Korean titles")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for CPU profiles of dongne's search engine; if unset, none are saved")
-	small := flag.Bool("quick", false,
+	useQuick := flag.Bool("quick", false,
 		"run every part on a small input, as a smoke test; the figures are not meaningful")
 	flag.Parse()
-	if *small {
-		o.Seconds, o.Rounds, o.documents, o.asks = quick.Seconds, quick.Rounds, quick.documents, quick.asks
+	if *useQuick {
+		o.Seconds, o.Rounds, o.documents, o.queryCount = quick.Seconds, quick.Rounds, quick.documents, quick.queryCount
 	}
 	report.Main("search", o.Options, o.run)
 }
@@ -77,7 +77,7 @@ type benchmark struct {
 	program string // path of the search binary
 }
 
-func (o options) source() source { return source{o.file, o.seed, o.documents} }
+func (o options) titleSource() titleSource { return titleSource{o.titlesFile, o.seed, o.documents} }
 
 // run measures the selected parts and prints the results. If an engine fails, its row and the
 // returned error report the failure.

@@ -27,45 +27,45 @@ func TestRunPrintsEveryFigure(t *testing.T) {
 		"p99 with deliberately slow queries ÷ without them: ")
 }
 
-func TestTitlesOfAFile(t *testing.T) {
+func TestLoadTitlesFromFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "titles.txt")
 	for content, want := range map[string]string{"\ufeff[급처] iPhone 14 급처!\r\n\r\n의자\r\n": "급처 iphone 14|의자",
 		"의자\n": "three words", "\xc0\xc7\xc0\xda": "not valid UTF-8"} {
 		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if titles, err := (source{File: file}).titles(); strings.Join(titles, "|") != want && (err == nil || !strings.Contains(err.Error(), want)) {
+		if titles, err := (titleSource{File: file}).load(); strings.Join(titles, "|") != want && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %q, %v; want %q", content, titles, err, want)
 		}
 	}
 }
 
-func TestTruthCatches(t *testing.T) {
+func TestReferenceRejectsWrongResults(t *testing.T) {
 	titles := []string{"빨간 자전거", "파란 자전거 팝니다", "빨간 의자", "빨간 자전거 자전거", "책상", "책상 의자", "시계", "새 시계"}
-	tr := learn(titles)
-	q := question{Words: []string{"빨간", "자전거"}}
-	a := tr.answer(q)
-	right := func() found {
-		f := found{Total: 2}
+	ref := newTitleReference(titles)
+	q := searchQuery{Words: []string{"빨간", "자전거"}}
+	want := ref.search(q)
+	correctResult := func() searchResult {
+		f := searchResult{Total: 2}
 		for _, number := range []int{0, 3} {
-			f.Hits = append(f.Hits, hit{number, tr.score(number, tr.worths(q), a.frequencies), titles[number]})
+			f.Hits = append(f.Hits, hit{number, ref.score(number, ref.queryWeights(q), want.frequencies), titles[number]})
 		}
 		return f
 	}
-	if err := tr.check(q, a, right(), true); err != nil {
+	if err := ref.check(q, want, correctResult(), true); err != nil {
 		t.Fatalf("the true answer: %v", err)
 	}
-	for name, spoil := range map[string]func(f *found){
-		"count":  func(f *found) { f.Total++ },
-		"lost":   func(f *found) { f.Hits = f.Hits[:1] },
-		"twice":  func(f *found) { f.Hits[1] = f.Hits[0] },
-		"other":  func(f *found) { f.Hits[1] = hit{1, f.Hits[1].Score, titles[1]} },
-		"title":  func(f *found) { f.Hits[1].Title = titles[2] },
-		"score":  func(f *found) { f.Hits[0].Score += 2 * scoreTolerance },
-		"places": func(f *found) { f.Hits[0], f.Hits[1] = f.Hits[1], f.Hits[0] },
+	for name, corrupt := range map[string]func(f *searchResult){
+		"count":  func(f *searchResult) { f.Total++ },
+		"lost":   func(f *searchResult) { f.Hits = f.Hits[:1] },
+		"twice":  func(f *searchResult) { f.Hits[1] = f.Hits[0] },
+		"other":  func(f *searchResult) { f.Hits[1] = hit{1, f.Hits[1].Score, titles[1]} },
+		"title":  func(f *searchResult) { f.Hits[1].Title = titles[2] },
+		"score":  func(f *searchResult) { f.Hits[0].Score += 2 * scoreTolerance },
+		"places": func(f *searchResult) { f.Hits[0], f.Hits[1] = f.Hits[1], f.Hits[0] },
 	} {
-		f := right()
-		if spoil(&f); tr.check(q, a, f, true) == nil {
+		f := correctResult()
+		if corrupt(&f); ref.check(q, want, f, true) == nil {
 			t.Errorf("check takes an answer with a wrong %s", name)
 		}
 	}

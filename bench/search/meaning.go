@@ -24,7 +24,7 @@ const (
 func (b *benchmark) meaning(ctx context.Context) (err error) {
 	c := generateCollection(b.seed)
 	if b.language != "" {
-		c, err = loadCollection(b.file, b.language)
+		c, err = loadCollection(b.titlesFile, b.language)
 		if err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (b *benchmark) evaluateService(ctx context.Context, dir string, c *collecti
 		return quality{}, err
 	}
 	defer s.Stop()
-	if err := s.fill(ctx, []byte(`{"items":[]}`), titleLines(c.titles)); err != nil {
+	if err := s.loadListings(ctx, []byte(`{"items":[]}`), titleLines(c.titles)); err != nil {
 		return quality{}, err
 	}
 	var paths []string
@@ -94,7 +94,7 @@ func (b *benchmark) evaluateService(ctx context.Context, dir string, c *collecti
 	}
 	var rates report.Figures
 	for range 2 { // The service is still indexing and merging during the first run.
-		rates, err = s.ask(ctx, paths, 1, b.Duration())
+		rates, err = s.measureSearches(ctx, paths, 1, b.Duration())
 		if err != nil {
 			return quality{}, err
 		}

@@ -13,77 +13,77 @@ import (
 	"dongne/search/segment"
 )
 
-// ours is a shard, as the service holds it.
-type ours struct {
+// dongneEngine is a shard, as the service holds it.
+type dongneEngine struct {
 	*index.Index
 	lexicon *segment.Lexicon
 }
 
-func openOurs(dir string) (engine, error) {
+func openDongne(dir string) (engine, error) {
 	x, err := index.Open(dir, index.Options{})
-	return &ours{Index: x}, err
+	return &dongneEngine{Index: x}, err
 }
 
-func write(seq uint64, d segment.Document) index.Write {
+func newWrite(seq uint64, d segment.Document) index.Write {
 	return index.Write{Seq: seq, ID: d.ID, Document: &d}
 }
 
-func (o *ours) add(first int, titles []string) error {
+func (o *dongneEngine) addTitles(first int, titles []string) error {
 	writes := make([]index.Write, len(titles))
 	for i, title := range titles {
-		writes[i] = write(uint64(first+i+1), segment.Document{ID: strconv.Itoa(first + i), Title: title, Price: -1})
+		writes[i] = newWrite(uint64(first+i+1), segment.Document{ID: strconv.Itoa(first + i), Title: title, Price: -1})
 	}
 	o.Apply(uint64(first+len(titles)), writes)
 	_, err := o.Checkpoint()
 	return err
 }
 
-func (o *ours) settle() (err error) {
-	o.lexicon, err = settled(o.Index)
+func (o *dongneEngine) optimize() (err error) {
+	o.lexicon, err = waitForMerges(o.Index)
 	return err
 }
 
-// settled waits until the index has merged what it wants to, makes that durable, and returns its words.
-func settled(x *index.Index) (*segment.Lexicon, error) {
-	const still, look = 10, 10 * time.Millisecond
+// waitForMerges waits until the index has merged what it wants to, makes that durable, and returns its words.
+func waitForMerges(x *index.Index) (*segment.Lexicon, error) {
+	const idlePollsNeeded, pollInterval = 10, 10 * time.Millisecond
 	x.Forget(x.Position())
-	for merges, since := x.Stats().Merges, 0; since < still; since++ {
+	for merges, idlePolls := x.Stats().Merges, 0; idlePolls < idlePollsNeeded; idlePolls++ {
 		if _, err := x.Checkpoint(); err != nil { // one after another without writes between them: then it merges more
 			return nil, err
 		}
-		time.Sleep(look)
-		if now := x.Stats().Merges; now != merges {
-			merges, since = now, 0
+		time.Sleep(pollInterval)
+		if current := x.Stats().Merges; current != merges {
+			merges, idlePolls = current, 0
 		}
 	}
 	return x.Lexicon()
 }
 
-func (o *ours) best(q question, hits []hit) ([]hit, error) {
-	f, err := search([]*index.Index{o.Index}, o.lexicon, q, top, false)
+func (o *dongneEngine) topHits(q searchQuery, hits []hit) ([]hit, error) {
+	collector, err := searchShards([]*index.Index{o.Index}, o.lexicon, q, topK, false)
 	if err != nil {
 		return nil, err
 	}
-	return numbered(f, hits)
+	return appendHits(collector, hits)
 }
 
-func (o *ours) total(q question) (int, error) {
-	f, err := search([]*index.Index{o.Index}, o.lexicon, q, 0, true)
+func (o *dongneEngine) countMatches(q searchQuery) (int, error) {
+	collector, err := searchShards([]*index.Index{o.Index}, o.lexicon, q, 0, true)
 	if err != nil {
 		return 0, err
 	}
-	return int(f.Total()), nil
+	return int(collector.Total()), nil
 }
 
-func (o *ours) close() error { return o.Close() }
+func (o *dongneEngine) close() error { return o.Close() }
 
-// search does what a node does for a question: it reads its text, and asks the shards one after the other.
-func search(shards []*index.Index, l *segment.Lexicon, q question, limit int, count bool) (*segment.Collector, error) {
-	joint := " "
+// searchShards does what a node does for a question: it reads its text, and asks the shards one after the other.
+func searchShards(shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, count bool) (*segment.Collector, error) {
+	separator := " "
 	if q.Any {
-		joint = " OR "
+		separator = " OR "
 	}
-	parsed, err := query.Parse(strings.Join(q.Words, joint), q.Mode)
+	parsed, err := query.Parse(strings.Join(q.Words, separator), q.Mode)
 	if err != nil {
 		return nil, err
 	}
@@ -94,18 +94,18 @@ func search(shards []*index.Index, l *segment.Lexicon, q question, limit int, co
 	for _, x := range shards {
 		r.At = min(r.At, x.Position())
 	}
-	f, err := segment.NewCollector(r)
+	collector, err := segment.NewCollector(r)
 	for _, x := range shards {
 		if err == nil {
-			err = x.Search(context.Background(), f)
+			err = x.Search(context.Background(), collector)
 		}
 	}
-	return f, err
+	return collector, err
 }
 
-// numbered returns the hits with the numbers that stand in their ids.
-func numbered(f *segment.Collector, hits []hit) ([]hit, error) {
-	found, err := f.Hits()
+// appendHits returns the hits with the numbers that stand in their ids.
+func appendHits(collector *segment.Collector, hits []hit) ([]hit, error) {
+	found, err := collector.Hits()
 	for _, h := range found {
 		number, err := strconv.Atoi(h.Document.ID)
 		if err != nil {

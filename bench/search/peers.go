@@ -78,23 +78,23 @@ func evaluateSQLite(dir string, c *collection) (quality, error) {
 	if err := s.exec("drop table titles; " + create); err != nil {
 		return quality{}, err
 	}
-	if err := s.add(0, c.titles); err != nil {
+	if err := s.addTitles(0, c.titles); err != nil {
 		return quality{}, err
 	}
 	return c.evaluate(func(text string) (hits []int, err error) {
-		match := `"` + strings.Join(split(text), `"* AND "`) + `"*`
+		match := `"` + strings.Join(splitWords(text), `"* AND "`) + `"*`
 		for len(hits) < c.maxHits {
 			page, err := s.prepare(fmt.Sprintf("select rowid, rank, title from titles "+
-				"where titles match ? order by rank limit %d offset %d", top, len(hits)))
+				"where titles match ? order by rank limit %d offset %d", topK, len(hits)))
 			if err != nil {
 				return nil, err
 			}
-			rows, err := s.rowsOf(page, match)
+			rows, err := s.runMatch(page, match)
 			s.finalize(page)
 			for _, id := range s.rows.ids[:rows] {
 				hits = append(hits, int(id))
 			}
-			if rows < top {
+			if rows < topK {
 				return hits, err
 			}
 		}

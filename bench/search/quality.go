@@ -44,9 +44,9 @@ type judgedQuery struct {
 }
 
 // countTitles returns the number of titles that have at least the given grade.
-func (q judgedQuery) countTitles(least grade) (count float64) {
+func (q judgedQuery) countTitles(minGrade grade) (count float64) {
 	for _, g := range q.grades {
-		if g >= least {
+		if g >= minGrade {
 			count++
 		}
 	}

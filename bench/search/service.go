@@ -19,30 +19,30 @@ import (
 )
 
 const (
-	stutterGoal  = 1.5 // times as long as without writes, at most
-	writeEvery   = time.Second / 5
-	freshGoal    = 1000.0  // ms after which one acknowledged write in a hundred may not be found yet
-	hostileGoal  = 2.0     // times as long as without hostile questions, at most
-	bulkLines    = 5000    // in one request
-	bulkBytesMax = 6 << 20 // of them
+	writeSlowdownGoal = 1.5 // times as long as without writes, at most
+	writeInterval     = time.Second / 5
+	visibilityGoal    = 1000.0  // ms after which one acknowledged write in a hundred may not be found yet
+	slowQueryGoal     = 2.0     // times as long as without hostile questions, at most
+	bulkLines         = 5000    // in one request
+	maxBulkBytes      = 6 << 20 // of them
 )
 
-// hostile are questions that are meant to hurt. They may be refused.
-func hostile() []string {
+// slowQueryPaths are questions that are meant to hurt. They may be refused.
+func slowQueryPaths() []string {
 	words := make([]string, 0, 32)
 	for i := range cap(words) {
 		words = append(words, string(rune('가'+i*571))+"*")
 	}
-	ask := func(q, more string) string { return "/search?all=true&q=" + url.QueryEscape(q) + more }
-	return []string{ask(strings.Join(words, " OR "), ""), ask(strings.Repeat("(", 1000)+"가", ""), ask("****", ""), ask("ㅇ*", "&count=true"),
-		ask("ㅇ OR ㅅ OR ㄱ OR ㅈ", "&count=true&facet=category&facet=region&facet=fields.brand&limit=100"),
-		ask(strings.Repeat("팝니다 ", 600), ""), ask("\"가 나 다 라 마 바 사\" OR 가 OR 나 OR 이", "&facet=id"),
-		ask("", "&sort=cheapest&count=true&limit=100")}
+	searchPath := func(q, params string) string { return "/search?all=true&q=" + url.QueryEscape(q) + params }
+	return []string{searchPath(strings.Join(words, " OR "), ""), searchPath(strings.Repeat("(", 1000)+"가", ""), searchPath("****", ""), searchPath("ㅇ*", "&count=true"),
+		searchPath("ㅇ OR ㅅ OR ㄱ OR ㅈ", "&count=true&facet=category&facet=region&facet=fields.brand&limit=100"),
+		searchPath(strings.Repeat("팝니다 ", 600), ""), searchPath("\"가 나 다 라 마 바 사\" OR 가 OR 나 OR 이", "&facet=id"),
+		searchPath("", "&sort=cheapest&count=true&limit=100")}
 }
 
-// generated returns listings as lines of JSON, as the program writes them, or regions.
-func (b *benchmark) generated(ctx context.Context, what string, n int) ([]byte, error) {
-	text, err := exec.CommandContext(ctx, b.program, "generate", "-what", what,
+// generate returns listings as lines of JSON, as the program writes them, or regions.
+func (b *benchmark) generate(ctx context.Context, dataKind string, n int) ([]byte, error) {
+	text, err := exec.CommandContext(ctx, b.program, "generate", "-what", dataKind,
 		"-n", strconv.Itoa(n), "-seed", strconv.FormatUint(b.seed, 10)).Output()
 	if err != nil {
 		err = fmt.Errorf("search generate: %w", err)
@@ -59,28 +59,28 @@ func (b *benchmark) startService(ctx context.Context, dir string) (service, erro
 	return service{server}, err
 }
 
-// bulk sends lines of listings, and fails if one is rejected.
-func (s service) bulk(ctx context.Context, lines []byte) error {
-	answer, err := load.Send(ctx, s.Addr, http.StatusOK, "POST", "/documents:bulk", ndjson, lines)
-	if err == nil && !bytes.Contains(answer, []byte(`"rejected_total":0`)) {
-		err = fmt.Errorf("listings were rejected: %.300s", answer)
+// postBulk sends lines of listings, and fails if one is rejected.
+func (s service) postBulk(ctx context.Context, lines []byte) error {
+	response, err := load.Send(ctx, s.Addr, http.StatusOK, "POST", "/documents:bulk", ndjson, lines)
+	if err == nil && !bytes.Contains(response, []byte(`"rejected_total":0`)) {
+		err = fmt.Errorf("listings were rejected: %.300s", response)
 	}
 	return err
 }
 
-// fill sends the regions and the listings.
-func (s service) fill(ctx context.Context, regions, lines []byte) error {
+// loadListings sends the regions and the listings.
+func (s service) loadListings(ctx context.Context, regions, lines []byte) error {
 	_, err := load.Send(ctx, s.Addr, http.StatusNoContent, "PUT", "/regions", load.JSON, regions)
 	for err == nil && len(lines) > 0 {
 		end := 0
 		for range bulkLines {
-			next := bytes.IndexByte(lines[end:], '\n') + 1
-			if next == 0 || end+next > bulkBytesMax {
+			lineBytes := bytes.IndexByte(lines[end:], '\n') + 1
+			if lineBytes == 0 || end+lineBytes > maxBulkBytes {
 				break
 			}
-			end += next
+			end += lineBytes
 		}
-		err = s.bulk(ctx, lines[:end])
+		err = s.postBulk(ctx, lines[:end])
 		lines = lines[end:]
 	}
 	return err
@@ -91,8 +91,8 @@ const ndjson = "Content-Type: application/x-ndjson\r\n"
 // An activity is what another client repeats during a measurement.
 type activity func(conn *load.HTTP, i int) error
 
-// ask measures clients that search in a closed loop for d, while other clients do something else.
-func (s service) ask(ctx context.Context, paths []string, clients int, d time.Duration,
+// measureSearches measures clients that search in a closed loop for d, while other clients do something else.
+func (s service) measureSearches(ctx context.Context, paths []string, clients int, d time.Duration,
 	others ...activity) (figures report.Figures, err error) {
 	conns, err := load.DialAll(ctx, s.Addr, len(others))
 	if err != nil {
@@ -102,9 +102,9 @@ func (s service) ask(ctx context.Context, paths []string, clients int, d time.Du
 	measure := func(ctx context.Context) (err error) {
 		figures, err = s.MeasureClients(ctx, clients, load.For(d), func(conn *load.HTTP, client, i int) error {
 			path := paths[(client*len(paths)/clients+i)%len(paths)]
-			answer, err := conn.Get(path)
-			if err == nil && !bytes.Contains(answer, []byte(`"complete":true`)) {
-				err = fmt.Errorf("%s: the response is incomplete: %.300s", path, answer)
+			response, err := conn.Get(path)
+			if err == nil && !bytes.Contains(response, []byte(`"complete":true`)) {
+				err = fmt.Errorf("%s: the response is incomplete: %.300s", path, response)
 			}
 			return err
 		})
@@ -114,42 +114,42 @@ func (s service) ask(ctx context.Context, paths []string, clients int, d time.Du
 	return figures, err
 }
 
-// attack asks one hostile question.
-func attack(conn *load.HTTP, i int) error {
-	questions := hostile()
-	status, answer, err := conn.Do("GET", questions[i%len(questions)], "", nil)
+// sendSlowQuery asks one hostile question.
+func sendSlowQuery(conn *load.HTTP, i int) error {
+	paths := slowQueryPaths()
+	status, response, err := conn.Do("GET", paths[i%len(paths)], "", nil)
 	if err == nil && status >= 500 && status != http.StatusServiceUnavailable {
-		err = fmt.Errorf("%.100s: %d: %.300s", questions[i%len(questions)], status, answer)
+		err = fmt.Errorf("%.100s: %d: %.300s", paths[i%len(paths)], status, response)
 	}
 	return err
 }
 
-// put writes a listing, and returns a word that only this one has.
-func put(conn *load.HTTP) (word string, err error) {
+// writeUniqueListing writes a listing, and returns a word that only this one has.
+func writeUniqueListing(conn *load.HTTP) (word string, err error) {
 	word = "x" + strconv.FormatInt(time.Now().UnixNano(), 36)
 	body := fmt.Sprintf(`{"id":%q,"title":"%s 자전거","region":"r0001"}`, word, word)
 	_, err = conn.Post("/documents:bulk", ndjson, []byte(body))
 	return word, err
 }
 
-// fresh returns how long after its acknowledgement a write was found.
-func fresh(conn *load.HTTP) (time.Duration, error) {
-	word, err := put(conn)
+// timeUntilSearchable returns how long after its acknowledgement a write was found.
+func timeUntilSearchable(conn *load.HTTP) (time.Duration, error) {
+	word, err := writeUniqueListing(conn)
 	acknowledged := time.Now()
-	var answer []byte
-	for err == nil && !bytes.Contains(answer, []byte(`"id":"`+word)) {
-		answer, err = conn.Get("/search?all=true&q=" + word)
+	var response []byte
+	for err == nil && !bytes.Contains(response, []byte(`"id":"`+word)) {
+		response, err = conn.Get("/search?all=true&q=" + word)
 	}
 	return time.Since(acknowledged), err
 }
 
 // service measures the built program over HTTP.
 func (b *benchmark) service(ctx context.Context) error {
-	regions, err := b.generated(ctx, "regions", 0)
+	regions, err := b.generate(ctx, "regions", 0)
 	if err != nil {
 		return err
 	}
-	lines, err := b.generated(ctx, "listings", b.documents)
+	lines, err := b.generate(ctx, "listings", b.documents)
 	if err != nil {
 		return err
 	}
@@ -159,8 +159,8 @@ func (b *benchmark) service(ctx context.Context) error {
 	}
 	defer s.Stop()
 	b.Step("sending %s listings", report.FormatCount(b.documents))
-	begin := time.Now()
-	if err := s.fill(ctx, regions, lines); err != nil {
+	start := time.Now()
+	if err := s.loadListings(ctx, regions, lines); err != nil {
 		return err
 	}
 	cpu, err := s.CPU()
@@ -168,49 +168,49 @@ func (b *benchmark) service(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintf(b.Out, "the service ingested %s listings (%d MB) in %.1f s, using %.1f s of CPU\n\n",
-		report.FormatCount(b.documents), len(lines)/1e6, time.Since(begin).Seconds(), cpu.Seconds())
-	b.stutter(ctx, s)
-	b.crowds(ctx, s)
+		report.FormatCount(b.documents), len(lines)/1e6, time.Since(start).Seconds(), cpu.Seconds())
+	b.compareWithWrites(ctx, s)
+	b.compareWithSlowQueries(ctx, s)
 	return nil
 }
 
-// stutter measures what writes cost those who search meanwhile.
-func (b *benchmark) stutter(ctx context.Context, s service) {
+// compareWithWrites measures what writes cost those who search meanwhile.
+func (b *benchmark) compareWithWrites(ctx context.Context, s service) {
 	rows := report.Rows("no writes", "5 writes per second")
-	paths := b.paths()
+	paths := b.searchBoxPaths()
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
 		if i == 0 {
-			return s.ask(ctx, paths, 1, b.Duration())
+			return s.measureSearches(ctx, paths, 1, b.Duration())
 		}
 		next := time.Now()
-		return s.ask(ctx, paths, 1, b.Duration(), func(conn *load.HTTP, _ int) error {
-			next = next.Add(writeEvery)
+		return s.measureSearches(ctx, paths, 1, b.Duration(), func(conn *load.HTTP, _ int) error {
+			next = next.Add(writeInterval)
 			time.Sleep(time.Until(next))
-			_, err := put(conn)
+			_, err := writeUniqueListing(conn)
 			return err
 		})
 	})
 	results.Table("searches over HTTP, one client", report.Integer("searches/s").Of(proc.Rate),
 		report.Millis("p50"), report.Millis("p99"))
 	b.Goal("p99 with 5 writes per second ÷ without writes", "≤",
-		results.Ratio(rows[1].Name, rows[0].Name, "p99"), stutterGoal)
+		results.Ratio(rows[1].Name, rows[0].Name, "p99"), writeSlowdownGoal)
 }
 
-func (b *benchmark) crowds(ctx context.Context, s service) {
+func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 	const foundAfter = "p99 until a write is searchable"
 	rows := report.Rows("1 client", "8 clients", "8 clients, plus one with slow queries")
-	paths := b.paths()
+	paths := b.searchBoxPaths()
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
 		var delays []time.Duration
 		others := []activity{func(conn *load.HTTP, _ int) error {
-			delay, err := fresh(conn)
+			delay, err := timeUntilSearchable(conn)
 			delays = append(delays, delay)
 			return err
 		}}
 		if i == 2 {
-			others = append(others, attack)
+			others = append(others, sendSlowQuery)
 		}
-		figures, err := s.ask(ctx, paths, []int{1, 8, 8}[i], b.Duration(), others...)
+		figures, err := s.measureSearches(ctx, paths, []int{1, 8, 8}[i], b.Duration(), others...)
 		if err != nil {
 			return nil, err
 		}
@@ -221,14 +221,14 @@ func (b *benchmark) crowds(ctx context.Context, s service) {
 		report.Integer("searches/s").Of(proc.Rate), report.Integer("per CPU s").Of(proc.PerCPU),
 		report.Millis("p50"), report.Millis("p99"), report.Millis(foundAfter))
 	b.Goal("p99 delay until an acknowledged write is searchable, ms", "≤",
-		results.Median(rows[1].Name, foundAfter), freshGoal)
+		results.Median(rows[1].Name, foundAfter), visibilityGoal)
 	b.Goal("p99 with deliberately slow queries ÷ without them", "≤",
-		results.Ratio(rows[2].Name, rows[1].Name, "p99"), hostileGoal)
+		results.Ratio(rows[2].Name, rows[1].Name, "p99"), slowQueryGoal)
 }
 
-// paths are questions as people type them, as requests.
-func (b *benchmark) paths() (paths []string) {
-	for next := demo.Queries(b.seed, demo.Regions(b.seed, demo.RegionsUsual)); len(paths) < b.asks; {
+// searchBoxPaths are questions as people type them, as requests.
+func (b *benchmark) searchBoxPaths() (paths []string) {
+	for next := demo.Queries(b.seed, demo.Regions(b.seed, demo.RegionsUsual)); len(paths) < b.queryCount; {
 		q := next()
 		path := "/search?q=" + url.QueryEscape(q.Text)
 		if q.Near != nil {

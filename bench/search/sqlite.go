@@ -49,9 +49,9 @@ func openSQLite(dir string) (_ engine, err error) {
 		return nil, err
 	}
 	for sql, statement := range map[string]*unsafe.Pointer{
-		"insert into titles(rowid, title) values (?, ?)":                                                      &s.insert,
-		fmt.Sprintf("select rowid, rank, title from titles where titles match ? order by rank limit %d", top): &s.rank,
-		"select count(*), 0.0, null from titles where titles match ?":                                         &s.count,
+		"insert into titles(rowid, title) values (?, ?)":                                                       &s.insert,
+		fmt.Sprintf("select rowid, rank, title from titles where titles match ? order by rank limit %d", topK): &s.rank,
+		"select count(*), 0.0, null from titles where titles match ?":                                          &s.count,
 	} {
 		if *statement, err = s.prepare(sql); err != nil {
 			return nil, err
@@ -64,27 +64,27 @@ func (s *sqlite) prepare(sql string) (statement unsafe.Pointer, err error) {
 	text := C.CString(sql)
 	defer C.free(unsafe.Pointer(text))
 	if code := C.lite_prepare(s.db, text, &statement); code != 0 {
-		return nil, s.failed(sql, code)
+		return nil, s.lastError(sql, code)
 	}
 	return statement, nil
 }
 
 func (s *sqlite) finalize(statement unsafe.Pointer) { C.lite_finalize(statement) }
 
-func (s *sqlite) failed(what string, code C.int) error {
-	return fmt.Errorf("%s: code %d: %s", what, code, C.GoString(C.lite_errmsg(s.db)))
+func (s *sqlite) lastError(operation string, code C.int) error {
+	return fmt.Errorf("%s: code %d: %s", operation, code, C.GoString(C.lite_errmsg(s.db)))
 }
 
 func (s *sqlite) exec(sql string) error {
 	text := C.CString(sql)
 	defer C.free(unsafe.Pointer(text))
 	if code := C.lite_exec(s.db, text); code != 0 {
-		return s.failed(sql, code)
+		return s.lastError(sql, code)
 	}
 	return nil
 }
 
-func (s *sqlite) add(first int, titles []string) error {
+func (s *sqlite) addTitles(first int, titles []string) error {
 	if err := s.exec("begin"); err != nil {
 		return err
 	}
@@ -96,36 +96,36 @@ func (s *sqlite) add(first int, titles []string) error {
 	}
 	code := C.lite_add(s.insert, C.int64_t(first), (*C.char)(unsafe.Pointer(unsafe.SliceData(texts))), unsafe.SliceData(ends), C.int(len(ends)))
 	if code != 0 {
-		return s.failed("insert", code)
+		return s.lastError("insert", code)
 	}
 	return s.exec("commit")
 }
 
-// settle merges the index into one piece.
-func (s *sqlite) settle() error {
+// optimize merges the index into one piece.
+func (s *sqlite) optimize() error {
 	return s.exec("insert into titles(titles) values ('optimize'); pragma wal_checkpoint(truncate)")
 }
 
-func (s *sqlite) ask(statement unsafe.Pointer, q question) (int, error) {
-	joint := `" AND "`
+func (s *sqlite) runQuery(statement unsafe.Pointer, q searchQuery) (int, error) {
+	separator := `" AND "`
 	if q.Any {
-		joint = `" OR "`
+		separator = `" OR "`
 	}
-	return s.rowsOf(statement, `"`+strings.Join(q.Words, joint)+`"`)
+	return s.runMatch(statement, `"`+strings.Join(q.Words, separator)+`"`)
 }
 
-// rowsOf asks in FTS5's own language, and returns how many rows there are in s.rows.
-func (s *sqlite) rowsOf(statement unsafe.Pointer, match string) (int, error) {
+// runMatch asks in FTS5's own language, and returns how many rows there are in s.rows.
+func (s *sqlite) runMatch(statement unsafe.Pointer, match string) (int, error) {
 	s.match = append(s.match[:0], match...)
 	rows := C.lite_ask(statement, (*C.char)(unsafe.Pointer(&s.match[0])), C.int(len(s.match)), s.rows)
 	if rows < 0 {
-		return 0, s.failed(string(s.match), -rows)
+		return 0, s.lastError(string(s.match), -rows)
 	}
 	return int(rows), nil
 }
 
-func (s *sqlite) best(q question, hits []hit) ([]hit, error) {
-	rows, err := s.ask(s.rank, q)
+func (s *sqlite) topHits(q searchQuery, hits []hit) ([]hit, error) {
+	rows, err := s.runQuery(s.rank, q)
 	start := C.int(0)
 	for i := range rows {
 		end := s.rows.ends[i]
@@ -135,8 +135,8 @@ func (s *sqlite) best(q question, hits []hit) ([]hit, error) {
 	return hits, err
 }
 
-func (s *sqlite) total(q question) (int, error) {
-	_, err := s.ask(s.count, q)
+func (s *sqlite) countMatches(q searchQuery) (int, error) {
+	_, err := s.runQuery(s.count, q)
 	return int(s.rows.ids[0]), err
 }
 

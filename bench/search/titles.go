@@ -22,77 +22,77 @@ const (
 // The systems, by the names in the tables.
 const oursName, bleveName, fts5Name = "dongne", "Bleve " + bleveVersion, "SQLite FTS5"
 
-var engines = map[string]func(dir string) (engine, error){oursName: openOurs, bleveName: openBleve, fts5Name: openSQLite}
+var engines = map[string]func(dir string) (engine, error){oursName: openDongne, bleveName: openBleve, fts5Name: openSQLite}
 
-// kind is questions of one kind, with their true answers.
-type kind struct {
-	name      string
-	questions []question
-	answers   []answer
+// querySet is questions of one kind, with their true answers.
+type querySet struct {
+	name     string
+	queries  []searchQuery
+	expected []expectedResult
 }
 
 const (
-	all       = iota // of the words
-	any              // one of the words
-	parts            // all, also as parts of others: only ours
-	peerKinds = parts
+	andSet     = iota // of the words
+	orSet             // one of the words
+	partialSet        // all, also as parts of others: only ours
+	peerSets   = partialSet
 )
 
-func (b *benchmark) kinds(ctx context.Context) ([]kind, *truth, error) {
-	titles, err := b.source().titles()
+func (b *benchmark) titleQuerySets(ctx context.Context) ([]querySet, *referenceIndex, error) {
+	titles, err := b.titleSource().load()
 	if err != nil {
 		return nil, nil, err
 	}
 	b.documents = len(titles) // those of a file
-	t := learn(titles)
-	kinds := []kind{
-		all:   {name: "AND", questions: ask(b.seed, titles, b.asks, false)},
-		any:   {name: "OR", questions: ask(b.seed, titles, b.asks, true)},
-		parts: {name: "AND with partial matches", questions: ask(b.seed, titles, b.asks, false)},
+	ref := newTitleReference(titles)
+	sets := []querySet{
+		andSet:     {name: "AND", queries: randomQueries(b.seed, titles, b.queryCount, false)},
+		orSet:      {name: "OR", queries: randomQueries(b.seed, titles, b.queryCount, true)},
+		partialSet: {name: "AND with partial matches", queries: randomQueries(b.seed, titles, b.queryCount, false)},
 	}
-	for k := range kinds {
-		for i := range kinds[k].questions {
+	for k := range sets {
+		for i := range sets[k].queries {
 			if ctx.Err() != nil {
 				return nil, nil, ctx.Err()
 			}
-			if k == parts {
-				kinds[k].questions[i].Mode = text.Parts
+			if k == partialSet {
+				sets[k].queries[i].Mode = text.Parts
 			}
-			kinds[k].answers = append(kinds[k].answers, t.answer(kinds[k].questions[i]))
+			sets[k].expected = append(sets[k].expected, ref.search(sets[k].queries[i]))
 		}
 	}
-	return kinds, t, nil
+	return sets, ref, nil
 }
 
 // titles compares all systems on titles alone.
 func (b *benchmark) titles(ctx context.Context) error {
 	b.Step("computing the expected results")
-	kinds, t, err := b.kinds(ctx)
+	sets, ref, err := b.titleQuerySets(ctx)
 	if err != nil {
 		return err
 	}
 	rows := withPeers(bleveName, fts5Name)
-	answers := make([][][]found, len(rows))
+	got := make([][][]searchResult, len(rows))
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
-		name, asked := rows[i].Name, kinds
-		job := task{System: name, Dir: dir, Titles: b.source(), Length: b.Duration(), Profile: b.profile}
+		name, engineSets := rows[i].Name, sets
+		job := task{System: name, Dir: dir, Titles: b.titleSource(), Length: b.Duration(), Profile: b.profile}
 		if name != oursName {
-			asked, job.Profile = kinds[:peerKinds], ""
+			engineSets, job.Profile = sets[:peerSets], ""
 		}
-		job.Questions = questionsOf(asked)
-		m, err := proc.RunInWorker[measured](ctx, job)
+		job.Queries = queryLists(engineSets)
+		m, err := proc.RunInWorker[workerResult](ctx, job)
 		if err != nil {
 			return nil, err
 		}
-		for k := range asked {
-			for q, f := range m.Answers[k] {
+		for k := range engineSets {
+			for q, f := range m.Results[k] {
 				// Bleve has another BM25.
-				if err := t.check(asked[k].questions[q], asked[k].answers[q], f, name != bleveName); err != nil {
-					return nil, fmt.Errorf("%s %q: %w", asked[k].name, asked[k].questions[q], err)
+				if err := ref.check(engineSets[k].queries[q], engineSets[k].expected[q], f, name != bleveName); err != nil {
+					return nil, fmt.Errorf("%s %q: %w", engineSets[k].name, engineSets[k].queries[q], err)
 				}
 			}
 		}
-		answers[i] = m.Answers
+		got[i] = m.Results
 		return m.Figures, nil
 	})
 	results.Table(fmt.Sprintf("indexing %s titles in batches of %d", report.FormatCount(b.documents), batchTitles),
@@ -100,14 +100,14 @@ func (b *benchmark) titles(ctx context.Context) error {
 		report.Number("CPU s with merges", "%.2f"), report.Number("MB on disk", "%.1f"),
 		report.Number("disk ÷ text size", "%.2f"), report.Number("peak MiB", "%.0f"),
 		report.Number("MiB afterwards", "%.0f"))
-	results.Table("top ten results; every result is verified", answerColumns(kinds)...)
+	results.Table("top ten results; every result is verified", queryColumns(sets)...)
 	if results.Row(oursName).SkipReason != "" {
 		return nil
 	}
-	b.noteTitleGoals(results)
+	b.recordTitleGoals(results)
 	if results.Row(fts5Name).SkipReason == "" {
 		b.Goal("largest difference from FTS5's scores, in millionths", "≤",
-			1e6*furthest(answers[0], answers[2]), 1e6*scoreTolerance)
+			1e6*maxScoreDifference(got[0], got[2]), 1e6*scoreTolerance)
 	}
 	return nil
 }
@@ -121,29 +121,29 @@ func withPeers(bleve, sqlite string) []report.Row {
 	return rows
 }
 
-func questionsOf(kinds []kind) (lists [][]question) {
-	for _, k := range kinds {
-		lists = append(lists, k.questions)
+func queryLists(sets []querySet) (lists [][]searchQuery) {
+	for _, k := range sets {
+		lists = append(lists, k.queries)
 	}
 	return lists
 }
 
-func answerColumns(kinds []kind) (columns []report.Column) {
-	for i, k := range kinds {
-		columns = append(columns, report.Integer(k.name+": CPU µs").Of(figure(i, "CPU")),
-			report.Integer("p50 µs").Of(figure(i, "p50")), report.Integer("p99 µs").Of(figure(i, "p99")))
+func queryColumns(sets []querySet) (columns []report.Column) {
+	for i, k := range sets {
+		columns = append(columns, report.Integer(k.name+": CPU µs").Of(figureName(i, "CPU")),
+			report.Integer("p50 µs").Of(figureName(i, "p50")), report.Integer("p99 µs").Of(figureName(i, "p99")))
 	}
 	return columns
 }
 
-func (b *benchmark) noteTitleGoals(results report.Results) {
-	andCPU, orCPU := figure(all, "CPU"), figure(any, "CPU")
+func (b *benchmark) recordTitleGoals(results report.Results) {
+	andCPU, orCPU := figureName(andSet, "CPU"), figureName(orSet, "CPU")
 	b.Goal("AND queries per CPU second ÷ Bleve", "≥", results.Ratio(bleveName, oursName, andCPU), andBleveGoal)
 	b.Goal("AND queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, oursName, andCPU), andFTS5Goal)
 	b.Goal("OR queries per CPU second ÷ Bleve", "≥", results.Ratio(bleveName, oursName, orCPU), orBleveGoal)
 	b.Goal("OR queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, oursName, orCPU), orFTS5Goal)
 	b.Goal("CPU time of AND with partial matches ÷ whole words", "≤",
-		results.Median(oursName, figure(parts, "CPU"))/results.Median(oursName, andCPU), partsGoal)
+		results.Median(oursName, figureName(partialSet, "CPU"))/results.Median(oursName, andCPU), partsGoal)
 	b.Goal("titles indexed per CPU second ÷ Bleve", "≥",
 		results.Ratio(bleveName, oursName, "CPU s"), indexBleveGoal)
 	b.Goal("titles indexed per CPU second ÷ FTS5", "≥",
@@ -151,14 +151,14 @@ func (b *benchmark) noteTitleGoals(results report.Results) {
 	b.Goal("peak memory ÷ Bleve", "≤", results.Ratio(oursName, bleveName, "peak MiB"), memoryGoal)
 }
 
-// furthest returns the greatest difference between scores at the same place of the same answer.
-func furthest(a, b [][]found) (most float64) {
-	for k := range peerKinds {
+// maxScoreDifference returns the greatest difference between scores at the same place of the same answer.
+func maxScoreDifference(a, b [][]searchResult) (largest float64) {
+	for k := range peerSets {
 		for q := range a[k] {
 			for i, h := range a[k][q].Hits {
-				most = max(most, math.Abs(h.Score-b[k][q].Hits[i].Score))
+				largest = max(largest, math.Abs(h.Score-b[k][q].Hits[i].Score))
 			}
 		}
 	}
-	return most
+	return largest
 }

@@ -21,11 +21,11 @@ const (
 	commonWords = 20
 )
 
-// commonest returns the words of several characters that most titles have.
-func commonest(titles []string) []string {
+// mostCommonWords returns the words of several characters that most titles have.
+func mostCommonWords(titles []string) []string {
 	count := map[string]int{}
 	for _, title := range titles {
-		for _, word := range split(title) {
+		for _, word := range splitWords(title) {
 			if utf8.RuneCountInString(word) > 1 {
 				count[word]++
 			}
@@ -37,7 +37,7 @@ func commonest(titles []string) []string {
 
 // word measures what one common word costs the service as it is read by default, and as a whole word.
 func (b *benchmark) word(ctx context.Context) error {
-	titles, err := b.source().titles()
+	titles, err := b.titleSource().load()
 	if err != nil {
 		return err
 	}
@@ -47,17 +47,17 @@ func (b *benchmark) word(ctx context.Context) error {
 		return err
 	}
 	defer s.Stop()
-	if err := s.fill(ctx, []byte(`{"items":[]}`), titleLines(titles)); err != nil {
+	if err := s.loadListings(ctx, []byte(`{"items":[]}`), titleLines(titles)); err != nil {
 		return err
 	}
 	modes, cpu := []string{"parts", "words"}, [2]float64{}
 	for i, mode := range modes {
 		var paths []string
-		for _, word := range commonest(titles) {
+		for _, word := range mostCommonWords(titles) {
 			paths = append(paths, "/search?limit=10&match="+mode+"&q="+url.QueryEscape(word))
 		}
 		for range 2 { // the first time it is still merging what it was sent
-			figures, err := s.ask(ctx, paths, 1, b.Duration())
+			figures, err := s.measureSearches(ctx, paths, 1, b.Duration())
 			if err != nil {
 				return err
 			}

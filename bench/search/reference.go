@@ -1,0 +1,199 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"dongne/internal/text"
+	"dongne/search/segment"
+)
+
+// scoreTolerance is how far a score may be from the true one.
+const scoreTolerance = 1e-6
+
+// referenceIndex computes the expected results by reading all documents.
+type referenceIndex struct {
+	wordNumbers map[string]uint32   // by word
+	documents   []tokenizedDocument // by number
+	count       float64             // the number of documents that have words
+	words       [fieldCount]float64 // the total number of words in each field
+}
+
+// tokenizedDocument is a document with the numbers of its words.
+type tokenizedDocument struct {
+	*segment.Document
+	words [fieldCount][]uint32
+}
+
+const fieldCount = 2 // title and body
+
+// expectedResult is the expected result of a query.
+type expectedResult struct {
+	total       int       // documents that match
+	topScores   []float64 // the highest scores, in order
+	frequencies []float64 // the number of documents for each word of the query
+}
+
+// newTitleReference adds documents that have only titles.
+func newTitleReference(titles []string) *referenceIndex {
+	t := newReferenceIndex(len(titles))
+	for i, title := range titles {
+		t.set(i, &segment.Document{Title: title})
+	}
+	return t
+}
+
+func newReferenceIndex(documents int) *referenceIndex {
+	return &referenceIndex{wordNumbers: map[string]uint32{}, documents: make([]tokenizedDocument, documents)}
+}
+
+// set replaces the document with a number. A nil document deletes it.
+func (t *referenceIndex) set(number int, d *segment.Document) {
+	r := &t.documents[number]
+	if r.Document != nil {
+		t.count--
+	}
+	for f := range r.words {
+		t.words[f] -= float64(len(r.words[f]))
+	}
+	*r = tokenizedDocument{Document: d}
+	if d == nil {
+		return
+	}
+	t.count++
+	for f, s := range [...]string{d.Title, d.Body} {
+		for _, word := range splitWords(s) {
+			n, known := t.wordNumbers[word]
+			if !known {
+				n = uint32(len(t.wordNumbers))
+				t.wordNumbers[word] = n
+			}
+			r.words[f] = append(r.words[f], n)
+		}
+		t.words[f] += float64(len(r.words[f]))
+	}
+}
+
+// wordWeights returns the weight of each known word as a match for a query word. In modes other than
+// text.Whole, it uses package text to compare every word.
+func (t *referenceIndex) wordWeights(word string, mode text.Mode) []float64 {
+	weights := make([]float64, len(t.wordNumbers))
+	if mode == text.Whole {
+		if n, known := t.wordNumbers[word]; known {
+			weights[n] = 1
+		}
+		return weights
+	}
+	p := text.Compile(word, mode)
+	for candidate, n := range t.wordNumbers {
+		weights[n] = float64(p.Match([]byte(candidate)).Eighths()) / 8
+	}
+	return weights
+}
+
+func (t *referenceIndex) queryWeights(q searchQuery) (weightsByWord [][]float64) {
+	for _, word := range q.Words {
+		weightsByWord = append(weightsByWord, t.wordWeights(word, q.Mode))
+	}
+	return weightsByWord
+}
+
+// search reads all documents twice: first to count them, and then to score them.
+func (t *referenceIndex) search(q searchQuery) expectedResult {
+	weightsByWord := t.queryWeights(q)
+	a := expectedResult{frequencies: make([]float64, len(weightsByWord))}
+	var matches []int
+	for number, d := range t.documents {
+		if t.matches(d, q, weightsByWord, a.frequencies) {
+			matches = append(matches, number)
+		}
+	}
+	a.total = len(matches)
+	for _, number := range matches {
+		score := t.score(number, weightsByWord, a.frequencies)
+		if rank, _ := slices.BinarySearchFunc(a.topScores, score, func(a, b float64) int { return cmp.Compare(b, a) }); rank < topK {
+			a.topScores = slices.Insert(a.topScores, rank, score)
+			a.topScores = a.topScores[:min(len(a.topScores), topK)]
+		}
+	}
+	return a
+}
+
+// matches adds a document's words to the frequencies, and reports whether it matches the query.
+func (t *referenceIndex) matches(d tokenizedDocument, q searchQuery, weightsByWord [][]float64, frequencies []float64) bool {
+	matchedWords := 0
+	for i, weights := range weightsByWord {
+		if _, distinct := t.occurrences(d, weights); distinct > 0 {
+			frequencies[i] += float64(distinct)
+			matchedWords++
+		}
+	}
+	return (matchedWords == len(weightsByWord) || matchedWords > 0 && q.Any) && (q.keep == nil || q.keep(d.Document))
+}
+
+// score returns a document's BM25 score, or 0 if it has none of the words. It follows FTS5
+// (https://www.sqlite.org/fts5.html#the_bm25_function): k1 is 1.2, b is 0.75, and the inverse document
+// frequency is at least 1e-6. A word weighs 0.4 in a body, and counts only once in a title.
+func (t *referenceIndex) score(number int, weightsByWord [][]float64, frequencies []float64) (score float64) {
+	for i, weights := range weightsByWord {
+		count, _ := t.occurrences(t.documents[number], weights)
+		frequency := min(frequencies[i], t.count)
+		score += max(math.Log((t.count-frequency+0.5)/(frequency+0.5)), 1e-6) * count * 2.2 / (count + 1.2)
+	}
+	return score
+}
+
+// occurrences returns the sum of the weights of a document's matching words, adjusted for the length
+// of their fields, and the number of different matching words.
+func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (count float64, distinct int) {
+	var seenBuf [8]uint32
+	seen := seenBuf[:0]
+	for f, words := range d.words {
+		maxWeight, sumWeights := 0.0, 0.0
+		for _, n := range words {
+			if weights[n] == 0 {
+				continue
+			}
+			maxWeight, sumWeights = max(maxWeight, weights[n]), sumWeights+weights[n]
+			if !slices.Contains(seen, n) {
+				seen = append(seen, n)
+			}
+		}
+		if sumWeights == 0 {
+			continue
+		}
+		norm := 0.25 + 0.75*float64(len(words))*t.count/t.words[f]
+		if [...]float64{maxWeight, sumWeights}[f] <= 0.5 { // a weak match gains little from a short field
+			norm = max(norm, 0.9+norm/10)
+		}
+		count += [...]float64{maxWeight, 0.4 * sumWeights}[f] / norm
+	}
+	return count, len(seen)
+}
+
+// check compares a result with the expected one. Hits with equal scores may be in any order. Without
+// scores, it checks only which documents were found, and how many.
+func (t *referenceIndex) check(q searchQuery, want expectedResult, got searchResult, checkScores bool) error {
+	if got.Total != want.total || len(got.Hits) != len(want.topScores) {
+		return fmt.Errorf("got %d hits of %d, want %d of %d", len(got.Hits), got.Total, len(want.topScores), want.total)
+	}
+	weightsByWord, seen := t.queryWeights(q), map[int]bool{}
+	for i, h := range got.Hits {
+		d := t.documents[h.Number]
+		if !t.matches(d, q, weightsByWord, make([]float64, len(weightsByWord))) || seen[h.Number] || h.Title != d.Title {
+			return fmt.Errorf("hit %d is document %d, %q, which does not match or is a duplicate", i,
+				h.Number, h.Title)
+		}
+		seen[h.Number] = true
+		score := t.score(h.Number, weightsByWord, want.frequencies)
+		if checkScores && (math.Abs(h.Score-score) > scoreTolerance || math.Abs(h.Score-want.topScores[i]) > scoreTolerance) {
+			return fmt.Errorf("hit %d is document %d with score %.9f; "+
+				"the expected score is %.9f for this document and %.9f for this rank",
+				i, h.Number,
+				h.Score, score, want.topScores[i])
+		}
+	}
+	return nil
+}
