@@ -17,8 +17,9 @@ import (
 
 const bleveVersion = "2.5.7"
 
-// bleveEngine is Bleve at its quickest: documents made by hand, no reflection; words with frequencies and lengths but no places
-// and no columns; a tokenizer that splits and folds in one go. A batch returns when it is on disk.
+// A bleveEngine is Bleve, configured for speed. It builds documents directly instead of by
+// reflection. It indexes term frequencies and lengths, but no positions or doc values. Its
+// tokenizer splits and lowercases in one pass. A batch returns when it is on disk.
 type bleveEngine struct {
 	index    bleve.Index
 	analyzer analysis.Analyzer
@@ -33,7 +34,8 @@ func openBleve(dir string) (engine, error) {
 	return &bleveEngine{x, &analysis.DefaultAnalyzer{Tokenizer: wordTokenizer{}}}, err
 }
 
-// wordTokenizer are runs of letters and digits. The titles are ASCII and Hangul, where lowering a letter does not change its length.
+// A wordTokenizer splits text into runs of letters and digits, and lowercases them in place. That
+// works because the titles are ASCII and Hangul, where lowercasing does not change the length.
 type wordTokenizer struct{}
 
 func (wordTokenizer) Tokenize(text []byte) analysis.TokenStream {

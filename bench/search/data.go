@@ -16,21 +16,22 @@ import (
 	"dongne/search/shard"
 )
 
-// topK is how many hits an answer has.
+// topK is the number of hits that a query returns.
 const topK = 10
 
-// searchQuery asks for the best documents with all of some words, or with any.
+// A searchQuery requests the best documents that contain all of its words, or any of them if Any is
+// set.
 type searchQuery struct {
 	Any   bool
-	Words []string // different ones, folded
+	Words []string // distinct and case-folded
 	Mode  text.Mode
 
-	Filter  string   // in the language of package query; it is true of those that keep is true of
-	Regions []string // nil: all
+	Filter  string   // in package query's syntax; must select the same documents as keep
+	Regions []string // nil for all regions
 	keep    func(d *segment.Document) bool
 }
 
-// searchBoxQuery returns a question that a person may type, within some neighbourhoods.
+// searchBoxQuery converts a sample query, as a user would type it, that is limited to some regions.
 func searchBoxQuery(q demo.Query) searchQuery {
 	return searchQuery{Words: splitWords(q.Text), Mode: text.Parts, Regions: q.Regions,
 		keep: func(d *segment.Document) bool { return slices.Contains(q.Regions, d.Region) }}
@@ -43,14 +44,14 @@ func (q searchQuery) String() string {
 	return strings.Join(q.Words, " ")
 }
 
-// hit is a document that was found.
+// A hit is a document in a search result.
 type hit struct {
 	Number int
 	Score  float64
 	Title  string
 }
 
-// listingGenerator returns an endless row of documents, whose ids are their numbers.
+// listingGenerator returns a function that generates listings, with the IDs 0, 1, 2 and so on.
 func listingGenerator(seed uint64, regions []shard.Region) func() segment.Document {
 	next, n := demo.Listings(seed, regions), 0
 	return func() segment.Document {
@@ -61,15 +62,17 @@ func listingGenerator(seed uint64, regions []shard.Region) func() segment.Docume
 	}
 }
 
-// stripPunctuation leaves out signs and emojis, of which each system thinks something else.
+// stripPunctuation removes punctuation and emoji, because each engine treats them differently.
 func stripPunctuation(s string) string { return strings.Join(strings.FieldsFunc(s, isSeparator), " ") }
 
 func isSeparator(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 
-// splitWords returns the words of a text as anybody would read them. It is not what the engines use.
+// splitWords returns the lowercase words of s. It is a naive tokenizer that none of the engines
+// use.
 func splitWords(s string) []string { return strings.FieldsFunc(strings.ToLower(s), isSeparator) }
 
-// generateTitles returns the titles of n listings, in one piece of memory. None has a word twice: the systems think differently of that.
+// generateTitles returns the titles of n listings, which share one allocation. No title repeats a
+// word, because the engines score repetitions differently.
 func generateTitles(seed uint64, n int) []string {
 	next := listingGenerator(seed, demo.Regions(seed, demo.RegionsUsual))
 	var buf []byte
@@ -85,16 +88,17 @@ func generateTitles(seed uint64, n int) []string {
 	return titles
 }
 
-// titleSource says which titles are measured.
+// A titleSource selects the titles to measure with.
 type titleSource struct {
-	File  string // in UTF-8, a title in each line; empty: so many are made up
+	File  string // UTF-8, one title per line; if empty, Count titles are generated
 	Seed  uint64
 	Count int
 }
 
-const maxTitleBytes = 300 // longer lines of a file are left out
+const maxTitleBytes = 300 // longer lines of a file are skipped
 
-// load returns them; those of a file without signs and repeated words, as generateTitles has them.
+// load returns the titles. Titles from a file have their punctuation and repeated words removed,
+// like generated ones. It fails if no title has at least three words.
 func (s titleSource) load() (titles []string, err error) {
 	if s.File == "" {
 		return generateTitles(s.Seed, s.Count), nil
@@ -106,7 +110,8 @@ func (s titleSource) load() (titles []string, err error) {
 	if !utf8.Valid(data) {
 		return nil, fmt.Errorf("%s is not valid UTF-8", s.File)
 	}
-	isTooLong := func(word string) bool { return utf8.RuneCountInString(word) > text.WordRunesMax } // by ours, and not by the others
+	// Dongne truncates such words, but the peers do not.
+	isTooLong := func(word string) bool { return utf8.RuneCountInString(word) > text.WordRunesMax }
 	for line := range strings.Lines(string(data)) {
 		if title := dropRepeatedWords(keepPortableWords(string(text.Fold(nil, line)))); title != "" && len(title) <= maxTitleBytes && !slices.ContainsFunc(splitWords(title), isTooLong) {
 			titles = append(titles, title)
@@ -118,12 +123,13 @@ func (s titleSource) load() (titles []string, err error) {
 	return titles, nil
 }
 
-// keepPortableWords leaves out all of a folded text but words of Hangul syllables, a to z and digits: of these all systems think the same.
+// keepPortableWords removes everything from a case-folded text except words of Hangul syllables, a
+// to z and digits. All engines tokenize those in the same way.
 func keepPortableWords(s string) string {
 	return strings.Join(strings.FieldsFunc(s, func(r rune) bool { return (r < '가' || r > '힣') && (r > unicode.MaxASCII || isSeparator(r)) }), " ")
 }
 
-// dropRepeatedWords leaves out the words of a text that were there before.
+// dropRepeatedWords keeps only the first occurrence of each word in s, ignoring case.
 func dropRepeatedWords(s string) string {
 	var words []string
 	for _, word := range strings.Fields(s) {
@@ -134,7 +140,8 @@ func dropRepeatedWords(s string) string {
 	return strings.Join(words, " ")
 }
 
-// randomQueries makes n questions out of two or three words that stand in one title: common ones more often, and always with an answer.
+// randomQueries returns n queries, each with two or three words from one random title. Common words
+// thus appear more often, and every query has a hit.
 func randomQueries(seed uint64, titles []string, n int, matchAny bool) []searchQuery {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	var queries []searchQuery

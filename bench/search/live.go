@@ -16,12 +16,13 @@ import (
 )
 
 const (
-	latencyGoal    = 0.5 // ms that one answer in a hundred may take longer, in process
-	diskGoal       = 1.3 // times the listings as lines of JSON, at most
-	changeInterval = 10  // of so many listings one is deleted or replaced, and nothing of that is forgotten yet
+	latencyGoal = 0.5 // maximum in-process p99, in ms
+	diskGoal    = 1.3 // maximum ratio to the size of the listings as JSON lines
+	// One in this many listings is deleted or replaced; the old versions stay in the index.
+	changeInterval = 10
 )
 
-// liveIndex is listings with all that they have, in a shard where some were deleted and others replaced.
+// A liveIndex is a shard of complete listings, some of which have been deleted or replaced.
 type liveIndex struct {
 	*dongneEngine
 	disk float64 // bytes, before the changes
@@ -59,7 +60,7 @@ func openLiveIndex(dir string, seed uint64, n int, regions []shard.Region) (*liv
 	return l, errors.Join(err, checkpointErr)
 }
 
-// replacementFor returns what takes the place of a listing; nil: it is deleted.
+// replacementFor returns the new version of a changed listing, or nil if the change is a deletion.
 func replacementFor(next func() segment.Document, number int) *segment.Document {
 	if number%(2*changeInterval) == 0 {
 		return nil
@@ -69,7 +70,7 @@ func replacementFor(next func() segment.Document, number int) *segment.Document 
 	return &d
 }
 
-// newLiveReference learns the same listings.
+// newLiveReference returns a reference index with the same listings and changes as openLiveIndex.
 func newLiveReference(seed uint64, n int, regions []shard.Region) *referenceIndex {
 	t, next := newReferenceIndex(n), listingGenerator(seed, regions)
 	for number := range n {
@@ -82,7 +83,8 @@ func newLiveReference(seed uint64, n int, regions []shard.Region) *referenceInde
 	return t
 }
 
-// liveQuerySets are questions with a filter, and such as people type.
+// liveQuerySets returns two sets of queries: words with a filter, and search box text in a few
+// regions.
 func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
 	filtered, searchBox := querySet{name: "2-3 words and a filter"}, querySet{name: "search box text in a few regions"}
 	for i, q := range randomQueries(b.seed, generateTitles(b.seed, b.documents), b.queryCount, false) {
@@ -106,7 +108,7 @@ func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
 	return []querySet{filtered, searchBox}
 }
 
-// live measures answers among deletions, with filters and within regions.
+// live measures queries with filters and regions, on an index that has deletions.
 func (b *benchmark) live(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
 	sets := b.liveQuerySets(regions)
@@ -147,7 +149,7 @@ func (b *benchmark) live(ctx context.Context) error {
 	return nil
 }
 
-// checkResults compares all answers with the truth.
+// checkResults compares the result of every query with the reference index.
 func checkResults(ctx context.Context, t *referenceIndex, sets []querySet, got [][]searchResult) error {
 	for k := range sets {
 		for i, q := range sets[k].queries {

@@ -41,7 +41,7 @@ type options struct {
 	queryCount int // number of different queries of each kind
 	seed       uint64
 	profile    string
-	titlesFile string // of titles
+	titlesFile string
 	language   string // of the titles, if they have relevance judgments
 }
 

@@ -13,7 +13,7 @@ import (
 	"dongne/search/segment"
 )
 
-// dongneEngine is a shard, as the service holds it.
+// A dongneEngine is one shard's index, as the search service uses it.
 type dongneEngine struct {
 	*index.Index
 	lexicon *segment.Lexicon
@@ -43,12 +43,14 @@ func (o *dongneEngine) optimize() (err error) {
 	return err
 }
 
-// waitForMerges waits until the index has merged what it wants to, makes that durable, and returns its words.
+// waitForMerges waits until the index has stopped merging, makes the result durable, and returns
+// the lexicon.
 func waitForMerges(x *index.Index) (*segment.Lexicon, error) {
 	const idlePollsNeeded, pollInterval = 10, 10 * time.Millisecond
 	x.Forget(x.Position())
 	for merges, idlePolls := x.Stats().Merges, 0; idlePolls < idlePollsNeeded; idlePolls++ {
-		if _, err := x.Checkpoint(); err != nil { // one after another without writes between them: then it merges more
+		// Consecutive checkpoints without writes trigger more merges.
+		if _, err := x.Checkpoint(); err != nil {
 			return nil, err
 		}
 		time.Sleep(pollInterval)
@@ -77,7 +79,8 @@ func (o *dongneEngine) countMatches(q searchQuery) (int, error) {
 
 func (o *dongneEngine) close() error { return o.Close() }
 
-// searchShards does what a node does for a question: it reads its text, and asks the shards one after the other.
+// searchShards does what a node does for a query. It parses the query, and searches the shards one
+// after another.
 func searchShards(shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, count bool) (*segment.Collector, error) {
 	separator := " "
 	if q.Any {
@@ -103,7 +106,7 @@ func searchShards(shards []*index.Index, l *segment.Lexicon, q searchQuery, limi
 	return collector, err
 }
 
-// appendHits returns the hits with the numbers that stand in their ids.
+// appendHits appends the collector's hits. Each document's ID is its number.
 func appendHits(collector *segment.Collector, hits []hit) ([]hit, error) {
 	found, err := collector.Hits()
 	for _, h := range found {

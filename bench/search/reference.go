@@ -10,18 +10,18 @@ import (
 	"dongne/search/segment"
 )
 
-// scoreTolerance is how far a score may be from the true one.
+// scoreTolerance is how far a score may differ from the expected one.
 const scoreTolerance = 1e-6
 
-// referenceIndex computes the expected results by reading all documents.
+// A referenceIndex computes the expected results by scanning all documents.
 type referenceIndex struct {
-	wordNumbers map[string]uint32   // by word
+	wordNumbers map[string]uint32
 	documents   []tokenizedDocument // by number
 	count       float64             // the number of documents that have words
 	words       [fieldCount]float64 // the total number of words in each field
 }
 
-// tokenizedDocument is a document with the numbers of its words.
+// A tokenizedDocument is a document with the word numbers of each field.
 type tokenizedDocument struct {
 	*segment.Document
 	words [fieldCount][]uint32
@@ -29,14 +29,14 @@ type tokenizedDocument struct {
 
 const fieldCount = 2 // title and body
 
-// expectedResult is the expected result of a query.
+// An expectedResult is the correct result of a query.
 type expectedResult struct {
 	total       int       // documents that match
 	topScores   []float64 // the highest scores, in order
 	frequencies []float64 // the number of documents for each word of the query
 }
 
-// newTitleReference adds documents that have only titles.
+// newTitleReference returns a reference index of documents that have only a title.
 func newTitleReference(titles []string) *referenceIndex {
 	t := newReferenceIndex(len(titles))
 	for i, title := range titles {
@@ -49,7 +49,7 @@ func newReferenceIndex(documents int) *referenceIndex {
 	return &referenceIndex{wordNumbers: map[string]uint32{}, documents: make([]tokenizedDocument, documents)}
 }
 
-// set replaces the document with a number. A nil document deletes it.
+// set replaces the document with the given number. A nil document deletes it.
 func (t *referenceIndex) set(number int, d *segment.Document) {
 	r := &t.documents[number]
 	if r.Document != nil {
@@ -100,7 +100,8 @@ func (t *referenceIndex) queryWeights(q searchQuery) (weightsByWord [][]float64)
 	return weightsByWord
 }
 
-// search reads all documents twice: first to count them, and then to score them.
+// search scans all documents twice: first to count the matches and word frequencies, and then to
+// score the matches.
 func (t *referenceIndex) search(q searchQuery) expectedResult {
 	weightsByWord := t.queryWeights(q)
 	a := expectedResult{frequencies: make([]float64, len(weightsByWord))}
@@ -165,6 +166,8 @@ func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (co
 			continue
 		}
 		norm := 0.25 + 0.75*float64(len(words))*t.count/t.words[f]
+		// The arrays are indexed by field. A title counts only its best match, and a body counts
+		// all matches.
 		if [...]float64{maxWeight, sumWeights}[f] <= 0.5 { // a weak match gains little from a short field
 			norm = max(norm, 0.9+norm/10)
 		}
@@ -173,8 +176,8 @@ func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (co
 	return count, len(seen)
 }
 
-// check compares a result with the expected one. Hits with equal scores may be in any order. Without
-// scores, it checks only which documents were found, and how many.
+// check compares a result with the expected one. Hits with equal scores may be in any order. Unless
+// checkScores is set, it checks only which documents were found, and how many.
 func (t *referenceIndex) check(q searchQuery, want expectedResult, got searchResult, checkScores bool) error {
 	if got.Total != want.total || len(got.Hits) != len(want.topScores) {
 		return fmt.Errorf("got %d hits of %d, want %d of %d", len(got.Hits), got.Total, len(want.topScores), want.total)

@@ -20,11 +20,11 @@ import (
 
 const (
 	routeShards  = 16
-	filteredGoal = 0.55 // of the CPU of one index with a filter, at most
-	scatterGoal  = 0.16 // of asking every shard, at most
+	filteredGoal = 0.55 // maximum ratio to the CPU time of one index with a filter
+	scatterGoal  = 0.16 // maximum ratio to the CPU time of searching all shards
 )
 
-// shardedIndex is the same listings twice: in one index, and in shards of neighbouring regions.
+// A shardedIndex holds the same listings twice: in one index, and in shards of neighboring regions.
 type shardedIndex struct {
 	unsharded *index.Index
 	shards    []*index.Index
@@ -76,7 +76,7 @@ func openShardedIndex(dir string, seed uint64, n int, regions []shard.Region) (*
 	return c, err
 }
 
-// relevantShards returns the shards of the regions of a question.
+// relevantShards returns the shards that hold a query's regions.
 func (c *shardedIndex) relevantShards(q searchQuery) []*index.Index {
 	numbers := map[int]bool{}
 	for _, region := range q.Regions {
@@ -89,7 +89,7 @@ func (c *shardedIndex) relevantShards(q searchQuery) []*index.Index {
 	return relevant
 }
 
-// route measures what it saves to ask only the shards of the regions that a question is about.
+// route measures the CPU time that is saved by searching only the shards of a query's regions.
 func (b *benchmark) route(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
 	b.Step("indexing %s listings twice", report.FormatCount(b.documents))
@@ -105,7 +105,7 @@ func (b *benchmark) route(ctx context.Context) error {
 		func(searchQuery) []*index.Index { return []*index.Index{c.unsharded} },
 		func(searchQuery) []*index.Index { return c.shards },
 	}
-	var want [][]hit // what the first way found
+	var want [][]hit // the hits of the first measurement, which all others must match
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
 		got, cpu, err := c.timeQueries(queries, shardSelectors[i], b.Duration())
 		if err != nil {
@@ -131,7 +131,8 @@ func (b *benchmark) route(ctx context.Context) error {
 	return nil
 }
 
-// timeQueries answers the questions again and again, and returns the answers and the CPU seconds of one.
+// timeQueries runs the queries repeatedly on the selected shards. It returns the hits of each query
+// and the mean CPU seconds per query.
 func (c *shardedIndex) timeQueries(queries []searchQuery, selectShards func(searchQuery) []*index.Index,
 	d time.Duration) (hits [][]hit, cpu float64, err error) {
 	hits = make([][]hit, len(queries))

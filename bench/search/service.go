@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	writeSlowdownGoal = 1.5 // times as long as without writes, at most
+	writeSlowdownGoal = 1.5 // maximum ratio of the p99 with writes to the p99 without
 	writeInterval     = time.Second / 5
-	visibilityGoal    = 1000.0  // ms after which one acknowledged write in a hundred may not be found yet
-	slowQueryGoal     = 2.0     // times as long as without hostile questions, at most
-	bulkLines         = 5000    // in one request
-	maxBulkBytes      = 6 << 20 // of them
+	visibilityGoal    = 1000.0 // maximum p99, in ms, until an acknowledged write is searchable
+	slowQueryGoal     = 2.0    // maximum ratio of the p99 with slow queries to the p99 without
+	bulkLines         = 5000   // maximum lines per bulk request
+	maxBulkBytes      = 6 << 20
 )
 
-// slowQueryPaths are questions that are meant to hurt. They may be refused.
+// slowQueryPaths returns deliberately expensive queries. The service may reject them.
 func slowQueryPaths() []string {
 	words := make([]string, 0, 32)
 	for i := range cap(words) {
@@ -40,7 +40,8 @@ func slowQueryPaths() []string {
 		searchPath("", "&sort=cheapest&count=true&limit=100")}
 }
 
-// generate returns listings as lines of JSON, as the program writes them, or regions.
+// generate returns the output of "search generate". dataKind is "listings", for JSON lines, or
+// "regions".
 func (b *benchmark) generate(ctx context.Context, dataKind string, n int) ([]byte, error) {
 	text, err := exec.CommandContext(ctx, b.program, "generate", "-what", dataKind,
 		"-n", strconv.Itoa(n), "-seed", strconv.FormatUint(b.seed, 10)).Output()
@@ -50,7 +51,7 @@ func (b *benchmark) generate(ctx context.Context, dataKind string, n int) ([]byt
 	return text, err
 }
 
-// service is a running search.
+// A service is a running search service.
 type service struct{ *proc.Server }
 
 func (b *benchmark) startService(ctx context.Context, dir string) (service, error) {
@@ -68,7 +69,7 @@ func (s service) postBulk(ctx context.Context, lines []byte) error {
 	return err
 }
 
-// loadListings sends the regions and the listings.
+// loadListings uploads the regions, and then the listings in bulk requests.
 func (s service) loadListings(ctx context.Context, regions, lines []byte) error {
 	_, err := load.Send(ctx, s.Addr, http.StatusNoContent, "PUT", "/regions", load.JSON, regions)
 	for err == nil && len(lines) > 0 {
@@ -91,7 +92,8 @@ const ndjson = "Content-Type: application/x-ndjson\r\n"
 // An activity is what another client repeats during a measurement.
 type activity func(conn *load.HTTP, i int) error
 
-// measureSearches measures clients that search in a closed loop for d, while other clients do something else.
+// measureSearches measures clients that search in a closed loop for the duration d. Meanwhile, one
+// more client repeats each activity in others.
 func (s service) measureSearches(ctx context.Context, paths []string, clients int, d time.Duration,
 	others ...activity) (figures report.Figures, err error) {
 	conns, err := load.DialAll(ctx, s.Addr, len(others))
@@ -114,7 +116,7 @@ func (s service) measureSearches(ctx context.Context, paths []string, clients in
 	return figures, err
 }
 
-// sendSlowQuery asks one hostile question.
+// sendSlowQuery sends one of slowQueryPaths. It fails on any server error except 503.
 func sendSlowQuery(conn *load.HTTP, i int) error {
 	paths := slowQueryPaths()
 	status, response, err := conn.Do("GET", paths[i%len(paths)], "", nil)
@@ -124,7 +126,7 @@ func sendSlowQuery(conn *load.HTTP, i int) error {
 	return err
 }
 
-// writeUniqueListing writes a listing, and returns a word that only this one has.
+// writeUniqueListing writes a listing, and returns a word that no other listing contains.
 func writeUniqueListing(conn *load.HTTP) (word string, err error) {
 	word = "x" + strconv.FormatInt(time.Now().UnixNano(), 36)
 	body := fmt.Sprintf(`{"id":%q,"title":"%s 자전거","region":"r0001"}`, word, word)
@@ -132,7 +134,8 @@ func writeUniqueListing(conn *load.HTTP) (word string, err error) {
 	return word, err
 }
 
-// timeUntilSearchable returns how long after its acknowledgement a write was found.
+// timeUntilSearchable writes a listing, and returns the time from the acknowledgment until a search
+// finds it.
 func timeUntilSearchable(conn *load.HTTP) (time.Duration, error) {
 	word, err := writeUniqueListing(conn)
 	acknowledged := time.Now()
@@ -143,7 +146,7 @@ func timeUntilSearchable(conn *load.HTTP) (time.Duration, error) {
 	return time.Since(acknowledged), err
 }
 
-// service measures the built program over HTTP.
+// service measures the search executable over HTTP.
 func (b *benchmark) service(ctx context.Context) error {
 	regions, err := b.generate(ctx, "regions", 0)
 	if err != nil {
@@ -174,7 +177,7 @@ func (b *benchmark) service(ctx context.Context) error {
 	return nil
 }
 
-// compareWithWrites measures what writes cost those who search meanwhile.
+// compareWithWrites measures how much concurrent writes slow down searches.
 func (b *benchmark) compareWithWrites(ctx context.Context, s service) {
 	rows := report.Rows("no writes", "5 writes per second")
 	paths := b.searchBoxPaths()
@@ -196,6 +199,8 @@ func (b *benchmark) compareWithWrites(ctx context.Context, s service) {
 		results.Ratio(rows[1].Name, rows[0].Name, "p99"), writeSlowdownGoal)
 }
 
+// compareWithSlowQueries measures searches with 1 and 8 clients, and with an additional client that
+// sends slow queries. In each case, another client measures how soon its writes become searchable.
 func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 	const foundAfter = "p99 until a write is searchable"
 	rows := report.Rows("1 client", "8 clients", "8 clients, plus one with slow queries")
@@ -226,7 +231,7 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 		results.Ratio(rows[2].Name, rows[1].Name, "p99"), slowQueryGoal)
 }
 
-// searchBoxPaths are questions as people type them, as requests.
+// searchBoxPaths returns the request paths for sample queries, as users would type them.
 func (b *benchmark) searchBoxPaths() (paths []string) {
 	for next := demo.Queries(b.seed, demo.Regions(b.seed, demo.RegionsUsual)); len(paths) < b.queryCount; {
 		q := next()

@@ -14,7 +14,8 @@ import (
 	"unsafe"
 )
 
-// sqlite is FTS5 in this process, through SQLite's own C library and prepared statements: one call from Go for a whole answer. Commits sync.
+// sqlite runs FTS5 in this process, with SQLite's C library and prepared statements. One cgo call
+// returns all rows of a query. Commits are synced.
 type sqlite struct {
 	db, insert, rank, count unsafe.Pointer
 	match                   []byte
@@ -27,7 +28,7 @@ pragma cache_size = -200000;
 pragma secure_delete = off;
 create virtual table titles using fts5(title, tokenize = "unicode61 remove_diacritics 0");`
 
-// sqliteVersion is empty when the library is not there.
+// sqliteVersion loads the library and returns its version, or "" if it is not installed.
 func sqliteVersion() string {
 	if C.lite_load() != 0 {
 		return ""
@@ -101,7 +102,7 @@ func (s *sqlite) addTitles(first int, titles []string) error {
 	return s.exec("commit")
 }
 
-// optimize merges the index into one piece.
+// optimize merges the index into one segment.
 func (s *sqlite) optimize() error {
 	return s.exec("insert into titles(titles) values ('optimize'); pragma wal_checkpoint(truncate)")
 }
@@ -114,7 +115,8 @@ func (s *sqlite) runQuery(statement unsafe.Pointer, q searchQuery) (int, error) 
 	return s.runMatch(statement, `"`+strings.Join(q.Words, separator)+`"`)
 }
 
-// runMatch asks in FTS5's own language, and returns how many rows there are in s.rows.
+// runMatch runs a statement with a query in FTS5's syntax. It stores the rows in s.rows and returns
+// their number.
 func (s *sqlite) runMatch(statement unsafe.Pointer, match string) (int, error) {
 	s.match = append(s.match[:0], match...)
 	rows := C.lite_ask(statement, (*C.char)(unsafe.Pointer(&s.match[0])), C.int(len(s.match)), s.rows)

@@ -10,31 +10,32 @@ import (
 	"dongne/internal/text"
 )
 
-// The goals beside the peers.
+// The goals, as ratios to the peers.
 const (
-	andBleveGoal, andFTS5Goal     = 5.0, 9.0 // times the questions per CPU second, at least
+	andBleveGoal, andFTS5Goal     = 5.0, 9.0 // minimum, for queries per CPU second
 	orBleveGoal, orFTS5Goal       = 10.0, 60.0
-	indexBleveGoal, indexFTS5Goal = 4.0, 0.5 // times the titles per CPU second, at least
-	memoryGoal                    = 0.5      // of Bleve's, at most
-	partsGoal                     = 2.0      // of the cost of whole words, at most
+	indexBleveGoal, indexFTS5Goal = 4.0, 0.5 // minimum, for titles per CPU second
+	memoryGoal                    = 0.5      // maximum, relative to Bleve
+	partsGoal                     = 2.0      // maximum cost of partial matches, relative to whole words
 )
 
-// The systems, by the names in the tables.
+// The names of the systems in the tables.
 const oursName, bleveName, fts5Name = "dongne", "Bleve " + bleveVersion, "SQLite FTS5"
 
 var engines = map[string]func(dir string) (engine, error){oursName: openDongne, bleveName: openBleve, fts5Name: openSQLite}
 
-// querySet is questions of one kind, with their true answers.
+// A querySet holds queries of one kind, with their expected results.
 type querySet struct {
 	name     string
 	queries  []searchQuery
 	expected []expectedResult
 }
 
+// The indexes of the query sets. The peers run only the first peerSets sets.
 const (
-	andSet     = iota // of the words
-	orSet             // one of the words
-	partialSet        // all, also as parts of others: only ours
+	andSet     = iota // all words must match
+	orSet             // any word may match
+	partialSet        // like andSet, but also matches parts of words
 	peerSets   = partialSet
 )
 
@@ -43,7 +44,7 @@ func (b *benchmark) titleQuerySets(ctx context.Context) ([]querySet, *referenceI
 	if err != nil {
 		return nil, nil, err
 	}
-	b.documents = len(titles) // those of a file
+	b.documents = len(titles) // a file can have any number of titles
 	ref := newTitleReference(titles)
 	sets := []querySet{
 		andSet:     {name: "AND", queries: randomQueries(b.seed, titles, b.queryCount, false)},
@@ -64,7 +65,7 @@ func (b *benchmark) titleQuerySets(ctx context.Context) ([]querySet, *referenceI
 	return sets, ref, nil
 }
 
-// titles compares all systems on titles alone.
+// titles compares all engines on documents that have only a title.
 func (b *benchmark) titles(ctx context.Context) error {
 	b.Step("computing the expected results")
 	sets, ref, err := b.titleQuerySets(ctx)
@@ -86,7 +87,7 @@ func (b *benchmark) titles(ctx context.Context) error {
 		}
 		for k := range engineSets {
 			for q, f := range m.Results[k] {
-				// Bleve has another BM25.
+				// Bleve uses a different variant of BM25, so its scores are not checked.
 				if err := ref.check(engineSets[k].queries[q], engineSets[k].expected[q], f, name != bleveName); err != nil {
 					return nil, fmt.Errorf("%s %q: %w", engineSets[k].name, engineSets[k].queries[q], err)
 				}
@@ -112,7 +113,7 @@ func (b *benchmark) titles(ctx context.Context) error {
 	return nil
 }
 
-// withPeers returns the rows of ours, Bleve and SQLite.
+// withPeers returns the rows for dongne, Bleve and SQLite.
 func withPeers(bleve, sqlite string) []report.Row {
 	rows := report.Rows(oursName, bleve, sqlite)
 	if sqliteVersion() == "" {
@@ -151,7 +152,8 @@ func (b *benchmark) recordTitleGoals(results report.Results) {
 	b.Goal("peak memory ÷ Bleve", "≤", results.Ratio(oursName, bleveName, "peak MiB"), memoryGoal)
 }
 
-// maxScoreDifference returns the greatest difference between scores at the same place of the same answer.
+// maxScoreDifference returns the largest difference between two engines' scores for the same query
+// and rank.
 func maxScoreDifference(a, b [][]searchResult) (largest float64) {
 	for k := range peerSets {
 		for q := range a[k] {

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	wordGoal    = 3.0 // times the CPU of the whole word that its default reading takes, at most
+	wordGoal    = 3.0 // maximum CPU time of the default matching, relative to whole words
 	commonWords = 20
 )
 
-// mostCommonWords returns the words of several characters that most titles have.
+// mostCommonWords returns the most frequent words in titles that have more than one character.
 func mostCommonWords(titles []string) []string {
 	count := map[string]int{}
 	for _, title := range titles {
@@ -35,7 +35,8 @@ func mostCommonWords(titles []string) []string {
 	return words[:min(len(words), commonWords)]
 }
 
-// word measures what one common word costs the service as it is read by default, and as a whole word.
+// word measures the service's CPU time for one common word, with the default matching and as a
+// whole word.
 func (b *benchmark) word(ctx context.Context) error {
 	titles, err := b.titleSource().load()
 	if err != nil {
@@ -56,7 +57,7 @@ func (b *benchmark) word(ctx context.Context) error {
 		for _, word := range mostCommonWords(titles) {
 			paths = append(paths, "/search?limit=10&match="+mode+"&q="+url.QueryEscape(word))
 		}
-		for range 2 { // the first time it is still merging what it was sent
+		for range 2 { // the service is still merging during the first run
 			figures, err := s.measureSearches(ctx, paths, 1, b.Duration())
 			if err != nil {
 				return err
@@ -72,10 +73,11 @@ func (b *benchmark) word(ctx context.Context) error {
 	return nil
 }
 
-// titleLines returns listings as lines of JSON, which have nothing but a title, and their number as id.
+// titleLines returns the titles as listings in JSON lines. Each listing's ID is its number.
 func titleLines(titles []string) (lines []byte) {
 	for i, title := range titles {
-		line, _ := json.Marshal(map[string]string{"id": strconv.Itoa(i), "title": title, "region": "r1"}) // of texts
+		// Encoding strings cannot fail.
+		line, _ := json.Marshal(map[string]string{"id": strconv.Itoa(i), "title": title, "region": "r1"})
 		lines = append(append(lines, line...), '\n')
 	}
 	return lines

@@ -15,44 +15,46 @@ import (
 	"dongne/bench/report"
 )
 
-// engine is something to measure, in this process.
+// An engine is an in-process search index to measure.
 type engine interface {
-	addTitles(first int, titles []string) error // numbered from first on; on disk when it returns
-	optimize() error                            // brings the index into the form in which it answers best
+	// Numbers the titles from first; they are on disk when it returns.
+	addTitles(first int, titles []string) error
+	optimize() error // brings the index into its fastest form
 	topHits(q searchQuery, hits []hit) ([]hit, error)
-	countMatches(q searchQuery) (int, error) // titles that match
+	countMatches(q searchQuery) (int, error) // returns the number of matching titles
 	close() error
 }
 
-// task is what a worker does: a process for one engine, so that memory is its own.
+// A task is the measurement of one engine. It runs in a worker process, so that the engine's memory
+// can be measured in isolation.
 type task struct {
 	System  string
 	Dir     string
 	Titles  titleSource
-	Queries [][]searchQuery // each list is measured for itself
-	Length  time.Duration   // that a list takes at least
-	Profile string          // folder for CPU profiles; empty: none
+	Queries [][]searchQuery // each list is measured separately
+	Length  time.Duration   // minimum time to measure each list
+	Profile string          // directory for CPU profiles; empty for none
 
-	profileName string // of the profile
+	profileName string
 }
 
-// workerResult is a worker's result.
+// A workerResult holds an engine's figures, and its result for each query of each list.
 type workerResult struct {
 	Figures report.Figures
 	Results [][]searchResult
 }
 
-// figureName returns the name of a figure of one list of questions.
+// figureName returns the name of a figure for one list of queries.
 func figureName(list int, name string) string { return fmt.Sprint(list, ": ", name) }
 
-// searchResult is what an engine answers.
+// A searchResult is an engine's response to one query.
 type searchResult struct {
 	Hits  []hit
 	Total int
 }
 
 const (
-	batchTitles = 10_000 // that are made durable together
+	batchTitles = 10_000 // titles per durable commit
 	mebibyte    = 1 << 20
 )
 
@@ -82,13 +84,14 @@ func (t task) measure() (m workerResult, err error) {
 		return m, err
 	}
 	after, err := residentMemory(false)
-	runtime.KeepAlive(titles) // they were there before, too
+	runtime.KeepAlive(titles) // the baseline includes the titles, so the last reading must too
 	m.Figures["peak MiB"] -= before / mebibyte
 	m.Figures["MiB afterwards"] = (after - before) / mebibyte
 	return m, err
 }
 
-// indexTitles returns what it costs until the last title is on disk, and until the index has its final form.
+// indexTitles indexes the titles, and returns the cost until the last one is on disk and until the
+// index is optimized.
 func indexTitles(e engine, titles []string, dir string) (report.Figures, error) {
 	start := time.Now()
 	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() (err error) {
@@ -121,7 +124,7 @@ func indexTitles(e engine, titles []string, dir string) (report.Figures, error) 
 	}, err
 }
 
-// measureQueries has an engine answer all questions.
+// measureQueries runs and times each list of queries, and adds the results and figures to m.
 func (t task) measureQueries(e engine, m *workerResult) error {
 	for i, list := range t.Queries {
 		results, err := runQueries(e, list)
@@ -136,7 +139,7 @@ func (t task) measureQueries(e engine, m *workerResult) error {
 	return nil
 }
 
-// runQueries answers every question once, to see what is answered.
+// runQueries runs every query once and returns the results, for verification.
 func runQueries(e engine, queries []searchQuery) (results []searchResult, err error) {
 	for _, q := range queries {
 		var f searchResult
@@ -178,7 +181,7 @@ func (t task) timeQueries(e engine, list int, figures report.Figures) error {
 	return err
 }
 
-// startProfile writes a CPU profile into a folder, if there is one, until end is called.
+// startProfile writes a CPU profile to dir until stop is called. It does nothing if dir is empty.
 func startProfile(dir, name string) (stop func(), err error) {
 	if dir == "" {
 		return func() {}, nil
@@ -193,8 +196,8 @@ func startProfile(dir, name string) (stop func(), err error) {
 	}, pprof.StartCPUProfile(file)
 }
 
-// residentMemory is what this process holds of memory after what it can do without is given back, in bytes. reset begins a new measurement of
-// the peak.
+// residentMemory returns unused memory to the operating system, and then returns this process's RSS
+// in bytes. If resetPeak is set, it also resets the kernel's record of the peak RSS (VmHWM).
 func residentMemory(resetPeak bool) (float64, error) {
 	debug.FreeOSMemory()
 	if resetPeak {
