@@ -83,7 +83,8 @@ func generateTitles(seed uint64, n int) []string {
 	}
 	joined, start, titles := string(buf), 0, make([]string, n)
 	for i, end := range ends {
-		titles[i], start = joined[start:end], end
+		titles[i] = joined[start:end]
+		start = end
 	}
 	return titles
 }
@@ -113,7 +114,8 @@ func (s titleSource) load() (titles []string, err error) {
 	// Dongne truncates such words, but the peers do not.
 	isTooLong := func(word string) bool { return utf8.RuneCountInString(word) > text.WordRunesMax }
 	for line := range strings.Lines(string(data)) {
-		if title := dropRepeatedWords(keepPortableWords(string(text.Fold(nil, line)))); title != "" && len(title) <= maxTitleBytes && !slices.ContainsFunc(splitWords(title), isTooLong) {
+		title := dropRepeatedWords(keepPortableWords(string(text.Fold(nil, line))))
+		if title != "" && len(title) <= maxTitleBytes && !slices.ContainsFunc(splitWords(title), isTooLong) {
 			titles = append(titles, title)
 		}
 	}
@@ -126,7 +128,11 @@ func (s titleSource) load() (titles []string, err error) {
 // keepPortableWords removes everything from a case-folded text except words of Hangul syllables, a
 // to z and digits. All engines tokenize those in the same way.
 func keepPortableWords(s string) string {
-	return strings.Join(strings.FieldsFunc(s, func(r rune) bool { return (r < '가' || r > '힣') && (r > unicode.MaxASCII || isSeparator(r)) }), " ")
+	isDropped := func(r rune) bool {
+		isHangul := '가' <= r && r <= '힣'
+		return !isHangul && (r > unicode.MaxASCII || isSeparator(r))
+	}
+	return strings.Join(strings.FieldsFunc(s, isDropped), " ")
 }
 
 // dropRepeatedWords keeps only the first occurrence of each word in s, ignoring case.

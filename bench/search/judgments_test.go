@@ -53,7 +53,7 @@ func TestJudgmentFilesRejectOtherTitles(t *testing.T) {
 		}
 		_, err = applyJudgments(string(judgments), []string{"자전거"})
 		if err == nil || !strings.Contains(err.Error(), "no title is relevant") {
-			t.Errorf("%s: got %v, want an error about the titles", name, err)
+			t.Errorf("applyJudgments(%s) with other titles: error %v, want one about the titles", name, err)
 		}
 	}
 }

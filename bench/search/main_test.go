@@ -35,7 +35,7 @@ func TestLoadTitlesFromFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if titles, err := (titleSource{File: file}).load(); strings.Join(titles, "|") != want && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%q: %q, %v; want %q", content, titles, err, want)
+			t.Errorf("load() of a file with %q = %q, %v; want %q", content, titles, err, want)
 		}
 	}
 }
@@ -53,20 +53,21 @@ func TestReferenceRejectsWrongResults(t *testing.T) {
 		return f
 	}
 	if err := ref.check(q, want, correctResult(), true); err != nil {
-		t.Fatalf("the true answer: %v", err)
+		t.Fatalf("check(correct result) = %v, want nil", err)
 	}
 	for name, corrupt := range map[string]func(f *searchResult){
-		"count":  func(f *searchResult) { f.Total++ },
-		"lost":   func(f *searchResult) { f.Hits = f.Hits[:1] },
-		"twice":  func(f *searchResult) { f.Hits[1] = f.Hits[0] },
-		"other":  func(f *searchResult) { f.Hits[1] = hit{1, f.Hits[1].Score, titles[1]} },
-		"title":  func(f *searchResult) { f.Hits[1].Title = titles[2] },
-		"score":  func(f *searchResult) { f.Hits[0].Score += 2 * scoreTolerance },
-		"places": func(f *searchResult) { f.Hits[0], f.Hits[1] = f.Hits[1], f.Hits[0] },
+		"a wrong total":                  func(f *searchResult) { f.Total++ },
+		"a missing hit":                  func(f *searchResult) { f.Hits = f.Hits[:1] },
+		"a duplicate hit":                func(f *searchResult) { f.Hits[1] = f.Hits[0] },
+		"a document that does not match": func(f *searchResult) { f.Hits[1] = hit{1, f.Hits[1].Score, titles[1]} },
+		"a wrong title":                  func(f *searchResult) { f.Hits[1].Title = titles[2] },
+		"a wrong score":                  func(f *searchResult) { f.Hits[0].Score += 2 * scoreTolerance },
+		"the wrong order":                func(f *searchResult) { f.Hits[0], f.Hits[1] = f.Hits[1], f.Hits[0] },
 	} {
 		f := correctResult()
-		if corrupt(&f); ref.check(q, want, f, true) == nil {
-			t.Errorf("check takes an answer with a wrong %s", name)
+		corrupt(&f)
+		if ref.check(q, want, f, true) == nil {
+			t.Errorf("check(result with %s) = nil, want an error", name)
 		}
 	}
 }

@@ -55,7 +55,8 @@ func waitForMerges(x *index.Index) (*segment.Lexicon, error) {
 		}
 		time.Sleep(pollInterval)
 		if current := x.Stats().Merges; current != merges {
-			merges, idlePolls = current, 0
+			merges = current
+			idlePolls = 0
 		}
 	}
 	return x.Lexicon()

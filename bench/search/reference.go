@@ -157,7 +157,8 @@ func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (co
 			if weights[n] == 0 {
 				continue
 			}
-			maxWeight, sumWeights = max(maxWeight, weights[n]), sumWeights+weights[n]
+			maxWeight = max(maxWeight, weights[n])
+			sumWeights += weights[n]
 			if !slices.Contains(seen, n) {
 				seen = append(seen, n)
 			}

@@ -52,7 +52,9 @@ func openShardedIndex(dir string, seed uint64, n int, regions []shard.Region) (*
 		}
 		c.shards = append(c.shards, x)
 	}
-	c.unsharded, c.shards = c.shards[routeShards], c.shards[:routeShards:routeShards]
+	// The last index is the unsharded one.
+	c.unsharded = c.shards[routeShards]
+	c.shards = c.shards[:routeShards:routeShards]
 	next, seq := listingGenerator(seed, regions), uint64(0)
 	for first := 0; first < n; first += batchTitles {
 		writes, all := make([][]index.Write, routeShards), []index.Write{}
@@ -60,7 +62,8 @@ func openShardedIndex(dir string, seed uint64, n int, regions []shard.Region) (*
 			seq++
 			w := newWrite(seq, next())
 			shardNumber := c.table.Shard(w.Document.Region)
-			writes[shardNumber], all = append(writes[shardNumber], w), append(all, w)
+			writes[shardNumber] = append(writes[shardNumber], w)
+			all = append(all, w)
 		}
 		for i, x := range c.shards {
 			x.Apply(seq, writes[i])

@@ -78,7 +78,8 @@ func (b *benchmark) titles(ctx context.Context) error {
 		name, engineSets := rows[i].Name, sets
 		job := task{System: name, Dir: dir, Titles: b.titleSource(), Length: b.Duration(), Profile: b.profile}
 		if name != oursName {
-			engineSets, job.Profile = sets[:peerSets], ""
+			engineSets = sets[:peerSets]
+			job.Profile = ""
 		}
 		job.Queries = queryLists(engineSets)
 		m, err := proc.RunInWorker[workerResult](ctx, job)
