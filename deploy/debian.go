@@ -12,39 +12,39 @@ import (
 var debianFiles embed.FS
 
 const (
-	programsFolder = "usr/lib/dongne"
-	unitsFolder    = "usr/lib/systemd/system"
+	programsDir = "usr/lib/dongne"
+	unitsDir    = "usr/lib/systemd/system"
 )
 
-// installed says where the files of debian/ go, and with which mode.
-var installed = []struct {
+// installedFiles says where the files of debian/ go, and with which mode.
+var installedFiles = []struct {
 	name, path string
 	mode       int64
 }{
 	{"default", "etc/default/dongne", 0o640}, // it holds secrets
-	{"dongne.service", unitsFolder + "/dongne.service", 0o644},
-	{"dongne@.service", unitsFolder + "/dongne@.service", 0o644},
-	{"sandbox.conf", unitsFolder + "/dongne.service.d/sandbox.conf", 0o644},
-	{"sandbox.conf", unitsFolder + "/dongne@.service.d/sandbox.conf", 0o644},
+	{"dongne.service", unitsDir + "/dongne.service", 0o644},
+	{"dongne@.service", unitsDir + "/dongne@.service", 0o644},
+	{"sandbox.conf", unitsDir + "/dongne.service.d/sandbox.conf", 0o644},
+	{"sandbox.conf", unitsDir + "/dongne@.service.d/sandbox.conf", 0o644},
 }
 
-// debian returns a binary package, as deb(5) describes it: the version of the format, what dpkg has to know, and the files.
-func debian(version, arch string, programs, texts []file, at time.Time) ([]byte, error) {
-	files := append(within(programsFolder, programs), within("usr/share/doc/dongne", texts)...)
+// buildDebianPackage returns a binary package, as deb(5) describes it: the version of the format, what dpkg has to know, and the files.
+func buildDebianPackage(version, arch string, programs, docs []file, modTime time.Time) ([]byte, error) {
+	files := append(withPrefix(programsDir, programs), withPrefix("usr/share/doc/dongne", docs)...)
 	files = append(files, file{name: "usr/bin/" + gatewayName, link: "../lib/dongne/" + gatewayName})
-	for _, i := range installed {
-		body, err := debianFiles.ReadFile("debian/" + i.name)
+	for _, entry := range installedFiles {
+		body, err := debianFiles.ReadFile("debian/" + entry.name)
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, file{name: i.path, mode: i.mode, body: body})
+		files = append(files, file{name: entry.path, mode: entry.mode, body: body})
 	}
 	for i, f := range files {
 		if strings.HasSuffix(f.name, "/LICENSE") {
 			files[i].name = strings.TrimSuffix(f.name, "LICENSE") + "copyright" // what Debian calls it
 		}
 	}
-	data, err := tarball(files, at)
+	dataTarball, err := buildTarball(files, modTime)
 	if err != nil {
 		return nil, err
 	}
@@ -52,23 +52,23 @@ func debian(version, arch string, programs, texts []file, at time.Time) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	head, err := tarball(control, at)
+	controlTarball, err := buildTarball(control, modTime)
 	if err != nil {
 		return nil, err
 	}
-	return ar([]file{
+	return buildAr([]file{
 		{name: "debian-binary", mode: 0o644, body: []byte("2.0\n")},
-		{name: "control.tar.gz", mode: 0o644, body: head},
-		{name: "data.tar.gz", mode: 0o644, body: data},
-	}, at), nil
+		{name: "control.tar.gz", mode: 0o644, body: controlTarball},
+		{name: "data.tar.gz", mode: 0o644, body: dataTarball},
+	}, modTime), nil
 }
 
 // controlFiles are what dpkg has to know of a package of the files: deb-control(5), deb-conffiles(5), deb-md5sums(5), and the scripts that it runs.
 func controlFiles(version, arch string, files []file) ([]file, error) {
-	var size int
+	var sizeKiB int
 	var sums, conffiles strings.Builder
 	for _, f := range files {
-		size += (len(f.body) + 1023) / 1024
+		sizeKiB += (len(f.body) + 1023) / 1024
 		switch {
 		case strings.HasPrefix(f.name, "etc/"):
 			fmt.Fprintf(&conffiles, "/%s\n", f.name)
@@ -80,7 +80,7 @@ func controlFiles(version, arch string, files []file) ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	fields := strings.NewReplacer("VERSION", version, "ARCH", arch, "SIZE", fmt.Sprint(size)).Replace(string(control))
+	fields := strings.NewReplacer("VERSION", version, "ARCH", arch, "SIZE", fmt.Sprint(sizeKiB)).Replace(string(control))
 	all := []file{
 		{name: "control", mode: 0o644, body: []byte(fields)},
 		{name: "conffiles", mode: 0o644, body: []byte(conffiles.String())},

@@ -12,9 +12,9 @@ import (
 )
 
 // What is not committed has no version that anybody else could make.
-func TestDirty(t *testing.T) {
+func TestUncommittedChangesAreRejected(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if _, err := output(t.Context(), nil, "git", "init", "-q"); err != nil {
+	if _, err := commandOutput(t.Context(), nil, "git", "init", "-q"); err != nil {
 		t.Fatal(err)
 	}
 	testcheck.NoError(t, os.WriteFile("new", nil, 0o600))

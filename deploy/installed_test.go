@@ -23,10 +23,10 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-const nobody = 65534
+const nobodyID = 65534
 
-// command runs one, fails with the test, and returns what it says.
-func command(t *testing.T, name string, args ...string) string {
+// runCommand runs one, fails with the test, and returns what it says.
+func runCommand(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	result := (&servetest.Process{Binary: name}).Run(t, args...)
 	if result.Code != 0 {
@@ -35,19 +35,19 @@ func command(t *testing.T, name string, args ...string) string {
 	return result.Stdout + result.Stderr
 }
 
-// released makes the files for this machine of a clone of the last commit, and returns the folder that they are in.
-func released(t *testing.T, clone string) (folder string) {
+// buildFromClone makes the files for this machine of a clone of the last commit, and returns the folder that they are in.
+func buildFromClone(t *testing.T, clone string) (dir string) {
 	t.Helper()
-	folder = t.TempDir()
-	command(t, "git", "clone", "-q", "..", clone)
-	command(t, "go", "-C", clone, "run", "./deploy", "-for", "linux/"+runtime.GOARCH, "-o", folder)
-	return folder
+	dir = t.TempDir()
+	runCommand(t, "git", "clone", "-q", "..", clone)
+	runCommand(t, "go", "-C", clone, "run", "./deploy", "-for", "linux/"+runtime.GOARCH, "-o", dir)
+	return dir
 }
 
-// one returns the only file in folder that matches.
-func one(t *testing.T, folder, pattern string) string {
+// findOneFile returns the only file in folder that matches.
+func findOneFile(t *testing.T, dir, pattern string) string {
 	t.Helper()
-	found, err := filepath.Glob(filepath.Join(folder, pattern))
+	found, err := filepath.Glob(filepath.Join(dir, pattern))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("%s: %v, %v; want one file", pattern, found, err)
 	}
@@ -55,67 +55,67 @@ func one(t *testing.T, folder, pattern string) string {
 }
 
 func TestInstalled(t *testing.T) {
-	first := released(t, filepath.Join(t.TempDir(), "a"))
-	pkg, archive := one(t, first, "*.deb"), one(t, first, "*.tar.gz")
+	first := buildFromClone(t, filepath.Join(t.TempDir(), "a"))
+	pkg, archive := findOneFile(t, first, "*.deb"), findOneFile(t, first, "*.tar.gz")
 	t.Run("reproducible", func(t *testing.T) {
-		second := released(t, filepath.Join(t.TempDir(), "another", "folder"))
+		second := buildFromClone(t, filepath.Join(t.TempDir(), "another", "folder"))
 		for _, path := range []string{pkg, archive} {
-			command(t, "cmp", path, filepath.Join(second, filepath.Base(path)))
+			runCommand(t, "cmp", path, filepath.Join(second, filepath.Base(path)))
 		}
 	})
 	installed, unpacked := t.TempDir(), t.TempDir()
-	command(t, "dpkg-deb", "-x", pkg, installed)
-	command(t, "tar", "-xzf", archive, "-C", unpacked, "--strip-components=1")
-	t.Run("package", func(t *testing.T) { goodPackage(t, pkg, installed) })
-	t.Run("units", func(t *testing.T) { goodUnits(t, installed) })
-	t.Run("settings", func(t *testing.T) { goodSettings(t, filepath.Join(installed, programsFolder)) })
-	t.Run("from the package", func(t *testing.T) { lives(t, installed, "/usr/bin/dongne") })
-	t.Run("from the archive", func(t *testing.T) { lives(t, unpacked, "/dongne") })
+	runCommand(t, "dpkg-deb", "-x", pkg, installed)
+	runCommand(t, "tar", "-xzf", archive, "-C", unpacked, "--strip-components=1")
+	t.Run("package", func(t *testing.T) { checkPackage(t, pkg, installed) })
+	t.Run("units", func(t *testing.T) { checkUnits(t, installed) })
+	t.Run("settings", func(t *testing.T) { checkSettingsFile(t, filepath.Join(installed, programsDir)) })
+	t.Run("from the package", func(t *testing.T) { checkRunsInChroot(t, installed, "/usr/bin/dongne") })
+	t.Run("from the archive", func(t *testing.T) { checkRunsInChroot(t, unpacked, "/dongne") })
 }
 
-// goodPackage: dpkg reads it, its sums are right, and versions sort as Go's do.
-func goodPackage(t *testing.T, pkg, root string) {
-	if info := command(t, "dpkg-deb", "--info", pkg); !strings.Contains(info, "Package: dongne") {
+// checkPackage: dpkg reads it, its sums are right, and versions sort as Go's do.
+func checkPackage(t *testing.T, pkg, root string) {
+	if info := runCommand(t, "dpkg-deb", "--info", pkg); !strings.Contains(info, "Package: dongne") {
 		t.Errorf("dpkg-deb --info says:\n%s", info)
 	}
 	control := t.TempDir()
-	command(t, "dpkg-deb", "-e", pkg, control)
-	command(t, "sh", "-c", `cd "$1" && md5sum --quiet -c "$2/md5sums" && sh -n "$2/postinst" && sh -n "$2/prerm"`, "sh", root, control)
+	runCommand(t, "dpkg-deb", "-e", pkg, control)
+	runCommand(t, "sh", "-c", `cd "$1" && md5sum --quiet -c "$2/md5sums" && sh -n "$2/postinst" && sh -n "$2/prerm"`, "sh", root, control)
 	for i := range versions[1:] {
-		command(t, "dpkg", "--compare-versions", versions[i][1], "lt", versions[i+1][1])
+		runCommand(t, "dpkg", "--compare-versions", versions[i][1], "lt", versions[i+1][1])
 	}
 }
 
-// goodUnits: systemd understands all of them, and finds little to fear.
-func goodUnits(t *testing.T, root string) {
+// checkUnits: systemd understands all of them, and finds little to fear.
+func checkUnits(t *testing.T, root string) {
 	for _, unit := range []string{"dongne.service", "dongne@chat.service"} {
-		if said := command(t, "systemd-analyze", "verify", "--root="+root, "--man=no", "--recursive-errors=no", unit); strings.Contains(said, "dongne") {
-			t.Errorf("systemd-analyze verify %s:\n%s", unit, said)
+		if output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no", "--recursive-errors=no", unit); strings.Contains(output, "dongne") {
+			t.Errorf("systemd-analyze verify %s:\n%s", unit, output)
 		}
-		command(t, "systemd-analyze", "security", "--root="+root, "--offline=true", "--threshold=20", unit) // of 100
+		runCommand(t, "systemd-analyze", "security", "--root="+root, "--offline=true", "--threshold=20", unit) // of 100
 	}
 }
 
-// variables returns what a program's -h says of its environment: defaults by name.
-func variables(t *testing.T, program string) map[string]string {
+// helpDefaults returns what a program's -h says of its environment: defaults by name.
+func helpDefaults(t *testing.T, program string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, m := range regexp.MustCompile(`(?m)^  ([A-Z_0-9]+) +(\S*)`).FindAllStringSubmatch(command(t, program, "-h"), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^  ([A-Z_0-9]+) +(\S*)`).FindAllStringSubmatch(runCommand(t, program, "-h"), -1) {
 		all[m[1]] = m[2]
 	}
 	return all
 }
 
-// goodSettings: /etc/default/dongne shows defaults of the gateway and the services, and all of the gateway's.
-func goodSettings(t *testing.T, programs string) {
+// checkSettingsFile: /etc/default/dongne shows defaults of the gateway and the services, and all of the gateway's.
+func checkSettingsFile(t *testing.T, programs string) {
 	text, err := debianFiles.ReadFile("debian/default")
 	testcheck.NoError(t, err)
-	shown := map[string]string{"DATA_DIR": "", "NOTIFY_SOCKET": ""} // the unit's
+	documented := map[string]string{"DATA_DIR": "", "NOTIFY_SOCKET": ""} // the unit's
 	for _, m := range regexp.MustCompile(`(?m)^#?([A-Z_]+)=(.*)$`).FindAllStringSubmatch(string(text), -1) {
-		shown[m[1]] = m[2]
+		documented[m[1]] = m[2]
 	}
 	builtIn := []string{"auth", "chat", "geo", "logs", "pay", "search", gatewayName}
-	gateway := variables(t, filepath.Join(programs, gatewayName))
+	gateway := helpDefaults(t, filepath.Join(programs, gatewayName))
 	installed, err := os.ReadDir(programs)
 	testcheck.NoError(t, err)
 	for _, program := range installed {
@@ -124,30 +124,30 @@ func goodSettings(t *testing.T, programs string) {
 		}
 	}
 	for name := range gateway {
-		if _, ok := shown[name]; !ok {
+		if _, ok := documented[name]; !ok {
 			t.Errorf("the gateway's %s is not there", name)
 		}
 	}
-	known := map[string][]string{"DEMO": {"true"}} // the gateway's word to geo
+	programDefaults := map[string][]string{"DEMO": {"true"}} // the gateway's word to geo
 	for _, program := range builtIn {
-		for name, value := range variables(t, filepath.Join(programs, program)) {
-			known[name] = append(known[name], value)
+		for name, value := range helpDefaults(t, filepath.Join(programs, program)) {
+			programDefaults[name] = append(programDefaults[name], value)
 		}
 	}
-	for name, value := range shown {
-		if values := known[name]; value != "" && !slices.Contains(values, value) || values == nil {
+	for name, value := range documented {
+		if values := programDefaults[name]; value != "" && !slices.Contains(values, value) || values == nil {
 			t.Errorf("%s=%s, but the programs say %q", name, value, values)
 		}
 	}
 }
 
-// lives starts the gateway at path below root, where there is nothing but what was unpacked, as nobody, and uses it.
-func lives(t *testing.T, root, path string) {
+// checkRunsInChroot starts the gateway at path below root, where there is nothing but what was unpacked, as nobody, and uses it.
+func checkRunsInChroot(t *testing.T, root, path string) {
 	data := filepath.Join(root, "data")
-	for _, folder := range []string{data, filepath.Join(root, "proc"), filepath.Join(root, "dev")} {
-		testcheck.NoError(t, os.Mkdir(folder, 0o755))
+	for _, dir := range []string{data, filepath.Join(root, "proc"), filepath.Join(root, "dev")} {
+		testcheck.NoError(t, os.Mkdir(dir, 0o755))
 	}
-	testcheck.NoError(t, os.Chown(data, nobody, nobody))
+	testcheck.NoError(t, os.Chown(data, nobodyID, nobodyID))
 	testcheck.NoError(t, os.Chmod(root, 0o755))
 	// A name without a path: the network is not the root's.
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: "@" + root, Net: "unixgram"})
@@ -162,21 +162,21 @@ func lives(t *testing.T, root, path string) {
 	}}
 	p.Launch(t)
 	url := p.AwaitLine(t, `^dongne is up: (\S+) `)[1]
-	hear(t, manager, "READY=1")
-	use(t, p, servetest.NewClient(t, url))
+	expectNotification(t, manager, "READY=1")
+	useServices(t, p, servetest.NewClient(t, url))
 	p.End(t)
-	hear(t, manager, "STOPPING=1")
-	left, err := filepath.Glob("/proc/[0-9]*/root")
+	expectNotification(t, manager, "STOPPING=1")
+	processRoots, err := filepath.Glob("/proc/[0-9]*/root")
 	testcheck.NoError(t, err)
-	for _, process := range left {
-		if at, err := os.Readlink(process); err == nil && at == root {
+	for _, process := range processRoots {
+		if target, err := os.Readlink(process); err == nil && target == root {
 			t.Errorf("%s is still there", filepath.Dir(process))
 		}
 	}
 }
 
-// hear waits for what a service manager is told next.
-func hear(t *testing.T, manager *net.UnixConn, want string) {
+// expectNotification waits for what a service manager is told next.
+func expectNotification(t *testing.T, manager *net.UnixConn, want string) {
 	t.Helper()
 	datagram := make([]byte, 100)
 	n, err := manager.Read(datagram)
@@ -185,8 +185,8 @@ func hear(t *testing.T, manager *net.UnixConn, want string) {
 	}
 }
 
-// use does what docs/services.md shows: a log-in, a room and a payment.
-func use(t *testing.T, p *servetest.Process, c servetest.Client) {
+// useServices does what docs/services.md shows: a log-in, a room and a payment.
+func useServices(t *testing.T, p *servetest.Process, c servetest.Client) {
 	logIn := func(user string) servetest.Client {
 		password := p.AwaitLine(t, `^  log in as `+user+` +with (\S+)$`)[1]
 		reply := c.Post("/auth/login", map[string]string{"login": user, "password": password}).Want(200)

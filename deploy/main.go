@@ -27,7 +27,7 @@ import (
 	"time"
 )
 
-const about = `usage: go run ./deploy [-for linux/amd64,…] [-o dist] [-dirty]
+const usage = `usage: go run ./deploy [-for linux/amd64,…] [-o dist] [-dirty]
 
 Builds release files from this checkout, for installation on machines without Go:
 
@@ -57,10 +57,10 @@ func main() {
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	flags := flag.NewFlagSet("deploy", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.Usage = func() { fmt.Fprint(stderr, about); flags.PrintDefaults() }
+	flags.Usage = func() { fmt.Fprint(stderr, usage); flags.PrintDefaults() }
 	platforms := flags.String("for", "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64",
 		"comma-separated `platforms` to build for, each as GOOS/GOARCH")
-	out := flags.String("o", "dist", "output `directory`")
+	outDir := flags.String("o", "dist", "output `directory`")
 	dirty := flags.Bool("dirty", false, "include uncommitted changes, and add +dirty to the version")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -68,14 +68,14 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unknown argument %q (see -h)", flags.Arg(0))
 	}
-	changes, err := output(ctx, nil, "git", "status", "--porcelain")
+	changes, err := commandOutput(ctx, nil, "git", "status", "--porcelain")
 	if err != nil {
 		return err
 	}
 	if changes != "" && !*dirty {
 		return fmt.Errorf("the checkout has uncommitted changes; commit them, or pass -dirty:\n%s", changes)
 	}
-	seconds, err := output(ctx, nil, "git", "log", "-1", "--format=%ct")
+	seconds, err := commandOutput(ctx, nil, "git", "log", "-1", "--format=%ct")
 	if err != nil {
 		return err
 	}
@@ -83,19 +83,19 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(*out, 0o755); err != nil {
+	if err := os.MkdirAll(*outDir, 0o755); err != nil {
 		return err
 	}
 	for platform := range strings.SplitSeq(*platforms, ",") {
-		if err := release(ctx, platform, *out, time.Unix(committed, 0).UTC(), stdout); err != nil {
+		if err := buildRelease(ctx, platform, *outDir, time.Unix(committed, 0).UTC(), stdout); err != nil {
 			return fmt.Errorf("%s: %w", platform, err)
 		}
 	}
 	return nil
 }
 
-// output runs a command and returns what it says, without the last line's end.
-func output(ctx context.Context, env []string, name string, args ...string) (string, error) {
+// commandOutput runs a command and returns what it says, without the last line's end.
+func commandOutput(ctx context.Context, env []string, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
@@ -107,8 +107,8 @@ func output(ctx context.Context, env []string, name string, args ...string) (str
 	return strings.TrimRight(stdout.String(), "\n"), nil
 }
 
-// readTexts reads the docs, with all that they link to.
-func readTexts(patterns ...string) (texts []file, err error) {
+// readDocs reads the docs, with all that they link to.
+func readDocs(patterns ...string) (docs []file, err error) {
 	for _, pattern := range patterns {
 		names, err := filepath.Glob(pattern)
 		if err != nil {
@@ -119,41 +119,41 @@ func readTexts(patterns ...string) (texts []file, err error) {
 			if err != nil {
 				return nil, err
 			}
-			texts = append(texts, file{name: name, mode: 0o644, body: body})
+			docs = append(docs, file{name: name, mode: 0o644, body: body})
 		}
 	}
-	return texts, nil
+	return docs, nil
 }
 
-// release writes the files for one platform into the folder out.
-func release(ctx context.Context, platform, out string, at time.Time, stdout io.Writer) error {
-	system, arch, ok := strings.Cut(platform, "/")
+// buildRelease writes the files for one platform into the folder out.
+func buildRelease(ctx context.Context, platform, outDir string, modTime time.Time, stdout io.Writer) error {
+	goos, arch, ok := strings.Cut(platform, "/")
 	if !ok {
 		return errors.New("invalid platform; use GOOS/GOARCH, such as linux/amd64")
 	}
-	version, programs, err := build(ctx, system, arch)
+	version, programs, err := buildPrograms(ctx, goos, arch)
 	if err != nil {
 		return err
 	}
-	texts, err := readTexts("LICENSE", "*.md", "docs/*", "maelstrom/*.md", "maelstrom/doc/*")
+	docs, err := readDocs("LICENSE", "*.md", "docs/*", "maelstrom/*.md", "maelstrom/doc/*")
 	if err != nil {
 		return err
 	}
-	name := strings.Join([]string{gatewayName, version, system, arch}, "_")
-	archive, err := tarball(within(name, slices.Concat(programs, texts[:1], within("doc", texts))), at) // maelstrom is a program, and a folder of texts
+	name := strings.Join([]string{gatewayName, version, goos, arch}, "_")
+	archive, err := buildTarball(withPrefix(name, slices.Concat(programs, docs[:1], withPrefix("doc", docs))), modTime) // maelstrom is a program, and a folder of texts
 	if err != nil {
 		return err
 	}
 	files := []file{{name: name + ".tar.gz", body: archive}}
-	if system == "linux" {
-		pkg, err := debian(version, arch, programs, texts, at)
+	if goos == "linux" {
+		pkg, err := buildDebianPackage(version, arch, programs, docs, modTime)
 		if err != nil {
 			return err
 		}
 		files = append(files, file{name: strings.Join([]string{gatewayName, version, arch}, "_") + ".deb", body: pkg})
 	}
 	for _, f := range files {
-		path := filepath.Join(out, f.name)
+		path := filepath.Join(outDir, f.name)
 		if err := os.WriteFile(path, f.body, 0o644); err != nil {
 			return err
 		}
@@ -162,8 +162,8 @@ func release(ctx context.Context, platform, out string, at time.Time, stdout io.
 	return nil
 }
 
-// packages returns the main packages besides the gateway: the services, and the harness unless take has left it out.
-func packages() ([]string, error) {
+// mainPackages returns the main packages besides the gateway: the services, and the harness unless take has left it out.
+func mainPackages() ([]string, error) {
 	specs, err := filepath.Glob("*/openapi.yaml")
 	if err != nil || len(specs) == 0 {
 		return nil, cmp.Or(err, errors.New("found no services; run this command in the repository root"))
@@ -178,41 +178,41 @@ func packages() ([]string, error) {
 	return all, nil
 }
 
-// build compiles all programs, and returns them and their version. Whatever the environment says of flags counts for nothing: it would
+// buildPrograms compiles all programs, and returns them and their version. Whatever the environment says of flags counts for nothing: it would
 // be in the bytes.
-func build(ctx context.Context, system, arch string) (version string, programs []file, err error) {
-	folder, err := os.MkdirTemp("", "deploy-")
+func buildPrograms(ctx context.Context, goos, arch string) (version string, programs []file, err error) {
+	dir, err := os.MkdirTemp("", "deploy-")
 	if err != nil {
 		return "", nil, err
 	}
-	defer os.RemoveAll(folder)
-	mains, err := packages()
+	defer os.RemoveAll(dir)
+	mains, err := mainPackages()
 	if err != nil {
 		return "", nil, err
 	}
-	env := []string{"CGO_ENABLED=0", "GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=", "GOEXPERIMENT=", "GOWORK=off"}
+	env := []string{"CGO_ENABLED=0", "GOOS=" + goos, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=", "GOEXPERIMENT=", "GOWORK=off"}
 	args := []string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o"}
 	for _, targets := range [][]string{
-		append([]string{folder + string(filepath.Separator)}, mains...),
-		{filepath.Join(folder, gatewayName), "."}, // Go would name it after the module
+		append([]string{dir + string(filepath.Separator)}, mains...),
+		{filepath.Join(dir, gatewayName), "."}, // Go would name it after the module
 	} {
-		if _, err := output(ctx, env, "go", slices.Concat(args, targets)...); err != nil {
+		if _, err := commandOutput(ctx, env, "go", slices.Concat(args, targets)...); err != nil {
 			return "", nil, err
 		}
 	}
-	info, err := buildinfo.ReadFile(filepath.Join(folder, gatewayName))
+	info, err := buildinfo.ReadFile(filepath.Join(dir, gatewayName))
 	if err != nil {
 		return "", nil, err
 	}
 	if version, err = debianVersion(info.Main.Version); err != nil {
 		return "", nil, err
 	}
-	entries, err := os.ReadDir(folder)
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return "", nil, err
 	}
 	for _, e := range entries {
-		body, err := os.ReadFile(filepath.Join(folder, e.Name()))
+		body, err := os.ReadFile(filepath.Join(dir, e.Name()))
 		if err != nil {
 			return "", nil, err
 		}
@@ -229,12 +229,12 @@ func debianVersion(stamped string) (string, error) {
 		return "", fmt.Errorf("the binaries have the version %q, which does not identify a commit; "+
 			"build them in a git checkout", stamped)
 	}
-	version, metadata, dirty := strings.Cut(version, "+")
-	number, pre, early := strings.Cut(version, "-")
-	if early {
+	version, metadata, hasMetadata := strings.Cut(version, "+")
+	number, pre, isPrerelease := strings.Cut(version, "-")
+	if isPrerelease {
 		number += "~" + strings.ReplaceAll(pre, "-", ".")
 	}
-	if dirty {
+	if hasMetadata {
 		number += "+" + strings.ReplaceAll(metadata, "-", ".")
 	}
 	return number, nil

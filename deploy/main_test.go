@@ -35,15 +35,15 @@ func TestDebianVersion(t *testing.T) {
 			t.Errorf("debianVersion(%q) = %q, %v; want %q", v[0], got, err, v[1])
 		}
 	}
-	for _, none := range []string{"", "(devel)"} {
-		if got, err := debianVersion(none); err == nil {
-			t.Errorf("debianVersion(%q) = %q, want an error", none, got)
+	for _, invalid := range []string{"", "(devel)"} {
+		if got, err := debianVersion(invalid); err == nil {
+			t.Errorf("debianVersion(%q) = %q, want an error", invalid, got)
 		}
 	}
 }
 
-// contents lists a compressed tar archive, and keeps the bodies of files.
-func contents(t *testing.T, archive []byte) (list []string, bodies map[string]string) {
+// readTarball lists a compressed tar archive, and keeps the bodies of files.
+func readTarball(t *testing.T, archive []byte) (list []string, bodies map[string]string) {
 	t.Helper()
 	unzipped, err := gzip.NewReader(bytes.NewReader(archive))
 	testcheck.NoError(t, err)
@@ -63,15 +63,15 @@ func contents(t *testing.T, archive []byte) (list []string, bodies map[string]st
 	}
 }
 
-func TestTarball(t *testing.T) {
+func TestTarballIsSortedAndReproducible(t *testing.T) {
 	files := []file{
 		{name: "b/run", mode: 0o755, body: []byte("program")},
 		{name: "b/a/text", mode: 0o640, body: []byte("text")},
 		{name: "a", link: "b/run"},
 	}
-	archive, err := tarball(files, noon)
+	archive, err := buildTarball(files, noon)
 	testcheck.NoError(t, err)
-	list, bodies := contents(t, archive)
+	list, bodies := readTarball(t, archive)
 	want := []string{"Lrwxrwxrwx ab/run", "drwxr-xr-x b/", "drwxr-xr-x b/a/", "-rw-r----- b/a/text", "-rwxr-xr-x b/run"}
 	if diff := cmp.Diff(want, list); diff != "" {
 		t.Errorf("entries mismatch (-want +got):\n%s", diff)
@@ -80,24 +80,24 @@ func TestTarball(t *testing.T) {
 		t.Errorf("bodies are %q", bodies)
 	}
 	files[0], files[2] = files[2], files[0]
-	if again, err := tarball(files, noon); !bytes.Equal(archive, again) || err != nil {
+	if again, err := buildTarball(files, noon); !bytes.Equal(archive, again) || err != nil {
 		t.Errorf("the same files in another order are another archive (%v)", err)
 	}
 }
 
 // The example is in the columns of ar(5).
-func TestAr(t *testing.T) {
+func TestArFormat(t *testing.T) {
 	const want = "!<arch>\n" +
 		"odd             1767355200  0     0     100644  3         `\nabc\n" +
 		"even            1767355200  0     0     100755  2         `\nde"
-	got := ar([]file{{name: "odd", mode: 0o644, body: []byte("abc")}, {name: "even", mode: 0o755, body: []byte("de")}}, noon)
+	got := buildAr([]file{{name: "odd", mode: 0o644, body: []byte("abc")}, {name: "even", mode: 0o755, body: []byte("de")}}, noon)
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Errorf("archive mismatch (-want +got):\n%s", diff)
 	}
 }
 
-// unpack returns the members of an ar archive.
-func unpack(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
+// readAr returns the members of an ar archive.
+func readAr(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 	t.Helper()
 	for rest := archive[len("!<arch>\n"):]; len(rest) > 0; {
 		size, err := strconv.Atoi(strings.TrimSpace(string(rest[48:58])))
@@ -109,14 +109,14 @@ func unpack(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 }
 
 // dpkg finds in a package what it asks for.
-func TestDebian(t *testing.T) {
-	pkg, err := debian("1.2.3", "arm64", []file{{name: "dongne", mode: 0o755, body: []byte("program")}}, []file{{name: "LICENSE", mode: 0o644}}, noon)
+func TestDebianPackageContents(t *testing.T) {
+	pkg, err := buildDebianPackage("1.2.3", "arm64", []file{{name: "dongne", mode: 0o755, body: []byte("program")}}, []file{{name: "LICENSE", mode: 0o644}}, noon)
 	testcheck.NoError(t, err)
-	names, members := unpack(t, pkg)
+	names, members := readAr(t, pkg)
 	if diff := cmp.Diff([]string{"debian-binary", "control.tar.gz", "data.tar.gz"}, names); diff != "" || string(members[0]) != "2.0\n" {
 		t.Fatalf("members mismatch (-want +got):\n%s; the first is %q", diff, members[0])
 	}
-	list, control := contents(t, members[1])
+	list, control := readTarball(t, members[1])
 	want := []string{"-rw-r--r-- conffiles", "-rw-r--r-- control", "-rw-r--r-- md5sums", "-rwxr-xr-x postinst", "-rwxr-xr-x prerm"}
 	if diff := cmp.Diff(want, list); diff != "" {
 		t.Errorf("control files mismatch (-want +got):\n%s", diff)
@@ -130,7 +130,7 @@ func TestDebian(t *testing.T) {
 			t.Errorf("%s is %q, want one that begins with %q", file, control[file], want)
 		}
 	}
-	list, data := contents(t, members[2])
+	list, data := readTarball(t, members[2])
 	for _, want := range []string{"-rwxr-xr-x usr/lib/dongne/dongne", "Lrwxrwxrwx usr/bin/dongne../lib/dongne/dongne",
 		"-rw-r----- etc/default/dongne", "-rw-r--r-- usr/share/doc/dongne/copyright"} {
 		if !strings.Contains(strings.Join(list, "\n")+"\n", want+"\n") {
