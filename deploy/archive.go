@@ -14,13 +14,13 @@ import (
 
 // A file is one entry of an archive.
 type file struct {
-	name string // with slashes, and none before it
+	name string // a relative path with forward slashes
 	mode int64
-	link string // where it points to, if it is a symbolic link
+	link string // the target, if the file is a symbolic link
 	body []byte
 }
 
-// withPrefix returns the files as they are called when they lie in folder.
+// withPrefix returns a copy of files with their names moved under dir.
 func withPrefix(dir string, files []file) []file {
 	moved := slices.Clone(files)
 	for i := range moved {
@@ -29,8 +29,9 @@ func withPrefix(dir string, files []file) []file {
 	return moved
 }
 
-// buildTarball returns a compressed tar archive of the files and their folders. It holds nothing of the machine that makes it: all belongs to
-// root, is of one time, and stands in the order of its names.
+// buildTarball returns a gzip-compressed tar archive of the files and their parent directories. The
+// result does not depend on the build machine: every entry is owned by root and has the time
+// modTime, and the entries are sorted by name.
 func buildTarball(files []file, modTime time.Time) ([]byte, error) {
 	headers := map[string]*tar.Header{}
 	bodies := map[string][]byte{}
@@ -61,8 +62,9 @@ func buildTarball(files []file, modTime time.Time) ([]byte, error) {
 	return archive.Bytes(), nil
 }
 
-// buildAr returns an archive of the files in the common format of ar(5), which is that of Debian packages: a magic line, and before each file a head of 60
-// bytes in columns. Files begin at even bytes.
+// buildAr returns an archive in the common format of ar(5), which Debian packages use. It starts
+// with a magic line. Each file has a 60-byte header with fixed-width fields (name, time, owner,
+// group, mode and size), and is padded to an even length.
 func buildAr(files []file, modTime time.Time) []byte {
 	var archive bytes.Buffer
 	archive.WriteString("!<arch>\n")

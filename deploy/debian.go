@@ -16,7 +16,7 @@ const (
 	unitsDir    = "usr/lib/systemd/system"
 )
 
-// installedFiles says where the files of debian/ go, and with which mode.
+// installedFiles lists the installation path and mode of each file in debian/.
 var installedFiles = []struct {
 	name, path string
 	mode       int64
@@ -28,7 +28,8 @@ var installedFiles = []struct {
 	{"sandbox.conf", unitsDir + "/dongne@.service.d/sandbox.conf", 0o644},
 }
 
-// buildDebianPackage returns a binary package, as deb(5) describes it: the version of the format, what dpkg has to know, and the files.
+// buildDebianPackage returns a binary package in the format of deb(5). That is an ar archive of the
+// format version, the control files and the files to install.
 func buildDebianPackage(version, arch string, programs, docs []file, modTime time.Time) ([]byte, error) {
 	files := append(withPrefix(programsDir, programs), withPrefix("usr/share/doc/dongne", docs)...)
 	files = append(files, file{name: "usr/bin/" + gatewayName, link: "../lib/dongne/" + gatewayName})
@@ -41,7 +42,8 @@ func buildDebianPackage(version, arch string, programs, docs []file, modTime tim
 	}
 	for i, f := range files {
 		if strings.HasSuffix(f.name, "/LICENSE") {
-			files[i].name = strings.TrimSuffix(f.name, "LICENSE") + "copyright" // what Debian calls it
+			// Debian's name for the license file.
+			files[i].name = strings.TrimSuffix(f.name, "LICENSE") + "copyright"
 		}
 	}
 	dataTarball, err := buildTarball(files, modTime)
@@ -63,7 +65,8 @@ func buildDebianPackage(version, arch string, programs, docs []file, modTime tim
 	}, modTime), nil
 }
 
-// controlFiles are what dpkg has to know of a package of the files: deb-control(5), deb-conffiles(5), deb-md5sums(5), and the scripts that it runs.
+// controlFiles returns the package's metadata for dpkg: deb-control(5), deb-conffiles(5),
+// deb-md5sums(5) and the maintainer scripts.
 func controlFiles(version, arch string, files []file) ([]file, error) {
 	var sizeKiB int
 	var sums, conffiles strings.Builder

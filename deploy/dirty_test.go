@@ -11,7 +11,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// What is not committed has no version that anybody else could make.
+// A build with uncommitted changes could not be reproduced from its version.
 func TestUncommittedChangesAreRejected(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if _, err := commandOutput(t.Context(), nil, "git", "init", "-q"); err != nil {

@@ -23,9 +23,10 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
+// nobodyID is the user and group ID of the user nobody.
 const nobodyID = 65534
 
-// runCommand runs one, fails with the test, and returns what it says.
+// runCommand runs a command and returns its output. It fails the test if the exit code is nonzero.
 func runCommand(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	result := (&servetest.Process{Binary: name}).Run(t, args...)
@@ -35,7 +36,8 @@ func runCommand(t *testing.T, name string, args ...string) string {
 	return result.Stdout + result.Stderr
 }
 
-// buildFromClone makes the files for this machine of a clone of the last commit, and returns the folder that they are in.
+// buildFromClone clones the last commit into clone, and builds the release files for this machine's
+// architecture. It returns the directory that contains them.
 func buildFromClone(t *testing.T, clone string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -44,7 +46,7 @@ func buildFromClone(t *testing.T, clone string) (dir string) {
 	return dir
 }
 
-// findOneFile returns the only file in folder that matches.
+// findOneFile returns the only file in dir that matches the pattern.
 func findOneFile(t *testing.T, dir, pattern string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -73,7 +75,8 @@ func TestInstalled(t *testing.T) {
 	t.Run("from the archive", func(t *testing.T) { checkRunsInChroot(t, unpacked, "/dongne") })
 }
 
-// checkPackage: dpkg reads it, its sums are right, and versions sort as Go's do.
+// checkPackage checks that dpkg can read the package, that its checksums and scripts are valid, and
+// that dpkg sorts versions as Go does.
 func checkPackage(t *testing.T, pkg, root string) {
 	if info := runCommand(t, "dpkg-deb", "--info", pkg); !strings.Contains(info, "Package: dongne") {
 		t.Errorf("dpkg-deb --info says:\n%s", info)
@@ -86,17 +89,18 @@ func checkPackage(t *testing.T, pkg, root string) {
 	}
 }
 
-// checkUnits: systemd understands all of them, and finds little to fear.
+// checkUnits checks that systemd accepts the units, and gives them a low exposure score.
 func checkUnits(t *testing.T, root string) {
 	for _, unit := range []string{"dongne.service", "dongne@chat.service"} {
 		if output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no", "--recursive-errors=no", unit); strings.Contains(output, "dongne") {
 			t.Errorf("systemd-analyze verify %s:\n%s", unit, output)
 		}
-		runCommand(t, "systemd-analyze", "security", "--root="+root, "--offline=true", "--threshold=20", unit) // of 100
+		// The maximum score is 100.
+		runCommand(t, "systemd-analyze", "security", "--root="+root, "--offline=true", "--threshold=20", unit)
 	}
 }
 
-// helpDefaults returns what a program's -h says of its environment: defaults by name.
+// helpDefaults returns the default of each environment variable that a program's -h lists.
 func helpDefaults(t *testing.T, program string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -106,11 +110,12 @@ func helpDefaults(t *testing.T, program string) map[string]string {
 	return all
 }
 
-// checkSettingsFile: /etc/default/dongne shows defaults of the gateway and the services, and all of the gateway's.
+// checkSettingsFile checks that /etc/default/dongne lists every setting of the gateway, and that
+// every value in it is the default of the gateway or of a service.
 func checkSettingsFile(t *testing.T, programs string) {
 	text, err := debianFiles.ReadFile("debian/default")
 	testcheck.NoError(t, err)
-	documented := map[string]string{"DATA_DIR": "", "NOTIFY_SOCKET": ""} // the unit's
+	documented := map[string]string{"DATA_DIR": "", "NOTIFY_SOCKET": ""} // systemd sets these
 	for _, m := range regexp.MustCompile(`(?m)^#?([A-Z_]+)=(.*)$`).FindAllStringSubmatch(string(text), -1) {
 		documented[m[1]] = m[2]
 	}
@@ -119,7 +124,8 @@ func checkSettingsFile(t *testing.T, programs string) {
 	installed, err := os.ReadDir(programs)
 	testcheck.NoError(t, err)
 	for _, program := range installed {
-		if !slices.Contains(builtIn, program.Name()) { // a service from new need not be listed
+		// A service that the new command added need not be listed.
+		if !slices.Contains(builtIn, program.Name()) {
 			delete(gateway, serve.VariablePrefix(program.Name())+"URL")
 		}
 	}
@@ -128,7 +134,7 @@ func checkSettingsFile(t *testing.T, programs string) {
 			t.Errorf("the gateway's %s is not there", name)
 		}
 	}
-	programDefaults := map[string][]string{"DEMO": {"true"}} // the gateway's word to geo
+	programDefaults := map[string][]string{"DEMO": {"true"}} // the gateway sets this for geo
 	for _, program := range builtIn {
 		for name, value := range helpDefaults(t, filepath.Join(programs, program)) {
 			programDefaults[name] = append(programDefaults[name], value)
@@ -141,7 +147,9 @@ func checkSettingsFile(t *testing.T, programs string) {
 	}
 }
 
-// checkRunsInChroot starts the gateway at path below root, where there is nothing but what was unpacked, as nobody, and uses it.
+// checkRunsInChroot starts the gateway at path as the user nobody, in a chroot that contains only
+// the unpacked files. It uses the services, and checks that no process is left after the gateway
+// has stopped.
 func checkRunsInChroot(t *testing.T, root, path string) {
 	data := filepath.Join(root, "data")
 	for _, dir := range []string{data, filepath.Join(root, "proc"), filepath.Join(root, "dev")} {
@@ -149,12 +157,12 @@ func checkRunsInChroot(t *testing.T, root, path string) {
 	}
 	testcheck.NoError(t, os.Chown(data, nobodyID, nobodyID))
 	testcheck.NoError(t, os.Chmod(root, 0o755))
-	// A name without a path: the network is not the root's.
+	// Use an abstract socket, which has no path and is therefore reachable from inside the chroot.
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: "@" + root, Net: "unixgram"})
 	testcheck.NoError(t, err)
 	defer manager.Close()
 	manager.SetReadDeadline(time.Now().Add(testwait.Timeout))
-	// The mounts are in a namespace of their own, and end with it.
+	// The mounts are in their own namespace, so they disappear when the processes exit.
 	const enter = `mount --rbind /proc "$1/proc" && mount --rbind /dev "$1/dev" && exec chroot --userspec=65534:65534 "$1" "$2"`
 	p := &servetest.Process{Binary: "env", Args: []string{
 		"-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "PORT=0", "ADMIN_ADDR=off", "DATA_DIR=/data",
@@ -175,7 +183,7 @@ func checkRunsInChroot(t *testing.T, root, path string) {
 	}
 }
 
-// expectNotification waits for what a service manager is told next.
+// expectNotification reads the next sd_notify message, and fails the test unless it equals want.
 func expectNotification(t *testing.T, manager *net.UnixConn, want string) {
 	t.Helper()
 	datagram := make([]byte, 100)
@@ -185,7 +193,8 @@ func expectNotification(t *testing.T, manager *net.UnixConn, want string) {
 	}
 }
 
-// useServices does what docs/services.md shows: a log-in, a room and a payment.
+// useServices follows the example in docs/services.md. It logs in, creates a room and makes a
+// payment.
 func useServices(t *testing.T, p *servetest.Process, c servetest.Client) {
 	logIn := func(user string) servetest.Client {
 		password := p.AwaitLine(t, `^  log in as `+user+` +with (\S+)$`)[1]

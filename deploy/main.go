@@ -4,7 +4,7 @@
 //
 //	go run ./deploy        # in the repository root; writes to dist/
 //
-// Start reading at release. The file formats are in archive.go and debian.go.
+// Start reading at buildRelease. The file formats are in archive.go and debian.go.
 package main
 
 import (
@@ -38,12 +38,12 @@ See docs/operate.md for how to install and run them.
 
 `
 
-// gatewayName is that of the gateway's program, and of everything that is made here.
+// gatewayName is the name of the gateway's binary, and also of the archives and the package.
 const gatewayName = "dongne"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends it at once
+	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	switch {
@@ -94,7 +94,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return nil
 }
 
-// commandOutput runs a command and returns what it says, without the last line's end.
+// commandOutput runs a command and returns its standard output, without trailing newlines. If the
+// command fails, the error includes its standard error.
 func commandOutput(ctx context.Context, env []string, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = append(os.Environ(), env...)
@@ -107,7 +108,7 @@ func commandOutput(ctx context.Context, env []string, name string, args ...strin
 	return strings.TrimRight(stdout.String(), "\n"), nil
 }
 
-// readDocs reads the docs, with all that they link to.
+// readDocs reads the files that match the patterns, in the order of the patterns.
 func readDocs(patterns ...string) (docs []file, err error) {
 	for _, pattern := range patterns {
 		names, err := filepath.Glob(pattern)
@@ -125,7 +126,7 @@ func readDocs(patterns ...string) (docs []file, err error) {
 	return docs, nil
 }
 
-// buildRelease writes the files for one platform into the folder out.
+// buildRelease writes the release files for one platform into outDir, and prints their paths.
 func buildRelease(ctx context.Context, platform, outDir string, modTime time.Time, stdout io.Writer) error {
 	goos, arch, ok := strings.Cut(platform, "/")
 	if !ok {
@@ -135,12 +136,15 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	if err != nil {
 		return err
 	}
+	// The patterns cover the docs and every file that they link to.
 	docs, err := readDocs("LICENSE", "*.md", "docs/*", "maelstrom/*.md", "maelstrom/doc/*")
 	if err != nil {
 		return err
 	}
 	name := strings.Join([]string{gatewayName, version, goos, arch}, "_")
-	archive, err := buildTarball(withPrefix(name, slices.Concat(programs, docs[:1], withPrefix("doc", docs))), modTime) // maelstrom is a program, and a folder of texts
+	// The license, docs[0], is also at the top level. The docs need their own directory, because
+	// "maelstrom" is the name of both a binary and a directory of docs.
+	archive, err := buildTarball(withPrefix(name, slices.Concat(programs, docs[:1], withPrefix("doc", docs))), modTime)
 	if err != nil {
 		return err
 	}
@@ -162,7 +166,8 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	return nil
 }
 
-// mainPackages returns the main packages besides the gateway: the services, and the harness unless take has left it out.
+// mainPackages returns the main packages other than the gateway. They are the services and the test
+// harness, which a copy made by the take command does not have.
 func mainPackages() ([]string, error) {
 	specs, err := filepath.Glob("*/openapi.yaml")
 	if err != nil || len(specs) == 0 {
@@ -178,8 +183,8 @@ func mainPackages() ([]string, error) {
 	return all, nil
 }
 
-// buildPrograms compiles all programs, and returns them and their version. Whatever the environment says of flags counts for nothing: it would
-// be in the bytes.
+// buildPrograms compiles all binaries, and returns them with their version. It overrides the
+// environment's build flags, which would make the result differ between machines.
 func buildPrograms(ctx context.Context, goos, arch string) (version string, programs []file, err error) {
 	dir, err := os.MkdirTemp("", "deploy-")
 	if err != nil {
@@ -221,8 +226,10 @@ func buildPrograms(ctx context.Context, goos, arch string) (version string, prog
 	return version, programs, nil
 }
 
-// debianVersion returns the version that Go stamped into a program as Debian's policy allows it (5.6.12), so that dpkg sorts as Go does:
-// v1.2.4-rc.1 as 1.2.4~rc.1, before 1.2.4. A commit without a tag is v0.0.0-TIME-COMMIT, or comes after the tag before it.
+// debianVersion converts the version that Go stamped into a binary to Debian's syntax (Debian
+// Policy 5.6.12), so that dpkg sorts versions as Go does. For example, v1.2.4-rc.1 becomes
+// 1.2.4~rc.1, which sorts before 1.2.4. An untagged commit has a pseudo-version, which is
+// v0.0.0-TIME-COMMIT or sorts after the previous tag.
 func debianVersion(stamped string) (string, error) {
 	version, ok := strings.CutPrefix(stamped, "v")
 	if !ok {

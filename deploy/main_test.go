@@ -17,7 +17,8 @@ import (
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
-// Go's versions as semver.org and go.dev/ref/mod#pseudo-versions write them, in their order. TestInstalled has dpkg compare them.
+// versions pairs Go versions (see semver.org and go.dev/ref/mod#pseudo-versions) with their Debian
+// forms, in ascending order. TestInstalled checks that order with dpkg.
 var versions = [][2]string{
 	{"v0.0.0-20261222015128-1015558a9032", "0.0.0~20261222015128.1015558a9032"},
 	{"v0.0.0-20261223000000-0015558a9032+dirty", "0.0.0~20261223000000.0015558a9032+dirty"},
@@ -42,7 +43,9 @@ func TestDebianVersion(t *testing.T) {
 	}
 }
 
-// readTarball lists a compressed tar archive, and keeps the bodies of files.
+// readTarball returns a listing of a compressed tar archive, with the mode, name and link target of
+// each entry, and the contents of its files. It fails the test if an entry has an owner, or a time
+// other than noon.
 func readTarball(t *testing.T, archive []byte) (list []string, bodies map[string]string) {
 	t.Helper()
 	unzipped, err := gzip.NewReader(bytes.NewReader(archive))
@@ -85,7 +88,7 @@ func TestTarballIsSortedAndReproducible(t *testing.T) {
 	}
 }
 
-// The example is in the columns of ar(5).
+// The expected headers have the fixed-width fields of ar(5).
 func TestArFormat(t *testing.T) {
 	const want = "!<arch>\n" +
 		"odd             1767355200  0     0     100644  3         `\nabc\n" +
@@ -96,7 +99,8 @@ func TestArFormat(t *testing.T) {
 	}
 }
 
-// readAr returns the members of an ar archive.
+// readAr returns the members of an ar archive. A 60-byte header has the name in its first 16 bytes,
+// and the size in bytes 48 to 57.
 func readAr(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 	t.Helper()
 	for rest := archive[len("!<arch>\n"):]; len(rest) > 0; {
@@ -108,7 +112,7 @@ func readAr(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 	return names, bodies
 }
 
-// dpkg finds in a package what it asks for.
+// The package must have the members and control files that dpkg requires.
 func TestDebianPackageContents(t *testing.T) {
 	pkg, err := buildDebianPackage("1.2.3", "arm64", []file{{name: "dongne", mode: 0o755, body: []byte("program")}}, []file{{name: "LICENSE", mode: 0o644}}, noon)
 	testcheck.NoError(t, err)
