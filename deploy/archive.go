@@ -40,7 +40,8 @@ func buildTarball(files []file, modTime time.Time) ([]byte, error) {
 		if f.link != "" {
 			h.Typeflag, h.Linkname, h.Mode = tar.TypeSymlink, f.link, 0o777
 		}
-		headers[f.name], bodies[f.name] = h, f.body
+		headers[f.name] = h
+		bodies[f.name] = f.body
 		for dir := path.Dir(f.name); dir != "."; dir = path.Dir(dir) {
 			headers[dir] = &tar.Header{Typeflag: tar.TypeDir, Name: dir + "/", Mode: 0o755, ModTime: modTime}
 		}

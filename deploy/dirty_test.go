@@ -20,6 +20,6 @@ func TestUncommittedChangesAreRejected(t *testing.T) {
 	testcheck.NoError(t, os.WriteFile("new", nil, 0o600))
 	err := run(t.Context(), nil, io.Discard, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "pass -dirty:\n?? new") {
-		t.Errorf("with a new file the error is %v, want one that names it and -dirty", err)
+		t.Errorf("run with an untracked file: error %v, want one that names the file and -dirty", err)
 	}
 }

@@ -31,7 +31,7 @@ func runCommand(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	result := (&servetest.Process{Binary: name}).Run(t, args...)
 	if result.Code != 0 {
-		t.Fatalf("%s %q exited with code %d", name, args, result.Code)
+		t.Fatalf("%s %q exited with code %d, want 0", name, args, result.Code)
 	}
 	return result.Stdout + result.Stderr
 }
@@ -51,7 +51,7 @@ func findOneFile(t *testing.T, dir, pattern string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(dir, pattern))
 	if err != nil || len(found) != 1 {
-		t.Fatalf("%s: %v, %v; want one file", pattern, found, err)
+		t.Fatalf("Glob(%s) = %v, %v; want one file", pattern, found, err)
 	}
 	return found[0]
 }
@@ -79,7 +79,7 @@ func TestInstalled(t *testing.T) {
 // that dpkg sorts versions as Go does.
 func checkPackage(t *testing.T, pkg, root string) {
 	if info := runCommand(t, "dpkg-deb", "--info", pkg); !strings.Contains(info, "Package: dongne") {
-		t.Errorf("dpkg-deb --info says:\n%s", info)
+		t.Errorf("dpkg-deb --info printed:\n%s\nwant Package: dongne", info)
 	}
 	control := t.TempDir()
 	runCommand(t, "dpkg-deb", "-e", pkg, control)
@@ -93,7 +93,7 @@ func checkPackage(t *testing.T, pkg, root string) {
 func checkUnits(t *testing.T, root string) {
 	for _, unit := range []string{"dongne.service", "dongne@chat.service"} {
 		if output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no", "--recursive-errors=no", unit); strings.Contains(output, "dongne") {
-			t.Errorf("systemd-analyze verify %s:\n%s", unit, output)
+			t.Errorf("systemd-analyze verify %s printed:\n%s\nwant no warnings about dongne's units", unit, output)
 		}
 		// The maximum score is 100.
 		runCommand(t, "systemd-analyze", "security", "--root="+root, "--offline=true", "--threshold=20", unit)
@@ -131,7 +131,7 @@ func checkSettingsFile(t *testing.T, programs string) {
 	}
 	for name := range gateway {
 		if _, ok := documented[name]; !ok {
-			t.Errorf("the gateway's %s is not there", name)
+			t.Errorf("debian/default does not list the gateway's %s", name)
 		}
 	}
 	programDefaults := map[string][]string{"DEMO": {"true"}} // the gateway sets this for geo
@@ -142,7 +142,7 @@ func checkSettingsFile(t *testing.T, programs string) {
 	}
 	for name, value := range documented {
 		if values := programDefaults[name]; value != "" && !slices.Contains(values, value) || values == nil {
-			t.Errorf("%s=%s, but the programs say %q", name, value, values)
+			t.Errorf("debian/default has %s=%s, want one of the programs' defaults %q", name, value, values)
 		}
 	}
 }
@@ -178,7 +178,7 @@ func checkRunsInChroot(t *testing.T, root, path string) {
 	testcheck.NoError(t, err)
 	for _, process := range processRoots {
 		if target, err := os.Readlink(process); err == nil && target == root {
-			t.Errorf("%s is still there", filepath.Dir(process))
+			t.Errorf("the process %s is still running after the gateway has stopped", filepath.Dir(process))
 		}
 	}
 }
@@ -189,7 +189,7 @@ func expectNotification(t *testing.T, manager *net.UnixConn, want string) {
 	datagram := make([]byte, 100)
 	n, err := manager.Read(datagram)
 	if got := string(datagram[:n]); got != want || err != nil {
-		t.Errorf("the service manager hears %q, %v; want %q", got, err, want)
+		t.Errorf("the service manager received %q, %v; want %q", got, err, want)
 	}
 }
 

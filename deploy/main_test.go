@@ -58,11 +58,12 @@ func readTarball(t *testing.T, archive []byte) (list []string, bodies map[string
 		}
 		testcheck.NoError(t, err)
 		if h.Uid != 0 || h.Gid != 0 || h.Uname != "" || h.Gname != "" || !h.ModTime.Equal(noon) {
-			t.Errorf("%s says of whom or when it is: %+v", h.Name, h)
+			t.Errorf("%s has the header %+v, want no owner and the time noon", h.Name, h)
 		}
 		body, err := io.ReadAll(r)
 		testcheck.NoError(t, err)
-		list, bodies[h.Name] = append(list, h.FileInfo().Mode().String()+" "+h.Name+h.Linkname), string(body)
+		list = append(list, h.FileInfo().Mode().String()+" "+h.Name+h.Linkname)
+		bodies[h.Name] = string(body)
 	}
 }
 
@@ -80,11 +81,11 @@ func TestTarballIsSortedAndReproducible(t *testing.T) {
 		t.Errorf("entries mismatch (-want +got):\n%s", diff)
 	}
 	if bodies["b/run"] != "program" || bodies["b/a/text"] != "text" {
-		t.Errorf("bodies are %q", bodies)
+		t.Errorf("the file contents are %q, want program in b/run and text in b/a/text", bodies)
 	}
 	files[0], files[2] = files[2], files[0]
 	if again, err := buildTarball(files, noon); !bytes.Equal(archive, again) || err != nil {
-		t.Errorf("the same files in another order are another archive (%v)", err)
+		t.Errorf("buildTarball with the files in another order returned different bytes (error %v), want the same", err)
 	}
 }
 
@@ -106,7 +107,8 @@ func readAr(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 	for rest := archive[len("!<arch>\n"):]; len(rest) > 0; {
 		size, err := strconv.Atoi(strings.TrimSpace(string(rest[48:58])))
 		testcheck.NoError(t, err)
-		names, bodies = append(names, strings.TrimSpace(string(rest[:16]))), append(bodies, rest[60:60+size])
+		names = append(names, strings.TrimSpace(string(rest[:16])))
+		bodies = append(bodies, rest[60:60+size])
 		rest = rest[60+size+size%2:]
 	}
 	return names, bodies
@@ -118,7 +120,7 @@ func TestDebianPackageContents(t *testing.T) {
 	testcheck.NoError(t, err)
 	names, members := readAr(t, pkg)
 	if diff := cmp.Diff([]string{"debian-binary", "control.tar.gz", "data.tar.gz"}, names); diff != "" || string(members[0]) != "2.0\n" {
-		t.Fatalf("members mismatch (-want +got):\n%s; the first is %q", diff, members[0])
+		t.Fatalf("members mismatch (-want +got):\n%s; the first contains %q, want 2.0", diff, members[0])
 	}
 	list, control := readTarball(t, members[1])
 	want := []string{"-rw-r--r-- conffiles", "-rw-r--r-- control", "-rw-r--r-- md5sums", "-rwxr-xr-x postinst", "-rwxr-xr-x prerm"}
@@ -142,6 +144,6 @@ func TestDebianPackageContents(t *testing.T) {
 		}
 	}
 	if data["usr/lib/dongne/dongne"] != "program" {
-		t.Errorf("the gateway is %q", data["usr/lib/dongne/dongne"])
+		t.Errorf("usr/lib/dongne/dongne contains %q, want \"program\"", data["usr/lib/dongne/dongne"])
 	}
 }
