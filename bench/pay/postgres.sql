@@ -1,10 +1,10 @@
--- The peer's books. Nothing is checked that the functions below do not check, and nothing is indexed that they do not
--- look up: every trigger, foreign key and further index would only slow it down.
+-- The ledger of the PostgreSQL peers. It has only the constraints and indexes that the functions
+-- below need, because any trigger, foreign key or additional index would slow it down.
 CREATE TABLE accounts (
     id        text COLLATE "C" PRIMARY KEY,
     balance   bigint NOT NULL,
     overdraft boolean NOT NULL
-) WITH (fillfactor = 50); -- room for the new version of a row on its own page
+) WITH (fillfactor = 50); -- leaves space for an updated row on the same page
 
 CREATE TABLE transfers (
     id     bigint PRIMARY KEY,
@@ -25,14 +25,15 @@ CREATE TABLE keys (
     payer    text NOT NULL,
     payee    text NOT NULL,
     amount   bigint NOT NULL,
-    status   smallint NOT NULL, -- 1: posted, 2: the balance is too small, 3: an account does not exist
-    transfer bigint -- of what was posted
+    status   smallint NOT NULL, -- 1: posted, 2: insufficient funds, 3: unknown account
+    transfer bigint -- NULL unless the transfer was posted
 );
 
 CREATE SEQUENCE transfer_ids CACHE 100;
 
--- pay makes one transfer, or says what became of the earlier one with the same key; status 4: the key is another transfer's.
--- The two rows are locked, by their updates, in the order of their ids.
+-- pay makes one transfer, or returns the stored result if the idempotency key k is known. Status 4
+-- means that the key was used for a different transfer. To avoid deadlocks, it updates the two
+-- accounts in the order of their IDs.
 CREATE FUNCTION pay(k text, paying text, paid text, sum bigint, OUT status smallint, OUT transfer bigint, OUT replayed boolean)
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -77,7 +78,7 @@ BEGIN
         RETURN;
     END IF;
 
-    -- A refusal: undo what was done, and keep it under its key.
+    -- The transfer is rejected. Undo any update, and store the rejection under its key.
     IF debited THEN
         UPDATE accounts SET balance = balance + sum WHERE id = paying;
     END IF;
@@ -90,8 +91,9 @@ BEGIN
 END
 $$;
 
--- pay_many makes many transfers as if by pay, one after the other: in sets when every payer can pay all its transfers out
--- of what it has before the first and every key is new, else one by one. It is for one caller at a time.
+-- pay_many has the same effect as calling pay for each transfer in order. It uses set-based
+-- statements if every key is new and every payer's initial balance covers all of its transfers.
+-- Otherwise it falls back to calling pay. It must not be called concurrently.
 CREATE FUNCTION pay_many(ks text[], paying text[], paid text[], sums bigint[])
 RETURNS TABLE (status smallint, transfer bigint, replayed boolean)
 LANGUAGE plpgsql AS $$
@@ -129,7 +131,7 @@ BEGIN
         RETURN QUERY SELECT 1::smallint, u.id, false FROM unnest(ids) AS u (id);
         RETURN;
     EXCEPTION WHEN SQLSTATE 'DN001' OR unique_violation THEN
-        NULL; -- all of it is undone
+        NULL; -- the exception has rolled back this block
     END;
     FOR i IN 1 .. cardinality(ks) LOOP
         SELECT * INTO status, transfer, replayed FROM pay(ks[i], paying[i], paid[i], sums[i]);

@@ -1,5 +1,6 @@
-// The few functions of SQLite's C library that the benchmark calls, from the library that is installed. It is opened as the program runs, so
-// that the benchmark builds where it is missing. The declarations follow https://www.sqlite.org/c3ref/funclist.html.
+// Wrappers for the few functions of SQLite's C library that the benchmark calls. The installed
+// library is loaded at run time, so that the benchmark also builds without it. The declarations
+// follow https://www.sqlite.org/c3ref/funclist.html.
 #include <dlfcn.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -26,7 +27,7 @@ static struct {
 	const char *(*version)(void);
 } lite;
 
-// lite_load returns 0, or -1 when the library is not there.
+// lite_load loads the library and returns 0, or -1 if it is not installed.
 static int lite_load(void) {
 	void *lib = dlopen("libsqlite3.so.0", RTLD_NOW);
 	if (lib == NULL) return -1;
@@ -55,7 +56,8 @@ static void lite_finalize(void *statement) { lite.finalize(statement); }
 static const char *lite_errmsg(void *db) { return lite.errmsg(db); }
 static const char *lite_version(void) { return lite.version(); }
 
-// lite_add inserts texts that stand one after the other, with their row numbers from first on; ends are where each ends.
+// lite_add inserts count texts, with row IDs that start at first. The texts are concatenated, and
+// text i ends at offset ends[i]. It returns SQLite's result code.
 static int lite_add(void *statement, int64_t first, const char *texts, const int *ends, int count) {
 	for (int i = 0, start = 0; i < count; start = ends[i++]) {
 		lite.bind_int64(statement, 1, first + i);
@@ -68,7 +70,7 @@ static int lite_add(void *statement, int64_t first, const char *texts, const int
 	return lite_ok;
 }
 
-// rows is an answer: numbers, scores, and texts that stand one after the other.
+// rows holds up to 10 rows of a result. The texts are concatenated, and text i ends at ends[i].
 struct rows {
 	int64_t ids[10];
 	double scores[10];
@@ -76,7 +78,8 @@ struct rows {
 	char texts[10 * 1024];
 };
 
-// lite_ask reads the first rows, and returns how many; or the code of an error, negative.
+// lite_ask runs a query and stores its first rows. It returns their number, or the negated result
+// code if the query fails.
 static int lite_ask(void *statement, const char *match, int length, struct rows *rows) {
 	int count = 0, end = 0, code;
 	lite.bind_text(statement, 1, match, length, NULL);

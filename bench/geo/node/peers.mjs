@@ -1,18 +1,20 @@
-// The peers that run on Node.js. Each does its work several times and prints the CPU seconds of the cheapest, as the first ones pay for the
-// compiler:
+// Runs the peers that need Node.js. Each task runs several times and prints the lowest CPU time in
+// seconds, because the first runs include JIT compilation.
 //
-//	node peers.mjs triangles POINTS          d3-delaunay; POINTS has x and y as doubles
-//	node peers.mjs simplify REGIONS SHARE    mapshaper; REGIONS is a FeatureCollection, SHARE is how many of its points are to stay
+//	node peers.mjs triangles POINTS          d3-delaunay; POINTS is a file of x and y as doubles
+//	node peers.mjs simplify REGIONS SHARE    mapshaper; REGIONS is a FeatureCollection, and SHARE is
+//	                                         the fraction of its points to keep
 import { Delaunay } from "d3-delaunay";
 import mapshaper from "mapshaper";
 import { readFileSync } from "node:fs";
 
-const times = 5;
+const runs = 5;
 
-// least runs prepare and then work, and returns what the last work returned and the least CPU seconds of one.
-function least(prepare, work) {
+// timeFastestRun calls work(prepare()) several times. It returns the last result, and the lowest
+// CPU time of a call of work.
+function timeFastestRun(prepare, work) {
   let seconds = Infinity, result;
-  for (let i = 0; i < times; i++) {
+  for (let i = 0; i < runs; i++) {
     const input = prepare();
     const before = process.cpuUsage();
     result = work(input);
@@ -26,7 +28,7 @@ const tasks = {
   triangles(file) {
     const bytes = readFileSync(file);
     const points = new Float64Array(bytes.buffer.slice(bytes.byteOffset, bytes.byteOffset + bytes.byteLength));
-    const { seconds, result } = least(() => points, (points) => new Delaunay(points));
+    const { seconds, result } = timeFastestRun(() => points, (points) => new Delaunay(points));
     return { seconds, triangles: result.triangles.length / 3 };
   },
   simplify(file, share) {
@@ -37,7 +39,7 @@ const tasks = {
       internal.buildTopology(dataset);
       return dataset;
     };
-    const { seconds, result } = least(prepare, (dataset) => {
+    const { seconds, result } = timeFastestRun(prepare, (dataset) => {
       cmd.simplify(dataset, { percentage: Number(share), keep_shapes: true });
       return dataset;
     });
