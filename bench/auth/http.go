@@ -76,8 +76,8 @@ func (b *bench) startWithSessions(ctx context.Context, dir string,
 	return auth, sessionTokens, auth.StopOnError(err)
 }
 
-// refresh measures clients that each refresh their session in a loop.
-func (b *bench) refresh(ctx context.Context) error {
+// runRefreshPart measures clients that each refresh their session in a loop.
+func (b *bench) runRefreshPart(ctx context.Context) error {
 	title := b.Title("durable refreshes, %d clients", b.clients)
 	return b.measureSessions(ctx, "refresh", title, refreshGoal, (*session).refresh, (*session).checkRotated)
 }
@@ -116,8 +116,8 @@ func checkActive(conn *load.HTTP, token string, want bool) error {
 	return err
 }
 
-// introspect measures introspections of access tokens.
-func (b *bench) introspect(ctx context.Context) error {
+// runIntrospectPart measures introspections of access tokens.
+func (b *bench) runIntrospectPart(ctx context.Context) error {
 	title := b.Title("introspection of access tokens, %d clients", b.clients)
 	return b.measureSessions(ctx, "introspect", title, introspectGoal, (*session).introspect, (*session).introspect)
 }

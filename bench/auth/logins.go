@@ -25,8 +25,8 @@ const (
 
 var verifiers = []string{"chat, with AUTH_URL", "auth itself"}
 
-// logIns measures how much concurrent logins slow down authenticated requests.
-func (b *bench) logIns(ctx context.Context) error {
+// runLoginsPart measures how much concurrent logins slow down authenticated requests.
+func (b *bench) runLoginsPart(ctx context.Context) error {
 	// One measurement yields both rows. The name of each of its figures starts with the row's name.
 	results := b.Compare(ctx, b.Rounds, report.Rows(verifiers[0]), b.measureLoginBurst)
 	measured := results.Rows[0]

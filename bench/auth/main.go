@@ -67,10 +67,10 @@ func (o options) run(ctx context.Context, r *report.Report) (err error) {
 	if b.chatProgram, err = proc.Build(ctx, r.Dir, "dongne/chat"); err != nil {
 		return err
 	}
-	r.Part("verify", 2, b.verify)
-	r.Part("refresh", 3, b.refresh)
-	r.Part("introspect", 3, b.introspect)
-	r.Part("logins", 5, b.logIns)
-	r.Part("revoke", 3, b.revoke)
+	r.Part("verify", 2, b.runVerifyPart)
+	r.Part("refresh", 3, b.runRefreshPart)
+	r.Part("introspect", 3, b.runIntrospectPart)
+	r.Part("logins", 5, b.runLoginsPart)
+	r.Part("revoke", 3, b.runRevokePart)
 	return r.Run(ctx, o.Options)
 }

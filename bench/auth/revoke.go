@@ -16,9 +16,9 @@ import (
 
 const revokeGoal = 100.0 // maximum p99, in ms
 
-// revoke measures how long a verifier that follows auth's revocation feed still accepts the token
+// runRevokePart measures how long a verifier that follows auth's revocation feed still accepts the token
 // of a revoked session.
-func (b *bench) revoke(ctx context.Context) error {
+func (b *bench) runRevokePart(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, report.Rows(oursName), b.measureRevocations)
 	title := fmt.Sprintf("delay until another service rejects a revoked token, %d sessions; (min..max) in parentheses",
 		b.revocationCount)

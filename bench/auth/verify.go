@@ -25,8 +25,8 @@ const (
 	callsPerCheck = 64   // verifications between two clock readings
 )
 
-// verify measures the verification of tokens in this process.
-func (b *bench) verify(ctx context.Context) error {
+// runVerifyPart measures the verification of tokens in this process.
+func (b *bench) runVerifyPart(ctx context.Context) error {
 	const raw, uncached, cached = "only the signature (crypto/ecdsa)", "a new token", "a cached token"
 
 	calls, closeAll, err := newVerifyFuncs(ctx)

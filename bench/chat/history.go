@@ -42,8 +42,8 @@ type installation struct {
 	replay time.Duration // duration of the first start, which reads the entire log
 }
 
-// history measures how chat's memory, startup time and speed depend on the number of messages.
-func (b *benchmark) history(ctx context.Context) error {
+// runHistoryPart measures how chat's memory, startup time and speed depend on the number of messages.
+func (b *benchmark) runHistoryPart(ctx context.Context) error {
 	if b.messages < smallShare || b.rooms < 1 {
 		return fmt.Errorf("-messages must be at least %d, and -rooms at least 1", smallShare)
 	}

@@ -79,11 +79,11 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	if err != nil {
 		return err
 	}
-	r.Part("idle", 3, b.idle)
-	r.Part("durable", 2, b.durable)
-	r.Part("fanout", 5, b.fanOut)
+	r.Part("idle", 3, b.runIdlePart)
+	r.Part("durable", 2, b.runDurablePart)
+	r.Part("fanout", 5, b.runFanOutPart)
 	if o.Only != "" {
-		r.Part("history", 20, b.history)
+		r.Part("history", 20, b.runHistoryPart)
 	}
 	return r.Run(ctx, o.Options)
 }

@@ -30,7 +30,7 @@ func rows(all []system) (rows []report.Row) {
 	return rows
 }
 
-func (b *benchmark) fanOut(ctx context.Context) error {
+func (b *benchmark) runFanOutPart(ctx context.Context) error {
 	all := append([]system{b.chat, b.nchan}, b.core...)
 	inFlight := make([]int, len(all)) // chosen in the first round, and reused in later ones
 	results := b.Compare(ctx, b.Rounds, rows(all),
@@ -54,7 +54,7 @@ func (b *benchmark) fanOut(ctx context.Context) error {
 	return nil
 }
 
-func (b *benchmark) idle(ctx context.Context) error {
+func (b *benchmark) runIdlePart(ctx context.Context) error {
 	all := []system{b.chat, b.nchan, b.core[0]}
 	results := b.Compare(ctx, b.Rounds, rows(all),
 		func(ctx context.Context, i int, dir string) (report.Figures, error) {
@@ -68,7 +68,7 @@ func (b *benchmark) idle(ctx context.Context) error {
 	return nil
 }
 
-func (b *benchmark) durable(ctx context.Context) error {
+func (b *benchmark) runDurablePart(ctx context.Context) error {
 	all := []system{b.chat, b.jetStream}
 	var disk proc.DiskRates
 	results := b.Compare(ctx, b.Rounds, rows(all),

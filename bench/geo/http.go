@@ -65,8 +65,8 @@ func (s *service) uploadDataset(ctx context.Context, data []byte) error {
 	})
 }
 
-// http measures the service over HTTP, with batches and with single requests.
-func (b *benchmark) http(ctx context.Context) error {
+// runHTTPPart measures the service over HTTP, with batches and with single requests.
+func (b *benchmark) runHTTPPart(ctx context.Context) error {
 	s, err := b.startService(ctx)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 				return report.Figures{rate: batchPoints / cpu}, err
 			}
 			cpu, err := proc.CPUSecondsPerCall(b.postgis.server.CPU, b.Duration(), func(int) error {
-				_, _, err := b.postgis.join(ctx, points)
+				_, _, err := b.postgis.locateAll(ctx, points)
 				return err
 			})
 			return report.Figures{rate: batchPoints / cpu}, err
@@ -152,7 +152,7 @@ func (c *country) checkBatchResponse(points []orb.Point, body []byte) error {
 // minimum cost of a request.
 func (b *benchmark) compareSingleRequests(ctx context.Context, s *service) {
 	var tiles []string
-	for _, k := range b.country.tiles(10) {
+	for _, k := range b.country.sampleTiles(10) {
 		tiles = append(tiles, fmt.Sprintf("/tiles/all/%d/%d/%d.mvt", k.z, k.x, k.y))
 	}
 	paths := [][]string{{emptyPath}, b.lookupPaths(), tiles}

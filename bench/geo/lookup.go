@@ -35,8 +35,8 @@ const (
 
 const percentFormat = "%.2f %%"
 
-// lookup compares the speed, accuracy and memory use of point lookups.
-func (b *benchmark) lookup(ctx context.Context) error {
+// runLookupPart compares the speed, accuracy and memory use of point lookups.
+func (b *benchmark) runLookupPart(ctx context.Context) error {
 	rows := append(report.Rows(oursName, tidwallName, s2Name, orbName, h3Name), b.withPostGIS(ctx)[1])
 	points := b.country.randomPoints(b.seed, b.lookupPoints)
 	expected, err := b.country.expectedRegions(points[:min(len(points), maxCheckedPoints)])
@@ -78,7 +78,7 @@ func (b *benchmark) lookup(ctx context.Context) error {
 // measure measures lookups in PostGIS. It does not measure memory.
 func (p *postgis) measure(ctx context.Context, points []orb.Point, d time.Duration) (result lookupResult, err error) {
 	checked := points[:min(len(points), maxCheckedPoints)]
-	if result.Regions, _, err = p.join(ctx, checked); err != nil {
+	if result.Regions, _, err = p.locateAll(ctx, checked); err != nil {
 		return result, err
 	}
 	all := p.country.borderPoints()
@@ -86,7 +86,7 @@ func (p *postgis) measure(ctx context.Context, points []orb.Point, d time.Durati
 	for i := 0; i < len(all); i += 1 + len(all)/maxCheckedPoints {
 		border = append(border, all[i])
 	}
-	_, counts, err := p.join(ctx, border)
+	_, counts, err := p.locateAll(ctx, border)
 	if err != nil {
 		return result, err
 	}

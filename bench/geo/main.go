@@ -103,13 +103,13 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	b.node = &nodePeers{dir: filepath.Join(r.Dir, "node")}
 	defer b.postgis.stop()
 	b.setUp(ctx)
-	r.Part("adjacency", 1, b.adjacency)
-	r.Part("tiles", 2, b.tiles)
-	r.Part("http", 4, b.http)
-	r.Part("swaps", 3, b.measureSwaps)
-	r.Part("triangles", 2, b.triangles)
-	r.Part("simplify", 3, b.simplify)
-	r.Part("lookup", 8, b.lookup)
+	r.Part("adjacency", 1, b.runAdjacencyPart)
+	r.Part("tiles", 2, b.runTilesPart)
+	r.Part("http", 4, b.runHTTPPart)
+	r.Part("swaps", 3, b.runSwapsPart)
+	r.Part("triangles", 2, b.runTrianglesPart)
+	r.Part("simplify", 3, b.runSimplifyPart)
+	r.Part("lookup", 8, b.runLookupPart)
 	return r.Run(ctx, o.Options)
 }
 

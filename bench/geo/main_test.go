@@ -47,8 +47,8 @@ func TestPercentCorrectCountsMistakes(t *testing.T) {
 		regions[i] = dongneEngine{b.country.coverage}.locate(point)
 	}
 	withMistake := append([]int32{regions[0] + 1}, regions[1:]...)
-	truth, err := b.country.expectedRegions(points)
-	if good, bad := percentCorrect(regions, truth), percentCorrect(withMistake, truth); err != nil ||
+	expected, err := b.country.expectedRegions(points)
+	if good, bad := percentCorrect(regions, expected), percentCorrect(withMistake, expected); err != nil ||
 		good != 100 || bad != 99.5 {
 		t.Errorf("percentCorrect = %v, and %v with one mistake (error %v); want 100 and 99.5", good, bad, err)
 	}

@@ -105,9 +105,9 @@ func (p *postgis) stop() {
 	}
 }
 
-// join looks up many points in one query. For each point, it returns the last region that contains
+// locateAll looks up many points in one query. For each point, it returns the last region that contains
 // it (or region.None), and the number of regions that contain it.
-func (p *postgis) join(ctx context.Context, points []orb.Point) (numbers []int32, counts []int, err error) {
+func (p *postgis) locateAll(ctx context.Context, points []orb.Point) (numbers []int32, counts []int, err error) {
 	x, y := make([]float64, len(points)), make([]float64, len(points))
 	numbers, counts = make([]int32, len(points)), make([]int, len(points))
 	for i, point := range points {

@@ -25,9 +25,9 @@ const (
 	simplifyZoom  = 9 // dongne's zoom level; the peers keep the same fraction of the points
 )
 
-// simplify compares the results of simplifying all regions. Two regions count as neighbors if they
+// runSimplifyPart compares the results of simplifying all regions. Two regions count as neighbors if they
 // share an edge, which means the same two vertices.
-func (b *benchmark) simplify(ctx context.Context) error {
+func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 	shapes, err := b.country.readShapes()
 	if err != nil {
 		return err
@@ -144,10 +144,10 @@ func (n *nodePeers) simplify(ctx context.Context, all []orb.MultiPolygon, share 
 // lost if it has no area left.
 func compareShapes(before, after []orb.MultiPolygon, cpu float64) report.Figures {
 	pairsBefore, pairsAfter := neighborPairs(before), neighborPairs(after)
-	var kept, lost float64
+	var preserved, lost float64
 	for pair := range pairsBefore {
 		if pairsAfter[pair] {
-			kept++
+			preserved++
 		}
 	}
 	for i, polygons := range after {
@@ -158,7 +158,7 @@ func compareShapes(before, after []orb.MultiPolygon, cpu float64) report.Figures
 	return report.Figures{
 		"CPU s":               cpu,
 		"points remaining":    100 * float64(countVertices(after)) / float64(countVertices(before)),
-		"neighbors preserved": 100 * kept / float64(len(pairsBefore)),
+		"neighbors preserved": 100 * preserved / float64(len(pairsBefore)),
 		"regions lost":        lost,
 	}
 }

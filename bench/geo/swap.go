@@ -15,9 +15,9 @@ const (
 	secondDay    = "2026-01-02"
 )
 
-// measureSwaps measures lookup latency while a second dataset is repeatedly activated and rolled
+// runSwapsPart measures lookup latency while a second dataset is repeatedly activated and rolled
 // back.
-func (b *benchmark) measureSwaps(ctx context.Context) error {
+func (b *benchmark) runSwapsPart(ctx context.Context) error {
 	s, err := b.startService(ctx)
 	if err != nil {
 		return err

@@ -20,9 +20,9 @@ const (
 
 const touchQuery = "SELECT count(*) FROM regions a JOIN regions b ON a.number < b.number AND ST_Touches(a.geom, b.geom)"
 
-// adjacency compares finding all pairs of neighbors. PostGIS also counts regions that share only a
+// runAdjacencyPart compares finding all pairs of neighbors. PostGIS also counts regions that share only a
 // corner, and misses those where a corner of one is on an edge of the other.
-func (b *benchmark) adjacency(ctx context.Context) error {
+func (b *benchmark) runAdjacencyPart(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			var pairs int
@@ -56,23 +56,23 @@ func (c *country) countNeighborPairs() (pairs int) {
 
 type tileKey struct{ z, x, y int }
 
-// tiles compares encoding uncached vector tiles with the same layer, attributes, extent and buffer.
+// runTilesPart compares encoding uncached vector tiles with the same layer, attributes, extent and buffer.
 // PostGIS draws every point at every zoom level, whereas dongne draws simplified borders.
-func (b *benchmark) tiles(ctx context.Context) error {
+func (b *benchmark) runTilesPart(ctx context.Context) error {
 	firstHalf, cancel := report.WithTimeShare(ctx, 0.5)
 	defer cancel()
-	b.tilesAt(firstHalf, 8)
-	b.tilesAt(ctx, 10)
+	b.compareTiles(firstHalf, 8)
+	b.compareTiles(ctx, 10)
 	return nil
 }
 
-func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
-	tiles := b.country.tiles(zoom)
+func (b *benchmark) compareTiles(ctx context.Context, zoom int) {
+	tiles := b.country.sampleTiles(zoom)
 	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			if i == 1 {
 				return measureEncoding(b.postgis.server.CPU, tiles, b.Duration(),
-					func(k tileKey) ([]byte, error) { return b.postgis.tile(ctx, k) })
+					func(k tileKey) ([]byte, error) { return b.postgis.encodeTile(ctx, k) })
 			}
 			return measureEncoding(proc.OwnCPU, tiles, b.Duration(), func(k tileKey) ([]byte, error) {
 				return tile.Encode(b.country.coverage, []int{finestLayer}, k.z, k.x, k.y)
@@ -110,13 +110,13 @@ const tileQuery = `SELECT ST_AsMVT(t, 'neighbourhood', 4096, 'geom') FROM (
 	SELECT id, name, parent, ST_AsMVTGeom(mercator, ST_TileEnvelope($1, $2, $3), 4096, 64) AS geom
 	FROM regions WHERE mercator && ST_TileEnvelope($1, $2, $3, margin => 64.0 / 4096)) AS t`
 
-func (p *postgis) tile(ctx context.Context, k tileKey) (encoded []byte, err error) {
+func (p *postgis) encodeTile(ctx context.Context, k tileKey) (encoded []byte, err error) {
 	err = p.conn.QueryRow(ctx, tileQuery, k.z, k.x, k.y).Scan(&encoded)
 	return encoded, err
 }
 
-// tiles returns the tiles of a zoom level that contain the center of a region, or a sample of them.
-func (c *country) tiles(zoom int) (tiles []tileKey) {
+// sampleTiles returns the tiles of a zoom level that contain the center of a region, or a sample of them.
+func (c *country) sampleTiles(zoom int) (tiles []tileKey) {
 	seen := map[tileKey]bool{}
 	var all []tileKey
 	for number := range c.regions() {

@@ -27,7 +27,7 @@ type triangulation struct {
 	Triangles int
 }
 
-func (b *benchmark) triangles(ctx context.Context) error {
+func (b *benchmark) runTrianglesPart(ctx context.Context) error {
 	points := b.country.randomPoints(b.seed, b.trianglePoints)
 	rows := []report.Row{{Name: oursName}, {Name: d3Name, SkipReason: b.node.skipReason}}
 	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {

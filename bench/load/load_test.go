@@ -30,8 +30,8 @@ func framedMessages(numbers ...int) []byte {
 }
 
 func TestMessageHasFixedLengthAndEndMarker(t *testing.T) {
-	if text := AppendMessage(nil, 123); len(text) != MessageBytes || bytes.IndexByte(text, endMarker) != MessageBytes-1 {
-		t.Errorf("AppendMessage(nil, 123) = %q, want %d bytes ending in the marker", text, MessageBytes)
+	if message := AppendMessage(nil, 123); len(message) != MessageBytes || bytes.IndexByte(message, endMarker) != MessageBytes-1 {
+		t.Errorf("AppendMessage(nil, 123) = %q, want %d bytes ending in the marker", message, MessageBytes)
 	}
 }
 

@@ -95,8 +95,8 @@ func queryCold(ctx context.Context, s3 *s3test.Server, program, dir string, env 
 	}, err
 }
 
-// cold measures and prints the cost of a search with empty caches.
-func (b *benchmark) cold(ctx context.Context, d *dataset) error {
+// runColdPart measures and prints the cost of a search with empty caches.
+func (b *benchmark) runColdPart(ctx context.Context, d *dataset) error {
 	rows := report.Rows(oursName)
 	if _, err := s3test.Find(); err != nil {
 		rows[0].SkipReason = "skipped: " + err.Error()

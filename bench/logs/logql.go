@@ -19,9 +19,9 @@ const (
 	accessPattern = `<ip> - <user> [<_>] "<method> <path> <_>" <status> <size> "<_>" "<agent>"`
 )
 
-// panels returns the queries of two dashboard panels. VictoriaLogs splits JSON lines into fields
+// panelQueries returns the queries of two dashboard panels. VictoriaLogs splits JSON lines into fields
 // when it receives them, so its first query needs no parser. Its word filters use its index.
-func panels() []*querySpec {
+func panelQueries() []*querySpec {
 	return []*querySpec{
 		{
 			name: "json",
@@ -56,13 +56,13 @@ func rangeQuery(query string) string {
 // generatePanelDataset returns generated lines that are pushed with labels, and the panels'
 // expected results.
 func generatePanelDataset(ctx context.Context, seed uint64, lines int) (*dataset, error) {
-	d := &dataset{seed: seed, lines: lines, pushed: true, queries: panels()}
+	d := &dataset{seed: seed, lines: lines, pushed: true, queries: panelQueries()}
 	d.newSource = func() lineSource { return day.New(seed, lines) }
 	return d, d.computeExpected(ctx)
 }
 
-// dashboards compares the CPU time of LogQL queries and their equivalents in VictoriaLogs.
-func (b *benchmark) dashboards(ctx context.Context) error {
+// runLogQLPart compares the CPU time of LogQL queries and their equivalents in VictoriaLogs.
+func (b *benchmark) runLogQLPart(ctx context.Context) error {
 	d, err := generatePanelDataset(ctx, b.seed, b.lines)
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 func (o options) measure(ctx context.Context, r *report.Report, program string) error {
 	b := benchmark{r, o, program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
-	all := append([]system{dongneSystem(program, o.profile)}, peers(r.Dir)...)
+	all := append([]system{dongneSystem(program, o.profile)}, findPeers(r.Dir)...)
 	r.Step("generating %s lines and computing the expected results", report.FormatCount(o.lines))
 	d, err := generateDataset(ctx, o.seed, o.lines)
 	if err != nil {
@@ -88,11 +88,11 @@ func (o options) measure(ctx context.Context, r *report.Report, program string) 
 	}
 	fewerForPeers := o.peerLines != 0 && o.peerLines != o.lines
 	if fewerForPeers || !o.Wants("peers") {
-		r.Part("ours", 2, func(ctx context.Context) error { return b.compare(ctx, all[:1], d, true) })
+		r.Part("ours", 2, func(ctx context.Context) error { return b.compareQueryTimes(ctx, all[:1], d, true) })
 	}
-	r.Part("cold", 1, func(ctx context.Context) error { return b.cold(ctx, d) })
-	r.Part("victoria", 4, b.compareWithVictoria)
-	r.Part("logql", 3, b.dashboards)
+	r.Part("cold", 1, func(ctx context.Context) error { return b.runColdPart(ctx, d) })
+	r.Part("victoria", 4, b.runVictoriaPart)
+	r.Part("logql", 3, b.runLogQLPart)
 	r.Part("peers", 6, func(ctx context.Context) error {
 		peerDataset := d
 		if fewerForPeers {
@@ -100,7 +100,7 @@ func (o options) measure(ctx context.Context, r *report.Report, program string) 
 				return err
 			}
 		}
-		return b.compare(ctx, all, peerDataset, !fewerForPeers)
+		return b.compareQueryTimes(ctx, all, peerDataset, !fewerForPeers)
 	})
 	return r.Run(ctx, o.Options)
 }

@@ -18,8 +18,8 @@ import (
 	"dongne/bench/proc"
 )
 
-// peers returns ripgrep, zgrep and SQLite. ripgrep and zgrep share the same gzip files under dir.
-func peers(dir string) []system {
+// findPeers returns ripgrep, zgrep and SQLite. ripgrep and zgrep share the same gzip files under dir.
+func findPeers(dir string) []system {
 	files := &archive{dir: filepath.Join(dir, "gzip")}
 	ripgrep := system{name: "ripgrep on gzip", skipReason: proc.SkipReason("rg", "ripgrep"), open: files.open("rg -zIN")}
 	sqliteSystem := system{name: "SQLite FTS5", open: openSQLite}

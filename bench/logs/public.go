@@ -88,10 +88,10 @@ func publicQueries(rareWord string) []*querySpec {
 	}
 }
 
-// compareWithVictoria measures dongne and VictoriaLogs on the same lines. The goal is that dongne
+// runVictoriaPart measures dongne and VictoriaLogs on the same lines. The goal is that dongne
 // needs no more CPU time, disk or memory. dongne's journal is not counted, because it does not grow
 // with the number of stored lines.
-func (b *benchmark) compareWithVictoria(ctx context.Context) error {
+func (b *benchmark) runVictoriaPart(ctx context.Context) error {
 	d, err := b.generatePublicDataset(ctx)
 	if err != nil {
 		return err

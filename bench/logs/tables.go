@@ -61,9 +61,9 @@ func formatRatio(ratio float64) string {
 	return report.FormatCount(ratio)
 }
 
-// compare measures the systems, of which dongne must be the first. It prints the time of each
+// compareQueryTimes measures the systems, of which dongne must be the first. It prints the time of each
 // query, and the peers' times relative to dongne's.
-func (b *benchmark) compare(ctx context.Context, all []system, d *dataset, goals bool) error {
+func (b *benchmark) compareQueryTimes(ctx context.Context, all []system, d *dataset, goals bool) error {
 	results := b.measureAll(ctx, all, d)
 	results.Table("median query times with warm caches, in ms; every result is verified",
 		d.columns("p50", twoDecimals)...)

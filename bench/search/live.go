@@ -108,8 +108,8 @@ func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
 	return []querySet{filtered, searchBox}
 }
 
-// live measures queries with filters and regions, on an index that has deletions.
-func (b *benchmark) live(ctx context.Context) error {
+// runLivePart measures queries with filters and regions, on an index that has deletions.
+func (b *benchmark) runLivePart(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
 	sets := b.liveQuerySets(regions)
 	var got [][]searchResult

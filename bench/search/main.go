@@ -90,11 +90,11 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 		return err
 	}
 	b := &benchmark{r, o, program}
-	r.Part("meaning", 1, b.meaning)
-	r.Part("word", 1, b.word)
-	r.Part("live", 2, b.live)
-	r.Part("route", 1, b.route)
-	r.Part("service", 1, b.service)
-	r.Part("titles", 6, b.titles)
+	r.Part("meaning", 1, b.runMeaningPart)
+	r.Part("word", 1, b.runWordPart)
+	r.Part("live", 2, b.runLivePart)
+	r.Part("route", 1, b.runRoutePart)
+	r.Part("service", 1, b.runServicePart)
+	r.Part("titles", 6, b.runTitlesPart)
 	return r.Run(ctx, o.Options)
 }

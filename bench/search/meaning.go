@@ -20,8 +20,8 @@ const (
 	missesGoal       = 0.5 // as a fraction of the titles that the better peer misses
 )
 
-// meaning compares the relevance of the engines' results.
-func (b *benchmark) meaning(ctx context.Context) (err error) {
+// runMeaningPart compares the relevance of the engines' results.
+func (b *benchmark) runMeaningPart(ctx context.Context) (err error) {
 	c := generateCollection(b.seed)
 	if b.language != "" {
 		c, err = loadCollection(b.titlesFile, b.language)

@@ -92,8 +92,8 @@ func (c *shardedIndex) relevantShards(q searchQuery) []*index.Index {
 	return relevant
 }
 
-// route measures the CPU time that is saved by searching only the shards of a query's regions.
-func (b *benchmark) route(ctx context.Context) error {
+// runRoutePart measures the CPU time that is saved by searching only the shards of a query's regions.
+func (b *benchmark) runRoutePart(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
 	b.Step("indexing %s listings twice", report.FormatCount(b.documents))
 	c, err := openShardedIndex(b.Dir, b.seed, b.documents, regions)

@@ -146,8 +146,8 @@ func timeUntilSearchable(conn *load.HTTP) (time.Duration, error) {
 	return time.Since(acknowledged), err
 }
 
-// service measures the search executable over HTTP.
-func (b *benchmark) service(ctx context.Context) error {
+// runServicePart measures the search executable over HTTP.
+func (b *benchmark) runServicePart(ctx context.Context) error {
 	regions, err := b.generate(ctx, "regions", 0)
 	if err != nil {
 		return err

@@ -65,8 +65,8 @@ func (b *benchmark) titleQuerySets(ctx context.Context) ([]querySet, *referenceI
 	return sets, ref, nil
 }
 
-// titles compares all engines on documents that have only a title.
-func (b *benchmark) titles(ctx context.Context) error {
+// runTitlesPart compares all engines on documents that have only a title.
+func (b *benchmark) runTitlesPart(ctx context.Context) error {
 	b.Step("computing the expected results")
 	sets, ref, err := b.titleQuerySets(ctx)
 	if err != nil {

@@ -35,9 +35,9 @@ func mostCommonWords(titles []string) []string {
 	return words[:min(len(words), commonWords)]
 }
 
-// word measures the service's CPU time for one common word, with the default matching and as a
+// runWordPart measures the service's CPU time for one common word, with the default matching and as a
 // whole word.
-func (b *benchmark) word(ctx context.Context) error {
+func (b *benchmark) runWordPart(ctx context.Context) error {
 	titles, err := b.titleSource().load()
 	if err != nil {
 		return err
