@@ -61,10 +61,12 @@ type bench struct {
 func (o options) run(ctx context.Context, r *report.Report) (err error) {
 	b := &bench{Report: r, options: o}
 	r.Step("building auth and chat")
-	if b.authProgram, err = proc.Build(ctx, r.Dir, "dongne/auth"); err != nil {
+	b.authProgram, err = proc.Build(ctx, r.Dir, "dongne/auth")
+	if err != nil {
 		return err
 	}
-	if b.chatProgram, err = proc.Build(ctx, r.Dir, "dongne/chat"); err != nil {
+	b.chatProgram, err = proc.Build(ctx, r.Dir, "dongne/chat")
+	if err != nil {
 		return err
 	}
 	r.Part("verify", 2, b.runVerifyPart)

@@ -280,7 +280,8 @@ type snapshot struct {
 
 func (r *fanOutRun) takeSnapshot(ctx context.Context) (s snapshot, err error) {
 	if r.server.countWrites != nil {
-		if s.writes, s.deliveries, err = r.server.countWrites(ctx); err != nil {
+		s.writes, s.deliveries, err = r.server.countWrites(ctx)
+		if err != nil {
 			return s, err
 		}
 	}

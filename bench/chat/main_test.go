@@ -58,7 +58,7 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 			for _, inFlight := range []int{1, 8} { // 8 uses pipelining or several connections
 				f, err := measureFanOut(t.Context(), &report.Report{}, sys, t.TempDir(), tiny, inFlight)
 				if err != nil {
-					t.Fatalf("%d in flight: %v", inFlight, err)
+					t.Fatalf("measureFanOut with %d in flight: error %v, want nil", inFlight, err)
 				}
 				if f["deliveries/s"] <= 0 || f["p50"] <= 0 || f["p99"] < f["p50"] {
 					t.Errorf("measureFanOut with %d in flight = %+v, want deliveries/s > 0 and p99 ≥ p50 > 0", inFlight, f)

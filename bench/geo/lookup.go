@@ -78,7 +78,8 @@ func (b *benchmark) runLookupPart(ctx context.Context) error {
 // measure measures lookups in PostGIS. It does not measure memory.
 func (p *postgis) measure(ctx context.Context, points []orb.Point, d time.Duration) (result lookupResult, err error) {
 	checked := points[:min(len(points), maxCheckedPoints)]
-	if result.Regions, _, err = p.locateAll(ctx, checked); err != nil {
+	result.Regions, _, err = p.locateAll(ctx, checked)
+	if err != nil {
 		return result, err
 	}
 	all := p.country.borderPoints()

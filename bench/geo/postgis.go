@@ -54,7 +54,8 @@ func (p *postgis) open(ctx context.Context) error {
 		return errors.New("run apt-get install postgresql-15-postgis-3")
 	}
 	var err error
-	if p.server, err = postgres.Start(ctx, bin, ""); err != nil {
+	p.server, err = postgres.Start(ctx, bin, "")
+	if err != nil {
 		return err
 	}
 	if err := p.connect(ctx); err != nil {
@@ -68,7 +69,8 @@ func (p *postgis) open(ctx context.Context) error {
 
 // connect opens the connection and disables parallel queries.
 func (p *postgis) connect(ctx context.Context) (err error) {
-	if p.conn, err = pgx.Connect(ctx, p.server.Addr); err == nil {
+	p.conn, err = pgx.Connect(ctx, p.server.Addr)
+	if err == nil {
 		_, err = p.conn.Exec(ctx, "SET max_parallel_workers_per_gather = 0")
 	}
 	return err

@@ -49,7 +49,8 @@ func OpenStreams(ctx context.Context, s StreamConfig) (*StreamGroup, error) {
 	c.cmd.Stderr = os.Stderr
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	var err error
-	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
+	c.stdin, err = c.cmd.StdinPipe()
+	if err != nil {
 		return nil, err
 	}
 	stdout, err := c.cmd.StdoutPipe()

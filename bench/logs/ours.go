@@ -100,7 +100,8 @@ func (s *service) serverTime(ctx context.Context, q *querySpec) (seconds, count 
 // addFinalCosts records the disk use and the peak memory. It is called after the queries, by which
 // time the service has deleted its obsolete files.
 func (s *service) addFinalCosts(cost *ingestCost) (err error) {
-	if cost.disk, err = proc.DiskBytes(s.Dir); err == nil {
+	cost.disk, err = proc.DiskBytes(s.Dir)
+	if err == nil {
 		cost.peakMemory, err = s.PeakMemory()
 	}
 	return err

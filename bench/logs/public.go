@@ -71,19 +71,38 @@ func publicQueries(rareWord string) []*querySpec {
 			logsql: fmt.Sprintf("i(%q) | stats count()", text), expected: &matchCount{match: matchPhrase(strings.Fields(text)...)}}
 	}
 	return []*querySpec{
-		{name: "rare number", path: searchPath(rareWord, false), logsql: rareWord, expected: &matchingLines{match: matchPhrase(rareWord)}},
-		{name: "phrase", path: searchPath(`"identification string from"`, false), logsql: `i("identification string from")`,
-			expected: &matchingLines{match: matchPhrase("identification", "string", "from")}},
-		{name: "2 words in 1 h", path: searchPath("authentication AND root", true),
+		{
+			name:     "rare number",
+			path:     searchPath(rareWord, false),
+			logsql:   rareWord,
+			expected: &matchingLines{match: matchPhrase(rareWord)},
+		},
+		{
+			name:     "phrase",
+			path:     searchPath(`"identification string from"`, false),
+			logsql:   `i("identification string from")`,
+			expected: &matchingLines{match: matchPhrase("identification", "string", "from")},
+		},
+		{
+			name:   "2 words in 1 h",
+			path:   searchPath("authentication AND root", true),
 			logsql: "i(authentication) i(root) _time:" + day.Date + "T" + queryHour + "Z",
 			expected: &matchingLines{match: func(e *entry) bool {
 				return strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) && e.containsPhrase("authentication") && e.containsPhrase("root")
-			}}},
-		{name: "count by service and hour", path: aggregatePath("by=service&interval=1h"),
+			}},
+		},
+		{
+			name:     "count by service and hour",
+			path:     aggregatePath("by=service&interval=1h"),
 			logsql:   "* | stats by (_time:1h, service) count()",
-			expected: &groupCounts{interval: 60, by: "service"}},
-		{name: "newest 100", path: fmt.Sprintf("/search?limit=%d", newestLimit), logsql: fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
-			expected: &newestLines{}},
+			expected: &groupCounts{interval: 60, by: "service"},
+		},
+		{
+			name:     "newest 100",
+			path:     fmt.Sprintf("/search?limit=%d", newestLimit),
+			logsql:   fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
+			expected: &newestLines{},
+		},
 		count("info"), count("error"), count("authentication failure"), count("failed password for root"), count("99"),
 	}
 }

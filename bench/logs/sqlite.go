@@ -49,11 +49,13 @@ func openSQLite(ctx context.Context, dir string, d *dataset) (*loadedSystem, ing
 	if err != nil {
 		return nil, cost, err
 	}
-	if cost.disk, err = proc.DiskBytes(dir); err != nil {
+	cost.disk, err = proc.DiskBytes(dir)
+	if err != nil {
 		return nil, cost, err
 	}
 	s := &sqlite{cmd: exec.CommandContext(ctx, "sqlite3", "-batch", name)}
-	if s.in, err = s.cmd.StdinPipe(); err != nil {
+	s.in, err = s.cmd.StdinPipe()
+	if err != nil {
 		return nil, cost, err
 	}
 	out, err := s.cmd.StdoutPipe()

@@ -202,7 +202,8 @@ func servePayments(e batchEngine, w http.ResponseWriter, r *http.Request) {
 	payments := make([]payment, len(body.Items))
 	for i := range body.Items {
 		var err error
-		if payments[i], err = body.Items[i].toPayment(body.Items[i].Key); err != nil {
+		payments[i], err = body.Items[i].toPayment(body.Items[i].Key)
+		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}

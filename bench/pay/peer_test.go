@@ -126,7 +126,7 @@ func forEachSystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
 		t.Run(sys.name, func(t *testing.T) {
 			if sys.skipReason != "" {
 				if os.Getenv("CI") != "" {
-					t.Fatal(sys.skipReason)
+					t.Fatalf("%s is required in CI, but was %s", sys.name, sys.skipReason)
 				}
 				t.Skip(sys.skipReason)
 			}

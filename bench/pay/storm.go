@@ -102,7 +102,8 @@ func (s *server) payEffects(ctx context.Context) (effects, error) {
 		return e, err
 	}
 	e.metrics = fmt.Sprint(counts)
-	if e.written, err = s.BytesWritten(); err != nil {
+	e.written, err = s.BytesWritten()
+	if err != nil {
 		return e, err
 	}
 	e.files, err = listFiles(s.Dir)

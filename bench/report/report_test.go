@@ -15,7 +15,7 @@ import (
 
 func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 	var out strings.Builder
-	broken := errors.New("no such luck")
+	broken := errors.New("out of order")
 	r := &Report{Out: &out}
 	rows := []Row{{Name: "ours"}, {Name: "peer", SkipReason: "skipped: run apt-get install peer"}, {Name: "other"}}
 	measured := 0
@@ -28,7 +28,7 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 	})
 	results.Table("title", Integer("figure").Of("n").WithRange(), Millis("unknown"))
 	for _, want := range []string{"title; medians of 3 rounds\n", "ours    2,000   (1,000..3,000)  -\n",
-		"  peer: skipped: run apt-get install peer\n", "  other: failed: no such luck\n"} {
+		"  peer: skipped: run apt-get install peer\n", "  other: failed: out of order\n"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the table does not contain %q:\n%s", want, &out)
 		}

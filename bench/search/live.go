@@ -46,7 +46,8 @@ func openLiveIndex(dir string, seed uint64, n int, regions []shard.Region) (*liv
 	if err := l.optimize(); err != nil {
 		return nil, err
 	}
-	if l.disk, err = proc.DiskBytes(dir); err != nil {
+	l.disk, err = proc.DiskBytes(dir)
+	if err != nil {
 		return nil, err
 	}
 	var changes []index.Write

@@ -92,7 +92,8 @@ func searchShards(shards []*index.Index, l *segment.Lexicon, q searchQuery, limi
 		return nil, err
 	}
 	r := &segment.Request{Query: parsed, Regions: q.Regions, Scoring: l.Scoring(parsed), Limit: limit, Count: count, At: math.MaxUint64}
-	if r.Filter, err = query.ParseFilter(q.Filter, time.UTC); err != nil {
+	r.Filter, err = query.ParseFilter(q.Filter, time.UTC)
+	if err != nil {
 		return nil, err
 	}
 	for _, x := range shards {

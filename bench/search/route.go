@@ -145,7 +145,8 @@ func (c *shardedIndex) timeQueries(queries []searchQuery, selectShards func(sear
 			if err != nil {
 				return err
 			}
-			if hits[i], err = appendHits(collector, nil); err != nil {
+			hits[i], err = appendHits(collector, nil)
+			if err != nil {
 				return err
 			}
 		}

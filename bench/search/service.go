@@ -34,10 +34,16 @@ func slowQueryPaths() []string {
 		words = append(words, string(rune('가'+i*571))+"*")
 	}
 	searchPath := func(q, params string) string { return "/search?all=true&q=" + url.QueryEscape(q) + params }
-	return []string{searchPath(strings.Join(words, " OR "), ""), searchPath(strings.Repeat("(", 1000)+"가", ""), searchPath("****", ""), searchPath("ㅇ*", "&count=true"),
+	return []string{
+		searchPath(strings.Join(words, " OR "), ""),
+		searchPath(strings.Repeat("(", 1000)+"가", ""),
+		searchPath("****", ""),
+		searchPath("ㅇ*", "&count=true"),
 		searchPath("ㅇ OR ㅅ OR ㄱ OR ㅈ", "&count=true&facet=category&facet=region&facet=fields.brand&limit=100"),
-		searchPath(strings.Repeat("팝니다 ", 600), ""), searchPath("\"가 나 다 라 마 바 사\" OR 가 OR 나 OR 이", "&facet=id"),
-		searchPath("", "&sort=cheapest&count=true&limit=100")}
+		searchPath(strings.Repeat("팝니다 ", 600), ""),
+		searchPath("\"가 나 다 라 마 바 사\" OR 가 OR 나 OR 이", "&facet=id"),
+		searchPath("", "&sort=cheapest&count=true&limit=100"),
+	}
 }
 
 // generate returns the output of "search generate". dataKind is "listings", for JSON lines, or

@@ -54,7 +54,8 @@ func openSQLite(dir string) (_ engine, err error) {
 		fmt.Sprintf("select rowid, rank, title from titles where titles match ? order by rank limit %d", topK): &s.rank,
 		"select count(*), 0.0, null from titles where titles match ?":                                          &s.count,
 	} {
-		if *statement, err = s.prepare(sql); err != nil {
+		*statement, err = s.prepare(sql)
+		if err != nil {
 			return nil, err
 		}
 	}

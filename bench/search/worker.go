@@ -143,7 +143,8 @@ func (t task) measureQueries(e engine, m *workerResult) error {
 func runQueries(e engine, queries []searchQuery) (results []searchResult, err error) {
 	for _, q := range queries {
 		var f searchResult
-		if f.Hits, err = e.topHits(q, nil); err == nil {
+		f.Hits, err = e.topHits(q, nil)
+		if err == nil {
 			f.Total, err = e.countMatches(q)
 		}
 		if err != nil {

@@ -37,7 +37,8 @@ func Read(dir string) (Files, error) {
 		program, _, _ := strings.Cut(strings.ToLower(filepath.Base(name)), "_")
 		f := file{program: strings.TrimSuffix(program, ".log")}
 		for line := range bytes.Lines(data) {
-			if line = bytes.TrimSpace(line); len(line) > 0 {
+			line = bytes.TrimSpace(line)
+			if len(line) > 0 {
 				f.lines = append(f.lines, escapeJSON(line))
 			}
 		}
