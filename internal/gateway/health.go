@@ -83,7 +83,7 @@ func (p *Proxy) evictEndpoint() {
 	}
 	victim := ""
 	for name, e := range p.endpoints {
-		if e.monitored {
+		if e.isMonitored() {
 			continue
 		}
 		victim = name
@@ -92,6 +92,12 @@ func (p *Proxy) evictEndpoint() {
 		}
 	}
 	delete(p.endpoints, victim)
+}
+
+func (e *endpoint) isMonitored() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.monitored
 }
 
 // health returns the upstream's health at the given time.

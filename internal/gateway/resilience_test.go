@@ -294,6 +294,22 @@ func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 	})
 }
 
+// The race detector fails this test if an eviction reads an endpoint without its lock.
+func TestEvictionDuringHealthCheck(t *testing.T) {
+	checked := &endpoint{monitored: true}
+	proxy := &Proxy{endpoints: map[string]*endpoint{}}
+	for i := range maxEndpoints {
+		proxy.endpoints[strconv.Itoa(i)] = checked
+	}
+	var check sync.WaitGroup
+	check.Go(func() { checked.recordCheck(nil, true, time.Now()) })
+	proxy.endpointFor(&url.URL{Host: "new"})
+	check.Wait()
+	if got, want := len(proxy.endpoints), maxEndpoints+1; got != want {
+		t.Errorf("%d endpoints remain, want %d, because monitored ones are never evicted", got, want)
+	}
+}
+
 // A token that cannot be verified is not treated as invalid.
 func TestTokensGet503WhileAuthIsDown(t *testing.T) {
 	simulate(t, func(t *testWorld) {
