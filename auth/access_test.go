@@ -258,7 +258,8 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 // A route that is missing from the table rejects even an administrator's login.
 func TestRouteWithoutRuleRejectsEveryone(t *testing.T) {
 	a := startAuth(t)
-	handler := api.Handlers{Node: a.node}.Protect("GET /new", func(http.ResponseWriter, *http.Request) error { return nil })
+	handler := api.Handlers{Node: a.node}.Protect("GET /new",
+		func(http.ResponseWriter, *http.Request) error { return nil })
 	server := must(serve.New(t.Context(), getenv(nil), t.Output(),
 		serve.Service{Name: "auth", Verifier: a.node.Verifier(),
 			Routes: map[string]serve.Handler{"GET /new": handler}}))
@@ -275,17 +276,20 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 		b.Client = b.Bearer(token)
 		redirect := b.authorize("board")
 		if redirect.Query().Has("code") != isLogin {
-			t.Errorf("%s: /authorize redirects to %v, want a code only for a login session", credential.name, redirect)
+			t.Errorf("%s: /authorize redirects to %v, want a code only for a login session",
+				credential.name, redirect)
 		}
 		redirect = b.submitDialog("/consent", authQuery("shop"), "yes")
 		if redirect.Query().Has("code") != isLogin {
-			t.Errorf("%s: /consent redirects to %v, want a code only for a login session", credential.name, redirect)
+			t.Errorf("%s: /consent redirects to %v, want a code only for a login session",
+				credential.name, redirect)
 		}
 		a.Post("/session", object{"refresh_token": token}).WantProblem(400, "refresh-token-invalid")
 		before := a.lastSlot()
 		b.submitDialog("/logout", "", "yes")
 		if ended := a.lastSlot() != before; ended != isLogin {
-			t.Errorf("%s: the logout page ended a session = %v, want that only for a login session", credential.name, ended)
+			t.Errorf("%s: the logout page ended a session = %v, want that only for a login session",
+				credential.name, ended)
 		}
 	}
 	b := a.browserOf("root")
@@ -307,10 +311,12 @@ func TestAdminCredentialCannotChangeItsOwner(t *testing.T) {
 		script := a.Bearer(token)
 		script.Post("/users/ana/reset-code", object{}).Want(201)
 		script.Put("/users/ana/groups", object{"groups": []string{"staff"}}).Want(204)
-		script.Post("/password", object{"password": testPassword, "new_password": otherPassword}).WantProblem(403, "not-a-session")
+		script.Post("/password", object{"password": testPassword, "new_password": otherPassword}).
+			WantProblem(403, "not-a-session")
 		script.Delete("/api-keys/"+key.Session.ID).WantProblem(403, "not-a-session")
 		for _, owner := range []string{"root", "Boss"} { // by id and by login
-			for _, route := range []string{"POST /reset-code", "PUT /groups", "PUT /email", "PUT /disabled", "DELETE ",
+			for _, route := range []string{"POST /reset-code", "PUT /groups", "PUT /email",
+				"PUT /disabled", "DELETE ",
 				"DELETE /identities/unknown"} {
 				method, path, _ := strings.Cut(route, " ")
 				script.Do(method, "/users/"+owner+path, object{}).WantProblem(403, "not-a-session")

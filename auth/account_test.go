@@ -37,7 +37,8 @@ func TestChangeProfileAndDeleteAccount(t *testing.T) {
 func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")
-	invitation := created[map[string]string](root.Post("/invitations", object{"groups": []string{"pay:read"}, "days": 2}))
+	invitation := created[map[string]string](root.Post("/invitations",
+		object{"groups": []string{"pay:read"}, "days": 2}))
 	if !strings.HasSuffix(invitation["url"], "/#invitation="+invitation["code"]) {
 		t.Errorf("POST /invitations = %v, want a URL that ends with the code", invitation)
 	}

@@ -34,7 +34,8 @@ func TestAPIKeyLifecycle(t *testing.T) {
 			t.Errorf("the key's claims = %+v, want subject root and scope admin", claims)
 		}
 		if days == 0 {
-			if claims := v.wantValid("a key without a scope", unscoped.Key, true); len(claims.Scope)+len(claims.Groups) > 0 {
+			if claims := v.wantValid("a key without a scope", unscoped.Key,
+				true); len(claims.Scope)+len(claims.Groups) > 0 {
 				t.Errorf("the claims of a key without a scope = %+v, want no scope or groups", claims)
 			}
 		}
@@ -59,7 +60,9 @@ func TestAPIKeyLifecycle(t *testing.T) {
 
 	ana := a.clientOf("ana")
 	ana.Post("/api-keys", body).WantProblem(403, "scope-missing")
-	for name, want := range map[string]string{"": "name-invalid", "a\nb": "name-invalid", strings.Repeat("가", 41): "name-invalid", "x": "days-invalid"} {
+	for name, want := range map[string]string{
+		"": "name-invalid", "a\nb": "name-invalid", strings.Repeat("가", 41): "name-invalid", "x": "days-invalid",
+	} {
 		ana.Post("/api-keys", object{"name": name, "days": 2000}).WantProblem(400, want)
 	}
 	ana.Post("/api-keys", object{"name": strings.Repeat("가", 40)}).Want(201)

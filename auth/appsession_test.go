@@ -29,7 +29,9 @@ func TestLogoutEndsAppSessions(t *testing.T) {
 func TestRemovingAppRevokesTokens(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	v, root := a.startVerifier(), a.clientOf("root")
-	registration := object{"redirect_uris": []string{shopRedirectURI}, "token_endpoint_auth_method": "none", "first_party": true}
+	registration := object{
+		"redirect_uris": []string{shopRedirectURI}, "token_endpoint_auth_method": "none", "first_party": true,
+	}
 	root.Put("/clients/wiki", registration).Want(200)
 	var removed, kept []tokenResponse
 	for _, user := range []string{"ana", "bo"} {

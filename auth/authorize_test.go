@@ -116,7 +116,8 @@ func TestAuthorize(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	bo, request := a.browser(), "/authorize?"+authQuery("shop", "redirect_uri", shopRedirectURI)
 	to := bo.open(request)
-	if to.Path != "/login" || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") || to.Query().Get("app") != "Shop" {
+	if to.Path != "/login" || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") ||
+		to.Query().Get("app") != "Shop" {
 		t.Fatalf("without a session, redirected to %v, want the login page", to)
 	}
 	bo.logIn("bo")
@@ -215,7 +216,8 @@ func TestAuthorizeErrors(t *testing.T) {
 	}
 }
 
-// TestCrossSiteFormCannotAnswerDialog checks that another site can post an app's request, but not the user's answer.
+// TestCrossSiteFormCannotAnswerDialog checks that another site can post an app's request, but not
+// the user's answer.
 func TestCrossSiteFormCannotAnswerDialog(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	for _, q := range []struct {
@@ -228,7 +230,8 @@ func TestCrossSiteFormCannotAnswerDialog(t *testing.T) {
 		{"/consent", "answer=yes&request=", 403},
 		{"/oauth2/token", "grant_type=refresh_token", 403},
 	} {
-		r := a.Post(q.path, q.form, "Content-Type", "application/x-www-form-urlencoded", "Sec-Fetch-Site", "cross-site")
+		r := a.Post(q.path, q.form, "Content-Type", "application/x-www-form-urlencoded",
+			"Sec-Fetch-Site", "cross-site")
 		if r.Want(q.status).Status == 303 {
 			r.WantHeader("Location", a.URL+q.path+"?"+q.form)
 		}
@@ -267,8 +270,8 @@ func TestReauthentication(t *testing.T) {
 	}
 }
 
-// TestAuthorizationCodeIsBoundToRequest checks that a code is bound to its request, and that a first-party app gets only the groups
-// that it requests.
+// TestAuthorizationCodeIsBoundToRequest checks that a code is bound to its request, and that a
+// first-party app gets only the groups that it requests.
 func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	root := a.browserOf("root")
@@ -277,11 +280,13 @@ func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 	}
 	wantOAuthError(a.redeem("board", code("board"), shopRedirectURI), "invalid_grant")
 	wantOAuthError(a.redeem("shop", code("board"), ""), "invalid_grant")
-	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", strings.ToUpper(pkceVerifier)), "invalid_grant")
+	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier",
+		strings.ToUpper(pkceVerifier)), "invalid_grant")
 	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", ""), "invalid_grant")
 	wantOAuthError(a.redeem("board", code("board", "code_challenge", "", "code_challenge_method", ""), ""),
 		"invalid_grant")
-	wantOAuthError(a.redeem("board", code("board"), "", "client_secret", strings.ToUpper(clientSecret)), "invalid_client")
+	wantOAuthError(a.redeem("board", code("board"), "", "client_secret",
+		strings.ToUpper(clientSecret)), "invalid_client")
 	wantOAuthError(a.redeem("nobody", code("board"), ""), "invalid_client")
 	wantOAuthError(a.redeem("board", "", ""), "invalid_request")
 	wantOAuthError(a.redeem("board", "made up", ""), "invalid_grant")
@@ -301,7 +306,8 @@ func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 		t.Errorf("a login session's client_id is %v, want dongne", client)
 	}
 	// This must fail, or the token would belong to the user "shop".
-	wantOAuthError(a.grant("client_credentials", "client_id", "shop", "client_secret", clientSecret), "unauthorized_client")
+	wantOAuthError(a.grant("client_credentials", "client_id", "shop", "client_secret", clientSecret),
+		"unauthorized_client")
 }
 
 // TestLogoutFromApp checks that a logout needs the user's ID token or their confirmation.
@@ -316,7 +322,8 @@ func TestLogoutFromApp(t *testing.T) {
 	if to := bo.submitDialog("/logout", request.Encode(), "no"); to.Host != "shop.example" {
 		t.Errorf("after Cancel, redirected to %v, want the shop", to)
 	}
-	a.Get("/logout?client_id=shop&post_logout_redirect_uri=https://evil.example/").WantProblem(400, "redirect-unknown")
+	a.Get("/logout?client_id=shop&post_logout_redirect_uri=https://evil.example/").WantProblem(400,
+		"redirect-unknown")
 	forged := got.ID[:len(got.ID)-9] + "AAAAAAAAA"
 	if to := bo.open("/logout?id_token_hint=" + forged); to != nil {
 		t.Errorf("with a forged hint, redirected to %v, want no redirect", to)
@@ -355,8 +362,10 @@ func TestRegisterChangeAndRemoveApp(t *testing.T) {
 	}
 	// This client is defined in CLIENTS.
 	root.Put("/clients/shop", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(400, "client-invalid")
-	root.Put("/clients/dongne", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(400, "client-invalid")
-	a.clientOf("bo").Put("/clients/new", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(403, "scope-missing")
+	root.Put("/clients/dongne", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(400,
+		"client-invalid")
+	a.clientOf("bo").Put("/clients/new", object{"redirect_uris": []string{shopRedirectURI}}).
+		WantProblem(403, "scope-missing")
 
 	body := object{"redirect_uris": []string{"com.example.app:/back"}, "first_party": true}
 	first := decode[client](root.Put("/clients/new", body))

@@ -53,7 +53,8 @@ func TestEverySessionEndSendsLogout(t *testing.T) {
 		},
 		"password reset": func(rp *relyingParty) {
 			code := created[object](rp.clientOf("root").Post("/users/ana/reset-code", object{}))["code"]
-			rp.Post("/password/reset", object{"login": "ana", "code": code, "new_password": otherPassword}).Want(204)
+			rp.Post("/password/reset",
+				object{"login": "ana", "code": code, "new_password": otherPassword}).Want(204)
 		},
 		"disabled user":     func(rp *relyingParty) { rp.clientOf("root").Put("/users/ana/disabled", nil) },
 		"deleted user":      func(rp *relyingParty) { rp.clientOf("root").Delete("/users/ana") },

@@ -32,7 +32,8 @@ func startWithMessagesAndNotices(t *testing.T, env ...string) (a *testServer, co
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		var event webhook.CloudEvent[mail.Message]
-		if err := json.Unmarshal(body, &event); err != nil || webhooktest.Verify(hookSecret, r.Header, body) != nil {
+		if err := json.Unmarshal(body, &event); err != nil ||
+			webhooktest.Verify(hookSecret, r.Header, body) != nil {
 			t.Errorf("the webhook received %s (%v), want a signed CloudEvent", body, err)
 		}
 		if event.Data.Purpose == "notice" {
@@ -53,13 +54,16 @@ type codeChallenge struct {
 
 // requestCode requests a code for an address. It returns the request body that uses the code, and
 // the message that was sent.
-func (a *testServer) requestCode(c servetest.Client, to string, messages <-chan mail.Message) (object, mail.Message) {
+func (a *testServer) requestCode(
+	c servetest.Client, to string, messages <-chan mail.Message,
+) (object, mail.Message) {
 	a.T.Helper()
 	issued := servetest.Decode[codeChallenge](c.Post("/login/code", object{"to": to}).Want(202))
 	m := testwait.Receive(a.T, "a code for "+to, messages)
 	if remaining := m.Expires.Sub(a.now()); remaining <= 0 || remaining > 5*time.Minute || issued.Expires != 300 ||
 		!strings.Contains(m.Text, m.Code) {
-		a.T.Errorf("code for %s: got challenge %+v and message %+v, want a life of 5 minutes and the code in the text", to, issued, m)
+		a.T.Errorf(
+			"code for %s: got challenge %+v and message %+v, want a life of 5 minutes and the code in the text", to, issued, m)
 	}
 	return object{"challenge": issued.Challenge, "code": m.Code}, m
 }
@@ -93,7 +97,8 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 
 	// The user has no password yet, and logged in a moment ago.
 	minji.Post("/password", object{"password": "", "new_password": otherPassword}).Want(204)
-	minji.Post("/password", object{"password": "", "new_password": testPassword}).WantProblem(401, "credentials-wrong")
+	minji.Post("/password", object{"password": "", "new_password": testPassword}).WantProblem(401,
+		"credentials-wrong")
 
 	// The user verifies an e-mail address, and resets the password with the link that is sent
 	// there.
@@ -203,7 +208,8 @@ func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
 // groups.
 func TestInvitationWorksWithLoginCode(t *testing.T) {
 	a, messages := startWithMessages(t, "SIGNUP", "invited")
-	invitation := created[struct{ Code string }](a.clientOf("root").Post("/invitations", object{"groups": []string{"pay:read"}}))
+	invitation := created[struct{ Code string }](a.clientOf("root").Post("/invitations",
+		object{"groups": []string{"pay:read"}}))
 	a.signUp("minji").WantProblem(403, "sign-up-closed")
 	issued := servetest.Decode[codeChallenge](a.Post("/login/code",
 		object{"to": "minji@example.com", "invitation": invitation.Code}).Want(202))

@@ -139,7 +139,8 @@ func TestRevocationListAndStream(t *testing.T) {
 	}
 	for after := range 6 {
 		got := list(fmt.Sprint("?after=", after))
-		if diff := cmp.Diff(pageOf[revocation]{Items: append([]revocation{}, want[after:]...), Seq: 5}, got); diff != "" {
+		if diff := cmp.Diff(pageOf[revocation]{Items: append([]revocation{}, want[after:]...), Seq: 5},
+			got); diff != "" {
 			t.Errorf("after %d mismatch (-want +got):\n%s", after, diff)
 		}
 	}
@@ -179,7 +180,8 @@ func TestRevocationListAndStream(t *testing.T) {
 // a new key.
 func (v *remoteVerifier) verifyWithRetry(raw string) error {
 	for clockStart := time.Now(); ; {
-		if _, err := v.Verify(raw); !errors.Is(err, verify.ErrUnavailable) || time.Since(clockStart) > testwait.Timeout {
+		if _, err := v.Verify(raw); !errors.Is(err, verify.ErrUnavailable) ||
+			time.Since(clockStart) > testwait.Timeout {
 			return err
 		}
 	}

@@ -107,7 +107,9 @@ func forwardAuth(c servetest.Client, header ...string) (all []http.Header) {
 func TestForwardPassesOnlyTrustedNames(t *testing.T) {
 	a := startAuth(t, "LOGIN_URL", "https://shop.example/login")
 	for _, login := range []string{"eve", "boss@corp.example"} {
-		body := map[string]string{"login": login, "password": testPassword, "name": "bo", "email": "boss@corp.example"}
+		body := map[string]string{
+			"login": login, "password": testPassword, "name": "bo", "email": "boss@corp.example",
+		}
 		a.Post("/signup", body).Want(202)
 	}
 	for login, want := range map[string][2]string{

@@ -23,7 +23,8 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 	if first.Body != again.Body {
 		t.Errorf("a taken login got %s and a free one %s, want the same response", again.Body, first.Body)
 	}
-	p := decodeTokens(a.Post("/login", object{"login": "minji", "password": testPassword}, "User-Agent", "a browser"))
+	p := decodeTokens(a.Post("/login", object{"login": "minji", "password": testPassword},
+		"User-Agent", "a browser"))
 	if p.Type != "Bearer" || p.Expires != 300 || p.User != "minji" || p.Session == "" || p.Scope != "" {
 		t.Errorf("POST /login = %+v, want a 300 s bearer token for minji with a session and no scope", p)
 	}
@@ -31,7 +32,8 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 	info := decode[object](minji.Get("/userinfo"))
 	delete(info, "created_at")
 	delete(info, "logged_in_at")
-	if diff := cmp.Diff(object{"sub": "minji", "preferred_username": "minji", "name": "민지", "email": "minji@example.com", "email_verified": false, "groups": []any{}, "second_factor": false,
+	if diff := cmp.Diff(object{"sub": "minji", "preferred_username": "minji", "name": "민지",
+		"email": "minji@example.com", "email_verified": false, "groups": []any{}, "second_factor": false,
 		"recovery_codes_left": 0.0, "disabled": false}, info); diff != "" {
 		t.Errorf("userinfo mismatch (-want +got):\n%s", diff)
 	}
@@ -42,7 +44,8 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 		Current     bool
 	}
 	sessions := decode[pageOf[session]](minji.Get("/sessions")).Items
-	if diff := cmp.Diff([]session{{p.Session, "192.0.2.1", "a browser", true}, {otherLogin.Session, "192.0.2.1", "Go-http-client/1.1", false}}, sessions); diff != "" {
+	if diff := cmp.Diff([]session{{p.Session, "192.0.2.1", "a browser", true},
+		{otherLogin.Session, "192.0.2.1", "Go-http-client/1.1", false}}, sessions); diff != "" {
 		t.Errorf("sessions mismatch (-want +got):\n%s", diff)
 	}
 	minji.Delete("/sessions/" + otherLogin.Session).Want(204)
@@ -85,11 +88,16 @@ func TestBadRequests(t *testing.T) {
 	}{
 		{"POST", "/signup", object{"login": "a b", "password": testPassword}, 400, "login-invalid"},
 		{"POST", "/signup", object{"login": "minji", "password": "short"}, 400, "password-short"},
-		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20-100)}, 400, "password-long"},
-		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20)}, 413, "body-too-large"},
-		{"POST", "/signup", object{"login": "minji", "password": testPassword, "email": "no"}, 400, "email-invalid"},
-		{"POST", "/signup", object{"login": "minji", "password": testPassword, "admin": true}, 400, "json-unknown-field"},
-		{"POST", "/login", object{"login": "ana", "password": strings.Repeat("x", 1<<20-100)}, 401, "credentials-wrong"},
+		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20-100)},
+			400, "password-long"},
+		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20)}, 413,
+			"body-too-large"},
+		{"POST", "/signup", object{"login": "minji", "password": testPassword, "email": "no"}, 400,
+			"email-invalid"},
+		{"POST", "/signup", object{"login": "minji", "password": testPassword, "admin": true}, 400,
+			"json-unknown-field"},
+		{"POST", "/login", object{"login": "ana", "password": strings.Repeat("x", 1<<20-100)}, 401,
+			"credentials-wrong"},
 		{"POST", "/login", object{"login": "ana", "password": strings.Repeat("x", 1<<20)}, 413, "body-too-large"},
 		{"POST", "/login", object{"login": strings.Repeat("x", 1<<19), "password": "x"}, 401, "credentials-wrong"},
 		{"POST", "/login", `{"login":"ana","password":"x","password":"y"}`, 400, "json-duplicate"},
@@ -98,8 +106,10 @@ func TestBadRequests(t *testing.T) {
 		{"POST", "/oauth2/token", form("grant_type", "password", "username", "ana", "password", testPassword),
 			400, "unsupported_grant_type"},
 		{"POST", "/oauth2/token", form("grant_type", "refresh_token"), 400, "invalid_request"},
-		{"POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", "dr_x"), 400, "invalid_grant"},
-		{"POST", "/oauth2/token", url.Values{"grant_type": {"refresh_token"}, "refresh_token": {"a", "b"}}, 400, "invalid_request"},
+		{"POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", "dr_x"), 400,
+			"invalid_grant"},
+		{"POST", "/oauth2/token", url.Values{"grant_type": {"refresh_token"},
+			"refresh_token": {"a", "b"}}, 400, "invalid_request"},
 		{"POST", "/oauth2/token", form("grant_type", strings.Repeat("x", 64<<10)), 413, "body-too-large"},
 		{"POST", "/oauth2/revoke", form(), 400, "invalid_request"},
 		{"PUT", "/users/ana/groups", object{"groups": []string{"a b"}}, 400, "groups-invalid"},
@@ -133,22 +143,27 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	logIn := func(password, code string) reply {
 		return a.Post("/login", object{"login": "ana", "password": password, "code": code})
 	}
-	ana.Post("/password", object{"password": otherPassword, "new_password": otherPassword}).WantProblem(401, "credentials-wrong")
-	ana.Post("/password", object{"password": testPassword, "new_password": "short"}).WantProblem(400, "password-short")
+	ana.Post("/password", object{"password": otherPassword, "new_password": otherPassword}).
+		WantProblem(401, "credentials-wrong")
+	ana.Post("/password", object{"password": testPassword, "new_password": "short"}).
+		WantProblem(400, "password-short")
 	ana.Post("/password", object{"password": testPassword, "new_password": otherPassword}).Want(204)
 	ana.Get("/userinfo").Want(200)
 	logIn(testPassword, "").WantProblem(401, "credentials-wrong")
 
 	ana.Post("/second-factor/confirm", object{"code": "000000"}).WantProblem(409, "not-pending")
 	ana.Do("DELETE", "/second-factor", object{"password": otherPassword}).WantProblem(409, "not-pending")
-	enrollment := created[struct{ Secret, URI string }](ana.Post("/second-factor", object{"password": otherPassword}))
+	enrollment := created[struct{ Secret, URI string }](ana.Post("/second-factor",
+		object{"password": otherPassword}))
 	key, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(enrollment.Secret)
-	if uri, parseErr := url.Parse(enrollment.URI); err != nil || parseErr != nil || uri.Scheme != "otpauth" || uri.Query().Get("secret") != enrollment.Secret {
+	if uri, parseErr := url.Parse(enrollment.URI); err != nil || parseErr != nil ||
+		uri.Scheme != "otpauth" || uri.Query().Get("secret") != enrollment.Secret {
 		t.Fatalf("POST /second-factor = %+v (%v), want a base32 secret and its otpauth URI", enrollment, err)
 	}
 	code := func() string { return password.TOTPCode(key, password.TOTPStep(a.now())) }
 	ana.Post("/second-factor/confirm", object{"code": "x"}).WantProblem(401, "second-factor-wrong")
-	codes := decode[map[string][]string](ana.Post("/second-factor/confirm", object{"code": code()}))["recovery_codes"]
+	codes := decode[map[string][]string](ana.Post("/second-factor/confirm",
+		object{"code": code()}))["recovery_codes"]
 	logIn(otherPassword, "").WantProblem(401, "second-factor-needed")
 	logIn(testPassword, "").WantProblem(401, "credentials-wrong")
 	logIn(otherPassword, "123").WantProblem(401, "second-factor-wrong")
@@ -156,7 +171,8 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	logIn(otherPassword, code()[:3]+" "+code()[3:]).Want(200) // as authenticators show it
 	logIn(otherPassword, codes[0]).Want(200)
 	logIn(otherPassword, codes[0]).WantProblem(401, "second-factor-wrong")
-	if remaining := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]; remaining != float64(len(codes)-1) {
+	if remaining := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]; remaining !=
+		float64(len(codes)-1) {
 		t.Errorf("recovery_codes_left = %v, want one less than %d", remaining, len(codes))
 	}
 	ana.Post("/password", object{"password": otherPassword, "new_password": "ten birds"}).Want(204)
@@ -266,10 +282,14 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	rows := fmt.Sprintf(row+row, "old", login, "odd", strings.Repeat("x", 65)+"@example.com")
 	root.Post("/migrate", rows, "Content-Type",
 		"application/x-ndjson").Want(200).WantText(`"added":1,"kept":0,"refused":1`)
-	for wantText, line := range map[string]string{"set exactly one of token": `{"user":"ana"}`, "bytes": strings.Repeat("x", 20_000), "invalid character": "x"} {
+	for wantText, line := range map[string]string{
+		"set exactly one of token": `{"user":"ana"}`, "bytes": strings.Repeat("x", 20_000),
+		"invalid character": "x",
+	} {
 		got := root.Post("/migrate", rows+line, "Content-Type",
 			"application/x-ndjson").WantProblem(400, "line-invalid").Body
-		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, wantText) || strings.Contains(got, "400 ") {
+		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, wantText) ||
+			strings.Contains(got, "400 ") {
 			t.Errorf("importing the line %.20s gave %s, want a problem about line 3", line, got)
 		}
 	}
@@ -294,7 +314,8 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	}
 	wantOAuthError(a.Post("/oauth2/token", grant), "invalid_client")
 	wantOAuthError(a.Post("/oauth2/token", grant, "Authorization", basic("mailer", "x")), "invalid_client")
-	wantOAuthError(a.Post("/oauth2/token", withForm, "Authorization", basic("mailer", clientSecret)), "invalid_request")
+	wantOAuthError(a.Post("/oauth2/token", withForm, "Authorization", basic("mailer", clientSecret)),
+		"invalid_request")
 	withForm.Set("scope", "admin")
 	wantOAuthError(a.Post("/oauth2/token", withForm), "invalid_scope")
 	client := a.Bearer(token.Access)
@@ -303,16 +324,20 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	p := a.logIn("root")
 	introspect := func(text string) object {
 		t.Helper()
-		byBasic := a.Post("/oauth2/introspect", form("token", text), "Authorization", basic("mailer", clientSecret)).Want(200)
-		byToken := client.Post("/oauth2/introspect", form("token", text, "token_type_hint", "access_token")).Want(200)
+		byBasic := a.Post("/oauth2/introspect", form("token", text), "Authorization",
+			basic("mailer", clientSecret)).Want(200)
+		byToken := client.Post("/oauth2/introspect",
+			form("token", text, "token_type_hint", "access_token")).Want(200)
 		if byBasic.Body != byToken.Body {
-			t.Errorf("introspection gave %s with a client secret and %s with a token, want the same", byBasic.Body, byToken.Body)
+			t.Errorf("introspection gave %s with a client secret and %s with a token, want the same",
+				byBasic.Body, byToken.Body)
 		}
 		return decode[object](byBasic)
 	}
 	if got := introspect(p.Access); got["active"] != true || got["sub"] != "root" ||
 		got["username"] != "root" || got["scope"] != "admin pay:write" || got["iss"] != a.URL ||
-		got["exp"].(float64)-got["iat"].(float64) != 300 || got["sid"] != p.Session || got["token_type"] != "Bearer" {
+		got["exp"].(float64)-got["iat"].(float64) != 300 || got["sid"] != p.Session ||
+		got["token_type"] != "Bearer" {
 		t.Errorf("introspection of an access token = %v, want root's active token", got)
 	}
 	if got := introspect(p.Refresh); got["active"] != true || got["token_type"] != "refresh_token" {
@@ -351,7 +376,10 @@ func TestDiscoveryDocumentsAndKeySet(t *testing.T) {
 		// This issuer has no path.
 		a.Get("/.well-known/oauth-authorization-server/auth").WantProblem(404, "issuer-unknown")
 		doc := decode[object](oauth)
-		for _, name := range []string{"issuer", "jwks_uri", "token_endpoint", "revocation_endpoint", "introspection_endpoint", "userinfo_endpoint"} {
+		for _, name := range []string{
+			"issuer", "jwks_uri", "token_endpoint", "revocation_endpoint", "introspection_endpoint",
+			"userinfo_endpoint",
+		} {
 			if text, _ := doc[name].(string); !strings.HasPrefix(text, a.URL) {
 				t.Errorf("%s = %v, want a URL under the issuer", name, doc[name])
 			}
@@ -379,9 +407,17 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 		headers []string
 	}{
 		{"/authz/ext-authz/chat/rooms", nil},
-		{"/authz/auth-request", []string{"X-Original-URL", "https://dongne.example/chat/rooms", "X-Original-Method", "POST"}},
-		{"/authz/traefik", []string{"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https", "X-Forwarded-Host", "dongne.example", "X-Forwarded-Uri", "/chat/rooms"}},
-		{"/authz/caddy", []string{"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https", "X-Forwarded-Host", "dongne.example", "X-Forwarded-Uri", "/chat/rooms"}},
+		{"/authz/auth-request", []string{
+			"X-Original-URL", "https://dongne.example/chat/rooms", "X-Original-Method", "POST",
+		}},
+		{"/authz/traefik", []string{
+			"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https", "X-Forwarded-Host",
+			"dongne.example", "X-Forwarded-Uri", "/chat/rooms",
+		}},
+		{"/authz/caddy", []string{
+			"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https", "X-Forwarded-Host",
+			"dongne.example", "X-Forwarded-Uri", "/chat/rooms",
+		}},
 	} {
 		methods := []string{"GET"}
 		if dialect.headers == nil {
@@ -389,7 +425,9 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 		}
 		for _, method := range methods {
 			allowed := a.Bearer(p.Access).Do(method, dialect.path, nil, dialect.headers...).Want(200)
-			for name, want := range map[string]string{"X-Auth-Request-User": "bo", "X-Auth-Request-Email": "bo@example.com", "X-Auth-Request-Groups": ""} {
+			for name, want := range map[string]string{
+				"X-Auth-Request-User": "bo", "X-Auth-Request-Email": "bo@example.com", "X-Auth-Request-Groups": "",
+			} {
 				if got, present := allowed.Header[name]; !present || len(got) != 1 || got[0] != want {
 					t.Errorf("%s %s: %s = %q, want exactly bo's value", method, dialect.path, name, got)
 				}
@@ -419,9 +457,11 @@ func TestLegacyMigrationOverHTTP(t *testing.T) {
 	var rows strings.Builder
 	const count = 2500
 	for i := range count {
-		fmt.Fprintf(&rows, `{"token":"old-%d","user":%q,"expires_at":"2099-01-01T00:00:00Z"}`+"\n", i, []string{"ana", "bo"}[i%2])
+		fmt.Fprintf(&rows, `{"token":"old-%d","user":%q,"expires_at":"2099-01-01T00:00:00Z"}`+"\n",
+			i, []string{"ana", "bo"}[i%2])
 	}
-	rows.WriteString("\n" + `{"token_sha256":"` + strings.Repeat("ab", 32) + `","user":"nobody","expires_at":"2099-01-01T00:00:00Z"}`)
+	rows.WriteString("\n" + `{"token_sha256":"` + strings.Repeat("ab", 32) +
+		`","user":"nobody","expires_at":"2099-01-01T00:00:00Z"}`)
 	ndjson := []string{"Content-Type", "application/x-ndjson"}
 	root.Post("/migrate", rows.String(), ndjson...).Want(200).WantBody(`{"added":2500,"kept":0,"refused":1}`)
 	root.Post("/migrate", rows.String(), ndjson...).Want(200).WantBody(`{"added":0,"kept":2500,"refused":1}`)

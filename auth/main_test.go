@@ -76,7 +76,8 @@ func startAuth(t *testing.T, env ...string) *testServer {
 	t.Helper()
 	a := &testServer{clockStart: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(),
 		"TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + clientSecret + ":introspect mail",
-		"SEED": fmt.Sprintf(`[{"login":"ana","password":%q,"name":"Ana"},{"login":"bo","password":%[1]q,"email":"bo@example.com"},
+		"SEED": fmt.Sprintf(
+			`[{"login":"ana","password":%q,"name":"Ana"},{"login":"bo","password":%[1]q,"email":"bo@example.com"},
 			{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, testPassword)}}
 	for i := 0; i < len(env); i += 2 {
 		a.env[env[i]] = env[i+1]
@@ -266,7 +267,8 @@ func (a *testServer) refresh(token string, fields ...string) reply {
 
 // serviceToken returns the token of a client that has the common secret.
 func (a *testServer) serviceToken(client, scope string) string {
-	return decodeTokens(a.grant("client_credentials", "client_id", client, "client_secret", clientSecret, "scope", scope)).Access
+	return decodeTokens(a.grant("client_credentials", "client_id", client, "client_secret",
+		clientSecret, "scope", scope)).Access
 }
 
 func (a *testServer) revoke(token string) reply {
@@ -306,8 +308,10 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 		for _, value := range values {
 			_, _, err := configure(map[string]string{name: value})
 			text := fmt.Sprint(err)
-			if !strings.HasPrefix(text, name) || strings.Contains(text, "secret,") || strings.Contains(text, clientSecret) {
-				t.Errorf("%s=%q: got error %v, want one that starts with the name and has no secret", name, value, err)
+			if !strings.HasPrefix(text, name) || strings.Contains(text, "secret,") ||
+				strings.Contains(text, clientSecret) {
+				t.Errorf("%s=%q: got error %v, want one that starts with the name and has no secret",
+					name, value, err)
 			}
 		}
 	}

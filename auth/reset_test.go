@@ -24,7 +24,8 @@ func TestForgottenPassword(t *testing.T) {
 	a := startAuth(t)
 	root, before := a.clientOf("root"), a.logIn("bo")
 	issued := createResetCode(root, "bo")
-	if remaining := issued.Expires.Sub(a.now()); issued.Login != "bo" || issued.Email != "bo@example.com" || remaining <= 0 || remaining > time.Hour {
+	if remaining := issued.Expires.Sub(a.now()); issued.Login != "bo" ||
+		issued.Email != "bo@example.com" || remaining <= 0 || remaining > time.Hour {
 		t.Errorf("reset code = %+v, want bo's login and address, and an expiry within an hour", issued)
 	}
 
@@ -138,7 +139,8 @@ func TestResetCodeIsWithheldAfterConcurrentPromotion(t *testing.T) {
 	var armed atomic.Bool
 	random := hookedRand(func() { // the code is generated after the first permission check
 		if armed.Load() {
-			if _, err := a.node.Do(t.Context(), &realm.SetGroups{User: "bo", Groups: []string{"admin"}}); err != nil {
+			if _, err := a.node.Do(t.Context(),
+				&realm.SetGroups{User: "bo", Groups: []string{"admin"}}); err != nil {
 				t.Error(err)
 			}
 		}

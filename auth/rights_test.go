@@ -87,7 +87,8 @@ func (a *testServer) holdRequest(token, method, path, body string) func() int {
 	reading, statuses := make(chan bool), make(chan int, 1)
 	trace := &httptrace.ClientTrace{Got100Continue: func() { close(reading) }}
 	content, send := io.Pipe()
-	r := must(http.NewRequestWithContext(httptrace.WithClientTrace(a.T.Context(), trace), method, a.URL+path, content))
+	r := must(http.NewRequestWithContext(httptrace.WithClientTrace(a.T.Context(), trace), method,
+		a.URL+path, content))
 	r.Header = http.Header{"Authorization": {"Bearer " + token}, "Expect": {"100-continue"},
 		"Content-Type": {"application/json"}}
 	transport := &http.Transport{ExpectContinueTimeout: testwait.Timeout, DisableKeepAlives: true}

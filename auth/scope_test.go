@@ -24,7 +24,8 @@ func TestRefreshScope(t *testing.T) {
 		}
 		narrow := decodeTokens(a.refreshAs(test.client, test.token, "pay:write logs:read"))
 		claims := claimsOf(narrow.Access)
-		if narrow.Scope != "pay:write" || claims["scope"] != "pay:write" || !cmp.Equal(claims["groups"], []any{"pay:write"}) {
+		if narrow.Scope != "pay:write" || claims["scope"] != "pay:write" ||
+			!cmp.Equal(claims["groups"], []any{"pay:write"}) {
 			t.Errorf("%s: scope %q, claims %v; want only pay:write", test.name, narrow.Scope, claims)
 		}
 		a.Bearer(narrow.Access).Get("/users").WantProblem(403, "scope-missing")
@@ -60,7 +61,8 @@ func TestRefreshRepeatsRequestedScope(t *testing.T) {
 		first := b.appTokens(test.client, test.requested)
 		next := decodeTokens(a.refreshAs(test.client, first.Refresh, test.requested))
 		if first.Scope != test.granted || next.Scope != test.granted {
-			t.Errorf("%+v: scope %q, and %q after the refresh; want the granted scope both times", test, first.Scope, next.Scope)
+			t.Errorf("%+v: scope %q, and %q after the refresh; want the granted scope both times",
+				test, first.Scope, next.Scope)
 		}
 	}
 }

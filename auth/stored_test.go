@@ -38,7 +38,8 @@ func openStored(t *testing.T, version string, fromLog bool) (*testServer, stored
 	}
 	if fromLog {
 		// The file floor marks slots as trimmed, but the small log of an archive still has them all.
-		if err := errors.Join(os.Remove(snapshots[0]), os.RemoveAll(filepath.Join(dir, "realm", "floor"))); err != nil {
+		if err := errors.Join(os.Remove(snapshots[0]),
+			os.RemoveAll(filepath.Join(dir, "realm", "floor"))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -90,7 +91,9 @@ func TestStoredKeysAndApps(t *testing.T) {
 	for _, fromLog := range []bool{false, true} {
 		a, record := openStored(t, "69627d4", fromLog)
 		clientWith := func(name string) servetest.Client { return a.Bearer(record.Secrets[name]) }
-		for user, want := range map[string]any{"root": "root@example.com", "ana": "ana@example.com", "bo": nil, "eve": nil} {
+		for user, want := range map[string]any{
+			"root": "root@example.com", "ana": "ana@example.com", "bo": nil, "eve": nil,
+		} {
 			info := decode[object](clientWith("root_key").Get("/users/" + user))
 			if info["trusted_email"] != want {
 				t.Errorf("from the log %v: %s is %v, want trusted_email %v", fromLog, user, info, want)

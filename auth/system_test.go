@@ -19,7 +19,8 @@ import (
 // startProcess starts the program with the user ana.
 func startProcess(t *testing.T, env ...string) *servetest.Process {
 	p := &servetest.Process{Binary: servetest.Build(t), Env: append(env, "DATA_DIR="+t.TempDir(),
-		"ISSUER=http://auth.test", "AUTH_KEY="+clientSecret, fmt.Sprintf(`SEED=[{"login":"ana","password":%q}]`, testPassword))}
+		"ISSUER=http://auth.test", "AUTH_KEY="+clientSecret,
+		fmt.Sprintf(`SEED=[{"login":"ana","password":%q}]`, testPassword))}
 	p.Start(t)
 	return p
 }
@@ -46,7 +47,8 @@ func (c *sessionChain) step(a *testServer) {
 	if c.ending {
 		r, _ = a.Bearer(c.last().Access).Try("POST", "/logout", nil)
 	} else {
-		r, _ = a.Try("POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", c.last().Refresh))
+		r, _ = a.Try("POST", "/oauth2/token",
+			form("grant_type", "refresh_token", "refresh_token", c.last().Refresh))
 	}
 	c.unknown = r.Status == 0 || r.Status == 503
 	switch {
@@ -102,7 +104,9 @@ func TestKilled(t *testing.T) {
 			})
 		}
 		stepsBeforeKill := 100 + rng.Int64N(1500)
-		testwait.Eventually(t, "the load runs", func() bool { return steps.Load() >= stepsBeforeKill || t.Failed() })
+		testwait.Eventually(t, "the load runs", func() bool {
+			return steps.Load() >= stepsBeforeKill || t.Failed()
+		})
 		p.Kill()
 		load.Wait()
 

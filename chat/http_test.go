@@ -45,7 +45,8 @@ func rooms(t *testing.T, c *cluster) {
 	ana.post(direct, "hi")
 	ana.post(group, "hello")
 	first := list[roomJSON](bo, "/rooms?limit=1")
-	if len(first.Items) != 1 || first.Items[0].ID != group || first.Items[0].Unread != 1 || first.Items[0].Last.Text != "hello" || first.Next == "" {
+	if len(first.Items) != 1 || first.Items[0].ID != group || first.Items[0].Unread != 1 ||
+		first.Items[0].Last.Text != "hello" || first.Next == "" {
 		t.Fatalf("newest room = %+v, want the group with one unread message", first)
 	}
 	rest := list[roomJSON](bo, "/rooms?cursor="+first.Next)
@@ -72,7 +73,10 @@ func messages(t *testing.T, c *cluster) {
 	path := "/rooms/" + id + "/messages"
 
 	// A text cannot inject a field into the stream, and every text is returned unchanged.
-	texts := []string{"a\nb", "a\rb", "a\u2028b", "a\x00b", "x\ndata: {\"evil\":1}\n\nevent: bye\n\n", "동네 🏘", "<script>alert(1)</script>", strings.Repeat("가", 2730)}
+	texts := []string{
+		"a\nb", "a\rb", "a\u2028b", "a\x00b", "x\ndata: {\"evil\":1}\n\nevent: bye\n\n", "동네 🏘",
+		"<script>alert(1)</script>", strings.Repeat("가", 2730),
+	}
 	stream := bo.stream("")
 	for _, text := range texts {
 		m := ana.post(id, text)
@@ -92,7 +96,8 @@ func messages(t *testing.T, c *cluster) {
 		t.Errorf("the retry returned %s with the headers %v, want the original message and Idempotency-Replayed", again.Body, again.Header)
 	}
 	ana.send(id, "second", "Idempotency-Key", "k1").WantProblem(422, "idempotency-key-reused")
-	ana.Post(path, `{"text":"x","attachments":[{"url":"https://img.example/1.jpg","type":"image/jpeg","size":1024}],"reply_to":"`+m.ID+`"}`).Want(201)
+	ana.Post(path,
+		`{"text":"x","attachments":[{"url":"https://img.example/1.jpg","type":"image/jpeg","size":1024}],"reply_to":"`+m.ID+`"}`).Want(201)
 
 	edited := ana.edit(m, "1st")
 	if edited.Text != "1st" || edited.ID != m.ID || edited.EditedAt == "" {
@@ -165,7 +170,8 @@ func badInput(t *testing.T, c *cluster) {
 		{bo, "POST", path + "/messages", `{"text":"x","txet":"y"}`, 400, "json-unknown-field"},
 		{bo, "POST", path + "/messages", `{"text":"x","text":"y"}`, 400, "json-duplicate"},
 		{bo, "POST", path + "/messages", `{"text":"x","reply_to":"0000000000001"}`, 404, "message-unknown"},
-		{bo, "POST", path + "/messages", `{"attachments":[{"url":"file:///x","type":"a/b","size":1}]}`, 400, "request-invalid"},
+		{bo, "POST", path + "/messages", `{"attachments":[{"url":"file:///x","type":"a/b","size":1}]}`,
+			400, "request-invalid"},
 		{bo, "PUT", path + "/read", `{"message":"0000000000001"}`, 404, "message-unknown"},
 		{bo, "PATCH", path + "/messages/0000000000001", `{"text":"x"}`, 404, "message-unknown"},
 		{bo, "PATCH", path, `{"name":"x"}`, 403, "not-allowed"},
@@ -211,7 +217,8 @@ func streamResumes(t *testing.T, c *cluster) {
 	resumed := bo.stream(position)
 	ana.post(id, "three")
 	all := resumed.readUntil(`"three"`)
-	if strings.Contains(all, "regretted") || strings.Contains(all, "typo") || strings.Contains(all, "not for bo") || strings.Count(all, `"one"`) != 0 {
+	if strings.Contains(all, "regretted") || strings.Contains(all, "typo") ||
+		strings.Contains(all, "not for bo") || strings.Count(all, `"one"`) != 0 {
 		t.Errorf("the resumed stream has a deleted, outdated, private or already delivered text:\n%s", all)
 	}
 	if got := bo.stream(position).nextMessage().Text; got != "two" {
@@ -251,7 +258,8 @@ func removedInMidStream(t *testing.T, c *cluster) {
 	ana.sendTyping(id)
 	ana.post(other, "after")
 	for _, s := range []*eventStream{stream, bo.stream(position)} {
-		if all := s.readUntil(`"after"`); strings.Contains(all, "secret") || strings.Contains(all, "typing") || !strings.Contains(all, `"joined":false`) {
+		if all := s.readUntil(`"after"`); strings.Contains(all, "secret") ||
+			strings.Contains(all, "typing") || !strings.Contains(all, `"joined":false`) {
 			t.Errorf("a removed member got these events, want the removal but no later message or typing:\n%s", all)
 		}
 	}

@@ -41,7 +41,8 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		want := "early on-n1 on-n2"
 		ana1.wantTexts(id, want)
 		ana2.wantTexts(id, want)
-		if a, b := ana1.history(id), ana2.history(id); len(a) != len(b) || a[1].ID != early.ID || b[1].ID != early.ID {
+		if a, b := ana1.history(id), ana2.history(id); len(a) != len(b) || a[1].ID != early.ID ||
+			b[1].ID != early.ID {
 			t.Errorf("the histories must have the same length and keep the earlier copy, got:\n%v\n%v", a, b)
 		}
 	})
@@ -63,7 +64,8 @@ func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 		stream3.readUntil(`"joined":false`)
 		c.as("ana", "n3").post(id, "secret")
 		c.as("ana", "n3").post(other, "after")
-		if all := stream.readUntil(`"after"`); strings.Contains(all, "secret") || !strings.Contains(all, `"joined":false`) {
+		if all := stream.readUntil(`"after"`); strings.Contains(all, "secret") ||
+			!strings.Contains(all, `"joined":false`) {
 			t.Errorf("bo got these events on n2, want the removal and not the secret message:\n%s", all)
 		}
 		bo.Get("/rooms/"+id+"/messages").WantProblem(403, "not-a-member")
@@ -198,7 +200,8 @@ func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 			ana.post(id, fmt.Sprint("new ", i))
 		}
 		resumed := c.as("bo", "n1").stream(oldStream.lastID)
-		if e := resumed.next("message", "reset"); e.Name != "reset" || !strings.Contains(e.Data, `"code":"history-`) {
+		if e := resumed.next("message", "reset"); e.Name != "reset" ||
+			!strings.Contains(e.Data, `"code":"history-`) {
 			t.Errorf("first event = %s %s, want a reset because of a different history", e.Name, e.Data)
 		}
 		ana.post(id, "after")
@@ -227,7 +230,8 @@ func TestResumedStreamCorrectsConflicts(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
 				c.start("n1", "n2", "n3")
 				ana1, ana2, ana3 := c.as("ana", "n1"), c.as("ana", "n2"), c.as("ana", "n3")
-				stream1, stream2, stream3 := c.as("bo", "n1").stream(""), c.as("bo", "n2").stream(""), c.as("bo", "n3").stream("")
+				stream1, stream2, stream3 := c.as("bo", "n1").stream(""), c.as("bo", "n2").
+					stream(""), c.as("bo", "n3").stream("")
 				id := ana1.createRoom("group", "bo")
 				first := ana1.post(id, "first")
 				for _, s := range []*eventStream{stream1, stream2, stream3} {

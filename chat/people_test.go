@@ -42,7 +42,8 @@ func chatRequest(t *testing.T, c *cluster) {
 		t.Errorf("junho's room is %+v, want a request with 1 unread message", r)
 	}
 	got := junho2.roomIDs("request=true")
-	if !slices.Equal(got, []string{id}) || len(junho2.roomIDs("request=false")) != 0 || len(junho2.roomIDs("")) != 1 {
+	if !slices.Equal(got, []string{id}) || len(junho2.roomIDs("request=false")) != 0 ||
+		len(junho2.roomIDs("")) != 1 {
 		t.Errorf("request=true lists %v, want only this room, which request=false must not list", got)
 	}
 	junho1.Post(path+"/accept", nil).Want(204)
@@ -91,7 +92,8 @@ func leaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
 	wantJunhoOnline(false)
 	junho1.Get(path).WantProblem(403, "not-a-member")
 	minji1.post(id, "are you there?")
-	if e := stream2.next("member", "message"); e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":true}`, id) {
+	if e := stream2.next("member",
+		"message"); e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":true}`, id) {
 		t.Errorf("the event before the next message is %s, want that junho joined", e.Data)
 	}
 	stream2.awaitMessage("are you there?")
@@ -113,7 +115,8 @@ func TestBlocksAreListed(t *testing.T) {
 		junho.Delete("/blocks/eve").Want(204)
 		first := list[string](junho, "/blocks?limit=1")
 		rest := list[string](junho, "/blocks?cursor="+first.Next)
-		if got := append(first.Items, rest.Items...); !slices.Equal(got, []string{"bad", "spam"}) || rest.Next != "" {
+		if got := append(first.Items, rest.Items...); !slices.Equal(got, []string{"bad", "spam"}) ||
+			rest.Next != "" {
 			t.Errorf("the pages of junho's blocks are %v, want bad and spam", got)
 		}
 	})
@@ -148,7 +151,8 @@ func TestGetMessage(t *testing.T) {
 		junho.Get(after.path()).WantProblem(404, "message-unknown")
 		c.as("sora", "n1").Get(before.path()).WantProblem(403, "not-a-member")
 		minji.deleteMessage(before)
-		if got := servetest.Decode[messageJSON](junho.Get(before.path()).Want(200)); !got.Deleted || got.Text != "" {
+		if got := servetest.Decode[messageJSON](junho.Get(before.path()).Want(200)); !got.Deleted ||
+			got.Text != "" {
 			t.Errorf("GET of a deleted message returned %+v, want Deleted and no text", got)
 		}
 	})

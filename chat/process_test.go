@@ -232,7 +232,8 @@ func TestEtcd(t *testing.T) {
 	c.adjust = func(config *config) {
 		config.node.Store, config.node.StoreTimeout = store, testwait.Timeout
 		if config.node.Name == "n3" {
-			config.node.Store, config.node.StoreTimeout = strings.Replace(n3Relay.url, "http", "etcd", 1), time.Second
+			config.node.Store, config.node.StoreTimeout = strings.Replace(n3Relay.url, "http", "etcd",
+				1), time.Second
 		}
 	}
 	c.checkConcurrentPublishers(func(acknowledged int) {

@@ -66,7 +66,8 @@ func TestStreamOrderAcrossNodes(t *testing.T) {
 		c.as("ana", "n1").post(id, "a")
 		c.as("ana", "n2").post(id, "b")
 		c.setLink("n1", "n2", true)
-		got := stream1.nextMessage().Text + stream1.nextMessage().Text + stream2.nextMessage().Text + stream2.nextMessage().Text
+		got := stream1.nextMessage().Text + stream1.nextMessage().Text + stream2.nextMessage().Text +
+			stream2.nextMessage().Text
 		want := "abba"
 		if c.logs != nil {
 			want = "abab"
@@ -158,9 +159,12 @@ func TestNodeCutOffFromStore(t *testing.T) {
 		fault func(*storeLink) *atomic.Bool
 		want  string // the history
 	}{
-		"no request arrives":     {func(link *storeLink) *atomic.Bool { return &link.cut }, "before meanwhile under-way end"},
-		"no response comes back": {func(link *storeLink) *atomic.Bool { return &link.dropResponses }, "before under-way meanwhile end"},
-		"a request is stuck":     {func(link *storeLink) *atomic.Bool { return &link.stall }, "before meanwhile under-way end"},
+		"no request arrives": {func(link *storeLink) *atomic.Bool { return &link.cut },
+			"before meanwhile under-way end"},
+		"no response comes back": {func(link *storeLink) *atomic.Bool { return &link.dropResponses },
+			"before under-way meanwhile end"},
+		"a request is stuck": {func(link *storeLink) *atomic.Bool { return &link.stall },
+			"before meanwhile under-way end"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
@@ -316,9 +320,12 @@ func TestReplayEqualsLive(t *testing.T) {
 			}
 			return traceIDs.ReplaceAllString(b.String(), "")
 		}
-		testwait.Eventually(t, "n1 and n2 give the same responses", func() bool { return dumpState("n1") == dumpState("n2") })
+		testwait.Eventually(t, "n1 and n2 give the same responses", func() bool {
+			return dumpState("n1") == dumpState("n2")
+		})
 		got := dumpState("n1")
-		if strings.Count(got, "\n") < 39 || !strings.Contains(got, `"edited"`) || !strings.Contains(got, `"read":`) {
+		if strings.Count(got, "\n") < 39 || !strings.Contains(got, `"edited"`) ||
+			!strings.Contains(got, `"read":`) {
 			t.Errorf("the responses cover too little, want 39 lines with edits and read positions: %s", got)
 		}
 	})

@@ -73,7 +73,8 @@ func TestTicketEndsWithItsToken(t *testing.T) {
 		if reply.Status != 201 {
 			continue
 		}
-		lastEvent := ana.streamWithoutHeaders("?ticket="+servetest.Decode[ticketJSON](reply).Ticket).next("bye", "ticket")
+		lastEvent := ana.streamWithoutHeaders("?ticket="+servetest.Decode[ticketJSON](reply).Ticket).
+			next("bye", "ticket")
 		if lastEvent.Name == "bye" {
 			break
 		}

@@ -36,7 +36,13 @@ func buildTarball(files []file, modTime time.Time) ([]byte, error) {
 	headers := map[string]*tar.Header{}
 	bodies := map[string][]byte{}
 	for _, f := range files {
-		h := &tar.Header{Typeflag: tar.TypeReg, Name: f.name, Mode: f.mode, Size: int64(len(f.body)), ModTime: modTime}
+		h := &tar.Header{
+			Typeflag: tar.TypeReg,
+			Name:     f.name,
+			Mode:     f.mode,
+			Size:     int64(len(f.body)),
+			ModTime:  modTime,
+		}
 		if f.link != "" {
 			h.Typeflag, h.Linkname, h.Mode = tar.TypeSymlink, f.link, 0o777
 		}
@@ -70,7 +76,8 @@ func buildAr(files []file, modTime time.Time) []byte {
 	var archive bytes.Buffer
 	archive.WriteString("!<arch>\n")
 	for _, f := range files {
-		fmt.Fprintf(&archive, "%-16s%-12d%-6d%-6d%-8o%-10d`\n", f.name, modTime.Unix(), 0, 0, 0o100000|f.mode, len(f.body))
+		fmt.Fprintf(&archive, "%-16s%-12d%-6d%-6d%-8o%-10d`\n",
+			f.name, modTime.Unix(), 0, 0, 0o100000|f.mode, len(f.body))
 		archive.Write(f.body)
 		if len(f.body)%2 == 1 {
 			archive.WriteByte('\n')

@@ -83,7 +83,8 @@ func checkPackage(t *testing.T, pkg, root string) {
 	}
 	control := t.TempDir()
 	runCommand(t, "dpkg-deb", "-e", pkg, control)
-	runCommand(t, "sh", "-c", `cd "$1" && md5sum --quiet -c "$2/md5sums" && sh -n "$2/postinst" && sh -n "$2/prerm"`, "sh", root, control)
+	runCommand(t, "sh", "-c",
+		`cd "$1" && md5sum --quiet -c "$2/md5sums" && sh -n "$2/postinst" && sh -n "$2/prerm"`, "sh", root, control)
 	for i := range versions[1:] {
 		runCommand(t, "dpkg", "--compare-versions", versions[i][1], "lt", versions[i+1][1])
 	}
@@ -92,7 +93,8 @@ func checkPackage(t *testing.T, pkg, root string) {
 // checkUnits checks that systemd accepts the units, and gives them a low exposure score.
 func checkUnits(t *testing.T, root string) {
 	for _, unit := range []string{"dongne.service", "dongne@chat.service"} {
-		if output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no", "--recursive-errors=no", unit); strings.Contains(output, "dongne") {
+		if output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no",
+			"--recursive-errors=no", unit); strings.Contains(output, "dongne") {
 			t.Errorf("systemd-analyze verify %s printed:\n%s\nwant no warnings about dongne's units", unit, output)
 		}
 		// The maximum score is 100.
@@ -104,7 +106,8 @@ func checkUnits(t *testing.T, root string) {
 func helpDefaults(t *testing.T, program string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, m := range regexp.MustCompile(`(?m)^  ([A-Z_0-9]+) +(\S*)`).FindAllStringSubmatch(runCommand(t, program, "-h"), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^  ([A-Z_0-9]+) +(\S*)`).
+		FindAllStringSubmatch(runCommand(t, program, "-h"), -1) {
 		all[m[1]] = m[2]
 	}
 	return all
@@ -206,6 +209,7 @@ func useServices(t *testing.T, p *servetest.Process, c servetest.Client) {
 	admin := logIn("admin")
 	admin.Post("/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`, key, "k1").Want(201)
 	admin.Post("/pay/accounts", `{"id":"u1","currency":"KRW"}`, key, "k2").Want(201)
-	admin.Post("/pay/transfers", `{"from":"cash","to":"u1","amount":{"amount":"10000","currency":"KRW"}}`, key, "k3").
+	admin.Post("/pay/transfers",
+		`{"from":"cash","to":"u1","amount":{"amount":"10000","currency":"KRW"}}`, key, "k3").
 		Want(201).WantText(`"status":"posted"`)
 }

@@ -144,7 +144,8 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	name := strings.Join([]string{gatewayName, version, goos, arch}, "_")
 	// The license, docs[0], is also at the top level. The docs need their own directory, because
 	// "maelstrom" is the name of both a binary and a directory of docs.
-	archive, err := buildTarball(withPrefix(name, slices.Concat(programs, docs[:1], withPrefix("doc", docs))), modTime)
+	archive, err := buildTarball(withPrefix(name,
+		slices.Concat(programs, docs[:1], withPrefix("doc", docs))), modTime)
 	if err != nil {
 		return err
 	}
@@ -154,7 +155,10 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 		if err != nil {
 			return err
 		}
-		files = append(files, file{name: strings.Join([]string{gatewayName, version, arch}, "_") + ".deb", body: pkg})
+		files = append(files, file{
+			name: strings.Join([]string{gatewayName, version, arch}, "_") + ".deb",
+			body: pkg,
+		})
 	}
 	for _, f := range files {
 		path := filepath.Join(outDir, f.name)
@@ -195,7 +199,10 @@ func buildPrograms(ctx context.Context, goos, arch string) (version string, prog
 	if err != nil {
 		return "", nil, err
 	}
-	env := []string{"CGO_ENABLED=0", "GOOS=" + goos, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=", "GOEXPERIMENT=", "GOWORK=off"}
+	env := []string{
+		"CGO_ENABLED=0", "GOOS=" + goos, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=",
+		"GOEXPERIMENT=", "GOWORK=off",
+	}
 	args := []string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o"}
 	for _, targets := range [][]string{
 		append([]string{dir + string(filepath.Separator)}, mains...),

@@ -76,7 +76,9 @@ func TestTarballIsSortedAndReproducible(t *testing.T) {
 	archive, err := buildTarball(files, noon)
 	testcheck.NoError(t, err)
 	list, bodies := readTarball(t, archive)
-	want := []string{"Lrwxrwxrwx ab/run", "drwxr-xr-x b/", "drwxr-xr-x b/a/", "-rw-r----- b/a/text", "-rwxr-xr-x b/run"}
+	want := []string{
+		"Lrwxrwxrwx ab/run", "drwxr-xr-x b/", "drwxr-xr-x b/a/", "-rw-r----- b/a/text", "-rwxr-xr-x b/run",
+	}
 	if diff := cmp.Diff(want, list); diff != "" {
 		t.Errorf("entries mismatch (-want +got):\n%s", diff)
 	}
@@ -94,7 +96,9 @@ func TestArFormat(t *testing.T) {
 	const want = "!<arch>\n" +
 		"odd             1767355200  0     0     100644  3         `\nabc\n" +
 		"even            1767355200  0     0     100755  2         `\nde"
-	got := buildAr([]file{{name: "odd", mode: 0o644, body: []byte("abc")}, {name: "even", mode: 0o755, body: []byte("de")}}, noon)
+	got := buildAr([]file{
+		{name: "odd", mode: 0o644, body: []byte("abc")}, {name: "even", mode: 0o755, body: []byte("de")},
+	}, noon)
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Errorf("archive mismatch (-want +got):\n%s", diff)
 	}
@@ -116,14 +120,20 @@ func readAr(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 
 // The package must have the members and control files that dpkg requires.
 func TestDebianPackageContents(t *testing.T) {
-	pkg, err := buildDebianPackage("1.2.3", "arm64", []file{{name: "dongne", mode: 0o755, body: []byte("program")}}, []file{{name: "LICENSE", mode: 0o644}}, noon)
+	pkg, err := buildDebianPackage("1.2.3", "arm64",
+		[]file{{name: "dongne", mode: 0o755, body: []byte("program")}},
+		[]file{{name: "LICENSE", mode: 0o644}}, noon)
 	testcheck.NoError(t, err)
 	names, members := readAr(t, pkg)
-	if diff := cmp.Diff([]string{"debian-binary", "control.tar.gz", "data.tar.gz"}, names); diff != "" || string(members[0]) != "2.0\n" {
+	if diff := cmp.Diff([]string{"debian-binary", "control.tar.gz", "data.tar.gz"},
+		names); diff != "" || string(members[0]) != "2.0\n" {
 		t.Fatalf("members mismatch (-want +got):\n%s; the first contains %q, want 2.0", diff, members[0])
 	}
 	list, control := readTarball(t, members[1])
-	want := []string{"-rw-r--r-- conffiles", "-rw-r--r-- control", "-rw-r--r-- md5sums", "-rwxr-xr-x postinst", "-rwxr-xr-x prerm"}
+	want := []string{
+		"-rw-r--r-- conffiles", "-rw-r--r-- control", "-rw-r--r-- md5sums", "-rwxr-xr-x postinst",
+		"-rwxr-xr-x prerm",
+	}
 	if diff := cmp.Diff(want, list); diff != "" {
 		t.Errorf("control files mismatch (-want +got):\n%s", diff)
 	}
@@ -137,7 +147,8 @@ func TestDebianPackageContents(t *testing.T) {
 		}
 	}
 	list, data := readTarball(t, members[2])
-	for _, want := range []string{"-rwxr-xr-x usr/lib/dongne/dongne", "Lrwxrwxrwx usr/bin/dongne../lib/dongne/dongne",
+	for _, want := range []string{"-rwxr-xr-x usr/lib/dongne/dongne",
+		"Lrwxrwxrwx usr/bin/dongne../lib/dongne/dongne",
 		"-rw-r----- etc/default/dongne", "-rw-r--r-- usr/share/doc/dongne/copyright"} {
 		if !strings.Contains(strings.Join(list, "\n")+"\n", want+"\n") {
 			t.Errorf("%q is not among the files:\n%s", want, strings.Join(list, "\n"))

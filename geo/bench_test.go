@@ -42,7 +42,9 @@ func BenchmarkHTTP(b *testing.B) {
 	b.Run("lookup", func(b *testing.B) { benchRequests(b, handler, lookups) })
 	server := httptest.NewServer(handler)
 	defer server.Close()
-	b.Run("loopback/empty", func(b *testing.B) { benchLoopback(b, server.Listener.Addr().String(), []string{"/empty"}) })
+	b.Run("loopback/empty", func(b *testing.B) {
+		benchLoopback(b, server.Listener.Addr().String(), []string{"/empty"})
+	})
 	b.Run("loopback/lookup", func(b *testing.B) { benchLoopback(b, server.Listener.Addr().String(), lookups) })
 	b.Run("tile", func(b *testing.B) { benchRequests(b, handler, []string{"/tiles/all/8/218/99.mvt"}) })
 	for name, layers := range map[string]string{"finest": `["block"]`, "all": `[]`} {

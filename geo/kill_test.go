@@ -62,7 +62,8 @@ func (p *publisher) publishOne(t *testing.T, rng *rand.Rand) bool {
 	p.sent++
 	name := fmt.Sprint("동", p.sent)
 	p.allowedNames = append(p.allowedNames, name)
-	if !p.send(t, "POST", "/datasets?valid_from=2026-01-01&activate=true", strings.Replace(p.file, firstName, name, 1), &p.pending) {
+	if !p.send(t, "POST", "/datasets?valid_from=2026-01-01&activate=true",
+		strings.Replace(p.file, firstName, name, 1), &p.pending) {
 		return false
 	}
 	p.pendingName = name
@@ -78,7 +79,8 @@ func (p *publisher) awaitPendingRun(t *testing.T) bool {
 		}
 	}
 	if p.pending.State == archive.Done {
-		p.allowedNames, p.known = []string{p.pendingName}, append(p.known, [2]string{p.pendingName, p.pending.Version})
+		p.allowedNames, p.known = []string{p.pendingName}, append(p.known,
+			[2]string{p.pendingName, p.pending.Version})
 		p.known = p.known[max(0, len(p.known)-maxKnown):]
 	} else if p.pending.ID != "" {
 		t.Errorf("run = %+v, want it done", p.pending)

@@ -176,9 +176,12 @@ func TestDatasetLifecycle(t *testing.T) {
 	g.Post("/datasets/"+old+"/rollback", nil).WantProblem(409, "not-activated-last")
 	g.Post(path+"/activate", nil).Want(200).WantText(`{"version":"` + newer + `","valid_from":"2026-02-01"}`)
 	g.check(newer, []step{
-		{"/lookup?lon=127.25&lat=37.05&layers=neighbourhood", 200, `"id":"b","name":"삼성1동","valid_from":"2026-02-01","valid_to":null}`},
-		{"/lookup?lon=127.25&lat=37.05&layers=neighbourhood&at=2026-01-31", 200, `"id":"c","name":"잠실동","valid_from":"2026-01-01","valid_to":"2026-02-01"}`},
-		{"/lookup?lon=127.05&lat=37.15&layers=neighbourhood", 200, `"id":"d","name":"논현동","valid_from":"2026-01-01","valid_to":null}`},
+		{"/lookup?lon=127.25&lat=37.05&layers=neighbourhood", 200,
+			`"id":"b","name":"삼성1동","valid_from":"2026-02-01","valid_to":null}`},
+		{"/lookup?lon=127.25&lat=37.05&layers=neighbourhood&at=2026-01-31", 200,
+			`"id":"c","name":"잠실동","valid_from":"2026-01-01","valid_to":"2026-02-01"}`},
+		{"/lookup?lon=127.05&lat=37.15&layers=neighbourhood", 200,
+			`"id":"d","name":"논현동","valid_from":"2026-01-01","valid_to":null}`},
 		{"/regions?cursor=" + old + ".2", 410, `"cursor-forgotten"`},
 		{"/collections/neighbourhood/items?datetime=../2026-01-15", 200, `"numberMatched":4`},
 		{"/datasets", 200, `"valid_from":"2026-02-01","active":true,"undo":true`},
@@ -189,7 +192,8 @@ func TestDatasetLifecycle(t *testing.T) {
 	g.Post(path+"/rollback", nil).WantBody(onlyOld)
 	g.Get("/lookup?lon=127.25&lat=37.05&layers=neighbourhood").WantText(`"id":"c"`)
 
-	moved := g.publish("valid_from=2026-03-01&activate=true", strings.ReplaceAll(firstEdition, "127", "12"), archive.Refused)
+	moved := g.publish("valid_from=2026-03-01&activate=true",
+		strings.ReplaceAll(firstEdition, "127", "12"), archive.Refused)
 	path = "/datasets/" + moved
 	g.Post(path+"/activate", `{}`).WantProblem(409, "too-many-changes")
 	g.Post(path+"/activate", `{"force":true}`).Want(200).WantText(moved)
@@ -226,7 +230,9 @@ func TestQueries(t *testing.T) {
 
 	// A page of another origin may read everything, including errors, but change nothing.
 	other := g.With("Origin", "https://map.example", "Sec-Fetch-Site", "cross-site")
-	for _, path := range []string{"/tiles.json", tile, "/lookup?lon=127&lat=37", "/collections", "/regions/nowhere"} {
+	for _, path := range []string{
+		"/tiles.json", tile, "/lookup?lon=127&lat=37", "/collections", "/regions/nowhere",
+	} {
 		other.Get(path).WantHeader("Access-Control-Allow-Origin", "*")
 	}
 	other.Post("/datasets", firstEdition).Want(403)
@@ -235,7 +241,9 @@ func TestQueries(t *testing.T) {
 // TestLargeRepairsNeedForce checks that REPAIR_MAX applies even to the first dataset.
 func TestLargeRepairsNeedForce(t *testing.T) {
 	g := start(t, t.TempDir())
-	overlapping := strings.Replace(firstEdition, "[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]", "[[[127,37],[127.2,37],[127.2,37.1],[127,37.1],[127,37]]]", 1)
+	overlapping := strings.Replace(firstEdition,
+		"[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]",
+		"[[[127,37],[127.2,37],[127.2,37.1],[127,37.1],[127,37]]]", 1)
 	path := "/datasets/" + g.publish("activate=true", overlapping, archive.Refused)
 	g.Get(path + "/report").WantText(`"share":0.25`)
 	report := g.Get(path + "/report").Body
@@ -248,9 +256,11 @@ func TestLargeRepairsNeedForce(t *testing.T) {
 }
 
 var querySteps = []step{
-	{"/lookup?lon=127.05&lat=37.05", 200, `{"lon":127.05,"lat":37.05,"regions":[{"layer":"neighbourhood","id":"a","name":"역삼동","valid_from":"2026-01-01","valid_to":null},{"layer":"district",`},
+	{"/lookup?lon=127.05&lat=37.05", 200,
+		`{"lon":127.05,"lat":37.05,"regions":[{"layer":"neighbourhood","id":"a","name":"역삼동","valid_from":"2026-01-01","valid_to":null},{"layer":"district",`},
 	{"/lookup?lon=127.05&lat=37.05", 200, `"on_border":false,"version":"VERSION"}`},
-	{"/lookup?lon=127.1&lat=37.05&layers=neighbourhood", 200, `"id":"b","name":"삼성동","valid_from":"2026-01-01","valid_to":null}],"border_m":0.0,"on_border":true`},
+	{"/lookup?lon=127.1&lat=37.05&layers=neighbourhood", 200,
+		`"id":"b","name":"삼성동","valid_from":"2026-01-01","valid_to":null}],"border_m":0.0,"on_border":true`},
 	{"/lookup?lon=0&lat=0", 200, `"regions":[]`},
 	{"/lookup?lon=126.999&lat=37.05&layers=neighbourhood", 200, `"regions":[],"border_m":88.`},
 	{"/lookup?lon=126.999&lat=37.05&layers=neighbourhood&near_m=80", 200, `"regions":[]`},
@@ -276,13 +286,15 @@ var querySteps = []step{
 	{"/regions/a?tolerance=100", 200, `"people":7`},
 	{"/regions/zz", 404, `"unknown"`},
 	{"/regions/a/neighbors?depth=2", 200, `"id":"c","name":"잠실동","depth":2`},
-	{"/near?lon=127.11&lat=37.05&km=2", 200, `{"items":[{"id":"b","name":"삼성동","km":0},{"id":"a","name":"역삼동","km":0.8`},
+	{"/near?lon=127.11&lat=37.05&km=2", 200,
+		`{"items":[{"id":"b","name":"삼성동","km":0},{"id":"a","name":"역삼동","km":0.8`},
 
 	{"/conformance", 200, `conf/geojson"`},
 	{"/collections", 200, `"bbox":[[127,37,127.3,37.2]]`},
 	{"/collections/neighbourhood", 200, `"itemType":"feature"`},
 	{"/collections/x", 404, `"unknown"`},
-	{"/collections/neighbourhood/items?bbox=127.21,37.01,127.22,37.02", 200, `"numberMatched":1,"numberReturned":1`},
+	{"/collections/neighbourhood/items?bbox=127.21,37.01,127.22,37.02", 200,
+		`"numberMatched":1,"numberReturned":1`},
 	{"/collections/neighbourhood/items?limit=3", 200, `"rel":"next"`},
 	{"/collections/neighbourhood/items?bbox=1,2,3", 400, `"query-invalid"`},
 	{"/collections/neighbourhood/items?datetime=spring/2026-01-15", 400, `"day-invalid"`},

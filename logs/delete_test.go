@@ -49,7 +49,8 @@ func TestDeleteCommand(t *testing.T) {
 			return map[string]string{"LOGS_URL": client.URL}[name]
 		}, strings.NewReader(`{"user":"kim"}`), &out, &out)
 		if code != step.code || !strings.Contains(out.String(), step.want) {
-			t.Errorf("logs %s = exit code %d, output %q, want %d, %q", step.args, code, out.String(), step.code, step.want)
+			t.Errorf("logs %s = exit code %d, output %q, want %d, %q",
+				step.args, code, out.String(), step.code, step.want)
 		}
 	}
 	client.Get("/admin/deletions").WantText(`"number":2,"q":"n:9"`, `"splits_left":0`)
@@ -107,7 +108,9 @@ func TestDeletedSyslogIsRejected(t *testing.T) {
 func TestExpiredLinesAreRejected(t *testing.T) {
 	client := start(t, "RETENTION", "48h, audit:yes=10000h")
 	now, old := time.Now().UTC().Format(time.RFC3339), time.Now().Add(-49*time.Hour).UTC().Format(time.RFC3339)
-	lines := fmt.Sprintf("{\"time\":%q}\n{\"time\":%q}\n{\"time\":%q,\"audit\":\"yes\"}\n%s too old, as a text\n", now, old, old, old)
+	lines := fmt.Sprintf(
+		"{\"time\":%q}\n{\"time\":%q}\n{\"time\":%q,\"audit\":\"yes\"}\n%s too old, as a text\n",
+		now, old, old, old)
 	for _, c := range []struct {
 		path, body string
 		status     int
@@ -118,8 +121,11 @@ func TestExpiredLinesAreRejected(t *testing.T) {
 		{"/ingest?time_zone=Asia/Seoul", lines, 200, `{"accepted":2,"duplicates":0,"rejected":[{"line":2,`},
 		{"/shop/_bulk", fmt.Sprintf("{\"index\":{}}\n{\"@timestamp\":%q}\n{\"index\":{}}\n{}\n", old),
 			200, `"status":400,"error":{"type":"document_parsing_exception","reason":"the line is older than RETENTION`},
-		{"/v1/logs", fmt.Sprintf(`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d"}]}]}]}`, time.Now().Add(-49*time.Hour).UnixNano()), 200, `older than RETENTION`},
-		{"/loki/api/v1/push", fmt.Sprintf(`{"streams":[{"stream":{"a":"b"},"values":[["%d","x"]]}]}`, time.Now().Add(-49*time.Hour).UnixNano()), 400, `older than RETENTION`},
+		{"/v1/logs",
+			fmt.Sprintf(`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d"}]}]}]}`,
+				time.Now().Add(-49*time.Hour).UnixNano()), 200, `older than RETENTION`},
+		{"/loki/api/v1/push", fmt.Sprintf(`{"streams":[{"stream":{"a":"b"},"values":[["%d","x"]]}]}`,
+			time.Now().Add(-49*time.Hour).UnixNano()), 400, `older than RETENTION`},
 	} {
 		client.Post(c.path, c.body).Want(c.status).WantText(c.want)
 	}

@@ -36,13 +36,16 @@ func (s *sender) send(url string, rng *rand.Rand) bool {
 	if s.body == nil {
 		s.lines = 1 + rng.IntN(maxBatchLines)
 		for i := range s.lines {
-			s.body = fmt.Appendf(s.body, `{"sender":%q,"n":%d,"time":%d,"msg":"line %d of a batch of %d"}`+"\n", s.name, s.sent+i, 1766000000+rng.IntN(1e6), i, s.lines)
+			s.body = fmt.Appendf(s.body,
+				`{"sender":%q,"n":%d,"time":%d,"msg":"line %d of a batch of %d"}`+"\n", s.name,
+				s.sent+i, 1766000000+rng.IntN(1e6), i, s.lines)
 		}
 	}
 	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", fmt.Sprint(s.name, "-", s.batch))
 	if reply.Status != http.StatusOK {
 		if err == nil && reply.Status < 500 && reply.Status != http.StatusTooManyRequests {
-			s.client.T.Errorf("POST /ingest = %v, want success or a retryable error", reply) // a retry would get the same response
+			// a retry would get the same response.
+			s.client.T.Errorf("POST /ingest = %v, want success or a retryable error", reply)
 		}
 		return false
 	}
@@ -83,7 +86,9 @@ const maxKills = 200
 func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Kills(t), maxKills), testsize.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
-	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir(), "PUBLISH_AFTER=1s"}}
+	p := &servetest.Process{
+		Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir(), "PUBLISH_AFTER=1s"},
+	}
 	senders := []*sender{newSender(t, 0), newSender(t, 1), newSender(t, 2), newSender(t, 3)}
 	for range kills {
 		p.Start(t)

@@ -77,14 +77,17 @@ func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 		{"PUT", "/_index_template/logs", "{}", nil, 200, `"acknowledged":true`},
 		{"GET", "/nothing/here", "", nil, 404, `"not-found"`},
 
-		{"POST", "/ingest", retriedBatch, []string{"Idempotency-Key", "a"}, 200, `"accepted":2,"duplicates":0,"rejected":[]`},
+		{"POST", "/ingest", retriedBatch, []string{"Idempotency-Key", "a"}, 200,
+			`"accepted":2,"duplicates":0,"rejected":[]`},
 		{"POST", "/ingest", retriedBatch, []string{"Idempotency-Key", "a"}, 200, `"accepted":2,"duplicates":2`},
 		{"POST", "/ingest", `{"other":1}`, []string{"Idempotency-Key", "a"}, 422, `"idempotency-key-reused"`},
 		{"POST", "/ingest", `[{"bad":}]`, nil, 400, `"no-lines"`},
 		{"POST", "/ingest", "\xb0\xe1", nil, 200, `"not_utf8":{"line":1`},
-		{"POST", "/_bulk", bulkCreate, []string{"Accept", elasticMediaType, "Content-Type", elasticMediaType}, 200, `"errors":false`},
+		{"POST", "/_bulk", bulkCreate, []string{"Accept", elasticMediaType, "Content-Type",
+			elasticMediaType}, 200, `"errors":false`},
 		{"PUT", "/_bulk", bulkCreate, nil, 200, `"status":409`},
-		{"POST", "/shop/_bulk", `{"index":{}}` + "\n" + `{"time":1766000005,"level":"warn"}` + "\n", nil, 200, `"status":201`},
+		{"POST", "/shop/_bulk", `{"index":{}}` + "\n" + `{"time":1766000005,"level":"warn"}` + "\n",
+			nil, 200, `"status":201`},
 		{"POST", "/_refresh", "", nil, 200, `"successful":1`},
 		{"POST", "/v1/logs", otlpLogs, nil, 200, `{}`},
 		{"POST", "/v1/logs", "\x01", []string{"Content-Type", "application/x-protobuf"}, 400, ""},
@@ -93,11 +96,13 @@ func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 		{"POST", "/queue/jobs", `{"job":1}`, nil, 200, `"offset":0`},
 		{"GET", "/queue/jobs", "", nil, 200, `"value":{"job":1}`},
 
-		{"GET", "/search?limit=1&q=level:*", "", nil, 200, `"line":{"time":1766000005,"level":"warn","_index":"shop"}`},
+		{"GET", "/search?limit=1&q=level:*", "", nil, 200,
+			`"line":{"time":1766000005,"level":"warn","_index":"shop"}`},
 		{"GET", "/search?q=from+afar", "", nil, 200, `"2025-12-17T19:33:23.000000000Z"`},
 		{"GET", "/search?q=app:shop", "", nil, 200, `hello`},
 		{"GET", "/search?q=NOT", "", nil, 400, `"query-invalid"`},
-		{"POST", "/search", `{"q":"ms:>6","order":"asc"}`, nil, 200, `"line":{"time":1766000001,"level":"error","ms":7}`},
+		{"POST", "/search", `{"q":"ms:>6","order":"asc"}`, nil, 200,
+			`"line":{"time":1766000001,"level":"error","ms":7}`},
 		{"GET", "/aggregate?of=ms&p=50", "", nil, 200, `"count":7,"min":7,"max":7,"sum":7,"p":{"50":7}`},
 		{"GET", "/aggregate?by=level&q=level:*&interval=1h", "", nil, 200, `"total":3`},
 		{"POST", "/admin/compact", "", nil, 200, `"lines":7,`},
@@ -105,12 +110,15 @@ func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 		{"GET", "/fields", "", nil, 200, `"path":"ms"`},
 		{"GET", "/stats", "", nil, 200, `"memory_lines":0`},
 		{"GET", "/search?q=error", "", nil, 200, `"splits":1,"searched":1`},
-		{"POST", "/_search", `{"query":{"query_string":{"query":"level:info"}}}`, []string{"Accept", elasticMediaType, "Content-Type", elasticMediaType}, 200, `"level":"info"`},
+		{"POST", "/_search", `{"query":{"query_string":{"query":"level:info"}}}`, []string{"Accept",
+			elasticMediaType, "Content-Type", elasticMediaType}, 200, `"level":"info"`},
 		{"POST", "/shop/_search", `{"size":5}`, []string{"Content-Type", elasticMediaType}, 200, `"level":"warn"`},
 		{"GET", "/sh*/_count?q=level:warn", "", nil, 200, `{"count":1,`},
 		{"POST", "/shop/_search", `{"script":1}`, []string{"Content-Type", elasticMediaType}, 400, `"error"`},
 		{"POST", "/admin/retention", "", nil, 200, `"retained":0`},
-		{"PUT", "/alerts/quiet", `{"q":"*","count":">1000000","within":"1h","url":"https://hooks.example/"}`, nil, 201, `"secret":"whsec_`},
+		{"PUT", "/alerts/quiet",
+			`{"q":"*","count":">1000000","within":"1h","url":"https://hooks.example/"}`, nil, 201,
+			`"secret":"whsec_`},
 		{"GET", "/alerts", "", nil, 200, `"name":"quiet"`},
 		{"GET", "/metrics", "", nil, 200, "\nlogs_lines 7\n"},
 		{"POST", "/shop/_doc", `{"a":1}`, nil, 201, `"result":"created"`},
@@ -188,7 +196,9 @@ func TestInvalidSettingsAreNamed(t *testing.T) {
 		"SYSLOG_ADDR":      "5514",
 		"WEBHOOKS_PRIVATE": "x",
 	} {
-		getenv := serve.Env(vars, func(n string) string { return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n] })
+		getenv := serve.Env(vars, func(n string) string {
+			return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n]
+		})
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("run() with %s=%s = %v, want an error that names the setting", name, value, err)
 		}
@@ -215,8 +225,9 @@ func TestStored(t *testing.T) {
 				t.Errorf("GET /search?%s = lines %d, want %d", query, got, want)
 			}
 		}
-		c.Get("/aggregate?by=level&of=n").WantText(`{"items":[{"by":{"level":"error"},"count":4,"min":1,"max":6,"sum":15},` +
-			`{"by":{"level":"info"},"count":2,"min":2,"max":7,"sum":9},{"by":{"level":"warn"},"count":1,"min":4,"max":4,"sum":4}],"total":7,`)
+		c.Get("/aggregate?by=level&of=n").
+			WantText(`{"items":[{"by":{"level":"error"},"count":4,"min":1,"max":6,"sum":15},` +
+				`{"by":{"level":"info"},"count":2,"min":2,"max":7,"sum":9},{"by":{"level":"warn"},"count":1,"min":4,"max":4,"sum":4}],"total":7,`)
 		c.Post("/admin/compact", nil).Want(200)
 	}
 	last := `{"time":"2026-12-18T09:10:00Z","level":"error","service":"pay","n":6,"msg":"in the journal alone"}` + "\n" +

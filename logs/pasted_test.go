@@ -33,7 +33,8 @@ func pastedLines(t *testing.T) map[string][]string {
 			testcheck.NoError(t, err)
 			for text := range strings.Lines(string(data)) {
 				if text = strings.TrimRight(text, "\r\n"); text != "" {
-					files[filepath.Base(name)] = append(files[filepath.Base(name)], strings.ToValidUTF8(text, "\uFFFD"))
+					files[filepath.Base(name)] = append(files[filepath.Base(name)],
+						strings.ToValidUTF8(text, "\uFFFD"))
 				}
 			}
 		}
@@ -43,9 +44,12 @@ func pastedLines(t *testing.T) map[string][]string {
 	for i := range 300 {
 		n, m := r.IntN(9), r.IntN(40)
 		files["made"] = append(files["made"], []string{
-			fmt.Sprintf("Jul %2d 09:0%d:55 host-10-105-%d kernel[%d]: IOSwitch<%d>(0x%x)::callback - route = 0x%d port=%d", n, n, m, n, n, m, n, m),
-			fmt.Sprintf("[Sun Dec 04 04:%02d:44 2005] [error] mod_jk child workerEnv in error state %d, rc=-%d", m, n, n),
-			fmt.Sprintf(`10:0%d:00, Info  CBS  Loaded C:\Windows\winsxs\x86_%d\new.dll for "user %d" from /10.0.%d.%d:388%d?a=%d&b`, n, m, n, m, n, n, m),
+			fmt.Sprintf(
+				"Jul %2d 09:0%d:55 host-10-105-%d kernel[%d]: IOSwitch<%d>(0x%x)::callback - route = 0x%d port=%d", n, n, m, n, n, m, n, m),
+			fmt.Sprintf(
+				"[Sun Dec 04 04:%02d:44 2005] [error] mod_jk child workerEnv in error state %d, rc=-%d", m, n, n),
+			fmt.Sprintf(
+				`10:0%d:00, Info  CBS  Loaded C:\Windows\winsxs\x86_%d\new.dll for "user %d" from /10.0.%d.%d:388%d?a=%d&b`, n, m, n, m, n, n, m),
 		}[i%3])
 	}
 	return files

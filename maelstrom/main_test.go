@@ -74,8 +74,10 @@ func TestRunsWithRealProcesses(t *testing.T) {
 	}{
 		{"-w broadcast --nemesis partition --recovery 5", valid,
 			[]string{"Waiting for recovery...", "stable-latencies", "start-partition: "}, checkStore},
-		{"-w broadcast --topology line --recovery 5 --record" + kills, valid, []string{"× kill", "kill: n"}, replayRecordings},
-		{"-w g-counter --staleness 1 --record" + pauses, valid, []string{"final reads [", " reads lacked an add"}, replayRecordings},
+		{"-w broadcast --topology line --recovery 5 --record" + kills, valid,
+			[]string{"× kill", "kill: n"}, replayRecordings},
+		{"-w g-counter --staleness 1 --record" + pauses, valid,
+			[]string{"final reads [", " reads lacked an add"}, replayRecordings},
 		{"-w pn-counter" + kills + " -- --store lin-kv", valid, []string{"kill: n"}, nil},
 		{"-w bank --nemesis partition,store-partition --nemesis-interval 0.3 --nemesis-seed 1", valid,
 			[]string{"store-partition", " loses re"}, nil},
@@ -85,7 +87,10 @@ func TestRunsWithRealProcesses(t *testing.T) {
 			[]string{"Note: the partitions dropped no message"}, nil},
 		{"-w echo --test-count 2", valid, []string{"run 1 of 2", "run 2 of 2", "Everything looks good!"}, nil},
 		{"-w echo --node-count 1 --log-net-send --log-net-recv", valid,
-			[]string{`send {"id":0,"src":"c0","dest":"n0","body":{"msg_id":1,"node_id":"n0"`, `send {"id":1,"src":"n0","dest":"c0"`, `recv {"id":`}, nil},
+			[]string{
+				`send {"id":0,"src":"c0","dest":"n0","body":{"msg_id":1,"node_id":"n0"`,
+				`send {"id":1,"src":"n0","dest":"c0"`, `recv {"id":`,
+			}, nil},
 		{"-w echo --rate 0", unknown, []string{"VACUOUS: clients made no requests"}, nil},
 		{"-w unique-ids --node-count 1 --nemesis partition", unknown, []string{"VACUOUS: --nemesis was set"}, nil},
 		{"-w echo --bin SELF -- nonsense", failed, []string{"failed to start", "the process exited"}, nil},
@@ -115,7 +120,8 @@ func TestRunsWithRealProcesses(t *testing.T) {
 // checkStore checks the files of a broadcast run.
 func checkStore(t *testing.T, p *servetest.Process) {
 	dir := p.Dir + "/store/broadcast/latest/"
-	for name := range strings.FieldsSeq(`results.edn history.edn history.jsonl history.txt messages.svg latency-raw.svg
+	for name := range strings.FieldsSeq(
+		`results.edn history.edn history.jsonl history.txt messages.svg latency-raw.svg
 		latency-quantiles.svg rate.svg timeline.html index.html jepsen.log node-logs/n1.log`) {
 		if _, err := os.Stat(dir + name); err != nil {
 			t.Error(err)
@@ -139,7 +145,8 @@ func replayRecordings(t *testing.T, p *servetest.Process) {
 	if len(files) < 3 {
 		t.Fatalf("recordings %q, want one of each process", files)
 	}
-	checkResult(t, p.Run(t, append([]string{"node", "replay"}, files...)...), valid, []string{" calls with the same outputs"})
+	checkResult(t, p.Run(t, append([]string{"node", "replay"}, files...)...), valid,
+		[]string{" calls with the same outputs"})
 }
 
 func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
@@ -167,7 +174,8 @@ func TestInterruptStopsRun(t *testing.T) {
 			p.AwaitLine(t, line)
 			p.Signal(t, os.Interrupt)
 		}
-		checkResult(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code, []string{word})
+		checkResult(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code,
+			[]string{word})
 	}
 	interrupt("-w unique-ids --rate 100", unknown, "\n  - the run was interrupted after ", `"type":"generate_ok"`)
 	// The node sends a request to a store, whose reply would take two minutes.
@@ -179,7 +187,8 @@ func TestInterruptStopsRun(t *testing.T) {
 func TestHarnessDoesNotImportServerPackages(t *testing.T) {
 	t.Parallel()
 	all := (&servetest.Process{Binary: "go"}).MustRun(t, "list", "-deps", ".")
-	if found := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`).FindAllString(all, -1); found != nil {
+	if found := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`).FindAllString(all,
+		-1); found != nil {
 		t.Errorf("the harness imports %q, want none of these packages", found)
 	}
 }

@@ -29,7 +29,8 @@ func startGeo(t *testing.T) *httptest.Server {
 		Dir: t.TempDir(), MaxChanged: 1, Build: workers.Build, Compare: workers.Compare,
 	})
 	testcheck.NoError(t, err)
-	handler, err := serve.New(t.Context(), serve.Env(serve.Common("geo", 8083), func(string) string { return "" }), io.Discard,
+	handler, err := serve.New(t.Context(),
+		serve.Env(serve.Common("geo", 8083), func(string) string { return "" }), io.Discard,
 		serve.Service{Name: "geo", Routes: geoapi.Routes(a, serve.Page(nil)),
 			Streams: geoapi.Streams, ErrorMappings: geoapi.ErrorMappings})
 	testcheck.NoError(t, err)
@@ -48,7 +49,8 @@ func activateSquares(t *testing.T, geoURL string, ids ...string) {
 	var file strings.Builder
 	for i, id := range ids {
 		west := 127 + float64(i)/10
-		fmt.Fprintf(&file, `{"type":"Feature","properties":{"id":%q,"name":%[1]q},"geometry":{"type":"Polygon","coordinates":[[[%.1f,37],[%.1f,37],[%[3]v,37.1],[%[2]v,37.1],[%[2]v,37]]]}}`+"\n", id, west, west+0.1)
+		fmt.Fprintf(&file,
+			`{"type":"Feature","properties":{"id":%q,"name":%[1]q},"geometry":{"type":"Polygon","coordinates":[[[%.1f,37],[%.1f,37],[%[3]v,37.1],[%[2]v,37.1],[%[2]v,37]]]}}`+"\n", id, west, west+0.1)
 	}
 	c := servetest.NewClient(t, geoURL)
 	run := servetest.Decode[archive.Run](c.Post("/datasets?activate=true&valid_from=2026-01-01", file.String(),
@@ -68,7 +70,9 @@ func TestDerivedRegionsFollowBorderChanges(t *testing.T) {
 	geoServer, dir, listingJSON := startGeo(t), t.TempDir(), ""
 	geoURL, err := url.Parse(geoServer.URL)
 	testcheck.NoError(t, err)
-	t.Run("with geo", func(t *testing.T) { listingJSON = testBorders(t, geoServer, geo.New(geoURL, http.DefaultClient), dir) })
+	t.Run("with geo", func(t *testing.T) {
+		listingJSON = testBorders(t, geoServer, geo.New(geoURL, http.DefaultClient), dir)
+	})
 	_, c := start(t, dir, nil) // replaying the log does not need geo
 	c.Get("/search?region=b3&count=true").Want(200).WantText(`"total":2`)
 	c.Put("/documents/8", `{"title":"문","lon":127.15,"lat":37.05}`).Want(400).
@@ -78,7 +82,9 @@ func TestDerivedRegionsFollowBorderChanges(t *testing.T) {
 
 // testBorders runs the part of the test that needs geo. It returns the JSON of a listing with a
 // derived region.
-func testBorders(t *testing.T, geoServer *httptest.Server, geoClient *geo.Service, dir string) (listingJSON string) {
+func testBorders(
+	t *testing.T, geoServer *httptest.Server, geoClient *geo.Service, dir string,
+) (listingJSON string) {
 	n, c := start(t, dir, geoClient)
 	const table = "id,title,lon,lat,region\n1,의자,127.05,37.05,\n2,책상,127.15,37.05,\n3,배,127.0,36.998,\n4,섬,120,30,\n5,문,127.05,37.05,mine\n"
 	c.Post("/documents:bulk", table).Want(503).WantText(`"outcome":"not_applied"`)

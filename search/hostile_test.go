@@ -34,7 +34,8 @@ func hostileRequests() []hostileRequest {
 		{"GET", "/suggest?q=zz&limit=50", "", `"count":1}`},
 		{"POST", "/search", q(strings.Repeat("x", 1<<20)), "body-too-large"},
 		{"POST", "/search", q(strings.Repeat("(", 900) + "zz1" + strings.Repeat(")", 900)), "query-invalid"},
-		{"POST", "/search", `{"filter":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + `}`, "json-depth"},
+		{"POST", "/search", `{"filter":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + `}`,
+			"json-depth"},
 		{"GET", "/search?cursor=" + strings.Repeat("A", 400), "", "cursor-invalid"},
 		{"GET", "/search?facet=fields.serial", "", "too-much"},
 		{"GET", "/search?facet=fields.serial&region=near", "", `{"value":"0","count":1}`},
@@ -58,7 +59,8 @@ func TestHostileRequestsCauseNoServerError(t *testing.T) {
 	for region, from := range map[string]int{"near": 0, "far": 6000} {
 		var lines strings.Builder
 		for i := from; i < from+6000; i++ {
-			fmt.Fprintf(&lines, `{"id":"h%d","title":"zz%d","region":%q,"fields":{"serial":"%d"}}`+"\n", i, i, region, i)
+			fmt.Fprintf(&lines, `{"id":"h%d","title":"zz%d","region":%q,"fields":{"serial":"%d"}}`+
+				"\n", i, i, region, i)
 		}
 		c.Post("/documents:bulk", lines.String()).Want(200)
 	}

@@ -84,7 +84,8 @@ func TestReshardingUnderLoadKeepsResultsComplete(t *testing.T) {
 	table := tableOf(t, p)
 	for _, neighbor := range moved.Neighbors {
 		if table.Shard(neighbor) == table.Shard(moved.ID) {
-			t.Errorf("%s moved to the other end of the country, and still shares a shard with %s", moved.ID, neighbor)
+			t.Errorf("%s moved to the other end of the country, and still shares a shard with %s",
+				moved.ID, neighbor)
 		}
 	}
 	load.AwaitResults(testsize.Fewer(160))
@@ -99,7 +100,8 @@ func withFirstRegionMoved(regions []shard.Region) []shard.Region {
 	regions = slices.Clone(regions)
 	first := &regions[0]
 	farthest := slices.MaxFunc(regions, func(a, b shard.Region) int {
-		return cmp.Compare(segment.Distance(first.Lon, first.Lat, a.Lon, a.Lat), segment.Distance(first.Lon, first.Lat, b.Lon, b.Lat))
+		return cmp.Compare(segment.Distance(first.Lon, first.Lat, a.Lon, a.Lat),
+			segment.Distance(first.Lon, first.Lat, b.Lon, b.Lat))
 	})
 	first.Lon, first.Lat = farthest.Lon+.001, farthest.Lat
 	for i := range regions {

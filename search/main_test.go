@@ -57,8 +57,10 @@ func TestStory(t *testing.T) {
 	}{
 		{"GET", "/", "", nil, 200, "<html"},
 		{"GET", "/search", "", nil, 200, `"items":[]`},
-		{"PUT", "/regions", `{"items":[{"id":"a","lon":127.03}]}`, nil, 400, `"detail":"items[0]: lon or lat is missing"`},
-		{"PUT", "/regions", `{"items":[{"id":"a","lon":127.03,"lat":37.5,"users":-1}]}`, nil, 400, `"regions-invalid"`},
+		{"PUT", "/regions", `{"items":[{"id":"a","lon":127.03}]}`, nil, 400,
+			`"detail":"items[0]: lon or lat is missing"`},
+		{"PUT", "/regions", `{"items":[{"id":"a","lon":127.03,"lat":37.5,"users":-1}]}`, nil, 400,
+			`"regions-invalid"`},
 		{"PUT", "/regions", regions, nil, 204, ""},
 		{"GET", "/regions", "", nil, 200, `"name":"역삼동"`},
 		{"PUT", "/synonyms", `{"groups":[["두 말","말"]]}`, nil, 400, `"synonyms-invalid"`},
@@ -79,7 +81,8 @@ func TestStory(t *testing.T) {
 		{"GET", "/search?q=자전ㄱ&highlight=true", "", nil, 200, `["삼천리 ","접이식자전거"," 팝니다"]`},
 		{"GET", "/search?q=ㅈㅈㄱ&region=b", "", nil, 200, `"id":"2"`},
 		{"GET", "/search?sort=nearest&lon=127.03&lat=37.5&km=1", "", nil, 200, `"km":0`},
-		{"POST", "/search", `{"sort":"cheapest","facet":["category"],"filter":"price:1..","limit":1}`, nil, 200, `"value":"디지털기기"`},
+		{"POST", "/search", `{"sort":"cheapest","facet":["category"],"filter":"price:1..","limit":1}`,
+			nil, 200, `"value":"디지털기기"`},
 		{"GET", "/search?q=%28%28", "", nil, 400, `"detail":"q: column`},
 		{"GET", "/search?filter=price:x", "", nil, 400, `"detail":"filter: column`},
 		{"GET", "/search?cursor=made-up", "", nil, 400, `"cursor-invalid"`},
@@ -89,11 +92,13 @@ func TestStory(t *testing.T) {
 		{"POST", "/shards/plan", `{"k":2,"weights":{"documents":1}}`, nil, 200, `"k":2`},
 		{"POST", "/shards/plan", `{"k":3}`, nil, 400, `"plan-invalid"`},
 		{"GET", "/shards/plans", "", nil, 200, `"k":2`},
-		{"GET", "/shards/plans/live?queries=1", "", nil, 200, `{"id":"live","k":8,"weights":{"documents":0,"queries":1,"users":0}`},
+		{"GET", "/shards/plans/live?queries=1", "", nil, 200,
+			`{"id":"live","k":8,"weights":{"documents":0,"queries":1,"users":0}`},
 		{"GET", "/shards/plans/live/map", "", nil, 200, "<svg"},
 		{"GET", "/shards/plans/live/map?queries=1&version=1", "", nil, 200, "load 8.00"},
 		{"GET", "/shards/plans/live/map?weight=1", "", nil, 400, `"query-invalid"`},
-		{"GET", "/shards/plans/live/map", "", []string{"Accept", "application/geo+json"}, 200, `"FeatureCollection"`},
+		{"GET", "/shards/plans/live/map", "", []string{"Accept", "application/geo+json"}, 200,
+			`"FeatureCollection"`},
 		{"GET", "/shards/plans/none/map", "", nil, 404, `"plan-unknown"`},
 		{"POST", "/shards/plans/none/activate", "", nil, 404, `"plan-unknown"`},
 		{"GET", "/routing?region=a", "", nil, 200, `"routing":"`},
@@ -101,8 +106,10 @@ func TestStory(t *testing.T) {
 		{"POST", "/demo", "", nil, 409, `"not-empty"`},
 		{"DELETE", "/documents/1", "", nil, 204, ""},
 		{"GET", "/documents/1", "", nil, 404, `"unknown"`},
-		{"PUT", "/documents/6", `{"title":"원목 책상","region":"a","price":1234,"fields":{"seller":"minji"}}`, nil, 200, `"position":"`},
-		{"PUT", "/documents/7", `{"title":"원목 책상!","region":"b","price":1234,"fields":{"seller":"minji"}}`, nil, 200, `"position":"`},
+		{"PUT", "/documents/6",
+			`{"title":"원목 책상","region":"a","price":1234,"fields":{"seller":"minji"}}`, nil, 200, `"position":"`},
+		{"PUT", "/documents/7",
+			`{"title":"원목 책상!","region":"b","price":1234,"fields":{"seller":"minji"}}`, nil, 200, `"position":"`},
 		{"GET", "/search?q=책상&explain=true", "", nil, 200, `"more_by_seller":1`},
 		{"GET", "/search?q=책상&explain=true", "", nil, 200, `"besides":"price"`},
 		{"GET", "/metrics", "", nil, 200, "\nsearch_shards 8\n"},
@@ -114,8 +121,9 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestOpensDataAndCursorsOfAa7bca6 opens the directory of a killed aa7bca6 process, and uses the cursors that it returned
-// before listing d0 became a chair. One cursor is for a split word, and one is for similar words.
+// TestOpensDataAndCursorsOfAa7bca6 opens the directory of a killed aa7bca6 process, and uses the
+// cursors that it returned before listing d0 became a chair. One cursor is for a split word, and
+// one is for similar words.
 func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 	_, client := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"), nil)
 	const (
@@ -124,14 +132,20 @@ func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 		d4 = `{"document":{"id":"d4","title":"미니 접이식 자전거","category":"자전거","price":4000,"region":"b","lon":127.03,"lat":37.5,"created_at":"2026-03-05T12:00:00Z"},"score":`
 	)
 	for _, c := range []struct{ parameters, q, cursor, want string }{
-		{"sort=cheapest&facet=region,category&limit=2&count=true", "자전거", "", `"total":5,"facets":{"category":[{"value":"자전거","count":3}],"region":[{"value":"b","count":2},{"value":"c","count":2},{"value":"a","count":1}]}`},
-		{"region=a&sort=newest&limit=1&count=true", "", "", `{"items":[{"document":{"id":"d0","title":"의자","region":"a","lon":127,"lat":37.5,"created_at":"2026-12-22T01:40:14.92Z"},"score":0}],`},
-		{"limit=2&count=true", "자전거", "eBLb2jGqJTTx55IYfs8gUnsiQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi0zODE5LCJTZXEiOjQ1ODc1Nn0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOls2XX0sIlNlYXJjaCI6WzIxMSwxNDgsMTMsMjA5LDIwNiw3NSwxOTgsNjIsMjM3LDI5LDE1NywyMSwyMTAsMjM4LDYzLDI0OV19",
+		{"sort=cheapest&facet=region,category&limit=2&count=true", "자전거", "",
+			`"total":5,"facets":{"category":[{"value":"자전거","count":3}],"region":[{"value":"b","count":2},{"value":"c","count":2},{"value":"a","count":1}]}`},
+		{"region=a&sort=newest&limit=1&count=true", "", "",
+			`{"items":[{"document":{"id":"d0","title":"의자","region":"a","lon":127,"lat":37.5,"created_at":"2026-12-22T01:40:14.92Z"},"score":0}],`},
+		{"limit=2&count=true", "자전거",
+			"eBLb2jGqJTTx55IYfs8gUnsiQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi0zODE5LCJTZXEiOjQ1ODc1Nn0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOls2XX0sIlNlYXJjaCI6WzIxMSwxNDgsMTMsMjA5LDIwNiw3NSwxOTgsNjIsMjM3LDI5LDE1NywyMSwyMTAsMjM4LDYzLDI0OV19",
 			`{"items":[` + d0 + `8.891802281141281e-7},` + d1 + `6.551854312419891e-7}],"total":6,"coverage"`},
-		{"limit=1&count=true", "접이식자전거", "BLlbdoDKvK0jKpWrc4pDz3siQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi01NTUyMzUxNDcwLCJTZXEiOjQ1ODc1NX0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOlsyLDZdfSwiUSI6IiDsoJHsnbTsi50g7J6Q7KCE6rGwIiwiU2VhcmNoIjpbMTg0LDEwNSw2NCw1MSwxNjYsMTEyLDE1MiwxOTUsODEsMjI1LDYyLDEyNiwyMDksMTEzLDEwNyw5N119",
+		{"limit=1&count=true", "접이식자전거",
+			"BLlbdoDKvK0jKpWrc4pDz3siQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi01NTUyMzUxNDcwLCJTZXEiOjQ1ODc1NX0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOlsyLDZdfSwiUSI6IiDsoJHsnbTsi50g7J6Q7KCE6rGwIiwiU2VhcmNoIjpbMTg0LDEwNSw2NCw1MSwxNjYsMTEyLDE1MiwxOTUsODEsMjI1LDYyLDEyNiwyMDksMTEzLDEwNyw5N119",
 			`{"items":[` + d4 + `1.0882792167831212}],"total":2,"coverage"`},
-		{"limit=3&count=true", "자즌거", "yW8U15MiRUY2DY834uJ5PXsiQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi0xNzczLCJTZXEiOjQ1ODc1NH0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOls1XX0sIlNpbWlsYXIiOlswXSwiU2VhcmNoIjpbMTM0LDM1LDc2LDYzLDE5MSwyMDksMTcsMTAzLDEzNyw2Myw4OCwyNDksOTQsMTMwLDQ4LDE3OV19",
-			`"total":5,"corrected":true,"coverage"`}, // similar words now score lower, so this page repeats listings
+		{"limit=3&count=true", "자즌거",
+			"yW8U15MiRUY2DY834uJ5PXsiQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi0xNzczLCJTZXEiOjQ1ODc1NH0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOls1XX0sIlNpbWlsYXIiOlswXSwiU2VhcmNoIjpbMTM0LDM1LDc2LDYzLDE5MSwyMDksMTcsMTAzLDEzNyw2Myw4OCwyNDksOTQsMTMwLDQ4LDE3OV19",
+			// Similar words now score lower, so this page repeats listings.
+			`"total":5,"corrected":true,"coverage"`},
 	} {
 		path := "/search?" + c.parameters + "&q=" + url.QueryEscape(c.q) + "&cursor=" + c.cursor
 		client.Get(path).Want(200).WantText(c.want)
@@ -173,13 +187,20 @@ func TestActivateAndRollbackLoseNoListings(t *testing.T) {
 
 // TestInvalidSettingsStopTheStart also checks that the error names the variable.
 func TestInvalidSettingsStopTheStart(t *testing.T) {
-	for name, value := range map[string]string{"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape", "ENGINE": "http://host/index", "GEO_URL": "geo:8083"} {
-		getenv := serve.Env(vars, func(n string) string { return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n] })
+	for name, value := range map[string]string{
+		"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape",
+		"ENGINE": "http://host/index", "GEO_URL": "geo:8083",
+	} {
+		getenv := serve.Env(vars, func(n string) string {
+			return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n]
+		})
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("run with %s=%s = %v, want an error that names the variable", name, value, err)
 		}
 	}
-	peersWithoutStore := map[string]string{"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef"}
+	peersWithoutStore := map[string]string{
+		"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef",
+	}
 	getenv := serve.Env(vars, func(n string) string { return peersWithoutStore[n] })
 	err := run(t.Context(), getenv, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "multiple nodes require a shared store") {
@@ -190,7 +211,9 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 // Under the gateway, ENGINE may hold a value that is meant for photos.
 func TestIgnoresEngineOfPhotos(t *testing.T) {
 	const cluster = "elasticsearch://127.0.0.1:9200/listings"
-	for value, want := range map[string]string{"": "", "auto": "", "go": "", "vips": "", cluster: cluster, "elastic": "elastic"} {
+	for value, want := range map[string]string{
+		"": "", "auto": "", "go": "", "vips": "", cluster: cluster, "elastic": "elastic",
+	} {
 		if got := elastic.ReadAddress(func(string) string { return value }); got != want {
 			t.Errorf("ENGINE=%s selects the cluster %q, want %q", value, got, want)
 		}

@@ -155,7 +155,11 @@ var accessRules = map[string]rule{
 	"GET /departures":               watchDeletions,
 	"GET /people/events":            watchDeletions,
 	"GET /people":                   {allow: loginSession | appToken | apiKey | serviceToken | upstreamToken},
-	"POST /oauth2/introspect":       {allow: operators | noCredential, scopes: []string{IntrospectScope}, oauth: true},
+	"POST /oauth2/introspect": {
+		allow:  operators | noCredential,
+		scopes: []string{IntrospectScope},
+		oauth:  true,
+	},
 }
 
 // A caller is the sender of a request that its rule has allowed.
@@ -169,7 +173,9 @@ type caller struct {
 
 // scopesIn returns the given scopes that the caller has.
 func (c caller) scopesIn(scopes []string) []string {
-	return slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return !slices.Contains(c.scope, s) })
+	return slices.DeleteFunc(slices.Clone(scopes), func(s string) bool {
+		return !slices.Contains(c.scope, s)
+	})
 }
 
 // mayChange reports whether the caller's kind of credential may change a user's account, or create

@@ -28,7 +28,8 @@ func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	user := callerOf(r).user
-	if err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password, requesterOf(r)); err != nil {
+	if err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password,
+		requesterOf(r)); err != nil {
 		return err
 	}
 	return h.writeUser(w, user)
@@ -91,7 +92,9 @@ type DeletedUser struct {
 func (h Handlers) deletionsAfter(after uint64) (page feedPage[DeletedUser]) {
 	var deletions []realm.Deletion
 	h.Node.Read(func(s *realm.State) { deletions, page.Seq, page.Reset = s.Deletions(after) })
-	page.Items = viewsOf(deletions, func(d realm.Deletion) DeletedUser { return DeletedUser{d.Seq, d.User, formatTime(d.At)} })
+	page.Items = viewsOf(deletions, func(d realm.Deletion) DeletedUser {
+		return DeletedUser{d.Seq, d.User, formatTime(d.At)}
+	})
 	return page
 }
 

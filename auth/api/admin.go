@@ -34,7 +34,12 @@ func (h Handlers) Disable(disabled bool) serve.Handler {
 		if err != nil {
 			return err
 		}
-		set := &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: requesterOf(r).IP()}
+		set := &realm.SetDisabled{
+			User:     id,
+			Disabled: disabled,
+			By:       callerOf(r).user,
+			Address:  requesterOf(r).IP(),
+		}
 		return noContent(w, h.Node.ChangeRights(r.Context(), id, set))
 	}
 }

@@ -51,7 +51,8 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	if n := utf8.RuneCountInString(body.Name); n == 0 || n > maxAPIKeyNameRunes || strings.ContainsFunc(body.Name, unicode.IsControl) {
+	if n := utf8.RuneCountInString(body.Name); n == 0 || n > maxAPIKeyNameRunes ||
+		strings.ContainsFunc(body.Name, unicode.IsControl) {
 		return badRequest("name-invalid", "name: must have 1 to %d characters", maxAPIKeyNameRunes)
 	}
 	life := time.Duration(cmp.Or(body.Days, defaultAPIKeyDays)) * 24 * time.Hour
@@ -84,14 +85,19 @@ func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 	}
 	var keys []realm.Session
 	h.Node.Read(func(s *realm.State) { keys = s.APIKeys(h.Node.Now().UnixMilli()) })
-	keys = slices.DeleteFunc(keys, func(key realm.Session) bool { return slices.Compare(key.ID[:], after[:]) <= 0 })
+	keys = slices.DeleteFunc(keys, func(key realm.Session) bool {
+		return slices.Compare(key.ID[:], after[:]) <= 0
+	})
 	next := ""
 	if len(keys) > limit {
 		keys = keys[:limit]
 		next = keys[limit-1].ID.String()
 	}
 	items := viewsOf(keys, func(key realm.Session) ListedKey {
-		return ListedKey{key.ID.String(), key.User, key.Agent, key.Scope, key.LimitedKey(), formatTime(key.Created), formatTime(key.Expires)}
+		return ListedKey{
+			key.ID.String(), key.User, key.Agent, key.Scope, key.LimitedKey(), formatTime(key.Created),
+			formatTime(key.Expires),
+		}
 	})
 	return serve.List(w, items, next)
 }
@@ -109,6 +115,11 @@ func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if !c.mayChange(key.User) {
 		return errOwnAccount
 	}
-	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, Any: true, By: c.user, Address: requesterOf(r).IP()})
+	_, err := h.Node.Do(r.Context(), &realm.EndSession{
+		Session: id,
+		Any:     true,
+		By:      c.user,
+		Address: requesterOf(r).IP(),
+	})
 	return noContent(w, node.IgnoreRefusal(err, realm.SessionEnded))
 }

@@ -70,7 +70,11 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 
 // RemoveClient is DELETE /clients/{client}.
 func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
-	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: requesterOf(r).IP()}
+	remove := realm.RemoveClient{
+		ID:      r.PathValue("client"),
+		By:      callerOf(r).user,
+		Address: requesterOf(r).IP(),
+	}
 	err := h.Node.RemoveClient(r.Context(), remove)
 	if rejection, ok := errors.AsType[*node.RejectedError](err); ok && rejection.Code == realm.Unknown {
 		err = serve.Problem(http.StatusNotFound, "client-unknown", "the client is not registered")

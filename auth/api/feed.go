@@ -41,7 +41,9 @@ func (h Handlers) Revocations(w http.ResponseWriter, r *http.Request) error {
 		delta.Items = delta.Items[:maxFeedItems]
 		delta.Seq = delta.Items[maxFeedItems-1].Seq
 	}
-	return serve.JSON(w, http.StatusOK, feedPage[Revocation]{viewsOf(delta.Items, revocationOf), delta.Seq, delta.Reset})
+	return serve.JSON(w, http.StatusOK, feedPage[Revocation]{
+		viewsOf(delta.Items, revocationOf), delta.Seq, delta.Reset,
+	})
 }
 
 // A feedPage is the JSON response of a feed. It has the items after a sequence number.
@@ -70,7 +72,9 @@ func (h Handlers) SessionStatus(w http.ResponseWriter, r *http.Request) error {
 	}
 	response := map[string]bool{"active": status.Active}
 	if groups := r.URL.Query()["group"]; len(groups) > 0 {
-		response["in_group"] = slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(status.Groups, g) })
+		response["in_group"] = slices.ContainsFunc(groups, func(g string) bool {
+			return slices.Contains(status.Groups, g)
+		})
 	}
 	return serve.JSON(w, http.StatusOK, response)
 }

@@ -64,5 +64,6 @@ func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
 
 // SetPrimary is PUT /identities/{identity}/primary.
 func (h Handlers) SetPrimary(w http.ResponseWriter, r *http.Request) error {
-	return noContent(w, h.Node.SetPrimary(r.Context(), callerOf(r).user, r.PathValue("identity"), requesterOf(r)))
+	return noContent(w,
+		h.Node.SetPrimary(r.Context(), callerOf(r).user, r.PathValue("identity"), requesterOf(r)))
 }

@@ -61,7 +61,8 @@ func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
 	}
 	slices.Sort(body.Groups)
 	life := time.Duration(days) * 24 * time.Hour
-	code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), life, callerOf(r).user, requesterOf(r))
+	code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), life, callerOf(r).user,
+		requesterOf(r))
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,10 @@ func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
 // Invitations is GET /invitations.
 func (h Handlers) Invitations(w http.ResponseWriter, _ *http.Request) error {
 	items := viewsOf(h.Node.Invitations(), func(invitation realm.Invitation) Invitation {
-		return Invitation{invitationID(invitation), append([]string{}, invitation.Groups...), invitation.By, formatTime(invitation.Expires)}
+		return Invitation{
+			invitationID(invitation), append([]string{}, invitation.Groups...), invitation.By,
+			formatTime(invitation.Expires),
+		}
 	})
 	return serve.List(w, items, "")
 }
@@ -82,7 +86,11 @@ func (h Handlers) Invitations(w http.ResponseWriter, _ *http.Request) error {
 func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request) error {
 	for _, invitation := range h.Node.Invitations() {
 		if invitationID(invitation) == strings.ToLower(r.PathValue("invitation")) {
-			return h.submit(w, r, &realm.Uninvite{Code: invitation.Code, By: callerOf(r).user, Address: requesterOf(r).IP()})
+			return h.submit(w, r, &realm.Uninvite{
+				Code:    invitation.Code,
+				By:      callerOf(r).user,
+				Address: requesterOf(r).IP(),
+			})
 		}
 	}
 	return &node.RejectedError{Code: realm.InviteUnknown}

@@ -158,7 +158,8 @@ func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request) error {
 	}
 	route := strings.ToLower(r.PathValue("route"))
 	// node.RouteOf returns nothing else, so any other route's stage would have no effect.
-	if len(route) > realm.MaxRouteBytes || strings.Trim(route, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
+	if len(route) > realm.MaxRouteBytes ||
+		strings.Trim(route, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
 		return badRequest("invalid",
 			"route: %q is not valid; use the first path segment, such as chat, or root for /", route)
 	}

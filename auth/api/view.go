@@ -117,7 +117,9 @@ func sessionOf(sess realm.Session, current realm.SessionID) Session {
 
 // revocationOf returns the view of a revocation.
 func revocationOf(revocation realm.Revocation) Revocation {
-	return Revocation{revocation.Seq, revocation.Kind.String(), revocation.Text(), formatTime(revocation.Expires)}
+	return Revocation{
+		revocation.Seq, revocation.Kind.String(), revocation.Text(), formatTime(revocation.Expires),
+	}
 }
 
 // eventOf returns the view of an entry of the audit trail.

@@ -136,14 +136,18 @@ func TestMethodHostAndTargetValidation(t *testing.T) {
 			map[string]string{"VERSION-CONTROL": "VERSION-CONTROL"},
 			[]string{"get", "GET /", "GET\n", strings.Repeat("A", 33)}},
 		{&req.Host, func(req Request) string { return req.Host },
-			map[string]string{"SHOP.Example": "shop.example", "[2001:db8::1]:80": "[2001:db8::1]:80", "[::1]": "[::1]"},
+			map[string]string{
+				"SHOP.Example": "shop.example", "[2001:db8::1]:80": "[2001:db8::1]:80", "[::1]": "[::1]",
+			},
 			[]string{"[fe80::1%eth0]", "[::1", "::1", "[192.0.2.1]", "", ":80", "shop.example:", "shop.example:8a",
 				"shop.example:000080", "ann@shop.example", "a.example,b.example", "동네.example",
 				strings.Repeat("a", 256)}},
 		{&req.Target, func(req Request) string { return req.Path },
-			map[string]string{"/": "/", "/?": "/", "/a?b=c?d": "/a", "/a%20b/%ED%95%9C": "/a b/한", "/100%25": "/100%",
+			map[string]string{"/": "/", "/?": "/", "/a?b=c?d": "/a", "/a%20b/%ED%95%9C": "/a b/한",
+				"/100%25":           "/100%",
 				"/a/?x=../..%2f%00": "/a/", "/@scope%2Fname": "/@scope/name", "//a": "/a", "/a%5Cb": "/a/b"},
-			[]string{`/a\b`, "/a/../b", "/a/%2e%2E/b", "/a%2f..%2fb", "/a/%252e%252e", "/./a", "/a/..;x=1/b", "/a%00",
+			[]string{`/a\b`, "/a/../b", "/a/%2e%2E/b", "/a%2f..%2fb", "/a/%252e%252e",
+				"/./a", "/a/..;x=1/b", "/a%00",
 				"/a%0d%0ab", "/a%7f", "/a#b", "/a?b#c", "/a b", "/a?b c", "/a\x01", "/a?\x7f"}},
 	} {
 		req = sampleRequest
@@ -217,7 +221,8 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, scheme, host, target string) {
 		for _, d := range dialects {
 			req, status := parse(encode(d, Request{Method: method, Scheme: scheme, Host: host, Target: target}))
-			safe := req.Host != "" && !strings.ContainsAny(req.Host, "/?#@\\ ,") && strings.HasPrefix(req.Target, "/") &&
+			safe := req.Host != "" && !strings.ContainsAny(req.Host, "/?#@\\ ,") &&
+				strings.HasPrefix(req.Target, "/") &&
 				!strings.ContainsAny(req.Target, "# \x00\r\n") && !strings.Contains(req.Path+"/", "/../")
 			if status == http.StatusOK && !safe {
 				t.Errorf("%s accepted the unsafe request %+v", d, req)

@@ -87,7 +87,11 @@ func New(c Config) *Sender {
 	if c.RetryDelays == nil {
 		c.RetryDelays = defaultRetryDelays
 	}
-	s := &Sender{config: c, slots: make(chan struct{}, maxConcurrentSends), client: webhook.NewClient(webhook.NewTransport(true), true)}
+	s := &Sender{
+		config: c,
+		slots:  make(chan struct{}, maxConcurrentSends),
+		client: webhook.NewClient(webhook.NewTransport(true), true),
+	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
 }
@@ -166,11 +170,13 @@ func (s *Sender) sendOnce(id string, m Message) error {
 // postToWebhook sends m to the webhook as a CloudEvent. The error is permanent if the webhook
 // responds with 410 Gone.
 func (s *Sender) postToWebhook(ctx context.Context, id string, m Message) error {
-	body, err := json.Marshal(webhook.NewCloudEvent(id, "/auth", "dongne.auth.message", string(m.Channel), s.config.Now(), m))
+	body, err := json.Marshal(webhook.NewCloudEvent(id, "/auth", "dongne.auth.message",
+		string(m.Channel), s.config.Now(), m))
 	if err != nil {
 		return permanentError{err}
 	}
-	outcome := s.client.Send(ctx, s.config.Webhook, []string{s.config.Secret}, webhook.Event{ID: id, Body: body}, s.config.Now())
+	outcome := s.client.Send(ctx, s.config.Webhook, []string{s.config.Secret},
+		webhook.Event{ID: id, Body: body}, s.config.Now())
 	switch {
 	case outcome.Delivered():
 		return nil
@@ -209,7 +215,12 @@ func ParseServer(text string) (*Server, error) {
 			"must have the form smtp://user:password@host:587/?from=name@example.com; " +
 				"percent-encode special characters, such as %40 for @")
 	}
-	s := &Server{host: u.Hostname(), port: u.Port(), implicitTLS: u.Scheme == "smtps", user: u.User.Username()}
+	s := &Server{
+		host:        u.Hostname(),
+		port:        u.Port(),
+		implicitTLS: u.Scheme == "smtps",
+		user:        u.User.Username(),
+	}
 	s.password, _ = u.User.Password()
 	if s.implicitTLS {
 		s.port = cmp.Or(s.port, "465") // RFC 8314, section 3.3

@@ -19,8 +19,10 @@ import (
 
 const secret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
-var message = Message{Channel: Email, To: "minji@example.com", Purpose: "log-in", Code: "042137", Subject: "동네 042137",
-	Text: "코드: 042137\n.\nA line that begins with a dot ends no mail.\n", Expires: time.Unix(1_790_000_300, 0).UTC()}
+var message = Message{Channel: Email, To: "minji@example.com", Purpose: "log-in", Code: "042137",
+	Subject: "동네 042137",
+	Text:    "코드: 042137\n.\nA line that begins with a dot ends no mail.\n",
+	Expires: time.Unix(1_790_000_300, 0).UTC()}
 
 func newTestSender(c Config) *Sender {
 	c.Now, c.RetryDelays = func() time.Time { return time.Unix(1_790_000_000, 0) }, []time.Duration{0, 0}
@@ -42,11 +44,14 @@ func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped ui
 // The cases cover each kind of TLS and each authentication mechanism.
 func TestSendBySMTP(t *testing.T) {
 	for name, server := range map[string]*mailServer{
-		"STARTTLS, PLAIN": {mechanisms: "LOGIN PLAIN"}, "STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {tls: true, mechanisms: "PLAIN"},
-		"busy at first": {mechanisms: "PLAIN", busy: 2}, "loopback without TLS": {plaintext: true, mechanisms: "PLAIN"},
+		"STARTTLS, PLAIN": {mechanisms: "LOGIN PLAIN"},
+		"STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {tls: true, mechanisms: "PLAIN"},
+		"busy at first":        {mechanisms: "PLAIN", busy: 2},
+		"loopback without TLS": {plaintext: true, mechanisms: "PLAIN"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			smtpServer := must(ParseServer(server.start(t) + "?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E"))
+			smtpServer := must(ParseServer(server.start(t) +
+				"?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E"))
 			s := newTestSender(Config{SMTP: smtpServer, Roots: server.roots})
 			defer s.Close()
 			s.Send(message)
@@ -55,11 +60,13 @@ func TestSendBySMTP(t *testing.T) {
 			if text := server.decodeBody(t, got); text != message.Text {
 				t.Errorf("body = %q, want %q", text, message.Text)
 			}
-			if from, err := got.Header.AddressList("From"); err != nil || from[0].Name != "동네" || from[0].Address != "no-reply@dongne.example" {
+			if from, err := got.Header.AddressList("From"); err != nil || from[0].Name != "동네" ||
+				from[0].Address != "no-reply@dongne.example" {
 				t.Errorf("From = %v, %v; want 동네 <no-reply@dongne.example>", from, err)
 			}
 			if got.Header.Get("To") != "<minji@example.com>" || server.recipient != "minji@example.com" {
-				t.Errorf("To = %s, RCPT = %s; want minji@example.com in both", got.Header.Get("To"), server.recipient)
+				t.Errorf("To = %s, RCPT = %s; want minji@example.com in both",
+					got.Header.Get("To"), server.recipient)
 			}
 		})
 	}
@@ -76,11 +83,15 @@ func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 	} {
 		var log bytes.Buffer
 		smtpServer := must(ParseServer(c.server.start(t)))
-		s := newTestSender(Config{SMTP: smtpServer, Roots: c.server.roots, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		s := newTestSender(Config{
+			SMTP: smtpServer, Roots: c.server.roots, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		})
 		s.Send(message)
 		s.wantCounts(t, name, 0, c.failed, 1)
 		s.Close()
-		if line := log.String(); !strings.Contains(line, "message not sent") || strings.Contains(line, "s3cret") || strings.Contains(line, message.Code) || strings.Contains(line, "minji") {
+		if line := log.String(); !strings.Contains(line, "message not sent") ||
+			strings.Contains(line, "s3cret") || strings.Contains(line, message.Code) ||
+			strings.Contains(line, "minji") {
 			t.Errorf("%s: log = %s, want a warning without the password, the code or the recipient", name, line)
 		}
 	}
@@ -95,7 +106,8 @@ func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 			t.Error(err)
 		}
 		var event webhook.CloudEvent[Message]
-		if err := json.Unmarshal(body, &event); err != nil || event.Data.Code != message.Code || event.Data.To != "+821012345678" || event.Type != "dongne.auth.message" {
+		if err := json.Unmarshal(body, &event); err != nil || event.Data.Code != message.Code ||
+			event.Data.To != "+821012345678" || event.Type != "dongne.auth.message" {
 			t.Errorf("the webhook received %s (%v), want an event with the message's code and recipient", body, err)
 		}
 		ids <- r.Header.Get(webhook.HeaderID)
@@ -133,9 +145,13 @@ func TestSupports(t *testing.T) {
 	for _, c := range []struct {
 		Config
 		email, sms bool
-	}{{Config{}, false, false}, {Config{SMTP: server}, true, false}, {Config{Webhook: "https://sms.example/", Secret: secret}, true, true}, {Config{Log: true}, true, true}} {
+	}{
+		{Config{}, false, false}, {Config{SMTP: server}, true, false},
+		{Config{Webhook: "https://sms.example/", Secret: secret}, true, true}, {Config{Log: true}, true, true},
+	} {
 		if s := newTestSender(c.Config); s.Supports(Email) != c.email || s.Supports(SMS) != c.sms {
-			t.Errorf("%+v: Supports(Email) = %v, Supports(SMS) = %v; want the values in the table", c.Config, s.Supports(Email), s.Supports(SMS))
+			t.Errorf("%+v: Supports(Email) = %v, Supports(SMS) = %v; want the values in the table",
+				c.Config, s.Supports(Email), s.Supports(SMS))
 		}
 	}
 }

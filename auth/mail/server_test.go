@@ -142,7 +142,8 @@ func (s *mailServer) authenticate(authArgs string, in *textproto.Reader, reply f
 // decodeBody checks the subject of m and returns its decoded body.
 func (s *mailServer) decodeBody(t *testing.T, m *mail.Message) string {
 	t.Helper()
-	if subject, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil || subject != message.Subject {
+	if subject, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil ||
+		subject != message.Subject {
 		t.Errorf("decoded subject = %q, %v; want the message's subject", subject, err)
 	}
 	text, err := io.ReadAll(quotedprintable.NewReader(m.Body))

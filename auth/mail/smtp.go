@@ -30,7 +30,11 @@ type Server struct {
 // send submits one e-mail. A reply code of 500 or more is a permanent error (RFC 5321, section
 // 4.2.1).
 func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, roots *x509.CertPool) error {
-	client, err := s.connect(ctx, &tls.Config{ServerName: s.host, RootCAs: roots, MinVersion: tls.VersionTLS12})
+	client, err := s.connect(ctx, &tls.Config{
+		ServerName: s.host,
+		RootCAs:    roots,
+		MinVersion: tls.VersionTLS12,
+	})
 	if err != nil {
 		return err
 	}
@@ -144,9 +148,12 @@ func (s *Server) domain() string {
 func (s *Server) compose(id string, m Message, now time.Time) []byte {
 	var b bytes.Buffer
 	for _, h := range [][2]string{
-		{"From", s.from.String()}, {"To", (&mail.Address{Address: m.To}).String()}, {"Subject", mime.BEncoding.Encode("utf-8", m.Subject)},
-		{"Date", now.Format(time.RFC1123Z)}, {"Message-ID", "<" + id + "@" + s.domain() + ">"}, {"Auto-Submitted", "auto-generated"},
-		{"MIME-Version", "1.0"}, {"Content-Type", "text/plain; charset=utf-8"}, {"Content-Transfer-Encoding", "quoted-printable"},
+		{"From", s.from.String()}, {"To", (&mail.Address{Address: m.To}).String()},
+		{"Subject", mime.BEncoding.Encode("utf-8", m.Subject)},
+		{"Date", now.Format(time.RFC1123Z)}, {"Message-ID", "<" + id + "@" + s.domain() + ">"},
+		{"Auto-Submitted", "auto-generated"},
+		{"MIME-Version", "1.0"}, {"Content-Type", "text/plain; charset=utf-8"},
+		{"Content-Transfer-Encoding", "quoted-printable"},
 	} {
 		fmt.Fprintf(&b, "%s: %s\r\n", h[0], h[1])
 	}

@@ -11,7 +11,9 @@ import (
 
 // reauthenticate checks that a request comes from the user, and not from someone who found an open
 // session. It checks typedPassword or, if that is empty, requires a recent login.
-func (n *Node) reauthenticate(ctx context.Context, user, typedPassword string, from Requester) (realm.User, error) {
+func (n *Node) reauthenticate(
+	ctx context.Context, user, typedPassword string, from Requester,
+) (realm.User, error) {
 	if typedPassword != "" {
 		return n.confirmPassword(ctx, user, typedPassword, from)
 	}
@@ -46,7 +48,9 @@ type Profile struct {
 
 // ChangeProfile changes a user's profile. A new login or e-mail address needs typedPassword or a
 // recent login. An address that is not verified yet gets a code.
-func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, typedPassword string, from Requester) error {
+func (n *Node) ChangeProfile(
+	ctx context.Context, user string, p Profile, typedPassword string, from Requester,
+) error {
 	if err := n.CatchUp(ctx); err != nil {
 		return err
 	}
@@ -103,8 +107,11 @@ func (n *Node) Invite(
 	return code, until, err
 }
 
-// AcceptInvitation creates an invited user, and returns their ID. Unlike SignUp, it fails if the login is taken.
-func (n *Node) AcceptInvitation(ctx context.Context, code string, req SignUp, from Requester) (user string, err error) {
+// AcceptInvitation creates an invited user, and returns their ID. Unlike SignUp, it fails if the
+// login is taken.
+func (n *Node) AcceptInvitation(
+	ctx context.Context, code string, req SignUp, from Requester,
+) (user string, err error) {
 	if n.config.SignUps == SignUpsOff {
 		return "", ErrSignUp
 	}

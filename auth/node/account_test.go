@@ -16,10 +16,12 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	old := s.logIn(ana)
 	s.clock.advance(maxRecentLoginAge + time.Second)
 	wantError(t, "without the password", s.DeleteAccount(t.Context(), ana, "", fromSession(old)), ErrLoginNotRecent)
-	wantError(t, "with a wrong password", s.DeleteAccount(t.Context(), ana, otherPassword, fromSession(old)), ErrCredentials)
+	wantError(t, "with a wrong password",
+		s.DeleteAccount(t.Context(), ana, otherPassword, fromSession(old)), ErrCredentials)
 	wantError(t, "after a recent login", s.DeleteAccount(t.Context(), ana, "", fromSession(s.logIn(ana))), nil)
 	wantError(t, "refresh after the deletion", s.tryRefresh(old.Refresh), ErrGrant)
-	wantError(t, "another user, with the password", s.DeleteAccount(t.Context(), "bo", testPassword, fromIP(1)), nil)
+	wantError(t, "another user, with the password",
+		s.DeleteAccount(t.Context(), "bo", testPassword, fromIP(1)), nil)
 
 	s.restart()
 	s.logIn("root") // writes another slot, so that a second snapshot is due
@@ -30,7 +32,8 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	s.reopen() // SEED still lists the deleted users
 	s.clock.advance(time.Hour)
 	s.logIn("root")
-	wantError(t, "a new user signs up with the login", s.SignUp(t.Context(), SignUp{Login: ana, Password: testPassword}, fromIP(2)), nil)
+	wantError(t, "a new user signs up with the login",
+		s.SignUp(t.Context(), SignUp{Login: ana, Password: testPassword}, fromIP(2)), nil)
 	if id := s.UserID(ana); id == ana || id == "" {
 		t.Errorf("the new user has the ID %q, want a generated one", id)
 	}
@@ -56,7 +59,8 @@ func TestLegacySessionIsNotARecentLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.importLegacy("old", ana, testStart.Add(time.Hour))
 	p := must(s.Exchange(t.Context(), "old", fromIP(1)))
-	wantError(t, "DeleteAccount without the password", s.DeleteAccount(t.Context(), ana, "", fromSession(p)), ErrLoginNotRecent)
+	wantError(t, "DeleteAccount without the password",
+		s.DeleteAccount(t.Context(), ana, "", fromSession(p)), ErrLoginNotRecent)
 }
 
 func TestChangingLoginOrEmailNeedsReauthentication(t *testing.T) {
@@ -68,7 +72,8 @@ func TestChangingLoginOrEmailNeedsReauthentication(t *testing.T) {
 	wantError(t, "a name", change(Profile{Name: &name}, ""), nil)
 	wantError(t, "a login without the password", change(Profile{Login: &login}, ""), ErrLoginNotRecent)
 	wantError(t, "an address without the password", change(Profile{Email: &email}, ""), ErrLoginNotRecent)
-	wantError(t, "a login and an address with the password", change(Profile{Login: &login, Email: &email}, testPassword), nil)
+	wantError(t, "a login and an address with the password",
+		change(Profile{Login: &login, Email: &email}, testPassword), nil)
 	wantRejected(t, "another user's login", change(Profile{Login: &taken}, testPassword), realm.LoginTaken)
 	s.logIn("anna")
 	if u := s.User(ana); u.Name != name || u.Login != "anna" || u.Methods.EnteredEmail() != email {

@@ -21,13 +21,20 @@ type APIKey struct {
 
 // AddAPIKey creates an API key for a user. The key cannot be retrieved again, because only its hash
 // is stored. It fails with ErrScope, a *RejectedError or an error of the log.
-func (n *Node) AddAPIKey(ctx context.Context, user string, req APIKey, from Requester) (key string, session realm.Session, err error) {
+func (n *Node) AddAPIKey(
+	ctx context.Context, user string, req APIKey, from Requester,
+) (key string, session realm.Session, err error) {
 	if err := checkScope(req.Scope, n.User(user).Groups); err != nil {
 		return "", session, err
 	}
 	params, first := n.newSessionParams(realm.APIKeyClient, req.Scope, from)
 	params.Agent = req.Name
-	add := realm.AddAPIKey{User: user, Expires: n.config.Now().Add(req.Life).UnixMilli(), By: user, SessionParams: params}
+	add := realm.AddAPIKey{
+		User:          user,
+		Expires:       n.config.Now().Add(req.Life).UnixMilli(),
+		By:            user,
+		SessionParams: params,
+	}
 	if req.Limited {
 		add.Client = realm.LimitedKeyClient
 		_, err = n.Do(ctx, &realm.AddLimitedKey{AddAPIKey: add})
@@ -56,7 +63,13 @@ func (n *Node) tokenForAPIKey(ctx context.Context, key realm.Token, scope []stri
 		return Pair{}, err
 	}
 	rights := intersect(strings.Fields(sess.Scope), n.User(sess.User).Groups)
-	claims := token.Claims{Subject: sess.User, Session: sess.ID.String(), Client: ownClient, Scope: rights, Groups: rights}
+	claims := token.Claims{
+		Subject: sess.User,
+		Session: sess.ID.String(),
+		Client:  ownClient,
+		Scope:   rights,
+		Groups:  rights,
+	}
 	if sess.LimitedKey() {
 		claims.Audience = []string{token.LimitedAudience}
 	}

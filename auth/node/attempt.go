@@ -51,7 +51,9 @@ func (n *Node) startAttempt(login string, from Requester) (*loginAttempt, error)
 }
 
 // finish reports the outcome to the throttle, unless one has already been reported.
-func (a *loginAttempt) finish(report func(t *throttle.Throttle, login string, address netip.Addr, now time.Time)) {
+func (a *loginAttempt) finish(
+	report func(t *throttle.Throttle, login string, address netip.Addr, now time.Time),
+) {
 	a.node.throttleMu.Lock()
 	defer a.node.throttleMu.Unlock()
 	if !a.finished {

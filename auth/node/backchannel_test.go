@@ -140,7 +140,8 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			attempts := apps.received("shop")
 			if len(attempts) < 9 || len(apps.received("elsewhere")) > 0 {
-				t.Fatalf("status %d: got %d attempts, want at least 9 and no redirect followed", status, len(attempts))
+				t.Fatalf("status %d: got %d attempts, want at least 9 and no redirect followed",
+					status, len(attempts))
 			}
 			for i, next := range attempts[1:] {
 				delay, longest := next.at.Sub(attempts[i].at), min(time.Second<<i, time.Minute)

@@ -14,7 +14,9 @@ type Enrollment struct {
 }
 
 // EnrollTOTP generates a TOTP secret, which becomes the user's second factor after ConfirmTOTP.
-func (n *Node) EnrollTOTP(ctx context.Context, user, typedPassword string, from Requester) (Enrollment, error) {
+func (n *Node) EnrollTOTP(
+	ctx context.Context, user, typedPassword string, from Requester,
+) (Enrollment, error) {
 	u, err := n.confirmPassword(ctx, user, typedPassword, from)
 	if err != nil {
 		return Enrollment{}, err
@@ -28,7 +30,9 @@ func (n *Node) EnrollTOTP(ctx context.Context, user, typedPassword string, from 
 
 // ConfirmTOTP activates the pending secret if code matches it. It returns the recovery codes, of which
 // only hashes are stored.
-func (n *Node) ConfirmTOTP(ctx context.Context, user, code string, from Requester) (codes []string, err error) {
+func (n *Node) ConfirmTOTP(
+	ctx context.Context, user, code string, from Requester,
+) (codes []string, err error) {
 	attempt, err := n.startAttempt("second factor of "+user, from)
 	if err != nil {
 		return nil, err

@@ -44,7 +44,9 @@ func GrantableScope(app *realm.Client, u *realm.User, requested []string) []stri
 
 // Grant issues an authorization code for a user who is logged in. It fails with a *RejectedError or
 // an error of the log.
-func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from Requester) (code string, err error) {
+func (n *Node) Grant(
+	ctx context.Context, g realm.Grant, consented bool, from Requester,
+) (code string, err error) {
 	code = n.newSecret()
 	_, err = n.Do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g,
 		Consented: consented, Address: from.IP()})
@@ -164,7 +166,9 @@ func (n *Node) RefreshLogin(ctx context.Context, text string, from Requester) (P
 
 // appTokens returns the tokens of an app's session. g is its authorization code, or nil for a refresh.
 // If requested is not empty, the tokens are narrowed to that scope.
-func (n *Node) appTokens(result realm.Result, refresh realm.Token, g *realm.Grant, requested []string) (Pair, error) {
+func (n *Node) appTokens(
+	result realm.Result, refresh realm.Token, g *realm.Grant, requested []string,
+) (Pair, error) {
 	var sess realm.Session
 	var u realm.User
 	var c Client
@@ -174,7 +178,13 @@ func (n *Node) appTokens(result realm.Result, refresh realm.Token, g *realm.Gran
 		c = n.findClient(s, sess.Client)
 	})
 	scope := GrantableScope(&c.App, &u, strings.Fields(sess.Scope))
-	claims := token.Claims{Subject: u.ID, Session: sess.ID.String(), Client: sess.Client, Scope: scope, Audience: []string{n.config.Issuer + UserInfoPath}}
+	claims := token.Claims{
+		Subject:  u.ID,
+		Session:  sess.ID.String(),
+		Client:   sess.Client,
+		Scope:    scope,
+		Audience: []string{n.config.Issuer + UserInfoPath},
+	}
 	if c.App.FirstParty {
 		claims.Audience = nil
 		claims.Groups = intersect(scope, u.Groups)
@@ -224,7 +234,11 @@ func (n *Node) VerifyUserInfoToken(ctx context.Context, text string) (*token.Cla
 	if err != nil {
 		return nil, err
 	}
-	expect := token.Expect{Issuer: n.config.Issuer, Audience: n.config.Issuer + UserInfoPath, Skew: realm.Skew}
+	expect := token.Expect{
+		Issuer:   n.config.Issuer,
+		Audience: n.config.Issuer + UserInfoPath,
+		Skew:     realm.Skew,
+	}
 	claims, err := token.Verify(text, keys.Find, expect, n.config.Now())
 	if err == nil {
 		err = n.CheckRevocation(ctx, claims)

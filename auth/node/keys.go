@@ -38,7 +38,12 @@ func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
 		return "", err
 	}
 	public := key.Key()
-	add := &realm.AddKey{ID: public.ID, Alg: string(public.Alg), Public: must(token.Set{public}.Encode()), By: by}
+	add := &realm.AddKey{
+		ID:     public.ID,
+		Alg:    string(public.Alg),
+		Public: must(token.Set{public}.Encode()),
+		By:     by,
+	}
 	return public.ID, n.addKey(ctx, add, must(key.Marshal()))
 }
 

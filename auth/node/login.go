@@ -31,8 +31,8 @@ func normalizeLogin(typed string) (string, error) {
 	return login, nil
 }
 
-// normalizeLoginOrPlaceholder is like normalizeLogin, but maps an invalid login to one that no user can have. Rejecting it
-// then takes as long as rejecting any other.
+// normalizeLoginOrPlaceholder is like normalizeLogin, but maps an invalid login to one that no user
+// can have. Rejecting it then takes as long as rejecting any other.
 func normalizeLoginOrPlaceholder(typed string) string {
 	login, err := normalizeLogin(typed)
 	if err != nil {
@@ -120,7 +120,9 @@ type LogIn struct {
 
 // checkAndLogIn checks the credentials for the first of several identical concurrent logins. It also returns
 // the request that opened the session, so that the others can open theirs without another check.
-func (n *Node) checkAndLogIn(ctx context.Context, req LogIn, from Requester) (p Pair, command realm.LogIn, err error) {
+func (n *Node) checkAndLogIn(
+	ctx context.Context, req LogIn, from Requester,
+) (p Pair, command realm.LogIn, err error) {
 	login := n.loginOf(req.Login)
 	attempt, err := n.startAttempt(login, from)
 	if err != nil {
@@ -205,7 +207,9 @@ func printable(text string) string {
 
 // verifyPassword reports whether typedPassword is the password of a login. If there is no such
 // user, u is zero.
-func (n *Node) verifyPassword(ctx context.Context, login, typedPassword string) (u realm.User, valid bool, err error) {
+func (n *Node) verifyPassword(
+	ctx context.Context, login, typedPassword string,
+) (u realm.User, valid bool, err error) {
 	// The user may have just signed up or changed their password at another process.
 	err = n.ReadFresh(ctx, func(s *realm.State) { u, _ = s.UserByLogin(login) })
 	if err != nil {
@@ -221,8 +225,8 @@ func (n *Node) verifyPassword(ctx context.Context, login, typedPassword string) 
 	return u, valid, err
 }
 
-// verifySecondFactor checks a user's second factor, if they have one. It returns the TOTP step or the hash of the
-// recovery code that matched.
+// verifySecondFactor checks a user's second factor, if they have one. It returns the TOTP step or
+// the hash of the recovery code that matched.
 func (n *Node) verifySecondFactor(u *realm.User, code string) (step uint64, recovery realm.Hash, err error) {
 	if u.TOTP.Secret == nil {
 		return 0, recovery, nil
@@ -247,7 +251,9 @@ func (n *Node) verifySecondFactor(u *realm.User, code string) (step uint64, reco
 func removeSpaces(code string) string { return strings.ReplaceAll(code, " ", "") }
 
 // newSessionParams generates the ID, the key and the first refresh token of a new session.
-func (n *Node) newSessionParams(client string, scope []string, from Requester) (realm.SessionParams, realm.Token) {
+func (n *Node) newSessionParams(
+	client string, scope []string, from Requester,
+) (realm.SessionParams, realm.Token) {
 	params := realm.SessionParams{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(),
 		Address: from.IP()}
 	var nonce [16]byte
@@ -282,7 +288,9 @@ func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword s
 
 // confirmPassword checks the password of a user who is already logged in. A user without a password must have
 // logged in recently.
-func (n *Node) confirmPassword(ctx context.Context, user, typedPassword string, from Requester) (realm.User, error) {
+func (n *Node) confirmPassword(
+	ctx context.Context, user, typedPassword string, from Requester,
+) (realm.User, error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return realm.User{}, err
 	}
@@ -304,7 +312,12 @@ func (n *Node) confirmPassword(ctx context.Context, user, typedPassword string, 
 		attempt.succeeded()
 	} else {
 		attempt.failed()
-		_, err = n.propose(ctx, &realm.Note{Kind: "password-refused", User: user, By: user, Address: from.IP()})
+		_, err = n.propose(ctx, &realm.Note{
+			Kind:    "password-refused",
+			User:    user,
+			By:      user,
+			Address: from.IP(),
+		})
 		err = errors.Join(ErrCredentials, err)
 	}
 	return u, err

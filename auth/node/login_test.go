@@ -39,7 +39,8 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 		{SignUp{Login: "k", Password: testPassword, Email: "k"}, "email-invalid"},
 		{SignUp{Login: "k", Password: testPassword, Email: "k@example.com, x@example.com"}, "email-invalid"},
 		{SignUp{Login: "k", Password: testPassword, Email: "k@"}, "email-invalid"},
-		{SignUp{Login: "k", Password: testPassword, Email: strings.Repeat("k", 60) + "@" + strings.Repeat("e", 200)}, "email-invalid"},
+		{SignUp{Login: "k", Password: testPassword,
+			Email: strings.Repeat("k", 60) + "@" + strings.Repeat("e", 200)}, "email-invalid"},
 	} {
 		before := s.slotCount()
 		err := s.SignUp(t.Context(), test.req, fromIP(i))
@@ -68,8 +69,13 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
-	for i, req := range []LogIn{{Login: ana, Password: otherPassword}, {Login: "nobody", Password: testPassword}, {Login: "bo", Password: testPassword}, {Login: "bo", Password: otherPassword},
-		{Login: ana, Password: strings.Repeat("x", 1<<20)}, {Login: ana}, {Login: testPassword, Password: testPassword}, {Login: strings.Repeat("ㅋ", 100_000), Password: testPassword}, {}} {
+	for i, req := range []LogIn{{Login: ana, Password: otherPassword},
+		{Login: "nobody", Password: testPassword}, {Login: "bo", Password: testPassword},
+		{Login: "bo", Password: otherPassword},
+		{Login: ana, Password: strings.Repeat("x", 1<<20)}, {Login: ana},
+		{Login: testPassword, Password: testPassword}, {
+			Login: strings.Repeat("ㅋ", 100_000), Password: testPassword,
+		}, {}} {
 		before := s.slotCount()
 		_, err := s.LogIn(t.Context(), req, fromIP(100+i))
 		wantError(t, fmt.Sprint("log-in ", i), err, ErrCredentials)
@@ -85,7 +91,8 @@ func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 		t.Errorf("got %d audit events, want at least 9", len(events))
 	}
 	for _, e := range events {
-		if text := fmt.Sprintf("%+v", e); strings.Contains(text, "heron") || strings.Contains(text, "magpie") || strings.Contains(text, "nobody") {
+		if text := fmt.Sprintf("%+v", e); strings.Contains(text, "heron") ||
+			strings.Contains(text, "magpie") || strings.Contains(text, "nobody") {
 			t.Errorf("an audit event contains the typed login or password: %s", text)
 		}
 	}

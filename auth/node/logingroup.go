@@ -52,7 +52,8 @@ func (t *loginGroup) finish(key [sha256.Size]byte, shared *sharedLogin) {
 // exists. It fails with ErrCredentials, ErrFactorNeeded, ErrFactor, a *ThrottledError,
 // password.ErrBusy or an error of the log.
 func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, error) {
-	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", normalizeLoginOrPlaceholder(req.Login), req.Password, req.Code, from.IP()))
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s",
+		normalizeLoginOrPlaceholder(req.Login), req.Password, req.Code, from.IP()))
 	for {
 		shared, first := n.logins.join(key)
 		if first {

@@ -98,7 +98,9 @@ func (n *Node) SetPrimary(ctx context.Context, user, key string, from Requester)
 var ErrNoIdentity = errors.New("the login method does not exist")
 
 // findIdentity returns the verified identity that by wants to change, or ErrNoIdentity or ErrLoginNotRecent.
-func (n *Node) findIdentity(ctx context.Context, user, key, by string, from Requester) (realm.Identity, error) {
+func (n *Node) findIdentity(
+	ctx context.Context, user, key, by string, from Requester,
+) (realm.Identity, error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return "", err
 	}
@@ -124,7 +126,9 @@ func (n *Node) SetEmail(ctx context.Context, user, email, by string, from Reques
 
 // Users returns a page of the users who match a query; see realm.State.Users. The query may be a phone
 // number in any notation.
-func (n *Node) Users(after realm.UserCursor, query string, limit int) (found []realm.User, next realm.UserCursor) {
+func (n *Node) Users(
+	after realm.UserCursor, query string, limit int,
+) (found []realm.User, next realm.UserCursor) {
 	address, _ := realm.ParseAddress(query, n.config.Country)
 	n.Read(func(s *realm.State) { found, next = s.Users(after, query, address, limit) })
 	return found, next

@@ -128,7 +128,9 @@ func TestConcurrentRefreshesGetSameSuccessor(t *testing.T) {
 		group.Wait()
 		for i := range pairs {
 			if errs[i] != nil || pairs[i].Refresh != pairs[0].Refresh {
-				return fmt.Errorf("%d concurrent refreshes returned %q and %q, want the same successor: %w", len(pairs), pairs[0].Refresh, pairs[i].Refresh, errs[i])
+				return fmt.Errorf(
+					"%d concurrent refreshes returned %q and %q, want the same successor: %w",
+					len(pairs), pairs[0].Refresh, pairs[i].Refresh, errs[i])
 			}
 			if _, err := s.Verify(ctx, pairs[i].Access); err != nil {
 				return err

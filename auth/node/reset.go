@@ -69,7 +69,9 @@ type AddReset struct {
 
 // AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactor for
 // the administrator's second factor, a *ThrottledError, a *RejectedError or an error of the log.
-func (n *Node) AddReset(ctx context.Context, req AddReset, from Requester) (code string, until time.Time, err error) {
+func (n *Node) AddReset(
+	ctx context.Context, req AddReset, from Requester,
+) (code string, until time.Time, err error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return "", until, err
 	}
@@ -126,9 +128,9 @@ type ResetPassword struct {
 }
 
 // ResetPassword sets a new password, revokes the user's sessions, and removes their recent login
-// methods. It fails with a *password.WeakError, ErrReset, a *ThrottledError, password.ErrBusy or an error of the
-// log. To hide which users exist, it always costs one hash and one log entry, and requires a password
-// that is long enough without a second factor.
+// methods. It fails with a *password.WeakError, ErrReset, a *ThrottledError, password.ErrBusy or an
+// error of the log. To hide which users exist, it always costs one hash and one log entry, and
+// requires a password that is long enough without a second factor.
 func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Requester) error {
 	if err := n.CatchUp(ctx); err != nil {
 		return err

@@ -16,7 +16,8 @@ import (
 // resetCode returns a reset code that the administrator root creates for a user.
 func (s *testNode) resetCode(user string, removeFactor bool) string {
 	s.t.Helper()
-	code, until, err := s.AddReset(s.t.Context(), AddReset{User: user, RemoveFactor: removeFactor, By: "root"}, fromIP(9))
+	code, until, err := s.AddReset(s.t.Context(),
+		AddReset{User: user, RemoveFactor: removeFactor, By: "root"}, fromIP(9))
 	if err != nil || !until.Equal(s.clock.now().Add(time.Hour)) {
 		s.t.Fatalf("AddReset(%s) expires at %v with error %v, want an hour from now and nil", user, until, err)
 	}
@@ -28,11 +29,13 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	s := openTestNode(t, nil)
 	before := s.logIn(ana)
 	reset := func(code, newPassword string) error {
-		return s.ResetPassword(t.Context(), ResetPassword{Login: " Ana", Code: code, NewPassword: newPassword}, fromIP(2))
+		return s.ResetPassword(t.Context(),
+			ResetPassword{Login: " Ana", Code: code, NewPassword: newPassword}, fromIP(2))
 	}
 	replaced, code := s.resetCode(ana, false), s.resetCode(ana, false)
 	s.close()
-	if all := readAllFiles(t, s.config.Dir); !bytes.Contains(all, []byte(ana)) || bytes.Contains(all, []byte(code)) {
+	if all := readAllFiles(t, s.config.Dir); !bytes.Contains(all, []byte(ana)) ||
+		bytes.Contains(all, []byte(code)) {
 		t.Error("the stored files must contain the login, but not the reset code")
 	}
 	s.reopen()
@@ -41,7 +44,8 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	if err := reset(code, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
 		t.Errorf("ResetPassword with a short password = %v, want a WeakError for new_password", err)
 	}
-	wantError(t, "a code, as people type it", reset(strings.ToUpper(strings.ReplaceAll(code, "-", " ")), otherPassword), nil)
+	wantError(t, "a code, as people type it",
+		reset(strings.ToUpper(strings.ReplaceAll(code, "-", " ")), otherPassword), nil)
 	wantError(t, "a code that was used", reset(code, testPassword), ErrReset)
 	s.wantValid("a session from before the reset", before.Access, false)
 	wantError(t, "the old password", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
@@ -61,8 +65,10 @@ func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode("bo", false)
 	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
-	for i, req := range []ResetPassword{{Login: ana, Code: code}, {Login: "bo", Code: code}, {Login: "nobody", Code: code}, {Login: code, Code: code},
-		{Login: ana}, {Login: ana, Code: strings.Repeat("x", 1<<20)}, {Login: strings.Repeat("ㅋ", 100_000), Code: code}, {}} {
+	for i, req := range []ResetPassword{{Login: ana, Code: code}, {Login: "bo", Code: code},
+		{Login: "nobody", Code: code}, {Login: code, Code: code},
+		{Login: ana}, {Login: ana, Code: strings.Repeat("x", 1<<20)},
+		{Login: strings.Repeat("ㅋ", 100_000), Code: code}, {}} {
 		req.NewPassword = otherPassword
 		before := s.slotCount()
 		err := s.ResetPassword(t.Context(), req, fromIP(100+i))
@@ -74,7 +80,8 @@ func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 		}
 	}
 	events := s.events(realm.EventResetRefused)
-	if text := fmt.Sprintf("%+v", events); len(events) != 8 || strings.Contains(text, code) || strings.Contains(text, "nobody") {
+	if text := fmt.Sprintf("%+v", events); len(events) != 8 || strings.Contains(text, code) ||
+		strings.Contains(text, "nobody") {
 		t.Errorf("audit events = %s, want 8 without the code or the unknown login", text)
 	}
 }
@@ -83,7 +90,8 @@ func TestConcurrentResetsWithOneCode(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode(ana, false)
 	wantOneSuccess(t, "resets with one code", 8, ErrReset, func(i int) error {
-		return s.ResetPassword(context.WithoutCancel(t.Context()), ResetPassword{ana, code, fmt.Sprintf("%d more birds by the lake", i)}, fromIP(i))
+		return s.ResetPassword(context.WithoutCancel(t.Context()),
+			ResetPassword{ana, code, fmt.Sprintf("%d more birds by the lake", i)}, fromIP(i))
 	})
 }
 
@@ -94,7 +102,8 @@ func TestResetAndSecondFactors(t *testing.T) {
 	s.enrollSecondFactor(ana)
 
 	reset := func(removeFactor bool) error {
-		return s.ResetPassword(t.Context(), ResetPassword{ana, s.resetCode(ana, removeFactor), otherPassword}, fromIP(1))
+		return s.ResetPassword(t.Context(),
+			ResetPassword{ana, s.resetCode(ana, removeFactor), otherPassword}, fromIP(1))
 	}
 	wantError(t, "a reset", reset(false), nil)
 	wantError(t, "a log-in after it", s.tryLogIn(ana, otherPassword, 1), ErrFactorNeeded)

@@ -15,7 +15,9 @@ import (
 
 // IssueServiceToken issues a service token (RFC 6749, section 4.4). An empty scope requests all of the
 // client's scopes. The error is ErrClient, ErrNotService or ErrScope, or comes from the log.
-func (n *Node) IssueServiceToken(ctx context.Context, id, secret, scope string, from Requester) (Pair, error) {
+func (n *Node) IssueServiceToken(
+	ctx context.Context, id, secret, scope string, from Requester,
+) (Pair, error) {
 	c, err := n.AuthenticateClient(ctx, id, secret, from)
 	if err == nil && c.App.Redirects != nil && len(c.Scope) == 0 {
 		err = ErrNotService

@@ -42,7 +42,8 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	c.SignUps = SignUps(env.OneOf("SIGNUP", "open", "invited", "off"))
 	c.Policy.MinRunes = env.Int("PASSWORD_MIN", password.MinRunesWithSecondFactor, 64)
 	c.Country = env.String("PHONE_COUNTRY")
-	if len(c.Country) > 3 || strings.Trim(c.Country, "0123456789") != "" || strings.HasPrefix(c.Country, "0") {
+	if len(c.Country) > 3 || strings.Trim(c.Country, "0123456789") != "" ||
+		strings.HasPrefix(c.Country, "0") {
 		env.Reject("PHONE_COUNTRY", "must be a country calling code, such as 82")
 	}
 	var err error

@@ -45,7 +45,12 @@ func (s source) Follow(ctx context.Context, after uint64, emit func(verify.Event
 			if revocation.Kind == realm.RevokedToken {
 				kind = verify.TokenRevoked
 			}
-			emit(verify.Event{Kind: kind, Seq: revocation.Seq, ID: revocation.Text(), Expires: time.UnixMilli(revocation.Expires)})
+			emit(verify.Event{
+				Kind:    kind,
+				Seq:     revocation.Seq,
+				ID:      revocation.Text(),
+				Expires: time.UnixMilli(revocation.Expires),
+			})
 		}
 		after = delta.Seq
 		if delta.Complete {

@@ -51,7 +51,8 @@ func TestClockBehindLogIsReported(t *testing.T) {
 	}
 	s.clock.advance(-time.Hour)
 	s.restart()
-	if !strings.Contains(lines.String(), "the clock is behind the log") || !strings.Contains(lines.String(), "by=1h0m0s") {
+	if !strings.Contains(lines.String(), "the clock is behind the log") ||
+		!strings.Contains(lines.String(), "by=1h0m0s") {
 		t.Errorf("want a warning that the clock is behind by 1h, got:\n%s", &lines)
 	}
 }

@@ -50,7 +50,9 @@ func TestFeedWithoutLog(t *testing.T) {
 	s := openTestNode(t, func(c *Config) { c.Store, c.Now = storeOf(cluster), time.Now })
 	v := verify.Start(t.Context(), source{s.Node}, verify.Options{Audience: "dongne"})
 	t.Cleanup(v.Close)
-	testwait.Eventually(t, "the feed is complete", func() bool { return v.Ready() == nil && s.RevocationsAfter(0).Complete })
+	testwait.Eventually(t, "the feed is complete", func() bool {
+		return v.Ready() == nil && s.RevocationsAfter(0).Complete
+	})
 	wantError(t, "pause", cluster.Pause(0), nil)
 	t.Cleanup(func() { cluster.Resume(0) })
 	testwait.Eventually(t, "the feed is incomplete", func() bool { return !s.RevocationsAfter(0).Complete })

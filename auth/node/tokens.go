@@ -69,8 +69,9 @@ func (n *Node) sessionTokens(result realm.Result, refresh realm.Token, scope []s
 	return p, err
 }
 
-// issueAccessToken signs an access token that is issued at the log's time at, in Unix milliseconds. If a wrong
-// clock has moved the log's time ahead, it uses the local time, so that verifiers accept the token.
+// issueAccessToken signs an access token that is issued at the log's time at, in Unix milliseconds.
+// If a wrong clock has moved the log's time ahead, it uses the local time, so that verifiers accept
+// the token.
 func (n *Node) issueAccessToken(claims token.Claims, at int64) (Pair, error) {
 	issued := time.UnixMilli(min(at, n.config.Now().UnixMilli()))
 	var id realm.TokenID
@@ -171,7 +172,9 @@ func (n *Node) successorTokens(result realm.Result, previous string, next realm.
 
 // sessionOfToken returns the session that a refresh token names. known is false if there is no such
 // session, or if the token was not derived from its key.
-func (n *Node) sessionOfToken(ctx context.Context, t realm.Token) (sess realm.Session, known bool, err error) {
+func (n *Node) sessionOfToken(
+	ctx context.Context, t realm.Token,
+) (sess realm.Session, known bool, err error) {
 	err = n.readOrCatchUp(ctx, func(s *realm.State) bool {
 		sess, known = s.Session(t.Session())
 		return known
@@ -203,7 +206,11 @@ func (n *Node) Exchange(ctx context.Context, text string, from Requester) (Pair,
 	refresh := realm.Successor(params.Key, params.Session, 1, text)
 	params.Token = refresh.Hash()
 	result, err := n.proposeGrant(ctx,
-		&realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), SessionParams: params})
+		&realm.ExchangeLegacy{
+			Hash:          realm.HashOf(text),
+			Sealed:        sealSuccessor(text, refresh),
+			SessionParams: params,
+		})
 	if err != nil {
 		return Pair{}, err
 	}

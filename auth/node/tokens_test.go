@@ -21,7 +21,8 @@ func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	p := must(s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, "mail", fromIP(1)))
 	claims, err := s.Verify(t.Context(), p.Access)
-	if err != nil || claims.Subject != "mailer" || claims.Client != "mailer" || claims.Session != "" || p.Refresh != "" || len(claims.Scope) != 1 || !claims.Has("mail") {
+	if err != nil || claims.Subject != "mailer" || claims.Client != "mailer" || claims.Session != "" ||
+		p.Refresh != "" || len(claims.Scope) != 1 || !claims.Has("mail") {
 		t.Errorf("Verify(service token) = %+v, %v; want client mailer, scope mail and no session", claims, err)
 	}
 	p, err = s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, strings.Repeat("mail ", 1000), fromIP(1))
@@ -51,7 +52,10 @@ func TestInvalidTokensWriteNothing(t *testing.T) {
 	p := s.logIn(ana)
 	s.revoke(p.Refresh)
 	before := s.slotCount()
-	for _, text := range []string{"", "x", p.Refresh, p.Access, realm.MakeToken(realm.FamilyKey{1}, realm.SessionID{2}, 1, [16]byte{3}).String()} {
+	for _, text := range []string{
+		"", "x", p.Refresh, p.Access,
+		realm.MakeToken(realm.FamilyKey{1}, realm.SessionID{2}, 1, [16]byte{3}).String(),
+	} {
 		wantError(t, "refresh "+text, s.tryRefresh(text), ErrGrant)
 		_, err := s.Exchange(t.Context(), text, fromIP(1))
 		wantError(t, "exchange "+text, err, ErrGrant)
@@ -70,11 +74,13 @@ func TestIntrospection(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	p := s.logIn("root")
 	introspect := func(text string) Introspection { return must(s.Introspect(t.Context(), text)) }
-	if i := introspect(p.Access); !i.Active || i.Username != "root" || i.Subject != "root" || i.Type != "Bearer" || i.Scope != "admin" || i.Session != p.Session ||
+	if i := introspect(p.Access); !i.Active || i.Username != "root" || i.Subject != "root" ||
+		i.Type != "Bearer" || i.Scope != "admin" || i.Session != p.Session ||
 		i.Expires-i.Issued != 300 || i.Issuer != s.config.Issuer || i.ID == "" {
 		t.Errorf("Introspect(access token) = %+v, want root's active token with a life of 300 s", i)
 	}
-	if i := introspect(p.Refresh); !i.Active || i.Username != "root" || i.Type != "refresh_token" || i.Session != p.Session || i.Expires-i.Issued != 30*24*3600 {
+	if i := introspect(p.Refresh); !i.Active || i.Username != "root" || i.Type != "refresh_token" ||
+		i.Session != p.Session || i.Expires-i.Issued != 30*24*3600 {
 		t.Errorf("Introspect(refresh token) = %+v, want root's active token with a life of 30 days", i)
 	}
 	next := s.rotate(p.Refresh)
@@ -153,7 +159,9 @@ func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 	_, err = s.Exchange(t.Context(), old, fromIP(1))
 	wantRejected(t, "again, after a refresh", err, realm.LegacyExchanged)
 	s.wantValid("a token of the exchanged session", next.Access, true)
-	s.apply(&realm.RevokeLegacy{Hash: realm.HashOf("dead"), Expires: testStart.Add(48 * time.Hour).UnixMilli(), By: "root"})
+	s.apply(&realm.RevokeLegacy{
+		Hash: realm.HashOf("dead"), Expires: testStart.Add(48 * time.Hour).UnixMilli(), By: "root",
+	})
 	s.importLegacy("dead", ana, testStart.Add(24*time.Hour))
 	_, err = s.Exchange(t.Context(), "dead", fromIP(1))
 	wantRejected(t, "one that was revoked before it was imported", err, realm.LegacyRevoked)
@@ -177,13 +185,18 @@ func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	count := min(10*testsize.Number(t, "DONGNE_SEEDS", 40), 100_000)
 	s := openTestNode(t, nil)
-	legacyToken := func(i int) string { return fmt.Sprintf("%s-%08x", []string{"legacy", "a.j.wt"}[i%2], i) } // some have the form of a JWT
-	user := func(i int) string { return fmt.Sprint("m", i/2) }                                                // two tokens per user
+	// Some have the form of a JWT.
+	legacyToken := func(i int) string { return fmt.Sprintf("%s-%08x", []string{"legacy", "a.j.wt"}[i%2], i) }
+	// Two tokens per user.
+	user := func(i int) string { return fmt.Sprint("m", i/2) }
 	for i := 0; i < count; i += realm.MaxRows {
 		req, users := &realm.ImportLegacy{By: "root"}, &realm.Seed{By: "root"}
 		for j := i; j < min(count, i+realm.MaxRows); j++ {
 			users.Users = append(users.Users, realm.SeedUser{User: user(j), Login: user(j)})
-			req.Tokens = append(req.Tokens, realm.LegacyToken{Hash: realm.HashOf(legacyToken(j)), User: user(j), Expires: testStart.Add(30 * 24 * time.Hour).UnixMilli()})
+			req.Tokens = append(req.Tokens, realm.LegacyToken{
+				Hash: realm.HashOf(legacyToken(j)), User: user(j),
+				Expires: testStart.Add(30 * 24 * time.Hour).UnixMilli(),
+			})
 		}
 		s.apply(users)
 		if result := s.apply(req); result.Added != len(req.Tokens) {

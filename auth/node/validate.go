@@ -26,7 +26,8 @@ func (n *Node) checkClients() (err error) {
 
 // checkName returns an error if a user's display name is invalid. The name may be empty.
 func checkName(name string) error {
-	if len(name) > realm.MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+	if len(name) > realm.MaxNameBytes || !utf8.ValidString(name) ||
+		strings.ContainsFunc(name, unicode.IsControl) {
 		return &password.WeakError{Field: "name", Code: "name-invalid",
 			Detail: fmt.Sprintf("must be at most %d bytes of UTF-8 without control characters",
 				realm.MaxNameBytes)}
@@ -38,13 +39,16 @@ func checkName(name string) error {
 // needs no quotes. An address that receives a code must also pass realm.ParseAddress.
 func checkEmail(email string) error {
 	local, domain, hasAt := strings.Cut(email, "@")
-	isForbidden := func(c rune) bool { return c <= ' ' || c >= 0x7f || strings.ContainsRune(`"(),:;<>@[\]`, c) }
+	isForbidden := func(c rune) bool {
+		return c <= ' ' || c >= 0x7f || strings.ContainsRune(`"(),:;<>@[\]`, c)
+	}
 	const maxLocalBytes = 64 // RFC 5321, section 4.5.3.1.1
 	switch {
 	case email == "":
 		return nil
 	case !hasAt, local == "", len(local) > maxLocalBytes, domain == "", strings.Trim(domain, ".-") != domain,
-		len(email) > realm.MaxEmailBytes, strings.ContainsFunc(local, isForbidden), strings.ContainsFunc(domain, isForbidden):
+		len(email) > realm.MaxEmailBytes, strings.ContainsFunc(local, isForbidden),
+		strings.ContainsFunc(domain, isForbidden):
 		return &password.WeakError{Field: "email", Code: "email-invalid",
 			Detail: "must be an ASCII e-mail address, such as minji@example.com"}
 	}

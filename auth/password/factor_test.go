@@ -17,7 +17,9 @@ var rfcSecret = []byte("12345678901234567890") // the test secret in RFC 4226 an
 
 // The vectors are from RFC 4226, appendix D.
 func TestHOTPVectors(t *testing.T) {
-	for counter, want := range []string{"755224", "287082", "359152", "969429", "338314", "254676", "287922", "162583", "399871", "520489"} {
+	for counter, want := range []string{
+		"755224", "287082", "359152", "969429", "338314", "254676", "287922", "162583", "399871", "520489",
+	} {
 		if got := TOTPCode(rfcSecret, int64(counter)); got != want {
 			t.Errorf("TOTPCode(%d) = %s, want %s", counter, got, want)
 		}
@@ -27,7 +29,8 @@ func TestHOTPVectors(t *testing.T) {
 // The vectors are from RFC 6238, appendix B. They have 8 digits, and our codes are the last 6.
 func TestTOTPVectors(t *testing.T) {
 	for seconds, want := range map[int64]string{
-		59: "94287082", 1111111109: "07081804", 1111111111: "14050471", 1234567890: "89005924", 2000000000: "69279037", 20000000000: "65353130",
+		59: "94287082", 1111111109: "07081804", 1111111111: "14050471", 1234567890: "89005924",
+		2000000000: "69279037", 20000000000: "65353130",
 	} {
 		step := TOTPStep(time.Unix(seconds, 0))
 		if got := fmt.Sprintf("%08d", hotp(rfcSecret, step)%100_000_000); got != want {
@@ -49,7 +52,9 @@ func TestVerifyTOTP(t *testing.T) {
 		}
 	}
 	code := TOTPCode(rfcSecret, current)
-	for _, bad := range []string{"", code[1:], code + "0", " " + code, code[:3] + " " + code[3:], "+" + code[1:], "000000"} {
+	for _, bad := range []string{
+		"", code[1:], code + "0", " " + code, code[:3] + " " + code[3:], "+" + code[1:], "000000",
+	} {
 		if step, valid := VerifyTOTP(rfcSecret, bad, now); valid {
 			t.Errorf("VerifyTOTP(%q) = %d, true; want false", bad, step)
 		}
@@ -112,7 +117,8 @@ func TestRecoveryCodes(t *testing.T) {
 			t.Errorf("VerifyRecovery(%q): want true with its hash and false without it", typed)
 		}
 	}
-	for _, bad := range []string{"", "-", code[1:], code + "x", code + code, NewCode(high), strings.Repeat("x", 1<<20),
+	for _, bad := range []string{"", "-", code[1:], code + "x", code + code, NewCode(high),
+		strings.Repeat("x", 1<<20),
 		"uuuu-uuuu-uuuu-uuuu", strings.Repeat("-", 60), code[:15] + "ééé"} {
 		if VerifyRecovery(hashes, bad) {
 			t.Errorf("VerifyRecovery(%.40q) = true, want false", bad)

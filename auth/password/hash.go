@@ -90,7 +90,8 @@ func New(c Config) (*Hasher, error) {
 		peppers: map[string][]byte{}}
 
 	if h.rounds < 1 || h.rounds > MaxRounds {
-		return nil, fmt.Errorf("password: Rounds: %d is out of range; must be from 1 to %d", h.rounds, MaxRounds)
+		return nil, fmt.Errorf("password: Rounds: %d is out of range; must be from 1 to %d",
+			h.rounds, MaxRounds)
 	}
 	if len(c.Peppers) > MaxPeppers {
 		return nil, fmt.Errorf("password: Peppers: there are %d; the maximum is %d",
@@ -107,7 +108,12 @@ func New(c Config) (*Hasher, error) {
 	if _, known := h.peppers[c.Pepper]; c.Pepper != "" && !known {
 		return nil, fmt.Errorf("password: Pepper: %q is not in Peppers", c.Pepper)
 	}
-	dummy := hash{rounds: h.rounds, pepper: h.pepper, salt: make([]byte, saltBytes), key: make([]byte, keyBytes)}
+	dummy := hash{
+		rounds: h.rounds,
+		pepper: h.pepper,
+		salt:   make([]byte, saltBytes),
+		key:    make([]byte, keyBytes),
+	}
 	rand.Read(dummy.salt)
 	rand.Read(dummy.key) // the key is random, so no known password matches it
 	h.dummy = dummy.String()

@@ -28,12 +28,16 @@ func checkVerify(t *testing.T, h *Hasher, stored, password string, want bool) {
 	}
 }
 
-var peppers = map[string][]byte{"2025": []byte("an old pepper of the service"), "2026": []byte("the pepper of the service")}
+var peppers = map[string][]byte{
+	"2025": []byte("an old pepper of the service"), "2026": []byte("the pepper of the service"),
+}
 
 func TestHashAndVerify(t *testing.T) {
 	for _, c := range []Config{{Rounds: cheapRounds}, {Rounds: cheapRounds, Peppers: peppers, Pepper: "2026"}} {
 		h := must(New(c))
-		for _, password := range []string{"", "correct horse", "비밀번호 열다섯 글자는 되게", "\x00\xff", strings.Repeat("x", MaxBytes)} {
+		for _, password := range []string{
+			"", "correct horse", "비밀번호 열다섯 글자는 되게", "\x00\xff", strings.Repeat("x", MaxBytes),
+		} {
 			stored := must(h.Hash(password))
 			checkVerify(t, h, stored, password, true)
 			if len(password) < MaxBytes {
@@ -58,7 +62,8 @@ func TestStoredFormatIsStable(t *testing.T) {
 	}
 	// Computed with Python's hashlib and hmac.
 	checkVerify(t, h, wantPrefix+"c2FsdHNhbHRzYWx0c2FsdA$HQiwJ7od33OX_JeChExlwJutmPPAKLQNIMvmSbmNRSU", "pass", true)
-	checkVerify(t, h, "$dongne1$pbkdf2-sha256$i=2$c2FsdHNhbHRzYWx0c2FsdA$MUFvslNIaC2mB54ONGUsbzVrRtPjExx7WxH5Mczychk", "pass", true)
+	checkVerify(t, h,
+		"$dongne1$pbkdf2-sha256$i=2$c2FsdHNhbHRzYWx0c2FsdA$MUFvslNIaC2mB54ONGUsbzVrRtPjExx7WxH5Mczychk", "pass", true)
 }
 
 func TestMalformedHashIsRejected(t *testing.T) {
@@ -141,7 +146,8 @@ func TestPepperAndRoundsRotation(t *testing.T) {
 		t.Errorf("Verify without the pepper: %v, %v; want ErrPepper", valid, err)
 	}
 	moreRounds := must(New(Config{Rounds: cheapRounds + 1}))
-	if stored := must(unpeppered.Hash("pass")); !moreRounds.NeedsRehash(stored) || unpeppered.NeedsRehash(must(moreRounds.Hash("pass"))) {
+	if stored := must(unpeppered.Hash("pass")); !moreRounds.NeedsRehash(stored) ||
+		unpeppered.NeedsRehash(must(moreRounds.Hash("pass"))) {
 		t.Error("NeedsRehash must be true for a hash with fewer rounds, and false for one with more")
 	}
 }
@@ -188,10 +194,16 @@ func (s *countingHasher) roundsUsedBy(work func()) int {
 func casesWithWrongCost(s *countingHasher) (problems []string) {
 	old := newCountingHasher(Config{Rounds: cheapRounds})
 	for name, work := range map[string]func(){
-		"wrong password":               func() { s.Verify(must(s.Hash("pass")), "word"); s.rounds -= s.Hasher.rounds },
-		"wrong password, old hash":     func() { s.Verify(must(old.Hash("pass")), "word") },
-		"unknown user":                 func() { s.Verify(s.dummy, "word") },
-		"correct password":             func() { s.Verify(must(s.Hash("pass")), "pass"); s.rounds -= s.Hasher.rounds },
+		"wrong password": func() {
+			s.Verify(must(s.Hash("pass")), "word")
+			s.rounds -= s.Hasher.rounds
+		},
+		"wrong password, old hash": func() { s.Verify(must(old.Hash("pass")), "word") },
+		"unknown user":             func() { s.Verify(s.dummy, "word") },
+		"correct password": func() {
+			s.Verify(must(s.Hash("pass")), "pass")
+			s.rounds -= s.Hasher.rounds
+		},
 		"unknown user, empty password": func() { s.Verify(s.dummy, "") },
 	} {
 		if got := s.roundsUsedBy(work); got != s.Hasher.rounds {
@@ -224,7 +236,8 @@ func TestUnicodeFormsAreEquivalent(t *testing.T) {
 }
 
 func TestEveryVerificationCostsTheSame(t *testing.T) {
-	if problems := casesWithWrongCost(newCountingHasher(Config{Peppers: peppers, Pepper: "2026"})); problems != nil {
+	if problems := casesWithWrongCost(newCountingHasher(Config{Peppers: peppers,
+		Pepper: "2026"})); problems != nil {
 		t.Errorf("Verify used the wrong number of rounds in the cases %q", problems)
 	}
 	mutant := newCountingHasher(Config{})
@@ -256,7 +269,8 @@ func TestLongPasswordIsRejectedWithoutHashing(t *testing.T) {
 func TestNoPasswordMatchesDummyHash(t *testing.T) {
 	h := must(New(Config{Rounds: 1}))
 	rapid.Check(t, func(t *rapid.T) {
-		if valid, err := h.Verify(h.dummy, rapid.StringN(0, 64, MaxBytes).Draw(t, "password")); valid || err != nil {
+		if valid, err := h.Verify(h.dummy,
+			rapid.StringN(0, 64, MaxBytes).Draw(t, "password")); valid || err != nil {
 			t.Errorf("Verify(dummy hash) = %v, %v; want false, nil", valid, err)
 		}
 	})

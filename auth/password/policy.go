@@ -89,7 +89,8 @@ func (p Policy) Check(field, login, password string, secondFactor bool) error {
 	}
 	folded := foldCase(password)
 	if isCommon(folded, minRunes) {
-		return weak(CodeCommon, "too common; a few unrelated words are easier to remember and harder to guess")
+		return weak(CodeCommon,
+			"too common; a few unrelated words are easier to remember and harder to guess")
 	}
 	login = foldCase(login)
 	name, _, _ := strings.Cut(login, "@")
@@ -153,7 +154,8 @@ func containsLogin(password, login string) bool {
 	if login == "" || !strings.Contains(password, login) {
 		return false
 	}
-	return utf8.RuneCountInString(login) >= minLoginRunes || trimToLetters(strings.ReplaceAll(password, login, "")) == ""
+	return utf8.RuneCountInString(login) >= minLoginRunes ||
+		trimToLetters(strings.ReplaceAll(password, login, "")) == ""
 }
 
 // foldCase maps strings that differ only in case to the same string. Like strings.EqualFold, it

@@ -93,10 +93,12 @@ func TestCheckRejectsPasswordContainingLogin(t *testing.T) {
 }
 
 func TestWeakNamesItsField(t *testing.T) {
-	if err := policy.Check("new_password", "", "short", false); err == nil || err.Error() != "new_password: must have at least 15 characters without a second factor" {
+	if err := policy.Check("new_password", "", "short", false); err == nil ||
+		err.Error() != "new_password: must have at least 15 characters without a second factor" {
 		t.Errorf("Check without a second factor = %v, want an error with the field name and a minimum of 15", err)
 	}
-	if err := policy.Check("new_password", "", "short", true); err == nil || err.Error() != "new_password: must have at least 8 characters" {
+	if err := policy.Check("new_password", "", "short", true); err == nil ||
+		err.Error() != "new_password: must have at least 8 characters" {
 		t.Errorf("Check with a second factor = %v, want an error with the field name and a minimum of 8", err)
 	}
 }
@@ -116,7 +118,9 @@ func TestBlocklistEntriesAreRejected(t *testing.T) {
 		if trimToLetters(entry) == entry {
 			padded = "7" + strings.ToUpper(entry) + "20261231!"
 		}
-		for _, password := range []string{strings.ToUpper(entry), strings.Repeat(entry, 15/utf8.RuneCountInString(entry)+2), padded} {
+		for _, password := range []string{
+			strings.ToUpper(entry), strings.Repeat(entry, 15/utf8.RuneCountInString(entry)+2), padded,
+		} {
 			if n := utf8.RuneCountInString(password); n < MinRunesWithSecondFactor || n > MaxRunes {
 				continue
 			}
@@ -153,7 +157,8 @@ func repeats(runes []rune, unit int) bool {
 func TestFoldCaseAgreesWithEqualFold(t *testing.T) {
 	letters := rapid.SampledFrom([]rune("aAkK\u212AsSſßéÉσςΣяЯ가힣1!ıİ"))
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := string(rapid.SliceOfN(letters, 1, 3).Draw(t, "a")), string(rapid.SliceOfN(letters, 1, 3).Draw(t, "b"))
+		a, b := string(rapid.SliceOfN(letters, 1, 3).Draw(t, "a")),
+			string(rapid.SliceOfN(letters, 1, 3).Draw(t, "b"))
 		if strings.EqualFold(a, b) && foldCase(a) != foldCase(b) {
 			t.Errorf("foldCase(%q) = %q, foldCase(%q) = %q; want them equal", a, foldCase(a), b, foldCase(b))
 		}
@@ -162,7 +167,9 @@ func TestFoldCaseAgreesWithEqualFold(t *testing.T) {
 
 // A passphrase of unrelated words is never rejected.
 func TestPassphrasesAreAccepted(t *testing.T) {
-	words := rapid.SampledFrom([]string{"river", "cardboard", "window", "ladder", "종이비행기", "산들바람", "Möbel", "quilt"})
+	words := rapid.SampledFrom([]string{
+		"river", "cardboard", "window", "ladder", "종이비행기", "산들바람", "Möbel", "quilt",
+	})
 	rapid.Check(t, func(t *rapid.T) {
 		phrase := strings.Join(rapid.SliceOfNDistinct(words, 4, 6, rapid.ID[string]).Draw(t, "words"), " ")
 		if err := policy.Check("password", "minsu", phrase, false); err != nil {

@@ -45,7 +45,9 @@ func TestOnlyWorkerThreadsHaveLowPriority(t *testing.T) {
 	for range 3 {
 		<-g.entered
 	}
-	testwait.Eventually(t, "earlier threads have ended", func() bool { return before == 0 || loweredThreads(t) <= 3 })
+	testwait.Eventually(t, "earlier threads have ended", func() bool {
+		return before == 0 || loweredThreads(t) <= 3
+	})
 	release := blockThreads(t, 20)
 	if n := loweredThreads(t); n != 3 {
 		t.Errorf("%d threads have a lower priority, want 3", n)

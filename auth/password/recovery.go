@@ -46,7 +46,8 @@ func HashCode(code string) (hash [sha256.Size]byte) {
 	if len(code) > 4*CodeRunes {
 		return hash
 	}
-	plain := strings.NewReplacer("-", "", " ", "", "o", "0", "i", "1", "l", "1").Replace(strings.ToLower(code))
+	plain := strings.NewReplacer("-", "", " ", "", "o", "0", "i", "1", "l", "1").
+		Replace(strings.ToLower(code))
 	if len(plain) != CodeRunes || strings.Trim(plain, recoveryAlphabet) != "" {
 		return hash
 	}

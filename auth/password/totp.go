@@ -33,7 +33,8 @@ func TOTPURI(issuer, account string, secret []byte) string {
 	// The first colon separates issuer and account.
 	label := strings.ReplaceAll(issuer, ":", "") + ":" + account
 	query := fmt.Sprintf("secret=%s&issuer=%s&algorithm=SHA1&digits=%d&period=%d",
-		TOTPSecretText(secret), strings.ReplaceAll(url.QueryEscape(issuer), "+", "%20"), TOTPDigits, int(TOTPPeriod.Seconds()))
+		TOTPSecretText(secret), strings.ReplaceAll(url.QueryEscape(issuer), "+", "%20"), TOTPDigits,
+		int(TOTPPeriod.Seconds()))
 	return "otpauth://totp/" + url.PathEscape(label) + "?" + query
 }
 

@@ -58,7 +58,8 @@ func normalizeEmail(text string) (string, error) {
 		return "", errors.New("is too long for an e-mail address")
 	case !validParts(strings.Split(local, "."), "!#$%&'*+/=?^_`{|}~-"):
 		return "", fmt.Errorf("has an invalid part %q before the @", local)
-	case len(labels) < 2 || !validParts(labels, "-") || strings.Trim(labels[len(labels)-1], "0123456789") == "":
+	case len(labels) < 2 || !validParts(labels, "-") ||
+		strings.Trim(labels[len(labels)-1], "0123456789") == "":
 		return "", fmt.Errorf("has the invalid domain %q; use a domain such as example.com", domain)
 	}
 	for _, label := range labels {

@@ -98,7 +98,14 @@ func (s *State) addAPIKey(req *AddAPIKey, client string) Result {
 		return u.result(code)
 	}
 	result := s.addSession(u, &req.SessionParams, nil, req.Expires, req.Expires)
-	s.addEvent(Event{Kind: EventAPIKey, User: u.ID, By: req.By, Session: req.Session, Address: req.Address, Detail: req.Agent})
+	s.addEvent(Event{
+		Kind:    EventAPIKey,
+		User:    u.ID,
+		By:      req.By,
+		Session: req.Session,
+		Address: req.Address,
+		Detail:  req.Agent,
+	})
 	return result
 }
 

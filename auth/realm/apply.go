@@ -156,7 +156,13 @@ func (req *SetGroups) apply(s *State) Result {
 		}
 		detail += " " + g
 	}
-	s.addEvent(Event{Kind: EventGroups, User: u.ID, By: req.By, Address: req.Address, Detail: strings.TrimPrefix(detail, " ")})
+	s.addEvent(Event{
+		Kind:    EventGroups,
+		User:    u.ID,
+		By:      req.By,
+		Address: req.Address,
+		Detail:  strings.TrimPrefix(detail, " "),
+	})
 	return Result{User: u.ID, Groups: u.Groups}
 }
 
@@ -332,7 +338,8 @@ func (req *ExchangeLegacy) apply(s *State) Result {
 	}
 	code := s.checkExchange(l)
 	// A repeated exchange succeeds only as a retry, before the session has been refreshed.
-	if sess := s.sessions[l.Session]; code == LegacyExchanged && sess != nil && sess.Ended == 0 && sess.Generation == 1 {
+	if sess := s.sessions[l.Session]; code == LegacyExchanged && sess != nil && sess.Ended == 0 &&
+		sess.Generation == 1 {
 		switch {
 		case sess.Current == req.Token:
 			return s.sessionResult(Done, sess) // a retry
@@ -348,12 +355,24 @@ func (req *ExchangeLegacy) apply(s *State) Result {
 		code = Invalid
 	}
 	if code != Done {
-		s.addEvent(Event{Kind: EventLegacyRefused, User: l.User, Session: l.Session, Address: req.Address, Detail: code.String()})
+		s.addEvent(Event{
+			Kind:    EventLegacyRefused,
+			User:    l.User,
+			Session: l.Session,
+			Address: req.Address,
+			Detail:  code.String(),
+		})
 		return Result{Code: code, User: l.User}
 	}
 	l.Session, l.Exchanged = req.Session, max(1, s.now)
 	result := s.openSession(s.users[l.User], &req.SessionParams, req.Sealed)
-	s.addEvent(Event{Kind: EventLegacyExchanged, User: l.User, Session: req.Session, Address: req.Address, Detail: req.Client})
+	s.addEvent(Event{
+		Kind:    EventLegacyExchanged,
+		User:    l.User,
+		Session: req.Session,
+		Address: req.Address,
+		Detail:  req.Client,
+	})
 	return result
 }
 
@@ -386,7 +405,11 @@ func (req *SetStage) apply(s *State) Result {
 	if req.Stage == StageUnset {
 		delete(s.stages, req.Route)
 	}
-	s.addEvent(Event{Kind: EventStage, By: req.By, Detail: req.Route + ": " + before.String() + " → " + req.Stage.String()})
+	s.addEvent(Event{
+		Kind:   EventStage,
+		By:     req.By,
+		Detail: req.Route + ": " + before.String() + " → " + req.Stage.String(),
+	})
 	return Result{}
 }
 
@@ -394,7 +417,14 @@ func (req *Note) apply(s *State) Result {
 	if !validWord(req.Kind, MaxEventKindBytes) {
 		return resultOf(Invalid)
 	}
-	s.addEvent(Event{Kind: req.Kind, User: req.User, By: req.By, Session: req.Session, Address: req.Address, Detail: req.Detail})
+	s.addEvent(Event{
+		Kind:    req.Kind,
+		User:    req.User,
+		By:      req.By,
+		Session: req.Session,
+		Address: req.Address,
+		Detail:  req.Detail,
+	})
 	return Result{}
 }
 

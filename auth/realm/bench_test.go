@@ -21,13 +21,16 @@ func benchUser(n int) string { return fmt.Sprintf("u_%020d", n) }
 func benchState(b *testing.B, users, sessions int) *State {
 	s := New()
 	for n := range users {
-		signUp := &SignUp{User: benchUser(n), Login: fmt.Sprintf("user%012d", n), Password: strings.Repeat("h", 100)}
+		signUp := &SignUp{
+			User: benchUser(n), Login: fmt.Sprintf("user%012d", n), Password: strings.Repeat("h", 100),
+		}
 		benchApply(b, s, signUp)
 		for i := range sessions {
 			id := benchHash(1, n*sessions+i)
-			benchApply(b, s, &LogIn{User: signUp.User, Checked: 1, SessionParams: SessionParams{Session: SessionID(id[:16]), Token: id,
-				Client: "web",
-				Agent:  strings.Repeat("Mozilla", 13)[:90], Address: fmt.Sprintf("192.0.2.%d", i)}})
+			benchApply(b, s, &LogIn{User: signUp.User, Checked: 1,
+				SessionParams: SessionParams{Session: SessionID(id[:16]), Token: id,
+					Client: "web",
+					Agent:  strings.Repeat("Mozilla", 13)[:90], Address: fmt.Sprintf("192.0.2.%d", i)}})
 		}
 	}
 	return s
@@ -66,14 +69,18 @@ func BenchmarkMemory(b *testing.B) {
 		for n := range tokens / MaxRows {
 			req := &ImportLegacy{}
 			for i := range MaxRows {
-				req.Tokens = append(req.Tokens, LegacyToken{benchHash(2, n*MaxRows+i), benchUser(i), startTime + day, false})
+				req.Tokens = append(req.Tokens, LegacyToken{
+					benchHash(2, n*MaxRows+i), benchUser(i), startTime + day, false,
+				})
 			}
 			benchApply(b, withSessions, req)
 		}
 		perToken := (heapBytes() - before) / tokens
 		before = heapBytes()
 		for range MaxEvents * 3 {
-			benchApply(b, withSessions, &Note{Kind: "log-in-failed", User: benchUser(1), Address: "192.0.2.1", Detail: "password"})
+			benchApply(b, withSessions, &Note{
+				Kind: "log-in-failed", User: benchUser(1), Address: "192.0.2.1", Detail: "password",
+			})
 		}
 		perEvent := (heapBytes() - before) / MaxEvents
 		snapshot := withSessions.Snapshot()
@@ -97,7 +104,8 @@ func BenchmarkRefresh(b *testing.B) {
 		if generation > 0 {
 			token = benchHash(3, i-users)
 		}
-		req := &Refresh{Session: SessionID(id[:16]), Generation: uint32(generation + 1), Token: token, Next: benchHash(3, i),
+		req := &Refresh{Session: SessionID(id[:16]), Generation: uint32(generation + 1), Token: token,
+			Next:   benchHash(3, i),
 			Sealed: make([]byte, 80), Address: "192.0.2.1"}
 		commands[i], _ = Encode(req)
 	}
@@ -112,8 +120,9 @@ func BenchmarkLogIn(b *testing.B) {
 	commands := make([][]byte, b.N)
 	for i := range commands {
 		id := benchHash(1, i)
-		commands[i], _ = Encode(&LogIn{User: benchUser(i % users), Checked: 1, SessionParams: SessionParams{Session: SessionID(id[:16]),
-			Token: id}})
+		commands[i], _ = Encode(&LogIn{User: benchUser(i % users), Checked: 1,
+			SessionParams: SessionParams{Session: SessionID(id[:16]),
+				Token: id}})
 	}
 	benchCommands(b, s, commands)
 }

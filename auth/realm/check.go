@@ -20,7 +20,8 @@ import (
 //     existing users.
 //   - Each identity belongs to one user. Login codes expire within ProviderLife.
 func (s *State) Check() error {
-	for _, check := range []func() error{s.checkUsers, s.checkSessions, s.checkRevocations, s.checkKeys, s.checkLegacy,
+	for _, check := range []func() error{s.checkUsers, s.checkSessions, s.checkRevocations,
+		s.checkKeys, s.checkLegacy,
 		s.checkClients, s.checkIdentities, s.checkEvents} {
 		if err := check(); err != nil {
 			return fmt.Errorf("realm: %w", err)
@@ -30,7 +31,8 @@ func (s *State) Check() error {
 }
 
 func (s *State) checkUsers() error {
-	if len(s.byLogin) != len(s.users) || len(s.order) != len(s.users) || !slices.IsSortedFunc(s.order, compareUsers) {
+	if len(s.byLogin) != len(s.users) || len(s.order) != len(s.users) ||
+		!slices.IsSortedFunc(s.order, compareUsers) {
 		return fmt.Errorf(
 			"the user indexes are inconsistent or unsorted: %d logins, %d ordered entries, %d users",
 			len(s.byLogin), len(s.order), len(s.users))
@@ -62,13 +64,15 @@ func (s *State) checkUsers() error {
 				id, u.legacyCutoff, s.requests)
 		}
 		for i, sess := range u.alive {
-			if sess.User != id || sess.Ended != 0 || s.sessions[sess.ID] != sess || slices.Contains(u.alive[:i], sess) {
+			if sess.User != id || sess.Ended != 0 || s.sessions[sess.ID] != sess ||
+				slices.Contains(u.alive[:i], sess) {
 				return fmt.Errorf("user %q has a duplicate or stale entry for session %v", id, sess.ID)
 			}
 		}
 	}
 	if alive != len(s.sessionsDue.heap) {
-		return fmt.Errorf("users have %d sessions, but %d sessions have a deadline", alive, len(s.sessionsDue.heap))
+		return fmt.Errorf("users have %d sessions, but %d sessions have a deadline",
+			alive, len(s.sessionsDue.heap))
 	}
 	return nil
 }
@@ -90,7 +94,8 @@ func (s *State) checkSessions() error {
 		case (sess.Ended == 0) != s.sessionsDue.has(sess):
 			return fmt.Errorf("session %v has the end time %d, which contradicts has-deadline=%v",
 				id, sess.Ended, s.sessionsDue.has(sess))
-		case sess.Generation == 0 || sess.Expires > sess.End || sess.Rotated < sess.Created || sess.Used < sess.Rotated || sess.Used > s.now:
+		case sess.Generation == 0 || sess.Expires > sess.End || sess.Rotated < sess.Created ||
+			sess.Used < sess.Rotated || sess.Used > s.now:
 			return fmt.Errorf("session %v has inconsistent times", id)
 		case (sess.Generation == 1) != (sess.Previous == Hash{}):
 			return fmt.Errorf("session %v has a previous token that does not match its generation %d",
@@ -100,7 +105,8 @@ func (s *State) checkSessions() error {
 		}
 	}
 	if alive != len(s.sessionsDue.heap) {
-		return fmt.Errorf("there are %d active sessions, but %d deadlines for them", alive, len(s.sessionsDue.heap))
+		return fmt.Errorf("there are %d active sessions, but %d deadlines for them",
+			alive, len(s.sessionsDue.heap))
 	}
 	return nil
 }

@@ -212,7 +212,9 @@ func (s *State) Consents(user string) []Consent {
 func (s *State) HasConsent(user, client, scope string) bool {
 	granted, known := s.consents[user][client]
 	scopes := strings.Fields(granted)
-	return known && !slices.ContainsFunc(strings.Fields(scope), func(name string) bool { return !slices.Contains(scopes, name) })
+	return known && !slices.ContainsFunc(strings.Fields(scope), func(name string) bool {
+		return !slices.Contains(scopes, name)
+	})
 }
 
 // ValidClient returns an error if id is not a valid client ID. The rules are those of [ValidUser],

@@ -20,7 +20,11 @@ func newShopScenario(t *testing.T) scenario {
 
 // addGrantRequest returns a request that issues a code for ana to the shop.
 func addGrantRequest(code, scope string) *AddGrant {
-	return &AddGrant{Session: GrantSession(code), Grant: Grant{User: "ana", LogIn: sessionNamed("browser").Session, Client: "shop", Scope: scope}}
+	return &AddGrant{
+		Session: GrantSession(code), Grant: Grant{
+			User: "ana", LogIn: sessionNamed("browser").Session, Client: "shop", Scope: scope,
+		},
+	}
 }
 
 // useGrantRequest returns a request that redeems a code. token names the new session's refresh
@@ -36,13 +40,15 @@ func TestGrantWorksOnce(t *testing.T) {
 	sc.mustApply(0, useGrantRequest("another", "shop", "a"), Unknown)
 	sc.mustApply(0, useGrantRequest("one", "other", "a"), Unknown)
 	result := sc.mustApply(0, useGrantRequest("one", "shop", "a"), Done)
-	if diff := cmp.Diff(Result{User: "ana", Session: GrantSession("one"), Generation: 1, Scope: "openid email", At: startTime}, result); diff != "" {
+	if diff := cmp.Diff(Result{User: "ana", Session: GrantSession("one"), Generation: 1,
+		Scope: "openid email", At: startTime}, result); diff != "" {
 		t.Errorf("result mismatch (-want +got):\n%s", diff)
 	}
 	sc.mustApply(0, useGrantRequest("one", "shop", "a"), Same)
 	// Another client cannot revoke the session.
 	sc.mustApply(0, useGrantRequest("one", "other", "b"), Unknown)
-	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "b"), Reuse); result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) {
+	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "b"), Reuse); result.Ended != 1 ||
+		!sc.state.RevokedSession(GrantSession("one")) {
 		t.Error("reusing a code did not revoke its session")
 	}
 	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "a"), Reuse); result.Ended != 0 {
@@ -54,7 +60,8 @@ func TestGrantExpiresAndEndsWithLogin(t *testing.T) {
 	sc := newShopScenario(t)
 	sc.mustApply(minute-1, useGrantRequest("one", "shop", "a"), Done)
 	sc.mustApply(minute, useGrantRequest("two", "shop", "b"), Unknown)
-	for _, endLogin := range []Request{&EndSession{Session: sessionNamed("browser").Session, By: "ana"}, &SetPassword{User: "ana", Password: "p"},
+	for _, endLogin := range []Request{&EndSession{Session: sessionNamed("browser").Session,
+		By: "ana"}, &SetPassword{User: "ana", Password: "p"},
 		&SetDisabled{User: "ana", Disabled: true}} {
 		sc := newShopScenario(t)
 		sc.mustApply(1, endLogin, Done)
@@ -86,12 +93,15 @@ func TestConsentAccumulatesAndCanBeWithdrawn(t *testing.T) {
 	if diff := cmp.Diff([]Consent{{"shop", "email openid profile"}}, sc.state.Consents("ana")); diff != "" {
 		t.Errorf("consents mismatch (-want +got):\n%s", diff)
 	}
-	if !sc.state.HasConsent("ana", "shop", "email profile") || sc.state.HasConsent("ana", "shop", "openid groups") || sc.state.HasConsent("bo", "shop", "openid") {
+	if !sc.state.HasConsent("ana", "shop", "email profile") ||
+		sc.state.HasConsent("ana", "shop", "openid groups") || sc.state.HasConsent("bo", "shop", "openid") {
 		t.Error("HasConsent must be true for ana's granted scopes, and false for other scopes and users")
 	}
 	sc.mustApply(0, useGrantRequest("three", "shop", "a"), Done)
-	if result := sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Done); result.Ended != 1 || sc.state.Consents("ana") != nil {
-		t.Errorf("LeaveClient ended %d sessions and left the consents %v, want 1 and none", result.Ended, sc.state.Consents("ana"))
+	if result := sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Done); result.Ended != 1 ||
+		sc.state.Consents("ana") != nil {
+		t.Errorf("LeaveClient ended %d sessions and left the consents %v, want 1 and none",
+			result.Ended, sc.state.Consents("ana"))
 	}
 	sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Unknown)
 	// Must not match the login session, whose client is empty.
@@ -103,7 +113,8 @@ func TestPutAndRemoveClient(t *testing.T) {
 	sc.mustApply(day, &PutClient{Client: Client{ID: "a b"}}, Invalid)
 	sc.mustApply(day, &PutClient{Client: Client{ID: "shop", Name: "Shop", FirstParty: true}}, Done)
 	sc.mustApply(day, &PutClient{Client: Client{ID: "app"}}, Done)
-	if diff := cmp.Diff([]Client{{ID: "app", Created: startTime + day}, {ID: "shop", Name: "Shop", FirstParty: true, Created: startTime}}, sc.state.Clients()); diff != "" {
+	if diff := cmp.Diff([]Client{{ID: "app", Created: startTime + day}, {ID: "shop", Name: "Shop",
+		FirstParty: true, Created: startTime}}, sc.state.Clients()); diff != "" {
 		t.Errorf("clients mismatch (-want +got):\n%s", diff)
 	}
 	sc.mustApply(day, &RemoveClient{ID: "app"}, Done)
@@ -145,7 +156,8 @@ func TestBoundSessionEndsWithLogin(t *testing.T) {
 		sc.mustApply(1, useGrantRequest("two", "shop", "b"), Done)
 		sc.state = restoreCopy(t, sc.state)
 		sc.mustApply(2, test.endLogin, Done)
-		if !sc.state.RevokedSession(GrantSession("one")) || sc.state.RevokedSession(GrantSession("two")) != test.unboundEnded {
+		if !sc.state.RevokedSession(GrantSession("one")) ||
+			sc.state.RevokedSession(GrantSession("two")) != test.unboundEnded {
 			t.Errorf("after %T, the revocations are %v; want the bound session, and the unbound one only if all sessions end", test.endLogin, sc.state.revocations)
 		}
 	}
@@ -164,7 +176,8 @@ func TestRevokeClientRemovesSessionsAndConsents(t *testing.T) {
 	sc.mustApply(0, &PutClient{Client: Client{ID: "shop"}}, Done)
 	result := sc.mustApply(1, &RevokeClient{RemoveClient{ID: "shop"}}, Done)
 	if result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) || sc.state.Consents("ana") != nil {
-		t.Errorf("RevokeClient ended %d sessions and left the consents %v, want 1 and none", result.Ended, sc.state.Consents("ana"))
+		t.Errorf("RevokeClient ended %d sessions and left the consents %v, want 1 and none",
+			result.Ended, sc.state.Consents("ana"))
 	}
 	sc.mustApply(1, useGrantRequest("two", "shop", "b"), Unknown)
 }

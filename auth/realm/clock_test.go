@@ -16,7 +16,9 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 		t.Helper()
 		command := must(Encode(req))
 		slot++
-		result := m.Apply(&sharedlog.Batch{Slot: slot, Time: start.Add(at).UnixNano(), Commands: []sharedlog.Command{{Data: command}}})[0]
+		result := m.Apply(&sharedlog.Batch{
+			Slot: slot, Time: start.Add(at).UnixNano(), Commands: []sharedlog.Command{{Data: command}},
+		})[0]
 		if err := m.State.Check(); err != nil {
 			t.Fatalf("after %T: %v", req, err)
 		}
@@ -24,7 +26,9 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	}
 	logIn := func(at time.Duration, id byte) {
 		t.Helper()
-		if r := apply(at, &LogIn{User: "u0", Checked: 1, SessionParams: SessionParams{Session: SessionID{id}, Key: FamilyKey{id}, Token: Hash{id}, Client: "web"}}); r.Code != Done {
+		if r := apply(at,
+			&LogIn{User: "u0", Checked: 1, SessionParams: SessionParams{Session: SessionID{id},
+				Key: FamilyKey{id}, Token: Hash{id}, Client: "web"}}); r.Code != Done {
 			t.Fatalf("LogIn(session %d) = %v, want Done", id, r.Code)
 		}
 	}
@@ -53,7 +57,8 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	for id, expiry := range map[byte]time.Duration{1: IdleLife + time.Second, 3: IdleLife + time.Minute} {
 		sess, known := m.State.Session(SessionID{id})
 		if !known || sess.Expires != start.Add(expiry).UnixMilli() {
-			t.Errorf("session %d ends %v after the start, want %v", id, time.UnixMilli(sess.Expires).Sub(start), expiry)
+			t.Errorf("session %d ends %v after the start, want %v",
+				id, time.UnixMilli(sess.Expires).Sub(start), expiry)
 		}
 	}
 	logIn(ahead+2, 4)

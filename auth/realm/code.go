@@ -119,7 +119,13 @@ func (req *AddCode) apply(s *State) Result {
 	case len(s.codes) >= MaxCodes:
 		return resultOf(Full)
 	}
-	s.storeCode(&loginCode{id: req.ID, identity: req.Identity, hash: req.Code, sealed: req.Sealed, expires: s.now + life.Milliseconds()})
+	s.storeCode(&loginCode{
+		id:       req.ID,
+		identity: req.Identity,
+		hash:     req.Code,
+		sealed:   req.Sealed,
+		expires:  s.now + life.Milliseconds(),
+	})
 	return Result{}
 }
 
@@ -178,19 +184,35 @@ func (req *LogInByCode) apply(s *State) Result {
 	}
 	s.deleteCode(verified)
 	if u == nil {
-		u = s.addUser(User{ID: req.User, Login: req.User, Name: req.Name, Groups: s.useInvitation(req.Invite)})
+		u = s.addUser(User{
+			ID:     req.User,
+			Login:  req.User,
+			Name:   req.Name,
+			Groups: s.useInvitation(req.Invite),
+		})
 		s.enterEmail(u, req.Email, false)
 		s.addIdentity(u, verified.identity)
 		if req.ExtraIdentity.valid() && s.byIdentity[req.ExtraIdentity] == nil {
 			s.addIdentity(u, req.ExtraIdentity)
 		}
-		s.addEvent(Event{Kind: EventSignUp, User: u.ID, Address: req.Address, Detail: verified.identity.Kind()})
+		s.addEvent(Event{
+			Kind:    EventSignUp,
+			User:    u.ID,
+			Address: req.Address,
+			Detail:  verified.identity.Kind(),
+		})
 	} else if u.TOTP.Secret != nil {
 		u.useSecondFactor(req.Step, req.Recovery)
 	}
 	u.LoggedIn = s.now
 	result := s.openSession(u, &req.SessionParams, nil)
-	s.addEvent(Event{Kind: EventLogIn, User: u.ID, Session: req.Session, Address: req.Address, Detail: verified.identity.Kind()})
+	s.addEvent(Event{
+		Kind:    EventLogIn,
+		User:    u.ID,
+		Session: req.Session,
+		Address: req.Address,
+		Detail:  verified.identity.Kind(),
+	})
 	return result
 }
 

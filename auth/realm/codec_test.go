@@ -37,7 +37,8 @@ func fillRandomly(fx reflect.Value, rng *rand.Rand) {
 			fillRandomly(fx.Index(i), rng)
 		}
 	case reflect.String:
-		fx.SetString(strings.Repeat(pick(func(_ string, n int) int { return rng.IntN(n) }, "", "a", "동", "\x00", "Z9"),
+		fx.SetString(strings.Repeat(pick(func(_ string, n int) int { return rng.IntN(n) }, "", "a",
+			"동", "\x00", "Z9"),
 			1+rng.IntN(5)))
 	case reflect.Bool:
 		fx.SetBool(true)
@@ -110,11 +111,15 @@ func TestEncodeLimits(t *testing.T) {
 	for name, c := range map[string]struct {
 		atLimit, beyond Request
 	}{
-		"login":    {&SignUp{Login: long(MaxLoginBytes)}, &SignUp{Login: long(MaxLoginBytes + 1)}},
-		"password": {&SetPassword{Password: long(MaxPasswordBytes)}, &SetPassword{Password: long(MaxPasswordBytes + 1)}},
-		"agent":    {&LogIn{SessionParams: SessionParams{Agent: long(MaxAgentBytes)}}, &Refresh{Agent: long(MaxAgentBytes + 1)}},
-		"sealed":   {&Refresh{Sealed: make([]byte, MaxSecretBytes)}, &Refresh{Sealed: make([]byte, MaxSecretBytes+1)}},
-		"groups":   {&SetGroups{Groups: make([]string, MaxGroups)}, &SetGroups{Groups: make([]string, MaxGroups+1)}},
+		"login": {&SignUp{Login: long(MaxLoginBytes)}, &SignUp{Login: long(MaxLoginBytes + 1)}},
+		"password": {&SetPassword{Password: long(MaxPasswordBytes)},
+			&SetPassword{Password: long(MaxPasswordBytes + 1)}},
+		"agent": {&LogIn{SessionParams: SessionParams{Agent: long(MaxAgentBytes)}},
+			&Refresh{Agent: long(MaxAgentBytes + 1)}},
+		"sealed": {&Refresh{Sealed: make([]byte, MaxSecretBytes)},
+			&Refresh{Sealed: make([]byte, MaxSecretBytes+1)}},
+		"groups": {&SetGroups{Groups: make([]string, MaxGroups)},
+			&SetGroups{Groups: make([]string, MaxGroups+1)}},
 		"tokens": {&ImportLegacy{Tokens: make([]LegacyToken, MaxRows)},
 			&ImportLegacy{Tokens: make([]LegacyToken, MaxRows+1)}},
 		"detail": {&Note{Detail: long(MaxDetailBytes)}, &Note{Detail: "\xff"}},
@@ -225,23 +230,46 @@ func populatedState(t testing.TB) *State {
 		&ConfirmTOTP{User: "ana", Secret: []byte{1}, Step: 5, Recovery: []Hash{{1}, {2}}},
 		&LogIn{User: "ana", Checked: 2, Step: 6, SessionParams: sessionNamed("kept")},
 		&LogIn{User: "ana", Checked: 2, Step: 7, SessionParams: sessionNamed("ended")},
-		&Refresh{Session: sessionNamed("kept").Session, Generation: 1, Token: sessionNamed("kept").Token, Next: Hash{3}, Sealed: []byte{4}},
-		&EndSession{Session: sessionNamed("ended").Session, By: "ana"}, &RevokeToken{ID: TokenID{5}, Expires: s.now + minute},
+		&Refresh{
+			Session: sessionNamed("kept").Session, Generation: 1, Token: sessionNamed("kept").Token,
+			Next: Hash{3}, Sealed: []byte{4},
+		},
+		&EndSession{Session: sessionNamed("ended").Session, By: "ana"},
+		&RevokeToken{ID: TokenID{5}, Expires: s.now + minute},
 		&AddKey{ID: "k", Alg: "ES256", Public: []byte{6}, Sealed: []byte{7}}, &AddKey{ID: "l", Cache: 9},
 		&ImportLegacy{Tokens: []LegacyToken{{Hash: Hash{8}, User: "ana", Expires: s.now + day}}},
 		&ExchangeLegacy{Hash: Hash{8}, Sealed: []byte{9}, SessionParams: sessionNamed("legacy")},
 		&SetStage{Route: "chat", Stage: StageDual}, &AddReset{User: "ana", Code: Hash{10}, RemoveTOTP: true},
 		&AddAPIKey{User: "ana", Expires: s.now + day, SessionParams: key},
-		&PutClient{Client: Client{ID: "shop", Name: "가게", Secret: Hash{11}, Redirects: []string{"https://shop.example/back"}, Alg: IDAlg}},
+		&PutClient{
+			Client: Client{
+				ID: "shop", Name: "가게", Secret: Hash{11},
+				Redirects: []string{"https://shop.example/back"}, Alg: IDAlg,
+			},
+		},
 		&PutClient{Client: Client{ID: "app", PostLogoutRedirects: []string{"app:/"}, FirstParty: true}},
-		&AddGrant{Session: SessionID{12}, Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop", Scope: "openid"}, Consented: true},
-		&AddGrant{Session: SessionID{13}, Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "app", Challenge: Hash{14}}},
-		&AddGrant{Session: GrantSession("bound"), Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop"}},
+		&AddGrant{
+			Session: SessionID{12}, Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session,
+				Client: "shop", Scope: "openid"}, Consented: true,
+		},
+		&AddGrant{
+			Session: SessionID{13}, Grant: Grant{
+				User: "ana", LogIn: sessionNamed("kept").Session, Client: "app", Challenge: Hash{14},
+			},
+		},
+		&AddGrant{
+			Session: GrantSession("bound"), Grant: Grant{
+				User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop",
+			},
+		},
 		&UseBoundGrant{*useGrantRequest("bound", "shop", "bound")},
-		&Seed{Users: []SeedUser{{User: "bo", Login: "bo"}}}, &ChangeUser{User: "ana", Login: "anna", Reserved: 5}, &RemoveUser{User: "bo", Reserved: 5},
+		&Seed{Users: []SeedUser{{User: "bo", Login: "bo"}}}, &ChangeUser{User: "ana", Login: "anna",
+			Reserved: 5}, &RemoveUser{User: "bo", Reserved: 5},
 		&Invite{Invitation: Invitation{Code: Hash{18}, Groups: []string{"a"}, By: "ana", Expires: s.now + day}},
-		&AddKey{ID: "i", Alg: IDAlg, Public: []byte{15}, Sealed: []byte{16}}, &AddKey{ID: "j", Alg: IDAlg, Cache: 17},
-		&AddCode{ID: Hash{11}, Identity: "tel:+8210", Code: Hash{12}}, &AddIdentity{User: "ana", Proof: Proof{Hash{11}, Hash{12}}},
+		&AddKey{ID: "i", Alg: IDAlg, Public: []byte{15}, Sealed: []byte{16}},
+		&AddKey{ID: "j", Alg: IDAlg, Cache: 17},
+		&AddCode{ID: Hash{11}, Identity: "tel:+8210", Code: Hash{12}},
+		&AddIdentity{User: "ana", Proof: Proof{Hash{11}, Hash{12}}},
 		&AddCode{ID: Hash{13}, Sealed: []byte{1}},
 	} {
 		if result := s.Apply(h.at, req); result.Code != Done {
@@ -356,7 +384,8 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 		}
 	})
 	good := SessionID{9}.String()
-	for _, text := range []string{"", "s_", good[2:], good + "A", good[:23], good[:23] + "B", good[:22] + "\n" + good[23:],
+	for _, text := range []string{"", "s_", good[2:], good + "A", good[:23], good[:23] + "B",
+		good[:22] + "\n" + good[23:],
 		"S_" + good[2:],
 		good[:22] + "=" + good[23:], good[:20] + "\r\n" + good[22:], good[:10] + "+" + good[11:]} {
 		if id, ok := ParseSession(text); ok {

@@ -173,7 +173,13 @@ func (req *ChangeUser) apply(s *State) Result {
 		s.enterEmail(u, req.Email, false)
 	}
 	u.Login, u.Name = req.Login, req.Name
-	s.addEvent(Event{Kind: EventUserChanged, User: u.ID, By: req.By, Address: req.Address, Detail: strings.Join(changed, " ")})
+	s.addEvent(Event{
+		Kind:    EventUserChanged,
+		User:    u.ID,
+		By:      req.By,
+		Address: req.Address,
+		Detail:  strings.Join(changed, " "),
+	})
 	return u.result(Done)
 }
 
@@ -250,14 +256,20 @@ func (s *State) Deletions(after uint64) (items []Deletion, seq uint64, reset boo
 // nameRows encodes or decodes the reserved logins, the retired IDs and the deletions.
 func (s *State) nameRows(c *coder) {
 	n := &s.names
-	reserved := sortedValues(n.reserved, func(a, b *reservation) int { return slices.Compare(a.login[:], b.login[:]) })
+	reserved := sortedValues(n.reserved, func(a, b *reservation) int {
+		return slices.Compare(a.login[:], b.login[:])
+	})
 	codePointerList(c, &reserved, "reserved logins", len(Hash{})+2, func(c *coder, r *reservation) {
 		c.fixed(r.login[:])
 		codeNumber(c, &r.until)
 		c.user(&r.user)
 	})
-	retired := slices.SortedFunc(maps.Keys(n.retired), func(a, b Hash) int { return slices.Compare(a[:], b[:]) })
-	codeList(c, &retired, "retired ids", math.MaxInt32, len(Hash{}), func(c *coder, h *Hash) { c.fixed(h[:]) })
+	retired := slices.SortedFunc(maps.Keys(n.retired), func(a, b Hash) int {
+		return slices.Compare(a[:], b[:])
+	})
+	codeList(c, &retired, "retired ids", math.MaxInt32, len(Hash{}), func(c *coder, h *Hash) {
+		c.fixed(h[:])
+	})
 	codeNumber(c, &n.deletionSeq)
 	codeList(c, &n.deletions, "departures", math.MaxInt32, 3, func(c *coder, d *Deletion) {
 		codeNumber(c, &d.Seq)

@@ -11,9 +11,15 @@ import (
 // newUsersScenario returns a scenario with three users, in which ana has logged in.
 func newUsersScenario(t *testing.T) scenario {
 	sc := scenario{t, New()}
-	sc.mustApply(0, &Seed{Users: []SeedUser{{User: "ana", Login: "ana", Name: "Ana Kim", Email: "ana@example.com"}, {User: "bo", Login: "bo"},
-		{User: "u_1", Login: "cho@example.com", Name: "초"}}}, Done)
-	sc.mustApply(0, &LogIn{User: "ana", Checked: 1, SessionParams: SessionParams{Session: SessionID{1}, Token: Hash{1}, Agent: "ana's phone", Address: "192.0.2.7"}}, Done)
+	sc.mustApply(0,
+		&Seed{Users: []SeedUser{{User: "ana", Login: "ana", Name: "Ana Kim", Email: "ana@example.com"},
+			{User: "bo", Login: "bo"},
+			{User: "u_1", Login: "cho@example.com", Name: "초"}}}, Done)
+	sc.mustApply(0, &LogIn{
+		User: "ana", Checked: 1, SessionParams: SessionParams{
+			Session: SessionID{1}, Token: Hash{1}, Agent: "ana's phone", Address: "192.0.2.7",
+		},
+	}, Done)
 	return sc
 }
 
@@ -26,23 +32,29 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 	sc.mustApply(0, &AddCode{ID: proof.ID, Identity: Mail + ":proven@example.com", Code: proof.Code}, Done)
 	sc.mustApply(0, &AddIdentity{User: "ana", Proof: proof}, Done)
 	sc.mustApply(1, &RemoveUser{User: "ana", Checked: 9, Reserved: day}, Stale)
-	result := sc.mustApply(1, &RemoveUser{User: "ana", Checked: 1, Reserved: day, By: "ana", Address: "192.0.2.7"}, Done)
+	result := sc.mustApply(1, &RemoveUser{
+		User: "ana", Checked: 1, Reserved: day, By: "ana", Address: "192.0.2.7",
+	}, Done)
 	if result.Ended != 1 || !sc.state.RevokedSession(SessionID{1}) {
 		t.Errorf("RemoveUser ended %d sessions, want 1 revoked session", result.Ended)
 	}
 	sc.mustApply(2, &Refresh{Session: SessionID{1}, Generation: 1, Token: Hash{1}, Next: Hash{2}}, SessionEnded)
 	snapshot := sc.state.Snapshot()
-	for _, personal := range []string{"Ana Kim", "ana@example.com", "ana's phone", "192.0.2.7", "ana: login-taken", "proven@example.com"} {
+	for _, personal := range []string{
+		"Ana Kim", "ana@example.com", "ana's phone", "192.0.2.7", "ana: login-taken", "proven@example.com",
+	} {
 		if bytes.Contains(snapshot, []byte(personal)) {
 			t.Errorf("the snapshot still contains %q", personal)
 		}
 	}
 	deletions, seq, reset := sc.state.Deletions(0)
 	if diff := cmp.Diff([]Deletion{{1, "ana", startTime + 1}}, deletions); diff != "" || seq != 1 || reset {
-		t.Errorf("Deletions(0) has seq %d and reset %v, want 1 and false; items (-want +got):\n%s", seq, reset, diff)
+		t.Errorf("Deletions(0) has seq %d and reset %v, want 1 and false; items (-want +got):\n%s",
+			seq, reset, diff)
 	}
 	sc.mustApply(day, &SignUp{User: "u_2", Login: "ana"}, LoginTaken)
-	if restored := New(); restored.Restore(snapshot) != nil || restored.IsLoginAvailable("ana") || !restored.Retired("ana") {
+	if restored := New(); restored.Restore(snapshot) != nil || restored.IsLoginAvailable("ana") ||
+		!restored.Retired("ana") {
 		t.Error("after a restore, ana's login must be reserved and her ID retired")
 	}
 	// The new user would inherit the old one's data in other services.
@@ -81,7 +93,11 @@ func TestOldLoginStaysReserved(t *testing.T) {
 func TestInvitationWorksOnceUntilExpiry(t *testing.T) {
 	sc := newUsersScenario(t)
 	invite := func(code byte, until int64) *Invite {
-		return &Invite{Invitation: Invitation{Code: Hash{code}, Groups: []string{"pay:read"}, By: "bo", Expires: startTime + until}}
+		return &Invite{
+			Invitation: Invitation{
+				Code: Hash{code}, Groups: []string{"pay:read"}, By: "bo", Expires: startTime + until,
+			},
+		}
 	}
 	accept := func(code byte, login string) *AcceptInvite {
 		return &AcceptInvite{Hash{code}, SignUp{User: login, Login: login, Password: "p"}}
@@ -113,10 +129,13 @@ func TestUsersSearchAndStablePagination(t *testing.T) {
 	const users = 30
 	for i := range users {
 		id := fmt.Sprint("user", i)
-		sc.mustApply(int64(i/3), &SignUp{User: id, Login: id, Name: fmt.Sprint("Name ", i%2), Email: "x@example.com"}, Done)
+		sc.mustApply(int64(i/3), &SignUp{
+			User: id, Login: id, Name: fmt.Sprint("Name ", i%2), Email: "x@example.com",
+		}, Done)
 	}
 	for text, want := range map[string]int{"name 1": users / 2, "USER29": 1, "example.com": users, "nobody": 0} {
-		if found, next := sc.state.Users(UserCursor{}, text, "", users); len(found) != want || next != (UserCursor{}) {
+		if found, next := sc.state.Users(UserCursor{}, text, "", users); len(found) != want ||
+			next != (UserCursor{}) {
 			t.Errorf("found %d users for %q, want %d", len(found), text, want)
 		}
 	}

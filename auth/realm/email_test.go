@@ -25,7 +25,9 @@ func newAddressScenario(t *testing.T) scenario {
 	sc.mustApply(3, &AddCode{ID: Hash{2}, Identity: "mailto:verified@x", Code: Hash{3}}, Done)
 	sc.mustApply(3, &AddIdentity{User: "verified", Proof: Proof{Hash{2}, Hash{3}}}, Done)
 	sc.mustApply(3, &AddCode{ID: Hash{4}, Identity: "work:7", Code: Hash{5}}, Done)
-	sc.mustApply(3, &LogInByCode{Proof: Proof{Hash{4}, Hash{5}}, User: "social", Email: "social@x", SessionParams: sessionNamed("a")}, Done)
+	sc.mustApply(3, &LogInByCode{
+		Proof: Proof{Hash{4}, Hash{5}}, User: "social", Email: "social@x", SessionParams: sessionNamed("a"),
+	}, Done)
 	return sc
 }
 
@@ -53,7 +55,9 @@ func restoreCopy(t *testing.T, s *State) *State {
 
 func TestTrustedEmail(t *testing.T) {
 	sc := newAddressScenario(t)
-	wantTrusted(t, sc.state, map[string]string{"seeded": "seeded@x", "renamed": "renamed@x", "verified": "verified@x"})
+	wantTrusted(t, sc.state, map[string]string{
+		"seeded": "seeded@x", "renamed": "renamed@x", "verified": "verified@x",
+	})
 
 	sc.mustApply(4, &SetEmail{User: "typed", Email: "typed@x"}, Done)
 	sc.mustApply(4, &SetEmail{User: "invited", Email: "invited@x"}, Done)
@@ -73,7 +77,9 @@ func TestTrustedEmailFromOldSnapshot(t *testing.T) {
 	for _, u := range s.users {
 		s.enterEmail(u, u.Methods.EnteredEmail(), false)
 	}
-	wantTrusted(t, restoreCopy(t, s), map[string]string{"seeded": "seeded@x", "renamed": "renamed@x", "verified": "verified@x"})
+	wantTrusted(t, restoreCopy(t, s), map[string]string{
+		"seeded": "seeded@x", "renamed": "renamed@x", "verified": "verified@x",
+	})
 	for len(s.events) > 0 {
 		s.events = s.events[1:]
 		wantTrusted(t, restoreCopy(t, s), map[string]string{"verified": "verified@x"})

@@ -92,7 +92,13 @@ func (req *AddGrant) apply(s *State) Result {
 	s.grantsDue = append(s.grantsDue, req.Session)
 	if req.Consented {
 		s.addConsent(login.User, req.Client, req.Scope)
-		s.addEvent(Event{Kind: EventConsent, User: login.User, Session: login.ID, Address: req.Address, Detail: req.Client})
+		s.addEvent(Event{
+			Kind:    EventConsent,
+			User:    login.User,
+			Session: login.ID,
+			Address: req.Address,
+			Detail:  req.Client,
+		})
 	}
 	return Result{User: login.User}
 }
@@ -116,7 +122,13 @@ func (req *UseGrant) apply(s *State) Result {
 	params := req.SessionParams
 	params.Scope = grant.Scope
 	result := s.openSession(s.users[login.User], &params, nil)
-	s.addEvent(Event{Kind: EventLogIn, User: login.User, Session: req.Session, Address: req.Address, Detail: req.Client})
+	s.addEvent(Event{
+		Kind:    EventLogIn,
+		User:    login.User,
+		Session: req.Session,
+		Address: req.Address,
+		Detail:  req.Client,
+	})
 	return result
 }
 
@@ -166,7 +178,8 @@ func (s *State) grantRows(c *coder) {
 		rows = append(rows, row{id, grant})
 	}
 	slices.SortFunc(rows, func(a, b row) int {
-		return cmp.Or(cmp.Compare(a.grant.Expires, b.grant.Expires), slices.Compare(a.session[:], b.session[:]))
+		return cmp.Or(cmp.Compare(a.grant.Expires, b.grant.Expires),
+			slices.Compare(a.session[:], b.session[:]))
 	})
 	codeList(c, &rows, "codes", MaxGrants, minGrantBytes, func(c *coder, r *row) {
 		if c.reading {

@@ -102,8 +102,9 @@ type logEntry struct {
 }
 
 func newHistory(choose chooser, apply applier) *history {
-	return &history{choose: choose, apply: apply, restore: (*State).Restore, state: newTestState(), model: newModel(),
-		at: sharedlog.Position{Time: startTime * int64(time.Millisecond)}}
+	return &history{choose: choose, apply: apply, restore: (*State).Restore, state: newTestState(),
+		model: newModel(),
+		at:    sharedlog.Position{Time: startTime * int64(time.Millisecond)}}
 }
 
 // run applies the given number of random requests, and returns the first mismatch.
@@ -136,7 +137,8 @@ var initialRequests = []Request{
 
 // advanceTime moves the clock forward by a random amount, often to the edge of a lifetime.
 func (h *history) advanceTime() {
-	ms := pick(h.choose, "pause", 0, 0, 0, 1, second, second, second, 3*second, 10*second-1, 10*second, minute, 5*minute,
+	ms := pick(h.choose, "pause", 0, 0, 0, 1, second, second, second, 3*second, 10*second-1, 10*second,
+		minute, 5*minute,
 		6*minute, 6*minute+1, 60*minute)
 	if h.choose("long pause", 12) == 0 {
 		ms = pick(h.choose, "pause", day-1, day, 10*day, 30*day-1, 30*day, 180*day)
@@ -246,12 +248,14 @@ func (h *history) compareRevocations() error {
 	}
 	got, seq, wasReset := s.Revocations(after)
 	if !slices.Equal(got, want) || seq != uint64(len(m.revoked)) || wasReset != reset {
-		return fmt.Errorf("Revocations(%d) = %v, %d, %v, want %v, %d, %v", after, got, seq, wasReset, want, len(m.revoked),
+		return fmt.Errorf("Revocations(%d) = %v, %d, %v, want %v, %d, %v",
+			after, got, seq, wasReset, want, len(m.revoked),
 			reset)
 	}
 	for _, r := range m.revoked {
 		if r.Kind == RevokedToken && s.RevokedToken(r.ID) != m.tokenRevoked(r.ID) {
-			return fmt.Errorf("RevokedToken(%v) = %v at %d, but the model disagrees", r.Text(), s.RevokedToken(r.ID), m.now)
+			return fmt.Errorf("RevokedToken(%v) = %v at %d, but the model disagrees",
+				r.Text(), s.RevokedToken(r.ID), m.now)
 		}
 	}
 	return nil
@@ -393,7 +397,8 @@ func (h *history) randomVersion(user string, allowZero bool) uint32 {
 func (h *history) randomSessionParams() SessionParams {
 	params := SessionParams{Session: h.uniqueBytes(), Key: h.uniqueBytes(), Token: h.uniqueHash(),
 		Client: pick(h.choose, "client", "", "web", "app"),
-		Scope:  pick(h.choose, "scope", "", "chat pay"), Agent: pick(h.choose, "agent", "", "curl"), Address: h.randomAddress()}
+		Scope:  pick(h.choose, "scope", "", "chat pay"), Agent: pick(h.choose, "agent", "", "curl"),
+		Address: h.randomAddress()}
 	if len(h.model.sessions) > 0 && h.rarely() {
 		sess := pick(h.choose, "session", h.model.sessions...)
 		if h.model.isRetained(sess) { // reuse an ID, as a retry does
@@ -442,7 +447,8 @@ func (h *history) randomRequest() Request {
 		return h.randomLogIn()
 	case n < 20:
 		sess := h.randomSession()
-		return &EndSession{Session: sess.ID, Any: h.choose("any", 2) == 0, By: pick(h.choose, "by", sess.User, sess.User, "u9"),
+		return &EndSession{Session: sess.ID, Any: h.choose("any", 2) == 0,
+			By:      pick(h.choose, "by", sess.User, sess.User, "u9"),
 			Address: h.randomAddress()}
 	case n < 22:
 		id := TokenID(h.uniqueBytes())
@@ -450,7 +456,9 @@ func (h *history) randomRequest() Request {
 			id = h.model.revoked[h.choose("revoked", len(h.model.revoked))].ID
 		}
 		ahead := pick(h.choose, "expires", 5*minute, minute, 0, -minute, 61*minute, 10*minute)
-		return &RevokeToken{ID: id, Expires: h.model.now + ahead, User: h.randomUser(), By: "admin", Address: h.randomAddress()}
+		return &RevokeToken{
+			ID: id, Expires: h.model.now + ahead, User: h.randomUser(), By: "admin", Address: h.randomAddress(),
+		}
 	case n < 27:
 		return h.randomLegacyRequest()
 	case n < 32:
@@ -466,7 +474,8 @@ func (h *history) randomRefresh() Request {
 	last := len(sess.tokens) - 1
 	tokenIndex := pick(h.choose, "token", last, last, last, last, last-1, last-1, last-2, 0)
 	tokenIndex = max(0, tokenIndex)
-	req := &Refresh{Session: sess.ID, Generation: uint32(tokenIndex + 1), Token: sess.tokens[tokenIndex].hash, Next: h.uniqueHash(),
+	req := &Refresh{Session: sess.ID, Generation: uint32(tokenIndex + 1),
+		Token: sess.tokens[tokenIndex].hash, Next: h.uniqueHash(),
 		Agent:   pick(h.choose, "agent", "", "wget"),
 		Address: h.randomAddress()}
 	sealed := h.uniqueBytes()
@@ -506,13 +515,17 @@ func (h *history) randomLegacyRequest() Request {
 	expires := h.model.now + pick(h.choose, "expires", day, day, 20*day, 20*day, -1, 400*day)
 	switch h.choose("migration", 8) {
 	case 0, 1:
-		return &ImportLegacy{By: "admin", Tokens: []LegacyToken{{legacyHash(n), h.randomUser(), expires, h.rarely()},
-			{legacyHash((n + 1) % legacyPool), h.randomUser(), expires, false}}}
+		return &ImportLegacy{By: "admin",
+			Tokens: []LegacyToken{{legacyHash(n), h.randomUser(), expires, h.rarely()},
+				{legacyHash((n + 1) % legacyPool), h.randomUser(), expires, false}}}
 	case 2:
 		return &RevokeLegacy{Hash: legacyHash(n), Expires: pick(h.choose, "expires", 0, expires), By: "admin",
 			Address: h.randomAddress()}
 	case 3:
-		return &SetStage{Route: pick(h.choose, "route", routePool...), Stage: Stage(h.choose("stage", int(numStages))), By: "admin"}
+		return &SetStage{
+			Route: pick(h.choose, "route", routePool...),
+			Stage: Stage(h.choose("stage", int(numStages))), By: "admin",
+		}
 	}
 	sealed := h.uniqueBytes()
 	return &ExchangeLegacy{Hash: legacyHash(n), Sealed: sealed[:], SessionParams: h.randomSessionParams()}
@@ -526,7 +539,10 @@ func (h *history) randomTOTPRequest() Request {
 		return &RemoveTOTP{User: user, Checked: h.randomVersion(user, true), By: user, Address: h.randomAddress()}
 	case n < 4 || u == nil:
 		secret := h.uniqueBytes()
-		return &AddTOTP{User: user, Checked: h.randomVersion(user, true), Secret: secret[:], By: user, Address: h.randomAddress()}
+		return &AddTOTP{
+			User: user, Checked: h.randomVersion(user, true), Secret: secret[:], By: user,
+			Address: h.randomAddress(),
+		}
 	default:
 		req := &ConfirmTOTP{User: user, Secret: u.TOTP.Pending, Step: uint64(1 + h.choose("step", 5)), By: user,
 			Address: h.randomAddress()}
@@ -554,8 +570,9 @@ func (h *history) randomChange() Request {
 	case 2:
 		return &EndSessions{User: user, Keep: keep, By: by, Address: address}
 	case 3, 4:
-		return &SetPassword{User: user, Checked: h.randomVersion(user, true), Password: password, Short: h.choose("short", 3) == 0,
-			Keep: keep, By: by, Address: address}
+		return &SetPassword{User: user, Checked: h.randomVersion(user, true), Password: password,
+			Short: h.choose("short", 3) == 0,
+			Keep:  keep, By: by, Address: address}
 	case 5:
 		return &Rehash{User: user, Checked: h.randomVersion(user, true), Password: password}
 	case 6:
@@ -563,7 +580,8 @@ func (h *history) randomChange() Request {
 	case 7, 8:
 		return &SetDisabled{User: user, By: by, Address: address}
 	case 9:
-		return &SetGroups{User: user, Groups: pick(h.choose, "groups", nil, []string{"a"}, []string{"admin", "b"}), By: by,
+		return &SetGroups{User: user,
+			Groups: pick(h.choose, "groups", nil, []string{"a"}, []string{"admin", "b"}), By: by,
 			Address: address}
 	case 10:
 		return &AddKey{ID: fmt.Sprint("k", h.choose("key", 40)), Alg: "ES256", Public: []byte{1},

@@ -19,7 +19,9 @@ type identityFixture struct {
 
 func newIdentityFixture(t *testing.T) *identityFixture {
 	fx := &identityFixture{t: t, state: newTestState(), now: startTime}
-	fx.mustApply(&Seed{Users: []SeedUser{{User: "ana", Login: "ana", Password: "p"}, {User: "bo", Login: "bo", Password: "p"}}}, Done)
+	fx.mustApply(&Seed{
+		Users: []SeedUser{{User: "ana", Login: "ana", Password: "p"}, {User: "bo", Login: "bo", Password: "p"}},
+	}, Done)
 	return fx
 }
 
@@ -27,7 +29,9 @@ func newIdentityFixture(t *testing.T) *identityFixture {
 // trip.
 func (fx *identityFixture) mustApply(req Request, want Code) Result {
 	fx.t.Helper()
-	result := fx.state.Apply(sharedlog.Position{Slot: fx.state.position.Slot + 1, Time: fx.now * int64(time.Millisecond)}, req)
+	result := fx.state.Apply(sharedlog.Position{
+		Slot: fx.state.position.Slot + 1, Time: fx.now * int64(time.Millisecond),
+	}, req)
 	if result.Code != want {
 		fx.t.Errorf("Apply(%T%+v) = %v, want %v", req, req, result.Code, want)
 	}
@@ -53,7 +57,11 @@ func (fx *identityFixture) sendCode(i Identity) Proof {
 // identity.
 func (fx *identityFixture) logInRequest(p Proof, newUserID string) *LogInByCode {
 	fx.idCounter++
-	return &LogInByCode{Proof: p, User: newUserID, Checked: 1, SessionParams: SessionParams{Session: SessionID{fx.idCounter}, Token: Hash{fx.idCounter, 2}}}
+	return &LogInByCode{
+		Proof: p, User: newUserID, Checked: 1, SessionParams: SessionParams{
+			Session: SessionID{fx.idCounter}, Token: Hash{fx.idCounter, 2},
+		},
+	}
 }
 
 const minji = Identity("mailto:minji@example.com")
@@ -143,7 +151,9 @@ func TestAddAndRemoveIdentity(t *testing.T) {
 
 func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 	fx := newIdentityFixture(t)
-	id, callback := Hash{70}, AddCode{ID: Hash{70}, Identity: "google:1", Code: Hash{71}, Sealed: []byte{2}, MustExist: true}
+	id, callback := Hash{70}, AddCode{
+		ID: Hash{70}, Identity: "google:1", Code: Hash{71}, Sealed: []byte{2}, MustExist: true,
+	}
 	fx.mustApply(&callback, CodeUnknown)
 	fx.mustApply(&AddCode{ID: id, Sealed: []byte{1}}, Done)
 	if sealed, ok := fx.state.PendingCode(id); !ok || !slices.Equal(sealed, []byte{1}) {
@@ -160,7 +170,8 @@ func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 	other.Identity = "google:2"
 	fx.mustApply(&other, CodeUnknown)
 	fx.mustApply(&AddCode{ID: id, MustExist: true}, Invalid)
-	if i, sealed, ok := fx.state.IdentityForProof(Proof{id, callback.Code}); !ok || i != callback.Identity || !slices.Equal(sealed, callback.Sealed) {
+	if i, sealed, ok := fx.state.IdentityForProof(Proof{id, callback.Code}); !ok ||
+		i != callback.Identity || !slices.Equal(sealed, callback.Sealed) {
 		t.Errorf("IdentityForProof = %v, %v, %v; want the callback's identity and data", i, sealed, ok)
 	}
 	req := fx.logInRequest(Proof{id, callback.Code}, "u_1")
@@ -191,7 +202,9 @@ func TestRewindClockLimitsIdentitiesAndCodes(t *testing.T) {
 	if at := fx.user("ana").Methods[0].At; at != correctTime {
 		t.Errorf("the identity was verified at %d, want %d", at, correctTime)
 	}
-	fx.state.advance(sharedlog.Position{Slot: fx.state.position.Slot, Time: (correctTime + ProviderLife.Milliseconds()) * int64(time.Millisecond)})
+	fx.state.advance(sharedlog.Position{
+		Slot: fx.state.position.Slot, Time: (correctTime + ProviderLife.Milliseconds()) * int64(time.Millisecond),
+	})
 	if n := len(fx.state.codes); n != 0 {
 		t.Errorf("%d codes remain after ProviderLife, want 0", n)
 	}

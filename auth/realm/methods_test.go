@@ -189,7 +189,8 @@ func TestGuardWaitsForRevocation(t *testing.T) {
 	guarded, _ := NewCall(&SetGroups{User: "ana", Groups: []string{"admin"}})
 	guarded.Guard = &Guard{User: "ana", Holds: func(s *State) bool { return s.users["ana"].Groups != nil }}
 	machine := Machine{fx.state}
-	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, first}); p[0].Commands == nil || p[1].Commands == nil {
+	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, first}); p[0].Commands == nil ||
+		p[1].Commands == nil {
 		t.Errorf("before the demotion: %+v, want two commands", p)
 	}
 	if p := machine.Prepare(sharedlog.Position{}, []*Call{first, guarded}); !p[1].Later {

@@ -142,10 +142,14 @@ func (m *model) reuseGrant(sess *modelSession, req *UseBoundGrant) Result {
 // appRequest returns a random request of one of the kinds that this file models.
 func (h *history) appRequest() Request {
 	client, address := pick(h.choose, "client", "shop", "wiki"), h.randomAddress()
-	params := SessionParams{Session: h.uniqueBytes(), Key: h.uniqueBytes(), Token: h.uniqueHash(), Client: client, Address: address}
+	params := SessionParams{
+		Session: h.uniqueBytes(), Key: h.uniqueBytes(), Token: h.uniqueHash(), Client: client, Address: address,
+	}
 	switch h.choose("app request", 12) {
 	case 0:
-		return &SetEmail{User: h.randomUser(), Email: pick(h.choose, "email", "", "e@x", "f@x"), By: "admin", Address: address}
+		return &SetEmail{
+			User: h.randomUser(), Email: pick(h.choose, "email", "", "e@x", "f@x"), By: "admin", Address: address,
+		}
 	case 1:
 		params.Client = pick(h.choose, "kind of key", LimitedKeyClient, LimitedKeyClient, APIKeyClient)
 		expires := h.model.now + pick(h.choose, "expires", 0, minute, day, 400*day)

@@ -120,7 +120,8 @@ func (sess *modelSession) inGrace(now int64) bool {
 // view returns the Session that the state should return at now.
 func (sess *modelSession) view(now int64) Session {
 	view, last := sess.Session, len(sess.tokens)-1
-	view.Generation, view.Current, view.Rotated = uint32(len(sess.tokens)), sess.tokens[last].hash, sess.rotated[last]
+	view.Generation, view.Current, view.Rotated = uint32(len(sess.tokens)), sess.tokens[last].hash,
+		sess.rotated[last]
 	if last > 0 {
 		view.Previous = sess.tokens[last-1].hash
 	}
@@ -140,7 +141,9 @@ func (m *model) legacyDeadline(l *modelLegacy) int64 {
 
 func (m *model) legacyRevoked(l *modelLegacy) bool {
 	u := m.user(l.User)
-	return l.Revoked || u == nil || slices.ContainsFunc(u.legacyCutoffs, func(cut int) bool { return cut > l.importedBy })
+	return l.Revoked || u == nil || slices.ContainsFunc(u.legacyCutoffs, func(cut int) bool {
+		return cut > l.importedBy
+	})
 }
 
 func (m *model) findLegacy(hash Hash) *modelLegacy {
@@ -192,7 +195,8 @@ func (m *model) dispatch(req Request) Result {
 			return Result{Code: Same}
 		}
 		m.stages[req.Route] = req.Stage
-		m.addEvent("stage-set", "", req.By, SessionID{}, "", req.Route+": "+before.String()+" → "+req.Stage.String())
+		m.addEvent("stage-set", "", req.By, SessionID{}, "",
+			req.Route+": "+before.String()+" → "+req.Stage.String())
 		return Result{}
 	case *Seed:
 		return m.seed(req)
@@ -237,7 +241,10 @@ func (m *model) signUp(req *SignUp) Result {
 	if req.Short {
 		return Result{Code: PasswordShort}
 	}
-	m.addUser(User{ID: req.User, Login: req.Login, Name: req.Name, Methods: unverifiedList(req.Email, false), Password: req.Password})
+	m.addUser(User{
+		ID: req.User, Login: req.Login, Name: req.Name, Methods: unverifiedList(req.Email, false),
+		Password: req.Password,
+	})
 	m.addEvent("sign-up", req.User, req.By, SessionID{}, req.Address, "")
 	return Result{User: req.User}
 }
@@ -259,7 +266,8 @@ func (m *model) seed(req *Seed) (result Result) {
 
 // sessionResult returns a result with the details of a session.
 func (m *model) sessionResult(c Code, sess *modelSession) Result {
-	return Result{Code: c, User: sess.User, Session: sess.ID, Generation: uint32(len(sess.tokens)), Scope: sess.Scope,
+	return Result{Code: c, User: sess.User, Session: sess.ID, Generation: uint32(len(sess.tokens)),
+		Scope:  sess.Scope,
 		Groups: m.user(sess.User).Groups}
 }
 
@@ -327,8 +335,10 @@ func (m *model) openSession(u *modelUser, params *SessionParams, sealed []byte) 
 		m.revokeSession(oldest, "limit", u.ID, params.Address)
 		ended = 1
 	}
-	sess = &modelSession{Session: Session{ID: params.Session, User: u.ID, Client: params.Client, Scope: params.Scope, Agent: params.Agent,
-		Address: params.Address, Key: params.Key, Created: m.now, Used: m.now, Expires: m.now + 30*day, End: m.now + 180*day},
+	sess = &modelSession{Session: Session{ID: params.Session, User: u.ID, Client: params.Client,
+		Scope: params.Scope, Agent: params.Agent,
+		Address: params.Address, Key: params.Key, Created: m.now, Used: m.now, Expires: m.now + 30*day,
+		End: m.now + 180*day},
 		tokens: []modelToken{{params.Token, sealed}}, rotated: []int64{m.now}}
 	m.sessions = append(m.sessions, sess)
 	return sess, ended
@@ -377,7 +387,8 @@ func (m *model) refresh(req *Refresh) Result {
 	// switch is a reuse.
 	switch {
 	case tokenIndex == last && req.Generation == uint32(last+1):
-		sess.tokens, sess.rotated = append(sess.tokens, modelToken{req.Next, req.Sealed}), append(sess.rotated, m.now)
+		sess.tokens, sess.rotated = append(sess.tokens, modelToken{req.Next, req.Sealed}),
+			append(sess.rotated, m.now)
 		sess.Used, sess.Expires = m.now, min(m.now+30*day, sess.End)
 		if req.Agent != "" {
 			sess.Agent = req.Agent
@@ -401,7 +412,8 @@ func (m *model) refresh(req *Refresh) Result {
 	case req.Generation >= uint32(last):
 		return reject(Unknown)
 	}
-	m.addEvent("refresh-reuse", sess.User, "", sess.ID, req.Address, "generation "+strconv.Itoa(int(req.Generation)))
+	m.addEvent("refresh-reuse", sess.User, "", sess.ID, req.Address,
+		"generation "+strconv.Itoa(int(req.Generation)))
 	m.revokeSession(sess, "reuse", "", req.Address)
 	result := reject(Reuse)
 	result.Ended = 1
@@ -659,7 +671,8 @@ func (m *model) exchangeLegacy(req *ExchangeLegacy) Result {
 		return reject(UserDisabled)
 	case l.session != nil:
 		sess := l.session
-		if sess.revocation == nil && len(sess.tokens) == 1 && m.isRetained(sess) && sess.tokens[0].hash == req.Token {
+		if sess.revocation == nil && len(sess.tokens) == 1 && m.isRetained(sess) &&
+			sess.tokens[0].hash == req.Token {
 			result := m.sessionResult(Done, sess)
 			result.Sealed = sess.view(m.now).Sealed
 			return result

@@ -68,14 +68,17 @@ func reopen(s *State, sess *session) {
 // mutants returns variants of State.Apply with one deliberate bug each.
 func mutants() map[string]applier {
 	all := map[string]applier{
-		"reuse does not revoke the session": undoIf(func(_ Request, result Result) bool { return result.Code == Reuse }),
+		"reuse does not revoke the session": undoIf(func(_ Request, result Result) bool {
+			return result.Code == Reuse
+		}),
 		"reuse of an old generation is merely unknown": mutateBefore(func(s *State, req *Refresh) {
 			if sess := s.sessions[req.Session]; sess != nil && req.Generation+1 < sess.Generation {
 				req.Generation = sess.Generation + 1
 			}
 		}),
 		"an unknown token revokes the session": mutateBefore(func(s *State, req *Refresh) {
-			if sess := s.sessions[req.Session]; sess != nil && req.Token != sess.Current && req.Token != sess.Previous {
+			if sess := s.sessions[req.Session]; sess != nil && req.Token != sess.Current &&
+				req.Token != sess.Previous {
 				req.Generation = 1
 			}
 		}),
@@ -100,8 +103,11 @@ func mutants() map[string]applier {
 			}
 			return result
 		},
-		"an encrypted successor is never dropped": mutateAfter(func(s *State, _ Request, _ Result) { s.grace = nil }),
-		"revocation lost when a user is disabled": mutateAfterSuccess(func(s *State, _ *SetDisabled, result *Result) {
+		"an encrypted successor is never dropped": mutateAfter(func(s *State, _ Request, _ Result) {
+			s.grace = nil
+		}),
+		"revocation lost when a user is disabled": mutateAfterSuccess(func(s *State, _ *SetDisabled,
+			result *Result) {
 			for range result.Ended {
 				s.revocations[len(s.revocations)-1].ID = [16]byte{}
 			}
@@ -121,7 +127,8 @@ func mutants() map[string]applier {
 				u.TOTP.Step = 0
 			}
 		}),
-		"the confirmed step can be reused": mutateAfterSuccess(func(s *State, req *ConfirmTOTP, _ *Result) { s.users[req.User].TOTP.Step-- }),
+		"the confirmed step can be reused": mutateAfterSuccess(
+			func(s *State, req *ConfirmTOTP, _ *Result) { s.users[req.User].TOTP.Step-- }),
 		"a recovery code can be reused": func(s *State, at sharedlog.Position, req Request) Result {
 			var codes []Hash
 			if req, ok := req.(*LogIn); ok && s.users[req.User] != nil {
@@ -143,7 +150,9 @@ func mutants() map[string]applier {
 				req.Checked = u.Version
 			}
 		}),
-		"a rehash makes a login stale": mutateAfterSuccess(func(s *State, req *Rehash, _ *Result) { s.users[req.User].Version++ }),
+		"a rehash makes a login stale": mutateAfterSuccess(func(s *State, req *Rehash, _ *Result) {
+			s.users[req.User].Version++
+		}),
 		"a legacy token exchanged twice": mutateBefore(func(s *State, req *ExchangeLegacy) {
 			if l := s.legacy[req.Hash]; l != nil {
 				l.Exchanged, l.Session = 0, SessionID{}
@@ -181,8 +190,12 @@ func mutants() map[string]applier {
 				reopen(s, s.sessions[r.ID])
 			}
 		}),
-		"a password change revokes the caller's session": mutateBefore(func(s *State, req *SetPassword) { req.Keep = SessionID{} }),
-		"a short password without a second factor":       mutateBefore(func(s *State, req *SetPassword) { req.Short = false }),
+		"a password change revokes the caller's session": mutateBefore(func(s *State, req *SetPassword) {
+			req.Keep = SessionID{}
+		}),
+		"a short password without a second factor": mutateBefore(func(s *State, req *SetPassword) {
+			req.Short = false
+		}),
 		"a short password loses its second factor": mutateBefore(func(s *State, req *RemoveTOTP) {
 			if u := s.users[req.User]; u != nil {
 				u.Short = false
@@ -204,7 +217,9 @@ func mutants() map[string]applier {
 			}
 		}),
 		"any user can revoke a session": mutateBefore(func(s *State, req *EndSession) { req.Any = true }),
-		"an ended session is refreshed": mutateBefore(func(s *State, req *Refresh) { reopen(s, s.sessions[req.Session]) }),
+		"an ended session is refreshed": mutateBefore(func(s *State, req *Refresh) {
+			reopen(s, s.sessions[req.Session])
+		}),
 		"a session has no maximum lifetime": mutateAfterSuccess(func(s *State, req *Refresh, _ *Result) {
 			sess := s.sessions[req.Session]
 			sess.End += IdleLife.Milliseconds()
@@ -262,7 +277,8 @@ const maxMutantSeeds = 300
 func firstSeeds() map[string]uint64 {
 	return map[string]uint64{"a reset always removes the second factor": 4, "a reset code outlives new groups": 4,
 		"a short password loses its second factor": 5, "a reset code never expires": 6, "no second factor": 6,
-		"a reset code does not use up a second factor": 8, "forgets revoked tokens": 16, "a reset keeps the second factor": 18,
+		"a reset code does not use up a second factor": 8, "forgets revoked tokens": 16,
+		"a reset keeps the second factor":          18,
 		"a reset code survives disabling the user": 42}
 }
 
@@ -270,7 +286,9 @@ func firstSeeds() map[string]uint64 {
 func TestMutants(t *testing.T) {
 	for name := range ordered(mutants()) {
 		t.Run(name, func(t *testing.T) {
-			wantCaught(t, firstSeeds()[name], func(seed uint64) error { return newHistory(seededChooser(seed), mutants()[name]).run(250) })
+			wantCaught(t, firstSeeds()[name], func(seed uint64) error {
+				return newHistory(seededChooser(seed), mutants()[name]).run(250)
+			})
 		})
 	}
 	for name, damage := range ordered(snapshotMutants()) {

@@ -64,8 +64,14 @@ func raceStart() []Request {
 	return []Request{
 		&SignUp{User: "ana", Login: "ana", Password: "p1"},
 		&LogIn{User: "ana", Checked: 1, SessionParams: SessionParams{Session: raceSession, Token: raceTokens[0]}},
-		&Refresh{Session: raceSession, Generation: 1, Token: raceTokens[0], Next: raceTokens[1], Sealed: raceTokens[1][:]},
-		&Refresh{Session: raceSession, Generation: 2, Token: raceTokens[1], Next: raceTokens[2], Sealed: raceTokens[2][:]},
+		&Refresh{
+			Session: raceSession, Generation: 1, Token: raceTokens[0], Next: raceTokens[1],
+			Sealed: raceTokens[1][:],
+		},
+		&Refresh{
+			Session: raceSession, Generation: 2, Token: raceTokens[1], Next: raceTokens[2],
+			Sealed: raceTokens[2][:],
+		},
 	}
 }
 
@@ -74,7 +80,9 @@ func newRace(seed uint64, apply applier) *race {
 	var prev sharedlog.Hash
 	for i, req := range raceStart() {
 		command := must(Encode(req))
-		b := sharedlog.Batch{Slot: uint64(i + 1), Time: r.clock(), Prev: prev, Commands: []sharedlog.Command{{Data: command}}}
+		b := sharedlog.Batch{
+			Slot: uint64(i + 1), Time: r.clock(), Prev: prev, Commands: []sharedlog.Command{{Data: command}},
+		}
 		r.slots[b.Slot] = b.Encode()
 		prev = sharedlog.Sum(r.slots[b.Slot])
 		r.now += time.Second
@@ -116,7 +124,9 @@ func (r *race) request(n int) Request {
 		return uniqueCopy(&LogIn{User: "ana", Checked: 1}, mark)
 	}
 	tokenIndex := pick(r.choose, "token", 2, 2, 2, 2, 2, 2, 1, 0)
-	return uniqueCopy(&Refresh{Session: raceSession, Generation: uint32(tokenIndex + 1), Token: raceTokens[tokenIndex]}, mark)
+	return uniqueCopy(&Refresh{
+		Session: raceSession, Generation: uint32(tokenIndex + 1), Token: raceTokens[tokenIndex],
+	}, mark)
 }
 
 // uniqueCopy returns a copy of req that differs from all other attempts, by deriving its address,
@@ -321,7 +331,8 @@ func (r *race) checkLinearizable() error {
 	if !hasLinearization(start, happened) {
 		text := ""
 		for _, op := range happened {
-			text += fmt.Sprintf("\n  steps %d to %d, at %d, lost %v: %T%+v: %v", op.sentAt, op.doneAt, op.result.At-startTime,
+			text += fmt.Sprintf("\n  steps %d to %d, at %d, lost %v: %T%+v: %v",
+				op.sentAt, op.doneAt, op.result.At-startTime,
 				op.lost, op.req, op.req, op.result)
 		}
 		return fmt.Errorf("no sequential order explains these results:%s", text)
@@ -431,7 +442,8 @@ func TestConcurrentRequestsAreLinearizable(t *testing.T) {
 	}
 	for _, code := range []Code{Done, Same, Reuse, SessionEnded, UserDisabled, Stale} {
 		if codes[code] < seeds/50 {
-			t.Errorf("only %d responses in %d seeds were %v, want at least one per 50 seeds", codes[code], seeds, code)
+			t.Errorf("only %d responses in %d seeds were %v, want at least one per 50 seeds",
+				codes[code], seeds, code)
 		}
 	}
 	if lost < seeds/50 {

@@ -45,7 +45,8 @@ func sessionNamed(name string) SessionParams {
 // The first rotation is at 1000 ms, so its grace period ends at 11,000 ms.
 func TestRefreshGrace(t *testing.T) {
 	refresh := func(generation uint32, token, next string) *Refresh {
-		return &Refresh{Session: sessionNamed("one").Session, Generation: generation, Token: HashOf(token), Next: HashOf(next),
+		return &Refresh{Session: sessionNamed("one").Session, Generation: generation,
+			Token: HashOf(token), Next: HashOf(next),
 			Sealed: []byte(next)}
 	}
 	setUp := func(t *testing.T) scenario {
@@ -58,8 +59,10 @@ func TestRefreshGrace(t *testing.T) {
 	t.Run("within the grace period", func(t *testing.T) {
 		sc := setUp(t)
 		for _, next := range []string{"other", "another"} {
-			if got := sc.mustApply(10_999, refresh(1, "one", next), Same); string(got.Sealed) != "two" || got.Generation != 2 {
-				t.Errorf("the retry got successor %q and generation %d, want \"two\" and 2", got.Sealed, got.Generation)
+			if got := sc.mustApply(10_999, refresh(1, "one", next),
+				Same); string(got.Sealed) != "two" || got.Generation != 2 {
+				t.Errorf("the retry got successor %q and generation %d, want \"two\" and 2",
+					got.Sealed, got.Generation)
 			}
 		}
 		sc.mustApply(10_999, refresh(2, "two", "three"), Done)
@@ -81,7 +84,8 @@ func TestRefreshGrace(t *testing.T) {
 			items[0].Kind.String() != "session" {
 			t.Errorf("Revocations(0) = %v, %d, %v; want only the session's revocation, 1, false", items, seq, reset)
 		}
-		if events := sc.state.EventsBefore(0, Filter{Kind: EventReuse}, 9); len(events) != 1 || events[0].User != "u1" {
+		if events := sc.state.EventsBefore(0, Filter{Kind: EventReuse}, 9); len(events) != 1 ||
+			events[0].User != "u1" {
 			t.Errorf("reuse events = %+v, want one for u1", events)
 		}
 	})
@@ -105,13 +109,16 @@ func TestSessionExpires(t *testing.T) {
 	sc := scenario{t, New()}
 	refresh := func(generation int) *Refresh {
 		name := func(n int) string { return "t" + strconv.Itoa(n) }
-		return &Refresh{Session: sessionNamed("t1").Session, Generation: uint32(generation), Token: HashOf(name(generation)),
-			Next: HashOf(name(generation + 1)), Sealed: []byte{1}}
+		return &Refresh{Session: sessionNamed("t1").Session, Generation: uint32(generation),
+			Token: HashOf(name(generation)),
+			Next:  HashOf(name(generation + 1)), Sealed: []byte{1}}
 	}
 	sc.mustApply(0, &SignUp{User: "u1", Login: "ana"}, Done)
 	sc.mustApply(0, &LogIn{User: "u1", Checked: 1, SessionParams: sessionNamed("t1")}, Done)
 	sc.mustApply(0, &LogIn{User: "u1", Checked: 1, SessionParams: sessionNamed("idle")}, Done)
-	idle := &Refresh{Session: sessionNamed("idle").Session, Generation: 1, Token: sessionNamed("idle").Token, Next: Hash{1}}
+	idle := &Refresh{
+		Session: sessionNamed("idle").Session, Generation: 1, Token: sessionNamed("idle").Token, Next: Hash{1},
+	}
 	for n := 1; n <= 6; n++ {
 		if n == 2 {
 			sc.mustApply(30*day, idle, SessionExpired)
@@ -168,18 +175,23 @@ func TestKeyRotationSchedule(t *testing.T) {
 
 func TestStateLimitsAreEnforced(t *testing.T) {
 	sc := scenario{t, New()}
-	sc.state.limits = limits{users: 2, sessions: 4, perUser: 2, keys: 1, revocations: 3, legacy: 1, routes: 1, events: 5}
+	sc.state.limits = limits{
+		users: 2, sessions: 4, perUser: 2, keys: 1, revocations: 3, legacy: 1, routes: 1, events: 5,
+	}
 	sc.mustApply(0, &SignUp{User: "u1", Login: "ana"}, Done)
 	sc.mustApply(0, &Seed{Users: []SeedUser{{User: "u2", Login: "bo"}, {User: "u3", Login: "cy"},
 		{User: "u4", Login: "Not normal"}}}, Done)
 	sc.mustApply(0, &SignUp{User: "u3", Login: "cy"}, Full)
 	for n := range 3 {
-		result := sc.mustApply(int64(n), &LogIn{User: "u1", Checked: 1, SessionParams: sessionNamed(strconv.Itoa(n))}, Done)
+		result := sc.mustApply(int64(n), &LogIn{
+			User: "u1", Checked: 1, SessionParams: sessionNamed(strconv.Itoa(n)),
+		}, Done)
 		if want := n / 2; result.Ended != want {
 			t.Errorf("login %d evicted %d sessions, want %d", n, result.Ended, want)
 		}
 	}
-	if _, known := sc.state.Session(sessionNamed("0").Session); !known || !sc.state.RevokedSession(sessionNamed("0").Session) {
+	if _, known := sc.state.Session(sessionNamed("0").Session); !known ||
+		!sc.state.RevokedSession(sessionNamed("0").Session) {
 		t.Error("the oldest session was not revoked to make space for a new one")
 	}
 	sc.mustApply(3, &LogIn{User: "u2", Checked: 1, SessionParams: sessionNamed("3")}, Done)
@@ -209,9 +221,12 @@ func TestMalformedRequestsAreInvalid(t *testing.T) {
 		&SignUp{User: "", Login: "x"}, &SignUp{User: "a/b", Login: "x"}, &SignUp{User: "..", Login: "x"},
 		&SignUp{User: "u9", Login: "X"}, &SignUp{User: "u9"},
 		&SignUp{User: "u9", Login: "a b"}, &LogIn{User: "ana", Checked: 1},
-		&LogIn{User: "ana", Checked: 1, SessionParams: SessionParams{Session: raceSession, Token: Hash{1}}}, &AddTOTP{User: "ana"},
-		&AddKey{}, &AddKey{ID: "k", Cache: -1}, &AddKey{ID: "k", Cache: 25 * 60 * minute}, &SetStage{Stage: StageNew},
-		&SetStage{Route: "a b", Stage: StageNew}, &SetStage{Route: "a", Stage: numStages}, &Note{}, &Note{Kind: "A"},
+		&LogIn{User: "ana", Checked: 1, SessionParams: SessionParams{Session: raceSession,
+			Token: Hash{1}}}, &AddTOTP{User: "ana"},
+		&AddKey{}, &AddKey{ID: "k", Cache: -1}, &AddKey{ID: "k", Cache: 25 * 60 * minute},
+		&SetStage{Stage: StageNew},
+		&SetStage{Route: "a b", Stage: StageNew}, &SetStage{Route: "a", Stage: numStages}, &Note{},
+		&Note{Kind: "A"},
 		&Refresh{Session: raceSession, Generation: 3, Token: raceTokens[2]},
 		&RevokeToken{ID: TokenID{1}, Expires: startTime + 2*60*minute},
 	} {

@@ -131,7 +131,12 @@ func (req *ResetPassword) apply(s *State) Result {
 		code = ResetUnknown
 	}
 	if code != Done {
-		s.addEvent(Event{Kind: EventResetRefused, User: req.User, Address: req.Address, Detail: code.String()})
+		s.addEvent(Event{
+			Kind:    EventResetRefused,
+			User:    req.User,
+			Address: req.Address,
+			Detail:  code.String(),
+		})
 		return Result{Code: code, User: req.User}
 	}
 	if u.reset.removeTOTP && u.TOTP.Secret != nil {

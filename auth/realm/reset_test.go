@@ -41,7 +41,8 @@ func (m *model) addReset(req *AddReset) Result {
 		return Result{Code: code, User: u.ID}
 	}
 	u.resets = append(u.resets, modelReset{req.Code, m.now, u.Version, req.RemoveTOTP})
-	m.addEvent("reset-code-made", u.ID, req.By, SessionID{}, req.Address, map[bool]string{true: "removes the second factor"}[req.RemoveTOTP])
+	m.addEvent("reset-code-made", u.ID, req.By, SessionID{}, req.Address,
+		map[bool]string{true: "removes the second factor"}[req.RemoveTOTP])
 	return Result{User: u.ID}
 }
 
@@ -74,7 +75,8 @@ func (m *model) resetPassword(req *ResetPassword) Result {
 }
 
 func (h *history) randomAddReset() Request {
-	req := &AddReset{User: h.randomUser(), Code: h.uniqueHash(), RemoveTOTP: h.choose("factor too", 2) == 0, By: pick(h.choose, "by", "", "mailer"),
+	req := &AddReset{User: h.randomUser(), Code: h.uniqueHash(),
+		RemoveTOTP: h.choose("factor too", 2) == 0, By: pick(h.choose, "by", "", "mailer"),
 		Address: h.randomAddress()}
 	if h.choose("by a user", 2) == 0 {
 		by := h.randomLogIn()

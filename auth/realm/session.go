@@ -233,7 +233,8 @@ func (req *Refresh) apply(s *State) Result {
 	case req.Generation == sess.Generation-1 && req.Token == sess.Previous && s.inGrace(sess):
 		sess.Used = s.now
 		return s.sessionResult(Same, sess) // a retry with another successor gets the stored one
-	case req.Generation == sess.Generation-1 && req.Token == sess.Previous, req.Generation < sess.Generation-1:
+	case req.Generation == sess.Generation-1 &&
+		req.Token == sess.Previous, req.Generation < sess.Generation-1:
 		// An old token was reused, so it may have been stolen.
 		s.addEvent(Event{Kind: EventReuse, User: sess.User, Session: sess.ID, Address: req.Address,
 			Detail: "generation " + strconv.FormatUint(uint64(req.Generation), 10)})

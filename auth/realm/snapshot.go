@@ -284,7 +284,9 @@ func sessionRow(c *coder, sess *session) {
 	c.text(&sess.Scope, "scope", MaxScopeBytes)
 	c.text(&sess.Agent, "agent", MaxAgentBytes)
 	c.address(&sess.Address)
-	for _, time := range []*int64{&sess.Created, &sess.Used, &sess.Rotated, &sess.Expires, &sess.End, &sess.Ended} {
+	for _, time := range []*int64{
+		&sess.Created, &sess.Used, &sess.Rotated, &sess.Expires, &sess.End, &sess.Ended,
+	} {
 		codeNumber(c, time)
 	}
 	codeNumber(c, &sess.Generation)

@@ -18,7 +18,9 @@ type UserCursor struct {
 // Users returns up to limit users after a cursor, newest first. A user matches if their ID, login,
 // name or one of their addresses contains text in any case, or if they have the normalized address.
 // The result next is zero after the last page. An earlier page may have fewer users than limit.
-func (s *State) Users(after UserCursor, text string, address Identity, limit int) (found []User, next UserCursor) {
+func (s *State) Users(
+	after UserCursor, text string, address Identity, limit int,
+) (found []User, next UserCursor) {
 	end := len(s.order)
 	if after != (UserCursor{}) {
 		end, _ = slices.BinarySearchFunc(s.order, after, func(u *user, cursor UserCursor) int {

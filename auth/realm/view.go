@@ -267,7 +267,8 @@ type Counts struct {
 // Counts returns the number of objects of each kind.
 func (s *State) Counts() Counts {
 	alive := len(s.sessionsDue.heap)
-	return Counts{len(s.users), alive, len(s.sessions) - alive, len(s.keys), len(s.revocations), len(s.legacy),
+	return Counts{len(s.users), alive, len(s.sessions) - alive, len(s.keys), len(s.revocations),
+		len(s.legacy),
 		len(s.events)}
 }
 

@@ -73,7 +73,8 @@ func TestMutants(t *testing.T) {
 		mutant   mutant
 		caughtBy string
 	}{
-		"a success clears all failures of the address": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+		"a success clears all failures of the address": {mutant{succeeded: func(t *Throttle,
+			user string, address netip.Addr, now time.Time) {
 			t.Succeeded(user, address, now)
 			if b := t.addresses.find(keysOf(user, address).address); b != nil {
 				b.clearFailures()
@@ -84,20 +85,23 @@ func TestMutants(t *testing.T) {
 			copy(ipv6[:], ipv6[8:])
 			return netip.AddrFrom16(ipv6)
 		}}, "one address"},
-		"failures are not counted per user": {mutant{failed: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+		"failures are not counted per user": {mutant{failed: func(t *Throttle, user string,
+			address netip.Addr, now time.Time) time.Duration {
 			wait := t.Failed(user, address, now)
 			if b := t.users.find(keysOf(user, address).user); b != nil {
 				b.clearFailures()
 			}
 			return wait
 		}}, "one user"},
-		"known addresses are treated as unknown": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+		"known addresses are treated as unknown": {mutant{check: func(t *Throttle, user string,
+			address netip.Addr, now time.Time) time.Duration {
 			if k := keysOf(user, address).pair; t.known.find(k) != nil {
 				t.known.remove(k)
 			}
 			return t.Check(user, address, now)
 		}}, "known address"},
-		"a wait twice as long": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+		"a wait twice as long": {mutant{check: func(t *Throttle, user string, address netip.Addr,
+			now time.Time) time.Duration {
 			return 2 * t.Check(user, address, now)
 		}}, "capped"},
 		"a clock that is set back is ignored": {mutant{mapTime: func(m *mutant, now time.Time) time.Time {
@@ -106,16 +110,19 @@ func TestMutants(t *testing.T) {
 			}
 			return m.latest
 		}}, "capped"},
-		"a success clears no failures": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+		"a success clears no failures": {mutant{succeeded: func(t *Throttle, user string,
+			address netip.Addr, now time.Time) {
 			t.Dropped(user, address, now)
 			t.Remember(user, address, now)
 		}}, "reset"},
-		"pending attempts are not counted": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+		"pending attempts are not counted": {mutant{check: func(t *Throttle, user string,
+			address netip.Addr, now time.Time) time.Duration {
 			wait := t.Check(user, address, now)
 			t.Dropped(user, address, now)
 			return wait
 		}}, "parallel"},
-		"a dropped attempt counts as a failure": {mutant{dropped: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+		"a dropped attempt counts as a failure": {mutant{dropped: func(t *Throttle, user string,
+			address netip.Addr, now time.Time) {
 			t.Failed(user, address, now)
 		}}, "dropped"},
 	} {

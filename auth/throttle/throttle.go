@@ -78,7 +78,8 @@ type Config struct {
 // Default returns the configuration that New uses.
 func Default() Config {
 	return Config{
-		Address: Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute}, // many people may share an address
+		// Many people may share an address.
+		Address: Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute},
 		User:    Limit{Free: 10, Base: time.Second, Cap: 15 * time.Minute},
 		Known:   Limit{Free: 10, Base: time.Second, Cap: 5 * time.Minute},
 		MaxKeys: DefaultMaxKeys,
@@ -110,7 +111,8 @@ func NewWith(c Config) *Throttle {
 	if c.MaxKeys < 1 {
 		panic("throttle: MaxKeys is less than 1")
 	}
-	return &Throttle{config: c, addresses: newTable(c.MaxKeys), users: newTable(c.MaxKeys), pairs: newTable(c.MaxKeys),
+	return &Throttle{config: c, addresses: newTable(c.MaxKeys), users: newTable(c.MaxKeys),
+		pairs: newTable(c.MaxKeys),
 		known: newTable(c.MaxKeys)}
 }
 
@@ -128,7 +130,8 @@ func (t *Throttle) Check(user string, address netip.Addr, now time.Time) time.Du
 		}
 		b.startAttempt(at)
 	} else {
-		wait := max(t.addresses.wait(keys.address, t.config.Address, at), t.users.wait(keys.user, t.config.User, at))
+		wait := max(t.addresses.wait(keys.address, t.config.Address, at),
+			t.users.wait(keys.user, t.config.User, at))
 		if wait > 0 {
 			return wait
 		}
@@ -150,7 +153,8 @@ func (t *Throttle) Failed(user string, address netip.Addr, now time.Time) time.D
 		return b.wait(t.config.Known, at)
 	}
 	t.users.touch(keys.user, at).recordFailure(t.config.User, at)
-	return max(t.addresses.wait(keys.address, t.config.Address, at), t.users.wait(keys.user, t.config.User, at))
+	return max(t.addresses.wait(keys.address, t.config.Address, at),
+		t.users.wait(keys.user, t.config.User, at))
 }
 
 // Succeeded records that an admitted attempt logged the user in. It clears the user's failures from

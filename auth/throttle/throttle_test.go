@@ -47,7 +47,9 @@ func nthIPv4(n int) netip.Addr {
 
 // ipv6InSubnet returns the address of a host in the nth /64.
 func ipv6InSubnet(n, host int) netip.Addr {
-	return netip.AddrFrom16([16]byte{0: 0x20, 1: 1, 6: byte(n >> 8), 7: byte(n), 14: byte(host >> 8), 15: byte(host)})
+	return netip.AddrFrom16([16]byte{
+		0: 0x20, 1: 1, 6: byte(n >> 8), 7: byte(n), 14: byte(host >> 8), 15: byte(host),
+	})
 }
 
 // checkFailureRate returns an error if any interval has more failures than the package's guarantee
@@ -56,7 +58,8 @@ func checkFailureRate(failures []time.Time, l Limit) error {
 	for i := range failures {
 		for j := i; j < len(failures); j++ {
 			elapsed := failures[j].Sub(failures[i])
-			allowed := float64(l.Free) + math.Log2(float64(l.Cap)/float64(l.Base)) + 2 + 2*float64(elapsed)/float64(l.Cap)
+			allowed := float64(l.Free) + math.Log2(float64(l.Cap)/float64(l.Base)) + 2 +
+				2*float64(elapsed)/float64(l.Cap)
 			if n := float64(j - i + 1); n > allowed {
 				return fmt.Errorf("%v failures in %v, want at most %.1f", n, elapsed, allowed)
 			}
@@ -153,7 +156,8 @@ func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) e
 // checkWaitIsCapped checks that no wait exceeds the longest Cap, and that an attempt is admitted
 // after that long without attempts, even if the clock jumps.
 func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
-	t, now, longest := newThrottler(), start, max(smallConfig.Address.Cap, smallConfig.User.Cap, smallConfig.Known.Cap)
+	t, now, longest := newThrottler(), start, max(smallConfig.Address.Cap, smallConfig.User.Cap,
+		smallConfig.Known.Cap)
 	for range 100 {
 		user, address := fmt.Sprintf("user %d", draw("user", 3)), nthIPv4(draw("address", 3))
 		wait := t.Check(user, address, now)
@@ -286,7 +290,8 @@ func checkDroppedHasNoEffect(newThrottler func() throttler, draw drawFunc) error
 }
 
 var properties = map[string]property{
-	"one address": checkAddressLimit, "one user": checkUserLimit, "known address": checkKnownAddressNeverWaits, "capped": checkWaitIsCapped, "reset": checkSuccessClearsFailures,
+	"one address": checkAddressLimit, "one user": checkUserLimit,
+	"known address": checkKnownAddressNeverWaits, "capped": checkWaitIsCapped, "reset": checkSuccessClearsFailures,
 	"parallel": checkConcurrentAttempts, "dropped": checkDroppedHasNoEffect,
 }
 
@@ -390,22 +395,29 @@ func TestKeysGroupAddressesAndDoNotCollide(t *testing.T) {
 		return keysOf("u", netip.MustParseAddr(a)) == keysOf("u", netip.MustParseAddr(b))
 	}
 	for _, pair := range [][2]string{
-		{"192.0.2.1", "::ffff:192.0.2.1"}, {"2001:db8::1", "2001:db8::ffff:ffff:ffff:ffff"}, {"fe80::1%eth0", "fe80::1"},
+		{"192.0.2.1", "::ffff:192.0.2.1"}, {"2001:db8::1", "2001:db8::ffff:ffff:ffff:ffff"},
+		{"fe80::1%eth0", "fe80::1"},
 	} {
 		if !same(pair[0], pair[1]) {
 			t.Errorf("%s and %s have different keys, want the same", pair[0], pair[1])
 		}
 	}
-	for _, pair := range [][2]string{{"192.0.2.1", "192.0.2.2"}, {"2001:db8::1", "2001:db8:0:1::1"}, {"0.0.0.4", "::"}} {
+	for _, pair := range [][2]string{
+		{"192.0.2.1", "192.0.2.2"}, {"2001:db8::1", "2001:db8:0:1::1"}, {"0.0.0.4", "::"},
+	} {
 		if same(pair[0], pair[1]) {
 			t.Errorf("%s and %s have the same keys, want different ones", pair[0], pair[1])
 		}
 	}
 	seen := map[key]string{}
 	for _, user := range []string{"", "a", "b", "\x00a", "\xff"} {
-		for _, address := range []netip.Addr{{}, nthIPv4(1), ipv6InSubnet(1, 1), netip.MustParseAddr("::"), netip.MustParseAddr("0.0.0.0")} {
+		for _, address := range []netip.Addr{
+			{}, nthIPv4(1), ipv6InSubnet(1, 1), netip.MustParseAddr("::"), netip.MustParseAddr("0.0.0.0"),
+		} {
 			k := keysOf(user, address)
-			for key, description := range map[key]string{k.pair: fmt.Sprintf("%q at %v", user, address), k.user: fmt.Sprintf("%q", user)} {
+			for key, description := range map[key]string{
+				k.pair: fmt.Sprintf("%q at %v", user, address), k.user: fmt.Sprintf("%q", user),
+			} {
 				if other, ok := seen[key]; ok && other != description {
 					t.Errorf("%s has the same key as %s", description, other)
 				}

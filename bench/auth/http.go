@@ -32,7 +32,9 @@ type request func(s *session, conn *load.HTTP) error
 
 // measureSessions measures one part of the benchmark, with a new auth server in each round. Every
 // session calls step in a loop, and then calls check once.
-func (b *bench) measureSessions(ctx context.Context, part, title string, goal float64, step, check request) error {
+func (b *bench) measureSessions(
+	ctx context.Context, part, title string, goal float64, step, check request,
+) error {
 	results := b.Compare(ctx, b.Rounds, report.Rows(oursName),
 		func(ctx context.Context, _ int, dir string) (report.Figures, error) {
 			auth, sessionTokens, err := b.startWithSessions(ctx, dir, b.clients)
@@ -45,15 +47,17 @@ func (b *bench) measureSessions(ctx context.Context, part, title string, goal fl
 				sessions[i].Tokens = tokens
 			}
 			window := auth.ProfiledWindow(b.profile, "auth-"+part, b.Duration())
-			figures, err := auth.MeasureClients(ctx, b.clients, window, func(conn *load.HTTP, client, _ int) error {
-				return step(&sessions[client], conn)
-			})
+			figures, err := auth.MeasureClients(ctx, b.clients,
+				window, func(conn *load.HTTP, client, _ int) error {
+					return step(&sessions[client], conn)
+				})
 			if err != nil {
 				return nil, err
 			}
-			return figures, load.RunClients(ctx, auth.Addr, b.clients, func(conn *load.HTTP, client int) error {
-				return check(&sessions[client], conn)
-			})
+			return figures, load.RunClients(ctx, auth.Addr,
+				b.clients, func(conn *load.HTTP, client int) error {
+					return check(&sessions[client], conn)
+				})
 		})
 	results.Table(title,
 		report.Integer("requests/s").Of(proc.Rate).WithRange(),
@@ -100,7 +104,8 @@ func (s *session) refresh(conn *load.HTTP) error {
 
 // checkRotated verifies that the current tokens are active and the previous refresh token is not.
 func (s *session) checkRotated(conn *load.HTTP) error {
-	return errors.Join(checkActive(conn, s.Refresh, true), checkActive(conn, s.previousRefresh, false), s.introspect(conn))
+	return errors.Join(checkActive(conn, s.Refresh, true), checkActive(conn, s.previousRefresh, false),
+		s.introspect(conn))
 }
 
 func (s *session) introspect(conn *load.HTTP) error { return checkActive(conn, s.Access, true) }
@@ -119,5 +124,6 @@ func checkActive(conn *load.HTTP, token string, want bool) error {
 // runIntrospectPart measures introspections of access tokens.
 func (b *bench) runIntrospectPart(ctx context.Context) error {
 	title := b.Title("introspection of access tokens, %d clients", b.clients)
-	return b.measureSessions(ctx, "introspect", title, introspectGoal, (*session).introspect, (*session).introspect)
+	return b.measureSessions(ctx, "introspect", title, introspectGoal, (*session).introspect,
+		(*session).introspect)
 }

@@ -61,7 +61,8 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 		return nil, err
 	}
 	defer auth.Stop()
-	chat, err := proc.StartService(ctx, filepath.Join(dir, "chat"), []string{"AUTH_URL=http://" + auth.Addr}, b.chatProgram)
+	chat, err := proc.StartService(ctx, filepath.Join(dir, "chat"),
+		[]string{"AUTH_URL=http://" + auth.Addr}, b.chatProgram)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +118,9 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 // returns the latency percentiles. Latency is measured from the time a request was due, so it
 // includes any wait for a free connection. Requests that are still waiting after 2*d are not sent,
 // and their wait counts as their latency.
-func probeLatency(ctx context.Context, addr string, tokens authserver.Tokens, d time.Duration) (report.Figures, error) {
+func probeLatency(
+	ctx context.Context, addr string, tokens authserver.Tokens, d time.Duration,
+) (report.Figures, error) {
 	conns, err := load.DialAll(ctx, addr, probeConnections)
 	if err != nil {
 		return nil, err
@@ -135,7 +138,8 @@ func probeLatency(ctx context.Context, addr string, tokens authserver.Tokens, d 
 	err = load.RunConcurrently(probeConnections, func(i int) error {
 		for dueTime := range due {
 			if time.Since(start) < 2*d {
-				if _, err := conns[i].Expect(http.StatusOK, "GET", "/whoami", tokens.Bearer(), nil); err != nil {
+				if _, err := conns[i].Expect(http.StatusOK, "GET", "/whoami", tokens.Bearer(),
+					nil); err != nil {
 					return err
 				}
 			}
@@ -147,7 +151,9 @@ func probeLatency(ctx context.Context, addr string, tokens authserver.Tokens, d 
 }
 
 // keepLoggingIn logs in repeatedly until ctx ends. It pauses for a second after a 429 or 503.
-func keepLoggingIn(ctx context.Context, conn *load.HTTP, body []byte, succeeded, rejected *atomic.Int64) error {
+func keepLoggingIn(
+	ctx context.Context, conn *load.HTTP, body []byte, succeeded, rejected *atomic.Int64,
+) error {
 	for {
 		status, response, err := conn.Do("POST", "/login", load.JSON, body)
 		switch {

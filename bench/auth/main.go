@@ -43,7 +43,8 @@ func main() {
 	o.Register(3, "verify", "refresh", "introspect", "logins", "revoke")
 	flag.IntVar(&o.clients, "clients", 64, "number of clients in the refresh and introspect parts")
 	flag.IntVar(&o.logins, "logins", 100, "number of concurrent logins in the logins part")
-	flag.IntVar(&o.revocationCount, "ends", 200, "number of sessions to revoke, one at a time, in the revoke part")
+	flag.IntVar(&o.revocationCount, "ends", 200,
+		"number of sessions to revoke, one at a time, in the revoke part")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for CPU profiles of auth during refresh and introspect; if unset, none are saved")
 	flag.Parse()

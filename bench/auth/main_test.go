@@ -31,10 +31,12 @@ func TestChecksDetectWrongResponses(t *testing.T) {
 	if err := checkActive(conn, sessions[0].Access, true); err != nil {
 		t.Errorf("checkActive(valid token, true) = %v, want nil", err)
 	}
-	if checkActive(conn, sessions[0].Access, false) == nil || checkActive(conn, sessions[0].Access+"A", true) == nil {
+	if checkActive(conn, sessions[0].Access, false) == nil ||
+		checkActive(conn, sessions[0].Access+"A", true) == nil {
 		t.Error("checkActive(valid token, false) or checkActive(corrupt token, true) = nil, want errors from both")
 	}
-	if _, err := probeLatency(t.Context(), auth.Addr, authserver.Tokens{Access: "no.good.token"}, 50e6); err == nil {
+	if _, err := probeLatency(t.Context(), auth.Addr, authserver.Tokens{Access: "no.good.token"},
+		50e6); err == nil {
 		t.Error("probeLatency with an invalid token succeeded, want an error")
 	}
 }

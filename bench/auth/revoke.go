@@ -20,7 +20,8 @@ const revokeGoal = 100.0 // maximum p99, in ms
 // of a revoked session.
 func (b *bench) runRevokePart(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, report.Rows(oursName), b.measureRevocations)
-	title := fmt.Sprintf("delay until another service rejects a revoked token, %d sessions; (min..max) in parentheses",
+	title := fmt.Sprintf(
+		"delay until another service rejects a revoked token, %d sessions; (min..max) in parentheses",
 		b.revocationCount)
 	results.Table(title, report.Millis("p50"), report.Millis("p99").WithRange())
 	b.Goal("revocation p99, ms", "≤", results.Median(oursName, "p99"), revokeGoal)
@@ -33,7 +34,8 @@ func (b *bench) measureRevocations(ctx context.Context, _ int, dir string) (repo
 		return nil, err
 	}
 	defer auth.Stop()
-	v := verify.Start(ctx, verify.HTTP(&url.URL{Scheme: "http", Host: auth.Addr}, &http.Transport{}), verify.Options{Audience: "dongne"})
+	v := verify.Start(ctx, verify.HTTP(&url.URL{Scheme: "http", Host: auth.Addr}, &http.Transport{}),
+		verify.Options{Audience: "dongne"})
 	defer v.Close()
 	if err := auth.WaitUntil(ctx, v.Ready); err != nil {
 		return nil, err
@@ -56,7 +58,9 @@ func (b *bench) measureRevocations(ctx context.Context, _ int, dir string) (repo
 
 // timeRevocation revokes a session, and returns the time until the verifier rejects its access
 // token.
-func timeRevocation(ctx context.Context, conn *load.HTTP, v *verify.Verifier, session authserver.Tokens) (time.Duration, error) {
+func timeRevocation(
+	ctx context.Context, conn *load.HTTP, v *verify.Verifier, session authserver.Tokens,
+) (time.Duration, error) {
 	claims, err := v.Verify(session.Access)
 	if err != nil {
 		return 0, err
@@ -65,7 +69,8 @@ func timeRevocation(ctx context.Context, conn *load.HTTP, v *verify.Verifier, se
 	stop := v.AfterRevoked(claims, func() { close(revoked) })
 	defer stop()
 	start := time.Now()
-	if _, err := conn.Post("/oauth2/revoke", authserver.FormType, []byte("token="+session.Refresh)); err != nil {
+	if _, err := conn.Post("/oauth2/revoke", authserver.FormType,
+		[]byte("token="+session.Refresh)); err != nil {
 		return 0, err
 	}
 	select {

@@ -102,14 +102,17 @@ func (s *Server) CreateSessions(ctx context.Context, n int) ([]Tokens, error) {
 	expires := time.Now().Add(legacyTokenLifetime).UTC().Format(time.RFC3339)
 	legacyToken := func(i int) string { return fmt.Sprintf("legacy-%d-%d", uniquePrefix, i) }
 	for i := range n {
-		fmt.Fprintf(&importBody, "{\"token\":%q,\"user\":%q,\"expires_at\":%q}\n", legacyToken(i), ids[i%len(ids)], expires)
+		fmt.Fprintf(&importBody, "{\"token\":%q,\"user\":%q,\"expires_at\":%q}\n",
+			legacyToken(i), ids[i%len(ids)], expires)
 	}
-	if err := s.callJSON(ctx, "POST", "/migrate", s.admin.Bearer()+"Content-Type: application/x-ndjson\r\n", importBody.Bytes(), nil); err != nil {
+	if err := s.callJSON(ctx, "POST", "/migrate",
+		s.admin.Bearer()+"Content-Type: application/x-ndjson\r\n", importBody.Bytes(), nil); err != nil {
 		return nil, err
 	}
 	sessions := make([]Tokens, n)
 	for i := range sessions {
-		form := "grant_type=" + tokenExchangeGrant + "&subject_token_type=" + legacyTokenType + "&subject_token=" + legacyToken(i)
+		form := "grant_type=" + tokenExchangeGrant + "&subject_token_type=" + legacyTokenType +
+			"&subject_token=" + legacyToken(i)
 		if err := s.callJSON(ctx, "POST", "/oauth2/token", FormType, []byte(form), &sessions[i]); err != nil {
 			return nil, err
 		}

@@ -106,7 +106,8 @@ func (r *fanOutRun) allowedLead() int {
 	r.mu.Lock()
 	startProgress := r.startProgress
 	r.mu.Unlock()
-	perSecond := float64(r.streamGroup.Progress().Slowest-startProgress.Slowest) / time.Since(startProgress.Time).Seconds()
+	perSecond := float64(r.streamGroup.Progress().Slowest-startProgress.Slowest) /
+		time.Since(startProgress.Time).Seconds()
 	return int(min(max(perSecond, minLead), maxLead))
 }
 
@@ -228,7 +229,9 @@ func (r *fanOutRun) measureThroughput(ctx context.Context, o options, inFlight i
 	}
 	done := make(chan error, 1)
 	go func() {
-		done <- load.RunConcurrently(connections, func(i int) error { return r.publishUntilStopped(publishers[i], batch) })
+		done <- load.RunConcurrently(connections, func(i int) error {
+			return r.publishUntilStopped(publishers[i], batch)
+		})
 	}()
 	figures, err := r.measureWindow(ctx, o)
 	r.stop()

@@ -82,12 +82,15 @@ func (b *benchmark) runHistoryPart(ctx context.Context) error {
 		report.FormatCount(b.rooms), b.durablePublishers, pageReaders, pageMessages),
 		report.Number(replayFigure, "%.1f s"), report.Number(readyFigure, "%.2f s").WithRange(),
 		report.Number(anonFigure, "%.0f MiB"),
-		report.Integer("writes/s").Of("write "+proc.Rate), report.Integer("per CPU s").Of("write "+proc.PerCPU),
+		report.Integer("writes/s").Of("write "+proc.Rate),
+		report.Integer("per CPU s").Of("write "+proc.PerCPU),
 		report.Millis("p99").Of("write p99"),
-		report.Integer("newest pages/s").Of("page "+proc.Rate), report.Integer("per CPU s").Of("page "+proc.PerCPU),
+		report.Integer("newest pages/s").Of("page "+proc.Rate),
+		report.Integer("per CPU s").Of("page "+proc.PerCPU),
 		report.Integer("old pages/s").Of("old page "+proc.Rate))
 	if b.limitMiB > 0 && len(results.Row(large.name).Rounds) > 0 {
-		fmt.Fprintf(b.Out, "  dongne ran under a memory limit of %d MiB, and the baseline without one\n\n", b.limitMiB)
+		fmt.Fprintf(b.Out,
+			"  dongne ran under a memory limit of %d MiB, and the baseline without one\n\n", b.limitMiB)
 	}
 	b.Goal("RssAnon, large log ÷ small log", "≤",
 		results.Ratio(large.name, current.name, anonFigure), memoryGrowthGoal)
@@ -117,7 +120,9 @@ func (b *benchmark) prepare(ctx context.Context, inst *installation) error {
 }
 
 // startInstallation starts the server, and returns it with the time that it took to become ready.
-func (b *benchmark) startInstallation(ctx context.Context, inst *installation) (*proc.Server, time.Duration, error) {
+func (b *benchmark) startInstallation(
+	ctx context.Context, inst *installation,
+) (*proc.Server, time.Duration, error) {
 	start := time.Now()
 	env := []string{"SENDS_PER_SECOND=1000000"}
 	s, err := proc.StartService(ctx, inst.dir, env, inst.cgroup.Command(inst.program)...)
@@ -155,7 +160,9 @@ func (b *benchmark) measureInstallation(ctx context.Context, inst *installation)
 }
 
 // measureRequests measures each kind of request in turn, and the highest memory use after any of them.
-func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, inst *installation) (report.Figures, error) {
+func (b *benchmark) measureRequests(
+	ctx context.Context, s *proc.Server, inst *installation,
+) (report.Figures, error) {
 	if err := inst.log.warmUp(ctx, s.Addr); err != nil {
 		return nil, err
 	}
@@ -178,9 +185,10 @@ func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, inst *i
 			randoms[i] = rand.New(rand.NewPCG(rand.Uint64(), 0))
 		}
 		window := s.ProfiledWindow(b.profile, filepath.Base(inst.dir)+" "+kind.name, b.Duration())
-		measured, err := s.MeasureSteadyState(ctx, kind.clients, 1, b.Duration(), window, func(client, _ int) error {
-			return kind.send(conns[client], randoms[client])
-		})
+		measured, err := s.MeasureSteadyState(ctx, kind.clients, 1, b.Duration(),
+			window, func(client, _ int) error {
+				return kind.send(conns[client], randoms[client])
+			})
 		conns.Close()
 		if err != nil {
 			return nil, err
@@ -217,7 +225,8 @@ func (l *bigLog) post(conn *load.HTTP, random *rand.Rand) error {
 	key := strconv.FormatUint(random.Uint64(), 36)
 	headers := "X-User: " + userName(i) + "\r\nIdempotency-Key: " + key + "\r\n" + load.JSON
 	body := []byte(`{"text":"` + messageText + `"}`)
-	_, err := conn.Expect(http.StatusCreated, "POST", "/rooms/"+l.rooms[i].String()+"/messages", headers, body)
+	_, err := conn.Expect(http.StatusCreated, "POST", "/rooms/"+l.rooms[i].String()+"/messages",
+		headers, body)
 	return err
 }
 

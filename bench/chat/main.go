@@ -50,7 +50,8 @@ func main() {
 	o.Register(2, "fanout", "idle", "durable", "history")
 	flag.IntVar(&o.streams, "streams", 1000, "number of streams in the fanout part, at most 1,900")
 	flag.IntVar(&o.publishers, "publishers", 8, "number of publishers in the fanout part")
-	flag.IntVar(&o.idleStreams, "idle", 5000, "number of streams in the idle part; ulimit -n must allow this many")
+	flag.IntVar(&o.idleStreams, "idle", 5000,
+		"number of streams in the idle part; ulimit -n must allow this many")
 	flag.IntVar(&o.durablePublishers, "ackers", 64, "number of publishers in the durable and history parts")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for profiles of the servers written in Go; if unset, none are saved")

@@ -32,7 +32,10 @@ var findAll = sync.OnceValues(func() (systems, error) {
 	return findSystems(context.Background(), programsDir)
 })
 
-var tiny = options{Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idleStreams: 100, durablePublishers: 8}
+var tiny = options{
+	Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idleStreams: 100,
+	durablePublishers: 8,
+}
 
 // availableSystems returns the systems that can be started on this machine, with dongne first.
 func availableSystems(t *testing.T) []system {
@@ -111,7 +114,9 @@ func TestMeasurementsDetectFaults(t *testing.T) {
 		!strings.Contains(err.Error(), "sampled streams are incorrect") {
 		t.Errorf("measureFanOut with a replaced message: error %v, want incorrect streams", err)
 	}
-	extra := withFault(chat, func(p publisher, i int) error { return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1)) })
+	extra := withFault(chat, func(p publisher, i int) error {
+		return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1))
+	})
 	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tiny, 1); err == nil ||
 		!strings.Contains(err.Error(), "the streams received") {
 		t.Errorf("measureFanOut with an extra message: error %v, want a wrong message count", err)

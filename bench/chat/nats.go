@@ -27,7 +27,8 @@ func natsServer(program string, jetStream bool) func(context.Context, string, []
 		}
 		config := fmt.Sprintf("listen: %q\nprof_port: %s\nping_interval: \"10m\"\n", addrs[0], ports[1])
 		if jetStream {
-			config += fmt.Sprintf("jetstream { store_dir: %q, sync_interval: always }\n", filepath.Join(dir, "store"))
+			config += fmt.Sprintf("jetstream { store_dir: %q, sync_interval: always }\n",
+				filepath.Join(dir, "store"))
 		}
 		file := filepath.Join(dir, "nats.conf")
 		if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
@@ -57,8 +58,10 @@ const natsConnect = "CONNECT {\"verbose\":false,\"pedantic\":false,\"lang\":\"go
 // enableJetStream creates a JetStream stream that stores the subject, and switches s to publishers
 // that wait for acknowledgments.
 func (s *server) enableJetStream(ctx context.Context, addr, subject string) error {
-	streamConfig, _ := json.Marshal(map[string]any{"name": "BENCH", "subjects": []string{subject}, "storage": "file",
-		"retention": "limits", "discard": "old", "num_replicas": 1, "max_consumers": -1, "max_msgs": -1, "max_bytes": -1})
+	streamConfig, _ := json.Marshal(map[string]any{"name": "BENCH", "subjects": []string{subject},
+		"storage":   "file",
+		"retention": "limits", "discard": "old", "num_replicas": 1, "max_consumers": -1,
+		"max_msgs": -1, "max_bytes": -1})
 	if _, err := requestNATS(ctx, addr, "$JS.API.STREAM.CREATE.BENCH", streamConfig); err != nil {
 		return fmt.Errorf("create a JetStream stream: %w", err)
 	}
@@ -107,7 +110,11 @@ func dialNATS(ctx context.Context, addr string) (*natsConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &natsConn{conn: conn, r: bufio.NewReader(conn), stop: context.AfterFunc(ctx, func() { conn.Close() })}
+	c := &natsConn{
+		conn: conn,
+		r:    bufio.NewReader(conn),
+		stop: context.AfterFunc(ctx, func() { conn.Close() }),
+	}
 	_, port, _ := net.SplitHostPort(conn.LocalAddr().String())
 	c.inbox = natsInbox + port
 	_, err = fmt.Fprintf(conn, "%sSUB %s 1\r\n", natsConnect, c.inbox)

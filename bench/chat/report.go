@@ -41,7 +41,8 @@ func (b *benchmark) runFanOutPart(ctx context.Context) error {
 		})
 	results.Table(b.Title("fan-out: %d publishers, %d streams, latency at %d messages/s", b.publishers,
 		b.streams, latencyRate),
-		report.Integer("in flight"), report.Integer("publishes/s"), report.Integer("deliveries/s").WithRange(),
+		report.Integer("in flight"), report.Integer("publishes/s"),
+		report.Integer("deliveries/s").WithRange(),
 		report.Integer("per CPU s of the server"), report.Number("server cores", "%.2f"),
 		report.Number("reader cores", "%.2f"), report.Number("cores of other processes", "%.2f"),
 		report.Number("write calls/delivery", "%.4f"), report.Millis("p50"), report.Millis("p99"))

@@ -154,7 +154,8 @@ func createRooms(ctx context.Context, addr string, rooms []room) ([]string, erro
 	ids := make([]string, len(rooms))
 	for i, r := range rooms {
 		body, _ := json.Marshal(map[string]any{"kind": "group", "name": r.name, "members": r.members})
-		response, err := conn.Expect(http.StatusCreated, "POST", "/rooms", "X-User: "+r.members[0]+"\r\n"+load.JSON, body)
+		response, err := conn.Expect(http.StatusCreated, "POST", "/rooms",
+			"X-User: "+r.members[0]+"\r\n"+load.JSON, body)
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +181,8 @@ func (p *chatPublisher) publish(first, n int) error {
 		p.body = append(p.body[:0], `{"text":"`...)
 		p.body = load.AppendMessage(p.body, i)
 		p.body = append(p.body, `"}`...)
-		headers := "X-User: " + p.user + "\r\nContent-Type: application/json\r\nIdempotency-Key: k" + strconv.Itoa(i) + "\r\n"
+		headers := "X-User: " + p.user + "\r\nContent-Type: application/json\r\nIdempotency-Key: k" +
+			strconv.Itoa(i) + "\r\n"
 		if _, err := p.conn.Expect(http.StatusCreated, "POST", "/rooms/"+p.room+"/messages",
 			headers, p.body); err != nil {
 			return err

@@ -39,7 +39,10 @@ type country struct {
 
 // generateCountry writes the country's GeoJSON file, and measures the time to build its dataset.
 func (b *benchmark) generateCountry(ctx context.Context) error {
-	c := &country{geoJSONFile: filepath.Join(b.Dir, "country.json"), datasetFile: filepath.Join(b.Dir, "country.geo")}
+	c := &country{
+		geoJSONFile: filepath.Join(b.Dir, "country.json"),
+		datasetFile: filepath.Join(b.Dir, "country.geo"),
+	}
 	file, err := os.Create(c.geoJSONFile)
 	if err != nil {
 		return err

@@ -96,7 +96,8 @@ func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 			})
 			return report.Figures{rate: batchPoints / cpu}, err
 		})
-	results.Table(report.FormatCount(batchPoints)+" points per batch lookup (dongne over HTTP)", report.Integer(rate))
+	results.Table(report.FormatCount(batchPoints)+" points per batch lookup (dongne over HTTP)",
+		report.Integer(rate))
 	b.Goal("points per CPU second in HTTP batches", "≥", results.Median(oursName, rate), batchGoal)
 	b.Goal("points per CPU second in HTTP batches ÷ a join in PostGIS", "≥",
 		results.Ratio(oursName, postgisName, rate), batchPeerGoal)
@@ -104,8 +105,13 @@ func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 
 // measureBatch returns the service's CPU seconds for one request with all points. It verifies the
 // first response.
-func (s *service) measureBatch(ctx context.Context, c *country, points []orb.Point, d time.Duration) (cpu float64, err error) {
-	request, err := json.Marshal(map[string]any{"points": points, "layers": []string{c.coverage.Layers()[finestLayer].Name}})
+func (s *service) measureBatch(
+	ctx context.Context, c *country, points []orb.Point, d time.Duration,
+) (cpu float64, err error) {
+	request, err := json.Marshal(map[string]any{
+		"points": points,
+		"layers": []string{c.coverage.Layers()[finestLayer].Name},
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -142,7 +148,8 @@ func (c *country) checkBatchResponse(points []orb.Point, body []byte) error {
 			want = []string{c.regions()[number].ID}
 		}
 		if !slices.Equal(response.Items[i].IDs, want) {
-			return fmt.Errorf("point %v is in %v, but the service returned %v", point, want, response.Items[i].IDs)
+			return fmt.Errorf("point %v is in %v, but the service returned %v",
+				point, want, response.Items[i].IDs)
 		}
 	}
 	return nil
@@ -157,9 +164,10 @@ func (b *benchmark) compareSingleRequests(ctx context.Context, s *service) {
 	}
 	paths := [][]string{{emptyPath}, b.lookupPaths(), tiles}
 	rows := report.Rows("an empty handler", "a lookup", "a cached tile")
-	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-		return s.measurePaths(ctx, paths[i], load.For(b.Duration()))
-	})
+	results := b.Compare(ctx, b.Rounds,
+		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			return s.measurePaths(ctx, paths[i], load.For(b.Duration()))
+		})
 	results.Table("single HTTP requests",
 		report.Number("CPU µs", "%.1f"), report.Integer("per CPU s").Of(proc.PerCPU), report.Millis("p99"))
 	b.Goal("HTTP lookups per CPU second ÷ an empty handler", "≥",
@@ -176,7 +184,9 @@ func (b *benchmark) lookupPaths() (paths []string) {
 
 // measurePaths measures clients that cycle through paths during the window. It first requests each
 // path once, to warm the caches.
-func (s *service) measurePaths(ctx context.Context, paths []string, window load.Window) (report.Figures, error) {
+func (s *service) measurePaths(
+	ctx context.Context, paths []string, window load.Window,
+) (report.Figures, error) {
 	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
 		return nil, err

@@ -43,40 +43,48 @@ func (b *benchmark) runLookupPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
-		var result lookupResult
-		if rows[i].Name == postgisName {
-			result, err = b.postgis.measure(ctx, points, b.Duration())
-		} else {
-			result, err = proc.RunInWorker[lookupResult](ctx,
-				task{rows[i].Name, b.country.geoJSONFile, b.country.datasetFile, b.seed, b.lookupPoints, b.Duration()})
-		}
-		if err != nil {
-			return nil, err
-		}
-		result.Figures["correct"] = percentCorrect(result.Regions, expected)
-		return result.Figures, nil
-	})
+	results := b.Compare(ctx, b.Rounds,
+		rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
+			var result lookupResult
+			if rows[i].Name == postgisName {
+				result, err = b.postgis.measure(ctx, points, b.Duration())
+			} else {
+				result, err = proc.RunInWorker[lookupResult](ctx,
+					task{
+						rows[i].Name, b.country.geoJSONFile, b.country.datasetFile, b.seed,
+						b.lookupPoints, b.Duration(),
+					})
+			}
+			if err != nil {
+				return nil, err
+			}
+			result.Figures["correct"] = percentCorrect(result.Regions, expected)
+			return result.Figures, nil
+		})
 	ours := results.Row(oursName)
 	if correct := ours.Median("correct"); ours.SkipReason == "" && correct < minCorrectPercent {
 		b.Failed = errors.Join(b.Failed, fmt.Errorf("only %.3f %% of the lookups were correct", correct))
 	}
 	results.Table("single point lookups",
 		report.Integer(rateFigure), report.Number(p99Figure, "%.2f"), report.Integer("allocations"),
-		report.Number("correct", percentFormat), report.Number(oneRegionFigure, percentFormat), report.Number(heapFigure, "%.1f"))
+		report.Number("correct", percentFormat), report.Number(oneRegionFigure, percentFormat),
+		report.Number(heapFigure, "%.1f"))
 	for _, peer := range []string{tidwallName, s2Name} {
 		b.Goal("lookups per CPU second ÷ "+peer, "≥", results.Ratio(oursName, peer, rateFigure), lookupGoal)
 	}
 	b.Goal("p99 of lookups, µs", "≤", ours.Median(p99Figure), p99Goal)
 	b.Goal("border points in exactly one region, percent", "≥", ours.Median(oneRegionFigure), 100)
 	b.Goal("heap with one dataset, MB", "≤", ours.Median(heapFigure), heapGoal)
-	b.Goal("heap during a replacement ÷ heap with one dataset", "≤", ours.Median(swapHeapFigure)/ours.Median(heapFigure),
+	b.Goal("heap during a replacement ÷ heap with one dataset", "≤",
+		ours.Median(swapHeapFigure)/ours.Median(heapFigure),
 		swapGoal)
 	return nil
 }
 
 // measure measures lookups in PostGIS. It does not measure memory.
-func (p *postgis) measure(ctx context.Context, points []orb.Point, d time.Duration) (result lookupResult, err error) {
+func (p *postgis) measure(
+	ctx context.Context, points []orb.Point, d time.Duration,
+) (result lookupResult, err error) {
 	checked := points[:min(len(points), maxCheckedPoints)]
 	result.Regions, _, err = p.locateAll(ctx, checked)
 	if err != nil {
@@ -101,7 +109,10 @@ func (p *postgis) measure(ctx context.Context, points []orb.Point, d time.Durati
 		_, err := p.locate(ctx, points[i%len(points)])
 		return err
 	})
-	result.Figures = report.Figures{rateFigure: 1 / cpu, oneRegionFigure: 100 * inOneRegion / float64(len(counts))}
+	result.Figures = report.Figures{
+		rateFigure:      1 / cpu,
+		oneRegionFigure: 100 * inOneRegion / float64(len(counts)),
+	}
 	return result, err
 }
 

@@ -45,7 +45,14 @@ type options struct {
 }
 
 // quick holds options that are small enough for a test.
-var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, regions: 60, lookupPoints: 500, trianglePoints: 1000, swaps: 4, seed: 1}
+var quick = options{
+	Options:        report.Options{Seconds: 0.05, Rounds: 1},
+	regions:        60,
+	lookupPoints:   500,
+	trianglePoints: 1000,
+	swaps:          4,
+	seed:           1,
+}
 
 const setupShare = 0.4 // maximum fraction of the time for starting the peers
 

@@ -87,7 +87,9 @@ func (p *postgis) insertRegions(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		rows.Queue("INSERT INTO regions VALUES ($1, $2, $3, $4, ST_SetSRID(ST_GeomFromGeoJSON($5), 4326))", i, s.id, s.name, s.parent,
+		rows.Queue(
+			"INSERT INTO regions VALUES ($1, $2, $3, $4, ST_SetSRID(ST_GeomFromGeoJSON($5), 4326))", i,
+			s.id, s.name, s.parent,
 			fmt.Sprintf(`{"type":"MultiPolygon","coordinates":%s}`, coordinates))
 	}
 	if err := p.conn.SendBatch(ctx, &rows).Close(); err != nil {
@@ -109,15 +111,18 @@ func (p *postgis) stop() {
 
 // locateAll looks up many points in one query. For each point, it returns the last region that contains
 // it (or region.None), and the number of regions that contain it.
-func (p *postgis) locateAll(ctx context.Context, points []orb.Point) (numbers []int32, counts []int, err error) {
+func (p *postgis) locateAll(
+	ctx context.Context, points []orb.Point,
+) (numbers []int32, counts []int, err error) {
 	x, y := make([]float64, len(points)), make([]float64, len(points))
 	numbers, counts = make([]int32, len(points)), make([]int, len(points))
 	for i, point := range points {
 		x[i], y[i] = point[0], point[1]
 		numbers[i] = region.None
 	}
-	rows, err := p.conn.Query(ctx, "SELECT p.n, r.number FROM unnest($1::float8[], $2::float8[]) WITH ORDINALITY AS p (x, y, n) JOIN regions r "+
-		"ON ST_Contains(r.geom, ST_SetSRID(ST_MakePoint(p.x, p.y), 4326))", x, y)
+	rows, err := p.conn.Query(ctx,
+		"SELECT p.n, r.number FROM unnest($1::float8[], $2::float8[]) WITH ORDINALITY AS p (x, y, n) JOIN regions r "+
+			"ON ST_Contains(r.geom, ST_SetSRID(ST_MakePoint(p.x, p.y), 4326))", x, y)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -133,7 +138,8 @@ func (p *postgis) locateAll(ctx context.Context, points []orb.Point) (numbers []
 
 // locate returns the region that contains a point, or region.None.
 func (p *postgis) locate(ctx context.Context, point orb.Point) (number int32, err error) {
-	err = p.conn.QueryRow(ctx, "SELECT number FROM regions WHERE ST_Contains(geom, ST_SetSRID(ST_MakePoint($1, $2), 4326)) LIMIT 1",
+	err = p.conn.QueryRow(ctx,
+		"SELECT number FROM regions WHERE ST_Contains(geom, ST_SetSRID(ST_MakePoint($1, $2), 4326)) LIMIT 1",
 		point[0], point[1]).Scan(&number)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return region.None, nil

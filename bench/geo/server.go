@@ -31,6 +31,8 @@ func serveGeo(ctx context.Context, _ string) error {
 		serve.Service{Name: "geo", Routes: routes, Streams: api.Streams, ErrorMappings: api.ErrorMappings})
 }
 
-func buildFile(ctx context.Context, file io.Reader, o archive.Options, progress func(string, float64)) (*dataset.Dataset, error) {
+func buildFile(
+	ctx context.Context, file io.Reader, o archive.Options, progress func(string, float64),
+) (*dataset.Dataset, error) {
 	return build.File(ctx, file, o.Bytes, source.Options{}, o.ValidFrom, progress)
 }

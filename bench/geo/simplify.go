@@ -32,30 +32,36 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	drawn := [2][]orb.MultiPolygon{b.country.polygonsAtZoom(region.MaxZoom), b.country.polygonsAtZoom(simplifyZoom)}
+	drawn := [2][]orb.MultiPolygon{
+		b.country.polygonsAtZoom(region.MaxZoom), b.country.polygonsAtZoom(simplifyZoom),
+	}
 	share := float64(countVertices(drawn[1])) / float64(countVertices(drawn[0]))
 	var source []orb.MultiPolygon
 	for _, s := range shapes {
 		source = append(source, s.polygons)
 	}
-	rows := []report.Row{{Name: oursName}, {Name: mapshaperName, SkipReason: b.node.skipReason}, {Name: "orb"}}
-	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-		switch i {
-		case 0:
-			cpu, err := b.country.measureSimplification(b.Duration())
-			return compareShapes(drawn[0], drawn[1], cpu), err
-		case 1:
-			after, cpu, err := b.node.simplify(ctx, source, share)
+	rows := []report.Row{
+		{Name: oursName}, {Name: mapshaperName, SkipReason: b.node.skipReason}, {Name: "orb"},
+	}
+	results := b.Compare(ctx, b.Rounds,
+		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			switch i {
+			case 0:
+				cpu, err := b.country.measureSimplification(b.Duration())
+				return compareShapes(drawn[0], drawn[1], cpu), err
+			case 1:
+				after, cpu, err := b.node.simplify(ctx, source, share)
+				return compareShapes(source, after, cpu), err
+			}
+			var after []orb.MultiPolygon
+			cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
+				after = simplifyEach(source, share)
+				return nil
+			})
 			return compareShapes(source, after, cpu), err
-		}
-		var after []orb.MultiPolygon
-		cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
-			after = simplifyEach(source, share)
-			return nil
 		})
-		return compareShapes(source, after, cpu), err
-	})
-	results.Table("simplification", report.Number("CPU s", "%.2f"), report.Number("points remaining", percentFormat),
+	results.Table("simplification", report.Number("CPU s", "%.2f"),
+		report.Number("points remaining", percentFormat),
 		report.Number("neighbors preserved", percentFormat), report.Integer("regions lost"))
 	b.Goal("neighbors preserved by simplification, percent", "≥",
 		results.Median(oursName, "neighbors preserved"), 100)
@@ -106,7 +112,8 @@ func simplifyEach(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 			var simplified orb.Polygon
 			for _, ring := range polygon {
 				keep := max(4, int(share*float64(len(ring))))
-				simplified = append(simplified, simplifier.Visvalingam(math.MaxFloat64, keep).Ring(ring.Clone()))
+				simplified = append(simplified,
+					simplifier.Visvalingam(math.MaxFloat64, keep).Ring(ring.Clone()))
 			}
 			after[i] = append(after[i], simplified)
 		}
@@ -115,11 +122,17 @@ func simplifyEach(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 }
 
 // simplify simplifies the regions with mapshaper, and returns the result and the CPU seconds.
-func (n *nodePeers) simplify(ctx context.Context, all []orb.MultiPolygon, share float64) (after []orb.MultiPolygon, cpu float64, err error) {
+func (n *nodePeers) simplify(
+	ctx context.Context, all []orb.MultiPolygon, share float64,
+) (after []orb.MultiPolygon, cpu float64, err error) {
 	type object map[string]any
 	features := make([]object, len(all))
 	for i, polygons := range all {
-		features[i] = object{"type": "Feature", "properties": object{"number": i}, "geometry": object{"type": "MultiPolygon", "coordinates": polygons}}
+		features[i] = object{
+			"type":       "Feature",
+			"properties": object{"number": i},
+			"geometry":   object{"type": "MultiPolygon", "coordinates": polygons},
+		}
 	}
 	text, err := json.Marshal(object{"type": "FeatureCollection", "features": features})
 	if err != nil {

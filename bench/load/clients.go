@@ -70,7 +70,9 @@ func For(d time.Duration) Window {
 
 // Repeat runs a closed loop: each client calls step with i = 0, 1, 2 and so on, at least once,
 // until the window ends or a step fails. It returns how long each call took.
-func Repeat(ctx context.Context, clients int, window Window, step func(client, i int) error) ([]time.Duration, error) {
+func Repeat(
+	ctx context.Context, clients int, window Window, step func(client, i int) error,
+) ([]time.Duration, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	latencies := make([][]time.Duration, clients)

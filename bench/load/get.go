@@ -10,7 +10,9 @@ import (
 
 // Send is like HTTP.Expect, but uses a new connection and closes it. An idle connection would add
 // to the server's measured memory.
-func Send(ctx context.Context, addr string, status int, method, path, headers string, body []byte) ([]byte, error) {
+func Send(
+	ctx context.Context, addr string, status int, method, path, headers string, body []byte,
+) ([]byte, error) {
 	conn, err := DialHTTP(ctx, addr)
 	if err != nil {
 		return nil, err

@@ -39,7 +39,12 @@ func DialHTTP(ctx context.Context, addr string) (*HTTP, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &HTTP{conn: conn, r: bufio.NewReader(conn), cancelClose: context.AfterFunc(ctx, func() { conn.Close() }), host: addr}, nil
+	return &HTTP{
+		conn:        conn,
+		r:           bufio.NewReader(conn),
+		cancelClose: context.AfterFunc(ctx, func() { conn.Close() }),
+		host:        addr,
+	}, nil
 }
 
 // Close closes the connection.
@@ -51,7 +56,8 @@ func (c *HTTP) Close() {
 // Do sends a request and returns the response's status and body. The body is valid until the next
 // call. headers consists of complete header lines, each ending in \r\n.
 func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error) {
-	c.buf = fmt.Appendf(c.buf[:0], "%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n%s", method, path, c.host, headers, len(body), body)
+	c.buf = fmt.Appendf(c.buf[:0], "%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n%s",
+		method, path, c.host, headers, len(body), body)
 	if _, err := c.conn.Write(c.buf); err != nil {
 		return 0, nil, err
 	}

@@ -30,7 +30,8 @@ func framedMessages(numbers ...int) []byte {
 }
 
 func TestMessageHasFixedLengthAndEndMarker(t *testing.T) {
-	if message := AppendMessage(nil, 123); len(message) != MessageBytes || bytes.IndexByte(message, endMarker) != MessageBytes-1 {
+	if message := AppendMessage(nil, 123); len(message) != MessageBytes ||
+		bytes.IndexByte(message, endMarker) != MessageBytes-1 {
 		t.Errorf("AppendMessage(nil, 123) = %q, want %d bytes ending in the marker", message, MessageBytes)
 	}
 }
@@ -95,8 +96,9 @@ func newStreamServer(t *testing.T) *streamServer {
 // connection.
 func openTestStreams(t *testing.T, count int) (*StreamGroup, []net.Conn) {
 	server := newStreamServer(t)
-	streams := must(OpenStreams(t.Context(), StreamConfig{Addr: server.addr, Count: count, Rooms: []string{"a", "b"},
-		Request: "hello {stream}", Ready: "welcome\n"}))
+	streams := must(OpenStreams(t.Context(),
+		StreamConfig{Addr: server.addr, Count: count, Rooms: []string{"a", "b"},
+			Request: "hello {stream}", Ready: "welcome\n"}))
 	t.Cleanup(streams.Close)
 	conns := make([]net.Conn, count)
 	for i := range conns {
@@ -159,8 +161,9 @@ func TestStreamGroupDetectsIncorrectDelivery(t *testing.T) {
 func TestStreamGroupFailsWhenContextIsCanceled(t *testing.T) {
 	server := newStreamServer(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	streams := must(OpenStreams(ctx, StreamConfig{Addr: server.addr, Count: 2, Rooms: []string{"a"}, Request: "hello",
-		Ready: "welcome\n"}))
+	streams := must(OpenStreams(ctx,
+		StreamConfig{Addr: server.addr, Count: 2, Rooms: []string{"a"}, Request: "hello",
+			Ready: "welcome\n"}))
 	defer streams.Close()
 	cancel()
 	if streams.Wait(1) == nil {
@@ -171,8 +174,9 @@ func TestStreamGroupFailsWhenContextIsCanceled(t *testing.T) {
 func TestOpenStreamsErrorIncludesResponse(t *testing.T) {
 	srv := httptest.NewServer(http.NotFoundHandler())
 	defer srv.Close()
-	_, err := OpenStreams(t.Context(), StreamConfig{Addr: srv.Listener.Addr().String(), Count: 1, Rooms: []string{"a"},
-		Request: "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", Ready: "\r\n\r\n"})
+	_, err := OpenStreams(t.Context(),
+		StreamConfig{Addr: srv.Listener.Addr().String(), Count: 1, Rooms: []string{"a"},
+			Request: "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", Ready: "\r\n\r\n"})
 	if err == nil || !strings.Contains(err.Error(), "404 Not Found") {
 		t.Errorf("OpenStreams: error %v, want one that contains the response's status", err)
 	}
@@ -217,10 +221,13 @@ func TestHTTPReadsChunksAndAHeader(t *testing.T) {
 	defer conn.Close()
 	conn.WatchHeader = "x-mark"
 	for range 2 {
-		if status, body, err := conn.Do("GET", "/chunks", "", nil); status != 200 || string(body) != want || err != nil || conn.WatchedValue != "yes" {
-			t.Fatalf("Do(/chunks) = %d, %d bytes, %v, mark %q; want 200, %d bytes, mark yes", status, len(body), err, conn.WatchedValue, len(want))
+		if status, body, err := conn.Do("GET", "/chunks", "", nil); status != 200 ||
+			string(body) != want || err != nil || conn.WatchedValue != "yes" {
+			t.Fatalf("Do(/chunks) = %d, %d bytes, %v, mark %q; want 200, %d bytes, mark yes",
+				status, len(body), err, conn.WatchedValue, len(want))
 		}
-		if status, body, err := conn.Do("GET", "/empty", "", nil); status != 200 || len(body) > 0 || err != nil || conn.WatchedValue != "" {
+		if status, body, err := conn.Do("GET", "/empty", "", nil); status != 200 || len(body) > 0 ||
+			err != nil || conn.WatchedValue != "" {
 			t.Fatalf("Do(/empty) = %d, %q, %v, mark %q; want 200 and nothing", status, body, err, conn.WatchedValue)
 		}
 	}
@@ -254,11 +261,14 @@ func TestMetricsSumsOverLabels(t *testing.T) {
 }
 
 func TestSaveProfile(t *testing.T) {
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL) }))
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, r.URL)
+	}))
 	defer srv.Close()
 	dir, addr := t.TempDir(), srv.Listener.Addr().String()
 	for _, dirAndAddr := range [][2]string{{"", addr}, {dir, ""}} {
-		if err := SaveProfile(t.Context(), dirAndAddr[0], "none", dirAndAddr[1], "profile", time.Second); err != nil {
+		if err := SaveProfile(t.Context(), dirAndAddr[0], "none", dirAndAddr[1], "profile",
+			time.Second); err != nil {
 			t.Errorf("SaveProfile without a directory or an address = %v, want nil", err)
 		}
 	}

@@ -16,7 +16,8 @@ func SaveProfile(ctx context.Context, dir, name, debugAddr, kind string, d time.
 	if dir == "" || debugAddr == "" {
 		return nil
 	}
-	profile, err := Get(ctx, debugAddr, fmt.Sprintf("/debug/pprof/%s?seconds=%d", kind, max(1, int(d.Seconds()))))
+	profile, err := Get(ctx, debugAddr,
+		fmt.Sprintf("/debug/pprof/%s?seconds=%d", kind, max(1, int(d.Seconds()))))
 	if err != nil {
 		return fmt.Errorf("profile: %w", err)
 	}

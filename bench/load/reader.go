@@ -38,7 +38,8 @@ type StreamConfig struct {
 }
 
 func (s *StreamConfig) request(i int) string {
-	return strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", s.Rooms[i%len(s.Rooms)]).Replace(s.Request)
+	return strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", s.Rooms[i%len(s.Rooms)]).
+		Replace(s.Request)
 }
 
 // A CheckResult summarizes the messages that a StreamGroup has received.
@@ -137,7 +138,8 @@ func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("socket: %w", err)
 	}
-	if err := syscall.Connect(fd, &syscall.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().As4()}); err != nil {
+	if err := syscall.Connect(fd,
+		&syscall.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().As4()}); err != nil {
 		return 0, fmt.Errorf("connect: %w", err)
 	}
 	if _, err := syscall.Write(fd, []byte(request)); err != nil {

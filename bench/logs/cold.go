@@ -111,7 +111,8 @@ func (b *benchmark) runColdPart(ctx context.Context, d *dataset) error {
 		report.Integer("KB"), report.Integer("GETs at startup"), report.Integer("KB at startup"),
 		report.Integer("MB in the bucket"))
 	if ours := results.Rows[0]; ours.SkipReason == "" {
-		b.Goal("trace ID with empty caches, round trips", "≤", max(ours.Median("round trips"), 1), roundTripsGoal)
+		b.Goal("trace ID with empty caches, round trips", "≤", max(ours.Median("round trips"), 1),
+			roundTripsGoal)
 		b.Goal("trace ID with empty caches, % of the bucket fetched", "≤",
 			100*ours.Median("MB in total")/ours.Median("MB in the bucket"), shareGoal)
 	}

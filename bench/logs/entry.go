@@ -69,7 +69,8 @@ func (e *entry) addValue(key, text []byte) {
 // isWordByte reports whether c is part of a word. All non-ASCII characters in the lines are
 // letters.
 func isWordByte(c byte) bool {
-	return c >= utf8.RuneSelf || c == '_' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	return c >= utf8.RuneSelf || c == '_' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' ||
+		'A' <= c && c <= 'Z'
 }
 
 // get returns the first value with the given key, at any nesting level, or nil.
@@ -86,7 +87,8 @@ func (e *entry) get(key string) []byte {
 func (e *entry) containsPhrase(phrase ...string) bool {
 	for first := 0; first+len(phrase) <= len(e.words); first++ {
 		matched := 0
-		for matched < len(phrase) && len(e.words[first+matched]) == len(phrase[matched]) && bytes.EqualFold(e.words[first+matched], []byte(phrase[matched])) {
+		for matched < len(phrase) && len(e.words[first+matched]) == len(phrase[matched]) &&
+			bytes.EqualFold(e.words[first+matched], []byte(phrase[matched])) {
 			matched++
 		}
 		if matched == len(phrase) {

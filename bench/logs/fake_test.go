@@ -57,15 +57,17 @@ func serveFakeIfChild() {
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		for _, route := range []string{"GET /search", "GET /aggregate"} {
 			const name = "http_request_duration_seconds"
-			fmt.Fprintf(w, "%s_sum{route=%q} %d\n%s_count{route=%q} %d\n", name, route, f.queryCount, name, route, f.queryCount)
+			fmt.Fprintf(w, "%s_sum{route=%q} %d\n%s_count{route=%q} %d\n",
+				name, route, f.queryCount, name, route, f.queryCount)
 		}
 	})
 	var mu sync.Mutex
-	fmt.Println(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock() // one request at a time
-		defer mu.Unlock()
-		mux.ServeHTTP(w, r)
-	})))
+	fmt.Println(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"),
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			mu.Lock() // one request at a time
+			defer mu.Unlock()
+			mux.ServeHTTP(w, r)
+		})))
 	os.Exit(1)
 }
 
@@ -131,7 +133,8 @@ func (f *fakeService) search(w http.ResponseWriter, r *http.Request) {
 	}
 	items := []item{}
 	for _, line := range f.lines {
-		if !line.time.Before(from) && line.time.Before(to) && (r.FormValue("q") == "" || line.matches(r.FormValue("q"))) {
+		if !line.time.Before(from) && line.time.Before(to) &&
+			(r.FormValue("q") == "" || line.matches(r.FormValue("q"))) {
 			items = append(items, item{line.time, line.raw})
 		}
 	}
@@ -180,7 +183,10 @@ func (f *fakeService) aggregate(w http.ResponseWriter, r *http.Request) {
 		for _, n := range group {
 			sum += n
 		}
-		item := map[string]any{"time": k.time, "by": map[string]any{by: k.by}, "count": len(group), "min": group[0], "max": slices.Max(group), "sum": sum}
+		item := map[string]any{
+			"time": k.time, "by": map[string]any{by: k.by}, "count": len(group), "min": group[0],
+			"max": slices.Max(group), "sum": sum,
+		}
 		if p := map[string]float64{}; field != "" {
 			for name, rank := range map[string]float64{"50": 0.5, "95": 0.95, "99": 0.99} {
 				p[name] = group[int(math.Round(rank*last))]

@@ -21,7 +21,9 @@ const (
 )
 
 // ingest sends all lines. It returns the first batch, and the time and CPU that ingestion took.
-func (s *service) ingest(ctx context.Context, d *dataset, post poster) (first batch, cost ingestCost, err error) {
+func (s *service) ingest(
+	ctx context.Context, d *dataset, post poster,
+) (first batch, cost ingestCost, err error) {
 	start := time.Now()
 	if first, err = d.sendAll(ctx, s.Addr, post); err != nil {
 		return first, cost, err
@@ -130,7 +132,8 @@ func sendBatches(ctx context.Context, addr string, batches <-chan batch, post po
 
 // post sends the batch until it is acknowledged.
 func (b batch) post(ctx context.Context, conn *load.HTTP) error {
-	headers := "Content-Type: application/x-ndjson\r\nIdempotency-Key: batch-" + strconv.Itoa(b.number) + "\r\n"
+	headers := "Content-Type: application/x-ndjson\r\nIdempotency-Key: batch-" +
+		strconv.Itoa(b.number) + "\r\n"
 	status, body, err := conn.Do("POST", "/ingest", headers, b.body)
 	for err == nil && status == http.StatusTooManyRequests {
 		if err = wait.Sleep(ctx, retryDelay); err == nil {

@@ -88,7 +88,9 @@ func (o options) measure(ctx context.Context, r *report.Report, program string) 
 	}
 	fewerForPeers := o.peerLines != 0 && o.peerLines != o.lines
 	if fewerForPeers || !o.Wants("peers") {
-		r.Part("ours", 2, func(ctx context.Context) error { return b.compareQueryTimes(ctx, all[:1], d, true) })
+		r.Part("ours", 2, func(ctx context.Context) error {
+			return b.compareQueryTimes(ctx, all[:1], d, true)
+		})
 	}
 	r.Part("cold", 1, func(ctx context.Context) error { return b.runColdPart(ctx, d) })
 	r.Part("victoria", 4, b.runVictoriaPart)

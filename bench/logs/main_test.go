@@ -78,11 +78,13 @@ func TestPublicFlagUnsetOrEmptyDirectory(t *testing.T) {
 	var out strings.Builder
 	b := benchmark{Report: &report.Report{Out: &out}, options: tiny}
 	b.lines = 2000
-	if _, err := b.generatePublicDataset(t.Context()); err != nil || !strings.Contains(out.String(), "set -public") {
+	if _, err := b.generatePublicDataset(t.Context()); err != nil ||
+		!strings.Contains(out.String(), "set -public") {
 		t.Errorf("without -public: error %v, printed %q; want generated lines and a hint", err, &out)
 	}
 	b.publicDir = t.TempDir()
-	if _, err := b.generatePublicDataset(t.Context()); err == nil || !strings.Contains(err.Error(), "-public: no *.log") {
+	if _, err := b.generatePublicDataset(t.Context()); err == nil ||
+		!strings.Contains(err.Error(), "-public: no *.log") {
 		t.Errorf("with an empty directory: error %v, want one that names -public", err)
 	}
 }

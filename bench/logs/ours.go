@@ -22,22 +22,24 @@ type service struct {
 // dongneSystem returns the logs service as a system. If profileDir is set, a CPU profile of the
 // ingestion is saved there.
 func dongneSystem(program, profileDir string) system {
-	return system{name: oursName, open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
-		s, err := startService(ctx, program, filepath.Join(dir, "data"))
-		if err != nil {
-			return nil, ingestCost{}, err
-		}
-		profiled := load.StartCPUProfile(ctx, profileDir, "logs-ingest", s.Debug, ingestProfileTime)
-		cost, err := s.ingestAndCompact(ctx, d)
-		if err == nil {
-			err = <-profiled
-		}
-		if err != nil {
-			s.close()
-			return nil, cost, err
-		}
-		return &loadedSystem{query: s.query, close: s.close, cpu: s.CPU, addFinalCosts: s.addFinalCosts, serverTime: s.serverTime}, cost, nil
-	}}
+	return system{name: oursName,
+		open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
+			s, err := startService(ctx, program, filepath.Join(dir, "data"))
+			if err != nil {
+				return nil, ingestCost{}, err
+			}
+			profiled := load.StartCPUProfile(ctx, profileDir, "logs-ingest", s.Debug, ingestProfileTime)
+			cost, err := s.ingestAndCompact(ctx, d)
+			if err == nil {
+				err = <-profiled
+			}
+			if err != nil {
+				s.close()
+				return nil, cost, err
+			}
+			return &loadedSystem{query: s.query, close: s.close, cpu: s.CPU,
+				addFinalCosts: s.addFinalCosts, serverTime: s.serverTime}, cost, nil
+		}}
 }
 
 // startService starts the logs service with its data in dir, which need not exist.

@@ -21,7 +21,11 @@ import (
 // findPeers returns ripgrep, zgrep and SQLite. ripgrep and zgrep share the same gzip files under dir.
 func findPeers(dir string) []system {
 	files := &archive{dir: filepath.Join(dir, "gzip")}
-	ripgrep := system{name: "ripgrep on gzip", skipReason: proc.SkipReason("rg", "ripgrep"), open: files.open("rg -zIN")}
+	ripgrep := system{
+		name:       "ripgrep on gzip",
+		skipReason: proc.SkipReason("rg", "ripgrep"),
+		open:       files.open("rg -zIN"),
+	}
 	sqliteSystem := system{name: "SQLite FTS5", open: openSQLite}
 	if _, version, err := proc.InstalledVersion("sqlite3", "--version"); err != nil {
 		sqliteSystem.skipReason = "skipped: run apt-get install sqlite3"
@@ -45,7 +49,9 @@ type archive struct {
 	cost          ingestCost // the cost of writing them
 }
 
-func (a *archive) open(grep string) func(context.Context, string, *dataset) (*loadedSystem, ingestCost, error) {
+func (a *archive) open(
+	grep string,
+) func(context.Context, string, *dataset) (*loadedSystem, ingestCost, error) {
 	return func(ctx context.Context, _ string, d *dataset) (*loadedSystem, ingestCost, error) {
 		if a.dataset != d || a.compressedFor == grep {
 			if err := a.compress(ctx, d); err != nil {
@@ -123,7 +129,8 @@ func (p *gzipWriter) close() (cpuSeconds float64, err error) {
 // queryFunc returns a function that runs a query's grep pipeline on the files. It sets LC_ALL=C,
 // because matching bytes is faster than matching characters.
 func (a *archive) queryFunc(grep string) func(context.Context, *querySpec) (time.Duration, error) {
-	env := append(os.Environ(), "LC_ALL=C", "READ="+grep, "DAY="+a.dir+"/*.gz", "HOUR="+a.dir+"/"+queryHour+".gz", "LAST="+a.dir+"/23.gz")
+	env := append(os.Environ(), "LC_ALL=C", "READ="+grep, "DAY="+a.dir+"/*.gz",
+		"HOUR="+a.dir+"/"+queryHour+".gz", "LAST="+a.dir+"/23.gz")
 	return func(ctx context.Context, q *querySpec) (time.Duration, error) {
 		if q.grep == "" {
 			return 0, errors.ErrUnsupported

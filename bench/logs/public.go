@@ -16,7 +16,8 @@ import (
 func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error) {
 	o := b.options
 	if o.publicDir == "" {
-		fmt.Fprint(b.Out, "using generated lines; to compare on real logs, set -public to a directory of *.log files\n\n")
+		fmt.Fprint(b.Out,
+			"using generated lines; to compare on real logs, set -public to a directory of *.log files\n\n")
 		return generateDataset(ctx, o.seed, o.lines)
 	}
 	files, err := public.Read(o.publicDir)
@@ -27,7 +28,9 @@ func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error)
 	if err != nil {
 		return nil, err
 	}
-	d := &dataset{seed: o.seed, lines: o.lines, newSource: func() lineSource { return files.New(o.seed, date, o.lines) }}
+	d := &dataset{seed: o.seed, lines: o.lines, newSource: func() lineSource {
+		return files.New(o.seed, date, o.lines)
+	}}
 	d.queries = publicQueries(findRareWord(d.newSource(), o.lines/5))
 	return d, d.computeExpected(ctx)
 }
@@ -67,8 +70,10 @@ func publicQueries(rareWord string) []*querySpec {
 		return func(e *entry) bool { return e.containsPhrase(phrase...) }
 	}
 	count := func(text string) *querySpec {
-		return &querySpec{name: "count " + text, path: aggregatePath("q=%22" + strings.ReplaceAll(text, " ", "+") + "%22"),
-			logsql: fmt.Sprintf("i(%q) | stats count()", text), expected: &matchCount{match: matchPhrase(strings.Fields(text)...)}}
+		return &querySpec{name: "count " + text,
+			path:     aggregatePath("q=%22" + strings.ReplaceAll(text, " ", "+") + "%22"),
+			logsql:   fmt.Sprintf("i(%q) | stats count()", text),
+			expected: &matchCount{match: matchPhrase(strings.Fields(text)...)}}
 	}
 	return []*querySpec{
 		{
@@ -88,7 +93,8 @@ func publicQueries(rareWord string) []*querySpec {
 			path:   searchPath("authentication AND root", true),
 			logsql: "i(authentication) i(root) _time:" + day.Date + "T" + queryHour + "Z",
 			expected: &matchingLines{match: func(e *entry) bool {
-				return strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) && e.containsPhrase("authentication") && e.containsPhrase("root")
+				return strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) &&
+					e.containsPhrase("authentication") && e.containsPhrase("root")
 			}},
 		},
 		{
@@ -103,7 +109,8 @@ func publicQueries(rareWord string) []*querySpec {
 			logsql:   fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
 			expected: &newestLines{},
 		},
-		count("info"), count("error"), count("authentication failure"), count("failed password for root"), count("99"),
+		count("info"), count("error"), count("authentication failure"),
+		count("failed password for root"), count("99"),
 	}
 }
 

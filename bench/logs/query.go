@@ -105,26 +105,31 @@ func generatedQueries(trace string) []*querySpec {
 				day.Date + "T" + queryHour + "' and time < '" + day.Date + "T" + queryHour + "~'",
 			logsql: "level:error i(payment) i(timeout) _time:" + day.Date + "T" + queryHour + "Z",
 			expected: &matchingLines{match: func(e *entry) bool {
-				return string(e.get("level")) == "error" && strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) &&
+				return string(e.get("level")) == "error" &&
+					strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) &&
 					e.containsPhrase("payment") && e.containsPhrase("timeout")
 			}},
 		},
 		{
-			name:     "phrase",
-			goal:     20,
-			path:     searchPath(`"connection refused"`, false),
-			grep:     "$READ -iw 'connection refused' $DAY",
-			sql:      "select line" + sqlMatchWords + `'"connection refused"'`,
-			logsql:   `i("connection refused")`,
-			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase("connection", "refused") }},
+			name:   "phrase",
+			goal:   20,
+			path:   searchPath(`"connection refused"`, false),
+			grep:   "$READ -iw 'connection refused' $DAY",
+			sql:    "select line" + sqlMatchWords + `'"connection refused"'`,
+			logsql: `i("connection refused")`,
+			expected: &matchingLines{match: func(e *entry) bool {
+				return e.containsPhrase("connection", "refused")
+			}},
 		},
 		{
-			name:     "common phrase",
-			path:     searchPath(`"bank timeout"`, false),
-			grep:     "$READ -iw 'bank timeout' $DAY",
-			sql:      "select line" + sqlMatchWords + `'"bank timeout"'`,
-			logsql:   `i("bank timeout")`,
-			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase("bank", "timeout") }},
+			name:   "common phrase",
+			path:   searchPath(`"bank timeout"`, false),
+			grep:   "$READ -iw 'bank timeout' $DAY",
+			sql:    "select line" + sqlMatchWords + `'"bank timeout"'`,
+			logsql: `i("bank timeout")`,
+			expected: &matchingLines{match: func(e *entry) bool {
+				return e.containsPhrase("bank", "timeout")
+			}},
 		},
 		{
 			name:     "count by level and hour",

@@ -65,7 +65,9 @@ func (cost ingestCost) figures(d *dataset) report.Figures {
 
 // measureSystem loads the dataset into a system and runs every query. The name of each query's
 // figure starts with the query's name and a space.
-func measureSystem(ctx context.Context, sys system, dir string, d *dataset, o options) (report.Figures, error) {
+func measureSystem(
+	ctx context.Context, sys system, dir string, d *dataset, o options,
+) (report.Figures, error) {
 	s, cost, err := sys.open(ctx, dir, d)
 	if err != nil {
 		return nil, err
@@ -89,7 +91,9 @@ func measureSystem(ctx context.Context, sys system, dir string, d *dataset, o op
 // measureQuery runs a query repeatedly and returns its latency percentiles. If the system supports
 // it, the figures also include the mean CPU time ("cpu") and the mean time inside the server
 // ("inside"). All are in milliseconds.
-func (s *loadedSystem) measureQuery(ctx context.Context, q *querySpec, o options) (_ report.Figures, err error) {
+func (s *loadedSystem) measureQuery(
+	ctx context.Context, q *querySpec, o options,
+) (_ report.Figures, err error) {
 	var seconds, count float64
 	if s.serverTime != nil {
 		if seconds, count, err = s.serverTime(ctx, q); err != nil {
@@ -99,7 +103,8 @@ func (s *loadedSystem) measureQuery(ctx context.Context, q *querySpec, o options
 	var latencies []time.Duration
 	runQueries := func() error {
 		// Run at least once, and then until -asks or -seconds is reached.
-		for start := time.Now(); len(latencies) == 0 || len(latencies) < o.maxRuns && time.Since(start) < o.Duration(); {
+		for start := time.Now(); len(latencies) == 0 ||
+			len(latencies) < o.maxRuns && time.Since(start) < o.Duration(); {
 			d, err := s.query(ctx, q)
 			if err != nil {
 				return err

@@ -28,25 +28,28 @@ func buildVictoria(ctx context.Context, dir string) system {
 	if err != nil {
 		return system{name: victoriaName, skipReason: "skipped: " + err.Error()}
 	}
-	return system{name: victoriaName + " " + victoriaVersion, open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
-		addr, err := proc.FreeAddr()
-		if err != nil {
-			return nil, ingestCost{}, err
-		}
-		server, err := proc.Serve(ctx, addr, nil, program, "-storageDataPath="+dir, "-httpListenAddr="+addr,
-			"-retentionPeriod=100y", "-inmemoryDataFlushInterval=1s")
-		if err != nil {
-			return nil, ingestCost{}, err
-		}
-		server.Dir = dir
-		s := &service{Server: server}
-		cost, err := s.loadVictoria(ctx, d)
-		if err != nil {
-			s.close()
-			return nil, cost, err
-		}
-		return &loadedSystem{query: s.queryVictoria, close: s.close, cpu: s.CPU, addFinalCosts: s.addFinalCosts}, cost, nil
-	}}
+	return system{name: victoriaName + " " + victoriaVersion,
+		open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
+			addr, err := proc.FreeAddr()
+			if err != nil {
+				return nil, ingestCost{}, err
+			}
+			server, err := proc.Serve(ctx, addr, nil, program, "-storageDataPath="+dir,
+				"-httpListenAddr="+addr,
+				"-retentionPeriod=100y", "-inmemoryDataFlushInterval=1s")
+			if err != nil {
+				return nil, ingestCost{}, err
+			}
+			server.Dir = dir
+			s := &service{Server: server}
+			cost, err := s.loadVictoria(ctx, d)
+			if err != nil {
+				s.close()
+				return nil, cost, err
+			}
+			return &loadedSystem{query: s.queryVictoria, close: s.close, cpu: s.CPU,
+				addFinalCosts: s.addFinalCosts}, cost, nil
+		}}
 }
 
 // postVictoria sends a batch to the endpoint for JSON lines, with one stream for each service.

@@ -48,8 +48,9 @@ func openBoltUpdate(_ context.Context, c config) (engine, error) {
 // openBolt creates the buckets and the accounts. Each commit is synced. The free list is not
 // written, which bbolt recommends for speed.
 func openBolt(c config) (*boltEngine, error) {
-	db, err := bolt.Open(filepath.Join(c.Dir, "books"), 0o600, &bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
-		InitialMmapSize: 1 << 30})
+	db, err := bolt.Open(filepath.Join(c.Dir, "books"), 0o600,
+		&bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
+			InitialMmapSize: 1 << 30})
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +145,8 @@ func boltUpdateBalances(accounts *bolt.Bucket, p payment) (status, error) {
 	if payerBalance < 0 && p.from != accountName(bank) {
 		return insufficientFunds, nil
 	}
-	return posted, errors.Join(accounts.Put([]byte(p.from), encodeInt64(payerBalance)), accounts.Put([]byte(p.to), encodeInt64(payeeBalance)))
+	return posted, errors.Join(accounts.Put([]byte(p.from), encodeInt64(payerBalance)),
+		accounts.Put([]byte(p.to), encodeInt64(payeeBalance)))
 }
 
 func decodeBoltResult(value []byte, replayed bool) result {

@@ -31,12 +31,18 @@ type call struct {
 func openCombiner(ctx context.Context, c config) (engine, error) {
 	// The planner assumes that an unnested array has 100 rows, and would scan all accounts to join
 	// them.
-	pool, err := openPostgresLedger(ctx, c, 2, map[string]string{"enable_hashjoin": "off", "enable_mergejoin": "off", "enable_seqscan": "off"})
+	pool, err := openPostgresLedger(ctx, c, 2, map[string]string{
+		"enable_hashjoin":  "off",
+		"enable_mergejoin": "off",
+		"enable_seqscan":   "off",
+	})
 	if err != nil {
 		return nil, err
 	}
 	loopCtx, stop := context.WithCancel(context.Background())
-	e := &combiner{procedureEngine{pool, c.Database}, make(chan *call, maxQueuedCalls), stop, make(chan struct{})}
+	e := &combiner{
+		procedureEngine{pool, c.Database}, make(chan *call, maxQueuedCalls), stop, make(chan struct{}),
+	}
 	go e.loop(loopCtx)
 	return e, nil
 }
@@ -107,7 +113,8 @@ func (e *combiner) callPayMany(ctx context.Context, ps []payment) ([]result, err
 	for i, p := range ps {
 		keys[i], from[i], to[i], amounts[i] = p.key, p.from, p.to, p.amount
 	}
-	rows, err := e.pool.Query(ctx, "SELECT status, transfer, replayed FROM pay_many($1, $2, $3, $4)", keys, from, to, amounts)
+	rows, err := e.pool.Query(ctx, "SELECT status, transfer, replayed FROM pay_many($1, $2, $3, $4)",
+		keys, from, to, amounts)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,8 @@ func startEtcd(ctx context.Context, dir string) (*proc.Server, error) {
 	client, peer := "http://"+addrs[0], "http://"+addrs[1]
 	return proc.Serve(ctx, addrs[0], nil, "etcd", "--name", "one", "--data-dir", filepath.Join(dir, "etcd"),
 		"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
-		"--initial-advertise-peer-urls", peer, "--initial-cluster", "one="+peer, "--quota-backend-bytes", strconv.Itoa(8<<30),
+		"--initial-advertise-peer-urls", peer, "--initial-cluster", "one="+peer,
+		"--quota-backend-bytes", strconv.Itoa(8<<30),
 		"--log-level", "error")
 }
 
@@ -38,7 +39,10 @@ func startEtcd(ctx context.Context, dir string) (*proc.Server, error) {
 type casEngine struct{ client *clientv3.Client }
 
 func openCAS(ctx context.Context, c config) (engine, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.Database}, DialTimeout: etcdDialTimeout})
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints:   []string{c.Database},
+		DialTimeout: etcdDialTimeout,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +62,9 @@ func openCAS(ctx context.Context, c config) (engine, error) {
 // pay reads both accounts and the idempotency key, and then tries the compare-and-swap. A failed
 // transaction returns the current values for the next attempt.
 func (e *casEngine) pay(ctx context.Context, p payment) (result, error) {
-	gets := []clientv3.Op{clientv3.OpGet("a/" + p.from), clientv3.OpGet("a/" + p.to), clientv3.OpGet("k/" + p.key)}
+	gets := []clientv3.Op{
+		clientv3.OpGet("a/" + p.from), clientv3.OpGet("a/" + p.to), clientv3.OpGet("k/" + p.key),
+	}
 	body := strings.Join([]string{p.from, p.to, strconv.FormatInt(p.amount, 10)}, " ")
 	response, err := e.client.Txn(ctx).Then(gets...).Commit()
 	for err == nil {

@@ -66,7 +66,9 @@ type options struct {
 
 // wantsSystem reports whether name contains one of the words in -systems.
 func (o options) wantsSystem(name string) bool {
-	return slices.ContainsFunc(strings.Split(o.systems, ","), func(word string) bool { return strings.Contains(name, word) })
+	return slices.ContainsFunc(strings.Split(o.systems, ","), func(word string) bool {
+		return strings.Contains(name, word)
+	})
 }
 
 const (
@@ -130,7 +132,8 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	}
 	all := slices.DeleteFunc(findSystems(program), func(sys system) bool { return !o.wantsSystem(sys.name) })
 	if len(all) == 0 {
-		return fmt.Errorf("-systems: %q matches no system; use a word such as ours, PostgreSQL, bbolt or etcd",
+		return fmt.Errorf(
+			"-systems: %q matches no system; use a word such as ours, PostgreSQL, bbolt or etcd",
 			o.systems)
 	}
 	return measure(ctx, o, all, r)
@@ -146,26 +149,27 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.skipReason})
 		cells[i] = cellsOf(sys, o)
 	}
-	b.results = r.Compare(ctx, o.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
-		if err := b.disk.Measure(ctx, dir, o.Duration()/2); err != nil {
-			return nil, err
-		}
-		o.seed++
-		figures, done, err := measureSystem(ctx, all[i], dir, cells[i], o)
-		if err != nil {
-			return nil, err
-		}
-		skipped := cells[i][done:]
-		if done == 0 || hasRun[i] && len(skipped) > 0 {
-			return nil, report.ErrNoTime
-		}
-		for _, c := range skipped {
-			r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
-		}
-		cells[i] = cells[i][:done]
-		hasRun[i] = true
-		return figures, nil
-	})
+	b.results = r.Compare(ctx, o.Rounds,
+		rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
+			if err := b.disk.Measure(ctx, dir, o.Duration()/2); err != nil {
+				return nil, err
+			}
+			o.seed++
+			figures, done, err := measureSystem(ctx, all[i], dir, cells[i], o)
+			if err != nil {
+				return nil, err
+			}
+			skipped := cells[i][done:]
+			if done == 0 || hasRun[i] && len(skipped) > 0 {
+				return nil, report.ErrNoTime
+			}
+			for _, c := range skipped {
+				r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
+			}
+			cells[i] = cells[i][:done]
+			hasRun[i] = true
+			return figures, nil
+		})
 	b.print(cells)
 	return r.Finish()
 }

@@ -23,7 +23,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-var tiny = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warmupSeconds: 0.1, accounts: 20, clients: []int{1, 16, 64}, batchClients: 2, items: []int{5, 50}, seed: 1,
+var tiny = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warmupSeconds: 0.1, accounts: 20,
+	clients: []int{1, 16, 64}, batchClients: 2, items: []int{5, 50}, seed: 1,
 	quietPeriod: 200 * time.Millisecond, transfers: 3000, recovered: 3000}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
@@ -92,7 +93,8 @@ func TestPostRetriesWithSameKeyAfter503(t *testing.T) {
 	defer srv.Close()
 	conn := must(load.DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
-	if err := postTransfer(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil); err != nil || !slices.Equal(keys, []string{"k1", "k1"}) {
+	if err := postTransfer(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil); err != nil ||
+		!slices.Equal(keys, []string{"k1", "k1"}) {
 		t.Errorf("postTransfer = %v with the keys %q, want nil and k1 twice", err, keys)
 	}
 }
@@ -100,8 +102,10 @@ func TestPostRetriesWithSameKeyAfter503(t *testing.T) {
 func TestGoalsAreRatiosToPeers(t *testing.T) {
 	row := func(name string, hot16, hot64, uniform1, uniform16, uniform64, batch float64) report.Row {
 		m := report.Figures{}
-		for c, rate := range map[cell]float64{{hotPart, 16}: hot16, {hotPart, 64}: hot64, {uniformPart, 1}: uniform1,
-			{uniformPart, 16}: uniform16, {uniformPart, 64}: uniform64, {"batches of 1000", 64}: batch, {stormPart, 64}: 60_000} {
+		for c, rate := range map[cell]float64{{hotPart, 16}: hot16, {hotPart, 64}: hot64,
+			{uniformPart, 1}:  uniform1,
+			{uniformPart, 16}: uniform16, {uniformPart, 64}: uniform64, {"batches of 1000", 64}: batch,
+			{stormPart, 64}: 60_000} {
 			m[c.figure(proc.Rate)] = rate
 		}
 		return report.Row{Name: name, Rounds: []report.Figures{m}}

@@ -132,7 +132,8 @@ func (b *batcher) post(conn *load.HTTP, key string, batch []order) error {
 	if err != nil {
 		return err
 	}
-	if created := bytes.Count(response, []byte(`"status":201`)); status != http.StatusOK || created != len(batch) {
+	if created := bytes.Count(response, []byte(`"status":201`)); status != http.StatusOK ||
+		created != len(batch) {
 		return fmt.Errorf("create a batch: status %d, %d of %d items posted: %.400s", status, created,
 			len(batch), response)
 	}

@@ -277,7 +277,9 @@ var workloads = []workload{
 
 // compareSpeed measures the workloads, in turns with the baseline if there is one. It returns the row
 // of this version, followed by the baseline's.
-func (inst *installation) compareSpeed(ctx context.Context, name string, baseline *installation) ([]report.Row, error) {
+func (inst *installation) compareSpeed(
+	ctx context.Context, name string, baseline *installation,
+) ([]report.Row, error) {
 	inst.Step("%s: measuring the speed", name)
 	holders, rows := []*installation{inst}, report.Rows(name)
 	if baseline != nil {
@@ -308,11 +310,12 @@ func (inst *installation) newDriver(clients int, name string) driver {
 // measureTransfers measures single transfers between random accounts.
 func (inst *installation) measureTransfers(ctx context.Context) (report.Figures, error) {
 	sources, bodies := inst.newSources(maxClients), make([][256]byte, maxClients)
-	return inst.newDriver(maxClients, "transfers").measureSteps(ctx, 1, func(conn *load.HTTP, client, _ int) error {
-		o := sources[client].next()
-		inst.tally.add(o) // a transfer that is not acknowledged fails the measurement
-		return postTransfer(conn, o, bodies[client][:])
-	})
+	return inst.newDriver(maxClients, "transfers").measureSteps(ctx,
+		1, func(conn *load.HTTP, client, _ int) error {
+			o := sources[client].next()
+			inst.tally.add(o) // a transfer that is not acknowledged fails the measurement
+			return postTransfer(conn, o, bodies[client][:])
+		})
 }
 
 // pageEntries returns the size of a statement page. It equals the average number of entries per

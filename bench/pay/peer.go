@@ -107,7 +107,9 @@ func peerHandler(e engine) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /transfers", func(w http.ResponseWriter, r *http.Request) { servePayment(e, w, r) })
 	if batchCapable, ok := e.(batchEngine); ok {
-		mux.HandleFunc("POST /transfers:batch", func(w http.ResponseWriter, r *http.Request) { servePayments(batchCapable, w, r) })
+		mux.HandleFunc("POST /transfers:batch", func(w http.ResponseWriter, r *http.Request) {
+			servePayments(batchCapable, w, r)
+		})
 	}
 	mux.HandleFunc("GET /books", func(w http.ResponseWriter, r *http.Request) {
 		ledger, err := e.readLedger(r.Context())

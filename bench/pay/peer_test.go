@@ -158,7 +158,8 @@ var traceID = regexp.MustCompile(`"trace_id":"[0-9a-f]*",`)
 
 // sendPayment sends a payment. It returns the outcome, and the response body without its trace ID.
 func sendPayment(conn *load.HTTP, p payment) (outcome, []byte, error) {
-	body := fmt.Appendf(nil, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`, p.from, p.to, p.amount, currency)
+	body := fmt.Appendf(nil, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`,
+		p.from, p.to, p.amount, currency)
 	conn.WatchHeader = "Idempotency-Replayed"
 	status, text, err := conn.Do("POST", "/transfers?wait=10s", keyHeader(p.key), body)
 	if err != nil {
@@ -214,7 +215,8 @@ func TestSystemsMatchModel(t *testing.T) {
 			t.Run("batches", sc.testBatches)
 		}
 		after := must(s.readLedger(t.Context()))
-		got, want := fmt.Sprint(after.Transfers-before.Transfers, after.Balances), fmt.Sprint(sc.model.count, sc.model.balances)
+		got, want := fmt.Sprint(after.Transfers-before.Transfers,
+			after.Balances), fmt.Sprint(sc.model.count, sc.model.balances)
 		if got != want {
 			t.Errorf("the transfer count and balances are %s, want the model's %s", got, want)
 		}
@@ -249,7 +251,8 @@ func (s *scenario) testSingleTransfers(t *testing.T) {
 			t.Fatalf("payment %d, %+v: got %+v (%s), want %+v", s.n, p, got, body, want)
 		}
 		if first := bodies[p.key]; got.replayed && !bytes.Equal(first, body) {
-			t.Fatalf("payment %d: the first response was %s and the replay is %s, want them equal", s.n, first, body)
+			t.Fatalf("payment %d: the first response was %s and the replay is %s, want them equal",
+				s.n, first, body)
 		}
 		if !got.replayed && got.status != http.StatusUnprocessableEntity {
 			bodies[p.key] = body
@@ -278,8 +281,9 @@ func (s *scenario) testBatches(t *testing.T) {
 			if !modelResult.replayed && modelResult.status != keyReused {
 				s.earlier = append(s.earlier, p)
 			}
-			items = append(items, fmt.Sprintf(`{"key":%q,"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`,
-				p.key, p.from, p.to, p.amount, currency))
+			items = append(items,
+				fmt.Sprintf(`{"key":%q,"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`,
+					p.key, p.from, p.to, p.amount, currency))
 		}
 		status, text, err := s.conn.Do("POST", "/transfers:batch", keyHeader(fmt.Sprintf("batch-%d", round)),
 			[]byte(`{"items":[`+strings.Join(items, ",")+`]}`))
@@ -362,8 +366,10 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 			return fmt.Errorf("key %s: %d responses are not replays, want 1", key, n)
 		}
 	}
-	if len(first) != clients/2*paymentsPerClient || int(acknowledged.acked.Load()) == len(first) || acknowledged.acked.Load() == 0 {
-		return fmt.Errorf("%d payments, %d of them posted; want %d, some rejected", len(first), acknowledged.acked.Load(), clients/2*paymentsPerClient)
+	if len(first) != clients/2*paymentsPerClient || int(acknowledged.acked.Load()) == len(first) ||
+		acknowledged.acked.Load() == 0 {
+		return fmt.Errorf("%d payments, %d of them posted; want %d, some rejected",
+			len(first), acknowledged.acked.Load(), clients/2*paymentsPerClient)
 	}
 	after, err := s.readLedger(ctx)
 	if err != nil {
@@ -408,11 +414,13 @@ func TestTallyRejectsWrongLedgers(t *testing.T) {
 		}
 	}
 	unbalanced := ledgerState{map[string]int64{"bank": -199, "a1": 100, "a2": 100}, 2}
-	if err := newTally(2).check(unbalanced, unbalanced); err == nil || !strings.Contains(err.Error(), "the sum of all balances is 1") {
+	if err := newTally(2).check(unbalanced, unbalanced); err == nil ||
+		!strings.Contains(err.Error(), "the sum of all balances is 1") {
 		t.Errorf("check of an unbalanced ledger: error %v, want one about the sum of all balances", err)
 	}
 	overdrawn := ledgerState{map[string]int64{"bank": -199, "a1": 200, "a2": -1}, 2}
-	if err := newTally(2).check(overdrawn, overdrawn); err == nil || !strings.Contains(err.Error(), "the balance of a2 is -1") {
+	if err := newTally(2).check(overdrawn, overdrawn); err == nil ||
+		!strings.Contains(err.Error(), "the balance of a2 is -1") {
 		t.Errorf("check of an overdrawn account: error %v, want one about the balance of a2", err)
 	}
 }
@@ -425,7 +433,8 @@ func TestOrderSourceDistribution(t *testing.T) {
 		hot, uniform := newOrderSource(7, client, 5, true), newOrderSource(8, client, 5, false)
 		for range 1000 {
 			for _, o := range []order{hot.next(), uniform.next()} {
-				if o.from == o.to || min(o.from, o.to) < 1 || max(o.from, o.to) > 5 || o.amount < 1 || o.amount > maxAmount || keys[o.key] {
+				if o.from == o.to || min(o.from, o.to) < 1 || max(o.from, o.to) > 5 || o.amount < 1 ||
+					o.amount > maxAmount || keys[o.key] {
 					t.Fatalf("next() = %+v, want two different accounts from 1 to 5, a valid amount and a new key", o)
 				}
 				keys[o.key] = true

@@ -31,7 +31,9 @@ func openProcedure(ctx context.Context, c config) (engine, error) {
 
 // openPostgresLedger creates the schema and the accounts, and returns a pool with the given number
 // of connections.
-func openPostgresLedger(ctx context.Context, c config, connections int, params map[string]string) (*pgxpool.Pool, error) {
+func openPostgresLedger(
+	ctx context.Context, c config, connections int, params map[string]string,
+) (*pgxpool.Pool, error) {
 	settings, err := pgxpool.ParseConfig(c.Database)
 	if err != nil {
 		return nil, err
@@ -43,8 +45,10 @@ func openPostgresLedger(ctx context.Context, c config, connections int, params m
 		return nil, err
 	}
 	for _, statement := range []string{postgresSchema,
-		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`, accountName(bank), c.openingBalance(bank)),
-		fmt.Sprintf(`INSERT INTO accounts SELECT 'a' || i, %d, false FROM generate_series(1, %d) AS i`, c.Opening, c.Accounts),
+		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`,
+			accountName(bank), c.openingBalance(bank)),
+		fmt.Sprintf(`INSERT INTO accounts SELECT 'a' || i, %d, false FROM generate_series(1, %d) AS i`,
+			c.Opening, c.Accounts),
 		"VACUUM ANALYZE", "CHECKPOINT"} {
 		if _, err := pool.Exec(ctx, statement); err != nil {
 			pool.Close()
@@ -55,7 +59,8 @@ func openPostgresLedger(ctx context.Context, c config, connections int, params m
 }
 
 func (e *procedureEngine) pay(ctx context.Context, p payment) (result, error) {
-	row := e.pool.QueryRow(ctx, "SELECT status, transfer, replayed FROM pay($1, $2, $3, $4)", p.key, p.from, p.to, p.amount)
+	row := e.pool.QueryRow(ctx, "SELECT status, transfer, replayed FROM pay($1, $2, $3, $4)", p.key,
+		p.from, p.to, p.amount)
 	return scanResult(row)
 }
 

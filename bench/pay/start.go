@@ -98,7 +98,8 @@ func (inst *installation) refreshSharedCheckpoint(ctx context.Context, client *c
 		return err
 	}
 	for {
-		heads, err := client.Get(ctx, sharedCheckpoints+"head/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		heads, err := client.Get(ctx, sharedCheckpoints+"head/", clientv3.WithPrefix(),
+			clientv3.WithCountOnly())
 		if err != nil || heads.Count > 0 {
 			return err
 		}

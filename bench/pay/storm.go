@@ -41,7 +41,9 @@ func (d driver) measureStorm(ctx context.Context, quietPeriod time.Duration) (re
 		r := replays[(i*d.clients+client)%len(replays)]
 		conn.WatchHeader = "Idempotency-Replayed"
 		status, response, err := conn.Do("POST", "/transfers", r.headers, r.body)
-		if err == nil && (status != http.StatusCreated || conn.WatchedValue != "true" || !bytes.Equal(response, r.firstResponse)) {
+		if err == nil &&
+			(status != http.StatusCreated || conn.WatchedValue != "true" ||
+				!bytes.Equal(response, r.firstResponse)) {
 			err = fmt.Errorf("unexpected response to a repeated request: "+
 				"status %d, replayed %q: %s; the original response was %s",
 				status, conn.WatchedValue, response, r.firstResponse)
@@ -70,7 +72,8 @@ func (d driver) createReplays(ctx context.Context) ([]replay, error) {
 	for i := range replays {
 		o := source.next()
 		replays[i] = replay{headers: keyHeader(o.key), body: o.appendBody(nil)}
-		response, err := conn.Expect(http.StatusCreated, "POST", "/transfers", replays[i].headers, replays[i].body)
+		response, err := conn.Expect(http.StatusCreated, "POST", "/transfers", replays[i].headers,
+			replays[i].body)
 		if err != nil {
 			return nil, err
 		}

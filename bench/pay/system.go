@@ -41,7 +41,9 @@ type starter func(ctx context.Context, c config) (*server, error)
 
 // withDatabase returns a starter that first starts a database, and then starts the system with that
 // database's address.
-func (start starter) withDatabase(startDatabase func(ctx context.Context, dir string) (*proc.Server, error)) starter {
+func (start starter) withDatabase(
+	startDatabase func(ctx context.Context, dir string) (*proc.Server, error),
+) starter {
 	return func(ctx context.Context, c config) (*server, error) {
 		db, err := startDatabase(ctx, c.Dir)
 		if err != nil {
@@ -78,14 +80,33 @@ func findSystems(program string) []system {
 	}
 	noEtcd := proc.SkipReason("etcd", "etcd-server")
 	return []system{
-		{name: procedureName, skipReason: noPostgres, start: peerServer("procedure").withDatabase(startPostgres)},
+		{
+			name:       procedureName,
+			skipReason: noPostgres,
+			start:      peerServer("procedure").withDatabase(startPostgres),
+		},
 		{name: oursName, batches: true, storms: true, start: payServer(program)},
-		{name: oursPostgresName, batches: true, skipReason: noPostgres, start: payServer(program).withDatabase(startPostgres)},
-		{name: combinerName, batches: true, skipReason: noPostgres, start: peerServer("combiner").withDatabase(startPostgres)},
+		{
+			name:       oursPostgresName,
+			batches:    true,
+			skipReason: noPostgres,
+			start:      payServer(program).withDatabase(startPostgres),
+		},
+		{
+			name:       combinerName,
+			batches:    true,
+			skipReason: noPostgres,
+			start:      peerServer("combiner").withDatabase(startPostgres),
+		},
 		{name: boltBatchName, start: peerServer("bolt-batch")},
 		{name: boltUpdateName, start: peerServer("bolt-update")},
 		{name: casName, skipReason: noEtcd, start: peerServer("etcd-cas").withDatabase(startEtcd)},
-		{name: oursEtcdName, batches: true, skipReason: noEtcd, start: payServer(program).withDatabase(startEtcd)},
+		{
+			name:       oursEtcdName,
+			batches:    true,
+			skipReason: noEtcd,
+			start:      payServer(program).withDatabase(startEtcd),
+		},
 	}
 }
 
@@ -102,7 +123,8 @@ func peerServer(engine string) starter {
 		s := &server{Server: peer}
 		s.readLedger = func(ctx context.Context) (ledgerState, error) { return readPeerLedger(ctx, addr) }
 		s.prepare = func(ctx context.Context, clients int) error {
-			_, err := load.Send(ctx, addr, http.StatusOK, "POST", fmt.Sprintf("/settle?clients=%d", clients), "", nil)
+			_, err := load.Send(ctx, addr, http.StatusOK, "POST",
+				fmt.Sprintf("/settle?clients=%d", clients), "", nil)
 			return err
 		}
 		return s, err

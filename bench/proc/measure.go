@@ -74,7 +74,9 @@ func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Wi
 	if err != nil {
 		return nil, err
 	}
-	latencies, err := load.Repeat(ctx, clients, window, func(client, i int) error { return step(conns[client], client, i) })
+	latencies, err := load.Repeat(ctx, clients, window, func(client, i int) error {
+		return step(conns[client], client, i)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -82,9 +84,9 @@ func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Wi
 	return after.figuresSince(before, int64(len(latencies)), latencies), err
 }
 
-// MeasureSteadyState measures the server under load.Repeat while all clients are busy: after a warm-up of d/4,
-// for a window of length d, and longer if there were too few responses. A step counts as the given
-// number of operations.
+// MeasureSteadyState measures the server under load.Repeat while all clients are busy: after a
+// warm-up of d/4, for a window of length d, and longer if there were too few responses. A step
+// counts as the given number of operations.
 func (s *Server) MeasureSteadyState(ctx context.Context, clients, operations int, d time.Duration,
 	window load.Window, step func(client, i int) error) (report.Figures, error) {
 	var before, after usage
@@ -99,7 +101,8 @@ func (s *Server) MeasureSteadyState(ctx context.Context, clients, operations int
 		}
 		responses.Store(0)
 		err = window(ctx)
-		for err == nil && responses.Load() < int64(minResponses*clients) && time.Since(before.time) < maxExtension*d {
+		for err == nil && responses.Load() < int64(minResponses*clients) &&
+			time.Since(before.time) < maxExtension*d {
 			err = wait.Sleep(ctx, d/10)
 		}
 		if err != nil {
@@ -129,7 +132,9 @@ func (s *Server) ProfiledWindow(dir, name string, d time.Duration) load.Window {
 // server's memory use once it stops changing. That takes a while, because the Go runtime releases
 // pages slowly. It measures at least once, and at most steps times. It also stops after using the
 // fraction share of the time until ctx's deadline.
-func (s *Server) StableMemory(ctx context.Context, interval time.Duration, steps int, share float64) (m Memory, err error) {
+func (s *Server) StableMemory(
+	ctx context.Context, interval time.Duration, steps int, share float64,
+) (m Memory, err error) {
 	start, limit := time.Now(), share*report.TimeLeft(ctx).Seconds()
 	for range steps {
 		if s.Debug != "" {
@@ -142,7 +147,8 @@ func (s *Server) StableMemory(ctx context.Context, interval time.Duration, steps
 		}
 		previousRSS := m.RSS
 		m, err = s.Memory()
-		if err != nil || math.Abs(m.RSS-previousRSS) < m.RSS/stableDivisor || time.Since(start).Seconds() > limit {
+		if err != nil || math.Abs(m.RSS-previousRSS) < m.RSS/stableDivisor ||
+			time.Since(start).Seconds() > limit {
 			break
 		}
 	}

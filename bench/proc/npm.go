@@ -20,7 +20,8 @@ func InstallNodePackages(ctx context.Context, files fs.FS, dir string) error {
 	if err := os.CopyFS(dir, files); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline")
+	cmd := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund",
+		"--prefer-offline")
 	cmd.Dir = filepath.Join(dir, "node")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("npm ci: %w: %.200s", err, out)

@@ -93,7 +93,8 @@ func TestBytesWrittenGrowsWithFileWrites(t *testing.T) {
 	}
 	defer p.Stop()
 	bytesWrittenAt := func(markerFile string) float64 {
-		if err := p.WaitUntil(t.Context(), func() error { _, err := os.Stat(dir + "/" + markerFile); return err }); err != nil {
+		if err := p.WaitUntil(t.Context(),
+			func() error { _, err := os.Stat(dir + "/" + markerFile); return err }); err != nil {
 			t.Fatal(err)
 		}
 		n := must(p.BytesWritten())
@@ -172,7 +173,8 @@ func TestTailKeepsTheEnd(t *testing.T) {
 	out.Write([]byte(strings.Repeat("a", maxOutputBytes)))
 	out.Write([]byte("end"))
 	if got := out.String(); len(got) != maxOutputBytes || !strings.HasSuffix(got, "aend") {
-		t.Errorf("kept %d bytes ending in %q, want %d ending in \"aend\"", len(got), got[len(got)-4:], maxOutputBytes)
+		t.Errorf("kept %d bytes ending in %q, want %d ending in \"aend\"",
+			len(got), got[len(got)-4:], maxOutputBytes)
 	}
 }
 

@@ -38,7 +38,8 @@ func Install(ctx context.Context, dir, path, version string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", "install", path+"@"+version)
 	cmd.Env = append(os.Environ(), "GOBIN="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go install %s@%s: %w: %s", path, version, cmp.Or(ctx.Err(), err), bytes.TrimSpace(out))
+		return "", fmt.Errorf("go install %s@%s: %w: %s",
+			path, version, cmp.Or(ctx.Err(), err), bytes.TrimSpace(out))
 	}
 	return filepath.Join(dir, filepath.Base(path)), nil
 }

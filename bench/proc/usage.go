@@ -25,8 +25,8 @@ func CPUSecondsDuring(c Clock, f func() error) (float64, error) {
 	return (after - before).Seconds(), err
 }
 
-// CPUSecondsPerCall calls f with 0, 1, 2 and so on until d has passed and the clock has advanced. It returns the
-// CPU seconds of one call.
+// CPUSecondsPerCall calls f with 0, 1, 2 and so on until d has passed and the clock has advanced.
+// It returns the CPU seconds of one call.
 func CPUSecondsPerCall(c Clock, d time.Duration, f func(i int) error) (float64, error) {
 	before, err := c()
 	if err != nil {

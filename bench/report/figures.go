@@ -26,7 +26,11 @@ func Latency(latencies []time.Duration) Figures {
 	}
 	slices.Sort(latencies)
 	millis := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-	return Figures{"p50": millis(Median(latencies)), "p95": millis(latencies[n*95/100]), "p99": millis(latencies[n*99/100])}
+	return Figures{
+		"p50": millis(Median(latencies)),
+		"p95": millis(latencies[n*95/100]),
+		"p99": millis(latencies[n*99/100]),
+	}
 }
 
 // Median returns the median of sorted values, or 0 if there are none. For an even number of values, it

@@ -111,7 +111,9 @@ func createTempDir() (string, error) {
 
 // runWithBudget calls run with a context that expires after budget. It calls giveUp if run has not
 // returned cleanupTime after that context has expired or ctx was canceled.
-func runWithBudget(ctx context.Context, budget time.Duration, run func(context.Context, *Report) error, giveUp func()) error {
+func runWithBudget(
+	ctx context.Context, budget time.Duration, run func(context.Context, *Report) error, giveUp func(),
+) error {
 	budgetCtx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
 	returned := make(chan struct{})

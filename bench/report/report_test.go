@@ -78,10 +78,14 @@ func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
 		want         map[string]int
 		missing      string
 	}{
-		"all rounds fit":                              {map[string][]int{"a": {1, 1, 1}, "b": {2, 2, 2}}, map[string]int{"a": 3, "b": 3}, ""},
-		"no third round":                              {map[string][]int{"a": {20, 20}, "b": {20, 20}}, map[string]int{"a": 2, "b": 2}, ""},
-		"an incomplete round is discarded":            {map[string][]int{"a": {1, 1}, "b": {1, never}}, map[string]int{"a": 1, "b": 1}, ""},
-		"a hanging system leaves time for the others": {map[string][]int{"a": {never}, "b": {1, 1, 1}}, map[string]int{"b": 3}, "a"},
+		"all rounds fit": {map[string][]int{"a": {1, 1, 1},
+			"b": {2, 2, 2}}, map[string]int{"a": 3, "b": 3}, ""},
+		"no third round": {map[string][]int{"a": {20, 20}, "b": {20, 20}},
+			map[string]int{"a": 2, "b": 2}, ""},
+		"an incomplete round is discarded": {map[string][]int{"a": {1, 1}, "b": {1, never}},
+			map[string]int{"a": 1, "b": 1}, ""},
+		"a hanging system leaves time for the others": {map[string][]int{"a": {never}, "b": {1, 1, 1}},
+			map[string]int{"b": 3}, "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -101,7 +105,8 @@ func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
 					t.Errorf("Finish printed %q, want it to list %q as not measured", printed, test.missing)
 				}
 				if test.missing != "" && results.Row(test.missing).SkipReason != outOfTimeReason {
-					t.Errorf("SkipReason of %s = %q, want %q", test.missing, results.Row(test.missing).SkipReason, outOfTimeReason)
+					t.Errorf("SkipReason of %s = %q, want %q",
+						test.missing, results.Row(test.missing).SkipReason, outOfTimeReason)
 				}
 			})
 		})
@@ -131,12 +136,17 @@ func TestPartsShareTheTime(t *testing.T) {
 			return endless(ctx)
 		})
 		r.Run(ctx, Options{Only: "quick,endless,failing,last"})
-		want := map[string]time.Duration{"quick": 25 * time.Second, "endless": 100 * time.Second / 3, "failing": 100 * time.Second / 3, "last": 200 * time.Second / 3}
-		if diff := cmp.Diff(want, shares, cmp.Comparer(func(a, b time.Duration) bool { return (a - b).Abs() < time.Microsecond })); diff != "" {
+		want := map[string]time.Duration{
+			"quick": 25 * time.Second, "endless": 100 * time.Second / 3,
+			"failing": 100 * time.Second / 3, "last": 200 * time.Second / 3,
+		}
+		if diff := cmp.Diff(want, shares,
+			cmp.Comparer(func(a, b time.Duration) bool { return (a - b).Abs() < time.Microsecond })); diff != "" {
 			t.Errorf("shares (-want +got):\n%s", diff)
 		}
 
-		if got := r.Failed.Error(); got != "failing: broken" || !strings.Contains(out.String(), "\n  endless\n  last: opening accounts\n") {
+		if got := r.Failed.Error(); got != "failing: broken" ||
+			!strings.Contains(out.String(), "\n  endless\n  last: opening accounts\n") {
 			t.Errorf("Failed = %v, output %q; want failing to fail, and endless and last to be listed as not measured", got, &out)
 		}
 	})
@@ -149,8 +159,11 @@ func TestRunWithBudgetGivesUpOnlyIfRunHangs(t *testing.T) {
 	}{
 		"done early":           {func(context.Context) {}, 0},
 		"ends with its budget": {func(ctx context.Context) { <-ctx.Done() }, 0},
-		"slow cleanup":         {func(ctx context.Context) { <-ctx.Done(); time.Sleep(cleanupTime - time.Second) }, 0},
-		"hangs":                {func(context.Context) { time.Sleep(time.Hour) }, time.Minute + cleanupTime},
+		"slow cleanup": {func(ctx context.Context) {
+			<-ctx.Done()
+			time.Sleep(cleanupTime - time.Second)
+		}, 0},
+		"hangs": {func(context.Context) { time.Sleep(time.Hour) }, time.Minute + cleanupTime},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -161,7 +174,8 @@ func TestRunWithBudgetGivesUpOnlyIfRunHangs(t *testing.T) {
 				}, func() { gaveUp = time.Since(start) })
 				synctest.Wait()
 				if err != nil || gaveUp != test.wantGiveUpAfter {
-					t.Errorf("runWithBudget = %v and gave up after %v; want nil and %v", err, gaveUp, test.wantGiveUpAfter)
+					t.Errorf("runWithBudget = %v and gave up after %v; want nil and %v",
+						err, gaveUp, test.wantGiveUpAfter)
 				}
 			})
 		})
@@ -211,7 +225,9 @@ func TestGoalPrintsVerdict(t *testing.T) {
 }
 
 func TestFormatCountMedianAndLatency(t *testing.T) {
-	for n, want := range map[float64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", -100: "-100"} {
+	for n, want := range map[float64]string{
+		0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", -100: "-100",
+	} {
 		if got := FormatCount(n); got != want {
 			t.Errorf("FormatCount(%v) = %q, want %q", n, got, want)
 		}

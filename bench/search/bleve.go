@@ -43,7 +43,12 @@ func (wordTokenizer) Tokenize(text []byte) analysis.TokenStream {
 	start := -1
 	endToken := func(pos int) {
 		if start >= 0 {
-			tokens = append(tokens, analysis.Token{Term: text[start:pos], Start: start, End: pos, Position: len(tokens) + 1})
+			tokens = append(tokens, analysis.Token{
+				Term:     text[start:pos],
+				Start:    start,
+				End:      pos,
+				Position: len(tokens) + 1,
+			})
 			start = -1
 		}
 	}
@@ -74,7 +79,8 @@ func (b *bleveEngine) addTitles(first int, titles []string) error {
 	batch := b.index.NewBatch()
 	for i, title := range titles {
 		d := document.NewDocument(strconv.Itoa(first + i))
-		d.AddField(document.NewTextFieldCustom(bleveField, nil, []byte(title), index.IndexField|index.StoreField, b.analyzer))
+		d.AddField(document.NewTextFieldCustom(bleveField, nil, []byte(title),
+			index.IndexField|index.StoreField, b.analyzer))
 		if err := batch.IndexAdvanced(d); err != nil {
 			return err
 		}

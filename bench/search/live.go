@@ -53,7 +53,11 @@ func openLiveIndex(dir string, seed uint64, n int, regions []shard.Region) (*liv
 	var changes []index.Write
 	for number := 0; number < n; number += changeInterval {
 		seq++
-		changes = append(changes, index.Write{Seq: seq, ID: strconv.Itoa(number), Document: replacementFor(next, number)})
+		changes = append(changes, index.Write{
+			Seq:      seq,
+			ID:       strconv.Itoa(number),
+			Document: replacementFor(next, number),
+		})
 	}
 	l.Apply(seq, changes)
 	_, checkpointErr := l.Checkpoint()
@@ -87,7 +91,9 @@ func newLiveReference(seed uint64, n int, regions []shard.Region) *referenceInde
 // liveQuerySets returns two sets of queries: words with a filter, and search box text in a few
 // regions.
 func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
-	filtered, searchBox := querySet{name: "2-3 words and a filter"}, querySet{name: "search box text in a few regions"}
+	filtered, searchBox := querySet{name: "2-3 words and a filter"}, querySet{
+		name: "search box text in a few regions",
+	}
 	for i, q := range randomQueries(b.seed, generateTitles(b.seed, b.documents), b.queryCount, false) {
 		low, high := int64(10_000), int64(100_000)
 		q.Filter = fmt.Sprintf("price:%d..%d", low, high)
@@ -122,7 +128,12 @@ func (b *benchmark) runLivePart(ctx context.Context) error {
 			}
 			defer l.Close()
 			m := workerResult{Figures: report.Figures{"disk": l.disk}}
-			t := task{Queries: queryLists(sets), Length: b.Duration(), Profile: b.profile, profileName: "live"}
+			t := task{
+				Queries:     queryLists(sets),
+				Length:      b.Duration(),
+				Profile:     b.profile,
+				profileName: "live",
+			}
 			err = t.measureQueries(l, &m)
 			got = m.Results
 			return m.Figures, err

@@ -46,7 +46,12 @@ type options struct {
 }
 
 // quick contains the options of a smoke test.
-var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, documents: 5000, queryCount: 50, seed: 1}
+var quick = options{
+	Options:    report.Options{Seconds: 0.05, Rounds: 1},
+	documents:  5000,
+	queryCount: 50,
+	seed:       1,
+}
 
 func main() {
 	proc.RunIfWorker(task.measure)
@@ -65,7 +70,8 @@ func main() {
 		"run every part on a small input, as a smoke test; the figures are not meaningful")
 	flag.Parse()
 	if *useQuick {
-		o.Seconds, o.Rounds, o.documents, o.queryCount = quick.Seconds, quick.Rounds, quick.documents, quick.queryCount
+		o.Seconds, o.Rounds, o.documents, o.queryCount = quick.Seconds, quick.Rounds, quick.documents,
+			quick.queryCount
 	}
 	report.Main("search", o.Options, o.run)
 }

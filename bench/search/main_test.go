@@ -34,7 +34,8 @@ func TestLoadTitlesFromFile(t *testing.T) {
 		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if titles, err := (titleSource{File: file}).load(); strings.Join(titles, "|") != want && (err == nil || !strings.Contains(err.Error(), want)) {
+		if titles, err := (titleSource{File: file}).load(); strings.Join(titles, "|") != want &&
+			(err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("load() of a file with %q = %q, %v; want %q", content, titles, err, want)
 		}
 	}
@@ -48,7 +49,9 @@ func TestReferenceRejectsWrongResults(t *testing.T) {
 	correctResult := func() searchResult {
 		f := searchResult{Total: 2}
 		for _, number := range []int{0, 3} {
-			f.Hits = append(f.Hits, hit{number, ref.score(number, ref.queryWeights(q), want.frequencies), titles[number]})
+			f.Hits = append(f.Hits, hit{
+				number, ref.score(number, ref.queryWeights(q), want.frequencies), titles[number],
+			})
 		}
 		return f
 	}

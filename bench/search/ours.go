@@ -31,7 +31,11 @@ func newWrite(seq uint64, d segment.Document) index.Write {
 func (o *dongneEngine) addTitles(first int, titles []string) error {
 	writes := make([]index.Write, len(titles))
 	for i, title := range titles {
-		writes[i] = newWrite(uint64(first+i+1), segment.Document{ID: strconv.Itoa(first + i), Title: title, Price: -1})
+		writes[i] = newWrite(uint64(first+i+1), segment.Document{
+			ID:    strconv.Itoa(first + i),
+			Title: title,
+			Price: -1,
+		})
 	}
 	o.Apply(uint64(first+len(titles)), writes)
 	_, err := o.Checkpoint()
@@ -82,7 +86,9 @@ func (o *dongneEngine) close() error { return o.Close() }
 
 // searchShards does what a node does for a query. It parses the query, and searches the shards one
 // after another.
-func searchShards(shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, count bool) (*segment.Collector, error) {
+func searchShards(
+	shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, count bool,
+) (*segment.Collector, error) {
 	separator := " "
 	if q.Any {
 		separator = " OR "
@@ -91,7 +97,14 @@ func searchShards(shards []*index.Index, l *segment.Lexicon, q searchQuery, limi
 	if err != nil {
 		return nil, err
 	}
-	r := &segment.Request{Query: parsed, Regions: q.Regions, Scoring: l.Scoring(parsed), Limit: limit, Count: count, At: math.MaxUint64}
+	r := &segment.Request{
+		Query:   parsed,
+		Regions: q.Regions,
+		Scoring: l.Scoring(parsed),
+		Limit:   limit,
+		Count:   count,
+		At:      math.MaxUint64,
+	}
 	r.Filter, err = query.ParseFilter(q.Filter, time.UTC)
 	if err != nil {
 		return nil, err

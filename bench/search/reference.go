@@ -114,7 +114,8 @@ func (t *referenceIndex) search(q searchQuery) expectedResult {
 	a.total = len(matches)
 	for _, number := range matches {
 		score := t.score(number, weightsByWord, a.frequencies)
-		if rank, _ := slices.BinarySearchFunc(a.topScores, score, func(a, b float64) int { return cmp.Compare(b, a) }); rank < topK {
+		if rank, _ := slices.BinarySearchFunc(a.topScores, score,
+			func(a, b float64) int { return cmp.Compare(b, a) }); rank < topK {
 			a.topScores = slices.Insert(a.topScores, rank, score)
 			a.topScores = a.topScores[:min(len(a.topScores), topK)]
 		}
@@ -123,7 +124,9 @@ func (t *referenceIndex) search(q searchQuery) expectedResult {
 }
 
 // matches adds a document's words to the frequencies, and reports whether it matches the query.
-func (t *referenceIndex) matches(d tokenizedDocument, q searchQuery, weightsByWord [][]float64, frequencies []float64) bool {
+func (t *referenceIndex) matches(
+	d tokenizedDocument, q searchQuery, weightsByWord [][]float64, frequencies []float64,
+) bool {
 	matchedWords := 0
 	for i, weights := range weightsByWord {
 		if _, distinct := t.occurrences(d, weights); distinct > 0 {
@@ -131,7 +134,8 @@ func (t *referenceIndex) matches(d tokenizedDocument, q searchQuery, weightsByWo
 			matchedWords++
 		}
 	}
-	return (matchedWords == len(weightsByWord) || matchedWords > 0 && q.Any) && (q.keep == nil || q.keep(d.Document))
+	return (matchedWords == len(weightsByWord) || matchedWords > 0 && q.Any) &&
+		(q.keep == nil || q.keep(d.Document))
 }
 
 // score returns a document's BM25 score, or 0 if it has none of the words. It follows FTS5
@@ -181,18 +185,22 @@ func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (co
 // checkScores is set, it checks only which documents were found, and how many.
 func (t *referenceIndex) check(q searchQuery, want expectedResult, got searchResult, checkScores bool) error {
 	if got.Total != want.total || len(got.Hits) != len(want.topScores) {
-		return fmt.Errorf("got %d hits of %d, want %d of %d", len(got.Hits), got.Total, len(want.topScores), want.total)
+		return fmt.Errorf("got %d hits of %d, want %d of %d",
+			len(got.Hits), got.Total, len(want.topScores), want.total)
 	}
 	weightsByWord, seen := t.queryWeights(q), map[int]bool{}
 	for i, h := range got.Hits {
 		d := t.documents[h.Number]
-		if !t.matches(d, q, weightsByWord, make([]float64, len(weightsByWord))) || seen[h.Number] || h.Title != d.Title {
+		if !t.matches(d, q, weightsByWord, make([]float64, len(weightsByWord))) || seen[h.Number] ||
+			h.Title != d.Title {
 			return fmt.Errorf("hit %d is document %d, %q, which does not match or is a duplicate", i,
 				h.Number, h.Title)
 		}
 		seen[h.Number] = true
 		score := t.score(h.Number, weightsByWord, want.frequencies)
-		if checkScores && (math.Abs(h.Score-score) > scoreTolerance || math.Abs(h.Score-want.topScores[i]) > scoreTolerance) {
+		if checkScores &&
+			(math.Abs(h.Score-score) > scoreTolerance ||
+				math.Abs(h.Score-want.topScores[i]) > scoreTolerance) {
 			return fmt.Errorf("hit %d is document %d with score %.9f; "+
 				"the expected score is %.9f for this document and %.9f for this rank",
 				i, h.Number,

@@ -39,7 +39,8 @@ func slowQueryPaths() []string {
 		searchPath(strings.Repeat("(", 1000)+"가", ""),
 		searchPath("****", ""),
 		searchPath("ㅇ*", "&count=true"),
-		searchPath("ㅇ OR ㅅ OR ㄱ OR ㅈ", "&count=true&facet=category&facet=region&facet=fields.brand&limit=100"),
+		searchPath("ㅇ OR ㅅ OR ㄱ OR ㅈ",
+			"&count=true&facet=category&facet=region&facet=fields.brand&limit=100"),
 		searchPath(strings.Repeat("팝니다 ", 600), ""),
 		searchPath("\"가 나 다 라 마 바 사\" OR 가 OR 나 OR 이", "&facet=id"),
 		searchPath("", "&sort=cheapest&count=true&limit=100"),
@@ -108,17 +109,20 @@ func (s service) measureSearches(ctx context.Context, paths []string, clients in
 	}
 	defer conns.Close()
 	measure := func(ctx context.Context) (err error) {
-		figures, err = s.MeasureClients(ctx, clients, load.For(d), func(conn *load.HTTP, client, i int) error {
-			path := paths[(client*len(paths)/clients+i)%len(paths)]
-			response, err := conn.Get(path)
-			if err == nil && !bytes.Contains(response, []byte(`"complete":true`)) {
-				err = fmt.Errorf("%s: the response is incomplete: %.300s", path, response)
-			}
-			return err
-		})
+		figures, err = s.MeasureClients(ctx, clients,
+			load.For(d), func(conn *load.HTTP, client, i int) error {
+				path := paths[(client*len(paths)/clients+i)%len(paths)]
+				response, err := conn.Get(path)
+				if err == nil && !bytes.Contains(response, []byte(`"complete":true`)) {
+					err = fmt.Errorf("%s: the response is incomplete: %.300s", path, response)
+				}
+				return err
+			})
 		return err
 	}
-	_, err = load.Repeat(ctx, len(others), measure, func(other, i int) error { return others[other](conns[other], i) })
+	_, err = load.Repeat(ctx, len(others), measure, func(other, i int) error {
+		return others[other](conns[other], i)
+	})
 	return figures, err
 }
 
@@ -187,18 +191,19 @@ func (b *benchmark) runServicePart(ctx context.Context) error {
 func (b *benchmark) compareWithWrites(ctx context.Context, s service) {
 	rows := report.Rows("no writes", "5 writes per second")
 	paths := b.searchBoxPaths()
-	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-		if i == 0 {
-			return s.measureSearches(ctx, paths, 1, b.Duration())
-		}
-		next := time.Now()
-		return s.measureSearches(ctx, paths, 1, b.Duration(), func(conn *load.HTTP, _ int) error {
-			next = next.Add(writeInterval)
-			time.Sleep(time.Until(next))
-			_, err := writeUniqueListing(conn)
-			return err
+	results := b.Compare(ctx, b.Rounds,
+		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			if i == 0 {
+				return s.measureSearches(ctx, paths, 1, b.Duration())
+			}
+			next := time.Now()
+			return s.measureSearches(ctx, paths, 1, b.Duration(), func(conn *load.HTTP, _ int) error {
+				next = next.Add(writeInterval)
+				time.Sleep(time.Until(next))
+				_, err := writeUniqueListing(conn)
+				return err
+			})
 		})
-	})
 	results.Table("searches over HTTP, one client", report.Integer("searches/s").Of(proc.Rate),
 		report.Millis("p50"), report.Millis("p99"))
 	b.Goal("p99 with 5 writes per second ÷ without writes", "≤",
@@ -211,23 +216,24 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 	const foundAfter = "p99 until a write is searchable"
 	rows := report.Rows("1 client", "8 clients", "8 clients, plus one with slow queries")
 	paths := b.searchBoxPaths()
-	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-		var delays []time.Duration
-		others := []activity{func(conn *load.HTTP, _ int) error {
-			delay, err := timeUntilSearchable(conn)
-			delays = append(delays, delay)
-			return err
-		}}
-		if i == 2 {
-			others = append(others, sendSlowQuery)
-		}
-		figures, err := s.measureSearches(ctx, paths, []int{1, 8, 8}[i], b.Duration(), others...)
-		if err != nil {
-			return nil, err
-		}
-		figures[foundAfter] = report.Latency(delays)["p99"]
-		return figures, nil
-	})
+	results := b.Compare(ctx, b.Rounds,
+		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			var delays []time.Duration
+			others := []activity{func(conn *load.HTTP, _ int) error {
+				delay, err := timeUntilSearchable(conn)
+				delays = append(delays, delay)
+				return err
+			}}
+			if i == 2 {
+				others = append(others, sendSlowQuery)
+			}
+			figures, err := s.measureSearches(ctx, paths, []int{1, 8, 8}[i], b.Duration(), others...)
+			if err != nil {
+				return nil, err
+			}
+			figures[foundAfter] = report.Latency(delays)["p99"]
+			return figures, nil
+		})
 	results.Table("search box text over HTTP, with concurrent writes",
 		report.Integer("searches/s").Of(proc.Rate), report.Integer("per CPU s").Of(proc.PerCPU),
 		report.Millis("p50"), report.Millis("p99"), report.Millis(foundAfter))

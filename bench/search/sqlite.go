@@ -50,9 +50,11 @@ func openSQLite(dir string) (_ engine, err error) {
 		return nil, err
 	}
 	for sql, statement := range map[string]*unsafe.Pointer{
-		"insert into titles(rowid, title) values (?, ?)":                                                       &s.insert,
-		fmt.Sprintf("select rowid, rank, title from titles where titles match ? order by rank limit %d", topK): &s.rank,
-		"select count(*), 0.0, null from titles where titles match ?":                                          &s.count,
+		"insert into titles(rowid, title) values (?, ?)": &s.insert,
+		fmt.Sprintf(
+			"select rowid, rank, title from titles where titles match ? order by rank limit %d",
+			topK): &s.rank,
+		"select count(*), 0.0, null from titles where titles match ?": &s.count,
 	} {
 		*statement, err = s.prepare(sql)
 		if err != nil {
@@ -96,7 +98,8 @@ func (s *sqlite) addTitles(first int, titles []string) error {
 		texts = append(texts, title...)
 		ends[i] = C.int(len(texts))
 	}
-	code := C.lite_add(s.insert, C.int64_t(first), (*C.char)(unsafe.Pointer(unsafe.SliceData(texts))), unsafe.SliceData(ends), C.int(len(ends)))
+	code := C.lite_add(s.insert, C.int64_t(first), (*C.char)(unsafe.Pointer(unsafe.SliceData(texts))),
+		unsafe.SliceData(ends), C.int(len(ends)))
 	if code != 0 {
 		return s.lastError("insert", code)
 	}
@@ -132,7 +135,9 @@ func (s *sqlite) topHits(q searchQuery, hits []hit) ([]hit, error) {
 	start := C.int(0)
 	for i := range rows {
 		end := s.rows.ends[i]
-		hits = append(hits, hit{int(s.rows.ids[i]), -float64(s.rows.scores[i]), C.GoStringN(&s.rows.texts[start], end-start)})
+		hits = append(hits, hit{
+			int(s.rows.ids[i]), -float64(s.rows.scores[i]), C.GoStringN(&s.rows.texts[start], end-start),
+		})
 		start = end
 	}
 	return hits, err

@@ -22,7 +22,11 @@ const (
 // The names of the systems in the tables.
 const oursName, bleveName, fts5Name = "dongne", "Bleve " + bleveVersion, "SQLite FTS5"
 
-var engines = map[string]func(dir string) (engine, error){oursName: openDongne, bleveName: openBleve, fts5Name: openSQLite}
+var engines = map[string]func(dir string) (engine, error){
+	oursName:  openDongne,
+	bleveName: openBleve,
+	fts5Name:  openSQLite,
+}
 
 // A querySet holds queries of one kind, with their expected results.
 type querySet struct {
@@ -47,9 +51,12 @@ func (b *benchmark) titleQuerySets(ctx context.Context) ([]querySet, *referenceI
 	b.documents = len(titles) // a file can have any number of titles
 	ref := newTitleReference(titles)
 	sets := []querySet{
-		andSet:     {name: "AND", queries: randomQueries(b.seed, titles, b.queryCount, false)},
-		orSet:      {name: "OR", queries: randomQueries(b.seed, titles, b.queryCount, true)},
-		partialSet: {name: "AND with partial matches", queries: randomQueries(b.seed, titles, b.queryCount, false)},
+		andSet: {name: "AND", queries: randomQueries(b.seed, titles, b.queryCount, false)},
+		orSet:  {name: "OR", queries: randomQueries(b.seed, titles, b.queryCount, true)},
+		partialSet: {
+			name:    "AND with partial matches",
+			queries: randomQueries(b.seed, titles, b.queryCount, false),
+		},
 	}
 	for k := range sets {
 		for i := range sets[k].queries {
@@ -74,30 +81,39 @@ func (b *benchmark) runTitlesPart(ctx context.Context) error {
 	}
 	rows := withPeers(bleveName, fts5Name)
 	got := make([][][]searchResult, len(rows))
-	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
-		name, engineSets := rows[i].Name, sets
-		job := task{System: name, Dir: dir, Titles: b.titleSource(), Length: b.Duration(), Profile: b.profile}
-		if name != oursName {
-			engineSets = sets[:peerSets]
-			job.Profile = ""
-		}
-		job.Queries = queryLists(engineSets)
-		m, err := proc.RunInWorker[workerResult](ctx, job)
-		if err != nil {
-			return nil, err
-		}
-		for k := range engineSets {
-			for q, f := range m.Results[k] {
-				// Bleve uses a different variant of BM25, so its scores are not checked.
-				if err := ref.check(engineSets[k].queries[q], engineSets[k].expected[q], f, name != bleveName); err != nil {
-					return nil, fmt.Errorf("%s %q: %w", engineSets[k].name, engineSets[k].queries[q], err)
+	results := b.Compare(ctx, b.Rounds,
+		rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
+			name, engineSets := rows[i].Name, sets
+			job := task{
+				System:  name,
+				Dir:     dir,
+				Titles:  b.titleSource(),
+				Length:  b.Duration(),
+				Profile: b.profile,
+			}
+			if name != oursName {
+				engineSets = sets[:peerSets]
+				job.Profile = ""
+			}
+			job.Queries = queryLists(engineSets)
+			m, err := proc.RunInWorker[workerResult](ctx, job)
+			if err != nil {
+				return nil, err
+			}
+			for k := range engineSets {
+				for q, f := range m.Results[k] {
+					// Bleve uses a different variant of BM25, so its scores are not checked.
+					if err := ref.check(engineSets[k].queries[q], engineSets[k].expected[q],
+						f, name != bleveName); err != nil {
+						return nil, fmt.Errorf("%s %q: %w", engineSets[k].name, engineSets[k].queries[q], err)
+					}
 				}
 			}
-		}
-		got[i] = m.Results
-		return m.Figures, nil
-	})
-	results.Table(fmt.Sprintf("indexing %s titles in batches of %d", report.FormatCount(b.documents), batchTitles),
+			got[i] = m.Results
+			return m.Figures, nil
+		})
+	results.Table(fmt.Sprintf("indexing %s titles in batches of %d",
+		report.FormatCount(b.documents), batchTitles),
 		report.Number("seconds", "%.2f"), report.Number("CPU s", "%.2f"), report.Integer("titles per CPU s"),
 		report.Number("CPU s with merges", "%.2f"), report.Number("MB on disk", "%.1f"),
 		report.Number("disk ÷ text size", "%.2f"), report.Number("peak MiB", "%.0f"),
@@ -133,14 +149,16 @@ func queryLists(sets []querySet) (lists [][]searchQuery) {
 func queryColumns(sets []querySet) (columns []report.Column) {
 	for i, k := range sets {
 		columns = append(columns, report.Integer(k.name+": CPU µs").Of(figureName(i, "CPU")),
-			report.Integer("p50 µs").Of(figureName(i, "p50")), report.Integer("p99 µs").Of(figureName(i, "p99")))
+			report.Integer("p50 µs").Of(figureName(i, "p50")),
+			report.Integer("p99 µs").Of(figureName(i, "p99")))
 	}
 	return columns
 }
 
 func (b *benchmark) recordTitleGoals(results report.Results) {
 	andCPU, orCPU := figureName(andSet, "CPU"), figureName(orSet, "CPU")
-	b.Goal("AND queries per CPU second ÷ Bleve", "≥", results.Ratio(bleveName, oursName, andCPU), andBleveGoal)
+	b.Goal("AND queries per CPU second ÷ Bleve", "≥",
+		results.Ratio(bleveName, oursName, andCPU), andBleveGoal)
 	b.Goal("AND queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, oursName, andCPU), andFTS5Goal)
 	b.Goal("OR queries per CPU second ÷ Bleve", "≥", results.Ratio(bleveName, oursName, orCPU), orBleveGoal)
 	b.Goal("OR queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, oursName, orCPU), orFTS5Goal)

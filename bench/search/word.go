@@ -31,7 +31,9 @@ func mostCommonWords(titles []string) []string {
 			}
 		}
 	}
-	words := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], cmp.Compare(a, b)) })
+	words := slices.SortedFunc(maps.Keys(count), func(a, b string) int {
+		return cmp.Or(count[b]-count[a], cmp.Compare(a, b))
+	})
 	return words[:min(len(words), commonWords)]
 }
 

@@ -29,8 +29,10 @@ func TestRetryInSameSlotWaits(t *testing.T) {
 		t.Errorf("accept of a retry in the same slot = %+v, %+v; want it deferred", event, prepared)
 	}
 	n.state.Apply(0, first)
-	if event, prepared := n.accept(req, newBatchState(now, clock)); event != nil || !prepared.Done || !prepared.Result.Replayed || prepared.Result.ID != first.Room {
-		t.Errorf("accept of a retry in the next slot = %+v, %+v; want a replay of room %v", event, prepared, first.Room)
+	if event, prepared := n.accept(req, newBatchState(now, clock)); event != nil || !prepared.Done ||
+		!prepared.Result.Replayed || prepared.Result.ID != first.Room {
+		t.Errorf("accept of a retry in the next slot = %+v, %+v; want a replay of room %v",
+			event, prepared, first.Room)
 	}
 }
 
@@ -62,7 +64,8 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 		{room.Event{Kind: room.Left, By: "u1", Target: "u1"}, true},
 	} {
 		test.event.Room = created.Room
-		if event, prepared := n.accept(&request{event: test.event}, batch); prepared.Later != test.later || (event == nil) != test.later {
+		if event, prepared := n.accept(&request{event: test.event},
+			batch); prepared.Later != test.later || (event == nil) != test.later {
 			t.Errorf("accept(%+v) = %+v with Later = %v, want %v", test.event, prepared, prepared.Later, test.later)
 		}
 	}
@@ -136,7 +139,8 @@ func TestStrangersPerDay(t *testing.T) {
 		{2 * time.Hour, nil, nil},
 		{25 * time.Hour, []string{"eve"}, nil},
 	} {
-		if err := createGroup(newBatchState(now.Add(test.after), clock), "ana", test.others...); !errors.Is(err, test.want) {
+		if err := createGroup(newBatchState(now.Add(test.after), clock), "ana",
+			test.others...); !errors.Is(err, test.want) {
 			t.Errorf("creating a group with %v after %v = %v, want %v", test.others, test.after, err, test.want)
 		}
 	}

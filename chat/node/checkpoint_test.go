@@ -202,13 +202,17 @@ func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 			case kind == room.Joined || kind == room.Left || kind == room.Blocked || kind == room.Unblocked:
 				event = room.Event{By: by, Room: r.ID, Kind: kind, Target: other}
 			case kind == room.DataChanged && rng.IntN(4) == 0:
-				event = room.Event{By: by, Kind: room.DeletedAll, Target: other, ID: r.ID, Shards: n.log.shardCount()}
+				event = room.Event{
+					By: by, Kind: room.DeletedAll, Target: other, ID: r.ID, Shards: n.log.shardCount(),
+				}
 			case kind == room.Renamed:
 				event.Kind, event.Name, event.Text = kind, event.Text, ""
 			case r.Last != nil && (kind == room.Edited || kind == room.Deleted):
 				event.Kind, event.Message = kind, r.Last.ID
 			case r.Last != nil && kind == room.Read:
-				event = room.Event{Kind: kind, Reads: []room.ReadPosition{{User: by, Room: r.ID, Message: r.Last.ID}}}
+				event = room.Event{
+					Kind: kind, Reads: []room.ReadPosition{{User: by, Room: r.ID, Message: r.Last.ID}},
+				}
 			}
 		}
 		_, err = n.Write(t.Context(), event, fmt.Sprint(rng.IntN(4*requests)))

@@ -66,7 +66,8 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 	killed := errors.New("killed")
 	original := t.TempDir()
 	id := writeErasableData(t, original)
-	if !dirContains(t, filepath.Join(original, logName), "secret") || !dirContains(t, historyDir(original), "secret") {
+	if !dirContains(t, filepath.Join(original, logName), "secret") ||
+		!dirContains(t, historyDir(original), "secret") {
 		t.Fatal("the deleted text is not in both the log and the history")
 	}
 	testcheck.NoError(t, os.CopyFS(historyDir(original)+".2", os.DirFS(historyDir(original))))
@@ -115,7 +116,8 @@ func TestEraseExpiredMessages(t *testing.T) {
 	id := writeErasableData(t, dir)
 	result, err := Erase(t.Context(), dir, room.Retention{room.Group: time.Hour}, time.Now().Add(2*time.Hour))
 	if err != nil || result.Messages != 5 || dirContains(t, dir, "kept") {
-		t.Errorf("Erase = %+v, %v, with expired texts on disk: %v; want 5 messages erased and false", result, err, dirContains(t, dir, "kept"))
+		t.Errorf("Erase = %+v, %v, with expired texts on disk: %v; want 5 messages erased and false",
+			result, err, dirContains(t, dir, "kept"))
 	}
 	for _, m := range historyOf(t, dir, id) {
 		if !m.Deleted || m.From == "" {

@@ -19,7 +19,10 @@ import (
 func TestJournalMatchesEntryList(t *testing.T) {
 	const entryBytes = 20
 	rapid.Check(t, func(t *rapid.T) {
-		origins := []gossip.Origin{{Node: "n1", Incarnation: 7}, {Node: "n1", Incarnation: 1 << 40}, {Node: "n10", Incarnation: 3}, {Node: "n-2", Incarnation: 1}}
+		origins := []gossip.Origin{
+			{Node: "n1", Incarnation: 7}, {Node: "n1", Incarnation: 1 << 40},
+			{Node: "n10", Incarnation: 3}, {Node: "n-2", Incarnation: 1},
+		}
 		j := newJournal(history.New())
 		current := newPosition()
 		var all []gossip.Entry
@@ -31,7 +34,8 @@ func TestJournalMatchesEntryList(t *testing.T) {
 			current.advance(e.Origin, e.Seq, r.check)
 			all = append(all, e)
 		}
-		if want := (cursor{seen: j.have, sum: j.checksum(j.have)}).String(); len(all) > 0 && (current.text != want || j.endPosition().text != want) {
+		if want := (cursor{seen: j.have, sum: j.checksum(j.have)}).String(); len(all) > 0 &&
+			(current.text != want || j.endPosition().text != want) {
 			t.Fatalf("position = %q, want %q", current.text, want)
 		}
 		seen := gossip.Vector{}
@@ -60,7 +64,8 @@ func TestJournalMatchesEntryList(t *testing.T) {
 		}
 		for i, r := range records {
 			if e := all[r[0]]; e.Origin != o || e.Seq != after+1+uint64(i) {
-				t.Fatalf("originCommands(%v, %d, %d)[%d] = %v:%d, want that origin's next entry", o, after, maxBytes, i, e.Origin, e.Seq)
+				t.Fatalf("originCommands(%v, %d, %d)[%d] = %v:%d, want that origin's next entry",
+					o, after, maxBytes, i, e.Origin, e.Seq)
 			}
 		}
 	})

@@ -44,14 +44,16 @@ func TestResumedStreamsShareReplay(t *testing.T) {
 		}
 	}
 	if cached := len(n.journal.cache.events.current); cached != messages {
-		t.Errorf("%d events are cached for %d messages and %d clients, want one per message", cached, messages, len(users))
+		t.Errorf("%d events are cached for %d messages and %d clients, want one per message",
+			cached, messages, len(users))
 	}
 
 	blocker := users[5]
 	write(t, n, room.Event{Kind: room.Blocked, By: blocker, Target: "owner"})
 	write(t, n, post("owner", id, "not for all"))
 	if blockerReplay, ownerReplay := replay(blocker), replay("owner"); len(blockerReplay) >= len(ownerReplay) {
-		t.Errorf("the replay for a user who blocks the author is\n%s\nwant it shorter than\n%s", blockerReplay, ownerReplay)
+		t.Errorf("the replay for a user who blocks the author is\n%s\nwant it shorter than\n%s",
+			blockerReplay, ownerReplay)
 	}
 }
 
@@ -98,7 +100,8 @@ func TestPositionAt(t *testing.T) {
 	}
 	for _, seen := range []gossip.Vector{{a: 3}, {a: 1, b: 5}} {
 		at := j.positionAt(seen)
-		if got, want := string(at.appendText(nil)), (cursor{seen: seen, sum: j.checksum(seen)}).String(); got != want {
+		if got, want := string(at.appendText(nil)),
+			(cursor{seen: seen, sum: j.checksum(seen)}).String(); got != want {
 			t.Errorf("positionAt(%v) = %s, want %s", seen, got, want)
 		}
 	}

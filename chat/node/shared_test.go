@@ -78,7 +78,9 @@ func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	slots, err := json.Marshal(map[string][]byte{"key": []byte("chat/shard-0/"), "range_end": []byte("chat/shard-00")})
+	slots, err := json.Marshal(map[string][]byte{
+		"key": []byte("chat/shard-0/"), "range_end": []byte("chat/shard-00"),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -242,7 +242,8 @@ func TestRejectionIsExplained(t *testing.T) {
 			c.chat.post("junho")
 			advance(time.Minute)
 			if got := log.count.Load(); got != test.lines {
-				t.Errorf("with contact %s, %d log lines contain %q, want %d", test.contact, got, test.text, test.lines)
+				t.Errorf("with contact %s, %d log lines contain %q, want %d",
+					test.contact, got, test.text, test.lines)
 			}
 		})
 	}

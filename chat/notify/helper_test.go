@@ -48,7 +48,10 @@ func (t *fakeChat) post(unseen ...string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	number := len(t.messages) + 1
-	m := Message{ID: fmt.Sprintf("m%04d", number), Room: "r1", From: "minji", At: time.Now(), Position: strconv.Itoa(number + 1)}
+	m := Message{
+		ID: fmt.Sprintf("m%04d", number), Room: "r1", From: "minji", At: time.Now(),
+		Position: strconv.Itoa(number + 1),
+	}
 	t.messages = append(t.messages, m)
 	t.unseen[m.ID] = unseen
 	t.texts[m.ID] = fmt.Sprint("text ", number)
@@ -233,7 +236,10 @@ func newCluster(t *testing.T) *cluster {
 	for i := range byte(20) {
 		browsers[fmt.Sprintf("/browser/%d", i)] = webpushtest.NewBrowser(i)
 	}
-	return &cluster{t: t, log: enginetest.NewMemory(), webhooks: enginetest.NewMemory(), chat: newFakeChat(), network: &fakeNetwork{t: t, browsers: browsers}}
+	return &cluster{
+		t: t, log: enginetest.NewMemory(), webhooks: enginetest.NewMemory(), chat: newFakeChat(),
+		network: &fakeNetwork{t: t, browsers: browsers},
+	}
 }
 
 // open starts a notifier with the given node name.
@@ -254,7 +260,8 @@ func (c *cluster) subscribe(n *Notifier, user string, browser int) string {
 func (c *cluster) subscribeIn(n *Notifier, user, session string, browser int) string {
 	c.t.Helper()
 	path := fmt.Sprintf("/browser/%d", browser)
-	id, err := n.Subscribe(c.t.Context(), user, session, c.network.browsers[path].Subscription("http://push.example"+path))
+	id, err := n.Subscribe(c.t.Context(), user, session,
+		c.network.browsers[path].Subscription("http://push.example"+path))
 	testcheck.NoError(c.t, err)
 	return id
 }

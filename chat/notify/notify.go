@@ -94,8 +94,9 @@ type Message struct {
 var (
 	ErrInvalid = errors.New("notify: invalid subscription") // wrapped together with the reason
 	ErrUnknown = errors.New("notify: the user has no such subscription")
-	ErrSession = errors.New("a push subscription needs a login session or an API key; use a webhook for a service")
-	ErrLimit   = fmt.Errorf("notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
+	ErrSession = errors.New(
+		"a push subscription needs a login session or an API key; use a webhook for a service")
+	ErrLimit = fmt.Errorf("notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
 )
 
 // DefaultAfter is the default for Config.After.
@@ -212,7 +213,8 @@ func (n *Notifier) initialize(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("notify: %w", err)
 	}
-	n.push, err = webpush.NewClient(n.config.Transport, n.config.AllowPrivate, key, n.config.Contact, rand.Reader)
+	n.push, err = webpush.NewClient(n.config.Transport, n.config.AllowPrivate, key,
+		n.config.Contact, rand.Reader)
 	return err
 }
 
@@ -227,7 +229,9 @@ func (n *Notifier) Key() string { return n.push.PublicKey() }
 // user who registered it most recently. If the user already has MaxBrowsers, the oldest is removed.
 // The subscription lasts as long as session, the sid of the caller's token. Subscribing again binds
 // it to the new session.
-func (n *Notifier) Subscribe(ctx context.Context, user, session string, s webpush.Subscription) (id string, err error) {
+func (n *Notifier) Subscribe(
+	ctx context.Context, user, session string, s webpush.Subscription,
+) (id string, err error) {
 	if n.config.Sessions != nil && session == "" {
 		return "", ErrSession
 	}

@@ -39,7 +39,8 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 		}
 		advance(3 * time.Second)
 		pushes, hooks := c.network.takeRequests()
-		want := fmt.Sprintf(`{"room":"r1","message":%q,"from":"minji","text":"text 2","at":%q}`, id, at.UTC().Format(time.RFC3339Nano))
+		want := fmt.Sprintf(`{"room":"r1","message":%q,"from":"minji","text":"text 2","at":%q}`,
+			id, at.UTC().Format(time.RFC3339Nano))
 		for _, p := range pushes {
 			if p.Text != want || p.Key != n.Key() || p.TTL != 24*60*60 || p.Topic != webpush.Topic("r1") {
 				t.Errorf("push %+v, want %s", p, want)
@@ -54,7 +55,8 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 		}
 		testcheck.NoError(t, json.Unmarshal([]byte(hooks[0]), &got))
 		data := unseenData{Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"}}
-		if got.ID != id || got.Type != UnseenType || got.Source != "/chat/rooms/r1" || got.Subject != id || !cmp.Equal(data, got.Data) {
+		if got.ID != id || got.Type != UnseenType || got.Source != "/chat/rooms/r1" ||
+			got.Subject != id || !cmp.Equal(data, got.Data) {
 			t.Errorf("the webhook got %s, want event %s with the data %+v", hooks[0], id, data)
 		}
 		advance(time.Hour)
@@ -82,7 +84,8 @@ func TestMessagesAreSkippedWithoutSubscribers(t *testing.T) {
 		c.subscribe(n, "junho", 1)
 		c.chat.post("junho")
 		advance(time.Minute)
-		if pushes, _ := c.network.takeRequests(); len(pushes) == 0 || !strings.Contains(pushes[len(pushes)-1].Text, "text 101") || len(pushes) > 5 {
+		if pushes, _ := c.network.takeRequests(); len(pushes) == 0 ||
+			!strings.Contains(pushes[len(pushes)-1].Text, "text 101") || len(pushes) > 5 {
 			t.Errorf("after subscribing: got pushes %+v, want 1 to 5 that end with text 101", pushes)
 		}
 	})
@@ -128,7 +131,8 @@ func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("seed %d: pushes (-want +got):\n%s", seed, diff)
 			}
-			if keys := []string{processes[0].Key(), processes[1].Key(), processes[2].Key()}; keys[0] != keys[1] || keys[1] != keys[2] {
+			if keys := []string{processes[0].Key(), processes[1].Key(),
+				processes[2].Key()}; keys[0] != keys[1] || keys[1] != keys[2] {
 				t.Errorf("the processes have the keys %q, want the same key", keys)
 			}
 		})
@@ -205,7 +209,10 @@ func TestPushServiceErrors(t *testing.T) {
 		}
 		var metrics strings.Builder
 		n.Metrics(&metrics)
-		for _, line := range []string{`webpush_messages_total{outcome="failed"} 3`, `webpush_messages_total{outcome="gone"} 1`, "webhook_leader 0"} {
+		for _, line := range []string{
+			`webpush_messages_total{outcome="failed"} 3`, `webpush_messages_total{outcome="gone"} 1`,
+			"webhook_leader 0",
+		} {
 			if !strings.Contains(metrics.String(), line+"\n") {
 				t.Errorf("metrics lack %s:\n%s", line, metrics.String())
 			}

@@ -82,8 +82,9 @@ type registry struct {
 
 // progress is the registry without the browsers. A copy stays valid when the registry changes.
 type progress struct {
-	Key         []byte  `json:"key,omitempty"`        // PKCS #8
-	Position    string  `json:"place,omitempty"`      // position in chat's log up to which users were notified
+	Key []byte `json:"key,omitempty"` // PKCS #8
+	// Position in chat's log up to which users were notified.
+	Position    string  `json:"place,omitempty"`
 	DecidedBy   string  `json:"by,omitempty"`         // the node that wrote the latest decision
 	TotalEvents uint64  `json:"told,omitempty"`       // number of events ever recorded
 	Events      []event `json:"events,omitempty"`     // the latest events; replaced, never changed in place

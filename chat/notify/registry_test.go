@@ -34,13 +34,17 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 		var log []*sharedlog.Batch
 		states := []string{snapshotJSON(t, r)}
 		for range rapid.IntRange(1, 40).Draw(t, "commands") {
-			s := webpush.Subscription{Endpoint: "https://push.example/" + rapid.StringMatching("[a-m]").Draw(t, "browser")}
+			s := webpush.Subscription{
+				Endpoint: "https://push.example/" + rapid.StringMatching("[a-m]").Draw(t, "browser"),
+			}
 			s.Keys.Auth = rapid.SampledFrom([]string{"x", "y"}).Draw(t, "auth")
 			c := command{
-				Kind:    rapid.SampledFrom([]string{"begin", "subscribe", "subscribe", "unsubscribe", "gone", "logout", "tell"}).Draw(t, "kind"),
+				Kind: rapid.SampledFrom([]string{"begin", "subscribe", "subscribe", "unsubscribe",
+					"gone", "logout", "tell"}).Draw(t, "kind"),
 				User:    rapid.SampledFrom([]string{"junho", "sora"}).Draw(t, "user"),
 				Session: rapid.SampledFrom([]string{"", "s1", "s2"}).Draw(t, "session"),
-				ID:      subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Position, To: fmt.Sprint(len(log)),
+				ID:      subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Position,
+				To:     fmt.Sprint(len(log)),
 				Events: []event{{ID: fmt.Sprint(len(log)), Users: []string{"junho"}}},
 			}
 			if p := r.Prepare(sharedlog.Position{}, []command{c})[0]; !p.Done {
@@ -57,8 +61,10 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 			for _, b := range log[slot:] {
 				restored.Apply(b)
 			}
-			if diff := cmp.Diff(snapshotJSON(t, r), snapshotJSON(t, restored)); diff != "" || !cmp.Equal(r.users, restored.users) && len(r.users) > 0 {
-				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s", slot, len(log), diff)
+			if diff := cmp.Diff(snapshotJSON(t, r), snapshotJSON(t, restored)); diff != "" ||
+				!cmp.Equal(r.users, restored.users) && len(r.users) > 0 {
+				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s",
+					slot, len(log), diff)
 			}
 		}
 	})
@@ -92,7 +98,8 @@ func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
 	chat.edit("m1", "text")
 	for i := range 6 {
 		chat.edit(fmt.Sprint("m", i+2), "text")
-		if err := decide(fmt.Sprint(i+2), fmt.Sprint(i+3), event{ID: fmt.Sprint("m", i+2), Users: manyUsers}); err != nil {
+		if err := decide(fmt.Sprint(i+2), fmt.Sprint(i+3),
+			event{ID: fmt.Sprint("m", i+2), Users: manyUsers}); err != nil {
 			t.Error(err)
 		}
 	}

@@ -117,7 +117,8 @@ func (w *watcher) fillQueue() error {
 	for len(w.queue) < maxQueuedMessages {
 		messages, next, err := w.config.Chat.Messages(w.readPos, pageMessages)
 		if errors.Is(err, ErrUnknownPosition) {
-			w.config.Logger.Warn("cannot resume notifications from the saved position; skipping to new messages",
+			w.config.Logger.Warn(
+				"cannot resume notifications from the saved position; skipping to new messages",
 				"error", err)
 			w.readPos = ""
 			return w.commitDecision(decision{position: w.config.Chat.End()})
@@ -211,8 +212,8 @@ func (w *watcher) addMessage(d *decision, m Message, hasWebhooks bool) error {
 	return nil
 }
 
-// commitDecision writes a decision to the log, from which webhooks read it. Unless another process has decided
-// first, it then starts the pushes.
+// commitDecision writes a decision to the log, from which webhooks read it. Unless another process
+// has decided first, it then starts the pushes.
 func (w *watcher) commitDecision(d decision) error {
 	c := command{Kind: "tell", By: w.config.Name, From: w.savedPos, To: d.position, Events: d.events}
 	err := w.propose(w.ctx, c)

@@ -23,7 +23,8 @@ func TestChatRequestUntilAccepted(t *testing.T) {
 	if len(updates) != 2 || updates[0].OnlyUser != "bo" || updates[0].Data != (SettingsUpdate{Room: first}) {
 		t.Errorf("the updates for bo's reply are %+v, want bo's settings and then the message", updates)
 	}
-	if missed := fx.state.Replay("bo", &fx.events[len(fx.events)-1]); len(missed) != 2 || missed[0].Data != updates[0].Data {
+	if missed := fx.state.Replay("bo", &fx.events[len(fx.events)-1]); len(missed) != 2 ||
+		missed[0].Data != updates[0].Data {
 		t.Errorf("Replay of bo's reply = %+v, want bo's settings and then the message", missed)
 	}
 	fx.mustWrite(post("ana", first, "well?"))
@@ -105,7 +106,8 @@ func TestRequestsAreBounded(t *testing.T) {
 	today := fx.state.CountChatRequests("bad0", now)
 	later := fx.state.CountChatRequests("bad0", now.Add(25*time.Hour))
 	if today != MaxChatRequestsPerSender || later != 0 {
-		t.Errorf("CountChatRequests = %d, and %d a day later; want %d and 0", today, later, MaxChatRequestsPerSender)
+		t.Errorf("CountChatRequests = %d, and %d a day later; want %d and 0",
+			today, later, MaxChatRequestsPerSender)
 	}
 	fx.mustWrite(Event{Kind: Blocked, By: "bo", Target: "bad0"})
 	onlyRequests := true

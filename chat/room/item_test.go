@@ -11,14 +11,19 @@ import (
 func TestEachItemHasItsOwnRoom(t *testing.T) {
 	fx := newBlocked(t)
 	open := func(by, other string, item *Item) (Result, error) {
-		result, _, err := fx.try(Event{Kind: Created, By: by, RoomKind: Direct, Members: []string{by, other}, Item: item})
+		result, _, err := fx.try(Event{
+			Kind: Created, By: by, RoomKind: Direct, Members: []string{by, other}, Item: item,
+		})
 		return result, err
 	}
 	plain, _ := open("ana", "chae", nil)
-	bicycle, _ := open("ana", "chae", &Item{ID: "bicycle", Title: "Red bicycle", Image: "https://example.test/a.jpg"})
+	bicycle, _ := open("ana", "chae", &Item{
+		ID: "bicycle", Title: "Red bicycle", Image: "https://example.test/a.jpg",
+	})
 	lamp, _ := open("ana", "chae", &Item{ID: "lamp"})
 	if plain.ID != directID("ana", "chae") || bicycle.ID == plain.ID || lamp.ID == bicycle.ID {
-		t.Errorf("got the rooms %v, %v and %v; want three different IDs, the first equal to directID", plain, bicycle, lamp)
+		t.Errorf("got the rooms %v, %v and %v; want three different IDs, the first equal to directID",
+			plain, bicycle, lamp)
 	}
 	again, err := open("chae", "ana", &Item{ID: "bicycle", Title: "Stolen bicycle"})
 	if !again.NoChange || again.ID != bicycle.ID || err != nil {
@@ -68,19 +73,21 @@ func TestBodyValidation(t *testing.T) {
 		body Body
 		want error
 	}{
-		"an item":                       {CreateBody{Kind: Direct, Item: &Item{ID: "1"}}, nil},
-		"an item of a group":            {CreateBody{Kind: Group, Item: &Item{ID: "1"}}, ErrInvalid},
-		"an item without an id":         {CreateBody{Kind: Direct, Item: &Item{Title: "x"}}, ErrInvalid},
-		"a long id":                     {CreateBody{Kind: Direct, Item: &Item{ID: long}}, ErrInvalid},
-		"an invalid image URL":          {CreateBody{Kind: Direct, Item: &Item{ID: "1", Image: "javascript:x"}}, ErrInvalid},
-		"data":                          {RenameBody{Data: json.RawMessage(`{ "a": 1 }`)}, nil},
-		"data that is a list":           {RenameBody{Data: json.RawMessage(`[1]`)}, ErrInvalid},
-		"too much data":                 {RenameBody{Data: json.RawMessage(`{"a":"` + long + `"}`)}, ErrInvalid},
-		"neither name nor data":         {RenameBody{Data: json.RawMessage(`null`)}, ErrInvalid},
-		"a name":                        {RenameBody{Name: &name}, nil},
-		"a system message":              {MessageBody{Type: "price-changed", Text: "x"}, nil},
-		"a system message without text": {MessageBody{Type: "paid", Attachments: []Attachment{{"https://example.test/a", "a/b", 1}}}, ErrInvalid},
-		"a type in Korean":              {MessageBody{Type: "결제", Text: "x"}, ErrInvalid},
+		"an item":               {CreateBody{Kind: Direct, Item: &Item{ID: "1"}}, nil},
+		"an item of a group":    {CreateBody{Kind: Group, Item: &Item{ID: "1"}}, ErrInvalid},
+		"an item without an id": {CreateBody{Kind: Direct, Item: &Item{Title: "x"}}, ErrInvalid},
+		"a long id":             {CreateBody{Kind: Direct, Item: &Item{ID: long}}, ErrInvalid},
+		"an invalid image URL": {CreateBody{Kind: Direct,
+			Item: &Item{ID: "1", Image: "javascript:x"}}, ErrInvalid},
+		"data":                  {RenameBody{Data: json.RawMessage(`{ "a": 1 }`)}, nil},
+		"data that is a list":   {RenameBody{Data: json.RawMessage(`[1]`)}, ErrInvalid},
+		"too much data":         {RenameBody{Data: json.RawMessage(`{"a":"` + long + `"}`)}, ErrInvalid},
+		"neither name nor data": {RenameBody{Data: json.RawMessage(`null`)}, ErrInvalid},
+		"a name":                {RenameBody{Name: &name}, nil},
+		"a system message":      {MessageBody{Type: "price-changed", Text: "x"}, nil},
+		"a system message without text": {MessageBody{Type: "paid",
+			Attachments: []Attachment{{"https://example.test/a", "a/b", 1}}}, ErrInvalid},
+		"a type in Korean": {MessageBody{Type: "결제", Text: "x"}, ErrInvalid},
 	} {
 		event := Event{Kind: Renamed, By: "ana"}
 		if err := test.body.Fill(&event); !errors.Is(err, test.want) {

@@ -35,7 +35,8 @@ func TestLeaveDirectRoom(t *testing.T) {
 	if result := fx.mustWrite(create(Direct, "ana", "bo")); !result.NoChange {
 		t.Error("ana opening the room again wrote an event, want NoChange so that bo stays out")
 	}
-	if result := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct, Members: []string{"ana", "bo"}}); result.ID != id || fx.roomFor("bo", id).ID != id {
+	if result := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct,
+		Members: []string{"ana", "bo"}}); result.ID != id || fx.roomFor("bo", id).ID != id {
 		t.Errorf("bo opening the room again returned %v, want %v", result, id)
 	}
 	leave()
@@ -50,11 +51,13 @@ func TestOwnershipPassesToLongestMember(t *testing.T) {
 	id := fx.mustWrite(create(Group, "ana", "chae")).ID
 	fx.mustWrite(Event{Kind: Joined, By: "ana", Target: "bo", Room: id})
 	_, updates := fx.write(Event{Kind: Left, By: "ana", Target: "ana", Room: id})
-	if got := fx.roomFor("bo", id).Owner; got != "chae" || len(updates) != 2 || updates[1].Data.(RoomUpdate).Owner != "chae" {
+	if got := fx.roomFor("bo", id).Owner; got != "chae" || len(updates) != 2 ||
+		updates[1].Data.(RoomUpdate).Owner != "chae" {
 		t.Errorf("the owner is %s, with the updates %+v; want chae", got, updates)
 	}
 	fx.mustWrite(Event{Kind: Joined, By: "bo", Target: "ana", Room: id})
-	fx.wantRejected("the former owner removes bo", Event{Kind: Left, By: "ana", Target: "bo", Room: id}, ErrForbidden)
+	fx.wantRejected("the former owner removes bo",
+		Event{Kind: Left, By: "ana", Target: "bo", Room: id}, ErrForbidden)
 	fx.mustWrite(Event{Kind: Left, By: "chae", Target: "bo", Room: id})
 	fx.mustWrite(Event{Kind: Left, By: "chae", Target: "chae", Room: id})
 	if got := fx.roomFor("ana", id).Owner; got != "ana" {

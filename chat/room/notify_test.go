@@ -39,7 +39,9 @@ func TestMembersToNotify(t *testing.T) {
 func TestRecipients(t *testing.T) {
 	fx := newFixture(t)
 	names := []string{"blocks", "leaves", "stays"}
-	id := fx.mustWrite(Event{Kind: Created, By: "ana", RoomKind: Group, Members: append([]string{"ana"}, names...)}).ID
+	id := fx.mustWrite(Event{
+		Kind: Created, By: "ana", RoomKind: Group, Members: append([]string{"ana"}, names...),
+	}).ID
 	hello := fx.mustWrite(post("ana", id, "hello")).ID
 	check := func(when string, want ...string) {
 		t.Helper()

@@ -37,7 +37,8 @@ func TestLateMessageIsUnread(t *testing.T) {
 		s := w.apply(test.order)
 		r, err := s.Room(created.ID, "bo")
 		if err != nil || r.Unread != test.unread || r.Read != seen.ID {
-			t.Errorf("%s: %d unread after %v, %v; want %d after %v", name, r.Unread, r.Read, err, test.unread, seen.ID)
+			t.Errorf("%s: %d unread after %v, %v; want %d after %v",
+				name, r.Unread, r.Read, err, test.unread, seen.ID)
 		}
 		for _, message := range []ID{late.ID, seen.ID} {
 			advances, err := s.CheckRead(ReadPosition{User: "bo", Room: created.ID, Message: message})

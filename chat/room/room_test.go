@@ -37,7 +37,9 @@ func newWorld(t *rapid.T) *world {
 
 // pauses are the possible intervals between two events. Most are short, and the long ones are close
 // to KeyRetention.
-var pauses = []time.Duration{0, 0, time.Millisecond, time.Millisecond, time.Second, 7 * time.Hour, 13 * time.Hour, 25 * time.Hour}
+var pauses = []time.Duration{
+	0, 0, time.Millisecond, time.Millisecond, time.Second, 7 * time.Hour, 13 * time.Hour, 25 * time.Hour,
+}
 
 // drawWorld returns a world of 1 to 25 events.
 func drawWorld(t *rapid.T) *world {
@@ -157,7 +159,9 @@ func (w *world) drawEvent() {
 	case kind == Silenced:
 		w.add(Event{Kind: Silenced, Target: w.drawUser(), Days: rapid.IntRange(0, 2).Draw(w.t, "days")})
 	case kind == DeletedAll:
-		w.add(Event{Kind: DeletedAll, Target: w.drawUser(), Shards: rapid.SampledFrom([]int{0, 2}).Draw(w.t, "shards")})
+		w.add(Event{
+			Kind: DeletedAll, Target: w.drawUser(), Shards: rapid.SampledFrom([]int{0, 2}).Draw(w.t, "shards"),
+		})
 	case kind == Posted:
 		event := Event{Kind: Posted, Room: room(), By: w.drawUser(), Text: fmt.Sprint(len(w.events)),
 			Accepts: rapid.Bool().Draw(w.t, "accepts")}
@@ -170,7 +174,9 @@ func (w *world) drawEvent() {
 		m := rapid.SampledFrom(w.messages).Draw(w.t, "message")
 		switch kind {
 		case Edited:
-			w.add(Event{Kind: Edited, By: m.By, Room: m.Room, Message: m.ID, Text: fmt.Sprint("edit ", len(w.events))})
+			w.add(Event{
+				Kind: Edited, By: m.By, Room: m.Room, Message: m.ID, Text: fmt.Sprint("edit ", len(w.events)),
+			})
 		case Deleted:
 			w.add(Event{Kind: Deleted, By: m.By, Room: m.Room, Message: m.ID})
 		case Read:
@@ -226,11 +232,14 @@ func (w *world) appliedEvents(pending []int) []int {
 func (w *world) mustWait(i int, pending []int) bool {
 	event := &w.events[i]
 	createsRoom := func(k int) bool { return w.events[k].Kind == Created && w.events[k].Room == event.Room }
-	if event.Room&idDirectBit != 0 && event.Kind != Created && !slices.ContainsFunc(w.appliedEvents(pending), createsRoom) {
+	if event.Room&idDirectBit != 0 && event.Kind != Created &&
+		!slices.ContainsFunc(w.appliedEvents(pending), createsRoom) {
 		return true
 	}
 	had := event.HadRecord
-	return had != nil && slices.ContainsFunc(pending, func(k int) bool { return k != i && w.events[k].Kind == Posted && had(uint32(k)) })
+	return had != nil && slices.ContainsFunc(pending, func(k int) bool {
+		return k != i && w.events[k].Kind == Posted && had(uint32(k))
+	})
 }
 
 // A view is everything that one user can see.
@@ -335,7 +344,11 @@ func TestDiffViewsDetectsMissedEvent(t *testing.T) {
 		{Kind: Left, ID: clock.Next(now), By: "ana", Room: created.ID, Target: "bo"},
 		{Kind: Edited, ID: clock.Next(now), By: "ana", Room: created.ID, Message: posted.ID, Text: "ho"},
 		{Kind: Posted, ID: clock.Next(now), By: "bo", Room: created.ID, Text: "ho"},
-		{Kind: Read, ID: clock.Next(now), Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: posted.ID}}},
+		{
+			Kind: Read, ID: clock.Next(now), Reads: []ReadPosition{
+				{User: "bo", Room: created.ID, Message: posted.ID},
+			},
+		},
 	} {
 		w := &world{events: []Event{created, posted, missed}}
 		if w.diffViews(w.apply([]int{0, 1, 2}), w.apply([]int{0, 1})) == "" {
@@ -427,7 +440,8 @@ func (c *client) diffHistory(s *State) string {
 		// Ignore deleted messages, because a client need not learn of one that was deleted before
 		// it arrived.
 		deleted := func(m Message) bool { return m.Deleted }
-		if diff := cmp.Diff(slices.DeleteFunc(c.w.loadMessages(id, refs), deleted), slices.DeleteFunc(shown, deleted), cmpopts.EquateEmpty()); diff != "" {
+		if diff := cmp.Diff(slices.DeleteFunc(c.w.loadMessages(id, refs), deleted),
+			slices.DeleteFunc(shown, deleted), cmpopts.EquateEmpty()); diff != "" {
 			return fmt.Sprintf("room %v for %s (-history +client):\n%s", id, c.user, diff)
 		}
 	}
@@ -580,7 +594,9 @@ func TestIDs(t *testing.T) {
 			t.Fatalf("%v and %v sort differently as numbers and as text", a, b)
 		}
 	})
-	for _, bad := range []string{"", "0000000000000", "g000000000000", "00000000000i1", "0000000000001x", "000000000000A", "00000000000é"} {
+	for _, bad := range []string{
+		"", "0000000000000", "g000000000000", "00000000000i1", "0000000000001x", "000000000000A", "00000000000é",
+	} {
 		if id, err := ParseID(bad); err == nil {
 			t.Errorf("ParseID(%q) = %v, want an error", bad, id)
 		}
@@ -632,12 +648,14 @@ func TestAccept(t *testing.T) {
 		{"bad UTF-8", post("ana", group, "\xff"), "", ErrInvalid},
 		{"attachment", Event{Kind: Posted, By: "ana", Room: group,
 			Attachments: []Attachment{{"javascript:x", "a/b", 1}}}, "", ErrInvalid},
-		{"reply to an unknown message", Event{Kind: Posted, By: "ana", Room: group, Text: "x", ReplyTo: 7}, "", ErrMessageUnknown},
+		{"reply to an unknown message", Event{Kind: Posted, By: "ana", Room: group, Text: "x",
+			ReplyTo: 7}, "", ErrMessageUnknown},
 		{"blocked sender", post("ana", direct, "x"), "", ErrBlocked},
 		{"reader writes in channel", post("chae", channel, "x"), "", ErrForbidden},
 		{"another's message edited",
 			Event{Kind: Edited, By: "bo", Room: group, Message: hello.ID, Text: "x"}, "", ErrForbidden},
-		{"another's message deleted", Event{Kind: Deleted, By: "bo", Room: group, Message: hello.ID}, "", ErrForbidden},
+		{"another's message deleted", Event{Kind: Deleted, By: "bo", Room: group, Message: hello.ID},
+			"", ErrForbidden},
 		{"blocked sender edits",
 			Event{Kind: Edited, By: "ana", Room: direct, Message: greeting.ID, Text: "x"},
 			"", ErrBlocked},
@@ -710,8 +728,10 @@ func TestLargeRoomDoesNotShareReadsOrPresence(t *testing.T) {
 		read := Event{Kind: Read, ID: clock.Next(now),
 			Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: posted.ID}}}
 		updates := s.Apply(2, &read)
-		if len(updates) != 1 || updates[0].OnlyUser != want.onlyUser || s.SharesPresence(created.ID) != want.sharesPresence {
-			t.Errorf("%d members: updates %+v, SharesPresence %v; want %+v", want.members, updates, s.SharesPresence(created.ID), want)
+		if len(updates) != 1 || updates[0].OnlyUser != want.onlyUser ||
+			s.SharesPresence(created.ID) != want.sharesPresence {
+			t.Errorf("%d members: updates %+v, SharesPresence %v; want %+v",
+				want.members, updates, s.SharesPresence(created.ID), want)
 		}
 		replayed := len(s.Replay("ana", &read)) > 0
 		own := len(s.Replay("bo", &read))
@@ -751,7 +771,9 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 		Message: second.ID, Text: "y"}
 	late := now.Add(100 * KeyRetention)
 	other := Event{Kind: Posted, ID: a.Next(late), By: "bo", Room: created.ID, Text: "much later"}
-	for name, order := range map[string][]int{"in order": {0, 1, 2, 3, 4}, "backwards": {0, 3, 2, 1, 4}, "original arrives months later": {0, 2, 3, 4, 1}} {
+	for name, order := range map[string][]int{
+		"in order": {0, 1, 2, 3, 4}, "backwards": {0, 3, 2, 1, 4}, "original arrives months later": {0, 2, 3, 4, 1},
+	} {
 		w := &world{events: []Event{created, first, second, edited, other}}
 		s := w.apply(order)
 		refs, _, err := s.History(created.ID, "bo", 0, 0, 10)

@@ -14,7 +14,8 @@ func TestSettings(t *testing.T) {
 	yes, no := true, false
 
 	_, updates := fx.write(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}})
-	if len(updates) != 1 || updates[0].OnlyUser != "ana" || updates[0].Data != (SettingsUpdate{Room: id, Settings: Settings{Archived: true}}) {
+	if len(updates) != 1 || updates[0].OnlyUser != "ana" ||
+		updates[0].Data != (SettingsUpdate{Room: id, Settings: Settings{Archived: true}}) {
 		t.Errorf("the updates for archiving are %+v, want one settings update for ana only", updates)
 	}
 	if !fx.roomFor("ana", id).Settings.Archived || fx.roomFor("bo", id).Settings.Archived {

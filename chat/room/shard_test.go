@@ -84,7 +84,8 @@ func (l *sharedLogs) write() {
 		l.t.Fatalf("%+v was written to shard %d, but belongs to shard %d", event, shard, owner)
 	}
 	if log := l.logs[shard]; len(log) > 0 && l.events[log[len(log)-1]].ID >= event.ID {
-		l.t.Fatalf("ID %v follows %v in shard %d, want ascending IDs", event.ID, l.events[log[len(log)-1]].ID, shard)
+		l.t.Fatalf("ID %v follows %v in shard %d, want ascending IDs",
+			event.ID, l.events[log[len(log)-1]].ID, shard)
 	}
 	number := len(l.events)
 	l.logs[shard] = append(l.logs[shard], number)

@@ -74,7 +74,8 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 				if diff := cmp.Diff(original.Replay(user, event), restored.Replay(user, event)); diff != "" {
 					t.Fatalf("Replay(%s, %+v) (-original +restored):\n%s", user, event, diff)
 				}
-				if diff := cmp.Diff(original.PresencePeers(user, 10), restored.PresencePeers(user, 10)); diff != "" {
+				if diff := cmp.Diff(original.PresencePeers(user, 10),
+					restored.PresencePeers(user, 10)); diff != "" {
 					t.Fatalf("PresencePeers(%s) (-original +restored):\n%s", user, diff)
 				}
 			}
@@ -95,7 +96,11 @@ func TestMalformedSnapshot(t *testing.T) {
 		KeyHash: 1, RequestHash: 2}
 	for i, event := range []Event{created, posted,
 		{Kind: Edited, ID: clock.Next(now), By: "bo", Room: created.ID, Message: posted.ID, Text: "ho"},
-		{Kind: Read, ID: clock.Next(now), Reads: []ReadPosition{{User: "ana", Room: created.ID, Message: posted.ID}}},
+		{
+			Kind: Read, ID: clock.Next(now), Reads: []ReadPosition{
+				{User: "ana", Room: created.ID, Message: posted.ID},
+			},
+		},
 		{Kind: Blocked, ID: clock.Next(now), By: "ana", Target: "chae"},
 	} {
 		s.Apply(uint32(i), &event)

@@ -107,7 +107,8 @@ func checkConnScript(s connScript, skip int) error {
 		return fmt.Errorf("the socket's %d bytes differ from the expected %d bytes", len(sock.stream), len(want))
 	}
 	if sock.closed != 1 || len(h.closed.conns) != 1 || c.queuedBytes != 0 {
-		return fmt.Errorf("closed %d times, reported closed %d times, %d bytes queued; want 1, 1, 0", sock.closed, len(h.closed.conns), c.queuedBytes)
+		return fmt.Errorf("closed %d times, reported closed %d times, %d bytes queued; want 1, 1, 0",
+			sock.closed, len(h.closed.conns), c.queuedBytes)
 	}
 	return nil
 }

@@ -237,7 +237,10 @@ func TestResponseHead(t *testing.T) {
 		c.Uncork(sse.AppendRetry(nil, time.Second))
 		res := client.readHead()
 		res.Header.Del("Date")
-		want := http.Header{"Content-Type": {"text/event-stream"}, "Cache-Control": {"no-store, no-transform"}, "X-Accel-Buffering": {"no"}, "X-Test": {"yes"}}
+		want := http.Header{
+			"Content-Type": {"text/event-stream"}, "Cache-Control": {"no-store, no-transform"},
+			"X-Accel-Buffering": {"no"}, "X-Test": {"yes"},
+		}
 		if diff := gocmp.Diff(want, res.Header); diff != "" || res.StatusCode != 200 || !res.Close {
 			t.Errorf("%s, close %v, headers (-want +got)\n%s", res.Status, res.Close, diff)
 		}
@@ -529,7 +532,9 @@ func TestShutdownDuringAccept(t *testing.T) {
 	clock := newManualClock()
 	ctx, cancel := context.WithCancel(context.Background())
 	h := New(ctx, Config{clock: clock, Heartbeat: 1000 * time.Hour})
-	c := &Conn{hub: h, corked: true, onClose: func(*Conn) { t.Error("onClose was called for a stream that Accept rejected") }}
+	c := &Conn{hub: h, corked: true, onClose: func(*Conn) {
+		t.Error("onClose was called for a stream that Accept rejected")
+	}}
 	c.enqueue([]byte("head"))
 	if err := h.reserveSlot(c); err != nil {
 		t.Fatal(err)
@@ -606,7 +611,8 @@ func TestStreamLimit(t *testing.T) {
 
 func TestAcceptRejectsInvalidRequests(t *testing.T) {
 	r := newFixture(t, Config{})
-	if res := r.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").readHead(); res.StatusCode != 503 {
+	if res := r.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").
+		readHead(); res.StatusCode != 503 {
 		t.Errorf("POST returned %s, want 503", res.Status)
 	}
 	if err := <-r.failed; !errors.Is(err, ErrMethod) {
@@ -620,7 +626,8 @@ func TestAcceptRejectsInvalidRequests(t *testing.T) {
 	if n, _ := io.Copy(io.Discard, pipelined.buf); n > 0 {
 		t.Errorf("read %d bytes in response to pipelined requests, want none", n)
 	}
-	if _, err := r.hub.Accept(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), nil); !errors.Is(err, http.ErrNotSupported) {
+	if _, err := r.hub.Accept(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil),
+		nil); !errors.Is(err, http.ErrNotSupported) {
 		t.Errorf("Accept(not a connection) = %v, want ErrNotSupported", err)
 	}
 	if s := r.hub.Stats(); s.Streams != 0 {

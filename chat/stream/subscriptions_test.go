@@ -22,7 +22,9 @@ const (
 )
 
 var scripts = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) op {
-	kinds := []string{"publish", "publish", "publish", "publish", "subscribe", "subscribe", "unsubscribe", "send", "end", "flush"}
+	kinds := []string{
+		"publish", "publish", "publish", "publish", "subscribe", "subscribe", "unsubscribe", "send", "end", "flush",
+	}
 	return op{
 		rapid.SampledFrom(kinds).Draw(t, "kind"),
 		rapid.IntRange(0, scriptConns-1).Draw(t, "conn"),
@@ -100,7 +102,8 @@ func checkScript(script []op, mutate func(*window)) error {
 		b.unsubscribeAll(c)
 	}
 	if len(b.topics) > 0 || !b.empty() || b.bytes != 0 {
-		return fmt.Errorf("after all streams unsubscribed: %d topics, %d dirty, %d bytes; want none", len(b.topics), len(b.dirty), b.bytes)
+		return fmt.Errorf("after all streams unsubscribed: %d topics, %d dirty, %d bytes; want none",
+			len(b.topics), len(b.dirty), b.bytes)
 	}
 	return nil
 }

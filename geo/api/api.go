@@ -124,7 +124,11 @@ func Demo(a *archive.Archive) (archive.Run, error) {
 	}
 	reader, writer := io.Pipe()
 	go func() {
-		o := demo.Options{Seed: samplecountry.DemoSeed, Regions: samplecountry.DemoRegions, Buildings: demoBuildings}
+		o := demo.Options{
+			Seed:      samplecountry.DemoSeed,
+			Regions:   samplecountry.DemoRegions,
+			Buildings: demoBuildings,
+		}
 		writer.CloseWithError(demo.Write(writer, o))
 	}()
 	defer reader.Close() // stops the writer if Add fails

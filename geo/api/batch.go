@@ -42,7 +42,8 @@ func (h *handlers) batch(w http.ResponseWriter, r *http.Request) error {
 	case typeLines[0]:
 		return h.batchNDJSON(w, r, b)
 	}
-	return serve.Problem(http.StatusUnsupportedMediaType, "content-type", "Content-Type is %q; want %s or %s", mediaType, typeJSON[0], typeLines[0])
+	return serve.Problem(http.StatusUnsupportedMediaType, "content-type",
+		"Content-Type is %q; want %s or %s", mediaType, typeJSON[0], typeLines[0])
 }
 
 // batchJSON serves a batch request whose body is one JSON object.

@@ -26,7 +26,9 @@ type standardProperties struct {
 
 // reservedProperties are the names of standardProperties. A source property with one of these names
 // is omitted.
-var reservedProperties = []string{"layer", "id", "name", "parent", "area_km2", "centroid", "label", "valid_from", "valid_to", "version"}
+var reservedProperties = []string{
+	"layer", "id", "name", "parent", "area_km2", "centroid", "label", "valid_from", "valid_to", "version",
+}
 
 const maxToleranceMeters = 1e6
 
@@ -34,7 +36,8 @@ const maxToleranceMeters = 1e6
 // tolerance in meters.
 func (q query) appendFeature(buf []byte, layer int, number int32, tolerance float64) ([]byte, error) {
 	r, facts := q.Coverage.Region(layer, number), q.Coverage.Facts(layer, number)
-	standard := standardProperties{Layer: q.Coverage.Layers()[layer].Name, ID: r.ID, Name: r.Name, Parent: q.ancestorsOf(layer, number), Area: km2(facts.Area),
+	standard := standardProperties{Layer: q.Coverage.Layers()[layer].Name, ID: r.ID, Name: r.Name,
+		Parent: q.ancestorsOf(layer, number), Area: km2(facts.Area),
 		Centroid: geoJSONPosition(facts.Centroid), Label: geoJSONPosition(facts.Label), Version: q.Version}
 	from, to := q.Valid(layer, number)
 	standard.From = from

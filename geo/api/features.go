@@ -71,7 +71,9 @@ func (h *handlers) home(w http.ResponseWriter, r *http.Request) error {
 
 func (h *handlers) conformance(w http.ResponseWriter, _ *http.Request) error {
 	const class = "http://www.opengis.net/spec/ogcapi-features-1/1.0/conf/"
-	return serve.JSON(w, http.StatusOK, map[string][]string{"conformsTo": {class + "core", class + "geojson"}})
+	return serve.JSON(w, http.StatusOK, map[string][]string{
+		"conformsTo": {class + "core", class + "geojson"},
+	})
 }
 
 type collection struct {
@@ -122,7 +124,8 @@ func (h *handlers) collections(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err == nil {
 		for layer := range edition.Coverage.Layers() {
-			response.Collections = append(response.Collections, query{Edition: edition}.describeCollection(r, view.Entries, layer))
+			response.Collections = append(response.Collections,
+				query{Edition: edition}.describeCollection(r, view.Entries, layer))
 		}
 	}
 	return serve.JSON(w, http.StatusOK, response)
@@ -191,7 +194,9 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 	return q.sendItems(w, r, layer, boxes, first, min(limit, maxRegionLimit))
 }
 
-func (q query) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, first, limit int) error {
+func (q query) sendItems(
+	w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, first, limit int,
+) error {
 	var matched []int32
 	for number := range int32(len(q.Coverage.Layers()[layer].Regions)) {
 		if slices.ContainsFunc(boxes, q.Coverage.Facts(layer, number).Box.Intersects) {
@@ -200,7 +205,10 @@ func (q query) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxe
 	}
 	numbers, next := paginate(q, matched, first, limit)
 	path := "/collections/" + url.PathEscape(r.PathValue("layer"))
-	links := []link{linkTo(r, path+"/items?"+q.Encode(), "self", typeGeoJSON[0], ""), linkTo(r, path, "collection", typeJSON[0], "")}
+	links := []link{
+		linkTo(r, path+"/items?"+q.Encode(), "self", typeGeoJSON[0], ""),
+		linkTo(r, path, "collection", typeJSON[0], ""),
+	}
 	if next != "" {
 		q.Set("cursor", next)
 		links = append(links, linkTo(r, path+"/items?"+q.Encode(), "next", typeGeoJSON[0], ""))
@@ -209,7 +217,8 @@ func (q query) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxe
 	if err != nil {
 		return err
 	}
-	body := fmt.Appendf(nil, `{"type":"FeatureCollection","links":%s,"numberMatched":%d,"numberReturned":%d,"version":"%s","features":[`,
+	body := fmt.Appendf(nil,
+		`{"type":"FeatureCollection","links":%s,"numberMatched":%d,"numberReturned":%d,"version":"%s","features":[`,
 		linksJSON, len(matched), len(numbers), q.Version)
 	for i, number := range numbers {
 		if i > 0 {
@@ -262,7 +271,8 @@ func parseBBox(text string) ([]plane.Box, error) {
 		// The limit alternates between 180 for a longitude and 90 for a latitude.
 		units, ok := parseCoordinate(part, float64(180-i%2*90))
 		if !ok || len(parts) != len(sides) {
-			return nil, serve.Invalid("bbox", "%.100q is invalid; want west,south,east,north in degrees", text)
+			return nil, serve.Invalid("bbox",
+				"%.100q is invalid; want west,south,east,north in degrees", text)
 		}
 		sides[i] = int32(units)
 	}

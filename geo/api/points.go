@@ -56,7 +56,8 @@ func parseBatchSlow(text []byte, points []plane.Point) ([]plane.Point, batchOpti
 		return points, opts.batchOptions, err
 	}
 	if opts.Points == nil {
-		return points, opts.batchOptions, invalidPoint("points", "want an array of points such as [127.1,37.5]")
+		return points, opts.batchOptions,
+			invalidPoint("points", "want an array of points such as [127.1,37.5]")
 	}
 	for i, pair := range opts.Points {
 		p, problem := validatePoint(pair)

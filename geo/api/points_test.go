@@ -16,7 +16,10 @@ import (
 )
 
 var anyPoint = rapid.Custom(func(t *rapid.T) plane.Point {
-	return plane.Point{X: rapid.Int32Range(plane.MinX, plane.MaxX).Draw(t, "x"), Y: rapid.Int32Range(plane.MinY, plane.MaxY).Draw(t, "y")}
+	return plane.Point{
+		X: rapid.Int32Range(plane.MinX, plane.MaxX).Draw(t, "x"),
+		Y: rapid.Int32Range(plane.MinY, plane.MaxY).Draw(t, "y"),
+	}
 })
 
 // TestTypicalBatchesUseFastParser checks that typical JSON and NDJSON bodies are parsed exactly.
@@ -26,11 +29,13 @@ func TestTypicalBatchesUseFastParser(t *testing.T) {
 		var pairs, lines []string
 		for _, p := range points {
 			lon, lat := p.LonLat()
-			pair := fmt.Sprintf("[%s,%s]", strconv.FormatFloat(lon, 'f', -1, 64), strconv.FormatFloat(lat, 'f', -1, 64))
+			pair := fmt.Sprintf("[%s,%s]",
+				strconv.FormatFloat(lon, 'f', -1, 64), strconv.FormatFloat(lat, 'f', -1, 64))
 			pairs, lines = append(pairs, pair), append(lines, pair+"\n")
 		}
 		space := rapid.SampledFrom([]string{"", " ", "\n\t"}).Draw(t, "space")
-		text := strings.ReplaceAll(`{"at":"x", "points":[`+strings.Join(pairs, ",")+`],"layers":["points","]"]}`, ",", space+","+space)
+		text := strings.ReplaceAll(`{"at":"x", "points":[`+strings.Join(pairs, ",")+
+			`],"layers":["points","]"]}`, ",", space+","+space)
 		got, opts, ok := parseBatchFast([]byte(text), nil)
 		diff := cmp.Diff(points, got, cmpopts.EquateEmpty())
 		if !ok || diff != "" || opts.At != "x" || len(opts.Layers) != 2 {
@@ -97,7 +102,8 @@ func TestInvalidPointsAreExplained(t *testing.T) {
 			t.Errorf("parseNDJSON(%.60q) = %v, want %s", text, err, want)
 		}
 	}
-	if got, err := parseNDJSON([]byte("{\"lon\":127.1,\"lat\":37.5}\n  \n[1e2,-1]"), nil); err != nil || !cmp.Equal(got, []plane.Point{plane.At(127.1, 37.5), plane.At(100, -1)}) {
+	if got, err := parseNDJSON([]byte("{\"lon\":127.1,\"lat\":37.5}\n  \n[1e2,-1]"),
+		nil); err != nil || !cmp.Equal(got, []plane.Point{plane.At(127.1, 37.5), plane.At(100, -1)}) {
 		t.Errorf("parseNDJSON with an object and an exponent = %v, %v; want two points", got, err)
 	}
 }
@@ -107,12 +113,17 @@ func tooMany(text, separator string) string {
 }
 
 func TestParseCoordinate(t *testing.T) {
-	for text, want := range map[string]int{"127.1": 1271000000, "-0.00000015": -2, "0.00000014": 1, "180": plane.MaxX, "1e2": 100 * plane.Unit, "+5": 5 * plane.Unit, ".5": plane.Unit / 2} {
+	for text, want := range map[string]int{
+		"127.1": 1271000000, "-0.00000015": -2, "0.00000014": 1, "180": plane.MaxX,
+		"1e2": 100 * plane.Unit, "+5": 5 * plane.Unit, ".5": plane.Unit / 2,
+	} {
 		if got, ok := parseCoordinate(text, 180); !ok || got != want {
 			t.Errorf("parseCoordinate(%q) = %d, %v, want %d", text, got, ok, want)
 		}
 	}
-	for _, text := range []string{"", "x", "180.0000001", "-181", "NaN", "Inf", "1 ", "127,1", "9999999999999999999999"} {
+	for _, text := range []string{
+		"", "x", "180.0000001", "-181", "NaN", "Inf", "1 ", "127,1", "9999999999999999999999",
+	} {
 		if got, ok := parseCoordinate(text, 180); ok {
 			t.Errorf("parseCoordinate(%q) = %d, want it rejected", text, got)
 		}

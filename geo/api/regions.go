@@ -35,7 +35,9 @@ func (q query) ancestorsOf(layer int, number int32) *ancestor {
 		return nil
 	}
 	parent := q.Coverage.Region(layer+1, parentNumber)
-	return &ancestor{q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.ancestorsOf(layer+1, parentNumber)}
+	return &ancestor{
+		q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.ancestorsOf(layer+1, parentNumber),
+	}
 }
 
 // A regionItem is a region in the response of GET /regions.
@@ -54,7 +56,14 @@ type regionItem struct {
 func (q query) describeRegion(layer int, number int32) regionItem {
 	l, facts := &q.Coverage.Layers()[layer], q.Coverage.Facts(layer, number)
 	r := &l.Regions[number]
-	item := regionItem{Layer: l.Name, ID: r.ID, Name: r.Name, Parent: q.ancestorsOf(layer, number), Area: km2(facts.Area), Neighbors: []string{}}
+	item := regionItem{
+		Layer:     l.Name,
+		ID:        r.ID,
+		Name:      r.Name,
+		Parent:    q.ancestorsOf(layer, number),
+		Area:      km2(facts.Area),
+		Neighbors: []string{},
+	}
 	item.Lon, item.Lat = facts.Label.LonLat()
 	for _, n := range q.Coverage.Neighbors(layer, number) {
 		item.Neighbors = append(item.Neighbors, l.Regions[n.Region].ID)

@@ -15,7 +15,8 @@ const noMatch = -1
 
 // skipSpace returns the position after any white space.
 func skipSpace[T string | []byte](text T, pos int) int {
-	for pos >= 0 && pos < len(text) && (text[pos] == ' ' || text[pos] == '\n' || text[pos] == '\r' || text[pos] == '\t') {
+	for pos >= 0 && pos < len(text) &&
+		(text[pos] == ' ' || text[pos] == '\n' || text[pos] == '\r' || text[pos] == '\t') {
 		pos++
 	}
 	return pos
@@ -90,7 +91,8 @@ func scanPoint(text []byte, pos int) (plane.Point, int) {
 
 // pointFromUnits returns a point, and whether its coordinates are in range.
 func pointFromUnits(x, y int) (plane.Point, bool) {
-	return plane.Point{X: int32(x), Y: int32(y)}, x >= plane.MinX && x <= plane.MaxX && y >= plane.MinY && y <= plane.MaxY
+	return plane.Point{X: int32(x), Y: int32(y)}, x >= plane.MinX && x <= plane.MaxX &&
+		y >= plane.MinY && y <= plane.MaxY
 }
 
 // parseDecimal is like strconv.ParseFloat, but rejects Go syntax such as 1_0 and 0x1p3.

@@ -23,7 +23,8 @@ func (a *Archive) Activate(version string, force bool) error {
 		return err
 	}
 	if _, err := time.Parse(time.DateOnly, d.ValidFrom); err != nil {
-		return fmt.Errorf("archive: activate version %s: start date %q: %w", version, d.ValidFrom, ErrInvalidDate)
+		return fmt.Errorf("archive: activate version %s: start date %q: %w",
+			version, d.ValidFrom, ErrInvalidDate)
 	}
 	before := currentTimeline(a.timelines).Entries
 	entries := withEntry(before, Entry{version, d.ValidFrom})

@@ -167,7 +167,8 @@ func (a *Archive) open() (err error) {
 			a.lock.Close()
 		}
 	}()
-	err = errors.Join(a.loadJSON(timelineName, &a.timelines), a.loadJSON(runsName, &a.runs), a.removeLeftovers())
+	err = errors.Join(a.loadJSON(timelineName, &a.timelines), a.loadJSON(runsName, &a.runs),
+		a.removeLeftovers())
 	if err != nil {
 		return err
 	}

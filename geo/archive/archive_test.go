@@ -24,7 +24,9 @@ import (
 
 // buildStrips is a fake Config.Build. Each line of the file has a region's ID, name and width. The
 // regions are adjacent strips from west to east, and must be sorted by ID.
-func buildStrips(_ context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
+func buildStrips(
+	_ context.Context, file io.Reader, o Options, progress func(string, float64),
+) (*dataset.Dataset, error) {
 	const top = plane.Unit / 10
 	var (
 		x       int32
@@ -84,7 +86,11 @@ func compareAreas(_ context.Context, previous, next string) (Comparison, error) 
 
 func openArchive(t *testing.T, dir string, configure ...func(*Config)) *Archive {
 	t.Helper()
-	c := Config{Dir: dir, Build: buildStrips, Compare: compareAreas, MaxChanged: 0.2, Now: func() time.Time { return time.Now().UTC() }}
+	c := Config{
+		Dir: dir, Build: buildStrips, Compare: compareAreas, MaxChanged: 0.2, Now: func() time.Time {
+			return time.Now().UTC()
+		},
+	}
 	for _, s := range configure {
 		s(&c)
 	}
@@ -154,8 +160,10 @@ func TestTimelineSelectsVersionByDate(t *testing.T) {
 		check := func() {
 			t.Helper()
 			for at, version := range map[string]string{
-				"1997-12-31": "", "1998-01-01": first.Version, "1998-12-31": first.Version, "1999-06-01": second.Version, "": third.Version,
-				"2000-01-01": third.Version, "1999-01-01T00:00:00Z": second.Version, "2000-01-03": future.Version, "2026-01-01": future.Version,
+				"1997-12-31": "", "1998-01-01": first.Version, "1998-12-31": first.Version,
+				"1999-06-01": second.Version, "": third.Version,
+				"2000-01-01": third.Version, "1999-01-01T00:00:00Z": second.Version,
+				"2000-01-03": future.Version, "2026-01-01": future.Version,
 			} {
 				wantActive(t, a, at, version)
 			}
@@ -218,7 +226,8 @@ func TestActivateAndRollback(t *testing.T) {
 			t.Fatalf("Versions = %+v, Damaged = %v; want two versions and no damage", all, a.Damaged())
 		}
 		i := slices.IndexFunc(all, func(v Version) bool { return v.Active })
-		if i < 0 || all[i].Version != first.Version || all[i].Run != first.ID || all[i].Regions != 2 || all[i].Bytes == 0 {
+		if i < 0 || all[i].Version != first.Version || all[i].Run != first.ID || all[i].Regions != 2 ||
+			all[i].Bytes == 0 {
 			t.Errorf("Versions = %+v, want the first run's version active, with two regions", all)
 		}
 	})
@@ -230,7 +239,8 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		a := openArchive(t, dir, func(c *Config) {
-			c.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
+			c.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string,
+				float64)) (*dataset.Dataset, error) {
 				time.Sleep(time.Second)
 				return buildStrips(ctx, file, o, func(stage string, share float64) {
 					progress(stage, share)
@@ -242,7 +252,8 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		testcheck.NoError(t, err)
 		time.Sleep(4 * time.Second)
 		r, _ = a.Run(r.ID)
-		if r.State != Running || r.Stage != "arrange" || r.Share != 0.5 || !slices.Equal(r.Stages, []Stage{{"read", 2000}}) {
+		if r.State != Running || r.Stage != "arrange" || r.Share != 0.5 ||
+			!slices.Equal(r.Stages, []Stage{{"read", 2000}}) {
 			t.Errorf("run after 4 s = %+v, want it halfway in the stage arrange", r)
 		}
 		time.Sleep(time.Minute)
@@ -266,7 +277,8 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		}
 		a.mu.Unlock()
 		buildAndActivate(t, a, "?", Options{})
-		if _, err := a.Run(r.ID); !errors.Is(err, ErrNotFound) || len(a.Runs()) != maxRuns || len(a.Versions()) != 0 {
+		if _, err := a.Run(r.ID); !errors.Is(err, ErrNotFound) || len(a.Runs()) != maxRuns ||
+			len(a.Versions()) != 0 {
 			t.Errorf("Run(oldest) = %v, with %d runs and the versions %v; want ErrNotFound, maxRuns runs and no version", err, len(a.Runs()), a.Versions())
 		}
 		wantNoUploads(t, a)
@@ -279,7 +291,8 @@ func TestInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		stuck := func(c *Config) {
-			c.Build = func(ctx context.Context, _ io.Reader, _ Options, _ func(string, float64)) (*dataset.Dataset, error) {
+			c.Build = func(ctx context.Context, _ io.Reader, _ Options, _ func(string,
+				float64)) (*dataset.Dataset, error) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}

@@ -43,7 +43,8 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		// Damage while the archive is open.
 		a = openArchive(t, dir)
 		flipBit(t, a.path(other))
-		if err := a.Activate(other, true); !errors.Is(err, dataset.ErrDamaged) || a.Damaged()[other+datasetSuffix] == "" {
+		if err := a.Activate(other, true); !errors.Is(err, dataset.ErrDamaged) ||
+			a.Damaged()[other+datasetSuffix] == "" {
 			t.Errorf("Activate of a damaged version = %v, Damaged = %v; want ErrDamaged and the file listed", err, a.Damaged())
 		}
 		flipBit(t, a.path(past))
@@ -55,7 +56,8 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		time.Sleep(24 * time.Hour)
 		synctest.Wait()
 		wantActive(t, a, "", present)
-		if data, err := os.ReadFile(a.path(present)); err != nil || !bytes.Equal(data, intact) || len(a.Damaged()) != 2 {
+		if data, err := os.ReadFile(a.path(present)); err != nil || !bytes.Equal(data, intact) ||
+			len(a.Damaged()) != 2 {
 			t.Errorf("a day later: ReadFile error %v, Damaged = %v; want the active file rewritten and two others listed", err, a.Damaged())
 		}
 		testcheck.NoError(t, a.Close())
@@ -140,18 +142,22 @@ func TestInvalidUploadIsDiscarded(t *testing.T) {
 		if _, err := a.Add(broken, Options{}); !errors.Is(err, ErrUpload) || !errors.Is(err, iotest.ErrTimeout) {
 			t.Errorf("Add with a failing reader = %v, want ErrUpload that wraps the reader's error", err)
 		}
-		if _, err := a.Add(strings.NewReader(text), Options{ValidFrom: "tomorrow"}); !errors.Is(err, ErrInvalidDate) {
+		if _, err := a.Add(strings.NewReader(text), Options{ValidFrom: "tomorrow"}); !errors.Is(err,
+			ErrInvalidDate) {
 			t.Errorf("Add with an invalid start date = %v, want ErrInvalidDate", err)
 		}
-		if _, err := (&uploadReader{from: strings.NewReader(text), sum: sha256.New(), bytes: MaxUploadBytes}).Read(make([]byte, 1)); !errors.Is(err, ErrTooLarge) {
+		if _, err := (&uploadReader{from: strings.NewReader(text), sum: sha256.New(),
+			bytes: MaxUploadBytes}).Read(make([]byte, 1)); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("Read beyond the size limit = %v, want ErrTooLarge", err)
 		}
-		if files, err := os.ReadDir(filepath.Join(dir, uploadsDir)); err != nil || len(files) > 0 || len(a.Runs()) != 1 {
+		if files, err := os.ReadDir(filepath.Join(dir, uploadsDir)); err != nil || len(files) > 0 ||
+			len(a.Runs()) != 1 {
 			t.Errorf("uploads = %v, %v; runs = %+v; want no uploads and only the first run", files, err, a.Runs())
 		}
 		wantActive(t, a, "", version)
 		digest := a.Runs()[0].Options.SHA256
-		if r := buildAndActivate(t, a, text, Options{Bytes: int64(len(text)), SHA256: strings.ToUpper(digest)}); r.State != Done || r.Version != version {
+		if r := buildAndActivate(t, a, text, Options{Bytes: int64(len(text)),
+			SHA256: strings.ToUpper(digest)}); r.State != Done || r.Version != version {
 			t.Errorf("run with the correct size and digest = %+v, want it done with the same version", r)
 		}
 	})

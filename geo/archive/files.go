@@ -96,7 +96,8 @@ func (a *Archive) loadJSON(name string, content any) error {
 		if err := json.Unmarshal(data, &s); err == nil && checksumOf(s.Content) == s.Sum {
 			return json.Unmarshal(s.Content, content)
 		}
-		a.recordDamage(filepath.Base(file), errors.New("checksum mismatch; using the previous copy if there is one"))
+		a.recordDamage(filepath.Base(file),
+			errors.New("checksum mismatch; using the previous copy if there is one"))
 		if err := os.Rename(file, file+damagedSuffix); err != nil {
 			return err
 		}

@@ -21,7 +21,8 @@ func (a *Archive) Withdraw(version string) error {
 	entries := slices.DeleteFunc(slices.Clone(before), func(e Entry) bool { return e.Version == version })
 	switch {
 	case len(entries) == len(before):
-		return fmt.Errorf("archive: withdraw version %q: %w: it is not active on any date", version, ErrTimeline)
+		return fmt.Errorf("archive: withdraw version %q: %w: it is not active on any date",
+			version, ErrTimeline)
 	case entryOn(before, today) >= 0 && entryOn(entries, today) < 0:
 		return fmt.Errorf("archive: withdraw version %s: %w: no dataset would be active today",
 			version, ErrTimeline)

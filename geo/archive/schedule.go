@@ -80,7 +80,14 @@ func (a *Archive) startScheduledRun(now time.Time) {
 	}
 	a.mu.Lock()
 	a.lastRunID++
-	r := Run{ID: strconv.Itoa(a.lastRunID), State: Failed, Error: err.Error(), StartedAt: now, EndedAt: now, Options: o}
+	r := Run{
+		ID:        strconv.Itoa(a.lastRunID),
+		State:     Failed,
+		Error:     err.Error(),
+		StartedAt: now,
+		EndedAt:   now,
+		Options:   o,
+	}
 	a.mu.Unlock()
 	a.Logger.Error("scheduled run failed", "run", r.ID, "source", a.Source, "error", err)
 	a.recordRun(r)

@@ -12,7 +12,9 @@ import (
 )
 
 func TestParseSchedule(t *testing.T) {
-	for text, want := range map[string]Schedule{"": {}, "daily@04:00": {4, 0, true}, "daily@23:59": {23, 59, true}} {
+	for text, want := range map[string]Schedule{
+		"": {}, "daily@04:00": {4, 0, true}, "daily@23:59": {23, 59, true},
+	} {
 		if s, err := ParseSchedule(text); err != nil || s != want {
 			t.Errorf("ParseSchedule(%q) = %v, %v; want %v", text, s, err, want)
 		}
@@ -34,7 +36,8 @@ func TestIsDue(t *testing.T) {
 		last, now string
 		want      bool
 	}{
-		{"1 04:00", "1 04:00", false}, {"1 04:00", "2 03:59", false}, {"1 04:00", "2 04:00", true}, {"1 12:00", "2 04:00", true},
+		{"1 04:00", "1 04:00", false}, {"1 04:00", "2 03:59", false}, {"1 04:00", "2 04:00", true},
+		{"1 12:00", "2 04:00", true},
 		{"1 03:59", "1 04:00", true}, {"1 04:00", "9 01:00", true}, {"2 04:00", "1 12:00", false},
 	} {
 		if got := (Schedule{4, 0, true}).isDue(at(test.last), at(test.now)); got != test.want {
@@ -65,8 +68,10 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 			t.Helper()
 			synctest.Wait()
 			all := a.Runs()
-			if len(all) != runs || all[0].State != state || all[0].Unchanged != unchanged || all[0].Options.Source != file {
-				t.Fatalf("%s: %d runs, the last one %+v; want %d, %s", time.Now().UTC(), len(all), all[0], runs, state)
+			if len(all) != runs || all[0].State != state || all[0].Unchanged != unchanged ||
+				all[0].Options.Source != file {
+				t.Fatalf("%s: %d runs, the last one %+v; want %d, %s",
+					time.Now().UTC(), len(all), all[0], runs, state)
 			}
 			return all[0]
 		}

@@ -51,7 +51,9 @@ func entryOn(entries []Entry, day string) int {
 // with mark m is unchanged. Each edition is a list of marks, sorted by key.
 func unchangedRange(editions [][]dataset.Mark, i int, m dataset.Mark) (first, last int) {
 	hasRegion := func(edition []dataset.Mark) bool {
-		j, found := slices.BinarySearchFunc(edition, m.Key, func(n dataset.Mark, key uint64) int { return cmp.Compare(n.Key, key) })
+		j, found := slices.BinarySearchFunc(edition, m.Key, func(n dataset.Mark, key uint64) int {
+			return cmp.Compare(n.Key, key)
+		})
 		return found && edition[j].Alike(&m.Facts)
 	}
 	first, last = i, i

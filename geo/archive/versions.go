@@ -36,8 +36,10 @@ func (a *Archive) Versions() []Version {
 		if info == nil {
 			continue
 		}
-		v := Version{Version: info.Version, ValidFrom: info.ValidFrom, Regions: info.Layers[0].Regions, Bytes: info.bytes,
-			Active: view.active != nil && view.active.Version == info.Version, Undo: view.undo == info.Version}
+		v := Version{Version: info.Version, ValidFrom: info.ValidFrom, Regions: info.Layers[0].Regions,
+			Bytes:  info.bytes,
+			Active: view.active != nil && view.active.Version == info.Version,
+			Undo:   view.undo == info.Version}
 		for _, l := range info.Layers {
 			v.Layers = append(v.Layers, l.Name)
 		}

@@ -115,7 +115,12 @@ func (v *View) spansOf(i int, d *dataset.Dataset) (all [][]span) {
 func (a *Archive) newView(timelines []timeline) *View {
 	now, last := a.Now(), currentTimeline(timelines)
 	for {
-		v := &View{Today: now.Format(time.DateOnly), archive: a, zone: now.Location(), spans: lruCache[[][]span]{size: maxCachedSpans}}
+		v := &View{
+			Today:   now.Format(time.DateOnly),
+			archive: a,
+			zone:    now.Location(),
+			spans:   lruCache[[][]span]{size: maxCachedSpans},
+		}
 		if len(timelines) > 1 {
 			v.undo = last.Activated
 		}

@@ -36,7 +36,9 @@ type Options struct {
 // Divide returns c with a new first layer of blocks, and a picture of each stage. Within a block, a
 // person can walk between any two buildings with a positive weight, crossing barriers only by
 // bridge. Divide fails if a weight is invalid, or the lines intersect too often.
-func Divide(c *region.Coverage, barriers []source.Barrier, buildings []source.Building, o Options) (*region.Coverage, []dataset.Picture, error) {
+func Divide(
+	c *region.Coverage, barriers []source.Barrier, buildings []source.Building, o Options,
+) (*region.Coverage, []dataset.Picture, error) {
 	for _, b := range buildings {
 		if !(b.Weight >= 0 && b.Weight <= maxWeight) {
 			return nil, nil, fmt.Errorf("a building at %v has the invalid weight %v", b.Point, b.Weight)

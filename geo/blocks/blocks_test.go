@@ -50,7 +50,9 @@ func randomTown(t *testing.T, r *rand.Rand) town {
 	corners := []plane.Point{{}, {X: side}, {X: side, Y: side}, {Y: side}, {}}
 	lines := []plane.Line{{Points: corners}}
 	for range r.IntN(3) {
-		lines = append(lines, plane.Line{Points: []plane.Point{{Y: r.Int32N(side)}, point(), {X: side, Y: r.Int32N(side)}}, Area: plane.NoArea})
+		lines = append(lines, plane.Line{
+			Points: []plane.Point{{Y: r.Int32N(side)}, point(), {X: side, Y: r.Int32N(side)}}, Area: plane.NoArea,
+		})
 	}
 	var sample town
 	_, sample.Coverage = arrange(t, lines)
@@ -95,7 +97,8 @@ func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 			continue
 		}
 		if !slices.Equal(a.Faces[face].Areas, []int32{block}) {
-			return fmt.Sprintf("the building at %v is in block %d, but its face is in %v", b.Point, block, a.Faces[face].Areas)
+			return fmt.Sprintf("the building at %v is in block %d, but its face is in %v",
+				b.Point, block, a.Faces[face].Areas)
 		}
 		if reached[block] == nil {
 			reached[block] = make([]bool, len(a.Faces))
@@ -107,7 +110,8 @@ func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 			}
 		}
 		if !reached[block][face] {
-			return fmt.Sprintf("the building at %v in block %s is unreachable", b.Point, divided.Layers()[0].Regions[block].ID)
+			return fmt.Sprintf("the building at %v in block %s is unreachable",
+				b.Point, divided.Layers()[0].Regions[block].ID)
 		}
 	}
 	return ""
@@ -123,7 +127,9 @@ func (o town) walkableNeighbors(a *plane.Arrangement) [][]int32 {
 		}
 	}
 	for _, e := range a.Edges {
-		if slices.ContainsFunc(e.Lines, func(line int32) bool { return int(line) < len(o.barriers) && !o.barriers[line].Bridge }) {
+		if slices.ContainsFunc(e.Lines, func(line int32) bool {
+			return int(line) < len(o.barriers) && !o.barriers[line].Bridge
+		}) {
 			continue
 		}
 		connect(e.Left, e.Right)
@@ -152,7 +158,8 @@ func TestBlocksAreWalkable(t *testing.T) {
 			t.Errorf("seed %d: %s", seed, problem)
 		}
 		// As a control, blocks that were built without the barriers must often fail the check.
-		if unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings, Options{People: 100}); err != nil || sample.findUnreachable(t, unrestricted) != "" {
+		if unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings,
+			Options{People: 100}); err != nil || sample.findUnreachable(t, unrestricted) != "" {
 			caught++
 		}
 	}
@@ -172,7 +179,8 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 		}
 		for range 300 {
 			p := plane.Point{X: r.Int32N(side+200) - 100, Y: r.Int32N(side+200) - 100}
-			if got, want := divided.Above(1, divided.Locate(p)), sample.Locate(p); got != want && sample.ToBorder(p) > 0.03 {
+			if got, want := divided.Above(1, divided.Locate(p)), sample.Locate(p); got != want &&
+				sample.ToBorder(p) > 0.03 {
 				t.Errorf("seed %d: %v is in a block of region %d, want %d", seed, p, got, want)
 			}
 		}
@@ -192,7 +200,8 @@ func TestDivideIsDeterministic(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(64)) {
 		sample := randomTown(t, rand.New(rand.NewPCG(seed, 3)))
 		encode := func() []byte {
-			divided, pictures, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
+			divided, pictures, err := Divide(sample.Coverage, sample.barriers, sample.buildings,
+				Options{People: 100})
 			if err != nil {
 				t.Fatalf("seed %d: Divide = %v, want no error", seed, err)
 			}
@@ -216,7 +225,8 @@ func TestPicturesEscapeRegionNames(t *testing.T) {
 				break
 			}
 			if start, ok := token.(xml.StartElement); err != nil || ok && start.Name.Local == "script" {
-				t.Fatalf("picture %s: got element %v and error %v, want valid XML without a script", p.Name, start, err)
+				t.Fatalf("picture %s: got element %v and error %v, want valid XML without a script",
+					p.Name, start, err)
 			}
 		}
 	}

@@ -35,7 +35,13 @@ func clusterPoints(t *delaunay.Triangulation, weights []float64, minWeight float
 		}
 	}
 	for i, w := range weights {
-		nodes[i] = cluster{x: float64(t.Points[i].X), y: float64(t.Points[i].Y), weight: w, adjacent: map[int32]bool{}, mergedInto: none}
+		nodes[i] = cluster{
+			x:          float64(t.Points[i].X),
+			y:          float64(t.Points[i].Y),
+			weight:     w,
+			adjacent:   map[int32]bool{},
+			mergedInto: none,
+		}
 	}
 	for i := range nodes {
 		for j := range t.Neighbors(int32(i)) {

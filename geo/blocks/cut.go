@@ -40,7 +40,13 @@ func newBuildingClusters(buildings []source.Building, box plane.Box, minWeight f
 		points, weights = append(points, s.Point), append(weights, s.Weight)
 	}
 	t, box := delaunay.New(points), plane.Box{Min: f.project(box.Min), Max: f.project(box.Max)}
-	return &buildingClusters{Triangulation: t, clusters: clusterPoints(t, weights, minWeight), projection: f, box: box, crossed: make([]bool, len(t.From))}
+	return &buildingClusters{
+		Triangulation: t,
+		clusters:      clusterPoints(t, weights, minWeight),
+		projection:    f,
+		box:           box,
+		crossed:       make([]bool, len(t.From)),
+	}
 }
 
 // A localProjection is an equirectangular projection, in which a unit has the same length in x and
@@ -141,7 +147,8 @@ func (t *buildingClusters) spansClusters(e int32) bool {
 
 // isJunction reports whether the corners of e's triangle are in three different clusters.
 func (t *buildingClusters) isJunction(e int32) bool {
-	return t.spansClusters(e) && t.spansClusters(delaunay.Next(e)) && t.spansClusters(delaunay.Next(delaunay.Next(e)))
+	return t.spansClusters(e) && t.spansClusters(delaunay.Next(e)) &&
+		t.spansClusters(delaunay.Next(delaunay.Next(e)))
 }
 
 // corner returns the point at which a half-edge starts.
@@ -175,5 +182,8 @@ func (t *buildingClusters) exitPoint(e int32) plane.Point {
 	if math.IsInf(steps, 1) {
 		return m
 	}
-	return plane.Point{X: int32(math.Round(float64(m.X) + steps*dx)), Y: int32(math.Round(float64(m.Y) + steps*dy))}
+	return plane.Point{
+		X: int32(math.Round(float64(m.X) + steps*dx)),
+		Y: int32(math.Round(float64(m.Y) + steps*dy)),
+	}
 }

@@ -33,7 +33,8 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 	// that the other edges overwrite them.
 	for _, overlapping := range []bool{true, false} {
 		for _, e := range a.Edges {
-			if int(e.Lines[0]) >= len(borders) || overlapping != (len(e.Lines) > 1 && int(e.Lines[1]) < len(borders)) {
+			if int(e.Lines[0]) >= len(borders) ||
+				overlapping != (len(e.Lines) > 1 && int(e.Lines[1]) < len(borders)) {
 				continue
 			}
 			f := &borders[e.Lines[0]]
@@ -53,7 +54,8 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 // dotProduct returns the dot product of the vectors ab and cd. It is negative if they point in
 // opposite directions.
 func dotProduct(a, b, c, d plane.Point) float64 {
-	return (float64(b.X)-float64(a.X))*(float64(d.X)-float64(c.X)) + (float64(b.Y)-float64(a.Y))*(float64(d.Y)-float64(c.Y))
+	return (float64(b.X)-float64(a.X))*(float64(d.X)-float64(c.X)) +
+		(float64(b.Y)-float64(a.Y))*(float64(d.Y)-float64(c.Y))
 }
 
 // disjointSets is a union-find structure. It holds each element's parent, and a root is its own

@@ -19,14 +19,18 @@ const (
 // which it shares the longest open border. It then merges the remaining unpopulated pieces across
 // their longest border of any kind. minPeople holds the target for each region.
 func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
-	isSmall := func(p *piece) bool { return p.people < minPeople[p.region]/2 || 2*p.area < minWidthMeters*p.perimeter }
+	isSmall := func(p *piece) bool {
+		return p.people < minPeople[p.region]/2 || 2*p.area < minWidthMeters*p.perimeter
+	}
 	l.mergeRepeatedly(isSmall, func(b link) float64 {
 		if b.bridge {
 			b.open += bridgeMeters
 		}
 		return b.open
 	})
-	l.mergeRepeatedly(func(p *piece) bool { return p.people == 0 }, func(b link) float64 { return b.open + b.closed })
+	l.mergeRepeatedly(func(p *piece) bool { return p.people == 0 }, func(b link) float64 {
+		return b.open + b.closed
+	})
 }
 
 // mergeRepeatedly merges small pieces, the least populous first, into the neighbor whose link has

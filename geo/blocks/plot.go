@@ -39,7 +39,9 @@ func newPlots(c *region.Coverage, barriers []source.Barrier, buildings []source.
 	if err != nil {
 		return nil, err
 	}
-	p := &plots{a, labelFaces(a, borders), make([][]source.Building, len(a.Faces)), make([]edgeKind, len(a.Edges))}
+	p := &plots{
+		a, labelFaces(a, borders), make([][]source.Building, len(a.Faces)), make([]edgeKind, len(a.Edges)),
+	}
 	for i, e := range a.Edges {
 		p.edgeKinds[i].bridge = none
 		for _, line := range e.Lines {
@@ -75,7 +77,8 @@ func (p *plots) cutBetweenClusters(minPeople []float64) (*pieceMap, error) {
 		if len(buildings) == 0 || totalWeight(buildings) < 2*minPeople[p.regions[plot]] {
 			continue
 		}
-		for _, line := range newBuildingClusters(buildings, boxes[plot], minPeople[p.regions[plot]]).dividingLines() {
+		for _, line := range newBuildingClusters(buildings, boxes[plot], minPeople[p.regions[plot]]).
+			dividingLines() {
 			lines = append(lines, plane.Line{Points: line, Area: plane.NoArea})
 			cutPlots = append(cutPlots, int32(plot))
 		}
@@ -104,11 +107,18 @@ func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPl
 				// Ignore another plot's line that passes through this plot.
 				open[i] = open[i] && cutPlots[cut] != plotOf[e.Left]
 			} else {
-				edgeKinds[i] = edgeKind{edgeKinds[i].barrier || p.edgeKinds[line].barrier, max(edgeKinds[i].bridge, p.edgeKinds[line].bridge)}
+				edgeKinds[i] = edgeKind{
+					edgeKinds[i].barrier || p.edgeKinds[line].barrier,
+					max(edgeKinds[i].bridge, p.edgeKinds[line].bridge),
+				}
 			}
 		}
 	}
-	l := &pieceMap{Arrangement: a, disjointSets: newDisjointSets(len(a.Faces)), pieces: make([]piece, len(a.Faces))}
+	l := &pieceMap{
+		Arrangement:  a,
+		disjointSets: newDisjointSets(len(a.Faces)),
+		pieces:       make([]piece, len(a.Faces)),
+	}
 	for i := range l.pieces {
 		l.pieces[i] = piece{region: none, links: map[int32]link{}}
 		if plotOf[i] != none {

@@ -51,8 +51,10 @@ func (s *stagePictures) addClusters(plots *plots, minPeople []float64) error {
 		}
 		shape := c.Rings(0, int32(i), p.zoom)
 		p.drawPath(fmt.Sprintf("c%d", i%colorCount), shape...)
-		fmt.Fprintf(p, `<clipPath id="p%d"><path d="%s"/></clipPath><g clip-path="url(#p%[1]d)">`, i, p.pathData(shape...))
-		clustered, colorIndex := newBuildingClusters(plots.buildings[plot], boxes[plot], minPeople[plots.regions[plot]]), map[int32]int{}
+		fmt.Fprintf(p, `<clipPath id="p%d"><path d="%s"/></clipPath><g clip-path="url(#p%[1]d)">`,
+			i, p.pathData(shape...))
+		clustered, colorIndex := newBuildingClusters(plots.buildings[plot], boxes[plot],
+			minPeople[plots.regions[plot]]), map[int32]int{}
 		for site, cluster := range clustered.clusters {
 			if _, ok := colorIndex[cluster]; !ok {
 				colorIndex[cluster] = len(colorIndex)
@@ -95,7 +97,9 @@ func (s *stagePictures) addPieces(l *pieceMap) error {
 
 // visibleCoverage returns a coverage of the faces in the window, with one region per group of
 // faces. It also returns each region's group. Faces whose group is none are omitted.
-func (s *stagePictures) visibleCoverage(a *plane.Arrangement, groupOf func(face int32) int32) (*region.Coverage, []int32, error) {
+func (s *stagePictures) visibleCoverage(
+	a *plane.Arrangement, groupOf func(face int32) int32,
+) (*region.Coverage, []int32, error) {
 	labels, number := make([]int32, len(a.Faces)), map[int32]int32{}
 	var groups []int32
 	for i, box := range faceBoxes(a) {
@@ -169,7 +173,10 @@ func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
 	sums, largest := make([]weightedSum, len(c.Layers()[0].Regions)), weightedSum{}
 	for _, b := range buildings {
 		if r := c.Locate(b.Point); r != region.None {
-			sums[r] = weightedSum{sums[r].people + b.Weight, sums[r].x + b.Weight*float64(b.X), sums[r].y + b.Weight*float64(b.Y)}
+			sums[r] = weightedSum{
+				sums[r].people + b.Weight, sums[r].x + b.Weight*float64(b.X),
+				sums[r].y + b.Weight*float64(b.Y),
+			}
 		}
 	}
 	for _, r := range sums {
@@ -185,13 +192,17 @@ func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
 	// Each scale is the smallest size of the window that still contains one building.
 	scales := make([]float64, len(buildings))
 	for i, b := range buildings {
-		scales[i] = max(math.Abs(float64(b.X)-x)*f.lonScale/pictureWidth, math.Abs(float64(b.Y)-y)/pictureHeight)
+		scales[i] = max(math.Abs(float64(b.X)-x)*f.lonScale/pictureWidth,
+			math.Abs(float64(b.Y)-y)/pictureHeight)
 	}
 	slices.Sort(scales)
 	scale := max(scales[min(len(scales), buildingsShown)-1], 1)
 	dx, dy := scale*pictureWidth/f.lonScale, scale*pictureHeight
 	clampToPlane := func(x, y float64) plane.Point {
-		return plane.Point{X: int32(min(max(x, plane.MinX), plane.MaxX)), Y: int32(min(max(y, plane.MinY), plane.MaxY))}
+		return plane.Point{
+			X: int32(min(max(x, plane.MinX), plane.MaxX)),
+			Y: int32(min(max(y, plane.MinY), plane.MaxY)),
+		}
 	}
 	return plane.Box{Min: clampToPlane(x-dx, y-dy), Max: clampToPlane(x+dx, y+dy)}
 }

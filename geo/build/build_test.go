@@ -23,7 +23,8 @@ import (
 // mustBuild builds a dataset from the text of a file.
 func mustBuild(t testing.TB, file string) *dataset.Dataset {
 	t.Helper()
-	d, err := build.File(t.Context(), strings.NewReader(file), int64(len(file)), source.Options{}, "2026-01-01", func(string, float64) {})
+	d, err := build.File(t.Context(), strings.NewReader(file), int64(len(file)), source.Options{},
+		"2026-01-01", func(string, float64) {})
 	testcheck.NoError(t, err)
 	return d
 }
@@ -43,7 +44,8 @@ func polygonFeature(id string, corners ...int) string {
 	for i := 0; i < len(corners); i += 2 {
 		points = append(points, fmt.Sprintf("[%v,%v]", float64(corners[i])/100, float64(corners[i+1])/100))
 	}
-	return fmt.Sprintf(`{"type":"Feature","properties":{"id":%q},"geometry":{"type":"Polygon","coordinates":[[%s,%s]]}}`+"\n", id, strings.Join(points, ","), points[0])
+	return fmt.Sprintf(
+		`{"type":"Feature","properties":{"id":%q},"geometry":{"type":"Polygon","coordinates":[[%s,%s]]}}`+"\n", id, strings.Join(points, ","), points[0])
 }
 
 // TestOverlapsAndGapsAreResolved samples a 4×4 grid of points. want lists the region ID at each
@@ -53,22 +55,40 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	large := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4)
 	holed := strings.Replace(large, "]]}}", "],[[0.01,0.01],[0.01,0.03],[0.03,0.03],[0.03,0.01],[0.01,0.01]]]}}", 1)
 	named := func(features string) string { // adds a second region, so that IDs and names can be told apart
-		return strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`, `"id":"b","name":"B"`).Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
+		return strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`,
+			`"id":"b","name":"B"`).Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
 	}
 	for _, test := range []struct{ name, file, want, kinds string }{
 		{"side by side", left + right, "aabb aabb aabb aabb", ""},
-		{"a corner on one side only", left + polygonFeature("b", 2, 0, 4, 0, 4, 2, 2, 2) + polygonFeature("c", 2, 2, 4, 2, 4, 4, 2, 4), "aabb aabb aacc aacc", ""},
-		{"a town on top of a county", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4) + polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "aaaa abba abba aaaa", "overlap"},
-		{"a ring around the world", polygonFeature("z", -9000, -4000, 9000, -4000, 9000, 4000, -9000, 4000) + left + right, "aabb aabb aabb aabb", "overlap"},
-		{"with two markers", left + right + `{"type":"MultiPoint","coordinates":[[0.01,0.01],[0.01,0.02]]}`, "aabb aabb aabb aabb", ""},
-		{"two regions with the same shape", left + polygonFeature("c", 0, 0, 2, 0, 2, 4, 0, 4), "aa.. aa.. aa.. aa..", "no-land overlap"},
-		{"a lake", polygonFeature("a", 0, 0, 4, 0, 4, 1, 0, 1) + polygonFeature("b", 0, 1, 1, 1, 1, 3, 0, 3) + polygonFeature("c", 3, 1, 4, 1, 4, 3, 3, 3) + polygonFeature("d", 0, 3, 4, 3, 4, 4, 0, 4), "aaaa b..c b..c dddd", ""},
-		{"nearly side by side", left + `{"type":"Feature","properties":{"id":"b"},"geometry":{"type":"Polygon","coordinates":[[[0.02,0],[0.04,0],[0.04,0.04],[0.02,0.04],[0.02001,0.02],[0.02,0]]]}}`,
+		{"a corner on one side only", left + polygonFeature("b", 2, 0, 4, 0, 4, 2, 2, 2) +
+			polygonFeature("c", 2, 2, 4, 2, 4, 4, 2, 4), "aabb aabb aacc aacc", ""},
+		{"a town on top of a county", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4) +
+			polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "aaaa abba abba aaaa", "overlap"},
+		{"a ring around the world",
+			polygonFeature("z", -9000, -4000, 9000, -4000, 9000, 4000, -9000, 4000) + left + right,
+			"aabb aabb aabb aabb", "overlap"},
+		{"with two markers",
+			left + right + `{"type":"MultiPoint","coordinates":[[0.01,0.01],[0.01,0.02]]}`,
+			"aabb aabb aabb aabb", ""},
+		{"two regions with the same shape", left + polygonFeature("c", 0, 0, 2, 0, 2, 4, 0, 4),
+			"aa.. aa.. aa.. aa..", "no-land overlap"},
+		{"a lake",
+			polygonFeature("a", 0, 0, 4, 0, 4, 1, 0, 1) + polygonFeature("b", 0, 1, 1, 1, 1, 3, 0, 3) +
+				polygonFeature("c", 3, 1, 4, 1, 4, 3, 3, 3) + polygonFeature("d", 0, 3, 4, 3, 4,
+				4, 0, 4), "aaaa b..c b..c dddd", ""},
+		{"nearly side by side",
+			left + `{"type":"Feature","properties":{"id":"b"},"geometry":{"type":"Polygon","coordinates":[[[0.02,0],[0.04,0],[0.04,0.04],[0.02,0.04],[0.02001,0.02],[0.02,0]]]}}`,
 			"aabb aabb aabb aabb", "gap"},
-		{"a region in two parts that overlap", named(polygonFeature("a", 0, 0, 3, 0, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 4, 1, 4, 4, 1, 4)), "aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
-		{"in two parts, one nearly within the other", named(polygonFeature("a", 0, 0, 4, 0, 4, 4, 3, 4, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 2, 1, 2, 2, 2, 4, 1, 4, 1, 2)), "aaaa aaaa aaaa .a.a", "duplicate-id overlapping-parts shell-in-shell"},
+		{"a region in two parts that overlap",
+			named(polygonFeature("a", 0, 0, 3, 0, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 4, 1, 4,
+				4, 1, 4)), "aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
+		{"in two parts, one nearly within the other",
+			named(polygonFeature("a", 0, 0, 4, 0, 4, 4, 3, 4, 3, 3, 0, 3) +
+				polygonFeature("a", 1, 1, 2, 1, 2, 2, 2, 4, 1, 4, 1, 2)), "aaaa aaaa aaaa .a.a",
+			"duplicate-id overlapping-parts shell-in-shell"},
 		{"once with a hole", named(holed + large), "aaaa aaaa aaaa aaaa", "duplicate-id"},
-		{"a ring that encloses some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), ".aaa aaaa aaaa aaaa", "self-intersection spike"},
+		{"a ring that encloses some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1,
+			3, 1, 3, 3, 1, 3, 1, 0), ".aaa aaaa aaaa aaaa", "self-intersection spike"},
 	} {
 		d := mustBuild(t, test.file)
 		var got strings.Builder
@@ -102,11 +122,15 @@ func TestRepairedShareIsReported(t *testing.T) {
 		{"side by side", large + adjacent, "0.00"},
 		{"a town on top of a county", large + polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "0.25 overlap a"},
 		{"a gap", large + strings.Replace(adjacent, "[0.04,0.04],", "[0.04,0.04],[0.0402,0.02],", 1), "0.00 gap b"},
-		{"a hole that equals its shell", adjacent + withHole("[[0,0],[0,0.04],[0.04,0.04],[0.04,0],[0,0]]"), "0.50 hole-equals-shell a"},
+		{"a hole that equals its shell",
+			adjacent + withHole("[[0,0],[0,0.04],[0.04,0.04],[0.04,0],[0,0]]"), "0.50 hole-equals-shell a"},
 		{"a hole around its shell", withHole("[[-1,-1],[-1,1],[1,1],[1,-1],[-1,-1]]"), "1.00 hole-outside a"},
 		{"many overlaps", manyOverlaps, "0.50 overlap a"},
-		{"overlapping parts of one region", strings.ReplaceAll(large+polygonFeature("a", 1, 1, 3, 1, 3, 5, 1, 5)+adjacent, `"id"`, `"name":"A","id"`), "0.00"},
-		{"a ring that encloses some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), "0.00"},
+		{"overlapping parts of one region",
+			strings.ReplaceAll(large+polygonFeature("a", 1, 1, 3, 1, 3, 5, 1, 5)+adjacent, `"id"`,
+				`"name":"A","id"`), "0.00"},
+		{"a ring that encloses some land twice",
+			polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), "0.00"},
 	} {
 		r := mustBuild(t, test.file).Report.Repaired
 		got := fmt.Sprintf("%.2f", r.Share)
@@ -149,7 +173,10 @@ func TestLookupsInDemoCountryAreExact(t *testing.T) {
 	}
 	for range max(budget-borderPoints, budget/10) {
 		box := c.Facts(0, rng.Int32N(int32(len(c.Layers()[0].Regions)))).Box
-		check(plane.Point{X: box.Min.X + rng.Int32N(box.Max.X-box.Min.X+2) - 1, Y: box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+2) - 1})
+		check(plane.Point{
+			X: box.Min.X + rng.Int32N(box.Max.X-box.Min.X+2) - 1,
+			Y: box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+2) - 1,
+		})
 	}
 	t.Logf("%d regions, %d border vertices and midpoints", len(c.Layers()[0].Regions), borderPoints)
 }
@@ -178,7 +205,9 @@ func locateExactly(t *testing.T, c *region.Coverage, p plane.Point) int32 {
 
 // passesWestOf reports whether the line ab passes west of p, or through it.
 func passesWestOf(a, b, p plane.Point) bool {
-	difference := func(v, minus int32) *big.Int { return new(big.Int).Sub(big.NewInt(int64(v)), big.NewInt(int64(minus))) }
+	difference := func(v, minus int32) *big.Int {
+		return new(big.Int).Sub(big.NewInt(int64(v)), big.NewInt(int64(minus)))
+	}
 	x := new(big.Rat).SetFrac(difference(p.Y, a.Y), difference(b.Y, a.Y))
 	x.Mul(x, new(big.Rat).SetInt(difference(b.X, a.X)))
 	return x.Cmp(new(big.Rat).SetInt(difference(p.X, a.X))) <= 0

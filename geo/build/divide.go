@@ -147,7 +147,8 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 				}
 			}
 			for owner, meters := range borders {
-				if longest == region.None || meters > borders[longest] || meters == borders[longest] && owner < longest {
+				if longest == region.None || meters > borders[longest] ||
+					meters == borders[longest] && owner < longest {
 					longest = owner
 				}
 			}
@@ -185,7 +186,8 @@ func (l *landMap) findGaps(owners []int32) (gaps []gap) {
 			if n := number[side[0]]; n > 0 && e.Left != e.Right {
 				p, q := l.Points[e.From], l.Points[e.To]
 				dx, dy := float64(q.X)-float64(p.X), float64(q.Y)-float64(p.Y)
-				gaps[n-1].borderMeters[side[1]] += math.Hypot(dx*plane.LonScale(float64(p.Y)), dy) * plane.UnitMeters
+				gaps[n-1].borderMeters[side[1]] += math.Hypot(dx*plane.LonScale(float64(p.Y)),
+					dy) * plane.UnitMeters
 			}
 		}
 	}

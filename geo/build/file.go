@@ -25,13 +25,18 @@ var ErrAlreadyBuilt = errors.New("build: the file is already a built dataset; " 
 
 // File builds a dataset from one file, which may be gzip-compressed. size is used for progress, and
 // is 0 if unknown. A built dataset is returned unchanged.
-func File(ctx context.Context, file io.Reader, size int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
+func File(
+	ctx context.Context, file io.Reader, size int64, o source.Options, validFrom string, progress Progress,
+) (*dataset.Dataset, error) {
 	return Files(ctx, []convert.File{{ReadCloser: io.NopCloser(file)}}, size, o, validFrom, progress)
 }
 
 // Files is like File, but accepts several files that are levels of the same territory, such as
 // neighborhoods and districts. size is their total size.
-func Files(ctx context.Context, files []convert.File, size int64, o source.Options, validFrom string, progress Progress) (*dataset.Dataset, error) {
+func Files(
+	ctx context.Context, files []convert.File, size int64, o source.Options, validFrom string,
+	progress Progress,
+) (*dataset.Dataset, error) {
 	if len(files) > convert.MaxFiles {
 		return nil, fmt.Errorf("build: got %d files; the limit is %d", len(files), convert.MaxFiles)
 	}
@@ -58,7 +63,9 @@ func Files(ctx context.Context, files []convert.File, size int64, o source.Optio
 	if err != nil {
 		return nil, err
 	}
-	return Build(ctx, data, &report, validFrom, func(stage string, share float64) { progress(stage, readingShare+(1-readingShare)*share) })
+	return Build(ctx, data, &report, validFrom, func(stage string, share float64) {
+		progress(stage, readingShare+(1-readingShare)*share)
+	})
 }
 
 // An inputReader reads the input files of a dataset.

@@ -71,7 +71,8 @@ func TestIDsIgnoreOrder(t *testing.T) {
 			results[i] = describeRegions(mustBuild(t, file))
 		}
 		if diff := cmp.Diff(results[0], results[1]); diff != "" {
-			t.Fatalf("seed %d: the regions depend on the order of the file:\n%s\n%s", seed, diff, strings.Join(features, ""))
+			t.Fatalf("seed %d: the regions depend on the order of the file:\n%s\n%s",
+				seed, diff, strings.Join(features, ""))
 		}
 	}
 }
@@ -145,7 +146,9 @@ func TestKeepIDs(t *testing.T) {
 			options: source.Options{ID: "Ward_No"}, want: "1 2"},
 		{name: "explicit layers", files: []string{wards, ward(0, 4, 2) + ward(4, 8, 1)},
 			options: source.Options{Layers: "neighbourhood=Ward_No"}, want: "2 1"},
-		{name: "explicit id with duplicates", files: []string{released, named(0, 4, "North") + named(4, 8, "North")},
+		{name: "explicit id with duplicates", files: []string{
+			released, named(0, 4, "North") + named(4, 8, "North"),
+		},
 			options: source.Options{ID: "name"}, want: "North-2 North", kept: 2},
 		{name: "renumbered", files: []string{wards, ward(0, 4, 2) + ward(4, 8, 3) + ward(8, 12, 1)},
 			want: "2 3 1"},

@@ -9,7 +9,9 @@ import (
 )
 
 // dropEmptyRegions removes the regions that own no face, and renumbers the others in owners.
-func dropEmptyRegions(regions []source.Region, owners []int32, report *source.Report) ([]source.Region, []int32) {
+func dropEmptyRegions(
+	regions []source.Region, owners []int32, report *source.Report,
+) ([]source.Region, []int32) {
 	hasLand := make([]bool, len(regions))
 	for _, r := range owners {
 		if r != region.None {
@@ -44,12 +46,18 @@ func buildLayers(names []string, regions []source.Region, report *source.Report)
 		layers[i] = region.Layer{Name: name}
 	}
 	for _, r := range regions {
-		layers[0].Regions = append(layers[0].Regions, region.Region{ID: r.Places[0].ID, Name: r.Places[0].Name, Parent: region.None, Properties: r.Properties})
+		layers[0].Regions = append(layers[0].Regions, region.Region{
+			ID:         r.Places[0].ID,
+			Name:       r.Places[0].Name,
+			Parent:     region.None,
+			Properties: r.Properties,
+		})
 	}
 	for i := range layers[1:] {
 		for _, r := range regions {
 			if p := r.Places[i+1]; p.ID != "" {
-				layers[i+1].Regions = append(layers[i+1].Regions, region.Region{ID: p.ID, Name: p.Name, Parent: region.None})
+				layers[i+1].Regions = append(layers[i+1].Regions,
+					region.Region{ID: p.ID, Name: p.Name, Parent: region.None})
 			}
 		}
 		ancestors := &layers[i+1].Regions

@@ -57,7 +57,9 @@ func (l *level) overlayWith(coarse *level, requireMutual bool) (problem string) 
 // isNameless reports whether none of the level's regions has an ID or name, as in an outline of all
 // land.
 func (l *level) isNameless() bool {
-	return !slices.ContainsFunc(l.Regions, func(r source.Region) bool { return !strings.HasPrefix(r.Places[0].ID, source.Nameless) })
+	return !slices.ContainsFunc(l.Regions, func(r source.Region) bool {
+		return !strings.HasPrefix(r.Places[0].ID, source.Nameless)
+	})
 }
 
 // joinFiles combines files that are levels of the same territory. Files without regions contribute
@@ -102,7 +104,8 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 		return nil, err
 	}
 	for _, l := range slices.Concat(levels[1:], withoutRegions) {
-		data.Barriers, data.Buildings = append(data.Barriers, l.Barriers...), append(data.Buildings, l.Buildings...)
+		data.Barriers, data.Buildings = append(data.Barriers, l.Barriers...), append(data.Buildings,
+			l.Buildings...)
 	}
 	return data, nil
 }
@@ -168,7 +171,10 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 		}
 		guessed = append(guessed, keys)
 	}
-	report.Add(source.Finding{Kind: "guessed", Detail: source.Message("guessed-layers", strings.Join(guessed, ", "))})
+	report.Add(source.Finding{
+		Kind:   "guessed",
+		Detail: source.Message("guessed-layers", strings.Join(guessed, ", ")),
+	})
 	coarse, addedRest := &source.Data{}, false
 	for i, l := range slices.Backward(levels) {
 		l.Layers[0] = names[i]

@@ -21,7 +21,8 @@ import (
 
 // Four neighborhoods form a row. The first two are in district 11, and the others in district 12.
 var (
-	neighborhoods = polygonFeature("1101", 0, 0, 1, 0, 1, 2, 0, 2) + polygonFeature("1102", 1, 0, 2, 0, 2, 2, 1, 2) +
+	neighborhoods = polygonFeature("1101", 0, 0, 1, 0, 1, 2, 0, 2) +
+		polygonFeature("1102", 1, 0, 2, 0, 2, 2, 1, 2) +
 		polygonFeature("1201", 2, 0, 3, 0, 3, 2, 2, 2) + polygonFeature("1202", 3, 0, 4, 0, 4, 2, 3, 2)
 	districts = polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 2, 2)
 	province  = polygonFeature("1", 0, 0, 4, 0, 4, 2, 0, 2)
@@ -31,7 +32,9 @@ var (
 func buildFiles(t *testing.T, layers string, namesAndTexts ...string) (*dataset.Dataset, error) {
 	var all []convert.File
 	for i := 0; i < len(namesAndTexts); i += 2 {
-		all = append(all, convert.File{ReadCloser: io.NopCloser(strings.NewReader(namesAndTexts[i+1])), Name: namesAndTexts[i]})
+		all = append(all, convert.File{
+			ReadCloser: io.NopCloser(strings.NewReader(namesAndTexts[i+1])), Name: namesAndTexts[i],
+		})
 	}
 	return build.Files(t.Context(), all, 0, source.Options{Layers: layers}, "2026-01-01", func(string, float64) {})
 }
@@ -54,7 +57,8 @@ func describePlaces(d *dataset.Dataset) string {
 		row = append(row, strings.Join(ids, "<"))
 	}
 	d.Report.Drop("guessed")
-	return strings.TrimSpace(strings.Join(names, ",") + ": " + strings.TrimSpace(strings.Join(row, " ")) + "; " + strings.Join(d.Report.Kinds(), " "))
+	return strings.TrimSpace(strings.Join(names, ",") + ": " +
+		strings.TrimSpace(strings.Join(row, " ")) + "; " + strings.Join(d.Report.Kinds(), " "))
 }
 
 // wantPlaces builds a dataset from files, and compares its places with want.
@@ -78,29 +82,61 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 		files  []string
 		want   string
 	}{
-		{"in any order", "", []string{"a", province, "b", neighborhoods, "c", districts}, "neighbourhood,district,province: " + all},
-		{"names of files", "", []string{"sigungu_2026.json", districts, "skorea-provinces.json", province}, "district,province: 11<1 11<1 12<1 12<1;"},
-		{"explicit layer names", "town, county,state", []string{"sigungu.json", districts, "dong", neighborhoods, "c", province}, "town,county,state: " + all},
-		{"explicit names and properties", "town=id,county", []string{"a", districts, "b", neighborhoods}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
-		{"a coarser layer by properties", "", []string{"a", neighborhoods, "b", strings.ReplaceAll(districts, `"id"`, `"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
-		{"a coarser layer by the finest level's properties", "", []string{"a", strings.ReplaceAll(neighborhoods, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", districts}, "neighbourhood,district,province: " + all},
-		{"borders that do not match", "", []string{"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1)},
+		{"in any order", "", []string{"a", province, "b", neighborhoods, "c", districts},
+			"neighbourhood,district,province: " + all},
+		{"names of files", "", []string{"sigungu_2026.json", districts, "skorea-provinces.json",
+			province}, "district,province: 11<1 11<1 12<1 12<1;"},
+		{"explicit layer names", "town, county,state", []string{"sigungu.json", districts, "dong",
+			neighborhoods, "c", province}, "town,county,state: " + all},
+		{"explicit names and properties", "town=id,county", []string{"a", districts, "b",
+			neighborhoods}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
+		{"a coarser layer by properties", "",
+			[]string{"a", neighborhoods, "b", strings.ReplaceAll(districts, `"id"`,
+				`"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
+		{"a coarser layer by the finest level's properties", "",
+			[]string{"a", strings.ReplaceAll(neighborhoods, `"id"`, `"sido_cd":1,"sgg":7,"id"`),
+				"b", districts}, "neighbourhood,district,province: " + all},
+		{"borders that do not match", "", []string{
+			"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) +
+				polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1),
+		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; straddles"},
-		{"location contradicts the ID prefix", "", []string{"a", strings.ReplaceAll(neighborhoods, "1201", "1103"), "b", districts},
+		{"location contradicts the ID prefix", "", []string{
+			"a", strings.ReplaceAll(neighborhoods, "1201", "1103"), "b", districts,
+		},
 			"neighbourhood,district: 1101<11 1102<11 1103<12 1202<12; parent-code"},
-		{"an island that only the finer level has", "", []string{"a", neighborhoods + polygonFeature("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts},
+		{"an island that only the finer level has", "", []string{
+			"a", neighborhoods + polygonFeature("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts,
+		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  1203<12; parent-code"},
-		{"such an island without an ID prefix", "", []string{"a", neighborhoods + polygonFeature("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts},
+		{"such an island without an ID prefix", "", []string{
+			"a", neighborhoods + polygonFeature("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts,
+		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  x; no-parent"},
-		{"a district without neighbourhoods", "", []string{"a", neighborhoods, "b", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "c", polygonFeature("1", 0, 0, 6, 0, 6, 2, 0, 2)},
+		{"a district without neighbourhoods", "", []string{
+			"a", neighborhoods, "b", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "c",
+			polygonFeature("1", 0, 0, 6, 0, 6, 2, 0, 2),
+		},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<12<1 1202<12<1 13<13<1 1<1<1; uncovered"},
-		{"neighborhoods for only one district", "", []string{"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "b", neighborhoods[:strings.Index(neighborhoods, "1201")-strings.Index(neighborhoods, "1101")]},
+		{"neighborhoods for only one district", "", []string{
+			"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "b",
+			neighborhoods[:strings.Index(neighborhoods, "1201")-strings.Index(neighborhoods, "1101")],
+		},
 			"neighbourhood,district: 1101<11 1102<11 12<12 12<12 13<13; uncovered"},
-		{"districts for only one town", "", []string{"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2), "b", neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9), "c", polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9)},
+		{"districts for only one town", "", []string{
+			"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2), "b",
+			neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9), "c",
+			polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9),
+		},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<1<1 1202<1<1 13<1<1; uncovered"},
-		{"a small area without neighborhoods", "", []string{"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2)},
+		{"a small area without neighborhoods", "", []string{
+			"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) +
+				polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2),
+		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; uncovered"},
-		{"with a river and houses", "", []string{"a", neighborhoods, "river", river, "houses", houses, "b", districts},
+		{"with a river and houses", "", []string{
+			"a", neighborhoods, "river", river, "houses", houses, "b", districts,
+		},
 			"block,neighbourhood,district: 1101-1<1101<11 1102-1<1102<11 1201-1<1201<12 1202-1<1202<12;"},
 	} {
 		wantPlaces(t, test.name, test.want, test.layers, test.files...)
@@ -112,14 +148,17 @@ func TestIncompatibleFilesAreRejected(t *testing.T) {
 	for want, test := range map[string][]string{
 		"a and b are not levels of the same territory: they do not cover each other": {"", "a",
 			neighborhoods, "b", east[:strings.LastIndex(east[:len(east)-1], "\n")]},
-		"they have a similar number of regions in the same area (4 and 4)": {"", "a", neighborhoods, "b", neighborhoods},
-		"layers: got names for 3 levels, but the input has 2":              {"a,b,c", "a", neighborhoods, "b", districts},
-		"layers: got names for 2 levels, but the input has 1":              {"a,b", "a", neighborhoods},
+		"they have a similar number of regions in the same area (4 and 4)": {"", "a", neighborhoods,
+			"b", neighborhoods},
+		"layers: got names for 3 levels, but the input has 2": {"a,b,c", "a",
+			neighborhoods, "b", districts},
+		"layers: got names for 2 levels, but the input has 1": {"a,b", "a", neighborhoods},
 		`layers: "a,a"`:     {"a,a", "a", "not even JSON"},
 		"b: source: line 1": {"", "a", neighborhoods, "b", "["},
 		"got 9 files; the limit is 8": append([]string{""},
 			strings.Split(strings.Repeat("a,b,", 9)+"a", ",")[:18]...),
-		"a built dataset cannot be combined": {"", "a", neighborhoods, "b", string(dataset.Encode(mustBuild(t, districts)))},
+		"a built dataset cannot be combined": {"", "a", neighborhoods, "b",
+			string(dataset.Encode(mustBuild(t, districts)))},
 	} {
 		if _, err := buildFiles(t, test[0], test[1:]...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Files = %v, want an error that contains %s", err, want)
@@ -143,14 +182,18 @@ func topology(namesAndTexts ...string) string {
 	for i := 0; i < len(namesAndTexts); i += 2 {
 		var geometries []string
 		for line := range strings.Lines(namesAndTexts[i+1]) {
-			head, ring, _ := strings.Cut(strings.TrimSuffix(strings.TrimSpace(line), "]}}"), `,"geometry":{"type":"Polygon","coordinates":[`)
+			head, ring, _ := strings.Cut(strings.TrimSuffix(strings.TrimSpace(line), "]}}"),
+				`,"geometry":{"type":"Polygon","coordinates":[`)
 			_, properties, _ := strings.Cut(head, `"properties":`)
-			geometries = append(geometries, fmt.Sprintf(`{"type":"Polygon","properties":%s,"arcs":[[%d]]}`, properties, len(arcs)))
+			geometries = append(geometries,
+				fmt.Sprintf(`{"type":"Polygon","properties":%s,"arcs":[[%d]]}`, properties, len(arcs)))
 			arcs = append(arcs, ring)
 		}
-		objects = append(objects, fmt.Sprintf(`%q:{"type":"GeometryCollection","geometries":[%s]}`, namesAndTexts[i], strings.Join(geometries, ",")))
+		objects = append(objects, fmt.Sprintf(`%q:{"type":"GeometryCollection","geometries":[%s]}`,
+			namesAndTexts[i], strings.Join(geometries, ",")))
 	}
-	return fmt.Sprintf(`{"type":"Topology","objects":{%s},"arcs":[%s]}`, strings.Join(objects, ","), strings.Join(arcs, ","))
+	return fmt.Sprintf(`{"type":"Topology","objects":{%s},"arcs":[%s]}`,
+		strings.Join(objects, ","), strings.Join(arcs, ","))
 }
 
 // TestTopoJSONObjectsAreLevels also checks that other objects, such as lakes or a nameless outline,
@@ -159,11 +202,16 @@ func TestTopoJSONObjectsAreLevels(t *testing.T) {
 	outline := strings.Replace(province, `"id":"1"`, "", 1)
 	lakes := polygonFeature("l1", 0, 0, 1, 0, 0, 1) + polygonFeature("l2", 3, 0, 4, 0, 4, 1)
 	for _, test := range []struct{ name, layers, file, want string }{
-		{"levels", "", topology("provinces", province, "municipalities", districts), "district,province: 11<1 11<1 12<1 12<1;"},
-		{"objects that are not levels", "", topology("land", outline, "a", neighborhoods, "b", districts, "lakes", lakes), "neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; layer"},
-		{"only one", "", topology("a", neighborhoods, "land", outline), "neighbourhood: 1101 1102 1201 1202; layer"},
+		{"levels", "", topology("provinces", province, "municipalities", districts),
+			"district,province: 11<1 11<1 12<1 12<1;"},
+		{"objects that are not levels", "",
+			topology("land", outline, "a", neighborhoods, "b", districts, "lakes", lakes),
+			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; layer"},
+		{"only one", "", topology("a", neighborhoods, "land", outline),
+			"neighbourhood: 1101 1102 1201 1202; layer"},
 		{"names", "x,y", topology("a", neighborhoods, "b", districts), "x,y: 1101<11 1102<11 1201<12 1202<12;"},
-		{"properties of the largest", "x=id", topology("a", neighborhoods, "b", districts), "x: 1101 1102 1201 1202; layer"},
+		{"properties of the largest", "x=id", topology("a", neighborhoods, "b", districts),
+			"x: 1101 1102 1201 1202; layer"},
 	} {
 		wantPlaces(t, test.name, test.want, test.layers, "", test.file)
 	}
@@ -172,7 +220,8 @@ func TestTopoJSONObjectsAreLevels(t *testing.T) {
 // TestZIPArchiveWithSeveralLevels also checks that an error names the invalid file.
 func TestZIPArchiveWithSeveralLevels(t *testing.T) {
 	const dong = "id,geom\n1101,\"POLYGON ((0 0, 1 0, 1 2, 0 2))\"\n1102,\"POLYGON ((1 0, 2 0, 2 2, 1 2))\"\n"
-	d := mustBuild(t, zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id;geom\n11;POLYGON ((0 0, 2 0, 2 2, 0 2))\n"))
+	d := mustBuild(t, zipped(t, "x/dong.csv", dong, "x/sigungu.csv",
+		"id;geom\n11;POLYGON ((0 0, 2 0, 2 2, 0 2))\n"))
 	if got := describePlaces(d); !strings.HasPrefix(got, "neighbourhood,district: 1101<11 ") {
 		t.Errorf("places = %s, want neighborhood 1101 in district 11", got)
 	}

@@ -130,7 +130,12 @@ func (l *level) addRestRegions(coarse *source.Data, report *source.Report) (adde
 			}
 			places := append([]source.Place{place}, parent.Places...)
 			places = append(places, make([]source.Place, len(l.Layers)-len(places))...)
-			l.Regions = append(l.Regions, source.Region{Places: places, Properties: parent.Properties, Polygons: parent.Polygons, Rest: true})
+			l.Regions = append(l.Regions, source.Region{
+				Places:     places,
+				Properties: parent.Properties,
+				Polygons:   parent.Polygons,
+				Rest:       true,
+			})
 			added = true
 		case !hasChildren[place.ID]:
 			f.Refused = true

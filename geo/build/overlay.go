@@ -23,7 +23,9 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &overlay{make([]map[int32]float64, len(fine)), make([]float64, len(coarse)), make([]float64, len(coarse))}
+	o := &overlay{
+		make([]map[int32]float64, len(fine)), make([]float64, len(coarse)), make([]float64, len(coarse)),
+	}
 	for i := range o.shares {
 		o.shares[i] = map[int32]float64{}
 	}

@@ -50,10 +50,11 @@ type input struct {
 
 // addFlags defines -in, and the flags of addFormatFlags.
 func (in *input) addFlags(set *flag.FlagSet) {
-	set.Func("in", "read borders from this `file`; repeat the flag for several levels", func(name string) error {
-		in.names = append(in.names, name)
-		return nil
-	})
+	set.Func("in",
+		"read borders from this `file`; repeat the flag for several levels", func(name string) error {
+			in.names = append(in.names, name)
+			return nil
+		})
 	in.addFormatFlags(set)
 }
 
@@ -115,7 +116,9 @@ func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Da
 }
 
 // openFile opens an input file, or standard input for "-". size is 0 if it is unknown.
-func openFile(c *terminal.Command, name string, encoding charset.Encoding) (f convert.File, size int64, err error) {
+func openFile(
+	c *terminal.Command, name string, encoding charset.Encoding,
+) (f convert.File, size int64, err error) {
 	if name == "-" {
 		return convert.File{ReadCloser: io.NopCloser(c.Stdin)}, 0, nil
 	}

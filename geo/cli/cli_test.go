@@ -19,7 +19,9 @@ import (
 func run(t *testing.T, url, stdin, line string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errOut bytes.Buffer
-	handled, code := Commands.Run(t.Context(), strings.Fields(line), func(name string) string { return map[string]string{"GEO_URL": url}[name] },
+	handled, code := Commands.Run(t.Context(), strings.Fields(line), func(name string) string {
+		return map[string]string{"GEO_URL": url}[name]
+	},
 		strings.NewReader(stdin), &out, &errOut)
 	if !handled {
 		t.Fatalf("Run(%s) did not recognize the command", line)
@@ -43,7 +45,8 @@ func writeFile(t *testing.T, name, text string) {
 	testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 }
 
-// TestGenerateBuildDiffAndLookup generates a country, builds a dataset, compares it with another, and looks up points.
+// TestGenerateBuildDiffAndLookup generates a country, builds a dataset, compares it with another,
+// and looks up points.
 func TestGenerateBuildDiffAndLookup(t *testing.T) {
 	t.Chdir(t.TempDir())
 	country := wantRun(t, "", "generate -regions 8 -buildings 100", terminal.ExitOK, `"district"`)
@@ -71,9 +74,12 @@ func TestGenerateBuildDiffAndLookup(t *testing.T) {
 // TestFileOrderDoesNotMatter passes two levels as arguments and with -in, in different orders.
 func TestFileOrderDoesNotMatter(t *testing.T) {
 	t.Chdir(t.TempDir())
-	writeFile(t, "fine.json", `{"type":"Polygon","id":"a","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}{"type":"Polygon","id":"b","coordinates":[[[0,0],[1,1],[0,1],[0,0]]]}`)
+	writeFile(t, "fine.json",
+		`{"type":"Polygon","id":"a","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}{"type":"Polygon","id":"b","coordinates":[[[0,0],[1,1],[0,1],[0,0]]]}`)
 	writeFile(t, "all.json", `{"type":"Polygon","id":"c","coordinates":[[[0,0],[1,0],[1,1],[0,1],[0,0]]]}`)
-	for _, line := range []string{"build fine.json all.json", "build all.json -in fine.json", "build -in fine.json -in all.json"} {
+	for _, line := range []string{
+		"build fine.json all.json", "build all.json -in fine.json", "build -in fine.json -in all.json",
+	} {
 		wantRun(t, "", line+" -layers dong,gu", terminal.ExitOK, "dong 2, gu 1; built in")
 	}
 }
@@ -82,17 +88,20 @@ func TestLookupQueriesService(t *testing.T) {
 	var requests []string
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests = append(requests, r.URL.String())
-		fmt.Fprint(w, `{"regions":[{"layer":"neighbourhood","id":"a","name":"역삼동"},{"layer":"district","id":"g","name":"강남구"}],"border_m":132.4}`)
+		fmt.Fprint(w,
+			`{"regions":[{"layer":"neighbourhood","id":"a","name":"역삼동"},{"layer":"district","id":"g","name":"강남구"}],"border_m":132.4}`)
 	}))
 	defer service.Close()
 	code, out, errOut := run(t, service.URL, "", "lookup -73.9,40.7 -at 2026-01-01")
-	if code != terminal.ExitOK || out != "-73.9,40.7\t강남구 역삼동\ta\t132.4 m\n" || errOut != "" || len(requests) != 1 || requests[0] != "/lookup?at=2026-01-01&lat=40.7&lon=-73.9" {
+	if code != terminal.ExitOK || out != "-73.9,40.7\t강남구 역삼동\ta\t132.4 m\n" || errOut != "" ||
+		len(requests) != 1 || requests[0] != "/lookup?at=2026-01-01&lat=40.7&lon=-73.9" {
 		t.Errorf("lookup: code %d, stdout %q, stderr %q, requests %q; want success with one line and one request", code, out, errOut, requests)
 	}
 }
 
 func TestInvalidCommandLinesFail(t *testing.T) {
-	for _, line := range []string{"build", "build x", "build -in none.geojson", "build -in - -valid-from today", "generate x", "generate -regions 0", "lookup",
+	for _, line := range []string{"build", "build x", "build -in none.geojson",
+		"build -in - -valid-from today", "generate x", "generate -regions 0", "lookup",
 		"lookup 127.1", "lookup 37,127", "diff a", "narrow -in none", "diff none none"} {
 		wantRun(t, "", line, terminal.ExitFailed, "geo: ")
 	}

@@ -88,7 +88,8 @@ func groupChanges(l *diff.Layer) (groups []changeGroup) {
 	}
 	var reshaped []string
 	for _, r := range l.Reshaped {
-		reshaped = append(reshaped, fmt.Sprintf("%s %s: from %.3f to %.3f km²", r.ID, r.Name, r.Before/1e6, r.After/1e6))
+		reshaped = append(reshaped,
+			fmt.Sprintf("%s %s: from %.3f to %.3f km²", r.ID, r.Name, r.Before/1e6, r.After/1e6))
 	}
 	add("added", places(l.Added))
 	add("removed", places(l.Removed))

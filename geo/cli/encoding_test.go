@@ -23,7 +23,8 @@ func TestTextEncodings(t *testing.T) {
 			text := test.prefix + strings.Replace(file, "NAME", test.name, 1)
 			_, stdout, stderr := run(t, "", text, "lookup -in - "+test.flags+" 1.5,1.5")
 			if !strings.Contains(stdout+stderr, test.want) {
-				t.Errorf("lookup in %q with flags %q printed %s%s; want %s", text, test.flags, stdout, stderr, test.want)
+				t.Errorf("lookup in %q with flags %q printed %s%s; want %s",
+					text, test.flags, stdout, stderr, test.want)
 			}
 		}
 	}

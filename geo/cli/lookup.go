@@ -36,7 +36,8 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 		return terminal.ExitFailed, errors.New("no point given; want LON,LAT such as 127.1,37.5")
 	}
 	if *at != "" && len(in.names) > 0 {
-		return terminal.ExitFailed, errors.New("-at cannot be combined with -in, because a file has no history")
+		return terminal.ExitFailed, errors.New(
+			"-at cannot be combined with -in, because a file has no history")
 	}
 	find := remoteLookup(ctx, c, *at)
 	if len(in.names) > 0 {
@@ -71,7 +72,9 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 }
 
 // remoteLookup returns a function that looks up a point in the running service.
-func remoteLookup(ctx context.Context, c *terminal.Command, at string) func(lon, lat float64) (lookupResult, error) {
+func remoteLookup(
+	ctx context.Context, c *terminal.Command, at string,
+) func(lon, lat float64) (lookupResult, error) {
 	return func(lon, lat float64) (result lookupResult, err error) {
 		query := url.Values{"lon": {fmt.Sprint(lon)}, "lat": {fmt.Sprint(lat)}, "at": {at}}
 		err = c.Call(ctx, http.MethodGet, "/lookup?"+query.Encode(), nil, nil, &result)

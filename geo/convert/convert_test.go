@@ -145,8 +145,9 @@ func zipFile(files ...string) io.Reader {
 func TestArchive(t *testing.T) {
 	shp, dbf := string(shpFile(5, [][]float64{square, hole, island})), string(dbfFile("새빛동"))
 	for name, archive := range map[string]io.Reader{
-		"a shapefile in a folder": zipFile("x/", "", "x/읍면동.shp", shp, "x/읍면동.dbf", dbf, "x/읍면동.prj", "", "__MACOSX/x/._읍면동.shp", "x", "readme.json", "{}"),
-		"GeoJSON":                 zipFile("borders.geojson", village, "README.txt", "x", "codes.csv", "x"),
+		"a shapefile in a folder": zipFile("x/", "", "x/읍면동.shp", shp, "x/읍면동.dbf", dbf, "x/읍면동.prj",
+			"", "__MACOSX/x/._읍면동.shp", "x", "readme.json", "{}"),
+		"GeoJSON": zipFile("borders.geojson", village, "README.txt", "x", "codes.csv", "x"),
 	} {
 		if got, err := readArchive(archive); got != village || err != nil {
 			t.Errorf("%s: Archive returned %v and\n%s, want the village", name, err, got)
@@ -213,7 +214,8 @@ func TestTable(t *testing.T) {
 		`has no header`:                                                     "x,POINT (1 2)\ny,POINT (1 2)\n",
 		`lines 2 to 3: no column has a geometry such as POLY`:               "a,b\nx,1\ny,POINT\n",
 	} {
-		if _, err := read(convert.Table(strings.NewReader(text))); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := read(convert.Table(strings.NewReader(text))); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("Table = %v, want an error that contains %s", err, want)
 		}
 	}

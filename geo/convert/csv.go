@@ -16,7 +16,8 @@ import (
 
 // wktPattern matches a WKT geometry (OGC 06-103r4, section 7), with an optional SRID prefix from
 // PostGIS and an optional Z or M suffix. Its groups are the SRID, the type and the coordinates.
-var wktPattern = regexp.MustCompile(`(?is)^(?:SRID=(\d+);\s*)?(POINT|LINESTRING|POLYGON|MULTIPOINT|MULTILINESTRING|MULTIPOLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*(\(.*\)|EMPTY)$`)
+var wktPattern = regexp.MustCompile(
+	`(?is)^(?:SRID=(\d+);\s*)?(POINT|LINESTRING|POLYGON|MULTIPOINT|MULTILINESTRING|MULTIPOLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*(\(.*\)|EMPTY)$`)
 
 // HasWKT reports whether the start of a file looks like CSV with WKT geometries. It is always false
 // for JSON.
@@ -51,7 +52,9 @@ func Table(text io.Reader) (File, error) {
 		case err == io.EOF && len(lines) == 0:
 			return File{}, errors.New("the CSV file has a header but no rows")
 		case err == io.EOF || len(lines) == maxLookaheadRows:
-			return File{}, fmt.Errorf("lines %d to %d: no column has a geometry such as POLYGON ((127 37, …))", lines[0], lines[len(lines)-1])
+			return File{}, fmt.Errorf(
+				"lines %d to %d: no column has a geometry such as POLYGON ((127 37, …))",
+				lines[0], lines[len(lines)-1])
 		}
 		column, crs = findGeometry(values)
 		buffered, lines = append(buffered, slices.Clone(values)), append(lines, line)
@@ -106,11 +109,13 @@ func writeRow(to io.Writer, header, values []string, column int) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(to, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", propertiesJSON, geometry)
+	_, err = fmt.Fprintf(to, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n",
+		propertiesJSON, geometry)
 	return err
 }
 
-var geoJSONTypes = map[string]string{"POINT": "Point", "LINESTRING": "LineString", "POLYGON": "Polygon", "MULTIPOINT": "MultiPoint",
+var geoJSONTypes = map[string]string{"POINT": "Point", "LINESTRING": "LineString",
+	"POLYGON": "Polygon", "MULTIPOINT": "MultiPoint",
 	"MULTILINESTRING": "MultiLineString", "MULTIPOLYGON": "MultiPolygon"}
 
 // wktToGeoJSON converts a WKT geometry. It replaces parentheses with brackets, and encloses each

@@ -45,7 +45,8 @@ func openTable(file io.Reader) (*dbfTable, error) {
 	if _, err := io.ReadFull(t.from, head); err != nil {
 		return nil, errors.New("the header of the .dbf is truncated")
 	}
-	headBytes, rowBytes := int(binary.LittleEndian.Uint16(head[8:])), int(binary.LittleEndian.Uint16(head[10:]))
+	headBytes, rowBytes := int(binary.LittleEndian.Uint16(head[8:])),
+		int(binary.LittleEndian.Uint16(head[10:]))
 	descriptors := make([]byte, max(0, headBytes-descriptorBytes))
 	if _, err := io.ReadFull(t.from, descriptors); err != nil {
 		return nil, errors.New("the header of the .dbf is truncated")
@@ -55,7 +56,11 @@ func openTable(file io.Reader) (*dbfTable, error) {
 		// A descriptor has the name in bytes 0 to 10, the type in byte 11, and the width in byte
 		// 16.
 		name, _, _ := bytes.Cut(d[:11], []byte{0})
-		t.columns = append(t.columns, column{name: name, isNumeric: d[11] == 'N' || d[11] == 'F', length: int(d[16])})
+		t.columns = append(t.columns, column{
+			name:      name,
+			isNumeric: d[11] == 'N' || d[11] == 'F',
+			length:    int(d[16]),
+		})
 		usedBytes += int(d[16])
 	}
 	if len(t.columns) == 0 || usedBytes > rowBytes {
@@ -84,7 +89,8 @@ func (t *dbfTable) values(yield func(*column, []byte) bool) {
 	offset := 1
 	for i := range t.columns {
 		c := &t.columns[i]
-		value, _, _ := bytes.Cut(t.row[offset:offset+c.length], []byte{0}) // C programs leave garbage after it
+		// C programs leave garbage after it.
+		value, _, _ := bytes.Cut(t.row[offset:offset+c.length], []byte{0})
 		if !yield(c, bytes.TrimRight(value, " ")) {
 			return
 		}

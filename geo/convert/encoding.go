@@ -76,7 +76,8 @@ func tableEncoding(files fs.FS, base string, declared charset.Encoding) (charset
 		sample.Add(text)
 		if uncertain == nil && !utf8.Valid(text) {
 			problem := charset.NewProblem(charset.Encoding{}, text[charset.ValidPrefix(text):])
-			uncertain = fmt.Errorf("%s of the .dbf, column %d: %w", rowName(row), column, encodingError(problem))
+			uncertain = fmt.Errorf("%s of the .dbf, column %d: %w",
+				rowName(row), column, encodingError(problem))
 		}
 	}
 	for i, c := range t.columns {

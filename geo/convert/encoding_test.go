@@ -41,7 +41,10 @@ func TestShapefileEncodings(t *testing.T) {
 		{name: arbat, driver: 87, want: "unknown encoding"},
 		{name: "Caf\xe9", want: "unknown encoding"},
 		{name: chaoyang, cpg: "UTF-8", want: "unknown encoding"},
-		{name: "Caf\xe9", option: "utf-8", want: `row 2 of the .dbf: column "NAME": the text at "\xe9" is not valid UTF-8`},
+		{
+			name: "Caf\xe9", option: "utf-8",
+			want: `row 2 of the .dbf: column "NAME": the text at "\xe9" is not valid UTF-8`,
+		},
 		{name: chaoyang, cpg: "GBK", want: "ogr2ogr -oo ENCODING=GBK -lco ENCODING=UTF-8"},
 		{name: chaoyang, driver: 77, want: "the encoding GBK is not supported"},
 	} {
@@ -72,7 +75,8 @@ func TestArchiveNames(t *testing.T) {
 		"\xc0\xbe\xb8\xe9\xb5\xbf": "읍면동.shp",
 		"\x95\x5c\x8e\xa6":         "%95%5C%8E%A6.shp", // 表示 in Shift JIS
 	} {
-		archive := zipFile(stored+".shp", string(shpFile(5, [][]float64{square})), stored+".dbf", string(dbfFile("a")))
+		archive := zipFile(stored+".shp", string(shpFile(5, [][]float64{square})), stored+".dbf",
+			string(dbfFile("a")))
 		got := ""
 		err := convert.Archive(archive, charset.Encoding{}, func(f convert.File) error {
 			got = f.Name

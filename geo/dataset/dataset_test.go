@@ -34,16 +34,21 @@ func smallDataset(t *testing.T) *Dataset {
 	c, err := region.New([]region.Arc{
 		arc(0, 1, plane.Point{X: 10}, plane.Point{X: 10, Y: 10}),
 		arc(0, region.None, plane.Point{X: 10, Y: 10}, plane.Point{Y: 10}, plane.Point{}, plane.Point{X: 10}),
-		arc(1, region.None, plane.Point{X: 10}, plane.Point{X: 20}, plane.Point{X: 20, Y: 10}, plane.Point{X: 10, Y: 10}),
-		arc(2, 0, plane.Point{X: 2, Y: 2}, plane.Point{X: 4, Y: 2}, plane.Point{X: 4, Y: 4}, plane.Point{X: 2, Y: 2}),
+		arc(1, region.None, plane.Point{X: 10}, plane.Point{X: 20}, plane.Point{X: 20, Y: 10},
+			plane.Point{X: 10, Y: 10}),
+		arc(2, 0, plane.Point{X: 2, Y: 2}, plane.Point{X: 4, Y: 2}, plane.Point{X: 4, Y: 4},
+			plane.Point{X: 2, Y: 2}),
 	}, []region.Layer{
 		{Name: "neighbourhood", Regions: []region.Region{
-			{ID: "a", Name: "새빛동"}, {ID: "b", Name: "달맞이동", Properties: `{"code":"7"}`}, {ID: "c", Parent: region.None},
+			{ID: "a", Name: "새빛동"}, {ID: "b", Name: "달맞이동", Properties: `{"code":"7"}`},
+			{ID: "c", Parent: region.None},
 		}},
 		{Name: "district", Regions: []region.Region{{ID: "d", Name: "구", Parent: region.None}}},
 	})
 	testcheck.NoError(t, err)
-	d := &Dataset{ValidFrom: "2026-01-31", Coverage: c, Pictures: []Picture{{"clusters", "<svg/>"}, {"cells", "<svg></svg>"}}}
+	d := &Dataset{
+		ValidFrom: "2026-01-31", Coverage: c, Pictures: []Picture{{"clusters", "<svg/>"}, {"cells", "<svg></svg>"}},
+	}
 	d.Report.Add(source.Finding{Kind: "gap", Feature: "a", Lon: 127.05, Lat: 37.05, Detail: "closed"})
 	d.Version = VersionOf(Encode(d))
 	return d
@@ -79,7 +84,8 @@ func TestEncodeRoundTrips(t *testing.T) {
 	}
 	s, err := Inspect(bytes.NewReader(file), len(file))
 	testcheck.NoError(t, err)
-	if s.Version != d.Version || s.ValidFrom != d.ValidFrom || !slices.Equal(s.Layers, []Layer{{"neighbourhood", 3}, {"district", 1}}) {
+	if s.Version != d.Version || s.ValidFrom != d.ValidFrom ||
+		!slices.Equal(s.Layers, []Layer{{"neighbourhood", 3}, {"district", 1}}) {
 		t.Errorf("Inspect = %+v, want the dataset's version, start date and layers", s)
 	}
 	for _, r := range []struct{ layer, number int }{{0, 0}, {0, 1}, {0, 2}, {1, 0}} {

@@ -41,7 +41,9 @@ func Encode(d *Dataset) []byte {
 		pictures = wire.AppendString(pictures, p.Name)
 		pictures = wire.AppendString(pictures, p.SVG)
 	}
-	return assembleFile([...][]byte{about, appendMarks(nil, marks), regions, appendArcs(nil, d.Coverage), report, pictures})
+	return assembleFile([...][]byte{
+		about, appendMarks(nil, marks), regions, appendArcs(nil, d.Coverage), report, pictures,
+	})
 }
 
 func appendArcs(b []byte, c *region.Coverage) []byte {
@@ -171,7 +173,12 @@ func readArcs(r sectionReader, regions int) []region.Arc {
 			r.Failf("an arc has only %d points", n)
 			return nil
 		}
-		arcs[i] = region.Arc{Points: points[:n:n], Zooms: zooms[:n:n], Left: int32(left) - 1, Right: int32(right) - 1}
+		arcs[i] = region.Arc{
+			Points: points[:n:n],
+			Zooms:  zooms[:n:n],
+			Left:   int32(left) - 1,
+			Right:  int32(right) - 1,
+		}
 		points, zooms = points[n:], zooms[n:]
 	}
 	if len(points) > 0 {

@@ -48,7 +48,9 @@ func assembleFile(contents [len(sectionNames)][]byte) []byte {
 
 // readSections verifies all checksums of a file of the given size. It returns the contents of only
 // the first wanted sections, so the others need no memory.
-func readSections(file io.Reader, size, wanted int) (version string, sections [len(sectionNames)]sectionReader, err error) {
+func readSections(
+	file io.Reader, size, wanted int,
+) (version string, sections [len(sectionNames)]sectionReader, err error) {
 	header, sum := make([]byte, headerBytes), sha256.New()
 	if _, err := io.ReadFull(file, header); err != nil || string(header[:len(Magic)]) != Magic {
 		return "", sections, fmt.Errorf("%w: it does not start with %q", ErrDamaged, Magic)
@@ -57,7 +59,8 @@ func readSections(file io.Reader, size, wanted int) (version string, sections [l
 	offset := headerBytes
 	for i, name := range sectionNames {
 		sectionHeader := make([]byte, sectionHeaderBytes)
-		if _, err := io.ReadFull(file, sectionHeader); err != nil || strings.TrimRight(string(sectionHeader[:sectionNameBytes]), " ") != name {
+		if _, err := io.ReadFull(file, sectionHeader); err != nil ||
+			strings.TrimRight(string(sectionHeader[:sectionNameBytes]), " ") != name {
 			return "", sections, fmt.Errorf("%w: no section %q at byte %d", ErrDamaged, name, offset)
 		}
 		length := binary.LittleEndian.Uint64(sectionHeader[sectionNameBytes:])

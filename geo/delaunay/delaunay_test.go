@@ -16,7 +16,10 @@ import (
 func randomPoints(r *rand.Rand, n int, width, height uint32) []plane.Point {
 	points := make([]plane.Point, n)
 	for i := range points {
-		points[i] = plane.Point{X: int32(int64(r.Uint32N(width+1)) - int64(width/2)), Y: int32(int64(r.Uint32N(height+1)) - int64(height/2))}
+		points[i] = plane.Point{
+			X: int32(int64(r.Uint32N(width+1)) - int64(width/2)),
+			Y: int32(int64(r.Uint32N(height+1)) - int64(height/2)),
+		}
 	}
 	return points
 }
@@ -85,7 +88,8 @@ func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool)
 	case area.Sign() != 0:
 		return "the triangles do not fill the hull"
 	case triangles > 0 && (used != len(distinct) || triangles != 2*len(distinct)-2-hull):
-		return fmt.Sprintf("%d triangles, %d edges on the hull and %d of %d points used", triangles, hull, used, len(distinct))
+		return fmt.Sprintf("%d triangles, %d edges on the hull and %d of %d points used",
+			triangles, hull, used, len(distinct))
 	case triangles == 0 && !areCollinear(distinct):
 		return "no triangles, although the points are not collinear"
 	}
@@ -93,13 +97,17 @@ func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool)
 }
 
 func areCollinear(distinct []plane.Point) bool {
-	return len(distinct) < 3 || !slices.ContainsFunc(distinct, func(p plane.Point) bool { return plane.Orient(distinct[0], distinct[1], p) != 0 })
+	return len(distinct) < 3 || !slices.ContainsFunc(distinct, func(p plane.Point) bool {
+		return plane.Orient(distinct[0], distinct[1], p) != 0
+	})
 }
 
 func exactInCircle(a, b, c, p plane.Point) bool { return inCircleSign(a, b, c, p) > 0 }
 
 func TestCirclesAreEmpty(t *testing.T) {
-	for _, box := range [][2]uint32{{1, 1}, {2, 3}, {8, 8}, {40, 0}, {40, 1}, {1000, 1000}, {1 << 20, 1 << 20}, {3_600_000_000, 1_800_000_000}} {
+	for _, box := range [][2]uint32{
+		{1, 1}, {2, 3}, {8, 8}, {40, 0}, {40, 1}, {1000, 1000}, {1 << 20, 1 << 20}, {3_600_000_000, 1_800_000_000},
+	} {
 		for seed := range uint64(testsize.Fewer(300)) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			points := randomPoints(r, r.IntN(60), box[0], box[1])
@@ -150,13 +158,16 @@ func TestCellsFillTheBox(t *testing.T) {
 			for i, corner := range cell {
 				area += cross(cell[0], cell[i], cell[(i+1)%len(cell)])
 				for _, q := range points {
-					if toOwn, toOther := math.Sqrt(float64(squaredDistance(corner, points[p]))), math.Sqrt(float64(squaredDistance(corner, q))); toOwn > toOther+2 {
-						t.Fatalf("seed %d: %v is a corner of the cell of %v, but is closer to %v", seed, corner, points[p], q)
+					if toOwn, toOther := math.Sqrt(float64(squaredDistance(corner, points[p]))),
+						math.Sqrt(float64(squaredDistance(corner, q))); toOwn > toOther+2 {
+						t.Fatalf("seed %d: %v is a corner of the cell of %v, but is closer to %v",
+							seed, corner, points[p], q)
 					}
 				}
 			}
 		}
-		if want := int64(2 * 3300 * 2700); len(triangles.From) > 0 && math.Abs(float64(area-want)) > 0.005*float64(want) {
+		if want := int64(2 * 3300 * 2700); len(triangles.From) > 0 &&
+			math.Abs(float64(area-want)) > 0.005*float64(want) {
 			t.Errorf("seed %d: the cells have an area of %d, want %d", seed, area/2, want/2)
 		}
 	}

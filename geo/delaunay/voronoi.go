@@ -23,7 +23,10 @@ func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 	}
 	var rounded []plane.Point
 	for _, c := range cell {
-		next := plane.Point{X: int32(math.Round(c.x + float64(site.X))), Y: int32(math.Round(c.y + float64(site.Y)))}
+		next := plane.Point{
+			X: int32(math.Round(c.x + float64(site.X))),
+			Y: int32(math.Round(c.y + float64(site.Y))),
+		}
 		if n := len(rounded); n == 0 || rounded[n-1] != next && rounded[0] != next {
 			rounded = append(rounded, next)
 		}

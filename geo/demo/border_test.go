@@ -124,7 +124,8 @@ func (l ringIndex) regionRightOf(e edge) string {
 		}
 		for i, p := range r.ring[1:] {
 			q := r.ring[i]
-			if float64(p.Y) > y != (float64(q.Y) > y) && x < float64(p.X)+(y-float64(p.Y))*float64(q.X-p.X)/float64(q.Y-p.Y) {
+			if float64(p.Y) > y != (float64(q.Y) > y) &&
+				x < float64(p.X)+(y-float64(p.Y))*float64(q.X-p.X)/float64(q.Y-p.Y) {
 				inside[r.region] = !inside[r.region]
 			}
 		}
@@ -182,7 +183,9 @@ func TestRegionsFitTogether(t *testing.T) {
 
 func TestCheckBordersFindsDefects(t *testing.T) {
 	square := func(id string, x, y int32, more ...plane.Point) parsedFeature {
-		ring := append([]plane.Point{{X: x, Y: y}, {X: x + 100, Y: y}, {X: x + 100, Y: y + 100}, {X: x, Y: y + 100}}, more...)
+		ring := append([]plane.Point{
+			{X: x, Y: y}, {X: x + 100, Y: y}, {X: x + 100, Y: y + 100}, {X: x, Y: y + 100},
+		}, more...)
 		return parsedFeature{ID: id, shapes: [][][]plane.Point{{append(ring, ring[0])}}}
 	}
 	for name, c := range map[string]struct {
@@ -194,7 +197,9 @@ func TestCheckBordersFindsDefects(t *testing.T) {
 		"a gap":      {[]parsedFeature{square("a", 0, 0), square("b", 100, 0, plane.Point{X: 101, Y: 50})}, true},
 		"an overlap": {[]parsedFeature{square("a", 0, 0), square("b", 99, 0)}, true},
 		"the same":   {[]parsedFeature{square("a", 0, 0), square("b", 0, 0)}, true},
-		"a spike":    {[]parsedFeature{square("a", 0, 0, plane.Point{X: 0, Y: 50}, plane.Point{X: 50, Y: 50}, plane.Point{X: 0, Y: 50})}, true},
+		"a spike": {[]parsedFeature{
+			square("a", 0, 0, plane.Point{X: 0, Y: 50}, plane.Point{X: 50, Y: 50}, plane.Point{X: 0, Y: 50}),
+		}, true},
 		"a crossing": {[]parsedFeature{square("a", 0, 0, plane.Point{X: 150, Y: 50})}, true},
 	} {
 		if b := checkBorders(c.regions); len(b.problems) > 0 != c.bad {

@@ -26,7 +26,8 @@ func (l *land) parks() (all []feature) {
 			center, radius := l.freeCircle(i, side)
 			all = append(all, feature{kind: "park", polygons: []polygon{{blob(rng, center, radius)}}})
 		}
-		if p.Urban || rng.IntN(hillOneIn) > 0 || l.owner[l.neighborAt(i, side)] == sea || l.owner[l.neighborAt(i, side-1)] == sea {
+		if p.Urban || rng.IntN(hillOneIn) > 0 || l.owner[l.neighborAt(i, side)] == sea ||
+			l.owner[l.neighborAt(i, side-1)] == sea {
 			continue
 		}
 		top := l.corner(i, side)
@@ -46,7 +47,8 @@ func (l *land) buildings(n int) iter.Seq2[samplecountry.Point, int] {
 			totalPeople += p.People
 		}
 		for i, p := range l.places {
-			count := int((earlierPeople+p.People)/totalPeople*float64(n)) - int(earlierPeople/totalPeople*float64(n))
+			count := int((earlierPeople+p.People)/totalPeople*float64(n)) -
+				int(earlierPeople/totalPeople*float64(n))
 			earlierPeople += p.People
 			centers := l.clusterCenters(rng, i)
 			for range count {

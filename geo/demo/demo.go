@@ -69,7 +69,9 @@ func Write(w io.Writer, o Options) error {
 		regions = injectFaults(l.newRNG(faultStream), regions)
 	}
 	rivers, riverBorders := l.rivers()
-	for _, features := range [][]feature{regions, rivers, l.streams(riverBorders), l.routes(riverBorders), l.parks()} {
+	for _, features := range [][]feature{
+		regions, rivers, l.streams(riverBorders), l.routes(riverBorders), l.parks(),
+	} {
 		for i := range features {
 			if err := write(&features[i]); err != nil {
 				return err
@@ -77,7 +79,8 @@ func Write(w io.Writer, o Options) error {
 		}
 	}
 	for location, people := range l.buildings(o.Buildings) {
-		if err := write(&feature{kind: "building", weight: people, line: []plane.Point{toGrid(location)}}); err != nil {
+		if err := write(&feature{kind: "building", weight: people,
+			line: []plane.Point{toGrid(location)}}); err != nil {
 			return err
 		}
 	}
@@ -88,7 +91,14 @@ func (l *land) regions() []feature {
 	all := make([]feature, len(l.places))
 	for i, shape := range l.placePolygons() {
 		p := &l.places[i]
-		all[i] = feature{id: p.ID, name: p.Name, district: p.District, province: p.Province, weight: int(p.People), polygons: shape}
+		all[i] = feature{
+			id:       p.ID,
+			name:     p.Name,
+			district: p.District,
+			province: p.Province,
+			weight:   int(p.People),
+			polygons: shape,
+		}
 	}
 	return all
 }

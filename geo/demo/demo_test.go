@@ -76,7 +76,8 @@ func (l *parsedFeature) rings() [][]plane.Point { return slices.Concat(l.shapes.
 func TestOutputIsStable(t *testing.T) {
 	o := Options{Seed: 1, Regions: 300, Buildings: 1000}
 	text := generate(t, o)
-	if got, want := fmt.Sprintf("%x", sha256.Sum256(text))[:12], "18cf003bf1dc"; got != want && runtime.GOARCH == "amd64" {
+	if got, want := fmt.Sprintf("%x", sha256.Sum256(text))[:12], "18cf003bf1dc"; got != want &&
+		runtime.GOARCH == "amd64" {
 		t.Errorf("SHA-256 of the output = %s, want %s", got, want)
 	}
 	small := func(seed uint64) []byte { return generate(t, Options{Seed: seed, Regions: 10, Buildings: 10}) }
@@ -107,7 +108,8 @@ func TestCountryHasAllKindsOfFeatures(t *testing.T) {
 		holes += len(r.rings()) - len(r.shapes)
 	}
 	mean := points / neighbourhoods
-	if len(regions) != neighbourhoods || mean < 180 || mean > 240 || islands < 50 || holes < 5 || kinds["building"] != buildings {
+	if len(regions) != neighbourhoods || mean < 180 || mean > 240 || islands < 50 || holes < 5 ||
+		kinds["building"] != buildings {
 		t.Errorf("got %d regions, %d points, %d islands, %d holes and %d buildings; want 600 regions of 180 to 240 points, at least 50 islands and 5 holes, and 5000 buildings", len(regions), points, islands, holes, kinds["building"])
 	}
 	for _, kind := range []string{"river", "stream", "road", "railway", "bridge", "park", "forest"} {

@@ -26,7 +26,8 @@ func (f *feature) appendJSON(b []byte) []byte {
 	}
 	b = append(b, `"properties":{`...)
 	for _, p := range [...][2]string{
-		{"id", f.id}, {"name", f.name}, {"district", f.district}, {"province", f.province}, {"fault", f.fault}, {"kind", f.kind},
+		{"id", f.id}, {"name", f.name}, {"district", f.district}, {"province", f.province},
+		{"fault", f.fault}, {"kind", f.kind},
 	} {
 		if p[1] != "" {
 			b = append(appendQuoted(append(appendQuoted(b, p[0]), ':'), p[1]), ',')

@@ -126,7 +126,10 @@ func (l *land) roughBorder(cells [2]int, from, to samplecountry.Point) []plane.P
 			limit = min(limit, maxWander*siteDistance*(1-t)/(1-foot))
 		}
 		height *= limit
-		p := toGrid(samplecountry.Point{X: from.X + t*length*dx - height*dy, Y: from.Y + t*length*dy + height*dx})
+		p := toGrid(samplecountry.Point{
+			X: from.X + t*length*dx - height*dy,
+			Y: from.Y + t*length*dy + height*dx,
+		})
 		if t == 1 {
 			p = toGrid(to)
 		}
@@ -159,9 +162,15 @@ func fractal(rng *rand.Rand, subdivisions int, roughness float64) []float64 {
 // jittered grid around the places.
 func seaSites(rng *rand.Rand, places []samplecountry.Place) []samplecountry.Point {
 	const reach = 8 // in grid steps; places farther away are ignored
-	low, high := samplecountry.Point{X: math.Inf(1), Y: math.Inf(1)}, samplecountry.Point{X: math.Inf(-1), Y: math.Inf(-1)}
+	low, high := samplecountry.Point{X: math.Inf(1), Y: math.Inf(1)}, samplecountry.Point{
+		X: math.Inf(-1),
+		Y: math.Inf(-1),
+	}
 	for _, p := range places {
-		low, high = samplecountry.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, samplecountry.Point{X: max(high.X, p.X), Y: max(high.Y, p.Y)}
+		low, high = samplecountry.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, samplecountry.Point{
+			X: max(high.X, p.X),
+			Y: max(high.Y, p.Y),
+		}
 	}
 	width, height := int((high.X-low.X)/seaSpacingKm)+2*reach+2, int((high.Y-low.Y)/seaSpacingKm)+2*reach+2
 	// distanceKm holds each point's distance to the nearest neighborhood.
@@ -181,12 +190,14 @@ func seaSites(rng *rand.Rand, places []samplecountry.Place) []samplecountry.Poin
 	}
 	isWater := make([]bool, len(points))
 	for i, noise := range valueNoise(rng, width, height, int(baySpacingKm/seaSpacingKm)) {
-		isWater[i] = distanceKm[i] > minSeaDistanceKm+(maxSeaDistanceKm-minSeaDistanceKm)*noise*noise*(0.5+rng.Float64())
+		isWater[i] = distanceKm[i] > minSeaDistanceKm+
+			(maxSeaDistanceKm-minSeaDistanceKm)*noise*noise*(0.5+rng.Float64())
 	}
 	isOpenSea := floodFill(isWater, width)
 	var sites []samplecountry.Point
 	for i, p := range points {
-		if (isOpenSea[i] || distanceKm[i] > maxSeaDistanceKm) && distanceKm[i] < maxSeaDistanceKm+2*seaSpacingKm {
+		if (isOpenSea[i] || distanceKm[i] > maxSeaDistanceKm) &&
+			distanceKm[i] < maxSeaDistanceKm+2*seaSpacingKm {
 			sites = append(sites, p)
 		}
 	}
@@ -208,7 +219,8 @@ func valueNoise(rng *rand.Rand, width, height, step int) []float64 {
 	for i := range heights {
 		x, y := i%width, i/width
 		corners := lattice[y/step*columns+x/step:]
-		heights[i] = smooth(smooth(corners[0], corners[1], x), smooth(corners[columns], corners[columns+1], x), y)
+		heights[i] = smooth(smooth(corners[0], corners[1], x),
+			smooth(corners[columns], corners[columns+1], x), y)
 	}
 	return heights
 }

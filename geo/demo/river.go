@@ -41,7 +41,8 @@ func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
 			case c.Neighbor > i && from != to:
 				km := l.corner(i, s).Km(l.corner(i, s+1))
 				cost := km * (0.5 + 2*rng.Float64())
-				graph[from], graph[to] = append(graph[from], link{to, cost}), append(graph[to], link{from, cost})
+				graph[from], graph[to] = append(graph[from], link{to, cost}), append(graph[to],
+					link{from, cost})
 				rain[from], rain[to] = rain[from]+km*km, rain[to]+km*km
 				channels[[2]int{from, to}], channels[[2]int{to, from}] = channel{i, s}, channel{i, s}
 			}
@@ -80,8 +81,10 @@ func (l *land) streams(riverBorders map[[2]int]bool) (all []feature) {
 			if rng.IntN(streamOneIn) == 0 {
 				spring, side := l.corner(i, s+1+len(l.cells[i])/2), l.corner(i, s)
 				mouth := l.gateAt(i, s, 0.1)
-				line := curve(toGrid(spring), toGrid(interpolate(l.sites[i].Point, side, 0.2)), mouth.border[mouth.index])
-				all = append(all, feature{kind: "stream", line: line}, bridge(line, len(line)/3), bridge(line, len(line)*3/4))
+				line := curve(toGrid(spring), toGrid(interpolate(l.sites[i].Point, side, 0.2)),
+					mouth.border[mouth.index])
+				all = append(all, feature{kind: "stream", line: line}, bridge(line, len(line)/3),
+					bridge(line, len(line)*3/4))
 			}
 			break
 		}

@@ -26,7 +26,8 @@ type gate struct {
 // moved back by offset times the border's length.
 func (l *land) gateAt(cell, side int, offset float64) gate {
 	arc, from, to, site := l.arc(cell, side), l.corner(cell, side), l.corner(cell, side+1), l.sites[cell]
-	fraction := ((site.X-from.X)*(to.X-from.X)+(site.Y-from.Y)*(to.Y-from.Y))/(from.Km(to)*from.Km(to)) - offset
+	fraction := ((site.X-from.X)*(to.X-from.X)+
+		(site.Y-from.Y)*(to.Y-from.Y))/(from.Km(to)*from.Km(to)) - offset
 	return gate{arc, int(min(max(fraction, 0.1), 0.9) * float64(len(arc)-1))}
 }
 
@@ -53,7 +54,8 @@ func (l *land) routes(riverBorders map[[2]int]bool) []feature {
 		}
 	}
 	roads := l.buildNetwork(rng, network{"road", 0, 0, districts, []int{0, n / 6}}, riverBorders)
-	return append(roads, l.buildNetwork(rng, network{"railway", 0.3, 0.2, stations, []int{n / 10}}, riverBorders)...)
+	return append(roads,
+		l.buildNetwork(rng, network{"railway", 0.3, 0.2, stations, []int{n / 10}}, riverBorders)...)
 }
 
 // buildNetwork returns the routes of a network, with bridges. No border is crossed twice.
@@ -63,12 +65,15 @@ func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int
 		for s, c := range l.cells[i] {
 			if c.Neighbor > i && l.owner[c.Neighbor] != sea && len(l.arc(i, s)) >= minGatePoints {
 				km := l.sites[i].Km(l.sites[c.Neighbor].Point) * (1 + rng.Float64())
-				graph[i], graph[c.Neighbor] = append(graph[i], link{c.Neighbor, km}), append(graph[c.Neighbor], link{i, km})
+				graph[i], graph[c.Neighbor] = append(graph[i], link{c.Neighbor, km}),
+					append(graph[c.Neighbor], link{i, km})
 				gates[[2]int{i, c.Neighbor}] = l.gateAt(i, s, net.gateOffset)
 			}
 		}
 	}
-	hub := func(i int) plane.Point { return toGrid(interpolate(l.sites[i].Point, l.corner(i, 0), net.hubOffset)) }
+	hub := func(i int) plane.Point {
+		return toGrid(interpolate(l.sites[i].Point, l.corner(i, 0), net.hubOffset))
+	}
 	for _, root := range net.roots {
 		for _, chain := range shortestPaths(graph, []int{root}).chains(net.terminals, 1) {
 			stops := []plane.Point{hub(chain[0])}
@@ -115,7 +120,11 @@ func bridge(line []plane.Point, at int) feature {
 	fraction := halfBridgeKm * plane.Unit / math.Hypot(dx, dy)
 	x, y := int32(-dy*fraction/samplecountry.KmPerLon), int32(dx*fraction/samplecountry.KmPerLat)
 	p := line[at]
-	return feature{kind: "road", bridge: true, line: []plane.Point{{X: p.X - x, Y: p.Y - y}, p, {X: p.X + x, Y: p.Y + y}}}
+	return feature{
+		kind:   "road",
+		bridge: true,
+		line:   []plane.Point{{X: p.X - x, Y: p.Y - y}, p, {X: p.X + x, Y: p.Y + y}},
+	}
 }
 
 // curve returns a Catmull-Rom spline through points (E. Catmull and R. Rom, A class of local
@@ -130,7 +139,8 @@ func curve(points ...plane.Point) []plane.Point {
 				p, q, r, s := float64(a), float64(b), float64(c), float64(d)
 				return int32(math.Round(q + t*(r-p+t*(2*p-5*q+4*r-s+t*(3*(q-r)+s-p)))/2))
 			}
-			if p := (plane.Point{X: spline(a.X, b.X, c.X, d.X), Y: spline(a.Y, b.Y, c.Y, d.Y)}); p != line[len(line)-1] {
+			if p := (plane.Point{X: spline(a.X, b.X, c.X, d.X),
+				Y: spline(a.Y, b.Y, c.Y, d.Y)}); p != line[len(line)-1] {
 				line = append(line, p)
 			}
 		}

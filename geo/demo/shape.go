@@ -45,7 +45,9 @@ func (l *land) placePolygons() [][]polygon {
 	for i := len(l.places); i < len(l.cells); i++ {
 		if at := slices.IndexFunc(l.cells[i], facesLand); at >= 0 && rng.IntN(islandOneIn) == 0 {
 			owner := l.owner[l.cells[i][at].Neighbor]
-			shapes[owner] = append(shapes[owner], polygon{blob(rng, l.sites[i].Point, l.freeRadius(i)*(0.2+0.8*rng.Float64()))})
+			shapes[owner] = append(shapes[owner], polygon{
+				blob(rng, l.sites[i].Point, l.freeRadius(i)*(0.2+0.8*rng.Float64())),
+			})
 		}
 	}
 	for i := range shapes {
@@ -62,7 +64,9 @@ func (l *land) chooseEnclaves() map[int][]int {
 	rng, absorbed := l.newRNG(enclaveStream), map[int][]int{}
 	taken := map[int]bool{}
 	for i, cell := range l.cells[:len(l.places)] {
-		free := !slices.ContainsFunc(cell, func(c samplecountry.Corner) bool { return l.owner[c.Neighbor] == sea || taken[c.Neighbor] })
+		free := !slices.ContainsFunc(cell, func(c samplecountry.Corner) bool {
+			return l.owner[c.Neighbor] == sea || taken[c.Neighbor]
+		})
 		if rng.IntN(enclaveOneIn) > 0 || !free {
 			continue
 		}
@@ -139,7 +143,10 @@ func (l *land) freeCircle(cell, side int) (center samplecountry.Point, radius fl
 	b, c := interpolate(a, l.corner(cell, side), fraction), interpolate(a, l.corner(cell, side+1), fraction)
 	ab, bc, ca := a.Km(b), b.Km(c), c.Km(a)
 	perimeter := ab + bc + ca
-	center = samplecountry.Point{X: (a.X*bc + b.X*ca + c.X*ab) / perimeter, Y: (a.Y*bc + b.Y*ca + c.Y*ab) / perimeter}
+	center = samplecountry.Point{
+		X: (a.X*bc + b.X*ca + c.X*ab) / perimeter,
+		Y: (a.Y*bc + b.Y*ca + c.Y*ab) / perimeter,
+	}
 	return center, math.Abs((b.X-a.X)*(c.Y-a.Y)-(b.Y-a.Y)*(c.X-a.X)) / perimeter
 }
 

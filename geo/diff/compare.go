@@ -88,7 +88,8 @@ func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) 
 // compareLayer returns the changes in one layer. recodedParents maps the old IDs of recoded regions
 // in the next coarser layer to their new IDs.
 func compareLayer(before, after *layerView, pieces []piece, recodedParents map[string]string) Layer {
-	l := Layer{Added: []Place{}, Removed: []Place{}, Renamed: []Change{}, Recoded: []Change{}, Moved: []Change{}, Reshaped: []Shape{},
+	l := Layer{Added: []Place{}, Removed: []Place{}, Renamed: []Change{}, Recoded: []Change{},
+		Moved: []Change{}, Reshaped: []Shape{},
 		Crosswalk: []Share{}} // empty rather than nil, so that JSON has no null
 	pieces = aggregatePieces(pieces, before, after)
 	kept := make([]float64, len(before.regions)) // the square meters that each region keeps
@@ -103,7 +104,9 @@ func compareLayer(before, after *layerView, pieces []piece, recodedParents map[s
 		switch {
 		case oldPlace.ID == newPlace.ID:
 			kept[p.before] = p.squareMeters
-		case !stillExists && !existed && p.squareMeters > requiredShare(oldPlace, newPlace)*max(before.area(p.before), after.area(p.after)):
+		case !stillExists && !existed &&
+			p.squareMeters > requiredShare(oldPlace, newPlace)*max(before.area(p.before),
+				after.area(p.after)):
 			l.Recoded = append(l.Recoded, Change{newPlace, oldPlace.ID, newPlace.ID})
 			recoded[oldPlace.ID], recoded[newPlace.ID] = true, true
 		}
@@ -152,7 +155,9 @@ func (l *Layer) dropRedrawn() {
 
 // compareRegion records the changes of a region whose ID exists in both layers. kept is the area
 // that it has in both.
-func (l *Layer) compareRegion(before, after *layerView, oldNumber, newNumber int32, kept float64, recodedParents map[string]string) {
+func (l *Layer) compareRegion(
+	before, after *layerView, oldNumber, newNumber int32, kept float64, recodedParents map[string]string,
+) {
 	place := after.place(newNumber)
 	if name := before.place(oldNumber).Name; name != place.Name {
 		l.Renamed = append(l.Renamed, Change{place, name, place.Name})
@@ -176,7 +181,8 @@ func (l *Layer) buildCrosswalk(before, after *layerView, pieces []piece, kept []
 		if from != to {
 			changed += p.squareMeters
 		}
-		if p.squareMeters < minSquareMeters || from == to && before.area(p.before)-kept[p.before] < minSquareMeters {
+		if p.squareMeters < minSquareMeters ||
+			from == to && before.area(p.before)-kept[p.before] < minSquareMeters {
 			continue
 		}
 		s := Share{From: from, To: to, SquareMeters: p.squareMeters}

@@ -18,7 +18,9 @@ func TestOverlayOfCrowdedBordersSharesNothing(t *testing.T) {
 		if i >= strips {
 			box = plane.Box{Min: plane.Point{X: 0, Y: i - strips}, Max: plane.Point{X: strips, Y: i - strips + 1}}
 		}
-		corners := []plane.Point{box.Min, {X: box.Max.X, Y: box.Min.Y}, box.Max, {X: box.Min.X, Y: box.Max.Y}, box.Min}
+		corners := []plane.Point{
+			box.Min, {X: box.Max.X, Y: box.Min.Y}, box.Max, {X: box.Min.X, Y: box.Max.Y}, box.Min,
+		}
 		lines = append(lines, plane.Line{Points: corners, Area: i})
 	}
 	pieces := intersectRegions(lines, strips)

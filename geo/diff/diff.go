@@ -88,7 +88,8 @@ func Compare(a, b *region.Coverage) *Diff {
 		}
 	}
 	if !hasCommonLayer { // the layer may just have been renamed
-		l := compareLayer(newLayerView(a, a.Layers()[0].Name), newLayerView(b, b.Layers()[0].Name), pieces, nil)
+		l := compareLayer(newLayerView(a, a.Layers()[0].Name),
+			newLayerView(b, b.Layers()[0].Name), pieces, nil)
 		d.Changed = l.Changed
 	}
 	slices.Reverse(d.Layers)

@@ -69,7 +69,10 @@ func squares(picture string, l region.Layer) (lines []plane.Line) {
 				continue
 			}
 			x, y := int32(x*width), int32(y*width)
-			ring := []plane.Point{{X: x, Y: y}, {X: x + width, Y: y}, {X: x + width, Y: y + width}, {X: x, Y: y + width}, {X: x, Y: y}}
+			ring := []plane.Point{
+				{X: x, Y: y}, {X: x + width, Y: y}, {X: x + width, Y: y + width},
+				{X: x, Y: y + width}, {X: x, Y: y},
+			}
 			lines = append(lines, plane.Line{Points: ring, Area: l.Find(string(letter))})
 		}
 	}
@@ -80,17 +83,22 @@ func squares(picture string, l region.Layer) (lines []plane.Line) {
 var squareArea = math.Pow(width/plane.Unit*math.Pi/180*6371008.8, 2)
 
 func TestCompare(t *testing.T) {
-	before := draw(t, "aabb\naabb\ncddd\ncdee", "neighbourhood: a=Apple<x b=Berry<x c=Cherry<x d=Date<y e=Elder<y", "district: x=X y=Y")
-	after := draw(t, "aabb\naabb\ncccd\ncfgg", "neighbourhood: a=Apple<x b=Blueberry<x c=Cherry<z d=Date<x f=Fig<z g=Elder<z", "district: x=X z=Z")
+	before := draw(t, "aabb\naabb\ncddd\ncdee",
+		"neighbourhood: a=Apple<x b=Berry<x c=Cherry<x d=Date<y e=Elder<y", "district: x=X y=Y")
+	after := draw(t, "aabb\naabb\ncccd\ncfgg",
+		"neighbourhood: a=Apple<x b=Blueberry<x c=Cherry<z d=Date<x f=Fig<z g=Elder<z", "district: x=X z=Z")
 	want := &Diff{Changed: 5. / 16, Layers: []Layer{{
-		Name:     "neighbourhood",
-		Changed:  5. / 16,
-		Added:    []Place{{"f", "Fig"}},
-		Removed:  []Place{},
-		Renamed:  []Change{{Place{"b", "Blueberry"}, "Berry", "Blueberry"}},
-		Recoded:  []Change{{Place{"g", "Elder"}, "e", "g"}},
-		Moved:    []Change{{Place{"c", "Cherry"}, "x", "z"}, {Place{"d", "Date"}, "y", "x"}},
-		Reshaped: []Shape{{Place: Place{"c", "Cherry"}, Before: 2 * squareArea, After: 4 * squareArea}, {Place: Place{"d", "Date"}, Before: 4 * squareArea, After: squareArea}},
+		Name:    "neighbourhood",
+		Changed: 5. / 16,
+		Added:   []Place{{"f", "Fig"}},
+		Removed: []Place{},
+		Renamed: []Change{{Place{"b", "Blueberry"}, "Berry", "Blueberry"}},
+		Recoded: []Change{{Place{"g", "Elder"}, "e", "g"}},
+		Moved:   []Change{{Place{"c", "Cherry"}, "x", "z"}, {Place{"d", "Date"}, "y", "x"}},
+		Reshaped: []Shape{
+			{Place: Place{"c", "Cherry"}, Before: 2 * squareArea, After: 4 * squareArea},
+			{Place: Place{"d", "Date"}, Before: 4 * squareArea, After: squareArea},
+		},
 		Crosswalk: []Share{
 			{"d", "c", 0.5, 2 * squareArea}, {"d", "d", 0.25, squareArea}, {"d", "f", 0.25, squareArea},
 			{"e", "g", 1, 2 * squareArea},
@@ -109,7 +117,8 @@ func TestCompare(t *testing.T) {
 			{"y", "x", 1. / 6, squareArea}, {"y", "z", 5. / 6, 5 * squareArea},
 		},
 	}}}
-	if diff := cmp.Diff(want, Compare(before, after), cmpopts.EquateApprox(0.01, 0), cmpopts.IgnoreUnexported(Layer{}, Shape{})); diff != "" {
+	if diff := cmp.Diff(want, Compare(before, after), cmpopts.EquateApprox(0.01, 0),
+		cmpopts.IgnoreUnexported(Layer{}, Shape{})); diff != "" {
 		t.Errorf("Compare mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -191,9 +200,11 @@ func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 				want = append(want, s)
 			}
 		}
-		got := Compare(draw(t, pictures[0], "block: a b c d"), draw(t, pictures[1], "block: a b c d")).Layers[0].Crosswalk
+		got := Compare(draw(t, pictures[0], "block: a b c d"), draw(t, pictures[1], "block: a b c d")).
+			Layers[0].Crosswalk
 		byID := cmpopts.SortSlices(func(s, t Share) bool { return s.From+"<"+s.To < t.From+"<"+t.To })
-		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0.01, 0), cmpopts.IgnoreUnexported(Layer{}, Shape{}), byID); diff != "" {
+		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0.01, 0),
+			cmpopts.IgnoreUnexported(Layer{}, Shape{}), byID); diff != "" {
 			t.Fatalf("seed %d, %q: mismatch (-want +got):\n%s", seed, pictures, diff)
 		}
 	}
@@ -214,12 +225,14 @@ func TestCompareRedrawn(t *testing.T) {
 		rows[i] = " " + row[1:] // every region loses one square
 	}
 	rows[3] = "dddddddddd          "
-	after := draw(t, strings.ReplaceAll(strings.Join(rows, "\n"), "y", "z"), strings.Replace(names, "y=y동", "z=y동", 1))
+	after := draw(t, strings.ReplaceAll(strings.Join(rows, "\n"), "y", "z"),
+		strings.Replace(names, "y=y동", "z=y동", 1))
 	l := Compare(before, after).Layers[0]
 	if len(l.Reshaped) != 1 || l.Reshaped[0].ID != "d" {
 		t.Errorf("Reshaped = %v, want only d", l.Reshaped)
 	}
-	if want := []Change{{Place{"z", "y동"}, "y", "z"}}; !slices.Equal(l.Recoded, want) || len(l.Added)+len(l.Removed) > 0 {
+	if want := []Change{{Place{"z", "y동"}, "y", "z"}}; !slices.Equal(l.Recoded, want) ||
+		len(l.Added)+len(l.Removed) > 0 {
 		t.Errorf("Recoded = %v, Added = %v, Removed = %v; want only y recoded to z", l.Recoded, l.Added, l.Removed)
 	}
 }

@@ -51,7 +51,8 @@ func overlay(a, b *region.Coverage) []piece {
 
 // sameShape reports whether two shapes have equal measurements, apart from rounding errors.
 func sameShape(a, b *region.Facts) bool {
-	return a.Box == b.Box && math.Abs(a.Area-b.Area) <= 1e-9*a.Area && math.Abs(float64(a.Centroid.X)-float64(b.Centroid.X)) <= 1 &&
+	return a.Box == b.Box && math.Abs(a.Area-b.Area) <= 1e-9*a.Area &&
+		math.Abs(float64(a.Centroid.X)-float64(b.Centroid.X)) <= 1 &&
 		math.Abs(float64(a.Centroid.Y)-float64(b.Centroid.Y)) <= 1
 }
 

@@ -79,7 +79,10 @@ func TestZoomOf(t *testing.T) {
 	for _, c := range []struct {
 		meters float64
 		want   int
-	}{{0, region.MaxZoom}, {-1, region.MaxZoom}, {1, region.MaxZoom}, {2.5, 14}, {100, 9}, {30_000, 1}, {40_000, 0}, {1e9, 0}} {
+	}{
+		{0, region.MaxZoom}, {-1, region.MaxZoom}, {1, region.MaxZoom}, {2.5, 14}, {100, 9},
+		{30_000, 1}, {40_000, 0}, {1e9, 0},
+	} {
 		if got := outline.ZoomOf(c.meters); got != c.want {
 			t.Errorf("ZoomOf(%v) = %d, want %d", c.meters, got, c.want)
 		}
@@ -99,7 +102,8 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 			for _, p := range arcs[i].Points {
 				offPixels := distance(p, a.Points) / pixel
 				if offPixels >= 2 {
-					t.Fatalf("zoom %d: %v is %.2f pixels from the simplified border, want less than 2", zoom, p, offPixels)
+					t.Fatalf("zoom %d: %v is %.2f pixels from the simplified border, want less than 2",
+						zoom, p, offPixels)
 				}
 				if offPixels > 0.5 {
 					overHalfPixel++

@@ -16,7 +16,8 @@ func edgesConflict(e, f edge) bool {
 		return p != e.a && p != e.b && plane.Orient(e.a, e.b, p) == 0 && plane.EmptyBox.Add(e.a, e.b).Contains(p)
 	}
 	return e == f || e == edge{f.b, f.a} || within(e, f.a) || within(e, f.b) || within(f, e.a) || within(f, e.b) ||
-		plane.Orient(e.a, e.b, f.a)*plane.Orient(e.a, e.b, f.b) < 0 && plane.Orient(f.a, f.b, e.a)*plane.Orient(f.a, f.b, e.b) < 0
+		plane.Orient(e.a, e.b, f.a)*plane.Orient(e.a, e.b, f.b) < 0 &&
+			plane.Orient(f.a, f.b, e.a)*plane.Orient(f.a, f.b, e.b) < 0
 }
 
 func checkPlanar(arcs []plane.Arc) error {
@@ -50,7 +51,8 @@ func randomArcs(r *rand.Rand) []plane.Arc {
 		if r.IntN(10) == 0 {
 			maxDegree = 4
 		}
-		if e.a == e.b || max(degrees[e.a], degrees[e.b]) >= maxDegree || slices.ContainsFunc(edges, func(f edge) bool { return edgesConflict(e, f) }) {
+		if e.a == e.b || max(degrees[e.a], degrees[e.b]) >= maxDegree ||
+			slices.ContainsFunc(edges, func(f edge) bool { return edgesConflict(e, f) }) {
 			continue
 		}
 		edges = append(edges, e)

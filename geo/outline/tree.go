@@ -43,7 +43,8 @@ func (t *pointTree) subtreeHasPointIn(triangle *triangle, level, from, to int) b
 	}
 	boxes := t.levels[level]
 	for i := from; i < min(to, len(boxes)); i++ {
-		if boxes[i].Intersects(triangle.box) && t.subtreeHasPointIn(triangle, level-1, i*fanout, (i+1)*fanout) {
+		if boxes[i].Intersects(triangle.box) &&
+			t.subtreeHasPointIn(triangle, level-1, i*fanout, (i+1)*fanout) {
 			return true
 		}
 	}

@@ -54,7 +54,9 @@ func mustArrange(t testing.TB, lines []Line) *Arrangement {
 
 // forRandomArrangements calls check for count random arrangements, and prints the seed of a
 // failure.
-func forRandomArrangements(t *testing.T, count int, check func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement)) {
+func forRandomArrangements(
+	t *testing.T, count int, check func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement),
+) {
 	t.Helper()
 	for seed := range uint64(count) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -69,7 +71,8 @@ func forRandomArrangements(t *testing.T, count int, check func(t *testing.T, r *
 // planarityViolation describes the first invariant that the points and edges violate, or returns
 // "".
 func planarityViolation(a *Arrangement) string {
-	if !slices.IsSortedFunc(a.Points, Point.Compare) || len(slices.Compact(slices.Clone(a.Points))) != len(a.Points) {
+	if !slices.IsSortedFunc(a.Points, Point.Compare) ||
+		len(slices.Compact(slices.Clone(a.Points))) != len(a.Points) {
 		return "points are not ascending"
 	}
 	order := func(e, f Edge) int { return cmp.Or(cmp.Compare(e.From, f.From), cmp.Compare(e.To, f.To)) }
@@ -93,7 +96,8 @@ func planarityViolation(a *Arrangement) string {
 }
 
 func TestArrangementIsPlanar(t *testing.T) {
-	forRandomArrangements(t, testsize.Fewer(5000), func(t *testing.T, _ *rand.Rand, _ []Line, a *Arrangement) { checkPlanar(t, a) })
+	forRandomArrangements(t, testsize.Fewer(5000),
+		func(t *testing.T, _ *rand.Rand, _ []Line, a *Arrangement) { checkPlanar(t, a) })
 	checkPlanar(t, mustArrange(t, nil))
 	square := []Point{{0, 0}, {0, 2}, {2, 0}, {2, 2}}
 	for want, a := range map[string]*Arrangement{
@@ -248,7 +252,9 @@ func TestFacesWithinLoops(t *testing.T) {
 	loops := []Point{{0, 0}, {9, 0}, {9, 9}, {0, 9}, {0, 2}, {6, 2}, {6, 6}, {2, 6}, {2, 0}, {0, 0}}
 	hole := []Point{{3, 3}, {4, 3}, {4, 4}, {3, 4}, {3, 3}}
 	a := mustArrange(t, []Line{{loops, 0}, {hole, 0}})
-	for s, want := range map[probe][]int32{{7.5, 7.5}: {0}, {5.5, 5.5}: {0}, {1.5, 1.5}: nil, {3.5, 3.5}: nil, {9.5, 9.5}: nil} {
+	for s, want := range map[probe][]int32{
+		{7.5, 7.5}: {0}, {5.5, 5.5}: {0}, {1.5, 1.5}: nil, {3.5, 3.5}: nil, {9.5, 9.5}: nil,
+	} {
 		if got := a.Faces[faceAt(a, s)].Areas; !slices.Equal(got, want) {
 			t.Errorf("at %v: areas %v, want %v", s, got, want)
 		}
@@ -260,7 +266,9 @@ func TestFacesWithinLoops(t *testing.T) {
 func isMovedBySnapping(l Line, points []Point) bool {
 	for i := 1; i < len(l.Points); i++ {
 		s := newSegment(l.Points[i-1], l.Points[i], 0)
-		if slices.ContainsFunc(points, func(p Point) bool { return s.intersectsPixel(p) && Orient(s.from, s.to, p) != 0 }) {
+		if slices.ContainsFunc(points, func(p Point) bool {
+			return s.intersectsPixel(p) && Orient(s.from, s.to, p) != 0
+		}) {
 			return true
 		}
 	}

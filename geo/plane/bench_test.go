@@ -15,7 +15,9 @@ func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 	corners := make([][]Point, side+1)
 	for x := range corners {
 		for y := range side + 1 {
-			corners[x] = append(corners[x], Point{int32(x*width) + r.Int32N(width/3), int32(y*width) + r.Int32N(width/3)})
+			corners[x] = append(corners[x], Point{
+				int32(x*width) + r.Int32N(width/3), int32(y*width) + r.Int32N(width/3),
+			})
 		}
 	}
 	border := func(a, b Point) []Point { // without b
@@ -23,7 +25,10 @@ func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 		for i := 1; i < edgesPerSide; i++ {
 			fraction := float64(i) / float64(edgesPerSide)
 			wiggle := func() int32 { return r.Int32N(width / int32(edgesPerSide) / 3) }
-			points = append(points, Point{a.X + int32(fraction*float64(b.X-a.X)) + wiggle(), a.Y + int32(fraction*float64(b.Y-a.Y)) + wiggle()})
+			points = append(points, Point{
+				a.X + int32(fraction*float64(b.X-a.X)) + wiggle(),
+				a.Y + int32(fraction*float64(b.Y-a.Y)) + wiggle(),
+			})
 		}
 		return points
 	}
@@ -67,7 +72,9 @@ func ponds(count, side int) (lines []Line) {
 	r := rand.New(rand.NewPCG(5, 0))
 	for range count {
 		x, y := r.Int32N(int32(side)*1_000_000), r.Int32N(int32(side)*1_000_000)
-		lines = append(lines, Line{[]Point{{x, y}, {x + 2000, y}, {x + 2000, y + 2000}, {x, y + 2000}, {x, y}}, NoArea})
+		lines = append(lines, Line{
+			[]Point{{x, y}, {x + 2000, y}, {x + 2000, y + 2000}, {x, y + 2000}, {x, y}}, NoArea,
+		})
 	}
 	return lines
 }

@@ -17,7 +17,11 @@ func (a *Arrangement) Borders(label []int32) []Arc {
 	var arcs []Arc
 	done := make([]bool, len(a.Edges))
 	traceArc := func(h halfEdge) {
-		arc := Arc{Points: []Point{a.Points[a.start(h)]}, Left: label[a.Edges[h/2].Left], Right: label[a.Edges[h/2].Right]}
+		arc := Arc{
+			Points: []Point{a.Points[a.start(h)]},
+			Left:   label[a.Edges[h/2].Left],
+			Right:  label[a.Edges[h/2].Right],
+		}
 		if h&1 == 1 {
 			arc.Left, arc.Right = arc.Right, arc.Left
 		}

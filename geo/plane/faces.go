@@ -35,7 +35,12 @@ type enclosure struct {
 type winding struct{ line, count int32 }
 
 func newFaceFinder(a *Arrangement, lines []Line) *faceFinder {
-	f := &faceFinder{Arrangement: a, lines: lines, adjacency: a.buildAdjacency(func(*Edge) bool { return true }), interned: map[string]*enclosure{}}
+	f := &faceFinder{
+		Arrangement: a,
+		lines:       lines,
+		adjacency:   a.buildAdjacency(func(*Edge) bool { return true }),
+		interned:    map[string]*enclosure{},
+	}
 	f.adjacency.sortByAngle(a)
 	f.next, f.left = make([]halfEdge, 2*len(a.Edges)), slices.Repeat([]int32{-1}, 2*len(a.Edges))
 	for p := range a.Points {
@@ -143,7 +148,9 @@ func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 		if l&1 == int32(h&1) {
 			t.count = -1
 		}
-		i, found := slices.BinarySearchFunc(f.windings, t, func(a, b winding) int { return cmp.Compare(a.line, b.line) })
+		i, found := slices.BinarySearchFunc(f.windings, t, func(a, b winding) int {
+			return cmp.Compare(a.line, b.line)
+		})
 		if !found {
 			f.windings = slices.Insert(f.windings, i, t)
 			continue

@@ -88,7 +88,8 @@ func Orient(a, b, c Point) int {
 	acx, acy := int64(c.X)-int64(a.X), int64(c.Y)-int64(a.Y)
 	const small = 1 << 31 // products of two such numbers, and their difference, are below 1<<63
 	// The first test is a shortcut for non-negative differences.
-	if abx|aby|acx|acy >= 0 && abx|aby|acx|acy < small || abs(abx) < small && abs(aby) < small && abs(acx) < small && abs(acy) < small {
+	if abx|aby|acx|acy >= 0 && abx|aby|acx|acy < small ||
+		abs(abx) < small && abs(aby) < small && abs(acx) < small && abs(acy) < small {
 		return sign(abx*acy - aby*acx)
 	}
 	return CompareProducts(abx, acy, aby, acx)

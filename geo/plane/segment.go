@@ -59,7 +59,8 @@ func (s *segment) intersectsPixel(p Point) bool {
 
 // crosses reports whether two segments cross at a point that is not an endpoint of either.
 func (s *segment) crosses(t *segment) bool {
-	return Orient(s.from, s.to, t.from)*Orient(s.from, s.to, t.to) < 0 && Orient(t.from, t.to, s.from)*Orient(t.from, t.to, s.to) < 0
+	return Orient(s.from, s.to, t.from)*Orient(s.from, s.to, t.to) < 0 &&
+		Orient(t.from, t.to, s.from)*Orient(t.from, t.to, s.to) < 0
 }
 
 // crossing returns the grid point whose pixel contains the intersection of two segments that cross.
@@ -89,7 +90,8 @@ func (s *segment) crossing(t *segment) Point {
 // bigCrossing computes crossing with arbitrary precision.
 func (s *segment) bigCrossing(sx, sy, tx, ty, x, y int64) Point {
 	cross := func(a, b, c, d int64) *big.Int {
-		ab, cd := new(big.Int).Mul(big.NewInt(a), big.NewInt(b)), new(big.Int).Mul(big.NewInt(c), big.NewInt(d))
+		ab, cd := new(big.Int).Mul(big.NewInt(a), big.NewInt(b)), new(big.Int).Mul(big.NewInt(c),
+			big.NewInt(d))
 		return ab.Sub(ab, cd)
 	}
 	numerator, denominator := cross(x, ty, y, tx), cross(sx, ty, sy, tx)

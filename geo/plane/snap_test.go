@@ -97,13 +97,15 @@ func TestCrossingIsOnBothSegments(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 0))
 	count := 0
 	for i := range testsize.Fewer(60_000) {
-		a, b := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0), newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
+		a, b := newSegment(randomPoint(r, i%3), randomPoint(r, i%3),
+			0), newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
 		if !a.crosses(&b) {
 			continue
 		}
 		count++
 		got := a.crossing(&b)
-		if other := b.crossing(&a); got != other || !intersectsPixelExactly(a, got) || !intersectsPixelExactly(b, got) {
+		if other := b.crossing(&a); got != other || !intersectsPixelExactly(a, got) ||
+			!intersectsPixelExactly(b, got) {
 			t.Fatalf("crossing of %v and %v = %v, and %v when swapped; want one pixel on both segments", a, b, got, other)
 		}
 	}

@@ -39,12 +39,15 @@ func newBorderTree(c *Coverage) (t borderTree) {
 	for i := range int32(c.Arcs()) {
 		for first, end := c.arcs[i].first, c.arcs[i+1].first-1; first < end; {
 			edges := min(edgesPerLeaf, end-first)
-			t.leaves = append(t.leaves, leaf{plane.EmptyBox.Add(c.points[first : first+edges+1]...), i, first, edges})
+			t.leaves = append(t.leaves, leaf{
+				plane.EmptyBox.Add(c.points[first : first+edges+1]...), i, first, edges,
+			})
 			first += edges
 		}
 	}
 	slices.SortFunc(t.leaves, func(a, b leaf) int {
-		return cmp.Or(cmp.Compare(a.box.Middle().ZOrder(), b.box.Middle().ZOrder()), cmp.Compare(a.first, b.first))
+		return cmp.Or(cmp.Compare(a.box.Middle().ZOrder(), b.box.Middle().ZOrder()),
+			cmp.Compare(a.first, b.first))
 	})
 	t.groupByRegion(c)
 	below := make([]plane.Box, len(t.leaves))
@@ -110,7 +113,8 @@ func (v *queryPoint) squaredDistanceToEdge(a, b plane.Point) float64 {
 	ax, ay = ax+along*dx, ay+along*dy
 	squared := ax*ax + ay*ay
 	if squared < 1 {
-		if !v.wrapped && plane.Orient(a, b, v.original) == 0 && (plane.EmptyBox.Add(a, b)).Contains(v.original) {
+		if !v.wrapped && plane.Orient(a, b, v.original) == 0 &&
+			(plane.EmptyBox.Add(a, b)).Contains(v.original) {
 			return 0
 		}
 		return max(squared, math.SmallestNonzeroFloat32)
@@ -121,7 +125,8 @@ func (v *queryPoint) squaredDistanceToEdge(a, b plane.Point) float64 {
 // isSeam reports whether an edge runs along the antimeridian or a pole. Such an edge is not a real
 // border, because the land continues beyond it.
 func isSeam(a, b plane.Point) bool {
-	return a.X == b.X && (a.X == plane.MaxX || a.X == plane.MinX) || a.Y == b.Y && (a.Y == plane.MaxY || a.Y == -plane.MaxY)
+	return a.X == b.X && (a.X == plane.MaxX || a.X == plane.MinX) ||
+		a.Y == b.Y && (a.Y == plane.MaxY || a.Y == -plane.MaxY)
 }
 
 // squaredDistanceToLeaf returns the squared distance to a leaf's nearest edge that is not a seam.
@@ -146,7 +151,9 @@ const maxPendingNodes = 16 * fanout // the tree has at most 16 levels
 
 // search calls visit for each leaf whose squared distance is at most limit, roughly the nearest
 // first. visit returns the limit for the rest of the search.
-func (c *Coverage) search(v *queryPoint, limit float64, visit func(l *leaf, squared float64) (limit float64)) {
+func (c *Coverage) search(
+	v *queryPoint, limit float64, visit func(l *leaf, squared float64) (limit float64),
+) {
 	var stack [maxPendingNodes]pendingNode
 	n := 0
 	if top := len(c.borders.boxes) - 1; top >= 0 {
@@ -166,7 +173,8 @@ func (c *Coverage) search(v *queryPoint, limit float64, visit func(l *leaf, squa
 			continue
 		}
 		from := n
-		for i := node.number * fanout; i < min((node.number+1)*fanout, c.borders.levelSize(node.level-1)); i++ {
+		for i := node.number * fanout; i < min((node.number+1)*fanout,
+			c.borders.levelSize(node.level-1)); i++ {
 			squared := v.squaredDistanceToBox(c.borders.box(node.level-1, i))
 			if squared > limit {
 				continue

@@ -119,7 +119,9 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 	c.zooms = make([]uint8, 0, total)
 	c.arcs = make([]packedArc, 0, len(arcs)+1)
 	for _, a := range arcs {
-		c.arcs = append(c.arcs, packedArc{uint32(len(c.points)), a.Left, a.Right, float32(lengthMeters(a.Points))})
+		c.arcs = append(c.arcs, packedArc{
+			uint32(len(c.points)), a.Left, a.Right, float32(lengthMeters(a.Points)),
+		})
 		c.points, c.zooms = append(c.points, a.Points...), append(c.zooms, a.Zooms...)
 	}
 	c.arcs = append(c.arcs, packedArc{first: uint32(total)})

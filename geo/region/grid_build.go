@@ -56,7 +56,11 @@ func buildGrid(c *Coverage) (lookupGrid, error) {
 	if len(c.points) == 0 {
 		return lookupGrid{cells: []uint32{0}, walls: make([][]wall, 1), columns: 1}, nil
 	}
-	g := &gridBuilder{Coverage: c, pieceBudget: basePieceBudget + pieceBudgetPerPoint*len(c.points), spanBuffer: make([]span, 0, spanBufferSize)}
+	g := &gridBuilder{
+		Coverage:    c,
+		pieceBudget: basePieceBudget + pieceBudgetPerPoint*len(c.points),
+		spanBuffer:  make([]span, 0, spanBufferSize),
+	}
 	g.min = box.Min
 	g.width = uint32(box.Max.X) - uint32(box.Min.X)
 	g.height = uint32(box.Max.Y) - uint32(box.Min.Y)
@@ -94,7 +98,9 @@ func buildGrid(c *Coverage) (lookupGrid, error) {
 
 // arcOf returns the arc that contains an edge.
 func (g *gridBuilder) arcOf(edge uint32) *packedArc {
-	i, exact := slices.BinarySearchFunc(g.arcs, edge, func(a packedArc, edge uint32) int { return cmp.Compare(a.first, edge) })
+	i, exact := slices.BinarySearchFunc(g.arcs, edge, func(a packedArc, edge uint32) int {
+		return cmp.Compare(a.first, edge)
+	})
 	if !exact {
 		i--
 	}
@@ -141,7 +147,8 @@ func (g *gridBuilder) wallOf(edge uint32, a *packedArc) wall {
 // upper endpoint.
 func (g *gridBuilder) edgeVector(edge uint32) (x, y, dx, dy int64) {
 	a, b := g.endpointsByY(edge)
-	return int64(a.X) - int64(g.min.X), int64(a.Y) - int64(g.min.Y), int64(b.X) - int64(a.X), int64(b.Y) - int64(a.Y)
+	return int64(a.X) - int64(g.min.X), int64(a.Y) - int64(g.min.Y), int64(b.X) - int64(a.X),
+		int64(b.Y) - int64(a.Y)
 }
 
 // appendPieces splits a wall at the cell boundaries of a block, and appends the pieces. The wall
@@ -164,7 +171,9 @@ func (g *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 				next = y + ceilDiv((x-westX+1)*dy, -dx)
 			}
 			until := uint32(min(next, int64(high)))
-			pieces = append(pieces, piece{row*b.columns + column, wall{low, until - low, w.edge, w.eastRegion}})
+			pieces = append(pieces, piece{
+				row*b.columns + column, wall{low, until - low, w.edge, w.eastRegion},
+			})
 			low = until
 		}
 	}
@@ -248,12 +257,15 @@ func (g *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []spa
 	if g.pieceBudget < 0 {
 		if g.err == nil {
 			lon, lat := plane.Point{X: g.min.X + int32(x), Y: g.min.Y + int32(y)}.LonLat()
-			g.err = fmt.Errorf("region: too many borders run close to each other, for example at %.7f, %.7f", lon, lat)
+			g.err = fmt.Errorf(
+				"region: too many borders run close to each other, for example at %.7f, %.7f", lon, lat)
 		}
 		return west
 	}
 	if len(pieces) > maxWallsPerCell && b.shift >= subgridBits {
-		subgrid := &block{x, y, 1 << subgridBits, 1 << subgridBits, b.shift - subgridBits, uint32(len(g.cells))}
+		subgrid := &block{
+			x, y, 1 << subgridBits, 1 << subgridBits, b.shift - subgridBits, uint32(len(g.cells)),
+		}
 		g.cells = append(g.cells, make([]uint32, subgrid.columns*subgrid.rows)...)
 		g.cells[b.first+cell] = subgrid.first<<2 | cellSubgrid
 		return g.fillSubgrid(subgrid, pieces, west)

@@ -26,7 +26,8 @@ const (
 // the cells that may contain a better point (V. Agafonkin, polylabel, 2016). It uses the border as
 // simplified for drawing the region the given number of pixels wide.
 func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
-	width := max(float64(s.facts.Box.Max.X)-float64(s.facts.Box.Min.X), float64(s.facts.Box.Max.Y)-float64(s.facts.Box.Min.Y), 1)
+	width := max(float64(s.facts.Box.Max.X)-float64(s.facts.Box.Min.X),
+		float64(s.facts.Box.Max.Y)-float64(s.facts.Box.Min.Y), 1)
 	zoom := int(min(max(math.Ceil(math.Log2(360*plane.Unit/width*pixels/512)), 0), MaxZoom))
 	lonScale := plane.LonScale(float64(s.facts.Centroid.Y))
 	var rings [][]plane.Point
@@ -40,7 +41,8 @@ func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	}
 	best := newCell(float64(s.facts.Centroid.X), float64(s.facts.Centroid.Y), 0)
 	middleX, middleY := (float64(box.Min.X)+float64(box.Max.X))/2, (float64(box.Min.Y)+float64(box.Max.Y))/2
-	half := max((float64(box.Max.X)-float64(box.Min.X))*lonScale, float64(box.Max.Y)-float64(box.Min.Y), 1) / 2
+	half := max((float64(box.Max.X)-float64(box.Min.X))*lonScale,
+		float64(box.Max.Y)-float64(box.Min.Y), 1) / 2
 	var queue plane.Queue[labelCell] // the most promising cell first
 	push := func(s labelCell) { queue.Push(s, -s.maxDistance(), 0) }
 	push(newCell(middleX, middleY, half))

@@ -88,7 +88,9 @@ func (c *Coverage) Near(layer int, p plane.Point, meters float64) []Near {
 	for r, squared := range squaredDistances {
 		near = append(near, Near{r, math.Sqrt(squared) * plane.UnitMeters})
 	}
-	slices.SortFunc(near, func(a, b Near) int { return cmp.Or(cmp.Compare(a.Meters, b.Meters), cmp.Compare(a.Region, b.Region)) })
+	slices.SortFunc(near, func(a, b Near) int {
+		return cmp.Or(cmp.Compare(a.Meters, b.Meters), cmp.Compare(a.Region, b.Region))
+	})
 	return near
 }
 
@@ -112,6 +114,8 @@ func (c *Coverage) Neighbors(layer int, region int32) []Near {
 	for r, m := range meters {
 		near = append(near, Near{r, m})
 	}
-	slices.SortFunc(near, func(a, b Near) int { return cmp.Or(cmp.Compare(b.Meters, a.Meters), cmp.Compare(a.Region, b.Region)) })
+	slices.SortFunc(near, func(a, b Near) int {
+		return cmp.Or(cmp.Compare(b.Meters, a.Meters), cmp.Compare(a.Region, b.Region))
+	})
 	return near
 }

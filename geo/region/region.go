@@ -29,7 +29,9 @@ type Layer struct {
 
 // Find returns the number of the region with that ID, or None.
 func (l *Layer) Find(id string) int32 {
-	i, ok := slices.BinarySearchFunc(l.Regions, id, func(r Region, id string) int { return cmp.Compare(r.ID, id) })
+	i, ok := slices.BinarySearchFunc(l.Regions, id, func(r Region, id string) int {
+		return cmp.Compare(r.ID, id)
+	})
 	if !ok {
 		return None
 	}

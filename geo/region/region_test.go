@@ -41,7 +41,9 @@ func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, widt
 	for y := range rows + 1 {
 		for x := range columns + 1 {
 			jitter := func() int32 { return rng.Int32N(width/2+1) - width/4 }
-			q.corners = append(q.corners, plane.Point{X: int32(x-columns/2)*width + jitter(), Y: int32(y-rows/2)*width + jitter()})
+			q.corners = append(q.corners, plane.Point{
+				X: int32(x-columns/2)*width + jitter(), Y: int32(y-rows/2)*width + jitter(),
+			})
 		}
 	}
 	for range columns * rows {
@@ -54,7 +56,9 @@ func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, widt
 		if rng.IntN(2) == 0 {
 			a, b, left, right = b, a, right, left
 		}
-		q.arcs = append(q.arcs, region.Arc{Points: []plane.Point{a, b}, Zooms: []uint8{0, 0}, Left: left, Right: right})
+		q.arcs = append(q.arcs, region.Arc{
+			Points: []plane.Point{a, b}, Zooms: []uint8{0, 0}, Left: left, Right: right,
+		})
 	}
 	for y := range rows + 1 {
 		for x := range columns + 1 {
@@ -70,7 +74,9 @@ func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, widt
 	rng.Shuffle(len(q.arcs), func(i, j int) { q.arcs[i], q.arcs[j] = q.arcs[j], q.arcs[i] })
 	layers := []region.Layer{{Name: "patch"}, {Name: "half"}}
 	for i := range regions {
-		layers[0].Regions = append(layers[0].Regions, region.Region{ID: fmt.Sprintf("p%03d", i), Parent: int32(i % 3)})
+		layers[0].Regions = append(layers[0].Regions, region.Region{
+			ID: fmt.Sprintf("p%03d", i), Parent: int32(i % 3),
+		})
 		if layers[0].Regions[i].Parent == 2 {
 			layers[0].Regions[i].Parent = region.None
 		}
@@ -99,7 +105,8 @@ func (q *patchGrid) joinArcs(rng *rand.Rand) {
 			next := -1
 			for _, j := range arcsAt[end] {
 				b := q.arcs[j]
-				if j != i && !merged[j] && len(b.Points) == 2 && b.Points[0] == end && a.Left == b.Left && a.Right == b.Right && len(arcsAt[end]) == 2 {
+				if j != i && !merged[j] && len(b.Points) == 2 && b.Points[0] == end &&
+					a.Left == b.Left && a.Right == b.Right && len(arcsAt[end]) == 2 {
 					next = j
 				}
 			}
@@ -184,7 +191,8 @@ func TestLocateMatchesRayCasting(t *testing.T) {
 		for _, c := range q.corners {
 			points = append(points, plane.Point{X: c.X/2 + rng.Int32N(9), Y: c.Y/3 + rng.Int32N(9)})
 		}
-		points = append(points, plane.Point{X: math.MinInt32, Y: 0}, plane.Point{X: math.MaxInt32, Y: math.MaxInt32})
+		points = append(points, plane.Point{X: math.MinInt32, Y: 0},
+			plane.Point{X: math.MaxInt32, Y: math.MaxInt32})
 		rng.Shuffle(len(points), func(i, j int) { points[i], points[j] = points[j], points[i] })
 		for _, p := range points[:min(len(points), 500)] {
 			if got, want := q.Locate(p), q.locateExactly(t, p); got != want {
@@ -217,7 +225,9 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 				}
 				for i, owner := range q.owners {
 					if x, y := i%q.columns, i/q.columns; owner != region.None && q.Above(layer, owner) == r {
-						want += doubledRingArea([]plane.Point{q.corner(x, y), q.corner(x+1, y), q.corner(x+1, y+1), q.corner(x, y+1), q.corner(x, y)})
+						want += doubledRingArea([]plane.Point{
+							q.corner(x, y), q.corner(x+1, y), q.corner(x+1, y+1), q.corner(x, y+1), q.corner(x, y),
+						})
 					}
 				}
 				if !nearlyEqual(size, want) {
@@ -304,7 +314,8 @@ func TestNeighborsAreSymmetric(t *testing.T) {
 		for layer, l := range q.Layers() {
 			want := map[[2]int32]bool{}
 			for _, a := range q.arcs {
-				if left, right := q.Above(layer, a.Left), q.Above(layer, a.Right); left != right && left != region.None && right != region.None {
+				if left, right := q.Above(layer, a.Left), q.Above(layer, a.Right); left != right &&
+					left != region.None && right != region.None {
 					want[[2]int32{left, right}], want[[2]int32{right, left}] = true, true
 				}
 			}
@@ -328,12 +339,16 @@ func TestNeighborsAreSymmetric(t *testing.T) {
 
 func TestUnclosedBorderIsRejected(t *testing.T) {
 	arcs := []region.Arc{
-		{Points: []plane.Point{{X: 0, Y: 0}, {X: 9, Y: 0}, {X: 9, Y: 9}}, Zooms: []uint8{0, 0, 0}, Left: 0, Right: region.None},
+		{
+			Points: []plane.Point{{X: 0, Y: 0}, {X: 9, Y: 0}, {X: 9, Y: 9}}, Zooms: []uint8{0, 0, 0},
+			Left: 0, Right: region.None,
+		},
 		{Points: []plane.Point{{X: 9, Y: 9}, {X: 0, Y: 1}}, Zooms: []uint8{0, 0}, Left: 0, Right: region.None},
 	}
 	layers := []region.Layer{{Name: "town", Regions: []region.Region{{ID: "a", Parent: region.None}}}}
 	for _, arcs := range [][]region.Arc{arcs, arcs[:1], arcs[1:]} {
-		if _, err := region.New(arcs, layers); err == nil || err.Error() != `region: the border of town "a" does not close` {
+		if _, err := region.New(arcs, layers); err == nil ||
+			err.Error() != `region: the border of town "a" does not close` {
 			t.Errorf("New(%v) = %v, want an error that the border does not close", arcs, err)
 		}
 	}
@@ -346,7 +361,10 @@ func TestCentroidAcrossAntimeridian(t *testing.T) {
 		corners := []plane.Point{{X: west}, {X: east}, {X: east, Y: 1e7}, {X: west, Y: 1e7}, {X: west}}
 		return region.Arc{Points: corners, Zooms: make([]uint8, 5), Left: 0, Right: region.None}
 	}
-	c, err := region.New([]region.Arc{squareArc(plane.MaxX-3e7, plane.MaxX), squareArc(plane.MinX, plane.MinX+1e7)}, []region.Layer{{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}})
+	c, err := region.New([]region.Arc{squareArc(plane.MaxX-3e7, plane.MaxX),
+		squareArc(plane.MinX, plane.MinX+1e7)}, []region.Layer{
+		{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}},
+	})
 	testcheck.NoError(t, err)
 	if lon, lat := c.Facts(0, 0).Centroid.LonLat(); lon != 179 || lat != 0.5 {
 		t.Errorf("Centroid = %v, %v; want 179, 0.5", lon, lat)

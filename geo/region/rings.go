@@ -33,7 +33,9 @@ func (c *Coverage) traceShapes(layer int, moments []moment) ([]shape, error) {
 			halfArcs = append(halfArcs, halfArc{right, points[len(points)-1], ^i, false})
 		}
 	}
-	slices.SortStableFunc(halfArcs, func(a, b halfArc) int { return cmp.Or(cmp.Compare(a.region, b.region), a.from.Compare(b.from)) })
+	slices.SortStableFunc(halfArcs, func(a, b halfArc) int {
+		return cmp.Or(cmp.Compare(a.region, b.region), a.from.Compare(b.from))
+	})
 	shapes := make([]shape, len(c.layers[layer].Regions))
 	for len(halfArcs) > 0 {
 		region, n := halfArcs[0].region, 1
@@ -99,7 +101,9 @@ func ringOf(path []*halfArc) Ring {
 // picks the first one clockwise from h, so that the region is between the two.
 func (c *Coverage) nextHalfArc(halfArcs []halfArc, h *halfArc) (next *halfArc, atJunction bool) {
 	end, previous := c.lastPoint(h), c.secondPoint(&halfArc{arc: ^h.arc})
-	i, found := slices.BinarySearchFunc(halfArcs, end, func(h halfArc, p plane.Point) int { return h.from.Compare(p) })
+	i, found := slices.BinarySearchFunc(halfArcs, end, func(h halfArc, p plane.Point) int {
+		return h.from.Compare(p)
+	})
 	if !found {
 		return nil, false
 	}
@@ -154,7 +158,8 @@ func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []
 		sum := sumMoments(moments, r)
 		measured[i] = measuredRing{r, sum.doubledArea(), sum.box}
 	}
-	slices.SortStableFunc(measured, func(a, b measuredRing) int { return cmp.Compare(b.size, a.size) }) // the holes come last
+	// The holes come last.
+	slices.SortStableFunc(measured, func(a, b measuredRing) int { return cmp.Compare(b.size, a.size) })
 	for _, r := range measured {
 		if r.size > 0 {
 			polygons = append(polygons, Polygon{r.ring})
@@ -163,7 +168,8 @@ func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []
 		shell, hole := 0, c.Arc(max(r.ring[0], ^r.ring[0])).Points
 		// Find the smallest shell that contains the hole. The largest shell needs no test.
 		for i := len(polygons) - 1; i > 0 && shell == 0; i-- {
-			if measured[i].box.Contains(hole[0]) && containsMidpoint(c.AppendRing(nil, polygons[i][0], MaxZoom), hole[0], hole[1]) {
+			if measured[i].box.Contains(hole[0]) &&
+				containsMidpoint(c.AppendRing(nil, polygons[i][0], MaxZoom), hole[0], hole[1]) {
 				shell = i
 			}
 		}

@@ -24,10 +24,15 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 			return plane.At(127+cos, 37+sin)
 		}
 		for i := range rays {
-			layers[0].Regions = append(layers[0].Regions, region.Region{ID: fmt.Sprintf("%05d", i), Parent: region.None})
+			layers[0].Regions = append(layers[0].Regions,
+				region.Region{ID: fmt.Sprintf("%05d", i), Parent: region.None})
 			left, right := int32(i), int32((i+rays-1)%rays)
-			arcs = append(arcs, region.Arc{Points: []plane.Point{plane.At(127, 37), rim(i)}, Zooms: []uint8{0, 0}, Left: left, Right: right},
-				region.Arc{Points: []plane.Point{rim(i), rim(i + 1)}, Zooms: []uint8{0, 0}, Left: left, Right: region.None})
+			arcs = append(arcs, region.Arc{
+				Points: []plane.Point{plane.At(127, 37), rim(i)}, Zooms: []uint8{0, 0}, Left: left, Right: right,
+			},
+				region.Arc{
+					Points: []plane.Point{rim(i), rim(i + 1)}, Zooms: []uint8{0, 0}, Left: left, Right: region.None,
+				})
 		}
 		_, err := region.New(arcs, layers)
 		return err
@@ -35,7 +40,8 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 	if err := buildPie(300); err != nil {
 		t.Errorf("New with 300 regions that meet in one point = %v, want no error", err)
 	}
-	if err := buildPie(3000); err == nil || !strings.Contains(err.Error(), "too many borders run close to each other, for example at 12") {
+	if err := buildPie(3000); err == nil ||
+		!strings.Contains(err.Error(), "too many borders run close to each other, for example at 12") {
 		t.Errorf("New with 3,000 regions that meet in one point = %v, want an error about close borders", err)
 	}
 }

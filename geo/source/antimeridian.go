@@ -82,7 +82,8 @@ func closeAlongPole(ring []position, width int64) []position {
 	for i := range n {
 		closed = append(closed, at(first+1+i))
 	}
-	return slices.Compact(append(closed, position{seam + width, start.y}, position{seam + width, pole}, position{seam, pole}))
+	return slices.Compact(append(closed, position{seam + width, start.y}, position{seam + width, pole},
+		position{seam, pole}))
 }
 
 // longitudeDelta returns the signed eastward distance from a to b along the shorter path.

@@ -19,7 +19,8 @@ func syntheticCountry(regions, points int) []byte {
 			buf = append(buf, ",\n"...)
 		}
 		lon, lat := 126+float64(i%60)*0.05, 34+float64(i/60)*0.05
-		buf = fmt.Appendf(buf, `{"type":"Feature","properties":{"id":"r%04d","name":"동네 %d","district":"구 %d","province":"도 %d"},`, i, i, i/10, i/100)
+		buf = fmt.Appendf(buf,
+			`{"type":"Feature","properties":{"id":"r%04d","name":"동네 %d","district":"구 %d","province":"도 %d"},`, i, i, i/10, i/100)
 		buf = append(buf, `"geometry":{"type":"Polygon","coordinates":[[`...)
 		for k := range points + 1 {
 			angle := 2 * math.Pi * float64(k%points) / float64(points)

@@ -40,7 +40,12 @@ func (r *reader) readCoordinates(f *feature, content arrayContent) [][][]positio
 		r.skipValue()
 		return nil
 	}
-	c := coordinateParser{scanner: r.scanner, content: content, positions: r.positions, ringStart: len(r.positions)}
+	c := coordinateParser{
+		scanner:   r.scanner,
+		content:   content,
+		positions: r.positions,
+		ringStart: len(r.positions),
+	}
 	c.readArray(1)
 	c.endRing()
 	c.endPolygon()

@@ -44,7 +44,8 @@ func (e *edgeIndex) reset(rings []outline) {
 	boxes := slices.Grow(e.storage[:0], 2*n+64)
 	e.storage = boxes
 	for i := range n {
-		boxes = append(boxes, plane.EmptyBox.Add(e.points[i*edgesPerRun:min(i*edgesPerRun+edgesPerRun+1, len(e.points))]...))
+		boxes = append(boxes,
+			plane.EmptyBox.Add(e.points[i*edgesPerRun:min(i*edgesPerRun+edgesPerRun+1, len(e.points))]...))
 	}
 	e.boxes = append(e.boxes[:0], boxes)
 	for below := boxes; len(below) > 1; {
@@ -106,7 +107,8 @@ func (e *edgeIndex) compareRuns(a, b int, visit func(i, k int, crosses bool)) {
 		}
 		for k := max(b*edgesPerRun, i+1); k < min(b*edgesPerRun+edgesPerRun, last); k++ {
 			s, t := e.points[k], e.points[k+1]
-			if e.ringOf[k] != e.ringOf[k+1] || !segmentBox(p, q).Intersects(segmentBox(s, t)) || e.areAdjacent(i, k) {
+			if e.ringOf[k] != e.ringOf[k+1] || !segmentBox(p, q).Intersects(segmentBox(s, t)) ||
+				e.areAdjacent(i, k) {
 				continue
 			}
 			// A product is negative if one edge's endpoints are on opposite sides of the other edge.
@@ -131,7 +133,10 @@ func (e *edgeIndex) areAdjacent(i, k int) bool {
 }
 
 func segmentBox(p, q plane.Point) plane.Box {
-	return plane.Box{Min: plane.Point{X: min(p.X, q.X), Y: min(p.Y, q.Y)}, Max: plane.Point{X: max(p.X, q.X), Y: max(p.Y, q.Y)}}
+	return plane.Box{
+		Min: plane.Point{X: min(p.X, q.X), Y: min(p.Y, q.Y)},
+		Max: plane.Point{X: max(p.X, q.X), Y: max(p.Y, q.Y)},
+	}
 }
 
 // windingNumber returns how many times the rings in points[from:to] wind counterclockwise around p,

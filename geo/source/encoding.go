@@ -43,14 +43,17 @@ func (r *reader) checkNamesLegible() error {
 	}
 	if charset.IsReadAsCP949(example) {
 		return fmt.Errorf("%d of %d regions have names such as %q: this is UTF-8 that was read as CP949; "+
-			"convert the original again as UTF-8 (with ogr2ogr, omit ENCODING)", garbledCount, len(r.regionFeatures), example)
+			"convert the original again as UTF-8 (with ogr2ogr, omit ENCODING)", garbledCount,
+			len(r.regionFeatures), example)
 	}
 	return fmt.Errorf("%d of %d regions have names such as %q: an earlier conversion lost their characters; "+
-		"use the original file, or convert it again with the right encoding", garbledCount, len(r.regionFeatures), example)
+		"use the original file, or convert it again with the right encoding", garbledCount,
+		len(r.regionFeatures), example)
 }
 
 // isGarbled reports whether at least half of a name is U+FFFD, or the name is UTF-8 that was
 // decoded as CP949.
 func isGarbled(name string) bool {
-	return name != "" && 2*strings.Count(name, "\ufffd") >= utf8.RuneCountInString(name) || charset.IsReadAsCP949(name)
+	return name != "" && 2*strings.Count(name, "\ufffd") >= utf8.RuneCountInString(name) ||
+		charset.IsReadAsCP949(name)
 }

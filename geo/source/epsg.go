@@ -30,12 +30,17 @@ var koreanBelts = map[int]struct {
 	bessel           bool
 	lon, east, north float64
 }{
-	2096: {true, 129, 200_000, 500_000}, 2097: {true, 127, 200_000, 500_000}, 2098: {true, 125, 200_000, 500_000},
-	5173: {true, 125 + modifiedBeltOffset, 200_000, 500_000}, 5174: {true, 127 + modifiedBeltOffset, 200_000, 500_000}, 5175: {true, 127 + modifiedBeltOffset, 200_000, 550_000},
-	5176: {true, 129 + modifiedBeltOffset, 200_000, 500_000}, 5177: {true, 131 + modifiedBeltOffset, 200_000, 500_000},
-	5180: {false, 125, 200_000, 500_000}, 5181: {false, 127, 200_000, 500_000}, 5182: {false, 127, 200_000, 550_000},
+	2096: {true, 129, 200_000, 500_000}, 2097: {true, 127, 200_000, 500_000},
+	2098: {true, 125, 200_000, 500_000},
+	5173: {true, 125 + modifiedBeltOffset, 200_000, 500_000}, 5174: {true, 127 + modifiedBeltOffset,
+		200_000, 500_000}, 5175: {true, 127 + modifiedBeltOffset, 200_000, 550_000},
+	5176: {true, 129 + modifiedBeltOffset, 200_000, 500_000},
+	5177: {true, 131 + modifiedBeltOffset, 200_000, 500_000},
+	5180: {false, 125, 200_000, 500_000}, 5181: {false, 127, 200_000, 500_000},
+	5182: {false, 127, 200_000, 550_000},
 	5183: {false, 129, 200_000, 500_000}, 5184: {false, 131, 200_000, 500_000},
-	5185: {false, 125, 200_000, 600_000}, 5186: {false, 127, 200_000, 600_000}, 5187: {false, 129, 200_000, 600_000}, 5188: {false, 131, 200_000, 600_000},
+	5185: {false, 125, 200_000, 600_000}, 5186: {false, 127, 200_000, 600_000},
+	5187: {false, 129, 200_000, 600_000}, 5188: {false, 131, 200_000, 600_000},
 }
 
 // modifiedBeltOffset is how far east the central meridian of a "modified" belt is shifted: 10.405
@@ -76,7 +81,8 @@ func systemByEPSGCode(code int) (*System, error) {
 		return koreanSystem(bessel, unifiedOrigin), nil
 	case code == 5179:
 		return koreanSystem(grs80, unifiedOrigin), nil
-	case (code/100 == 326 || code/100 == 327 || code/100 == 258 || code/100 == 269) && zone >= 1 && zone <= 60: // UTM of WGS 84, ETRS89 and NAD83
+	case (code/100 == 326 || code/100 == 327 || code/100 == 258 || code/100 == 269) && zone >= 1 &&
+		zone <= 60: // UTM of WGS 84, ETRS89 and NAD83
 		o := origin{lon: float64(6*zone-183) * degree, scale: 0.9996, east: 500_000}
 		if code/100 == 327 {
 			o.north = 10_000_000

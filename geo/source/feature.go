@@ -176,7 +176,8 @@ func (r *reader) addBarriers(g geometry, kind string, bridge bool) {
 		var previous position
 		finishLine := func() {
 			if len(points) > 1 {
-				r.data.Barriers = append(r.data.Barriers, Barrier{Kind: kind, Bridge: bridge, Points: slices.Clip(points)})
+				r.data.Barriers = append(r.data.Barriers,
+					Barrier{Kind: kind, Bridge: bridge, Points: slices.Clip(points)})
 			}
 			points = nil
 		}

@@ -20,7 +20,8 @@ import (
 // checkInvariants returns an error if data violates the documented invariants of Data.
 func checkInvariants(data *source.Data) error {
 	for _, r := range data.Regions {
-		if len(r.Places) != len(data.Layers) || r.Places[0].ID == "" || !json.Valid([]byte(r.Properties)) || len(r.Polygons) == 0 {
+		if len(r.Places) != len(data.Layers) || r.Places[0].ID == "" ||
+			!json.Valid([]byte(r.Properties)) || len(r.Polygons) == 0 {
 			return fmt.Errorf("invalid region %+v in layers %q", r, data.Layers)
 		}
 		for _, ring := range slices.Concat(r.Polygons...) {
@@ -75,7 +76,9 @@ var decimalPattern = regexp.MustCompile(`^-?[0-9]{1,3}(\.[0-9]{1,30})?$`)
 // FuzzCoordinate checks that degrees are rounded to the nearest grid unit, with halves rounded away
 // from zero.
 func FuzzCoordinate(f *testing.F) {
-	for _, seed := range []string{"0", "-0.00000005", "127.12345675", "89.99999995", "-7.123456749999999999999", "180", "5"} {
+	for _, seed := range []string{
+		"0", "-0.00000005", "127.12345675", "89.99999995", "-7.123456749999999999999", "180", "5",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -29,7 +29,9 @@ func checkProperties(regionFeatures []regionFeature, keys []layerKey) error {
 }
 
 func hasProperty(regionFeatures []regionFeature, property string) bool {
-	return slices.ContainsFunc(regionFeatures, func(s regionFeature) bool { return rawProperty(s.fields, property) != "" })
+	return slices.ContainsFunc(regionFeatures, func(s regionFeature) bool {
+		return rawProperty(s.fields, property) != ""
+	})
 }
 
 // columns is a view of the features' properties as a table.
@@ -260,7 +262,8 @@ func (c columns) countsFrom(name string, first int) bool {
 func (c columns) firstUniqueText() string {
 	for _, name := range c.candidates {
 		_, values := c.count(name)
-		if values == len(c.regionFeatures) && strings.HasPrefix(rawProperty(c.regionFeatures[0].fields, name), `"`) {
+		if values == len(c.regionFeatures) &&
+			strings.HasPrefix(rawProperty(c.regionFeatures[0].fields, name), `"`) {
 			return name
 		}
 	}
@@ -282,7 +285,8 @@ func (c columns) guessName() (best string) {
 	for _, name := range c.candidates {
 		texts, distinct := 0, map[string]bool{}
 		for _, s := range c.regionFeatures {
-			if v := propertyText(s.fields, name); isText(v) && strings.HasPrefix(rawProperty(s.fields, name), `"`) {
+			if v := propertyText(s.fields, name); isText(v) &&
+				strings.HasPrefix(rawProperty(s.fields, name), `"`) {
 				texts++
 				distinct[v] = true
 			}

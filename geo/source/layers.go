@@ -65,7 +65,9 @@ func (o Options) Levels() (levels []Level, err error) {
 			}
 			l.Name = keys[0].layer
 		}
-		if l.Name == "" || slices.ContainsFunc(levels, func(other Level) bool { return other.Name == l.Name }) {
+		if l.Name == "" || slices.ContainsFunc(levels, func(other Level) bool {
+			return other.Name == l.Name
+		}) {
 			return nil, fmt.Errorf("source: layers: %q: each layer needs a unique name, "+
 				"such as neighbourhood,district", o.Layers)
 		}
@@ -100,7 +102,9 @@ var layerWords = map[string]string{
 
 // LayerOf returns the layer that the name of a file or TopoJSON object suggests, or "".
 func LayerOf(name string) string {
-	for word := range strings.FieldsFuncSeq(strings.ToLower(name), func(c rune) bool { return !unicode.IsLetter(c) }) {
+	for word := range strings.FieldsFuncSeq(strings.ToLower(name), func(c rune) bool {
+		return !unicode.IsLetter(c)
+	}) {
 		for layer, words := range layerWords {
 			if slices.Contains(strings.Fields(words), word) {
 				return layer

@@ -8,7 +8,9 @@ import (
 // TestPropertyBytesAreLimited checks the limit that keeps a small compressed file with huge
 // properties from using all memory.
 func TestPropertyBytesAreLimited(t *testing.T) {
-	r := reader{scanner: newBytesScanner(nil), limitUsage: &limitUsage{propertyBytes: maxPropertyBytes - featureBytes - 20}}
+	r := reader{
+		scanner: newBytesScanner(nil), limitUsage: &limitUsage{propertyBytes: maxPropertyBytes - featureBytes - 20},
+	}
 	f := feature{properties: `{"name":"새빛동"}`}
 	r.retainFeature(&f, nil, nil)
 	if r.err != nil {

@@ -52,7 +52,8 @@ func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 // reportDroppedHole reports a dropped hole with its area, because that land changes its owner.
 func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detail string) {
 	finding := f.finding(kind, &hole.points[0], detail)
-	finding.Area = int64(hole.size * plane.UnitMeters * plane.UnitMeters * plane.LonScale(float64(hole.box.Middle().Y)))
+	finding.Area = int64(
+		hole.size * plane.UnitMeters * plane.UnitMeters * plane.LonScale(float64(hole.box.Middle().Y)))
 	r.report.Add(finding)
 }
 
@@ -61,9 +62,10 @@ func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detai
 func (r *reader) convertHolesToIslands(f *feature, rings []outline, shells map[int][]int) {
 	for i := range rings {
 		o := &rings[i]
-		if !o.hole || shells[o.polygon] == nil || slices.ContainsFunc(shells[o.polygon], func(shell int) bool {
-			return r.edges.isInside(o, &rings[shell]) || r.edges.isInside(&rings[shell], o)
-		}) {
+		if !o.hole || shells[o.polygon] == nil ||
+			slices.ContainsFunc(shells[o.polygon], func(shell int) bool {
+				return r.edges.isInside(o, &rings[shell]) || r.edges.isInside(&rings[shell], o)
+			}) {
 			continue
 		}
 		// A negative number cannot collide with an existing polygon.
@@ -82,7 +84,8 @@ func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer i
 		}
 	}
 	slices.SortFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(rings[a].box.Min.X, rings[b].box.Min.X), cmp.Compare(rings[b].size, rings[a].size), a-b)
+		return cmp.Or(cmp.Compare(rings[a].box.Min.X, rings[b].box.Min.X),
+			cmp.Compare(rings[b].size, rings[a].size), a-b)
 	})
 	var active []int // the rings whose boxes reach the sweep line
 	for _, i := range order {

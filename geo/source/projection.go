@@ -44,8 +44,14 @@ func inverseTransverseMercator(e ellipsoid, o origin) func(x, y float64) (lon, l
 	n := e.flattening / (2 - e.flattening)
 	n2, n3, n4 := n*n, n*n*n, n*n*n*n
 	// alpha and beta are the coefficients of the forward and the inverse series.
-	alpha := [...]float64{n/2 - 2*n2/3 + 5*n3/16 + 41*n4/180, 13*n2/48 - 3*n3/5 + 557*n4/1440, 61*n3/240 - 103*n4/140, 49561 * n4 / 161280}
-	beta := [...]float64{n/2 - 2*n2/3 + 37*n3/96 - n4/360, n2/48 + n3/15 - 437*n4/1440, 17*n3/480 - 37*n4/840, 4397 * n4 / 161280}
+	alpha := [...]float64{
+		n/2 - 2*n2/3 + 5*n3/16 + 41*n4/180, 13*n2/48 - 3*n3/5 + 557*n4/1440, 61*n3/240 - 103*n4/140,
+		49561 * n4 / 161280,
+	}
+	beta := [...]float64{
+		n/2 - 2*n2/3 + 37*n3/96 - n4/360, n2/48 + n3/15 - 437*n4/1440, 17*n3/480 - 37*n4/840,
+		4397 * n4 / 161280,
+	}
 	radius := o.scale * e.radius / (1 + n) * (1 + n2/4 + n4/64)
 
 	conformalLat := math.Atan(e.conformalTan(math.Tan(o.lat)))
@@ -62,7 +68,8 @@ func inverseTransverseMercator(e ellipsoid, o origin) func(x, y float64) (lon, l
 			etaPrime -= f * math.Cos(k*xi) * math.Sinh(k*eta)
 		}
 		sinhEta := math.Sinh(etaPrime)
-		return o.lon + math.Atan2(sinhEta, math.Cos(xiPrime)), math.Atan(e.geographicTan(math.Sin(xiPrime) / math.Hypot(sinhEta, math.Cos(xiPrime))))
+		return o.lon + math.Atan2(sinhEta, math.Cos(xiPrime)),
+			math.Atan(e.geographicTan(math.Sin(xiPrime) / math.Hypot(sinhEta, math.Cos(xiPrime))))
 	}
 }
 
@@ -82,7 +89,8 @@ func (e ellipsoid) geographicTan(want float64) float64 {
 	tan, oneMinusE2 := want, 1-e.eccentricitySquared()
 	for range 3 {
 		got := e.conformalTan(tan)
-		tan += (want - got) / math.Hypot(1, got) * (1 + oneMinusE2*tan*tan) / (oneMinusE2 * math.Hypot(1, tan))
+		tan += (want - got) / math.Hypot(1, got) * (1 + oneMinusE2*tan*tan) /
+			(oneMinusE2 * math.Hypot(1, tan))
 	}
 	return tan
 }
@@ -97,7 +105,9 @@ func inverseWebMercator(x, y float64) (lon, lat float64) {
 // National Geographic Information Institute (EPSG:5189).
 func shiftKorean1985(lon, lat float64) (float64, float64) {
 	const arcsecond = degree / 3600
-	pivot, translation := [3]float64{-3159521.31, 4068151.32, 3748113.85}, [3]float64{-145.907, 505.034, 685.756}
+	pivot, translation := [3]float64{-3159521.31, 4068151.32, 3748113.85}, [3]float64{
+		-145.907, 505.034, 685.756,
+	}
 	rx, ry, rz, scale := -1.162*arcsecond, 2.347*arcsecond, 1.592*arcsecond, 1+6.342e-6
 	p := bessel.toGeocentric(lon, lat)
 	for i := range p {
@@ -114,7 +124,10 @@ func shiftKorean1985(lon, lat float64) (float64, float64) {
 // ellipsoid.
 func (e ellipsoid) toGeocentric(lon, lat float64) [3]float64 {
 	normal := e.radius / math.Sqrt(1-e.eccentricitySquared()*math.Sin(lat)*math.Sin(lat))
-	return [3]float64{normal * math.Cos(lat) * math.Cos(lon), normal * math.Cos(lat) * math.Sin(lon), normal * (1 - e.eccentricitySquared()) * math.Sin(lat)}
+	return [3]float64{
+		normal * math.Cos(lat) * math.Cos(lon), normal * math.Cos(lat) * math.Sin(lon),
+		normal * (1 - e.eccentricitySquared()) * math.Sin(lat),
+	}
 }
 
 // fromGeocentric inverts toGeocentric for points near the ellipsoid (Bowring, "Transformation from
@@ -123,5 +136,6 @@ func (e ellipsoid) fromGeocentric(p [3]float64) (lon, lat float64) {
 	axisDistance, polarRadius := math.Hypot(p[0], p[1]), e.radius*(1-e.flattening)
 	secondE2 := e.eccentricitySquared() / (1 - e.eccentricitySquared())
 	sin, cos := math.Sincos(math.Atan2(p[2]*e.radius, axisDistance*polarRadius))
-	return math.Atan2(p[1], p[0]), math.Atan2(p[2]+secondE2*polarRadius*sin*sin*sin, axisDistance-e.eccentricitySquared()*e.radius*cos*cos*cos)
+	return math.Atan2(p[1], p[0]), math.Atan2(p[2]+secondE2*polarRadius*sin*sin*sin,
+		axisDistance-e.eccentricitySquared()*e.radius*cos*cos*cos)
 }

@@ -48,7 +48,8 @@ func TestLonLatMatchesPROJ(t *testing.T) {
 		testcheck.NoError(t, err)
 		lon, lat := s.LonLat(test.x, test.y)
 		if off := math.Hypot((lon-test.lon)*math.Cos(test.lat*math.Pi/180), lat-test.lat) * 111_195; off > 0.01 {
-			t.Errorf("EPSG:%d: LonLat = %v, %v; want %v, %v (off by %.3f m)", test.code, lon, lat, test.lon, test.lat, off)
+			t.Errorf("EPSG:%d: LonLat = %v, %v; want %v, %v (off by %.3f m)",
+				test.code, lon, lat, test.lon, test.lat, off)
 		}
 	}
 }
@@ -60,10 +61,13 @@ const seoulWKT = `PROJCS["Bessel_1841_Transverse_Mercator",GEOGCS["GCS_Bessel_18
 // TestParseCRS checks that the .prj file of Korea's statistics office equals EPSG:5174, and that
 // errors name an unsupported system.
 func TestParseCRS(t *testing.T) {
-	for _, text := range []string{seoulWKT, strings.ReplaceAll(strings.ToLower(seoulWKT), ",", " ,\n "), "epsg:5174", "5174"} {
+	for _, text := range []string{
+		seoulWKT, strings.ReplaceAll(strings.ToLower(seoulWKT), ",", " ,\n "), "epsg:5174", "5174",
+	} {
 		s, err := source.ParseCRS(text)
 		testcheck.NoError(t, err)
-		if lon, lat := s.LonLat(199930.275575797, 444198.851918242); math.Abs(lon-127) > 1e-7 || math.Abs(lat-37.5) > 1e-7 {
+		if lon, lat := s.LonLat(199930.275575797, 444198.851918242); math.Abs(lon-127) > 1e-7 ||
+			math.Abs(lat-37.5) > 1e-7 {
 			t.Errorf("ParseCRS(%.20q).LonLat = %v, %v; want 127, 37.5", text, lon, lat)
 		}
 	}
@@ -76,9 +80,10 @@ func TestParseCRS(t *testing.T) {
 		`PROJCS["x"]`:  "has no spheroid",
 		"[[[[":         "incomplete",
 		`A["` + "\x00": "incomplete",
-		strings.Replace(seoulWKT, "127.0028902777778", "135", 1):                             "is not supported",
-		strings.Replace(seoulWKT, `UNIT["Meter",1.0]`, `UNIT["Foot_US",0.3048]`, 1):          "is not meters",
-		strings.Replace(seoulWKT, "Transverse_Mercator\"]", "Lambert_Conformal_Conic\"]", 1): "Lambert_Conformal_Conic",
+		strings.Replace(seoulWKT, "127.0028902777778", "135", 1):                    "is not supported",
+		strings.Replace(seoulWKT, `UNIT["Meter",1.0]`, `UNIT["Foot_US",0.3048]`, 1): "is not meters",
+		strings.Replace(seoulWKT, "Transverse_Mercator\"]", "Lambert_Conformal_Conic\"]",
+			1): "Lambert_Conformal_Conic",
 		strings.Replace(seoulWKT, `"Greenwich",0.0`, `"Paris",2.33722917`,
 			1): "only Greenwich is supported",
 	} {

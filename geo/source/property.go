@@ -52,7 +52,8 @@ func unquote(value []byte) []byte {
 // missing value.
 func textOf(value string) string {
 	switch {
-	case value == "" || value == "null" || value == "true" || value == "false" || value[0] == '{' || value[0] == '[':
+	case value == "" || value == "null" || value == "true" || value == "false" || value[0] == '{' ||
+		value[0] == '[':
 		return ""
 	case value == "-99" || value == `"-99"`:
 		return ""
@@ -125,16 +126,23 @@ func barrierOf(fields []field) (kind string, bridge bool) {
 // parking lot, school or meadow.
 func isOtherOSMArea(fields []field) bool {
 	has := func(names string) bool {
-		return slices.ContainsFunc(strings.Fields(names), func(name string) bool { return propertyText(fields, name) != "" })
+		return slices.ContainsFunc(strings.Fields(names), func(name string) bool {
+			return propertyText(fields, name) != ""
+		})
 	}
-	return has("amenity barrier highway landuse leisure man_made natural power railway shop waterway") && !has("admin_level boundary place")
+	return has(
+		"amenity barrier highway landuse leisure man_made natural power railway shop waterway") &&
+		!has("admin_level boundary place")
 }
 
 // isLabel reports whether a point has a name, like a shop, a bus stop or a town's label, and is not
 // marked as a building.
 func isLabel(fields []field) bool {
-	if buildingTag := propertyText(fields, "building"); buildingTag != "" && buildingTag != "no" || propertyText(fields, "weight") != "" {
+	if buildingTag := propertyText(fields, "building"); buildingTag != "" && buildingTag != "no" ||
+		propertyText(fields, "weight") != "" {
 		return false
 	}
-	return slices.ContainsFunc(fields, func(f field) bool { return calledName(f.name) && textOf(f.value) != "" })
+	return slices.ContainsFunc(fields, func(f field) bool {
+		return calledName(f.name) && textOf(f.value) != ""
+	})
 }

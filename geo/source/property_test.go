@@ -57,7 +57,9 @@ func toGeoJSON(data *source.Data) string {
 
 // box returns a square ring, which is clockwise for a hole and counterclockwise otherwise.
 func box(x, y, size int32, hole bool) []plane.Point {
-	ring := []plane.Point{{X: x, Y: y}, {X: x + size, Y: y}, {X: x + size, Y: y + size}, {X: x, Y: y + size}, {X: x, Y: y}}
+	ring := []plane.Point{
+		{X: x, Y: y}, {X: x + size, Y: y}, {X: x + size, Y: y + size}, {X: x, Y: y + size}, {X: x, Y: y},
+	}
 	if hole {
 		slices.Reverse(ring)
 	}
@@ -70,21 +72,31 @@ func TestValidDataRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := &source.Data{Layers: []string{"block", "town"}}
 		for i := range rapid.IntRange(0, 5).Draw(t, "regions") {
-			x, y := rapid.Int32Range(plane.MinX, plane.MaxX-100).Draw(t, "x"), rapid.Int32Range(plane.MinY, plane.MaxY-100).Draw(t, "y")
+			x, y := rapid.Int32Range(plane.MinX, plane.MaxX-100).
+				Draw(t, "x"), rapid.Int32Range(plane.MinY, plane.MaxY-100).Draw(t, "y")
 			rings := [][]plane.Point{box(x, y, 100, false)}
 			if rapid.Bool().Draw(t, "hole") {
 				rings = append(rings, box(x+10, y+10, rapid.Int32Range(1, 80).Draw(t, "size"), true))
 			}
 			name := "x" + strings.TrimSpace(words.Draw(t, "name"))
-			properties, _ := json.Marshal(map[string]any{"note": words.Draw(t, "note"), "list": []any{nil, 1.5, map[string]any{"a": true}}})
-			data.Regions = append(data.Regions, source.Region{Places: []source.Place{{ID: strconv.Itoa(i), Name: name}, {ID: "t", Name: "town"}},
+			properties, _ := json.Marshal(map[string]any{
+				"note": words.Draw(t, "note"), "list": []any{nil, 1.5, map[string]any{"a": true}},
+			})
+			data.Regions = append(data.Regions, source.Region{Places: []source.Place{
+				{ID: strconv.Itoa(i), Name: name}, {ID: "t", Name: "town"},
+			},
 				Properties: string(properties), Polygons: [][][]plane.Point{rings}})
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "barriers") {
 			x := rapid.Int32Range(plane.MinX, 0).Draw(t, "x")
-			kind, bridge := rapid.SampledFrom([]string{"river", "road"}).Draw(t, "kind"), rapid.Bool().Draw(t, "bridge")
-			data.Barriers = append(data.Barriers, source.Barrier{Kind: kind, Bridge: bridge, Points: []plane.Point{{X: x, Y: 5}, {X: x + plane.MaxX, Y: 7}}})
-			data.Buildings = append(data.Buildings, source.Building{Point: plane.Point{X: x, Y: 3}, Weight: float64(x) / -3})
+			kind, bridge := rapid.SampledFrom([]string{"river", "road"}).Draw(t, "kind"), rapid.Bool().
+				Draw(t, "bridge")
+			data.Barriers = append(data.Barriers, source.Barrier{
+				Kind: kind, Bridge: bridge, Points: []plane.Point{{X: x, Y: 5}, {X: x + plane.MaxX, Y: 7}},
+			})
+			data.Buildings = append(data.Buildings, source.Building{
+				Point: plane.Point{X: x, Y: 3}, Weight: float64(x) / -3,
+			})
 		}
 		text := toGeoJSON(data)
 		got, report, err := source.Read(strings.NewReader(text),
@@ -150,11 +162,14 @@ func distinctRings(rings [][]plane.Point) (all [][]plane.Point) {
 // the intended area is unclear, so the test checks only the report.
 func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 	corner := rapid.Custom(func(t *rapid.T) plane.Point {
-		return plane.Point{X: 1000 * rapid.Int32Range(0, 12).Draw(t, "x"), Y: 1000 * rapid.Int32Range(0, 12).Draw(t, "y")}
+		return plane.Point{
+			X: 1000 * rapid.Int32Range(0, 12).Draw(t, "x"), Y: 1000 * rapid.Int32Range(0, 12).Draw(t, "y"),
+		}
 	})
 	ring := rapid.Custom(func(t *rapid.T) []plane.Point {
 		if rapid.Bool().Draw(t, "box") {
-			x, y, size := rapid.Int32Range(0, 8).Draw(t, "x"), rapid.Int32Range(0, 8).Draw(t, "y"), rapid.Int32Range(1, 12).Draw(t, "size")
+			x, y, size := rapid.Int32Range(0, 8).Draw(t, "x"), rapid.Int32Range(0, 8).
+				Draw(t, "y"), rapid.Int32Range(1, 12).Draw(t, "size")
 			return box(1000*x, 1000*y, 1000*size, rapid.Bool().Draw(t, "clockwise"))
 		}
 		points := rapid.SliceOfN(corner, 3, 6).Draw(t, "points")
@@ -174,7 +189,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 			land = data.Regions[0].Polygons
 		}
 		rings := slices.Concat(land...)
-		reported := report.Counts["self-intersection"]+report.Counts["touching-hole"]+report.Counts["overlapping-parts"] > 0
+		reported := report.Counts["self-intersection"]+report.Counts["touching-hole"]+
+			report.Counts["overlapping-parts"] > 0
 		if meet := ringsIntersect(rings); reported && !meet || len(rings) == 1 && meet && !reported {
 			t.Fatalf("findings %v do not match the intersections of the rings %v", report.Findings, rings)
 		}
@@ -185,7 +201,9 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 		}
 		given := slices.Concat(polygons...)
 		total++
-		if len(given) > 1 && (ringsIntersect(distinctRings(given)) || report.Counts["hole-equals-shell"]+report.Counts["zero-area"] > 0) {
+		if len(given) > 1 &&
+			(ringsIntersect(distinctRings(given)) ||
+				report.Counts["hole-equals-shell"]+report.Counts["zero-area"] > 0) {
 			return
 		}
 		checked++
@@ -199,7 +217,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 					}) != surrounds(rings[0], p)
 				})
 				if got := covers(land, p); got != want {
-					t.Fatalf("covers(%v) = %v, want %v\ninput: %v\nrepaired: %v\nfindings: %v", p, got, want, polygons, rings, report.Findings)
+					t.Fatalf("covers(%v) = %v, want %v\ninput: %v\nrepaired: %v\nfindings: %v",
+						p, got, want, polygons, rings, report.Findings)
 				}
 			}
 		}
@@ -218,6 +237,7 @@ func TestTangledRingIsDroppedQuickly(t *testing.T) {
 	}
 	text := fmt.Sprintf(`{"type":"Polygon","coordinates":[%s]}`, positionsJSON(append(ring, ring[0])))
 	if data, report := read(t, text, source.Options{}); report.Counts["tangled"] != 1 || len(data.Regions) > 0 {
-		t.Errorf("Read = %d regions, finding counts %v; want no region and one tangled finding", len(data.Regions), report.Counts)
+		t.Errorf("Read = %d regions, finding counts %v; want no region and one tangled finding",
+			len(data.Regions), report.Counts)
 	}
 }

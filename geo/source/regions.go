@@ -15,7 +15,8 @@ import (
 // keys is nil, and fails if no feature has a property that keys or o specifies.
 func (r *reader) buildRegions(keys []layerKey, o Options) error {
 	for i := range r.regionFeatures {
-		if s := &r.regionFeatures[i]; s.id != "" && rawProperty(s.fields, "id") == "" { // the feature's id member
+		// The feature's id member.
+		if s := &r.regionFeatures[i]; s.id != "" && rawProperty(s.fields, "id") == "" {
 			text, _ := json.Marshal(s.id)
 			s.fields = append(s.fields, field{"id", string(text)})
 		}

@@ -55,7 +55,8 @@ func (r *Repaired) add(area int64, findings ...Finding) {
 func (r Repaired) String() string {
 	var largest []string
 	for _, f := range r.Largest {
-		largest = append(largest, fmt.Sprintf("%.100q (%s, %s)", f.Feature, f.Kind, FormatArea(float64(f.Area))))
+		largest = append(largest,
+			fmt.Sprintf("%.100q (%s, %s)", f.Feature, f.Kind, FormatArea(float64(f.Area))))
 	}
 	return fmt.Sprintf("repairs affected %s (%.2f %% of the land), the largest in %s",
 		FormatArea(float64(r.Area)), 100*r.Share, strings.Join(largest, ", "))

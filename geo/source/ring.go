@@ -49,7 +49,8 @@ func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.P
 		}
 	}
 	if defects.duplicates > 0 {
-		r.addFinding(f, "duplicate-vertex", &defects.lastDuplicate, Message("removed-repeated-points", defects.duplicates))
+		r.addFinding(f, "duplicate-vertex", &defects.lastDuplicate,
+			Message("removed-repeated-points", defects.duplicates))
 	}
 	switch {
 	case rings == nil:

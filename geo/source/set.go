@@ -65,7 +65,13 @@ func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
 }
 
 func newReader(s *scanner, usage *limitUsage) *reader {
-	return &reader{scanner: s, limitUsage: usage, report: &Report{}, data: &Data{}, regionIDs: map[string]string{}}
+	return &reader{
+		scanner:    s,
+		limitUsage: usage,
+		report:     &Report{},
+		data:       &Data{},
+		regionIDs:  map[string]string{},
+	}
 }
 
 // WithoutMissingProperties returns o without the ID and name properties that none of the set's regions has.

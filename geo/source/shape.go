@@ -84,7 +84,13 @@ func (r *reader) newOutline(f *feature, points []plane.Point, polygon int, hole 
 			r.addFinding(f, "winding", &points[0], Message("reversed-ring"))
 		}
 	}
-	return outline{points: points, polygon: polygon, hole: hole, size: math.Abs(signedArea(points)), box: plane.EmptyBox.Add(points...)}
+	return outline{
+		points:  points,
+		polygon: polygon,
+		hole:    hole,
+		size:    math.Abs(signedArea(points)),
+		box:     plane.EmptyBox.Add(points...),
+	}
 }
 
 // signedArea returns a ring's approximate area in square grid units. It is negative if the ring is

@@ -63,8 +63,10 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 	for _, test := range []struct{ name, coordinates, want, kinds string }{
 		{"fine", `[` + squareJSON + `]`, square, ""},
 		{"height", `[[[0,0,1],[9,0,1],[9,9,1,2],[0,9,1],[0,0,1]]]`, square, ""},
-		{"self-intersection", `[[[0,0],[9,9],[9,0],[0,9],[0,0]]]`, "0 0, 9 9, 9 0, 0 9, 0 0", "self-intersection:1"},
-		{"spike", `[[[0,0],[9,0],[9,5],[15,5],[9,5],[9,9],[0,9],[0,0]]]`, "0 0, 9 0, 9 5, 9 9, 0 9, 0 0", "spike:1"},
+		{"self-intersection", `[[[0,0],[9,9],[9,0],[0,9],[0,0]]]`, "0 0, 9 9, 9 0, 0 9, 0 0",
+			"self-intersection:1"},
+		{"spike", `[[[0,0],[9,0],[9,5],[15,5],[9,5],[9,9],[0,9],[0,0]]]`,
+			"0 0, 9 0, 9 5, 9 9, 0 9, 0 0", "spike:1"},
 		{"spike at the ends", `[[[-5,0],[0,0],[9,0],[9,9],[0,9],[0,0],[-5,0]]]`, square, "spike:1"},
 		{"long spike", `[[[0,0],[9,0],[9,9],[12,9],[12,15],[12,9],[10,9],[9,9],[0,9],[0,0]]]`, square, "spike:1"},
 		{"duplicate vertices", `[[[0,0],[9,0],[9,0],[9,9],[0,9],[0,0],[0,0]]]`, square, "duplicate-vertex:1"},
@@ -72,34 +74,48 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 		{"short", `[` + squareJSON + `,[[1,1],[2,2],[1,1]]]`, square, "short-ring:1"},
 		{"zero area", `[` + squareJSON + `,[[1,1],[2,2],[3,3],[1,1]]]`, square, "zero-area:1"},
 		{"winding", `[[[0,0],[0,9],[9,9],[9,0],[0,0]],[[2,2],[4,2],[4,4],[2,4],[2,2]]]`, hole, "winding:2"},
-		{"island as a hole", `[` + squareJSON + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]]`, square + " | 12 2, 12 4, 14 4, 14 2, 12 2", "hole-outside:1"},
-		{"island twice, once as a hole", `[[` + squareJSON + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]],[[[12,2],[14,2],[14,4],[12,4],[12,2]]]]`,
+		{"island as a hole", `[` + squareJSON + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]]`,
+			square + " | 12 2, 12 4, 14 4, 14 2, 12 2", "hole-outside:1"},
+		{"island twice, once as a hole",
+			`[[` + squareJSON + `,[[12,2],[12,4],[14,4],[14,2],[12,2]]],[[[12,2],[14,2],[14,4],[12,4],[12,2]]]]`,
 			square + " | 12 2, 12 4, 14 4, 14 2, 12 2 | 12 2, 14 2, 14 4, 12 4, 12 2", "hole-outside:1"},
-		{"hole larger than its shell", `[` + squareJSON + `,[[-80,-80],[-80,80],[80,80],[80,-80],[-80,-80]]]`, square, "hole-outside:1"},
-		{"hole equals shell", `[` + squareJSON + `,[[9,9],[9,0],[0,0],[0,9],[9,9]]]`, square, "hole-equals-shell:1"},
-		{"hole twice", `[` + squareJSON + `,` + holeJSON + `,[[4,4],[4,2],[2,2],[2,4],[4,4]]]`, hole, "repeated-ring:1"},
-		{"hole in hole", `[` + squareJSON + `,[[3,3],[3,3.5],[3.5,3.5],[3.5,3],[3,3]],` + holeJSON + `]`, hole, "hole-in-hole:1"},
+		{"hole larger than its shell",
+			`[` + squareJSON + `,[[-80,-80],[-80,80],[80,80],[80,-80],[-80,-80]]]`, square, "hole-outside:1"},
+		{"hole equals shell", `[` + squareJSON + `,[[9,9],[9,0],[0,0],[0,9],[9,9]]]`, square,
+			"hole-equals-shell:1"},
+		{"hole twice", `[` + squareJSON + `,` + holeJSON + `,[[4,4],[4,2],[2,2],[2,4],[4,4]]]`, hole,
+			"repeated-ring:1"},
+		{"hole in hole", `[` + squareJSON + `,[[3,3],[3,3.5],[3.5,3.5],[3.5,3],[3,3]],` + holeJSON +
+			`]`, hole, "hole-in-hole:1"},
 		{"touching holes", `[` + squareJSON + `,` + holeJSON + `,[[4,4],[4,6],[6,6],[6,4],[4,4]]]`,
 			hole + " | 4 4, 4 6, 6 6, 6 4, 4 4", "touching-hole:1"},
-		{"shell without area, with a hole", `[[[[0,0],[9,0],[0,0],[0,0]],` + holeJSON + `],[` + squareJSON + `]]`, square, "duplicate-vertex:1 zero-area:1"},
+		{"shell without area, with a hole", `[[[[0,0],[9,0],[0,0],[0,0]],` + holeJSON + `],[` +
+			squareJSON + `]]`, square, "duplicate-vertex:1 zero-area:1"},
 		{"polygon twice", `[[` + squareJSON + `],[` + squareJSON + `]]`, square, "repeated-ring:1"},
-		{"polygon in polygon", `[[[[2,2],[4,2],[4,4],[2,4],[2,2]]],[` + squareJSON + `]]`, "2 2, 4 2, 4 4, 2 4, 2 2 | " + square, "shell-in-shell:1"},
-		{"polygon twice, once with a hole", `[[` + squareJSON + `,` + holeJSON + `],[` + squareJSON + `]]`, hole + " | " + square, ""},
+		{"polygon in polygon", `[[[[2,2],[4,2],[4,4],[2,4],[2,2]]],[` + squareJSON + `]]`,
+			"2 2, 4 2, 4 4, 2 4, 2 2 | " + square, "shell-in-shell:1"},
+		{"polygon twice, once with a hole", `[[` + squareJSON + `,` + holeJSON + `],[` + squareJSON +
+			`]]`, hole + " | " + square, ""},
 		{"island in a hole", `[[` + squareJSON + `,` + holeJSON + `],[[[2.5,2.5],[3.5,2.5],[3,3],[2.5,2.5]]]]`,
 			hole + " | 2.5 2.5, 3.5 2.5, 3 3, 2.5 2.5", ""},
 		{"overlapping parts", `[[` + squareJSON + `],[[[8,8],[12,8],[12,12],[8,12],[8,8]]]]`,
 			square + " | 8 8, 12 8, 12 12, 8 12, 8 8", "overlapping-parts:1"},
-		{"no numbers", `[[[0,0],[NaN,0],[9,0],[1e400,5],[9,9],[null,1],["x",2],[7],[0,9],[0,0]]]`, square, "coordinate:1"},
-		{"depth bomb", `[` + squareJSON + `,` + strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000) + `]`, square, "coordinate:1 depth:1"},
+		{"no numbers", `[[[0,0],[NaN,0],[9,0],[1e400,5],[9,9],[null,1],["x",2],[7],[0,9],[0,0]]]`,
+			square, "coordinate:1"},
+		{"depth bomb", `[` + squareJSON + `,` + strings.Repeat("[", 100_000) +
+			strings.Repeat("]", 100_000) + `]`, square, "coordinate:1 depth:1"},
 		{"swapped", `[[[37,127],[37,128],[38,128],[37,127]]]`, "127 37, 128 37, 128 38, 127 37", "swapped:1"},
 		{"one place outside", `[[[0,0],[9,0],[9,9],[999,999],[0,9],[0,0]]]`, square, "outside:1"},
 		{"antimeridian", `[[[170,0],[-170,0],[-170,10],[170,10],[170,0]]]`,
 			"170 0, 180 0, 180 10, 170 10, 170 0 | -180 0, -170 0, -170 10, -180 10, -180 0", "antimeridian:1"},
-		{"beyond 180", `[[[190,0],[200,0],[200,10],[190,10],[190,0]]]`, "-170 0, -160 0, -160 10, -170 10, -170 0", ""},
+		{"beyond 180", `[[[190,0],[200,0],[200,10],[190,10],[190,0]]]`,
+			"-170 0, -160 0, -160 10, -170 10, -170 0", ""},
 		{"cut at the pole", `[[[-180,-90],[180,-90],[180,-80],[0,-70],[-180,-80],[-180,-90]]]`,
 			"-180 -90, 180 -90, 180 -80, 0 -70, -180 -80, -180 -90", ""},
-		{"all the way round", `[[[180,-60],[-180,-60],[-180,-90],[180,-90],[180,-60]]]`, "180 -60, -180 -60, -180 -90, 180 -90, 180 -60", ""},
-		{"sewn at the pole", `[[[-180,-89.999],[170,-89.999],[0,-89.999],[-180,-89.999]],[[-180,-80],[90,-80],[0,-70],[-90,-80],[-180,-80]]]`,
+		{"all the way round", `[[[180,-60],[-180,-60],[-180,-90],[180,-90],[180,-60]]]`,
+			"180 -60, -180 -60, -180 -90, 180 -90, 180 -60", ""},
+		{"sewn at the pole",
+			`[[[-180,-89.999],[170,-89.999],[0,-89.999],[-180,-89.999]],[[-180,-80],[90,-80],[0,-70],[-90,-80],[-180,-80]]]`,
 			"180 -80, 90 -80, 0 -70, -90 -80, -180 -80, -180 -90, 180 -90, 180 -80", "pole:1"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -108,10 +124,14 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 				kind = "MultiPolygon"
 			}
 			feature := func(id, kind, coordinates string) string {
-				return fmt.Sprintf(`{"type":"Feature","properties":{"id":%q},"geometry":{"type":%q,"coordinates":%s}}`, id, kind, coordinates)
+				return fmt.Sprintf(
+					`{"type":"Feature","properties":{"id":%q},"geometry":{"type":%q,"coordinates":%s}}`, id, kind, coordinates)
 			}
 			const other = `[[[50,50],[51,50],[51,51],[50,50]]]`
-			all := []string{feature("b", "Polygon", other), feature("a", kind, test.coordinates), feature("c", "Polygon", other)}
+			all := []string{
+				feature("b", "Polygon", other), feature("a", kind, test.coordinates),
+				feature("c", "Polygon", other),
+			}
 			data, report := read(t, strings.Join(all, "\n"), source.Options{})
 			if len(data.Regions) != 3 {
 				t.Fatalf("%d regions, want 3; %v", len(data.Regions), report.Findings)
@@ -120,7 +140,8 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 			if diff := cmp.Diff(test.want, formatRings(data.Regions[0].Polygons)); diff != "" {
 				t.Errorf("rings (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(strings.Fields(test.kinds), findingCounts(report)); diff != "" && test.kinds+strings.Join(findingCounts(report), "") != "" {
+			if diff := cmp.Diff(strings.Fields(test.kinds), findingCounts(report)); diff != "" &&
+				test.kinds+strings.Join(findingCounts(report), "") != "" {
 				t.Errorf("findings (-want +got):\n%s", diff)
 			}
 			for _, f := range report.Findings {
@@ -133,15 +154,20 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 }
 
 func TestRingAroundPoleCoversThePole(t *testing.T) {
-	data, report := read(t, `{"type":"Polygon","coordinates":[[[-150,-70],[-60,-75],[30,-70],[120,-75],[-150,-70]]]}`, source.Options{})
-	for _, p := range []plane.Point{plane.At(-179.9, -89), plane.At(179.9, -89), plane.At(0, -80), plane.At(100, -89.9)} {
+	data, report := read(t,
+		`{"type":"Polygon","coordinates":[[[-150,-70],[-60,-75],[30,-70],[120,-75],[-150,-70]]]}`, source.Options{})
+	for _, p := range []plane.Point{
+		plane.At(-179.9, -89), plane.At(179.9, -89), plane.At(0, -80), plane.At(100, -89.9),
+	} {
 		if !covers(data.Regions[0].Polygons, p) {
 			t.Errorf("%v is not in the ring round the pole: %s", p, formatRings(data.Regions[0].Polygons))
 		}
 	}
 	polygons := data.Regions[0].Polygons
-	if covers(polygons, plane.At(0, 0)) || covers(polygons, plane.At(0, 89)) || len(polygons) != 1 || len(polygons[0]) != 1 {
-		t.Errorf("rings = %s, finding counts %v; want one ring that covers only the south", formatRings(polygons), report.Counts)
+	if covers(polygons, plane.At(0, 0)) || covers(polygons, plane.At(0, 89)) || len(polygons) != 1 ||
+		len(polygons[0]) != 1 {
+		t.Errorf("rings = %s, finding counts %v; want one ring that covers only the south",
+			formatRings(polygons), report.Counts)
 	}
 }
 
@@ -182,19 +208,26 @@ func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 	all := []string{village, river, bridge, buildingTag, park}
 	triangle := []plane.Point{{}, {X: 1e7}, {X: 1e7, Y: 1e7}, {}}
 	want := &source.Data{
-		Layers:  []string{"neighbourhood"},
-		Regions: []source.Region{{Places: []source.Place{{ID: "7", Name: "새빛동"}}, Properties: `{"kind":"dong","n":1}`, Polygons: [][][]plane.Point{{triangle}}}},
+		Layers: []string{"neighbourhood"},
+		Regions: []source.Region{
+			{
+				Places: []source.Place{{ID: "7", Name: "새빛동"}}, Properties: `{"kind":"dong","n":1}`,
+				Polygons: [][][]plane.Point{{triangle}},
+			},
+		},
 		Barriers: []source.Barrier{{Kind: "river", Points: []plane.Point{{}, {X: 1e7, Y: 1e7}}},
-			{Kind: "road", Bridge: true, Points: []plane.Point{{Y: 1e7}, {X: 1e7}}}, {Kind: "park", Points: triangle}},
+			{Kind: "road", Bridge: true, Points: []plane.Point{{Y: 1e7}, {X: 1e7}}},
+			{Kind: "park", Points: triangle}},
 		Buildings: []source.Building{{Point: plane.Point{X: 5e6, Y: 2.5e6}, Weight: 2.5}},
 	}
 	collection := func(features []string) string {
 		return `{"type":"FeatureCollection","crs":{"type":"name"},"features":[` + strings.Join(features, ",") + `]}`
 	}
 	for name, text := range map[string]string{
-		"as Latin-1":  strings.ReplaceAll(collection(all), "새빛동", "»õºûµ¿"),
-		"collection":  collection(all),
-		"type last":   "{ \"features\" : [\n" + strings.Join(all, " ,\r\n") + "]\t, \"type\":\"FeatureCollection\"}\n\n",
+		"as Latin-1": strings.ReplaceAll(collection(all), "새빛동", "»õºûµ¿"),
+		"collection": collection(all),
+		"type last": "{ \"features\" : [\n" + strings.Join(all, " ,\r\n") +
+			"]\t, \"type\":\"FeatureCollection\"}\n\n",
 		"lines":       strings.Join(all, "\n"),
 		"a comment":   "# borders\n" + collection(all),
 		"separators":  "\x1e" + strings.Join(all, "\n\x1e") + "\n",
@@ -247,9 +280,12 @@ func TestReadErrors(t *testing.T) {
 			t.Errorf("Read with Layers %q succeeded, want an error", layers)
 		}
 	}
-	for _, o := range []source.Options{{ID: "nmae"}, {Name: "nmae"}, {Layers: "a=nmae"}, {Layers: "a=id:nmae"}, {Layers: "a=id,b=nmae"}} {
+	for _, o := range []source.Options{
+		{ID: "nmae"}, {Name: "nmae"}, {Layers: "a=nmae"}, {Layers: "a=id:nmae"}, {Layers: "a=id,b=nmae"},
+	} {
 		_, _, err := source.Read(strings.NewReader(village), o)
-		if err == nil || !strings.Contains(err.Error(), `no region has the property "nmae"; the first region has name, kind, n, id`) {
+		if err == nil || !strings.Contains(err.Error(),
+			`no region has the property "nmae"; the first region has name, kind, n, id`) {
 			t.Errorf("Read with %+v = %v, want an error that lists the properties", o, err)
 		}
 	}

@@ -73,7 +73,8 @@ func (r *reader) resolveTopology(first *Set) {
 			target = r.objectReader(object.name)
 		}
 		if target == nil {
-			r.report.Add(skippedFinding(object.name, len(object.features), largest.name, len(largest.features)))
+			r.report.Add(skippedFinding(object.name, len(object.features), largest.name,
+				len(largest.features)))
 			continue
 		}
 		for i := range object.features {
@@ -124,7 +125,10 @@ func (r *reader) decodeArcs() {
 }
 
 func (t *transform) apply(s position) position {
-	return position{roundToUnits(float64(s.x)*t.Scale[0] + t.Translate[0]*plane.Unit), roundToUnits(float64(s.y)*t.Scale[1] + t.Translate[1]*plane.Unit)}
+	return position{
+		roundToUnits(float64(s.x)*t.Scale[0] + t.Translate[0]*plane.Unit),
+		roundToUnits(float64(s.y)*t.Scale[1] + t.Translate[1]*plane.Unit),
+	}
 }
 
 func roundToUnits(v float64) int64 {

@@ -115,7 +115,9 @@ func decodeLayer(message []byte) (l mvtLayer, err error) {
 		}
 	}
 	if extent != 4096 || version != 2 || l.name == "" || len(features) == 0 {
-		return l, fmt.Errorf("got extent %d, version %d and %d features; want 4096, 2, a name and at least one feature", extent, version, len(features))
+		return l, fmt.Errorf(
+			"got extent %d, version %d and %d features; want 4096, 2, a name and at least one feature",
+			extent, version, len(features))
 	}
 	for _, f := range features {
 		feature, err := decodeFeature(f, keys, values)
@@ -142,7 +144,8 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 			}
 			for i := 0; i < len(tags); i += 2 {
 				if tags[i] >= uint64(len(keys)) || tags[i+1] >= uint64(len(values)) {
-					return f, fmt.Errorf("tag %d=%d is out of range for %d keys and %d values", tags[i], tags[i+1], len(keys), len(values))
+					return f, fmt.Errorf("tag %d=%d is out of range for %d keys and %d values",
+						tags[i], tags[i+1], len(keys), len(values))
 				}
 				f.attributes[keys[tags[i]]] = values[tags[i+1]]
 			}
@@ -155,7 +158,8 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 		}
 	}
 	if kind != 3 || len(f.rings) == 0 {
-		err = errors.Join(err, fmt.Errorf("got geometry type %d with %d rings, want a polygon (3) with rings", kind, len(f.rings)))
+		err = errors.Join(err,
+			fmt.Errorf("got geometry type %d with %d rings, want a polygon (3) with rings", kind, len(f.rings)))
 	}
 	return f, err
 }
@@ -169,8 +173,10 @@ func decodeRings(packed []byte) (rings [][]point, err error) {
 	}
 	cursor := point{}
 	readCommand := func(command, minPoints int) (points []point) {
-		if len(words) == 0 || int(words[0]&7) != command || int(words[0]>>3) < minPoints || len(words) < 1+2*int(words[0]>>3) {
-			err = fmt.Errorf("no command %d with at least %d points in %v", command, minPoints, words[:min(9, len(words))])
+		if len(words) == 0 || int(words[0]&7) != command || int(words[0]>>3) < minPoints ||
+			len(words) < 1+2*int(words[0]>>3) {
+			err = fmt.Errorf("no command %d with at least %d points in %v",
+				command, minPoints, words[:min(9, len(words))])
 			return nil
 		}
 		count := int(words[0] >> 3)

@@ -20,7 +20,9 @@ var mercatorTable = func() []taylorSeries {
 	all := make([]taylorSeries, 2*int(maxLatitude)/tableStep+2)
 	for i := range all {
 		sin, cos := math.Sincos(float64(i*tableStep-maxLatitude) * (math.Pi / 180 / plane.Unit))
-		all[i] = taylorSeries{math.Atanh(sin), 1 / cos, sin / (cos * cos) / 2, (1 + sin*sin) / (cos * cos * cos) / 6}
+		all[i] = taylorSeries{
+			math.Atanh(sin), 1 / cos, sin / (cos * cos) / 2, (1 + sin*sin) / (cos * cos * cos) / 6,
+		}
 	}
 	return all
 }()

@@ -40,7 +40,9 @@ func testCountry(side, points int) *region.Coverage {
 	}
 	corner := func(x, y int32) plane.Point { return plane.Point{X: x * plane.MaxX, Y: y * plane.MaxY} }
 	frame := []plane.Point{corner(-1, -1), corner(1, -1), corner(1, 1), corner(-1, 1), corner(-1, -1)}
-	simplified = append(simplified, region.Arc{Points: frame, Zooms: make([]uint8, 5), Left: int32(sea), Right: region.None})
+	simplified = append(simplified, region.Arc{
+		Points: frame, Zooms: make([]uint8, 5), Left: int32(sea), Right: region.None,
+	})
 	layers := []region.Layer{{Name: "neighbourhood"}, {Name: "district"}}
 	for i := range sea + 2 {
 		r := region.Region{ID: fmt.Sprintf("r%05d", i), Name: fmt.Sprint("동", i%100), Parent: region.None}
@@ -50,7 +52,9 @@ func testCountry(side, points int) *region.Coverage {
 		layers[0].Regions = append(layers[0].Regions, r)
 	}
 	for i := range (side + 1) / 2 * ((side + 1) / 2) {
-		layers[1].Regions = append(layers[1].Regions, region.Region{ID: fmt.Sprintf("d%05d", i), Name: "구", Parent: region.None})
+		layers[1].Regions = append(layers[1].Regions, region.Region{
+			ID: fmt.Sprintf("d%05d", i), Name: "구", Parent: region.None,
+		})
 	}
 	c, err := region.New(simplified, layers)
 	if err != nil {
@@ -80,7 +84,9 @@ func tileAt(lon, lat float64, z int) (x, y int, inside point) {
 	size := math.Exp2(float64(z))
 	across := (lon + 180) / 360 * size
 	down := (1 - math.Asinh(math.Tan(lat*math.Pi/180))/math.Pi) / 2 * size
-	return int(across), int(down), point{int((across - math.Floor(across)) * 4096), int((down - math.Floor(down)) * 4096)}
+	return int(across), int(down), point{
+		int((across - math.Floor(across)) * 4096), int((down - math.Floor(down)) * 4096),
+	}
 }
 
 func encode(t testing.TB, c *region.Coverage, layers []int, z, x, y int) []byte {
@@ -118,7 +124,8 @@ func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 				if p == q || min(p.x, p.y, q.x, q.y) < bufferMin || max(p.x, p.y, q.x, q.y) > bufferMax {
 					t.Fatalf("%s %d: ring %d has the empty or out-of-range edge %v to %v", l.name, f.id, i, p, q)
 				}
-				if p.x == q.x && (p.x == bufferMin || p.x == bufferMax) || p.y == q.y && (p.y == bufferMin || p.y == bufferMax) {
+				if p.x == q.x && (p.x == bufferMin || p.x == bufferMax) ||
+					p.y == q.y && (p.y == bufferMin || p.y == bufferMax) {
 					continue
 				}
 				if counts[edge{q, p}] > 0 {
@@ -205,7 +212,8 @@ func TestAntimeridian(t *testing.T) {
 			found[i] = edgesInOverlap(countEdges(t, &layers[0]), point{1, 0}, point{i, 0})
 		}
 		if diff := cmp.Diff(found[0], found[1]); diff != "" || len(found[0]) < 2 {
-			t.Errorf("zoom %d: got %d edges, want at least 2 and no difference between the tiles:\n%s", z, len(found[0]), diff)
+			t.Errorf("zoom %d: got %d edges, want at least 2 and no difference between the tiles:\n%s",
+				z, len(found[0]), diff)
 		}
 	}
 }
@@ -275,7 +283,8 @@ func featuresAt(layers []mvtLayer, name string, p point) (ids []uint64) {
 			for _, ring := range f.rings {
 				for i, a := range ring {
 					b := ring[(i+1)%len(ring)]
-					if (a.y <= p.y) != (b.y <= p.y) && (p.x-a.x)*(b.y-a.y)*(b.y-a.y) < (b.x-a.x)*(p.y-a.y)*(b.y-a.y) {
+					if (a.y <= p.y) != (b.y <= p.y) &&
+						(p.x-a.x)*(b.y-a.y)*(b.y-a.y) < (b.x-a.x)*(p.y-a.y)*(b.y-a.y) {
 						in = !in
 					}
 				}

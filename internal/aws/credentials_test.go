@@ -25,22 +25,29 @@ type fakeProvider struct {
 func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if p.fails || r.Header.Get("Authorization") != p.token && r.FormValue("WebIdentityToken") != p.token {
 		w.WriteHeader(403)
-		fmt.Fprintf(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>%s</Message></Error></ErrorResponse>", p.token)
+		fmt.Fprintf(w,
+			"<ErrorResponse><Error><Code>AccessDenied</Code><Message>%s</Message></Error></ErrorResponse>", p.token)
 		return
 	}
 	p.issued++
 	expires := time.Now().Add(p.lifetime).UTC().Format(time.RFC3339)
 	if r.Method == http.MethodGet {
-		fmt.Fprintf(w, `{"AccessKeyId":"id%d","SecretAccessKey":"secret","Token":"session","Expiration":%q}`, p.issued, expires)
+		fmt.Fprintf(w,
+			`{"AccessKeyId":"id%d","SecretAccessKey":"secret","Token":"session","Expiration":%q}`,
+			p.issued, expires)
 		return
 	}
-	if r.FormValue("Action") != "AssumeRoleWithWebIdentity" || r.FormValue("Version") != "2011-06-15" || r.FormValue("RoleArn") != "arn:role" || r.FormValue("RoleSessionName") != "dongne" {
+	if r.FormValue("Action") != "AssumeRoleWithWebIdentity" ||
+		r.FormValue("Version") != "2011-06-15" || r.FormValue("RoleArn") != "arn:role" ||
+		r.FormValue("RoleSessionName") != "dongne" {
 		w.WriteHeader(400)
 		return
 	}
-	fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>`+
-		`<SessionToken>session</SessionToken><SecretAccessKey>secret</SecretAccessKey><Expiration>%s</Expiration><AccessKeyId>id%d</AccessKeyId>`+
-		`</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, expires, p.issued)
+	fmt.Fprintf(w,
+		`<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>`+
+			`<SessionToken>session</SessionToken><SecretAccessKey>secret</SecretAccessKey><Expiration>%s</Expiration><AccessKeyId>id%d</AccessKeyId>`+
+			`</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`,
+		expires, p.issued)
 }
 
 // Keys are cached, and refreshed before they expire with the token that is in the file at that
@@ -51,8 +58,13 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 	server := httptest.NewServer(provider)
 	defer server.Close()
 	for name, env := range map[string]map[string]string{
-		"web identity": {"AWS_WEB_IDENTITY_TOKEN_FILE": file, "AWS_ROLE_ARN": "arn:role", "AWS_ENDPOINT_URL_STS": server.URL},
-		"container":    {"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL + "/v1", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": file, "AWS_CONTAINER_AUTHORIZATION_TOKEN": "old"},
+		"web identity": {
+			"AWS_WEB_IDENTITY_TOKEN_FILE": file, "AWS_ROLE_ARN": "arn:role", "AWS_ENDPOINT_URL_STS": server.URL,
+		},
+		"container": {
+			"AWS_CONTAINER_CREDENTIALS_FULL_URI":     server.URL + "/v1",
+			"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": file, "AWS_CONTAINER_AUTHORIZATION_TOKEN": "old",
+		},
 	} {
 		*provider = fakeProvider{token: "hush1", lifetime: time.Hour}
 		c, err := Environment(func(name string) string { return env[name] })
@@ -109,7 +121,8 @@ func TestEnvironmentValidatesVariables(t *testing.T) {
 			env[name] = value
 		}
 		_, err := Environment(func(name string) string { return env[name] })
-		if err == nil != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush")) {
+		if err == nil != (want == "") ||
+			err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush")) {
 			t.Errorf("Environment with %s returned %v, want %q and no secret", text, err, want)
 		}
 	}

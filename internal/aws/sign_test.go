@@ -20,17 +20,21 @@ func TestSignPublishedExamples(t *testing.T) {
 		signed, signature    string
 	}{
 		{"GET", "test.txt", "", map[string]string{"Range": "bytes=0-9"},
-			"host;range;x-amz-content-sha256;x-amz-date", "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"},
+			"host;range;x-amz-content-sha256;x-amz-date",
+			"f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"},
 		{"PUT", "test%24file.text", "Welcome to Amazon S3.",
 			map[string]string{"Date": "Fri, 24 May 2013 00:00:00 GMT", "X-Amz-Storage-Class": "REDUCED_REDUNDANCY"},
 			"date;host;x-amz-content-sha256;x-amz-date;x-amz-storage-class",
 			"98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd"},
 		{"GET", "?lifecycle=", "", nil,
-			"host;x-amz-content-sha256;x-amz-date", "fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543"},
+			"host;x-amz-content-sha256;x-amz-date",
+			"fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543"},
 		{"GET", "?max-keys=2&prefix=J", "", nil,
-			"host;x-amz-content-sha256;x-amz-date", "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"},
+			"host;x-amz-content-sha256;x-amz-date",
+			"34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"},
 	} {
-		request, err := http.NewRequest(c.method, "https://examplebucket.s3.amazonaws.com/"+c.target, strings.NewReader(c.body))
+		request, err := http.NewRequest(c.method, "https://examplebucket.s3.amazonaws.com/"+c.target,
+			strings.NewReader(c.body))
 		testcheck.NoError(t, err)
 		for name, value := range c.header {
 			request.Header.Set(name, value)

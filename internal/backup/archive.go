@@ -177,7 +177,8 @@ func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error
 		if err != nil {
 			return nil, err
 		}
-		if key, err = hpke.Open(privateKey, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(hpkeInfo), key); err != nil {
+		if key, err = hpke.Open(privateKey, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(hpkeInfo),
+			key); err != nil {
 			return nil, errors.New("cannot decrypt the backup: the key is wrong, or the header is damaged")
 		}
 	}
@@ -234,7 +235,8 @@ func (o *archiveReader) readChunk() error {
 		return err
 	}
 	var err error
-	if o.unread, err = c.aead.Open(ciphertext[:0], c.nonce(), ciphertext, append(c.headerHash[:], head...)); err != nil {
+	if o.unread, err = c.aead.Open(ciphertext[:0], c.nonce(), ciphertext,
+		append(c.headerHash[:], head...)); err != nil {
 		return fmt.Errorf("%w: chunk %d or the header is corrupt", errDamaged, c.next)
 	}
 	c.next++

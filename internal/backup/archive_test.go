@@ -76,11 +76,13 @@ func TestDamagedArchiveIsRejected(t *testing.T) {
 				changed := bytes.Clone(archive)
 				changed[i] ^= bit
 				if got, err := readArchive(changed, key); err == nil || len(got) > 0 {
-					t.Errorf("with byte %d of %d changed, readArchive = %q, %v; want only an error", i, len(archive), got, err)
+					t.Errorf("with byte %d of %d changed, readArchive = %q, %v; want only an error",
+						i, len(archive), got, err)
 				}
 			}
 			if _, err := readArchive(archive[:i], key); !errors.Is(err, errDamaged) {
-				t.Errorf("readArchive of the first %d of %d bytes returned %v, want errDamaged", i, len(archive), err)
+				t.Errorf("readArchive of the first %d of %d bytes returned %v, want errDamaged",
+					i, len(archive), err)
 			}
 		}
 		if _, err := readArchive(append(archive, 0), key); !errors.Is(err, errDamaged) {

@@ -28,7 +28,8 @@ func (p dataLocation) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog
 		}
 		listed := u.servicesListing(log.name)
 		// Take one copy, preferably the one that is listed under the owner.
-		if owner == log.service || owner != "" && !slices.Contains(listed, owner) && listed[0] == log.service {
+		if owner == log.service ||
+			owner != "" && !slices.Contains(listed, owner) && listed[0] == log.service {
 			assigned[owner] = append(assigned[owner], log)
 		}
 	}

@@ -175,7 +175,9 @@ type FindExecutable func(ctx context.Context, service string) (path string, rele
 
 // GatewayCommand is Command for the gateway, whose DATA_DIR has a subdirectory for each service. It
 // runs the executables of the services to count their data.
-func GatewayCommand(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) serve.Command {
+func GatewayCommand(
+	vars []serve.Var, services []string, find FindExecutable, layouts ...Layout,
+) serve.Command {
 	return gatewayCommands(vars, services, find, layouts...).Dispatch
 }
 
@@ -183,7 +185,12 @@ func GatewayCommand(vars []serve.Var, services []string, find FindExecutable, la
 func serviceCommands(service string, vars []serve.Var, counter Counter, layouts ...Layout) *terminal.Set {
 	set := newCommandSet(service, func() (dataLocation, error) {
 		getenv := serve.Env(vars, os.Getenv)
-		p := dataLocation{service: service, services: []string{service}, dir: getenv("DATA_DIR"), layouts: layouts}
+		p := dataLocation{
+			service:  service,
+			services: []string{service},
+			dir:      getenv("DATA_DIR"),
+			layouts:  layouts,
+		}
 		p.newCounter = func(context.Context, string) (Counter, error) {
 			if counter == nil {
 				return nil, nil
@@ -202,7 +209,9 @@ func serviceCommands(service string, vars []serve.Var, counter Counter, layouts 
 }
 
 // gatewayCommands returns the commands of the gateway, which cover all services.
-func gatewayCommands(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) *terminal.Set {
+func gatewayCommands(
+	vars []serve.Var, services []string, find FindExecutable, layouts ...Layout,
+) *terminal.Set {
 	return newCommandSet("dongne", func() (dataLocation, error) {
 		getenv := serve.Env(append(vars, store.Vars...), os.Getenv)
 		p := dataLocation{services: services, dir: getenv("DATA_DIR"), layouts: layouts}
@@ -229,7 +238,8 @@ func (p dataLocation) withStore(storeURL string) (dataLocation, error) {
 // newCommandSet returns the commands of a program. Each command calls locate to find the program's
 // data.
 func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.Set {
-	withLocation := func(f func(context.Context, dataLocation, *terminal.Command, []string) error) terminal.Func {
+	withLocation := func(f func(context.Context, dataLocation, *terminal.Command,
+		[]string) error) terminal.Func {
 		return withExitCode(func(ctx context.Context, c *terminal.Command, args []string) error {
 			p, err := locate()
 			if err != nil {
@@ -238,13 +248,14 @@ func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.S
 			return f(ctx, p, c, args)
 		})
 	}
-	return &terminal.Set{Service: name, Port: 1, Usage: strings.ReplaceAll(usage, "NAME", name), Funcs: map[string]terminal.Func{
-		"backup":             withLocation(backup),
-		"restore":            withLocation(restore),
-		"move":               withLocation(move),
-		store.ConfirmCommand: withLocation(confirmUpgrade),
-		"backup-key":         withExitCode(generateKey),
-	}}
+	return &terminal.Set{Service: name, Port: 1, Usage: strings.ReplaceAll(usage, "NAME", name),
+		Funcs: map[string]terminal.Func{
+			"backup":             withLocation(backup),
+			"restore":            withLocation(restore),
+			"move":               withLocation(move),
+			store.ConfirmCommand: withLocation(confirmUpgrade),
+			"backup-key":         withExitCode(generateKey),
+		}}
 }
 
 // withExitCode turns a function that can only succeed or fail into a terminal.Func.

@@ -85,7 +85,10 @@ func testGateway(services ...string) *terminal.Set {
 // The test backs up all services, and restores all or one of them, with and without encryption. A
 // restore fails and leaves nothing behind if the backup has the wrong hash or the target has data.
 func TestBackupAndRestoreCommands(t *testing.T) {
-	files := map[string]string{"logins.json": "{}", "geo/today": "land", "geo/deep/er/file": strings.Repeat("x", 3*chunkBytes), "pay/empty": ""}
+	files := map[string]string{
+		"logins.json": "{}", "geo/today": "land",
+		"geo/deep/er/file": strings.Repeat("x", 3*chunkBytes), "pay/empty": "",
+	}
 	withExcluded := map[string]string{"programs/CACHEDIR.TAG": "", "programs/pay": "built", "pay/LOCK": "17"}
 	for name, text := range files {
 		withExcluded[name] = text

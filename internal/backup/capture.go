@@ -17,12 +17,14 @@ import (
 )
 
 const (
-	lockName                  = "LOCK"         // a directory's lock file, which is not backed up
-	cacheTag                  = "CACHEDIR.TAG" // marks a directory that backups leave out: https://bford.info/cachedir/
-	lostFound                 = "lost+found"   // belongs to the file system at a mount point; only root can read it
-	maxDepth                  = 32             // of nested directories, in case symbolic links form a loop
-	maxListings               = 10_000         // attempts to find a consistent view
-	partialRecordTimeout      = time.Second    // how long writing a record may take
+	lockName = "LOCK" // a directory's lock file, which is not backed up
+	// Marks a directory that backups leave out: https://bford.info/cachedir/.
+	cacheTag = "CACHEDIR.TAG"
+	// Belongs to the file system at a mount point; only root can read it.
+	lostFound                 = "lost+found"
+	maxDepth                  = 32          // of nested directories, in case symbolic links form a loop
+	maxListings               = 10_000      // attempts to find a consistent view
+	partialRecordTimeout      = time.Second // how long writing a record may take
 	partialRecordPollInterval = time.Millisecond
 )
 
@@ -227,7 +229,8 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 // the last segment of a log may have changed its size.
 func (l *listing) reuse(name string, info fs.FileInfo, isLastSegment bool) bool {
 	captured := l.previous[name]
-	unchanged := captured != nil && os.SameFile(captured.info, info) && isLastSegment == (captured.tail != nil) &&
+	unchanged := captured != nil && os.SameFile(captured.info, info) &&
+		isLastSegment == (captured.tail != nil) &&
 		(captured.file == nil || isLastSegment || captured.size == info.Size())
 	if !unchanged {
 		l.unchanged = false

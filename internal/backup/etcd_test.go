@@ -222,7 +222,8 @@ func TestRestoreReleasedBackups(t *testing.T) {
 	}{
 		"one prefix":      {dongne, etcd + "/a", "prefix", []string{"auth: 1 record", "pay: 3 records, 1 file"}},
 		"one prefix, pay": {standalone("pay"), etcd + "/b", "prefix", []string{"pay: 3 records, 1 file"}},
-		"default prefix":  {dongne, etcd + "/c", "etcd", []string{"chat: 2 records, 1 file", "pay: 3 records, 1 file"}},
+		"default prefix": {dongne, etcd + "/c", "etcd",
+			[]string{"chat: 2 records, 1 file", "pay: 3 records, 1 file"}},
 		"etcd into files": {standalone("pay"), "file", "prefix", []string{"pay: 3 records, 1 file"}},
 		"files":           {standalone("pay"), "file", "files", []string{"pay: 3 records, 1 file"}},
 		"files into etcd": {standalone("pay"), etcd + "/e", "files", []string{"pay: 3 records, 1 file"}},
@@ -239,9 +240,11 @@ func TestRestoreReleasedBackups(t *testing.T) {
 		}
 	}
 	useEnvironment(t, etcd+"/d", t.TempDir())
-	runCommand(t, standalone("chat"), nil, "restore", "testdata/69627d4-prefix.backup").wantFailure(t, "no data for chat")
+	runCommand(t, standalone("chat"), nil, "restore", "testdata/69627d4-prefix.backup").
+		wantFailure(t, "no data for chat")
 	useEnvironment(t, "file", t.TempDir())
-	runCommand(t, dongne, nil, "restore", "testdata/69627d4-without-store.backup").wantFailure(t, "lacks the data of pay")
+	runCommand(t, dongne, nil, "restore", "testdata/69627d4-without-store.backup").wantFailure(t,
+		"lacks the data of pay")
 }
 
 // A backup reads two logs at the same revision while they are being written in turn. It is restored
@@ -258,7 +261,8 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 	group.Go(func() {
 		for slot := uint64(1); ; slot++ {
 			for _, log := range logs {
-				if outcome, err := log.Create(context.Background(), slot, value(slot)); outcome != sharedlog.Created {
+				if outcome, err := log.Create(context.Background(), slot,
+					value(slot)); outcome != sharedlog.Created {
 					t.Errorf("Create(slot %d) = %v, %v; want Created", slot, outcome, err)
 					close(enough)
 					return
@@ -304,7 +308,8 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 // derives from its log are left out.
 func TestRestoreOfFilesAndEtcdTogether(t *testing.T) {
 	services := []string{"pay", "photos"}
-	useEnvironment(t, newEtcd(t), tempDirWith(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
+	useEnvironment(t, newEtcd(t),
+		tempDirWith(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
 	for _, service := range services {
 		enginetest.MustCreate(t, openLog(t, service, "journal"), 1, []byte(service))
 	}
@@ -388,5 +393,6 @@ func TestBackupOfLogWithGap(t *testing.T) {
 	cluster, prefix := openStore(t, etcd, dir, "pay").Etcd()
 	slot := numberedKey("shard-0", slotPart, 1)
 	must(t, cluster.Objects(prefix).Delete(t.Context(), slot, slot+"~"))
-	runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "log damaged: dongne/pay/shard-0 lacks slot 1")
+	runCommand(t, standalone("pay"), nil, "backup", "-").
+		wantFailure(t, "log damaged: dongne/pay/shard-0 lacks slot 1")
 }

@@ -20,7 +20,12 @@ func (c *capture) write(ctx context.Context, archive *tar.Writer, prefix string)
 		if captured.omit {
 			continue
 		}
-		header := &tar.Header{Format: tar.FormatPAX, Name: prefix + captured.name, Mode: int64(captured.info.Mode().Perm()), ModTime: captured.info.ModTime()}
+		header := &tar.Header{
+			Format:  tar.FormatPAX,
+			Name:    prefix + captured.name,
+			Mode:    int64(captured.info.Mode().Perm()),
+			ModTime: captured.info.ModTime(),
+		}
 		if captured.file == nil {
 			header.Typeflag = tar.TypeDir
 			if err := archive.WriteHeader(header); err != nil {

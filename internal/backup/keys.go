@@ -101,7 +101,8 @@ func (w *keyStager) addNumbered(part, digits string, value []byte) error {
 		log.bounds = sharedlog.Bounds{First: number, Last: number - 1}
 	case part == slotPart && number == log.bounds.Last+1:
 		log.bounds.Last = number
-		w.buffer.Write(binary.LittleEndian.AppendUint32(nil, uint32(len(value)))) // the next Write repeats an error
+		// The next Write repeats an error.
+		w.buffer.Write(binary.LittleEndian.AppendUint32(nil, uint32(len(value))))
 		_, err := w.buffer.Write(value)
 		return err
 	default:
@@ -208,7 +209,9 @@ func (l *stagedLog) Get(ctx context.Context, wanted uint64) (found []byte, err e
 func (l *stagedLog) Trim(context.Context, uint64) error { return errors.ErrUnsupported }
 
 func (l *stagedLog) snapshotSet(part string) snapshots.Set {
-	return snapshots.Set{Objects: stagedObjects{log: l, prefix: part + "/"}, Log: func() snapshots.Log { return l }}
+	return snapshots.Set{Objects: stagedObjects{log: l, prefix: part + "/"}, Log: func() snapshots.Log {
+		return l
+	}}
 }
 
 // stagedObjects is a snapshots.Objects that can only be read.

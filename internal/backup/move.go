@@ -98,7 +98,9 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 
 // planMoves plans the move of each service that has data in STORE. The caller must close the moves,
 // also after an error.
-func (p dataLocation) planMoves(ctx context.Context, target string, notes io.Writer) (moves []serviceMove, err error) {
+func (p dataLocation) planMoves(
+	ctx context.Context, target string, notes io.Writer,
+) (moves []serviceMove, err error) {
 	services := p.services
 	if p.service == "" {
 		services, err = p.servicesToMove(target, notes)
@@ -266,7 +268,8 @@ func (p dataLocation) reportMoves(c *terminal.Command, moves []serviceMove, targ
 		if m.Restore == nil {
 			fmt.Fprintf(c.Stdout, "%s: already copied to %s\n", m.service, m.Target())
 		} else {
-			fmt.Fprintf(c.Stdout, "%s: %s verified in %s\n", m.service, describeTotals(m.Restore.Totals), m.Target())
+			fmt.Fprintf(c.Stdout, "%s: %s verified in %s\n",
+				m.service, describeTotals(m.Restore.Totals), m.Target())
 		}
 		if m.Retired() != "" {
 			retired = append(retired, m.Retired())

@@ -36,7 +36,8 @@ func TestMoveArguments(t *testing.T) {
 	runCommand(t, testGateway("pay"), nil, "move", etcd).wantFailure(t, "run `pay move`")
 	t.Setenv("NEW_STORE", etcd)
 	runCommand(t, pay, nil, "move", etcd).wantFailure(t, "needs the new store")
-	if report := runCommand(t, pay, nil, "move").wantSuccess(t).stdout; !strings.HasPrefix(report, "pay: 1 record (1 slot, ") {
+	if report := runCommand(t, pay, nil, "move").wantSuccess(t).stdout; !strings.HasPrefix(report,
+		"pay: 1 record (1 slot, ") {
 		t.Errorf("the move reports\n%s\nwant one record of pay", report)
 	}
 }
@@ -44,7 +45,9 @@ func TestMoveArguments(t *testing.T) {
 // The gateway moves every service that follows STORE, even one that it does not have, and nothing else.
 func TestMoveInstallation(t *testing.T) {
 	etcd := newEtcd(t) + "/town"
-	dir := tempDirWith(t, map[string]string{"geo/versions/1": "land", "photos/originals/1": "sent", "logins.json": "{}"})
+	dir := tempDirWith(t, map[string]string{
+		"geo/versions/1": "land", "photos/originals/1": "sent", "logins.json": "{}",
+	})
 	mustRun(t, "file", filepath.Join(dir, "pay"), "pay", "money")
 	must(t, os.CopyFS(filepath.Join(dir, "pay.old"), os.DirFS(filepath.Join(dir, "pay"))))
 	writeSlot(t, dir, "photos", "journal", []byte("photo"))
@@ -52,7 +55,8 @@ func TestMoveInstallation(t *testing.T) {
 	otherFiles := func() map[string]string {
 		files := readTree(t, dir)
 		maps.DeleteFunc(files, func(name, _ string) bool {
-			return strings.HasPrefix(name, "pay/") || strings.HasPrefix(name, "photos/") && name != "photos/originals/1"
+			return strings.HasPrefix(name, "pay/") ||
+				strings.HasPrefix(name, "photos/") && name != "photos/originals/1"
 		})
 		return files
 	}
@@ -61,8 +65,10 @@ func TestMoveInstallation(t *testing.T) {
 		useEnvironment(t, pair[0], dir)
 		for _, want := range []string{" verified in ", " already copied to "} {
 			moved := runCommand(t, dongne, nil, "move", pair[1]).wantSuccess(t)
-			if strings.Count(moved.stdout, want) != 2 || !strings.Contains(moved.stderr, "pay.old is another directory") {
-				t.Errorf("the move to %s reports\n%s%s\nwant %q twice, and a warning about pay.old", pair[1], moved.stderr, moved.stdout, want)
+			if strings.Count(moved.stdout, want) != 2 ||
+				!strings.Contains(moved.stderr, "pay.old is another directory") {
+				t.Errorf("the move to %s reports\n%s%s\nwant %q twice, and a warning about pay.old",
+					pair[1], moved.stderr, moved.stdout, want)
 			}
 		}
 		if got := mustRun(t, pair[1], filepath.Join(dir, "pay"), "pay"); got != "money" {
@@ -94,7 +100,8 @@ func TestInterruptedMoveCommand(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		proxy := interruptingProxy(t, etcd, write, cancel)
 		useEnvironment(t, proxy+from, dir)
-		_, code := testGateway(services...).Run(ctx, []string{"move", proxy + to}, os.Getenv, nil, io.Discard, io.Discard)
+		_, code := testGateway(services...).Run(ctx, []string{"move", proxy + to}, os.Getenv, nil,
+			io.Discard, io.Discard)
 		cancel()
 		if code == terminal.ExitOK {
 			if write < 10 {

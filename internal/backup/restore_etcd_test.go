@@ -96,7 +96,8 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 	name, err := openStore(t, etcd, "", "photos").JournalName(t.Context())
 	must(t, err)
 	if data, err := enginetest.Get(t, openLog(t, "photos", name), 1); !bytes.Equal(data, largest) {
-		t.Errorf("the journal's slot has %d bytes (error %v), want the large value that was written", len(data), err)
+		t.Errorf("the journal's slot has %d bytes (error %v), want the large value that was written",
+			len(data), err)
 	}
 }
 

@@ -109,7 +109,9 @@ func TestLeftoverOfCompletedRestore(t *testing.T) {
 func TestInterruptedRestoreIntoFiles(t *testing.T) {
 	archive := backUpChatAndPay(t, "file")
 	// The process was killed after it had moved chat into place, and before pay.
-	dir := tempDirWith(t, map[string]string{".restoring/moved": "chat\x00pay", ".restoring/files/pay/half": "", "chat/old": ""})
+	dir := tempDirWith(t, map[string]string{
+		".restoring/moved": "chat\x00pay", ".restoring/files/pay/half": "", "chat/old": "",
+	})
 	useEnvironment(t, "file", dir)
 	restoreFrom(t, testGateway("chat", "pay"), archive[:len(archive)-1]).wantFailure(t, "truncated")
 	if _, err := runService(t, "file", filepath.Join(dir, "pay"), "pay"); err == nil {

@@ -80,14 +80,17 @@ func (s *scan) fileLogs() (logs []*fileLog) {
 }
 
 func (l *fileLog) has(captured *capturedFile) bool {
-	return captured == l.floor || slices.Contains(l.segments, captured) || slices.Contains(l.snapshots, captured)
+	return captured == l.floor || slices.Contains(l.segments, captured) ||
+		slices.Contains(l.snapshots, captured)
 }
 
 // scanFile handles a file that is not part of a log.
 func (s *scan) scanFile(captured *capturedFile, logs []*fileLog, shared *store.Source) error {
 	name := strings.TrimPrefix(captured.name, s.root)
 	switch {
-	case captured.file == nil || slices.ContainsFunc(logs, func(log *fileLog) bool { return log.has(captured) }):
+	case captured.file == nil || slices.ContainsFunc(logs, func(log *fileLog) bool {
+		return log.has(captured)
+	}):
 	case name == store.MarkerName:
 		captured.omit = shared != nil // a restore writes it, with the new prefix
 	case shared != nil && path.Base(name) == "snapshot" && isSnapshotFile(captured):

@@ -67,7 +67,8 @@ func (p dataLocation) servicesWithData(ctx context.Context) ([]string, error) {
 	}
 	for _, entry := range entries {
 		info, err := os.Stat(filepath.Join(p.dir, entry.Name()))
-		if err != nil || !info.IsDir() || entry.Name() == lostFound || slices.Contains(services, entry.Name()) {
+		if err != nil || !info.IsDir() || entry.Name() == lostFound ||
+			slices.Contains(services, entry.Name()) {
 			continue
 		}
 		service, err := p.serviceIn(ctx, entry.Name())

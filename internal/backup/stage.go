@@ -102,8 +102,9 @@ func (s *stage) checkEmpty() error {
 	for _, entry := range entries {
 		_, err := os.Stat(filepath.Join(s.target, entry.Name(), cacheTag))
 		if err != nil && !slices.Contains(allowed, entry.Name()) {
-			return fmt.Errorf("DATA_DIR: %s is not empty (it contains %s), and a restore never overwrites data; "+
-				"stop the services that use the directory, and move it away", s.target, entry.Name())
+			return fmt.Errorf(
+				"DATA_DIR: %s is not empty (it contains %s), and a restore never overwrites data; "+
+					"stop the services that use the directory, and move it away", s.target, entry.Name())
 		}
 	}
 	return nil

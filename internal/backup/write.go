@@ -42,7 +42,8 @@ func backup(ctx context.Context, p dataLocation, c *terminal.Command, args []str
 	}
 	if args[0] == "-" {
 		if terminal.IsTerminal(c.Stdout) {
-			return errors.New("cannot write a backup to a terminal; redirect standard output to a file or pipe")
+			return errors.New(
+				"cannot write a backup to a terminal; redirect standard output to a file or pipe")
 		}
 		hash, err := p.write(ctx, c.Stdout, public, c.Stderr)
 		if err == nil {
@@ -66,7 +67,9 @@ func backup(ctx context.Context, p dataLocation, c *terminal.Command, args []str
 }
 
 // write writes an archive, describes its content on report, and returns its hash.
-func (p dataLocation) write(ctx context.Context, out io.Writer, public hpke.PublicKey, report io.Writer) (hash string, err error) {
+func (p dataLocation) write(
+	ctx context.Context, out io.Writer, public hpke.PublicKey, report io.Writer,
+) (hash string, err error) {
 	shared, err := p.findSources(ctx)
 	if err != nil {
 		return "", err
@@ -148,7 +151,12 @@ func (p dataLocation) newScans(files *capture, shared sources, warnings io.Write
 	}
 	var scans []*scan
 	for _, service := range slices.Sorted(maps.Keys(byService)) {
-		scans = append(scans, &scan{service: service, root: service + "/", files: byService[service], warnings: warnings})
+		scans = append(scans, &scan{
+			service:  service,
+			root:     service + "/",
+			files:    byService[service],
+			warnings: warnings,
+		})
 	}
 	return scans
 }

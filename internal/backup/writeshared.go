@@ -61,7 +61,9 @@ func (s *scan) writeShared(ctx context.Context, source *store.Source, archive *t
 	return nil
 }
 
-func (s *scan) writeSharedLog(ctx context.Context, log *store.SourceLog, put func(string, []byte) error) error {
+func (s *scan) writeSharedLog(
+	ctx context.Context, log *store.SourceLog, put func(string, []byte) error,
+) error {
 	export := func(part string, blob *store.Blob) error {
 		if blob == nil {
 			return nil

@@ -91,7 +91,8 @@ func Open(spec, dir string, getenv func(string) string) (Bucket, error) {
 func parseSpec(spec string, getenv func(string) string) (s3Config, error) {
 	u, err := url.Parse(spec)
 	if err != nil || u.Scheme != "s3" || !isValidName(u.Host) || u.Fragment != "" {
-		return s3Config{}, errors.New(`want "dir" or s3://bucket[/prefix][?endpoint=…&region=…&path_style=true&timeout=10s]`)
+		return s3Config{}, errors.New(
+			`want "dir" or s3://bucket[/prefix][?endpoint=…&region=…&path_style=true&timeout=10s]`)
 	}
 	if strings.Contains(spec, "@") {
 		return s3Config{}, errors.New("the URL must not contain credentials; " +
@@ -104,8 +105,9 @@ func parseSpec(spec string, getenv func(string) string) (s3Config, error) {
 	}
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
 		if !isValidName(prefix) {
-			return s3Config{}, errors.New("invalid prefix; use letters, digits and the characters _ - . ~ /, " +
-				"and do not start a path segment with a dot")
+			return s3Config{}, errors.New(
+				"invalid prefix; use letters, digits and the characters _ - . ~ /, " +
+					"and do not start a path segment with a dot")
 		}
 		config.prefix = prefix + "/"
 	}
@@ -158,7 +160,8 @@ func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 
 // isOrigin reports whether a URL consists only of the scheme http or https and a host.
 func isOrigin(u *url.URL) bool {
-	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && strings.TrimSuffix(u.String(), "/") == u.Scheme+"://"+u.Host
+	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" &&
+		strings.TrimSuffix(u.String(), "/") == u.Scheme+"://"+u.Host
 }
 
 // nameCharacters need no escaping in a file path, a URL or XML. A path element must not start with

@@ -50,13 +50,15 @@ func TestGet(t *testing.T) {
 			want           string
 			err            error
 		}{
-			{0, -1, "0123456789", nil}, {7, -1, "789", nil}, {2, 3, "234", nil}, {0, 10, "0123456789", nil}, {-4, 0, "6789", nil},
+			{0, -1, "0123456789", nil}, {7, -1, "789", nil}, {2, 3, "234", nil},
+			{0, 10, "0123456789", nil}, {-4, 0, "6789", nil},
 			{-11, 5, "0123456789", nil}, {5, 0, "", nil},
 			{0, 11, "", ErrShort}, {10, -1, "", ErrShort}, {11, 1, "", ErrShort}, {9, 2, "", ErrShort},
 		} {
 			data, got, err := b.Get(t.Context(), "a/b", c.offset, c.length)
 			if string(data) != c.want || !errors.Is(err, c.err) || len(data) > 0 && got != tag {
-				t.Errorf("Get(%d, %d) = %q, %s, %v, want %q, %s, %v", c.offset, c.length, data, got, err, c.want, tag, c.err)
+				t.Errorf("Get(%d, %d) = %q, %s, %v, want %q, %s, %v",
+					c.offset, c.length, data, got, err, c.want, tag, c.err)
 			}
 		}
 		put(t, b, "empty", "", When{})
@@ -167,12 +169,14 @@ func TestConcurrentConditionalPutsLoseNoUpdate(t *testing.T) {
 
 func TestInvalidNamesAreRejected(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, b Bucket) {
-		for _, name := range []string{"", ".", "..", "../a", "a/../../b", "/a", "a/", "a//b", ".lock", ".new/a", "a/.b", "a b", "a\x00",
+		for _, name := range []string{"", ".", "..", "../a", "a/../../b", "/a", "a/", "a//b", ".lock",
+			".new/a", "a/.b", "a b", "a\x00",
 			`a\b`, "é", strings.Repeat("a", maxNameBytes+1)} {
 			_, _, getErr := b.Get(t.Context(), name, 0, -1)
 			_, putErr := b.Put(t.Context(), name, nil, When{})
 			if deleteErr := b.Delete(t.Context(), name); getErr == nil || putErr == nil || deleteErr == nil {
-				t.Errorf("name %q: Get, Put, Delete = %v, %v, %v; want three errors", name, getErr, putErr, deleteErr)
+				t.Errorf("name %q: Get, Put, Delete = %v, %v, %v; want three errors",
+					name, getErr, putErr, deleteErr)
 			}
 		}
 		if all, err := b.List(t.Context(), "../"); all != nil || err != nil {

@@ -22,12 +22,14 @@ func TestServerRejectsWrongKeyAndSkewedClock(t *testing.T) {
 	b := mustOpen(t, server.Spec(""), "", func(name string) string {
 		return strings.Replace(server.Getenv(name), "secret", "guess", 1)
 	})
-	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil || !strings.Contains(err.Error(), "SignatureDoesNotMatch") {
+	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil ||
+		!strings.Contains(err.Error(), "SignatureDoesNotMatch") {
 		t.Errorf("Put with a wrong key = %v, want SignatureDoesNotMatch", err)
 	}
 	b = mustOpen(t, server.Spec(""), "", server.Getenv)
 	b.(*s3).now = func() time.Time { return time.Now().Add(-time.Hour) }
-	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil || !strings.Contains(err.Error(), "RequestTimeTooSkewed") {
+	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil ||
+		!strings.Contains(err.Error(), "RequestTimeTooSkewed") {
 		t.Errorf("Put with a clock an hour behind = %v, want RequestTimeTooSkewed", err)
 	}
 }
@@ -39,7 +41,8 @@ func TestRetriesHideInjectedFaults(t *testing.T) {
 	b := mustOpen(t, server.Spec("&timeout=2s"), "", server.Getenv)
 	b.(*s3).sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	tag := put(t, b, "number", "0", When{})
-	server.Fail(0.2, s3test.Busy, s3test.Broken, s3test.Lost, s3test.Lost, s3test.Lost, s3test.Lost, s3test.Conflict,
+	server.Fail(0.2, s3test.Busy, s3test.Broken, s3test.Lost, s3test.Lost, s3test.Lost, s3test.Lost,
+		s3test.Conflict,
 		s3test.Reset, s3test.Reset, s3test.Late)
 	for i := range 30 {
 		text := fmt.Sprint(i + 1)
@@ -47,7 +50,8 @@ func TestRetriesHideInjectedFaults(t *testing.T) {
 		if err != nil {
 			t.Fatalf("Put(%s) = %v, want nil because there is no other writer", text, err)
 		}
-		if data, got, err := b.Get(t.Context(), "number", 0, -1); string(data) != text || got != next || err != nil {
+		if data, got, err := b.Get(t.Context(), "number", 0, -1); string(data) != text ||
+			got != next || err != nil {
 			t.Fatalf("Get = %q, %s, %v, want %s, %s", data, got, err, text, next)
 		}
 		tag = next

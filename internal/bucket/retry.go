@@ -71,7 +71,8 @@ func isTemporary(err error) bool {
 	}
 	switch serverErr.status {
 	case http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests,
-		http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable,
+		http.StatusGatewayTimeout:
 		return true
 	}
 	return serverErr.Code == "RequestTimeout" // S3 sends this code with status 400

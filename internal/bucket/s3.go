@@ -60,7 +60,14 @@ func newS3(config s3Config) *s3 {
 	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // a signature is valid for only one host
 	}}
-	return &s3{s3Config: config, client: client, now: time.Now, sleep: wait.Sleep, jitter: rand.Float64, newWriteID: rand.Uint64}
+	return &s3{
+		s3Config:   config,
+		client:     client,
+		now:        time.Now,
+		sleep:      wait.Sleep,
+		jitter:     rand.Float64,
+		newWriteID: rand.Uint64,
+	}
 }
 
 func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
@@ -130,7 +137,12 @@ func (s *s3) Put(ctx context.Context, name string, data []byte, when When) (stri
 			name, len(data), int64(maxObjectBytes))
 	}
 	writeID := strconv.FormatUint(s.newWriteID(), 36)
-	req := request{method: http.MethodPut, name: name, body: data, header: map[string]string{writeIDHeader: writeID}}
+	req := request{
+		method: http.MethodPut,
+		name:   name,
+		body:   data,
+		header: map[string]string{writeIDHeader: writeID},
+	}
 	if when.Absent {
 		req.header["If-None-Match"] = "*"
 	} else if when.Tag != "" {
@@ -147,7 +159,11 @@ func (s *s3) Put(ctx context.Context, name string, data []byte, when When) (stri
 		}
 		// An earlier attempt without a response may have succeeded, and so made the condition
 		// false. Check whether the stored object has our write ID.
-		current, _, getErr := s.doWithRetries(ctx, request{method: http.MethodGet, name: name, header: map[string]string{"Range": "bytes=0-0"}})
+		current, _, getErr := s.doWithRetries(ctx, request{
+			method: http.MethodGet,
+			name:   name,
+			header: map[string]string{"Range": "bytes=0-0"},
+		})
 		if getErr == nil && current.header.Get(writeIDHeader) == writeID {
 			return current.header.Get("ETag"), nil
 		}
@@ -160,7 +176,8 @@ func (s *s3) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if _, _, err := s.doWithRetries(ctx, request{method: http.MethodDelete, name: name}); err != nil && !errors.Is(err, ErrAbsent) {
+	if _, _, err := s.doWithRetries(ctx, request{method: http.MethodDelete, name: name}); err != nil &&
+		!errors.Is(err, ErrAbsent) {
 		return fmt.Errorf("bucket: delete %s: %w", name, err)
 	}
 	return nil
@@ -190,7 +207,8 @@ func (s *s3) List(ctx context.Context, prefix string) ([]Object, error) {
 			return nil, fmt.Errorf("bucket: list %s: %w", prefix, err)
 		}
 		for _, o := range page.Contents {
-			if name, ok := strings.CutPrefix(o.Key, s.prefix); ok && strings.HasPrefix(name, prefix) && isValidName(name) {
+			if name, ok := strings.CutPrefix(o.Key, s.prefix); ok && strings.HasPrefix(name, prefix) &&
+				isValidName(name) {
 				objects = append(objects, Object{Name: name, Bytes: o.Size, Modified: o.LastModified})
 			}
 		}

@@ -45,7 +45,9 @@ func hang(req *http.Request) (*http.Response, error) {
 }
 
 // newScriptedBucket returns an S3 bucket that gets the given responses. Its write ID is always 7.
-func newScriptedBucket(t *testing.T, responses ...func(*http.Request) (*http.Response, error)) (*s3, *scriptedTransport) {
+func newScriptedBucket(
+	t *testing.T, responses ...func(*http.Request) (*http.Response, error),
+) (*s3, *scriptedTransport) {
 	b := mustOpen(t, "s3://logs?endpoint=http://s3.test", "", func(name string) string { return name }).(*s3)
 	b.newWriteID = func() uint64 { return 7 }
 	transport := &scriptedTransport{responses: responses}
@@ -71,19 +73,36 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 		tag              string
 		wantPrecondition bool // ErrPrecondition guarantees that nothing was written
 	}{
-		"precondition failed":                 {responses: sequence(preconditionFailed), requests: "PUT", wantPrecondition: true},
-		"precondition failed after 429":       {responses: sequence(respond(429, ""), preconditionFailed), requests: "PUT,PUT", wantPrecondition: true},
-		"a race":                              {responses: sequence(respond(409, ""), stored), requests: "PUT,PUT", tag: `"new"`},
-		"a race in every attempt":             {responses: sequence(respond(409, "")), requests: "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true},
-		"lost response, our object is stored": {responses: sequence(reset, preconditionFailed, ours), requests: "PUT,PUT," + probe, tag: `"new"`},
-		"timeout, another object is stored":   {responses: sequence(hang, preconditionFailed, theirs), requests: "PUT,PUT," + probe},
-		"server error, no object is stored":   {responses: sequence(busy, preconditionFailed, absent), requests: "PUT,PUT," + probe},
+		"precondition failed": {
+			responses: sequence(preconditionFailed), requests: "PUT", wantPrecondition: true,
+		},
+		"precondition failed after 429": {
+			responses: sequence(respond(429, ""), preconditionFailed), requests: "PUT,PUT", wantPrecondition: true,
+		},
+		"a race": {
+			responses: sequence(respond(409, ""), stored), requests: "PUT,PUT", tag: `"new"`,
+		},
+		"a race in every attempt": {
+			responses: sequence(respond(409, "")),
+			requests:  "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true,
+		},
+		"lost response, our object is stored": {
+			responses: sequence(reset, preconditionFailed, ours), requests: "PUT,PUT," + probe, tag: `"new"`,
+		},
+		"timeout, another object is stored": {
+			responses: sequence(hang, preconditionFailed, theirs), requests: "PUT,PUT," + probe,
+		},
+		"server error, no object is stored": {
+			responses: sequence(busy, preconditionFailed, absent), requests: "PUT,PUT," + probe,
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, transport := newScriptedBucket(t, c.responses...)
 			tag, err := b.Put(t.Context(), "a", []byte("x"), When{Tag: `"old"`})
-			if tag != c.tag || (err == nil) != (c.tag != "") || errors.Is(err, ErrPrecondition) != c.wantPrecondition {
-				t.Errorf("%s: Put = %q, %v; want the tag %q, ErrPrecondition: %v", name, tag, err, c.tag, c.wantPrecondition)
+			if tag != c.tag || (err == nil) != (c.tag != "") ||
+				errors.Is(err, ErrPrecondition) != c.wantPrecondition {
+				t.Errorf("%s: Put = %q, %v; want the tag %q, ErrPrecondition: %v",
+					name, tag, err, c.tag, c.wantPrecondition)
 			}
 			if got := strings.Join(transport.requests, ","); got != c.requests {
 				t.Errorf("%s: requests = %s, want %s", name, got, c.requests)
@@ -92,7 +111,9 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 	}
 }
 
-func sequence(responses ...func(*http.Request) (*http.Response, error)) []func(*http.Request) (*http.Response, error) {
+func sequence(
+	responses ...func(*http.Request) (*http.Response, error),
+) []func(*http.Request) (*http.Response, error) {
 	return responses
 }
 
@@ -115,7 +136,8 @@ func TestGetRetriesMismatchedResponses(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, transport := newScriptedBucket(t, wrong, right)
-			if data, _, err := b.Get(t.Context(), "a", 2, 5); string(data) != "23456" || err != nil || len(transport.requests) != 2 {
+			if data, _, err := b.Get(t.Context(), "a", 2, 5); string(data) != "23456" || err != nil ||
+				len(transport.requests) != 2 {
 				t.Errorf("%s, then a correct response: Get = %q, %v after %q; want 23456 after 2 requests", name, data, err, transport.requests)
 			}
 			b, _ = newScriptedBucket(t, wrong)
@@ -133,22 +155,26 @@ func TestRetriesStopAtLimitDeadlineOrPermanentError(t *testing.T) {
 		b.jitter = func() float64 { return 0.5 }
 		_, _, err := b.Get(t.Context(), "a", 0, -1)
 		want := maxAttempts*defaultTimeout + baseRetryDelay*(1<<(maxAttempts-1)-1)
-		if took := time.Since(start); !errors.Is(err, errTimeout) || len(transport.requests) != maxAttempts || took != want {
+		if took := time.Since(start); !errors.Is(err, errTimeout) ||
+			len(transport.requests) != maxAttempts || took != want {
 			t.Errorf("Get without a response = %v after %d attempts and %v, want errTimeout after %d and %v", err, len(transport.requests), took, maxAttempts, want)
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		start = time.Now()
-		if _, _, err := b.Get(ctx, "a", 0, -1); !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
+		if _, _, err := b.Get(ctx, "a", 0, -1); !errors.Is(err, context.DeadlineExceeded) ||
+			time.Since(start) != time.Second {
 			t.Errorf("Get with a 1s deadline = %v after %v, want DeadlineExceeded after 1s", err, time.Since(start))
 		}
 
 		denied := "<Error><Code>AccessDenied</Code><Message>not yours</Message></Error>"
 		b, transport = newScriptedBucket(t, respond(403, denied))
 		_, _, err = b.Get(t.Context(), "a", 0, -1)
-		if err == nil || !strings.Contains(err.Error(), "403 AccessDenied: not yours") || len(transport.requests) != 1 {
-			t.Errorf("denied Get = %v after %d attempts, want the server's message after 1", err, len(transport.requests))
+		if err == nil || !strings.Contains(err.Error(), "403 AccessDenied: not yours") ||
+			len(transport.requests) != 1 {
+			t.Errorf("denied Get = %v after %d attempts, want the server's message after 1",
+				err, len(transport.requests))
 		}
 		b, _ = newScriptedBucket(t, respond(404, "<html>no such page</html>"))
 		if _, _, err := b.Get(t.Context(), "a", 0, -1); err == nil || errors.Is(err, ErrAbsent) {

@@ -24,7 +24,8 @@ func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 			fmt.Fprintln(sum, code, c)
 		}
 	}
-	if got := fmt.Sprintf("%x", sum.Sum(nil)); known != 17048 || got != "a626ac20b444175a1ade7bec5dc0ed3b402b86c2023c07bc60baf4ffa103f2de" {
+	if got := fmt.Sprintf("%x", sum.Sum(nil)); known != 17048 ||
+		got != "a626ac20b444175a1ade7bec5dc0ed3b402b86c2023c07bc60baf4ffa103f2de" {
 		t.Errorf("the table has %d codes and the hash %s, want 17048 and a626ac20…", known, got)
 	}
 }
@@ -147,17 +148,21 @@ func TestReaderRejects(t *testing.T) {
 		{"lines that end with CR", "a\rb\r" + fridge1252, Encoding{}, "line 3: unknown encoding"},
 		{"Shift JIS", bikeSJIS, Encoding{}, "iconv -f CP932 -t UTF-8"},
 		{"GBK after much ASCII", ascii + errorGBK + ascii, Encoding{}, "line 20001: unknown encoding"},
-		{"one GBK word, repeated", strings.Repeat("\xb1\xb1\xbe\xa9\n", 500), Encoding{}, "line 1: unknown encoding"},
+		{"one GBK word, repeated", strings.Repeat("\xb1\xb1\xbe\xa9\n", 500), Encoding{},
+			"line 1: unknown encoding"},
 		{"default label on CP1251", arbat1251, Label("iso-8859-1"), "line 1: unknown encoding"},
 		{"UTF-8 and a bad byte", "Zürich\nab\xff\n", Encoding{}, "line 2: unknown encoding"},
 		{"UTF-8, then CP949", korean + ascii + koreanCP949, Encoding{}, "line 20002: the text at"},
-		{"CP949, then a bad byte", koreanCP949 + ascii + "\xff", Encoding{}, `line 20002: the text at "\xff" is not valid CP949`},
+		{"CP949, then a bad byte", koreanCP949 + ascii + "\xff", Encoding{},
+			`line 20002: the text at "\xff" is not valid CP949`},
 		{"declared UTF-8", koreanCP949, encodingNamed(t, "utf-8"), "is not valid UTF-8"},
 		{"a UTF-8 mark on CP949", "\ufeff" + koreanCP949, Encoding{}, "is not valid UTF-8"},
-		{"an undefined byte", "a\n\xe9\x81", encodingNamed(t, "cp1252"), `line 2: the text at "\x81" is not valid WINDOWS-1252`},
+		{"an undefined byte", "a\n\xe9\x81", encodingNamed(t, "cp1252"),
+			`line 2: the text at "\x81" is not valid WINDOWS-1252`},
 		{"an unpaired surrogate", "\xff\xfe\n\x00\x00\xd8a\x00", Encoding{}, "line 2: the text at"},
 		{"half a unit", "a\x00b\x00c", Encoding{}, "is not valid UTF-16LE"},
-		{"unsupported", "a\n" + errorGBK, Label("gb2312"), "line 2: the encoding GBK is not supported. Convert the file: iconv -f GBK"},
+		{"unsupported", "a\n" + errorGBK, Label("gb2312"),
+			"line 2: the encoding GBK is not supported. Convert the file: iconv -f GBK"},
 		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00", Encoding{}, "iconv -f UTF-32 "},
 		{"UTF-32 without a mark", "a\x00\x00\x00", Encoding{}, "iconv -f UTF-32LE "},
 	} {
@@ -220,7 +225,8 @@ func TestEncodingAliases(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"Shift_JIS": "iconv -f CP932 -t UTF-8", "big5": "iconv -f BIG5", "klingon": "unknown encoding", "": "unknown encoding",
+		"Shift_JIS": "iconv -f CP932 -t UTF-8", "big5": "iconv -f BIG5", "klingon": "unknown encoding",
+		"": "unknown encoding",
 	} {
 		if err := new(Encoding).Set(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Set(%q) = %v, want %s", name, err, want)
@@ -252,11 +258,14 @@ func TestDecodeLines(t *testing.T) {
 		firstKorean int
 	}{
 		{"CP949", "a\n" + koreanCP949 + chickenCP949, Encoding{}, "a\n" + korean + "치킨", 2},
-		{"mixed", "Köln Zürich\n" + korean + koreanCP949 + "21\xb0C\n", Encoding{}, "Köln Zürich\n" + korean + korean + "21\xb0C\n", 3},
+		{"mixed", "Köln Zürich\n" + korean + koreanCP949 + "21\xb0C\n", Encoding{},
+			"Köln Zürich\n" + korean + korean + "21\xb0C\n", 3},
 		{"GBK", errorGBK + "\n", Encoding{}, errorGBK + "\n", 0},
-		{"a line that looks Korean among GBK", errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n", Encoding{}, errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n", 0},
+		{"a line that looks Korean among GBK", errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n",
+			Encoding{}, errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n", 0},
 		{"declared", arbat1251 + "\n\x98\xe0\n", Label("cp1251"), "Арбат \n\x98\xe0\n", 0},
-		{"declared, with lines in UTF-8", arbat1251 + "\nКрасная площадь\n", Label("cp1251"), "Арбат \nКрасная площадь\n", 0},
+		{"declared, with lines in UTF-8", arbat1251 + "\nКрасная площадь\n", Label("cp1251"),
+			"Арбат \nКрасная площадь\n", 0},
 		{"default label", fridge1252 + "\nZürich", Label("iso-8859-1"), "Kühlschrank\nZürich", 0},
 		{"default label on cut UTF-8", "Zürich \xc3\n", Label("iso-8859-1"), "Zürich \xc3\n", 0},
 		{"unsupported", bikeSJIS, Label("sjis"), bikeSJIS, 0},

@@ -35,7 +35,8 @@ var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
 	next := 0
 	for code := range table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
-		if lead >= firstRow && trail >= firstRow || trail > 'Z' && trail < 'a' || trail > 'z' && trail < minLead {
+		if lead >= firstRow && trail >= firstRow || trail > 'Z' && trail < 'a' ||
+			trail > 'z' && trail < minLead {
 			continue
 		}
 		for next < len(inKSX1001) && inKSX1001[next] {

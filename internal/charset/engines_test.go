@@ -44,7 +44,8 @@ func TestIconvKnowsUnsupportedNames(t *testing.T) {
 		if (Encoding{name: name}).isSupported() {
 			continue
 		}
-		if output, err := exec.Command("iconv", "-f", strings.ToUpper(name), "-t", "UTF-8").CombinedOutput(); err != nil {
+		if output, err := exec.Command("iconv", "-f", strings.ToUpper(name), "-t", "UTF-8").
+			CombinedOutput(); err != nil {
 			t.Errorf("iconv -f %s: %v: %s", name, err, output)
 		}
 	}

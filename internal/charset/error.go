@@ -67,7 +67,8 @@ func (p Problem) String() string {
 	if p.Encoding.IsDeclared() {
 		return fmt.Sprintf(`the text at "%s" is not valid %s`, &excerpt, strings.ToUpper(p.Encoding.name))
 	}
-	return fmt.Sprintf(`unknown encoding: the text at "%s" is not UTF-8, and not clearly Korean CP949`, &excerpt)
+	return fmt.Sprintf(`unknown encoding: the text at "%s" is not UTF-8, and not clearly Korean CP949`,
+		&excerpt)
 }
 
 func iconvCommand(from string) string {

@@ -54,7 +54,8 @@ func New(text io.Reader) (*Reader, error) {
 		sample, _ = input.Peek(sampleBytes)
 	}
 	first := 1
-	if sep, rest, found := bytes.Cut(sample, []byte("\n")); found && len(sep) > 4 && strings.EqualFold(string(sep[:4]), "sep=") {
+	if sep, rest, found := bytes.Cut(sample, []byte("\n")); found && len(sep) > 4 &&
+		strings.EqualFold(string(sep[:4]), "sep=") {
 		input.Discard(len(sep) + 1)
 		sample, first = rest, 2
 	}

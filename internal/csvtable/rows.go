@@ -162,7 +162,8 @@ func (r *rowReader) readQuotedCell() (end int, err error) {
 		}
 		if end, ok := r.cellEnd(from); ok {
 			if bytes.Contains(r.row[valueStart:], []byte("\r\n")) {
-				r.row = append(r.row[:valueStart], strings.ReplaceAll(string(r.row[valueStart:]), "\r\n", "\n")...)
+				r.row = append(r.row[:valueStart],
+					strings.ReplaceAll(string(r.row[valueStart:]), "\r\n", "\n")...)
 			}
 			return end, nil
 		}

@@ -142,7 +142,8 @@ func TestCorpusThroughServer(t *testing.T) {
 		codes, last, body := readResponses(t, f.dial(t, firstRequest+r.bytes+lastRequest))
 		received, bodyErrs := f.recorded()
 		if len(received) == 0 || received[0] != (message{"POST", "/before", "a", "hi"}) {
-			t.Errorf("%q: the handler received %v, want the preceding request first and unchanged", r.bytes, received)
+			t.Errorf("%q: the handler received %v, want the preceding request first and unchanged",
+				r.bytes, received)
 		}
 		want := []int{200, status[r.code]}
 		switch {
@@ -159,7 +160,8 @@ func TestCorpusThroughServer(t *testing.T) {
 		}
 		if r.code == "ok" {
 			if len(received) != len(want) || len(bodyErrs) > 0 {
-				t.Errorf("%q: %d requests reached the handler, want %d; %v", r.bytes, len(received), len(want), bodyErrs)
+				t.Errorf("%q: %d requests reached the handler, want %d; %v",
+					r.bytes, len(received), len(want), bodyErrs)
 			}
 			continue
 		}
@@ -197,7 +199,8 @@ func TestLargeHeadsPassUpToTheLimit(t *testing.T) {
 // it, and the client could lose the response.
 func TestRejectedConnectionLingers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := newTestServer().start(t, Listener).dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
+		conn := newTestServer().start(t, Listener).
+			dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
 		time.Sleep(lingerTime / 2)
 		if _, err := conn.Write(make([]byte, 100_000)); err != nil {
 			t.Errorf("Write while the connection lingers = %v, want nil", err)
@@ -310,9 +313,10 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 // goodRequest generates a valid request, and the message that the handler must see.
 func goodRequest(t *rapid.T) (string, message) {
 	m := message{
-		Method: rapid.SampledFrom([]string{"GET", "POST", "PUT", "DELETE", "PATCH", "A", "LONG_METHOD-X"}).Draw(t, "method"),
-		Host:   rapid.StringMatching(`[a-z0-9-]{1,9}(\.[a-z0-9_]{1,9}){0,3}(:[1-9][0-9]{0,3})?`).Draw(t, "host"),
-		Body:   rapid.StringN(0, 300, 6000).Draw(t, "body"),
+		Method: rapid.SampledFrom([]string{"GET", "POST", "PUT", "DELETE", "PATCH", "A",
+			"LONG_METHOD-X"}).Draw(t, "method"),
+		Host: rapid.StringMatching(`[a-z0-9-]{1,9}(\.[a-z0-9_]{1,9}){0,3}(:[1-9][0-9]{0,3})?`).Draw(t, "host"),
+		Body: rapid.StringN(0, 300, 6000).Draw(t, "body"),
 	}
 	const target = `(/[a-z0-9._~!$&'()*+,;=:@-]{0,9}(%[0-9a-f]{2})?){1,3}(\?[a-z=&%/?]{0,9})?`
 	m.Target = rapid.StringMatching(target).Draw(t, "target")
@@ -391,7 +395,8 @@ func TestServerTimeoutsStillApply(t *testing.T) {
 		{"second target", strict, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET ", []int{200, 400}},
 		{"body", strict, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhell", []int{400}},
 		{"chunk size", strict, "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5", []int{400}},
-		{"trailer", strict, "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX: y\r\n", []int{400}},
+		{"trailer", strict,
+			"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX: y\r\n", []int{400}},
 		{"idle", idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", []int{200}},
 		{"idle in the method", idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET", []int{200}},
 	} {

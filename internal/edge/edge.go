@@ -104,48 +104,64 @@ func badRequest(code, detail string) *Refusal { return &Refusal{http.StatusBadRe
 
 // The reasons for which the scanner rejects a request.
 var (
-	badMethod        = badRequest("bad-method", "the method must be 1 to 32 uppercase letters, underscores or hyphens")
+	badMethod = badRequest("bad-method",
+		"the method must be 1 to 32 uppercase letters, underscores or hyphens")
 	methodNotAllowed = &Refusal{405, "method-not-allowed", "CONNECT and TRACE are not supported"}
 	badRequestLine   = badRequest("bad-request-line",
 		"the request line must be a method, a target and a version, separated by single spaces")
 	badTarget      = badRequest("bad-target", "the request target is malformed")
 	nonASCIITarget = badRequest("bad-target",
 		"non-ASCII characters in the URL must be percent-encoded; with curl, use -G --data-urlencode")
-	badVersion        = badRequest("bad-version", "the HTTP version is malformed")
-	unknownVersion    = &Refusal{505, "unsupported-version", "only HTTP/1.0 and HTTP/1.1 are supported"}
-	headTooLarge      = &Refusal{431, "head-too-large", "the request line and headers exceed 64 KiB"}
-	tooManyFields     = &Refusal{431, "too-many-fields", "the request has more than 100 header fields"}
-	bareLF            = badRequest("bare-lf", "a line ends with LF instead of CRLF")
-	bareCR            = badRequest("bare-cr", "a line contains a CR that is not followed by LF")
-	obsFold           = badRequest("obs-fold", "a header line starts with whitespace; line folding is not supported")
-	badFieldName      = badRequest("bad-field-name", "a header name is empty or contains an invalid character")
-	spaceBeforeColon  = badRequest("space-before-colon", "a header name has whitespace before its colon")
-	badFieldValue     = badRequest("bad-field-value", "a header value contains a control character")
-	missingHost       = badRequest("missing-host", "an HTTP/1.1 request must have a Host header")
-	duplicateHost     = badRequest("duplicate-host", "the request has more than one Host header")
-	badHost           = badRequest("bad-host", "the Host header is malformed")
-	hostMismatch      = badRequest("host-mismatch", "the host in the request target differs from the Host header")
-	badLength         = badRequest("bad-content-length", "Content-Length must be a single decimal number less than 2^63")
-	duplicateLength   = badRequest("duplicate-content-length", "the request has more than one Content-Length header")
-	badEncoding       = badRequest("bad-transfer-encoding", "Transfer-Encoding must appear only once, with the value chunked")
-	encodingInHTTP10  = badRequest("transfer-encoding-in-http10", "HTTP/1.0 does not support Transfer-Encoding")
-	lengthAndEncoding = badRequest("length-and-encoding", "the request has both Content-Length and Transfer-Encoding")
-	bodyInHTTP10      = badRequest("body-in-http10", "a GET, HEAD or DELETE request must not have a body in HTTP/1.0")
-	duplicateAuth     = badRequest("duplicate-authorization", "the request has more than one Authorization header")
-	duplicateField    = badRequest("duplicate-field", "the request repeats a header that may appear only once")
-	badExpect         = &Refusal{417, "bad-expect", "the only supported value of Expect is 100-continue"}
-	badTrailer        = badRequest("bad-trailer", "a trailer field is malformed or is not allowed in a trailer")
-	trailerTooLarge   = badRequest("trailer-too-large", "the trailer section is too large")
-	badChunk          = badRequest("bad-chunk", "the chunked encoding of the body is malformed")
-	badUpgrade        = badRequest("bad-upgrade", "a WebSocket upgrade requires exactly one Sec-WebSocket-Key header")
-	reservedField     = badRequest("reserved-field", "the Edge-Refused header is reserved for the gateway")
+	badVersion     = badRequest("bad-version", "the HTTP version is malformed")
+	unknownVersion = &Refusal{505, "unsupported-version", "only HTTP/1.0 and HTTP/1.1 are supported"}
+	headTooLarge   = &Refusal{431, "head-too-large", "the request line and headers exceed 64 KiB"}
+	tooManyFields  = &Refusal{431, "too-many-fields", "the request has more than 100 header fields"}
+	bareLF         = badRequest("bare-lf", "a line ends with LF instead of CRLF")
+	bareCR         = badRequest("bare-cr", "a line contains a CR that is not followed by LF")
+	obsFold        = badRequest("obs-fold",
+		"a header line starts with whitespace; line folding is not supported")
+	badFieldName = badRequest("bad-field-name",
+		"a header name is empty or contains an invalid character")
+	spaceBeforeColon = badRequest("space-before-colon", "a header name has whitespace before its colon")
+	badFieldValue    = badRequest("bad-field-value", "a header value contains a control character")
+	missingHost      = badRequest("missing-host", "an HTTP/1.1 request must have a Host header")
+	duplicateHost    = badRequest("duplicate-host", "the request has more than one Host header")
+	badHost          = badRequest("bad-host", "the Host header is malformed")
+	hostMismatch     = badRequest("host-mismatch",
+		"the host in the request target differs from the Host header")
+	badLength = badRequest("bad-content-length",
+		"Content-Length must be a single decimal number less than 2^63")
+	duplicateLength = badRequest("duplicate-content-length",
+		"the request has more than one Content-Length header")
+	badEncoding = badRequest("bad-transfer-encoding",
+		"Transfer-Encoding must appear only once, with the value chunked")
+	encodingInHTTP10 = badRequest("transfer-encoding-in-http10",
+		"HTTP/1.0 does not support Transfer-Encoding")
+	lengthAndEncoding = badRequest("length-and-encoding",
+		"the request has both Content-Length and Transfer-Encoding")
+	bodyInHTTP10 = badRequest("body-in-http10",
+		"a GET, HEAD or DELETE request must not have a body in HTTP/1.0")
+	duplicateAuth = badRequest("duplicate-authorization",
+		"the request has more than one Authorization header")
+	duplicateField = badRequest("duplicate-field",
+		"the request repeats a header that may appear only once")
+	badExpect  = &Refusal{417, "bad-expect", "the only supported value of Expect is 100-continue"}
+	badTrailer = badRequest("bad-trailer",
+		"a trailer field is malformed or is not allowed in a trailer")
+	trailerTooLarge = badRequest("trailer-too-large", "the trailer section is too large")
+	badChunk        = badRequest("bad-chunk", "the chunked encoding of the body is malformed")
+	badUpgrade      = badRequest("bad-upgrade",
+		"a WebSocket upgrade requires exactly one Sec-WebSocket-Key header")
+	reservedField = badRequest("reserved-field", "the Edge-Refused header is reserved for the gateway")
 )
 
 // refusals lists the reasons that can appear in a substitute head. Refused identifies them by their
 // Detail.
 var refusals = [...]*Refusal{
-	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion, unknownVersion, headTooLarge, tooManyFields,
-	bareLF, bareCR, obsFold, badFieldName, spaceBeforeColon, badFieldValue, missingHost, duplicateHost, badHost,
+	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion, unknownVersion,
+	headTooLarge, tooManyFields,
+	bareLF, bareCR, obsFold, badFieldName, spaceBeforeColon, badFieldValue, missingHost,
+	duplicateHost, badHost,
 	hostMismatch, badLength, duplicateLength, badEncoding, encodingInHTTP10, lengthAndEncoding, bodyInHTTP10,
 	duplicateAuth, duplicateField, badExpect, badTrailer, badUpgrade, reservedField,
 }

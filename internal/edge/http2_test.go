@@ -157,7 +157,8 @@ func TestHeaderTimeoutBeforeProtocolIsKnown(t *testing.T) {
 			io.WriteString(conn, request[sent:])
 			synctest.Wait()
 			if received, _ := f.recorded(); len(received) > 0 {
-				t.Errorf("after %q and the header timeout, the handler got %v, want no request", request[:sent], received)
+				t.Errorf("after %q and the header timeout, the handler got %v, want no request",
+					request[:sent], received)
 			}
 		})
 	}

@@ -8,7 +8,8 @@ import (
 
 // The reasons for which Path rejects a request.
 var (
-	pathBadEscape      = badRequest("path-bad-escape", "the path contains a '%' that is not followed by two hexadecimal digits")
+	pathBadEscape = badRequest("path-bad-escape",
+		"the path contains a '%' that is not followed by two hexadecimal digits")
 	pathEncodedSlash   = badRequest("path-encoded-slash", "the path contains an encoded slash (%2F)")
 	pathBackslash      = badRequest("path-backslash", "the path contains a backslash")
 	pathControl        = badRequest("path-control", "the path contains a control character")

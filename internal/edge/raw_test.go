@@ -75,7 +75,9 @@ func escapesDirectory(target, normalized string) bool {
 
 func TestRawPathPreventsTraversal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		pieces := rapid.SliceOfN(rapid.SampledFrom([]string{"/", "a", ".", "..", "%2e", "%2f", "%5c", "%25", "2e", "5c", "2f", ";", "%3b"}), 0, 10)
+		pieces := rapid.SliceOfN(rapid.SampledFrom([]string{
+			"/", "a", ".", "..", "%2e", "%2f", "%5c", "%25", "2e", "5c", "2f", ";", "%3b",
+		}), 0, 10)
 		target := "/a/" + strings.Join(pieces.Draw(t, "pieces"), "")
 		if normalized, err := RawPath(target); err == nil && escapesDirectory(target, normalized) {
 			t.Fatalf("RawPath(%q) = %q, want an error because the path can escape /a/", target, normalized)

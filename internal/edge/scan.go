@@ -319,7 +319,8 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 		}
 	case len("transfer-encoding"):
 		if equalsLower(name, "transfer-encoding") {
-			return s.checkSingleField(hasEncoding, badEncoding, equalsLower(value, "chunked") && !hasTab(line), badEncoding)
+			return s.checkSingleField(hasEncoding, badEncoding,
+				equalsLower(value, "chunked") && !hasTab(line), badEncoding)
 		}
 	}
 	return s.checkOtherField(name, value)
@@ -327,7 +328,9 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 
 // checkSingleField records a field that may occur only once. It returns ifDuplicate if the field
 // has already occurred, and ifInvalid if valid is false.
-func (s *scanner) checkSingleField(field fieldSet, ifDuplicate *Refusal, valid bool, ifInvalid *Refusal) *Refusal {
+func (s *scanner) checkSingleField(
+	field fieldSet, ifDuplicate *Refusal, valid bool, ifInvalid *Refusal,
+) *Refusal {
 	if s.has&field != 0 {
 		return ifDuplicate
 	}
@@ -343,7 +346,8 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 	switch len(name) {
 	case len("expect"):
 		if equalsLower(name, "expect") {
-			return s.checkSingleField(hasExpect, duplicateField, equalsLower(value, "100-continue"), badExpect)
+			return s.checkSingleField(hasExpect, duplicateField,
+				equalsLower(value, "100-continue"), badExpect)
 		}
 	case len("trailer"): // and upgrade
 		switch {

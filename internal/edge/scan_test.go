@@ -97,7 +97,9 @@ func inOnePiece(n int) int { return n }
 
 func TestScannerClassifiesTheCorpus(t *testing.T) {
 	for _, r := range loadCorpus(t) {
-		for _, cut := range []func(int) int{inOnePiece, func(int) int { return 1 }, func(n int) int { return min(n, 7) }} {
+		for _, cut := range []func(int) int{inOnePiece, func(int) int { return 1 }, func(n int) int {
+			return min(n, 7)
+		}} {
 			messages, passed, code := scanAll(r.bytes, cut)
 			if r.code == "ok" {
 				if code != "" || passed != len(r.bytes) || len(messages) != 1 {
@@ -163,7 +165,9 @@ func TestScannerSizeLimits(t *testing.T) {
 		{"largest length", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9223372036854775807\r\n\r\n", ""},
 		{"largest chunk", chunked + "7fffFFFF\r\n", ""},
 	} {
-		for _, cut := range []func(int) int{inOnePiece, func(n int) int { return min(n, 1000) }, func(int) int { return 1 }} {
+		for _, cut := range []func(int) int{
+			inOnePiece, func(n int) int { return min(n, 1000) }, func(int) int { return 1 },
+		} {
 			if _, _, code := scanAll(c.stream, cut); code != c.want {
 				t.Errorf("%s of %d bytes: refused with %q, want %q", c.name, len(c.stream), code, c.want)
 			}
@@ -283,14 +287,17 @@ func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 		}
 	}
 	if accepted < mutants/20 {
-		t.Errorf("%d of %d mutants were accepted, want at least 5%% for the test to be meaningful", accepted, mutants)
+		t.Errorf("%d of %d mutants were accepted, want at least 5%% for the test to be meaningful",
+			accepted, mutants)
 	}
 }
 
 // mutate changes a few bytes.
 func mutate(rng *rand.Rand, s string) string {
-	words := []string{"\r\n", "\n", "\r", " ", "\t", "\x00", ":", ",", "chunked", "Content-Length: 1\r\n", "0", "5", "a", "%",
-		"/", "Transfer-Encoding: chunked\r\n", "Host: a\r\n", "0\r\n\r\n", ";", "\x80", "HTTP/1.0", "_", "#", "@", "[", "http://a"}
+	words := []string{"\r\n", "\n", "\r", " ", "\t", "\x00", ":", ",", "chunked",
+		"Content-Length: 1\r\n", "0", "5", "a", "%",
+		"/", "Transfer-Encoding: chunked\r\n", "Host: a\r\n", "0\r\n\r\n", ";", "\x80", "HTTP/1.0",
+		"_", "#", "@", "[", "http://a"}
 	b := []byte(s)
 	at := rng.IntN(len(b) + 1)
 	word := words[rng.IntN(len(words))]
@@ -325,7 +332,8 @@ func TestSubstituteIsARequest(t *testing.T) {
 			continue
 		}
 		if got := Refused(req); got == nil || got.Code != r.code || !req.Close {
-			t.Errorf("%q becomes %q: Refused = %v, Close %v; want %q and true", r.bytes, stream, got, req.Close, r.code)
+			t.Errorf("%q becomes %q: Refused = %v, Close %v; want %q and true",
+				r.bytes, stream, got, req.Close, r.code)
 		}
 	}
 }

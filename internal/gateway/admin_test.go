@@ -83,16 +83,20 @@ func changeUnderLoad(callers []servetest.Client, change func(), checkReply func(
 // The admin API needs an operator's own token on both ports.
 func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "")}, env: stringMap{"ADMIN_ADDR": "127.0.0.1:0"}})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": textService(t, "")}, env: stringMap{"ADMIN_ADDR": "127.0.0.1:0"},
+		})
 		upstream := g.Bearer(t.auth.upstreamToken(t.auth.mint("root", time.Hour, AdminScope)))
 		for _, base := range []string{g.URL, g.adminURL} {
 			for pattern := range g.adminAPI.Routes() {
 				method, path, _ := strings.Cut(strings.Replace(pattern, "{route}", "chat", 1), " ")
 				g.Do(method, base+path, "{}").WantProblem(401, "unauthenticated")
-				g.asUser("minji", "chat", "administrator").Do(method, base+path, "{}").WantProblem(403, "scope-missing")
+				g.asUser("minji", "chat", "administrator").Do(method, base+path, "{}").WantProblem(403,
+					"scope-missing")
 				upstream.Do(method, base+path, "{}").WantProblem(403, "scope-missing")
 				if method != "GET" {
-					g.operator().Do(method, base+path, "{}", "Origin", foreignOrigin).WantProblem(403, "cross-origin")
+					g.operator().Do(method, base+path, "{}", "Origin", foreignOrigin).
+						WantProblem(403, "cross-origin")
 				}
 			}
 			g.operator().Get(base + "/admin/routes").Want(200)
@@ -119,7 +123,8 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 		ana.Put(switches, `{"mode":"on"}`, "If-Match", `""`).WantProblem(412, "changed-meanwhile")
 		ana.Put(switches, `{"mode":"on"}`, "If-Match", `"nonsense"`).WantProblem(400, "if-match-invalid")
 		for _, body := range []string{
-			`{"mode":"sideways"}`, `{"mode":"static","status":99}`, `{"mode":"off","expires":"1999-01-01T00:00:00Z"}`,
+			`{"mode":"sideways"}`, `{"mode":"static","status":99}`,
+			`{"mode":"off","expires":"1999-01-01T00:00:00Z"}`,
 		} {
 			ana.Put(switches, body).WantProblem(400, "change-invalid")
 		}
@@ -217,11 +222,12 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 		// step performs a step under load, and returns the indexes of the callers that then reach
 		// the candidate.
 		step := func(body string) (onCandidate []int) {
-			changeUnderLoad(callers, func() { g.changeRoute("POST", "chat/canary", body) }, func(r *servetest.Reply) {
-				if r.Body != "primary" && r.Body != "candidate" {
-					t.Errorf("during %s: got %v, want a response from the primary or the candidate", body, r)
-				}
-			})
+			changeUnderLoad(callers,
+				func() { g.changeRoute("POST", "chat/canary", body) }, func(r *servetest.Reply) {
+					if r.Body != "primary" && r.Body != "candidate" {
+						t.Errorf("during %s: got %v, want a response from the primary or the candidate", body, r)
+					}
+				})
 			sides := chatResponses(callers)
 			if again := chatResponses(callers); !slices.Equal(sides, again) {
 				t.Errorf("after %s the callers reached %v and then %v, want the same sides", body, sides, again)
@@ -256,7 +262,8 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 				before = after
 			}
 			if after := step(`{"do":"rollback"}`); len(after) > 0 {
-				t.Errorf("after the rollback from %s the candidate has callers %v, want none", steps[last].body, after)
+				t.Errorf("after the rollback from %s the candidate has callers %v, want none",
+					steps[last].body, after)
 			}
 		}
 	})
@@ -361,7 +368,9 @@ func TestCanaryCountsFailuresOfStoppedPrimary(t *testing.T) {
 func TestCanarySurvivesRestart(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		primary := textService(t, "primary")
-		s := gatewaySetup{targets: targets{"chat": primary, "geo": primary}, env: stringMap{"DATA_DIR": t.TempDir()}}
+		s := gatewaySetup{
+			targets: targets{"chat": primary, "geo": primary}, env: stringMap{"DATA_DIR": t.TempDir()},
+		}
 		g := startGateway(t, s)
 		g.startCanary("chat", textService(t, "candidate"), 50)
 		g.changeRoute("PUT", "geo/switch", `{"mode":"off"}`)
@@ -455,7 +464,9 @@ func TestSwitchReplicatesToPeers(t *testing.T) {
 // startWithPeer runs a gateway that has one peer.
 func startWithPeer(t *testWorld, name, peer string, chat *url.URL) *testGateway {
 	return startGateway(t, gatewaySetup{targets: targets{"chat": chat},
-		env: stringMap{"GATEWAY_ID": name, "PEERS": peer + "=http://" + peer, "PEER_SECRET": "sixteen bytes or more"}})
+		env: stringMap{
+			"GATEWAY_ID": name, "PEERS": peer + "=http://" + peer, "PEER_SECRET": "sixteen bytes or more",
+		}})
 }
 
 // Reads are redirected to the same path of the CDN. Writes, the CDN's own requests and other paths stay.

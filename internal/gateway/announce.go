@@ -61,7 +61,8 @@ func (d *Development) welcomeText(users []*demoUser, services []*Backend, docsPa
 	fmt.Fprintf(&text, "\ndongne is up: %s (press Ctrl-C to stop)\n", d.url())
 	for _, user := range users {
 		if errors.Is(user.loginErr, errUnauthorized) { // the password was changed, or the file was recreated
-			fmt.Fprintf(&text, "  the password of %s does not match the one in %s\n", user.Login.Login, logins)
+			fmt.Fprintf(&text, "  the password of %s does not match the one in %s\n",
+				user.Login.Login, logins)
 			continue
 		}
 		fmt.Fprintf(&text, "  log in as %-6s with %s\n", user.Login.Login, user.Password)
@@ -90,7 +91,8 @@ func (d *Development) welcomeText(users []*demoUser, services []*Backend, docsPa
 		if len(users) == 0 {
 			suggestion.accountHint = ""
 		}
-		fmt.Fprintf(&text, "  %s/%-7s %s%s\n", d.url(), suggestion.service+"/", suggestion.description, suggestion.accountHint)
+		fmt.Fprintf(&text, "  %s/%-7s %s%s\n",
+			d.url(), suggestion.service+"/", suggestion.description, suggestion.accountHint)
 		shown++
 	}
 	fmt.Fprintf(&text, "API reference: %s%s\n", d.url(), docsPath)

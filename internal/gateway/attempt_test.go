@@ -24,7 +24,9 @@ import (
 )
 
 // newTestProxy returns a proxy that connects to its upstreams with dial.
-func newTestProxy(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Proxy {
+func newTestProxy(
+	t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error),
+) *Proxy {
 	t.Helper()
 	r.Upstream = &url.URL{Scheme: "http", Host: "a"}
 	router := &Router{Sessions: &Sessions{}, dial: dial, retryBudget: quota.Budget{Start: time.Now()}}
@@ -109,9 +111,12 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 					time.Sleep(timeout) // let the upstreams' goroutines exit
 				}()
 				start := time.Now()
-				status, _, _ := forwardRequest(proxy, httptest.NewRequest(c.method, "/chat/", strings.NewReader("x")))
-				if took := time.Since(start); status != http.StatusGatewayTimeout || took != timeout || dials != c.dials {
-					t.Errorf("got %d after %v and %d dials, want 504 after %v and %d dials", status, took, dials, timeout, c.dials)
+				status, _, _ := forwardRequest(proxy,
+					httptest.NewRequest(c.method, "/chat/", strings.NewReader("x")))
+				if took := time.Since(start); status != http.StatusGatewayTimeout || took != timeout ||
+					dials != c.dials {
+					t.Errorf("got %d after %v and %d dials, want 504 after %v and %d dials",
+						status, took, dials, timeout, c.dials)
 				}
 			})
 		})
@@ -230,7 +235,9 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 			route := Route{Name: "chat", Timeout: timeout, MaxBodyBytes: 100, KeepPrefix: true,
 				Retries: Retries{Attempts: 1 + rng.IntN(3), MaxBodyBytes: 10}}
 			for i, host := range []string{"a", "b", "c"}[:1+rng.IntN(3)] {
-				upstreams[host+":80"] = &flakyUpstream{arrived: arrived, mu: &mu, dialHangs: rng.IntN(2) == 0, up: rng.IntN(2) == 0}
+				upstreams[host+":80"] = &flakyUpstream{
+					arrived: arrived, mu: &mu, dialHangs: rng.IntN(2) == 0, up: rng.IntN(2) == 0,
+				}
 				if i > 0 {
 					route.Replicas = append(route.Replicas, &url.URL{Scheme: "http", Host: host})
 				}
@@ -243,7 +250,9 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 				}
 			}
 			synctest.Wait()
-			proxy := newTestProxy(t, route, func(ctx context.Context, _, addr string) (net.Conn, error) { return upstreams[addr].dial(ctx) })
+			proxy := newTestProxy(t, route, func(ctx context.Context, _, addr string) (net.Conn, error) {
+				return upstreams[addr].dial(ctx)
+			})
 			var clients sync.WaitGroup
 			for client := range 4 {
 				rng := rand.New(rand.NewPCG(seed, uint64(10+client)))
@@ -251,7 +260,8 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 					for n := range 25 {
 						time.Sleep(time.Duration(rng.IntN(400)) * time.Millisecond)
 						method := []string{"GET", "PUT", "POST", "POST", "PATCH"}[rng.IntN(5)]
-						path := []string{"/ok", "/ok", "/ok", "/ok", "/reset", "/half", "/slow", "/never", "/500", "/502", "/503"}[rng.IntN(11)]
+						path := []string{"/ok", "/ok", "/ok", "/ok", "/reset", "/half", "/slow",
+							"/never", "/500", "/502", "/503"}[rng.IntN(11)]
 						r, body := httptest.NewRequest(method, path, nil), (*slowBody)(nil)
 						if rng.IntN(4) == 0 {
 							body = &slowBody{remaining: rng.IntN(8)}
@@ -265,7 +275,8 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 						}
 						start := time.Now()
 						status, code, respondedAt := forwardRequest(proxy, r)
-						summary := fmt.Sprintf("seed %d: %s %s (key %v) returned %d %s", seed, method, path, keyed, status, code)
+						summary := fmt.Sprintf("seed %d: %s %s (key %v) returned %d %s",
+							seed, method, path, keyed, status, code)
 						if body != nil {
 							start = body.eofAt // zero if the response started before the body ended
 						}
@@ -281,7 +292,8 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 							for host, u := range upstreams {
 								u.stateMu.Lock()
 								if upFor := respondedAt.Sub(u.since); u.up && upFor > time.Second {
-									t.Errorf("%s, want a closed circuit because %s has been up for %v", summary, host, upFor)
+									t.Errorf("%s, want a closed circuit because %s has been up for %v",
+										summary, host, upFor)
 								}
 								u.stateMu.Unlock()
 							}

@@ -180,7 +180,9 @@ func Build(ctx context.Context, module, dir string, services []string, console *
 }
 
 // runGoBuild runs "go build" once, with vcs as the value of -buildvcs.
-func runGoBuild(ctx context.Context, vcs, module, dir string, services []string, progress *buildProgress) error {
+func runGoBuild(
+	ctx context.Context, vcs, module, dir string, services []string, progress *buildProgress,
+) error {
 	args := []string{"build", "-v", "-buildvcs=" + vcs, "-o", dir + string(filepath.Separator)}
 	args = append(args, importPaths(module, services)...)
 	cmd := goCommand(ctx, args...)

@@ -47,7 +47,10 @@ main.go:1
 // The build's status line stays below all other output, and is removed when the build ends.
 func TestBuildProgressOnTerminal(t *testing.T) {
 	var screen bytes.Buffer
-	p := &buildProgress{console: &Console{terminalOut: &screen}, dir: t.TempDir(), services: []string{"chat"}, stop: func() {}, total: 2}
+	p := &buildProgress{
+		console: &Console{terminalOut: &screen}, dir: t.TempDir(), services: []string{"chat"},
+		stop: func() {}, total: 2,
+	}
 	for _, part := range []string{"internal/bytea", "lg\n# dongne/chat\nchat/main.go:1:1: wrong\ndongne/chat\n"} {
 		p.Write([]byte(part))
 	}
@@ -62,10 +65,13 @@ func TestBuildProgressOnTerminal(t *testing.T) {
 		visible = append(visible, strings.Split(versions[len(versions)-1], ", ")[0])
 	}
 	want := []string{"building chat: the first build takes a few minutes", "more", ""}
-	if diff := cmp.Diff(want, visible); diff != "" || !strings.Contains(screen.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
-		t.Errorf("visible lines (-want +got):\n%s\nwant a status line with 2 of 2 packages in %q", diff, screen.String())
+	if diff := cmp.Diff(want, visible); diff != "" ||
+		!strings.Contains(screen.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
+		t.Errorf("visible lines (-want +got):\n%s\nwant a status line with 2 of 2 packages in %q",
+			diff, screen.String())
 	}
-	if got := p.errorText(); got != "see above" || !strings.HasSuffix(screen.String(), "chat/main.go:1:1: wrong\n") {
+	if got := p.errorText(); got != "see above" ||
+		!strings.HasSuffix(screen.String(), "chat/main.go:1:1: wrong\n") {
 		t.Errorf("errorText() = %q with the terminal output %q, want \"see above\" and the compiler's error", got, screen.String())
 	}
 	p.console = &Console{}

@@ -37,7 +37,8 @@ func startWithCORSRoutes(t *testWorld, host string) *testGateway {
 		w.Header().Set("X-Total", "3")
 		io.WriteString(w, r.Header.Get("Origin"))
 	}).String()
-	return startGateway(t, gatewaySetup{env: stringMap{"HOST": host}, targets: targets{"chat": headerEchoService(t)}, routes: `{"routes":{
+	return startGateway(t, gatewaySetup{env: stringMap{"HOST": host},
+		targets: targets{"chat": headerEchoService(t)}, routes: `{"routes":{
 		"chat": {"origins":["` + partnerOrigin + `"]},
 		"named": {"upstream":"` + permissive + `","origins":["` + partnerOrigin + `"],"auth":"required"},
 		"all": {"upstream":"` + permissive + `","origins":["*"]},
@@ -111,14 +112,17 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 		} {
 			reply := g.fromOrigin(c.origin).Do(c.method, c.path, "x", c.credentials...).Want(c.status)
 			if got := corsSummary(reply); got != c.want {
-				t.Errorf("%v from %s with %.20q: CORS headers = %q, want %q", reply, c.origin, c.credentials, got, c.want)
+				t.Errorf("%v from %s with %.20q: CORS headers = %q, want %q",
+					reply, c.origin, c.credentials, got, c.want)
 			}
 			exposed := reply.Header.Get("Access-Control-Expose-Headers")
 			if c.status == 200 && c.path != "/chat/" && !strings.Contains(exposed, "X-Total") {
-				t.Errorf("%s %s from %s: exposed headers = %q, want X-Total among them", c.method, c.path, c.origin, exposed)
+				t.Errorf("%s %s from %s: exposed headers = %q, want X-Total among them",
+					c.method, c.path, c.origin, exposed)
 			}
 		}
-		g.sendRaw(requestHead("GET /all/", websocketHeaders, "Origin: "+foreignOrigin, "Cookie: "+cookie[1])).readReply().
+		g.sendRaw(requestHead("GET /all/", websocketHeaders, "Origin: "+foreignOrigin,
+			"Cookie: "+cookie[1])).readReply().
 			WantProblem(403, "cross-origin")
 	})
 }
@@ -128,11 +132,14 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 func TestAllowedRequestLooksSameOriginToService(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithCORSRoutes(t, "127.0.0.1")
-		sameOrigin := "Origin: " + g.router.Proxy("chat").Backend.address.String() + "\r\nSec-Fetch-Site: same-origin"
+		sameOrigin := "Origin: " + g.router.Proxy("chat").Backend.address.String() +
+			"\r\nSec-Fetch-Site: same-origin"
 		g.fromOrigin(partnerOrigin).Post("/chat/", nil).WantText(sameOrigin)
 		g.fromOrigin(localOrigin).Post("/chat/", nil).WantText(sameOrigin)
-		g.fromOrigin(foreignOrigin).Post("/chat/", nil, "Authorization", t.auth.bearer("minji")).WantText(sameOrigin)
-		g.fromOrigin(foreignOrigin).Post("/chat/", nil).WantText("Origin: " + foreignOrigin + "\r\nSec-Fetch-Site: cross-site")
+		g.fromOrigin(foreignOrigin).Post("/chat/", nil, "Authorization", t.auth.bearer("minji")).
+			WantText(sameOrigin)
+		g.fromOrigin(foreignOrigin).Post("/chat/", nil).
+			WantText("Origin: " + foreignOrigin + "\r\nSec-Fetch-Site: cross-site")
 	})
 }
 
@@ -144,7 +151,8 @@ func TestCrossSiteFormReachesPublicRoute(t *testing.T) {
 			r.ParseForm()
 			http.Redirect(w, r, "/thanks?order="+r.PostForm.Get("order"), http.StatusSeeOther)
 		}).String()
-		g := startGateway(t, gatewaySetup{routes: `{"routes":{"shop": {"upstream":"` + shop + `","path":"/","auth":"required"},
+		g := startGateway(t,
+			gatewaySetup{routes: `{"routes":{"shop": {"upstream":"` + shop + `","path":"/","auth":"required"},
 		"paid": {"upstream":"` + shop + `","keep_prefix":true}}}`})
 		for _, origin := range []string{"https://pay.example", "null"} {
 			page, order := g.fromOrigin(origin).With("Sec-Fetch-Mode", "navigate"), url.Values{"order": {"7"}}

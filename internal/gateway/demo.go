@@ -82,7 +82,8 @@ func runDemoRequests(ctx context.Context, users []*demoUser, backends []*Backend
 		if userIndex < 0 || b == nil {
 			return fmt.Errorf("line %d: unknown user %q or unknown service %q", len(ids), login, service)
 		}
-		if err := users[userIndex].send(ctx, b, "POST", "/"+path, json.RawMessage(body), &created); err != nil {
+		if err := users[userIndex].send(ctx, b, "POST", "/"+path, json.RawMessage(body),
+			&created); err != nil {
 			return fmt.Errorf("line %d: %w", len(ids), err)
 		}
 		ids = append(ids, created.ID)
@@ -104,7 +105,10 @@ func (u *demoUser) logIn(ctx context.Context, auth *Backend) error {
 	var tokens struct {
 		Access string `json:"access_token"`
 	}
-	err := u.send(ctx, auth, "POST", "/login", map[string]string{"login": u.Login.Login, "password": u.Password}, &tokens)
+	err := u.send(ctx, auth, "POST", "/login", map[string]string{
+		"login":    u.Login.Login,
+		"password": u.Password,
+	}, &tokens)
 	u.token = tokens.Access
 	return err
 }
@@ -120,7 +124,8 @@ func (u *demoUser) send(ctx context.Context, service *Backend, method, path stri
 	if u.token != "" {
 		header.Set("Authorization", "Bearer "+u.token)
 	}
-	response, data, err := send(ctx, service, method, "http://"+service.Name+path, header, encode(body), 1<<20)
+	response, data, err := send(ctx, service, method, "http://"+service.Name+path, header,
+		encode(body), 1<<20)
 	if err != nil {
 		return err
 	}

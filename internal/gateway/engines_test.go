@@ -26,7 +26,9 @@ func TestMetricsPassPromtool(t *testing.T) {
 	if out, err := check(body); err != nil || out != "" {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
-	for _, mutant := range []string{"gateway_requests 1\n", "# HELP a_total A.\n# TYPE a_total counter\na_total{b=\"c} 1\n"} {
+	for _, mutant := range []string{
+		"gateway_requests 1\n", "# HELP a_total A.\n# TYPE a_total counter\na_total{b=\"c} 1\n",
+	} {
 		if _, err := check(body + mutant); err == nil {
 			t.Errorf("promtool accepted the invalid metrics %q, want an error", mutant)
 		}

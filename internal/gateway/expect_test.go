@@ -39,10 +39,12 @@ func TestRejectionDoesNotWaitForBody(t *testing.T) {
 		for _, body := range bodyHeaders {
 			g.sendRaw(requestHead("POST /chat/", body, expectContinue)).readReply().Want(401)
 			for _, expect := range []string{expectContinue, "X-No-Expect: 1"} {
-				g.sendRaw(requestHead("POST /private/", body, expect)).readReply().WantProblem(401, "unauthenticated")
+				g.sendRaw(requestHead("POST /private/", body, expect)).readReply().WantProblem(401,
+					"unauthenticated")
 				g.sendRaw(requestHead("POST /nowhere/", body, expect)).readReply().Want(404)
 				if strings.HasPrefix(body, "Content-Length") {
-					g.sendRaw(requestHead("POST /small/", body, expect)).readReply().WantProblem(413, "body-too-large")
+					g.sendRaw(requestHead("POST /small/", body, expect)).readReply().
+						WantProblem(413, "body-too-large")
 				}
 			}
 		}
@@ -141,7 +143,9 @@ func TestExpectContinue(t *testing.T) {
 			}
 			echoExpectAndBody(w, r)
 		})
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": startService(t, echoExpectAndBody), "old": ignoring, "odd": rejecting}})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": startService(t, echoExpectAndBody), "old": ignoring, "odd": rejecting},
+		})
 		for _, c := range []struct {
 			path, want string
 			wait       time.Duration
@@ -192,7 +196,8 @@ func TestExpectContinueRetries(t *testing.T) {
 					}
 					w.WriteHeader(http.StatusServiceUnavailable)
 				}))
-				conn := g.sendRaw(requestHead("PUT /chat/", fmt.Sprint("Content-Length: ", len(c.body)), expectContinue))
+				conn := g.sendRaw(requestHead("PUT /chat/",
+					fmt.Sprint("Content-Length: ", len(c.body)), expectContinue))
 				conn.wantResponse(100)
 				conn.send(c.body)
 				conn.readReply().Want(c.status).WantBody(c.want)

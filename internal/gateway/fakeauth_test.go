@@ -50,8 +50,9 @@ func newFakeAuth(t *testWorld, seed byte) *fakeAuth {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &fakeAuth{key: key, refreshes: stringMap{}, requestCounts: map[string]int{}, tokenLifetime: 5 * time.Minute,
-		changed: make(chan struct{}), forcedStatus: map[string]int{}}
+	a := &fakeAuth{key: key, refreshes: stringMap{}, requestCounts: map[string]int{},
+		tokenLifetime: 5 * time.Minute,
+		changed:       make(chan struct{}), forcedStatus: map[string]int{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /.well-known/oauth-authorization-server", func(w http.ResponseWriter, r *http.Request) {
 		json.NewEncoder(w).Encode(map[string]string{"issuer": fakeIssuer})
@@ -66,7 +67,9 @@ func newFakeAuth(t *testWorld, seed byte) *fakeAuth {
 	mux.HandleFunc("GET /revocations", a.streamRevocations)
 	mux.HandleFunc("GET /revocations/sessions/{session}", a.sessionStatus)
 	mux.HandleFunc("POST /login", a.logIn)
-	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(http.StatusNoContent)
+	})
 	mux.HandleFunc("POST /oauth2/token", a.refresh)
 	mux.HandleFunc("GET /userinfo", a.userInfo)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -205,7 +208,9 @@ func (a *fakeAuth) sessionStatus(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.requestCounts["/revocations/sessions"]++
-	member := slices.ContainsFunc(r.URL.Query()["group"], func(g string) bool { return slices.Contains(a.groups, g) })
+	member := slices.ContainsFunc(r.URL.Query()["group"], func(g string) bool {
+		return slices.Contains(a.groups, g)
+	})
 	json.NewEncoder(w).Encode(map[string]bool{"active": true, "in_group": member})
 }
 
@@ -249,7 +254,9 @@ func (a *fakeAuth) refresh(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.refreshes[next] = next + "x"
-	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign("minji", a.tokenLifetime), "refresh_token": next})
+	json.NewEncoder(w).Encode(map[string]string{
+		"access_token": a.sign("minji", a.tokenLifetime), "refresh_token": next,
+	})
 }
 
 // userInfo returns a.profile for every user.
@@ -274,7 +281,8 @@ func (a *fakeAuth) streamRevocations(w http.ResponseWriter, r *http.Request) {
 		revoked, changed := a.revoked, a.changed
 		a.mu.Unlock()
 		for ; sent < len(revoked); sent++ {
-			fmt.Fprintf(w, "event: revocation\ndata: {\"seq\":%d,\"kind\":\"session\",\"id\":%q,\"expires_at\":%q}\n\n",
+			fmt.Fprintf(w,
+				"event: revocation\ndata: {\"seq\":%d,\"kind\":\"session\",\"id\":%q,\"expires_at\":%q}\n\n",
 				sent+1, revoked[sent],
 				time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
 		}

@@ -27,8 +27,10 @@ func TestPartialResponseIsFlushed(t *testing.T) {
 }
 
 func TestRemoveHopByHop(t *testing.T) {
-	h := http.Header{"Connection": {"close, x-hop", " X-Other ,"}, "X-Hop": {"1"}, "X-Other": {"1"}, "Te": {"trailers"}, "Upgrade": {"h2c"}, "Keep-Alive": {"1"},
-		"Transfer-Encoding": {"chunked"}, "Trailer": {"Sum"}, "Proxy-Authorization": {"x"}, "Proxy-Authenticate": {"x"}, "Proxy-Connection": {"x"},
+	h := http.Header{"Connection": {"close, x-hop", " X-Other ,"}, "X-Hop": {"1"}, "X-Other": {"1"},
+		"Te": {"trailers"}, "Upgrade": {"h2c"}, "Keep-Alive": {"1"},
+		"Transfer-Encoding": {"chunked"}, "Trailer": {"Sum"}, "Proxy-Authorization": {"x"},
+		"Proxy-Authenticate": {"x"}, "Proxy-Connection": {"x"},
 		"Authorization": {"Bearer x"}, "X-Hopping": {"1"}}
 	removeHopByHop(h)
 	if diff := cmp.Diff(http.Header{"Authorization": {"Bearer x"}, "X-Hopping": {"1"}}, h); diff != "" {
@@ -56,10 +58,14 @@ func TestRelayFastPath(t *testing.T) {
 		// The space forces the slow path.
 		slow, _ := relayOutput(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n")
 		if !isOrdinaryJSON([]byte(line)) || fast != strings.Replace(slow, `, "`, `,"`, 1) {
-			t.Errorf("%s: isOrdinaryJSON = %v, output = %q; want true and %q", line, isOrdinaryJSON([]byte(line)), fast, slow)
+			t.Errorf("%s: isOrdinaryJSON = %v, output = %q; want true and %q",
+				line, isOrdinaryJSON([]byte(line)), fast, slow)
 		}
 	}
-	for _, line := range []string{`{}`, `{"service":"x"}`, `{"s\u0065rvice":"x"}`, `{"msg":"listening","addr":"x"}`, `{"a":1`, `{"a":1}}`, `["a"]`, `text`, "{\"a\":\"\xff\"}", ``} {
+	for _, line := range []string{
+		`{}`, `{"service":"x"}`, `{"s\u0065rvice":"x"}`, `{"msg":"listening","addr":"x"}`, `{"a":1`,
+		`{"a":1}}`, `["a"]`, `text`, "{\"a\":\"\xff\"}", ``,
+	} {
 		if isOrdinaryJSON([]byte(line)) {
 			t.Errorf("isOrdinaryJSON(%s) = true, want false", line)
 		}

@@ -22,8 +22,9 @@ func startWithGRPC(t *testWorld, fields string, handler http.HandlerFunc) *testG
 	server := &http.Server{Handler: handler, Protocols: plainHTTP2()}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
-	return startGateway(t, gatewaySetup{routes: `{"routes":{"calls":{"upstream":"http://` + listener.Addr().String() +
-		`","path":"/","grpc":true,"pass_token":false` + fields + `}}}`})
+	return startGateway(t,
+		gatewaySetup{routes: `{"routes":{"calls":{"upstream":"http://` + listener.Addr().String() +
+			`","path":"/","grpc":true,"pass_token":false` + fields + `}}}`})
 }
 
 // startCall starts a call over plain HTTP/2, and sends its first bytes. It returns when the response

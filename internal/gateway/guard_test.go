@@ -28,22 +28,26 @@ func TestGuardRejectsAmbiguousRequests(t *testing.T) {
 			requestHead("GET /chat/%zz"):      "bad-target",
 
 			requestHead("POST /chat/", "Content-Length: 1", "Transfer-Encoding: chunked"): "length-and-encoding",
-			requestHead("POST /chat/", "Content-Length: 1", "Content-Length: 1"):          "duplicate-content-length",
-			"POST /chat/ HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n":                  "transfer-encoding-in-http10",
-			requestHead("GET /chat/", "A: b", " c"):                                       "obs-fold",
-			requestHead("GET /chat/", "Authorization: a", "Authorization: b"):             "duplicate-authorization",
-			requestHead("GET /chat/", "Edge-Refused: obs-fold"):                           "reserved-field",
-			"GET /chat/ HTTP/1.1\r\n\r\n":                                                 "missing-host",
+			requestHead("POST /chat/", "Content-Length: 1",
+				"Content-Length: 1"): "duplicate-content-length",
+			"POST /chat/ HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n": "transfer-encoding-in-http10",
+			requestHead("GET /chat/", "A: b", " c"):                      "obs-fold",
+			requestHead("GET /chat/", "Authorization: a",
+				"Authorization: b"): "duplicate-authorization",
+			requestHead("GET /chat/", "Edge-Refused: obs-fold"): "reserved-field",
+			"GET /chat/ HTTP/1.1\r\n\r\n":                       "missing-host",
 		} {
 			reply := g.sendRaw(request).readReply().WantProblem(400, code)
 			if strings.HasPrefix(request, "POST") {
 				reply.WantText(notApplied)
 			}
 		}
-		g.sendRaw(requestHead("GET /chat/?q=자전거")).readReply().WantProblem(400, "bad-target").WantText("use -G --data-urlencode")
+		g.sendRaw(requestHead("GET /chat/?q=자전거")).readReply().WantProblem(400, "bad-target").
+			WantText("use -G --data-urlencode")
 		g.sendRaw(requestHead("GET /chat/", "Expect: miracles")).readReply().WantProblem(417, "bad-expect")
 		for _, request := range []string{"CONNECT localhost:1", "TRACE /chat/"} {
-			g.sendRaw(requestHead(request)).readReply().WantProblem(405, "method-not-allowed").WantHeader("Allow", edge.Allow)
+			g.sendRaw(requestHead(request)).readReply().WantProblem(405, "method-not-allowed").
+				WantHeader("Allow", edge.Allow)
 		}
 	})
 }
@@ -72,10 +76,13 @@ func TestGuardStripsForgedHeaders(t *testing.T) {
 func TestFailoverUpstreamGetsNoIdentity(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		fallback := headerEchoService(t).String()
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t), "pay": headerEchoService(t)}, routes: `{"routes":{
+		g := startGateway(t,
+			gatewaySetup{targets: targets{"chat": headerEchoService(t), "pay": headerEchoService(t)},
+				routes: `{"routes":{
 	"chat":{"fallback":"` + fallback + `"}, "pay":{"fallback":"` + fallback + `","fallback_identity":true}}}`})
 		bearer := t.auth.bearer("minji")
-		identified := "Authorization: " + bearer + "\r\nCookie: a=b\r\nKeep: this\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders
+		identified := "Authorization: " + bearer +
+			"\r\nCookie: a=b\r\nKeep: this\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders
 		anonymous := "Keep: this\r\n" + forwardedHeaders
 		for _, c := range []struct{ route, change, want string }{
 			{"chat", `{"mode":"on"}`, identified},
@@ -85,7 +92,8 @@ func TestFailoverUpstreamGetsNoIdentity(t *testing.T) {
 		} {
 			g.changeRoute("PUT", c.route+"/switch", c.change)
 			for _, body := range []any{nil, io.MultiReader(strings.NewReader("sent as it is read"))} {
-				g.Put("/"+c.route+"/", body, "Authorization", bearer, "Cookie", "a=b", "Keep", "this").WantBody(c.want)
+				g.Put("/"+c.route+"/", body, "Authorization", bearer, "Cookie", "a=b", "Keep", "this").
+					WantBody(c.want)
 			}
 		}
 	})
@@ -97,11 +105,14 @@ func TestGuardTrustsOnlyConfiguredProxies(t *testing.T) {
 		{"", "6.6.6.6", "https", "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"},
 		{"10.0.0.0/8", "6.6.6.6", "https", "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"},
 		{"127.0.0.1", "6.6.6.6", "https", "X-Forwarded-For: 6.6.6.6\r\nX-Forwarded-Proto: https\r\n"},
-		{"127.0.0.1, 10.0.0.0/8", "6.6.6.6, 7.7.7.7, 10.1.2.3", "gopher", "X-Forwarded-For: 7.7.7.7\r\nX-Forwarded-Proto: http\r\n"},
+		{"127.0.0.1, 10.0.0.0/8", "6.6.6.6, 7.7.7.7, 10.1.2.3", "gopher",
+			"X-Forwarded-For: 7.7.7.7\r\nX-Forwarded-Proto: http\r\n"},
 		{"127.0.0.1", "2001:db8::1", "http", "X-Forwarded-For: 2001:db8::1\r\nX-Forwarded-Proto: http\r\n"},
 	} {
 		simulate(t, func(t *testWorld) {
-			g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TRUSTED_PROXIES": c.trusted}})
+			g := startGateway(t, gatewaySetup{
+				targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TRUSTED_PROXIES": c.trusted},
+			})
 			g.Get("/chat/", "X-Forwarded-For", c.forwarded, "X-Forwarded-Proto", c.proto).WantBody(c.want)
 		})
 	}
@@ -121,14 +132,16 @@ func TestTraceContextIsPropagated(t *testing.T) {
 			continues bool // the service gets the same trace ID
 			state     string
 		}{
-			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Tracestate: a=1", "Tracestate: b=2"}, true, `["a=1,b=2"]`},
+			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Tracestate: a=1",
+				"Tracestate: b=2"}, true, `["a=1,b=2"]`},
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-00"}, true, "[]"},
 			{[]string{"Traceparent: cc-" + id + "-" + parent + "-01-more"}, true, "[]"},
 			{[]string{"Traceparent: ff-" + id + "-" + parent + "-01", "Tracestate: a=1"}, false, "[]"},
 			{[]string{"Traceparent: 00-" + strings.ToUpper(id) + "-" + parent + "-01"}, false, "[]"},
 			{[]string{"Traceparent: 00-" + strings.Repeat("0", 32) + "-" + parent + "-01"}, false, "[]"},
 			{[]string{"Traceparent: 00-" + id + "-" + strings.Repeat("0", 16) + "-01"}, false, "[]"},
-			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Traceparent: 00-" + id + "-" + parent + "-01"}, false, "[]"},
+			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01",
+				"Traceparent: 00-" + id + "-" + parent + "-01"}, false, "[]"},
 			{[]string{"Tracestate: a=1"}, false, "[]"},
 		} {
 			got := g.sendRaw(requestHead("GET /chat/", c.header...)).readReply().Body
@@ -136,7 +149,8 @@ func TestTraceContextIsPropagated(t *testing.T) {
 			if _, err := fmt.Sscanf(got, "[%q] %s", &traceparent, &state); err != nil {
 				t.Fatalf("%q: cannot parse the trace headers %s that the service received: %v", c.header, got, err)
 			}
-			if len(traceparent) != 55 || traceparent[36:52] == parent || strings.Contains(traceparent, id) != c.continues || state != c.state {
+			if len(traceparent) != 55 || traceparent[36:52] == parent ||
+				strings.Contains(traceparent, id) != c.continues || state != c.state {
 				t.Errorf("%q: the service received %s; want a new span, the same trace: %v, and the state %s",
 					c.header, got, c.continues, c.state)
 			}

@@ -91,7 +91,8 @@ type gatewaySetup struct {
 func testEnv(t testing.TB, catalog Catalog, env stringMap) func(string) string {
 	vars := append(catalog.Vars(), serve.Var{Name: "DATA_DIR", Default: t.TempDir()},
 		serve.Var{Name: "ADMIN_ADDR", Default: "off"}, serve.Var{Name: "GATEWAY_ID", Default: "g1"})
-	for _, name := range strings.Fields("ROUTES PEERS PEER_SECRET TLS_CERT TLS_KEY COOKIE_DOMAIN AUTH_PORT ISSUER") {
+	for _, name := range strings.Fields(
+		"ROUTES PEERS PEER_SECRET TLS_CERT TLS_KEY COOKIE_DOMAIN AUTH_PORT ISSUER") {
 		vars = append(vars, serve.Var{Name: name})
 	}
 	return serve.Env(vars, func(name string) string { return env[name] })

@@ -132,9 +132,11 @@ func TestKeyedRetryAvoidsFallback(t *testing.T) {
 			proxy := g.router.Proxy("shop")
 			decision := control.Decision{Mode: control.On, Side: control.SideCandidate, Upstream: candidate.url}
 			proxy.forward(&proxyRequest{proxy: proxy, w: httptest.NewRecorder(), r: r, decision: decision})
-			if len(candidate.receivedBodies()) != 1 || len(shop.receivedBodies()) != 1 || len(fallback.receivedBodies()) != c.arrivals {
+			if len(candidate.receivedBodies()) != 1 || len(shop.receivedBodies()) != 1 ||
+				len(fallback.receivedBodies()) != c.arrivals {
 				t.Errorf("%s reached the candidate %d, the primary %d and the fallback %d times, want 1, 1 and %d",
-					c.method, len(candidate.receivedBodies()), len(shop.receivedBodies()), len(fallback.receivedBodies()), c.arrivals)
+					c.method, len(candidate.receivedBodies()), len(shop.receivedBodies()),
+					len(fallback.receivedBodies()), c.arrivals)
 			}
 		})
 	}

@@ -15,7 +15,8 @@ func TestAuthNoneForwardsCredentials(t *testing.T) {
 		for _, authorization := range []string{"Basic Ym9iOnNlY3JldA==", "token ghp_16C7e42F292c6912E7",
 			"ApiKey a", "Bearer of-somebody-else", "Bearer " + t.auth.mint("minji", -time.Minute)} {
 			g.Get("/git/", "Authorization", authorization, "X-Api-Key", "k", "Cookie", cookie+"; a=b").
-				WantBody("Authorization: " + authorization + "\r\nCookie: a=b\r\nX-Api-Key: k\r\n" + forwardedHeaders)
+				WantBody("Authorization: " + authorization + "\r\nCookie: a=b\r\nX-Api-Key: k\r\n" +
+					forwardedHeaders)
 		}
 		g.Get("/open/", "Authorization", "Basic Ym9iOnNlY3JldA==").Want(400)
 	})
@@ -24,7 +25,8 @@ func TestAuthNoneForwardsCredentials(t *testing.T) {
 func TestRouteRequiresOneOfItsGroups(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{
-			routes: fmt.Sprintf(`{"routes":{"books": {"upstream":%q,"groups":["staff","books"]}}}`, textService(t, "")),
+			routes: fmt.Sprintf(`{"routes":{"books": {"upstream":%q,"groups":["staff","books"]}}}`,
+				textService(t, "")),
 		})
 		g.Get("/books/", "User-Agent", "git/2.39.5").WantProblem(401, "unauthenticated").
 			WantHeader("WWW-Authenticate", `Bearer realm="dongne", Basic realm="dongne"`)
@@ -63,7 +65,8 @@ func TestIdentityHeaders(t *testing.T) {
 			"/chat/":    bearer + "\r\nX-Auth-Request-User: u_1\r\n",
 		} {
 			for range 2 {
-				g.sendRaw(requestHead("GET "+path, append(forged, bearer)...)).readReply().WantBody(want + forwardedHeaders)
+				g.sendRaw(requestHead("GET "+path, append(forged, bearer)...)).readReply().
+					WantBody(want + forwardedHeaders)
 			}
 			g.sendRaw(requestHead("GET "+path, forged...)).readReply().WantBody(forwardedHeaders)
 		}
@@ -92,7 +95,8 @@ func TestIdentityHeaders(t *testing.T) {
 func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app, seen := recordingService(t)
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": app, "notes": app}, routes: fmt.Sprintf(`{"routes":{
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": app, "notes": app},
+			routes: fmt.Sprintf(`{"routes":{
 	"notes": {"auth":"required"},
 	"shop": {"upstream":%[1]q},
 	"private": {"upstream":%[1]q,"auth":"required"},
@@ -123,20 +127,24 @@ func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 // replace the session or the origin check.
 func TestAppCredentialsAreForwardedWithSession(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: fmt.Sprintf(`{"routes":{
-	"shop": {"upstream":%q,"auth":"required"}, "quiet": {"upstream":%[1]q,"pass_token":false}}}`, headerEchoService(t))})
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)},
+			routes: fmt.Sprintf(`{"routes":{
+	"shop": {"upstream":%q,"auth":"required"}, "quiet": {"upstream":%[1]q,"pass_token":false}}}`,
+				headerEchoService(t))})
 		browser := g.With("Cookie", g.logIn())
 		for _, own := range []string{"Bearer of-the-app", "Basic YTpi"} {
 			for _, path := range []string{"/shop/", "/quiet/"} {
 				browser.Get(path, "Authorization", own).
 					WantBody("Authorization: " + own + "\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders)
 			}
-			browser.Post("/shop/", nil, "Authorization", own, "Origin", foreignOrigin).WantProblem(403, "cross-origin")
+			browser.Post("/shop/", nil, "Authorization", own, "Origin", foreignOrigin).WantProblem(403,
+				"cross-origin")
 			g.Get("/shop/", "Authorization", own).Want(401)
 		}
 		g.Get("/shop/", "Authorization", "Basic YTpi", "Sec-Fetch-Mode", "navigate").Want(303)
 		browser.Bearer(t.auth.mint("junho", -time.Hour)).Get("/shop/").WantProblem(401, "token-invalid")
 		browser.Bearer("of-the-app").Get("/chat/").WantProblem(401, "token-invalid")
-		browser.Get("/quiet/", appAuthorizationHeader, "forged").WantBody("X-Auth-Request-User: minji\r\n" + forwardedHeaders)
+		browser.Get("/quiet/", appAuthorizationHeader, "forged").
+			WantBody("X-Auth-Request-User: minji\r\n" + forwardedHeaders)
 	})
 }

@@ -67,7 +67,9 @@ func (i *inventory) list(ctx context.Context, authorization string) []InventoryI
 	}
 	for _, b := range i.backends {
 		for _, address := range i.upstreams(b) {
-			queries = append(queries, func() InventoryItem { return b.queryProcess(ctx, address, authorization) })
+			queries = append(queries, func() InventoryItem {
+				return b.queryProcess(ctx, address, authorization)
+			})
 		}
 	}
 	items := make([]InventoryItem, 1+len(queries))
@@ -116,7 +118,10 @@ func (i *inventory) upstreams(b *Backend) []*url.URL {
 func (b *Backend) queryProcess(ctx context.Context, address *url.URL, authorization string) InventoryItem {
 	if address == nil {
 		_, state := b.Address()
-		return InventoryItem{Process: serve.Process{Service: b.Name}, Reason: fmt.Sprintf("%s is %s", b.Name, state)}
+		return InventoryItem{
+			Process: serve.Process{Service: b.Name},
+			Reason:  fmt.Sprintf("%s is %s", b.Name, state),
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -135,7 +140,10 @@ func (i *inventory) queryPeer(ctx context.Context, name string) InventoryItem {
 // newInventoryItem builds an item from the body or the error of a process query. If the query
 // failed, it records the reason and falls back to the public /health. That is all that an older
 // version provides, or a service that uses a different auth.
-func newInventoryItem(ctx context.Context, transport http.RoundTripper, service string, address *url.URL, body []byte, err error) InventoryItem {
+func newInventoryItem(
+	ctx context.Context, transport http.RoundTripper, service string, address *url.URL,
+	body []byte, err error,
+) InventoryItem {
 	item := InventoryItem{Process: serve.Process{Service: service}, Address: address.Redacted()}
 	if err == nil {
 		err = decodeProcess(body, &item.Process)
@@ -170,7 +178,9 @@ func decodeProcess(body []byte, process *serve.Process) error {
 
 // fetchProcessInfo returns the body of a GET request with an optional Authorization header. It
 // follows no redirects, because the token is meant only for this address.
-func fetchProcessInfo(ctx context.Context, transport http.RoundTripper, target *url.URL, authorization string) ([]byte, error) {
+func fetchProcessInfo(
+	ctx context.Context, transport http.RoundTripper, target *url.URL, authorization string,
+) ([]byte, error) {
 	header := http.Header{}
 	if authorization != "" {
 		header.Set("Authorization", authorization)

@@ -41,7 +41,8 @@ func TestInventoryListsEveryProcess(t *testing.T) {
 			"pay":    {Scheme: "http", User: url.UserPassword("ana", "hush"), Host: unreachableURL.Host},
 			"search": chat, // SEARCH_URL is wrong
 			"slow":   hangingService(t),
-			"trick":  startService(t, http.RedirectHandler(t.auth.url.String()+"/stolen", http.StatusFound).ServeHTTP),
+			"trick": startService(t,
+				http.RedirectHandler(t.auth.url.String()+"/stolen", http.StatusFound).ServeHTTP),
 		}})
 		reply := g.operator().Get("/admin/inventory").WantText(`{"name":"LOGS_KEY","secret":true}`)
 		all := items[InventoryItem](reply)

@@ -13,7 +13,9 @@ import (
 func TestBrowserIsRedirectedToLogin(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"auth":"required"},"open":{"upstream":%[1]q}}}`, headerEchoService(t)),
+			routes: fmt.Sprintf(
+				`{"routes":{"shop":{"upstream":%q,"auth":"required"},"open":{"upstream":%[1]q}}}`,
+				headerEchoService(t)),
 		})
 		const page = "/shop/a%20b?c=d&e"
 		browser := g.With("Sec-Fetch-Mode", "navigate")
@@ -37,8 +39,9 @@ func TestBrowserIsRedirectedToLogin(t *testing.T) {
 // With COOKIE_DOMAIN a session is valid on all hosts of the domain. Other hosts have their own.
 func TestCookieDomain(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"COOKIE_DOMAIN": "example.com",
-			"TRUSTED_PROXIES": "127.0.0.1"}})
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)},
+			env: stringMap{"COOKIE_DOMAIN": "example.com",
+				"TRUSTED_PROXIES": "127.0.0.1"}})
 		for _, c := range []struct{ host, domain, prefix, next string }{
 			{"login.example.com:8443", "example.com", "__Secure-", "https://app.example.com/"},
 			{"localhost", "", "__Host-", "/"},
@@ -56,7 +59,8 @@ func TestCookieDomain(t *testing.T) {
 func TestLoginAPI(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(
-			`{"routes":{"shop":{"upstream":%q,"host":"shop.example.com","auth":"required"}}}`, headerEchoService(t))})
+			`{"routes":{"shop":{"upstream":%q,"host":"shop.example.com","auth":"required"}}}`,
+			headerEchoService(t))})
 		shop := g.With("Host", "shop.example.com")
 		browser := shop.With("Cookie", g.logIn(), "Authorization", t.auth.bearer("minji"))
 		browser.Get("/gateway/auth/login/ways").WantBody("auth /login/ways ")
@@ -135,7 +139,8 @@ func TestLoginWithSavedPassword(t *testing.T) {
 func TestLoginBehindUntrustedProxy(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{env: stringMap{"COOKIE_DOMAIN": "auth.example"},
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.auth.example"}}}`, headerEchoService(t))})
+			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.auth.example"}}}`,
+				headerEchoService(t))})
 		shop := g.With("Host", "shop.auth.example", "X-Forwarded-Proto", "https")
 		shop.Get("/gateway/login").Want(200) // auth has its own host, and may lack COOKIE_DOMAIN
 		g.router.Sessions.Issuer = func() string { return fakeIssuer + "/auth" }

@@ -29,10 +29,12 @@ func (d *Development) openLogs(logs *Backend) error {
 	discard := log.New(io.Discard, "", 0)
 	mux := http.NewServeMux()
 	mux.Handle("POST /ingest", &httputil.ReverseProxy{
-		Rewrite:      func(*httputil.ProxyRequest) {}, // the Backend fills in the current address
-		Transport:    logs,
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusServiceUnavailable) },
-		ErrorLog:     discard,
+		Rewrite:   func(*httputil.ProxyRequest) {}, // the Backend fills in the current address
+		Transport: logs,
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		},
+		ErrorLog: discard,
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second, ErrorLog: discard}
 	go server.Serve(listener) // returns when closeLogs is called

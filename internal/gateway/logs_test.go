@@ -46,7 +46,10 @@ func TestServiceEnvironment(t *testing.T) {
 	geo, search := newTestBackend("geo", ""), newTestBackend("search", "")
 	d := &Development{self: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo,
 		Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
-	names := []string{"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET", "GEO_URL", "DEMO", "GATEWAY_URL", "MORE"}
+	names := []string{
+		"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET",
+		"GEO_URL", "DEMO", "GATEWAY_URL", "MORE",
+	}
 	// In each case, want has the values of names, separated by spaces.
 	for _, c := range []struct {
 		environ string
@@ -55,15 +58,20 @@ func TestServiceEnvironment(t *testing.T) {
 		geo     string
 		want    string
 	}{
-		{"MORE=1 PEER_SECRET=s", auth, "", "", "1 data/auth  http://g/auth http://l key     http://127.0.0.1:8080 1"},
-		{"ISSUER=http://i PEER_SECRET=s", auth, "", "", "1 data/auth  http://i http://l key     http://127.0.0.1:8080 "},
-		{"LOGS_URL=x LOGS_KEY=y", chat, "http://a", "", "1 data/chat http://a  http://l key     http://127.0.0.1:8080 "},
+		{"MORE=1 PEER_SECRET=s", auth, "", "",
+			"1 data/auth  http://g/auth http://l key     http://127.0.0.1:8080 1"},
+		{"ISSUER=http://i PEER_SECRET=s", auth, "", "",
+			"1 data/auth  http://i http://l key     http://127.0.0.1:8080 "},
+		{"LOGS_URL=x LOGS_KEY=y", chat, "http://a", "",
+			"1 data/chat http://a  http://l key     http://127.0.0.1:8080 "},
 		{"", logs, "http://a", "", "1 data/logs http://a  http://l key key    http://127.0.0.1:8080 "},
-		{"INGEST_KEYS=k1,k2", logs, "http://a", "", "1 data/logs http://a  http://l key key,k1,k2    http://127.0.0.1:8080 "},
+		{"INGEST_KEYS=k1,k2", logs, "http://a", "",
+			"1 data/logs http://a  http://l key key,k1,k2    http://127.0.0.1:8080 "},
 		{"", geo, "http://a", "", "1 data/geo http://a  http://l key    true http://127.0.0.1:8080 "},
 		{"DEMO=false", geo, "http://a", "", "1 data/geo http://a  http://l key    false http://127.0.0.1:8080 "},
 		{"GATEWAY_URL=https://g", chat, "http://a", "", "1 data/chat http://a  http://l key     https://g "},
-		{"GEO_URL=x", search, "http://a", "http://b", "1 data/search http://a  http://l key   http://b  http://127.0.0.1:8080 "},
+		{"GEO_URL=x", search, "http://a", "http://b",
+			"1 data/search http://a  http://l key   http://b  http://127.0.0.1:8080 "},
 	} {
 		d.Environ = strings.Fields(c.environ)
 		env := d.environment(c.b, "1", c.auth, c.geo)
@@ -106,7 +114,8 @@ func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 // A service with x-scope gets an OAuth client, which is added to auth's CLIENTS in either of its
 // formats.
 func TestServiceWithScopeGetsOAuthClient(t *testing.T) {
-	auth, market := newTestBackend("auth", ""), newTestBackend("market", "info:\n  x-scope: search:write chat:system\n")
+	auth, market := newTestBackend("auth", ""), newTestBackend("market",
+		"info:\n  x-scope: search:write chat:system\n")
 	d := &Development{self: listeningGateway(), Auth: auth, Supervised: []*Backend{auth, market},
 		clients: map[*Backend]string{market: "s3cret"}}
 	for configured, want := range map[string]string{
@@ -196,7 +205,8 @@ func TestLogsServiceStopsLast(t *testing.T) {
 		time.Sleep(exitDelay + exitDelay/2)
 		for i, want := range []State{Stopped, Up, Stopped} {
 			if _, state := order[i].Backend.Address(); state != want {
-				t.Errorf("after the other services have stopped, %s is %s, want %s", order[i].Backend.Name, state, want)
+				t.Errorf("after the other services have stopped, %s is %s, want %s",
+					order[i].Backend.Name, state, want)
 			}
 		}
 		if err := <-done; err != nil {

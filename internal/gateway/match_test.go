@@ -12,7 +12,9 @@ import (
 // uriEchoService starts a service that responds with its name and the request's URI, and returns
 // its URL.
 func uriEchoService(t *testWorld, name string) string {
-	return startService(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, name+" "+r.RequestURI) }).String()
+	return startService(t, func(w http.ResponseWriter, r *http.Request) {
+		io.WriteString(w, name+" "+r.RequestURI)
+	}).String()
 }
 
 // A route with raw_paths gets its paths unchanged. No encoding of a path can reach another route or
@@ -20,7 +22,8 @@ func uriEchoService(t *testWorld, name string) string {
 func TestRawPaths(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app, wiki := uriEchoService(t, "app"), uriEchoService(t, "wiki")
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "chat")}, routes: `{"defaults":{"raw_paths":true}, "routes":{
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": textService(t, "chat")},
+			routes: `{"defaults":{"raw_paths":true}, "routes":{
 		"wiki": {"upstream":"` + wiki + `/base"},
 		"kept": {"upstream":"` + wiki + `","keep_prefix":true},
 		"strict": {"upstream":"` + wiki + `","raw_paths":false},
@@ -151,7 +154,9 @@ func TestKeepHost(t *testing.T) {
 			w.Header().Set("Location", "http://"+r.Host+r.URL.Path)
 			io.WriteString(w, r.Host+" "+r.Header.Get("Origin"))
 		})
-		g := startGateway(t, gatewaySetup{routes: `{"routes":{"own": {"upstream":"` + app.String() + `"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
+		g := startGateway(t,
+			gatewaySetup{routes: `{"routes":{"own": {"upstream":"` + app.String() +
+				`"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
 		"rest": {"upstream":"` + app.String() + `","path":"/","raw_paths":true}}}`})
 		for path, want := range map[string]string{
 			"/own/a":  app.Host + " http://" + app.Host + " /own/a",

@@ -81,7 +81,8 @@ func TestChildProcessTermination(t *testing.T) {
 			check(t, p.Kill())
 			// exec.ErrWaitDelay would mean that a grandchild survived and kept the output open.
 			var exit *exec.ExitError
-			if err := p.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+			if err := p.Wait(); !errors.As(err, &exit) ||
+				exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
 				t.Errorf("Wait() = %v, want a SIGKILL of the entire group", err)
 			}
 		})
@@ -100,7 +101,8 @@ func TestExecWithoutProgram(t *testing.T) {
 func TestLocateBinariesErrorNamesVariables(t *testing.T) {
 	wantError := func(t *testing.T) {
 		t.Helper()
-		_, err := LocateBinaries(t.Context(), t.TempDir(), []string{"chat", "geo"}, slog.New(slog.DiscardHandler), &Console{})
+		_, err := LocateBinaries(t.Context(), t.TempDir(), []string{"chat", "geo"},
+			slog.New(slog.DiscardHandler), &Console{})
 		if err == nil || !strings.HasPrefix(err.Error(), "CHAT_URL, GEO_URL: not set") {
 			t.Errorf("error is %v, want one that begins with the variables", err)
 		}
@@ -144,7 +146,8 @@ func TestCheckExecutable(t *testing.T) {
 		{notExecutable, info.Path, info, notExecutable},
 		{"process_test.go", info.Path, info, "process_test.go"},
 	} {
-		if err := checkExecutable(c.path, c.pkg, c.gatewayInfo); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if err := checkExecutable(c.path, c.pkg, c.gatewayInfo); (err == nil) != (c.want == "") ||
+			err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("checkExecutable(%s, %s) = %v, want %q", c.path, c.pkg, err, c.want)
 		}
 	}

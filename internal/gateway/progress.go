@@ -39,7 +39,9 @@ type buildProgress struct {
 
 // startProgress starts to report the progress of building services into dir. The caller must call
 // close.
-func startProgress(ctx context.Context, module, dir string, services []string, console *Console) *buildProgress {
+func startProgress(
+	ctx context.Context, module, dir string, services []string, console *Console,
+) *buildProgress {
 	ctx, stop := context.WithCancel(ctx)
 	p := &buildProgress{console: console, dir: dir, services: services, start: time.Now(), stop: stop}
 	if console.terminalOut == nil {
@@ -122,7 +124,8 @@ func (p *buildProgress) updateStatus() {
 		ofTotal = fmt.Sprintf(" of %d", p.total)
 	}
 	p.console.SetStatus(fmt.Sprintf("  %d%s packages compiled, %d of %d services built, %v",
-		p.compiled, ofTotal, p.countBinaries(p.start), len(p.services), time.Since(p.start).Round(time.Second)))
+		p.compiled, ofTotal, p.countBinaries(p.start), len(p.services),
+		time.Since(p.start).Round(time.Second)))
 }
 
 // countBinaries returns the number of services whose binaries exist and are not older than since.

@@ -23,13 +23,15 @@ func TestProxyRewritesRequestHeaders(t *testing.T) {
 		reply := startWithChat(t, target).sendRaw(requestHead("POST /chat"+uri,
 			"X-User: u1", "X-Auth-Request-User: u1", "X_user: u1", "Idempotency-Key: k",
 			"Accept-Encoding: br", "User-Agent: me",
-			"X-Forwarded-For: 6.6.6.6", "X-Forwarded-Host: evil", "X-Forwarded-Prefix: /evil", "Forwarded: for=6.6.6.6",
+			"X-Forwarded-For: 6.6.6.6", "X-Forwarded-Host: evil", "X-Forwarded-Prefix: /evil",
+			"Forwarded: for=6.6.6.6",
 			"Connection: X-Secret-Hop", "X-Secret-Hop: 1", "Origin: http://localhost",
 			"Content-Length: 5") + "hello").readReply()
 		reply.Want(201).WantHeader("X-Hop", "").WantBody(strings.Join([]string{
 			"POST " + uri + " HTTP/1.1", "Host: " + target.Host, "Accept-Encoding: br",
 			"Content-Length: 5", "Idempotency-Key: k",
-			"Origin: " + target.String(), "User-Agent: me", "X-Forwarded-For: 127.0.0.1", "X-Forwarded-Host: localhost",
+			"Origin: " + target.String(), "User-Agent: me", "X-Forwarded-For: 127.0.0.1",
+			"X-Forwarded-Host: localhost",
 			"X-Forwarded-Prefix: /chat", "X-Forwarded-Proto: http", "", "hello"}, "\r\n"))
 		if got := reply.Header["X-Content-Type-Options"]; len(got) != 1 {
 			t.Errorf("X-Content-Type-Options = %q, want one value although the gateway and the service both set it", got)
@@ -82,7 +84,8 @@ func TestProxyStreams(t *testing.T) {
 		simulate(t, func(t *testWorld) {
 			next := make(chan string)
 			g := startWithChat(t, rawService(t, func(conn rawConn, _ *http.Request) {
-				conn.send("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream; charset=utf-8\r\n" + c.framing + "\r\n\r\n")
+				conn.send("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream; charset=utf-8\r\n" +
+					c.framing + "\r\n\r\n")
 				for data := range next {
 					conn.send(data)
 				}

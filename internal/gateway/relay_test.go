@@ -39,7 +39,8 @@ func TestRelay(t *testing.T) {
 		{"spaces and CR", " { \"a\": 1 } \r\n", `{"service":"chat", "a": 1 }` + "\n"},
 		{"has a service", `{"service":"geo","a":1}` + "\n", `{"service":"geo","a":1}` + "\n"},
 		{"nested service", `{"a":{"service":"geo"}}` + "\n", `{"service":"chat","a":{"service":"geo"}}` + "\n"},
-		{"numbers stay", `{"n":12345678901234567890,"f":1.0e0}` + "\n", `{"service":"chat","n":12345678901234567890,"f":1.0e0}` + "\n"},
+		{"numbers stay", `{"n":12345678901234567890,"f":1.0e0}` + "\n",
+			`{"service":"chat","n":12345678901234567890,"f":1.0e0}` + "\n"},
 		{"empty lines", "\n\r\n  \n", ""},
 		{"text", "panic: oh\n", wrapped + `"panic: oh"}` + "\n"},
 		{"array", "[1]\n", wrapped + `"[1]"}` + "\n"},
@@ -95,7 +96,9 @@ func TestRelayTruncatesLongLine(t *testing.T) {
 func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := strings.Join(rapid.SliceOf(rapid.OneOf(
-			rapid.SampledFrom([]string{"\n", "{", `{"a":"b"}`, `{"msg":"listening","addr":"h:1"}`, "\r\n", "\xff", `"service"`}),
+			rapid.SampledFrom([]string{
+				"\n", "{", `{"a":"b"}`, `{"msg":"listening","addr":"h:1"}`, "\r\n", "\xff", `"service"`,
+			}),
 			rapid.String())).Draw(t, "input"), "")
 		cuts := rapid.SliceOf(rapid.IntRange(0, len(in))).Draw(t, "cuts")
 		var pieces []string
@@ -116,7 +119,8 @@ func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 		for line := range strings.Lines(whole) {
 			var object struct{ Service string }
 			if err := json.Unmarshal([]byte(line), &object); err != nil || object.Service == "" {
-				t.Fatalf("line %q: error = %v, service = %q; want a JSON object with a service", line, err, object.Service)
+				t.Fatalf("line %q: error = %v, service = %q; want a JSON object with a service",
+					line, err, object.Service)
 			}
 		}
 	})

@@ -16,7 +16,9 @@ func BenchmarkRequest(b *testing.B) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(b, err)
 	defer l.Close()
-	rawResponse := []byte("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 200\r\n\r\n" + strings.Repeat("x", 200))
+	rawResponse := []byte(
+		"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 200\r\n\r\n" +
+			strings.Repeat("x", 200))
 	go func() {
 		for {
 			c, err := l.Accept()

@@ -30,8 +30,9 @@ func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 			return `"` + key + `":{"rates":[{"by":"` + key + `","requests":60,"window":"1h","burst":2}]}`
 		}
 		g := startGateway(t, gatewaySetup{targets: targets{"address": target, "subject": target, "route": target},
-			env:    stringMap{"TRUSTED_PROXIES": "127.0.0.1"},
-			routes: `{"routes":{` + routeLimitedBy("address") + "," + routeLimitedBy("subject") + "," + routeLimitedBy("route") + `}}`})
+			env: stringMap{"TRUSTED_PROXIES": "127.0.0.1"},
+			routes: `{"routes":{` + routeLimitedBy("address") + "," + routeLimitedBy("subject") + "," +
+				routeLimitedBy("route") + `}}`})
 		from := func(address string) servetest.Client { return g.With("X-Forwarded-For", address) }
 		// useUp sends two allowed requests, and then a rejected one with the same key.
 		useUp := func(route string, first, same servetest.Client) {
@@ -40,7 +41,8 @@ func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 				first.Get(path).Want(200).WantHeader("Ratelimit", name+";r="+remaining+";t=60").
 					WantHeader("Ratelimit-Policy", name+";q=60;w=3600;dongne-burst=2")
 			}
-			same.Post(path, "{}").WantProblem(429, "rate-limited").WantText(notApplied).WantHeader("Retry-After", "60")
+			same.Post(path, "{}").WantProblem(429, "rate-limited").WantText(notApplied).
+				WantHeader("Retry-After", "60")
 		}
 		useUp("address", from("9.9.9.9"), from("9.9.9.9"))
 		useUp("address", from("2001:db8::1"), from("2001:db8::ffff:1"))
@@ -106,7 +108,8 @@ func (s *scriptedService) receivedBodies() []string {
 func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		s := newScriptedService(t)
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": s.url, "once": s.url}, specs: stringMap{"chat": keyedSpec}, routes: `{"routes":{
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": s.url, "once": s.url},
+			specs: stringMap{"chat": keyedSpec}, routes: `{"routes":{
 		"chat":{"retries":{"attempts":3,"body_bytes_max":10}},"once":{"retries":{"attempts":1}}}}`})
 		for _, c := range []struct {
 			name, method, path, body string
@@ -126,7 +129,8 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 			{"POST", "POST", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},
 			{"POST with a broken connection", "POST", "/chat/", "body", "", []int{0}, 1, 502, "unknown"},
 			{"PATCH", "PATCH", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},
-			{"a body that is too long to buffer", "PUT", "/chat/", "eleven bytes", "", []int{503}, 1, 503, "answer 503"},
+			{"a body that is too long to buffer", "PUT", "/chat/", "eleven bytes", "", []int{503},
+				1, 503, "answer 503"},
 			{"one attempt", "GET", "/once/", "", "", []int{503}, 1, 503, "answer 503"},
 		} {
 			s.script(c.statuses...)
@@ -246,8 +250,10 @@ func TestDeadCandidateFallsBackToPrimary(t *testing.T) {
 // caller's identity.
 func TestDeadCandidateAndPrimaryUseFallback(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"defaults":{"retries":{"attempts":3}},"routes":{"shop":{"upstream":%q,"fallback":%q}}}`,
-			unreachableURL, headerEchoService(t))})
+		g := startGateway(t,
+			gatewaySetup{routes: fmt.Sprintf(
+				`{"defaults":{"retries":{"attempts":3}},"routes":{"shop":{"upstream":%q,"fallback":%q}}}`,
+				unreachableURL, headerEchoService(t))})
 		g.startCanary("shop", unreachableURL.JoinPath("v2"), 100)
 		g.asUser("minji").Post("/shop/", "{}").WantBody(forwardedHeaders)
 	})
@@ -279,7 +285,9 @@ func TestRetryAfterResponseIsNotRetried(t *testing.T) {
 func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		proxy := startWithChat(t, nil).router.Proxy("chat")
-		upstreamURL := func(i int) *url.URL { return &url.URL{Scheme: "http", Host: "127.0.0.1:" + strconv.Itoa(10_000+i)} }
+		upstreamURL := func(i int) *url.URL {
+			return &url.URL{Scheme: "http", Host: "127.0.0.1:" + strconv.Itoa(10_000+i)}
+		}
 		failing := proxy.endpointFor(upstreamURL(0))
 		for range maxFailures {
 			failing.recordAttempt(resultFailed, time.Now(), time.Now())
@@ -288,7 +296,8 @@ func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 			proxy.endpointFor(upstreamURL(1 + i))
 		}
 		if len(proxy.endpoints) != maxEndpoints || proxy.endpointFor(upstreamURL(0)) != failing {
-			t.Errorf("%d endpoints, including the failing one: %v; want maxEndpoints and true", len(proxy.endpoints),
+			t.Errorf("%d endpoints, including the failing one: %v; want maxEndpoints and true",
+				len(proxy.endpoints),
 				proxy.endpointFor(upstreamURL(0)) == failing)
 		}
 	})

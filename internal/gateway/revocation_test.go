@@ -71,13 +71,15 @@ func TestResponsesAreAbortedWhenAccessIsLost(t *testing.T) {
 	} {
 		simulate(t, func(t *testWorld) {
 			target, pending := stallingService(t)
-			g := startGateway(t, gatewaySetup{targets: targets{"logs": target}, routes: fmt.Sprintf(`{"defaults":{"timeout":"10m"},"routes":{
+			g := startGateway(t, gatewaySetup{targets: targets{"logs": target},
+				routes: fmt.Sprintf(`{"defaults":{"timeout":"10m"},"routes":{
 				"logs": {"groups":["staff"]}, "shop": {"upstream":%q,"groups":["a","staff"]}}}`, target)})
 			access := t.auth.mint("minji", time.Hour, "staff")
 			t.auth.update(func() { t.auth.groups, t.auth.apiKeys = []string{"staff"}, stringMap{"dk_1": access} })
 			var abortChecks []func(int)
 			for _, credential := range []string{
-				"Cookie: " + accessCookie + "=" + access, "Authorization: Bearer " + access, "Authorization: Bearer dk_1",
+				"Cookie: " + accessCookie + "=" + access, "Authorization: Bearer " + access,
+				"Authorization: Bearer dk_1",
 			} {
 				for kind := range endlessResponses {
 					abortChecks = append(abortChecks, startEndlessRequest(g, "shop", kind, credential))
@@ -143,7 +145,9 @@ func (neverRevoked) Age() time.Duration                        { return 0 }
 
 // timeUntilAbort watches a response whose token expires after 5 minutes. It returns the time until
 // the response is aborted, or 0 if that does not happen within a day.
-func timeUntilAbort(t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool) time.Duration {
+func timeUntilAbort(
+	t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool,
+) time.Duration {
 	router := &Router{Sessions: &Sessions{Transport: auth}, Verifier: neverRevoked{}}
 	proxy, start := &Proxy{Route: Route{Groups: groups}, router: router}, time.Now()
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -169,10 +173,11 @@ func TestGroupCheckTiming(t *testing.T) {
 		min, max    time.Duration // the range of the time until the abort
 	}{
 		"keeps the group": {},
-		"loses it":        {time.Hour, 24 * time.Hour, `{"active":true,"in_group":false}`, time.Hour, 61 * time.Minute},
-		"short outage":    {time.Hour, 63 * time.Minute, down, 0, 0},
-		"long outage":     {time.Hour, 24 * time.Hour, down, 63 * time.Minute, 65 * time.Minute},
-		"older auth":      {0, 24 * time.Hour, `{"active":true}`, 4 * time.Minute, 5 * time.Minute},
+		"loses it": {time.Hour, 24 * time.Hour, `{"active":true,"in_group":false}`, time.Hour,
+			61 * time.Minute},
+		"short outage": {time.Hour, 63 * time.Minute, down, 0, 0},
+		"long outage":  {time.Hour, 24 * time.Hour, down, 63 * time.Minute, 65 * time.Minute},
+		"older auth":   {0, 24 * time.Hour, `{"active":true}`, 4 * time.Minute, 5 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -98,7 +98,9 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 		{`"Auth":"required"`, "Auth"},
 		{`"auth":"required","auth":"optional"`, "auth"},
 	} {
-		for _, content := range []string{`{"routes":{"chat":{` + c.route + `}}}`, `{"defaults":{` + c.route + `}}`} {
+		for _, content := range []string{
+			`{"routes":{"chat":{` + c.route + `}}}`, `{"defaults":{` + c.route + `}}`,
+		} {
 			path := routesFile(t, content)
 			_, err := ReadRoutes(path, []string{"chat"})
 			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), path) {
@@ -137,17 +139,24 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 		`{"routes":{` + strings.Repeat("a", 33) + `":{"upstream":"http://a.example"}}}`: "",
 		``: "",
 	} {
-		if _, err := ReadRoutes(routesFile(t, text), []string{"chat"}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ReadRoutes(routesFile(t, text), []string{"chat"}); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("ReadRoutes(%s): %v, want %q", text, err, want)
 		}
 	}
-	if _, err := ReadRoutes(filepath.Join(t.TempDir(), "none.json"), nil); err == nil || !strings.Contains(err.Error(), "none.json") {
+	if _, err := ReadRoutes(filepath.Join(t.TempDir(), "none.json"), nil); err == nil ||
+		!strings.Contains(err.Error(), "none.json") {
 		t.Errorf("ReadRoutes of a missing file: error = %v, want one that names the file", err)
 	}
 }
 
 func TestPolicyNames(t *testing.T) {
-	r := Route{Name: "chat", Rates: []Rate{{By: ByAddress, Window: time.Minute}, {By: BySubject, Window: time.Minute}, {By: BySubject, Window: time.Hour}}}
+	r := Route{
+		Name: "chat", Rates: []Rate{
+			{By: ByAddress, Window: time.Minute}, {By: BySubject, Window: time.Minute},
+			{By: BySubject, Window: time.Hour},
+		},
+	}
 	for i, want := range []string{"chat.address", "chat.subject", "chat.subject.3600s"} {
 		if got := policyName(r, i); got != want {
 			t.Errorf("policyName(%d) = %q, want %q", i, got, want)

@@ -164,7 +164,8 @@ func TestCookiesBecomeToken(t *testing.T) {
 			{"__Host-" + accessCookie + "=" + access + "; a=b", "Cookie: a=b\r\n", ""},
 			{"dongne_theme=dark", "Cookie: dongne_theme=dark\r\n", ""},
 		} {
-			g.sendRaw(requestHead("GET /chat/", "Cookie: "+c.cookies)).readReply().WantBody(c.want+forwardedHeaders).WantHeader("Vary", c.vary)
+			g.sendRaw(requestHead("GET /chat/", "Cookie: "+c.cookies)).readReply().
+				WantBody(c.want+forwardedHeaders).WantHeader("Vary", c.vary)
 		}
 		// The request's own token has priority, and the cookies are still removed.
 		junho := t.auth.bearer("junho")
@@ -240,11 +241,13 @@ func TestCookiesOfEarlierReleaseAreRenamed(t *testing.T) {
 				life)+"; dongne_refresh=dr_old"))
 			wantCleared(reply)
 			if !strings.Contains(cookiesOf(reply), refreshCookie+"=dr_") {
-				t.Errorf("token valid for %v: header = %v, want the refresh cookie under its new name", life, reply.Header)
+				t.Errorf("token valid for %v: header = %v, want the refresh cookie under its new name",
+					life, reply.Header)
 			}
 			wantMinji(g.Get("/chat/", "Cookie", cookiesOf(reply))).WantHeader("Set-Cookie", "")
 		}
-		other := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"http://127.0.0.1:8090/auth"}`)) + ".c2ln"
+		other := "e30." +
+			base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"http://127.0.0.1:8090/auth"}`)) + ".c2ln"
 		g.Get("/chat/", "Cookie", "dongne_access="+other+"; dongne_refresh=dr_unknown").
 			WantBody(forwardedHeaders).WantHeader("Set-Cookie", "")
 	})
@@ -253,7 +256,9 @@ func TestCookiesOfEarlierReleaseAreRenamed(t *testing.T) {
 // A client that guesses refresh tokens is limited at the gateway, without affecting other clients.
 func TestRefreshesAreRateLimited(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TRUSTED_PROXIES": "127.0.0.1"}})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TRUSTED_PROXIES": "127.0.0.1"},
+		})
 		flooder := g.With("X-Forwarded-For", "2001:db8::1")
 		for i := range refreshPolicy.Burst {
 			flooder.Get("/chat/", "Cookie", fmt.Sprint(refreshCookie, "=dr_made_up_", i)).Want(200)
@@ -323,7 +328,9 @@ func TestResponseWithSessionVariesByCookie(t *testing.T) {
 
 func TestRevokedSessionIsRejected(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: `{"defaults":{"auth":"required"}}`})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": headerEchoService(t)}, routes: `{"defaults":{"auth":"required"}}`,
+		})
 		minji := g.asUser("minji")
 		minji.Get("/chat/").Want(200)
 		t.auth.revoke()

@@ -123,7 +123,8 @@ func TestInvalidSpecIsWarning(t *testing.T) {
 		"summary: Another", "summary: `code`: another",
 	).Replace(keyedSpec))
 	if b.info.summary != "Sell: things" || len(b.info.needs) != 2 || len(b.operations()) != 8 {
-		t.Errorf("read %+v and %d operations, want the summary, 2 needed services and 8 operations", b.info, len(b.operations()))
+		t.Errorf("read %+v and %d operations, want the summary, 2 needed services and 8 operations",
+			b.info, len(b.operations()))
 	}
 	catalog := Catalog{Spec: []byte(rootSpec), Backends: []*Backend{
 		newTestBackend("auth", chatSpec), b, newTestBackend("chat", chatSpec), newTestBackend("geo", chatSpec),

@@ -31,7 +31,8 @@ func TestStartPageHasStrictContentSecurityPolicy(t *testing.T) {
 				t.Errorf("the policy %q lacks %q", policy, want)
 			}
 		}
-		if external := regexp.MustCompile(`(src|href|action)="(https?:|//)`).FindString(reply.Body); external != "" {
+		if external := regexp.MustCompile(`(src|href|action)="(https?:|//)`).
+			FindString(reply.Body); external != "" {
 			t.Errorf("the page contains %s, want no external URLs", external)
 		}
 	})
@@ -41,7 +42,11 @@ func TestStartPageHasStrictContentSecurityPolicy(t *testing.T) {
 // statistics.
 func TestStatusShowsDetailsOnlyToOperators(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": nil, "geo": textService(t, ""), "logs": statusService(t, 503), "pay": unreachableURL}})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{
+				"chat": nil, "geo": textService(t, ""), "logs": statusService(t, 503), "pay": unreachableURL,
+			},
+		})
 		g.Get("/geo/")
 		public := g.Get("/status").WantHeader("Cache-Control", "no-store")
 		want := []RouteStatus{
@@ -97,7 +102,8 @@ func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 			t.Errorf("auth has %d troubled requests, want 1, because a slow login does not count", n)
 		}
 		if diff := cmp.Diff(want, got); diff != "" || len(all[1].Troubles) > 0 {
-			t.Errorf("troubled requests of geo = %v, want none; trace IDs of pay (-want +got):\n%s", all[1].Troubles, diff)
+			t.Errorf("troubled requests of geo = %v, want none; trace IDs of pay (-want +got):\n%s",
+				all[1].Troubles, diff)
 		}
 		if body := g.Get("/status").Body; strings.Contains(body, "trace_id") {
 			t.Errorf("public status = %s, want no trace IDs", body)
@@ -178,7 +184,8 @@ func TestReadyAfterRelease(t *testing.T) {
 func TestFailingAppIsShownAsDown(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{
-			routes: fmt.Sprintf(`{"defaults":{"retries":{"attempts":1}},"routes":{"shop":{"upstream":%q}}}`, unreachableURL),
+			routes: fmt.Sprintf(
+				`{"defaults":{"retries":{"attempts":1}},"routes":{"shop":{"upstream":%q}}}`, unreachableURL),
 		})
 		for range maxFailures {
 			g.Post("/shop/", "{}").WantProblem(502, "service-down").WantText(notApplied)

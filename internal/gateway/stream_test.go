@@ -38,9 +38,14 @@ func TestHangingResponseBlocksOnlyItsClient(t *testing.T) {
 
 // If a service closes the connection after the header or within the body, the client gets an error.
 func TestTruncatedResponseDoesNotLookComplete(t *testing.T) {
-	for _, partial := range []string{"Content-Length: 100\r\n\r\n", "Content-Length: 100\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", "Transfer-Encoding: chunked\r\n\r\n"} {
+	for _, partial := range []string{
+		"Content-Length: 100\r\n\r\n", "Content-Length: 100\r\n\r\nhalf",
+		"Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", "Transfer-Encoding: chunked\r\n\r\n",
+	} {
 		simulate(t, func(t *testWorld) {
-			g := startWithChat(t, rawService(t, func(c rawConn, _ *http.Request) { c.send("HTTP/1.1 200 OK\r\n" + partial) }))
+			g := startWithChat(t, rawService(t, func(c rawConn, _ *http.Request) {
+				c.send("HTTP/1.1 200 OK\r\n" + partial)
+			}))
 			if reply, err := g.Try("GET", "/chat/", nil); err == nil {
 				t.Errorf("after %q: got the complete response %v, want an error", partial, reply)
 			}
@@ -98,7 +103,9 @@ func TestSlowClientsTimeOut(t *testing.T) {
 // A slow upload causes no timeout, because the route's timeout starts at the request's last byte.
 func TestSlowUploadIsNotSlowService(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": uploadService(t)}, routes: `{"defaults":{"timeout":"1s"}}`})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": uploadService(t)}, routes: `{"defaults":{"timeout":"1s"}}`,
+		})
 		c := g.sendRaw(requestHead("POST /chat/", "Transfer-Encoding: chunked"))
 		for _, piece := range []string{"4\r\npart\r\n", "4\r\npart\r\n", "0\r\n\r\n"} {
 			advanceTime(2 * time.Second)
@@ -133,7 +140,8 @@ func TestLargeBodies(t *testing.T) {
 			reply, err := g.Send(r)
 			check(t, err)
 			if got := digest(strings.NewReader(reply.Body)); got != want || reply.Header.Get("Sum") != want {
-				t.Errorf("length %d: the client received %s and the service %s, want %s", length, got, reply.Header.Get("Sum"), want)
+				t.Errorf("length %d: the client received %s and the service %s, want %s",
+					length, got, reply.Header.Get("Sum"), want)
 			}
 		}
 	})
@@ -278,10 +286,13 @@ func TestStreamGrace(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			draining, start := make(chan struct{}), time.Now()
 			close(draining)
-			p := proxyRequest{proxy: &Proxy{Backend: &Backend{supervised: supervised}}, cancel: func(error) { cancel() }}
+			p := proxyRequest{
+				proxy: &Proxy{Backend: &Backend{supervised: supervised}}, cancel: func(error) { cancel() },
+			}
 			p.closeOnShutdown(ctx, draining)
 			if took := time.Since(start); ctx.Err() == nil || took != want {
-				t.Errorf("supervised %v: context error = %v after %v, want it canceled after %v", supervised, ctx.Err(), took, want)
+				t.Errorf("supervised %v: context error = %v after %v, want it canceled after %v",
+					supervised, ctx.Err(), took, want)
 			}
 		})
 	}

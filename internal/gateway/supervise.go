@@ -111,8 +111,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			hasListened = true
 		}
 		if s.Backend.Name == authName && !hasListened && retry+1 == maxAuthStarts {
-			serve.Abort(ctx, fmt.Errorf("auth failed to start %d times (%v), and the other services need it; "+
-				"correct the error that auth has logged", maxAuthStarts, err))
+			serve.Abort(ctx,
+				fmt.Errorf("auth failed to start %d times (%v), and the other services need it; "+
+					"correct the error that auth has logged", maxAuthStarts, err))
 			return nil
 		}
 		if time.Since(start) >= backoffResetAfter {
@@ -120,7 +121,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		pause := restartBackoff.Jitter(retry, rand.Int64N)
 		s.Backend.setDown(Restarting)
-		s.Log.Error("service ended", "child", s.Backend.Name, "error", fmt.Sprint(err), "restart_in", pause.String())
+		s.Log.Error("service ended", "child", s.Backend.Name, "error", fmt.Sprint(err), "restart_in",
+			pause.String())
 		if wait.Sleep(ctx, pause) != nil {
 			return nil
 		}

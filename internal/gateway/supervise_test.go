@@ -166,8 +166,10 @@ func TestSuperviseRestarts(t *testing.T) {
 		synctest.Wait()
 		wantState(t, b, Restarting, "")
 		advanceTime(restartBackoff.Min)
-		if pause := startTimes[len(startTimes)-1].Sub(exitedAt); len(startTimes) != 7 || pause > restartBackoff.Min {
-			t.Errorf("%d starts, the last %v after the exit; want 7 and at most %v", len(startTimes), pause, restartBackoff.Min)
+		if pause := startTimes[len(startTimes)-1].Sub(exitedAt); len(startTimes) != 7 ||
+			pause > restartBackoff.Min {
+			t.Errorf("%d starts, the last %v after the exit; want 7 and at most %v",
+				len(startTimes), pause, restartBackoff.Min)
 		}
 		if err := stop(); err != nil {
 			t.Errorf("Run() = %v after a clean exit, want nil", err)

@@ -24,9 +24,11 @@ func writeKeyPair(t testing.TB, dir string, serial int64, roots *x509.CertPool) 
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(t, err)
-	template := &x509.Certificate{SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "gateway"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign}
+	template := &x509.Certificate{SerialNumber: big.NewInt(serial),
+		Subject: pkix.Name{CommonName: "gateway"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	check(t, err)
 	parsed, err := x509.ParseCertificate(der)
@@ -48,7 +50,9 @@ func TestTLS(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		dir, roots := t.TempDir(), x509.NewCertPool()
 		cert, key := writeKeyPair(t, dir, 1, roots)
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TLS_CERT": cert, "TLS_KEY": key}})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TLS_CERT": cert, "TLS_KEY": key},
+		})
 		for i, proto := range []string{"HTTP/2.0", "HTTP/1.1"} {
 			g.HTTP.Transport = &http.Transport{DialContext: t.dial,
 				TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: i == 0}

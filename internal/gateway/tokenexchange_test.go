@@ -29,7 +29,8 @@ func (g *testGateway) wantUpstreamToken(seen <-chan string) {
 	got := testwait.Receive(g.t, "a request at the upstream", seen)
 	claims, err := g.verifier.Verify(strings.TrimPrefix(got, "Bearer "))
 	if err != nil || claims.Actor == "" || claims.Subject != "minji" {
-		g.t.Errorf("the upstream received %q with claims %+v and error %v, want minji's upstream token", got, claims, err)
+		g.t.Errorf(
+			"the upstream received %q with claims %+v and error %v, want minji's upstream token", got, claims, err)
 	}
 }
 
@@ -37,7 +38,8 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, seen := recordingService(t)
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q},"open":{"upstream":%[1]q,"auth":"none"}}}`, target)})
+			routes: fmt.Sprintf(
+				`{"routes":{"shop":{"upstream":%q},"open":{"upstream":%[1]q,"auth":"none"}}}`, target)})
 		access := t.auth.mint("minji", time.Hour, "admin")
 		t.auth.update(func() { t.auth.apiKeys = stringMap{"dk_1": access} })
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:dk_1"))

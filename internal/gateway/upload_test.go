@@ -18,7 +18,8 @@ func TestResponseBeforeUploadEnds(t *testing.T) {
 			io.WriteString(w, "no")
 		})
 		g := startWithChat(t, target)
-		g.sendRaw(requestHead("POST /chat/", "Content-Length: 900000") + "some").readReply().Want(403).WantBody("no")
+		g.sendRaw(requestHead("POST /chat/", "Content-Length: 900000") + "some").readReply().Want(403).
+			WantBody("no")
 		g.wantInFlight(0)
 	})
 }
@@ -27,9 +28,11 @@ func TestResponseBeforeUploadEnds(t *testing.T) {
 // background, so that a failed write cannot hide the rejection.
 func TestBodyLimitFromSpec(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		target, spec := uploadService(t), strings.Replace(chatSpec, "info:\n", "info:\n  x-body-bytes-max: 2000000\n", 1)
+		target, spec := uploadService(t), strings.Replace(chatSpec, "info:\n",
+			"info:\n  x-body-bytes-max: 2000000\n", 1)
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": target, "photos": target, "small": target},
-			specs: stringMap{"photos": spec, "small": spec}, routes: `{"routes":{"small":{"body_bytes_max":1000}}}`})
+			specs:  stringMap{"photos": spec, "small": spec},
+			routes: `{"routes":{"small":{"body_bytes_max":1000}}}`})
 		for _, c := range []struct {
 			path         string
 			size, status int

@@ -27,7 +27,8 @@ func TestReplicasShareRequestsAndSkipUnhealthy(t *testing.T) {
 		}
 		a, b := server("a"), server("b")
 		g := startGateway(t, gatewaySetup{
-			routes: fmt.Sprintf(`{"defaults":{"rates":[]},"routes":{"shop":{"upstreams":[%q,%q],"health":"/health"}}}`, a, b),
+			routes: fmt.Sprintf(
+				`{"defaults":{"rates":[]},"routes":{"shop":{"upstreams":[%q,%q],"health":"/health"}}}`, a, b),
 		})
 		// wantServers checks which servers respond to six requests after the next health check.
 		wantServers := func(want string) {

@@ -68,8 +68,9 @@ func startReplicas(t *testWorld) []*replica {
 
 // openReplicated opens a gateway for one service, and lets it check the processes.
 func openReplicated(t *testWorld, name, spec, urls string) *testGateway {
-	g := startGateway(t, gatewaySetup{routes: noRateLimits, targets: targets{name: nil}, specs: stringMap{name: spec},
-		env: stringMap{Variable(name): urls}})
+	g := startGateway(t, gatewaySetup{routes: noRateLimits, targets: targets{name: nil},
+		specs: stringMap{name: spec},
+		env:   stringMap{Variable(name): urls}})
 	g.Get("/" + name + "/items")
 	advanceTime(checkInterval)
 	return g

@@ -14,7 +14,9 @@ import (
 
 var (
 	genOrigin = rapid.Custom(func(t *rapid.T) Origin {
-		return Origin{rapid.StringMatching(`[A-Za-z0-9_.-]{1,64}`).Draw(t, "node"), rapid.Uint64().Draw(t, "incarnation")}
+		return Origin{
+			rapid.StringMatching(`[A-Za-z0-9_.-]{1,64}`).Draw(t, "node"), rapid.Uint64().Draw(t, "incarnation"),
+		}
 	})
 	genSeq    = rapid.Uint64Range(1, seqLimit-1)
 	genVector = rapid.Custom(func(t *rapid.T) Vector {
@@ -28,7 +30,8 @@ var (
 	})
 	genMessage = rapid.Custom(func(t *rapid.T) Message {
 		flag := func(name string) bool { return rapid.Bool().Draw(t, name) }
-		m := Message{Sender: rapid.Uint64().Draw(t, "sender"), Heard: rapid.Uint64().Draw(t, "heard"), Ask: flag("ask"),
+		m := Message{Sender: rapid.Uint64().Draw(t, "sender"), Heard: rapid.Uint64().Draw(t, "heard"),
+			Ask:    flag("ask"),
 			Answer: flag("answer"), Relay: flag("relay"), Hub: flag("hub"), HasHash: flag("hash")}
 		if m.HasHash {
 			m.Hash = rapid.Uint64().Draw(t, "hash")
@@ -112,10 +115,12 @@ func TestVectorCoversAndMerge(t *testing.T) {
 }
 
 func TestParseMessageRejectsMalformedInput(t *testing.T) {
-	good := Message{Sender: 1, Vector: Vector{{"n1", 1}: 1}, Entries: []Entry{{Origin{"n1", 1}, 1, Vector{}, []byte("x")}}}.AppendBinary(nil)
+	good := Message{Sender: 1, Vector: Vector{{"n1", 1}: 1},
+		Entries: []Entry{{Origin{"n1", 1}, 1, Vector{}, []byte("x")}}}.AppendBinary(nil)
 	for length := range good {
 		if _, err := ParseMessage(good[:length]); err == nil || !strings.Contains(err.Error(), "offset") {
-			t.Errorf("ParseMessage of the first %d of %d bytes: error %v, want one with an offset", length, len(good), err)
+			t.Errorf("ParseMessage of the first %d of %d bytes: error %v, want one with an offset",
+				length, len(good), err)
 		}
 	}
 	huge := binary.AppendUvarint([]byte{codecVersion, flagVector, 1, 0}, 1<<60)
@@ -123,12 +128,15 @@ func TestParseMessageRejectsMalformedInput(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"version":         {[]byte{9}, "offset 0: version 9"},
-		"flags":           {[]byte{codecVersion, 0xff, 1, 0, 0}, "unknown flags"},
-		"trailing byte":   {append(bytes.Clone(good), 0), "unexpected bytes at the end"},
-		"overlong varint": {[]byte{codecVersion, 0, 0x81, 0x00, 0, 0}, "offset 2: varint is not in its shortest form"},
-		"huge count":      {huge, "cannot fit"},
-		"self dependency": {Message{Sender: 1, Entries: []Entry{{Origin{"n1", 1}, 1, Vector{{"n1", 1}: 1}, nil}}}.AppendBinary(nil), "depends on itself"},
+		"version":       {[]byte{9}, "offset 0: version 9"},
+		"flags":         {[]byte{codecVersion, 0xff, 1, 0, 0}, "unknown flags"},
+		"trailing byte": {append(bytes.Clone(good), 0), "unexpected bytes at the end"},
+		"overlong varint": {[]byte{codecVersion, 0, 0x81, 0x00, 0, 0},
+			"offset 2: varint is not in its shortest form"},
+		"huge count": {huge, "cannot fit"},
+		"self dependency": {Message{Sender: 1,
+			Entries: []Entry{{Origin{"n1", 1}, 1, Vector{{"n1", 1}: 1}, nil}}}.AppendBinary(nil),
+			"depends on itself"},
 	} {
 		if _, err := ParseMessage(c.data); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: ParseMessage returned the error %v, want one with %q", name, err, c.want)

@@ -40,8 +40,9 @@ func newCluster(size int, profile Profile) *cluster {
 }
 
 func (c *cluster) start(name string, profile Profile, incarnation uint64) {
-	c.nodes[name] = New(Config{Self: name, Peers: c.names, Incarnation: incarnation, Restored: c.stores[name].Vector(),
-		Storage: c.stores[name], Profile: profile, Rand: rand.New(rand.NewPCG(incarnation, uint64(len(name))))})
+	c.nodes[name] = New(Config{Self: name, Peers: c.names, Incarnation: incarnation,
+		Restored: c.stores[name].Vector(),
+		Storage:  c.stores[name], Profile: profile, Rand: rand.New(rand.NewPCG(incarnation, uint64(len(name))))})
 }
 
 func (c *cluster) append(name, data string) Entry {
@@ -75,7 +76,9 @@ func (c *cluster) run(d time.Duration) {
 			for _, e := range c.nodes[name].Ready(c.now) {
 				c.sent++
 				if !c.isCut(name, e.To) {
-					c.inFlight = append(c.inFlight, packet{c.now + c.latency, name, e.To, e.Message.AppendBinary(nil)})
+					c.inFlight = append(c.inFlight, packet{
+						c.now + c.latency, name, e.To, e.Message.AppendBinary(nil),
+					})
 				}
 			}
 		}
@@ -363,7 +366,9 @@ func TestNoConfirmationWhileEntriesArePending(t *testing.T) {
 // A Tree forwards new entries to the neighbors from the last SetNeighbors.
 func TestSetNeighbors(t *testing.T) {
 	c := newCluster(4, Profile{Topology: Tree, Tick: time.Hour, Settle: time.Second, Pull: time.Second})
-	for name, neighbors := range map[string][]string{"n0": {"n3"}, "n3": {"n0", "n1", "stranger"}, "n1": {"n3"}, "n2": nil} {
+	for name, neighbors := range map[string][]string{
+		"n0": {"n3"}, "n3": {"n0", "n1", "stranger"}, "n1": {"n3"}, "n2": nil,
+	} {
 		c.nodes[name].SetNeighbors(neighbors)
 	}
 	c.run(100 * time.Millisecond) // past the first digests

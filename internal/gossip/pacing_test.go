@@ -93,7 +93,8 @@ func (b *laggingCluster) run(t *testing.T, timeout time.Duration, done func() bo
 	t.Helper()
 	for end := b.now + timeout; !done(); b.now += time.Millisecond {
 		if b.now >= end {
-			t.Fatalf("timed out after %v: %s has %v, n0 has %v", timeout, b.lagging, b.nodes[b.lagging].Have(), b.nodes["n0"].Have())
+			t.Fatalf("timed out after %v: %s has %v, n0 has %v",
+				timeout, b.lagging, b.nodes[b.lagging].Have(), b.nodes["n0"].Have())
 		}
 		for _, name := range b.names {
 			for _, from := range b.names {
@@ -150,7 +151,9 @@ func TestRepairIsAnsweredOnce(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.run(time.Second)
 	n := c.nodes["n1"]
-	part := Message{Sender: 1, Ask: true, Vector: Vector{{"n0", 1}: 9}, Entries: []Entry{{Origin{"n0", 1}, 1, Vector{}, nil}}}
+	part := Message{
+		Sender: 1, Ask: true, Vector: Vector{{"n0", 1}: 9}, Entries: []Entry{{Origin{"n0", 1}, 1, Vector{}, nil}},
+	}
 	c.persist("n1", n.Receive(c.now, "n0", part)...)
 	if out := n.Ready(c.now); len(out) != 1 || !out[0].Message.Answer || out[0].Message.Vector == nil {
 		t.Fatalf("Ready = %+v, want an answer with the vector", out)

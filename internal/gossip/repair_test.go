@@ -18,7 +18,8 @@ func TestRepairSendsOnce(t *testing.T) {
 	}{
 		{"1 MB/s from each of two", 3, 40_000, pipe{latency: time.Millisecond, rate: 1_000_000}, 6 * time.Second},
 		{"200 ms apart", 3, 40_000, pipe{latency: 200 * time.Millisecond, rate: 100_000_000}, 10 * time.Second},
-		{"10 kB/s, where the first messages time out", 2, 4_000, pipe{latency: time.Millisecond, rate: 10_000}, time.Minute},
+		{"10 kB/s, where the first messages time out", 2, 4_000,
+			pipe{latency: time.Millisecond, rate: 10_000}, time.Minute},
 		{"10 ms per message", 2, 100_000, pipe{latency: 10 * time.Millisecond, rate: 1 << 40}, time.Second},
 		{"1 MB/s", 2, 40_000, pipe{latency: time.Millisecond, rate: 1_000_000}, 6 * time.Second},
 	} {
@@ -28,13 +29,15 @@ func TestRepairSendsOnce(t *testing.T) {
 			b.append("n0", "new, there")
 			own, start := b.append(b.lagging, "new, here"), b.now
 			b.run(t, c.timeout, func() bool { return b.nodes["n0"].Have()[own.Origin] > 0 })
-			if elapsed := b.now - start; elapsed > 3*c.link.latency+10*time.Millisecond { // one message may be in flight
+			// One message may be in flight.
+			if elapsed := b.now - start; elapsed > 3*c.link.latency+10*time.Millisecond {
 				t.Errorf("the lagging node's new entry reached n0 after %v, want at most three latencies", elapsed)
 			}
 			b.run(t, c.timeout, b.caughtUp)
 			entries, bytes := b.received()
 			missing := len(Message{Entries: b.delivered["n0"]}.AppendBinary(nil))
-			t.Logf("in %v, sent %d entries and %d bytes to repair %d entries and %d bytes", b.now, entries, bytes, c.entries, missing)
+			t.Logf("in %v, sent %d entries and %d bytes to repair %d entries and %d bytes",
+				b.now, entries, bytes, c.entries, missing)
 			if bytes > missing*12/10 {
 				t.Errorf("%d bytes were sent to repair %d bytes, want at most 20%% more", bytes, missing)
 			}

@@ -24,7 +24,9 @@ func TestCredential(t *testing.T) {
 		"dk_1", "dr_" + strings.Repeat("A", 70),
 		jwt(`{"aud":"dongne"}`), jwt(`{"aud":["a","dongne"],"exp":1}`), jwt(`{"aud":"dongne:limited"}`),
 	} {
-		for _, value := range []string{"Bearer " + credential, "token  " + credential, credential, basic(credential)} {
+		for _, value := range []string{
+			"Bearer " + credential, "token  " + credential, credential, basic(credential),
+		} {
 			if got := Credential(http.Header{"Authorization": {value}}); got != credential {
 				t.Errorf("Credential(%q) = %q, want %q", value, got, credential)
 			}
@@ -63,7 +65,8 @@ func TestNeedsLoginAndIsCrossOriginWrite(t *testing.T) {
 		}
 		needsLogin, crossOrigin := NeedsLogin(h), IsCrossOriginWrite(c.method, "shop.example:8443", h)
 		if needsLogin != c.needsLogin || crossOrigin != c.crossOrigin {
-			t.Errorf("%s with %s: NeedsLogin = %v, IsCrossOriginWrite = %v; want %v, %v", c.method, c.header, needsLogin, crossOrigin, c.needsLogin, c.crossOrigin)
+			t.Errorf("%s with %s: NeedsLogin = %v, IsCrossOriginWrite = %v; want %v, %v",
+				c.method, c.header, needsLogin, crossOrigin, c.needsLogin, c.crossOrigin)
 		}
 	}
 }

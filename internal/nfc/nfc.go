@@ -40,7 +40,10 @@ type classRange struct {
 var unicodeData = parseTables()
 
 func parseTables() *tables {
-	t := &tables{composed: make(map[[2]rune]rune, len(compositions)/5), decomposed: make(map[rune][3]rune, len(compositions)/5)}
+	t := &tables{
+		composed:   make(map[[2]rune]rune, len(compositions)/5),
+		decomposed: make(map[rune][3]rune, len(compositions)/5),
+	}
 	for word := range strings.SplitSeq(decompositions, " ") {
 		r := [4]rune([]rune(word + "\x00")[:4])
 		t.decomposed[r[0]] = [3]rune(r[1:])
@@ -135,7 +138,8 @@ func lowercaseOf(r rune) rune {
 func Compose(cluster []rune) []rune {
 	// Sort the marks by combining class, with a stable insertion sort.
 	for i := 1; i < len(cluster); i++ {
-		for k := i; k > 0 && combiningClass(cluster[k]) > 0 && combiningClass(cluster[k-1]) > combiningClass(cluster[k]); k-- {
+		for k := i; k > 0 && combiningClass(cluster[k]) > 0 &&
+			combiningClass(cluster[k-1]) > combiningClass(cluster[k]); k-- {
 			cluster[k], cluster[k-1] = cluster[k-1], cluster[k]
 		}
 	}

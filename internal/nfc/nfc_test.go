@@ -38,8 +38,10 @@ func TestEveryDecompositionRecomposes(t *testing.T) {
 		recomposed := String(parts)
 		if recomposed == string(r) {
 			composed++
-		} else if first, size := utf8.DecodeRuneInString(recomposed); recomposed != parts && (size < len(recomposed) || string(appendDecomposed(nil, first)) != parts) {
-			t.Errorf("%U %c decomposes to %+q, which composes to %+q; want an equivalent character", r, r, parts, recomposed)
+		} else if first, size := utf8.DecodeRuneInString(recomposed); recomposed != parts &&
+			(size < len(recomposed) || string(appendDecomposed(nil, first)) != parts) {
+			t.Errorf("%U %c decomposes to %+q, which composes to %+q; want an equivalent character",
+				r, r, parts, recomposed)
 		}
 	}
 	if want := syllables + 938; composed < want {

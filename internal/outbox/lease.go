@@ -190,7 +190,13 @@ func (h *Hooks) flush(ctx context.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(h.workers)) {
 		if w := h.workers[id]; w.dirty {
 			w.dirty, w.urgent = false, false
-			reports = append(reports, progressReport{ID: w.id, Generation: w.generation, Progress: w.progress, Disabled: w.disabled, Attempts: w.attempts})
+			reports = append(reports, progressReport{
+				ID:         w.id,
+				Generation: w.generation,
+				Progress:   w.progress,
+				Disabled:   w.disabled,
+				Attempts:   w.attempts,
+			})
 			pending = append(pending, w)
 		}
 	}

@@ -140,12 +140,13 @@ type Config struct {
 	Source Outbox
 	// AllowPrivate allows endpoints with private addresses and http:// URLs.
 	AllowPrivate bool
-	Types        []string          // all event types, to reject filters that match none; nil allows any filter
-	Name         string            // identifies this process in the lease
-	Now          func() time.Time  // nil: time.Now
-	Rand         *mathrand.Rand    // for retry jitter; never used concurrently; nil: randomly seeded
-	Logger       *slog.Logger      // nil: nothing is logged
-	Transport    http.RoundTripper // sends the deliveries; nil: a transport that enforces AllowPrivate
+	// All event types, to reject filters that match none; nil allows any filter.
+	Types     []string
+	Name      string            // identifies this process in the lease
+	Now       func() time.Time  // nil: time.Now
+	Rand      *mathrand.Rand    // for retry jitter; never used concurrently; nil: randomly seeded
+	Logger    *slog.Logger      // nil: nothing is logged
+	Transport http.RoundTripper // sends the deliveries; nil: a transport that enforces AllowPrivate
 }
 
 func (c Config) withDefaults() Config {
@@ -226,8 +227,11 @@ func randomHex() string { return fmt.Sprintf("%016x", mathrand.Uint64()) }
 // types is an event type, or a prefix followed by ".*". An empty list selects all events. A
 // repeated call with the same key within a day returns the same endpoint, with replayed set to
 // true.
-func (h *Hooks) Create(ctx context.Context, user, key, url string, types []string) (e Endpoint, replayed bool, err error) {
-	if err := cmp.Or(checkRequest(user, key), checkURL(url, h.config.AllowPrivate), checkTypes(types, h.config.Types)); err != nil {
+func (h *Hooks) Create(
+	ctx context.Context, user, key, url string, types []string,
+) (e Endpoint, replayed bool, err error) {
+	if err := cmp.Or(checkRequest(user, key), checkURL(url, h.config.AllowPrivate),
+		checkTypes(types, h.config.Types)); err != nil {
 		return Endpoint{}, false, err
 	}
 	return h.proposeWithSecret(ctx, command{

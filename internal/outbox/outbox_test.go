@@ -111,7 +111,8 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	_, _, err = h.Create(t.Context(), "ann", "k1", "https://b.example/", nil)
 	wantErr(t, "another request with the key", err, ErrKeyReused)
 	for field, request := range map[string][]string{
-		"user": {"", "k", "https://a.example/"}, "key": {"ann", "", "https://a.example/"}, "url": {"ann", "k", "http://a.example/"},
+		"user": {"", "k", "https://a.example/"}, "key": {"ann", "", "https://a.example/"},
+		"url":      {"ann", "k", "http://a.example/"},
 		"types[1]": {"ann", "k", "https://a.example/", "ok", "*"},
 	} {
 		_, _, err := h.Create(t.Context(), request[0], request[1], request[2], request[3:])
@@ -129,7 +130,8 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 		t.Errorf("List (-want +got):\n%s", diff)
 	}
 	text, err := json.Marshal(e)
-	want := fmt.Sprintf(`{"id":%q,"user":"ann","url":"https://a.example/","types":["a.*"],"created_at":%q,"status":"enabled"}`,
+	want := fmt.Sprintf(
+		`{"id":%q,"user":"ann","url":"https://a.example/","types":["a.*"],"created_at":%q,"status":"enabled"}`,
 		e.ID, e.CreatedAt.Format(time.RFC3339Nano))
 	if string(text) != want || err != nil {
 		t.Errorf("JSON %s, %v, want %s", text, err, want)

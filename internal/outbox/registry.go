@@ -288,7 +288,9 @@ func (e *endpoint) addAttempts(attempts []attempt) {
 
 // withoutAttempts returns a new slice with the attempts that are not in known.
 func withoutAttempts(attempts, known []attempt) []attempt {
-	return slices.DeleteFunc(slices.Clone(attempts), func(a attempt) bool { return slices.Contains(known, a) })
+	return slices.DeleteFunc(slices.Clone(attempts), func(a attempt) bool {
+		return slices.Contains(known, a)
+	})
 }
 
 // mergeAttempts returns a new slice with the most recent MaxAttempts of both lists, sorted by time.
@@ -335,7 +337,14 @@ func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index in
 	stored := e // the result omits the fields that change with each delivery
 	stored.Progress, stored.Attempts = progress{}, nil
 	return result{endpoint: stored}, func() {
-		record := idempotencyRecord{User: c.User, Key: c.Key, Kind: c.Kind, At: at.Time, Event: c.Event, Endpoint: stored}
+		record := idempotencyRecord{
+			User:     c.User,
+			Key:      c.Key,
+			Kind:     c.Kind,
+			At:       at.Time,
+			Event:    c.Event,
+			Endpoint: stored,
+		}
 		r.Keys = append(slices.Clone(r.unexpiredKeys(at.Time)), record)
 		if i, ok := r.find(e.ID); ok {
 			r.Endpoints[i] = e
@@ -407,7 +416,9 @@ func (r *registry) evaluateProgress(c command) (result, func()) {
 	if c.Epoch != r.Lease.Epoch {
 		return result{err: errDeposed}, nil
 	}
-	anyCurrent := slices.ContainsFunc(c.Reports, func(p progressReport) bool { return r.endpointForReport(p) != nil })
+	anyCurrent := slices.ContainsFunc(c.Reports, func(p progressReport) bool {
+		return r.endpointForReport(p) != nil
+	})
 	if !anyCurrent {
 		return result{}, nil
 	}
@@ -467,7 +478,9 @@ func (r *registry) get(id string) (endpoint, error) {
 
 // find returns the index of an endpoint, or the index at which to insert it.
 func (r *registry) find(id string) (int, bool) {
-	return slices.BinarySearchFunc(r.Endpoints, id, func(e endpoint, id string) int { return strings.Compare(e.ID, id) })
+	return slices.BinarySearchFunc(r.Endpoints, id, func(e endpoint, id string) int {
+		return strings.Compare(e.ID, id)
+	})
 }
 
 const idPrefix = "wh_"
@@ -483,7 +496,9 @@ func endpointID(at int64, index int) string {
 
 // subscribesTo reports whether the endpoint's filters match an event type.
 func (e endpoint) subscribesTo(eventType string) bool {
-	return len(e.Types) == 0 || slices.ContainsFunc(e.Types, func(filter string) bool { return filterMatches(filter, eventType) })
+	return len(e.Types) == 0 || slices.ContainsFunc(e.Types, func(filter string) bool {
+		return filterMatches(filter, eventType)
+	})
 }
 
 func filterMatches(filter, eventType string) bool {

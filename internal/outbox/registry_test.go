@@ -92,8 +92,11 @@ func TestIdempotencyKeys(t *testing.T) {
 	rotation := command{Kind: "rotate", User: "ann", Key: "k2", ID: first.endpoint.ID, Secret: "whsec_3"}
 	rotated := l.propose(rotation)
 	l.propose(command{Kind: "delete", User: "ann", ID: first.endpoint.ID})
-	for name, pair := range map[string][2]result{"create": {first, l.propose(again)}, "rotate": {rotated, l.propose(rotation)}} {
-		if !pair[1].replayed || pair[1].endpoint.ID != first.endpoint.ID || pair[1].endpoint.Secrets[0] != pair[0].endpoint.Secrets[0] {
+	for name, pair := range map[string][2]result{
+		"create": {first, l.propose(again)}, "rotate": {rotated, l.propose(rotation)},
+	} {
+		if !pair[1].replayed || pair[1].endpoint.ID != first.endpoint.ID ||
+			pair[1].endpoint.Secrets[0] != pair[0].endpoint.Secrets[0] {
 			t.Errorf("%s again: %+v, want %+v", name, pair[1], pair[0])
 		}
 	}
@@ -139,7 +142,8 @@ func TestRegistryLimits(t *testing.T) {
 		t.Errorf("repeated create at the limit = %+v, want a replay", a)
 	}
 	for i := range MaxSecrets - 1 {
-		if a := l.propose(command{Kind: "rotate", User: "ann", Key: fmt.Sprint("r", i), ID: ids[0], Secret: "s"}); a.err != nil {
+		if a := l.propose(command{Kind: "rotate", User: "ann", Key: fmt.Sprint("r", i), ID: ids[0],
+			Secret: "s"}); a.err != nil {
 			t.Fatal(a.err)
 		}
 	}
@@ -163,8 +167,10 @@ func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 	id := l.propose(createCommand("k")).endpoint.ID
 	before := snapshotJSON(t, l.registry)
 	for _, c := range []command{
-		{Kind: "delete", User: "ann", ID: id + "0"}, {Kind: "enable", User: "ann"}, {Kind: "rotate", User: "ann", Key: "x", ID: "wh_"},
-		{Kind: "skip", User: "ann", Key: "y", ID: "wh_", Event: "e"}, {Kind: "attempted", ID: "wh_", Attempts: []attempt{{Event: "e"}}},
+		{Kind: "delete", User: "ann", ID: id + "0"}, {Kind: "enable", User: "ann"},
+		{Kind: "rotate", User: "ann", Key: "x", ID: "wh_"},
+		{Kind: "skip", User: "ann", Key: "y", ID: "wh_", Event: "e"},
+		{Kind: "attempted", ID: "wh_", Attempts: []attempt{{Event: "e"}}},
 	} {
 		wantErr(t, c.Kind+" of an unknown endpoint", l.propose(c).err, ErrUnknown)
 	}
@@ -172,7 +178,8 @@ func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 		t.Errorf("the registry changed (-before +after):\n%s", diff)
 	}
 	for _, c := range []command{
-		{Kind: "enable", User: "bob", ID: id}, {Kind: "rotate", User: "bob", Key: "k", ID: id, Secret: "s"}, {Kind: "delete", User: "bob", ID: id},
+		{Kind: "enable", User: "bob", ID: id}, {Kind: "rotate", User: "bob", Key: "k", ID: id,
+			Secret: "s"}, {Kind: "delete", User: "bob", ID: id},
 	} {
 		wantErr(t, c.Kind+" by bob", l.propose(c).err, nil)
 	}
@@ -187,7 +194,11 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	l.propose(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
 	reportFailure := func(event string) {
 		p := progress{Cursor: "8", Done: []string{"e1"}, Attempts: 3, Next: 5, Failing: event}
-		l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: p, Disabled: "failed"}}})
+		l.propose(command{
+			Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{
+				{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: p, Disabled: "failed"},
+			},
+		})
 	}
 	skip := func(key, event string) command {
 		return command{Kind: "skip", User: "ann", Key: key, ID: id, Event: event}
@@ -226,7 +237,8 @@ func TestAttemptsAreBounded(t *testing.T) {
 	if diff := cmp.Diff(all[MaxAttempts+1:], l.registry.Endpoints[0].Attempts); diff != "" {
 		t.Errorf("attempts (-want +got):\n%s", diff)
 	}
-	if a := l.propose(command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "s"}); a.endpoint.Attempts != nil {
+	if a := l.propose(command{Kind: "rotate", User: "ann", Key: "r", ID: id,
+		Secret: "s"}); a.endpoint.Attempts != nil {
 		t.Errorf("the result of a rotation has %d attempts, want none", len(a.endpoint.Attempts))
 	}
 }
@@ -283,7 +295,8 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	wantErr(t, "a acquires after releasing b's lease", acquire("a"), errLeaseHeld)
 	l.propose(command{Kind: "release", Holder: "b"})
 	wantErr(t, "a after b's release", acquire("a"), nil)
-	if a := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Take: true}); a.err != nil || l.registry.Lease.Holder != "c" {
+	if a := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Take: true}); a.err != nil ||
+		l.registry.Lease.Holder != "c" {
 		t.Errorf("lease with Take = %+v, lease %+v; want c to hold it", a, l.registry.Lease)
 	}
 }
@@ -304,7 +317,10 @@ func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
 	l.propose(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
-	disabling := progressReport{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: progress{Cursor: "8", Attempts: 3, Next: 5}, Disabled: "gone"}
+	disabling := progressReport{
+		ID: id, Generation: l.registry.Endpoints[0].Generation,
+		Progress: progress{Cursor: "8", Attempts: 3, Next: 5}, Disabled: "gone",
+	}
 	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
 	if e := l.registry.Endpoints[0]; e.Disabled != "gone" || e.Progress.Cursor != "8" {
 		t.Errorf("endpoint after the report = %+v, want disabled as gone at cursor 8", e)
@@ -313,7 +329,8 @@ func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
 	// The same report now belongs to the previous generation.
 	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
 	want := endpoint{
-		ID: id, User: "ann", URL: "https://a.example/", Generation: 4, Secrets: []secret{{Text: "whsec_1"}}, Progress: progress{Cursor: "8"},
+		ID: id, User: "ann", URL: "https://a.example/", Generation: 4,
+		Secrets: []secret{{Text: "whsec_1"}}, Progress: progress{Cursor: "8"},
 	}
 	if diff := cmp.Diff(want, l.registry.Endpoints[0], cmpopts.IgnoreFields(endpoint{}, "Created")); diff != "" {
 		t.Errorf("after Enable (-want +got):\n%s", diff)
@@ -368,7 +385,8 @@ func drawCommand(t *rapid.T, r *registry) command {
 		id, generation = e.ID, e.Generation
 	}
 	c := command{
-		Kind:   rapid.SampledFrom([]string{"create", "rotate", "delete", "enable", "skip", "attempted", "progress", "lease", "release"}).Draw(t, "kind"),
+		Kind: rapid.SampledFrom([]string{"create", "rotate", "delete", "enable", "skip", "attempted",
+			"progress", "lease", "release"}).Draw(t, "kind"),
 		User:   rapid.SampledFrom([]string{"ann", "bob"}).Draw(t, "user"),
 		Holder: rapid.SampledFrom([]string{"p", "q"}).Draw(t, "holder"),
 		ID:     id, TTL: int64(time.Hour), Epoch: r.Lease.Epoch,
@@ -385,7 +403,10 @@ func drawCommand(t *rapid.T, r *registry) command {
 	case "attempted":
 		c.Attempts = []attempt{{Event: "e1", At: int64(rapid.IntRange(1, 3).Draw(t, "at")), Status: 204}}
 	case "progress":
-		p := progress{Cursor: rapid.StringMatching("[0-9]{2}").Draw(t, "cursor"), Attempts: rapid.IntRange(0, 3).Draw(t, "attempts")}
+		p := progress{
+			Cursor:   rapid.StringMatching("[0-9]{2}").Draw(t, "cursor"),
+			Attempts: rapid.IntRange(0, 3).Draw(t, "attempts"),
+		}
 		if p.Attempts > 0 {
 			p.LastFailure, p.Failing = &failure{At: 1, Error: "answered 500", Status: 500}, "e3"
 		} else {
@@ -423,7 +444,8 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 				restored.Apply(batch)
 			}
 			if diff := cmp.Diff(want, snapshotJSON(t, restored)); diff != "" {
-				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s", cut, len(l.batches), diff)
+				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s",
+					cut, len(l.batches), diff)
 			}
 		}
 	})
@@ -435,7 +457,9 @@ func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
 	l := newTestLog(t)
 	correctTime := l.now
 	l.now += int64(9 * time.Hour)
-	e := l.propose(command{Kind: "create", User: "minji", Key: "k", URL: "https://example.test/", Secret: "a"}).endpoint
+	e := l.propose(command{
+		Kind: "create", User: "minji", Key: "k", URL: "https://example.test/", Secret: "a",
+	}).endpoint
 	l.propose(command{Kind: "rotate", User: "minji", Key: "l", ID: e.ID, Secret: "b"})
 	l.propose(command{Kind: "lease", Holder: "p", TTL: int64(time.Minute)})
 	l.registry.Correct(correctTime, 0)
@@ -444,7 +468,8 @@ func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
 		t.Errorf("lease after the correction = %v, want nil", a.err)
 	}
 	l.now += int64(RotationOverlap)
-	if got := l.propose(command{Kind: "rotate", User: "minji", Key: "m", ID: e.ID, Secret: "c"}).endpoint.Secrets; len(got) != 2 {
+	if got := l.propose(command{Kind: "rotate", User: "minji", Key: "m", ID: e.ID, Secret: "c"}).
+		endpoint.Secrets; len(got) != 2 {
 		t.Errorf("a day later, %d secrets are active, want 2", len(got))
 	}
 	if got := len(l.registry.unexpiredKeys(correctTime + int64(KeyLifetime) + 1)); got != 1 {
@@ -455,7 +480,8 @@ func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
 func TestCheckTypes(t *testing.T) {
 	long := strings.Repeat("a", maxTypeBytes+1)
 	for _, types := range [][]string{
-		{""}, {"*"}, {"a*"}, {"a.*.b"}, {".a"}, {"a."}, {"a b"}, {"a..b"}, {"ok", long}, {"a", "a"}, make([]string, maxTypes+1),
+		{""}, {"*"}, {"a*"}, {"a.*.b"}, {".a"}, {"a."}, {"a b"}, {"a..b"}, {"ok", long}, {"a", "a"},
+		make([]string, maxTypes+1),
 	} {
 		if err := checkTypes(types, nil); !errors.Is(err, ErrInvalid) {
 			t.Errorf("checkTypes(%.60q) = %v, want %v", types, err, ErrInvalid)
@@ -480,7 +506,8 @@ func TestOlderSnapshotRoundTrips(t *testing.T) {
 	if diff := cmp.Diff(earlier, snapshotJSON(t, l.registry)); diff != "" {
 		t.Errorf("written again (-earlier +now):\n%s", diff)
 	}
-	if a := l.propose(command{Kind: "enable", User: "bob", ID: "wh_1"}); a.err != nil || l.registry.Endpoints[0].Disabled != "" {
+	if a := l.propose(command{Kind: "enable", User: "bob", ID: "wh_1"}); a.err != nil ||
+		l.registry.Endpoints[0].Disabled != "" {
 		t.Errorf("enable = %+v, endpoint %+v; want it enabled", a, l.registry.Endpoints[0])
 	}
 }

@@ -47,7 +47,8 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 			if n := len(arrivals) - requestsBefore; n != 42 {
 				t.Errorf("%d requests after Skip, want 42", n)
 			}
-			if got := h.List()[0]; got.Status != StatusEnabled || got.FailingEventID != "" || got.LastEventID != want[49] {
+			if got := h.List()[0]; got.Status != StatusEnabled || got.FailingEventID != "" ||
+				got.LastEventID != want[49] {
 				t.Errorf("List() after Skip = %+v, want enabled with all events delivered", got)
 			}
 		})
@@ -69,12 +70,14 @@ func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 		}
 		r.respond = func(w http.ResponseWriter, _ *http.Request, _ string) { time.Sleep(70 * time.Millisecond) }
 		resent, err := other.Resend(t.Context(), e.ID, ids[1])
-		if err != nil || resent.EventID != ids[1] || resent.Status != 200 || resent.DurationMS != 70 || resent.Error != "" {
+		if err != nil || resent.EventID != ids[1] || resent.Status != 200 || resent.DurationMS != 70 ||
+			resent.Error != "" {
 			t.Errorf("Resend = %+v, %v; want status 200 after 70 ms", resent, err)
 		}
 		r.respond = alwaysRespond(500)
 		tested, err := other.Test(t.Context(), e.ID)
-		if err != nil || !strings.HasPrefix(tested.EventID, "test-") || tested.Status != 500 || tested.Error != "responded with status 500" {
+		if err != nil || !strings.HasPrefix(tested.EventID, "test-") || tested.Status != 500 ||
+			tested.Error != "responded with status 500" {
 			t.Errorf("Test = %+v, %v; want a test event with status 500", tested, err)
 		}
 		arrivals := r.requests()
@@ -89,7 +92,8 @@ func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 		}
 		for _, h := range []*Hooks{leader, other} {
 			attempts, err := h.Attempts(e.ID)
-			if err != nil || len(attempts) != 3 || attempts[0] != tested || attempts[1] != resent || attempts[2].EventID != ids[0] || attempts[2].Status != 410 {
+			if err != nil || len(attempts) != 3 || attempts[0] != tested || attempts[1] != resent ||
+				attempts[2].EventID != ids[0] || attempts[2].Status != 410 {
 				t.Errorf("Attempts = %+v, %v; want the test, the resend and the 410, in that order", attempts, err)
 			}
 		}
@@ -119,8 +123,10 @@ func TestAttemptsSurviveRestart(t *testing.T) {
 		ids := source.add(130, "t")
 		advance(time.Second)
 		want, err := h.Attempts(e.ID)
-		if err != nil || len(want) != MaxAttempts || want[0].EventID != ids[120] || want[0].Error != "responded with status 422" || want[99].EventID != ids[21] {
-			t.Errorf("Attempts returned %d attempts, %v: %+v; want events 120 (status 422) down to 21", len(want), err, want)
+		if err != nil || len(want) != MaxAttempts || want[0].EventID != ids[120] ||
+			want[0].Error != "responded with status 422" || want[99].EventID != ids[21] {
+			t.Errorf("Attempts returned %d attempts, %v: %+v; want events 120 (status 422) down to 21",
+				len(want), err, want)
 		}
 		wantErr(t, "Close", h.Close(), nil)
 		got, err := open(t, config).Attempts(e.ID)

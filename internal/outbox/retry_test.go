@@ -49,11 +49,13 @@ func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 			}
 			if arrivals[i].Header.Get("webhook-timestamp") == arrivals[i+1].Header.Get("webhook-timestamp") ||
 				arrivals[i].ID != arrivals[i+1].ID {
-				t.Errorf("attempts %d and %d: %+v, %+v; want the same event at another time", i, i+1, arrivals[i], arrivals[i+1])
+				t.Errorf("attempts %d and %d: %+v, %+v; want the same event at another time",
+					i, i+1, arrivals[i], arrivals[i+1])
 			}
 		}
 		got := h.List()[0]
-		if got.Status != StatusDisabled || got.DisabledReason != "10 attempts in a row failed" || !got.NextAttemptAt.IsZero() ||
+		if got.Status != StatusDisabled || got.DisabledReason != "10 attempts in a row failed" ||
+			!got.NextAttemptAt.IsZero() ||
 			got.LastFailure.Status != 500 || got.LastFailure.Error != "responded with status 500" {
 			t.Errorf("List() = %+v with the last failure %+v; want disabled after 10 responses with status 500", got, got.LastFailure)
 		}
@@ -93,7 +95,9 @@ func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, gone, healthy := newFakeOutbox(), newReceiver(alwaysRespond(http.StatusGone)), newReceiver(nil)
 		transport := inProcessTransport{"gone.example": gone, "fine.example": healthy}
-		h := open(t, Config{Engine: enginetest.NewMemory(), Source: source, AllowPrivate: true, Transport: transport})
+		h := open(t, Config{
+			Engine: enginetest.NewMemory(), Source: source, AllowPrivate: true, Transport: transport,
+		})
 		create(t, h, "k1", "http://gone.example/")
 		create(t, h, "k2", "http://fine.example/")
 		source.add(5, "t")

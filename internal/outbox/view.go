@@ -60,7 +60,13 @@ type Attempt struct {
 }
 
 func (a attempt) view() Attempt {
-	return Attempt{EventID: a.Event, At: fromUnixNano(a.At), DurationMS: a.DurationMS, Status: a.Status, Error: a.Error}
+	return Attempt{
+		EventID:    a.Event,
+		At:         fromUnixNano(a.At),
+		DurationMS: a.DurationMS,
+		Status:     a.Status,
+		Error:      a.Error,
+	}
 }
 
 // view returns the endpoint's API representation, without its secret.
@@ -132,7 +138,9 @@ func checkTypes(types, known []string) error {
 			return &InvalidError{field, `must be an event type such as "a.b.c", or a prefix such as "a.b.*"`}
 		case slices.Contains(types[:i], t):
 			return &InvalidError{field, "is listed more than once"}
-		case len(known) > 0 && !slices.ContainsFunc(known, func(k string) bool { return filterMatches(t, k) }):
+		case len(known) > 0 && !slices.ContainsFunc(known, func(k string) bool {
+			return filterMatches(t, k)
+		}):
 			return &InvalidError{field,
 				fmt.Sprintf("matches no event type; use a full type name such as %q", known[0])}
 		}

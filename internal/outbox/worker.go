@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	pageSize           = 32          // events read from the source at a time
-	maxDoneIDs         = pageSize    // limit for progress.Done; dropping an ID only risks a duplicate delivery
+	pageSize = 32 // events read from the source at a time
+	// Limit for progress.Done; dropping an ID only risks a duplicate delivery.
+	maxDoneIDs         = pageSize
 	sourceRetryDelay   = time.Second // after the source failed
 	leaseCheckInterval = time.Second // how often a worker without the lease checks for it
 )
@@ -83,7 +84,9 @@ func (h *Hooks) deliver(ctx context.Context, w *worker) {
 func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 	events, next, err := h.config.Source.Events(p.Cursor, pageSize)
 	if errors.Is(err, ErrGone) {
-		h.updateProgress(w, func(*progress) string { return "the undelivered events are no longer available" })
+		h.updateProgress(w, func(*progress) string {
+			return "the undelivered events are no longer available"
+		})
 		return nil
 	}
 	if err != nil {
@@ -136,7 +139,8 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	}
 	reason := h.recordFailure(w, outcome, record)
 	h.config.Logger.Warn("webhook attempt failed",
-		"endpoint", w.id, "event", event.ID, "status", outcome.Status, "error", outcome.Err, "disabled", reason)
+		"endpoint", w.id, "event", event.ID, "status", outcome.Status, "error", outcome.Err,
+		"disabled", reason)
 	return false
 }
 
@@ -144,8 +148,14 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 // failure.
 func (h *Hooks) sendAttempt(ctx context.Context, e endpoint, event Event) (webhook.Outcome, attempt) {
 	start := h.config.Now()
-	outcome := h.client.Send(ctx, e.URL, e.activeSecrets(start.UnixNano()), webhook.Event{ID: event.ID, Body: event.Body}, start)
-	record := attempt{Event: event.ID, At: start.UnixNano(), DurationMS: h.config.Now().Sub(start).Milliseconds(), Status: outcome.Status}
+	outcome := h.client.Send(ctx, e.URL, e.activeSecrets(start.UnixNano()),
+		webhook.Event{ID: event.ID, Body: event.Body}, start)
+	record := attempt{
+		Event:      event.ID,
+		At:         start.UnixNano(),
+		DurationMS: h.config.Now().Sub(start).Milliseconds(),
+		Status:     outcome.Status,
+	}
 	switch {
 	case outcome.Delivered():
 		h.delivered.Add(1)

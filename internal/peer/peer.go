@@ -135,7 +135,9 @@ func (c *Cluster) queryPurpose(name string) string { return c.Purpose + "/" + na
 
 // post sends a signed request and returns the response body. It fails unless the status is
 // wantStatus.
-func (c *Cluster) post(ctx context.Context, to, path, purpose string, wantStatus int, body []byte) ([]byte, error) {
+func (c *Cluster) post(
+	ctx context.Context, to, path, purpose string, wantStatus int, body []byte,
+) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URLs[to]+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err

@@ -34,7 +34,10 @@ func newClusterPair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, 
 	at := time.UnixMilli(1_000_000)
 	a = &Cluster{Purpose: "test-1", Self: "n1", URLs: map[string]string{"n2": server.URL}, Secret: secret,
 		Now: func() time.Time { return at }, Client: server.Client()}
-	b = &Cluster{Purpose: "test-1", Self: "n2", URLs: map[string]string{"n1": "http://n1"}, Secret: secret, Now: func() time.Time { return *now }}
+	b = &Cluster{
+		Purpose: "test-1", Self: "n2", URLs: map[string]string{"n1": "http://n1"}, Secret: secret,
+		Now: func() time.Time { return *now },
+	}
 	return a, b, from, verifyErr
 }
 
@@ -47,7 +50,8 @@ func TestSendAndVerify(t *testing.T) {
 	wantRejected := func(name string) {
 		t.Helper()
 		err := a.Send(t.Context(), "n2", []byte("hello"))
-		if err == nil || !strings.Contains(err.Error(), "status 401: refused: because") || !errors.Is(*verifyErr, ErrSignature) {
+		if err == nil || !strings.Contains(err.Error(), "status 401: refused: because") ||
+			!errors.Is(*verifyErr, ErrSignature) {
 			t.Errorf("%s: Send = %v, Verify = %v; want status 401 and ErrSignature", name, err, *verifyErr)
 		}
 	}
@@ -96,11 +100,16 @@ func TestQuerySignatureIsBoundToItsName(t *testing.T) {
 		w.Write(append([]byte(r.URL.Path+" "), body...))
 	}))
 	t.Cleanup(server.Close)
-	a := &Cluster{Purpose: "p", Self: "n1", URLs: map[string]string{"n2": server.URL}, Secret: secret, Now: time.Now, Client: server.Client()}
-	if response, err := a.Ask(t.Context(), "n2", "time", []byte("now")); err != nil || string(response) != "/peer/time now" {
+	a := &Cluster{
+		Purpose: "p", Self: "n1", URLs: map[string]string{"n2": server.URL}, Secret: secret,
+		Now: time.Now, Client: server.Client(),
+	}
+	if response, err := a.Ask(t.Context(), "n2", "time", []byte("now")); err != nil ||
+		string(response) != "/peer/time now" {
 		t.Errorf("Ask = %q, %v; want the echoed path and body", response, err)
 	}
-	if response, err := a.Ask(t.Context(), "n2", "place", []byte("now")); err == nil || !strings.Contains(err.Error(), "status 403: refused: because") {
+	if response, err := a.Ask(t.Context(), "n2", "place", []byte("now")); err == nil ||
+		!strings.Contains(err.Error(), "status 403: refused: because") {
 		t.Errorf("Ask with another query name = %q, %v; want status 403", response, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -111,16 +120,20 @@ func TestQuerySignatureIsBoundToItsName(t *testing.T) {
 }
 
 func TestModifiedMessageIsRejected(t *testing.T) {
-	c := &Cluster{Purpose: "p", Self: "n2", URLs: map[string]string{"n1": "", "n3": ""}, Secret: []byte("0123456789abcdef"),
-		Now: func() time.Time { return time.UnixMilli(5) }}
+	c := &Cluster{Purpose: "p", Self: "n2", URLs: map[string]string{"n1": "", "n3": ""},
+		Secret: []byte("0123456789abcdef"),
+		Now:    func() time.Time { return time.UnixMilli(5) }}
 	var sent http.Header
-	sender := &Cluster{Purpose: "p", Self: "n1", URLs: map[string]string{"n2": "http://n2"}, Secret: c.Secret, Now: c.Now,
+	sender := &Cluster{Purpose: "p", Self: "n1", URLs: map[string]string{"n2": "http://n2"},
+		Secret: c.Secret, Now: c.Now,
 		Client: &http.Client{Transport: headerRecorder{&sent}}}
 	sender.Send(t.Context(), "n2", []byte("body"))
 	if from, err := c.Verify(sent, []byte("body")); err != nil || from != "n1" {
 		t.Fatalf("Verify of the original = %q, %v; want n1", from, err)
 	}
-	for name, value := range map[string]string{headerFrom: "n3", headerTo: "n1", headerTime: "6", headerSignature: strings.Repeat("0", 64)} {
+	for name, value := range map[string]string{
+		headerFrom: "n3", headerTo: "n1", headerTime: "6", headerSignature: strings.Repeat("0", 64),
+	} {
 		for _, v := range []string{value, "", "x"} {
 			h := sent.Clone()
 			h.Set(name, v)
@@ -162,7 +175,9 @@ func TestCheck(t *testing.T) {
 	if err := (&Cluster{Self: "n1"}).Check(); err != nil {
 		t.Errorf("Check of a single node without a secret = %v, want nil", err)
 	}
-	for want, bad := range map[string]Cluster{"PEER_SECRET": {Self: "n1", URLs: good.URLs, Secret: make([]byte, minSecretBytes-1)},
+	for want, bad := range map[string]Cluster{"PEER_SECRET": {
+		Self: "n1", URLs: good.URLs, Secret: make([]byte, minSecretBytes-1),
+	},
 		"NODE_ID": {Self: "n 1"}, "PEERS": {Self: "n1", URLs: map[string]string{"": ""}, Secret: good.Secret}} {
 		if err := bad.Check(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Check = %v, want an error that names %s", err, want)

@@ -83,7 +83,8 @@ func TestNewRejectsNames(t *testing.T) {
 	}
 	for reason, names := range reasons {
 		for _, name := range names {
-			if err := runNew([]string{name}, nil, io.Discard); err == nil || !strings.Contains(err.Error(), reason) {
+			if err := runNew([]string{name}, nil, io.Discard); err == nil ||
+				!strings.Contains(err.Error(), reason) {
 				t.Errorf("new %q: error is %v, want one with %q", name, err, reason)
 			}
 		}

@@ -50,7 +50,9 @@ var engines = []engine{
 	{"postgres", "postgres://USER:PASSWORD@HOST/DATABASE",
 		[]string{"internal/sharedlog/pglog", "internal/sharedlog/pgwire", "internal/testserver/postgres"}},
 	{"etcd", "etcd://HOST:2379", []string{"internal/sharedlog/etcdlog", "internal/testserver/etcd"}},
-	{"dynamodb", "dynamodb://TABLE", []string{"internal/sharedlog/dynamolog", "internal/testserver/dynamodb"}},
+	{"dynamodb", "dynamodb://TABLE", []string{
+		"internal/sharedlog/dynamolog", "internal/testserver/dynamodb",
+	}},
 }
 
 const (

@@ -40,7 +40,9 @@ func mustPlan(t *testing.T, args string) *plan {
 }
 
 func TestTakeArguments(t *testing.T) {
-	chdirToCheckout(t, map[string]string{"chat/openapi.yaml": "", "examples/minimal/openapi.yaml": "", "../full/x": ""})
+	chdirToCheckout(t, map[string]string{
+		"chat/openapi.yaml": "", "examples/minimal/openapi.yaml": "", "../full/x": "",
+	})
 	for args, want := range map[string]string{
 		"../new -module m -services chat":               "",
 		"-module m ../new -services chat,chat,":         "",

@@ -85,5 +85,9 @@ func decode(data []byte) (*command, error) {
 }
 
 func readConfig(r *wire.Reader) Config {
-	return Config{Partitions: int(r.Uvarint()), RetainBytes: int64(r.Uvarint()), RetainFor: int64(r.Uvarint())}
+	return Config{
+		Partitions:  int(r.Uvarint()),
+		RetainBytes: int64(r.Uvarint()),
+		RetainFor:   int64(r.Uvarint()),
+	}
 }

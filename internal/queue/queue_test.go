@@ -89,10 +89,13 @@ func formatMessages(found []Stored) (texts []string) {
 // The test makes the four kinds of requests in Maelstrom's kafka workload.
 func TestKafkaWorkload(t *testing.T) {
 	l := newTestLog()
-	results := l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}, &Request{ID: "n2-1", Sends: []Send{send("9", "18")}},
+	results := l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}},
+		&Request{ID: "n2-1", Sends: []Send{send("9", "18")}},
 		&Request{ID: "n1-2", Sends: []Send{send("10", "1")}})
 	l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}) // a duplicate from another node
-	want := []Result{{Placed: []Placed{{"9", 0, 1}}}, {Placed: []Placed{{"9", 1, 1}}}, {Placed: []Placed{{"10", 0, 1}}}}
+	want := []Result{
+		{Placed: []Placed{{"9", 0, 1}}}, {Placed: []Placed{{"9", 1, 1}}}, {Placed: []Placed{{"10", 0, 1}}},
+	}
 	if diff := cmp.Diff(want, results); diff != "" {
 		t.Errorf("send (-want +got):\n%s", diff)
 	}
@@ -128,7 +131,9 @@ func (n *naiveQueue) apply(req *Request) (result Result) {
 		return Result{Replayed: true, Placed: n.results[req.ID].Placed}
 	}
 	for _, send := range req.Sends {
-		result.Placed = append(result.Placed, Placed{send.Partition, int64(len(n.messages[send.Partition])), len(send.Messages)})
+		result.Placed = append(result.Placed, Placed{
+			send.Partition, int64(len(n.messages[send.Partition])), len(send.Messages),
+		})
 		for _, m := range send.Messages {
 			n.messages[send.Partition] = append(n.messages[send.Partition], string(m.Value))
 		}
@@ -146,7 +151,8 @@ func (n *naiveQueue) apply(req *Request) (result Result) {
 var drawRequest = rapid.Custom(func(t *rapid.T) *Request {
 	req := &Request{}
 	if rapid.Bool().Draw(t, "named") {
-		req.ID, req.Fingerprint = rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).Draw(t, "id"), uint64(rapid.IntRange(1, 2).Draw(t, "print"))
+		req.ID, req.Fingerprint = rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).
+			Draw(t, "id"), uint64(rapid.IntRange(1, 2).Draw(t, "print"))
 	}
 	partition := rapid.SampledFrom([]string{"0", "1", "2"})
 	for range rapid.IntRange(0, 3).Draw(t, "sends") {
@@ -154,7 +160,8 @@ var drawRequest = rapid.Custom(func(t *rapid.T) *Request {
 		req.Sends = append(req.Sends, send(partition.Draw(t, "partition"), texts...))
 	}
 	if rapid.Bool().Draw(t, "commits") {
-		req.Group, req.AllowRewind = rapid.SampledFrom([]string{"g", "h"}).Draw(t, "group"), rapid.Bool().Draw(t, "back")
+		req.Group, req.AllowRewind = rapid.SampledFrom([]string{"g", "h"}).
+			Draw(t, "group"), rapid.Bool().Draw(t, "back")
 		req.Commits = []Commit{{partition.Draw(t, "of"), rapid.Int64Range(0, 99).Draw(t, "offset")}}
 	}
 	return req
@@ -167,7 +174,12 @@ func TestModel(t *testing.T) {
 		l := newTestLog()
 		n := &naiveQueue{map[string][]string{}, map[commitKey]int64{}, map[string]Request{}, map[string]Result{}}
 		if rapid.Bool().Draw(t, "retention") {
-			l.submit(&Request{Config: &Config{RetainBytes: rapid.Int64Range(1000, 9000).Draw(t, "bytes"), RetainFor: rapid.Int64Range(1, 900).Draw(t, "for") * second}})
+			l.submit(&Request{
+				Config: &Config{
+					RetainBytes: rapid.Int64Range(1000, 9000).Draw(t, "bytes"),
+					RetainFor:   rapid.Int64Range(1, 900).Draw(t, "for") * second,
+				},
+			})
 		}
 		var snapshot []byte
 		snapshotSlot := 0
@@ -253,7 +265,8 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 			}
 		}
 		if minRetained != c.wantMin || maxRetained != c.wantMax {
-			t.Errorf("%s: %d to %d messages are retained, want %d to %d", name, minRetained, maxRetained, c.wantMin, c.wantMax)
+			t.Errorf("%s: %d to %d messages are retained, want %d to %d",
+				name, minRetained, maxRetained, c.wantMin, c.wantMax)
 		}
 		s := l.machine.State
 		if first, next := s.Bounds("0"); s.Floor() != uint64(len(l.slots))-uint64(next-first)+1 {
@@ -263,7 +276,8 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 			continue
 		}
 		if s.Due(l.time) || !s.Due(l.time+641*second) {
-			t.Errorf("Due = %v now and %v after the limit, want false and true", s.Due(l.time), s.Due(l.time+641*second))
+			t.Errorf("Due = %v now and %v after the limit, want false and true",
+				s.Due(l.time), s.Due(l.time+641*second))
 		}
 		l.time += 641 * second
 		l.submit(&Request{})
@@ -334,19 +348,22 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 		&Request{Sends: []Send{send("7", "x")}},
 	)
 	if got[0].Refused != "" || got[1].Refused != TooManyPartitions || got[2].Refused != "" {
-		t.Errorf("Refused = %q, %q, %q; want only the second to be TooManyPartitions", got[0].Refused, got[1].Refused, got[2].Refused)
+		t.Errorf("Refused = %q, %q, %q; want only the second to be TooManyPartitions",
+			got[0].Refused, got[1].Refused, got[2].Refused)
 	}
 	var commits []Commit
 	for i := range MaxCommits {
 		commits = append(commits, Commit{fmt.Sprint(i), 1})
 	}
 	extraCommit := &Request{Group: "h", Commits: commits[:1]}
-	if got := l.submit(&Request{Group: "g", Commits: commits}, extraCommit); got[0].Refused != "" || got[1].Refused != TooManyCommits {
+	if got := l.submit(&Request{Group: "g", Commits: commits}, extraCommit); got[0].Refused != "" ||
+		got[1].Refused != TooManyCommits {
 		t.Errorf("Refused = %q, %q; want only the second to be TooManyCommits", got[0].Refused, got[1].Refused)
 	}
 	l.time += commitRetention + 2
 	if got := l.submit(extraCommit); got[0].Refused != "" || len(l.machine.State.commits) != 1 {
-		t.Errorf("after the old commits expired: Refused = %q with %d commits, want success and 1", got[0].Refused, len(l.machine.State.commits))
+		t.Errorf("after the old commits expired: Refused = %q with %d commits, want success and 1",
+			got[0].Refused, len(l.machine.State.commits))
 	}
 }
 
@@ -358,8 +375,9 @@ func TestStoredBytes(t *testing.T) {
 		Commits: []Commit{{"0", 300}}, Config: &Config{9, 1000, 2000}})
 	command := []byte("\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x0f" +
 		"\a\x00\x00\x00\x00\x00\x00\x00\x00\x01x\x00\x02yy\x01\x01g\x01\x010\xac\x02")
-	snapshot := []byte("dQS1\x01\x01\x8c\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x01\x00\x01f\x0f\x01\x01g\x010\xac\x02\x01" +
-		"\x01\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\x01\x010\x00\x02\x01\x01\x01\x01\x8c\x01")
+	snapshot := []byte(
+		"dQS1\x01\x01\x8c\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x01\x00\x01f\x0f\x01\x01g\x010\xac\x02\x01" +
+			"\x01\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\x01\x010\x00\x02\x01\x01\x01\x01\x8c\x01")
 	if got := l.machine.Memory[1][0].Data; !bytes.Equal(got, command) {
 		t.Errorf("Encode = %q, want %q", got, command)
 	}

@@ -74,7 +74,8 @@ func Read(slots Slots, runs []Run, from int64, limit int) ([]Stored, error) {
 			}
 		}
 		if r.Err() != nil {
-			return nil, fmt.Errorf("queue: %w: no messages at byte %d of slot %d", sharedlog.ErrDamaged, run.At, run.Slot)
+			return nil, fmt.Errorf("queue: %w: no messages at byte %d of slot %d",
+				sharedlog.ErrDamaged, run.At, run.Slot)
 		}
 	}
 	return found, nil

@@ -33,7 +33,8 @@ func (s *State) Snapshot() []byte {
 		b = appendNumbers(appendNumbers(wire.AppendString(b, name), p.next), len(p.runs))
 		var previous Run
 		for _, r := range p.runs { // delta-encoded, since consecutive runs are close together
-			b = appendNumbers(b, uint64(r.First-previous.First), r.Slot-previous.Slot, uint64(r.At), uint64(r.Bytes))
+			b = appendNumbers(b, uint64(r.First-previous.First), r.Slot-previous.Slot, uint64(r.At),
+				uint64(r.Bytes))
 			previous = r
 		}
 	}
@@ -105,7 +106,9 @@ func readPartition(r *wire.Reader) *partition {
 	p.runs = make([]Run, 0, runs)
 	var run Run
 	for range runs {
-		run = Run{run.First + int64(r.Uvarint()), run.Slot + r.Uvarint(), uint32(r.Uvarint()), uint32(r.Uvarint())}
+		run = Run{
+			run.First + int64(r.Uvarint()), run.Slot + r.Uvarint(), uint32(r.Uvarint()), uint32(r.Uvarint()),
+		}
 		p.runs = append(p.runs, run)
 	}
 	return p

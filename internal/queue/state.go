@@ -56,7 +56,11 @@ const (
 
 // NewState returns the state before slot 1.
 func NewState() *State {
-	return &State{partitions: map[string]*partition{}, commits: map[commitKey]commitRecord{}, appliedByID: map[string]*appliedRequest{}}
+	return &State{
+		partitions:  map[string]*partition{},
+		commits:     map[commitKey]commitRecord{},
+		appliedByID: map[string]*appliedRequest{},
+	}
 }
 
 // replay returns the result for a request whose ID was already used. known is false if the ID is
@@ -146,7 +150,8 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	s.position = at
 	// Nothing expires by age right after the clock has jumped, since the new time may be wrong.
 	steady := s.steady.At(at.Time)
-	for len(s.appliedOrder) > 0 && (len(s.appliedOrder) > maxIDs || steady && s.appliedOrder[0].time < at.Time-idRetention) {
+	for len(s.appliedOrder) > 0 &&
+		(len(s.appliedOrder) > maxIDs || steady && s.appliedOrder[0].time < at.Time-idRetention) {
 		delete(s.appliedByID, s.appliedOrder[0].id)
 		s.appliedOrder[0] = nil
 		s.appliedOrder = s.appliedOrder[1:]
@@ -159,7 +164,8 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	// Add the slot to the last span, or start a new span if that one is full.
 	maxBytes, maxAge := s.config.limits()
 	n := len(s.spans)
-	if n == 0 || s.spans[n-1].bytes >= maxBytes/spansPerRetention || at.Time-s.spans[n-1].first >= maxAge/spansPerRetention {
+	if n == 0 || s.spans[n-1].bytes >= maxBytes/spansPerRetention ||
+		at.Time-s.spans[n-1].first >= maxAge/spansPerRetention {
 		s.spans = append(s.spans, span{slot: b.Slot, first: at.Time})
 	}
 	current := &s.spans[len(s.spans)-1]

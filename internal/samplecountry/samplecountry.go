@@ -93,7 +93,8 @@ type generator struct {
 
 // New returns n neighborhoods, sorted by district.
 func New(seed uint64, n int) []Place {
-	g := &generator{rng: rand.New(rand.NewPCG(seed, rngStream)), scale: math.Sqrt(float64(n) / DefaultRegions),
+	g := &generator{rng: rand.New(rand.NewPCG(seed, rngStream)),
+		scale: math.Sqrt(float64(n) / DefaultRegions),
 		names: [2][]string{strings.Fields(nameFirst), strings.Fields(nameSecond)}}
 	totalRegions := 0
 	for _, a := range areas {
@@ -137,7 +138,9 @@ func (g *generator) populateArea(i, n, firstDistrict int) int {
 				nearest = d
 			}
 		}
-		g.locations = append(g.locations, location{Site{at, a.island}, i, firstDistrict + nearest, urban || a.city})
+		g.locations = append(g.locations, location{
+			Site{at, a.island}, i, firstDistrict + nearest, urban || a.city,
+		})
 	}
 	return districtCount
 }
@@ -201,7 +204,8 @@ func (g *generator) buildPlaces() []Place {
 		randomCount := func(typical float64) float64 {
 			return math.Ceil(typical * density * math.Exp(0.35*g.rng.NormFloat64()))
 		}
-		name := g.baseName(loc.district*31+indexInDistrict) + nameSuffix(loc.urban, indexInDistrict, "동", "읍", "면")
+		name := g.baseName(loc.district*31+indexInDistrict) +
+			nameSuffix(loc.urban, indexInDistrict, "동", "읍", "면")
 		district := g.baseName(loc.district) + nameSuffix(a.city, loc.district%3, "구", "시", "군")
 		places[i] = Place{
 			Point: loc.Point, ID: fmt.Sprintf("r%04d", i+1), Name: name,

@@ -38,7 +38,8 @@ func TestNew(t *testing.T) {
 		if n < DefaultRegions {
 			continue
 		}
-		if mean := float64(borders) / float64(n); mean < 5 || mean > 6 || len(districts) < 220 || len(districts) > 260 {
+		if mean := float64(borders) / float64(n); mean < 5 || mean > 6 || len(districts) < 220 ||
+			len(districts) > 260 {
 			t.Errorf("%d districts and %.1f neighbors per place, want 220 to 260 and 5 to 6", len(districts), mean)
 		}
 		if components := countComponents(places); components != 6 {

@@ -17,7 +17,9 @@ func TestServiceVerifiesTokensWithAuthURL(t *testing.T) {
 	ctx, shutDown := context.WithCancel(t.Context())
 	defer shutDown()
 	handler, err := serve.New(ctx, serve.Env(nil, func(name string) string { return values[name] }), io.Discard,
-		serve.Service{Streams: []string{"GET /stream"}, Routes: map[string]serve.Handler{"GET /stream": streamUntilDraining}})
+		serve.Service{
+			Streams: []string{"GET /stream"}, Routes: map[string]serve.Handler{"GET /stream": streamUntilDraining},
+		})
 	if err != nil {
 		t.Fatal(err)
 	}

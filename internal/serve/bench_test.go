@@ -25,7 +25,10 @@ func bareHandler() http.Handler {
 
 func frameworkHandler(b *testing.B, stdout io.Writer) http.Handler {
 	s, err := New(b.Context(), env(), stdout, Service{Routes: map[string]Handler{
-		"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error { _, err := w.Write(benchBody); return err },
+		"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error {
+			_, err := w.Write(benchBody)
+			return err
+		},
 	}})
 	if err != nil {
 		b.Fatal(err)
@@ -87,7 +90,9 @@ func BenchmarkShell(b *testing.B) {
 // BenchmarkShip measures the cost of shipping a log line to LOGS_URL, for a single Write and for an
 // entire request.
 func BenchmarkShip(b *testing.B) {
-	logs := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) }))
+	logs := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+	}))
 	defer logs.Close()
 	base, err := url.Parse(logs.URL)
 	if err != nil {
@@ -96,8 +101,9 @@ func BenchmarkShip(b *testing.B) {
 	s := Ship(base, "", "chat", io.Discard)
 	defer s.Close()
 	b.Run("line", func(b *testing.B) {
-		line := []byte(`{"time":"2026-01-02T12:00:00.123456789Z","level":"INFO","msg":"request","method":"GET","route":"GET /rooms/{room}",` +
-			`"status":200,"bytes":11,"duration_ms":0.003,"trace_id":"0123456789abcdef0123456789abcdef","user":"minji"}` + "\n")
+		line := []byte(
+			`{"time":"2026-01-02T12:00:00.123456789Z","level":"INFO","msg":"request","method":"GET","route":"GET /rooms/{room}",` +
+				`"status":200,"bytes":11,"duration_ms":0.003,"trace_id":"0123456789abcdef0123456789abcdef","user":"minji"}` + "\n")
 		b.ReportAllocs()
 		for b.Loop() {
 			s.Write(line)
@@ -108,7 +114,8 @@ func BenchmarkShip(b *testing.B) {
 }
 
 func BenchmarkDecode(b *testing.B) {
-	body := []byte(`{"text":"안녕하세요, 아직 판매 중인가요?","attachments":[{"url":"https://example.com/a.jpg","size":12345}],"labels":{"a":"b"}}`)
+	body := []byte(
+		`{"text":"안녕하세요, 아직 판매 중인가요?","attachments":[{"url":"https://example.com/a.jpg","size":12345}],"labels":{"a":"b"}}`)
 	b.SetBytes(int64(len(body)))
 	b.ReportAllocs()
 	for range b.N {

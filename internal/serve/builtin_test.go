@@ -44,8 +44,11 @@ func TestParseBuild(t *testing.T) {
 
 func TestReady(t *testing.T) {
 	readyErr, writeFailure := errors.New("replaying the log"), ""
-	c := serveHandler(t, Service{Ready: func(context.Context) error { return readyErr }, WriteFailure: func() string { return writeFailure }})
-	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"replaying the log"`).WantHeader("Retry-After", "1")
+	c := serveHandler(t, Service{
+		Ready: func(context.Context) error { return readyErr }, WriteFailure: func() string { return writeFailure },
+	})
+	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"replaying the log"`).
+		WantHeader("Retry-After", "1")
 	c.wantLogged(0, "level", "INFO")
 	readyErr = Problem(503, "log-stopped", "it has stopped")
 	c.Get("/ready").WantProblem(503, "log-stopped")
@@ -82,11 +85,12 @@ func TestMetrics(t *testing.T) {
 		c := serveHandler(t, Service{
 			Streams: []string{"GET /stream"},
 			Metrics: func(w io.Writer) { fmt.Fprintln(w, "chat_rooms 7") },
-			Routes: routes{"GET /stream": okHandler, "GET /{d}": func(w http.ResponseWriter, r *http.Request) error {
-				d, _ := time.ParseDuration(r.PathValue("d"))
-				time.Sleep(d)
-				return nil
-			}},
+			Routes: routes{"GET /stream": okHandler,
+				"GET /{d}": func(w http.ResponseWriter, r *http.Request) error {
+					d, _ := time.ParseDuration(r.PathValue("d"))
+					time.Sleep(d)
+					return nil
+				}},
 		})
 		for _, path := range []string{"/0s", "/500us", "/501us", "/10s", "/11s", "/a/secret", "/stream"} {
 			c.Get(path)

@@ -16,7 +16,8 @@ func TestEnv(t *testing.T) {
 	vars := append(Common("chat", 8082), Var{Name: "NODE_ID", Default: "n1", Help: "name of this node"})
 	getenv := Env(vars, func(name string) string { return map[string]string{"HOST": "::1", "LOG_LEVEL": ""}[name] })
 	for name, want := range map[string]string{
-		"HOST": "::1", "LOG_LEVEL": "info", "PORT": "8082", "DATA_DIR": "data/chat", "NODE_ID": "n1", "AUTH_URL": "",
+		"HOST": "::1", "LOG_LEVEL": "info", "PORT": "8082", "DATA_DIR": "data/chat", "NODE_ID": "n1",
+		"AUTH_URL": "",
 	} {
 		if got := getenv(name); got != want {
 			t.Errorf("getenv(%s) = %q, want %q", name, got, want)
@@ -40,7 +41,8 @@ func TestEnvPanicsAtUndeclaredName(t *testing.T) {
 
 // A service may redeclare a variable from a shared list.
 func TestLastDeclarationOfVariableWins(t *testing.T) {
-	getenv := Env([]Var{{Name: "AWS_REGION", Default: "a", Secret: true}, {Name: "AWS_REGION", Default: "b"}}, func(string) string { return "" })
+	getenv := Env([]Var{{Name: "AWS_REGION", Default: "a", Secret: true},
+		{Name: "AWS_REGION", Default: "b"}}, func(string) string { return "" })
 	if got := getenv("AWS_REGION"); got != "b" {
 		t.Errorf("getenv(AWS_REGION) = %q, want the last default, b", got)
 	}
@@ -53,7 +55,8 @@ func TestHelpListsEveryVariable(t *testing.T) {
 		t.Errorf("exit code of -h = %d, want 0", code)
 	}
 	for _, v := range withCommon(vars) {
-		if !strings.Contains(out.String(), v.Name) || !strings.Contains(out.String(), v.Default) || v.Help == "" || !strings.Contains(out.String(), v.Help) {
+		if !strings.Contains(out.String(), v.Name) || !strings.Contains(out.String(), v.Default) ||
+			v.Help == "" || !strings.Contains(out.String(), v.Help) {
 			t.Errorf("-h does not show %+v:\n%s", v, out.String())
 		}
 	}
@@ -80,7 +83,8 @@ func TestProgramArguments(t *testing.T) {
 		p := Program{Commands: []Command{seven}, AcceptsArgs: tt.acceptsArgs}
 		code := p.execute(strings.Fields(tt.args), io.Discard, &stderr)
 		if code != tt.code || !strings.Contains(stderr.String(), tt.stderr) {
-			t.Errorf("execute(%q) with AcceptsArgs=%v = %d, stderr %q; want %d, %q", tt.args, tt.acceptsArgs, code, &stderr, tt.code, tt.stderr)
+			t.Errorf("execute(%q) with AcceptsArgs=%v = %d, stderr %q; want %d, %q",
+				tt.args, tt.acceptsArgs, code, &stderr, tt.code, tt.stderr)
 		}
 	}
 }
@@ -89,7 +93,9 @@ func TestLogCheckPrecedesRun(t *testing.T) {
 	run := withLogCheck(func(context.Context, func(string) string, io.Writer) error {
 		return errors.New("ran")
 	})
-	for invalid, want := range map[string]string{"LOGS_URL": "LOGS_URL=", "LOG_LEVEL": "LOG_LEVEL=", "PORT": "ran"} {
+	for invalid, want := range map[string]string{
+		"LOGS_URL": "LOGS_URL=", "LOG_LEVEL": "LOG_LEVEL=", "PORT": "ran",
+	} {
 		getenv := Env(nil, func(name string) string { return map[string]string{invalid: "x"}[name] })
 		if err := run(t.Context(), getenv, io.Discard); !strings.HasPrefix(fmt.Sprint(err), want) {
 			t.Errorf("%s=x: %v, want %s", invalid, err, want)
@@ -142,8 +148,12 @@ func TestIntDurationAndURLValidateValues(t *testing.T) {
 	if u, err := URL(get("http://h:80/x/"), "U"); err != nil || u.String() != "http://h:80/x" {
 		t.Errorf("URL() = %v, %v; want the URL without its trailing slash", u, err)
 	}
-	for _, value := range []string{"h:80", "ftp://h", "http://", "http://h:0", "http://h:99999", "http://h?a=b", "http://h#f", "http://%zz", "http://u:secret@h?x=1"} {
-		if u, err := URL(get(value), "U"); err == nil || !strings.Contains(err.Error(), "U") || strings.Contains(err.Error(), "secret") {
+	for _, value := range []string{
+		"h:80", "ftp://h", "http://", "http://h:0", "http://h:99999", "http://h?a=b", "http://h#f",
+		"http://%zz", "http://u:secret@h?x=1",
+	} {
+		if u, err := URL(get(value), "U"); err == nil || !strings.Contains(err.Error(), "U") ||
+			strings.Contains(err.Error(), "secret") {
 			t.Errorf("URL(%q) = %v, %v; want an error that names U and hides the password", value, u, err)
 		}
 	}

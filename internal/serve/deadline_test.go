@@ -52,7 +52,11 @@ func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
 		{"/patient", readTimeout - 2*time.Second, "200 "},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			service := Service{Routes: routes{"POST /body": readSlowBody, "POST /answer": respondSlowly, "POST /patient": extendTimeout}}
+			service := Service{
+				Routes: routes{
+					"POST /body": readSlowBody, "POST /answer": respondSlowly, "POST /patient": extendTimeout,
+				},
+			}
 			conn := runServer(t, service).
 				dial("POST " + c.path + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\n")
 			sent := make(chan struct{})
@@ -71,7 +75,8 @@ func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
 				t.Fatalf("POST %s with pauses of %v: %v", c.path, c.pause, err)
 			}
 			text, err := io.ReadAll(response.Body)
-			if got := fmt.Sprintf("%d %s", response.StatusCode, text); err != nil || !strings.HasPrefix(got, c.want) {
+			if got := fmt.Sprintf("%d %s", response.StatusCode, text); err != nil ||
+				!strings.HasPrefix(got, c.want) {
 				t.Errorf("POST %s with pauses of %v = %s, %v; want %s", c.path, c.pause, got, err, c.want)
 			}
 		})

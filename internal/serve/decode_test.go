@@ -124,7 +124,8 @@ func TestDecode(t *testing.T) {
 			if diff := cmp.Diff(want, m, cmp.AllowUnexported(message{}, base{})); diff != "" {
 				t.Errorf("Unmarshal(%.60s) mismatch (-want +got):\n%s", tt.body, diff)
 			}
-		case !errors.As(err, &e) || e.Status() != 400 || e.Code() != tt.code || !strings.Contains(e.detail, tt.detail):
+		case !errors.As(err, &e) || e.Status() != 400 || e.Code() != tt.code ||
+			!strings.Contains(e.detail, tt.detail):
 			t.Errorf("Unmarshal(%.60s) = %v, want 400 %s with %q", tt.body, err, tt.code, tt.detail)
 		}
 	}
@@ -185,7 +186,9 @@ func (n *node) render(b *bytes.Buffer) {
 func drawNode(t *rapid.T, depth int, objects *[]*node) *node {
 	kind := rapid.IntRange(0, 4).Draw(t, "kind")
 	if depth == 0 || kind <= 1 {
-		scalars := []string{"0", "-1.5e3", "true", "null", `""`, `"a\"]}\\"`, `"\ud83d\ude00{["`, `"동네"`, `"\u005c\u0022"`}
+		scalars := []string{
+			"0", "-1.5e3", "true", "null", `""`, `"a\"]}\\"`, `"\ud83d\ude00{["`, `"동네"`, `"\u005c\u0022"`,
+		}
 		return &node{text: rapid.SampledFrom(scalars).Draw(t, "scalar")}
 	}
 	n := &node{array: kind == 2}
@@ -193,7 +196,8 @@ func drawNode(t *rapid.T, depth int, objects *[]*node) *node {
 		n.values = append(n.values, drawNode(t, depth-1, objects))
 	}
 	if !n.array {
-		keys := rapid.SliceOfNDistinct(rapid.StringMatching(`[a-c"\\{:é]{1,2}`), len(n.values), len(n.values), rapid.ID)
+		keys := rapid.SliceOfNDistinct(rapid.StringMatching(`[a-c"\\{:é]{1,2}`), len(n.values),
+			len(n.values), rapid.ID)
 		n.keys = keys.Draw(t, "keys")
 		if len(n.keys) > 0 {
 			*objects = append(*objects, n)
@@ -239,7 +243,9 @@ func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 
 // Unmarshal never panics, and accepts only input that encoding/json accepts too.
 func FuzzDecode(f *testing.F) {
-	for _, s := range []string{`{"text":"\ud800\udc00"}`, `[{"a":[1,2,{"b":null}]}]`, `"\u`, "{\"\xff\":1}", ` 1 `, `{"any":{"":{}}}`} {
+	for _, s := range []string{
+		`{"text":"\ud800\udc00"}`, `[{"a":[1,2,{"b":null}]}]`, `"\u`, "{\"\xff\":1}", ` 1 `, `{"any":{"":{}}}`,
+	} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

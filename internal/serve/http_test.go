@@ -19,11 +19,12 @@ import (
 
 func TestAccessLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := serveHandler(t, Service{Routes: routes{"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error {
-			Logger(r.Context()).Info("inside")
-			time.Sleep(1500 * time.Microsecond)
-			return echoUser(w, r)
-		}}})
+		c := serveHandler(t,
+			Service{Routes: routes{"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error {
+				Logger(r.Context()).Info("inside")
+				time.Sleep(1500 * time.Microsecond)
+				return echoUser(w, r)
+			}}})
 		c.As("minji").Get("/rooms/secret?token=secret", "Traceparent", sampleParent)
 		want := map[string]any{
 			"time": "2000-01-01T00:00:00.0015Z", "level": "INFO", "msg": "request", "method": "GET",
@@ -59,7 +60,8 @@ func TestUnmatchedRequestsGetProblems(t *testing.T) {
 		t.Errorf("the response to a GET has an outcome, want none: %v", r)
 	}
 	c.wantLogged(0, "route", "unmatched")
-	c.Delete("/a").WantProblem(405, "method-not-allowed").WantText(notApplied).WantHeader("Allow", "GET, HEAD, POST")
+	c.Delete("/a").WantProblem(405, "method-not-allowed").WantText(notApplied).WantHeader("Allow",
+		"GET, HEAD, POST")
 	c.Do("HEAD", "/a", nil).Want(200).WantBody("").WantHeader("Content-Length", "3")
 	c.Get("/tree").WantHeader("Location", "/tree/")
 	c.Get("/own404").Want(404).WantBody("")
@@ -77,7 +79,10 @@ func TestHandlerErrors(t *testing.T) {
 		"GET /because": failWith(Problem(507, "disk-full", "the disk is full").Because(cause)),
 		"GET /silent":  failWith(nil),
 		"GET /unjson":  func(w http.ResponseWriter, r *http.Request) error { return JSON(w, 200, func() {}) },
-		"GET /partial": func(w http.ResponseWriter, r *http.Request) error { io.WriteString(w, "half"); return cause },
+		"GET /partial": func(w http.ResponseWriter, r *http.Request) error {
+			io.WriteString(w, "half")
+			return cause
+		},
 	}})
 	c.Get("/known").WantProblem(409, "room-exists").WantText(`"detail":"room a exists"`, retryable).
 		WantHeader("Retry-After", "2").WantHeader("ETag", "")
@@ -212,7 +217,8 @@ func TestStalledRequestTimesOut(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			startTime := time.Now()
 			got, err := io.ReadAll(runServer(t, Service{Routes: bodyRoutes}).dial(tt.request))
-			if took := time.Since(startTime); err != nil || took != tt.after || !regexp.MustCompile(tt.want).Match(got) {
+			if took := time.Since(startTime); err != nil || took != tt.after ||
+				!regexp.MustCompile(tt.want).Match(got) {
 				t.Errorf("%q: after %v: %q, %v; want %q after %v", tt.request, took, got, err, tt.want, tt.after)
 			}
 		})
@@ -259,7 +265,8 @@ func streaming(h Handler) Handler {
 func TestConcurrencyLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := serveHandler(t, Service{Streams: []string{"GET /stream"}, Routes: routes{
-			"GET /hold": slowHandler, "GET /stream": slowHandler, "GET /late": streaming(slowHandler), "/a": okHandler,
+			"GET /hold": slowHandler, "GET /stream": slowHandler, "GET /late": streaming(slowHandler),
+			"/a": okHandler,
 		}})
 		for _, slots := range []semaphore{c.server.requests, c.server.streams} {
 			for len(slots) < cap(slots)-1 { // leave room for one
@@ -272,7 +279,8 @@ func TestConcurrencyLimits(t *testing.T) {
 			c.Get(path).WantProblem(503, "too-many-streams").WantHeader("Retry-After", "1")
 		}
 		c.Open("GET", "/hold", nil)
-		c.Post("/a", nil).WantProblem(503, "overloaded").WantText(retryable, notApplied).WantHeader("Retry-After", "1")
+		c.Post("/a", nil).WantProblem(503, "overloaded").WantText(retryable, notApplied).
+			WantHeader("Retry-After", "1")
 		c.Get("/health").Want(200)
 		c.Get("/ready").Want(200)
 		c.Get("/metrics").WantText(`flight{kind="request"} 4096`, `flight{kind="stream"} 10000`)

@@ -91,7 +91,9 @@ func (f *fakeVerifier) Ready() error        { return f.ready }
 func (f *fakeVerifier) Metrics(w io.Writer) { fmt.Fprintln(w, "fake_metric 1") }
 
 func newClaims(user string, scopes ...string) *token.Claims {
-	return &token.Claims{Subject: user, Session: "s_" + user, Scope: scopes, Expires: time.Now().Add(5 * time.Minute)}
+	return &token.Claims{
+		Subject: user, Session: "s_" + user, Scope: scopes, Expires: time.Now().Add(5 * time.Minute),
+	}
 }
 
 // With a verifier, the caller is the token's bearer, and X-User is ignored.
@@ -100,7 +102,9 @@ func TestCallerComesFromBearerToken(t *testing.T) {
 		"ana": newClaims("ana"), "admin": newClaims("svc", "pay:read", "admin"), "prefix": newClaims("svc", "adm"),
 		"odd": newClaims("a b"), "long": newClaims(strings.Repeat("a", 65)),
 	})
-	c := serveHandler(t, Service{Verifier: f, Routes: routes{"GET /me": echoUser, "GET /admin": Scoped("admin", echoUser)}})
+	c := serveHandler(t, Service{
+		Verifier: f, Routes: routes{"GET /me": echoUser, "GET /admin": Scoped("admin", echoUser)},
+	})
 	const auth, challenge = "Authorization", "WWW-Authenticate"
 	c.Bearer("ana").As("bo").Get("/me").WantBody("ana")
 	c.wantLogged(0, "user", "ana")
@@ -113,7 +117,8 @@ func TestCallerComesFromBearerToken(t *testing.T) {
 		t.Errorf("OfferBasic without User-Agent = %q, want Bearer", got)
 	}
 	for _, raw := range []string{"nobody", "odd", "long"} {
-		c.Bearer(raw).Get("/me").WantProblem(401, "token-invalid").WantHeader(challenge, `Bearer error="invalid_token"`)
+		c.Bearer(raw).Get("/me").WantProblem(401, "token-invalid").WantHeader(challenge,
+			`Bearer error="invalid_token"`)
 	}
 	for _, header := range [][]string{
 		{auth, "Bearer ana", auth, "Bearer ana"}, {auth, "Bearer "}, {auth, "Basic ana"}, {auth, "ana"},
@@ -295,7 +300,9 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 				stops <- AfterTokenInvalid(r, func() { report(r, "after") })
 			}),
 		}})
-		for _, path := range []string{"/stream?as=ana", "/stream?as=bo", "/outlived?as=ana", "/outlived?as=bo", "/outlived?as=bo"} {
+		for _, path := range []string{
+			"/stream?as=ana", "/stream?as=bo", "/outlived?as=ana", "/outlived?as=bo", "/outlived?as=bo",
+		} {
 			_, user, _ := strings.Cut(path, "=")
 			c.Bearer(user).Open("GET", path, nil)
 		}
@@ -315,7 +322,10 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		slices.Sort(got)
 		// A callback that is not canceled after the revocation is called again when the token
 		// expires.
-		want := []string{"after of ana after 30s", "after of ana after 5m0s", "after of bo after 1m30s", "draining of ana after 30s", "draining of bo after 1m30s"}
+		want := []string{
+			"after of ana after 30s", "after of ana after 5m0s", "after of bo after 1m30s",
+			"draining of ana after 30s", "draining of bo after 1m30s",
+		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("notifications (-want +got):\n%s", diff)
 		}
@@ -327,6 +337,8 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 
 func TestAfterTokenInvalidNeverFiresWithoutToken(t *testing.T) {
 	serveHandler(t, Service{Routes: routes{"GET /": afterUser(func(w http.ResponseWriter, r *http.Request) {
-		AfterTokenInvalid(r, func() { t.Error("AfterTokenInvalid called its function for a caller without a token") })()
+		AfterTokenInvalid(r, func() {
+			t.Error("AfterTokenInvalid called its function for a caller without a token")
+		})()
 	})}}).As("ana").Get("/").Want(200)
 }

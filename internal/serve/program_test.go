@@ -82,7 +82,8 @@ func TestProcessShipsItsLog(t *testing.T) {
 	defer logs.Close()
 	p := child(t, "LOGS_URL="+logs.URL, "LOGS_KEY=secret")
 	p.Start(t)
-	p.Client(t).Get("/metrics").WantText(`log_lines_total{outcome="dropped"} 0`, `log_lines_total{outcome="shipped"} `)
+	p.Client(t).Get("/metrics").WantText(`log_lines_total{outcome="dropped"} 0`,
+		`log_lines_total{outcome="shipped"} `)
 	first := testwait.Receive(t, "the first batch", batches)
 	want := fmt.Sprintf(`^Bearer secret {"service":"child","process":"[^"]*/%d",`, p.Pid())
 	if !regexp.MustCompile(want).MatchString(first) {

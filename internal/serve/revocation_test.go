@@ -24,8 +24,10 @@ func TestSessionOver(t *testing.T) {
 		{"nothing happens", nil, func(*fakeVerifier, *Server) {}, maxSessionIdle + 6*time.Minute},
 		{"revoked", nil, func(f *fakeVerifier, _ *Server) { f.revoke("s_ana") }, openFor},
 		{"shutdown", nil, func(_ *fakeVerifier, s *Server) { s.startDraining() }, openFor},
-		{"auth is down from the start", func(f *fakeVerifier, _ *token.Claims) { f.setAge(maxFeedOutage + 1) }, nil, 5 * time.Minute},
-		{"auth goes down", nil, func(f *fakeVerifier, _ *Server) { f.setAge(maxFeedOutage + 1) }, openFor + time.Minute/2},
+		{"auth is down from the start",
+			func(f *fakeVerifier, _ *token.Claims) { f.setAge(maxFeedOutage + 1) }, nil, 5 * time.Minute},
+		{"auth goes down", nil, func(f *fakeVerifier, _ *Server) { f.setAge(maxFeedOutage + 1) },
+			openFor + time.Minute/2},
 		{"no session", func(_ *fakeVerifier, c *token.Claims) { c.Session = "" }, nil, 5 * time.Minute},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -51,7 +53,8 @@ func TestSessionOver(t *testing.T) {
 				time.Sleep(2 * maxSessionIdle)
 				synctest.Wait()
 				if took != tt.want || f.watchCount() != 0 {
-					t.Errorf("the stream closed after %v, want %v; %d watches are left, want 0", took, tt.want, f.watchCount())
+					t.Errorf("the stream closed after %v, want %v; %d watches are left, want 0",
+						took, tt.want, f.watchCount())
 				}
 			})
 		})

@@ -45,7 +45,8 @@ func TestReadCgroup(t *testing.T) {
 			"sys/fs/cgroup/memory.max": file("1000"),
 		}, cgroup{1000, 0}},
 		"v1": {fstest.MapFS{
-			"proc/self/cgroup":                                    file("9:name=systemd:/\n4:memory:/docker/x\n2:cpu,cpuacct:/docker/x\n0::/"),
+			"proc/self/cgroup": file(
+				"9:name=systemd:/\n4:memory:/docker/x\n2:cpu,cpuacct:/docker/x\n0::/"),
 			"sys/fs/cgroup/memory/memory.limit_in_bytes":          file("9223372036854771712"),
 			"sys/fs/cgroup/memory/docker/x/memory.limit_in_bytes": file("1000"),
 			"sys/fs/cgroup/cpu/docker/x/cpu.cfs_quota_us":         file("25000"),
@@ -110,7 +111,8 @@ func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
 		"short peak": {append(repeatReading(minProfileChecks-1, high), low), nil},
 		"two short peaks": {append(append(repeatReading(minProfileChecks-1, high), low),
 			repeatReading(minProfileChecks-1, high)...), nil},
-		"a CPU peak, then a memory peak": {append(repeatReading(minProfileChecks-1, high), repeatReading(minProfileChecks-1, memory)...), nil},
+		"a CPU peak, then a memory peak": {append(repeatReading(minProfileChecks-1, high),
+			repeatReading(minProfileChecks-1, memory)...), nil},
 		"cool-down": {repeatReading(minProfileChecks+cooldown+minProfileChecks, high),
 			[]int{minProfileChecks, minProfileChecks + cooldown + minProfileChecks - 1}},
 	} {
@@ -146,10 +148,13 @@ func TestProfilerWritesFiles(t *testing.T) {
 	}
 	names, _ := filepath.Glob(filepath.Join(dir, "*"))
 	prefix := filepath.Join(dir, "20260102T030500Z-cpu-")
-	if diff := cmp.Diff([]string{prefix + "cpu.pprof", prefix + "heap.pprof", prefix + "trace.out"}, names); diff != "" {
+	if diff := cmp.Diff([]string{prefix + "cpu.pprof", prefix + "heap.pprof", prefix + "trace.out"},
+		names); diff != "" {
 		t.Fatalf("files mismatch (-want +got):\n%s", diff)
 	}
-	for name, magic := range map[string]string{"cpu.pprof": "\x1f\x8b", "heap.pprof": "\x1f\x8b", "trace.out": "go 1."} {
+	for name, magic := range map[string]string{
+		"cpu.pprof": "\x1f\x8b", "heap.pprof": "\x1f\x8b", "trace.out": "go 1.",
+	} {
 		if b, err := os.ReadFile(prefix + name); err != nil || !strings.HasPrefix(string(b), magic) {
 			t.Errorf("%s begins with %q (%v), want %q", name, b[:min(8, len(b))], err, magic)
 		}
@@ -186,7 +191,8 @@ func TestUsage(t *testing.T) {
 	}
 	last := u.lastCPU
 	u.lastCPU -= 3 * time.Second // simulate 3 s of CPU time in 2 s on 2 CPUs; the test adds a little more
-	if r, maxCPU := u.read(at.Add(2*time.Second)), (3*time.Second+processCPU()-last).Seconds()/4; r.cpu < 0.75 || r.cpu > maxCPU {
+	if r, maxCPU := u.read(at.Add(2*time.Second)),
+		(3*time.Second+processCPU()-last).Seconds()/4; r.cpu < 0.75 || r.cpu > maxCPU {
 		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, maxCPU)
 	}
 	if r := (&usage{cpus: 1}).read(at); r.memory != 0 {

@@ -64,7 +64,8 @@ func (f *fakeLogs) store(r *http.Request) {
 	key := r.Header.Get("Idempotency-Key")
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err != nil || r.Method+" "+r.URL.Path != "POST /ingest" || key == "" || r.Header.Get("Authorization") != "Bearer secret" {
+	if err != nil || r.Method+" "+r.URL.Path != "POST /ingest" || key == "" ||
+		r.Header.Get("Authorization") != "Bearer secret" {
 		f.lines = append(f.lines, fmt.Sprintf("%s %s %v %v", r.Method, r.URL, r.Header, err))
 	}
 	if f.keys == nil {
@@ -123,7 +124,10 @@ func TestShipperLabelsAndFiltersLines(t *testing.T) {
 			}
 			time.Sleep(shipInterval)
 			synctest.Wait()
-			want := []string{`{"service":"chat","process":"a/1","msg":"a"}`, `{"service":"geo","msg":"b"}`, `{"service":"chat","process":"a/1","msg":"services"}`}
+			want := []string{
+				`{"service":"chat","process":"a/1","msg":"a"}`, `{"service":"geo","msg":"b"}`,
+				`{"service":"chat","process":"a/1","msg":"services"}`,
+			}
 			if diff := cmp.Diff(want, f.lines); diff != "" {
 				t.Errorf("%s: shipped lines mismatch (-want +got):\n%s", host, diff)
 			}
@@ -180,7 +184,8 @@ func TestShipperRetriesWithoutDuplicates(t *testing.T) {
 		s.Write([]byte(`{"msg":"a"}` + "\n"))
 		time.Sleep(time.Minute)
 		if requests, lines := f.counts(); requests != 6 || lines != 1 || len(f.keys) != 1 {
-			t.Errorf("%d requests with %d idempotency keys delivered %d lines, want 6, 1 and 1", requests, len(f.keys), lines)
+			t.Errorf("%d requests with %d idempotency keys delivered %d lines, want 6, 1 and 1",
+				requests, len(f.keys), lines)
 		}
 		for i, ceiling := 1, minShipBackoff; i < len(f.requests); i, ceiling = i+1, min(2*ceiling, maxShipBackoff) {
 			if pause := f.requests[i].Sub(f.requests[i-1]); pause < ceiling/2 || pause > ceiling {
@@ -224,7 +229,9 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 	}}
 	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 		const size, first = 64 << 10, 10
-		line := func(i int) string { return fmt.Sprintf(`{"n":%d,"text":"%s"}`, i, strings.Repeat("x", size)) + "\n" }
+		line := func(i int) string {
+			return fmt.Sprintf(`{"n":%d,"text":"%s"}`, i, strings.Repeat("x", size)) + "\n"
+		}
 		n := 0
 		for ; n < first; n++ { // fill one batch and start another
 			s.Write([]byte(line(n)))
@@ -245,7 +252,8 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 		time.Sleep(maxShipBackoff)
 		synctest.Wait()
 		_, delivered := f.counts()
-		if minLines := maxShipBatches * (maxShipBatchBytes/size - 1); delivered < minLines || delivered > minLines+2*first {
+		if minLines := maxShipBatches * (maxShipBatchBytes/size - 1); delivered < minLines ||
+			delivered > minLines+2*first {
 			t.Errorf("%d lines arrived, want about %d", delivered, minLines)
 		}
 		for i, got := range f.lines {
@@ -274,23 +282,24 @@ func TestShipClose(t *testing.T) {
 		}, flushTimeout, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withShipper(t, &fakeLogs{respond: c.respond}, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
-				s.Write([]byte(`{"msg":"a"}` + "\n"))
-				if c.name == "down" {
-					time.Sleep(time.Minute) // so that Close interrupts a retry delay
-				}
-				s.Write([]byte(`{"msg":"b"}` + "\n"))
-				startTime := time.Now()
-				s.Close()
-				if took := time.Since(startTime); took != c.wantDuration {
-					t.Errorf("Close took %v, want %v", took, c.wantDuration)
-				}
-				wantCounts(t, s, c.shipped, c.dropped)
-				s.Write([]byte(`{"msg":"late"}` + "\n"))
-				if !strings.HasSuffix(out.String(), `{"msg":"late"}`+"\n") {
-					t.Errorf("the output is %q, want it to end with the line written after Close", out.String())
-				}
-			})
+			withShipper(t, &fakeLogs{respond: c.respond},
+				"localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
+					s.Write([]byte(`{"msg":"a"}` + "\n"))
+					if c.name == "down" {
+						time.Sleep(time.Minute) // so that Close interrupts a retry delay
+					}
+					s.Write([]byte(`{"msg":"b"}` + "\n"))
+					startTime := time.Now()
+					s.Close()
+					if took := time.Since(startTime); took != c.wantDuration {
+						t.Errorf("Close took %v, want %v", took, c.wantDuration)
+					}
+					wantCounts(t, s, c.shipped, c.dropped)
+					s.Write([]byte(`{"msg":"late"}` + "\n"))
+					if !strings.HasSuffix(out.String(), `{"msg":"late"}`+"\n") {
+						t.Errorf("the output is %q, want it to end with the line written after Close", out.String())
+					}
+				})
 		})
 	}
 }

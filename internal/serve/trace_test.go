@@ -119,14 +119,15 @@ func TestServerAndClientSpansAreExported(t *testing.T) {
 			time.Sleep(time.Second)
 		}))
 		upstream.HTTP.Transport = Transport(upstream.HTTP.Transport)
-		c := runServer(t, Service{Routes: routes{"GET /call/{id}": func(w http.ResponseWriter, r *http.Request) error {
-			request := upstream.Request("GET", "/", nil, "Traceparent", "copied").WithContext(r.Context())
-			_, err := upstream.Send(request)
-			if got := request.Header.Get("Traceparent"); got != "copied" {
-				t.Errorf("Transport changed its request: %s", got)
-			}
-			return err
-		}}})
+		c := runServer(t,
+			Service{Routes: routes{"GET /call/{id}": func(w http.ResponseWriter, r *http.Request) error {
+				request := upstream.Request("GET", "/", nil, "Traceparent", "copied").WithContext(r.Context())
+				_, err := upstream.Send(request)
+				if got := request.Header.Get("Traceparent"); got != "copied" {
+					t.Errorf("Transport changed its request: %s", got)
+				}
+				return err
+			}}})
 		e, batches := startCollector(t, 200)
 		c.server.spans = e
 		go e.run()
@@ -143,7 +144,8 @@ func TestServerAndClientSpansAreExported(t *testing.T) {
 		peer := otlpString("server.address", strings.TrimPrefix(upstream.URL, "http://"))
 		const from, to = "946684800000000000", "946684801000000000"
 		want := []otlpSpan{
-			{sampleTrace, call, own, "GET", spanClient, from, to, []otlpAttribute{method, peer, status}, otlpStatus{}},
+			{sampleTrace, call, own, "GET", spanClient, from, to,
+				[]otlpAttribute{method, peer, status}, otlpStatus{}},
 			{sampleTrace, own, sampleSpan, "GET /call/{id}", spanServer, from, to,
 				[]otlpAttribute{method, otlpString("http.route", "GET /call/{id}"), status}, otlpStatus{}},
 		}
@@ -178,7 +180,8 @@ func TestExporterBatches(t *testing.T) {
 			e.add(span{})
 		}
 		if n := len(<-batches); n != maxBatchSpans || time.Since(startTime) != 0 {
-			t.Errorf("the first batch has %d spans after %v, want a full batch immediately", n, time.Since(startTime))
+			t.Errorf("the first batch has %d spans after %v, want a full batch immediately",
+				n, time.Since(startTime))
 		}
 		if n := len(<-batches); n != 1 || time.Since(startTime) != spanInterval {
 			t.Errorf("the second batch has %d spans after %v, want 1 after spanInterval", n, time.Since(startTime))
@@ -202,7 +205,8 @@ func TestExporterDrops(t *testing.T) {
 			startTime := time.Now()
 			e.close()
 			if e.dropped.Load() != maxQueuedSpans+3 || time.Since(startTime) != closeTakes {
-				t.Errorf("status %d: dropped %d spans and closed after %v, want all spans and %v", status, e.dropped.Load(), time.Since(startTime), closeTakes)
+				t.Errorf("status %d: dropped %d spans and closed after %v, want all spans and %v",
+					status, e.dropped.Load(), time.Since(startTime), closeTakes)
 			}
 		})
 	}
@@ -213,6 +217,7 @@ func TestSpanIDsAreNeverZero(t *testing.T) {
 	random := func() uint64 { n++; return n / 4 } // three zeros first
 	tc := newTrace(http.Header{}, random)
 	if tc.id == [16]byte{} || tc.span == [8]byte{} {
-		t.Errorf("newTrace returned the trace ID %s and span ID %s, want neither to be zero", hex.EncodeToString(tc.id[:]), hex.EncodeToString(tc.span[:]))
+		t.Errorf("newTrace returned the trace ID %s and span ID %s, want neither to be zero",
+			hex.EncodeToString(tc.id[:]), hex.EncodeToString(tc.span[:]))
 	}
 }

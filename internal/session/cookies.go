@@ -73,8 +73,8 @@ func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy
 // Strip removes the session cookies of all installations from a request's header.
 func Strip(h http.Header) { removeSessionCookies(h) }
 
-// removeSessionCookies is like Strip, and returns the removed cookies by name, or nil if there were none. If two
-// have the same name, it returns the first. It does not reformat the other cookies.
+// removeSessionCookies is like Strip, and returns the removed cookies by name, or nil if there were
+// none. If two have the same name, it returns the first. It does not reformat the other cookies.
 func removeSessionCookies(h http.Header) map[string]string {
 	var remaining []string
 	var found map[string]string

@@ -133,7 +133,8 @@ func (m *Manager) CheckLoginURL(ctx context.Context, site Site) error {
 // WarnIfUntrusted logs a warning if a request has come through a proxy that is not trusted.
 func (m *Manager) WarnIfUntrusted(r *http.Request) {
 	if len(r.Header["X-Forwarded-Proto"]) > 0 && !serve.Proxied(r) {
-		m.warn(r.Context(), "ignoring X-Forwarded-Proto; if the peer is your proxy, add it to TRUSTED_PROXIES",
+		m.warn(r.Context(),
+			"ignoring X-Forwarded-Proto; if the peer is your proxy, add it to TRUSTED_PROXIES",
 			"peer", Hostname(r.RemoteAddr))
 	}
 }

@@ -34,7 +34,8 @@ func TestSiteAtDecidesSecure(t *testing.T) {
 		{"", "id.example.com", false, false},
 	} {
 		if got := newManager(c.issuer, "example.com").SiteAt(c.host, c.https); got.Secure != c.want {
-			t.Errorf("issuer %q: SiteAt(%q, %v).Secure = %v, want %v", c.issuer, c.host, c.https, got.Secure, c.want)
+			t.Errorf("issuer %q: SiteAt(%q, %v).Secure = %v, want %v",
+				c.issuer, c.host, c.https, got.Secure, c.want)
 		}
 	}
 }
@@ -81,7 +82,9 @@ func TestReadDomain(t *testing.T) {
 		"https://example.com": false, "example.com:443": false, "127.0.0.1": false, "a..b": false,
 		"a.-b": false, "*.example.com": false, "a.b; Path=/x": false,
 	} {
-		env := serve.NewSettings(func(name string) string { return map[string]string{"COOKIE_DOMAIN": domain}[name] })
+		env := serve.NewSettings(func(name string) string {
+			return map[string]string{"COOKIE_DOMAIN": domain}[name]
+		})
 		ReadDomain(env)
 		if err := env.Err(); strings.Contains(fmt.Sprint(err), "COOKIE_DOMAIN") == valid {
 			t.Errorf("ReadDomain with COOKIE_DOMAIN=%q: error = %v, want valid = %v", domain, err, valid)

@@ -90,7 +90,9 @@ func TestBatchRejectsOverlongLength(t *testing.T) {
 }
 
 func TestDamagedSnapshotIsRejected(t *testing.T) {
-	want := &sharedlog.Snapshot{Position: sharedlog.Position{Slot: 7, Time: 9}, Hash: sharedlog.Sum(nil), State: []byte("state")}
+	want := &sharedlog.Snapshot{
+		Position: sharedlog.Position{Slot: 7, Time: 9}, Hash: sharedlog.Sum(nil), State: []byte("state"),
+	}
 	checkDamageIsDetected(t, want)
 	want.Clock = sharedlog.Clock{{From: 3, Ahead: 2}, {From: 5, Ahead: 4}}
 	checkDamageIsDetected(t, want)

@@ -88,9 +88,12 @@ func TestSimulation(t *testing.T) {
 		}
 		corrected += len(w.nodes[0].replica.Clock())
 	}
-	t.Logf("%d seeds: %d requests applied, %d rejected, %d unknown; %d clock corrections", n, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
+	t.Logf("%d seeds: %d requests applied, %d rejected, %d unknown; %d clock corrections",
+		n, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
 		outcomeCounts[sharedlog.Unknown], corrected)
-	if n >= 100 && (outcomeCounts[sharedlog.Applied] < int(n) || outcomeCounts[sharedlog.NotApplied] == 0 || outcomeCounts[sharedlog.Unknown] == 0 || corrected == 0) {
+	if n >= 100 &&
+		(outcomeCounts[sharedlog.Applied] < int(n) || outcomeCounts[sharedlog.NotApplied] == 0 ||
+			outcomeCounts[sharedlog.Unknown] == 0 || corrected == 0) {
 		t.Errorf("the outcome counts are %v, want every outcome and a clock correction", outcomeCounts)
 	}
 }
@@ -138,7 +141,9 @@ func TestStateMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.Bool().Draw(t, "linearizable"), none)
 		node := rapid.IntRange(0, len(w.nodes)-1)
-		anyFault := rapid.Map(rapid.IntRange(0, int(faultCount)-1), func(i int) engineFault { return engineFault(i) })
+		anyFault := rapid.Map(rapid.IntRange(0, int(faultCount)-1), func(i int) engineFault {
+			return engineFault(i)
+		})
 		lastID := 0
 		t.Repeat(map[string]func(*rapid.T){
 			"request": func(t *rapid.T) {
@@ -176,7 +181,9 @@ func TestStateMachine(t *testing.T) {
 // hand.
 func newScriptedReplica(exclusive bool, maxBatchBytes int) (*sharedlog.Replica[int, int], *idSet) {
 	m := newIDSet()
-	r := sharedlog.NewReplica(m, sharedlog.Config{Writer: sharedlog.Writer{1}, BatchBytesMax: maxBatchBytes, BatchRequestsMax: 100, Exclusive: exclusive})
+	r := sharedlog.NewReplica(m, sharedlog.Config{
+		Writer: sharedlog.Writer{1}, BatchBytesMax: maxBatchBytes, BatchRequestsMax: 100, Exclusive: exclusive,
+	})
 	r.Next(0)
 	r.Absent()
 	return r, m
@@ -288,7 +295,9 @@ func TestDoneNeedsASlotWhenShared(t *testing.T) {
 // arrived.
 func TestReadsWriteNothing(t *testing.T) {
 	m := newIDSet()
-	r := sharedlog.NewReplica(m, sharedlog.Config{Writer: sharedlog.Writer{1}, BatchBytesMax: 1000, BatchRequestsMax: 100, Linearizable: true})
+	r := sharedlog.NewReplica(m, sharedlog.Config{
+		Writer: sharedlog.Writer{1}, BatchBytesMax: 1000, BatchRequestsMax: 100, Linearizable: true,
+	})
 	r.Next(0)
 	r.EnqueueFresh("early")
 	r.Absent() // this get started before the read arrived
@@ -298,7 +307,9 @@ func TestReadsWriteNothing(t *testing.T) {
 	}
 	r.EnqueueFresh("late")
 	// Another writer adds the ID 7, whose varint is 14.
-	other := &sharedlog.Batch{Slot: 1, Time: 5, Writer: sharedlog.Writer{9}, N: 1, Commands: []sharedlog.Command{{Data: []byte{14}}}}
+	other := &sharedlog.Batch{
+		Slot: 1, Time: 5, Writer: sharedlog.Writer{9}, N: 1, Commands: []sharedlog.Command{{Data: []byte{14}}},
+	}
 	testcheck.NoError(t, r.Got(other.Encode()))
 	r.Enqueue("known", 7)
 	if op := r.Next(1); op.Kind != sharedlog.OpGet || op.Slot != 2 {
@@ -329,7 +340,8 @@ func TestStopReportsOutcomes(t *testing.T) {
 	r.Stop(cause)
 	r.Enqueue("afterwards", 3)
 	wantResponses(t, r.Responses(), failedResponse("in progress", sharedlog.Unknown, cause),
-		failedResponse("waiting", sharedlog.NotApplied, cause), failedResponse("afterwards", sharedlog.NotApplied, cause))
+		failedResponse("waiting", sharedlog.NotApplied, cause),
+		failedResponse("afterwards", sharedlog.NotApplied, cause))
 	if op := r.Next(2); op.Kind != sharedlog.OpNone {
 		t.Fatalf("Next() after Stop = %v, want OpNone", op)
 	}
@@ -362,7 +374,8 @@ func TestGotRejectsInconsistentSlot(t *testing.T) {
 			continue
 		}
 		r.Next(1)
-		if err := r.Got((&sharedlog.Batch{Slot: 2, Time: 5, Prev: sharedlog.Sum(b.Encode())}).Encode()); !errors.Is(err, sharedlog.ErrDamaged) {
+		if err := r.Got((&sharedlog.Batch{Slot: 2, Time: 5,
+			Prev: sharedlog.Sum(b.Encode())}).Encode()); !errors.Is(err, sharedlog.ErrDamaged) {
 			t.Errorf("Got() with the same time as the previous slot = %v, want ErrDamaged", err)
 		}
 	}

@@ -189,7 +189,8 @@ func runContest(seed uint64, u unfairness) (longestWait uint64, err error) {
 		next.run()
 	}
 	if c.longestWait > maxWaitSlots {
-		return c.longestWait, fmt.Errorf("a request waited for %d slots, want at most %d", c.longestWait, maxWaitSlots)
+		return c.longestWait, fmt.Errorf("a request waited for %d slots, want at most %d",
+			c.longestWait, maxWaitSlots)
 	}
 	c.runUntilIdle()
 	return c.longestWait, c.check()
@@ -228,7 +229,8 @@ func TestTurnsIgnoreStaleRequests(t *testing.T) {
 		request sharedlog.TurnRequest
 		want    time.Duration
 	}{
-		"pending":          {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Millisecond}, time.Millisecond},
+		"pending": {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Millisecond},
+			time.Millisecond},
 		"too long":         {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Hour}, time.Second},
 		"served":           {sharedlog.TurnRequest{Writer: other, Slot: 10, Gap: time.Hour}, 0},
 		"before the start": {sharedlog.TurnRequest{Writer: sharedlog.Writer{3}, Slot: 9, Gap: time.Hour}, 0},

@@ -112,7 +112,8 @@ const (
 )
 
 var mutantNames = [mutantCount]string{
-	"none", "engine overwrites", "engine loses a slot", "unknown is created", "unknown is rejected", "shared is exclusive",
+	"none", "engine overwrites", "engine loses a slot", "unknown is created", "unknown is rejected",
+	"shared is exclusive",
 	"same writer", "trim deletes", "stale is fresh", "end is early",
 }
 
@@ -157,7 +158,10 @@ const worldBatchRequests = 4
 // newWorld returns a world with an empty log and the given number of replicas. A single replica is
 // exclusive. With several, linearizable determines whether reads can be stale.
 func newWorld(nodes int, linearizable bool, m mutant) *world {
-	w := &world{mutant: m, exclusive: nodes == 1 || m == sharedIsExclusive, linearizable: linearizable || nodes == 1, slots: map[uint64][]byte{}, floor: 1, steps: 1}
+	w := &world{
+		mutant: m, exclusive: nodes == 1 || m == sharedIsExclusive, linearizable: linearizable ||
+			nodes == 1, slots: map[uint64][]byte{}, floor: 1, steps: 1,
+	}
 	for range nodes {
 		w.nodes = append(w.nodes, &node{})
 		w.start(len(w.nodes) - 1)
@@ -337,7 +341,8 @@ func (w *world) collectResponses(n *node) {
 		call.position = response.Result
 		call.idsSeen = len(n.machine.ids)
 		if call.id != 0 && response.Err == nil && n.machine.position[call.id] != call.position {
-			w.reportViolation("request %d returned position %d, but is at %d", call.id, call.position, n.machine.position[call.id])
+			w.reportViolation("request %d returned position %d, but is at %d",
+				call.id, call.position, n.machine.position[call.id])
 		}
 	}
 }
@@ -411,7 +416,8 @@ func (w *world) checkResponses(ids []int) error {
 			return fmt.Errorf("request %d never completed", call.id)
 		case call.id == 0 || call.outcome == sharedlog.NotApplied:
 			continue
-		case call.outcome == sharedlog.Applied && (call.position < 1 || call.position > len(ids) || ids[call.position-1] != call.id):
+		case call.outcome == sharedlog.Applied &&
+			(call.position < 1 || call.position > len(ids) || ids[call.position-1] != call.id):
 			return fmt.Errorf("request %d returned position %d, but the IDs are %v", call.id, call.position, ids)
 		}
 		possible[call.id] = true
@@ -452,10 +458,13 @@ func (w *world) checkOrder() error {
 				continue
 			}
 			if later.id == 0 && later.idsSeen < earlier.position {
-				return fmt.Errorf("a fresh read saw %d IDs, but %d had already returned position %d", later.idsSeen, earlier.id, earlier.position)
+				return fmt.Errorf("a fresh read saw %d IDs, but %d had already returned position %d",
+					later.idsSeen, earlier.id, earlier.position)
 			}
 			if later.id != 0 && earlier.endStep < firstStart[later.id] && later.position <= earlier.position {
-				return fmt.Errorf("%d has position %d, but %d returned position %d before it was requested", later.id, later.position, earlier.id, earlier.position)
+				return fmt.Errorf(
+					"%d has position %d, but %d returned position %d before it was requested",
+					later.id, later.position, earlier.id, earlier.position)
 			}
 		}
 	}

@@ -24,7 +24,9 @@ const (
 	FullDisk                // every write on Nodes fails
 )
 
-var kindNames = [...]string{"partition", "loss", "duplication", "reordering", "slowness", "pause", "kill", "slow disk", "full disk"}
+var kindNames = [...]string{
+	"partition", "loss", "duplication", "reordering", "slowness", "pause", "kill", "slow disk", "full disk",
+}
 
 func (k Kind) String() string { return kindNames[k] }
 
@@ -165,7 +167,9 @@ func shuffled(r *rand.Rand, nodes []string) []string {
 
 // Partitions lists the four partitions of Jepsen's nemesis (jepsen/nemesis/combined.clj), and a
 // one-way cut.
-var Partitions = []func(*rand.Rand, []string) Cut{CutOne, CutMinorityThird, CutMajority, CutMajoritiesRing, CutOneWay}
+var Partitions = []func(*rand.Rand, []string) Cut{
+	CutOne, CutMinorityThird, CutMajority, CutMajoritiesRing, CutOneWay,
+}
 
 // CutOne separates one node from all others.
 func CutOne(r *rand.Rand, nodes []string) Cut {

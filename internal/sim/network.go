@@ -22,12 +22,16 @@ func Constant(mean time.Duration) Latency {
 
 // Uniform returns a Latency that is uniformly distributed between 0 and twice the mean.
 func Uniform(mean time.Duration) Latency {
-	return func(r *rand.Rand, _ Message) time.Duration { return time.Duration(r.Int64N(max(1, 2*int64(mean)))) }
+	return func(r *rand.Rand, _ Message) time.Duration {
+		return time.Duration(r.Int64N(max(1, 2*int64(mean))))
+	}
 }
 
 // Exponential returns an exponentially distributed Latency, which has a long tail.
 func Exponential(mean time.Duration) Latency {
-	return func(r *rand.Rand, _ Message) time.Duration { return time.Duration(r.ExpFloat64() * float64(mean)) }
+	return func(r *rand.Rand, _ Message) time.Duration {
+		return time.Duration(r.ExpFloat64() * float64(mean))
+	}
 }
 
 // A Network carries bytes between named nodes. Messages are reordered when their latencies differ.
@@ -58,7 +62,8 @@ type link struct {
 // NewNetwork returns a network without nodes.
 func NewNetwork(w *World, latency Latency) *Network {
 	source := &rand.PCG{}
-	return &Network{world: w, latency: latency, source: source, rand: rand.New(source), links: map[linkKey]*link{},
+	return &Network{world: w, latency: latency, source: source, rand: rand.New(source),
+		links:    map[linkKey]*link{},
 		handlers: map[string]func(string, []byte){}}
 }
 

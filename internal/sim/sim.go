@@ -88,7 +88,8 @@ func (w *World) Note(kind, from, to string, content []byte) {
 	w.mixString(to)
 	w.mix(uint64(wire.Checksum(content))<<32 | uint64(len(content)))
 	if w.trace != nil {
-		fmt.Fprintf(w.trace, "%12v %-9s %s %s %d %08x\n", w.now, kind, from, to, len(content), wire.Checksum(content))
+		fmt.Fprintf(w.trace, "%12v %-9s %s %s %d %08x\n",
+			w.now, kind, from, to, len(content), wire.Checksum(content))
 	}
 }
 

@@ -17,7 +17,8 @@ import (
 
 var (
 	seedFlag  = flag.Uint64("seed", 1, "the first seed of TestPartitions")
-	seedsFlag = flag.Uint64("the number of seeds for TestPartitions, at most 1000", 20, "how many seeds TestPartitions takes, at most 1000")
+	seedsFlag = flag.Uint64("the number of seeds for TestPartitions, at most 1000", 20,
+		"how many seeds TestPartitions takes, at most 1000")
 )
 
 func TestEventsRunInOrder(t *testing.T) {
@@ -59,7 +60,8 @@ func TestHashCoversEveryField(t *testing.T) {
 	if base != hash(1, "send", "a", "b", "x") {
 		t.Error("equal notes have different hashes")
 	}
-	for _, other := range []uint64{hash(2, "send", "a", "b", "x"), hash(1, "drop", "a", "b", "x"), hash(1, "send", "b", "a", "x"),
+	for _, other := range []uint64{hash(2, "send", "a", "b", "x"), hash(1, "drop", "a", "b", "x"),
+		hash(1, "send", "b", "a", "x"),
 		hash(1, "send", "ab", "", "x"), hash(1, "send", "a", "b", "y"), New(1, nil).Hash()} {
 		if other == base {
 			t.Error("different notes have equal hashes")
@@ -148,7 +150,8 @@ func TestInject(t *testing.T) {
 		{At: 8, For: 1, Kind: FullDisk, Nodes: []string{"c"}},
 	})
 	w.Run(9)
-	if diff := cmp.Diff([]string{"kill a rolled back", "kill b rolled back", "pause c", "disk c 5ns false", "start a", "start b",
+	if diff := cmp.Diff([]string{"kill a rolled back", "kill b rolled back", "pause c",
+		"disk c 5ns false", "start a", "start b",
 		"resume c", "disk c 0s false", "disk c 0s true", "disk c 0s false"}, target.got); diff != "" {
 		t.Errorf("faults mismatch (-want +got):\n%s", diff)
 	}
@@ -187,13 +190,16 @@ func TestNetworkFaults(t *testing.T) {
 	wantCount("loss", during(Fault{Kind: Loss, Probability: 0.5}), 700, 800)
 	wantCount("duplication", during(Fault{Kind: Duplication, Probability: 0.5}), 1200, 1300)
 	partitioned := during(Fault{Kind: Partition, Cut: Cut{"b": {"a"}}})
-	if i := slices.IndexFunc(partitioned, func(at time.Duration) bool { return at >= 200*time.Millisecond }); partitioned[i] != 700*time.Millisecond {
+	if i := slices.IndexFunc(partitioned,
+		func(at time.Duration) bool { return at >= 200*time.Millisecond }); partitioned[i] != 700*time.Millisecond {
 		t.Errorf("the first message after the partition arrived at %v, want 700ms, because messages in flight at its end are delivered", partitioned[i])
 	}
-	if slow := during(Fault{Kind: Slowness, Probability: 1, Delay: time.Second}); slow[len(slow)-1] != 1710*time.Millisecond {
+	if slow := during(Fault{Kind: Slowness, Probability: 1,
+		Delay: time.Second}); slow[len(slow)-1] != 1710*time.Millisecond {
 		t.Errorf("slowness: the last message arrived at %v, want 1.71s", slow[len(slow)-1])
 	}
-	if late := during(Fault{Kind: Reordering, Probability: 0.5, Delay: time.Second}); len(late) != 1000 || late[999] < 1100*time.Millisecond {
+	if late := during(Fault{Kind: Reordering, Probability: 0.5,
+		Delay: time.Second}); len(late) != 1000 || late[999] < 1100*time.Millisecond {
 		t.Errorf("reordering: %d messages arrived, the last at %v; want 1000, the last at 1.1s or later", len(late), late[len(late)-1])
 	}
 }
@@ -230,7 +236,9 @@ func TestLinksHaveIndependentRandomness(t *testing.T) {
 }
 
 func TestLatencyDistributions(t *testing.T) {
-	for name, l := range map[string]Latency{"constant": Constant(time.Second), "uniform": Uniform(time.Second), "exponential": Exponential(time.Second)} {
+	for name, l := range map[string]Latency{
+		"constant": Constant(time.Second), "uniform": Uniform(time.Second), "exponential": Exponential(time.Second),
+	} {
 		r, sum, longest := rand.New(rand.NewPCG(1, 1)), time.Duration(0), time.Duration(0)
 		for range 10_000 {
 			d := l(r, Message{})
@@ -273,7 +281,8 @@ func TestImportsAreDeterministic(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, i := range file.Imports {
-			if slices.Contains([]string{`"os"`, `"sync"`, `"net"`, `"context"`, `"runtime"`, `"crypto/rand"`, `"math/rand"`}, i.Path.Value) {
+			if slices.Contains([]string{`"os"`, `"sync"`, `"net"`, `"context"`, `"runtime"`,
+				`"crypto/rand"`, `"math/rand"`}, i.Path.Value) {
 				t.Errorf("%s imports %s, which is not deterministic", name, i.Path.Value)
 			}
 		}

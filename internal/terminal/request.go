@@ -37,7 +37,9 @@ func (r *ResponseError) Error() string { return r.Detail }
 
 // Send sends a request, without a timeout. If the service responds with a status of 300 or higher,
 // the error is a *ResponseError.
-func (c *Command) Send(ctx context.Context, method, path string, body io.Reader, header http.Header) (*http.Response, error) {
+func (c *Command) Send(
+	ctx context.Context, method, path string, body io.Reader, header http.Header,
+) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.Base+path, body)
 	if err != nil {
 		return nil, err
@@ -62,12 +64,16 @@ func (c *Command) Send(ctx context.Context, method, path string, body io.Reader,
 	json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&problem)
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	detail := cmp.Or(problem.Detail, problem.Title, serve.Redact(c.Base)+" returned "+response.Status)
-	return nil, &ResponseError{response.StatusCode, problem.Code, detail, time.Duration(seconds) * time.Second}
+	return nil, &ResponseError{
+		response.StatusCode, problem.Code, detail, time.Duration(seconds) * time.Second,
+	}
 }
 
 // Call sends a request with a timeout, and decodes the JSON response into result unless that is
 // nil.
-func (c *Command) Call(ctx context.Context, method, path string, body []byte, header http.Header, result any) error {
+func (c *Command) Call(
+	ctx context.Context, method, path string, body []byte, header http.Header, result any,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	response, err := c.Send(ctx, method, path, bytes.NewReader(body), header)
@@ -97,7 +103,8 @@ func (c *Command) Retry(ctx context.Context, try func() error) error {
 			return context.Cause(ctx)
 		}
 		rejection, hasResponse := errors.AsType[*ResponseError](err)
-		retryable := !hasResponse || rejection.Status == http.StatusTooManyRequests || rejection.Status >= 502 && rejection.Status <= 504
+		retryable := !hasResponse || rejection.Status == http.StatusTooManyRequests ||
+			rejection.Status >= 502 && rejection.Status <= 504
 		if !retryable || attempt == maxAttempts {
 			return err
 		}

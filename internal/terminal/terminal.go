@@ -81,7 +81,9 @@ func (s *Set) hasCommand(args []string) bool { return len(args) > 0 && s.Funcs[a
 
 // Run runs the command that the first argument names, and returns its exit code. handled is false
 // if the set has no such command.
-func (s *Set) Run(ctx context.Context, args []string, getenv func(string) string, in io.Reader, stdout, stderr io.Writer) (handled bool, code int) {
+func (s *Set) Run(
+	ctx context.Context, args []string, getenv func(string) string, in io.Reader, stdout, stderr io.Writer,
+) (handled bool, code int) {
 	if !s.hasCommand(args) {
 		return false, ExitOK
 	}
@@ -89,7 +91,8 @@ func (s *Set) Run(ctx context.Context, args []string, getenv func(string) string
 	token := getenv(serve.ServiceVariable(getenv, s.Service, "TOKEN"))
 	c := &Command{
 		Service: s.Service, Usage: s.Usage, Token: token, Stdin: in, Stdout: stdout, Stderr: stderr,
-		Interactive: IsTerminal(stdout), Colors: IsTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
+		Interactive:  IsTerminal(stdout),
+		Colors:       IsTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
 		ShowProgress: IsTerminal(stderr) && getenv("TERM") != "dumb", Now: time.Now, Sleep: wait.Sleep,
 	}
 	base, err := serve.ParseURL(cmp.Or(getenv(urlVariable), fmt.Sprintf("http://127.0.0.1:%d", s.Port)))

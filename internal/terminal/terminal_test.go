@@ -62,9 +62,12 @@ func TestRunDispatchesAndReportsErrors(t *testing.T) {
 	} {
 		var stdout, stderr bytes.Buffer
 		env := map[string]string{"LOGS_URL": run.url, "LOGS_TOKEN": "secret"}
-		handled, code := set.Run(t.Context(), strings.Fields(run.args), func(name string) string { return env[name] }, nil, &stdout, &stderr)
-		if handled != run.handled || code != run.code || !strings.HasPrefix(stdout.String(), run.stdout) || !strings.HasPrefix(stderr.String(), run.stderr) {
-			t.Errorf("Run(%q) with LOGS_URL=%q = %v, %d, stdout %q, stderr %q; want %+v", run.args, run.url, handled, code, &stdout, &stderr, run)
+		handled, code := set.Run(t.Context(), strings.Fields(run.args),
+			func(name string) string { return env[name] }, nil, &stdout, &stderr)
+		if handled != run.handled || code != run.code ||
+			!strings.HasPrefix(stdout.String(), run.stdout) || !strings.HasPrefix(stderr.String(), run.stderr) {
+			t.Errorf("Run(%q) with LOGS_URL=%q = %v, %d, stdout %q, stderr %q; want %+v",
+				run.args, run.url, handled, code, &stdout, &stderr, run)
 		}
 	}
 }
@@ -82,7 +85,8 @@ func TestRetryBacksOffFromRetryAfter(t *testing.T) {
 }
 
 func TestFormatting(t *testing.T) {
-	if got, want := FormatProgress(0.5, 2*time.Second, "all", true), strings.Repeat("█", 15)+strings.Repeat("░", 15)+"  50 %  all, 2s left"; got != want {
+	if got, want := FormatProgress(0.5, 2*time.Second, "all", true), strings.Repeat("█", 15)+
+		strings.Repeat("░", 15)+"  50 %  all, 2s left"; got != want {
 		t.Errorf("FormatProgress() = %s, want %s", got, want)
 	}
 	if got, want := EscapeControls("가\x1b[2J\t\n", "\t"), "가\\u001b[2J\t\\u000a"; got != want {

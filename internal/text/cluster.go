@@ -36,7 +36,9 @@ func parseReplacements() (all []replacementRange) {
 
 // replaceRune returns the replacement of r from table.go, or r if it has none.
 func replaceRune(r rune) rune {
-	i, _ := slices.BinarySearchFunc(replacementRanges, r, func(s replacementRange, r rune) int { return int(s.last - r) })
+	i, _ := slices.BinarySearchFunc(replacementRanges, r, func(s replacementRange, r rune) int {
+		return int(s.last - r)
+	})
 	if i < len(replacementRanges) && r >= replacementRanges[i].first {
 		return replacementRanges[i].to[r-replacementRanges[i].first]
 	}

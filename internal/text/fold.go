@@ -60,7 +60,8 @@ func isCommonCJK(a, b, c byte) bool {
 	r := (uint32(a)<<12 | uint32(b&0x3f)<<6 | uint32(c&0x3f)) - 0xe0000
 	// The first test checks that b and c are continuation bytes. The range tests rely on unsigned
 	// wraparound.
-	return (b^0x80|c^0x80) < 0x40 && (r-firstSyllable <= lastSyllable-firstSyllable || r-0x4e00 <= 0x9fff-0x4e00 || r-'ㄱ' <= 'ㅣ'-'ㄱ')
+	return (b^0x80|c^0x80) < 0x40 &&
+		(r-firstSyllable <= lastSyllable-firstSyllable || r-0x4e00 <= 0x9fff-0x4e00 || r-'ㄱ' <= 'ㅣ'-'ㄱ')
 }
 
 // readCluster folds the cluster that starts at text[at] into c, and returns the offset of its end.

@@ -100,7 +100,8 @@ func (f form) find(word []byte, prefix bool) (class Class, start, end int) {
 		r, n := utf8.DecodeRune(word[at:])
 		if f[0].matches(r) {
 			end, last := f.matchAt(word, at)
-			splitsWord := end > 0 && (continuesWord(previous, r) || continuesWord(last, firstRune(word[end:])))
+			splitsWord := end > 0 &&
+				(continuesWord(previous, r) || continuesWord(last, firstRune(word[end:])))
 			if end > 0 && (prefix || !splitsWord) {
 				if at == 0 && (end == len(word) || endsWithParticle(len(f), last, word[end:])) {
 					return Inflected, at, end

@@ -14,7 +14,15 @@ var keyboardJamo = []rune("ㅂㅈㄷㄱㅅㅛㅕㅑㅐㅔㅁㄴㅇㄹㅎㅗㅓ�
 const keyboardKeys = "qwertyuiopasdfghjklzxcvbnmQWERTOP"
 
 // diphthongs maps each compound vowel to the two keys that type it.
-var diphthongs = map[rune][2]rune{'ㅘ': {'ㅗ', 'ㅏ'}, 'ㅙ': {'ㅗ', 'ㅐ'}, 'ㅚ': {'ㅗ', 'ㅣ'}, 'ㅝ': {'ㅜ', 'ㅓ'}, 'ㅞ': {'ㅜ', 'ㅔ'}, 'ㅟ': {'ㅜ', 'ㅣ'}, 'ㅢ': {'ㅡ', 'ㅣ'}}
+var diphthongs = map[rune][2]rune{
+	'ㅘ': {'ㅗ', 'ㅏ'},
+	'ㅙ': {'ㅗ', 'ㅐ'},
+	'ㅚ': {'ㅗ', 'ㅣ'},
+	'ㅝ': {'ㅜ', 'ㅓ'},
+	'ㅞ': {'ㅜ', 'ㅔ'},
+	'ㅟ': {'ㅜ', 'ㅣ'},
+	'ㅢ': {'ㅡ', 'ㅣ'},
+}
 
 // InLatin returns the text that the keystrokes of a folded word produce in the English layout, such
 // as iphone for ㅑㅔㅙㅜㄷ. Characters other than Hangul are unchanged.

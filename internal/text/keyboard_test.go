@@ -8,7 +8,8 @@ import (
 
 func TestKeyboardLayoutConversion(t *testing.T) {
 	for keys, hangul := range map[string]string{
-		"dkdlvhs14": "아이폰14", "dmlwk": "의자", "whRl": "조끼", "ekfrtkfy": "닭사료", "ekfrl": "달기", "rhoscksgdms": "괜찮은", "tlrP": "시계",
+		"dkdlvhs14": "아이폰14", "dmlwk": "의자", "whRl": "조끼", "ekfrtkfy": "닭사료", "ekfrl": "달기",
+		"rhoscksgdms": "괜찮은", "tlrP": "시계",
 		"dkQk": "아빠", "wkwjsr": "자전ㄱ", "iphone": "ㅑㅔㅙㅜㄷ", "nike": "ㅜㅑㅏㄷ", "": "",
 	} {
 		if got := text.InHangul(keys); got != hangul {
@@ -24,7 +25,8 @@ func TestKeyboardLayoutConversion(t *testing.T) {
 	for r := '가'; r <= '힣'; r++ {
 		word := string([]rune{r, r, '까', r})
 		if got := text.InHangul(text.InLatin(word)); got != word {
-			t.Fatalf("InLatin(%s) = %s, but InHangul of that = %s; want the original word", word, text.InLatin(word), got)
+			t.Fatalf("InLatin(%s) = %s, but InHangul of that = %s; want the original word",
+				word, text.InLatin(word), got)
 		}
 	}
 }

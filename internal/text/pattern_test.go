@@ -11,7 +11,9 @@ import (
 // given keys.
 func keysLeadTo(p *Pattern, keys []uint32) bool {
 	return p.Mode == Whole || slices.ContainsFunc(p.Keys(), func(all []uint32) bool {
-		return len(all) > 0 && !slices.ContainsFunc(all, func(key uint32) bool { return !slices.Contains(keys, key) })
+		return len(all) > 0 && !slices.ContainsFunc(all, func(key uint32) bool {
+			return !slices.Contains(keys, key)
+		})
 	})
 }
 
@@ -22,8 +24,10 @@ func TestFind(t *testing.T) {
 		word  string
 		want  string
 	}{
-		{"자전거", Parts, "전기자전거를", "자전거"}, {"ㅈㅈㄱ", Parts, "자전거를", "자전거"}, {"자전거에서", Parts, "자전거도", "자전거"}, {"자ㅈ", Prefix, "자전거", "자전"},
-		{"자잔거", Similar, "자전거를", "자전거"}, {"자전거", Whole, "자전거", "자전거"}, {"phone", Parts, "갤럭시phone14", "phone"}, {"헬멧", Parts, "자전거", ""},
+		{"자전거", Parts, "전기자전거를", "자전거"}, {"ㅈㅈㄱ", Parts, "자전거를", "자전거"},
+		{"자전거에서", Parts, "자전거도", "자전거"}, {"자ㅈ", Prefix, "자전거", "자전"},
+		{"자잔거", Similar, "자전거를", "자전거"}, {"자전거", Whole, "자전거", "자전거"},
+		{"phone", Parts, "갤럭시phone14", "phone"}, {"헬멧", Parts, "자전거", ""},
 	} {
 		if _, start, end := Compile(c.query, c.mode).Find([]byte(c.word)); c.word[start:end] != c.want {
 			t.Errorf("Compile(%q, %d).Find(%q) is %q, want %q", c.query, c.mode, c.word, c.word[start:end], c.want)
@@ -38,8 +42,13 @@ func TestMatch(t *testing.T) {
 		wants map[string]Class
 	}{
 		{"자전거", Whole, map[string]Class{"자전거": Exact, "자전거를": None, "전기자전거": None}},
-		{"자전거", Parts, map[string]Class{"자전거": Exact, "자전거를": Inflected, "자전거에서는": Inflected, "자전거도로": Part, "전기자전거": Part, "자전차": None, "자전": None}},
-		{"자전거를", Parts, map[string]Class{"자전거를": Exact, "자전거": Inflected, "자전거가": Inflected, "전기자전거": Part, "자전": None}},
+		{"자전거", Parts, map[string]Class{
+			"자전거": Exact, "자전거를": Inflected, "자전거에서는": Inflected, "자전거도로": Part, "전기자전거": Part,
+			"자전차": None, "자전": None,
+		}},
+		{"자전거를", Parts, map[string]Class{
+			"자전거를": Exact, "자전거": Inflected, "자전거가": Inflected, "전기자전거": Part, "자전": None,
+		}},
 		{"고양이", Parts, map[string]Class{"고양이": Exact, "고양이는": Inflected, "고양": None, "고양시": None}},
 		{"마을", Parts, map[string]Class{"마을": Exact, "마": None, "마트": None, "새마을": Part}},
 		{"새마을", Parts, map[string]Class{"새마": None, "새마을에": Inflected}},
@@ -50,7 +59,9 @@ func TestMatch(t *testing.T) {
 		{"집을", Parts, map[string]Class{"집": None}},
 		{"책", Parts, map[string]Class{"책을": Inflected, "공책": Part, "책상": Part}},
 		{"14", Parts, map[string]Class{"아이폰14": Part, "2014": None, "14인치": Part, "145": None, "a14b": Part}},
-		{"phone", Parts, map[string]Class{"iphone": None, "phone을": Inflected, "phone14": Part, "phones": Plural, "갤럭시phone": Part}},
+		{"phone", Parts, map[string]Class{
+			"iphone": None, "phone을": Inflected, "phone14": Part, "phones": Plural, "갤럭시phone": Part,
+		}},
 		{"아이폰14", Parts, map[string]Class{"아이폰14를": Inflected, "아이폰145": None, "아이폰14pro": Part}},
 		{"ㅈㅈㄱ", Parts, map[string]Class{"자전거": Inflected, "전기자전거": Part, "ㅈㅈㄱ": Exact, "자전": None, "전기": None}},
 		{"ㄳㄱ", Parts, map[string]Class{"가습기": Inflected, "ㄳㄱ": Exact, "가습": None}},
@@ -63,7 +74,9 @@ func TestMatch(t *testing.T) {
 		{"자ㅈ", Prefix, map[string]Class{"자전거": Part, "자기": None}},
 		{"자저", Prefix, map[string]Class{"자전거": Part, "자전": Inflected, "자자": None}},
 		{"자전", Prefix, map[string]Class{"자전거": Part, "자전": Exact, "전기자전거": None}},
-		{"갑", Prefix, map[string]Class{"가방": Inflected, "갑옷": Part, "값": Inflected, "갑바": Part, "각": None, "가구": None}},
+		{"갑", Prefix, map[string]Class{
+			"가방": Inflected, "갑옷": Part, "값": Inflected, "갑바": Part, "각": None, "가구": None,
+		}},
 		{"갋", Prefix, map[string]Class{"갈비": Inflected, "갈매기": None}},
 		{"닭", Prefix, map[string]Class{"닭갈비": Part, "달걀": Inflected, "달리기": None}},
 		{"고", Prefix, map[string]Class{"과일": Part, "고양이": Part, "괴물": Part, "가방": None, "교복": None}},
@@ -73,8 +86,12 @@ func TestMatch(t *testing.T) {
 		{"자적너", Similar, map[string]Class{"자전거": Alike}},
 		{"목거리", Similar, map[string]Class{"목걸이": Alike, "목걸이를": Alike}},
 		{"웬만한", Similar, map[string]Class{"왠만한": Alike}},
-		{"가방", Similar, map[string]Class{"가방": Exact, "가방을": Inflected, "가빙": Alike, "가발": Alike, "나방": Alike, "가바": Alike, "가": None}},
-		{"galaxy", Similar, map[string]Class{"galaxi": Alike, "glaaxy": Alike, "gaalxy": Alike, "galxy": Alike, "gallaxy": Alike, "glxy": None}},
+		{"가방", Similar, map[string]Class{
+			"가방": Exact, "가방을": Inflected, "가빙": Alike, "가발": Alike, "나방": Alike, "가바": Alike, "가": None,
+		}},
+		{"galaxy", Similar, map[string]Class{
+			"galaxi": Alike, "glaaxy": Alike, "gaalxy": Alike, "galxy": Alike, "gallaxy": Alike, "glxy": None,
+		}},
 		{"cat", Similar, map[string]Class{"car": None}},
 		{"가고", Similar, map[string]Class{"각": None, "가거": Alike}},
 		{"rtx3080", Similar, map[string]Class{"rtx3070": None, "rtx308": None, "rtx3008": None, "rtz3080": Alike}},

@@ -12,7 +12,8 @@ import (
 
 // syllables generates words from a small set of syllables, so that they often overlap.
 func syllables(minLength, maxLength int) *rapid.Generator[string] {
-	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]rune("가각갃고과구귀기나날낡다달닭라를마만바방밖밥사상아에서은을이자전값")), minLength, maxLength), func(r []rune) string {
+	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]rune("가각갃고과구귀기나날낡다달닭라를마만바방밖밥사상아에서은을이자전값")),
+		minLength, maxLength), func(r []rune) string {
 		return string(r)
 	})
 }
@@ -48,7 +49,8 @@ func TestKeysFindEveryMatchingWord(t *testing.T) {
 			}
 			matched++
 			if !keysLeadTo(p, keys) {
-				t.Fatalf("Compile(%q, %d) matches %q as %d, but none of its keys leads there", query, mode, word, class)
+				t.Fatalf("Compile(%q, %d) matches %q as %d, but none of its keys leads there",
+					query, mode, word, class)
 			}
 		}
 	})
@@ -97,7 +99,8 @@ func simulateKeyboard(keys []rune) string {
 		case !vowel && isSyllable(last) && i%finals == 0 && slices.Contains(finalJamo[:], key):
 			out[len(out)-1] += rune(slices.Index(finalJamo[:], key))
 		case !vowel && isSyllable(last) && compoundConsonant(finalJamo[i%finals], key) != 0:
-			out[len(out)-1] += rune(slices.Index(finalJamo[:], compoundConsonant(finalJamo[i%finals], key))) - i%finals
+			out[len(out)-1] += rune(slices.Index(finalJamo[:],
+				compoundConsonant(finalJamo[i%finals], key))) - i%finals
 		default:
 			out = append(out, key)
 		}
@@ -144,7 +147,8 @@ func TestPrefixMatchesAfterEveryKeystroke(t *testing.T) {
 	if got := simulateKeyboard(keystrokes("닭갈비과자값이")); got != "닭갈비과자값이" {
 		t.Fatalf("simulateKeyboard(keystrokes(word)) = %q, want the original word", got)
 	}
-	anySyllables := rapid.StringOfN(rapid.RuneFrom(nil, &unicode.RangeTable{R16: []unicode.Range16{{Lo: firstSyllable, Hi: lastSyllable, Stride: 1}}}), 1, 4, -1)
+	anySyllables := rapid.StringOfN(rapid.RuneFrom(nil,
+		&unicode.RangeTable{R16: []unicode.Range16{{Lo: firstSyllable, Hi: lastSyllable, Stride: 1}}}), 1, 4, -1)
 	check(t, func(t *rapid.T) {
 		word := rapid.OneOf(syllables(1, 5), anySyllables).Draw(t, "word")
 		keys := keystrokes(word)

@@ -106,8 +106,10 @@ func check(t *testing.T, f func(*rapid.T)) {
 // randomTexts generates texts that mix arbitrary characters with those that matter for folding and
 // word splitting.
 func randomTexts() *rapid.Generator[string] {
-	special := []rune("가각힣ㄱㅏㄳㅤ一 -<aZİéĆ0９Ａﾡｶﾞ★❤☕🚲👍🏽🇰🇷\u1100\u1161\u11a8\u0300\u0301\u0323\u0338\u0344\u0345\u3099\u093c\u0958\u0f73\u0e31\u200d\ufe0f\u20e3\U000e0067\U0001d15e\ufffd")
-	return rapid.Map(rapid.SliceOfN(rapid.OneOf(rapid.SampledFrom(special), rapid.SampledFrom(special), rapid.Rune()), 0, 100), func(r []rune) string {
+	special := []rune(
+		"가각힣ㄱㅏㄳㅤ一 -<aZİéĆ0９Ａﾡｶﾞ★❤☕🚲👍🏽🇰🇷\u1100\u1161\u11a8\u0300\u0301\u0323\u0338\u0344\u0345\u3099\u093c\u0958\u0f73\u0e31\u200d\ufe0f\u20e3\U000e0067\U0001d15e\ufffd")
+	return rapid.Map(rapid.SliceOfN(rapid.OneOf(rapid.SampledFrom(special), rapid.SampledFrom(special),
+		rapid.Rune()), 0, 100), func(r []rune) string {
 		return string(r)
 	})
 }
@@ -151,7 +153,8 @@ func TestWorstCaseTextKeepsItsWords(t *testing.T) {
 
 func BenchmarkFold(b *testing.B) {
 	for name, s := range map[string]string{
-		"korean": "삼천리 자전거 팝니다 거의새것", "mixed": "아이폰14 Pro 256GB 팝니다 ㅋㅋ 👍", "latin": "Giant Escape 2 City Bike, Size M, almost new", "accents": "Café Crème Brûlée",
+		"korean": "삼천리 자전거 팝니다 거의새것", "mixed": "아이폰14 Pro 256GB 팝니다 ㅋㅋ 👍",
+		"latin": "Giant Escape 2 City Bike, Size M, almost new", "accents": "Café Crème Brûlée",
 	} {
 		b.Run(name, func(b *testing.B) {
 			buf := make([]byte, 0, 1024)

@@ -118,7 +118,8 @@ const (
 
 // emojiRanges has the first and last character of each range of emoji below U+1F000. It omits symbols
 // that are commonly used as bullets and arrows.
-var emojiRanges = []rune("⌚⌛⌨⌨⏏⏏⏩⏳⏸⏺☀☄☎☎☔☕☘☘☝☝☠☠☢☣☦☦☪☪☮☯☸☺♈♓♠♠♣♣♥♦♨♨♻♻♾♿⚒⚗⚙⚙⚛⚜⚠⚡⚰⚱⚽⚾⛄⛅⛈⛈⛎⛏⛑⛑⛓⛔⛩⛪⛰⛵⛷⛺⛽⛽✂✂✅✅✈✍✏✏✒✒✨✨❄❄❣❤⭐⭐")
+var emojiRanges = []rune(
+	"⌚⌛⌨⌨⏏⏏⏩⏳⏸⏺☀☄☎☎☔☕☘☘☝☝☠☠☢☣☦☦☪☪☮☯☸☺♈♓♠♠♣♣♥♦♨♨♻♻♾♿⚒⚗⚙⚙⚛⚜⚠⚡⚰⚱⚽⚾⛄⛅⛈⛈⛎⛏⛑⛑⛓⛔⛩⛪⛰⛵⛷⛺⛽⛽✂✂✅✅✈✍✏✏✒✒✨✨❄❄❣❤⭐⭐")
 
 func kindOf(r rune) kind {
 	switch {

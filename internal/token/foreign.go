@@ -46,7 +46,9 @@ func (f *Foreign) Peek(raw string, expect Expect, now time.Time) (kid string, er
 // Verify is like the function [Verify], for another provider's token. The returned claims have no
 // Session or ID. Scope and Groups both hold the permissions from the claims in f.Groups, and
 // Subject is converted with [UserOf].
-func (f *Foreign) Verify(raw string, keys func(kid string) *Key, expect Expect, now time.Time) (*Claims, error) {
+func (f *Foreign) Verify(
+	raw string, keys func(kid string) *Key, expect Expect, now time.Time,
+) (*Claims, error) {
 	t, err := parseForeign(raw)
 	if err != nil {
 		return nil, err
@@ -86,8 +88,9 @@ func parseForeign(raw string) (*foreignToken, error) {
 
 // validateClaims extracts the token's claims and checks them against expect.
 func (f *Foreign) validateClaims(t *foreignToken, expect Expect, now time.Time) (*Claims, error) {
-	c := &Claims{Issuer: asString(t.claims["iss"]), Subject: UserOf(asString(t.claims["sub"])), Audience: stringList(t.claims["aud"]),
-		Client: asString(cmp.Or(t.claims["client_id"], t.claims["azp"]))}
+	c := &Claims{Issuer: asString(t.claims["iss"]), Subject: UserOf(asString(t.claims["sub"])),
+		Audience: stringList(t.claims["aud"]),
+		Client:   asString(cmp.Or(t.claims["client_id"], t.claims["azp"]))}
 	for _, date := range []struct {
 		name string
 		dest *time.Time
@@ -106,7 +109,9 @@ func (f *Foreign) validateClaims(t *foreignToken, expect Expect, now time.Time) 
 		c.Scope = append(c.Scope, stringList(findClaim(t.claims, name))...)
 	}
 	slices.Sort(c.Scope)
-	c.Scope = slices.DeleteFunc(slices.Compact(c.Scope), func(permission string) bool { return checkScope("", permission) != nil })
+	c.Scope = slices.DeleteFunc(slices.Compact(c.Scope), func(permission string) bool {
+		return checkScope("", permission) != nil
+	})
 	c.Scope = slices.Clone(c.Scope[:min(len(c.Scope), maxPermissions)])
 	c.Groups = c.Scope
 	return c, expect.checkClaims(c, now)
@@ -160,7 +165,8 @@ func UserOf(sub string) string {
 	var id strings.Builder
 	for i, c := range []byte(sub) {
 		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', c == '-', c == '.' && !isEscape(sub[i:]):
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c &&
+			c <= '9', c == '_', c == '-', c == '.' && !isEscape(sub[i:]):
 			id.WriteByte(c)
 		default:
 			fmt.Fprintf(&id, ".%02X", c)
@@ -176,5 +182,6 @@ func UserOf(sub string) string {
 // isEscape reports whether the dot at the start of s is followed by two uppercase hexadecimal
 // digits.
 func isEscape(s string) bool {
-	return len(s) >= 3 && strings.IndexByte("0123456789ABCDEF", s[1]) >= 0 && strings.IndexByte("0123456789ABCDEF", s[2]) >= 0
+	return len(s) >= 3 && strings.IndexByte("0123456789ABCDEF", s[1]) >= 0 &&
+		strings.IndexByte("0123456789ABCDEF", s[2]) >= 0
 }

@@ -40,7 +40,8 @@ func foreignSign(t testing.TB, header, payload string) string {
 
 func rsaJWK(extraMembers string) string {
 	public := testRSAKey().PublicKey
-	return fmt.Sprintf(`{"kty":"RSA","n":%q,"e":"AQAB"%s}`, base64.RawURLEncoding.EncodeToString(public.N.Bytes()), extraMembers)
+	return fmt.Sprintf(`{"kty":"RSA","n":%q,"e":"AQAB"%s}`,
+		base64.RawURLEncoding.EncodeToString(public.N.Bytes()), extraMembers)
 }
 
 var foreignNow = time.Unix(1_800_000_000, 0)
@@ -60,14 +61,20 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 		name, groups, claims, user string
 		permissions                []string
 	}{
-		{"Keycloak realm roles", "realm_access.roles", `"aud":["account","dongne"],"sub":"71f150d0-41f6","typ":"Bearer","azp":"shop",
-			"realm_access":{"roles":["pay:write","offline_access"]},"scope":"email profile"`, "71f150d0-41f6", []string{"offline_access", "pay:write"}},
-		{"Keycloak roles of a client with dots in its name", "resource_access.dongne.example.roles", `"aud":"dongne","sub":"a",
+		{"Keycloak realm roles", "realm_access.roles",
+			`"aud":["account","dongne"],"sub":"71f150d0-41f6","typ":"Bearer","azp":"shop",
+			"realm_access":{"roles":["pay:write","offline_access"]},"scope":"email profile"`,
+			"71f150d0-41f6", []string{"offline_access", "pay:write"}},
+		{"Keycloak roles of a client with dots in its name", "resource_access.dongne.example.roles",
+			`"aud":"dongne","sub":"a",
 			"resource_access":{"dongne.example":{"roles":["admin"]},"account":{"roles":["view-profile"]}}`, "a", []string{"admin"}},
-		{"Auth0", "https://dongne.example/roles,permissions", `"aud":["dongne","https://x.auth0.com/userinfo"],"sub":"auth0|5f7c","azp":"c",
+		{"Auth0", "https://dongne.example/roles,permissions",
+			`"aud":["dongne","https://x.auth0.com/userinfo"],"sub":"auth0|5f7c","azp":"c",
 			"https://dongne.example/roles":["logs:read"],"permissions":["pay:read"],"scope":"openid admin"`, "auth0.7C5f7c", []string{"logs:read", "pay:read"}},
-		{"Microsoft Entra", "roles,scp", `"aud":"dongne","sub":"2am_-CVY","appid":"22f","nbf":1799999900,"ver":"1.0",
-			"scp":"pay:read logs:read","roles":["admin","Domain Users"]`, "2am_-CVY", []string{"admin", "logs:read", "pay:read"}},
+		{"Microsoft Entra", "roles,scp",
+			`"aud":"dongne","sub":"2am_-CVY","appid":"22f","nbf":1799999900,"ver":"1.0",
+			"scp":"pay:read logs:read","roles":["admin","Domain Users"]`, "2am_-CVY",
+			[]string{"admin", "logs:read", "pay:read"}},
 		{"Zitadel", "urn:zitadel:iam:org:project:roles", `"aud":"dongne","sub":"1",
 			"urn:zitadel:iam:org:project:roles":{"admin":{"2":"x.example"}}`, "1", []string{"admin"}},
 		{"groups claim missing", "groups", `"aud":"dongne","sub":"1","scope":"admin"`, "1", nil},
@@ -118,7 +125,8 @@ func TestForeignRejectsInvalidTokens(t *testing.T) {
 		{"logout token", sign(`{"alg":"RS256","kid":"k1","typ":"logout+jwt"}`, good), ErrHeader},
 		{"ID token of Keycloak", sign(foreignHeader, strings.Replace(good, `{`, `{"typ":"ID",`, 1)), ErrHeader},
 		{"another issuer", sign(foreignHeader, strings.Replace(good, `"i"`, `"j"`, 1)), ErrIssuer},
-		{"another audience", sign(foreignHeader, strings.Replace(good, `"aud":"a"`, `"aud":["b"]`, 1)), ErrAudience},
+		{"another audience", sign(foreignHeader, strings.Replace(good, `"aud":"a"`, `"aud":["b"]`, 1)),
+			ErrAudience},
 		{"no audience", sign(foreignHeader, strings.Replace(good, `"aud":"a",`, ``, 1)), ErrAudience},
 		{"expired", sign(foreignHeader, strings.Replace(good, `1800000300`, `1800000000`, 1)), ErrExpired},
 		{"no exp", sign(foreignHeader, `{"iss":"i","aud":"a","sub":"s"}`), ErrMalformed},
@@ -142,9 +150,12 @@ func TestParseForeignSetSkipsUnusableKeys(t *testing.T) {
 	}
 	ec := strings.TrimSuffix(strings.TrimPrefix(string(es), `{"keys":[`), `]}`)
 	set, err := ParseForeignSet([]byte(`{"keys":[` + strings.Join([]string{
-		rsaJWK(`,"kid":"enc","use":"enc","alg":"RSA-OAEP"`), rsaJWK(`,"kid":"512","alg":"RS512"`), rsaJWK(`,"kid":"1","alg":"RS256"`),
-		rsaJWK(`,"kid":"1"`), `{"kty":"RSA","kid":"small","n":"AQAB","e":"AQAB"}`, `{"kty":"oct","kid":"o","k":"AA"}`, `7`,
-		`{"kty":"OKP","crv":"X25519","kid":"x","x":"` + strings.Repeat("A", 43) + `"}`, `{"kty":"EC","crv":"P-384","kid":"384"}`, ec}, ",") + `]}`))
+		rsaJWK(`,"kid":"enc","use":"enc","alg":"RSA-OAEP"`), rsaJWK(`,"kid":"512","alg":"RS512"`),
+		rsaJWK(`,"kid":"1","alg":"RS256"`),
+		rsaJWK(`,"kid":"1"`), `{"kty":"RSA","kid":"small","n":"AQAB","e":"AQAB"}`,
+		`{"kty":"oct","kid":"o","k":"AA"}`, `7`,
+		`{"kty":"OKP","crv":"X25519","kid":"x","x":"` + strings.Repeat("A", 43) + `"}`,
+		`{"kty":"EC","crv":"P-384","kid":"384"}`, ec}, ",") + `]}`))
 	if err != nil || len(set) != 2 || set[0].ID != "1" || set[0].Alg != RS256 || set[1].Alg != ES256 {
 		t.Errorf("ParseForeignSet = %v, %v; want RS256 key 1 and an ES256 key", describeKeys(set), err)
 	}
@@ -155,8 +166,10 @@ func TestParseForeignSetSkipsUnusableKeys(t *testing.T) {
 
 func TestUserOfReturnsValidDistinctIDs(t *testing.T) {
 	for sub, want := range map[string]string{
-		"71f150d0-41f6": "71f150d0-41f6", "auth0|5f7c": "auth0.7C5f7c", "auth0.7C5f7c": "auth0.2E7C5f7c", "a.b@c": "a.b.40c", "": "", "민": ".EB.AF.BC",
-		strings.Repeat("x", 65): "sha256-" + hashOf(strings.Repeat("x", 65)), "sha256-a": "sha256-" + hashOf("sha256-a"),
+		"71f150d0-41f6": "71f150d0-41f6", "auth0|5f7c": "auth0.7C5f7c",
+		"auth0.7C5f7c": "auth0.2E7C5f7c", "a.b@c": "a.b.40c", "": "", "민": ".EB.AF.BC",
+		strings.Repeat("x", 65): "sha256-" + hashOf(strings.Repeat("x", 65)),
+		"sha256-a":              "sha256-" + hashOf("sha256-a"),
 	} {
 		if got := UserOf(sub); got != want {
 			t.Errorf("UserOf(%q) = %q, want %q", sub, got, want)
@@ -183,10 +196,12 @@ func FuzzForeign(f *testing.F) {
 		raw := b64(header) + "." + b64(payload) + "." + b64("signature")
 		key := &Key{Alg: RS256, Public: &testRSAKey().PublicKey}
 		foreign := &Foreign{Groups: []string{"groups", "a.b"}}
-		if c, err := foreign.Verify(raw, func(string) *Key { return key }, Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil {
+		if c, err := foreign.Verify(raw, func(string) *Key { return key },
+			Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil {
 			t.Errorf("Verify accepted %v without a valid signature", c)
 		}
-		if _, err := foreign.Peek(raw, Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil && !json.Valid([]byte(payload)) {
+		if _, err := foreign.Peek(raw, Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil &&
+			!json.Valid([]byte(payload)) {
 			t.Errorf("Peek accepted the invalid JSON %q", payload)
 		}
 	})

@@ -27,7 +27,8 @@ func ParseForeignSet(data []byte) (Set, error) {
 	var set Set
 	for _, rawKey := range doc.Keys {
 		var fields struct{ Kty, Use, Alg, Kid, Crv, X, Y, N, E string }
-		if json.Unmarshal(rawKey, &fields) != nil || fields.Use != "" && fields.Use != "sig" || set.Find(fields.Kid) != nil {
+		if json.Unmarshal(rawKey, &fields) != nil || fields.Use != "" && fields.Use != "sig" ||
+			set.Find(fields.Kid) != nil {
 			continue
 		}
 		var k *Key
@@ -55,7 +56,10 @@ func parseRSAKey(n, e string) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	public := &rsa.PublicKey{N: new(big.Int).SetBytes(modulus), E: int(new(big.Int).SetBytes(exponent).Int64())}
+	public := &rsa.PublicKey{
+		N: new(big.Int).SetBytes(modulus),
+		E: int(new(big.Int).SetBytes(exponent).Int64()),
+	}
 	if bits := public.N.BitLen(); bits < minRSABits || bits > maxRSABits || len(exponent) > 4 {
 		return nil, errors.New("unsupported RSA key size")
 	}

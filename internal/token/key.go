@@ -48,7 +48,8 @@ func NewKey(public crypto.PublicKey) (*Key, error) {
 			return nil, errors.New("token: the key is not a valid Ed25519 point, or has small order")
 		}
 	default:
-		return nil, fmt.Errorf("token: unsupported key type %T; want a key for %s or %s", public, ES256, EdDSA)
+		return nil, fmt.Errorf("token: unsupported key type %T; want a key for %s or %s",
+			public, ES256, EdDSA)
 	}
 	k.ID = k.thumbprint()
 	return k, nil
@@ -80,7 +81,8 @@ func (k *Key) coordinates() (x, y string) {
 		if err != nil {
 			panic("token: invalid curve point: " + err.Error())
 		}
-		return base64url.EncodeToString(point[1 : 1+coordinateBytes]), base64url.EncodeToString(point[1+coordinateBytes:])
+		return base64url.EncodeToString(point[1 : 1+coordinateBytes]),
+			base64url.EncodeToString(point[1+coordinateBytes:])
 	case ed25519.PublicKey:
 		return base64url.EncodeToString(p), ""
 	}

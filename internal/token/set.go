@@ -144,7 +144,8 @@ func (s *scanner) readKey() (*Key, error) {
 		return nil, nil
 	}
 	if declared != alg {
-		return nil, s.errorf("alg %q does not match kty %q and crv %q", declared, members["kty"], members["crv"])
+		return nil, s.errorf("alg %q does not match kty %q and crv %q",
+			declared, members["kty"], members["crv"])
 	}
 	k, err := keyFromCoordinates(alg, members["x"], members["y"])
 	if err == nil {
@@ -179,7 +180,8 @@ func keyFromCoordinates(alg Alg, x, y string) (*Key, error) {
 		if err != nil || len(yBytes) != coordinateBytes {
 			return nil, fmt.Errorf("y is not %d bytes of base64url", coordinateBytes)
 		}
-		public, err = ecdsa.ParseUncompressedPublicKey(elliptic.P256(), slices.Concat([]byte{4}, xBytes, yBytes))
+		public, err = ecdsa.ParseUncompressedPublicKey(elliptic.P256(),
+			slices.Concat([]byte{4}, xBytes, yBytes))
 		if err != nil {
 			return nil, errors.New("x and y are not a point on P-256")
 		}

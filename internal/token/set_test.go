@@ -66,7 +66,8 @@ func TestParseSet(t *testing.T) {
 		{"secp256k1", change(`P-256`, `secp256k1`), "", ""},
 		{"X25519", keySetJSON(strings.Replace(rfcOKP, "Ed25519", "X25519", 1)), "", ""},
 		{"private RSA", keySetJSON(`{"kty":"RSA","n":"AQAB","e":"AQAB","d":"AQAB"}`), "", `private member "d"`},
-		{"private EC", change(`"use"`, `"d":"870MB6gfuTJ4HtUnUvYMyJpr5eUZNP4Bk43bVdj3eAE","use"`), "", `private member "d"`},
+		{"private EC", change(`"use"`, `"d":"870MB6gfuTJ4HtUnUvYMyJpr5eUZNP4Bk43bVdj3eAE","use"`),
+			"", `private member "d"`},
 		{"private key of unknown type", keySetJSON(`{"kty":"??","d":null}`), "", `private member "d"`},
 		{"symmetric", keySetJSON(`{"kty":"oct","k":"c2VjcmV0"}`), "", `private member "k"`},
 		{"D", change(`"use"`, `"D":"x","use"`), "", "only in case"},
@@ -81,7 +82,8 @@ func TestParseSet(t *testing.T) {
 		{"RSA for ES256", change(`"EC"`, `"RSA","alg":"ES256"`), "", "alg"},
 		{"not on the curve", change(`4Etl`, `4Etm`), "", "not a point"},
 		{"x modified", change(`"x":"MKBC`, `"x":"4KBC`), "", "not a point"},
-		{"zeros", change(`MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4","y":"4Etl6SRW2YiLUrN5vfvVHuhp7x8PxltmWWlbbM4IFyM`,
+		{"zeros", change(
+			`MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4","y":"4Etl6SRW2YiLUrN5vfvVHuhp7x8PxltmWWlbbM4IFyM`,
 			strings.Repeat("A", 43)+`","y":"`+strings.Repeat("A", 43)), "", "not a point"},
 		{"x equals the field prime", change(`MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4`,
 			b64(string(elliptic.P256().Params().P.Bytes()))), "", "not a point"},
@@ -206,7 +208,8 @@ func TestGenerate(t *testing.T) {
 	for _, alg := range []Alg{ES256, EdDSA} {
 		a, b, other := generate(t, alg, 1), generate(t, alg, 1), generate(t, alg, 2)
 		if a.Key().ID != b.Key().ID || a.Key().ID == other.Key().ID {
-			t.Errorf("%s: IDs from seeds 1, 1 and 2 = %s, %s, %s; want only the first two equal", alg, a.Key().ID, b.Key().ID, other.Key().ID)
+			t.Errorf("%s: IDs from seeds 1, 1 and 2 = %s, %s, %s; want only the first two equal",
+				alg, a.Key().ID, b.Key().ID, other.Key().ID)
 		}
 		der, err := a.Marshal()
 		if err != nil {

@@ -22,7 +22,8 @@ func (p *Private) Sign(c Claims) (string, error) {
 		return "", err
 	}
 	if len(token) > maxTokenBytes {
-		return "", fmt.Errorf("token: sign: the token has %d bytes, want at most %d", len(token), maxTokenBytes)
+		return "", fmt.Errorf("token: sign: the token has %d bytes, want at most %d",
+			len(token), maxTokenBytes)
 	}
 	return token, nil
 }
@@ -30,7 +31,8 @@ func (p *Private) Sign(c Claims) (string, error) {
 // SignAs returns a JWT with the given typ and JSON claims. The same claims always produce the same
 // token. Use Sign to create a token that Verify accepts.
 func (p *Private) SignAs(typ string, claims []byte) (string, error) {
-	header := fmt.Sprintf(`{"alg":"%s","kid":"%s","typ":"%s"}`, p.key.Alg, p.key.ID, typ) // the kid is base64url
+	// The kid is base64url.
+	header := fmt.Sprintf(`{"alg":"%s","kid":"%s","typ":"%s"}`, p.key.Alg, p.key.ID, typ)
 	text := base64url.EncodeToString([]byte(header)) + "." + base64url.EncodeToString(claims)
 	signature, err := p.sign(text)
 	if err != nil {

@@ -31,7 +31,8 @@ var (
 
 func exampleClaims() Claims {
 	return Claims{
-		Issuer: expect.Issuer, Audience: []string{"dongne"}, Subject: "u_0123456789abcdefghij", ID: "AAECAwQFBgcICQoLDA0ODw",
+		Issuer: expect.Issuer, Audience: []string{"dongne"}, Subject: "u_0123456789abcdefghij",
+		ID:      "AAECAwQFBgcICQoLDA0ODw",
 		Session: "s_EBESExQVFhcYGRobHB0eHw", Scope: []string{"chat", "pay:write"},
 		Issued: issued, Expires: issued.Add(5 * time.Minute),
 	}
@@ -172,7 +173,8 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"kid missing", true, `"kid"`, `"xid"`, ErrHeader, "kid"},
 		{"kid empty", true, `"kid":"`, `"kid":"","xid":"`, ErrHeader, "kid"},
 		{"kid of 65 bytes", true, `"kid":"`, `"kid":"` + strings.Repeat("k", 65) + `","xid":"`, ErrHeader, "kid"},
-		{"kid of 64 bytes", true, `"kid":"`, `"kid":"` + strings.Repeat("k", 64) + `","xid":"`, ErrUnknownKey, "kkk"},
+		{"kid of 64 bytes", true, `"kid":"`, `"kid":"` + strings.Repeat("k", 64) + `","xid":"`,
+			ErrUnknownKey, "kkk"},
 		{"kid with a space", true, `"kid":"`, `"kid":" `, ErrHeader, "kid"},
 		{"kid with NUL", true, `"kid":"`, `"kid":"\u0000`, ErrHeader, "kid"},
 		{"non-ASCII kid", true, `"kid":"`, `"kid":"é`, ErrHeader, "kid"},
@@ -189,7 +191,8 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"EXP instead of exp", false, `"exp"`, `"EXP"`, ErrMalformed, "only in case"},
 		{"exp twice, escaped", false, `"exp"`, `"\u0065xp":9999999999,"exp"`, ErrMalformed, "duplicate member"},
 		{"long s in iss", false, `"iss"`, `"i` + "\u017f" + `s":"x","iss"`, ErrMalformed, "only in case"},
-		{"duplicate in an unknown object", false, `"sub"`, `"x":[{"a":1,"a":1}],"sub"`, ErrMalformed, "duplicate member"},
+		{"duplicate in an unknown object", false, `"sub"`, `"x":[{"a":1,"a":1}],"sub"`, ErrMalformed,
+			"duplicate member"},
 		{"exp missing", false, `"exp"`, `"xxp"`, ErrMalformed, "exp is missing"},
 		{"exp a string", false, `"exp":1700000300`, `"exp":"1700000300"`, ErrMalformed, ""},
 		{"exp null", false, `"exp":1700000300`, `"exp":null`, ErrMalformed, ""},
@@ -202,8 +205,10 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"exp of 2^63", false, `"exp":1700000300`, `"exp":9223372036854775808`, ErrMalformed, "not a time"},
 		{"exp just over 2^64", false, `"exp":1700000300`, `"exp":18446744073709551999`, ErrMalformed, "not a time"},
 		{"exp of 1e400", false, `"exp":1700000300`, `"exp":1e400`, ErrMalformed, "not a time"},
-		{"exp with a huge exponent", false, `"exp":1700000300`, `"exp":1e99999999999999999999`, ErrMalformed, "not a time"},
-		{"exp with a tiny exponent", false, `"exp":1700000300`, `"exp":1e-99999999999999999999`, ErrMalformed, "not a time"},
+		{"exp with a huge exponent", false, `"exp":1700000300`, `"exp":1e99999999999999999999`,
+			ErrMalformed, "not a time"},
+		{"exp with a tiny exponent", false, `"exp":1700000300`, `"exp":1e-99999999999999999999`,
+			ErrMalformed, "not a time"},
 		{"exp of the year 10000", false, `"exp":1700000300`, `"exp":253402300800`, ErrMalformed, "not a time"},
 		{"exp NaN", false, `"exp":1700000300`, `"exp":NaN`, ErrMalformed, ""},
 		{"exp of 65 bytes", false, `"exp":1700000300`, `"exp":1700000300.` + zeros, ErrMalformed, "not a time"},
@@ -237,7 +242,8 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"scope with two spaces", false, `"chat pay:write"`, `"chat  pay:write"`, ErrMalformed, "scope"},
 		{"scope with a tab", false, `"chat pay:write"`, `"chat\tpay:write"`, ErrMalformed, "scope"},
 		{"scope an array", false, `"chat pay:write"`, `["chat"]`, ErrMalformed, "scope"},
-		{"65 scopes", false, `"chat pay:write"`, `"x` + strings.Repeat(" x", maxScopes) + `"`, ErrMalformed, "scope"},
+		{"65 scopes", false, `"chat pay:write"`, `"x` + strings.Repeat(" x", maxScopes) + `"`,
+			ErrMalformed, "scope"},
 		{"groups a string", false, `"sub"`, `"groups":"admin","sub"`, ErrMalformed, "groups"},
 		{"lone high surrogate", false, `"sub"`, `"x":"\ud800","sub"`, ErrMalformed, "surrogate"},
 		{"lone low surrogate", false, `"sub"`, `"x":"\udc00","sub"`, ErrMalformed, "surrogate"},
@@ -356,15 +362,18 @@ func TestVerifyRejectsTamperedTokens(t *testing.T) {
 			{"no signature", unsigned, ErrSignature},
 			{"none without a signature", noneHeader + "." + segments[1] + ".", ErrAlgorithm},
 			{"none with the signature", noneHeader + "." + segments[1] + "." + segments[2], ErrAlgorithm},
-			{"HMAC with the public key", hmacInput + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil)), ErrAlgorithm},
+			{"HMAC with the public key",
+				hmacInput + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil)), ErrAlgorithm},
 			{"signature of 63 bytes", unsigned + b64(strings.Repeat("x", 63)), ErrSignature},
 			{"signature of 65 bytes", unsigned + b64(strings.Repeat("x", 65)), ErrSignature},
-			{"signature with a zero before s", unsigned + b64(string(slices.Concat(signature[:32], []byte{0}, signature[32:]))), ErrSignature},
+			{"signature with a zero before s",
+				unsigned + b64(string(slices.Concat(signature[:32], []byte{0}, signature[32:]))), ErrSignature},
 			{"signature in DER", unsigned + b64(string(encodeDER(signature[:32], signature[32:]))), ErrSignature},
 			{"signature of zeros", unsigned + b64(strings.Repeat("\x00", 64)), ErrSignature},
 			{"signature of ones", unsigned + b64(strings.Repeat("\xff", 64)), ErrSignature},
 			{"claims replaced", segments[0] + "." + b64(`{}`) + "." + segments[2], ErrSignature},
-			{"8193 bytes", segments[0] + "." + strings.Repeat("A", maxTokenBytes) + "." + segments[2], ErrMalformed},
+			{"8193 bytes", segments[0] + "." + strings.Repeat("A", maxTokenBytes) + "." + segments[2],
+				ErrMalformed},
 		} {
 			c, err := Verify(row.raw, Set{p.Key()}.Find, expect, validTime)
 			wantError(t, row.name, c, err, row.want, "")
@@ -417,7 +426,8 @@ func TestES256SignatureBounds(t *testing.T) {
 	}
 	n := elliptic.P256().Params().N
 	r, s := new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])
-	zero, one, top := new(big.Int), big.NewInt(1), new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 256), big.NewInt(1))
+	zero, one, top := new(big.Int), big.NewInt(1), new(big.Int).
+		Sub(new(big.Int).Lsh(big.NewInt(1), 256), big.NewInt(1))
 	for _, row := range []struct {
 		name string
 		r, s *big.Int
@@ -469,12 +479,17 @@ func TestValidityPeriodIsExact(t *testing.T) {
 		skew time.Duration
 		want error
 	}{
-		{c.NotBefore.Add(-1), 0, ErrNotYet}, {c.NotBefore, 0, nil}, {c.Expires.Add(-1), 0, nil}, {c.Expires, 0, ErrExpired},
-		{c.NotBefore.Add(-time.Minute - 1), time.Minute, ErrNotYet}, {c.NotBefore.Add(-time.Minute), time.Minute, nil},
+		{c.NotBefore.Add(-1), 0, ErrNotYet}, {c.NotBefore, 0, nil}, {c.Expires.Add(-1), 0, nil},
+		{c.Expires, 0, ErrExpired},
+		{c.NotBefore.Add(-time.Minute - 1), time.Minute, ErrNotYet},
+		{c.NotBefore.Add(-time.Minute), time.Minute, nil},
 		{c.Expires.Add(-1), time.Minute, nil}, {c.Expires, time.Minute, ErrExpired}, {time.Time{}, 0, ErrNotYet},
-		{issued.Add(-5 * time.Minute), time.Minute, ErrNotYet}, {issued.Add(5 * time.Minute), time.Minute, ErrExpired},
+		{issued.Add(-5 * time.Minute), time.Minute, ErrNotYet},
+		{issued.Add(5 * time.Minute), time.Minute, ErrExpired},
 	} {
-		_, err := Verify(raw, Set{p.Key()}.Find, Expect{Issuer: expect.Issuer, Audience: expect.Audience, Skew: row.skew}, row.at)
+		_, err := Verify(raw, Set{p.Key()}.Find, Expect{
+			Issuer: expect.Issuer, Audience: expect.Audience, Skew: row.skew,
+		}, row.at)
 		if !errors.Is(err, row.want) {
 			t.Errorf("Verify at %v with skew %v = %v, want %v", row.at, row.skew, err, row.want)
 		}
@@ -495,11 +510,13 @@ func TestSignRejectsInvalidClaims(t *testing.T) {
 		"scope with space":  func(c *Claims) { c.Scope = []string{"a b"} },
 		"empty scope":       func(c *Claims) { c.Scope = []string{""} },
 		"65 groups":         func(c *Claims) { c.Groups = slices.Repeat([]string{"g"}, maxGroups+1) },
-		"over 8 KiB":        func(c *Claims) { c.Groups = slices.Repeat([]string{strings.Repeat("g", 400)}, maxGroups) },
-		"no iat":            func(c *Claims) { c.Issued = time.Time{} },
-		"no exp":            func(c *Claims) { c.Expires = time.Time{} },
-		"exp at iat":        func(c *Claims) { c.Expires = c.Issued.Add(time.Second - 1) },
-		"exp in 10000":      func(c *Claims) { c.Expires = time.Unix(maxUnixSeconds+1, 0) },
+		"over 8 KiB": func(c *Claims) {
+			c.Groups = slices.Repeat([]string{strings.Repeat("g", 400)}, maxGroups)
+		},
+		"no iat":       func(c *Claims) { c.Issued = time.Time{} },
+		"no exp":       func(c *Claims) { c.Expires = time.Time{} },
+		"exp at iat":   func(c *Claims) { c.Expires = c.Issued.Add(time.Second - 1) },
+		"exp in 10000": func(c *Claims) { c.Expires = time.Unix(maxUnixSeconds+1, 0) },
 	} {
 		c := exampleClaims()
 		change(&c)
@@ -528,9 +545,12 @@ func genClaims(t *rapid.T) Claims {
 	}
 	iat := rapid.Int64Range(0, maxUnixSeconds-1).Draw(t, "iat")
 	c := Claims{
-		Issuer: text.Draw(t, "iss"), Audience: list("aud", text, 1), Subject: text.Draw(t, "sub"), ID: text.Draw(t, "jti"),
-		Session: optional("sid"), Client: optional("client_id"), Scope: list("scope", scope, 0), Groups: list("groups", text, 0),
-		Issued: time.Unix(iat, 0).UTC(), Expires: time.Unix(rapid.Int64Range(iat+1, maxUnixSeconds).Draw(t, "exp"), 0).UTC(),
+		Issuer: text.Draw(t, "iss"), Audience: list("aud", text, 1), Subject: text.Draw(t, "sub"),
+		ID:      text.Draw(t, "jti"),
+		Session: optional("sid"), Client: optional("client_id"), Scope: list("scope", scope, 0),
+		Groups:  list("groups", text, 0),
+		Issued:  time.Unix(iat, 0).UTC(),
+		Expires: time.Unix(rapid.Int64Range(iat+1, maxUnixSeconds).Draw(t, "exp"), 0).UTC(),
 	}
 	if rapid.Bool().Draw(t, "nbf?") {
 		c.NotBefore = time.Unix(rapid.Int64Range(iat, c.Expires.Unix()-1).Draw(t, "nbf"), 0).UTC()
@@ -589,7 +609,8 @@ func FuzzVerify(f *testing.F) {
 	f.Add(header, strings.Replace(payload, `"sub"`, `"Sub":"x","sub"`, 1))
 	f.Add(header, strings.Replace(payload, `"sub"`, `"x":{"a":[1,2.5e-3,"\ud83d\ude00"]},"s\u0075b"`, 1))
 	f.Add(header, strings.Replace(payload, `1700000300`, `17000003.00e2`, 1))
-	f.Add(header, strings.Replace(payload, `"aud":"dongne"`, `"aud":["a","dongne"],"nbf":1700000000.25,"groups":["g"]`, 1))
+	f.Add(header, strings.Replace(payload, `"aud":"dongne"`,
+		`"aud":["a","dongne"],"nbf":1700000000.25,"groups":["g"]`, 1))
 	f.Fuzz(func(t *testing.T, header, payload string) {
 		if len(header)+len(payload) > maxTokenBytes {
 			return
@@ -665,7 +686,8 @@ func TestParseDateRoundsUp(t *testing.T) {
 		point := rapid.IntRange(1, len(digits)-1).Draw(t, "point")
 		for number, want := range map[string]time.Time{
 			whole: time.Unix(seconds, 0),
-			fmt.Sprintf("%s.%sE%+d", digits[:point], digits[point:], len(whole)-point): time.Unix(seconds, (picos+999)/1000),
+			fmt.Sprintf("%s.%sE%+d", digits[:point], digits[point:],
+				len(whole)-point): time.Unix(seconds, (picos+999)/1000),
 		} {
 			got, err := parseDate(number)
 			if (err == nil) != (want.Unix() <= maxUnixSeconds) || err == nil && !got.Equal(want) {

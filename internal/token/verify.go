@@ -135,7 +135,9 @@ func (p *parsedToken) readHeader(text string) error {
 	return nil
 }
 
-var knownClaims = []string{"iss", "aud", "sub", "jti", "sid", "client_id", "scope", "groups", "act", "iat", "exp", "nbf"}
+var knownClaims = []string{
+	"iss", "aud", "sub", "jti", "sid", "client_id", "scope", "groups", "act", "iat", "exp", "nbf",
+}
 
 // readClaims parses the claims and checks their format. It does not compare the issuer, audience or
 // times with anything.

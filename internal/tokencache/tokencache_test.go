@@ -30,7 +30,8 @@ func TestGetReusesValuesButNotErrors(t *testing.T) {
 			return loads, time.Minute, step.err
 		})
 		if got != step.want || err != step.err {
-			t.Errorf("Get(%q) after %v = %d, %v; want %d, %v", step.token, step.after, got, err, step.want, step.err)
+			t.Errorf("Get(%q) after %v = %d, %v; want %d, %v",
+				step.token, step.after, got, err, step.want, step.err)
 		}
 	}
 }

@@ -165,7 +165,9 @@ func maxAge(h http.Header) (ttl time.Duration) {
 }
 
 // Access implements APIKeys.
-func (s *httpSource) Access(ctx context.Context, apiKey string) (access string, expires time.Duration, err error) {
+func (s *httpSource) Access(
+	ctx context.Context, apiKey string,
+) (access string, expires time.Duration, err error) {
 	u := s.base.JoinPath("/oauth2/token")
 	form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {apiKey}}.Encode()
 	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
@@ -198,7 +200,8 @@ func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) e
 		return err
 	}
 	defer res.Body.Close()
-	if mediaType, _, err := mime.ParseMediaType(res.Header.Get("Content-Type")); err != nil || mediaType != "text/event-stream" {
+	if mediaType, _, err := mime.ParseMediaType(res.Header.Get("Content-Type")); err != nil ||
+		mediaType != "text/event-stream" {
 		return fmt.Errorf("verify: revocation feed: Content-Type is %q, want text/event-stream",
 			res.Header.Get("Content-Type"))
 	}

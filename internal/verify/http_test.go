@@ -79,7 +79,8 @@ func eventText(e Event) string {
 		return fmt.Sprintf(": comment\nevent: alive\ndata: {\"seq\":%d}\n\n", e.Seq)
 	}
 	kind := map[Kind]string{SessionRevoked: "session", TokenRevoked: "token"}[e.Kind]
-	return fmt.Sprintf("id: %d\nevent: revocation\ndata: {\"seq\":%d,\"kind\":%q,\ndata: \"id\":%q,\"expires_at\":%q}\n\n",
+	return fmt.Sprintf(
+		"id: %d\nevent: revocation\ndata: {\"seq\":%d,\"kind\":%q,\ndata: \"id\":%q,\"expires_at\":%q}\n\n",
 		e.Seq, e.Seq, kind, e.ID, e.Expires.UTC().Format(time.RFC3339Nano))
 }
 
@@ -216,9 +217,11 @@ func TestParseEvent(t *testing.T) {
 		want       Event
 		wantErr    bool
 	}{
-		{"revocation", session(`"id":"s","expires_at":"2026-01-02T15:04:05.6Z"`), Event{SessionRevoked, 7, "s", expires}, false},
+		{"revocation", session(`"id":"s","expires_at":"2026-01-02T15:04:05.6Z"`),
+			Event{SessionRevoked, 7, "s", expires}, false},
 		{"revocation", session(expiresSeoul + `,"id":"s","more":1`), Event{SessionRevoked, 7, "s", expires}, false},
-		{"revocation", `{"seq":7,"kind":"token","id":"t",` + expiresUTC + `}`, Event{TokenRevoked, 7, "t", expires}, false},
+		{"revocation", `{"seq":7,"kind":"token","id":"t",` + expiresUTC + `}`,
+			Event{TokenRevoked, 7, "t", expires}, false},
 		{"reset", `{"seq":0}`, Event{Kind: Reset}, false},
 		{"alive", `{"seq":18446744073709551615}`, Event{Kind: Alive, Seq: 1<<64 - 1}, false},
 		{"news", `anything`, Event{}, false},
@@ -245,8 +248,9 @@ func TestParseEvent(t *testing.T) {
 func TestMaxAge(t *testing.T) {
 	for value, want := range map[string]time.Duration{
 		"": 0, "public": 0, "max-age=60": time.Minute, "public, Max-Age=600, must-revalidate": 10 * time.Minute,
-		`max-age="60"`: time.Minute, "max-age=0": minKeysTTL, "max-age=-1": 0, "max-age=x": 0, "max-age=99999999999999": 0,
-		"no-store": minKeysTTL, "no-cache, max-age=600": minKeysTTL, "s-maxage=60": 0,
+		`max-age="60"`: time.Minute, "max-age=0": minKeysTTL, "max-age=-1": 0, "max-age=x": 0,
+		"max-age=99999999999999": 0,
+		"no-store":               minKeysTTL, "no-cache, max-age=600": minKeysTTL, "s-maxage=60": 0,
 	} {
 		if got := maxAge(http.Header{"Cache-Control": {value}}); got != want {
 			t.Errorf("maxAge(%q) = %v, want %v", value, got, want)

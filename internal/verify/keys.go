@@ -238,7 +238,8 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 		select {
 		case <-f.done:
 		case <-timeout:
-			return nil, fmt.Errorf("%w: key %q: the issuer did not respond within %v", ErrUnavailable, kid, keyWaitTimeout)
+			return nil, fmt.Errorf("%w: key %q: the issuer did not respond within %v",
+				ErrUnavailable, kid, keyWaitTimeout)
 		}
 		if key := k.current.Load().keys[kid]; key != nil {
 			return key, nil
@@ -292,7 +293,9 @@ func (k *keyring) recordUnknownKid(kid string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.unknownKids) >= maxUnknownKids {
-		maps.DeleteFunc(k.unknownKids, func(_ string, at time.Time) bool { return now.Sub(at) >= unknownKidTTL })
+		maps.DeleteFunc(k.unknownKids, func(_ string, at time.Time) bool {
+			return now.Sub(at) >= unknownKidTTL
+		})
 	}
 	if len(k.unknownKids) < maxUnknownKids {
 		k.unknownKids[kid] = now

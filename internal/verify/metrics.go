@@ -63,5 +63,6 @@ func (v *Verifier) Metrics(w io.Writer) {
 		Sample(revocationsAge)
 	metrics.Counter(w, "token_revocations_asks_total", "Attempts to connect to the revocation feed.").
 		Sample(v.connects.Load())
-	metrics.Gauge(w, "token_watches", "Streams whose tokens are watched for revocation.").Sample(v.watches.size())
+	metrics.Gauge(w, "token_watches", "Streams whose tokens are watched for revocation.").
+		Sample(v.watches.size())
 }

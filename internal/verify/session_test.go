@@ -26,7 +26,8 @@ func TestSessionActive(t *testing.T) {
 		mux.Handle("/auth/revocations/sessions/s_a%2Fb", respond(test.status, test.body))
 		active, err := NewSessions(listen(t, mux)).SessionActive(t.Context(), "s_a/b")
 		if active != test.active || !errors.Is(err, test.err) {
-			t.Errorf("response %d %s: SessionActive = %v, %v; want %v, %v", test.status, test.body, active, err, test.active, test.err)
+			t.Errorf("response %d %s: SessionActive = %v, %v; want %v, %v",
+				test.status, test.body, active, err, test.active, test.err)
 		}
 	}
 	var otherProvider *Sessions

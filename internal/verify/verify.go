@@ -96,8 +96,10 @@ type Verifier struct {
 	apiKeys    tokencache.Cache[exchange]
 	exchanging chan struct{} // a semaphore
 
-	position  uint64                // owned by followFeed: revoked has all revocations up to this sequence number
-	lastAlive atomic.Int64          // time of the last Alive event, in nanoseconds since started, plus 1; 0 if none
+	// Owned by followFeed: revoked has all revocations up to this sequence number.
+	position uint64
+	// Time of the last Alive event, in nanoseconds since started, plus 1; 0 if none.
+	lastAlive atomic.Int64
 	feedError atomic.Pointer[error] // the most recent error from the feed
 	connects  atomic.Uint64         // connection attempts to the feed
 
@@ -177,7 +179,12 @@ func (v *Verifier) verifyAndCache(raw string, hash uint64) (*entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	expect := token.Expect{Issuer: snapshot.issuer, Audience: v.options.Audience, Skew: maxSkew, Limited: v.options.Limited}
+	expect := token.Expect{
+		Issuer:   snapshot.issuer,
+		Audience: v.options.Audience,
+		Skew:     maxSkew,
+		Limited:  v.options.Limited,
+	}
 	peek, verify := token.Peek, token.Verify
 	if foreign := v.options.Foreign; foreign != nil {
 		peek, verify = foreign.Peek, foreign.Verify

@@ -37,7 +37,8 @@ func TestVerify(t *testing.T) {
 				}
 			}
 		}
-		if got := []uint64{v.outcomes[outcomeCached].load(), v.outcomes[outcomeVerified].load()}; !cmp.Equal(got, []uint64{4, 2}) {
+		if got := []uint64{v.outcomes[outcomeCached].load(),
+			v.outcomes[outcomeVerified].load()}; !cmp.Equal(got, []uint64{4, 2}) {
 			t.Errorf("cached and verified counts = %d, want [4 2]", got)
 		}
 		raw := mint(t, es, 3)
@@ -617,14 +618,16 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 		const freeSlots = 10
 		v.revoked.Load().count.Add(maxRevocations - freeSlots)
 		for n := range freeSlots {
-			if _, err := v.applyEvent(Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n), expires}, nil); err != nil {
+			if _, err := v.applyEvent(Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n),
+				expires}, nil); err != nil {
 				t.Fatalf("applyEvent(revocation %d): %v", n, err)
 			}
 		}
 		before := v.position
 		_, err = v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "one more", expires}, nil)
 		if err == nil || v.position != before {
-			t.Errorf("applyEvent with a full set = %v, position %d; want an error and position %d", err, v.position, before)
+			t.Errorf("applyEvent with a full set = %v, position %d; want an error and position %d",
+				err, v.position, before)
 		}
 		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "t_0", expires}, nil); err != nil {
 			t.Errorf("applyEvent(duplicate) with a full set = %v, want nil", err)
@@ -829,8 +832,10 @@ func TestMetrics(t *testing.T) {
 			`token_verifications_total{outcome="cached"} 1`, `token_verifications_total{outcome="verified"} 1`,
 			`token_verifications_total{outcome="refused"} 1`, `token_verifications_total{outcome="revoked"} 1`,
 			`token_verifications_total{outcome="unavailable"} 0`, `token_key_fetches_total{outcome="ok"} 2`,
-			`token_key_fetches_total{outcome="failed"} 0`, `token_cache_entries 1`, `token_keys 1`, `token_keys_age_seconds 0`,
-			`token_revocations 1`, `token_revocations_age_seconds 0`, `token_revocations_asks_total 1`, `token_watches 0`,
+			`token_key_fetches_total{outcome="failed"} 0`, `token_cache_entries 1`, `token_keys 1`,
+			`token_keys_age_seconds 0`,
+			`token_revocations 1`, `token_revocations_age_seconds 0`, `token_revocations_asks_total 1`,
+			`token_watches 0`,
 		} {
 			if !strings.Contains(text, "\n"+line+"\n") {
 				t.Errorf("the metrics lack the line %q:\n%s", line, text)

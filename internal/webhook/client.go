@@ -41,8 +41,10 @@ var ErrNotPublic = errors.New("is not public")
 
 // reservedIPv4 lists the networks in IANA's registry of special-purpose addresses, plus one cloud
 // metadata address that is outside of them.
-var reservedIPv4 = mustParsePrefixes("0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "168.63.129.16/32", "169.254.0.0/16",
-	"172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24", "192.52.193.0/24", "192.88.99.0/24", "192.168.0.0/16",
+var reservedIPv4 = mustParsePrefixes("0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8",
+	"168.63.129.16/32", "169.254.0.0/16",
+	"172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24", "192.52.193.0/24",
+	"192.88.99.0/24", "192.168.0.0/16",
 	"192.175.48.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4")
 
 // globalIPv6 is the global unicast range. reservedIPv6 lists its non-public parts: IETF protocol
@@ -184,7 +186,9 @@ func (c *Client) Send(ctx context.Context, url string, secrets []string, event E
 
 // Post sends one request with an arbitrary header and body. It has the same address checks and
 // limits as Send.
-func (c *Client) Post(ctx context.Context, url string, header http.Header, body []byte, now time.Time) Outcome {
+func (c *Client) Post(
+	ctx context.Context, url string, header http.Header, body []byte, now time.Time,
+) Outcome {
 	ctx, cancel := context.WithTimeout(ctx, AttemptTimeout)
 	defer cancel()
 	// allowPrivate may have changed since the URL was registered.

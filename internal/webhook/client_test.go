@@ -20,11 +20,15 @@ import (
 
 func TestIsPublic(t *testing.T) {
 	for _, address := range []string{
-		"127.0.0.1", "127.8.8.8", "0.0.0.0", "0.1.2.3", "10.0.0.1", "10.255.255.255", "172.16.0.1", "172.31.255.255", "192.168.1.1",
-		"169.254.169.254", "169.254.0.1", "100.64.0.1", "100.100.100.200", "100.127.255.255", "168.63.129.16", "192.0.0.192",
+		"127.0.0.1", "127.8.8.8", "0.0.0.0", "0.1.2.3", "10.0.0.1", "10.255.255.255", "172.16.0.1",
+		"172.31.255.255", "192.168.1.1",
+		"169.254.169.254", "169.254.0.1", "100.64.0.1", "100.100.100.200", "100.127.255.255",
+		"168.63.129.16", "192.0.0.192",
 		"192.0.2.1", "198.18.0.1", "198.51.100.1", "203.0.113.9", "224.0.0.1", "240.0.0.1", "255.255.255.255",
-		"::", "::1", "::127.0.0.1", "::ffff:127.0.0.1", "::ffff:10.0.0.1", "::ffff:169.254.169.254", "fe80::1", "fe80::1%eth0", "fc00::1",
-		"fd00:ec2::254", "fec0::1", "ff02::1", "64:ff9b::7f00:1", "64:ff9b:1::1", "2001::1", "2001:db8::1", "2002:7f00:1::1", "3fff::1",
+		"::", "::1", "::127.0.0.1", "::ffff:127.0.0.1", "::ffff:10.0.0.1", "::ffff:169.254.169.254",
+		"fe80::1", "fe80::1%eth0", "fc00::1",
+		"fd00:ec2::254", "fec0::1", "ff02::1", "64:ff9b::7f00:1", "64:ff9b:1::1", "2001::1",
+		"2001:db8::1", "2002:7f00:1::1", "3fff::1",
 		"100::1", "4000::1", "2600::1%eth0",
 	} {
 		if isPublic(netip.MustParseAddr(address)) {
@@ -32,8 +36,10 @@ func TestIsPublic(t *testing.T) {
 		}
 	}
 	for _, address := range []string{
-		"8.8.8.8", "1.1.1.1", "9.255.255.255", "11.0.0.1", "172.15.255.255", "172.32.0.1", "100.63.255.255", "100.128.0.1", "169.253.1.1",
-		"192.167.1.1", "223.255.255.254", "::ffff:8.8.8.8", "2600::1", "2606:4700:4700::1111", "2a00:1450:4001::1", "2001:4860:4860::8888",
+		"8.8.8.8", "1.1.1.1", "9.255.255.255", "11.0.0.1", "172.15.255.255", "172.32.0.1",
+		"100.63.255.255", "100.128.0.1", "169.253.1.1",
+		"192.167.1.1", "223.255.255.254", "::ffff:8.8.8.8", "2600::1", "2606:4700:4700::1111",
+		"2a00:1450:4001::1", "2001:4860:4860::8888",
 	} {
 		if !isPublic(netip.MustParseAddr(address)) {
 			t.Errorf("isPublic(%s) = false, want true", address)
@@ -85,7 +91,8 @@ func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 	}
 	// Control: without the guard, the same request reaches the server.
 	if err := post(unguarded, "localhost"); err != nil || connections.Load() != 1 {
-		t.Errorf("POST to localhost with allowPrivate = %v with %d connections, want nil and 1", err, connections.Load())
+		t.Errorf("POST to localhost with allowPrivate = %v with %d connections, want nil and 1",
+			err, connections.Load())
 	}
 	if guarded.Proxy != nil || unguarded.Proxy != nil {
 		t.Error("the transport has a Proxy, which would bypass the address check")
@@ -93,7 +100,9 @@ func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 }
 
 func TestCheckURL(t *testing.T) {
-	for _, text := range []string{"https://a.example", "https://a.example:8443/hook?x=1", "https://[2600::1]/", "https://8.8.8.8/"} {
+	for _, text := range []string{
+		"https://a.example", "https://a.example:8443/hook?x=1", "https://[2600::1]/", "https://8.8.8.8/",
+	} {
 		if err := CheckURL(text, false); err != nil {
 			t.Errorf("CheckURL(%s, false) = %v, want nil", text, err)
 		}
@@ -111,8 +120,10 @@ func TestCheckURL(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"", "a.example", "//a.example/", "ftp://a.example/", "file:///etc/passwd", "https:///x", "https://:443/", "https://u:p@a.example/",
-		"https://a.example/#x", "https://a.example:0/", "https://a.example:70000/", "https://a.example/\n", "https:a.example", "javascript:1",
+		"", "a.example", "//a.example/", "ftp://a.example/", "file:///etc/passwd", "https:///x",
+		"https://:443/", "https://u:p@a.example/",
+		"https://a.example/#x", "https://a.example:0/", "https://a.example:70000/",
+		"https://a.example/\n", "https:a.example", "javascript:1",
 		"https://a.example/" + strings.Repeat("x", maxURLBytes),
 	} {
 		if err := CheckURL(text, true); err == nil {
@@ -130,8 +141,10 @@ func TestExplainHidesInternalDetails(t *testing.T) {
 			Err: ErrNotPublic})},
 		"the host name could not be resolved": {Err: wrap(&net.DNSError{Err: "no such host",
 			Name: "a", Server: "10.0.0.53:53"})},
-		"no response within 15s":           {Err: wrap(context.DeadlineExceeded)},
-		"the connection failed":            {Err: wrap(errors.New("read tcp 10.0.0.7:4711: connection reset by peer"))},
+		"no response within 15s": {Err: wrap(context.DeadlineExceeded)},
+		"the connection failed": {
+			Err: wrap(errors.New("read tcp 10.0.0.7:4711: connection reset by peer")),
+		},
 		"the URL must start with https://": {Err: &urlError{CheckURL("http://a.example", false)}},
 	} {
 		if got := o.Explain(); got != want {
@@ -149,7 +162,8 @@ func (f followRedirects) RoundTrip(req *http.Request) (*http.Response, error) {
 		return response, err
 	}
 	response.Body.Close()
-	next, err := http.NewRequestWithContext(req.Context(), http.MethodPost, response.Header.Get("Location"), http.NoBody)
+	next, err := http.NewRequestWithContext(req.Context(), http.MethodPost,
+		response.Header.Get("Location"), http.NoBody)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +174,9 @@ func (f followRedirects) RoundTrip(req *http.Request) (*http.Response, error) {
 func TestRedirectIsAFailureAndIsNotFollowed(t *testing.T) {
 	sendToRedirects := func(transport http.RoundTripper) (o Outcome, reached bool) {
 		var targetReached atomic.Bool
-		target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { targetReached.Store(true) }))
+		target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			targetReached.Store(true)
+		}))
 		defer target.Close()
 		for _, status := range []int{301, 302, 303, 307, 308} {
 			server := httptest.NewServer(http.RedirectHandler(target.URL, status))
@@ -189,7 +205,8 @@ func attemptOnce(t *testing.T, transport http.RoundTripper, target string) Outco
 	if err != nil {
 		t.Fatal(err)
 	}
-	return NewClient(transport, true).Send(t.Context(), target, []string{secret}, Event{"e1", []byte("{}")}, time.Now())
+	return NewClient(transport, true).Send(t.Context(), target, []string{secret},
+		Event{"e1", []byte("{}")}, time.Now())
 }
 
 // endlessTransport returns responses with an infinite body, and counts the bytes read from them.
@@ -221,11 +238,14 @@ func TestOutcomeClassifiesStatusesAndErrors(t *testing.T) {
 		}))
 		o := attemptOnce(t, transport, server.URL)
 		server.Close()
-		if o.Status != status || o.Delivered() != (status < 300) || o.Gone() != (status == 410) || o.RetryAfter != 77*time.Second {
+		if o.Status != status || o.Delivered() != (status < 300) || o.Gone() != (status == 410) ||
+			o.RetryAfter != 77*time.Second {
 			t.Errorf("status %d: Send = %+v, Delivered() = %v, Gone() = %v; want only 2xx delivered, only 410 gone, and RetryAfter 77s", status, o, o.Delivered(), o.Gone())
 		}
 	}
-	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		panic(http.ErrAbortHandler)
+	}))
 	defer server.Close()
 	if o := attemptOnce(t, transport, server.URL); o.Err == nil || o.Delivered() {
 		t.Errorf("Send with an aborted connection = %+v, want an error", o)

@@ -17,6 +17,7 @@ type CloudEvent[Data any] struct {
 
 // NewCloudEvent returns an event that occurred at the given time, with JSON data.
 func NewCloudEvent[Data any](id, source, kind, subject string, at time.Time, data Data) CloudEvent[Data] {
-	return CloudEvent[Data]{SpecVersion: "1.0", ID: id, Source: source, Type: kind, Subject: subject, Time: at.UTC().Format(time.RFC3339Nano),
+	return CloudEvent[Data]{SpecVersion: "1.0", ID: id, Source: source, Type: kind, Subject: subject,
+		Time:        at.UTC().Format(time.RFC3339Nano),
 		ContentType: "application/json", Data: data}
 }

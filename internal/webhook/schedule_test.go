@@ -17,14 +17,16 @@ func TestRetryDelay(t *testing.T) {
 		high, _ := RetryDelay(failures, 1, 0)
 		mid, _ := RetryDelay(failures, 0.5, 0)
 		if !(low < mid && mid < high) || mid != Schedule[failures-1] {
-			t.Errorf("RetryDelay(%d) ranges from %v to %v around %v, want around %v", failures, low, high, mid, Schedule[failures-1])
+			t.Errorf("RetryDelay(%d) ranges from %v to %v around %v, want around %v",
+				failures, low, high, mid, Schedule[failures-1])
 		}
 		totalMin += low
 		totalMid += mid
 		totalMax += high
 	}
 	if day := 24 * time.Hour; failures != 10 || totalMin < 5*day/2 || totalMid < 3*day || totalMax > 4*day {
-		t.Errorf("%d attempts in %v to %v, on average %v; want 10 over about 3 days", failures, totalMin, totalMax, totalMid)
+		t.Errorf("%d attempts in %v to %v, on average %v; want 10 over about 3 days",
+			failures, totalMin, totalMax, totalMid)
 	}
 }
 

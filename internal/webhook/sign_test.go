@@ -19,7 +19,8 @@ import (
 
 // The test vector is from the Standard Webhooks libraries, and was recomputed with Python's hmac.
 func TestSignVector(t *testing.T) {
-	got, err := Sign("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "msg_p5jXN8AQM9LWM0D4loKWxJek", time.Unix(1614265330, 0),
+	got, err := Sign("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "msg_p5jXN8AQM9LWM0D4loKWxJek",
+		time.Unix(1614265330, 0),
 		[]byte(`{"test": 2432232314}`))
 	if want := "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="; got != want || err != nil {
 		t.Errorf("Sign: %q, %v, want %q", got, err, want)
@@ -60,13 +61,16 @@ func TestSignVerify(t *testing.T) {
 		}
 		// Each modified request must be rejected.
 		for name, err := range map[string]error{
-			"another secret":        webhooktest.Verify(secrets[2], header(id, at.Unix(), signed), body),
-			"another id":            webhooktest.Verify(secrets[0], header(id+"x", at.Unix(), signed), body),
-			"another time":          webhooktest.Verify(secrets[0], header(id, at.Unix()+1, signed), body),
-			"another body":          webhooktest.Verify(secrets[0], header(id, at.Unix(), signed), append(bytes.Clone(body), 'x')),
-			"a body-only signature": webhooktest.Verify(secrets[0], header(id, at.Unix(), signBodyOnly(secrets[0], body)), body),
-			"no signature":          webhooktest.Verify(secrets[0], header(id, at.Unix(), ""), body),
-			"an unknown version":    webhooktest.Verify(secrets[0], header(id, at.Unix(), strings.ReplaceAll(signed, "v1,", "v2,")), body),
+			"another secret": webhooktest.Verify(secrets[2], header(id, at.Unix(), signed), body),
+			"another id":     webhooktest.Verify(secrets[0], header(id+"x", at.Unix(), signed), body),
+			"another time":   webhooktest.Verify(secrets[0], header(id, at.Unix()+1, signed), body),
+			"another body": webhooktest.Verify(secrets[0], header(id, at.Unix(), signed),
+				append(bytes.Clone(body), 'x')),
+			"a body-only signature": webhooktest.Verify(secrets[0],
+				header(id, at.Unix(), signBodyOnly(secrets[0], body)), body),
+			"no signature": webhooktest.Verify(secrets[0], header(id, at.Unix(), ""), body),
+			"an unknown version": webhooktest.Verify(secrets[0],
+				header(id, at.Unix(), strings.ReplaceAll(signed, "v1,", "v2,")), body),
 		} {
 			if err == nil {
 				t.Errorf("Verify with %s = nil, want an error", name)
@@ -88,7 +92,9 @@ func signBodyOnly(secret string, body []byte) string {
 
 func TestInvalidSecretsAreRejected(t *testing.T) {
 	encode := func(n int) string { return base64.StdEncoding.EncodeToString(make([]byte, n)) }
-	for _, secret := range []string{"", "whsec_", encode(32), "whsec_" + encode(23), "whsec_" + encode(65), "whsec_%%%", "whsk_" + encode(32)} {
+	for _, secret := range []string{
+		"", "whsec_", encode(32), "whsec_" + encode(23), "whsec_" + encode(65), "whsec_%%%", "whsk_" + encode(32),
+	} {
 		if s, err := Sign(secret, "id", time.Unix(0, 0), nil); err == nil {
 			t.Errorf("Sign with the secret %q = %q, want an error", secret, s)
 		}

@@ -63,7 +63,9 @@ func generateKey(random io.Reader) (*ecdh.PrivateKey, error) {
 }
 
 // encryptWithKey encrypts a body as specified in RFC 8291, section 3.4.
-func encryptWithKey(browser *ecdh.PublicKey, auth []byte, ephemeral *ecdh.PrivateKey, salt, body []byte, padding int) ([]byte, error) {
+func encryptWithKey(
+	browser *ecdh.PublicKey, auth []byte, ephemeral *ecdh.PrivateKey, salt, body []byte, padding int,
+) ([]byte, error) {
 	secret, err := ephemeral.ECDH(browser)
 	if err != nil {
 		return nil, err

@@ -31,7 +31,8 @@ func TestEncryptMatchesRFC8291Example(t *testing.T) {
 	}
 	const want = "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_yl95bQpu6cVPT" +
 		"pK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN"
-	got, err := encryptWithKey(browser, auth, ephemeral, mustDecode(t, "DGv6ra1nlYgDCS1FRnbzlw"), []byte("When I grow up, I want to be a watermelon"), 0)
+	got, err := encryptWithKey(browser, auth, ephemeral, mustDecode(t, "DGv6ra1nlYgDCS1FRnbzlw"),
+		[]byte("When I grow up, I want to be a watermelon"), 0)
 	if text := base64.RawURLEncoding.EncodeToString(got); text != want || err != nil {
 		t.Errorf("encryptWithKey = %s, %v; want %s", text, err, want)
 	}
@@ -40,7 +41,8 @@ func TestEncryptMatchesRFC8291Example(t *testing.T) {
 // The values are from RFC 8188, section 3.1.
 func TestEncodeRecordMatchesRFC8188Example(t *testing.T) {
 	const want = "I1BsxtFttlv3u_Oo94xnmwAAEAAA-NAVub2qFgBEuQKRapoZu-IxkIva3MEB1PD-ly8Thjg"
-	got, err := encodeRecord(mustDecode(t, "yqdlZ-tYemfogSmv7Ws5PQ"), mustDecode(t, "I1BsxtFttlv3u_Oo94xnmw"), nil, []byte("I am the walrus"), 0)
+	got, err := encodeRecord(mustDecode(t, "yqdlZ-tYemfogSmv7Ws5PQ"),
+		mustDecode(t, "I1BsxtFttlv3u_Oo94xnmw"), nil, []byte("I am the walrus"), 0)
 	if text := base64.RawURLEncoding.EncodeToString(got); text != want || err != nil {
 		t.Errorf("encodeRecord = %s, %v; want %s", text, err, want)
 	}

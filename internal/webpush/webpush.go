@@ -35,9 +35,10 @@ const tokenLifetime = 12 * time.Hour
 
 // Message is a push message.
 type Message struct {
-	Body  []byte        // at most MaxBodyBytes bytes
-	TTL   time.Duration // how long the push service stores it for an offline browser; 0 for not at all
-	Topic string        // optional; a later message with this topic replaces it while it is stored; see [Topic]
+	Body []byte        // at most MaxBodyBytes bytes
+	TTL  time.Duration // how long the push service stores it for an offline browser; 0 for not at all
+	// optional; a later message with this topic replaces it while it is stored; see [Topic].
+	Topic string
 }
 
 // Topic hashes any string to a valid topic, which has 32 base64url characters.
@@ -82,7 +83,9 @@ type Client struct {
 // NewClient returns a client that signs with an ES256 key. Browsers subscribe for this key, so it must
 // not change. contact is the operator's mailto: or https: URL for push services, and random supplies
 // the encryption's secrets. transport and allowPrivate are as in webhook.NewClient.
-func NewClient(transport http.RoundTripper, allowPrivate bool, key *token.Private, contact string, random io.Reader) (*Client, error) {
+func NewClient(
+	transport http.RoundTripper, allowPrivate bool, key *token.Private, contact string, random io.Reader,
+) (*Client, error) {
 	public, ok := key.Key().Public.(*ecdsa.PublicKey)
 	if !ok {
 		return nil, fmt.Errorf("webpush: the key is for %s, but must be for %s", key.Key().Alg, token.ES256)

@@ -75,8 +75,10 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 func TestOutcomeClassifiesStatuses(t *testing.T) {
 	browser, c := webpushtest.NewBrowser(1), newClient(t, true)
 	for status, want := range map[int][3]bool{ // Delivered, Gone, Temporary
-		200: {true, false, false}, 201: {true, false, false}, 202: {true, false, false}, 301: {}, 400: {}, 401: {}, 403: {}, 413: {},
-		404: {false, true, false}, 410: {false, true, false}, 429: {false, false, true}, 500: {false, false, true}, 503: {false, false, true},
+		200: {true, false, false}, 201: {true, false, false}, 202: {true, false, false}, 301: {},
+		400: {}, 401: {}, 403: {}, 413: {},
+		404: {false, true, false}, 410: {false, true, false}, 429: {false, false, true},
+		500: {false, false, true}, 503: {false, false, true},
 	} {
 		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Retry-After", "120")
@@ -88,7 +90,8 @@ func TestOutcomeClassifiesStatuses(t *testing.T) {
 			t.Errorf("status %d: Delivered, Gone, Temporary = %v, want %v and RetryAfter 2m; outcome %+v", status, got, want, o)
 		}
 	}
-	if o := c.Send(t.Context(), browser.Subscription("http://"+servetest.Nobody(t)), webpush.Message{}, time.Now()); !o.Temporary() || o.Gone() {
+	if o := c.Send(t.Context(), browser.Subscription("http://"+servetest.Nobody(t)), webpush.Message{},
+		time.Now()); !o.Temporary() || o.Gone() {
 		t.Errorf("Send to a closed port = %+v, want a temporary failure", o)
 	}
 }
@@ -133,18 +136,22 @@ func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 			t.Errorf("invalid %s: Send = %+v, Check = %v; want permanent errors", name, o, s.Check(true))
 		}
 	}
-	for name, m := range map[string]webpush.Message{"body": {Body: make([]byte, webpush.MaxBodyBytes+1)}, "topic": {Topic: "a b"}} {
+	for name, m := range map[string]webpush.Message{
+		"body": {Body: make([]byte, webpush.MaxBodyBytes+1)}, "topic": {Topic: "a b"},
+	} {
 		if o := newClient(t, true).Send(t.Context(), good, m, time.Now()); o.Err == nil || o.Temporary() {
 			t.Errorf("invalid %s: Send = %+v, want a permanent error", name, o)
 		}
 	}
 	guarded := newClient(t, false)
-	if o := guarded.Send(t.Context(), good, webpush.Message{}, time.Now()); o.Explain() != "the URL must start with https://" || good.Check(false) == nil {
+	if o := guarded.Send(t.Context(), good, webpush.Message{},
+		time.Now()); o.Explain() != "the URL must start with https://" || good.Check(false) == nil {
 		t.Errorf("http:// endpoint: Send = %+v, Check = %v; want both to require https", o, good.Check(false))
 	}
 	named := good
 	named.Endpoint = "https://localhost" + service.URL[strings.LastIndex(service.URL, ":"):]
-	if o := guarded.Send(t.Context(), named, webpush.Message{}, time.Now()); !errors.Is(o.Err, webhook.ErrNotPublic) {
+	if o := guarded.Send(t.Context(), named, webpush.Message{}, time.Now()); !errors.Is(o.Err,
+		webhook.ErrNotPublic) {
 		t.Errorf("Send to a private address = %+v, want ErrNotPublic", o)
 	}
 	if reached {

@@ -146,8 +146,10 @@ func (o *Options) setDefaults() {
 // Open loads the alerts from a data directory, and starts checking them.
 func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 	options.setDefaults()
-	a := &Alerts{options: options, engine: engine, path: filepath.Join(dir, fileName), client: webhook.NewClient(options.Transport, options.AllowPrivate),
-		querySlot: make(chan struct{}, 1), results: map[string]checkResult{}, wake: map[string]chan struct{}{}}
+	a := &Alerts{options: options, engine: engine, path: filepath.Join(dir, fileName),
+		client:    webhook.NewClient(options.Transport, options.AllowPrivate),
+		querySlot: make(chan struct{}, 1), results: map[string]checkResult{},
+		wake: map[string]chan struct{}{}}
 	data, err := os.ReadFile(a.path)
 	if err == nil {
 		err = json.Unmarshal(data, &a.stored)
@@ -177,7 +179,9 @@ func (a *Alerts) Close() {
 
 // find returns the index of an alert, or the index at which to insert it. The caller must hold mu.
 func (a *Alerts) find(name string) (int, bool) {
-	return slices.BinarySearchFunc(a.stored, name, func(stored storedAlert, name string) int { return strings.Compare(stored.Name, name) })
+	return slices.BinarySearchFunc(a.stored, name, func(stored storedAlert, name string) int {
+		return strings.Compare(stored.Name, name)
+	})
 }
 
 // save writes a list of alerts to the file. The caller must hold mu.
@@ -295,7 +299,8 @@ type View struct {
 // view returns an alert's View without its secret. The caller must hold mu.
 func (a *Alerts) view(stored *storedAlert) View {
 	result := a.results[stored.Name]
-	v := View{Name: stored.Name, Alert: stored.Alert, State: "resolved", Since: stored.Since, CheckedAt: result.checked, Problem: result.problem, Waiting: len(stored.Events),
+	v := View{Name: stored.Name, Alert: stored.Alert, State: "resolved", Since: stored.Since,
+		CheckedAt: result.checked, Problem: result.problem, Waiting: len(stored.Events),
 		NextAt: stored.Next, LastError: stored.Failure, GivenUp: stored.GivenUp}
 	switch {
 	case stored.Firing:
@@ -324,7 +329,8 @@ func (a *Alerts) List() []View {
 // the count of an alert whose last check failed.
 func (a *Alerts) Metrics(w io.Writer) {
 	all := a.List()
-	values := metrics.Gauge(w, "logs_alert_value", "Number of lines that matched an alert's query at its last check.")
+	values := metrics.Gauge(w, "logs_alert_value",
+		"Number of lines that matched an alert's query at its last check.")
 	for _, v := range all {
 		if v.Value != nil && v.Problem == "" {
 			values.Sample(*v.Value, "alert", v.Name)

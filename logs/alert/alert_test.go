@@ -76,7 +76,8 @@ func (p *endpoint) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.events = append(p.events, fmt.Sprintf("%s %s %d", strings.TrimPrefix(e.Type, "dongne.logs.alert."), e.Subject, e.Data.Value))
+	p.events = append(p.events, fmt.Sprintf("%s %s %d",
+		strings.TrimPrefix(e.Type, "dongne.logs.alert."), e.Subject, e.Data.Value))
 	p.times, p.ids = append(p.times, time.Now()), append(p.ids, r.Header.Get(webhook.HeaderID))
 	return &http.Response{StatusCode: p.status, Body: http.NoBody, Header: http.Header{}}, nil
 }
@@ -121,7 +122,8 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		put(t, a, "bank", ">10", "5m")
 		advance(time.Hour)
 		p.wantEvents(t)
-		if e.calls < 119 || e.calls > 121 || e.last.To-e.last.From != int64(5*time.Minute)+1 || e.last.To != time.Now().UnixNano()+1 {
+		if e.calls < 119 || e.calls > 121 || e.last.To-e.last.From != int64(5*time.Minute)+1 ||
+			e.last.To != time.Now().UnixNano()+1 {
 			t.Errorf("in one hour: %d queries, the last from %d to %d, want about 120, each for the last 5 minutes", e.calls, e.last.From, e.last.To)
 		}
 		e.setResult(11, false, nil) // incomplete, but more lines would not change the result
@@ -171,7 +173,8 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		e.setResult(0, true, nil)
 		advance(time.Minute)
 		p.wantEvents(t, "firing bank 1", "firing bank 1")
-		if v := a.List()[0]; v.State != "resolved" || v.Waiting != 2 || v.LastError != "responded with status 503" || v.NextAt.Sub(p.times[1]) != 5*time.Minute {
+		if v := a.List()[0]; v.State != "resolved" || v.Waiting != 2 ||
+			v.LastError != "responded with status 503" || v.NextAt.Sub(p.times[1]) != 5*time.Minute {
 			t.Errorf("List() after two attempts = %+v, want resolved, 2 waiting events, status 503 and a retry in 5 minutes", v)
 		}
 		a.Close()
@@ -202,7 +205,10 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		}
 		var text bytes.Buffer
 		a.Metrics(&text)
-		for _, want := range []string{"\nlogs_alert_value{alert=\"bank\"} 2\n", "\nlogs_alert_firing{alert=\"bank\"} 1\n", "{outcome=\"delivered\"} 2\n", "{outcome=\"failed\"} 11\n"} {
+		for _, want := range []string{
+			"\nlogs_alert_value{alert=\"bank\"} 2\n", "\nlogs_alert_firing{alert=\"bank\"} 1\n",
+			"{outcome=\"delivered\"} 2\n", "{outcome=\"failed\"} 11\n",
+		} {
 			if !strings.Contains(text.String(), want) {
 				t.Errorf("metrics lack %q:\n%s", want, &text)
 			}
@@ -252,7 +258,8 @@ func TestWebhookIsSigned(t *testing.T) {
 		t.Error(err)
 	}
 	var event webhook.CloudEvent[eventData]
-	if err := json.Unmarshal(r.body, &event); err != nil || event.Subject != "bank" || event.ID != r.header.Get("webhook-id") || event.Data.Value != 7 {
+	if err := json.Unmarshal(r.body, &event); err != nil || event.Subject != "bank" ||
+		event.ID != r.header.Get("webhook-id") || event.Data.Value != 7 {
 		t.Errorf("decoding the event: %v; body = %s, want the subject bank, the value 7 and the header's ID", err, r.body)
 	}
 }
@@ -266,7 +273,9 @@ func TestFileFormatIsStable(t *testing.T) {
 	testcheck.NoError(t, os.WriteFile(path, want, 0o600))
 	e := &fakeEngine{}
 	e.setResult(0, false, errors.New("nobody answers"))
-	a := open(t, dir, e, Options{Now: func() time.Time { return time.Date(2026, 12, 22, 8, 5, 0, 0, time.UTC) }, Transport: &endpoint{}})
+	a := open(t, dir, e, Options{
+		Now: func() time.Time { return time.Date(2026, 12, 22, 8, 5, 0, 0, time.UTC) }, Transport: &endpoint{},
+	})
 	a.update("bank", func(*storedAlert) {})
 	got, err := os.ReadFile(path)
 	if diff := cmp.Diff(string(want), string(got)); diff != "" || err != nil {
@@ -289,7 +298,9 @@ func TestRoutesManageAlerts(t *testing.T) {
 	auth, e := servetest.NewAuth(t), &fakeEngine{}
 	a := open(t, t.TempDir(), e, Options{Transport: &endpoint{status: 200}})
 	e.setResult(0, true, nil)
-	handler, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": auth.URL}[name] }), io.Discard,
+	handler, err := serve.New(t.Context(),
+		serve.Env(nil,
+			func(name string) string { return map[string]string{"AUTH_URL": auth.URL}[name] }), io.Discard,
 		serve.Service{Name: "logs", Routes: a.Routes(), RevocationCheckedRoutes: RevocationCheckedRoutes})
 	testcheck.NoError(t, err)
 	c := servetest.Serve(t, servetest.Record(t, "logs", handler))
@@ -305,7 +316,8 @@ func TestRoutesManageAlerts(t *testing.T) {
 		{auth.Token("shop", api.WriteScope), "GET", "/alerts", "", 403, "logs:read"},
 		{both, "PUT", "/alerts/bank", good, 201, `"secret":"whsec_`},
 		{both, "PUT", "/alerts/bank", strings.Replace(good, "10", "20", 1), 200, `"count":">20"`},
-		{both, "GET", "/alerts", "", 200, `"name":"bank","q":"level:error","count":">20","within":"5m","url":"https://hooks.example/","state":`},
+		{both, "GET", "/alerts", "", 200,
+			`"name":"bank","q":"level:error","count":">20","within":"5m","url":"https://hooks.example/","state":`},
 		// The previous release reads stored windows with time.ParseDuration.
 		{both, "PUT", "/alerts/bank", strings.Replace(good, "5m", "1d", 1), 200, `"within":"24h0m0s"`},
 		{both, "PUT", "/alerts/a.b", good, 400, "name: want"},
@@ -325,7 +337,8 @@ func TestRoutesManageAlerts(t *testing.T) {
 	for i := range maxAlerts {
 		put(t, a, fmt.Sprint("a", i), ">1", "1m")
 	}
-	if _, _, err := a.Put("more", Alert{Count: ">1", Within: "1m", URL: "http://hooks.example/"}); !errors.Is(err, ErrLimit) {
+	if _, _, err := a.Put("more",
+		Alert{Count: ">1", Within: "1m", URL: "http://hooks.example/"}); !errors.Is(err, ErrLimit) {
 		t.Errorf("Put() above the limit = %v, want ErrLimit", err)
 	}
 	names := []string{}

@@ -127,7 +127,8 @@ func (a *Alerts) put(w http.ResponseWriter, r *http.Request) error {
 func (a *Alerts) drop(w http.ResponseWriter, r *http.Request) error {
 	found, err := a.Delete(r.PathValue("alert"))
 	if err == nil && !found {
-		err = serve.Problem(http.StatusNotFound, "alert-unknown", "the alert %q does not exist", r.PathValue("alert"))
+		err = serve.Problem(http.StatusNotFound, "alert-unknown", "the alert %q does not exist",
+			r.PathValue("alert"))
 	}
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)

@@ -123,7 +123,9 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 
 // count returns the number of lines in a time range that match a query. A name before a colon
 // matches both as a field and as text, because lines with that field may arrive later.
-func (a *Alerts) count(ctx context.Context, q string, from, to time.Time) (count int64, complete bool, err error) {
+func (a *Alerts) count(
+	ctx context.Context, q string, from, to time.Time,
+) (count int64, complete bool, err error) {
 	select {
 	case a.querySlot <- struct{}{}:
 		defer func() { <-a.querySlot }()
@@ -136,7 +138,12 @@ func (a *Alerts) count(ctx context.Context, q string, from, to time.Time) (count
 	if err != nil {
 		return 0, false, err
 	}
-	found, err := a.engine.Aggregate(ctx, store.Aggregation{Query: parsed, From: from.UnixNano(), To: to.UnixNano() + 1, Limit: 1})
+	found, err := a.engine.Aggregate(ctx, store.Aggregation{
+		Query: parsed,
+		From:  from.UnixNano(),
+		To:    to.UnixNano() + 1,
+		Limit: 1,
+	})
 	return found.Total, found.Coverage.Complete, err
 }
 
@@ -159,7 +166,8 @@ func (s *storedAlert) setFiring(firing bool, value int64, now time.Time) {
 	if !firing {
 		state, data.Since = "resolved", s.Since
 	}
-	e := webhook.NewCloudEvent(fmt.Sprintf("%s-%d", s.Name, now.UnixNano()), "/logs/alerts", "dongne.logs.alert."+state, s.Name, now, data)
+	e := webhook.NewCloudEvent(fmt.Sprintf("%s-%d", s.Name, now.UnixNano()), "/logs/alerts",
+		"dongne.logs.alert."+state, s.Name, now, data)
 	var body strings.Builder
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false) // keep ">10" readable
@@ -178,7 +186,8 @@ func (s *storedAlert) setFiring(firing bool, value int64, now time.Time) {
 // deliver makes one attempt to send an alert's first event, and records the outcome.
 func (a *Alerts) deliver(ctx context.Context, stored *storedAlert) {
 	e, now := stored.Events[0], a.options.Now()
-	outcome := a.client.Send(ctx, stored.URL, []string{stored.Secret}, webhook.Event{ID: e.ID, Body: []byte(e.Body)}, now)
+	outcome := a.client.Send(ctx, stored.URL, []string{stored.Secret},
+		webhook.Event{ID: e.ID, Body: []byte(e.Body)}, now)
 	if ctx.Err() != nil {
 		return // canceled by Close, so it is not the endpoint's failure
 	}

@@ -34,7 +34,8 @@ type Engine interface {
 	Search(context.Context, store.Search) (store.SearchResult, error)
 	Aggregate(context.Context, store.Aggregation) (store.AggregationResult, error)
 	HasField(ctx context.Context, path string, from, to int64) (bool, error)
-	Tail(ctx context.Context, q *query.Query, last string, emit func(hits []store.Hit, at string, reset bool) error) error
+	Tail(ctx context.Context, q *query.Query, last string, emit func(hits []store.Hit, at string,
+		reset bool) error) error
 	Fields(context.Context) ([]store.Field, error)
 	Splits(context.Context) ([]store.SplitInfo, error)
 	Stats() store.Stats
@@ -108,7 +109,9 @@ func WithTimeout(handle serve.Handler) serve.Handler {
 
 // withScope wraps a handler so that it requires a scope, and converts its errors to problems.
 func withScope(scope string, handle serve.Handler) serve.Handler {
-	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error { return Problem(handle(w, r)) })
+	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error {
+		return Problem(handle(w, r))
+	})
 }
 
 // errorMappings maps the store's errors to HTTP responses.
@@ -136,7 +139,8 @@ func Problem(err error) error {
 	for _, mapping := range errorMappings {
 		if errors.Is(err, mapping.err) {
 			p := serve.Problem(mapping.status, mapping.code, "%v", err)
-			if mapping.status == http.StatusTooManyRequests || mapping.status == http.StatusServiceUnavailable {
+			if mapping.status == http.StatusTooManyRequests ||
+				mapping.status == http.StatusServiceUnavailable {
 				p = p.RetryAfter(time.Second)
 			}
 			return p

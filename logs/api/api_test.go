@@ -45,7 +45,9 @@ func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Ag
 	return e.aggregated, e.err
 }
 
-func (e *fakeEngine) Tail(_ context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error) error {
+func (e *fakeEngine) Tail(
+	_ context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error,
+) error {
 	return emit(e.found.Hits, "7", last == "old")
 }
 
@@ -77,17 +79,26 @@ func open(t *testing.T, e Engine, env map[string]string) servetest.Client {
 }
 
 // fullCoverage is the coverage of a complete result.
-var fullCoverage = store.Coverage{Splits: 3, Searched: 1, Pruned: 2, Failed: []store.Failure{}, BytesRead: 90, Gets: 2, Complete: true}
+var fullCoverage = store.Coverage{
+	Splits: 3, Searched: 1, Pruned: 2, Failed: []store.Failure{}, BytesRead: 90, Gets: 2, Complete: true,
+}
 
 const fullCoverageJSON = `{"splits":3,"searched":1,"pruned":2,"failed":[],"bytes_read":90,"gets":2,"complete":true}`
 
 // A line must be returned exactly as it was stored, even where a JSON encoder would change it.
 func TestLinesAreReturnedUnchanged(t *testing.T) {
 	unusual := `{ "a" : 1.0e+2,"a":12345678901234567890, "s":"<b>\u003c\/\ud800 ` + "\u2028" + `" }`
-	e := &fakeEngine{found: store.SearchResult{Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(unusual)}, {Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: fullCoverage}}
+	e := &fakeEngine{
+		found: store.SearchResult{
+			Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(unusual)},
+				{Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: fullCoverage,
+		},
+	}
 	c := open(t, e, nil)
-	want := `{"items":[` + "\n" + `{"time":"1970-01-01T00:00:00.000000005Z","id":"i\"1","line":` + unusual + "},\n" +
-		`{"time":"1969-12-31T23:59:59.999999999Z","id":"i2","line":{}}` + "\n" + `],"next":"n","coverage":` + fullCoverageJSON + "}\n"
+	want := `{"items":[` + "\n" + `{"time":"1970-01-01T00:00:00.000000005Z","id":"i\"1","line":` +
+		unusual + "},\n" +
+		`{"time":"1969-12-31T23:59:59.999999999Z","id":"i2","line":{}}` + "\n" +
+		`],"next":"n","coverage":` + fullCoverageJSON + "}\n"
 	if got := c.Get("/search").Want(200).Body; got != want {
 		t.Errorf("GET /search: %s\nwant %s", got, want)
 	}
@@ -101,8 +112,11 @@ func TestLinesAreReturnedUnchanged(t *testing.T) {
 func TestGetAndPostBuildTheSameSearch(t *testing.T) {
 	h := newHandlers(&fakeEngine{}, func() time.Time { return now })
 	for name, r := range map[string]*http.Request{
-		"GET":  httptest.NewRequest("GET", "/search?q=level:error&from=-15m&to=2026-03-01T13:00:00%2B01:00&limit=7&cursor=c&order=asc", nil),
-		"POST": httptest.NewRequest("POST", "/search", strings.NewReader(`{"q":"level:error","from":"now-900s","to":1772366400000,"limit":7,"cursor":"c","order":"asc"}`)),
+		"GET": httptest.NewRequest("GET",
+			"/search?q=level:error&from=-15m&to=2026-03-01T13:00:00%2B01:00&limit=7&cursor=c&order=asc", nil),
+		"POST": httptest.NewRequest("POST", "/search",
+			strings.NewReader(
+				`{"q":"level:error","from":"now-900s","to":1772366400000,"limit":7,"cursor":"c","order":"asc"}`)),
 	} {
 		r.Header.Set("Content-Type", "application/json")
 		if err := h.search(httptest.NewRecorder(), r); err != nil {
@@ -113,7 +127,9 @@ func TestGetAndPostBuildTheSameSearch(t *testing.T) {
 			t.Errorf("%s: query = %s, want level:error", name, q)
 		}
 		got.Query = nil
-		want := store.Search{From: now.Add(-15 * time.Minute).UnixNano(), To: now.UnixNano(), Limit: 7, Ascending: true, Cursor: "c"}
+		want := store.Search{
+			From: now.Add(-15 * time.Minute).UnixNano(), To: now.UnixNano(), Limit: 7, Ascending: true, Cursor: "c",
+		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s: search (-want +got):\n%s", name, diff)
 		}
@@ -152,7 +168,8 @@ func TestParseTime(t *testing.T) {
 		"-1.5d":                          "",
 	} {
 		ns, err := parseTime(text, now)
-		if got := time.Unix(0, ns).UTC().Format(time.RFC3339Nano); (err == nil) != (want != "") || err == nil && got != want {
+		if got := time.Unix(0, ns).UTC().Format(time.RFC3339Nano); (err == nil) != (want != "") ||
+			err == nil && got != want {
 			t.Errorf("parseTime(%q) = %s, %v; want %q", text, got, err, want)
 		}
 	}
@@ -216,7 +233,9 @@ func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 	}
 	h.tails.Store(maxTails)
 	w := httptest.NewRecorder()
-	if err := h.tail(w, httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) || w.Body.Len() > 0 || h.tails.Load() != maxTails {
+	if err := h.tail(w,
+		httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) ||
+		w.Body.Len() > 0 || h.tails.Load() != maxTails {
 		t.Errorf("tail() above the limit = %v with %d tails and the body %q, want ErrTooManyQueries, maxTails and no body", err, h.tails.Load(), w.Body)
 	}
 }
@@ -229,19 +248,30 @@ func problem(r *servetest.Reply) string {
 
 func TestAggregate(t *testing.T) {
 	nan := math.NaN()
-	e := &fakeEngine{aggregated: store.AggregationResult{Total: 12, Other: 1, Coverage: fullCoverage, Groups: []store.Group{
-		{Time: now.UnixNano(), By: []string{`"error"`, "500"}, Count: 9, Min: 1, Max: 3.5, Sum: 12, Percentiles: []float64{2, 3.25}},
-		{Time: now.Add(time.Minute).UnixNano(), By: []string{"", "12345678901234567890"}, Count: 2, Min: nan, Max: nan, Sum: math.Inf(1), Percentiles: []float64{nan, nan}},
-	}}}
+	e := &fakeEngine{aggregated: store.AggregationResult{Total: 12, Other: 1, Coverage: fullCoverage,
+		Groups: []store.Group{
+			{
+				Time: now.UnixNano(), By: []string{`"error"`, "500"}, Count: 9, Min: 1, Max: 3.5,
+				Sum: 12, Percentiles: []float64{2, 3.25},
+			},
+			{
+				Time: now.Add(time.Minute).UnixNano(), By: []string{"", "12345678901234567890"},
+				Count: 2, Min: nan, Max: nan, Sum: math.Inf(1), Percentiles: []float64{nan, nan},
+			},
+		}}}
 	c := open(t, e, nil)
-	got := c.Get("/aggregate?q=x&by=level,status&interval=1m&of=ms&p=50&p=99.9&limit=2&to=2026-03-02T00:00:00Z").Body
+	got := c.Get(
+		"/aggregate?q=x&by=level,status&interval=1m&of=ms&p=50&p=99.9&limit=2&to=2026-03-02T00:00:00Z").Body
 	want := `{"items":[{"time":"2026-03-01T12:00:00.000000000Z","by":{"level":"error","status":500},"count":9,"min":1,"max":3.5,"sum":12,"p":{"50":2,"99.9":3.25}},` +
 		`{"time":"2026-03-01T12:01:00.000000000Z","by":{"status":12345678901234567890},"count":2}],"total":12,"other":1,"coverage":` + fullCoverageJSON + "}\n"
 	if got != want {
 		t.Errorf("GET /aggregate =\n%s\nwant\n%s", got, want)
 	}
 	e.aggregation.Query = nil
-	wantAggregation := store.Aggregation{From: math.MinInt64, To: now.Add(12 * time.Hour).UnixNano(), Interval: int64(time.Minute), By: []string{"level", "status"}, Of: "ms", Percentiles: []float64{50, 99.9}, Limit: 2}
+	wantAggregation := store.Aggregation{
+		From: math.MinInt64, To: now.Add(12 * time.Hour).UnixNano(), Interval: int64(time.Minute),
+		By: []string{"level", "status"}, Of: "ms", Percentiles: []float64{50, 99.9}, Limit: 2,
+	}
 	if diff := cmp.Diff(wantAggregation, e.aggregation); diff != "" {
 		t.Errorf("aggregation (-want +got):\n%s", diff)
 	}
@@ -251,7 +281,8 @@ func TestAggregate(t *testing.T) {
 // open.
 func TestRoutesRequireScopes(t *testing.T) {
 	auth := servetest.NewAuth(t)
-	c := open(t, &fakeEngine{found: store.SearchResult{Coverage: fullCoverage}}, map[string]string{"AUTH_URL": auth.URL})
+	c := open(t, &fakeEngine{found: store.SearchResult{Coverage: fullCoverage}},
+		map[string]string{"AUTH_URL": auth.URL})
 	c.AwaitReady()
 	reader, writer := auth.Token("ana", ReadScope), auth.Token("root", WriteScope)
 	for _, test := range []struct {
@@ -288,7 +319,9 @@ func TestRoutesRequireScopes(t *testing.T) {
 // the last position is "0".
 type quietEngine struct{ fakeEngine }
 
-func (e *quietEngine) Tail(ctx context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error) error {
+func (e *quietEngine) Tail(
+	ctx context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error,
+) error {
 	if err := emit(nil, "1", false); err != nil {
 		return err
 	}
@@ -297,7 +330,8 @@ func (e *quietEngine) Tail(ctx context.Context, _ *query.Query, last string, emi
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := emit([]store.Hit{{ID: "a", Line: []byte("{\r\n}")}, {ID: "b", Line: []byte("{}")}}, "3", last == "0"); err != nil {
+	if err := emit([]store.Hit{{ID: "a", Line: []byte("{\r\n}")}, {ID: "b", Line: []byte("{}")}},
+		"3", last == "0"); err != nil {
 		return err
 	}
 	<-ctx.Done()
@@ -313,7 +347,9 @@ func TestTail(t *testing.T) {
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/tail?last_event_id=0", nil)
 		testcheck.NoError(t, newHandlers(&quietEngine{}, time.Now).tail(w, r))
 		item := `data: {"time":"1970-01-01T00:00:00.000000000Z","id":`
-		want := []string{"id: 1", ":", "event: reset\n" + `data: {"reason":"the position is too old: lines were skipped"}`, item + `"a","line":{  }}`, "id: 3\n" + item + `"b","line":{}}`, ":",
+		want := []string{"id: 1", ":",
+			"event: reset\n" + `data: {"reason":"the position is too old: lines were skipped"}`,
+			item + `"a","line":{  }}`, "id: 3\n" + item + `"b","line":{}}`, ":",
 			"event: bye\ndata: {}", ""}
 		retry, rest, _ := strings.Cut(w.Body.String(), "\n\n")
 		if diff := cmp.Diff(want, strings.Split(rest, "\n\n")); diff != "" || !strings.HasPrefix(retry, "retry: ") {
@@ -329,9 +365,12 @@ func TestEmptyResultSuggestsQuery(t *testing.T) {
 	client := open(t, e, nil)
 	for _, c := range []struct{ finds, path, want string }{
 		{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
-		{"*x*", "?q=x", `{"read":"the text \"x\" in any field","nearest":{"q":"*x*","time":"1970-01-01T00:00:00.000000005Z"}}`},
-		{"x", "?q=x&from=-1h", `{"read":"the text \"x\" in any field","nearest":{"q":"x","time":"1970-01-01T00:00:00.000000005Z"}}`},
-		{`"Level:x"~0`, "?q=Level:x", `{"read":"the text \"level:x\" in any field","nearest":{"q":"\"level:x\"~0","time":"1970-01-01T00:00:00.000000005Z"}}`},
+		{"*x*", "?q=x",
+			`{"read":"the text \"x\" in any field","nearest":{"q":"*x*","time":"1970-01-01T00:00:00.000000005Z"}}`},
+		{"x", "?q=x&from=-1h",
+			`{"read":"the text \"x\" in any field","nearest":{"q":"x","time":"1970-01-01T00:00:00.000000005Z"}}`},
+		{`"Level:x"~0`, "?q=Level:x",
+			`{"read":"the text \"level:x\" in any field","nearest":{"q":"\"level:x\"~0","time":"1970-01-01T00:00:00.000000005Z"}}`},
 		{"x", "?q=x&cursor=c", ``},
 	} {
 		e.finds = c.finds

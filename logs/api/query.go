@@ -17,7 +17,10 @@ const (
 
 // parseQuery parses a query with parse, which is query.Read or query.Follow. A name in the query is
 // a field if a line in the time range has that field.
-func (h handlers) parseQuery(ctx context.Context, parse func(string, func(string) bool) (*query.Query, error), text string, s timeRange) (*query.Query, error) {
+func (h handlers) parseQuery(
+	ctx context.Context, parse func(string, func(string) bool) (*query.Query, error),
+	text string, s timeRange,
+) (*query.Query, error) {
 	known := map[string]bool{}
 	var lookupErr error
 	q, err := parse(text, func(name string) bool {
@@ -53,7 +56,8 @@ func (h handlers) explainEmpty(ctx context.Context, text string, search store.Se
 	if search.From != 0 || search.To != 0 {
 		ctx, cancel := context.WithTimeout(ctx, allTimeSearchTimeout)
 		defer cancel()
-		if q, err := h.parseQuery(ctx, query.Read, text, timeRange{}); err == nil { // its names may be fields at another time
+		// Its names may be fields at another time.
+		if q, err := h.parseQuery(ctx, query.Read, text, timeRange{}); err == nil {
 			hint.Nearest = h.trySuggestion(ctx, text, store.Search{Query: q, Limit: 1})
 		}
 	}
@@ -65,7 +69,8 @@ func (h handlers) explainEmpty(ctx context.Context, text string, search store.Se
 			break
 		}
 		if q, err := query.Parse(broaderText); err == nil {
-			hint.Nearest = h.trySuggestion(ctx, broaderText, store.Search{Query: q, From: search.From, To: search.To, Limit: 1})
+			hint.Nearest = h.trySuggestion(ctx, broaderText,
+				store.Search{Query: q, From: search.From, To: search.To, Limit: 1})
 		}
 	}
 	return hint

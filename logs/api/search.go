@@ -54,7 +54,13 @@ func parseSearchRequest(r *http.Request) (s searchRequest, err error) {
 	if err != nil {
 		return s, err
 	}
-	s = searchRequest{Q: values.Get("q"), From: timeParam(values.Get("from")), To: timeParam(values.Get("to")), Cursor: values.Get("cursor"), Order: values.Get("order")}
+	s = searchRequest{
+		Q:      values.Get("q"),
+		From:   timeParam(values.Get("from")),
+		To:     timeParam(values.Get("to")),
+		Cursor: values.Get("cursor"),
+		Order:  values.Get("order"),
+	}
 	s.Limit, err = serve.Limit(r, defaultHits, maxHits)
 	return s, err
 }

@@ -15,7 +15,8 @@ import (
 const maxDuration = 100 * 365 * 24 * time.Hour
 
 var (
-	errTime     = errors.New("want a time such as 2026-03-01T09:00:00Z, 2026-03-01, 09:00, a Unix time, now, or -15m")
+	errTime = errors.New(
+		"want a time such as 2026-03-01T09:00:00Z, 2026-03-01, 09:00, a Unix time, now, or -15m")
 	errDuration = errors.New("want a duration such as 30s, 5m, 1h, 1d or 1w")
 	errOrder    = errors.New("must be earlier than the end of the range (to)")
 )

@@ -108,8 +108,9 @@ type taggedManifest struct {
 }
 
 func newCatalog(b bucket.Bucket, o Options) *Catalog {
-	c := &Catalog{bucket: b, grace: cmp.Or(o.Grace, defaultGrace), now: o.Now, random: o.Random, swapLock: make(chan struct{}, 1),
-		latest: taggedManifest{manifest: &Manifest{}}}
+	c := &Catalog{bucket: b, grace: cmp.Or(o.Grace, defaultGrace), now: o.Now, random: o.Random,
+		swapLock: make(chan struct{}, 1),
+		latest:   taggedManifest{manifest: &Manifest{}}}
 	if c.now == nil {
 		c.now = time.Now
 	}
@@ -141,7 +142,11 @@ func (c *Catalog) create(ctx context.Context) error {
 		return err
 	}
 	if len(files) == 0 {
-		first := &Manifest{Format: format, Published: map[string]uint64{}, Mark: Mark{Version: 1, At: c.now().UnixNano()}}
+		first := &Manifest{
+			Format:    format,
+			Published: map[string]uint64{},
+			Mark:      Mark{Version: 1, At: c.now().UnixNano()},
+		}
 		data, err := first.nextVersion(c.random()).encode()
 		if err != nil {
 			return err

@@ -63,7 +63,8 @@ func TestPublish(t *testing.T) {
 		{4, 5, "5 ", ErrNotNext, "1-3 "},
 		{3, 5, "4-5 ", nil, "1-3 4-5 "},
 	} {
-		if err := c.Publish(t.Context(), "w", call.after, call.upto, []New{splitOf(call.row)}); !errors.Is(err, call.err) {
+		if err := c.Publish(t.Context(), "w", call.after, call.upto,
+			[]New{splitOf(call.row)}); !errors.Is(err, call.err) {
 			t.Errorf("Publish(%d, %d) = %v, want %v", call.after, call.upto, err, call.err)
 		}
 		if _, err := other.Refresh(t.Context()); err != nil {
@@ -129,7 +130,10 @@ func TestCollect(t *testing.T) {
 }
 
 func TestDecodeRejectsDamagedManifest(t *testing.T) {
-	m := &Manifest{Format: format, Version: 7, Splits: []Split{{ID: newID(1, 2), Rows: 3}}, Published: map[string]uint64{"w": 4}}
+	m := &Manifest{
+		Format: format, Version: 7, Splits: []Split{{ID: newID(1, 2), Rows: 3}},
+		Published: map[string]uint64{"w": 4},
+	}
 	data, err := m.encode()
 	testcheck.NoError(t, err)
 	for offset := range data {
@@ -164,7 +168,8 @@ func TestOpenRejectsLostManifest(t *testing.T) {
 		if _, err := b.Put(t.Context(), manifestName, []byte(bad), bucket.When{}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "cannot load manifest.json.gz: the manifest is missing or damaged") {
+		if _, err := Open(t.Context(), b, Options{}); err == nil ||
+			!strings.Contains(err.Error(), "cannot load manifest.json.gz: the manifest is missing or damaged") {
 			t.Errorf("Open() with the manifest %q = %v, want ErrLost", bad, err)
 		}
 	}
@@ -187,7 +192,8 @@ func (b unconditionalBucket) Put(ctx context.Context, name string, data []byte, 
 func TestOpenDetectsIgnoredConditions(t *testing.T) {
 	b := unconditionalBucket{newDirBucket(t)}
 	for range 2 { // the first attempt must not leave a manifest that hides the problem
-		if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "ignores the PUT condition") {
+		if _, err := Open(t.Context(), b, Options{}); err == nil ||
+			!strings.Contains(err.Error(), "ignores the PUT condition") {
 			t.Errorf("Open() = %v, want an error about the ignored PUT condition", err)
 		}
 	}
@@ -200,7 +206,8 @@ func largeManifest() *Manifest {
 	for i := range int64(10_000) {
 		start := 1_700_000_000_000_000_000 + i*1e12 + rng.Int64N(1e9)
 		m.Splits = append(m.Splits, Split{ID: newID(uint64(i), rng.Uint64()),
-			Bytes: 1e7 + rng.Int64N(1e7), Footer: 1e4 + rng.Int64N(1e4), Rows: 1e5 + rng.Int64N(1e5), RawBytes: 1e8 + rng.Int64N(1e7), Min: start, Max: start + rng.Int64N(1e12), Blocks: 20})
+			Bytes: 1e7 + rng.Int64N(1e7), Footer: 1e4 + rng.Int64N(1e4), Rows: 1e5 + rng.Int64N(1e5),
+			RawBytes: 1e8 + rng.Int64N(1e7), Min: start, Max: start + rng.Int64N(1e12), Blocks: 20})
 	}
 	return m
 }

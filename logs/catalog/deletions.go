@@ -40,7 +40,9 @@ func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 				return errUnchanged
 			}
 		}
-		m.Deletions = slices.DeleteFunc(m.Deletions, func(other Deletion) bool { return other.Query == d.Query && d.From <= other.From && other.To <= d.To })
+		m.Deletions = slices.DeleteFunc(m.Deletions, func(other Deletion) bool {
+			return other.Query == d.Query && d.From <= other.From && other.To <= d.To
+		})
 		if len(m.Deletions) >= maxActiveDeletions {
 			return fmt.Errorf("%w (the limit is %d)", ErrDeletions, maxActiveDeletions)
 		}

@@ -17,11 +17,21 @@ import (
 // be readable.
 func TestStoredManifests(t *testing.T) {
 	for file, want := range map[string]*Manifest{
-		"manifest-1.json.gz": {Format: "dongne-logs-1", Version: 3, Swap: "5", Published: map[string]uint64{"w": 9}, Mark: Mark{1, 2},
-			Splits: []Split{{ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5, Blocks: 1}}},
-		"manifest-2.json.gz": {Format: "dongne-logs-2", Version: 3, Swap: "5", Published: map[string]uint64{"w": 9}, Mark: Mark{1, 2},
-			Splits:    []Split{{ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5, Blocks: 1, Deletions: 7}},
-			Deletions: []Deletion{{8, `user:="kim"`, -6, 7, 8}}, LastDeletion: 8, Numbers: map[string]uint64{"v": 6}},
+		"manifest-1.json.gz": {Format: "dongne-logs-1", Version: 3, Swap: "5",
+			Published: map[string]uint64{"w": 9}, Mark: Mark{1, 2},
+			Splits: []Split{
+				{ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5, Blocks: 1},
+			}},
+		"manifest-2.json.gz": {Format: "dongne-logs-2", Version: 3, Swap: "5",
+			Published: map[string]uint64{"w": 9}, Mark: Mark{1, 2},
+			Splits: []Split{
+				{
+					ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5,
+					Blocks: 1, Deletions: 7,
+				},
+			},
+			Deletions: []Deletion{{8, `user:="kim"`, -6, 7, 8}}, LastDeletion: 8,
+			Numbers: map[string]uint64{"v": 6}},
 	} {
 		data, err := os.ReadFile(filepath.Join("testdata", file))
 		testcheck.NoError(t, err)
@@ -45,7 +55,8 @@ func TestDeletions(t *testing.T) {
 	}
 	checkDelete := func(query string, from, to int64, want uint64) {
 		t.Helper()
-		if d, err := c.Delete(t.Context(), Deletion{Query: query, From: from, To: to, At: now.UnixNano()}); d.Number != want || err != nil {
+		if d, err := c.Delete(t.Context(), Deletion{Query: query, From: from, To: to,
+			At: now.UnixNano()}); d.Number != want || err != nil {
 			t.Errorf("Delete(%s, %d, %d) = %d, %v, want %d", query, from, to, d.Number, err, want)
 		}
 	}

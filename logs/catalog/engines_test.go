@@ -31,7 +31,8 @@ func TestS3(t *testing.T) {
 	for i, c := range processes[:2] {
 		writers.Go(func() {
 			for slot := uint64(0); slot < slotsPerWriter; {
-				err := c.Publish(t.Context(), fmt.Sprint("w", i), slot, slot+1, []New{splitOf(fmt.Sprintf("w%d:%d ", i, slot+1))})
+				err := c.Publish(t.Context(), fmt.Sprint("w", i), slot, slot+1,
+					[]New{splitOf(fmt.Sprintf("w%d:%d ", i, slot+1))})
 				slot = c.Manifest().Published[fmt.Sprint("w", i)]
 				if err != nil {
 					t.Logf("writer %d: %v", i, err)

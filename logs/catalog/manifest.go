@@ -39,11 +39,12 @@ type Split struct {
 // Manifest is the state of the catalog at one version. It is immutable, and each change creates the
 // next version.
 type Manifest struct {
-	Format    string            `json:"format"`
-	Version   uint64            `json:"version"` // incremented by every swap
-	Swap      string            `json:"swap"`    // random, so that no two manifests are identical
-	Splits    []Split           `json:"splits"`
-	Published map[string]uint64 `json:"published"` // by writer: the last slot of its journal that is in a split
+	Format  string  `json:"format"`
+	Version uint64  `json:"version"` // incremented by every swap
+	Swap    string  `json:"swap"`    // random, so that no two manifests are identical
+	Splits  []Split `json:"splits"`
+	// By writer: the last slot of its journal that is in a split.
+	Published map[string]uint64 `json:"published"`
 
 	Dropped []Dropped `json:"dropped"` // splits that running queries may still read
 	Floor   uint64    `json:"floor"`   // an unlisted file with a lower version can never be added
@@ -89,7 +90,8 @@ func (m *Manifest) encode() ([]byte, error) {
 		return nil, err
 	}
 	if len(text) > maxManifestBytes {
-		return nil, fmt.Errorf("the manifest has %d bytes, which exceeds the limit of %d", len(text), maxManifestBytes)
+		return nil, fmt.Errorf("the manifest has %d bytes, which exceeds the limit of %d",
+			len(text), maxManifestBytes)
 	}
 	var b bytes.Buffer
 	w, err := gzip.NewWriterLevel(&b, gzip.BestSpeed)

@@ -54,7 +54,10 @@ func isSplitID(id string) bool {
 // Rebuild replaces a lost manifest. The new one lists the existing splits and the added ones, which
 // Rebuild uploads, and marks the redundant files as dropped. lastLines has each writer's last line
 // number that is in a split. The writer need not publish its journal up to that line.
-func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, redundant []string, lastLines map[string]uint64) error {
+func Rebuild(
+	ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, redundant []string,
+	lastLines map[string]uint64,
+) error {
 	c := newCatalog(b, o)
 	old, tag, err := b.Get(ctx, manifestName, 0, -1)
 	when := bucket.When{Tag: tag}
@@ -68,7 +71,12 @@ func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, ad
 		return err
 	}
 	now, version := c.now().UnixNano(), uint64(0)
-	m := &Manifest{Format: formatDeletions, Splits: slices.Clone(splits), Published: map[string]uint64{}, Numbers: lastLines}
+	m := &Manifest{
+		Format:    formatDeletions,
+		Splits:    slices.Clone(splits),
+		Published: map[string]uint64{},
+		Numbers:   lastLines,
+	}
 	for _, s := range splits {
 		v, _ := parseVersion(s.ID)
 		version = max(version, v)
@@ -100,7 +108,8 @@ func Rebuild(ctx context.Context, b bucket.Bucket, o Options, splits []Split, ad
 func (c *Catalog) Adopt(ctx context.Context, writer string, upto uint64) error {
 	return c.swap(ctx, func(m *Manifest) error {
 		if last, ok := m.Published[writer]; ok && last != upto {
-			return fmt.Errorf("%w: writer %s has published up to slot %d, not %d", ErrNotNext, writer, last, upto)
+			return fmt.Errorf("%w: writer %s has published up to slot %d, not %d",
+				ErrNotNext, writer, last, upto)
 		} else if ok {
 			return errUnchanged
 		}

@@ -86,7 +86,8 @@ func (c *Catalog) Resume(ctx context.Context, writer string) (upto uint64, err e
 // a writer that starts with Resume and retries failed calls unchanged.
 func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64, splits []New) error {
 	if upto <= after {
-		panic(fmt.Sprintf("catalog: Publish called with an empty slot range: after %d, up to %d", after, upto))
+		panic(fmt.Sprintf("catalog: Publish called with an empty slot range: after %d, up to %d",
+			after, upto))
 	}
 	return c.addSplits(ctx, splits, func(m *Manifest, _ []Split) error {
 		switch last := m.Published[writer]; {
@@ -130,7 +131,9 @@ func (m *Manifest) lists(id string) bool {
 
 // addSplits uploads splits, and adds them in one swap together with a change. It first tries the
 // change on the current manifest, because an upload is expensive.
-func (c *Catalog) addSplits(ctx context.Context, splits []New, change func(m *Manifest, added []Split) error) error {
+func (c *Catalog) addSplits(
+	ctx context.Context, splits []New, change func(m *Manifest, added []Split) error,
+) error {
 	for range maxUploadAttempts {
 		m, err := c.Refresh(ctx)
 		if err != nil {
@@ -161,7 +164,8 @@ func (c *Catalog) addSplits(ctx context.Context, splits []New, change func(m *Ma
 			return err
 		}
 	}
-	return fmt.Errorf("catalog: %w in each of %d attempts; the time limit is %v", errBelowFloor, maxUploadAttempts, c.grace)
+	return fmt.Errorf("catalog: %w in each of %d attempts; the time limit is %v",
+		errBelowFloor, maxUploadAttempts, c.grace)
 }
 
 // upload stores the splits' files under new IDs. It does not add them to the manifest.

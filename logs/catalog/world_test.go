@@ -46,7 +46,10 @@ type requestPlan struct {
 func (w *world) planRequest(write bool) requestPlan {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f := requestPlan{requestDelay: time.Duration(w.rng.ExpFloat64() * float64(20*time.Millisecond)), responseDelay: time.Duration(w.rng.Int64N(1e7))}
+	f := requestPlan{
+		requestDelay:  time.Duration(w.rng.ExpFloat64() * float64(20*time.Millisecond)),
+		responseDelay: time.Duration(w.rng.Int64N(1e7)),
+	}
 	if write && w.rng.Float64() < w.failureRate/2 {
 		f.requestDelay = time.Duration(w.rng.Int64N(int64(40 * time.Minute))) // a very slow write
 	}

@@ -18,7 +18,8 @@ import (
 
 func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags := flag.NewFlagSet("delete", flag.ContinueOnError)
-	from := flags.String("from", "", "delete only lines at or after this `time`, in the same formats as for search")
+	from := flags.String("from", "",
+		"delete only lines at or after this `time`, in the same formats as for search")
 	to := flags.String("to", "",
 		"delete only lines before this `time`; if unset, 30 minutes from now, "+
 			"so matching new lines are rejected until then")
@@ -60,7 +61,8 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		Q      string
 		Left   int `json:"splits_left"`
 	}
-	if err := c.Call(ctx, http.MethodPost, "/admin/deletions", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
+	if err := c.Call(ctx, http.MethodPost, "/admin/deletions", body,
+		http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
 		return terminal.ExitFailed, s.annotateQueryError(err)
 	}
 	count := formatLineCount(response.Lines)
@@ -87,7 +89,8 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 // printPreview prints the matched values with their counts, and some of the lines.
 func printPreview(c *terminal.Command, p store.Preview) {
 	for _, value := range slices.Sorted(maps.Keys(p.Values)) {
-		fmt.Fprintf(c.Stdout, "%12s with %s\n", formatLineCount(p.Values[value]), terminal.EscapeControls(value, " "))
+		fmt.Fprintf(c.Stdout, "%12s with %s\n",
+			formatLineCount(p.Values[value]), terminal.EscapeControls(value, " "))
 	}
 	if len(p.Values) == store.MaxPreviewValues {
 		fmt.Fprintln(c.Stdout, "The list is full, so more values may match.")

@@ -190,7 +190,8 @@ func (in *ingest) sendInputs(ctx context.Context, files *fileSet, streams []stri
 	}
 	for _, name := range streams {
 		if err := in.sendStream(ctx, name); err != nil {
-			return fmt.Errorf("cannot send %q: %w; %s ingested so far", name, err, formatLineCount(in.lines.Load()))
+			return fmt.Errorf("cannot send %q: %w; %s ingested so far",
+				name, err, formatLineCount(in.lines.Load()))
 		}
 	}
 	return nil

@@ -69,7 +69,8 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 			"2026-03-01, or a timestamp copied from the output")
 	flags.StringVar(&s.to, "to", "", "show only lines before this `time`")
 	flags.BoolVar(&s.printJSON, "json", false, "print each line as the JSON object that is stored")
-	limit := flags.Int("n", 100, "maximum number of `lines` to show, counted from the newest; 0 means no limit")
+	limit := flags.Int("n", 100,
+		"maximum number of `lines` to show, counted from the newest; 0 means no limit")
 	follow := flags.Bool("f", false, "follow: keep running and show new lines as they arrive")
 	words, err := c.Parse(flags, args)
 	if err != nil {
@@ -150,7 +151,14 @@ func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[st
 
 // fetchPage requests one page of results, and prints warnings if it is incomplete or empty.
 func (s *search) fetchPage(ctx context.Context, order, cursor string, limit int) (*searchPage, error) {
-	params := url.Values{"q": {s.query}, "from": {s.from}, "to": {s.to}, "order": {order}, "cursor": {cursor}, "limit": {strconv.Itoa(limit)}}
+	params := url.Values{
+		"q":      {s.query},
+		"from":   {s.from},
+		"to":     {s.to},
+		"order":  {order},
+		"cursor": {cursor},
+		"limit":  {strconv.Itoa(limit)},
+	}
 	var p searchPage
 	if err := s.Call(ctx, http.MethodGet, "/search?"+params.Encode(), nil, nil, &p); err != nil {
 		return nil, err
@@ -172,17 +180,20 @@ func (s *search) explainNoMatch(p *searchPage) {
 	if p.Nothing == nil {
 		return
 	}
-	fmt.Fprintf(s.Stderr, "logs: no lines found. Searched for %s.\n", terminal.EscapeControls(p.Nothing.Read, " "))
+	fmt.Fprintf(s.Stderr, "logs: no lines found. Searched for %s.\n",
+		terminal.EscapeControls(p.Nothing.Read, " "))
 	nearest := p.Nothing.Nearest
 	if nearest == nil {
 		return
 	}
 	matchTime := nearest.Time.Local().Format("2006-01-02 15:04:05")
 	if nearest.Q == s.query {
-		fmt.Fprintf(s.Stderr, "The most recent match is from %s. Adjust -from and -to to include it.\n", matchTime)
+		fmt.Fprintf(s.Stderr,
+			"The most recent match is from %s. Adjust -from and -to to include it.\n", matchTime)
 		return
 	}
-	fmt.Fprintf(s.Stderr, "A similar query matches a line from %s:\n  logs search %s\n", matchTime, shellQuote(nearest.Q))
+	fmt.Fprintf(s.Stderr, "A similar query matches a line from %s:\n  logs search %s\n",
+		matchTime, shellQuote(nearest.Q))
 }
 
 // shellQuote quotes text as a single shell argument.

@@ -145,7 +145,8 @@ func TestFollowResumesAfterDisconnect(t *testing.T) {
 	defer cancel()
 	var lastEventIDs []string
 	event := func(n int) string {
-		return fmt.Sprintf("id: %d\ndata: {\"time\":\"2026-03-01T12:00:00Z\",\"id\":\"%d\",\"line\":{\"n\":%d}}\n\n", n, n, n)
+		return fmt.Sprintf(
+			"id: %d\ndata: {\"time\":\"2026-03-01T12:00:00Z\",\"id\":\"%d\",\"line\":{\"n\":%d}}\n\n", n, n, n)
 	}
 	s := &fakeService{
 		search: func(*http.Request) string {

@@ -57,7 +57,9 @@ func (s *search) formatHit(hit searchHit) string {
 	}
 	// extract removes the first non-empty field with one of the names, and returns its text.
 	extract := func(names []string) string {
-		index := slices.IndexFunc(fields, func(f field) bool { return slices.Contains(names, f.path) && f.text != "" })
+		index := slices.IndexFunc(fields, func(f field) bool {
+			return slices.Contains(names, f.path) && f.text != ""
+		})
 		if index < 0 {
 			return ""
 		}
@@ -86,8 +88,9 @@ func (s *search) formatHit(hit searchHit) string {
 }
 
 // levelColors maps the prefix of a level to its color.
-var levelColors = map[string]string{"err": terminal.Red, "fatal": terminal.Red, "crit": terminal.Red, "panic": terminal.Red,
-	"warn": terminal.Yellow, "info": terminal.Blue}
+var levelColors = map[string]string{"err": terminal.Red, "fatal": terminal.Red, "crit": terminal.Red,
+	"panic": terminal.Red,
+	"warn":  terminal.Yellow, "info": terminal.Blue}
 
 func levelColor(level string) string {
 	for prefix, color := range levelColors {

@@ -94,7 +94,8 @@ func (r *rotator) runAndKill(args ...string) {
 	}
 }
 
-// TestRotationStoresEachLineOnce checks that each line is stored once, whatever happens to the file and the command.
+// TestRotationStoresEachLineOnce checks that each line is stored once, whatever happens to the file
+// and the command.
 func TestRotationStoresEachLineOnce(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 6, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -170,7 +171,8 @@ func TestSlowCopyTruncate(t *testing.T) {
 	}
 }
 
-// TestFilesWithSameStartAreNotCopies checks that files are not mistaken for copies because they start in the same way.
+// TestFilesWithSameStartAreNotCopies checks that files are not mistaken for copies because they
+// start in the same way.
 func TestFilesWithSameStartAreNotCopies(t *testing.T) {
 	for name, banner := range map[string]string{
 		"short": "starting\n",

@@ -125,7 +125,8 @@ func (p *parser) parseAggregations(raw json.RawMessage, depth int) ([]*aggregati
 	var aggregations []*aggregation
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		members := byName[name]
-		subAggregations, err := p.parseAggregations(firstPresent(members["aggs"], members["aggregations"]), depth+1)
+		subAggregations, err := p.parseAggregations(firstPresent(members["aggs"],
+			members["aggregations"]), depth+1)
 		if err != nil {
 			return nil, err
 		}

@@ -39,7 +39,8 @@ func TestCalendarParse(t *testing.T) {
 		from := time.Unix(0, got.from).UTC().Format(time.RFC3339Nano)
 		to := time.Unix(0, got.to).UTC().Format(time.RFC3339Nano)
 		if err != nil || from != test.from || to != test.to {
-			t.Errorf("parse(%q) with format %q and zone %q = %s to %s, %v; want %s to %s", test.text, test.format, test.zone, from, to, err, test.from, test.to)
+			t.Errorf("parse(%q) with format %q and zone %q = %s to %s, %v; want %s to %s",
+				test.text, test.format, test.zone, from, to, err, test.from, test.to)
 		}
 	}
 	for _, text := range []string{

@@ -105,7 +105,8 @@ func readLines(t *testing.T, name string) []string {
 	return lines
 }
 
-// TestMatchesRecordedOpenSearchResults compares our results with the results that were recorded from a real OpenSearch.
+// TestMatchesRecordedOpenSearchResults compares our results with the results that were recorded
+// from a real OpenSearch.
 func TestMatchesRecordedOpenSearchResults(t *testing.T) {
 	documents := recordedDocuments()
 	s := newStore(t, documents[:80]...)

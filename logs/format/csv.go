@@ -59,7 +59,8 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 			if !t.parseHeader() {
 				continue
 			}
-			if t.hasTimedRecords(text[offset:], clock) && (likely == nil || len(t.columns) > len(likely.columns)) {
+			if t.hasTimedRecords(text[offset:], clock) &&
+				(likely == nil || len(t.columns) > len(likely.columns)) {
 				likely = t
 			}
 			if possible == nil || t.Start < possible.Start ||

@@ -41,24 +41,29 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 	if !strings.Contains(want, firstRecord) || !strings.Contains(want, "two\nlines") {
 		t.Fatalf("the plain table was parsed as %q, want both records with their fields", want)
 	}
-	toSemicolons := strings.NewReplacer("time,", "time;", "level,", "level;", "user,", "user;", "message,", "message;", "Z,", "Z;", "ERROR,", "ERROR;", "info,,", "info;;", "지,", "지;", "\",", "\";")
+	toSemicolons := strings.NewReplacer("time,", "time;", "level,", "level;", "user,", "user;",
+		"message,", "message;", "Z,", "Z;", "ERROR,", "ERROR;", "info,,", "info;;", "지,", "지;", "\",", "\";")
 	for name, text := range map[string]string{
-		"semicolons":                 toSemicolons.Replace(clean),
-		"tabs":                       strings.ReplaceAll(toSemicolons.Replace(clean), ";", "\t"),
-		"a title":                    "Payments of December\n\n" + clean,
-		"an index":                   strings.ReplaceAll(strings.Replace(clean, "time", ",time", 1), "2026", "7,2026"),
-		"trailing separator":         strings.NewReplacer("ms\n", "ms,\n", ",12", ",12,", ",7", ",7,").Replace(clean),
+		"semicolons": toSemicolons.Replace(clean),
+		"tabs":       strings.ReplaceAll(toSemicolons.Replace(clean), ";", "\t"),
+		"a title":    "Payments of December\n\n" + clean,
+		"an index": strings.ReplaceAll(strings.Replace(clean, "time", ",time", 1),
+			"2026", "7,2026"),
+		"trailing separator": strings.NewReplacer("ms\n", "ms,\n", ",12", ",12,", ",7", ",7,").
+			Replace(clean),
 		"a title in cells":           "Payments,,,,\n,,,,\n" + clean,
 		"byte order mark and spaces": "\uFEFF" + strings.ReplaceAll(clean, "time,level", "time , level"),
 		"empty rows":                 strings.ReplaceAll(clean, "\n2026", "\n,,,,\n\n2026"),
 		"names in quotes":            strings.Replace(clean, "time,level", `"time","level"`, 1),
 		"time without a zone":        strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 10"), "Z", ""),
-		"separate date and time":     strings.ReplaceAll(strings.ReplaceAll(strings.Replace(clean, "time", "date,time", 1), "T10", ",10"), "Z", ""),
-		"Korean Windows":             strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 오전 10"), "Z", ""),
-		"Korean names":               strings.Replace(clean, "time,", "일시,", 1),
-		"sep= line":                  "sep=,\n" + clean,
-		"no final newline":           strings.TrimSuffix(clean, "\n"),
-		"Excel":                      "\uFEFF" + strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
+		"separate date and time": strings.ReplaceAll(strings.ReplaceAll(strings.Replace(clean,
+			"time", "date,time", 1), "T10", ",10"), "Z", ""),
+		"Korean Windows":   strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 오전 10"), "Z", ""),
+		"Korean names":     strings.Replace(clean, "time,", "일시,", 1),
+		"sep= line":        "sep=,\n" + clean,
+		"no final newline": strings.TrimSuffix(clean, "\n"),
+		"Excel": "\uFEFF" +
+			strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
 	} {
 		// The Excel case protects the newline within a value from its CRLF conversion as a NUL.
 		got := strings.ReplaceAll(describeTable(t, "", text), "\x00", "\n")
@@ -80,7 +85,8 @@ func TestTableWithFormatCSVAcceptsMalformedRecords(t *testing.T) {
 		"a,b\n\"open,2\n3,4\n": "0[{a \"open false} {b 2 true}]\n0[{a 3 true} {b 4 true}]\n",
 		"a,b\n\"x\" y,2\n":     "0[{a \"x\" y false} {b 2 true}]\n",
 		"x\na,b\n":             "",
-		"a,b\n" + strings.Repeat("x", maxQuotedBytes+9) + ",1": "0[{a " + strings.Repeat("x", maxQuotedBytes+9) + " false} {b 1 true}]\n",
+		"a,b\n" + strings.Repeat("x", maxQuotedBytes+9) + ",1": "0[{a " +
+			strings.Repeat("x", maxQuotedBytes+9) + " false} {b 1 true}]\n",
 	} {
 		if got := describeTable(t, "csv", text); got != want {
 			t.Errorf("records of %.50q with format csv = %.200s, want %.200s", text, got, want)

@@ -52,10 +52,13 @@ func docker(text string) string {
 func TestEventBoundaries(t *testing.T) {
 	const postgres = "2026-12-21 11:00:09.500 UTC [77] "
 	for name, events := range map[string][]string{
-		"any language":       {firstLine + "\n" + javaTrace, secondLine + "\n#0 index.php(3)\n\nno shape at all", firstLine},
-		"Python":             {firstLine + "\n" + pythonChain, secondLine},
-		"times in a message": {firstLine + "\nDate: Mon, 21 Dec 2026 10:00:00 GMT\n 2026-12-21 10:00:00\nit ended 2026-12-21 10:00:00"},
-		"JSON in a message":  {firstLine + "\n{\n  \"a\": [\n    {\"b\":1}\n  ]\n}\n{'a': 1}", `{"a":1}`, secondLine},
+		"any language": {firstLine + "\n" + javaTrace,
+			secondLine + "\n#0 index.php(3)\n\nno shape at all", firstLine},
+		"Python": {firstLine + "\n" + pythonChain, secondLine},
+		"times in a message": {firstLine +
+			"\nDate: Mon, 21 Dec 2026 10:00:00 GMT\n 2026-12-21 10:00:00\nit ended 2026-12-21 10:00:00"},
+		"JSON in a message": {firstLine + "\n{\n  \"a\": [\n    {\"b\":1}\n  ]\n}\n{'a': 1}",
+			`{"a":1}`, secondLine},
 		"formats with their own layout": {
 			"E1221 11:00:09.000001    1 main.go:7] x\nmore", "12-11 11:00:09.811 1 2 D a: x\nmore",
 			"a=1 b=2 c=3 d=4 e=5 f=6 ts=1797850809\nmore", "11:00:09.123 [main] INFO a - x\nmore",
@@ -99,11 +102,13 @@ func TestEventTimesAndContainers(t *testing.T) {
 		want       []string
 	}{
 		{"a crash", secondLine + "\n" + goPanic, []string{secondLine, "@2 " + goPanic}},
-		{"text after JSON", object + "\n" + javaTrace + "\nx\n{}\ny", []string{object, "@7 " + javaTrace, "@7 x", "{}", "y"}},
+		{"text after JSON", object + "\n" + javaTrace + "\nx\n{}\ny",
+			[]string{object, "@7 " + javaTrace, "@7 x", "{}", "y"}},
 		{
 			"a logger without timestamps",
 			secondLine + "\nERROR:root:a\n" + pythonTrace + "\n" + secondLine + "\nINFO:     b\n" + secondLine +
-				"\n\x1b[33m[WARN]\x1b[0m c\n" + secondLine + "\nlevel=error msg=d\n" + secondLine + "\n[11:00:03 INF] e",
+				"\n\x1b[33m[WARN]\x1b[0m c\n" + secondLine + "\nlevel=error msg=d\n" + secondLine +
+				"\n[11:00:03 INF] e",
 			[]string{
 				secondLine, "@2 ERROR:root:a\n" + pythonTrace, secondLine, "@2 INFO:     b", secondLine,
 				"@2 \x1b[33m[WARN]\x1b[0m c", secondLine, "@2 level=error msg=d", secondLine, "@2 [11:00:03 INF] e",
@@ -113,10 +118,12 @@ func TestEventTimesAndContainers(t *testing.T) {
 		{"too many bytes", wide + "\n" + part, []string{wide, "@1 " + part}},
 		{
 			"streams",
-			cri(1, "stderr F "+firstLine) + cri(2, "stdout F a") + cri(2, "stderr F") + cri(3, "stderr F b") + cri(4, "stdout F "),
+			cri(1, "stderr F "+firstLine) + cri(2, "stdout F a") + cri(2, "stderr F") +
+				cri(3, "stderr F b") + cri(4, "stdout F "),
 			[]string{"stderr @1 " + firstLine + "\n\nb", "stdout @2 a"},
 		},
-		{"a pause", cri(1, "stdout F "+firstLine) + cri(9, "stdout F a"), []string{"stdout @1 " + firstLine, "stdout @9 a"}},
+		{"a pause", cri(1, "stdout F "+firstLine) + cri(9, "stdout F a"),
+			[]string{"stdout @1 " + firstLine, "stdout @9 a"}},
 		{
 			"partial lines",
 			cri(1, `stdout P {"a":`) + cri(2, "stderr F x") + cri(3, "stdout P 1") + cri(4, "stdout F }") +
@@ -125,8 +132,12 @@ func TestEventTimesAndContainers(t *testing.T) {
 		},
 		{
 			"Docker",
-			docker(part) + docker("end\n") + docker(firstLine+"\n") + docker("\n") + docker("a\n") + docker(secondLine) + docker(firstLine),
-			[]string{"stdout @3 " + part + "end", "stdout @3 " + firstLine + "\n\na", "stdout @3 " + secondLine, "stdout @3 " + firstLine},
+			docker(part) + docker("end\n") + docker(firstLine+"\n") + docker("\n") + docker("a\n") +
+				docker(secondLine) + docker(firstLine),
+			[]string{
+				"stdout @3 " + part + "end", "stdout @3 " + firstLine + "\n\na",
+				"stdout @3 " + secondLine, "stdout @3 " + firstLine,
+			},
 		},
 		{
 			"Compose",

@@ -91,7 +91,8 @@ func compareWithEncodingJSON(t *testing.T, raw []byte) {
 		}
 		return
 	}
-	if bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) || bytes.ContainsAny(raw, "{[") && bytes.ContainsAny(raw, " \t\r\n") {
+	if bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) ||
+		bytes.ContainsAny(raw, "{[") && bytes.ContainsAny(raw, " \t\r\n") {
 		// Only check for panics, because encoding/json has no token for an empty value.
 		describeScalars(raw, cells)
 		return
@@ -104,12 +105,18 @@ func compareWithEncodingJSON(t *testing.T, raw []byte) {
 }
 
 var scanInputs = []string{
-	`{}`, `{"a":1}`, ` {"a" : 1 } `, `{"a":{"b":[1,2.5e-3,"x"],"c":true},"d":null,"e":false}`, `{"a":"é한글\n\u00e9\ud83d\ude00\ud800x\/"}`,
-	`{"a":[],"b":{},"c":[[],[1]]}`, `{"a":1,"a":2}`, `{"a.b":1,"a":{"b":2}}`, `{"":{"":1}}`, `{"long key and value":"` + strings.Repeat("0123456789", 20) + `"}`,
-	`[1]`, `1`, ``, `{`, `{"a"`, `{"a":`, `{"a":1`, `{"a":1,}`, `{"a":[1,]}`, `{,}`, `{"a":[}`, `{"a":1]`, `{"a" 1}`, `{a:1}`, `{"a":01}`, `{"a":-}`, `{"a":1.}`, `{"a":1e}`,
-	`{"a":tru}`, `{"a":truex}`, `{"a":"x`, `{"a":"\x"}`, `{"a":"\u12g4"}`, "{\"a\":\"\x00\"}", "{\"a\":\"\t\"}", "{\"a\":\"\xff\"}", `{"a":1}{}`, `{"a":1} x`, `{"a":-0}`, `{"a":- 1}`,
-	`{"x":"` + strings.Repeat("한", 9) + `","y":"` + strings.Repeat("a", 7) + "\x1f" + `"}`, strings.Repeat(`{"a":`, 64) + "1" + strings.Repeat("}", 64),
-	strings.Repeat(`{"a":`, 65) + "1" + strings.Repeat("}", 65), `{"a":` + strings.Repeat("[", testsize.Fewer(10000)),
+	`{}`, `{"a":1}`, ` {"a" : 1 } `, `{"a":{"b":[1,2.5e-3,"x"],"c":true},"d":null,"e":false}`,
+	`{"a":"é한글\n\u00e9\ud83d\ude00\ud800x\/"}`,
+	`{"a":[],"b":{},"c":[[],[1]]}`, `{"a":1,"a":2}`, `{"a.b":1,"a":{"b":2}}`, `{"":{"":1}}`,
+	`{"long key and value":"` + strings.Repeat("0123456789", 20) + `"}`,
+	`[1]`, `1`, ``, `{`, `{"a"`, `{"a":`, `{"a":1`, `{"a":1,}`, `{"a":[1,]}`, `{,}`, `{"a":[}`,
+	`{"a":1]`, `{"a" 1}`, `{a:1}`, `{"a":01}`, `{"a":-}`, `{"a":1.}`, `{"a":1e}`,
+	`{"a":tru}`, `{"a":truex}`, `{"a":"x`, `{"a":"\x"}`, `{"a":"\u12g4"}`, "{\"a\":\"\x00\"}",
+	"{\"a\":\"\t\"}", "{\"a\":\"\xff\"}", `{"a":1}{}`, `{"a":1} x`, `{"a":-0}`, `{"a":- 1}`,
+	`{"x":"` + strings.Repeat("한", 9) + `","y":"` + strings.Repeat("a", 7) + "\x1f" + `"}`,
+	strings.Repeat(`{"a":`, 64) + "1" + strings.Repeat("}", 64),
+	strings.Repeat(`{"a":`, 65) + "1" + strings.Repeat("}", 65),
+	`{"a":` + strings.Repeat("[", testsize.Fewer(10000)),
 }
 
 func TestScanLikeEncodingJSON(t *testing.T) {
@@ -189,7 +196,10 @@ func TestNextWord(t *testing.T) {
 
 func TestHashFoldsCase(t *testing.T) {
 	seen := map[uint32]string{}
-	for _, word := range []string{"a", "b", "_", "\x7f", "0", "ab", "ba", "a_", "12345678", "123456789", "12345678a", "refused", "straße", "éa", "éb", "한국", "한글", "aaaaaaaa", "aaaaaaaaa"} {
+	for _, word := range []string{
+		"a", "b", "_", "\x7f", "0", "ab", "ba", "a_", "12345678", "123456789", "12345678a", "refused",
+		"straße", "éa", "éb", "한국", "한글", "aaaaaaaa", "aaaaaaaaa",
+	} {
 		h := Hash([]byte(word))
 		if Hash([]byte(strings.ToUpper(word))) != h && strings.ToLower(strings.ToUpper(word)) == word {
 			t.Errorf("Hash(%q) differs from the hash in upper case, want them equal", word)
@@ -216,7 +226,8 @@ func FuzzHash(f *testing.F) {
 
 func TestTime(t *testing.T) {
 	for _, text := range []string{
-		"2026-12-18T01:25:53Z", "2026-12-18T01:25:53.123456789Z", "2026-12-18T01:25:53.1+09:00", "1969-12-31T23:59:59.9-11:30", "2024-02-29T00:00:00Z", "2000-02-29T12:00:00Z",
+		"2026-12-18T01:25:53Z", "2026-12-18T01:25:53.123456789Z", "2026-12-18T01:25:53.1+09:00",
+		"1969-12-31T23:59:59.9-11:30", "2024-02-29T00:00:00Z", "2000-02-29T12:00:00Z",
 		"1678-01-01T00:00:00Z", "2261-12-31T23:59:59Z",
 	} {
 		want, err := time.Parse(time.RFC3339Nano, text)

@@ -40,7 +40,8 @@ const crashPatterns = `fatal error: ` + // Go
 	`|Exception in thread ` + // Java, and Python's threads
 	`|Unhandled [Ee]xception[.:]` + // .NET
 	`|\S+:\d+:in \S.*': ` + // Ruby
-	`|(?:node:\S+|\[eval\]|(?:/|/\S*/|file:\S*/|[A-Z]:\S*\\)[\w-]+(?:[\w.-]*\.[cm]?[jt]s)?):\d+(?:\n|$)` // Node.js
+	// Node.js.
+	`|(?:node:\S+|\[eval\]|(?:/|/\S*/|file:\S*/|[A-Z]:\S*\\)[\w-]+(?:[\w.-]*\.[cm]?[jt]s)?):\d+(?:\n|$)`
 
 var (
 	crashStart = regexp.MustCompile(`^(?:` + crashPatterns + `|panic: )`)

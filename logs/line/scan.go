@@ -68,7 +68,8 @@ func syntaxError(offset int, format string, args ...any) error {
 // to cells in order. The error is an *Error.
 func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	if len(raw) > MaxBytes {
-		return cells, syntaxError(MaxBytes, "a line may have at most %d bytes, but this line has %d", MaxBytes, len(raw))
+		return cells, syntaxError(MaxBytes, "a line may have at most %d bytes, but this line has %d",
+			MaxBytes, len(raw))
 	}
 	s := scanner{raw: raw, cells: cells}
 	end, err := s.scanObject()

@@ -192,7 +192,10 @@ func (p *Pipeline) removeSlot(s *labelSlot) {
 // for each label that it did not find, so that an unrelated field is not mistaken for its result.
 func (p *Pipeline) hideField(name []byte) {
 	if findSlot(p, name) == nil {
-		p.labels = append(p.labels, labelSlot{ResultLabel: ResultLabel{Label{Name: name}, Metadata}, removed: true})
+		p.labels = append(p.labels, labelSlot{
+			ResultLabel: ResultLabel{Label{Name: name}, Metadata},
+			removed:     true,
+		})
 	}
 }
 
@@ -209,7 +212,9 @@ func (p *Pipeline) promoteField(name string) {
 	if name != "detected_level" && slices.Contains(p.entry.Inferred, name) {
 		kind = Stream
 	}
-	p.labels = append(p.labels, labelSlot{ResultLabel: ResultLabel{Label{copyToScratch(p, name), value}, kind}})
+	p.labels = append(p.labels, labelSlot{
+		ResultLabel: ResultLabel{Label{copyToScratch(p, name), value}, kind},
+	})
 }
 
 func (p *Pipeline) promoteFields(names []string) {

@@ -82,7 +82,8 @@ func TestCancellationStopsPipeline(t *testing.T) {
 			return canceled
 		}
 		if keep, err := p.Process(newEntry("a=1")); keep || err != canceled || calls != 10 {
-			t.Errorf("Process with %s = %v, %v after %d calls of Canceled; want the error after 10", stages, keep, err, calls)
+			t.Errorf("Process with %s = %v, %v after %d calls of Canceled; want the error after 10",
+				stages, keep, err, calls)
 		}
 	}
 }
@@ -108,7 +109,8 @@ func TestLineWithManyLabels(t *testing.T) {
 		p := compile(t, `{} | `+parser+` | k9999="9999", k0="0", job_extracted="x" | drop k7`)
 		for range 2 {
 			if keep, err := p.Process(e); !keep || len(p.Labels()) != keys+1 {
-				t.Errorf("Process with %s = %v, %v and %d labels; want true and %d", parser, keep, err, len(p.Labels()), keys+1)
+				t.Errorf("Process with %s = %v, %v and %d labels; want true and %d",
+					parser, keep, err, len(p.Labels()), keys+1)
 			}
 			e.Metadata, e.Labels = e.Labels, nil
 		}

@@ -149,7 +149,8 @@ func (r *request) Reserve(bytes int) error {
 	total := r.server.reservedBytes.Add(int64(bytes))
 	if requestBytes > r.server.maxRequestBytes {
 		return fmt.Errorf("%w: the query needs more than %d MiB of memory; use a shorter time range "+
-			"or a lower limit, or group by fewer labels", store.ErrLimitExceeded, r.server.maxRequestBytes>>20)
+			"or a lower limit, or group by fewer labels", store.ErrLimitExceeded,
+			r.server.maxRequestBytes>>20)
 	}
 	if total > maxTotalBytes {
 		return store.ErrTooManyQueries

@@ -114,7 +114,8 @@ func rangeURL(query string, parameters ...string) string {
 	return "/loki/api/v1/query_range?query=" + url.QueryEscape(query) + "&" + strings.Join(parameters, "&")
 }
 
-// TestPipelineErrorFailsQueryOnlyInWindow checks that a line with __error__ fails a query only if it is in a window.
+// TestPipelineErrorFailsQueryOnlyInWindow checks that a line with __error__ fails a query only if
+// it is in a window.
 func TestPipelineErrorFailsQueryOnlyInWindow(t *testing.T) {
 	c := startServer(t)
 	ingestSamples(c)

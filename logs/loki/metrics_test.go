@@ -25,8 +25,9 @@ func (p *point) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, &[]any{&p.time, &p.value})
 }
 
-// TestMetricWindowsAndStepAlignment checks that a window excludes its start and includes its end, for any step and range.
-// The points are at multiples of the step, and reach at least to both ends of the request's range.
+// TestMetricWindowsAndStepAlignment checks that a window excludes its start and includes its end,
+// for any step and range. The points are at multiples of the step, and reach at least to both ends
+// of the request's range.
 func TestMetricWindowsAndStepAlignment(t *testing.T) {
 	server := startServer(t)
 	rng := rand.New(rand.NewPCG(1, 1))

@@ -46,7 +46,9 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}
 		lines := openStore(t)
 		records := g.fillStore(t, lines)
-		found, err := lines.Search(t.Context(), store.Search{Query: candidateQuery(&logql.LogQuery{}), Limit: maxLimit})
+		found, err := lines.Search(t.Context(), store.Search{
+			Query: candidateQuery(&logql.LogQuery{}), Limit: maxLimit,
+		})
 		testcheck.NoError(t, err)
 		r := &request{server: &server{engine: lines}, http: httptest.NewRequest("GET", "/", nil)}
 

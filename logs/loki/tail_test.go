@@ -43,7 +43,8 @@ func (c *socketClient) send(opcode byte, text string) {
 	c.t.Helper()
 	frame := []byte{0x80 | opcode, 0x80 | byte(len(text)), 1, 2, 3, 4}
 	if len(text) > 125 {
-		frame = append(binary.BigEndian.AppendUint16([]byte{0x80 | opcode, 0x80 | 126}, uint16(len(text))), 1, 2, 3, 4)
+		frame = append(binary.BigEndian.AppendUint16([]byte{0x80 | opcode, 0x80 | 126},
+			uint16(len(text))), 1, 2, 3, 4)
 	}
 	mask := frame[len(frame)-4:]
 	for i := range len(text) {
@@ -82,12 +83,14 @@ func TestTailSendsExistingThenNewLines(t *testing.T) {
 	server := startServer(t)
 	ingestSamples(server)
 	c := dial(t, server.URL, tailURL(`{env="prod"} |= "paid"`)+"&limit=1&start=1766000000")
-	c.wantFrame(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
+	c.wantFrame(frameText,
+		`{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
 	for _, text := range []string{"order 4 refused", "order 5 paid"} {
 		push := `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","` + text + `"]]}]}`
 		server.Post("/loki/api/v1/push", push).Want(204)
 	}
-	c.wantFrame(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
+	c.wantFrame(frameText,
+		`{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
 	c.send(framePing, "are you there?")
 	c.wantFrame(framePong, "are you there?")
 	c.send(frameText, strings.Repeat("is ignored ...", 20))

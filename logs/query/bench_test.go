@@ -26,7 +26,8 @@ func BenchmarkMatch(b *testing.B) {
 		{"phrase/in Korean", "완료", line.String, "거래가 끝난 뒤에 구매자가 역에서 물건을 받았다고 확인했습니다 감사합니다", false},
 		{"wildcard/miss", "pay*", line.String, message, false},
 		{"wildcard/hit", "hand*", line.String, message, true},
-		{"list of 20", "IN [a1 a2 a3 a4 a5 a6 a7 a8 a9 b1 b2 b3 b4 b5 b6 b7 b8 b9 c1 c2]", line.String, message, false},
+		{"list of 20", "IN [a1 a2 a3 a4 a5 a6 a7 a8 a9 b1 b2 b3 b4 b5 b6 b7 b8 b9 c1 c2]", line.String,
+			message, false},
 		{"number/compared", ">=500", line.Number, "12.873", false},
 		{"number/message", ">=500", line.String, message, false},
 		{"number/word", "200", line.Number, "201", false},
@@ -49,7 +50,8 @@ func BenchmarkMatch(b *testing.B) {
 func BenchmarkParse(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Parse(`level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`); err != nil {
+		if _, err := Parse(
+			`level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -57,7 +57,8 @@ func (l *Leaf) explain() string {
 		case ph.isVariant:
 		case ph.near:
 			texts = append(texts,
-				fmt.Sprintf("the words of %s, with at most %d other words between them,", Quote(ph.text), ph.slop))
+				fmt.Sprintf("the words of %s, with at most %d other words between them,",
+					Quote(ph.text), ph.slop))
 		case hasWildcard(ph.text):
 			texts = append(texts, "the pattern "+ph.String())
 		default:
@@ -75,7 +76,8 @@ func (q *Query) Suggest(text string) (all []string) {
 		children = q.Root.Children
 	}
 	add := func(terms ...string) {
-		if suggestion := strings.Join(terms, " "); suggestion != "" && suggestion != q.String() && !slices.Contains(all, suggestion) {
+		if suggestion := strings.Join(terms, " "); suggestion != "" && suggestion != q.String() &&
+			!slices.Contains(all, suggestion) {
 			all = append(all, suggestion)
 		}
 	}

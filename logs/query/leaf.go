@@ -265,7 +265,8 @@ func (l *Leaf) writeRange(b *strings.Builder) {
 	case !l.low.set:
 		b.WriteString("<" + equal[l.high.inclusive] + bareOrQuoted(l.high.text))
 	default:
-		b.WriteString(map[bool]string{true: "[", false: "{"}[l.low.inclusive] + bareOrQuoted(l.low.text) + " TO ")
+		b.WriteString(map[bool]string{true: "[", false: "{"}[l.low.inclusive] +
+			bareOrQuoted(l.low.text) + " TO ")
 		b.WriteString(bareOrQuoted(l.high.text) + map[bool]string{true: "]", false: "}"}[l.high.inclusive])
 	}
 }
@@ -285,7 +286,8 @@ func bareOrQuoted(text string) string {
 
 // Quote returns text as a quoted phrase for Parse.
 func Quote(text string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(text) + `"`
+	return `"` +
+		strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(text) + `"`
 }
 
 // isBareRune reports whether a character can appear unescaped at an offset in a word.

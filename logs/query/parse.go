@@ -189,7 +189,8 @@ func (p *parser) acceptNegation() bool {
 func (p *parser) parseOperand(field string) (*Node, error) {
 	for _, keyword := range []string{"AND", "OR"} {
 		if p.atKeyword(keyword) {
-			return nil, p.errorAt(p.pos, "want a term before %s; to search for this word, write it in lower case", keyword)
+			return nil, p.errorAt(p.pos,
+				"want a term before %s; to search for this word, write it in lower case", keyword)
 		}
 	}
 	start := p.pos
@@ -285,7 +286,8 @@ func (p *parser) parseFieldName() (name string, ok bool) {
 		name = p.readWord(":")
 	}
 	rest := p.text[p.pos:]
-	if !strings.HasPrefix(rest, ":") || strings.HasPrefix(rest, "://") || name == "" || name != star && hasWildcard(name) {
+	if !strings.HasPrefix(rest, ":") || strings.HasPrefix(rest, "://") || name == "" ||
+		name != star && hasWildcard(name) {
 		p.pos = start
 		return "", false
 	}

@@ -200,7 +200,8 @@ func (ph *phrase) matchesAt(text []byte, start, end int) bool {
 // otherwise. Any whitespace matches any other. The text may have more whitespace or backslashes
 // than the query, because both often change when a line is displayed.
 func skipSeparators(text []byte, pos int, separators string) int {
-	if next := pos + len(separators); next < len(text) && string(text[pos:next]) == separators && !mayRepeat(rune(text[next])) {
+	if next := pos + len(separators); next < len(text) && string(text[pos:next]) == separators &&
+		!mayRepeat(rune(text[next])) {
 		return next // the common case
 	}
 	for len(separators) > 0 {
@@ -213,7 +214,9 @@ func skipSeparators(text []byte, pos int, separators string) int {
 		pos += m
 		// After the last of a run in the query, skip the rest of the run in the text.
 		if next, _ := utf8.DecodeRuneInString(separators); mayRepeat(want) && !sameSeparator(want, next) {
-			pos = len(text) - len(bytes.TrimLeftFunc(text[pos:], func(r rune) bool { return sameSeparator(want, r) }))
+			pos = len(text) - len(bytes.TrimLeftFunc(text[pos:], func(r rune) bool {
+				return sameSeparator(want, r)
+			}))
 		}
 	}
 	return pos
@@ -240,7 +243,8 @@ func mayRepeat(r rune) bool { return r == '\\' || unicode.IsSpace(r) }
 
 // sameSeparator reports whether the character r of a text matches the separator want.
 func sameSeparator(want, r rune) bool {
-	return r == want || unicode.IsSpace(want) && unicode.IsSpace(r) || r >= utf8.RuneSelf && unicode.ToLower(r) == want
+	return r == want || unicode.IsSpace(want) && unicode.IsSpace(r) ||
+		r >= utf8.RuneSelf && unicode.ToLower(r) == want
 }
 
 // restFollows reports whether the words after the first occur in text from pos on, within the slop.

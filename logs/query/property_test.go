@@ -23,7 +23,9 @@ type queryCase struct {
 }
 
 var (
-	letters    = []string{"a", "b", "A", "i", "İ", "k", "\u212a", "é", "É", "한", "1", "5", "_", "\u0301", "pay", "Pay"}
+	letters = []string{
+		"a", "b", "A", "i", "İ", "k", "\u212a", "é", "É", "한", "1", "5", "_", "\u0301", "pay", "Pay",
+	}
 	separators = []string{" ", "-", "/", ".", "…"}
 	paths      = []string{"x", "y.z", "a name", "NOT"}
 	number     = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
@@ -34,7 +36,8 @@ func drawText(t *rapid.T, label string, maxParts int, from ...[]string) string {
 }
 
 func drawNumber(t *rapid.T) string {
-	return rapid.StringMatching(`-?(0|[1-9][0-9]{0,3}|9007199254740993)(\.[05]{1,3})?([eE][+-]?[0-9])?`).Draw(t, "number")
+	return rapid.StringMatching(
+		`-?(0|[1-9][0-9]{0,3}|9007199254740993)(\.[05]{1,3})?([eE][+-]?[0-9])?`).Draw(t, "number")
 }
 
 // naiveWords returns the words of a text in lower case. The characters in wildcards count as parts
@@ -69,7 +72,8 @@ func naivePhrase(pattern, text []string, slop int, wild bool) bool {
 		return true
 	}
 	for skip := 0; skip <= slop && skip < len(text); skip++ {
-		if naiveMatchWord([]rune(pattern[0]), []rune(text[skip]), wild) && naivePhrase(pattern[1:], text[skip+1:], slop-skip, wild) {
+		if naiveMatchWord([]rune(pattern[0]), []rune(text[skip]), wild) &&
+			naivePhrase(pattern[1:], text[skip+1:], slop-skip, wild) {
 			return true
 		}
 	}
@@ -99,7 +103,8 @@ func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
 	case line.Empty:
 		return false
 	case line.Number:
-		return naiveMatchWord([]rune(strings.Map(unicode.ToLower, pattern)), []rune(strings.ToLower(string(c.Plain))), wild)
+		return naiveMatchWord([]rune(strings.Map(unicode.ToLower, pattern)),
+			[]rune(strings.ToLower(string(c.Plain))), wild)
 	}
 	if wild && naiveFinds(pattern, slop, false, c) { // * and ? also match themselves
 		return true
@@ -110,7 +115,8 @@ func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
 		words, text = naiveWords(pattern, wildcards), naiveWords(string(c.Plain), "")
 	}
 	for i := range text {
-		if naiveMatchWord([]rune(words[0]), []rune(text[i]), wild) && naivePhrase(words[1:], text[i+1:], max(0, slop), wild) {
+		if naiveMatchWord([]rune(words[0]), []rune(text[i]), wild) &&
+			naivePhrase(words[1:], text[i+1:], max(0, slop), wild) {
 			return true
 		}
 	}
@@ -127,7 +133,8 @@ func drawFind(t *rapid.T) (text string, matches func(Cell) bool) {
 	}
 	word := drawText(t, "word", 2, letters) + drawText(t, "rest", 4, letters, []string{"-", "/", "."})
 	if rapid.Bool().Draw(t, "wild") {
-		word = rapid.SampledFrom([]string{"", "?", "*"}).Draw(t, "prefix") + word + rapid.SampledFrom([]string{"?", "*", "*b", "-*"}).Draw(t, "suffix")
+		word = rapid.SampledFrom([]string{"", "?", "*"}).Draw(t, "prefix") + word +
+			rapid.SampledFrom([]string{"?", "*", "*b", "-*"}).Draw(t, "suffix")
 	}
 	effective := word
 	if word[0] == '*' && strings.ContainsRune("-/.", rune(word[len(word)-2])) {
@@ -153,7 +160,8 @@ func drawTest(t *rapid.T) (text string, matches func(Cell) bool) {
 	case 1:
 		low, high := drawNumber(t), drawNumber(t)
 		return fmt.Sprintf("[%s TO %s}", low, high), func(c Cell) bool {
-			return number.Match(c.Plain) && rat(string(c.Plain)).Cmp(rat(low)) >= 0 && rat(string(c.Plain)).Cmp(rat(high)) < 0
+			return number.Match(c.Plain) && rat(string(c.Plain)).Cmp(rat(low)) >= 0 &&
+				rat(string(c.Plain)).Cmp(rat(high)) < 0
 		}
 	case 2:
 		low := "a" + drawText(t, "bound", 3, letters, separators)
@@ -182,15 +190,21 @@ func drawQuery(t *rapid.T, depth int) queryCase {
 			text = Quote(path) + ":" + text
 		}
 		return queryCase{text, func(row []Cell) bool {
-			return slices.ContainsFunc(row, func(c Cell) bool { return (path == "" || path == c.Path) && matches(c) })
+			return slices.ContainsFunc(row, func(c Cell) bool {
+				return (path == "" || path == c.Path) && matches(c)
+			})
 		}}
 	}
 	a, b := drawQuery(t, depth-1), drawQuery(t, depth-1)
 	switch op {
 	case 0:
-		return queryCase{"(" + a.text + ") (" + b.text + ")", func(row []Cell) bool { return a.matches(row) && b.matches(row) }}
+		return queryCase{"(" + a.text + ") (" + b.text + ")", func(row []Cell) bool {
+			return a.matches(row) && b.matches(row)
+		}}
 	case 1:
-		return queryCase{"(" + a.text + ") OR (" + b.text + ")", func(row []Cell) bool { return a.matches(row) || b.matches(row) }}
+		return queryCase{"(" + a.text + ") OR (" + b.text + ")", func(row []Cell) bool {
+			return a.matches(row) || b.matches(row)
+		}}
 	}
 	return queryCase{"NOT (" + a.text + ")", func(row []Cell) bool { return !a.matches(row) }}
 }
@@ -202,11 +216,14 @@ func drawRow(t *rapid.T, query string) (row []Cell) {
 		c := Cell{Path: path, Kind: line.Kind(rapid.IntRange(int(line.String), int(line.Empty)).Draw(t, "kind"))}
 		switch c.Kind {
 		case line.String:
-			c.Plain = []byte(drawText(t, "text", rapid.SampledFrom([]int{1, 3, 30}).Draw(t, "pieces"), letters, separators, strings.Split(query, `"`)))
+			c.Plain = []byte(drawText(t, "text", rapid.SampledFrom([]int{1, 3, 30}).Draw(t, "pieces"),
+				letters, separators, strings.Split(query, `"`)))
 		case line.Number:
 			c.Plain = []byte(drawNumber(t))
 		default:
-			c.Plain = []byte(map[line.Kind]string{line.True: "true", line.False: "false", line.Null: "null", line.Empty: "[]"}[c.Kind])
+			c.Plain = []byte(map[line.Kind]string{
+				line.True: "true", line.False: "false", line.Null: "null", line.Empty: "[]",
+			}[c.Kind])
 		}
 		row = append(row, c)
 	}
@@ -254,7 +271,8 @@ func checkWords(t rapid.TB, n *Node, row []Cell) {
 	}
 	for _, c := range row {
 		var present []uint32
-		for start, end := line.NextWord(c.Plain, 0); start < len(c.Plain); start, end = line.NextWord(c.Plain, end) {
+		for start, end := line.NextWord(c.Plain,
+			0); start < len(c.Plain); start, end = line.NextWord(c.Plain, end) {
 			present = append(present, line.Hash(c.Plain[start:end]))
 			Prefixes(c.Plain[start:end], func(prefix []byte) { present = append(present, line.Hash(prefix)) })
 		}
@@ -269,7 +287,8 @@ func checkWords(t rapid.TB, n *Node, row []Cell) {
 
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{
-		`level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`, `"a \"b\\"~2 OR -(c:[1 TO 5e3} "d e":IN [f, g* "h"])`,
+		`level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`,
+		`"a \"b\\"~2 OR -(c:[1 TO 5e3} "d e":IN [f, g* "h"])`,
 		`http://x/y?z a\:b:="C, d" *:* x:{* TO "TO"] --i`, "\u212a* \ufffd \x00é", `>=1 <b {a TO b} [* TO 1]`,
 	} {
 		f.Add(text)
@@ -283,7 +302,10 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		checkRoundTrip(t, q)
-		row := []Cell{{"a", line.String, []byte(text)}, {"b", line.Number, []byte("15.5e3")}, {"c", line.Null, []byte("null")}}
+		row := []Cell{
+			{"a", line.String, []byte(text)}, {"b", line.Number, []byte("15.5e3")},
+			{"c", line.Null, []byte("null")},
+		}
 		q.MatchRow(row)
 		checkWords(t, q.Root, row)
 	})

@@ -126,7 +126,9 @@ func (n *Node) match(row, named []Cell) bool {
 				return true
 			}
 		}
-		return slices.ContainsFunc(named, func(c Cell) bool { return n.Leaf.Path == c.Path && n.Leaf.Match(c.Kind, c.Plain) })
+		return slices.ContainsFunc(named, func(c Cell) bool {
+			return n.Leaf.Path == c.Path && n.Leaf.Match(c.Kind, c.Plain)
+		})
 	}
 	// An Or stops at the first match, and an And at the first mismatch.
 	for _, child := range n.Children {

@@ -34,7 +34,8 @@ func tree(n *Node) string {
 	for _, child := range n.Children {
 		children = append(children, tree(child))
 	}
-	return fmt.Sprintf("%s(%s)", map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(children, ", "))
+	return fmt.Sprintf("%s(%s)",
+		map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(children, ", "))
 }
 
 func TestGrammar(t *testing.T) {
@@ -64,7 +65,8 @@ func TestGrammar(t *testing.T) {
 		{`status:(200 OR 5* OR *) x:(y:1 -2)`, `and(or(status:200, status:5*, status:*), y:1, not(x:2))`},
 		{`http://host/a url:http://host/b c:10:30`, `and("http://host/a", url:"http://host/b", c:"10:30")`},
 		{`a: //b/* //c`, `and(a: //b/*, //c)`},
-		{`path:/transfers/{id}/capture items[0] a~2 x>5`, `and(path:"/transfers/{id}/capture", "items[0]", "a~2", "x>5")`},
+		{`path:/transfers/{id}/capture items[0] a~2 x>5`,
+			`and(path:"/transfers/{id}/capture", "items[0]", "a~2", "x>5")`},
 		{`10.0.0.5 conn-refused user@host Ärger 완료`, `and(10.0.0.5, conn-refused, user@host, ärger, 완료)`},
 
 		{`*pay p?y pay* *a* a\*b* \-x* /api/*`, `and(*pay, p?y, pay*, *a*, a\*b*, \-x*, /api/*)`},
@@ -74,11 +76,13 @@ func TestGrammar(t *testing.T) {
 
 		{`*:</ >"a b"`, `and(*:</, *:>"a b")`},
 		{"a \x00 b:\x00 c:IN [\x00]", "and(a, \"\x00\", b:\"\x00\", c:\"\x00\")"},
-		{`a:>1 b:>= 2 c:<-3 d:<=2026-03-01T00:00:00Z e:>*`, `and(a:>1, b:>=2, c:<"-3", d:<="2026-03-01T00:00:00Z", e:*)`},
+		{`a:>1 b:>= 2 c:<-3 d:<=2026-03-01T00:00:00Z e:>*`,
+			`and(a:>1, b:>=2, c:<"-3", d:<="2026-03-01T00:00:00Z", e:*)`},
 		{`a:[1 TO 5} b:{a TO "b c"] c:[* TO 5} d:{5 TO *] e:["TO" TO "*"]`,
 			`and(a:[1 TO 5}, b:{a TO "b c"], c:<5, d:>5, e:["TO" TO "*"])`},
 		{"\u1112\u1161\u11ab\u1100\u116e? IN [가 \u1100\u1161]", `and(한구?, IN [가 가])`},
-		{`a:IN [b, "c d" ,e* "f g"~3] b:IN[c] IN [d e] x:IN [y *]`, `and(a:IN [b "c d" e* "f g"~3], b:c, IN [d e], x:*)`},
+		{`a:IN [b, "c d" ,e* "f g"~3] b:IN[c] IN [d e] x:IN [y *]`,
+			`and(a:IN [b "c d" e* "f g"~3], b:c, IN [d e], x:*)`},
 	} {
 		q := mustParse(t, c.text)
 		if diff := cmp.Diff(c.want, tree(q.Root)); diff != "" {
@@ -133,7 +137,8 @@ func TestParseErrors(t *testing.T) {
 			t.Errorf("Parse(%.20q…) = %v, %v; want column %d: %s", c.text, q, err, c.column, c.want)
 		}
 	}
-	if _, err := Parse("NOT"); err.Error() != "column 4: unexpected end of the query; want a word or a quoted phrase" {
+	if _, err := Parse("NOT"); err.Error() !=
+		"column 4: unexpected end of the query; want a word or a quoted phrase" {
 		t.Errorf("Parse(NOT) = %v, want an unexpected end at column 4", err)
 	}
 }
@@ -161,19 +166,31 @@ func TestMatch(t *testing.T) {
 		query                 string
 		matching, nonMatching []string
 	}{
-		{`refused`, []string{`"refused"`, `"Connection REFUSED."`, `"a/refused"`}, []string{`"refuse"`, `"refuseds"`, `"refused_2"`, `"unrefused"`, `"refusedé"`, `"refusede` + "\u0301" + `"`, `""`, `[]`}},
-		{`"connection refused"`, []string{`"connection refused"`, `"x: (Connection ` + "\t" + ` refused) y"`, `"connection connection refused"`}, []string{`"connection-refused"`, `"connection was refused"`, `"refused connection"`, `"connection"`}},
+		{`refused`, []string{`"refused"`, `"Connection REFUSED."`, `"a/refused"`}, []string{
+			`"refuse"`, `"refuseds"`, `"refused_2"`, `"unrefused"`, `"refusedé"`,
+			`"refusede` + "\u0301" + `"`, `""`, `[]`,
+		}},
+		{`"connection refused"`,
+			[]string{`"connection refused"`, `"x: (Connection ` + "\t" + ` refused) y"`,
+				`"connection connection refused"`}, []string{
+				`"connection-refused"`, `"connection was refused"`, `"refused connection"`, `"connection"`,
+			}},
 		{`"a station"`, []string{`"a station"`}, []string{`"station"`}},
-		{`"connection refused"~0`, []string{`"connection refused"`, `"x: Connection  (refused) y"`, `"connection-refused"`}, []string{`"connection was refused"`}},
+		{`"connection refused"~0`, []string{`"connection refused"`, `"x: Connection  (refused) y"`,
+			`"connection-refused"`}, []string{`"connection was refused"`}},
 		{`conn-refused`, []string{`"conn-refused!"`}, []string{`"conn refused"`, `"connrefused"`, `"conn"`}},
-		{`"a b c"~2`, []string{`"a b c"`, `"a x b y c"`, `"a x y b c"`, `"a a b x x a b c"`}, []string{`"a x x b x c"`, `"c b a"`, `"a b"`}},
+		{`"a b c"~2`, []string{`"a b c"`, `"a x b y c"`, `"a x y b c"`, `"a a b x x a b c"`},
+			[]string{`"a x x b x c"`, `"c b a"`, `"a b"`}},
 		{`한국`, []string{`"한국"`, `"(한국)"`, `"한국어"`, `"한국2"`}, []string{`"남한국"`, `"한구"`}},
 		{`결제`, []string{`"결제가 실패했습니다"`, `"결제"`}, []string{`"미결제"`, `"결"`}},
 		{`"결제 실패"`, []string{`"결제가 실패했습니다"`}, []string{`"결제가 또 실패했습니다"`}},
 		{`하`, []string{`"하나"`, "\"\u1112\u1161\u1102\u1161\""}, []string{`"한"`, "\"\u1112\u1161\u11ab\""}},
-		{`한국`, []string{"\"\u1112\u1161\u11ab\u1100\u116e\u11a8.jpg\""}, []string{"\"\u1112\u1161\u11ab\u1100\u116e\""}},
-		{"\u1112\u1161\u11ab\u1100\u116e\u11a8", []string{`"한국"`, "\"\u1112\u1161\u11ab\u1100\u116e\u11a8\""}, []string{`"한"`}},
-		{"\"가 힣\"~1", []string{`"가 a 힣"`, "\"\u1100\u1161 a \u1112\u1175\u11c2\""}, []string{"\"\u1100\u1161 \u1112\u1175\""}},
+		{`한국`, []string{"\"\u1112\u1161\u11ab\u1100\u116e\u11a8.jpg\""},
+			[]string{"\"\u1112\u1161\u11ab\u1100\u116e\""}},
+		{"\u1112\u1161\u11ab\u1100\u116e\u11a8",
+			[]string{`"한국"`, "\"\u1112\u1161\u11ab\u1100\u116e\u11a8\""}, []string{`"한"`}},
+		{"\"가 힣\"~1", []string{`"가 a 힣"`, "\"\u1100\u1161 a \u1112\u1175\u11c2\""},
+			[]string{"\"\u1100\u1161 \u1112\u1175\""}},
 		{`IN [한* b]`, []string{"\"\u1112\u1161\u11ab\u1100\"", `"한국"`, `"b"`}, []string{`"하나"`}},
 		{`ärger`, []string{`"ÄRGER"`, `"viel Ärger"`}, []string{`"arger"`}},
 		{`İstanbul`, []string{`"İSTANBUL"`, `"istanbul"`, `"in İstanbul"`}, []string{`"ıstanbul"`}},
@@ -203,22 +220,33 @@ func TestMatch(t *testing.T) {
 		{`=200`, []string{`200`, `"200"`}, []string{`200.0`}},
 		{`=[]`, []string{`"[]"`}, []string{`[]`}},
 
-		{`>=500`, []string{`500`, `500.0`, `5e2`, `0.05E+4`, `1e400`, `"500"`, `"0500"`, `9007199254740993`}, []string{`499.999999999999999999999`, `-500`, `"500 ms"`, `"x"`, `""`, `true`, `null`, `[]`, `5e-999999999`}},
-		{`>9007199254740992`, []string{`9007199254740993`, `9007199254740992.1`, `1e1000000000000000000000`}, []string{`9007199254740992`, `9007199254740992.0`, `9007199254740991`}},
-		{`<1e999999999`, []string{`1`, `9e999999998`, `-1e999999999`, `0e9999999999`}, []string{`10e999999998`, `1.0e999999999`, `1e1000000000`}},
+		{`>=500`, []string{`500`, `500.0`, `5e2`, `0.05E+4`, `1e400`, `"500"`, `"0500"`,
+			`9007199254740993`}, []string{
+			`499.999999999999999999999`, `-500`, `"500 ms"`, `"x"`, `""`, `true`, `null`, `[]`, `5e-999999999`,
+		}},
+		{`>9007199254740992`,
+			[]string{`9007199254740993`, `9007199254740992.1`, `1e1000000000000000000000`},
+			[]string{`9007199254740992`, `9007199254740992.0`, `9007199254740991`}},
+		{`<1e999999999`, []string{`1`, `9e999999998`, `-1e999999999`, `0e9999999999`},
+			[]string{`10e999999998`, `1.0e999999999`, `1e1000000000`}},
 		{`<=-0.1`, []string{`-0.1`, `-1e-1`, `-0.10001`, `-1`}, []string{`-0.09999`, `0`, `-0`, `0.1`}},
-		{`[0 TO 0]`, []string{`0`, `-0`, `0.000`, `0e5`, `-0.0e-5`, `"0"`, `"-0"`}, []string{`1e-1000`, `"-"`, `"."`, `"0."`, `".0"`, `"0e"`, `"0e+"`, `"0x0"`, `"0.0.0"`, `" 0"`, `"+0"`}},
+		{`[0 TO 0]`, []string{`0`, `-0`, `0.000`, `0e5`, `-0.0e-5`, `"0"`, `"-0"`}, []string{
+			`1e-1000`, `"-"`, `"."`, `"0."`, `".0"`, `"0e"`, `"0e+"`, `"0x0"`, `"0.0.0"`, `" 0"`, `"+0"`,
+		}},
 		{`{1 TO 2]`, []string{`1.01`, `2`}, []string{`1`, `2.01`}},
 		{`[1 TO 2}`, []string{`1`, `1.99`}, []string{`0.99`, `2`}},
-		{`[12.34 TO 12.34]`, []string{`12.34`, `1.234e1`, `1234e-2`, `0.001234e4`}, []string{`12.3`, `12.345`, `12.33`}},
+		{`[12.34 TO 12.34]`, []string{`12.34`, `1.234e1`, `1234e-2`, `0.001234e4`},
+			[]string{`12.3`, `12.345`, `12.33`}},
 
-		{`>=2026-03-01T00:00:00Z`, []string{`"2026-03-01T00:00:00Z"`, `"2026-04"`, `"x"`}, []string{`"2026-02-28T23:59:59Z"`, `3000`, `true`}},
+		{`>=2026-03-01T00:00:00Z`, []string{`"2026-03-01T00:00:00Z"`, `"2026-04"`, `"x"`},
+			[]string{`"2026-02-28T23:59:59Z"`, `3000`, `true`}},
 		{`[2026 TO 2026-12-18}`, []string{`"2026"`, `"2026-12-17T23"`}, []string{`"2026-12-18"`, `"2025"`, `2026`}},
 		{`[-a TO 5}`, []string{`"0"`}, []string{`"5"`, `3`}},
 		{`{b TO d}`, []string{`"bb"`, `"c"`}, []string{`"b"`, `"d"`, `"a"`, `"C"`}},
 
 		{`IN [a, "b c" d* 5]`, []string{`"x a"`, `"b c"`, `"dd"`, `5`}, []string{`"b"`, `"c b"`, `"ad"`, `55`}},
-		{`IN [a b c d e f g h i "j k" l m* 5 n?]`, []string{`"x a"`, `"j j k"`, `"j l"`, `"mm"`, `5`, `"no"`}, []string{`"j"`, `"k j"`, `"xm"`, `55`, `""`}},
+		{`IN [a b c d e f g h i "j k" l m* 5 n?]`, []string{`"x a"`, `"j j k"`, `"j l"`, `"mm"`,
+			`5`, `"no"`}, []string{`"j"`, `"k j"`, `"xm"`, `55`, `""`}},
 	} {
 		q := mustParse(t, c.query)
 		for want, values := range map[bool][]string{true: c.matching, false: c.nonMatching} {
@@ -330,7 +358,8 @@ func TestWordsOfHangul(t *testing.T) {
 	hash := func(word string) uint32 { return line.Hash([]byte(word)) }
 	letters := decomposeHangul("결제")
 	leaf := mustParse(t, `"pay 결제"`).Root.Leaf
-	if diff := cmp.Diff([][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(letters)}}, leaf.Words(true)); diff != "" {
+	if diff := cmp.Diff([][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(letters)}},
+		leaf.Words(true)); diff != "" {
 		t.Errorf("Words(true) (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff([][]uint32{{hash("pay")}}, leaf.Words(false)); diff != "" {
@@ -347,7 +376,8 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 	size := testsize.Fewer(1 << 17)
 	longWord, manyWords := []byte(strings.Repeat("a", size)), []byte(strings.Repeat("a ", size/2))
 	for _, text := range []string{
-		strings.Repeat("a", 30_000), strings.Repeat("a", 10_000) + "c" + strings.Repeat("a", 10_000), "*" + strings.Repeat("a", 90) + "b*a", "*" + strings.Repeat("?", 97) + "b",
+		strings.Repeat("a", 30_000), strings.Repeat("a", 10_000) + "c" + strings.Repeat("a", 10_000),
+		"*" + strings.Repeat("a", 90) + "b*a", "*" + strings.Repeat("?", 97) + "b",
 		`"` + strings.Repeat("a ", MaxPhraseWords-1) + `b"~100`, "IN [" + strings.Repeat("a-b ", 50) + "]",
 	} {
 		q := mustParse(t, text)
@@ -360,7 +390,8 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 		t.Errorf("Match() made %v allocations to remove color codes, want at most 1", copies)
 	}
 	digits := append([]byte("1."), bytes.Repeat([]byte("0"), size)...)
-	if !mustParse(t, "[1 TO 1]").Root.Leaf.Match(line.Number, digits) || mustParse(t, "{1 TO 2]").Root.Leaf.Match(line.Number, digits) {
+	if !mustParse(t, "[1 TO 1]").Root.Leaf.Match(line.Number, digits) ||
+		mustParse(t, "{1 TO 2]").Root.Leaf.Match(line.Number, digits) {
 		t.Error("1.000… must match [1 TO 1] and not {1 TO 2]")
 	}
 }
@@ -369,12 +400,21 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 func TestPastedTextFindsItsLine(t *testing.T) {
 	isField := func(name string) bool { return name == "level" || name == "msg" }
 	for text, pieces := range map[string][]string{
-		`Error: connect ECONNREFUSED 127.0.0.1:5432 at /api/users/17?page=2`:                {"127.0.0.1:5432", "Error: connect ECONNREFUSED", "Error:", ":5432", "/api/users/17?page=2", "users/17?page=2", "?page=2", "5432 at /api/"},
-		`2026-12-21 10:00:07,123 [main] ERROR Foo - it said "no`:                            {"10:00:07,123", "2026-12-21 10:00:07", "[main]", "[main] ERROR Foo - it", `said "no`, `"no`, " - "},
-		`kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route = 0x0 => ok`:      {"kernel[0]:", "kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route", "<0>", "(0x0)::listenerCallback", "route = 0x0 => ok", "=", "=> ok", "(0x0"},
-		`open C:\Windows\new\temp.dll failed, see \\server\share\*.log`:                     {`C:\Windows\new\temp.dll`, `"C:\Windows\new\temp.dll failed"`, `\new\`, `\\server\share`, `C:\`, `\share\`},
-		`<tags><id>17</id></tags> -> {"a":[1,2]} sshd(pam_unix)[19939]: x:=5 --verbose ***`: {"<tags>", "<id>17</id>", "</id>", "-> ", `{"a":[1,2]}`, "sshd(pam_unix)[19939]:", "pam_unix)[19939]: x:=5", "***", "--verbose", "[1,2]", "<id>17 <tags>"},
-		`GET http://h.kr/a?b=c&d=*&e=(f) 5" disk level:7 a) b`:                              {"http://h.kr/a?b=c&d=*&e=(f)", `5" disk`, "//h.kr/a", "a) b", "&e=(f) "},
+		`Error: connect ECONNREFUSED 127.0.0.1:5432 at /api/users/17?page=2`: {"127.0.0.1:5432",
+			"Error: connect ECONNREFUSED", "Error:", ":5432", "/api/users/17?page=2",
+			"users/17?page=2", "?page=2", "5432 at /api/"},
+		`2026-12-21 10:00:07,123 [main] ERROR Foo - it said "no`: {"10:00:07,123",
+			"2026-12-21 10:00:07", "[main]", "[main] ERROR Foo - it", `said "no`, `"no`, " - "},
+		`kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route = 0x0 => ok`: {"kernel[0]:",
+			"kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route", "<0>",
+			"(0x0)::listenerCallback", "route = 0x0 => ok", "=", "=> ok", "(0x0"},
+		`open C:\Windows\new\temp.dll failed, see \\server\share\*.log`: {`C:\Windows\new\temp.dll`,
+			`"C:\Windows\new\temp.dll failed"`, `\new\`, `\\server\share`, `C:\`, `\share\`},
+		`<tags><id>17</id></tags> -> {"a":[1,2]} sshd(pam_unix)[19939]: x:=5 --verbose ***`: {"<tags>",
+			"<id>17</id>", "</id>", "-> ", `{"a":[1,2]}`, "sshd(pam_unix)[19939]:",
+			"pam_unix)[19939]: x:=5", "***", "--verbose", "[1,2]", "<id>17 <tags>"},
+		`GET http://h.kr/a?b=c&d=*&e=(f) 5" disk level:7 a) b`: {"http://h.kr/a?b=c&d=*&e=(f)",
+			`5" disk`, "//h.kr/a", "a) b", "&e=(f) "},
 	} {
 		for _, piece := range pieces {
 			q, err := Read(piece, isField)
@@ -436,12 +476,17 @@ func TestExplainAndSuggest(t *testing.T) {
 		suggestions     []string
 	}{
 		{`level:err`, `the text "err" in the field level`, []string{`level:*err*`, `err`, `*err*`}},
-		{`rc -5`, `the text "rc" in any field, and not (the text "5" in any field)`, []string{`"rc -5"`, `"rc -5"~0`, `*rc* NOT 5`, `rc`}},
-		{`a-b "c d"~2`, `the text "a-b" in any field, and the words of "c d", with at most 2 other words between them, in any field`, nil},
+		{`rc -5`, `the text "rc" in any field, and not (the text "5" in any field)`,
+			[]string{`"rc -5"`, `"rc -5"~0`, `*rc* NOT 5`, `rc`}},
+		{`a-b "c d"~2`,
+			`the text "a-b" in any field, and the words of "c d", with at most 2 other words between them, in any field`, nil},
 		{`x:="A" OR y:>5 OR p* OR ~"e+" OR z:*`,
 			`exactly "A" in the field x, or a value >5 in the field y, or the pattern p* in any field, or the regular expression e+ in any field, or any value in the field z`, nil},
 		{`conn refused`, `the text "conn" in any field, and the text "refused" in any field`,
-			[]string{`"conn refused"`, `"conn refused"~0`, `*conn* refused`, `conn *refused*`, `*conn* *refused*`, `refused`, `conn`, `conn OR refused`}},
+			[]string{
+				`"conn refused"`, `"conn refused"~0`, `*conn* refused`, `conn *refused*`,
+				`*conn* *refused*`, `refused`, `conn`, `conn OR refused`,
+			}},
 	} {
 		q := mustParse(t, c.text)
 		if diff := cmp.Diff(c.explained, q.Explain()); diff != "" {

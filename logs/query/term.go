@@ -37,7 +37,9 @@ func (p *parser) parseTerm(l *Leaf) (err error) {
 // atBracketedWord reports whether the brackets that start here contain a single word, as in [main].
 // A range has several.
 func (p *parser) atBracketedWord() bool {
-	end := strings.IndexFunc(p.text[p.pos:], func(r rune) bool { return r == ']' || r == '}' || unicode.IsSpace(r) })
+	end := strings.IndexFunc(p.text[p.pos:], func(r rune) bool {
+		return r == ']' || r == '}' || unicode.IsSpace(r)
+	})
 	return end > 0 && !unicode.IsSpace(rune(p.text[p.pos+end]))
 }
 
@@ -123,11 +125,13 @@ func (p *parser) checkPhrase(start int, ph *phrase) error {
 	case ph.text == "":
 		return p.errorAt(start, `empty search term; want a word, or ="" to match an empty value`)
 	case n > MaxPhraseWords:
-		return p.errorAt(start, "a phrase may have at most %d words, but this phrase has %d", MaxPhraseWords, n)
+		return p.errorAt(start, "a phrase may have at most %d words, but this phrase has %d",
+			MaxPhraseWords, n)
 	}
 	for _, w := range ph.words {
 		if strings.Count(w.pattern, star) > MaxWildcards {
-			return p.errorAt(start, "a word may have at most %d * wildcards; quote it to search for * itself", MaxWildcards)
+			return p.errorAt(start,
+				"a word may have at most %d * wildcards; quote it to search for * itself", MaxWildcards)
 		}
 		if hasWildcard(w.pattern) && len(w.pattern) > MaxPatternBytes {
 			return p.errorAt(start,

@@ -51,14 +51,18 @@ func newWord(pattern string) word {
 	if part == "" {
 		return word{pattern: pattern, isPrefix: matchesAsPrefix(pattern), gap: -1}
 	}
-	return word{pattern, matchesAsPrefix(pattern), [2]byteProbe{newByteProbe(part[0]), newByteProbe(part[len(part)-1])}, len(part) - 1}
+	return word{
+		pattern, matchesAsPrefix(pattern),
+		[2]byteProbe{newByteProbe(part[0]), newByteProbe(part[len(part)-1])}, len(part) - 1,
+	}
 }
 
 // hasOtherEncodings reports whether a character of a pattern can match different bytes in a text,
 // other than an ASCII letter in the other case. This includes i and k, which are the lower case of
 // İ and of the Kelvin sign.
 func hasOtherEncodings(r rune) bool {
-	return r == utf8.RuneError /* a wildcard */ || r == 'i' || r == 'k' || r >= utf8.RuneSelf && unicode.SimpleFold(r) != r
+	return r == utf8.RuneError /* a wildcard */ || r == 'i' || r == 'k' ||
+		r >= utf8.RuneSelf && unicode.SimpleFold(r) != r
 }
 
 // next returns the range of the first matching word at or after pos. start is len(text) if there is

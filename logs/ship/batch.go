@@ -129,7 +129,8 @@ func (b *batch) readBody(r *http.Request) error {
 	case limited.err != nil:
 		return limited.err
 	case err != nil:
-		return serve.Problem(http.StatusBadRequest, "body-damaged", "cannot decompress the request body").Because(err)
+		return serve.Problem(http.StatusBadRequest, "body-damaged",
+			"cannot decompress the request body").Because(err)
 	}
 	return nil
 }

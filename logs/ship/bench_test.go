@@ -32,14 +32,22 @@ func BenchmarkReceive(b *testing.B) {
 	for name, body := range map[string]string{
 		"/ingest":           strings.Repeat(sampleLine, 2000),
 		"/ingest?label=a=b": strings.Repeat(sampleLine, 2000),
-		"/ingest?log4j":     strings.Repeat("2026-12-18 01:25:53,123 INFO [main] c.e.Till: captured the hold for order 17\n", 2000),
-		"/ingest?timed":     strings.Repeat("[2026-12-18 01:25:53] captured the hold for order 17 at the station\n", 2000),
-		"/ingest?untimed":   strings.Repeat("captured the hold for order 17 after 12.873 ms, from 10.3.7.19\n", 2000),
-		"/ingest?cri":       strings.Repeat("2026-12-18T01:25:53.123456789Z stdout F "+sampleLine, 2000),
-		"/ingest?array":     "[" + strings.Repeat(doc+",", 2000) + "]",
-		"/_bulk":            strings.Repeat(`{"create":{"_index":"app"}}`+"\n"+sampleLine, 2000),
-		"/v1/logs":          `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.TrimSuffix(strings.Repeat(`{"timeUnixNano":"1734485153123456789","severityNumber":9,"body":{"stringValue":"captured the hold"},"attributes":[{"key":"user","value":{"stringValue":"u104233"}}]},`, 2000), ",") + `]}]}]}`,
-		"/loki/api/v1/push": `{"streams":[{"stream":{"app":"pay"},"values":[` + strings.TrimSuffix(strings.Repeat(`["1734485153123456789",`+string(record.AppendString(nil, doc))+`],`, 2000), ",") + `]}]}`,
+		"/ingest?log4j": strings.Repeat(
+			"2026-12-18 01:25:53,123 INFO [main] c.e.Till: captured the hold for order 17\n", 2000),
+		"/ingest?timed": strings.Repeat(
+			"[2026-12-18 01:25:53] captured the hold for order 17 at the station\n", 2000),
+		"/ingest?untimed": strings.Repeat(
+			"captured the hold for order 17 after 12.873 ms, from 10.3.7.19\n", 2000),
+		"/ingest?cri":   strings.Repeat("2026-12-18T01:25:53.123456789Z stdout F "+sampleLine, 2000),
+		"/ingest?array": "[" + strings.Repeat(doc+",", 2000) + "]",
+		"/_bulk":        strings.Repeat(`{"create":{"_index":"app"}}`+"\n"+sampleLine, 2000),
+		"/v1/logs": `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` +
+			strings.TrimSuffix(
+				strings.Repeat(
+					`{"timeUnixNano":"1734485153123456789","severityNumber":9,"body":{"stringValue":"captured the hold"},"attributes":[{"key":"user","value":{"stringValue":"u104233"}}]},`, 2000), ",") + `]}]}]}`,
+		"/loki/api/v1/push": `{"streams":[{"stream":{"app":"pay"},"values":[` +
+			strings.TrimSuffix(strings.Repeat(`["1734485153123456789",`+
+				string(record.AppendString(nil, doc))+`],`, 2000), ",") + `]}]}`,
 	} {
 		b.Run(name, func(b *testing.B) {
 			s := newHandler(b, discardStore{}, Keys{}, "", io.Discard)

@@ -261,7 +261,8 @@ func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *bat
 	}
 	err = b.addDocument(bytes.TrimSpace(body), a.metadata(), a.lineID())
 	if err != nil {
-		return writeElasticError(w, http.StatusBadRequest, elasticErrorTypes[http.StatusBadRequest], err.Error())
+		return writeElasticError(w, http.StatusBadRequest,
+			elasticErrorTypes[http.StatusBadRequest], err.Error())
 	}
 	appended, err := h.storeBatch(r, b, "")
 	if err != nil {

@@ -97,7 +97,8 @@ what
 		reply := c.Post(test.path, test.body, "Content-Type", "application/x-ndjson").Want(200)
 		reply.Body = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(reply.Body, "{")
 		// In the table, R" abbreviates the status and error type of a rejected item.
-		want := strings.ReplaceAll(test.response, `R"`, `"status":400,"error":{"type":"document_parsing_exception","reason":"`)
+		want := strings.ReplaceAll(test.response, `R"`,
+			`"status":400,"error":{"type":"document_parsing_exception","reason":"`)
 		reply.WantBody(want).WantHeader("X-Elastic-Product", "Elasticsearch")
 		m.wantLines(t, test.lines...)
 	}
@@ -130,7 +131,9 @@ func TestSingleDocumentRoutes(t *testing.T) {
 func TestBulkBackpressure(t *testing.T) {
 	c, m := newTestService(t)
 	const body = "{\"create\":{}}\n{\"a\":1}\n"
-	for err, status := range map[error]int{store.ErrBusy: 429, store.ErrDiskFull: 507, store.ErrStopped: 503, store.ErrTooLarge: 413} {
+	for err, status := range map[error]int{
+		store.ErrBusy: 429, store.ErrDiskFull: 507, store.ErrStopped: 503, store.ErrTooLarge: 413,
+	} {
 		m.err = err
 		reply := c.Post("/_bulk", body, "User-Agent", "Vector/0.1").Want(status).WantText(`{"error":{"type":"`)
 		wantRetry := status != 413
@@ -156,7 +159,8 @@ func TestElasticHandshakeResponses(t *testing.T) {
 			"application/vnd.elasticsearch+json; compatible-with=9,text/plain",
 			"application/vnd.elasticsearch+json;compatible-with=9",
 		},
-		{"application/vnd.elasticsearch+json;compatible-with=8", "application/vnd.elasticsearch+json;compatible-with=8"}, {"*/*", "application/json"},
+		{"application/vnd.elasticsearch+json;compatible-with=8",
+			"application/vnd.elasticsearch+json;compatible-with=8"}, {"*/*", "application/json"},
 	} {
 		c.Post("/_all/_refresh", "", "Accept", test.accept).
 			WantBody(elasticShards).WantHeader("Content-Type", test.want)

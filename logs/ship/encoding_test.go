@@ -63,11 +63,14 @@ func TestCharsets(t *testing.T) {
 		post("/app/_doc", contentType, object, false)
 		post("/app/_bulk", contentType, "{\"index\":{}}\n"+object+"\n", false)
 		post("/loki/api/v1/push", contentType, `{"streams":[{"values":[["1","`+test.text+`"]]}]}`, false)
-		post("/v1/logs", contentType, `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"`+test.text+`"}}]}]}]}`, true)
+		post("/v1/logs", contentType,
+			`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"`+test.text+`"}}]}]}]}`, true)
 		if test.charset != "" {
 			continue
 		}
-		post("/v1/logs", "application/x-protobuf", string(protoMessage(1, protoMessage(2, protoMessage(2, protoMessage(5, protoMessage(1, test.text)))))), true)
+		post("/v1/logs", "application/x-protobuf",
+			string(protoMessage(1,
+				protoMessage(2, protoMessage(2, protoMessage(5, protoMessage(1, test.text)))))), true)
 		logged.Reset()
 		storeMessages := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
 		testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}))

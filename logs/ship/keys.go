@@ -26,7 +26,8 @@ func ParseKeys(list string) (Keys, error) {
 			continue
 		}
 		if len(key) < minKeyBytes {
-			return Keys{}, fmt.Errorf("INGEST_KEYS: key %d has %d bytes; want at least %d", i+1, len(key), minKeyBytes)
+			return Keys{}, fmt.Errorf("INGEST_KEYS: key %d has %d bytes; want at least %d",
+				i+1, len(key), minKeyBytes)
 		}
 		k.sums = append(k.sums, sha256.Sum256([]byte(key)))
 	}

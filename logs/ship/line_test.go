@@ -47,7 +47,8 @@ func TestTextLinesAreParsedOnEveryRoute(t *testing.T) {
 		{
 			"Docker",
 			"/ingest",
-			`{"log":"{\"level\":50}\n","stream":"stdout","time":"2026-12-21T11:00:09.5Z"}` + "\n" + `{"log":"x","other":1}`,
+			`{"log":"{\"level\":50}\n","stream":"stdout","time":"2026-12-21T11:00:09.5Z"}` + "\n" +
+				`{"log":"x","other":1}`,
 			[]string{
 				`{"time":"2026-12-21T11:00:09.5Z","level":50,"stream":"stdout"}`,
 				`{"log":"x","other":1}`,

@@ -139,7 +139,8 @@ func FuzzLoki(f *testing.F) {
 		isObject := b.isObject(document)
 		err = b.addDocument(document, bulkAction{index: name}.metadata(), "")
 		if isObject != (err == nil) {
-			t.Errorf("addDocument(%q) = %v, but isObject = %t; want an error only for a non-object", document, err, isObject)
+			t.Errorf("addDocument(%q) = %v, but isObject = %t; want an error only for a non-object",
+				document, err, isObject)
 		}
 	})
 }

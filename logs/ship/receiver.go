@@ -57,7 +57,12 @@ type Receiver struct {
 }
 
 func newReceiver(storeMessages StoreFunc, logger *slog.Logger) *Receiver {
-	r := &Receiver{storeMessages: storeMessages, logger: logger, writerDone: make(chan struct{}), connections: map[net.Conn]bool{}}
+	r := &Receiver{
+		storeMessages: storeMessages,
+		logger:        logger,
+		writerDone:    make(chan struct{}),
+		connections:   map[net.Conn]bool{},
+	}
 	r.changed.L = &r.mu
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
@@ -184,7 +189,8 @@ func (r *Receiver) readConnection(c net.Conn) {
 		}
 		if err != nil {
 			if err != io.EOF && !errors.Is(err, net.ErrClosed) {
-				r.logger.Warn("syslog: connection closed with an error", "from", c.RemoteAddr().String(), "error", err)
+				r.logger.Warn("syslog: connection closed with an error", "from",
+					c.RemoteAddr().String(), "error", err)
 			}
 			return
 		}

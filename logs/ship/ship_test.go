@@ -93,7 +93,8 @@ func (m *memoryStore) wantLines(t testing.TB, want ...string) {
 func newHandler(t testing.TB, dest Store, keys Keys, authURL string, logged io.Writer) http.Handler {
 	t.Helper()
 	getenv := serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] })
-	handler, err := serve.New(t.Context(), getenv, logged, serve.Service{Name: "logs", Routes: Routes(dest, keys, nil)})
+	handler, err := serve.New(t.Context(), getenv, logged,
+		serve.Service{Name: "logs", Routes: Routes(dest, keys, nil)})
 	testcheck.NoError(t, err)
 	return handler
 }
@@ -261,7 +262,8 @@ func TestEdgeCaseLines(t *testing.T) {
 			"",
 		},
 	} {
-		c.Post("/ingest", "{\"first\":1}\n"+test.raw+"\n{\"a\":[\"another type\"]}\n").Want(200).WantText(test.reason)
+		c.Post("/ingest", "{\"first\":1}\n"+test.raw+"\n{\"a\":[\"another type\"]}\n").Want(200).
+			WantText(test.reason)
 		want := []string{`{"first":1}`, test.stored, `{"a":["another type"]}`}
 		if test.stored == "" {
 			want = slices.Delete(want, 1, 2)
@@ -392,7 +394,10 @@ func TestIngestKeys(t *testing.T) {
 }
 
 func FuzzIngest(f *testing.F) {
-	for _, seed := range []string{"a,time,\n\"x\n\"\"\",2026-12-21T10:00:00Z,2,3\n,\n", "{\"a\":1}\n{\"b\":\"\xff\"}", `[{"a":1},{"b":[{}]},3]`, "{\n\"a\":\"}\"}{}", `]]}{"`, "[[[{}"} {
+	for _, seed := range []string{
+		"a,time,\n\"x\n\"\"\",2026-12-21T10:00:00Z,2,3\n,\n", "{\"a\":1}\n{\"b\":\"\xff\"}",
+		`[{"a":1},{"b":[{}]},3]`, "{\n\"a\":\"}\"}{}", `]]}{"`, "[[[{}",
+	} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -403,14 +408,16 @@ func FuzzIngest(f *testing.F) {
 			b.addEvents(slices.Clone(body))
 		}
 		if b.lines != len(b.entries)+b.rejected {
-			t.Errorf("counted %d lines, want the sum of %d entries and %d rejections", b.lines, len(b.entries), b.rejected)
+			t.Errorf("counted %d lines, want the sum of %d entries and %d rejections",
+				b.lines, len(b.entries), b.rejected)
 		}
 		for _, e := range b.entries {
 			if !json.Valid(e.Line) || !utf8.Valid(e.Line) || e.Line[0] != '{' || bytes.ContainsRune(e.Line, '\n') {
 				t.Errorf("stored %q, want a JSON object in UTF-8 on one line", e.Line)
 			}
 		}
-		if object := bytes.TrimSpace(body); b.isObject(object) && !bytes.Contains(object, []byte("\n")) && b.rejected > 0 {
+		if object := bytes.TrimSpace(body); b.isObject(object) &&
+			!bytes.Contains(object, []byte("\n")) && b.rejected > 0 {
 			t.Errorf("the valid object %q was rejected, want it to be accepted", body)
 		}
 	})

@@ -52,7 +52,8 @@ func (b *batch) syslogEvent(m Message) record.Event {
 	header, ns, text := format.Syslog(message, line.Clock{Zone: time.Local, Now: b.now})
 	text = bytes.ReplaceAll(text, []byte("#033["), []byte("\x1b[")) // a color code from rsyslog
 	event := record.Event{Time: ns, Text: text}
-	if textLevel := line.LevelInMessage(text); format.Level(header) == line.DefaultSyslogLevel && textLevel != "info" {
+	if textLevel := line.LevelInMessage(text); format.Level(header) == line.DefaultSyslogLevel &&
+		textLevel != "info" {
 		event.Level = textLevel
 	}
 	hasHost := false

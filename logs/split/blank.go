@@ -35,7 +35,9 @@ func (view *BlockView) blankLine(s *shape) []byte {
 }
 
 // matchShapes returns the candidates that match a term from query.Shape.
-func (view *BlockView) matchShapes(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
+func (view *BlockView) matchShapes(
+	ctx context.Context, leaf *query.Leaf, candidates lineSet,
+) (matched lineSet, err error) {
 	if err := view.load(ctx, []int{partShapes}); err != nil {
 		return matched, err
 	}

@@ -156,7 +156,10 @@ type Builder struct {
 
 // NewBuilder returns an empty Builder.
 func NewBuilder() *Builder {
-	b := &Builder{shapes: map[uint64]*knownShape{}, wholeLineShape: knownShape{fields: []field{{"", wholeLine}}}}
+	b := &Builder{
+		shapes:         map[uint64]*knownShape{},
+		wholeLineShape: knownShape{fields: []field{{"", wholeLine}}},
+	}
 	b.wholeLineShape.segments = &values{ends: []uint32{0, 0}}
 	b.startBlock()
 	return b
@@ -209,7 +212,9 @@ func (b *Builder) AddAt(writer, number uint64, raw []byte, lineTime int64) error
 
 // add scans a line, and appends its scalars to the columns of the open block. timeOf returns the
 // line's time from its cells and possible timestamps.
-func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell, []line.TimeCell) int64) error {
+func (b *Builder) add(
+	writer, number uint64, raw []byte, timeOf func([]line.Cell, []line.TimeCell) int64,
+) error {
 	cells, err := line.Scan(raw, b.scanned[:0])
 	b.scanned = cells
 	if err != nil {
@@ -260,7 +265,9 @@ func (b *Builder) add(writer, number uint64, raw []byte, timeOf func([]line.Cell
 }
 
 // TimeOf returns the time in a line, or arrival if there is none or it is too far in the future.
-func TimeOf(raw []byte, cells []line.Cell, stamps []line.TimeCell, arrival int64) (lineTime int64, timed bool) {
+func TimeOf(
+	raw []byte, cells []line.Cell, stamps []line.TimeCell, arrival int64,
+) (lineTime int64, timed bool) {
 	ns, ok := line.Clock{Now: arrival}.LineTime(raw, cells, stamps)
 	if !ok || line.IsTooFarAhead(ns, arrival) {
 		return arrival, ok

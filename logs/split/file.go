@@ -49,7 +49,11 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 		tokens[i] = b.tokens
 	}
 	data = append(make([]byte, 0, size+size/4), magic...)
-	out := Split{Blocks: make([]Block, len(blocks)), lexiconSections: map[string]section{}, withPrefixes: true}
+	out := Split{
+		Blocks:          make([]Block, len(blocks)),
+		lexiconSections: map[string]section{},
+		withPrefixes:    true,
+	}
 	for _, path := range slices.Sorted(maps.Keys(blocks[0].templates)) {
 		start := len(data)
 		t := blocks[0].templates[path]
@@ -83,7 +87,8 @@ func Read(tail []byte) (*Split, error) {
 	length := int(binary.LittleEndian.Uint32(tail[len(tail)-4:]))
 	tail = tail[:len(tail)-4]
 	if length > len(tail) {
-		return nil, fmt.Errorf("%w: the footer has %d bytes, but only %d are present", ErrDamaged, length, len(tail))
+		return nil, fmt.Errorf("%w: the footer has %d bytes, but only %d are present",
+			ErrDamaged, length, len(tail))
 	}
 	data, err := verifyChecksum(tail[len(tail)-length:])
 	if err != nil {
@@ -301,7 +306,9 @@ const lexiconCacheBytes = 8 << 20
 // OpenBytes opens a split that is completely in memory. It fails if the footer is damaged.
 func OpenBytes(data []byte) (*File, error) {
 	s, err := Read(data)
-	return &File{s, Source{Get: getFrom(data), Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)}}, err
+	return &File{
+		s, Source{Get: getFrom(data), Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)},
+	}, err
 }
 
 // Verify checks all checksums of a complete split file.

@@ -25,7 +25,8 @@ type Row struct {
 
 // Compare returns -1, 0 or 1 if r sorts before, equal to or after o.
 func (r *Row) Compare(o *Row) int {
-	return cmp.Or(cmp.Compare(r.Time, o.Time), cmp.Compare(r.Writer, o.Writer), cmp.Compare(r.Number, o.Number))
+	return cmp.Or(cmp.Compare(r.Time, o.Time), cmp.Compare(r.Writer, o.Writer),
+		cmp.Compare(r.Number, o.Number))
 }
 
 // Find returns the matching lines of the granules in a bit mask, in block order. Set prefetch if
@@ -45,13 +46,17 @@ func (view *BlockView) Find(ctx context.Context, q *Filter, granules uint8, pref
 			runStart += view.Runs[run].Lines
 			run++
 		}
-		rows = append(rows, Row{view.content.times[i], view.Runs[run].Writer, view.Runs[run].First + uint64(i-runStart), view, i})
+		rows = append(rows, Row{
+			view.content.times[i], view.Runs[run].Writer, view.Runs[run].First + uint64(i-runStart), view, i,
+		})
 	})
 	return rows, nil
 }
 
 // matchingLines is like Find, but returns the matches as a bit set.
-func (view *BlockView) matchingLines(ctx context.Context, q *Filter, granules uint8, prefetch bool) (lineSet, error) {
+func (view *BlockView) matchingLines(
+	ctx context.Context, q *Filter, granules uint8, prefetch bool,
+) (lineSet, error) {
 	if prefetch && view.source != nil && view.source.Gap >= networkGap {
 		if err := view.loadAll(ctx); err != nil { // one request for the entire block
 			return lineSet{}, err
@@ -111,7 +116,9 @@ func (view *BlockView) HasField(ctx context.Context, q *Filter, path string) (bo
 
 // Each calls visit with every line of the block, along with its writer, number and time. raw is
 // valid only until visit returns.
-func (view *BlockView) Each(ctx context.Context, visit func(writer, number uint64, raw []byte, t int64) error) error {
+func (view *BlockView) Each(
+	ctx context.Context, visit func(writer, number uint64, raw []byte, t int64) error,
+) error {
 	if err := view.loadAll(ctx); err != nil {
 		return err
 	}
@@ -131,7 +138,9 @@ func (view *BlockView) Each(ctx context.Context, visit func(writer, number uint6
 
 // Has reports whether the block contains any of a writer's lines with numbers in [first, end).
 func (b *Block) Has(writer, first, end uint64) bool {
-	return slices.ContainsFunc(b.Runs, func(r Run) bool { return r.Writer == writer && r.First < end && first < r.First+uint64(r.Lines) })
+	return slices.ContainsFunc(b.Runs, func(r Run) bool {
+		return r.Writer == writer && r.First < end && first < r.First+uint64(r.Lines)
+	})
 }
 
 // Fields calls visit with the path, kind and number of values of each column. The kinds are

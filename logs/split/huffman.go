@@ -13,7 +13,8 @@ type huffmanCode struct {
 	order   []uint32                // symbols by length, then by number
 	first   [maxCodeBits + 2]uint64 // by length, the code of the first symbol
 	index   [maxCodeBits + 2]int    // by length, the position of that symbol in order
-	table   []uint32                // maps the next tableBits bits to symbol<<6 | length, or to 0 for a longer code
+	// Maps the next tableBits bits to symbol<<6 | length, or to 0 for a longer code.
+	table []uint32
 }
 
 const tableBits = 13

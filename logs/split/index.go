@@ -161,7 +161,9 @@ func (r *bitReader) granules() uint8 {
 // findPage returns the number of the only page that can contain a hash, and its offset from the
 // first page. It returns -1 if the hash precedes all pages.
 func findPage(pages []page, hash uint32) (i int, offset int64) {
-	i, found := slices.BinarySearchFunc(pages, hash, func(p page, hash uint32) int { return cmp.Compare(p.first, hash) })
+	i, found := slices.BinarySearchFunc(pages, hash, func(p page, hash uint32) int {
+		return cmp.Compare(p.first, hash)
+	})
 	if !found {
 		i--
 	}

@@ -109,7 +109,11 @@ func (r *reader) ints(n int) *ints {
 	if encoding == asVarints {
 		return r.varints(n)
 	}
-	l := &ints{n: n, isDifferences: encoding == asDifferences, groups: make([]intGroup, 0, (n+intsPerGroup-1)/intsPerGroup)}
+	l := &ints{
+		n:             n,
+		isDifferences: encoding == asDifferences,
+		groups:        make([]intGroup, 0, (n+intsPerGroup-1)/intsPerGroup),
+	}
 	for start := 0; start < n; start += intsPerGroup {
 		base, width := r.Varint(), int(r.Byte())
 		if width > 64 {

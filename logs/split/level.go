@@ -29,7 +29,9 @@ func (view *BlockView) hasCurrentLevels() bool {
 }
 
 // matchLevels returns the candidates that match a term from query.Level.
-func (view *BlockView) matchLevels(ctx context.Context, leaf *query.Leaf, candidates lineSet) (matched lineSet, err error) {
+func (view *BlockView) matchLevels(
+	ctx context.Context, leaf *query.Leaf, candidates lineSet,
+) (matched lineSet, err error) {
 	if !view.hasCurrentLevels() {
 		return candidates, nil
 	}

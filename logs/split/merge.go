@@ -19,12 +19,16 @@ func Merge(ctx context.Context, files [][]byte) (data []byte, footer int64, bloc
 // Redate rewrites a split whose lines have times too far after now, which earlier versions
 // accepted. Each such line gets the latest time of the lines before it, because it cannot have
 // arrived earlier.
-func Redate(ctx context.Context, file []byte, now int64) (data []byte, footer int64, blocks []*Sealed, err error) {
+func Redate(
+	ctx context.Context, file []byte, now int64,
+) (data []byte, footer int64, blocks []*Sealed, err error) {
 	return merge(ctx, [][]byte{file}, now)
 }
 
 // merge implements Merge and Redate. It redates the lines that are too far after now.
-func merge(ctx context.Context, files [][]byte, now int64) (data []byte, footer int64, blocks []*Sealed, err error) {
+func merge(
+	ctx context.Context, files [][]byte, now int64,
+) (data []byte, footer int64, blocks []*Sealed, err error) {
 	var views []*BlockView
 	for i, data := range files {
 		file, err := OpenBytes(data)

@@ -71,7 +71,9 @@ func (view *BlockView) levelSourcesOf(s shape) levelSources {
 }
 
 // levelOf returns the level of a line as line.Level does, without reconstructing the line.
-func (view *BlockView) levelOf(ctx context.Context, row int, sources levelSources, buf *scratch) (string, error) {
+func (view *BlockView) levelOf(
+	ctx context.Context, row int, sources levelSources, buf *scratch,
+) (string, error) {
 	for i, number := range sources.columns {
 		if view.content.columns[number] == nil {
 			if err := view.load(ctx, []int{number}); err != nil {

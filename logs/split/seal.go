@@ -101,8 +101,14 @@ func (s *Sealer) Seal(o *Open) *Sealed {
 	s.e.words.reset()
 	out.shapesBytes = appendChunk(func(dst []byte) []byte { return s.appendShapes(dst, c) })
 	for _, column := range c.columns {
-		info := Column{field: column.field, cells: column.cells(), full: column.rows == nil && column.len() == len(c.times)}
-		info.bytes = appendChunk(func(dst []byte) []byte { return s.appendColumn(dst, column, c.times, &info) })
+		info := Column{
+			field: column.field,
+			cells: column.cells(),
+			full:  column.rows == nil && column.len() == len(c.times),
+		}
+		info.bytes = appendChunk(func(dst []byte) []byte {
+			return s.appendColumn(dst, column, c.times, &info)
+		})
 		out.columns = append(out.columns, info)
 	}
 	out.columns[levelColumn].letters |= currentLevels
@@ -147,7 +153,8 @@ func (r *reader) times(n int) []int64 {
 // JSON.
 const shapesField = "\xff"
 
-// appendShapes writes the columns of each shape's scalars, the shape of each line, and the text around the scalars.
+// appendShapes writes the columns of each shape's scalars, the shape of each line, and the text
+// around the scalars.
 func (s *Sealer) appendShapes(dst []byte, c *content) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(c.shapes)))
 	var segments values
@@ -262,7 +269,9 @@ const anyLetter = 1<<26 - 1
 
 // appendStrings appends the strings of a field, by templates unless they are short, and reports
 // whether it used templates. If cells is not nil, it also indexes their words.
-func (s *Sealer) appendStrings(dst []byte, path string, v *values, cells *column) (out []byte, usesTemplates bool) {
+func (s *Sealer) appendStrings(
+	dst []byte, path string, v *values, cells *column,
+) (out []byte, usesTemplates bool) {
 	if len(v.data) < minTemplatedBytes || bytes.IndexByte(v.data, variableEnd) >= 0 {
 		if cells != nil {
 			s.e.addWords(cells, v, nil)

@@ -144,7 +144,11 @@ func (m *Memory) View(i int) *BlockView {
 	}
 	b := m.Blocks[i]
 	loadLexicon := func(_ context.Context, path string) (*lexicon, error) { return b.lexicons[path], nil }
-	return &BlockView{Block: &b.Block, source: &Source{Get: getFrom(b.data), ID: b.ID, Cache: m.Cache}, loadLexicon: loadLexicon}
+	return &BlockView{
+		Block:       &b.Block,
+		source:      &Source{Get: getFrom(b.data), ID: b.ID, Cache: m.Cache},
+		loadLexicon: loadLexicon,
+	}
 }
 
 func (m *Memory) indexesPrefixes() bool { return true }

@@ -22,7 +22,8 @@ import (
 // sampleLines returns n random lines. Most have the same shape, and a few have unusual ones.
 func sampleLines(r *rand.Rand, n int) (lines [][]byte) {
 	pick := func(texts ...string) string { return texts[r.IntN(len(texts))] }
-	words := strings.Fields("the listing was captured after buyer confirmed handover at station and refused connection timeout by upstream 동네 마켓 결제가 실패했습니다")
+	words := strings.Fields(
+		"the listing was captured after buyer confirmed handover at station and refused connection timeout by upstream 동네 마켓 결제가 실패했습니다")
 	t := int64(1766021153_000_000_000)
 	for i := range n {
 		t += r.Int64N(20_000_000) - 2_000_000
@@ -32,17 +33,21 @@ func sampleLines(r *rand.Rand, n int) (lines [][]byte) {
 		}
 		timestamp := appendTime(nil, t/1000*1000, 6)
 		text := fmt.Sprintf(`{"time":"%s","service":"%s","level":"%s","trace_id":"%016x%016x","user":"u%d","status":%d,"latency_ms":%.3f,"http":{"path":"/%s/%d"},"msg":"%s"}`,
-			timestamp, pick("pay", "chat", "auth", "geo"), pick("info", "info", "info", "warn", "error"), r.Uint64(), r.Uint64(), r.IntN(1000), 200+r.IntN(5)*100, r.ExpFloat64()*20,
+			timestamp, pick("pay", "chat", "auth", "geo"),
+			pick("info", "info", "info", "warn", "error"), r.Uint64(), r.Uint64(), r.IntN(1000),
+			200+r.IntN(5)*100, r.ExpFloat64()*20,
 			pick("rooms", "transfers"), r.IntN(50), strings.Join(msg, " "))
 		switch r.IntN(40) {
 		case 0:
-			text = fmt.Sprintf(`{ "level" : "%s", "status":"%d", "tags":["a","b\n%d"], "deep":{"er":[{"x":%d},{"x":null}]}, "ok":%s }`, pick("info", "debug"), 200+i%3, i, i, pick("true", "false"))
+			text = fmt.Sprintf(
+				`{ "level" : "%s", "status":"%d", "tags":["a","b\n%d"], "deep":{"er":[{"x":%d},{"x":null}]}, "ok":%s }`, pick("info", "debug"), 200+i%3, i, i, pick("true", "false"))
 		case 1:
 			text = fmt.Sprintf(`{"k%d":%d,"msg":"odd one out","ts":%d}`, i, i, t/1e6)
 		case 2:
 			text = `{}`
 		case 3:
-			text = `{"msg":"wide","n":[` + strings.Repeat("1,", maxCellsPerLine) + fmt.Sprint(i) + `],"level":"warn","time":"` + string(timestamp) + `"}`
+			text = `{"msg":"wide","n":[` + strings.Repeat("1,", maxCellsPerLine) + fmt.Sprint(i) +
+				`],"level":"warn","time":"` + string(timestamp) + `"}`
 		}
 		lines = append(lines, []byte(text))
 	}
@@ -78,12 +83,13 @@ func writeFile(blocks []*Sealed, b *Builder, s *Sealer) (data []byte, footer int
 }
 
 func newSource(data []byte, id uint64, cache *Cache) Source {
-	return Source{ID: id, Cache: cache, Shared: cache, Get: func(_ context.Context, offset, length int64) ([]byte, error) {
-		if offset+length > int64(len(data)) {
-			return nil, errors.New("beyond the end")
-		}
-		return data[offset : offset+length], nil
-	}}
+	return Source{ID: id, Cache: cache, Shared: cache,
+		Get: func(_ context.Context, offset, length int64) ([]byte, error) {
+			if offset+length > int64(len(data)) {
+				return nil, errors.New("beyond the end")
+			}
+			return data[offset : offset+length], nil
+		}}
 }
 
 func openTestFile(t testing.TB, data []byte, footer int64, cache *Cache) *File {
@@ -115,7 +121,10 @@ func TestLinesRoundTripExactly(t *testing.T) {
 	blocks, b, sealer := buildBlocks(t, want)
 	inMemory := &Memory{Blocks: blocks, Open: []*Open{b.Peek()}}
 	data, footer := writeFile(blocks, b, sealer)
-	for name, set := range map[string]Set{"memory": inMemory, "file": openTestFile(t, data, footer, nil), "cached": openTestFile(t, data, footer, NewCache(1<<20))} {
+	for name, set := range map[string]Set{
+		"memory": inMemory, "file": openTestFile(t, data, footer, nil),
+		"cached": openTestFile(t, data, footer, NewCache(1<<20)),
+	} {
 		if got := everyLine(t, set); !slices.EqualFunc(want, got, bytes.Equal) {
 			t.Errorf("%s: lines (-want +got):\n%s", name, cmp.Diff(want, got))
 		}
@@ -124,7 +133,8 @@ func TestLinesRoundTripExactly(t *testing.T) {
 	for _, line := range want {
 		raw += len(line)
 	}
-	t.Logf("%d lines of %d bytes take %.1f bytes each", len(want), raw/len(want), float64(len(data))/float64(len(want)))
+	t.Logf("%d lines of %d bytes take %.1f bytes each",
+		len(want), raw/len(want), float64(len(data))/float64(len(want)))
 }
 
 // parsedLine is a fully parsed line, for naiveSearch.
@@ -143,12 +153,15 @@ func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
 		p := parsedLine{raw: string(raw), time: arrival}
 		paths := line.Paths(raw, cells)
 		for i, c := range cells {
-			p.row = append(p.row, query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Unescape(raw[c.Start:c.End], nil)})
+			p.row = append(p.row, query.Cell{
+				Path: paths[i], Kind: c.Kind, Plain: line.Unescape(raw[c.Start:c.End], nil),
+			})
 		}
 		if level := line.LevelOf(raw); level != "" {
 			p.named = append(p.named, query.Cell{Path: "level", Kind: line.String, Plain: []byte(level)})
 		}
-		if ns, ok := (line.Clock{Now: arrival}).LineTime(raw, cells, line.TimeCells(paths)); ok && !line.IsTooFarAhead(ns, arrival) {
+		if ns, ok := (line.Clock{Now: arrival}).LineTime(raw, cells, line.TimeCells(paths)); ok &&
+			!line.IsTooFarAhead(ns, arrival) {
 			p.time = ns
 		}
 		all = append(all, p)
@@ -187,9 +200,15 @@ func search(t testing.TB, s Set, q *query.Query, from, to int64) (found []string
 }
 
 var testQueries = []string{
-	"", "*", "error", "level:error", "connection refused", `"connection refused"`, `"refused connection"~2`, "service:pay level:error", "NOT level:info", "-level:info -service:ch*", "status:>=400",
-	"status:400", "latency_ms:[1 TO 2}", "http.path:/rooms/7", "path:x", "user:u1*", "ti*out", "tags:b", "tags:*", "deep.er.x:*", "ok:true", "k17:*", "n:1 level:warn", "동네", "마켓 OR odd", "결제", `"결제 실패"`, "결제가 -실", `"by upstream" *tream*`, "msg:~\"(refused|timeout) by\"", "service:IN [pay geo] NOT refused",
-	"(level:warn OR level:error) AND NOT (service:auth OR upstream)", "trace_id:0*", "wide", "n:300", "status:\"400\"", "ok:IN [true false]",
+	"", "*", "error", "level:error", "connection refused", `"connection refused"`,
+	`"refused connection"~2`, "service:pay level:error", "NOT level:info", "-level:info -service:ch*",
+	"status:>=400",
+	"status:400", "latency_ms:[1 TO 2}", "http.path:/rooms/7", "path:x", "user:u1*", "ti*out",
+	"tags:b", "tags:*", "deep.er.x:*", "ok:true", "k17:*", "n:1 level:warn", "동네", "마켓 OR odd", "결제",
+	`"결제 실패"`, "결제가 -실", `"by upstream" *tream*`, "msg:~\"(refused|timeout) by\"",
+	"service:IN [pay geo] NOT refused",
+	"(level:warn OR level:error) AND NOT (service:auth OR upstream)", "trace_id:0*", "wide", "n:300",
+	"status:\"400\"", "ok:IN [true false]",
 }
 
 func TestQuestionsLikeNaive(t *testing.T) {
@@ -225,7 +244,8 @@ func TestQuestionsLikeNaive(t *testing.T) {
 					continue
 				}
 				if diff := cmp.Diff(want, got); diff != "" {
-					t.Fatalf("%s: %q in %v: %d lines, want %d (-want +got):\n%.1000s", name, text, span, len(got), len(want), diff)
+					t.Fatalf("%s: %q in %v: %d lines, want %d (-want +got):\n%.1000s",
+						name, text, span, len(got), len(want), diff)
 				}
 			}
 		}

@@ -20,7 +20,8 @@ const (
 )
 
 // ErrGroups means that a Tally has exceeded its limits.
-var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values", MaxGroups, maxGroupValueBytes>>20)
+var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values",
+	MaxGroups, maxGroupValueBytes>>20)
 
 // Count describes an aggregation.
 type Count struct {
@@ -344,6 +345,8 @@ func (c *column) groupValue(path string, value int) (f form, text []byte, ok boo
 // other values.
 func (view *BlockView) columnsByPrecedence(path string) []int {
 	columns := view.columnsOf(path)
-	slices.SortStableFunc(columns, func(a, b int) int { return cmp.Compare(view.Block.columns[a].form, view.Block.columns[b].form) })
+	slices.SortStableFunc(columns, func(a, b int) int {
+		return cmp.Compare(view.Block.columns[a].form, view.Block.columns[b].form)
+	})
 	return columns
 }

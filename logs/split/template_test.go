@@ -15,7 +15,8 @@ import (
 
 // fragments are typical parts of log messages, including some that could be mistaken for a variable
 // or part of one.
-var fragments = strings.Split("user|User|u1|17|017|0x1F|3f2A|a_1|_|kelvin|K|1K|k1|K1|결제|결제가|결제12|12원|원|é9|é|error|[error]|\x1b[31m1|\x1b[0m|\n|\n1|C:\\new1|\\|\"1\"|=|: |, |-|.|/| | | | | | ", "|")
+var fragments = strings.Split(
+	"user|User|u1|17|017|0x1F|3f2A|a_1|_|kelvin|K|1K|k1|K1|결제|결제가|결제12|12원|원|é9|é|error|[error]|\x1b[31m1|\x1b[0m|\n|\n1|C:\\new1|\\|\"1\"|=|: |, |-|.|/| | | | | | ", "|")
 
 // Templated strings must be restored exactly, and a search for any part of one must return the same
 // lines as a naive search.
@@ -60,7 +61,8 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 			continue
 		}
 		quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(part) + `"`
-		queryText := []string{quoted, "msg:" + quoted, quoted + "~1", "msg:=" + quoted, "msg:IN [" + quoted + ` "u1"]`, `msg:~"[a-z]1"`, "*" + "1*"}[r.IntN(7)]
+		queryText := []string{quoted, "msg:" + quoted, quoted + "~1", "msg:=" + quoted,
+			"msg:IN [" + quoted + ` "u1"]`, `msg:~"[a-z]1"`, "*" + "1*"}[r.IntN(7)]
 		q, err := query.Parse(queryText)
 		if err != nil {
 			t.Fatalf("Parse(%s) = %v, want no error", queryText, err)
@@ -68,7 +70,8 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 		want := naiveSearch(rows, q, 0, 1<<62)
 		for name, s := range map[string]Set{"memory": inMemory, "file": inFile} {
 			if got := search(t, s, q, 0, 1<<62); !cmp.Equal(want, got) {
-				t.Fatalf("%s: %s: %d lines, want %d (-want +got):\n%.1000s", name, queryText, len(got), len(want), cmp.Diff(want, got))
+				t.Fatalf("%s: %s: %d lines, want %d (-want +got):\n%.1000s",
+					name, queryText, len(got), len(want), cmp.Diff(want, got))
 			}
 		}
 	}

@@ -211,7 +211,8 @@ func (t *templated) locateVariables() {
 func (v *variables) all() []byte {
 	v.inflated.Do(func() {
 		data, err := v.open()
-		if err == nil && bytes.Count(data, []byte{variableEnd}) == v.n && bytes.HasSuffix(data, []byte{variableEnd}) {
+		if err == nil && bytes.Count(data, []byte{variableEnd}) == v.n &&
+			bytes.HasSuffix(data, []byte{variableEnd}) {
 			v.values.data = data
 		}
 	})

@@ -28,12 +28,19 @@ type BlockView struct {
 // view returns a snapshot of an open block.
 func (o *Open) view() *BlockView {
 	c := o.content.snapshot()
-	view := &BlockView{Block: &Block{Runs: slices.Clone(o.runs), Lines: len(c.times), Bytes: o.rawBytes}, content: *c}
+	view := &BlockView{
+		Block:   &Block{Runs: slices.Clone(o.runs), Lines: len(c.times), Bytes: o.rawBytes},
+		content: *c,
+	}
 	if len(c.times) > 0 {
 		view.Min, view.Max = slices.Min(c.times), slices.Max(c.times)
 	}
 	for _, column := range c.columns {
-		view.Block.columns = append(view.Block.columns, Column{field: column.field, cells: column.cells(), letters: anyLetter})
+		view.Block.columns = append(view.Block.columns, Column{
+			field:   column.field,
+			cells:   column.cells(),
+			letters: anyLetter,
+		})
 	}
 	return view
 }
@@ -225,7 +232,8 @@ func (view *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) 
 		if !info.full {
 			c.rows = view.rowsOf(i, info.cells)
 			if len(c.rows) != info.cells {
-				return fmt.Errorf("%w: %d lines have %d cells of %s", ErrDamaged, len(c.rows), info.cells, info.path)
+				return fmt.Errorf("%w: %d lines have %d cells of %s",
+					ErrDamaged, len(c.rows), info.cells, info.path)
 			}
 		}
 		r.column(c, info.cells, view.content.times, lexicons[info.path])
@@ -285,7 +293,9 @@ func (view *BlockView) columnsOf(path string) (found []int) {
 }
 
 // linesInRange returns the lines of some granules whose times are in [from, to).
-func (view *BlockView) linesInRange(ctx context.Context, from, to int64, granules uint8) (selected lineSet, err error) {
+func (view *BlockView) linesInRange(
+	ctx context.Context, from, to int64, granules uint8,
+) (selected lineSet, err error) {
 	allInRange := from <= view.Min && view.Max < to
 	if !allInRange {
 		if err := view.load(ctx, []int{partTimes}); err != nil {
@@ -308,7 +318,9 @@ func (view *BlockView) linesInRange(ctx context.Context, from, to int64, granule
 }
 
 // match returns the candidates that match a node.
-func (view *BlockView) match(ctx context.Context, node *query.Node, candidates lineSet) (matched lineSet, err error) {
+func (view *BlockView) match(
+	ctx context.Context, node *query.Node, candidates lineSet,
+) (matched lineSet, err error) {
 	if candidates == (lineSet{}) {
 		return candidates, nil
 	}
@@ -357,7 +369,8 @@ func (view *BlockView) match(ctx context.Context, node *query.Node, candidates l
 	letters := node.Leaf.Letters()
 	columns := slices.DeleteFunc(view.columnsOf(node.Leaf.Path), func(i int) bool {
 		c := &view.Block.columns[i]
-		return letters&^c.letters != 0 || node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
+		return letters&^c.letters != 0 ||
+			node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
 	})
 	if err := view.load(ctx, columns); err != nil {
 		return matched, err

@@ -72,7 +72,9 @@ func TestConcurrentUseLosesAndDuplicatesNoLines(t *testing.T) {
 		enough := make(chan struct{})
 		signalEnough := sync.OnceFunc(func() { close(enough) })
 		for w := range 3 {
-			group.Go(func() { sendUntilClosed(t, s, sent, fmt.Sprintf("%d.%d", round, w), (round+1)*3000, signalEnough) })
+			group.Go(func() {
+				sendUntilClosed(t, s, sent, fmt.Sprintf("%d.%d", round, w), (round+1)*3000, signalEnough)
+			})
 		}
 		group.Go(func() { searchUntil(t, s, sent, enough) })
 		group.Go(func() { followUntilClosed(t, s) })
@@ -144,7 +146,9 @@ func followUntilClosed(t *testing.T, s *Store) {
 			clear(next)
 		}
 		for _, hit := range hits {
-			fields := strings.FieldsFunc(string(hit.Line), func(r rune) bool { return strings.ContainsRune(`{}":,`, r) })
+			fields := strings.FieldsFunc(string(hit.Line), func(r rune) bool {
+				return strings.ContainsRune(`{}":,`, r)
+			})
 			n, err := strconv.Atoi(fields[3])
 			if want, known := next[fields[1]]; err != nil || known && n != want {
 				return fmt.Errorf("got %s after line %d, want the next line", hit.Line, want-1)

@@ -22,7 +22,9 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	for batch := range 4 {
 		var lines []string
 		for i := range 100 {
-			lines = append(lines, fmt.Sprintf(`{"batch":%d,"n":%d,"time":%d,"text":"word%d and word%d"}`, batch, i, 1766000000+batch, i%7, i%11))
+			lines = append(lines,
+				fmt.Sprintf(`{"batch":%d,"n":%d,"time":%d,"text":"word%d and word%d"}`,
+					batch, i, 1766000000+batch, i%7, i%11))
 		}
 		publish(t, s, lines...)
 		all = append(all, lines...)
@@ -32,7 +34,9 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		t.Fatalf("Splits() = %d splits, %v, want 4", len(splits), err)
 	}
 	id := splits[1].ID // the third batch, because the newest split is first
-	others := slices.DeleteFunc(slices.Clone(all), func(line string) bool { return strings.HasPrefix(line, `{"batch":2,`) })
+	others := slices.DeleteFunc(slices.Clone(all), func(line string) bool {
+		return strings.HasPrefix(line, `{"batch":2,`)
+	})
 	path := filepath.Join(dir, "splits", "splits", id)
 	intact, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
@@ -41,12 +45,18 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		t.Helper()
 		s := open(t, t.TempDir(), func(o *Options) { o.Bucket = shared }) // a new store has an empty cache
 		defer s.Close()
-		found, err := s.Search(t.Context(), Search{Query: parse(t, "word3 OR NOT word3"), Limit: 10_000, Ascending: true})
+		found, err := s.Search(t.Context(), Search{
+			Query: parse(t, "word3 OR NOT word3"), Limit: 10_000, Ascending: true,
+		})
 		testcheck.NoError(t, err)
 		lines := linesOf(found.Hits)
-		counted, err := s.Aggregate(t.Context(), Aggregation{Query: parse(t, "and"), By: []string{"batch"}, Of: "n", Limit: 10})
+		counted, err := s.Aggregate(t.Context(), Aggregation{
+			Query: parse(t, "and"), By: []string{"batch"}, Of: "n", Limit: 10,
+		})
 		testcheck.NoError(t, err)
-		reportsDamage := func(c Coverage) bool { return !c.Complete && len(c.Failed) == 1 && c.Failed[0].Split == id }
+		reportsDamage := func(c Coverage) bool {
+			return !c.Complete && len(c.Failed) == 1 && c.Failed[0].Split == id
+		}
 		isComplete := func(c Coverage) bool { return c.Complete && len(c.Failed) == 0 }
 		switch {
 		case reportsDamage(found.Coverage) && slices.Equal(lines, others):
@@ -54,7 +64,8 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		case !isComplete(found.Coverage) || !slices.Equal(lines, all):
 			t.Errorf("damage at byte %d: Search() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, len(lines), found.Coverage)
 		}
-		if c := counted.Coverage; !(reportsDamage(c) && counted.Total == int64(len(others)) || isComplete(c) && counted.Total == int64(len(all))) {
+		if c := counted.Coverage; !(reportsDamage(c) && counted.Total == int64(len(others)) ||
+			isComplete(c) && counted.Total == int64(len(all))) {
 			t.Errorf("damage at byte %d: Aggregate() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, counted.Total, c)
 		}
 	}
@@ -70,7 +81,8 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		t.Errorf("searches reported %d of %d corruptions, want all but at most 2", reported, offsets)
 	}
 	testcheck.NoError(t, s.Compact(t.Context()))
-	if splits, _ := s.Splits(t.Context()); len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
+	if splits, _ := s.Splits(t.Context()); len(splits) != 2 ||
+		!slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
 		t.Errorf("Splits() after merging = %+v, want %s and one other split", splits, id)
 	}
 	checkQueries(-1)

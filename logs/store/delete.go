@@ -76,7 +76,12 @@ func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Del
 	if err != nil {
 		return Deletion{}, err
 	}
-	d, err := s.catalog.Delete(ctx, catalog.Deletion{Query: text, From: from, To: to, At: s.options.Now().UnixNano()})
+	d, err := s.catalog.Delete(ctx, catalog.Deletion{
+		Query: text,
+		From:  from,
+		To:    to,
+		At:    s.options.Now().UnixNano(),
+	})
 	if errors.Is(err, catalog.ErrDeletions) {
 		err = fmt.Errorf("%w: %w", ErrLimitExceeded, err)
 	}
@@ -114,7 +119,8 @@ func (s *Store) Withdraw(ctx context.Context, number uint64) error {
 func deletionText(q *query.Query) (string, error) {
 	text := q.String()
 	if len(text) > maxDeletionQueryBytes {
-		return "", fmt.Errorf("%w: the query of a deletion may have at most %d bytes", ErrLimitExceeded, maxDeletionQueryBytes)
+		return "", fmt.Errorf("%w: the query of a deletion may have at most %d bytes",
+			ErrLimitExceeded, maxDeletionQueryBytes)
 	}
 	stored, err := query.Parse(text)
 	if err != nil || stored.String() != text {
@@ -133,7 +139,8 @@ func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []s
 		}
 		q, err := query.Parse(d.Query)
 		if err != nil {
-			return nil, fmt.Errorf("cannot read deletion %d, which a newer version may have written: %w", d.Number, err)
+			return nil, fmt.Errorf(
+				"cannot read deletion %d, which a newer version may have written: %w", d.Number, err)
 		}
 		all = append(all, split.Filter{Root: q.Root, From: d.From, To: d.To})
 	}
@@ -184,7 +191,9 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 
 // discardFilters returns the filters for the lines to remove from a split, and the number of
 // retention rules that have expired for it. The caller must hold s.cleaning.
-func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []split.Filter, expiredRules int, err error) {
+func (s *Store) discardFilters(
+	m *catalog.Manifest, info *catalog.Split,
+) (all []split.Filter, expiredRules int, err error) {
 	if all, err = deletionFilters(m, info.Deletions, info.Min, info.Max); err != nil {
 		return nil, 0, err
 	}
@@ -196,7 +205,9 @@ func (s *Store) discardFilters(m *catalog.Manifest, info *catalog.Split) (all []
 }
 
 // splitHasDiscarded reports whether a split has a line that matches one of the filters.
-func (s *Store) splitHasDiscarded(ctx context.Context, info *catalog.Split, filters []split.Filter) (bool, error) {
+func (s *Store) splitHasDiscarded(
+	ctx context.Context, info *catalog.Split, filters []split.Filter,
+) (bool, error) {
 	if len(filters) == 0 {
 		return false, ctx.Err()
 	}
@@ -224,7 +235,8 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 			return true, nil
 		}
 	}
-	changed, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) (data []byte, footer int64, blocks []*split.Sealed, err error) {
+	changed, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) (data []byte,
+		footer int64, blocks []*split.Sealed, err error) {
 		file, err := split.OpenBytes(files[0])
 		if err != nil {
 			return nil, 0, nil, err
@@ -249,7 +261,9 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 
 // applyDeletions returns the blocks without the lines that the manifest's deletions match, and the
 // number of removed lines.
-func (s *Store) applyDeletions(ctx context.Context, m *catalog.Manifest, blocks []*split.Sealed) (rest []*split.Sealed, removed int, err error) {
+func (s *Store) applyDeletions(
+	ctx context.Context, m *catalog.Manifest, blocks []*split.Sealed,
+) (rest []*split.Sealed, removed int, err error) {
 	info := newSplit(nil, 0, blocks)
 	filters, err := deletionFilters(m, 0, info.Min, info.Max)
 	if err != nil {

@@ -45,7 +45,9 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 	checkCounts := func(when string, counts ...int64) {
 		t.Helper()
 		for i, s := range stores {
-			found, err := s.Aggregate(t.Context(), Aggregation{Query: parse(t, "user:*"), By: []string{"user"}, Limit: 9})
+			found, err := s.Aggregate(t.Context(), Aggregation{
+				Query: parse(t, "user:*"), By: []string{"user"}, Limit: 9,
+			})
 			testcheck.NoError(t, err)
 			scanned, _ := scanLines(t, s, Scan{Query: parse(t, "user:*")})
 			if int64(len(scanned)) != found.Total {
@@ -123,7 +125,8 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 	files, err := stores[0].options.Bucket.List(t.Context(), "splits/")
 	testcheck.NoError(t, err)
 	if len(files) != len(stores[0].catalog.Manifest().Splits) {
-		t.Errorf("the bucket has %d split files, want %d as in the manifest", len(files), len(stores[0].catalog.Manifest().Splits))
+		t.Errorf("the bucket has %d split files, want %d as in the manifest",
+			len(files), len(stores[0].catalog.Manifest().Splits))
 	}
 }
 
@@ -132,9 +135,13 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 func retentionByQuery(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) {
-		o.Now, o.Retention = func() time.Time { return now }, mustParseRetention(t, `10h, level:debug=2h, service:IN [chat, pay]=100h`)
+		o.Now, o.Retention = func() time.Time { return now }, mustParseRetention(t,
+			`10h, level:debug=2h, service:IN [chat, pay]=100h`)
 	})
-	lines := []string{`{"n":1}`, `{"n":2,"level":"debug","service":"chat"}`, `{"n":3,"level":"info","service":"chat"}`, `{"n":4,"service":"geo","severity":"DEBUG"}`}
+	lines := []string{
+		`{"n":1}`, `{"n":2,"level":"debug","service":"chat"}`,
+		`{"n":3,"level":"info","service":"chat"}`, `{"n":4,"service":"geo","severity":"DEBUG"}`,
+	}
 	publish(t, s, lines...)
 	for _, step := range []struct {
 		age  time.Duration
@@ -161,7 +168,8 @@ func retentionByQuery(t *testing.T) {
 		batch[0].Rejected = true
 	}
 	if _, err := s.Append(t.Context(), "", batch); err != nil || s.Stats().Lines != 3 {
-		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines", s.Stats().Lines, err)
+		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines",
+			s.Stats().Lines, err)
 	}
 	for line, old := range map[string]bool{
 		`{"time":"%s"}`:                                 true,
@@ -220,7 +228,8 @@ func TestCheckDeletions(t *testing.T) {
 	dir, setClock := t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now } }
 	s := open(t, dir, setClock)
 	for _, q := range []string{"user:=kim", "level:debug"} {
-		_, err := s.Delete(t.Context(), parse(t, q), now.Add(-time.Hour).UnixNano(), now.Add(time.Minute).UnixNano())
+		_, err := s.Delete(t.Context(), parse(t, q), now.Add(-time.Hour).UnixNano(),
+			now.Add(time.Minute).UnixNano())
 		testcheck.NoError(t, err)
 	}
 	for range 2 {

@@ -124,7 +124,9 @@ func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Fi
 }
 
 // hasDiscarded reports whether a set has a line that must be discarded.
-func (s *Store) hasDiscarded(ctx context.Context, set split.Set, filters []split.Filter) (found bool, err error) {
+func (s *Store) hasDiscarded(
+	ctx context.Context, set split.Set, filters []split.Filter,
+) (found bool, err error) {
 	err = s.eachBlock(ctx, set, filters, func(_ *split.BlockView, discarded linesByID) (bool, error) {
 		found = len(discarded) > 0
 		return !found, nil
@@ -133,7 +135,9 @@ func (s *Store) hasDiscarded(ctx context.Context, set split.Set, filters []split
 }
 
 // hasOnlyDiscarded reports whether every line of a split must be discarded. It uses no index.
-func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filters []split.Filter) (bool, error) {
+func (s *Store) hasOnlyDiscarded(
+	ctx context.Context, info *catalog.Split, filters []split.Filter,
+) (bool, error) {
 	data, err := s.catalog.Read(ctx, info.ID, 0, info.Bytes)
 	if err != nil {
 		return false, err
@@ -157,7 +161,9 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, info *catalog.Split, filte
 }
 
 // discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
-func (s *Store) discardFrom(ctx context.Context, set split.Set, filters []split.Filter) ([]*split.Sealed, int, error) {
+func (s *Store) discardFrom(
+	ctx context.Context, set split.Set, filters []split.Filter,
+) ([]*split.Sealed, int, error) {
 	rest, removed := split.NewCopier(), 0
 	err := s.eachBlock(ctx, set, filters, func(view *split.BlockView, discarded linesByID) (bool, error) {
 		removed += len(discarded)

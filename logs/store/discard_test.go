@@ -31,7 +31,8 @@ var faultySearches = []struct {
 
 func withFaultySearch(root func(*query.Node) *query.Node) func(*Options) {
 	return func(o *Options) {
-		o.findCandidates = func(view *split.BlockView, ctx context.Context, q *split.Filter, _ uint8, whole bool) ([]split.Row, error) {
+		o.findCandidates = func(view *split.BlockView, ctx context.Context, q *split.Filter, _ uint8,
+			whole bool) ([]split.Row, error) {
 			wrong := split.Filter{Root: root(q.Root), From: math.MinInt64, To: math.MaxInt64}
 			return view.Find(ctx, &wrong, math.MaxUint8, whole)
 		}
@@ -96,7 +97,8 @@ func retentionWithLyingIndex(t *testing.T) {
 				cells, err := line.Scan([]byte(r.raw), nil)
 				testcheck.NoError(t, err)
 				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrTooOld) != (isPay(&r) == payExpires) {
-					t.Errorf("%s with %s: Check(%s) = %v, want ErrTooOld only if its rule has expired", faulty.name, rules, r.raw, err)
+					t.Errorf("%s with %s: Check(%s) = %v, want ErrTooOld only if its rule has expired",
+						faulty.name, rules, r.raw, err)
 				}
 			}
 		}

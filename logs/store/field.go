@@ -38,7 +38,9 @@ func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool
 
 func (run *queryRun) hasField(ctx context.Context, tgt target, path string) bool {
 	if tgt.view == nil {
-		return slices.ContainsFunc(run.expandSplit(ctx, tgt), func(inner target) bool { return run.hasField(ctx, inner, path) })
+		return slices.ContainsFunc(run.expandSplit(ctx, tgt), func(inner target) bool {
+			return run.hasField(ctx, inner, path)
+		})
 	}
 	has, err := tgt.view.HasField(ctx, &run.filter, path)
 	return has && err == nil

@@ -41,11 +41,14 @@ func TestHasField(t *testing.T) {
 				from, to = 0, 0
 			}
 			if got, err := s.HasField(t.Context(), c.path, from, to); got != c.want || err != nil {
-				t.Errorf("%s: HasField(%q, %d s, %d s) = %v, %v, want %v", when, c.path, c.from, c.to, got, err, c.want)
+				t.Errorf("%s: HasField(%q, %d s, %d s) = %v, %v, want %v",
+					when, c.path, c.from, c.to, got, err, c.want)
 			}
 		}
 	}
-	batch := []Entry{line(1, `"a":1`), line(5, `"b":{"c":"x"}`), line(7, `"wide":1,"n":[`+strings.Repeat("1,", 3000)+`1]`)}
+	batch := []Entry{
+		line(1, `"a":1`), line(5, `"b":{"c":"x"}`), line(7, `"wide":1,"n":[`+strings.Repeat("1,", 3000)+`1]`),
+	}
 	if _, err := s.Append(t.Context(), "", batch); err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,8 @@ func TestFullDisk(t *testing.T) {
 		s.fill(logs, ErrDiskFull)
 		wantLines(t, logs, "full", s.lines...)
 		testcheck.NoError(t, logs.Close())
-		if err := os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		if err := os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 16<<20),
+			0o600); !errors.Is(err, syscall.ENOSPC) {
 			t.Fatal(err)
 		}
 		logs = open(t, dir, options)
@@ -117,7 +118,8 @@ func TestFullJournal(t *testing.T) {
 				rejected++
 				time.Sleep(time.Second) // as a client does
 			} else if err != nil {
-				t.Fatalf("Append() after %d lines and %d rejections = %v, want success", len(s.lines), rejected, err)
+				t.Fatalf("Append() after %d lines and %d rejections = %v, want success",
+					len(s.lines), rejected, err)
 			}
 		}
 		if rejected == 0 {

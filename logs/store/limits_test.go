@@ -53,7 +53,9 @@ func TestLinesAreOverdueWhenClockIsSetBack(t *testing.T) {
 	arrival := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC).UnixNano()
 	g := &generation{lines: 1, startTime: arrival}
 	hour := int64(time.Hour)
-	for now, want := range map[int64]bool{arrival: false, arrival + hour - 1: false, arrival + hour: true, arrival - hour: true} {
+	for now, want := range map[int64]bool{
+		arrival: false, arrival + hour - 1: false, arrival + hour: true, arrival - hour: true,
+	} {
 		if got := s.isOverdue(g, now); got != want {
 			t.Errorf("isOverdue() %v after the first line = %v, want %v", time.Duration(now-arrival), got, want)
 		}

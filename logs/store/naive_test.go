@@ -64,7 +64,8 @@ func (gen generator) programLine(i int) string {
 	timestamp := time.Unix(0, firstTime+int64(i)*1e9).UTC().Format(time.RFC3339)
 	level := gen.pick(`"level":"info"`, `"level":"WARNING"`, `"level":0`, `"severity":"ERROR"`, `"ok":null`)
 	text := fmt.Sprintf(`{"time":%q,%s,"service":%q,"path":"/users/%d/profile","id":"%08x","ms":%d,"msg":%s`,
-		timestamp, level, gen.pick("pay", "chat", "0"), gen.IntN(2)*i, i*7919, gen.IntN(3)*gen.IntN(300), gen.message())
+		timestamp, level, gen.pick("pay", "chat", "0"), gen.IntN(2)*i, i*7919,
+		gen.IntN(3)*gen.IntN(300), gen.message())
 	switch gen.IntN(40) {
 	case 0, 1, 2:
 		text += fmt.Sprintf(`,"extra":{"a":%s},"tags":[%s,%s]`, gen.value(), gen.message(), gen.message())
@@ -88,7 +89,8 @@ func (gen generator) cutTerm(rows []row) string {
 	r := &rows[gen.IntN(len(rows))]
 	cells := slices.Concat(r.named, r.cells[:min(len(r.cells), 12)])
 	c := cells[gen.IntN(len(cells))]
-	if i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" }); i >= 0 && gen.IntN(2) == 0 {
+	if i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" }); i >= 0 &&
+		gen.IntN(2) == 0 {
 		c = cells[i]
 	}
 	field, value := quote(c.Path)+":", string(c.Plain)
@@ -254,7 +256,9 @@ func retentionLikeNaive(t *testing.T, gen generator, rows []row) {
 		now = now.Add(elapsed)
 		testcheck.NoError(t, s.Retain(t.Context()))
 		expired := func(r *row) bool {
-			first := slices.IndexFunc(rules, func(rule Rule) bool { return rule.Query.MatchRow(r.cells, r.named...) })
+			first := slices.IndexFunc(rules, func(rule Rule) bool {
+				return rule.Query.MatchRow(r.cells, r.named...)
+			})
 			return rules[first].Age == time.Hour
 		}
 		checkRemaining(t, s, fmt.Sprintf("%s: retention %q", layout, rules), rows, expired)

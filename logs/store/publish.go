@@ -87,7 +87,8 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	}
 	err = s.catalog.Publish(ctx, s.name, g.after, g.upto, splits)
 	latest := s.catalog.Manifest()
-	if errors.Is(err, catalog.ErrNotNext) && latest.Published[s.name] == 0 && latest.Numbers[s.name] < g.first {
+	if errors.Is(err, catalog.ErrNotNext) && latest.Published[s.name] == 0 &&
+		latest.Numbers[s.name] < g.first {
 		// The manifest was rebuilt, so it lacks this journal's last published slot.
 		return true, s.catalog.Adopt(ctx, s.name, g.after)
 	}
@@ -163,7 +164,10 @@ func (s *Store) trimJournal() error {
 		s.mu.RUnlock()
 		return nil
 	}
-	snapshot := sharedlog.Snapshot{Position: sharedlog.Position{Slot: upto}, State: s.dedup.encodeState(g.first)}
+	snapshot := sharedlog.Snapshot{
+		Position: sharedlog.Position{Slot: upto},
+		State:    s.dedup.encodeState(g.first),
+	}
 	s.mu.RUnlock()
 	if err := s.journal.SaveSnapshot(context.Background(), upto, snapshot.Encode()); err != nil {
 		return err
@@ -280,10 +284,13 @@ func (s *Store) fixFutureTimes(ctx context.Context) error {
 	for {
 		// In case this process's clock is behind.
 		now := max(s.options.Now().UnixNano(), s.currentManifest().Mark.At)
-		again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) ([]byte, int64, []*split.Sealed, error) {
+		again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) ([]byte, int64,
+			[]*split.Sealed, error) {
 			return split.Redate(ctx, files[0], now)
 		}, func(intact []catalog.Split) []catalog.Split {
-			ahead := slices.DeleteFunc(intact, func(o catalog.Split) bool { return !line.IsTooFarAhead(o.Max, now) })
+			ahead := slices.DeleteFunc(intact, func(o catalog.Split) bool {
+				return !line.IsTooFarAhead(o.Max, now)
+			})
 			return ahead[:min(1, len(ahead))]
 		})
 		if !again || err != nil {
@@ -294,12 +301,15 @@ func (s *Store) fixFutureTimes(ctx context.Context) error {
 
 // rewriteFunc builds one split from the contents of one or more splits. [split.Merge] is an
 // example.
-type rewriteFunc func(context.Context, [][]byte) (data []byte, footer int64, blocks []*split.Sealed, err error)
+type rewriteFunc func(context.Context, [][]byte) (data []byte, footer int64,
+	blocks []*split.Sealed, err error)
 
 // rewrite passes all undamaged splits to choose, and replaces the chosen ones with the output of
 // write. It returns true if the caller should look for more work, because the splits have changed
 // or one turned out to be damaged.
-func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(intact []catalog.Split) []catalog.Split) (bool, error) {
+func (s *Store) rewrite(
+	ctx context.Context, write rewriteFunc, choose func(intact []catalog.Split) []catalog.Split,
+) (bool, error) {
 	s.merging.Lock()
 	defer s.merging.Unlock()
 	splits := s.currentManifest().Splits
@@ -334,7 +344,8 @@ func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(inta
 	if len(blocks) > 0 {
 		written = []catalog.New{newSplit(data, footer, blocks)}
 		// The new split has had only the deletions that were applied to all of its sources.
-		written[0].Deletions = slices.MinFunc(old, func(a, b catalog.Split) int { return cmp.Compare(a.Deletions, b.Deletions) }).Deletions
+		written[0].Deletions = slices.MinFunc(old,
+			func(a, b catalog.Split) int { return cmp.Compare(a.Deletions, b.Deletions) }).Deletions
 	}
 	err = s.catalog.Replace(ctx, ids, written)
 	s.installManifest()
@@ -354,7 +365,9 @@ func (s *Store) rewrite(ctx context.Context, write rewriteFunc, choose func(inta
 // With retention, their newest lines must also be in the same time window, whose length is the next
 // retention age divided by retentionWindows. A line is kept as long as the newest line of its
 // split, so it would never expire if it were always merged with new lines.
-func chooseMerge(splits []catalog.Split, targetBytes int64, retention Retention, now time.Time, minSplits int) []catalog.Split {
+func chooseMerge(
+	splits []catalog.Split, targetBytes int64, retention Retention, now time.Time, minSplits int,
+) []catalog.Split {
 	type tier struct{ size, windowLength, window int64 }
 	tiers := map[tier][]catalog.Split{}
 	for _, split := range splits {
@@ -372,13 +385,15 @@ func chooseMerge(splits []catalog.Split, targetBytes int64, retention Retention,
 		tiers[t] = append(tiers[t], split)
 	}
 	order := func(a, b tier) int {
-		return cmp.Or(cmp.Compare(a.size, b.size), cmp.Compare(a.windowLength, b.windowLength), cmp.Compare(a.window, b.window))
+		return cmp.Or(cmp.Compare(a.size, b.size), cmp.Compare(a.windowLength, b.windowLength),
+			cmp.Compare(a.window, b.window))
 	}
 	for _, t := range slices.SortedFunc(maps.Keys(tiers), order) {
 		candidates := tiers[t]
 		slices.SortFunc(candidates, func(a, b catalog.Split) int { return cmp.Compare(a.Min, b.Min) })
 		n, bytes := 0, int64(0)
-		for n < min(len(candidates), maxMergeSplits) && (n < 2 || bytes+candidates[n].RawBytes <= targetBytes) {
+		for n < min(len(candidates), maxMergeSplits) &&
+			(n < 2 || bytes+candidates[n].RawBytes <= targetBytes) {
 			bytes += candidates[n].RawBytes
 			n++
 		}
@@ -430,7 +445,8 @@ func (s *Store) dropExpired(ctx context.Context, info *catalog.Split, expired sp
 
 // isDamage reports whether an error in reading a split means that it is damaged or missing.
 func isDamage(err error) bool {
-	return errors.Is(err, split.ErrDamaged) || errors.Is(err, bucket.ErrAbsent) || errors.Is(err, bucket.ErrShort)
+	return errors.Is(err, split.ErrDamaged) || errors.Is(err, bucket.ErrAbsent) ||
+		errors.Is(err, bucket.ErrShort)
 }
 
 // removeSplit takes a split out of the manifest, and logs this with the setting that required it.
@@ -450,5 +466,7 @@ func (s *Store) removeSplit(ctx context.Context, info *catalog.Split, setting st
 
 // newestFirst returns a copy of splits, sorted by the time of their newest line.
 func newestFirst(splits []catalog.Split) []catalog.Split {
-	return slices.SortedFunc(slices.Values(splits), func(a, b catalog.Split) int { return cmp.Compare(b.Max, a.Max) })
+	return slices.SortedFunc(slices.Values(splits), func(a, b catalog.Split) int {
+		return cmp.Compare(b.Max, a.Max)
+	})
 }

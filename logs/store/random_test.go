@@ -48,7 +48,8 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	if level := line.LevelOf([]byte(raw)); level != "" { // it takes precedence over a field named level
 		r.named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
-	if ns, ok := (line.Clock{Now: arrival}).LineTime([]byte(raw), cells, line.TimeCells(paths)); ok && !line.IsTooFarAhead(ns, arrival) {
+	if ns, ok := (line.Clock{Now: arrival}).LineTime([]byte(raw), cells, line.TimeCells(paths)); ok &&
+		!line.IsTooFarAhead(ns, arrival) {
 		r.time = ns
 	}
 	return r
@@ -76,7 +77,8 @@ const (
 )
 
 func (gen generator) word() string {
-	return gen.pick("buyer", "seller", "Paid", "PAID", "refused", "timeout", "listing", "chat", "room_7", "동네", "당근", "Ünïcode", `tab\there`, `quo\"ted`,
+	return gen.pick("buyer", "seller", "Paid", "PAID", "refused", "timeout", "listing", "chat",
+		"room_7", "동네", "당근", "Ünïcode", `tab\there`, `quo\"ted`,
 		`\u00e9clair`, "a.b-c/d", "x", "", "10.0.0.7", "404", `\ud83e\udd55`, `\ud800`, "ſtraße")
 }
 
@@ -86,7 +88,8 @@ func (gen generator) value() string {
 	case 0:
 		return gen.pick("true", "false", "null", "[]", "{}")
 	case 1:
-		return gen.pick("0", "-0", "-0.0", "1e3", "1E-2", "9007199254740993", "123456789012345678901234567890", "1e400", "-1.50")
+		return gen.pick("0", "-0", "-0.0", "1e3", "1E-2", "9007199254740993",
+			"123456789012345678901234567890", "1e400", "-1.50")
 	case 2, 3, 4:
 		return strconv.Itoa(gen.IntN(500) - 50)
 	case 5:
@@ -101,19 +104,23 @@ func (gen generator) value() string {
 func (gen generator) line(i int) string {
 	timestamp := time.Unix(0, firstTime+int64(i)*1e9-gen.Int64N(5e9)).UTC()
 	timeField := fmt.Sprintf(`"time":%q`, timestamp.Format(time.RFC3339Nano))
-	commonFields := fmt.Sprintf(`"level":%q,"service":%q,"ms":%d,"msg":"%s %s %s"`, gen.pick("info", "info", "info", "warn", "error"), gen.pick("pay", "chat", "geo"),
+	commonFields := fmt.Sprintf(`"level":%q,"service":%q,"ms":%d,"msg":"%s %s %s"`,
+		gen.pick("info", "info", "info", "warn", "error"), gen.pick("pay", "chat", "geo"),
 		gen.IntN(300), gen.word(), gen.word(), gen.word())
 	switch gen.IntN(16) {
 	case 0:
-		return fmt.Sprintf(`{%s,"ms":%s,"extra":{"a":%s,"b":[%s,{"c":%s}]},"level":%s}`, timeField, gen.value(), gen.value(), gen.value(), gen.value(), gen.value())
+		return fmt.Sprintf(`{%s,"ms":%s,"extra":{"a":%s,"b":[%s,{"c":%s}]},"level":%s}`,
+			timeField, gen.value(), gen.value(), gen.value(), gen.value(), gen.value())
 	case 1:
 		return fmt.Sprintf(`{ "ts" : %d , %s }`, timestamp.UnixMilli(), commonFields)
 	case 2:
-		return fmt.Sprintf(`{"time":%s,"ts":%d,"odd %d":%s,%s}`, gen.value(), timestamp.Unix(), gen.IntN(5), gen.value(), commonFields)
+		return fmt.Sprintf(`{"time":%s,"ts":%d,"odd %d":%s,%s}`,
+			gen.value(), timestamp.Unix(), gen.IntN(5), gen.value(), commonFields)
 	case 3:
 		return gen.pick(`{}`, fmt.Sprintf(`{%s}`, commonFields), fmt.Sprintf(`{"":%s,"level":null}`, gen.value()))
 	case 4:
-		return fmt.Sprintf(`{%s,%s,"many":[%s%d]}`, timeField, commonFields, strings.Repeat("7,", 290*(gen.IntN(8)/7)), i)
+		return fmt.Sprintf(`{%s,%s,"many":[%s%d]}`,
+			timeField, commonFields, strings.Repeat("7,", 290*(gen.IntN(8)/7)), i)
 	case 5:
 		return fmt.Sprintf(`{%s,"ok":%s,"ok":%s,%s}`, timeField, gen.value(), gen.value(), commonFields)
 	}
@@ -128,7 +135,9 @@ func (gen generator) term(rows []row) string {
 		return "*"
 	}
 	c := cells[gen.IntN(len(cells))]
-	words := strings.FieldsFunc(string(c.Plain), func(r rune) bool { return strings.ContainsRune(" \t\"\\-/,.:(){}[]", r) })
+	words := strings.FieldsFunc(string(c.Plain), func(r rune) bool {
+		return strings.ContainsRune(" \t\"\\-/,.:(){}[]", r)
+	})
 	word := gen.pick(append(words, "refused")...)
 	field := gen.pick("", "", "level:", "msg:", "service:", "ms:")
 	if c.Path != "" && !strings.Contains(c.Path, " ") && gen.IntN(2) == 0 {
@@ -151,7 +160,8 @@ func (gen generator) term(rows []row) string {
 		return field + quoted + "~" + strconv.Itoa(gen.IntN(3))
 	case 6:
 		if runes := []rune(word); len(runes) > 2 {
-			return field + gen.pick(string(runes[:2])+"*", "*"+string(runes[1:]), string(runes[:1])+"?"+string(runes[2:]))
+			return field + gen.pick(string(runes[:2])+"*", "*"+string(runes[1:]),
+				string(runes[:1])+"?"+string(runes[2:]))
 		}
 	case 7:
 		if c.Path != "" {
@@ -196,7 +206,9 @@ func (gen generator) randomCase(rows []row, term func([]row) string) (a queryCas
 		a.Search.To = a.Search.From + gen.Int64N(1000e9)
 	}
 	a.Ascending = gen.IntN(2) == 0
-	a.Aggregation = Aggregation{Query: a.Search.Query, From: a.Search.From, To: a.Search.To, Of: gen.pick("", "ms", "n"), Limit: 1 << 20}
+	a.Aggregation = Aggregation{
+		Query: a.Search.Query, From: a.Search.From, To: a.Search.To, Of: gen.pick("", "ms", "n"), Limit: 1 << 20,
+	}
 	for range gen.IntN(5) {
 		a.By = append(a.By, gen.pick("level", "service", "extra.a", "nothing", "msg"))
 	}
@@ -208,7 +220,8 @@ func (gen generator) randomCase(rows []row, term func([]row) string) (a queryCas
 	a.Percentiles = []float64{0, 50, 99, 100}
 	for i := range rows {
 		r := &rows[i]
-		if (a.Search.To == 0 || a.Search.From <= r.time && r.time < a.Search.To) && a.Search.Query.MatchRow(r.cells, r.named...) {
+		if (a.Search.To == 0 || a.Search.From <= r.time && r.time < a.Search.To) &&
+			a.Search.Query.MatchRow(r.cells, r.named...) {
 			a.want = append(a.want, r)
 		}
 	}
@@ -265,7 +278,8 @@ func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 		want[key] = append(want[key], r)
 	}
 	if got.Total != int64(len(a.want)) || len(got.Groups) != len(want) {
-		t.Errorf("Aggregate(%q) by %q with interval %d = %d lines in %d groups, want %d in %d", a.text, a.By, a.Interval, got.Total, len(got.Groups), len(a.want), len(want))
+		t.Errorf("Aggregate(%q) by %q with interval %d = %d lines in %d groups, want %d in %d",
+			a.text, a.By, a.Interval, got.Total, len(got.Groups), len(a.want), len(want))
 		return
 	}
 	for _, g := range got.Groups {
@@ -274,7 +288,8 @@ func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 			key.by += text + "\n"
 		}
 		if problem := a.compareGroup(&g, want[key]); problem != "" {
-			t.Errorf("Aggregate(%q) by %q with interval %d: group %q at %d, field %q: %s", a.text, a.By, a.Interval, g.By, g.Time, a.Of, problem)
+			t.Errorf("Aggregate(%q) by %q with interval %d: group %q at %d, field %q: %s",
+				a.text, a.By, a.Interval, g.By, g.Time, a.Of, problem)
 			return
 		}
 	}
@@ -312,7 +327,8 @@ func (a *queryCase) compareGroup(g *Group, rows []*row) string {
 	}
 	near := func(a, b, tolerance float64) bool { return math.Abs(a-b) <= tolerance*math.Abs(b)+1e-9 }
 	if g.Min != numbers[0] || g.Max != numbers[len(numbers)-1] || !near(g.Sum, sum, 1e-9) {
-		return fmt.Sprintf("%v to %v, sum %v, want %v to %v, sum %v", g.Min, g.Max, g.Sum, numbers[0], numbers[len(numbers)-1], sum)
+		return fmt.Sprintf("%v to %v, sum %v, want %v to %v, sum %v",
+			g.Min, g.Max, g.Sum, numbers[0], numbers[len(numbers)-1], sum)
 	}
 	for i, p := range a.Percentiles {
 		rank := max(1, int(math.Ceil(p/100*float64(len(numbers)))))

@@ -83,7 +83,9 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 
 // readFooter reads a split's footer, and fills in info from it. The footer's size is unknown, so it
 // reads a longer suffix of the file until one can be decoded.
-func readFooter(ctx context.Context, from bucket.Bucket, info *catalog.Split) (footer *split.Split, err error) {
+func readFooter(
+	ctx context.Context, from bucket.Bucket, info *catalog.Split,
+) (footer *split.Split, err error) {
 	for info.Footer = min(initialFooterBytes, info.Bytes); ; info.Footer = min(8*info.Footer, info.Bytes) {
 		tail, _, err := from.Get(ctx, "splits/"+info.ID, -info.Footer, 0)
 		if err != nil {
@@ -103,7 +105,9 @@ func readFooter(ctx context.Context, from bucket.Bucket, info *catalog.Split) (f
 }
 
 // copyUnknownLines returns a new split with those lines of a split that are not in known.
-func copyUnknownLines(ctx context.Context, from bucket.Bucket, info *catalog.Split, known lineSet) (catalog.New, error) {
+func copyUnknownLines(
+	ctx context.Context, from bucket.Bucket, info *catalog.Split, known lineSet,
+) (catalog.New, error) {
 	data, _, err := from.Get(ctx, "splits/"+info.ID, 0, -1)
 	if err != nil {
 		return catalog.New{}, err
@@ -114,7 +118,8 @@ func copyUnknownLines(ctx context.Context, from bucket.Bucket, info *catalog.Spl
 	}
 	unknown := split.NewCopier()
 	for i := range file.Len() {
-		if err := unknown.Copy(ctx, file.View(i), func(id split.LineID) bool { return !known.has(id) }); err != nil {
+		if err := unknown.Copy(ctx, file.View(i),
+			func(id split.LineID) bool { return !known.has(id) }); err != nil {
 			return catalog.New{}, err
 		}
 	}

@@ -40,7 +40,8 @@ func ParseRetention(text string) (Retention, error) {
 		unread = unread[min(len(part)+1, len(unread)):]
 		equals := strings.LastIndexByte(ruleText, '=')
 		age, err := units.ParseDuration(strings.TrimSpace(ruleText[equals+1:]))
-		if err != nil || countQuotes(ruleText)%2 == 1 && countQuotes(unread) > 0 { // the comma is part of the query
+		// The comma is part of the query.
+		if err != nil || countQuotes(ruleText)%2 == 1 && countQuotes(unread) > 0 {
 			ruleText += ","
 			continue
 		}
@@ -80,7 +81,8 @@ func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 	var notKept []*query.Node // the negations of the rules so far that keep their lines
 	for _, rule := range r {
 		if rule.hasExpired(t, now) {
-			found = append(found, query.Join(query.And, append([]*query.Node{rule.Query.Root}, notKept...)...))
+			found = append(found,
+				query.Join(query.And, append([]*query.Node{rule.Query.Root}, notKept...)...))
 		} else {
 			notKept = append(notKept, query.Negate(rule.Query.Root))
 		}

@@ -73,7 +73,10 @@ func retention(t *testing.T) {
 // retentionOfMerged checks that a line expires even if it is repeatedly merged with new lines.
 func retentionOfMerged(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
-	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = mustParseRetention(t, "8h") })
+	s := open(t, t.TempDir(), func(o *Options) {
+		o.Now = func() time.Time { return now }
+		o.Retention = mustParseRetention(t, "8h")
+	})
 	for range 12 {
 		appendLines(t, s, `{"msg":"each hour has one"}`)
 		testcheck.NoError(t, errors.Join(s.Compact(t.Context()), s.Retain(t.Context())))
@@ -87,7 +90,10 @@ func retentionOfMerged(t *testing.T) {
 // wrongClock checks that a line dated 2099 is sorted and expired by its arrival time.
 func wrongClock(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
-	s := open(t, t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now }; o.Retention = mustParseRetention(t, "1h") })
+	s := open(t, t.TempDir(), func(o *Options) {
+		o.Now = func() time.Time { return now }
+		o.Retention = mustParseRetention(t, "1h")
+	})
 	const wrong, next, soon = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`, `{"msg":"came later"}`, `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}`
 	appendLines(t, s, wrong)
 	now = now.Add(time.Minute)

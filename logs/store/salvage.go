@@ -51,7 +51,9 @@ func openJournal(ctx context.Context, o *Options) (*filelog.Log, filelog.Report,
 }
 
 // openVerified opens a journal, and fails if its snapshot is damaged.
-func openVerified(ctx context.Context, dir string, options filelog.Options) (*filelog.Log, filelog.Report, error) {
+func openVerified(
+	ctx context.Context, dir string, options filelog.Options,
+) (*filelog.Log, filelog.Report, error) {
 	journal, report, err := filelog.Open(dir, options)
 	if err != nil {
 		return nil, report, err
@@ -102,7 +104,9 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 			published = max(published, snapshotSlot) // all lines up to the snapshot are published
 			return appendSlot(data)
 		}
-		copied, lines, err := copySlot(data, nextLine, func(number uint64) bool { return slot > published && number > lastPublishedLine })
+		copied, lines, err := copySlot(data, nextLine, func(number uint64) bool {
+			return slot > published && number > lastPublishedLine
+		})
 		if err != nil {
 			return fmt.Errorf("slot %d: %w", slot, err)
 		}
@@ -124,7 +128,8 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 			return err
 		}
 	}
-	if err := WriteFile(filepath.Join(newDir, "writer"), binary.BigEndian.AppendUint64(nil, o.Random())); err != nil {
+	if err := WriteFile(filepath.Join(newDir, "writer"),
+		binary.BigEndian.AppendUint64(nil, o.Random())); err != nil {
 		return err
 	}
 	damagedDir := filepath.Join(o.Dir, damagedJournal+o.Now().UTC().Format("20060102T150405"))
@@ -163,7 +168,9 @@ func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
 
 // copySlot returns a copy of a slot that has only the wanted lines, renumbered from first, and the
 // number of these lines.
-func copySlot(data []byte, first uint64, wanted func(number uint64) bool) (out []byte, lines uint64, err error) {
+func copySlot(
+	data []byte, first uint64, wanted func(number uint64) bool,
+) (out []byte, lines uint64, err error) {
 	decoded, err := readSlot(data)
 	if err != nil {
 		return nil, 0, err

@@ -40,7 +40,8 @@ func damagedJournalTest(t *testing.T) {
 		}
 		slices.Sort(got)
 		c := found.Coverage
-		if diff := cmp.Diff(keys, got); diff != "" || len(c.Failed) != wantFailures || c.Complete != (wantFailures == 0) {
+		if diff := cmp.Diff(keys, got); diff != "" || len(c.Failed) != wantFailures ||
+			c.Complete != (wantFailures == 0) {
 			t.Errorf("%s: coverage %+v, keys (-want +got):\n%s", when, c, diff)
 		}
 	}

@@ -55,11 +55,19 @@ type queryUsage struct {
 // own, so that an unresponsive bucket does not block queries on lines in memory.
 func newSchedulers(remote bool) (memory, splits *queryScheduler) {
 	processors := runtime.GOMAXPROCS(0)
-	memory = &queryScheduler{steps: make(semaphore, processors), longSlots: make(semaphore, 2*processors), slotTimeout: longSlotTimeout}
+	memory = &queryScheduler{
+		steps:       make(semaphore, processors),
+		longSlots:   make(semaphore, 2*processors),
+		slotTimeout: longSlotTimeout,
+	}
 	if !remote {
 		return memory, memory
 	}
-	return memory, &queryScheduler{steps: make(semaphore, remoteConcurrency), longSlots: make(semaphore, remoteConcurrency/4), slotTimeout: longSlotTimeout}
+	return memory, &queryScheduler{
+		steps:       make(semaphore, remoteConcurrency),
+		longSlots:   make(semaphore, remoteConcurrency/4),
+		slotTimeout: longSlotTimeout,
+	}
 }
 
 // beginQuery starts a query, which the caller must finish with endQuery. If the query is rejected,
@@ -116,7 +124,9 @@ func (qs *queryScheduler) acquireLongSlot(ctx context.Context, usage *queryUsage
 
 // startQuery starts a scheduled query, and returns the function that finishes it. If the query is
 // rejected, the context is canceled with the cause ErrTooManyQueries.
-func (s *Store) startQuery(ctx context.Context, root *query.Node, from, to int64) (*queryRun, context.Context, func()) {
+func (s *Store) startQuery(
+	ctx context.Context, root *query.Node, from, to int64,
+) (*queryRun, context.Context, func()) {
 	run := s.newRun(root, from, to)
 	ctx, run.memoryUsage = s.memoryScheduler.beginQuery(split.WithCost(ctx, &run.cost))
 	if s.splitScheduler == s.memoryScheduler {
@@ -124,7 +134,10 @@ func (s *Store) startQuery(ctx context.Context, root *query.Node, from, to int64
 		return run, ctx, func() { s.memoryScheduler.endQuery(run.memoryUsage) }
 	}
 	ctx, run.splitUsage = s.splitScheduler.beginQuery(ctx)
-	return run, ctx, func() { s.memoryScheduler.endQuery(run.memoryUsage); s.splitScheduler.endQuery(run.splitUsage) }
+	return run, ctx, func() {
+		s.memoryScheduler.endQuery(run.memoryUsage)
+		s.splitScheduler.endQuery(run.splitUsage)
+	}
 }
 
 // runStep waits for a turn, and then runs one step of the query. splitID is "" for a block in

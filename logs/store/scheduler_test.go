@@ -18,13 +18,16 @@ import (
 func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const stepTime, longSlots, longQueries = 10 * time.Millisecond, 8, maxRunningQueries - 1
-		scheduler := &queryScheduler{steps: make(semaphore, 2), longSlots: make(semaphore, longSlots), slotTimeout: longSlotTimeout}
+		scheduler := &queryScheduler{
+			steps: make(semaphore, 2), longSlots: make(semaphore, longSlots), slotTimeout: longSlotTimeout,
+		}
 		runQuery := func(steps int, stepTime time.Duration) (elapsed time.Duration, err error) {
 			start := time.Now()
 			ctx, usage := scheduler.beginQuery(t.Context())
 			defer scheduler.endQuery(usage)
 			for ; steps > 0 && ctx.Err() == nil; steps-- {
-				if err := scheduler.runStep(ctx, usage, func() { time.Sleep(stepTime) }); errors.Is(err, ErrTooManyQueries) {
+				if err := scheduler.runStep(ctx, usage,
+					func() { time.Sleep(stepTime) }); errors.Is(err, ErrTooManyQueries) {
 					return 0, err
 				}
 			}
@@ -95,7 +98,9 @@ func TestLongSearchIsNotStarved(t *testing.T) {
 		for range others {
 			group.Go(func() {
 				for ctx.Err() == nil {
-					s.Aggregate(ctx, Aggregation{Query: parse(t, ""), By: []string{"user"}, Interval: 1e9, Limit: 10})
+					s.Aggregate(ctx, Aggregation{
+						Query: parse(t, ""), By: []string{"user"}, Interval: 1e9, Limit: 10,
+					})
 				}
 			})
 		}
@@ -154,7 +159,9 @@ func TestHangingBucketDoesNotBlockMemoryQueries(t *testing.T) {
 		const line = `{"time":1767000000}`
 		appendLines(t, s, line)
 		start := time.Now()
-		found, err := s.Search(t.Context(), Search{Query: parse(t, ""), Limit: 100, From: 1767000000 * 1e9, To: 1767000001 * 1e9})
+		found, err := s.Search(t.Context(), Search{
+			Query: parse(t, ""), Limit: 100, From: 1767000000 * 1e9, To: 1767000001 * 1e9,
+		})
 		if err != nil || len(found.Hits) != 1 || !found.Coverage.Complete {
 			t.Errorf("Search() of memory = %+v, %v, want one hit and complete coverage", found, err)
 		}

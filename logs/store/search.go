@@ -45,7 +45,11 @@ type queryRun struct {
 // newRun returns a query run on a snapshot of the store. Unlike startQuery, it does not register
 // the query with the schedulers.
 func (s *Store) newRun(root *query.Node, from, to int64) *queryRun {
-	run := &queryRun{store: s, concurrency: runtime.GOMAXPROCS(0), filter: split.Filter{Root: root, From: from, To: to}}
+	run := &queryRun{
+		store:       s,
+		concurrency: runtime.GOMAXPROCS(0),
+		filter:      split.Filter{Root: root, From: from, To: to},
+	}
 	if from == 0 && to == 0 {
 		run.filter.From, run.filter.To = math.MinInt64, math.MaxInt64
 	}
@@ -81,7 +85,8 @@ func (s *Store) inMemory(generations []*generation) *split.Memory {
 // openSplit opens a published split. Its cache ID has the top bit set, so that it differs from the
 // IDs of blocks in memory.
 func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File, error) {
-	source := split.Source{Name: info.ID, ID: 1<<63 | maphash.String(s.seed, info.ID), Cache: s.blockCache, Shared: s.splitCache, Gap: localGapBytes,
+	source := split.Source{Name: info.ID, ID: 1<<63 | maphash.String(s.seed, info.ID),
+		Cache: s.blockCache, Shared: s.splitCache, Gap: localGapBytes,
 		Get: func(ctx context.Context, offset, length int64) ([]byte, error) {
 			return s.catalog.Read(ctx, info.ID, offset, length)
 		}}
@@ -146,7 +151,9 @@ func (run *queryRun) targets(ctx context.Context) ([]target, error) {
 }
 
 // candidateBlocks returns the blocks of a set that may contain matches.
-func (run *queryRun) candidateBlocks(ctx context.Context, set split.Set, info *catalog.Split) (targets []target, err error) {
+func (run *queryRun) candidateBlocks(
+	ctx context.Context, set split.Set, info *catalog.Split,
+) (targets []target, err error) {
 	candidates, err := split.Candidates(ctx, set, run.filter.Root)
 	if err != nil {
 		return nil, err
@@ -282,7 +289,9 @@ func (f *finder) readRound(ctx context.Context) bool {
 		}
 		found[i] = rows
 	}
-	runParallel(f.concurrency, n, func(_, i int) { f.runStep(ctx, batch[i].split.ID, func() { readTarget(i) }) })
+	runParallel(f.concurrency, n, func(_, i int) {
+		f.runStep(ctx, batch[i].split.ID, func() { readTarget(i) })
+	})
 	for i := range batch {
 		if len(inner[i]) > 0 {
 			f.targets, f.sorted = append(f.targets, inner[i]...), false
@@ -379,5 +388,9 @@ func readCursor(text string) (*split.Row, error) {
 	if err != nil || len(data) != 24 {
 		return nil, fmt.Errorf("%w: %.40q", ErrInvalidCursor, text)
 	}
-	return &split.Row{Time: int64(binary.BigEndian.Uint64(data)), Writer: binary.BigEndian.Uint64(data[8:]), Number: binary.BigEndian.Uint64(data[16:])}, nil
+	return &split.Row{
+		Time:   int64(binary.BigEndian.Uint64(data)),
+		Writer: binary.BigEndian.Uint64(data[8:]),
+		Number: binary.BigEndian.Uint64(data[16:]),
+	}, nil
 }

@@ -15,7 +15,12 @@ import (
 func (s *Store) Stats() Stats {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	out := Stats{Splits: len(s.manifest.Splits), Published: s.published.Load(), Merged: s.merged.Load(), Retained: s.retained.Load()}
+	out := Stats{
+		Splits:    len(s.manifest.Splits),
+		Published: s.published.Load(),
+		Merged:    s.merged.Load(),
+		Retained:  s.retained.Load(),
+	}
 	for _, split := range s.manifest.Splits {
 		out.Lines += split.Rows
 		out.Bytes += split.RawBytes
@@ -35,9 +40,19 @@ func (s *Store) Splits(context.Context) ([]SplitInfo, error) {
 	splits := s.currentManifest().Splits
 	out := make([]SplitInfo, 0, len(splits))
 	for _, info := range splits {
-		out = append(out, SplitInfo{ID: info.ID, Rows: info.Rows, Bytes: info.Bytes, RawBytes: info.RawBytes, Min: info.Min, Max: info.Max, Blocks: info.Blocks})
+		out = append(out, SplitInfo{
+			ID:       info.ID,
+			Rows:     info.Rows,
+			Bytes:    info.Bytes,
+			RawBytes: info.RawBytes,
+			Min:      info.Min,
+			Max:      info.Max,
+			Blocks:   info.Blocks,
+		})
 	}
-	slices.SortFunc(out, func(a, b SplitInfo) int { return cmp.Or(cmp.Compare(b.Max, a.Max), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(out, func(a, b SplitInfo) int {
+		return cmp.Or(cmp.Compare(b.Max, a.Max), cmp.Compare(a.ID, b.ID))
+	})
 	return out, nil
 }
 
@@ -85,7 +100,9 @@ func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 		slices.Sort(f.Kinds)
 		out = append(out, *f)
 	}
-	slices.SortFunc(out, func(a, b Field) int { return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(out, func(a, b Field) int {
+		return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Path, b.Path))
+	})
 	return out, context.Cause(ctx)
 }
 
@@ -99,7 +116,8 @@ func (s *Store) Metrics(w io.Writer) {
 	metrics.Gauge(w, "logs_memory_lines", "Number of lines in the journal that are not published yet.").
 		Sample(stats.MemoryLines)
 	metrics.Counter(w, "logs_published_total", "Splits published by this process.").Sample(stats.Published)
-	metrics.Counter(w, "logs_merged_total", "Splits that this process merged into larger splits.").Sample(stats.Merged)
+	metrics.Counter(w, "logs_merged_total", "Splits that this process merged into larger splits.").
+		Sample(stats.Merged)
 	metrics.Counter(w, "logs_retained_total",
 		"Splits that this process removed because of retention.").Sample(stats.Retained)
 }

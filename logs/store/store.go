@@ -44,14 +44,15 @@ import (
 
 // Options configures [Open]. Zero fields select the defaults.
 type Options struct {
-	Dir            string        // the directory that contains the journal
-	Bucket         bucket.Bucket // stores the splits and the manifest
-	Remote         bool          // the bucket is remote, so prefer few large reads
-	PublishAfter   time.Duration // the longest time that a line stays unpublished; default 5 minutes
-	PublishBytes   int64         // the size of the lines that are published as one split; default 128 MiB
-	Retention      Retention     // the maximum ages of lines; nil for no limit
-	RetentionBytes int64         // the total size of splits above which the oldest are deleted; 0 for no limit
-	CacheBytes     int           // the size of the caches of decoded data; default 96 MiB
+	Dir          string        // the directory that contains the journal
+	Bucket       bucket.Bucket // stores the splits and the manifest
+	Remote       bool          // the bucket is remote, so prefer few large reads
+	PublishAfter time.Duration // the longest time that a line stays unpublished; default 5 minutes
+	PublishBytes int64         // the size of the lines that are published as one split; default 128 MiB
+	Retention    Retention     // the maximum ages of lines; nil for no limit
+	// The total size of splits above which the oldest are deleted; 0 for no limit.
+	RetentionBytes int64
+	CacheBytes     int // the size of the caches of decoded data; default 96 MiB
 	Catalog        catalog.Options
 	Now            func() time.Time
 	Random         func() uint64 // generates the writer ID of a new journal

@@ -26,7 +26,10 @@ const (
 //
 // emit receives the position after the hits, which also advances when no line matches. reset is
 // true if lines were skipped, because last is too old or belongs to another store.
-func (s *Store) Tail(ctx context.Context, q *query.Query, last string, emit func(hits []Hit, position string, reset bool) error) error {
+func (s *Store) Tail(
+	ctx context.Context, q *query.Query, last string, emit func(hits []Hit, position string,
+		reset bool) error,
+) error {
 	next, reset := s.resumeFrom(last)
 	if last == "" { // so that a client can resume even if it disconnects before the first line
 		if err := emit(nil, s.formatPosition(next), false); err != nil {
@@ -43,7 +46,9 @@ func (s *Store) Tail(ctx context.Context, q *query.Query, last string, emit func
 			// If the scheduler gives the read no turn, these values stay, and the next iteration
 			// tries again.
 			after, skipped := next, false
-			s.memoryScheduler.runStep(ctx, new(queryUsage), func() { hits, after, skipped, err = s.readTail(ctx, q, next, end) })
+			s.memoryScheduler.runStep(ctx, new(queryUsage), func() {
+				hits, after, skipped, err = s.readTail(ctx, q, next, end)
+			})
 			if err != nil {
 				return err
 			}
@@ -95,7 +100,9 @@ func (s *Store) oldestTailLine() uint64 {
 // readTail returns up to maxTailHits matching lines with numbers in [next, end), and the number at
 // which to continue. It reads only from memory, which includes the last published generation. reset
 // is true if some of the lines are no longer there.
-func (s *Store) readTail(ctx context.Context, q *query.Query, next, end uint64) (hits []Hit, after uint64, reset bool, err error) {
+func (s *Store) readTail(
+	ctx context.Context, q *query.Query, next, end uint64,
+) (hits []Hit, after uint64, reset bool, err error) {
 	run := s.newRun(q.Root, 0, 0)
 	s.mu.RLock()
 	if oldest := s.oldestTailLine(); next < oldest {
@@ -106,13 +113,17 @@ func (s *Store) readTail(ctx context.Context, q *query.Query, next, end uint64) 
 	}
 	s.mu.RUnlock()
 	// Skip old blocks early, because few blocks have new lines, and many clients may be tailing.
-	run.memory.Blocks = slices.DeleteFunc(run.memory.Blocks, func(b *split.Sealed) bool { return !b.Has(s.writerID, next, end) })
+	run.memory.Blocks = slices.DeleteFunc(run.memory.Blocks, func(b *split.Sealed) bool {
+		return !b.Has(s.writerID, next, end)
+	})
 	targets, err := run.candidateBlocks(ctx, run.memory, nil)
 	if err != nil {
 		return nil, 0, reset, err
 	}
 	bytes := 0
-	slices.SortFunc(targets, func(a, b target) int { return cmp.Compare(a.view.Runs[0].First, b.view.Runs[0].First) })
+	slices.SortFunc(targets, func(a, b target) int {
+		return cmp.Compare(a.view.Runs[0].First, b.view.Runs[0].First)
+	})
 	for _, tgt := range targets {
 		if !tgt.view.Has(s.writerID, next, end) {
 			continue

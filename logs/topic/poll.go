@@ -19,10 +19,11 @@ import (
 
 const (
 	defaultPollMessages, maxPollMessages = 100, 10_000 // in one response
-	maxPollBytes                         = 4 << 20     // a soft limit, because a response includes entire runs of messages
-	maxPendingResponseBytes              = 128 << 20   // the total for all unwritten responses
-	maxWait                              = 30 * time.Second
-	maxReadAttempts                      = 5 // when messages are deleted while they are being read
+	// A soft limit, because a response includes entire runs of messages.
+	maxPollBytes            = 4 << 20
+	maxPendingResponseBytes = 128 << 20 // the total for all unwritten responses
+	maxWait                 = 30 * time.Second
+	maxReadAttempts         = 5 // when messages are deleted while they are being read
 )
 
 // partitionCursor is a read position in one partition.
@@ -91,7 +92,8 @@ func parseWait(query url.Values) (time.Duration, error) {
 	}
 	wait, err := units.ParseDuration(query.Get("wait"))
 	if err != nil || wait < 0 || wait > maxWait {
-		return 0, serve.Invalid("wait", "%q is not a duration of at most %v, such as 10s", query.Get("wait"), maxWait)
+		return 0, serve.Invalid("wait", "%q is not a duration of at most %v, such as 10s",
+			query.Get("wait"), maxWait)
 	}
 	return wait, nil
 }
@@ -153,7 +155,8 @@ func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byt
 			return found, nil
 		}
 		responses.release(found.bytes)
-		if attempt == maxReadAttempts || !errors.Is(err, sharedlog.ErrTrimmed) && !errors.Is(err, os.ErrClosed) {
+		if attempt == maxReadAttempts ||
+			!errors.Is(err, sharedlog.ErrTrimmed) && !errors.Is(err, os.ErrClosed) {
 			return page{}, err
 		}
 	}

@@ -59,14 +59,16 @@ func TestRetention(t *testing.T) {
 	}
 	srv.restart()
 	if again := srv.poll("/queue/t?limit=1"); again.Items[0].Offset != p.Items[0].Offset || again.Skipped != 0 {
-		t.Errorf("after a restart, the first offset is %d, want %d and nothing skipped", again.Items[0].Offset, p.Items[0].Offset)
+		t.Errorf("after a restart, the first offset is %d, want %d and nothing skipped",
+			again.Items[0].Offset, p.Items[0].Offset)
 	}
 	// The queue waits for a while before it trusts a clock jump.
 	for _, later := range []time.Duration{25 * time.Hour, 11 * time.Minute} {
 		srv.clock.Add(int64(later))
 		srv.queue.applyRetention(t.Context())
 	}
-	if p := srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1)); len(p.Items) != 0 || p.Offsets["0"] != next || p.Skipped != 1 {
+	if p := srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1)); len(p.Items) != 0 ||
+		p.Offsets["0"] != next || p.Skipped != 1 {
 		t.Errorf("after a day: %d messages, next offset %d, %d skipped, want no messages and 1 skipped", len(p.Items), p.Offsets["0"], p.Skipped)
 	}
 	if len(srv.poll("/queue/idle").Items) != 1 {
@@ -106,7 +108,8 @@ func TestMemoryBudgetsRejectWithBusy(t *testing.T) {
 	srv.Get("/queue/t").WantProblem(429, "busy")
 	srv.queue.responses.release(maxPendingResponseBytes)
 	srv.poll("/queue/t")
-	if sends, responses := srv.queue.sends.used.Load(), srv.queue.responses.used.Load(); sends != 0 || responses != 0 {
+	if sends, responses := srv.queue.sends.used.Load(), srv.queue.responses.used.Load(); sends != 0 ||
+		responses != 0 {
 		t.Errorf("%d bytes of sends and %d of responses are still reserved, want 0", sends, responses)
 	}
 }
@@ -122,7 +125,8 @@ func TestLogErrorsMapToProblems(t *testing.T) {
 		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: sharedlog.ErrStopped}, 503, "outcome-unknown"},
 		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: context.Canceled}, 503, "outcome-unknown"},
 	} {
-		if got, ok := errors.AsType[*serve.Error](toProblem(c.err)); !ok || got.Status() != c.status || got.Code() != c.code {
+		if got, ok := errors.AsType[*serve.Error](toProblem(c.err)); !ok || got.Status() != c.status ||
+			got.Code() != c.code {
 			t.Errorf("toProblem(%v) = %v, want %d %s", c.err, got, c.status, c.code)
 		}
 	}

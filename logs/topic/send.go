@@ -147,7 +147,11 @@ func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue
 			for ; count < len(messages) && size < targetRunBytes; count++ {
 				size += len(messages[count].Value)
 			}
-			sends = append(sends, queue.Send{Partition: strconv.Itoa(n), Time: now, Messages: messages[:count]})
+			sends = append(sends, queue.Send{
+				Partition: strconv.Itoa(n),
+				Time:      now,
+				Messages:  messages[:count],
+			})
 			messages = messages[count:]
 		}
 	}
@@ -175,7 +179,9 @@ func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 	}
 	lines := [][]byte{body}
 	if !json.Valid(body) { // with several lines, this fails right after the first
-		lines = slices.DeleteFunc(bytes.Split(body, []byte("\n")), func(text []byte) bool { return len(bytes.TrimSpace(text)) == 0 })
+		lines = slices.DeleteFunc(bytes.Split(body, []byte("\n")), func(text []byte) bool {
+			return len(bytes.TrimSpace(text)) == 0
+		})
 	}
 	if len(lines) > maxSendMessages {
 		return nil, serve.Problem(http.StatusRequestEntityTooLarge, "too-many-messages",
@@ -193,7 +199,9 @@ func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 }
 
 // parseMessage converts one text to a message. cells is scratch space, which it returns for reuse.
-func parseMessage(text []byte, keys keySource, cells []line.Cell) (m queue.Message, _ []line.Cell, err error) {
+func parseMessage(
+	text []byte, keys keySource, cells []line.Cell,
+) (m queue.Message, _ []line.Cell, err error) {
 	m = queue.Message{Key: []byte(keys.fixed), Value: text}
 	cells, err = line.Scan(text, cells)
 	switch {

@@ -25,7 +25,12 @@ type Info struct {
 
 func newInfo(name string, s *queue.State) Info {
 	c := s.Config()
-	info := Info{Topic: name, Partitions: c.Partitions, RetentionBytes: c.RetainBytes, Retention: time.Duration(c.RetainFor).String()}
+	info := Info{
+		Topic:          name,
+		Partitions:     c.Partitions,
+		RetentionBytes: c.RetainBytes,
+		Retention:      time.Duration(c.RetainFor).String(),
+	}
 	info.Bytes, _ = s.Size()
 	for _, partition := range s.Partitions() {
 		first, next := s.Bounds(partition)

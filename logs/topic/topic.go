@@ -84,7 +84,8 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 	}
 	options.Logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
 	options.retentionInterval = cmp.Or(options.retentionInterval, retentionInterval)
-	q := &Queue{dir: dir, options: options, topics: map[string]*topicLog{}, damaged: map[string]error{}, stop: func() {},
+	q := &Queue{dir: dir, options: options, topics: map[string]*topicLog{},
+		damaged: map[string]error{}, stop: func() {},
 		sends: byteBudget{max: maxPendingSendBytes}, responses: byteBudget{max: maxPendingResponseBytes}}
 	if err := q.open(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("topic: %w", err), q.Close())
@@ -163,7 +164,8 @@ func (q *Queue) applyRetention(ctx context.Context) {
 	logs := append(slices.Collect(maps.Values(q.topics)), q.commits)
 	q.mu.RUnlock()
 	for _, log := range logs {
-		if err := log.applyRetention(ctx, q.options.Now().UnixNano()); err != nil && ctx.Err() == nil && log.closed.Err() == nil {
+		if err := log.applyRetention(ctx, q.options.Now().UnixNano()); err != nil &&
+			ctx.Err() == nil && log.closed.Err() == nil {
 			q.options.Logger.Error("queue retention failed", "dir", filepath.Base(log.dir), "err", err)
 		}
 	}
@@ -193,7 +195,9 @@ func (q *Queue) ensureTopic(ctx context.Context, name string) (*topicLog, error)
 
 // configureTopic applies change to a topic's settings, and creates the topic if necessary. The
 // error may be a problem.
-func (q *Queue) configureTopic(ctx context.Context, name string, change func(*queue.Config) error) (t *topicLog, created bool, err error) {
+func (q *Queue) configureTopic(
+	ctx context.Context, name string, change func(*queue.Config) error,
+) (t *topicLog, created bool, err error) {
 	q.changing.Lock()
 	defer q.changing.Unlock()
 	config := defaultConfig
@@ -284,7 +288,8 @@ func (q *Queue) Metrics(w io.Writer) {
 	for _, t := range topics {
 		messages.Sample(t.Messages, "topic", t.Topic)
 	}
-	sizes := metrics.Gauge(w, "queue_bytes", "Size of the log records that hold a topic's messages, in bytes.")
+	sizes := metrics.Gauge(w, "queue_bytes",
+		"Size of the log records that hold a topic's messages, in bytes.")
 	for _, t := range topics {
 		sizes.Sample(t.Bytes, "topic", t.Topic)
 	}

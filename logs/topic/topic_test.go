@@ -42,12 +42,15 @@ func startServer(t testing.TB) *testServer {
 func (srv *testServer) open() {
 	srv.T.Helper()
 	logger := slog.New(slog.NewTextHandler(srv.T.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	q, err := Open(context.Background(), srv.dir, Options{Now: func() time.Time { return time.Unix(0, srv.clock.Load()) }, Logger: logger,
-		segmentBytes: srv.segmentBytes, retentionInterval: time.Hour})
+	q, err := Open(context.Background(), srv.dir,
+		Options{Now: func() time.Time { return time.Unix(0, srv.clock.Load()) }, Logger: logger,
+			segmentBytes: srv.segmentBytes, retentionInterval: time.Hour})
 	testcheck.NoError(srv.T, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	env := serve.Env(serve.Common("logs", 8086), func(string) string { return "" })
-	handler, err := serve.New(ctx, env, io.Discard, serve.Service{Name: "logs", Routes: q.Routes(), Metrics: q.Metrics})
+	handler, err := serve.New(ctx, env, io.Discard, serve.Service{
+		Name: "logs", Routes: q.Routes(), Metrics: q.Metrics,
+	})
 	testcheck.NoError(srv.T, err)
 	srv.Client = servetest.Serve(srv.T, servetest.Record(srv.T, "logs", handler))
 	srv.queue, srv.drain = q, cancel
@@ -101,16 +104,19 @@ func TestSendAndPoll(t *testing.T) {
 	srv.Post("/queue/orders?key=a%22b", "\"x\"").WantBody(`{"items":[{"partition":0,"offset":4,"messages":1}]}`)
 	const timeField = `"time":"2001-09-09T01:46:40Z"`
 	srv.Get("/queue/orders?limit=3").
-		WantBody(`{"items":[{"partition":0,"offset":0,` + timeField + `,"value":{"n":1}},{"partition":0,"offset":1,` + timeField + `,"value":"hello"},` +
+		WantBody(`{"items":[{"partition":0,"offset":0,` + timeField +
+			`,"value":{"n":1}},{"partition":0,"offset":1,` + timeField + `,"value":"hello"},` +
 			`{"partition":0,"offset":2,` + timeField + `,"value":[2, "<b>"]}],"offsets":{"0":3},"skipped":0}`)
 	srv.Get("/queue/orders?partition=0&offset=3").
-		WantBody(`{"items":[{"partition":0,"offset":3,` + timeField + `,"value":{` + "\n\t" + `"n": 2` + "\n" + `}},` +
+		WantBody(`{"items":[{"partition":0,"offset":3,` + timeField + `,"value":{` + "\n\t" +
+			`"n": 2` + "\n" + `}},` +
 			`{"partition":0,"offset":4,` + timeField + `,"key":"a\"b","value":"x"}],"offsets":{"0":5},"skipped":0}`)
 	srv.Get("/queue/orders?offset=5").WantBody(`{"items":[],"offsets":{"0":5},"skipped":0}`)
 	srv.restart()
 	srv.wantValues("/queue/orders?offset=1&limit=2", `"hello"`, `[2, "<b>"]`)
-	srv.Get("/queue").WantBody(`{"items":[{"topic":"orders","partitions":1,"retention_bytes":1073741824,"retention":"168h0m0s","messages":5,"bytes":` +
-		fmt.Sprint(srv.queue.topicInfos()[0].Bytes) + `}]}`)
+	srv.Get("/queue").
+		WantBody(`{"items":[{"topic":"orders","partitions":1,"retention_bytes":1073741824,"retention":"168h0m0s","messages":5,"bytes":` +
+			fmt.Sprint(srv.queue.topicInfos()[0].Bytes) + `}]}`)
 	srv.Get("/metrics").WantText(`queue_messages_total{topic="orders"} 5`)
 }
 
@@ -168,7 +174,8 @@ func TestLargeSendLooksLikeOneRun(t *testing.T) {
 	for i := range 300 {
 		lines = append(lines, fmt.Sprintf(`"%03d %s"`, i, strings.Repeat("x", 1000)))
 	}
-	srv.Post("/queue/t", strings.Join(lines, "\n")).WantBody(`{"items":[{"partition":0,"offset":0,"messages":300}]}`)
+	srv.Post("/queue/t", strings.Join(lines, "\n")).
+		WantBody(`{"items":[{"partition":0,"offset":0,"messages":300}]}`)
 	srv.wantValues("/queue/t?offset=50&limit=200", lines[50:250]...)
 }
 

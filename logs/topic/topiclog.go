@@ -41,7 +41,12 @@ func openTopicLog(ctx context.Context, dir string, options Options) (*topicLog, 
 			"truncated an incomplete write at the end of a queue log",
 			"dir", dir, "found", report.String())
 	}
-	t := &topicLog{dir: dir, engine: engine, state: queue.NewState(), maxTurnover: cmp.Or(options.segmentBytes, maxTurnoverBytes)}
+	t := &topicLog{
+		dir:         dir,
+		engine:      engine,
+		state:       queue.NewState(),
+		maxTurnover: cmp.Or(options.segmentBytes, maxTurnoverBytes),
+	}
 	t.closed, t.setClosed = context.WithCancel(context.Background())
 	t.log, err = live.Start(ctx, engine, queue.Machine{State: t.state},
 		live.Options{Name: dir, Now: options.Now, BatchBytesMax: maxSlotBytes, Logger: options.Logger})

@@ -142,7 +142,15 @@ func newBankRun(ops *operations) *bankRun {
 }
 
 func (b *bankRun) newMoneyOp(kind string, v workload.BankValue) *moneyOp {
-	req := &moneyOp{kind: kind, id: v.ID, from: parseAccount(v.From), to: parseAccount(v.To), amount: v.Amount, invoked: -1, done: -1}
+	req := &moneyOp{
+		kind:    kind,
+		id:      v.ID,
+		from:    parseAccount(v.From),
+		to:      parseAccount(v.To),
+		amount:  v.Amount,
+		invoked: -1,
+		done:    -1,
+	}
 	if h := b.byID[v.Hold]; v.Hold != "" && h != nil {
 		req.hold, req.from, req.to, req.amount = h, h.from, h.to, h.amount
 	}
@@ -238,8 +246,9 @@ func (b *bankRun) checkTotals(violations *rule) {
 	want := openingBalances().total()
 	for _, r := range b.reads {
 		if sum := r.total(); sum != want {
-			b.recordOpViolation(violations, r.done, r.name(), "returned a total of %d, but the bank holds %d: "+
-				"the balances by account were %s",
+			b.recordOpViolation(violations, r.done, r.name(),
+				"returned a total of %d, but the bank holds %d: "+
+					"the balances by account were %s",
 				sum, want, r.balances)
 		}
 	}
@@ -270,7 +279,8 @@ func (b *bankRun) checkOverdrafts(violations *rule) {
 		i := slices.IndexFunc(r.balances[:], func(f funds) bool { return f.available() < 0 || f.Held < 0 })
 		if i >= 0 {
 			f := r.balances[i]
-			b.recordOpViolation(violations, r.done, r.name(), "shows that account %d is overdrawn: its balance is %d, with %d on hold",
+			b.recordOpViolation(violations, r.done, r.name(),
+				"shows that account %d is overdrawn: its balance is %d, with %d on hold",
 				i, f.Posted, f.Held)
 		}
 	}
@@ -281,7 +291,8 @@ func (b *bankRun) checkSingleOutcome(violations *rule) {
 	for _, req := range b.moneyOps {
 		if len(req.okAt) > 0 && len(req.rejectedAt) > 0 {
 			ackedAt, rejectedAt := req.okAt[0], req.rejectedAt[0]
-			violations.record("", "%s %s has two outcomes: %s acknowledged it at %s, and %s rejected it at %s",
+			violations.record("",
+				"%s %s has two outcomes: %s acknowledged it at %s, and %s rejected it at %s",
 				req.kind, req.id, b.node(ackedAt), b.at(ackedAt), b.node(rejectedAt), b.at(rejectedAt))
 		}
 	}
@@ -302,9 +313,11 @@ func (b *bankRun) checkSettledOnce(violations *rule) {
 		key := settlement{req.hold, req.kind == "refund"}
 		if previous := first[key]; previous != nil {
 			describe := func(req *moneyOp) string {
-				return fmt.Sprintf("%s acknowledged %s %s at %s", b.node(req.done), req.kind, req.id, b.at(req.done))
+				return fmt.Sprintf("%s acknowledged %s %s at %s",
+					b.node(req.done), req.kind, req.id, b.at(req.done))
 			}
-			violations.record("", "hold %s was settled twice: %s, and %s", req.hold.id, describe(previous), describe(req))
+			violations.record("", "hold %s was settled twice: %s, and %s",
+				req.hold.id, describe(previous), describe(req))
 			continue
 		}
 		first[key] = req
@@ -340,8 +353,9 @@ func (b *bankRun) checkFinalReads(violations *rule) {
 				got, field, want = f.Held, "held amount", held[i]
 			}
 			if !want.contains(got) {
-				b.recordOpViolation(violations, r.done, "final read", "is wrong about account %d: its %s is %d, "+
-					"but the acknowledged requests result in %s",
+				b.recordOpViolation(violations, r.done, "final read",
+					"is wrong about account %d: its %s is %d, "+
+						"but the acknowledged requests result in %s",
 					i, field, got, want)
 				break // other accounts will be wrong too
 			}

@@ -128,7 +128,8 @@ func TestBankRules(t *testing.T) {
 		{"refunded twice", "n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refund 4 1\nfinal\nn1 read 0+5 3-5",
 			"n1 acknowledged refund 3 at 0.021 s, and n2 acknowledged refund 4", False,
 			"n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refuse refund 4 1\nfinal\nn1 read\nn2 read"},
-		{"acknowledged and rejected", "n1 transfer 1 0 3 5\nn2 refuse transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
+		{"acknowledged and rejected",
+			"n1 transfer 1 0 3 5\nn2 refuse transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
 			"transfer 1 has two outcomes: n1 acknowledged it at 0.001 s, and n2 rejected it at 0.011 s", False,
 			"n1 transfer 1 0 3 5\nn2 away transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
 		{"a rejected request succeeds on retry",
@@ -141,36 +142,43 @@ func TestBankRules(t *testing.T) {
 		{"lost transfer", "n1 transfer 1 0 3 5\nn1 transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5",
 			"account 1: its balance is 20, but the acknowledged requests result in 15", False,
 			"n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5"},
-		{"applied despite a definite error", "n1 transfer 1 0 3 5\nn1 away transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10",
+		{"applied despite a definite error",
+			"n1 transfer 1 0 3 5\nn1 away transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10",
 			"account 1: its balance is 15, but the acknowledged requests result in 20", False,
 			"n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10"},
 		{"hold lost", "n1 hold 1 0 3 5\nfinal\nn1 read",
 			"account 0: its held amount is 0, but the acknowledged requests result in 5", False,
 			"n1 hold 1 0 3 5\nfinal\nn1 read 0h5"},
-		{"lost after a timeout and a successful retry", "n1 lose transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read\nn2 read",
+		{"lost after a timeout and a successful retry",
+			"n1 lose transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read\nn2 read",
 			"the acknowledged requests result in 5", False,
 			"n1 lose transfer 1 0 3 5\nn1/2 read 0-5 3+5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
 		{"stale read", "n1 transfer 1 0 3 5\nn2 read\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
 			"the operations are not strictly serializable: at 0.011 s, n2 returned the balances 0:10 1:20", False,
 			"n1 begin transfer 1 0 3 5\nn2 read\nn1 end transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"a transfer appears and disappears", "n1 lose transfer 1 0 3 5\nn2 read 0-5 3+5\nn2 read\nfinal\nn1 read\nn2 read",
+		{"a transfer appears and disappears",
+			"n1 lose transfer 1 0 3 5\nn2 read 0-5 3+5\nn2 read\nfinal\nn1 read\nn2 read",
 			"serializable: at 0.021 s, n2 ", False,
 			"n1 lose transfer 1 0 3 5\nn2 read\nn2 read 0-5 3+5\nfinal\nn1/2 transfer 9 1 2 1\nn1 read 0-5 3+5 1-1 2+1\nn2 read 0-5 3+5 1-1 2+1"},
-		{"rejected despite sufficient funds", "n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 5\nfinal\nn1 read 0-5 3+5",
+		{"rejected despite sufficient funds",
+			"n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 5\nfinal\nn1 read 0-5 3+5",
 			`at 0.011 s, n1 rejected the transfer {"id":"2"`, False,
 			"n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 6\nfinal\nn1 read 0-5 3+5"},
 		{"accepted without funds", "n1 transfer 1 0 3 11\nn1 transfer 2 3 0 11\nfinal\nn1 read",
 			"at 0.001 s, n1 acknowledged the transfer", False,
 			"n1 begin transfer 1 0 3 11\nn2 transfer 2 3 0 11\nn1 end transfer 1 0 3 11\nfinal\nn1 read\nn2 read"},
-		{"captured before it was held", "n2 capture 2 1\nn1 hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5", "no order of", False,
+		{"captured before it was held",
+			"n2 capture 2 1\nn1 hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5", "no order of", False,
 			"n1 begin hold 1 0 3 5\nn2 capture 2 1\nn1 end hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"capture of a rejected hold", "n1 refuse hold 1 0 3 50\nn1 capture 2 1\nfinal\nn1 read 0-50 3+50", "overdrawn", False,
+		{"capture of a rejected hold",
+			"n1 refuse hold 1 0 3 50\nn1 capture 2 1\nfinal\nn1 read 0-50 3+50", "overdrawn", False,
 			"n1 refuse hold 1 0 3 50\nn1 refuse capture 2 1\nn1 hold 3 0 3 1\nfinal\nn1 read 0h1"},
 		{"refund rejected despite sufficient funds",
 			"n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 10\nn1 refuse refund 4 1\nfinal\nn1 read 0-5 3+5",
 			"rejected the refund", False,
 			"n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 12\nn1 refuse refund 4 1\nfinal\nn1 read 0-7 3+7"},
-		{"nothing acknowledged", "n1 refuse transfer 1 0 3 50\nfinal\nn1 read", "no transfer or hold was acknowledged", Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
+		{"nothing acknowledged", "n1 refuse transfer 1 0 3 50\nfinal\nn1 read",
+			"no transfer or hold was acknowledged", Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
 		{"no final read", "n1 transfer 1 0 3 5\nn1 read 0-5 3+5", "the run had no final read",
 			Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
 		{"final read timed out", "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 lose read",
@@ -213,7 +221,9 @@ func TestBankSearchIsBounded(t *testing.T) {
 		fmt.Fprintf(&unknown, "n1/%d lose transfer %d %d %d %d\n", i, i, 1+i%7, 1+(i+1+i/7%6)%7, 1+i%9)
 	}
 	unknown.WriteString("n1/60 lose transfer 60 0 1 5\n")
-	r := wantVerdict(t, bankScript(unknown.String()+"n2 transfer 61 0 2 1\nn2 read 0-6 1+5 2+1\nn2 read 0-1 2+1\nfinal\nn1 read 0-1 2+1\nn2 read 0-1 2+1"),
+	r := wantVerdict(t,
+		bankScript(unknown.String()+
+			"n2 transfer 61 0 2 1\nn2 read 0-6 1+5 2+1\nn2 read 0-1 2+1\nfinal\nn1 read 0-1 2+1\nn2 read 0-1 2+1"),
 		Options{}, False, "account 0 is not linearizable: at ")
 	wantNote(t, r, "each account was checked separately")
 }
@@ -223,7 +233,8 @@ func TestBankSearchIsBounded(t *testing.T) {
 func TestCorrectBankIsNeverInvalid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
-		run := correctBankRun(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 60).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
+		run := correctBankRun(rand.New(rand.NewPCG(seed, 1)),
+			rapid.IntRange(1, 60).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		if r := Check(run, Options{NemesisAsked: true}); r.Ours == False {
 			t.Fatalf("Check of a correct bank is false, want true or unknown; reasons: %q", r.Reasons)
 		}
@@ -357,7 +368,8 @@ func hasValidBankOrder(m *bankModel, s bankState, rest []porcupine.Operation) bo
 		if slices.ContainsFunc(rest, func(other porcupine.Operation) bool { return other.Return < op.Call }) {
 			continue
 		}
-		if next, ok := m.step(s, op.Input, op.Output); ok && hasValidBankOrder(m, next, slices.Delete(slices.Clone(rest), i, i+1)) {
+		if next, ok := m.step(s, op.Input, op.Output); ok &&
+			hasValidBankOrder(m, next, slices.Delete(slices.Clone(rest), i, i+1)) {
 			return true
 		}
 	}

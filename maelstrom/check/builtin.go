@@ -79,7 +79,8 @@ func checkLoggedOnce(ops *operations, j *judge) {
 		for _, command := range slot.Commands {
 			w := write{slot.Writer, string(command.Data)}
 			if first, ok := slotOf[w]; ok {
-				violations.record(slot.node, "a command was written to the log twice: %s wrote %s to slots %d and %d",
+				violations.record(slot.node,
+					"a command was written to the log twice: %s wrote %s to slots %d and %d",
 					slot.node, truncate(w.command), first, slot.Slot)
 			}
 			slotOf[w] = slot.Slot

@@ -160,7 +160,8 @@ func Check(run *history.Run, o Options) Results {
 	j.addRunConditions(ops)
 
 	stats, available := counted.stats(), counted.availability(o.Availability)
-	r := Results{Ours: j.verdict(), Upstream: min(stats.valid, available.valid, workload.valid), Vacuous: j.untestedReason, Reasons: j.reasons(),
+	r := Results{Ours: j.verdict(), Upstream: min(stats.valid, available.valid, workload.valid),
+		Vacuous: j.untestedReason, Reasons: j.reasons(),
 		Missing: j.missing, Attachments: j.attachments, Options: o,
 		Broken: j.brokenRules(), Outcomes: ops.countOutcomes(), Counter: j.counter}
 	aborted := abortReason(run)

@@ -102,7 +102,8 @@ func newCounterRun(ops *operations, malformed *rule) *counterRun {
 		case op.F == "read":
 			value, err := strconv.ParseInt(string(op.Value), 10, 64)
 			if err != nil {
-				ops.recordOpViolation(malformed, i, "read", "did not return an integer: it returned %s", truncate(op.Value))
+				ops.recordOpViolation(malformed, i, "read",
+					"did not return an integer: it returned %s", truncate(op.Value))
 				continue
 			}
 			c.reads = append(c.reads, counterRead{done, i, value, op.Final || ops.Ops[done].Final})
@@ -168,8 +169,9 @@ func (c *counterRun) checkMonotonic(violations *rule) {
 	for _, r := range c.reads {
 		process := c.Ops[r.done].Process
 		if previous, ok := last[process]; ok && r.value < previous.value {
-			violations.record(c.node(r.done), "the grow-only counter decreased: %s returned %d at %s and then %d at %s "+
-				"to the same client (process %d)",
+			violations.record(c.node(r.done),
+				"the grow-only counter decreased: %s returned %d at %s and then %d at %s "+
+					"to the same client (process %d)",
 				c.node(r.done), previous.value, c.at(previous.done), r.value, c.at(r.done), process)
 		}
 		last[process] = r
@@ -191,13 +193,15 @@ func (c *counterRun) checkFinalReads(violations *rule, j *judge) {
 		if withRejected.contains(r.value) {
 			details += " (adds that were rejected with a definite error must not be counted)"
 		}
-		c.recordOpViolation(violations, r.done, "final read", "returned %d, but the acknowledged adds sum to %d%s",
+		c.recordOpViolation(violations, r.done, "final read",
+			"returned %d, but the acknowledged adds sum to %d%s",
 			r.value, c.ackedSum(), details)
 		difference := strconv.AppendInt(nil, expected.nearest(r.value)-r.value, 10)
 		j.addMissing(Missing{Node: c.node(r.done), Value: difference, Read: r.done})
 	}
 	if !slices.ContainsFunc(c.reads, func(r counterRead) bool { return r.value != 0 }) && len(c.reads) > 1 {
-		violations.summarize("all %d reads returned 0, but the acknowledged adds sum to %d", len(c.reads), c.ackedSum())
+		violations.summarize("all %d reads returned 0, but the acknowledged adds sum to %d",
+			len(c.reads), c.ackedSum())
 	}
 }
 
@@ -300,7 +304,8 @@ func (c *counterRun) upstream() upstreamResult {
 			continue
 		}
 		finals = append(finals, edn.Raw(op.Value))
-		if value, err := strconv.ParseInt(string(op.Value), 10, 64); err != nil || !acceptable.contains(value) {
+		if value, err := strconv.ParseInt(string(op.Value), 10, 64); err != nil ||
+			!acceptable.contains(value) {
 			errors = append(errors, op.EDN())
 		}
 	}
@@ -311,7 +316,9 @@ func (c *counterRun) upstream() upstreamResult {
 	if errors != nil {
 		fields = edn.Of("errors", errors)
 	}
-	return upstreamResult{verdictOf(errors == nil), fields.With("final-reads", finals).With("acceptable", ranges)}
+	return upstreamResult{
+		verdictOf(errors == nil), fields.With("final-reads", finals).With("acceptable", ranges),
+	}
 }
 
 // acceptableSums returns the sums of all acknowledged adds and any of those whose outcome is unknown.

@@ -27,14 +27,22 @@ func TestUpstreamCounter(t *testing.T) {
 	}{
 		{"empty", "wait 1", True, map[string]string{"acceptable": "[[0 0]]", "errors": "nil", "final-reads": "[]"}},
 		{"definite", "n1 add 2\nn1 add 3\nfinal\nn1 read 5\nn1 read 4", False,
-			map[string]string{"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(errorsFormat, 4)}},
-		{"indefinite", "n1 add 10\nn1 info add net-timeout 5\nn1 info add net-timeout -1\nn1 info add net-timeout -1\nfinal\nn1 read 11\nn1 read 15", False,
+			map[string]string{
+				"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(errorsFormat, 4),
+			}},
+		{"indefinite",
+			"n1 add 10\nn1 info add net-timeout 5\nn1 info add net-timeout -1\nn1 info add net-timeout -1\nfinal\nn1 read 11\nn1 read 15", False,
 			map[string]string{"acceptable": "[[8 10] [13 15]]", "final-reads": "[11 15]"}},
-		{"adjacent ranges are merged", "n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2", True, map[string]string{"acceptable": "[[1 4]]"}},
-		{"not final", "n1 add 1\nn1 read 100\nfinal\nn1 read 1", True, map[string]string{"errors": "nil", "final-reads": "[1]"}},
+		{"adjacent ranges are merged",
+			"n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2", True,
+			map[string]string{"acceptable": "[[1 4]]"}},
+		{"not final", "n1 add 1\nn1 read 100\nfinal\nn1 read 1", True,
+			map[string]string{"errors": "nil", "final-reads": "[1]"}},
 		{"no final read", "n1 add 1\nn1 read 0", True, map[string]string{"errors": "nil", "final-reads": "[]"}},
-		{"final read failed", "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", True, map[string]string{"final-reads": "[]"}},
-		{"rejected add", "n1 add 1\nn1 info add abort 2\nfinal\nn1 read 3", True, map[string]string{"acceptable": "[[1 1] [3 3]]"}},
+		{"final read failed", "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", True,
+			map[string]string{"final-reads": "[]"}},
+		{"rejected add", "n1 add 1\nn1 info add abort 2\nfinal\nn1 read 3", True,
+			map[string]string{"acceptable": "[[1 1] [3 3]]"}},
 	} {
 		for _, workload := range []string{"pn-counter", "g-counter"} {
 			result := Check(parseScript(workload, c.text), Options{}).Fields.Get("workload").(edn.Map)
@@ -60,7 +68,8 @@ func TestCounterRules(t *testing.T) {
 		{"wrong sum", "g-counter", Options{}, "n1 add 2\nn2 add 3\nfinal\nn1 read 5\nn2 read 4",
 			"n2's final read at 0.041 s returned 4, but the acknowledged adds sum to 5.", False,
 			"n1 add 2\nn2 add 3\nfinal\nn1 read 5\nn2 read 5"},
-		{"wrong sum, some unknown", "pn-counter", Options{}, "n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -1",
+		{"wrong sum, some unknown", "pn-counter", Options{},
+			"n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -1",
 			"returned -1, but the acknowledged adds sum to 2 (with the adds whose outcome is unknown, the sum can be -2 or 2)", False,
 			"n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -2"},
 		{"a rejected add is applied", "pn-counter", Options{}, "n1 add 2\nn1 info add abort 4\nfinal\nn1 read 6",
@@ -69,10 +78,12 @@ func TestCounterRules(t *testing.T) {
 		{"disagreement", "g-counter", Options{}, "n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 2\nn2 read 6",
 			"the final reads disagree: n1 returned 2 at 0.031 s, but n2 returned 6 at 0.041 s", False,
 			"n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 6\nn2 read 6"},
-		{"sum too high", "g-counter", Options{}, "n1 add 2\nn1 begin add 4\nn2 read 7\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6",
+		{"sum too high", "g-counter", Options{},
+			"n1 add 2\nn1 begin add 4\nn2 read 7\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6",
 			"n2's read at 0.021 s returned 7, but the adds sent until then can only sum to between 0 and 6", False,
 			"n1 add 2\nn1 begin add 4\nn2 read 6\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6"},
-		{"a read includes a future add", "g-counter", Options{}, "n1 add 2\nn2 read 6\nn1 add 4\nfinal\nn1 read 6\nn2 read 6",
+		{"a read includes a future add", "g-counter", Options{},
+			"n1 add 2\nn2 read 6\nn1 add 4\nfinal\nn1 read 6\nn2 read 6",
 			"returned 6, but the adds sent until then", False,
 			"n1 add 2\nn2 begin read\nn1 add 4\nn2 end read 6\nfinal\nn1 read 6\nn2 read 6"},
 		{"sum too low", "pn-counter", Options{}, "n1 add 3\nn1 add -2\nn2 read -3\nfinal\nn1 read 1\nn2 read 1",
@@ -86,7 +97,8 @@ func TestCounterRules(t *testing.T) {
 				"as if it missed the add of 3 that n1 acknowledged at 0.011 s, 0.119 s earlier", False,
 			"n1 add 1\nn1 add 3\nwait 100\nn2 read 4\nfinal\nn1 read 4\nn2 read 4"},
 		{"staler than allowed", "pn-counter", Options{Fresh: true, Staleness: 100 * time.Millisecond},
-			"n1 add -3\nwait 100\nn2 read 0\nfinal\nn1 read -3\nn2 read -3", "by more than the allowed 0.1 s", False,
+			"n1 add -3\nwait 100\nn2 read 0\nfinal\nn1 read -3\nn2 read -3",
+			"by more than the allowed 0.1 s", False,
 			"n1 add -3\nwait 80\nn2 read 0\nfinal\nn1 read -3\nn2 read -3"},
 		{"final read timed out", "g-counter", Options{}, "n1 add 1\nfinal\nn1 read 1\nn3 info read net-timeout",
 			"the final state of n3 is unknown: its final read timed out", Unknown,
@@ -94,12 +106,14 @@ func TestCounterRules(t *testing.T) {
 		{"final read rejected", "g-counter", Options{}, "n1 add 1\nfinal\nn1 read 1\nn3 info read crash",
 			"n3's final read failed at 0.031 s (crash), although no fault had occurred", False,
 			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
-		{"final read rejected after a fault", "g-counter", Options{}, "nemesis kill [\"killed\",[\"n3\"]]\nn1 add 1\nfinal\nn1 read 1\nn3 info read crash",
+		{"final read rejected after a fault", "g-counter", Options{},
+			"nemesis kill [\"killed\",[\"n3\"]]\nn1 add 1\nfinal\nn1 read 1\nn3 info read crash",
 			"the final state of n3 is unknown: its final read failed", Unknown,
 			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
 		{"no final read", "g-counter", Options{}, "n1 add 1\nn1 read 1",
 			"the run had no final read", Unknown, "n1 add 1\nfinal\nn1 read 1"},
-		{"no successful final read", "pn-counter", Options{}, "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", "its final read timed out", Unknown,
+		{"no successful final read", "pn-counter", Options{},
+			"n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", "its final read timed out", Unknown,
 			"n1 add 1\nn1 read 1\nfinal\nn1 read 1"},
 		{"nothing acknowledged", "g-counter", Options{NemesisAsked: true}, partition + "\nfinal\nn1 read 0",
 			"no add was acknowledged", Unknown, partition + "\nn1 add 1\nfinal\nn1 read 1"},
@@ -114,10 +128,15 @@ func TestCounterRules(t *testing.T) {
 			wantVerdict(t, parseScript(c.workload, c.good), c.options, True, "")
 		})
 	}
-	stale := wantVerdict(t, parseScript("g-counter", "n1 add 1\nwait 100\nn2 read 0\nn2 read 1\nfinal\nn1 read 1\nn2 read 1"), Options{}, True, "")
+	stale := wantVerdict(t,
+		parseScript("g-counter",
+			"n1 add 1\nwait 100\nn2 read 0\nn2 read 1\nfinal\nn1 read 1\nn2 read 1"), Options{}, True, "")
 	wantNote(t, stale, "The stalest was n2's read at 0.121 s, which was at least 0.119 s out of date")
-	wantFields(t, stale.Fields.Get("workload"), map[string]string{"read-count": "4", "stale-count": "1", "worst-stale-ms": "119"})
-	backwards := wantVerdict(t, parseScript("pn-counter", "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3"), Options{}, True, "")
+	wantFields(t, stale.Fields.Get("workload"), map[string]string{
+		"read-count": "4", "stale-count": "1", "worst-stale-ms": "119",
+	})
+	backwards := wantVerdict(t, parseScript("pn-counter",
+		"n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3"), Options{}, True, "")
 	wantNote(t, backwards, "1 of 4 reads returned a stale value")
 }
 
@@ -131,7 +150,8 @@ func TestLostAddIsNotStale(t *testing.T) {
 func TestStaleByLessThanAMillisecond(t *testing.T) {
 	run := parseScript("g-counter", "n1 add 1\nn2 read 0\nfinal\nn1 read 1\nn2 read 1")
 	run.Ops[2].Time = run.Ops[1].Time + 1
-	if got := notes(Check(run, Options{})); !strings.Contains(got, "1 of 3 reads") || strings.Contains(got, " 0 s") {
+	if got := notes(Check(run, Options{})); !strings.Contains(got, "1 of 3 reads") ||
+		strings.Contains(got, " 0 s") {
 		t.Errorf("notes = %s, want one stale read without an age", got)
 	}
 }
@@ -180,7 +200,8 @@ func TestIntervalsHoldSubsetSums(t *testing.T) {
 		sparse = sparse.unionShifted(1 << (2 * i))
 	}
 	if len(sparse) > maxIntervals || !sparse.contains(1<<38) {
-		t.Errorf("got %d intervals, want at most %d; contains(2^38) = %v, want true", len(sparse), maxIntervals, sparse.contains(1<<38))
+		t.Errorf("got %d intervals, want at most %d; contains(2^38) = %v, want true",
+			len(sparse), maxIntervals, sparse.contains(1<<38))
 	}
 }
 
@@ -192,9 +213,12 @@ func TestLinearizableCounterIsValid(t *testing.T) {
 		growOnly := seed%2 == 0
 		run := linearizableCounterRun(rng, growOnly)
 		if results := Check(run, Options{Fresh: true}); results.Ours != True || results.Upstream != True {
-			t.Fatalf("seed %d: Check: Ours = %v, Upstream = %v, want both true; reasons: %q", seed, results.Ours, results.Upstream, results.Reasons)
+			t.Fatalf("seed %d: Check: Ours = %v, Upstream = %v, want both true; reasons: %q",
+				seed, results.Ours, results.Upstream, results.Reasons)
 		}
-		i := slices.IndexFunc(run.Ops, func(op history.Op) bool { return op.F == "read" && op.Type == history.OK && op.Final })
+		i := slices.IndexFunc(run.Ops, func(op history.Op) bool {
+			return op.F == "read" && op.Type == history.OK && op.Final
+		})
 		run.Ops[i].Value = fmt.Append(nil, parseDelta(run.Ops[i].Value)+1000)
 		if results := Check(run, Options{}); results.Ours != False || results.Upstream != False {
 			t.Fatalf("seed %d, one final read too high: Check: Ours = %v, Upstream = %v, want both false", seed, results.Ours, results.Upstream)

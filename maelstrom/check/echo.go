@@ -22,7 +22,8 @@ func checkEcho(ops *operations, j *judge) upstreamResult {
 			missing.record(node, "%s did not echo a request: the request with %s %s",
 				node, truncate(request.Value), ops.describeFailure(done))
 		case !echoMatches(ops.Ops[done].Value, request.Value):
-			different.record(node, "%s echoed the wrong value at %s: the request had %s, but the reply had %s",
+			different.record(node,
+				"%s echoed the wrong value at %s: the request had %s, but the reply had %s",
 				node, ops.at(done), truncate(request.Value), truncate(echoField(ops.Ops[done].Value)))
 		}
 	}
@@ -39,8 +40,12 @@ func (o *operations) upstreamEcho() upstreamResult {
 		if invocation < 0 {
 			continue
 		}
-		if completion.Type == history.Fail || completion.Type == history.OK && !echoMatches(completion.Value, o.Ops[invocation].Value) {
-			errors = append(errors, edn.Vector{"Expected a message with :echo", edn.Raw(o.Ops[invocation].Value), "But received", edn.Raw(completion.Value)})
+		if completion.Type == history.Fail || completion.Type == history.OK &&
+			!echoMatches(completion.Value, o.Ops[invocation].Value) {
+			errors = append(errors, edn.Vector{
+				"Expected a message with :echo", edn.Raw(o.Ops[invocation].Value), "But received",
+				edn.Raw(completion.Value),
+			})
 		}
 	}
 	return upstreamResult{verdictOf(len(errors) == 0), edn.Of("errors", errors)}

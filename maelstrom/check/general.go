@@ -66,7 +66,8 @@ func (c opCounts) requireSuccess(faultsRequested bool, j *judge) {
 	var attempts []string
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
 		if completions := c.byF[f]; !c.succeeded[f] && !completions.mayFailByChance(f) {
-			attempts = append(attempts, fmt.Sprintf("no %s succeeded in %s", f, units.Count(completions.total(), "attempt")))
+			attempts = append(attempts, fmt.Sprintf("no %s succeeded in %s",
+				f, units.Count(completions.total(), "attempt")))
 		}
 	}
 	switch {
@@ -91,7 +92,8 @@ func (c opCounts) requireAvailability(minFraction float64, j *judge) {
 		requested -= crashes.total()
 	}
 	if float64(c.all[history.OK]) < minFraction*float64(requested) {
-		j.markInvalid(fmt.Sprintf("availability is too low: only %d of %s succeeded, but --availability requires %.6g%%",
+		j.markInvalid(fmt.Sprintf(
+			"availability is too low: only %d of %s succeeded, but --availability requires %.6g%%",
 			c.all[history.OK], units.Count(requested, "operation"), 100*minFraction))
 	}
 }
@@ -162,7 +164,9 @@ func findingEDN(f history.Finding) any {
 func checkFaultExposure(ops *operations, faultsRequested bool, j *judge) edn.Map {
 	during, outside := 0, 0
 	for i, op := range ops.Invocations() {
-		if slices.ContainsFunc(ops.faults, func(f history.Fault) bool { return overlaps(f, op.Time, ops.endTime(i)) }) {
+		if slices.ContainsFunc(ops.faults, func(f history.Fault) bool {
+			return overlaps(f, op.Time, ops.endTime(i))
+		}) {
 			during++
 		} else {
 			outside++

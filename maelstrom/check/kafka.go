@@ -144,7 +144,15 @@ func (l *kafkaLog) messageFor(value json.RawMessage) *kafkaMessage {
 	canonical := edn.Canonical(value)
 	m := l.byValue[canonical]
 	if m == nil {
-		m = &kafkaMessage{log: l, value: value, sendInvoked: -1, sendDone: -1, index: -1, prematurePoll: -1, firstPoll: -1}
+		m = &kafkaMessage{
+			log:           l,
+			value:         value,
+			sendInvoked:   -1,
+			sendDone:      -1,
+			index:         -1,
+			prematurePoll: -1,
+			firstPoll:     -1,
+		}
 		l.byValue[canonical] = m
 		l.messages = append(l.messages, m)
 	}
@@ -221,7 +229,9 @@ func (k *kafkaRun) sendOutcome(m *kafkaMessage) history.Type {
 
 // sortedLogs returns the logs, sorted by key.
 func (k *kafkaRun) sortedLogs() []*kafkaLog {
-	return slices.SortedFunc(maps.Values(k.logs), func(a, b *kafkaLog) int { return cmp.Compare(a.key, b.key) })
+	return slices.SortedFunc(maps.Values(k.logs), func(a, b *kafkaLog) int {
+		return cmp.Compare(a.key, b.key)
+	})
 }
 
 // requireEvidence marks the run as untested if no message was acknowledged, or if none was polled.
@@ -245,7 +255,8 @@ func (k *kafkaRun) noteCrashes(j *judge) {
 	}
 	if crashes > 0 {
 		j.note("the unknown outcomes include %s. This is expected: the kafka workload crashes its "+
-			"own clients on purpose, so that new clients have to resume reading", units.Count(crashes, "client restart"))
+			"own clients on purpose, so that new clients have to resume reading",
+			units.Count(crashes, "client restart"))
 	}
 }
 

@@ -106,18 +106,22 @@ func (c *commitRun) reportNotShared(j *judge) {
 
 // reportLost judges a run in which no listing returned an offset above 0, the usual default.
 func (c *commitRun) reportLost(j *judge) {
-	missed := c.findMissed(minCommitAge, func(_ *listing, _ string, req *commit) bool { return req.offset > 0 })
+	missed := c.findMissed(minCommitAge, func(_ *listing, _ string, req *commit) bool {
+		return req.offset > 0
+	})
 	if len(missed) < minMissedCommits {
 		return
 	}
 	summary := fmt.Sprintf("list_committed_offsets never returned a committed offset above 0%s, "+
 		"although %d replies could have", c.scope(), len(missed))
 	overdue := c.findMissed(c.maxReplyTime(), func(l *listing, _ string, req *commit) bool {
-		return req.node == l.node && req.offset > 0 && !wasKilledOrPaused(c.faults, req.node, req.sent, l.replied)
+		return req.node == l.node && req.offset > 0 &&
+			!wasKilledOrPaused(c.faults, req.node, req.sent, l.replied)
 	})
 	if len(overdue) == 0 {
-		j.noteRule("commits-lost", "%s. For example, %s. The nodes discard commits, or apply them too slowly "+
-			"for this run to show it", summary, oldestMissed(missed))
+		j.noteRule("commits-lost",
+			"%s. For example, %s. The nodes discard commits, or apply them too slowly "+
+				"for this run to show it", summary, oldestMissed(missed))
 		return
 	}
 	j.newRule("", "commits-lost").record("", "committed offsets are lost: %s. For example, %s",
@@ -204,7 +208,9 @@ func (c *commitRun) compareWithCommits(l *listing) {
 
 // findMissed returns, for each listing, the oldest matching commit that was acknowledged at least
 // minAge before it. Only the time since the last fault counts.
-func (c *commitRun) findMissed(minAge time.Duration, matches func(*listing, string, *commit) bool) []missedCommit {
+func (c *commitRun) findMissed(
+	minAge time.Duration, matches func(*listing, string, *commit) bool,
+) []missedCommit {
 	var missed []missedCommit
 	for _, l := range c.listings {
 		healedAt := c.faultFreeSince(l.sent)

@@ -47,7 +47,9 @@ func TestCommittedOffsets(t *testing.T) {
 	}
 	listsOnN1 := lists(2, "n1", `{"9":5}`)
 	partitionFault := history.Fault{Name: "partition", From: 0, To: 20 * time.Second}
-	killFault := history.Fault{Name: "kill", From: 2 * time.Second, To: 3 * time.Second, Value: []byte(`["killed",["n1"]]`)}
+	killFault := history.Fault{
+		Name: "kill", From: 2 * time.Second, To: 3 * time.Second, Value: []byte(`["killed",["n1"]]`),
+	}
 	for _, c := range []struct {
 		name, text string
 		fault      history.Fault
@@ -77,8 +79,14 @@ func TestCommittedOffsets(t *testing.T) {
 			text: "1 n2 commit 4\n" + commit + "1 n1 commit 8\n1 n1 commit 2\n" + lists(3, "n2", `{"9":2}`)},
 		{name: "per node, with the same commit on both", want: True, rule: notShared,
 			text: commit + "1 n2 commit 5\n1 n1 commit 8\n" + lists(3, "n2", `{"9":5}`)},
-		{name: "shared late", text: commit + listsOnN1 + lists(3, "n2", "{}") + lists(30, "n2", `{"9":5}`), want: True},
-		{name: "per node in a partition", text: commit + listsOnN1 + lists(3, "n2", "{}"), fault: partitionFault, want: True},
+		{
+			name: "shared late", text: commit + listsOnN1 + lists(3, "n2", "{}") +
+				lists(30, "n2", `{"9":5}`), want: True,
+		},
+		{
+			name: "per node in a partition", text: commit + listsOnN1 + lists(3, "n2", "{}"),
+			fault: partitionFault, want: True,
+		},
 	} {
 		ops, j := newOperations(commitScript(c.text), Options{}), &judge{}
 		if c.fault.Name != "" {

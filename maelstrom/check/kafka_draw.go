@@ -38,7 +38,8 @@ func (k *kafkaRun) attachLogDrawings(j *judge) {
 		}
 		drawn++
 		j.attach("orders/"+name+".svg",
-			fmt.Sprintf("Offsets of key %s, as reported by sends and polls", log.key), k.drawLog(log, anomalous))
+			fmt.Sprintf("Offsets of key %s, as reported by sends and polls", log.key),
+			k.drawLog(log, anomalous))
 	}
 }
 
@@ -82,7 +83,8 @@ func (k *kafkaRun) drawLog(log *kafkaLog, anomalous []int) []byte {
 		table.text(4, n, fmt.Sprintf("%s %s's %s", k.at(row.done), k.node(row.done), k.Ops[row.done].F), "")
 		for _, entry := range row.entries {
 			if column, ok := columns[entry.offset]; ok {
-				isAnomalous := len(log.byOffset[entry.offset]) > 1 || len(entry.entries) > 1 || entry.firstPoll < 0
+				isAnomalous := len(log.byOffset[entry.offset]) > 1 || len(entry.entries) > 1 ||
+					entry.firstPoll < 0
 				table.cell(column, n, truncate(entry.value), "", isAnomalous)
 			}
 		}
@@ -104,8 +106,11 @@ func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observat
 		for _, entry := range log.byOffset[log.offsets[i]] {
 			listed := slices.ContainsFunc(rows, func(r observation) bool { return r.done == entry.sendDone })
 			if k.isAcked(entry.kafkaMessage) && !listed {
-				_, stored, _ := workload.ReadSend(k.Ops[entry.sendDone].Value, true) // addSend has validated it
-				rows = append(rows, observation{entry.sendDone, []kafkaEntry{{entry.kafkaMessage, stored.Offset, entry.sendDone}}})
+				// addSend has validated it.
+				_, stored, _ := workload.ReadSend(k.Ops[entry.sendDone].Value, true)
+				rows = append(rows, observation{
+					entry.sendDone, []kafkaEntry{{entry.kafkaMessage, stored.Offset, entry.sendDone}},
+				})
 			}
 		}
 	}
@@ -138,7 +143,8 @@ func (t *svgTable) text(x, row int, text, class string) {
 func (t *svgTable) cell(column, row int, text, class string, highlight bool) {
 	x := tableLeft + columnWidth*column
 	if highlight {
-		fmt.Fprintf(t, `<rect x="%d" y="%d" width="%d" height="%d"/>`+"\n", x-4, tableTop+rowHeight*row+1, columnWidth-6, rowHeight-2)
+		fmt.Fprintf(t, `<rect x="%d" y="%d" width="%d" height="%d"/>`+"\n", x-4,
+			tableTop+rowHeight*row+1, columnWidth-6, rowHeight-2)
 	}
 	if len([]rune(text)) > maxCellChars {
 		text = string([]rune(text)[:maxCellChars-1]) + "…"
@@ -147,7 +153,8 @@ func (t *svgTable) cell(column, row int, text, class string, highlight bool) {
 }
 
 func (t *svgTable) svg(width, height int) []byte {
-	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
+	return fmt.Appendf(nil,
+		`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
 <style>text{font:12px ui-monospace,monospace;fill:#333}.head{font-weight:700}rect{fill:#FFD9D6}.paper{fill:#fff}</style>
 <rect class="paper" width="100%%" height="100%%"/>
 %s</svg>

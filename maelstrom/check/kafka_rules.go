@@ -25,7 +25,8 @@ func (k *kafkaRun) describeEvidence(entry kafkaEntry, name string) string {
 	if k.Ops[entry.reportedBy].F == "send" {
 		return fmt.Sprintf("%s acknowledged %s at %s", k.node(entry.reportedBy), name, k.at(entry.reportedBy))
 	}
-	return fmt.Sprintf("%s returned %s in a poll at %s", k.node(entry.reportedBy), name, k.at(entry.reportedBy))
+	return fmt.Sprintf("%s returned %s in a poll at %s",
+		k.node(entry.reportedBy), name, k.at(entry.reportedBy))
 }
 
 func (entry kafkaEntry) String() string {
@@ -38,8 +39,10 @@ func (k *kafkaRun) checkConflicts(violations *rule) {
 		for _, offset := range log.offsets {
 			if entries := log.byOffset[offset]; len(entries) > 1 {
 				a, b := truncate(entries[0].value), truncate(entries[1].value)
-				violations.record("", "offset %d of key %s holds two different messages: %s and %s. %s, and %s",
-					offset, log.key, a, b, k.describeEvidence(entries[0], a), k.describeEvidence(entries[1], b))
+				violations.record("",
+					"offset %d of key %s holds two different messages: %s and %s. %s, and %s",
+					offset, log.key, a, b, k.describeEvidence(entries[0], a),
+					k.describeEvidence(entries[1], b))
 				k.addAnomaly("inconsistent-offsets", entries)
 			}
 		}
@@ -73,7 +76,8 @@ func (k *kafkaRun) forEachMessage(visit func(*kafkaMessage)) {
 func (k *kafkaRun) checkPhantoms(violations *rule) {
 	k.forEachMessage(func(m *kafkaMessage) {
 		if m.prematurePoll >= 0 {
-			violations.record(k.node(m.prematurePoll), "%s returned %s, which no client had sent", k.describe(m.prematurePoll), m.entries[0])
+			violations.record(k.node(m.prematurePoll), "%s returned %s, which no client had sent",
+				k.describe(m.prematurePoll), m.entries[0])
 			k.addAnomaly("G1c-realtime", m.entries, m.sendDone, m.prematurePoll)
 		}
 	})
@@ -83,7 +87,8 @@ func (k *kafkaRun) checkPhantoms(violations *rule) {
 func (k *kafkaRun) checkAbortedReads(violations *rule) {
 	k.forEachMessage(func(m *kafkaMessage) {
 		if m.firstPoll >= 0 && k.sendOutcome(m) == history.Fail {
-			violations.record(k.node(m.sendDone), "a rejected message was stored: %s returned %s, but its send %s",
+			violations.record(k.node(m.sendDone),
+				"a rejected message was stored: %s returned %s, but its send %s",
 				k.describe(m.firstPoll), m.entries[0], k.describeFailure(m.sendDone))
 			k.addAnomaly("G1a", m.entries, m.sendDone, m.firstPoll)
 		}
@@ -110,7 +115,8 @@ func (k *kafkaRun) checkLost(violations *rule) {
 			if skipped {
 				evidence = fmt.Sprintf(", although %s returned the later offset %d",
 					k.describe(lastPolled.firstPoll), lastPolled.entries[0].offset)
-				k.addAnomaly("lost-write", []kafkaEntry{m.entries[0], lastPolled.entries[0]}, m.sendDone, lastPolled.firstPoll)
+				k.addAnomaly("lost-write", []kafkaEntry{m.entries[0], lastPolled.entries[0]},
+					m.sendDone, lastPolled.firstPoll)
 			}
 			if skipped || hasFinalPoll {
 				violations.record(k.node(m.sendDone), "a message was lost: %s acknowledged %s at %s, "+
@@ -156,13 +162,15 @@ func (k *kafkaRun) checkFinalPolls(violations *rule) {
 		var missing []string
 		k.forEachMessage(func(m *kafkaMessage) {
 			// A polled message is required if it was polled or acknowledged before the final phase.
-			required := m.firstPoll >= 0 && (m.firstPoll < k.finalStart || k.isAcked(m) && m.sendDone < k.finalStart)
+			required := m.firstPoll >= 0 &&
+				(m.firstPoll < k.finalStart || k.isAcked(m) && m.sendDone < k.finalStart)
 			if required && !polledByNode[node][m] {
 				missing = append(missing, m.entries[0].String())
 			}
 		})
 		if len(missing) > 0 {
-			violations.record(node, "%s's final polls are incomplete: they are missing %s, which other polls returned",
+			violations.record(node,
+				"%s's final polls are incomplete: they are missing %s, which other polls returned",
 				node, joinAnd(missing))
 		}
 	}
@@ -187,7 +195,9 @@ func (pos positions) advance(process int, entry kafkaEntry) (previous kafkaEntry
 func (pos positions) assign(op *history.Op) {
 	var keys []string
 	json.Unmarshal(op.Value, &keys) // the harness generated the value
-	maps.DeleteFunc(pos[op.Process], func(log *kafkaLog, _ kafkaEntry) bool { return !slices.Contains(keys, log.key) })
+	maps.DeleteFunc(pos[op.Process], func(log *kafkaLog, _ kafkaEntry) bool {
+		return !slices.Contains(keys, log.key)
+	})
 }
 
 // checkPollOrder finds places where a client's polls go backward or skip messages, within one poll
@@ -206,9 +216,11 @@ func (k *kafkaRun) checkPollOrder(nonmonotonic, skipped *rule) {
 				previous, ok := lastRead.advance(op.Process, entry)
 				switch {
 				case ok && entry.index <= previous.index:
-					k.recordBadStep("nonmonotonic-poll", previous, entry, n > 0, nonmonotonic, "repeated or reordered messages")
+					k.recordBadStep("nonmonotonic-poll", previous, entry, n > 0, nonmonotonic,
+						"repeated or reordered messages")
 				case ok && entry.index > previous.index+1:
-					k.recordBadStep("poll-skip", previous, entry, n > 0, skipped, "skipped message "+truncate(previous.entriesUntil(entry)[0].value))
+					k.recordBadStep("poll-skip", previous, entry, n > 0, skipped,
+						"skipped message "+truncate(previous.entriesUntil(entry)[0].value))
 				}
 			}
 		}
@@ -228,7 +240,9 @@ func (entry kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 
 // recordBadStep records that a client received b directly after a, although b does not follow a in the log.
 // If either offset is ambiguous, another rule reports that instead.
-func (k *kafkaRun) recordBadStep(kind string, a, b kafkaEntry, samePoll bool, violations *rule, problem string) {
+func (k *kafkaRun) recordBadStep(
+	kind string, a, b kafkaEntry, samePoll bool, violations *rule, problem string,
+) {
 	when := fmt.Sprintf("in the polls at %s and %s", k.at(a.reportedBy), k.at(b.reportedBy))
 	ops := []int{a.reportedBy, b.reportedBy}
 	if samePoll {
@@ -265,7 +279,8 @@ func (k *kafkaRun) checkSendOrder(violations *rule) {
 		if !a.hasAmbiguousOffset() && !b.hasAmbiguousOffset() {
 			violations.record("", "key %s stores a client's messages out of order: process %d sent %s at %s "+
 				"and then %s at %s, but they got offsets %d and %d",
-				a.log.key, op.Process, truncate(a.value), k.at(a.reportedBy), truncate(b.value), k.at(i), a.offset, b.offset)
+				a.log.key, op.Process, truncate(a.value), k.at(a.reportedBy), truncate(b.value),
+				k.at(i), a.offset, b.offset)
 		}
 		k.addAnomaly("nonmonotonic-send", []kafkaEntry{a, b}, a.reportedBy, i)
 	}

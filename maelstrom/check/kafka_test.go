@@ -99,7 +99,8 @@ func TestKafkaRules(t *testing.T) {
 			"n1 send 9 17 0\nn2 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18\nn2 poll 9 0=17 1=18"},
 		{"one message at two offsets", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=17",
 			"message 17 is stored 2 times in key 9: n1 acknowledged it with offset 0 at 0.001 s, and n1 returned it with offset 1 in a poll at 0.021 s",
-			False, "[:duplicate :int-nonmonotonic-poll]", "n1 send 9 17 0\nn1 send 10 17 1\nfinal\nn1 poll 9 0=17 10 1=17"},
+			False, "[:duplicate :int-nonmonotonic-poll]",
+			"n1 send 9 17 0\nn1 send 10 17 1\nfinal\nn1 poll 9 0=17 10 1=17"},
 		{"a message that was never sent", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=18",
 			"n1's poll at 0.021 s returned message 18 (offset 1 of key 9), which no client had sent", False,
 			"unknown", "n1 send 9 17 0\nn1 lose send 9 18\nfinal\nn1/2 poll 9 0=17 1=18"},
@@ -121,20 +122,24 @@ func TestKafkaRules(t *testing.T) {
 		{"not on every node", "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17",
 			"n2's final polls are incomplete: they are missing message 18 (offset 3 of key 9), which other polls returned", False,
 			"[]", "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17\nn2 poll 9 3=18"},
-		{"polled twice", "n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18",
+		{"polled twice",
+			"n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18",
 			"n1 repeated or reordered messages in key 9: in the polls at 0.021 s and 0.031 s, the same client (process 0) received offset 1 and then offset 1", False, "[:nonmonotonic-poll]",
 			"n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 assign 10\nn1 assign 9\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18"},
 		{"polled twice after a repeated assign",
 			"n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll 9 0=17\nfinal\nn1/2 poll 9 0=17",
 			"n1 repeated or reordered", False,
-			"[:nonmonotonic-poll]", "n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll\nfinal\nn1/2 poll 9 0=17"},
+			"[:nonmonotonic-poll]",
+			"n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll\nfinal\nn1/2 poll 9 0=17"},
 		{"backwards", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18 0=17",
 			"in the poll at 0.031 s, the same client (process 0) received offset 1 and then offset 0", False,
 			"[:int-nonmonotonic-poll]", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18"},
-		{"skipped", "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\nn1 poll 9 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
+		{"skipped",
+			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\nn1 poll 9 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
 			"n1 skipped message 18 in key 9: in the polls at 0.031 s and 0.041 s, the same client (process 0) received offset 0 and then offset 6", False, "[:poll-skip]",
 			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\nn1 poll 9 4=18 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19"},
-		{"skipped within one poll", "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
+		{"skipped within one poll",
+			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
 			"n1 skipped message 18 in key 9: in the poll at 0.031 s", False, "[:int-poll-skip]",
 			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nfinal\nn1/2 poll 9 0=17 4=18 6=19"},
 		{"sends stored out of order", "n1 send 9 17 1\nn1 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17",
@@ -170,10 +175,14 @@ func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 		want         []string // the texts in the drawing, or nil for no drawing
 	}{
 		{"a valid log", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17", nil},
-		{"a lost message", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18", []string{"0", "1", "offset", "0.001 s n1's send", "17", "0.031 s n1's poll", "18"}},
-		{"only the invalid key is drawn", "n1 send 8 16 0\nn1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 8 0=16 9 0=17\nn2 poll 8 0=16 9 0=18", []string{"0", "offset",
-			"0.011 s n1's send", "17", "0.021 s n2's send", "18", "0.041 s n1's poll", "17", "0.051 s n2's poll", "18"}},
-		{"a key that is too long for a file name", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17", nil},
+		{"a lost message", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18",
+			[]string{"0", "1", "offset", "0.001 s n1's send", "17", "0.031 s n1's poll", "18"}},
+		{"only the invalid key is drawn",
+			"n1 send 8 16 0\nn1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 8 0=16 9 0=17\nn2 poll 8 0=16 9 0=18", []string{"0", "offset",
+				"0.011 s n1's send", "17", "0.021 s n2's send", "18", "0.041 s n1's poll", "17",
+				"0.051 s n2's poll", "18"}},
+		{"a key that is too long for a file name",
+			"n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17", nil},
 	} {
 		attachments := Check(kafkaScript(c.script), Options{}).Attachments
 		var got []string
@@ -183,7 +192,8 @@ func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 			}
 		}
 		if len(attachments) > 1 || !slices.Equal(got, c.want) {
-			t.Errorf("%s: Check attached %d drawings with the texts %q, want at most one with %q", c.name, len(attachments), got, c.want)
+			t.Errorf("%s: Check attached %d drawings with the texts %q, want at most one with %q",
+				c.name, len(attachments), got, c.want)
 		}
 	}
 }
@@ -198,7 +208,9 @@ func upstreamErrors(r Results) string {
 }
 
 func TestKafkaResultsHaveUpstreamFields(t *testing.T) {
-	r := Check(kafkaScript("n1 assign 9\nn1 send 9 17 0\nn1 poll 9 0=17\nn1 send 9 18 1\nn2 lose send 9 19\nn1 poll\nn2/2 assign 9\nn2/2 poll 9 0=17 1=18\nn1 send 9 20 2"), Options{})
+	r := Check(
+		kafkaScript(
+			"n1 assign 9\nn1 send 9 17 0\nn1 poll 9 0=17\nn1 send 9 18 1\nn2 lose send 9 19\nn1 poll\nn2/2 assign 9\nn2/2 poll 9 0=17 1=18\nn1 send 9 20 2"), Options{})
 	want := `{:valid? false, :worst-realtime-lag {:time 0.05, :process 0, :key "9", :lag 0.019}, :bad-error-types [:unseen], :error-types [:unseen], ` +
 		`:info-txn-causes [:net-timeout], :unseen {:time 81000000, :unseen {"9" 1}, :messages {"9" [20]}}}`
 	if got := ednText(r.Fields.Get("workload")); got != want {
@@ -210,10 +222,13 @@ func TestKafkaResultsHaveUpstreamFields(t *testing.T) {
 func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
-		run := correctKafkaRun(rand.New(rand.NewPCG(seed, 1)), rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
+		run := correctKafkaRun(rand.New(rand.NewPCG(seed, 1)),
+			rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		r := Check(run, Options{NemesisAsked: true})
-		if r.Ours == False || !slices.Contains([]string{"[]", "[:empty-transaction-graph]", "unknown"}, upstreamErrors(r)) {
-			t.Fatalf("Check of correct logs: reasons %q, upstream's errors %s; want no violation", r.Reasons, upstreamErrors(r))
+		if r.Ours == False || !slices.Contains([]string{"[]", "[:empty-transaction-graph]", "unknown"},
+			upstreamErrors(r)) {
+			t.Fatalf("Check of correct logs: reasons %q, upstream's errors %s; want no violation",
+				r.Reasons, upstreamErrors(r))
 		}
 	})
 }
@@ -257,7 +272,10 @@ func correctKafkaRun(rng *rand.Rand, operations, clients int) *history.Run {
 		o.reply = pollValue(words)
 	}
 	invoke := func(client int, f, key string, message int) *openOp {
-		o := &openOp{client: client, actor: fmt.Sprintf("n%d/%d.%d", client%3, client, restarts[client]), f: f, key: key, message: message, request: `[["poll"]]`}
+		o := &openOp{
+			client: client, actor: fmt.Sprintf("n%d/%d.%d", client%3, client, restarts[client]),
+			f: f, key: key, message: message, request: `[["poll"]]`,
+		}
 		if f == "send" {
 			o.request = fmt.Sprintf(`[["send",%q,%d]]`, key, message)
 		}
@@ -270,7 +288,8 @@ func correctKafkaRun(rng *rand.Rand, operations, clients int) *history.Run {
 		slot := slices.IndexFunc(inFlight, func(o *openOp) bool { return o.client == client })
 		switch {
 		case slot < 0 && i <= operations:
-			inFlight = append(inFlight, invoke(client, []string{"send", "poll"}[rng.IntN(2)], strconv.Itoa(rng.IntN(3)), i))
+			inFlight = append(inFlight,
+				invoke(client, []string{"send", "poll"}[rng.IntN(2)], strconv.Itoa(rng.IntN(3)), i))
 			i++
 		case slot < 0:
 		case !inFlight[slot].applied && rng.IntN(2) == 0:

@@ -15,7 +15,8 @@ const lateMessageRatio = 10 // up to one late message in this many barely affect
 // machine that was too slow. Lag is noted only if it can affect a result that is judged.
 func (j *judge) addRunConditions(ops *operations) {
 	if ops.Interrupted {
-		j.markUnknown(fmt.Sprintf("the run was interrupted after %s, so its results are incomplete", seconds(ops.Elapsed)))
+		j.markUnknown(fmt.Sprintf("the run was interrupted after %s, so its results are incomplete",
+			seconds(ops.Elapsed)))
 	}
 	timeouts := 0
 	for _, op := range ops.ClientOps() {

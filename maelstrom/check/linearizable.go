@@ -93,7 +93,9 @@ func newLinearization() *linearization { return &linearization{configs: []config
 // the value is certain. Earlier accesses with an unknown outcome are included if they may still
 // take effect.
 func recentAccesses(accesses []*access, culprit *access, minCount int) (value int, recent []*access) {
-	accesses = slices.DeleteFunc(slices.Clone(accesses), func(a *access) bool { return a.invoked > culprit.done })
+	accesses = slices.DeleteFunc(slices.Clone(accesses), func(a *access) bool {
+		return a.invoked > culprit.done
+	})
 	if len(accesses) <= minCount {
 		return 0, accesses
 	}
@@ -201,7 +203,9 @@ func (l *linearization) complete(a *access) bool {
 	}
 	// Add the configurations with the fewest applied accesses first, because they can make others
 	// redundant.
-	slices.SortFunc(after, func(a, b config) int { return cmp.Compare(bits.OnesCount64(a.applied), bits.OnesCount64(b.applied)) })
+	slices.SortFunc(after, func(a, b config) int {
+		return cmp.Compare(bits.OnesCount64(a.applied), bits.OnesCount64(b.applied))
+	})
 	l.open &^= bit
 	l.configs = l.configs[:0]
 	for _, p := range after {

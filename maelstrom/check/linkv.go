@@ -54,7 +54,8 @@ func checkLinKV(ops *operations, j *judge) upstreamResult {
 				"its operations have too many possible orders", truncate(r.key))
 		case searchInvalid:
 			r.possibleValues = l.valuesPossibleAt(accepted, r.culprit)
-			violations.record("", "key %s is not linearizable: %s", truncate(r.key), l.describeCulprit(r.culprit, r.possibleValues))
+			violations.record("", "key %s is not linearizable: %s",
+				truncate(r.key), l.describeCulprit(r.culprit, r.possibleValues))
 			if r.culprit.kind == accessRead && r.culprit.from == 0 {
 				violations.names = append(violations.names, "null-read")
 			}
@@ -155,7 +156,8 @@ func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
 	case completion.Type == history.OK && op.F == "read":
 		value = completion.Value
 	case completion.Type == history.OK:
-	case completion.Error.Name == "key-does-not-exist" && op.F != "write", completion.Error.Name == "precondition-failed" && op.F == "cas":
+	case completion.Error.Name == "key-does-not-exist" &&
+		op.F != "write", completion.Error.Name == "precondition-failed" && op.F == "cas":
 		a.rejected = true
 	case completion.Type == history.Fail || op.F == "read":
 		return nil, nil
@@ -244,7 +246,8 @@ func (l *linKVRun) describeCulprit(culprit *access, possibleValues []int) string
 		}
 		conflict = "after the earlier replies the value could only be " + strings.Join(values, " or ")
 	}
-	return fmt.Sprintf("%s's %s at %s %s, but %s", l.node(culprit.done), request, l.at(culprit.done), outcome, conflict)
+	return fmt.Sprintf("%s's %s at %s %s, but %s",
+		l.node(culprit.done), request, l.at(culprit.done), outcome, conflict)
 }
 
 func (l *linKVRun) valueText(value int) string { return truncate(l.values[value]) }
@@ -291,7 +294,13 @@ func (l *linKVRun) visualize(value int, accesses []*access) []byte {
 	var ops []porcupine.Operation
 	for _, a := range accesses {
 		client, _ := clients.intern(fmt.Append(nil, l.Ops[a.invoked].Process))
-		ops = append(ops, porcupine.Operation{ClientId: client, Input: a, Call: int64(a.invoked), Return: int64(a.done), Metadata: l.node(a.invoked)})
+		ops = append(ops, porcupine.Operation{
+			ClientId: client,
+			Input:    a,
+			Call:     int64(a.invoked),
+			Return:   int64(a.done),
+			Metadata: l.node(a.invoked),
+		})
 	}
 	model := l.porcupineModel(value)
 	bounded := model

@@ -21,7 +21,8 @@ func TestLinKVRules(t *testing.T) {
 		{"stale read", "n1 write [0,1]\nn1 write [0,2]\nn2 read [0,1]",
 			"key 0 is not linearizable: n2's read at 0.021 s returned 1, but after the earlier replies the value could only be 2",
 			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn1 end write [0,2]"},
-		{"a later read returns an older value", "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,2]\nn3 read [0,1]\nn1 end write [0,2]",
+		{"a later read returns an older value",
+			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,2]\nn3 read [0,1]\nn1 end write [0,2]",
 			"n3's read at 0.031 s returned 1, ",
 			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn3 read [0,2]\nn1 end write [0,2]"},
 		{"null after a write", "n1 write [0,1]\nn2 read [0,null]",
@@ -34,7 +35,8 @@ func TestLinKVRules(t *testing.T) {
 			"n1 write [0,1]\nn2 cas [0,[1,3]]\nn1 read [0,3]"},
 		{"a failed write is visible", "n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,3]", "returned 3, ",
 			"n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,1]"},
-		{"an unknown write takes effect twice", "n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,2]\nn1 write [0,3]\nn1 read [0,2]",
+		{"an unknown write takes effect twice",
+			"n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,2]\nn1 write [0,3]\nn1 read [0,2]",
 			"n1's read at 0.041 s",
 			"n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,1]\nn1 write [0,3]\nn1 read [0,2]"},
 		{"two possible values", "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,3]\nn1 end write [0,2]",
@@ -59,14 +61,22 @@ func TestImpossibleErrorReplyIsNoted(t *testing.T) {
 		"n2 fail cas precondition-failed [0,[1,3]]": "n2's cas from 1 to 3 at 0.011 s was rejected with precondition-failed, but after the earlier replies the value could only be 1",
 		"n2 fail read key-does-not-exist [0,null]":  "n2's read at 0.011 s was rejected with key-does-not-exist, but after the earlier replies the value could only be 1",
 	} {
-		wantNote(t, wantVerdict(t, parseScript("lin-kv", "n1 write [0,1]\n"+bad+"\nn2 read [0,1]\nn2 cas [0,[1,2]]"), Options{}, True, ""), note)
+		wantNote(t,
+			wantVerdict(t,
+				parseScript("lin-kv", "n1 write [0,1]\n"+bad+"\nn2 read [0,1]\nn2 cas [0,[1,2]]"),
+				Options{}, True, ""), note)
 	}
-	wantNoNote(t, wantVerdict(t, parseScript("lin-kv", "n2 fail read key-does-not-exist [0,null]\nn2 fail cas key-does-not-exist [0,[1,2]]\nn1 write [0,1]\n"+
-		"n2 fail cas precondition-failed [0,[2,1]]\nn2 read [0,1]\nn2 cas [0,[1,2]]"), Options{}, True, ""))
+	wantNoNote(t,
+		wantVerdict(t,
+			parseScript("lin-kv",
+				"n2 fail read key-does-not-exist [0,null]\nn2 fail cas key-does-not-exist [0,[1,2]]\nn1 write [0,1]\n"+
+					"n2 fail cas precondition-failed [0,[2,1]]\nn2 read [0,1]\nn2 cas [0,[1,2]]"),
+			Options{}, True, ""))
 }
 
 func TestUpstreamLinKV(t *testing.T) {
-	r := Check(parseScript("lin-kv", "n1 write [0,1]\nn1 write [1,1]\nn1 write [2,1]\nn2 read [0,1]\nn2 read [1,null]\nn2 read [2,4]"), Options{})
+	r := Check(parseScript("lin-kv",
+		"n1 write [0,1]\nn1 write [1,1]\nn1 write [2,1]\nn2 read [0,1]\nn2 read [1,null]\nn2 read [2,4]"), Options{})
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": "false", "failures": "[2]"})
 	results := r.Fields.Get("workload").(edn.Map).Get("results").(edn.Map)
 	var got []string
@@ -75,7 +85,8 @@ func TestUpstreamLinKV(t *testing.T) {
 		configs := result.Get("linearizable").(edn.Map).Get("configs")
 		got = append(got, ednText(p.Key)+" "+ednText(result.Get("valid?"))+" "+ednText(configs))
 	}
-	if diff := cmp.Diff([]string{"0 true nil", "1 true [{:model {:value 1}}]", "2 false [{:model {:value 1}}]"}, got); diff != "" {
+	if diff := cmp.Diff([]string{"0 true nil", "1 true [{:model {:value 1}}]",
+		"2 false [{:model {:value 1}}]"}, got); diff != "" {
 		t.Errorf("results mismatch (-want +got):\n%s", diff)
 	}
 	var names []string
@@ -96,7 +107,8 @@ func TestTooManyOpenAccessesIsUnknown(t *testing.T) {
 	for i := range maxOpenAccesses + 1 {
 		lines += fmt.Sprintf("n1/%d info write net-timeout [0,%d]\n", i, i)
 	}
-	r := wantVerdict(t, parseScript("lin-kv", lines+"n1 read [0,2]"), Options{}, Unknown, "key 0 could not be checked")
+	r := wantVerdict(t, parseScript("lin-kv", lines+"n1 read [0,2]"), Options{}, Unknown,
+		"key 0 could not be checked")
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": ":unknown", "failures": "[0]"})
 }
 
@@ -119,7 +131,10 @@ func randomAccesses(rng *rand.Rand, count, clients, edits int) []*access {
 				return accesses
 			}
 		case a == nil:
-			open[c] = &access{kind: accessKind(rng.IntN(4)), from: rng.IntN(4), to: 1 + rng.IntN(3), invoked: now, done: neverCompleted}
+			open[c] = &access{
+				kind: accessKind(rng.IntN(4)), from: rng.IntN(4), to: 1 + rng.IntN(3), invoked: now,
+				done: neverCompleted,
+			}
 			applied[c] = false
 			accesses = append(accesses, open[c])
 			invoked++
@@ -191,7 +206,8 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 		culprit, result := firstNonlinearizable(accesses)
 		tally[result]++
 		if want := isLinearizableNaive(0, accesses); (result == searchValid) != want {
-			t.Fatalf("seed %d: firstNonlinearizable = %v, want valid = %v for\n%s", seed, result, want, formatAccesses(accesses))
+			t.Fatalf("seed %d: firstNonlinearizable = %v, want valid = %v for\n%s",
+				seed, result, want, formatAccesses(accesses))
 		}
 		if culprit == nil {
 			continue
@@ -208,7 +224,8 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 			return before
 		}
 		if isLinearizableNaive(0, upTo(culprit.done)) || !isLinearizableNaive(0, upTo(culprit.done-1)) {
-			t.Fatalf("seed %d: firstNonlinearizable blamed %+v, want the first invalid reply of\n%s", seed, *culprit, formatAccesses(accesses))
+			t.Fatalf("seed %d: firstNonlinearizable blamed %+v, want the first invalid reply of\n%s",
+				seed, *culprit, formatAccesses(accesses))
 		}
 	}
 	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 {
@@ -226,12 +243,15 @@ func TestLinearAgreesWithPorcupine(t *testing.T) {
 		accesses := randomAccesses(rng, 10+rng.IntN(40), 2+rng.IntN(5), rng.IntN(2))
 		var operations []porcupine.Operation
 		for _, a := range accesses {
-			operations = append(operations, porcupine.Operation{Input: a, Call: int64(a.invoked), Return: int64(a.done)})
+			operations = append(operations, porcupine.Operation{
+				Input: a, Call: int64(a.invoked), Return: int64(a.done),
+			})
 		}
 		culprit, result := firstNonlinearizable(accesses)
 		tally[result]++
 		if want := porcupine.CheckOperations(model, operations); (result == searchValid) != want {
-			t.Fatalf("seed %d: firstNonlinearizable = %v, want valid = %v for\n%s", seed, result, want, formatAccesses(accesses))
+			t.Fatalf("seed %d: firstNonlinearizable = %v, want valid = %v for\n%s",
+				seed, result, want, formatAccesses(accesses))
 		}
 		if culprit == nil {
 			continue
@@ -257,9 +277,14 @@ func TestFewCASAttemptsMayAllFail(t *testing.T) {
 		f                 string
 		rejected, unknown int
 		want              bool
-	}{{"cas", minCASAttempts - 1, 1000, true}, {"cas", minCASAttempts, 0, false}, {"cas", 0, minCASAttempts - 1, true}, {"cas", 0, minCASAttempts, false}, {"write", 1, 0, false}} {
-		if got := (completionCounts{history.Fail: c.rejected, history.Info: c.unknown}).mayFailByChance(c.f); got != c.want {
-			t.Errorf("mayFailByChance(%s) with %d rejected and %d unknown = %v, want %v", c.f, c.rejected, c.unknown, got, c.want)
+	}{
+		{"cas", minCASAttempts - 1, 1000, true}, {"cas", minCASAttempts, 0, false},
+		{"cas", 0, minCASAttempts - 1, true}, {"cas", 0, minCASAttempts, false}, {"write", 1, 0, false},
+	} {
+		if got := (completionCounts{history.Fail: c.rejected,
+			history.Info: c.unknown}).mayFailByChance(c.f); got != c.want {
+			t.Errorf("mayFailByChance(%s) with %d rejected and %d unknown = %v, want %v",
+				c.f, c.rejected, c.unknown, got, c.want)
 		}
 	}
 }

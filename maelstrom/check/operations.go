@@ -61,8 +61,8 @@ func (o *operations) node(i int) string {
 // at formats the time of the history's entry i for a reason.
 func (o *operations) at(i int) string { return seconds(o.Ops[i].Time) }
 
-// recordOpViolation records that the operation at index i, of the given name, breaks a rule. The reason starts
-// with its node and time: "n1's read at 3 s ".
+// recordOpViolation records that the operation at index i, of the given name, breaks a rule. The
+// reason starts with its node and time: "n1's read at 3 s ".
 func (o *operations) recordOpViolation(r *rule, i int, name, format string, args ...any) {
 	r.record(o.node(i), "%s's %s at %s %s", o.node(i), name, o.at(i), fmt.Sprintf(format, args...))
 }
@@ -117,9 +117,11 @@ func (o *operations) requireFinal(j *judge, f, name string) {
 		}
 		done := o.partner[i]
 		if faultFree && (!o.gotNoReply(i) || o.Simulated) {
-			failed.record(node, "%s's %s %s, although no fault had occurred", node, name, o.describeFailure(done))
+			failed.record(node, "%s's %s %s, although no fault had occurred",
+				node, name, o.describeFailure(done))
 		} else {
-			undecided.record(node, "the final state of %s is unknown: its %s %s", node, name, o.describeFailure(done))
+			undecided.record(node, "the final state of %s is unknown: its %s %s",
+				node, name, o.describeFailure(done))
 		}
 	}
 	switch len(unchecked) {
@@ -149,7 +151,8 @@ func (o *operations) findFinal(node, f string) (invoked int, isOK bool) {
 }
 
 func seconds(duration time.Duration) string {
-	return strconv.FormatFloat(float64(duration.Round(time.Millisecond).Milliseconds())/1000, 'f', -1, 64) + " s"
+	return strconv.FormatFloat(float64(duration.Round(time.Millisecond).Milliseconds())/1000, 'f',
+		-1, 64) + " s"
 }
 
 const (

@@ -33,16 +33,22 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{"no successful read", "broadcast", Options{}, "n1 broadcast 1\nn1 fail read net-timeout",
 			"no read succeeded in 1 attempt", False,
 			"n1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]"},
-		{"no successful read under faults", "broadcast", Options{NemesisAsked: true}, partition + "\nn1 broadcast 1\nn1 fail read net-timeout",
+		{"no successful read under faults", "broadcast", Options{NemesisAsked: true},
+			partition + "\nn1 broadcast 1\nn1 fail read net-timeout",
 			"no read succeeded in 1 attempt", Unknown,
 			partition + "\nn1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]"},
-		{"loss is a fault", "unique-ids", Options{NemesisAsked: true}, "nemesis start-loss [\"started\",[]]\nn1 generate 1\nn1 generate 2",
-			"--nemesis was set", Unknown, "nemesis start-loss [\"started\",\"loss\"]\nn1 generate 1\nn1 generate 2"},
-		{"availability", "echo", Options{Availability: 0.75}, "n1 echo 1\nn1 fail echo crash\nn1 echo 2", "only 2 of 3", False, ""},
-		{"total availability", "unique-ids", Options{Availability: 1}, "n1 generate 1\nn1 generate 2\nn1 fail generate crash",
+		{"loss is a fault", "unique-ids", Options{NemesisAsked: true},
+			"nemesis start-loss [\"started\",[]]\nn1 generate 1\nn1 generate 2",
+			"--nemesis was set", Unknown,
+			"nemesis start-loss [\"started\",\"loss\"]\nn1 generate 1\nn1 generate 2"},
+		{"availability", "echo", Options{Availability: 0.75},
+			"n1 echo 1\nn1 fail echo crash\nn1 echo 2", "only 2 of 3", False, ""},
+		{"total availability", "unique-ids", Options{Availability: 1},
+			"n1 generate 1\nn1 generate 2\nn1 fail generate crash",
 			"only 2 of 3 operations succeeded, but --availability requires 100%", False,
 			"n1 generate 1\nn1 generate 2"},
-		{"partial availability", "unique-ids", Options{Availability: 0.7}, "n1 generate 1\nn1 generate 2\nn1 fail generate crash",
+		{"partial availability", "unique-ids", Options{Availability: 0.7},
+			"n1 generate 1\nn1 generate 2\nn1 fail generate crash",
 			"only 2 of 3", False, "n1 generate 1\nn1 generate 2\nn1 generate 3\nn1 fail generate crash"},
 		{"no operation", "echo", Options{}, "wait 1", "clients made no requests", Unknown, `n1 echo "a"`},
 		{"unknown workload", "chess", Options{}, "n1 move 1", `workload "chess" has no checker`, Unknown, ""},
@@ -69,12 +75,14 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 			"n1 echo 1\n" + killed("n2") + "\nn1 info echo net-timeout 2",
 			"the request with 2 timed out", False,
 			"n1 echo 1\n" + killed("n1") + "\nn1 info echo net-timeout 2"},
-		{"an echo after a pause", "echo", Options{}, "nemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]\nn1 echo 1\nn1 info echo net-timeout 2",
+		{"an echo after a pause", "echo", Options{},
+			"nemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]\nn1 echo 1\nn1 info echo net-timeout 2",
 			"the request with 2 timed out", False,
 			"n1 echo 1\nn1/2 begin echo 2\nnemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]"},
 		{"a rejected echo", "echo", Options{}, "n1 echo 1\n" + killed("n1") + "\nn1 fail echo abort 2",
 			"the request with 2 failed at", False, ""},
-		{"open echo", "echo", Options{}, "n1 echo 1\nn1 begin echo 2", "the request with 2 never got a reply", False,
+		{"open echo", "echo", Options{}, "n1 echo 1\nn1 begin echo 2",
+			"the request with 2 never got a reply", False,
 			"n1 echo 1\nn1 begin echo 2\nn1 end echo 2"},
 
 		{"same id", "unique-ids", Options{}, "n1 generate \"x\"\nn2 generate \"y\"\nn2 generate \"x\"",
@@ -106,10 +114,12 @@ func TestBroadcastRules(t *testing.T) {
 		want              Verdict
 		good              string
 	}{
-		{"lost in one final read", "n1 broadcast 1\nfinal\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]",
+		{"lost in one final read",
+			"n1 broadcast 1\nfinal\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]",
 			"n1's final read at 0.041 s is incomplete: it is missing 1 (acknowledged by n1 at 0.001 s)", False,
 			"n1 broadcast 1\nfinal\nn1 begin read\nn2 begin read\nn1 end read [1]\nn2 end read [1]"},
-		{"seen, and lost", "n1 broadcast 7\nn1 info broadcast net-timeout 1\nn2 read [1,7]\nfinal\nn1 read [7]\nn2 read [7,1]",
+		{"seen, and lost",
+			"n1 broadcast 7\nn1 info broadcast net-timeout 1\nn2 read [1,7]\nfinal\nn1 read [7]\nn2 read [7,1]",
 			"n1's final read at 0.041 s is incomplete: it is missing 1 (returned by n2 at 0.021 s)", False,
 			"n1 broadcast 7\nn1 info broadcast net-timeout 1\nn2 read [7]\nfinal\nn1 read [7]\nn2 read [7]"},
 		{"lost", "n1 broadcast 1\nn2 broadcast 2\nfinal\nn1 read [1,2]\nn1 begin read\nn1/2 read [2]\nn1 end read [2]",
@@ -145,17 +155,20 @@ func TestBroadcastRules(t *testing.T) {
 			"n1 broadcast 1\nfinal\nn1 read [1]\nn3 read [1]"},
 		{"no final read", "n1 broadcast 1\nn1 read [1]", "the run had no final read", Unknown,
 			"n1 broadcast 1\nfinal\nn1 read [1]"},
-		{"acknowledged too late", "n1 broadcast 1\nn2 begin broadcast 2\nfinal\nn1 read [1]\nn2 end broadcast\nn2 fail read net-timeout",
+		{"acknowledged too late",
+			"n1 broadcast 1\nn2 begin broadcast 2\nfinal\nn1 read [1]\nn2 end broadcast\nn2 fail read net-timeout",
 			"no successful read started after the acknowledgment of 2 (acknowledged by n2 at 0.041 s)", Unknown,
 			"n1 broadcast 1\nn2 begin broadcast 2\nfinal\nn1 begin read\nn2 end broadcast\nn2 read [1,2]\nn1 end read [1,2]"},
-		{"acknowledged during the last read", "n1 begin read\nn2 broadcast 1\nn2 fail read crash\nfinal\nn1 end read []\nn1 fail read net-timeout",
+		{"acknowledged during the last read",
+			"n1 begin read\nn2 broadcast 1\nn2 fail read crash\nfinal\nn1 end read []\nn1 fail read net-timeout",
 			"no successful read started after", Unknown,
 			"n1 begin read\nn2 broadcast 1\nfinal\nn2 read [1]\nn1 end read []\nn1 read [1]"},
 		{"nothing acknowledged", "n1 info broadcast net-timeout 1\nn1 begin broadcast 2\nfinal\nn2 read [1]",
 			"no broadcast succeeded in 1 attempt", False, ""},
 		{"nothing read", "n1 broadcast 1\nn1 begin read", "no read succeeded", Unknown,
 			"n1 broadcast 1\nfinal\nn1 read [1]"},
-		{"nothing broadcast", "final\nn1 read []", "no broadcast was acknowledged", Unknown, "n1 broadcast 1\nfinal\nn1 read [1]"},
+		{"nothing broadcast", "final\nn1 read []", "no broadcast was acknowledged", Unknown,
+			"n1 broadcast 1\nfinal\nn1 read [1]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			wantVerdict(t, parseScript("broadcast", c.bad), Options{}, c.want, c.reason)
@@ -178,8 +191,12 @@ func TestGSetRules(t *testing.T) {
 			t.Errorf("Check returned %d reasons, want 1: %q", len(r.Reasons), r.Reasons)
 		}
 	}
-	wantVerdict(t, parseScript("g-set", "n1 read []\nfinal\nn1 read []"), Options{}, Unknown, "no add was acknowledged")
-	wantVerdict(t, parseScript("g-set", "n1 add 1\nn2 info add abort 2\nn1 info add crash 3\nfinal\nn1 read [1,3]\nn2 read [3,1]"), Options{}, True, "")
+	wantVerdict(t, parseScript("g-set", "n1 read []\nfinal\nn1 read []"), Options{}, Unknown,
+		"no add was acknowledged")
+	wantVerdict(t,
+		parseScript("g-set",
+			"n1 add 1\nn2 info add abort 2\nn1 info add crash 3\nfinal\nn1 read [1,3]\nn2 read [3,1]"),
+		Options{}, True, "")
 }
 
 // A bug that violates several rules is reported once, by the clearest rule.
@@ -201,7 +218,8 @@ func TestNodeWithoutFinalReadIsNoted(t *testing.T) {
 	run := parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]", "n2", "n3")
 	r := wantVerdict(t, run, Options{}, True, "")
 	wantNote(t, r, "the final state of n2 and n3 was not checked")
-	wantNoNote(t, wantVerdict(t, parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]"), Options{}, True, ""))
+	wantNoNote(t, wantVerdict(t, parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]"),
+		Options{}, True, ""))
 }
 
 func notes(r Results) string { return fmt.Sprint(strictFields(r).Get("notes")) }
@@ -243,10 +261,12 @@ func TestVerdictForEachKindOfFinding(t *testing.T) {
 			t.Errorf("%s: upstream's verdict %v, want %v", kind, r.Upstream, want.upstream)
 		}
 		if compat := Check(run, Options{Compat: true}); compat.Valid != want.upstream || compat.Ours != want.ours {
-			t.Errorf("%s: Check with Compat: Valid = %v, Ours = %v, want %v, %v", kind, compat.Valid, compat.Ours, want.upstream, want.ours)
+			t.Errorf("%s: Check with Compat: Valid = %v, Ours = %v, want %v, %v",
+				kind, compat.Valid, compat.Ours, want.upstream, want.ours)
 		}
 		got := ednText(r.Fields.Get("findings"))
-		if wanted := `[{:node "n2", :kind :` + string(kind) + `, :text "it did so", :time 3200000000}]`; got != wanted {
+		if wanted := `[{:node "n2", :kind :` + string(kind) +
+			`, :text "it did so", :time 3200000000}]`; got != wanted {
 			t.Errorf("findings %s, want %s", got, wanted)
 		}
 		abortError, hasError := r.Fields.Get("error").(string)
@@ -271,11 +291,17 @@ func TestMalformedEchoHasOneReason(t *testing.T) {
 func TestFindingsAreGrouped(t *testing.T) {
 	run := parseScript("broadcast", "n1 broadcast 1\nfinal\nn1 read [1]")
 	for i := range 3 {
-		run.Findings = append(run.Findings, history.Finding{Time: time.Duration(i) * time.Second, Node: "n1", Kind: history.BadLine, Text: "n1 printed x"})
+		run.Findings = append(run.Findings, history.Finding{
+			Time: time.Duration(i) * time.Second, Node: "n1", Kind: history.BadLine, Text: "n1 printed x",
+		})
 	}
 	run.Findings[2].More = 5
-	run.Findings = append(run.Findings, history.Finding{Time: 4 * time.Second, Node: "n1", Kind: history.BadReply, Text: "no type"})
-	run.Findings = append(run.Findings, history.Finding{Time: 5 * time.Second, Node: "n2", Kind: history.BadLine, Text: "n2 printed x"})
+	run.Findings = append(run.Findings, history.Finding{
+		Time: 4 * time.Second, Node: "n1", Kind: history.BadReply, Text: "no type",
+	})
+	run.Findings = append(run.Findings, history.Finding{
+		Time: 5 * time.Second, Node: "n2", Kind: history.BadLine, Text: "n2 printed x",
+	})
 	want := []string{"at 0 s, n1 printed x. (This happened 9 times, on n1 and n2.)", "at 4 s, n1: no type."}
 	if got := Check(run, Options{}).Reasons; !slices.Equal(got, want) {
 		t.Errorf("reasons %q, want %q", got, want)
@@ -283,7 +309,8 @@ func TestFindingsAreGrouped(t *testing.T) {
 }
 
 func TestFaultExposureIsCounted(t *testing.T) {
-	run := parseScript("unique-ids", "n1 generate 1\nn2 begin generate\n"+partition+"\nn1 generate 2\nn2 end generate 3\n"+heal+"\nn1 generate 4\n"+noPartition)
+	run := parseScript("unique-ids", "n1 generate 1\nn2 begin generate\n"+partition+
+		"\nn1 generate 2\nn2 end generate 3\n"+heal+"\nn1 generate 4\n"+noPartition)
 	for _, dropped := range []int{0, 5} {
 		run.Journal.Dropped = dropped
 		r := wantVerdict(t, run, Options{NemesisAsked: true}, True, "")
@@ -330,16 +357,21 @@ func TestAllEmptyReadsHaveOneReason(t *testing.T) {
 			"n1 add 2\nn1 add 3\nfinal\nn1 read 0\nn2 read 0"),
 		"all 3 reads returned null, although writes had been acknowledged.": parseScript("lin-kv",
 			"n1 write [0,1]\nn1 write [1,1]\nn1 read [0,null]\nn1 read [1,null]\nn2 read [1,null]"),
-		"all 2 polls were empty, although messages had been acknowledged.": kafkaScript("n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9\nn2 poll 9"),
+		"all 2 polls were empty, although messages had been acknowledged.": kafkaScript(
+			"n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9\nn2 poll 9"),
 	} {
 		if r := Check(run, Options{}); r.Ours != False || !slices.Equal(r.Reasons, []string{want}) {
-			t.Errorf("%s: Check = %v with reasons %q, want false with only %q", run.Workload, r.Ours, r.Reasons, want)
+			t.Errorf("%s: Check = %v with reasons %q, want false with only %q",
+				run.Workload, r.Ours, r.Reasons, want)
 		}
 	}
 }
 
 func TestJoinAnd(t *testing.T) {
-	for n, want := range []string{"", "0", "0 and 1", "0, 1 and 2", "0, 1, 2 and 3", "0, 1, 2, 3 and 4", "0, 1, 2, 3, 4 and 5", "0, 1, 2, 3, 4 and 2 more"} {
+	for n, want := range []string{
+		"", "0", "0 and 1", "0, 1 and 2", "0, 1, 2 and 3", "0, 1, 2, 3 and 4", "0, 1, 2, 3, 4 and 5",
+		"0, 1, 2, 3, 4 and 2 more",
+	} {
 		var items []string
 		for i := range n {
 			items = append(items, fmt.Sprint(i))
@@ -386,11 +418,15 @@ func TestNineOfTenAreAvailable(t *testing.T) {
 
 // Kafka's clients crash on purpose. Upstream counts that against availability, but we do not.
 func TestClientCrashesDoNotReduceAvailability(t *testing.T) {
-	c := opCounts{invoked: 3, all: completionCounts{history.OK: 2, history.Info: 1}, byF: map[string]*completionCounts{"crash": {history.Info: 1}}}
+	c := opCounts{
+		invoked: 3, all: completionCounts{history.OK: 2, history.Info: 1},
+		byF: map[string]*completionCounts{"crash": {history.Info: 1}},
+	}
 	var j judge
 	c.requireAvailability(1, &j)
 	if j.verdict() != True || c.availability(1).valid != False {
-		t.Errorf("two of two operations ok, and a crash: ours %v, upstream's %v; want true and false", j.verdict(), c.availability(1).valid)
+		t.Errorf("two of two operations ok, and a crash: ours %v, upstream's %v; want true and false",
+			j.verdict(), c.availability(1).valid)
 	}
 	c.invoked++
 	c.requireAvailability(1, &j)

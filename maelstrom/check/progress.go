@@ -27,7 +27,8 @@ func checkProgress(ops *operations, j *judge) {
 		}
 		node := ops.node(i)
 		if ops.gotNoReply(i) || op.Final && !ops.succeeded(i) {
-			ops.recordOpViolation(unserved, i, op.F, "%s, although no fault was active", ops.describeFailure(ops.partner[i]))
+			ops.recordOpViolation(unserved, i, op.F, "%s, although no fault was active",
+				ops.describeFailure(ops.partner[i]))
 		} else if op.F != "read" {
 			writes[node] = append(writes[node], i)
 		}
@@ -35,18 +36,23 @@ func checkProgress(ops *operations, j *judge) {
 	healedAt := ops.faultFreeSince(ops.Elapsed)
 	for _, node := range ops.Nodes {
 		nodeWrites := writes[node]
-		afterFaults := slices.DeleteFunc(slices.Clone(nodeWrites), func(i int) bool { return ops.Ops[i].Time < healedAt })
+		afterFaults := slices.DeleteFunc(slices.Clone(nodeWrites), func(i int) bool {
+			return ops.Ops[i].Time < healedAt
+		})
 		failed := slices.DeleteFunc(slices.Clone(nodeWrites), ops.isDecided)
 		if len(afterFaults) > 0 && !slices.ContainsFunc(afterFaults, ops.succeeded) {
 			// Prefer an example that failed for a reason other than a ledger's decision.
-			example := afterFaults[max(0, slices.IndexFunc(afterFaults, func(i int) bool { return !ops.isDecided(i) }))]
+			example := afterFaults[max(0, slices.IndexFunc(afterFaults, func(i int) bool {
+				return !ops.isDecided(i)
+			}))]
 			stopped.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+
 				"after the last fault had ended. One %s",
 				units.Count(len(afterFaults), "write"), node, ops.describeFailure(ops.partner[example]))
 		} else if 2*len(failed) > len(nodeWrites) {
 			rejecting.record(node, "a node rejects most writes: %d of %s on %s failed "+
 				"while no fault was active. The first %s",
-				len(failed), units.Count(len(nodeWrites), "write"), node, ops.describeFailure(ops.partner[failed[0]]))
+				len(failed), units.Count(len(nodeWrites), "write"), node,
+				ops.describeFailure(ops.partner[failed[0]]))
 		}
 	}
 	if !ops.Simulated && unserved.count+stopped.count+rejecting.count > 0 {

@@ -44,7 +44,9 @@ func (a *atomicSet) record(op history.Op) {
 func (a *atomicSet) step(c *client, write, final, lost bool) {
 	switch {
 	case !c.open:
-		c.op = history.Op{Process: c.process, F: "read", Node: a.run.Nodes[c.process%len(a.run.Nodes)], Final: final}
+		c.op = history.Op{
+			Process: c.process, F: "read", Node: a.run.Nodes[c.process%len(a.run.Nodes)], Final: final,
+		}
 		if write {
 			c.op.F, c.op.Value = "broadcast", json.RawMessage(strconv.Itoa(a.next))
 			a.next++
@@ -104,7 +106,9 @@ func drawLinearizableRun(t *rapid.T) *history.Run {
 	// Run one final read on each client. A read takes three steps, which are interleaved randomly.
 	for range 3 {
 		for _, c := range rapid.Permutation(clients).Draw(t, "order") {
-			if c.open || !slices.ContainsFunc(a.run.Ops, func(op history.Op) bool { return op.Final && op.Process == c.process }) {
+			if c.open || !slices.ContainsFunc(a.run.Ops, func(op history.Op) bool {
+				return op.Final && op.Process == c.process
+			}) {
 				a.step(c, false, true, false)
 			}
 		}
@@ -118,7 +122,8 @@ func TestLinearizableBroadcastIsValid(t *testing.T) {
 		run := drawLinearizableRun(t)
 		r := Check(run, Options{})
 		if r.Ours != True || r.Upstream != True || r.Vacuous != "" {
-			t.Fatalf("Check: Ours = %v, Upstream = %v, want both true; reasons: %q; history:\n%s", r.Ours, r.Upstream, r.Reasons, formatHistory(run))
+			t.Fatalf("Check: Ours = %v, Upstream = %v, want both true; reasons: %q; history:\n%s",
+				r.Ours, r.Upstream, r.Reasons, formatHistory(run))
 		}
 	})
 }
@@ -136,7 +141,8 @@ func TestOneCorruptReadIsInvalid(t *testing.T) {
 		"add a phantom": func(t *rapid.T, op *history.Op) {
 			values, _ := appendElements(nil, op.Value)
 			at := rapid.IntRange(0, len(values)).Draw(t, "at")
-			op.Value = joinJSONArray(slices.Insert(values, at, []byte(rapid.SampledFrom([]string{`"ghost"`, "-1", "1000", "0.0"}).Draw(t, "ghost"))))
+			op.Value = joinJSONArray(slices.Insert(values, at,
+				[]byte(rapid.SampledFrom([]string{`"ghost"`, "-1", "1000", "0.0"}).Draw(t, "ghost"))))
 		},
 		"duplicate": func(t *rapid.T, op *history.Op) {
 			values, _ := appendElements(nil, op.Value)
@@ -198,7 +204,8 @@ func BenchmarkBroadcast(b *testing.B) {
 			}
 			for b.Loop() {
 				if r := Check(a.run, Options{}); (r.Ours == True) != (c.missing == 0) {
-					b.Fatalf("Check = %v with reasons %q, want valid only if no value is missing", r.Ours, r.Reasons)
+					b.Fatalf("Check = %v with reasons %q, want valid only if no value is missing",
+						r.Ours, r.Reasons)
 				}
 			}
 		})

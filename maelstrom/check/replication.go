@@ -36,10 +36,12 @@ func (t *txnRun) noteMissingReplication(j *judge) {
 		return
 	}
 	read, write := t.invocations[oldest.reader], t.txns[oldest.writer].Done
-	j.noteRule("not-replicated", "no node ever read a value that another node had written, although %d reads "+
-		"could have. For example, %s acknowledged a write to key %s at %s, and a read on %s at %s did not see it. "+
-		"The nodes do not replicate their writes, or do so too slowly for this run to show it",
-		count, t.node(write), t.replaceAliases(strconv.Itoa(oldest.key)), t.at(write), t.node(read), t.at(read))
+	j.noteRule("not-replicated",
+		"no node ever read a value that another node had written, although %d reads "+
+			"could have. For example, %s acknowledged a write to key %s at %s, and a read on %s at %s did not see it. "+
+			"The nodes do not replicate their writes, or do so too slowly for this run to show it",
+		count, t.node(write), t.replaceAliases(strconv.Itoa(oldest.key)), t.at(write),
+		t.node(read), t.at(read))
 }
 
 // readAcrossNodes reports whether any transaction read a value that was written on another node.

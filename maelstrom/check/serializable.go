@@ -51,8 +51,9 @@ func (b *bankRun) checkSerializable(j *judge) {
 			case searchInvalid:
 				invalid = append(invalid, b.describeCulprit(i))
 			case searchGaveUp:
-				undecided = append(undecided, fmt.Sprintf("account %d could not be checked for linearizability: "+
-					"its operations have too many possible orders", i))
+				undecided = append(undecided,
+					fmt.Sprintf("account %d could not be checked for linearizability: "+
+						"its operations have too many possible orders", i))
 			}
 		}
 		j.newRule("accounts", "no-order").recordAll(invalid)

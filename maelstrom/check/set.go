@@ -104,7 +104,13 @@ func (s *setRun) elementFor(value []byte) *element { return &s.elements[s.elemen
 func (s *setRun) elementID(value []byte) int {
 	n, isNew := s.elementIDs.intern(value)
 	if isNew {
-		s.elements = append(s.elements, element{value: value, acked: -1, known: -1, lastPresent: -1, lastAbsent: -1})
+		s.elements = append(s.elements, element{
+			value:       value,
+			acked:       -1,
+			known:       -1,
+			lastPresent: -1,
+			lastAbsent:  -1,
+		})
 	}
 	return n
 }
@@ -117,7 +123,15 @@ func (s *setRun) recordAdd(value []byte) {
 	if !e.isAdded {
 		s.added = append(s.added, n)
 	}
-	*e = element{value: e.value, isAdded: true, acked: -1, known: -1, lastPresent: -1, lastAbsent: -1, lastReadNumber: e.lastReadNumber}
+	*e = element{
+		value:          e.value,
+		isAdded:        true,
+		acked:          -1,
+		known:          -1,
+		lastPresent:    -1,
+		lastAbsent:     -1,
+		lastReadNumber: e.lastReadNumber,
+	}
 }
 
 // recordRead processes the ok completion of a read, which is at index i.
@@ -125,7 +139,8 @@ func (s *setRun) recordRead(i int, op *history.Op) {
 	values, isArray := appendElements(s.valuesBuf[:0], op.Value)
 	s.valuesBuf = values
 	if !isArray {
-		s.recordOpViolation(s.malformed, i, "read", "did not return an array: it returned %s", truncate(op.Value))
+		s.recordOpViolation(s.malformed, i, "read", "did not return an array: it returned %s",
+			truncate(op.Value))
 		return
 	}
 	invoked := s.partner[i]
@@ -161,7 +176,8 @@ func (s *setRun) recordRead(i int, op *history.Op) {
 		s.markAbsent(invoked)
 	}
 	if phantom >= 0 {
-		s.recordOpViolation(s.phantom, i, "read", "returned a value that no client had sent: %s", truncate(s.elements[phantom].value))
+		s.recordOpViolation(s.phantom, i, "read", "returned a value that no client had sent: %s",
+			truncate(s.elements[phantom].value))
 	}
 	if duplicate >= 0 {
 		s.recordOpViolation(s.duplicate, i, "read", "returned a duplicate: %s appears %d times",
@@ -220,7 +236,8 @@ func (s *setRun) checkFinalReadsComplete(violations *rule, j *judge) {
 			}
 		}
 		if len(missing) > 0 {
-			s.recordOpViolation(violations, f.done, "final read", "is incomplete: it is missing %s", joinAnd(missing))
+			s.recordOpViolation(violations, f.done, "final read", "is incomplete: it is missing %s",
+				joinAnd(missing))
 		}
 	}
 }
@@ -245,7 +262,8 @@ func (s *setRun) checkFinalReadsAgree(violations *rule, j *judge) {
 			j.addMissing(Missing{Node: s.node(f.done), Value: e.value, Read: f.done})
 		}
 		without := lacking[0].done
-		violations.record("", "the final reads disagree: %s returned %s at %s, but %s did not return it at %s",
+		violations.record("",
+			"the final reads disagree: %s returned %s at %s, but %s did not return it at %s",
 			s.node(with), truncate(e.value), s.at(with), s.node(without), s.at(without))
 	}
 }
@@ -273,7 +291,8 @@ func (s *setRun) checkRejectedAdds(violations *rule) {
 		if e := s.elementFor(op.Value); e.acked < 0 && e.lastPresent >= 0 {
 			violations.record(s.node(i), "a rejected value was stored: %s rejected %s at %s (%s), "+
 				"but the read sent to %s at %s returned it",
-				s.node(i), truncate(e.value), s.at(i), op.Error.Name, s.node(e.lastPresent), s.at(e.lastPresent))
+				s.node(i), truncate(e.value), s.at(i), op.Error.Name, s.node(e.lastPresent),
+				s.at(e.lastPresent))
 		}
 	}
 }

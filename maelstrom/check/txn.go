@@ -60,11 +60,18 @@ func newTxnRun(ops *operations, registers bool) *txnRun {
 func (t *txnRun) addTxn(i int) {
 	requested, ok := t.parseOps(t.Ops[i].Value, true)
 	if !ok {
-		t.badRequests = append(t.badRequests, fmt.Sprintf("the operation at %s is not a %s transaction: %s %s",
-			t.at(i), t.Workload, t.Ops[i].F, truncate(t.Ops[i].Value)))
+		t.badRequests = append(t.badRequests,
+			fmt.Sprintf("the operation at %s is not a %s transaction: %s %s",
+				t.at(i), t.Workload, t.Ops[i].F, truncate(t.Ops[i].Value)))
 		return
 	}
-	txn := elle.Txn{Ops: requested, Outcome: elle.Unknown, Process: t.Ops[i].Process, Invoked: i, Done: t.partner[i]}
+	txn := elle.Txn{
+		Ops:     requested,
+		Outcome: elle.Unknown,
+		Process: t.Ops[i].Process,
+		Invoked: i,
+		Done:    t.partner[i],
+	}
 	upstreamTxn := txn
 	if txn.Done >= 0 {
 		switch completion := &t.Ops[txn.Done]; completion.Type {
@@ -78,9 +85,10 @@ func (t *txnRun) addTxn(i int) {
 				txn = upstreamTxn
 				break
 			}
-			t.badReplies = append(t.badReplies, fmt.Sprintf("%s's reply at %s does not match the transaction: "+
-				"the request had %s, but the reply had %s",
-				t.node(i), t.at(txn.Done), truncate(t.Ops[i].Value), truncate(completion.Value)))
+			t.badReplies = append(t.badReplies,
+				fmt.Sprintf("%s's reply at %s does not match the transaction: "+
+					"the request had %s, but the reply had %s",
+					t.node(i), t.at(txn.Done), truncate(t.Ops[i].Value), truncate(completion.Value)))
 		}
 	}
 	t.txns = append(t.txns, txn)
@@ -187,7 +195,8 @@ func (t *txnRun) check(j *judge) upstreamResult {
 		j.note("these anomalies rule out %s, and every stronger consistency model", joinAnd(r.Not))
 	}
 	if forbidden, _ := elle.Forbidden(t.models...); len(t.models) > 0 && len(forbidden) == 0 {
-		j.markUntested("the checker knows no anomaly that %s forbids; try --consistency-models strict-serializable",
+		j.markUntested(
+			"the checker knows no anomaly that %s forbids; try --consistency-models strict-serializable",
 			joinWith(t.models, "or"))
 	}
 	if r.Reads == 0 && len(r.Bad) == 0 {
@@ -199,7 +208,8 @@ func (t *txnRun) check(j *judge) upstreamResult {
 
 func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {
 	return elle.Explainer{Txns: txns, Registers: t.registers, Where: func(txn int) string {
-		return strings.TrimPrefix(t.node(t.invocations[txn]), "the node of ") + " at " + t.at(t.invocations[txn])
+		return strings.TrimPrefix(t.node(t.invocations[txn]), "the node of ") + " at " +
+			t.at(t.invocations[txn])
 	}}
 }
 
@@ -213,10 +223,12 @@ func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 		}
 		if len(reasons) == 0 {
 			if a.Cycle != nil {
-				j.attach("elle/"+kind+".svg", "A cycle of transactions, each of which must come before the next: "+kind,
+				j.attach("elle/"+kind+".svg",
+					"A cycle of transactions, each of which must come before the next: "+kind,
 					[]byte(t.replaceAliases(string(explainer.Draw(a)))))
 			}
-			j.attach("elle/"+kind+".txt", "The transactions behind "+kind, []byte(t.replaceAliases(explainer.Details(a))))
+			j.attach("elle/"+kind+".txt", "The transactions behind "+kind,
+				[]byte(t.replaceAliases(explainer.Details(a))))
 		}
 		reasons = append(reasons, t.replaceAliases(explainer.Explain(a)))
 	}

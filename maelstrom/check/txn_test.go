@@ -40,7 +40,8 @@ func TestTxnVerdicts(t *testing.T) {
 		{"valid lists", lists, nil, []string{appendOne, read}, True, True, ""},
 		{"a stale read", lists, nil, []string{appendOne, read, `n2 [["r",1,null]] [["r",1,null]]`}, False,
 			False, "T2 finished before T1 started"},
-		{"a stale read is serializable", lists, []string{"serializable"}, []string{appendOne, read, `n2 [["r",1,null]] [["r",1,[]]]`}, True, True, ""},
+		{"a stale read is serializable", lists, []string{"serializable"},
+			[]string{appendOne, read, `n2 [["r",1,null]] [["r",1,[]]]`}, True, True, ""},
 		{"an append with an unknown outcome", lists, nil, []string{`n1 [["append",1,1]]`, read}, True, True, ""},
 		{"a value that was never written", lists, nil, []string{appendOne, read, `n1 [["r",2,null]] [["r",2,[7]]]`},
 			False, Unknown, "but no transaction wrote"},
@@ -62,9 +63,11 @@ func TestTxnVerdicts(t *testing.T) {
 			[]string{w1, w2, `n2 [["r",1,null]] [["r",1,1]]`}, False, True,
 			"T2 finished before T1 started"},
 		{"an intermediate read of a register", registers, []string{"read-uncommitted"},
-			[]string{`n1 [["w",1,1],["w",1,2]] [["w",1,1],["w",1,2]]`, `n2 [["r",1,null]] [["r",1,1]]`}, True, False, ""},
-		{"keys and values that are not integers", registers, nil, []string{`n1 [["w","<x>",{"a":1}]] [["w","<x>",{"a":1}]]`, `n1 [["w","<x>","b"]] [["w","<x>","b"]]`,
-			`n2 [["r","<x>",null]] [["r","<x>",{"a":1}]]`}, False, True,
+			[]string{`n1 [["w",1,1],["w",1,2]] [["w",1,1],["w",1,2]]`,
+				`n2 [["r",1,null]] [["r",1,1]]`}, True, False, ""},
+		{"keys and values that are not integers", registers, nil,
+			[]string{`n1 [["w","<x>",{"a":1}]] [["w","<x>",{"a":1}]]`, `n1 [["w","<x>","b"]] [["w","<x>","b"]]`,
+				`n2 [["r","<x>",null]] [["r","<x>",{"a":1}]]`}, False, True,
 			`read {"a":1} from key "<x>", so it missed the "b"`},
 		{"a string that was never written", registers, nil, []string{w1, `n2 [["r",1,null]] [["r",1,"1"]]`},
 			False, Unknown, `read "1" from key 1, but no transaction wrote "1"`},
@@ -137,7 +140,9 @@ func serialTxnRun(load string, n int) *history.Run {
 			}
 		}
 		reply, _ := json.Marshal(ops)
-		op := history.Op{Process: i % 20, F: "txn", Value: inv.Value, Node: "n1", Time: time.Duration(i) * time.Millisecond}
+		op := history.Op{
+			Process: i % 20, F: "txn", Value: inv.Value, Node: "n1", Time: time.Duration(i) * time.Millisecond,
+		}
 		run.Ops = append(run.Ops, op)
 		op.Type, op.Value = history.OK, reply
 		run.Ops = append(run.Ops, op)

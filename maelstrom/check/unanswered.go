@@ -49,7 +49,8 @@ func (o *operations) checkUnanswered(j *judge) {
 			if rules[kind] == nil {
 				rules[kind] = j.newRule("requests", "unanswered")
 			}
-			rules[kind].record(node, "%s never replied to the %s request sent at %s, although no fault had occurred",
+			rules[kind].record(node,
+				"%s never replied to the %s request sent at %s, although no fault had occurred",
 				node, requestType, o.at(i))
 		}
 	}
@@ -69,7 +70,8 @@ func (o *operations) maxReplyTime() time.Duration {
 // gotNoReply reports whether entry i is a client's invocation that timed out or never completed.
 func (o *operations) gotNoReply(i int) bool {
 	op, done := &o.Ops[i], o.partner[i]
-	return op.Process != history.Nemesis && op.Type == history.Invoke && (done < 0 || o.Ops[done].Error.Name == timedOut)
+	return op.Process != history.Nemesis && op.Type == history.Invoke &&
+		(done < 0 || o.Ops[done].Error.Name == timedOut)
 }
 
 // requestType returns the type of the request that got no reply in the operation invoked at i.

@@ -14,7 +14,9 @@ import (
 func TestUnansweredRequestIsInvalid(t *testing.T) {
 	const timeout, finalReads = "n1 add 1\nn2 info add net-timeout 2\n", "\nfinal\nn1 read 1\nn2 read 1"
 	neverReplied := []string{"n2 never replied to the add request sent at 0.01 s, although no fault had occurred."}
-	late := history.Finding{Node: "n2", Kind: history.LateReply, Text: "n2 answered client c7, which had given up waiting."}
+	late := history.Finding{
+		Node: "n2", Kind: history.LateReply, Text: "n2 answered client c7, which had given up waiting.",
+	}
 	for _, c := range []struct {
 		name, text string
 		findings   []history.Finding
@@ -23,15 +25,21 @@ func TestUnansweredRequestIsInvalid(t *testing.T) {
 		{"no reply", timeout + "wait 10000" + finalReads, nil, neverReplied},
 		{"the run ended too early to know", timeout + finalReads, nil, nil},
 		{"a late reply", timeout + "wait 10000" + finalReads, []history.Finding{late}, nil},
-		{"one late reply for two timeouts", timeout + timeout + "wait 10000" + finalReads[:len(finalReads)-len("n1 read 1\nn2 read 1")] + "n1 read 2\nn2 read 2", []history.Finding{late},
+		{"one late reply for two timeouts",
+			timeout + timeout + "wait 10000" +
+				finalReads[:len(finalReads)-len("n1 read 1\nn2 read 1")] + "n1 read 2\nn2 read 2",
+			[]history.Finding{late},
 			[]string{"n2 never replied to the add request sent at 0.03 s, although no fault had occurred."}},
-		{"another node was late", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n1", Kind: history.LateReply}}, neverReplied},
-		{"a legal finding is no excuse", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.HandedOn}}, neverReplied},
+		{"another node was late", timeout + "wait 10000" + finalReads,
+			[]history.Finding{{Node: "n1", Kind: history.LateReply}}, neverReplied},
+		{"a legal finding is no excuse", timeout + "wait 10000" + finalReads,
+			[]history.Finding{{Node: "n2", Kind: history.HandedOn}}, neverReplied},
 		{"under a fault", partition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil, nil},
 		{"under a fault without targets", noPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil,
 			[]string{"n2 never replied to the add request sent at 0.02 s, although no fault had occurred."}},
 		{"before a fault", timeout + partition + "\n" + heal + "\nwait 10000" + finalReads, nil, neverReplied},
-		{"a finding already explains it", timeout + "wait 10000" + finalReads, []history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
+		{"a finding already explains it", timeout + "wait 10000" + finalReads,
+			[]history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
 			[]string{"at 0 s, n2 stopped answering."}},
 	} {
 		run := parseScript("g-counter", c.text)
@@ -51,7 +59,8 @@ func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 	run := kafkaScript("n1 send 9 17 0\nn1 lose assign 9\nfinal\nn1/2 poll 9 0=17")
 	run.Ops[3].Time, run.Elapsed = 5010*time.Millisecond, 20*time.Second
 	run.Journal.Events = []history.Event{
-		event(0, "c1", "n1", `{"type":"send","key":"9","msg":17,"msg_id":1}`), event(1, "n1", "c1", `{"type":"send_ok","offset":0,"in_reply_to":1}`),
+		event(0, "c1", "n1", `{"type":"send","key":"9","msg":17,"msg_id":1}`),
+		event(1, "n1", "c1", `{"type":"send_ok","offset":0,"in_reply_to":1}`),
 		event(10, "c1", "n1", `{"type":"list_committed_offsets","keys":["9"],"msg_id":2}`),
 	}
 	for wanted, note := range map[int]string{

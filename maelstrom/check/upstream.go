@@ -53,7 +53,9 @@ func (c opCounts) availability(minFraction float64) upstreamResult {
 	if c.invoked > 0 {
 		fraction = float64(c.all[history.OK]) / float64(c.invoked)
 	}
-	return upstreamResult{verdictOf(float64(float32(fraction)) >= minFraction), edn.Of("ok-fraction", fraction)}
+	return upstreamResult{
+		verdictOf(float64(float32(fraction)) >= minFraction), edn.Of("ok-fraction", fraction),
+	}
 }
 
 func (c opCounts) network(journal history.Journal) edn.Map {

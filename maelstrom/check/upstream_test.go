@@ -37,33 +37,56 @@ func TestUpstreamSetFull(t *testing.T) {
 		want       Verdict
 		fields     map[string]string
 	}{
-		{"stable", "n1 broadcast 2\nn1 broadcast 1\nn1 read [1,2]", True, map[string]string{"attempt-count": "2", "stable-count": "2",
-			"lost-count": "0", "lost": "[]", "never-read-count": "0", "never-read": "[]", "stale-count": "0", "stale": "[]", "worst-stale": "[]",
-			"stable-latencies": "{0 0, 0.5 0, 0.95 0, 0.99 0, 1 0}", "lost-latencies": "nil", "duplicated-count": "0", "duplicated": "{}"}},
+		{"stable", "n1 broadcast 2\nn1 broadcast 1\nn1 read [1,2]", True,
+			map[string]string{"attempt-count": "2", "stable-count": "2",
+				"lost-count": "0", "lost": "[]", "never-read-count": "0", "never-read": "[]",
+				"stale-count": "0", "stale": "[]", "worst-stale": "[]",
+				"stable-latencies": "{0 0, 0.5 0, 0.95 0, 0.99 0, 1 0}", "lost-latencies": "nil",
+				"duplicated-count": "0", "duplicated": "{}"}},
 		{"known by a read", "n1 begin broadcast 1\nn2 read [1]\nn2 read []", False, map[string]string{"lost": "[1]",
 			"lost-latencies": "{0 0, 0.5 0, 0.95 0, 0.99 0, 1 0}", "stable-latencies": "nil"}},
-		{"lost after 100 ms", "n1 broadcast 1\nwait 100\nn2 read [1]\nn2 read []\nn1 broadcast 2\nn1 read [2]", False,
-			map[string]string{"lost": "[1]", "lost-count": "1", "stable-count": "1", "lost-latencies": "{0 119, 0.5 119, 0.95 119, 0.99 119, 1 119}"}},
-		{"never read", "n1 broadcast 1\nn1 broadcast 2\nn1 info broadcast net-timeout 3\nn1 begin read\nn1 end read [1,2]\nn1 broadcast 4", True,
+		{"lost after 100 ms",
+			"n1 broadcast 1\nwait 100\nn2 read [1]\nn2 read []\nn1 broadcast 2\nn1 read [2]", False,
+			map[string]string{
+				"lost": "[1]", "lost-count": "1", "stable-count": "1",
+				"lost-latencies": "{0 119, 0.5 119, 0.95 119, 0.99 119, 1 119}",
+			}},
+		{"never read",
+			"n1 broadcast 1\nn1 broadcast 2\nn1 info broadcast net-timeout 3\nn1 begin read\nn1 end read [1,2]\nn1 broadcast 4", True,
 			map[string]string{"never-read": "[3 4]", "never-read-count": "2", "stable-count": "2"}},
-		{"absent from a read begun before it was known", "n1 begin broadcast 1\nn2 begin read\nn1 end broadcast\nn2 end read []", Unknown,
+		{"absent from a read begun before it was known",
+			"n1 begin broadcast 1\nn2 begin read\nn1 end broadcast\nn2 end read []", Unknown,
 			map[string]string{"never-read": "[1]", "lost-count": "0"}},
-		{"absent from a read begun after it was known", "n1 broadcast 1\nn2 read []", False, map[string]string{"lost": "[1]"}},
+		{"absent from a read begun after it was known", "n1 broadcast 1\nn2 read []", False,
+			map[string]string{"lost": "[1]"}},
 		// The second read is invoked before the first one, and completed after it.
-		{"last by invocation", "n1 broadcast 1\nn1 begin read\nn2 read [1]\nn1 end read []", True, map[string]string{"stable-count": "1"}},
-		{"lost by invocation", "n1 broadcast 1\nn1 begin read\nn2 read []\nn1 end read [1]", False, map[string]string{"lost": "[1]"}},
-		{"lost by the latest invocation", "n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read []\nn2 end read [1]\nn1 end read []", False, map[string]string{"lost": "[1]"}},
-		{"stable by the latest invocation", "n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read [1]\nn2 end read []\nn1 end read [1]", True,
+		{"last by invocation", "n1 broadcast 1\nn1 begin read\nn2 read [1]\nn1 end read []", True,
 			map[string]string{"stable-count": "1"}},
-		{"known before it was acknowledged", "n1 begin broadcast 1\nn2 read [1]\nn2 read []\nn1 end broadcast", False, map[string]string{"lost": "[1]"}},
+		{"lost by invocation", "n1 broadcast 1\nn1 begin read\nn2 read []\nn1 end read [1]", False,
+			map[string]string{"lost": "[1]"}},
+		{"lost by the latest invocation",
+			"n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read []\nn2 end read [1]\nn1 end read []", False, map[string]string{"lost": "[1]"}},
+		{"stable by the latest invocation",
+			"n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read [1]\nn2 end read []\nn1 end read [1]", True,
+			map[string]string{"stable-count": "1"}},
+		{"known before it was acknowledged",
+			"n1 begin broadcast 1\nn2 read [1]\nn2 read []\nn1 end broadcast", False,
+			map[string]string{"lost": "[1]"}},
 		{"stale", "n1 broadcast 1\nn1 broadcast 2\nn2 read [1]\nwait 7\nn1 begin read\nn2 read [2,1]\nn1 end read []", True,
-			map[string]string{"stale": "[1 2]", "stale-count": "2", "stable-latencies": "{0 36, 0.5 46, 0.95 46, 0.99 46, 1 46}"}},
-		{"duplicates", "n1 broadcast 1\nn1 read [1,1]", True, map[string]string{"duplicated-count": "0", "duplicated": "{}"}},
+			map[string]string{
+				"stale": "[1 2]", "stale-count": "2", "stable-latencies": "{0 36, 0.5 46, 0.95 46, 0.99 46, 1 46}",
+			}},
+		{"duplicates", "n1 broadcast 1\nn1 read [1,1]", True,
+			map[string]string{"duplicated-count": "0", "duplicated": "{}"}},
 		{"phantoms", "n1 broadcast 1\nn1 read [1,9]", True, map[string]string{"attempt-count": "1"}},
-		{"one node only", "n1 broadcast 1\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]", True, map[string]string{"lost-count": "0"}},
+		{"one node only",
+			"n1 broadcast 1\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]", True,
+			map[string]string{"lost-count": "0"}},
 		{"no element", "n1 read []", Unknown, map[string]string{"attempt-count": "0", "stable-latencies": "nil"}},
-		{"failed reads", "n1 broadcast 1\nn1 read [1]\nn1 fail read crash", True, map[string]string{"stable-count": "1"}},
-		{"added again", "n1 broadcast 1\nn1 read []\nn1 begin broadcast 1", Unknown, map[string]string{"attempt-count": "1", "never-read": "[1]"}},
+		{"failed reads", "n1 broadcast 1\nn1 read [1]\nn1 fail read crash", True,
+			map[string]string{"stable-count": "1"}},
+		{"added again", "n1 broadcast 1\nn1 read []\nn1 begin broadcast 1", Unknown,
+			map[string]string{"attempt-count": "1", "never-read": "[1]"}},
 		{"several types", "n1 broadcast 1\nn1 broadcast \"a\"\nn1 read [1,\"a\"]", Unknown,
 			map[string]string{"error": `"the elements have different types, so they cannot be sorted"`}},
 	} {
@@ -133,21 +156,27 @@ func TestUpstreamUniqueIDs(t *testing.T) {
 		want   Verdict
 		fields map[string]string
 	}{
-		"distinct": {"n1 generate 3\nn1 generate 10\nn2 generate -1\nn2 info generate crash", True, map[string]string{"attempted-count": "4",
-			"acknowledged-count": "3", "duplicated-count": "0", "duplicated": "{}", "range": "[-1 10]"}},
+		"distinct": {"n1 generate 3\nn1 generate 10\nn2 generate -1\nn2 info generate crash", True,
+			map[string]string{"attempted-count": "4",
+				"acknowledged-count": "3", "duplicated-count": "0", "duplicated": "{}", "range": "[-1 10]"}},
 		"duplicated": {"n1 generate \"b\"\nn1 generate \"a\"\nn1 generate \"b\"\nn1 generate \"b\"\nn1 generate \"a\"\nn1 generate \"c\"", False,
 			map[string]string{"duplicated-count": "2", "duplicated": `{"a" 2, "b" 3}`, "range": `["a" "c"]`}},
-		"none": {"n1 info generate crash", True, map[string]string{"acknowledged-count": "0", "range": "[nil nil]"}},
+		"none": {"n1 info generate crash", True, map[string]string{
+			"acknowledged-count": "0", "range": "[nil nil]",
+		}},
 		"mixed": {"n1 generate 1\nn1 generate \"a\"", Unknown,
 			map[string]string{"error": `"the IDs have different types, so they cannot be sorted"`}},
-		"objects":        {"n1 generate {}\nn1 generate {\"a\":1}", Unknown, map[string]string{"duplicated-count": "nil"}},
-		"one object":     {"n1 generate {}", True, map[string]string{"range": "[{} {}]"}},
-		"same object":    {"n1 generate {}\nn1 generate {}", Unknown, map[string]string{"duplicated": "nil"}},
-		"arrays":         {"n1 generate [2]\nn1 generate [1,5]\nn1 generate [1]", True, map[string]string{"range": "[[1] [1 5]]"}},
-		"mixed arrays":   {"n1 generate [2]\nn1 generate [\"a\"]", Unknown, map[string]string{"duplicated": "nil"}},
-		"null is lowest": {"n1 generate 1\nn1 generate null\nn1 generate 2", True, map[string]string{"range": "[nil 2]"}},
-		"numbers":        {"n1 generate 1.5\nn1 generate 1\nn1 generate 18446744073709551616\nn1 generate 18446744073709551617", True, map[string]string{"range": "[1 18446744073709551617]"}},
-		"booleans":       {"n1 generate true\nn1 generate false", True, map[string]string{"range": "[false true]"}},
+		"objects": {"n1 generate {}\nn1 generate {\"a\":1}", Unknown,
+			map[string]string{"duplicated-count": "nil"}},
+		"one object":  {"n1 generate {}", True, map[string]string{"range": "[{} {}]"}},
+		"same object": {"n1 generate {}\nn1 generate {}", Unknown, map[string]string{"duplicated": "nil"}},
+		"arrays": {"n1 generate [2]\nn1 generate [1,5]\nn1 generate [1]", True,
+			map[string]string{"range": "[[1] [1 5]]"}},
+		"mixed arrays": {"n1 generate [2]\nn1 generate [\"a\"]", Unknown, map[string]string{"duplicated": "nil"}},
+		"null is lowest": {"n1 generate 1\nn1 generate null\nn1 generate 2", True,
+			map[string]string{"range": "[nil 2]"}},
+		"numbers":  {"n1 generate 1.5\nn1 generate 1\nn1 generate 18446744073709551616\nn1 generate 18446744073709551617", True, map[string]string{"range": "[1 18446744073709551617]"}},
+		"booleans": {"n1 generate true\nn1 generate false", True, map[string]string{"range": "[false true]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			workload := Check(parseScript("unique-ids", c.text), Options{}).Fields.Get("workload").(edn.Map)
@@ -166,7 +195,8 @@ func TestDuplicatesAreBounded(t *testing.T) {
 			fmt.Fprintf(&lines, "n1 generate %d\n", i)
 		}
 	}
-	duplicated := Check(parseScript("unique-ids", lines.String()), Options{}).Fields.Get("workload").(edn.Map).Get("duplicated").(edn.Map)
+	duplicated := Check(parseScript("unique-ids", lines.String()), Options{}).
+		Fields.Get("workload").(edn.Map).Get("duplicated").(edn.Map)
 	threes := 0
 	for _, p := range duplicated {
 		if p.Value == 3 {
@@ -174,22 +204,29 @@ func TestDuplicatesAreBounded(t *testing.T) {
 		}
 	}
 	if len(duplicated) != maxListedDuplicates || threes != 30 {
-		t.Errorf("%d duplicated ids, %d of them three times, want %d and 30", len(duplicated), threes, maxListedDuplicates)
+		t.Errorf("%d duplicated ids, %d of them three times, want %d and 30",
+			len(duplicated), threes, maxListedDuplicates)
 	}
 }
 
 func TestUpstreamEcho(t *testing.T) {
-	r := Check(parseScript("echo", "n1 begin echo \"a\"\nn1 end echo {\"type\":\"echo_ok\",\"echo\":\"b\"}\nn1 info echo net-timeout \"c\"\n"+
-		"n1 fail echo abort \"d\"\nn2 begin echo \"e\""), Options{})
+	r := Check(parseScript("echo",
+		"n1 begin echo \"a\"\nn1 end echo {\"type\":\"echo_ok\",\"echo\":\"b\"}\nn1 info echo net-timeout \"c\"\n"+
+			"n1 fail echo abort \"d\"\nn2 begin echo \"e\""), Options{})
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": "false",
 		"errors": `[["Expected a message with :echo" "a" "But received" {"type" "echo_ok" "echo" "b"}] ` +
 			`["Expected a message with :echo" "d" "But received" "d"]]`})
-	wantFields(t, Check(parseScript("echo", "wait 1"), Options{}).Fields.Get("workload"), map[string]string{"valid?": "true", "errors": "[]"})
+	wantFields(t, Check(parseScript("echo", "wait 1"), Options{}).Fields.Get("workload"),
+		map[string]string{"valid?": "true", "errors": "[]"})
 }
 
 func TestUpstreamFieldsOfAllWorkloads(t *testing.T) {
-	run := parseScript("broadcast", "n1 broadcast 1\nn1 fail read net-timeout\nn1 info broadcast crash 2\nfinal\nn2 read [1]\n"+partition)
-	run.Journal = history.Journal{All: history.Count{Sent: 10, Received: 8}, Clients: history.Count{Sent: 4, Received: 4}, Servers: history.Count{Sent: 6, Received: 4}}
+	run := parseScript("broadcast",
+		"n1 broadcast 1\nn1 fail read net-timeout\nn1 info broadcast crash 2\nfinal\nn2 read [1]\n"+partition)
+	run.Journal = history.Journal{
+		All: history.Count{Sent: 10, Received: 8}, Clients: history.Count{Sent: 4, Received: 4},
+		Servers: history.Count{Sent: 6, Received: 4},
+	}
 	run.Ops[5].Exception = "no such reply: {}"
 	r := Check(run, Options{})
 	wantFields(t, r.Fields, map[string]string{
@@ -216,8 +253,10 @@ func TestUpstreamFieldsOfAllWorkloads(t *testing.T) {
 		t.Errorf("json.Marshal(Fields) failed: %v", err)
 	}
 	empty := Check(parseScript("broadcast", "wait 1"), Options{Availability: 1})
-	wantFields(t, empty.Fields, map[string]string{"stats": "{:valid? true, :count 0, :ok-count 0, :fail-count 0, :info-count 0, :by-f {}}",
-		"availability": "{:valid? true, :ok-fraction 1.0}", "exceptions": "{:valid? true}", "upstream-valid?": ":unknown"})
+	wantFields(t, empty.Fields,
+		map[string]string{"stats": "{:valid? true, :count 0, :ok-count 0, :fail-count 0, :info-count 0, :by-f {}}",
+			"availability": "{:valid? true, :ok-fraction 1.0}", "exceptions": "{:valid? true}",
+			"upstream-valid?": ":unknown"})
 }
 
 // Upstream's verdict is the worst verdict of its checkers.

@@ -12,11 +12,14 @@ func TestCanonical(t *testing.T) {
 		a, b  string
 		equal bool
 	}{
-		{"1", "1", true}, {"1", "1.0", false}, {"1.0", "1e0", true}, {"10", "1e1", false}, {"-0", "0", true}, {"1", `"1"`, false},
+		{"1", "1", true}, {"1", "1.0", false}, {"1.0", "1e0", true}, {"10", "1e1", false},
+		{"-0", "0", true}, {"1", `"1"`, false},
 		{"18446744073709551616", "18446744073709551617", false},
 		{`"a"`, `"\u0061"`, true}, {`"a"`, `"b"`, false}, {"null", "false", false}, {`"null"`, "null", false},
-		{`{"a":1,"b":[2]}`, ` {"b": [2], "a": 1}`, true}, {`{"a":1}`, `{"a":2}`, false}, {`{"a":{"b":1}}`, `{"a":{},"b":1}`, false},
-		{"[1,2]", "[1, 2]", true}, {"[1,2]", "[2,1]", false}, {"[[1],2]", "[[1,2]]", false}, {`["a","b"]`, `["a,b"]`, false},
+		{`{"a":1,"b":[2]}`, ` {"b": [2], "a": 1}`, true}, {`{"a":1}`, `{"a":2}`, false},
+		{`{"a":{"b":1}}`, `{"a":{},"b":1}`, false},
+		{"[1,2]", "[1, 2]", true}, {"[1,2]", "[2,1]", false}, {"[[1],2]", "[[1,2]]", false},
+		{`["a","b"]`, `["a,b"]`, false},
 	} {
 		if got := edn.Canonical([]byte(c.a)) == edn.Canonical([]byte(c.b)); got != c.equal {
 			t.Errorf("%s equals %s: %v, want %v", c.a, c.b, got, c.equal)
@@ -33,7 +36,9 @@ func TestInternerNumbersDistinctValues(t *testing.T) {
 			t.Errorf("intern(%s) = %d, %v, want %d, true", value, n, isNew, i)
 		}
 	}
-	for value, want := range map[string]int{"0": 0, "-0": 0, "7": 1, "1048575": 2, "1048576": 3, "1e0": 5, `"\u0037"`: 6, "[ ]": 7} {
+	for value, want := range map[string]int{
+		"0": 0, "-0": 0, "7": 1, "1048575": 2, "1048576": 3, "1e0": 5, `"\u0037"`: 6, "[ ]": 7,
+	} {
 		if n, isNew := x.intern([]byte(value)); n != want || isNew {
 			t.Errorf("intern(%s) = %d, %v, want %d, false", value, n, isNew, want)
 		}
@@ -52,7 +57,9 @@ func TestCompareValues(t *testing.T) {
 			}
 		}
 	}
-	for _, c := range [][2]string{{"1", `"1"`}, {"true", "1"}, {"{}", "{}"}, {"[]", "{}"}, {"[1]", `["a"]`}, {`"a"`, "[]"}} {
+	for _, c := range [][2]string{
+		{"1", `"1"`}, {"true", "1"}, {"{}", "{}"}, {"[]", "{}"}, {"[1]", `["a"]`}, {`"a"`, "[]"},
+	} {
 		x, _ := edn.Decode([]byte(c[0]))
 		y, _ := edn.Decode([]byte(c[1]))
 		if order, ok := compareValues(x, y); ok {
@@ -62,7 +69,10 @@ func TestCompareValues(t *testing.T) {
 }
 
 func TestSeconds(t *testing.T) {
-	for duration, want := range map[time.Duration]string{3845 * time.Millisecond: "3.845 s", 20*time.Second + 400*time.Microsecond: "20 s", -3 * time.Millisecond: "-0.003 s"} {
+	for duration, want := range map[time.Duration]string{
+		3845 * time.Millisecond: "3.845 s", 20*time.Second + 400*time.Microsecond: "20 s",
+		-3 * time.Millisecond: "-0.003 s",
+	} {
 		if got := seconds(duration); got != want {
 			t.Errorf("seconds(%d) = %q, want %q", duration, got, want)
 		}

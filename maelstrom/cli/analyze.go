@@ -72,7 +72,8 @@ func parseAnalyzeOptions(inv invocation) (analyzeOptions, error) {
 		set.StringVar(&o.workload, name, "", "`NAME` of the workload that produced the history")
 	}
 	set.StringVar(&o.models, "consistency-models", "",
-		"comma-separated consistency `MODELS` for transactions (default: the run's, or "+elle.DefaultModel+")")
+		"comma-separated consistency `MODELS` for transactions (default: the run's, or "+
+			elle.DefaultModel+")")
 	set.BoolVar(&o.compat, "compat", false, compatUsage)
 	err := parseFlags(set, inv)
 	return o, err
@@ -96,16 +97,19 @@ func (o analyzeOptions) loadFromStore() (loadedRun, error) {
 	if err != nil {
 		// The directory of maelstrom check has a summary, and its runs are one level down.
 		if inner, _ := fs.Glob(os.DirFS(dir), "*/test.json"); len(inner) > 0 {
-			return loadedRun{}, badArgument("%s is not a single run; choose one of the runs in it, such as -t %s",
+			return loadedRun{}, badArgument(
+				"%s is not a single run; choose one of the runs in it, such as -t %s",
 				dir, shellQuote(filepath.Join(dir, filepath.Dir(inner[0]))))
 		}
 		return loadedRun{}, err
 	}
 	if o.workload != "" && o.workload != run.Workload {
-		return loadedRun{}, badArgument("--workload %s: the run in %s used the workload %s", o.workload, dir, run.Workload)
+		return loadedRun{}, badArgument("--workload %s: the run in %s used the workload %s",
+			o.workload, dir, run.Workload)
 	}
 	if !slices.Contains(workload.Names(), run.Workload) {
-		return loadedRun{}, badArgument("--test: %s is a run of the service %q, which cannot be checked again",
+		return loadedRun{}, badArgument(
+			"--test: %s is a run of the service %q, which cannot be checked again",
 			dir, run.Workload)
 	}
 	return loadedRun{run, rules, dir, reportOptions.Replay}, nil
@@ -122,7 +126,11 @@ func (o analyzeOptions) loadFromFile(args []string) (loadedRun, error) {
 	if err != nil {
 		return loadedRun{}, badArgument("--history: %w", err)
 	}
-	run := &history.Run{Workload: o.workload, Started: time.Now(), Settings: []history.Setting{{Name: "history", Value: o.file}}}
+	run := &history.Run{
+		Workload: o.workload,
+		Started:  time.Now(),
+		Settings: []history.Setting{{Name: "history", Value: o.file}},
+	}
 	if run.Ops, err = history.Read(text); err != nil {
 		return loadedRun{}, badArgument("--history %s: %w", o.file, err)
 	}

@@ -56,7 +56,8 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 		{skew, "-w txn-list-append --consistency-models snapshot", exitArguments,
 			`unknown consistency model "snapshot"`},
 		{skew, "", exitArguments, "--history needs a valid --workload"},
-		{skew[:200], "-w txn-list-append", exitArguments, "history.edn: line 4: unexpected end of input in the middle of a value"},
+		{skew[:200], "-w txn-list-append", exitArguments,
+			"history.edn: line 4: unexpected end of input in the middle of a value"},
 	} {
 		file := filepath.Join(t.TempDir(), "history.edn")
 		if err := os.WriteFile(file, []byte(c.text), 0o644); err != nil {
@@ -78,7 +79,8 @@ func TestAnalyzeConvertsHistoryOfFirstRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	runCommand(t, exitValid, "analyze --consistency-models read-uncommitted -t "+dir)
-	if text := readRunFiles(t, dir)["history.edn"]; !strings.Contains(text, ":value [[:r ") || strings.Contains(text, `["`) {
+	if text := readRunFiles(t, dir)["history.edn"]; !strings.Contains(text, ":value [[:r ") ||
+		strings.Contains(text, `["`) {
 		t.Errorf("history.edn does not use keywords for reads and writes:\n%.500s", text)
 	}
 }

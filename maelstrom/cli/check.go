@@ -86,7 +86,11 @@ func checkCommand(ctx context.Context, inv invocation) (int, error) {
 		return 0, err
 	}
 	fmt.Fprintln(inv.stdout, "Report:", filepath.Join(dir, "index.html"))
-	codes := map[check.Verdict]int{check.True: exitValid, check.False: exitInvalid, check.Unknown: exitUnknown}
+	codes := map[check.Verdict]int{
+		check.True:    exitValid,
+		check.False:   exitInvalid,
+		check.Unknown: exitUnknown,
+	}
 	return codes[summary.Verdict], nil
 }
 
@@ -105,7 +109,8 @@ func parseCheckOptions(inv invocation) (checkOptions, error) {
 		return o, err
 	}
 	if len(args) > 1 || len(args) == 1 && !slices.Contains([]string{"chat", "pay"}, args[0]) {
-		return o, badArgument("cannot check %q; use chat, pay, or no argument for both", strings.Join(args, " "))
+		return o, badArgument("cannot check %q; use chat, pay, or no argument for both",
+			strings.Join(args, " "))
 	}
 	if len(args) == 1 {
 		o.service = args[0]
@@ -142,7 +147,9 @@ func simulateChecks(ctx context.Context, o checkOptions, results []*suite.Result
 	}
 	var done atomic.Int64
 	total := float64(len(results)) * float64(o.last-o.first+1)
-	defer p.showStatus(func() string { return fmt.Sprintf("%3.0f%% simulated", 100*float64(done.Load())/total) })()
+	defer p.showStatus(func() string {
+		return fmt.Sprintf("%3.0f%% simulated", 100*float64(done.Load())/total)
+	})()
 	return runConcurrently(results, func(r *suite.Result) error {
 		return r.Simulate(ctx, o.first, o.last, func() { done.Add(1) })
 	})

@@ -62,7 +62,8 @@ func TestCheckRejectsDatabaseAsStore(t *testing.T) {
 		var out strings.Builder
 		code := Run(t.Context(), []string{"check", "--seeds", "1", "--store", store}, nil, &out, &out, os.Getenv)
 		if code == exitValid || !strings.Contains(out.String(), "directory for reports") {
-			t.Errorf("check --store %q exited with %d and printed %q, want a usage error", store, code, out.String())
+			t.Errorf("check --store %q exited with %d and printed %q, want a usage error",
+				store, code, out.String())
 		}
 	}
 }

@@ -68,7 +68,8 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	command := commands[args[0]]
 	if command == nil {
-		fmt.Fprintf(stderr, "maelstrom: %s\n\n%s", describeUnknownCommand(args[0], slices.Sorted(maps.Keys(commands))), usage)
+		fmt.Fprintf(stderr, "maelstrom: %s\n\n%s",
+			describeUnknownCommand(args[0], slices.Sorted(maps.Keys(commands))), usage)
 		return exitArguments
 	}
 	code, err := command(ctx, invocation{stdin, stdout, stderr, getenv, args[1:]})

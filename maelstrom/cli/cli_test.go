@@ -19,7 +19,8 @@ import (
 func runCommand(t *testing.T, wantCode int, line string, wantTexts ...string) string {
 	t.Helper()
 	var out strings.Builder
-	got := Run(t.Context(), strings.Fields(line), strings.NewReader(""), &out, &out, func(string) string { return "" })
+	got := Run(t.Context(), strings.Fields(line), strings.NewReader(""), &out, &out,
+		func(string) string { return "" })
 	if got != wantCode {
 		t.Fatalf("%s: exit code %d, want %d\n%s", line, got, wantCode, &out)
 	}
@@ -157,7 +158,9 @@ func TestFilesOfReleasedVersionsStillOpen(t *testing.T) {
 		in, requests := io.Pipe()
 		replies, out := io.Pipe()
 		go func() {
-			Run(t.Context(), []string{"node", "broadcast"}, in, out, out, func(string) string { return dir + "/disk" })
+			Run(t.Context(), []string{"node", "broadcast"}, in, out, out, func(string) string {
+				return dir + "/disk"
+			})
 			out.Close()
 		}()
 		lines := bufio.NewScanner(replies)

@@ -81,7 +81,9 @@ func printFooter(console *console, run *history.Run, results check.Results, repl
 		figures = append(figures, f.Name+": "+f.Value)
 	}
 	page := filepath.Join(console.dir, "index.html")
-	for _, line := range []string{"", headline, strings.Join(figures, "; "), "Report: " + page, "Again: " + replay} {
+	for _, line := range []string{
+		"", headline, strings.Join(figures, "; "), "Report: " + page, "Again: " + replay,
+	} {
 		console.println(line)
 	}
 	return code
@@ -99,7 +101,8 @@ func (o *options) finishRun(console *console, run *history.Run, results check.Re
 // reportRun is like finishRun, but takes the replay command, and always reports the verdict.
 func reportRun(console *console, run *history.Run, results check.Results, replay string) (int, error) {
 	causes := explain.Causes(run, results)
-	if err := report.Write(console.dir, run, results, report.Options{Replay: replay, Why: causes}); err != nil {
+	if err := report.Write(console.dir, run, results,
+		report.Options{Replay: replay, Why: causes}); err != nil {
 		return 0, err
 	}
 	for _, line := range conclusionLines(console.dir, run, results, causes) {

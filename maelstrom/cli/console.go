@@ -43,7 +43,13 @@ func newConsole(out io.Writer, store, workload string) (*console, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &console{dir: dir, out: out, log: log, buffered: bufio.NewWriter(log), nextProgress: logProgressInterval}, nil
+	return &console{
+		dir:          dir,
+		out:          out,
+		log:          log,
+		buffered:     bufio.NewWriter(log),
+		nextProgress: logProgressInterval,
+	}, nil
 }
 
 func isTerminal(out io.Writer) bool {

@@ -68,10 +68,12 @@ var serviceDocs = []struct {
 		"but never older than a state that the same node has seen.", storeExamples},
 	{"lww-kv", "An eventually consistent store in which the last write wins.\n" +
 		"A read may be stale, even older than an earlier read.", nil},
-	{"lin-tso", "A timestamp oracle. Each timestamp is greater than all earlier ones.", []string{`{"type":"ts"}`}},
+	{"lin-tso", "A timestamp oracle. Each timestamp is greater than all earlier ones.",
+		[]string{`{"type":"ts"}`}},
 }
 
-var storeExamples = []string{`{"type":"read","key":"x"}`, `{"type":"write","key":"x","value":[1,2]}`, `{"type":"read","key":"x"}`,
+var storeExamples = []string{`{"type":"read","key":"x"}`, `{"type":"write","key":"x","value":[1,2]}`,
+	`{"type":"read","key":"x"}`,
 	`{"type":"cas","key":"x","from":[1,2],"to":3}`, `{"type":"cas","key":"x","from":4,"to":5}`,
 	`{"type":"cas","key":"y","from":null,"to":1,"create_if_not_exists":true}`}
 
@@ -157,7 +159,12 @@ func collectExamples(name string) (map[string]exchange, error) {
 	s := simulate.Schedule{Workload: name, Nodes: nodes, Seed: 1, Concurrency: 2, Rate: 50,
 		TimeLimit: 10 * time.Second, Timeout: workload.Timeout(name, 0),
 		Recovery: time.Second, Latency: time.Millisecond, Spread: network.Constant, Disk: defaultDiskLatency,
-		Options: workload.Options{Topology: map[string][]string{"n1": {"n2", "n3"}}, Nodes: len(nodes), Concurrency: 2, Rate: 50}}
+		Options: workload.Options{
+			Topology:    map[string][]string{"n1": {"n2", "n3"}},
+			Nodes:       len(nodes),
+			Concurrency: 2,
+			Rate:        50,
+		}}
 	spec, err := s.Spec()
 	if err != nil {
 		return nil, err
@@ -207,7 +214,8 @@ func formatBody(members map[string]json.RawMessage) string {
 }
 
 func documentServices(out io.Writer) {
-	fmt.Fprintln(out, "Send requests to a service as you would to a node. Keys and values can be any JSON value.")
+	fmt.Fprintln(out,
+		"Send requests to a service as you would to a node. Keys and values can be any JSON value.")
 	all := network.Services(rand.New(rand.NewPCG(1, 1)), false)
 	for _, s := range serviceDocs {
 		fmt.Fprintf(out, "\n%s: %s\n", s.name, s.guarantee)
@@ -236,5 +244,6 @@ func documentErrors(out io.Writer) {
 		}
 		fmt.Fprintf(out, "  %4d  %-24s %s\n", code, name, definiteness)
 	}
-	fmt.Fprintf(out, "\nCodes from %d up are free for your own errors, and are indefinite.\n", firstCustomCode)
+	fmt.Fprintf(out, "\nCodes from %d up are free for your own errors, and are indefinite.\n",
+		firstCustomCode)
 }

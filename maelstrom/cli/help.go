@@ -49,7 +49,8 @@ func parseFlags(set *flag.FlagSet, inv invocation) error {
 		return err
 	}
 	if set.NArg() > 0 {
-		return badArgument("unexpected argument %q; maelstrom %s -h lists the options", set.Arg(0), set.Name())
+		return badArgument("unexpected argument %q; maelstrom %s -h lists the options",
+			set.Arg(0), set.Name())
 	}
 	return nil
 }
@@ -83,7 +84,8 @@ var invalidValuePattern = regexp.MustCompile(`^invalid (?:boolean )?value (".*")
 func describeFlagError(set *flag.FlagSet, err error) string {
 	if name, ok := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); ok {
 		if suggestion := closestName(normalizeDashes(name), flagNames(set)); suggestion != "" {
-			return fmt.Sprintf("unknown option %s (did you mean %s?)", withDashes(name), withDashes(suggestion))
+			return fmt.Sprintf("unknown option %s (did you mean %s?)",
+				withDashes(name), withDashes(suggestion))
 		}
 		return "unknown option " + withDashes(name)
 	}

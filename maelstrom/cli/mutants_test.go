@@ -41,16 +41,17 @@ func TestConclusionExplainsEachMutant(t *testing.T) {
 	for name, want := range map[string][]string{
 		"broadcast-once": {"  Why: ", "but a partition dropped the message",
 			"       To do: Resend each value"},
-		"broadcast-island":        {"final read at", "never sent each other any messages"},
-		"broadcast-hasty":         {" was killed at ", "MAELSTROM_NODE_DIR"},
-		"broadcast-forgetful":     {"missing 7 (acknowledged by", "but not in the next read"},
-		"broadcast-twice":         {"returned a duplicate", "Upstream Maelstrom's verdict would be valid"},
-		"counter-stale":           {"seq-kv allows such stale reads", "Write a new, unique value"},
-		"counter-read-then-write": {"but the acknowledged adds sum to", "Adds were overwritten", "compare-and-swap"},
-		"counter-back":            {"the grow-only counter decreased"},
-		"bank-old-reads":          {"the operations are not strictly serializable"},
-		"ids-nameless":            {"an ID is not unique"},
-		"echo-chatty":             {`echo_ok has an unexpected field "debug"`},
+		"broadcast-island":    {"final read at", "never sent each other any messages"},
+		"broadcast-hasty":     {" was killed at ", "MAELSTROM_NODE_DIR"},
+		"broadcast-forgetful": {"missing 7 (acknowledged by", "but not in the next read"},
+		"broadcast-twice":     {"returned a duplicate", "Upstream Maelstrom's verdict would be valid"},
+		"counter-stale":       {"seq-kv allows such stale reads", "Write a new, unique value"},
+		"counter-read-then-write": {"but the acknowledged adds sum to", "Adds were overwritten",
+			"compare-and-swap"},
+		"counter-back":   {"the grow-only counter decreased"},
+		"bank-old-reads": {"the operations are not strictly serializable"},
+		"ids-nameless":   {"an ID is not unique"},
+		"echo-chatty":    {`echo_ok has an unexpected field "debug"`},
 	} {
 		runWithStore(t, exitInvalid, "sim --seed 1 --mutant "+name, want...)
 	}
@@ -64,8 +65,10 @@ func TestShrunkRunFailsAsScheduleAndGoTest(t *testing.T) {
 	smallest := filepath.Join(store, "latest", smallestDir)
 	runWithStore(t, exitInvalid, "sim --schedule "+smallest+"/schedule.json", "final read", " it is missing ")
 
-	result := (&servetest.Process{Binary: "go"}).Run(t, "test", "-vet=off", "-ldflags=-s -w", smallest+"/found_test.go")
-	if !strings.Contains(result.Stdout, "--- FAIL: TestFound") || !strings.Contains(result.Stdout, " it is missing ") {
+	result := (&servetest.Process{Binary: "go"}).Run(t, "test", "-vet=off", "-ldflags=-s -w",
+		smallest+"/found_test.go")
+	if !strings.Contains(result.Stdout, "--- FAIL: TestFound") ||
+		!strings.Contains(result.Stdout, " it is missing ") {
 		t.Errorf("the generated test returned %+v, want TestFound to fail with a missing value", result)
 	}
 }

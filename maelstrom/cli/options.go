@@ -45,7 +45,8 @@ func badArgument(format string, args ...any) error {
 // ignoredOptions are upstream's options that have no effect here. The value is "bool" for a boolean
 // option, and "" for a string.
 var ignoredOptions = map[string]string{
-	"no-ssh": "bool", "username": "", "password": "", "strict-host-key-checking": "bool", "ssh-private-key": "",
+	"no-ssh": "bool", "username": "", "password": "", "strict-host-key-checking": "bool",
+	"ssh-private-key":  "",
 	"leave-db-running": "bool", "logging-json": "bool",
 }
 
@@ -71,7 +72,8 @@ func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Du
 	f.set, f.faultKinds = set, kinds
 	o.TimeLimit, o.Interval, o.Recovery = timeLimit, 10*time.Second, 10*time.Second
 	for _, name := range []string{"w", "workload"} {
-		set.StringVar(&o.Workload, name, "lin-kv", "`NAME` of the workload: "+strings.Join(workload.Names(), ", "))
+		set.StringVar(&o.Workload, name, "lin-kv",
+			"`NAME` of the workload: "+strings.Join(workload.Names(), ", "))
 	}
 	set.IntVar(&f.nodeCount, "node-count", 0,
 		"run `N` nodes, named n0 to n(N-1); overrides --node, --nodes and --nodes-file")
@@ -80,11 +82,13 @@ func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Du
 	set.Func("node", "same as -n", addNode)
 	set.StringVar(&f.nodeList, "nodes", "", "comma-separated node `NAMES`")
 	set.StringVar(&f.nodesFile, "nodes-file", "", "`FILE` with one node name per line")
-	set.StringVar(&f.concurrency, "concurrency", "1n", "`NUMBER` of concurrent clients; 2n means two per node")
+	set.StringVar(&f.concurrency, "concurrency", "1n",
+		"`NUMBER` of concurrent clients; 2n means two per node")
 	durationVar(set, &o.TimeLimit, time.Second, "time-limit", "how long clients send requests, in `SECONDS`")
 	set.Float64Var(&o.Rate, "rate", 5, "send `N` operations per second, across all clients")
 	durationVar(set, &o.Latency, time.Millisecond, "latency", "mean latency between nodes, in `MILLISECONDS`")
-	set.StringVar(&f.spread, "latency-dist", "constant", "latency `DISTRIBUTION`: constant, uniform or exponential")
+	set.StringVar(&f.spread, "latency-dist", "constant",
+		"latency `DISTRIBUTION`: constant, uniform or exponential")
 	set.StringVar(&f.nemesis, "nemesis", "", "comma-separated `FAULTS` to inject: "+strings.Join(kinds, ", "))
 	durationVar(set, &o.Interval, time.Second, "nemesis-interval",
 		"mean duration of a fault, and of the gap before the next one, in `SECONDS`")
@@ -98,7 +102,8 @@ func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Du
 		"require every counter read to include the adds acknowledged `SECONDS` earlier (default: only final reads)")
 	set.StringVar(&f.models, "consistency-models", elle.DefaultModel,
 		"comma-separated consistency `MODELS` for transactions: read-committed, snapshot-isolation, serializable, …")
-	set.IntVar(&o.Options.Keys, "key-count", 0, "use `N` keys at a time in transactions and kafka (default 10)")
+	set.IntVar(&o.Options.Keys, "key-count",
+		0, "use `N` keys at a time in transactions and kafka (default 10)")
 	set.IntVar(&o.Options.TxnLengthMax, "max-txn-length", 0,
 		"put at most `N` reads and writes in a transaction (default 4)")
 	set.IntVar(&o.Options.WritesMax, "max-writes-per-key", 0,
@@ -131,8 +136,10 @@ func (o *options) parse(f *rawFlags, inv invocation) error {
 			fmt.Fprintf(inv.stderr, "maelstrom: --%s has no effect here\n", name)
 		}
 	}
-	if !isSet(f.set, "w", "workload", "mutant") && len(args) > 0 && slices.Contains(workload.Names(), args[0]) {
-		return badArgument("%q would be passed to the nodes as an argument; to choose the workload, use -w %s",
+	if !isSet(f.set, "w", "workload", "mutant") && len(args) > 0 &&
+		slices.Contains(workload.Names(), args[0]) {
+		return badArgument(
+			"%q would be passed to the nodes as an argument; to choose the workload, use -w %s",
 			args[0], args[0])
 	}
 	if err := errors.Join(f.parseNodes(o), f.parseNumbers(o), f.parseNames(o)); err != nil {
@@ -229,7 +236,8 @@ func (f *rawFlags) parseNumbers(o *options) error {
 	}
 	o.Concurrency = c
 	if err != nil || c < 1 {
-		return badArgument("--concurrency %q: must be a positive integer, optionally followed by n", f.concurrency)
+		return badArgument("--concurrency %q: must be a positive integer, optionally followed by n",
+			f.concurrency)
 	}
 	if o.TimeLimit < time.Second {
 		return badArgument("--time-limit %v: must be at least 1 second", o.TimeLimit)
@@ -267,7 +275,8 @@ func (f *rawFlags) parseNumbers(o *options) error {
 
 func (f *rawFlags) parseNames(o *options) error {
 	o.Spread = network.Distribution(f.spread)
-	if !slices.Contains([]network.Distribution{network.Constant, network.Uniform, network.Exponential}, o.Spread) {
+	if !slices.Contains([]network.Distribution{network.Constant, network.Uniform, network.Exponential},
+		o.Spread) {
 		return unknownValueError("--latency-dist", f.spread, []string{"constant", "uniform", "exponential"})
 	}
 	if !slices.Contains(workload.Names(), o.Workload) {
@@ -302,7 +311,9 @@ func (f *rawFlags) parseNames(o *options) error {
 
 // settings returns the settings that the report lists for a run of the given program.
 func (o *options) settings(program string, args []string) (all []history.Setting) {
-	add := func(name string, value any) { all = append(all, history.Setting{Name: name, Value: fmt.Sprint(value)}) }
+	add := func(name string, value any) {
+		all = append(all, history.Setting{Name: name, Value: fmt.Sprint(value)})
+	}
 	add("workload", o.Workload)
 	add("nodes", fmt.Sprintf("%d: %s", len(o.Nodes), strings.Join(o.Nodes, " ")))
 	add("concurrency", o.Concurrency)

@@ -27,7 +27,8 @@ func selfCommand() string {
 // and "go tool" in another module.
 func calledAs(args, parent []string, version string) string {
 	parentArgs := len(parent) - len(args) + 1 // how many of the parent's words were not passed on
-	if parentArgs > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" && slices.Equal(parent[parentArgs:], args[1:]) {
+	if parentArgs > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" &&
+		slices.Equal(parent[parentArgs:], args[1:]) {
 		return shellQuote(append([]string{"go"}, parent[1:parentArgs]...)...)
 	}
 	switch {
@@ -46,7 +47,8 @@ func (f *rawFlags) givenOptions() (all []string) {
 		_, boolean := option.Value.(interface{ IsBoolFlag() bool })
 		repeated, isRepeated := option.Value.(interface{ values() []string })
 		switch value := option.Value.String(); {
-		case slices.Contains([]string{"w", "workload", "n", "node", "seed", "seeds", "jobs", "test-count"}, option.Name):
+		case slices.Contains([]string{"w", "workload", "n", "node", "seed", "seeds", "jobs",
+			"test-count"}, option.Name):
 		case isRepeated:
 			for _, value := range repeated.values() {
 				all = append(all, "--"+option.Name, value)

@@ -29,7 +29,8 @@ func serveCommand(ctx context.Context, inv invocation) (int, error) {
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
-		return 0, fmt.Errorf("%w; choose another port with -p (-p 0 picks a free one), or another address with -b", err)
+		return 0, fmt.Errorf(
+			"%w; choose another port with -p (-p 0 picks a free one), or another address with -b", err)
 	}
 	fmt.Fprintf(inv.stdout, "reports at http://%s (press Ctrl-C to stop)\n", l.Addr())
 	server := &http.Server{Handler: report.Handler(store),

@@ -46,7 +46,8 @@ func servicesCommand(ctx context.Context, inv invocation) (int, error) {
 		return 0, report.WriteAborted(o.Dir, &history.Run{Workload: o.Workload}, err)
 	}
 	replay := selfCommand() + " " + shellQuote(o.replayArgs...)
-	if err := report.Write(o.Dir, outcome.History, outcome.Results, report.Options{Replay: replay}); err != nil {
+	if err := report.Write(o.Dir, outcome.History, outcome.Results,
+		report.Options{Replay: replay}); err != nil {
 		return 0, err
 	}
 	if outcome.Results.Valid == check.True { // the data of a failed run is kept for debugging
@@ -66,7 +67,8 @@ func servicesConclusion(o *servicesOptions, outcome services.Outcome) []string {
 	if outcome.Results.Valid == check.True {
 		checksLabel = "verified"
 	}
-	verdict := fmt.Sprintf("  %s (%s with the %s store)", describeVerdict(outcome.Results), o.Workload, o.Store)
+	verdict := fmt.Sprintf("  %s (%s with the %s store)",
+		describeVerdict(outcome.Results), o.Workload, o.Store)
 	lines := slices.Concat(
 		[]string{""},
 		labeled("operations", outcome.Summary.Operations...),
@@ -128,7 +130,8 @@ func parseServicesOptions(inv invocation) (*servicesOptions, error) {
 	if err := set.Lookup("store").Value.(*storeFlag).rejectTypos(); err != nil {
 		return nil, err
 	}
-	givenOptions := (&rawFlags{set: set}).givenOptions() // before defaults and absolute paths replace the values
+	// Before defaults and absolute paths replace the values.
+	givenOptions := (&rawFlags{set: set}).givenOptions()
 	for kind := range strings.SplitSeq(nemesis, ",") {
 		kind = strings.TrimSpace(kind)
 		if kind != "" {

@@ -53,7 +53,8 @@ func TestServicesReplayCommandHasSameOptions(t *testing.T) {
 			t.Errorf("%q is repeated as %q (-first +second):\n%s", args, first.replayArgs, diff)
 		}
 	}
-	if line := shellQuote(mustParseServices(t, allOptions...).replayArgs...); !strings.Contains(line, `/ana'\''s pay' `) {
+	if line := shellQuote(mustParseServices(t, allOptions...).replayArgs...); !strings.Contains(line,
+		`/ana'\''s pay' `) {
 		t.Errorf("--bin is not quoted in %s", line)
 	}
 }
@@ -95,7 +96,9 @@ func TestServicesConclusion(t *testing.T) {
 		check.Unknown: "expected     Nothing is lost.",
 	} {
 		lines := servicesConclusion(&servicesOptions{}, services.Outcome{History: &history.Run{},
-			Results: check.Results{Valid: verdict}, Summary: services.Summary{Checks: []string{"Nothing is lost."}}})
+			Results: check.Results{Valid: verdict}, Summary: services.Summary{
+				Checks: []string{"Nothing is lost."},
+			}})
 		if !slices.Contains(lines, "  "+want) {
 			t.Errorf("verdict %v: the conclusion lacks %q: %q", verdict, want, lines)
 		}

@@ -30,7 +30,9 @@ const (
 
 // shrinkRun reduces a failed run to the fewest faults and operations that still fail. It prints the
 // result, and writes it to smallestDir under dir.
-func (s *simulation) shrinkRun(printLine func(string), dir string, o options, outcome simulate.Outcome) error {
+func (s *simulation) shrinkRun(
+	printLine func(string), dir string, o options, outcome simulate.Outcome,
+) error {
 	if outcome.Ours != check.False {
 		printLine("There is nothing to shrink, because the checkers found no violation.")
 		return nil
@@ -55,7 +57,8 @@ func (s *simulation) shrinkRun(printLine func(string), dir string, o options, ou
 	}
 	description := describeRun(smallest, shrunk)
 	printLine("")
-	printLine(fmt.Sprintf("Smallest failing run, found after %s in %.1f s:", units.Count(trials, "trial"), elapsed.Seconds()))
+	printLine(fmt.Sprintf("Smallest failing run, found after %s in %.1f s:",
+		units.Count(trials, "trial"), elapsed.Seconds()))
 	for _, line := range description {
 		printLine("  " + line)
 	}
@@ -75,7 +78,10 @@ func scheduleCommand(path string) string {
 
 // writeShrunkRun creates dir and prints how to use its contents. It writes a report with only the
 // relevant messages, schedule.json, and found_test.go, a Go test that fails until the bug is fixed.
-func writeShrunkRun(printLine func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome, description []string) error {
+func writeShrunkRun(
+	printLine func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome,
+	description []string,
+) error {
 	schedule, err := shrink.Format(plan)
 	if err != nil {
 		return err
@@ -117,7 +123,8 @@ func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string)
 		add("finally   a client reads from %s", s.Nodes[worker%len(s.Nodes)])
 	}
 	for _, l := range s.Late {
-		add("          message %d from %s to %s takes %v instead of %v", l.Number+1, l.From, l.To, l.Latency, s.Latency)
+		add("          message %d from %s to %s takes %v instead of %v",
+			l.Number+1, l.From, l.To, l.Latency, s.Latency)
 	}
 	if lost := countLostMessages(outcome.Journal.Lost()); len(lost) > 0 {
 		add("dropped   %s", strings.Join(lost, ", "))

@@ -56,7 +56,13 @@ func parseSimulation(inv invocation) (*simulation, error) {
 	set := flag.NewFlagSet("sim", flag.ContinueOnError)
 	s.declareFlags(&f, set, 10*time.Second, simulate.Kinds()...)
 	// Override the defaults of the test command. Virtual time makes a heavier load cheap.
-	for name, value := range map[string]string{"node-count": "5", "nemesis-interval": "2", "rate": "20", "latency": "10", "latency-dist": "exponential"} {
+	for name, value := range map[string]string{
+		"node-count":       "5",
+		"nemesis-interval": "2",
+		"rate":             "20",
+		"latency":          "10",
+		"latency-dist":     "exponential",
+	} {
 		option := set.Lookup(name)
 		option.Value.Set(value)
 		option.DefValue = value

@@ -67,8 +67,8 @@ func normalizeDashes(word string) string {
 	}, word)
 }
 
-// rejectTypographicDash rejects an argument that starts with a typographic dash. Its error suggests the intended
-// option, or the -- that precedes the nodes' arguments.
+// rejectTypographicDash rejects an argument that starts with a typographic dash. Its error suggests
+// the intended option, or the -- that precedes the nodes' arguments.
 func rejectTypographicDash(word string, options []string) error {
 	normalized := normalizeDashes(word)
 	if !strings.HasPrefix(normalized, "-") || strings.HasPrefix(word, "-") {

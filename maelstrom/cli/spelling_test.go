@@ -12,7 +12,10 @@ func TestEditDistance(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		want int
-	}{{"", "", 0}, {"", "abc", 3}, {"test", "tset", 1}, {"kitten", "sitting", 3}, {"ca", "abc", 3}, {"–x", "-x", 1}} {
+	}{
+		{"", "", 0}, {"", "abc", 3}, {"test", "tset", 1}, {"kitten", "sitting", 3}, {"ca", "abc", 3},
+		{"–x", "-x", 1},
+	} {
 		if got := editDistance(c.a, c.b); got != c.want {
 			t.Errorf("editDistance(%q, %q) = %d, want %d", c.a, c.b, got, c.want)
 		}
@@ -73,7 +76,8 @@ func TestPauseIsRejectedOnWindows(t *testing.T) {
 	if err := checkFaultsSupported("windows", []string{"kill", "pause"}); !errors.Is(err, errArguments) {
 		t.Errorf("checkFaultsSupported(windows, pause) = %v, want errArguments", err)
 	}
-	if err := errors.Join(checkFaultsSupported("windows", []string{"kill"}), checkFaultsSupported("linux", []string{"pause"})); err != nil {
+	if err := errors.Join(checkFaultsSupported("windows", []string{"kill"}),
+		checkFaultsSupported("linux", []string{"pause"})); err != nil {
 		t.Error(err)
 	}
 }

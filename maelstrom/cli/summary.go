@@ -54,7 +54,8 @@ func describeMessages(run *history.Run, results check.Results) string {
 	if run.Journal.All.Sent == 0 { // a history from another program has no messages
 		return ""
 	}
-	text := fmt.Sprintf("%d with clients, %d between nodes", run.Journal.Clients.Sent, run.Journal.Servers.Sent)
+	text := fmt.Sprintf("%d with clients, %d between nodes",
+		run.Journal.Clients.Sent, run.Journal.Servers.Sent)
 	if perOp, ok := messagesPerOperation(results); ok {
 		text += fmt.Sprintf(" (%.2f per operation)", perOp)
 	}
@@ -106,7 +107,8 @@ func describeBank(workload edn.Map) string {
 	if !ok {
 		return ""
 	}
-	return fmt.Sprintf("payment requests: %d committed, %d rejected, %d unknown; %d sent again with the same ID",
+	return fmt.Sprintf(
+		"payment requests: %d committed, %d rejected, %d unknown; %d sent again with the same ID",
 		done, workload.Int("refused-count"), workload.Int("unknown-count"), workload.Int("repeat-count"))
 }
 

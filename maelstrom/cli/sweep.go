@@ -64,7 +64,8 @@ func (sw *sweep) showProgress(context.Context) {
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
 	elapsed := time.Since(sw.start).Seconds()
-	line := fmt.Sprintf("%d of %d seeds, %d failed; %.0f seeds/s, %.0f simulated s/s", sw.total(), sw.last-sw.first+1,
+	line := fmt.Sprintf("%d of %d seeds, %d failed; %.0f seeds/s, %.0f simulated s/s",
+		sw.total(), sw.last-sw.first+1,
 		sw.runs[check.False], float64(sw.total())/elapsed, sw.simulated.Seconds()/elapsed)
 	if sw.terminal {
 		fmt.Fprint(sw.out, eraseLine, line)

@@ -74,7 +74,8 @@ func testCommand(ctx context.Context, inv invocation) (int, error) {
 // operating system.
 func checkFaultsSupported(goos string, kinds []string) error {
 	if goos == "windows" && slices.Contains(kinds, "pause") {
-		return badArgument("--nemesis pause is not supported on Windows; use maelstrom sim to pause built-in nodes")
+		return badArgument(
+			"--nemesis pause is not supported on Windows; use maelstrom sim to pause built-in nodes")
 	}
 	return nil
 }
@@ -140,7 +141,9 @@ func (o *options) runOnce(ctx context.Context, inv invocation, program string, a
 // watchInterrupts distinguishes two interrupt signals. The first one cancels ctx, which closes the
 // channel first. The second one cancels the context second. Call stopWatching when the run has
 // ended.
-func watchInterrupts(ctx context.Context) (first <-chan struct{}, second context.Context, stopWatching func()) {
+func watchInterrupts(
+	ctx context.Context,
+) (first <-chan struct{}, second context.Context, stopWatching func()) {
 	interrupted := make(chan struct{})
 	second, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() {

@@ -43,11 +43,13 @@ type Config struct {
 	// is 10 s.
 	StuckAfter time.Duration
 
-	Log         func(line string)                            // called for each new phase and finding
-	Fault       func(at time.Duration, f *interpreter.Fault) // called when a fault starts or ends
-	Progress    func(Status)                                 // called periodically; may be nil
-	Stderr      func(line string)                            // called for each line of a node's stderr; may be nil
-	Sent, Taken func(*network.Message)                       // called when a message is sent and delivered; may be nil
+	Log      func(line string)                            // called for each new phase and finding
+	Fault    func(at time.Duration, f *interpreter.Fault) // called when a fault starts or ends
+	Progress func(Status)                                 // called periodically; may be nil
+	// Called for each line of a node's stderr; may be nil.
+	Stderr func(line string)
+	// Called when a message is sent and delivered; may be nil.
+	Sent, Taken func(*network.Message)
 }
 
 // A Status describes the progress of a run.
@@ -108,9 +110,11 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 	}
 	defer os.RemoveAll(dir)
 	c := &cluster{Config: config, startTime: time.Now(), dir: dir, inbox: make(chan network.Message, 1024),
-		stop: make(chan struct{}), allExited: make(chan struct{}), nodes: map[string]*node{}, activeFaults: map[string]bool{}, services: map[string]*pump{},
-		initClients: map[string]chan network.Message{}, clientNodes: map[string]*node{}, findings: map[findingKey]*findingGroup{},
-		cuts: map[string]sim.Cut{}}
+		stop: make(chan struct{}), allExited: make(chan struct{}), nodes: map[string]*node{},
+		activeFaults: map[string]bool{}, services: map[string]*pump{},
+		initClients: map[string]chan network.Message{}, clientNodes: map[string]*node{},
+		findings: map[findingKey]*findingGroup{},
+		cuts:     map[string]sim.Cut{}}
 	err = c.open()
 	if err == nil {
 		err = c.startNodes(ctx)

@@ -28,10 +28,12 @@ func echoConfig(t testing.TB, program, mode string) (Config, *lineLog) {
 	log := &lineLog{}
 	nodes := []string{"n0", "n1"}
 	rng := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(1, n)) }
-	return Config{Program: program, Args: []string{mode}, Nodes: nodes, Dir: t.TempDir(), Log: log.add, Fault: func(time.Duration, *interpreter.Fault) {},
+	return Config{Program: program, Args: []string{mode}, Nodes: nodes, Dir: t.TempDir(), Log: log.add,
+		Fault:   func(time.Duration, *interpreter.Fault) {},
 		Network: network.New(0, network.Constant, rng(1)), Services: network.Services(rng(2), false),
-		Interpreter: interpreter.Config{Workload: load, Nodes: nodes, Concurrency: 2, Rate: 100, TimeLimit: 400 * time.Millisecond,
-			Timeout: time.Minute, Interval: 100 * time.Millisecond, Rand: rng(3), Faults: rng(4)}}, log
+		Interpreter: interpreter.Config{Workload: load, Nodes: nodes, Concurrency: 2, Rate: 100,
+			TimeLimit: 400 * time.Millisecond,
+			Timeout:   time.Minute, Interval: 100 * time.Millisecond, Rand: rng(3), Faults: rng(4)}}, log
 }
 
 type lineLog struct {
@@ -84,7 +86,8 @@ func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 		if _, err := p.partial.Write([]byte("{}\n" + `{"src":"n0"}`)); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.awaitInit(n, p, replies); err == nil || !strings.Contains(err.Error(), "message without a trailing newline") {
+		if err := c.awaitInit(n, p, replies); err == nil ||
+			!strings.Contains(err.Error(), "message without a trailing newline") {
 			t.Errorf("awaitInit() of a reply without a newline = %v, want an error about the newline", err)
 		}
 	})
@@ -106,7 +109,9 @@ func TestProgramResolvesLinksAndRejectsNonExecutables(t *testing.T) {
 	if err := os.WriteFile(script, []byte("x"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for path, want := range map[string]string{dir: "is a directory", script: "is not executable", script + "2": "no such file"} {
+	for path, want := range map[string]string{
+		dir: "is a directory", script: "is not executable", script + "2": "no such file",
+	} {
 		if _, err := Program(path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Program(%s) = %v, want %q", filepath.Base(path), err, want)
 		}
@@ -158,7 +163,9 @@ func TestProtocolViolationsAreFindings(t *testing.T) {
 			config, log := echoConfig(t, "", "")
 			config.Compat = compat
 			n := &node{name: "n0"}
-			c := &cluster{Config: config, inbox: make(chan network.Message, 1), findings: map[findingKey]*findingGroup{}}
+			c := &cluster{
+				Config: config, inbox: make(chan network.Message, 1), findings: map[findingKey]*findingGroup{},
+			}
 			c.Network.Open("n0")
 			for _, a := range []interpreter.Action{{Open: "c1"}, {Close: "c1"}, {Open: "c2"}} {
 				c.performAction(a, nil)
@@ -173,7 +180,8 @@ func TestProtocolViolationsAreFindings(t *testing.T) {
 				wantKept, wantMore, wantReplies = 1, 0, 0
 			}
 			f := c.findings[findingKey{"n0", want}]
-			if f == nil || len(f.first) != wantKept || f.more != wantMore || len(c.inbox) != wantReplies || len(log.all) != 1 {
+			if f == nil || len(f.first) != wantKept || f.more != wantMore ||
+				len(c.inbox) != wantReplies || len(log.all) != 1 {
 				t.Errorf("%s, compat %v: got findings %+v, %d replies, log %q; want %d findings and %d more, %d replies, 1 log line", line, compat, f, len(c.inbox), log.all, wantKept, wantMore, wantReplies)
 			}
 		}

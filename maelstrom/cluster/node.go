@@ -132,8 +132,9 @@ func (c *cluster) startNode(n *node, onOutput func()) error {
 		}
 	})
 	if errors.Is(err, syscall.ENOEXEC) || errors.Is(err, syscall.ENOENT) {
-		return fmt.Errorf("%w. A script's first line must name an installed interpreter (#!/usr/bin/env python3), "+
-			"and a binary must be built for this machine", err)
+		return fmt.Errorf(
+			"%w. A script's first line must name an installed interpreter (#!/usr/bin/env python3), "+
+				"and a binary must be built for this machine", err)
 	} else if err != nil {
 		return err
 	}
@@ -245,7 +246,8 @@ func (c *cluster) watchExit(n *node, p *process) {
 		defer c.countExit()
 		c.addFinding(history.Finding{Node: n.name, Kind: history.Exited, Tail: p.lastOutput(),
 			Exit: p.cmd.ProcessState.String(),
-			Text: fmt.Sprintf("%s exited unexpectedly: %v. A node must keep running until the harness stops it.",
+			Text: fmt.Sprintf(
+				"%s exited unexpectedly: %v. A node must keep running until the harness stops it.",
 				n.name, p.cmd.ProcessState)})
 	}
 }
@@ -288,7 +290,11 @@ func (c *cluster) applyFault(f *interpreter.Fault) {
 		}
 		c.mu.Unlock()
 		if err := c.startAll(down); err != nil {
-			c.addFinding(history.Finding{Kind: history.NotAnswering, Node: strings.Join(down, ","), Text: "after a kill: " + err.Error()})
+			c.addFinding(history.Finding{
+				Kind: history.NotAnswering,
+				Node: strings.Join(down, ","),
+				Text: "after a kill: " + err.Error(),
+			})
 		}
 	case "pause":
 		c.signalNodes(f.Nodes, subprocess.Stop)

@@ -48,7 +48,9 @@ type process struct {
 
 // spawn starts a program. It calls onStdout and onStderr with each line of output, without the
 // newline. The line is valid only during the call. Lines on stderr are also written to log.
-func spawn(path string, args, env []string, log io.Writer, onStdout, onStderr func(line []byte)) (*process, error) {
+func spawn(
+	path string, args, env []string, log io.Writer, onStdout, onStderr func(line []byte),
+) (*process, error) {
 	p := &process{exited: make(chan struct{})}
 	var parentEnds, childEnds [3]*os.File
 	for i := range parentEnds {
@@ -288,9 +290,11 @@ func Program(name string) (string, error) {
 		return "", fmt.Errorf("%s is a directory, not a program", path)
 	case runtime.GOOS == "windows":
 		return path, checkExtension(path)
-	case info.Mode()&0o111 == 0 && slices.Contains([]string{".c", ".cc", ".cpp", ".go", ".rs", ".java", ".kt"}, filepath.Ext(path)):
-		return "", fmt.Errorf("%s is a source file. Compile it and pass the executable. For Java, pass a script with "+
-			"the lines \"#!/bin/sh\" and \"exec java -cp /path/to/classes Main\"", path)
+	case info.Mode()&0o111 == 0 &&
+		slices.Contains([]string{".c", ".cc", ".cpp", ".go", ".rs", ".java", ".kt"}, filepath.Ext(path)):
+		return "", fmt.Errorf(
+			"%s is a source file. Compile it and pass the executable. For Java, pass a script with "+
+				"the lines \"#!/bin/sh\" and \"exec java -cp /path/to/classes Main\"", path)
 	case info.Mode()&0o111 == 0:
 		return "", fmt.Errorf("%s is not executable. Run chmod +x on it. A script must also start with "+
 			"a line such as #!/usr/bin/env python3", path)
@@ -303,8 +307,9 @@ func checkExtension(path string) error {
 	if slices.Contains([]string{".exe", ".com", ".bat", ".cmd"}, strings.ToLower(filepath.Ext(path))) {
 		return nil
 	}
-	return fmt.Errorf(`%s is not a Windows executable. To run a script, pass the full paths of the interpreter and the script: `+
-		`--bin C:\Python\python.exe -- C:\node.py`, path)
+	return fmt.Errorf(
+		`%s is not a Windows executable. To run a script, pass the full paths of the interpreter and the script: `+
+			`--bin C:\Python\python.exe -- C:\node.py`, path)
 }
 
 // isText reports whether a file could be a script. Executables of all systems have a zero byte near

@@ -68,7 +68,8 @@ func TestRunRecordsOperationsMessagesAndLogs(t *testing.T) {
 	}
 	invoked := countOps(r.Ops, history.Invoke)
 	if invoked == 0 || countOps(r.Ops, history.OK) != invoked {
-		t.Errorf("got %d invocations and %d ok completions, want the same positive number", invoked, countOps(r.Ops, history.OK))
+		t.Errorf("got %d invocations and %d ok completions, want the same positive number",
+			invoked, countOps(r.Ops, history.OK))
 	}
 	want := history.Count{Sent: 4 + 2*invoked, Received: 4 + 2*invoked} // two inits and their replies
 	if r.Journal.All != want || r.Journal.Clients != want ||
@@ -117,7 +118,8 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 	c.Interpreter.Nodes = c.Nodes
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 || countOps(r.Ops, history.OK) == 0 {
-		t.Errorf("Run() = %v with findings %+v and %d ok operations, want a clean run", err, r.Findings, countOps(r.Ops, history.OK))
+		t.Errorf("Run() = %v with findings %+v and %d ok operations, want a clean run",
+			err, r.Findings, countOps(r.Ops, history.OK))
 	}
 }
 
@@ -125,7 +127,8 @@ func TestScriptWithoutShebangRunsInShell(t *testing.T) {
 	c, _ := echoConfig(t, writeScript(t, "exec "+nodeProgram(t)+" $1"), "echo")
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 || countOps(r.Ops, history.OK) == 0 {
-		t.Errorf("Run() = %v with findings %+v and %d ok operations, want a clean run", err, r.Findings, countOps(r.Ops, history.OK))
+		t.Errorf("Run() = %v with findings %+v and %d ok operations, want a clean run",
+			err, r.Findings, countOps(r.Ops, history.OK))
 	}
 }
 
@@ -183,7 +186,8 @@ func TestInterrupted(t *testing.T) {
 		t.Errorf("Run() = %v, interrupted %v, %d of %d operations ok; want all invocations to complete",
 			err, r.Interrupted, countOps(r.Ops, history.OK), countOps(r.Ops, history.Invoke))
 	}
-	if _, err := runInterrupted("ignores-init", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
+	if _, err := runInterrupted("ignores-init",
+		func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
 		t.Errorf("Run() interrupted during startup = %v, want errInterrupted", err)
 	}
 
@@ -232,7 +236,8 @@ func TestNodesRecoverFromKillAndPause(t *testing.T) {
 		}
 	}
 	if kills == 0 || !repliedAtEnd["n0"] || !repliedAtEnd["n1"] {
-		t.Errorf("got %d kills and final replies from %v, want some kills and replies from n0 and n1", kills, repliedAtEnd)
+		t.Errorf("got %d kills and final replies from %v, want some kills and replies from n0 and n1",
+			kills, repliedAtEnd)
 	}
 }
 
@@ -275,7 +280,8 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	if _, err := p.stdin.Write(m.AppendLine(nil)); err != nil {
 		t.Fatal(err)
 	}
-	if why := p.diagnoseMissingInit(replies); !strings.Contains(why, "the reply arrived only after the node's stdin was closed") {
+	if why := p.diagnoseMissingInit(replies); !strings.Contains(why,
+		"the reply arrived only after the node's stdin was closed") {
 		t.Errorf("diagnoseMissingInit() of a node that never flushes = %q, want a hint about flushing", why)
 	}
 }
@@ -316,7 +322,8 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 	} {
 		c, _ := echoConfig(t, program, mode)
 		c.Nodes = c.Nodes[:1] // on a busy machine, a second node might get no request
-		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond, 300*time.Millisecond
+		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond,
+			300*time.Millisecond
 		if mode == "hangs" {
 			addSetupAndFinalRequests(&c) // the node replies only to the setup request
 		}
@@ -357,9 +364,10 @@ func TestDumpStacksCapturesOutput(t *testing.T) {
 		script, want string
 		timeout      time.Duration
 	}{
-		"keeps sending":      {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
-		"keeps logging":      {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
-		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + wait + `done"; exit`, "here", time.Minute},
+		"keeps sending": {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
+		"keeps logging": {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
+		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + wait +
+			`done"; exit`, "here", time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -369,11 +377,12 @@ func TestDumpStacksCapturesOutput(t *testing.T) {
 			}
 			defer log.Close()
 			ready := make(chan bool, 1)
-			p, err := spawn("/bin/sh", []string{"-c", tc.script}, os.Environ(), log, func([]byte) {}, func(line []byte) {
-				if string(line) == "ready" {
-					ready <- true
-				}
-			})
+			p, err := spawn("/bin/sh", []string{"-c", tc.script}, os.Environ(), log,
+				func([]byte) {}, func(line []byte) {
+					if string(line) == "ready" {
+						ready <- true
+					}
+				})
 			if err != nil {
 				t.Fatal(err)
 			}

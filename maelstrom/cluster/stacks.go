@@ -51,7 +51,8 @@ func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
 var (
 	// threadHeader matches the line that starts a thread's stack in Go, Java or Python. It captures
 	// the state in Go and Java.
-	threadHeader = regexp.MustCompile(`^(?:goroutine \d+ .*\[([^\],]+)|   java\.lang\.Thread\.State: (.+)|(?:Current t|T)hread 0x\w+ .*:$)`)
+	threadHeader = regexp.MustCompile(
+		`^(?:goroutine \d+ .*\[([^\],]+)|   java\.lang\.Thread\.State: (.+)|(?:Current t|T)hread 0x\w+ .*:$)`)
 	// javaFrame does not match the JDK's own frames, which name a module before the file.
 	javaFrame   = regexp.MustCompile(`^\tat (\S+)\((\w+\.\w+:\d+)\)$`)
 	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+) in (\S+)$`)
@@ -99,9 +100,11 @@ func describeThread(stack []string) string {
 			state = cmp.Or(m[1], m[2], "thread") // Python prints no state
 		} else if m := javaFrame.FindStringSubmatch(line); m != nil {
 			calls = append(calls, m[1]+" "+m[2])
-		} else if m := pythonFrame.FindStringSubmatch(line); m != nil && !strings.Contains(m[1], "/lib/python") {
+		} else if m := pythonFrame.FindStringSubmatch(line); m != nil &&
+			!strings.Contains(m[1], "/lib/python") {
 			calls = append(calls, m[3]+" "+path.Base(m[1])+":"+m[2])
-		} else if m := goMainFrame.FindStringSubmatch(line); m != nil && i+1 < len(stack) && !strings.Contains(line, ".gowrap") {
+		} else if m := goMainFrame.FindStringSubmatch(line); m != nil && i+1 < len(stack) &&
+			!strings.Contains(line, ".gowrap") {
 			// A Go frame's location is on the next line. Frames named gowrap are skipped, because
 			// the compiler generates them for go statements.
 			if location := goLocation.FindStringSubmatch(stack[i+1]); location != nil {

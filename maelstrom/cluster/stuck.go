@@ -89,7 +89,8 @@ func (c *cluster) unansweredBy(name string) (unanswered, *process) {
 // replies, counts as stuck, or turns out to send replies that cannot be delivered.
 func (c *cluster) shouldRetry(name string) bool {
 	pending, p := c.unansweredBy(name)
-	return p != nil && pending.lastAt-pending.firstAt < c.StuckAfter && findUndeliveredReply(name, pending, p) == nil
+	return p != nil && pending.lastAt-pending.firstAt < c.StuckAfter &&
+		findUndeliveredReply(name, pending, p) == nil
 }
 
 // findUndeliveredReply returns a finding if a node's reply lacks a newline or is addressed to the
@@ -126,7 +127,9 @@ func (c *cluster) reportSilentNodes(ops []history.Op) {
 			finding.Time = pending.firstAt
 			c.addFinding(*finding)
 		} else if pending.lastAt-pending.firstAt >= c.StuckAfter {
-			dumps.Go(func() { c.addFinding(diagnoseStuck(name, pending, unhandledTypes(ops, name), p, c.nodes[name].log)) })
+			dumps.Go(func() {
+				c.addFinding(diagnoseStuck(name, pending, unhandledTypes(ops, name), p, c.nodes[name].log))
+			})
 		}
 	}
 	dumps.Wait()
@@ -160,7 +163,9 @@ const maxStdoutLines = 4
 
 // diagnoseStuck returns the finding about a stuck node. It sends SIGQUIT, which terminates most
 // programs.
-func diagnoseStuck(name string, pending unanswered, unhandled string, p *process, log *os.File) history.Finding {
+func diagnoseStuck(
+	name string, pending unanswered, unhandled string, p *process, log *os.File,
+) history.Finding {
 	f := history.Finding{Time: pending.firstAt, Node: name, Kind: history.Stuck,
 		Line: fmt.Sprintf("first request without a reply: %.400s", pending.first.Body)}
 	output := p.stdoutTail.lines()
@@ -179,7 +184,8 @@ func diagnoseStuck(name string, pending unanswered, unhandled string, p *process
 // node's output after SIGQUIT. If the node logged an exception, the text points to that and
 // suggests no other cause.
 func explainStuck(name string, pending unanswered, unhandled, dump string, loggedException bool) string {
-	summary := fmt.Sprintf("%d requests over %.0f s got no reply", pending.count, (pending.lastAt - pending.firstAt).Seconds())
+	summary := fmt.Sprintf("%d requests over %.0f s got no reply",
+		pending.count, (pending.lastAt - pending.firstAt).Seconds())
 	text := fmt.Sprintf("%s stopped responding, although its process is still running: %s.", name, summary)
 	switch {
 	case loggedException:
@@ -196,7 +202,8 @@ func explainStuck(name string, pending unanswered, unhandled, dump string, logge
 	case loggedException, unhandled != "":
 		return text
 	}
-	return text + " To see where it is blocked, make it print its stacks on SIGQUIT, which the harness sends " +
+	return text +
+		" To see where it is blocked, make it print its stacks on SIGQUIT, which the harness sends " +
 		"at the end. Go and Java do this by default, and Python does after " +
 		"faulthandler.register(signal.SIGQUIT). For other languages, attach gdb -p PID during the run."
 }

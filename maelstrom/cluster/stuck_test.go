@@ -36,11 +36,16 @@ func TestRetryAndStuckDetection(t *testing.T) {
 		"during a fault":         {steps: []step{fault(true), request, wait, request}},
 		"a fault in between":     {steps: []step{request, wait, fault(true), fault(false), request}, retry: true},
 		"no reply after a fault": {steps: []step{fault(true), fault(false), request, wait, request}, stuck: true},
-		"process has exited":     {steps: []step{request, wait, request, func(_ *cluster, n *node) { n.proc = nil }}},
-		"muted in compat mode":   {steps: []step{request, wait, request, func(_ *cluster, n *node) { n.muted = true }}},
+		"process has exited": {
+			steps: []step{request, wait, request, func(_ *cluster, n *node) { n.proc = nil }},
+		},
+		"muted in compat mode": {
+			steps: []step{request, wait, request, func(_ *cluster, n *node) { n.muted = true }},
+		},
 	} {
 		n := &node{name: "n0", proc: &process{}}
-		c := &cluster{Config: Config{StuckAfter: limit}, startTime: time.Now(), nodes: map[string]*node{"n0": n}, activeFaults: map[string]bool{},
+		c := &cluster{Config: Config{StuckAfter: limit}, startTime: time.Now(),
+			nodes: map[string]*node{"n0": n}, activeFaults: map[string]bool{},
 			clientNodes: map[string]*node{}}
 		for _, s := range tc.steps {
 			s(c, n)
@@ -82,7 +87,8 @@ func TestCheckScript(t *testing.T) {
 		if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Program(script); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, err := Program(script); (err == nil) != (want == "") ||
+			err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("Program() of the script %q = %v, want an error with %q", text, err, want)
 		}
 	}
@@ -101,7 +107,8 @@ func TestExplainStuck(t *testing.T) {
 	} {
 		got := explainStuck("n0", unanswered{hasReplied: true}, "", c.dump, c.loggedException)
 		if !strings.Contains(got, c.want) || strings.Contains(got, c.without) {
-			t.Errorf("explainStuck(%q, %v) = %q, want %q without %q", c.dump, c.loggedException, got, c.want, c.without)
+			t.Errorf("explainStuck(%q, %v) = %q, want %q without %q",
+				c.dump, c.loggedException, got, c.want, c.without)
 		}
 	}
 }

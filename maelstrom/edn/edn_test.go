@@ -27,7 +27,8 @@ func TestValuesEncodeAsEDNAndJSON(t *testing.T) {
 		{Set{"a", "b"}, `#{"a" "b"}`, `["a","b"]`},
 		{Map{{Keyword("a"), 1}, {0.5, Map{}}, {"s", nil}}, `{:a 1, 0.5 {}, "s" nil}`, `{"a":1,"0.5":{},"s":null}`},
 		{Raw(nil), "nil", "null"},
-		{Raw(`{"a": [1, 2.5, null, true], "b\n:": "x,\u00e9\/"}`), `{"a" [1 2.5 nil true] "b\n:" "x,é/"}`, `{"a":[1,2.5,null,true],"b\n:":"x,\u00e9\/"}`},
+		{Raw(`{"a": [1, 2.5, null, true], "b\n:": "x,\u00e9\/"}`),
+			`{"a" [1 2.5 nil true] "b\n:" "x,é/"}`, `{"a":[1,2.5,null,true],"b\n:":"x,\u00e9\/"}`},
 	} {
 		if got := strings.Join(strings.Fields(string(Append(nil, c.value))), " "); got != c.edn {
 			t.Errorf("Append(%#v) = %s, want %s", c.value, got, c.edn)
@@ -58,8 +59,10 @@ func TestAppendIndentedSplitsLongMaps(t *testing.T) {
 	wideMap := Map{}.With("element", long[:12]).With("more", long[:12])
 	text := strings.TrimSpace(strings.Repeat("1000 ", 12))
 	line := "{:element [" + text + "],\n   :more [" + text + "]}"
-	want = "{:all [" + strings.ReplaceAll(line, "\n   ", "\n        ") + "\n       " + strings.ReplaceAll(line, "\n   ", "\n        ") + "]}"
-	if diff := cmp.Diff(want, string(AppendIndented(nil, Map{}.With("all", Vector{wideMap, wideMap})))); diff != "" {
+	want = "{:all [" + strings.ReplaceAll(line, "\n   ", "\n        ") + "\n       " +
+		strings.ReplaceAll(line, "\n   ", "\n        ") + "]}"
+	if diff := cmp.Diff(want,
+		string(AppendIndented(nil, Map{}.With("all", Vector{wideMap, wideMap})))); diff != "" {
 		t.Errorf("AppendIndented of maps in a vector mismatch (-want +got):\n%s", diff)
 	}
 	if m.Get("short") == nil || m.Get("none") != nil {
@@ -86,7 +89,8 @@ func FuzzRaw(f *testing.F) {
 		}
 		got := string(Append(nil, Raw(text)))
 		stripEscapes := strings.NewReplacer(`\\`, "", `\"`, "")
-		if strings.Count(stripEscapes.Replace(got), `"`) != strings.Count(stripEscapes.Replace(text), `"`) || strings.ContainsAny(got, "\n\t") {
+		if strings.Count(stripEscapes.Replace(got), `"`) != strings.Count(stripEscapes.Replace(text),
+			`"`) || strings.ContainsAny(got, "\n\t") {
 			t.Errorf("Append(Raw(%s)) = %s, want one line with the same number of quotes", text, got)
 		}
 	})

@@ -51,7 +51,8 @@ func (r *Reader) Next() (value json.RawMessage, line int, err error) {
 		r.outerCloser = 0
 		r.skipSeparators()
 		if r.pos < len(r.text) {
-			return nil, line, r.errorf("unexpected text after the closing bracket of the top-level vector or list")
+			return nil, line, r.errorf(
+				"unexpected text after the closing bracket of the top-level vector or list")
 		}
 	}
 	if r.pos == len(r.text) && r.outerCloser == 0 {

@@ -41,7 +41,12 @@ var cycleClasses = []cycleClass{
 var strongModels = map[Kind]map[string]string{
 	Process: {"PL-1": "strong-session-PL-1", "PL-2": "strong-session-PL-2",
 		"PL-SI": "strong-session-snapshot-isolation", "PL-3": "strong-session-serializable"},
-	Realtime: {"PL-1": "strong-PL-1", "PL-2": "strong-PL-2", "PL-SI": "strong-snapshot-isolation", "PL-3": "PL-SS"},
+	Realtime: {
+		"PL-1":  "strong-PL-1",
+		"PL-2":  "strong-PL-2",
+		"PL-SI": "strong-snapshot-isolation",
+		"PL-3":  "PL-SS",
+	},
 }
 
 var suffixes = map[Kind]string{0: "", Process: "-process", Realtime: "-realtime"}
@@ -186,7 +191,8 @@ func (c *components) isOnCycle(e *edge) bool {
 	if e.kind&RW != 0 {
 		return c.componentOf[2*e.from] == c.componentOf[2*e.to+1]
 	}
-	return c.componentOf[2*e.from] == c.componentOf[2*e.to] || c.componentOf[2*e.from+1] == c.componentOf[2*e.to]
+	return c.componentOf[2*e.from] == c.componentOf[2*e.to] ||
+		c.componentOf[2*e.from+1] == c.componentOf[2*e.to]
 }
 
 // searchThroughEdge searches for the shortest cycle through edge i, and stores it if it is shorter
@@ -236,7 +242,9 @@ func (e *edge) toStep() Step {
 // f.best.
 //
 // A search node is a transaction together with an RW state, encoded as txn*numStates + state.
-func (f *cycleFinder) shortestPath(from, state int32, mayVisit func(v int32) bool, isGoal func(v, state int32) bool) []Step {
+func (f *cycleFinder) shortestPath(
+	from, state int32, mayVisit func(v int32) bool, isGoal func(v, state int32) bool,
+) []Step {
 	maxLength := math.MaxInt
 	if f.best != nil {
 		// The caller adds one more edge, and the cycle must be shorter than f.best.

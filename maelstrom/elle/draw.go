@@ -21,7 +21,8 @@ const (
 type arrow struct{ label, color string }
 
 var arrows = map[string]arrow{
-	"ww": {"ww: wrote before", "#0b62a4"}, "wr": {"wr: was read by", "#1a7f37"}, "rw": {"rw: did not see", "#c2185b"},
+	"ww": {"ww: wrote before", "#0b62a4"}, "wr": {"wr: was read by", "#1a7f37"},
+	"rw":      {"rw: did not see", "#c2185b"},
 	"process": {"ran before", "#666"}, "realtime": {"finished before", "#666"},
 }
 
@@ -39,7 +40,8 @@ func (x Explainer) Draw(a Anomaly) []byte {
 	for i, t := range a.txns() {
 		label := fmt.Sprintf("T%d  %s", i+1, x.Where(t))
 		left = max(left, marginLeft+float64(utf8.RuneCountInString(label)+1)*letterWidth)
-		fmt.Fprintf(&rows, `<text x="%d" y="%d" class="who">%s</text>`+"\n", marginLeft, marginTop+i*rowHeight+17, escape(label))
+		fmt.Fprintf(&rows, `<text x="%d" y="%d" class="who">%s</text>`+"\n", marginLeft,
+			marginTop+i*rowHeight+17, escape(label))
 	}
 	for i, t := range a.txns() {
 		boxX, boxY := left, float64(marginTop+i*rowHeight)
@@ -47,7 +49,8 @@ func (x Explainer) Draw(a Anomaly) []byte {
 			text := x.formatOp(op)
 			b := box{boxX, boxY, float64(utf8.RuneCountInString(text))*letterWidth + 14}
 			boxes[At{t, j}] = b
-			fmt.Fprintf(&rows, `<rect x="%.1f" y="%.1f" width="%.1f" height="%d" rx="4"/><text x="%.1f" y="%.1f" text-anchor="middle">%s</text>`+"\n",
+			fmt.Fprintf(&rows,
+				`<rect x="%.1f" y="%.1f" width="%.1f" height="%d" rx="4"/><text x="%.1f" y="%.1f" text-anchor="middle">%s</text>`+"\n",
 				b.x, b.y, b.width, boxHeight, b.centerX(), b.y+17, escape(text))
 			boxX += b.width + boxGap
 		}
@@ -58,7 +61,8 @@ func (x Explainer) Draw(a Anomaly) []byte {
 		drawStep(&steps, step, boxes[step.From], boxes[step.To], i == len(a.Cycle)-1)
 	}
 	height := marginTop + len(a.txns())*rowHeight
-	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%.0f" height="%d" viewBox="0 0 %[1]f %[2]d" role="img">
+	return fmt.Appendf(nil,
+		`<svg xmlns="http://www.w3.org/2000/svg" width="%.0f" height="%d" viewBox="0 0 %[1]f %[2]d" role="img">
 <title>%s</title>
 <style>text{font:12px ui-monospace,monospace;fill:#222}.who,.step{fill:#666;stroke:#fff;stroke-width:4px;paint-order:stroke}rect{fill:#f4f4f4;stroke:#aaa}path{fill:none;stroke-width:1.6}</style>
 <defs><marker id="end" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto">
@@ -80,7 +84,8 @@ func drawStep(b *strings.Builder, s Step, from, to box, last bool) {
 		path = fmt.Sprintf("M%.1f %.1fv%dH%dV%.1fH%.1fV%.1f", x1, y1, down, side, y2-up, x2, y2)
 		x, y = side+6, y1+down-6
 	}
-	fmt.Fprintf(b, `<path d="%s" stroke="%s" marker-end="url(#end)"/><text x="%.1f" y="%.1f" class="step" style="fill:%s">%s</text>`+"\n",
+	fmt.Fprintf(b,
+		`<path d="%s" stroke="%s" marker-end="url(#end)"/><text x="%.1f" y="%.1f" class="step" style="fill:%s">%s</text>`+"\n",
 		path, a.color, x, y, a.color, a.label)
 }
 

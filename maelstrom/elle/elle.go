@@ -124,7 +124,14 @@ func newAnalysis(txns []Txn, o Options) (*analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &analysis{Options: o, txns: txns, forbidden: forbidden, keys: map[int]*keyOps{}, writes: map[version]write{}, nullList: []int{}}
+	a := &analysis{
+		Options:   o,
+		txns:      txns,
+		forbidden: forbidden,
+		keys:      map[int]*keyOps{},
+		writes:    map[version]write{},
+		nullList:  []int{},
+	}
 	a.indexOps()
 	return a, nil
 }
@@ -206,7 +213,8 @@ func (a *analysis) indexOps() {
 			if _, twice := a.writes[v]; !twice {
 				a.writes[v] = write{at, len(k.writes)}
 			} else if a.duplicateWriteErr == nil {
-				a.duplicateWriteErr = fmt.Errorf("elle: %d was written to key %d twice, so reads cannot identify its writer",
+				a.duplicateWriteErr = fmt.Errorf(
+					"elle: %d was written to key %d twice, so reads cannot identify its writer",
 					op.Value, op.Key)
 			}
 			k.writes = append(k.writes, at)
@@ -248,7 +256,10 @@ func (a *analysis) addProcessEdges() {
 func (a *analysis) needsRealtime() bool { return a.forbidden["G0-realtime"] }
 
 func (a *analysis) result() Result {
-	r := Result{Anomalies: a.anomalies, Empty: len(a.edges) == 0 && !(a.needsRealtime() && a.hasRealtimeEdge())}
+	r := Result{
+		Anomalies: a.anomalies,
+		Empty:     len(a.edges) == 0 && !(a.needsRealtime() && a.hasRealtimeEdge()),
+	}
 	slices.SortStableFunc(r.Anomalies, func(x, y Anomaly) int { return severity(x.Type) - severity(y.Type) })
 	var types []string
 	for _, anomaly := range r.Anomalies {
@@ -273,5 +284,7 @@ func (a *analysis) result() Result {
 
 // hasRealtimeEdge reports whether any transaction committed before another was invoked.
 func (a *analysis) hasRealtimeEdge() bool {
-	return slices.ContainsFunc(a.txns, func(t Txn) bool { return t.Outcome == OK && t.Done < a.txns[len(a.txns)-1].Invoked })
+	return slices.ContainsFunc(a.txns, func(t Txn) bool {
+		return t.Outcome == OK && t.Done < a.txns[len(a.txns)-1].Invoked
+	})
 }

@@ -70,12 +70,14 @@ func TestAnomalies(t *testing.T) {
 		{"a serial history", "", []string{"1-2 x+1", "3-4 x:1 x+2", "5-6 x:1,2"}},
 		{"an append with an unknown outcome", "", []string{"1-2 unknown x+1", "3-4 x:", "5-6 x:1"}},
 		{"dirty write", "G0", []string{"x+1 y+1", "x+2 y+2", "x:1,2 y:2,1"}},
-		{"dirty write in process order", "G0-process G0-realtime", []string{"p1 1-2 x+1", "p1 3-4 x+2", "5-6 x:2,1"}},
+		{"dirty write in process order", "G0-process G0-realtime",
+			[]string{"p1 1-2 x+1", "p1 3-4 x+2", "5-6 x:2,1"}},
 		{"dirty write in real-time order", "G0-realtime", []string{"1-2 x+1", "3-4 x+2", "5-6 x:2,1"}},
 		{"a duplicate element", "duplicate-elements", []string{"x+1", "x:1,1"}},
 		{"a value that was never written", "garbage-read", []string{"x+1", "x:7"}},
 		{"circular information flow", "G1c", []string{"x+1 y:1", "x:1 y+1"}},
-		{"circular information flow in process order", "G1c-process G1c-realtime", []string{"p1 1-2 x:1", "p1 3-4 x+1"}},
+		{"circular information flow in process order", "G1c-process G1c-realtime",
+			[]string{"p1 1-2 x:1", "p1 3-4 x+1"}},
 		{"circular information flow in real-time order", "G1c-realtime", []string{"1-2 x:1", "3-4 x+1"}},
 		{"aborted read", "G1a", []string{"fail x+1", "x:1"}},
 		{"intermediate read", "G1b G-single-item", []string{"x+1 x+2", "x:1", "x:1,2"}},
@@ -86,16 +88,20 @@ func TestAnomalies(t *testing.T) {
 		{"non-repeatable read", "internal G-single-item", []string{"x+1", "x: x:1"}},
 		{"lost update", "lost-update G-single-item", []string{"x+1", "x:1 x+2", "x:1 x+3", "x:1,2,3"}},
 		{"read skew", "G-single-item", []string{"x+1 y+1", "x:1 y:"}},
-		{"stale read in a process", "G-single-item-process G-single-item-realtime", []string{"p1 1-2 x+1", "p1 3-4 x:"}},
+		{"stale read in a process", "G-single-item-process G-single-item-realtime",
+			[]string{"p1 1-2 x+1", "p1 3-4 x:"}},
 		{"stale read", "G-single-item-realtime", []string{"1-2 x+1", "3-4 x:"}},
 		{"a later read returns an older state", "G-single-item-realtime", []string{"1-9 x+1", "2-3 x:1", "4-5 x:"}},
 		{"long fork", "G-nonadjacent-item", []string{"x+1", "y+1", "x:1 y:", "x: y:1"}},
 		{"long fork in a process", "G-nonadjacent-item-process G-nonadjacent-item-realtime",
 			[]string{"p1 1-2 x+1", "p1 3-4 z:", "1-9 z+1", "1-9 x: z:1"}},
 		{"write skew", "G2-item", []string{"x: y+1", "y: x+1"}},
-		{"write skew in a process", "G2-item-process G2-item-realtime", []string{"p1 1-2 y+1", "p1 3-4 x:", "1-9 x+1 y:"}},
-		{"write skew with unread appends to a shared key", "G2-item PL-SI-cycle-exists" + strongSI, []string{"x: y+1 z+1", "y: x+1 z+2"}},
-		{"write skew with unread appends in process order", "G2-item-process G2-item-realtime" + strongSI, []string{"1-9 y: z+1 x+1", "p1 1-2 y+1", "p1 3-4 x: z+2"}},
+		{"write skew in a process", "G2-item-process G2-item-realtime",
+			[]string{"p1 1-2 y+1", "p1 3-4 x:", "1-9 x+1 y:"}},
+		{"write skew with unread appends to a shared key", "G2-item PL-SI-cycle-exists" + strongSI,
+			[]string{"x: y+1 z+1", "y: x+1 z+2"}},
+		{"write skew with unread appends in process order", "G2-item-process G2-item-realtime" +
+			strongSI, []string{"1-9 y: z+1 x+1", "p1 1-2 y+1", "p1 3-4 x: z+2"}},
 	} {
 		checkUnderAllModels(t, c.name, Check, c.txns, Options{}, c.types)
 	}
@@ -112,12 +118,17 @@ func TestAnomaliesOfRegisters(t *testing.T) {
 		{"a serial history", "", "", []string{"1-2 x=1", "3-4 x:1 x=2", "5-6 x:2"}},
 		{"cyclic version order", "G0", "G0", []string{"x:2 x=1", "x:1 x=2"}},
 		{"dirty write", "G0", "G0", []string{"x=1 y:2 y=3", "x:1 x=2 y=2"}},
-		{"a read of another transaction's write between two own writes", "G0 internal", "internal", []string{"x=1 x:2 x=3", "x=2", "z=1 z:1"}},
-		{"mutual overwrites on two keys", "G0 internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1"}},
-		{"mutual overwrites, but no transaction reads its own write", "internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2"}},
-		{"mutual overwrites, but another transaction misses its own write", "internal", "internal", []string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1", "1-2 v=1", "3-4 v=2 v:1"}},
+		{"a read of another transaction's write between two own writes", "G0 internal", "internal",
+			[]string{"x=1 x:2 x=3", "x=2", "z=1 z:1"}},
+		{"mutual overwrites on two keys", "G0 internal", "internal",
+			[]string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1"}},
+		{"mutual overwrites, but no transaction reads its own write", "internal", "internal",
+			[]string{"x=1 x:2 y:2 y=1", "x=2 y=2"}},
+		{"mutual overwrites, but another transaction misses its own write", "internal", "internal",
+			[]string{"x=1 x:2 y:2 y=1", "x=2 y=2", "z=1 z:1", "1-2 v=1", "3-4 v=2 v:1"}},
 		{"a value that was never written", "garbage-read", "", []string{"x=1", "x:7"}},
-		{"an overwrite of a value that was never written", "garbage-read", "G-single-item", []string{"x:7 x=1 y=1", "x:7 y:1"}},
+		{"an overwrite of a value that was never written", "garbage-read", "G-single-item",
+			[]string{"x:7 x=1 y=1", "x:7 y:1"}},
 		{"non-repeatable read", "internal G-single-item", "", []string{"x=1", "x: x:1"}},
 		{"aborted read", "G1a", "G1a", []string{"fail x=1", "x:1"}},
 		{"intermediate read", "G1b", "G1b", []string{"x=1 x=2", "x:1"}},
@@ -129,10 +140,13 @@ func TestAnomaliesOfRegisters(t *testing.T) {
 		{"write skew", "G2-item", "G2-item", []string{"x: y=1", "y: x=1"}},
 		{"a stale read of null", "G-single-item-realtime", "G-single-item-realtime", []string{"1-2 x=1", "3-4 x:"}},
 		{"a stale read", "G-single-item-realtime", "", []string{"1-2 x=1", "3-4 x=2", "5-6 x:1"}},
-		{"read skew on a write with an unknown outcome", "G-single-item", "", []string{"1-2 unknown x=1 y=1", "3-4 x:1 y:"}},
-		{"write skew after a write with an unknown outcome", "G2-item", "G2-item", []string{"unknown x=1", "x:1 x=2 y:", "x:1 y=1"}},
-		{"a stale read that is inferred from another key", "PL-2.99-cycle-exists PL-3-cycle-exists PL-SS-cycle-exists PL-SI-cycle-exists " +
-			"strong-session-serializable-cycle-exists" + strongSI, "",
+		{"read skew on a write with an unknown outcome", "G-single-item", "",
+			[]string{"1-2 unknown x=1 y=1", "3-4 x:1 y:"}},
+		{"write skew after a write with an unknown outcome", "G2-item", "G2-item",
+			[]string{"unknown x=1", "x:1 x=2 y:", "x:1 y=1"}},
+		{"a stale read that is inferred from another key",
+			"PL-2.99-cycle-exists PL-3-cycle-exists PL-SS-cycle-exists PL-SI-cycle-exists " +
+				"strong-session-serializable-cycle-exists" + strongSI, "",
 			[]string{"x=1 y=1", "y:1 x=2 z=1", "z:1 x:1"}},
 	} {
 		checkUnderAllModels(t, c.name, Check, c.txns, Options{Registers: true}, c.types)
@@ -150,7 +164,8 @@ func TestUpstreamAnomaliesOfLists(t *testing.T) {
 		{"a read of [] constrains later reads", "internal G-single-item", []string{"x+1", "x:- x:1"}},
 		{"both have read []", "lost-update G2-item", []string{"x:- x+1", "x:- x+2"}},
 		{"null is not []", "G2-item", []string{"x:- x+1", "x: x+2"}},
-		{"a failed append between mutual overwrites", "G1a dirty-update", []string{"x+1 y+2", "x+2 y+1", "fail x+9", "x:1,9,2 y:1,2"}},
+		{"a failed append between mutual overwrites", "G1a dirty-update",
+			[]string{"x+1 y+2", "x+2 y+1", "fail x+9", "x:1,9,2 y:1,2"}},
 	} {
 		checkUnderAllModels(t, c.name, Upstream, c.txns, Options{}, c.types)
 	}
@@ -162,7 +177,9 @@ func TestUpstreamAnomaliesOfLists(t *testing.T) {
 // checkUnderAllModels runs check under every model. The history must be invalid exactly if the
 // model forbids one of the space-separated types. Across all models, check must report those types
 // and no others.
-func checkUnderAllModels(t *testing.T, name string, check func([]Txn, Options) (Result, error), txns []string, o Options, types string) {
+func checkUnderAllModels(
+	t *testing.T, name string, check func([]Txn, Options) (Result, error), txns []string, o Options, types string,
+) {
 	t.Helper()
 	reported, wantTypes := map[string]bool{}, strings.Fields(types)
 	for model, forbidden := range loadModels(t) {
@@ -177,8 +194,10 @@ func checkUnderAllModels(t *testing.T, name string, check func([]Txn, Options) (
 				t.Errorf("%s: Check(%q) reported %s, which %s allows", name, txns, found, model)
 			}
 		}
-		if want := slices.ContainsFunc(wantTypes, func(s string) bool { return forbidden[s] }); want != (len(r.Bad) > 0) {
-			t.Errorf("%s: Check(%q) reported %v under %s for a history with %q, want invalid = %v", name, txns, r.Bad, model, types, want)
+		if want := slices.ContainsFunc(wantTypes,
+			func(s string) bool { return forbidden[s] }); want != (len(r.Bad) > 0) {
+			t.Errorf("%s: Check(%q) reported %v under %s for a history with %q, want invalid = %v",
+				name, txns, r.Bad, model, types, want)
 		}
 	}
 	slices.Sort(wantTypes)
@@ -200,7 +219,9 @@ func TestExplain(t *testing.T) {
 	if got := explainer.Explain(r.Anomalies[0]); got != want {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
-	registers := Explainer{Txns: parseTxns("x=1 x:2 x=3", "x=2", "z=1 z:1"), Registers: true, Where: explainer.Where}
+	registers := Explainer{
+		Txns: parseTxns("x=1 x:2 x=3", "x=2", "z=1 z:1"), Registers: true, Where: explainer.Where,
+	}
 	dirty, err := Check(registers.Txns, Options{Registers: true, Models: []string{"read-uncommitted"}})
 	if err != nil || len(dirty.Anomalies) == 0 {
 		t.Fatalf("Check = %v, %v, want a dirty write", dirty, err)
@@ -210,7 +231,8 @@ func TestExplain(t *testing.T) {
 	if got := registers.Explain(dirty.Anomalies[0]); got != want {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
-	if svg := string(explainer.Draw(r.Anomalies[0])); strings.Count(svg, "marker-end") != 2 || !strings.Contains(svg, "r 120 []") {
+	if svg := string(explainer.Draw(r.Anomalies[0])); strings.Count(svg, "marker-end") != 2 ||
+		!strings.Contains(svg, "r 120 []") {
 		t.Errorf("Draw = %s, want two arrows and the read r 120 []", svg)
 	}
 }

@@ -155,9 +155,11 @@ func (e *explanation) describeStep(s Step) string {
 	case s.Kind == WR:
 		return fmt.Sprintf("%s %s %d to key %d, and %s read it", from, verb, fromOp.Value, key, to)
 	case s.Kind == WW && e.Registers && e.hasRead(s.From.Txn, key, toValue):
-		return fmt.Sprintf("%s wrote %d to key %d, and then read %d, which %s wrote", from, fromOp.Value, key, toValue, to)
+		return fmt.Sprintf("%s wrote %d to key %d, and then read %d, which %s wrote",
+			from, fromOp.Value, key, toValue, to)
 	case s.Kind == WW:
-		return fmt.Sprintf("%s %s %d to key %d before %s %s %d", from, verb, fromOp.Value, key, to, verb, toValue)
+		return fmt.Sprintf("%s %s %d to key %d before %s %s %d",
+			from, verb, fromOp.Value, key, to, verb, toValue)
 	case s.Kind&WW != 0:
 		return fmt.Sprintf("The reads imply that %s %s %d to key %d before %s %s %d",
 			from, verb, fromOp.Value, key, to, verb, toValue)
@@ -172,7 +174,9 @@ func (e *explanation) describeStep(s Step) string {
 
 // hasRead reports whether the transaction read the value from the register key.
 func (e *explanation) hasRead(txn, key, value int) bool {
-	return slices.ContainsFunc(e.Txns[txn].Ops, func(op Op) bool { return !op.Write && op.Key == key && slices.Equal(op.Found, []int{value}) })
+	return slices.ContainsFunc(e.Txns[txn].Ops, func(op Op) bool {
+		return !op.Write && op.Key == key && slices.Equal(op.Found, []int{value})
+	})
 }
 
 // describeNonCycle explains an anomaly that is not a cycle.
@@ -195,7 +199,8 @@ func (e *explanation) describeNonCycle(a Anomaly) string {
 	case "internal":
 		return read + ", which contradicts its own earlier operations:" + e.formatEarlierOps(first)
 	case "future-read":
-		return fmt.Sprintf("%s, but it only wrote %d later in the same transaction", read, e.op(a.At[1]).Value)
+		return fmt.Sprintf("%s, but it only wrote %d later in the same transaction",
+			read, e.op(a.At[1]).Value)
 	case "G1a":
 		return fmt.Sprintf("%s, but %d was written by %s, which failed", read, e.op(a.At[1]).Value, other())
 	case "G1b":
@@ -205,9 +210,11 @@ func (e *explanation) describeNonCycle(a Anomaly) string {
 		return fmt.Sprintf("%s, and %s read %s. Neither list is a prefix of the other",
 			read, other(), e.formatRead(e.op(a.At[1]).Found))
 	case "lost-update":
-		return fmt.Sprintf("%s, and so did %s. Both then wrote to it without seeing each other's write", read, other())
+		return fmt.Sprintf(
+			"%s, and so did %s. Both then wrote to it without seeing each other's write", read, other())
 	case "dirty-update":
-		return fmt.Sprintf("%s appended %d to key %d after %d, which was appended by %s, a failed transaction",
+		return fmt.Sprintf(
+			"%s appended %d to key %d after %d, which was appended by %s, a failed transaction",
 			txn, op.Value, op.Key, e.op(a.At[1]).Value, other())
 	}
 	return "the anomaly involves " + txn

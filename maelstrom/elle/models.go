@@ -22,12 +22,16 @@ type relation map[string]string
 
 // aliases maps alternative names of models, mostly Adya's, to the names that are used here.
 var aliases = map[string]string{
-	"PL-1": "read-uncommitted", "PL-2": "read-committed", "PL-CS": "cursor-stability", "PL-2L": "monotonic-view",
-	"PL-MSR": "monotonic-snapshot-read", "PL-2+": "consistent-view", "PL-FCV": "forward-consistent-view", "PL-SI": "snapshot-isolation",
-	"PL-2.99": "repeatable-read", "PL-3U": "update-serializable", "PL-3": "serializable", "conflict-serializable": "serializable",
-	"PL-SS": "strict-serializable", "strong-serializable": "strict-serializable",
-	"strong-session-PL-1": "strong-session-read-uncommitted", "strong-session-PL-2": "strong-session-read-committed",
-	"strong-PL-1": "strong-read-uncommitted", "strong-PL-2": "strong-read-committed",
+	"PL-1": "read-uncommitted", "PL-2": "read-committed", "PL-CS": "cursor-stability",
+	"PL-2L":  "monotonic-view",
+	"PL-MSR": "monotonic-snapshot-read", "PL-2+": "consistent-view",
+	"PL-FCV": "forward-consistent-view", "PL-SI": "snapshot-isolation",
+	"PL-2.99": "repeatable-read", "PL-3U": "update-serializable", "PL-3": "serializable",
+	"conflict-serializable": "serializable",
+	"PL-SS":                 "strict-serializable", "strong-serializable": "strict-serializable",
+	"strong-session-PL-1": "strong-session-read-uncommitted",
+	"strong-session-PL-2": "strong-session-read-committed",
+	"strong-PL-1":         "strong-read-uncommitted", "strong-PL-2": "strong-read-committed",
 }
 
 // weaker maps each model to the weaker models that it directly implies.
@@ -91,8 +95,9 @@ var forbids = relation{
 // implies maps each anomaly to the more general anomalies of which it is a special case.
 var implies = relation{
 	"G0": "G1c G0-process", "G0-process": "G1c-process G0-realtime", "G0-realtime": "G1c-realtime",
-	"G1a": "G1", "G1b": "G1", "G1c": "G1 G1c-process", "G1c-process": "G1-process G1c-realtime", "G1c-realtime": "G1-realtime",
-	"G1": "G1-process", "G1-process": "G1-realtime",
+	"G1a": "G1", "G1b": "G1", "G1c": "G1 G1c-process", "G1c-process": "G1-process G1c-realtime",
+	"G1c-realtime": "G1-realtime",
+	"G1":           "G1-process", "G1-process": "G1-realtime",
 	"G-single-item":               "G-single G-nonadjacent-item G-single-item-process",
 	"G-single-item-process":       "G-single-process G-nonadjacent-item-process G-single-item-realtime",
 	"G-single-item-realtime":      "G-single-realtime G-nonadjacent-item-realtime",
@@ -102,10 +107,12 @@ var implies = relation{
 	"G-nonadjacent-item":          "G-nonadjacent G2-item G-nonadjacent-item-process",
 	"G-nonadjacent-item-process":  "G-nonadjacent-process G2-item-process G-nonadjacent-item-realtime",
 	"G-nonadjacent-item-realtime": "G-nonadjacent-realtime G2-item-realtime",
-	"G-nonadjacent":               "G2 G-nonadjacent-process", "G-nonadjacent-process": "G2-process G-nonadjacent-realtime",
-	"G-nonadjacent-realtime": "G2-realtime",
-	"G2-item":                "G2 G2-item-process", "G2-item-process": "G2-process G2-item-realtime", "G2-item-realtime": "G2-realtime",
-	"G2": "G2-process", "G2-process": "G2-realtime",
+	"G-nonadjacent":               "G2 G-nonadjacent-process",
+	"G-nonadjacent-process":       "G2-process G-nonadjacent-realtime",
+	"G-nonadjacent-realtime":      "G2-realtime",
+	"G2-item":                     "G2 G2-item-process", "G2-item-process": "G2-process G2-item-realtime",
+	"G2-item-realtime": "G2-realtime",
+	"G2":               "G2-process", "G2-process": "G2-realtime",
 	"incompatible-order": "G1a", "dirty-update": "G1a", "future-read": "G1c",
 	"lost-update": "write-skew G2-item", "write-skew": "G2",
 }
@@ -128,7 +135,9 @@ func (r relation) implying(names map[string]bool) map[string]bool {
 	for changed := true; changed; {
 		changed = false
 		for name, others := range r {
-			if !all[name] && slices.ContainsFunc(strings.Fields(others), func(other string) bool { return all[other] }) {
+			if !all[name] && slices.ContainsFunc(strings.Fields(others), func(other string) bool {
+				return all[other]
+			}) {
 				all[name], changed = true, true
 			}
 		}
@@ -157,7 +166,8 @@ func Forbidden(models ...string) (map[string]bool, error) {
 	known, names := Models(), slices.Clone(models)
 	for i, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown consistency model %q; available: %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown consistency model %q; available: %s",
+				name, strings.Join(known, ", "))
 		}
 		if canonical := aliases[name]; canonical != "" {
 			names[i] = canonical
@@ -176,13 +186,17 @@ func Forbidden(models ...string) (map[string]bool, error) {
 func RuledOut(anomalies ...string) (weakest, others []string) {
 	present, violated := implies.impliedBy(anomalies...), map[string]bool{}
 	for model, forbidden := range forbids {
-		if slices.ContainsFunc(strings.Fields(forbidden), func(anomaly string) bool { return present[anomaly] }) {
+		if slices.ContainsFunc(strings.Fields(forbidden), func(anomaly string) bool {
+			return present[anomaly]
+		}) {
 			violated[model] = true
 		}
 	}
 	violated = weaker.implying(violated)
 	for _, model := range slices.Sorted(maps.Keys(violated)) {
-		if slices.ContainsFunc(strings.Fields(weaker[model]), func(other string) bool { return violated[other] }) {
+		if slices.ContainsFunc(strings.Fields(weaker[model]), func(other string) bool {
+			return violated[other]
+		}) {
 			others = append(others, model)
 		} else {
 			weakest = append(weakest, model)

@@ -64,14 +64,17 @@ func TestRuledOut(t *testing.T) {
 	for anomaly := range models[DefaultModel] {
 		weakest, others := RuledOut(anomaly)
 		for model, forbidden := range models {
-			if all := append(weakest, others...); aliases[model] == "" && forbidden[anomaly] != slices.Contains(all, model) {
-				t.Errorf("RuledOut(%s) = %v, %v, want %s included = %v", anomaly, weakest, others, model, forbidden[anomaly])
+			if all := append(weakest, others...); aliases[model] == "" &&
+				forbidden[anomaly] != slices.Contains(all, model) {
+				t.Errorf("RuledOut(%s) = %v, %v, want %s included = %v",
+					anomaly, weakest, others, model, forbidden[anomaly])
 			}
 		}
 	}
 	for anomaly, want := range map[string]string{
 		"G0": "read-uncommitted", "G1a": "read-committed", "lost-update": "cursor-stability update-atomic",
-		"G2-item": "repeatable-read", "G-single-item": "consistent-view repeatable-read", "G2-item-realtime": "strict-serializable",
+		"G2-item": "repeatable-read", "G-single-item": "consistent-view repeatable-read",
+		"G2-item-realtime": "strict-serializable",
 	} {
 		if weakest, _ := RuledOut(anomaly); strings.Join(weakest, " ") != want {
 			t.Errorf("RuledOut(%s) = %v, want %v", anomaly, weakest, want)

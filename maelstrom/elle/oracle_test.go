@@ -110,7 +110,10 @@ func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 	n := 2 + rng.IntN(6)
 	var txns []Txn
 	for i := range n {
-		t := Txn{Process: rng.IntN(4), Invoked: 10*i - rng.IntN(30), Done: 10*i + 1 + rng.IntN(30), Outcome: Outcome(max(0, rng.IntN(12)-9))}
+		t := Txn{
+			Process: rng.IntN(4), Invoked: 10*i - rng.IntN(30), Done: 10*i + 1 + rng.IntN(30),
+			Outcome: Outcome(max(0, rng.IntN(12)-9)),
+		}
 		commits := t.Outcome == OK || t.Outcome == Unknown && rng.IntN(2) == 0
 		for range 1 + rng.IntN(3) {
 			t.Ops = append(t.Ops, Op{Write: rng.IntN(2) == 0, Key: rng.IntN(len(past[0]))})
@@ -207,7 +210,9 @@ func TestCheckAgreesWithOracle(t *testing.T) {
 		{"snapshot-isolation", oracle{snapshots: true}},
 	} {
 		for _, o.registers = range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, registers %v", o.model, o.registers), func(t *testing.T) { o.compare(t, o.model) })
+			t.Run(fmt.Sprintf("%s, registers %v", o.model, o.registers), func(t *testing.T) {
+				o.compare(t, o.model)
+			})
 		}
 	}
 }
@@ -224,24 +229,28 @@ func (o oracle) compare(t *testing.T, model string) {
 		}
 		for _, a := range result.Anomalies {
 			if strings.HasSuffix(a.Type, "-cycle-exists") && a.Cycle == nil {
-				t.Errorf("seed %d: Check reported %s without a cycle, want one:\n%s", seed, a.Type, formatTxns(o.txns))
+				t.Errorf("seed %d: Check reported %s without a cycle, want one:\n%s",
+					seed, a.Type, formatTxns(o.txns))
 			}
 		}
 		if o.hasValidOrder(0, []state{{txn: -1}}) {
 			if len(result.Bad) > 0 {
-				t.Fatalf("seed %d: Check found %v, want no anomaly because a valid order exists:\n%s", seed, result.Bad, formatTxns(o.txns))
+				t.Fatalf("seed %d: Check found %v, want no anomaly because a valid order exists:\n%s",
+					seed, result.Bad, formatTxns(o.txns))
 			}
 			continue
 		}
 		invalid++
 		if len(result.Bad) == 0 {
 			missed++
-			example = fmt.Sprintf("seed %d: Check found no anomaly, but no valid order exists:\n%s", seed, formatTxns(o.txns))
+			example = fmt.Sprintf("seed %d: Check found no anomaly, but no valid order exists:\n%s",
+				seed, formatTxns(o.txns))
 		}
 	}
 	t.Logf("%d of %d histories are invalid, and Check missed %d. %s", invalid, seeds, missed, example)
 	if invalid < seeds/20 || missed*500 > invalid {
-		t.Errorf("Check missed %d of %d invalid histories, want at most 1 in 500 of at least %d", missed, invalid, seeds/20)
+		t.Errorf("Check missed %d of %d invalid histories, want at most 1 in 500 of at least %d",
+			missed, invalid, seeds/20)
 	}
 }
 

@@ -28,8 +28,9 @@ type reachability struct {
 func newReachability(g eventGraph, realtime bool) *reachability {
 	n := len(g.txns)
 	r := &reachability{eventGraph: g, commitShift: blockSize / 2 * int(g.nodesPerTxn-1),
-		committed: make([]bool, n), position: make([]int32, n), rank: make([]int32, n), completedBefore: make([]int32, n),
-		ownBits: make([]uint64, n), ancestors: make([]uint64, n), prefixBits: make([]uint64, n+1)}
+		committed: make([]bool, n), position: make([]int32, n), rank: make([]int32, n),
+		completedBefore: make([]int32, n),
+		ownBits:         make([]uint64, n), ancestors: make([]uint64, n), prefixBits: make([]uint64, n+1)}
 	for v := range g.txns {
 		r.committed[v] = g.txns[v].Outcome == OK
 		r.rank[v] = -1

@@ -109,7 +109,12 @@ func (a *analysis) isOlderWrite(written, own At) bool {
 }
 
 func (a *analysis) newRegister(k *keyOps) *register {
-	r := &register{keyOps: k, readers: make([][]At, len(k.writes)+1), writers: make([]At, len(k.writes)), derived: make([][]int, len(k.writes))}
+	r := &register{
+		keyOps:  k,
+		readers: make([][]At, len(k.writes)+1),
+		writers: make([]At, len(k.writes)),
+		derived: make([][]int, len(k.writes)),
+	}
 	for i, at := range k.writes {
 		r.writers[i] = at
 		if _, later := a.nextWrite(at); later || !a.mayHaveCommitted(at) {
@@ -177,8 +182,11 @@ func (a *analysis) addRealtimeOverwriteEdges(r *register, v int) {
 		return
 	}
 	completed := a.txns[r.writers[v].Txn].Done
-	next := sort.Search(len(r.writes), func(i int) bool { return a.txns[r.writes[i].Txn].Invoked > completed })
-	for earliestDone := math.MaxInt; next < len(r.writes) && a.txns[r.writes[next].Txn].Invoked < earliestDone; next++ {
+	next := sort.Search(len(r.writes), func(i int) bool {
+		return a.txns[r.writes[i].Txn].Invoked > completed
+	})
+	for earliestDone := math.MaxInt; next < len(r.writes) &&
+		a.txns[r.writes[next].Txn].Invoked < earliestDone; next++ {
 		w := r.writers[next]
 		if w.Txn < 0 {
 			continue

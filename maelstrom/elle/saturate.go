@@ -46,7 +46,9 @@ func (a *analysis) saturate() {
 	}
 	var satisfied []orderRule
 	for _, r := range orderRules {
-		impliesRule := func(other orderRule) bool { return other.order >= r.order && (r.snapshots || !other.snapshots) }
+		impliesRule := func(other orderRule) bool {
+			return other.order >= r.order && (r.snapshots || !other.snapshots)
+		}
 		if !a.forbidden[r.name+"-cycle-exists"] || slices.ContainsFunc(satisfied, impliesRule) {
 			continue
 		}
@@ -72,7 +74,11 @@ func (a *analysis) findContradiction(r orderRule) (cycle []Step, found bool) {
 	for range maxRounds {
 		g := a.newEventGraph(r)
 		if g.hasCycle(r.order == Realtime) {
-			cycle, _ := g.shortestCycle(cycleClass{allowedKinds: WW | WR | RW | Derived, requiredKinds: WW | WR | RW, rw: rwAny}, r.order)
+			cycle, _ := g.shortestCycle(cycleClass{
+				allowedKinds:  WW | WR | RW | Derived,
+				requiredKinds: WW | WR | RW,
+				rw:            rwAny,
+			}, r.order)
 			return g.toTxnCycle(cycle), true
 		}
 		reach := newReachability(g, r.order == Realtime)
@@ -124,7 +130,8 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 	for _, t := range a.txns {
 		// An edge of kind 0 orders each snapshot before its commit.
 		edges = append(edges, edge{from: int32(len(txns)), to: int32(len(txns)) + 1})
-		txns = append(txns, Txn{Outcome: Unknown, Invoked: t.Invoked}, Txn{Outcome: t.Outcome, Invoked: t.Invoked, Done: t.Done})
+		txns = append(txns, Txn{Outcome: Unknown, Invoked: t.Invoked},
+			Txn{Outcome: t.Outcome, Invoked: t.Invoked, Done: t.Done})
 	}
 	return eventGraph{newGraph(txns, edges), 2}
 }

@@ -19,7 +19,9 @@ func Upstream(txns []Txn, o Options) (Result, error) {
 	}
 	a.nullList = nil // for Elle, null differs from [] and does not constrain later reads
 	a.checkReads()
-	a.anomalies = slices.DeleteFunc(a.anomalies, func(x Anomaly) bool { return x.Type == "garbage-read" || x.Type == "future-read" && o.Registers })
+	a.anomalies = slices.DeleteFunc(a.anomalies, func(x Anomaly) bool {
+		return x.Type == "garbage-read" || x.Type == "future-read" && o.Registers
+	})
 	a.checkLostUpdates()
 	for _, k := range a.orderedKeys {
 		if o.Registers {

@@ -99,7 +99,9 @@ func (d decrease) explainPartialSum() (finding, bool) {
 			continue
 		}
 		for _, n := range first.received {
-			replied := slices.ContainsFunc(second.received, func(m streamValue) bool { return m.from == n.from })
+			replied := slices.ContainsFunc(second.received, func(m streamValue) bool {
+				return m.from == n.from
+			})
 			event, reason := d.findDropped(&d.events[n.event])
 			if replied || n.value <= 0 || event < 0 {
 				continue

@@ -53,7 +53,8 @@ func TestCausesOfWrongSum(t *testing.T) {
 		{"a stale read and a sum that is too high", addSeven + readLines(28, "n1", 4), 10, -3, "", ""},
 		{"an old copy", readLines(2, "n1", 0) + addSeven, 0, 7, CounterNotFetched, "n0 wrote 7"},
 
-		{"a lost update", lostUpdate + readLines(28, "n1", 1), 1, 2, CounterOverwritten, "1 write like this lost 2"},
+		{"a lost update", lostUpdate + readLines(28, "n1", 1), 1, 2, CounterOverwritten,
+			"1 write like this lost 2"},
 		{"a lost update and an add that was never written", "1 n1 add 4\n" + lostUpdate + readLines(28, "n1", 1),
 			1, 6, "", ""},
 		{"a lost update and a sum that is too high", lostUpdate + writeLines(18, "n0", 9) + readLines(28, "n1", 9),
@@ -93,8 +94,9 @@ func TestCausesOfDecreasingCounter(t *testing.T) {
 		{"a plain write of an old sum", writeLines(14, "n0", 1), CounterOverwritten},
 		{"a cas", casLines(14, "n0", 2, 1), ""},
 	} {
-		run := parseScript(t, "g-counter", readLines(1, "n0", 0)+writeLines(5, "n2", 2)+readLines(9, "n1", 2)+"11 n1 read 2\n"+
-			c.between+readLines(28, "n1", 1)+"30 n1 read 1")
+		run := parseScript(t, "g-counter",
+			readLines(1, "n0", 0)+writeLines(5, "n2", 2)+readLines(9, "n1", 2)+"11 n1 read 2\n"+
+				c.between+readLines(28, "n1", 1)+"30 n1 read 1")
 		for i := range run.Ops {
 			run.Ops[i].Process = 0
 		}
@@ -127,7 +129,8 @@ func TestDroppedMessageCausesPartialSum(t *testing.T) {
 		fact          string
 	}{
 		{"the request", `30 n1>n0! {"type":"get","msg_id":2}`, CounterPartialSum, `n1 sent "get" to n0`},
-		{"the reply", `30 n0>n1! {"type":"get_ok","total":5,"in_reply_to":2}`, CounterPartialSum, `n0 sent "get_ok" to n1`},
+		{"the reply", `30 n0>n1! {"type":"get_ok","total":5,"in_reply_to":2}`, CounterPartialSum,
+			`n0 sent "get_ok" to n1`},
 		{"unrelated messages", `30 n1>n0! {"type":"ping"}`, "", ""},
 	} {
 		run := parseScript(t, "g-counter", firstRead+c.message+"\n30 n1 read 0\n40 stop-partition")

@@ -47,7 +47,9 @@ func parseScript(t *testing.T, workload, text string) *history.Run {
 
 func addMessage(run *history.Run, at time.Duration, src, dest, body string) {
 	dest, lost := strings.CutSuffix(dest, "!")
-	e := history.Event{Time: at, ID: int64(run.Journal.Servers.Sent), Src: src, Dest: dest, Body: json.RawMessage(body)}
+	e := history.Event{
+		Time: at, ID: int64(run.Journal.Servers.Sent), Src: src, Dest: dest, Body: json.RawMessage(body),
+	}
 	run.Journal.Servers.Sent++
 	run.Journal.Events = append(run.Journal.Events, e)
 	if !lost {

@@ -35,7 +35,8 @@ func moreValues(group []finding, _ finding) string {
 	if len(group) == 1 {
 		return ""
 	}
-	return fmt.Sprintf("This happened at least %s, on %s.", formatTimes(len(group)), joinNodes(nodesOf(group)))
+	return fmt.Sprintf("This happened at least %s, on %s.",
+		formatTimes(len(group)), joinNodes(nodesOf(group)))
 }
 
 // moreNodes names the other nodes of a group.

@@ -63,8 +63,10 @@ var errorCodes = map[int]struct {
 	name     string
 	definite bool
 }{
-	0: {"timeout", false}, 1: {"node-not-found", true}, 10: {"not-supported", true}, 11: {"temporarily-unavailable", true},
-	12: {"malformed-request", true}, 13: {"crash", false}, 14: {"abort", true}, 20: {"key-does-not-exist", true},
+	0: {"timeout", false}, 1: {"node-not-found", true}, 10: {"not-supported", true},
+	11: {"temporarily-unavailable", true},
+	12: {"malformed-request", true}, 13: {"crash", false}, 14: {"abort", true},
+	20: {"key-does-not-exist", true},
 	21: {"key-already-exists", true}, 22: {"precondition-failed", true}, 30: {"txn-conflict", true},
 }
 
@@ -275,7 +277,13 @@ func (r *Run) Faults() []Fault {
 		switch {
 		case starts && !active:
 			open[name] = len(faults)
-			faults = append(faults, Fault{Name: name, From: op.Time, To: r.Elapsed, Value: op.Value, Unfinished: true})
+			faults = append(faults, Fault{
+				Name:       name,
+				From:       op.Time,
+				To:         r.Elapsed,
+				Value:      op.Value,
+				Unfinished: true,
+			})
 		case !starts && active:
 			faults[index].To, faults[index].Unfinished = op.Time, false
 			delete(open, name)

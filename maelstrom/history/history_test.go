@@ -16,18 +16,36 @@ import (
 var sampleOps = []Op{
 	{Index: 0, Time: 0, Type: Info, Process: Nemesis, F: "start-partition", Value: json.RawMessage(`"majority"`)},
 	{Index: 1, Time: 1, Type: Invoke, Process: 0, F: "broadcast", Value: json.RawMessage("5"), Node: "n0"},
-	{Index: 2, Time: 2, Type: Info, Process: Nemesis, F: "start-partition", Value: json.RawMessage(`["isolated",{"n1":["n2","n3"],"n2":[]}]`)},
+	{
+		Index: 2, Time: 2, Type: Info, Process: Nemesis, F: "start-partition",
+		Value: json.RawMessage(`["isolated",{"n1":["n2","n3"],"n2":[]}]`),
+	},
 	{Index: 3, Time: 3, Type: Invoke, Process: 1, F: "read", Node: "n1"},
-	{Index: 4, Time: 4, Type: Info, Process: 0, F: "broadcast", Value: json.RawMessage("5"), Error: Error{Name: "net-timeout"}, Node: "n0"},
-	{Index: 5, Time: 5, Type: OK, Process: 1, F: "read", Value: json.RawMessage(`["a",{"k":null}]`), Final: true, Node: "n1"},
+	{
+		Index: 4, Time: 4, Type: Info, Process: 0, F: "broadcast", Value: json.RawMessage("5"),
+		Error: Error{Name: "net-timeout"}, Node: "n0",
+	},
+	{
+		Index: 5, Time: 5, Type: OK, Process: 1, F: "read", Value: json.RawMessage(`["a",{"k":null}]`),
+		Final: true, Node: "n1",
+	},
 	{Index: 6, Time: 6, Type: Info, Process: Nemesis, F: "stop-partition"},
 	{Index: 7, Time: 7, Type: Invoke, Process: 1, F: "broadcast", Value: json.RawMessage("6"), Node: "n1"},
-	{Index: 8, Time: 8, Type: Info, Process: Nemesis, F: "stop-partition", Value: json.RawMessage(`"network-healed"`)},
-	{Index: 9, Time: 9, Type: Fail, Process: 1, F: "broadcast", Value: json.RawMessage("6"), Error: Error{Name: "abort", Text: `no "luck"`}, Node: "n1"},
+	{
+		Index: 8, Time: 8, Type: Info, Process: Nemesis, F: "stop-partition",
+		Value: json.RawMessage(`"network-healed"`),
+	},
+	{
+		Index: 9, Time: 9, Type: Fail, Process: 1, F: "broadcast", Value: json.RawMessage("6"),
+		Error: Error{Name: "abort", Text: `no "luck"`}, Node: "n1",
+	},
 	{Index: 10, Time: 10, Type: Info, Process: Nemesis, F: "kill"},
 	{Index: 11, Time: 11, Type: Info, Process: Nemesis, F: "kill", Value: json.RawMessage(`["killed",["n1"]]`)},
 	{Index: 12, Time: 12, Type: Invoke, Process: 3, F: "read", Node: "n0"},
-	{Index: 13, Time: 13, Type: Info, Process: 3, F: "read", Error: Error{Text: "indeterminate: x"}, Exception: "x", Node: "n0"},
+	{
+		Index: 13, Time: 13, Type: Info, Process: 3, F: "read", Error: Error{Text: "indeterminate: x"},
+		Exception: "x", Node: "n0",
+	},
 }
 
 func TestWriteEDN(t *testing.T) {
@@ -75,7 +93,9 @@ func TestJSONRoundTrip(t *testing.T) {
 }
 
 // nilEqualsNull makes cmp treat a nil Value and the JSON null as equal.
-var nilEqualsNull = cmp.Transformer("null", func(v json.RawMessage) string { return strings.TrimPrefix(string(v), "null") })
+var nilEqualsNull = cmp.Transformer("null", func(v json.RawMessage) string {
+	return strings.TrimPrefix(string(v), "null")
+})
 
 // A random history survives WriteJSON and ReadJSON, and then encodes to the same JSON and EDN as
 // before.
@@ -106,11 +126,15 @@ func TestRandomHistoriesRoundTrip(t *testing.T) {
 }
 
 func randomOp(rng *rand.Rand, i int) Op {
-	op := Op{Index: i, Time: time.Duration(rng.Int64N(1 << 40)), Type: Type(rng.IntN(4)), Process: rng.IntN(9), F: pick(rng, "read", "add"), Node: pick(rng, "", "n1"), Final: rng.IntN(2) == 0}
+	op := Op{
+		Index: i, Time: time.Duration(rng.Int64N(1 << 40)), Type: Type(rng.IntN(4)),
+		Process: rng.IntN(9), F: pick(rng, "read", "add"), Node: pick(rng, "", "n1"), Final: rng.IntN(2) == 0,
+	}
 	if rng.IntN(3) == 0 {
 		op = Op{Index: i, Time: op.Time, Type: Info, Process: Nemesis, F: pick(rng, "start-partition", "kill")}
 		if rng.IntN(2) == 0 { // a completion, which has a value
-			op.Value = []byte(pick(rng, `"network-healed"`, `["killed",["n1"]]`, `["isolated",{"n2":["n3","n1"],"n1":[]}]`, `["started","loss"]`))
+			op.Value = []byte(pick(rng, `"network-healed"`, `["killed",["n1"]]`,
+				`["isolated",{"n2":["n3","n1"],"n1":[]}]`, `["started","loss"]`))
 		}
 		return op
 	}
@@ -118,7 +142,8 @@ func randomOp(rng *rand.Rand, i int) Op {
 		op.Value = randomValue(rng, 3)
 	}
 	if op.Type == Info || op.Type == Fail {
-		op.Error, op.Exception = Error{pick(rng, "", "abort"), pick(rng, "", "é <\"\\\n>")}, pick(rng, "", "no array: [\t1]")
+		op.Error, op.Exception = Error{pick(rng, "", "abort"), pick(rng, "", "é <\"\\\n>")}, pick(rng,
+			"", "no array: [\t1]")
 	}
 	return op
 }
@@ -127,11 +152,14 @@ func randomOp(rng *rand.Rand, i int) Op {
 func randomValue(rng *rand.Rand, depth int) json.RawMessage {
 	switch rng.IntN(3 + min(depth, 2)) {
 	case 3:
-		return slices.Concat([]byte("["), randomValue(rng, depth-1), []byte(","), randomValue(rng, depth-1), []byte("]"))
+		return slices.Concat([]byte("["), randomValue(rng, depth-1), []byte(","),
+			randomValue(rng, depth-1), []byte("]"))
 	case 4:
-		return slices.Concat([]byte(`{"null":`), randomValue(rng, depth-1), []byte(`,"b:, ":`), randomValue(rng, depth-1), []byte("}"))
+		return slices.Concat([]byte(`{"null":`), randomValue(rng, depth-1), []byte(`,"b:, ":`),
+			randomValue(rng, depth-1), []byte("}"))
 	}
-	return []byte(pick(rng, "null", "true", "0", "-0", "1.50", "1e400", "-9223372036854775809", "[]", "{}", `""`, `"null"`, `"é<&>\"\\\n\u2028\/\ud83d"`, "\"\u2028\x7f\""))
+	return []byte(pick(rng, "null", "true", "0", "-0", "1.50", "1e400", "-9223372036854775809", "[]",
+		"{}", `""`, `"null"`, `"é<&>\"\\\n\u2028\/\ud83d"`, "\"\u2028\x7f\""))
 }
 
 func pick(rng *rand.Rand, choices ...string) string { return choices[rng.IntN(len(choices))] }

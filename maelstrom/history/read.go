@@ -101,7 +101,8 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 		}
 	}
 	if int(op.Type) >= len(typeNames) || typeText == "missing" {
-		return Op{}, fmt.Errorf("the type of an operation must be invoke, ok, fail or info, but it is %.40s", typeText)
+		return Op{}, fmt.Errorf(
+			"the type of an operation must be invoke, ok, fail or info, but it is %.40s", typeText)
 	}
 	return op, nil
 }

@@ -17,8 +17,14 @@ import (
 // Read returns the same operations for each format in which other tools write a history.
 func TestReadAcceptsAllFormats(t *testing.T) {
 	want := []Op{
-		{Index: 0, Time: 5, Type: Invoke, Process: 3, F: "txn", Value: json.RawMessage(`[["append","x",1],["r",2,null]]`)},
-		{Index: 1, Time: 9, Type: OK, Process: 3, F: "txn", Value: json.RawMessage(`[["append","x",1],["r",2,[1,2]]]`)},
+		{
+			Index: 0, Time: 5, Type: Invoke, Process: 3, F: "txn",
+			Value: json.RawMessage(`[["append","x",1],["r",2,null]]`),
+		},
+		{
+			Index: 1, Time: 9, Type: OK, Process: 3, F: "txn",
+			Value: json.RawMessage(`[["append","x",1],["r",2,[1,2]]]`),
+		},
 	}
 	invokeEDN := `{:type :invoke, :f :txn, :value [[:append :x 1] [:r 2 nil]], :process 3, :time 5, :index 7}`
 	okEDN := `{:type :ok :f :txn :value [[:append :x 1] [:r 2 [1 2]]] :process 3 :time 9}`
@@ -42,9 +48,16 @@ func TestReadAcceptsAllFormats(t *testing.T) {
 
 // The time, the process and the function of an operation are optional.
 func TestReadDefaultsMissingFields(t *testing.T) {
-	got, err := Read([]byte(`{:type :invoke :value 1} {:process :nemesis :type :info :f :start :value #{"n1"}} {:type :fail :value 1 :error [:abort "no"]}`))
-	want := []Op{{Value: json.RawMessage("1")}, {Index: 1, Time: time.Millisecond, Type: Info, Process: Nemesis, F: "start", Value: json.RawMessage(`["n1"]`)},
-		{Index: 2, Time: 2 * time.Millisecond, Type: Fail, Value: json.RawMessage("1"), Error: Error{"abort", "no"}}}
+	got, err := Read(
+		[]byte(`{:type :invoke :value 1} {:process :nemesis :type :info :f :start :value #{"n1"}} {:type :fail :value 1 :error [:abort "no"]}`))
+	want := []Op{{Value: json.RawMessage("1")}, {
+		Index: 1, Time: time.Millisecond, Type: Info, Process: Nemesis, F: "start",
+		Value: json.RawMessage(`["n1"]`),
+	},
+		{
+			Index: 2, Time: 2 * time.Millisecond, Type: Fail, Value: json.RawMessage("1"),
+			Error: Error{"abort", "no"},
+		}}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("Read: %v, mismatch (-want +got):\n%s", err, diff)
 	}
@@ -55,8 +68,9 @@ func TestReadErrors(t *testing.T) {
 	const invoke = "{:type :invoke :process 1}\n"
 	for text, want := range map[string]string{
 		"": "contains no operations", " \n; nothing": "contains no operations", "[]": "contains no operations",
-		invoke + "{:type :ok :process 2}":      "line 2: process 2 completes an operation (ok) that it never invoked",
-		invoke + "\n" + invoke:                 "line 3: process 1 invokes an operation before its operation on line 1 has completed",
+		invoke + "{:type :ok :process 2}": "line 2: process 2 completes an operation (ok) that it never invoked",
+		invoke + "\n" +
+			invoke: "line 3: process 1 invokes an operation before its operation on line 1 has completed",
 		invoke + "{:type :done :process 1}":    `line 2: the type of an operation must be invoke, ok, fail or info, but it is "done"`,
 		invoke + "{:process 1}":                "line 2: the type of an operation must be invoke, ok, fail or info, but it is missing",
 		invoke + "{:type :ok :time :now}":      `line 2: the time must be an integer in nanoseconds, not "now"`,
@@ -78,10 +92,14 @@ func TestReadErrors(t *testing.T) {
 
 // anyJSON generates arbitrary JSON values that are nested at most depth levels deep.
 func anyJSON(depth int) *rapid.Generator[any] {
-	generators := []*rapid.Generator[any]{rapid.Just[any](nil), rapid.Bool().AsAny(), rapid.Int().AsAny(), rapid.Float64().AsAny(), rapid.String().AsAny()}
+	generators := []*rapid.Generator[any]{
+		rapid.Just[any](nil), rapid.Bool().AsAny(), rapid.Int().AsAny(), rapid.Float64().AsAny(),
+		rapid.String().AsAny(),
+	}
 	if depth > 0 {
 		inner := anyJSON(depth - 1)
-		generators = append(generators, rapid.SliceOfN(inner, 0, 4).AsAny(), rapid.MapOfN(rapid.String(), inner, 0, 4).AsAny())
+		generators = append(generators, rapid.SliceOfN(inner, 0, 4).AsAny(),
+			rapid.MapOfN(rapid.String(), inner, 0, 4).AsAny())
 	}
 	return rapid.OneOf(generators...)
 }
@@ -95,10 +113,15 @@ func TestReadRestoresWrittenHistory(t *testing.T) {
 		}
 		f := rapid.SampledFrom([]string{"read", "txn", "poll", "send", "echo", "cas", "generate"}).Draw(t, "f")
 		request := json.RawMessage(fmt.Sprintf(`[["append",1,%s],["r",{"a":1},null],["poll"]]`, value))
-		want := []Op{{Type: Invoke, F: f, Value: request, Node: "n1"}, {Index: 1, Time: 7, Type: OK, F: f, Value: value, Final: true, Node: "n1"},
-			{Index: 2, Time: 8, Type: Info, Process: Nemesis, F: "start-partition", Value: json.RawMessage(`["isolated",{"n1":["n2"]}]`)}}
+		want := []Op{{Type: Invoke, F: f, Value: request, Node: "n1"},
+			{Index: 1, Time: 7, Type: OK, F: f, Value: value, Final: true, Node: "n1"},
+			{
+				Index: 2, Time: 8, Type: Info, Process: Nemesis, F: "start-partition",
+				Value: json.RawMessage(`["isolated",{"n1":["n2"]}]`),
+			}}
 		for name, write := range map[string]func(*bytes.Buffer) error{
-			"EDN": func(b *bytes.Buffer) error { return WriteEDN(b, want) }, "JSON": func(b *bytes.Buffer) error { return WriteJSON(b, want) },
+			"EDN":  func(b *bytes.Buffer) error { return WriteEDN(b, want) },
+			"JSON": func(b *bytes.Buffer) error { return WriteJSON(b, want) },
 		} {
 			var b bytes.Buffer
 			if err := write(&b); err != nil {

@@ -124,12 +124,23 @@ func (w *worker) identity() workload.Worker {
 
 // newOp returns a history entry for the worker's current operation.
 func (w *worker) newOp(t history.Type, value json.RawMessage) history.Op {
-	return history.Op{Type: t, Process: w.process, F: w.invocation.F, Value: value, Final: w.final, Node: w.node}
+	return history.Op{
+		Type:    t,
+		Process: w.process,
+		F:       w.invocation.F,
+		Value:   value,
+		Final:   w.final,
+		Node:    w.node,
+	}
 }
 
 // New returns an interpreter for a run that has not started yet.
 func New(c Config) *Interpreter {
-	p := &Interpreter{Config: c, nextClient: c.FirstClient, finalRand: rand.New(rand.NewPCG(c.Rand.Uint64(), c.Rand.Uint64()))}
+	p := &Interpreter{
+		Config:     c,
+		nextClient: c.FirstClient,
+		finalRand:  rand.New(rand.NewPCG(c.Rand.Uint64(), c.Rand.Uint64())),
+	}
 	p.nemesis = newNemesis(c.Kinds, c.Nodes, c.Interval, c.Faults, c.Compat)
 	if c.ScriptedFaults != nil {
 		p.nemesis.useScript(c.ScriptedFaults)
@@ -298,7 +309,8 @@ func (p *Interpreter) finishRun() {
 
 // runMainPhase injects the faults and invokes the operations that are due.
 func (p *Interpreter) runMainPhase(now time.Duration) {
-	for plan := p.nemesis.earliestPlan(); plan != nil && plan.nextAt <= now && !p.faultInProgress; plan = p.nemesis.earliestPlan() {
+	for plan := p.nemesis.earliestPlan(); plan != nil && plan.nextAt <= now &&
+		!p.faultInProgress; plan = p.nemesis.earliestPlan() {
 		p.injectFault(now, p.nemesis.nextFault(plan))
 	}
 	if p.Script != nil {
@@ -415,7 +427,13 @@ func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workloa
 	w.deadline = now + p.Timeout
 	w.replyShape = exchange.Reply
 	p.actions = append(p.actions,
-		Action{Send: &network.Message{Src: w.client, Dest: w.node, Body: encodeWithMsgID(exchange.Request, w.msgID)}})
+		Action{
+			Send: &network.Message{
+				Src:  w.client,
+				Dest: w.node,
+				Body: encodeWithMsgID(exchange.Request, w.msgID),
+			},
+		})
 }
 
 // encodeWithMsgID encodes body as a JSON object, and adds a msg_id field.
@@ -443,15 +461,20 @@ func (p *Interpreter) Receive(now time.Duration, m network.Message) {
 		if !w.busy || head.InReplyTo == nil || *head.InReplyTo != w.msgID {
 			switch {
 			case err != nil || head.InReplyTo == nil:
-				p.reportBadReply(now, w, fmt.Sprintf("a reply has no valid \"in_reply_to\": %.200s", m.Body), m.Body)
+				p.reportBadReply(now, w,
+					fmt.Sprintf("a reply has no valid \"in_reply_to\": %.200s", m.Body), m.Body)
 			case *head.InReplyTo < 1 || *head.InReplyTo > w.msgID:
 				p.reportBadReply(now, w,
 					fmt.Sprintf("a reply refers to a request that was never sent: \"in_reply_to\" is %s, "+
 						"but the client's latest \"msg_id\" is %d", members["in_reply_to"], w.msgID), m.Body)
 			case slices.Contains(w.timedOutIDs, *head.InReplyTo):
-				w.timedOutIDs = slices.DeleteFunc(w.timedOutIDs, func(id int64) bool { return id == *head.InReplyTo })
-				p.findings = append(p.findings, history.Finding{Time: now, Node: w.node, Kind: history.LateReply, Line: fmt.Sprintf("%.1000s", m.Body),
-					Text: fmt.Sprintf("%s replied to client %s after the request had timed out.", w.node, w.client)})
+				w.timedOutIDs = slices.DeleteFunc(w.timedOutIDs, func(id int64) bool {
+					return id == *head.InReplyTo
+				})
+				p.findings = append(p.findings, history.Finding{Time: now, Node: w.node,
+					Kind: history.LateReply, Line: fmt.Sprintf("%.1000s", m.Body),
+					Text: fmt.Sprintf("%s replied to client %s after the request had timed out.",
+						w.node, w.client)})
 			}
 			return
 		}
@@ -460,7 +483,10 @@ func (p *Interpreter) Receive(now time.Duration, m network.Message) {
 }
 
 // handleReply handles the reply to a worker's pending request. err is the error from parsing it.
-func (p *Interpreter) handleReply(now time.Duration, w *worker, head network.Head, body json.RawMessage, members map[string]json.RawMessage, err error) {
+func (p *Interpreter) handleReply(
+	now time.Duration, w *worker, head network.Head, body json.RawMessage,
+	members map[string]json.RawMessage, err error,
+) {
 	w.busy = false
 	if w.number < 0 {
 		p.handleSetupReply(w, head, body)
@@ -491,7 +517,13 @@ func (p *Interpreter) handleReply(now time.Duration, w *worker, head network.Hea
 }
 
 func (p *Interpreter) reportBadReply(now time.Duration, w *worker, text string, body json.RawMessage) {
-	p.findings = append(p.findings, history.Finding{Time: now, Node: w.node, Kind: history.BadReply, Text: text, Line: fmt.Sprintf("%.1000s", body)})
+	p.findings = append(p.findings, history.Finding{
+		Time: now,
+		Node: w.node,
+		Kind: history.BadReply,
+		Text: text,
+		Line: fmt.Sprintf("%.1000s", body),
+	})
 }
 
 func (p *Interpreter) handleSetupReply(w *worker, head network.Head, body json.RawMessage) {
@@ -513,7 +545,8 @@ func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map
 	if !ok && string(members["code"]) != "null" {
 		op := w.newOp(history.Info, w.invocation.Value)
 		op.Exception = "an error without an integer code"
-		p.reportBadReply(now, w, "an error reply needs an integer \"code\" (see maelstrom doc errors)", members["code"])
+		p.reportBadReply(now, w, "an error reply needs an integer \"code\" (see maelstrom doc errors)",
+			members["code"])
 		p.complete(now, w, op)
 		return
 	}
@@ -546,7 +579,8 @@ func (p *Interpreter) handleTimeout(now time.Duration, w *worker) {
 func (p *Interpreter) maybeRetry(now time.Duration, w *worker) {
 	inv := p.Workload.Final
 	hasFinalOp := inv.F != ""
-	wasLastRequest := p.phase == phaseDrain && !hasFinalOp || p.phase == phaseFinal && p.Workload.Finish == nil
+	wasLastRequest := p.phase == phaseDrain && !hasFinalOp ||
+		p.phase == phaseFinal && p.Workload.Finish == nil
 	if !wasLastRequest || now >= p.retryUntil || p.ShouldRetry == nil || !p.ShouldRetry(w.node) {
 		return
 	}
@@ -558,7 +592,9 @@ func (p *Interpreter) maybeRetry(now time.Duration, w *worker) {
 
 // completeWithError completes an operation that got an error reply or timed out. The completion is
 // Fail if the operation certainly had no effect, and Info (indeterminate) otherwise.
-func (p *Interpreter) completeWithError(now time.Duration, w *worker, reason history.Error, customCode int64) {
+func (p *Interpreter) completeWithError(
+	now time.Duration, w *worker, reason history.Error, customCode int64,
+) {
 	op := w.newOp(history.Info, w.invocation.Value)
 	op.Error, op.CustomCode = reason, customCode
 	switch {
@@ -646,9 +682,12 @@ func (p *Interpreter) History() []history.Op { return p.ops }
 
 // Result returns the record of a run that ended at end. The driver adds its journal and its own
 // findings, whose times Result changes to count from the start of the main phase.
-func (p *Interpreter) Result(end time.Duration, journal history.Journal, findings []history.Finding) *history.Run {
-	r := &history.Run{Nodes: p.Nodes, Ops: p.ops, Journal: journal, Findings: slices.Concat(p.findings, findings),
-		Elapsed: end - p.mainStart, Interrupted: p.interrupted}
+func (p *Interpreter) Result(
+	end time.Duration, journal history.Journal, findings []history.Finding,
+) *history.Run {
+	r := &history.Run{Nodes: p.Nodes, Ops: p.ops, Journal: journal,
+		Findings: slices.Concat(p.findings, findings),
+		Elapsed:  end - p.mainStart, Interrupted: p.interrupted}
 	for i := range r.Journal.Events {
 		r.Journal.Events[i].Time -= p.mainStart
 	}

@@ -113,7 +113,9 @@ func (w *testDriver) performAction(a Action, respond func(network.Message, netwo
 		}
 		if body := respond(m, head); body != "" {
 			reply := fmt.Appendf([]byte(strings.TrimSuffix(body, "}")), `,"in_reply_to":%d}`, *head.MsgID)
-			w.schedule(w.now+replyDelay, func() { w.interp.Receive(w.now, network.Message{Src: m.Dest, Dest: m.Src, Body: reply}) })
+			w.schedule(w.now+replyDelay, func() {
+				w.interp.Receive(w.now, network.Message{Src: m.Dest, Dest: m.Src, Body: reply})
+			})
 		}
 	}
 }
@@ -137,14 +139,16 @@ func newConfig(t *testing.T, name string) Config {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Config{Workload: load, Nodes: nodes, Concurrency: 3, Rate: 10, TimeLimit: 20 * time.Second, Timeout: 5 * time.Second,
+	return Config{Workload: load, Nodes: nodes, Concurrency: 3, Rate: 10, TimeLimit: 20 * time.Second,
+		Timeout:  5 * time.Second,
 		Recovery: 10 * time.Second, Interval: 4 * time.Second}
 }
 
 // In every phase after setup, an interrupted run completes its pending operations and invokes no
 // new ones.
 func TestInterruptCompletesPendingOperations(t *testing.T) {
-	for _, at := range []time.Duration{time.Second, 22 * time.Second, 30*time.Second + 15*time.Millisecond} { // main, recovery, last reads
+	// Main, recovery, last reads.
+	for _, at := range []time.Duration{time.Second, 22 * time.Second, 30*time.Second + 15*time.Millisecond} {
 		c := newConfig(t, "broadcast")
 		c.Kinds = []string{"partition"}
 		w := &testDriver{t: t, interp: New(withSeeds(c)), openClients: map[string]bool{}}
@@ -155,7 +159,8 @@ func TestInterruptCompletesPendingOperations(t *testing.T) {
 		})
 		w.drive(respondOK)
 		ops, mainStart := w.interp.History(), w.interp.mainStart
-		if last := ops[len(ops)-1]; !w.interp.interrupted || last.Type == history.Invoke || last.Time+mainStart > at+replyDelay {
+		if last := ops[len(ops)-1]; !w.interp.interrupted || last.Type == history.Invoke ||
+			last.Time+mainStart > at+replyDelay {
 			t.Errorf("after Interrupt() at %v, the history ends with %+v, want a prompt completion", at, last)
 		}
 		for i, done := range history.Completions(ops) {
@@ -257,15 +262,23 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 		err                      history.Error
 		exception, finding       string
 	}{
-		{"timeout of a write", "broadcast", "broadcast", "", history.Info, history.Error{Name: "net-timeout"}, "", ""},
+		{"timeout of a write", "broadcast", "broadcast", "", history.Info,
+			history.Error{Name: "net-timeout"}, "", ""},
 		{"timeout of a read", "broadcast", "read", "", history.Fail, history.Error{Name: "net-timeout"}, "", ""},
-		{"timeout of an id", "unique-ids", "generate", "", history.Info, history.Error{Name: "net-timeout"}, "", ""},
-		{"definite error", "broadcast", "broadcast", errorReply(11), history.Fail, history.Error{Name: "temporarily-unavailable", Text: "because"}, "", ""},
-		{"indefinite error", "broadcast", "broadcast", errorReply(13), history.Info, history.Error{Name: "crash", Text: "because"}, "", ""},
-		{"indefinite error of a read", "broadcast", "read", errorReply(0), history.Fail, history.Error{Name: "timeout", Text: "because"}, "", ""},
-		{"custom code", "broadcast", "broadcast", errorReply(1001), history.Info, history.Error{Name: "unknown", Text: "because"}, "", ""},
-		{"custom code beyond int64", "broadcast", "broadcast", `{"type":"error","code":9223372036854775808}`, history.Info, history.Error{Name: "unknown"}, "", ""},
-		{"no code", "broadcast", "broadcast", `{"type":"error","text":"x"}`, history.Info, history.Error{}, "without an integer code", `integer "code"`},
+		{"timeout of an id", "unique-ids", "generate", "", history.Info,
+			history.Error{Name: "net-timeout"}, "", ""},
+		{"definite error", "broadcast", "broadcast", errorReply(11), history.Fail,
+			history.Error{Name: "temporarily-unavailable", Text: "because"}, "", ""},
+		{"indefinite error", "broadcast", "broadcast", errorReply(13), history.Info,
+			history.Error{Name: "crash", Text: "because"}, "", ""},
+		{"indefinite error of a read", "broadcast", "read", errorReply(0), history.Fail,
+			history.Error{Name: "timeout", Text: "because"}, "", ""},
+		{"custom code", "broadcast", "broadcast", errorReply(1001), history.Info,
+			history.Error{Name: "unknown", Text: "because"}, "", ""},
+		{"custom code beyond int64", "broadcast", "broadcast",
+			`{"type":"error","code":9223372036854775808}`, history.Info, history.Error{Name: "unknown"}, "", ""},
+		{"no code", "broadcast", "broadcast", `{"type":"error","text":"x"}`, history.Info,
+			history.Error{}, "without an integer code", `integer "code"`},
 		{"wrong type", "broadcast", "read", `{"type":"raed_ok","messages":[]}`, history.Info,
 			history.Error{Text: `indeterminate: the reply to read has type "raed_ok", but it must have type "read_ok"`}, "raed_ok", "raed_ok"},
 		{"missing field", "broadcast", "read", `{"type":"read_ok"}`, history.Info,
@@ -276,8 +289,10 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 			"array", "array"},
 		{"extra field", "broadcast", "broadcast", `{"type":"broadcast_ok","ok":true}`, history.Info,
 			history.Error{Text: `indeterminate: broadcast_ok has an unexpected field "ok"; remove it from the reply`}, `"ok"`, `"ok"`},
-		{"timeout of a counter's read", "g-counter", "read", "", history.Info, history.Error{Name: "net-timeout"}, "net-timeout", ""},
-		{"definite error of a counter", "pn-counter", "read", errorReply(11), history.Info, history.Error{Name: "temporarily-unavailable", Text: "because"},
+		{"timeout of a counter's read", "g-counter", "read", "", history.Info,
+			history.Error{Name: "net-timeout"}, "net-timeout", ""},
+		{"definite error of a counter", "pn-counter", "read", errorReply(11), history.Info,
+			history.Error{Name: "temporarily-unavailable", Text: "because"},
 			"temporarily-unavailable: because", ""},
 		{"field is not an integer", "pn-counter", "read", `{"type":"read_ok","value":1.5}`, history.Info,
 			history.Error{Text: `indeterminate: the field "value" of read_ok must be an integer, not 1.5`},
@@ -301,7 +316,8 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 					continue
 				}
 				seen++
-				if c.exception != "" && !strings.Contains(op.Exception, c.exception) || c.exception == "" && op.Exception != "" {
+				if c.exception != "" && !strings.Contains(op.Exception, c.exception) ||
+					c.exception == "" && op.Exception != "" {
 					t.Fatalf("exception %q, want one with %q", op.Exception, c.exception)
 				}
 				if c.finding == "" || c.err != (history.Error{}) {
@@ -310,7 +326,8 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 					}
 				}
 				if string(op.Value) != string(ops[partner[i]].Value) {
-					t.Fatalf("the completion has the value %s, want the invocation's %s", op.Value, ops[partner[i]].Value)
+					t.Fatalf("the completion has the value %s, want the invocation's %s",
+						op.Value, ops[partner[i]].Value)
 				}
 				if op.Type == history.Info && processes[op.Process] {
 					t.Fatalf("process %d was reused after an indeterminate completion", op.Process)
@@ -320,7 +337,8 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 			if seen == 0 {
 				t.Fatal("the history has no completion of the operation under test")
 			}
-			found := len(findings) > 0 && findings[0].Kind == history.BadReply && strings.Contains(findings[0].Text, c.finding)
+			found := len(findings) > 0 && findings[0].Kind == history.BadReply &&
+				strings.Contains(findings[0].Text, c.finding)
 			if found != (c.finding != "") {
 				t.Errorf("findings %+v, want one with %q", findings, c.finding)
 			}
@@ -339,7 +357,8 @@ func TestCompletionHasValueOfReply(t *testing.T) {
 	}
 	w = runToEnd(t, newConfig(t, "echo"), respondOK)
 	ops = w.interp.History()
-	if !strings.HasPrefix(string(ops[0].Value), `"Please echo `) || string(ops[1].Value) != `{"type":"echo_ok","echo":1,"in_reply_to":1}` {
+	if !strings.HasPrefix(string(ops[0].Value), `"Please echo `) ||
+		string(ops[1].Value) != `{"type":"echo_ok","echo":1,"in_reply_to":1}` {
 		t.Errorf("echo %s is completed with %s, want the whole body", ops[0].Value, ops[1].Value)
 	}
 }
@@ -347,13 +366,16 @@ func TestCompletionHasValueOfReply(t *testing.T) {
 // A reply does not complete an operation if it refers to an older request, to a request that was
 // never sent, or to no request. All but the first case are findings.
 func TestStrayRepliesCompleteNothing(t *testing.T) {
-	p := New(Config{Workload: newConfig(t, "echo").Workload, Nodes: []string{"n0"}, Concurrency: 1, Rate: 1, TimeLimit: time.Second,
+	p := New(Config{Workload: newConfig(t, "echo").Workload, Nodes: []string{"n0"}, Concurrency: 1,
+		Rate: 1, TimeLimit: time.Second,
 		Timeout: time.Second, Rand: rand.New(rand.NewPCG(1, 1)), Faults: rand.New(rand.NewPCG(1, 1))})
 	p.Start(0)
 	p.Step(0)
 	p.workers[0].msgID = 5 // as if the client had sent earlier requests
-	for _, body := range []string{`{"type":"echo_ok","echo":1,"in_reply_to":4}`, `{"type":"echo_ok","echo":1,"in_reply_to":7}`, `{"type":"echo_ok","echo":1}`,
-		`{"type":"echo_ok","echo":1,"in_reply_to":"1"}`, `{"type":"echo_ok","echo":1,"in_reply_to":9223372036854775808}`} {
+	for _, body := range []string{`{"type":"echo_ok","echo":1,"in_reply_to":4}`,
+		`{"type":"echo_ok","echo":1,"in_reply_to":7}`, `{"type":"echo_ok","echo":1}`,
+		`{"type":"echo_ok","echo":1,"in_reply_to":"1"}`,
+		`{"type":"echo_ok","echo":1,"in_reply_to":9223372036854775808}`} {
 		p.Receive(1, network.Message{Src: "n0", Dest: "c0", Body: json.RawMessage(body)})
 	}
 	p.Receive(1, network.Message{Src: "n0", Dest: "c7", Body: json.RawMessage(`{}`)})
@@ -362,7 +384,8 @@ func TestStrayRepliesCompleteNothing(t *testing.T) {
 		t.Fatalf("%d ops, findings %+v; want the invocation, and four findings", len(ops), findings)
 	}
 	for i, id := range map[int]string{0: "7", 3: "9223372036854775808"} {
-		if want := `"in_reply_to" is ` + id + `, but the client's latest "msg_id" is`; !strings.Contains(findings[i].Text, want) {
+		if want := `"in_reply_to" is ` + id +
+			`, but the client's latest "msg_id" is`; !strings.Contains(findings[i].Text, want) {
 			t.Errorf("finding %+v, want %s", findings[i], want)
 		}
 	}
@@ -421,7 +444,8 @@ func TestFaultsAreInjectedOneAtATimeAndHealed(t *testing.T) {
 		for _, f := range (&history.Run{Ops: ops}).Faults() {
 			unfinished[f.Name] = f.Unfinished
 		}
-		if diff := cmp.Diff(map[string]bool{"partition": false, "kill": false, "pause": false, "loss": false}, unfinished); diff != "" {
+		if diff := cmp.Diff(map[string]bool{"partition": false, "kill": false, "pause": false,
+			"loss": false}, unfinished); diff != "" {
 			t.Fatalf("seed %d: unfinished faults mismatch (-want +got):\n%s", seed, diff)
 		}
 	}
@@ -446,7 +470,8 @@ func TestOnlyCompatPicksEmptyPartitions(t *testing.T) {
 	if empties < 60 || empties > 140 {
 		t.Errorf("%d of upstream's 400 partitions of three nodes cut nothing, want a quarter", empties)
 	}
-	if f := newNemesis(nil, nodes[:1], 1, rng, false).startFault(&faultPlan{kind: "partition"}); string(f.Value) != `["isolated",{}]` {
+	if f := newNemesis(nil, nodes[:1], 1, rng, false).
+		startFault(&faultPlan{kind: "partition"}); string(f.Value) != `["isolated",{}]` {
 		t.Errorf("the partition of a single node has the value %s, want an empty cut", f.Value)
 	}
 }

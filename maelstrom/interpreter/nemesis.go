@@ -14,7 +14,9 @@ import (
 // A Fault is an operation of the nemesis. It either starts one fault, or ends all faults of its
 // kind.
 type Fault struct {
-	F     string // "start-partition", "stop-partition", "kill", "start", "pause", "resume", or start- and stop- of another kind
+	// "start-partition", "stop-partition", "kill", "start", "pause", "resume", or start- and stop-
+	// of another kind.
+	F     string
 	Kind  string // "partition", "kill", "pause", …
 	Begin bool
 	// Cut is set for partitions. It maps each receiver to the senders that cannot reach it.
@@ -66,7 +68,11 @@ func (plan *faultPlan) randomDelay(rng *rand.Rand) time.Duration {
 func newNemesis(kinds, nodes []string, interval time.Duration, rng *rand.Rand, compat bool) *nemesis {
 	n := &nemesis{kindNames: kinds, nodes: nodes, interval: interval, rng: rng, compat: compat}
 	for _, name := range kinds {
-		plan := &faultPlan{kind: name, probability: minProbability + (maxProbability-minProbability)*rng.Float64(), maxDelay: maxMessageDelay}
+		plan := &faultPlan{
+			kind:        name,
+			probability: minProbability + (maxProbability-minProbability)*rng.Float64(),
+			maxDelay:    maxMessageDelay,
+		}
 		switch name {
 		case "slow-disk":
 			plan.maxDelay = maxDiskDelay
@@ -82,7 +88,11 @@ func newNemesis(kinds, nodes []string, interval time.Duration, rng *rand.Rand, c
 func (n *nemesis) useScript(faults []ScriptedFault) {
 	n.plans = nil
 	for i := range faults {
-		n.plans = append(n.plans, &faultPlan{kind: faults[i].Kind, nextAt: faults[i].At, scripted: &faults[i]})
+		n.plans = append(n.plans, &faultPlan{
+			kind:     faults[i].Kind,
+			nextAt:   faults[i].At,
+			scripted: &faults[i],
+		})
 	}
 }
 

@@ -101,7 +101,9 @@ func gossipNode(retry bool) func(*maelstrom.Node) {
 		n.Handle("read", func(m maelstrom.Message) error {
 			mu.Lock()
 			defer mu.Unlock()
-			return n.Reply(m, map[string]any{"type": "read_ok", "messages": slices.AppendSeq([]int{}, maps.Keys(seen))})
+			return n.Reply(m, map[string]any{
+				"type": "read_ok", "messages": slices.AppendSeq([]int{}, maps.Keys(seen)),
+			})
 		})
 		if retry {
 			go func() {
@@ -125,8 +127,10 @@ func TestBroadcast(t *testing.T) {
 
 // Gossip Glomers challenge 3d limits messages and latency, with 25 nodes that are 100 ms apart.
 func TestBroadcastEfficiency(t *testing.T) {
-	got := maelstromtest.Run(t, maelstromtest.Broadcast, gossipNode(true), maelstromtest.Nodes(25), maelstromtest.Rate(100),
-		maelstromtest.Latency(100*time.Millisecond), maelstromtest.Topology("tree4"), maelstromtest.TimeLimit(3*time.Second))
+	got := maelstromtest.Run(t, maelstromtest.Broadcast, gossipNode(true), maelstromtest.Nodes(25),
+		maelstromtest.Rate(100),
+		maelstromtest.Latency(100*time.Millisecond), maelstromtest.Topology("tree4"),
+		maelstromtest.TimeLimit(3*time.Second))
 	if got.MessagesPerOperation >= 30 {
 		t.Errorf("%.1f messages per operation, want less than 30", got.MessagesPerOperation)
 	}
@@ -194,7 +198,8 @@ func TestCounterPassesUnderFaults(t *testing.T) {
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			maelstromtest.Run(t, maelstromtest.GCounter, counterNode, maelstromtest.Seed(seed), maelstromtest.Faults("partition", "kill", "pause"))
+			maelstromtest.Run(t, maelstromtest.GCounter, counterNode, maelstromtest.Seed(seed),
+				maelstromtest.Faults("partition", "kill", "pause"))
 		})
 	}
 }
@@ -215,7 +220,8 @@ func proxyNode(n *maelstrom.Node) {
 }
 
 func TestProxyToLinKVIsLinearizable(t *testing.T) {
-	maelstromtest.Run(t, maelstromtest.LinKV, proxyNode, maelstromtest.Rate(100), maelstromtest.TimeLimit(10*time.Second),
+	maelstromtest.Run(t, maelstromtest.LinKV, proxyNode, maelstromtest.Rate(100),
+		maelstromtest.TimeLimit(10*time.Second),
 		maelstromtest.Faults("partition", "kill"))
 }
 
@@ -242,7 +248,8 @@ func unreplicatedNode(n *maelstrom.Node) {
 }
 
 func TestUnreplicatedTransactionsPassOnlyOnOneNode(t *testing.T) {
-	maelstromtest.Run(t, maelstromtest.TxnRWRegister, unreplicatedNode, maelstromtest.Nodes(1), maelstromtest.Clients(2))
+	maelstromtest.Run(t, maelstromtest.TxnRWRegister, unreplicatedNode, maelstromtest.Nodes(1),
+		maelstromtest.Clients(2))
 	_, err := maelstromtest.Check(t, maelstromtest.TxnRWRegister, unreplicatedNode,
 		maelstromtest.Nodes(2), maelstromtest.TimeLimit(10*time.Second),
 		maelstromtest.Store(t.TempDir()))
@@ -258,7 +265,8 @@ func TestClockIDsAreCaught(t *testing.T) {
 			return n.Reply(m, map[string]any{"type": "generate_ok", "id": time.Now().UnixMilli()})
 		})
 	}
-	_, err := maelstromtest.Check(t, maelstromtest.UniqueIDs, clock, maelstromtest.Rate(1000), maelstromtest.TimeLimit(200*time.Millisecond),
+	_, err := maelstromtest.Check(t, maelstromtest.UniqueIDs, clock, maelstromtest.Rate(1000),
+		maelstromtest.TimeLimit(200*time.Millisecond),
 		maelstromtest.Store(t.TempDir()))
 	if err == nil || !strings.Contains(err.Error(), "an ID is not unique") {
 		t.Errorf("Check of IDs from the clock = %v, want a duplicate ID", err)

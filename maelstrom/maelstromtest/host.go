@@ -47,7 +47,9 @@ func (w *world) startNodes() {
 
 // awaitingInit reports whether the harness is still waiting for a node's reply to init.
 func (w *world) awaitingInit() bool {
-	return w.now() < w.initDeadline && slices.ContainsFunc(w.hosts, func(h *host) bool { return h.proc != nil && !w.net.Ready(h.name) })
+	return w.now() < w.initDeadline && slices.ContainsFunc(w.hosts, func(h *host) bool {
+		return h.proc != nil && !w.net.Ready(h.name)
+	})
 }
 
 // checkAllStarted returns an error for the first node that has not replied to init successfully.
@@ -59,7 +61,8 @@ func (w *world) checkAllStarted() error {
 			return fmt.Errorf("%s failed to start: %s", h.name, h.failure)
 		default:
 			why := ""
-			if unterminated := network.CheckUnterminated("the node", h.proc.unterminated()); unterminated != nil {
+			if unterminated := network.CheckUnterminated("the node",
+				h.proc.unterminated()); unterminated != nil {
 				why = ": " + unterminated.Text
 			}
 			return fmt.Errorf("%s failed to start: no reply to init within %v%s", h.name, initTimeout, why)

@@ -145,10 +145,12 @@ func Check(t *testing.T, load Workload, node func(*maelstrom.Node), options ...O
 	}
 	run := w.result()
 	results := check.Check(run, check.Options{Availability: c.availability, NemesisAsked: len(c.faults) > 0,
-		Fresh: c.staleness >= 0, Staleness: max(0, c.staleness), Models: c.models, Wanted: int(c.rate * c.timeLimit.Seconds())})
+		Fresh: c.staleness >= 0, Staleness: max(0, c.staleness), Models: c.models,
+		Wanted: int(c.rate * c.timeLimit.Seconds())})
 	run.Settings = append(run.Settings, history.Setting{Name: "program", Value: t.Name()})
 	if lines := failedRequests(run); results.Valid == check.True && len(lines) > 0 {
-		t.Logf("%s, seed %d: valid, but not every request succeeded\n%s", load, c.seed, strings.Join(lines, "\n"))
+		t.Logf("%s, seed %d: valid, but not every request succeeded\n%s",
+			load, c.seed, strings.Join(lines, "\n"))
 	}
 	if results.Valid == check.True && c.store == "" {
 		return extractFigures(results), nil
@@ -199,7 +201,9 @@ func failedRequests(run *history.Run) (lines []string) {
 }
 
 // verdictError returns an error that describes the run whose report is in dir, or nil if it is valid.
-func (w *world) verdictError(run *history.Run, results check.Results, causes []explain.Cause, dir string) error {
+func (w *world) verdictError(
+	run *history.Run, results check.Results, causes []explain.Cause, dir string,
+) error {
 	verdict := "the run is invalid"
 	switch results.Valid {
 	case check.True:

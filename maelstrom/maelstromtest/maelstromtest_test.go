@@ -52,7 +52,8 @@ func chattyEcho(n *maelstrom.Node) {
 					n.Send(to, map[string]any{"type": "count", "count": count})
 				}
 			}
-			n.RPC("lin-kv", map[string]any{"type": "write", "key": n.ID(), "value": count}, func(maelstrom.Message) error { return nil })
+			n.RPC("lin-kv", map[string]any{"type": "write", "key": n.ID(), "value": count},
+				func(maelstrom.Message) error { return nil })
 		}
 	}()
 }
@@ -87,7 +88,8 @@ func TestSameSeedSameHistory(t *testing.T) {
 		return
 	}
 	run := func(seed uint64) *history.Run {
-		r, err := recordRun(t, Echo, chattyEcho, Seed(seed), TimeLimit(5*time.Second), Faults("partition", "pause", "kill"))
+		r, err := recordRun(t, Echo, chattyEcho, Seed(seed), TimeLimit(5*time.Second),
+			Faults("partition", "pause", "kill"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,7 +142,8 @@ func TestFailureShowsErrorsAndLog(t *testing.T) {
 		})
 	}, Nodes(2), TimeLimit(time.Second), Store(store))
 	for _, want := range []string{
-		" × error 1007: \uFFFD[2Jnot today\n", "got no reply in time from n1\n", "CAS failed!\n    Full log: " + store,
+		" × error 1007: \uFFFD[2Jnot today\n", "got no reply in time from n1\n",
+		"CAS failed!\n    Full log: " + store,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Check = %v, want %q", err, want)
@@ -165,7 +168,8 @@ func TestNodeExitIsReportedWithLog(t *testing.T) {
 	}
 	for _, node := range []string{"n0", "n4"} {
 		text, err := os.ReadFile(filepath.Join(store, "latest", "node-logs", node+".log"))
-		if want := "my name is " + node + "\n"; err != nil || !strings.HasSuffix(string(text), want) || strings.Count(string(text), "\n") != 1 {
+		if want := "my name is " + node + "\n"; err != nil || !strings.HasSuffix(string(text), want) ||
+			strings.Count(string(text), "\n") != 1 {
 			t.Errorf("%s's log is %q, %v; want one line that ends with %q", node, text, err, want)
 		}
 	}
@@ -180,7 +184,9 @@ func TestKilledOrPausedNodeNeedNotReply(t *testing.T) {
 func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	Run(t, Echo, func(n *maelstrom.Node) {
 		n.Handle("echo", func(m maelstrom.Message) error {
-			return n.Reply(m, map[string]any{"type": "echo_ok", "echo": bodyField(m, "echo"), "msg_id": json.Number("9223372036854775808")})
+			return n.Reply(m, map[string]any{
+				"type": "echo_ok", "echo": bodyField(m, "echo"), "msg_id": json.Number("9223372036854775808"),
+			})
 		})
 	}, TimeLimit(time.Second))
 }
@@ -196,8 +202,10 @@ func TestBlockingStacks(t *testing.T) {
 	stack := func(id int, state string) string {
 		return fmt.Sprintf("goroutine %d [%s]:\nmain.f()\n\tf.go:%d", id, state, id)
 	}
-	all := []string{stack(1, "running"), stack(2, "chan receive (durable), synctest bubble 3"), stack(3, "chan receive, synctest bubble 3"),
-		stack(4, "synctest.Wait (durable), synctest bubble 3"), stack(5, "sync.Mutex.Lock, 2 minutes, synctest bubble 3"), stack(6, "IO wait")}
+	all := []string{stack(1, "running"), stack(2, "chan receive (durable), synctest bubble 3"),
+		stack(3, "chan receive, synctest bubble 3"),
+		stack(4, "synctest.Wait (durable), synctest bubble 3"),
+		stack(5, "sync.Mutex.Lock, 2 minutes, synctest bubble 3"), stack(6, "IO wait")}
 	if diff := cmp.Diff([]string{all[2], all[4]}, blockingStacks(strings.Join(all, "\n\n"))); diff != "" {
 		t.Errorf("blockingStacks() mismatch (-want +got):\n%s", diff)
 	}
@@ -218,13 +226,15 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 			t.Errorf("Check() with an invalid option = %v, want %q", err, want)
 		}
 	}
-	if _, err := Check(t, "tetris", echo); err == nil || !strings.Contains(err.Error(), `unknown workload "tetris"`) {
+	if _, err := Check(t, "tetris", echo); err == nil ||
+		!strings.Contains(err.Error(), `unknown workload "tetris"`) {
 		t.Errorf("Check() of an unknown workload = %v, want an error that names it", err)
 	}
 }
 
 func TestEveryWorkloadHasItsConstant(t *testing.T) {
-	all := []string{string(Bank), string(Broadcast), string(Echo), string(GCounter), string(GSet), string(Kafka), string(LinKV), string(PNCounter),
+	all := []string{string(Bank), string(Broadcast), string(Echo), string(GCounter), string(GSet),
+		string(Kafka), string(LinKV), string(PNCounter),
 		string(TxnListAppend), string(TxnRWRegister), string(UniqueIDs)}
 	if diff := cmp.Diff(workload.Names(), all); diff != "" {
 		t.Errorf("workloads mismatch (-workload.Names +constants):\n%s", diff)
@@ -281,7 +291,8 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 			return n.Reply(m, map[string]any{"type": "echo_ok", "echo": bodyField(m, "echo")})
 		})
 	}
-	run, err := recordRun(t, Echo, node, Rate(100), Latency(10*time.Millisecond), Faults("kill"), FaultInterval(time.Second))
+	run, err := recordRun(t, Echo, node, Rate(100), Latency(10*time.Millisecond), Faults("kill"),
+		FaultInterval(time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}

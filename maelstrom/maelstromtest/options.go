@@ -101,8 +101,10 @@ func Store(dir string) Option { return func(c *config) { c.store = dir } }
 
 // configure applies the options to the defaults. Its error lists every invalid option.
 func configure(load Workload, options []Option) (config, error) {
-	c := config{workload: string(load), nodes: 5, rate: 20, timeLimit: 20 * time.Second, recovery: 10 * time.Second,
-		latency: 10 * time.Millisecond, spread: network.Exponential, interval: 2 * time.Second, topology: "grid", staleness: -1,
+	c := config{workload: string(load), nodes: 5, rate: 20, timeLimit: 20 * time.Second,
+		recovery: 10 * time.Second,
+		latency:  10 * time.Millisecond, spread: network.Exponential, interval: 2 * time.Second,
+		topology: "grid", staleness: -1,
 		seed: 1, stallTimeout: stallTimeout}
 	for _, set := range options {
 		set(&c)
@@ -127,9 +129,11 @@ func configure(load Workload, options []Option) (config, error) {
 		"Latency(%v): must be at least 1ms, or nodes could exchange messages forever while no time passes", c.latency)
 	require(c.interval > 0, "FaultInterval(%v): must be greater than 0", c.interval)
 	require(c.recovery >= 0, "Recovery(%v): must not be negative", c.recovery)
-	require(c.availability >= 0 && c.availability <= 1, "Availability(%v): must be between 0 and 1", c.availability)
+	require(c.availability >= 0 && c.availability <= 1, "Availability(%v): must be between 0 and 1",
+		c.availability)
 	for _, kind := range c.faults {
-		require(slices.Contains(faultKinds, kind), "Faults(%q): must be one of %s", kind, strings.Join(faultKinds, ", "))
+		require(slices.Contains(faultKinds, kind), "Faults(%q): must be one of %s",
+			kind, strings.Join(faultKinds, ", "))
 	}
 	_, err := elle.Forbidden(c.models...)
 	return c, errors.Join(append(errs, err)...)
@@ -151,10 +155,12 @@ func (c *config) interpreterConfig() (interpreter.Config, error) {
 	if err != nil {
 		return interpreter.Config{}, err
 	}
-	load, err := workload.New(c.workload, workload.Options{Topology: topology, Nodes: c.nodes, Concurrency: c.concurrency,
-		Rate: c.rate})
-	return interpreter.Config{Workload: load, Nodes: nodes, Concurrency: c.concurrency, Rate: c.rate, TimeLimit: c.timeLimit,
-		Timeout: workload.Timeout(c.workload, c.latency), Recovery: c.recovery,
+	load, err := workload.New(c.workload,
+		workload.Options{Topology: topology, Nodes: c.nodes, Concurrency: c.concurrency,
+			Rate: c.rate})
+	return interpreter.Config{Workload: load, Nodes: nodes, Concurrency: c.concurrency, Rate: c.rate,
+		TimeLimit: c.timeLimit,
+		Timeout:   workload.Timeout(c.workload, c.latency), Recovery: c.recovery,
 		Kinds: c.faults, Interval: c.interval, FirstClient: c.nodes,
 		Rand: sim.Stream(c.seed, "clients"), Faults: sim.Stream(c.seed, "nemesis")}, err
 }

@@ -139,29 +139,44 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 					n.echo(m, nil)
 				}
 			}}},
-		"reply has a huge msg_id":                {rawNode: rawNode{handle: echo(map[string]any{"msg_id": huge})}},
-		"reply has a huge negative msg_id":       {rawNode: rawNode{handle: echo(map[string]any{"msg_id": json.Number("-9223372036854775809")})}},
-		"request to a node has a huge msg_id":    {rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, huge, ping)}},
-		"request to a node has a string msg_id":  {rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, "3f0c6f0e", ping)}},
-		"request to a store has a huge msg_id":   {rawNode: rawNode{handle: requestBeforeReply(store, huge, write)}},
-		"request to a store has a string msg_id": {rawNode: rawNode{handle: requestBeforeReply(store, "3f0c6f0e", write)}},
-		"message has an id":                      {rawNode: rawNode{handle: echoWithExtraField("id", 7)}},
-		"message has a null id":                  {rawNode: rawNode{handle: echoWithExtraField("id", nil)}},
+		"reply has a huge msg_id": {rawNode: rawNode{handle: echo(map[string]any{"msg_id": huge})}},
+		"reply has a huge negative msg_id": {
+			rawNode: rawNode{handle: echo(map[string]any{"msg_id": json.Number("-9223372036854775809")})},
+		},
+		"request to a node has a huge msg_id": {
+			rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, huge, ping)},
+		},
+		"request to a node has a string msg_id": {
+			rawNode: rawNode{handle: requestBeforeReply((*rawNode).previousNode, "3f0c6f0e", ping)},
+		},
+		"request to a store has a huge msg_id": {
+			rawNode: rawNode{handle: requestBeforeReply(store, huge, write)},
+		},
+		"request to a store has a string msg_id": {
+			rawNode: rawNode{handle: requestBeforeReply(store, "3f0c6f0e", write)},
+		},
+		"message has an id":     {rawNode: rawNode{handle: echoWithExtraField("id", 7)}},
+		"message has a null id": {rawNode: rawNode{handle: echoWithExtraField("id", nil)}},
 		"another node replies": {rawNode: rawNode{handle: func(n *rawNode, m message) {
 			if m.Body["type"] == "forward" {
-				n.send(m.Body["client"].(string), map[string]any{"type": "echo_ok", "echo": m.Body["echo"], "in_reply_to": m.Body["id"]})
+				n.send(m.Body["client"].(string), map[string]any{
+					"type": "echo_ok", "echo": m.Body["echo"], "in_reply_to": m.Body["id"],
+				})
 			} else {
-				n.send(n.previousNode(), map[string]any{"type": "forward", "client": m.Src, "echo": m.Body["echo"], "id": m.Body["msg_id"]})
+				n.send(n.previousNode(), map[string]any{
+					"type": "forward", "client": m.Src, "echo": m.Body["echo"], "id": m.Body["msg_id"],
+				})
 			}
 		}}},
-		"forwards requests": {wantNote: " forwarded requests", rawNode: rawNode{handle: func(n *rawNode, m message) {
-			if n.id == "n0" {
-				n.echo(m, nil)
-			} else {
-				m.Dest = "n0"
-				n.print(m)
-			}
-		}}},
+		"forwards requests": {wantNote: " forwarded requests",
+			rawNode: rawNode{handle: func(n *rawNode, m message) {
+				if n.id == "n0" {
+					n.echo(m, nil)
+				} else {
+					m.Dest = "n0"
+					n.print(m)
+				}
+			}}},
 
 		"forwards altered requests": {wantFailure: ` sent a message with the wrong sender: "src" is "c`,
 			rawNode: rawNode{handle: func(n *rawNode, m message) {
@@ -199,7 +214,11 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 			rawNode:     rawNode{omitNewline: true}},
 		"prints nothing": {wantFailure: "failed to start: no reply to init within 10s",
 			rawNode: rawNode{onInit: func(*rawNode, message) {}}},
-		"init_ok lacks in_reply_to": {wantFailure: `"in_reply_to" must be 1`, rawNode: rawNode{onInit: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "init_ok"}) }}},
+		"init_ok lacks in_reply_to": {
+			wantFailure: `"in_reply_to" must be 1`, rawNode: rawNode{
+				onInit: func(n *rawNode, m message) { n.send(m.Src, map[string]any{"type": "init_ok"}) },
+			},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run, err := recordRun(t, Echo, c.run, Nodes(3), TimeLimit(time.Second))
@@ -211,7 +230,8 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 			}
 			valid := err == nil && results.Valid == check.True
 			if valid != (c.wantFailure == "") || !strings.Contains(reasons, c.wantFailure) {
-				t.Errorf("got the verdict %v with the reasons %q, want the failure %q", results.Valid, reasons, c.wantFailure)
+				t.Errorf("got the verdict %v with the reasons %q, want the failure %q",
+					results.Valid, reasons, c.wantFailure)
 			}
 			notes := fmt.Sprint(results.Fields.Get("strict"))
 			wantNoFindings := c.wantFailure == "" && c.wantNote == ""
@@ -240,7 +260,8 @@ func TestRestartedIDCounterIsCaught(t *testing.T) {
 		})
 	}
 	Run(t, UniqueIDs, count)
-	if _, err := Check(t, UniqueIDs, count, Faults("kill"), Store(t.TempDir())); err == nil || !strings.Contains(err.Error(), "an ID is not unique") {
+	if _, err := Check(t, UniqueIDs, count, Faults("kill"), Store(t.TempDir())); err == nil ||
+		!strings.Contains(err.Error(), "an ID is not unique") {
 		t.Errorf("Check() with kills = %v, want a duplicate ID", err)
 	}
 }

@@ -12,7 +12,9 @@ import (
 
 func TestBlockedVirtualTimeIsReported(t *testing.T) {
 	never := make(chan int) // created outside the bubble
-	_, err := Check(t, Echo, func(*maelstrom.Node) { <-never }, func(c *config) { c.stallTimeout = 200 * time.Millisecond })
+	_, err := Check(t, Echo, func(*maelstrom.Node) { <-never }, func(c *config) {
+		c.stallTimeout = 200 * time.Millisecond
+	})
 	if err == nil || !strings.Contains(err.Error(), "virtual time did not advance for 200ms") {
 		t.Errorf("Check() of a node that blocks outside the bubble = %v, want an error about virtual time", err)
 	}

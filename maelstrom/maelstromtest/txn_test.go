@@ -78,12 +78,16 @@ func TestConsistencyModelsCatchFlawedDatabases(t *testing.T) {
 		{database{isolates: true}, "strict-serializable", ""},
 		{database{isolates: true, rejects: true}, "strict-serializable", ""},
 		{database{}, "read-uncommitted", "G0 (dirty write): T1"},
-		{database{isolates: true, truncates: true}, "read-uncommitted", "does not match the transaction: the request had "},
+		{database{isolates: true, truncates: true}, "read-uncommitted",
+			"does not match the transaction: the request had "},
 	} {
 		for _, load := range []maelstromtest.Workload{maelstromtest.TxnListAppend, maelstromtest.TxnRWRegister} {
-			_, err := maelstromtest.Check(t, load, c.node, maelstromtest.Nodes(1), maelstromtest.Clients(5), maelstromtest.Rate(400),
-				maelstromtest.TimeLimit(time.Second), maelstromtest.Consistency(c.model), maelstromtest.Store(t.TempDir()))
-			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+			_, err := maelstromtest.Check(t, load, c.node, maelstromtest.Nodes(1),
+				maelstromtest.Clients(5), maelstromtest.Rate(400),
+				maelstromtest.TimeLimit(time.Second), maelstromtest.Consistency(c.model),
+				maelstromtest.Store(t.TempDir()))
+			if c.want == "" && err != nil ||
+				c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 				t.Errorf("Check() of %+v with %s = %v, want %q", c.database, load, err, c.want)
 			}
 		}

@@ -51,9 +51,14 @@ func newWorld(c config, program func(*maelstrom.Node)) (*world, error) {
 	}
 	w := &world{config: c, interpConfig: interpConfig, program: program,
 		services: network.Services(sim.Stream(c.seed, "services"), false),
-		net:      network.New(c.latency, c.spread, sim.Stream(c.seed, "network")), rng: sim.Stream(c.seed, "starts")}
+		net:      network.New(c.latency, c.spread, sim.Stream(c.seed, "network")),
+		rng:      sim.Stream(c.seed, "starts")}
 	for i, name := range interpConfig.Nodes {
-		w.hosts = append(w.hosts, &host{name: name, initClient: fmt.Sprintf("c%d", i), log: &nodeLog{node: name}})
+		w.hosts = append(w.hosts, &host{
+			name:       name,
+			initClient: fmt.Sprintf("c%d", i),
+			log:        &nodeLog{node: name},
+		})
 	}
 	return w, nil
 }

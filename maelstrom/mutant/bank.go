@@ -81,7 +81,9 @@ type wrongCallsBank struct {
 
 // Prepare implements sharedlog.StateMachine.
 func (m *wrongCallsBank) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
-	return prepareWith(m.Bank, at, requests, func(q node.BankRequest) []ledger.Request { return m.calls(m.Bank, q) })
+	return prepareWith(m.Bank, at, requests, func(q node.BankRequest) []ledger.Request {
+		return m.calls(m.Bank, q)
+	})
 }
 
 // ledgerCall returns the correct ledger requests for q, and whether q's idempotency key is unused.
@@ -148,7 +150,9 @@ func refundAgain(m *node.Bank, q node.BankRequest) []ledger.Request {
 
 // replaceWithTransfer returns a plain transfer of the hold's amount, with the idempotency key of
 // call.
-func replaceWithTransfer(m *node.Bank, call []ledger.Request, from, to string, hold ledger.Transfer) []ledger.Request {
+func replaceWithTransfer(
+	m *node.Bank, call []ledger.Request, from, to string, hold ledger.Transfer,
+) []ledger.Request {
 	other := m.Calls(node.BankRequest{Kind: "transfer", From: from, To: to, Amount: node.Amount(hold.Amount)})
 	other[0].Key = call[0].Key
 	return other
@@ -246,7 +250,9 @@ func (m *debitFirstBank) Apply(b *sharedlog.Batch) []node.BankResult {
 // rememberCredit adds a credit to owedCredits, unless it is already there or has been paid.
 func (m *debitFirstBank) rememberCredit(credit ledger.Request) {
 	_, paid := m.State.Replay(&credit)
-	if !paid && !slices.ContainsFunc(m.owedCredits, func(o ledger.Request) bool { return o.Key == credit.Key }) {
+	if !paid && !slices.ContainsFunc(m.owedCredits, func(o ledger.Request) bool {
+		return o.Key == credit.Key
+	}) {
 		m.owedCredits = append(m.owedCredits, credit)
 	}
 }
@@ -268,7 +274,8 @@ const staleWindow = int64(time.Second)
 func (m *staleBank) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
 	prepared := m.Bank.Prepare(at, requests)
 	for i := range prepared {
-		if shown := &prepared[i].Result.Balances; *shown != nil && len(m.previous) > 0 && at.Time < m.lastEntryAt+staleWindow {
+		if shown := &prepared[i].Result.Balances; *shown != nil && len(m.previous) > 0 &&
+			at.Time < m.lastEntryAt+staleWindow {
 			*shown = m.previous
 		}
 	}

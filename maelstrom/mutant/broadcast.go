@@ -32,7 +32,9 @@ func broadcastMutants() []Mutant {
 				if len(messages) <= 20 {
 					return messages
 				}
-				return slices.DeleteFunc(messages, func(value json.RawMessage) bool { return string(value) == "7" })
+				return slices.DeleteFunc(messages, func(value json.RawMessage) bool {
+					return string(value) == "7"
+				})
 			})),
 		mutant("broadcast-twice", "returns its first value twice",
 			"", "duplicate", onRead(repeatFirst)),
@@ -56,7 +58,9 @@ func broadcastMutants() []Mutant {
 			withMachine("broadcast", node.StartBroadcast, withoutRepair)),
 		mutant("broadcast-only-when-busy", "gossips only while clients are sending it values",
 			"partition", "missing-final",
-			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program { return &gossipWhenBusy{Program: p} })),
+			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program {
+				return &gossipWhenBusy{Program: p}
+			})),
 	}
 }
 
@@ -90,7 +94,8 @@ func protocolMutants() []Mutant {
 		mutant("broadcast-impostor", "sends a message with another node's name as src", "bad-address",
 			func(s node.Start, out *node.Output) {
 				other := s.Nodes[(slices.Index(s.Nodes, s.ID)+1)%len(s.Nodes)]
-				out.Print = append(out.Print, fmt.Sprintf(`{"src":%q,"dest":%q,"body":{"type":"gossip"}}`, other, s.ID))
+				out.Print = append(out.Print,
+					fmt.Sprintf(`{"src":%q,"dest":%q,"body":{"type":"gossip"}}`, other, s.ID))
 			}),
 		mutant("broadcast-quitter", "exits after its twentieth reply", "exited",
 			func(_ node.Start, out *node.Output) { out.Exit = true }),

@@ -12,7 +12,10 @@ import (
 
 func counterMutants() []Mutant {
 	cas := func(name, workload, description, nemesis string, m casMistakes) Mutant {
-		return Mutant{name, workload, description, nemesis, "wrong-sum", casCounterSpec(m), casCounterSpec(casMistakes{})}
+		return Mutant{
+			name, workload, description, nemesis, "wrong-sum", casCounterSpec(m),
+			casCounterSpec(casMistakes{}),
+		}
 	}
 	gCounter := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "g-counter", description, nemesis, rule, spec, correct("g-counter")}
@@ -49,7 +52,8 @@ func counterMutants() []Mutant {
 			"", casMistakes{noCompare: true}),
 		cas("counter-retries", "g-counter", "repeats an add when its cas times out",
 			"lost-reply", casMistakes{retries: true}),
-		cas("counter-stale", "g-counter", "reads from seq-kv without writing first, so its reads can be stale",
+		cas("counter-stale", "g-counter",
+			"reads from seq-kv without writing first, so its reads can be stale",
 			"", casMistakes{stale: true}),
 		cas("counter-narrow", "g-counter", "stores the sum in 6 bits, so it overflows",
 			"", casMistakes{narrow: true}),
@@ -281,7 +285,10 @@ func (m *nonDeduplicatingCounter) Apply(b *sharedlog.Batch) []node.CounterResult
 	renamed := &sharedlog.Batch{Slot: b.Slot}
 	for _, command := range b.Commands {
 		m.adds++
-		add := node.CounterRequest{Number: m.adds, Delta: rawjson.Unmarshal[node.CounterRequest](command.Data).Delta}
+		add := node.CounterRequest{
+			Number: m.adds,
+			Delta:  rawjson.Unmarshal[node.CounterRequest](command.Data).Delta,
+		}
 		renamed.Commands = append(renamed.Commands, sharedlog.Command{Data: rawjson.Marshal(add)})
 	}
 	return m.Counter.Apply(renamed)

@@ -8,7 +8,9 @@ import (
 
 func echoMutants() []Mutant {
 	mutant := func(name, description, rule string, change func(count int, reply node.Body) bool) Mutant {
-		return Mutant{name, "echo", description, "", rule, onReply(correct("echo"), "echo_ok", change), correct("echo")}
+		return Mutant{
+			name, "echo", description, "", rule, onReply(correct("echo"), "echo_ok", change), correct("echo"),
+		}
 	}
 	return []Mutant{
 		mutant("echo-other", "replies with a different text",
@@ -24,7 +26,8 @@ func echoMutants() []Mutant {
 			func(count int, reply node.Body) bool {
 				if count%5 == 0 {
 					delete(reply, "echo")
-					reply["type"], reply["code"], reply["text"] = "error", node.CodeUnavailable, "come back later"
+					reply["type"], reply["code"], reply["text"] = "error", node.CodeUnavailable,
+						"come back later"
 				}
 				return true
 			}),

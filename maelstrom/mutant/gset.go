@@ -13,7 +13,9 @@ func gSetMutants() []Mutant {
 		return Mutant{name, "g-set", description, nemesis, rule, spec, correct("g-set")}
 	}
 	merging := func(name, description, nemesis, rule string, m mergingMistakes) Mutant {
-		return Mutant{name, "g-set", description, nemesis, rule, mergingSetSpec(m), mergingSetSpec(mergingMistakes{})}
+		return Mutant{
+			name, "g-set", description, nemesis, rule, mergingSetSpec(m), mergingSetSpec(mergingMistakes{}),
+		}
 	}
 	stored := func(name, description string, m casMistakes) Mutant {
 		return Mutant{name, "g-set", description, "", "lost", casSetSpec(m), casSetSpec(casMistakes{})}
@@ -95,7 +97,9 @@ func (p *mergingSet) handle(_ time.Duration, r node.Request) node.Body {
 
 func (p *mergingSet) merge(elements ...json.RawMessage) {
 	for _, element := range elements {
-		if !slices.ContainsFunc(p.elements, func(e json.RawMessage) bool { return string(e) == string(element) }) {
+		if !slices.ContainsFunc(p.elements, func(e json.RawMessage) bool {
+			return string(e) == string(element)
+		}) {
 			p.elements = append(p.elements, element)
 		}
 	}

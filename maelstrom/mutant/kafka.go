@@ -137,7 +137,9 @@ func onRequest(alter func(slot uint64, q *node.KafkaRequest)) node.Spec {
 }
 
 // Prepare implements sharedlog.StateMachine.
-func (m requestAlteringKafka) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
+func (m requestAlteringKafka) Prepare(
+	at sharedlog.Position, requests []node.KafkaRequest,
+) []node.KafkaPrepared {
 	requests = slices.Clone(requests)
 	for i := range requests {
 		m.alter(at.Slot, &requests[i])
@@ -161,7 +163,9 @@ func shiftPollOffsets(shift int64) func(uint64, *node.KafkaRequest) {
 type offsetSwappingKafka struct{ *node.Kafka }
 
 // Prepare implements sharedlog.StateMachine.
-func (m offsetSwappingKafka) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
+func (m offsetSwappingKafka) Prepare(
+	at sharedlog.Position, requests []node.KafkaRequest,
+) []node.KafkaPrepared {
 	prepared := m.Kafka.Prepare(at, requests)
 	for i, q := range requests {
 		switch result := &prepared[i].Result; {

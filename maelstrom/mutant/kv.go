@@ -43,7 +43,8 @@ func listAppendMutants() []Mutant {
 		return Mutant{name, "txn-list-append", description, nemesis, rule, spec, correct("txn-list-append")}
 	}
 	withRunner := func(name, description, rule string, run func() txnRunner) Mutant {
-		return mutant(name, description, "", rule, withMachine("txn-list-append", node.StartListAppend, tableFactory(run)))
+		return mutant(name, description, "", rule,
+			withMachine("txn-list-append", node.StartListAppend, tableFactory(run)))
 	}
 	return []Mutant{
 		withRunner("append-old-reads", "returns lists that are one transaction old while it is busy",
@@ -56,7 +57,8 @@ func listAppendMutants() []Mutant {
 			"G-nonadjacent-item", longFork),
 		withRunner("append-in-parts", "delays a transaction's second append to the same list",
 			"G1b", delayLastWrite(true)),
-		withRunner("append-dirty", "delays the last append of every other transaction that writes several lists",
+		withRunner("append-dirty",
+			"delays the last append of every other transaction that writes several lists",
 			"G0", delayLastWrite(false)),
 		withRunner("append-blind", "hides a transaction's own appends from its reads",
 			"internal", hideOwnWrites),
@@ -80,7 +82,8 @@ func listAppendMutants() []Mutant {
 		mutant("append-phantom", "sometimes returns an element that no client appended",
 			"", "garbage-read",
 			onTxnRead(correct("txn-list-append"), func(list json.RawMessage) json.RawMessage {
-				return rawjson.Marshal(append(rawjson.Unmarshal[[]json.RawMessage](list), json.RawMessage("-1000")))
+				return rawjson.Marshal(append(rawjson.Unmarshal[[]json.RawMessage](list),
+					json.RawMessage("-1000")))
 			})),
 		mutant("append-other-answer", "leaves the last step out of every seventh reply",
 			"", "other-answer",
@@ -98,7 +101,8 @@ func rwRegisterMutants() []Mutant {
 		return Mutant{name, "txn-rw-register", description, nemesis, rule, spec, correct("txn-rw-register")}
 	}
 	withRunner := func(name, description, rule string, run func() txnRunner) Mutant {
-		return mutant(name, description, "", rule, withMachine("txn-rw-register", node.StartRWRegister, tableFactory(run)))
+		return mutant(name, description, "", rule,
+			withMachine("txn-rw-register", node.StartRWRegister, tableFactory(run)))
 	}
 	withPeeking := func(name, description, rule string, onWrittenKeys bool) Mutant {
 		return mutant(name, description, "", rule,
@@ -157,9 +161,14 @@ type proxy struct {
 }
 
 func proxySpec(store string) node.Spec {
-	return node.Spec{Requests: []string{"read", "write", "cas"}, New: func(s node.Start) (node.Program, error) {
-		return &proxy{store: store, ids: node.NewIDs(s.Incarnation), pending: map[int64]node.Request{}}, nil
-	}}
+	return node.Spec{Requests: []string{"read", "write", "cas"},
+		New: func(s node.Start) (node.Program, error) {
+			return &proxy{
+				store:   store,
+				ids:     node.NewIDs(s.Incarnation),
+				pending: map[int64]node.Request{},
+			}, nil
+		}}
 }
 
 // Receive implements Program.

@@ -48,7 +48,8 @@ func naiveSpec(o naiveOptions) node.Spec {
 		Requests: []string{"topology", "broadcast", "read", "tell", "told"},
 		New: func(s node.Start) (node.Program, error) {
 			return &naiveBroadcast{id: s.ID, neighbors: peersOf(s), naiveOptions: o,
-				known: map[string]bool{}, messages: []json.RawMessage{}, lastReceivedAt: map[string]time.Duration{}}, nil
+				known: map[string]bool{}, messages: []json.RawMessage{},
+				lastReceivedAt: map[string]time.Duration{}}, nil
 		},
 	}
 }

@@ -76,7 +76,9 @@ func decodeTransactions(b *sharedlog.Batch) (all []node.Transaction) {
 
 // filterSteps returns q with only its reads if reads is set, and otherwise with only its writes.
 func filterSteps(q node.Transaction, reads bool) node.Transaction {
-	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s node.Step) bool { return (s.Do == node.DoRead) != reads })
+	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s node.Step) bool {
+		return (s.Do == node.DoRead) != reads
+	})
 	return q
 }
 
@@ -209,7 +211,9 @@ func longFork() txnRunner {
 		if now >= takenAt+maxForkAge {
 			before, takenAt = maps.Clone(t.values), now
 		}
-		if slices.ContainsFunc(q.Steps, func(s node.Step) bool { return parity(s.Key) != parity(q.Steps[0].Key) }) {
+		if slices.ContainsFunc(q.Steps, func(s node.Step) bool {
+			return parity(s.Key) != parity(q.Steps[0].Key)
+		}) {
 			return node.Outcome{Refused: node.CodeTxnConflict}
 		}
 		return runAtomically(t, now, q)
@@ -250,7 +254,8 @@ func (m peekingTable) Apply(b *sharedlog.Batch) []node.Outcome {
 				continue
 			}
 			value := writtenByOthers(batch, i, s.Key)
-			if value != nil && !writesKey(q.Steps[:k], s.Key) && writesKey(q.Steps, s.Key) == m.onWrittenKeys {
+			if value != nil && !writesKey(q.Steps[:k], s.Key) &&
+				writesKey(q.Steps, s.Key) == m.onWrittenKeys {
 				outcomes[i].Reads[reads] = value
 			}
 			reads++
@@ -301,5 +306,7 @@ func writtenByOthers(batch []node.Transaction, index int, key json.RawMessage) (
 }
 
 func writesKey(steps []node.Step, key json.RawMessage) bool {
-	return slices.ContainsFunc(steps, func(s node.Step) bool { return s.Do != node.DoRead && bytes.Equal(s.Key, key) })
+	return slices.ContainsFunc(steps, func(s node.Step) bool {
+		return s.Do != node.DoRead && bytes.Equal(s.Key, key)
+	})
 }

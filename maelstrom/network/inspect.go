@@ -42,13 +42,15 @@ func Inspect(node string, line []byte, compat bool, directory Directory) (Messag
 			"Write only messages to stdout, one JSON object per line, and write logs to stderr.", node, err)
 	}
 	foreignSender := m.Src != node && (!compat || directory.Presence(m.Src) != Present)
-	forwarded := foreignSender && !compat && !history.IsClient(m.Dest) && directory.HasRequested(m.Src, m.Body)
+	forwarded := foreignSender && !compat && !history.IsClient(m.Dest) &&
+		directory.HasRequested(m.Src, m.Body)
 	switch destination := directory.Presence(m.Dest); {
 	case foreignSender && !forwarded:
 		return m, finding(history.BadAddress, "%s sent a message with the wrong sender: "+
 			"\"src\" is %q, but must be the node's own ID.", node, m.Src)
 	case destination == Gone:
-		return m, finding(history.LateReply, "%s sent a message to client %s, which was no longer waiting for a reply.",
+		return m, finding(history.LateReply,
+			"%s sent a message to client %s, which was no longer waiting for a reply.",
 			node, m.Dest)
 	case destination == Absent:
 		return m, finding(history.BadAddress, "%s sent a message to %q, which does not exist: "+
@@ -56,8 +58,9 @@ func Inspect(node string, line []byte, compat bool, directory Directory) (Messag
 			"the services lin-kv, seq-kv, lww-kv and lin-tso.", node, m.Dest)
 	case forwarded:
 		m.By = node
-		return m, finding(history.HandedOn, "%s forwarded requests with the client as \"src\". This is allowed. "+
-			"Latency and partitions applied to them as to the node's own messages.", node)
+		return m, finding(history.HandedOn,
+			"%s forwarded requests with the client as \"src\". This is allowed. "+
+				"Latency and partitions applied to them as to the node's own messages.", node)
 	}
 	return m, nil
 }
@@ -69,6 +72,8 @@ func CheckUnterminated(node string, text []byte) *history.Finding {
 	if json.NewDecoder(bytes.NewReader(text)).Decode(&first) != nil || first[0] != '{' {
 		return nil
 	}
-	return &history.Finding{Node: node, Kind: history.BadLine, Line: string(first[:min(len(first), maxShownBytes)]),
-		Text: node + " printed a message without a trailing newline. A message is not sent until its line ends."}
+	return &history.Finding{Node: node, Kind: history.BadLine,
+		Line: string(first[:min(len(first), maxShownBytes)]),
+		Text: node +
+			" printed a message without a trailing newline. A message is not sent until its line ends."}
 }

@@ -32,7 +32,11 @@ type stampedValue struct {
 }
 
 func newLWWKV(rng *rand.Rand, neverMerge bool) *lwwKV {
-	return &lwwKV{rng: rng, neverMerge: neverMerge, replicas: [2]replica{{values: map[string]stampedValue{}}, {values: map[string]stampedValue{}}}}
+	return &lwwKV{
+		rng:        rng,
+		neverMerge: neverMerge,
+		replicas:   [2]replica{{values: map[string]stampedValue{}}, {values: map[string]stampedValue{}}},
+	}
 }
 
 func (s *lwwKV) execute(_ string, q request) json.RawMessage {

@@ -25,7 +25,8 @@ func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 			}
 		}
 		if missed < want-tolerance || missed > want+tolerance {
-			t.Errorf("neverMerge %v: reads missed %d of %d writes, want %d±%d", neverMerge, missed, trials, want, tolerance)
+			t.Errorf("neverMerge %v: reads missed %d of %d writes, want %d±%d",
+				neverMerge, missed, trials, want, tolerance)
 		}
 	}
 }
@@ -52,7 +53,8 @@ func TestMergeMatchesNaiveMerge(t *testing.T) {
 				from, to := &s.replicas[i], &s.replicas[1-i]
 				want, clock := naiveMerge(from.values, to.values), max(from.clock, to.clock)
 				s.merge(from, to)
-				if diff := cmp.Diff(want, to.values, cmp.AllowUnexported(stampedValue{})); diff != "" || to.clock != clock {
+				if diff := cmp.Diff(want, to.values,
+					cmp.AllowUnexported(stampedValue{})); diff != "" || to.clock != clock {
 					t.Fatalf("merge: clock %d, want %d, values mismatch (-want +got):\n%s", to.clock, clock, diff)
 				}
 			}
@@ -103,7 +105,8 @@ func TestLastWriteWins(t *testing.T) {
 		put(b, c.to.ts, c.to.value)
 		s.merge(a, b)
 		if got := b.values["x"]; got != c.want || a.values["x"] != c.from {
-			t.Errorf("case %d: merging %v into %v gave %v, want %v; the source is now %v", i, c.from, c.to, got, c.want, a.values["x"])
+			t.Errorf("case %d: merging %v into %v gave %v, want %v; the source is now %v",
+				i, c.from, c.to, got, c.want, a.values["x"])
 		}
 	}
 }

@@ -44,7 +44,8 @@ func ValidName(name string) error {
 		c := name[i]
 		isAlphanumeric := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
 		if !isAlphanumeric && c != '-' && c != '_' && c != '.' && c != ':' {
-			return fmt.Errorf("node name %q may contain only letters, digits, '-', '_', '.' and ':' (byte %d)", name, i)
+			return fmt.Errorf(
+				"node name %q may contain only letters, digits, '-', '_', '.' and ':' (byte %d)", name, i)
 		}
 	}
 	if name == "" {
@@ -61,7 +62,8 @@ func ParseLine(line []byte) (Message, error) {
 		return Message{}, syntaxError(line)
 	}
 	if !bytes.HasPrefix(bytes.TrimLeft(line, " \t\r\n"), []byte("{")) {
-		return Message{}, errors.New("a message must be a JSON object: {\"src\": …, \"dest\": …, \"body\": {…}}")
+		return Message{}, errors.New(
+			"a message must be a JSON object: {\"src\": …, \"dest\": …, \"body\": {…}}")
 	}
 	var m Message
 	seen := map[string]bool{}
@@ -103,7 +105,8 @@ func (m *Message) setField(name string, value json.RawMessage) error {
 		}
 		return nil
 	default:
-		return fmt.Errorf("unexpected field %q next to \"src\", \"dest\" and \"body\"; move it into the body", name)
+		return fmt.Errorf(
+			"unexpected field %q next to \"src\", \"dest\" and \"body\"; move it into the body", name)
 	}
 	if !ok {
 		return fmt.Errorf("%q must be a string with a node or client ID, not %.40s", name, value)
@@ -115,7 +118,8 @@ func syntaxError(line []byte) error {
 	var value any
 	err := json.Unmarshal(line, &value)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("byte %d: invalid JSON: %w%s", syntax.Offset, err, syntaxHint(line, int(syntax.Offset)-1))
+		return fmt.Errorf("byte %d: invalid JSON: %w%s",
+			syntax.Offset, err, syntaxHint(line, int(syntax.Offset)-1))
 	}
 	return fmt.Errorf("invalid JSON: %w", err)
 }

@@ -12,10 +12,18 @@ import (
 
 func TestParseLine(t *testing.T) {
 	for line, want := range map[string]Message{
-		`{"src":"n1","dest":"c2","body":{"type":"x"}}`:                            {Src: "n1", Dest: "c2", Body: json.RawMessage(`{"type":"x"}`)},
-		` { "id" : 7 , "body" : { "a" : [ 1 , "}" ] } , "dest":"n2","src":"n1"} `: {Src: "n1", Dest: "n2", Body: json.RawMessage(`{ "a" : [ 1 , "}" ] }`)},
-		`{"src":"n1","dest":"n2","body":{},"id":9223372036854775808}`:             {Src: "n1", Dest: "n2", Body: json.RawMessage(`{}`)},
-		`{"src":"n\u0031","\u0064est":"n2","body":{},"id":null}`:                  {Src: "n1", Dest: "n2", Body: json.RawMessage(`{}`)},
+		`{"src":"n1","dest":"c2","body":{"type":"x"}}`: {
+			Src: "n1", Dest: "c2", Body: json.RawMessage(`{"type":"x"}`),
+		},
+		` { "id" : 7 , "body" : { "a" : [ 1 , "}" ] } , "dest":"n2","src":"n1"} `: {
+			Src: "n1", Dest: "n2", Body: json.RawMessage(`{ "a" : [ 1 , "}" ] }`),
+		},
+		`{"src":"n1","dest":"n2","body":{},"id":9223372036854775808}`: {
+			Src: "n1", Dest: "n2", Body: json.RawMessage(`{}`),
+		},
+		`{"src":"n\u0031","\u0064est":"n2","body":{},"id":null}`: {
+			Src: "n1", Dest: "n2", Body: json.RawMessage(`{}`),
+		},
 	} {
 		got, err := ParseLine([]byte(line))
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
@@ -62,7 +70,8 @@ func FuzzParseLine(f *testing.F) {
 			Src, Dest string
 			Body      json.RawMessage
 		}
-		if err := json.Unmarshal([]byte(line), &want); err != nil || want.Src != m.Src || want.Dest != m.Dest || string(want.Body) != string(m.Body) {
+		if err := json.Unmarshal([]byte(line), &want); err != nil || want.Src != m.Src ||
+			want.Dest != m.Dest || string(want.Body) != string(m.Body) {
 			t.Errorf("ParseLine(%q) = %+v, but encoding/json returns %+v, %v", line, m, want, err)
 		}
 	})
@@ -70,14 +79,16 @@ func FuzzParseLine(f *testing.F) {
 
 func TestAppendLine(t *testing.T) {
 	m := Message{ID: 3, Src: "n1", Dest: "n2", Body: json.RawMessage(`{"type":"x"}`)}
-	if got, want := string(m.AppendLine(nil)), `{"id":3,"src":"n1","dest":"n2","body":{"type":"x"}}`+"\n"; got != want {
+	if got, want := string(m.AppendLine(nil)), `{"id":3,"src":"n1","dest":"n2","body":{"type":"x"}}`+
+		"\n"; got != want {
 		t.Errorf("AppendLine = %s, want %s", got, want)
 	}
 }
 
 func TestParseBody(t *testing.T) {
 	head, members, err := ParseBody(json.RawMessage(`{"type":"read_ok","msg_id":0,"in_reply_to":4,"messages":[1]}`))
-	if err != nil || head.Type != "read_ok" || head.MsgID == nil || *head.MsgID != 0 || *head.InReplyTo != 4 || string(members["messages"]) != "[1]" {
+	if err != nil || head.Type != "read_ok" || head.MsgID == nil || *head.MsgID != 0 ||
+		*head.InReplyTo != 4 || string(members["messages"]) != "[1]" {
 		t.Errorf("ParseBody() = %+v, %s, %v; want read_ok with msg_id 0, in_reply_to 4 and messages [1]", head, members, err)
 	}
 	for body, want := range map[string]string{
@@ -93,7 +104,10 @@ func TestParseBody(t *testing.T) {
 }
 
 func TestValidName(t *testing.T) {
-	for name, valid := range map[string]bool{"n1": true, "10.0.0.1:80": true, "lin-kv": true, "a_b": true, "": false, "n 1": false, `n"`: false, "né": false} {
+	for name, valid := range map[string]bool{
+		"n1": true, "10.0.0.1:80": true, "lin-kv": true, "a_b": true, "": false, "n 1": false,
+		`n"`: false, "né": false,
+	} {
 		if err := ValidName(name); (err == nil) != valid {
 			t.Errorf("ValidName(%q) = %v, want valid: %v", name, err, valid)
 		}
@@ -106,7 +120,8 @@ func TestInspect(t *testing.T) {
 		net.Open(name)
 	}
 	for _, client := range []string{"c0", "c1"} {
-		if _, err := net.Send(0, Message{Src: client, Dest: "n1", Body: json.RawMessage(`{"type":"read","key":"x","msg_id":3}`)}); err != nil {
+		if _, err := net.Send(0, Message{Src: client, Dest: "n1",
+			Body: json.RawMessage(`{"type":"read","key":"x","msg_id":3}`)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -122,12 +137,18 @@ func TestInspect(t *testing.T) {
 		{line: `{"src":"n2","dest":"c1","body":{}}`, kind: history.BadAddress,
 			text: `n1 sent a message with the wrong sender: "src" is "n2"`},
 		{line: `{"src":"n7","dest":"c1","body":{}}`, kind: history.BadAddress, text: `"src" is "n7"`, compat: true},
-		{line: `{"src":"n1","dest":"n9","body":{}}`, kind: history.BadAddress, text: `n1 sent a message to "n9", which does not exist`},
+		{
+			line: `{"src":"n1","dest":"n9","body":{}}`, kind: history.BadAddress,
+			text: `n1 sent a message to "n9", which does not exist`,
+		},
 		{line: `{"src":"n1","dest":"c0","body":{}}`, kind: history.LateReply, text: "was no longer waiting"},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"x","msg_id":3}}`,
 			kind: history.HandedOn, text: "n1 forwarded requests"},
 		// re-encoded, and after the client was closed.
-		{line: `{"id":7,"src":"c0","dest":"n2","body":{"msg_id": 3, "key": "x", "type": "read"}}`, kind: history.HandedOn},
+		{
+			line: `{"id":7,"src":"c0","dest":"n2","body":{"msg_id": 3, "key": "x", "type": "read"}}`,
+			kind: history.HandedOn,
+		},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"x","msg_id":3}}`, compat: true},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"y","msg_id":3}}`,
 			kind: history.BadAddress, text: `"src" is "c1"`},
@@ -140,10 +161,13 @@ func TestInspect(t *testing.T) {
 		m, f := Inspect("n1", []byte(c.line), c.compat, net)
 		switch {
 		case (m.By == "n1") != (c.kind == history.HandedOn):
-			t.Errorf("Inspect(%s) returned Src %q and By %q, want By only for a forwarded request", c.line, m.Src, m.By)
+			t.Errorf("Inspect(%s) returned Src %q and By %q, want By only for a forwarded request",
+				c.line, m.Src, m.By)
 		case c.kind == "" && f != nil:
 			t.Errorf("Inspect(%s) returned the finding %q, want none", c.line, f.Text)
-		case c.kind != "" && (f == nil || f.Kind != c.kind || f.Node != "n1" || f.Line != c.line || !strings.Contains(f.Text, c.text)):
+		case c.kind != "" &&
+			(f == nil || f.Kind != c.kind || f.Node != "n1" || f.Line != c.line ||
+				!strings.Contains(f.Text, c.text)):
 			t.Errorf("Inspect(%s) returned the finding %+v, want %s with %q", c.line, f, c.kind, c.text)
 		}
 	}

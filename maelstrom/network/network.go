@@ -82,7 +82,14 @@ const timerLag = 2 * time.Millisecond
 
 // New returns a network without endpoints.
 func New(mean time.Duration, spread Distribution, rng *rand.Rand) *Network {
-	return &Network{meanLatency: mean, distribution: spread, rng: rng, endpoints: map[string]*endpoint{}, clients: Clients{}, lagStats: history.Lag{Allowed: max(mean/10, timerLag)}}
+	return &Network{
+		meanLatency:  mean,
+		distribution: spread,
+		rng:          rng,
+		endpoints:    map[string]*endpoint{},
+		clients:      Clients{},
+		lagStats:     history.Lag{Allowed: max(mean/10, timerLag)},
+	}
 }
 
 // Open adds an endpoint. If it already exists, its queued messages are discarded.
@@ -261,7 +268,14 @@ func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 		return
 	}
 	j.Bodies += len(m.Body)
-	j.Events = append(j.Events, history.Event{Time: now, ID: m.ID, Received: received, Src: m.Src, Dest: m.Dest, Body: rawjson.Compact(m.Body)})
+	j.Events = append(j.Events, history.Event{
+		Time:     now,
+		ID:       m.ID,
+		Received: received,
+		Src:      m.Src,
+		Dest:     m.Dest,
+		Body:     rawjson.Compact(m.Body),
+	})
 }
 
 // isInit reports whether a body has the type init or init_ok.

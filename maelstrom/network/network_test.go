@@ -147,11 +147,13 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 	send(t, n, 2, "c1", "n1", "echo")
 	send(t, n, 3, "n1", "n2", "gossip")
 	takeAll(n, 4, "n1")
-	if m := n.SendDirect(5, Message{Src: "n1", Dest: "n3", Body: json.RawMessage(`{"type": "init_ok"}`)}); m.ID != 3 {
+	if m := n.SendDirect(5,
+		Message{Src: "n1", Dest: "n3", Body: json.RawMessage(`{"type": "init_ok"}`)}); m.ID != 3 {
 		t.Errorf("SendDirect() assigned the ID %d, want 3", m.ID)
 	}
 	j := n.Journal()
-	want := history.Journal{All: history.Count{Sent: 4, Received: 3}, Clients: history.Count{Sent: 2, Received: 2}, Servers: history.Count{Sent: 2, Received: 1},
+	want := history.Journal{All: history.Count{Sent: 4, Received: 3},
+		Clients: history.Count{Sent: 2, Received: 2}, Servers: history.Count{Sent: 2, Received: 1},
 		Bodies: 2*len(`{"type":"echo"}`) + len(`{"type":"gossip"}`) + 2*len(`{"type": "init_ok"}`)}
 	want.Events = []history.Event{
 		{Time: 2, ID: 1, Src: "c1", Dest: "n1", Body: json.RawMessage(`{"type":"echo"}`)},
@@ -168,7 +170,8 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 		send(t, n, 5, "n1", "n2", body)
 	}
 	if j := n.Journal(); !j.Truncated || len(j.Events) != len(want.Events) || j.All.Sent != want.All.Sent+2 {
-		t.Errorf("after an oversized body: truncated %v, %d events, %d sent; want true, 5 and 6", j.Truncated, len(j.Events), j.All.Sent)
+		t.Errorf("after an oversized body: truncated %v, %d events, %d sent; want true, 5 and 6",
+			j.Truncated, len(j.Events), j.All.Sent)
 	}
 }
 
@@ -243,15 +246,18 @@ func TestStartingNodeReceivesInStages(t *testing.T) {
 		{"listening again", n.Listen, nil, false}, // messages to the previous process are lost
 	} {
 		c.enter("n1")
-		if diff := cmp.Diff(c.wantSenders, takeSenders()); diff != "" || n.Ready("n1") != c.ready || (n.Due(1, "n1") != Never) {
-			t.Errorf("%s: Ready() = %v, Due() = %v; senders mismatch (-want +got):\n%s", c.state, n.Ready("n1"), n.Due(1, "n1"), diff)
+		if diff := cmp.Diff(c.wantSenders, takeSenders()); diff != "" || n.Ready("n1") != c.ready ||
+			(n.Due(1, "n1") != Never) {
+			t.Errorf("%s: Ready() = %v, Due() = %v; senders mismatch (-want +got):\n%s",
+				c.state, n.Ready("n1"), n.Due(1, "n1"), diff)
 		}
 	}
 }
 
 func TestInitMessageAndReply(t *testing.T) {
 	m := Init("c1", "n1", []string{"n1", "n2"})
-	if want := `{"msg_id":1,"node_id":"n1","node_ids":["n1","n2"],"type":"init"}`; string(m.Body) != want || m.Src != "c1" || m.Dest != "n1" {
+	if want := `{"msg_id":1,"node_id":"n1","node_ids":["n1","n2"],"type":"init"}`; string(m.Body) !=
+		want || m.Src != "c1" || m.Dest != "n1" {
 		t.Errorf("Init() = %s from %s to %s, want %s from c1 to n1", m.Body, m.Src, m.Dest, want)
 	}
 	for body, want := range map[string]struct {
@@ -266,7 +272,8 @@ func TestInitMessageAndReply(t *testing.T) {
 		`{"type":"init_ok","in_reply_to":1,"msg_id":9223372036854775808}`: {true, ""},
 	} {
 		isReply, err := CheckInitReply(json.RawMessage(body))
-		if isReply != want.isReply || (err == nil) != (want.errorText == "") || err != nil && !strings.Contains(err.Error(), want.errorText) {
+		if isReply != want.isReply || (err == nil) != (want.errorText == "") ||
+			err != nil && !strings.Contains(err.Error(), want.errorText) {
 			t.Errorf("CheckInitReply(%s) = %v, %v; want %+v", body, isReply, err, want)
 		}
 	}

@@ -35,7 +35,8 @@ func checkSequential(s *seqKV, operations []operation) error {
 			states = append(states, after)
 		}
 		if kept := len(s.versions[spellings[o.key][0]]); kept > maxStates {
-			return fmt.Errorf("operation %d: %d versions of a key are kept, at most %d are needed", i, kept, maxStates)
+			return fmt.Errorf("operation %d: %d versions of a key are kept, at most %d are needed",
+				i, kept, maxStates)
 		}
 	}
 	return nil
@@ -112,8 +113,10 @@ func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 		if regressions[false] != 0 {
 			t.Errorf("after %d writes %d of %d clients went back, want none", c.writes, regressions[false], trials)
 		}
-		if got := regressions[true]; got < c.upstream-tolerance || got > c.upstream+tolerance || c.upstream == 0 && got != 0 {
-			t.Errorf("after %d writes, with the wrap, %d of %d clients went back, want %d±%d", c.writes, got, trials, c.upstream, tolerance)
+		if got := regressions[true]; got < c.upstream-tolerance || got > c.upstream+tolerance ||
+			c.upstream == 0 && got != 0 {
+			t.Errorf("after %d writes, with the wrap, %d of %d clients went back, want %d±%d",
+				c.writes, got, trials, c.upstream, tolerance)
 		}
 	}
 }
@@ -135,7 +138,8 @@ func TestReadsToCatchUp(t *testing.T) {
 			for caughtUp := false; !caughtUp; reads++ {
 				caughtUp = readX(t, s) == n
 				if caughtUp != (s.clients["n1"] == s.newest) {
-					t.Fatalf("read the newest value: %v, but the client is at state %d of %d", caughtUp, s.clients["n1"], s.newest)
+					t.Fatalf("read the newest value: %v, but the client is at state %d of %d",
+						caughtUp, s.clients["n1"], s.newest)
 				}
 			}
 		}

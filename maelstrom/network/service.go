@@ -48,8 +48,12 @@ func ServiceNames() []string { return []string{"lin-kv", "seq-kv", "lww-kv", "li
 
 // These maps list the required members of each request type.
 var (
-	storeRequests = map[string][]string{"read": {"key"}, "write": {"key", "value"}, "cas": {"key", "from", "to"}}
-	tsoRequests   = map[string][]string{"ts": nil}
+	storeRequests = map[string][]string{
+		"read":  {"key"},
+		"write": {"key", "value"},
+		"cas":   {"key", "from", "to"},
+	}
+	tsoRequests = map[string][]string{"ts": nil}
 )
 
 // A server parses and validates requests, and passes them to a service's implementation.
@@ -138,7 +142,8 @@ func (q request) apply(current string) (next string, stored bool, reply json.Raw
 }
 
 func errorBody(code int, format string, args ...any) json.RawMessage {
-	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, rawjson.Marshal(fmt.Sprintf(format, args...)))
+	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`,
+		code, rawjson.Marshal(fmt.Sprintf(format, args...)))
 }
 
 // A linKV is a linearizable store. It has a single copy of the data, in canonical JSON.

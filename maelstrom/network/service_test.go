@@ -150,7 +150,8 @@ func TestInReplyTo(t *testing.T) {
 	for _, c := range []struct{ request, want string }{
 		{`{"type":"ts","msg_id":7}`, `{"type":"ts_ok","ts":0,"in_reply_to":7}`},
 		{`{"type":"ts","msg_id":0}`, `{"type":"ts_ok","ts":0,"in_reply_to":0}`},
-		{`{"type":"ts","msg_id":-9223372036854775809}`, `{"type":"ts_ok","ts":0,"in_reply_to":-9223372036854775809}`},
+		{`{"type":"ts","msg_id":-9223372036854775809}`,
+			`{"type":"ts_ok","ts":0,"in_reply_to":-9223372036854775809}`},
 		{`{"type":"ts","msg_id":"3f0c"}`, `{"type":"ts_ok","ts":0,"in_reply_to":"3f0c"}`},
 		{`{"type":"ts","msg_id":null}`, `{"type":"ts_ok","ts":0}`},
 		{`{"type":"ts"}`, `{"type":"ts_ok","ts":0}`},
@@ -182,7 +183,8 @@ var spellings = [][]string{
 	{`[2,1]`},
 	{`[1.0,2]`, `[1.000,2]`},
 	{`{}`},
-	{`{"a":{"b":1.5,"c":-0.5},"d":[{}]}`, `{ "d": [{}], "a": {"c": -5e-1, "b": 15e-1} }`, `{"a":7,"d":[{}],"\u0061":{"c":-0.5,"b":1.5}}`},
+	{`{"a":{"b":1.5,"c":-0.5},"d":[{}]}`, `{ "d": [{}], "a": {"c": -5e-1, "b": 15e-1} }`,
+		`{"a":7,"d":[{}],"\u0061":{"c":-0.5,"b":1.5}}`},
 }
 
 func TestCanonical(t *testing.T) {
@@ -279,7 +281,8 @@ func TestLinKVIsAMap(t *testing.T) {
 
 func TestServicesShareNothing(t *testing.T) {
 	services := Services(newRand(1), false)
-	if diff := cmp.Diff([]string{"lin-kv", "lin-tso", "lww-kv", "seq-kv"}, slices.Sorted(maps.Keys(services))); diff != "" {
+	if diff := cmp.Diff([]string{"lin-kv", "lin-tso", "lww-kv", "seq-kv"},
+		slices.Sorted(maps.Keys(services))); diff != "" {
 		t.Errorf("Services' names mismatch (-want +got):\n%s", diff)
 	}
 	handle(services["lin-kv"], "n1", write(`1`, `1`))
@@ -300,7 +303,8 @@ func FuzzHandle(f *testing.F) {
 		for _, compat := range []bool{false, true} {
 			for name, s := range Services(newRand(1), compat) {
 				for range 3 {
-					if reply, ok := s.Handle("n1", json.RawMessage(body)); ok && !json.Valid(reply) || !ok && !compat {
+					if reply, ok := s.Handle("n1", json.RawMessage(body)); ok && !json.Valid(reply) ||
+						!ok && !compat {
 						t.Errorf("%s: Handle(%s) = %s, %v; want a valid JSON reply", name, body, reply, ok)
 					}
 				}
@@ -319,7 +323,9 @@ func BenchmarkHandle(b *testing.B) {
 		{"lin-kv/read", func(i int) string { return read(fmt.Sprint(i)) }},
 		{"lin-kv/write", func(i int) string { return write(fmt.Sprint(i), fmt.Sprint(i+1)) }},
 		{"lin-kv/write10kB", func(i int) string { return write(fmt.Sprint(i), big) }},
-		{"lin-kv/writeObject", func(i int) string { return write(fmt.Sprint(i), `{"term":7,"log":[1,2.5,"three"]}`) }},
+		{"lin-kv/writeObject", func(i int) string {
+			return write(fmt.Sprint(i), `{"term":7,"log":[1,2.5,"three"]}`)
+		}},
 		{"seq-kv/read", func(i int) string { return read(fmt.Sprint(i)) }},
 		{"seq-kv/write", func(i int) string { return write(fmt.Sprint(i%10), fmt.Sprint(i)) }},
 		{"lww-kv/read", func(i int) string { return read(fmt.Sprint(i)) }},

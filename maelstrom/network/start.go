@@ -57,7 +57,16 @@ const initID = 1 // the msg_id of init
 
 // Init returns the init message for a node. Each node gets it from a separate client.
 func Init(client, node string, nodes []string) Message {
-	return Message{Src: client, Dest: node, Body: rawjson.Append(nil, map[string]any{"type": "init", "msg_id": initID, "node_id": node, "node_ids": nodes})}
+	return Message{
+		Src:  client,
+		Dest: node,
+		Body: rawjson.Append(nil, map[string]any{
+			"type":     "init",
+			"msg_id":   initID,
+			"node_id":  node,
+			"node_ids": nodes,
+		}),
+	}
 }
 
 // CheckInitReply inspects a message to the client that sent init. It reports whether the message is

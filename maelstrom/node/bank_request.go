@@ -35,7 +35,8 @@ type BankResult struct {
 	Refused  string              `json:"x,omitempty"`
 	Balances map[string][2]int64 `json:"b,omitempty"`
 	Conflict bool                `json:"c,omitempty"` // see isConflict
-	Steps    []byte              `json:"s,omitempty"` // a ledger command to run before the request is repeated
+	// A ledger command to run before the request is repeated.
+	Steps []byte `json:"s,omitempty"`
 }
 
 func translateBank(_ CallID, r Request) (BankRequest, func(BankResult) Body, Body) {

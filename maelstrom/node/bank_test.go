@@ -31,7 +31,8 @@ type testCluster struct {
 }
 
 func newTestCluster(t testing.TB, spec Spec, seed uint64) *testCluster {
-	b := &testCluster{t: t, spec: spec, names: []string{"n0", "n1", "n2"}, programs: map[string]Program{}, replies: map[int]string{},
+	b := &testCluster{t: t, spec: spec, names: []string{"n0", "n1", "n2"},
+		programs: map[string]Program{}, replies: map[int]string{},
 		kv: network.Services(rand.New(rand.NewPCG(seed, 1)), false)["seq-kv"]}
 	for _, name := range b.names {
 		b.start(name)
@@ -43,7 +44,9 @@ func newTestCluster(t testing.TB, spec Spec, seed uint64) *testCluster {
 func (b *testCluster) start(name string) {
 	b.t.Helper()
 	b.incarnation++
-	p, err := b.spec.New(Start{ID: name, Nodes: b.names, Incarnation: b.incarnation, Rand: rand.New(rand.NewPCG(b.incarnation, 1))})
+	p, err := b.spec.New(Start{
+		ID: name, Nodes: b.names, Incarnation: b.incarnation, Rand: rand.New(rand.NewPCG(b.incarnation, 1)),
+	})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -53,7 +56,8 @@ func (b *testCluster) start(name string) {
 // sendRequest passes a client's request to a node, and returns the msg_id that it was given.
 func (b *testCluster) sendRequest(name, request string) int {
 	b.requestCount++
-	b.programs[name].Receive(b.now, "c1", json.RawMessage(strings.Replace(request, "{", fmt.Sprintf(`{"msg_id":%d,`, b.requestCount), 1)))
+	b.programs[name].Receive(b.now, "c1",
+		json.RawMessage(strings.Replace(request, "{", fmt.Sprintf(`{"msg_id":%d,`, b.requestCount), 1)))
 	return b.requestCount
 }
 
@@ -170,31 +174,65 @@ func TestBankRequests(t *testing.T) {
 		lines []string
 		want  []string
 	}{
-		{"open", []string{"n0 " + openAB, "n1 " + openAB, "n2 " + readAll, `n1 {"type":"open","accounts":{"a":11}}`},
+		{"open", []string{
+			"n0 " + openAB, "n1 " + openAB, "n2 " + readAll, `n1 {"type":"open","accounts":{"a":11}}`,
+		},
 			[]string{"ok", "ok", openingBalances, "refused"}},
-		{"transfer", []string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer1, "n2 " + readAll, "n2 " + transfer8, "n1 " + readAll},
+		{"transfer", []string{
+			"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer1, "n2 " + readAll, "n2 " + transfer8,
+			"n1 " + readAll,
+		},
 			[]string{"ok", "ok", "ok", "a:4 b:26", "refused", "a:4 b:26"}},
-		{"a rejection is permanent", []string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer8, "n0 " + transfer2, "n0 " + transfer8, "n2 " + readAll},
+		{"a rejection is permanent", []string{
+			"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer8, "n0 " + transfer2, "n0 " + transfer8,
+			"n2 " + readAll,
+		},
 			[]string{"ok", "ok", "refused", "ok", "refused", openingBalances}},
-		{"concurrent duplicates", []string{"n0 " + openAB, "n0 " + transfer1 + " &", "n1 " + transfer1 + " &", "n2 " + transfer1, "n2 " + readAll},
+		{"concurrent duplicates", []string{
+			"n0 " + openAB, "n0 " + transfer1 + " &", "n1 " + transfer1 + " &", "n2 " + transfer1, "n2 " + readAll,
+		},
 			[]string{"ok", "ok", "ok", "ok", "a:4 b:26"}},
-		{"capture", []string{"n0 " + openAB, "n1 " + hold3, "n2 " + transfer8, "n0 " + readAll, "n2 " + capture4, "n0 " + void5, "n1 " + capture4, "n0 " + readAll},
+		{"capture", []string{
+			"n0 " + openAB, "n1 " + hold3, "n2 " + transfer8, "n0 " + readAll, "n2 " + capture4,
+			"n0 " + void5, "n1 " + capture4, "n0 " + readAll,
+		},
 			[]string{"ok", "ok", "refused", "a:10-8 b:20", "ok", "refused", "ok", "a:2 b:28"}},
-		{"hold and capture together", []string{"n0 " + openAB, "n0 " + hold3 + " &", "n0 " + capture4, "n0 " + readAll}, []string{"ok", "ok", "ok", "a:2 b:28"}},
-		{"void", []string{"n0 " + openAB, "n1 " + hold3, "n2 " + void5, "n0 " + capture4, "n0 " + refund6, "n1 " + readAll},
+		{"hold and capture together", []string{"n0 " + openAB, "n0 " + hold3 + " &", "n0 " + capture4,
+			"n0 " + readAll}, []string{"ok", "ok", "ok", "a:2 b:28"}},
+		{"void", []string{
+			"n0 " + openAB, "n1 " + hold3, "n2 " + void5, "n0 " + capture4, "n0 " + refund6, "n1 " + readAll,
+		},
 			[]string{"ok", "ok", "ok", "refused", "refused", openingBalances}},
-		{"refund", []string{"n0 " + openAB, "n1 " + hold3, "n2 " + capture4, "n0 " + refund6, "n0 " + refund7, "n0 " + refund6, "n1 " + readAll},
+		{"refund", []string{
+			"n0 " + openAB, "n1 " + hold3, "n2 " + capture4, "n0 " + refund6, "n0 " + refund7,
+			"n0 " + refund6, "n1 " + readAll,
+		},
 			[]string{"ok", "ok", "ok", "ok", "refused", "ok", openingBalances}},
-		{"no such hold", []string{"n0 " + openAB, "n0 " + capture4, "n0 " + hold3, "n0 " + capture4, "n0 " + readAll},
+		{"no such hold", []string{
+			"n0 " + openAB, "n0 " + capture4, "n0 " + hold3, "n0 " + capture4, "n0 " + readAll,
+		},
 			[]string{"ok", "refused", "ok", "refused", "a:10-8 b:20"}},
-		{"restart", []string{"n0 " + openAB, "n0 " + transfer1, "n0 " + hold3, "n0 restart", "n0 " + transfer1, "n0 " + readAll, "n1 restart", "n1 " + readAll},
+		{"restart", []string{
+			"n0 " + openAB, "n0 " + transfer1, "n0 " + hold3, "n0 restart", "n0 " + transfer1,
+			"n0 " + readAll, "n1 restart", "n1 " + readAll,
+		},
 			[]string{"ok", "ok", "refused", "ok", "a:4 b:26", "a:4 b:26"}},
-		{"malformed", []string{"n0 " + openAB, `n0 {"type":"transfer","id":"1","from":"a","to":"a","amount":1}`, `n0 {"type":"transfer","id":"1","from":"a","to":"b","amount":0}`,
-			`n0 {"type":"transfer","id":"1","from":"a","to":"b","amount":1.5}`, `n0 {"type":"transfer","from":"a","to":"b","amount":1}`,
-			`n0 {"type":"void","id":"9"}`, `n0 {"type":"open"}`, `n0 {"type":"open","accounts":{"a":-1}}`, `n0 {"type":"open","accounts":{"@x":1}}`,
-			`n0 {"type":"close","id":"1"}`, fmt.Sprintf(`n0 {"type":"void","id":"%065d","hold":"3"}`, 0)},
-			[]string{"ok", "error 12", "error 12", "error 12", "error 12", "error 12", "error 12", "error 12", "error 12", "error 10", "error 12"}},
-		{"unknown account", []string{"n0 " + openAB, `n0 {"type":"transfer","id":"1","from":"a","to":"x","amount":1}`, `n0 {"type":"transfer","id":"2","from":"bank:cash","to":"a","amount":1}`},
+		{"malformed",
+			[]string{"n0 " + openAB, `n0 {"type":"transfer","id":"1","from":"a","to":"a","amount":1}`,
+				`n0 {"type":"transfer","id":"1","from":"a","to":"b","amount":0}`,
+				`n0 {"type":"transfer","id":"1","from":"a","to":"b","amount":1.5}`,
+				`n0 {"type":"transfer","from":"a","to":"b","amount":1}`,
+				`n0 {"type":"void","id":"9"}`, `n0 {"type":"open"}`,
+				`n0 {"type":"open","accounts":{"a":-1}}`, `n0 {"type":"open","accounts":{"@x":1}}`,
+				`n0 {"type":"close","id":"1"}`, fmt.Sprintf(`n0 {"type":"void","id":"%065d","hold":"3"}`, 0)},
+			[]string{
+				"ok", "error 12", "error 12", "error 12", "error 12", "error 12", "error 12",
+				"error 12", "error 12", "error 10", "error 12",
+			}},
+		{"unknown account", []string{
+			"n0 " + openAB, `n0 {"type":"transfer","id":"1","from":"a","to":"x","amount":1}`,
+			`n0 {"type":"transfer","id":"2","from":"bank:cash","to":"a","amount":1}`,
+		},
 			[]string{"ok", "refused", "error 12"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -16,24 +16,33 @@ import (
 
 var (
 	genOrigin = rapid.Custom(func(t *rapid.T) gossip.Origin {
-		return gossip.Origin{Node: rapid.StringMatching(`[A-Za-z0-9_.-]{1,64}`).Draw(t, "node"), Incarnation: rapid.Uint64().Draw(t, "incarnation")}
+		return gossip.Origin{
+			Node:        rapid.StringMatching(`[A-Za-z0-9_.-]{1,64}`).Draw(t, "node"),
+			Incarnation: rapid.Uint64().Draw(t, "incarnation"),
+		}
 	})
 	genVector = rapid.Custom(func(t *rapid.T) gossip.Vector {
 		return gossip.Vector(rapid.MapOfN(genOrigin, rapid.Uint64Range(1, 1<<63-1), 0, 5).Draw(t, "vector"))
 	})
 	genValue = rapid.Custom(func(t *rapid.T) any {
-		return rapid.OneOf(rapid.Just[any](nil), rapid.Int().AsAny(), rapid.Float64().AsAny(), rapid.String().AsAny(),
-			rapid.SliceOf(rapid.String()).AsAny(), rapid.MapOf(rapid.String(), rapid.Bool()).AsAny()).Draw(t, "value")
+		return rapid.OneOf(rapid.Just[any](nil), rapid.Int().AsAny(), rapid.Float64().AsAny(),
+			rapid.String().AsAny(),
+			rapid.SliceOf(rapid.String()).AsAny(),
+			rapid.MapOf(rapid.String(), rapid.Bool()).AsAny()).Draw(t, "value")
 	})
 	genEntry = rapid.Custom(func(t *rapid.T) gossip.Entry {
-		e := gossip.Entry{Origin: genOrigin.Draw(t, "origin"), Seq: rapid.Uint64Range(1, 1<<63-1).Draw(t, "seq"), Deps: genVector.Draw(t, "deps")}
+		e := gossip.Entry{
+			Origin: genOrigin.Draw(t, "origin"), Seq: rapid.Uint64Range(1, 1<<63-1).Draw(t, "seq"),
+			Deps: genVector.Draw(t, "deps"),
+		}
 		delete(e.Deps, e.Origin)
 		e.Data, _ = json.Marshal(genValue.Draw(t, "data"))
 		return e
 	})
 	genMessage = rapid.Custom(func(t *rapid.T) gossip.Message {
 		flag := func(name string) bool { return rapid.Bool().Draw(t, name) }
-		m := gossip.Message{Sender: rapid.Uint64().Draw(t, "sender"), Heard: rapid.Uint64().Draw(t, "heard"), Ask: flag("ask"),
+		m := gossip.Message{Sender: rapid.Uint64().Draw(t, "sender"),
+			Heard: rapid.Uint64().Draw(t, "heard"), Ask: flag("ask"),
 			Answer: flag("answer"), Relay: flag("relay"), Hub: flag("hub"), HasHash: flag("hash")}
 		if m.HasHash {
 			m.Hash = rapid.Uint64().Draw(t, "hash")
@@ -60,8 +69,12 @@ func TestGossipRoundTrip(t *testing.T) {
 }
 
 func TestGossipIsReadable(t *testing.T) {
-	m := gossip.Message{Sender: 35, Ask: true, Vector: gossip.Vector{{Node: "n0", Incarnation: 36}: 5}, Entries: []gossip.Entry{
-		{Origin: gossip.Origin{Node: "n0", Incarnation: 36}, Seq: 5, Deps: gossip.Vector{{Node: "n1", Incarnation: 1}: 2}, Data: []byte("17")}}}
+	m := gossip.Message{Sender: 35, Ask: true, Vector: gossip.Vector{{Node: "n0", Incarnation: 36}: 5},
+		Entries: []gossip.Entry{
+			{
+				Origin: gossip.Origin{Node: "n0", Incarnation: 36}, Seq: 5,
+				Deps: gossip.Vector{{Node: "n1", Incarnation: 1}: 2}, Data: []byte("17"),
+			}}}
 	want := `{"type":"gossip","sender":"z","flags":["ask"],"vector":"n0.10:5","entries":[["n0.10:5","n1.1:2",17]]}`
 	if got := string(rawjson.Marshal(gossipBody{m})); got != want {
 		t.Errorf("gossipBody is %s, want %s", got, want)

@@ -134,7 +134,8 @@ func (m *Kafka) prepareOne(at sharedlog.Position, q KafkaRequest) KafkaPrepared 
 	case "commit_offsets":
 		for _, key := range slices.Sorted(maps.Keys(q.Offsets)) {
 			if committed, ok := m.State.Committed("", key); !ok || committed < q.Offsets[key] {
-				command.Commits = append(command.Commits, queue.Commit{Partition: key, Offset: q.Offsets[key]})
+				command.Commits = append(command.Commits,
+					queue.Commit{Partition: key, Offset: q.Offsets[key]})
 			}
 		}
 		if len(command.Commits) == 0 {
@@ -168,7 +169,8 @@ func (m *Kafka) Apply(b *sharedlog.Batch) []KafkaResult {
 func (m *Kafka) Poll(offsets map[string]int64) map[string][]KafkaMessage {
 	all, bytesLeft := map[string][]KafkaMessage{}, maxKafkaPollBytes
 	for _, key := range slices.Sorted(maps.Keys(offsets)) {
-		found, err := queue.Read(m.Memory, m.State.Find(key, offsets[key], bytesLeft, bytesLeft), offsets[key], bytesLeft)
+		found, err := queue.Read(m.Memory, m.State.Find(key, offsets[key], bytesLeft, bytesLeft),
+			offsets[key], bytesLeft)
 		if err != nil {
 			panic("node: " + err.Error()) // the queue is in memory and is never trimmed
 		}

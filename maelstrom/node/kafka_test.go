@@ -13,11 +13,16 @@ import (
 
 // Every node can serve every log from any offset, and returns the committed offsets.
 func TestKafkaSharesLogsAndCommittedOffsets(t *testing.T) {
-	got := newTestCluster(t, kafkaSpec(), 1).runScript(`n0 {"type":"send","key":"9","msg":17}`, `n1 {"type":"send","key":"9","msg":{"a": [1, "x"]}}`,
-		`n2 {"type":"send","key":"10","msg":null}`, `n2 {"type":"poll","offsets":{"9":0,"10":0,"11":5}}`, `n1 {"type":"poll","offsets":{"9":1,"10":1}}`,
-		`n0 {"type":"poll","offsets":{}}`, `n0 {"type":"list_committed_offsets","keys":["9"]}`, `n0 {"type":"commit_offsets","offsets":{"9":1}}`,
-		`n1 {"type":"commit_offsets","offsets":{"9":0}}`, `n1 restart`, `n1 {"type":"list_committed_offsets","keys":["9","10"]}`, `n1 {"type":"poll","offsets":{"9":0}}`)
-	want := []string{"0", "1", "0", `{"10":[[0,null]],"9":[[0,17],[1,{"a":[1,"x"]}]]}`, `{"9":[[1,{"a":[1,"x"]}]]}`, "{}", "{}", "ok", "ok", `{"9":1}`,
+	got := newTestCluster(t, kafkaSpec(), 1).runScript(`n0 {"type":"send","key":"9","msg":17}`,
+		`n1 {"type":"send","key":"9","msg":{"a": [1, "x"]}}`,
+		`n2 {"type":"send","key":"10","msg":null}`,
+		`n2 {"type":"poll","offsets":{"9":0,"10":0,"11":5}}`, `n1 {"type":"poll","offsets":{"9":1,"10":1}}`,
+		`n0 {"type":"poll","offsets":{}}`, `n0 {"type":"list_committed_offsets","keys":["9"]}`,
+		`n0 {"type":"commit_offsets","offsets":{"9":1}}`,
+		`n1 {"type":"commit_offsets","offsets":{"9":0}}`, `n1 restart`,
+		`n1 {"type":"list_committed_offsets","keys":["9","10"]}`, `n1 {"type":"poll","offsets":{"9":0}}`)
+	want := []string{"0", "1", "0", `{"10":[[0,null]],"9":[[0,17],[1,{"a":[1,"x"]}]]}`,
+		`{"9":[[1,{"a":[1,"x"]}]]}`, "{}", "{}", "ok", "ok", `{"9":1}`,
 		`{"9":[[0,17],[1,{"a":[1,"x"]}]]}`}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("replies mismatch (-want +got):\n%s", diff)
@@ -25,9 +30,12 @@ func TestKafkaSharesLogsAndCommittedOffsets(t *testing.T) {
 }
 
 func TestKafkaRejectsMalformedRequests(t *testing.T) {
-	for request, want := range map[string]string{`{"type":"send","msg":1}`: "error 12", `{"type":"send","key":"9"}`: "error 12",
-		`{"type":"send","key":9,"msg":1}`: "error 12", `{"type":"poll","key":""}`: "error 12", `{"type":"poll","offsets":{"9":-1}}`: "error 12",
-		`{"type":"commit_offsets","offsets":[1]}`: "error 12", `{"type":"list_committed_offsets","key":""}`: "error 12", `{"type":"subscribe","key":""}`: "error 10"} {
+	for request, want := range map[string]string{`{"type":"send","msg":1}`: "error 12",
+		`{"type":"send","key":"9"}`:       "error 12",
+		`{"type":"send","key":9,"msg":1}`: "error 12", `{"type":"poll","key":""}`: "error 12",
+		`{"type":"poll","offsets":{"9":-1}}`:         "error 12",
+		`{"type":"commit_offsets","offsets":[1]}`:    "error 12",
+		`{"type":"list_committed_offsets","key":""}`: "error 12", `{"type":"subscribe","key":""}`: "error 10"} {
 		if got := newTestCluster(t, kafkaSpec(), 1).runScript("n0 " + request); got[0] != want {
 			t.Errorf("the reply to %s is %q, want %s", request, got, want)
 		}

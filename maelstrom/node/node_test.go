@@ -60,34 +60,42 @@ func sendRequest(p Program, data string) (out Output, sent []string) {
 
 func TestImmediateReplies(t *testing.T) {
 	for _, c := range []struct{ program, data, want string }{
-		{"echo", `{"type":"echo","msg_id":1,"echo":{"a":[1]}}`, `c1 {"echo":{"a":[1]},"in_reply_to":1,"type":"echo_ok"}`},
+		{"echo", `{"type":"echo","msg_id":1,"echo":{"a":[1]}}`,
+			`c1 {"echo":{"a":[1]},"in_reply_to":1,"type":"echo_ok"}`},
 		{"echo", `{"type":"echo","msg_id":1,"echo":null}`, `c1 {"echo":null,"in_reply_to":1,"type":"echo_ok"}`},
 		{"echo", `{"type":"echo","msg_id":1}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the echo request lacks the field \"echo\"","type":"error"}`},
-		{"echo", `{"type":"add","msg_id":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"add\" is not supported","type":"error"}`},
+		{"echo", `{"type":"add","msg_id":1}`,
+			`c1 {"code":10,"in_reply_to":1,"text":"message type \"add\" is not supported","type":"error"}`},
 		{"echo", `{"type":"echo","echo":1}`, ``}, // no msg_id, so no reply
 		// A reply gets no reply.
 		{"echo", `{"type":"error","msg_id":3,"in_reply_to":1,"code":10,"text":""}`, ``},
 		{"echo", `[]`, ``},
-		{"unique-ids", `{"type":"generate","msg_id":1}`, `c1 {"id":"n0.10.1","in_reply_to":1,"type":"generate_ok"}`},
-		{"unique-ids", `{"type":"echo","msg_id":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"echo\" is not supported","type":"error"}`},
+		{"unique-ids", `{"type":"generate","msg_id":1}`,
+			`c1 {"id":"n0.10.1","in_reply_to":1,"type":"generate_ok"}`},
+		{"unique-ids", `{"type":"echo","msg_id":1}`,
+			`c1 {"code":10,"in_reply_to":1,"text":"message type \"echo\" is not supported","type":"error"}`},
 		{"broadcast", `{"type":"read","msg_id":1}`, `c1 {"in_reply_to":1,"messages":[],"type":"read_ok"}`},
-		{"broadcast", `{"type":"broadcast","msg_id":1,"message":{"b": null}}`, `c1 {"in_reply_to":1,"type":"broadcast_ok"}`},
+		{"broadcast", `{"type":"broadcast","msg_id":1,"message":{"b": null}}`,
+			`c1 {"in_reply_to":1,"type":"broadcast_ok"}`},
 		{"broadcast", `{"type":"broadcast","msg_id":1}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the broadcast request lacks the field \"message\"","type":"error"}`},
 		{"broadcast", `{"type":"topology","msg_id":1,"topology":{}}`, `c1 {"in_reply_to":1,"type":"topology_ok"}`},
 		{"broadcast", `{"type":"topology","msg_id":1}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the topology request lacks the field \"topology\"","type":"error"}`},
-		{"broadcast", `{"type":"add","msg_id":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"add\" is not supported","type":"error"}`},
+		{"broadcast", `{"type":"add","msg_id":1}`,
+			`c1 {"code":10,"in_reply_to":1,"text":"message type \"add\" is not supported","type":"error"}`},
 		{"broadcast", `{"type":"gossip","msg_id":1}`, ``},
 		{"g-set", `{"type":"add","msg_id":1}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the add request lacks the field \"element\"","type":"error"}`},
-		{"g-set", `{"type":"broadcast","msg_id":1,"message":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"broadcast\" is not supported","type":"error"}`},
+		{"g-set", `{"type":"broadcast","msg_id":1,"message":1}`,
+			`c1 {"code":10,"in_reply_to":1,"text":"message type \"broadcast\" is not supported","type":"error"}`},
 		{"g-counter", `{"type":"add","msg_id":1}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the add request needs a 64-bit integer as \"delta\"","type":"error"}`},
 		{"pn-counter", `{"type":"add","msg_id":1,"delta":1.5}`,
 			`c1 {"code":12,"in_reply_to":1,"text":"the add request needs a 64-bit integer as \"delta\"","type":"error"}`},
-		{"g-counter", `{"type":"echo","msg_id":1}`, `c1 {"code":10,"in_reply_to":1,"text":"message type \"echo\" is not supported","type":"error"}`},
+		{"g-counter", `{"type":"echo","msg_id":1}`,
+			`c1 {"code":10,"in_reply_to":1,"text":"message type \"echo\" is not supported","type":"error"}`},
 		{"g-counter", `{"type":"forward_ok","in_reply_to":1,"results":[]}`, ``}, // a reply to no request
 		{"g-counter", `{"type":"forward","requests":[{"r":true}]}`, ``},         // no msg_id, so no reply
 	} {
@@ -109,7 +117,8 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 	}{
 		{"echo", []string{"--loud"}, `unknown argument "--loud"; this program has no arguments`},
 		{"broadcast", []string{"--profil", "fast"}, `unknown argument "--profil"`},
-		{"broadcast", []string{"--profile", "slow"}, `invalid value "slow" for --profile: use one of auto, topology`},
+		{"broadcast", []string{"--profile", "slow"},
+			`invalid value "slow" for --profile: use one of auto, topology`},
 		{"broadcast", []string{"--profile"}, `invalid value "" for --profile`},
 		{"broadcast", []string{"--delay=soon"}, `"soon" for --delay`},
 		{"broadcast", []string{"--delay=-1s"}, `"-1s" for --delay`},
@@ -121,7 +130,8 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		{"txn-rw-register", []string{"--profile"}, `invalid value "" for --profile`},
 		{"txn-rw-register", []string{"--profile=lax"}, "use one of strict, available"},
 		{"txn-rw-register", []string{"--profile", "available", "--store", "lin-kv"}, `unknown argument "--store"`},
-		{"txn-rw-register", []string{"--delay", "1ms", "--profile", "strict", "--stale"}, `unknown argument "--stale"`},
+		{"txn-rw-register", []string{"--delay", "1ms", "--profile", "strict", "--stale"},
+			`unknown argument "--stale"`},
 		{"g-counter", []string{"--store", "lww-kv"}, `"lww-kv" for --store`},
 		{"g-counter", []string{"--staleness=old"}, `"old" for --staleness`},
 		{"g-counter", []string{"--trim", "0"}, `"0" for --trim: use a number from 1`},
@@ -138,10 +148,12 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		t.Errorf("parseProfile() = %+v, %v; want a delay of 100ms and the tree topology", p, err)
 	}
 	spec, _ := Find("broadcast")
-	if _, err := spec.New(Start{ID: "n0", Nodes: []string{"n 1"}}); err == nil || !strings.Contains(err.Error(), `"n 1"`) {
+	if _, err := spec.New(Start{ID: "n0", Nodes: []string{"n 1"}}); err == nil ||
+		!strings.Contains(err.Error(), `"n 1"`) {
 		t.Errorf("New() with a node named \"n 1\" = %v, want an error with that name", err)
 	}
-	if _, err := spec.New(Start{ID: "n0", Disk: [][]byte{{1}}}); err == nil || !strings.Contains(err.Error(), "record 0") {
+	if _, err := spec.New(Start{ID: "n0", Disk: [][]byte{{1}}}); err == nil ||
+		!strings.Contains(err.Error(), "record 0") {
 		t.Errorf("New() with a damaged disk = %v, want an error about record 0", err)
 	}
 }
@@ -204,7 +216,9 @@ func TestBroadcastIsQuietAtFirst(t *testing.T) {
 
 // With --profile topology, a value goes to the neighbors from the topology request.
 func TestBroadcastFollowsTopology(t *testing.T) {
-	p := startProgram(t, "broadcast", Start{Nodes: []string{"n0", "n1", "n2", "n3"}, Args: []string{"--profile", "topology"}})
+	p := startProgram(t, "broadcast", Start{
+		Nodes: []string{"n0", "n1", "n2", "n3"}, Args: []string{"--profile", "topology"},
+	})
 	sendRequest(p, `{"type":"topology","msg_id":1,"topology":{"n0":["n2"],"n2":["n0"]}}`)
 	out, _ := sendRequest(p, `{"type":"broadcast","msg_id":2,"message":5}`)
 	var to []string
@@ -224,9 +238,11 @@ func TestBroadcastLinesAreBounded(t *testing.T) {
 	const maxLineBytes = 48 << 10
 	for _, name := range []string{"n", strings.Repeat("n", 63)} {
 		nodes := []string{name + "0", name + "1"}
-		a, b := startProgram(t, "broadcast", Start{Nodes: nodes}), startProgram(t, "broadcast", Start{Nodes: []string{nodes[1], nodes[0]}})
+		a, b := startProgram(t, "broadcast", Start{Nodes: nodes}), startProgram(t, "broadcast",
+			Start{Nodes: []string{nodes[1], nodes[0]}})
 		large := strings.Repeat("<", maxValueBytes/6-1)
-		if _, sent := sendRequest(a, `{"type":"broadcast","msg_id":1,"message":"`+large+`<<"}`); !strings.Contains(sent[0], "the limit is 32768") {
+		if _, sent := sendRequest(a, `{"type":"broadcast","msg_id":1,"message":"`+large+
+			`<<"}`); !strings.Contains(sent[0], "the limit is 32768") {
 			t.Errorf("the reply to an oversized value is %.200s, want an error with the limit", sent)
 		}
 		values := 0

@@ -26,7 +26,8 @@ func TestReplayDetectsDifferences(t *testing.T) {
 	for i := range 50 {
 		now := time.Duration(i) * 300 * time.Millisecond
 		if i%5 == 0 {
-			p.Receive(now, "c1", json.RawMessage(`{"type":"broadcast","message":"<`+strings.Repeat("x", i)+`>","msg_id":1}`))
+			p.Receive(now, "c1",
+				json.RawMessage(`{"type":"broadcast","message":"<`+strings.Repeat("x", i)+`>","msg_id":1}`))
 		}
 		if out := p.Ready(now); len(out.Write) > 0 {
 			p.Persisted(now, len(out.Write))

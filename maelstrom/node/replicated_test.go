@@ -133,7 +133,8 @@ func TestCreateIsRetriedAfterTimeout(t *testing.T) {
 	otherIncarnation := newCounterHarness(t, Start{Incarnation: 37})
 	otherIncarnation.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
 	otherIncarnation.advance(counterDelay)
-	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, otherIncarnation.expectMessage("seq-kv", "cas")["msg_id"])
+	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`,
+		otherIncarnation.expectMessage("seq-kv", "cas")["msg_id"])
 	b.receive("seq-kv", `{"type":"error","code":13,"text":"","in_reply_to":%d}`, second["msg_id"])
 	b.expectNoMessage()
 	b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, first["msg_id"])
@@ -152,7 +153,8 @@ func TestTakenSlotIsReadAndApplied(t *testing.T) {
 		cas := b.expectMessage("seq-kv", "cas")
 		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, cas["msg_id"])
 		read := b.expectMessage("seq-kv", "read")
-		b.receive("seq-kv", `{"type":"error","code":20,"text":"","in_reply_to":%d}`, read["msg_id"]) // a stale read proves nothing
+		// A stale read proves nothing.
+		b.receive("seq-kv", `{"type":"error","code":20,"text":"","in_reply_to":%d}`, read["msg_id"])
 		again := b.expectMessage("seq-kv", "cas")
 		if again["to"] != cas["to"] || again["key"] != cas["key"] {
 			t.Errorf("after a stale read, the node sent %v, want the same cas as before", again)
@@ -199,8 +201,11 @@ func TestDamagedSlotStopsLog(t *testing.T) {
 		b := newCounterHarness(t, Start{})
 		b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
 		b.advance(counterDelay)
-		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, b.expectMessage("seq-kv", "cas")["msg_id"])
-		b.p.Receive(b.now, "seq-kv", json.RawMessage(fmt.Sprint(`{"type":"read_ok","value":`, value, `,"in_reply_to":`, b.expectMessage("seq-kv", "read")["msg_id"], `}`)))
+		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`,
+			b.expectMessage("seq-kv", "cas")["msg_id"])
+		b.p.Receive(b.now, "seq-kv",
+			json.RawMessage(fmt.Sprint(`{"type":"read_ok","value":`, value, `,"in_reply_to":`,
+				b.expectMessage("seq-kv", "read")["msg_id"], `}`)))
 		b.collectOutput()
 		if reply := b.expectMessage("c1", "error"); reply["code"] != CodeCrash {
 			t.Errorf("slot value %s: the add got %v, want the indefinite CodeCrash", value, reply)
@@ -238,7 +243,9 @@ func TestAddsAreForwardedToFirstNode(t *testing.T) {
 	b.receive("c3", `{"type":"add","msg_id":2,"delta":4}`)
 	b.advance(forwardTimeout + contentionFactor*counterDelay)
 	cas := b.expectMessage("seq-kv", "cas")
-	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":6,"v":15},{"s":6,"v":15}]}`, second["msg_id"]) // too late
+	// Too late.
+	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":6,"v":15},{"s":6,"v":15}]}`,
+		second["msg_id"])
 	if slices.Contains(b.receivers, "c2") {
 		t.Error("a late forward_ok caused a reply to c2, want it to be ignored")
 	}
@@ -265,7 +272,9 @@ func TestForwardedRequestsAreCommittedOnce(t *testing.T) {
 		b.receive("seq-kv", `{"type":"cas_ok","in_reply_to":%d}`, b.expectMessage("seq-kv", "cas")["msg_id"])
 		reply := b.expectMessage("n1", "forward_ok")
 		text, _ := json.Marshal(reply["results"])
-		want := map[int]string{50: `[{"s":1,"v":7},{"s":1,"v":7},{"s":0,"v":0}]`, 51: `[{"s":2,"v":7},{"s":2,"v":7},{"s":1,"v":7}]`}[id]
+		want := map[int]string{
+			50: `[{"s":1,"v":7},{"s":1,"v":7},{"s":0,"v":0}]`, 51: `[{"s":2,"v":7},{"s":2,"v":7},{"s":1,"v":7}]`,
+		}[id]
 		if reply["in_reply_to"] != int64(id) || string(text) != want {
 			t.Errorf("forward %d got the results %s, want %s", id, text, want)
 		}
@@ -319,11 +328,14 @@ func TestCounterRejectsOverflowAndIgnoresDuplicates(t *testing.T) {
 		ok            bool
 		sum           int64
 	}{
-		{"a", 1, 5, true, 5}, {"a", 1, 5, true, 5}, {"a", 2, -7, true, -2}, {"a", 1, 5, true, -2}, {"b", 1, 1, true, -1},
-		{"b", 2, math.MinInt64, false, -1}, {"b", 2, math.MaxInt64, true, math.MaxInt64 - 1}, {"a", 3, 2, false, math.MaxInt64 - 1},
+		{"a", 1, 5, true, 5}, {"a", 1, 5, true, 5}, {"a", 2, -7, true, -2}, {"a", 1, 5, true, -2},
+		{"b", 1, 1, true, -1},
+		{"b", 2, math.MinInt64, false, -1}, {"b", 2, math.MaxInt64, true, math.MaxInt64 - 1},
+		{"a", 3, 2, false, math.MaxInt64 - 1},
 		{"a", 3, 1, true, math.MaxInt64}, {"a", 4, 0, true, math.MaxInt64},
 	} {
-		if ok := m.add(CounterRequest{Client: c.client, Number: c.number, Delta: c.delta}); ok != c.ok || m.sum != c.sum {
+		if ok := m.add(CounterRequest{Client: c.client, Number: c.number,
+			Delta: c.delta}); ok != c.ok || m.sum != c.sum {
 			t.Errorf("case %d: add() = %v with the sum %d, want %v and %d", i, ok, m.sum, c.ok, c.sum)
 		}
 	}

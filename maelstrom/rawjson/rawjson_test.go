@@ -17,13 +17,16 @@ import (
 var genValue = rapid.Custom(func(t *rapid.T) any {
 	text := rapid.OneOf(rapid.StringMatching(`[a-z0-9_ -]*`), rapid.String())
 	raw := rapid.Custom(func(t *rapid.T) json.RawMessage {
-		b, _ := json.Marshal(map[string]any{text.Draw(t, "name"): text.Draw(t, "text"), "n": rapid.Float64Range(-9, 9).Draw(t, "n")})
+		b, _ := json.Marshal(map[string]any{
+			text.Draw(t, "name"): text.Draw(t, "text"), "n": rapid.Float64Range(-9, 9).Draw(t, "n"),
+		})
 		if rapid.Bool().Draw(t, "blanks") {
 			b, _ = json.MarshalIndent(json.RawMessage(b), " ", "\t")
 		}
 		return b
 	})
-	inner := rapid.OneOf(rapid.Just[any](nil), rapid.Just[any](json.RawMessage(nil)), rapid.Int().AsAny(), rapid.Int64().AsAny(), rapid.Uint8().AsAny(),
+	inner := rapid.OneOf(rapid.Just[any](nil), rapid.Just[any](json.RawMessage(nil)),
+		rapid.Int().AsAny(), rapid.Int64().AsAny(), rapid.Uint8().AsAny(),
 		text.AsAny(), rapid.Bool().AsAny(), raw.AsAny(),
 		rapid.SliceOfN(raw, 0, 3).AsAny(), rapid.SliceOfN(text, 0, 3).AsAny(),
 		rapid.SliceOf(rapid.IntRange(-9, 999)).AsAny())
@@ -62,7 +65,8 @@ func TestReadersMatchUnmarshal(t *testing.T) {
 		for m := range Members(text) {
 			got[string(m.Name)] = m.Value
 			if atOffset := text[m.At : m.At+len(m.Value)]; string(atOffset) != string(m.Value) {
-				t.Errorf("Members(%s): offset %d of member %s has %s, want %s", text, m.At, m.Name, atOffset, m.Value)
+				t.Errorf("Members(%s): offset %d of member %s has %s, want %s",
+					text, m.At, m.Name, atOffset, m.Value)
 			}
 		}
 		for name, value := range want {
@@ -77,7 +81,8 @@ func TestReadersMatchUnmarshal(t *testing.T) {
 		}
 		var elements []json.RawMessage
 		json.Unmarshal(text, &elements)
-		if diff := cmp.Diff(strings.Join(toStrings(elements), " "), strings.Join(elementStrings(text), " ")); diff != "" {
+		if diff := cmp.Diff(strings.Join(toStrings(elements), " "),
+			strings.Join(elementStrings(text), " ")); diff != "" {
 			t.Errorf("Elements(%s) mismatch (-want +got):\n%s", text, diff)
 		}
 	})
@@ -98,7 +103,8 @@ func elementStrings(array []byte) (s []string) {
 }
 
 func TestTextAndInteger(t *testing.T) {
-	for _, value := range []string{`"a"`, `""`, `"é\n\u0041"`, "\"\xff\"", "1", "-7", "0", "-0", "9223372036854775807", "9223372036854775808", "-9223372036854775808", "-9223372036854775809",
+	for _, value := range []string{`"a"`, `""`, `"é\n\u0041"`, "\"\xff\"", "1", "-7", "0", "-0",
+		"9223372036854775807", "9223372036854775808", "-9223372036854775808", "-9223372036854775809",
 		"1.5", "1e3", "100000000000000000000", "null", "true", "{}", `["a"]`, "-1.5",
 		"100000000000000000000.5", "-100000000000000000000e3"} {
 		var text string

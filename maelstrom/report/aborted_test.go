@@ -20,7 +20,8 @@ func TestAbortedRunIsListedButCannotBeRead(t *testing.T) {
 	if err := WriteAborted(dir, &history.Run{}, cause); !errors.Is(err, cause) || err.Error() != cause.Error() {
 		t.Errorf("WriteAborted() = %v, want only %v", err, cause)
 	}
-	if runs := buildListing(os.DirFS(store), ".").Runs; len(runs) != 1 || runs[0].Reason != cause.Error() || runs[0].Comparable {
+	if runs := buildListing(os.DirFS(store), ".").Runs; len(runs) != 1 ||
+		runs[0].Reason != cause.Error() || runs[0].Comparable {
 		t.Errorf("listed runs = %+v, want one with the reason that cannot be compared", runs)
 	}
 	if _, _, _, err := Read(dir); err == nil || !strings.Contains(err.Error(), "does not contain a completed run") {

@@ -35,13 +35,16 @@ func (d *diagram) drawArrow(row int, e history.Event) {
 		}
 		x2, y2 = x1+(x2-x1)*0.6, y1+lostArrowDrop
 	}
-	tooltip := fmt.Sprintf("%s → %s, sent %.3f s, %s\n%s", e.Src, e.Dest, e.Time.Seconds(), status, truncate(e.Body, maxTooltipChars))
+	tooltip := fmt.Sprintf("%s → %s, sent %.3f s, %s\n%s",
+		e.Src, e.Dest, e.Time.Seconds(), status, truncate(e.Body, maxTooltipChars))
 	pathData := fmt.Sprintf("M%.1f %.1fL%.1f %.1f", x1, y1, x2, y2)
 	if e.Src == e.Dest {
-		pathData = fmt.Sprintf("M%.1f %.1fC%.1f %.1f %.1f %.1f %.1f %.1f", x1, y1, x1+40, y1, x1+40, y2, x2, y2)
+		pathData = fmt.Sprintf("M%.1f %.1fC%.1f %.1f %.1f %.1f %.1f %.1f",
+			x1, y1, x1+40, y1, x1+40, y2, x2, y2)
 	}
 	fmt.Fprintf(d, `<g class="%s" data-m="%d" data-from="%s" data-to="%s" data-kind="%s" data-sent="%d"`,
-		groupClass, e.ID, escape(d.names[srcColumn]), escape(d.names[destColumn]), escape(truncate(kind, maxLabelChars)), row)
+		groupClass, e.ID, escape(d.names[srcColumn]), escape(d.names[destColumn]),
+		escape(truncate(kind, maxLabelChars)), row)
 	if received {
 		fmt.Fprintf(d, ` data-received="%d"`, receivedRow)
 	}

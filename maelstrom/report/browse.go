@@ -25,7 +25,8 @@ const (
 )
 
 // releasedScripts are the hashes of the scripts in the reports that released versions wrote.
-const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " + // page.js of aa7bca6 and 69627d4
+// page.js of aa7bca6 and 69627d4.
+const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " +
 	"'sha256-EOoxRv7+gzkA1bbf5IZKCSjsY1twbs1x54KlZgHfZbM=' " + // page.js of 99e0cae3
 	"'sha256-wd0oWYoqICzCR6XBJ9XZPM+ay45cAb/P2SCFAMepWIQ=' " + // messages.js of 99e0cae3
 	"'sha256-DerftIZy3d/42N75hIrBbxKDVlzI38rkP3mJcX//Hfs=' " + // messages.js of aa7bca6
@@ -127,7 +128,8 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 			http.NotFound(w, r)
 			return
 		}
-		content = bytes.NewReader(bytes.Replace(text, []byte("<main>\n"), []byte("<main>\n"+allRunsLink+"\n"), 1))
+		content = bytes.NewReader(bytes.Replace(text, []byte("<main>\n"),
+			[]byte("<main>\n"+allRunsLink+"\n"), 1))
 	}
 	if path.Ext(name) == ".html" && !slices.Contains(ownPages, path.Base(name)) {
 		w.Header().Set("Content-Security-Policy", attachmentPolicy)
@@ -181,7 +183,11 @@ func listRuns(store fs.FS, workloads []string) (runs []listedRun) {
 	for _, workload := range workloads {
 		for _, dir := range listDirs(store, workload) {
 			if start, err := time.Parse(runDirLayout, dir); err == nil {
-				runs = append(runs, listedRun{Folder: path.Join(workload, dir), Workload: workload, Started: start})
+				runs = append(runs, listedRun{
+					Folder:   path.Join(workload, dir),
+					Workload: workload,
+					Started:  start,
+				})
 			}
 		}
 	}

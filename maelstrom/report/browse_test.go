@@ -29,10 +29,12 @@ func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 	shown := strings.Join(texts(all), "\n")
 	for _, want := range []string{
 		"5 March 2026, 14:03:05 +09:00", sampleResults.Reasons[0],
-		`<script>alert("line")</script>`, `<script>alert("tail")</script>`, "n2: bad-line, at 3.20 s", "… and 50 more in",
+		`<script>alert("line")</script>`, `<script>alert("tail")</script>`, "n2: bad-line, at 3.20 s",
+		"… and 50 more in",
 		"n1, n2 | n3, n4, n5",
 		"n1 receives nothing from n2; n2 receives nothing from n3; n3 receives nothing from n1", "the end",
-		"stable latency, quantile 0.5", "120 ms", "partition,kill", "maelstrom test --bin 'a b'", "Note: this machine was too slow",
+		"stable latency, quantile 0.5", "120 ms", "partition,kill", "maelstrom test --bin 'a b'",
+		"Note: this machine was too slow",
 	} {
 		if !strings.Contains(shown, want) {
 			t.Errorf("index.html does not show %q", want)
@@ -42,13 +44,17 @@ func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 	for _, e := range selectElements(all, "a", "") {
 		links = append(links, e.attributes["href"])
 	}
-	for _, want := range []string{"timeline.html", "messages.html", "messages.svg", "messages.jsonl", "latency-raw.svg", "rate.svg", "results.edn", "results.json", "history.txt", "history.edn", "history.jsonl"} {
+	for _, want := range []string{
+		"timeline.html", "messages.html", "messages.svg", "messages.jsonl", "latency-raw.svg",
+		"rate.svg", "results.edn", "results.json", "history.txt", "history.edn", "history.jsonl",
+	} {
 		if !slices.Contains(links, want) {
 			t.Errorf("no link to %s in %q", want, links)
 		}
 	}
 	logs := slices.DeleteFunc(links, func(l string) bool { return !strings.HasPrefix(l, "node-logs/") })
-	if want := []string{"node-logs/n1.log", "node-logs/n2.log", "node-logs/n10.log"}; !slices.Equal(slices.Compact(logs), want) {
+	if want := []string{"node-logs/n1.log", "node-logs/n2.log",
+		"node-logs/n10.log"}; !slices.Equal(slices.Compact(logs), want) {
 		t.Errorf("links to logs %q, want %q", logs, want)
 	}
 	for _, img := range selectElements(all, "img", "") {
@@ -59,21 +65,26 @@ func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 }
 
 func TestIndexExplainsEachVerdict(t *testing.T) {
-	simulated := &history.Run{Workload: "echo", Simulated: true, Settings: []history.Setting{{Name: "seed", Value: "42"}}}
+	simulated := &history.Run{
+		Workload: "echo", Simulated: true, Settings: []history.Setting{{Name: "seed", Value: "42"}},
+	}
 	for _, c := range []struct {
 		results check.Results
 		want    []string
 	}{
 		{check.Results{Valid: check.True, Ours: check.True, Upstream: check.True},
 			[]string{"Passed", "simulated, seed 42", "There were no faults"}},
-		{check.Results{Valid: check.Unknown, Ours: check.Unknown, Upstream: check.Unknown, Vacuous: "no operation was ok"},
+		{check.Results{
+			Valid: check.Unknown, Ours: check.Unknown, Upstream: check.Unknown, Vacuous: "no operation was ok",
+		},
 			[]string{"Unknown", "The run tested nothing: no operation was ok"}},
 		{check.Results{Valid: check.False, Ours: check.False, Upstream: check.True},
 			[]string{"Failed", "Upstream Maelstrom's verdict would be valid"}},
 		{check.Results{Valid: check.True, Ours: check.False, Upstream: check.True},
 			[]string{"Passed", "Without --compat it would be invalid."}},
 	} {
-		shown := strings.Join(texts(parseElements(t, "index.html", writeReport(t, simulated, c.results, Options{})["index.html"])), "\n")
+		shown := strings.Join(texts(parseElements(t, "index.html",
+			writeReport(t, simulated, c.results, Options{})["index.html"])), "\n")
 		for _, want := range c.want {
 			if !strings.Contains(shown, want) {
 				t.Errorf("%+v: index.html does not show %q", c.results, want)
@@ -121,7 +132,8 @@ func makeStore(t *testing.T) (store string) {
 		}
 		writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), "<script>alert(1)</script>")
 		writeFixture(t, filepath.Join(dir, "odd.bin"), "<html>")
-		writeFixture(t, filepath.Join(dir, "independent", "3", "linear.html"), "<script>drawn by another program</script>")
+		writeFixture(t, filepath.Join(dir, "independent", "3", "linear.html"),
+			"<script>drawn by another program</script>")
 	}
 	unfinished, err := Create(store, "broadcast", start)
 	if err != nil {
@@ -144,7 +156,8 @@ func TestHandlerListsRunsNewestFirst(t *testing.T) {
 	h := Handler(makeStore(t))
 	w := get(t, h, "/")
 	all := parseElements(t, "list.html", w.Body.String())
-	if got, want := texts(selectElements(all, "td", "verdict")), []string{"Failed", "Unknown", "no verdict", "Passed"}; !slices.Equal(got, want) {
+	if got, want := texts(selectElements(all, "td", "verdict")), []string{"Failed", "Unknown",
+		"no verdict", "Passed"}; !slices.Equal(got, want) {
 		t.Errorf("verdicts %q, want %q: newest first", got, want)
 	}
 	for _, e := range selectElements(all, "a", "") {
@@ -152,10 +165,12 @@ func TestHandlerListsRunsNewestFirst(t *testing.T) {
 			t.Errorf("GET %s, a link in the list, returned %d, want 200", e.attributes["href"], w.Code)
 		}
 	}
-	if got := len(selectElements(parseElements(t, "list.html", get(t, h, "/echo/").Body.String()), "td", "verdict")); got != 3 {
+	if got := len(selectElements(parseElements(t, "list.html", get(t, h, "/echo/").Body.String()),
+		"td", "verdict")); got != 3 {
 		t.Errorf("/echo/ lists %d runs, want 3", got)
 	}
-	if w := get(t, Handler(filepath.Join(t.TempDir(), "none")), "/"); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "no runs or files here yet") {
+	if w := get(t, Handler(filepath.Join(t.TempDir(), "none")), "/"); w.Code != http.StatusOK ||
+		!strings.Contains(w.Body.String(), "no runs or files here yet") {
 		t.Errorf("GET / of a missing store = %d %s, want 200 and an empty list", w.Code, w.Body)
 	}
 }
@@ -182,7 +197,8 @@ func TestHandlerServesFilesWithTypeAndPolicy(t *testing.T) {
 		if got := w.Header().Get("Content-Type"); w.Code != http.StatusOK || got != want {
 			t.Errorf("GET %s: %d, %s, want %s", path, w.Code, got, want)
 		}
-		if w.Header().Get("Content-Security-Policy") != cmp.Or(specialPolicies[path], pagePolicy) || w.Header().Get("X-Content-Type-Options") != "nosniff" {
+		if w.Header().Get("Content-Security-Policy") != cmp.Or(specialPolicies[path], pagePolicy) ||
+			w.Header().Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("GET %s returned the headers %v, want the page's Content-Security-Policy and nosniff", path, w.Header())
 		}
 	}
@@ -205,8 +221,10 @@ func TestHandlerServesFilesWithTypeAndPolicy(t *testing.T) {
 func TestHandlerServesNothingOutsideStore(t *testing.T) {
 	h := Handler(makeStore(t))
 	for _, path := range []string{
-		"/out.txt", "/out/", "/out/secret.txt", "/broadcast/latest/up.txt", "/broadcast/latest/gone.txt", "/none", "/echo/none/",
-		"/../secret.txt", "/echo/../../secret.txt", "/..", "//secret.txt", "/echo//latest/index.html", "/./echo/", `/..\secret.txt`, "/echo\x00",
+		"/out.txt", "/out/", "/out/secret.txt", "/broadcast/latest/up.txt",
+		"/broadcast/latest/gone.txt", "/none", "/echo/none/",
+		"/../secret.txt", "/echo/../../secret.txt", "/..", "//secret.txt", "/echo//latest/index.html",
+		"/./echo/", `/..\secret.txt`, "/echo\x00",
 	} {
 		w := get(t, h, path)
 		if w.Code == http.StatusOK || strings.Contains(w.Body.String(), "secret\n") || w.Body.String() == "secret" {

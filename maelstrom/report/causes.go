@@ -31,7 +31,9 @@ func causeViews(run *history.Run, causes []explain.Cause) (all []causeView) {
 			view.Picture = causeFileName(i)
 			view.MinWidth = causeDiagramWidth(causeEvents(run, c)) * 3 / 4
 		}
-		if c.Message >= 0 && slices.ContainsFunc(drawn, func(e history.Event) bool { return e.ID == c.Message }) {
+		if c.Message >= 0 && slices.ContainsFunc(drawn, func(e history.Event) bool {
+			return e.ID == c.Message
+		}) {
 			view.Link = fmt.Sprintf("messages.html#m%d", c.Message)
 		}
 		all = append(all, view)
@@ -78,7 +80,9 @@ func causeDiagramWidth(events []history.Event) int {
 func drawCause(w *bufio.Writer, run *history.Run, c explain.Cause) error {
 	events := causeEvents(run, c)
 	during := func(f history.Fault) bool {
-		return slices.ContainsFunc(events, func(e history.Event) bool { return f.From <= e.Time && e.Time <= f.To })
+		return slices.ContainsFunc(events, func(e history.Event) bool {
+			return f.From <= e.Time && e.Time <= f.To
+		})
 	}
 	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !during(f) })
 	d := newDiagram(w, events, faults, nil, false)

@@ -20,11 +20,14 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 		testMessage{"n0", "n1", 7, 0, `{"type":"gossip","value":2}`},
 		testMessage{"n0", "n2", 7, 9, `{"type":"gossip","value":2}`},
 		testMessage{"c8", "n1", 10, 11, `{"type":"read"}`},
-	), Ops: slices.Concat(nemesisOps("start-partition", 1, `["isolated",{"n0":["n1"],"n1":["n0"]}]`), nemesisOps("stop-partition", 8, `"network-healed"`),
+	), Ops: slices.Concat(nemesisOps("start-partition", 1, `["isolated",{"n0":["n1"],"n1":["n0"]}]`),
+		nemesisOps("stop-partition", 8, `"network-healed"`),
 		nemesisOps("kill", 20, `["killed",["n2"]]`))}
-	cause := explain.Cause{Text: "n1 lacks 2: it was told of it once, at 0.007 s by n0.", More: "The same happened twice more.", Advice: "Send it again.",
+	cause := explain.Cause{Text: "n1 lacks 2: it was told of it once, at 0.007 s by n0.",
+		More: "The same happened twice more.", Advice: "Send it again.",
 		Events: []int{0, 1, 2, 5, 6}, Message: 1}
-	files := writeReport(t, run, check.Results{Reasons: []string{"n1's final read lacks 2"}}, Options{Why: []explain.Cause{cause}})
+	files := writeReport(t, run, check.Results{Reasons: []string{"n1's final read lacks 2"}},
+		Options{Why: []explain.Cause{cause}})
 
 	picture := parseElements(t, "why-1.svg", files["why-1.svg"])
 	var arrows []string
@@ -36,10 +39,12 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 	if diff := cmp.Diff([]string{"clients n0 broadcast", "n0 n1 gossip", "clients n1 read"}, arrows); diff != "" {
 		t.Errorf("arrows mismatch (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"clients", "n0", "n1"}, texts(selectElements(picture, "text", "name"))); diff != "" {
+	if diff := cmp.Diff([]string{"clients", "n0", "n1"},
+		texts(selectElements(picture, "text", "name"))); diff != "" {
 		t.Errorf("columns mismatch (-want +got):\n%s", diff)
 	}
-	if faults := texts(selectElements(picture, "text", "why")); len(faults) != 1 || !strings.HasPrefix(faults[0], "partition: ") {
+	if faults := texts(selectElements(picture, "text", "why")); len(faults) != 1 ||
+		!strings.HasPrefix(faults[0], "partition: ") {
 		t.Errorf("fault labels = %q, want only the partition", faults)
 	}
 

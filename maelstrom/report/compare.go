@@ -49,7 +49,12 @@ func serveComparison(w http.ResponseWriter, r *http.Request, store fs.FS) {
 			return
 		}
 		renameReleasedFigures(record.Summary.Figures)
-		c.Runs = append(c.Runs, comparedRun{Folder: dir, When: describeStart(&record.Run), Verdict: parseVerdict(record.Summary.Verdict), record: record})
+		c.Runs = append(c.Runs, comparedRun{
+			Folder:  dir,
+			When:    describeStart(&record.Run),
+			Verdict: parseVerdict(record.Summary.Verdict),
+			record:  record,
+		})
 	}
 	first, second := &c.Runs[0], &c.Runs[1]
 	first.Name, second.Name = runNames(compareByName(first.Run.Settings, second.Run.Settings))
@@ -65,8 +70,12 @@ const maxSettingsInName = 3
 // runNames returns short names for two runs, which consist of the settings that both have with
 // different values. The names include the seed only if nothing else differs.
 func runNames(settings []comparedRow) (first, second string) {
-	rows := slices.DeleteFunc(differingRows(settings), func(row comparedRow) bool { return row.First == "" || row.Second == "" })
-	withoutSeed := slices.DeleteFunc(slices.Clone(rows), func(row comparedRow) bool { return row.Name == "seed" })
+	rows := slices.DeleteFunc(differingRows(settings), func(row comparedRow) bool {
+		return row.First == "" || row.Second == ""
+	})
+	withoutSeed := slices.DeleteFunc(slices.Clone(rows), func(row comparedRow) bool {
+		return row.Name == "seed"
+	})
 	if len(withoutSeed) > 0 {
 		rows = withoutSeed
 	}
@@ -115,7 +124,10 @@ func (s storedSummary) FirstReason() string {
 // list.
 func (s storedSummary) operationFigures() (list []history.Setting) {
 	for _, f := range s.Functions {
-		list = append(list, history.Setting{Name: f.Name + ", ok", Value: fmt.Sprintf("%s of %s", units.Grouped(f.OK), units.Grouped(f.Invoked))})
+		list = append(list, history.Setting{
+			Name:  f.Name + ", ok",
+			Value: fmt.Sprintf("%s of %s", units.Grouped(f.OK), units.Grouped(f.Invoked)),
+		})
 		for i, name := range []string{"median", "95th percentile", "maximum"} {
 			if i < len(f.Latencies) {
 				list = append(list, history.Setting{Name: f.Name + ", " + name, Value: f.Latencies[i]})

@@ -170,7 +170,8 @@ func allFigures(run *history.Run, results check.Results) (list figureList) {
 	stable, _ := Propagation(results)
 	for _, p := range stable {
 		ms := stable.Int(fmt.Sprint(p.Key))
-		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms", units.Grouped(ms))
+		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms",
+			units.Grouped(ms))
 	}
 	if n, found := workload.Get("read-count").(int); found { // the counter workloads
 		list.add("reads", "%s", units.Grouped(n))
@@ -203,7 +204,9 @@ var releasedFigures = map[string]string{
 // renameReleasedFigures updates figures that a released version stored, so that a comparison puts
 // the same quantity in one row.
 func renameReleasedFigures(list []history.Setting) {
-	if !slices.ContainsFunc(list, func(s history.Setting) bool { return s.Name == "of them between servers" }) {
+	if !slices.ContainsFunc(list, func(s history.Setting) bool {
+		return s.Name == "of them between servers"
+	}) {
 		return
 	}
 	for i, s := range list {

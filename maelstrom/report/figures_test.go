@@ -17,8 +17,11 @@ func TestMessagesPerOperationHasOneMeaning(t *testing.T) {
 	}
 	renameReleasedFigures(released)
 	want := history.Setting{Name: "messages per operation", Value: "4.00"}
-	for _, list := range [][]history.Setting{Headline(run, check.Results{}), allFigures(run, check.Results{}), released} {
-		if i := slices.IndexFunc(list, func(s history.Setting) bool { return s.Name == want.Name }); i < 0 || list[i] != want {
+	for _, list := range [][]history.Setting{
+		Headline(run, check.Results{}), allFigures(run, check.Results{}), released,
+	} {
+		if i := slices.IndexFunc(list,
+			func(s history.Setting) bool { return s.Name == want.Name }); i < 0 || list[i] != want {
 			t.Errorf("figures = %v, want %v", list, want)
 		}
 	}

@@ -37,8 +37,10 @@ var (
 )
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
-	"seconds": seconds, "count": units.Grouped[int], "linkTimes": linkTimes, "plural": units.Count[int], "printable": printable,
-	"script": script, "style": style, "scriptHash": scriptHash, "extension": path.Ext, "notes": check.Results.Notes,
+	"seconds": seconds, "count": units.Grouped[int], "linkTimes": linkTimes,
+	"plural": units.Count[int], "printable": printable,
+	"script": script, "style": style, "scriptHash": scriptHash, "extension": path.Ext,
+	"notes": check.Results.Notes,
 }).ParseFS(assets, "*.html"))
 
 // timePattern matches "at 3.2 s" or "from 3.2 s". Group 1 is the time with its unit, and group 2 is
@@ -53,7 +55,8 @@ func linkTimes(reason string) template.HTML {
 	for _, match := range timePattern.FindAllStringSubmatchIndex(reason, -1) {
 		start, stop := match[2], match[3]
 		number := reason[match[4]:match[5]]
-		fmt.Fprintf(&b, `%s<a href="messages.html#%s" target="diagram">%s</a>`, escape(reason[end:start]), number, reason[start:stop])
+		fmt.Fprintf(&b, `%s<a href="messages.html#%s" target="diagram">%s</a>`,
+			escape(reason[end:start]), number, reason[start:stop])
 		end = stop
 	}
 	return template.HTML(b.String() + escape(reason[end:]))
@@ -122,7 +125,10 @@ type faultRow struct {
 	Duration    time.Duration
 }
 
-func writeIndex(w *bufio.Writer, dir string, run *history.Run, results check.Results, o Options, plots []file, keys []*keyReport) error {
+func writeIndex(
+	w *bufio.Writer, dir string, run *history.Run, results check.Results, o Options, plots []file,
+	keys []*keyReport,
+) error {
 	logs, err := readNodeLogs(dir)
 	if err != nil {
 		return err
@@ -180,7 +186,9 @@ func writeIndex(w *bufio.Writer, dir string, run *history.Run, results check.Res
 	}
 	faults := run.Faults()
 	for _, f := range faults[:min(len(faults), maxFaults)] {
-		page.Faults = append(page.Faults, faultRow{f, template.CSS(faultColor(f.Name)), describeFault(f, run.Nodes), f.To - f.From})
+		page.Faults = append(page.Faults, faultRow{
+			f, template.CSS(faultColor(f.Name)), describeFault(f, run.Nodes), f.To - f.From,
+		})
 	}
 	page.MoreFaults = len(faults) - len(page.Faults)
 	return pages.ExecuteTemplate(w, "index.html", page)
@@ -211,7 +219,8 @@ func OtherVerdict(run *history.Run, r check.Results) string {
 	case r.Ours == r.Upstream, slices.ContainsFunc(run.Findings, silencesUpstream):
 		return ""
 	case r.Valid != r.Ours:
-		return fmt.Sprintf("This is upstream Maelstrom's verdict. Without --compat it would be %s.", words[r.Ours])
+		return fmt.Sprintf("This is upstream Maelstrom's verdict. Without --compat it would be %s.",
+			words[r.Ours])
 	case slices.ContainsFunc(run.Faults(), func(f history.Fault) bool { return f.Name != "partition" }):
 		return "" // the version of upstream that we compare with has no other fault
 	}

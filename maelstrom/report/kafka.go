@@ -20,7 +20,9 @@ const (
 )
 
 // lineColors are the colors of lines that represent a key or a client.
-var lineColors = []string{"#3B82C4", "#D97706", "#2B8A3E", "#C2410C", "#7048C6", "#0E8A8A", "#C02672", "#7A6A2F"}
+var lineColors = []string{
+	"#3B82C4", "#D97706", "#2B8A3E", "#C2410C", "#7048C6", "#0E8A8A", "#C02672", "#7A6A2F",
+}
 
 // kafkaPlots returns upstream's plots for the kafka workload (jepsen/tests/kafka.clj). Upstream
 // also writes a directory with one image for each line of a lag plot. Here each plot shows only the
@@ -44,7 +46,9 @@ func kafkaPlots(run *history.Run) []file {
 		{"unseen.svg", func(w *bufio.Writer, run *history.Run) error { return drawUnseen(w, run, waits) }},
 		{"realtime-lag-key.svg", lagPlot("key", key)},
 		{"realtime-lag-thread.svg", lagPlot("client", client)},
-		{"realtime-lag-thread-key.svg", lagPlot("client and key", func(l check.Lag) string { return client(l) + ", " + key(l) })},
+		{"realtime-lag-thread-key.svg", lagPlot("client and key", func(l check.Lag) string {
+			return client(l) + ", " + key(l)
+		})},
 	}
 }
 
@@ -67,7 +71,9 @@ func drawUnseen(w *bufio.Writer, run *history.Run, waits []check.Wait) error {
 }
 
 // drawLags plots the maximum lag of each group over time.
-func drawLags(w *bufio.Writer, run *history.Run, title string, lags []check.Lag, group func(check.Lag) string) error {
+func drawLags(
+	w *bufio.Writer, run *history.Run, title string, lags []check.Lag, group func(check.Lag) string,
+) error {
 	p := newPlot(w, run, title, "lag in seconds")
 	byGroup := map[string][]float64{}
 	for _, l := range lags {

@@ -22,17 +22,21 @@ import (
 func okOperation(process int, f string, from, to int, request, response string) []history.Op {
 	return []history.Op{
 		{Time: time.Duration(from) * time.Second, Process: process, F: f, Value: json.RawMessage(request)},
-		{Time: time.Duration(to) * time.Second, Type: history.OK, Process: process, F: f, Value: json.RawMessage(response)}}
+		{
+			Time: time.Duration(to) * time.Second, Type: history.OK, Process: process, F: f,
+			Value: json.RawMessage(response),
+		}}
 }
 
 // kafkaSample returns a run of 10 s. Message 5 of key 9 is acknowledged at 1 s and polled at 4 s.
 // Message 6 is never polled.
 func kafkaSample() *history.Run {
-	return &history.Run{Workload: "kafka", Nodes: []string{"n1"}, Elapsed: 10 * time.Second, Settings: []history.Setting{{Name: "concurrency", Value: "2"}}, Ops: slices.Concat(
-		okOperation(3, "assign", 0, 0, `["9"]`, `["9"]`),
-		okOperation(0, "send", 0, 1, `[["send","9",5]]`, `[["send","9",[0,5]]]`),
-		okOperation(0, "send", 1, 2, `[["send","9",6]]`, `[["send","9",[1,6]]]`),
-		okOperation(3, "poll", 3, 4, `[["poll"]]`, `[["poll",{"9":[[0,5]]}]]`))}
+	return &history.Run{Workload: "kafka", Nodes: []string{"n1"}, Elapsed: 10 * time.Second,
+		Settings: []history.Setting{{Name: "concurrency", Value: "2"}}, Ops: slices.Concat(
+			okOperation(3, "assign", 0, 0, `["9"]`, `["9"]`),
+			okOperation(0, "send", 0, 1, `[["send","9",5]]`, `[["send","9",[0,5]]]`),
+			okOperation(0, "send", 1, 2, `[["send","9",6]]`, `[["send","9",[1,6]]]`),
+			okOperation(3, "poll", 3, 4, `[["poll"]]`, `[["poll",{"9":[[0,5]]}]]`))}
 }
 
 // curvePeaks returns the y-coordinate of each curve's highest point, by the curve's name in the
@@ -42,7 +46,8 @@ func curvePeaks(all []element) map[string]string {
 	highest := map[string]string{}
 	for _, text := range selectElements(all, "text", "") {
 		i := len(highest)
-		if !strings.HasPrefix(text.text, "key ") && !strings.HasPrefix(text.text, "client ") || text.attributes["text-anchor"] != "start" {
+		if !strings.HasPrefix(text.text, "key ") && !strings.HasPrefix(text.text, "client ") ||
+			text.attributes["text-anchor"] != "start" {
 			continue
 		}
 		var top float64 = plotHeight
@@ -78,7 +83,8 @@ func TestKafkaPlots(t *testing.T) {
 // Each key of lin-kv has its own results, history and timeline. A key that failed is listed first.
 func TestEachKeyHasItsOwnFiles(t *testing.T) {
 	run := &history.Run{Workload: "lin-kv", Nodes: []string{"n1"}, Elapsed: 9 * time.Second, Ops: slices.Concat(
-		okOperation(0, "write", 0, 1, `[1,4]`, `[1,4]`), nemesisOps("kill", 1500, `["killed",["n1"]]`), okOperation(1, "read", 2, 3, `[2,null]`, `[2,7]`))}
+		okOperation(0, "write", 0, 1, `[1,4]`, `[1,4]`), nemesisOps("kill", 1500, `["killed",["n1"]]`),
+		okOperation(1, "read", 2, 3, `[2,null]`, `[2,7]`))}
 	key := func(n int, valid bool) edn.Pair {
 		return edn.Pair{Key: edn.Raw(fmt.Sprint(n)), Value: edn.Of("valid?", valid)}
 	}
@@ -102,10 +108,12 @@ func TestEachKeyHasItsOwnFiles(t *testing.T) {
 		t.Errorf("history of key 2: %q, want the nemesis and the read of 7", ops)
 	}
 	timeline := read("independent/1/timeline.html")
-	if !strings.Contains(timeline, "lin-kv, key 1") || !strings.Contains(timeline, "../../index.html") || strings.Contains(timeline, "read") {
+	if !strings.Contains(timeline, "lin-kv, key 1") ||
+		!strings.Contains(timeline, "../../index.html") || strings.Contains(timeline, "read") {
 		t.Errorf("want a timeline of key 1 with its title and a link to the report, and without the read of key 2; got:\n%s", timeline)
 	}
-	if page := read("index.html"); strings.Index(page, "independent/2/timeline.html") > strings.Index(page, "independent/1/timeline.html") {
+	if page := read("index.html"); strings.Index(page,
+		"independent/2/timeline.html") > strings.Index(page, "independent/1/timeline.html") {
 		t.Error("index.html lists the failed key 2 after the valid key 1, want it first")
 	}
 }

@@ -46,7 +46,8 @@ func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 	for _, op := range run.Ops {
 		// A client operation has the value [key, value]. Any other operation belongs to all keys.
 		var keyAndValue []json.RawMessage
-		if json.Unmarshal(op.Value, &keyAndValue) != nil || len(keyAndValue) != 2 || op.Process == history.Nemesis {
+		if json.Unmarshal(op.Value, &keyAndValue) != nil || len(keyAndValue) != 2 ||
+			op.Process == history.Nemesis {
 			for _, k := range keys {
 				k.run.Ops = append(k.run.Ops, op)
 			}

@@ -68,8 +68,11 @@ type row struct {
 
 // newDiagram lays out a diagram of the events and faults. It has a column for each of nodes, and
 // for the other endpoints in the events. partial means that the run had more events.
-func newDiagram(w *bufio.Writer, events []history.Event, faults []history.Fault, nodes []string, partial bool) *diagram {
-	d := &diagram{canvas: canvas{w}, eventCount: len(events), partial: partial, column: map[string]int{}, receivedRow: map[int64]int{},
+func newDiagram(
+	w *bufio.Writer, events []history.Event, faults []history.Fault, nodes []string, partial bool,
+) *diagram {
+	d := &diagram{canvas: canvas{w}, eventCount: len(events), partial: partial,
+		column: map[string]int{}, receivedRow: map[int64]int{},
 		lastReceived: map[string]int64{}, requests: map[request]int64{}, rowsPerTimeLabel: 5}
 	d.rows = buildRows(events, faults, partial)
 	sentAt := map[int64]time.Duration{}
@@ -180,8 +183,9 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 	}
 	d.begin(int(d.width), int(bottom)+footerHeight, title, "diagram.css")
 	for _, class := range []string{"m", "c", "e"} {
-		fmt.Fprintf(w, `<marker id="%s" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">`+
-			`<path d="M0 0L8 4L0 8z"/></marker>`+"\n", class)
+		fmt.Fprintf(w,
+			`<marker id="%s" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">`+
+				`<path d="M0 0L8 4L0 8z"/></marker>`+"\n", class)
 	}
 	w.WriteString(`<g class="rows" data-times="`) // the time of each row, for messages.js
 	for i, r := range d.rows {
@@ -197,7 +201,8 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 		}
 	}
 	for column := range d.names {
-		fmt.Fprintf(w, `<path class="node" d="M%.1f %dL%.1[1]f %.1[3]f"/>`+"\n", d.x(column), messagesTop-15, bottom)
+		fmt.Fprintf(w, `<path class="node" d="M%.1f %dL%.1[1]f %.1[3]f"/>`+"\n", d.x(column),
+			messagesTop-15, bottom)
 	}
 	for i, r := range d.rows {
 		if i%d.rowsPerTimeLabel == 0 {
@@ -213,7 +218,8 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 	}
 	for i := 0; i <= len(d.rows); i += rowsPerHeading {
 		for column, name := range d.names {
-			fmt.Fprintf(w, `<text class="name" x="%.1f" y="%.1f">%s</text>`+"\n", d.x(column), d.y(i)-20, escape(name))
+			fmt.Fprintf(w, `<text class="name" x="%.1f" y="%.1f">%s</text>`+"\n", d.x(column),
+				d.y(i)-20, escape(name))
 		}
 	}
 	w.WriteString(d.labels.String())

@@ -24,7 +24,10 @@ type testMessage struct {
 func newJournal(messages ...testMessage) history.Journal {
 	var journal history.Journal
 	for id, m := range messages {
-		e := history.Event{Time: time.Duration(m.sent) * time.Millisecond, ID: int64(id), Src: m.src, Dest: m.dest, Body: json.RawMessage(m.body)}
+		e := history.Event{
+			Time: time.Duration(m.sent) * time.Millisecond, ID: int64(id), Src: m.src, Dest: m.dest,
+			Body: json.RawMessage(m.body),
+		}
 		journal.Events = append(journal.Events, e)
 		if m.received > 0 {
 			e.Received = true
@@ -37,7 +40,10 @@ func newJournal(messages ...testMessage) history.Journal {
 }
 
 func nemesisOps(f string, ms int, value string) []history.Op {
-	op := history.Op{Time: time.Duration(ms) * time.Millisecond, Type: history.Info, Process: history.Nemesis, F: f, Value: json.RawMessage(value)}
+	op := history.Op{
+		Time: time.Duration(ms) * time.Millisecond, Type: history.Info, Process: history.Nemesis, F: f,
+		Value: json.RawMessage(value),
+	}
 	return []history.Op{op, op}
 }
 
@@ -56,7 +62,8 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 		testMessage{"n2", "n10", 4, 0, `{"type":"gossip","b":[1,2],"a":{"x":1}}`},
 		testMessage{"n10", "lin-kv", 5, 7, `{"type":"read","key":"` + strings.Repeat("k", 60) + `"}`},
 		testMessage{"n2", "n2", 8, 9, `"no object"`},
-	), Ops: slices.Concat(nemesisOps("start-partition", 3, `["isolated",{"n2":["n10"],"n10":["n2"]}]`), nemesisOps("kill", 3, `["killed",["n2"]]`),
+	), Ops: slices.Concat(nemesisOps("start-partition", 3, `["isolated",{"n2":["n10"],"n10":["n2"]}]`),
+		nemesisOps("kill", 3, `["killed",["n2"]]`),
 		nemesisOps("stop-partition", 5, `"network-healed"`))}
 	all := parseElements(t, "messages.svg", render(t, run, drawMessages))
 	for class, want := range map[string]int{"m": 3, "c": 1, "e": 1, "lost": 1} {
@@ -76,10 +83,12 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 	if diff := cmp.Diff(labels, got); diff != "" {
 		t.Errorf("labels mismatch (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"c1", "n2", "n10", "lin-kv"}, texts(selectElements(all, "text", "name"))); diff != "" {
+	if diff := cmp.Diff([]string{"c1", "n2", "n10", "lin-kv"},
+		texts(selectElements(all, "text", "name"))); diff != "" {
 		t.Errorf("columns mismatch (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"partition: n2 | n10", "kill: n2"}, texts(selectElements(all, "text", "why"))); diff != "" {
+	if diff := cmp.Diff([]string{"partition: n2 | n10", "kill: n2"},
+		texts(selectElements(all, "text", "why"))); diff != "" {
 		t.Errorf("faults' labels mismatch (-want +got):\n%s", diff)
 	}
 	// The start of each fault has its own row. The partition starts in the third row, before the
@@ -94,13 +103,16 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 		t.Fatalf("lost arrows = %v, want one", got)
 	}
 	titles := texts(selectElements(all, "title", ""))
-	if !slices.Contains(titles, "n2 → n10, sent 0.004 s, never received\n"+`{"type":"gossip","b":[1,2],"a":{"x":1}}`) {
+	if !slices.Contains(titles,
+		"n2 → n10, sent 0.004 s, never received\n"+`{"type":"gossip","b":[1,2],"a":{"x":1}}`) {
 		t.Errorf("tooltips = %q, want one for the lost message", titles)
 	}
 }
 
 func TestArrowConnectsSendAndReceiveRows(t *testing.T) {
-	run := &history.Run{Journal: newJournal(testMessage{"n1", "n2", 1, 4, "{}"}, testMessage{"n2", "n1", 2, 3, "{}"})}
+	run := &history.Run{
+		Journal: newJournal(testMessage{"n1", "n2", 1, 4, "{}"}, testMessage{"n2", "n1", 2, 3, "{}"}),
+	}
 	all := parseElements(t, "messages.svg", render(t, run, drawMessages))
 	var got []string
 	for _, e := range selectElements(all, "path", "") {
@@ -141,10 +153,15 @@ func TestDiagramLinksMessagesToCauses(t *testing.T) {
 func TestMessagesCut(t *testing.T) {
 	var messages []testMessage
 	for i := range maxDrawnEvents {
-		messages = append(messages, testMessage{"n1", "n2", 10 * i, 10*i + 3, `{"type":"gossip","values":[` + strings.Repeat("1,", 600) + `1]}`})
+		messages = append(messages, testMessage{
+			"n1", "n2", 10 * i, 10*i + 3, `{"type":"gossip","values":[` + strings.Repeat("1,", 600) + `1]}`,
+		})
 	}
 	messages[7].received = 0 // marked as lost, unlike the last message shown, which may still arrive
-	run := &history.Run{Journal: newJournal(messages...), Elapsed: time.Hour, Ops: nemesisOps("kill", 100_000_000, `["killed",["n1"]]`)}
+	run := &history.Run{
+		Journal: newJournal(messages...), Elapsed: time.Hour,
+		Ops: nemesisOps("kill", 100_000_000, `["killed",["n1"]]`),
+	}
 	run.Journal.Truncated = true
 	run.Journal.Events = run.Journal.Events[:maxDrawnEvents]
 	text := render(t, run, drawMessages)
@@ -156,7 +173,8 @@ func TestMessagesCut(t *testing.T) {
 		name, class string
 		want        int
 	}{
-		{"g", "m", maxDrawnEvents/2 + 1}, {"text", "x", 1}, {"rect", "fault", 0}, {"text", "name", 2 * (maxDrawnEvents/rowsPerHeading + 1)},
+		{"g", "m", maxDrawnEvents/2 + 1}, {"text", "x", 1}, {"rect", "fault", 0},
+		{"text", "name", 2 * (maxDrawnEvents/rowsPerHeading + 1)},
 	} {
 		if got := len(selectElements(all, c.name, c.class)); got != c.want {
 			t.Errorf("the diagram has %d elements %s.%s, want %d", got, c.name, c.class, c.want)
@@ -172,11 +190,19 @@ func TestSequentialClientsShareColumn(t *testing.T) {
 	for replyDelay, want := range map[int]string{1: "1200", 1000: "4140"} {
 		var messages []testMessage
 		for i := range 100 {
-			messages = append(messages, testMessage{fmt.Sprint("c", i), "n1", 2 * i, 2*i + 1, `{"type":"read","msg_id":1}`},
-				testMessage{"n1", fmt.Sprint("c", i), 2*i + replyDelay, 2*i + replyDelay, `{"type":"read_ok","in_reply_to":1}`})
+			messages = append(messages, testMessage{
+				fmt.Sprint("c", i), "n1", 2 * i, 2*i + 1, `{"type":"read","msg_id":1}`,
+			},
+				testMessage{
+					"n1", fmt.Sprint("c", i), 2*i + replyDelay, 2*i + replyDelay,
+					`{"type":"read_ok","in_reply_to":1}`,
+				})
 		}
-		text := render(t, &history.Run{Journal: newJournal(append(messages, testMessage{"n1", "seq-kv", 2000, 2000, `{"type":"read"}`})...)}, drawMessages)
-		if got := parseElements(t, "messages.svg", text)[0].attributes["width"]; got != want || !strings.Contains(text, ">seq-kv</text>") {
+		text := render(t,
+			&history.Run{Journal: newJournal(append(messages,
+				testMessage{"n1", "seq-kv", 2000, 2000, `{"type":"read"}`})...)}, drawMessages)
+		if got := parseElements(t, "messages.svg", text)[0].attributes["width"]; got != want ||
+			!strings.Contains(text, ">seq-kv</text>") {
 			t.Errorf("102 endpoints with replies after %d ms: width %s, want %s and a column for seq-kv", replyDelay, got, want)
 		}
 	}

@@ -25,7 +25,8 @@ const (
 // shapes distinguish the kinds of operations in a scatter plot. Each is the SVG path data that
 // follows the move to a point: a dot, a plus, a square, a triangle, a cross and a diamond.
 var shapes = []string{
-	"h0", "m-3 0h6m-3-3v6", "m-2.5-2.5h5v5h-5z", "m-3 2.5h6l-3-5.5z", "m-2.5-2.5l5 5m0-5l-5 5", "m0-3.5l3 3.5l-3 3.5l-3-3.5z",
+	"h0", "m-3 0h6m-3-3v6", "m-2.5-2.5h5v5h-5z", "m-3 2.5h6l-3-5.5z", "m-2.5-2.5l5 5m0-5l-5 5",
+	"m0-3.5l3 3.5l-3 3.5l-3-3.5z",
 }
 
 // dashes are the SVG dash patterns that distinguish lines of the same color.
@@ -83,7 +84,9 @@ func completedSeries(run *history.Run) []series {
 
 // newLatencyPlot returns a plot with a logarithmic y-axis that covers all latencies, and a function
 // that maps a latency to its y-coordinate.
-func newLatencyPlot(w *bufio.Writer, run *history.Run, title string, all []series) (p *plot, y func(time.Duration) float64) {
+func newLatencyPlot(
+	w *bufio.Writer, run *history.Run, title string, all []series,
+) (p *plot, y func(time.Duration) float64) {
 	low, high := time.Duration(math.MaxInt64), minLatency
 	for _, s := range all {
 		for _, pt := range s.points {
@@ -95,7 +98,8 @@ func newLatencyPlot(w *bufio.Writer, run *history.Run, title string, all []serie
 	top := max(math.Ceil(math.Log10(high.Seconds()*1000)), bottom+minDecades)
 	p = newPlot(w, run, title, "latency in ms (logarithmic)")
 	for e := bottom; e <= top; e++ {
-		p.drawGridLine(plotBottom-(e-bottom)/(top-bottom)*(plotBottom-plotTop), fmt.Sprintf("%g", math.Pow(10, e)))
+		p.drawGridLine(plotBottom-(e-bottom)/(top-bottom)*(plotBottom-plotTop),
+			fmt.Sprintf("%g", math.Pow(10, e)))
 	}
 	if len(all) == 0 {
 		p.drawNotice("No operations completed.")
@@ -117,7 +121,8 @@ func drawLatency(w *bufio.Writer, run *history.Run) error {
 	}
 	if drawn < total {
 		p.drawText(plotRight, 20, "end",
-			fmt.Sprintf("showing %s of %s points, including the slowest and fastest", units.Grouped(drawn), units.Grouped(total)))
+			fmt.Sprintf("showing %s of %s points, including the slowest and fastest",
+				units.Grouped(drawn), units.Grouped(total)))
 	}
 	p.finish()
 	return nil
@@ -137,7 +142,8 @@ func (p *plot) drawPoints(s series, y func(time.Duration) float64, maxPoints int
 	}
 	p.WriteString(`"/>` + "\n")
 	p.addLegend(s.name(), func(x, y float64) {
-		fmt.Fprintf(p, `<path class="%s" stroke="%s" d="M%.1f %.1f%s"/>`, class, outcomeColors[s.outcome], x+8, y, shape)
+		fmt.Fprintf(p, `<path class="%s" stroke="%s" d="M%.1f %.1f%s"/>`,
+			class, outcomeColors[s.outcome], x+8, y, shape)
 	})
 	return len(points)
 }
@@ -178,7 +184,8 @@ func drawQuantiles(w *bufio.Writer, run *history.Run) error {
 	for _, q := range plottedQuantiles {
 		var points []string
 		for k, window := range indexes {
-			points = append(points, coordinates(p.x(bucketCenter(window, width, p.duration)), y(quantile(windows[window], q.p))))
+			points = append(points, coordinates(p.x(bucketCenter(window, width, p.duration)),
+				y(quantile(windows[window], q.p))))
 			if k == len(indexes)-1 || indexes[k+1] != window+1 { // no line across windows without operations
 				p.drawCurve(points, q.color, "none")
 				points = nil

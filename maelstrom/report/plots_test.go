@@ -28,7 +28,10 @@ func render(t *testing.T, run *history.Run, drawing func(*bufio.Writer, *history
 
 // operation returns an invocation and its completion. from and to are in milliseconds.
 func operation(process int, f string, from, to int, outcome history.Type) []history.Op {
-	invoked := history.Op{Time: time.Duration(from) * time.Millisecond, Process: process, F: f, Value: json.RawMessage(`"<script>"`), Node: "n1"}
+	invoked := history.Op{
+		Time: time.Duration(from) * time.Millisecond, Process: process, F: f,
+		Value: json.RawMessage(`"<script>"`), Node: "n1",
+	}
 	done := invoked
 	done.Time, done.Type = time.Duration(to)*time.Millisecond, outcome
 	return []history.Op{invoked, done}
@@ -36,9 +39,11 @@ func operation(process int, f string, from, to int, outcome history.Type) []hist
 
 func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 	run := &history.Run{Elapsed: 10 * time.Second, Ops: slices.Concat(
-		operation(0, "read", 0, 10, history.OK), operation(0, "read", 100, 200, history.OK), operation(0, "read", 300, 5300, history.Info),
+		operation(0, "read", 0, 10, history.OK), operation(0, "read", 100, 200, history.OK),
+		operation(0, "read", 300, 5300, history.Info),
 		nemesisOps("kill", 5500, `["killed",["n1"]]`),
-		operation(1, "add", 6000, 6001, history.Fail), operation(1, "add", 7000, 7001, history.OK), []history.Op{{Process: 1, F: "add", Time: 9 * time.Second}},
+		operation(1, "add", 6000, 6001, history.Fail), operation(1, "add", 7000, 7001, history.OK),
+		[]history.Op{{Process: 1, F: "add", Time: 9 * time.Second}},
 		nemesisOps("start", 9000, `["started",["n1"]]`))}
 	all := parseElements(t, "latency-raw.svg", render(t, run, drawLatency))
 	curves := parseElements(t, "latency-quantiles.svg", render(t, run, drawQuantiles))
@@ -47,24 +52,31 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 		marks = append(marks, fmt.Sprint(e.attributes["stroke"], " ", strings.Count(e.attributes["d"], "M")))
 	}
 	slices.Sort(marks)
-	want := []string{"#81BFFC 1", "#81BFFC 1", "#81BFFC 1", "#81BFFC 2", "#FF1E90 1", "#FF1E90 1", "#FFA400 1", "#FFA400 1"}
+	want := []string{
+		"#81BFFC 1", "#81BFFC 1", "#81BFFC 1", "#81BFFC 2", "#FF1E90 1", "#FF1E90 1", "#FFA400 1", "#FFA400 1",
+	}
 	if diff := cmp.Diff(want, marks); diff != "" {
 		t.Errorf("points mismatch (-want +got):\n%s", diff)
 	}
 	if got := len(selectElements(curves, "path", "curve")); got != 3*len(plottedQuantiles) {
 		t.Errorf("%d curves, want %d: two parts of each quantile around the gap without successes, and one in the legend", got, 3*len(plottedQuantiles))
 	}
-	if got := selectElements(curves, "path", "curve")[0].attributes["d"]; !regexp.MustCompile(`^M[\d.]+ [\d.]+h2$`).MatchString(got) {
+	if got := selectElements(curves, "path", "curve")[0].attributes["d"]; !regexp.MustCompile(
+		`^M[\d.]+ [\d.]+h2$`).MatchString(got) {
 		t.Errorf("the curve of a single window is %q, want one point with a short line", got)
 	}
 	words := texts(selectElements(append(all, curves...), "text", ""))
-	for _, want := range []string{"read ok", "read info", "add fail", "add ok", "kill", "ok, quantile 0.95", "1", "10000", "latency in ms (logarithmic)", "time since the start in seconds"} {
+	for _, want := range []string{
+		"read ok", "read info", "add fail", "add ok", "kill", "ok, quantile 0.95", "1", "10000",
+		"latency in ms (logarithmic)", "time since the start in seconds",
+	} {
 		if !slices.Contains(words, want) {
 			t.Errorf("no text %q in %q", want, words)
 		}
 	}
 	band := selectElements(all, "rect", "fault")[0].attributes
-	if band["x"] != "424.8" || band["width"] != "229.6" || band["fill"] != "#E9A4A0" { // 64 + 656 × 0.55, 656 × 0.35
+	// 64 + 656 × 0.55, 656 × 0.35.
+	if band["x"] != "424.8" || band["width"] != "229.6" || band["fill"] != "#E9A4A0" {
 		t.Errorf("the band of the kill is %v, want x 424.8, width 229.6 and fill #E9A4A0", band)
 	}
 }
@@ -76,7 +88,8 @@ func TestPlotsHandleEmptyRunAndZeroLatency(t *testing.T) {
 			t.Error("the plot of an empty run lacks the notice \"No operations completed.\"")
 		}
 	}
-	all := parseElements(t, "zero.svg", render(t, &history.Run{Ops: operation(0, "echo", 0, 0, history.OK)}, drawLatency))
+	all := parseElements(t, "zero.svg",
+		render(t, &history.Run{Ops: operation(0, "echo", 0, 0, history.OK)}, drawLatency))
 	for _, e := range all {
 		if strings.Contains(fmt.Sprint(e.attributes), "Inf") || strings.Contains(fmt.Sprint(e.attributes), "NaN") {
 			t.Errorf("a latency of 0 produced the element %v, want only finite coordinates", e)
@@ -95,7 +108,8 @@ func TestRatePlotCountsOperationsPerSecond(t *testing.T) {
 	points := strings.Split(strings.TrimPrefix(curve, "M"), "L")
 	// Starts at the top of the axis (40), and ends at 0.
 	if len(points) != 40 || points[0] != "72.2 34.0" || points[39] != "711.8 350.0" {
-		t.Errorf("the curve has %d points from %s to %s, want 40 from 72.2 34.0 to 711.8 350.0", len(points), points[0], points[len(points)-1])
+		t.Errorf("the curve has %d points from %s to %s, want 40 from 72.2 34.0 to 711.8 350.0",
+			len(points), points[0], points[len(points)-1])
 	}
 }
 
@@ -106,7 +120,8 @@ func TestDownsampleKeepsOutliers(t *testing.T) {
 	}
 	points[31_234].latency, points[77_777].latency = 1, 1e9
 	got := downsample(points, 3000)
-	if len(got) > 3000 || len(got) < 2000 || !slices.Contains(got, points[31_234]) || !slices.Contains(got, points[77_777]) {
+	if len(got) > 3000 || len(got) < 2000 || !slices.Contains(got, points[31_234]) ||
+		!slices.Contains(got, points[77_777]) {
 		t.Errorf("downsample kept %d points (fastest: %v, slowest: %v), want 2000 to 3000 including both", len(got), slices.Contains(got, points[31_234]), slices.Contains(got, points[77_777]))
 	}
 	if got := downsample(points[:3000], 3000); len(got) != 3000 {
@@ -139,7 +154,8 @@ func writeRootTimeline(w *bufio.Writer, run *history.Run) error { return writeTi
 
 func TestTimelinePositionsOperationsAndFaults(t *testing.T) {
 	run := &history.Run{Workload: "echo <x>", Elapsed: time.Second, Nodes: []string{"n1"}, Ops: slices.Concat(
-		operation(3, "read", 0, 10, history.OK), nemesisOps("pause", 20, `["paused",["n1"]]`), operation(0, "add", 30, 40, history.Fail),
+		operation(3, "read", 0, 10, history.OK), nemesisOps("pause", 20, `["paused",["n1"]]`),
+		operation(0, "add", 30, 40, history.Fail),
 		nemesisOps("resume", 50, `["resumed",["n1"]]`), operation(3, "read", 60, 70, history.Info))}
 	run.Ops[5].Error = history.Error{Name: "abort", Text: `"quoted"`}
 	all := parseElements(t, "timeline.html", render(t, run, writeRootTimeline))
@@ -171,7 +187,8 @@ func TestLongTimelineIsTruncated(t *testing.T) {
 		run.Ops = append(run.Ops, operation(i%3, "echo", i, i+1, history.OK)...)
 	}
 	text := render(t, run, writeRootTimeline)
-	if got := strings.Count(text, `<div class="op `); got != maxTimelineOps || !strings.Contains(text, "first 10,000 operations") {
+	if got := strings.Count(text, `<div class="op `); got != maxTimelineOps ||
+		!strings.Contains(text, "first 10,000 operations") {
 		t.Errorf("%d operations shown, want %d and a notice", got, maxTimelineOps)
 	}
 }

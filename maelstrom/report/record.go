@@ -80,7 +80,14 @@ func readEvents(r io.Reader) (events []history.Event, err error) {
 		if err := dec.Decode(&m); err != nil {
 			return nil, fmt.Errorf("message %d: %w", len(events)+1, err)
 		}
-		events = append(events, history.Event{Time: m.Time, ID: m.ID, Received: m.Type == "recv", Src: m.Src, Dest: m.Dest, Body: m.Body})
+		events = append(events, history.Event{
+			Time:     m.Time,
+			ID:       m.ID,
+			Received: m.Type == "recv",
+			Src:      m.Src,
+			Dest:     m.Dest,
+			Body:     m.Body,
+		})
 	}
 	return events, nil
 }
@@ -91,13 +98,20 @@ func Read(dir string) (*history.Run, check.Options, Options, error) {
 	store := os.DirFS(dir)
 	r, err := readRecord(store, ".")
 	if err == nil {
-		err = readFile(store, "history.jsonl", func(in io.Reader) (err error) { r.Run.Ops, err = history.ReadJSON(in); return err })
+		err = readFile(store, "history.jsonl", func(in io.Reader) (err error) {
+			r.Run.Ops, err = history.ReadJSON(in)
+			return err
+		})
 	}
 	if err == nil {
-		err = readFile(store, "messages.jsonl", func(in io.Reader) (err error) { r.Run.Journal.Events, err = readEvents(in); return err })
+		err = readFile(store, "messages.jsonl", func(in io.Reader) (err error) {
+			r.Run.Journal.Events, err = readEvents(in)
+			return err
+		})
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, check.Options{}, Options{}, fmt.Errorf("report: %s does not contain a completed run: %w", dir, err)
+		return nil, check.Options{}, Options{},
+			fmt.Errorf("report: %s does not contain a completed run: %w", dir, err)
 	} else if err != nil {
 		return nil, check.Options{}, Options{}, fmt.Errorf("report: read the run in %s: %w", dir, err)
 	}
@@ -105,7 +119,9 @@ func Read(dir string) (*history.Run, check.Options, Options, error) {
 }
 
 func readRecord(store fs.FS, dir string) (r record, err error) {
-	err = readFile(store, path.Join(dir, "test.json"), func(in io.Reader) error { return json.NewDecoder(in).Decode(&r) })
+	err = readFile(store, path.Join(dir, "test.json"), func(in io.Reader) error {
+		return json.NewDecoder(in).Decode(&r)
+	})
 	return r, err
 }
 
@@ -138,7 +154,8 @@ func Find(store, selector string) (dir string, err error) {
 		n += len(all)
 	}
 	if n < 0 || n >= len(all) {
-		return "", fmt.Errorf("report: no run %s in %s, which contains %s", selector, store, units.Count(len(all), "run"))
+		return "", fmt.Errorf("report: no run %s in %s, which contains %s",
+			selector, store, units.Count(len(all), "run"))
 	}
 	return filepath.Join(store, all[n].Folder), nil
 }

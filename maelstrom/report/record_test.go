@@ -49,10 +49,11 @@ func TestFailedWriteKeepsOldFile(t *testing.T) {
 		err  error
 		want string
 	}{{"old", nil, "old"}, {"new", full, "old"}, {"new", nil, "new"}} {
-		err := writeFiles(filepath.Dir(name), nil, file{filepath.Base(name), func(w *bufio.Writer, _ *history.Run) error {
-			w.WriteString(c.text)
-			return c.err
-		}})
+		err := writeFiles(filepath.Dir(name), nil,
+			file{filepath.Base(name), func(w *bufio.Writer, _ *history.Run) error {
+				w.WriteString(c.text)
+				return c.err
+			}})
 		got, _ := os.ReadFile(name)
 		if !errors.Is(err, c.err) || string(got) != c.want {
 			t.Errorf("writeFiles(%q, with the error %v) = %v and left %q, want %q", c.text, c.err, err, got, c.want)
@@ -66,9 +67,11 @@ func TestFailedWriteKeepsOldFile(t *testing.T) {
 func TestFind(t *testing.T) {
 	store := makeStore(t)
 	for selector, want := range map[string]string{
-		"-1": "echo/20260305T160305.000+0000", "-2": "echo/20260305T150305.000+0000", "2": "echo/20260305T150305.000+0000", "some/where": "",
+		"-1": "echo/20260305T160305.000+0000", "-2": "echo/20260305T150305.000+0000",
+		"2": "echo/20260305T150305.000+0000", "some/where": "",
 	} {
-		if got, err := Find(store, selector); err != nil || want != "" && got != filepath.Join(store, want) || want == "" && got != selector {
+		if got, err := Find(store, selector); err != nil ||
+			want != "" && got != filepath.Join(store, want) || want == "" && got != selector {
 			t.Errorf("Find(%s) = %s, %v, want %s", selector, got, err, want)
 		}
 	}
@@ -89,14 +92,17 @@ func TestCompareTwoRuns(t *testing.T) {
 		}
 		return all
 	}
-	rows := compareByName(settings("operations", "1,000", "median", "2.0 ms", "slowest", "0.90 s", "lost", "4", "gone", "1"),
+	rows := compareByName(settings("operations", "1,000", "median", "2.0 ms", "slowest", "0.90 s",
+		"lost", "4", "gone", "1"),
 		settings("operations", "1,500", "median", "1.5 ms", "slowest", "900 ms", "lost", "5,000", "new", "x"))
-	want := []comparedRow{{"operations", "1,000", "1,500", "+50 %"}, {"median", "2.0 ms", "1.5 ms", "-25 %"}, {"slowest", "0.90 s", "900 ms", ""},
+	want := []comparedRow{{"operations", "1,000", "1,500", "+50 %"},
+		{"median", "2.0 ms", "1.5 ms", "-25 %"}, {"slowest", "0.90 s", "900 ms", ""},
 		{"lost", "4", "5,000", "× 1,250"}, {"gone", "1", "", ""}, {"new", "", "x", ""}}
 	if diff := cmp.Diff(want, rows); diff != "" {
 		t.Errorf("compare mismatch (-want +got):\n%s", diff)
 	}
-	if got := differingRows(compareByName(settings("a", "1", "b", "1"), settings("a", "1", "b", "2"))); !slices.Equal(got, []comparedRow{{"b", "1", "2", ""}}) {
+	if got := differingRows(compareByName(settings("a", "1", "b", "1"),
+		settings("a", "1", "b", "2"))); !slices.Equal(got, []comparedRow{{"b", "1", "2", ""}}) {
 		t.Errorf("differingRows() = %v, want only b, without a change", got)
 	}
 	for _, c := range []struct {
@@ -104,10 +110,13 @@ func TestCompareTwoRuns(t *testing.T) {
 		want          string
 	}{
 		{settings("nodes", "5: n1 n2 n3 n4 n5", "latency", "10ms, constant", "nemesis", "none", "seed", "1"),
-			settings("nodes", "1: n1", "latency", "100ms, constant", "nemesis", "kill", "nemesis interval", "2s", "seed", "2"),
+			settings("nodes", "1: n1", "latency", "100ms, constant", "nemesis", "kill",
+				"nemesis interval", "2s", "seed", "2"),
 			"5 nodes; latency 10ms; no nemesis | 1 node; latency 100ms; nemesis kill"},
-		{settings("workload", "echo", "topology", "line"), settings("workload", "broadcast", "topology", "line"), "echo | broadcast"},
-		{settings("latency", "10ms, constant"), settings("latency", "10ms, uniform"), "latency 10ms, constant | latency 10ms, uniform"},
+		{settings("workload", "echo", "topology", "line"),
+			settings("workload", "broadcast", "topology", "line"), "echo | broadcast"},
+		{settings("latency", "10ms, constant"), settings("latency", "10ms, uniform"),
+			"latency 10ms, constant | latency 10ms, uniform"},
 		{settings("rate", "5", "seed", "1"), settings("rate", "5", "seed", "2"), "seed 1 | seed 2"},
 		{settings("rate", "5"), settings("rate", "5"), "first run | second run"},
 	} {
@@ -117,10 +126,13 @@ func TestCompareTwoRuns(t *testing.T) {
 	}
 	h := Handler(makeStore(t))
 	const first, second = "run=echo/20260305T140305.000%2B0000", "run=echo/latest"
-	for query, code := range map[string]int{first + "&" + second: http.StatusOK, first: http.StatusBadRequest, first + "&run=echo": http.StatusNotFound,
+	for query, code := range map[string]int{first + "&" + second: http.StatusOK,
+		first: http.StatusBadRequest, first + "&run=echo": http.StatusNotFound,
 		first + "&run=../x": http.StatusNotFound} {
 		w := getQuery(t, h, "/compare", query)
-		if w.Code != code || code == http.StatusOK && !strings.Contains(w.Body.String(), ">Passed</td><td class=\"verdict fail\">Failed</td>") {
+		if w.Code != code ||
+			code == http.StatusOK &&
+				!strings.Contains(w.Body.String(), ">Passed</td><td class=\"verdict fail\">Failed</td>") {
 			t.Errorf("compare?%s: %d, want %d; %s", query, w.Code, code, w.Body)
 		}
 	}
@@ -129,7 +141,8 @@ func TestCompareTwoRuns(t *testing.T) {
 // Each workload has three headline figures. A workload without specific ones gets the general
 // figures.
 func TestHeadline(t *testing.T) {
-	run := &history.Run{Ops: slices.Concat(operation(0, "read", 0, 10, history.OK), operation(0, "read", 20, 50, history.OK), operation(0, "add", 60, 70, history.Fail)),
+	run := &history.Run{Ops: slices.Concat(operation(0, "read", 0, 10, history.OK),
+		operation(0, "read", 20, 50, history.OK), operation(0, "add", 60, 70, history.Fail)),
 		Journal: history.Journal{Servers: history.Count{Sent: 6}}}
 	for _, c := range []struct {
 		workload edn.Map
@@ -155,10 +168,13 @@ func TestHeadline(t *testing.T) {
 
 func TestAttachmentsAppearOnPage(t *testing.T) {
 	results := sampleResults
-	results.Attachments = []check.Attachment{{Name: "elle/G1c.svg", Title: "a cycle", Content: []byte("<svg/>")}, {Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
+	results.Attachments = []check.Attachment{{Name: "elle/G1c.svg", Title: "a cycle",
+		Content: []byte("<svg/>")}, {Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
 		{Name: "more.edn", Content: []byte("{}")}}
 	page := writeReport(t, &history.Run{}, results, Options{})["index.html"]
-	for _, want := range []string{`<img src="elle/G1c.svg" alt="a cycle">`, "a &lt;b&gt;", `<a href="more.edn">`, `<a href="#explained">`} {
+	for _, want := range []string{
+		`<img src="elle/G1c.svg" alt="a cycle">`, "a &lt;b&gt;", `<a href="more.edn">`, `<a href="#explained">`,
+	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("index.html has no %s", want)
 		}
@@ -180,13 +196,15 @@ func TestLinkTimes(t *testing.T) {
 
 func TestLongLogKeepsLastLines(t *testing.T) {
 	dir := t.TempDir()
-	writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), strings.Repeat("first\n", 10)+strings.Repeat(strings.Repeat("x", 70_000)+"\n", 2)+strings.Repeat("last\n", maxLogLines-1))
+	writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), strings.Repeat("first\n", 10)+
+		strings.Repeat(strings.Repeat("x", 70_000)+"\n", 2)+strings.Repeat("last\n", maxLogLines-1))
 	logs, err := readNodeLogs(dir)
 	if err != nil || len(logs) != 1 {
 		t.Fatalf("readNodeLogs() = %v, %v, want one log", logs, err)
 	}
 	log := logs[0]
-	if lines := strings.Split(log.Text, "\n"); log.Lines != maxLogLines || log.More != 11 || len(lines) != log.Lines || len([]rune(lines[0])) != maxLineChars || lines[1] != "last" {
+	if lines := strings.Split(log.Text, "\n"); log.Lines != maxLogLines || log.More != 11 ||
+		len(lines) != log.Lines || len([]rune(lines[0])) != maxLineChars || lines[1] != "last" {
 		t.Errorf("the log has %d lines, omits %d and starts with %.50q; want %d lines, 11 omitted, and a truncated line of x first", log.Lines, log.More, log.Text, maxLogLines)
 	}
 }

@@ -65,7 +65,9 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 		historyJSON,
 		{"history.txt", writeText},
 		{"messages.jsonl", writeEvents},
-		{"test.json", func(w *bufio.Writer, _ *history.Run) error { return writeJSON(w, newRecord(run, results, o)) }},
+		{"test.json", func(w *bufio.Writer, _ *history.Run) error {
+			return writeJSON(w, newRecord(run, results, o))
+		}},
 		{"messages.svg", drawMessages},
 		{"messages.html", writeMessages},
 		timelineFile(""),
@@ -83,7 +85,8 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 	index := file{"index.html", func(w *bufio.Writer, _ *history.Run) error {
 		return writeIndex(w, dir, run, results, o, plots, keys)
 	}}
-	if err := writeFiles(dir, run, slices.Concat(files, plots, causeFiles(o.Why), []file{index})...); err != nil {
+	if err := writeFiles(dir, run,
+		slices.Concat(files, plots, causeFiles(o.Why), []file{index})...); err != nil {
 		return fmt.Errorf("report: write %w", err)
 	}
 	return writeAttachments(dir, results.Attachments)
@@ -95,7 +98,8 @@ func writeAttachments(dir string, attachments []check.Attachment) error {
 			return fmt.Errorf("report: invalid exhibit name %q", e.Name)
 		}
 		name := filepath.Join(dir, e.Name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, e.Content, 0o644)); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755),
+			os.WriteFile(name, e.Content, 0o644)); err != nil {
 			return fmt.Errorf("report: write %s: %w", e.Name, err)
 		}
 	}
@@ -106,10 +110,11 @@ func writeAttachments(dir string, attachments []check.Attachment) error {
 // because a bufio.Writer keeps the first one for Flush.
 func writeFiles(dir string, run *history.Run, files ...file) error {
 	for _, f := range files {
-		err := disk.Write(filepath.Join(dir, f.name), disk.Options{Suffix: ".new", Perm: 0o666}, func(out *os.File) error {
-			w := bufio.NewWriterSize(out, 64<<10)
-			return errors.Join(f.write(w, run), w.Flush())
-		})
+		err := disk.Write(filepath.Join(dir, f.name),
+			disk.Options{Suffix: ".new", Perm: 0o666}, func(out *os.File) error {
+				w := bufio.NewWriterSize(out, 64<<10)
+				return errors.Join(f.write(w, run), w.Flush())
+			})
 		if err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}

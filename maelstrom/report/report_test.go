@@ -119,7 +119,8 @@ func TestWriteProducesSelfContainedFiles(t *testing.T) {
 				t.Errorf("%s has a script that is not ours: %.300q", name, e.text)
 			}
 		}
-		if script != "" && !strings.Contains(html.UnescapeString(files[name]), `content="script-src `+scriptHash(script)) {
+		if script != "" && !strings.Contains(html.UnescapeString(files[name]),
+			`content="script-src `+scriptHash(script)) {
 			t.Errorf("the Content-Security-Policy of %s does not restrict scripts to its own", name)
 		}
 		if strings.Contains(strings.ReplaceAll(files[name], "http://www.w3.org/2000/svg", ""), "://") {
@@ -137,7 +138,8 @@ func TestWriteProducesSelfContainedFiles(t *testing.T) {
 		Valid    bool           `json:"valid?"`
 		Workload map[string]any `json:"workload"`
 	}
-	if err := json.Unmarshal([]byte(files["results.json"]), &results); err != nil || results.Valid || results.Workload["valid?"] != true {
+	if err := json.Unmarshal([]byte(files["results.json"]), &results); err != nil || results.Valid ||
+		results.Workload["valid?"] != true {
 		t.Errorf("results.json: error %v, content %+v; want an invalid run with a valid workload", err, results)
 	}
 	if want := ":stable-latencies {0 0, 0.5 120, 1 470}"; !strings.Contains(files["results.edn"], want) {
@@ -149,7 +151,10 @@ func TestWriteText(t *testing.T) {
 	run := &history.Run{Workload: "broadcast", Ops: []history.Op{
 		{Process: history.Nemesis, Type: history.Info, F: "start-partition"},
 		{Process: 0, F: "read", Value: json.RawMessage("null")},
-		{Process: 0, Type: history.Fail, F: "read", Value: json.RawMessage("null"), Error: history.Error{Name: "abort", Text: "not\nnow"}},
+		{
+			Process: 0, Type: history.Fail, F: "read", Value: json.RawMessage("null"),
+			Error: history.Error{Name: "abort", Text: "not\nnow"},
+		},
 		{Process: 1, Type: history.Info, F: "add", Error: history.Error{Name: "crash", Text: "oh"},
 			Exception: "crash: oh"},
 	}}
@@ -184,7 +189,9 @@ func TestCreateMakesDirectoryAndLinks(t *testing.T) {
 		if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 			t.Errorf("%s is not a directory: %v", dir, err)
 		}
-		links := map[string]string{"latest": c.want, "current": c.want, c.workload + "/latest": filepath.Base(c.want)}
+		links := map[string]string{
+			"latest": c.want, "current": c.want, c.workload + "/latest": filepath.Base(c.want),
+		}
 		for link, want := range links {
 			if got, err := os.Readlink(filepath.Join(store, link)); got != want {
 				t.Errorf("after %s: link %s to %s, %v, want %s", c.want, link, got, err, want)
@@ -224,7 +231,9 @@ func TestDescribeFault(t *testing.T) {
 }
 
 func TestTextFormatting(t *testing.T) {
-	for _, c := range []struct{ in, want string }{{"", ""}, {"abcd", "abcd"}, {"abcde", "abc…"}, {"동네동네", "동네동네"}, {"동네동네동", "동네동…"}} {
+	for _, c := range []struct{ in, want string }{
+		{"", ""}, {"abcd", "abcd"}, {"abcde", "abc…"}, {"동네동네", "동네동네"}, {"동네동네동", "동네동…"},
+	} {
 		if got := truncate(c.in, 4); got != c.want {
 			t.Errorf("truncate(%q, 4) = %q, want %q", c.in, got, c.want)
 		}
@@ -232,7 +241,8 @@ func TestTextFormatting(t *testing.T) {
 			t.Errorf("truncate(long text that starts with %q, 4) = %q, want 4 characters", c.in, got)
 		}
 	}
-	if got := fmt.Sprintln(formatLatency(1500*time.Microsecond), seconds(1500*time.Millisecond)); got != "1.5 ms 1.50 s\n" {
+	if got := fmt.Sprintln(formatLatency(1500*time.Microsecond),
+		seconds(1500*time.Millisecond)); got != "1.5 ms 1.50 s\n" {
 		t.Errorf("formatLatency(1.5ms) and seconds(1.5s) = %q, want 1.5 ms and 1.50 s", got)
 	}
 	if got, want := escape("<a b='\"'>&\x00\x1b"), "&lt;a b=&#39;&#34;&#39;&gt;&amp;\uFFFD\uFFFD"; got != want {

@@ -27,9 +27,13 @@ type sampleBuilder struct {
 const sampleNodes = 5
 
 func sampleRun(seed uint64, ops int) *history.Run {
-	s := sampleBuilder{rng: rand.New(rand.NewPCG(seed, 1)), process: map[int]int{}, busyUntil: map[int]time.Duration{}, run: &history.Run{
-		Workload: "broadcast", Started: time.Date(2026, 3, 5, 14, 3, 5, 0, time.FixedZone("", 9*3600)),
-		Settings: []history.Setting{{Name: "node-count", Value: "5"}, {Name: "rate", Value: "100"}, {Name: "nemesis", Value: "partition,kill"}}}}
+	s := sampleBuilder{rng: rand.New(rand.NewPCG(seed, 1)), process: map[int]int{},
+		busyUntil: map[int]time.Duration{}, run: &history.Run{
+			Workload: "broadcast", Started: time.Date(2026, 3, 5, 14, 3, 5, 0, time.FixedZone("", 9*3600)),
+			Settings: []history.Setting{
+				{Name: "node-count", Value: "5"}, {Name: "rate", Value: "100"},
+				{Name: "nemesis", Value: "partition,kill"},
+			}}}
 	for i := range sampleNodes {
 		s.run.Nodes = append(s.run.Nodes, fmt.Sprint("n", i+1))
 		s.process[i] = i
@@ -38,7 +42,8 @@ func sampleRun(seed uint64, ops int) *history.Run {
 	for i := range ops {
 		s.addOperation(time.Duration(i)*gap, i%sampleNodes)
 	}
-	s.addFault("start-partition", 2*time.Second, `["isolated",{"n1":["n3","n4","n5"],"n2":["n3","n4","n5"],"n3":["n1","n2"],"n4":["n1","n2"],"n5":["n1","n2"]}]`)
+	s.addFault("start-partition", 2*time.Second,
+		`["isolated",{"n1":["n3","n4","n5"],"n2":["n3","n4","n5"],"n3":["n1","n2"],"n4":["n1","n2"],"n5":["n1","n2"]}]`)
 	s.addFault("stop-partition", 7*time.Second, `"network-healed"`)
 	s.addFault("kill", 6*time.Second, `["killed",["n4"]]`)
 	s.addFault("start", 9*time.Second, `["started",["n4"]]`)
@@ -49,7 +54,9 @@ func sampleRun(seed uint64, ops int) *history.Run {
 
 func (s *sampleBuilder) addFault(f string, at time.Duration, value string) {
 	for range 2 {
-		s.run.Ops = append(s.run.Ops, history.Op{Time: at, Type: history.Info, Process: history.Nemesis, F: f, Value: json.RawMessage(value)})
+		s.run.Ops = append(s.run.Ops, history.Op{
+			Time: at, Type: history.Info, Process: history.Nemesis, F: f, Value: json.RawMessage(value),
+		})
 		at += time.Millisecond
 	}
 }
@@ -71,7 +78,8 @@ func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 	if s.rng.IntN(2) == 0 {
 		s.lastValue++
 		f, value = "broadcast", fmt.Sprint(s.lastValue)
-		request, reply = fmt.Sprintf(`{"type":"broadcast","message":%d,"msg_id":7}`, s.lastValue), `{"type":"broadcast_ok","in_reply_to":7}`
+		request, reply = fmt.Sprintf(`{"type":"broadcast","message":%d,"msg_id":7}`,
+			s.lastValue), `{"type":"broadcast_ok","in_reply_to":7}`
 		result = value
 		s.gossip(at+latency/2, worker, value)
 	}
@@ -93,15 +101,21 @@ func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 	if reply != "" {
 		s.send(at+latency*2/3, latency/3, node, client, reply, false)
 	}
-	s.run.Ops = append(s.run.Ops, history.Op{Time: at, Process: process, F: f, Value: json.RawMessage(value), Node: node},
-		history.Op{Time: at + latency, Type: outcome, Process: process, F: f, Value: json.RawMessage(result), Error: err, Node: node})
+	s.run.Ops = append(s.run.Ops, history.Op{
+		Time: at, Process: process, F: f, Value: json.RawMessage(value), Node: node,
+	},
+		history.Op{
+			Time: at + latency, Type: outcome, Process: process, F: f, Value: json.RawMessage(result),
+			Error: err, Node: node,
+		})
 }
 
 func (s *sampleBuilder) gossip(at time.Duration, from int, value string) {
 	for to := range sampleNodes {
 		if to != from {
 			lost := at > 2*time.Second && at < 7*time.Second && (from < 2) != (to < 2)
-			s.send(at, 100*time.Millisecond, s.run.Nodes[from], s.run.Nodes[to], `{"type":"gossip","values":[`+value+`]}`, lost)
+			s.send(at, 100*time.Millisecond, s.run.Nodes[from], s.run.Nodes[to],
+				`{"type":"gossip","values":[`+value+`]}`, lost)
 		}
 	}
 }
@@ -142,13 +156,19 @@ func (s *sampleBuilder) finish() {
 }
 
 var sampleFindings = []history.Finding{
-	{Time: 3200 * time.Millisecond, Node: "n2", Kind: history.BadLine, Text: "n2 printed a line on stdout that is no JSON. Logs belong on stderr.",
-		Line: `<script>alert("line")</script>`, Tail: []string{"starting", `<script>alert("tail")</script>` + "\x00\x1b[31m"}},
+	{Time: 3200 * time.Millisecond, Node: "n2", Kind: history.BadLine,
+		Text: "n2 printed a line on stdout that is no JSON. Logs belong on stderr.",
+		Line: `<script>alert("line")</script>`, Tail: []string{
+			"starting", `<script>alert("tail")</script>` + "\x00\x1b[31m",
+		}},
 	{Time: 6 * time.Second, Node: "n4", Kind: history.LateReply, Text: "n4 answered a client that is gone."},
 }
 
 var sampleResults = check.Results{Valid: check.False, Ours: check.False, Upstream: check.True,
-	Reasons: []string{"n2 printed a line that is no message.", "The value 17, acknowledged by n1 at 3.20 s, is missing in the final read of n3."},
+	Reasons: []string{
+		"n2 printed a line that is no message.",
+		"The value 17, acknowledged by n1 at 3.20 s, is missing in the final read of n3.",
+	},
 	Fields: edn.Of(
 		"availability", edn.Of("valid?", true, "ok-fraction", 0.975),
 		"workload", edn.Of(

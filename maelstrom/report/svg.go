@@ -14,8 +14,12 @@ import (
 
 // The colors of operation outcomes and of faults.
 var (
-	outcomeColors = map[history.Type]string{history.OK: "#81BFFC", history.Info: "#FFA400", history.Fail: "#FF1E90"}
-	faultColors   = map[string]string{
+	outcomeColors = map[history.Type]string{
+		history.OK:   "#81BFFC",
+		history.Info: "#FFA400",
+		history.Fail: "#FF1E90",
+	}
+	faultColors = map[string]string{
 		"partition": "#E9DCA0", "store-partition": "#A9DCC0", "kill": "#E9A4A0", "pause": "#A0B1E9",
 	}
 )
@@ -32,7 +36,8 @@ type canvas struct{ *bufio.Writer }
 
 // begin writes the start of the SVG document, including the embedded style sheet styleFile.
 func (c canvas) begin(width, height int, title, styleFile string) {
-	fmt.Fprintf(c, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
+	fmt.Fprintf(c,
+		`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
 <title>%s</title>
 <style>%s</style>
 <rect class="paper" width="100%%" height="100%%" fill="#fff"/>
@@ -43,7 +48,8 @@ func (c canvas) end() { c.WriteString("</svg>\n") }
 
 // drawBand shades a rectangle in the color of a fault.
 func (c canvas) drawBand(x, y, width, height float64, fault string) {
-	fmt.Fprintf(c, `<rect class="fault" x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" fill-opacity=".4"/>`+"\n",
+	fmt.Fprintf(c,
+		`<rect class="fault" x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" fill-opacity=".4"/>`+"\n",
 		x, y, width, height, faultColor(fault))
 }
 

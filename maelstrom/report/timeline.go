@@ -45,14 +45,17 @@ points to the node that it sends requests to. Hover over an operation for detail
 // timelineFile returns the file timeline.html. rootPath is the relative path from that file to the
 // run's directory.
 func timelineFile(rootPath string) file {
-	return file{"timeline.html", func(w *bufio.Writer, run *history.Run) error { return writeTimeline(w, run, rootPath) }}
+	return file{"timeline.html", func(w *bufio.Writer, run *history.Run) error {
+		return writeTimeline(w, run, rootPath)
+	}}
 }
 
 func writeTimeline(w *bufio.Writer, run *history.Run, rootPath string) error {
 	rows, processes := timelineExtent(run)
 	fmt.Fprintf(w, timelineHead, escape(run.Workload), rootPath, style("timeline.css"))
 	if rows < len(run.Ops) {
-		fmt.Fprintf(w, "<p>The timeline shows only the first %s operations.</p>\n", units.Grouped(maxTimelineOps))
+		fmt.Fprintf(w, "<p>The timeline shows only the first %s operations.</p>\n",
+			units.Grouped(maxTimelineOps))
 	}
 	fmt.Fprintf(w, `<div id="ops" style="width:%dpx;height:%dpx">`+"\n",
 		timelineLeft+processWidth*len(processes), entryTop(rows+1))
@@ -67,7 +70,8 @@ func writeTimeline(w *bufio.Writer, run *history.Run, rootPath string) error {
 	counterpart := history.Completions(run.Ops)
 	for i, op := range run.Ops[:rows] {
 		if i%entriesPerTimeLabel == 0 {
-			fmt.Fprintf(w, `<div class="time" style="top:%dpx">%.3f s</div>`+"\n", entryTop(i), op.Time.Seconds())
+			fmt.Fprintf(w, `<div class="time" style="top:%dpx">%.3f s</div>`+"\n", entryTop(i),
+				op.Time.Seconds())
 		}
 		if op.Process != history.Nemesis && op.Type == history.Invoke {
 			writeOperation(w, run.Ops, i, counterpart[i], rows, column[op.Process])
@@ -121,14 +125,16 @@ func writeOperation(w *bufio.Writer, ops []history.Op, invocation, completion, r
 	if invoked.Node != "" {
 		tooltip += " on " + invoked.Node
 	}
-	tooltip += fmt.Sprintf("\ninvoked %.6f s: %s", invoked.Time.Seconds(), valueText(invoked, maxTooltipChars))
+	tooltip += fmt.Sprintf("\ninvoked %.6f s: %s",
+		invoked.Time.Seconds(), valueText(invoked, maxTooltipChars))
 	if completion < 0 {
 		tooltip += "\nnever completed"
 	} else {
 		done = &ops[completion]
 		outcome = done.Type
 		tooltip += fmt.Sprintf("\n%s %.6f s, after %s: %s",
-			outcome, done.Time.Seconds(), formatLatency(done.Time-invoked.Time), valueText(done, maxTooltipChars))
+			outcome, done.Time.Seconds(), formatLatency(done.Time-invoked.Time),
+			valueText(done, maxTooltipChars))
 		if text := errorText(done); text != "" {
 			tooltip += "\n" + truncate(text, maxTooltipChars)
 		}
@@ -164,6 +170,7 @@ func writeFaultBands(w *bufio.Writer, run *history.Run, rows int) {
 			entryTop(from), entryHeight*max(1, to-from), faultColor(f.Name))
 		labelRow = max(from, labelRow+1) // faults may start in the same row
 		label := escape(f.Name + ": " + describeFault(f, run.Nodes))
-		fmt.Fprintf(w, `<div class="why" style="top:%dpx" title="%s">%[2]s</div>`+"\n", entryTop(labelRow), label)
+		fmt.Fprintf(w, `<div class="why" style="top:%dpx" title="%s">%[2]s</div>`+"\n",
+			entryTop(labelRow), label)
 	}
 }

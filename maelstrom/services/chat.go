@@ -27,7 +27,12 @@ type chatWorkload struct {
 }
 
 func newChat(r *run) workload {
-	return &chatWorkload{run: r, rooms: map[string][]string{}, stopMoving: make(chan struct{}), stopReaders: func() {}}
+	return &chatWorkload{
+		run:         r,
+		rooms:       map[string][]string{},
+		stopMoving:  make(chan struct{}),
+		stopReaders: func() {},
+	}
 }
 
 func (cw *chatWorkload) env(node string) []string {
@@ -76,5 +81,9 @@ func (cw *chatWorkload) stop() { cw.stopReaders() }
 func (cw *chatWorkload) check(recovery time.Duration) checkResult {
 	c := cw.count()
 	c.recovery = recovery
-	return checkResult{acknowledged: c.acknowledged, violations: checkChat(&cw.observations), fields: c.fields()}
+	return checkResult{
+		acknowledged: c.acknowledged,
+		violations:   checkChat(&cw.observations),
+		fields:       c.fields(),
+	}
 }

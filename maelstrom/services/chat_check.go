@@ -79,7 +79,9 @@ func checkFetched(o *chatObservations) (violations paycheck.Violations) {
 
 // forEachHistory calls visit for every fetched history. Its argument where names the history in a
 // violation.
-func (o *chatObservations) forEachHistory(visit func(where string, v *userView, room string, history []message)) {
+func (o *chatObservations) forEachHistory(
+	visit func(where string, v *userView, room string, history []message),
+) {
 	for i := range o.views {
 		v := &o.views[i]
 		for _, room := range sortedKeys(v.histories) {
@@ -174,7 +176,8 @@ func checkPhantoms(o *chatObservations) (violations paycheck.Violations) {
 		for _, a := range slices.SortedFunc(maps.Keys(missing), byUser) {
 			switch n := missing[a]; {
 			case n > 0:
-				violations.Add("%s lacks the deletion marker for %s by %s", where, units.Count(n, "message"), a.user)
+				violations.Add("%s lacks the deletion marker for %s by %s",
+					where, units.Count(n, "message"), a.user)
 			case n < 0:
 				violations.Add("%s marks %s by %s as deleted without a matching request",
 					where, units.Count(-n, "message"), a.user)
@@ -281,7 +284,8 @@ func compareStream(r *streamLog, v *userView) (violations paycheck.Violations) {
 					"the deletion", m.ID, text, v.node, r.user)
 			case m.Deleted:
 			case !shown:
-				violations.Add("message %s (%q) is in the history on %s, but the stream of %s never delivered it",
+				violations.Add(
+					"message %s (%q) is in the history on %s, but the stream of %s never delivered it",
 					m.ID, m.Text, v.node, r.user)
 			case text != m.Text:
 				violations.Add("message %s has the text %q on %s, but %q in the stream of %s",
@@ -341,7 +345,8 @@ func compareHistories(a, b *userView, room string) (violations paycheck.Violatio
 		}
 	}
 	if len(x) != len(y) {
-		violations.Add("room %s has %s %s, but %d %s", room, units.Count(len(x), "message"), whereA, len(y), whereB)
+		violations.Add("room %s has %s %s, but %d %s",
+			room, units.Count(len(x), "message"), whereA, len(y), whereB)
 	}
 	return violations
 }

@@ -28,7 +28,8 @@ func (cw *chatWorkload) createRooms(ctx context.Context) error {
 		var created roomEntry
 		body := map[string]any{"kind": "group", "name": fmt.Sprintf("room %d", i), "members": members}
 		owner := cw.writers[0].client
-		if err := owner.do(ctx, cw.cluster.names[0], http.MethodPost, "/rooms", fmt.Sprint("room", i), body, &created); err != nil {
+		if err := owner.do(ctx, cw.cluster.names[0], http.MethodPost, "/rooms", fmt.Sprint("room", i),
+			body, &created); err != nil {
 			return fmt.Errorf("create a room: %w", err)
 		}
 		cw.rooms[created.ID] = members
@@ -64,7 +65,11 @@ func (cw *chatWorkload) newClients() map[string]int {
 		users[w.client.user] = i
 	}
 	for i := range cw.Readers {
-		reader := &reader{user: cw.newUser("r", cw.Concurrency, i), inbox: newInbox(), stopMoving: cw.stopMoving}
+		reader := &reader{
+			user:       cw.newUser("r", cw.Concurrency, i),
+			inbox:      newInbox(),
+			stopMoving: cw.stopMoving,
+		}
 		cw.readers = append(cw.readers, reader)
 		users[reader.client.user] = i
 	}

@@ -14,20 +14,28 @@ import (
 // An inbox holds the messages that a chat app would show to its user. The events of the user's
 // streams update it.
 type inbox struct {
-	mu         sync.Mutex
-	messages   map[string]message       // guarded by mu; by ID
-	delivered  map[string]bool          // guarded by mu; IDs that arrived as new messages since the last full fetch
-	firstSeen  map[string]time.Duration // guarded by mu; when each text first arrived on a stream
-	deliveries [][]message              // guarded by mu; new messages in order; each full fetch starts a new slice
-	violations []string                 // guarded by mu; each is a phrase that follows "the stream"
-	resets     []string                 // guarded by mu; each reset's code, or its reason if the code is unknown
-	duplicates int                      // guarded by mu; messages that chat deleted as duplicates of a retry
+	mu       sync.Mutex
+	messages map[string]message // guarded by mu; by ID
+	// Guarded by mu; IDs that arrived as new messages since the last full fetch.
+	delivered map[string]bool
+	firstSeen map[string]time.Duration // guarded by mu; when each text first arrived on a stream
+	// Guarded by mu; new messages in order; each full fetch starts a new slice.
+	deliveries [][]message
+	violations []string // guarded by mu; each is a phrase that follows "the stream"
+	// Guarded by mu; each reset's code, or its reason if the code is unknown.
+	resets     []string
+	duplicates int // guarded by mu; messages that chat deleted as duplicates of a retry
 }
 
 const maxInboxViolations = 100
 
 func newInbox() *inbox {
-	return &inbox{messages: map[string]message{}, delivered: map[string]bool{}, firstSeen: map[string]time.Duration{}, deliveries: [][]message{nil}}
+	return &inbox{
+		messages:   map[string]message{},
+		delivered:  map[string]bool{},
+		firstSeen:  map[string]time.Duration{},
+		deliveries: [][]message{nil},
+	}
 }
 
 // replaceAll replaces all messages with freshly fetched histories. The stream continues from a

@@ -64,7 +64,9 @@ func (r *reader) moveToOtherNode() {
 }
 
 // connect opens a stream that resumes at the reader's position. Calling cancel closes the stream.
-func (r *reader) connect(ctx context.Context) (response *http.Response, cancel context.CancelFunc, err error) {
+func (r *reader) connect(
+	ctx context.Context,
+) (response *http.Response, cancel context.CancelFunc, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	cancel = func() { stop(nil) }
 	request, err := r.client.newRequest(ctx, r.node(), http.MethodGet, "/stream", nil)

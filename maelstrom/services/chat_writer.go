@@ -87,11 +87,16 @@ func (w *writer) pickRecent() *sentMessage {
 }
 
 func (w *writer) send(ctx context.Context, room string) *sentMessage {
-	m := &sentMessage{text: fmt.Sprintf("%s-%d", w.client.user, len(w.sent)), room: room, author: w.client.user}
+	m := &sentMessage{
+		text:   fmt.Sprintf("%s-%d", w.client.user, len(w.sent)),
+		room:   room,
+		author: w.client.user,
+	}
 	w.sent = append(w.sent, m)
 	var created message
 	m.posted, m.sentAt, m.acknowledgedAt = w.tryOnNodes(ctx, "send", m.text, func(node string) error {
-		return w.do(ctx, node, http.MethodPost, "/rooms/"+m.room+"/messages", m.text, map[string]string{"text": m.text}, &created)
+		return w.do(ctx, node, http.MethodPost, "/rooms/"+m.room+"/messages", m.text,
+			map[string]string{"text": m.text}, &created)
 	})
 	m.id = created.ID
 	return m
@@ -124,7 +129,8 @@ func (w *writer) delete(ctx context.Context, m *sentMessage) {
 func (w *writer) markRead(ctx context.Context, m *sentMessage) {
 	w.marks.Add(1)
 	w.tryOnNodes(ctx, "mark", m.text, func(node string) error {
-		return w.do(ctx, node, http.MethodPut, "/rooms/"+m.room+"/read", "", map[string]string{"message": m.id}, nil)
+		return w.do(ctx, node, http.MethodPut, "/rooms/"+m.room+"/read", "",
+			map[string]string{"message": m.id}, nil)
 	})
 }
 
@@ -140,7 +146,9 @@ func (w *writer) messagePath(m *sentMessage) string { return "/rooms/" + m.room 
 // tryOnNodes calls do on one node after another, until it succeeds, ctx is done or the attempts run
 // out. It records the operation in the history. It returns whether the operation took effect, and
 // when it started and ended.
-func (w *writer) tryOnNodes(ctx context.Context, operation string, value any, do func(node string) error) (result certainty, sentAt, doneAt time.Duration) {
+func (w *writer) tryOnNodes(
+	ctx context.Context, operation string, value any, do func(node string) error,
+) (result certainty, sentAt, doneAt time.Duration) {
 	end, sentAt := w.begin(operation, value)
 	var node string
 	var err error

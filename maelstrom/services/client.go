@@ -92,7 +92,9 @@ type rawResponse struct {
 }
 
 // exchange sends one request to one node, and returns the response, whatever its status.
-func (c *client) exchange(ctx context.Context, node, method, path string, header map[string]string, body any) (rawResponse, error) {
+func (c *client) exchange(
+	ctx context.Context, node, method, path string, header map[string]string, body any,
+) (rawResponse, error) {
 	r, err := c.newRequest(ctx, node, method, path, body)
 	if err != nil {
 		return rawResponse{}, err
@@ -108,7 +110,10 @@ func (c *client) exchange(ctx context.Context, node, method, path string, header
 	if response.StatusCode == http.StatusUnauthorized && c.login != nil {
 		c.login.token = "" // the session ended when the user was disabled
 	}
-	result := rawResponse{status: response.StatusCode, replayed: response.Header.Get("Idempotency-Replayed") == "true"}
+	result := rawResponse{
+		status:   response.StatusCode,
+		replayed: response.Header.Get("Idempotency-Replayed") == "true",
+	}
 	result.body, err = io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	return result, err
 }

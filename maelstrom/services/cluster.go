@@ -48,7 +48,13 @@ type cluster struct {
 // newCluster creates the relays, directories and log files, and starts the shared store. It does
 // not start the service. The caller must close the cluster even if newCluster fails.
 func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding)) (c *cluster, err error) {
-	c = &cluster{nodes: map[string]*node{}, links: map[[2]string]*relay.Relay{}, clientRelays: map[string]*relay.Relay{}, dir: o.Dir, addFinding: addFinding}
+	c = &cluster{
+		nodes:        map[string]*node{},
+		links:        map[[2]string]*relay.Relay{},
+		clientRelays: map[string]*relay.Relay{},
+		dir:          o.Dir,
+		addFinding:   addFinding,
+	}
 	for i := range o.NodeCount {
 		c.names = append(c.names, fmt.Sprintf("n%d", i+1))
 	}
@@ -184,7 +190,8 @@ func (c *cluster) startAll(ctx context.Context) []string {
 		return c.applyTo(c.downNodes(), new(int), func(name string) bool {
 			err := c.start(ctx, name)
 			if err != nil {
-				c.addFinding(history.Finding{Node: name, Kind: history.Exited, Tail: c.nodes[name].out.lastLines(),
+				c.addFinding(history.Finding{Node: name, Kind: history.Exited,
+					Tail: c.nodes[name].out.lastLines(),
 					Text: "a restart failed: " + err.Error()})
 			}
 			return err == nil

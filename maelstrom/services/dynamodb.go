@@ -35,7 +35,11 @@ func (c *cluster) startDynamoDB(ctx context.Context) error {
 	c.storage.log = log
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	server, err := dynamodb.Start(ctx, dynamodb.Config{Dir: filepath.Join(c.dir, "data"), Tables: []string{tableName}, Output: newOutput(log)})
+	server, err := dynamodb.Start(ctx, dynamodb.Config{
+		Dir:    filepath.Join(c.dir, "data"),
+		Tables: []string{tableName},
+		Output: newOutput(log),
+	})
 	if err != nil {
 		return err
 	}
@@ -46,5 +50,8 @@ func (c *cluster) startDynamoDB(ctx context.Context) error {
 // dynamoEnv returns the environment of a node that uses the DynamoDB server at addr. Dynalite
 // accepts any credentials.
 func dynamoEnv(addr string) []string {
-	return []string{"STORE=dynamodb://" + tableName + "?endpoint=http://" + addr, "AWS_ACCESS_KEY_ID=any", "AWS_SECRET_ACCESS_KEY=any"}
+	return []string{
+		"STORE=dynamodb://" + tableName + "?endpoint=http://" + addr, "AWS_ACCESS_KEY_ID=any",
+		"AWS_SECRET_ACCESS_KEY=any",
+	}
 }

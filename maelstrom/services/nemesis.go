@@ -62,15 +62,26 @@ var progressLines = map[string][2]string{
 
 // runStep carries out a step, records it in the history, and prints it if it begins or ends a fault.
 func (n *nemesis) runStep(ctx context.Context, s step) {
-	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.operation, Value: rawjson.Marshal(s.invocationValue())})
+	n.record.add(history.Op{
+		Process: history.Nemesis,
+		Type:    history.Info,
+		F:       s.operation,
+		Value:   rawjson.Marshal(s.invocationValue()),
+	})
 	result := rawjson.Marshal(n.applyStep(ctx, s))
-	at := n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.operation, Value: result})
+	at := n.record.add(history.Op{
+		Process: history.Nemesis,
+		Type:    history.Info,
+		F:       s.operation,
+		Value:   result,
+	})
 	for kind, ops := range faultOperations {
 		switch {
 		case s.operation == ops[0]:
 			n.faults[kind]++
 			n.active = append(n.active, kind)
-			n.log("%6.1f s  "+progressLines[kind][0], at.Seconds(), report.Describe(kind, result, n.cluster.allNames()))
+			n.log("%6.1f s  "+progressLines[kind][0], at.Seconds(),
+				report.Describe(kind, result, n.cluster.allNames()))
 		case s.operation == ops[1] && slices.Contains(n.active, kind):
 			n.active = slices.DeleteFunc(n.active, func(k string) bool { return k == kind })
 			n.log("%6.1f s  %s", at.Seconds(), progressLines[kind][1])

@@ -23,14 +23,16 @@ type Options struct {
 	Rate        float64       // 50; operations per second of all writers together
 	Concurrency int           // twice NodeCount; the number of writers
 	Readers     int           // twice NodeCount
-	Nemesis     []string      // none; partition, kill, pause, delay, clock, store-full, store-restart, restore
-	Interval    time.Duration // 5 s; mean time between two operations of one kind of fault
-	Seed        uint64
-	Binary      string        // the service, or a directory of services; if empty, built with Go from this module
-	Dir         string        // the directory for the nodes' data and logs
-	Patience    time.Duration // 100 ms; minimum timeout of a write; the maximum is 2 s
-	Recovery    time.Duration // 30 s; how long to wait for the nodes to agree after the last fault
-	Log         func(format string, args ...any)
+	// none; partition, kill, pause, delay, clock, store-full, store-restart, restore.
+	Nemesis  []string
+	Interval time.Duration // 5 s; mean time between two operations of one kind of fault
+	Seed     uint64
+	// The service, or a directory of services; if empty, built with Go from this module.
+	Binary   string
+	Dir      string        // the directory for the nodes' data and logs
+	Patience time.Duration // 100 ms; minimum timeout of a write; the maximum is 2 s
+	Recovery time.Duration // 30 s; how long to wait for the nodes to agree after the last fault
+	Log      func(format string, args ...any)
 }
 
 // Check fills in the defaults, and fails if an option other than Dir is invalid.
@@ -107,7 +109,9 @@ func (o *Options) validate() error {
 }
 
 func (o *Options) settings() (all []history.Setting) {
-	add := func(name string, value any) { all = append(all, history.Setting{Name: name, Value: fmt.Sprint(value)}) }
+	add := func(name string, value any) {
+		all = append(all, history.Setting{Name: name, Value: fmt.Sprint(value)})
+	}
 	add("workload", o.Workload)
 	add("store", o.Store)
 	add("shards", o.Shards)

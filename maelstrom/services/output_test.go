@@ -13,7 +13,8 @@ func TestOutputFindsAddressAndLimitsSize(t *testing.T) {
 	o := newOutput(&file)
 	var addrs []string
 	o.notifyListening(func(addr string) { addrs = append(addrs, addr) })
-	printed := `{"msg":"starting"}` + "\n" + `{"msg":"listening","addr":"127.0.0.1:1"}` + "\n" + `{"msg":"listening","addr":"twice"}` + "\ncut o"
+	printed := `{"msg":"starting"}` + "\n" + `{"msg":"listening","addr":"127.0.0.1:1"}` + "\n" +
+		`{"msg":"listening","addr":"twice"}` + "\ncut o"
 	for i := range printed {
 		fmt.Fprint(o, printed[i:i+1])
 	}
@@ -32,7 +33,8 @@ func TestOutputFindsAddressAndLimitsSize(t *testing.T) {
 		fmt.Fprintf(o, "%d%s\n", i, long)
 	}
 	tail := o.lastLines()
-	if len(tail) != maxTailLines || !strings.HasPrefix(tail[0], fmt.Sprint(maxTailLines, "x")) || len(tail[0]) != maxTailLineBytes {
+	if len(tail) != maxTailLines || !strings.HasPrefix(tail[0], fmt.Sprint(maxTailLines, "x")) ||
+		len(tail[0]) != maxTailLineBytes {
 		t.Errorf("lastLines() returned %d lines, the first with %d bytes (%.9q…), want the last %d lines cut to %d bytes", len(tail), len(tail[0]), tail[0], maxTailLines, maxTailLineBytes)
 	}
 	o.bytesLeft = 2

@@ -50,7 +50,13 @@ type payWorkload struct {
 }
 
 func newPay(r *run) workload {
-	return &payWorkload{run: r, names: r.cluster.names, pool: newTargetPool(), expiryOneIn: 5, cancelFollowers: func() {}}
+	return &payWorkload{
+		run:             r,
+		names:           r.cluster.names,
+		pool:            newTargetPool(),
+		expiryOneIn:     5,
+		cancelFollowers: func() {},
+	}
 }
 
 func (p *payWorkload) env(string) []string { return []string{fmt.Sprint("SHARDS=", p.Shards)} }
@@ -151,7 +157,8 @@ func (p *payWorkload) metricsAreZero(ctx context.Context, metrics ...string) boo
 		requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 		response, err := p.payers[0].client.exchange(requestCtx, name, http.MethodGet, "/metrics", nil, nil)
 		cancel()
-		if err != nil || response.status != http.StatusOK || !allShardsReportZero(string(response.body), p.Shards, metrics...) {
+		if err != nil || response.status != http.StatusOK ||
+			!allShardsReportZero(string(response.body), p.Shards, metrics...) {
 			return false
 		}
 	}
@@ -184,12 +191,18 @@ func (p *payWorkload) fetchFinalState(ctx context.Context) {
 		p.history.Reads = append(p.history.Reads, w.reads...)
 		p.history.StatementReads = append(p.history.StatementReads, w.statementReads...)
 	}
-	slices.SortStableFunc(p.history.Requests, func(a, b *paycheck.Request) int { return cmp.Compare(a.SentAt, b.SentAt) })
+	slices.SortStableFunc(p.history.Requests, func(a, b *paycheck.Request) int {
+		return cmp.Compare(a.SentAt, b.SentAt)
+	})
 	for _, f := range p.followers {
 		p.history.Polls = append(p.history.Polls, f.polls...)
 	}
 	for i, name := range p.names {
-		fetcher := &stateFetcher{client: p.payers[0].client, node: name, process: process{record: p.record, number: p.record.unusedProcess() + i, final: true}}
+		fetcher := &stateFetcher{
+			client:  p.payers[0].client,
+			node:    name,
+			process: process{record: p.record, number: p.record.unusedProcess() + i, final: true},
+		}
 		p.history.FinalStates = append(p.history.FinalStates, fetcher.fetchAll(ctx, p.pool.accountIDs()))
 	}
 }
@@ -207,11 +220,12 @@ func (p *payWorkload) stop() {
 
 // payCounts are the outcomes of the clients' requests.
 type payCounts struct {
-	acknowledged, rejected, abandoned, undecided int             // by paycheck.Decision
-	resolved                                     int             // completed after an attempt with an unknown outcome
-	replays                                      int             // final responses after the first
-	byKind                                       map[string]int  // acknowledged requests
-	latencies                                    []time.Duration // sorted
+	acknowledged, rejected, abandoned, undecided int // by paycheck.Decision
+	// Completed after an attempt with an unknown outcome.
+	resolved  int
+	replays   int             // final responses after the first
+	byKind    map[string]int  // acknowledged requests
+	latencies []time.Duration // sorted
 }
 
 func (p *payWorkload) count() payCounts {
@@ -266,7 +280,8 @@ func (p *payWorkload) check(recovery time.Duration) checkResult {
 		}
 	}
 	return checkResult{acknowledged: count.acknowledged, violations: paycheck.Check(&p.history),
-		fields: fields.With("recovery-ms", milliseconds(recovery)).With("ack-latencies", quantiles(count.latencies))}
+		fields: fields.With("recovery-ms", milliseconds(recovery)).With("ack-latencies",
+			quantiles(count.latencies))}
 }
 
 // requestKind returns the kind of an acknowledged request, such as "hold" or "batch".

@@ -23,7 +23,8 @@ func TestChecksFindEachBugOfFakePay(t *testing.T) {
 		"void keeps funds held":               "held",
 		"refunded twice":                      "was refunded in total",
 		"one node skips events":               "polled a wrong event",
-		"a stale node":                        " at version ", // a stale read, or a state that the account did not have then
+		// a stale read, or a state that the account did not have then.
+		"a stale node": " at version ",
 	} {
 		t.Run(bug, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { expectViolation(t, bug, want, runAgainstFake(t, bug)) })

@@ -112,7 +112,9 @@ func historyValue(request *paycheck.Request) any {
 
 // recordFinalResponse completes a request's operation in the history. It adds any new account or
 // transfer to the pool, so that all clients can use it.
-func (p *payer) recordFinalResponse(request *paycheck.Request, node string, end func(history.Type, string, any, error) time.Duration) {
+func (p *payer) recordFinalResponse(
+	request *paycheck.Request, node string, end func(history.Type, string, any, error) time.Duration,
+) {
 	response := request.Responses[0]
 	if response.Status/100 != 2 {
 		end(history.Fail, node, historyValue(request), parseProblem(response.Status, response.Body))
@@ -138,7 +140,9 @@ func (p *payer) recordFinalResponse(request *paycheck.Request, node string, end 
 
 // tryOnce sends a request to one node, and returns nil if the response is final. Otherwise it
 // counts the failed attempt in the request. It waits until the timeout, even if ctx is canceled.
-func (p *payer) tryOnce(ctx context.Context, request *paycheck.Request, node string, timeout time.Duration) error {
+func (p *payer) tryOnce(
+	ctx context.Context, request *paycheck.Request, node string, timeout time.Duration,
+) error {
 	response, err := p.send(ctx, request, node, timeout)
 	if err != nil {
 		request.UnknownAttempts++
@@ -154,13 +158,16 @@ func (p *payer) tryOnce(ctx context.Context, request *paycheck.Request, node str
 		request.DeclinedAttempts++
 	}
 	if response.status == http.StatusInternalServerError {
-		request.ServerErrors = append(request.ServerErrors, fmt.Sprintf("%s returned HTTP 500: %.200s", node, response.body))
+		request.ServerErrors = append(request.ServerErrors,
+			fmt.Sprintf("%s returned HTTP 500: %.200s", node, response.body))
 	}
 	return parseProblem(response.status, response.body)
 }
 
 // send makes one attempt, and appends the response to the request if it is final.
-func (p *payer) send(ctx context.Context, request *paycheck.Request, node string, timeout time.Duration) (rawResponse, error) {
+func (p *payer) send(
+	ctx context.Context, request *paycheck.Request, node string, timeout time.Duration,
+) (rawResponse, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	header := map[string]string{"Idempotency-Key": request.Key}
@@ -168,12 +175,20 @@ func (p *payer) send(ctx context.Context, request *paycheck.Request, node string
 		header["If-Match"] = request.IfMatch
 	}
 	sentAt := p.record.now()
-	response, err := p.client.exchange(ctx, node, request.Method, request.Path, header, json.RawMessage(request.Body))
+	response, err := p.client.exchange(ctx, node, request.Method, request.Path, header,
+		json.RawMessage(request.Body))
 	if err != nil {
 		return response, err
 	}
 	if final, _ := paycheck.Classify(response.status, response.body); final {
-		request.Responses = append(request.Responses, paycheck.Response{Node: node, SentAt: sentAt, ReceivedAt: p.record.now(), Status: response.status, Body: response.body, Replayed: response.replayed})
+		request.Responses = append(request.Responses, paycheck.Response{
+			Node:       node,
+			SentAt:     sentAt,
+			ReceivedAt: p.record.now(),
+			Status:     response.status,
+			Body:       response.body,
+			Replayed:   response.replayed,
+		})
 	}
 	return response, nil
 }
@@ -250,7 +265,9 @@ func (p *payer) replaySample(ctx context.Context) {
 
 // get fetches path into v, and records that in the history. It returns the node, the times of the
 // request and the response, and whether it succeeded.
-func (p *payer) get(ctx context.Context, operation, path string, v any) (node string, sentAt, receivedAt time.Duration, ok bool) {
+func (p *payer) get(
+	ctx context.Context, operation, path string, v any,
+) (node string, sentAt, receivedAt time.Duration, ok bool) {
 	node = p.node()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
@@ -268,7 +285,12 @@ func (p *payer) get(ctx context.Context, operation, path string, v any) (node st
 func (p *payer) readAccount(ctx context.Context, id string) {
 	var a paycheck.Account
 	if node, sentAt, receivedAt, ok := p.get(ctx, "read", "/accounts/"+id, &a); ok {
-		p.reads = append(p.reads, paycheck.Read{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Account: a})
+		p.reads = append(p.reads, paycheck.Read{
+			Node:       node,
+			SentAt:     sentAt,
+			ReceivedAt: receivedAt,
+			Account:    a,
+		})
 		p.versions[id] = a.Version
 	}
 }
@@ -277,7 +299,12 @@ func (p *payer) readStatement(ctx context.Context, id string) {
 	var s paycheck.Statement
 	path := "/accounts/" + id + "/entries?limit=" + strconv.Itoa(payPageSize)
 	if node, sentAt, receivedAt, ok := p.get(ctx, "statement", path, &s); ok {
-		p.statementReads = append(p.statementReads, paycheck.StatementRead{Node: node, SentAt: sentAt, ReceivedAt: receivedAt, Statement: s})
+		p.statementReads = append(p.statementReads, paycheck.StatementRead{
+			Node:       node,
+			SentAt:     sentAt,
+			ReceivedAt: receivedAt,
+			Statement:  s,
+		})
 	}
 }
 

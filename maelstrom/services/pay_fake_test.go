@@ -56,8 +56,10 @@ type fakeRequest struct {
 }
 
 func newFakePay(bug string) *fakePay {
-	return &fakePay{bug: bug, rng: rand.New(rand.NewPCG(1, 2)), accounts: map[string]*paycheck.Account{}, entries: map[string][]paycheck.Entry{},
-		transfers: map[string]*paycheck.Transfer{}, payees: map[string]string{}, responses: map[string]savedResponse{}, stale: map[string]paycheck.Account{}, onEnough: func() {}}
+	return &fakePay{bug: bug, rng: rand.New(rand.NewPCG(1, 2)),
+		accounts: map[string]*paycheck.Account{}, entries: map[string][]paycheck.Entry{},
+		transfers: map[string]*paycheck.Transfer{}, payees: map[string]string{},
+		responses: map[string]savedResponse{}, stale: map[string]paycheck.Account{}, onEnough: func() {}}
 }
 
 // triggerSometimes is like trigger, but triggers the bug only on every third call.
@@ -179,9 +181,12 @@ func (f *fakePay) openAccount(request *fakeRequest) (int, any) {
 	if f.accounts[request.ID] != nil {
 		return reject(409, "account-exists", paycheck.NotApplied)
 	}
-	a := &paycheck.Account{ID: request.ID, Currency: request.Currency, Kind: request.Kind, Overdraft: request.Overdraft}
+	a := &paycheck.Account{
+		ID: request.ID, Currency: request.Currency, Kind: request.Kind, Overdraft: request.Overdraft,
+	}
 	f.addEvent("account.opened", request.ID, a)
-	a.Posted, a.Held, a.Available = &paycheck.Money{Currency: currency}, &paycheck.Money{Currency: currency}, &paycheck.Money{Currency: currency}
+	a.Posted, a.Held, a.Available = &paycheck.Money{Currency: currency},
+		&paycheck.Money{Currency: currency}, &paycheck.Money{Currency: currency}
 	a.Version = 1
 	f.accounts[request.ID] = a
 	return 201, a
@@ -299,7 +304,10 @@ func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
 	case request.Recipient != "":
 		t.Kind = "claimable"
 		if f.accounts["@claims.KRW.0"] == nil {
-			f.accounts["@claims.KRW.0"] = &paycheck.Account{ID: "@claims.KRW.0", Overdraft: true, Posted: &paycheck.Money{Currency: currency}, Held: &paycheck.Money{}, Available: &paycheck.Money{}}
+			f.accounts["@claims.KRW.0"] = &paycheck.Account{
+				ID: "@claims.KRW.0", Overdraft: true, Posted: &paycheck.Money{Currency: currency},
+				Held: &paycheck.Money{}, Available: &paycheck.Money{},
+			}
 		}
 		t.Legs = []paycheck.Leg{leg(request.From, -t.Amount.Amount), leg("@claims.KRW.0", t.Amount.Amount)}
 	case request.From != "":
@@ -360,7 +368,9 @@ func (f *fakePay) postLegs(t *paycheck.Transfer, hold *paycheck.Transfer, releas
 		if f.triggerSometimes("a gap in the statement") {
 			number++
 		}
-		f.entries[l.Account] = append(f.entries[l.Account], paycheck.Entry{Entry: number, Transfer: t.ID, Kind: t.Kind, Amount: amount, Balance: a.Posted.Amount, Memo: memo})
+		f.entries[l.Account] = append(f.entries[l.Account], paycheck.Entry{
+			Entry: number, Transfer: t.ID, Kind: t.Kind, Amount: amount, Balance: a.Posted.Amount, Memo: memo,
+		})
 	}
 	return status, v
 }
@@ -426,7 +436,9 @@ func (f *fakePay) actOn(parent *paycheck.Transfer, action string, request *fakeR
 			}
 		}
 	case action == "claim":
-		t.Kind, t.Legs = "claim", []paycheck.Leg{leg(parent.Legs[1], -amount), leg(paycheck.Leg{Account: request.Account}, amount)}
+		t.Kind, t.Legs = "claim", []paycheck.Leg{
+			leg(parent.Legs[1], -amount), leg(paycheck.Leg{Account: request.Account}, amount),
+		}
 		status, v = f.postLegs(t, nil, 0)
 		if status == 201 {
 			*parent.Captured = plus(parent.Captured, amount)
@@ -453,8 +465,11 @@ func (f *fakePay) actOn(parent *paycheck.Transfer, action string, request *fakeR
 	return status, v
 }
 
-func (f *fakePay) refund(parent, t *paycheck.Transfer, request *fakeRequest, leg func(paycheck.Leg, int64) paycheck.Leg) (int, any) {
-	if parent.Captured == nil || len(parent.Legs) != 2 || parent.Captured.Amount == 0 || parent.Kind == "claimable" {
+func (f *fakePay) refund(
+	parent, t *paycheck.Transfer, request *fakeRequest, leg func(paycheck.Leg, int64) paycheck.Leg,
+) (int, any) {
+	if parent.Captured == nil || len(parent.Legs) != 2 || parent.Captured.Amount == 0 ||
+		parent.Kind == "claimable" {
 		return reject(409, "not-pending", paycheck.NotApplied)
 	}
 	refundable := parent.Captured.Amount - parent.Refunded.Amount

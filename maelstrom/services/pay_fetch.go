@@ -25,7 +25,12 @@ type stateFetcher struct {
 // fetchAll fetches the node's events, the given accounts and the system accounts with their
 // statements, and the transfers that have totals.
 func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) paycheck.FinalState {
-	state := paycheck.FinalState{Node: f.node, Accounts: map[string]paycheck.Account{}, Statements: map[string][]paycheck.Statement{}, Transfers: map[string]paycheck.Transfer{}}
+	state := paycheck.FinalState{
+		Node:       f.node,
+		Accounts:   map[string]paycheck.Account{},
+		Statements: map[string][]paycheck.Statement{},
+		Transfers:  map[string]paycheck.Transfer{},
+	}
 	end, _ := f.begin("look", nil)
 	state.Events, state.Err = f.fetchEvents(ctx)
 	if state.Err != nil {
@@ -52,7 +57,11 @@ func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) paycheck
 		end(history.Fail, f.node, nil, state.Err)
 		return state
 	}
-	end(history.OK, f.node, map[string]int{"accounts": len(state.Accounts), "events": len(state.Events), "transfers": len(state.Transfers)}, nil)
+	end(history.OK, f.node, map[string]int{
+		"accounts":  len(state.Accounts),
+		"events":    len(state.Events),
+		"transfers": len(state.Transfers),
+	}, nil)
 	return state
 }
 
@@ -93,11 +102,14 @@ func (f *stateFetcher) get(ctx context.Context, path string, v any) (err error) 
 
 // fetchAccount adds an account and all pages of its statement to state. It skips a system account
 // that pay does not expose.
-func (f *stateFetcher) fetchAccount(ctx context.Context, state *paycheck.FinalState, mu *sync.Mutex, id string) error {
+func (f *stateFetcher) fetchAccount(
+	ctx context.Context, state *paycheck.FinalState, mu *sync.Mutex, id string,
+) error {
 	var a paycheck.Account
 	if err := f.get(ctx, "/accounts/"+url.PathEscape(id), &a); err != nil {
 		var status statusError
-		if strings.HasPrefix(id, paycheck.SystemPrefix) && errors.As(err, &status) && status.status == http.StatusNotFound {
+		if strings.HasPrefix(id, paycheck.SystemPrefix) && errors.As(err, &status) &&
+			status.status == http.StatusNotFound {
 			return nil
 		}
 		return err
@@ -105,7 +117,8 @@ func (f *stateFetcher) fetchAccount(ctx context.Context, state *paycheck.FinalSt
 	var pages []paycheck.Statement
 	for cursor := ""; len(pages) < maxPages; {
 		var page paycheck.Statement
-		path := fmt.Sprintf("/accounts/%s/entries?limit=%d&cursor=%s", url.PathEscape(id), payPageSize, url.QueryEscape(cursor))
+		path := fmt.Sprintf("/accounts/%s/entries?limit=%d&cursor=%s",
+			url.PathEscape(id), payPageSize, url.QueryEscape(cursor))
 		if err := f.get(ctx, path, &page); err != nil {
 			return err
 		}

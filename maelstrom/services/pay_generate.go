@@ -38,7 +38,9 @@ func wallet(i int) string { return fmt.Sprint("a", i) }
 
 // openAccounts opens the initial accounts, and deposits money into them from the bank.
 func (p *payer) openAccounts(ctx context.Context) error {
-	accounts := []object{{"id": bank, "kind": "asset"}, {"id": hot}, {"id": overdraftAccount, "overdraft": true}}
+	accounts := []object{
+		{"id": bank, "kind": "asset"}, {"id": hot}, {"id": overdraftAccount, "overdraft": true},
+	}
 	deposits := map[string]int{hot: hotBalance}
 	for i := range walletCount {
 		accounts = append(accounts, object{"id": wallet(i)})
@@ -60,7 +62,8 @@ func (p *payer) openAccounts(ctx context.Context) error {
 		for request.Decision() == paycheck.Undecided || request.Decision() == paycheck.Abandoned {
 			if !p.retryOnce(ctx, request, requestTimeout) && wait.Sleep(ctx, maxRetryDelay) != nil {
 				return fmt.Errorf("%s has no final response after %s: %w",
-					request, units.Count(request.UnknownAttempts+request.DeclinedAttempts, "attempt"), context.Cause(ctx))
+					request, units.Count(request.UnknownAttempts+request.DeclinedAttempts, "attempt"),
+					context.Cause(ctx))
 			}
 		}
 		if request.Decision() != paycheck.Applied {
@@ -139,7 +142,12 @@ func (p *payer) randomRequest(roll int) *paycheck.Request {
 	case roll < 90:
 		from, _ := p.randomPair()
 		return p.newRequest(paycheck.TransfersPath,
-			object{"from": from, "amount": money(p.randomAmount()), "recipient": "somebody", "memo": p.memo(0)})
+			object{
+				"from":      from,
+				"amount":    money(p.randomAmount()),
+				"recipient": "somebody",
+				"memo":      p.memo(0),
+			})
 	case roll < 94:
 		if p.rng.IntN(3) == 0 {
 			return actOn(p.pool.pick(p.rng, toClaim), "void", object{})
@@ -148,7 +156,10 @@ func (p *payer) randomRequest(roll int) *paycheck.Request {
 	case roll < 99:
 		return p.newRequest(paycheck.BatchPath, object{"items": p.batchItems()})
 	}
-	return p.newRequest(paycheck.AccountsPath, object{"id": fmt.Sprint("x", p.rng.IntN(maxExtraAccounts)), "currency": currency})
+	return p.newRequest(paycheck.AccountsPath, object{
+		"id":       fmt.Sprint("x", p.rng.IntN(maxExtraAccounts)),
+		"currency": currency,
+	})
 }
 
 func (p *payer) randomPayment() *paycheck.Request {

@@ -41,7 +41,10 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	for i, name := range names {
 		urls[name], network[name] = "http://"+name, fake.handler(i)
 	}
-	r := &run{Options: Options{Concurrency: 6, Readers: 3, Rate: 1200, Seed: 7, Patience: 200 * time.Millisecond, Recovery: 2 * time.Second}, record: newRecorder()}
+	r := &run{
+		Options: Options{Concurrency: 6, Readers: 3, Rate: 1200, Seed: 7,
+			Patience: 200 * time.Millisecond, Recovery: 2 * time.Second}, record: newRecorder(),
+	}
 	p := &payWorkload{run: r, names: names, pool: newTargetPool(), cancelFollowers: func() {}}
 	r.connect = func(user string) *client {
 		return &client{user: user, nodes: names, url: urls, http: &http.Client{Transport: network}}
@@ -85,11 +88,14 @@ func expectViolation(t *testing.T, bug, want string, p *payWorkload) {
 	if bug == "" && result.acknowledged < 100 {
 		t.Errorf("%d requests were acknowledged, want at least 100", result.acknowledged)
 	}
-	switch found := slices.ContainsFunc(result.violations, func(w string) bool { return strings.Contains(w, want) }); {
+	switch found := slices.ContainsFunc(result.violations, func(w string) bool {
+		return strings.Contains(w, want)
+	}); {
 	case bug == "" && len(result.violations) > 0:
 		t.Errorf("check() returned violations, want none:\n%s", strings.Join(result.violations, "\n"))
 	case bug != "" && !found:
-		t.Errorf("check() returned no violation that contains %q, only:\n%s", want, strings.Join(result.violations, "\n"))
+		t.Errorf("check() returned no violation that contains %q, only:\n%s",
+			want, strings.Join(result.violations, "\n"))
 	}
 }
 
@@ -109,8 +115,10 @@ pay_slots_total{shard="0"} 17
 		want          bool
 	}{
 		{"all zero", allZero, 2, true},
-		{"settling", strings.Replace(allZero, `pay_settling{shard="1"} 0`, `pay_settling{shard="1"} 1`, 1), 2, false},
-		{"unfinished", strings.Replace(allZero, `pay_unfinished{shard="0"} 0`, `pay_unfinished{shard="0"} 10`, 1), 2, false},
+		{"settling", strings.Replace(allZero, `pay_settling{shard="1"} 0`, `pay_settling{shard="1"} 1`,
+			1), 2, false},
+		{"unfinished", strings.Replace(allZero, `pay_unfinished{shard="0"} 0`,
+			`pay_unfinished{shard="0"} 10`, 1), 2, false},
 		{"a shard is missing", allZero, 3, false},
 		{"no such metrics", "", 1, false},
 	} {
@@ -130,6 +138,7 @@ func TestPoolPicksNewestTransferToCancel(t *testing.T) {
 		pool.addTarget(toCancel, fmt.Sprint(i))
 	}
 	if id := pool.pick(nil, toCancel); id != "47" || len(pool.recent[toCancel]) != maxRecentTransfers {
-		t.Errorf("pick(toCancel) = %q from %q, want \"47\" from the last %d transfers", id, pool.recent[toCancel], maxRecentTransfers)
+		t.Errorf("pick(toCancel) = %q from %q, want \"47\" from the last %d transfers",
+			id, pool.recent[toCancel], maxRecentTransfers)
 	}
 }

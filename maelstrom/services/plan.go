@@ -61,7 +61,10 @@ var clockOffsets = []time.Duration{9 * time.Hour, -9 * time.Hour}
 // Each kind of fault starts and ends in turn. Its first step is within one interval, and later
 // steps are up to two intervals apart. groups has the service's nodes, and then the store's servers
 // if there are any. Every partition cuts at least one link for which linked returns true.
-func planFaults(seed uint64, kinds []string, groups [][]string, linked func(from, to string) bool, interval, limit time.Duration) []step {
+func planFaults(
+	seed uint64, kinds []string, groups [][]string, linked func(from, to string) bool,
+	interval, limit time.Duration,
+) []step {
 	var steps []step
 	for _, kind := range kinds {
 		rng := sim.Stream(seed, "nemesis "+kind)
@@ -107,7 +110,9 @@ func randomFault(rng *rand.Rand, kind string, groups [][]string, linked func(fro
 // cutsAnyLink reports whether c cuts an existing link in either direction.
 func cutsAnyLink(c sim.Cut, linked func(from, to string) bool) bool {
 	for to, senders := range c {
-		if slices.ContainsFunc(senders, func(from string) bool { return linked(from, to) || linked(to, from) }) {
+		if slices.ContainsFunc(senders, func(from string) bool {
+			return linked(from, to) || linked(to, from)
+		}) {
 			return true
 		}
 	}

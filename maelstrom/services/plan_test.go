@@ -23,7 +23,8 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	seen := map[any]bool{}
 	for seed := range uint64(40) {
 		steps := planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second)
-		if diff := cmp.Diff(steps, planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second), cmp.AllowUnexported(step{})); diff != "" {
+		if diff := cmp.Diff(steps, planFaults(seed, allKinds, [][]string{nodes}, allLinked,
+			time.Second, 20*time.Second), cmp.AllowUnexported(step{})); diff != "" {
 			t.Fatalf("planFaults(%d) returned two different plans:\n%s", seed, diff)
 		}
 		active := map[string]bool{}
@@ -35,7 +36,8 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 			last = s.at
 			for kind, ops := range faultOperations {
 				if s.operation == ops[0] && active[kind] || s.operation == ops[1] && !active[kind] {
-					t.Errorf("planFaults(%d) has %s at %v, want starts and ends to alternate", seed, s.operation, s.at)
+					t.Errorf("planFaults(%d) has %s at %v, want starts and ends to alternate",
+						seed, s.operation, s.at)
 				}
 				if s.operation == ops[0] || s.operation == ops[1] {
 					active[kind] = s.operation == ops[0]
@@ -44,7 +46,9 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 			seen[s.operation] = true
 			switch s.operation {
 			case "start-partition":
-				if !slices.ContainsFunc(slices.Collect(maps.Values(s.cut)), func(from []string) bool { return len(from) > 0 }) {
+				if !slices.ContainsFunc(slices.Collect(maps.Values(s.cut)), func(from []string) bool {
+					return len(from) > 0
+				}) {
 					t.Errorf("planFaults(%d) has a partition that cuts no link", seed)
 				}
 				seen[s.blackhole] = true
@@ -57,12 +61,17 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []any{"start-partition", "stop-partition", "kill", "start", "pause", "resume", "start-delay", "stop-delay", "set-clocks", "restore-folders", true, false, 1, 2, 3} {
+	for _, want := range []any{
+		"start-partition", "stop-partition", "kill", "start", "pause", "resume", "start-delay",
+		"stop-delay", "set-clocks", "restore-folders", true, false, 1, 2, 3,
+	} {
 		if !seen[want] {
 			t.Errorf("no plan contains the choice %v", want)
 		}
 	}
-	if cmp.Equal(planFaults(1, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second), planFaults(2, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second), cmp.AllowUnexported(step{})) {
+	if cmp.Equal(planFaults(1, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second),
+		planFaults(2, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second),
+		cmp.AllowUnexported(step{})) {
 		t.Error("planFaults returned the same plan for the seeds 1 and 2")
 	}
 }

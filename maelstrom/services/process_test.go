@@ -56,8 +56,8 @@ func newStubCluster(t *testing.T, addFinding func(history.Finding)) *cluster {
 	return c
 }
 
-// TestFailingNodeIsRestartedUntilKilled checks that a node that cannot start is restarted until it is killed. The failed
-// starts are not findings; only being down at the end is one.
+// TestFailingNodeIsRestartedUntilKilled checks that a node that cannot start is restarted until it
+// is killed. The failed starts are not findings; only being down at the end is one.
 func TestFailingNodeIsRestartedUntilKilled(t *testing.T) {
 	record := newRecorder()
 	c := newStubCluster(t, record.addFinding)
@@ -86,7 +86,8 @@ func TestFailingNodeIsRestartedUntilKilled(t *testing.T) {
 	n.keepRestarting(t.Context(), record.addFinding, func() {})
 	c.awaitListening(t.Context())
 	if !n.isListening() || len(record.findings) != 1 {
-		t.Errorf("isListening() = %v, findings = %+v; want true and no new finding", n.isListening(), record.findings)
+		t.Errorf("isListening() = %v, findings = %+v; want true and no new finding",
+			n.isListening(), record.findings)
 	}
 }
 
@@ -99,7 +100,8 @@ func mustPass(t *testing.T, o Options) *run {
 		t.Fatal(err)
 	}
 	if results := r.results(); results.Valid != check.True {
-		t.Fatalf("the run is not valid:\n%s\n%s", strings.Join(results.Reasons, "\n"), edn.AppendIndented(nil, results.Fields))
+		t.Fatalf("the run is not valid:\n%s\n%s",
+			strings.Join(results.Reasons, "\n"), edn.AppendIndented(nil, results.Fields))
 	}
 	return r
 }
@@ -129,7 +131,8 @@ func TestChatUnderFaults(t *testing.T) {
 	}
 	for _, node := range run.Nodes {
 		log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", node+".log"))
-		if err != nil || !strings.Contains(string(log), listeningMark) || !strings.Contains(string(log), `"stopped"}`) {
+		if err != nil || !strings.Contains(string(log), listeningMark) ||
+			!strings.Contains(string(log), `"stopped"}`) {
 			t.Errorf("log of %s: error %v, %d bytes; want a log with the lines \"listening\" and \"stopped\"", node, err, len(log))
 		}
 	}
@@ -153,7 +156,8 @@ func TestChatUnderFaults(t *testing.T) {
 
 func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "pay")
-	if err := os.WriteFile(binary, []byte("#!/bin/sh\necho \"$1 of $DATA_DIR: slot 7 is bad\"\nexit 1\n"), 0o755); err != nil {
+	if err := os.WriteFile(binary,
+		[]byte("#!/bin/sh\necho \"$1 of $DATA_DIR: slot 7 is bad\"\nexit 1\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	o := Options{Workload: "pay", NodeCount: 1, Binary: binary, Dir: t.TempDir()}
@@ -169,7 +173,8 @@ func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	if results := r.results(); results.Valid != check.False ||
 		!slices.Contains(results.Reasons,
 			"`pay verify` failed on the data of n1 (exit status 1): verify of x: slot 7 is bad.") {
-		t.Errorf("verdict %v, reasons %q; want an invalid run with the output of verify", results.Valid, results.Reasons)
+		t.Errorf("verdict %v, reasons %q; want an invalid run with the output of verify",
+			results.Valid, results.Reasons)
 	}
 }
 
@@ -208,8 +213,10 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	}
 	r := run{record: record, cluster: c, nemesis: &nemesis}
 	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
-	if results := r.results(); results.Valid != check.False || !strings.Contains(results.Reasons[0], "exited unexpectedly") {
-		t.Errorf("verdict %v, reasons %q; want an invalid run with an unexpected exit", results.Valid, results.Reasons)
+	if results := r.results(); results.Valid != check.False ||
+		!strings.Contains(results.Reasons[0], "exited unexpectedly") {
+		t.Errorf("verdict %v, reasons %q; want an invalid run with an unexpected exit",
+			results.Valid, results.Reasons)
 	}
 }
 

@@ -65,11 +65,20 @@ type process struct {
 
 // begin records the invocation of an operation, and returns its time. The function end records the
 // completion, and returns the time of that.
-func (p *process) begin(operation string, value any) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {
+func (p *process) begin(
+	operation string, value any,
+) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {
 	at = p.record.add(history.Op{Process: p.number, Type: history.Invoke, F: operation,
 		Value: rawjson.Marshal(value), Final: p.final})
 	return func(t history.Type, node string, value any, err error) time.Duration {
-		op := history.Op{Process: p.number, Type: t, F: operation, Value: rawjson.Marshal(value), Node: node, Final: p.final}
+		op := history.Op{
+			Process: p.number,
+			Type:    t,
+			F:       operation,
+			Value:   rawjson.Marshal(value),
+			Node:    node,
+			Final:   p.final,
+		}
 		if err != nil {
 			op.Error.Text = err.Error()
 		}

@@ -30,7 +30,9 @@ func (n *nemesis) restoreData(ctx context.Context) []string {
 
 // whileStopped kills each node, calls do with its data directory, and then starts all nodes that
 // are down. It returns the nodes for which do succeeded.
-func (n *nemesis) whileStopped(ctx context.Context, nodes []string, counter *int, do func(dir string) error) []string {
+func (n *nemesis) whileStopped(
+	ctx context.Context, nodes []string, counter *int, do func(dir string) error,
+) []string {
 	c := n.cluster
 	succeeded := c.applyTo(nodes, counter, func(name string) bool {
 		c.nodes[name].kill() // it may already be down

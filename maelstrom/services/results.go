@@ -14,8 +14,9 @@ import (
 // history returns the run in the form that package report takes.
 func (r *run) history() *history.Run {
 	ops := r.record.ops
-	return &history.Run{Workload: r.Workload, Started: r.record.started, Nodes: r.cluster.allNames(), Settings: r.settings(),
-		Ops: ops, Findings: r.record.findings, Elapsed: ops[len(ops)-1].Time}
+	return &history.Run{Workload: r.Workload, Started: r.record.started, Nodes: r.cluster.allNames(),
+		Settings: r.settings(),
+		Ops:      ops, Findings: r.record.findings, Elapsed: ops[len(ops)-1].Time}
 }
 
 // results checks the run. Its reasons are stored under "strict", as in every other run.

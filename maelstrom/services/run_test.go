@@ -34,19 +34,23 @@ func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 	}
 	for _, kind := range allKinds {
 		r.Nemesis = append(r.Nemesis, kind)
-		if results := r.results(); results.Valid != check.Unknown || !strings.Contains(results.Vacuous, "no "+kind) {
-			t.Errorf("%s had no effect: verdict %v, vacuous: %q; want a vacuous run", kind, results.Valid, results.Vacuous)
+		if results := r.results(); results.Valid != check.Unknown ||
+			!strings.Contains(results.Vacuous, "no "+kind) {
+			t.Errorf("%s had no effect: verdict %v, vacuous: %q; want a vacuous run",
+				kind, results.Valid, results.Vacuous)
 		}
 		addEffect[kind]()
 		if results := r.results(); results.Valid != check.True {
-			t.Errorf("%s had an effect: verdict %v, vacuous: %q; want a valid run", kind, results.Valid, results.Vacuous)
+			t.Errorf("%s had an effect: verdict %v, vacuous: %q; want a valid run",
+				kind, results.Valid, results.Vacuous)
 		}
 	}
 	for _, m := range r.workload.(*chatWorkload).observations.sent {
 		m.posted = min(m.posted, maybe)
 	}
 	if results := r.results(); results.Valid != check.Unknown || results.Vacuous != "no request was acknowledged" {
-		t.Errorf("nothing was acknowledged: verdict %v, vacuous: %q; want a vacuous run", results.Valid, results.Vacuous)
+		t.Errorf("nothing was acknowledged: verdict %v, vacuous: %q; want a vacuous run",
+			results.Valid, results.Vacuous)
 	}
 }
 

@@ -79,7 +79,11 @@ type serviceSpec struct {
 // of its binary.
 func serviceSpecs() map[string]serviceSpec {
 	return map[string]serviceSpec{
-		"chat": {stores: []string{fileStore, etcdStore, dynamoStore, postgresStore}, newWorkload: newChat, peers: true},
+		"chat": {
+			stores:      []string{fileStore, etcdStore, dynamoStore, postgresStore},
+			newWorkload: newChat,
+			peers:       true,
+		},
 		"pay": {
 			stores:      []string{etcdStore, fileStore, dynamoStore, postgresStore},
 			newWorkload: newPay, shards: true, verify: true,
@@ -269,8 +273,9 @@ func (r *run) verify(ctx context.Context) {
 		fmt.Fprintf(n.out, "verify:\n%s", out)
 		n.out.Close()
 		if err != nil {
-			r.verifyErrors = append(r.verifyErrors, fmt.Sprintf("`%s verify` failed on the data of %s (%v): %s",
-				r.Workload, name, err, tail(out, maxTailLineBytes)))
+			r.verifyErrors = append(r.verifyErrors,
+				fmt.Sprintf("`%s verify` failed on the data of %s (%v): %s",
+					r.Workload, name, err, tail(out, maxTailLineBytes)))
 		}
 	}
 }

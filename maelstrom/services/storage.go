@@ -66,7 +66,10 @@ type peerEndpoint struct {
 // startEtcd creates the relays, and then starts the etcd servers behind them. A quota of 0 selects
 // etcd's default.
 func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
-	s := &storage{down: make([]bool, etcdServerCount), listenAddrs: make([]map[etcd.Link]string, etcdServerCount)}
+	s := &storage{
+		down:        make([]bool, etcdServerCount),
+		listenAddrs: make([]map[etcd.Link]string, etcdServerCount),
+	}
 	c.storage = s // closed with the cluster, also after an error
 	s.env = func(addrs string) []string { return []string{"STORE=etcd://" + addrs} }
 	for i := range etcdServerCount {
@@ -85,7 +88,13 @@ func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
 	s.log = log
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	s.etcd, err = etcd.Start(ctx, etcd.Config{Dir: filepath.Join(c.dir, "data"), Nodes: etcdServerCount, Output: newOutput(log), Advertise: s.advertise, QuotaBytes: quota})
+	s.etcd, err = etcd.Start(ctx, etcd.Config{
+		Dir:        filepath.Join(c.dir, "data"),
+		Nodes:      etcdServerCount,
+		Output:     newOutput(log),
+		Advertise:  s.advertise,
+		QuotaBytes: quota,
+	})
 	if err == nil {
 		s.servers = s.etcd
 	}
@@ -97,7 +106,8 @@ func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
 func (c *cluster) relayEtcdServer(number int) (err error) {
 	s := c.storage
 	for _, from := range c.names {
-		if c.links[[2]string{from, s.names[number]}], err = relay.Listen(s.dial(number, etcd.Client), &c.stats); err != nil {
+		if c.links[[2]string{from, s.names[number]}], err = relay.Listen(s.dial(number, etcd.Client),
+			&c.stats); err != nil {
 			return err
 		}
 	}
@@ -110,7 +120,9 @@ func (c *cluster) relayEtcdServer(number int) (err error) {
 		}
 	}
 	p := &peerEndpoint{anonymous: relay.New(dial, &c.stats)}
-	p.router, err = relay.NewRouter(func(head []byte) *relay.Relay { return cmp.Or(relayFrom[s.sender(head)], p.anonymous) })
+	p.router, err = relay.NewRouter(func(head []byte) *relay.Relay {
+		return cmp.Or(relayFrom[s.sender(head)], p.anonymous)
+	})
 	if err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -174,7 +186,9 @@ func (s *storage) sender(head []byte) string {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := slices.IndexFunc(s.peerEndpoints, func(p *peerEndpoint) bool { return p.router.Addr() == peerURL.Host })
+	i := slices.IndexFunc(s.peerEndpoints, func(p *peerEndpoint) bool {
+		return p.router.Addr() == peerURL.Host
+	})
 	if i < 0 {
 		return ""
 	}

@@ -33,8 +33,9 @@ func TestOnEtcd(t *testing.T) {
 		workload := test.workload
 		t.Run(fmt.Sprint(workload, test.shards), func(t *testing.T) {
 			t.Parallel()
-			r := mustPass(t, Options{Workload: workload, Store: etcdStore, Shards: test.shards, TimeLimit: 6 * time.Second,
-				Nemesis: basicFaults, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8,
+			r := mustPass(t, Options{Workload: workload, Store: etcdStore, Shards: test.shards,
+				TimeLimit: 6 * time.Second,
+				Nemesis:   basicFaults, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8,
 				Binary: servetest.Program(t, "dongne/"+workload)})
 			if p, ok := r.workload.(*payWorkload); ok && test.shards > 1 {
 				if started, _ := paycheck.CountCrossShard(p.history.FinalStates[0].Events); started == 0 {
@@ -66,7 +67,8 @@ func etcdResponds(t *testing.T, endpoint string, timeout time.Duration) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+endpoint+"/v3/kv/range", strings.NewReader(`{"key":"YQ=="}`))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+endpoint+"/v3/kv/range",
+		strings.NewReader(`{"key":"YQ=="}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +108,8 @@ func TestEtcdFaults(t *testing.T) {
 	c.healPartition()
 	c.partition(sim.Cut{"n1": {"e1"}}, relay.Cut) // drops the responses to n1
 	dropped := c.stats.DroppedBytes.Load()
-	if etcdResponds(t, fromN1[0], shortWait) || c.stats.DroppedBytes.Load() == dropped || !etcdResponds(t, fromN2[0], longWait) {
+	if etcdResponds(t, fromN1[0], shortWait) || c.stats.DroppedBytes.Load() == dropped ||
+		!etcdResponds(t, fromN2[0], longWait) {
 		t.Error("with traffic from e1 to n1 cut, want e1's responses to reach n2, and those to n1 to be dropped")
 	}
 	c.healPartition()
@@ -132,14 +135,16 @@ func TestEtcdFaults(t *testing.T) {
 		}
 	}
 	if etcdResponds(t, fromN1[leader], shortWait) || !etcdResponds(t, fromN1[next], longWait) {
-		t.Errorf("want no response from the isolated %s, and a response from the new leader %s", name, s.names[next])
+		t.Errorf("want no response from the isolated %s, and a response from the new leader %s",
+			name, s.names[next])
 	}
 	c.healPartition()
 	if !etcdResponds(t, fromN1[leader], longWait) {
 		t.Errorf("%s does not respond after the partition was healed", name)
 	}
 
-	if hit := c.kill([]string{"e1", "e2", "e3"}); len(hit) != 3 || len(c.kill([]string{"e1"})) > 0 || len(c.pause([]string{"e1"})) > 0 {
+	if hit := c.kill([]string{"e1", "e2", "e3"}); len(hit) != 3 || len(c.kill([]string{"e1"})) > 0 ||
+		len(c.pause([]string{"e1"})) > 0 {
 		t.Errorf("kill(e1, e2, e3) = %v, want all three, and a later kill or pause to have no effect", hit)
 	}
 	if etcdResponds(t, fromN1[0], shortWait) {
@@ -208,7 +213,8 @@ func TestPostgresFaults(t *testing.T) {
 	closeCluster()
 	dump, err := os.ReadFile(filepath.Join(o.Dir, "data", "p1.sql"))
 	if !strings.Contains(string(dump), "still here") || len(record.findings) > 0 {
-		t.Errorf("dump = %q, %v; findings = %+v; want a dump with the inserted row, and no findings", dump, err, record.findings)
+		t.Errorf("dump = %q, %v; findings = %+v; want a dump with the inserted row, and no findings",
+			dump, err, record.findings)
 	}
 }
 

@@ -20,7 +20,8 @@ func (r *run) summary() Summary {
 	s := r.workload.summarize()
 	s.Faults = r.describeFaults()
 	if serviceSpecs()[r.Workload].verify {
-		s.Checks = append(s.Checks, fmt.Sprintf("`%s verify` accepts the data that each node left.", r.Workload))
+		s.Checks = append(s.Checks,
+			fmt.Sprintf("`%s verify` accepts the data that each node left.", r.Workload))
 	}
 	return s
 }
@@ -111,7 +112,8 @@ func (p *payWorkload) summarize() Summary {
 		started, aborted := paycheck.CountCrossShard(p.history.FinalStates[0].Events)
 		s.Operations = append(s.Operations, fmt.Sprintf("%s crossed shards, including %d aborted.",
 			units.Count(started, "transfer"), aborted))
-		s.Checks = append(s.Checks, "Each transfer between shards was committed or aborted on all of its shards.")
+		s.Checks = append(s.Checks,
+			"Each transfer between shards was committed or aborted on all of its shards.")
 	}
 	return s
 }

@@ -231,7 +231,8 @@ func (v *tradeView) isSold() bool        { return v.Status == "sold" }
 func (v *tradeView) hasGoneSeller() bool { return v.seller != userActive }
 
 func (t *trade) check(recovery time.Duration) checkResult {
-	violations := slices.Concat(paycheck.FirstFew(t.staleResults), paycheck.FirstFew(t.failed), checkTrade(t.observed))
+	violations := slices.Concat(paycheck.FirstFew(t.staleResults), paycheck.FirstFew(t.failed),
+		checkTrade(t.observed))
 	return checkResult{acknowledged: len(t.listings), violations: violations, fields: edn.Of(
 		"offered", len(t.listings),
 		"sold", t.count((*tradeView).isSold),

@@ -15,7 +15,9 @@ func TestCheckTrade(t *testing.T) {
 		{"was paid for 2 times", func(v *tradeView) { v.holds = append(v.holds, hold{"tr_1", "bo", "held"}) }},
 		{"has no record of that", func(v *tradeView) { v.Purchase.Transfer = "" }},
 		{"has no record of that", func(v *tradeView) { v.Purchase.Buyer = "bo" }},
-		{`"reserved" in market, but its payment is "captured"`, func(v *tradeView) { v.Status, v.found = "reserved", true }},
+		{`"reserved" in market, but its payment is "captured"`, func(v *tradeView) {
+			v.Status, v.found = "reserved", true
+		}},
 		{"the buyer ana in market, but pay has no payment", func(v *tradeView) { v.holds[0].Status = "voided" }},
 		{"search does not find it", func(v *tradeView) { v.Status, v.holds[0].Status = "reserved", "held" }},
 		{"search still finds it", func(v *tradeView) { v.found = true }},

@@ -32,8 +32,9 @@ func (r *run) newUser(kind string, first, i int) user {
 	client := r.connect(name)
 	return user{
 		process: process{record: r.record, number: first + i, step: r.Concurrency + r.Readers},
-		client:  client, rng: sim.Stream(r.Seed, name), nodeIndex: i % len(client.nodes), minTimeout: r.Patience,
-		gap: time.Duration(float64(r.Concurrency) / r.Rate * float64(time.Second)),
+		client:  client, rng: sim.Stream(r.Seed, name), nodeIndex: i % len(client.nodes),
+		minTimeout: r.Patience,
+		gap:        time.Duration(float64(r.Concurrency) / r.Rate * float64(time.Second)),
 	}
 }
 

@@ -17,7 +17,8 @@ import (
 
 // defaultMutants are shrunk in every test run. They include one or two for each workload, and those
 // whose failure needs more than one message.
-var defaultMutants = []string{"ids-restart", "broadcast-four-tries", "broadcast-hasty", "counter-retries", "counter-read-then-write", "g-set-once",
+var defaultMutants = []string{"ids-restart", "broadcast-four-tries", "broadcast-hasty",
+	"counter-retries", "counter-read-then-write", "g-set-once",
 	"bank-debit-first", "kafka-crosses", "linkv-seq-kv", "append-no-ids", "register-lost-updates"}
 
 const (
@@ -39,7 +40,8 @@ type shrinkStats struct {
 // the fault that exposes it and then under all faults. Each 300 seeds add another failure per
 // mutant. Use -v to print the statistics.
 func TestMutants(t *testing.T) {
-	count, allMutants := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsPerFailure), os.Getenv("DONGNE_SEEDS") != ""
+	count, allMutants := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsPerFailure),
+		os.Getenv("DONGNE_SEEDS") != ""
 	var withOwnFault, withAllFaults []shrinkStats
 	for _, m := range mutant.All() {
 		if !allMutants && !slices.Contains(defaultMutants, m.Name) {
@@ -89,7 +91,8 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 		t.Errorf("seed %d: the replayed script passes, want the failure: %s", s.Seed, reason)
 		return r
 	}
-	t.Logf("seed %2d: %2d faults and %3d operations become %d and %2d in %3d runs: %s", s.Seed, len(s.Script.Faults), len(s.Script.Ops),
+	t.Logf("seed %2d: %2d faults and %3d operations become %d and %2d in %3d runs: %s",
+		s.Seed, len(s.Script.Faults), len(s.Script.Ops),
 		r.faults, r.ops, r.trials, outcome.Reasons[0])
 	checkMinimal(t, smallest, fails)
 	// Some twins are correct only under their mutant's fault.
@@ -118,12 +121,18 @@ func checkMedians(t *testing.T, label string, stats []shrinkStats) {
 		slices.Sort(values)
 		return values
 	}
-	faults, ops := sorted(func(r shrinkStats) int { return r.faults }), sorted(func(r shrinkStats) int { return r.ops })
-	runs, millis := sorted(func(r shrinkStats) int { return r.trials }), sorted(func(r shrinkStats) int { return int(r.elapsed.Milliseconds()) })
+	faults, ops := sorted(func(r shrinkStats) int { return r.faults }), sorted(func(r shrinkStats) int {
+		return r.ops
+	})
+	runs, millis := sorted(func(r shrinkStats) int { return r.trials }), sorted(func(r shrinkStats) int {
+		return int(r.elapsed.Milliseconds())
+	})
 	middle, last := len(stats)/2, len(stats)-1
 	t.Logf("%s, %d failures: median (and most) %d (%d) faults, %d (%d) operations, %d (%d) runs, %d (%d) ms", label, len(stats),
-		faults[middle], faults[last], ops[middle], ops[last], runs[middle], runs[last], millis[middle], millis[last])
+		faults[middle], faults[last], ops[middle], ops[last], runs[middle], runs[last],
+		millis[middle], millis[last])
 	if faults[middle] > maxMedianFaults || ops[middle] > maxMedianOps {
-		t.Errorf("%s: the median is %d faults and %d operations, want at most %d and %d", label, faults[middle], ops[middle], maxMedianFaults, maxMedianOps)
+		t.Errorf("%s: the median is %d faults and %d operations, want at most %d and %d",
+			label, faults[middle], ops[middle], maxMedianFaults, maxMedianOps)
 	}
 }

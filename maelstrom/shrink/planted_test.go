@@ -37,7 +37,10 @@ const (
 
 func plantedSpec(needs ...string) node.Spec {
 	return node.Spec{Name: "planted", New: func(s node.Start) (node.Program, error) {
-		p := &planted{Start: s, needs: needs, observed: map[string]bool{"kill": len(s.Disk) > 0}, lastBeat: map[string]int{}, count: int(s.Incarnation)}
+		p := &planted{
+			Start: s, needs: needs, observed: map[string]bool{"kill": len(s.Disk) > 0},
+			lastBeat: map[string]int{}, count: int(s.Incarnation),
+		}
 		p.out.Write = [][]byte{{1}}
 		return p, nil
 	}}
@@ -50,7 +53,10 @@ func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
 		MsgID int `json:"msg_id"`
 	}](body)
 	if m.Type == "beat" {
-		for kind, holds := range map[string]bool{"duplicate": m.Number == p.lastBeat[src], "overtaking": m.Number < p.lastBeat[src], "clock": now-m.At > minClockLead} {
+		for kind, holds := range map[string]bool{
+			"duplicate": m.Number == p.lastBeat[src], "overtaking": m.Number < p.lastBeat[src],
+			"clock": now-m.At > minClockLead,
+		} {
 			p.observed[kind] = p.observed[kind] || holds
 		}
 		p.lastBeat[src] = max(p.lastBeat[src], m.Number)
@@ -59,7 +65,9 @@ func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
 	if !slices.ContainsFunc(p.needs, func(kind string) bool { return !p.observed[kind] }) {
 		m.Echo = json.RawMessage(`"nonsense"`)
 	}
-	p.out.Send = append(p.out.Send, node.Message{To: src, Body: map[string]any{"type": "echo_ok", "in_reply_to": m.MsgID, "echo": m.Echo}})
+	p.out.Send = append(p.out.Send, node.Message{
+		To: src, Body: map[string]any{"type": "echo_ok", "in_reply_to": m.MsgID, "echo": m.Echo},
+	})
 }
 
 func (p *planted) Persisted(time.Duration, int) {}

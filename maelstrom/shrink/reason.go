@@ -38,7 +38,8 @@ func ClassOf(reason string, nodes []string) Class {
 
 // matches reports whether a reason belongs to the class.
 func (c Class) matches(reason string, nodes []string) bool {
-	return ClassOf(reason, nodes).Words == c.Words && (c.Key == "" || slices.Contains(namedKeys(reason), c.Key))
+	return ClassOf(reason, nodes).Words == c.Words &&
+		(c.Key == "" || slices.Contains(namedKeys(reason), c.Key))
 }
 
 // fixedWords returns a clause without the parts that vary between runs, which are numbers, node
@@ -50,7 +51,8 @@ func fixedWords(clause string, nodes []string) string {
 		inParentheses := depth > 0 || word[0] == '('
 		depth += strings.Count(word, "(") - strings.Count(word, ")")
 		word = trimPunctuation(word)
-		isNumeric := strings.ContainsAny(word, "0123456789") && !strings.HasPrefix(word, "G") // G1a is an anomaly
+		// G1a is an anomaly.
+		isNumeric := strings.ContainsAny(word, "0123456789") && !strings.HasPrefix(word, "G")
 		isNode := slices.Contains(nodes, strings.TrimSuffix(word, "'s"))
 		if !inParentheses && !isNumeric && !isNode && !slices.Contains(fillerWords, word) {
 			words = append(words, word)

@@ -29,7 +29,9 @@ func Fails(spec node.Spec, class Class) Trial {
 		if err != nil || outcome.Ours != check.False {
 			return outcome, false
 		}
-		return outcome, slices.ContainsFunc(outcome.Reasons, func(reason string) bool { return class.matches(reason, s.Nodes) })
+		return outcome, slices.ContainsFunc(outcome.Reasons, func(reason string) bool {
+			return class.matches(reason, s.Nodes)
+		})
 	}
 }
 
@@ -66,8 +68,12 @@ func (r *shrinker) try(change func(*simulate.Schedule)) bool {
 	script.Faults, script.Ops = slices.Clone(script.Faults), slices.Clone(script.Ops)
 	s.Script = &script
 	change(&s)
-	slices.SortStableFunc(script.Faults, func(a, b interpreter.ScriptedFault) int { return cmp.Compare(a.At, b.At) })
-	slices.SortStableFunc(script.Ops, func(a, b interpreter.ScriptedOp) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(script.Faults, func(a, b interpreter.ScriptedFault) int {
+		return cmp.Compare(a.At, b.At)
+	})
+	slices.SortStableFunc(script.Ops, func(a, b interpreter.ScriptedOp) int {
+		return cmp.Compare(a.At, b.At)
+	})
 	s.Kinds = nil
 	for _, f := range script.Faults {
 		if !slices.Contains(s.Kinds, f.Kind) {
@@ -179,7 +185,9 @@ func (r *shrinker) simplifyCut(i int) {
 // remove that one. It reports whether the run still fails.
 func (r *shrinker) mergeWithNext(i int) bool {
 	faults := r.best.Script.Faults
-	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.ScriptedFault) bool { return f.Kind == faults[i].Kind })
+	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.ScriptedFault) bool {
+		return f.Kind == faults[i].Kind
+	})
 	// next equals i if IndexFunc has found no such fault.
 	if next == i || faults[next].For == 0 {
 		return false
@@ -221,10 +229,13 @@ func minimize[T any](items []T, fails func([]T) bool) {
 }
 
 // roundingUnits are the units to which start times are rounded, coarsest first.
-var roundingUnits = []time.Duration{time.Second, 100 * time.Millisecond, 10 * time.Millisecond, time.Millisecond}
+var roundingUnits = []time.Duration{
+	time.Second, 100 * time.Millisecond, 10 * time.Millisecond, time.Millisecond,
+}
 
 // faultDurations are the round durations that are tried for each fault, shortest first.
-var faultDurations = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second,
+var faultDurations = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond,
+	500 * time.Millisecond, time.Second, 2 * time.Second,
 	3 * time.Second, 4 * time.Second, 5 * time.Second, 7 * time.Second, 10 * time.Second}
 
 const replyMargin = time.Second // time for the reply to the last operation

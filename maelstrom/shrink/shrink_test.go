@@ -24,9 +24,12 @@ func schedule(t testing.TB, name string, seed uint64, kinds ...string) simulate.
 	if err != nil {
 		t.Fatal(err)
 	}
-	return simulate.Schedule{Workload: name, Nodes: nodes, Options: workload.Options{Topology: topology, Nodes: 3, Concurrency: 6, Rate: 20}, Seed: seed,
-		Concurrency: 6, Rate: 20, TimeLimit: 10 * time.Second, Timeout: 5 * time.Second, Recovery: 10 * time.Second, Kinds: kinds,
-		Interval: time.Second, Latency: 10 * time.Millisecond, Spread: network.Exponential, Disk: 500 * time.Microsecond}
+	return simulate.Schedule{Workload: name, Nodes: nodes,
+		Options: workload.Options{Topology: topology, Nodes: 3, Concurrency: 6, Rate: 20}, Seed: seed,
+		Concurrency: 6, Rate: 20, TimeLimit: 10 * time.Second, Timeout: 5 * time.Second,
+		Recovery: 10 * time.Second, Kinds: kinds,
+		Interval: time.Second, Latency: 10 * time.Millisecond, Spread: network.Exponential,
+		Disk: 500 * time.Microsecond}
 }
 
 // findFailure searches for a seed that fails with a reason that contains one of the words. It
@@ -69,10 +72,14 @@ func checkMinimal(t *testing.T, s simulate.Schedule, trial Trial) {
 		t.Error("the shrunk schedule passes, want it to fail")
 	}
 	for i, f := range s.Script.Faults {
-		checkWithout(fmt.Sprintf("fault %d, %s", i, f.F), func(c *interpreter.Script) { c.Faults = slices.Delete(c.Faults, i, i+1) })
+		checkWithout(fmt.Sprintf("fault %d, %s", i, f.F), func(c *interpreter.Script) {
+			c.Faults = slices.Delete(c.Faults, i, i+1)
+		})
 	}
 	for i, d := range s.Script.Ops {
-		checkWithout(fmt.Sprintf("operation %d, %s", i, d.F), func(c *interpreter.Script) { c.Ops = slices.Delete(c.Ops, i, i+1) })
+		checkWithout(fmt.Sprintf("operation %d, %s", i, d.F), func(c *interpreter.Script) {
+			c.Ops = slices.Delete(c.Ops, i, i+1)
+		})
 	}
 }
 
@@ -106,7 +113,8 @@ func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 	s.Latency = 50 * time.Millisecond
 	s, class := findFailure(t, s, spec, "nonsense")
 	smallest, _ := Smallest(s, Fails(spec, class))
-	if len(smallest.Late) != 1 || smallest.Spread != network.Constant || len(smallest.Script.Faults) > 0 || len(smallest.Script.Ops) != 1 {
+	if len(smallest.Late) != 1 || smallest.Spread != network.Constant ||
+		len(smallest.Script.Faults) > 0 || len(smallest.Script.Ops) != 1 {
 		t.Errorf("Smallest() has %d late messages, %s latency, %d faults and %d operations; want 1, constant, 0 and 1", len(smallest.Late), smallest.Spread, len(smallest.Script.Faults), len(smallest.Script.Ops))
 	}
 	checkMinimal(t, smallest, Fails(spec, class))
@@ -149,12 +157,18 @@ func TestClassOfAndMatches(t *testing.T) {
 	}{
 		{Class{"final read lacks", ""}, []string{"n1's final read at 20.1 s lacks 17 (acknowledged by n0 at 3 s)",
 			"n0's final read at 3 s lacks 1 (n1's read had it at 2 s), 2 (acknowledged by n0 at 3 s) and 7 more"}},
-		{Class{"was lost", ""}, []string{"17 was lost: n1's read, begun at 3 s, lacks it, and no later one has it"}},
+		{Class{"was lost", ""}, []string{
+			"17 was lost: n1's read, begun at 3 s, lacks it, and no later one has it",
+		}},
 		{Class{"echo_ok has a member", ""}, []string{"at 3 s, n1: echo_ok has a member"}},
-		{Class{"key is not linearizable", "key 3"}, []string{"key 3 is not linearizable: x", "key 3 is not linearizable: y 4"}},
+		{Class{"key is not linearizable", "key 3"}, []string{
+			"key 3 is not linearizable: x", "key 3 is not linearizable: y 4",
+		}},
 		{Class{"key is not linearizable", "key 4"}, []string{"key 4 is not linearizable: x"}},
 		{Class{"G1a", "key 19"}, []string{"G1a: T1 (n1 at 1 s) read key 19 as [6]"}},
-		{Class{"G2-item", "key 1"}, []string{"G2-item (write skew): T1 (n1 at 0 s) read key 1 as []; T2 read key 2 as []"}},
+		{Class{"G2-item", "key 1"}, []string{
+			"G2-item (write skew): T1 (n1 at 0 s) read key 1 as []; T2 read key 2 as []",
+		}},
 	} {
 		for _, reason := range c.reasons {
 			if got := ClassOf(reason, nodes); got != c.want {
@@ -172,7 +186,10 @@ func TestClassOfAndMatches(t *testing.T) {
 
 func TestFormatAndParseRoundTrip(t *testing.T) {
 	s := schedule(t, "echo", 7, "kill")
-	s.Script = &interpreter.Script{Ops: []interpreter.ScriptedOp{{At: 5, Worker: 1, F: "echo", Value: []byte(`{"a":["<` + "`" + `>"]}`)}}, Last: []int{}}
+	s.Script = &interpreter.Script{
+		Ops: []interpreter.ScriptedOp{{At: 5, Worker: 1, F: "echo",
+			Value: []byte(`{"a":["<` + "`" + `>"]}`)}}, Last: []int{},
+	}
 	text, err := Format(s)
 	if err != nil {
 		t.Fatal(err)

@@ -34,8 +34,11 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 			if results.Ours != check.True {
 				failures++
 			}
-			if slices.ContainsFunc(results.Reasons, func(reason string) bool { return !strings.Contains(reason, "final read at ") }) {
-				t.Errorf("%s, seed %d: got the reasons %q, want only stale final reads", c.name, seed, results.Reasons)
+			if slices.ContainsFunc(results.Reasons, func(reason string) bool {
+				return !strings.Contains(reason, "final read at ")
+			}) {
+				t.Errorf("%s, seed %d: got the reasons %q, want only stale final reads",
+					c.name, seed, results.Reasons)
 			}
 		}
 		if (failures == 0) != c.alwaysValid {
@@ -91,6 +94,8 @@ func casLoopCounter(store string) node.Spec {
 		}
 		value, _ := response["value"].(float64) // 0 if the key does not exist yet
 		request["read"] = value
-		return jsonObject{"type": "cas", "key": "sum", "from": value, "to": value + delta, "create_if_not_exists": true}, nil
+		return jsonObject{
+			"type": "cas", "key": "sum", "from": value, "to": value + delta, "create_if_not_exists": true,
+		}, nil
 	})
 }

@@ -34,11 +34,14 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 		part             string // the name of a service, or "network"
 		mutate           func(network.Service) network.Service
 	}{
-		{"loses messages without a fault", "broadcast", find("broadcast-once").Spec, "missing-final", "network", nil},
+		{"loses messages without a fault", "broadcast", find("broadcast-once").Spec, "missing-final",
+			"network", nil},
 		{"cas is not atomic", "lin-kv", find("linkv-seq-kv").Twin, "not-linearizable", "lin-kv", withNonAtomicCAS},
 		{"cas is not atomic", "g-counter", find("counter-retries").Twin, "wrong-sum", "seq-kv", withNonAtomicCAS},
-		{"hides a client's own writes", "g-counter", find("counter-stale").Twin, "wrong-sum", "seq-kv", withForgottenClients},
-		{"acknowledges writes that it drops", "echo", echoViaStore("lww-kv"), "unanswered", "lww-kv", withDroppedWrites},
+		{"hides a client's own writes", "g-counter", find("counter-stale").Twin, "wrong-sum", "seq-kv",
+			withForgottenClients},
+		{"acknowledges writes that it drops", "echo", echoViaStore("lww-kv"), "unanswered", "lww-kv",
+			withDroppedWrites},
 		{"repeats timestamps", "unique-ids", idsFromTSO(), "duplicate", "lin-tso", withRepeatedTimestamps},
 	} {
 		t.Run(c.part+" "+c.broken, func(t *testing.T) {
@@ -46,7 +49,8 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 			for seed := uint64(1); seed <= 3 && !detected; seed++ {
 				s := schedule(c.workload, seed)
 				if baseline := playWith(t, s, c.spec); baseline.Ours != check.True {
-					t.Fatalf("seed %d: the run with nothing broken failed with %q, want it to pass", seed, baseline.Reasons)
+					t.Fatalf("seed %d: the run with nothing broken failed with %q, want it to pass",
+						seed, baseline.Reasons)
 				}
 				detected = playModified(t, s, c.spec, func(w *world) {
 					if c.mutate == nil {

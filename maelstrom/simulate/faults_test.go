@@ -21,7 +21,8 @@ func TestProgramsPassWithOtherArguments(t *testing.T) {
 		workload, args string
 		nodes          int
 	}{
-		{"broadcast", "--profile auto", 5}, {"broadcast", "--profile topology", 5}, {"broadcast", "--profile balanced", 5},
+		{"broadcast", "--profile auto", 5}, {"broadcast", "--profile topology", 5},
+		{"broadcast", "--profile balanced", 5},
 		{"broadcast", "--profile auto", 25}, {"broadcast", "--profile topology", 25},
 		{"g-counter", "--store lin-kv", 5}, {"g-counter", "--staleness 0s --delay 0s", 5},
 		{"pn-counter", "--store lin-kv", 5}, {"pn-counter", "--staleness 0s --delay 0s", 5},

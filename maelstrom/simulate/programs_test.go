@@ -64,7 +64,9 @@ func TestAvailableProfileIsReadCommittedAndConverges(t *testing.T) {
 		s.Args, s.Rules.Models = []string{"--profile", "available"}, []string{"read-committed"}
 		s.Options.Keys, s.Options.WritesMax, s.Timeout = 3, 1000, 2*s.Disk+1
 		run := playModified(t, s, spec, func(w *world) {
-			w.interpConfig.Workload.Final = workload.Invocation{F: "txn", Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`)}
+			w.interpConfig.Workload.Final = workload.Invocation{
+				F: "txn", Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`),
+			}
 		})
 		finals := map[string]bool{}
 		for _, op := range run.Ops {

@@ -106,8 +106,10 @@ func (s *Schedule) Judge(run *history.Run) check.Results {
 func (s *Schedule) Interpreter() (interpreter.Config, error) {
 	load, err := workload.New(s.Workload, s.Options)
 	faultSeed := cmp.Or(s.FaultSeed, s.Seed)
-	return interpreter.Config{Workload: load, Nodes: s.Nodes, Concurrency: s.Concurrency, Rate: s.Rate, TimeLimit: s.TimeLimit,
-		Timeout: s.Timeout, Recovery: s.Recovery, Kinds: s.Kinds, Interval: s.Interval, Compat: s.Compat, Script: s.Script,
+	return interpreter.Config{Workload: load, Nodes: s.Nodes, Concurrency: s.Concurrency, Rate: s.Rate,
+		TimeLimit: s.TimeLimit,
+		Timeout:   s.Timeout, Recovery: s.Recovery, Kinds: s.Kinds, Interval: s.Interval,
+		Compat: s.Compat, Script: s.Script,
 		IdleAt: s.IdleAt, IdleFor: s.IdleFor, FinalWrites: s.FinalWrites,
 		Rand: sim.Stream(s.Seed, "clients"), Faults: sim.Stream(faultSeed, "nemesis")}, err
 }
@@ -122,7 +124,8 @@ func (s *Schedule) validate() error {
 	}
 	for _, op := range s.Script.Ops {
 		if op.Worker < 0 || op.Worker >= s.Concurrency {
-			return fmt.Errorf("an operation belongs to worker %d, but the concurrency is %d", op.Worker, s.Concurrency)
+			return fmt.Errorf("an operation belongs to worker %d, but the concurrency is %d",
+				op.Worker, s.Concurrency)
 		}
 	}
 	return nil

@@ -13,7 +13,9 @@ import (
 // serviceClientSpec returns a program that handles each client request with a series of queries to
 // a service. next gets the client's request and the service's latest response, which is nil at
 // first. It returns either the next query or the reply to the client.
-func serviceClientSpec(service string, next func(request, response jsonObject) (query, reply jsonObject)) node.Spec {
+func serviceClientSpec(
+	service string, next func(request, response jsonObject) (query, reply jsonObject),
+) node.Spec {
 	return node.Spec{Name: "service client", New: func(node.Start) (node.Program, error) {
 		return &serviceClient{service: service, next: next, waiting: map[any]client{}}, nil
 	}}

@@ -22,7 +22,8 @@ import (
 
 // Kinds returns the kinds of faults that the simulator supports.
 func Kinds() []string {
-	return []string{"partition", "one-way", "kill", "pause", "loss", "duplicate", "reorder", "slow", "slow-disk",
+	return []string{"partition", "one-way", "kill", "pause", "loss", "duplicate", "reorder",
+		"slow", "slow-disk",
 		"clock", "stall", "lost-reply", "store-partition"}
 }
 
@@ -46,12 +47,13 @@ type world struct {
 	replyRand       *rand.Rand            // decides which replies of the services are lost or damaged
 	stalled         bool                  // the services hold all requests until the stall ends
 	stalledRequests []func()
-	replyLoss       float64            // the probability that a service applies a request but its reply is lost
-	storeFault      *interpreter.Fault // see intercept
-	findings        []history.Finding
-	wakeAt          time.Duration
-	endedAt         time.Duration
-	err             error
+	// The probability that a service applies a request but its reply is lost.
+	replyLoss  float64
+	storeFault *interpreter.Fault // see intercept
+	findings   []history.Finding
+	wakeAt     time.Duration
+	endedAt    time.Duration
+	err        error
 
 	disksFull  bool
 	readyCalls int // calls of Ready in the current time slice
@@ -67,9 +69,11 @@ func newWorld(s *Schedule, spec node.Spec) (*world, error) {
 		return nil, fmt.Errorf("schedule: %w", err)
 	}
 	interpConfig, err := s.Interpreter()
-	return &world{Schedule: s, spec: spec, interpConfig: interpConfig, latency: s.latency(), sim: sim.New(s.Seed, nil),
+	return &world{Schedule: s, spec: spec, interpConfig: interpConfig, latency: s.latency(),
+		sim:      sim.New(s.Seed, nil),
 		services: network.Services(sim.Stream(s.Seed, "services"), s.Compat), hosts: map[string]*host{},
-		Clients: network.Clients{}, forwardedFor: map[int64]string{}, networkFaults: map[string]*sim.Fault{}, wakeAt: -1}, err
+		Clients: network.Clients{}, forwardedFor: map[int64]string{},
+		networkFaults: map[string]*sim.Fault{}, wakeAt: -1}, err
 }
 
 // run simulates the run and checks its history. It fails if the nodes do not start, or violate

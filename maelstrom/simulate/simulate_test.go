@@ -46,7 +46,8 @@ func checkPrograms(t *testing.T, seeds []uint64, kinds ...string) {
 			s := schedule(name, seed, kinds...)
 			s.Rules = counterFreshness
 			if o := play(t, s); o.Ours == check.False || o.Ours == check.Unknown && o.Vacuous == "" {
-				t.Errorf("%s, seed %d, faults %q: the run failed with %q, want it to pass", name, seed, kinds, o.Reasons)
+				t.Errorf("%s, seed %d, faults %q: the run failed with %q, want it to pass",
+					name, seed, kinds, o.Reasons)
 			}
 		}
 	}
@@ -65,7 +66,8 @@ func wrapProgram(name string, wrap func(node.Program, node.Start) node.Program) 
 func TestFaultsTakeEffect(t *testing.T) {
 	baseline := play(t, schedule("broadcast", 4))
 	if baseline.Journal.Dropped != 0 || baseline.Journal.Servers.Sent != baseline.Journal.Servers.Received {
-		t.Errorf("without faults, the journal has %+v and %d dropped, want every message delivered", baseline.Journal.Servers, baseline.Journal.Dropped)
+		t.Errorf("without faults, the journal has %+v and %d dropped, want every message delivered",
+			baseline.Journal.Servers, baseline.Journal.Dropped)
 	}
 	for _, kind := range Kinds() {
 		name, baseline := "broadcast", baseline
@@ -88,7 +90,8 @@ func TestFaultsTakeEffect(t *testing.T) {
 			}
 		case "duplicate":
 			if duplicates <= 0 {
-				t.Errorf("duplicate: %d sent and %d received, want more received than sent", run.Journal.Servers.Sent, run.Journal.Servers.Received)
+				t.Errorf("duplicate: %d sent and %d received, want more received than sent",
+					run.Journal.Servers.Sent, run.Journal.Servers.Received)
 			}
 		case "kill":
 			if failed := countOps(run.Ops, history.Fail) + countOps(run.Ops, history.Info); failed == 0 {
@@ -158,7 +161,8 @@ func TestNodeMaySendImmediatelyAfterStart(t *testing.T) {
 		return &greeter{p, append([]string{"seq-kv"}, s.Nodes...)}
 	})
 	if run := playWith(t, schedule("echo", 1), spec); len(run.Findings) > 0 || run.Journal.Servers.Received < 5*6 {
-		t.Errorf("got findings %+v and server messages %+v, want no findings and at least 30 received", run.Findings, run.Journal.Servers)
+		t.Errorf("got findings %+v and server messages %+v, want no findings and at least 30 received",
+			run.Findings, run.Journal.Servers)
 	}
 }
 
@@ -181,7 +185,9 @@ func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	for _, name := range workload.Names() {
 		s := schedule(name, 1)
 		s.TimeLimit = 2 * time.Second
-		run := playWith(t, s, wrapProgram(name, func(p node.Program, _ node.Start) node.Program { return &hugeIDReplier{p} }))
+		run := playWith(t, s, wrapProgram(name, func(p node.Program, _ node.Start) node.Program {
+			return &hugeIDReplier{p}
+		}))
 		if len(run.Findings) > 0 || run.Ours != check.True {
 			t.Errorf("%s: got the verdict %v, reasons %q and findings %+v; want a valid run without findings", name, run.Ours, run.Reasons, run.Findings)
 		}

@@ -45,7 +45,8 @@ var bugs = []bug{{
 }, {
 	name:   "reject every write after slot 12",
 	file:   "internal/sharedlog/replica.go",
-	before: "if ", right: "size > r.config.BatchBytesMax", wrong: "size > r.config.BatchBytesMax || r.last.Slot > 12 && !p.Done",
+	before: "if ", right: "size > r.config.BatchBytesMax",
+	wrong: "size > r.config.BatchBytesMax || r.last.Slot > 12 && !p.Done",
 	check: "pay's log", reason: "writes on n",
 }, {
 	name:   "trust a stale read",

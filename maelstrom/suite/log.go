@@ -58,6 +58,7 @@ func verifiedCounter(run *history.Run) []string {
 	ok := countOK(run)
 	return []string{
 		"the final sum on every node included all " + units.Count(ok["add"], "acknowledged add"),
-		"none of " + units.Count(ok["read"], "read") + " was stale, and no node wrote an add to the log twice",
+		"none of " + units.Count(ok["read"], "read") +
+			" was stale, and no node wrote an add to the log twice",
 	}
 }

@@ -103,7 +103,8 @@ func TestPlantedBugs(t *testing.T) {
 				r := p.Run(t, args...)
 				match := failure.FindStringSubmatch(r.Stdout)
 				if r.Code != 1 || match == nil || !strings.Contains(match[1], b.reason) {
-					t.Fatalf("exit code %d, want 1 and %q for %s\n%s%s", r.Code, b.reason, b.check, r.Stdout, r.Stderr)
+					t.Fatalf("exit code %d, want 1 and %q for %s\n%s%s",
+						r.Code, b.reason, b.check, r.Stdout, r.Stderr)
 				}
 				problem, _, _ = strings.Cut(match[1], "goroutine ") // a stack trace has addresses
 				return problem, match[2]

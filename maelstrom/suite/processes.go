@@ -64,7 +64,9 @@ func (r *Result) RunProcesses(ctx context.Context, program string, log func(stri
 	}
 }
 
-func (r *Result) runOnce(ctx context.Context, program string, attempt int, log func(string)) (judgedRun, error) {
+func (r *Result) runOnce(
+	ctx context.Context, program string, attempt int, log func(string),
+) (judgedRun, error) {
 	s, err := r.schedule(uint64(time.Now().UnixNano()), r.nodes, realRate)
 	if err != nil {
 		return judgedRun{}, err

@@ -31,7 +31,8 @@ func (r *Result) Summary() report.Section {
 		add("Dropped", describeLosses(r.real))
 	}
 	if r.real != nil && s.Verdict == check.True {
-		add("Verified", append(r.describeVerified(r.real), "every node accepted writes after the last partition")...)
+		add("Verified", append(r.describeVerified(r.real),
+			"every node accepted writes after the last partition")...)
 	}
 	if r.simulated.passed > 0 {
 		add("Simulated", r.simulated.String())
@@ -86,7 +87,8 @@ func describeCut(cut map[string][]string) string {
 }
 
 func describeLosses(run *history.Run) string {
-	text := fmt.Sprintf("%d of %s", run.Journal.Dropped, units.Count(run.Journal.Servers.Sent, "network message"))
+	text := fmt.Sprintf("%d of %s",
+		run.Journal.Dropped, units.Count(run.Journal.Servers.Sent, "network message"))
 	confirmations := 0
 	for _, f := range run.Faults() {
 		for _, e := range droppedBy(run, f) {
@@ -96,7 +98,8 @@ func describeLosses(run *history.Run) string {
 		}
 	}
 	if confirmations > 0 {
-		text += fmt.Sprintf("; %s applied %s whose reply was lost", store, units.Count(confirmations, "write"))
+		text += fmt.Sprintf("; %s applied %s whose reply was lost",
+			store, units.Count(confirmations, "write"))
 	}
 	return text
 }

@@ -109,7 +109,11 @@ func (b *bank) newPayment(rng *rand.Rand, f string) Invocation {
 	if to >= from {
 		to++
 	}
-	return b.newRequest(f, BankValue{From: strconv.Itoa(from), To: strconv.Itoa(to), Amount: 1 + rng.Int64N(maxBankAmount)})
+	return b.newRequest(f, BankValue{
+		From:   strconv.Itoa(from),
+		To:     strconv.Itoa(to),
+		Amount: 1 + rng.Int64N(maxBankAmount),
+	})
 }
 
 // newRequest gives v the next ID, and remembers the request so that it can be repeated.

@@ -39,7 +39,8 @@ func TestBankOperations(t *testing.T) {
 		case "transfer", "hold":
 			holds[v.ID] = inv.F == "hold"
 			if v.From == v.To || v.Amount < 1 || v.Amount > maxBankAmount {
-				t.Errorf("seed %d: Next = %s, want two different accounts and an amount from 1 to %d", seed, text, maxBankAmount)
+				t.Errorf("seed %d: Next = %s, want two different accounts and an amount from 1 to %d",
+					seed, text, maxBankAmount)
 			}
 		default:
 			if !holds[v.Hold] {
@@ -47,7 +48,9 @@ func TestBankOperations(t *testing.T) {
 			}
 		}
 	}
-	for f, minCount := range map[string]int{"read": 1100, "transfer": 900, "hold": 400, "capture": 400, "void": 200, "refund": 200} {
+	for f, minCount := range map[string]int{
+		"read": 1100, "transfer": 900, "hold": 400, "capture": 400, "void": 200, "refund": 200,
+	} {
 		if kinds[f] < minCount {
 			t.Errorf("seed %d: generated %d operations of kind %s, want at least %d", seed, kinds[f], f, minCount)
 		}
@@ -55,7 +58,8 @@ func TestBankOperations(t *testing.T) {
 	if repeats < 200 {
 		t.Errorf("seed %d: generated %d repeats, want at least 200", seed, repeats)
 	}
-	if len(w.open) > maxOpenHolds || len(w.settled) > maxSettledHolds || len(w.captured) > maxSettledHolds || len(w.recent) > maxRepeatable {
+	if len(w.open) > maxOpenHolds || len(w.settled) > maxSettledHolds ||
+		len(w.captured) > maxSettledHolds || len(w.recent) > maxRepeatable {
 		t.Errorf("the bank remembers %d open, %d settled and %d captured holds and %d requests, want each within its limit", len(w.open), len(w.settled), len(w.captured), len(w.recent))
 	}
 }

@@ -64,9 +64,11 @@ type consumer struct {
 }
 
 func newKafka(o Options) *kafka {
-	k := &kafka{maxWrites: cmp.Or(o.WritesMax, kafkaWrites), written: map[int]int{}, maxOffsets: map[string]int64{},
-		unpolled: map[string]int64{}, committed: map[string]int64{}, consumers: map[int]*consumer{}}
-	k.crashProbability = float64(cmp.Or(o.Concurrency, kafkaClients)) / cmp.Or(o.Rate, kafkaRate) / kafkaCrashIntervalSeconds
+	k := &kafka{maxWrites: cmp.Or(o.WritesMax, kafkaWrites), written: map[int]int{},
+		maxOffsets: map[string]int64{},
+		unpolled:   map[string]int64{}, committed: map[string]int64{}, consumers: map[int]*consumer{}}
+	k.crashProbability = float64(cmp.Or(o.Concurrency, kafkaClients)) / cmp.Or(o.Rate,
+		kafkaRate) / kafkaCrashIntervalSeconds
 	for key := range cmp.Or(o.Keys, kafkaKeys) {
 		k.keys = append(k.keys, key)
 		k.newestKey = key
@@ -87,7 +89,13 @@ func (k *kafka) consumerFor(worker Worker) *consumer {
 }
 
 func (k *kafka) workload() Workload {
-	return Workload{Final: pollInvocation(), Next: k.Next, NextExchange: k.NextExchange, Finish: k.Finish, Idempotent: "assign"}
+	return Workload{
+		Final:        pollInvocation(),
+		Next:         k.Next,
+		NextExchange: k.NextExchange,
+		Finish:       k.Finish,
+		Idempotent:   "assign",
+	}
 }
 
 func pollInvocation() Invocation { return Invocation{"poll", json.RawMessage(`[["poll"]]`)} }
@@ -128,7 +136,10 @@ func (k *kafka) randomSendOrPoll(rng *rand.Rand) Invocation {
 		}
 		if k.written[key] < k.maxWrites {
 			k.written[key]++
-			return Invocation{"send", fmt.Appendf(nil, kafkaSendFormat, strconv.Quote(k.pendingKey), strconv.Itoa(k.written[key]))}
+			return Invocation{
+				"send", fmt.Appendf(nil, kafkaSendFormat, strconv.Quote(k.pendingKey),
+					strconv.Itoa(k.written[key])),
+			}
 		}
 		k.newestKey++
 		k.keys[i] = k.newestKey
@@ -161,7 +172,9 @@ func (k *kafka) Finish(rng *rand.Rand, worker Worker) (inv Invocation, pause tim
 
 // NextExchange implements [Workload.NextExchange]. It fails on a reply that no correct log could
 // give.
-func (k *kafka) NextExchange(worker Worker, inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
+func (k *kafka) NextExchange(
+	worker Worker, inv Invocation, reply json.RawMessage,
+) (*Exchange, json.RawMessage, error) {
 	c := k.consumerFor(worker)
 	switch inv.F {
 	case "send":
@@ -194,7 +207,9 @@ func (k *kafka) send(inv Invocation, reply json.RawMessage) (*Exchange, json.Raw
 	return nil, fmt.Appendf(nil, kafkaSendOKFormat, strconv.Quote(key), reply, message.Message), nil
 }
 
-func (k *kafka) assign(c *consumer, inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
+func (k *kafka) assign(
+	c *consumer, inv Invocation, reply json.RawMessage,
+) (*Exchange, json.RawMessage, error) {
 	keys := rawjson.Unmarshal[[]string](inv.Value)
 	var committed map[string]int64
 	if c.remaining == nil { // in the final phase, the client starts at 0 without asking the node
@@ -238,7 +253,9 @@ func (k *kafka) poll(c *consumer, reply json.RawMessage) (*Exchange, json.RawMes
 		if c.nextOffsets == nil {
 			c.nextOffsets = map[string]int64{}
 		}
-		return &Exchange{body{"type": "poll", "offsets": c.nextOffsets}, Shape{Type: "poll_ok", Member: "msgs"}}, nil, nil
+		return &Exchange{
+			body{"type": "poll", "offsets": c.nextOffsets}, Shape{Type: "poll_ok", Member: "msgs"},
+		}, nil, nil
 	}
 	if c.polled == nil {
 		var messages map[string][]Stored
@@ -310,8 +327,10 @@ func (s *Stored) UnmarshalJSON(text []byte) error {
 // includes the offset.
 func ReadSend(value json.RawMessage, ok bool) (key string, message Stored, err error) {
 	var sent [][]json.RawMessage
-	if json.Unmarshal(value, &sent) != nil || len(sent) != 1 || len(sent[0]) != 3 || json.Unmarshal(sent[0][1], &key) != nil {
-		return "", Stored{}, fmt.Errorf(`workload: the value of a send must be [["send", key, message]], not %.80s`,
+	if json.Unmarshal(value, &sent) != nil || len(sent) != 1 || len(sent[0]) != 3 ||
+		json.Unmarshal(sent[0][1], &key) != nil {
+		return "", Stored{}, fmt.Errorf(
+			`workload: the value of a send must be [["send", key, message]], not %.80s`,
 			value)
 	}
 	if ok {

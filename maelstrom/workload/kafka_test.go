@@ -109,14 +109,18 @@ func TestKafkaClientPollsAndCommits(t *testing.T) {
 	} {
 		values = append(values, string(b.execute(k, step.worker, step.inv)))
 	}
-	want := []string{`[["poll",{}]]`, `[["send","9",[0,17]]]`, `[["send","9",[1,18]]]`, `["9","10"]`, `[["poll",{"9":[[0,17],[1,18]]}]]`, `[["poll",{}]]`, "", `["9"]`,
+	want := []string{`[["poll",{}]]`, `[["send","9",[0,17]]]`, `[["send","9",[1,18]]]`, `["9","10"]`,
+		`[["poll",{"9":[[0,17],[1,18]]}]]`, `[["poll",{}]]`, "", `["9"]`,
 		`[["poll",{"9":[[1,18]]}]]`}
 	if diff := cmp.Diff(want, values); diff != "" {
 		t.Errorf("values mismatch (-want +got):\n%s", diff)
 	}
-	want = []string{`{"offsets":{},"type":"poll"}`, `{"key":"9","msg":17,"type":"send"}`, `{"key":"9","msg":18,"type":"send"}`,
-		`{"keys":["9","10"],"type":"list_committed_offsets"}`, `{"offsets":{"10":0,"9":0},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`,
-		`{"offsets":{"10":0,"9":2},"type":"poll"}`, `{"keys":["9"],"type":"list_committed_offsets"}`, `{"offsets":{"9":1},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`}
+	want = []string{`{"offsets":{},"type":"poll"}`, `{"key":"9","msg":17,"type":"send"}`,
+		`{"key":"9","msg":18,"type":"send"}`,
+		`{"keys":["9","10"],"type":"list_committed_offsets"}`,
+		`{"offsets":{"10":0,"9":0},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`,
+		`{"offsets":{"10":0,"9":2},"type":"poll"}`, `{"keys":["9"],"type":"list_committed_offsets"}`,
+		`{"offsets":{"9":1},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`}
 	if diff := cmp.Diff(want, b.requests); diff != "" {
 		t.Errorf("requests mismatch (-want +got):\n%s", diff)
 	}
@@ -142,7 +146,9 @@ func TestKafkaOperations(t *testing.T) {
 		n := rng.IntN(workers)
 		execute(n, k.Next(rng, Worker{n, process[n]}))
 	}
-	for f, share := range map[string]float64{"send": 0.48, "poll": 0.48, "assign": 1./64 + 4./300, "crash": 4. / 300} {
+	for f, share := range map[string]float64{
+		"send": 0.48, "poll": 0.48, "assign": 1./64 + 4./300, "crash": 4. / 300,
+	} {
 		if got := float64(kinds[f]) / operations; got < share*0.8 || got > share*1.3 {
 			t.Errorf("seed %d: %.4f of the operations are %s, want about %.4f", seed, got, f, share)
 		}
@@ -203,7 +209,8 @@ func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
 			}
 		}
 	}
-	if diff := cmp.Diff([]string{"crash", "assign", "poll", "", "assign", "poll", "", "assign", "poll"}, functions); diff != "" {
+	if diff := cmp.Diff([]string{"crash", "assign", "poll", "", "assign", "poll", "", "assign",
+		"poll"}, functions); diff != "" {
 		t.Errorf("operations from Finish mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -218,7 +225,8 @@ func TestKafkaRejectsInvalidReplies(t *testing.T) {
 		{"poll", `[["poll"]]`, `{"9":[["1",2]]}`, `"msgs" of poll_ok must`},
 		{"poll", `[["poll"]]`, `{"9":{"1":2}}`, `"msgs" of poll_ok must`},
 		{"assign", `["9"]`, `[]`, `"offsets" of list_committed_offsets_ok must map keys to integers, not []`},
-		{"assign", `["9"]`, `{"9":null}`, `"offsets" of list_committed_offsets_ok must map keys to integers, not {"9":null}`},
+		{"assign", `["9"]`, `{"9":null}`,
+			`"offsets" of list_committed_offsets_ok must map keys to integers, not {"9":null}`},
 		{"assign", `["9"]`, `{"9":1}`, `returned offset 1 for key "9", but no client committed that offset`},
 		{"assign", `["9"]`, `{"9":-1}`, `returned offset -1 for key "9", but no client committed that offset`},
 	} {
@@ -226,12 +234,14 @@ func TestKafkaRejectsInvalidReplies(t *testing.T) {
 		if next, _, err := k.NextExchange(Worker{}, inv, nil); next == nil || err != nil {
 			t.Fatalf("the first NextExchange(%s) = %v, %v, want a request", c.f, next, err)
 		}
-		if _, _, err := k.NextExchange(Worker{}, inv, json.RawMessage(c.reply)); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, _, err := k.NextExchange(Worker{}, inv, json.RawMessage(c.reply)); err == nil ||
+			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("NextExchange(%s) with the reply %s returned the error %v, want %q", c.f, c.reply, err, c.want)
 		}
 	}
 	k := newKafka(Options{})
-	if _, _, err := k.NextExchange(Worker{}, assignTo(map[string]int64{"9": 0}), json.RawMessage(`{"9":0}`)); err != nil {
+	if _, _, err := k.NextExchange(Worker{}, assignTo(map[string]int64{"9": 0}),
+		json.RawMessage(`{"9":0}`)); err != nil {
 		t.Errorf("NextExchange(assign) with the committed offset 0 returned %v, want no error", err)
 	}
 	for _, value := range []string{`7`, `[]`, `[["send","9"]]`, `[["send",9,[0,1]]]`, `[["send","9",1]]`} {

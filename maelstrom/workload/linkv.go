@@ -39,8 +39,9 @@ func newLinKV(o Options) (Workload, error) {
 	size := 2 * w.nodes
 	workers := cmp.Or(o.Concurrency, size)
 	if workers%size != 0 {
-		return Workload{}, fmt.Errorf("lin-kv needs two clients per node for each key, so the number of clients "+
-			"must be a multiple of %d, not %d; use --concurrency 2n", size, workers)
+		return Workload{}, fmt.Errorf(
+			"lin-kv needs two clients per node for each key, so the number of clients "+
+				"must be a multiple of %d, not %d; use --concurrency 2n", size, workers)
 	}
 	return Workload{Next: w.Next, Request: requestLinKV, Idempotent: "read", Reusable: true}, nil
 }
@@ -54,7 +55,9 @@ func (w *linKV) Next(rng *rand.Rand, worker Worker) Invocation {
 	case rng.IntN(3) == 0:
 		return Invocation{"write", fmt.Appendf(nil, "[%d,%d]", key, rng.IntN(linKVValues))}
 	}
-	return Invocation{"cas", fmt.Appendf(nil, "[%d,[%d,%d]]", key, rng.IntN(linKVValues), rng.IntN(linKVValues))}
+	return Invocation{
+		"cas", fmt.Appendf(nil, "[%d,[%d,%d]]", key, rng.IntN(linKVValues), rng.IntN(linKVValues)),
+	}
 }
 
 // keyFor returns the group's current key. It switches to a new key if process would exceed the

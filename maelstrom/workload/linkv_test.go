@@ -34,8 +34,10 @@ func TestLinKVOperations(t *testing.T) {
 	if len(users) != 2 || len(users["0"]) != 18 {
 		t.Errorf("seed %d: the processes by key are %v, want 2 keys, with 18 processes on key 0", seed, users)
 	}
-	next := string(w.Next(rng, Worker{Number: 0, Process: 36}).Value) + string(w.Next(rng, Worker{Number: 1, Process: 37}).Value) +
-		string(w.Next(rng, Worker{Number: 2, Process: 38}).Value) + string(w.Next(rng, Worker{Number: 0, Process: 36}).Value)
+	next := string(w.Next(rng, Worker{Number: 0, Process: 36}).Value) +
+		string(w.Next(rng, Worker{Number: 1, Process: 37}).Value) +
+		string(w.Next(rng, Worker{Number: 2, Process: 38}).Value) +
+		string(w.Next(rng, Worker{Number: 0, Process: 36}).Value)
 	if want := "[0,null][0,null][2,null][2,null]"; next != want {
 		t.Errorf("Next for the 19th, 20th, 21st and again the 19th process = %s, want %s", next, want)
 	}
@@ -49,7 +51,8 @@ func TestLinKVNeedsTwoClientsPerNode(t *testing.T) {
 		want := fmt.Sprintf("must be a multiple of %d", 2*c.nodes)
 		if _, err := New("lin-kv", Options{Nodes: c.nodes, Concurrency: c.clients}); (err == nil) != c.valid ||
 			err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("New(lin-kv) with %d nodes and %d clients returned the error %v, want valid = %v", c.nodes, c.clients, err, c.valid)
+			t.Errorf("New(lin-kv) with %d nodes and %d clients returned the error %v, want valid = %v",
+				c.nodes, c.clients, err, c.valid)
 		}
 	}
 }

@@ -39,7 +39,8 @@ func Topology(name string, nodes []string) (map[string][]string, error) {
 				}
 			}
 		default:
-			return nil, fmt.Errorf("unknown topology %q; available: %s", name, strings.Join(Topologies(), ", "))
+			return nil, fmt.Errorf("unknown topology %q; available: %s",
+				name, strings.Join(Topologies(), ", "))
 		}
 		for _, j := range neighbors {
 			if j >= 0 && j < len(nodes) {

@@ -32,7 +32,8 @@ func TestTxnOperations(t *testing.T) {
 				writes++
 				written[key]++
 				if op[0] != w.write || int(op[2].(float64)) != written[key] || written[key] > defaultMaxTxnWrites {
-					t.Fatalf("%s: Next generated %v, want a write of %d, which must be at most %d", name, op, written[key], defaultMaxTxnWrites)
+					t.Fatalf("%s: Next generated %v, want a write of %d, which must be at most %d",
+						name, op, written[key], defaultMaxTxnWrites)
 				}
 			}
 		}

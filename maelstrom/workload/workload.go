@@ -39,7 +39,8 @@ type Workload struct {
 	// exchanges. reply is the value of the previous reply, or nil on the first call. It returns the
 	// next exchange, or the value of the successful operation, or neither if the client crashed. It
 	// fails on an invalid reply.
-	NextExchange func(worker Worker, inv Invocation, reply json.RawMessage) (next *Exchange, value json.RawMessage, err error)
+	NextExchange func(worker Worker, inv Invocation, reply json.RawMessage) (next *Exchange,
+		value json.RawMessage, err error)
 	// Finish is set if a worker does several operations in the final phase. It is called until more
 	// is false, or until the phase has taken 10 s. An Invocation without F is a pause.
 	Finish func(rng *rand.Rand, worker Worker) (inv Invocation, pause time.Duration, more bool)
@@ -86,7 +87,10 @@ type Shape struct {
 
 // Names returns the names of all workloads, sorted.
 func Names() []string {
-	return []string{"bank", "broadcast", "echo", "g-counter", "g-set", "kafka", "lin-kv", "pn-counter", "txn-list-append", "txn-rw-register", "unique-ids"}
+	return []string{
+		"bank", "broadcast", "echo", "g-counter", "g-set", "kafka", "lin-kv", "pn-counter",
+		"txn-list-append", "txn-rw-register", "unique-ids",
+	}
 }
 
 // New returns a new workload. It fails if the name is unknown or the options are invalid.
@@ -116,9 +120,12 @@ func New(name string, o Options) (Workload, error) {
 
 // Read returns the operation's value from a reply that is not an error. If the shape has no Member,
 // that is the invocation's value. It fails if the reply does not have the shape.
-func (s Shape) Read(inv Invocation, head network.Head, body json.RawMessage, members map[string]json.RawMessage) (json.RawMessage, error) {
+func (s Shape) Read(
+	inv Invocation, head network.Head, body json.RawMessage, members map[string]json.RawMessage,
+) (json.RawMessage, error) {
 	if head.Type != s.Type {
-		return nil, fmt.Errorf("the reply to %s has type %q, but it must have type %q", inv.F, head.Type, s.Type)
+		return nil, fmt.Errorf("the reply to %s has type %q, but it must have type %q",
+			inv.F, head.Type, s.Type)
 	}
 	value, ok := members[s.Member]
 	for member := range rawjson.Members(body) {

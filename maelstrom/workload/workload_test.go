@@ -28,7 +28,8 @@ func TestTopologies(t *testing.T) {
 		{"line", 3, "map[n0:[n1] n1:[n0 n2] n2:[n1]]"},
 		{"grid", 1, "map[n0:[]]"},
 		{"grid", 5, "map[n0:[n3 n1] n1:[n4 n2 n0] n2:[n1] n3:[n0 n4] n4:[n1 n3]]"},
-		{"grid", 9, "map[n0:[n3 n1] n1:[n4 n2 n0] n2:[n5 n1] n3:[n6 n0 n4] n4:[n7 n1 n5 n3] n5:[n8 n2 n4] n6:[n3 n7] n7:[n4 n8 n6] n8:[n5 n7]]"},
+		{"grid", 9,
+			"map[n0:[n3 n1] n1:[n4 n2 n0] n2:[n5 n1] n3:[n6 n0 n4] n4:[n7 n1 n5 n3] n5:[n8 n2 n4] n6:[n3 n7] n7:[n4 n8 n6] n8:[n5 n7]]"},
 		{"tree", 4, "map[n0:[n1 n2] n1:[n0 n3] n2:[n0] n3:[n1]]"},
 		{"tree2", 4, "map[n0:[n1 n2] n1:[n0 n3] n2:[n0] n3:[n1]]"},
 		{"tree3", 5, "map[n0:[n1 n2 n3] n1:[n0 n4] n2:[n0] n3:[n0] n4:[n1]]"},
@@ -57,7 +58,8 @@ func TestTopologiesAreSymmetricAndConnected(t *testing.T) {
 			for ; len(todo) > 0; todo = todo[1:] {
 				for _, neighbor := range topology[todo[0]] {
 					if !strings.Contains(fmt.Sprint(topology[neighbor], " "), todo[0]) {
-						t.Errorf("Topology(%s, %d): %s is a neighbor of %s, want the reverse link too", name, n, neighbor, todo[0])
+						t.Errorf("Topology(%s, %d): %s is a neighbor of %s, want the reverse link too",
+							name, n, neighbor, todo[0])
 					}
 					if !reached[neighbor] {
 						reached[neighbor] = true
@@ -75,7 +77,8 @@ func TestTopologiesAreSymmetricAndConnected(t *testing.T) {
 // Each workload sends the requests that upstream sends, and reads its operations' values from replies.
 func TestExchanges(t *testing.T) {
 	for _, c := range []struct{ workload, f, value, request, reply, result string }{
-		{"echo", "echo", `"a"`, `{"echo":"a","type":"echo"}`, `{"type":"echo_ok","echo":1}`, `{"type":"echo_ok","echo":1}`},
+		{"echo", "echo", `"a"`, `{"echo":"a","type":"echo"}`, `{"type":"echo_ok","echo":1}`,
+			`{"type":"echo_ok","echo":1}`},
 		{"unique-ids", "generate", ``, `{"type":"generate"}`, `{"type":"generate_ok","id":4}`, `4`},
 		{"broadcast", "broadcast", `5`, `{"message":5,"type":"broadcast"}`, `{"type":"broadcast_ok"}`, `5`},
 		{"broadcast", "read", ``, `{"type":"read"}`, `{"type":"read_ok","messages":[5]}`, `[5]`},
@@ -87,29 +90,33 @@ func TestExchanges(t *testing.T) {
 		{"lin-kv", "write", `[7,3]`, `{"key":7,"type":"write","value":3}`, `{"type":"write_ok"}`, `[7,3]`},
 		{"lin-kv", "cas", `[7,[3,4]]`, `{"from":3,"key":7,"to":4,"type":"cas"}`, `{"type":"cas_ok"}`, `[7,[3,4]]`},
 		{"bank", "read", ``, `{"type":"read"}`, `{"type":"read_ok","balances":{}}`, `{}`},
-		{"bank", "void", `{"id":"2","hold":"1"}`, `{"type":"void","id":"2","hold":"1"}`, `{"type":"void_ok"}`, `{"id":"2","hold":"1"}`},
+		{"bank", "void", `{"id":"2","hold":"1"}`, `{"type":"void","id":"2","hold":"1"}`,
+			`{"type":"void_ok"}`, `{"id":"2","hold":"1"}`},
 	} {
 		inv := Invocation{c.f, json.RawMessage(c.value)}
 		x := newWorkload(t, c.workload, Options{}).Request(inv)
 		request, result := string(rawjson.Marshal(x.Request)), readReply(x.Reply, inv, c.reply)
 		if request != c.request || result != c.result {
-			t.Errorf("%s %s: got the request %s and the result %s, want %s and %s", c.workload, c.f, request, result, c.request, c.result)
+			t.Errorf("%s %s: got the request %s and the result %s, want %s and %s",
+				c.workload, c.f, request, result, c.request, c.result)
 		}
 	}
 }
 
 func TestSetupAndFinal(t *testing.T) {
 	for name, want := range map[string]string{
-		"echo": "null ", "unique-ids": "null ", "g-counter": "null read", "g-set": "null read", "pn-counter": "null read",
-		"broadcast": `{"topology":{"n0":["n1"]},"type":"topology"} read`,
-		"bank":      `{"accounts":{"0":10,"1":20,"2":30,"3":40,"4":50,"5":60,"6":70,"7":80},"type":"open"} read`,
+		"echo": "null ", "unique-ids": "null ", "g-counter": "null read", "g-set": "null read",
+		"pn-counter": "null read",
+		"broadcast":  `{"topology":{"n0":["n1"]},"type":"topology"} read`,
+		"bank":       `{"accounts":{"0":10,"1":20,"2":30,"3":40,"4":50,"5":60,"6":70,"7":80},"type":"open"} read`,
 	} {
 		w := newWorkload(t, name, Options{Topology: map[string][]string{"n0": {"n1"}}})
 		if got := string(rawjson.Marshal(w.Setup)) + " " + w.Final.F; got != want {
 			t.Errorf("%s: setup and final operation %s, want %s", name, got, want)
 		}
 	}
-	if _, err := New("paxos", Options{}); err == nil || !strings.Contains(err.Error(), strings.Join(Names(), ", ")) {
+	if _, err := New("paxos", Options{}); err == nil ||
+		!strings.Contains(err.Error(), strings.Join(Names(), ", ")) {
 		t.Errorf("New(paxos) returned the error %v, want one that lists the workloads", err)
 	}
 }
@@ -201,7 +208,8 @@ func TestShapeRead(t *testing.T) {
 		{Shape{Type: "f_ok", Member: "m", Integer: true}, `{"type":"f_ok","m":null}`,
 			`the field "m" of f_ok must be an integer, not null`},
 		{Shape{Type: "f_ok"}, `{"type":"g_ok"}`, `the reply to f has type "g_ok", but it must have type "f_ok"`},
-		{Shape{Type: "f_ok"}, `{"type":"f_ok","m":1}`, `f_ok has an unexpected field "m"; remove it from the reply`},
+		{Shape{Type: "f_ok"}, `{"type":"f_ok","m":1}`,
+			`f_ok has an unexpected field "m"; remove it from the reply`},
 		{Shape{Type: "f_ok", Member: "m"}, `{"type":"f_ok","n":1}`, `f_ok has "n", but needs "m"`},
 		{Shape{Type: "f_ok", Member: "m"}, `{"type":"f_ok","m":1,"n":1,"x":1,"y":1,"z":1}`,
 			`f_ok has an unexpected field "n"; remove it from the reply`},

@@ -165,7 +165,8 @@ func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	}
 	engine := &fakeEngine{documents: map[string]segment.Document{"gone": {}}}
 	got := servetest.Decode[bulkResponse](startServer(t, engine).Post("/documents:bulk", body.String()).Want(200))
-	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Accepted != 3 || got.Total != len(want) || len(engine.documents) != 2 {
+	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Accepted != 3 ||
+		got.Total != len(want) || len(engine.documents) != 2 {
 		t.Errorf("accepted %d, rejected %d and stored %d listings, want 3 accepted and 2 stored; rejections (-want +got):\n%s", got.Accepted, got.Total, len(engine.documents), diff)
 	}
 }
@@ -205,15 +206,20 @@ func TestBulkAcceptsCSVAndArrays(t *testing.T) {
 	c = c.With("Content-Type", "application/x-www-form-urlencoded") // curl's default
 	table := "내 물건\n\n번호;상품명;가격;지역;등록일;색\n7;의자;12만원;a;2026-01-31;빨강\n8;책상;문의;a;;\n"
 	want := `{"accepted":1,"rejected":[{"line":5,"id":"8","reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint + `"}],"rejected_total":1,"position":"p1",` +
-		`"causes":[{"reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint + `","count":1,"lines":[5]}],"columns":["id=번호","title=상품명","price=가격","region=지역","created_at=등록일"],"fields":["색"],"time_zone":"` + zoneOf(time.Now()) + `"}`
+		`"causes":[{"reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint +
+		`","count":1,"lines":[5]}],"columns":["id=번호","title=상품명","price=가격","region=지역","created_at=등록일"],"fields":["색"],"time_zone":"` + zoneOf(time.Now()) + `"}`
 	c.Post(url, table).WantBody(want)
 	created := time.Date(2026, 1, 31, 0, 0, 0, 0, time.Local).UnixMilli()
-	chair := segment.Document{ID: "7", Title: "의자", Price: 120_000, Region: "a", Created: created, Fields: []segment.Field{{Name: "색", Value: "빨강"}}}
+	chair := segment.Document{
+		ID: "7", Title: "의자", Price: 120_000, Region: "a", Created: created,
+		Fields: []segment.Field{{Name: "색", Value: "빨강"}},
+	}
 	if diff := cmp.Diff(chair, engine.documents["7"]); diff != "" {
 		t.Errorf("document mismatch (-want +got):\n%s", diff)
 	}
 	want = `{"accepted":1,"rejected":[{"line":3,"id":"2","reason":"\"colour\" is not a known field"}],"rejected_total":1,"position":"p1","causes":[{"reason":"\"colour\" is not a known field","count":1,"lines":[3]}]}`
-	c.Post(url, "[{\"id\":\"1\",\"title\":\"t\",\"region\":\"a\"},\n\n{\"id\":\"2\",\"title\":\"t\",\"region\":\"a\",\"fields\":{},\"colour\":\"red\"}]").WantBody(want)
+	c.Post(url,
+		"[{\"id\":\"1\",\"title\":\"t\",\"region\":\"a\"},\n\n{\"id\":\"2\",\"title\":\"t\",\"region\":\"a\",\"fields\":{},\"colour\":\"red\"}]").WantBody(want)
 	const columns = "?columns=title=%ED%92%88%EB%AA%A9,region=b"
 	c.Post(url+columns, "품목,b\n의자,a\n").WantText(`{"accepted":1,"rejected":[],"rejected_total":0,"position"`)
 	invalidRows := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 901)
@@ -246,16 +252,23 @@ func TestGetAndPostSearchAreEquivalent(t *testing.T) {
 		want             node.Search
 	}{
 		{"", "{}", node.Search{Match: text.Parts, Limit: 20}},
-		{"all=true&match=words&sort=newest&limit=100&count=1", `{"all":true,"match":"words","sort":"newest","limit":100,"count":true}`,
+		{"all=true&match=words&sort=newest&limit=100&count=1",
+			`{"all":true,"match":"words","sort":"newest","limit":100,"count":true}`,
 			node.Search{Match: text.Whole, Sort: segment.Newest, Limit: 100, Count: true}},
 		{"q=%EC%9E%90%EC%A0%84%E3%84%B1&region=1,2&region=3&facet=category&filter=price:1..2&cursor=c&highlight=true&explain=true&require_complete=true&min_position=p",
 			`{"q":"자전ㄱ","region":["1","2","3"],"facet":["category","category"],"filter":"price:1..2","cursor":"c","highlight":true,"explain":true,"require_complete":true,"min_position":"p"}`,
-			node.Search{Q: "자전ㄱ", Match: text.Parts, Regions: []string{"1", "2", "3"}, Facets: []string{"category"}, Filter: "price:1..2", Limit: 20, Cursor: "c",
+			node.Search{Q: "자전ㄱ", Match: text.Parts, Regions: []string{"1", "2", "3"},
+				Facets: []string{"category"}, Filter: "price:1..2", Limit: 20, Cursor: "c",
 				Highlight: true, Explain: true, RequireComplete: true, MinPosition: "p"}},
 		{"lon=126.98&lat=37.57&km=6&sort=nearest", `{"lon":126.98,"lat":37.57,"km":6,"sort":"nearest"}`,
-			node.Search{Match: text.Parts, Near: &segment.Near{Lon: 126.98, Lat: 37.57, Km: 6}, Sort: segment.Nearest, Limit: 20}},
+			node.Search{
+				Match: text.Parts, Near: &segment.Near{Lon: 126.98, Lat: 37.57, Km: 6},
+				Sort: segment.Nearest, Limit: 20,
+			}},
 	} {
-		for form, request := range map[string][3]string{"GET": {"GET", "?" + test.parameters, ""}, "POST": {"POST", "", test.body}} {
+		for form, request := range map[string][3]string{
+			"GET": {"GET", "?" + test.parameters, ""}, "POST": {"POST", "", test.body},
+		} {
 			engine.lastSearch = node.Search{}
 			c.Do(request[0], url+request[1], request[2]).Want(200)
 			if diff := cmp.Diff(test.want, engine.lastSearch); diff != "" {
@@ -297,7 +310,8 @@ func TestInvalidSearchParametersAreNamed(t *testing.T) {
 func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 	long := strings.Repeat("가", 100) + "자전거" + strings.Repeat("나", 200)
 	engine := &fakeEngine{found: node.Found{Total: -1, Items: []node.Item{{
-		Document: segment.Document{ID: "a", Title: "새 자전거 <b>", Body: long, Region: "1", Price: -1}, Score: 1.5, Km: -1,
+		Document: segment.Document{ID: "a", Title: "새 자전거 <b>", Body: long, Region: "1", Price: -1},
+		Score:    1.5, Km: -1,
 		Highlights: map[string][]query.Span{"title": {{Start: 4, End: 13}}, "body": {{Start: 300, End: 309}}},
 	}}}}
 	response := startServer(t, engine).Get("/search").WantText(`"score":1.5,"highlights"`,
@@ -324,11 +338,15 @@ func TestFailedWriteReportsOutcome(t *testing.T) {
 		status int
 		want   string
 	}{
-		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: context.DeadlineExceeded}, 503, `"code":"too-slow","outcome":"not_applied"`},
-		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: context.DeadlineExceeded}, 503, `"code":"too-slow","outcome":"unknown"`},
+		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: context.DeadlineExceeded}, 503,
+			`"code":"too-slow","outcome":"not_applied"`},
+		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: context.DeadlineExceeded}, 503,
+			`"code":"too-slow","outcome":"unknown"`},
 		{context.DeadlineExceeded, 503, `"code":"too-slow","outcome":"unknown"`},
-		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: sharedlog.ErrBusy}, 503, `"code":"busy","outcome":"not_applied"`},
-		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: sharedlog.ErrFull}, 507, `"code":"disk-full","outcome":"not_applied"`},
+		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: sharedlog.ErrBusy}, 503,
+			`"code":"busy","outcome":"not_applied"`},
+		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: sharedlog.ErrFull}, 507,
+			`"code":"disk-full","outcome":"not_applied"`},
 	} {
 		engine.err = test.err
 		c.Delete("/documents/a").Want(test.status).WantText(strings.Split(test.want, ",")...)
@@ -368,8 +386,10 @@ func TestWritesRequireScope(t *testing.T) {
 	}{
 		{"GET", "/search", "", 401}, {"GET", "/search", reader, 200}, {"GET", "/search", writer, 200},
 		{"DELETE", "/documents/a", reader, 403}, {"DELETE", "/documents/a", writer, 204},
-		{"POST", "/documents:bulk", reader, 403}, {"PUT", "/regions", reader, 403}, {"POST", "/shards/plan", reader, 403},
-		{"POST", "/shards/plans/p/activate", reader, 403}, {"POST", "/shards/rollback", reader, 403}, {"POST", "/demo", reader, 403},
+		{"POST", "/documents:bulk", reader, 403}, {"PUT", "/regions", reader, 403},
+		{"POST", "/shards/plan", reader, 403},
+		{"POST", "/shards/plans/p/activate", reader, 403}, {"POST", "/shards/rollback", reader, 403},
+		{"POST", "/demo", reader, 403},
 		{"GET", "/regions", reader, 200},
 		{"GET", "/search", authority.LimitedKey("minji", Write), 200},
 		{"GET", "/search", authority.LimitedKey("minji", "logs:read"), 403},

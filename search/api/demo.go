@@ -25,7 +25,8 @@ type demoProgress struct {
 // It streams its progress as JSON lines.
 func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
 	if !h.demoMu.TryLock() {
-		return serve.Problem(http.StatusConflict, "demo-loading", "the sample listings are already being loaded")
+		return serve.Problem(http.StatusConflict, "demo-loading",
+			"the sample listings are already being loaded")
 	}
 	defer h.demoMu.Unlock()
 	existing, err := h.engine.Search(r.Context(), node.Search{Limit: 1, RequireComplete: true})

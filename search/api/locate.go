@@ -12,7 +12,8 @@ import (
 	"dongne/search/node"
 )
 
-var errRegion = errors.New("region: is required, unless the listing has lon and lat and search runs with GEO_URL")
+var errRegion = errors.New(
+	"region: is required, unless the listing has lon and lat and search runs with GEO_URL")
 
 // deriveRegions looks up the region of each listing that is marked as Derived, and sets it. It
 // returns one error or nil for each write. If geo is unavailable, it returns err, and the caller
@@ -45,7 +46,8 @@ func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writ
 		if d := writes[indexes[i]].Document; region != "" {
 			d.Region = region
 		} else if d.Region == "" {
-			writeErrs[indexes[i]] = fmt.Errorf("region: no region found at lon %v, lat %v; set region explicitly", d.Lon, d.Lat)
+			writeErrs[indexes[i]] = fmt.Errorf(
+				"region: no region found at lon %v, lat %v; set region explicitly", d.Lon, d.Lat)
 		}
 	}
 	return writeErrs, nil

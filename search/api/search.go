@@ -30,7 +30,8 @@ const (
 )
 
 var (
-	sorts = map[string]segment.Sort{"": segment.Relevance, "relevance": segment.Relevance, "newest": segment.Newest,
+	sorts = map[string]segment.Sort{"": segment.Relevance, "relevance": segment.Relevance,
+		"newest":   segment.Newest,
 		"cheapest": segment.Cheapest, "dearest": segment.MostExpensive, "nearest": segment.Nearest}
 	modes = map[string]text.Mode{"": text.Parts, "parts": text.Parts, "words": text.Whole}
 )
@@ -90,10 +91,24 @@ func parseSearch(r *http.Request) (s searchParams, err error) {
 		}
 		return s, serve.Decode(r, &s)
 	}
-	strs := map[string]*string{"q": &s.Q, "match": &s.Match, "filter": &s.Filter, "sort": &s.Sort, "cursor": &s.Cursor, "min_position": &s.MinPosition}
-	flags := map[string]*bool{"all": &s.All, "count": &s.Count, "highlight": &s.Highlight, "explain": &s.Explain, "require_complete": &s.RequireComplete}
+	strs := map[string]*string{
+		"q":            &s.Q,
+		"match":        &s.Match,
+		"filter":       &s.Filter,
+		"sort":         &s.Sort,
+		"cursor":       &s.Cursor,
+		"min_position": &s.MinPosition,
+	}
+	flags := map[string]*bool{
+		"all":              &s.All,
+		"count":            &s.Count,
+		"highlight":        &s.Highlight,
+		"explain":          &s.Explain,
+		"require_complete": &s.RequireComplete,
+	}
 	numbers := map[string]**float64{"lon": &s.Lon, "lat": &s.Lat, "km": &s.Km}
-	known := slices.Concat(slices.Sorted(maps.Keys(strs)), slices.Sorted(maps.Keys(flags)), slices.Sorted(maps.Keys(numbers)), []string{"limit"})
+	known := slices.Concat(slices.Sorted(maps.Keys(strs)), slices.Sorted(maps.Keys(flags)),
+		slices.Sorted(maps.Keys(numbers)), []string{"limit"})
 	values, err := serve.Parameters(r, known, "region", "facet")
 	if err != nil {
 		return s, err
@@ -131,7 +146,8 @@ func (s *searchParams) toQuery() (q node.Search, err error) {
 	case err != nil:
 		return q, err
 	case !knownOrder:
-		return q, serve.Invalid("sort", "must be relevance, newest, cheapest, dearest or nearest, got %.100q", s.Sort)
+		return q, serve.Invalid("sort",
+			"must be relevance, newest, cheapest, dearest or nearest, got %.100q", s.Sort)
 	case !knownMode:
 		return q, serve.Invalid("match", "must be parts or words, got %.100q", s.Match)
 	case order == segment.Nearest && near == nil:
@@ -139,7 +155,8 @@ func (s *searchParams) toQuery() (q node.Search, err error) {
 	case s.All && (near != nil || len(s.Region) > 0):
 		return q, serve.Invalid("all", "cannot be combined with region, lon, lat or km")
 	case len(s.Region) > maxSearchRegions:
-		return q, serve.Invalid("region", "%d regions exceed the limit of %d", len(s.Region), maxSearchRegions)
+		return q, serve.Invalid("region", "%d regions exceed the limit of %d",
+			len(s.Region), maxSearchRegions)
 	case len(s.Facet) > maxFacets:
 		return q, serve.Invalid("facet", "%d facets exceed the limit of %d", len(s.Facet), maxFacets)
 	case slices.ContainsFunc(s.Facet, isInvalidFacet):
@@ -151,8 +168,10 @@ func (s *searchParams) toQuery() (q node.Search, err error) {
 		s.Limit = defaultItems
 	}
 	facets := slices.Compact(slices.Sorted(slices.Values(s.Facet))) // a duplicate would be counted twice
-	return node.Search{Q: s.Q, Match: mode, Filter: s.Filter, Regions: s.Region, Near: near, Facets: facets, Sort: order, Limit: s.Limit,
-		Cursor: s.Cursor, Count: s.Count, Highlight: s.Highlight, Explain: s.Explain, RequireComplete: s.RequireComplete, MinPosition: s.MinPosition}, nil
+	return node.Search{Q: s.Q, Match: mode, Filter: s.Filter, Regions: s.Region, Near: near,
+		Facets: facets, Sort: order, Limit: s.Limit,
+		Cursor: s.Cursor, Count: s.Count, Highlight: s.Highlight, Explain: s.Explain,
+		RequireComplete: s.RequireComplete, MinPosition: s.MinPosition}, nil
 }
 
 // isInvalidFacet reports whether an attribute cannot be used as a facet.
@@ -247,7 +266,14 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	response := searchResponse{Items: make([]item, len(result.Items)), Next: result.Next, Facets: result.Facets, Corrected: result.Corrected, Places: result.Places, Coverage: result.Coverage}
+	response := searchResponse{
+		Items:     make([]item, len(result.Items)),
+		Next:      result.Next,
+		Facets:    result.Facets,
+		Corrected: result.Corrected,
+		Places:    result.Places,
+		Coverage:  result.Coverage,
+	}
 	if strings.Contains(q.Filter, "created_at") {
 		response.TimeZone = zoneOf(h.now())
 	}
@@ -293,7 +319,8 @@ func newItem(i *node.Item) item {
 	}
 	if len(body) > 0 {
 		from := max(body[0].Start-excerptBefore, 0)
-		response.Highlights["body"] = splitHighlights(i.Document.Body, body, from, min(from+excerptBytes, len(i.Document.Body)))
+		response.Highlights["body"] = splitHighlights(i.Document.Body, body, from,
+			min(from+excerptBytes, len(i.Document.Body)))
 	}
 	return response
 }
@@ -352,7 +379,8 @@ func removeInflected(words []segment.Facet) (kept []segment.Facet) {
 	for _, w := range words {
 		inflected := text.Compile(w.Value, text.Parts)
 		if !slices.ContainsFunc(kept, func(earlier segment.Facet) bool {
-			return strings.HasPrefix(w.Value, earlier.Value) && inflected.Match([]byte(earlier.Value)) == text.Inflected
+			return strings.HasPrefix(w.Value, earlier.Value) &&
+				inflected.Match([]byte(earlier.Value)) == text.Inflected
 		}) {
 			kept = append(kept, w)
 		}

@@ -32,7 +32,8 @@ func (h *handlers) setRegions(w http.ResponseWriter, r *http.Request) error {
 	regions := make([]shard.Region, len(body.Items))
 	for i, item := range body.Items {
 		if item.Lon == nil || item.Lat == nil {
-			return serve.Problem(http.StatusBadRequest, "regions-invalid", "items[%d]: lon or lat is missing", i)
+			return serve.Problem(http.StatusBadRequest, "regions-invalid",
+				"items[%d]: lon or lat is missing", i)
 		}
 		regions[i] = item.Region
 		regions[i].Lon, regions[i].Lat = *item.Lon, *item.Lat
@@ -81,7 +82,11 @@ func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err 
 	if err != nil {
 		return w, err
 	}
-	for name, field := range map[string]*float64{"documents": &w.Documents, "queries": &w.Queries, "users": &w.Users} {
+	for name, field := range map[string]*float64{
+		"documents": &w.Documents,
+		"queries":   &w.Queries,
+		"users":     &w.Users,
+	} {
 		if text := values.Get(name); text != "" {
 			*field, err = strconv.ParseFloat(text, 64)
 			if err != nil || !(*field >= 0 && *field <= 1e9) {

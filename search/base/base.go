@@ -108,10 +108,13 @@ func (f *File) load() error {
 		if _, err := io.ReadFull(from, header); err != nil {
 			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, offset, err)
 		}
-		b := block{binary.LittleEndian.Uint64(header[8:]), offset + headerBytes, binary.LittleEndian.Uint32(header)}
+		b := block{
+			binary.LittleEndian.Uint64(header[8:]), offset + headerBytes, binary.LittleEndian.Uint32(header),
+		}
 		size := min(int64(b.length), f.bytes-b.offset) // a truncated block then fails the checksum
 		payload = slices.Grow(payload[:0], int(size))[:size]
-		if _, err := io.ReadFull(from, payload); err != nil || blockChecksum(header, payload) != binary.LittleEndian.Uint32(header[4:]) {
+		if _, err := io.ReadFull(from, payload); err != nil ||
+			blockChecksum(header, payload) != binary.LittleEndian.Uint32(header[4:]) {
 			return fmt.Errorf("%w: invalid block at byte %d", ErrDamaged, offset)
 		}
 		f.blocks = append(f.blocks, b)
@@ -148,7 +151,9 @@ func (f *File) Close() error {
 // Read is a Reader that returns one block at a time. The slot must be 1, or the slot after the
 // previous result's upTo, and must not exceed Slot.
 func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
-	i, _ := slices.BinarySearchFunc(f.blocks, slot, func(b block, slot uint64) int { return cmp.Compare(b.slot, slot) })
+	i, _ := slices.BinarySearchFunc(f.blocks, slot, func(b block, slot uint64) int {
+		return cmp.Compare(b.slot, slot)
+	})
 	b := f.blocks[i]
 	data := make([]byte, headerBytes+int(b.length))
 	if _, err := f.file.ReadAt(data, b.offset-headerBytes); err != nil {
@@ -156,7 +161,8 @@ func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 	}
 	payload := data[headerBytes:]
 	if blockChecksum(data, payload) != binary.LittleEndian.Uint32(data[4:]) {
-		return 0, nil, fmt.Errorf("base: %w: checksum mismatch in the block at byte %d", ErrDamaged, b.offset-headerBytes)
+		return 0, nil, fmt.Errorf("base: %w: checksum mismatch in the block at byte %d",
+			ErrDamaged, b.offset-headerBytes)
 	}
 	r := wire.NewReader(payload)
 	for seq := uint64(0); r.Len() > 0; {
@@ -164,7 +170,8 @@ func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 		writes = append(writes, Write{seq, r.Bytes()})
 	}
 	if r.Err() != nil {
-		return 0, nil, fmt.Errorf("base: %w: invalid write in the block at byte %d", ErrDamaged, b.offset-headerBytes)
+		return 0, nil, fmt.Errorf("base: %w: invalid write in the block at byte %d",
+			ErrDamaged, b.offset-headerBytes)
 	}
 	return b.slot, writes, nil
 }

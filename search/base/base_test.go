@@ -24,7 +24,9 @@ func randomLog(rng *rand.Rand, slots, maxBytes int) ([]Write, Reader) {
 		}
 		slotStart = append(slotStart, len(all))
 	}
-	return all, func(slot uint64) (uint64, []Write, error) { return slot, all[slotStart[slot-1]:slotStart[slot]], nil }
+	return all, func(slot uint64) (uint64, []Write, error) {
+		return slot, all[slotStart[slot-1]:slotStart[slot]], nil
+	}
 }
 
 // readAll reads a file from its beginning.
@@ -72,7 +74,8 @@ func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 	defer opened.Close()
 	for _, f := range []*File{f, opened} {
 		got := readAll(t, f)
-		if !slices.EqualFunc(all, got, func(a, b Write) bool { return a.Seq == b.Seq && bytes.Equal(a.Data, b.Data) }) || f.Slot() != 100 {
+		if !slices.EqualFunc(all, got,
+			func(a, b Write) bool { return a.Seq == b.Seq && bytes.Equal(a.Data, b.Data) }) || f.Slot() != 100 {
 			t.Errorf("the base ends at slot %d and has %d writes, want slot 100 and the log's %d writes unchanged", f.Slot(), len(got), len(all))
 		}
 	}

@@ -83,7 +83,8 @@ func (s *fakeServer) write(w http.ResponseWriter, r *http.Request, body []byte) 
 			rejected = append(rejected, fmt.Sprintf(`{"line":%d,"reason":"no \u001b[2J"}`, i+1))
 		}
 	}
-	fmt.Fprintf(w, `{"accepted":%d,"rejected":[%s],"rejected_total":%d}`, accepted, strings.Join(rejected, ","), len(rejected))
+	fmt.Fprintf(w, `{"accepted":%d,"rejected":[%s],"rejected_total":%d}`,
+		accepted, strings.Join(rejected, ","), len(rejected))
 }
 
 // run runs a command against a fake server.
@@ -94,7 +95,8 @@ func run(t *testing.T, s *fakeServer, stdin string, args ...string) (code int, s
 	s.keys = map[string]int{}
 	var out, errOut bytes.Buffer
 	env := map[string]string{"SEARCH_URL": server.URL}
-	handled, code := Commands.Run(t.Context(), args, func(name string) string { return env[name] }, strings.NewReader(stdin), &out, &errOut)
+	handled, code := Commands.Run(t.Context(), args, func(name string) string { return env[name] },
+		strings.NewReader(stdin), &out, &errOut)
 	if !handled {
 		t.Fatalf("%q is not handled", args)
 	}
@@ -103,7 +105,8 @@ func run(t *testing.T, s *fakeServer, stdin string, args ...string) (code int, s
 
 func TestGenerate(t *testing.T) {
 	code, out, stderr := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50")
-	if _, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50", "-seed=1"); code != terminal.ExitOK || stderr != "" || again != out {
+	if _, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50",
+		"-seed=1"); code != terminal.ExitOK || stderr != "" || again != out {
 		t.Errorf("generate exited with %d and printed %q, want success and no message; same output for the same seed: %v", code, stderr, again == out)
 	}
 	lines := strings.Split(strings.TrimSpace(out), "\n")
@@ -123,7 +126,8 @@ func TestGenerate(t *testing.T) {
 	reader.Close()
 	defer writer.Close()
 	var errOut bytes.Buffer
-	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }, nil, writer, &errOut); code != terminal.ExitOK || errOut.Len() > 0 {
+	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"},
+		func(string) string { return "" }, nil, writer, &errOut); code != terminal.ExitOK || errOut.Len() > 0 {
 		t.Errorf("generate into a closed pipe exited with %d and printed %q, want success and no message", code, &errOut)
 	}
 }
@@ -147,8 +151,12 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	defer server.Close()
 	var stderr bytes.Buffer
 	var slept []time.Duration
-	c := &terminal.Command{Service: "search", Stderr: &stderr, Base: server.URL, Now: time.Now, Sleep: func(_ context.Context, d time.Duration) error { slept = append(slept, d); return nil }}
-	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.ExitOK || !strings.Contains(stderr.String(), " listings stored in ") {
+	c := &terminal.Command{
+		Service: "search", Stderr: &stderr, Base: server.URL, Now: time.Now,
+		Sleep: func(_ context.Context, d time.Duration) error { slept = append(slept, d); return nil },
+	}
+	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.ExitOK ||
+		!strings.Contains(stderr.String(), " listings stored in ") {
 		t.Errorf("load() = %d, %v and printed %q, want success and a summary", code, err, &stderr)
 	}
 	const maxGatewayBytes = 1 << 20
@@ -187,7 +195,10 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	if code != terminal.ExitFailed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
 		t.Errorf("load with a full disk exited with %d and printed %q, want Failed with the server's error", code, stderr)
 	}
-	for _, args := range [][]string{{"load"}, {"load", "none.ndjson"}, {"load", "-x"}, {"find", "-n", "0"}, {"find", "-near", "1,2"}, {"find", "-region", "솔"}, {"generate", "-what", "x"}, {"generate", "x"}} {
+	for _, args := range [][]string{
+		{"load"}, {"load", "none.ndjson"}, {"load", "-x"}, {"find", "-n", "0"}, {"find", "-near",
+			"1,2"}, {"find", "-region", "솔"}, {"generate", "-what", "x"}, {"generate", "x"},
+	} {
 		if code, _, stderr := run(t, s, "", args...); code != terminal.ExitFailed || stderr == "" {
 			t.Errorf("%q exited with %d and printed %q, want Failed with a message", args, code, stderr)
 		}
@@ -230,8 +241,10 @@ func TestFind(t *testing.T) {
 		}
 		return `{"items":[{"document":{"id":"b","title":"자전거","region":"x"},"score":1,"km":2.25}],"total":2,"coverage":{"complete":false,"shards_total":4,"answered":3,"doc_share":0.75}}`
 	}}
-	code, out, stderr := run(t, s, "", "find", "전기", "-region", "솔내구,r3", "-n", "150", "자전거", "-sort=newest", "-near", "127,37.5,6")
-	if code != terminal.ExitFailed || strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, `{"document":{"id":"a"`) {
+	code, out, stderr := run(t, s, "", "find", "전기", "-region", "솔내구,r3", "-n", "150", "자전거",
+		"-sort=newest", "-near", "127,37.5,6")
+	if code != terminal.ExitFailed || strings.Count(out, "\n") != 2 ||
+		!strings.HasPrefix(out, `{"document":{"id":"a"`) {
 		t.Errorf("find exited with %d and printed %s, want Failed and two lines of JSON", code, out)
 	}
 	if want := "search: no exact matches; showing results for similar words\nsearch: results may be incomplete: 3 of 4 shards responded, covering 75% of the listings\n"; stderr != want {
@@ -245,7 +258,9 @@ func TestFind(t *testing.T) {
 	server := httptest.NewServer(s)
 	defer server.Close()
 	var terminalOut bytes.Buffer
-	c := &terminal.Command{Stdout: &terminalOut, Stderr: io.Discard, Base: server.URL, Interactive: true, Colors: true}
+	c := &terminal.Command{
+		Stdout: &terminalOut, Stderr: io.Discard, Base: server.URL, Interactive: true, Colors: true,
+	}
 	if _, err := find(t.Context(), c, []string{"자전거"}); err != nil {
 		t.Fatal(err)
 	}
@@ -255,10 +270,15 @@ func TestFind(t *testing.T) {
 	}
 	s.respond = func(string) string { return `{"items":[],` + complete + `}` }
 	s.searches = nil
-	for _, args := range [][]string{{"-부품"}, {"-n", "5", "-부품"}, {"--", "-x"}, {"a", "-부품", "-n=5", "b"}, {"-n=5", "--", "-부품", "-n"}} {
+	for _, args := range [][]string{
+		{"-부품"}, {"-n", "5", "-부품"}, {"--", "-x"}, {"a", "-부품", "-n=5", "b"}, {"-n=5", "--", "-부품", "-n"},
+	} {
 		run(t, s, "", append([]string{"find"}, args...)...)
 	}
-	wantSearches = []string{`{"q":"-부품","limit":20}`, `{"q":"-부품","limit":5}`, `{"q":"-x","limit":20}`, `{"q":"a -부품 b","limit":5}`, `{"q":"-부품 -n","limit":5}`}
+	wantSearches = []string{
+		`{"q":"-부품","limit":20}`, `{"q":"-부품","limit":5}`, `{"q":"-x","limit":20}`,
+		`{"q":"a -부품 b","limit":5}`, `{"q":"-부품 -n","limit":5}`,
+	}
 	if diff := cmp.Diff(wantSearches, s.searches); diff != "" {
 		t.Errorf("search requests for words that look like flags (-want +got):\n%s", diff)
 	}

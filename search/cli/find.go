@@ -70,7 +70,8 @@ func find(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	flags.Func("near", "search only within a circle, given as `lon,lat,km`", q.setNear)
 	flags.StringVar(&q.Filter, "filter", "",
 		"`conditions` that a listing must meet, such as 'category:자전거 price:10000..200000 -fields.brand:삼천리'")
-	flags.StringVar(&q.Sort, "sort", "", "sort `order`: relevance (default), newest, cheapest, dearest or nearest")
+	flags.StringVar(&q.Sort, "sort", "",
+		"sort `order`: relevance (default), newest, cheapest, dearest or nearest")
 	flags.StringVar(&q.Match, "match", "",
 		"matching `mode`: parts (default) also matches parts of words; words matches only complete words")
 	limit := flags.Int("n", 20, "maximum `number` of listings to print")
@@ -122,7 +123,8 @@ func resolveRegions(places string, regions []shard.Region) (ids []string, err er
 	for place := range strings.SplitSeq(places, ",") {
 		before := len(ids)
 		for _, r := range regions {
-			if names := " " + r.Parent + " " + r.Name + " "; r.ID == place || strings.Contains(names, " "+place+" ") {
+			if names := " " + r.Parent + " " + r.Name + " "; r.ID == place ||
+				strings.Contains(names, " "+place+" ") {
 				ids = append(ids, r.ID)
 			}
 		}
@@ -148,7 +150,8 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 			return terminal.ExitFailed, err
 		}
 		var response searchResponse
-		if err := c.Call(ctx, http.MethodPost, "/search", body, http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
+		if err := c.Call(ctx, http.MethodPost, "/search", body,
+			http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
 			return terminal.ExitFailed, err
 		}
 		if len(response.Places) > 0 && first {
@@ -239,6 +242,7 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names ma
 		details += fmt.Sprintf(", %s more by this seller", units.Grouped(i.MoreBySeller))
 	}
 	_, err := fmt.Fprintf(c.Stdout, "%s%12s  %s  %s\n", score, price,
-		cmp.Or(title, terminal.EscapeControls(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.EscapeControls(details, "")))
+		cmp.Or(title, terminal.EscapeControls(i.Document.Title, "")),
+		c.Paint(terminal.Faint, terminal.EscapeControls(details, "")))
 	return err
 }

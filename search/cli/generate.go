@@ -35,7 +35,8 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 	case *n < 0:
 		return terminal.ExitFailed, fmt.Errorf("-n must not be negative, got %d", *n)
 	case *count < 1 || *count > maxRegions:
-		return terminal.ExitFailed, fmt.Errorf("-regions must be between 1 and %d, got %d", maxRegions, *count)
+		return terminal.ExitFailed, fmt.Errorf("-regions must be between 1 and %d, got %d",
+			maxRegions, *count)
 	case *kind != "listings" && *kind != "regions":
 		return terminal.ExitFailed, fmt.Errorf("-what must be listings or regions, got %q", *kind)
 	}

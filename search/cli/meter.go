@@ -37,7 +37,8 @@ func (m *meter) show(c *terminal.Command) {
 func (m *meter) text(elapsed time.Duration, bar bool) string {
 	seconds := max(elapsed.Seconds(), 1e-3)
 	text := fmt.Sprintf("%s listings, %s/s, %.1f MB/s",
-		units.Grouped(m.documents), units.Grouped(int64(float64(m.documents)/seconds)), float64(m.read)/seconds/1e6)
+		units.Grouped(m.documents), units.Grouped(int64(float64(m.documents)/seconds)),
+		float64(m.read)/seconds/1e6)
 	if m.size == 0 || m.read == 0 {
 		return text
 	}

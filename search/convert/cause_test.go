@@ -11,7 +11,10 @@ import (
 
 func TestCausesGroupSimilarReasons(t *testing.T) {
 	var causes convert.Causes
-	for i, reason := range []string{`price: -1 is too low`, `price: "a \" 1" is none`, `price: "b" is none`, `"a": unknown`, `"b": unknown`, `price: -2.5 is too low`} {
+	for i, reason := range []string{
+		`price: -1 is too low`, `price: "a \" 1" is none`, `price: "b" is none`, `"a": unknown`,
+		`"b": unknown`, `price: -2.5 is too low`,
+	} {
 		causes.Add(convert.Cause{Reason: reason, Count: 1, Lines: []int64{int64(i + 10)}})
 	}
 	causes.Add(convert.Cause{Reason: `price: -3 is too low`, Count: 9, Lines: []int64{1, 2, 3, 4, 5}})

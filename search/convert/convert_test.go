@@ -110,7 +110,8 @@ func TestOpen(t *testing.T) {
 			[]string{`1 {"id":"6b86b273ff34fce19d6b804e","title":"1"}`}},
 		"objects in the API's form": {`{"id":"7", "title":" a "}` + "\n" + `{"delete":"7","b":1}`,
 			"columns=title=b", []string{`1 {"id":"7", "title":" a "}`, `2 {"delete":"7","b":1}`}},
-		"colons in values": {`{"id":"a\":","title":["b",{"c":1}]}`, "", []string{`1 {"id":"a\":","title":["b",{"c":1}]}`}},
+		"colons in values": {`{"id":"a\":","title":["b",{"c":1}]}`, "",
+			[]string{`1 {"id":"a\":","title":["b",{"c":1}]}`}},
 		"no key": {`{:}`, "", []string{"1 {:} ! invalid character ':' " +
 			"looking for beginning of object key string, at byte 1"}},
 		"a mapped API key": {`{"id":"7","title":"a","region":"r","body":"b"}`, "columns=ignore=body",

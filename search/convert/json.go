@@ -100,7 +100,8 @@ func (a *arrayReader) next() (Line, error) {
 	for {
 		c, err := a.text.ReadByte()
 		if err == io.EOF {
-			return Line{}, fmt.Errorf("line %d: the JSON that starts here is not closed; the file may be truncated",
+			return Line{}, fmt.Errorf(
+				"line %d: the JSON that starts here is not closed; the file may be truncated",
 				cmp.Or(start, a.line))
 		} else if err != nil {
 			return Line{}, err

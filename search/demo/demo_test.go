@@ -44,8 +44,10 @@ func TestListingsAreValidAndVaried(t *testing.T) {
 		d := next()
 		count := len(strings.Fields(d.Title))
 		switch {
-		case seen[d.ID] > 0, len(d.ID) > 128, count < minTitleWords, count > maxTitleWords, len(d.Title) > 500, !utf8.ValidString(d.Title + d.Body),
-			len(d.Body) > 20_000, d.Price < -1, d.Created >= Now.UnixMilli(), d.Created < Now.Add(-maxAge-time.Second).UnixMilli(), len(d.Fields) > 3:
+		case seen[d.ID] > 0, len(d.ID) > 128, count < minTitleWords, count > maxTitleWords,
+			len(d.Title) > 500, !utf8.ValidString(d.Title + d.Body),
+			len(d.Body) > 20_000, d.Price < -1, d.Created >= Now.UnixMilli(),
+			d.Created < Now.Add(-maxAge-time.Second).UnixMilli(), len(d.Fields) > 3:
 			t.Fatalf("generated a duplicate listing or one that exceeds a limit: %+v", d)
 		}
 		for i, f := range d.Fields {
@@ -63,7 +65,8 @@ func TestListingsAreValidAndVaried(t *testing.T) {
 	for _, n := range words {
 		maxFrequency = max(maxFrequency, n)
 	}
-	if len(words) < 6_000 || len(words) > 15_000 || maxFrequency > listingCount/4 || words["자전거"] < listingCount/200 || words["자전거를"] == 0 || words["전기자전거"] == 0 {
+	if len(words) < 6_000 || len(words) > 15_000 || maxFrequency > listingCount/4 ||
+		words["자전거"] < listingCount/200 || words["자전거를"] == 0 || words["전기자전거"] == 0 {
 		t.Errorf("got %d distinct words in %d tokens, the most frequent %d times; want 6,000 to 15,000 words, none in over a quarter of the titles, and several forms of 자전거", len(words), tokens, maxFrequency)
 	}
 }

@@ -46,11 +46,13 @@ type generator struct {
 func newGenerator(rng *rand.Rand) *generator {
 	g := &generator{rng: rng}
 	for _, k := range categories {
-		g.categories = append(g.categories, categoryWords{k, strings.Fields(k.products), strings.Fields(k.brands), strings.Fields(k.modifiers),
+		g.categories = append(g.categories, categoryWords{k, strings.Fields(k.products),
+			strings.Fields(k.brands), strings.Fields(k.modifiers),
 			strings.Fields(k.sizes), strings.Fields(k.models)})
 	}
 	g.shares = cumulativeSums(categories, func(k category) float64 { return float64(k.share) })
-	g.commonWords = commonWords{strings.Fields(colors), strings.Fields(openings), strings.Fields(extras), strings.Fields(endings),
+	g.commonWords = commonWords{strings.Fields(colors), strings.Fields(openings),
+		strings.Fields(extras), strings.Fields(endings),
 		strings.Fields(emojis), strings.Fields(syllables)}
 	for _, c := range conditions {
 		g.conditionWords = append(g.conditionWords, strings.Fields(c.words))
@@ -251,7 +253,12 @@ func Listings(seed uint64, regions []shard.Region) func() segment.Document {
 		n++
 		cat := &g.categories[drawIndex(g.rng, g.shares)]
 		it := g.randomItem(cat)
-		d := segment.Document{ID: fmt.Sprintf("l%06d", n), Title: g.title(cat, &it), Category: cat.name, Price: g.price(cat.price)}
+		d := segment.Document{
+			ID:       fmt.Sprintf("l%06d", n),
+			Title:    g.title(cat, &it),
+			Category: cat.name,
+			Price:    g.price(cat.price),
+		}
 		if it.free {
 			d.Price = 0
 		} else if g.chance(1) {

@@ -33,7 +33,8 @@ func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64)
 		s.radius[i] = isolatedRadiusKm
 		for n, id := range r.Neighbors {
 			other := regions[index[id]]
-			if half := math.Hypot((r.Lon-other.Lon)*samplecountry.KmPerLon, (r.Lat-other.Lat)*samplecountry.KmPerLat) / 2; n == 0 || half < s.radius[i] {
+			if half := math.Hypot((r.Lon-other.Lon)*samplecountry.KmPerLon,
+				(r.Lat-other.Lat)*samplecountry.KmPerLat) / 2; n == 0 || half < s.radius[i] {
 				s.radius[i] = half
 			}
 		}
@@ -44,7 +45,8 @@ func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64)
 // randomPoint returns a uniformly random point within a region's radius.
 func (s *regionSampler) randomPoint(rng *rand.Rand, region int) (lon, lat float64) {
 	r, angle := s.radius[region]*math.Sqrt(rng.Float64()), 2*math.Pi*rng.Float64()
-	return round5(s.regions[region].Lon + r*math.Cos(angle)/samplecountry.KmPerLon), round5(s.regions[region].Lat + r*math.Sin(angle)/samplecountry.KmPerLat)
+	return round5(s.regions[region].Lon + r*math.Cos(angle)/samplecountry.KmPerLon),
+		round5(s.regions[region].Lat + r*math.Sin(angle)/samplecountry.KmPerLat)
 }
 
 func cumulativeSums[T any](items []T, weight func(T) float64) []float64 {

@@ -53,7 +53,8 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 			moved, err = f.relocate(ctx)
 		}
 		if moved > 0 {
-			log.Info("listings reassigned to regions after a border change", "documents", moved, "version", f.version)
+			log.Info("listings reassigned to regions after a border change", "documents", moved,
+				"version", f.version)
 		}
 		if err == nil {
 			failures = 0
@@ -62,7 +63,8 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 		}
 		delay := wait.Backoff{Min: firstRetryDelay, Max: pollEvery}.Delay(failures)
 		failures++
-		log.Log(ctx, logLevel(err), "cannot update the regions from geo", "error", err, "again_in", delay.String())
+		log.Log(ctx, logLevel(err), "cannot update the regions from geo", "error", err, "again_in",
+			delay.String())
 		wait.Sleep(ctx, delay)
 	}
 }
@@ -73,7 +75,8 @@ var errNoDataset = errors.New("geo has no active dataset")
 // logLevel returns the debug level for the errors that are normal during startup and shutdown, and
 // otherwise the warning level.
 func logLevel(err error) slog.Level {
-	if errors.Is(err, errNoDataset) || errors.Is(err, node.ErrIncomplete) || errors.Is(err, context.Canceled) {
+	if errors.Is(err, errNoDataset) || errors.Is(err, node.ErrIncomplete) ||
+		errors.Is(err, context.Canceled) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn

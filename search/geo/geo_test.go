@@ -37,7 +37,9 @@ func (s *fakeGeo) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errors.New("unexpected request for " + r.URL.String())
 	}
 	body := `{"version":"` + s.version + `",` + s.pages[r.URL.Query().Get("cursor")] + `}`
-	return &http.Response{StatusCode: s.status, Status: http.StatusText(s.status), Body: io.NopCloser(strings.NewReader(body))}, nil
+	return &http.Response{
+		StatusCode: s.status, Status: http.StatusText(s.status), Body: io.NopCloser(strings.NewReader(body)),
+	}, nil
 }
 
 type fakeEngine struct {
@@ -73,12 +75,17 @@ func (e *fakeEngine) SetRegions(_ context.Context, regions []shard.Region) error
 func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		geo := &fakeGeo{status: http.StatusNotFound}
-		search := &fakeEngine{fakeGeo: geo, regions: []shard.Region{{ID: "a", Name: "old", Parent: "p", Documents: 1, Queries: 2, Users: 3}, {ID: "gone"}}}
+		search := &fakeEngine{
+			fakeGeo: geo, regions: []shard.Region{
+				{ID: "a", Name: "old", Parent: "p", Documents: 1, Queries: 2, Users: 3}, {ID: "gone"},
+			},
+		}
 		geo.Lock() // the test holds the lock, except while it sleeps
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan bool)
 		go func() {
-			New(&url.URL{Scheme: "http", Host: "h", Path: "/geo"}, &http.Client{Transport: geo}).Follow(ctx, search, slog.New(slog.DiscardHandler))
+			New(&url.URL{Scheme: "http", Host: "h", Path: "/geo"}, &http.Client{Transport: geo}).
+				Follow(ctx, search, slog.New(slog.DiscardHandler))
 			close(done)
 		}()
 		wantAfter := func(pause time.Duration, step string, requests, sets int) {
@@ -88,7 +95,8 @@ func TestFollow(t *testing.T) {
 			synctest.Wait()
 			geo.Lock()
 			if geo.requests != requests || search.sets != sets {
-				t.Errorf("%s: got %d requests and %d calls of SetRegions, want %d and %d", step, geo.requests, search.sets, requests, sets)
+				t.Errorf("%s: got %d requests and %d calls of SetRegions, want %d and %d",
+					step, geo.requests, search.sets, requests, sets)
 			}
 		}
 		wantAfter(0, "without a data set", 1, 0)
@@ -100,8 +108,14 @@ func TestFollow(t *testing.T) {
 		}
 		wantAfter(firstRetryDelay, "with a data set", 3, 1)
 		want := []shard.Region{
-			{ID: "a", Name: "새빛동", Parent: "한빛시 큰솔구", Lon: 127, Lat: 37, Neighbors: []string{"b"}, Documents: 1, Queries: 2, Users: 3},
-			{ID: "b", Name: "한솔동", Lon: 127.1, Lat: 37, Neighbors: []string{"a"}, Documents: 7, Queries: 7, Users: 7},
+			{
+				ID: "a", Name: "새빛동", Parent: "한빛시 큰솔구", Lon: 127, Lat: 37, Neighbors: []string{"b"},
+				Documents: 1, Queries: 2, Users: 3,
+			},
+			{
+				ID: "b", Name: "한솔동", Lon: 127.1, Lat: 37, Neighbors: []string{"a"}, Documents: 7,
+				Queries: 7, Users: 7,
+			},
 			{ID: "c", Name: "섬"},
 		}
 		if diff := cmp.Diff(want, search.regions); diff != "" {

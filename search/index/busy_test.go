@@ -42,7 +42,8 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 					continue
 				}
 				if err != nil || len(titles) != documents {
-					t.Errorf("search at position %d found %d documents, error %v; want all documents", position, len(titles), err)
+					t.Errorf("search at position %d found %d documents, error %v; want all documents",
+						position, len(titles), err)
 					return
 				}
 				for i := range documents {
@@ -82,8 +83,9 @@ func BenchmarkApply(b *testing.B) {
 	for i := range writes {
 		seq := uint64(i + 1)
 		id := fmt.Sprint("listing-", seq)
-		writes[i] = Write{seq, id, &segment.Document{ID: id, Title: randomTitle(seq), Region: fmt.Sprint("r", i%500),
-			Category: fmt.Sprint("c", i%20), Price: int64(i % 1000), Created: int64(i)}}
+		writes[i] = Write{seq, id,
+			&segment.Document{ID: id, Title: randomTitle(seq), Region: fmt.Sprint("r", i%500),
+				Category: fmt.Sprint("c", i%20), Price: int64(i % 1000), Created: int64(i)}}
 	}
 	start, stats := testsize.CPUTime(b), Stats{}
 	for b.Loop() {

@@ -119,7 +119,8 @@ func TestDamageAfterOpenFailsSearchesAndIsRemembered(t *testing.T) {
 		t.Fatalf("Version(0) of a corrupted segment = %v, %v, want ErrDamaged", v, err)
 	}
 	x.Apply(100, []Write{newWrite(100, "d1", "new")})
-	if err := x.Search(t.Context(), collectorAt(t, 100)); !errors.Is(err, segment.ErrDamaged) || len(x.Damaged()) != 1 {
+	if err := x.Search(t.Context(), collectorAt(t, 100)); !errors.Is(err, segment.ErrDamaged) ||
+		len(x.Damaged()) != 1 {
 		t.Errorf("Search() = %v and Damaged() = %v, want ErrDamaged and one damaged file", err, x.Damaged())
 	}
 	x.maintain()
@@ -164,7 +165,8 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 			x.flushUpTo(seq)
 			x.maintain()
 		}
-		if titles, err := titlesAt(t, x, x.Position()); err != nil || !maps.Equal(titles, want) || x.Stats().Segments > maxSegments {
+		if titles, err := titlesAt(t, x, x.Position()); err != nil || !maps.Equal(titles, want) ||
+			x.Stats().Segments > maxSegments {
 			t.Errorf("at position %d, got titles %v, error %v and stats %+v; want all titles in at most maxSegments segments", x.Position(), titles, err, x.Stats())
 		}
 	}
@@ -210,7 +212,8 @@ func TestMergeSkipsDamagedSegment(t *testing.T) {
 	x.maintain()
 	checkpoint(t, x)
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
-	if damaged := x.Damaged(); len(damaged) != 1 || damaged[0].File != filepath.Base(path) || len(files) != x.Stats().Segments {
+	if damaged := x.Damaged(); len(damaged) != 1 || damaged[0].File != filepath.Base(path) ||
+		len(files) != x.Stats().Segments {
 		t.Errorf("got damage %v, files %v and stats %+v; want only the corrupted file reported, and one file per segment", damaged, files, x.Stats())
 	}
 }
@@ -222,7 +225,8 @@ func TestIndexWorksWhileDiskIsUnavailable(t *testing.T) {
 	x := open(t, dir, Options{manual: true})
 	x.Apply(1, []Write{newWrite(1, "a", "one")})
 	testcheck.NoError(t, os.Rename(dir, dir+".away"))
-	if position, err := x.Checkpoint(); position != 0 || err == nil || !strings.HasPrefix(err.Error(), "index: checkpoint: ") {
+	if position, err := x.Checkpoint(); position != 0 || err == nil ||
+		!strings.HasPrefix(err.Error(), "index: checkpoint: ") {
 		t.Errorf("Checkpoint() without a directory = %d, %v, want 0 and a checkpoint error", position, err)
 	}
 	x.Apply(2, []Write{newWrite(2, "b", "two")})

@@ -143,11 +143,13 @@ func sizeOf(w *Write) int64 {
 func (x *Index) Search(ctx context.Context, collector *segment.Collector) error {
 	at := collector.At()
 	if position := x.Position(); at > position {
-		return fmt.Errorf("index: cannot search at position %d; the index is only at position %d", at, position)
+		return fmt.Errorf("index: cannot search at position %d; the index is only at position %d",
+			at, position)
 	}
 	x.flushUpTo(at)
 	parts := *x.parts.Load()
-	if at < x.forgotten.Load() { // checked after loading the parts, because a merge may have removed versions from them
+	// Checked after loading the parts, because a merge may have removed versions from them.
+	if at < x.forgotten.Load() {
 		return fmt.Errorf("position %d: %w", at, ErrForgotten)
 	}
 	for _, p := range parts {

@@ -31,7 +31,9 @@ func checkpoint(t testing.TB, x *Index) {
 // collectorAt returns a collector that matches all documents at a position.
 func collectorAt(t testing.TB, position uint64) *segment.Collector {
 	t.Helper()
-	collector, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
+	collector, err := segment.NewCollector(&segment.Request{
+		Query: &query.Query{}, Limit: 100_000, Count: true, At: position,
+	})
 	testcheck.NoError(t, err)
 	return collector
 }
@@ -141,7 +143,8 @@ func (sim *simulation) checkCurrent() {
 	}
 	l, err := sim.index.Lexicon()
 	if err != nil || l.Documents() != int64(len(titles)) || sim.index.Stats().Documents != len(titles) {
-		sim.Fatalf("%d documents in the lexicon, %v, %+v; want %d", l.Documents(), err, sim.index.Stats(), len(titles))
+		sim.Fatalf("%d documents in the lexicon, %v, %+v; want %d",
+			l.Documents(), err, sim.index.Stats(), len(titles))
 	}
 }
 
@@ -302,7 +305,8 @@ func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 				parts = slices.Replace(parts, from, to, made)
 			}
 		}
-		if cost := float64(moved) / float64(c.bytes) / float64(c.writes); cost > c.cost || len(parts) > maxSegments {
+		if cost := float64(moved) / float64(c.bytes) / float64(c.writes); cost > c.cost ||
+			len(parts) > maxSegments {
 			t.Errorf("%d writes of %d bytes: each was copied %.1f times and %d parts remain, which exceeds the limits", c.writes, c.bytes, cost, len(parts))
 		}
 	}

@@ -13,10 +13,11 @@ import (
 // A part is a segment of the index, with its tombstones and its storage.
 type part struct {
 	*segment.Segment
-	tombstones   *segment.Tombstones
-	bytes        int64
-	storage      atomic.Pointer[storage]
-	busy         bool                  // the part is being merged, or is too damaged to be merged; guarded by Index.partsMu
+	tombstones *segment.Tombstones
+	bytes      int64
+	storage    atomic.Pointer[storage]
+	// The part is being merged, or is too damaged to be merged; guarded by Index.partsMu.
+	busy         bool
 	tombstoneErr atomic.Pointer[error] // if set, a read failed and some tombstones may be missing
 }
 

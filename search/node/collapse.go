@@ -10,13 +10,19 @@ import (
 // resolveGroups counts the other matches in each hit's collapse group. A group belongs on the page
 // of its best match. If that match was on an earlier page, resolveGroups repeats the search without
 // the group, so that other hits take its place.
-func (n *Node) resolveGroups(ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget) (*shardResult, error) {
+func (n *Node) resolveGroups(
+	ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget,
+) (*shardResult, error) {
 	for {
 		groupRequest := *q
 		groupRequest.After, groupRequest.Count, groupRequest.Facets = nil, false, nil
 		for _, h := range result.Hits {
 			if h.CollapseKey != 0 {
-				groupRequest.Groups = append(groupRequest.Groups, segment.CollapseGroup{Number: h.CollapseKey, Seller: sellerOf(&h.Document), Seq: h.Seq})
+				groupRequest.Groups = append(groupRequest.Groups, segment.CollapseGroup{
+					Number: h.CollapseKey,
+					Seller: sellerOf(&h.Document),
+					Seq:    h.Seq,
+				})
 			}
 		}
 		if groupRequest.Groups == nil {
@@ -62,7 +68,9 @@ func (r *shardResult) addMissing(other *shardResult) {
 func collapseHits(hits []segment.Hit) (kept []segment.Hit) {
 	kept = hits[:0]
 	for _, h := range hits {
-		if h.CollapseKey == 0 || !slices.ContainsFunc(kept, func(l segment.Hit) bool { return l.CollapseKey == h.CollapseKey }) {
+		if h.CollapseKey == 0 || !slices.ContainsFunc(kept, func(l segment.Hit) bool {
+			return l.CollapseKey == h.CollapseKey
+		}) {
 			kept = append(kept, h)
 		}
 	}

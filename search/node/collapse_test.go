@@ -39,7 +39,10 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 		}
 		return d.Fields[0].Value + string(text.Fold(nil, d.Title))
 	}
-	for _, s := range []node.Search{{Q: "자전거"}, {Q: "새 자전거"}, {Q: "자전거", Filter: "price:100.."}, {Q: "자전거", Regions: []string{"r1", "r2", "r3", "r4"}}} {
+	for _, s := range []node.Search{
+		{Q: "자전거"}, {Q: "새 자전거"}, {Q: "자전거", Filter: "price:100.."},
+		{Q: "자전거", Regions: []string{"r1", "r2", "r3", "r4"}},
+	} {
 		var firstRun []string
 		for _, s.Limit = range []int{100, 30, 7, 1} {
 			s.Match, s.Count = text.Parts, true
@@ -71,7 +74,9 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 			}
 		}
 	}
-	for _, s := range []node.Search{{Limit: 9}, {Q: "자전거", Sort: segment.Newest, Limit: 9}, {Q: "자전거", Match: text.Whole, Limit: 9}} {
+	for _, s := range []node.Search{
+		{Limit: 9}, {Q: "자전거", Sort: segment.Newest, Limit: 9}, {Q: "자전거", Match: text.Whole, Limit: 9},
+	} {
 		if found := allMatchIDs(t, n, s); len(found) != len(documents) {
 			t.Errorf("Search(%+v) found %d listings, want all %d", s, len(found), len(documents))
 		}
@@ -95,7 +100,9 @@ func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 	var first []string
 	for i, n := range c.nodes {
 		var found []string
-		for f := range pages(t, n, node.Search{Q: "자전거", Match: text.Parts, Limit: 3, MinPosition: written.Position}) {
+		for f := range pages(t, n, node.Search{
+			Q: "자전거", Match: text.Parts, Limit: 3, MinPosition: written.Position,
+		}) {
 			for _, item := range f.Items {
 				found = append(found, fmt.Sprint(item.Document.ID, "+", item.MoreBySeller))
 			}
@@ -121,7 +128,10 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 		id, title string
 		days      int
 		price     int64
-	}{{"new", "자전거 팝니다", 1, 50_000}, {"worse", "아주 좋은 새 전기자전거 팝니다", 0, 50_000}, {"bait", "자전거 팝니다", 2, 99_999_999}, {"old", "자전거 팝니다", 60, 50_000}, {"free", "자전거 팝니다", 9, 0}} {
+	}{
+		{"new", "자전거 팝니다", 1, 50_000}, {"worse", "아주 좋은 새 전기자전거 팝니다", 0, 50_000}, {"bait", "자전거 팝니다",
+			2, 99_999_999}, {"old", "자전거 팝니다", 60, 50_000}, {"free", "자전거 팝니다", 9, 0},
+	} {
 		document := listing(d.id, "r1", d.title)
 		document.Created, document.Price = now.AddDate(0, 0, -d.days).UnixMilli(), d.price
 		documents = append(documents, document)
@@ -131,7 +141,8 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 	}
 	writeCounted(t, n, documents...)
 	s := node.Search{Q: "자전거", Match: text.Parts, Limit: 2}
-	if found, want := allMatchIDs(t, n, s), []string{"new", "free", "old", "bait", "worse"}; !slices.Equal(found, want) {
+	if found, want := allMatchIDs(t, n, s), []string{"new", "free", "old", "bait",
+		"worse"}; !slices.Equal(found, want) {
 		t.Errorf("found %q, want %q", found, want)
 	}
 	s.Limit, s.Explain = 9, true

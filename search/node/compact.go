@@ -76,7 +76,9 @@ func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64,
 		return b.Time
 	}
 	newest := slotTime(last)
-	kept := sort.Search(int(last-first), func(i int) bool { return newest-slotTime(first+uint64(i)) <= int64(historyRetention) })
+	kept := sort.Search(int(last-first), func(i int) bool {
+		return newest-slotTime(first+uint64(i)) <= int64(historyRetention)
+	})
 	return first + uint64(kept) - 1, firstErr
 }
 
@@ -105,7 +107,8 @@ func (n *Node) compact(ctx context.Context) error {
 		} else if err != nil {
 			return fmt.Errorf("search: compact the log up to slot %d: %w", slot, err)
 		}
-		n.config.Logger.Info("log compacted", "slot", slot, "bytes", n.base.Bytes()+newBytes, "left", f.Bytes(),
+		n.config.Logger.Info("log compacted", "slot", slot, "bytes", n.base.Bytes()+newBytes,
+			"left", f.Bytes(),
 			"duration_ms", n.config.Now().Sub(n.lastCompaction).Milliseconds())
 		n.base.Close()
 		n.base = f
@@ -116,7 +119,9 @@ func (n *Node) compact(ctx context.Context) error {
 // newBase writes a base that ends at slot, from the current base and the slots after it. It keeps
 // only the last write of each listing that still exists. It also returns the total size of the
 // commands in the new slots.
-func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.File, commandBytes int64, err error) {
+func (n *Node) newBase(
+	ctx context.Context, path string, slot uint64,
+) (f *base.File, commandBytes int64, err error) {
 	sliceStart := n.config.Now()
 	read := func(from uint64) (upTo uint64, writes []base.Write, err error) {
 		if elapsed := n.config.Now().Sub(sliceStart); elapsed >= compactTimeSlice {
@@ -165,7 +170,9 @@ func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.F
 func (n *Node) hasUrgentWork() bool {
 	var next *table
 	n.log.Read(func() { next = n.state.tableInState(preparing) })
-	return next != nil || slices.ContainsFunc(n.shards(), func(local *localShard) bool { return local.damaged.Load() })
+	return next != nil || slices.ContainsFunc(n.shards(), func(local *localShard) bool {
+		return local.damaged.Load()
+	})
 }
 
 // listingIDOf returns the ID of the listing that a command writes or deletes, or nil for other

@@ -58,7 +58,8 @@ func TestCompactionLosesNoListings(t *testing.T) {
 					restarted := open(t, config)
 					m.check(t, restarted)
 					if got, _ := page(t, restarted, cursor, 1000); !slices.Equal(got, want) {
-						t.Errorf("round %d: the second page has %d documents, want the %d from before", round, len(got), len(want))
+						t.Errorf("round %d: the second page has %d documents, want the %d from before",
+							round, len(got), len(want))
 					}
 					testcheck.NoError(t, restarted.Close())
 				}
@@ -115,7 +116,8 @@ func copyFile(t *testing.T, from, to, name, as string) {
 func copyShards(t *testing.T, from, to string) {
 	t.Helper()
 	shards := filepath.Join(to, "shards")
-	testcheck.NoError(t, errors.Join(os.RemoveAll(shards), os.CopyFS(shards, os.DirFS(filepath.Join(from, "shards")))))
+	testcheck.NoError(t, errors.Join(os.RemoveAll(shards),
+		os.CopyFS(shards, os.DirFS(filepath.Join(from, "shards")))))
 }
 
 // withoutShards copies a node's directory without its indexes.

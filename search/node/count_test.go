@@ -30,7 +30,9 @@ func TestCounter(t *testing.T) {
 		counter := node.NewCounter()
 		add := func(kind backup.Kind, name string, data []byte, err error) {
 			if err == nil {
-				err = counter.Add(backup.Item{Kind: kind, Name: name, Size: int64(len(data)), Body: bytes.NewReader(data)})
+				err = counter.Add(backup.Item{
+					Kind: kind, Name: name, Size: int64(len(data)), Body: bytes.NewReader(data),
+				})
 			}
 			testcheck.NoError(t, err)
 		}

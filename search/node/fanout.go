@@ -50,7 +50,9 @@ type outcome struct {
 
 // fanOut sends q to one replica of each target that is not in tried, and merges the results. It
 // lists a shard as missing if none of its replicas responds.
-func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarget, tried []string) (*shardResult, error) {
+func (n *Node) fanOut(
+	ctx context.Context, q *shardRequest, targets []shardTarget, tried []string,
+) (*shardResult, error) {
 	byNode, all := map[string][]shardTarget{}, &shardResult{}
 	for _, target := range targets {
 		if node := n.pickReplica(target.nodes, tried); node != "" {
@@ -85,8 +87,12 @@ func (n *Node) fanOut(ctx context.Context, q *shardRequest, targets []shardTarge
 // searchHedged sends q for some shards to one node. If the node takes longer than usual, it also
 // queries other replicas, and uses the first complete response. If the response lacks some shards,
 // it requests those from other replicas.
-func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, targets []shardTarget, tried []string) (*shardResult, error) {
-	if !slices.ContainsFunc(targets, func(target shardTarget) bool { return n.pickReplica(target.nodes, tried) != "" }) {
+func (n *Node) searchHedged(
+	ctx context.Context, q *shardRequest, node string, targets []shardTarget, tried []string,
+) (*shardResult, error) {
+	if !slices.ContainsFunc(targets, func(target shardTarget) bool {
+		return n.pickReplica(target.nodes, tried) != ""
+	}) {
 		return n.searchNode(ctx, q, node, targets)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -126,8 +132,12 @@ func (n *Node) searchHedged(ctx context.Context, q *shardRequest, node string, t
 
 // retryMissing requests the shards in result.Missing from other replicas, and merges the responses
 // into result.
-func (n *Node) retryMissing(ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget, tried []string) (*shardResult, error) {
-	missing := slices.DeleteFunc(slices.Clone(targets), func(target shardTarget) bool { return !slices.Contains(result.Missing, target.key) })
+func (n *Node) retryMissing(
+	ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget, tried []string,
+) (*shardResult, error) {
+	missing := slices.DeleteFunc(slices.Clone(targets), func(target shardTarget) bool {
+		return !slices.Contains(result.Missing, target.key)
+	})
 	result.Missing = nil
 	rest, err := n.fanOut(ctx, q, missing, tried)
 	if err == nil {
@@ -149,7 +159,9 @@ type peerResponse struct {
 
 // searchNode sends q for some shards to one node, which may be this one. If the node does not
 // respond, the result lists all of these shards as missing.
-func (n *Node) searchNode(ctx context.Context, q *shardRequest, node string, targets []shardTarget) (*shardResult, error) {
+func (n *Node) searchNode(
+	ctx context.Context, q *shardRequest, node string, targets []shardTarget,
+) (*shardResult, error) {
 	subrequest := *q
 	subrequest.Shards = keysOf(targets)
 	if node == n.config.Name {
@@ -180,7 +192,8 @@ func (n *Node) callPeer(ctx context.Context, node, kind string, request, respons
 		err = json.Unmarshal(body, response)
 	}
 	searchSucceeded := err == nil && kind == kindSearch
-	peerFailed := err != nil && context.Cause(ctx) != context.Canceled // a cancellation is not the peer's fault
+	// A cancellation is not the peer's fault.
+	peerFailed := err != nil && context.Cause(ctx) != context.Canceled
 	if searchSucceeded || peerFailed {
 		n.recordLatency(node, start, err != nil)
 	}

@@ -57,7 +57,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 	c.partitioned[2].Store(true)
 	f, err := c.nodes[0].Search(t.Context(), node.Search{Q: "자전거", Count: true, MinPosition: m.position})
-	if v := f.Coverage; err != nil || v.Complete || v.ShardsTotal != 6 || v.Answered != 4 || v.TimedOut+v.Failed != 2 ||
+	if v := f.Coverage; err != nil || v.Complete || v.ShardsTotal != 6 || v.Answered != 4 ||
+		v.TimedOut+v.Failed != 2 ||
 		f.Total >= int64(len(m.regionByID)) || int64(v.DocShare*float64(len(m.regionByID))+.5) != f.Total {
 		t.Errorf("with two of three nodes partitioned: found %d of %d, coverage %+v, error %v; want 4 of 6 shards and a matching DocShare",
 			f.Total, len(m.regionByID), f.Coverage, err)
@@ -130,7 +131,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 	c.partitioned[1].Store(false)
 	c.partitioned[2].Store(false)
-	if d, err := c.nodes[0].Document(t.Context(), slices.Collect(maps.Keys(m.regionByID))[0]); err != nil || d.Title == "" {
+	if d, err := c.nodes[0].Document(t.Context(),
+		slices.Collect(maps.Keys(m.regionByID))[0]); err != nil || d.Title == "" {
 		t.Errorf("Document() = %+v, %v, want a listing", d, err)
 	}
 }
@@ -173,13 +175,14 @@ func TestConcurrentRelocateMovesEachListingOnce(t *testing.T) {
 	for _, n := range c.nodes {
 		wg.Go(func() {
 			for failed := true; failed && t.Context().Err() == nil; { // a shard may not be ready yet
-				more, err := n.Relocate(t.Context(), func(_ context.Context, places [][2]float64) ([]string, error) {
-					regions := make([]string, len(places))
-					for i, p := range places {
-						regions[i] = fmt.Sprint("new", int(p[0]*10_000)%7)
-					}
-					return regions, nil
-				}, true)
+				more, err := n.Relocate(t.Context(),
+					func(_ context.Context, places [][2]float64) ([]string, error) {
+						regions := make([]string, len(places))
+						for i, p := range places {
+							regions[i] = fmt.Sprint("new", int(p[0]*10_000)%7)
+						}
+						return regions, nil
+					}, true)
 				moved.Add(int64(more))
 				failed = err != nil
 			}
@@ -293,7 +296,8 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	etcd := etcdtest.Start(t, 1).Endpoints()[0]
 	var now clock
 	compacted, logger := watchLog("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: "etcd://" + etcd, Now: now.now, Logger: logger}.WithMinCompactBytes(1)
+	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: "etcd://" + etcd, Now: now.now,
+		Logger: logger}.WithMinCompactBytes(1)
 	m := newModel(1, regions(10))
 	n := open(t, config)
 	defer n.Close()
@@ -335,7 +339,8 @@ func failingEtcdProxy(t *testing.T, etcd string) (storeURL string, writesLeft *a
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // after an error, etcd rejects the truncated body
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		isWrite := bytes.Contains(body, []byte("request_put")) || bytes.Contains(body, []byte("request_delete")) || strings.HasSuffix(r.URL.Path, "deleterange")
+		isWrite := bytes.Contains(body, []byte("request_put")) ||
+			bytes.Contains(body, []byte("request_delete")) || strings.HasSuffix(r.URL.Path, "deleterange")
 		if isWrite && writesLeft.Add(-1) < 0 {
 			panic(http.ErrAbortHandler)
 		}

@@ -28,8 +28,10 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 		synctest.Wait()
 		for range 20 {
 			start := time.Now()
-			if err := l.run(ctx, func(context.Context) error { return nil }); err != nil || time.Since(start) > 2*maxLightDuration {
-				t.Errorf("run of an instant search = %v after %v, want nil within 2*maxLightDuration", err, time.Since(start))
+			if err := l.run(ctx, func(context.Context) error { return nil }); err != nil ||
+				time.Since(start) > 2*maxLightDuration {
+				t.Errorf("run of an instant search = %v after %v, want nil within 2*maxLightDuration",
+					err, time.Since(start))
 			}
 		}
 		busy := 0

@@ -112,7 +112,9 @@ func applyToShards(slot uint64, commands []base.Write, shards []*localShard) err
 // decodeWrite converts a command to a write, whose ID is empty if the command does not affect a
 // listing. owners[i] reports whether shards[i] holds the listing from now on; owners is nil for a
 // deletion. ownersByRegion caches these slices.
-func decodeWrite(command []byte, shards []*localShard, ownersByRegion map[string][]bool) (w index.Write, owners []bool, err error) {
+func decodeWrite(
+	command []byte, shards []*localShard, ownersByRegion map[string][]bool,
+) (w index.Write, owners []bool, err error) {
 	body := command[1:]
 	if command[0] == deleteCommand {
 		w.ID = string(body)
@@ -172,10 +174,13 @@ func (n *Node) reconcileShards() error {
 	for _, h := range n.shards() {
 		if h.damaged.Load() || wanted[h.key] == nil {
 			n.feedMu.Lock()
-			remaining := slices.DeleteFunc(slices.Clone(n.shards()), func(o *localShard) bool { return o == h })
+			remaining := slices.DeleteFunc(slices.Clone(n.shards()), func(o *localShard) bool {
+				return o == h
+			})
 			n.localShards.Store(&remaining)
 			n.feedMu.Unlock()
-			if err := errors.Join(h.close(), os.RemoveAll(n.shardDir(h.key))); err != nil && !h.damaged.Load() {
+			if err := errors.Join(h.close(), os.RemoveAll(n.shardDir(h.key))); err != nil &&
+				!h.damaged.Load() {
 				return err
 			}
 		} else {
@@ -202,7 +207,9 @@ func (n *Node) shardDir(key string) string {
 func (n *Node) removeStaleShardDirs() error {
 	dirs, err := filepath.Glob(filepath.Join(n.config.Dir, "shards", "*"))
 	for _, dir := range dirs {
-		if !slices.ContainsFunc(n.shards(), func(local *localShard) bool { return n.shardDir(local.key) == dir }) {
+		if !slices.ContainsFunc(n.shards(), func(local *localShard) bool {
+			return n.shardDir(local.key) == dir
+		}) {
 			err = errors.Join(err, os.RemoveAll(dir))
 		}
 	}
@@ -214,7 +221,10 @@ func (n *Node) removeStaleShardDirs() error {
 // log.
 func (n *Node) openShard(local *localShard) error {
 	for {
-		x, err := index.Open(n.shardDir(local.key), index.Options{Logger: n.config.Logger, DiskLock: &n.diskLock})
+		x, err := index.Open(n.shardDir(local.key), index.Options{
+			Logger:   n.config.Logger,
+			DiskLock: &n.diskLock,
+		})
 		if err != nil {
 			return fmt.Errorf("search: open shard %s: %w", local.key, err)
 		}

@@ -101,7 +101,9 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 }
 
 // postponeFrom defers prepared[from:] to the next slot.
-func postponeFrom(prepared []sharedlog.Prepared[proposalResult], from int) []sharedlog.Prepared[proposalResult] {
+func postponeFrom(
+	prepared []sharedlog.Prepared[proposalResult], from int,
+) []sharedlog.Prepared[proposalResult] {
 	for i := from; i < len(prepared); i++ {
 		prepared[i] = sharedlog.Prepared[proposalResult]{Later: true}
 	}

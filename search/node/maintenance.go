@@ -245,7 +245,9 @@ func (n *Node) shouldReportReady(t *table) bool {
 // oneReplicaSuffices is set.
 func (t *table) canActivate(oneReplicaSuffices bool) bool {
 	for _, s := range t.Table.Shards {
-		missing := slices.DeleteFunc(slices.Clone(s.Nodes), func(node string) bool { return slices.Contains(t.Ready, node) })
+		missing := slices.DeleteFunc(slices.Clone(s.Nodes), func(node string) bool {
+			return slices.Contains(t.Ready, node)
+		})
 		if len(missing) == len(s.Nodes) || len(missing) > 0 && !oneReplicaSuffices {
 			return false
 		}

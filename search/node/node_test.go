@@ -116,7 +116,8 @@ func allMatchIDs(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 			}
 			ids = append(ids, item.Document.ID)
 			if lacking {
-				t.Errorf("Search(%+v): %s has all words, but comes after a listing that lacks some", s, item.Document.ID)
+				t.Errorf("Search(%+v): %s has all words, but comes after a listing that lacks some",
+					s, item.Document.ID)
 			}
 		}
 		if f.Next == "" && f.Total != int64(len(ids)) {
@@ -129,7 +130,9 @@ func allMatchIDs(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 func regions(count int) []shard.Region {
 	all := make([]shard.Region, count)
 	for i := range all {
-		all[i] = shard.Region{ID: fmt.Sprint("r", i), Lon: 127 + float64(i%10)/20, Lat: 37 + float64(i/10)/20, Documents: 1}
+		all[i] = shard.Region{
+			ID: fmt.Sprint("r", i), Lon: 127 + float64(i%10)/20, Lat: 37 + float64(i/10)/20, Documents: 1,
+		}
 	}
 	return all
 }
@@ -138,7 +141,8 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, node.Config{Shards: 4})
 	testcheck.NoError(t, n.SetRegions(t.Context(), regions(20)))
-	write(t, n, listing("a", "r0", "빨간 자전거"), listing("b", "r19", "파란 자전거 자전거"), listing("c", "r1", "빨간 의자"), listing("d", "elsewhere", "자전거"))
+	write(t, n, listing("a", "r0", "빨간 자전거"), listing("b", "r19", "파란 자전거 자전거"),
+		listing("c", "r1", "빨간 의자"), listing("d", "elsewhere", "자전거"))
 	for _, c := range []struct {
 		search node.Search
 		want   []string
@@ -154,9 +158,13 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 			t.Errorf("Search(%+v) mismatch (-want +got)\n%s", c.search, diff)
 		}
 	}
-	f, err := n.Search(t.Context(), node.Search{Q: "자전거", Regions: []string{"r0"}, Limit: 9, Highlight: true, Explain: true, Facets: []string{"region"}})
-	if err != nil || len(f.Items) != 1 || len(f.Items[0].Highlights["title"]) != 1 || len(f.Items[0].Explanation) != 1 || f.Items[0].Score <= 0 ||
-		f.Coverage.ShardsTotal != 1 || f.Coverage.DocShare != 1 || f.Total != -1 || cmp.Diff([]segment.Facet{{Value: "r0", Count: 1}}, f.Facets["region"]) != "" {
+	f, err := n.Search(t.Context(), node.Search{
+		Q: "자전거", Regions: []string{"r0"}, Limit: 9, Highlight: true, Explain: true, Facets: []string{"region"},
+	})
+	if err != nil || len(f.Items) != 1 || len(f.Items[0].Highlights["title"]) != 1 ||
+		len(f.Items[0].Explanation) != 1 || f.Items[0].Score <= 0 ||
+		f.Coverage.ShardsTotal != 1 || f.Coverage.DocShare != 1 || f.Total != -1 ||
+		cmp.Diff([]segment.Facet{{Value: "r0", Count: 1}}, f.Facets["region"]) != "" {
 		t.Errorf("Search() = %+v, %v; want one uncounted hit from one shard, with a highlight, an explanation, a score and a facet", f, err)
 	}
 	testcheck.NoError(t, n.Count(t.Context()))
@@ -165,13 +173,15 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	// The first score comes from the indexes, and the second from the listing's text.
 	for i := range plain.Items {
 		if a, b := plain.Items[i], explained.Items[i]; a.Document.ID != b.Document.ID || a.Score != b.Score {
-			t.Errorf("hit %s has score %v, but with Explain the score is %v for hit %s; want the same", a.Document.ID, a.Score, b.Score, b.Document.ID)
+			t.Errorf("hit %s has score %v, but with Explain the score is %v for hit %s; want the same",
+				a.Document.ID, a.Score, b.Score, b.Document.ID)
 		}
 	}
 	if len(plain.Items) != 4 {
 		t.Errorf("%d found, want 4", len(plain.Items))
 	}
-	if words, err := n.Suggest(t.Context(), "빨간 자", 5); err != nil || cmp.Diff([]segment.Facet{{Value: "자전거", Count: 3}}, words) != "" {
+	if words, err := n.Suggest(t.Context(), "빨간 자", 5); err != nil ||
+		cmp.Diff([]segment.Facet{{Value: "자전거", Count: 3}}, words) != "" {
 		t.Errorf("Suggest() = %v, %v, want 자전거 with count 3", words, err)
 	}
 	if d, err := n.Document(t.Context(), "c"); err != nil || d.Title != "빨간 의자" || !d.Placed {
@@ -186,7 +196,8 @@ func TestSuggestOrdersByFrequency(t *testing.T) {
 	n := startNode(t, node.Config{})
 	writeCounted(t, n, listing("a", "r0", "작은 의자"), listing("b", "r0", "작동 잘 됩니다"), listing("c", "r1", "작동 안 됩니다"))
 	words, err := n.Suggest(t.Context(), "의자 자", 2)
-	if diff := cmp.Diff([]segment.Facet{{Value: "작동", Count: 2}, {Value: "작은", Count: 1}}, words); diff != "" || err != nil {
+	if diff := cmp.Diff([]segment.Facet{{Value: "작동", Count: 2}, {Value: "작은", Count: 1}},
+		words); diff != "" || err != nil {
 		t.Errorf("Suggest: %v (-want +got)\n%s", err, diff)
 	}
 }
@@ -223,7 +234,9 @@ func TestMissingSpacesAndPartialSyllablesMatch(t *testing.T) {
 		"접이식자전거": {"a", "b"}, "미니접이식자전거": {"b"}, "접이식자전거팝니다 OR 새의": {"b"}, "접이식자전거 -미니": {"a"},
 		"자저": {"a", "b"}, "의자 파": {"d"}, "접이식의자": nil, "없는자전거": nil, "아이폰14": {"f"}, "아이폰14 케이스": nil, "ㅈ": nil,
 	} {
-		s := node.Search{Q: q, Match: text.Parts, Sort: segment.Newest, Limit: 1, Regions: []string{"r0", "r1", "r3"}}
+		s := node.Search{
+			Q: q, Match: text.Parts, Sort: segment.Newest, Limit: 1, Regions: []string{"r0", "r1", "r3"},
+		}
 		wantFound(t, n, s, want)
 		if f, err := n.Search(t.Context(), s); err != nil || f.Corrected {
 			t.Errorf("Search(%q): Corrected = %t, error %v; want false", q, f.Corrected, err)
@@ -255,7 +268,8 @@ func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 		if f.Next == "" {
 			break
 		}
-		write(t, n, listing(got[len(got)-1], "r1", "의자"), listing("d0", "r9", "자전거"), listing(fmt.Sprint("new", len(got)), "r2", "자전거"))
+		write(t, n, listing(got[len(got)-1], "r1", "의자"), listing("d0", "r9", "자전거"),
+			listing(fmt.Sprint("new", len(got)), "r2", "자전거"))
 		if len(got) == 14 {
 			n.Close()
 			n = open(t, node.Config{Dir: dir})
@@ -266,7 +280,9 @@ func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 		t.Errorf("pages mismatch (-want +got)\n%s", diff)
 	}
 	f := search(t, n, node.Search{Q: "자전거", Limit: 7})
-	for _, s := range []node.Search{{Q: "의자", Cursor: f.Next}, {Q: "자전거", Cursor: f.Next + "A"}, {Q: "자전거", Cursor: "none"}} {
+	for _, s := range []node.Search{
+		{Q: "의자", Cursor: f.Next}, {Q: "자전거", Cursor: f.Next + "A"}, {Q: "자전거", Cursor: "none"},
+	} {
 		if _, err := n.Search(t.Context(), s); !errors.Is(err, node.ErrCursor) {
 			t.Errorf("Search(%q, cursor %.10q…): %v, want %v", s.Q, s.Cursor, err, node.ErrCursor)
 		}
@@ -330,7 +346,8 @@ func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 	write(t, n, listing("d7", "r0", "의자"))
 	for range 2 {
 		writes[0].Document.Created++ // a default creation time differs in a retry
-		if retry, err := n.Write(t.Context(), "k", writes); err != nil || !retry.Replayed || retry.Position != first.Position {
+		if retry, err := n.Write(t.Context(), "k", writes); err != nil || !retry.Replayed ||
+			retry.Position != first.Position {
 			t.Errorf("retried Write() = %+v, %v; want a replay with position %q", retry, err, first.Position)
 		}
 		if _, err := n.Write(t.Context(), "k", writes[:9]); !errors.Is(err, node.ErrKeyReused) {
@@ -340,14 +357,16 @@ func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 		n = open(t, node.Config{Dir: dir})
 	}
 	defer n.Close()
-	if f, err := n.Search(t.Context(), node.Search{Q: "자전거", Count: true}); err != nil || f.Total != int64(len(writes)-1) {
+	if f, err := n.Search(t.Context(), node.Search{Q: "자전거", Count: true}); err != nil ||
+		f.Total != int64(len(writes)-1) {
 		t.Errorf("Search found %d documents (error %v), want all but the overwritten one", f.Total, err)
 	}
 	if _, err := n.Document(t.Context(), "none"); !errors.Is(err, node.ErrUnknown) {
 		t.Errorf("Document(none) = %v, want %v", err, node.ErrUnknown)
 	}
 	for _, position := range []string{"?", "zzzzzzzzz"} {
-		if _, err := n.Search(context.Background(), node.Search{MinPosition: position}); !errors.Is(err, node.ErrPosition) {
+		if _, err := n.Search(context.Background(),
+			node.Search{MinPosition: position}); !errors.Is(err, node.ErrPosition) {
 			t.Errorf("Search with MinPosition %q = %v, want %v", position, err, node.ErrPosition)
 		}
 	}

@@ -79,8 +79,9 @@ func (n *Node) nextDerived(ctx context.Context, key string, after *segment.Key) 
 		return nil, fmt.Errorf("%w: shard %s is not ready", ErrIncomplete, key)
 	}
 	defer local.indexMu.RUnlock()
-	collector, err := segment.NewCollector(&segment.Request{Query: &query.Query{}, Filter: query.Filter{{Field: segment.DerivedField, Values: []string{"region"}}},
-		Sort: segment.Newest, Limit: relocateBatchSize, After: after, At: local.index.Position()})
+	collector, err := segment.NewCollector(&segment.Request{Query: &query.Query{},
+		Filter: query.Filter{{Field: segment.DerivedField, Values: []string{"region"}}},
+		Sort:   segment.Newest, Limit: relocateBatchSize, After: after, At: local.index.Position()})
 	if err == nil {
 		err = local.index.Search(ctx, collector)
 	}
@@ -92,7 +93,9 @@ func (n *Node) nextDerived(ctx context.Context, key string, after *segment.Key) 
 
 // writeChangedRegions rewrites each hit whose new region in regions differs from its current one,
 // unless the listing has been written since. It returns the number of rewritten listings.
-func (n *Node) writeChangedRegions(ctx context.Context, key string, hits []segment.Hit, regions []string) (moved int, err error) {
+func (n *Node) writeChangedRegions(
+	ctx context.Context, key string, hits []segment.Hit, regions []string,
+) (moved int, err error) {
 	var writes [][]byte
 	var seqs []uint64
 	size := 0
@@ -117,7 +120,9 @@ func (n *Node) writeChangedRegions(ctx context.Context, key string, hits []segme
 
 // writeIfCurrent appends each writes[i] to the log only if the version at seqs[i] is still the
 // current one in the shard. It returns the number of appended writes.
-func (n *Node) writeIfCurrent(ctx context.Context, key string, writes [][]byte, seqs []uint64) (written int, err error) {
+func (n *Node) writeIfCurrent(
+	ctx context.Context, key string, writes [][]byte, seqs []uint64,
+) (written int, err error) {
 	current := make([]bool, len(writes)) // the last result of stillWanted for each write
 	_, err = n.propose(ctx, &proposal{writes: writes, stillWanted: func(write int) bool {
 		local := n.acquireShard(key)

@@ -40,7 +40,8 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 	writeConcurrently := sync.OnceFunc(func() { // writes two listings that Relocate has just read
 		d := derivedListings(count, "old")
 		d[count-1].Derived, d[count-1].Title = false, "팔렸어요"
-		if _, err := n.Write(t.Context(), "", []node.Write{{ID: d[count-1].ID, Document: &d[count-1]}, {ID: d[count-2].ID}}); err != nil {
+		if _, err := n.Write(t.Context(), "", []node.Write{{ID: d[count-1].ID, Document: &d[count-1]},
+			{ID: d[count-2].ID}}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -70,16 +71,19 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 		t.Errorf("interrupted Relocate() = %d, %v, want 498 and an error", first, err)
 	}
 	if moved, err := n.Relocate(t.Context(), newBorders, false); first+moved != count-50-2 || err != nil {
-		t.Errorf("Relocate moved %d and then %d listings, want %d in total; error %v", first, moved, count-50-2, err)
+		t.Errorf("Relocate moved %d and then %d listings, want %d in total; error %v",
+			first, moved, count-50-2, err)
 	}
 	if moved, err := n.Relocate(t.Context(), newBorders, true); moved != 0 || err != nil {
 		t.Errorf("third Relocate() = %d, %v, want 0", moved, err)
 	}
 	for range 2 {
-		if east, west, old := countInRegions(t, n, "east"), countInRegions(t, n, "west"), countInRegions(t, n, "old"); east != count-1000-2 || west != 950 || old != 50+2 {
+		if east, west, old := countInRegions(t, n, "east"), countInRegions(t, n, "west"),
+			countInRegions(t, n, "old"); east != count-1000-2 || west != 950 || old != 50+2 {
 			t.Errorf("east %d, west %d, old %d; want 298, 950, 52", east, west, old)
 		}
-		if d, err := n.Document(t.Context(), fmt.Sprint("d", count-1)); err != nil || d.Title != "팔렸어요" || d.Region != "old" {
+		if d, err := n.Document(t.Context(), fmt.Sprint("d", count-1)); err != nil ||
+			d.Title != "팔렸어요" || d.Region != "old" {
 			t.Errorf("Document of the concurrently written listing = %+v, %v, want its new title and its old region", d, err)
 		}
 		testcheck.NoError(t, n.Close())

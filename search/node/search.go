@@ -32,7 +32,8 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	ctx, cancel := n.withTimeout(ctx, searchTimeout)
 	defer cancel()
 	s.Limit = max(s.Limit, 1)
-	q := &shardRequest{Q: s.Q, Match: s.Match, Filter: s.Filter, Regions: s.Regions, Near: s.Near, Sort: s.Sort, Limit: s.Limit + 1,
+	q := &shardRequest{Q: s.Q, Match: s.Match, Filter: s.Filter, Regions: s.Regions, Near: s.Near,
+		Sort: s.Sort, Limit: s.Limit + 1,
 		Count: s.Count, Facets: s.Facets}
 	if err := n.setStart(ctx, &s, q); err != nil {
 		return Found{}, err
@@ -80,9 +81,11 @@ func (n *Node) finishPage(ctx context.Context, s *Search, r queryResult) (_ Foun
 		return Found{}, ErrBusy
 	}
 	n.fillCoverage(&coverage, targets, result.Missing, ctx.Err() != nil)
-	stuck := s.Cursor != "" && len(result.Hits) == 0 // otherwise Next would return empty pages while a shard is down
+	// Otherwise Next would return empty pages while a shard is down.
+	stuck := s.Cursor != "" && len(result.Hits) == 0
 	if !coverage.Complete && (coverage.Answered == 0 || stuck || s.RequireComplete) {
-		return Found{}, fmt.Errorf("%w: %d of %d responded", ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
+		return Found{}, fmt.Errorf("%w: %d of %d responded",
+			ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
 	}
 	return n.buildPage(s, q, result, coverage), nil
 }
@@ -94,7 +97,8 @@ func (n *Node) Document(ctx context.Context, id string) (segment.Document, error
 	defer cancel()
 	targets, _ := n.targetShards(&Search{})
 	for position := n.position.Load(); ; {
-		result, err := n.fanOut(ctx, &shardRequest{ID: id, At: position, Limit: 1, query: &query.Query{}}, targets, nil)
+		result, err := n.fanOut(ctx,
+			&shardRequest{ID: id, At: position, Limit: 1, query: &query.Query{}}, targets, nil)
 		err = errors.Join(err, n.fatalError())
 		switch {
 		case err != nil:
@@ -134,7 +138,14 @@ func (n *Node) setStart(ctx context.Context, s *Search, q *shardRequest) (err er
 
 // buildPage converts the results of the shards to a page.
 func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, coverage Coverage) Found {
-	found := Found{Items: []Item{}, Total: -1, Facets: result.Facets, Coverage: coverage, Corrected: q.reading.Corrected && len(result.Hits) > 0, Places: q.reading.Places}
+	found := Found{
+		Items:     []Item{},
+		Total:     -1,
+		Facets:    result.Facets,
+		Coverage:  coverage,
+		Corrected: q.reading.Corrected && len(result.Hits) > 0,
+		Places:    q.reading.Places,
+	}
 	if s.Count {
 		found.Total = result.Total
 	}
@@ -168,7 +179,12 @@ func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, covera
 		}
 		if scorer != nil {
 			d := &h.Document
-			_, score, parts := scorer.Explain(q.query, rank.Document{Title: d.Title, Body: d.Body, Created: d.Created, Price: d.Price})
+			_, score, parts := scorer.Explain(q.query, rank.Document{
+				Title:   d.Title,
+				Body:    d.Body,
+				Created: d.Created,
+				Price:   d.Price,
+			})
 			item.Score, item.Explanation = float64(score)/rank.Unit, parts
 		}
 		found.Items = append(found.Items, item)
@@ -211,7 +227,8 @@ func (n *Node) targetShards(s *Search) ([]shardTarget, Coverage) {
 // overlaps reports whether the box and the circle may overlap.
 func (e *extent) overlaps(p *segment.Near) bool {
 	km := p.Km * boxSlack
-	if latDegrees := km / kmPerDegree; e.South > p.Lat+latDegrees || e.North < p.Lat-latDegrees { // a cheap test that excludes most boxes
+	// A cheap test that excludes most boxes.
+	if latDegrees := km / kmPerDegree; e.South > p.Lat+latDegrees || e.North < p.Lat-latDegrees {
 		return false
 	}
 	nearestLon := min(max(p.Lon, e.West), e.East)
@@ -350,7 +367,9 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 	n.log.Read(func() {
 		t = n.state.active()
 		for _, live := range n.state.Tables {
-			states = append(states, TableState{live.Table.Version, live.State, len(live.keys), append([]string{}, live.Ready...)})
+			states = append(states, TableState{
+				live.Table.Version, live.State, len(live.keys), append([]string{}, live.Ready...),
+			})
 		}
 	})
 	s := Shards{t.Table, make([]Shard, len(t.keys)), states}
@@ -362,7 +381,8 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 			status.Load = float64(status.Documents) * float64(len(t.keys)) / float64(totalDocuments)
 		}
 		if local := n.acquireShard(key); local != nil {
-			status.State, status.Bytes, status.Searches = "live", local.index.Stats().DiskBytes, local.searches.Load()
+			status.State, status.Bytes, status.Searches = "live", local.index.Stats().
+				DiskBytes, local.searches.Load()
 			local.indexMu.RUnlock()
 		} else if slices.Contains(t.Table.Shards[i].Nodes, n.config.Name) {
 			status.State = "building"

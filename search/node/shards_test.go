@@ -62,7 +62,8 @@ func (m *model) writeTimes(t testing.TB, n *node.Node, times int) {
 // check compares a search for all listings, and a search in one random region, with the model.
 func (m *model) check(t testing.TB, n *node.Node) {
 	t.Helper()
-	wantFound(t, n, node.Search{Q: "자전거", Limit: 500, MinPosition: m.position}, slices.Collect(maps.Keys(m.regionByID)))
+	wantFound(t, n, node.Search{Q: "자전거", Limit: 500, MinPosition: m.position},
+		slices.Collect(maps.Keys(m.regionByID)))
 	region := m.regions[m.rng.IntN(len(m.regions))].ID
 	var want []string
 	for id, r := range m.regionByID {
@@ -104,7 +105,8 @@ func TestReshardingLosesAndDuplicatesNothing(t *testing.T) {
 				m.check(t, n)
 			})
 			m.check(t, n)
-			if s, err := n.Shards(t.Context()); err != nil || k > 0 && len(s.Shards) != k || k == 0 && len(s.Shards) != 8 {
+			if s, err := n.Shards(t.Context()); err != nil || k > 0 && len(s.Shards) != k ||
+				k == 0 && len(s.Shards) != 8 {
 				t.Errorf("seed %d: %d shards, want %d, %v", seed, len(s.Shards), k, err)
 			}
 		}
@@ -208,7 +210,8 @@ func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 	defer n.Close()
 	s := node.Search{Q: "자전거", Count: true, Limit: 200}
 	f, err := n.Search(t.Context(), s)
-	if c := f.Coverage; err != nil || c.Complete || c.Failed != 1 || c.Answered != 1 || f.Total == 0 || f.Total != int64(c.DocShare*200+.5) {
+	if c := f.Coverage; err != nil || c.Complete || c.Failed != 1 || c.Answered != 1 || f.Total == 0 ||
+		f.Total != int64(c.DocShare*200+.5) {
 		t.Errorf("Search with a damaged shard: total %d, coverage %+v, error %v; want one of two shards and a matching DocShare", f.Total, c, err)
 	}
 	awaitAllShards(t, n)

@@ -18,19 +18,20 @@ import (
 
 // A shardRequest is a search of specific shards. Nodes send it to each other as JSON.
 type shardRequest struct {
-	Q          string // the rewritten query
-	Match      text.Mode
-	Filter     string // has absolute times, because nodes may be in different time zones
-	Regions    []string
-	Near       *segment.Near
-	Sort       segment.Sort
-	Scoring    rank.Scoring
-	Limit      int
-	After      *segment.Key
-	Count      bool
-	Facets     []string
-	At         uint64
-	Repeats    bool                    `json:",omitempty"`       // a seller's listings with the same title are all returned
+	Q       string // the rewritten query
+	Match   text.Mode
+	Filter  string // has absolute times, because nodes may be in different time zones
+	Regions []string
+	Near    *segment.Near
+	Sort    segment.Sort
+	Scoring rank.Scoring
+	Limit   int
+	After   *segment.Key
+	Count   bool
+	Facets  []string
+	At      uint64
+	// A seller's listings with the same title are all returned.
+	Repeats    bool                    `json:",omitempty"`
 	SkipGroups []uint64                `json:"Except,omitempty"` // see segment.Request
 	Groups     []segment.CollapseGroup `json:"Others,omitempty"`
 	ID         string                  // if set, the current version of this listing is looked up
@@ -51,8 +52,10 @@ func (q *shardRequest) parse() (err error) {
 }
 
 func (q *shardRequest) segmentRequest() *segment.Request {
-	return &segment.Request{Query: q.query, Filter: q.filter, Regions: q.Regions, Near: q.Near, Sort: q.Sort, Scoring: q.Scoring, Limit: q.Limit,
-		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Collapse: q.Scoring.Now != 0 && !q.Repeats, SkipGroups: q.SkipGroups, Groups: q.Groups}
+	return &segment.Request{Query: q.query, Filter: q.filter, Regions: q.Regions, Near: q.Near,
+		Sort: q.Sort, Scoring: q.Scoring, Limit: q.Limit,
+		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At,
+		Collapse: q.Scoring.Now != 0 && !q.Repeats, SkipGroups: q.SkipGroups, Groups: q.Groups}
 }
 
 // A shardResult has the combined results of one or more shards.
@@ -61,9 +64,10 @@ type shardResult struct {
 	Total        int64
 	Facets       map[string][]segment.Facet
 	GroupMatches map[uint64]segment.GroupMatches `json:"Others,omitempty"`
-	LeftAt       uint64                          `json:"Left,omitempty"` // the last position at which the requested listing left one of the shards
-	Missing      []string                        // the keys of the shards that did not respond
-	Busy         bool                            // some of them were running too many searches
+	// The last position at which the requested listing left one of the shards.
+	LeftAt  uint64   `json:"Left,omitempty"`
+	Missing []string // the keys of the shards that did not respond
+	Busy    bool     // some of them were running too many searches
 }
 
 // merge adds the results of other shards.
@@ -115,7 +119,9 @@ func (n *Node) searchLocal(ctx context.Context, q *shardRequest) (*shardResult, 
 			if !errors.Is(err, segment.ErrDamaged) {
 				return err
 			}
-			intact := slices.DeleteFunc(slices.Clone(shards), func(local *localShard) bool { return local.checkDamaged(ctx) })
+			intact := slices.DeleteFunc(slices.Clone(shards), func(local *localShard) bool {
+				return local.checkDamaged(ctx)
+			})
 			if len(intact) == len(shards) {
 				return err
 			}
@@ -145,7 +151,8 @@ func (r *shardResult) collect(ctx context.Context, q *shardRequest, shards []*lo
 		if err := local.index.Search(ctx, collector); err != nil {
 			return err
 		}
-		if time.Since(start) > searchTimeSlice { // sleep, because only an idle processor polls for new requests
+		// Sleep, because only an idle processor polls for new requests.
+		if time.Since(start) > searchTimeSlice {
 			time.Sleep(searchPause)
 			start = time.Now()
 		}
@@ -224,7 +231,11 @@ type searchLimiter struct {
 
 func newSearchLimiter(patience int) *searchLimiter {
 	processors := runtime.GOMAXPROCS(0)
-	return &searchLimiter{light: make(chan struct{}, 2*processors), heavy: make(chan struct{}, (processors+1)/2), maxWait: maxQueueWait * time.Duration(patience)}
+	return &searchLimiter{
+		light:   make(chan struct{}, 2*processors),
+		heavy:   make(chan struct{}, (processors+1)/2),
+		maxWait: maxQueueWait * time.Duration(patience),
+	}
 }
 
 // run waits for a free slot and runs a search. It runs a slow search a second time.
@@ -244,7 +255,9 @@ func (l *searchLimiter) run(ctx context.Context, search func(context.Context) er
 	return l.runInPool(ctx, l.heavy, search)
 }
 
-func (l *searchLimiter) runInPool(ctx context.Context, pool chan struct{}, search func(context.Context) error) error {
+func (l *searchLimiter) runInPool(
+	ctx context.Context, pool chan struct{}, search func(context.Context) error,
+) error {
 	if err := l.acquire(ctx, pool); err != nil {
 		return err
 	}

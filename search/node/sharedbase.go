@@ -119,8 +119,11 @@ func (n *Node) publishBase(ctx context.Context, log store.Based, slot uint64) er
 	if err := log.ShareBase(ctx, n.config.Logger, slot, f, f.Bytes()); err != nil {
 		return err
 	}
-	n.config.Logger.Info("log compacted", "slots", slot-previousSlot, "slot", slot, "bytes", commandBytes, "left", f.Bytes())
-	return n.proposeChange(ctx, &change{Base: &baseChange{Slot: slot, Bytes: f.Bytes(), CommandBytes: commandBytes}})
+	n.config.Logger.Info("log compacted", "slots", slot-previousSlot, "slot", slot, "bytes",
+		commandBytes, "left", f.Bytes())
+	return n.proposeChange(ctx, &change{
+		Base: &baseChange{Slot: slot, Bytes: f.Bytes(), CommandBytes: commandBytes},
+	})
 }
 
 // fetchBase replaces this node's base with the newest one from the store.

@@ -41,7 +41,8 @@ func TestSharedCompactionLosesNoListings(t *testing.T) {
 	t.Parallel()
 	var now clock
 	compacted, logger := watchLog("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t), Now: now.now, Logger: logger}.WithMinCompactBytes(1)
+	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t), Now: now.now,
+		Logger: logger}.WithMinCompactBytes(1)
 	m := newModel(1, regions(10))
 	n := open(t, config)
 	testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))

@@ -43,12 +43,14 @@ type change struct {
 	Regions  *[]shard.Region `json:"regions,omitempty"`
 	Synonyms *[][]string     `json:"synonyms,omitempty"`
 	Plan     *shard.Plan     `json:"plan,omitempty"`
-	Table    *shard.Table    `json:"table,omitempty"`    // starts preparing this table, and replaces any other in preparation
-	Holds    string          `json:"holds,omitempty"`    // a node that has all its shards of the table with Version
-	Activate bool            `json:"activate,omitempty"` // activates the table with Version
-	Drop     bool            `json:"drop,omitempty"`     // removes the table with Version
-	Version  uint64          `json:"version,omitempty"`
-	Base     *baseChange     `json:"base,omitempty"`
+	// Starts preparing this table, and replaces any other in preparation.
+	Table *shard.Table `json:"table,omitempty"`
+	// A node that has all its shards of the table with Version.
+	Holds    string      `json:"holds,omitempty"`
+	Activate bool        `json:"activate,omitempty"` // activates the table with Version
+	Drop     bool        `json:"drop,omitempty"`     // removes the table with Version
+	Version  uint64      `json:"version,omitempty"`
+	Base     *baseChange `json:"base,omitempty"`
 }
 
 func (c *change) encode() []byte {
@@ -116,7 +118,11 @@ type extent struct {
 }
 
 func newState() *state {
-	return &state{extents: map[string]*extent{}, Keys: idempotencyKeys{uses: map[digest]keyUse{}}, synonyms: interpret.NewSynonyms(nil)}
+	return &state{
+		extents:  map[string]*extent{},
+		Keys:     idempotencyKeys{uses: map[digest]keyUse{}},
+		synonyms: interpret.NewSynonyms(nil),
+	}
 }
 
 // apply applies the commands of a slot. It fails at the first one that it cannot decode.

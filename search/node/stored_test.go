@@ -10,17 +10,25 @@ import (
 // Logs store these digests, so they must not change. Otherwise a retry would not be recognized
 // after an upgrade.
 func TestIdempotencyDigestsAreStable(t *testing.T) {
-	writes := []Write{{ID: "a", Document: &segment.Document{Title: "자전거", Body: "거의 새 것", Region: "1", Price: 5000, Created: 7, Placed: true, Lon: 1, Lat: 2}}, {ID: "b"}}
+	writes := []Write{
+		{ID: "a", Document: &segment.Document{Title: "자전거", Body: "거의 새 것", Region: "1", Price: 5000,
+			Created: 7, Placed: true, Lon: 1, Lat: 2}}, {ID: "b"},
+	}
 	n := &Node{}
 	prop := n.splitIntoProposals("k", writes)[0]
-	if got, want := hex.EncodeToString(prop.key[:])+" "+hex.EncodeToString(prop.fingerprint[:]), "27def429a31da03f1609321db90512ee d1f579ee35652a505fbd4e97af4999d2"; got != want {
+	if got, want := hex.EncodeToString(prop.key[:])+" "+hex.EncodeToString(prop.fingerprint[:]),
+		"27def429a31da03f1609321db90512ee d1f579ee35652a505fbd4e97af4999d2"; got != want {
 		t.Errorf("key and fingerprint = %s, want %s", got, want)
 	}
 	derived := func(region string) *segment.Document {
-		return &segment.Document{Title: "자전거", Region: region, Price: -1, Placed: true, Lon: 1, Lat: 2, Derived: true}
+		return &segment.Document{
+			Title: "자전거", Region: region, Price: -1, Placed: true, Lon: 1, Lat: 2, Derived: true,
+		}
 	}
-	before, after := fingerprintOf([]Write{{ID: "a", Document: derived("1")}}), fingerprintOf([]Write{{ID: "a", Document: derived("2")}})
-	if got, want := hex.EncodeToString(before[:]), "7004e1555d6261eea31c9a4f14d1af6d"; got != want || before != after {
+	before, after := fingerprintOf([]Write{{ID: "a", Document: derived("1")}}),
+		fingerprintOf([]Write{{ID: "a", Document: derived("2")}})
+	if got, want := hex.EncodeToString(before[:]), "7004e1555d6261eea31c9a4f14d1af6d"; got != want ||
+		before != after {
 		t.Errorf("fingerprint = %s, want %s; with another derived region it is %x, want the same", got, want, after)
 	}
 }

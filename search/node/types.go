@@ -41,11 +41,12 @@ type Written struct {
 
 // Search is a search request. Its strings are as the client sent them.
 type Search struct {
-	Q                                          string
-	Match                                      text.Mode
-	Filter                                     string
-	Regions                                    []string
-	Near                                       *segment.Near // if Regions and Near are nil, all listings are searched
+	Q       string
+	Match   text.Mode
+	Filter  string
+	Regions []string
+	// If Regions and Near are nil, all listings are searched.
+	Near                                       *segment.Near
 	Facets                                     []string
 	Sort                                       segment.Sort
 	Limit                                      int

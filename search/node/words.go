@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	maxInlineCountTime     = 5 * time.Millisecond // a search recounts the words if that is this fast, or if there are few listings
+	// A search recounts the words if that is this fast, or if there are few listings.
+	maxInlineCountTime     = 5 * time.Millisecond
 	maxInlineCountListings = 10_000
 	countShare             = 20 // counting uses at most 1/countShare of the time
 	fetchWordsTimeout      = time.Second
@@ -34,10 +35,12 @@ type shardLexicon struct {
 // wordCounts has the word counts of the entire collection, which scores depend on. The counts of remote
 // shards are the ones that their nodes last reported.
 type wordCounts struct {
-	merged      atomic.Pointer[segment.Lexicon]
-	position    atomic.Uint64 // the position up to which merged includes the local shards
-	nextCount   atomic.Int64  // the earliest time of the next count, in ns since the start, because the clock may be set back
-	countInline atomic.Bool   // counting is fast enough to do during a search
+	merged   atomic.Pointer[segment.Lexicon]
+	position atomic.Uint64 // the position up to which merged includes the local shards
+	// The earliest time of the next count, in ns since the start, because the clock may be set
+	// back.
+	nextCount   atomic.Int64
+	countInline atomic.Bool // counting is fast enough to do during a search
 
 	placeholderSeller atomic.Bool // see hasPlaceholderSeller
 
@@ -110,7 +113,8 @@ func (n *Node) mergeWordCounts() error {
 	}
 	elapsed := n.config.Now().Sub(start)
 	w.position.Store(position)
-	w.countInline.Store(elapsed <= maxInlineCountTime || w.merged.Load().Documents() <= maxInlineCountListings)
+	w.countInline.Store(elapsed <= maxInlineCountTime ||
+		w.merged.Load().Documents() <= maxInlineCountListings)
 	w.nextCount.Store(int64(n.config.Now().Sub(n.start) + elapsed*countShare))
 	return errors.Join(errs...)
 }

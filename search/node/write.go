@@ -151,7 +151,9 @@ func (n *Node) SetRegions(ctx context.Context, regions []shard.Region) error {
 	}
 	hasPlan := false
 	_, err := n.propose(ctx, &proposal{control: func(s *state) ([]*change, error) {
-		hasPlan = slices.ContainsFunc(s.active().Table.Shards, func(p shard.Placed) bool { return len(p.Regions) > 0 })
+		hasPlan = slices.ContainsFunc(s.active().Table.Shards, func(p shard.Placed) bool {
+			return len(p.Regions) > 0
+		})
 		return []*change{{Regions: &regions}}, nil
 	}})
 	if err != nil || hasPlan || len(regions) < n.config.Shards {
@@ -189,7 +191,12 @@ func (n *Node) Synonyms() (groups [][]string) {
 // number in each region.
 func (n *Node) Plan(ctx context.Context, k int, w shard.Weights) (*shard.Plan, error) {
 	regions := slices.Clone(n.Regions())
-	counted, err := n.Search(ctx, Search{Facets: []string{regionField}, Limit: 1, Count: true, RequireComplete: true})
+	counted, err := n.Search(ctx, Search{
+		Facets:          []string{regionField},
+		Limit:           1,
+		Count:           true,
+		RequireComplete: true,
+	})
 	if err == nil && counted.Total > 0 { // counting fails if there are too many regions, or a shard is down
 		countByRegion := map[string]int64{}
 		for _, f := range counted.Facets[regionField] {

@@ -56,7 +56,8 @@ func ParseFilter(filter string, zone *time.Location) (Filter, error) {
 		end := r.pos
 		spaced := r.skipSpace()
 		if end < len(filter) && !spaced {
-			return nil, r.fail(end, "expected a space before the next condition, or quotes around the entire value")
+			return nil, r.fail(end,
+				"expected a space before the next condition, or quotes around the entire value")
 		}
 	}
 	return f, nil
@@ -100,7 +101,8 @@ func (r *filterReader) readCondition() (c Condition, err error) {
 	} else if c.Field, err = r.readValue(":"); err != nil {
 		return c, err
 	}
-	if !slices.Contains([]string{"category", "region", "price", "created_at"}, c.Field) && !strings.HasPrefix(c.Field, "fields.") {
+	if !slices.Contains([]string{"category", "region", "price", "created_at"}, c.Field) &&
+		!strings.HasPrefix(c.Field, "fields.") {
 		return c, r.fail(start,
 			"unknown attribute %.100q; use category, region, price, created_at or fields.<name>", c.Field)
 	}
@@ -130,7 +132,9 @@ func (r *filterReader) readCondition() (c Condition, err error) {
 func (r *filterReader) readValue(stop string) (string, error) {
 	start, rest := r.pos, r.text[r.pos:]
 	if !r.consume(`"`) {
-		end := strings.IndexFunc(rest, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(stop+`"`, c) })
+		end := strings.IndexFunc(rest, func(c rune) bool {
+			return unicode.IsSpace(c) || strings.ContainsRune(stop+`"`, c)
+		})
 		if end < 0 {
 			end = len(rest)
 		}
@@ -178,7 +182,10 @@ func (r *filterReader) readRange(c *Condition) error {
 	switch {
 	case !lowOK || !highOK || typed == "":
 		return r.fail(start, "%.100q is not a valid %s value or range, such as %s", typed, c.Field,
-			map[string]string{"price": "10000..200000", "created_at": "2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z"}[c.Field])
+			map[string]string{
+				"price":      "10000..200000",
+				"created_at": "2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z",
+			}[c.Field])
 	case c.Min > c.Max:
 		return r.fail(start, "the range %.100q ends before it starts", typed)
 	}
@@ -238,7 +245,9 @@ func (c Condition) String() string {
 	case "price":
 		b.WriteString(formatRange(c.Min, c.Max, 0, func(n int64) string { return strconv.FormatInt(n, 10) }))
 	case "created_at":
-		b.WriteString(formatRange(c.Min, c.Max, math.MinInt64, func(n int64) string { return time.UnixMilli(n).UTC().Format(time.RFC3339Nano) }))
+		b.WriteString(formatRange(c.Min, c.Max, math.MinInt64, func(n int64) string {
+			return time.UnixMilli(n).UTC().Format(time.RFC3339Nano)
+		}))
 	default:
 		for i, value := range c.Values {
 			if i > 0 {

@@ -31,21 +31,37 @@ func TestParseFilter(t *testing.T) {
 		{"", "", nil},
 		{" \n", "", nil},
 		{"category:자전거,킥보드  region:1168010100", "category:자전거,킥보드 region:1168010100",
-			Filter{{Field: "category", Values: []string{"자전거", "킥보드"}}, {Field: "region", Values: []string{"1168010100"}}}},
-		{`-fields.brand:"삼천리 자전거"`, `-fields.brand:"삼천리 자전거"`, Filter{{Field: "fields.brand", Not: true, Values: []string{"삼천리 자전거"}}}},
-		{`fields."a \"b\":\\":"",x`, `fields."a \"b\":\\":"",x`, Filter{{Field: `fields.a "b":\`, Values: []string{"", "x"}}}},
+			Filter{
+				{Field: "category", Values: []string{"자전거", "킥보드"}},
+				{Field: "region", Values: []string{"1168010100"}},
+			}},
+		{`-fields.brand:"삼천리 자전거"`, `-fields.brand:"삼천리 자전거"`,
+			Filter{{Field: "fields.brand", Not: true, Values: []string{"삼천리 자전거"}}}},
+		{`fields."a \"b\":\\":"",x`, `fields."a \"b\":\\":"",x`,
+			Filter{{Field: `fields.a "b":\`, Values: []string{"", "x"}}}},
 		{"price:10000..200000", "price:10000..200000", Filter{{Field: "price", Min: 10000, Max: 200000}}},
 		{"price:..50000", "price:..50000", Filter{{Field: "price", Max: 50000}}},
 		{"price:1..", "price:1..", Filter{{Field: "price", Min: 1, Max: math.MaxInt64}}},
 		{"-price:..", "-price:..", Filter{{Field: "price", Not: true, Max: math.MaxInt64}}},
 		{"price:0", "price:0", Filter{{Field: "price"}}},
 		{"created_at:2026-01-01..2026-02-01", "created_at:2026-01-01T00:00:00Z..2026-02-01T23:59:59.999Z",
-			Filter{{Field: "created_at", Min: dayStartMillis(t, "2026-01-01"), Max: dayStartMillis(t, "2026-02-02") - 1}}},
+			Filter{
+				{
+					Field: "created_at", Min: dayStartMillis(t, "2026-01-01"),
+					Max: dayStartMillis(t, "2026-02-02") - 1,
+				},
+			}},
 		{"created_at:2026-01-01", "created_at:2026-01-01T00:00:00Z..2026-01-01T23:59:59.999Z",
-			Filter{{Field: "created_at", Min: dayStartMillis(t, "2026-01-01"), Max: dayStartMillis(t, "2026-01-02") - 1}}},
+			Filter{
+				{
+					Field: "created_at", Min: dayStartMillis(t, "2026-01-01"),
+					Max: dayStartMillis(t, "2026-01-02") - 1,
+				},
+			}},
 		{"created_at:2026-01-01T09:00:00+09:00..", "created_at:2026-01-01T00:00:00Z..",
 			Filter{{Field: "created_at", Min: dayStartMillis(t, "2026-01-01"), Max: math.MaxInt64}}},
-		{"created_at:..1969-12-30", "created_at:..1969-12-30T23:59:59.999Z", Filter{{Field: "created_at", Min: math.MinInt64, Max: -dayMs - 1}}},
+		{"created_at:..1969-12-30", "created_at:..1969-12-30T23:59:59.999Z",
+			Filter{{Field: "created_at", Min: math.MinInt64, Max: -dayMs - 1}}},
 	} {
 		got, err := ParseFilter(c.filter, time.UTC)
 		if diff := cmp.Diff(c.want, got); err != nil || diff != "" {
@@ -70,7 +86,9 @@ func TestParseFilterErrors(t *testing.T) {
 		{"category:가,", Error{12, `expected a name or value; write "" for an empty value`}},
 		{"fields.:x", Error{8, `expected a name or value; write "" for an empty value`}},
 		{`category:"가`, Error{10, `unclosed quote; add a closing ", or write \" for a literal quote`}},
-		{`category:"가"나`, Error{13, "expected a space before the next condition, or quotes around the entire value"}},
+		{`category:"가"나`, Error{
+			13, "expected a space before the next condition, or quotes around the entire value",
+		}},
 		{`category:5"`, Error{11, "expected a space before the next condition, or quotes around the entire value"}},
 		{"price:-1", Error{7, `"-1" is not a valid price value or range, such as 10000..200000`}},
 		{"price:1...2", Error{7, `"1...2" is not a valid price value or range, such as 10000..200000`}},
@@ -79,12 +97,16 @@ func TestParseFilterErrors(t *testing.T) {
 		{"price:2..1", Error{7, `the range "2..1" ends before it starts`}},
 		{`price:""`, Error{7, `"" is not a valid price value or range, such as 10000..200000`}},
 		{"created_at:2026-13-01",
-			Error{12, `"2026-13-01" is not a valid created_at value or range, such as 2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z`}},
+			Error{
+				12, `"2026-13-01" is not a valid created_at value or range, such as 2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z`,
+			}},
 		{"created_at:0000-01-01T00:00:00+01:00..", Error{12,
 			`"0000-01-01T00:00:00+01:00.." is not a valid created_at value or range, such as 2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z`}},
 		{strings.Repeat("price:1 ", MaxConditions+1), Error{257, "the filter exceeds the limit of 32 conditions"}},
 		{"region:a" + strings.Repeat(",a", MaxValues), Error{208, "the condition exceeds the limit of 100 values"}},
-		{strings.Repeat("a", 1<<20), Error{1, "the filter is 1048576 bytes long, which exceeds the limit of 65536"}},
+		{strings.Repeat("a", 1<<20), Error{
+			1, "the filter is 1048576 bytes long, which exceeds the limit of 65536",
+		}},
 		{"region:\xff", Error{8, "the byte 0xff is not valid UTF-8"}},
 	} {
 		_, err := ParseFilter(c.filter, time.UTC)
@@ -101,13 +123,15 @@ func checkFilter(t rapid.TB, filter string) {
 	t.Helper()
 	f, err := ParseFilter(filter, time.UTC)
 	if err != nil {
-		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(filter)+1 {
+		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 ||
+			syntaxErr.Column > utf8.RuneCountInString(filter)+1 {
 			t.Fatalf("ParseFilter(%q) = %v, want an *Error with a column in the text", filter, err)
 		}
 		return
 	}
 	formatted := f.String()
-	if again, err := ParseFilter(formatted, time.UTC); len(formatted) <= MaxFilterBytes && (err != nil || !cmp.Equal(f, again)) {
+	if again, err := ParseFilter(formatted, time.UTC); len(formatted) <= MaxFilterBytes &&
+		(err != nil || !cmp.Equal(f, again)) {
 		t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal filter", filter, formatted, again, err)
 	}
 }
@@ -120,10 +144,13 @@ func TestFilterStringRoundTrips(t *testing.T) {
 		var f Filter
 		for range rapid.IntRange(1, 4).Draw(t, "conditions") {
 			c := Condition{Not: rapid.Bool().Draw(t, "not"),
-				Field: rapid.SampledFrom([]string{"category", "region", "price", "created_at", "fields."}).Draw(t, "field")}
+				Field: rapid.SampledFrom([]string{"category", "region", "price", "created_at",
+					"fields."}).Draw(t, "field")}
 			switch c.Field {
 			case "price", "created_at":
-				bounds := []int64{rapid.Int64Range(0, 1<<47).Draw(t, "bound"), rapid.Int64Range(0, 1<<47).Draw(t, "bound")}
+				bounds := []int64{
+					rapid.Int64Range(0, 1<<47).Draw(t, "bound"), rapid.Int64Range(0, 1<<47).Draw(t, "bound"),
+				}
 				c.Min, c.Max = slices.Min(bounds), slices.Max(bounds)
 			case "fields.":
 				c.Field += value.Draw(t, "name")

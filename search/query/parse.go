@@ -44,7 +44,12 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 	if err := checkText(input, maxBytes, "query"); err != nil {
 		return nil, err
 	}
-	p := parser{text: strings.Map(toASCIIPunctuation, input), mode: mode, keywords: true, maxPatterns: maxPatterns}
+	p := parser{
+		text:        strings.Map(toASCIIPunctuation, input),
+		mode:        mode,
+		keywords:    true,
+		maxPatterns: maxPatterns,
+	}
 	root, err := p.parseGroup()
 	if err == nil && root == nil { // the query may consist only of operators, so treat them as words
 		p.pos, p.keywords = 0, false
@@ -63,7 +68,9 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 // error.
 func checkText(s string, maxBytes int, what string) error {
 	if len(s) > maxBytes {
-		return &Error{1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", what, len(s), maxBytes)}
+		return &Error{
+			1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", what, len(s), maxBytes),
+		}
 	}
 	for i, r := range s {
 		if _, n := utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && n == 1 {

@@ -16,8 +16,10 @@ import (
 
 // drawText generates text from operators, words and unusual Unicode characters.
 func drawText(t *rapid.T, label string, maxPieces int) string {
-	pieces := []string{" ", " ", "(", ")", `"`, `"`, "-", "*", "|", " OR ", " NOT ", " AND ", ",", "/", ".", "'", ":",
-		"자전거", "헬멧", "자", "ㅈㅈㄱ", "자전ㄱ", "iPhone", "14", "a", "İ", "ß", "ﬁ", "ｱ", "Ａ", "（", "”", "🚲", "👨‍👩‍👧", "🇰🇷", "é", "e\u0301", "한", "\u202e", "\u200d", "\u0301", "\ufffd", "\x00"}
+	pieces := []string{" ", " ", "(", ")", `"`, `"`, "-", "*", "|", " OR ", " NOT ", " AND ", ",", "/",
+		".", "'", ":",
+		"자전거", "헬멧", "자", "ㅈㅈㄱ", "자전ㄱ", "iPhone", "14", "a", "İ", "ß", "ﬁ", "ｱ", "Ａ", "（", "”", "🚲",
+		"👨‍👩‍👧", "🇰🇷", "é", "e\u0301", "한", "\u202e", "\u200d", "\u0301", "\ufffd", "\x00"}
 	return strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, maxPieces).Draw(t, label), "")
 }
 
@@ -28,14 +30,16 @@ func checkTreeInvariants(t rapid.TB, q *Query) {
 	next := 0
 	var walk func(n *Node, parent Op)
 	walk = func(n *Node, parent Op) {
-		if n.Op == parent || (n.Op == And || n.Op == Or) && len(n.Children) < 2 || n.Op == Not && len(n.Children) != 1 || (n.Op == Match) != (n.Leaf != nil) {
+		if n.Op == parent || (n.Op == And || n.Op == Or) && len(n.Children) < 2 ||
+			n.Op == Not && len(n.Children) != 1 || (n.Op == Match) != (n.Leaf != nil) {
 			t.Fatalf("%v has a node that violates the invariants of Node", q)
 		}
 		for _, child := range n.Children {
 			walk(child, n.Op)
 		}
 		if n.Op == Match {
-			if n.Leaf.First != next || len(n.Leaf.Patterns) == 0 || !slices.Equal(n.Leaf.Patterns, q.Patterns[next:next+len(n.Leaf.Patterns)]) {
+			if n.Leaf.First != next || len(n.Leaf.Patterns) == 0 ||
+				!slices.Equal(n.Leaf.Patterns, q.Patterns[next:next+len(n.Leaf.Patterns)]) {
 				t.Fatalf("%v: the next leaf does not have the patterns starting at index %d", q, next)
 			}
 			next += len(n.Leaf.Patterns)
@@ -55,7 +59,8 @@ func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	t.Helper()
 	q, err := Parse(input, mode)
 	if err != nil {
-		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(input)+1 {
+		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 ||
+			syntaxErr.Column > utf8.RuneCountInString(input)+1 {
 			t.Fatalf("Parse(%q) = %v, want an *Error with a column in the text", input, err)
 		}
 		return nil
@@ -74,7 +79,8 @@ func checkSpans(t rapid.TB, q *Query, s string, spans []Span) {
 	t.Helper()
 	end := -1
 	for _, span := range spans {
-		if span.Start <= end || span.End <= span.Start || span.End > len(s) || !utf8.ValidString(s[span.Start:span.End]) {
+		if span.Start <= end || span.End <= span.Start || span.End > len(s) ||
+			!utf8.ValidString(s[span.Start:span.End]) {
 			t.Fatalf("Highlight of %v in %q = %v, want ordered, separate spans of complete characters", q, s, spans)
 		}
 		end = span.End

@@ -32,7 +32,8 @@ func formatTree(n *Node) string {
 	for _, child := range n.Children {
 		children = append(children, formatTree(child))
 	}
-	return fmt.Sprintf("%s(%s)", map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(children, ", "))
+	return fmt.Sprintf("%s(%s)",
+		map[Op]string{And: "and", Or: "or", Not: "not"}[n.Op], strings.Join(children, ", "))
 }
 
 func TestParseGrammar(t *testing.T) {
@@ -115,7 +116,8 @@ func TestPatternModesWantedAndReworded(t *testing.T) {
 	for _, p := range q.Patterns {
 		got[p.Word] = p.Mode
 	}
-	want := map[string]text.Mode{"한": text.Parts, "두": text.Prefix, "세": text.Whole, "네": text.Whole, "다": text.Whole, "여섯": text.Whole,
+	want := map[string]text.Mode{"한": text.Parts, "두": text.Prefix, "세": text.Whole, "네": text.Whole,
+		"다": text.Whole, "여섯": text.Whole,
 		"일곱": text.Whole, "여덟": text.Parts}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("modes (-want +got):\n%s", diff)
@@ -135,7 +137,8 @@ func TestPatternModesWantedAndReworded(t *testing.T) {
 func TestPlain(t *testing.T) {
 	for input, want := range map[string]bool{
 		"자전거": true, "빨간 자전거": true, "빨간 (자전* 헬멧)": true,
-		"": false, `"자전거"`: false, `빨간 "자전거 헬멧"`: false, "자전거 OR 헬멧": false, "빨간 (자전거 OR 헬멧)": false, "자전거 -헬멧": false, "-헬멧": false,
+		"": false, `"자전거"`: false, `빨간 "자전거 헬멧"`: false, "자전거 OR 헬멧": false, "빨간 (자전거 OR 헬멧)": false,
+		"자전거 -헬멧": false, "-헬멧": false,
 	} {
 		q, err := Parse(input, text.Parts)
 		if err != nil || q.Plain() != want {

@@ -9,10 +9,11 @@ import (
 
 // Part is the contribution of one query word, or of the age or price, to a listing's score.
 type Part struct {
-	Word       string  `json:"word"`
-	Frequency  int64   `json:"frequency"` // the number of matching listings in the entire collection
-	Title      float64 `json:"title"`     // 1 for the word itself, less for a word that contains or resembles it
-	Body       float64 `json:"body"`      // the sum of these weights for all occurrences
+	Word      string `json:"word"`
+	Frequency int64  `json:"frequency"` // the number of matching listings in the entire collection
+	// 1 for the word itself, less for a word that contains or resembles it.
+	Title      float64 `json:"title"`
+	Body       float64 `json:"body"` // the sum of these weights for all occurrences
 	Score      float64 `json:"score"`
 	Adjustment string  `json:"besides,omitempty"` // "age" or "price" if this part is not for a word
 }
@@ -35,7 +36,9 @@ func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64,
 		return matches, score, e.parts
 	}
 	age, price := r.ageBonus(score, d.Created), -r.pricePenalty(score, d.Price)
-	for _, p := range []Part{{Adjustment: "age", Score: float64(age) / Unit}, {Adjustment: "price", Score: float64(price) / Unit}} {
+	for _, p := range []Part{
+		{Adjustment: "age", Score: float64(age) / Unit}, {Adjustment: "price", Score: float64(price) / Unit},
+	} {
 		if p.Score != 0 {
 			e.parts = append(e.parts, p)
 		}

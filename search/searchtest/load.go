@@ -66,8 +66,9 @@ type writer struct {
 func NewLoad(t testing.TB, seed uint64, documents int, regions []shard.Region, nodes ...*Process) *Load {
 	l := &Load{t: t, seed: seed, regions: regions, nodes: nodes, Client: servetest.NewClient(t, "")}
 	for i := range writers {
-		l.writers = append(l.writers, &writer{name: string(rune('a' + i)), rng: rand.New(rand.NewPCG(seed, uint64(i))),
-			listing: demo.Listings(seed+uint64(i), regions), documents: documents / writers})
+		l.writers = append(l.writers,
+			&writer{name: string(rune('a' + i)), rng: rand.New(rand.NewPCG(seed, uint64(i))),
+				listing: demo.Listings(seed+uint64(i), regions), documents: documents / writers})
 	}
 	return l
 }
@@ -90,7 +91,9 @@ func (l *Load) SetRegions(regions []shard.Region) {
 
 // send makes a request that is canceled with ctx. It reports whether there is a response to check:
 // while nodes are killed, a request may fail or be rejected.
-func (l *Load) send(ctx context.Context, method, url, body string, headers ...string) (*servetest.Reply, bool) {
+func (l *Load) send(
+	ctx context.Context, method, url, body string, headers ...string,
+) (*servetest.Reply, bool) {
 	reply, err := l.Client.Send(l.Client.Request(method, url, body, headers...).WithContext(ctx))
 	unavailable := err != nil || reply.Status == http.StatusServiceUnavailable ||
 		reply.Status == http.StatusTooManyRequests
@@ -115,7 +118,8 @@ func (w *writer) composeBatch(m *Model, count int) {
 		for !d.Placed {
 			d = w.listing()
 		}
-		listing := &Listing{id, d.Title + " " + markerWords[w.rng.IntN(len(markerWords))], d.Body, d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,
+		listing := &Listing{id, d.Title + " " + markerWords[w.rng.IntN(len(markerWords))], d.Body,
+			d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,
 			time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano)}
 		writes[id] = listing
 		json.NewEncoder(&lines).Encode(listing)

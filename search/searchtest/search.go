@@ -37,7 +37,8 @@ func (l *Load) Search(ctx context.Context, server *Process, parameters url.Value
 	}
 	c := p.Coverage
 	missing := c.Failed + c.TimedOut
-	consistent := c.Answered+missing == c.ShardsTotal && c.Complete == (missing == 0) && c.Complete == (c.DocShare == 1) && c.DocShare >= 0 && c.DocShare <= 1
+	consistent := c.Answered+missing == c.ShardsTotal && c.Complete == (missing == 0) &&
+		c.Complete == (c.DocShare == 1) && c.DocShare >= 0 && c.DocShare <= 1
 	mustBeComplete := l.Steady || parameters.Has("require_complete")
 	if !consistent || mustBeComplete && !c.Complete {
 		l.failf("%v returned unexpected coverage %+v", parameters, c)
@@ -99,13 +100,22 @@ func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process
 	switch kind := rng.IntN(20); {
 	case kind < 8:
 		regions := append([]string{r.ID}, r.Neighbors...)
-		q = &Query{url.Values{"region": regions}, func(l *Listing) bool { return slices.Contains(regions, l.Region) }}
+		q = &Query{url.Values{"region": regions}, func(l *Listing) bool {
+			return slices.Contains(regions, l.Region)
+		}}
 	case kind < 14:
 		km := 1 + 20*rng.Float64()
-		q = &Query{url.Values{"lon": {fmt.Sprint(r.Lon)}, "lat": {fmt.Sprint(r.Lat)}, "km": {fmt.Sprint(km)}, "sort": {"nearest"}},
+		q = &Query{url.Values{
+			"lon":  {fmt.Sprint(r.Lon)},
+			"lat":  {fmt.Sprint(r.Lat)},
+			"km":   {fmt.Sprint(km)},
+			"sort": {"nearest"},
+		},
 			func(l *Listing) bool { return segment.Distance(r.Lon, r.Lat, l.Lon, l.Lat) <= km }}
 	case kind < 16:
-		q = &Query{url.Values{"q": {word}, "match": {"words"}}, func(l *Listing) bool { return strings.HasSuffix(l.Title, " "+word) }}
+		q = &Query{url.Values{"q": {word}, "match": {"words"}}, func(l *Listing) bool {
+			return strings.HasSuffix(l.Title, " "+word)
+		}}
 	case kind < 19:
 		w := l.writers[rng.IntN(len(l.writers))]
 		l.lookUp(ctx, w.name+strconv.Itoa(rng.IntN(w.documents)), server)
@@ -133,7 +143,8 @@ func (l *Load) lookUp(ctx context.Context, id string, server *Process) {
 	} else if !ok || !l.decode(reply, &got[0]) {
 		return
 	}
-	if err := l.Check(&Query{nil, func(l *Listing) bool { return l.ID == id }}, since, time.Now(), got, true); err != nil {
+	if err := l.Check(&Query{nil, func(l *Listing) bool { return l.ID == id }}, since, time.Now(), got,
+		true); err != nil {
 		l.failf("listing %s: %v", id, err)
 	}
 }

@@ -75,7 +75,10 @@ func BenchmarkSearch(b *testing.B) {
 		name string
 		op   query.Op
 		mode text.Mode
-	}{{"and", query.And, text.Whole}, {"or", query.Or, text.Whole}, {"parts-and", query.And, text.Parts}, {"parts-or", query.Or, text.Parts}} {
+	}{
+		{"and", query.And, text.Whole}, {"or", query.Or, text.Whole},
+		{"parts-and", query.And, text.Parts}, {"parts-or", query.Or, text.Parts},
+	} {
 		b.Run(c.name, func(b *testing.B) {
 			m, rng := market(), rand.New(rand.NewPCG(1, 2))
 			tombstones := segment.NewTombstones(m.Segment)
@@ -89,7 +92,9 @@ func BenchmarkSearch(b *testing.B) {
 						break
 					}
 					p := text.Compile(string(title[start:end]), c.mode)
-					q.Root.Children = append(q.Root.Children, &query.Node{Op: query.Match, Leaf: &query.Leaf{First: len(q.Patterns), Patterns: []*text.Pattern{p}}})
+					q.Root.Children = append(q.Root.Children, &query.Node{
+						Op: query.Match, Leaf: &query.Leaf{First: len(q.Patterns), Patterns: []*text.Pattern{p}},
+					})
 					q.Patterns = append(q.Patterns, p)
 					at = end
 				}

@@ -93,7 +93,8 @@ func (b *builder) addText(n uint32, s string, field uint32) uint16 {
 	}
 	b.folded = text.Fold(b.folded[:0], s)
 	count := uint32(0)
-	for start, end := text.Next(b.folded, 0); start < len(b.folded) && count < rank.MaxLength; start, end = text.Next(b.folded, end) {
+	for start, end := text.Next(b.folded, 0); start < len(b.folded) &&
+		count < rank.MaxLength; start, end = text.Next(b.folded, end) {
 		term := b.words.add(b.folded[start:end])
 		b.words.occurrences = append(b.words.occurrences, occurrence{term, n, field | count})
 		count++
@@ -179,7 +180,9 @@ func (w *postingsWriter) write(out *writer) {
 // nextPosting removes the first document's entries from occurrences, and returns its posting. If
 // withPositions is set, it appends the gaps between the word positions to positions, first for the
 // title and then for the body.
-func nextPosting(occurrences []docPosition, positions []byte, withPositions bool) (posting, []byte, []docPosition) {
+func nextPosting(
+	occurrences []docPosition, positions []byte, withPositions bool,
+) (posting, []byte, []docPosition) {
 	p := posting{doc: uint32(occurrences[0] >> 32)}
 	if !withPositions {
 		p.counts[0] = 1

@@ -40,11 +40,14 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 		want, keyByGroup, isHit := map[uint64]segment.GroupMatches{}, map[string]uint64{}, map[uint64]bool{}
 		for _, h := range hits {
 			if group := collapseGroupOf(&h.Document); group != "" {
-				request.Groups = append(request.Groups, segment.CollapseGroup{Number: h.CollapseKey, Seller: attribute(&h.Document, segment.SellerField), Seq: h.Seq})
+				request.Groups = append(request.Groups, segment.CollapseGroup{
+					Number: h.CollapseKey, Seller: attribute(&h.Document, segment.SellerField), Seq: h.Seq,
+				})
 				all.SkipGroups = append(all.SkipGroups, h.CollapseKey)
 				keyByGroup[group], isHit[h.Seq] = h.CollapseKey, true
 			} else if h.CollapseKey != 0 {
-				t.Errorf("seed %d: %s has no seller but the collapse key %x, want 0", seed, h.Document.ID, h.CollapseKey)
+				t.Errorf("seed %d: %s has no seller but the collapse key %x, want 0",
+					seed, h.Document.ID, h.CollapseKey)
 			}
 		}
 		rest := []uint64{}

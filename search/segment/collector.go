@@ -51,8 +51,9 @@ func NewCollector(r *Request) (*Collector, error) {
 			len(r.Scoring.Frequencies), len(r.Query.Patterns))
 	}
 	return &Collector{
-		request: r, scorer: rank.New(r.Scoring), titleScores: make([][maxCachedTitleWords]int64, len(r.Query.Patterns)),
-		facets: map[string]map[string]int64{}, groupMatches: map[uint64]GroupMatches{},
+		request: r, scorer: rank.New(r.Scoring),
+		titleScores: make([][maxCachedTitleWords]int64, len(r.Query.Patterns)),
+		facets:      map[string]map[string]int64{}, groupMatches: map[uint64]GroupMatches{},
 	}, nil
 }
 

@@ -90,7 +90,13 @@ func Decode(data []byte) (Document, error) {
 		length := len(r.Bytes())
 		return encoded[r.Offset()-length : r.Offset()]
 	}
-	d := Document{ID: readString(), Title: readString(), Body: readString(), Category: readString(), Region: readString()}
+	d := Document{
+		ID:       readString(),
+		Title:    readString(),
+		Body:     readString(),
+		Category: readString(),
+		Region:   readString(),
+	}
 	d.Price = int64(r.Uvarint()) - 1
 	kind := r.Byte()
 	d.Placed, d.Derived = kind == placed || kind == derived, kind == derived

@@ -82,7 +82,8 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 	if len(matches) == 1 {
 		return e
 	}
-	e.rest = mergePostings(slices.Delete(lists, longest, longest+1), slices.Delete(weights, longest, longest+1))
+	e.rest = mergePostings(slices.Delete(lists, longest, longest+1),
+		slices.Delete(weights, longest, longest+1))
 	if s.worthBitmap(e.longest.count + len(e.rest.docs)) {
 		e.bits = newBitset(s.Len())
 		for _, doc := range e.rest.docs {

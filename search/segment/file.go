@@ -93,7 +93,11 @@ func openPages(from io.ReaderAt, size int64) (*pageReader, error) {
 	if _, err := from.ReadAt(footer[:], size-footerBytes); err != nil && err != io.EOF {
 		return nil, fmt.Errorf("segment: read the footer: %w", err)
 	}
-	p := &pageReader{from: from, length: int64(binary.LittleEndian.Uint64(footer[12:])), documentBytes: int64(binary.LittleEndian.Uint64(footer[20:]))}
+	p := &pageReader{
+		from:          from,
+		length:        int64(binary.LittleEndian.Uint64(footer[12:])),
+		documentBytes: int64(binary.LittleEndian.Uint64(footer[20:])),
+	}
 	pageCount := (p.length + pageBytes - 1) / pageBytes
 	knownFormat := string(footer[:8]) == magic && binary.LittleEndian.Uint32(footer[8:]) == version
 	validLength := p.length >= 0 && p.length <= size && p.length+4*pageCount+footerBytes == size

@@ -102,9 +102,12 @@ func (l *Lexicon) Frequency(p *text.Pattern) (sum int64) {
 // Suggest returns up to limit words that match p with their document counts, the most frequent
 // first.
 func (l *Lexicon) Suggest(p *text.Pattern, limit int) []Facet {
-	found := slices.DeleteFunc(l.appendMatches(nil, p, l.len()), func(a wordMatch) bool { return l.counts[a.term] == 0 })
+	found := slices.DeleteFunc(l.appendMatches(nil, p, l.len()), func(a wordMatch) bool {
+		return l.counts[a.term] == 0
+	})
 	slices.SortFunc(found, func(a, b wordMatch) int {
-		return cmp.Or(cmp.Compare(l.counts[b.term], l.counts[a.term]), slices.Compare(l.term(a.term), l.term(b.term)))
+		return cmp.Or(cmp.Compare(l.counts[b.term], l.counts[a.term]),
+			slices.Compare(l.term(a.term), l.term(b.term)))
 	})
 	words := make([]Facet, min(limit, len(found)))
 	for i := range words {

@@ -72,7 +72,10 @@ func (s *Segment) writeRows(out *writer, rows *rowWriter, docMap []uint32) {
 	for n, to := range docMap {
 		if n := uint32(n); to != noDoc {
 			start, end := s.documentRange(n)
-			rows.add(row{int(end - start), s.Seq(n), s.lengths[n], s.price(n), s.createdAt(n), s.ids.hashes[n], point(s.locations.get(n))})
+			rows.add(row{
+				int(end - start), s.Seq(n), s.lengths[n], s.price(n), s.createdAt(n), s.ids.hashes[n],
+				point(s.locations.get(n)),
+			})
 			out.write(rows.rows)
 			rows.rows = rows.rows[:0]
 		}
@@ -139,7 +142,8 @@ func (w *postingsWriter) addKept(from postingList, docMap []uint32) {
 		// Measure the posting's positions. Each is a uvarint, whose last byte is below 0x80.
 		// Keywords have no positions.
 		size := 0
-		for remaining := int(counts[rank.Title]) + int(counts[rank.Body]); remaining > 0 && size < len(positions); size++ {
+		for remaining := int(counts[rank.Title]) + int(counts[rank.Body]); remaining > 0 &&
+			size < len(positions); size++ {
 			if positions[size] < 0x80 {
 				remaining--
 			}

@@ -25,8 +25,14 @@ type orIterator struct {
 }
 
 func newOr(s *Segment, children []iterator) iterator {
-	slices.SortStableFunc(children, func(a, b iterator) int { return cmp.Compare(a.maxScore(), b.maxScore()) })
-	o := &orIterator{children: children, sets: make([]bitset, len(children)), maxScoreSums: make([]int64, len(children))}
+	slices.SortStableFunc(children, func(a, b iterator) int {
+		return cmp.Compare(a.maxScore(), b.maxScore())
+	})
+	o := &orIterator{
+		children:     children,
+		sets:         make([]bitset, len(children)),
+		maxScoreSums: make([]int64, len(children)),
+	}
 	sum := int64(0)
 	var frequent []*wordIterator
 	for i, child := range children {

@@ -62,7 +62,8 @@ func (im *impact) add(freqs [rank.Fields]int, lengths [rank.Fields]int) {
 // appendImpact appends the maximum frequencies in the title and in the body (1 byte each), the
 // minimum title length capped at 255 (1 byte), and the minimum body length (2 bytes).
 func appendImpact(buf []byte, im impact) []byte {
-	buf = append(buf, byte(im.maxFreq[rank.Title]), byte(im.maxFreq[rank.Body]), byte(min(im.minLength[rank.Title], 255)))
+	buf = append(buf, byte(im.maxFreq[rank.Title]), byte(im.maxFreq[rank.Body]),
+		byte(min(im.minLength[rank.Title], 255)))
 	return binary.LittleEndian.AppendUint16(buf, uint16(im.minLength[rank.Body]))
 }
 

@@ -19,7 +19,8 @@ const (
 )
 
 // ErrTooExpensive means that a search exceeds maxSteps or MaxFacetValues.
-var ErrTooExpensive = errors.New("the query needs too much work, or a facet has too many values; narrow the search")
+var ErrTooExpensive = errors.New(
+	"the query needs too much work, or a facet has too many values; narrow the search")
 
 // A search holds the state of one request in one segment.
 type search struct {
@@ -40,8 +41,15 @@ func (s *Segment) Search(ctx context.Context, c *Collector, tombstones *Tombston
 	if s.Len() == 0 || s.Seq(uint32(s.Len()-1)) > c.request.At {
 		return nil
 	}
-	r := &search{Segment: s, Collector: c, ctx: ctx, tombstones: tombstones, allWritten: s.Seq(0) <= c.request.At}
-	r.hasRanges = c.request.Near != nil || slices.ContainsFunc(c.request.Filter, func(c query.Condition) bool { return c.Values == nil })
+	r := &search{
+		Segment:    s,
+		Collector:  c,
+		ctx:        ctx,
+		tombstones: tombstones,
+		allWritten: s.Seq(0) <= c.request.At,
+	}
+	r.hasRanges = c.request.Near != nil ||
+		slices.ContainsFunc(c.request.Filter, func(c query.Condition) bool { return c.Values == nil })
 	// This forces an initial check of the context.
 	r.countSteps(checkEvery)
 	if c.request.Groups != nil {

@@ -19,15 +19,18 @@ import (
 	"dongne/search/segment"
 )
 
-var vocabulary = strings.Fields("자전거 자전거를 전기자전거 중고 중고로 새 팝니다 아이폰14 아이폰 iPhone 14 2014 책상 책 의자 의자가 삼천리 거울 겨울 겨울옷 급처 무료 나눔 a b c")
+var vocabulary = strings.Fields(
+	"자전거 자전거를 전기자전거 중고 중고로 새 팝니다 아이폰14 아이폰 iPhone 14 2014 책상 책 의자 의자가 삼천리 거울 겨울 겨울옷 급처 무료 나눔 a b c")
 
 // randomVersions returns n versions with a small vocabulary, so that queries match many of them.
 // Some versions belong to the same listing.
 func randomVersions(rng *rand.Rand, n int) []segment.Version {
 	versions := make([]segment.Version, n)
 	for i := range versions {
-		d := segment.Document{ID: fmt.Sprint("d", rng.IntN(2*n)), Title: randomText(rng, 1+rng.IntN(6)*rng.IntN(5)), Category: fmt.Sprint("c", rng.IntN(4)), Region: fmt.Sprint("r", rng.IntN(8)),
-			Price: int64(rng.IntN(20)) - 1, Created: int64(rng.IntN(1000))}
+		d := segment.Document{ID: fmt.Sprint("d", rng.IntN(2*n)),
+			Title: randomText(rng, 1+rng.IntN(6)*rng.IntN(5)), Category: fmt.Sprint("c", rng.IntN(4)),
+			Region: fmt.Sprint("r", rng.IntN(8)),
+			Price:  int64(rng.IntN(20)) - 1, Created: int64(rng.IntN(1000))}
 		if rng.IntN(3) == 0 {
 			d.Body = randomText(rng, rng.IntN(40))
 		}
@@ -38,7 +41,9 @@ func randomVersions(rng *rand.Rand, n int) []segment.Version {
 			d.Fields = []segment.Field{{Name: "size", Value: fmt.Sprint(rng.IntN(3))}}
 		}
 		if rng.IntN(2) == 0 {
-			d.Fields = slices.Insert(d.Fields, 0, segment.Field{Name: segment.SellerField, Value: fmt.Sprint("s", rng.IntN(3))})
+			d.Fields = slices.Insert(d.Fields, 0, segment.Field{
+				Name: segment.SellerField, Value: fmt.Sprint("s", rng.IntN(3)),
+			})
 		}
 		versions[i] = segment.Version{Seq: uint64(1 + 3*i), Document: d}
 	}
@@ -156,8 +161,12 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 			request := randomRequest(rng, len(versions))
 			if i >= 5 { // a single common word with several forms has its own code path
 				p := []*text.Pattern{text.Compile([]string{"자전거", "중고"}[i%2], text.Parts)}
-				request.Query = &query.Query{Root: &query.Node{Op: query.Match, Leaf: &query.Leaf{Patterns: p}}, Patterns: p}
-				request.Scoring.Frequencies, request.Regions, request.Filter = []int64{int64(len(versions) / 4)}, nil, nil
+				request.Query = &query.Query{
+					Root: &query.Node{Op: query.Match, Leaf: &query.Leaf{Patterns: p}}, Patterns: p,
+				}
+				request.Scoring.Frequencies, request.Regions, request.Filter = []int64{
+					int64(len(versions) / 4),
+				}, nil, nil
 			}
 			want, wantTotal, wantFacets := bruteForceSearch(request, versions, deletedAt)
 			collector, err := segment.NewCollector(request)
@@ -173,13 +182,16 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 				got[i].CollapseKey = 0 // TestCollapseGroupsMatchBruteForce covers the keys
 			}
 			if diff := cmp.Diff(want, got); diff != "" {
-				t.Fatalf("seed %d: %+v %s: hits (-want +got):\n%.3000s", seed, request, formatQuery(request.Query.Root), diff)
+				t.Fatalf("seed %d: %+v %s: hits (-want +got):\n%.3000s",
+					seed, request, formatQuery(request.Query.Root), diff)
 			}
 			if !request.Count {
 				continue
 			}
-			if diff := cmp.Diff(wantFacets, collector.Facets()["category"]); collector.Total() != wantTotal || diff != "" {
-				t.Fatalf("seed %d: total %d, want %d; facets (-want +got):\n%s", seed, collector.Total(), wantTotal, diff)
+			if diff := cmp.Diff(wantFacets,
+				collector.Facets()["category"]); collector.Total() != wantTotal || diff != "" {
+				t.Fatalf("seed %d: total %d, want %d; facets (-want +got):\n%s",
+					seed, collector.Total(), wantTotal, diff)
 			}
 		}
 	}
@@ -208,12 +220,17 @@ func randomRequest(rng *rand.Rand, writes int) *segment.Request {
 	if rng.IntN(8) > 0 {
 		q.Root = randomNode(rng, q, rng.IntN(4))
 	}
-	request := &segment.Request{Query: q, Limit: 1 + rng.IntN(30), At: uint64(rng.IntN(4 * writes)), Scoring: rank.Scoring{Documents: int64(writes), Words: [...]int64{int64(3 * writes), int64(5 * writes)}}}
+	request := &segment.Request{
+		Query: q, Limit: 1 + rng.IntN(30), At: uint64(rng.IntN(4 * writes)), Scoring: rank.Scoring{
+			Documents: int64(writes), Words: [...]int64{int64(3 * writes), int64(5 * writes)},
+		},
+	}
 	for range q.Patterns {
 		request.Scoring.Frequencies = append(request.Scoring.Frequencies, rng.Int64N(int64(writes)+2))
 	}
 	if rng.IntN(2) == 0 {
-		request.Scoring.Now = rng.Int64N(6)*7*24*3600_000 + rng.Int64N(1000) // so that some listings are a week older than others
+		// So that some listings are a week older than others.
+		request.Scoring.Now = rng.Int64N(6)*7*24*3600_000 + rng.Int64N(1000)
 	}
 	request.Collapse = rng.IntN(2) == 0
 	if rng.IntN(3) == 0 {
@@ -241,19 +258,25 @@ func randomRequest(rng *rand.Rand, writes int) *segment.Request {
 }
 
 // bruteForceSearch computes the expected result of a request by checking every version.
-func bruteForceSearch(request *segment.Request, versions []segment.Version, deletedAt map[uint64]uint64) (hits []segment.Hit, total int64, facets []segment.Facet) {
+func bruteForceSearch(
+	request *segment.Request, versions []segment.Version, deletedAt map[uint64]uint64,
+) (hits []segment.Hit, total int64, facets []segment.Facet) {
 	scorer := rank.New(request.Scoring)
 	hits = []segment.Hit{}
 	counts := map[string]int64{}
 	for _, v := range versions {
 		d := v.Document
-		matches, score, _ := scorer.Explain(request.Query, rank.Document{Title: d.Title, Body: d.Body, Created: d.Created, Price: d.Price})
-		if at := deletedAt[v.Seq]; !matches || v.Seq > request.At || at != 0 && at <= request.At || !passesFilters(request, d) {
+		matches, score, _ := scorer.Explain(request.Query,
+			rank.Document{Title: d.Title, Body: d.Body, Created: d.Created, Price: d.Price})
+		if at := deletedAt[v.Seq]; !matches || v.Seq > request.At || at != 0 && at <= request.At ||
+			!passesFilters(request, d) {
 			continue
 		}
 		total++
 		counts[d.Category]++
-		hits = append(hits, segment.Hit{Key: segment.Key{Value: sortValue(request, d, score), Seq: v.Seq}, Document: d})
+		hits = append(hits, segment.Hit{
+			Key: segment.Key{Value: sortValue(request, d, score), Seq: v.Seq}, Document: d,
+		})
 	}
 	slices.SortFunc(hits, func(a, b segment.Hit) int { return a.Compare(b.Key) })
 	if request.Collapse {

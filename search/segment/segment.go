@@ -137,7 +137,10 @@ func (s *Segment) readTerms(r *decoder) {
 
 func (s *Segment) postingList(term uint32) postingList {
 	info, next := s.termInfos[term], s.termInfos[term+1]
-	return postingList{s.postings[info.postings : next.postings+readAhead], s.positions[info.positions:next.positions], int(info.count), term}
+	return postingList{
+		s.postings[info.postings : next.postings+readAhead],
+		s.positions[info.positions:next.positions], int(info.count), term,
+	}
 }
 
 // Len returns the number of versions, including deleted ones.

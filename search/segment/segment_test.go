@@ -23,7 +23,8 @@ import (
 
 func TestDocumentRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := segment.Document{ID: rapid.String().Draw(t, "id"), Title: rapid.String().Draw(t, "title"), Body: rapid.String().Draw(t, "body"),
+		d := segment.Document{ID: rapid.String().Draw(t, "id"), Title: rapid.String().Draw(t, "title"),
+			Body:     rapid.String().Draw(t, "body"),
 			Category: rapid.String().Draw(t, "category"), Region: rapid.String().Draw(t, "region"),
 			Price: rapid.Int64Min(-1).Draw(t, "price"), Created: rapid.Int64().Draw(t, "created")}
 		d.Placed = rapid.Bool().Draw(t, "placed")
@@ -32,14 +33,17 @@ func TestDocumentRoundTrip(t *testing.T) {
 			d.Derived = rapid.Bool().Draw(t, "derived")
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "fields") {
-			d.Fields = append(d.Fields, segment.Field{Name: rapid.String().Draw(t, "name"), Value: rapid.String().Draw(t, "value")})
+			d.Fields = append(d.Fields, segment.Field{
+				Name: rapid.String().Draw(t, "name"), Value: rapid.String().Draw(t, "value"),
+			})
 		}
 		data := d.Append(nil)
 		got, err := segment.Decode(data)
 		if diff := cmp.Diff(d, got); err != nil || diff != "" {
 			t.Fatalf("Decode(Append): %v (-want +got):\n%s", err, diff)
 		}
-		if _, err := segment.Decode(data[:rapid.IntRange(0, len(data)-1).Draw(t, "cut")]); !errors.Is(err, segment.ErrDocument) {
+		if _, err := segment.Decode(data[:rapid.IntRange(0, len(data)-1).Draw(t, "cut")]); !errors.Is(
+			err, segment.ErrDocument) {
 			t.Fatalf("Decode of a truncated document = %v, want ErrDocument", err)
 		}
 	})
@@ -48,9 +52,13 @@ func TestDocumentRoundTrip(t *testing.T) {
 // TestDocumentEncodingIsStable pins the bytes that logs and segments store. The first case is from
 // release aa7bca6, which had no derived regions.
 func TestDocumentEncodingIsStable(t *testing.T) {
-	d := segment.Document{ID: "a", Title: "b", Region: "c", Price: 4, Placed: true, Lon: 127, Lat: 37.5, Created: 5, Fields: []segment.Field{{Name: "d", Value: "e"}}}
+	d := segment.Document{
+		ID: "a", Title: "b", Region: "c", Price: 4, Placed: true, Lon: 127, Lat: 37.5, Created: 5,
+		Fields: []segment.Field{{Name: "d", Value: "e"}},
+	}
 	for _, locationKind := range []string{"01", "02"} {
-		stored := "0161" + "0162" + "00" + "00" + "0163" + "05" + locationKind + "0000000000c05f40" + "0000000000c04240" + "0a" + "01" + "0164" + "0165"
+		stored := "0161" + "0162" + "00" + "00" + "0163" + "05" + locationKind + "0000000000c05f40" +
+			"0000000000c04240" + "0a" + "01" + "0164" + "0165"
 		data, err := hex.DecodeString(stored)
 		testcheck.NoError(t, err)
 		got, err := segment.Decode(data)

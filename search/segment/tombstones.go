@@ -84,7 +84,11 @@ func (s *Segment) Lexicon(t *Tombstones) (*Lexicon, error) {
 	if err := t.countWords(deleted); err != nil {
 		return nil, err
 	}
-	l := &Lexicon{dictionary: s.dictionary, counts: make([]int64, s.words), documents: int64(s.Len() - len(deleted))}
+	l := &Lexicon{
+		dictionary: s.dictionary,
+		counts:     make([]int64, s.words),
+		documents:  int64(s.Len() - len(deleted)),
+	}
 	for _, lengths := range s.lengths {
 		for f, n := range lengths {
 			l.words[f] += int64(n)

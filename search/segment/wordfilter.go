@@ -17,9 +17,10 @@ type wordFilter struct {
 	shortTitles *[titleLengthCap + 1]bitset // see shortTitleSets
 	// A title that has a subset of the words must be shorter than limits[subset]. A superset never
 	// has a lower limit.
-	limits      [1 << maxFilterWords]int8
-	doc         uint32                 // the current document
-	windowStart int                    // the index in the bitsets at which window starts; -1 if window is stale
+	limits [1 << maxFilterWords]int8
+	doc    uint32 // the current document
+	// The index in the bitsets at which window starts; -1 if window is stale.
+	windowStart int
 	window      window                 // the candidates at the time when the window was computed
 	scratch     [maxFilterWords]window // buffers for the recursion of candidates
 }
@@ -30,7 +31,11 @@ const (
 )
 
 func newWordFilter(s *Segment, words []*wordIterator) *wordFilter {
-	w := &wordFilter{maxScores: make([][titleLengthCap]int64, len(words)), shortTitles: s.shortTitleSets(), windowStart: -1}
+	w := &wordFilter{
+		maxScores:   make([][titleLengthCap]int64, len(words)),
+		shortTitles: s.shortTitleSets(),
+		windowStart: -1,
+	}
 	for i, word := range words {
 		w.sets = append(w.sets, word.bits)
 		for length := range w.maxScores[i] {

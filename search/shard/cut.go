@@ -106,7 +106,9 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 				}
 			}
 			if a < int(b) {
-				pairs = append(pairs, pair{sharedQueries / ((l.loads[a] + 1e-3) * (l.loads[b] + 1e-3)), int32(a), b})
+				pairs = append(pairs, pair{
+					sharedQueries / ((l.loads[a] + 1e-3) * (l.loads[b] + 1e-3)), int32(a), b,
+				})
 			}
 		}
 	}
@@ -160,8 +162,9 @@ type annealer struct {
 }
 
 func newAnnealer(g *regionGraph, l *level, shard []int32, k int) *annealer {
-	a := &annealer{level: l, graph: g, k: k, shard: shard, loads: make([]float64, k), needs: make([]uint16, len(g.regions)*k),
-		seen: make([]int32, len(shard))}
+	a := &annealer{level: l, graph: g, k: k, shard: shard, loads: make([]float64, k),
+		needs: make([]uint16, len(g.regions)*k),
+		seen:  make([]int32, len(shard))}
 	for piece, s := range shard {
 		a.loads[s] += l.loads[piece]
 		for _, region := range l.neededBy[piece] {

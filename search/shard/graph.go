@@ -28,7 +28,9 @@ type regionGraph struct {
 }
 
 func newRegionGraph(regions []Region, w Weights) *regionGraph {
-	regions = slices.SortedFunc(slices.Values(regions), func(a, b Region) int { return strings.Compare(a.ID, b.ID) })
+	regions = slices.SortedFunc(slices.Values(regions), func(a, b Region) int {
+		return strings.Compare(a.ID, b.ID)
+	})
 	g := &regionGraph{regions: regions, weights: w, near: make([][]int32, len(regions))}
 	g.documents = shares(regions, func(r *Region) float64 { return r.Documents })
 	g.queries = shares(regions, func(r *Region) float64 { return r.Queries })
@@ -38,7 +40,8 @@ func newRegionGraph(regions []Region, w Weights) *regionGraph {
 	}
 	g.loads = make([]float64, len(regions))
 	for i := range regions {
-		g.loads[i] = (w.Documents*g.documents[i] + w.Queries*g.queries[i] + w.Users*users[i]) / (w.Documents + w.Queries + w.Users)
+		g.loads[i] = (w.Documents*g.documents[i] + w.Queries*g.queries[i] + w.Users*users[i]) /
+			(w.Documents + w.Queries + w.Users)
 	}
 	g.spatialIndex = newSpatialIndex(regions)
 	for i := range regions {
@@ -80,7 +83,9 @@ func declaredNeighbors(regions []Region) [][]int32 {
 	for i, r := range regions {
 		for _, id := range r.Neighbors {
 			none = false
-			j, ok := slices.BinarySearchFunc(regions, id, func(r Region, id string) int { return strings.Compare(r.ID, id) })
+			j, ok := slices.BinarySearchFunc(regions, id, func(r Region, id string) int {
+				return strings.Compare(r.ID, id)
+			})
 			if ok && i != j {
 				neighbors[i], neighbors[j] = append(neighbors[i], int32(j)), append(neighbors[j], int32(i))
 			}
@@ -112,7 +117,8 @@ func (g *regionGraph) gabrielNeighbors() [][]int32 {
 		for at, e := range candidates {
 			nearestKm2 := min(candidates[0].km2, nearest[e.to][0].km2)
 			between := func(o edge) bool { return o.km2+g.points[o.to].km2(&g.points[e.to]) < e.km2 }
-			if e.km2 <= max(seaKm*seaKm, seaFactor*seaFactor*nearestKm2) && !slices.ContainsFunc(candidates[:at], between) {
+			if e.km2 <= max(seaKm*seaKm, seaFactor*seaFactor*nearestKm2) &&
+				!slices.ContainsFunc(candidates[:at], between) {
 				neighbors[i], neighbors[e.to] = append(neighbors[i], e.to), append(neighbors[e.to], int32(i))
 			}
 		}

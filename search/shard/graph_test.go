@@ -67,7 +67,9 @@ func bisected(regions []shard.Region, k int) [][]string {
 	if extent(lon) > extent(lat) {
 		along = lon
 	}
-	regions = slices.SortedFunc(slices.Values(regions), func(a, b shard.Region) int { return cmp.Compare(along(a), along(b)) })
+	regions = slices.SortedFunc(slices.Values(regions), func(a, b shard.Region) int {
+		return cmp.Compare(along(a), along(b))
+	})
 	total, sum, at := 0.0, 0.0, 0
 	for _, r := range regions {
 		total += r.Documents

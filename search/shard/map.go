@@ -24,7 +24,10 @@ type planMap struct {
 }
 
 func newPlanMap(regions []Region, p *Plan) *planMap {
-	m := &planMap{regionGraph: newRegionGraph(regions, p.Weights), shard: slices.Repeat([]int32{int32(p.K)}, len(regions))}
+	m := &planMap{
+		regionGraph: newRegionGraph(regions, p.Weights),
+		shard:       slices.Repeat([]int32{int32(p.K)}, len(regions)),
+	}
 	south, north := 90.0, -90.0
 	for _, r := range m.regions {
 		south, north = min(south, r.Lat), max(north, r.Lat)
@@ -55,7 +58,8 @@ func (m *planMap) voronoiCell(i int) []planePoint {
 	// The factor is slightly more than 2, because the projection distorts distances.
 	for j := range m.within(i, 2.1*maxCellKm) {
 		o := m.centers[j]
-		polygon = clip(polygon, planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2}, planePoint{o.x - center.x, o.y - center.y})
+		polygon = clip(polygon, planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2},
+			planePoint{o.x - center.x, o.y - center.y})
 	}
 	return polygon
 }
@@ -95,13 +99,17 @@ func GeoJSON(regions []Region, p *Plan) []byte {
 	for i, r := range m.regions {
 		var ring [][2]float64
 		for _, s := range append(m.cells[i], m.cells[i][0]) {
-			ring = append(ring, [2]float64{math.Round(s.x/m.kmPerLon*1e4) / 1e4, math.Round(s.y/kmPerLat*1e4) / 1e4})
+			ring = append(ring, [2]float64{
+				math.Round(s.x/m.kmPerLon*1e4) / 1e4, math.Round(s.y/kmPerLat*1e4) / 1e4,
+			})
 		}
 		properties := map[string]any{"name": r.Name, "shard": nil, "load": m.loads[i] * float64(p.K)}
 		if int(m.shard[i]) < p.K {
 			properties["shard"] = m.shard[i]
 		}
-		features = append(features, feature{"Feature", r.ID, geometry{"Polygon", [][][2]float64{ring}}, properties})
+		features = append(features, feature{
+			"Feature", r.ID, geometry{"Polygon", [][][2]float64{ring}}, properties,
+		})
 	}
 	return mustMarshal(map[string]any{"type": "FeatureCollection", "features": features})
 }

@@ -42,7 +42,8 @@ func elementTexts(t *testing.T, svg []byte, name string) (all []string) {
 
 func TestSVG(t *testing.T) {
 	regions := demo.Regions(1, demo.RegionsUsual)
-	p := shard.NewTable(1, &shard.Plan{K: 32, Shards: bisected(regions[2:], 32)}, nil, 0, nil).Plan(regions[2:], shard.Weights{})
+	p := shard.NewTable(1, &shard.Plan{K: 32, Shards: bisected(regions[2:], 32)}, nil, 0, nil).
+		Plan(regions[2:], shard.Weights{})
 	regions[0].Name, regions[1].Name = "<script>&\x00\x1b\"\uffff\xff", "새 동네"
 	svg := shard.SVG(regions, p)
 	names := elementTexts(t, svg, "title") // regions without a shard come last
@@ -76,7 +77,8 @@ func TestGeoJSON(t *testing.T) {
 			}
 		}
 	}
-	if err := json.Unmarshal(shard.GeoJSON(regions, p), &collection); err != nil || len(collection.Features) != len(regions) {
+	if err := json.Unmarshal(shard.GeoJSON(regions, p), &collection); err != nil ||
+		len(collection.Features) != len(regions) {
 		t.Fatalf("GeoJSON has %d features, want %d; error %v", len(collection.Features), len(regions), err)
 	}
 	table, loads := shard.NewTable(1, p, nil, 0, nil), make([]float64, p.K)
@@ -94,7 +96,8 @@ func TestGeoJSON(t *testing.T) {
 			for _, other := range regions {
 				// Allows for the projection's distortion.
 				if own := haversine(at, regions[i]); haversine(at, other) < own-0.25 {
-					t.Errorf("a corner of %s is %.2f km from its center, but only %.2f km from %s", f.ID, own, haversine(at, other), other.ID)
+					t.Errorf("a corner of %s is %.2f km from its center, but only %.2f km from %s",
+						f.ID, own, haversine(at, other), other.ID)
 				}
 			}
 		}

@@ -36,7 +36,9 @@ func placeShards(loads []float64, nodes []string, replicas int, before *Table) [
 	slices.SortStableFunc(byLoad, func(a, b int) int { return cmp.Compare(loads[b], loads[a]) })
 	for _, i := range byLoad {
 		for len(p.replicas[i]) < replicas {
-			p.addReplica(i, indexOfMin(p.nodeLoads, func(n int) bool { return !slices.Contains(p.replicas[i], n) }))
+			p.addReplica(i, indexOfMin(p.nodeLoads, func(n int) bool {
+				return !slices.Contains(p.replicas[i], n)
+			}))
 		}
 	}
 	for p.rebalanceOnce() {

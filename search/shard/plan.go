@@ -66,7 +66,8 @@ type Measures struct {
 	// weighted by queries.
 	ShardsPerQuery float64 `json:"shards_per_query"`
 	DocumentsMoved float64 `json:"documents_moved"` // the share of documents that change their shard
-	Islands        int     `json:"islands"`         // the number of connected parts of shards, beyond one per shard
+	// The number of connected parts of shards, beyond one per shard.
+	Islands int `json:"islands"`
 }
 
 // Check returns an error if there are too many regions, or if one has a missing or duplicate ID,
@@ -85,7 +86,8 @@ func Check(regions []Region) error {
 		case !(math.Abs(r.Lon) <= 180 && math.Abs(r.Lat) <= 90): // also true for NaN
 			return fmt.Errorf("region %q has invalid coordinates: lon %g, lat %g", r.ID, r.Lon, r.Lat)
 		case !validWeights(r.Documents, r.Queries, r.Users):
-			return fmt.Errorf("region %q has a negative or too large value for documents, queries or users", r.ID)
+			return fmt.Errorf(
+				"region %q has a negative or too large value for documents, queries or users", r.ID)
 		}
 		known[r.ID] = true
 	}
@@ -142,7 +144,13 @@ func (t *Table) Plan(regions []Region, w Weights) *Plan {
 // buildPlan converts the shard of each region to a Plan. It computes the measures from their
 // definitions, independently of the annealer's estimates.
 func (g *regionGraph) buildPlan(shard []int32, k int, before *Table) *Plan {
-	p := &Plan{K: k, Weights: g.weights, Shards: make([][]string, k), Loads: make([]float64, k), FanOut: make([]float64, k)}
+	p := &Plan{
+		K:       k,
+		Weights: g.weights,
+		Shards:  make([][]string, k),
+		Loads:   make([]float64, k),
+		FanOut:  make([]float64, k),
+	}
 	queries := make([]float64, k)
 	components := newUnionFind(len(shard))
 	seen := make([]int, k) // for each shard, 1 plus the last region whose query needed it

@@ -37,14 +37,17 @@ var genGrid = rapid.Custom(func(t *rapid.T) []shard.Region {
 		}
 		regions = append(regions, shard.Region{ID: id(x, y), Lon: 127 + 0.04*float64(x), Lat: 37 + 0.03*float64(y),
 			Neighbors: []string{id(x+1, y), id(x, y+1)}, // the reverse direction is implied
-			Documents: weight.Draw(t, "documents"), Queries: weight.Draw(t, "queries"), Users: weight.Draw(t, "users")})
+			Documents: weight.Draw(t, "documents"), Queries: weight.Draw(t, "queries"),
+			Users: weight.Draw(t, "users")})
 	}
 	return regions
 })
 
 var genWeights = rapid.Custom(func(t *rapid.T) shard.Weights {
 	weight := rapid.Float64Range(0, 1)
-	return shard.Weights{Documents: weight.Draw(t, "documents"), Queries: weight.Draw(t, "queries"), Users: weight.Draw(t, "users")}
+	return shard.Weights{
+		Documents: weight.Draw(t, "documents"), Queries: weight.Draw(t, "queries"), Users: weight.Draw(t, "users"),
+	}
 })
 
 func TestCompute(t *testing.T) {
@@ -61,7 +64,8 @@ func TestCompute(t *testing.T) {
 			t.Errorf("Compute's measures differ from their definitions (-want +got):\n%s", diff)
 		}
 		if p.Measures.Islands > countComponents(regions, nil)-1 {
-			t.Errorf("the plan has %d islands, want fewer than the graph's %d components", p.Measures.Islands, countComponents(regions, nil))
+			t.Errorf("the plan has %d islands, want fewer than the graph's %d components",
+				p.Measures.Islands, countComponents(regions, nil))
 		}
 		shuffled := rapid.Permutation(regions).Draw(t, "shuffled")
 		if diff := cmp.Diff(p, compute(t, shuffled, k, w, before)); diff != "" {
@@ -73,7 +77,10 @@ func TestCompute(t *testing.T) {
 // remeasure returns a copy of p whose loads and measures are computed directly from their
 // definitions.
 func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shard.Plan {
-	q := &shard.Plan{ID: p.ID, K: p.K, Weights: p.Weights, Shards: make([][]string, p.K), Loads: make([]float64, p.K), FanOut: make([]float64, p.K)}
+	q := &shard.Plan{
+		ID: p.ID, K: p.K, Weights: p.Weights, Shards: make([][]string, p.K),
+		Loads: make([]float64, p.K), FanOut: make([]float64, p.K),
+	}
 	shardByID, total, queries := map[string]int{}, shard.Region{}, make([]float64, p.K)
 	for s, ids := range p.Shards {
 		for _, id := range ids {
@@ -98,7 +105,8 @@ func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shar
 	for _, r := range regions {
 		s := shardByID[r.ID]
 		q.Shards[s] = append(q.Shards[s], r.ID)
-		load := w.Documents*share(r.Documents, total.Documents) + w.Queries*share(r.Queries, total.Queries) + w.Users*share(r.Users, total.Users)
+		load := w.Documents*share(r.Documents, total.Documents) +
+			w.Queries*share(r.Queries, total.Queries) + w.Users*share(r.Users, total.Users)
 		q.Loads[s] += float64(p.K) * load / (w.Documents + w.Queries + w.Users)
 		needs := map[int]bool{}
 		for _, o := range regions {
@@ -126,7 +134,8 @@ func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shar
 
 func haversine(a, b shard.Region) float64 {
 	half := func(a, b float64) float64 { return math.Pow(math.Sin((a-b)*math.Pi/360), 2) }
-	return 2 * 6371.009 * math.Asin(math.Sqrt(half(a.Lat, b.Lat)+math.Cos(a.Lat*math.Pi/180)*math.Cos(b.Lat*math.Pi/180)*half(a.Lon, b.Lon)))
+	return 2 * 6371.009 * math.Asin(math.Sqrt(half(a.Lat, b.Lat)+
+		math.Cos(a.Lat*math.Pi/180)*math.Cos(b.Lat*math.Pi/180)*half(a.Lon, b.Lon)))
 }
 
 // countComponents returns the number of connected components, using only edges within a shard.
@@ -205,7 +214,8 @@ func TestComputeRejectsInvalidInput(t *testing.T) {
 			`"c" has a negative or too large value`},
 		{make([]shard.Region, shard.MaxRegions+1), 1, shard.Weights{}, "exceed the limit of 20000"},
 	} {
-		if _, err := shard.Compute(test.regions, test.k, test.w, nil); err == nil || !strings.Contains(err.Error(), test.want) {
+		if _, err := shard.Compute(test.regions, test.k, test.w, nil); err == nil ||
+			!strings.Contains(err.Error(), test.want) {
 			t.Errorf("Compute(%d regions, %d) = %v, want %q", len(test.regions), test.k, err, test.want)
 		}
 	}

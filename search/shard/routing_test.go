@@ -31,7 +31,9 @@ func TestMurmur3(t *testing.T) {
 // Elastic's documentation on splitting an index gives 640 for 5 shards. The other values follow
 // from its rule.
 func TestRoutingShards(t *testing.T) {
-	for shards, want := range map[int]int{1: 1024, 2: 1024, 3: 768, 5: 640, 16: 1024, 17: 544, 512: 1024, 513: 1026, 1024: 2048} {
+	for shards, want := range map[int]int{
+		1: 1024, 2: 1024, 3: 768, 5: 640, 16: 1024, 17: 544, 512: 1024, 513: 1026, 1024: 2048,
+	} {
 		if got := routingShards(shards); got != want {
 			t.Errorf("routingShards(%d) = %d, want %d", shards, got, want)
 		}

@@ -15,7 +15,10 @@ type point [3]float64
 
 func (r *Region) point() point {
 	lon, lat := r.Lon*math.Pi/180, r.Lat*math.Pi/180
-	return point{earthKm * math.Cos(lat) * math.Cos(lon), earthKm * math.Cos(lat) * math.Sin(lon), earthKm * math.Sin(lat)}
+	return point{
+		earthKm * math.Cos(lat) * math.Cos(lon), earthKm * math.Cos(lat) * math.Sin(lon),
+		earthKm * math.Sin(lat),
+	}
 }
 
 // km2 returns the squared distance between p and q.
@@ -42,7 +45,9 @@ func newSpatialIndex(regions []Region) *spatialIndex {
 	for i := range regions {
 		p.points[i], p.southToNorth[i] = regions[i].point(), int32(i)
 	}
-	slices.SortStableFunc(p.southToNorth, func(a, b int32) int { return cmp.Compare(p.points[a][2], p.points[b][2]) })
+	slices.SortStableFunc(p.southToNorth, func(a, b int32) int {
+		return cmp.Compare(p.points[a][2], p.points[b][2])
+	})
 	for at, i := range p.southToNorth {
 		p.rank[i] = at
 	}
@@ -82,6 +87,8 @@ func (p *spatialIndex) nearest(i, n int) []edge {
 			}
 		}
 	}
-	slices.SortFunc(edges, func(a, b edge) int { return cmp.Or(cmp.Compare(a.km2, b.km2), cmp.Compare(a.to, b.to)) })
+	slices.SortFunc(edges, func(a, b edge) int {
+		return cmp.Or(cmp.Compare(a.km2, b.km2), cmp.Compare(a.to, b.to))
+	})
 	return edges[:n]
 }

@@ -42,7 +42,8 @@ func SVG(regions []Region, p *Plan) []byte {
 		fmt.Fprintf(&svg, `<g transform="scale(.1)" fill="%s" stroke="%s" stroke-width="3">`, color, color)
 		for i, regionShard := range m.shard {
 			if int(regionShard) == s {
-				fmt.Fprintf(&svg, `<path d="%sz"><title>%s: %s</title></path>`, svgPath(m.cells[i], toPixels), escapeXML(m.regions[i].Name), label)
+				fmt.Fprintf(&svg, `<path d="%sz"><title>%s: %s</title></path>`,
+					svgPath(m.cells[i], toPixels), escapeXML(m.regions[i].Name), label)
 			}
 		}
 		svg.WriteString("</g>\n")
@@ -50,7 +51,9 @@ func SVG(regions []Region, p *Plan) []byte {
 	for s, middle := range m.labelRegions(p.K) {
 		x, y := mapWidth+20+legendWidth*(s/lines), legendLineHeight*(s%lines+1)
 		fmt.Fprintf(&svg, `<rect x="%d" y="%d" width="14" height="14" fill="%s"/>`, x, y-12, fills[s])
-		fmt.Fprintf(&svg, `<text x="%d" y="%d" fill="currentColor">%d: load %.2f, regions %d, fan-out %.2f</text>`, x+20, y, s, p.Loads[s],
+		fmt.Fprintf(&svg,
+			`<text x="%d" y="%d" fill="currentColor">%d: load %.2f, regions %d, fan-out %.2f</text>`,
+			x+20, y, s, p.Loads[s],
 			len(p.Shards[s]), p.FanOut[s])
 		if middle >= 0 {
 			x, y := toPixels(m.centers[middle])

@@ -52,7 +52,8 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 		literal := shard.Table{Shards: table.Shards}
 		for _, id := range universe {
 			got := table.Shard(id)
-			if s := slices.IndexFunc(table.Shards, func(p shard.Placed) bool { return slices.Contains(p.Regions, id) }); s >= 0 && s != got {
+			if s := slices.IndexFunc(table.Shards,
+				func(p shard.Placed) bool { return slices.Contains(p.Regions, id) }); s >= 0 && s != got {
 				t.Errorf("Shard(%q) = %d, want %d", id, got, s)
 			}
 			if got != decoded.Shard(id) || got != literal.Shard(id) || got >= len(table.Shards) {
@@ -68,7 +69,9 @@ func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := genTable.Draw(t, "a"), genTable.Draw(t, "b")
 		if rapid.Bool().Draw(t, "one region moves") { // otherwise equal shards would be rare
-			b = shard.NewTable(2, &shard.Plan{K: len(a.Shards), Shards: withRegionMoved(a, rapid.SampledFrom(universe).Draw(t, "region"))}, nil, 0, nil)
+			b = shard.NewTable(2,
+				&shard.Plan{K: len(a.Shards), Shards: withRegionMoved(a,
+					rapid.SampledFrom(universe).Draw(t, "region"))}, nil, 0, nil)
 		}
 		all := slices.Clone(universe)
 		for i := range 100 { // regions that no table lists
@@ -76,9 +79,12 @@ func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 		}
 		for i, key := range a.Keys() {
 			for j, other := range b.Keys() {
-				same := !slices.ContainsFunc(all, func(id string) bool { return (a.Shard(id) == i) != (b.Shard(id) == j) })
+				same := !slices.ContainsFunc(all, func(id string) bool {
+					return (a.Shard(id) == i) != (b.Shard(id) == j)
+				})
 				if same != (key == other) {
-					t.Errorf("shard %d of %v and %d of %v: the same regions: %v; the same key: %v", i, a.Shards, j, b.Shards, same, key == other)
+					t.Errorf("shard %d of %v and %d of %v: the same regions: %v; the same key: %v",
+						i, a.Shards, j, b.Shards, same, key == other)
 				}
 				if same {
 					equal++
@@ -111,7 +117,8 @@ func withRegionMoved(t *shard.Table, region string) [][]string {
 func TestVerifyRejectsModifiedTable(t *testing.T) {
 	key := []byte("key")
 	signed := func() *shard.Table {
-		table := shard.NewTable(7, &shard.Plan{K: 2, Shards: [][]string{{"a", "b"}, {"c"}}}, []string{"n1", "n2"}, 1, nil)
+		table := shard.NewTable(7, &shard.Plan{K: 2, Shards: [][]string{{"a", "b"}, {"c"}}},
+			[]string{"n1", "n2"}, 1, nil)
 		table.Sign(key)
 		return table
 	}
@@ -160,7 +167,8 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			table = shard.NewTable(version, p, nodes, replicas, table)
 			nodeLoads := map[string]float64{}
 			for i, s := range table.Shards {
-				if got := len(slices.Compact(slices.Sorted(slices.Values(s.Nodes)))); got != min(replicas, len(nodes)) || got != len(s.Nodes) {
+				if got := len(slices.Compact(slices.Sorted(slices.Values(s.Nodes)))); got !=
+					min(replicas, len(nodes)) || got != len(s.Nodes) {
 					t.Fatalf("shard %d should have %d distinct replicas if possible, but is on %q of the nodes %q", i, replicas, s.Nodes, nodes)
 				}
 				for _, node := range s.Nodes {
@@ -175,7 +183,8 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 				t.Errorf("node loads = %v, want a spread of at most 1.7", nodeLoads)
 			}
 			if again := shard.NewTable(version, p, nodes, replicas, table); !cmp.Equal(again.Shards, table.Shards) {
-				t.Errorf("placing the same plan again moved shards (-want +got):\n%s", cmp.Diff(table.Shards, again.Shards))
+				t.Errorf("placing the same plan again moved shards (-want +got):\n%s",
+					cmp.Diff(table.Shards, again.Shards))
 			}
 		}
 	})
@@ -190,7 +199,8 @@ func TestFirstReplicasAreBalanced(t *testing.T) {
 		}
 		for _, node := range universe[:nodes] {
 			if n := first[node]; n < 5 || n > 7 {
-				t.Errorf("with %d shards on %d nodes, %s is the first replica of %d, want 5 to 7", 6*nodes, nodes, node, n)
+				t.Errorf("with %d shards on %d nodes, %s is the first replica of %d, want 5 to 7",
+					6*nodes, nodes, node, n)
 			}
 		}
 	}

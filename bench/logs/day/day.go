@@ -220,4 +220,5 @@ func zipfWords() []string {
 	return table
 }
 
-var syllables = strings.Fields("ta ri mo ne ka lu shi bo de fa go hi jun ke la mi no pa que ru sa ten ul va we xi yo za be cho du el")
+var syllables = strings.Fields(
+	"ta ri mo ne ka lu shi bo de fa go hi jun ke la mi no pa que ru sa ten ul va we xi yo za be cho du el")

@@ -57,9 +57,11 @@ var (
 		{"message # could not be stored", "room # lost its leader"},
 	}}
 	pay = &service{"pay", [3][]string{
-		{"payment # captured: *", "payment # authorised for listing #: *", "transfer # settled: *", "balance read"},
+		{"payment # captured: *", "payment # authorised for listing #: *", "transfer # settled: *",
+			"balance read"},
 		{"payment # declined by the bank, code @", "payment # sent again, answered as before"},
-		{"payment # failed: bank timeout after # ms", "payment # failed: ledger is read-only", "transfer # failed: timeout"},
+		{"payment # failed: bank timeout after # ms", "payment # failed: ledger is read-only",
+			"transfer # failed: timeout"},
 	}}
 )
 
@@ -74,14 +76,20 @@ type route struct {
 }
 
 var routes = []route{
-	{listings, "GET", "/listings/#"}, {listings, "GET", "/listings/#"}, {listings, "GET", "/listings/#/photos"},
-	{listings, "GET", "/regions/@/listings"}, {listings, "POST", "/listings"}, {listings, "PUT", "/listings/#"},
+	{listings, "GET", "/listings/#"}, {listings, "GET", "/listings/#"},
+	{listings, "GET", "/listings/#/photos"},
+	{listings, "GET", "/regions/@/listings"}, {listings, "POST", "/listings"},
+	{listings, "PUT", "/listings/#"},
 	{search, "GET", "/search"}, {search, "GET", "/search"}, {search, "GET", "/search/suggestions"},
-	{chat, "GET", "/rooms/#/messages"}, {chat, "POST", "/rooms/#/messages"}, {chat, "PUT", "/rooms/#/read"}, {chat, "GET", "/rooms"},
+	{chat, "GET", "/rooms/#/messages"}, {chat, "POST", "/rooms/#/messages"},
+	{chat, "PUT", "/rooms/#/read"}, {chat, "GET", "/rooms"},
 	{pay, "POST", "/transfers"}, {pay, "GET", "/accounts/#"},
 }
 
 var regions = []string{"성수동", "망원동", "연남동", "서교동", "합정동", "상수동", "역삼동", "논현동", "삼성동", "대치동", "잠실동", "방이동",
 	"자양동", "화양동", "구의동", "이태원동", "한남동", "보광동", "혜화동", "명륜동", "정릉동", "길음동", "수유동", "상계동", "목동", "신정동"}
 
-var apps = []string{"android 26.8.1", "android 26.8.1", "android 26.7.0", "android 25.49.2", "ios 26.8.0", "ios 26.8.0", "ios 26.6.1", "web"}
+var apps = []string{
+	"android 26.8.1", "android 26.8.1", "android 26.7.0", "android 25.49.2", "ios 26.8.0",
+	"ios 26.8.0", "ios 26.6.1", "web",
+}

@@ -28,10 +28,18 @@ func Country(r *rand.Rand, side, points int) (arcs []plane.Arc, regions int) {
 	for x := range side + 1 {
 		for y := range side + 1 {
 			if x < side {
-				arcs = append(arcs, plane.Arc{Points: fractalBorder(r, node(x, y), node(x+1, y), points), Left: regionAt(x, y), Right: regionAt(x, y-1)})
+				arcs = append(arcs, plane.Arc{
+					Points: fractalBorder(r, node(x, y), node(x+1, y), points),
+					Left:   regionAt(x, y),
+					Right:  regionAt(x, y-1),
+				})
 			}
 			if y < side {
-				arcs = append(arcs, plane.Arc{Points: fractalBorder(r, node(x, y), node(x, y+1), points), Left: regionAt(x-1, y), Right: regionAt(x, y)})
+				arcs = append(arcs, plane.Arc{
+					Points: fractalBorder(r, node(x, y), node(x, y+1), points),
+					Left:   regionAt(x-1, y),
+					Right:  regionAt(x, y),
+				})
 			}
 			if current := regionAt(x, y); current%3 == 1 {
 				hole := plane.Arc{Points: island(r, node(x, y), width/side, points), Left: -1, Right: current}
@@ -54,7 +62,8 @@ func fractalBorder(r *rand.Rand, from, to plane.Point, points int) []plane.Point
 	displace = func(i, j int) {
 		if m := (i + j) / 2; m > i {
 			limit := 0.8 * float64(min(m, points-1-m)) / float64(points)
-			offsets[m] = max(-limit, min(limit, (offsets[i]+offsets[j])/2+(r.Float64()-0.5)*0.3*float64(j-i)/float64(points)))
+			offsets[m] = max(-limit,
+				min(limit, (offsets[i]+offsets[j])/2+(r.Float64()-0.5)*0.3*float64(j-i)/float64(points)))
 			displace(i, m)
 			displace(m, j)
 		}
@@ -64,7 +73,10 @@ func fractalBorder(r *rand.Rand, from, to plane.Point, points int) []plane.Point
 	dx, dy := float64(to.X-from.X), float64(to.Y-from.Y)
 	for i, offset := range offsets {
 		t := float64(i) / float64(points-1)
-		line[i] = plane.Point{X: from.X + int32(math.Round(t*dx-offset*dy)), Y: from.Y + int32(math.Round(t*dy+offset*dx))}
+		line[i] = plane.Point{
+			X: from.X + int32(math.Round(t*dx-offset*dy)),
+			Y: from.Y + int32(math.Round(t*dy+offset*dx)),
+		}
 	}
 	return line
 }
@@ -76,7 +88,10 @@ func island(r *rand.Rand, corner plane.Point, width, points int) []plane.Point {
 	for i := range line {
 		sin, cos := math.Sincos(2 * math.Pi * float64(i) / float64(len(line)))
 		radius := (0.1 + 0.05*r.Float64()) * float64(width)
-		line[i] = plane.Point{X: corner.X + int32(width/2) + int32(cos*radius), Y: corner.Y + int32(width/2) + int32(sin*radius)}
+		line[i] = plane.Point{
+			X: corner.X + int32(width/2) + int32(cos*radius),
+			Y: corner.Y + int32(width/2) + int32(sin*radius),
+		}
 	}
 	smallest := slices.Index(line, slices.MinFunc(line, plane.Point.Compare))
 	return slices.Concat(line[smallest:], line[:smallest], line[smallest:smallest+1])

@@ -42,7 +42,8 @@ func (f Fault) appliesTo(r *http.Request) bool {
 	case Lost, Late:
 		return r.Method == http.MethodPut || r.Method == http.MethodDelete
 	case Race, Conflict:
-		return r.Method == http.MethodPut && (r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "")
+		return r.Method == http.MethodPut &&
+			(r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "")
 	case Reset, Short:
 		return r.Method == http.MethodGet
 	case WrongTag:
@@ -157,7 +158,8 @@ func (s *Server) hang(r *http.Request, body []byte, execute bool) {
 
 // forward sends a request to the real server. It preserves the Host header, because that is signed.
 func (s *Server) forward(ctx context.Context, r *http.Request, body []byte) (reply, error) {
-	req, err := http.NewRequestWithContext(ctx, r.Method, "http://"+r.Host+r.URL.RequestURI(), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, r.Method, "http://"+r.Host+r.URL.RequestURI(),
+		bytes.NewReader(body))
 	if err != nil {
 		return reply{}, err
 	}

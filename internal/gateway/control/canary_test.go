@@ -35,11 +35,13 @@ func step(do Action) Step {
 // require the lock.
 func TestPhaseTransitions(t *testing.T) {
 	canaries := map[Phase]Canary{
-		Idle:      {Phase: Idle, Primary: "http://a"},
-		Locked:    {Phase: Locked, Primary: "http://a", Holder: "ana"},
-		Staged:    {Phase: Staged, Primary: "http://a", Holder: "ana", Candidate: "http://b", Release: 1},
-		Releasing: {Phase: Releasing, Primary: "http://a", Holder: "ana", Candidate: "http://b", Release: 1, Weight: 50},
-		All:       {Phase: All, Primary: "http://a", Holder: "ana", Candidate: "http://b", Release: 1, Weight: 100},
+		Idle:   {Phase: Idle, Primary: "http://a"},
+		Locked: {Phase: Locked, Primary: "http://a", Holder: "ana"},
+		Staged: {Phase: Staged, Primary: "http://a", Holder: "ana", Candidate: "http://b", Release: 1},
+		Releasing: {
+			Phase: Releasing, Primary: "http://a", Holder: "ana", Candidate: "http://b", Release: 1, Weight: 50,
+		},
+		All: {Phase: All, Primary: "http://a", Holder: "ana", Candidate: "http://b", Release: 1, Weight: 100},
 	}
 	want := map[Action]map[Phase]Phase{
 		Lock:     {Idle: Locked},
@@ -85,14 +87,16 @@ func applySteps(t *testing.T, c Canary, steps ...Step) Canary {
 
 func TestPromoteRollBackAndReset(t *testing.T) {
 	release := func(c Canary, to string) Canary {
-		return applySteps(t, c, step(Lock), Step{Do: Stage, Candidate: to}, step(Weigh), step(Complete), step(Unlock))
+		return applySteps(t, c, step(Lock), Step{Do: Stage, Candidate: to}, step(Weigh),
+			step(Complete), step(Unlock))
 	}
 	first := release(Canary{}, "http://b")
 	if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://b", Released: true}, first); diff != "" {
 		t.Errorf("after a release (-want +got):\n%s", diff)
 	}
 	second := release(first, "http://c")
-	if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://c", Released: true, Previous: "http://b"}, second); diff != "" {
+	if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://c", Released: true, Previous: "http://b"},
+		second); diff != "" {
 		t.Errorf("after two releases (-want +got):\n%s", diff)
 	}
 	rolledBack := applySteps(t, second, Step{Do: Rollback, Reason: "slow"})
@@ -112,7 +116,8 @@ func TestPromoteRollBackAndReset(t *testing.T) {
 			c = applySteps(t, c, step(do))
 		}
 		c, err := c.Next("bo", step(Rollback), 7)
-		if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://c", RolledBack: "by bo"}, c); err != nil || diff != "" {
+		if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://c", RolledBack: "by bo"},
+			c); err != nil || diff != "" {
 			t.Errorf("rollback by another operator after %v: error = %v (-want +got):\n%s", steps, err, diff)
 		}
 	}
@@ -123,8 +128,11 @@ func TestPromoteRollBackAndReset(t *testing.T) {
 
 func TestInvalidStepsAreRejected(t *testing.T) {
 	for _, s := range []Step{
-		{}, {Do: "fly"}, {Do: Stage}, {Do: Stage, Candidate: "ftp://a"}, {Do: Stage, Candidate: "http://u:p@a"}, {Do: Stage, Candidate: "/a"},
-		{Do: Stage, Candidate: "http://a?x"}, {Do: Stage, Candidate: "http://a/" + strings.Repeat("a", maxURLBytes)},
+		{}, {Do: "fly"}, {Do: Stage}, {Do: Stage, Candidate: "ftp://a"},
+		{Do: Stage, Candidate: "http://u:p@a"}, {Do: Stage, Candidate: "/a"},
+		{Do: Stage, Candidate: "http://a?x"}, {
+			Do: Stage, Candidate: "http://a/" + strings.Repeat("a", maxURLBytes),
+		},
 		{Do: Weigh, Weight: -1}, {Do: Weigh, Weight: 100.5}, {Do: Weigh, Weight: math.NaN()},
 		{Do: Weigh, Guard: &Guard{MinSamples: -1}}, {Do: Weigh, Guard: &Guard{ErrorPoints: math.NaN()}},
 		{Do: Rollback, Reason: strings.Repeat("x", maxReasonBytes+1)}, {Do: Rollback, Reason: "a\nb"},
@@ -144,7 +152,10 @@ func TestCandidateShareMatchesWeight(t *testing.T) {
 	for _, percent := range []float64{0, 0.01, 1, 5, 12.5, 50, 99, 100} {
 		sum, squares, worst := 0.0, 0.0, 0.0
 		for salt := range uint64(salts) {
-			r := &Route{Canary: Canary{Release: salt + 1}, candidate: upstreamOrNil(candidateURL), candidateShare: shareOf(percent)}
+			r := &Route{
+				Canary: Canary{Release: salt + 1}, candidate: upstreamOrNil(candidateURL),
+				candidateShare: shareOf(percent),
+			}
 			count := 0
 			for i := range subjects {
 				if r.Decide(time.Time{}, fmt.Sprintf("u_%d", i)).Side == SideCandidate {
@@ -223,23 +234,29 @@ func TestSwitchValidationAndExpiry(t *testing.T) {
 		description string
 	}{
 		{Switch{Mode: On, Expires: expiry, Body: "x"}, Switch{Mode: On}, "on"},
-		{Switch{Mode: Off, Expires: expiry, Status: 4}, Switch{Mode: Off, Expires: expiry}, "off until 2026-01-01T00:00:00Z"},
+		{Switch{Mode: Off, Expires: expiry, Status: 4}, Switch{Mode: Off, Expires: expiry},
+			"off until 2026-01-01T00:00:00Z"},
 		{Switch{Mode: Over}, Switch{Mode: Over}, "over"},
 		{Switch{Mode: Over, Upstream: "http://b"}, Switch{Mode: Over, Upstream: "http://b"}, "over to http://b"},
-		{Switch{Mode: Redirect, Path: "/photos/", Upstream: "https://cdn", Body: "x"}, Switch{Mode: Redirect, Path: "/photos/", Upstream: "https://cdn"},
+		{Switch{Mode: Redirect, Path: "/photos/", Upstream: "https://cdn", Body: "x"},
+			Switch{Mode: Redirect, Path: "/photos/", Upstream: "https://cdn"},
 			"redirect /photos/ to https://cdn"},
 		{Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: "later"},
-			Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: "later"}, "static 503, 5 bytes of text/plain"},
+			Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: "later"},
+			"static 503, 5 bytes of text/plain"},
 	} {
 		got, err := c.in.normalize()
 		if diff := cmp.Diff(c.want, got); err != nil || diff != "" || got.describe() != c.description {
-			t.Errorf("%+v.normalize(): error = %v (-want +got):\n%s\ndescribe() = %q, want %q", c.in, err, diff, got.describe(), c.description)
+			t.Errorf("%+v.normalize(): error = %v (-want +got):\n%s\ndescribe() = %q, want %q",
+				c.in, err, diff, got.describe(), c.description)
 		}
 	}
 	for _, bad := range []Switch{
-		{}, {Mode: "ON"}, {Mode: Over, Upstream: "b"}, {Mode: Redirect, Path: "photos"}, {Mode: Static, Status: 199, ContentType: "text/plain"},
+		{}, {Mode: "ON"}, {Mode: Over, Upstream: "b"}, {Mode: Redirect, Path: "photos"},
+		{Mode: Static, Status: 199, ContentType: "text/plain"},
 		{Mode: Static, Status: 600, ContentType: "text/plain"}, {Mode: Static, Status: 200},
-		{Mode: Static, Status: 200, ContentType: "text/plain\r\nX: y"}, {Mode: Static, Status: 200, ContentType: "a", Body: "\xff"},
+		{Mode: Static, Status: 200, ContentType: "text/plain\r\nX: y"},
+		{Mode: Static, Status: 200, ContentType: "a", Body: "\xff"},
 		{Mode: Static, Status: 200, ContentType: "a", Body: strings.Repeat("x", MaxBodyBytes+1)},
 		{Mode: Off, Expires: time.Date(1, 1, 1, 0, 0, 1, 0, time.UTC)},
 	} {
@@ -248,7 +265,8 @@ func TestSwitchValidationAndExpiry(t *testing.T) {
 		}
 	}
 	s := Switch{Mode: Off, Expires: expiry}
-	if got := []Mode{s.At(expiry.Add(-1)), s.At(expiry), s.At(expiry.Add(1)), Switch{}.At(expiry)}; !slices.Equal(got, []Mode{Off, On, On, On}) {
+	if got := []Mode{s.At(expiry.Add(-1)), s.At(expiry), s.At(expiry.Add(1)),
+		Switch{}.At(expiry)}; !slices.Equal(got, []Mode{Off, On, On, On}) {
 		t.Errorf("modes before, at and after the expiry, and of the zero Switch = %v, want [off on on on]", got)
 	}
 }
@@ -265,7 +283,9 @@ func TestDecide(t *testing.T) {
 	}
 	on := Switch{Mode: On}
 	canaryAt := func(phase Phase, percent float64) Canary {
-		return Canary{Phase: phase, Holder: "ana", Primary: "http://p", Candidate: "http://c", Weight: percent, Release: 1}
+		return Canary{
+			Phase: phase, Holder: "ana", Primary: "http://p", Candidate: "http://c", Weight: percent, Release: 1,
+		}
 	}
 	for name, c := range map[string]struct {
 		route    *Route
@@ -274,23 +294,31 @@ func TestDecide(t *testing.T) {
 		upstream string
 		shadow   string // "-" means that the request is not shadowed
 	}{
-		"no settings":      {(&Table{}).Route("r"), On, SideOwn, "", "-"},
-		"staged":           {route(canaryAt(Staged, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
-		"canary at 0":      {route(canaryAt(Releasing, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
-		"canary at 100":    {route(canaryAt(Releasing, 100), Strangler{}, on), On, SideCandidate, "http://c", "-"},
-		"all":              {route(canaryAt(All, 100), Strangler{}, on), On, SideCandidate, "http://c", "-"},
-		"off":              {route(canaryAt(All, 100), Strangler{}, Switch{Mode: Off}), Off, SideOwn, "", "-"},
-		"off, expired":     {route(Canary{}, Strangler{}, Switch{Mode: Off, Expires: now}), On, SideOwn, "", "-"},
-		"over":             {route(canaryAt(All, 100), Strangler{}, Switch{Mode: Over}), Over, SideFallback, "", "-"},
-		"over to":          {route(Canary{}, Strangler{}, Switch{Mode: Over, Upstream: "http://f"}), Over, SideFallback, "http://f", "-"},
-		"legacy":           {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1}, on), On, SideLegacy, "http://l", "-"},
-		"legacy, shadowed": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1, Shadow: true}, on), On, SideLegacy, "http://l", "http://c"},
-		"migrated to the canary release": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Weight: 100, Salt: 1, Shadow: true}, on), On, SideCandidate,
+		"no settings":   {(&Table{}).Route("r"), On, SideOwn, "", "-"},
+		"staged":        {route(canaryAt(Staged, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
+		"canary at 0":   {route(canaryAt(Releasing, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
+		"canary at 100": {route(canaryAt(Releasing, 100), Strangler{}, on), On, SideCandidate, "http://c", "-"},
+		"all":           {route(canaryAt(All, 100), Strangler{}, on), On, SideCandidate, "http://c", "-"},
+		"off":           {route(canaryAt(All, 100), Strangler{}, Switch{Mode: Off}), Off, SideOwn, "", "-"},
+		"off, expired":  {route(Canary{}, Strangler{}, Switch{Mode: Off, Expires: now}), On, SideOwn, "", "-"},
+		"over": {route(canaryAt(All, 100), Strangler{}, Switch{Mode: Over}), Over,
+			SideFallback, "", "-"},
+		"over to": {route(Canary{}, Strangler{}, Switch{Mode: Over, Upstream: "http://f"}),
+			Over, SideFallback, "http://f", "-"},
+		"legacy": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1}, on), On,
+			SideLegacy, "http://l", "-"},
+		"legacy, shadowed": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1,
+			Shadow: true}, on), On, SideLegacy, "http://l", "http://c"},
+		"migrated to the canary release": {route(canaryAt(All, 100), Strangler{Legacy: "http://l",
+			Weight: 100, Salt: 1, Shadow: true}, on), On, SideCandidate,
 			"http://c", "http://l"},
-		"migrated to an explicit upstream": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", New: "http://n", Weight: 100, Salt: 1}, on), On, SideNew, "http://n", "-"},
-		"legacy, shadowed by the primary":  {route(Canary{}, Strangler{Legacy: "http://l", Salt: 1, Shadow: true}, on), On, SideLegacy, "http://l", ""},
-		"unknown mode":                     {route(Canary{}, Strangler{}, Switch{Mode: "drain"}), On, SideOwn, "", "-"},
-		"unknown phase":                    {route(canaryAt("paused", 100), Strangler{}, on), On, SideOwn, "", "-"},
+		"migrated to an explicit upstream": {route(canaryAt(All, 100), Strangler{Legacy: "http://l",
+			New: "http://n", Weight: 100, Salt: 1}, on), On, SideNew, "http://n", "-"},
+		"legacy, shadowed by the primary": {route(Canary{}, Strangler{Legacy: "http://l", Salt: 1,
+			Shadow: true}, on), On, SideLegacy, "http://l", ""},
+		"unknown mode": {route(Canary{}, Strangler{}, Switch{Mode: "drain"}),
+			On, SideOwn, "", "-"},
+		"unknown phase": {route(canaryAt("paused", 100), Strangler{}, on), On, SideOwn, "", "-"},
 	} {
 		d := c.route.Decide(now, "u_1")
 		upstream, shadow := "", "-"
@@ -304,7 +332,8 @@ func TestDecide(t *testing.T) {
 			}
 		}
 		if d.Mode != c.mode || d.Side != c.side || upstream != c.upstream || shadow != c.shadow {
-			t.Errorf("%s: Decide = mode %s, side %q, upstream %q, shadow %q; want %s, %q, %q, %q", name, d.Mode, d.Side, upstream, shadow, c.mode, c.side, c.upstream, c.shadow)
+			t.Errorf("%s: Decide = mode %s, side %q, upstream %q, shadow %q; want %s, %q, %q, %q",
+				name, d.Mode, d.Side, upstream, shadow, c.mode, c.side, c.upstream, c.shadow)
 		}
 	}
 }
@@ -318,7 +347,8 @@ func mustMarshal(value any) []byte {
 }
 
 func TestDecideAllocatesNothing(t *testing.T) {
-	r := &Route{Canary: Canary{Release: 1}, candidate: upstreamOrNil(candidateURL), candidateShare: shareOf(50), outcomes: newOutcomes(1, time.Time{}),
+	r := &Route{Canary: Canary{Release: 1}, candidate: upstreamOrNil(candidateURL),
+		candidateShare: shareOf(50), outcomes: newOutcomes(1, time.Time{}),
 		Strangler: Strangler{Salt: 1, Shadow: true}, legacy: upstreamOrNil("http://l"), newShare: shareOf(50)}
 	table := &Table{map[string]*Route{"r": r}}
 	if got := testing.AllocsPerRun(100, func() {
@@ -331,11 +361,13 @@ func TestDecideAllocatesNothing(t *testing.T) {
 func TestWeightRoundingAndFormat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		percent := rapid.Float64Range(0, 100).Draw(t, "percent")
-		if got := roundWeight(percent); math.Abs(got-percent) > 0.005001 || shareOf(got) != shareOf(percent) || checkWeight(got) != nil {
+		if got := roundWeight(percent); math.Abs(got-percent) > 0.005001 ||
+			shareOf(got) != shareOf(percent) || checkWeight(got) != nil {
 			t.Errorf("roundWeight(%v) = %v, want a valid weight within 0.005 that has the same share", percent, got)
 		}
 	})
-	if got := formatWeight(12.5) + ", " + formatWeight(100) + ", " + formatWeight(0.011); got != "12.5 %, 100 %, 0.01 %" {
+	if got := formatWeight(12.5) + ", " + formatWeight(100) + ", " +
+		formatWeight(0.011); got != "12.5 %, 100 %, 0.01 %" {
 		t.Errorf("formatWeight of 12.5, 100 and 0.011 = %s, want 12.5 %%, 100 %%, 0.01 %%", got)
 	}
 }

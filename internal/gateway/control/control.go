@@ -128,7 +128,8 @@ type Stamp struct {
 
 // Compare returns -1, 0 or +1 if s is before, equal to or after other.
 func (s Stamp) Compare(other Stamp) int {
-	return cmp.Or(cmp.Compare(s.Wall, other.Wall), cmp.Compare(s.Count, other.Count), strings.Compare(s.Node, other.Node))
+	return cmp.Or(cmp.Compare(s.Wall, other.Wall), cmp.Compare(s.Count, other.Count),
+		strings.Compare(s.Node, other.Node))
 }
 
 // IsZero reports whether s is the zero Stamp.
@@ -196,7 +197,8 @@ func (e Entry) compare(other Entry) int {
 	if c := e.Stamp.Compare(other.Stamp); c != 0 {
 		return c
 	}
-	return cmp.Or(strings.Compare(e.metadataKey(), other.metadataKey()), strings.Compare(string(e.Value), string(other.Value)))
+	return cmp.Or(strings.Compare(e.metadataKey(), other.metadataKey()),
+		strings.Compare(string(e.Value), string(other.Value)))
 }
 
 // metadataKey joins all fields except the stamp and the value, for use as a sort key.
@@ -273,7 +275,9 @@ func checkText(field, text string, maxBytes int) error {
 	if len(text) > maxBytes {
 		return fmt.Errorf("%w: %s has %d bytes, want at most %d", ErrInvalid, field, len(text), maxBytes)
 	}
-	if !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f }) {
+	if !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool {
+		return r < ' ' || r == 0x7f
+	}) {
 		return fmt.Errorf("%w: %s %q contains a control character or invalid UTF-8", ErrInvalid, field, text)
 	}
 	return nil

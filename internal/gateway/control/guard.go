@@ -41,7 +41,8 @@ type Guard struct {
 }
 
 func (g Guard) validate() error {
-	for name, v := range map[string]float64{"samples_min": float64(g.MinSamples), "error_points": g.ErrorPoints,
+	for name, v := range map[string]float64{"samples_min": float64(g.MinSamples),
+		"error_points":   g.ErrorPoints,
 		"latency_factor": g.LatencyFactor, "latency_more_ms": g.LatencyMargin} {
 		if !(v >= 0 && v <= maxGuardValue) { // also rejects NaN
 			return fmt.Errorf("%w: guard.%s is %v, want 0 to %d", ErrInvalid, name, v, maxGuardValue)
@@ -106,7 +107,8 @@ func (g Guard) rollbackReason(primary, candidate *sample) string {
 		float64(primaryP90)+g.LatencyMargin*float64(time.Millisecond))
 	if float64(candidateP90) > limit {
 		return fmt.Sprintf("the p90 latency of the candidate's %d requests was %v, "+
-			"compared with %v for the primary's %d requests", candidateCount, candidateP90, primaryP90, primaryCount)
+			"compared with %v for the primary's %d requests", candidateCount, candidateP90,
+			primaryP90, primaryCount)
 	}
 	return ""
 }

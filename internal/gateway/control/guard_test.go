@@ -33,20 +33,26 @@ func wrongDecisions(judge func(g Guard, primary, candidate *sample) string) (wro
 		{"candidate always fails", Guard{}, newSample(100, 0, ms, ms), newSample(100, 100, ms, ms), true},
 		{"too few candidate requests", Guard{}, newSample(1000, 0, ms, ms), newSample(99, 99, ms, ms), false},
 		{"too few primary requests", Guard{}, newSample(99, 0, ms, ms), newSample(1000, 1000, ms, ms), false},
-		{"custom minimum of samples", Guard{MinSamples: 50}, newSample(50, 0, ms, ms), newSample(50, 50, ms, ms), true},
+		{"custom minimum of samples", Guard{MinSamples: 50}, newSample(50, 0, ms, ms),
+			newSample(50, 50, ms, ms), true},
 		{"both sides fail", Guard{}, newSample(1000, 400, ms, ms), newSample(1000, 400, ms, ms), false},
 		{"the primary fails more", Guard{}, newSample(1000, 400, ms, ms), newSample(1000, 100, ms, ms), false},
 		{"both sides are slow", Guard{}, newSample(1000, 0, ms, 900*ms), newSample(1000, 0, ms, 900*ms), false},
 		{"the primary is slower", Guard{}, newSample(1000, 0, ms, 900*ms), newSample(1000, 0, ms, 90*ms), false},
 		{"the primary fails fast", Guard{}, newSample(1000, 1000, 0, 0), newSample(1000, 0, 50*ms, 90*ms), false},
-		{"the primary fails a little more", Guard{}, newSample(1000, 10, ms, ms), newSample(1000, 0, ms, 90*ms), true},
-		{"errors below the threshold", Guard{}, newSample(100_000, 0, ms, ms), newSample(100_000, 1500, ms, ms), false},
-		{"custom error threshold", Guard{ErrorPoints: 1}, newSample(100_000, 0, ms, ms), newSample(100_000, 1500, ms, ms), true},
+		{"the primary fails a little more", Guard{}, newSample(1000, 10, ms, ms),
+			newSample(1000, 0, ms, 90*ms), true},
+		{"errors below the threshold", Guard{}, newSample(100_000, 0, ms, ms),
+			newSample(100_000, 1500, ms, ms), false},
+		{"custom error threshold", Guard{ErrorPoints: 1}, newSample(100_000, 0, ms, ms),
+			newSample(100_000, 1500, ms, ms), true},
 		{"difference is not significant", Guard{}, newSample(100, 0, ms, ms), newSample(100, 4, ms, ms), false},
 		{"slow", Guard{}, newSample(1000, 0, 5*ms, 30*ms), newSample(1000, 0, 5*ms, 90*ms), true},
 		{"slower within the margin", Guard{}, newSample(1000, 0, ms, 2*ms), newSample(1000, 0, ms, 8*ms), false},
-		{"slower within the factor", Guard{}, newSample(1000, 0, ms, 400*ms), newSample(1000, 0, ms, 500*ms), false},
-		{"custom latency thresholds", Guard{LatencyFactor: 1.1, LatencyMargin: 1}, newSample(1000, 0, ms, 2*ms), newSample(1000, 0, ms, 8*ms), true},
+		{"slower within the factor", Guard{}, newSample(1000, 0, ms, 400*ms),
+			newSample(1000, 0, ms, 500*ms), false},
+		{"custom latency thresholds", Guard{LatencyFactor: 1.1, LatencyMargin: 1},
+			newSample(1000, 0, ms, 2*ms), newSample(1000, 0, ms, 8*ms), true},
 		{"off", Guard{Off: true}, newSample(1000, 0, ms, ms), newSample(1000, 1000, ms, ms), false},
 	} {
 		if got := judge(c.guard, c.primary, c.candidate); (got != "") != c.rollback {
@@ -64,7 +70,8 @@ func TestRollbackReason(t *testing.T) {
 
 func TestLatencyBuckets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := time.Duration(rapid.Int64Range(0, int64(200*time.Second)).Draw(t, "latency")).Truncate(time.Microsecond)
+		d := time.Duration(rapid.Int64Range(0, int64(200*time.Second)).Draw(t, "latency")).
+			Truncate(time.Microsecond)
 		b := latencyBucket(d)
 		if d >= bucketUpperBound(b) || b > 0 && d < bucketUpperBound(b-1) {
 			t.Errorf("latencyBucket(%v) = %d, which ends at %v, want the bucket that contains the latency", d, b, bucketUpperBound(b))
@@ -118,7 +125,8 @@ func TestOutcomeWindow(t *testing.T) {
 		t.Errorf("window has %d and %d requests, want only the recent 20 and 20", p, c)
 	}
 	w := o.window(now, 10)
-	if got := w[candidateSide].counts(); got.Errors != 10 || got.Requests != 20 || got.P90Millis < 1 || got.P90Millis > 1.25 {
+	if got := w[candidateSide].counts(); got.Errors != 10 || got.Requests != 20 || got.P90Millis < 1 ||
+		got.P90Millis > 1.25 {
 		t.Errorf("counts() = %+v, want 20 requests, 10 errors and a p90 of about 1 ms", got)
 	}
 }

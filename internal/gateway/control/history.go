@@ -41,7 +41,11 @@ type history struct {
 }
 
 func newHistory() *history {
-	return &history{vector: gossip.Vector{}, retained: map[gossip.Origin][]retainedEntry{}, compactAt: compactStep}
+	return &history{
+		vector:    gossip.Vector{},
+		retained:  map[gossip.Origin][]retainedEntry{},
+		compactAt: compactStep,
+	}
 }
 
 // add appends the next entry of an origin. It returns the decoded entry, and whether that is now
@@ -73,7 +77,9 @@ func (h *history) retain(item retainedEntry) (current bool) {
 func (h *history) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.Entry {
 	var entries []gossip.Entry
 	log := h.retained[o]
-	i, _ := slices.BinarySearchFunc(log, after+1, func(item retainedEntry, seq uint64) int { return cmp.Compare(item.Seq, seq) })
+	i, _ := slices.BinarySearchFunc(log, after+1, func(item retainedEntry, seq uint64) int {
+		return cmp.Compare(item.Seq, seq)
+	})
 	for seq := after + 1; seq <= h.vector[o]; seq++ {
 		e := gossip.Entry{Origin: o, Seq: seq, Deps: gossip.Vector{}}
 		if i < len(log) && log[i].Seq == seq {
@@ -99,7 +105,9 @@ func (h *history) compact(stableVector func() gossip.Vector) {
 	isObsolete := h.obsoleteFilter(stableVector())
 	count, size := 0, 0
 	for o, log := range h.retained {
-		log = slices.DeleteFunc(log, func(item retainedEntry) bool { return isObsolete(item) && !h.state.inAudit(item.entry) })
+		log = slices.DeleteFunc(log, func(item retainedEntry) bool {
+			return isObsolete(item) && !h.state.inAudit(item.entry)
+		})
 		for i, item := range log {
 			if item.entry.Value != nil && isObsolete(item) {
 				log[i].entry = item.entry.withoutValue()

@@ -28,7 +28,8 @@ func (w *entryGenerator) next(routes int) gossip.Entry {
 	w.clock = Stamp{w.clock.Wall + 1, 0, node}
 	o := gossip.Origin{Node: node, Incarnation: 1}
 	w.vector[o]++
-	e := Entry{Stamp: w.clock, By: "ana", Route: fmt.Sprintf("r%d", w.rng.IntN(routes)), Kind: KindSwitch, What: "x",
+	e := Entry{Stamp: w.clock, By: "ana", Route: fmt.Sprintf("r%d", w.rng.IntN(routes)),
+		Kind: KindSwitch, What: "x",
 		Value: mustMarshal(w.rng.IntN(1000))}
 	return gossip.Entry{Origin: o, Seq: w.vector[o], Deps: gossip.Vector{}, Data: e.encode()}
 }
@@ -122,7 +123,8 @@ func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Ve
 }
 
 func TestCompactionKeepsEntriesThatPeersNeed(t *testing.T) {
-	if diff := diffAfterWriterLoss(t, func(h *history, stable gossip.Vector) { h.compact(func() gossip.Vector { return stable }) }); diff != "" {
+	if diff := diffAfterWriterLoss(t,
+		func(h *history, stable gossip.Vector) { h.compact(func() gossip.Vector { return stable }) }); diff != "" {
 		t.Errorf("nodes that have the same entries differ:\n%s", diff)
 	}
 }

@@ -148,7 +148,13 @@ func (n *Node) SetSwitch(ctx context.Context, route string, r Request, s Switch)
 		return Entry{}, fmt.Errorf("%w: expires is %v, want a time in the future", ErrInvalid, s.Expires)
 	}
 	next := func(json.RawMessage, uint64) (any, error) { return s, nil }
-	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindSwitch, description: s.describe(), nextValue: next})
+	return n.proposeChange(ctx, &request{
+		Request:     r,
+		route:       route,
+		kind:        KindSwitch,
+		description: s.describe(),
+		nextValue:   next,
+	})
 }
 
 // Step performs a step of a route's release. The returned entry's value is the resulting Canary as
@@ -164,7 +170,14 @@ func (n *Node) Step(ctx context.Context, route string, r Request, s Step) (Entry
 	if err := s.validate(); err != nil {
 		return Entry{}, err
 	}
-	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindCanary, description: s.describe(), idempotent: true, nextValue: next})
+	return n.proposeChange(ctx, &request{
+		Request:     r,
+		route:       route,
+		kind:        KindCanary,
+		description: s.describe(),
+		idempotent:  true,
+		nextValue:   next,
+	})
 }
 
 // SetStrangler sets a route's strangler, or removes it if s is zero. The returned entry's value is
@@ -180,7 +193,13 @@ func (n *Node) SetStrangler(ctx context.Context, route string, r Request, s Stra
 		}
 		return s.normalize(old, random)
 	}
-	return n.proposeChange(ctx, &request{Request: r, route: route, kind: KindStrangler, description: s.describe(), nextValue: next})
+	return n.proposeChange(ctx, &request{
+		Request:     r,
+		route:       route,
+		kind:        KindStrangler,
+		description: s.describe(),
+		nextValue:   next,
+	})
 }
 
 // decodeValue decodes a register's value. It returns the zero V if the register is unset.
@@ -246,7 +265,8 @@ func (n *Node) Verdict(route string) Verdict {
 		return ""
 	}
 	total := r.outcomes.requests() // before the window, so that the window includes these requests
-	requestsAtWeight := min(total[primarySide]-r.requestsBeforeWeight[primarySide], total[candidateSide]-r.requestsBeforeWeight[candidateSide])
+	requestsAtWeight := min(total[primarySide]-r.requestsBeforeWeight[primarySide],
+		total[candidateSide]-r.requestsBeforeWeight[candidateSide])
 	w := r.window(n.cluster.Now())
 	return r.Canary.Guard.verdict(&w[primarySide], &w[candidateSide], requestsAtWeight)
 }
@@ -276,7 +296,8 @@ func (n *Node) rollBackBadCandidates(ctx context.Context) {
 			continue
 		}
 		n.rollbacks.Add(1)
-		n.options.Logger.Warn("candidate rolled back", "route", name, "candidate", r.Canary.Candidate, "reason", reason)
+		n.options.Logger.Warn("candidate rolled back", "route", name, "candidate", r.Canary.Candidate,
+			"reason", reason)
 	}
 }
 

@@ -207,10 +207,13 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 			}
 			for name := range c.dirs {
 				n := c.node(name)
-				waitFor(t, n, 10*time.Millisecond, fmt.Sprintf("%s on %s", s.Mode, name), func() bool { return mode(n, "chat") == s.Mode })
+				waitFor(t, n, 10*time.Millisecond, fmt.Sprintf("%s on %s", s.Mode, name), func() bool {
+					return mode(n, "chat") == s.Mode
+				})
 			}
 		}
-		if diff := cmp.Diff(c.node("n1").Audit(10), c.node("n3").Audit(10)); diff != "" || len(c.node("n1").Audit(10)) != 4 {
+		if diff := cmp.Diff(c.node("n1").Audit(10), c.node("n3").Audit(10)); diff != "" ||
+			len(c.node("n1").Audit(10)) != 4 {
 			t.Errorf("want identical audit logs with 4 changes (-n1 +n3):\n%s", diff)
 		}
 		time.Sleep(time.Second)
@@ -239,11 +242,14 @@ func TestNewerLockWinsAfterPartition(t *testing.T) {
 		bo := Request{By: "bo"}
 		must(t)(b.Step(t.Context(), "chat", bo, step(Lock)))
 		must(t)(b.SetSwitch(t.Context(), "pay", bo, off))
-		if mode(a, "pay") != On || a.Table().Route("chat").Canary.Holder != "ana" || b.Table().Route("chat").Canary.Holder != "bo" {
+		if mode(a, "pay") != On || a.Table().Route("chat").Canary.Holder != "ana" ||
+			b.Table().Route("chat").Canary.Holder != "bo" {
 			t.Fatal("a change crossed the partition, want each side to see only its own changes")
 		}
 		c.setLink("n1", "n2", true)
-		waitFor(t, a, 2*time.Second, "bo's lock on n1", func() bool { return a.Table().Route("chat").Canary.Holder == "bo" && mode(a, "pay") == Off })
+		waitFor(t, a, 2*time.Second, "bo's lock on n1", func() bool {
+			return a.Table().Route("chat").Canary.Holder == "bo" && mode(a, "pay") == Off
+		})
 		if _, err := a.Step(t.Context(), "chat", ana, step(Stage)); !errors.Is(err, ErrStep) {
 			t.Errorf("ana's next step: %v, want ErrStep", err)
 		}
@@ -274,7 +280,8 @@ func TestGatewayRecoversLostDiskFromPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2")
 		<-c.node("n1").Synced()
-		must(t)(c.node("n2").SetSwitch(t.Context(), "pay", ana, Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: "later"}))
+		must(t)(c.node("n2").SetSwitch(t.Context(), "pay", ana,
+			Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: "later"}))
 		for i := range 2*testsize.Fewer(MaxAuditEntries) + 301 {
 			must(t)(c.node("n1").SetSwitch(t.Context(), "chat", ana, []Switch{off, {Mode: On}}[i%2]))
 			if i%100 == 0 {
@@ -322,7 +329,9 @@ func TestAutomaticRollback(t *testing.T) {
 		for _, s := range []Step{step(Lock), step(Stage), {Do: Weigh, Weight: 50}} {
 			must(t)(a.Step(t.Context(), "chat", ana, s))
 		}
-		waitFor(t, b, time.Second, "the release on n2", func() bool { return b.Table().Route("chat").Canary.Phase == Releasing })
+		waitFor(t, b, time.Second, "the release on n2", func() bool {
+			return b.Table().Route("chat").Canary.Phase == Releasing
+		})
 		serve := func(fails func(Side) bool) {
 			for i := range 1000 {
 				d := b.Table().Route("chat").Decide(time.Now(), fmt.Sprint("u_", i))
@@ -339,10 +348,14 @@ func TestAutomaticRollback(t *testing.T) {
 		for range 3 {
 			serve(func(side Side) bool { return side == SideCandidate })
 		}
-		if primary, candidate, ok := b.Outcomes("chat"); !ok || primary.Requests+candidate.Requests != 4000 || candidate.Errors != candidate.Requests || primary.Errors >= primary.Requests {
+		if primary, candidate, ok := b.Outcomes("chat"); !ok ||
+			primary.Requests+candidate.Requests != 4000 || candidate.Errors != candidate.Requests ||
+			primary.Errors >= primary.Requests {
 			t.Errorf("Outcomes = %+v, %+v, %v, want all 4000 requests, including those at the old weight", primary, candidate, ok)
 		}
-		waitFor(t, a, 1100*time.Millisecond, "the rollback", func() bool { return a.Table().Route("chat").Canary.Phase == Idle })
+		waitFor(t, a, 1100*time.Millisecond, "the rollback", func() bool {
+			return a.Table().Route("chat").Canary.Phase == Idle
+		})
 		got := a.Table().Route("chat").Canary
 		if !strings.Contains(got.RolledBack, "of the candidate's") || got.Primary != "" || got.Holder != "" {
 			t.Errorf("Canary after the rollback = %+v, want a reason, and no primary or holder", got)
@@ -374,10 +387,12 @@ func TestSettingsSurviveRestart(t *testing.T) {
 		c.start("n1")
 		n = c.node("n1")
 		got := n.Table().Route("pay")
-		if diff := cmp.Diff([]any{want.Canary, want.Strangler, want.CanaryStamp}, []any{got.Canary, got.Strangler, got.CanaryStamp}); diff != "" {
+		if diff := cmp.Diff([]any{want.Canary, want.Strangler, want.CanaryStamp},
+			[]any{got.Canary, got.Strangler, got.CanaryStamp}); diff != "" {
 			t.Errorf("after a restart (-want +got):\n%s", diff)
 		}
-		if diff := cmp.Diff(audit, n.Audit(10)); diff != "" || audit[2].RequestID != "req-1" || audit[2].Stamp != first.Stamp {
+		if diff := cmp.Diff(audit, n.Audit(10)); diff != "" || audit[2].RequestID != "req-1" ||
+			audit[2].Stamp != first.Stamp {
 			t.Errorf("audit after a restart (-want +got):\n%s", diff)
 		}
 		if got := mode(n, "chat"); got != Off {
@@ -407,17 +422,41 @@ func TestRejectedChanges(t *testing.T) {
 		do   func() (Entry, error)
 		want error
 	}{
-		"locked by another operator": {func() (Entry, error) { return n.Step(ctx, "chat", Request{By: "bo", ID: "1"}, step(Lock)) }, ErrLocked},
-		"an illegal step":            {func() (Entry, error) { return n.Step(ctx, "chat", ana, step(Complete)) }, ErrStep},
-		"a stale stamp":              {func() (Entry, error) { return n.Step(ctx, "chat", Request{By: "ana", Expect: lock.Stamp}, step(Stage)) }, ErrChanged},
-		"no such route":              {func() (Entry, error) { return n.SetSwitch(ctx, "geo", ana, off) }, ErrRoute},
-		"no operator":                {func() (Entry, error) { return n.SetSwitch(ctx, "chat", Request{}, off) }, ErrInvalid},
-		"a bad request id":           {func() (Entry, error) { return n.SetSwitch(ctx, "chat", Request{By: "ana", ID: "a\nb"}, off) }, ErrInvalid},
-		"a bad switch":               {func() (Entry, error) { return n.SetSwitch(ctx, "chat", ana, Switch{}) }, ErrInvalid},
+		"locked by another operator": {func() (Entry, error) {
+			return n.Step(ctx, "chat",
+				Request{By: "bo", ID: "1"}, step(Lock))
+		}, ErrLocked},
+		"an illegal step": {func() (Entry, error) {
+			return n.Step(ctx, "chat", ana,
+				step(Complete))
+		}, ErrStep},
+		"a stale stamp": {func() (Entry, error) {
+			return n.Step(ctx, "chat",
+				Request{By: "ana", Expect: lock.Stamp}, step(Stage))
+		}, ErrChanged},
+		"no such route": {func() (Entry, error) {
+			return n.SetSwitch(ctx, "geo", ana,
+				off)
+		}, ErrRoute},
+		"no operator": {func() (Entry, error) {
+			return n.SetSwitch(ctx, "chat",
+				Request{}, off)
+		}, ErrInvalid},
+		"a bad request id": {func() (Entry, error) {
+			return n.SetSwitch(ctx, "chat",
+				Request{By: "ana", ID: "a\nb"}, off)
+		}, ErrInvalid},
+		"a bad switch": {func() (Entry, error) {
+			return n.SetSwitch(ctx, "chat", ana,
+				Switch{})
+		}, ErrInvalid},
 		"an expired switch": {func() (Entry, error) {
 			return n.SetSwitch(ctx, "chat", ana, Switch{Mode: Off, Expires: time.Now().Add(-time.Second)})
 		}, ErrInvalid},
-		"a bad strangler": {func() (Entry, error) { return n.SetStrangler(ctx, "chat", ana, Strangler{Legacy: "x"}) }, ErrInvalid},
+		"a bad strangler": {func() (Entry, error) {
+			return n.SetStrangler(ctx, "chat", ana,
+				Strangler{Legacy: "x"})
+		}, ErrInvalid},
 		"a weight above 100": {func() (Entry, error) {
 			return n.SetStrangler(ctx, "chat", ana, Strangler{Legacy: "http://l", Weight: 101})
 		}, ErrInvalid},
@@ -493,7 +532,8 @@ func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 					continue
 				}
 				var i int64
-				if _, err := fmt.Sscan(r.Switch.Body, &i); err != nil || r.Switch.Status != status(i) || string(r.staticBody) != r.Switch.Body {
+				if _, err := fmt.Sscan(r.Switch.Body, &i); err != nil ||
+					r.Switch.Status != status(i) || string(r.staticBody) != r.Switch.Body {
 					t.Errorf("Switch = %+v, want a status and a body from the same change", r.Switch)
 					return
 				}
@@ -507,7 +547,9 @@ func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 	}
 	changes := int64(testsize.Fewer(800))
 	for i := range changes {
-		must(t)(n.SetSwitch(t.Context(), "chat", ana, Switch{Mode: Static, Status: status(i), ContentType: "text/plain", Body: fmt.Sprint(i)}))
+		must(t)(n.SetSwitch(t.Context(), "chat", ana, Switch{
+			Mode: Static, Status: status(i), ContentType: "text/plain", Body: fmt.Sprint(i),
+		}))
 		acked.Store(i)
 	}
 	done.Store(true)
@@ -515,7 +557,8 @@ func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 	d := n.Table().Route("chat").Decide(time.Now(), "u")
 	w := httptest.NewRecorder()
 	d.ServeStatic(w)
-	if w.Code != status(changes-1) || w.Body.String() != fmt.Sprint(changes-1) || w.Header().Get("Content-Type") != "text/plain" {
+	if w.Code != status(changes-1) || w.Body.String() != fmt.Sprint(changes-1) ||
+		w.Header().Get("Content-Type") != "text/plain" {
 		t.Errorf("ServeStatic wrote %d %q, want the response of the last change", w.Code, w.Body)
 	}
 }
@@ -524,8 +567,9 @@ func TestReceiveRejectsUnsignedAndMalformedMessages(t *testing.T) {
 	c := newCluster(t, "n1", "n2")
 	c.start("n1")
 	n := c.node("n1")
-	for name, h := range map[string]http.Header{"unsigned": {}, "signed wrongly": {"X-Peer-From": {"n2"}, "X-Peer-To": {"n1"},
-		"X-Peer-Time": {fmt.Sprint(time.Now().UnixMilli())}, "X-Peer-Signature": {strings.Repeat("00", 32)}}} {
+	for name, h := range map[string]http.Header{"unsigned": {},
+		"signed wrongly": {"X-Peer-From": {"n2"}, "X-Peer-To": {"n1"},
+			"X-Peer-Time": {fmt.Sprint(time.Now().UnixMilli())}, "X-Peer-Signature": {strings.Repeat("00", 32)}}} {
 		if err := n.Receive(t.Context(), h, []byte("x")); !errors.Is(err, peer.ErrSignature) {
 			t.Errorf("%s: %v, want ErrSignature", name, err)
 		}
@@ -544,8 +588,12 @@ func TestReceiveRejectsUnsignedAndMalformedMessages(t *testing.T) {
 func TestAbandonedChangeHasNoEffect(t *testing.T) {
 	c := startCluster(t, "n1")
 	n := c.node("n1")
-	req := &request{Request: ana, route: "chat", kind: KindSwitch, description: "off", nextValue: func(json.RawMessage, uint64) (any, error) { return off, nil }}
-	if p := (machine{n}).Prepare(sharedlog.Position{}, []*request{req, req}); len(p[0].Commands) != 1 || !p[1].Later {
+	req := &request{
+		Request: ana, route: "chat", kind: KindSwitch, description: "off",
+		nextValue: func(json.RawMessage, uint64) (any, error) { return off, nil },
+	}
+	if p := (machine{n}).Prepare(sharedlog.Position{},
+		[]*request{req, req}); len(p[0].Commands) != 1 || !p[1].Later {
 		t.Errorf("Prepare = %+v, want a command, and the second request later", p)
 	}
 	machine{n}.Abandon()
@@ -590,11 +638,13 @@ func checkConvergence(t *testing.T, seed uint64) {
 			c.start(name)
 		case 2, 3, 4:
 			s := step([]Action{Lock, Stage, Weigh, Complete, Unlock, Rollback}[rng.IntN(6)])
-			if e, err = n.Step(t.Context(), route, by, s); err != nil && !errors.Is(err, ErrStep) && !errors.Is(err, ErrLocked) {
+			if e, err = n.Step(t.Context(), route, by, s); err != nil && !errors.Is(err, ErrStep) &&
+				!errors.Is(err, ErrLocked) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		default:
-			e = must(t)(n.SetSwitch(t.Context(), route, by, Switch{Mode: Static, Status: 200 + rng.IntN(400), ContentType: "a"}))
+			e = must(t)(n.SetSwitch(t.Context(), route, by,
+				Switch{Mode: Static, Status: 200 + rng.IntN(400), ContentType: "a"}))
 		}
 		if previous, ok := newest[e.register()]; e.Value != nil && (!ok || previous.compare(e) < 0) {
 			newest[e.register()] = e

@@ -31,7 +31,9 @@ func TestChild(t *testing.T) {
 	}
 	for {
 		change++
-		must(t)(n.SetSwitch(t.Context(), "chat", ana, Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: strconv.Itoa(change)}))
+		must(t)(n.SetSwitch(t.Context(), "chat", ana, Switch{
+			Mode: Static, Status: 503, ContentType: "text/plain", Body: strconv.Itoa(change),
+		}))
 		fmt.Printf("acked %d\n", change)
 	}
 }
@@ -65,7 +67,8 @@ func TestAcknowledgedChangesSurviveKill(t *testing.T) {
 		c := newCluster(t, "n1")
 		c.dirs["n1"] = dir
 		c.start("n1")
-		if got, err := strconv.Atoi(c.node("n1").Table().Route("chat").Switch.Body); err != nil || got != acked && got != acked+1 || acked < killAfter {
+		if got, err := strconv.Atoi(c.node("n1").Table().Route("chat").Switch.Body); err != nil ||
+			got != acked && got != acked+1 || acked < killAfter {
 			t.Errorf("stored change after SIGKILL = %d, %v, want the last acknowledged (%d, at least %d) or the next", got, err, acked, killAfter)
 		}
 		c.stop("n1")

@@ -16,7 +16,10 @@ import (
 // stamp.
 var genEntry = rapid.Custom(func(t *rapid.T) Entry {
 	e := Entry{
-		Stamp: Stamp{rapid.Int64Range(1, 3).Draw(t, "wall"), rapid.Uint64Range(0, 2).Draw(t, "count"), rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "node")},
+		Stamp: Stamp{
+			rapid.Int64Range(1, 3).Draw(t, "wall"), rapid.Uint64Range(0, 2).Draw(t, "count"),
+			rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "node"),
+		},
 		At:    time.UnixMilli(rapid.Int64Range(0, 3).Draw(t, "at")).UTC(),
 		By:    rapid.SampledFrom([]string{"ana", "bo"}).Draw(t, "by"),
 		Route: rapid.SampledFrom([]string{"chat", "pay"}).Draw(t, "route"),
@@ -77,8 +80,10 @@ func TestAuditKeepsTheNewest(t *testing.T) {
 		s.Apply(Entry{Stamp: Stamp{int64(i + 1), 0, "n1"}, Route: "chat", Kind: KindSwitch, Value: []byte("1")})
 	}
 	audit := s.Audit(2 * MaxAuditEntries)
-	if len(audit) != MaxAuditEntries || audit[0].Stamp.Wall != 2*MaxAuditEntries || audit[MaxAuditEntries-1].Stamp.Wall != MaxAuditEntries+1 {
-		t.Errorf("Audit has %d entries from %v to %v, want the newest %d", len(audit), audit[0].Stamp, audit[len(audit)-1].Stamp, MaxAuditEntries)
+	if len(audit) != MaxAuditEntries || audit[0].Stamp.Wall != 2*MaxAuditEntries ||
+		audit[MaxAuditEntries-1].Stamp.Wall != MaxAuditEntries+1 {
+		t.Errorf("Audit has %d entries from %v to %v, want the newest %d",
+			len(audit), audit[0].Stamp, audit[len(audit)-1].Stamp, MaxAuditEntries)
 	}
 	if got := s.Audit(2); len(got) != 2 || got[0].Stamp.Wall != 2*MaxAuditEntries || got[0].Value != nil {
 		t.Errorf("Audit(2) = %+v, want the newest two without values", got)
@@ -101,7 +106,9 @@ func TestStampOrderAndParsing(t *testing.T) {
 			t.Errorf("ParseStamp(%q) = %v, %v, want the original stamp", s, got, err)
 		}
 	}
-	for _, text := range []string{"1", "1.2", "1.2.", "-1.2.n", "01.2.n", "1.+2.n", "253402300800000.0.n", "1.1099511627777.n"} {
+	for _, text := range []string{
+		"1", "1.2", "1.2.", "-1.2.n", "01.2.n", "1.+2.n", "253402300800000.0.n", "1.1099511627777.n",
+	} {
 		if got, err := ParseStamp(text); !errors.Is(err, ErrInvalid) {
 			t.Errorf("ParseStamp(%q) = %v, %v, want ErrInvalid", text, got, err)
 		}
@@ -109,12 +116,16 @@ func TestStampOrderAndParsing(t *testing.T) {
 }
 
 func TestDecodeEntry(t *testing.T) {
-	e := Entry{Stamp: Stamp{5, 1, "n1"}, At: time.UnixMilli(5).UTC(), By: "ana", RequestID: "r1", Route: "chat", Kind: "of a newer gateway",
+	e := Entry{Stamp: Stamp{5, 1, "n1"}, At: time.UnixMilli(5).UTC(), By: "ana", RequestID: "r1",
+		Route: "chat", Kind: "of a newer gateway",
 		What: "something", Value: []byte(`{"a":1}`)}
 	if got, err := decodeEntry(e.encode()); err != nil || cmp.Diff(e, got) != "" {
 		t.Errorf("decodeEntry mismatch (-want +got): %v\n%s", err, cmp.Diff(e, got))
 	}
-	for _, data := range []string{`{`, `{}`, `{"stamp":"1.0.n1","route":"chat"}`, `{"stamp":"1.0.n1","kind":"switch"}`, `{"stamp":"x","route":"chat","kind":"switch"}`} {
+	for _, data := range []string{
+		`{`, `{}`, `{"stamp":"1.0.n1","route":"chat"}`, `{"stamp":"1.0.n1","kind":"switch"}`,
+		`{"stamp":"x","route":"chat","kind":"switch"}`,
+	} {
 		if got, err := decodeEntry([]byte(data)); err == nil {
 			t.Errorf("decodeEntry(%s) = %+v, want an error", data, got)
 		}

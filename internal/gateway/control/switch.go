@@ -59,7 +59,8 @@ func (s Switch) normalize() (Switch, error) {
 		if s.Mode == Redirect {
 			clean.Path = s.Path
 		}
-		if err := checkText("path", clean.Path, maxURLBytes); err != nil || clean.Path != "" && clean.Path[0] != '/' {
+		if err := checkText("path", clean.Path, maxURLBytes); err != nil ||
+			clean.Path != "" && clean.Path[0] != '/' {
 			return Switch{}, fmt.Errorf("%w: path is %.100q, want a path that starts with / "+
 				"and has at most %d bytes and no control characters", ErrInvalid, clean.Path, maxURLBytes)
 		}

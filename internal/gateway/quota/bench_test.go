@@ -13,7 +13,9 @@ import (
 func BenchmarkTake(b *testing.B) {
 	for _, keys := range []int{10_000, 1_000_000} {
 		for _, policies := range []int{1, 3} {
-			b.Run(fmt.Sprintf("keys=%d/policies=%d", keys, policies), func(b *testing.B) { benchTake(b, keys, policies) })
+			b.Run(fmt.Sprintf("keys=%d/policies=%d", keys, policies), func(b *testing.B) {
+				benchTake(b, keys, policies)
+			})
 		}
 	}
 }

@@ -14,7 +14,8 @@ func TestSipHash(t *testing.T) {
 		secret[i], message[i] = byte(i), byte(i)
 	}
 	for length, want := range map[int]uint64{
-		0: 0x726fdb47dd0e0e31, 1: 0x74f839c593dc67fd, 7: 0xab0200f58b01d137, 8: 0x93f5f5799a932462, 15: 0xa129ca6149be45e5,
+		0: 0x726fdb47dd0e0e31, 1: 0x74f839c593dc67fd, 7: 0xab0200f58b01d137, 8: 0x93f5f5799a932462,
+		15: 0xa129ca6149be45e5,
 	} {
 		if got := sipHash(secretWords(secret), string(message[:length])); got != want {
 			t.Errorf("SipHash of %d bytes is %#x, want %#x", length, got, want)
@@ -34,7 +35,9 @@ func TestAddressKey(t *testing.T) {
 			t.Errorf("%s and %s have different keys, want the same", same[0], same[1])
 		}
 	}
-	others := []string{"192.0.2.1", "192.0.2.2", "2001:db8:1:2::1", "2001:db8:1:3::1", "::", "::c000:201", "0.0.0.0"}
+	others := []string{
+		"192.0.2.1", "192.0.2.2", "2001:db8:1:2::1", "2001:db8:1:3::1", "::", "::c000:201", "0.0.0.0",
+	}
 	seen := map[Key]string{l.Key(""): "no text", l.Key("192.0.2.1"): "a text"}
 	for _, addr := range others {
 		if other, ok := seen[key(addr)]; ok && addr != "::c000:201" { // in the same /64 as "::"

@@ -190,7 +190,9 @@ func tableEntries(l *Limiter) int { return shardCount * l.setsPerShard * waysPer
 
 // ipv6 returns an address of the n-th /64 of 2001:db8::/32.
 func ipv6(n int) netip.Addr {
-	return netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n), 15: 1})
+	return netip.AddrFrom16([16]byte{
+		0x20, 0x01, 0x0d, 0xb8, byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n), 15: 1,
+	})
 }
 
 // flood uses up the allowances of some keys, and then sends one request for each of many new keys.
@@ -219,7 +221,8 @@ func TestFloodDoesNotEvictLimitedKeys(t *testing.T) {
 		t.Errorf("%d requests of limited keys were allowed during the flood, want 0", leaked)
 	}
 	if l.Evicted() < uint64(newKeys-tableEntries(l)-limited) {
-		t.Errorf("Evicted() = %d, want more: %d new keys should overflow a table of %d entries", l.Evicted(), newKeys, tableEntries(l))
+		t.Errorf("Evicted() = %d, want more: %d new keys should overflow a table of %d entries",
+			l.Evicted(), newKeys, tableEntries(l))
 	}
 }
 
@@ -335,7 +338,8 @@ func TestTakeAllocatesNothing(t *testing.T) {
 	n := 0
 	if got := testing.AllocsPerRun(1000, func() {
 		n++
-		checks[0], checks[1], checks[2] = Check{0, l.AddressKey(addr)}, Check{1, l.Key("u_0123456789abcdefghij")}, Check{2, Key(n)}
+		checks[0], checks[1], checks[2] = Check{0, l.AddressKey(addr)}, Check{1,
+			l.Key("u_0123456789abcdefghij")}, Check{2, Key(n)}
 		l.Take(epoch, checks, results)
 	}); got != 0 {
 		t.Errorf("Take allocates %v times, want 0", got)

@@ -88,10 +88,11 @@ func TestCompare(t *testing.T) {
 		where         string
 	}{
 		"status is compared first": {jsonResponse(`{}`), failed, Status, ""},
-		"different Location":       {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`, "Location", `"2"`), Header, "Location"},
-		"missing Location":         {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`), Header, "Location"},
-		"ignored header":           {jsonResponse(`{}`, "Date", "1"), jsonResponse(`{}`, "Date", "2"), Same, ""},
-		"different media type":     {jsonResponse(`{}`), jsonResponse(`{}`, ct, text), Header, "Content-Type"},
+		"different Location": {jsonResponse(`{}`, "Location", `"1"`),
+			jsonResponse(`{}`, "Location", `"2"`), Header, "Location"},
+		"missing Location":     {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`), Header, "Location"},
+		"ignored header":       {jsonResponse(`{}`, "Date", "1"), jsonResponse(`{}`, "Date", "2"), Same, ""},
+		"different media type": {jsonResponse(`{}`), jsonResponse(`{}`, ct, text), Header, "Content-Type"},
 		"equivalent media types": {
 			jsonResponse(`{}`, ct, "Application/JSON;charset=UTF-8"),
 			jsonResponse(`{ }`, ct, `application/json; charset="utf-8"`), Same, "",
@@ -101,7 +102,8 @@ func TestCompare(t *testing.T) {
 		"text is shorter":           {jsonResponse(`ab`, ct, text), jsonResponse(`a`, ct, text), Body, "byte 1"},
 		"primary too large":         {oversized, jsonResponse(`{}`), Uncompared, ""},
 		"shadow too large":          {jsonResponse(`{}`), oversized, Uncompared, ""},
-		"gzip, equal":               {jsonResponse(gzipped(`{"a":1}`), ce, zip), jsonResponse(`{ "a":1}`), Same, ""},
+		"gzip, equal": {jsonResponse(gzipped(`{"a":1}`), ce, zip),
+			jsonResponse(`{ "a":1}`), Same, ""},
 		"gzip, different": {
 			jsonResponse(gzipped(`{"a":1}`), ce, zip), jsonResponse(`{"a":2}`, ce, "identity"), Body, "/a",
 		},
@@ -111,8 +113,9 @@ func TestCompare(t *testing.T) {
 		"truncated gzip":      {jsonResponse(gzipped(`{}`)[:20], ce, zip), jsonResponse(`{}`), Uncompared, ""},
 		"gzip bomb": {jsonResponse(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip),
 			jsonResponse(`{}`), Uncompared, ""},
-		"unknown encoding, equal":     {jsonResponse(`x`, ce, brotli), jsonResponse(`x`, ce, brotli), Same, ""},
-		"unknown encoding, different": {jsonResponse(`x`, ce, brotli), jsonResponse(`y`, ce, brotli), Uncompared, ""},
+		"unknown encoding, equal": {jsonResponse(`x`, ce, brotli), jsonResponse(`x`, ce, brotli), Same, ""},
+		"unknown encoding, different": {jsonResponse(`x`, ce, brotli), jsonResponse(`y`, ce, brotli),
+			Uncompared, ""},
 	} {
 		if got, where := compare(c.first, c.second); got != c.want || where != c.where {
 			t.Errorf("%s: compare = %v at %q, want %v at %q", name, got, where, c.want, c.where)
@@ -123,7 +126,8 @@ func TestCompare(t *testing.T) {
 // A long pointer is truncated, and remains valid UTF-8.
 func TestPointerIsBounded(t *testing.T) {
 	got := formatPointer([]string{strings.Repeat("동", 1000), "x"})
-	if len(got) > maxPointerBytes+len("…") || !strings.HasPrefix(got, "/동동") || strings.ToValidUTF8(got, "?") != got {
+	if len(got) > maxPointerBytes+len("…") || !strings.HasPrefix(got, "/동동") ||
+		strings.ToValidUTF8(got, "?") != got {
 		t.Errorf("formatPointer = %q (%d bytes), want a valid UTF-8 prefix of at most 256 bytes", got, len(got))
 	}
 }
@@ -176,7 +180,8 @@ func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changed i
 				b.WriteByte(',')
 			}
 			fmt.Fprintf(b, "%q:", name)
-			where += writeJSON(b, rng, v[name], path+"/"+strings.NewReplacer("~", "~0", "/", "~1").Replace(name), changed)
+			where += writeJSON(b, rng, v[name],
+				path+"/"+strings.NewReplacer("~", "~0", "/", "~1").Replace(name), changed)
 		}
 		b.WriteByte('}')
 	case json.Number:
@@ -199,7 +204,8 @@ func checkDiff(diff func(one, two []byte, asJSON bool) string, seed uint64) erro
 	writeJSON(&original, rng, v, "", 0)
 	writeJSON(&reformatted, rng, v, "", 0)
 	if got := diff([]byte(original.String()), []byte(reformatted.String()), true); got != "" {
-		return fmt.Errorf("seed %d: found a difference at %q between %s and %s, want none", seed, got, original.String(), reformatted.String())
+		return fmt.Errorf("seed %d: found a difference at %q between %s and %s, want none",
+			seed, got, original.String(), reformatted.String())
 	}
 	if leaves == 0 {
 		return nil
@@ -209,7 +215,8 @@ func checkDiff(diff func(one, two []byte, asJSON bool) string, seed uint64) erro
 		want = "whole"
 	}
 	if got := diff([]byte(original.String()), []byte(changed.String()), true); got != want {
-		return fmt.Errorf("seed %d: found a difference at %q between %s and %s, want %q", seed, got, original.String(), changed.String(), want)
+		return fmt.Errorf("seed %d: found a difference at %q between %s and %s, want %q",
+			seed, got, original.String(), changed.String(), want)
 	}
 	return nil
 }

@@ -9,9 +9,11 @@ import (
 
 func TestCheckDiffCatchesMutants(t *testing.T) {
 	for name, mutant := range map[string]func(one, two []byte, asJSON bool) string{
-		"compares bytes":          func(one, two []byte, _ bool) string { return diffBodies(one, two, false) },
-		"compares nothing":        func(_, _ []byte, _ bool) string { return "" },
-		"reports no location":     func(one, two []byte, _ bool) string { return min(diffBodies(one, two, true), "/") },
+		"compares bytes":   func(one, two []byte, _ bool) string { return diffBodies(one, two, false) },
+		"compares nothing": func(_, _ []byte, _ bool) string { return "" },
+		"reports no location": func(one, two []byte, _ bool) string {
+			return min(diffBodies(one, two, true), "/")
+		},
 		"compares printed values": func(one, two []byte, _ bool) string { return diffPrinted(one, two) },
 	} {
 		caught := false

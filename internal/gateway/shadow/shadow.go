@@ -187,7 +187,8 @@ func (s *Shadow) runWorker(ctx context.Context, c *Call) {
 	if outcome == Status || outcome == Header || outcome == Body {
 		s.addExample(Example{
 			At: c.request.At, Method: c.request.Method, Route: c.request.Route, TraceID: c.request.TraceID,
-			Outcome: outcome.String(), PrimaryStatus: primary.status, ShadowStatus: shadow.status, Where: where,
+			Outcome: outcome.String(), PrimaryStatus: primary.status,
+			ShadowStatus: shadow.status, Where: where,
 		})
 	}
 	s.counts[outcome].Add(1)

@@ -104,12 +104,15 @@ func TestOutcomes(t *testing.T) {
 				return r, nil
 			},
 		} {
-			if got := proxyResponse(t, s.Begin(newGET(send)), newResponse(200, "application/json", body)); got != body {
+			if got := proxyResponse(t, s.Begin(newGET(send)),
+				newResponse(200, "application/json", body)); got != body {
 				t.Errorf("the client got the body %q, want the primary's", got)
 			}
 			synctest.Wait()
 		}
-		base := Example{At: epoch, Method: "GET", Route: "pay", TraceID: "t1", PrimaryStatus: 200, ShadowStatus: 200}
+		base := Example{
+			At: epoch, Method: "GET", Route: "pay", TraceID: "t1", PrimaryStatus: 200, ShadowStatus: 200,
+		}
 		byBody, byHeader, byStatus := base, base, base
 		byBody.Outcome, byBody.Where = "body", "/name"
 		byHeader.Outcome, byHeader.Where = "header", "Content-Type"
@@ -129,7 +132,8 @@ func TestExamplesAreBounded(t *testing.T) {
 			proxyResponse(t, s.Begin(newGET(respondWith(500+status, ""))), newResponse(200, "application/json", ""))
 			synctest.Wait()
 		}
-		if got := s.Examples(); len(got) != maxExamples || got[0].ShadowStatus != 524 || got[1].ShadowStatus != 523 {
+		if got := s.Examples(); len(got) != maxExamples || got[0].ShadowStatus != 524 ||
+			got[1].ShadowStatus != 523 {
 			t.Errorf("Examples = %+v, want the last 20, newest first", got)
 		}
 	})

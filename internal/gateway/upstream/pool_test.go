@@ -165,7 +165,8 @@ func TestDialCancelAndHandshakeErrors(t *testing.T) {
 		start := time.Now()
 		_, err := f.Try("PUT", strings.Replace(f.URL, "http", "https", 1), "x")
 		if !os.IsTimeout(err) || time.Since(start) != dialTimeout {
-			t.Errorf("without a handshake: %v after %v, want a timeout after %v", err, time.Since(start), dialTimeout)
+			t.Errorf("without a handshake: %v after %v, want a timeout after %v",
+				err, time.Since(start), dialTimeout)
 		}
 		f.Get("/").Want(204)
 	})
@@ -186,7 +187,8 @@ func TestResponseBeforeUploadFinishes(t *testing.T) {
 
 func TestUnusualResponses(t *testing.T) {
 	for _, c := range []struct{ name, response, want string }{
-		{"informational", "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "ok"},
+		{"informational",
+			"HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "ok"},
 		{"body ends with the connection", "HTTP/1.0 200 OK\r\n\r\nok", "ok"},
 		{"header too long", "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", maxHeaderBytes) + "\r\n\r\n",
 			"the response header exceeds"},

@@ -43,10 +43,13 @@ func NewAuth(t testing.TB) *Auth {
 	}
 	a := &Auth{t: t, key: key, stopped: make(chan struct{}), changed: make(chan struct{})}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /.well-known/oauth-authorization-server", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"issuer":%q}`, a.URL)
+	mux.HandleFunc("GET /.well-known/oauth-authorization-server",
+		func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"issuer":%q}`, a.URL)
+		})
+	mux.HandleFunc("GET /.well-known/jwks.json", func(w http.ResponseWriter, _ *http.Request) {
+		w.Write(keys)
 	})
-	mux.HandleFunc("GET /.well-known/jwks.json", func(w http.ResponseWriter, _ *http.Request) { w.Write(keys) })
 	mux.HandleFunc("GET /revocations", a.streamRevocations)
 	mux.HandleFunc("POST /oauth2/token", a.issueToken)
 	mux.HandleFunc("GET /people", a.listPeople)

@@ -69,44 +69,67 @@ func TestCheck(t *testing.T) {
 		e    Exchange
 		want string // a part of the error, or "" if the response is valid
 	}{
-		"an item":                     {newExchange(200, `{"id":"abc","at":"2026-12-22T02:31:44.5Z","stars":5,"kind":1,"tags":["a"],"either":"maybe"}`), ""},
+		"an item": {newExchange(200,
+			`{"id":"abc","at":"2026-12-22T02:31:44.5Z","stars":5,"kind":1,"tags":["a"],"either":"maybe"}`), ""},
 		"a nullable field":            {newExchange(200, `{"id":"abc","tags":null}`), ""},
 		"no content":                  {newExchange(204, ``), ""},
 		"a problem":                   {newExchange(404, `{"code":"c"}`), ""},
 		"a problem with extra fields": {newExchange(404, `{"code":"c","outcome":"unknown"}`), ""},
-		"HEAD":                        {modified(newExchange(200, ``), func(e *Exchange) { e.Method = "HEAD" }), ""},
-		"a list in a header":          {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("X-Pages", "1, 2") }), ""},
-		"a wrong list":                {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("X-Pages", "1, a") }), "X-Pages"},
-		"any status":                  {modified(newExchange(500, `{"code":"c"}`), func(e *Exchange) { e.Route = "GET /any" }), ""},
-		"a built-in route":            {modified(newExchange(200, `{}`), func(e *Exchange) { e.Route = "GET /health" }), ""},
-		"the API reference":           {modified(newExchange(200, `{}`), func(e *Exchange) { e.Route = "GET /docs/{$}" }), ""},
-		"rejected before routing":     {modified(newExchange(421, `{"code":"c"}`), func(e *Exchange) { e.Route = "" }), ""},
+		"HEAD": {modified(newExchange(200, ``), func(e *Exchange) {
+			e.Method = "HEAD"
+		}), ""},
+		"a list in a header": {modified(newExchange(200, validBody), func(e *Exchange) {
+			e.Response.Header.Set("X-Pages", "1, 2")
+		}), ""},
+		"a wrong list": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Response.Header.Set("X-Pages", "1, a") }), "X-Pages"},
+		"any status": {modified(newExchange(500, `{"code":"c"}`), func(e *Exchange) {
+			e.Route = "GET /any"
+		}), ""},
+		"a built-in route": {modified(newExchange(200, `{}`), func(e *Exchange) {
+			e.Route = "GET /health"
+		}), ""},
+		"the API reference": {modified(newExchange(200, `{}`), func(e *Exchange) {
+			e.Route = "GET /docs/{$}"
+		}), ""},
+		"rejected before routing": {modified(newExchange(421, `{"code":"c"}`), func(e *Exchange) {
+			e.Route = ""
+		}), ""},
 
-		"an undeclared status":       {newExchange(201, validBody), "status"},
-		"an undeclared route":        {modified(newExchange(200, validBody), func(e *Exchange) { e.Route = "GET /hidden" }), "GET /hidden is missing"},
-		"an undeclared method":       {modified(newExchange(200, validBody), func(e *Exchange) { e.Method = "PUT" }), "PUT /items/{id} is missing"},
-		"an undeclared content type": {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("Content-Type", "text/html") }), "text/html is not"},
-		"no content type":            {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Del("Content-Type") }), "Content-Type"},
-		"a header missing":           {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Del("Retry-After") }), "Retry-After is missing"},
-		"a header of another type":   {modified(newExchange(200, validBody), func(e *Exchange) { e.Response.Header.Set("Retry-After", "soon") }), "Retry-After is"},
-		"an unexpected body":         {newExchange(204, validBody), "has no content"},
-		"no body":                    {newExchange(200, ``), "JSON"},
-		"two values":                 {newExchange(200, validBody+validBody), "after top-level value"},
-		"a field missing":            {newExchange(200, `{}`), "required"},
-		"an undeclared field":        {newExchange(200, `{"id":"abc","secret":1}`), "body.secret is not in the schema"},
-		"a field of the wrong type":  {newExchange(200, `{"id":7}`), `body.id is 7, but line 33 requires type: "string"`},
-		"a pattern mismatch":         {newExchange(200, `{"id":"ABC"}`), "pattern"},
-		"too long":                   {newExchange(200, `{"id":"abcdef"}`), "maxLength"},
-		"an invalid time":            {newExchange(200, `{"id":"abc","at":"yesterday"}`), "date-time"},
-		"not an integer":             {newExchange(200, `{"id":"abc","stars":1.5}`), "integer"},
-		"below the minimum":          {newExchange(200, `{"id":"abc","stars":0}`), "minimum"},
-		"above the maximum":          {newExchange(200, `{"id":"abc","stars":6}`), "maximum"},
-		"not in the enum":            {newExchange(200, `{"id":"abc","kind":"1"}`), "enum"},
-		"a long list":                {newExchange(200, `{"id":"abc","tags":["a","b","c"]}`), "maxItems"},
-		"an item of another type":    {newExchange(200, `{"id":"abc","tags":["a",1]}`), "body.tags[1]"},
-		"no alternative matches":     {newExchange(200, `{"id":"abc","either":"no"}`), "anyOf"},
-		"a problem without code":     {newExchange(404, `{}`), "required"},
-		"a success without a route":  {modified(newExchange(200, validBody), func(e *Exchange) { e.Route = "" }), "400 or higher"},
+		"an undeclared status": {newExchange(201, validBody), "status"},
+		"an undeclared route": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Route = "GET /hidden" }), "GET /hidden is missing"},
+		"an undeclared method": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Method = "PUT" }), "PUT /items/{id} is missing"},
+		"an undeclared content type": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Response.Header.Set("Content-Type", "text/html") }), "text/html is not"},
+		"no content type": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Response.Header.Del("Content-Type") }), "Content-Type"},
+		"a header missing": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Response.Header.Del("Retry-After") }), "Retry-After is missing"},
+		"a header of another type": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Response.Header.Set("Retry-After", "soon") }), "Retry-After is"},
+		"an unexpected body": {newExchange(204, validBody), "has no content"},
+		"no body":            {newExchange(200, ``), "JSON"},
+		"two values":         {newExchange(200, validBody+validBody), "after top-level value"},
+		"a field missing":    {newExchange(200, `{}`), "required"},
+		"an undeclared field": {newExchange(200, `{"id":"abc","secret":1}`),
+			"body.secret is not in the schema"},
+		"a field of the wrong type": {newExchange(200, `{"id":7}`),
+			`body.id is 7, but line 33 requires type: "string"`},
+		"a pattern mismatch":      {newExchange(200, `{"id":"ABC"}`), "pattern"},
+		"too long":                {newExchange(200, `{"id":"abcdef"}`), "maxLength"},
+		"an invalid time":         {newExchange(200, `{"id":"abc","at":"yesterday"}`), "date-time"},
+		"not an integer":          {newExchange(200, `{"id":"abc","stars":1.5}`), "integer"},
+		"below the minimum":       {newExchange(200, `{"id":"abc","stars":0}`), "minimum"},
+		"above the maximum":       {newExchange(200, `{"id":"abc","stars":6}`), "maximum"},
+		"not in the enum":         {newExchange(200, `{"id":"abc","kind":"1"}`), "enum"},
+		"a long list":             {newExchange(200, `{"id":"abc","tags":["a","b","c"]}`), "maxItems"},
+		"an item of another type": {newExchange(200, `{"id":"abc","tags":["a",1]}`), "body.tags[1]"},
+		"no alternative matches":  {newExchange(200, `{"id":"abc","either":"no"}`), "anyOf"},
+		"a problem without code":  {newExchange(404, `{}`), "required"},
+		"a success without a route": {modified(newExchange(200, validBody),
+			func(e *Exchange) { e.Route = "" }), "400 or higher"},
 	} {
 		switch err := d.Check(tt.e); {
 		case tt.want == "" && err != nil:

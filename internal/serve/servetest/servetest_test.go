@@ -63,7 +63,8 @@ func TestRoutesAgree(t *testing.T) {
 	Routes(t, []byte(spec), routeTable("GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /", "/mount/"))
 	const head = "openapi: 3.0.3\npaths:\n  x-note: 1\n"
 	Routes(t, []byte(head+"  /files/{path}: {get: {}, head: {}, x-a: 1}"), routeTable("GET /files/{path...}"))
-	Routes(t, []byte(head+"  /x: {post: {}}\n  /x:batch: {$ref: '#/paths/~1x'}"), routeTable("POST /x", "POST /x:batch"))
+	Routes(t, []byte(head+"  /x: {post: {}}\n  /x:batch: {$ref: '#/paths/~1x'}"),
+		routeTable("POST /x", "POST /x:batch"))
 }
 
 // Routes detects every way in which a spec and a route table can differ.
@@ -74,20 +75,25 @@ func TestRoutesCatchesMutants(t *testing.T) {
 		patterns []string
 		want     string
 	}{
-		"route missing":           {spec, all[1:], `"GET /rooms" is in openapi.yaml, but not served`},
-		"extra route":             {spec, append([]string{"GET /x"}, all...), `"GET /x" is served, but not in openapi.yaml`},
-		"other method":            {strings.Replace(spec, "post:", "put:", 1), all, `"PUT /rooms" is in openapi.yaml, but not served`},
-		"other parameter":         {strings.Replace(spec, "{room}", "{id}", 1), all, `"GET /rooms/{id}" is in openapi.yaml, but not served`},
-		"no method":               {spec, append([]string{"/x"}, all...), `"/x" has no method`},
-		"path twice":              {strings.Replace(spec, "\"/rooms/{room}\":", "/rooms:", 1), all, `duplicate key "/rooms"`},
-		"method twice":            {strings.Replace(spec, "post:", "get:", 1), all, `duplicate key "get"`},
-		"tab":                     {strings.Replace(spec, "    post", "\tpost", 1), all, "line 11"},
-		"indented by three":       {strings.Replace(spec, "    post", "   post", 1), all, "indented"},
-		"not a method":            {strings.Replace(spec, "post:", "fetch:", 1), all, "not a method"},
-		"no paths":                {"openapi: 3.1.0\n", all, "is served, but not"},
-		"cannot be merged":        {spec + "    a: {$ref: '#/b'}", all, `line 28: "#/b" does not exist`},
-		"POST on a built-in path": {strings.Replace(spec, "/health:\n    get", "/health:\n    post", 1), all, `"POST /health"`},
-		"path not in the table":   {strings.Replace(spec, "  /:\n", "  /page:\n", 1), all, `"GET /page"`},
+		"route missing": {spec, all[1:], `"GET /rooms" is in openapi.yaml, but not served`},
+		"extra route": {spec, append([]string{"GET /x"}, all...),
+			`"GET /x" is served, but not in openapi.yaml`},
+		"other method": {strings.Replace(spec, "post:", "put:", 1), all,
+			`"PUT /rooms" is in openapi.yaml, but not served`},
+		"other parameter": {strings.Replace(spec, "{room}", "{id}", 1), all,
+			`"GET /rooms/{id}" is in openapi.yaml, but not served`},
+		"no method": {spec, append([]string{"/x"}, all...), `"/x" has no method`},
+		"path twice": {strings.Replace(spec, "\"/rooms/{room}\":", "/rooms:", 1), all,
+			`duplicate key "/rooms"`},
+		"method twice":      {strings.Replace(spec, "post:", "get:", 1), all, `duplicate key "get"`},
+		"tab":               {strings.Replace(spec, "    post", "\tpost", 1), all, "line 11"},
+		"indented by three": {strings.Replace(spec, "    post", "   post", 1), all, "indented"},
+		"not a method":      {strings.Replace(spec, "post:", "fetch:", 1), all, "not a method"},
+		"no paths":          {"openapi: 3.1.0\n", all, "is served, but not"},
+		"cannot be merged":  {spec + "    a: {$ref: '#/b'}", all, `line 28: "#/b" does not exist`},
+		"POST on a built-in path": {strings.Replace(spec, "/health:\n    get", "/health:\n    post",
+			1), all, `"POST /health"`},
+		"path not in the table": {strings.Replace(spec, "  /:\n", "  /page:\n", 1), all, `"GET /page"`},
 	} {
 		problems := strings.Join(compare([]byte(tt.spec), tt.patterns), "\n")
 		if !strings.Contains(problems, tt.want) {
@@ -107,7 +113,10 @@ func newTestService(t *testing.T) http.Handler {
 			}
 			return serve.JSON(w, http.StatusCreated, v)
 		},
-		"GET /binary": func(w http.ResponseWriter, r *http.Request) error { _, err := w.Write([]byte{0xff, 0}); return err },
+		"GET /binary": func(w http.ResponseWriter, r *http.Request) error {
+			_, err := w.Write([]byte{0xff, 0})
+			return err
+		},
 		"GET /large": func(w http.ResponseWriter, r *http.Request) error {
 			_, err := w.Write(bytes.Repeat([]byte("a"), maxBodyBytes+1))
 			return err
@@ -133,7 +142,8 @@ func newTestService(t *testing.T) http.Handler {
 			}
 			go func() { // the stream outlives its handler, and uses only the raw connection
 				defer tcp.Close()
-				rw.WriteString("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nConnection: close\r\n\r\ndata: 1\n\n")
+				rw.WriteString(
+					"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nConnection: close\r\n\r\ndata: 1\n\n")
 				rw.Flush()
 				io.Copy(io.Discard, tcp) // until the client disconnects
 			}()
@@ -201,19 +211,23 @@ func TestRecord(t *testing.T) {
 	if diff := cmp.Diff(want, e); diff != "" {
 		t.Errorf("exchange mismatch (-want +got):\n%s", diff)
 	}
-	if e := got["/binary"]; !e.Response.Base64 || e.Response.Body != base64.StdEncoding.EncodeToString([]byte{0xff, 0}) {
+	if e := got["/binary"]; !e.Response.Base64 ||
+		e.Response.Body != base64.StdEncoding.EncodeToString([]byte{0xff, 0}) {
 		t.Errorf("/binary was recorded as %+v, want a body in base64", e.Response)
 	}
-	if e := got["/large"]; !e.Response.Truncated || len(e.Response.Body) != maxBodyBytes || e.Response.Status != 200 {
+	if e := got["/large"]; !e.Response.Truncated || len(e.Response.Body) != maxBodyBytes ||
+		e.Response.Status != 200 {
 		t.Errorf("/large was recorded with %d bytes and Truncated %v, want a 200 that is truncated at maxBodyBytes", len(e.Response.Body), e.Response.Truncated)
 	}
 	if e := got["/nothing"]; e.Response.Status != 200 || e.Response.Body != "" || e.Stream {
 		t.Errorf("/nothing was recorded as %+v, want an empty 200", e)
 	}
-	if e := got["/flush"]; !e.Stream || e.Response.Status != 200 || e.Response.Body != "data: 1\n\n" || e.Response.Header.Get("Content-Type") != "text/event-stream" {
+	if e := got["/flush"]; !e.Stream || e.Response.Status != 200 || e.Response.Body != "data: 1\n\n" ||
+		e.Response.Header.Get("Content-Type") != "text/event-stream" {
 		t.Errorf("/flush was recorded as %+v, want an event stream with one event", e)
 	}
-	if e := got["/missing"]; e.Route != "" || e.Response.Status != 404 || e.Response.Header.Get("Content-Type") != "application/problem+json" {
+	if e := got["/missing"]; e.Route != "" || e.Response.Status != 404 ||
+		e.Response.Header.Get("Content-Type") != "application/problem+json" {
 		t.Errorf("/missing was recorded as %+v, want a 404 problem without a route", e)
 	}
 	if e, found := got["/abort"]; found {
@@ -230,7 +244,9 @@ func TestRecordHijacked(t *testing.T) {
 		}
 	})
 	e := got["/hijack"]
-	if !e.Stream || e.Response.Status != 200 || e.Response.Header.Get("Content-Type") != "text/event-stream" || e.Response.Body != "data: 1\n\n" || e.Route != "GET /hijack" {
+	if !e.Stream || e.Response.Status != 200 ||
+		e.Response.Header.Get("Content-Type") != "text/event-stream" ||
+		e.Response.Body != "data: 1\n\n" || e.Route != "GET /hijack" {
 		t.Errorf("/hijack was recorded as %+v, want an event stream with one event", e)
 	}
 }

@@ -82,9 +82,10 @@ type Log struct {
 	table *Table
 	name  string // its partition key
 
-	mu     sync.Mutex
-	tail   entry            // the tail when it was last read or written; guarded by mu
-	newest entry            // the newest slot that Get returned or Create wrote, without its data; guarded by mu
+	mu   sync.Mutex
+	tail entry // the tail when it was last read or written; guarded by mu
+	// The newest slot that Get returned or Create wrote, without its data; guarded by mu.
+	newest entry
 	cache  map[uint64]entry // the slots from the last response; guarded by mu
 }
 
@@ -124,7 +125,8 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 			"invalid slot number or empty data (%d bytes)", slot, len(data))
 	}
 	if len(data) > maxSlotBytes {
-		return sharedlog.NotApplied, fmt.Errorf("dynamolog: create slot %d: %w: %d bytes", slot, sharedlog.ErrTooLarge, len(data))
+		return sharedlog.NotApplied, fmt.Errorf("dynamolog: create slot %d: %w: %d bytes",
+			slot, sharedlog.ErrTooLarge, len(data))
 	}
 	next := entry{slot: slot, hash: sharedlog.Sum(data)}
 	if stored, ok := l.cachedEntry(slot); ok {
@@ -226,7 +228,8 @@ func (l *Log) readSlot(ctx context.Context, slot uint64) (found entry, data []by
 			return found, nil, err
 		}
 	}
-	readCtx, cancel := context.WithTimeoutCause(ctx, operationTimeout+transferTime(found.parts*maxPartBytes), errTimeout)
+	readCtx, cancel := context.WithTimeoutCause(ctx,
+		operationTimeout+transferTime(found.parts*maxPartBytes), errTimeout)
 	defer cancel()
 	data, err = l.readData(readCtx, found)
 	return found, data, err

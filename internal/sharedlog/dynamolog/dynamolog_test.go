@@ -69,7 +69,8 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		{dynamolog.Config{Region: "r", Table: "abc", Endpoint: "http://me:hush@localhost"},
 			"invalid region or endpoint"},
 	} {
-		if _, err := dynamolog.Connect(c.config); err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hush") {
+		if _, err := dynamolog.Connect(c.config); err == nil ||
+			!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("Connect(%+v): %v, want %q", c.config, err, c.want)
 		}
 	}
@@ -165,7 +166,8 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 				wantLost := c.want == sharedlog.NotApplied
 				wantAbsent := c.want == sharedlog.Created
 				if lost != wantLost || absent != wantAbsent {
-					t.Errorf("%s: Get(next slot) = %v, want ErrAhead: %v, ErrAbsent: %v", name, err, wantLost, wantAbsent)
+					t.Errorf("%s: Get(next slot) = %v, want ErrAhead: %v, ErrAbsent: %v",
+						name, err, wantLost, wantAbsent)
 				}
 			}
 			o, err := writer.Create(t.Context(), slots+1, []byte("next"))
@@ -254,7 +256,8 @@ func TestReadsAhead(t *testing.T) {
 		t.Errorf("catching up on %d slots took %d requests, want at most %d", slots, n, maxRequests)
 	}
 	before = f.requestCount()
-	if _, err := reader.Get(t.Context(), slots+1); !errors.Is(err, sharedlog.ErrAbsent) || f.requestCount() != before+1 {
+	if _, err := reader.Get(t.Context(), slots+1); !errors.Is(err, sharedlog.ErrAbsent) ||
+		f.requestCount() != before+1 {
 		t.Errorf("Get(next slot) = %v after %d requests, want ErrAbsent after 1", err, f.requestCount()-before)
 	}
 }
@@ -310,7 +313,8 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 				data := bytes.Repeat([]byte("data"), 100<<10) // two parts
 				start := time.Now()
 				got, err := log.Create(t.Context(), 2, data)
-				if got != c.want || (err == nil) != (c.cause == "") || err != nil && !strings.Contains(err.Error(), c.cause) {
+				if got != c.want || (err == nil) != (c.cause == "") ||
+					err != nil && !strings.Contains(err.Error(), c.cause) {
 					t.Errorf("Create() = %v, %v; want %v, %q", got, err, c.want, c.cause)
 				}
 				if took := time.Since(start); took > 8*time.Second {
@@ -320,7 +324,8 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 				f.applyDelayed(1000)
 				found, err := f.log(t).Get(t.Context(), 2)
 				if c.written != bytes.Equal(found, data) || !c.written && !errors.Is(err, sharedlog.ErrAbsent) {
-					t.Errorf("the final Get(2) = %d bytes, %v; want the slot written: %v", len(found), err, c.written)
+					t.Errorf("the final Get(2) = %d bytes, %v; want the slot written: %v",
+						len(found), err, c.written)
 				}
 			})
 		})
@@ -343,11 +348,13 @@ func TestRefusedConnectionIsNotApplied(t *testing.T) {
 func TestPermanentErrors(t *testing.T) {
 	rejectWith := func(name, message string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !strings.Contains(r.Header.Get("Authorization"), "/eu-west-1/dynamodb/aws4_request") || r.Header.Get("X-Amz-Security-Token") != keys.Session {
+			if !strings.Contains(r.Header.Get("Authorization"), "/eu-west-1/dynamodb/aws4_request") ||
+				r.Header.Get("X-Amz-Security-Token") != keys.Session {
 				t.Errorf("the request lacks a signature or the session token: %v", r.Header)
 			}
 			io.Copy(io.Discard, r.Body)
-			dynamodbtest.WriteResponse(w, http.StatusBadRequest, dynamodbtest.ErrorBody("com.amazon.coral.service#"+name, message))
+			dynamodbtest.WriteResponse(w, http.StatusBadRequest,
+				dynamodbtest.ErrorBody("com.amazon.coral.service#"+name, message))
 		})
 	}
 	for name, c := range map[string]struct {
@@ -359,9 +366,11 @@ func TestPermanentErrors(t *testing.T) {
 			`table "dongne" has the wrong keys; it needs the partition key "log" and the sort key "item"`},
 		"no table": {rejectWith("ResourceNotFoundException", "Requested resource not found"),
 			sharedlog.ErrRefused, `table "dongne" does not exist`},
-		"signature": {rejectWith("InvalidSignatureException", "should have been x-amz-security-token:"+keys.Session+" of "+keys.ID),
+		"signature": {rejectWith("InvalidSignatureException",
+			"should have been x-amz-security-token:"+keys.Session+" of "+keys.ID),
 			sharedlog.ErrRefused, "InvalidSignatureException: should have been x-amz-security-token:…"},
-		"collection": {rejectWith("ItemCollectionSizeLimitExceededException", "Collection size exceeded."), sharedlog.ErrFull, "Collection size exceeded"},
+		"collection": {rejectWith("ItemCollectionSizeLimitExceededException",
+			"Collection size exceeded."), sharedlog.ErrFull, "Collection size exceeded"},
 	} {
 		s := httptest.NewServer(c.server)
 		t.Cleanup(s.Close)

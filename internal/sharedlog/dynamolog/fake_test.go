@@ -88,11 +88,14 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 		c = f.chooseFault(operation)
 	}
 	apply := func() (int, string) { return f.Do(operation, body) }
-	status, reply := http.StatusInternalServerError, dynamodbtest.ErrorBody("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
+	status, reply := http.StatusInternalServerError,
+		dynamodbtest.ErrorBody("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
 	w := httptest.NewRecorder()
 	switch c {
 	case throttles:
-		status, reply = http.StatusBadRequest, dynamodbtest.ErrorBody("com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException", "too fast")
+		status, reply = http.StatusBadRequest,
+			dynamodbtest.ErrorBody(
+				"com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException", "too fast")
 	case fails:
 	case appliesLater:
 		f.delayed = append(f.delayed, func() { apply() })

@@ -56,7 +56,12 @@ func decodeEntry(attributes item) (e entry, err error) {
 		}
 		return n
 	}
-	e = entry{slot: parseNumber("slot"), data: attributes["data"].B, parts: int(parseNumber("parts")), floor: parseNumber("floor")}
+	e = entry{
+		slot:  parseNumber("slot"),
+		data:  attributes["data"].B,
+		parts: int(parseNumber("parts")),
+		floor: parseNumber("floor"),
+	}
 	if name, ok := strings.CutPrefix(attributes["item"].S, slotKind+"/"); ok && err == nil {
 		e.slot, err = strconv.ParseUint(name, 10, 64)
 	}
@@ -77,7 +82,8 @@ func decodeEntry(attributes item) (e entry, err error) {
 func (l *Log) readTail(ctx context.Context) (entry, error) {
 	known := l.newestSeen()
 	var found reply
-	if _, err := l.table.call(ctx, "GetItem", request{Key: l.key(tailName), ConsistentRead: true}, &found); err != nil {
+	if _, err := l.table.call(ctx, "GetItem", request{Key: l.key(tailName), ConsistentRead: true},
+		&found); err != nil {
 		return entry{}, err
 	}
 	tail, err := decodeEntry(found.Item)
@@ -201,7 +207,8 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 	slotItem := l.key(slotName(tail.slot))
 	maps.Copy(slotItem, tail.content())
 	_, err := l.table.call(ctx, "PutItem", request{
-		Item: slotItem, Condition: "attribute_not_exists(#item) OR #hash = :hash", Values: item{":hash": slotItem["hash"]},
+		Item: slotItem, Condition: "attribute_not_exists(#item) OR #hash = :hash",
+		Values: item{":hash": slotItem["hash"]},
 	}, &reply{})
 	if !errors.Is(err, errCondition) {
 		return err
@@ -218,7 +225,11 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 // replaceTail makes next the newest slot, on the condition that tail is still the newest. It leaves
 // the floor unchanged. See Table.call for the meaning of uncertain.
 func (l *Log) replaceTail(ctx context.Context, tail, next entry) (uncertain bool, err error) {
-	r := request{Key: l.key(tailName), Condition: "attribute_not_exists(#slot)", Values: item{":slot": number(next.slot)}}
+	r := request{
+		Key:       l.key(tailName),
+		Condition: "attribute_not_exists(#slot)",
+		Values:    item{":slot": number(next.slot)},
+	}
 	if tail.slot > 0 {
 		r.Condition = "#slot = :before AND #hash = :behind"
 		r.Values[":before"] = number(tail.slot)

@@ -71,7 +71,8 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 					size = 40 << 10 // so that the slot has a part
 				}
 				// The history records the error.
-				h.Propose(t.Context(), logs[(caller+i)%len(logs)], fmt.Sprint(caller, " ", i, strings.Repeat(".", size)))
+				h.Propose(t.Context(), logs[(caller+i)%len(logs)],
+					fmt.Sprint(caller, " ", i, strings.Repeat(".", size)))
 			}
 		})
 	}
@@ -90,7 +91,8 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 	if err != nil {
 		return err
 	}
-	t.Logf("%d requests, %d slots, %d applied, %d not, %d unknown", f.requestCount(), tail, h.Count(sharedlog.Applied), h.Count(sharedlog.NotApplied),
+	t.Logf("%d requests, %d slots, %d applied, %d not, %d unknown",
+		f.requestCount(), tail, h.Count(sharedlog.Applied), h.Count(sharedlog.NotApplied),
 		h.Count(sharedlog.Unknown))
 	if h.Count(sharedlog.Applied) == 0 {
 		return errors.New("nothing was applied")

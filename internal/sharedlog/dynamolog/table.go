@@ -87,13 +87,17 @@ func Connect(config Config) (*Table, error) {
 
 // call sends a request, and retries temporary errors until ctx is done. uncertain is true if an
 // attempt got no definite response, so that the request may have been applied or may still be.
-func (t *Table) call(ctx context.Context, operation string, r request, result *reply) (uncertain bool, err error) {
+func (t *Table) call(
+	ctx context.Context, operation string, r request, result *reply,
+) (uncertain bool, err error) {
 	r.Table = t.Table
 	r.Names = attributeNames(r)
 	return t.sendWithRetries(ctx, operation, r, result)
 }
 
-func (t *Table) sendWithRetries(ctx context.Context, operation string, r any, result *reply) (uncertain bool, err error) {
+func (t *Table) sendWithRetries(
+	ctx context.Context, operation string, r any, result *reply,
+) (uncertain bool, err error) {
 	body, err := json.Marshal(r)
 	if err != nil {
 		panic("dynamolog: " + err.Error()) // these types can always be encoded
@@ -118,7 +122,8 @@ func backOff(ctx context.Context, attempt int) error {
 func (t *Table) writeBatch(ctx context.Context, writes []writeRequest) error {
 	for attempt := 0; ; attempt++ {
 		var found reply
-		if _, err := t.sendWithRetries(ctx, "BatchWriteItem", batch{map[string][]writeRequest{t.Table: writes}}, &found); err != nil {
+		if _, err := t.sendWithRetries(ctx, "BatchWriteItem",
+			batch{map[string][]writeRequest{t.Table: writes}}, &found); err != nil {
 			return err
 		}
 		writes = found.Unprocessed[t.Table]
@@ -161,7 +166,8 @@ func (t *Table) sendOnce(ctx context.Context, operation string, body []byte, res
 	defer timer.Stop()
 	var connected atomic.Bool
 	trace := httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
-	r, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, &trace), http.MethodPost, t.Endpoint+"/", bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, &trace), http.MethodPost,
+		t.Endpoint+"/", bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNoEffect, err)
 	}
@@ -179,7 +185,8 @@ func (t *Table) sendOnce(ctx context.Context, operation string, body []byte, res
 	if err != nil {
 		return fmt.Errorf("%s: read the response: %w", t.Endpoint, causeOr(ctx, err))
 	}
-	if sum := response.Header.Get("X-Amz-Crc32"); sum != "" && sum != strconv.FormatUint(uint64(crc32.ChecksumIEEE(replyBody)), 10) {
+	if sum := response.Header.Get("X-Amz-Crc32"); sum != "" &&
+		sum != strconv.FormatUint(uint64(crc32.ChecksumIEEE(replyBody)), 10) {
 		return fmt.Errorf("%s: the response does not match its checksum", t.Endpoint)
 	}
 	if response.StatusCode != http.StatusOK {

@@ -85,8 +85,8 @@ type reply struct {
 	Unprocessed map[string][]writeRequest `json:"UnprocessedItems"`
 }
 
-// parseErrorResponse converts an error response. It treats an unknown client error as permanent. The names are
-// from "Error messages and codes" in the Developer Guide, and from the API Reference.
+// parseErrorResponse converts an error response. It treats an unknown client error as permanent.
+// The names are from "Error messages and codes" in the Developer Guide, and from the API Reference.
 func (t *Table) parseErrorResponse(status int, body []byte) error {
 	var e struct {
 		Type    string `json:"__type"` // com.amazonaws.dynamodb.v20120810#ResourceNotFoundException

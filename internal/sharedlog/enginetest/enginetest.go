@@ -447,7 +447,8 @@ func testReadsWriteNothing(t *testing.T, p *fixture) {
 			replica := (i + k) % len(logs)
 			testcheck.NoError(t, logs[replica].Fresh(t.Context()))
 			if got := len(journals[replica].Items()); got != i+1 {
-				t.Errorf("after %d writes, replica %d has %d items, want one for each write", i+1, replica, got)
+				t.Errorf("after %d writes, replica %d has %d items, want one for each write",
+					i+1, replica, got)
 			}
 		}
 	}

@@ -22,13 +22,19 @@ var mutants = map[string]struct {
 	test string
 	wrap func(*enginetest.Memory) live.Engine
 }{
-	"overwrites":          {"SlotIsCreatedOnce", func(m *enginetest.Memory) live.Engine { return newOverwrites(m) }},
-	"caches absence":      {"AbsentSlots", func(m *enginetest.Memory) live.Engine { return &cachesAbsence{Memory: m} }},
+	"overwrites": {"SlotIsCreatedOnce", func(m *enginetest.Memory) live.Engine {
+		return newOverwrites(m)
+	}},
+	"caches absence": {"AbsentSlots", func(m *enginetest.Memory) live.Engine {
+		return &cachesAbsence{Memory: m}
+	}},
 	"every creator wins":  {"OneCreatorWins", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
 	"truncates":           {"BigSlots", func(m *enginetest.Memory) live.Engine { return truncates{m} }},
 	"creates below floor": {"Trimmed", func(m *enginetest.Memory) live.Engine { return noFloor{m} }},
 	"old snapshots":       {"Snapshots", func(m *enginetest.Memory) live.Engine { return oldSnapshots{m} }},
-	"always created":      {"ConcurrentProposals", func(m *enginetest.Memory) live.Engine { return alwaysCreated{m} }},
+	"always created": {"ConcurrentProposals", func(m *enginetest.Memory) live.Engine {
+		return alwaysCreated{m}
+	}},
 }
 
 type overwrites struct {

@@ -131,7 +131,9 @@ func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, 
 }
 
 // send makes one attempt at a request, with the token unless it is nil.
-func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string, body []byte, reply any) error {
+func (c *Cluster) send(
+	ctx context.Context, endpoint, path string, token *string, body []byte, reply any,
+) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s: %w: %w", endpoint, errUnsent, err)
 	}
@@ -160,10 +162,12 @@ func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string
 		return fmt.Errorf("%s: %w", endpoint, classifyTransportError(err, connected.Load()))
 	}
 	defer response.Body.Close()
-	replyBody, err := io.ReadAll(io.LimitReader(idleTimeoutReader{response.Body, timer, c.timeout}, maxReplyBytes+1))
+	replyBody, err := io.ReadAll(io.LimitReader(idleTimeoutReader{response.Body, timer, c.timeout},
+		maxReplyBytes+1))
 	switch {
 	case len(replyBody) > maxReplyBytes, err != nil && ctx.Err() != nil:
-		return fmt.Errorf("%s: %w: still incomplete after %d bytes", endpoint, errReplyTooLong, len(replyBody))
+		return fmt.Errorf("%s: %w: still incomplete after %d bytes",
+			endpoint, errReplyTooLong, len(replyBody))
 	case err != nil:
 		return fmt.Errorf("%s: read the response: %w", endpoint, err)
 	case response.StatusCode != http.StatusOK:

@@ -18,11 +18,13 @@ const (
 	maxPutBytes  = 1 << 20     // per transaction, unless a single slot is larger
 )
 
-// callWithRetries retries a request for a while, so that a long copy does not fail because etcd was briefly busy.
+// callWithRetries retries a request for a while, so that a long copy does not fail because etcd was
+// briefly busy.
 func (c *Cluster) callWithRetries(ctx context.Context, path string, request, reply any) error {
 	for tries := 1; ; tries++ {
 		err := c.call(ctx, path, request, reply)
-		permanent := errors.Is(err, errReplyTooLong) || errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrTooLarge)
+		permanent := errors.Is(err, errReplyTooLong) || errors.Is(err, sharedlog.ErrRefused) ||
+			errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrTooLarge)
 		if err == nil || permanent || tries == copyAttempts {
 			return err
 		}

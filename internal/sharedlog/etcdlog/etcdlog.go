@@ -116,7 +116,8 @@ func (l *Log) Close() error {
 // size limit, it is NotApplied with sharedlog.ErrTooLarge.
 func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	if slot == 0 || slot == math.MaxUint64 || len(data) == 0 {
-		return sharedlog.NotApplied, fmt.Errorf("etcdlog: create slot %d: invalid slot number or empty data (%d bytes)",
+		return sharedlog.NotApplied, fmt.Errorf(
+			"etcdlog: create slot %d: invalid slot number or empty data (%d bytes)",
 			slot, len(data))
 	}
 	if len(data) > maxSlotBytes {
@@ -136,7 +137,9 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 
 // createOnAnyEndpoint sends a create to each endpoint in turn, until one of them determines the
 // outcome.
-func (l *Log) createOnAnyEndpoint(ctx context.Context, slot uint64, data []byte, batch int) (sharedlog.Outcome, error) {
+func (l *Log) createOnAnyEndpoint(
+	ctx context.Context, slot uint64, data []byte, batch int,
+) (sharedlog.Outcome, error) {
 	body := encode(l.createRequest(slot, data, batch))
 	var errs []error
 	sent := false // an attempt may have been applied, or may still be
@@ -152,7 +155,8 @@ func (l *Log) createOnAnyEndpoint(ctx context.Context, slot uint64, data []byte,
 			if !sent {
 				return sharedlog.NotApplied, fmt.Errorf("etcdlog: create slot %d: %w", slot, err)
 			}
-			return sharedlog.Unknown, fmt.Errorf("etcdlog: create slot %d: %w", slot, errors.Join(append(errs, err)...))
+			return sharedlog.Unknown, fmt.Errorf("etcdlog: create slot %d: %w",
+				slot, errors.Join(append(errs, err)...))
 		}
 		errs = append(errs, err)
 	}
@@ -188,17 +192,21 @@ func (l *Log) tryCreate(
 
 // interpretReply returns the outcome that a complete response to a create proves. If the response
 // contradicts itself, the outcome is Unknown.
-func (l *Log) interpretReply(endpoint string, reply txnReply, slot uint64, data []byte) (sharedlog.Outcome, error) {
+func (l *Log) interpretReply(
+	endpoint string, reply txnReply, slot uint64, data []byte,
+) (sharedlog.Outcome, error) {
 	if reply.Succeeded {
 		if len(reply.Responses) == 1 && reply.Responses[0].Put != nil {
 			return sharedlog.Created, nil
 		}
-		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction succeeded without a put", endpoint)
+		return sharedlog.Unknown, fmt.Errorf(
+			"%s: invalid response: the transaction succeeded without a put", endpoint)
 	}
 	// The transaction failed, so the response has the three reads of createRequest.
 	reads := reply.Responses
 	if len(reads) != 3 || reads[0].Range == nil || reads[1].Range == nil || reads[2].Txn == nil {
-		return sharedlog.Unknown, fmt.Errorf("%s: invalid response: the transaction failed without its reads", endpoint)
+		return sharedlog.Unknown, fmt.Errorf(
+			"%s: invalid response: the transaction failed without its reads", endpoint)
 	}
 	if stored := l.cacheSlots(slot, reads[0].Range.KVs); stored != nil {
 		return outcomeForExisting(stored, data), nil
@@ -221,20 +229,25 @@ func (l *Log) interpretReply(endpoint string, reply txnReply, slot uint64, data 
 // resolveOutcome determines the outcome of a create that etcd has finished but may or may not have
 // applied. It sends a delete that matches no key, which goes through consensus, and then reads the
 // slot at that revision or a later one.
-func (l *Log) resolveOutcome(ctx context.Context, endpoint string, slot uint64, data []byte, cause error) (sharedlog.Outcome, error) {
+func (l *Log) resolveOutcome(
+	ctx context.Context, endpoint string, slot uint64, data []byte, cause error,
+) (sharedlog.Outcome, error) {
 	var deleted deleteReply
-	if err := l.etcd.post(ctx, endpoint, "/v3/kv/deleterange", encode(rangeRequest{Key: l.key("none", 0)}), &deleted); err != nil {
+	if err := l.etcd.post(ctx, endpoint, "/v3/kv/deleterange",
+		encode(rangeRequest{Key: l.key("none", 0)}), &deleted); err != nil {
 		return sharedlog.Unknown, errors.Join(cause, err)
 	}
 	var found rangeReply
-	if err := l.etcd.post(ctx, endpoint, "/v3/kv/range", encode(l.slotsRequest(slot, 1)), &found); err != nil {
+	if err := l.etcd.post(ctx, endpoint, "/v3/kv/range", encode(l.slotsRequest(slot, 1)),
+		&found); err != nil {
 		return sharedlog.Unknown, errors.Join(cause, err)
 	}
 	if stored := l.cacheSlots(slot, found.KVs); stored != nil {
 		return outcomeForExisting(stored, data), nil
 	}
 	if deleted.Header.Revision == 0 || found.Header.Revision < deleted.Header.Revision {
-		return sharedlog.Unknown, fmt.Errorf("%w; %s: the read that should confirm the outcome was stale", cause, endpoint)
+		return sharedlog.Unknown, fmt.Errorf(
+			"%w; %s: the read that should confirm the outcome was stale", cause, endpoint)
 	}
 	return sharedlog.NotApplied, cause
 }
@@ -279,7 +292,8 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	floor := l.highestFloor(found.floor)
 	switch {
 	case floor > slot:
-		return nil, fmt.Errorf("etcdlog: slot %d: %w: the log starts at slot %d", slot, sharedlog.ErrTrimmed, floor)
+		return nil, fmt.Errorf("etcdlog: slot %d: %w: the log starts at slot %d",
+			slot, sharedlog.ErrTrimmed, floor)
 	case found.previousUnchanged || floor == slot:
 		return nil, fmt.Errorf("etcdlog: slot %d: %w", slot, sharedlog.ErrAbsent)
 	}
@@ -361,10 +375,12 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 		}
 		from, ok := l.parseKey(slotKeys, found.KVs[0].Key)
 		if !ok {
-			return fmt.Errorf("etcdlog: trim below slot %d: key %q is not the key of a slot", floor, found.KVs[0].Key)
+			return fmt.Errorf("etcdlog: trim below slot %d: key %q is not the key of a slot",
+				floor, found.KVs[0].Key)
 		}
 		var deleted txnReply
-		if err := l.etcd.call(ctx, "/v3/kv/txn", l.deleteRequest(from, min(from+trimSlots, floor), floor), &deleted); err != nil {
+		if err := l.etcd.call(ctx, "/v3/kv/txn",
+			l.deleteRequest(from, min(from+trimSlots, floor), floor), &deleted); err != nil {
 			return fmt.Errorf("etcdlog: trim below slot %d: %w", floor, err)
 		}
 		if !deleted.Succeeded {

@@ -105,7 +105,8 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 	endpoints := etcdtest.Start(t, 1).Endpoints()
 	// Like a real batch, each slot is unique within its first 80 bytes.
 	slotData := func(slot uint64, writer string) []byte {
-		return append(fmt.Appendf(nil, "%-79s", fmt.Sprint(writer, " ", slot)), bytes.Repeat([]byte{0xff}, int(slot%4))...)
+		return append(fmt.Appendf(nil, "%-79s", fmt.Sprint(writer, " ", slot)),
+			bytes.Repeat([]byte{0xff}, int(slot%4))...)
 	}
 	for name, c := range map[string]struct {
 		rewritten uint64 // slots that another writer creates after the loss, if the log had 5
@@ -145,7 +146,8 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 			wantLost := c.want == sharedlog.NotApplied
 			wantAbsent := c.want == sharedlog.Created
 			if lost != wantLost || absent != wantAbsent {
-				t.Errorf("%s after %d slots: Get(next slot) = %v, want ErrAhead: %v, ErrAbsent: %v", name, slots, err, wantLost, wantAbsent)
+				t.Errorf("%s after %d slots: Get(next slot) = %v, want ErrAhead: %v, ErrAbsent: %v",
+					name, slots, err, wantLost, wantAbsent)
 			}
 			o, err := writer.Create(t.Context(), slots+1, []byte("next"))
 			if o == sharedlog.Unknown && c.trim {
@@ -245,7 +247,8 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 	}{
 		{"no fault", nil, created, "", true},
 		{"unavailable", []fault{unavailable}, unknown, `503 "etcdserver: request timed out"`, false},
-		{"unavailableNewFormat", []fault{unavailableNewFormat}, unknown, `503 "etcdserver: request timed out"`, false},
+		{"unavailableNewFormat", []fault{unavailableNewFormat}, unknown,
+			`503 "etcdserver: request timed out"`, false},
 		{"appliesLater", []fault{appliesLater}, unknown, "503", true},
 		{"losesReply", []fault{losesReply}, unknown, "EOF", true},
 		{"truncatesReply", []fault{truncatesReply}, unknown, "unexpected end of JSON input", true},
@@ -258,8 +261,10 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		{"appliesButFull", []fault{appliesButFull}, created, "", true},
 		{"rejectsAsFull", []fault{rejectsAsFull}, notApplied, "database space exceeded", false},
 		{"rejectsAsFull, then hangs", []fault{rejectsAsFull, hangs}, unknown, "database space exceeded", false},
-		{"appliesButFull, then reads stale", []fault{appliesButFull, noFault, readsStale}, unknown, "was stale", true},
-		{"rejectsAsFull, then reads stale", []fault{rejectsAsFull, noFault, readsStale}, unknown, "was stale", false},
+		{"appliesButFull, then reads stale", []fault{appliesButFull, noFault, readsStale}, unknown,
+			"was stale", true},
+		{"rejectsAsFull, then reads stale", []fault{rejectsAsFull, noFault, readsStale}, unknown,
+			"was stale", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFake()
@@ -306,7 +311,8 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 // NotApplied only if no endpoint received the request.
 func TestRefusedConnections(t *testing.T) {
 	closedPorts := []string{servetest.Nobody(t), servetest.Nobody(t)}
-	if o, err := open(t, closedPorts, "p").Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
+	if o, err := open(t, closedPorts, "p").Create(t.Context(), 1,
+		[]byte("x")); o != sharedlog.NotApplied || err == nil {
 		t.Errorf("Create() with only closed ports = %v, %v; want not_applied", o, err)
 	}
 	f := newFake()
@@ -321,7 +327,8 @@ func TestRefusedConnections(t *testing.T) {
 	f.setFaults(faultOnce(unavailable))
 	log = open(t, []string{f.serve(t), f.serve(t)}, "p")
 	f.setFaults(faultSequence(unavailable, rejectsAsFull))
-	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || !errors.Is(err, sharedlog.ErrFull) {
+	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown ||
+		!errors.Is(err, sharedlog.ErrFull) {
 		t.Errorf("Create() after one endpoint timed out and the other was full = %v, %v; want unknown", o, err)
 	}
 	f.setFaults(faultOnce(unavailable))
@@ -356,7 +363,8 @@ func TestCreateTimesOutOnEachEndpoint(t *testing.T) {
 			}), "p")
 			start := time.Now()
 			outcome, err := log.Create(t.Context(), 1, make([]byte, size))
-			if perAttempt := time.Since(start) / 3; outcome != sharedlog.Unknown || network.requests != 3 || perAttempt < minWait || perAttempt > minWait+time.Second {
+			if perAttempt := time.Since(start) / 3; outcome != sharedlog.Unknown ||
+				network.requests != 3 || perAttempt < minWait || perAttempt > minWait+time.Second {
 				t.Errorf("Create() of %d bytes = %v, %v after %d attempts of %v; want unknown after 3 of %v or a little more", size, outcome, err, network.requests, perAttempt, minWait)
 			}
 		})

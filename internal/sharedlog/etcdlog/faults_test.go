@@ -221,7 +221,8 @@ func pauseWriter(t *testing.T, ownerEngine, otherEngine *etcdlog.Log, where stri
 	other, err := live.Open(ctx, withSnapshots{otherEngine, sharedSnapshots}, &enginetest.Journal{}, live.Options{})
 	must(t, err)
 	defer other.Close()
-	owner, err := live.Open(ctx, stalledWithSnapshots{paused, sharedSnapshots}, &enginetest.Journal{}, live.Options{})
+	owner, err := live.Open(ctx, stalledWithSnapshots{paused, sharedSnapshots}, &enginetest.Journal{},
+		live.Options{})
 	must(t, err)
 	defer owner.Close()
 	release := sync.OnceFunc(func() { close(gate) })

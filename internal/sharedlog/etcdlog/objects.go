@@ -55,7 +55,8 @@ func (o Objects) Names(ctx context.Context, from, to string) (names []string, er
 
 // Delete deletes the objects whose names are in [from, to).
 func (o Objects) Delete(ctx context.Context, from, to string) error {
-	return wrapObjectError("delete", from, o.etcd.callWithRetries(ctx, "/v3/kv/deleterange", o.rangeBetween(from, to), &deleteReply{}))
+	return wrapObjectError("delete", from,
+		o.etcd.callWithRetries(ctx, "/v3/kv/deleterange", o.rangeBetween(from, to), &deleteReply{}))
 }
 
 func wrapObjectError(operation, name string, err error) error {

@@ -14,10 +14,13 @@ import (
 func TestUsersOnEtcd(t *testing.T) {
 	files := etcdtest.NewCertificates(t)
 	cluster := etcdtest.StartWith(t, etcd.Config{TLS: files.Servers(t)})
-	config := etcdlog.Config{Endpoints: cluster.Endpoints(), TLS: files.Client(t), User: "pay", Password: userPassword}
+	config := etcdlog.Config{
+		Endpoints: cluster.Endpoints(), TLS: files.Client(t), User: "pay", Password: userPassword,
+	}
 	log := logOf(t, connect(t, config), "pay/log")
 	enginetest.MustCreate(t, log, 1, []byte("1"))
-	root := etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{Name: "pay", Password: userPassword, Prefix: "pay/"})
+	root := etcdtest.Protect(t, cluster, files.Client(t),
+		etcdtest.User{Name: "pay", Password: userPassword, Prefix: "pay/"})
 	for slot := uint64(2); slot < 5; slot++ {
 		enginetest.MustCreate(t, log, slot, []byte{byte(slot)})
 		root.SetPassword("pay", userPassword)
@@ -26,7 +29,8 @@ func TestUsersOnEtcd(t *testing.T) {
 		t.Error(err)
 	}
 	client := connect(t, config)
-	if revision, err := client.Revision(t.Context(), "pay"); err != nil || client.Compact(t.Context(), revision) != nil {
+	if revision, err := client.Revision(t.Context(), "pay"); err != nil ||
+		client.Compact(t.Context(), revision) != nil {
 		t.Errorf("compact up to revision %d: %v, %v", revision, err, client.Compact(t.Context(), revision))
 	}
 	wantRefused(t, logOf(t, connect(t, config), "payments"), "permission denied")

@@ -8,9 +8,10 @@ const headBytes = 80
 
 // tail is the newest slot that this Log has read or created.
 type tail struct {
-	slot      uint64
-	head      []byte // the first headBytes of the slot at most; nil if the content is unknown because of a trim
-	truncated bool   // the slot is longer than head
+	slot uint64
+	// The first headBytes of the slot at most; nil if the content is unknown because of a trim.
+	head      []byte
+	truncated bool // the slot is longer than head
 }
 
 // advanceTail records a slot as the tail, unless a newer one is known.

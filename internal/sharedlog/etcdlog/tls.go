@@ -13,14 +13,16 @@ import (
 // isHandshakeError reports whether one side rejected the other's certificate or does not use TLS.
 // In that case, the server has not read the request.
 func isHandshakeError(err error) bool {
-	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok || errors.Is(err, http.ErrSchemeMismatch) {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok ||
+		errors.Is(err, http.ErrSchemeMismatch) {
 		return true
 	}
 	// Look for an alert with which a server rejects a client (RFC 8446, 6.2). With TLS 1.3, it may
 	// arrive after the request was sent.
 	alert, ok := errors.AsType[*net.OpError](err)
-	return ok && alert.Op == "remote error" && slices.ContainsFunc([]string{"certificate", "handshake failure", "protocol version"},
-		func(text string) bool { return strings.Contains(alert.Err.Error(), text) })
+	return ok && alert.Op == "remote error" &&
+		slices.ContainsFunc([]string{"certificate", "handshake failure", "protocol version"},
+			func(text string) bool { return strings.Contains(alert.Err.Error(), text) })
 }
 
 // dialTLS returns a dial function that wraps each connection in an alertConn.

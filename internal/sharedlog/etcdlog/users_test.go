@@ -133,7 +133,9 @@ func TestTokenUnknownToOneServer(t *testing.T) {
 		endpoints []string
 		want      sharedlog.Outcome
 	}{{onlyRejecting, sharedlog.NotApplied}, {append(onlyRejecting, f.serve(t)), sharedlog.Created}} {
-		log := logOf(t, connect(t, etcdlog.Config{Endpoints: tt.endpoints, User: "pay", Password: userPassword}), "pay")
+		log := logOf(t, connect(t, etcdlog.Config{
+			Endpoints: tt.endpoints, User: "pay", Password: userPassword,
+		}), "pay")
 		if o, err := log.Create(t.Context(), 1, []byte("1")); o != tt.want || errors.Is(err, sharedlog.ErrRefused) {
 			t.Errorf("Create() with %d servers = %v, %v; want %v", len(tt.endpoints), o, err, tt.want)
 		}
@@ -150,7 +152,8 @@ func wantRefused(t *testing.T, log *etcdlog.Log, message string) {
 		t.Errorf("Create() = %v, want %v", o, sharedlog.NotApplied)
 	}
 	for _, err := range []error{err, getErr} {
-		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), message) || strings.Contains(err.Error(), "w:rd") {
+		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), message) ||
+			strings.Contains(err.Error(), "w:rd") {
 			t.Errorf("got error %v, want ErrRefused with %q and without the password", err, message)
 		}
 	}
@@ -160,13 +163,18 @@ func TestAuthErrorsAreNotRetried(t *testing.T) {
 	f := newFake()
 	f.users.enabled = true
 	endpoints := []string{f.serve(t), f.serve(t)}
-	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints}), "pay"), "etcd requires authentication")
-	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: "other w:rd"}), "pay"), "authentication failed")
+	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints}), "pay"),
+		"etcd requires authentication")
+	wantRefused(t,
+		logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: "other w:rd"}),
+			"pay"), "authentication failed")
 	before := f.requests
 	for _, message := range []string{"etcdserver: permission denied",
 		"CommonName of client sending a request against gateway will be ignored and not used as expected"} {
 		f.updateUsers(func(u *fakeUsers) { u.denyMessage = message })
-		wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: userPassword}), "pay"), message)
+		wantRefused(t,
+			logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay",
+				Password: userPassword}), "pay"), message)
 	}
 	if got := f.requests - before; got != 6 { // a token request, a Create and a Get for each message
 		t.Errorf("%d requests, want 6, because a denied request must not be sent to the other server", got)
@@ -179,7 +187,9 @@ func TestCertificates(t *testing.T) {
 	files := etcdtest.NewCertificates(t)
 	f, secure := newFake(), files.Client(t)
 	server := httptest.NewUnstartedServer(f)
-	server.TLS = &tls.Config{Certificates: secure.Certificates, ClientCAs: secure.RootCAs, ClientAuth: tls.RequireAndVerifyClientCert}
+	server.TLS = &tls.Config{
+		Certificates: secure.Certificates, ClientCAs: secure.RootCAs, ClientAuth: tls.RequireAndVerifyClientCert,
+	}
 	server.StartTLS()
 	defer server.Close()
 	endpoints := []string{strings.TrimPrefix(server.URL, "https://")}
@@ -188,7 +198,9 @@ func TestCertificates(t *testing.T) {
 	untrusted := httptest.NewTLSServer(other) // its certificate is from an unknown authority
 	defer untrusted.Close()
 	unknown := strings.TrimPrefix(untrusted.URL, "https://")
-	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), unknown}, TLS: secure}), "none"), "unknown authority")
+	wantRefused(t,
+		logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), unknown},
+			TLS: secure}), "none"), "unknown authority")
 	log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{unknown, endpoints[0]}, TLS: secure}), "two")
 	if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created || other.requests > 0 {
 		t.Errorf("Create() with one untrusted server = %v, %v, and that server got %d requests; want created and 0", o, err, other.requests)
@@ -207,7 +219,8 @@ func testCertificates(t *testing.T, files etcdtest.Certificates, endpoints []str
 	log := logOf(t, connect(t, config), "pay/none")
 	wantRefused(t, log, "certificate")
 	for range 10 { // the server closes the connection while a large slot is still being sent
-		if o, err := log.Create(t.Context(), 1, make([]byte, 500_000)); o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrRefused) {
+		if o, err := log.Create(t.Context(), 1, make([]byte, 500_000)); o != sharedlog.NotApplied ||
+			!errors.Is(err, sharedlog.ErrRefused) {
 			t.Fatalf("Create() of a large slot without a certificate = %v, %v; want not_applied, ErrRefused", o, err)
 		}
 	}

@@ -147,9 +147,12 @@ func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
 	higherFloor := l.floorRequest(slot)
 	previousUnchanged := l.previousSlotConditions(slot)
 	return txnRequest{
-		Conditions: append([]condition{keysAbsent(l.key(slotKeys, slot), nil), keysAbsent(higherFloor.Key, higherFloor.End)}, previousUnchanged...),
-		Success:    []operation{{Put: &putRequest{Key: l.key(slotKeys, slot), Value: data}}},
-		Failure:    []operation{{Range: &slots}, {Range: &floor}, {Txn: &txnRequest{Conditions: previousUnchanged}}},
+		Conditions: append([]condition{keysAbsent(l.key(slotKeys, slot), nil),
+			keysAbsent(higherFloor.Key, higherFloor.End)}, previousUnchanged...),
+		Success: []operation{{Put: &putRequest{Key: l.key(slotKeys, slot), Value: data}}},
+		Failure: []operation{
+			{Range: &slots}, {Range: &floor}, {Txn: &txnRequest{Conditions: previousUnchanged}},
+		},
 	}
 }
 
@@ -158,7 +161,11 @@ func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
 func (l *Log) readRequest(slot uint64, batch int) txnRequest {
 	slots, floor := l.slotsRequest(slot, batch), l.floorRequest(slot-1)
 	reads := []operation{{Range: &slots}, {Range: &floor}}
-	return txnRequest{Conditions: l.previousSlotConditions(slot), Success: reads, Failure: append(reads[:2:2], operation{Range: &floor})}
+	return txnRequest{
+		Conditions: l.previousSlotConditions(slot),
+		Success:    reads,
+		Failure:    append(reads[:2:2], operation{Range: &floor}),
+	}
 }
 
 // slotsRequest reads up to count slots, starting at slot.
@@ -188,7 +195,9 @@ func (l *Log) setFloorRequest(floor uint64) txnRequest {
 // value.
 func (l *Log) deleteRequest(from, to, floor uint64) txnRequest {
 	slots := rangeRequest{Key: l.key(slotKeys, from), End: l.key(slotKeys, to)}
-	return txnRequest{Conditions: []condition{{Key: l.key(floorKeys, floor), Target: "VALUE", Result: "EQUAL"}},
+	return txnRequest{Conditions: []condition{
+		{Key: l.key(floorKeys, floor), Target: "VALUE", Result: "EQUAL"},
+	},
 		Success: []operation{{Delete: &slots}}}
 }
 
@@ -200,8 +209,8 @@ func encode(request any) []byte {
 	return body
 }
 
-// parseErrorResponse converts an error response. etcd 3.4 and 3.5 send the fields error, message and code, and
-// later versions send code, message and details.
+// parseErrorResponse converts an error response. etcd 3.4 and 3.5 send the fields error, message
+// and code, and later versions send code, message and details.
 func parseErrorResponse(status int, body []byte) error {
 	var e struct {
 		Error   json.RawMessage `json:"error"`
@@ -227,8 +236,9 @@ func parseErrorResponse(status int, body []byte) error {
 
 // errorsByMessage maps parts of etcd's messages to errors. No message contains more than one of them.
 var errorsByMessage = map[string]error{
-	"database space exceeded":                   fmt.Errorf("%w (%w)", sharedlog.ErrFull, errMaybeApplied),
-	"message larger than max":                   fmt.Errorf("%w (%w)", sharedlog.ErrTooLarge, errMaybeApplied),
+	"database space exceeded": fmt.Errorf("%w (%w)", sharedlog.ErrFull, errMaybeApplied),
+	"message larger than max": fmt.Errorf("%w (%w)",
+		sharedlog.ErrTooLarge, errMaybeApplied),
 	"request is too large":                      sharedlog.ErrTooLarge,
 	"etcdserver: invalid auth token":            errToken,
 	"auth: revision in header is old":           errToken,

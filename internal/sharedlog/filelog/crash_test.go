@@ -65,7 +65,8 @@ func (model *crashModel) start() error {
 	}
 	model.pending = nil
 	if log.First() < model.floor || log.snapshotSlot < model.snapshot {
-		return fmt.Errorf("floor %d and snapshot %d were acknowledged, found %d and %d", model.floor, model.snapshot, log.First(), log.snapshotSlot)
+		return fmt.Errorf("floor %d and snapshot %d were acknowledged, found %d and %d",
+			model.floor, model.snapshot, log.First(), log.snapshotSlot)
 	}
 	model.floor, model.snapshot = log.First(), log.snapshotSlot
 	return model.verify()
@@ -75,7 +76,8 @@ func (model *crashModel) verify() error {
 	for slot := model.floor; slot <= model.log.Tail(); slot++ {
 		got, err := model.log.Get(context.Background(), slot)
 		if err != nil || !bytes.Equal(got, model.slots[slot-1]) {
-			return fmt.Errorf("slot %d holds %d bytes %.20x, want %d bytes %.20x: %v", slot, len(got), got, len(model.slots[slot-1]), model.slots[slot-1], err)
+			return fmt.Errorf("slot %d holds %d bytes %.20x, want %d bytes %.20x: %v",
+				slot, len(got), got, len(model.slots[slot-1]), model.slots[slot-1], err)
 		}
 	}
 	if model.snapshot > 0 {
@@ -118,7 +120,8 @@ func (model *crashModel) randomStep() error {
 	case percent < 12:
 		model.files.full = !model.files.full
 	case percent < 16 && slot > 1:
-		if outcome, err := model.log.Create(context.Background(), 1+model.rng.Uint64N(slot-1), model.payload()); outcome != sharedlog.Taken || err != nil {
+		if outcome, err := model.log.Create(context.Background(), 1+model.rng.Uint64N(slot-1),
+			model.payload()); outcome != sharedlog.Taken || err != nil {
 			return fmt.Errorf("Create() of an existing slot up to %d = %v, %v; want taken", slot-1, outcome, err)
 		}
 	case percent < 18:
@@ -152,7 +155,8 @@ func (model *crashModel) create(slot uint64) error {
 		model.pending = data
 		model.files.crashAtCall = model.files.calls // the process has died, so no later call triggers a crash
 	default:
-		return fmt.Errorf("Create(%d) = %v, %v; want created, or a failure that the disk explains", slot, outcome, err)
+		return fmt.Errorf("Create(%d) = %v, %v; want created, or a failure that the disk explains",
+			slot, outcome, err)
 	}
 	return nil
 }

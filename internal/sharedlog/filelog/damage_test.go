@@ -83,7 +83,8 @@ func TestCrashAtEveryByte(t *testing.T) {
 			dataEnd := len(bytes.TrimRight(f.current, "\x00"))
 			got, report, err := reopen(t, m)
 			if err != nil || !isPrefix(got, want) {
-				t.Fatalf("cut at byte %d (zeros: %v): reopen() = %q, %v; want a prefix of the slots", at, zeros, got, err)
+				t.Fatalf("cut at byte %d (zeros: %v): reopen() = %q, %v; want a prefix of the slots",
+					at, zeros, got, err)
 			}
 			end := segmentHeaderBytes
 			for _, p := range got {
@@ -125,7 +126,8 @@ func TestFlipEveryBit(t *testing.T) {
 			namesFile := strings.Contains(err.Error(), fileName(1, segmentSuffix))
 			namesOffset := strings.Contains(err.Error(), "byte") || at < 8 // a wrong magic has no offset
 			if !errors.Is(err, sharedlog.ErrDamaged) || !namesFile || !namesOffset {
-				t.Fatalf("bit %d of byte %d: reopen() = %q, want ErrDamaged with the file and offset", bit%8, at, err)
+				t.Fatalf("bit %d of byte %d: reopen() = %q, want ErrDamaged with the file and offset",
+					bit%8, at, err)
 			}
 			if at >= lastOffset {
 				t.Fatalf("bit %d of byte %d, in the last record: reopen() = %v, want no error", bit%8, at, err)
@@ -148,7 +150,8 @@ func TestDamageErrorHasFileAndOffset(t *testing.T) {
 	third := second + recordBytes(len(payloads()[1]))
 	f.current[second+20] ^= 1
 	_, _, err := reopen(t, m)
-	want := fmt.Sprintf("%s at byte %d holds no valid record of slot 2, but slot 3 follows at byte %d", fileName(1, segmentSuffix), second, third)
+	want := fmt.Sprintf("%s at byte %d holds no valid record of slot 2, but slot 3 follows at byte %d",
+		fileName(1, segmentSuffix), second, third)
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), want) {
 		t.Fatalf("error %v, want %q", err, want)
 	}
@@ -162,7 +165,8 @@ func TestSwappedRecordsAreDamage(t *testing.T) {
 	for a := range all {
 		for b := range a {
 			m, f := writeLog(t, all...)
-			left, right := f.current[segmentHeaderBytes+b*size:][:size], f.current[segmentHeaderBytes+a*size:][:size]
+			left, right := f.current[segmentHeaderBytes+b*size:][:size],
+				f.current[segmentHeaderBytes+a*size:][:size]
 			saved := bytes.Clone(left)
 			copy(left, right)
 			copy(right, saved)
@@ -235,7 +239,10 @@ func TestInconsistentSegmentsAreRejected(t *testing.T) {
 		"second is gone":  func(m *memFS) { delete(m.current, second) },
 		"second is short": func(m *memFS) { m.current[second].current = m.current[second].current[:700] },
 		"second is empty": func(m *memFS) { m.current[second].current = nil },
-		"renamed":         func(m *memFS) { m.current[fileName(11, segmentSuffix)] = m.current[third]; delete(m.current, third) },
+		"renamed": func(m *memFS) {
+			m.current[fileName(11, segmentSuffix)] = m.current[third]
+			delete(m.current, third)
+		},
 		"from another log": func(m *memFS) {
 			other := newMemFS(2)
 			writeSegments(t, other, 12).Close()
@@ -318,7 +325,8 @@ func TestTrim(t *testing.T) {
 			t.Errorf("%d segments from slot %d, want 1 from 10", len(log.segments), log.First())
 		}
 		if below, kept := log.Bytes(9), log.Bytes(12); below != 0 || kept != sumRecordBytes(t, log, 10, 12) {
-			t.Errorf("%d bytes below the floor, %d above, want 0 and %d", below, kept, sumRecordBytes(t, log, 10, 12))
+			t.Errorf("%d bytes below the floor, %d above, want 0 and %d",
+				below, kept, sumRecordBytes(t, log, 10, 12))
 		}
 		log.Close()
 		m.restart(true)
@@ -334,7 +342,8 @@ func TestTrim(t *testing.T) {
 	}
 	log.Close()
 	delete(m.current, fileName(10, snapshotSuffix))
-	if _, _, err := reopen(t, m); !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "no snapshot of slot 9") {
+	if _, _, err := reopen(t, m); !errors.Is(err, sharedlog.ErrDamaged) ||
+		!strings.Contains(err.Error(), "no snapshot of slot 9") {
 		t.Errorf("reopen() without the snapshot = %v, want ErrDamaged for the missing snapshot", err)
 	}
 }
@@ -379,13 +388,15 @@ func TestFullWhenSyncing(t *testing.T) {
 		log := openIn(t, m, segmentBytes)
 		enginetest.MustCreate(t, log, 1, make([]byte, 500))
 		m.fullSync = true
-		if outcome, err := log.Create(t.Context(), 2, make([]byte, 600)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
+		if outcome, err := log.Create(t.Context(), 2,
+			make([]byte, 600)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
 			t.Fatalf("Create on a full disk = %v, %v; want not_applied, ErrFull", outcome, err)
 		}
 		m.fullSync = false
 		enginetest.MustCreate(t, log, 2, make([]byte, 600))
 		m.syncFails = true
-		if outcome, err := log.Create(t.Context(), 3, make([]byte, 3000)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrStopped) {
+		if outcome, err := log.Create(t.Context(), 3,
+			make([]byte, 3000)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrStopped) {
 			t.Fatalf("Create with a failing extension = %v, %v; want not_applied, ErrStopped", outcome, err)
 		}
 		if outcome, err := log.Create(t.Context(), 3, nil); outcome == sharedlog.Created || err == nil {

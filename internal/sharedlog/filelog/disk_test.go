@@ -30,14 +30,16 @@ func TestSlotsSurviveReopenOnDisk(t *testing.T) {
 	dir, slots := filepath.Join(t.TempDir(), "a", "b"), testsize.Fewer(4000)
 	for round := range 3 {
 		log, report := open(t, dir, filelog.Options{SegmentBytes: 1 << 16})
-		if want := uint64(round * slots); log.Tail() != want || log.First() != 1 || report.Tail != want || report.Cut.Bytes != 0 {
+		if want := uint64(round * slots); log.Tail() != want || log.First() != 1 ||
+			report.Tail != want || report.Cut.Bytes != 0 {
 			t.Fatalf("round %d: tail %d, report %v; want %d", round, log.Tail(), report, want)
 		}
 		for range slots {
 			slot := log.Tail() + 1
 			enginetest.MustCreate(t, log, slot, slotData(slot))
 		}
-		if outcome, err := log.Create(t.Context(), log.Tail()+2, []byte("gap")); outcome != sharedlog.NotApplied || err == nil {
+		if outcome, err := log.Create(t.Context(), log.Tail()+2,
+			[]byte("gap")); outcome != sharedlog.NotApplied || err == nil {
 			t.Fatalf("Create beyond the next slot = %v, %v; want not_applied and an error", outcome, err)
 		}
 		for slot := uint64(1); slot <= log.Tail(); slot++ {

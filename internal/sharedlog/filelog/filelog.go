@@ -256,7 +256,8 @@ func (l *Log) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Out
 	case slot <= l.tail:
 		return sharedlog.Taken, nil
 	case slot > l.tail+1:
-		return sharedlog.NotApplied, fmt.Errorf("filelog: create slot %d: the next slot is %d", slot, l.tail+1)
+		return sharedlog.NotApplied, fmt.Errorf("filelog: create slot %d: the next slot is %d",
+			slot, l.tail+1)
 	case len(data) == 0 || len(data) > RecordBytesMax:
 		return sharedlog.NotApplied, fmt.Errorf("filelog: create slot %d: the data has %d bytes, "+
 			"but must have 1 to %d", slot, len(data), RecordBytesMax)
@@ -387,8 +388,8 @@ func (l *Log) Failed() error {
 	return l.stopErr
 }
 
-// Get returns the bytes of a slot, verified against their checksum, or an error that wraps sharedlog.ErrAbsent,
-// sharedlog.ErrTrimmed or sharedlog.ErrDamaged.
+// Get returns the bytes of a slot, verified against their checksum, or an error that wraps
+// sharedlog.ErrAbsent, sharedlog.ErrTrimmed or sharedlog.ErrDamaged.
 func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
 	s, e, err := l.locateSlot(slot)
 	if err != nil {
@@ -400,7 +401,8 @@ func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
 	}
 	recordSlot, payload, ok := s.parseRecord(record)
 	if !ok || recordSlot != slot {
-		return nil, fmt.Errorf("filelog: %w: slot %d in %s at byte %d", sharedlog.ErrDamaged, slot, s.name, e.offset)
+		return nil, fmt.Errorf("filelog: %w: slot %d in %s at byte %d",
+			sharedlog.ErrDamaged, slot, s.name, e.offset)
 	}
 	return payload, nil
 }

@@ -24,7 +24,10 @@ type Follower struct {
 
 // Follow reads the header of a segment file and returns a Follower for it.
 func Follow(file *os.File) (*Follower, error) {
-	f := &Follower{segment: segment{name: file.Name(), file: diskFile{file}, end: segmentHeaderBytes}, buffer: make([]byte, 64<<10)}
+	f := &Follower{
+		segment: segment{name: file.Name(), file: diskFile{file}, end: segmentHeaderBytes},
+		buffer:  make([]byte, 64<<10),
+	}
 	n, err := file.ReadAt(f.buffer[:segmentHeaderBytes], 0)
 	if err == nil || errors.Is(err, io.EOF) {
 		err = f.segment.decodeHeader(f.buffer[:n])
@@ -99,7 +102,8 @@ func ReadSegment(file *os.File, end int64, visit func(slot uint64, data []byte) 
 	if err != nil {
 		return err
 	}
-	records := bufio.NewReaderSize(io.NewSectionReader(file, segmentHeaderBytes, end-segmentHeaderBytes), 1<<16)
+	records := bufio.NewReaderSize(io.NewSectionReader(file, segmentHeaderBytes,
+		end-segmentHeaderBytes), 1<<16)
 	var record []byte
 	for at, next := int64(segmentHeaderBytes), f.nextSlot; at+recordHeaderBytes <= end; next++ {
 		head, err := records.Peek(recordHeaderBytes)
@@ -116,7 +120,8 @@ func ReadSegment(file *os.File, end int64, visit func(slot uint64, data []byte) 
 		}
 		slot, data, ok := f.segment.parseRecord(record)
 		if !ok || slot != next {
-			return fmt.Errorf("%w: %s at byte %d holds no valid record", sharedlog.ErrDamaged, file.Name(), at)
+			return fmt.Errorf("%w: %s at byte %d holds no valid record",
+				sharedlog.ErrDamaged, file.Name(), at)
 		}
 		if err := visit(slot, data); err != nil {
 			return err

@@ -29,7 +29,8 @@ func TestFollow(t *testing.T) {
 		if end, clean, err := f.End(); end != ends[slot-1] || !clean || err != nil {
 			t.Fatalf("before slot %d: End() = %d, %t, %v; want %d, true", slot, end, clean, err, ends[slot-1])
 		}
-		if _, err := log.Create(context.Background(), slot, bytes.Repeat([]byte{byte(slot % 3)}, int(slot*slot))); err != nil {
+		if _, err := log.Create(context.Background(), slot,
+			bytes.Repeat([]byte{byte(slot % 3)}, int(slot*slot))); err != nil {
 			t.Fatal(err)
 		}
 		ends = append(ends, log.segments[0].end)
@@ -37,7 +38,8 @@ func TestFollow(t *testing.T) {
 	content, err := os.ReadFile(path)
 	must(t, err)
 	for cut := ends[19] + 1; cut < ends[19]+recordHeaderBytes+400; cut += 13 {
-		if end, clean, err := followContent(t, append(bytes.Clone(content[:cut]), make([]byte, 500)...)).End(); end != ends[19] || clean || err != nil {
+		if end, clean, err := followContent(t, append(bytes.Clone(content[:cut]),
+			make([]byte, 500)...)).End(); end != ends[19] || clean || err != nil {
 			t.Fatalf("cut at byte %d: End() = %d, %t, %v; want %d, false", cut, end, clean, err, ends[19])
 		}
 	}

@@ -88,7 +88,8 @@ func writeUntilKilled(dir, kind string) {
 			}
 		}
 		for next := log.Tail() + 1; next <= slot; next++ {
-			if outcome, err := log.Create(context.Background(), next, slotData(next)); outcome != sharedlog.Created {
+			if outcome, err := log.Create(context.Background(), next,
+				slotData(next)); outcome != sharedlog.Created {
 				fmt.Println(outcome, err)
 				os.Exit(1)
 			}

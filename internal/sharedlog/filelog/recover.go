@@ -49,10 +49,12 @@ func (l *Log) recoverState() (Report, error) {
 	}
 	if l.snapshotSlot > l.tail {
 		return Report{}, fmt.Errorf("%w: %s covers slot %d, but the last slot in %s is %d",
-			sharedlog.ErrAhead, fileName(l.snapshotSlot, snapshotSuffix), l.snapshotSlot, l.segments[len(l.segments)-1].name, l.tail)
+			sharedlog.ErrAhead, fileName(l.snapshotSlot, snapshotSuffix), l.snapshotSlot,
+			l.segments[len(l.segments)-1].name, l.tail)
 	}
 	if l.snapshotSlot+1 < l.floor {
-		return Report{}, fmt.Errorf("%w: slots below %d were trimmed, but there is no snapshot of slot %d or later",
+		return Report{}, fmt.Errorf(
+			"%w: slots below %d were trimmed, but there is no snapshot of slot %d or later",
 			sharedlog.ErrDamaged, l.floor, l.floor-1)
 	}
 	for _, slot := range snapshots {
@@ -70,7 +72,8 @@ func slotsInNames(names []string, suffix string) []uint64 {
 	var found []uint64
 	for _, name := range names {
 		digits, ok := strings.CutSuffix(name, suffix)
-		if slot, err := strconv.ParseUint(digits, 10, 64); ok && err == nil && fileName(slot, suffix) == name {
+		if slot, err := strconv.ParseUint(digits, 10, 64); ok && err == nil &&
+			fileName(slot, suffix) == name {
 			found = append(found, slot)
 		}
 	}

@@ -17,13 +17,19 @@ func TestSalvage(t *testing.T) {
 		damage func(files []string) error
 		want   string
 	}{
-		"nothing":           {func([]string) error { return nil }, "1 2 3 4 5 6 []"},
-		"a record":          {func(f []string) error { return flipBit(f[0], 64+80) }, "1 3 4 5 6 [00000000000000000001.log from byte 144, slots 2 to 2]"},
-		"the last record":   {func(f []string) error { return flipBit(f[2], 64+80) }, "1 2 3 4 5 [00000000000000000005.log from byte 144, after slot 5]"},
-		"a header":          {func(f []string) error { return flipBit(f[1], 20) }, "1 2 5 6 [00000000000000000003.log from byte 64, slots 3 to 4]"},
-		"the last header":   {func(f []string) error { return flipBit(f[2], 20) }, "1 2 3 4 [00000000000000000005.log from byte 64, after slot 4]"},
-		"a segment":         {func(f []string) error { return os.Remove(f[1]) }, "1 2 5 6 [00000000000000000005.log from byte 64, slots 3 to 4]"},
-		"the end of a file": {func(f []string) error { return os.Truncate(f[1], 200) }, "1 2 3 5 6 [00000000000000000003.log from byte 144, slots 4 to 4]"},
+		"nothing": {func([]string) error { return nil }, "1 2 3 4 5 6 []"},
+		"a record": {func(f []string) error { return flipBit(f[0], 64+80) },
+			"1 3 4 5 6 [00000000000000000001.log from byte 144, slots 2 to 2]"},
+		"the last record": {func(f []string) error { return flipBit(f[2], 64+80) },
+			"1 2 3 4 5 [00000000000000000005.log from byte 144, after slot 5]"},
+		"a header": {func(f []string) error { return flipBit(f[1], 20) },
+			"1 2 5 6 [00000000000000000003.log from byte 64, slots 3 to 4]"},
+		"the last header": {func(f []string) error { return flipBit(f[2], 20) },
+			"1 2 3 4 [00000000000000000005.log from byte 64, after slot 4]"},
+		"a segment": {func(f []string) error { return os.Remove(f[1]) },
+			"1 2 5 6 [00000000000000000005.log from byte 64, slots 3 to 4]"},
+		"the end of a file": {func(f []string) error { return os.Truncate(f[1], 200) },
+			"1 2 3 5 6 [00000000000000000003.log from byte 144, slots 4 to 4]"},
 	} {
 		dir := t.TempDir()
 		log, _ := open(t, dir, filelog.Options{SegmentBytes: 64 + 2*80})

@@ -156,7 +156,8 @@ func (s *segment) checkNoLaterRecord(content []byte, want uint64) error {
 			continue
 		}
 		if _, _, ok := s.parseRecord(content[at:]); ok {
-			return fmt.Errorf("%w: %s at byte %d holds no valid record of slot %d, but slot %d follows at byte %d",
+			return fmt.Errorf(
+				"%w: %s at byte %d holds no valid record of slot %d, but slot %d follows at byte %d",
 				sharedlog.ErrDamaged, s.name, s.end, want, slot, at)
 		}
 	}
@@ -166,7 +167,8 @@ func (s *segment) checkNoLaterRecord(content []byte, want uint64) error {
 // discardTornWrite overwrites any data after the last valid record with zeros, and returns its
 // position. It does not sync.
 func (s *segment) discardTornWrite(content []byte) (Cut, error) {
-	rest := bytes.TrimRight(content[min(s.end, s.size):], "\x00") // the last padding may be beyond the end of the file
+	// The last padding may be beyond the end of the file.
+	rest := bytes.TrimRight(content[min(s.end, s.size):], "\x00")
 	if len(rest) == 0 {
 		return Cut{}, nil
 	}

@@ -48,8 +48,8 @@ func startCompacting[C, R any](j *Journal[C, R], compactAfter time.Duration) (st
 	}
 }
 
-// prepareIfDue reports whether to save a snapshot now, and prepares for it. slots is the number of slots since
-// the last one.
+// prepareIfDue reports whether to save a snapshot now, and prepares for it. slots is the number of
+// slots since the last one.
 func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	if slots == 0 && !c.hasOldEntries() || c.journal.blockedErr() != nil {
 		return false

@@ -156,12 +156,14 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(fails)), name, "no way", steps)
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(panics)), name, "panic: oops", steps)
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(dropsFields)), name, "does not read", steps)
-		if got := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{}); !strings.Contains(got, "minji") {
+		if got := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)),
+			reviewV1{}); !strings.Contains(got, "minji") {
 			t.Errorf("after the failed starts, the state is %s, want it to include minji", got)
 		}
 	}
 	openFails(t, newFileEnv(t), shelfConfig[reviewV2](1, migrateBoth(fails)), "Migrations[2] would never run")
-	openFails(t, newFileEnv(t), shelfConfig[reviewV2](2, migrateBoth(journal.Remove("items.*"))), "must end in a field name")
+	openFails(t, newFileEnv(t), shelfConfig[reviewV2](2, migrateBoth(journal.Remove("items.*"))),
+		"must end in a field name")
 }
 
 // The fixture has a snapshot of version 1 with a filler, entries of versions 1 and 2, and an entry

@@ -136,8 +136,9 @@ func TestConvertOfAMissingValue(t *testing.T) {
 	openFails(t, e.copyAfterCrash(t), config(journal.Convert("stars", invert)), `zero value of the field "stars"`)
 
 	// A nil pointer, a missing key and a field that does not exist have no value to convert.
-	db := open(t, e.copyAfterCrash(t), config(journal.Convert("price", invert), journal.Convert("prices.usd", invert),
-		journal.Convert("prices.krw", invert), journal.Convert("other.field", invert)))
+	db := open(t, e.copyAfterCrash(t),
+		config(journal.Convert("price", invert), journal.Convert("prices.usd", invert),
+			journal.Convert("prices.krw", invert), journal.Convert("other.field", invert)))
 	if got, want := propose(t, db, after{}), "[{0 <nil> map[krw:2]} {0 <nil> map[]}]"; got != want {
 		t.Errorf("state %s, want %s", got, want)
 	}

@@ -38,8 +38,12 @@ func TestClockThatWasAhead(t *testing.T) {
 		"ahead for a moment":        {writes: []time.Duration{0, time.Second, 9 * hour, 2 * time.Second}},
 		"ahead by years":            {writes: []time.Duration{0, 87600 * hour, time.Minute}},
 		"ahead from the first slot": {writes: []time.Duration{9 * hour, time.Minute}},
-		"ahead twice":               {writes: []time.Duration{0, 9 * hour, time.Minute, 10 * hour, 2 * time.Minute, 3 * time.Minute}},
-		"local clock is behind":     {writes: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, last: 4*hour + 1},
+		"ahead twice": {
+			writes: []time.Duration{0, 9 * hour, time.Minute, 10 * hour, 2 * time.Minute, 3 * time.Minute},
+		},
+		"local clock is behind": {
+			writes: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, last: 4*hour + 1,
+		},
 		"local clock is at 1970":    {writes: []time.Duration{0, hour, -500000 * hour}, last: hour + 1},
 		"a few seconds are ignored": {writes: []time.Duration{10 * time.Second, 0}, last: 10*time.Second + 1},
 	} {
@@ -48,7 +52,9 @@ func TestClockThatWasAhead(t *testing.T) {
 			var m *timedJournal
 			for _, offset := range c.writes {
 				m = &timedJournal{Journal: &enginetest.Journal{}}
-				log, err := live.Open(t.Context(), engine, m, live.Options{Now: func() time.Time { return start.Add(offset) }})
+				log, err := live.Open(t.Context(), engine, m, live.Options{Now: func() time.Time {
+					return start.Add(offset)
+				}})
 				must(t, err)
 				propose(t, log, "x")
 				if _, err := log.Snapshot(t.Context()); err != nil {
@@ -60,7 +66,8 @@ func TestClockThatWasAhead(t *testing.T) {
 			if want == 0 {
 				want = c.writes[len(c.writes)-1]
 			}
-			if got := time.Duration(m.times[len(m.times)-1] - start.UnixNano()); got.Truncate(time.Microsecond) != want.Truncate(time.Microsecond) {
+			if got := time.Duration(m.times[len(m.times)-1] -
+				start.UnixNano()); got.Truncate(time.Microsecond) != want.Truncate(time.Microsecond) {
 				t.Errorf("the last slot's time is %v after the start, want %v", got, want)
 			}
 		})

@@ -322,7 +322,8 @@ func TestCloseWithoutStore(t *testing.T) {
 		log := open(t, e, &list{}, live.Options{})
 		wait, _ := log.Enqueue("a")
 		time.Sleep(10*time.Second + time.Millisecond) // virtual
-		synctest.Wait()                               // orders the attempts before the next read, for the race detector
+		// Orders the attempts before the next read, for the race detector.
+		synctest.Wait()
 		// After the first attempt, 7 follow with pauses of 10 to 640 ms, and then 8 with pauses of
 		// 1 s.
 		if attempts != 7+1+8 {
@@ -362,7 +363,9 @@ func TestEngineStops(t *testing.T) {
 func TestWritesResumeAfterFullStore(t *testing.T) {
 	e := newFakeEngine()
 	full := true
-	e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return full, sharedlog.NotApplied, sharedlog.ErrFull }
+	e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
+		return full, sharedlog.NotApplied, sharedlog.ErrFull
+	}
 	m := &list{}
 	log := open(t, e, m, live.Options{})
 	_, err := log.Propose(t.Context(), "a")
@@ -634,7 +637,8 @@ func TestOverFilelog(t *testing.T) {
 		m := &list{}
 		log := open(t, engine, m, live.Options{})
 		if len(m.items) != round*50 {
-			t.Fatalf("round %d: replayed %d items from %v, want 50 for each earlier round", round, len(m.items), report)
+			t.Fatalf("round %d: replayed %d items from %v, want 50 for each earlier round",
+				round, len(m.items), report)
 		}
 		var wg sync.WaitGroup
 		for i := range 50 {

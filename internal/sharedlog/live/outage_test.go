@@ -39,7 +39,8 @@ func TestOutageIsExplained(t *testing.T) {
 		fail(fmt.Errorf("%w: failed over", sharedlog.ErrStopped))
 		time.Sleep(time.Hour)
 		log.Close()
-		if strings.Count(lines.String(), "wrong password") != 3 || strings.Count(lines.String(), "failed over") != 1 {
+		if strings.Count(lines.String(), "wrong password") != 3 ||
+			strings.Count(lines.String(), "failed over") != 1 {
 			t.Errorf("want a warning for each minute of the outage, and one error:\n%s", &lines)
 		}
 	})

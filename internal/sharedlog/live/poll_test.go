@@ -21,7 +21,9 @@ func TestPoll(t *testing.T) {
 		e := newFakeEngine()
 		writer := open(t, e, &list{}, live.Options{})
 		m := &list{}
-		reader := open(t, e, m, live.Options{Pause: func(context.Context, int) { t.Error("Pause was called after a poll found the end of the log") }})
+		reader := open(t, e, m, live.Options{Pause: func(context.Context, int) {
+			t.Error("Pause was called after a poll found the end of the log")
+		}})
 		propose(t, writer, "a", "b", "c")
 		synctest.Wait()
 		if got := m.all(); len(got) != 0 {
@@ -77,7 +79,9 @@ func TestOutcomesDuringOutage(t *testing.T) {
 				e := newFakeEngine()
 				down := errors.New("down")
 				var up atomic.Bool
-				e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return !up.Load(), sharedlog.Unknown, down }
+				e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
+					return !up.Load(), sharedlog.Unknown, down
+				}
 				log := open(t, e, &list{}, live.Options{})
 				if stalled == "get" {
 					e.beforeGet = func(uint64) error {

@@ -26,7 +26,8 @@ func TestStats(t *testing.T) {
 		}
 		write(other, "a")
 		time.Sleep(time.Minute)
-		if s := log.Stats(); s.Slots != 0 || s.Behind != time.Minute || s.LastWrite != time.Minute || s.Failure != nil || s.Stopped != nil {
+		if s := log.Stats(); s.Slots != 0 || s.Behind != time.Minute || s.LastWrite != time.Minute ||
+			s.Failure != nil || s.Stopped != nil {
 			t.Errorf("Stats() before a poll = %+v, want no slots, and Behind and LastWrite of a minute", s)
 		}
 		log.Poll()
@@ -46,7 +47,9 @@ func TestStats(t *testing.T) {
 			cause error
 			stays bool
 		}{{fmt.Errorf("%w: quota", sharedlog.ErrFull), true}, {errors.New("unreachable"), false}} {
-			e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, tt.cause }
+			e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
+				return true, sharedlog.NotApplied, tt.cause
+			}
 			if err := write(log, "c"); !errors.Is(err, tt.cause) || log.Stats().Failure != tt.cause {
 				t.Errorf("want %v from Propose and in Stats, got %v and %+v", tt.cause, err, log.Stats())
 			}
@@ -62,7 +65,9 @@ func TestStats(t *testing.T) {
 			t.Errorf("Stats() after a successful write = %+v, want no Failure", log.Stats())
 		}
 		errStopped := fmt.Errorf("%w: it died", sharedlog.ErrStopped)
-		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { return true, sharedlog.NotApplied, errStopped }
+		e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
+			return true, sharedlog.NotApplied, errStopped
+		}
 		write(log, "d")
 		if log.Stats().Stopped != errStopped {
 			t.Errorf("Stats() after the engine stopped = %+v, want Stopped = %v", log.Stats(), errStopped)

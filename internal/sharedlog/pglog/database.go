@@ -76,7 +76,9 @@ func (d *Database) run(ctx context.Context, statements ...pgwire.Statement) ([]p
 }
 
 // runCreatingTables is like run, but creates the tables if they are missing.
-func (d *Database) runCreatingTables(ctx context.Context, statements ...pgwire.Statement) ([]pgwire.Rows, error) {
+func (d *Database) runCreatingTables(
+	ctx context.Context, statements ...pgwire.Statement,
+) ([]pgwire.Rows, error) {
 	results, err := d.run(ctx, statements...)
 	if !lacksTables(err) {
 		return results, err

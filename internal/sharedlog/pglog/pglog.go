@@ -255,7 +255,8 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	}
 	hash := sharedlog.Sum(found.data)
 	if !bytes.Equal(found.hash, hash[:]) {
-		return nil, fmt.Errorf("pglog: slot %d: %w: the data does not match its hash", slot, sharedlog.ErrDamaged)
+		return nil, fmt.Errorf("pglog: slot %d: %w: the data does not match its hash",
+			slot, sharedlog.ErrDamaged)
 	}
 	l.advanceTail(slot, hash[:])
 	return found.data, nil
@@ -342,7 +343,8 @@ func (l *Log) trim(ctx context.Context, floor uint64) error {
 	l.mu.Lock()
 	tail := l.tail
 	l.mu.Unlock()
-	results, err := l.db.runCreatingTables(ctx, l.withTailCheck(tail, l.tailStatement(raiseFloor, tail, int64(floor)))...)
+	results, err := l.db.runCreatingTables(ctx,
+		l.withTailCheck(tail, l.tailStatement(raiseFloor, tail, int64(floor)))...)
 	if err != nil {
 		return err
 	}

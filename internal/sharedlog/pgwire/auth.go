@@ -56,7 +56,8 @@ func (a *authenticator) respond(request uint32, data []byte) ([]byte, error) {
 	allowedWithBinding := request == authSASL || request == authOK && a.bound
 	switch {
 	case (a.expected != 0 || continuesSCRAM) && request != a.expected:
-		return nil, rejectf("the server did not follow SCRAM, so it has not proved that it knows the password")
+		return nil, rejectf(
+			"the server did not follow SCRAM, so it has not proved that it knows the password")
 	case request == authSASLContinue:
 		return a.proveSCRAM(string(data))
 	case request == authSASLFinal:

@@ -194,7 +194,8 @@ func splitURL(text string) (map[string]string, error) {
 		case !known && afterPassword: // it may be part of the password
 			return nil, fmt.Errorf("unknown parameter after password; %w", errEscape)
 		case !known:
-			return nil, fmt.Errorf("unknown parameter %q; correct it, or remove it if you do not rely on it", name)
+			return nil, fmt.Errorf(
+				"unknown parameter %q; correct it, or remove it if you do not rely on it", name)
 		}
 		values[name] = value
 		afterPassword = afterPassword || name == "password"

@@ -65,11 +65,12 @@ func TestExchange(t *testing.T) {
 		"short length":        {"D\x00\x00\x00\x03", "invalid response", true},
 		"negative length":     {"D\xff\xff\xff\xff", "invalid response", true},
 		"HTTP":                {"HTTP/1.1 400 Bad Request", "invalid response", true},
-		"endless notices":     {strings.Repeat(message('N', strings.Repeat("x", 1<<20)), 32), "invalid response", true},
-		"empty row":           {row(""), "invalid response", true},
-		"missing column":      {row("\x00\x02\x00\x00\x00\x00"), "invalid response", true},
-		"long column":         {row("\x00\x01\x00\x00\x00\x02x"), "invalid response", true},
-		"negative column":     {row("\x00\x01\xff\xff\xff\xfe"), "invalid response", true},
+		"endless notices": {strings.Repeat(message('N', strings.Repeat("x", 1<<20)), 32),
+			"invalid response", true},
+		"empty row":       {row(""), "invalid response", true},
+		"missing column":  {row("\x00\x02\x00\x00\x00\x00"), "invalid response", true},
+		"long column":     {row("\x00\x01\x00\x00\x00\x02x"), "invalid response", true},
+		"negative column": {row("\x00\x01\xff\xff\xff\xfe"), "invalid response", true},
 	} {
 		c := scriptedConn(t, test.script)
 		_, err := c.exchange(t.Context(), []Statement{SQL("SELECT $1", "x")})
@@ -77,7 +78,8 @@ func TestExchange(t *testing.T) {
 		if err != nil {
 			text = err.Error()
 		}
-		if !strings.Contains(text, test.want) || (err == nil) != (test.want == "") || strings.Contains(text, "secret") {
+		if !strings.Contains(text, test.want) || (err == nil) != (test.want == "") ||
+			strings.Contains(text, "secret") {
 			t.Errorf("%s: %v, want %q", name, err, test.want)
 		}
 		if errors.Is(err, ErrInDoubt) != test.inDoubt || c.broken != test.inDoubt {
@@ -127,7 +129,8 @@ func TestLogInRejects(t *testing.T) {
 		"no password":          {"password=", offer, "the URL has none"},
 		"no binding":           {"channel_binding=require", offer, "channel_binding is require"},
 		"no binding for trust": {"channel_binding=require", ok + ready, "channel_binding is require"},
-		"no binding for MD5":   {"channel_binding=require", authRequest(authMD5, "salt"), "channel_binding is require"},
+		"no binding for MD5": {"channel_binding=require", authRequest(authMD5, "salt"),
+			"channel_binding is require"},
 	} {
 		config, err := ParseURL("postgres://me:hush@db?"+test.parameters, nil)
 		if err == nil {

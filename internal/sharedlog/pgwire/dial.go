@@ -36,7 +36,8 @@ var rejectionCodes = regexp.MustCompile(`^(28|3D000|42|22|55P02)`)
 // isRejection reports whether a failed connection attempt would fail again in the same way.
 func isRejection(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
-		return rejectionCodes.MatchString(e.Code) || e.Code == "08P01" && poolerRejection.MatchString(e.Message)
+		return rejectionCodes.MatchString(e.Code) ||
+			e.Code == "08P01" && poolerRejection.MatchString(e.Message)
 	}
 	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "remote error" {
 		return true // a TLS alert, such as for a bad client certificate

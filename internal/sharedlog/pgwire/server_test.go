@@ -138,7 +138,8 @@ func testTransaction(t *testing.T, server *postgres.Server) {
 		postgrestest.SQL(t, server, "ALTER ROLE dongne SET synchronous_commit = "+configured,
 			"ALTER ROLE dongne SET default_transaction_isolation = serializable")
 		if got := query(t, server.URL()+"?application_name=pay", settings); got != "pay read committed "+want {
-			t.Errorf("with synchronous_commit=%s, a transaction has %q, want read committed and %s", configured, got, want)
+			t.Errorf("with synchronous_commit=%s, a transaction has %q, want read committed and %s",
+				configured, got, want)
 		}
 	}
 }

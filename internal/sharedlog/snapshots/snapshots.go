@@ -140,7 +140,12 @@ func decodeStored(name string, data []byte) (*Stored, error) {
 		return nil, sharedlog.ErrDamaged
 	}
 	stateBytes, streamBytes := binary.LittleEndian.Uint64(data), binary.LittleEndian.Uint64(data[8:])
-	s := &Stored{StateBytes: int64(stateBytes), name: name, head: data[lengthsBytes:], streamBytes: int64(streamBytes)}
+	s := &Stored{
+		StateBytes:  int64(stateBytes),
+		name:        name,
+		head:        data[lengthsBytes:],
+		streamBytes: int64(streamBytes),
+	}
 	var err error
 	s.Head, err = sharedlog.DecodeHead(s.head)
 	if err == nil && (s.Bytes != len(s.head) || max(stateBytes, streamBytes) > maxStateBytes) {
@@ -235,7 +240,8 @@ func (s *Set) reportDamage(name string, damage error) {
 func (s *Set) Read(ctx context.Context, stored *Stored, w io.Writer) error {
 	stream := &partReader{ctx: ctx, objects: s.Objects, stored: stored}
 	sum, dst := sha256.New(), &errorWriter{w: w}
-	size, err := io.Copy(io.MultiWriter(sum, dst), io.LimitReader(flate.NewReader(stream), stored.StateBytes+1))
+	size, err := io.Copy(io.MultiWriter(sum, dst),
+		io.LimitReader(flate.NewReader(stream), stored.StateBytes+1))
 	if err := cmp.Or(stream.err, dst.err); err != nil {
 		return err
 	}
@@ -258,7 +264,8 @@ func (s *Set) Save(ctx context.Context, snapshot io.Reader, size int64) error {
 	if err != nil {
 		return err
 	}
-	stored := &Stored{Head: head, StateBytes: size - int64(head.Bytes), name: fmt.Sprintf("%020d-%016x", head.Slot, rand.Uint64()),
+	stored := &Stored{Head: head, StateBytes: size - int64(head.Bytes),
+		name: fmt.Sprintf("%020d-%016x", head.Slot, rand.Uint64()),
 		head: bytes.Clone(data[:head.Bytes])}
 	input.Discard(head.Bytes) // cannot fail, because Peek has buffered these bytes
 	if err := s.saveState(ctx, stored, input); err != nil {

@@ -52,7 +52,9 @@ func (o *memObjects) Get(_ context.Context, name string) (data []byte, err error
 }
 
 func (o *memObjects) names(from, to string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.all)), func(name string) bool { return name < from || name >= to })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.all)), func(name string) bool {
+		return name < from || name >= to
+	})
 }
 
 func (o *memObjects) Names(_ context.Context, from, to string) (names []string, err error) {
@@ -124,7 +126,8 @@ func TestLoad(t *testing.T) {
 		data := snapshotAt(uint64(i+1), bytes.Repeat([]byte{byte(i)}, size))
 		save(t, s, data)
 		if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, data) {
-			t.Errorf("state of %d bytes: Load() = %d bytes, want the %d saved bytes; error: %v", size, len(got), len(data), err)
+			t.Errorf("state of %d bytes: Load() = %d bytes, want the %d saved bytes; error: %v",
+				size, len(got), len(data), err)
 		}
 	}
 }

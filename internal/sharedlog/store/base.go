@@ -32,7 +32,9 @@ type Based interface {
 const fetchAttempts = 3
 
 // ShareBase implements Based.
-func (l *sharedLog) ShareBase(ctx context.Context, logger *slog.Logger, slot uint64, file io.ReaderAt, size int64) error {
+func (l *sharedLog) ShareBase(
+	ctx context.Context, logger *slog.Logger, slot uint64, file io.ReaderAt, size int64,
+) error {
 	stored, err := l.bases.List(ctx)
 	if err != nil {
 		return err
@@ -88,7 +90,9 @@ func headAt(ctx context.Context, log snapshots.Log, slot uint64, state io.Reader
 func (l *sharedLog) FetchBase(ctx context.Context, path string) (err error) {
 	for range fetchAttempts {
 		err = disk.Write(path, uniqueTemp, func(to *os.File) error {
-			return l.bases.Copy(ctx, func(*snapshots.Stored) (io.Writer, error) { return to, truncateAndRewind(to) })
+			return l.bases.Copy(ctx, func(*snapshots.Stored) (io.Writer, error) {
+				return to, truncateAndRewind(to)
+			})
 		})
 		if !errors.Is(err, sharedlog.ErrAbsent) {
 			break

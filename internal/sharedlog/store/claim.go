@@ -48,7 +48,13 @@ func (s *Store) claim(ctx context.Context) error {
 }
 
 func (s *Store) newDirectoryMarker(id string) *directoryMarker {
-	return &directoryMarker{Service: s.service, Engine: s.kind.engine, Table: s.table, Prefix: s.prefix, ID: id}
+	return &directoryMarker{
+		Service: s.service,
+		Engine:  s.kind.engine,
+		Table:   s.table,
+		Prefix:  s.prefix,
+		ID:      id,
+	}
 }
 
 // Exists reports whether the service has data in this store. It makes the same checks as Await,
@@ -95,7 +101,8 @@ func (s *Store) checkDirectory(dir *Directory) error {
 	return fmt.Errorf("STORE: this setting selects %s, but the data of %s for DATA_DIR=%s is in %s; set %s to "+
 		"use that data. Changing STORE does not move data. To move it, run the command `move` with the "+
 		"old STORE (see move -h). To use the other store without this data, first move the files out of "+
-		"that directory", selected.describeLocation(), s.service, s.dir, recorded.describeLocation(), recorded.storeSetting())
+		"that directory", selected.describeLocation(), s.service, s.dir, recorded.describeLocation(),
+		recorded.storeSetting())
 }
 
 // Place describes where the service's data is, without credentials.

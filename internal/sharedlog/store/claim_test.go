@@ -225,7 +225,9 @@ func TestInstallationPrefix(t *testing.T) {
 				t.Errorf("%s is new and uses %q, want %q", c.second, report, want)
 			}
 			for _, where := range []string{gateway, storeURL(prefix)} {
-				logs := map[string]string{"auth": "realm", "pay": "shard-0", "chat": "shard-0", "desk": "journal-desk"}
+				logs := map[string]string{
+					"auth": "realm", "pay": "shard-0", "chat": "shard-0", "desk": "journal-desk",
+				}
 				for service, name := range logs {
 					if got := firstSlot(t, mustStart(t, where, t.TempDir(), service), name); got != service {
 						t.Errorf("%s with %s reads %q, want its own name", service, where, got)

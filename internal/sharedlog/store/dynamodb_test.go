@@ -41,7 +41,8 @@ func whereFromEnv(values map[string]string) string {
 
 // dynamoURL returns the result of store.Where for a DynamoDB endpoint with test credentials.
 func dynamoURL(endpoint, prefix string) string {
-	return whereFromEnv(map[string]string{"STORE": "dynamodb://" + dynamodbtest.Table + prefix + "?endpoint=" + endpoint,
+	return whereFromEnv(map[string]string{"STORE": "dynamodb://" + dynamodbtest.Table + prefix +
+		"?endpoint=" + endpoint,
 		"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "hush/+&=", "AWS_SESSION_TOKEN": "hush"})
 }
 
@@ -66,7 +67,8 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 		memory.Replace("", nil)
 		logged.WriteString(report)
 	}
-	if text := logged.String(); strings.Contains(text, "hush") || strings.Contains(text, "AKID") || !strings.Contains(text, server.URL) {
+	if text := logged.String(); strings.Contains(text, "hush") || strings.Contains(text, "AKID") ||
+		!strings.Contains(text, server.URL) {
 		t.Errorf("the output is %s, want the endpoint and no credentials", text)
 	}
 	other := httptest.NewServer(dynamodbtest.NewMemory("id", "at"))
@@ -91,7 +93,8 @@ func TestInvalidDynamoDBURL(t *testing.T) {
 		if strings.Contains(want, "set together") {
 			delete(values, "AWS_SECRET_ACCESS_KEY")
 		}
-		if _, err := store.Open(whereFromEnv(values), "dir", "pay"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
+		if _, err := store.Open(whereFromEnv(values), "dir", "pay"); err == nil ||
+			!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("Open(%q): %v, want %q", text, err, want)
 		}
 	}

@@ -126,7 +126,8 @@ func (e *etcdBackend) metrics(w io.Writer) {
 	}
 	metrics.Gauge(w, "etcd_db_bytes", "Size of the largest etcd member's database, which the quota limits.").
 		Sample(size.Bytes)
-	metrics.Gauge(w, "etcd_db_in_use_bytes", "Bytes in use in the largest etcd member's database.").Sample(size.InUse)
+	metrics.Gauge(w, "etcd_db_in_use_bytes", "Bytes in use in the largest etcd member's database.").
+		Sample(size.InUse)
 	metrics.Gauge(w, "etcd_quota_bytes", "Database size at which etcd rejects writes, or 0 if unknown.").
 		Sample(size.Quota)
 }

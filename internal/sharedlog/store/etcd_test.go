@@ -153,7 +153,8 @@ func TestSnapshotFile(t *testing.T) {
 		must(t, os.WriteFile(path, data, 0o600))
 		data[offset] ^= 1
 		if items, logged, err := reopen(t, where, dir); items != "abcd" || !strings.Contains(logged, path) {
-			t.Errorf("byte %d flipped: items %q, log %q, %v; want abcd and the file's name", offset, items, logged, err)
+			t.Errorf("byte %d flipped: items %q, log %q, %v; want abcd and the file's name",
+				offset, items, logged, err)
 		}
 	}
 }

@@ -31,7 +31,8 @@ func (s *Store) openGuarded(name string) (sharedEngine, error) {
 	// Other errors are ignored, because some network file systems cannot lock a directory.
 	if err := disk.TryLockShared(lock); errors.Is(err, disk.ErrLocked) {
 		lock.Close()
-		return nil, fmt.Errorf("DATA_DIR: the command move is running in %s; wait until it has finished", s.dir)
+		return nil, fmt.Errorf(
+			"DATA_DIR: the command move is running in %s; wait until it has finished", s.dir)
 	}
 	return guardedEngine{engine, s, lock}, nil
 }

@@ -44,7 +44,9 @@ func (l Logs) Lost() string {
 // writeFailure returns the reason why writes to one log fail, or "".
 func (l Logs) writeFailure(name string) string {
 	s := l[name]
-	if slices.ContainsFunc(l.sortedNames(), func(other string) bool { return l[other].LastWrite < s.Failed }) {
+	if slices.ContainsFunc(l.sortedNames(), func(other string) bool {
+		return l[other].LastWrite < s.Failed
+	}) {
 		s.Failure = nil // all logs are in one store, which has accepted a write since the failure
 	}
 	switch {
@@ -70,7 +72,8 @@ func (l Logs) Readable() error {
 		case s.Stopped != nil:
 			return serve.Problem(http.StatusServiceUnavailable, "log-stopped", "%s", l.writeFailure(name))
 		case s.Behind > maxSilence:
-			return serve.Problem(http.StatusServiceUnavailable, "store-unreachable", "the store is not responding")
+			return serve.Problem(http.StatusServiceUnavailable, "store-unreachable",
+				"the store is not responding")
 		}
 	}
 	return nil
@@ -83,7 +86,8 @@ func (l Logs) Metrics(w io.Writer) {
 			m.Sample(value(log), "log", log)
 		}
 	}
-	sampleEachLog(metrics.Gauge(w, "shared_log_slots", "Number of the log's slots that this process has applied."),
+	sampleEachLog(metrics.Gauge(w, "shared_log_slots",
+		"Number of the log's slots that this process has applied."),
 		func(log string) any { return l[log].Slots })
 	sampleEachLog(metrics.Counter(w, "shared_log_bytes_total",
 		"Total size of the slots that this process has read or written since it started."),

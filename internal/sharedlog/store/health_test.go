@@ -32,10 +32,12 @@ func TestLostAndReadableReasons(t *testing.T) {
 		"stopped": {live.Stats{Stopped: errors.New("10.0.0.1: emptied")}, "a log has stopped", "a log has stopped"},
 	} {
 		logs := store.Logs{"a": {}, "b": tt.stats, "c": {}}
-		if got := logs.Lost(); !strings.HasPrefix(got, tt.lost) || (got == "") != (tt.lost == "") || strings.Contains(got, "10.0") {
+		if got := logs.Lost(); !strings.HasPrefix(got, tt.lost) || (got == "") != (tt.lost == "") ||
+			strings.Contains(got, "10.0") {
 			t.Errorf("%s: Lost() = %q, want %q", name, got, tt.lost)
 		}
-		if err := logs.Readable(); (err == nil) != (tt.readable == "") || err != nil && !strings.Contains(err.Error(), tt.readable) {
+		if err := logs.Readable(); (err == nil) != (tt.readable == "") ||
+			err != nil && !strings.Contains(err.Error(), tt.readable) {
 			t.Errorf("%s: Readable() = %v, want %q", name, err, tt.readable)
 		}
 	}
@@ -43,9 +45,12 @@ func TestLostAndReadableReasons(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	var b bytes.Buffer
-	store.Logs{"x": {Slots: 7, Bytes: 900, Behind: 1500 * time.Millisecond, LastWrite: time.Minute}, "y": {Failure: sharedlog.ErrFull}}.Metrics(&b)
-	for _, want := range []string{`shared_log_slots{log="x"} 7`, `shared_log_bytes_total{log="x"} 900`, `shared_log_behind_seconds{log="x"} 1.5`,
-		`shared_log_last_write_seconds{log="x"} 60`, `shared_log_writes_lost{log="x"} 0`, `shared_log_writes_lost{log="y"} 1`} {
+	store.Logs{"x": {Slots: 7, Bytes: 900, Behind: 1500 * time.Millisecond, LastWrite: time.Minute},
+		"y": {Failure: sharedlog.ErrFull}}.Metrics(&b)
+	for _, want := range []string{`shared_log_slots{log="x"} 7`, `shared_log_bytes_total{log="x"} 900`,
+		`shared_log_behind_seconds{log="x"} 1.5`,
+		`shared_log_last_write_seconds{log="x"} 60`, `shared_log_writes_lost{log="x"} 0`,
+		`shared_log_writes_lost{log="y"} 1`} {
 		if !strings.Contains(b.String(), want+"\n") {
 			t.Errorf("no %s in\n%s", want, b.String())
 		}

@@ -90,7 +90,8 @@ func wantNotes(t *testing.T, where, dir string) {
 	if log, ok := p.engine.(store.Based); ok {
 		must(t, log.FetchBase(t.Context(), base))
 	}
-	if got := string(readFile(t, base)) + ", " + string(readFile(t, filepath.Join(dir, "photo"))); got != notesBase+", pixels" {
+	if got := string(readFile(t, base)) + ", " +
+		string(readFile(t, filepath.Join(dir, "photo"))); got != notesBase+", pixels" {
 		t.Errorf("the base and the photo are %q, want the contents from writeNotes", got)
 	}
 	journal := openJournal(t, where, dir)

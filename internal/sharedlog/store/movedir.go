@@ -171,7 +171,8 @@ func (m *Move) switchDirectory() error {
 		return err
 	}
 	for _, name := range staged {
-		if err := os.Rename(filepath.Join(m.stagePath(stagedName), name), filepath.Join(m.dir, name)); err != nil {
+		if err := os.Rename(filepath.Join(m.stagePath(stagedName), name),
+			filepath.Join(m.dir, name)); err != nil {
 			return err
 		}
 	}

@@ -21,8 +21,10 @@ var builtIn = map[string]struct {
 	firstLog    string
 	directories []string
 }{
-	"auth":   {"realm", []string{"realm"}},
-	"chat":   {ShardsLog, []string{"shard-*", "imported", "notify", "notify-webhooks", "log", "log.new", "log.old"}},
+	"auth": {"realm", []string{"realm"}},
+	"chat": {ShardsLog, []string{
+		"shard-*", "imported", "notify", "notify-webhooks", "log", "log.new", "log.old",
+	}},
 	"pay":    {ShardsLog, []string{"shard-*", "webhooks"}},
 	"search": {"log", []string{"log"}},
 }

@@ -53,7 +53,10 @@ var libpqVars = []serve.Var{
 	{Name: "PGREQUIREAUTH", Help: libpqUnsupported},
 	{Name: "PGREQUIREPEER", Help: libpqUnsupported},
 	{Name: "PGSERVICE", Help: libpqUnsupported},
-	{Name: "HOME", Help: "home directory, whose .postgresql has the default certificates for a postgres:// store"},
+	{
+		Name: "HOME",
+		Help: "home directory, whose .postgresql has the default certificates for a postgres:// store",
+	},
 }
 
 // postgresParameters returns the parameters that Where adds. Each of libpqVars keeps its name.
@@ -88,7 +91,8 @@ func openPostgres(s *Store, store string) (backend, error) {
 			continue
 		}
 		if _, _, both := cutParameter(store, libpqName); both {
-			return nil, fmt.Errorf("%s and the parameter %s are both set; remove one", tlsParameters[name], libpqName)
+			return nil, fmt.Errorf("%s and the parameter %s are both set; remove one",
+				tlsParameters[name], libpqName)
 		}
 		store = addParameters(rest, libpqName+"="+file)
 	}

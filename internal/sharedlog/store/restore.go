@@ -42,7 +42,9 @@ type Restore struct {
 // PlanRestore verifies that a source can be written without overwriting anything except an incomplete
 // restore. It writes nothing. label identifies the restore across attempts, and the plan does nothing
 // if that restore is complete. convert may be nil.
-func (s *Store) PlanRestore(ctx context.Context, label string, source *Source, convert Converter) (*Restore, error) {
+func (s *Store) PlanRestore(
+	ctx context.Context, label string, source *Source, convert Converter,
+) (*Restore, error) {
 	r := &Restore{store: s, label: label, id: cmp.Or(source.ID, rand.Text()), Warnings: source.Warnings}
 	fromFiles := !source.Shared
 	if source.Shared != s.Shared() && convert != nil {

@@ -111,7 +111,9 @@ func (s *Store) compareSlot(ctx context.Context, log string, slot uint64, want [
 
 // appendSlots appends slots to a log with the given bounds. After a failure, it continues where the
 // log ends.
-func (r *Restore) appendSlots(ctx context.Context, log string, bounds sharedlog.Bounds, slots [][]byte) error {
+func (r *Restore) appendSlots(
+	ctx context.Context, log string, bounds sharedlog.Bounds, slots [][]byte,
+) error {
 	s := r.store
 	if len(slots) == 0 {
 		return nil

@@ -21,7 +21,8 @@ func TestStartSurvivesStatementTimeout(t *testing.T) {
 		startProcess(t, s, "webhooks", newClock(), store.Trim)
 	}
 	t.Run("first", startService)
-	postgrestest.SQL(t, server, "SET ROLE dongne", "CREATE SEQUENCE countdown MINVALUE -1000 INCREMENT -1 MAXVALUE 1000",
+	postgrestest.SQL(t, server, "SET ROLE dongne",
+		"CREATE SEQUENCE countdown MINVALUE -1000 INCREMENT -1 MAXVALUE 1000",
 		`CREATE FUNCTION time_out() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
 			IF nextval('countdown') = 0 THEN RAISE query_canceled; END IF;
 			RETURN true;

@@ -70,7 +70,8 @@ func (s *Store) newSharedLog(name string, log sharedEngine, local *localSnapshot
 func (s *Store) snapshotSet(name, kind string) (set snapshots.Set) {
 	set.Objects = s.remote.objectsAt(s.prefix + "/" + name + "/" + kind)
 	set.Damaged = func(snapshot string, err error) {
-		s.logger.Warn("a shared snapshot is damaged and is skipped", "log", name, "snapshot", snapshot, "error", err)
+		s.logger.Warn("a shared snapshot is damaged and is skipped", "log", name, "snapshot",
+			snapshot, "error", err)
 	}
 	set.Log = func() snapshots.Log {
 		log, err := s.openEngine(name)
@@ -206,7 +207,9 @@ func (l *sharedLog) shareNewSnapshot(ctx context.Context, logger *slog.Logger) e
 }
 
 // withLocalSnapshot calls f with the local snapshot, if there is one.
-func (l *sharedLog) withLocalSnapshot(ctx context.Context, f func(head *sharedlog.Head, file io.Reader, size int64) error) error {
+func (l *sharedLog) withLocalSnapshot(
+	ctx context.Context, f func(head *sharedlog.Head, file io.Reader, size int64) error,
+) error {
 	file, err := l.localSnapshot.OpenSnapshot(ctx)
 	if errors.Is(err, sharedlog.ErrAbsent) {
 		return nil
@@ -228,12 +231,15 @@ func (l *sharedLog) withLocalSnapshot(ctx context.Context, f func(head *sharedlo
 
 // shareIfDue calls uploadAndTrim if the snapshot is due. It fails with sharedlog.ErrFull if the
 // store has too little space.
-func (l *sharedLog) shareIfDue(ctx context.Context, logger *slog.Logger, head *sharedlog.Head, snapshot io.Reader, size int64) error {
+func (l *sharedLog) shareIfDue(
+	ctx context.Context, logger *slog.Logger, head *sharedlog.Head, snapshot io.Reader, size int64,
+) error {
 	stored, err := l.sharedSnapshots.List(ctx)
 	if err != nil || len(stored) > 0 && !l.store.snapshotDue(head, stored[0]) {
 		return err
 	}
-	if quota, ok := l.store.backend.(limited); ok && !quota.fits(estimateStoredBytes(stored, size), l.trim != 0) {
+	if quota, ok := l.store.backend.(limited); ok &&
+		!quota.fits(estimateStoredBytes(stored, size), l.trim != 0) {
 		return fmt.Errorf("%w for a snapshot of %d bytes, so the log is not trimmed, "+
 			"and a process without a local snapshot starts more slowly", sharedlog.ErrFull, size)
 	}
@@ -241,7 +247,9 @@ func (l *sharedLog) shareIfDue(ctx context.Context, logger *slog.Logger, head *s
 }
 
 // uploadAndTrim shares a snapshot, and deletes the snapshots and slots that are no longer needed.
-func (l *sharedLog) uploadAndTrim(ctx context.Context, logger *slog.Logger, head *sharedlog.Head, snapshot io.Reader, size int64) error {
+func (l *sharedLog) uploadAndTrim(
+	ctx context.Context, logger *slog.Logger, head *sharedlog.Head, snapshot io.Reader, size int64,
+) error {
 	if err := l.sharedSnapshots.Save(ctx, snapshot, size); err != nil {
 		return err
 	}
@@ -278,7 +286,9 @@ func (l *sharedLog) deleteObsolete(ctx context.Context) (floor uint64, err error
 
 // Share shares a snapshot if one is due. It is for a log whose state machine does not save
 // snapshots itself. It does not copy the state.
-func (s *Store) Share(ctx context.Context, logger *slog.Logger, name string, snapshot *sharedlog.Snapshot) error {
+func (s *Store) Share(
+	ctx context.Context, logger *slog.Logger, name string, snapshot *sharedlog.Snapshot,
+) error {
 	l, err := s.findOpenLog(name)
 	if err != nil {
 		return err
@@ -288,10 +298,12 @@ func (s *Store) Share(ctx context.Context, logger *slog.Logger, name string, sna
 	if err != nil {
 		return err
 	}
-	return l.shareIfDue(ctx, logger, decoded, io.MultiReader(bytes.NewReader(head), bytes.NewReader(snapshot.State)), int64(len(head)+len(snapshot.State)))
+	return l.shareIfDue(ctx, logger, decoded, io.MultiReader(bytes.NewReader(head),
+		bytes.NewReader(snapshot.State)), int64(len(head)+len(snapshot.State)))
 }
 
-// LoadShared returns the newest snapshot that a process has shared, or an error that wraps sharedlog.ErrAbsent.
+// LoadShared returns the newest snapshot that a process has shared, or an error that wraps
+// sharedlog.ErrAbsent.
 func (s *Store) LoadShared(ctx context.Context, name string) (*sharedlog.Snapshot, error) {
 	l, err := s.findOpenLog(name)
 	if err != nil {

@@ -90,7 +90,8 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 				}
 			}
 			trimmed := options != nil
-			if got := strings.Count(logged.String(), "snapshot shared"); got != 3 || strings.Contains(logged.String(), "trimmed_below=5") != trimmed {
+			if got := strings.Count(logged.String(), "snapshot shared"); got != 3 ||
+				strings.Contains(logged.String(), "trimmed_below=5") != trimmed {
 				t.Errorf("with trimmed = %v, want 3 shared snapshots and a trim only if set; the log has:\n%s", trimmed, logged)
 			}
 			if _, err := enginetest.Get(t, a.engine, 1); errors.Is(err, sharedlog.ErrTrimmed) != trimmed {
@@ -148,7 +149,11 @@ func TestRejectSnapshot(t *testing.T) {
 // of the state.
 func TestSnapshotIsDue(t *testing.T) {
 	headAt := func(slot uint64, minutes int) *sharedlog.Head {
-		return &sharedlog.Head{Snapshot: sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(minutes) * int64(time.Minute)}}}
+		return &sharedlog.Head{
+			Snapshot: sharedlog.Snapshot{
+				Position: sharedlog.Position{Slot: slot, Time: int64(minutes) * int64(time.Minute)},
+			},
+		}
 	}
 	for _, c := range []struct {
 		slots   uint64
@@ -159,8 +164,10 @@ func TestSnapshotIsDue(t *testing.T) {
 		{20_000, 10, 0, true}, {19_999, 10, 0, false}, {20_000, 9, 0, false}, {0, 10, 0, false},
 		{100_000, 60, 100_000 * 256, true}, {99_999, 60, 100_000 * 256, false},
 	} {
-		if got := store.Due(headAt(5+c.slots, 5+c.minutes), &snapshots.Stored{Head: headAt(5, 5), StateBytes: c.bytes}); got != c.want {
-			t.Errorf("Due() after %d slots and %d minutes with %d bytes = %v, want %v", c.slots, c.minutes, c.bytes, got, c.want)
+		if got := store.Due(headAt(5+c.slots, 5+c.minutes),
+			&snapshots.Stored{Head: headAt(5, 5), StateBytes: c.bytes}); got != c.want {
+			t.Errorf("Due() after %d slots and %d minutes with %d bytes = %v, want %v",
+				c.slots, c.minutes, c.bytes, got, c.want)
 		}
 	}
 }

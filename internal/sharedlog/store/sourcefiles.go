@@ -63,7 +63,9 @@ func fileLogNames(dir, service string) (logs []string, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("DATA_DIR: %w", err)
 		}
-		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return fileLogEntry.MatchString(e.Name()) }) {
+		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+			return fileLogEntry.MatchString(e.Name())
+		}) {
 			logs = append(logs, name)
 		}
 	}

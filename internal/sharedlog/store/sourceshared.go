@@ -226,7 +226,9 @@ func retryRequest(ctx context.Context, request func() error) error {
 	}
 	for attempt := 1; ; attempt++ {
 		err := request()
-		isPermanent := slices.ContainsFunc(permanent, func(target error) bool { return errors.Is(err, target) })
+		isPermanent := slices.ContainsFunc(permanent, func(target error) bool {
+			return errors.Is(err, target)
+		})
 		if err == nil || isPermanent || attempt == copyAttempts {
 			return err
 		}
@@ -275,7 +277,9 @@ func (s *Source) selectBlob(ctx context.Context, log StoredLog, kind string) (*B
 	}
 	set.Damaged = func(name string, err error) { s.warnDamaged(path.Join(log.Name, kind, name), err) }
 	intact, err := set.Verify(ctx)
-	i := slices.IndexFunc(intact, func(stored *snapshots.Stored) bool { return stored.Slot <= log.Bounds.Last })
+	i := slices.IndexFunc(intact, func(stored *snapshots.Stored) bool {
+		return stored.Slot <= log.Bounds.Last
+	})
 	if err != nil || i < 0 {
 		return nil, err
 	}

@@ -23,7 +23,9 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 	const password = "hush/1@2:3?4#5%6 7"
 	files := etcdtest.NewCertificates(t)
 	cluster := etcdtest.StartWith(t, etcd.Config{TLS: files.Servers(t)})
-	etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{Name: "p@y", Password: password, Prefix: "dongne/pay/"})
+	etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{
+		Name: "p@y", Password: password, Prefix: "dongne/pay/",
+	})
 	values := map[string]string{"STORE_CA": files.CA, "STORE_CERT": files.ClientCert, "STORE_KEY": files.ClientKey,
 		"STORE": "etcds://p%40y:" + url.PathEscape(password) + "@" + cluster.Endpoints()[0]}
 	logged := &bytes.Buffer{}
@@ -49,7 +51,8 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 			must(t, os.WriteFile(path, tt.renewed[i], 0o600))
 		}
 		log.Close() // closes the idle connections, so that Get reads the certificate again
-		if _, err := log.Get(t.Context(), 2); !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.message) {
+		if _, err := log.Get(t.Context(), 2); !errors.Is(err, tt.want) ||
+			!strings.Contains(err.Error(), tt.message) {
 			t.Errorf("with a renewed certificate: %v, want %v", err, tt.want)
 		}
 	}
@@ -61,7 +64,8 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 		original := values[tt.variable]
 		values[tt.variable] = tt.value
 		err := open(t, whereFromEnv(values), t.TempDir()).Await(t.Context(), logger)
-		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hush") {
+		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), tt.want) ||
+			strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v, want %q", name, err, tt.want)
 		}
 		values[tt.variable] = original

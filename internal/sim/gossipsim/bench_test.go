@@ -12,7 +12,8 @@ import (
 
 // BenchmarkSimulator reports simulated seconds per second of wall time on one core.
 func BenchmarkSimulator(b *testing.B) {
-	small := Options{Seed: 1, Nodes: 5, Profile: gossip.LAN, Latency: sim.Exponential(5 * time.Millisecond), Rate: 30,
+	small := Options{Seed: 1, Nodes: 5, Profile: gossip.LAN,
+		Latency: sim.Exponential(5 * time.Millisecond), Rate: 30,
 		Busy: 10 * time.Second, Converge: time.Second}
 	for _, c := range []struct {
 		name    string

@@ -90,7 +90,9 @@ func (c *checker) recordAccept(now time.Duration, node int, e gossip.Entry) {
 // recordRead records a client's read of a node's entries. Like Jepsen's set-full checker, it tracks
 // when each entry was last seen and last missed.
 func (c *checker) recordRead(now time.Duration, node int) {
-	c.pending = slices.DeleteFunc(c.pending, func(id uint64) bool { return c.isPropagated(id) && c.ops[id].lastPresent >= 0 })
+	c.pending = slices.DeleteFunc(c.pending, func(id uint64) bool {
+		return c.isPropagated(id) && c.ops[id].lastPresent >= 0
+	})
 	for _, id := range c.pending {
 		if c.ops[id].acceptedBy&(1<<node) != 0 {
 			c.ops[id].lastPresent = now
@@ -137,7 +139,8 @@ func (c *checker) checkWrite(h *host, e gossip.Entry) bool {
 		return false
 	}
 	if causes := c.ops[id].causes; !h.durable.Covers(causes) {
-		c.reportViolation("%s: %s:%d delivered before its causes: has %q, needs %q", h.name, e.Origin, e.Seq, h.durable, causes)
+		c.reportViolation("%s: %s:%d delivered before its causes: has %q, needs %q",
+			h.name, e.Origin, e.Seq, h.durable, causes)
 	}
 	c.checkReuse(e, id)
 	return true
@@ -184,14 +187,16 @@ func (c *checker) checkSend(h *host, e gossip.Envelope) {
 		}
 	}
 	if c.quiet && len(e.Message.Entries) > 0 {
-		c.reportViolation("%s sent %d entries to %s after all nodes converged", h.name, len(e.Message.Entries), e.To)
+		c.reportViolation("%s sent %d entries to %s after all nodes converged",
+			h.name, len(e.Message.Entries), e.To)
 	}
 }
 
 // checkBounds checks that a node's memory use is bounded.
 func (c *checker) checkBounds(h *host) {
 	if s := h.core.Stats(); s.HeldNow > maxHeldEntries || s.Origins > len(c.origins) {
-		c.reportViolation("%s holds back %d entries and tracks %d of %d origins", h.name, s.HeldNow, s.Origins, len(c.origins))
+		c.reportViolation("%s holds back %d entries and tracks %d of %d origins",
+			h.name, s.HeldNow, s.Origins, len(c.origins))
 	}
 }
 
@@ -233,10 +238,13 @@ func (c *checker) checkRollbacks(hosts []*host) {
 // hasRecovered reports whether the host has received a lost entry again. It considers only the
 // host's own entries from its newest restored incarnation or a later one.
 func (h *host) hasRecovered(lost gossip.Entry) bool {
-	if lost.Origin.Node != h.name || lost.Origin.Incarnation < h.restoredIncarnation || h.restoredIncarnation == 0 {
+	if lost.Origin.Node != h.name || lost.Origin.Incarnation < h.restoredIncarnation ||
+		h.restoredIncarnation == 0 {
 		return false
 	}
-	return slices.ContainsFunc(h.log, func(e gossip.Entry) bool { return string(e.Data) == string(lost.Data) })
+	return slices.ContainsFunc(h.log, func(e gossip.Entry) bool {
+		return string(e.Data) == string(lost.Data)
+	})
 }
 
 // checkQuiet checks that the nodes sent at most maxSent messages during the quiet period, and that

@@ -37,8 +37,10 @@ func TestCost(t *testing.T) {
 			}
 			perOperation := float64(r.Messages) / float64(r.Operations)
 			t.Logf("%.3f messages and %.0f bytes per operation, propagation median %v p95 %v max %v, stable-latencies "+
-				"0.5: %v 0.95: %v 0.99: %v 1: %v, idle %.1f messages/s", perOperation, float64(r.Bytes)/float64(r.Operations),
-				Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 1), Quantile(r.Stable, 0.5),
+				"0.5: %v 0.95: %v 0.99: %v 1: %v, idle %.1f messages/s", perOperation,
+				float64(r.Bytes)/float64(r.Operations),
+				Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 1),
+				Quantile(r.Stable, 0.5),
 				Quantile(r.Stable, 0.95), Quantile(r.Stable, 0.99), Quantile(r.Stable, 1), r.QuietRate)
 			if len(r.Latencies) != r.Appends {
 				t.Errorf("%d of %d entries reached every node, want all", len(r.Latencies), r.Appends)
@@ -46,7 +48,8 @@ func TestCost(t *testing.T) {
 			if perOperation > c.messages {
 				t.Errorf("%.3f messages per operation, want at most %.2f", perOperation, c.messages)
 			}
-			if median, worst := Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 1); median > c.median || worst > c.max {
+			if median, worst := Quantile(r.Latencies, 0.5), Quantile(r.Latencies,
+				1); median > c.median || worst > c.max {
 				t.Errorf("propagation %v median, %v max, want at most %v and %v", median, worst, c.median, c.max)
 			}
 		})
@@ -64,8 +67,14 @@ func TestHubFailover(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			o := glomersOptions(c.profile)
 			o.Faults = []sim.Fault{
-				{Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n0"}, At: 5050 * time.Millisecond, For: 10 * time.Second},
-				{Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n1"}, At: 10 * time.Second, For: 6 * time.Second},
+				{
+					Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n0"},
+					At: 5050 * time.Millisecond, For: 10 * time.Second,
+				},
+				{
+					Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n1"}, At: 10 * time.Second,
+					For: 6 * time.Second,
+				},
 			}
 			r := Run(o)
 			if len(r.Violations) > 0 {
@@ -79,8 +88,10 @@ func TestHubFailover(t *testing.T) {
 				t.Error("no node suspected the killed hub, want at least one")
 			}
 			worst := Quantile(r.Latencies, 1)
-			t.Logf("propagation median %v p95 %v p99 %v max %v, %.3f messages per operation", Quantile(r.Latencies, 0.5),
-				Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 0.99), worst, float64(r.Messages)/float64(r.Operations))
+			t.Logf("propagation median %v p95 %v p99 %v max %v, %.3f messages per operation",
+				Quantile(r.Latencies, 0.5),
+				Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 0.99), worst,
+				float64(r.Messages)/float64(r.Operations))
 			if worst > c.max {
 				t.Errorf("propagation took up to %v, want at most %v", worst, c.max)
 			}

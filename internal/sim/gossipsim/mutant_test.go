@@ -24,23 +24,69 @@ func TestMutantsAreCaught(t *testing.T) {
 			c.Incarnation = 1 // it should be different at every start
 			return gossip.New(c)
 		}},
-		{name: "forgets an entry", want: "but the cluster has", store: func(s gossip.Storage) gossip.Storage { return lossyStorage{s} }},
-		{name: "delivers twice", want: "delivered twice", start: wrap(func(n *gossip.Node) Core { return duplicatingNode{n} })},
-		{name: "skips an entry", want: "delivered after", start: wrap(func(n *gossip.Node) Core { return &skippingNode{Node: n} })},
-		{name: "invents an entry", want: "never appended", start: wrap(func(n *gossip.Node) Core { return corruptingNode{n} })},
-		{name: "ignores causes", want: "before its causes", start: wrap(func(n *gossip.Node) Core { return acausalNode{n} })},
-		{name: "advertises entries before they are durable", want: "advertised", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
-		{name: "sends entries before they are durable", want: "before it was durable", start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} })},
-		{name: "never stops sending entries", want: "after all nodes converged", start: wrap(func(n *gossip.Node) Core { return &resendingNode{Node: n} })},
-		{name: "never stops sending digests", want: "the idle nodes sent", start: wrap(func(n *gossip.Node) Core { return doubleSendingNode{n} })},
+		{
+			name: "forgets an entry", want: "but the cluster has",
+			store: func(s gossip.Storage) gossip.Storage { return lossyStorage{s} },
+		},
+		{
+			name: "delivers twice", want: "delivered twice", start: wrap(func(n *gossip.Node) Core {
+				return duplicatingNode{n}
+			}),
+		},
+		{
+			name: "skips an entry", want: "delivered after", start: wrap(func(n *gossip.Node) Core {
+				return &skippingNode{Node: n}
+			}),
+		},
+		{
+			name: "invents an entry", want: "never appended", start: wrap(func(n *gossip.Node) Core {
+				return corruptingNode{n}
+			}),
+		},
+		{
+			name: "ignores causes", want: "before its causes", start: wrap(func(n *gossip.Node) Core {
+				return acausalNode{n}
+			}),
+		},
+		{
+			name: "advertises entries before they are durable", want: "advertised",
+			start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} }),
+		},
+		{
+			name: "sends entries before they are durable", want: "before it was durable",
+			start: wrap(func(n *gossip.Node) Core { return earlyAckNode{n} }),
+		},
+		{
+			name: "never stops sending entries", want: "after all nodes converged",
+			start: wrap(func(n *gossip.Node) Core { return &resendingNode{Node: n} }),
+		},
+		{
+			name: "never stops sending digests", want: "the idle nodes sent",
+			start: wrap(func(n *gossip.Node) Core { return doubleSendingNode{n} }),
+		},
 		{name: "never heals", want: "but the cluster has", start: func(c gossip.Config) Core {
 			c.Profile.Tick = time.Hour
 			return gossip.New(c)
 		}},
-		{name: "misses a rollback", want: "did not detect it", start: wrap(func(n *gossip.Node) Core { return rollbackHidingNode{n} })},
-		{name: "reports false rollbacks", want: "a rollback that did not happen", start: wrap(func(n *gossip.Node) Core { return falseRollbackNode{n} })},
-		{name: "never trims", want: "cannot trim", start: wrap(func(n *gossip.Node) Core { return neverTrimmingNode{n} })},
-		{name: "buffers without a limit", want: "holds back", start: wrap(func(n *gossip.Node) Core { return unboundedBufferNode{n} })},
+		{
+			name: "misses a rollback", want: "did not detect it", start: wrap(func(n *gossip.Node) Core {
+				return rollbackHidingNode{n}
+			}),
+		},
+		{
+			name: "reports false rollbacks", want: "a rollback that did not happen",
+			start: wrap(func(n *gossip.Node) Core { return falseRollbackNode{n} }),
+		},
+		{
+			name: "never trims", want: "cannot trim", start: wrap(func(n *gossip.Node) Core {
+				return neverTrimmingNode{n}
+			}),
+		},
+		{
+			name: "buffers without a limit", want: "holds back", start: wrap(func(n *gossip.Node) Core {
+				return unboundedBufferNode{n}
+			}),
+		},
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			for seed := uint64(1); seed <= 400; seed++ {

@@ -50,7 +50,10 @@ func randomProfile(r *rand.Rand) gossip.Profile {
 }
 
 func randomFault(r *rand.Rand, names []string) sim.Fault {
-	f := sim.Fault{At: time.Duration(r.IntN(1200)) * time.Millisecond, For: time.Duration(20+r.IntN(600)) * time.Millisecond}
+	f := sim.Fault{
+		At:  time.Duration(r.IntN(1200)) * time.Millisecond,
+		For: time.Duration(20+r.IntN(600)) * time.Millisecond,
+	}
 	victim := []string{names[r.IntN(len(names))]}
 	f.Probability = 0.05 + 0.6*r.Float64()
 	switch r.IntN(9) {

@@ -195,7 +195,9 @@ func Poll(ctx context.Context, done func() (bool, error)) error {
 
 // Post sends request as JSON and decodes the JSON response, unless response is nil. It fails unless the
 // status is 200, and the error then contains the body.
-func Post(ctx context.Context, client *http.Client, url string, header http.Header, request, response any) error {
+func Post(
+	ctx context.Context, client *http.Client, url string, header http.Header, request, response any,
+) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err

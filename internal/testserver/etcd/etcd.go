@@ -168,7 +168,8 @@ func newNode(config Config, i int, addrs []string, output io.Writer) (*node, err
 	return n, nil
 }
 
-// Endpoints returns the addresses ("host:port") at which clients reach the servers, in the order of the nodes.
+// Endpoints returns the addresses ("host:port") at which clients reach the servers, in the order of
+// the nodes.
 func (c *Cluster) Endpoints() []string {
 	var all []string
 	for _, n := range c.nodes {

@@ -165,7 +165,8 @@ func TestStartExplainsFailures(t *testing.T) {
 	// The test binary stands in for a broken etcd. It rejects the flags and exits.
 	program, err := os.Executable()
 	must(t, err)
-	if got, want := start(etcd.Config{Program: program}), "flag provided but not defined"; !strings.Contains(got, want) {
+	if got, want := start(etcd.Config{Program: program}),
+		"flag provided but not defined"; !strings.Contains(got, want) {
 		t.Errorf("Start failed with %q, want the program's last output %q", got, want)
 	}
 	t.Setenv("PATH", "")

@@ -40,7 +40,8 @@ func (c *Cluster) Drain(ctx context.Context) error {
 	}
 	compact := map[string]any{"revision": deleted.Header.Revision, "physical": true}
 	err := first.call(ctx, "/v3/kv/compaction", compact, nil)
-	if err != nil && !strings.Contains(err.Error(), "required revision has been compacted") { // by another client
+	// By another client.
+	if err != nil && !strings.Contains(err.Error(), "required revision has been compacted") {
 		return err
 	}
 	for _, n := range c.nodes {

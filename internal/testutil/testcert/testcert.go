@@ -34,7 +34,8 @@ func New(t testing.TB) Certificates {
 	dir := t.TempDir()
 	writePEM := func(name, kind string, der []byte) string {
 		path := filepath.Join(dir, name)
-		testcheck.NoError(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+		testcheck.NoError(t,
+			os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 		return path
 	}
 	serial := int64(0)

@@ -50,7 +50,11 @@ var networkTransport = &http.Transport{MaxIdleConnsPerHost: 64}
 // NewClient returns a client for the server at url.
 func NewClient(t testing.TB, url string) Client {
 	keepRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return Client{T: t, URL: url, HTTP: &http.Client{Transport: networkTransport, CheckRedirect: keepRedirect}}
+	return Client{
+		T:    t,
+		URL:  url,
+		HTTP: &http.Client{Transport: networkTransport, CheckRedirect: keepRedirect},
+	}
 }
 
 // Serve runs an HTTP server for handler until the test ends, and returns a client for it. They

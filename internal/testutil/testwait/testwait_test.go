@@ -33,8 +33,9 @@ func TestWaitsEndOnSuccessOrTimeout(t *testing.T) {
 		}, time.Minute, false},
 		"condition never holds": {func(f *fakeTest) { Eventually(f, "", never) }, Timeout, true},
 		"test has failed":       {func(f *fakeTest) { f.failed = true; Eventually(f, "", never) }, 0, true},
-		"value arrives":         {func(f *fakeTest) { Receive(f, "", time.After(time.Minute)) }, time.Minute, false},
-		"value never arrives":   {func(f *fakeTest) { Receive(f, "", make(chan int)) }, Timeout, true},
+		"value arrives": {func(f *fakeTest) { Receive(f, "", time.After(time.Minute)) },
+			time.Minute, false},
+		"value never arrives": {func(f *fakeTest) { Receive(f, "", make(chan int)) }, Timeout, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			fake, start, done := &fakeTest{TB: t}, time.Now(), make(chan struct{})
@@ -45,7 +46,8 @@ func TestWaitsEndOnSuccessOrTimeout(t *testing.T) {
 			<-done
 			took := time.Since(start).Truncate(time.Second)
 			if took != c.wantDuration || fake.failed != c.wantFailure {
-				t.Errorf("%s: took %v, failed %v; want %v, %v", name, took, fake.failed, c.wantDuration, c.wantFailure)
+				t.Errorf("%s: took %v, failed %v; want %v, %v",
+					name, took, fake.failed, c.wantDuration, c.wantFailure)
 			}
 		})
 	}

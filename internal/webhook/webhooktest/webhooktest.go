@@ -30,5 +30,6 @@ func Verify(secret string, h http.Header, body []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("none of the signatures %q is valid for %q", h.Get("webhook-signature"), content.String())
+	return fmt.Errorf("none of the signatures %q is valid for %q",
+		h.Get("webhook-signature"), content.String())
 }

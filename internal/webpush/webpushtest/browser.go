@@ -36,7 +36,10 @@ func NewBrowser(seed byte) *Browser {
 // Subscription returns the browser's subscription at the given endpoint.
 func (b *Browser) Subscription(endpoint string) webpush.Subscription {
 	encode := base64.RawURLEncoding.EncodeToString
-	return webpush.Subscription{Endpoint: endpoint, Keys: webpush.Keys{P256DH: encode(b.Private.PublicKey().Bytes()), Auth: encode(b.Auth)}}
+	return webpush.Subscription{
+		Endpoint: endpoint,
+		Keys:     webpush.Keys{P256DH: encode(b.Private.PublicKey().Bytes()), Auth: encode(b.Auth)},
+	}
 }
 
 // Decrypt decrypts the body of a push message.

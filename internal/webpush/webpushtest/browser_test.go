@@ -19,7 +19,8 @@ func mustDecode(t *testing.T, text string) []byte {
 func TestDecryptsRFCExamples(t *testing.T) {
 	for _, example := range []struct{ key, id, body string }{
 		{"yqdlZ-tYemfogSmv7Ws5PQ", "", "I1BsxtFttlv3u_Oo94xnmwAAEAAA-NAVub2qFgBEuQKRapoZu-IxkIva3MEB1PD-ly8Thjg"},
-		{"BO3ZVPxUlnLORbVGMpbT1Q", "a1", "uNCkWiNYzKTnBN9ji3-qWAAAABkCYTHOG8chz_gnvgOqdGYovxyjuqRyJFjEDyoF1Fvkj6hQPdPHI51OEUKEpgz3SsLWIqS_uA"},
+		{"BO3ZVPxUlnLORbVGMpbT1Q", "a1",
+			"uNCkWiNYzKTnBN9ji3-qWAAAABkCYTHOG8chz_gnvgOqdGYovxyjuqRyJFjEDyoF1Fvkj6hQPdPHI51OEUKEpgz3SsLWIqS_uA"},
 	} {
 		got, err := Decode(mustDecode(t, example.body), func(id []byte) ([]byte, error) {
 			if string(id) != example.id {
@@ -36,8 +37,9 @@ func TestDecryptsRFCExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := Browser{private, mustDecode(t, "BTBZMqHH6r4Tts7J_aSIgg")}
-	body := mustDecode(t, "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_yl95bQpu6cVPT"+
-		"pK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN")
+	body := mustDecode(t,
+		"DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_yl95bQpu6cVPT"+
+			"pK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN")
 	if got, err := b.Decrypt(body); string(got) != "When I grow up, I want to be a watermelon" || err != nil {
 		t.Errorf("Decrypt = %q, %v; want the RFC's plaintext", got, err)
 	}

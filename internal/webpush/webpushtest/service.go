@@ -35,7 +35,8 @@ func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 		return p, fmt.Errorf("TTL: %w", err)
 	}
 	if r.Method != http.MethodPost || r.Header.Get("Content-Encoding") != "aes128gcm" {
-		return p, fmt.Errorf("unexpected method %s or Content-Encoding %q", r.Method, r.Header.Get("Content-Encoding"))
+		return p, fmt.Errorf("unexpected method %s or Content-Encoding %q",
+			r.Method, r.Header.Get("Content-Encoding"))
 	}
 	scheme := "http://"
 	if r.TLS != nil {
@@ -75,7 +76,8 @@ func verifyVAPID(authorization, origin string, now time.Time) (contact, key stri
 		Aud, Sub string
 		Exp      int64
 	}
-	if err := errors.Join(json.Unmarshal(decoded[0], &header), json.Unmarshal(decoded[1], &claims)); err != nil {
+	if err := errors.Join(json.Unmarshal(decoded[0], &header),
+		json.Unmarshal(decoded[1], &claims)); err != nil {
 		return "", "", err
 	}
 	public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), decoded[3])

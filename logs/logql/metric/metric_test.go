@@ -174,7 +174,8 @@ func TestRangeAggregationsAgreeWithNaive(t *testing.T) {
 
 func TestVectorAggregationsAgreeWithNaive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		samples, steps, inner := drawSamples.Draw(t, "samples"), drawSteps.Draw(t, "steps"), drawRange(t, "sum_over_time")
+		samples, steps, inner := drawSamples.Draw(t, "samples"), drawSteps.Draw(t,
+			"steps"), drawRange(t, "sum_over_time")
 		op := rapid.SampledFrom(strings.Fields("sum avg min max count stddev stdvar")).Draw(t, "op")
 		grouping := logql.Grouping{Labels: []string{"a"}, Without: rapid.Bool().Draw(t, "without")}
 		kept := map[bool]string{false: "a", true: "b"}[grouping.Without]
@@ -205,10 +206,11 @@ func TestOperators(t *testing.T) {
 			sampleAt(60, 6, "app", "a", "code", "500"), sampleAt(60, 2, "app", "a", "code", "503"),
 			sampleAt(60, 5, "app", "b", "code", "500"),
 		},
-		"total":   {sampleAt(60, 20, "app", "a", "team", "x"), sampleAt(60, 0, "app", "c", "team", "y")},
-		"nan":     {sampleAt(60, math.NaN(), "n", "1"), sampleAt(60, 2, "n", "2"), sampleAt(60, 1, "n", "3")},
-		"counter": {sampleAt(10, 100), sampleAt(20, 110), sampleAt(30, 120), sampleAt(40, 10), sampleAt(50, 20), sampleAt(60, 30)},
-		"none":    nil,
+		"total": {sampleAt(60, 20, "app", "a", "team", "x"), sampleAt(60, 0, "app", "c", "team", "y")},
+		"nan":   {sampleAt(60, math.NaN(), "n", "1"), sampleAt(60, 2, "n", "2"), sampleAt(60, 1, "n", "3")},
+		"counter": {sampleAt(10, 100), sampleAt(20, 110), sampleAt(30, 120), sampleAt(40, 10),
+			sampleAt(50, 20), sampleAt(60, 30)},
+		"none": nil,
 	}
 	for query, want := range map[string]string{
 		`1 + 2 * 3`:             `{} 7`,
@@ -288,7 +290,8 @@ func TestMemoryAndSeriesLimits(t *testing.T) {
 		{`topk(3, rate({job="many"}[5s]))`, 0, "<nil>"},
 		{growing, 100_000, "out of memory"},
 	} {
-		_, err := evaluateQuery(t, test.query, Steps{1, 2e9, 10}, &testSource{samples: samples, maxBytes: test.maxBytes})
+		_, err := evaluateQuery(t, test.query, Steps{1, 2e9, 10},
+			&testSource{samples: samples, maxBytes: test.maxBytes})
 		if !strings.HasPrefix(fmt.Sprint(err), test.want) {
 			t.Errorf("Evaluate(%.60s) returned the error %v, want %s", test.query, err, test.want)
 		}

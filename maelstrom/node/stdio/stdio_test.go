@@ -54,8 +54,9 @@ func newProcess(t *testing.T, name, dir string, args ...string) *process {
 	lines, out := io.Pipe()
 	p.in, p.lines, p.out = in, bufio.NewReader(lines), out
 	getenv := func(variable string) string { return map[string]string{"MAELSTROM_NODE_DIR": dir}[variable] }
-	p.driver = newDriver(findProgram(t, name), args, Env{Stdin: stdin, Stdout: out, Stderr: &p.stderr, Getenv: getenv,
-		Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2))})
+	p.driver = newDriver(findProgram(t, name), args,
+		Env{Stdin: stdin, Stdout: out, Stderr: &p.stderr, Getenv: getenv,
+			Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2))})
 	return p
 }
 
@@ -119,7 +120,8 @@ func TestEchoAndErrorReplies(t *testing.T) {
 	p.send(`{"type":"echo","msg_id":2,"echo":"hello"}`)
 	p.expectLine(`{"src":"n0","dest":"c1","body":{"echo":"hello","in_reply_to":2,"type":"echo_ok"}}`)
 	p.send(`{"type":"add","msg_id":3,"element":1}`) // would stop the library without the filter
-	p.expectLine(`{"src":"n0","dest":"c1","body":{"code":10,"in_reply_to":3,"text":"message type \"add\" is not supported","type":"error"}}`)
+	p.expectLine(
+		`{"src":"n0","dest":"c1","body":{"code":10,"in_reply_to":3,"text":"message type \"add\" is not supported","type":"error"}}`)
 	p.send(`{"type":"init","msg_id":4,"node_id":"n1","node_ids":["n1"]}`)
 	if line := p.read(); !strings.Contains(line, `"text":"the node is already initialized"`) {
 		t.Errorf("a second init returned %s, want an error", line)
@@ -141,7 +143,8 @@ func TestProgramReceivesServiceReplies(t *testing.T) {
 			}
 		}
 		line := p.read()
-		if err := json.Unmarshal([]byte(line), &request); err != nil || request.Dest != "seq-kv" || request.Body.Key != "log/1" {
+		if err := json.Unmarshal([]byte(line), &request); err != nil || request.Dest != "seq-kv" ||
+			request.Body.Key != "log/1" {
 			t.Fatalf("the node sent %s (%v), want a request for log/1 to seq-kv", line, err)
 		}
 		p.sendFrom("seq-kv", fmt.Sprintf(`{"type":"cas_ok","in_reply_to":%d}`, request.Body.MsgID))
@@ -159,8 +162,9 @@ func TestRunFailsOnMalformedInput(t *testing.T) {
 		strings.Repeat(" ", 1<<16) + `{"body":{"type":"echo"}}`: "token too long",
 		`{"body":{"type":"echo","msg_id":1}}`:                   "", // dropped before init
 	} {
-		err := Run(findProgram(t, "echo"), nil, Env{Stdin: strings.NewReader(line), Stdout: io.Discard, Stderr: io.Discard,
-			Getenv: func(string) string { return "" }, Now: time.Now})
+		err := Run(findProgram(t, "echo"), nil,
+			Env{Stdin: strings.NewReader(line), Stdout: io.Discard, Stderr: io.Discard,
+				Getenv: func(string) string { return "" }, Now: time.Now})
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("Run(%.40q) = %v, want %q", line, err, want)
 		}
@@ -173,8 +177,10 @@ func TestVerboseEnablesLibraryLog(t *testing.T) {
 	for _, args := range [][]string{nil, {"--verbose"}} {
 		var stdout, stderr bytes.Buffer
 		err := Run(findProgram(t, "echo"), args, Env{
-			Stdin:  strings.NewReader(`{"src":"c1","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}}` + "\n"),
-			Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Now: time.Now, OwnsLog: true})
+			Stdin: strings.NewReader(
+				`{"src":"c1","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}}` + "\n"),
+			Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Now: time.Now,
+			OwnsLog: true})
 		logged := strings.Contains(stderr.String(), "Received")
 		if err != nil || !strings.Contains(stdout.String(), "init_ok") || logged != (args != nil) {
 			t.Errorf("Run() with %q = %v, stdout %q, stderr %q; want init_ok, and a log only with --verbose", args, err, &stdout, &stderr)
@@ -206,7 +212,8 @@ func TestValuesSurviveRestart(t *testing.T) {
 		p.send(fmt.Sprintf(`{"type":"broadcast","msg_id":3,"message":%d}`, restarts))
 		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":3,"type":"broadcast_ok"}}`)
 		p.send(`{"type":"read","msg_id":4}`)
-		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":4,"messages":[` + "0,1,2"[:1+2*restarts] + `],"type":"read_ok"}}`)
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":4,"messages":[` +
+			"0,1,2"[:1+2*restarts] + `],"type":"read_ok"}}`)
 		p.stop()
 		seen = append(seen, p.driver.disk.incarnation)
 	}
@@ -266,12 +273,14 @@ func TestGroupCommit(t *testing.T) {
 		for _, ids := range [][]int{{2}, {3, 4, 5, 6}} {
 			log.gate <- nil
 			for _, id := range ids {
-				p.expectLine(fmt.Sprintf(`{"src":"n0","dest":"c1","body":{"in_reply_to":%d,"type":"broadcast_ok"}}`, id))
+				p.expectLine(fmt.Sprintf(
+					`{"src":"n0","dest":"c1","body":{"in_reply_to":%d,"type":"broadcast_ok"}}`, id))
 			}
 		}
 		p.stop()
 		if len(log.slots) != 3 {
-			t.Errorf("the log has %d slots, want 3: the start, the first record, and the other four", len(log.slots))
+			t.Errorf("the log has %d slots, want 3: the start, the first record, and the other four",
+				len(log.slots))
 		}
 		records, _, err := (&disk{log: log}).load()
 		if len(records) != 5 || err != nil {
@@ -315,7 +324,8 @@ func TestTimerWakesProgram(t *testing.T) {
 		p.init("n0", "n1")
 		start := time.Now()
 		line := p.read()
-		if !strings.HasPrefix(line, `{"src":"n0","dest":"n1","body":{"type":"gossip"`) || time.Since(start) != time.Second {
+		if !strings.HasPrefix(line, `{"src":"n0","dest":"n1","body":{"type":"gossip"`) ||
+			time.Since(start) != time.Second {
 			t.Errorf("after %v, the node sent %s; want gossip to n1 after 1s", time.Since(start), line)
 		}
 		p.stop()

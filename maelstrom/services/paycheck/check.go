@@ -63,10 +63,14 @@ type check struct {
 
 func checks() []check {
 	return []check{
-		{"fetched", checkFetched}, {"decided", checkDecided}, {"answers", checkResponses}, {"lost", checkLost}, {"phantoms", checkPhantoms},
-		{"replayed", checkReplayed}, {"ledger", checkLedger}, {"conserved", checkConserved}, {"transit", checkTransit}, {"cancelled", checkCancelled}, {"balances", checkBalances},
-		{"statements", checkStatements}, {"totals", checkTotals}, {"agreement", checkAgreement}, {"sequence", checkSequence},
-		{"order", checkOrder}, {"reads", checkReads}, {"pages", checkStatementReads}, {"polls", checkPolls}, {"refusals", checkInsufficientFunds},
+		{"fetched", checkFetched}, {"decided", checkDecided}, {"answers", checkResponses},
+		{"lost", checkLost}, {"phantoms", checkPhantoms},
+		{"replayed", checkReplayed}, {"ledger", checkLedger}, {"conserved", checkConserved},
+		{"transit", checkTransit}, {"cancelled", checkCancelled}, {"balances", checkBalances},
+		{"statements", checkStatements}, {"totals", checkTotals}, {"agreement", checkAgreement},
+		{"sequence", checkSequence},
+		{"order", checkOrder}, {"reads", checkReads}, {"pages", checkStatementReads},
+		{"polls", checkPolls}, {"refusals", checkInsufficientFunds},
 	}
 }
 
@@ -158,7 +162,9 @@ func subjectOf(e *Event) string {
 func checkPhantoms(run *analysis) (violations Violations) {
 	violations = slices.Concat(
 		findDuplicates(run.ledger.events, "the memo", (*ledgerEvent).memo),
-		findDuplicates(run.ledger.events, "the subject", func(ev *ledgerEvent) string { return subjectOf(ev.event) }),
+		findDuplicates(run.ledger.events, "the subject", func(ev *ledgerEvent) string {
+			return subjectOf(ev.event)
+		}),
 	)
 	rejectedMemos := run.rejectedMemos()
 	var explained, unexplained []string
@@ -187,7 +193,9 @@ func checkPhantoms(run *analysis) (violations Violations) {
 }
 
 // findDuplicates reports events that share a value that must be unique. label names that value.
-func findDuplicates(events []*ledgerEvent, label string, valueOf func(*ledgerEvent) string) (violations Violations) {
+func findDuplicates(
+	events []*ledgerEvent, label string, valueOf func(*ledgerEvent) string,
+) (violations Violations) {
 	first := map[string]string{}
 	for _, ev := range events {
 		value := valueOf(ev)
@@ -247,7 +255,8 @@ func checkReplayed(run *analysis) (violations Violations) {
 func responseDifference(r *Request, first, later Response) string {
 	whereFirst, whereLater := "at first on "+first.Node, "later on "+later.Node
 	if first.Status != later.Status {
-		return fmt.Sprintf("the status is %d %s, but %d %s", first.Status, whereFirst, later.Status, whereLater)
+		return fmt.Sprintf("the status is %d %s, but %d %s",
+			first.Status, whereFirst, later.Status, whereLater)
 	}
 	a, b := normalize(r, first.Body), normalize(r, later.Body)
 	if bytes.Equal(a, b) {
@@ -317,7 +326,8 @@ func checkConserved(run *analysis) (violations Violations) {
 			}
 		}
 		for _, transfer := range v.Transfers {
-			if transfer.Kind == "claimable" && transfer.Remaining != nil && !hasClaimsAccount[transfer.Amount.Currency] {
+			if transfer.Kind == "claimable" && transfer.Remaining != nil &&
+				!hasClaimsAccount[transfer.Amount.Currency] {
 				sum[transfer.Amount.Currency] += transfer.Remaining.Amount
 			}
 		}
@@ -395,7 +405,8 @@ func checkStatements(run *analysis) (violations Violations) {
 			}
 			if index := firstMismatch(all, acct.entries); index >= 0 {
 				violations.Add("entry %d of the statement of %s is wrong: %s",
-					index+1, id, entryDifference(all, acct.entries, index, "on "+v.Node, "according to the events"))
+					index+1, id, entryDifference(all, acct.entries, index, "on "+v.Node,
+						"according to the events"))
 			}
 		}
 	}
@@ -439,15 +450,21 @@ func checkTotals(run *analysis) (violations Violations) {
 			switch {
 			case got.ID == "":
 				violations.Add("transfer %s is missing on %s", id, v.Node)
-			case amountOrZero(got.Captured) != totals.captured || amountOrZero(got.Refunded) != totals.refunded:
+			case amountOrZero(got.Captured) != totals.captured ||
+				amountOrZero(got.Refunded) != totals.refunded:
 				violations.Add("%s returned %s with %d captured and %d refunded, but the events add up to "+
 					"%d and %d",
-					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Refunded), totals.captured, totals.refunded)
-			case totals.kind != "transfer" && amountOrZero(got.Captured)+amountOrZero(got.Voided)+amountOrZero(got.Remaining) != totals.amount:
+					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Refunded),
+					totals.captured, totals.refunded)
+			case totals.kind != "transfer" &&
+				amountOrZero(got.Captured)+amountOrZero(got.Voided)+
+					amountOrZero(got.Remaining) != totals.amount:
 				violations.Add("%s returned %s with %d captured, %d voided and %d remaining, which do not "+
 					"add up to its amount of %d",
-					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Voided), amountOrZero(got.Remaining), totals.amount)
-			case totals.kind != "transfer" && amountOrZero(got.Remaining) != totals.remaining()+totals.inTransit:
+					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Voided),
+					amountOrZero(got.Remaining), totals.amount)
+			case totals.kind != "transfer" &&
+				amountOrZero(got.Remaining) != totals.remaining()+totals.inTransit:
 				violations.Add("%s returned %s with %d remaining, but the events add up to %d",
 					v.Node, id, amountOrZero(got.Remaining), totals.remaining()+totals.inTransit)
 			}
@@ -521,7 +538,8 @@ func compareEvents(a, b FinalState) (violations Violations) {
 		x, y := onA[source], onB[source]
 		for k := range max(len(x), len(y)) {
 			if k >= len(x) || k >= len(y) {
-				violations.Add("%s has %s on %s, but %d on %s", source, units.Count(len(x), "event"), a.Node, len(y), b.Node)
+				violations.Add("%s has %s on %s, but %d on %s",
+					source, units.Count(len(x), "event"), a.Node, len(y), b.Node)
 				break
 			}
 			if !sameJSON(x[k], y[k]) {
@@ -587,7 +605,8 @@ func checkPolls(run *analysis) (violations Violations) {
 			}
 			if !sameJSON(final[k], e) {
 				violations.Add("%s polled a wrong event from %s as number %d of %s: %s",
-					p.Poller, p.Node, k+1, e.Source, eventDifference(e, final[k], "in the poll", "at the end"))
+					p.Poller, p.Node, k+1, e.Source,
+					eventDifference(e, final[k], "in the poll", "at the end"))
 				break
 			}
 		}

@@ -124,7 +124,8 @@ func (l *ledger) applyStart(ev *ledgerEvent) {
 		l.applyRefund(t)
 	case "capture", "claim":
 		// A capture needs a hold as its parent, and a claim needs a claimable.
-		if parent == nil || (t.Kind == "capture") != (parent.kind == "hold") || parent.remaining() < max(1, t.Amount.Amount) {
+		if parent == nil || (t.Kind == "capture") != (parent.kind == "hold") ||
+			parent.remaining() < max(1, t.Amount.Amount) {
 			l.violations.Add("%s (%s) takes %d from %q, which does not have that much remaining",
 				t.ID, t.Kind, t.Amount.Amount, t.Parent)
 			return
@@ -280,11 +281,13 @@ func (l *ledger) checkCrossTransfers() {
 				l.violations.Add("the part of %s in shard %s has the legs %s, but the transfer has %s there",
 					id, source, describeLegs(legs), describeLegs(expected[source]))
 			case p.completed == nil:
-				l.violations.Add("the part of %s in shard %s was prepared in event %s, but was never completed",
+				l.violations.Add(
+					"the part of %s in shard %s was prepared in event %s, but was never completed",
 					id, source, p.prepared.event.ID)
 			case c.decision != nil && p.committed != c.committed:
 				l.violations.Add("the shards disagree about %s: the shard that started it logged %s, but "+
-					"shard %s logged %s", id, eventKind(c.decision.event), source, eventKind(p.completed.event))
+					"shard %s logged %s", id, eventKind(c.decision.event), source,
+					eventKind(p.completed.event))
 			}
 		}
 	}

@@ -23,10 +23,13 @@ const (
 // addCrossTransfer appends the events of a transfer whose home is shard 0, and returns its ID and
 // final JSON. The other shards prepare their parts in order until rejectingShard is reached. pairs
 // are the legs, as for legsJSON.
-func (hb *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, rejectingShard int, pairs ...any) (id, data string) {
+func (hb *historyBuilder) addCrossTransfer(
+	kind, parent, memo string, amount, rejectingShard int, pairs ...any,
+) (id, data string) {
 	id = fmt.Sprint("tr_", len(hb.events)+1)
 	encode := func(kind, status, parent string, amount int, legs string) string {
-		return fmt.Sprintf(`{"id":%q,"kind":%q,"status":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, status, parent, memo, amount, legs)
+		return fmt.Sprintf(
+			`{"id":%q,"kind":%q,"status":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, status, parent, memo, amount, legs)
 	}
 	emit := func(shard int, eventType, data string) {
 		hb.shard = shard
@@ -50,7 +53,9 @@ func (hb *historyBuilder) addCrossTransfer(kind, parent, memo string, amount, re
 		}
 	}
 	partEvent := finished
-	decision := map[string]string{"transfer": "posted", "capture": "captured", "refund": "refunded", "claim": "claimed"}[kind]
+	decision := map[string]string{
+		"transfer": "posted", "capture": "captured", "refund": "refunded", "claim": "claimed",
+	}[kind]
 	data = encode(kind, "posted", parent, amount, legsJSON(pairs...))
 	if rejectingShard != noShard {
 		partEvent, decision = dropped, "failed"
@@ -94,13 +99,15 @@ func shardedHistory() *History {
 	hb.addCrossTransfer("capture", hold, "", 50, 1, "a", -50, "b", 50)
 	hb.addRejection("/transfers/"+hold+"/capture", `{"amount":{"amount":"50","currency":"KRW"}}`, "account-closed")
 	_, data = hb.addCrossTransfer("capture", hold, "", 60, noShard, "a", -60, "b", 60)
-	hb.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"60","currency":"KRW"},"final":true}`, 201, data)
+	hb.addRequest("/transfers/"+hold+"/capture",
+		`{"amount":{"amount":"60","currency":"KRW"},"final":true}`, 201, data)
 	_, data = hb.addCrossTransfer("refund", payment, "", 40, noShard, "b", -40, "a", 40)
 	hb.addRequest("/transfers/"+payment+"/refund", `{"amount":{"amount":"40","currency":"KRW"}}`, 201, data)
 	hb.addCrossTransfer("refund", payment, "", 60, 1, "b", -60, "a", 60)
 	hb.addRejection("/transfers/"+payment+"/refund", `{}`, "insufficient-funds")
 	claimable, data := hb.addTransferEvent("claimable", "", "x6", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
-	hb.addRequest(TransfersPath, `{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"x6"}`, 201, data)
+	hb.addRequest(TransfersPath,
+		`{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"x6"}`, 201, data)
 	_, data = hb.addCrossTransfer("claim", claimable, "", 30, noShard, "@claims.KRW.0", -30, "c", 30)
 	hb.addRequest("/transfers/"+claimable+"/claim", `{"account":"c"}`, 201, data)
 	id, data := hb.addCrossTransfer("transfer", "", "x7", 5, 1, "a", -5, "b", 5)
@@ -123,7 +130,10 @@ func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 	for id, a := range h.FinalStates[0].Accounts {
 		got[id] = a.Posted.Amount
 	}
-	want := map[string]int64{"bank": 1050, "a": 730, "b": 240, "c": 80, "@claims.KRW.0": 0, "@transit.KRW.0": 320, "@transit.KRW.1": -240, "@transit.KRW.2": -80}
+	want := map[string]int64{
+		"bank": 1050, "a": 730, "b": 240, "c": 80, "@claims.KRW.0": 0, "@transit.KRW.0": 320,
+		"@transit.KRW.1": -240, "@transit.KRW.2": -80,
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("final posted balances (-want +got):\n%s", diff)
 	}
@@ -136,7 +146,9 @@ func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 			lines = append(lines, fmt.Sprint(e.Kind, " ", e.Amount, " ", e.Memo))
 		}
 	}
-	wantFirst := []string{"transfer 1000 m0", "transfer -100 x1", "transfer -70 x3", "abort 70 x3", "transfer -30 x4"}
+	wantFirst := []string{
+		"transfer 1000 m0", "transfer -100 x1", "transfer -70 x3", "abort 70 x3", "transfer -30 x4",
+	}
 	if diff := cmp.Diff(wantFirst, lines[:5]); diff != "" {
 		t.Errorf("first entries of the statement of a (-want +got):\n%s", diff)
 	}
@@ -187,27 +199,54 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 		mutate func(*History)
 		want   string // part of the expected violation, or "" if there must be none
 	}{
-		{"a part finished twice", "ledger", func(h *History) { h.replaceEvent(finished, "x1", duplicated) }, "was completed twice"},
+		{"a part finished twice", "ledger",
+			func(h *History) { h.replaceEvent(finished, "x1", duplicated) }, "was completed twice"},
 		{"a part dropped and finished", "ledger", func(h *History) {
 			h.replaceEvent(dropped, "x4", func(e *Event) []Event { return append(withKind(finished)(e), *e) })
 		}, "was completed twice"},
-		{"a part prepared twice", "ledger", func(h *History) { h.replaceEvent(prepared, "x1", duplicated) }, "was prepared twice"},
-		{"a part never finished", "ledger", func(h *History) { h.replaceEvent(finished, "x1", removed) }, "was never completed"},
-		{"a part never dropped", "ledger", func(h *History) { h.replaceEvent(dropped, "x4", removed) }, "was never completed"},
-		{"a part finished and never prepared", "ledger", func(h *History) { h.replaceEvent(prepared, "x1", removed) }, "but was never prepared"},
-		{"committed without a part", "ledger", func(h *History) { h.replaceEvent(prepared, "x1", removed); h.replaceEvent(finished, "x1", removed) }, "/pay/shards/1 never prepared its part"},
-		{"committed at home and dropped elsewhere", "ledger", func(h *History) { h.replaceEvent(finished, "x1", withKind(dropped)) }, "logged transfer.posted, but shard /pay/shards/1 logged portion.dropped"},
-		{"aborted at home and finished elsewhere", "ledger", func(h *History) { h.replaceEvent(dropped, "x4", withKind(finished)) }, "logged transfer.failed, but shard /pay/shards/1 logged portion.finished"},
+		{"a part prepared twice", "ledger",
+			func(h *History) { h.replaceEvent(prepared, "x1", duplicated) }, "was prepared twice"},
+		{"a part never finished", "ledger",
+			func(h *History) { h.replaceEvent(finished, "x1", removed) }, "was never completed"},
+		{"a part never dropped", "ledger", func(h *History) { h.replaceEvent(dropped, "x4", removed) },
+			"was never completed"},
+		{"a part finished and never prepared", "ledger",
+			func(h *History) { h.replaceEvent(prepared, "x1", removed) }, "but was never prepared"},
+		{"committed without a part", "ledger",
+			func(h *History) {
+				h.replaceEvent(prepared, "x1", removed)
+				h.replaceEvent(finished,
+					"x1", removed)
+			}, "/pay/shards/1 never prepared its part"},
+		{"committed at home and dropped elsewhere", "ledger",
+			func(h *History) { h.replaceEvent(finished, "x1", withKind(dropped)) },
+			"logged transfer.posted, but shard /pay/shards/1 logged portion.dropped"},
+		{"aborted at home and finished elsewhere", "ledger",
+			func(h *History) { h.replaceEvent(dropped, "x4", withKind(finished)) },
+			"logged transfer.failed, but shard /pay/shards/1 logged portion.finished"},
 		{"part has a different amount", "ledger", func(h *History) {
-			h.replaceEvent(prepared, "x1", withReplaced(`"amount":{"amount":"100","currency":"KRW"}}]`, `"amount":{"amount":"101","currency":"KRW"}}]`))
+			h.replaceEvent(prepared, "x1", withReplaced(`"amount":{"amount":"100","currency":"KRW"}}]`,
+				`"amount":{"amount":"101","currency":"KRW"}}]`))
 		}, "has the legs b +101 KRW, but the transfer has b +100 KRW there"},
-		{"part of a transfer that was never started", "ledger", func(h *History) { h.replaceEvent(settling, "x1", removed) }, "but was never started"},
-		{"never decided", "ledger", func(h *History) { h.replaceEvent(failed, "x3", removed) }, "never committed or aborted"},
-		{"decided twice", "ledger", func(h *History) { h.replaceEvent(failed, "x3", duplicated) }, "was decided twice"},
-		{"started twice", "ledger", func(h *History) { h.replaceEvent(settling, "x1", duplicated) }, "was started twice"},
-		{"legs change before the decision", "ledger", func(h *History) { h.replaceEvent("transfer.posted", "x1", withReplaced(`"-100"`, `"-99"`)) }, "changed between its start"},
-		{"unbalanced", "ledger", func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-99"`)) }, "its legs add up to 1"},
-		{"overdraft", "ledger", func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-1100"`)) }, "left with -100"},
+		{"part of a transfer that was never started", "ledger",
+			func(h *History) { h.replaceEvent(settling, "x1", removed) }, "but was never started"},
+		{"never decided", "ledger", func(h *History) { h.replaceEvent(failed, "x3", removed) },
+			"never committed or aborted"},
+		{"decided twice", "ledger", func(h *History) { h.replaceEvent(failed, "x3", duplicated) },
+			"was decided twice"},
+		{"started twice", "ledger", func(h *History) { h.replaceEvent(settling, "x1", duplicated) },
+			"was started twice"},
+		{"legs change before the decision", "ledger",
+			func(h *History) {
+				h.replaceEvent("transfer.posted", "x1",
+					withReplaced(`"-100"`, `"-99"`))
+			}, "changed between its start"},
+		{"unbalanced", "ledger",
+			func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-99"`)) },
+			"its legs add up to 1"},
+		{"overdraft", "ledger",
+			func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-1100"`)) },
+			"left with -100"},
 		{"captured more than is held", "ledger", func(h *History) {
 			h.replaceEvent(settling, "capture", withReplaced(`"amount":"120"`, `"amount":"301"`))
 		}, "does not have that much remaining"},
@@ -222,21 +261,30 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 		{"an aborted capture that is not held again", "balances", func(h *History) {
 			h.editAccount("a", func(a *Account) { a.Held.Amount += 50; a.Available.Amount -= 50 })
 		}, "50 held"},
-		{"aborted refund counts in the totals", "totals", func(h *History) { h.editTotals("x1", func(t *Transfer) { t.Refunded = &Money{100, "KRW"} }) }, "100 refunded, but the events add up to 100 and 40"},
+		{"aborted refund counts in the totals", "totals",
+			func(h *History) {
+				h.editTotals("x1",
+					func(t *Transfer) { t.Refunded = &Money{100, "KRW"} })
+			}, "100 refunded, but the events add up to 100 and 40"},
 		{"money stays in transit", "transit", func(h *History) {
 			h.editAccount("@transit.KRW.0", func(a *Account) { a.Posted.Amount += 70; a.Available.Amount += 70 })
 		}, "70 KRW is still in transit"},
 		{"money that vanishes between shards", "conserved", func(h *History) {
 			h.editAccount("@transit.KRW.1", func(a *Account) { a.Posted.Amount -= 40; a.Available.Amount -= 40 })
 		}, "add up to -40 KRW"},
-		{"rejected but committed", "phantoms", func(h *History) { h.replaceEvent(failed, "x3", withKind("transfer.posted")) }, "applied but never acknowledged"},
+		{"rejected but committed", "phantoms",
+			func(h *History) { h.replaceEvent(failed, "x3", withKind("transfer.posted")) },
+			"applied but never acknowledged"},
 		{"acknowledged and aborted", "lost", func(h *History) {
 			h.replaceEvent("transfer.posted", "x1", withReplaced(`"status":"posted"`, `"status":"failed"`))
 		}, `status is "posted" in the response, but "failed" in the event`},
-		{"acknowledged but only started", "lost", func(h *History) { h.replaceEvent("transfer.posted", "x1", removed) }, "has no event for it"},
+		{"acknowledged but only started", "lost",
+			func(h *History) { h.replaceEvent("transfer.posted", "x1", removed) }, "has no event for it"},
 		{"cancelled but committed", "cancelled", func(h *History) {
 			last := h.Requests[len(h.Requests)-1]
-			last.Responses[0].Body = []byte(strings.Replace(string(h.findRequest("x1").Responses[0].Body), `"status":"posted"`, `"status":"failed"`, 1))
+			last.Responses[0].Body = []byte(
+				strings.Replace(string(h.findRequest("x1").Responses[0].Body), `"status":"posted"`,
+					`"status":"failed"`, 1))
 		}, "the events do not abort it"},
 		{"cancellation is replayed", "replayed", func(h *History) {
 			last := h.Requests[len(h.Requests)-1]
@@ -249,14 +297,30 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 			last.Responses = append(last.Responses, last.Responses[0])
 		}, "2 successful responses that are not marked"},
 		{"linked across shards", "answers", func(h *History) {
-			h.findRequest("x3").Responses[0].Body = []byte(`{"code":"linked-across-shards","outcome":"not_applied"}`)
+			h.findRequest("x3").Responses[0].Body = []byte(
+				`{"code":"linked-across-shards","outcome":"not_applied"}`)
 		}, ""},
-		{"existing account is reported as unknown", "answers", func(h *History) { r := h.findRequest("x3"); r.Body = []byte(payBody("a", "b", "x3", 70)) }, `rejected with "account-unknown"`},
-		{"payee's read misses an acknowledged transfer", "reads", func(h *History) { h.nthRead("b", 1).Account = h.nthRead("b", 0).Account }, "not in that state during the read"},
-		{"payee's read reflects a future request", "reads", func(h *History) { h.nthRead("b", 0).Account = h.nthRead("b", 1).Account }, "not in that state during the read"},
-		{"nodes interleave the shards differently", "agreement", func(h *History) { h.FinalStates[1].Events = sortedBySource(h.FinalStates[1].Events) }, ""},
-		{"one node lacks an event", "agreement", func(h *History) { v := &h.FinalStates[1]; v.Events = v.Events[:len(v.Events)-1] }, "events on n1, but"},
-		{"poll interleaves the shards differently", "polls", func(h *History) { h.Polls = []Poll{{"n1", "r0", sortedBySource(h.FinalStates[0].Events)}} }, ""},
+		{"existing account is reported as unknown", "answers",
+			func(h *History) {
+				r := h.findRequest("x3")
+				r.Body = []byte(payBody("a", "b", "x3",
+					70))
+			}, `rejected with "account-unknown"`},
+		{"payee's read misses an acknowledged transfer", "reads",
+			func(h *History) { h.nthRead("b", 1).Account = h.nthRead("b", 0).Account },
+			"not in that state during the read"},
+		{"payee's read reflects a future request", "reads",
+			func(h *History) { h.nthRead("b", 0).Account = h.nthRead("b", 1).Account },
+			"not in that state during the read"},
+		{"nodes interleave the shards differently", "agreement", func(h *History) {
+			h.FinalStates[1].Events = sortedBySource(h.FinalStates[1].Events)
+		}, ""},
+		{"one node lacks an event", "agreement",
+			func(h *History) { v := &h.FinalStates[1]; v.Events = v.Events[:len(v.Events)-1] },
+			"events on n1, but"},
+		{"poll interleaves the shards differently", "polls", func(h *History) {
+			h.Polls = []Poll{{"n1", "r0", sortedBySource(h.FinalStates[0].Events)}}
+		}, ""},
 		{"poll skips an event of one shard", "polls", func(h *History) {
 			all := sortedBySource(h.FinalStates[0].Events)
 			at := slices.IndexFunc(all, func(e Event) bool { return e.ID == "1-2" })

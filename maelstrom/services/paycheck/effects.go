@@ -51,7 +51,9 @@ func (e *effect) acknowledgedAt() time.Duration { return e.request.Responses[0].
 
 // parseOutcomes decodes the first final response of each request. It also returns a violation for
 // each response that does not fit its request.
-func parseOutcomes(h *History) (effects []*effect, rejections []rejection, cancelled []cancellation, violations Violations) {
+func parseOutcomes(
+	h *History,
+) (effects []*effect, rejections []rejection, cancelled []cancellation, violations Violations) {
 	for _, r := range h.Requests {
 		for _, serverError := range r.ServerErrors {
 			violations.Add("%s failed: %s", r, serverError)
@@ -94,7 +96,9 @@ func (r *Request) String() string {
 
 // parseApplied decodes a successful response. The response to a batch can contain both effects and
 // rejections.
-func parseApplied(r *Request, requested requestBody) (effects []*effect, rejections []rejection, violations Violations) {
+func parseApplied(
+	r *Request, requested requestBody,
+) (effects []*effect, rejections []rejection, violations Violations) {
 	body := r.Responses[0].Body
 	if r.Path != BatchPath {
 		e := &effect{request: r, raw: body, body: requested}
@@ -120,7 +124,12 @@ func parseApplied(r *Request, requested requestBody) (effects []*effect, rejecti
 			violations = append(violations, e.parse()...)
 			continue
 		}
-		rejections = append(rejections, rejection{request: r, body: sent.Items[i], problem: item.Problem, inBatch: true})
+		rejections = append(rejections, rejection{
+			request: r,
+			body:    sent.Items[i],
+			problem: item.Problem,
+			inBatch: true,
+		})
 		violations = append(violations, checkRejectionCode(r, sent.Items[i], item.Problem)...)
 	}
 	isApplied := func(i int) bool { return got.Items[i].Status/100 == 2 }
@@ -155,7 +164,8 @@ func (e *effect) parse() (violations Violations) {
 	case t.Memo != e.body.Memo:
 		return Violations{fmt.Sprintf("%s has the memo %q, but the response has %q",
 			e.request, e.body.Memo, t.Memo)}
-	case isSimplePayment && (t.Amount != e.body.Amount || !legsMove(t.Legs, e.body.From, e.body.To, t.Amount.Amount)):
+	case isSimplePayment &&
+		(t.Amount != e.body.Amount || !legsMove(t.Legs, e.body.From, e.body.To, t.Amount.Amount)):
 		return Violations{fmt.Sprintf("%s should move %d %s from %s to %s, but the response has the "+
 			"amount %d %s and the legs %s",
 			e.request, e.body.Amount.Amount, e.body.Amount.Currency, e.body.From, e.body.To,
@@ -175,7 +185,8 @@ func legsMove(legs []Leg, from, to string, amount int64) bool {
 
 // plausibleCodes are the problem codes with which pay may reject the clients' well-formed requests.
 var plausibleCodes = map[string]bool{
-	"account-exists": true, "account-closed": true, "insufficient-funds": true, "limit-exceeded": true, "hold-expired": true, "not-pending": true,
+	"account-exists": true, "account-closed": true, "insufficient-funds": true, "limit-exceeded": true,
+	"hold-expired": true, "not-pending": true,
 	"amount-exceeds": true, "linked-failed": true, "precondition-failed": true, "refund-legs-needed": true,
 }
 

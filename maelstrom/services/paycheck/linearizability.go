@@ -118,7 +118,9 @@ func checkReads(run *analysis) (violations Violations) {
 // linearizeReads matches an account's reads, in the order of their versions, with the earliest states
 // that they may have returned. All reads of one version must match the same state.
 func linearizeReads(reads []Read, acct *accountHistory, bounds *timeBounds) (violations Violations) {
-	slices.SortStableFunc(reads, func(a, b Read) int { return cmp.Compare(a.Account.Version, b.Account.Version) })
+	slices.SortStableFunc(reads, func(a, b Read) int {
+		return cmp.Compare(a.Account.Version, b.Account.Version)
+	})
 	previous := 0
 	for len(reads) > 0 {
 		n := 1
@@ -166,7 +168,8 @@ func explainMisplacedRead(sameVersion []Read, acct *accountHistory, bounds *time
 	return fmt.Sprintf("%s returned account %s at version %d with %v, but the account was not in "+
 		"that state during the read (%.3f s to %.3f s). At that time it had reached change %d to %d "+
 		"out of %d, and the previous version that was read matches change %d",
-		r.Node, r.Account.ID, r.Account.Version, stateOf(&r.Account), r.SentAt.Seconds(), r.ReceivedAt.Seconds(),
+		r.Node, r.Account.ID, r.Account.Version, stateOf(&r.Account), r.SentAt.Seconds(),
+		r.ReceivedAt.Seconds(),
 		bounds.minApplied(r.SentAt), bounds.maxApplied(r.ReceivedAt), len(acct.states), previous)
 }
 
@@ -180,7 +183,8 @@ func checkVersions(reads []Read) (violations Violations) {
 	}
 	var endpoints []endpoint
 	for i := range reads {
-		endpoints = append(endpoints, endpoint{reads[i].SentAt, false, &reads[i]}, endpoint{reads[i].ReceivedAt, true, &reads[i]})
+		endpoints = append(endpoints, endpoint{reads[i].SentAt, false, &reads[i]},
+			endpoint{reads[i].ReceivedAt, true, &reads[i]})
 	}
 	slices.SortStableFunc(endpoints, func(a, b endpoint) int {
 		if c := cmp.Compare(a.at, b.at); c != 0 || a.isResponse == b.isResponse {
@@ -199,8 +203,10 @@ func checkVersions(reads []Read) (violations Violations) {
 		case newest == nil || m.read.Account.Version > newest.Account.Version:
 			newest = m.read
 		}
-		if before := newestAtStart[m.read]; m.isResponse && before != nil && m.read.Account.Version < before.Account.Version {
-			violations.Add("stale read: %s returned account %s at version %d after %s had returned version %d",
+		if before := newestAtStart[m.read]; m.isResponse && before != nil &&
+			m.read.Account.Version < before.Account.Version {
+			violations.Add(
+				"stale read: %s returned account %s at version %d after %s had returned version %d",
 				m.read.Node, m.read.Account.ID, m.read.Account.Version, before.Node, before.Account.Version)
 		}
 	}
@@ -222,7 +228,8 @@ func checkStatementReads(run *analysis) (violations Violations) {
 		n := len(p.Statement.Items)
 		if index := firstMismatch(p.Statement.Items, acct.entries[:min(n, len(acct.entries))]); index >= 0 {
 			violations.Add("entry %d of the statement of %s changed: %s",
-				index+1, id, entryDifference(p.Statement.Items, acct.entries, index, "in a read from "+p.Node, "at the end"))
+				index+1, id, entryDifference(p.Statement.Items, acct.entries, index,
+					"in a read from "+p.Node, "at the end"))
 			continue
 		}
 		minEntries := acct.stateAfter(acct.bounds().minApplied(p.SentAt)).entries
@@ -245,12 +252,14 @@ func checkInsufficientFunds(run *analysis) (violations Violations) {
 		payer := run.ledger.accounts[r.body.From]
 		payee := run.ledger.accounts[r.body.To]
 		payeeIsAsset := payee != nil && payee.account.Kind == "asset"
-		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payeeIsAsset || r.request.Path != TransfersPath {
+		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payeeIsAsset ||
+			r.request.Path != TransfersPath {
 			continue // paying an asset account lowers its balance, so the payee may lack the funds
 		}
 		bounds := payer.bounds()
 		lackedFunds := false
-		for n := bounds.minApplied(r.request.SentAt); n <= bounds.maxApplied(r.request.Responses[0].ReceivedAt); n++ {
+		for n := bounds.minApplied(
+			r.request.SentAt); n <= bounds.maxApplied(r.request.Responses[0].ReceivedAt); n++ {
 			lackedFunds = lackedFunds || payer.stateAfter(n).available() < r.body.Amount.Amount
 		}
 		if !lackedFunds {

@@ -86,7 +86,8 @@ const SystemPrefix = "@"
 // replayEvents replays events into a ledger. Each shard has its own order, so it replays one shard
 // at a time and then checks the transfers between them.
 func replayEvents(events []Event, effects []*effect, rejections []rejection) *ledger {
-	l := &ledger{accounts: map[string]*accountHistory{}, payments: map[string]*payment{}, hasTotals: map[string]bool{},
+	l := &ledger{accounts: map[string]*accountHistory{}, payments: map[string]*payment{},
+		hasTotals:      map[string]bool{},
 		crossTransfers: map[string]*crossTransfer{}, shards: newShardMap(events)}
 	effectByID, rejectedByMemo := map[string]*effect{}, map[string]*Request{}
 	for _, e := range effects {
@@ -350,8 +351,9 @@ func (l *ledger) addEntry(t *Transfer, account, kind string, credit int64) {
 	amount := acct.signedAmount(credit)
 	l.change(account, accountState{posted: amount, entries: 1})
 	after := acct.current().plus(l.changes[account])
-	acct.entries = append(acct.entries, Entry{Entry: after.entries, Transfer: t.ID, Kind: kind, Amount: amount,
-		Balance: after.posted, Memo: t.Memo})
+	acct.entries = append(acct.entries,
+		Entry{Entry: after.entries, Transfer: t.ID, Kind: kind, Amount: amount,
+			Balance: after.posted, Memo: t.Memo})
 }
 
 // commitChanges applies the current event's changes to the accounts, and reports any that it

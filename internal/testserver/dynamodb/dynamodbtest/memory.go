@@ -139,7 +139,8 @@ func (m *Memory) Do(target string, body []byte) (int, string) {
 		return http.StatusBadRequest, ErrorBody(apiErr.name, apiErr.message)
 	}
 	if err != nil {
-		return http.StatusBadRequest, ErrorBody("com.amazon.coral.service#SerializationException", err.Error())
+		return http.StatusBadRequest,
+			ErrorBody("com.amazon.coral.service#SerializationException", err.Error())
 	}
 	response, err := json.Marshal(result)
 	if err != nil {
@@ -192,7 +193,10 @@ func (m *Memory) replaceItem(r request, keys Item, transform func(old Item) (Ite
 		return err
 	}
 	if !holds {
-		return apiError{"com.amazonaws.dynamodb.v20120810#ConditionalCheckFailedException", "The conditional request failed"}
+		return apiError{
+			"com.amazonaws.dynamodb.v20120810#ConditionalCheckFailedException",
+			"The conditional request failed",
+		}
 	}
 	next, err := transform(m.items[key])
 	if err != nil {
@@ -245,7 +249,8 @@ func (r request) evalTerm(i Item, term string) (bool, error) {
 	actual, exists := i[r.ExpressionAttributeNames[words[0]]]
 	want, defined := r.ExpressionAttributeValues[words[2]]
 	if !defined {
-		return false, validationError("An expression attribute value used in expression is not defined: %s", words[2])
+		return false, validationError(
+			"An expression attribute value used in expression is not defined: %s", words[2])
 	}
 	switch words[1] {
 	case "=":
@@ -292,7 +297,8 @@ func (m *Memory) query(r request) (any, error) {
 	}
 	var keys [][2]string
 	for key := range m.items {
-		if key[0] == v[":log"].S && key[1] >= v[":from"].S && key[1] <= v[":to"].S && isAfterStartKey(key[1]) {
+		if key[0] == v[":log"].S && key[1] >= v[":from"].S && key[1] <= v[":to"].S &&
+			isAfterStartKey(key[1]) {
 			keys = append(keys, key)
 		}
 	}
@@ -333,7 +339,8 @@ func (m *Memory) batchWrite(r request) (any, error) {
 				continue
 			}
 			put := w.PutRequest.Item
-			if err := m.replaceItem(request{Item: put}, put, func(Item) (Item, error) { return put, nil }); err != nil {
+			if err := m.replaceItem(request{Item: put}, put,
+				func(Item) (Item, error) { return put, nil }); err != nil {
 				return nil, err
 			}
 		}

@@ -136,7 +136,8 @@ func (m *Memory) transact(t txn, next int64) (string, error) {
 		case op.Range != nil:
 			responses = append(responses, fmt.Sprintf(`{"response_range":%s}`, m.readRange(*op.Range)))
 		case op.Delete != nil:
-			responses = append(responses, fmt.Sprintf(`{"response_delete_range":%s}`, m.deleteRange(*op.Delete, next)))
+			responses = append(responses,
+				fmt.Sprintf(`{"response_delete_range":%s}`, m.deleteRange(*op.Delete, next)))
 		case op.Txn != nil:
 			response, err := m.transact(*op.Txn, next)
 			if err != nil {

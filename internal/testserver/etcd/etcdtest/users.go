@@ -29,7 +29,11 @@ type User struct{ Name, Password, Prefix string }
 // TLS.
 func Protect(t testing.TB, cluster *etcd.Cluster, tlsConfig *tls.Config, users ...User) *Root {
 	t.Helper()
-	r := &Root{t: t, client: &http.Client{Transport: &http.Transport{TLSClientConfig: tlsConfig}}, url: "http://" + cluster.Endpoints()[0]}
+	r := &Root{
+		t:      t,
+		client: &http.Client{Transport: &http.Transport{TLSClientConfig: tlsConfig}},
+		url:    "http://" + cluster.Endpoints()[0],
+	}
 	t.Cleanup(r.client.CloseIdleConnections)
 	if tlsConfig != nil {
 		r.url = "https://" + cluster.Endpoints()[0]
