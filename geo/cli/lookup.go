@@ -23,7 +23,7 @@ type lookupResult struct {
 	Border  *float64 `json:"border_m"`
 }
 
-// lookup prints the regions of each point. It returns terminal.Poor if a point is in no region.
+// lookup prints the regions of each point. It returns terminal.ExitIncomplete if a point is in no region.
 func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags, in := flag.NewFlagSet("lookup", flag.ContinueOnError), input{}
 	in.addFlags(flags)
