@@ -44,7 +44,7 @@ func (s *sender) send(url string, rng *rand.Rand) bool {
 	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", fmt.Sprint(s.name, "-", s.batch))
 	if reply.Status != http.StatusOK {
 		if err == nil && reply.Status < 500 && reply.Status != http.StatusTooManyRequests {
-			// a retry would get the same response.
+			// A retry would get the same response.
 			s.client.T.Errorf("POST /ingest = %v, want success or a retryable error", reply)
 		}
 		return false

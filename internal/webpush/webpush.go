@@ -37,7 +37,7 @@ const tokenLifetime = 12 * time.Hour
 type Message struct {
 	Body []byte        // at most MaxBodyBytes bytes
 	TTL  time.Duration // how long the push service stores it for an offline browser; 0 for not at all
-	// optional; a later message with this topic replaces it while it is stored; see [Topic].
+	// Optional. A later message with this topic replaces this one while it is stored. See [Topic].
 	Topic string
 }
 

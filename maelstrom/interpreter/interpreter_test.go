@@ -147,7 +147,7 @@ func newConfig(t *testing.T, name string) Config {
 // In every phase after setup, an interrupted run completes its pending operations and invokes no
 // new ones.
 func TestInterruptCompletesPendingOperations(t *testing.T) {
-	// Main, recovery, last reads.
+	// These times are in the main phase, the recovery and the final reads.
 	for _, at := range []time.Duration{time.Second, 22 * time.Second, 30*time.Second + 15*time.Millisecond} {
 		c := newConfig(t, "broadcast")
 		c.Kinds = []string{"partition"}

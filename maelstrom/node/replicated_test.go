@@ -243,7 +243,7 @@ func TestAddsAreForwardedToFirstNode(t *testing.T) {
 	b.receive("c3", `{"type":"add","msg_id":2,"delta":4}`)
 	b.advance(forwardTimeout + contentionFactor*counterDelay)
 	cas := b.expectMessage("seq-kv", "cas")
-	// Too late.
+	// The reply arrives after the timeout.
 	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":6,"v":15},{"s":6,"v":15}]}`,
 		second["msg_id"])
 	if slices.Contains(b.receivers, "c2") {

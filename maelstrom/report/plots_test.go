@@ -75,7 +75,7 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 		}
 	}
 	band := selectElements(all, "rect", "fault")[0].attributes
-	// 64 + 656 × 0.55, 656 × 0.35.
+	// x is 64 + 656 × 0.55, and the width is 656 × 0.35.
 	if band["x"] != "424.8" || band["width"] != "229.6" || band["fill"] != "#E9A4A0" {
 		t.Errorf("the band of the kill is %v, want x 424.8, width 229.6 and fill #E9A4A0", band)
 	}

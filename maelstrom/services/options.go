@@ -23,7 +23,8 @@ type Options struct {
 	Rate        float64       // 50; operations per second of all writers together
 	Concurrency int           // twice NodeCount; the number of writers
 	Readers     int           // twice NodeCount
-	// none; partition, kill, pause, delay, clock, store-full, store-restart, restore.
+	// The kinds of faults: partition, kill, pause, delay, clock, store-full, store-restart
+	// and restore. The default is none.
 	Nemesis  []string
 	Interval time.Duration // 5 s; mean time between two operations of one kind of fault
 	Seed     uint64

@@ -23,7 +23,7 @@ func TestChecksFindEachBugOfFakePay(t *testing.T) {
 		"void keeps funds held":               "held",
 		"refunded twice":                      "was refunded in total",
 		"one node skips events":               "polled a wrong event",
-		// a stale read, or a state that the account did not have then.
+		// A stale read, or a state that the account did not have then.
 		"a stale node": " at version ",
 	} {
 		t.Run(bug, func(t *testing.T) {

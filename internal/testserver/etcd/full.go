@@ -40,7 +40,7 @@ func (c *Cluster) Drain(ctx context.Context) error {
 	}
 	compact := map[string]any{"revision": deleted.Header.Revision, "physical": true}
 	err := first.call(ctx, "/v3/kv/compaction", compact, nil)
-	// By another client.
+	// Another client may have compacted this revision already.
 	if err != nil && !strings.Contains(err.Error(), "required revision has been compacted") {
 		return err
 	}
