@@ -126,10 +126,10 @@ func BenchmarkFind(b *testing.B) {
 		"reference":           {Reference: "item-4711"},
 		"all":                 {},
 	} {
-		for _, behind := range []ID{{}, half} {
-			b.Run(fmt.Sprintf("%s/half=%v", name, behind != ID{}), func(b *testing.B) {
+		for _, cursor := range []ID{{}, half} {
+			b.Run(fmt.Sprintf("%s/half=%v", name, cursor != ID{}), func(b *testing.B) {
 				for b.Loop() {
-					s.Find(&f, behind, 50)
+					s.Find(&f, cursor, 50)
 				}
 			})
 		}

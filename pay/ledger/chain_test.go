@@ -20,14 +20,14 @@ func accountsOf(s *State) (views []Account, spent []int64) {
 	return views, spent
 }
 
-// TestChainLeavesNothing lets a chain fail at each of its places: accounts, records, what is open and due, and limits are as
+// TestFailedChainIsRolledBack lets a chain fail at each of its places: accounts, records, what is open and due, and limits are as
 // they were, and only its keys are used, for refusals.
-func TestChainLeavesNothing(t *testing.T) {
+func TestFailedChainIsRolledBack(t *testing.T) {
 	const length = 5
 	for failing := range length {
 		s := NewState(0, 1)
 		at := sharedlog.Position{Slot: 1, Time: startTime}
-		for _, requests := range opening() {
+		for _, requests := range setupCommands() {
 			s.Apply(at, requests)
 		}
 		var chain []Request
@@ -76,10 +76,10 @@ func TestChainLeavesNothing(t *testing.T) {
 	}
 }
 
-// TestFailedChainTouchesNothingDue: a chain that fails costs the same however much is held.
-func TestFailedChainTouchesNothingDue(t *testing.T) {
+// TestFailedChainDoesNotTouchExpiries: a chain that fails costs the same however much is held.
+func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 	s, at := NewState(0, 1), sharedlog.Position{Slot: 1, Time: startTime}
-	s.Apply(at, opening()[0])
+	s.Apply(at, setupCommands()[0])
 	hold := func(to string, expires int64) Request {
 		m := Move{Currency: testKRW, Legs: []Leg{{"float", -1}, {to, 1}}}
 		return Request{Privileged: true, Action: &Hold{Move: m, Expires: startTime + expires}}
@@ -101,17 +101,17 @@ func TestFailedChainTouchesNothingDue(t *testing.T) {
 	}
 }
 
-// TestChainAcrossShards refuses a chain that would leave its shard, and does the same moves alone.
-func TestChainAcrossShards(t *testing.T) {
-	w := newWorld(seededDice(1), rightly, 2)
+// TestChainAcrossShardsIsRejected refuses a chain that would leave its shard, and does the same moves alone.
+func TestChainAcrossShardsIsRejected(t *testing.T) {
+	w := newSimulation(seededChooser(1), applyCorrectly, 2)
 	w.setUp()
-	here, there := w.found[0][1], w.found[1][1]
+	local, remote := w.accountIDs[0][1], w.accountIDs[1][1]
 	move := func(to string, linked bool) Request {
 		return Request{Linked: linked, Privileged: true,
-			Action: &Move{Currency: testKRW, Legs: []Leg{{w.found[0][0], -1}, {to, 1}}}}
+			Action: &Move{Currency: testKRW, Legs: []Leg{{w.accountIDs[0][0], -1}, {to, 1}}}}
 	}
-	got := w.shards[0].Apply(w.shards[0].Position(), []Request{move(here, true), move(there, false), move(here,
-		false), move(there, false)})
+	got := w.shards[0].Apply(w.shards[0].Position(), []Request{move(local, true), move(remote, false), move(local,
+		false), move(remote, false)})
 	want := []Result{{Rejection: LinkedFailed}, {Rejection: LinkedAcross, Leg: 1}, {Record: got[2].Record},
 		{Record: got[3].Record, Settling: true}}
 	if diff := cmp.Diff(want, got); diff != "" || got[2].Record == 0 {
@@ -119,11 +119,11 @@ func TestChainAcrossShards(t *testing.T) {
 	}
 }
 
-// TestBounds refuses what would not fit where it is kept, in whatever shard it is found.
-func TestBounds(t *testing.T) {
-	w := newWorld(seededDice(1), rightly, 2)
+// TestFieldSizeLimits refuses what would not fit where it is kept, in whatever shard it is found.
+func TestFieldSizeLimits(t *testing.T) {
+	w := newSimulation(seededChooser(1), applyCorrectly, 2)
 	w.setUp()
-	from, to := w.found[0][0], w.found[0][1]
+	from, to := w.accountIDs[0][0], w.accountIDs[0][1]
 	for name, change := range map[string]func(q *Request, m *Move){
 		"memo":      func(_ *Request, m *Move) { m.Memo = strings.Repeat("가", MaxMemoChars+1) },
 		"long memo": func(_ *Request, m *Move) { m.Memo = strings.Repeat("x", 1<<17) },
@@ -148,8 +148,8 @@ func TestBounds(t *testing.T) {
 	for i := range MaxLegs - 1 { // the longest record there is: all in other shards
 		id := strings.Repeat("x", MaxAccountChars-2)
 		for n := 'a'; ; n++ {
-			if id2 := id + string(rune('a'+i)) + string(n); ShardOf(id2, 2) == 1 {
-				id = id2
+			if candidate := id + string(rune('a'+i)) + string(n); ShardOf(candidate, 2) == 1 {
+				id = candidate
 				break
 			}
 		}
@@ -159,8 +159,8 @@ func TestBounds(t *testing.T) {
 	if !result.Settling {
 		t.Fatalf("the longest transfer: %+v", result)
 	}
-	made := w.shards[0].TransferAsCreated(result.Record)
-	if len(made.Legs) != MaxLegs || made.Memo != m.Memo || made.Reference != m.Reference || made.By != q.By {
-		t.Errorf("the longest transfer is %+v", made)
+	created := w.shards[0].TransferAsCreated(result.Record)
+	if len(created.Legs) != MaxLegs || created.Memo != m.Memo || created.Reference != m.Reference || created.By != q.By {
+		t.Errorf("the longest transfer is %+v", created)
 	}
 }

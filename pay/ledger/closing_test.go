@@ -63,7 +63,7 @@ func TestHoldsByPayee(t *testing.T) {
 		return results
 	}
 	for seed := range uint64(3) {
-		testcheck.NoError(t, newScenario(seededDice(seed), recount).run(80))
-		testcheck.NoError(t, newWorld(seededDice(seed), recount, 2).run(400))
+		testcheck.NoError(t, newScenario(seededChooser(seed), recount).run(80))
+		testcheck.NoError(t, newSimulation(seededChooser(seed), recount, 2).run(400))
 	}
 }

@@ -14,15 +14,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// full returns an action of a kind with every field set.
-func full(k kind) Action {
-	do := newAction[k]()
-	setAll(reflect.ValueOf(do).Elem())
-	return do
+// fullAction returns an action of a kind with every field set.
+func fullAction(k kind) Action {
+	action := newAction[k]()
+	setAllFields(reflect.ValueOf(action).Elem())
+	return action
 }
 
-// setAll sets every field of a struct.
-func setAll(v reflect.Value) {
+// setAllFields sets every field of a struct.
+func setAllFields(v reflect.Value) {
 	for i := range v.NumField() {
 		switch f, name := v.Field(i), v.Type().Field(i).Name; f.Interface().(type) {
 		case string:
@@ -50,39 +50,39 @@ func setAll(v reflect.Value) {
 		case []Leg:
 			f.Set(reflect.ValueOf([]Leg{{"a", math.MinInt64}, {"b", 7}}))
 		default:
-			setAll(f) // Settings, and the Move of a Hold
+			setAllFields(f) // Settings, and the Move of a Hold
 		}
 	}
 }
 
-// variants returns requests of all kinds, full and without one field in turn, by what they lack.
-func variants() map[string]Request {
+// requestVariants returns requests of all kinds, full and without one field in turn, by what they lack.
+func requestVariants() map[string]Request {
 	all := map[string]Request{}
 	for k := kindOpenAccount; k < numKinds; k++ {
-		whole := reflect.TypeOf(full(k)).Elem()
-		add := func(lacks string, do Action) {
-			all[whole.Name()+" without "+lacks] = Request{Key: NewKey("ana", "k"), By: "ana",
-				Privileged: true, Linked: true, Action: do}
+		actionType := reflect.TypeOf(fullAction(k)).Elem()
+		add := func(cleared string, action Action) {
+			all[actionType.Name()+" without "+cleared] = Request{Key: NewKey("ana", "k"), By: "ana",
+				Privileged: true, Linked: true, Action: action}
 		}
-		add("nothing", full(k))
-		for _, field := range reflect.VisibleFields(whole) {
+		add("nothing", fullAction(k))
+		for _, field := range reflect.VisibleFields(actionType) {
 			if field.Anonymous || field.Name == "Leg" { // which goes with Code
 				continue
 			}
-			do := full(k)
-			reflect.ValueOf(do).Elem().FieldByIndex(field.Index).SetZero()
-			if leg := reflect.ValueOf(do).Elem().FieldByName("Leg"); field.Name == "Code" {
+			action := fullAction(k)
+			reflect.ValueOf(action).Elem().FieldByIndex(field.Index).SetZero()
+			if leg := reflect.ValueOf(action).Elem().FieldByName("Leg"); field.Name == "Code" {
 				leg.SetZero()
 			}
-			add(field.Name, do)
+			add(field.Name, action)
 		}
 	}
 	return all
 }
 
-// TestEncoding reads back what it wrote.
-func TestEncoding(t *testing.T) {
-	requests := slices.Collect(maps.Values(variants()))
+// TestEncodeDecodeRoundTrip reads back what it wrote.
+func TestEncodeDecodeRoundTrip(t *testing.T) {
+	requests := slices.Collect(maps.Values(requestVariants()))
 	requests = append(requests, Request{Action: &Move{}}, Request{Privileged: true,
 		Action: &Move{}}, Request{By: "b", Action: &Move{}}, Request{Linked: true, Action: &Move{}},
 		Request{By: "b", Original: Fingerprint{1, 2}, Action: &Move{Memo: "m"}})
@@ -104,26 +104,26 @@ func TestEncoding(t *testing.T) {
 	})
 }
 
-// TestFingerprint tells requests apart by every field but those that say who asks, and under which key.
-func TestFingerprint(t *testing.T) {
+// TestFingerprintCoversEveryField tells requests apart by every field but those that say who asks, and under which key.
+func TestFingerprintCoversEveryField(t *testing.T) {
 	seen := map[Fingerprint]string{}
-	for name, q := range ordered(variants()) {
-		print := q.Fingerprint()
-		switch do := q.Action.(type) {
+	for name, q := range ordered(requestVariants()) {
+		fingerprint := q.Fingerprint()
+		switch action := q.Action.(type) {
 		case *UseKey, *TooLate, *Reject: // they have that of another request
-			if got := reflect.ValueOf(do).Elem().FieldByName("Fingerprint").Interface(); got != print {
-				t.Errorf("%s has the fingerprint %x, want %x", name, print, got)
+			if got := reflect.ValueOf(action).Elem().FieldByName("Fingerprint").Interface(); got != fingerprint {
+				t.Errorf("%s has the fingerprint %x, want %x", name, fingerprint, got)
 			}
 			continue
 		}
-		if before, known := seen[print]; known {
+		if before, known := seen[fingerprint]; known {
 			t.Errorf("%s has the fingerprint of %s", name, before)
 		}
-		seen[print] = name
-		if anybody := (Request{Linked: true, Action: q.Action}); anybody.Fingerprint() != print {
+		seen[fingerprint] = name
+		if otherCaller := (Request{Linked: true, Action: q.Action}); otherCaller.Fingerprint() != fingerprint {
 			t.Errorf("%s has another fingerprint when somebody else asks", name)
 		}
-		if alone := (Request{Action: q.Action}); alone.Fingerprint() == print {
+		if unlinked := (Request{Action: q.Action}); unlinked.Fingerprint() == fingerprint {
 			t.Errorf("%s has the same fingerprint when it is not linked", name)
 		}
 	}
@@ -131,7 +131,7 @@ func TestFingerprint(t *testing.T) {
 		func(c *Capture) { c.Legs[0].Account = "c" }, func(c *Capture) { c.Legs[1].Amount++ }, func(c *Capture) { slices.Reverse(c.Legs) },
 		func(c *Capture) { c.Memo, c.Reference = c.Memo+c.Reference, "" }, func(c *Capture) { c.Transfer.Record++ },
 	} {
-		c := full(kindCapture).(*Capture)
+		c := fullAction(kindCapture).(*Capture)
 		change(c)
 		q := Request{Linked: true, Action: c}
 		if before, known := seen[q.Fingerprint()]; known {
@@ -142,7 +142,7 @@ func TestFingerprint(t *testing.T) {
 		func(c *ChangeAccount) { c.Settings.PerDay-- }, func(c *ChangeAccount) { c.Set = SetPerDay },
 		func(c *ChangeAccount) { c.Settings.Overdraft = false }, func(c *ChangeAccount) { c.Settings.Offset++ },
 	} {
-		c := full(kindChangeAccount).(*ChangeAccount)
+		c := fullAction(kindChangeAccount).(*ChangeAccount)
 		change(c)
 		q := Request{Linked: true, Action: c}
 		if before, known := seen[q.Fingerprint()]; known {
@@ -151,8 +151,8 @@ func TestFingerprint(t *testing.T) {
 	}
 }
 
-// TestLongTexts: a process that counted bytes must not understand what only one that counts characters takes.
-func TestLongTexts(t *testing.T) {
+// TestLongStringsSetIsLongBit: a process that counted bytes must not understand what only one that counts characters takes.
+func TestLongStringsSetIsLongBit(t *testing.T) {
 	for text, long := range map[string]bool{strings.Repeat("x", 64): false, strings.Repeat("가", 64): true} {
 		for _, m := range []Move{{Reference: text}, {Memo: strings.Repeat(text, 4)}, {Legs: []Leg{{text, 1}}}} {
 			q, c := Request{Action: &m}, coder{}
@@ -163,22 +163,22 @@ func TestLongTexts(t *testing.T) {
 	}
 }
 
-// TestDecodeJunk cuts a command at every byte, and puts bytes behind it.
-func TestDecodeJunk(t *testing.T) {
-	command := Encode([]Request{variants()["Capture without nothing"], {Action: &Void{ID{1, 0, 1}}}})
+// TestDecodeRejectsMalformedCommands cuts a command at every byte, and puts bytes behind it.
+func TestDecodeRejectsMalformedCommands(t *testing.T) {
+	command := Encode([]Request{requestVariants()["Capture without nothing"], {Action: &Void{ID{1, 0, 1}}}})
 	for n := range command {
 		if got, err := Decode(command[:n]); err == nil {
 			t.Fatalf("Decode of %d of %d bytes = %+v", n, len(command), got)
 		}
 	}
-	many := make([]Request, MaxCallRequests+1)
-	for i := range many {
-		many[i].Action = &UseKey{}
+	tooMany := make([]Request, MaxCallRequests+1)
+	for i := range tooMany {
+		tooMany[i].Action = &UseKey{}
 	}
 	for name, junk := range map[string][]byte{
 		"bytes behind":            append(slices.Clone(command), 0),
 		"no request":              {0},
-		"too many":                Encode(many),
+		"too many":                Encode(tooMany),
 		"no kind":                 {1, 0, 0},
 		"an unknown kind":         {1, 0, byte(numKinds)},
 		"a field of another kind": {1, 0x80, hasMemo >> 7, byte(kindVoid), 1, 'x'},
@@ -194,8 +194,8 @@ func TestDecodeJunk(t *testing.T) {
 
 // FuzzDecode never panics, and what it reads it can write and read again.
 func FuzzDecode(f *testing.F) {
-	f.Add(Encode(slices.Collect(maps.Values(variants()))))
-	for _, requests := range opening() {
+	f.Add(Encode(slices.Collect(maps.Values(requestVariants()))))
+	for _, requests := range setupCommands() {
 		f.Add(Encode(requests))
 	}
 	f.Fuzz(func(t *testing.T, command []byte) {
@@ -213,8 +213,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestIDs writes ids as text and reads them, and sorts them by time.
-func TestIDs(t *testing.T) {
+// TestIDTextForm writes ids as text and reads them, and sorts them by time.
+func TestIDTextForm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(label string) ID {
 			return ID{rapid.Int64Range(0, 1<<47).Draw(t, label), rapid.Uint16().Draw(t, "shard"),
@@ -232,11 +232,11 @@ func TestIDs(t *testing.T) {
 			t.Fatalf("ShardOf of an account made in shard %d is another", a.Shard)
 		}
 	})
-	good := ID{startTime / 1e6, 1, 7}.String()
-	for _, text := range []string{"", "tr_", good, "tr_" + good[1:], "tr_" + good + "0",
-		"tr_" + strings.ToUpper(good), "TR_" + good,
-		"tr_" + good[:19] + "z", "tr_" + good[:19] + "1", "tr_" + ID{1, 1, 0}.String(), "acct_" + good,
-		"tr_" + good[:10] + "\n" + good[11:]} {
+	valid := ID{startTime / 1e6, 1, 7}.String()
+	for _, text := range []string{"", "tr_", valid, "tr_" + valid[1:], "tr_" + valid + "0",
+		"tr_" + strings.ToUpper(valid), "TR_" + valid,
+		"tr_" + valid[:19] + "z", "tr_" + valid[:19] + "1", "tr_" + ID{1, 1, 0}.String(), "acct_" + valid,
+		"tr_" + valid[:10] + "\n" + valid[11:]} {
 		if id, ok := ParseTransfer(text); ok {
 			t.Errorf("ParseTransfer(%q) = %+v", text, id)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// wanted says whether a transfer, as everybody sees it, is one that a filter is about.
-func (f *Filter) wanted(t *Transfer, created int64) bool {
+// matchesNaively says whether a transfer, as everybody sees it, is one that a filter is about.
+func (f *Filter) matchesNaively(t *Transfer, created int64) bool {
 	has := func(account string) bool {
 		return slices.ContainsFunc(t.Legs, func(leg LegView) bool { return leg.Account == account })
 	}
@@ -19,35 +19,35 @@ func (f *Filter) wanted(t *Transfer, created int64) bool {
 		(f.Status == "" || t.Status == f.Status) && created >= f.From && (f.To == 0 || created < f.To)
 }
 
-// compareFound looks for transfers page by page, and compares with a look at all of them.
-func (h *scenario) compareFound() error {
+// compareFind looks for transfers page by page, and compares with a look at all of them.
+func (h *scenario) compareFind() error {
 	var f Filter
-	for range h.roll("accounts looked for", 3) {
-		f.Accounts = append(f.Accounts, h.account())
+	for range h.choose("accounts looked for", 3) {
+		f.Accounts = append(f.Accounts, h.randomAccount())
 	}
-	f.Recipient = pick(h.roll, "recipient looked for", "", "", "bo", "dan")
-	f.Counterparty = pick(h.roll, "counterparty looked for", "", "", h.account())
-	f.Reference = pick(h.roll, "reference looked for", "", "", "r-1")
-	f.Status = pick(h.roll, "status looked for", append(Statuses(), "", "", "", "", "", "")...)
-	if h.roll("time looked for", 3) == 0 {
+	f.Recipient = pick(h.choose, "recipient looked for", "", "", "bo", "dan")
+	f.Counterparty = pick(h.choose, "counterparty looked for", "", "", h.randomAccount())
+	f.Reference = pick(h.choose, "reference looked for", "", "", "r-1")
+	f.Status = pick(h.choose, "status looked for", append(Statuses(), "", "", "", "", "", "")...)
+	if h.choose("time looked for", 3) == 0 {
 		f.From, f.To = h.at.Time-dayNanoseconds, h.at.Time
 	}
 	var want, got []string
 	for n := h.state.LastEvent(); n > 0; n-- {
-		if t, ok := h.state.Transfer(h.state.recordID(n)); ok && f.wanted(&t, h.state.record(n).time) {
+		if t, ok := h.state.Transfer(h.state.recordID(n)); ok && f.matchesNaively(&t, h.state.record(n).time) {
 			want = append(want, t.ID)
 		}
 	}
-	for behind := (ID{}); ; {
-		page := h.state.Find(&f, behind, 1+h.roll("page of transfers", 8))
+	for cursor := (ID{}); ; {
+		page := h.state.Find(&f, cursor, 1+h.choose("page of transfers", 8))
 		for i, t := range page.Transfers {
 			if t.Kind != "capture" && t.Kind != "claim" { // they are of who has no part in their parents
 				got = append(got, t.ID)
-			} else if now, _ := h.state.Transfer(page.IDs[i]); len(f.Accounts) == 0 || !cmp.Equal(now, t) {
+			} else if current, _ := h.state.Transfer(page.IDs[i]); len(f.Accounts) == 0 || !cmp.Equal(current, t) {
 				return fmt.Errorf("Find(%+v) has %+v", f, t)
 			}
 		}
-		if behind = page.LastScanned; !page.More {
+		if cursor = page.LastScanned; !page.More {
 			break
 		}
 	}
@@ -57,14 +57,14 @@ func (h *scenario) compareFound() error {
 	return nil
 }
 
-// judgeFound looks for the transfers of every account, wherever their homes are.
-func (w *world) judgeFound() error {
-	for _, id := range slices.Concat(w.found...) {
+// checkFind looks for the transfers of every account, wherever their homes are.
+func (w *simulation) checkFind() error {
+	for _, id := range slices.Concat(w.accountIDs...) {
 		f := Filter{Accounts: []string{id}}
 		for shard, s := range w.shards {
 			var want, got []string
 			for n := s.LastEvent(); n > 0; n-- {
-				if t, ok := s.Transfer(s.recordID(n)); ok && f.wanted(&t, s.record(n).time) {
+				if t, ok := s.Transfer(s.recordID(n)); ok && f.matchesNaively(&t, s.record(n).time) {
 					want = append(want, t.ID)
 				}
 			}

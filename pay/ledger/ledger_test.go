@@ -11,8 +11,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// book drives one shard by hand: every call is a slot, a second after the one before.
-type book struct {
+// testLedger drives one shard by hand: every call is a slot, a second after the one before.
+type testLedger struct {
 	t     testing.TB
 	state *ledger.State
 	slot  uint64
@@ -20,10 +20,10 @@ type book struct {
 
 var krw = ledger.Currency{'K', 'R', 'W'}
 
-func newBook(t testing.TB) *book { return &book{t: t, state: ledger.NewState(0, 1)} }
+func newTestLedger(t testing.TB) *testLedger { return &testLedger{t: t, state: ledger.NewState(0, 1)} }
 
-// do applies requests as one command, and checks the state.
-func (b *book) do(requests ...ledger.Request) []ledger.Result {
+// apply applies requests as one command, and checks the state.
+func (b *testLedger) apply(requests ...ledger.Request) []ledger.Result {
 	b.t.Helper()
 	b.slot++
 	decoded, err := ledger.Decode(ledger.Encode(requests))
@@ -35,10 +35,10 @@ func (b *book) do(requests ...ledger.Request) []ledger.Result {
 	return results
 }
 
-// must applies one request that is to succeed, and returns its record's id.
-func (b *book) must(q ledger.Request) ledger.ID {
+// mustApply applies one request that is to succeed, and returns its record's id.
+func (b *testLedger) mustApply(q ledger.Request) ledger.ID {
 	b.t.Helper()
-	result := b.do(q)[0]
+	result := b.apply(q)[0]
 	if result.Rejection != 0 {
 		b.t.Fatalf("%+v is refused: %v", q, result.Rejection)
 	}
@@ -49,9 +49,9 @@ func (b *book) must(q ledger.Request) ledger.ID {
 	return id
 }
 
-func (b *book) open(id string, settings ledger.Settings) {
+func (b *testLedger) open(id string, settings ledger.Settings) {
 	b.t.Helper()
-	if result := b.do(ledger.Request{Privileged: true, By: "bank",
+	if result := b.apply(ledger.Request{Privileged: true, By: "bank",
 		Action: &ledger.OpenAccount{Account: id, Currency: krw, Settings: settings}})[0]; result.Rejection != 0 {
 		b.t.Fatalf("open %q: %v", id, result.Rejection)
 	}
@@ -63,28 +63,28 @@ func move(from, to string, amount int64) ledger.Request {
 			Legs: []ledger.Leg{{Account: from, Amount: -amount}, {Account: to, Amount: amount}}}}
 }
 
-// TestExample: what the package comment tells is so.
-func TestExample(t *testing.T) {
+// TestPackageCommentExample: what the package comment tells is so.
+func TestPackageCommentExample(t *testing.T) {
 	source, err := os.ReadFile("ledger.go")
 	testcheck.NoError(t, err)
-	b := newBook(t)
+	b := newTestLedger(t)
 	b.open("cash", ledger.Settings{Asset: true})
 	b.open("buyer", ledger.Settings{})
 	b.open("seller", ledger.Settings{})
-	b.must(move("cash", "buyer", 1000))
-	hold := b.must(ledger.Request{Privileged: true,
+	b.mustApply(move("cash", "buyer", 1000))
+	hold := b.mustApply(ledger.Request{Privileged: true,
 		Action: &ledger.Hold{Move: *move("buyer", "seller", 700).Action.(*ledger.Move)}})
 	for _, step := range []struct {
-		name string
-		do   ledger.Action
+		name   string
+		action ledger.Action
 	}{
 		{"Hold 700", nil},
 		{"Capture 500", &ledger.Capture{Transfer: hold, Amount: 500}},
 		{"Refund 100", &ledger.Refund{Transfer: hold, Amount: 100}},
 		{"Void", &ledger.Void{Transfer: hold}},
 	} {
-		if step.do != nil {
-			b.must(ledger.Request{Privileged: true, Action: step.do})
+		if step.action != nil {
+			b.mustApply(ledger.Request{Privileged: true, Action: step.action})
 		}
 		h, _ := b.state.Transfer(hold)
 		buyer, _ := b.state.Account("buyer")

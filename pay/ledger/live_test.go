@@ -12,9 +12,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestLoadRejects passes Load a live state that is truncated, too long or from another shard.
-func TestLoadRejects(t *testing.T) {
-	c := save(rich(t))
+// TestLoadRejectsInvalidLiveState passes Load a live state that is truncated, too long or from another shard.
+func TestLoadRejectsInvalidLiveState(t *testing.T) {
+	c := save(variedState(t))
 	load := func(shards int, live []byte) error {
 		_, err := Load(c.shard, shards, history.Load(0, c.files), live)
 		return err
@@ -35,7 +35,7 @@ func TestLoadRejects(t *testing.T) {
 
 // TestCaptureIsACopy changes the states between Capture and the encoding.
 func TestCaptureIsACopy(t *testing.T) {
-	w := newWorld(seededDice(5), rightly, 2)
+	w := newSimulation(seededChooser(5), applyCorrectly, 2)
 	w.setUp()
 	for range 20 {
 		s := w.shards[0]
@@ -50,11 +50,11 @@ func TestCaptureIsACopy(t *testing.T) {
 	}
 }
 
-// TestFormat fails if the stored form of a state changes. Change Format then, so that existing
+// TestCheckpointFormatIsUnchanged fails if the stored form of a state changes. Change Format then, so that existing
 // checkpoints are rebuilt. The hash also changes with the requests that rich generates.
-func TestFormat(t *testing.T) {
+func TestCheckpointFormatIsUnchanged(t *testing.T) {
 	const want = "pay-2 57981baa4296977bc6ee5b4721d214bf86ce78a79e83241fc4048893621e22f4"
-	if got := fmt.Sprintf("%s %x", Format, rich(t).Hash()); got != want {
+	if got := fmt.Sprintf("%s %x", Format, variedState(t).Hash()); got != want {
 		t.Errorf("format and hash are %q, want %q", got, want)
 	}
 }
@@ -62,7 +62,7 @@ func TestFormat(t *testing.T) {
 // TestClosedPaymentsLeaveMemory closes many holds while an earlier one stays open.
 func TestClosedPaymentsLeaveMemory(t *testing.T) {
 	s, ids := benchState(2)
-	do := func(action Action) ID {
+	mustApply := func(action Action) ID {
 		t.Helper()
 		result := s.Apply(s.Position(), []Request{{Privileged: true, Action: action}})[0]
 		if result.Record == 0 {
@@ -71,27 +71,27 @@ func TestClosedPaymentsLeaveMemory(t *testing.T) {
 		return s.recordID(result.Record)
 	}
 	move := Move{Currency: testKRW, Legs: []Leg{{ids[0], -2}, {ids[1], 2}}}
-	do(&Hold{Move: move})
+	mustApply(&Hold{Move: move})
 	for range 300 {
-		do(&Void{do(&Hold{Move: move})})
-		captured := do(&Hold{Move: move})
-		do(&Capture{Transfer: captured})
-		do(&Refund{Transfer: captured, Amount: 1})
-		do(&Refund{Transfer: do(&move), Amount: 1})
+		mustApply(&Void{mustApply(&Hold{Move: move})})
+		captured := mustApply(&Hold{Move: move})
+		mustApply(&Capture{Transfer: captured})
+		mustApply(&Refund{Transfer: captured, Amount: 1})
+		mustApply(&Refund{Transfer: mustApply(&move), Amount: 1})
 	}
 	if len(s.payments) != 1 || len(s.expiries) > 100 {
 		t.Errorf("%d payments and %d expiries are in memory for one open hold",
 			len(s.payments), len(s.expiries))
 	}
-	testcheck.NoError(t, errors.Join(s.Check(), checkDue(s)))
+	testcheck.NoError(t, errors.Join(s.Check(), checkExpiries(s)))
 }
 
-// TestManyShares refunds a hold that was captured to many accounts. That must not copy all shares to
+// TestRefundOfManySharesStaysInMemory refunds a hold that was captured to many accounts. That must not copy all shares to
 // the history each time.
-func TestManyShares(t *testing.T) {
+func TestRefundOfManySharesStaysInMemory(t *testing.T) {
 	const payees = maxSavedShares + 1
 	s, ids := benchState(1 + payees)
-	do := func(action Action) uint32 {
+	mustApply := func(action Action) uint32 {
 		t.Helper()
 		result := s.Apply(s.Position(), []Request{{Privileged: true, Action: action}})[0]
 		if result.Record == 0 {
@@ -100,13 +100,13 @@ func TestManyShares(t *testing.T) {
 		return result.Record
 	}
 	legs := []Leg{{ids[0], -payees}, {ids[1], payees}}
-	hold := s.recordID(do(&Hold{Move: Move{Currency: testKRW, Legs: legs}}))
+	hold := s.recordID(mustApply(&Hold{Move: Move{Currency: testKRW, Legs: legs}}))
 	for _, id := range ids[1:] {
-		do(&Capture{Transfer: hold, Amount: 1, Legs: []Leg{{id, 1}}})
+		mustApply(&Capture{Transfer: hold, Amount: 1, Legs: []Leg{{id, 1}}})
 	}
 	s = save(s).load()
 	for _, id := range ids[1:] {
-		do(&Refund{Transfer: hold, Amount: 1, Legs: []Leg{{id, 1}}})
+		mustApply(&Refund{Transfer: hold, Amount: 1, Legs: []Leg{{id, 1}}})
 	}
 	got, _ := s.Transfer(hold)
 	if got.Status != "captured" || *got.Refunded != got.Amount || s.paymentBlobs.Size() > 0 {
@@ -115,8 +115,8 @@ func TestManyShares(t *testing.T) {
 	testcheck.NoError(t, s.Check())
 }
 
-// TestFull lowers the limit for rows. A full shard rejects new writes, and still replays known keys.
-func TestFull(t *testing.T) {
+// TestFullShardRejectsOnlyNewRequests lowers the limit for rows. A full shard rejects new writes, and still replays known keys.
+func TestFullShardRejectsOnlyNewRequests(t *testing.T) {
 	s, ids := benchState(2)
 	known := benchRequest(ids, 0, false)
 	s.Apply(s.Position(), []Request{known})

@@ -14,18 +14,18 @@ type model struct {
 	accounts  map[string]*modelAccount
 	transfers map[uint32]*modelTransfer // by record
 	records   uint32
-	answers   map[Key]modelAnswer
+	results   map[Key]modelResult
 	versions  map[string]uint32 // of accounts, as seen before the command
 }
 
 type modelAccount struct {
 	Settings
-	id       string
-	currency Currency
-	owner    string
-	credits  int64 // minus debits
-	lines    []modelLine
-	spent    map[int64]int64 // by day
+	id         string
+	currency   Currency
+	owner      string
+	netCredits int64 // minus debits
+	lines      []modelLine
+	spent      map[int64]int64 // by day
 }
 
 // dayOf is the day where the account is.
@@ -46,24 +46,24 @@ type modelTransfer struct {
 	expires                     int64
 	amount                      int64
 	captured, voided, remaining int64
-	over                        string
+	endStatus                   string
 	escrow                      bool
-	got, back                   map[string]int64
+	receivedBy, refundedBy      map[string]int64
 }
 
-type modelAnswer struct {
+type modelResult struct {
 	q      Request
 	result Result
 }
 
 func newModel() *model {
 	return &model{accounts: map[string]*modelAccount{}, transfers: map[uint32]*modelTransfer{},
-		answers: map[Key]modelAnswer{}}
+		results: map[Key]modelResult{}}
 }
 
 func (m *model) clone() *model {
 	c := *m
-	c.accounts, c.transfers, c.answers = map[string]*modelAccount{}, map[uint32]*modelTransfer{}, maps.Clone(m.answers)
+	c.accounts, c.transfers, c.results = map[string]*modelAccount{}, map[uint32]*modelTransfer{}, maps.Clone(m.results)
 	for id, a := range m.accounts {
 		b := *a
 		b.lines, b.spent = slices.Clone(a.lines), maps.Clone(a.spent)
@@ -71,14 +71,14 @@ func (m *model) clone() *model {
 	}
 	for rec, t := range m.transfers {
 		u := *t
-		u.got, u.back = maps.Clone(t.got), maps.Clone(t.back)
+		u.receivedBy, u.refundedBy = maps.Clone(t.receivedBy), maps.Clone(t.refundedBy)
 		c.transfers[rec] = &u
 	}
 	return &c
 }
 
 // natural is a credit as the account counts it.
-func (a *modelAccount) naturally(credit int64) int64 {
+func (a *modelAccount) balanceChange(credit int64) int64 {
 	if a.Asset {
 		return -credit
 	}
@@ -94,8 +94,8 @@ func (m *model) held(a *modelAccount) (sum int64) {
 	return sum
 }
 
-// returning is what claimables may bring back.
-func (m *model) returning(a *modelAccount) (sum int64) {
+// returnable is what claimables may bring back.
+func (m *model) returnable(a *modelAccount) (sum int64) {
 	for _, t := range m.transfers {
 		if t.payer == a.id && t.kind == "claimable" {
 			sum += t.remaining
@@ -104,11 +104,11 @@ func (m *model) returning(a *modelAccount) (sum int64) {
 	return sum
 }
 
-func (m *model) available(a *modelAccount) int64 { return a.naturally(a.credits) - m.held(a) }
+func (m *model) available(a *modelAccount) int64 { return a.balanceChange(a.netCredits) - m.held(a) }
 
 func (t *modelTransfer) refunded() (sum int64) {
-	for _, back := range t.back {
-		sum += back
+	for _, amount := range t.refundedBy {
+		sum += amount
 	}
 	return sum
 }
@@ -124,23 +124,23 @@ func (t *modelTransfer) status() string {
 	case t.kind == "claimable" && t.captured > 0:
 		return "claimed"
 	case t.kind == "hold" || t.kind == "claimable":
-		return t.over
+		return t.endStatus
 	}
 	return "posted"
 }
 
-// reasons are the refusals that would be right. None: the request must succeed.
-type reasons map[Code]bool
+// rejections are the refusals that would be right. None: the request must succeed.
+type rejections map[Code]bool
 
-func (r reasons) when(is bool, c Code) {
-	if is {
+func (r rejections) addIf(condition bool, c Code) {
+	if condition {
 		r[c] = true
 	}
 }
 
 func sameRequest(a, b Request) bool {
-	for _, do := range []Action{a.Action, b.Action} {
-		switch do.(type) {
+	for _, action := range []Action{a.Action, b.Action} {
+		switch action.(type) {
 		case *UseKey, *Reject:
 			return a.Fingerprint() == b.Fingerprint()
 		}
@@ -149,8 +149,8 @@ func sameRequest(a, b Request) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// command follows a command, and says where the results are wrong.
-func (m *model) command(now int64, requests []Request, got []Result) error {
+// checkCommand follows a command, and says where the results are wrong.
+func (m *model) checkCommand(now int64, requests []Request, got []Result) error {
 	m.now = now
 	for i := 0; i < len(requests); {
 		end := i + 1
@@ -159,9 +159,9 @@ func (m *model) command(now int64, requests []Request, got []Result) error {
 		}
 		err := error(nil)
 		if end == i+1 {
-			err = m.one(&requests[i], got[i])
+			err = m.checkRequest(&requests[i], got[i])
 		} else {
-			err = m.chain(requests[i:end], got[i:end])
+			err = m.checkChain(requests[i:end], got[i:end])
 		}
 		if err != nil {
 			return fmt.Errorf("request %d %+v: %w", i, requests[i], err)
@@ -171,16 +171,16 @@ func (m *model) command(now int64, requests []Request, got []Result) error {
 	return nil
 }
 
-func (m *model) one(q *Request, got Result) error {
-	if known, err := m.replay(q, got); known {
+func (m *model) checkRequest(q *Request, got Result) error {
+	if known, err := m.checkReplay(q, got); known {
 		return err
 	}
-	return m.settle(q, got, m.step(q))
+	return m.checkResult(q, got, m.execute(q))
 }
 
-// replay judges the answer to a key that was used.
-func (m *model) replay(q *Request, got Result) (known bool, err error) {
-	a, known := m.answers[q.Key]
+// checkReplay judges the answer to a key that was used.
+func (m *model) checkReplay(q *Request, got Result) (known bool, err error) {
+	a, known := m.results[q.Key]
 	if !known || q.Key == (Key{}) {
 		return false, nil
 	}
@@ -195,57 +195,57 @@ func (m *model) replay(q *Request, got Result) (known bool, err error) {
 	return true, nil
 }
 
-// settle judges the answer to a new request, and keeps it for its key.
-func (m *model) settle(q *Request, got Result, verdict verdict) error {
+// checkResult judges the answer to a new request, and keeps it for its key.
+func (m *model) checkResult(q *Request, got Result, want expectation) error {
 	switch {
-	case len(verdict.why) > 0 && !verdict.why[got.Rejection]:
+	case len(want.rejections) > 0 && !want.rejections[got.Rejection]:
 		return fmt.Errorf("result %+v (%v), want a refusal of %v", got, got.Rejection,
-			slices.Sorted(maps.Keys(verdict.why)))
-	case len(verdict.why) == 0 && got.Rejection != 0:
+			slices.Sorted(maps.Keys(want.rejections)))
+	case len(want.rejections) == 0 && got.Rejection != 0:
 		return fmt.Errorf("refused: %v, it should not be", got.Rejection)
-	case got.Record != verdict.record || got.Settling || got.Replayed:
-		return fmt.Errorf("result %+v, want record %d", got, verdict.record)
+	case got.Record != want.record || got.Settling || got.Replayed:
+		return fmt.Errorf("result %+v, want record %d", got, want.record)
 	}
 	if q.Key != (Key{}) {
-		m.answers[q.Key] = modelAnswer{*q, got}
+		m.results[q.Key] = modelResult{*q, got}
 	}
 	return nil
 }
 
-// verdict is what the model expects of a request: reasons to refuse it, or a record; 0: it makes none.
-type verdict struct {
-	why    reasons
-	record uint32
+// expectation is what the model expects of a request: reasons to refuse it, or a record; 0: it makes none.
+type expectation struct {
+	rejections rejections
+	record     uint32
 }
 
-func (m *model) chain(requests []Request, got []Result) error {
-	trial, all, failed, why := m.clone(), true, -1, verdict{}
+func (m *model) checkChain(requests []Request, got []Result) error {
+	trial, allReplayed, failed, want := m.clone(), true, -1, expectation{}
 	for i := range requests {
-		a, known := m.answers[requests[i].Key]
-		all = all && known && sameRequest(a.q, requests[i])
+		a, known := m.results[requests[i].Key]
+		allReplayed = allReplayed && known && sameRequest(a.q, requests[i])
 	}
 	for i := range requests {
-		if all || failed >= 0 {
+		if allReplayed || failed >= 0 {
 			break
 		}
 		q := &requests[i]
-		if _, known := trial.answers[q.Key]; known {
+		if _, known := trial.results[q.Key]; known {
 			failed = i
 			break
 		}
-		why = verdict{why: reasons{LegsInvalid: true}}
-		if _, refused := q.Action.(*Reject); refused || moveOf(q.Action) != nil {
-			why = trial.step(q)
+		want = expectation{rejections: rejections{LegsInvalid: true}}
+		if _, rejected := q.Action.(*Reject); rejected || moveOf(q.Action) != nil {
+			want = trial.execute(q)
 		}
-		if len(why.why) > 0 {
+		if len(want.rejections) > 0 {
 			failed = i
-		} else if err := trial.settle(q, got[i], why); err != nil && got[i].Rejection != LinkedFailed {
+		} else if err := trial.checkResult(q, got[i], want); err != nil && got[i].Rejection != LinkedFailed {
 			return err
 		} else if q.Key != (Key{}) {
-			trial.answers[q.Key] = modelAnswer{*q, got[i]}
+			trial.results[q.Key] = modelResult{*q, got[i]}
 		}
 	}
-	if failed < 0 && !all {
+	if failed < 0 && !allReplayed {
 		for i := range requests {
 			if got[i].Rejection != 0 {
 				return fmt.Errorf("a chain is refused at %d: %v, it should not be", i, got[i].Rejection)
@@ -255,81 +255,81 @@ func (m *model) chain(requests []Request, got []Result) error {
 		return nil
 	}
 	for i := range requests {
-		if known, err := m.replay(&requests[i], got[i]); err != nil {
+		if known, err := m.checkReplay(&requests[i], got[i]); err != nil {
 			return err
 		} else if known {
 			continue
 		}
-		expected := verdict{why: reasons{LinkedFailed: true}}
+		expected := expectation{rejections: rejections{LinkedFailed: true}}
 		if i == failed {
-			expected = why
-		} else if _, refused := requests[i].Action.(*Reject); refused {
-			expected = m.step(&requests[i])
+			expected = want
+		} else if _, rejected := requests[i].Action.(*Reject); rejected {
+			expected = m.execute(&requests[i])
 		}
-		if err := m.settle(&requests[i], got[i], expected); err != nil {
+		if err := m.checkResult(&requests[i], got[i], expected); err != nil {
 			return fmt.Errorf("in a chain that fails at %d: %w", failed, err)
 		}
 	}
 	return nil
 }
 
-// step does a request if there is no reason against it.
-func (m *model) step(q *Request) verdict {
-	why := reasons{}
+// execute does a request if there is no reason against it.
+func (m *model) execute(q *Request) expectation {
+	reasons := rejections{}
 	var effect func()
-	switch do := q.Action.(type) {
+	switch action := q.Action.(type) {
 	case *OpenAccount:
-		effect = m.open(q, do, why)
+		effect = m.open(q, action, reasons)
 	case *ChangeAccount:
-		effect = m.change(q, do, why)
+		effect = m.change(q, action, reasons)
 	case *Move:
-		m.judge(q, do.Currency, do.Legs, do, why)
-		effect = func() { m.add("transfer", do.Currency, do.Legs, true) }
+		m.validateMove(q, action.Currency, action.Legs, action, reasons)
+		effect = func() { m.addTransfer("transfer", action.Currency, action.Legs, true) }
 	case *Hold:
-		effect = m.hold(q, do, why)
+		effect = m.hold(q, action, reasons)
 	case *Claimable:
-		effect = m.claimable(q, do, why)
+		effect = m.claimable(q, action, reasons)
 	case *Capture:
-		effect = m.capture(q, do, why)
+		effect = m.capture(q, action, reasons)
 	case *Void:
-		effect = m.void(q, do, why)
+		effect = m.void(q, action, reasons)
 	case *Refund:
-		effect = m.refund(q, do, why)
+		effect = m.refund(q, action, reasons)
 	case *Claim:
-		effect = m.claim(q, do, why)
+		effect = m.claim(q, action, reasons)
 	case *Expire:
-		t := m.target(do.Transfer)
+		t := m.target(action.Transfer)
 		if t == nil || t.remaining == 0 || m.now < t.expires {
-			return verdict{}
+			return expectation{}
 		}
-		effect = func() { m.end(t, "expired") }
+		effect = func() { m.releaseRemaining(t, "expired") }
 	case *Reject:
-		why[do.Code] = true
+		reasons[action.Code] = true
 	default:
-		return verdict{} // UseKey
+		return expectation{} // UseKey
 	}
-	if len(why) > 0 {
-		return verdict{why: why}
+	if len(reasons) > 0 {
+		return expectation{rejections: reasons}
 	}
 	effect()
-	return verdict{record: m.records}
+	return expectation{record: m.records}
 }
 
-// add makes a record and moves the legs.
-func (m *model) add(kind string, c Currency, legs []Leg, limited bool) *modelTransfer {
+// addTransfer makes a record and moves the legs.
+func (m *model) addTransfer(kind string, c Currency, legs []Leg, limited bool) *modelTransfer {
 	m.records++
 	t := &modelTransfer{kind: kind, currency: c, legs: legs,
-		got: map[string]int64{}, back: map[string]int64{}}
+		receivedBy: map[string]int64{}, refundedBy: map[string]int64{}}
 	payers := 0
 	for _, leg := range legs {
 		if leg.Amount > 0 {
 			t.amount += leg.Amount
-			t.got[leg.Account] = leg.Amount
+			t.receivedBy[leg.Account] = leg.Amount
 		} else {
 			t.payer = leg.Account
 			payers++
 		}
-		m.pay(leg, limited)
+		m.postLeg(leg, limited)
 	}
 	if payers > 1 {
 		t.payer = ""
@@ -339,31 +339,31 @@ func (m *model) add(kind string, c Currency, legs []Leg, limited bool) *modelTra
 	return t
 }
 
-// pay moves one leg; what belongs to no account here is a claim's.
-func (m *model) pay(leg Leg, limited bool) {
+// postLeg moves one leg; what belongs to no account here is a claim's.
+func (m *model) postLeg(leg Leg, limited bool) {
 	a := m.accounts[leg.Account]
 	if a == nil {
 		return
 	}
-	a.credits += leg.Amount
-	a.lines = append(a.lines, modelLine{m.records, a.naturally(leg.Amount)})
+	a.netCredits += leg.Amount
+	a.lines = append(a.lines, modelLine{m.records, a.balanceChange(leg.Amount)})
 	if limited && leg.Amount < 0 {
 		a.spent[a.dayOf(m.now)] -= leg.Amount
 	}
 }
 
-func (m *model) open(q *Request, o *OpenAccount, why reasons) func() {
+func (m *model) open(q *Request, o *OpenAccount, reasons rejections) func() {
 	id := o.Account
 	owner := q.By
 	if o.User != "" {
 		owner = o.User
-		why.when(id != "acct_"+o.User+":"+o.Currency.String(), AccountUnknown)
-		why.when(!q.Privileged && q.By != owner, Forbidden)
+		reasons.addIf(id != "acct_"+o.User+":"+o.Currency.String(), AccountUnknown)
+		reasons.addIf(!q.Privileged && q.By != owner, Forbidden)
 	} else {
-		why.when(id != "" && ValidateAccountID(id) != nil, AccountUnknown)
+		reasons.addIf(id != "" && ValidateAccountID(id) != nil, AccountUnknown)
 	}
-	why.when(m.accounts[id] != nil, AccountExists)
-	why.when(!q.Privileged && (o.Settings.Asset || o.Settings.Overdraft), Forbidden)
+	reasons.addIf(m.accounts[id] != nil, AccountExists)
+	reasons.addIf(!q.Privileged && (o.Settings.Asset || o.Settings.Overdraft), Forbidden)
 	return func() {
 		m.records++
 		if id == "" {
@@ -374,17 +374,17 @@ func (m *model) open(q *Request, o *OpenAccount, why reasons) func() {
 	}
 }
 
-func (m *model) change(q *Request, c *ChangeAccount, why reasons) func() {
+func (m *model) change(q *Request, c *ChangeAccount, reasons rejections) func() {
 	a := m.accounts[c.Account]
 	if a == nil {
-		why.when(true, AccountUnknown)
+		reasons.addIf(true, AccountUnknown)
 		return nil
 	}
 	closes := c.Set&SetClosed != 0 && c.Settings.Closed
-	why.when(!q.Privileged && (a.owner != q.By || c.Set != SetClosed || !closes), Forbidden)
-	why.when(c.IfVersion != 0 && c.IfVersion != m.versions[a.id], PreconditionFailed)
-	why.when(closes && (a.credits != 0 || m.held(a) != 0 || m.returning(a) != 0), AccountNotEmpty)
-	why.when(c.Set&SetOverdraft != 0 && !c.Settings.Overdraft && m.available(a) < 0, InsufficientFunds)
+	reasons.addIf(!q.Privileged && (a.owner != q.By || c.Set != SetClosed || !closes), Forbidden)
+	reasons.addIf(c.IfVersion != 0 && c.IfVersion != m.versions[a.id], PreconditionFailed)
+	reasons.addIf(closes && (a.netCredits != 0 || m.held(a) != 0 || m.returnable(a) != 0), AccountNotEmpty)
+	reasons.addIf(c.Set&SetOverdraft != 0 && !c.Settings.Overdraft && m.available(a) < 0, InsufficientFunds)
 	return func() {
 		m.records++
 		if c.Set&SetOverdraft != 0 {
@@ -407,8 +407,8 @@ func (m *model) change(q *Request, c *ChangeAccount, why reasons) func() {
 	}
 }
 
-// balanced gives the reason against legs that are none.
-func balanced(legs []Leg, why reasons) bool {
+// validateLegs gives the reason against legs that are none.
+func validateLegs(legs []Leg, reasons rejections) bool {
 	sum, seen := int64(0), map[string]bool{}
 	bad := len(legs) < 2 || len(legs) > 16
 	for _, leg := range legs {
@@ -419,43 +419,43 @@ func balanced(legs []Leg, why reasons) bool {
 			bad = sum > MaxAmount || sum < -MaxAmount
 		}
 	}
-	why.when(bad || sum != 0, LegsInvalid)
+	reasons.addIf(bad || sum != 0, LegsInvalid)
 	return !bad && sum == 0
 }
 
-// judge gives the reasons against moving legs. asked is what a client asked for with its limits and version; nil: they do not count. Any of
+// validateMove gives the reasons against moving legs. asked is what a client asked for with its limits and version; nil: they do not count. Any of
 // capture's payer was settled when it was held.
-func (m *model) judge(q *Request, c Currency, legs []Leg, asked *Move, why reasons) {
-	if !balanced(legs, why) {
+func (m *model) validateMove(q *Request, c Currency, legs []Leg, move *Move, reasons rejections) {
+	if !validateLegs(legs, reasons) {
 		return
 	}
 	for _, leg := range legs {
-		m.judgeLeg(q, c, leg, asked, why)
+		m.validateLeg(q, c, leg, move, reasons)
 	}
 }
 
-func (m *model) judgeLeg(q *Request, c Currency, leg Leg, asked *Move, why reasons) {
+func (m *model) validateLeg(q *Request, c Currency, leg Leg, move *Move, reasons rejections) {
 	a := m.accounts[leg.Account]
 	if a == nil {
-		why.when(true, AccountUnknown)
+		reasons.addIf(true, AccountUnknown)
 		return
 	}
-	why.when(a.Closed, AccountClosed)
-	why.when(a.currency != c, CurrencyMismatch)
-	change := a.naturally(leg.Amount)
-	why.when(change < 0 && !a.Overdraft && m.available(a)+change < 0, InsufficientFunds)
-	why.when(change < 0 && m.available(a)+change < -MaxAmount, BalanceOverflow)
-	why.when(change > 0 && a.naturally(a.credits)+m.returning(a)+change > MaxAmount, BalanceOverflow)
+	reasons.addIf(a.Closed, AccountClosed)
+	reasons.addIf(a.currency != c, CurrencyMismatch)
+	change := a.balanceChange(leg.Amount)
+	reasons.addIf(change < 0 && !a.Overdraft && m.available(a)+change < 0, InsufficientFunds)
+	reasons.addIf(change < 0 && m.available(a)+change < -MaxAmount, BalanceOverflow)
+	reasons.addIf(change > 0 && a.balanceChange(a.netCredits)+m.returnable(a)+change > MaxAmount, BalanceOverflow)
 	if leg.Amount > 0 {
 		return
 	}
-	why.when(!q.Privileged && a.owner != q.By, Forbidden)
-	if asked == nil {
+	reasons.addIf(!q.Privileged && a.owner != q.By, Forbidden)
+	if move == nil {
 		return
 	}
-	why.when(asked.IfVersion != 0 && asked.IfVersion != m.versions[a.id], PreconditionFailed)
-	why.when(a.PerTransfer > 0 && -leg.Amount > a.PerTransfer, LimitExceeded)
-	why.when(a.PerDay > 0 && a.spent[a.dayOf(m.now)]-leg.Amount > a.PerDay, LimitExceeded)
+	reasons.addIf(move.IfVersion != 0 && move.IfVersion != m.versions[a.id], PreconditionFailed)
+	reasons.addIf(a.PerTransfer > 0 && -leg.Amount > a.PerTransfer, LimitExceeded)
+	reasons.addIf(a.PerDay > 0 && a.spent[a.dayOf(m.now)]-leg.Amount > a.PerDay, LimitExceeded)
 }
 
 func (m *model) expiry(expires int64) int64 {
@@ -465,18 +465,18 @@ func (m *model) expiry(expires int64) int64 {
 	return m.now + 7*dayNanoseconds
 }
 
-func (m *model) hold(q *Request, h *Hold, why reasons) func() {
-	why.when(len(h.Legs) != 2 || h.Legs[0].Amount > 0, LegsInvalid)
-	if !balanced(h.Legs, why) || len(why) > 0 {
+func (m *model) hold(q *Request, h *Hold, reasons rejections) func() {
+	reasons.addIf(len(h.Legs) != 2 || h.Legs[0].Amount > 0, LegsInvalid)
+	if !validateLegs(h.Legs, reasons) || len(reasons) > 0 {
 		return nil
 	}
-	m.judgeLeg(q, h.Currency, h.Legs[0], &h.Move, why)
+	m.validateLeg(q, h.Currency, h.Legs[0], &h.Move, reasons)
 	payee := m.accounts[h.Legs[1].Account]
-	why.when(payee == nil, AccountUnknown)
-	why.when(payee != nil && payee.Closed, AccountClosed)
-	why.when(payee != nil && payee.currency != h.Currency, CurrencyMismatch)
+	reasons.addIf(payee == nil, AccountUnknown)
+	reasons.addIf(payee != nil && payee.Closed, AccountClosed)
+	reasons.addIf(payee != nil && payee.currency != h.Currency, CurrencyMismatch)
 	return func() {
-		t := m.add("hold", h.Currency, nil, false)
+		t := m.addTransfer("hold", h.Currency, nil, false)
 		t.payer, t.payee, t.expires, t.legs = h.Legs[0].Account, h.Legs[1].Account, m.expiry(h.Expires), h.Legs
 		t.escrow = h.Escrow
 		t.amount, t.remaining = h.Legs[1].Amount, h.Legs[1].Amount
@@ -485,22 +485,22 @@ func (m *model) hold(q *Request, h *Hold, why reasons) func() {
 	}
 }
 
-func (m *model) claimable(q *Request, c *Claimable, why reasons) func() {
-	why.when(len(c.Legs) != 1 || c.Legs[0].Amount >= 0 || c.Legs[0].Amount < -MaxAmount ||
+func (m *model) claimable(q *Request, c *Claimable, reasons rejections) func() {
+	reasons.addIf(len(c.Legs) != 1 || c.Legs[0].Amount >= 0 || c.Legs[0].Amount < -MaxAmount ||
 		c.Recipient == "", LegsInvalid)
-	if len(why) > 0 {
+	if len(reasons) > 0 {
 		return nil
 	}
-	m.judgeLeg(q, c.Currency, c.Legs[0], &c.Move, why)
-	kept := int64(0)
+	m.validateLeg(q, c.Currency, c.Legs[0], &c.Move, reasons)
+	unclaimed := int64(0)
 	for _, t := range m.transfers {
 		if t.kind == "claimable" && t.currency == c.Currency {
-			kept += t.remaining
+			unclaimed += t.remaining
 		}
 	}
-	why.when(kept-c.Legs[0].Amount > MaxAmount, BalanceOverflow)
+	reasons.addIf(unclaimed-c.Legs[0].Amount > MaxAmount, BalanceOverflow)
 	return func() {
-		t := m.add("claimable", c.Currency, c.Legs, true)
+		t := m.addTransfer("claimable", c.Currency, c.Legs, true)
 		t.recipient = c.Recipient
 		t.amount, t.remaining, t.expires = -c.Legs[0].Amount, -c.Legs[0].Amount, m.expiry(c.Expires)
 	}
@@ -514,57 +514,57 @@ func (m *model) target(id ID) *modelTransfer {
 	return m.transfers[id.Record]
 }
 
-func (m *model) owned(q *Request, account string) bool {
+func (m *model) mayActFor(q *Request, account string) bool {
 	return q.Privileged || m.accounts[account] != nil && m.accounts[account].owner == q.By
 }
 
-func (m *model) capture(q *Request, c *Capture, why reasons) func() {
+func (m *model) capture(q *Request, c *Capture, reasons rejections) func() {
 	t := m.target(c.Transfer)
 	if t == nil {
-		why.when(true, TransferUnknown)
+		reasons.addIf(true, TransferUnknown)
 		return nil
 	}
 	if t.kind != "hold" || t.remaining == 0 {
-		why.when(true, NotPending)
+		reasons.addIf(true, NotPending)
 		return nil
 	}
-	why.when(m.now >= t.expires, HoldExpired)
+	reasons.addIf(m.now >= t.expires, HoldExpired)
 	amount := c.Amount
 	if amount == 0 {
 		amount = t.remaining
 	}
 	if t.escrow {
-		why.when(!m.owned(q, t.payer), Forbidden)
-		why.when(!q.Privileged && c.Final && amount != t.remaining, Forbidden)
+		reasons.addIf(!m.mayActFor(q, t.payer), Forbidden)
+		reasons.addIf(!q.Privileged && c.Final && amount != t.remaining, Forbidden)
 		for _, leg := range c.Legs {
-			why.when(!q.Privileged && leg.Account != t.payee, Forbidden)
+			reasons.addIf(!q.Privileged && leg.Account != t.payee, Forbidden)
 		}
 	} else {
-		why.when(!m.owned(q, t.payee), Forbidden)
+		reasons.addIf(!m.mayActFor(q, t.payee), Forbidden)
 	}
-	why.when(amount < 0, LegsInvalid)
-	why.when(amount > t.remaining, AmountExceeds)
+	reasons.addIf(amount < 0, LegsInvalid)
+	reasons.addIf(amount > t.remaining, AmountExceeds)
 	legs := append([]Leg{{t.payer, -amount}}, c.Legs...)
 	if len(c.Legs) == 0 {
 		legs = append(legs, Leg{t.payee, amount})
 	}
 	for _, leg := range legs[1:] {
-		why.when(leg.Amount <= 0, LegsInvalid)
+		reasons.addIf(leg.Amount <= 0, LegsInvalid)
 	}
-	if !balanced(legs, why) || len(why) > 0 {
+	if !validateLegs(legs, reasons) || len(reasons) > 0 {
 		return nil
 	}
-	as := *q
-	as.Privileged = true
+	privileged := *q
+	privileged.Privileged = true
 	t.remaining -= amount // what it pays was held for this
-	m.judge(&as, t.currency, legs, nil, why)
+	m.validateMove(&privileged, t.currency, legs, nil, reasons)
 	t.remaining += amount
 	return func() {
-		m.add("capture", t.currency, legs, false)
+		m.addTransfer("capture", t.currency, legs, false)
 		t.remaining -= amount
 		t.captured += amount
 		for _, leg := range legs[1:] {
-			t.got[leg.Account] += leg.Amount
+			t.receivedBy[leg.Account] += leg.Amount
 		}
 		if c.Final {
 			t.voided += t.remaining
@@ -573,106 +573,106 @@ func (m *model) capture(q *Request, c *Capture, why reasons) func() {
 	}
 }
 
-// end frees or returns what remains.
-func (m *model) end(t *modelTransfer, how string) {
+// releaseRemaining frees or returns what remains.
+func (m *model) releaseRemaining(t *modelTransfer, status string) {
 	m.records++
 	if t.kind == "claimable" {
-		m.pay(Leg{t.payer, t.remaining}, false)
+		m.postLeg(Leg{t.payer, t.remaining}, false)
 	}
 	m.transfers[m.records] = &modelTransfer{kind: "end", currency: t.currency, amount: t.remaining}
 	t.voided += t.remaining
-	t.remaining, t.over = 0, how
+	t.remaining, t.endStatus = 0, status
 }
 
-func (m *model) void(q *Request, v *Void, why reasons) func() {
+func (m *model) void(q *Request, v *Void, reasons rejections) func() {
 	t := m.target(v.Transfer)
 	if t == nil {
-		why.when(true, TransferUnknown)
+		reasons.addIf(true, TransferUnknown)
 		return nil
 	}
 	if t.remaining == 0 {
-		why.when(true, NotPending)
+		reasons.addIf(true, NotPending)
 		return nil
 	}
 	if t.kind == "hold" {
-		why.when(!m.owned(q, t.payee), Forbidden)
-		return func() { m.end(t, "voided") }
+		reasons.addIf(!m.mayActFor(q, t.payee), Forbidden)
+		return func() { m.releaseRemaining(t, "voided") }
 	}
-	why.when(!m.owned(q, t.payer), Forbidden)
-	return func() { m.end(t, "returned") }
+	reasons.addIf(!m.mayActFor(q, t.payer), Forbidden)
+	return func() { m.releaseRemaining(t, "returned") }
 }
 
-func (m *model) claim(q *Request, c *Claim, why reasons) func() {
+func (m *model) claim(q *Request, c *Claim, reasons rejections) func() {
 	t := m.target(c.Transfer)
 	if t == nil {
-		why.when(true, TransferUnknown)
+		reasons.addIf(true, TransferUnknown)
 		return nil
 	}
 	if t.kind != "claimable" || t.remaining == 0 {
-		why.when(true, NotPending)
+		reasons.addIf(true, NotPending)
 		return nil
 	}
-	why.when(m.now >= t.expires, HoldExpired)
-	why.when(!q.Privileged && t.recipient != q.By, Forbidden)
+	reasons.addIf(m.now >= t.expires, HoldExpired)
+	reasons.addIf(!q.Privileged && t.recipient != q.By, Forbidden)
 	amount := t.remaining
-	m.judgeLeg(q, t.currency, Leg{c.Account, amount}, nil, why) // its payer counts with the return until it is done
+	m.validateLeg(q, t.currency, Leg{c.Account, amount}, nil, reasons) // its payer counts with the return until it is done
 	return func() {
-		m.add("claim", t.currency, []Leg{{c.Account, amount}}, false)
+		m.addTransfer("claim", t.currency, []Leg{{c.Account, amount}}, false)
 		t.remaining, t.captured = 0, amount
-		t.got[c.Account] += amount
+		t.receivedBy[c.Account] += amount
 	}
 }
 
-func (m *model) refund(q *Request, r *Refund, why reasons) func() {
+func (m *model) refund(q *Request, r *Refund, reasons rejections) func() {
 	t := m.target(r.Transfer)
 	if t == nil {
-		why.when(true, TransferUnknown)
+		reasons.addIf(true, TransferUnknown)
 		return nil
 	}
 	left := t.captured - t.refunded()
 	if t.kind != "transfer" && t.kind != "hold" && t.kind != "claimable" || left == 0 {
-		why.when(true, NotPending)
-		why.when(r.Amount != 0, AmountExceeds)
+		reasons.addIf(true, NotPending)
+		reasons.addIf(r.Amount != 0, AmountExceeds)
 		return nil
 	}
 	amount := r.Amount
 	if amount == 0 {
 		amount = left
 	}
-	why.when(amount < 0 || amount > left, AmountExceeds)
-	legs := m.refundLegs(r.Legs, t, amount, left, why)
-	if len(why) > 0 {
+	reasons.addIf(amount < 0 || amount > left, AmountExceeds)
+	legs := m.refundLegs(r.Legs, t, amount, left, reasons)
+	if len(reasons) > 0 {
 		return nil
 	}
-	m.judge(q, t.currency, legs, nil, why)
+	m.validateMove(q, t.currency, legs, nil, reasons)
 	return func() {
-		m.add("refund", t.currency, legs, false)
+		m.addTransfer("refund", t.currency, legs, false)
 		for _, leg := range legs {
 			if leg.Amount < 0 {
-				t.back[leg.Account] -= leg.Amount
+				t.refundedBy[leg.Account] -= leg.Amount
 			}
 		}
 	}
 }
 
 // refundLegs says who gives back what, to whom.
-func (m *model) refundLegs(asked []Leg, t *modelTransfer, amount, left int64, why reasons) (legs []Leg) {
-	for _, leg := range asked {
-		why.when(leg.Amount <= 0 || t.got[leg.Account] == 0, LegsInvalid)
-		why.when(leg.Amount > t.got[leg.Account]-t.back[leg.Account], AmountExceeds)
+func (m *model) refundLegs(requested []Leg, t *modelTransfer, amount, left int64, reasons rejections) (legs []Leg) {
+	for _, leg := range requested {
+		reasons.addIf(leg.Amount <= 0 || t.receivedBy[leg.Account] == 0, LegsInvalid)
+		reasons.addIf(leg.Amount > t.receivedBy[leg.Account]-t.refundedBy[leg.Account], AmountExceeds)
 		legs = append(legs, Leg{leg.Account, -leg.Amount})
 	}
-	receivers := slices.Sorted(maps.Keys(t.got))
-	if len(asked) == 0 {
-		why.when(amount < left && len(receivers) > 1, RefundLegsNeeded)
+	receivers := slices.Sorted(maps.Keys(t.receivedBy))
+	if len(requested) == 0 {
+		reasons.addIf(amount < left && len(receivers) > 1, RefundLegsNeeded)
 		for _, account := range receivers {
-			if give := min(amount, t.got[account]-t.back[account]); give > 0 {
-				legs = append(legs, Leg{account, -give})
+			if refund := min(amount, t.receivedBy[account]-t.refundedBy[account]); refund > 0 {
+				legs = append(legs, Leg{account, -refund})
 			}
 		}
 	}
 	if t.payer == "" { // several paid: all of it goes back, by itself
-		why.when(len(asked) > 0 || amount < t.captured, LegsInvalid)
+		reasons.addIf(len(requested) > 0 || amount < t.captured, LegsInvalid)
 		for _, leg := range t.legs {
 			if leg.Amount < 0 {
 				legs = append(legs, Leg{leg.Account, -leg.Amount})

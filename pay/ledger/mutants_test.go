@@ -11,17 +11,17 @@ import (
 
 // mutant is a ledger with one mistake: it does something to requests before they are applied, or to the state afterwards.
 type mutant struct {
-	before func(q *Request)
-	after  func(s *State, q *Request, result Result)
-	whole  applier
+	before      func(q *Request)
+	after       func(s *State, q *Request, result Result)
+	customApply applier
 }
 
 func (m mutant) apply(s *State, at sharedlog.Position, requests []Request) []Result {
-	if m.whole != nil {
-		return m.whole(s, at, requests)
+	if m.customApply != nil {
+		return m.customApply(s, at, requests)
 	}
 	if m.before != nil {
-		requests = clone(requests...)
+		requests = cloneRequests(requests...)
 		for i := range requests {
 			m.before(&requests[i])
 		}
@@ -45,25 +45,25 @@ func before[A Action](change func(q *Request, do A)) mutant {
 }
 
 // after is what goes wrong after an action of one kind.
-func after[A Action](wrong func(s *State, do A, result Result)) mutant {
+func after[A Action](corrupt func(s *State, do A, result Result)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
 		if do, is := q.Action.(A); is {
-			wrong(s, do, result)
+			corrupt(s, do, result)
 		}
 	}}
 }
 
 // afterSuccess is what goes wrong when an action of one kind succeeds for the first time.
-func afterSuccess[A Action](wrong func(s *State, do A, rec uint32)) mutant {
+func afterSuccess[A Action](corrupt func(s *State, do A, rec uint32)) mutant {
 	return after(func(s *State, do A, result Result) {
 		if result.Record != 0 && !result.Replayed {
-			wrong(s, do, result.Record)
+			corrupt(s, do, result.Record)
 		}
 	})
 }
 
-// forgetKeys drops the key of a request.
-func forgetKeys(s *State, q *Request) {
+// forgetKey drops the key of a request.
+func forgetKey(s *State, q *Request) {
 	if _, known := s.findKey(q.Key); known {
 		s.keys = without(s.keys, keyEntryBytes, q.Key.indexKey())
 		s.keyCount--
@@ -109,12 +109,12 @@ func mutants() map[string]mutant {
 		}),
 		"a key with two effects": {after: func(s *State, q *Request, result Result) {
 			if result.Record != 0 {
-				forgetKeys(s, q)
+				forgetKey(s, q)
 			}
 		}},
 		"a refusal that is not final": {after: func(s *State, q *Request, result Result) {
 			if result.Rejection != 0 {
-				forgetKeys(s, q)
+				forgetKey(s, q)
 			}
 		}},
 		"a key that answers everything": {before: func(q *Request) {
@@ -152,7 +152,7 @@ func mutants() map[string]mutant {
 				do.Settings.Offset = 0
 			}
 		}},
-		"days that begin at noon": {whole: func(s *State, at sharedlog.Position, requests []Request) []Result {
+		"days that begin at noon": {customApply: func(s *State, at sharedlog.Position, requests []Request) []Result {
 			for n := range len(s.accounts) { // the state's day, moved there and back
 				if a := s.accounts[n]; a.spent > 0 && int64(a.spentDay)*dayNanoseconds+dayNanoseconds/2 < at.Time {
 					a.spent = 0
@@ -212,10 +212,10 @@ func checkpointMutants() map[string]func(s *State) {
 	}
 }
 
-const mutantSeedsMax = 200
+const maxMutantSeeds = 200
 
-// catchers are the seeds from which on mutants are tried that few seeds catch; the others begin at 0.
-func catchers() map[string]uint64 {
+// firstSeeds are the seeds from which on mutants are tried that few seeds catch; the others begin at 0.
+func firstSeeds() map[string]uint64 {
 	return map[string]uint64{"the rest of a final capture stays": 7, "prepares for anybody": 7, "refunds that failed count": 14,
 		"finishes what was aborted": 19, "reopens what was ended": 20, "does not reopen": 35, "a final capture that failed is final": 40}
 }
@@ -224,15 +224,15 @@ func catchers() map[string]uint64 {
 func TestMutants(t *testing.T) {
 	for name, m := range mutants() {
 		t.Run(name, func(t *testing.T) {
-			caught(t, catchers()[name], func(seed uint64) error {
-				return newScenario(seededDice(seed), m.apply).run(120)
+			requireCaught(t, firstSeeds()[name], func(seed uint64) error {
+				return newScenario(seededChooser(seed), m.apply).run(120)
 			})
 		})
 	}
 	for name, damage := range checkpointMutants() {
 		t.Run("checkpoint "+name, func(t *testing.T) {
-			caught(t, 0, func(seed uint64) error {
-				h := newScenario(seededDice(seed), rightly)
+			requireCaught(t, 0, func(seed uint64) error {
+				h := newScenario(seededChooser(seed), applyCorrectly)
 				h.restore = func(c saved) *State {
 					s := c.load()
 					damage(s)
@@ -244,10 +244,10 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// caught runs seeds from the first on until one finds something, be it by a panic.
-func caught(t *testing.T, first uint64, run func(seed uint64) error) {
+// requireCaught runs seeds from the first on until one finds something, be it by a panic.
+func requireCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Helper()
-	for seed := first; seed < first+mutantSeedsMax; seed++ {
+	for seed := first; seed < first+maxMutantSeeds; seed++ {
 		var err error
 		panicked := func() (p any) {
 			defer func() { p = recover() }()
@@ -263,18 +263,18 @@ func caught(t *testing.T, first uint64, run func(seed uint64) error) {
 			return
 		}
 	}
-	t.Errorf("not caught by %d seeds", mutantSeedsMax)
+	t.Errorf("not caught by %d seeds", maxMutantSeeds)
 }
 
 // afterAbort is what goes wrong when a transfer of this kind is aborted; payment is of what it acted on.
-func afterAbort(kind recordKind, do func(s *State, d *Decide, r *record, payment *payment)) mutant {
+func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, payment *payment)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
 		if d, r := decidedNow(s, q, result); r != nil && !d.Commit && r.kind == kind {
 			if r.parent == 0 {
-				do(s, d, r, nil)
+				corrupt(s, d, r, nil)
 				return
 			}
-			editPayment(s, r.parent, func(p *payment) { do(s, d, r, p) })
+			editPayment(s, r.parent, func(p *payment) { corrupt(s, d, r, p) })
 		}
 	}}
 }
@@ -331,8 +331,8 @@ func shardMutants() map[string]mutant {
 func TestShardMutants(t *testing.T) {
 	for name, m := range shardMutants() {
 		t.Run(name, func(t *testing.T) {
-			caught(t, catchers()[name], func(seed uint64) error {
-				return newWorld(seededDice(seed), m.apply, 2+int(seed%3)).run(400)
+			requireCaught(t, firstSeeds()[name], func(seed uint64) error {
+				return newSimulation(seededChooser(seed), m.apply, 2+int(seed%3)).run(400)
 			})
 		})
 	}

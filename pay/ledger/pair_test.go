@@ -10,36 +10,36 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// pair is two shards with an overdraft account in each, and one that may pay 100 a day in the second.
-type pair struct {
-	t       *testing.T
-	shards  [2]*State
-	a, b, c string
-	at      sharedlog.Position
+// shardPair is two shards with an overdraft account in each, and one that may pay 100 a day in the second.
+type shardPair struct {
+	t                       *testing.T
+	shards                  [2]*State
+	local, remote, unopened string
+	at                      sharedlog.Position
 }
 
-func newPair(t *testing.T) *pair {
-	p := &pair{t: t, shards: [2]*State{NewState(0, 2), NewState(1, 2)}, at: sharedlog.Position{Time: startTime}}
-	for n := 'a'; p.a == "" || p.b == "" || p.c == ""; n++ {
+func newShardPair(t *testing.T) *shardPair {
+	p := &shardPair{t: t, shards: [2]*State{NewState(0, 2), NewState(1, 2)}, at: sharedlog.Position{Time: startTime}}
+	for n := 'a'; p.local == "" || p.remote == "" || p.unopened == ""; n++ {
 		switch id := string(n); {
-		case ShardOf(id, 2) == 0 && p.a == "":
-			p.a = id
-			p.do(0, Request{Privileged: true,
+		case ShardOf(id, 2) == 0 && p.local == "":
+			p.local = id
+			p.apply(0, Request{Privileged: true,
 				Action: &OpenAccount{Account: id, Currency: testKRW,
 					Settings: Settings{Overdraft: true}}})
-		case ShardOf(id, 2) == 1 && p.b == "":
-			p.b = id
-			p.do(1, Request{Privileged: true,
+		case ShardOf(id, 2) == 1 && p.remote == "":
+			p.remote = id
+			p.apply(1, Request{Privileged: true,
 				Action: &OpenAccount{Account: id, Currency: testKRW,
 					Settings: Settings{Overdraft: true, PerDay: 100}}})
-		case ShardOf(id, 2) == 1 && p.c == "":
-			p.c = id // is not opened
+		case ShardOf(id, 2) == 1 && p.unopened == "":
+			p.unopened = id // is not opened
 		}
 	}
 	return p
 }
 
-func (p *pair) do(shard int, q Request) Result {
+func (p *shardPair) apply(shard int, q Request) Result {
 	p.t.Helper()
 	p.at.Slot++
 	p.at.Time += 1e9
@@ -48,10 +48,10 @@ func (p *pair) do(shard int, q Request) Result {
 	return result
 }
 
-// begin starts a move at home and returns what the other shard is to prepare.
-func (p *pair) begin(legs ...Leg) Settlement {
+// startTransfer starts a move at home and returns what the other shard is to prepare.
+func (p *shardPair) startTransfer(legs ...Leg) Settlement {
 	p.t.Helper()
-	result := p.do(0, Request{Key: NewKey("u", string(rune('a'+p.at.Slot))), Privileged: true,
+	result := p.apply(0, Request{Key: NewKey("u", string(rune('a'+p.at.Slot))), Privileged: true,
 		Action: &Move{Currency: testKRW, Legs: legs}})
 	settlement, open := p.shards[0].Settlement(result.Record)
 	if !result.Settling || !open || len(settlement.Prepares) != 1 {
@@ -60,53 +60,53 @@ func (p *pair) begin(legs ...Leg) Settlement {
 	return settlement
 }
 
-// TestLimitsElsewhere counts what is paid in another shard towards the payer's limit there.
-func TestLimitsElsewhere(t *testing.T) {
-	p := newPair(t)
+// TestDailyLimitAppliesInParticipantShard counts what is paid in another shard towards the payer's limit there.
+func TestDailyLimitAppliesInParticipantShard(t *testing.T) {
+	p := newShardPair(t)
 	for i, want := range []Code{0, LimitExceeded, 0, LimitExceeded} {
 		amount := []int64{60, 41, 40, 1}[i]
-		settlement := p.begin(Leg{p.a, -1}, Leg{p.b, -amount}, Leg{another(p), amount + 1})
-		if got := p.do(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
+		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{localPayee(p), amount + 1})
+		if got := p.apply(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
 			t.Errorf("paying %d: %v, want %v", amount, got.Rejection, want)
 		}
 	}
 }
 
-// TestLimitsGivenBack lets transfers fail: they no longer count towards the limit in the other shard, unless the log is so old that it does
+// TestAbortRestoresDailyLimit lets transfers fail: they no longer count towards the limit in the other shard, unless the log is so old that it does
 // not say so, or their day is over.
-func TestLimitsGivenBack(t *testing.T) {
-	p := newPair(t)
+func TestAbortRestoresDailyLimit(t *testing.T) {
+	p := newShardPair(t)
 	pay := func(amount int64, want Code) Settlement {
 		t.Helper()
-		settlement := p.begin(Leg{p.a, -1}, Leg{p.b, -amount}, Leg{another(p), amount + 1})
-		if got := p.do(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
+		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{localPayee(p), amount + 1})
+		if got := p.apply(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
 			t.Errorf("paying %d: %v, want %v", amount, got.Rejection, want)
 		}
 		return settlement
 	}
-	fail := func(settlement Settlement, old bool) {
-		p.do(0, Request{Action: &Decide{Transfer: settlement.Transfer, Unspend: !old}})
-		ending, _ := p.shards[0].FinishRequest(settlement.Transfer)
-		if old {
-			ending.Action.(*Finish).Unspend = false
+	abort := func(settlement Settlement, oldLog bool) {
+		p.apply(0, Request{Action: &Decide{Transfer: settlement.Transfer, Unspend: !oldLog}})
+		finish, _ := p.shards[0].FinishRequest(settlement.Transfer)
+		if oldLog {
+			finish.Action.(*Finish).Unspend = false
 		}
-		p.do(1, ending)
+		p.apply(1, finish)
 	}
-	fail(pay(100, 0), false)
-	fail(pay(60, 0), true)
-	late := pay(40, 0)
+	abort(pay(100, 0), false)
+	abort(pay(60, 0), true)
+	yesterday := pay(40, 0)
 	pay(1, LimitExceeded)
 	p.at.Time += dayNanoseconds
 	pay(100, 0)
-	fail(late, false)
+	abort(yesterday, false)
 	pay(1, LimitExceeded)
 }
 
-// another is an account of the first shard, opened when it is needed.
-func another(p *pair) string {
+// localPayee is an account of the first shard, opened when it is needed.
+func localPayee(p *shardPair) string {
 	id := "acct_" + ID{Time: 1, Record: 1}.String()
 	if p.shards[0].findAccount(id) == 0 {
-		result := p.do(0, Request{Privileged: true, Action: &OpenAccount{Currency: testKRW}})
+		result := p.apply(0, Request{Privileged: true, Action: &OpenAccount{Currency: testKRW}})
 		id = p.shards[0].AccountAsOpened(result.Record).ID
 	}
 	return id
@@ -114,61 +114,61 @@ func another(p *pair) string {
 
 // TestRejectionIsFinal lets a shard reject, and then removes the reason: it goes on rejecting.
 func TestRejectionIsFinal(t *testing.T) {
-	p := newPair(t)
-	unknown := p.begin(Leg{p.a, -1}, Leg{p.c, 1})
-	cancelled := p.begin(Leg{p.a, -1}, Leg{p.b, 1})
-	aborted := p.begin(Leg{p.a, -1}, Leg{p.b, 1})
+	p := newShardPair(t)
+	unknown := p.startTransfer(Leg{p.local, -1}, Leg{p.unopened, 1})
+	cancelled := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, 1})
+	aborted := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, 1})
 	for _, test := range []struct {
 		q    Request
 		want Code
 	}{{unknown.PrepareRequest(0, false), AccountUnknown}, {cancelled.PrepareRequest(0, true), Cancelled},
 		{Request{Action: &Finish{Transfer: aborted.Transfer}}, 0}} {
-		if got := p.do(1, test.q); got.Rejection != test.want {
+		if got := p.apply(1, test.q); got.Rejection != test.want {
 			t.Fatalf("%+v: %+v, want %v", test.q, got, test.want)
 		}
 	}
-	p.do(1, Request{Privileged: true, Action: &OpenAccount{Account: p.c, Currency: testKRW}})
+	p.apply(1, Request{Privileged: true, Action: &OpenAccount{Account: p.unopened, Currency: testKRW}})
 	for i, settlement := range []Settlement{unknown, cancelled, aborted} {
 		want := Result{Rejection: []Code{AccountUnknown, Cancelled, Cancelled}[i]}
-		if diff := cmp.Diff(want, p.do(1, settlement.PrepareRequest(0, false))); diff != "" {
+		if diff := cmp.Diff(want, p.apply(1, settlement.PrepareRequest(0, false))); diff != "" {
 			t.Errorf("prepared after all (-want +got):\n%s", diff)
 		}
 	}
-	prepared := p.begin(Leg{p.a, -1}, Leg{p.b, 1})
-	if got := p.do(1, prepared.PrepareRequest(0, false)); got.Record == 0 {
+	prepared := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, 1})
+	if got := p.apply(1, prepared.PrepareRequest(0, false)); got.Record == 0 {
 		t.Fatalf("not prepared: %+v", got)
 	}
-	if got := p.do(1, prepared.PrepareRequest(0, true)); got.Rejection != 0 {
+	if got := p.apply(1, prepared.PrepareRequest(0, true)); got.Rejection != 0 {
 		t.Errorf("what was prepared is cancelled: %+v", got)
 	}
-	if got := p.do(1, Request{Action: &Finish{Transfer: ID{1, 0, 1}, Commit: true}}); got.Rejection != NotPending {
+	if got := p.apply(1, Request{Action: &Finish{Transfer: ID{1, 0, 1}, Commit: true}}); got.Rejection != NotPending {
 		t.Errorf("what was never prepared is finished: %+v", got)
 	}
 }
 
-// TestDecideOnce lets the first decision stand, and gives a key whose transfer was aborted a refusal in any case.
-func TestDecideOnce(t *testing.T) {
-	p := newPair(t)
-	settlement := p.begin(Leg{p.a, -5}, Leg{p.b, 5})
+// TestFirstDecisionIsFinal lets the first decision stand, and gives a key whose transfer was aborted a refusal in any case.
+func TestFirstDecisionIsFinal(t *testing.T) {
+	p := newShardPair(t)
+	settlement := p.startTransfer(Leg{p.local, -5}, Leg{p.remote, 5})
 	key := p.shards[0].settling[settlement.Transfer.Record].key
-	p.do(0, Request{Action: &Decide{Transfer: settlement.Transfer}})
-	p.do(0, Request{Action: &Decide{Transfer: settlement.Transfer, Commit: true}})
+	p.apply(0, Request{Action: &Decide{Transfer: settlement.Transfer}})
+	p.apply(0, Request{Action: &Decide{Transfer: settlement.Transfer, Commit: true}})
 	if commit, decided := p.shards[0].Decided(settlement.Transfer); commit || !decided {
 		t.Errorf("decided %v, %v", commit, decided)
 	}
 	if k, _ := p.shards[0].findKey(key); k.code != Cancelled || k.record != 0 {
 		t.Errorf("the key decided record %d, %v", k.record, k.code)
 	}
-	if a, _ := p.shards[0].Account(p.a); a.Posted.Amount != "0" {
+	if a, _ := p.shards[0].Account(p.local); a.Posted.Amount != "0" {
 		t.Errorf("after an abort the payer has %s", a.Posted.Amount)
 	}
 }
 
-// TestCheckFinds damages one thing at a time in a shard that has something of everything.
-func TestCheckFinds(t *testing.T) {
-	first := func(s *State, of func(rec uint32, r *payment) bool) *payment {
+// TestCheckDetectsCorruption damages one thing at a time in a shard that has something of everything.
+func TestCheckDetectsCorruption(t *testing.T) {
+	findPayment := func(s *State, matches func(rec uint32, r *payment) bool) *payment {
 		for rec, r := range allPayments(s) {
-			if of(rec, r) {
+			if matches(rec, r) {
 				s.payments[rec] = r // a closed payment is a copy
 				return r
 			}
@@ -178,17 +178,17 @@ func TestCheckFinds(t *testing.T) {
 	}
 	held := func(rec uint32, r *payment) bool { return r.status == statusHeld && r.remaining > 0 }
 	received := func(rec uint32, r *payment) bool { return len(r.shares) > 0 && r.captured > r.refunded }
-	last := func(edit func(p *posting)) func(s *State) {
+	editLastPosting := func(edit func(p *posting)) func(s *State) {
 		return func(s *State) { editPosting(s, uint32(s.postings.Len()-1), edit) }
 	}
-	whole := save(rich(t))
+	intact := save(variedState(t))
 	for name, damage := range map[string]func(s *State){
 		"a balance":           func(s *State) { s.accounts[1].posted++ },
 		"a number of entries": func(s *State) { s.accounts[1].entries++ },
-		"an amount":           last(func(p *posting) { p.amount++ }),
-		"a balance in a line": last(func(p *posting) { p.balance++ }),
-		"a number in a line":  last(func(p *posting) { p.number++ }),
-		"a line's record":     last(func(p *posting) { p.record-- }),
+		"an amount":           editLastPosting(func(p *posting) { p.amount++ }),
+		"a balance in a line": editLastPosting(func(p *posting) { p.balance++ }),
+		"a number in a line":  editLastPosting(func(p *posting) { p.number++ }),
+		"a line's record":     editLastPosting(func(p *posting) { p.record-- }),
 		"a lost line": func(s *State) {
 			s.postings = copyTable(s.postings)
 			s.postings.Truncate(s.postings.Len() - 1)
@@ -196,20 +196,20 @@ func TestCheckFinds(t *testing.T) {
 		"held":                func(s *State) { s.accounts[1].held++ },
 		"incoming":            func(s *State) { s.accounts[1].incoming++ },
 		"closed with money":   func(s *State) { s.accounts[1].flags |= Settings{Closed: true}.flags() },
-		"a lost hold":         func(s *State) { first(s, held).remaining-- },
-		"a hold that is over": func(s *State) { first(s, held).status = statusVoided },
-		"an end that is open": func(s *State) { first(s, received).status = statusHeld },
-		"authorised":          func(s *State) { first(s, held).amount++ },
-		"captured twice":      func(s *State) { r := first(s, held); r.captured, r.amount = r.captured+1, r.amount+1 },
-		"voided":              func(s *State) { first(s, held).voided++ },
-		"moving":              func(s *State) { first(s, held).inTransit-- },
-		"refunded":            func(s *State) { first(s, received).refunded++ },
-		"given back":          func(s *State) { first(s, received).shares[0].refunded++ },
+		"a lost hold":         func(s *State) { findPayment(s, held).remaining-- },
+		"a hold that is over": func(s *State) { findPayment(s, held).status = statusVoided },
+		"an end that is open": func(s *State) { findPayment(s, received).status = statusHeld },
+		"authorised":          func(s *State) { findPayment(s, held).amount++ },
+		"captured twice":      func(s *State) { r := findPayment(s, held); r.captured, r.amount = r.captured+1, r.amount+1 },
+		"voided":              func(s *State) { findPayment(s, held).voided++ },
+		"moving":              func(s *State) { findPayment(s, held).inTransit-- },
+		"refunded":            func(s *State) { findPayment(s, received).refunded++ },
+		"given back":          func(s *State) { findPayment(s, received).shares[0].refunded++ },
 		"refunded too much": func(s *State) {
-			r := first(s, received)
+			r := findPayment(s, received)
 			r.shares[0].refunded, r.refunded = r.shares[0].received+1, r.captured+1
 		},
-		"received":          func(s *State) { first(s, received).shares[0].received++ },
+		"received":          func(s *State) { findPayment(s, received).shares[0].received++ },
 		"a lost settlement": func(s *State) { clear(s.settling) },
 		"a settlement that is local": func(s *State) {
 			editRecord(s, s.Settling(math.MaxInt64)[0], func(r *record) { r.crossShard = false })
@@ -233,11 +233,11 @@ func TestCheckFinds(t *testing.T) {
 			u := s.accounts[1].owner
 			s.accountsByOwner[u] = append(s.accountsByOwner[u], s.accountsByOwner[u][0])
 		},
-		"less than nothing":         func(s *State) { overdrawn(t, s).flags &^= Settings{Overdraft: true}.flags() },
-		"a line of another account": last(func(p *posting) { p.account = 1 + p.account%2 }),
+		"less than nothing":         func(s *State) { findOverdrawnAccount(t, s).flags &^= Settings{Overdraft: true}.flags() },
+		"a line of another account": editLastPosting(func(p *posting) { p.account = 1 + p.account%2 }),
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := whole.load()
+			s := intact.load()
 			testcheck.NoError(t, s.Check())
 			damage(s)
 			if err := s.Check(); err == nil {
@@ -249,7 +249,7 @@ func TestCheckFinds(t *testing.T) {
 	}
 }
 
-func overdrawn(t *testing.T, s *State) *account {
+func findOverdrawnAccount(t *testing.T, s *State) *account {
 	for n := 1; n < len(s.accounts); n++ {
 		if a := s.accounts[n]; a.allowsOverdraft() && a.available() < 0 {
 			return a
@@ -259,25 +259,25 @@ func overdrawn(t *testing.T, s *State) *account {
 	return nil
 }
 
-// rich finds a shard with all that TestCheckFinds damages.
-func rich(t *testing.T) *State {
-	w := newWorld(seededDice(5), rightly, 2)
+// variedState finds a shard with all that TestCheckDetectsCorruption damages.
+func variedState(t *testing.T) *State {
+	w := newSimulation(seededChooser(5), applyCorrectly, 2)
 	w.setUp()
 	for range 20000 {
 		w.step()
 		for _, s := range w.shards {
-			held, received, over, marked := false, false, false, false
+			held, received, overdrawn, marked := false, false, false, false
 			for _, r := range allPayments(s) {
 				held = held || r.status == statusHeld && r.remaining > 0
 				received = received || len(r.shares) > 0 && r.captured > r.refunded
 			}
 			for n := 1; n < len(s.accounts); n++ {
 				a := s.accounts[n]
-				over = over || a.allowsOverdraft() && a.available() < 0
+				overdrawn = overdrawn || a.allowsOverdraft() && a.available() < 0
 				marked = marked || a.entries > markInterval
 			}
 			unsettled := len(s.settling) > 0 && len(s.pendingParts) > 0
-			if held && received && over && marked && unsettled && s.accounts[1].posted != 0 {
+			if held && received && overdrawn && marked && unsettled && s.accounts[1].posted != 0 {
 				return s
 			}
 		}
@@ -286,39 +286,39 @@ func rich(t *testing.T) *State {
 	return nil
 }
 
-// TestTogether: two shards as they are at one moment belong together, at each step of a transfer between them. One as it was some steps earlier
+// TestCheckShardsDetectsMismatchedCheckpoints: two shards as they are at one moment belong together, at each step of a transfer between them. One as it was some steps earlier
 // does not, if anything of the transfer happened there since that the other one knows of.
-func TestTogether(t *testing.T) {
+func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 	for _, commit := range []bool{true, false} {
-		p := newPair(t)
-		var moments [][2]saved
-		note := func() {
+		p := newShardPair(t)
+		var checkpoints [][2]saved
+		saveBoth := func() {
 			t.Helper()
 			if err := CheckShards(p.shards[:]); err != nil {
 				t.Error(err)
 			}
-			moments = append(moments, [2]saved{save(p.shards[0]), save(p.shards[1])})
+			checkpoints = append(checkpoints, [2]saved{save(p.shards[0]), save(p.shards[1])})
 		}
-		note()
-		settlement := p.begin(Leg{p.a, -5}, Leg{p.b, 5})
-		note()
-		p.do(1, settlement.PrepareRequest(0, false))
-		note()
-		p.do(0, Request{Action: &Decide{Transfer: settlement.Transfer, Commit: commit}})
-		note()
-		ending, _ := p.shards[0].FinishRequest(settlement.Transfer)
-		p.do(1, ending)
-		note()
-		for i := range moments {
-			for k := range moments {
-				home, other := moments[i][0].load(), moments[k][1].load()
-				want := k < 2 // the home, which changes at steps 1 and 3, does not know the transfer; the other shard changes at 2 and 4
+		saveBoth()
+		settlement := p.startTransfer(Leg{p.local, -5}, Leg{p.remote, 5})
+		saveBoth()
+		p.apply(1, settlement.PrepareRequest(0, false))
+		saveBoth()
+		p.apply(0, Request{Action: &Decide{Transfer: settlement.Transfer, Commit: commit}})
+		saveBoth()
+		finish, _ := p.shards[0].FinishRequest(settlement.Transfer)
+		p.apply(1, finish)
+		saveBoth()
+		for i := range checkpoints {
+			for k := range checkpoints {
+				home, other := checkpoints[i][0].load(), checkpoints[k][1].load()
+				consistent := k < 2 // the home, which changes at steps 1 and 3, does not know the transfer; the other shard changes at 2 and 4
 				if i == 1 || i == 2 {
-					want = k < 4
+					consistent = k < 4
 				} else if i >= 3 {
-					want = k >= 2 || !commit
+					consistent = k >= 2 || !commit
 				}
-				if err := CheckShards([]*State{home, other}); (err == nil) != want {
+				if err := CheckShards([]*State{home, other}); (err == nil) != consistent {
 					t.Errorf("commit %t, home after step %d, other after step %d: %v", commit, i, k, err)
 				}
 			}

@@ -22,7 +22,7 @@ func TestModelSeeds(t *testing.T) {
 		wanted = append(wanted, fmt.Sprintf("kind %d: ", kind))
 	}
 	wanted = append(wanted, fmt.Sprintf("kind %d: %v", kindReject, AccountUnknown))
-	untilSeen(t, 60, wanted, func(seed uint64, seen map[string]int) error {
+	runSeedsUntilCovered(t, 60, wanted, func(seed uint64, seen map[string]int) error {
 		count := func(s *State, at sharedlog.Position, requests []Request) []Result {
 			results := s.Apply(at, requests)
 			for i, result := range results {
@@ -31,7 +31,7 @@ func TestModelSeeds(t *testing.T) {
 			}
 			return results
 		}
-		return newScenario(seededDice(seed), count).run(150)
+		return newScenario(seededChooser(seed), count).run(150)
 	})
 }
 
@@ -43,7 +43,7 @@ func TestShardsSeeds(t *testing.T) {
 		"decided capture of what was ended true", "decided capture of what was ended false",
 		"kind 12: account-unknown", "kind 12: account-closed", "kind 12: currency-mismatch", "kind 12: insufficient-funds",
 		"kind 12: balance-overflow", "kind 12: cancelled", "kind 12: forbidden", "kind 11: idempotency-key-reused"}
-	untilSeen(t, 100, wanted, func(seed uint64, seen map[string]int) error {
+	runSeedsUntilCovered(t, 100, wanted, func(seed uint64, seen map[string]int) error {
 		count := func(s *State, at sharedlog.Position, requests []Request) []Result {
 			results := s.Apply(at, requests)
 			seen[fmt.Sprintf("kind %d: %v", kindOf(requests[0].Action), results[0].Rejection)]++
@@ -55,7 +55,7 @@ func TestShardsSeeds(t *testing.T) {
 			}
 			return results
 		}
-		return newWorld(seededDice(seed), count, 2+int(seed%3)).run(400)
+		return newSimulation(seededChooser(seed), count, 2+int(seed%3)).run(400)
 	})
 }
 

@@ -15,18 +15,18 @@ import (
 	"pgregory.net/rapid"
 )
 
-// world is several shards, their logs, and drivers that take requests through them, step by step, in any order, each of
+// simulation is several shards, their logs, and drivers that take requests through them, step by step, in any order, each of
 // which may vanish at any point. What was sent once may arrive again at any time.
-type world struct {
-	roll    dice
-	apply   applier
-	shards  []*State
-	logs    [][]slotOf
-	time    int64
-	drivers []*driver
-	late    []message
-	asked   []*asking
-	found   [][]string // accounts by shard
+type simulation struct {
+	choose     chooser
+	apply      applier
+	shards     []*State
+	logs       [][]loggedSlot
+	time       int64
+	drivers    []*driver
+	duplicates []message
+	requests   []*clientRequest
+	accountIDs [][]string // accounts by shard
 }
 
 type message struct {
@@ -34,8 +34,8 @@ type message struct {
 	q     Request
 }
 
-// asking is a client's request and the first final answer that anybody got to it.
-type asking struct {
+// clientRequest is a client's request and the first final answer that anybody got to it.
+type clientRequest struct {
 	q     Request
 	home  int
 	final *Result
@@ -43,63 +43,63 @@ type asking struct {
 
 // driver takes one request, or what a crash left of it, to its end.
 type driver struct {
-	of         *asking // nil: it recovers
-	next       func() bool
-	home       int
-	record     uint32
-	cancel     bool
-	settlement Settlement
-	part       int
-	decision   Request
-	ending     Request
+	request       *clientRequest // nil: it recovers
+	next          func() bool
+	home          int
+	record        uint32
+	cancel        bool
+	settlement    Settlement
+	participant   int
+	decision      Request
+	finishRequest Request
 }
 
-func newWorld(roll dice, apply applier, shards int) *world {
-	w := &world{roll: roll, apply: apply, time: startTime, logs: make([][]slotOf, shards), found: make([][]string, shards)}
+func newSimulation(choose chooser, apply applier, shards int) *simulation {
+	w := &simulation{choose: choose, apply: apply, time: startTime, logs: make([][]loggedSlot, shards), accountIDs: make([][]string, shards)}
 	for shard := range shards {
 		w.shards = append(w.shards, NewState(shard, shards))
 	}
 	return w
 }
 
-// wrong is what the test found, on its way out of a step.
-type wrong struct{ error }
+// violation is what the test found, on its way out of a step.
+type violation struct{ error }
 
-func wrongf(format string, args ...any) wrong { return wrong{fmt.Errorf(format, args...)} }
+func violationf(format string, args ...any) violation { return violation{fmt.Errorf(format, args...)} }
 
 // send applies a request at a shard as a slot of its own.
-func (w *world) send(shard int, q Request) Result {
-	if w.roll("comes again", 4) == 0 {
-		w.late = append(w.late, message{shard, q})
+func (w *simulation) send(shard int, q Request) Result {
+	if w.choose("comes again", 4) == 0 {
+		w.duplicates = append(w.duplicates, message{shard, q})
 	}
-	return w.slot(shard, q)
+	return w.applyInSlot(shard, q)
 }
 
-func (w *world) slot(shard int, q Request) Result {
-	w.time += pick(w.roll, "pause", 1e3, 1e6, 1e9, 60*int64(1e9))
+func (w *simulation) applyInSlot(shard int, q Request) Result {
+	w.time += pick(w.choose, "pause", 1e3, 1e6, 1e9, 60*int64(1e9))
 	at := sharedlog.Position{Slot: uint64(len(w.logs[shard]) + 1), Time: w.time}
 	command := Encode([]Request{q})
-	w.logs[shard] = append(w.logs[shard], slotOf{at, command})
+	w.logs[shard] = append(w.logs[shard], loggedSlot{at, command})
 	requests, err := Decode(command)
 	if err != nil {
-		panic(wrongf("%w", err))
+		panic(violationf("%w", err))
 	}
 	result := w.apply(w.shards[shard], at, requests)[0]
 	if err := w.shards[shard].Check(); err != nil {
-		panic(wrongf("shard %d, slot %d, %+v: %w", shard, at.Slot, q, err))
+		panic(violationf("shard %d, slot %d, %+v: %w", shard, at.Slot, q, err))
 	}
-	if err := checkDue(w.shards[shard]); err != nil {
-		panic(wrongf("shard %d, slot %d, %+v: %w", shard, at.Slot, q, err))
+	if err := checkExpiries(w.shards[shard]); err != nil {
+		panic(violationf("shard %d, slot %d, %+v: %w", shard, at.Slot, q, err))
 	}
 	return result
 }
 
 // setUp opens accounts in every shard and brings money into them.
-func (w *world) setUp() {
-	for n := 0; slices.ContainsFunc(w.found, func(ids []string) bool { return len(ids) < 4 }); n++ {
+func (w *simulation) setUp() {
+	for n := 0; slices.ContainsFunc(w.accountIDs, func(ids []string) bool { return len(ids) < 4 }); n++ {
 		id := "a" + strconv.Itoa(n)
 		shard := ShardOf(id, len(w.shards))
-		kind := len(w.found[shard])
+		kind := len(w.accountIDs[shard])
 		if kind == 4 {
 			continue
 		}
@@ -108,85 +108,85 @@ func (w *world) setUp() {
 		case 0:
 			settings = Settings{Asset: true}
 		case 1:
-			settings = Settings{Overdraft: w.roll("overdraft", 3) > 0}
+			settings = Settings{Overdraft: w.choose("overdraft", 3) > 0}
 		case 3:
-			c = pick(w.roll, "currency", testKRW, testKRW, testUSD)
+			c = pick(w.choose, "currency", testKRW, testKRW, testUSD)
 		}
-		settings.Offset = pick(w.roll, "offset", 0, int16(540))
-		w.found[shard] = append(w.found[shard], id)
-		w.slot(shard, Request{Privileged: true, By: pick(w.roll, "owner", "ana", "bo"),
+		settings.Offset = pick(w.choose, "offset", 0, int16(540))
+		w.accountIDs[shard] = append(w.accountIDs[shard], id)
+		w.applyInSlot(shard, Request{Privileged: true, By: pick(w.choose, "owner", "ana", "bo"),
 			Action: &OpenAccount{Account: id, Currency: c, Settings: settings}})
 		if kind == 1 || kind == 2 {
 			q := Request{Privileged: true, By: "bank", Key: NewKey("bank", id),
-				Action: &Move{Currency: testKRW, Legs: []Leg{{w.found[shard][0], -500}, {id, 500}}}}
-			a := &asking{q: q, home: shard}
-			w.asked = append(w.asked, a)
-			for w.start(a); !w.drivers[0].next(); {
+				Action: &Move{Currency: testKRW, Legs: []Leg{{w.accountIDs[shard][0], -500}, {id, 500}}}}
+			a := &clientRequest{q: q, home: shard}
+			w.requests = append(w.requests, a)
+			for w.startDriver(a); !w.drivers[0].next(); {
 			}
 			w.drivers = nil
 		}
 	}
 }
 
-func (w *world) account() string {
-	if w.roll("unknown", 30) == 0 {
-		return "ghost" + strconv.Itoa(w.roll("ghost", 4))
+func (w *simulation) randomAccount() string {
+	if w.choose("unknown", 30) == 0 {
+		return "ghost" + strconv.Itoa(w.choose("ghost", 4))
 	}
-	return pick(w.roll, "account", w.found[w.roll("shard", len(w.shards))]...)
+	return pick(w.choose, "account", w.accountIDs[w.choose("shard", len(w.shards))]...)
 }
 
-// request makes what a client may ask.
-func (w *world) request() Request {
-	q := Request{Key: NewKey("c", strconv.Itoa(len(w.asked))), Privileged: w.roll("any", 3) > 0,
-		By: pick(w.roll, "by", "ana", "bo")}
-	amount := int64(1 + w.roll("amount", 120))
-	from, to := w.account(), w.account()
-	if w.roll("huge", 25) == 0 {
-		from, amount, q.Privileged = w.found[w.roll("shard", len(w.shards))][1], MaxAmount-100, true
+// randomRequest makes what a client may ask.
+func (w *simulation) randomRequest() Request {
+	q := Request{Key: NewKey("c", strconv.Itoa(len(w.requests))), Privileged: w.choose("any", 3) > 0,
+		By: pick(w.choose, "by", "ana", "bo")}
+	amount := int64(1 + w.choose("amount", 120))
+	from, to := w.randomAccount(), w.randomAccount()
+	if w.choose("huge", 25) == 0 {
+		from, amount, q.Privileged = w.accountIDs[w.choose("shard", len(w.shards))][1], MaxAmount-100, true
 	}
 	m := Move{Currency: testKRW, Legs: []Leg{{from, -amount}, {to, amount}}}
-	kind := w.roll("kind", 17)
-	if w.moves() && w.roll("end it", 4) == 0 {
+	kind := w.choose("kind", 17)
+	if w.hasCaptureInTransit() && w.choose("end it", 4) == 0 {
 		kind = 6 // what moves may fail, and then comes back to something that was ended
 	}
 	switch kind {
 	case 0, 1:
-		q.Action = &Hold{Move: m, Expires: pick(w.roll, "expires", 0, w.time+100*int64(1e9))}
+		q.Action = &Hold{Move: m, Expires: pick(w.choose, "expires", 0, w.time+100*int64(1e9))}
 	case 2:
 		m.Legs = m.Legs[:1:1]
-		q.Action = &Claimable{Move: m, Recipient: q.By, Expires: pick(w.roll, "expires", 0, w.time+100*int64(1e9))}
+		q.Action = &Claimable{Move: m, Recipient: q.By, Expires: pick(w.choose, "expires", 0, w.time+100*int64(1e9))}
 	case 3, 4, 5:
-		c := &Capture{Final: w.roll("final", 3) == 0, Transfer: w.target(recHold)}
-		if r := w.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]; r != nil && r.remaining > 0 && w.roll("part", 4) > 0 {
-			c.Amount = 1 + int64(w.roll("of what remains", int(min(r.remaining, 150))))
+		c := &Capture{Final: w.choose("final", 3) == 0, Transfer: w.randomTarget(recHold)}
+		if r := w.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]; r != nil && r.remaining > 0 && w.choose("part", 4) > 0 {
+			c.Amount = 1 + int64(w.choose("of what remains", int(min(r.remaining, 150))))
 		}
-		if c.Amount > 1 && w.roll("split", 2) == 0 {
-			c.Legs = []Leg{{w.account(), c.Amount - 1}, {pick(w.roll, "fee", to, "ghost1", "ghost2"), 1}}
+		if c.Amount > 1 && w.choose("split", 2) == 0 {
+			c.Legs = []Leg{{w.randomAccount(), c.Amount - 1}, {pick(w.choose, "fee", to, "ghost1", "ghost2"), 1}}
 		}
 		q.Privileged, q.Action = true, c
 	case 6, 11:
-		q.Privileged, q.Action = true, &Void{w.target(recHold, recClaimable)}
+		q.Privileged, q.Action = true, &Void{w.randomTarget(recHold, recClaimable)}
 	case 7:
-		q.Action = &Claim{Account: to, Transfer: w.target(recClaimable)}
+		q.Action = &Claim{Account: to, Transfer: w.randomTarget(recClaimable)}
 	case 8, 9:
-		q.Action = &Refund{Amount: pick(w.roll, "part", 0, amount),
-			Transfer: w.target(recTransfer, recHold, recClaimable)}
+		q.Action = &Refund{Amount: pick(w.choose, "part", 0, amount),
+			Transfer: w.randomTarget(recTransfer, recHold, recClaimable)}
 	case 10:
 		q.Privileged, q.Action = true,
 			&ChangeAccount{Account: to, Set: SetClosed,
-				Settings: Settings{Closed: w.roll("closed", 3) > 0}}
+				Settings: Settings{Closed: w.choose("closed", 3) > 0}}
 	default:
-		if third := w.account(); w.roll("three", 4) > 0 {
+		if third := w.randomAccount(); w.choose("three", 4) > 0 {
 			m.Legs = append(m.Legs, Leg{third, 5})
-			m.Legs[w.roll("side", 2)].Amount -= 5
+			m.Legs[w.choose("side", 2)].Amount -= 5
 		}
 		q.Action = &m
 	}
 	return q
 }
 
-// moves says whether a capture is on its way between shards, and more of its hold is open.
-func (w *world) moves() bool {
+// hasCaptureInTransit says whether a capture is on its way between shards, and more of its hold is open.
+func (w *simulation) hasCaptureInTransit() bool {
 	return slices.ContainsFunc(w.shards, func(s *State) bool {
 		for _, r := range s.payments {
 			if r.inTransit > 0 && r.remaining > 0 {
@@ -197,64 +197,64 @@ func (w *world) moves() bool {
 	})
 }
 
-func (w *world) target(kinds ...recordKind) ID {
-	var ids, moving []ID
+func (w *simulation) randomTarget(kinds ...recordKind) ID {
+	var ids, inTransit []ID
 	for _, s := range w.shards {
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
 			if slices.Contains(kinds, s.record(n).kind) {
 				ids = append(ids, s.recordID(n))
 				if r := s.payments[n]; r != nil && r.inTransit > 0 {
-					moving = append(moving, s.recordID(n))
+					inTransit = append(inTransit, s.recordID(n))
 				}
 			}
 		}
 	}
-	if len(moving) > 0 && w.roll("moving", 3) > 0 {
-		ids = moving
+	if len(inTransit) > 0 && w.choose("moving", 3) > 0 {
+		ids = inTransit
 	}
 	if len(ids) == 0 {
 		return ID{Time: 1, Record: 1}
 	}
-	return pick(w.roll, "target", ids...)
+	return pick(w.choose, "target", ids...)
 }
 
-// ask starts a driver for a new request, or for one that was asked before.
-func (w *world) ask() {
-	if len(w.asked) > 0 && w.roll("retry", 3) == 0 {
-		a := pick(w.roll, "which", w.asked...)
-		if w.roll("reuse", 8) == 0 { // its key for something else: only what comes first has an effect
-			a = &asking{q: louder(a.q), home: a.home}
-			w.asked = append(w.asked, a)
+// submitRequest starts a driver for a new request, or for one that was asked before.
+func (w *simulation) submitRequest() {
+	if len(w.requests) > 0 && w.choose("retry", 3) == 0 {
+		a := pick(w.choose, "which", w.requests...)
+		if w.choose("reuse", 8) == 0 { // its key for something else: only what comes first has an effect
+			a = &clientRequest{q: withChangedMemo(a.q), home: a.home}
+			w.requests = append(w.requests, a)
 		}
-		w.start(a)
+		w.startDriver(a)
 		return
 	}
-	q := w.request()
-	a := &asking{q: q, home: HomeShard(&q, len(w.shards))}
-	w.asked = append(w.asked, a)
-	w.start(a)
+	q := w.randomRequest()
+	a := &clientRequest{q: q, home: HomeShard(&q, len(w.shards))}
+	w.requests = append(w.requests, a)
+	w.startDriver(a)
 }
 
-func (w *world) start(a *asking) {
-	d := &driver{of: a, home: a.home}
+func (w *simulation) startDriver(a *clientRequest) {
+	d := &driver{request: a, home: a.home}
 	d.next = func() bool { return w.useKey(d) }
 	w.drivers = append(w.drivers, d)
 }
 
-func (w *world) useKey(d *driver) bool {
-	if keeper := KeyShard(&d.of.q, len(w.shards)); keeper != d.home {
-		if w.send(keeper, Request{Key: d.of.q.Key, Action: &UseKey{Fingerprint: d.of.q.Fingerprint()}}).Rejection != 0 {
+func (w *simulation) useKey(d *driver) bool {
+	if keyShard := KeyShard(&d.request.q, len(w.shards)); keyShard != d.home {
+		if w.send(keyShard, Request{Key: d.request.q.Key, Action: &UseKey{Fingerprint: d.request.q.Fingerprint()}}).Rejection != 0 {
 			return true
 		}
 	}
-	d.next = func() bool { return w.atHome(d) }
+	d.next = func() bool { return w.applyAtHome(d) }
 	return false
 }
 
-func (w *world) atHome(d *driver) bool {
-	result := w.send(d.home, d.of.q)
+func (w *simulation) applyAtHome(d *driver) bool {
+	result := w.send(d.home, d.request.q)
 	if !result.Settling {
-		w.answered(d.of, result)
+		w.recordResult(d.request, result)
 		return true
 	}
 	d.record = result.Record
@@ -262,71 +262,71 @@ func (w *world) atHome(d *driver) bool {
 }
 
 // resume begins with what is left of a transfer between shards.
-func (w *world) resume(d *driver) bool {
+func (w *simulation) resume(d *driver) bool {
 	settlement, open := w.shards[d.home].Settlement(d.record)
 	d.settlement = settlement
 	d.next = func() bool { return w.prepare(d) }
 	return !open
 }
 
-func (w *world) prepare(d *driver) bool {
-	if d.part == len(d.settlement.Prepares) {
+func (w *simulation) prepare(d *driver) bool {
+	if d.participant == len(d.settlement.Prepares) {
 		d.decision = Request{Action: &Decide{Transfer: d.settlement.Transfer, Commit: true}}
 		d.next = func() bool { return w.decide(d) }
 		return false
 	}
-	result := w.send(d.settlement.Shards[d.part], d.settlement.PrepareRequest(d.part, d.cancel))
-	if d.part++; result.Rejection != 0 {
+	result := w.send(d.settlement.Shards[d.participant], d.settlement.PrepareRequest(d.participant, d.cancel))
+	if d.participant++; result.Rejection != 0 {
 		d.decision = Request{Action: &Decide{Transfer: d.settlement.Transfer, Code: result.Rejection,
-			Leg: d.settlement.LegIndexes[d.part-1][result.Leg], Unspend: !d.settlement.Prepares[0].SkipLimits}}
+			Leg: d.settlement.LegIndexes[d.participant-1][result.Leg], Unspend: !d.settlement.Prepares[0].SkipLimits}}
 		d.next = func() bool { return w.decide(d) }
 	}
 	return false
 }
 
-func (w *world) decide(d *driver) bool {
+func (w *simulation) decide(d *driver) bool {
 	w.send(d.home, d.decision)
-	ending, decided := w.shards[d.home].FinishRequest(d.settlement.Transfer)
+	finish, decided := w.shards[d.home].FinishRequest(d.settlement.Transfer)
 	if !decided {
-		panic(wrongf("not decided after Decide"))
+		panic(violationf("not decided after Decide"))
 	}
-	d.ending, d.part = ending, 0
-	if d.of != nil {
-		result, _ := w.shards[d.home].Replay(&d.of.q)
-		w.answered(d.of, result)
+	d.finishRequest, d.participant = finish, 0
+	if d.request != nil {
+		result, _ := w.shards[d.home].Replay(&d.request.q)
+		w.recordResult(d.request, result)
 	}
 	d.next = func() bool { return w.finish(d) }
 	return false
 }
 
-func (w *world) finish(d *driver) bool {
-	others := w.shards[d.home].Participants(d.settlement.Transfer)
-	if !slices.Equal(others, d.settlement.Shards) {
-		panic(wrongf("others %v of a settlement with %v", others, d.settlement.Shards))
+func (w *simulation) finish(d *driver) bool {
+	participants := w.shards[d.home].Participants(d.settlement.Transfer)
+	if !slices.Equal(participants, d.settlement.Shards) {
+		panic(violationf("others %v of a settlement with %v", participants, d.settlement.Shards))
 	}
-	w.send(others[d.part], d.ending)
-	d.part++
-	return d.part == len(others)
+	w.send(participants[d.participant], d.finishRequest)
+	d.participant++
+	return d.participant == len(participants)
 }
 
-// answered notes a final answer, which must never be another later.
-func (w *world) answered(a *asking, result Result) {
+// recordResult notes a final answer, which must never be another later.
+func (w *simulation) recordResult(a *clientRequest, result Result) {
 	result.Replayed = false
 	if a.final != nil && *a.final != result {
-		panic(wrongf("%+v was answered with %+v and then with %+v", a.q, *a.final, result))
+		panic(violationf("%+v was answered with %+v and then with %+v", a.q, *a.final, result))
 	}
 	a.final = &result
 }
 
-// recover starts drivers for what nobody drives any more, as far as that can be known: it is known to be old.
-func (w *world) recover() {
+// recoverTransfers starts drivers for what nobody drives any more, as far as that can be known: it is known to be old.
+func (w *simulation) recoverTransfers() {
 	for home, s := range w.shards {
 		for _, rec := range s.Settling(w.time + 1) {
-			w.take(&driver{home: home, record: rec, cancel: w.roll("cancel", 3) == 0})
+			w.startRecovery(&driver{home: home, record: rec, cancel: w.choose("cancel", 3) == 0})
 		}
 		for _, id := range s.Unfinished(w.time + 1) {
-			if ending, decided := w.shards[id.Shard].FinishRequest(id); decided {
-				w.send(home, ending)
+			if finish, decided := w.shards[id.Shard].FinishRequest(id); decided {
+				w.send(home, finish)
 			}
 		}
 		expire, _ := s.Due(w.time, 100)
@@ -336,55 +336,55 @@ func (w *world) recover() {
 	}
 }
 
-func (w *world) take(d *driver) {
+func (w *simulation) startRecovery(d *driver) {
 	if !w.resume(d) {
 		w.drivers = append(w.drivers, d)
 	}
 }
 
 // step does one thing anywhere.
-func (w *world) step() {
-	switch r := w.roll("step", 20); {
+func (w *simulation) step() {
+	switch r := w.choose("step", 20); {
 	case r < 4:
-		w.ask()
-	case r == 4 && len(w.late) > 0:
-		m := pick(w.roll, "again", w.late...)
-		w.slot(m.shard, m.q)
+		w.submitRequest()
+	case r == 4 && len(w.duplicates) > 0:
+		m := pick(w.choose, "again", w.duplicates...)
+		w.applyInSlot(m.shard, m.q)
 	case r == 5:
-		w.recover()
+		w.recoverTransfers()
 	case r == 6:
-		w.restart(w.roll("restart", len(w.shards)))
+		w.restart(w.choose("restart", len(w.shards)))
 	case len(w.drivers) > 0:
-		i := w.roll("driver", len(w.drivers))
-		if w.drivers[i].next() || w.roll("crash", 12) == 0 {
+		i := w.choose("driver", len(w.drivers))
+		if w.drivers[i].next() || w.choose("crash", 12) == 0 {
 			w.drivers = slices.Delete(w.drivers, i, i+1)
 		}
 	}
 }
 
 // restart replaces a shard with one that is loaded from its checkpoint.
-func (w *world) restart(shard int) {
+func (w *simulation) restart(shard int) {
 	hash := w.shards[shard].Hash()
 	s := save(w.shards[shard]).load()
 	if s.Hash() != hash {
-		panic(wrongf("a restored shard has another hash"))
+		panic(violationf("a restored shard has another hash"))
 	}
 	for _, rec := range w.shards[shard].Settling(math.MaxInt64) {
-		went, _ := w.shards[shard].Settlement(rec)
-		read, _ := s.Settlement(rec)
-		if diff := cmp.Diff(went, read); diff != "" {
-			panic(wrongf("a settlement is another in a restored shard (-was +restored):\n%s", diff))
+		original, _ := w.shards[shard].Settlement(rec)
+		restored, _ := s.Settlement(rec)
+		if diff := cmp.Diff(original, restored); diff != "" {
+			panic(violationf("a settlement is another in a restored shard (-was +restored):\n%s", diff))
 		}
 	}
 	w.shards[shard] = s
 }
 
 // run does so many steps, lets everything end, and judges. What goes wrong on the way panics.
-func (w *world) run(steps int) (err error) {
+func (w *simulation) run(steps int) (err error) {
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
-		case wrong:
+		case violation:
 			err = p
 		default:
 			panic(p)
@@ -398,7 +398,7 @@ func (w *world) run(steps int) (err error) {
 		}
 	}
 	for w.drivers = nil; ; {
-		w.recover()
+		w.recoverTransfers()
 		for _, d := range w.drivers {
 			for !d.next() {
 			}
@@ -408,14 +408,14 @@ func (w *world) run(steps int) (err error) {
 		}
 		w.drivers = nil
 	}
-	w.recover() // what was unfinished and nothing else
-	for _, m := range w.late {
-		w.slot(m.shard, m.q)
+	w.recoverTransfers() // what was unfinished and nothing else
+	for _, m := range w.duplicates {
+		w.applyInSlot(m.shard, m.q)
 	}
-	return w.judge()
+	return w.checkFinalState()
 }
 
-func (w *world) judge() error {
+func (w *simulation) checkFinalState() error {
 	transit := map[Currency]int64{}
 	for shard, s := range w.shards {
 		if n, m := len(s.Settling(w.time+1)), len(s.Unfinished(w.time+1)); n+m > 0 {
@@ -425,12 +425,12 @@ func (w *world) judge() error {
 		for c, sum := range s.TransitBalances() {
 			transit[c] += sum
 		}
-		full := NewState(shard, len(w.shards))
+		replayed := NewState(shard, len(w.shards))
 		for _, slot := range w.logs[shard] {
 			requests, _ := Decode(slot.command)
-			w.apply(full, slot.at, requests)
+			w.apply(replayed, slot.at, requests)
 		}
-		if full.Hash() != s.Hash() {
+		if replayed.Hash() != s.Hash() {
 			return fmt.Errorf("a full replay of shard %d is another state", shard)
 		}
 	}
@@ -439,31 +439,31 @@ func (w *world) judge() error {
 			return fmt.Errorf("%d %v are in transit and nobody settles", sum, c)
 		}
 	}
-	for _, judge := range []func() error{w.judgeParts, w.judgePayments, w.judgeBooks, w.judgeStatements, w.judgeLimits, w.judgeFound} {
-		if err := judge(); err != nil {
+	for _, check := range []func() error{w.checkParticipants, w.checkPayments, w.checkBalances, w.checkStatements, w.checkDailySpending, w.checkFind} {
+		if err := check(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// judgeParts says whether every transfer between shards ended the same everywhere, once.
-func (w *world) judgeParts() error {
+// checkParticipants says whether every transfer between shards ended the same everywhere, once.
+func (w *simulation) checkParticipants() error {
 	for _, s := range w.shards {
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
-			f := outcomeOf(s, n)
-			if f == outcomeLocal {
+			homeOutcome := outcomeOf(s, n)
+			if homeOutcome == outcomeLocal {
 				continue
 			}
 			for _, shard := range s.Participants(s.recordID(n)) {
-				prepared, finished, dropped := w.shards[shard].partOf(s.recordID(n))
+				prepared, finished, dropped := w.shards[shard].countParticipantRecords(s.recordID(n))
 				ok := prepared == 1 && finished == 1 && dropped == 0
-				if f == outcomeAborted {
+				if homeOutcome == outcomeAborted {
 					ok = prepared <= 1 && finished == 0 && dropped == prepared
 				}
 				if !ok {
 					return fmt.Errorf("transfer %v has outcome %d at home; shard %d prepared %d, finished %d, dropped %d", s.recordID(n),
-						f, shard, prepared, finished, dropped)
+						homeOutcome, shard, prepared, finished, dropped)
 				}
 			}
 		}
@@ -471,14 +471,14 @@ func (w *world) judgeParts() error {
 	return nil
 }
 
-// partOf counts the records of this shard's part in a transfer.
-func (s *State) partOf(id ID) (prepared, finished, dropped int) {
+// countParticipantRecords counts the records of this shard's part in a transfer.
+func (s *State) countParticipantRecords(id ID) (prepared, finished, dropped int) {
 	for n := uint32(1); int(n) < s.records.Len(); n++ {
-		of := n
+		prepareRecord := n
 		if k := s.record(n).kind; k == recFinished || k == recDropped {
-			of = s.record(n).parent
+			prepareRecord = s.record(n).parent
 		}
-		if s.record(of).kind != recPrepared || s.loadDetails(of).Transfer != id {
+		if s.record(prepareRecord).kind != recPrepared || s.loadDetails(prepareRecord).Transfer != id {
 			continue
 		}
 		switch s.record(n).kind {
@@ -498,10 +498,10 @@ func isFinalCapture(q *Request) bool {
 	return is && c.Final
 }
 
-// judgePayments adds up what was done with each hold, claimable and refunded transfer, from the records.
-func (w *world) judgePayments() error {
+// checkPayments adds up what was done with each hold, claimable and refunded transfer, from the records.
+func (w *simulation) checkPayments() error {
 	final := map[ID]bool{}
-	for _, a := range w.asked {
+	for _, a := range w.requests {
 		if result, _ := w.shards[a.home].Replay(&a.q); result.Record != 0 && isFinalCapture(&a.q) {
 			final[w.shards[a.home].recordID(result.Record)] = true
 		}
@@ -511,16 +511,16 @@ func (w *world) judgePayments() error {
 			captured, refunded int64
 			ended              bool
 		}
-		done := map[uint32]*sums{}
+		totals := map[uint32]*sums{}
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
 			r := s.record(n)
 			if r.parent == 0 || s.outcome(&r) == outcomeAborted {
 				continue
 			}
-			if done[r.parent] == nil {
-				done[r.parent] = &sums{}
+			if totals[r.parent] == nil {
+				totals[r.parent] = &sums{}
 			}
-			d := done[r.parent]
+			d := totals[r.parent]
 			switch r.kind {
 			case recCapture, recClaim:
 				d.captured += r.amount
@@ -532,7 +532,7 @@ func (w *world) judgePayments() error {
 			}
 		}
 		for rec, payment := range allPayments(s) {
-			d := done[rec]
+			d := totals[rec]
 			if d == nil {
 				d = &sums{}
 			}
@@ -553,16 +553,16 @@ func (w *world) judgePayments() error {
 	return nil
 }
 
-// judgeBooks adds up, account by account, what the requests that succeeded moved, in one book for all shards.
-func (w *world) judgeBooks() error {
-	books, done := map[string]int64{}, map[ID]bool{}
+// checkBalances adds up, account by account, what the requests that succeeded moved, in one book for all shards.
+func (w *simulation) checkBalances() error {
+	balances, counted := map[string]int64{}, map[ID]bool{}
 	add := func(legs []LegView) {
 		for _, leg := range legs {
 			n, _ := strconv.ParseInt(leg.Amount.Amount, 10, 64)
-			books[leg.Account] += n
+			balances[leg.Account] += n
 		}
 	}
-	for _, a := range w.asked {
+	for _, a := range w.requests {
 		s := w.shards[a.home]
 		result, known := s.Replay(&a.q)
 		if a.final != nil {
@@ -572,10 +572,10 @@ func (w *world) judgeBooks() error {
 			}
 		}
 		id := ID{Shard: uint16(a.home), Record: result.Record}
-		if done[id] { // the same was asked twice
+		if counted[id] { // the same was asked twice
 			continue
 		}
-		done[id] = true
+		counted[id] = true
 		switch a.q.Action.(type) {
 		case *Hold, *Void, *ChangeAccount:
 			continue
@@ -583,9 +583,9 @@ func (w *world) judgeBooks() error {
 		if result.Record == 0 {
 			continue
 		}
-		made := s.TransferAsCreated(result.Record)
-		add(made.Legs)
-		if err := w.allowed(a, made); err != nil {
+		transfer := s.TransferAsCreated(result.Record)
+		add(transfer.Legs)
+		if err := w.checkAuthorized(a, transfer); err != nil {
 			return err
 		}
 	}
@@ -597,28 +597,28 @@ func (w *world) judgeBooks() error {
 		}
 		for n := 1; n < len(s.accounts); n++ {
 			a := s.accounts[n]
-			if what, _, _ := parseSystemAccount(a.id); what != roleTransit && (a.posted != books[a.id] || a.incoming != 0 && what == roleClaims) {
-				return fmt.Errorf("account %q has %d, what succeeded adds up to %d", a.id, a.posted, books[a.id])
+			if role, _, _ := parseSystemAccount(a.id); role != roleTransit && (a.posted != balances[a.id] || a.incoming != 0 && role == roleClaims) {
+				return fmt.Errorf("account %q has %d, what succeeded adds up to %d", a.id, a.posted, balances[a.id])
 			}
 		}
 	}
 	return nil
 }
 
-// judgeStatements says whether every entry is of a transfer that the account has a leg in, wherever its home is.
-func (w *world) judgeStatements() error {
+// checkStatements says whether every entry is of a transfer that the account has a leg in, wherever its home is.
+func (w *simulation) checkStatements() error {
 	for _, s := range w.shards {
 		for n := 1; n < len(s.accounts); n++ {
 			id := s.accounts[n].id
-			if what, _, _ := parseSystemAccount(id); what == roleTransit {
+			if role, _, _ := parseSystemAccount(id); role == roleTransit {
 				continue
 			}
 			page, _ := s.Statement(id, 0, 0, 0, math.MaxInt32)
 			for _, e := range page.Items {
 				transfer, _ := ParseTransfer(e.Transfer)
-				made, ok := w.shards[transfer.Shard].Transfer(transfer)
-				if !ok || !slices.ContainsFunc(made.Legs, func(leg LegView) bool { return leg.Account == id }) {
-					return fmt.Errorf("entry %+v of %q is of %+v, %v", e, id, made, ok)
+				created, ok := w.shards[transfer.Shard].Transfer(transfer)
+				if !ok || !slices.ContainsFunc(created.Legs, func(leg LegView) bool { return leg.Account == id }) {
+					return fmt.Errorf("entry %+v of %q is of %+v, %v", e, id, created, ok)
 				}
 			}
 		}
@@ -626,8 +626,8 @@ func (w *world) judgeStatements() error {
 	return nil
 }
 
-// judgeLimits adds up what counts towards each account's limit of its last day, from the records.
-func (w *world) judgeLimits() error {
+// checkDailySpending adds up what counts towards each account's limit of its last day, from the records.
+func (w *simulation) checkDailySpending() error {
 	for _, s := range w.shards {
 		spent := map[string]int64{}
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
@@ -656,19 +656,19 @@ func (w *world) judgeLimits() error {
 	return nil
 }
 
-// allowed says whether what a request did was asked for, and its caller's to do.
-func (w *world) allowed(a *asking, made Transfer) error {
+// checkAuthorized says whether what a request did was asked for, and its caller's to do.
+func (w *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error {
 	sum := int64(0)
-	move, moves := a.q.Action.(*Move)
-	_, refunds := a.q.Action.(*Refund)
-	for i, leg := range made.Legs {
+	move, isMove := a.q.Action.(*Move)
+	_, isRefund := a.q.Action.(*Refund)
+	for i, leg := range transfer.Legs {
 		n, _ := strconv.ParseInt(leg.Amount.Amount, 10, 64)
 		sum += n
-		if moves && (move.Legs[i] != Leg{leg.Account, n}) {
-			return fmt.Errorf("%+v moved %+v", a.q, made.Legs)
+		if isMove && (move.Legs[i] != Leg{leg.Account, n}) {
+			return fmt.Errorf("%+v moved %+v", a.q, transfer.Legs)
 		}
 		owner, known := w.shards[ShardOf(leg.Account, len(w.shards))].Owner(leg.Account)
-		if !known || (moves || refunds) && n < 0 && !a.q.Privileged && owner != a.q.By {
+		if !known || (isMove || isRefund) && n < 0 && !a.q.Privileged && owner != a.q.By {
 			return fmt.Errorf("%+v of %q moved %d of account %q, known %v, of %q", a.q, a.q.By, n, leg.Account, known, owner)
 		}
 	}
@@ -681,7 +681,7 @@ func (w *world) allowed(a *asking, made Transfer) error {
 // TestShards takes random requests through two to four shards.
 func TestShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		roll := rapidDice(t)
-		testcheck.NoError(t, newWorld(roll, rightly, 2+roll("shards", 3)).run(roll("steps", testsize.Fewer(150))))
+		choose := rapidChooser(t)
+		testcheck.NoError(t, newSimulation(choose, applyCorrectly, 2+choose("shards", 3)).run(choose("steps", testsize.Fewer(150))))
 	})
 }

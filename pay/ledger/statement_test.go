@@ -12,14 +12,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const linesOfTest = 5*markInterval + 3
+const statementLines = 5*markInterval + 3
 
-// long returns a ledger in which cash paid a, and a gave back, one entry of each a minute; amounts are numbers of entries.
-func long(t testing.TB) *State {
+// longStatementState returns a ledger in which cash paid a, and a gave back, one entry of each a minute; amounts are numbers of entries.
+func longStatementState(t testing.TB) *State {
 	s := NewState(0, 1)
 	at := sharedlog.Position{Slot: 1, Time: startTime}
-	s.Apply(at, opening()[0])
-	for n := 1; n <= linesOfTest; n++ {
+	s.Apply(at, setupCommands()[0])
+	for n := 1; n <= statementLines; n++ {
 		at.Slot++
 		at.Time += 60 * 1e9
 		amount := int64(n)
@@ -39,9 +39,9 @@ func long(t testing.TB) *State {
 // TestStatementPages reads the statement of a liability and of an asset account with pages of every size: every entry once,
 // in order, with the balance, and each page adds up.
 func TestStatementPages(t *testing.T) {
-	s := long(t)
+	s := longStatementState(t)
 	for _, account := range []string{"debt", "float"} {
-		for _, limit := range []int{1, 2, 63, 64, 65, 100, linesOfTest - 1, linesOfTest, linesOfTest + 1} {
+		for _, limit := range []int{1, 2, 63, 64, 65, 100, statementLines - 1, statementLines, statementLines + 1} {
 			next, balance := 1, int64(0)
 			for after := uint32(0); ; {
 				page, ok := s.Statement(account, after, 0, 0, limit)
@@ -72,17 +72,17 @@ func TestStatementPages(t *testing.T) {
 					break
 				}
 			}
-			if next != linesOfTest+1 {
-				t.Errorf("pages of %d of %q have %d entries, want %d", limit, account, next-1, linesOfTest)
+			if next != statementLines+1 {
+				t.Errorf("pages of %d of %q have %d entries, want %d", limit, account, next-1, statementLines)
 			}
 		}
 	}
 }
 
-// TestStatementTimes reads ranges of times, whose ends lie on, before and behind entries.
-func TestStatementTimes(t *testing.T) {
-	s := long(t)
-	minute := func(n int, more int64) int64 { return startTime + int64(n)*60*1e9 + more }
+// TestStatementTimeRanges reads ranges of times, whose ends lie on, before and behind entries.
+func TestStatementTimeRanges(t *testing.T) {
+	s := longStatementState(t)
+	minute := func(n int, nanoseconds int64) int64 { return startTime + int64(n)*60*1e9 + nanoseconds }
 	for _, test := range []struct {
 		from, to    int64
 		after       uint32
@@ -90,7 +90,7 @@ func TestStatementTimes(t *testing.T) {
 		first, last int // 0: none
 		next        uint32
 	}{
-		{from: 0, to: 0, limit: 1000, first: 1, last: linesOfTest},
+		{from: 0, to: 0, limit: 1000, first: 1, last: statementLines},
 		{from: minute(10, 0), to: minute(20, 0), limit: 1000, first: 10, last: 19},
 		{from: minute(10, 1), to: minute(20, 1), limit: 1000, first: 11, last: 20},
 		{from: minute(10, -1), to: minute(20, -1), limit: 1000, first: 10, last: 19},
@@ -98,13 +98,13 @@ func TestStatementTimes(t *testing.T) {
 		{from: minute(100, 0), after: 104, limit: 5, first: 105, last: 109, next: 109},
 		{from: minute(100, 0), to: minute(106, 0), after: 104, limit: 5, first: 105, last: 105},
 		{to: minute(1, 0), limit: 5},
-		{from: minute(linesOfTest, 1), limit: 5},
+		{from: minute(statementLines, 1), limit: 5},
 		{from: minute(20, 0), to: minute(10, 0), limit: 5},
-		{after: linesOfTest, limit: 5},
-		{after: linesOfTest + 100, limit: 5},
+		{after: statementLines, limit: 5},
+		{after: statementLines + 100, limit: 5},
 	} {
 		page, _ := s.Statement("debt", test.after, test.from, test.to, test.limit)
-		sum := func(n int) (sum int64) {
+		balanceAfter := func(n int) (sum int64) {
 			for i := 1; i <= n; i++ {
 				if sum += int64(i); i%3 == 0 {
 					sum -= int64(i) + 1
@@ -119,7 +119,7 @@ func TestStatementTimes(t *testing.T) {
 		if first != test.first || last != test.last || page.Next != test.next {
 			t.Errorf("%+v: entries %d to %d, next %d", test, first, last, page.Next)
 		}
-		opening, closing := sum(first-1), sum(last)
+		opening, closing := balanceAfter(first-1), balanceAfter(last)
 		if first == 0 {
 			opening, _ = strconv.ParseInt(page.Closing, 10, 64)
 			closing = opening
@@ -136,9 +136,9 @@ func TestStatementTimes(t *testing.T) {
 	}
 }
 
-// TestStatementRolledBack takes a chain back across a mark, and reads on.
-func TestStatementRolledBack(t *testing.T) {
-	s := long(t)
+// TestStatementAfterChainRollback takes a chain back across a mark, and reads on.
+func TestStatementAfterChainRollback(t *testing.T) {
+	s := longStatementState(t)
 	at := s.Position()
 	before := s.accounts[s.findAccount("debt")].entries
 	for round := range 3 {
@@ -161,9 +161,9 @@ func TestStatementRolledBack(t *testing.T) {
 		testcheck.NoError(t, s.Check())
 		restored := save(s).load()
 		for after := uint32(0); after <= before; after += 31 {
-			went, _ := s.Statement("debt", after, 0, 0, 40)
-			read, _ := restored.Statement("debt", after, 0, 0, 40)
-			if diff := cmp.Diff(went, read); diff != "" || went.Items[0].Entry != after+1 {
+			original, _ := s.Statement("debt", after, 0, 0, 40)
+			got, _ := restored.Statement("debt", after, 0, 0, 40)
+			if diff := cmp.Diff(original, got); diff != "" || original.Items[0].Entry != after+1 {
 				t.Fatalf("round %d: page behind %d mismatch (-went on +restored):\n%s", round, after, diff)
 			}
 		}
@@ -173,7 +173,7 @@ func TestStatementRolledBack(t *testing.T) {
 
 // TestEventsPages reads the events page by page, each once.
 func TestEventsPages(t *testing.T) {
-	s := long(t)
+	s := longStatementState(t)
 	n := uint32(0)
 	for {
 		page := s.Events(n, 7)

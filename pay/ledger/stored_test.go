@@ -11,8 +11,8 @@ func TestStoredHashes(t *testing.T) {
 	krw := Currency{'K', 'R', 'W'}
 	move := Move{Currency: krw, Memo: "자전거", Reference: "7", IfVersion: 3,
 		Legs: []Leg{{Account: "minji", Amount: -5000}, {Account: "junho", Amount: 5000}}}
-	print := func(do Action) string {
-		p := (&Request{By: "minji", Action: do}).Fingerprint()
+	fingerprint := func(action Action) string {
+		p := (&Request{By: "minji", Action: action}).Fingerprint()
 		return hex.EncodeToString(p[:])
 	}
 	key, long := NewKey("minji", "k"), move
@@ -21,16 +21,16 @@ func TestStoredHashes(t *testing.T) {
 	escrow := held
 	escrow.Escrow = true
 	open := OpenAccount{Currency: krw, Account: "minji", Settings: Settings{Offset: 540}} // the offset is this process's, and nobody asked for it
-	person := open
-	person.User, person.Account, person.Set = "minji", "acct_minji:KRW", SetOffset
+	openForUser := open
+	openForUser.User, openForUser.Account, openForUser.Set = "minji", "acct_minji:KRW", SetOffset
 	for name, c := range map[string]struct{ got, want string }{
 		"a key":      {hex.EncodeToString(key[:]), "c37c808d87abca1547f18d97b6c27256"},
-		"a transfer": {print(&move), "fee11583d634bf52"},
-		"a hold":     {print(&held), "62a061ceac750462"},
-		"an account": {print(&open), "df6b4d22e07a0c0c"},
-		"an escrow":  {print(&escrow), "2f83599daf7962e4"},
-		"an account by name, and the offset asked for": {print(&person), "fe56a0a88a658694"},
-		"a long memo": {print(&long), "63443b780868c7b3"},
+		"a transfer": {fingerprint(&move), "fee11583d634bf52"},
+		"a hold":     {fingerprint(&held), "62a061ceac750462"},
+		"an account": {fingerprint(&open), "df6b4d22e07a0c0c"},
+		"an escrow":  {fingerprint(&escrow), "2f83599daf7962e4"},
+		"an account by name, and the offset asked for": {fingerprint(&openForUser), "fe56a0a88a658694"},
+		"a long memo": {fingerprint(&long), "63443b780868c7b3"},
 	} {
 		if c.got != c.want {
 			t.Errorf("%s: %s, want %s", name, c.got, c.want)
@@ -75,10 +75,10 @@ func TestStoredOriginal(t *testing.T) {
 // TestStoredForms: logs are read and written as ever, whatever becomes of the types.
 func TestStoredForms(t *testing.T) {
 	for i, want := range storedForms {
-		q := Request{Key: NewKey("ana", "k"), By: "ana", Privileged: true, Linked: true, Action: full(kind(i + 1))}
-		print, form := q.Fingerprint(), hex.EncodeToString(q.Append(nil))
+		q := Request{Key: NewKey("ana", "k"), By: "ana", Privileged: true, Linked: true, Action: fullAction(kind(i + 1))}
+		fingerprint, form := q.Fingerprint(), hex.EncodeToString(q.Append(nil))
 		bits, action, _ := strings.Cut(form, hex.EncodeToString(append(q.Key[:], "\x03ana"...)))
-		if got := [3]string{bits, action, hex.EncodeToString(print[:])}; got != want {
+		if got := [3]string{bits, action, hex.EncodeToString(fingerprint[:])}; got != want {
 			t.Errorf("%T is stored as %q, want %q", q.Action, got, want)
 		}
 	}

@@ -16,19 +16,21 @@ import (
 	"pgregory.net/rapid"
 )
 
-// dice makes all choices of a test: drawn by rapid, which shrinks them, or from a seed.
-type dice func(label string, n int) int
+// chooser makes all choices of a test: drawn by rapid, which shrinks them, or from a seed.
+type chooser func(label string, n int) int
 
-func rapidDice(t *rapid.T) dice {
+func rapidChooser(t *rapid.T) chooser {
 	return func(label string, n int) int { return rapid.IntRange(0, n-1).Draw(t, label) }
 }
 
-func seededDice(seed uint64) dice {
+func seededChooser(seed uint64) chooser {
 	rng := rand.New(rand.NewPCG(seed, 4))
 	return func(_ string, n int) int { return rng.IntN(n) }
 }
 
-func pick[T any](d dice, label string, from ...T) T { return from[d(label, len(from))] }
+func pick[T any](choose chooser, label string, options ...T) T {
+	return options[choose(label, len(options))]
+}
 
 var (
 	testKRW = Currency{'K', 'R', 'W'}
@@ -40,59 +42,59 @@ const startTime = int64(1_790_000_000_000_000_000)
 // applier applies a command, as State.Apply does; mutants do it otherwise.
 type applier func(s *State, at sharedlog.Position, requests []Request) []Result
 
-func rightly(s *State, at sharedlog.Position, requests []Request) []Result {
+func applyCorrectly(s *State, at sharedlog.Position, requests []Request) []Result {
 	return s.Apply(at, requests)
 }
 
 // scenario is a state, its model, and everything that was done.
 type scenario struct {
-	roll    dice
-	apply   applier
-	restore func(c saved) *State
-	state   *State
-	twin    *State // continues from a checkpoint
-	model   *model
-	at      sharedlog.Position
-	log     []slotOf
-	past    []Request
-	made    []Event // as they were right after they were made
-	keys    int
+	choose    chooser
+	apply     applier
+	restore   func(c saved) *State
+	state     *State
+	restored  *State // continues from a checkpoint
+	model     *model
+	at        sharedlog.Position
+	log       []loggedSlot
+	retryable []Request
+	events    []Event // as they were right after they were made
+	keyCount  int
 }
 
-type slotOf struct {
+type loggedSlot struct {
 	at      sharedlog.Position
 	command []byte
 }
 
-func newScenario(roll dice, apply applier) *scenario {
-	return &scenario{roll: roll, apply: apply, restore: saved.load, state: NewState(0, 1), model: newModel(),
+func newScenario(choose chooser, apply applier) *scenario {
+	return &scenario{choose: choose, apply: apply, restore: saved.load, state: NewState(0, 1), model: newModel(),
 		at: sharedlog.Position{Time: startTime}}
 }
 
 // run does so many commands of any kind, and returns the first thing that is wrong.
 func (h *scenario) run(commands int) error {
-	for _, requests := range opening() {
-		if err := h.do(requests); err != nil {
+	for _, requests := range setupCommands() {
+		if err := h.applyAndCompare(requests); err != nil {
 			return err
 		}
 	}
 	for range commands {
-		h.at.Time += pick(h.roll, "pause", 0, 1e6, 1e9, 1e9, 1e9, 60*1e9, 60*1e9, 1800*1e9, 1800*1e9, 1800*1e9,
+		h.at.Time += pick(h.choose, "pause", 0, 1e6, 1e9, 1e9, 1e9, 60*1e9, 60*1e9, 1800*1e9, 1800*1e9, 1800*1e9,
 			7*3600*int64(1e9), dayNanoseconds)
-		if err := h.do(h.command()); err != nil {
+		if err := h.applyAndCompare(h.randomCommand()); err != nil {
 			return err
 		}
-		if h.roll("checkpoint", 8) == 0 {
+		if h.choose("checkpoint", 8) == 0 {
 			if err := h.checkpoint(); err != nil {
 				return err
 			}
 		}
 	}
-	return h.end()
+	return h.checkFinalState()
 }
 
-// opening is what histories begin with: accounts of all sorts, and money.
-func opening() [][]Request {
+// setupCommands is what histories begin with: accounts of all sorts, and money.
+func setupCommands() [][]Request {
 	open := func(id string, owner string, c Currency, s Settings) Request {
 		return Request{Privileged: true, By: owner, Action: &OpenAccount{Account: id, Currency: c, Settings: s}}
 	}
@@ -109,46 +111,46 @@ func opening() [][]Request {
 	}, {fund("cash", "a", 1000, testKRW), fund("cash", "b", 2000, testKRW), fund("vault", "d", 1000, testUSD)}}
 }
 
-func (h *scenario) account() string {
-	if h.roll("odd account", 40) == 0 {
-		return pick(h.roll, "which", "ghost", "@claims.KRW.0", "@transit.KRW.0", "", "acct_zzz")
+func (h *scenario) randomAccount() string {
+	if h.choose("odd account", 40) == 0 {
+		return pick(h.choose, "which", "ghost", "@claims.KRW.0", "@transit.KRW.0", "", "acct_zzz")
 	}
-	return pick(h.roll, "account", h.accounts()...)
+	return pick(h.choose, "account", h.accountIDs()...)
 }
 
-// like returns an account that can mostly be moved to from another.
-func (h *scenario) like(from string) string {
+// compatibleAccount returns an account that can mostly be moved to from another.
+func (h *scenario) compatibleAccount(from string) string {
 	a := h.model.accounts[from]
-	if a == nil || h.roll("unlike", 12) == 0 {
-		return h.account()
+	if a == nil || h.choose("unlike", 12) == 0 {
+		return h.randomAccount()
 	}
-	ids := slices.DeleteFunc(h.accounts(), func(id string) bool {
+	ids := slices.DeleteFunc(h.accountIDs(), func(id string) bool {
 		b := h.model.accounts[id]
 		return id == from || b.currency != a.currency || b.Closed
 	})
 	if len(ids) == 0 {
 		return from
 	}
-	return pick(h.roll, "account like it", ids...)
+	return pick(h.choose, "account like it", ids...)
 }
 
-func (h *scenario) user() string { return pick(h.roll, "user", "ana", "bo", "cy", "bank") }
+func (h *scenario) randomUser() string { return pick(h.choose, "user", "ana", "bo", "cy", "bank") }
 
-func (h *scenario) amount() int64 {
-	switch h.roll("size", 20) {
+func (h *scenario) randomAmount() int64 {
+	switch h.choose("size", 20) {
 	case 0:
-		return pick(h.roll, "odd amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
+		return pick(h.choose, "odd amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
 	case 1:
 		return 900
 	}
-	return int64(1 + h.roll("amount", 150))
+	return int64(1 + h.choose("amount", 150))
 }
 
 // amountFrom is mostly at random, and sometimes just what an account may pay, or one more.
 func (h *scenario) amountFrom(account string) int64 {
 	a := h.model.accounts[account]
-	if a == nil || h.roll("edge", 3) > 0 {
-		return h.amount()
+	if a == nil || h.choose("edge", 3) > 0 {
+		return h.randomAmount()
 	}
 	edges := []int64{h.model.available(a)}
 	if a.PerTransfer > 0 {
@@ -157,49 +159,49 @@ func (h *scenario) amountFrom(account string) int64 {
 	if left := a.PerDay - a.spent[a.dayOf(h.at.Time)]; a.PerDay > 0 && left > 0 {
 		edges = append(edges, left, left)
 	}
-	return pick(h.roll, "which edge", edges...) + int64(h.roll("over", 2))
+	return pick(h.choose, "which edge", edges...) + int64(h.choose("over", 2))
 }
 
-// command makes one request, or a batch with chains.
-func (h *scenario) command() []Request {
+// randomCommand makes one request, or a batch with chains.
+func (h *scenario) randomCommand() []Request {
 	n := 1
-	if h.roll("batch", 4) == 0 {
-		n = 2 + h.roll("items", 4)
+	if h.choose("batch", 4) == 0 {
+		n = 2 + h.choose("items", 4)
 	}
 	requests := make([]Request, n)
 	for i := range requests {
-		requests[i] = h.request(i == 0)
+		requests[i] = h.newOrRetriedRequest(i == 0)
 		if n > 1 && i < n-1 && requests[i].Key == (Key{}) {
-			requests[i].Linked = h.roll("linked", 6) == 0
+			requests[i].Linked = h.choose("linked", 6) == 0
 		}
-		if n > 1 && h.roll("chained", 3) == 0 { // more chains of what chains can do
+		if n > 1 && h.choose("chained", 3) == 0 { // more chains of what chains can do
 			for moveOf(requests[i].Action) == nil {
-				requests[i] = h.fresh(i == 0)
+				requests[i] = h.newRequest(i == 0)
 			}
 			requests[i].Linked = i < n-1
-			if h.roll("refused before", 10) == 0 {
+			if h.choose("refused before", 10) == 0 {
 				requests[i] = RejectedRequest(&requests[i],
-					Result{Rejection: pick(h.roll, "why", AccountUnknown, KeyReused)})
+					Result{Rejection: pick(h.choose, "why", AccountUnknown, KeyReused)})
 			}
 		}
 	}
 	return requests
 }
 
-func (h *scenario) request(first bool) Request {
-	if len(h.past) > 0 && h.roll("again", 8) == 0 {
-		q := pick(h.roll, "which request", h.past...)
-		if h.roll("changed", 3) == 0 {
-			q = louder(q)
+func (h *scenario) newOrRetriedRequest(first bool) Request {
+	if len(h.retryable) > 0 && h.choose("again", 8) == 0 {
+		q := pick(h.choose, "which request", h.retryable...)
+		if h.choose("changed", 3) == 0 {
+			q = withChangedMemo(q)
 		}
 		return q
 	}
-	q := h.fresh(first)
-	if _, expires := q.Action.(*Expire); h.roll("key", 3) > 0 && !expires {
-		h.keys++
-		q.Key = NewKey("ana", strconv.Itoa(h.keys))
+	q := h.newRequest(first)
+	if _, expires := q.Action.(*Expire); h.choose("key", 3) > 0 && !expires {
+		h.keyCount++
+		q.Key = NewKey("ana", strconv.Itoa(h.keyCount))
 		if v := q.Subject().IfVersion; v == 0 || v == noVersion {
-			h.past = append(h.past, q)
+			h.retryable = append(h.retryable, q)
 		}
 	}
 	return q
@@ -207,72 +209,72 @@ func (h *scenario) request(first bool) Request {
 
 const noVersion = 1 << 30
 
-func (h *scenario) fresh(first bool) Request {
-	q := Request{Privileged: h.roll("any", 3) > 0, By: h.user()}
-	currency := pick(h.roll, "currency", testKRW, testKRW, testKRW, testUSD)
-	switch kind := h.roll("kind", 20); {
+func (h *scenario) newRequest(first bool) Request {
+	q := Request{Privileged: h.choose("any", 3) > 0, By: h.randomUser()}
+	currency := pick(h.choose, "currency", testKRW, testKRW, testKRW, testUSD)
+	switch kind := h.choose("kind", 20); {
 	case kind < 6:
-		h.legs(&q, currency, first)
+		h.setRandomMove(&q, currency, first)
 	case kind == 6:
-		open := &OpenAccount{Currency: currency, Account: pick(h.roll, "id", "", "e", "f", "a", "acct_x", "?")}
-		open.Settings = Settings{Asset: h.roll("asset", 4) == 0, Overdraft: h.roll("overdraft", 4) == 0,
-			PerDay: pick(h.roll, "per day", 0, 0, int64(300)), Offset: pick(h.roll, "offset", 0, int16(540), -210)}
-		if h.roll("by name", 3) == 0 {
-			open.User = pick(h.roll, "whose", q.By, h.user())
-			open.Account = UserAccount(open.User, pick(h.roll, "named", currency, currency, testKRW))
+		open := &OpenAccount{Currency: currency, Account: pick(h.choose, "id", "", "e", "f", "a", "acct_x", "?")}
+		open.Settings = Settings{Asset: h.choose("asset", 4) == 0, Overdraft: h.choose("overdraft", 4) == 0,
+			PerDay: pick(h.choose, "per day", 0, 0, int64(300)), Offset: pick(h.choose, "offset", 0, int16(540), -210)}
+		if h.choose("by name", 3) == 0 {
+			open.User = pick(h.choose, "whose", q.By, h.randomUser())
+			open.Account = UserAccount(open.User, pick(h.choose, "named", currency, currency, testKRW))
 		}
 		q.Action = open
 	case kind == 7:
-		change := &ChangeAccount{Account: h.account(), Set: SettingMask(1 + h.roll("set", 31)),
-			Settings: Settings{Overdraft: h.roll("overdraft", 2) == 0, Closed: h.roll("closed", 2) == 0,
-				PerTransfer: pick(h.roll, "per transfer", 0, int64(200)), PerDay: pick(h.roll, "per day", 0, int64(700)),
-				Offset: pick(h.roll, "offset", 0, int16(540), -600)}}
-		change.IfVersion = h.version(change.Account, first)
+		change := &ChangeAccount{Account: h.randomAccount(), Set: SettingMask(1 + h.choose("set", 31)),
+			Settings: Settings{Overdraft: h.choose("overdraft", 2) == 0, Closed: h.choose("closed", 2) == 0,
+				PerTransfer: pick(h.choose, "per transfer", 0, int64(200)), PerDay: pick(h.choose, "per day", 0, int64(700)),
+				Offset: pick(h.choose, "offset", 0, int16(540), -600)}}
+		change.IfVersion = h.randomIfVersion(change.Account, first)
 		q.Action = change
 	case kind == 8:
-		if next := h.state.expiries; len(next) > 0 && h.roll("due", 2) == 0 {
+		if next := h.state.expiries; len(next) > 0 && h.choose("due", 2) == 0 {
 			return Request{Action: &Expire{h.state.recordID(next[0].record)}}
 		}
-		return Request{Action: &Expire{h.target("hold", "claimable")}}
+		return Request{Action: &Expire{h.randomTarget("hold", "claimable")}}
 	case kind == 9:
-		return Request{Action: &UseKey{Fingerprint{byte(h.roll("print", 3) + 1)}}}
+		return Request{Action: &UseKey{Fingerprint{byte(h.choose("print", 3) + 1)}}}
 	default:
-		h.act(&q)
+		h.setRandomFollowUp(&q)
 	}
 	return q
 }
 
-// legs makes a Move, Hold or Claimable.
-func (h *scenario) legs(q *Request, currency Currency, first bool) {
-	m := Move{Currency: currency, Memo: pick(h.roll, "memo", "", "rent"), Reference: pick(h.roll, "reference", "", "r-1")}
-	from := h.account()
+// setRandomMove makes a Move, Hold or Claimable.
+func (h *scenario) setRandomMove(q *Request, currency Currency, first bool) {
+	m := Move{Currency: currency, Memo: pick(h.choose, "memo", "", "rent"), Reference: pick(h.choose, "reference", "", "r-1")}
+	from := h.randomAccount()
 	amount := h.amountFrom(from)
-	to := h.like(from)
-	if a := h.model.accounts[from]; a != nil && h.roll("odd currency", 20) > 0 {
+	to := h.compatibleAccount(from)
+	if a := h.model.accounts[from]; a != nil && h.choose("odd currency", 20) > 0 {
 		m.Currency = a.currency
 	}
-	if a := h.model.accounts[from]; a != nil && h.roll("owner", 2) == 0 {
+	if a := h.model.accounts[from]; a != nil && h.choose("owner", 2) == 0 {
 		q.By = a.owner
 	}
 	m.Legs = []Leg{{from, -amount}, {to, amount}}
-	m.IfVersion = h.version(from, first)
-	expires := pick(h.roll, "expires", 0, h.at.Time+3600*1e9, h.at.Time+2*dayNanoseconds)
-	switch h.roll("form", 8) {
+	m.IfVersion = h.randomIfVersion(from, first)
+	expires := pick(h.choose, "expires", 0, h.at.Time+3600*1e9, h.at.Time+2*dayNanoseconds)
+	switch h.choose("form", 8) {
 	case 0, 1:
-		q.Action = &Hold{Move: m, Expires: expires, Escrow: h.roll("escrow", 3) == 0}
+		q.Action = &Hold{Move: m, Expires: expires, Escrow: h.choose("escrow", 3) == 0}
 	case 2, 3:
 		m.Legs = m.Legs[:1:1]
-		q.Action = &Claimable{Move: m, Expires: expires, Recipient: pick(h.roll, "recipient", "bo", "dan", "dan", "")}
+		q.Action = &Claimable{Move: m, Expires: expires, Recipient: pick(h.choose, "recipient", "bo", "dan", "dan", "")}
 	case 4, 5:
-		for range h.roll("more legs", 4) {
-			id, more := h.like(from), h.amount()
-			m.Legs = append(m.Legs, Leg{id, pick(h.roll, "sign", more, -more)})
+		for range h.choose("more legs", 4) {
+			id, more := h.compatibleAccount(from), h.randomAmount()
+			m.Legs = append(m.Legs, Leg{id, pick(h.choose, "sign", more, -more)})
 		}
 		sum := int64(0)
 		for _, leg := range m.Legs {
 			sum += leg.Amount
 		}
-		if m.Legs[1].Amount -= sum; h.roll("unbalanced", 20) == 0 {
+		if m.Legs[1].Amount -= sum; h.choose("unbalanced", 20) == 0 {
 			m.Legs[1].Amount++
 		}
 		q.Action = &m
@@ -281,8 +283,8 @@ func (h *scenario) legs(q *Request, currency Currency, first bool) {
 	}
 }
 
-func (h *scenario) version(account string, first bool) uint32 {
-	switch v := h.roll("version", 30); {
+func (h *scenario) randomIfVersion(account string, first bool) uint32 {
+	switch v := h.choose("version", 30); {
 	case v == 0:
 		return noVersion
 	case v < 4 && first:
@@ -292,8 +294,8 @@ func (h *scenario) version(account string, first bool) uint32 {
 	return 0
 }
 
-// target returns a transfer of these kinds, or rarely something else.
-func (h *scenario) target(kinds ...string) ID {
+// randomTarget returns a transfer of these kinds, or rarely something else.
+func (h *scenario) randomTarget(kinds ...string) ID {
 	var found, open []uint32
 	for rec, t := range h.model.transfers {
 		if slices.Contains(kinds, t.kind) {
@@ -303,73 +305,73 @@ func (h *scenario) target(kinds ...string) ID {
 			}
 		}
 	}
-	if len(open) > 0 && h.roll("open", 4) > 0 {
+	if len(open) > 0 && h.choose("open", 4) > 0 {
 		found = open
 	}
-	if len(found) == 0 || h.roll("odd target", 15) == 0 {
-		id := ID{Time: startTime / 1e6, Record: uint32(1 + h.roll("record", int(h.model.records)+1))}
-		if h.roll("real", 2) == 0 && id.Record <= h.model.records {
+	if len(found) == 0 || h.choose("odd target", 15) == 0 {
+		id := ID{Time: startTime / 1e6, Record: uint32(1 + h.choose("record", int(h.model.records)+1))}
+		if h.choose("real", 2) == 0 && id.Record <= h.model.records {
 			return h.state.recordID(id.Record)
 		}
-		return ID{Time: 1, Shard: uint16(h.roll("shard", 2)), Record: id.Record + 1<<20}
+		return ID{Time: 1, Shard: uint16(h.choose("shard", 2)), Record: id.Record + 1<<20}
 	}
 	slices.Sort(found)
-	return h.state.recordID(pick(h.roll, "transfer", found...))
+	return h.state.recordID(pick(h.choose, "transfer", found...))
 }
 
-// act makes what is done with a transfer.
-func (h *scenario) act(q *Request) {
-	amount, memo := pick(h.roll, "part", 0, h.amount(), h.amount()), pick(h.roll, "memo", "", "", "thanks")
-	switch h.roll("act", 9) {
+// setRandomFollowUp makes what is done with a transfer.
+func (h *scenario) setRandomFollowUp(q *Request) {
+	amount, memo := pick(h.choose, "part", 0, h.randomAmount(), h.randomAmount()), pick(h.choose, "memo", "", "", "thanks")
+	switch h.choose("act", 9) {
 	case 0, 1, 2:
-		c := &Capture{Amount: amount, Memo: memo, Final: h.roll("final", 3) == 0, Transfer: h.target("hold")}
-		if t := h.model.transfers[c.Transfer.Record]; t != nil && h.roll("split", 3) == 0 {
+		c := &Capture{Amount: amount, Memo: memo, Final: h.choose("final", 3) == 0, Transfer: h.randomTarget("hold")}
+		if t := h.model.transfers[c.Transfer.Record]; t != nil && h.choose("split", 3) == 0 {
 			if amount == 0 {
 				amount = t.remaining
 			}
 			fee := amount / 10
-			c.Legs = []Leg{{t.payee, amount - fee}, {h.like(t.payee), fee}}
+			c.Legs = []Leg{{t.payee, amount - fee}, {h.compatibleAccount(t.payee), fee}}
 		}
 		q.Action = c
 	case 3:
-		q.Action = &Void{h.target("hold", "claimable")}
+		q.Action = &Void{h.randomTarget("hold", "claimable")}
 	case 4, 5:
-		c := &Claim{Transfer: h.target("claimable")}
-		c.Account = h.account()
+		c := &Claim{Transfer: h.randomTarget("claimable")}
+		c.Account = h.randomAccount()
 		if t := h.model.transfers[c.Transfer.Record]; t != nil {
-			c.Account = h.like(t.payer)
+			c.Account = h.compatibleAccount(t.payer)
 		}
 		q.Action = c
-		q.By = pick(h.roll, "claimer", "dan", q.By)
+		q.By = pick(h.choose, "claimer", "dan", q.By)
 	default:
-		r := &Refund{Amount: amount, Memo: memo, Transfer: h.target("transfer", "hold", "claimable")}
+		r := &Refund{Amount: amount, Memo: memo, Transfer: h.randomTarget("transfer", "hold", "claimable")}
 		q.Action = r
 		t := h.model.transfers[r.Transfer.Record]
-		if t != nil && len(t.got) > 1 && t.captured-t.refunded() > 1 && h.roll("nobody says who", 4) == 0 {
+		if t != nil && len(t.receivedBy) > 1 && t.captured-t.refunded() > 1 && h.choose("nobody says who", 4) == 0 {
 			r.Amount = 1
 			return
 		}
-		if t != nil && len(t.got) > 0 && h.roll("by legs", 2) == 0 {
+		if t != nil && len(t.receivedBy) > 0 && h.choose("by legs", 2) == 0 {
 			left := amount
-			for account, got := range ordered(t.got) {
-				give := got - t.back[account]
+			for account, received := range ordered(t.receivedBy) {
+				refund := received - t.refundedBy[account]
 				if amount != 0 {
-					give = min(give, left)
-					left -= give
+					refund = min(refund, left)
+					left -= refund
 				}
-				if give != 0 || h.roll("zero leg", 10) == 0 {
-					r.Legs = append(r.Legs, Leg{account, give})
+				if refund != 0 || h.choose("zero leg", 10) == 0 {
+					r.Legs = append(r.Legs, Leg{account, refund})
 				}
 			}
 		}
 	}
 }
 
-// do applies a command to the state and its twin, and compares everything with the model.
-func (h *scenario) do(requests []Request) error {
+// applyAndCompare applies a command to the state and its twin, and compares everything with the model.
+func (h *scenario) applyAndCompare(requests []Request) error {
 	h.at.Slot++
 	command := Encode(requests)
-	h.log = append(h.log, slotOf{h.at, command})
+	h.log = append(h.log, loggedSlot{h.at, command})
 	h.model.versions = map[string]uint32{}
 	before := map[string]Account{}
 	for id := range h.model.accounts {
@@ -380,36 +382,36 @@ func (h *scenario) do(requests []Request) error {
 	if err != nil {
 		return err
 	}
-	asked := clone(decoded...)
+	original := cloneRequests(decoded...)
 	got := h.apply(h.state, h.at, decoded)
-	if err := h.model.command(h.at.Time, asked, got); err != nil {
+	if err := h.model.checkCommand(h.at.Time, original, got); err != nil {
 		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
 	}
-	if h.twin != nil {
+	if h.restored != nil {
 		again, _ := Decode(command)
-		if diff := cmp.Diff(got, h.apply(h.twin, h.at, again)); diff != "" {
+		if diff := cmp.Diff(got, h.apply(h.restored, h.at, again)); diff != "" {
 			return fmt.Errorf("slot %d: results after a snapshot differ (-went on +restored):\n%s", h.at.Slot, diff)
 		}
 	}
 	if err := h.state.Check(); err != nil {
 		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
 	}
-	if err := checkDue(h.state); err != nil {
+	if err := checkExpiries(h.state); err != nil {
 		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
 	}
-	if err := h.compare(before); err != nil {
+	if err := h.compareViews(before); err != nil {
 		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
 	}
 	return nil
 }
 
-// compare compares all views with the model.
-func (h *scenario) compare(before map[string]Account) error {
+// compareViews compares all views with the model.
+func (h *scenario) compareViews(before map[string]Account) error {
 	if last := h.state.LastEvent(); last != h.model.records {
 		return fmt.Errorf("%d records, want %d", last, h.model.records)
 	}
-	madeBefore := len(h.made)
-	h.made = append(h.made, h.state.Events(uint32(len(h.made)), 1<<20)...)
+	eventsBefore := len(h.events)
+	h.events = append(h.events, h.state.Events(uint32(len(h.events)), 1<<20)...)
 	for id, a := range ordered(h.model.accounts) {
 		got, ok := h.state.Account(id)
 		if !ok {
@@ -423,7 +425,7 @@ func (h *scenario) compare(before map[string]Account) error {
 		was, old := before[id]
 		moved, same := got.Version != was.Version, was
 		same.Version = got.Version
-		if old && (got.Version < was.Version || !moved && !cmp.Equal(same, got) || moved && len(h.made) == madeBefore) {
+		if old && (got.Version < was.Version || !moved && !cmp.Equal(same, got) || moved && len(h.events) == eventsBefore) {
 			return fmt.Errorf("account %q went from version %d to %d and from %+v to %+v", id, was.Version, got.Version, was, got)
 		}
 	}
@@ -432,13 +434,13 @@ func (h *scenario) compare(before map[string]Account) error {
 			return err
 		}
 	}
-	if err := errors.Join(h.compareFound(), h.compareTrial()); err != nil {
+	if err := errors.Join(h.compareFind(), h.compareTrialBalance()); err != nil {
 		return err
 	}
-	return h.compareStatement(pick(h.roll, "statement", h.accounts()...))
+	return h.compareStatement(pick(h.choose, "statement", h.accountIDs()...))
 }
 
-func (h *scenario) accounts() (ids []string) {
+func (h *scenario) accountIDs() (ids []string) {
 	for id := range ordered(h.model.accounts) {
 		ids = append(ids, id)
 	}
@@ -448,11 +450,11 @@ func (h *scenario) accounts() (ids []string) {
 // view is an account as the model has it.
 func (m *model) view(a *modelAccount) Account {
 	show := func(amount int64) Money { return money(amount, a.currency) }
-	made := AccountInfo{ID: a.id, Currency: a.currency.String(), Kind: "liability", Owner: a.owner,
+	info := AccountInfo{ID: a.id, Currency: a.currency.String(), Kind: "liability", Owner: a.owner,
 		Overdraft: a.Overdraft,
 		Closed:    a.Closed}
-	v := Account{AccountInfo: made,
-		Posted: show(a.naturally(a.credits)), Held: show(m.held(a)), Available: show(m.available(a)),
+	v := Account{AccountInfo: info,
+		Posted: show(a.balanceChange(a.netCredits)), Held: show(m.held(a)), Available: show(m.available(a)),
 		Entries: uint32(len(a.lines))}
 	if a.Asset {
 		v.Kind = "asset"
@@ -476,7 +478,7 @@ func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 		}
 		return m.Amount
 	}
-	have := totals{got.Status, got.Amount.Amount, text(got.Captured), text(got.Voided), text(got.Remaining),
+	gotTotals := totals{got.Status, got.Amount.Amount, text(got.Captured), text(got.Voided), text(got.Remaining),
 		text(got.Refunded)}
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	want := totals{t.status(), number(t.amount), "0", "0", "0", number(t.refunded())}
@@ -486,7 +488,7 @@ func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 	case t.refunded() > 0:
 		want.Captured = number(t.captured)
 	}
-	if diff := cmp.Diff(want, have); !ok || diff != "" {
+	if diff := cmp.Diff(want, gotTotals); !ok || diff != "" {
 		return fmt.Errorf("Transfer of record %d, %v, mismatch (-want +got):\n%s", rec, ok, diff)
 	}
 	return nil
@@ -495,11 +497,11 @@ func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 // compareStatement reads a statement page by page.
 func (h *scenario) compareStatement(id string) error {
 	a, balance, after := h.model.accounts[id], int64(0), uint32(0)
-	if err := h.compareNewest(id); err != nil {
+	if err := h.compareNewestFirst(id); err != nil {
 		return err
 	}
 	for i := 0; ; {
-		page, ok := h.state.Statement(id, after, 0, 0, 1+h.roll("page", 5))
+		page, ok := h.state.Statement(id, after, 0, 0, 1+h.choose("page", 5))
 		if !ok || page.Opening != strconv.FormatInt(balance, 10) {
 			return fmt.Errorf("statement of %q behind %d opens with %q, want %d", id, after, page.Opening, balance)
 		}
@@ -528,16 +530,16 @@ func (h *scenario) compareStatement(id string) error {
 	}
 }
 
-// compareNewest reads a statement from its end, page by page, which must be the same.
-func (h *scenario) compareNewest(id string) error {
+// compareNewestFirst reads a statement from its end, page by page, which must be the same.
+func (h *scenario) compareNewestFirst(id string) error {
 	from, to := int64(0), int64(0)
-	if h.roll("range", 2) == 0 {
-		from, to = h.at.Time-int64(h.roll("days", 9))*dayNanoseconds, h.at.Time+int64(h.roll("now", 2))
+	if h.choose("range", 2) == 0 {
+		from, to = h.at.Time-int64(h.choose("days", 9))*dayNanoseconds, h.at.Time+int64(h.choose("now", 2))
 	}
 	all, _ := h.state.Statement(id, 0, from, to, 1<<30)
 	var items []Entry
 	for before, closing := uint32(0), all.Closing; ; {
-		page, _ := h.state.StatementNewestFirst(id, before, from, to, 1+h.roll("page", 5))
+		page, _ := h.state.StatementNewestFirst(id, before, from, to, 1+h.choose("page", 5))
 		if page.Closing != closing || page.Range != all.Range {
 			return fmt.Errorf("newest statement of %q before %d closes with %s, want %s; range %+v, want %+v", id, before, page.Closing, closing, page.Range, all.Range)
 		}
@@ -553,20 +555,20 @@ func (h *scenario) compareNewest(id string) error {
 	return nil
 }
 
-// compareTrial adds up what accounts had at some time.
-func (h *scenario) compareTrial() error {
-	at := h.at.Time + 1 - int64(h.roll("hours ago", 48))*3600*1e9
+// compareTrialBalance adds up what accounts had at some time.
+func (h *scenario) compareTrialBalance() error {
+	at := h.at.Time + 1 - int64(h.choose("hours ago", 48))*3600*1e9
 	sums := map[[2]string]int64{}
 	for _, a := range h.model.accounts {
-		of := [2]string{a.currency.String(), map[bool]string{true: "asset", false: "liability"}[a.Asset]}
+		currencyAndKind := [2]string{a.currency.String(), map[bool]string{true: "asset", false: "liability"}[a.Asset]}
 		for _, line := range a.lines {
 			if h.state.record(line.record).time < at {
-				sums[of] += a.naturally(line.amount)
+				sums[currencyAndKind] += a.balanceChange(line.amount)
 			}
 		}
 	}
 	t := h.state.TrialBalance(at)
-	for t.Rewind(h.state, 1+h.roll("postings", 20)) {
+	for t.Rewind(h.state, 1+h.choose("postings", 20)) {
 	}
 	total := map[string]int64{}
 	for _, line := range t.Lines() {
@@ -587,21 +589,21 @@ func (h *scenario) compareTrial() error {
 // checkpoint saves the state, compares a restored copy, and makes that copy the twin.
 func (h *scenario) checkpoint() error {
 	hash := h.state.Hash()
-	if h.twin != nil && hash != h.twin.Hash() {
+	if h.restored != nil && hash != h.restored.Hash() {
 		return fmt.Errorf("slot %d: a checkpoint and the later commands give another state", h.at.Slot)
 	}
-	h.twin = h.restore(save(h.state))
-	if hash != h.twin.Hash() {
+	h.restored = h.restore(save(h.state))
+	if hash != h.restored.Hash() {
 		return fmt.Errorf("slot %d: a restored state has another hash", h.at.Slot)
 	}
-	if err := h.twin.Check(); err != nil {
+	if err := h.restored.Check(); err != nil {
 		return fmt.Errorf("slot %d: restored: %w", h.at.Slot, err)
 	}
-	return sameDue(h.state, h.twin, h.at.Time+3*dayNanoseconds)
+	return compareExpiries(h.state, h.restored, h.at.Time+3*dayNanoseconds)
 }
 
-// sameDue compares what two states want to expire.
-func sameDue(a, b *State, now int64) error {
+// compareExpiries compares what two states want to expire.
+func compareExpiries(a, b *State, now int64) error {
 	x, nextX := a.Due(now, 1<<20)
 	y, nextY := b.Due(now, 1<<20)
 	sorted := func(requests []Request) (ids []ID) {
@@ -617,26 +619,26 @@ func sameDue(a, b *State, now int64) error {
 	return nil
 }
 
-// end compares with a full replay, and what records show now with what they showed when they were made.
-func (h *scenario) end() error {
+// checkFinalState compares with a full replay, and what records show now with what they showed when they were made.
+func (h *scenario) checkFinalState() error {
 	if err := h.checkpoint(); err != nil {
 		return err
 	}
-	full := NewState(0, 1)
+	replayed := NewState(0, 1)
 	for _, slot := range h.log {
 		requests, _ := Decode(slot.command)
-		h.apply(full, slot.at, requests)
+		h.apply(replayed, slot.at, requests)
 	}
-	if full.Hash() != h.state.Hash() {
+	if replayed.Hash() != h.state.Hash() {
 		return fmt.Errorf("a full replay is another state")
 	}
-	now := h.state.Events(0, 1<<30)
-	for i, e := range now {
+	events := h.state.Events(0, 1<<30)
+	for i, e := range events {
 		if e.Number != uint32(i+1) {
 			return fmt.Errorf("event %d has number %d", i+1, e.Number)
 		}
 	}
-	if diff := cmp.Diff(h.made, now); diff != "" {
+	if diff := cmp.Diff(h.events, events); diff != "" {
 		return fmt.Errorf("events changed after they were made (-made +now):\n%s", diff)
 	}
 	return nil
@@ -645,17 +647,17 @@ func (h *scenario) end() error {
 // TestModel drives a state and its model through histories of any requests.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		roll := rapidDice(t)
-		testcheck.NoError(t, newScenario(roll, rightly).run(roll("commands", testsize.Fewer(80))))
+		choose := rapidChooser(t)
+		testcheck.NoError(t, newScenario(choose, applyCorrectly).run(choose("commands", testsize.Fewer(80))))
 	})
 }
 
-// untilSeen runs seeds: all in the long runs, and usually as many as it takes until everything that is wanted was seen. It fails if
+// runSeedsUntilCovered runs seeds: all in the long runs, and usually as many as it takes until everything that is wanted was seen. It fails if
 // something never is.
-func untilSeen(t *testing.T, seeds int, wanted []string, run func(seed uint64, seen map[string]int) error) {
+func runSeedsUntilCovered(t *testing.T, seeds int, wanted []string, run func(seed uint64, seen map[string]int) error) {
 	t.Helper()
 	seen := map[string]int{}
-	unseen := func(what string) bool { return seen[what] == 0 }
+	unseen := func(name string) bool { return seen[name] == 0 }
 	for seed := range seeds {
 		if seed >= testsize.Fewer(seeds) && !slices.ContainsFunc(wanted, unseen) {
 			break
@@ -664,9 +666,9 @@ func untilSeen(t *testing.T, seeds int, wanted []string, run func(seed uint64, s
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
-	for _, what := range wanted {
-		if unseen(what) {
-			t.Errorf("never seen: %s", what)
+	for _, name := range wanted {
+		if unseen(name) {
+			t.Errorf("never seen: %s", name)
 		}
 	}
 	t.Log(seen)

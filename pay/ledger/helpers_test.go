@@ -20,15 +20,15 @@ func ordered[K cmp.Ordered, V any](m map[K]V) iter.Seq2[K, V] {
 	}
 }
 
-func kindOf(do Action) kind {
+func kindOf(action Action) kind {
 	var c coder
-	visit(do, &c)
+	visit(action, &c)
 	return c.kind
 }
 
 // moveOf returns what a Move, Hold or Claimable has of a Move; nil: it is none of them.
-func moveOf(do Action) *Move {
-	switch do := do.(type) {
+func moveOf(action Action) *Move {
+	switch do := action.(type) {
 	case *Move:
 		return do
 	case *Hold:
@@ -40,11 +40,11 @@ func moveOf(do Action) *Move {
 }
 
 // memoOf returns the memo of an action; nil: it has none.
-func memoOf(do Action) *string {
-	if m := moveOf(do); m != nil {
+func memoOf(action Action) *string {
+	if m := moveOf(action); m != nil {
 		return &m.Memo
 	}
-	switch do := do.(type) {
+	switch do := action.(type) {
 	case *Capture:
 		return &do.Memo
 	case *Refund:
@@ -53,8 +53,8 @@ func memoOf(do Action) *string {
 	return nil
 }
 
-// clone returns requests that have nothing together with the others.
-func clone(requests ...Request) []Request {
+// cloneRequests returns requests that have nothing together with the others.
+func cloneRequests(requests ...Request) []Request {
 	cloned, err := Decode(Encode(requests))
 	if err != nil {
 		panic(err)
@@ -62,17 +62,17 @@ func clone(requests ...Request) []Request {
 	return cloned
 }
 
-// louder returns another request, if this one has a memo.
-func louder(q Request) Request {
-	q = clone(q)[0]
+// withChangedMemo returns another request, if this one has a memo.
+func withChangedMemo(q Request) Request {
+	q = cloneRequests(q)[0]
 	if memo := memoOf(q.Action); memo != nil {
 		*memo += "!"
 	}
 	return q
 }
 
-// checkDue says whether just what is open will expire, each when it should.
-func checkDue(s *State) error {
+// checkExpiries says whether just what is open will expire, each when it should.
+func checkExpiries(s *State) error {
 	expire, _ := s.Due(math.MaxInt64, 1<<30)
 	due := map[uint32]bool{}
 	for _, q := range expire {
