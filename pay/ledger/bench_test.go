@@ -11,7 +11,7 @@ import (
 
 const benchAccounts = 1 << 16
 
-// benchState is a ledger with many accounts that may all pay.
+// benchState returns a ledger whose accounts all allow overdraft, and their IDs.
 func benchState(accounts int) (*State, []string) {
 	s, ids := NewState(0, 1), make([]string, accounts)
 	for i := range ids {
@@ -22,7 +22,8 @@ func benchState(accounts int) (*State, []string) {
 	return s, ids
 }
 
-// benchRequest is transfer i, with a key of its own.
+// benchRequest returns the i-th transfer, with a unique key. If hot is set, the first account pays
+// every transfer.
 func benchRequest(ids []string, i int, hot bool) Request {
 	from, to := ids[i*7919%len(ids)], ids[(i*7919+1)%len(ids)]
 	if hot {
@@ -37,7 +38,7 @@ func benchRequest(ids []string, i int, hot bool) Request {
 		Action: &Move{Currency: testKRW, Legs: []Leg{{from, -1}, {to, 1}}}}
 }
 
-// BenchmarkApply is one transfer a command, with its decoding.
+// BenchmarkApply measures decoding and applying commands that contain one transfer each.
 func BenchmarkApply(b *testing.B) {
 	for _, hot := range []bool{false, true} {
 		b.Run(fmt.Sprintf("hot=%v", hot), func(b *testing.B) {
@@ -58,7 +59,7 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkReplay answers a request whose key was used.
+// BenchmarkReplay measures looking up the result of a request whose key has already been used.
 func BenchmarkReplay(b *testing.B) {
 	s, ids := benchState(benchAccounts)
 	q := benchRequest(ids, 0, false)
@@ -72,7 +73,8 @@ func BenchmarkReplay(b *testing.B) {
 	}
 }
 
-// BenchmarkBatch is 1,000 transfers a command, alone or all in one chain; an op is a transfer.
+// BenchmarkBatch applies commands of 1,000 transfers, which are either independent or linked in one
+// chain. One operation is one transfer.
 func BenchmarkBatch(b *testing.B) {
 	for _, linked := range []bool{false, true} {
 		b.Run(fmt.Sprintf("linked=%v", linked), func(b *testing.B) {
@@ -106,7 +108,7 @@ func BenchmarkCapture(b *testing.B) {
 
 var findTransfers = flag.Int("transfers", 100_000, "among how many BenchmarkFind looks")
 
-// BenchmarkFind looks for a page of 50 among many transfers, each with a reference of its own.
+// BenchmarkFind searches many transfers, each with a unique reference, for a page of 50.
 func BenchmarkFind(b *testing.B) {
 	s, ids := benchState(benchAccounts)
 	for i := range *findTransfers {

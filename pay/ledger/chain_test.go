@@ -9,7 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// accountsOf returns the views of all accounts but the system's, and what they spent today.
+// accountsOf returns all accounts except the system accounts, and the amount that each has spent
+// today.
 func accountsOf(s *State) (views []Account, spent []int64) {
 	for n := 1; n < len(s.accounts); n++ {
 		if a := s.accounts[n]; a.openRecord != 0 {
@@ -20,8 +21,9 @@ func accountsOf(s *State) (views []Account, spent []int64) {
 	return views, spent
 }
 
-// TestFailedChainIsRolledBack lets a chain fail at each of its places: accounts, records, what is open and due, and limits are as
-// they were, and only its keys are used, for refusals.
+// TestFailedChainIsRolledBack makes a chain fail at each position. Accounts, records, open
+// payments, expiries and spending must be unchanged. Only the chain's keys are used up, to store
+// the rejections.
 func TestFailedChainIsRolledBack(t *testing.T) {
 	const length = 5
 	for failing := range length {
@@ -34,7 +36,7 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 		for i := range length {
 			amount := int64(100)
 			if i == failing {
-				amount = 501 // more than its limit
+				amount = 501 // exceeds the per-transfer limit of b
 			}
 			q := Request{Linked: i < length-1, Privileged: true, By: "bo", Key: NewKey("bo", string(rune('a'+i)))}
 			m := Move{Currency: testKRW, Legs: []Leg{{"b", -amount}, {"c", amount}}}
@@ -76,7 +78,8 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 	}
 }
 
-// TestFailedChainDoesNotTouchExpiries: a chain that fails costs the same however much is held.
+// TestFailedChainDoesNotTouchExpiries checks that a failed chain leaves the expiry heap exactly as
+// it was, so that its cost does not depend on the number of holds.
 func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 	s, at := NewState(0, 1), sharedlog.Position{Slot: 1, Time: startTime}
 	s.Apply(at, setupCommands()[0])
@@ -101,7 +104,8 @@ func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 	}
 }
 
-// TestChainAcrossShardsIsRejected refuses a chain that would leave its shard, and does the same moves alone.
+// TestChainAcrossShardsIsRejected also checks that the same transfers succeed when they are not
+// linked.
 func TestChainAcrossShardsIsRejected(t *testing.T) {
 	w := newSimulation(seededChooser(1), applyCorrectly, 2)
 	w.setUp()
@@ -119,7 +123,8 @@ func TestChainAcrossShardsIsRejected(t *testing.T) {
 	}
 }
 
-// TestFieldSizeLimits refuses what would not fit where it is kept, in whatever shard it is found.
+// TestFieldSizeLimits checks that fields that are too long to store are rejected, and that the
+// largest valid transfer is stored intact.
 func TestFieldSizeLimits(t *testing.T) {
 	w := newSimulation(seededChooser(1), applyCorrectly, 2)
 	w.setUp()
@@ -145,7 +150,7 @@ func TestFieldSizeLimits(t *testing.T) {
 	m := Move{Currency: testKRW, Memo: strings.Repeat("𝄞", MaxMemoChars),
 		Reference: strings.Repeat("𝄞", MaxReferenceChars), Legs: []Leg{{from, -(MaxLegs - 1)}}}
 	q := Request{Privileged: true, By: strings.Repeat("u", MaxUserBytes), Action: &m}
-	for i := range MaxLegs - 1 { // the longest record there is: all in other shards
+	for i := range MaxLegs - 1 { // The record is largest when all payees are in another shard.
 		id := strings.Repeat("x", MaxAccountChars-2)
 		for n := 'a'; ; n++ {
 			if candidate := id + string(rune('a'+i)) + string(n); ShardOf(candidate, 2) == 1 {

@@ -14,14 +14,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// fullAction returns an action of a kind with every field set.
+// fullAction returns an action of kind k with every field set.
 func fullAction(k kind) Action {
 	action := newAction[k]()
 	setAllFields(reflect.ValueOf(action).Elem())
 	return action
 }
 
-// setAllFields sets every field of a struct.
+// setAllFields sets every field of a struct to a nonzero value.
 func setAllFields(v reflect.Value) {
 	for i := range v.NumField() {
 		switch f, name := v.Field(i), v.Type().Field(i).Name; f.Interface().(type) {
@@ -55,7 +55,8 @@ func setAllFields(v reflect.Value) {
 	}
 }
 
-// requestVariants returns requests of all kinds, full and without one field in turn, by what they lack.
+// requestVariants returns requests of every kind, both with all fields set and with each field
+// cleared in turn. The map keys look like "Capture without Memo".
 func requestVariants() map[string]Request {
 	all := map[string]Request{}
 	for k := kindOpenAccount; k < numKinds; k++ {
@@ -66,7 +67,7 @@ func requestVariants() map[string]Request {
 		}
 		add("nothing", fullAction(k))
 		for _, field := range reflect.VisibleFields(actionType) {
-			if field.Anonymous || field.Name == "Leg" { // which goes with Code
+			if field.Anonymous || field.Name == "Leg" { // Leg is cleared together with Code.
 				continue
 			}
 			action := fullAction(k)
@@ -80,7 +81,6 @@ func requestVariants() map[string]Request {
 	return all
 }
 
-// TestEncodeDecodeRoundTrip reads back what it wrote.
 func TestEncodeDecodeRoundTrip(t *testing.T) {
 	requests := slices.Collect(maps.Values(requestVariants()))
 	requests = append(requests, Request{Action: &Move{}}, Request{Privileged: true,
@@ -104,13 +104,14 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 	})
 }
 
-// TestFingerprintCoversEveryField tells requests apart by every field but those that say who asks, and under which key.
+// TestFingerprintCoversEveryField checks that the fingerprint depends on every field except the
+// caller and the idempotency key.
 func TestFingerprintCoversEveryField(t *testing.T) {
 	seen := map[Fingerprint]string{}
 	for name, q := range ordered(requestVariants()) {
 		fingerprint := q.Fingerprint()
 		switch action := q.Action.(type) {
-		case *UseKey, *TooLate, *Reject: // they have that of another request
+		case *UseKey, *TooLate, *Reject: // These carry the fingerprint of another request.
 			if got := reflect.ValueOf(action).Elem().FieldByName("Fingerprint").Interface(); got != fingerprint {
 				t.Errorf("%s has the fingerprint %x, want %x", name, fingerprint, got)
 			}
@@ -151,7 +152,8 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 	}
 }
 
-// TestLongStringsSetIsLongBit: a process that counted bytes must not understand what only one that counts characters takes.
+// TestLongStringsSetIsLongBit checks that a request is marked if its strings fit the limits in
+// characters but not in bytes. An older release, which counts bytes, must fail to decode it.
 func TestLongStringsSetIsLongBit(t *testing.T) {
 	for text, long := range map[string]bool{strings.Repeat("x", 64): false, strings.Repeat("가", 64): true} {
 		for _, m := range []Move{{Reference: text}, {Memo: strings.Repeat(text, 4)}, {Legs: []Leg{{text, 1}}}} {
@@ -163,7 +165,8 @@ func TestLongStringsSetIsLongBit(t *testing.T) {
 	}
 }
 
-// TestDecodeRejectsMalformedCommands cuts a command at every byte, and puts bytes behind it.
+// TestDecodeRejectsMalformedCommands truncates a command at every byte, and then tries other
+// invalid encodings.
 func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	command := Encode([]Request{requestVariants()["Capture without nothing"], {Action: &Void{ID{1, 0, 1}}}})
 	for n := range command {
@@ -192,7 +195,7 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	}
 }
 
-// FuzzDecode never panics, and what it reads it can write and read again.
+// FuzzDecode checks that Decode never panics, and that decoded requests survive a round trip.
 func FuzzDecode(f *testing.F) {
 	f.Add(Encode(slices.Collect(maps.Values(requestVariants()))))
 	for _, requests := range setupCommands() {
@@ -213,7 +216,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestIDTextForm writes ids as text and reads them, and sorts them by time.
+// TestIDTextForm checks that IDs survive formatting and parsing, that their strings sort like the
+// IDs, and that malformed strings are rejected.
 func TestIDTextForm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(label string) ID {
@@ -243,7 +247,8 @@ func TestIDTextForm(t *testing.T) {
 	}
 }
 
-// TestShardOf spreads ids, each of which is of one shard, and system accounts are of their own.
+// TestShardOf checks that account IDs are spread evenly, and that a system account belongs to the
+// shard in its ID.
 func TestShardOf(t *testing.T) {
 	var count [4]int
 	for n := range 4000 {

@@ -8,7 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// matchesNaively says whether a transfer, as everybody sees it, is one that a filter is about.
+// matchesNaively is the reference implementation of a filter. It reports whether f matches the
+// public view of a transfer.
 func (f *Filter) matchesNaively(t *Transfer, created int64) bool {
 	has := func(account string) bool {
 		return slices.ContainsFunc(t.Legs, func(leg LegView) bool { return leg.Account == account })
@@ -19,7 +20,8 @@ func (f *Filter) matchesNaively(t *Transfer, created int64) bool {
 		(f.Status == "" || t.Status == f.Status) && created >= f.From && (f.To == 0 || created < f.To)
 }
 
-// compareFind looks for transfers page by page, and compares with a look at all of them.
+// compareFind pages through Find with a random filter, and compares the result with a scan of all
+// transfers.
 func (h *scenario) compareFind() error {
 	var f Filter
 	for range h.choose("accounts looked for", 3) {
@@ -41,7 +43,8 @@ func (h *scenario) compareFind() error {
 	for cursor := (ID{}); ; {
 		page := h.state.Find(&f, cursor, 1+h.choose("page of transfers", 8))
 		for i, t := range page.Transfers {
-			if t.Kind != "capture" && t.Kind != "claim" { // they are of who has no part in their parents
+			// Those two are listed only for accounts that have no leg in the parent.
+			if t.Kind != "capture" && t.Kind != "claim" {
 				got = append(got, t.ID)
 			} else if current, _ := h.state.Transfer(page.IDs[i]); len(f.Accounts) == 0 || !cmp.Equal(current, t) {
 				return fmt.Errorf("Find(%+v) has %+v", f, t)
@@ -57,7 +60,8 @@ func (h *scenario) compareFind() error {
 	return nil
 }
 
-// checkFind looks for the transfers of every account, wherever their homes are.
+// checkFind searches every shard for the transfers of every account, and compares the result with a
+// scan.
 func (w *simulation) checkFind() error {
 	for _, id := range slices.Concat(w.accountIDs...) {
 		f := Filter{Accounts: []string{id}}

@@ -26,7 +26,7 @@ func kindOf(action Action) kind {
 	return c.kind
 }
 
-// moveOf returns what a Move, Hold or Claimable has of a Move; nil: it is none of them.
+// moveOf returns the Move of a Move, Hold or Claimable action, or nil for any other action.
 func moveOf(action Action) *Move {
 	switch do := action.(type) {
 	case *Move:
@@ -39,7 +39,7 @@ func moveOf(action Action) *Move {
 	return nil
 }
 
-// memoOf returns the memo of an action; nil: it has none.
+// memoOf returns a pointer to an action's memo, or nil if the action has no memo field.
 func memoOf(action Action) *string {
 	if m := moveOf(action); m != nil {
 		return &m.Memo
@@ -53,7 +53,7 @@ func memoOf(action Action) *string {
 	return nil
 }
 
-// cloneRequests returns requests that have nothing together with the others.
+// cloneRequests returns a deep copy of the requests.
 func cloneRequests(requests ...Request) []Request {
 	cloned, err := Decode(Encode(requests))
 	if err != nil {
@@ -62,7 +62,8 @@ func cloneRequests(requests ...Request) []Request {
 	return cloned
 }
 
-// withChangedMemo returns another request, if this one has a memo.
+// withChangedMemo returns a copy of q with "!" appended to its memo, if its action has a memo
+// field.
 func withChangedMemo(q Request) Request {
 	q = cloneRequests(q)[0]
 	if memo := memoOf(q.Action); memo != nil {
@@ -71,7 +72,8 @@ func withChangedMemo(q Request) Request {
 	return q
 }
 
-// checkExpiries says whether just what is open will expire, each when it should.
+// checkExpiries returns an error unless exactly the open payments are scheduled to expire, each at
+// the right time.
 func checkExpiries(s *State) error {
 	expire, _ := s.Due(math.MaxInt64, 1<<30)
 	due := map[uint32]bool{}

@@ -11,7 +11,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// testLedger drives one shard by hand: every call is a slot, a second after the one before.
+// A testLedger applies commands to one shard. Each command gets its own slot, one second after the
+// previous one.
 type testLedger struct {
 	t     testing.TB
 	state *ledger.State
@@ -35,7 +36,8 @@ func (b *testLedger) apply(requests ...ledger.Request) []ledger.Result {
 	return results
 }
 
-// mustApply applies one request that is to succeed, and returns its record's id.
+// mustApply applies one request, fails the test if it is rejected, and returns the ID of its
+// record.
 func (b *testLedger) mustApply(q ledger.Request) ledger.ID {
 	b.t.Helper()
 	result := b.apply(q)[0]
@@ -63,7 +65,8 @@ func move(from, to string, amount int64) ledger.Request {
 			Legs: []ledger.Leg{{Account: from, Amount: -amount}, {Account: to, Amount: amount}}}}
 }
 
-// TestPackageCommentExample: what the package comment tells is so.
+// TestPackageCommentExample runs the example in the package comment and compares each row of its
+// table.
 func TestPackageCommentExample(t *testing.T) {
 	source, err := os.ReadFile("ledger.go")
 	testcheck.NoError(t, err)

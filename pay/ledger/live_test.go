@@ -50,8 +50,9 @@ func TestCaptureIsACopy(t *testing.T) {
 	}
 }
 
-// TestCheckpointFormatIsUnchanged fails if the stored form of a state changes. Change Format then, so that existing
-// checkpoints are rebuilt. The hash also changes with the requests that rich generates.
+// TestCheckpointFormatIsUnchanged fails if the stored form of a state changes. Change Format then,
+// so that existing checkpoints are rebuilt. The hash also changes with the requests that
+// variedState generates.
 func TestCheckpointFormatIsUnchanged(t *testing.T) {
 	const want = "pay-2 57981baa4296977bc6ee5b4721d214bf86ce78a79e83241fc4048893621e22f4"
 	if got := fmt.Sprintf("%s %x", Format, variedState(t).Hash()); got != want {

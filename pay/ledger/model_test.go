@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// model is a ledger of one shard as its rules read: maps, scans, and no columns. It says which refusals would be right, as
-// several may be, and which record comes next.
+// A model is a naive implementation of one shard, built from maps and scans. For each request it
+// predicts the next record, or the set of acceptable rejections, because several can apply.
 type model struct {
 	now       int64
 	accounts  map[string]*modelAccount
@@ -23,19 +23,19 @@ type modelAccount struct {
 	id         string
 	currency   Currency
 	owner      string
-	netCredits int64 // minus debits
+	netCredits int64 // credits minus debits
 	lines      []modelLine
 	spent      map[int64]int64 // by day
 }
 
-// dayOf is the day where the account is.
+// dayOf returns the number of the day in the account's time zone.
 func (a *modelAccount) dayOf(now int64) int64 {
 	return (now + int64(a.Offset)*60*1e9) / dayNanoseconds
 }
 
 type modelLine struct {
 	record uint32
-	amount int64 // natural
+	amount int64 // positive if it increases the account's balance
 }
 
 type modelTransfer struct {
@@ -77,7 +77,8 @@ func (m *model) clone() *model {
 	return &c
 }
 
-// natural is a credit as the account counts it.
+// balanceChange converts a credit to its effect on the balance. A credit decreases an asset
+// account.
 func (a *modelAccount) balanceChange(credit int64) int64 {
 	if a.Asset {
 		return -credit
@@ -88,13 +89,14 @@ func (a *modelAccount) balanceChange(credit int64) int64 {
 func (m *model) held(a *modelAccount) (sum int64) {
 	for _, t := range m.transfers {
 		if t.payer == a.id && (t.kind == "hold" && !a.Asset || t.kind == "claimable" && a.Asset) {
-			sum += t.remaining // of a claimable that an asset account paid: it shrinks if it returns
+			// If a claimable returns to an asset account, that account's balance decreases.
+			sum += t.remaining
 		}
 	}
 	return sum
 }
 
-// returnable is what claimables may bring back.
+// returnable returns the total of the account's open claimables, which may still return to it.
 func (m *model) returnable(a *modelAccount) (sum int64) {
 	for _, t := range m.transfers {
 		if t.payer == a.id && t.kind == "claimable" {
@@ -129,7 +131,8 @@ func (t *modelTransfer) status() string {
 	return "posted"
 }
 
-// rejections are the refusals that would be right. None: the request must succeed.
+// rejections is the set of acceptable rejections for a request. If it is empty, the request must
+// succeed.
 type rejections map[Code]bool
 
 func (r rejections) addIf(condition bool, c Code) {
@@ -149,7 +152,8 @@ func sameRequest(a, b Request) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// checkCommand follows a command, and says where the results are wrong.
+// checkCommand applies a command to the model, and returns an error if the state's results are
+// wrong.
 func (m *model) checkCommand(now int64, requests []Request, got []Result) error {
 	m.now = now
 	for i := 0; i < len(requests); {
@@ -178,7 +182,7 @@ func (m *model) checkRequest(q *Request, got Result) error {
 	return m.checkResult(q, got, m.execute(q))
 }
 
-// checkReplay judges the answer to a key that was used.
+// checkReplay reports whether q's key has been used before. If so, it also checks the result.
 func (m *model) checkReplay(q *Request, got Result) (known bool, err error) {
 	a, known := m.results[q.Key]
 	if !known || q.Key == (Key{}) {
@@ -195,7 +199,7 @@ func (m *model) checkReplay(q *Request, got Result) (known bool, err error) {
 	return true, nil
 }
 
-// checkResult judges the answer to a new request, and keeps it for its key.
+// checkResult checks the result of a new request, and stores it under the request's key.
 func (m *model) checkResult(q *Request, got Result, want expectation) error {
 	switch {
 	case len(want.rejections) > 0 && !want.rejections[got.Rejection]:
@@ -212,12 +216,15 @@ func (m *model) checkResult(q *Request, got Result, want expectation) error {
 	return nil
 }
 
-// expectation is what the model expects of a request: reasons to refuse it, or a record; 0: it makes none.
+// An expectation is the model's prediction for a request: its acceptable rejections, or the number
+// of its record. The number is 0 if the request creates no record.
 type expectation struct {
 	rejections rejections
 	record     uint32
 }
 
+// checkChain checks the results of linked requests. It tries them on a copy of the model, and keeps
+// that copy only if all of them succeed.
 func (m *model) checkChain(requests []Request, got []Result) error {
 	trial, allReplayed, failed, want := m.clone(), true, -1, expectation{}
 	for i := range requests {
@@ -254,6 +261,7 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 		*m = *trial
 		return nil
 	}
+	// The chain failed or is a retry, so it must have no effect.
 	for i := range requests {
 		if known, err := m.checkReplay(&requests[i], got[i]); err != nil {
 			return err
@@ -273,7 +281,8 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 	return nil
 }
 
-// execute does a request if there is no reason against it.
+// execute applies q to the model unless there is a reason to reject it. The method for each action
+// adds such reasons to a set, and returns a function that applies the action's effect.
 func (m *model) execute(q *Request) expectation {
 	reasons := rejections{}
 	var effect func()
@@ -315,7 +324,8 @@ func (m *model) execute(q *Request) expectation {
 	return expectation{record: m.records}
 }
 
-// addTransfer makes a record and moves the legs.
+// addTransfer creates a record and posts its legs. If limited is set, debits count toward the daily
+// limit.
 func (m *model) addTransfer(kind string, c Currency, legs []Leg, limited bool) *modelTransfer {
 	m.records++
 	t := &modelTransfer{kind: kind, currency: c, legs: legs,
@@ -339,7 +349,7 @@ func (m *model) addTransfer(kind string, c Currency, legs []Leg, limited bool) *
 	return t
 }
 
-// postLeg moves one leg; what belongs to no account here is a claim's.
+// postLeg posts one leg. It skips legs of the claims account, which the model does not track.
 func (m *model) postLeg(leg Leg, limited bool) {
 	a := m.accounts[leg.Account]
 	if a == nil {
@@ -407,7 +417,8 @@ func (m *model) change(q *Request, c *ChangeAccount, reasons rejections) func() 
 	}
 }
 
-// validateLegs gives the reason against legs that are none.
+// validateLegs reports whether the legs form a valid transfer. If not, it adds LegsInvalid to
+// reasons.
 func validateLegs(legs []Leg, reasons rejections) bool {
 	sum, seen := int64(0), map[string]bool{}
 	bad := len(legs) < 2 || len(legs) > 16
@@ -423,8 +434,9 @@ func validateLegs(legs []Leg, reasons rejections) bool {
 	return !bad && sum == 0
 }
 
-// validateMove gives the reasons against moving legs. asked is what a client asked for with its limits and version; nil: they do not count. Any of
-// capture's payer was settled when it was held.
+// validateMove adds the reasons to reject posting the legs. move is the client's action, which is
+// subject to the spending limits and its version precondition. It is nil for captures and refunds,
+// which are not.
 func (m *model) validateMove(q *Request, c Currency, legs []Leg, move *Move, reasons rejections) {
 	if !validateLegs(legs, reasons) {
 		return
@@ -506,7 +518,7 @@ func (m *model) claimable(q *Request, c *Claimable, reasons rejections) func() {
 	}
 }
 
-// target is the transfer that a request names, if there is one.
+// target returns the transfer with the given ID, or nil.
 func (m *model) target(id ID) *modelTransfer {
 	if id.Shard != 0 || id.Time < 0 {
 		return nil
@@ -556,7 +568,7 @@ func (m *model) capture(q *Request, c *Capture, reasons rejections) func() {
 	}
 	privileged := *q
 	privileged.Privileged = true
-	t.remaining -= amount // what it pays was held for this
+	t.remaining -= amount // The captured funds are already held, so count them as available for this check.
 	m.validateMove(&privileged, t.currency, legs, nil, reasons)
 	t.remaining += amount
 	return func() {
@@ -573,7 +585,7 @@ func (m *model) capture(q *Request, c *Capture, reasons rejections) func() {
 	}
 }
 
-// releaseRemaining frees or returns what remains.
+// releaseRemaining releases the rest of a hold, or returns a claimable to its payer.
 func (m *model) releaseRemaining(t *modelTransfer, status string) {
 	m.records++
 	if t.kind == "claimable" {
@@ -615,7 +627,8 @@ func (m *model) claim(q *Request, c *Claim, reasons rejections) func() {
 	reasons.addIf(m.now >= t.expires, HoldExpired)
 	reasons.addIf(!q.Privileged && t.recipient != q.By, Forbidden)
 	amount := t.remaining
-	m.validateLeg(q, t.currency, Leg{c.Account, amount}, nil, reasons) // its payer counts with the return until it is done
+	// The payer's returnable amount still includes the claimable here.
+	m.validateLeg(q, t.currency, Leg{c.Account, amount}, nil, reasons)
 	return func() {
 		m.addTransfer("claim", t.currency, []Leg{{c.Account, amount}}, false)
 		t.remaining, t.captured = 0, amount
@@ -655,7 +668,8 @@ func (m *model) refund(q *Request, r *Refund, reasons rejections) func() {
 	}
 }
 
-// refundLegs says who gives back what, to whom.
+// refundLegs returns the legs of a refund: a debit for each payee that refunds money, and the
+// credits for the payers.
 func (m *model) refundLegs(requested []Leg, t *modelTransfer, amount, left int64, reasons rejections) (legs []Leg) {
 	for _, leg := range requested {
 		reasons.addIf(leg.Amount <= 0 || t.receivedBy[leg.Account] == 0, LegsInvalid)
@@ -671,7 +685,8 @@ func (m *model) refundLegs(requested []Leg, t *modelTransfer, amount, left int64
 			}
 		}
 	}
-	if t.payer == "" { // several paid: all of it goes back, by itself
+	// A transfer with several payers can only be refunded in full, without explicit legs.
+	if t.payer == "" {
 		reasons.addIf(len(requested) > 0 || amount < t.captured, LegsInvalid)
 		for _, leg := range t.legs {
 			if leg.Amount < 0 {

@@ -9,7 +9,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// mutant is a ledger with one mistake: it does something to requests before they are applied, or to the state afterwards.
+// A mutant is a ledger with one deliberate bug. It alters requests before they are applied, alters
+// the state afterward, or replaces Apply.
 type mutant struct {
 	before      func(q *Request)
 	after       func(s *State, q *Request, result Result)
@@ -35,7 +36,7 @@ func (m mutant) apply(s *State, at sharedlog.Position, requests []Request) []Res
 	return results
 }
 
-// before is what is asked for wrongly when it is of one kind.
+// before returns a mutant that alters actions of type A before they are applied.
 func before[A Action](change func(q *Request, do A)) mutant {
 	return mutant{before: func(q *Request) {
 		if do, is := q.Action.(A); is {
@@ -44,7 +45,7 @@ func before[A Action](change func(q *Request, do A)) mutant {
 	}}
 }
 
-// after is what goes wrong after an action of one kind.
+// after returns a mutant that corrupts the state after each action of type A.
 func after[A Action](corrupt func(s *State, do A, result Result)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
 		if do, is := q.Action.(A); is {
@@ -53,7 +54,8 @@ func after[A Action](corrupt func(s *State, do A, result Result)) mutant {
 	}}
 }
 
-// afterSuccess is what goes wrong when an action of one kind succeeds for the first time.
+// afterSuccess returns a mutant that corrupts the state after an action of type A succeeds, unless
+// it is a replay.
 func afterSuccess[A Action](corrupt func(s *State, do A, rec uint32)) mutant {
 	return after(func(s *State, do A, result Result) {
 		if result.Record != 0 && !result.Replayed {
@@ -70,7 +72,7 @@ func forgetKey(s *State, q *Request) {
 	}
 }
 
-// mutants are mistakes that a ledger might have.
+// mutants returns bugs that a single shard could have, by name.
 func mutants() map[string]mutant {
 	return map[string]mutant{
 		"debit without credit": afterSuccess(func(s *State, do *Move, rec uint32) {
@@ -153,7 +155,7 @@ func mutants() map[string]mutant {
 			}
 		}},
 		"days that begin at noon": {customApply: func(s *State, at sharedlog.Position, requests []Request) []Result {
-			for n := range len(s.accounts) { // the state's day, moved there and back
+			for n := range len(s.accounts) { // Reset the daily spending after noon.
 				if a := s.accounts[n]; a.spent > 0 && int64(a.spentDay)*dayNanoseconds+dayNanoseconds/2 < at.Time {
 					a.spent = 0
 				}
@@ -193,7 +195,7 @@ func mutants() map[string]mutant {
 	}
 }
 
-// checkpointMutants are mistakes of Load.
+// checkpointMutants returns bugs that Load could have, by name.
 func checkpointMutants() map[string]func(s *State) {
 	return map[string]func(s *State){
 		"forgets the keys": func(s *State) { s.keys = emptyIndex(keyEntryBytes) },
@@ -214,13 +216,14 @@ func checkpointMutants() map[string]func(s *State) {
 
 const maxMutantSeeds = 200
 
-// firstSeeds are the seeds from which on mutants are tried that few seeds catch; the others begin at 0.
+// firstSeeds returns the seed to start with for each mutant that few seeds catch. All other mutants
+// start at 0.
 func firstSeeds() map[string]uint64 {
 	return map[string]uint64{"the rest of a final capture stays": 7, "prepares for anybody": 7, "refunds that failed count": 14,
 		"finishes what was aborted": 19, "reopens what was ended": 20, "does not reopen": 35, "a final capture that failed is final": 40}
 }
 
-// TestMutants runs the model's histories against every mutant, which must be caught by one of the seeds.
+// TestMutants checks that the random scenarios catch every mutant with at least one seed.
 func TestMutants(t *testing.T) {
 	for name, m := range mutants() {
 		t.Run(name, func(t *testing.T) {
@@ -244,7 +247,8 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// requireCaught runs seeds from the first on until one finds something, be it by a panic.
+// requireCaught tries seeds starting at first, and fails the test unless one of them returns an
+// error or panics.
 func requireCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Helper()
 	for seed := first; seed < first+maxMutantSeeds; seed++ {
@@ -266,7 +270,8 @@ func requireCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Errorf("not caught by %d seeds", maxMutantSeeds)
 }
 
-// afterAbort is what goes wrong when a transfer of this kind is aborted; payment is of what it acted on.
+// afterAbort returns a mutant that corrupts the state after a cross-shard transfer of this kind is
+// aborted. The payment is that of the transfer's parent, or nil.
 func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, payment *payment)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
 		if d, r := decidedNow(s, q, result); r != nil && !d.Commit && r.kind == kind {
@@ -279,7 +284,7 @@ func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, pa
 	}}
 }
 
-// shardMutants are mistakes of transfers between shards.
+// shardMutants returns bugs that cross-shard transfers could have, by name.
 func shardMutants() map[string]mutant {
 	return map[string]mutant{
 		"commits what was rejected": before(func(_ *Request, d *Decide) { d.Commit = true }),
@@ -327,7 +332,8 @@ func shardMutants() map[string]mutant {
 	}
 }
 
-// TestShardMutants runs worlds against every mutant, which must be caught by one of the seeds.
+// TestShardMutants checks that the multi-shard simulation catches every mutant with at least one
+// seed.
 func TestShardMutants(t *testing.T) {
 	for name, m := range shardMutants() {
 		t.Run(name, func(t *testing.T) {

@@ -10,7 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// shardPair is two shards with an overdraft account in each, and one that may pay 100 a day in the second.
+// A shardPair is a ledger with two shards. The account local is in shard 0 and remote is in shard
+// 1. Both allow overdraft, and remote has a daily limit of 100. unopened is an unused account ID in
+// shard 1.
 type shardPair struct {
 	t                       *testing.T
 	shards                  [2]*State
@@ -33,7 +35,7 @@ func newShardPair(t *testing.T) *shardPair {
 				Action: &OpenAccount{Account: id, Currency: testKRW,
 					Settings: Settings{Overdraft: true, PerDay: 100}}})
 		case ShardOf(id, 2) == 1 && p.unopened == "":
-			p.unopened = id // is not opened
+			p.unopened = id
 		}
 	}
 	return p
@@ -48,7 +50,8 @@ func (p *shardPair) apply(shard int, q Request) Result {
 	return result
 }
 
-// startTransfer starts a move at home and returns what the other shard is to prepare.
+// startTransfer starts a cross-shard transfer in shard 0, and returns the settlement that shard 1
+// must prepare.
 func (p *shardPair) startTransfer(legs ...Leg) Settlement {
 	p.t.Helper()
 	result := p.apply(0, Request{Key: NewKey("u", string(rune('a'+p.at.Slot))), Privileged: true,
@@ -60,7 +63,8 @@ func (p *shardPair) startTransfer(legs ...Leg) Settlement {
 	return settlement
 }
 
-// TestDailyLimitAppliesInParticipantShard counts what is paid in another shard towards the payer's limit there.
+// TestDailyLimitAppliesInParticipantShard checks that a payer's limit applies when the transfer's
+// home is another shard.
 func TestDailyLimitAppliesInParticipantShard(t *testing.T) {
 	p := newShardPair(t)
 	for i, want := range []Code{0, LimitExceeded, 0, LimitExceeded} {
@@ -72,8 +76,9 @@ func TestDailyLimitAppliesInParticipantShard(t *testing.T) {
 	}
 }
 
-// TestAbortRestoresDailyLimit lets transfers fail: they no longer count towards the limit in the other shard, unless the log is so old that it does
-// not say so, or their day is over.
+// TestAbortRestoresDailyLimit checks that an aborted transfer no longer counts toward the payer's
+// limit in the other shard. The exceptions are old logs, which lack the Unspend flag, and transfers
+// from an earlier day.
 func TestAbortRestoresDailyLimit(t *testing.T) {
 	p := newShardPair(t)
 	pay := func(amount int64, want Code) Settlement {
@@ -102,7 +107,7 @@ func TestAbortRestoresDailyLimit(t *testing.T) {
 	pay(1, LimitExceeded)
 }
 
-// localPayee is an account of the first shard, opened when it is needed.
+// localPayee returns a second account in shard 0, and opens it if necessary.
 func localPayee(p *shardPair) string {
 	id := "acct_" + ID{Time: 1, Record: 1}.String()
 	if p.shards[0].findAccount(id) == 0 {
@@ -112,7 +117,8 @@ func localPayee(p *shardPair) string {
 	return id
 }
 
-// TestRejectionIsFinal lets a shard reject, and then removes the reason: it goes on rejecting.
+// TestRejectionIsFinal checks that a shard keeps rejecting a prepare after the reason for the
+// rejection is gone.
 func TestRejectionIsFinal(t *testing.T) {
 	p := newShardPair(t)
 	unknown := p.startTransfer(Leg{p.local, -1}, Leg{p.unopened, 1})
@@ -146,7 +152,8 @@ func TestRejectionIsFinal(t *testing.T) {
 	}
 }
 
-// TestFirstDecisionIsFinal lets the first decision stand, and gives a key whose transfer was aborted a refusal in any case.
+// TestFirstDecisionIsFinal also checks that the key of an aborted transfer stores a rejection, even
+// if the abort has no code.
 func TestFirstDecisionIsFinal(t *testing.T) {
 	p := newShardPair(t)
 	settlement := p.startTransfer(Leg{p.local, -5}, Leg{p.remote, 5})
@@ -164,7 +171,8 @@ func TestFirstDecisionIsFinal(t *testing.T) {
 	}
 }
 
-// TestCheckDetectsCorruption damages one thing at a time in a shard that has something of everything.
+// TestCheckDetectsCorruption corrupts one value at a time, in a shard that contains every kind of
+// data.
 func TestCheckDetectsCorruption(t *testing.T) {
 	findPayment := func(s *State, matches func(rec uint32, r *payment) bool) *payment {
 		for rec, r := range allPayments(s) {
@@ -259,7 +267,8 @@ func findOverdrawnAccount(t *testing.T, s *State) *account {
 	return nil
 }
 
-// variedState finds a shard with all that TestCheckDetectsCorruption damages.
+// variedState runs a simulation until a shard contains every kind of data that
+// TestCheckDetectsCorruption corrupts, and returns that shard.
 func variedState(t *testing.T) *State {
 	w := newSimulation(seededChooser(5), applyCorrectly, 2)
 	w.setUp()
@@ -286,8 +295,9 @@ func variedState(t *testing.T) *State {
 	return nil
 }
 
-// TestCheckShardsDetectsMismatchedCheckpoints: two shards as they are at one moment belong together, at each step of a transfer between them. One as it was some steps earlier
-// does not, if anything of the transfer happened there since that the other one knows of.
+// TestCheckShardsDetectsMismatchedCheckpoints saves both shards after each step of a cross-shard
+// transfer. Checkpoints from the same step must be consistent. An older checkpoint is inconsistent
+// if it lacks a step that the other shard depends on.
 func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		p := newShardPair(t)
@@ -312,7 +322,9 @@ func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 		for i := range checkpoints {
 			for k := range checkpoints {
 				home, other := checkpoints[i][0].load(), checkpoints[k][1].load()
-				consistent := k < 2 // the home, which changes at steps 1 and 3, does not know the transfer; the other shard changes at 2 and 4
+				// The home shard changes at step 1 (start) and step 3 (decide). The other shard
+				// changes at step 2 (prepare) and step 4 (finish).
+				consistent := k < 2 // The home shard does not have the transfer yet.
 				if i == 1 || i == 2 {
 					consistent = k < 4
 				} else if i >= 3 {

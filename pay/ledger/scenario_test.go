@@ -16,7 +16,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// chooser makes all choices of a test: drawn by rapid, which shrinks them, or from a seed.
+// A chooser returns a random number in [0, n), and makes all of a test's random choices. It draws
+// either from rapid, which can shrink a failure, or from a seed.
 type chooser func(label string, n int) int
 
 func rapidChooser(t *rapid.T) chooser {
@@ -39,14 +40,15 @@ var (
 
 const startTime = int64(1_790_000_000_000_000_000)
 
-// applier applies a command, as State.Apply does; mutants do it otherwise.
+// An applier applies a command like State.Apply. A mutant is an applier with a deliberate bug.
 type applier func(s *State, at sharedlog.Position, requests []Request) []Result
 
 func applyCorrectly(s *State, at sharedlog.Position, requests []Request) []Result {
 	return s.Apply(at, requests)
 }
 
-// scenario is a state, its model, and everything that was done.
+// A scenario applies random commands to a single shard and compares it with the model after each
+// one.
 type scenario struct {
 	choose    chooser
 	apply     applier
@@ -57,7 +59,7 @@ type scenario struct {
 	at        sharedlog.Position
 	log       []loggedSlot
 	retryable []Request
-	events    []Event // as they were right after they were made
+	events    []Event // each event as it was right after its command
 	keyCount  int
 }
 
@@ -71,7 +73,7 @@ func newScenario(choose chooser, apply applier) *scenario {
 		at: sharedlog.Position{Time: startTime}}
 }
 
-// run does so many commands of any kind, and returns the first thing that is wrong.
+// run applies the given number of random commands, and returns the first mismatch.
 func (h *scenario) run(commands int) error {
 	for _, requests := range setupCommands() {
 		if err := h.applyAndCompare(requests); err != nil {
@@ -93,7 +95,8 @@ func (h *scenario) run(commands int) error {
 	return h.checkFinalState()
 }
 
-// setupCommands is what histories begin with: accounts of all sorts, and money.
+// setupCommands returns the first commands of every scenario. They open accounts with various
+// settings and fund some of them.
 func setupCommands() [][]Request {
 	open := func(id string, owner string, c Currency, s Settings) Request {
 		return Request{Privileged: true, By: owner, Action: &OpenAccount{Account: id, Currency: c, Settings: s}}
@@ -118,7 +121,7 @@ func (h *scenario) randomAccount() string {
 	return pick(h.choose, "account", h.accountIDs()...)
 }
 
-// compatibleAccount returns an account that can mostly be moved to from another.
+// compatibleAccount usually returns another open account with the same currency as from.
 func (h *scenario) compatibleAccount(from string) string {
 	a := h.model.accounts[from]
 	if a == nil || h.choose("unlike", 12) == 0 {
@@ -146,7 +149,8 @@ func (h *scenario) randomAmount() int64 {
 	return int64(1 + h.choose("amount", 150))
 }
 
-// amountFrom is mostly at random, and sometimes just what an account may pay, or one more.
+// amountFrom usually returns a random amount. Sometimes it returns exactly the most that the
+// account may pay, or one more.
 func (h *scenario) amountFrom(account string) int64 {
 	a := h.model.accounts[account]
 	if a == nil || h.choose("edge", 3) > 0 {
@@ -162,7 +166,7 @@ func (h *scenario) amountFrom(account string) int64 {
 	return pick(h.choose, "which edge", edges...) + int64(h.choose("over", 2))
 }
 
-// randomCommand makes one request, or a batch with chains.
+// randomCommand returns a single request, or a batch that may contain chains.
 func (h *scenario) randomCommand() []Request {
 	n := 1
 	if h.choose("batch", 4) == 0 {
@@ -174,7 +178,8 @@ func (h *scenario) randomCommand() []Request {
 		if n > 1 && i < n-1 && requests[i].Key == (Key{}) {
 			requests[i].Linked = h.choose("linked", 6) == 0
 		}
-		if n > 1 && h.choose("chained", 3) == 0 { // more chains of what chains can do
+		// Add more chains, using only the actions that a chain supports.
+		if n > 1 && h.choose("chained", 3) == 0 {
 			for moveOf(requests[i].Action) == nil {
 				requests[i] = h.newRequest(i == 0)
 			}
@@ -188,6 +193,8 @@ func (h *scenario) randomCommand() []Request {
 	return requests
 }
 
+// newOrRetriedRequest returns a new request or repeats an earlier one, sometimes with a different
+// memo. first reports whether this is the first request of its command.
 func (h *scenario) newOrRetriedRequest(first bool) Request {
 	if len(h.retryable) > 0 && h.choose("again", 8) == 0 {
 		q := pick(h.choose, "which request", h.retryable...)
@@ -207,6 +214,7 @@ func (h *scenario) newOrRetriedRequest(first bool) Request {
 	return q
 }
 
+// noVersion is an IfVersion value that no account ever reaches.
 const noVersion = 1 << 30
 
 func (h *scenario) newRequest(first bool) Request {
@@ -244,7 +252,7 @@ func (h *scenario) newRequest(first bool) Request {
 	return q
 }
 
-// setRandomMove makes a Move, Hold or Claimable.
+// setRandomMove sets q's action to a random Move, Hold or Claimable.
 func (h *scenario) setRandomMove(q *Request, currency Currency, first bool) {
 	m := Move{Currency: currency, Memo: pick(h.choose, "memo", "", "rent"), Reference: pick(h.choose, "reference", "", "r-1")}
 	from := h.randomAccount()
@@ -294,7 +302,8 @@ func (h *scenario) randomIfVersion(account string, first bool) uint32 {
 	return 0
 }
 
-// randomTarget returns a transfer of these kinds, or rarely something else.
+// randomTarget returns the ID of a transfer of one of these kinds, preferring open ones.
+// Occasionally it returns the ID of another record, or an unknown ID.
 func (h *scenario) randomTarget(kinds ...string) ID {
 	var found, open []uint32
 	for rec, t := range h.model.transfers {
@@ -319,7 +328,7 @@ func (h *scenario) randomTarget(kinds ...string) ID {
 	return h.state.recordID(pick(h.choose, "transfer", found...))
 }
 
-// setRandomFollowUp makes what is done with a transfer.
+// setRandomFollowUp sets q's action to a random capture, void, claim or refund.
 func (h *scenario) setRandomFollowUp(q *Request) {
 	amount, memo := pick(h.choose, "part", 0, h.randomAmount(), h.randomAmount()), pick(h.choose, "memo", "", "", "thanks")
 	switch h.choose("act", 9) {
@@ -367,7 +376,8 @@ func (h *scenario) setRandomFollowUp(q *Request) {
 	}
 }
 
-// applyAndCompare applies a command to the state and its twin, and compares everything with the model.
+// applyAndCompare applies a command to the state and its restored copy, and compares the results
+// and the state with the model.
 func (h *scenario) applyAndCompare(requests []Request) error {
 	h.at.Slot++
 	command := Encode(requests)
@@ -405,7 +415,8 @@ func (h *scenario) applyAndCompare(requests []Request) error {
 	return nil
 }
 
-// compareViews compares all views with the model.
+// compareViews compares the state's accounts, transfers and statements with the model. before holds
+// the accounts from before the command.
 func (h *scenario) compareViews(before map[string]Account) error {
 	if last := h.state.LastEvent(); last != h.model.records {
 		return fmt.Errorf("%d records, want %d", last, h.model.records)
@@ -447,7 +458,7 @@ func (h *scenario) accountIDs() (ids []string) {
 	return ids
 }
 
-// view is an account as the model has it.
+// view converts a model account to the form that State.Account returns.
 func (m *model) view(a *modelAccount) Account {
 	show := func(amount int64) Money { return money(amount, a.currency) }
 	info := AccountInfo{ID: a.id, Currency: a.currency.String(), Kind: "liability", Owner: a.owner,
@@ -494,7 +505,7 @@ func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 	return nil
 }
 
-// compareStatement reads a statement page by page.
+// compareStatement pages through an account's statement and compares it with the model.
 func (h *scenario) compareStatement(id string) error {
 	a, balance, after := h.model.accounts[id], int64(0), uint32(0)
 	if err := h.compareNewestFirst(id); err != nil {
@@ -530,7 +541,8 @@ func (h *scenario) compareStatement(id string) error {
 	}
 }
 
-// compareNewestFirst reads a statement from its end, page by page, which must be the same.
+// compareNewestFirst pages backward through a statement, and compares it with the same statement
+// read forward.
 func (h *scenario) compareNewestFirst(id string) error {
 	from, to := int64(0), int64(0)
 	if h.choose("range", 2) == 0 {
@@ -555,7 +567,7 @@ func (h *scenario) compareNewestFirst(id string) error {
 	return nil
 }
 
-// compareTrialBalance adds up what accounts had at some time.
+// compareTrialBalance compares the trial balance at a random past time with the model.
 func (h *scenario) compareTrialBalance() error {
 	at := h.at.Time + 1 - int64(h.choose("hours ago", 48))*3600*1e9
 	sums := map[[2]string]int64{}
@@ -586,7 +598,8 @@ func (h *scenario) compareTrialBalance() error {
 	return nil
 }
 
-// checkpoint saves the state, compares a restored copy, and makes that copy the twin.
+// checkpoint saves the state, and compares a restored copy with it. That copy then receives the
+// later commands too.
 func (h *scenario) checkpoint() error {
 	hash := h.state.Hash()
 	if h.restored != nil && hash != h.restored.Hash() {
@@ -602,7 +615,7 @@ func (h *scenario) checkpoint() error {
 	return compareExpiries(h.state, h.restored, h.at.Time+3*dayNanoseconds)
 }
 
-// compareExpiries compares what two states want to expire.
+// compareExpiries returns an error if two states would expire different payments by now.
 func compareExpiries(a, b *State, now int64) error {
 	x, nextX := a.Due(now, 1<<20)
 	y, nextY := b.Due(now, 1<<20)
@@ -619,7 +632,8 @@ func compareExpiries(a, b *State, now int64) error {
 	return nil
 }
 
-// checkFinalState compares with a full replay, and what records show now with what they showed when they were made.
+// checkFinalState compares the state with a full replay of the log, and checks that no event has
+// changed since it was created.
 func (h *scenario) checkFinalState() error {
 	if err := h.checkpoint(); err != nil {
 		return err
@@ -644,7 +658,7 @@ func (h *scenario) checkFinalState() error {
 	return nil
 }
 
-// TestModel drives a state and its model through histories of any requests.
+// TestModel compares a state with the model on random sequences of requests.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		choose := rapidChooser(t)
@@ -652,8 +666,8 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// runSeedsUntilCovered runs seeds: all in the long runs, and usually as many as it takes until everything that is wanted was seen. It fails if
-// something never is.
+// runSeedsUntilCovered calls run with successive seeds, and fails if one of the wanted cases never
+// occurs. A long run uses all seeds. A normal run stops early once it has seen every wanted case.
 func runSeedsUntilCovered(t *testing.T, seeds int, wanted []string, run func(seed uint64, seen map[string]int) error) {
 	t.Helper()
 	seen := map[string]int{}

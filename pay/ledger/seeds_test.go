@@ -9,8 +9,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// TestModelSeeds is the same by seeds, and longer; it says how often each thing happened, and fails if one never did
-// (testsize.Fewer: usually it ends when all did).
+// TestModelSeeds is a longer version of TestModel with fixed seeds. It fails unless every kind of
+// request succeeds and every rejection code occurs.
 func TestModelSeeds(t *testing.T) {
 	var wanted []string
 	for _, c := range Codes() {
@@ -35,8 +35,8 @@ func TestModelSeeds(t *testing.T) {
 	})
 }
 
-// TestShardsSeeds is the same by seeds, and longer; everything that can come of a transfer between shards must happen
-// (testsize.Fewer: usually it ends when all did).
+// TestShardsSeeds is a longer version of TestShards with fixed seeds. It fails unless every outcome
+// of a cross-shard transfer occurs.
 func TestShardsSeeds(t *testing.T) {
 	wanted := []string{"decided transfer true", "decided transfer false", "decided capture true", "decided capture false",
 		"decided claim true", "decided claim false", "decided refund true", "decided refund false",

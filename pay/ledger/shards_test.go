@@ -15,8 +15,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// simulation is several shards, their logs, and drivers that take requests through them, step by step, in any order, each of
-// which may vanish at any point. What was sent once may arrive again at any time.
+// A simulation has several shards and their logs. Its drivers move requests through the cross-shard
+// protocol one step at a time, in random order. A driver can crash at any step, and a message can
+// be delivered again at any time.
 type simulation struct {
 	choose     chooser
 	apply      applier
@@ -26,7 +27,7 @@ type simulation struct {
 	drivers    []*driver
 	duplicates []message
 	requests   []*clientRequest
-	accountIDs [][]string // accounts by shard
+	accountIDs [][]string // by shard
 }
 
 type message struct {
@@ -34,16 +35,16 @@ type message struct {
 	q     Request
 }
 
-// clientRequest is a client's request and the first final answer that anybody got to it.
+// A clientRequest is a request and the first final result that any driver received for it.
 type clientRequest struct {
 	q     Request
 	home  int
 	final *Result
 }
 
-// driver takes one request, or what a crash left of it, to its end.
+// A driver runs the protocol for one request, or completes a transfer whose driver crashed.
 type driver struct {
-	request       *clientRequest // nil: it recovers
+	request       *clientRequest // nil for a recovery driver
 	next          func() bool
 	home          int
 	record        uint32
@@ -62,12 +63,12 @@ func newSimulation(choose chooser, apply applier, shards int) *simulation {
 	return w
 }
 
-// violation is what the test found, on its way out of a step.
+// A violation is a bug that the simulation found. Steps panic with it, and run recovers it.
 type violation struct{ error }
 
 func violationf(format string, args ...any) violation { return violation{fmt.Errorf(format, args...)} }
 
-// send applies a request at a shard as a slot of its own.
+// send applies a request to a shard, and sometimes saves it to deliver it again later.
 func (w *simulation) send(shard int, q Request) Result {
 	if w.choose("comes again", 4) == 0 {
 		w.duplicates = append(w.duplicates, message{shard, q})
@@ -75,6 +76,7 @@ func (w *simulation) send(shard int, q Request) Result {
 	return w.applyInSlot(shard, q)
 }
 
+// applyInSlot applies a request to a shard in a new slot, and checks the shard's invariants.
 func (w *simulation) applyInSlot(shard int, q Request) Result {
 	w.time += pick(w.choose, "pause", 1e3, 1e6, 1e9, 60*int64(1e9))
 	at := sharedlog.Position{Slot: uint64(len(w.logs[shard]) + 1), Time: w.time}
@@ -94,7 +96,7 @@ func (w *simulation) applyInSlot(shard int, q Request) Result {
 	return result
 }
 
-// setUp opens accounts in every shard and brings money into them.
+// setUp opens four accounts in every shard and funds two of them.
 func (w *simulation) setUp() {
 	for n := 0; slices.ContainsFunc(w.accountIDs, func(ids []string) bool { return len(ids) < 4 }); n++ {
 		id := "a" + strconv.Itoa(n)
@@ -135,7 +137,7 @@ func (w *simulation) randomAccount() string {
 	return pick(w.choose, "account", w.accountIDs[w.choose("shard", len(w.shards))]...)
 }
 
-// randomRequest makes what a client may ask.
+// randomRequest returns a random client request.
 func (w *simulation) randomRequest() Request {
 	q := Request{Key: NewKey("c", strconv.Itoa(len(w.requests))), Privileged: w.choose("any", 3) > 0,
 		By: pick(w.choose, "by", "ana", "bo")}
@@ -147,7 +149,7 @@ func (w *simulation) randomRequest() Request {
 	m := Move{Currency: testKRW, Legs: []Leg{{from, -amount}, {to, amount}}}
 	kind := w.choose("kind", 17)
 	if w.hasCaptureInTransit() && w.choose("end it", 4) == 0 {
-		kind = 6 // what moves may fail, and then comes back to something that was ended
+		kind = 6 // Void the hold, so that an aborted capture finds it closed.
 	}
 	switch kind {
 	case 0, 1:
@@ -185,7 +187,8 @@ func (w *simulation) randomRequest() Request {
 	return q
 }
 
-// hasCaptureInTransit says whether a capture is on its way between shards, and more of its hold is open.
+// hasCaptureInTransit reports whether a partly captured hold has a cross-shard capture that is not
+// settled yet.
 func (w *simulation) hasCaptureInTransit() bool {
 	return slices.ContainsFunc(w.shards, func(s *State) bool {
 		for _, r := range s.payments {
@@ -218,11 +221,12 @@ func (w *simulation) randomTarget(kinds ...recordKind) ID {
 	return pick(w.choose, "target", ids...)
 }
 
-// submitRequest starts a driver for a new request, or for one that was asked before.
+// submitRequest starts a driver for a new request or for a retry.
 func (w *simulation) submitRequest() {
 	if len(w.requests) > 0 && w.choose("retry", 3) == 0 {
 		a := pick(w.choose, "which", w.requests...)
-		if w.choose("reuse", 8) == 0 { // its key for something else: only what comes first has an effect
+		// Reuse the key for a different request. Only the first one to arrive has an effect.
+		if w.choose("reuse", 8) == 0 {
 			a = &clientRequest{q: withChangedMemo(a.q), home: a.home}
 			w.requests = append(w.requests, a)
 		}
@@ -261,7 +265,8 @@ func (w *simulation) applyAtHome(d *driver) bool {
 	return w.resume(d)
 }
 
-// resume begins with what is left of a transfer between shards.
+// resume continues an unsettled cross-shard transfer. It returns true if the transfer has already
+// been decided.
 func (w *simulation) resume(d *driver) bool {
 	settlement, open := w.shards[d.home].Settlement(d.record)
 	d.settlement = settlement
@@ -309,7 +314,7 @@ func (w *simulation) finish(d *driver) bool {
 	return d.participant == len(participants)
 }
 
-// recordResult notes a final answer, which must never be another later.
+// recordResult stores a request's final result, and panics if it differs from an earlier one.
 func (w *simulation) recordResult(a *clientRequest, result Result) {
 	result.Replayed = false
 	if a.final != nil && *a.final != result {
@@ -318,7 +323,9 @@ func (w *simulation) recordResult(a *clientRequest, result Result) {
 	a.final = &result
 }
 
-// recoverTransfers starts drivers for what nobody drives any more, as far as that can be known: it is known to be old.
+// recoverTransfers does a node's maintenance. It starts drivers for unsettled transfers, finishes
+// decided ones and expires payments. A node cannot tell whether a transfer still has a driver, so
+// only its age counts.
 func (w *simulation) recoverTransfers() {
 	for home, s := range w.shards {
 		for _, rec := range s.Settling(w.time + 1) {
@@ -342,7 +349,8 @@ func (w *simulation) startRecovery(d *driver) {
 	}
 }
 
-// step does one thing anywhere.
+// step performs one random action: a request, a duplicate message, recovery, a restart or a
+// driver's next step.
 func (w *simulation) step() {
 	switch r := w.choose("step", 20); {
 	case r < 4:
@@ -379,7 +387,8 @@ func (w *simulation) restart(shard int) {
 	w.shards[shard] = s
 }
 
-// run does so many steps, lets everything end, and judges. What goes wrong on the way panics.
+// run performs the given number of steps, settles all transfers, and checks the final state. It
+// returns the first violation.
 func (w *simulation) run(steps int) (err error) {
 	defer func() {
 		switch p := recover().(type) {
@@ -408,7 +417,7 @@ func (w *simulation) run(steps int) (err error) {
 		}
 		w.drivers = nil
 	}
-	w.recoverTransfers() // what was unfinished and nothing else
+	w.recoverTransfers() // Only unfinished participants remain.
 	for _, m := range w.duplicates {
 		w.applyInSlot(m.shard, m.q)
 	}
@@ -419,7 +428,6 @@ func (w *simulation) checkFinalState() error {
 	transit := map[Currency]int64{}
 	for shard, s := range w.shards {
 		if n, m := len(s.Settling(w.time+1)), len(s.Unfinished(w.time+1)); n+m > 0 {
-			// A late Home request may have begun one more transfer, if it was never asked before: no.
 			return fmt.Errorf("shard %d is settling %d and has %d unfinished at the end", shard, n, m)
 		}
 		for c, sum := range s.TransitBalances() {
@@ -447,7 +455,8 @@ func (w *simulation) checkFinalState() error {
 	return nil
 }
 
-// checkParticipants says whether every transfer between shards ended the same everywhere, once.
+// checkParticipants checks that every cross-shard transfer ended exactly once, with the same
+// outcome in all shards.
 func (w *simulation) checkParticipants() error {
 	for _, s := range w.shards {
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
@@ -471,7 +480,7 @@ func (w *simulation) checkParticipants() error {
 	return nil
 }
 
-// countParticipantRecords counts the records of this shard's part in a transfer.
+// countParticipantRecords counts the records that this shard wrote as a participant in a transfer.
 func (s *State) countParticipantRecords(id ID) (prepared, finished, dropped int) {
 	for n := uint32(1); int(n) < s.records.Len(); n++ {
 		prepareRecord := n
@@ -498,7 +507,8 @@ func isFinalCapture(q *Request) bool {
 	return is && c.Final
 }
 
-// checkPayments adds up what was done with each hold, claimable and refunded transfer, from the records.
+// checkPayments recomputes the totals of each hold, claimable and refunded transfer from the
+// records, and compares them with the stored totals.
 func (w *simulation) checkPayments() error {
 	final := map[ID]bool{}
 	for _, a := range w.requests {
@@ -553,7 +563,8 @@ func (w *simulation) checkPayments() error {
 	return nil
 }
 
-// checkBalances adds up, account by account, what the requests that succeeded moved, in one book for all shards.
+// checkBalances sums the legs of all successful requests across all shards, and compares the sums
+// with the accounts' balances.
 func (w *simulation) checkBalances() error {
 	balances, counted := map[string]int64{}, map[ID]bool{}
 	add := func(legs []LegView) {
@@ -572,7 +583,7 @@ func (w *simulation) checkBalances() error {
 			}
 		}
 		id := ID{Shard: uint16(a.home), Record: result.Record}
-		if counted[id] { // the same was asked twice
+		if counted[id] { // a duplicate of an earlier request
 			continue
 		}
 		counted[id] = true
@@ -605,7 +616,8 @@ func (w *simulation) checkBalances() error {
 	return nil
 }
 
-// checkStatements says whether every entry is of a transfer that the account has a leg in, wherever its home is.
+// checkStatements checks that every statement entry refers to a transfer with a leg for that
+// account, in whichever shard.
 func (w *simulation) checkStatements() error {
 	for _, s := range w.shards {
 		for n := 1; n < len(s.accounts); n++ {
@@ -626,7 +638,8 @@ func (w *simulation) checkStatements() error {
 	return nil
 }
 
-// checkDailySpending adds up what counts towards each account's limit of its last day, from the records.
+// checkDailySpending recomputes from the records how much each account spent on its most recent day
+// of spending.
 func (w *simulation) checkDailySpending() error {
 	for _, s := range w.shards {
 		spent := map[string]int64{}
@@ -656,7 +669,8 @@ func (w *simulation) checkDailySpending() error {
 	return nil
 }
 
-// checkAuthorized says whether what a request did was asked for, and its caller's to do.
+// checkAuthorized checks that a transfer has the requested legs, that they sum to zero, and that
+// the caller may debit the accounts.
 func (w *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error {
 	sum := int64(0)
 	move, isMove := a.q.Action.(*Move)
@@ -678,7 +692,7 @@ func (w *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error 
 	return nil
 }
 
-// TestShards takes random requests through two to four shards.
+// TestShards simulates random requests on two to four shards.
 func TestShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		choose := rapidChooser(t)

@@ -14,7 +14,8 @@ import (
 
 const statementLines = 5*markInterval + 3
 
-// longStatementState returns a ledger in which cash paid a, and a gave back, one entry of each a minute; amounts are numbers of entries.
+// longStatementState returns a ledger with one transfer per minute between the accounts float and
+// debt. Transfer n has the amount n, except that every third one moves 1 in the opposite direction.
 func longStatementState(t testing.TB) *State {
 	s := NewState(0, 1)
 	at := sharedlog.Position{Slot: 1, Time: startTime}
@@ -36,8 +37,9 @@ func longStatementState(t testing.TB) *State {
 	return s
 }
 
-// TestStatementPages reads the statement of a liability and of an asset account with pages of every size: every entry once,
-// in order, with the balance, and each page adds up.
+// TestStatementPages reads the statements of a liability and an asset account with various page
+// sizes. Every entry must appear once and in order, with the right running, opening and closing
+// balances.
 func TestStatementPages(t *testing.T) {
 	s := longStatementState(t)
 	for _, account := range []string{"debt", "float"} {
@@ -79,7 +81,8 @@ func TestStatementPages(t *testing.T) {
 	}
 }
 
-// TestStatementTimeRanges reads ranges of times, whose ends lie on, before and behind entries.
+// TestStatementTimeRanges uses ranges whose bounds are at, just before and just after the times of
+// entries.
 func TestStatementTimeRanges(t *testing.T) {
 	s := longStatementState(t)
 	minute := func(n int, nanoseconds int64) int64 { return startTime + int64(n)*60*1e9 + nanoseconds }
@@ -87,7 +90,7 @@ func TestStatementTimeRanges(t *testing.T) {
 		from, to    int64
 		after       uint32
 		limit       int
-		first, last int // 0: none
+		first, last int // 0 if no entries are expected
 		next        uint32
 	}{
 		{from: 0, to: 0, limit: 1000, first: 1, last: statementLines},
@@ -136,7 +139,8 @@ func TestStatementTimeRanges(t *testing.T) {
 	}
 }
 
-// TestStatementAfterChainRollback takes a chain back across a mark, and reads on.
+// TestStatementAfterChainRollback rolls back a chain that is longer than markInterval, and checks
+// that paging still works.
 func TestStatementAfterChainRollback(t *testing.T) {
 	s := longStatementState(t)
 	at := s.Position()
@@ -171,7 +175,7 @@ func TestStatementAfterChainRollback(t *testing.T) {
 	}
 }
 
-// TestEventsPages reads the events page by page, each once.
+// TestEventsPages checks that paging returns every event exactly once.
 func TestEventsPages(t *testing.T) {
 	s := longStatementState(t)
 	n := uint32(0)

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Stored ledgers have what these functions return: a retry must be known after an update, and found in its shard.
+// TestStoredHashes pins the hashes that existing ledgers contain. After an upgrade, a retry must
+// still match its fingerprint and be routed to the same shard.
 func TestStoredHashes(t *testing.T) {
 	krw := Currency{'K', 'R', 'W'}
 	move := Move{Currency: krw, Memo: "자전거", Reference: "7", IfVersion: 3,
@@ -20,7 +21,8 @@ func TestStoredHashes(t *testing.T) {
 	held := Hold{Move: Move{Currency: krw, Legs: move.Legs}, Expires: 1_700_000_000_000_000_000}
 	escrow := held
 	escrow.Escrow = true
-	open := OpenAccount{Currency: krw, Account: "minji", Settings: Settings{Offset: 540}} // the offset is this process's, and nobody asked for it
+	// The offset is the server's default, not part of the client's request.
+	open := OpenAccount{Currency: krw, Account: "minji", Settings: Settings{Offset: 540}}
 	openForUser := open
 	openForUser.User, openForUser.Account, openForUser.Set = "minji", "acct_minji:KRW", SetOffset
 	for name, c := range map[string]struct{ got, want string }{
@@ -41,8 +43,9 @@ func TestStoredHashes(t *testing.T) {
 	}
 }
 
-// storedForms are the actions that full returns, kind by kind, as they stand in logs: the bits of a request and, behind its key and By, the action;
-// and its fingerprint.
+// storedForms has one row for each kind of action that fullAction returns. The columns are the
+// request's flag bits, the encoded action (which follows the key and By in the log), and the
+// fingerprint.
 var storedForms = [...][3]string{
 	{"ff808006", "010d4163636f756e74ebb0a5eab0924b5257180783808080808080808001848080808080808080010a55736572ebb0a5eab092a303", "1aad5dd0b71cb349"},
 	{"df808204", "020d4163636f756e74ebb0a5eab09218078380808080808080800184808080808080808001ffffffff0fa303", "a5c6c7222115543d"},
@@ -72,7 +75,7 @@ func TestStoredOriginal(t *testing.T) {
 	}
 }
 
-// TestStoredForms: logs are read and written as ever, whatever becomes of the types.
+// TestStoredForms checks that the log encoding stays the same when the Go types change.
 func TestStoredForms(t *testing.T) {
 	for i, want := range storedForms {
 		q := Request{Key: NewKey("ana", "k"), By: "ana", Privileged: true, Linked: true, Action: fullAction(kind(i + 1))}
