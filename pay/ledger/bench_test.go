@@ -52,7 +52,7 @@ func BenchmarkApply(b *testing.B) {
 			for i, command := range commands {
 				requests, _ := Decode(command)
 				if s.Apply(sharedlog.Position{Slot: uint64(i), Time: startTime}, requests)[0].Record == 0 {
-					b.Fatal("refused")
+					b.Fatal("Apply rejected the transfer")
 				}
 			}
 		})
@@ -68,7 +68,7 @@ func BenchmarkReplay(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		if result, known := s.Replay(&q); !known || result.Record == 0 {
-			b.Fatal("not known")
+			b.Fatal("Replay did not find the transfer")
 		}
 	}
 }
@@ -106,7 +106,7 @@ func BenchmarkCapture(b *testing.B) {
 	}
 }
 
-var findTransfers = flag.Int("transfers", 100_000, "among how many BenchmarkFind looks")
+var findTransfers = flag.Int("transfers", 100_000, "number of transfers that BenchmarkFind searches")
 
 // BenchmarkFind searches many transfers, each with a unique reference, for a page of 50.
 func BenchmarkFind(b *testing.B) {
@@ -114,7 +114,8 @@ func BenchmarkFind(b *testing.B) {
 	for i := range *findTransfers {
 		q := benchRequest(ids, i, false)
 		move := q.Action.(*Move)
-		if move.Reference = "item-" + strconv.Itoa(i); i%10 == 0 {
+		move.Reference = "item-" + strconv.Itoa(i)
+		if i%10 == 0 {
 			q.Action = &Hold{Move: *move}
 		}
 		s.Apply(sharedlog.Position{Slot: uint64(i), Time: startTime + int64(i)*1e6}, []Request{q})

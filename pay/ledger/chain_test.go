@@ -54,7 +54,11 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 		views, spent := accountsOf(s)
 		records, postings, due := s.records.Len(), s.postings.Len(), len(s.expiries)
 		for i, result := range s.Apply(at, chain) {
-			if want := map[bool]Code{true: LimitExceeded, false: LinkedFailed}[i == failing]; result != (Result{Rejection: want}) {
+			want := LinkedFailed
+			if i == failing {
+				want = LimitExceeded
+			}
+			if result != (Result{Rejection: want}) {
 				t.Errorf("failing at %d: result %d = %+v, want %v", failing, i, result, want)
 			}
 		}
@@ -64,12 +68,12 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 		}
 		newRecords, newPostings := s.records.Len()-records, s.postings.Len()-postings
 		if newRecords != 0 || newPostings != 0 || len(s.expiries) != due || len(s.payments) != 0 {
-			t.Errorf("failing at %d: %d records, %d postings, %d due, %d open are left",
+			t.Errorf("failing at %d: the chain left %d records, %d postings, %d expiries and %d open payments, want none",
 				failing, newRecords, newPostings, len(s.expiries), len(s.payments))
 		}
 		for i, result := range s.Apply(at, chain) {
 			if !result.Replayed || result.Rejection == 0 {
-				t.Errorf("failing at %d: again, result %d = %+v", failing, i, result)
+				t.Errorf("failing at %d: result %d of the retry = %+v, want a replayed rejection", failing, i, result)
 			}
 		}
 		if err := s.Check(); err != nil {
@@ -94,13 +98,14 @@ func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 	first := hold("debt", 1)
 	first.Linked = true
 	if got := s.Apply(at, []Request{first, hold("ghost", 1)}); got[1].Rejection != AccountUnknown {
-		t.Fatalf("results %+v", got)
+		t.Fatalf("Apply = %+v, want AccountUnknown for the second request", got)
 	}
 	if diff := cmp.Diff(before, s.expiries, cmp.AllowUnexported(expiry{})); diff != "" {
-		t.Errorf("due mismatch (-before +after):\n%s", diff)
+		t.Errorf("expiries changed (-before +after):\n%s", diff)
 	}
-	if s.Apply(at, []Request{first, hold("debt", 1)}); len(s.expiries) != 102 {
-		t.Errorf("%d are due after a chain of two, want 102", len(s.expiries))
+	s.Apply(at, []Request{first, hold("debt", 1)})
+	if len(s.expiries) != 102 {
+		t.Errorf("there are %d expiries after a chain of two holds, want 102", len(s.expiries))
 	}
 }
 
@@ -144,7 +149,7 @@ func TestFieldSizeLimits(t *testing.T) {
 		q := Request{Privileged: true, Action: &m}
 		change(&q, &m)
 		if got := w.shards[0].Apply(w.shards[0].Position(), []Request{q})[0]; got != (Result{Rejection: LegsInvalid}) {
-			t.Errorf("too long a %s: %+v", name, got)
+			t.Errorf("Apply with an oversized %s = %+v, want LegsInvalid", name, got)
 		}
 	}
 	m := Move{Currency: testKRW, Memo: strings.Repeat("𝄞", MaxMemoChars),
@@ -162,10 +167,10 @@ func TestFieldSizeLimits(t *testing.T) {
 	}
 	result := w.shards[0].Apply(w.shards[0].Position(), []Request{q})[0]
 	if !result.Settling {
-		t.Fatalf("the longest transfer: %+v", result)
+		t.Fatalf("Apply of the largest transfer = %+v, want it to be settling", result)
 	}
 	created := w.shards[0].TransferAsCreated(result.Record)
 	if len(created.Legs) != MaxLegs || created.Memo != m.Memo || created.Reference != m.Reference || created.By != q.By {
-		t.Errorf("the longest transfer is %+v", created)
+		t.Errorf("the largest transfer is stored as %+v, want the request's legs, memo, reference and user", created)
 	}
 }

@@ -118,11 +118,11 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 			continue
 		}
 		if before, known := seen[fingerprint]; known {
-			t.Errorf("%s has the fingerprint of %s", name, before)
+			t.Errorf("%s has the same fingerprint as %s", name, before)
 		}
 		seen[fingerprint] = name
 		if otherCaller := (Request{Linked: true, Action: q.Action}); otherCaller.Fingerprint() != fingerprint {
-			t.Errorf("%s has another fingerprint when somebody else asks", name)
+			t.Errorf("the fingerprint of %s depends on the caller", name)
 		}
 		if unlinked := (Request{Action: q.Action}); unlinked.Fingerprint() == fingerprint {
 			t.Errorf("%s has the same fingerprint when it is not linked", name)
@@ -136,7 +136,7 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 		change(c)
 		q := Request{Linked: true, Action: c}
 		if before, known := seen[q.Fingerprint()]; known {
-			t.Errorf("change %d has the fingerprint of %s", i, before)
+			t.Errorf("the capture with change %d has the same fingerprint as %s", i, before)
 		}
 	}
 	for i, change := range []func(c *ChangeAccount){
@@ -147,7 +147,7 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 		change(c)
 		q := Request{Linked: true, Action: c}
 		if before, known := seen[q.Fingerprint()]; known {
-			t.Errorf("change %d of settings has the fingerprint of %s", i, before)
+			t.Errorf("the settings with change %d have the same fingerprint as %s", i, before)
 		}
 	}
 }
@@ -158,8 +158,10 @@ func TestLongStringsSetIsLongBit(t *testing.T) {
 	for text, long := range map[string]bool{strings.Repeat("x", 64): false, strings.Repeat("가", 64): true} {
 		for _, m := range []Move{{Reference: text}, {Memo: strings.Repeat(text, 4)}, {Legs: []Leg{{text, 1}}}} {
 			q, c := Request{Action: &m}, coder{}
-			if m.visitFields(&c); !q.withinLimits() || c.bits&isLong != 0 != long {
-				t.Errorf("%+v: bounded %v, bits %b, want long %v", m, q.withinLimits(), c.bits, long)
+			m.visitFields(&c)
+			marked := c.bits&isLong != 0
+			if !q.withinLimits() || marked != long {
+				t.Errorf("%+v: withinLimits = %v, bits = %b, want true and isLong = %v", m, q.withinLimits(), c.bits, long)
 			}
 		}
 	}
@@ -171,7 +173,7 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	command := Encode([]Request{requestVariants()["Capture without nothing"], {Action: &Void{ID{1, 0, 1}}}})
 	for n := range command {
 		if got, err := Decode(command[:n]); err == nil {
-			t.Fatalf("Decode of %d of %d bytes = %+v", n, len(command), got)
+			t.Fatalf("Decode of %d of %d bytes = %+v, want an error", n, len(command), got)
 		}
 	}
 	tooMany := make([]Request, MaxCallRequests+1)
@@ -179,18 +181,18 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 		tooMany[i].Action = &UseKey{}
 	}
 	for name, junk := range map[string][]byte{
-		"bytes behind":            append(slices.Clone(command), 0),
+		"a trailing byte":         append(slices.Clone(command), 0),
 		"no request":              {0},
-		"too many":                Encode(tooMany),
+		"too many requests":       Encode(tooMany),
 		"no kind":                 {1, 0, 0},
 		"an unknown kind":         {1, 0, byte(numKinds)},
 		"a field of another kind": {1, 0x80, hasMemo >> 7, byte(kindVoid), 1, 'x'},
 		"unknown bits":            {1, 0xff, 0xff, 0xff, 0x7f, byte(kindMove)},
 		"a length of 2^63":        {1, 0x80, hasMemo >> 7, byte(kindMove), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f},
-		"endless number":          bytes.Repeat([]byte{0xff}, 20),
+		"an unterminated varint":  bytes.Repeat([]byte{0xff}, 20),
 	} {
 		if got, err := Decode(junk); err == nil {
-			t.Errorf("Decode of %s = %+v", name, got)
+			t.Errorf("Decode of %s = %+v, want an error", name, got)
 		}
 	}
 }
@@ -211,7 +213,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		again, err := Decode(Encode(requests))
 		if err != nil || !cmp.Equal(Encode(requests), Encode(again)) {
-			t.Fatalf("read %+v, then %+v, %v", requests, again, err)
+			t.Fatalf("Decode(Encode(%+v)) = %+v, %v, want the same requests", requests, again, err)
 		}
 	})
 }
@@ -230,10 +232,10 @@ func TestIDTextForm(t *testing.T) {
 			t.Fatalf("ParseTransfer(%q) = %+v, %v, want %+v", a, got, ok, a)
 		}
 		if strings.Compare(a.String(), b.String()) != ID.Compare(a, b) {
-			t.Fatalf("%+v and %+v sort as %q and %q", a, b, a, b)
+			t.Fatalf("%+v and %+v sort differently from their strings %q and %q", a, b, a, b)
 		}
 		if n := 1 + int(a.Shard); ShardOf("acct_"+a.String(), n) != int(a.Shard) {
-			t.Fatalf("ShardOf of an account made in shard %d is another", a.Shard)
+			t.Fatalf("ShardOf returned another shard for an account created in shard %d", a.Shard)
 		}
 	})
 	valid := ID{startTime / 1e6, 1, 7}.String()
@@ -242,7 +244,7 @@ func TestIDTextForm(t *testing.T) {
 		"tr_" + valid[:19] + "z", "tr_" + valid[:19] + "1", "tr_" + ID{1, 1, 0}.String(), "acct_" + valid,
 		"tr_" + valid[:10] + "\n" + valid[11:]} {
 		if id, ok := ParseTransfer(text); ok {
-			t.Errorf("ParseTransfer(%q) = %+v", text, id)
+			t.Errorf("ParseTransfer(%q) = %+v, want it to fail", text, id)
 		}
 	}
 }
@@ -256,10 +258,10 @@ func TestShardOf(t *testing.T) {
 	}
 	for shard, n := range count {
 		if n < 800 || n > 1200 {
-			t.Errorf("shard %d of 4 has %d of 4000 accounts", shard, n)
+			t.Errorf("shard %d of 4 has %d of 4000 accounts, want 800 to 1200", shard, n)
 		}
 		if got := ShardOf(systemAccountID(roleTransit, testKRW, shard), 4); got != shard {
-			t.Errorf("ShardOf the transit account of shard %d = %d", shard, got)
+			t.Errorf("ShardOf(transit account of shard %d) = %d, want the same shard", shard, got)
 		}
 	}
 }

@@ -14,10 +14,15 @@ func (f *Filter) matchesNaively(t *Transfer, created int64) bool {
 	has := func(account string) bool {
 		return slices.ContainsFunc(t.Legs, func(leg LegView) bool { return leg.Account == account })
 	}
-	return (t.Kind == "transfer" || t.Kind == "hold" || t.Kind == "claimable") &&
-		(len(f.Accounts) == 0 && f.Recipient == "" || slices.ContainsFunc(f.Accounts, has) || f.Recipient != "" && t.Recipient == f.Recipient) &&
-		(f.Counterparty == "" || has(f.Counterparty)) && (f.Reference == "" || t.Reference == f.Reference) &&
-		(f.Status == "" || t.Status == f.Status) && created >= f.From && (f.To == 0 || created < f.To)
+	isListed := t.Kind == "transfer" || t.Kind == "hold" || t.Kind == "claimable"
+	matchesParty := len(f.Accounts) == 0 && f.Recipient == "" ||
+		slices.ContainsFunc(f.Accounts, has) ||
+		f.Recipient != "" && t.Recipient == f.Recipient
+	return isListed && matchesParty &&
+		(f.Counterparty == "" || has(f.Counterparty)) &&
+		(f.Reference == "" || t.Reference == f.Reference) &&
+		(f.Status == "" || t.Status == f.Status) &&
+		created >= f.From && (f.To == 0 || created < f.To)
 }
 
 // compareFind pages through Find with a random filter, and compares the result with a scan of all
@@ -47,10 +52,11 @@ func (h *scenario) compareFind() error {
 			if t.Kind != "capture" && t.Kind != "claim" {
 				got = append(got, t.ID)
 			} else if current, _ := h.state.Transfer(page.IDs[i]); len(f.Accounts) == 0 || !cmp.Equal(current, t) {
-				return fmt.Errorf("Find(%+v) has %+v", f, t)
+				return fmt.Errorf("Find(%+v) returned the unexpected capture or claim %+v", f, t)
 			}
 		}
-		if cursor = page.LastScanned; !page.More {
+		cursor = page.LastScanned
+		if !page.More {
 			break
 		}
 	}

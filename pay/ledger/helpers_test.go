@@ -82,13 +82,13 @@ func checkExpiries(s *State) error {
 	}
 	for rec, r := range allPayments(s) {
 		if s.isOpen(rec) != due[rec] {
-			return fmt.Errorf("record %d, %s with %d remaining: due is %v", rec,
+			return fmt.Errorf("record %d is %s with %d remaining, but scheduled to expire = %v", rec,
 				statusNames[r.status], r.remaining, due[rec])
 		}
 	}
 	for _, d := range s.expiries {
 		if r := s.findPayment(d.record); r == nil || r.expires != d.time {
-			return fmt.Errorf("record %d is due at %d, which it should not be", d.record, d.time)
+			return fmt.Errorf("record %d is scheduled to expire at %d, which is not its expiry time", d.record, d.time)
 		}
 	}
 	return nil

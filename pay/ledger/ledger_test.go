@@ -42,7 +42,7 @@ func (b *testLedger) mustApply(q ledger.Request) ledger.ID {
 	b.t.Helper()
 	result := b.apply(q)[0]
 	if result.Rejection != 0 {
-		b.t.Fatalf("%+v is refused: %v", q, result.Rejection)
+		b.t.Fatalf("%+v was rejected: %v", q, result.Rejection)
 	}
 	id, ok := ledger.ParseTransfer(b.state.TransferAsCreated(result.Record).ID)
 	if !ok {
@@ -95,7 +95,7 @@ func TestPackageCommentExample(t *testing.T) {
 		line := fmt.Sprintf("//\t%-12s %-9s %-10s %-9s %-14s %-7s %-5s %-11s %s\n", step.name, h.Status, h.Remaining.Amount, h.Captured.Amount,
 			h.Refunded.Amount, buyer.Posted.Amount, buyer.Held.Amount, buyer.Available.Amount, seller.Posted.Amount)
 		if !strings.Contains(string(source), line) {
-			t.Errorf("the package comment does not have\n%s", line)
+			t.Errorf("the package comment lacks this row:\n%s", line)
 		}
 	}
 }

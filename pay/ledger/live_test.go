@@ -67,7 +67,7 @@ func TestClosedPaymentsLeaveMemory(t *testing.T) {
 		t.Helper()
 		result := s.Apply(s.Position(), []Request{{Privileged: true, Action: action}})[0]
 		if result.Record == 0 {
-			t.Fatalf("%+v: %+v", action, result)
+			t.Fatalf("Apply(%+v) = %+v, want a record", action, result)
 		}
 		return s.recordID(result.Record)
 	}
@@ -96,7 +96,7 @@ func TestRefundOfManySharesStaysInMemory(t *testing.T) {
 		t.Helper()
 		result := s.Apply(s.Position(), []Request{{Privileged: true, Action: action}})[0]
 		if result.Record == 0 {
-			t.Fatalf("%+v: %+v", action, result)
+			t.Fatalf("Apply(%+v) = %+v, want a record", action, result)
 		}
 		return result.Record
 	}
@@ -111,7 +111,7 @@ func TestRefundOfManySharesStaysInMemory(t *testing.T) {
 	}
 	got, _ := s.Transfer(hold)
 	if got.Status != "captured" || *got.Refunded != got.Amount || s.paymentBlobs.Size() > 0 {
-		t.Errorf("the hold is %+v, with %d bytes in the history", got, s.paymentBlobs.Size())
+		t.Errorf("the hold is %+v, with %d bytes in the history; want it fully refunded, with 0 bytes", got, s.paymentBlobs.Size())
 	}
 	testcheck.NoError(t, s.Check())
 }
@@ -124,7 +124,7 @@ func TestFullShardRejectsOnlyNewRequests(t *testing.T) {
 	s.maxRows = s.records.Len()
 	prepared := Machine{s}.Prepare(s.Position(), []*Call{NewCall(known), NewCall(benchRequest(ids, 1, false))})
 	if prepared[0].Err != nil || !prepared[0].Result[0].Replayed {
-		t.Errorf("a retry: %+v", prepared[0])
+		t.Errorf("Prepare of a retry = %+v, want a replay", prepared[0])
 	}
 	if !errors.Is(prepared[1].Err, sharedlog.ErrFull) {
 		t.Errorf("a new request: %+v, want ErrFull", prepared[1])

@@ -194,7 +194,7 @@ func (m *model) checkReplay(q *Request, got Result) (known bool, err error) {
 		want = Result{Rejection: KeyReused}
 	}
 	if got != want {
-		return true, fmt.Errorf("result %+v under a key that was used, want %+v", got, want)
+		return true, fmt.Errorf("the result for a used key is %+v, want %+v", got, want)
 	}
 	return true, nil
 }
@@ -203,10 +203,10 @@ func (m *model) checkReplay(q *Request, got Result) (known bool, err error) {
 func (m *model) checkResult(q *Request, got Result, want expectation) error {
 	switch {
 	case len(want.rejections) > 0 && !want.rejections[got.Rejection]:
-		return fmt.Errorf("result %+v (%v), want a refusal of %v", got, got.Rejection,
+		return fmt.Errorf("the result is %+v (%v), want one of the rejections %v", got, got.Rejection,
 			slices.Sorted(maps.Keys(want.rejections)))
 	case len(want.rejections) == 0 && got.Rejection != 0:
-		return fmt.Errorf("refused: %v, it should not be", got.Rejection)
+		return fmt.Errorf("the request was rejected with %v, want it to succeed", got.Rejection)
 	case got.Record != want.record || got.Settling || got.Replayed:
 		return fmt.Errorf("result %+v, want record %d", got, want.record)
 	}
@@ -226,7 +226,10 @@ type expectation struct {
 // checkChain checks the results of linked requests. It tries them on a copy of the model, and keeps
 // that copy only if all of them succeed.
 func (m *model) checkChain(requests []Request, got []Result) error {
-	trial, allReplayed, failed, want := m.clone(), true, -1, expectation{}
+	trial := m.clone()
+	allReplayed := true
+	failed := -1
+	var want expectation
 	for i := range requests {
 		a, known := m.results[requests[i].Key]
 		allReplayed = allReplayed && known && sameRequest(a.q, requests[i])
@@ -255,7 +258,7 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 	if failed < 0 && !allReplayed {
 		for i := range requests {
 			if got[i].Rejection != 0 {
-				return fmt.Errorf("a chain is refused at %d: %v, it should not be", i, got[i].Rejection)
+				return fmt.Errorf("request %d of a chain was rejected with %v, want it to succeed", i, got[i].Rejection)
 			}
 		}
 		*m = *trial

@@ -114,39 +114,39 @@ func mutants() map[string]mutant {
 				forgetKey(s, q)
 			}
 		}},
-		"a refusal that is not final": {after: func(s *State, q *Request, result Result) {
+		"a rejection is not final": {after: func(s *State, q *Request, result Result) {
 			if result.Rejection != 0 {
 				forgetKey(s, q)
 			}
 		}},
-		"a key that answers everything": {before: func(q *Request) {
+		"a reused key is accepted with another memo": {before: func(q *Request) {
 			if memo := memoOf(q.Action); memo != nil {
 				*memo = strings.TrimSuffix(*memo, "!")
 			}
 		}},
-		"no owners": {before: func(q *Request) { q.Privileged = true }},
-		"no versions": {before: func(q *Request) {
+		"ownership is not checked": {before: func(q *Request) { q.Privileged = true }},
+		"IfVersion is ignored": {before: func(q *Request) {
 			if m := moveOf(q.Action); m != nil {
 				m.IfVersion = 0
 			} else if c, is := q.Action.(*ChangeAccount); is {
 				c.IfVersion = 0
 			}
 		}},
-		"chains that are none":    {before: func(q *Request) { q.Linked = false }},
+		"Linked is ignored":       {before: func(q *Request) { q.Linked = false }},
 		"holds that never expire": before(func(_ *Request, h *Hold) { h.Expires = startTime * 2 }),
-		"an account by name that is who opens it's": before(func(q *Request, o *OpenAccount) {
+		"anyone can open an account for another user": before(func(q *Request, o *OpenAccount) {
 			if o.User != "" {
 				q.By = o.User
 			}
 		}),
-		"escrows that their receivers capture": before(func(_ *Request, h *Hold) { h.Escrow = false }),
-		"the rest of a final capture stays":    before(func(_ *Request, c *Capture) { c.Final = false }),
-		"limits forgotten": {after: func(s *State, q *Request, _ Result) {
+		"the payee can capture an escrow":   before(func(_ *Request, h *Hold) { h.Escrow = false }),
+		"the rest of a final capture stays": before(func(_ *Request, c *Capture) { c.Final = false }),
+		"daily spending is not recorded": {after: func(s *State, q *Request, _ Result) {
 			for n := range len(s.accounts) {
 				s.accounts[n].spent = 0
 			}
 		}},
-		"days of UTC for everybody": {before: func(q *Request) {
+		"UTC offsets are ignored": {before: func(q *Request) {
 			switch do := q.Action.(type) {
 			case *OpenAccount:
 				do.Settings.Offset = 0
@@ -162,22 +162,22 @@ func mutants() map[string]mutant {
 			}
 			return s.Apply(at, requests)
 		}},
-		"limits spent by what failed": {after: func(s *State, q *Request, result Result) {
+		"a failed chain counts toward the daily limit": {after: func(s *State, q *Request, result Result) {
 			if legs := q.Subject().Legs; result.Rejection == LinkedFailed && len(legs) > 0 {
 				if a := s.accounts[s.findAccount(legs[0].Account)]; a.openRecord != 0 && a.spentDay == s.today(a) {
 					a.spent += max(0, -legs[0].Amount)
 				}
 			}
 		}},
-		"versions that chains leave behind": {after: func(s *State, q *Request, result Result) {
+		"a failed chain increments versions": {after: func(s *State, q *Request, result Result) {
 			if legs := q.Subject().Legs; result.Rejection == LinkedFailed && len(legs) > 0 {
 				s.accounts[s.findAccount(legs[0].Account)].version++
 			}
 		}},
-		"a version that stands still": afterSuccess(func(s *State, do *Hold, rec uint32) {
+		"a hold does not increment the version": afterSuccess(func(s *State, do *Hold, rec uint32) {
 			s.accounts[s.findAccount(do.Legs[0].Account)].version--
 		}),
-		"a record nobody sees": afterSuccess(func(s *State, do *Void, rec uint32) {
+		"a void has no record": afterSuccess(func(s *State, do *Void, rec uint32) {
 			s.records.Truncate(s.records.Len() - 1)
 		}),
 		"events that change": afterSuccess(func(s *State, do *Capture, rec uint32) {
@@ -189,7 +189,7 @@ func mutants() map[string]mutant {
 		"a closed account that is not empty": afterSuccess(func(s *State, do *Move, rec uint32) {
 			s.accounts[s.findAccount(do.Legs[1].Account)].flags |= Settings{Closed: true}.flags()
 		}),
-		"asset accounts that count like others": afterSuccess(func(s *State, do *OpenAccount, rec uint32) {
+		"asset accounts behave like liability accounts": afterSuccess(func(s *State, do *OpenAccount, rec uint32) {
 			s.accounts[s.record(rec).account].flags &^= Settings{Asset: true}.flags()
 		}),
 	}
@@ -199,18 +199,18 @@ func mutants() map[string]mutant {
 func checkpointMutants() map[string]func(s *State) {
 	return map[string]func(s *State){
 		"forgets the keys": func(s *State) { s.keys = emptyIndex(keyEntryBytes) },
-		"forgets what a key decided": func(s *State) {
+		"changes the results of keys": func(s *State) {
 			editKeys(s, func(e *keyEntry) { e.record++ })
 		},
-		"forgets what is due": func(s *State) { s.expiries = nil },
-		"forgets marks":       func(s *State) { s.accounts[1].lastPosting = 0 },
-		"forgets where accounts are": func(s *State) {
+		"forgets expiries": func(s *State) { s.expiries = nil },
+		"forgets marks":    func(s *State) { s.accounts[1].lastPosting = 0 },
+		"forgets UTC offsets": func(s *State) {
 			for n := range len(s.accounts) {
 				s.accounts[n].utcOffset = 0
 			}
 		},
-		"forgets limits spent": func(s *State) { s.accounts[uint32(len(s.accounts)-1)].spent++ },
-		"forgets users":        func(s *State) { clear(s.userByName) },
+		"changes daily spending": func(s *State) { s.accounts[uint32(len(s.accounts)-1)].spent++ },
+		"forgets users":          func(s *State) { clear(s.userByName) },
 	}
 }
 
@@ -267,7 +267,7 @@ func requireCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 			return
 		}
 	}
-	t.Errorf("not caught by %d seeds", maxMutantSeeds)
+	t.Errorf("none of %d seeds caught the mutant", maxMutantSeeds)
 }
 
 // afterAbort returns a mutant that corrupts the state after a cross-shard transfer of this kind is
@@ -287,18 +287,18 @@ func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, pa
 // shardMutants returns bugs that cross-shard transfers could have, by name.
 func shardMutants() map[string]mutant {
 	return map[string]mutant{
-		"commits what was rejected": before(func(_ *Request, d *Decide) { d.Commit = true }),
-		"finishes what was aborted": before(func(_ *Request, f *Finish) { f.Commit = true }),
-		"drops what was committed":  before(func(_ *Request, f *Finish) { f.Commit = false }),
-		"counts what failed":        before(func(_ *Request, d *Decide) { d.Unspend = false }),
-		"prepares for anybody":      before(func(q *Request, _ *Prepare) { q.Privileged = true }),
-		"prepares again":            after(func(s *State, f *Finish, _ Result) { s.putPart(f.Transfer, part{}) }),
+		"commits what was rejected":                         before(func(_ *Request, d *Decide) { d.Commit = true }),
+		"finishes what was aborted":                         before(func(_ *Request, f *Finish) { f.Commit = true }),
+		"drops what was committed":                          before(func(_ *Request, f *Finish) { f.Commit = false }),
+		"an aborted transfer counts toward the daily limit": before(func(_ *Request, d *Decide) { d.Unspend = false }),
+		"prepares for anybody":                              before(func(q *Request, _ *Prepare) { q.Privileged = true }),
+		"prepares again":                                    after(func(s *State, f *Finish, _ Result) { s.putPart(f.Transfer, part{}) }),
 		"cancels what was prepared": after(func(s *State, prepare *Prepare, _ Result) {
 			if prepare.Cancel && s.findPart(prepare.Transfer).state == partPending {
 				s.putPart(prepare.Transfer, part{state: partRejected, code: Cancelled})
 			}
 		}),
-		"a key that says it succeeded": afterAbort(recTransfer, func(s *State, d *Decide, r *record, _ *payment) {
+		"the key of an aborted transfer reports success": afterAbort(recTransfer, func(s *State, d *Decide, r *record, _ *payment) {
 			editKeys(s, func(k *keyEntry) {
 				if k.code == d.Code && k.record == 0 {
 					k.code, k.record = 0, d.Transfer.Record

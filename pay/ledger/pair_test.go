@@ -58,7 +58,7 @@ func (p *shardPair) startTransfer(legs ...Leg) Settlement {
 		Action: &Move{Currency: testKRW, Legs: legs}})
 	settlement, open := p.shards[0].Settlement(result.Record)
 	if !result.Settling || !open || len(settlement.Prepares) != 1 {
-		p.t.Fatalf("result %+v, settlement %+v", result, settlement)
+		p.t.Fatalf("Apply = %+v with settlement %+v, want a settling transfer with one participant", result, settlement)
 	}
 	return settlement
 }
@@ -130,25 +130,25 @@ func TestRejectionIsFinal(t *testing.T) {
 	}{{unknown.PrepareRequest(0, false), AccountUnknown}, {cancelled.PrepareRequest(0, true), Cancelled},
 		{Request{Action: &Finish{Transfer: aborted.Transfer}}, 0}} {
 		if got := p.apply(1, test.q); got.Rejection != test.want {
-			t.Fatalf("%+v: %+v, want %v", test.q, got, test.want)
+			t.Fatalf("Apply(%+v) = %+v, want the rejection %v", test.q, got, test.want)
 		}
 	}
 	p.apply(1, Request{Privileged: true, Action: &OpenAccount{Account: p.unopened, Currency: testKRW}})
 	for i, settlement := range []Settlement{unknown, cancelled, aborted} {
 		want := Result{Rejection: []Code{AccountUnknown, Cancelled, Cancelled}[i]}
 		if diff := cmp.Diff(want, p.apply(1, settlement.PrepareRequest(0, false))); diff != "" {
-			t.Errorf("prepared after all (-want +got):\n%s", diff)
+			t.Errorf("result of the repeated prepare (-want +got):\n%s", diff)
 		}
 	}
 	prepared := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, 1})
 	if got := p.apply(1, prepared.PrepareRequest(0, false)); got.Record == 0 {
-		t.Fatalf("not prepared: %+v", got)
+		t.Fatalf("prepare = %+v, want a record", got)
 	}
 	if got := p.apply(1, prepared.PrepareRequest(0, true)); got.Rejection != 0 {
-		t.Errorf("what was prepared is cancelled: %+v", got)
+		t.Errorf("canceling a prepared transfer = %+v, want it to stay prepared", got)
 	}
 	if got := p.apply(1, Request{Action: &Finish{Transfer: ID{1, 0, 1}, Commit: true}}); got.Rejection != NotPending {
-		t.Errorf("what was never prepared is finished: %+v", got)
+		t.Errorf("committing a transfer that was never prepared = %+v, want NotPending", got)
 	}
 }
 
@@ -161,13 +161,13 @@ func TestFirstDecisionIsFinal(t *testing.T) {
 	p.apply(0, Request{Action: &Decide{Transfer: settlement.Transfer}})
 	p.apply(0, Request{Action: &Decide{Transfer: settlement.Transfer, Commit: true}})
 	if commit, decided := p.shards[0].Decided(settlement.Transfer); commit || !decided {
-		t.Errorf("decided %v, %v", commit, decided)
+		t.Errorf("Decided = %v, %v, want false, true", commit, decided)
 	}
 	if k, _ := p.shards[0].findKey(key); k.code != Cancelled || k.record != 0 {
-		t.Errorf("the key decided record %d, %v", k.record, k.code)
+		t.Errorf("the key stores record %d and code %v, want 0 and Cancelled", k.record, k.code)
 	}
 	if a, _ := p.shards[0].Account(p.local); a.Posted.Amount != "0" {
-		t.Errorf("after an abort the payer has %s", a.Posted.Amount)
+		t.Errorf("the payer's balance after the abort is %s, want 0", a.Posted.Amount)
 	}
 }
 
@@ -181,7 +181,7 @@ func TestCheckDetectsCorruption(t *testing.T) {
 				return r
 			}
 		}
-		t.Fatal("the shard has no such thing")
+		t.Fatal("the shard has no matching payment")
 		return nil
 	}
 	held := func(rec uint32, r *payment) bool { return r.status == statusHeld && r.remaining > 0 }
@@ -201,18 +201,18 @@ func TestCheckDetectsCorruption(t *testing.T) {
 			s.postings = copyTable(s.postings)
 			s.postings.Truncate(s.postings.Len() - 1)
 		},
-		"held":                func(s *State) { s.accounts[1].held++ },
-		"incoming":            func(s *State) { s.accounts[1].incoming++ },
-		"closed with money":   func(s *State) { s.accounts[1].flags |= Settings{Closed: true}.flags() },
-		"a lost hold":         func(s *State) { findPayment(s, held).remaining-- },
-		"a hold that is over": func(s *State) { findPayment(s, held).status = statusVoided },
-		"an end that is open": func(s *State) { findPayment(s, received).status = statusHeld },
-		"authorised":          func(s *State) { findPayment(s, held).amount++ },
-		"captured twice":      func(s *State) { r := findPayment(s, held); r.captured, r.amount = r.captured+1, r.amount+1 },
-		"voided":              func(s *State) { findPayment(s, held).voided++ },
-		"moving":              func(s *State) { findPayment(s, held).inTransit-- },
-		"refunded":            func(s *State) { findPayment(s, received).refunded++ },
-		"given back":          func(s *State) { findPayment(s, received).shares[0].refunded++ },
+		"held":                               func(s *State) { s.accounts[1].held++ },
+		"incoming":                           func(s *State) { s.accounts[1].incoming++ },
+		"closed with money":                  func(s *State) { s.accounts[1].flags |= Settings{Closed: true}.flags() },
+		"a lost hold":                        func(s *State) { findPayment(s, held).remaining-- },
+		"a voided hold with funds remaining": func(s *State) { findPayment(s, held).status = statusVoided },
+		"a completed payment marked as held": func(s *State) { findPayment(s, received).status = statusHeld },
+		"the amount of a hold":               func(s *State) { findPayment(s, held).amount++ },
+		"captured twice":                     func(s *State) { r := findPayment(s, held); r.captured, r.amount = r.captured+1, r.amount+1 },
+		"voided":                             func(s *State) { findPayment(s, held).voided++ },
+		"in transit":                         func(s *State) { findPayment(s, held).inTransit-- },
+		"refunded":                           func(s *State) { findPayment(s, received).refunded++ },
+		"the refunded part of a share":       func(s *State) { findPayment(s, received).shares[0].refunded++ },
 		"refunded too much": func(s *State) {
 			r := findPayment(s, received)
 			r.shares[0].refunded, r.refunded = r.shares[0].received+1, r.captured+1
@@ -241,15 +241,15 @@ func TestCheckDetectsCorruption(t *testing.T) {
 			u := s.accounts[1].owner
 			s.accountsByOwner[u] = append(s.accountsByOwner[u], s.accountsByOwner[u][0])
 		},
-		"less than nothing":         func(s *State) { findOverdrawnAccount(t, s).flags &^= Settings{Overdraft: true}.flags() },
-		"a line of another account": editLastPosting(func(p *posting) { p.account = 1 + p.account%2 }),
+		"a negative balance without overdraft": func(s *State) { findOverdrawnAccount(t, s).flags &^= Settings{Overdraft: true}.flags() },
+		"a line of another account":            editLastPosting(func(p *posting) { p.account = 1 + p.account%2 }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := intact.load()
 			testcheck.NoError(t, s.Check())
 			damage(s)
 			if err := s.Check(); err == nil {
-				t.Error("Check finds nothing")
+				t.Error("Check returned nil, want an error")
 			} else {
 				t.Log(err)
 			}
@@ -291,7 +291,7 @@ func variedState(t *testing.T) *State {
 			}
 		}
 	}
-	t.Fatal("the seed makes too little")
+	t.Fatal("no shard contains every kind of data with this seed")
 	return nil
 }
 
@@ -331,7 +331,7 @@ func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 					consistent = k >= 2 || !commit
 				}
 				if err := CheckShards([]*State{home, other}); (err == nil) != consistent {
-					t.Errorf("commit %t, home after step %d, other after step %d: %v", commit, i, k, err)
+					t.Errorf("commit %t, home after step %d, other after step %d: CheckShards = %v, want consistent = %t", commit, i, k, err, consistent)
 				}
 			}
 		}

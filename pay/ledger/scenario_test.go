@@ -124,7 +124,7 @@ func (h *scenario) randomAccount() string {
 // compatibleAccount usually returns another open account with the same currency as from.
 func (h *scenario) compatibleAccount(from string) string {
 	a := h.model.accounts[from]
-	if a == nil || h.choose("unlike", 12) == 0 {
+	if a == nil || h.choose("incompatible account", 12) == 0 {
 		return h.randomAccount()
 	}
 	ids := slices.DeleteFunc(h.accountIDs(), func(id string) bool {
@@ -134,7 +134,7 @@ func (h *scenario) compatibleAccount(from string) string {
 	if len(ids) == 0 {
 		return from
 	}
-	return pick(h.choose, "account like it", ids...)
+	return pick(h.choose, "compatible account", ids...)
 }
 
 func (h *scenario) randomUser() string { return pick(h.choose, "user", "ana", "bo", "cy", "bank") }
@@ -184,7 +184,7 @@ func (h *scenario) randomCommand() []Request {
 				requests[i] = h.newRequest(i == 0)
 			}
 			requests[i].Linked = i < n-1
-			if h.choose("refused before", 10) == 0 {
+			if h.choose("rejected earlier", 10) == 0 {
 				requests[i] = RejectedRequest(&requests[i],
 					Result{Rejection: pick(h.choose, "why", AccountUnknown, KeyReused)})
 			}
@@ -282,7 +282,8 @@ func (h *scenario) setRandomMove(q *Request, currency Currency, first bool) {
 		for _, leg := range m.Legs {
 			sum += leg.Amount
 		}
-		if m.Legs[1].Amount -= sum; h.choose("unbalanced", 20) == 0 {
+		m.Legs[1].Amount -= sum
+		if h.choose("unbalanced", 20) == 0 {
 			m.Legs[1].Amount++
 		}
 		q.Action = &m
@@ -356,7 +357,7 @@ func (h *scenario) setRandomFollowUp(q *Request) {
 		r := &Refund{Amount: amount, Memo: memo, Transfer: h.randomTarget("transfer", "hold", "claimable")}
 		q.Action = r
 		t := h.model.transfers[r.Transfer.Record]
-		if t != nil && len(t.receivedBy) > 1 && t.captured-t.refunded() > 1 && h.choose("nobody says who", 4) == 0 {
+		if t != nil && len(t.receivedBy) > 1 && t.captured-t.refunded() > 1 && h.choose("partial refund without legs", 4) == 0 {
 			r.Amount = 1
 			return
 		}
@@ -400,7 +401,7 @@ func (h *scenario) applyAndCompare(requests []Request) error {
 	if h.restored != nil {
 		again, _ := Decode(command)
 		if diff := cmp.Diff(got, h.apply(h.restored, h.at, again)); diff != "" {
-			return fmt.Errorf("slot %d: results after a snapshot differ (-went on +restored):\n%s", h.at.Slot, diff)
+			return fmt.Errorf("slot %d: results differ after restoring a checkpoint (-original +restored):\n%s", h.at.Slot, diff)
 		}
 	}
 	if err := h.state.Check(); err != nil {
@@ -426,18 +427,22 @@ func (h *scenario) compareViews(before map[string]Account) error {
 	for id, a := range ordered(h.model.accounts) {
 		got, ok := h.state.Account(id)
 		if !ok {
-			return fmt.Errorf("account %q is not there", id)
+			return fmt.Errorf("account %q does not exist", id)
 		}
 		want := h.model.view(a)
 		want.Version, want.CreatedAt = got.Version, got.CreatedAt
 		if diff := cmp.Diff(want, got); diff != "" {
 			return fmt.Errorf("Account(%q) mismatch (-want +got):\n%s", id, diff)
 		}
-		was, old := before[id]
-		moved, same := got.Version != was.Version, was
-		same.Version = got.Version
-		if old && (got.Version < was.Version || !moved && !cmp.Equal(same, got) || moved && len(h.events) == eventsBefore) {
-			return fmt.Errorf("account %q went from version %d to %d and from %+v to %+v", id, was.Version, got.Version, was, got)
+		// The version never decreases. It must change if the account does, and only with an event.
+		old, existed := before[id]
+		versionChanged := got.Version != old.Version
+		unchanged := old
+		unchanged.Version = got.Version
+		missedChange := !versionChanged && !cmp.Equal(unchanged, got)
+		missedEvent := versionChanged && len(h.events) == eventsBefore
+		if existed && (got.Version < old.Version || missedChange || missedEvent) {
+			return fmt.Errorf("account %q went from version %d to %d and from %+v to %+v", id, old.Version, got.Version, old, got)
 		}
 	}
 	for rec, t := range ordered(h.model.transfers) {
@@ -500,7 +505,7 @@ func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 		want.Captured = number(t.captured)
 	}
 	if diff := cmp.Diff(want, gotTotals); !ok || diff != "" {
-		return fmt.Errorf("Transfer of record %d, %v, mismatch (-want +got):\n%s", rec, ok, diff)
+		return fmt.Errorf("Transfer(record %d): found = %v, mismatch (-want +got):\n%s", rec, ok, diff)
 	}
 	return nil
 }
@@ -514,11 +519,11 @@ func (h *scenario) compareStatement(id string) error {
 	for i := 0; ; {
 		page, ok := h.state.Statement(id, after, 0, 0, 1+h.choose("page", 5))
 		if !ok || page.Opening != strconv.FormatInt(balance, 10) {
-			return fmt.Errorf("statement of %q behind %d opens with %q, want %d", id, after, page.Opening, balance)
+			return fmt.Errorf("statement of %q after entry %d opens with %q, want %d", id, after, page.Opening, balance)
 		}
 		for _, e := range page.Items {
 			if i >= len(a.lines) {
-				return fmt.Errorf("statement of %q has a line %d too many", id, i+1)
+				return fmt.Errorf("statement of %q has an unexpected line %d", id, i+1)
 			}
 			line := a.lines[i]
 			i++
@@ -535,7 +540,8 @@ func (h *scenario) compareStatement(id string) error {
 			return fmt.Errorf("statement of %q closes at line %d of %d with %q, want %d", id, i, len(a.lines),
 				page.Closing, balance)
 		}
-		if after = page.Next; after == 0 {
+		after = page.Next
+		if after == 0 {
 			return nil
 		}
 	}
@@ -556,7 +562,8 @@ func (h *scenario) compareNewestFirst(id string) error {
 			return fmt.Errorf("newest statement of %q before %d closes with %s, want %s; range %+v, want %+v", id, before, page.Closing, closing, page.Range, all.Range)
 		}
 		items, closing = append(items, page.Items...), page.Opening
-		if before = page.Next; before == 0 {
+		before = page.Next
+		if before == 0 {
 			break
 		}
 	}
@@ -592,7 +599,7 @@ func (h *scenario) compareTrialBalance() error {
 	}
 	for c, sum := range total {
 		if sum != 0 {
-			return fmt.Errorf("trial balance at %d: %s adds up to %d", at, c, sum)
+			return fmt.Errorf("trial balance at %d: %s sums to %d, want 0", at, c, sum)
 		}
 	}
 	return nil
@@ -603,7 +610,7 @@ func (h *scenario) compareTrialBalance() error {
 func (h *scenario) checkpoint() error {
 	hash := h.state.Hash()
 	if h.restored != nil && hash != h.restored.Hash() {
-		return fmt.Errorf("slot %d: a checkpoint and the later commands give another state", h.at.Slot)
+		return fmt.Errorf("slot %d: the copy that continued from a checkpoint has a different hash", h.at.Slot)
 	}
 	h.restored = h.restore(save(h.state))
 	if hash != h.restored.Hash() {
@@ -627,7 +634,7 @@ func compareExpiries(a, b *State, now int64) error {
 		return slices.Compact(ids)
 	}
 	if diff := cmp.Diff(sorted(x), sorted(y)); diff != "" || nextX != nextY {
-		return fmt.Errorf("due next %d and %d; due (-went on +restored):\n%s", nextX, nextY, diff)
+		return fmt.Errorf("the next expiries are at %d and %d; due payments (-original +restored):\n%s", nextX, nextY, diff)
 	}
 	return nil
 }
@@ -644,7 +651,7 @@ func (h *scenario) checkFinalState() error {
 		h.apply(replayed, slot.at, requests)
 	}
 	if replayed.Hash() != h.state.Hash() {
-		return fmt.Errorf("a full replay is another state")
+		return fmt.Errorf("a full replay results in a different state")
 	}
 	events := h.state.Events(0, 1<<30)
 	for i, e := range events {
@@ -653,7 +660,7 @@ func (h *scenario) checkFinalState() error {
 		}
 	}
 	if diff := cmp.Diff(h.events, events); diff != "" {
-		return fmt.Errorf("events changed after they were made (-made +now):\n%s", diff)
+		return fmt.Errorf("events changed after they were created (-created +now):\n%s", diff)
 	}
 	return nil
 }
@@ -682,7 +689,7 @@ func runSeedsUntilCovered(t *testing.T, seeds int, wanted []string, run func(see
 	}
 	for _, name := range wanted {
 		if unseen(name) {
-			t.Errorf("never seen: %s", name)
+			t.Errorf("no seed produced the case %q", name)
 		}
 	}
 	t.Log(seen)

@@ -45,7 +45,7 @@ type clientRequest struct {
 // A driver runs the protocol for one request, or completes a transfer whose driver crashed.
 type driver struct {
 	request       *clientRequest // nil for a recovery driver
-	next          func() bool
+	next          func() bool    // runs the next step and reports whether the driver is done
 	home          int
 	record        uint32
 	cancel        bool
@@ -70,7 +70,7 @@ func violationf(format string, args ...any) violation { return violation{fmt.Err
 
 // send applies a request to a shard, and sometimes saves it to deliver it again later.
 func (w *simulation) send(shard int, q Request) Result {
-	if w.choose("comes again", 4) == 0 {
+	if w.choose("duplicate", 4) == 0 {
 		w.duplicates = append(w.duplicates, message{shard, q})
 	}
 	return w.applyInSlot(shard, q)
@@ -123,7 +123,8 @@ func (w *simulation) setUp() {
 				Action: &Move{Currency: testKRW, Legs: []Leg{{w.accountIDs[shard][0], -500}, {id, 500}}}}
 			a := &clientRequest{q: q, home: shard}
 			w.requests = append(w.requests, a)
-			for w.startDriver(a); !w.drivers[0].next(); {
+			w.startDriver(a)
+			for !w.drivers[0].next() {
 			}
 			w.drivers = nil
 		}
@@ -281,7 +282,8 @@ func (w *simulation) prepare(d *driver) bool {
 		return false
 	}
 	result := w.send(d.settlement.Shards[d.participant], d.settlement.PrepareRequest(d.participant, d.cancel))
-	if d.participant++; result.Rejection != 0 {
+	d.participant++
+	if result.Rejection != 0 {
 		d.decision = Request{Action: &Decide{Transfer: d.settlement.Transfer, Code: result.Rejection,
 			Leg: d.settlement.LegIndexes[d.participant-1][result.Leg], Unspend: !d.settlement.Prepares[0].SkipLimits}}
 		d.next = func() bool { return w.decide(d) }
@@ -293,7 +295,7 @@ func (w *simulation) decide(d *driver) bool {
 	w.send(d.home, d.decision)
 	finish, decided := w.shards[d.home].FinishRequest(d.settlement.Transfer)
 	if !decided {
-		panic(violationf("not decided after Decide"))
+		panic(violationf("the transfer is undecided after Decide"))
 	}
 	d.finishRequest, d.participant = finish, 0
 	if d.request != nil {
@@ -307,7 +309,7 @@ func (w *simulation) decide(d *driver) bool {
 func (w *simulation) finish(d *driver) bool {
 	participants := w.shards[d.home].Participants(d.settlement.Transfer)
 	if !slices.Equal(participants, d.settlement.Shards) {
-		panic(violationf("others %v of a settlement with %v", participants, d.settlement.Shards))
+		panic(violationf("Participants = %v, want the settlement's shards %v", participants, d.settlement.Shards))
 	}
 	w.send(participants[d.participant], d.finishRequest)
 	d.participant++
@@ -318,7 +320,7 @@ func (w *simulation) finish(d *driver) bool {
 func (w *simulation) recordResult(a *clientRequest, result Result) {
 	result.Replayed = false
 	if a.final != nil && *a.final != result {
-		panic(violationf("%+v was answered with %+v and then with %+v", a.q, *a.final, result))
+		panic(violationf("%+v returned %+v and later %+v", a.q, *a.final, result))
 	}
 	a.final = &result
 }
@@ -381,7 +383,7 @@ func (w *simulation) restart(shard int) {
 		original, _ := w.shards[shard].Settlement(rec)
 		restored, _ := s.Settlement(rec)
 		if diff := cmp.Diff(original, restored); diff != "" {
-			panic(violationf("a settlement is another in a restored shard (-was +restored):\n%s", diff))
+			panic(violationf("a settlement differs in the restored shard (-original +restored):\n%s", diff))
 		}
 	}
 	w.shards[shard] = s
@@ -428,7 +430,7 @@ func (w *simulation) checkFinalState() error {
 	transit := map[Currency]int64{}
 	for shard, s := range w.shards {
 		if n, m := len(s.Settling(w.time+1)), len(s.Unfinished(w.time+1)); n+m > 0 {
-			return fmt.Errorf("shard %d is settling %d and has %d unfinished at the end", shard, n, m)
+			return fmt.Errorf("at the end, shard %d has %d settling and %d unfinished transfers, want none", shard, n, m)
 		}
 		for c, sum := range s.TransitBalances() {
 			transit[c] += sum
@@ -439,12 +441,12 @@ func (w *simulation) checkFinalState() error {
 			w.apply(replayed, slot.at, requests)
 		}
 		if replayed.Hash() != s.Hash() {
-			return fmt.Errorf("a full replay of shard %d is another state", shard)
+			return fmt.Errorf("a full replay of shard %d results in a different state", shard)
 		}
 	}
 	for c, sum := range transit {
 		if sum != 0 {
-			return fmt.Errorf("%d %v are in transit and nobody settles", sum, c)
+			return fmt.Errorf("%d %v remain in transit after all transfers have settled", sum, c)
 		}
 	}
 	for _, check := range []func() error{w.checkParticipants, w.checkPayments, w.checkBalances, w.checkStatements, w.checkDailySpending, w.checkFind} {
@@ -555,7 +557,7 @@ func (w *simulation) checkPayments() error {
 			}
 			got := [4]int64{payment.captured, payment.refunded, payment.remaining, payment.inTransit}
 			if want := [4]int64{d.captured, d.refunded, remaining, 0}; got != want {
-				return fmt.Errorf("record %v: captured, refunded, remaining, moving are %d, its records say %d (ended %v)",
+				return fmt.Errorf("record %v: captured, refunded, remaining and in transit are %d, want %d from the records (ended = %v)",
 					s.recordID(rec), got, want, d.ended)
 			}
 		}
@@ -579,7 +581,7 @@ func (w *simulation) checkBalances() error {
 		if a.final != nil {
 			result.Replayed = false
 			if diff := cmp.Diff(*a.final, result); !known || diff != "" {
-				return fmt.Errorf("%+v: the answer changed (-first +now):\n%s", a.q, diff)
+				return fmt.Errorf("the result of %+v changed (-first +now):\n%s", a.q, diff)
 			}
 		}
 		id := ID{Shard: uint16(a.home), Record: result.Record}
@@ -609,7 +611,7 @@ func (w *simulation) checkBalances() error {
 		for n := 1; n < len(s.accounts); n++ {
 			a := s.accounts[n]
 			if role, _, _ := parseSystemAccount(a.id); role != roleTransit && (a.posted != balances[a.id] || a.incoming != 0 && role == roleClaims) {
-				return fmt.Errorf("account %q has %d, what succeeded adds up to %d", a.id, a.posted, balances[a.id])
+				return fmt.Errorf("account %q has the balance %d, want %d from the successful requests", a.id, a.posted, balances[a.id])
 			}
 		}
 	}
@@ -630,7 +632,7 @@ func (w *simulation) checkStatements() error {
 				transfer, _ := ParseTransfer(e.Transfer)
 				created, ok := w.shards[transfer.Shard].Transfer(transfer)
 				if !ok || !slices.ContainsFunc(created.Legs, func(leg LegView) bool { return leg.Account == id }) {
-					return fmt.Errorf("entry %+v of %q is of %+v, %v", e, id, created, ok)
+					return fmt.Errorf("entry %+v of %q refers to %+v (found = %v), which has no leg for that account", e, id, created, ok)
 				}
 			}
 		}
@@ -662,7 +664,7 @@ func (w *simulation) checkDailySpending() error {
 		}
 		for n := 1; n < len(s.accounts); n++ {
 			if a := s.accounts[n]; a.spent != spent[a.id] && a.spent < math.MaxInt64 {
-				return fmt.Errorf("account %q has spent %d on its last day, its records say %d", a.id, a.spent, spent[a.id])
+				return fmt.Errorf("account %q has spent %d on its last day, want %d from the records", a.id, a.spent, spent[a.id])
 			}
 		}
 	}
@@ -679,11 +681,11 @@ func (w *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error 
 		n, _ := strconv.ParseInt(leg.Amount.Amount, 10, 64)
 		sum += n
 		if isMove && (move.Legs[i] != Leg{leg.Account, n}) {
-			return fmt.Errorf("%+v moved %+v", a.q, transfer.Legs)
+			return fmt.Errorf("%+v posted different legs: %+v", a.q, transfer.Legs)
 		}
 		owner, known := w.shards[ShardOf(leg.Account, len(w.shards))].Owner(leg.Account)
 		if !known || (isMove || isRefund) && n < 0 && !a.q.Privileged && owner != a.q.By {
-			return fmt.Errorf("%+v of %q moved %d of account %q, known %v, of %q", a.q, a.q.By, n, leg.Account, known, owner)
+			return fmt.Errorf("%+v by %q posted %d to account %q (exists = %v, owner = %q), which is not allowed", a.q, a.q.By, n, leg.Account, known, owner)
 		}
 	}
 	if sum != 0 {

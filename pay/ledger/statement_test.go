@@ -48,7 +48,7 @@ func TestStatementPages(t *testing.T) {
 			for after := uint32(0); ; {
 				page, ok := s.Statement(account, after, 0, 0, limit)
 				if !ok || page.Opening != strconv.FormatInt(balance, 10) || len(page.Items) > limit {
-					t.Fatalf("page of %d of %q behind %d: %v, %d items, opens with %s, want %d", limit, account, after, ok,
+					t.Fatalf("page of %d entries of %q after %d: found = %v, %d items, opens with %s, want %d", limit, account, after, ok,
 						len(page.Items), page.Opening, balance)
 				}
 				for _, e := range page.Items {
@@ -68,9 +68,10 @@ func TestStatementPages(t *testing.T) {
 					next++
 				}
 				if page.Closing != strconv.FormatInt(balance, 10) {
-					t.Fatalf("page of %d of %q behind %d closes with %s, want %d", limit, account, after, page.Closing, balance)
+					t.Fatalf("page of %d entries of %q after %d closes with %s, want %d", limit, account, after, page.Closing, balance)
 				}
-				if after = page.Next; after == 0 {
+				after = page.Next
+				if after == 0 {
 					break
 				}
 			}
@@ -109,8 +110,10 @@ func TestStatementTimeRanges(t *testing.T) {
 		page, _ := s.Statement("debt", test.after, test.from, test.to, test.limit)
 		balanceAfter := func(n int) (sum int64) {
 			for i := 1; i <= n; i++ {
-				if sum += int64(i); i%3 == 0 {
-					sum -= int64(i) + 1
+				if i%3 == 0 {
+					sum--
+				} else {
+					sum += int64(i)
 				}
 			}
 			return sum
@@ -120,7 +123,7 @@ func TestStatementTimeRanges(t *testing.T) {
 			first, last = int(page.Items[0].Entry), int(page.Items[n-1].Entry)
 		}
 		if first != test.first || last != test.last || page.Next != test.next {
-			t.Errorf("%+v: entries %d to %d, next %d", test, first, last, page.Next)
+			t.Errorf("Statement returned other entries than %+v: %d to %d, next %d", test, first, last, page.Next)
 		}
 		opening, closing := balanceAfter(first-1), balanceAfter(last)
 		if first == 0 {
@@ -128,14 +131,14 @@ func TestStatementTimeRanges(t *testing.T) {
 			closing = opening
 		}
 		if page.Opening != strconv.FormatInt(opening, 10) || page.Closing != strconv.FormatInt(closing, 10) {
-			t.Errorf("%+v: from %s to %s, want %d to %d", test, page.Opening, page.Closing, opening, closing)
+			t.Errorf("%+v: the balance goes from %s to %s, want %d to %d", test, page.Opening, page.Closing, opening, closing)
 		}
 	}
 	if _, ok := s.Statement("ghost", 0, 0, 0, 5); ok {
-		t.Error("there is a statement of no account")
+		t.Error("Statement of an unknown account returned true")
 	}
 	if page, ok := s.Statement("a", 0, 0, 0, 5); !ok || page.Opening != "0" || page.Closing != "0" || len(page.Items) != 0 || page.Next != 0 {
-		t.Errorf("the statement of an account without entries is %+v, %v", page, ok)
+		t.Errorf("Statement of an account without entries = %+v, %v, want an empty page", page, ok)
 	}
 }
 
@@ -157,7 +160,11 @@ func TestStatementAfterChainRollback(t *testing.T) {
 		chain[len(chain)-1].Linked = false
 		at.Slot++
 		for i, result := range s.Apply(at, chain) {
-			if want := map[bool]Code{true: AccountUnknown, false: LinkedFailed}[i == len(chain)-1]; result.Rejection != want {
+			want := LinkedFailed
+			if i == len(chain)-1 {
+				want = AccountUnknown
+			}
+			if result.Rejection != want {
 				t.Fatalf("result %d = %+v, want %v", i, result, want)
 			}
 		}
@@ -168,7 +175,7 @@ func TestStatementAfterChainRollback(t *testing.T) {
 			original, _ := s.Statement("debt", after, 0, 0, 40)
 			got, _ := restored.Statement("debt", after, 0, 0, 40)
 			if diff := cmp.Diff(original, got); diff != "" || original.Items[0].Entry != after+1 {
-				t.Fatalf("round %d: page behind %d mismatch (-went on +restored):\n%s", round, after, diff)
+				t.Fatalf("round %d: the page after entry %d starts at the wrong entry or differs (-original +restored):\n%s", round, after, diff)
 			}
 		}
 		before++
@@ -185,18 +192,19 @@ func TestEventsPages(t *testing.T) {
 			break
 		}
 		for _, e := range page {
-			if n++; e.Number != n || e.Type == "" || e.Subject == "" {
+			n++
+			if e.Number != n || e.Type == "" || e.Subject == "" {
 				t.Fatalf("event %+v, want number %d", e, n)
 			}
 		}
 	}
 	if n != s.LastEvent() || n == 0 {
-		t.Errorf("%d events, the last is %d", n, s.LastEvent())
+		t.Errorf("the pages have %d events, want %d", n, s.LastEvent())
 	}
 	if beyond := s.Events(math.MaxUint32, 7); len(beyond) > 0 {
-		t.Errorf("behind the last number there can be: %+v", beyond)
+		t.Errorf("Events(MaxUint32) = %+v, want none", beyond)
 	}
 	if beyond, _ := s.Accounts(math.MaxUint32, "bank", 7); len(beyond) > 0 {
-		t.Errorf("accounts behind the last number there can be: %+v", beyond)
+		t.Errorf("Accounts(MaxUint32) = %+v, want none", beyond)
 	}
 }

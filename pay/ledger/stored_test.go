@@ -31,7 +31,7 @@ func TestStoredHashes(t *testing.T) {
 		"a hold":     {fingerprint(&held), "62a061ceac750462"},
 		"an account": {fingerprint(&open), "df6b4d22e07a0c0c"},
 		"an escrow":  {fingerprint(&escrow), "2f83599daf7962e4"},
-		"an account by name, and the offset asked for": {fingerprint(&openForUser), "fe56a0a88a658694"},
+		"a user's account with an explicit offset": {fingerprint(&openForUser), "fe56a0a88a658694"},
 		"a long memo": {fingerprint(&long), "63443b780868c7b3"},
 	} {
 		if c.got != c.want {
