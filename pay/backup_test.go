@@ -15,24 +15,24 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestBackup backs up a ledger of four shards while some 1,000 writes a second go on, again and again. Restored, the books of each are exact, and
+// TestBackupUnderLoad backs up a ledger of four shards while some 1,000 writes a second go on, again and again. Restored, the books of each are exact, and
 // what was answered before the backup began is in them: sent again, it has the same answer.
-func TestBackup(t *testing.T) {
-	v := startVictim(t, 4)
-	var answered atomic.Int64
+func TestBackupUnderLoad(t *testing.T) {
+	v := startProcess(t, 4)
+	var acknowledged atomic.Int64
 	var group sync.WaitGroup
-	stop, newest := make(chan struct{}), make([]atomic.Pointer[ask], 64) // of each teller
+	stop, newest := make(chan struct{}), make([]atomic.Pointer[exchange], 64) // of each teller
 	for i := range newest {
 		group.Go(func() {
-			teller := &teller{name: fmt.Sprint("t", i), luck: rand.New(rand.NewPCG(1, uint64(i)))}
+			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for {
-				a := teller.next()
+				a := generator.next()
 				if !v.send(a) {
 					t.Errorf("%s %s was not answered", a.path, a.body)
 					return
 				}
-				teller.note(a)
-				answered.Add(1)
+				generator.recordResponse(a)
+				acknowledged.Add(1)
 				newest[i].Store(a)
 				select {
 				case <-stop:
@@ -44,12 +44,12 @@ func TestBackup(t *testing.T) {
 	}
 	backups := make([]ledgerBackup, testsize.Fewer(10))
 	for n := range backups {
-		goal := answered.Load() + 500
-		testwait.Eventually(t, "more requests are answered", func() bool { return answered.Load() >= goal })
+		goal := acknowledged.Load() + 500
+		testwait.Eventually(t, "more requests are answered", func() bool { return acknowledged.Load() >= goal })
 		b := &backups[n]
 		for i := range newest {
 			if a := newest[i].Load(); a != nil {
-				b.known = append(b.known, *a)
+				b.acknowledged = append(b.acknowledged, *a)
 			}
 		}
 		b.file = filepath.Join(t.TempDir(), "backup")
@@ -66,20 +66,20 @@ func TestBackup(t *testing.T) {
 
 // ledgerBackup is a backup, and answers of before it began.
 type ledgerBackup struct {
-	file, hash string
-	known      []ask
+	file, hash   string
+	acknowledged []exchange
 }
 
 // checkBackup restores a backup, and looks at what comes out.
-func (v *victim) checkBackup(b ledgerBackup) {
+func (v *payProcess) checkBackup(b ledgerBackup) {
 	v.t.Helper()
 	v.MustRun(v.t, "restore", "-expect", b.hash, b.file)
 	v.verify()
 	v.start()
 	defer v.Kill()
-	for i := range b.known {
-		if !v.send(&b.known[i]) {
-			v.t.Errorf("%s is not answered by what was restored", b.known[i].path)
+	for i := range b.acknowledged {
+		if !v.send(&b.acknowledged[i]) {
+			v.t.Errorf("%s is not answered by what was restored", b.acknowledged[i].path)
 		}
 	}
 	if sums := v.settledBalances(); sums["cash"] != sums["a"]+sums["b"]+sums["c"]+sums["d"] {

@@ -13,20 +13,20 @@ func TestCloseReceiverOfHold(t *testing.T) {
 		t.Fatal("the test needs accounts in different shards")
 	}
 	for _, shards := range []string{"1", "5"} {
-		p := startGuarded(t, "SHARDS", shards)
+		p := startWithAuth(t, "SHARDS", shards)
 		ana, bo, eve := p.as("ana"), p.as("bo"), p.as("eve")
 		p.fund(ana, "ana", 1000)
 		p.fund(bo, "bo", 0)
 		closed := object{"closed": true}
 		for _, kind := range []string{"hold", "escrow"} {
-			hold := ana.transfer(move("ana", "bo", 100, kind, true))
+			hold := ana.transfer(transferBody("ana", "bo", 100, kind, true))
 			bo.Patch("/accounts/bo", closed).WantProblem(409, "account-not-empty")
 			bo.Patch("/accounts/bo", object{"closed": true, "overdraft": true}).WantProblem(403, "forbidden")
 			eve.Patch("/accounts/bo", closed).WantProblem(404, "account-unknown")
 			bo.Post("/transfers/"+hold.ID+"/void", object{}).Want(201)
 		}
 		bo.Patch("/accounts/bo", closed).Want(200)
-		ana.Post("/transfers", move("ana", "bo", 100, "escrow", true)).WantProblem(409, "account-closed")
+		ana.Post("/transfers", transferBody("ana", "bo", 100, "escrow", true)).WantProblem(409, "account-closed")
 		ana.wantBalances("ana", "1000 0 1000")
 	}
 }
@@ -34,7 +34,7 @@ func TestCloseReceiverOfHold(t *testing.T) {
 func TestStatementCursorKeepsItsOrder(t *testing.T) {
 	_, ana := startFunded(t)
 	for range 3 {
-		ana.transfer(move("ana", "bo", 1))
+		ana.transfer(transferBody("ana", "bo", 1))
 	}
 	const path = "/accounts/ana/entries?limit=2"
 	oldest := get[statementJSON](ana, path).Next
@@ -57,10 +57,10 @@ func TestOfflineCommandsUseStoredShards(t *testing.T) {
 	p, _ := startFunded(t, "SHARDS", "4")
 	p.stop()
 	withoutShards := map[string]string{"DATA_DIR": p.env["DATA_DIR"]}
-	if got := output(t, node.Verify, withoutShards); !strings.Contains(got, "shard 3: ") {
+	if got := commandOutput(t, node.Verify, withoutShards); !strings.Contains(got, "shard 3: ") {
 		t.Errorf("verify printed %q, want four shards", got)
 	}
-	if got, want := output(t, node.Export, withoutShards), output(t, node.Export, p.env); got != want {
+	if got, want := commandOutput(t, node.Export, withoutShards), commandOutput(t, node.Export, p.env); got != want {
 		t.Errorf("export printed %q, want %q", got, want)
 	}
 }

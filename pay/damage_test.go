@@ -15,8 +15,8 @@ import (
 // the damage fails with 503, and the same process then serves the complete ledger again.
 func TestRebuildWhileRunning(t *testing.T) {
 	dir := t.TempDir()
-	v := startVictimWith(t, []string{"DATA_DIR=" + dir})
-	created := v.bank.Post("/transfers", move("cash", "a", 5), "Idempotency-Key", "k").Want(201)
+	v := startProcessWithEnv(t, []string{"DATA_DIR=" + dir})
+	created := v.bank.Post("/transfers", transferBody("cash", "a", 5), "Idempotency-Key", "k").Want(201)
 	path := "/transfers/" + servetest.Decode[transferJSON](created).ID
 	v.End(t)
 	v.start()
@@ -36,7 +36,7 @@ func TestRebuildWhileRunning(t *testing.T) {
 // TestOfflineCommandsCheckAllLogs damages a log that verify and export do not replay.
 func TestOfflineCommandsCheckAllLogs(t *testing.T) {
 	dir := t.TempDir()
-	v := startVictimWith(t, []string{"DATA_DIR=" + dir})
+	v := startProcessWithEnv(t, []string{"DATA_DIR=" + dir})
 	v.End(t)
 	segment := filepath.Join(dir, "webhooks", "00000000000000000001.log")
 	must(t, os.Truncate(segment, 0))

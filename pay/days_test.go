@@ -7,15 +7,15 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestDays: an account's limit of a day is that of its own day, which is where the service was when it was opened, or what was asked for,
+// TestDailyLimitUsesAccountsUTCOffset: an account's limit of a day is that of its own day, which is where the service was when it was opened, or what was asked for,
 // and the same request is known again by a process elsewhere.
-func TestDays(t *testing.T) {
+func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	p := start(t)
 	now := time.Date(2100, 1, 1, 14, 30, 0, 0, time.UTC) // 23:30 in Seoul
 	seoul := time.FixedZone("", 9*3600)
 	p.restart(func() time.Time { return now.In(seoul) })
 	ana := p.as("ana")
-	ana.account("old", 100)
+	ana.openAccount("old", 100)
 	limits := object{"per_day": 10}
 	first := ana.Post("/accounts", object{"id": "seoul", "currency": "KRW", "limits": limits},
 		"Idempotency-Key", "k").Want(201)
@@ -24,9 +24,9 @@ func TestDays(t *testing.T) {
 		t.Errorf("it is open at %q", offset)
 	}
 	for _, id := range []string{"seoul", "utc"} {
-		ana.transfer(move("bank", id, 100))
-		ana.transfer(move(id, "old", 10))
-		ana.Post("/transfers", move(id, "old", 1)).WantProblem(409, "limit-exceeded")
+		ana.transfer(transferBody("bank", id, 100))
+		ana.transfer(transferBody(id, "old", 10))
+		ana.Post("/transfers", transferBody(id, "old", 1)).WantProblem(409, "limit-exceeded")
 	}
 	p.restart(func() time.Time { return now.Add(time.Hour) }) // a process in UTC
 	again := ana.Post("/accounts", object{"id": "seoul", "currency": "KRW", "limits": limits},
@@ -34,13 +34,13 @@ func TestDays(t *testing.T) {
 	if again.Body != first.Body {
 		t.Errorf("opened again: %s, want %s", again.Body, first.Body)
 	}
-	ana.Post("/transfers", move("utc", "old", 1)).WantProblem(409, "limit-exceeded")
-	ana.transfer(move("seoul", "old", 10))
+	ana.Post("/transfers", transferBody("utc", "old", 1)).WantProblem(409, "limit-exceeded")
+	ana.transfer(transferBody("seoul", "old", 10))
 	a := servetest.Decode[accountJSON](ana.Patch("/accounts/seoul", `{"utc_offset":"-05:00"}`).Want(200))
 	if a.UTCOffset != "-05:00" {
 		t.Errorf("moved to %q", a.UTCOffset)
 	}
-	ana.Post("/transfers", move("seoul", "old", 1)).WantProblem(409, "limit-exceeded") // a move is no new day
+	ana.Post("/transfers", transferBody("seoul", "old", 1)).WantProblem(409, "limit-exceeded") // a move is no new day
 	for _, bad := range []string{"+15:00", "-12:30", "09:00", "Asia/Seoul", "+9"} {
 		ana.Patch("/accounts/seoul", object{"utc_offset": bad}).WantProblem(400, "json-value")
 	}

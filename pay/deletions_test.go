@@ -10,7 +10,7 @@ import (
 
 func TestDeletedUser(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
-		p := startGuarded(t, "SHARDS", shards, "CLIENT_ID", "pay", "CLIENT_SECRET", "secret")
+		p := startWithAuth(t, "SHARDS", shards, "CLIENT_ID", "pay", "CLIENT_SECRET", "secret")
 		dan, bea, operator := p.as("dan"), p.as("bea"), p.as("operator", "pay:write")
 		const wallet = "acct_dan:KRW"
 		for _, user := range []string{"dan", "disabled", "unknown", "marker"} {
@@ -18,10 +18,10 @@ func TestDeletedUser(t *testing.T) {
 		}
 		p.fund(dan, "fees", 0)
 		p.fund(bea, "bea", 10_000)
-		paid := bea.transfer(move("bea", wallet, 7000)).ID
-		incoming := bea.transfer(move("bea", wallet, 2000, "escrow", true)).ID
-		outgoing := dan.transfer(move(wallet, "bea", 500, "escrow", true)).ID
-		unclaimed := dan.transfer(keep(wallet, "hana", 100)).ID
+		paid := bea.transfer(transferBody("bea", wallet, 7000)).ID
+		incoming := bea.transfer(transferBody("bea", wallet, 2000, "escrow", true)).ID
+		outgoing := dan.transfer(transferBody(wallet, "bea", 500, "escrow", true)).ID
+		unclaimed := dan.transfer(claimableBody(wallet, "hana", 100)).ID
 		isClosed := func(id string) bool { return get[accountJSON](operator, "/accounts/"+id).Closed }
 		status := func(id string) string { return get[transferJSON](operator, "/transfers/"+id).Status }
 
@@ -32,29 +32,29 @@ func TestDeletedUser(t *testing.T) {
 			t.Error("the wallet is open")
 		}
 		operator.wantBalances(wallet, "6900 500 6400", "bea", "3000 0 3000")
-		bea.Post("/transfers", move("bea", wallet, 1)).WantProblem(409, "account-closed")
-		bea.Post("/transfers", move("bea", wallet, 1, "hold", true)).WantProblem(409, "account-closed")
-		bea.Post("/transfers", move(wallet, "bea", 1)).WantProblem(403, "forbidden")
+		bea.Post("/transfers", transferBody("bea", wallet, 1)).WantProblem(409, "account-closed")
+		bea.Post("/transfers", transferBody("bea", wallet, 1, "hold", true)).WantProblem(409, "account-closed")
+		bea.Post("/transfers", transferBody(wallet, "bea", 1)).WantProblem(403, "forbidden")
 
 		// The operator can settle everything, also after changing another setting.
 		operator.Patch("/accounts/"+wallet, `{"limits":{"per_day":9000}}`).Want(200)
 		operator.Post("/transfers/"+outgoing+"/capture", object{}).Want(201)
 		operator.Post("/transfers/"+unclaimed+"/void", object{}).Want(201)
 		operator.Post("/transfers/"+paid+"/refund", object{"amount": won(1000)}).Want(201)
-		operator.transfer(move(wallet, "vault", 5000))
+		operator.transfer(transferBody(wallet, "vault", 5000))
 		operator.wantBalances(wallet, "500 0 500")
 
 		p.stop()
-		if out := output(t, node.Verify, p.env); !strings.HasSuffix(out, "valid\n") {
+		if out := commandOutput(t, node.Verify, p.env); !strings.HasSuffix(out, "valid\n") {
 			t.Errorf("verify wrote %s", out)
 		}
 		p.open()
 		p.client.AwaitReady()
-		operator.transfer(move(wallet, "vault", 100))
+		operator.transfer(transferBody(wallet, "vault", 100))
 
 		// A repeated event leaves a reopened wallet alone, and no event is lost while pay is down.
 		operator.Patch("/accounts/"+wallet, `{"closed":false}`).Want(200)
-		later := bea.transfer(move("bea", wallet, 1, "hold", true)).ID
+		later := bea.transfer(transferBody("bea", wallet, 1, "hold", true)).ID
 		p.stop()
 		p.auth.SetStatus("dan", "deleted")
 		p.auth.SetStatus("marker", "deleted")
@@ -75,7 +75,7 @@ func TestDeletedUser(t *testing.T) {
 }
 
 func TestUserDeletedBeforeTheFirstStart(t *testing.T) {
-	p := startGuarded(t)
+	p := startWithAuth(t)
 	operator := p.as("operator", "pay:write")
 	operator.Post("/accounts", object{"user": "dan", "currency": "KRW"}).Want(201)
 	p.auth.SetStatus("dan", "deleted")

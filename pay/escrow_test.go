@@ -10,26 +10,26 @@ import (
 // got, and neither needs a scope.
 func TestEscrow(t *testing.T) {
 	for _, shards := range []string{"1", "2", "5"} {
-		p := startGuarded(t, "SHARDS", shards)
+		p := startWithAuth(t, "SHARDS", shards)
 		ana, bo, eve, bank := p.as("ana"), p.as("bo"), p.as("eve"), p.as("bank", "pay:write")
 		p.fund(ana, "ana", 1000)
 		p.fund(bo, "bo", 0)
 		p.fund(eve, "eve", 0)
 		buy := func() string {
-			made := ana.transfer(move("ana", "bo", 100, "escrow", true, "memo", "자전거", "reference", "item-7"))
-			if made.Kind != "hold" || made.Status != "held" || !made.Escrow {
-				t.Errorf("an escrow is %+v", made)
+			escrow := ana.transfer(transferBody("ana", "bo", 100, "escrow", true, "memo", "자전거", "reference", "item-7"))
+			if escrow.Kind != "hold" || escrow.Status != "held" || !escrow.Escrow {
+				t.Errorf("an escrow is %+v", escrow)
 			}
-			return "/transfers/" + made.ID
+			return "/transfers/" + escrow.ID
 		}
 		item := buy()
 		bo.Post(item+"/capture", object{}).WantProblem(403, "forbidden")
 		eve.Post(item+"/capture", object{}).WantProblem(404, "transfer-unknown")
 		ana.Post(item+"/void", object{}).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", legs("eve", 100)).WantProblem(403, "forbidden")
+		ana.Post(item+"/capture", legsBody("eve", 100)).WantProblem(403, "forbidden")
 		ana.Post(item+"/capture", object{"amount": won(1), "final": true}).WantProblem(403, "forbidden")
 		ana.Post(item+"/capture", object{"amount": won(99)}).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", legs("bo", 1)).WantProblem(403, "forbidden")
+		ana.Post(item+"/capture", legsBody("bo", 1)).WantProblem(403, "forbidden")
 		ana.Post(item+"/capture", object{"memo": "받았어요"}).Want(201)
 		bank.wantBalances("ana", "900 0 900", "bo", "100 0 100")
 

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// found reads all pages of a list of transfers, and tells their memos.
-func (a as) found(query string, limit int) (memos string) {
+// findMemos reads all pages of a list of transfers, and tells their memos.
+func (a userClient) findMemos(query string, limit int) (memos string) {
 	a.T.Helper()
 	for _, t := range list[transferJSON](a, fmt.Sprintf("/transfers?limit=%d&%s", limit, query)) {
 		memos += t.Memo + " "
@@ -24,10 +24,10 @@ func (a as) found(query string, limit int) (memos string) {
 	return strings.Join(strings.Fields(memos), " ")
 }
 
-// TestFind: transfers are found by what people know of them, newest first, page by page, and by nobody whose business they are not.
-func TestFind(t *testing.T) {
+// TestFindTransfers: transfers are found by what people know of them, newest first, page by page, and by nobody whose business they are not.
+func TestFindTransfers(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
-		p := startGuarded(t, "SHARDS", shards)
+		p := startWithAuth(t, "SHARDS", shards)
 		// Within one millisecond, transfers are ordered by shard, so give each its own millisecond.
 		var ahead atomic.Int64
 		p.restart(func() time.Time {
@@ -40,16 +40,16 @@ func TestFind(t *testing.T) {
 		p.fund(bo, "bo", 1000)
 		p.fund(bo, "bo-2", 0)
 		p.fund(eve, "eve", 1000)
-		ana.transfer(move("ana", "bo", 10, "memo", "a"))
-		bo.transfer(move("bo", "ana-2", 10, "memo", "b", "reference", "bicycle"))
-		held := ana.transfer(move("ana", "bo-2", 10, "memo", "c", "hold", true, "reference", "bicycle")).ID
-		ana.transfer(move("ana-2", "eve", 10, "memo", "d", "hold", true))
-		ana.Post("/transfers", keep("ana", "bo", 10, "memo", "e")).Want(201)
-		eve.transfer(move("eve", "ana", 10, "memo", "f", "reference", "bicycle"))
-		bo.Post("/transfers/"+held+"/capture", legs("bo-2", 9, "eve", 1)).Want(201)
+		ana.transfer(transferBody("ana", "bo", 10, "memo", "a"))
+		bo.transfer(transferBody("bo", "ana-2", 10, "memo", "b", "reference", "bicycle"))
+		held := ana.transfer(transferBody("ana", "bo-2", 10, "memo", "c", "hold", true, "reference", "bicycle")).ID
+		ana.transfer(transferBody("ana-2", "eve", 10, "memo", "d", "hold", true))
+		ana.Post("/transfers", claimableBody("ana", "bo", 10, "memo", "e")).Want(201)
+		eve.transfer(transferBody("eve", "ana", 10, "memo", "f", "reference", "bicycle"))
+		bo.Post("/transfers/"+held+"/capture", legsBody("bo-2", 9, "eve", 1)).Want(201)
 		for _, limit := range []int{1, 2, 50} {
 			for _, c := range []struct {
-				who         as
+				caller      userClient
 				query, want string
 			}{
 				{bo, "", "e c b a"},
@@ -68,8 +68,8 @@ func TestFind(t *testing.T) {
 				{ana, "from=2100-01-01T00:00:00Z", ""},
 				{ana, "to=2100-01-01T00:00:00Z&status=posted", "f b a"},
 			} {
-				if got := c.who.found(c.query, limit); got != c.want {
-					t.Errorf("%s shards, %s asks for %q by %d: %q, want %q", shards, c.who.user, c.query, limit, got, c.want)
+				if got := c.caller.findMemos(c.query, limit); got != c.want {
+					t.Errorf("%s shards, %s asks for %q by %d: %q, want %q", shards, c.caller.user, c.query, limit, got, c.want)
 				}
 			}
 		}
@@ -81,7 +81,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("a share of a capture is not found: %+v", got)
 		}
 		first := get[pageOf[transferJSON]](ana, "/transfers?limit=2")
-		ana.transfer(move("ana", "bo", 10, "memo", "g")) // meanwhile
+		ana.transfer(transferBody("ana", "bo", 10, "memo", "g")) // meanwhile
 		got = get[pageOf[transferJSON]](ana, "/transfers?limit=2&cursor="+first.Next).Items
 		if got[0].Memo != "d" || got[1].Memo != "c" {
 			t.Errorf("the second page moved when more was transferred: %+v", got)
@@ -96,7 +96,7 @@ func TestFind(t *testing.T) {
 func TestTransferCursorKeepsFilters(t *testing.T) {
 	_, ana := startFunded(t)
 	for _, reference := range []string{"a", "b", "a", "a"} {
-		ana.transfer(move("ana", "bo", 1, "reference", reference))
+		ana.transfer(transferBody("ana", "bo", 1, "reference", reference))
 	}
 	for _, filter := range []string{
 		"reference=a", "account=bo", "counterparty=bo", "status=posted", "from=2020-01-01", "to=2200-01-01",
@@ -118,7 +118,7 @@ func TestEventsInheritReference(t *testing.T) {
 		p, ana := startFunded(t, "SHARDS", shards)
 		hold := func() string {
 			expiry := time.Now().Add(20 * time.Minute).Format(time.RFC3339)
-			body := move("ana", "bo", 9, "hold", true, "reference", "order", "expires_at", expiry)
+			body := transferBody("ana", "bo", 9, "hold", true, "reference", "order", "expires_at", expiry)
 			return "/transfers/" + ana.transfer(body).ID
 		}
 		path := hold()
@@ -164,13 +164,13 @@ func TestCaribbeanGuilder(t *testing.T) {
 func TestStatementLines(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		_, ana := startFunded(t, "SHARDS", shards)
-		ana.account("chae", 0)
-		hold := ana.transfer(move("ana", "bo", 100, "hold", true, "memo", "자전거", "reference", "b-1")).ID
+		ana.openAccount("chae", 0)
+		hold := ana.transfer(transferBody("ana", "bo", 100, "hold", true, "memo", "자전거", "reference", "b-1")).ID
 		ana.Post("/transfers/"+hold+"/capture", object{}).Want(201)
 		ana.Post("/transfers/"+hold+"/refund", object{"amount": won(30)}).Want(201)
-		kept := ana.transfer(keep("ana", "chae", 5, "memo", "=1+1")).ID
-		ana.Post("/transfers/"+kept+"/claim", object{"account": "chae"}).Want(201)
-		type line struct{ Kind, Amount, Memo, Reference, With string }
+		claimable := ana.transfer(claimableBody("ana", "chae", 5, "memo", "=1+1")).ID
+		ana.Post("/transfers/"+claimable+"/claim", object{"account": "chae"}).Want(201)
+		type line struct{ Kind, Amount, Memo, Reference, Counterparty string }
 		lines := func(account string) (all []line) {
 			for _, e := range list[entryJSON](ana, "/accounts/"+account+"/entries?order=newest&limit=2") {
 				all = append(all, line{
@@ -191,14 +191,14 @@ func TestStatementLines(t *testing.T) {
 				t.Errorf("entry %d of bo is %+v, want %+v", i, l, want)
 			}
 		}
-		if l := lines("chae"); len(l) != 1 || l[0].With != "ana" || l[0].Memo != "=1+1" {
+		if l := lines("chae"); len(l) != 1 || l[0].Counterparty != "ana" || l[0].Memo != "=1+1" {
 			t.Errorf("chae: %+v", l)
 		}
 
-		month := ana.Get("/accounts/ana/entries?from=2020-01-01T00:00:00%2B09:00", "Accept", "text/csv").Want(200)
-		rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(month.Body, "\uFEFF"))).ReadAll()
-		if err != nil || !strings.HasPrefix(month.Body, "\uFEFFtime,") || len(rows) != 7 {
-			t.Fatalf("%v, %d rows:\n%s", err, len(rows), month.Body)
+		statement := ana.Get("/accounts/ana/entries?from=2020-01-01T00:00:00%2B09:00", "Accept", "text/csv").Want(200)
+		rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(statement.Body, "\uFEFF"))).ReadAll()
+		if err != nil || !strings.HasPrefix(statement.Body, "\uFEFFtime,") || len(rows) != 7 {
+			t.Fatalf("%v, %d rows:\n%s", err, len(rows), statement.Body)
 		}
 		if got, want := strings.Join(rows[1], "|"), "2019-12-31 15:00:00|||opening||0|KRW|||"; got != want {
 			t.Errorf("opening %s, want %s", got, want)
@@ -221,15 +221,15 @@ func TestStatementLines(t *testing.T) {
 	}
 }
 
-// TestBalances: of any moment they add up to nothing.
-func TestBalances(t *testing.T) {
+// TestTrialBalanceSumsToZeroAtAnyTime: of any moment they add up to nothing.
+func TestTrialBalanceSumsToZeroAtAnyTime(t *testing.T) {
 	p := start(t, "SHARDS", "3")
 	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 500)
+	ana.openAccount("ana", 1000)
+	ana.openAccount("bo", 500)
 	between := time.Now().Format(time.RFC3339Nano)
-	ana.transfer(keep("ana", "chae", 200))
-	ana.account("dan", 1)
+	ana.transfer(claimableBody("ana", "chae", 200))
+	ana.openAccount("dan", 1)
 	for query, want := range map[string]string{
 		"":                                "asset -1501, claims 200, liability 1301",
 		"?at=" + url.QueryEscape(between): "asset -1500, claims 0, liability 1500",
@@ -251,13 +251,13 @@ func TestBalances(t *testing.T) {
 }
 
 func TestTransfersByID(t *testing.T) {
-	p := startGuarded(t, "SHARDS", "4")
+	p := startWithAuth(t, "SHARDS", "4")
 	ana, bo := p.as("ana"), p.as("bo")
 	p.fund(ana, "ana", 1000)
 	p.fund(bo, "bo", 1000)
-	paid := ana.transfer(move("ana", "bo", 1)).ID
-	held := bo.transfer(move("bo", "ana", 2, "hold", true)).ID
-	private := bo.transfer(keep("bo", "eve", 3)).ID
+	paid := ana.transfer(transferBody("ana", "bo", 1)).ID
+	held := bo.transfer(transferBody("bo", "ana", 2, "hold", true)).ID
+	private := bo.transfer(claimableBody("bo", "eve", 3)).ID
 	ana.Post("/transfers/"+held+"/void", object{}).Want(201)
 
 	ids := strings.Join([]string{held, private, "nonsense", paid, held}, ",")

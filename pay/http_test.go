@@ -13,28 +13,28 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// untraced is a body without what tells one request from its repetition.
-func untraced(a *servetest.Reply) string {
+// withoutTraceID is a body without what tells one request from its repetition.
+func withoutTraceID(a *servetest.Reply) string {
 	if a.Status < 400 {
 		return a.Body
 	}
 	return strings.Replace(a.Body, problemOf(a).TraceID, "", 1)
 }
 
-// TestReplay: every kind of change, sent again, has the same answer, is said to be replayed, and changes nothing more.
-func TestReplay(t *testing.T) {
+// TestRetriesAreReplayed: every kind of change, sent again, has the same answer, is said to be replayed, and changes nothing more.
+func TestRetriesAreReplayed(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
-	ana.account("ana", 10_000)
-	ana.account("bo", 0)
-	hold := ana.transfer(move("ana", "bo", 1000, "hold", true)).ID
-	void := ana.transfer(move("ana", "bo", 100, "hold", true)).ID
-	plain := ana.transfer(move("ana", "bo", 500)).ID
-	kept := ana.transfer(keep("ana", "chae", 50)).ID
+	ana.openAccount("ana", 10_000)
+	ana.openAccount("bo", 0)
+	hold := ana.transfer(transferBody("ana", "bo", 1000, "hold", true)).ID
+	void := ana.transfer(transferBody("ana", "bo", 100, "hold", true)).ID
+	plain := ana.transfer(transferBody("ana", "bo", 500)).ID
+	claimable := ana.transfer(claimableBody("ana", "chae", 50)).ID
 	for _, test := range []struct {
-		path, body, same string
-		status           int
-		code             string
+		path, body, equivalentBody string
+		status                     int
+		code                       string
 	}{
 		{"/accounts", `{"id":"dan","currency":"KRW"}`, ` { "currency" : "KRW" , "id" : "dan" } `, 201, ""},
 		{"/accounts", `{"currency":"USD","kind":"asset","limits":{"per_day":5}}`, `{"limits":{"per_day":"5","per_transfer":null},"kind":"asset","currency":"\u0055SD"}`, 201, ""},
@@ -47,7 +47,7 @@ func TestReplay(t *testing.T) {
 		{"/transfers/" + void + "/void", `{}`, `{ }`, 201, ""},
 		{"/transfers/" + plain + "/refund", `{"amount":{"amount":200,"currency":"KRW"}}`, `{"amount":{"amount":200,"currency":"KRW"}}`, 201, ""},
 		{"/transfers/" + plain + "/refund", `{}`, `{}`, 201, ""},
-		{"/transfers/" + kept + "/claim", `{"account":"bo"}`, `{"account":"bo"}`, 201, ""},
+		{"/transfers/" + claimable + "/claim", `{"account":"bo"}`, `{"account":"bo"}`, 201, ""},
 	} {
 		key := "replay " + test.path + test.body
 		key = strings.Map(func(r rune) rune {
@@ -58,11 +58,11 @@ func TestReplay(t *testing.T) {
 		}, key) + test.code
 		first := ana.Post(test.path, test.body, "Idempotency-Key", key).WantProblem(test.status, test.code)
 		before := ana.Get("/events?limit=500").Want(200).Body
-		again := ana.Post(test.path, test.same, "Idempotency-Key", key).WantProblem(test.status, test.code)
-		if diff := cmp.Diff(untraced(first), untraced(again)); diff != "" {
+		again := ana.Post(test.path, test.equivalentBody, "Idempotency-Key", key).WantProblem(test.status, test.code)
+		if diff := cmp.Diff(withoutTraceID(first), withoutTraceID(again)); diff != "" {
 			t.Errorf("%s %s: replay mismatch (-first +again):\n%s", test.path, test.body, diff)
 		}
-		if replayed(first) || !replayed(again) {
+		if isReplay(first) || !isReplay(again) {
 			t.Errorf("%s %s: Idempotency-Replayed %q, then %q", test.path, test.body,
 				first.Header.Get("Idempotency-Replayed"), again.Header.Get("Idempotency-Replayed"))
 		}
@@ -72,7 +72,7 @@ func TestReplay(t *testing.T) {
 		ana.Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).WantProblem(422, "idempotency-key-reused")
 		// Each user has their own idempotency keys.
 		bo := p.as("bo").Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).Want(201)
-		if replayed(bo) {
+		if isReplay(bo) {
 			t.Error("another user's key is replayed")
 		}
 	}
@@ -81,25 +81,25 @@ func TestReplay(t *testing.T) {
 // TestReplayAfterRestart: the answers survive the process.
 func TestReplayAfterRestart(t *testing.T) {
 	p, ana := startFunded(t)
-	paid := ana.Post("/transfers", move("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
-	refused := ana.Post("/transfers", move("ana", "bo", 4000), "Idempotency-Key", "refused").
+	paid := ana.Post("/transfers", transferBody("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
+	rejected := ana.Post("/transfers", transferBody("ana", "bo", 4000), "Idempotency-Key", "refused").
 		WantProblem(409, "insufficient-funds")
-	ana.transfer(move("bank", "ana", 4000)) // a refusal is final all the same
+	ana.transfer(transferBody("bank", "ana", 4000)) // a refusal is final all the same
 	p.restart(time.Now)
-	again := ana.Post("/transfers", move("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
+	again := ana.Post("/transfers", transferBody("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
 	if again.Body != paid.Body {
 		t.Errorf("after a restart the answer is %s, want %s", again.Body, paid.Body)
 	}
-	again = ana.Post("/transfers", move("ana", "bo", 4000), "Idempotency-Key", "refused").
+	again = ana.Post("/transfers", transferBody("ana", "bo", 4000), "Idempotency-Key", "refused").
 		WantProblem(409, "insufficient-funds")
-	if diff := cmp.Diff(untraced(refused), untraced(again)); diff != "" {
+	if diff := cmp.Diff(withoutTraceID(rejected), withoutTraceID(again)); diff != "" {
 		t.Errorf("refusal after a restart mismatch (-first +again):\n%s", diff)
 	}
 	ana.wantBalances("ana", "4600 0 4600", "bo", "400 0 400")
 }
 
-// TestInFlight: while a request is under way another with its key gets 409, or waits for its answer.
-func TestInFlight(t *testing.T) {
+// TestConcurrentRequestsWithSameKey: while a request is under way another with its key gets 409, or waits for its answer.
+func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	p, ana := startFunded(t)
 	var stalled atomic.Bool
 	release := make(chan struct{})
@@ -113,23 +113,23 @@ func TestInFlight(t *testing.T) {
 		return time.Now()
 	})
 	stalled.Store(true)
-	body := move("ana", "bo", 100)
-	answers := make(chan *servetest.Reply, 4)
+	body := transferBody("ana", "bo", 100)
+	replies := make(chan *servetest.Reply, 4)
 	send := func(path string) {
 		reply, err := ana.Try("POST", path, body, "Idempotency-Key", "k")
 		if err != nil {
 			t.Error(err)
 		}
-		answers <- reply
+		replies <- reply
 	}
-	for range cap(answers) { // one of them is the first
+	for range cap(replies) { // one of them is the first
 		go send("/transfers")
 	}
-	for range cap(answers) - 1 {
-		refused := (<-answers).WantProblem(409, "idempotency-key-in-flight")
-		if refused.Header.Get("Retry-After") == "" || !problemOf(refused).Retryable ||
-			problemOf(refused).Outcome != "unknown" {
-			t.Errorf("in flight: %v %s", refused.Header, refused.Body)
+	for range cap(replies) - 1 {
+		conflict := (<-replies).WantProblem(409, "idempotency-key-in-flight")
+		if conflict.Header.Get("Retry-After") == "" || !problemOf(conflict).Retryable ||
+			problemOf(conflict).Outcome != "unknown" {
+			t.Errorf("in flight: %v %s", conflict.Header, conflict.Body)
 		}
 	}
 	ana.Post("/transfers?wait=1ms", body, "Idempotency-Key", "k").WantProblem(409, "idempotency-key-in-flight")
@@ -141,9 +141,9 @@ func TestInFlight(t *testing.T) {
 	var bodies []string
 	replays := 0
 	for range 3 {
-		a := (<-answers).Want(201)
+		a := (<-replies).Want(201)
 		bodies = append(bodies, a.Body)
-		if replayed(a) {
+		if isReplay(a) {
 			replays++
 		}
 	}
@@ -153,82 +153,82 @@ func TestInFlight(t *testing.T) {
 	ana.wantBalances("bo", "100 0 100")
 }
 
-// TestMoney: transfers, holds, captures with a split, voids, refunds and claims move what they say, and nothing else.
-func TestMoney(t *testing.T) {
+// TestBalancesAfterEachKindOfTransfer: transfers, holds, captures with a split, voids, refunds and claims move what they say, and nothing else.
+func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
-	ana.account("ana", 10_000)
-	ana.account("bo", 0)
-	ana.account("fee", 0)
+	ana.openAccount("ana", 10_000)
+	ana.openAccount("bo", 0)
+	ana.openAccount("fee", 0)
 	ana.wantBalances("bank", "10000 0 10000", "ana", "10000 0 10000")
 
-	hold := ana.transfer(move("ana", "bo", "3000", "hold", true, "memo", "<b>&", "reference", "r-1"))
+	hold := ana.transfer(transferBody("ana", "bo", "3000", "hold", true, "memo", "<b>&", "reference", "r-1"))
 	if hold.Kind != "hold" || hold.Status != "held" || hold.ExpiresAt == "" || hold.Memo != "<b>&" || hold.Reference != "r-1" || hold.By != "ana" {
 		t.Errorf("hold = %+v", hold)
 	}
 	ana.wantBalances("ana", "10000 3000 7000")
 	path := "/transfers/" + hold.ID
-	capture := servetest.Decode[transferJSON](ana.Post(path+"/capture", legs("bo", 900, "fee", 100)).Want(201))
+	capture := servetest.Decode[transferJSON](ana.Post(path+"/capture", legsBody("bo", 900, "fee", 100)).Want(201))
 	if capture.Parent != hold.ID || capture.Amount.Amount != "1000" || len(capture.Legs) != 3 {
 		t.Errorf("capture = %+v", capture)
 	}
 	ana.wantBalances("ana", "9000 2000 7000", "bo", "900 0 900", "fee", "100 0 100")
 	ana.Post(path+"/capture", object{"amount": won(2001)}).WantProblem(409, "amount-exceeds")
 	ana.Post(path+"/capture", object{"amount": won(500), "final": true}).Want(201)
-	now := get[transferJSON](ana, path)
-	if now.Status != "captured" || now.Captured.Amount != "1500" || now.Voided.Amount != "1500" || now.Remaining.Amount != "0" || now.Refunded.Amount != "0" {
-		t.Errorf("hold is now %+v", now)
+	current := get[transferJSON](ana, path)
+	if current.Status != "captured" || current.Captured.Amount != "1500" || current.Voided.Amount != "1500" || current.Remaining.Amount != "0" || current.Refunded.Amount != "0" {
+		t.Errorf("hold is now %+v", current)
 	}
 	ana.Post(path+"/void", object{}).WantProblem(409, "not-pending")
 	ana.Post(path+"/refund", object{"amount": won(10)}).WantProblem(409, "refund-legs-needed")
-	ana.Post(path+"/refund", legs("fee", 100, "bo", 400)).Want(201)
+	ana.Post(path+"/refund", legsBody("fee", 100, "bo", 400)).Want(201)
 	ana.Post(path+"/refund", object{"amount": won(1001)}).WantProblem(409, "amount-exceeds")
 	ana.wantBalances("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
 
-	three := ana.transfer(legs("ana", "-300", "bo", 200, "fee", 100))
-	ana.Post("/transfers/"+three.ID+"/refund", object{}).Want(201)
-	ana.Post("/transfers/"+three.ID+"/refund", object{}).WantProblem(409, "not-pending")
+	split := ana.transfer(legsBody("ana", "-300", "bo", 200, "fee", 100))
+	ana.Post("/transfers/"+split.ID+"/refund", object{}).Want(201)
+	ana.Post("/transfers/"+split.ID+"/refund", object{}).WantProblem(409, "not-pending")
 	ana.wantBalances("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
 
-	kept := ana.transfer(keep("ana", "chae", 50))
-	if kept.Kind != "claimable" || kept.Status != "claimable" || kept.Recipient != "chae" {
-		t.Errorf("claimable = %+v", kept)
+	claimable := ana.transfer(claimableBody("ana", "chae", 50))
+	if claimable.Kind != "claimable" || claimable.Status != "claimable" || claimable.Recipient != "chae" {
+		t.Errorf("claimable = %+v", claimable)
 	}
 	chae := p.as("chae")
-	chae.account("chae", 0)
-	chae.Post("/transfers/"+kept.ID+"/claim", object{"account": "chae"}).Want(201)
-	chae.Post("/transfers/"+kept.ID+"/claim", object{"account": "chae"}).WantProblem(409, "not-pending")
-	returned := ana.transfer(keep("ana", "dan", 60))
-	back := servetest.Decode[transferJSON](ana.Post("/transfers/"+returned.ID+"/void", object{}).Want(201))
-	if back.Kind != "return" {
-		t.Errorf("void of a claimable = %+v, want a return", back)
+	chae.openAccount("chae", 0)
+	chae.Post("/transfers/"+claimable.ID+"/claim", object{"account": "chae"}).Want(201)
+	chae.Post("/transfers/"+claimable.ID+"/claim", object{"account": "chae"}).WantProblem(409, "not-pending")
+	returned := ana.transfer(claimableBody("ana", "dan", 60))
+	void := servetest.Decode[transferJSON](ana.Post("/transfers/"+returned.ID+"/void", object{}).Want(201))
+	if void.Kind != "return" {
+		t.Errorf("void of a claimable = %+v, want a return", void)
 	}
-	voided := ana.transfer(move("ana", "bo", 70, "hold", true))
+	voided := ana.transfer(transferBody("ana", "bo", 70, "hold", true))
 	ana.Post("/transfers/"+voided.ID+"/void", object{}).Want(201)
 	ana.wantBalances("ana", "8950 0 8950", "chae", "50 0 50", "bank", "10000 0 10000")
 }
 
-// TestRefusals: every refusal that accounts and transfers can have, each with its status and without an effect.
-func TestRefusals(t *testing.T) {
-	clock, passed := time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC), atomic.Int64{}
+// TestRejections: every refusal that accounts and transfers can have, each with its status and without an effect.
+func TestRejections(t *testing.T) {
+	clock, elapsed := time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC), atomic.Int64{}
 	p := start(t)
-	p.restart(func() time.Time { return clock.Add(time.Duration(passed.Load())) })
+	p.restart(func() time.Time { return clock.Add(time.Duration(elapsed.Load())) })
 	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
-	ana.account("full", 0)
+	ana.openAccount("ana", 1000)
+	ana.openAccount("bo", 0)
+	ana.openAccount("full", 0)
 	ana.Post("/accounts", object{"id": "mint", "currency": "KRW", "kind": "asset"}).Want(201)
-	ana.transfer(move("mint", "full", ledger.MaxAmount))
-	ana.account("shut", 0)
+	ana.transfer(transferBody("mint", "full", ledger.MaxAmount))
+	ana.openAccount("shut", 0)
 	ana.Post("/accounts", object{"id": "dollars", "currency": "USD"}).Want(201)
 	ana.Post("/accounts", object{
 		"id": "capped", "currency": "KRW", "overdraft": true,
 		"limits": object{"per_transfer": 100, "per_day": "150"},
 	}).Want(201)
 	ana.Patch("/accounts/shut", `{"closed":true}`).Want(200)
-	ana.transfer(move("capped", "bo", 100))
-	paid := ana.transfer(move("ana", "bo", 10)).ID
-	hold := ana.transfer(move("ana", "bo", 10, "hold", true)).ID
+	ana.transfer(transferBody("capped", "bo", 100))
+	paid := ana.transfer(transferBody("ana", "bo", 10)).ID
+	hold := ana.transfer(transferBody("ana", "bo", 10, "hold", true)).ID
 	before := ana.Get("/events?limit=500").Body
 	for _, test := range []struct {
 		method, path string
@@ -237,15 +237,15 @@ func TestRefusals(t *testing.T) {
 		code         string
 	}{
 		{"POST", "/accounts", object{"id": "ana", "currency": "KRW"}, 409, "account-exists"},
-		{"POST", "/transfers", move("ana", "nobody", 1), 404, "account-unknown"},
-		{"POST", "/transfers", move("nobody", "ana", 1), 404, "account-unknown"},
-		{"POST", "/transfers", move("ana", "@claims.KRW.0", 1), 404, "account-unknown"},
-		{"POST", "/transfers", move("ana", "shut", 1), 409, "account-closed"},
-		{"POST", "/transfers", move("ana", "dollars", 1), 400, "currency-mismatch"},
-		{"POST", "/transfers", move("ana", "bo", 981), 409, "insufficient-funds"}, // as 10 of 990 are held
-		{"POST", "/transfers", move("ana", "full", 1), 409, "balance-overflow"},
-		{"POST", "/transfers", move("capped", "bo", 101), 409, "limit-exceeded"},
-		{"POST", "/transfers", move("capped", "bo", 51), 409, "limit-exceeded"},
+		{"POST", "/transfers", transferBody("ana", "nobody", 1), 404, "account-unknown"},
+		{"POST", "/transfers", transferBody("nobody", "ana", 1), 404, "account-unknown"},
+		{"POST", "/transfers", transferBody("ana", "@claims.KRW.0", 1), 404, "account-unknown"},
+		{"POST", "/transfers", transferBody("ana", "shut", 1), 409, "account-closed"},
+		{"POST", "/transfers", transferBody("ana", "dollars", 1), 400, "currency-mismatch"},
+		{"POST", "/transfers", transferBody("ana", "bo", 981), 409, "insufficient-funds"}, // as 10 of 990 are held
+		{"POST", "/transfers", transferBody("ana", "full", 1), 409, "balance-overflow"},
+		{"POST", "/transfers", transferBody("capped", "bo", 101), 409, "limit-exceeded"},
+		{"POST", "/transfers", transferBody("capped", "bo", 51), 409, "limit-exceeded"},
 		{"PATCH", "/accounts/ana", `{"closed":true}`, 409, "account-not-empty"},
 		{"PATCH", "/accounts/nobody", `{"closed":true}`, 404, "account-unknown"},
 		{"PATCH", "/accounts/capped", `{"overdraft":false}`, 409, "insufficient-funds"},
@@ -255,10 +255,10 @@ func TestRefusals(t *testing.T) {
 		{"POST", "/transfers/" + hold + "/refund", object{}, 409, "not-pending"},
 		{"POST", "/transfers/" + hold + "/capture", object{"amount": won(11)}, 409, "amount-exceeds"},
 		{"POST", "/transfers/" + hold + "/capture", object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
-		{"POST", "/transfers/" + hold + "/capture", legs("shut", 1), 409, "account-closed"},
+		{"POST", "/transfers/" + hold + "/capture", legsBody("shut", 1), 409, "account-closed"},
 		{"POST", "/transfers/" + paid + "/refund", object{"amount": won(11)}, 409, "amount-exceeds"},
 		{"POST", "/transfers/" + paid + "/refund", object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
-		{"POST", "/transfers/" + paid + "/refund", legs("ana", 1), 400, "legs-invalid"},
+		{"POST", "/transfers/" + paid + "/refund", legsBody("ana", 1), 400, "legs-invalid"},
 		{"POST", "/transfers/tr_00000000000000000000/void", object{}, 404, "transfer-unknown"},
 		{"POST", "/transfers/nonsense/void", object{}, 404, "transfer-unknown"},
 		{"GET", "/transfers/nonsense", nil, 404, "transfer-unknown"},
@@ -275,27 +275,27 @@ func TestRefusals(t *testing.T) {
 		t.Errorf("refusals made events: %s", after)
 	}
 
-	due := ana.transfer(move("ana", "bo", 10, "hold", true, "expires_at", clock.Add(time.Minute))).ID
-	passed.Store(int64(time.Hour))
-	late := ana.Post("/transfers/"+due+"/capture", object{})
+	expiring := ana.transfer(transferBody("ana", "bo", 10, "hold", true, "expires_at", clock.Add(time.Minute))).ID
+	elapsed.Store(int64(time.Hour))
+	late := ana.Post("/transfers/"+expiring+"/capture", object{})
 	// The code is not-pending if the hold was already released.
 	if code := problemOf(late).Code; late.Status != 409 || code != "hold-expired" && code != "not-pending" {
 		t.Errorf("a capture of a hold that is over: %d %s", late.Status, late.Body)
 	}
 }
 
-// TestBadInput: what is malformed is refused with the path of its field, and leaves its key free.
-func TestBadInput(t *testing.T) {
+// TestMalformedRequestsAreRejected: what is malformed is refused with the path of its field, and leaves its key free.
+func TestMalformedRequestsAreRejected(t *testing.T) {
 	_, ana := startFunded(t)
 	amount := func(text string) string {
 		return `{"from":"ana","to":"bo","amount":{"amount":` + text + `,"currency":"KRW"}}`
 	}
-	type bad struct {
+	type testCase struct {
 		path, body   string
 		status       int
 		code, detail string
 	}
-	tests := []bad{
+	tests := []testCase{
 		{"/transfers", `{"from":"ana","to":"bo"}`, 400, "request-invalid", `"amount"`},
 		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1}}`, 400, "request-invalid", `"amount.currency"`},
 		{"/transfers", `{"from":"ana","to":"bo","amount":{"currency":"KRW"}}`, 400, "request-invalid", `"amount.amount"`},
@@ -352,16 +352,16 @@ func TestBadInput(t *testing.T) {
 	}
 	for _, text := range []string{`1.0`, `1.5`, `1e3`, `-1e3`, `"1e3"`, `"1.0"`, `"01"`, `"+1"`, `"-0"`, `-0`, `""`, `" 1"`, `"1 "`, `"0x1"`, `"\u0031"`, `"1_000"`, `true`, `null`, `[]`, `{}`,
 		`9223372036854775807`, `"9223372036854775808"`, `"-9223372036854775809"`, `4611686018427387904`, `100000000000000000000000`} {
-		tests = append(tests, bad{"/transfers", amount(text), 400, "json-value", `"amount.amount"`})
+		tests = append(tests, testCase{"/transfers", amount(text), 400, "json-value", `"amount.amount"`})
 	}
 	for _, text := range []string{`0`, `"0"`, `-1`, `"-4611686018427387903"`} {
-		tests = append(tests, bad{"/transfers", amount(text), 400, "request-invalid", `"amount.amount"`})
+		tests = append(tests, testCase{"/transfers", amount(text), 400, "request-invalid", `"amount.amount"`})
 	}
 	for _, test := range tests {
 		a := ana.Post(test.path, test.body, "Idempotency-Key", "free", "Content-Type", "application/json")
-		q := problemOf(a)
-		if a.Status != test.status || q.Code != test.code ||
-			!strings.Contains(q.Detail, test.detail) || q.Outcome != "not_applied" {
+		got := problemOf(a)
+		if a.Status != test.status || got.Code != test.code ||
+			!strings.Contains(got.Detail, test.detail) || got.Outcome != "not_applied" {
 			t.Errorf("%.200s: %v; want %d %s with detail %s", test.body, a, test.status, test.code, test.detail)
 		}
 	}
@@ -369,16 +369,16 @@ func TestBadInput(t *testing.T) {
 	ana.wantBalances("ana", "999 0 999", "bo", "1 0 1")
 }
 
-// TestHoldOverAlready: a hold, or what is kept for somebody, that is over when it is made is refused, also within a batch, whose
+// TestExpiryInThePastIsRejected: a hold, or what is kept for somebody, that is over when it is made is refused, also within a batch, whose
 // others are done; one that was made in time is answered as it was, however late its request comes again.
-func TestHoldOverAlready(t *testing.T) {
+func TestExpiryInThePastIsRejected(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
 		p, ana := startFunded(t, "SHARDS", shards)
 		var ahead atomic.Int64
 		p.restart(func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) })
 		past, soon := time.Now().Add(-time.Second), time.Now().Add(time.Hour)
 		hold := func(until time.Time) object {
-			return move("ana", "bo", 100, "hold", true, "expires_at", until)
+			return transferBody("ana", "bo", 100, "hold", true, "expires_at", until)
 		}
 		for range 2 {
 			a := ana.Post("/transfers", hold(past), "Idempotency-Key", "past").WantProblem(409, "hold-expired")
@@ -386,19 +386,19 @@ func TestHoldOverAlready(t *testing.T) {
 				t.Errorf("a hold until before now: %s", a.Body)
 			}
 		}
-		ana.Post("/transfers", keep("ana", "chae", 1, "expires_at", past)).WantProblem(409, "hold-expired")
-		made := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201)
+		ana.Post("/transfers", claimableBody("ana", "chae", 1, "expires_at", past)).WantProblem(409, "hold-expired")
+		created := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201)
 		linked := hold(soon)
 		linked["linked"] = true
 		items := []object{hold(soon), hold(past), linked, hold(past), hold(soon)}
-		got, want := codes(ana.batch(items)), "201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"
+		got, want := batchSummary(ana.batch(items)), "201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"
 		if got != want {
 			t.Errorf("batch = %s, want %s", got, want)
 		}
 		ana.wantBalances("ana", "1000 300 700")
 		ahead.Store(int64(2 * time.Hour))
-		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201); again.Body != made.Body {
-			t.Errorf("again, when it is over: %s, want %s", again.Body, made.Body)
+		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201); again.Body != created.Body {
+			t.Errorf("again, when it is over: %s, want %s", again.Body, created.Body)
 		}
 		ana.Post("/transfers", hold(soon)).WantProblem(409, "hold-expired")
 		p.stop()
@@ -408,10 +408,10 @@ func TestHoldOverAlready(t *testing.T) {
 // TestRequestHeaders: what the headers must and must not be.
 func TestRequestHeaders(t *testing.T) {
 	p, ana := startFunded(t)
-	body := move("ana", "bo", 1)
+	body := transferBody("ana", "bo", 1)
 	large := strings.Repeat(" ", 1<<20) + "{}"
 	for _, test := range []struct {
-		as           as
+		caller       userClient
 		method, path string
 		body         any
 		headers      []string
@@ -449,7 +449,7 @@ func TestRequestHeaders(t *testing.T) {
 		{ana, "POST", "/webhooks/x/enable", nil, nil, 404, "webhook-unknown"},
 		{ana, "DELETE", "/webhooks/x", nil, nil, 404, "webhook-unknown"},
 	} {
-		a := test.as.Do(test.method, test.path, test.body, test.headers...)
+		a := test.caller.Do(test.method, test.path, test.body, test.headers...)
 		if a.Status != test.status || a.Code() != test.code ||
 			test.method != "GET" && problemOf(a).Outcome != "not_applied" {
 			t.Errorf("%.60v: %v; want %d %s", test.headers, a, test.status, test.code)
@@ -472,7 +472,7 @@ func TestEntityTags(t *testing.T) {
 			t.Errorf("If-None-Match %s: %v %q", header, a.Header, a.Body)
 		}
 	}
-	ana.transfer(move("ana", "bo", 1, "hold", true))
+	ana.transfer(transferBody("ana", "bo", 1, "hold", true))
 	second := ana.Get("/accounts/ana", "If-None-Match", first).Want(200).Header.Get("ETag")
 	changed := ana.Patch("/accounts/ana", `{"limits":{"per_day":5}}`,
 		"If-Match", second, "Idempotency-Key", "p").Want(200)
@@ -484,12 +484,12 @@ func TestEntityTags(t *testing.T) {
 	}
 	again := ana.Patch("/accounts/ana", `{"limits":{"per_day":"5"}}`,
 		"If-Match", second, "Idempotency-Key", "p").Want(200)
-	if !replayed(again) {
+	if !isReplay(again) {
 		t.Error("the same change under the same key is not replayed")
 	}
 	ana.Patch("/accounts/ana", `{"overdraft":true}`, "If-Match", second).WantProblem(412, "precondition-failed")
-	free := servetest.Decode[accountJSON](ana.Patch("/accounts/ana", `{"limits":{"per_day":null}}`).Want(200))
-	if len(free.Limits) != 0 {
-		t.Errorf("limits after null: %v", free.Limits)
+	unlimited := servetest.Decode[accountJSON](ana.Patch("/accounts/ana", `{"limits":{"per_day":null}}`).Want(200))
+	if len(unlimited.Limits) != 0 {
+		t.Errorf("limits after null: %v", unlimited.Limits)
 	}
 }

@@ -55,7 +55,7 @@ func (d *directory) count() int {
 
 // startWithLogins starts a service in which ana has 1000 won, and u_1 and u_2 have empty wallets.
 // The login of u_1 is sujin.
-func startWithLogins(t *testing.T, shards string) (p *guarded, ana as, d *directory) {
+func startWithLogins(t *testing.T, shards string) (p *serviceWithAuth, ana userClient, d *directory) {
 	d = &directory{users: map[string]people.Person{}}
 	d.set(0, people.Person{ID: "u_1", Login: "sujin", Name: "수진"}, people.Person{ID: "u_2"})
 	server := httptest.NewServer(d)
@@ -63,7 +63,7 @@ func startWithLogins(t *testing.T, shards string) (p *guarded, ana as, d *direct
 	address, err := url.Parse(server.URL)
 	must(t, err)
 
-	p = startGuarded(t, "SHARDS", shards)
+	p = startWithAuth(t, "SHARDS", shards)
 	p.people = people.NewClient(address, server.Client())
 	p.restart(p.now)
 	p.client.AwaitReady()
@@ -89,14 +89,14 @@ func TestPayLogin(t *testing.T) {
 	ana.transfer(toUser("sujin", 4))
 	p.as("u_1").wantBalances("acct_u_1:KRW", "7 0 7")
 	for _, reference := range []string{"@sujin", "sujin", "u_1"} {
-		if got := ana.transfer(keep("ana", reference, 1)).Recipient; got != "u_1" {
+		if got := ana.transfer(claimableBody("ana", reference, 1)).Recipient; got != "u_1" {
 			t.Errorf("a claimable transfer to %s is for %s, want u_1", reference, got)
 		}
 		ana.Get("/users/" + reference).Want(200).WantText(`"user":"u_1","name":"수진"`)
 	}
-	ana.Post("/transfers", move("ana", "acct_sujin:KRW", 1)).WantProblem(404, "account-unknown")
-	ana.Post("/transfers", keep("ana", "@nobody", 1)).WantProblem(404, "user-unknown")
-	ana.Post("/transfers:batch", object{"items": []object{keep("ana", "@sujin", 1)}}).
+	ana.Post("/transfers", transferBody("ana", "acct_sujin:KRW", 1)).WantProblem(404, "account-unknown")
+	ana.Post("/transfers", claimableBody("ana", "@nobody", 1)).WantProblem(404, "user-unknown")
+	ana.Post("/transfers:batch", object{"items": []object{claimableBody("ana", "@sujin", 1)}}).
 		WantProblem(400, "request-invalid")
 
 	d.set(0, people.Person{ID: "u_3", Login: "hana", Name: "하나"})
@@ -108,9 +108,9 @@ func TestPayLogin(t *testing.T) {
 	ana.Post("/transfers", toUser("sujin", 1)).WantProblem(404, "user-unknown")
 
 	d.set(429)
-	ana.Post("/transfers", keep("ana", "@hana", 1)).WantProblem(429, "too-many-lookups")
+	ana.Post("/transfers", claimableBody("ana", "@hana", 1)).WantProblem(429, "too-many-lookups")
 	d.set(500)
-	ana.Post("/transfers", keep("ana", "@hana", 1)).WantProblem(503, "auth-away")
+	ana.Post("/transfers", claimableBody("ana", "@hana", 1)).WantProblem(503, "auth-away")
 	ana.Post("/transfers", toUser("sujin", 1)).WantProblem(404, "account-unknown")
 	ana.Get("/users/u_2").Want(200).WantText(`"name":"u_2"`)
 }
@@ -135,7 +135,7 @@ func TestRetryAfterLoginChangesHands(t *testing.T) {
 		requests := map[string]object{
 			"login":    toUser("@sujin", 1),
 			"bare":     toUser("sujin", 2),
-			"claim":    keep("ana", "@sujin", 4),
+			"claim":    claimableBody("ana", "@sujin", 4),
 			"escrow":   {"from": "ana", "to_user": "@sujin", "amount": won(8), "escrow": true},
 			"rejected": toUser("@sujin", 5000),
 		}
@@ -148,7 +148,7 @@ func TestRetryAfterLoginChangesHands(t *testing.T) {
 			t.Helper()
 			for key, body := range requests {
 				got := ana.Post("/transfers", body, "Idempotency-Key", key).Want(first[key].Status)
-				if !replayed(got) || got.Status == 201 && got.Body != first[key].Body {
+				if !isReplay(got) || got.Status == 201 && got.Body != first[key].Body {
 					t.Errorf("the retry returned %v, want %v", got, first[key])
 				}
 			}
@@ -168,7 +168,7 @@ func TestRetryAfterLoginChangesHands(t *testing.T) {
 
 func TestLoginIsTheIDWithoutAuth(t *testing.T) {
 	_, ana := startFunded(t)
-	if got := ana.transfer(keep("ana", "@hana", 1)).Recipient; got != "hana" {
+	if got := ana.transfer(claimableBody("ana", "@hana", 1)).Recipient; got != "hana" {
 		t.Errorf("the recipient is %s, want hana", got)
 	}
 }

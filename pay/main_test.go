@@ -32,8 +32,8 @@ func TestContract(t *testing.T) {
 
 var must = testcheck.NoError
 
-// pay is the service in this process, on a real log. Its clients stay valid across a restart.
-type pay struct {
+// testService is the service in this process, on a real log. Its clients stay valid across a restart.
+type testService struct {
 	t      *testing.T
 	env    map[string]string
 	now    func() time.Time
@@ -46,9 +46,9 @@ type pay struct {
 }
 
 // start starts a service until the test ends. env has pairs of variable name and value.
-func start(t *testing.T, env ...string) *pay {
+func start(t *testing.T, env ...string) *testService {
 	t.Helper()
-	p := &pay{t: t, env: map[string]string{"DATA_DIR": t.TempDir(), "WEBHOOKS_PRIVATE": "true"}, now: time.Now}
+	p := &testService{t: t, env: map[string]string{"DATA_DIR": t.TempDir(), "WEBHOOKS_PRIVATE": "true"}, now: time.Now}
 	for i := 0; i < len(env); i += 2 {
 		p.env[env[i]] = env[i+1]
 	}
@@ -66,16 +66,16 @@ func start(t *testing.T, env ...string) *pay {
 }
 
 // startFunded is start, followed by opening two accounts: "ana" with 1000 won and "bo" with none.
-func startFunded(t *testing.T, env ...string) (p *pay, ana as) {
+func startFunded(t *testing.T, env ...string) (p *testService, ana userClient) {
 	t.Helper()
 	p = start(t, env...)
 	ana = p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
+	ana.openAccount("ana", 1000)
+	ana.openAccount("bo", 0)
 	return p, ana
 }
 
-func (p *pay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *testService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	p.handler.ServeHTTP(w, r)
@@ -87,7 +87,7 @@ func getenv(env map[string]string) func(string) string {
 }
 
 // open starts the service on its data directory.
-func (p *pay) open() {
+func (p *testService) open() {
 	p.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	env := serve.NewSettings(getenv(p.env))
@@ -115,15 +115,15 @@ func (p *pay) open() {
 }
 
 // restart stops the service and starts it again with the given clock.
-func (p *pay) restart(now func() time.Time) {
+func (p *testService) restart(now func() time.Time) {
 	p.t.Helper()
 	p.stop()
 	p.now = now
 	p.open()
 }
 
-// output returns what node.Verify or node.Export writes for the logs of a stopped service.
-func output(t *testing.T, command func(context.Context, node.Config, io.Writer) error, env map[string]string) string {
+// commandOutput returns what node.Verify or node.Export writes for the logs of a stopped service.
+func commandOutput(t *testing.T, command func(context.Context, node.Config, io.Writer) error, env map[string]string) string {
 	t.Helper()
 	config, err := configure(serve.NewSettings(getenv(env)), io.Discard)
 	must(t, err)
@@ -132,13 +132,13 @@ func output(t *testing.T, command func(context.Context, node.Config, io.Writer) 
 	return out.String()
 }
 
-// as is a user's client. Each POST gets a new idempotency key unless the test sets one.
-type as struct {
+// userClient is a user's client. Each POST gets a new idempotency key unless the test sets one.
+type userClient struct {
 	servetest.Client
 	user string
 }
 
-func (p *pay) as(user string) as { return as{p.client.As(user), user} }
+func (p *testService) as(user string) userClient { return userClient{p.client.As(user), user} }
 
 type problem struct {
 	Code, Detail, Outcome string
@@ -160,13 +160,13 @@ func checkProblem(r *servetest.Reply) {
 }
 
 // get returns the body of a successful GET request.
-func get[T any](a as, path string) T {
+func get[T any](a userClient, path string) T {
 	a.T.Helper()
 	return servetest.Decode[T](a.Get(path).Want(200))
 }
 
 // list returns the items of all pages. The path must have a query.
-func list[T any](a as, path string) (items []T) {
+func list[T any](a userClient, path string) (items []T) {
 	a.T.Helper()
 	for cursor := ""; ; {
 		page := get[pageOf[T]](a, path+"&cursor="+cursor)
@@ -235,8 +235,8 @@ type object = map[string]any
 // won is an amount in a request.
 func won(amount any) object { return object{"amount": amount, "currency": "KRW"} }
 
-// move returns the body of a transfer. more has pairs of field name and value.
-func move(from, to string, amount any, more ...any) object {
+// transferBody returns the body of a transfer. more has pairs of field name and value.
+func transferBody(from, to string, amount any, more ...any) object {
 	body := object{"from": from, "to": to, "amount": won(amount)}
 	for i := 0; i < len(more); i += 2 {
 		body[more[i].(string)] = more[i+1]
@@ -244,16 +244,16 @@ func move(from, to string, amount any, more ...any) object {
 	return body
 }
 
-// keep returns the body of a claimable transfer.
-func keep(from, recipient string, amount any, more ...any) object {
-	body := move(from, "", amount, more...)
+// claimableBody returns the body of a claimable transfer.
+func claimableBody(from, recipient string, amount any, more ...any) object {
+	body := transferBody(from, "", amount, more...)
 	delete(body, "to")
 	body["recipient"] = recipient
 	return body
 }
 
-// legs returns a body with legs, given as pairs of account and amount.
-func legs(pairs ...any) object {
+// legsBody returns a body with legs, given as pairs of account and amount.
+func legsBody(pairs ...any) object {
 	var all []object
 	for i := 0; i < len(pairs); i += 2 {
 		all = append(all, object{"account": pairs[i], "amount": won(pairs[i+1])})
@@ -261,8 +261,8 @@ func legs(pairs ...any) object {
 	return object{"legs": all}
 }
 
-// account opens an account and pays amount into it.
-func (a as) account(id string, amount int) {
+// openAccount opens an account and pays amount into it.
+func (a userClient) openAccount(id string, amount int) {
 	a.T.Helper()
 	a.Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
 	if amount == 0 {
@@ -271,16 +271,16 @@ func (a as) account(id string, amount int) {
 	if a.Get("/accounts/bank").Status == 404 {
 		a.Post("/accounts", object{"id": "bank", "currency": "KRW", "kind": "asset", "overdraft": true}).Want(201)
 	}
-	a.transfer(move("bank", id, amount))
+	a.transfer(transferBody("bank", id, amount))
 }
 
-func (a as) transfer(body any, headers ...string) transferJSON {
+func (a userClient) transfer(body any, headers ...string) transferJSON {
 	a.T.Helper()
 	return servetest.Decode[transferJSON](a.Post("/transfers", body, headers...).Want(201))
 }
 
 // wantBalances checks pairs of account and its "posted held available" amounts.
-func (a as) wantBalances(want ...string) {
+func (a userClient) wantBalances(want ...string) {
 	a.T.Helper()
 	for i := 0; i < len(want); i += 2 {
 		v := get[accountJSON](a, "/accounts/"+want[i])
@@ -290,23 +290,23 @@ func (a as) wantBalances(want ...string) {
 	}
 }
 
-// feed is an open stream of events.
-type feed struct {
+// eventStream is an open stream of events.
+type eventStream struct {
 	*servetest.Stream
 	t testing.TB
 }
 
-func (a as) stream(query string, headers ...string) feed {
+func (a userClient) stream(query string, headers ...string) eventStream {
 	a.T.Helper()
 	s := a.Stream("/events"+query, headers...)
 	if got := s.Header.Get("Cache-Control"); got != "no-store, no-transform" {
 		a.T.Errorf("GET /events: Cache-Control %q", got)
 	}
-	return feed{s, a.T}
+	return eventStream{s, a.T}
 }
 
-// event waits for an event with data and returns it with its position.
-func (f feed) event() (v eventJSON, id string) {
+// nextEvent waits for an event with data and returns it with its position.
+func (f eventStream) nextEvent() (v eventJSON, id string) {
 	f.t.Helper()
 	e := f.Next()
 	for e.Data == "" {
@@ -319,12 +319,12 @@ func (f feed) event() (v eventJSON, id string) {
 }
 
 // wantBye waits for the end of the stream, whose last event must be bye.
-func (f feed) wantBye() {
+func (f eventStream) wantBye() {
 	f.t.Helper()
 	if rest := f.Rest(); len(rest) == 0 || rest[len(rest)-1].Name != "bye" {
 		f.t.Errorf("the stream ends with %+v, want bye", rest)
 	}
 }
 
-// replayed reports whether a response repeats that of an earlier request with the same key.
-func replayed(r *servetest.Reply) bool { return r.Header.Get("Idempotency-Replayed") == "true" }
+// isReplay reports whether a response repeats that of an earlier request with the same key.
+func isReplay(r *servetest.Reply) bool { return r.Header.Get("Idempotency-Replayed") == "true" }

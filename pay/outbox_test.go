@@ -21,8 +21,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// codes are what came of the items of a batch, in short.
-func codes(items []batchJSON) string {
+// batchSummary are what came of the items of a batch, in short.
+func batchSummary(items []batchJSON) string {
 	var all []string
 	for _, r := range items {
 		text := strconv.Itoa(r.Status)
@@ -37,12 +37,12 @@ func codes(items []batchJSON) string {
 	return strings.Join(all, ", ")
 }
 
-func (a as) batch(items []object, headers ...string) []batchJSON {
+func (a userClient) batch(items []object, headers ...string) []batchJSON {
 	a.T.Helper()
 	reply := a.Post("/transfers:batch", object{"items": items}, headers...).Want(200)
 	results := servetest.Decode[pageOf[batchJSON]](reply).Items
 	allReplayed := !slices.ContainsFunc(results, func(r batchJSON) bool { return !r.Replayed })
-	if replayed(reply) != allReplayed {
+	if isReplay(reply) != allReplayed {
 		a.T.Errorf("%v: Idempotency-Replayed must be set if, and only if, every item is replayed", reply)
 	}
 	return results
@@ -52,18 +52,18 @@ func (a as) batch(items []object, headers ...string) []batchJSON {
 func TestBatch(t *testing.T) {
 	_, ana := startFunded(t)
 	items := []object{
-		move("ana", "bo", 100),
-		move("ana", "bo", 5000),
-		move("ana", "bo", 10, "linked", true), move("ana", "nobody", 1, "linked", true), move("ana", "bo", 20),
-		move("ana", "bo", 30, "linked", true, "key", "mine"), move("bo", "ana", 130),
-		move("ana", "bo", 40, "hold", true),
-		keep("ana", "chae", 5),
-		legs("ana", -7, "bo", 7),
-		move("ana", "bo", 30, "key", "mine"),
+		transferBody("ana", "bo", 100),
+		transferBody("ana", "bo", 5000),
+		transferBody("ana", "bo", 10, "linked", true), transferBody("ana", "nobody", 1, "linked", true), transferBody("ana", "bo", 20),
+		transferBody("ana", "bo", 30, "linked", true, "key", "mine"), transferBody("bo", "ana", 130),
+		transferBody("ana", "bo", 40, "hold", true),
+		claimableBody("ana", "chae", 5),
+		legsBody("ana", -7, "bo", 7),
+		transferBody("ana", "bo", 30, "key", "mine"),
 	}
 	results := ana.batch(items, "Idempotency-Key", "b")
 	want := "201, 409 insufficient-funds, 409 linked-failed, 404 account-unknown, 409 linked-failed, 201, 201, 201, 201, 201, 422 idempotency-key-reused"
-	if got := codes(results); got != want {
+	if got := batchSummary(results); got != want {
 		t.Errorf("batch = %s\n  want %s", got, want)
 	}
 	if results[0].Key != "b/0" || results[5].Key != "mine" || results[7].Transfer.Status != "held" || results[1].Problem.Outcome != "not_applied" {
@@ -71,69 +71,69 @@ func TestBatch(t *testing.T) {
 	}
 	ana.wantBalances("ana", "988 40 948", "bo", "7 0 7")
 
-	after := ana.batch(items[:10], "Idempotency-Key", "b")
-	for i := range after {
-		if !after[i].Replayed {
+	retried := ana.batch(items[:10], "Idempotency-Key", "b")
+	for i := range retried {
+		if !retried[i].Replayed {
 			t.Errorf("item %d is not replayed", i)
 		}
-		after[i].Replayed = false
+		retried[i].Replayed = false
 	}
-	if diff := cmp.Diff(results[:10], after); diff != "" {
+	if diff := cmp.Diff(results[:10], retried); diff != "" {
 		t.Errorf("replay mismatch (-first +again):\n%s", diff)
 	}
 	ana.wantBalances("ana", "988 40 948", "bo", "7 0 7")
 
 	// Its keys are those of single requests, too.
 	single := ana.Post("/transfers", items[0], "Idempotency-Key", "b/0").Want(201)
-	if !replayed(single) || servetest.Decode[transferJSON](single).ID != results[0].Transfer.ID {
+	if !isReplay(single) || servetest.Decode[transferJSON](single).ID != results[0].Transfer.ID {
 		t.Errorf("the item alone: %v %s", single.Header, single.Body)
 	}
 	ana.Post("/transfers", items[1], "Idempotency-Key", "b/1").WantProblem(409, "insufficient-funds")
 
-	many := make([]object, ledger.MaxCallRequests)
-	for i := range many {
-		many[i] = move("bank", "bo", 1)
+	largest := make([]object, ledger.MaxCallRequests)
+	for i := range largest {
+		largest[i] = transferBody("bank", "bo", 1)
 	}
-	if got := ana.batch(many); len(got) != len(many) || strings.Count(codes(got), "201") != len(many) {
-		t.Errorf("a batch of %d: %s", len(many), codes(got))
+	if got := ana.batch(largest); len(got) != len(largest) || strings.Count(batchSummary(got), "201") != len(largest) {
+		t.Errorf("a batch of %d: %s", len(largest), batchSummary(got))
 	}
 	ana.wantBalances("bo", "1007 0 1007")
 }
 
-// TestLinkedRefused: what is refused before the log sees it refuses what it is linked with, too, for good.
-func TestLinkedRefused(t *testing.T) {
+// TestEarlyRejectionFailsLinkedItems: what is refused before the log sees it refuses what it is linked with, too, for good.
+func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	p := start(t, "SHARDS", "4")
 	ana := p.as("ana")
-	ana.account("ana", 1000)
-	here, there, nowhere := "", "", "" // of the shard of ana, and of another
-	for i := 0; here == "" || there == "" || nowhere == ""; i++ {
+	ana.openAccount("ana", 1000)
+	local, remote, unopened := "", "", "" // of the shard of ana, and of another
+	for i := 0; local == "" || remote == "" || unopened == ""; i++ {
 		if id := fmt.Sprint("a", i); ledger.ShardOf(id, 4) == ledger.ShardOf("ana", 4) {
-			here = id
-		} else if there == "" {
-			there = id
+			local = id
+		} else if remote == "" {
+			remote = id
 		} else {
-			nowhere = id
+			unopened = id
 		}
 	}
-	ana.account(here, 0)
-	ana.account(there, 100)
-	linked := move("ana", here, 5, "linked", true)
+	ana.openAccount(local, 0)
+	ana.openAccount(remote, 100)
+	linked := transferBody("ana", local, 5, "linked", true)
 	for i := range 8 { // keys that each of the shards remembers
 		used := fmt.Sprint("used", i)
-		ana.transfer(move("ana", here, 1), "Idempotency-Key", used)
+		ana.transfer(transferBody("ana", local, 1), "Idempotency-Key", used)
 		for name, c := range map[string]struct {
 			last object
 			want string
 		}{
-			"reused":  {move("ana", here, 5, "key", used), "409 linked-failed, 409 linked-failed, 422 idempotency-key-reused"},
-			"nowhere": {move("ana", nowhere, 5, "hold", true), "409 linked-failed, 409 linked-failed, 404 account-unknown"},
-			"across":  {move(there, here, 5), "409 linked-failed, 409 linked-failed, 422 linked-across-shards"},
+			"reused":  {transferBody("ana", local, 5, "key", used), "409 linked-failed, 409 linked-failed, 422 idempotency-key-reused"},
+			"nowhere": {transferBody("ana", unopened, 5, "hold", true), "409 linked-failed, 409 linked-failed, 404 account-unknown"},
+			"across":  {transferBody(remote, local, 5), "409 linked-failed, 409 linked-failed, 422 linked-across-shards"},
 		} {
 			key := fmt.Sprint(name, i)
-			for again := range 2 {
+			for attempt := range 2 {
 				results := ana.batch([]object{linked, linked, c.last}, "Idempotency-Key", key)
-				if got := strings.ReplaceAll(codes(results), " again", ""); got != c.want || results[0].Replayed != (again == 1) || results[1].Replayed != (again == 1) || results[0].Problem.Retryable {
-					t.Fatalf("%s, again %d: %s, replayed %v and %v, want %s", key, again, got, results[0].Replayed, results[1].Replayed, c.want)
+				if got := strings.ReplaceAll(batchSummary(results), " again", ""); got != c.want || results[0].Replayed != (attempt == 1) || results[1].Replayed != (attempt == 1) || results[0].Problem.Retryable {
+					t.Fatalf("%s, again %d: %s, replayed %v and %v, want %s", key, attempt, got, results[0].Replayed, results[1].Replayed, c.want)
 				}
 				if last := results[2].Problem; name != "reused" { // its key names it, too, when it comes alone
 					ana.Post("/transfers", c.last, "Idempotency-Key", key+"/2").
@@ -142,48 +142,48 @@ func TestLinkedRefused(t *testing.T) {
 			}
 		}
 	}
-	ana.wantBalances("ana", "992 0 992", here, "8 0 8", there, "100 0 100")
-	ana.account(nowhere, 0) // changes nothing of what was decided
-	if got, want := codes(ana.batch([]object{linked, linked, move("ana", nowhere, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
+	ana.wantBalances("ana", "992 0 992", local, "8 0 8", remote, "100 0 100")
+	ana.openAccount(unopened, 0) // changes nothing of what was decided
+	if got, want := batchSummary(ana.batch([]object{linked, linked, transferBody("ana", unopened, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
 		"409 linked-failed again, 409 linked-failed again, 404 account-unknown again"; got != want {
 		t.Errorf("once the account is there: %s, want %s", got, want)
 	}
 }
 
-// TestShards: accounts of several logs are one ledger, but for links.
-func TestShards(t *testing.T) {
+// TestShardsActAsOneLedger: accounts of several logs are one ledger, but for links.
+func TestShardsActAsOneLedger(t *testing.T) {
 	p := start(t, "SHARDS", "3")
 	ana := p.as("ana")
-	ana.account("ana", 1000)
-	here, other := "", ""
-	for i := 0; here == "" || other == ""; i++ {
+	ana.openAccount("ana", 1000)
+	local, remote := "", ""
+	for i := 0; local == "" || remote == ""; i++ {
 		id := fmt.Sprintf("a%d", i)
-		if same := ledger.ShardOf(id, 3) == ledger.ShardOf("ana", 3); same && here == "" {
-			here = id
-		} else if !same && other == "" {
-			other = id
+		if same := ledger.ShardOf(id, 3) == ledger.ShardOf("ana", 3); same && local == "" {
+			local = id
+		} else if !same && remote == "" {
+			remote = id
 		} else {
 			continue
 		}
-		ana.account(id, 100)
+		ana.openAccount(id, 100)
 	}
-	paid := ana.Post("/transfers", move("ana", other, 300), "Idempotency-Key", "k").Want(201)
-	again := ana.Post("/transfers", move("ana", other, 300), "Idempotency-Key", "k").Want(201)
-	if paid.Body != again.Body || !replayed(again) {
+	paid := ana.Post("/transfers", transferBody("ana", remote, 300), "Idempotency-Key", "k").Want(201)
+	again := ana.Post("/transfers", transferBody("ana", remote, 300), "Idempotency-Key", "k").Want(201)
+	if paid.Body != again.Body || !isReplay(again) {
 		t.Errorf("replay of a transfer between shards:\n%s%s", paid.Body, again.Body)
 	}
-	if now := get[transferJSON](ana, "/transfers/"+servetest.Decode[transferJSON](paid).ID); now.Status != "posted" {
-		t.Errorf("the transfer is %+v", now)
+	if current := get[transferJSON](ana, "/transfers/"+servetest.Decode[transferJSON](paid).ID); current.Status != "posted" {
+		t.Errorf("the transfer is %+v", current)
 	}
-	ana.Post("/transfers", move("ana", other, 701)).WantProblem(409, "insufficient-funds")
+	ana.Post("/transfers", transferBody("ana", remote, 701)).WantProblem(409, "insufficient-funds")
 	results := ana.batch([]object{
-		move("ana", here, 1, "linked", true), move("ana", other, 1),
-		move("ana", other, 2),
+		transferBody("ana", local, 1, "linked", true), transferBody("ana", remote, 1),
+		transferBody("ana", remote, 2),
 	})
-	if got, want := codes(results), "409 linked-failed, 422 linked-across-shards, 201"; got != want {
+	if got, want := batchSummary(results), "409 linked-failed, 422 linked-across-shards, 201"; got != want {
 		t.Errorf("batch = %s, want %s", got, want)
 	}
-	ana.wantBalances("ana", "698 0 698", other, "402 0 402", here, "100 0 100")
+	ana.wantBalances("ana", "698 0 698", remote, "402 0 402", local, "100 0 100")
 
 	if all := list[accountJSON](ana, "/accounts?owner=ana&limit=1"); len(all) != 4 {
 		t.Errorf("accounts of ana: %v, want 4", all)
@@ -194,11 +194,11 @@ func TestShards(t *testing.T) {
 func TestStatement(t *testing.T) {
 	_, ana := startFunded(t)
 	for i := range 5 {
-		ana.transfer(move("ana", "bo", i+1, "memo", fmt.Sprint(i), "reference", "r"))
+		ana.transfer(transferBody("ana", "bo", i+1, "memo", fmt.Sprint(i), "reference", "r"))
 	}
-	whole := get[statementJSON](ana, "/accounts/ana/entries")
-	if whole.Opening != "0" || whole.Closing != "985" || whole.Currency != "KRW" || whole.AsOf == "" || len(whole.Items) != 6 || whole.Next != "" {
-		t.Fatalf("statement = %+v", whole)
+	full := get[statementJSON](ana, "/accounts/ana/entries")
+	if full.Opening != "0" || full.Closing != "985" || full.Currency != "KRW" || full.AsOf == "" || len(full.Items) != 6 || full.Next != "" {
+		t.Fatalf("statement = %+v", full)
 	}
 	var pages []entryJSON
 	opening := "0"
@@ -224,33 +224,33 @@ func TestStatement(t *testing.T) {
 			t.Errorf("entry %d has number %d", i+1, e.Entry)
 		}
 	}
-	if diff := cmp.Diff(whole.Items, pages); diff != "" {
+	if diff := cmp.Diff(full.Items, pages); diff != "" {
 		t.Errorf("pages mismatch (-whole +pages):\n%s", diff)
 	}
 	third := servetest.Decode[struct{ Items []struct{ Time string } }](ana.Get("/accounts/ana/entries")).Items[2].Time
 	before := get[statementJSON](ana, "/accounts/ana/entries?to="+third)
 	since := get[statementJSON](ana, "/accounts/ana/entries?from="+third)
-	if len(before.Items) != 2 || len(since.Items) != 4 || before.Closing != since.Opening || since.Closing != whole.Closing {
+	if len(before.Items) != 2 || len(since.Items) != 4 || before.Closing != since.Opening || since.Closing != full.Closing {
 		t.Errorf("before %+v\nsince %+v", before, since)
 	}
 }
 
-// TestEventsOfBackup: a position from behind a backup that was restored is none of the new events, though these have the old ones' numbers.
-func TestEventsOfBackup(t *testing.T) {
+// TestCursorAfterRestoredBackupIsRejected: a position from behind a backup that was restored is none of the new events, though these have the old ones' numbers.
+func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	p, ana := startFunded(t)
 	before := get[pageOf[eventJSON]](ana, "/events").Next
 	p.stop()
 	backup := filepath.Join(t.TempDir(), "data")
 	must(t, os.CopyFS(backup, os.DirFS(p.env["DATA_DIR"])))
 	p.open()
-	ana.transfer(move("ana", "bo", 1))
+	ana.transfer(transferBody("ana", "bo", 1))
 	after := get[pageOf[eventJSON]](ana, "/events").Next
 	p.stop()
 	p.env["DATA_DIR"] = backup
 	p.open()
 	ana.Get("/events?after="+after).WantProblem(400, "cursor-invalid")
-	ana.transfer(move("ana", "bo", 2))
-	ana.transfer(move("ana", "bo", 3))
+	ana.transfer(transferBody("ana", "bo", 2))
+	ana.transfer(transferBody("ana", "bo", 3))
 	ana.Get("/events?after="+after).WantProblem(400, "cursor-invalid")
 	if e := ana.stream("", "Last-Event-ID", after).Next(); e.Name != "reset" {
 		t.Errorf("a stream from %s begins with %+v, want a reset", after, e)
@@ -263,19 +263,19 @@ func TestEventsOfBackup(t *testing.T) {
 	}
 }
 
-// TestEvents: the outbox has what was done in its order, page by page, and the stream goes on where a client left it.
-func TestEvents(t *testing.T) {
+// TestEventPagesAndStream: the outbox has what was done in its order, page by page, and the stream goes on where a client left it.
+func TestEventPagesAndStream(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
 	live := ana.stream("")
 	if e := live.Next(); e.ID == "" || e.Data != "" {
 		t.Errorf("the stream begins with %+v, want where it stands", e)
 	}
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
+	ana.openAccount("ana", 1000)
+	ana.openAccount("bo", 0)
 	memo := "<script>alert(1)</script>\n\ndata: {}\r\nevent: reset\u2028"
-	ana.transfer(move("ana", "bo", 1, "memo", memo))
-	empty := get[pageOf[eventJSON]](ana, "/events?after=0&limit=1")
+	ana.transfer(transferBody("ana", "bo", 1, "memo", memo))
+	firstPage := get[pageOf[eventJSON]](ana, "/events?after=0&limit=1")
 	var all []eventJSON
 	after := ""
 	for {
@@ -289,14 +289,14 @@ func TestEvents(t *testing.T) {
 		}
 		all = append(all, page.Items...)
 	}
-	if diff := cmp.Diff(all[:1], empty.Items); diff != "" {
+	if diff := cmp.Diff(all[:1], firstPage.Items); diff != "" {
 		t.Errorf("first event mismatch (-want +got):\n%s", diff)
 	}
 	var types []string
-	var place string
+	var position string
 	for i, want := range all {
 		types = append(types, strings.TrimPrefix(want.Type, "dongne.pay."))
-		got, id := live.event()
+		got, id := live.nextEvent()
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("streamed event %d mismatch (-page +stream):\n%s", i, diff)
 		}
@@ -304,7 +304,7 @@ func TestEvents(t *testing.T) {
 			t.Errorf("event %d = %+v", i, got)
 		}
 		if i == 1 {
-			place = id
+			position = id
 		}
 	}
 	if got, want := strings.Join(types, " "), "account.opened account.opened transfer.posted account.opened transfer.posted"; got != want {
@@ -314,59 +314,59 @@ func TestEvents(t *testing.T) {
 		t.Errorf("memo = %q, want %q", got, memo)
 	}
 	live.Close()
-	for _, s := range []feed{
-		ana.stream("", "Last-Event-ID", place),
-		ana.stream("?last_event_id=" + place),
-		ana.stream("?after=" + place),
+	for _, s := range []eventStream{
+		ana.stream("", "Last-Event-ID", position),
+		ana.stream("?last_event_id=" + position),
+		ana.stream("?after=" + position),
 	} {
-		if got, _ := s.event(); got.ID != all[2].ID {
-			t.Errorf("resumed behind %s with %s, want %s", place, got.ID, all[2].ID)
+		if got, _ := s.nextEvent(); got.ID != all[2].ID {
+			t.Errorf("resumed behind %s with %s, want %s", position, got.ID, all[2].ID)
 		}
 		s.Close()
 	}
-	lost := ana.stream("", "Last-Event-ID", "nonsense")
-	if e := lost.Next(); e.Name != "reset" || e.ID != after {
+	resetStream := ana.stream("", "Last-Event-ID", "nonsense")
+	if e := resetStream.Next(); e.Name != "reset" || e.ID != after {
 		t.Errorf("at an unknown position comes %+v, want reset and the end %s", e, after)
 	}
-	ana.transfer(move("ana", "bo", 2))
-	if got, _ := lost.event(); got.Sequence != "6" {
+	ana.transfer(transferBody("ana", "bo", 2))
+	if got, _ := resetStream.nextEvent(); got.Sequence != "6" {
 		t.Errorf("after the reset comes %+v", got)
 	}
 	p.stop()
-	lost.wantBye()
+	resetStream.wantBye()
 }
 
 // TestWebhooks: a registered URL hears of what is done from then on.
 func TestWebhooks(t *testing.T) {
-	heard := make(chan eventJSON, 100)
+	deliveries := make(chan eventJSON, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var e eventJSON
 		err := json.NewDecoder(r.Body).Decode(&e)
 		if err != nil || r.Header.Get("webhook-id") != e.ID || r.Header.Get("webhook-signature") == "" {
 			t.Errorf("delivery %+v %v: %v", e, r.Header, err)
 		}
-		heard <- e
+		deliveries <- e
 	}))
 	defer receiver.Close()
 	p := start(t)
 	ana, bo := p.as("ana"), p.as("bo")
-	ana.account("ana", 1000)
+	ana.openAccount("ana", 1000)
 	body := object{"url": receiver.URL, "types": []string{"dongne.pay.transfer.*"}}
 	type hook struct{ ID, URL, Secret, Status string }
-	made := ana.Post("/webhooks", body, "Idempotency-Key", "w").Want(201)
-	first := servetest.Decode[hook](made)
+	created := ana.Post("/webhooks", body, "Idempotency-Key", "w").Want(201)
+	first := servetest.Decode[hook](created)
 	if first.Status != "enabled" || first.URL != receiver.URL || !strings.HasPrefix(first.Secret, "whsec_") {
-		t.Errorf("webhook = %s", made.Body)
+		t.Errorf("webhook = %s", created.Body)
 	}
 	again := ana.Post("/webhooks", body, "Idempotency-Key", "w").Want(201)
-	if again.Body != made.Body || !replayed(again) {
+	if again.Body != created.Body || !isReplay(again) {
 		t.Errorf("again: %s", again.Body)
 	}
 	ana.Post("/webhooks", object{"url": receiver.URL}, "Idempotency-Key", "w").
 		WantProblem(422, "idempotency-key-reused")
-	ana.account("bo", 0)
-	id := ana.transfer(move("ana", "bo", 5)).ID
-	if e := testwait.Receive(t, "a delivery", heard); e.Subject != id || e.Type != "dongne.pay.transfer.posted" {
+	ana.openAccount("bo", 0)
+	id := ana.transfer(transferBody("ana", "bo", 5)).ID
+	if e := testwait.Receive(t, "a delivery", deliveries); e.Subject != id || e.Type != "dongne.pay.transfer.posted" {
 		t.Errorf("heard of %+v, want the transfer %s", e, id)
 	}
 	path := "/webhooks/" + first.ID
@@ -389,20 +389,20 @@ func TestWebhooks(t *testing.T) {
 	ana.Post("/webhooks", body).WantProblem(400, "request-invalid")
 }
 
-// TestRepairWebhook: another user than the one who registered a webhook finds the event that it does not take, skips it, and has events sent again.
-func TestRepairWebhook(t *testing.T) {
-	heard := make(chan string, 100)
+// TestWebhookSkipAndResend: another user than the one who registered a webhook finds the event that it does not take, skips it, and has events sent again.
+func TestWebhookSkipAndResend(t *testing.T) {
+	deliveries := make(chan string, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get("webhook-id")
 		if id == "0-2" {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 		}
-		heard <- id
+		deliveries <- id
 	}))
 	defer receiver.Close()
-	hear := func(want string) {
+	wantDelivery := func(want string) {
 		t.Helper()
-		if id := testwait.Receive(t, "a delivery", heard); id != want {
+		if id := testwait.Receive(t, "a delivery", deliveries); id != want {
 			t.Errorf("heard of %s, want %s", id, want)
 		}
 	}
@@ -419,15 +419,15 @@ func TestRepairWebhook(t *testing.T) {
 	}
 	path := "/webhooks/" + servetest.Decode[hook](ana.Post("/webhooks", object{"url": receiver.URL}).Want(201)).ID
 	for _, id := range []string{"a", "b", "c"} {
-		ana.account(id, 0)
+		ana.openAccount(id, 0)
 	}
-	hear("0-1")
-	hear("0-2")
+	wantDelivery("0-1")
+	wantDelivery("0-2")
 	failing := object{"event_id": "0-2"}
 	testwait.Eventually(t, "the event can be skipped", func() bool {
 		return bo.Post(path+"/skip", failing).Status == 204
 	})
-	hear("0-3")
+	wantDelivery("0-3")
 	testwait.Eventually(t, "the delivery of 0-3 is recorded", func() bool {
 		return get[pageOf[attempt]](bo, path+"/attempts").Items[0].Event == "0-3"
 	})
@@ -435,9 +435,9 @@ func TestRepairWebhook(t *testing.T) {
 	if got != (attempt{"0-2", 422, "responded with status 422"}) {
 		t.Errorf("sent again: %+v", got)
 	}
-	hear("0-2")
+	wantDelivery("0-2")
 	test := servetest.Decode[attempt](bo.Post(path+"/test", nil).Want(200))
-	hear(test.Event)
+	wantDelivery(test.Event)
 	list := get[pageOf[attempt]](bo, path+"/attempts").Items
 	if len(list) != 5 || list[0] != test || list[4].Event != "0-1" {
 		t.Errorf("attempts = %+v", list)
@@ -449,24 +449,24 @@ func TestRepairWebhook(t *testing.T) {
 	bo.Get("/webhooks/x/attempts").WantProblem(404, "webhook-unknown")
 }
 
-// TestOffline: verify and export read what a service wrote.
-func TestOffline(t *testing.T) {
+// TestOfflineCommands: verify and export read what a service wrote.
+func TestOfflineCommands(t *testing.T) {
 	p, ana := startFunded(t)
-	ana.transfer(move("ana", "bo", 5))
+	ana.transfer(transferBody("ana", "bo", 5))
 	events := get[pageOf[json.RawMessage]](ana, "/events?limit=500").Items
 	page := ana.Get("/").Want(200)
 	if !strings.Contains(page.Header.Get("Content-Security-Policy"), "default-src 'none'") {
 		t.Errorf("policy of the page: %v", page.Header)
 	}
 	p.stop()
-	if out := output(t, node.Verify, p.env); !strings.HasSuffix(out, "\nvalid\n") {
+	if out := commandOutput(t, node.Verify, p.env); !strings.HasSuffix(out, "\nvalid\n") {
 		t.Errorf("verify wrote\n%s", out)
 	}
 	var want []string
 	for _, e := range events {
 		want = append(want, string(e))
 	}
-	if diff := cmp.Diff(want, strings.Split(strings.TrimSpace(output(t, node.Export, p.env)), "\n")); diff != "" {
+	if diff := cmp.Diff(want, strings.Split(strings.TrimSpace(commandOutput(t, node.Export, p.env)), "\n")); diff != "" {
 		t.Errorf("journal mismatch (-events +export):\n%s", diff)
 	}
 	for _, args := range [][]string{nil, {"serve"}, {"verify", "now"}} {
@@ -480,7 +480,7 @@ func TestOffline(t *testing.T) {
 	}
 }
 
-func TestConfiguration(t *testing.T) {
+func TestInvalidSettingsAreRejected(t *testing.T) {
 	for _, test := range []struct{ name, value, want string }{
 		{"SHARDS", "0", "SHARDS"},
 		{"SHARDS", "65", "SHARDS"},

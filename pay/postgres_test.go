@@ -26,8 +26,8 @@ func TestPostgresDump(t *testing.T) {
 		store := server.URL() + "?password=" + server.Password
 		return []string{"DATA_DIR=" + t.TempDir(), "SHARDS=3", "STORE=" + store}
 	}
-	v := startVictimWith(t, env())
-	var answered atomic.Int64
+	v := startProcessWithEnv(t, env())
+	var requestCount atomic.Int64
 	var stopped atomic.Bool
 	var group sync.WaitGroup
 	stop := func() {
@@ -35,25 +35,25 @@ func TestPostgresDump(t *testing.T) {
 		group.Wait()
 	}
 	defer stop()
-	newest := make([]atomic.Pointer[ask], 8) // of each teller
+	newest := make([]atomic.Pointer[exchange], 8) // of each teller
 	for i := range newest {
 		group.Go(func() {
-			teller := &teller{name: fmt.Sprint("t", i), luck: rand.New(rand.NewPCG(1, uint64(i)))}
+			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for !stopped.Load() {
-				if a := teller.next(); v.send(a) {
-					teller.note(a)
+				if a := generator.next(); v.send(a) {
+					generator.recordResponse(a)
 					newest[i].Store(a)
-					answered.Add(1)
+					requestCount.Add(1)
 				}
 			}
 		})
 	}
 	awaitRequests := func() {
-		goal := answered.Load() + 200
-		testwait.Eventually(t, "more requests succeed", func() bool { return answered.Load() >= goal })
+		goal := requestCount.Load() + 200
+		testwait.Eventually(t, "more requests succeed", func() bool { return requestCount.Load() >= goal })
 	}
 	awaitRequests()
-	var acknowledged []*ask
+	var acknowledged []*exchange
 	for i := range newest {
 		if a := newest[i].Load(); a != nil {
 			acknowledged = append(acknowledged, a)
@@ -64,7 +64,7 @@ func TestPostgresDump(t *testing.T) {
 	testcheck.NoError(t, err)
 	awaitRequests()
 	stop()
-	shown := v.Client(t).Get("/health/process").Body
+	output := v.Client(t).Get("/health/process").Body
 
 	_, err = server.Run(t.Context(), "pg_restore", "--clean", "--if-exists", "--single-transaction",
 		"--no-owner", "--dbname", server.URL(), dump)
@@ -73,8 +73,8 @@ func TestPostgresDump(t *testing.T) {
 		return strings.Contains(v.Client(t).Get("/ready").Body, "stopped")
 	})
 	v.Kill()
-	if shown += v.Stdout() + v.Stderr(); strings.Contains(shown, server.Password) {
-		t.Errorf("the password is in\n%s", shown)
+	if output += v.Stdout() + v.Stderr(); strings.Contains(output, server.Password) {
+		t.Errorf("the password is in\n%s", output)
 	}
 
 	restarted := servetest.Process{Binary: v.Binary, Env: v.Env}

@@ -31,14 +31,14 @@ func TestSpreadsheetStatement(t *testing.T) {
 // A date means midnight in the account's UTC offset for a statement, and in UTC elsewhere.
 func TestDatesInQueries(t *testing.T) {
 	p := start(t)
-	began := time.Now()
+	startTime := time.Now()
 	p.restart(func() time.Time { // it is already December 1 in Seoul
-		return time.Date(2100, 11, 30, 20, 0, 0, 0, time.UTC).Add(time.Since(began))
+		return time.Date(2100, 11, 30, 20, 0, 0, 0, time.UTC).Add(time.Since(startTime))
 	})
 	ana := p.as("ana")
 	ana.Post("/accounts", object{"id": "utc", "currency": "KRW", "kind": "asset"}).Want(201)
 	ana.Post("/accounts", object{"id": "seoul", "currency": "KRW", "utc_offset": "+09:00"}).Want(201)
-	ana.transfer(move("utc", "seoul", 777))
+	ana.transfer(transferBody("utc", "seoul", 777))
 	for path, want := range map[string]bool{
 		"/accounts/seoul/entries?from=2100-12-01":           true,
 		"/accounts/seoul/entries?to=2100-12-01":             false,

@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// verified is what the version that wrote the stored ledger said of it, without the state hashes.
-const verified = `shard 0: 21 slots, 2 accounts, 5 records, 4 postings, 484 keys
+// wantVerifyReport is what the version that wrote the stored ledger said of it, without the state hashes.
+const wantVerifyReport = `shard 0: 21 slots, 2 accounts, 5 records, 4 postings, 484 keys
 shard 1: 29 slots, 6 accounts, 1024 records, 2025 postings, 1023 keys
 valid
 `
@@ -53,7 +53,7 @@ func withoutChildReferences(events string) string {
 func TestStored(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
-	if diff := cmp.Diff(verified, withoutHashes(output(t, node.Verify, env))); diff != "" {
+	if diff := cmp.Diff(wantVerifyReport, withoutHashes(commandOutput(t, node.Verify, env))); diff != "" {
 		t.Errorf("verify mismatch (-want +got):\n%s", diff)
 	}
 	p := start(t, "DATA_DIR", dir, "SHARDS", "2", "WEBHOOKS_PRIVATE", "false") // nothing is sent to the URL that stands there
@@ -87,17 +87,17 @@ func TestStored(t *testing.T) {
 			want.Body = strings.ReplaceAll(want.Body, `"replayed":false`, `"replayed":true`)
 		}
 		want.Body, got.Body = withoutWording(want.Body), withoutWording(got.Body)
-		if diff := cmp.Diff(untraced(want), strings.TrimSpace(untraced(got))); diff != "" || got.Status != q.Status {
+		if diff := cmp.Diff(withoutTraceID(want), strings.TrimSpace(withoutTraceID(got))); diff != "" || got.Status != q.Status {
 			t.Errorf("%s %s under %q: %d, want %d; mismatch (-want +got):\n%s",
 				q.Method, q.Path, q.Key, got.Status, q.Status, diff)
 		}
-		if replayed(got) != (q.Key != "") {
-			t.Errorf("%s %s under %q: replayed %v", q.Method, q.Path, q.Key, replayed(got))
+		if isReplay(got) != (q.Key != "") {
+			t.Errorf("%s %s under %q: replayed %v", q.Method, q.Path, q.Key, isReplay(got))
 		}
 	}
 	ana := p.as("ana")
 	ana.wantBalances("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop", "4020 0 4020")
-	ana.transfer(move("ana", "bo", 1))
+	ana.transfer(transferBody("ana", "bo", 1))
 	ana.wantBalances("ana", "92470 3002 89468", "bo", "2611 0 2611")
 }
 
@@ -118,7 +118,7 @@ func TestStoredSnapshot(t *testing.T) {
 			_, err := os.Stat(filepath.Join(dir, "history", "shard-1", "MANIFEST"))
 			must(t, err)
 		})
-		output(t, node.Verify, map[string]string{"DATA_DIR": dir, "SHARDS": "2"})
+		commandOutput(t, node.Verify, map[string]string{"DATA_DIR": dir, "SHARDS": "2"})
 	}
 }
 
@@ -128,8 +128,8 @@ func TestStoredCommands(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
 	for file, got := range map[string]string{
-		"verify.txt": output(t, node.Verify, env),
-		"export.txt": output(t, node.Export, env),
+		"verify.txt": commandOutput(t, node.Verify, env),
+		"export.txt": commandOutput(t, node.Export, env),
 	} {
 		want, err := os.ReadFile(filepath.Join(dir, file))
 		must(t, err)

@@ -26,26 +26,26 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestAmount: an amount is read if it is a decimal integer in range, in one spelling alone, and then is that number.
-func TestAmount(t *testing.T) {
-	spelling := regexp.MustCompile(`^("(0|-?[1-9][0-9]*)"|0|-?[1-9][0-9]*)$`)
-	most := big.NewInt(ledger.MaxAmount)
+// TestAmountAcceptsOnlyCanonicalIntegers: an amount is read if it is a decimal integer in range, in one spelling alone, and then is that number.
+func TestAmountAcceptsOnlyCanonicalIntegers(t *testing.T) {
+	canonical := regexp.MustCompile(`^("(0|-?[1-9][0-9]*)"|0|-?[1-9][0-9]*)$`)
+	maxAmount := big.NewInt(ledger.MaxAmount)
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.OneOf(
 			rapid.StringMatching(`"?[-+]?[0-9]{0,20}(\.[0-9])?(e[0-9])?"?`),
 			rapid.Map(rapid.Int64(), func(n int64) string { return fmt.Sprint(n) }),
-			rapid.Map(rapid.Int64Range(-3, 3), func(n int64) string { return new(big.Int).Add(most, big.NewInt(n)).String() }),
+			rapid.Map(rapid.Int64Range(-3, 3), func(n int64) string { return new(big.Int).Add(maxAmount, big.NewInt(n)).String() }),
 		).Draw(t, "text")
 		if !json.Valid([]byte(text)) {
 			return // no type of ours sees it
 		}
-		n, whole := new(big.Int).SetString(strings.Trim(text, `"`), 10)
-		wanted := spelling.MatchString(text) && whole && n.CmpAbs(most) <= 0
+		n, isInteger := new(big.Int).SetString(strings.Trim(text, `"`), 10)
+		valid := canonical.MatchString(text) && isInteger && n.CmpAbs(maxAmount) <= 0
 		var got amount
-		if err := json.Unmarshal([]byte(text), &got); (err == nil) != wanted {
-			t.Fatalf("amount %s: %v, want accepted %v", text, err, wanted)
+		if err := json.Unmarshal([]byte(text), &got); (err == nil) != valid {
+			t.Fatalf("amount %s: %v, want accepted %v", text, err, valid)
 		}
-		if wanted && big.NewInt(int64(got)).Cmp(n) != 0 {
+		if valid && big.NewInt(int64(got)).Cmp(n) != 0 {
 			t.Fatalf("amount %s is read as %d", text, got)
 		}
 	})
@@ -62,11 +62,11 @@ type failure struct {
 func failureOf(t *testing.T, err error) failure {
 	t.Helper()
 	env := serve.Env(nil, func(string) string { return "" })
-	s, fail := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
+	s, newErr := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
 		"POST /": writeHandler("", func(http.ResponseWriter, *http.Request, serve.Identity, string) error { return err }),
 	}})
-	if fail != nil {
-		t.Fatal(fail)
+	if newErr != nil {
+		t.Fatal(newErr)
 	}
 	r := httptest.NewRequest("POST", "http://127.0.0.1/", nil)
 	r.Header.Set("X-User", "ana")
@@ -86,8 +86,8 @@ func failureOf(t *testing.T, err error) failure {
 	return f
 }
 
-// TestOutcomes: every failure says of its effect what it proves, and no more.
-func TestOutcomes(t *testing.T) {
+// TestErrorsMapToOutcomes: every failure says of its effect what it proves, and no more.
+func TestErrorsMapToOutcomes(t *testing.T) {
 	failed := func(outcome sharedlog.Outcome, err error) error {
 		return fmt.Errorf("secret: %w", &sharedlog.Error{Outcome: outcome, Err: err})
 	}
@@ -121,8 +121,8 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestRefused: every refusal of the ledger has its status.
-func TestRefused(t *testing.T) {
+// TestRejectionStatuses: every refusal of the ledger has its status.
+func TestRejectionStatuses(t *testing.T) {
 	want := map[string]int{
 		"account-unknown": 404, "transfer-unknown": 404,
 		"account-exists": 409, "account-closed": 409, "account-not-empty": 409, "insufficient-funds": 409, "limit-exceeded": 409,
@@ -140,40 +140,42 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestResults: a batch of which no item got an answer is answered as a whole.
-func TestResults(t *testing.T) {
+// TestBatchResults: a batch of which no item got an answer is answered as a whole.
+func TestBatchResults(t *testing.T) {
 	keys := []string{"a", "b"}
 	unknown := &sharedlog.Error{Outcome: sharedlog.Unknown, Err: errors.New("cut")}
 	_, _, err := batchResults(keys, make([]node.Response, 2), []error{unknown, node.ErrInFlight})
 	if f := failureOf(t, err); f.Code != "outcome-unknown" {
 		t.Errorf("no item was answered: %+v", f)
 	}
-	made := node.Response{Transfer: &ledger.Transfer{ID: "tr_1"}, Replayed: true}
-	results, replayed, err := batchResults(keys, []node.Response{made, {}}, []error{nil, unknown})
+	created := node.Response{Transfer: &ledger.Transfer{ID: "tr_1"}, Replayed: true}
+	results, replayed, err := batchResults(keys, []node.Response{created, {}}, []error{nil, unknown})
 	if err != nil || replayed || results[0].Status != 201 || results[1].Status != 503 || results[1].Problem.Outcome != "unknown" || results[1].Transfer != nil {
 		t.Errorf("one item was answered: %+v, %v, %v", results, replayed, err)
 	}
-	refused := node.Response{Rejection: ledger.NotPending, Replayed: true}
-	if _, replayed, _ = batchResults(keys, []node.Response{made, refused}, make([]error, 2)); !replayed {
+	rejected := node.Response{Rejection: ledger.NotPending, Replayed: true}
+	if _, replayed, _ = batchResults(keys, []node.Response{created, rejected}, make([]error, 2)); !replayed {
 		t.Error("two replays are not a replay")
 	}
 }
 
-// silent is a source with nothing in it.
-type silent struct{}
+// emptySource is a source with nothing in it.
+type emptySource struct{}
 
-func (silent) Events(after string, _ int) ([]outbox.Event, string, error) { return nil, after, nil }
-func (silent) End() string                                                { return "7" }
-func (silent) Wait(ctx context.Context, _ string) error                   { <-ctx.Done(); return ctx.Err() }
+func (emptySource) Events(after string, _ int) ([]outbox.Event, string, error) {
+	return nil, after, nil
+}
+func (emptySource) End() string                              { return "7" }
+func (emptySource) Wait(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }
 
-// TestStreamInSilence: a stream without events says every 15 s that it is there.
-func TestStreamInSilence(t *testing.T) {
+// TestIdleStreamSendsHeartbeats: a stream without events says every 15 s that it is there.
+func TestIdleStreamSendsHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 46*time.Second)
 		defer cancel()
 		w := httptest.NewRecorder()
 		r := httptest.NewRequestWithContext(ctx, "GET", "/events", nil)
-		if err := serveStream(w, r, silent{}, "", 1200*time.Millisecond); err != nil {
+		if err := serveStream(w, r, emptySource{}, "", 1200*time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
 		if want := "retry: 1200\n\nid: 7\n\n:\n\n:\n\n:\n\n"; w.Body.String() != want || !w.Flushed {

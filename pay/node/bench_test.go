@@ -20,10 +20,10 @@ func BenchmarkTransfer(b *testing.B) {
 
 func benchTransfer(b *testing.B, hot bool, callers int) {
 	const accounts = 1000
-	c := open(b, config(b.TempDir(), 1))
-	c.open("cash", ledger.Settings{Asset: true})
+	c := openNode(b, config(b.TempDir(), 1))
+	c.openAccount("cash", ledger.Settings{Asset: true})
 	for i := range accounts {
-		c.open(fmt.Sprint("a", i), ledger.Settings{Overdraft: true})
+		c.openAccount(fmt.Sprint("a", i), ledger.Settings{Overdraft: true})
 	}
 	var count atomic.Int64
 	b.SetParallelism(callers / 2) // of two cores
@@ -34,13 +34,13 @@ func benchTransfer(b *testing.B, hot bool, callers int) {
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
 			i := count.Add(1)
-			q := move("cash", fmt.Sprint("a", i%accounts), 1)
+			q := moveRequest("cash", fmt.Sprint("a", i%accounts), 1)
 			if !hot {
-				q = move(fmt.Sprint("a", (i*7)%accounts), fmt.Sprint("a", (i*7+1)%accounts), 1)
+				q = moveRequest(fmt.Sprint("a", (i*7)%accounts), fmt.Sprint("a", (i*7+1)%accounts), 1)
 			}
-			q = keyed(q, "move", i)
-			if answer, err := c.Do(b.Context(), q, 0); err != nil || answer.Rejection != 0 {
-				b.Errorf("%+v, %v", answer, err)
+			q = withKey(q, "move", i)
+			if response, err := c.Do(b.Context(), q, 0); err != nil || response.Rejection != 0 {
+				b.Errorf("%+v, %v", response, err)
 				return
 			}
 		}

@@ -30,14 +30,14 @@ func TestSharedEtcd(t *testing.T) {
 		conf := config(t.TempDir(), 2)
 		conf.Store = "etcd://" + strings.Join(cluster.Endpoints(), ",")
 		conf.Rand = rand.New(rand.NewPCG(uint64(i), 1))
-		nodes[i] = open(t, conf)
+		nodes[i] = openNode(t, conf)
 	}
 	c := nodes[0]
-	c.open("cash", ledger.Settings{Asset: true})
+	c.openAccount("cash", ledger.Settings{Asset: true})
 	const clients, requests = 6, 30
 	want := map[string]int64{}
 	for i := range clients {
-		c.open(fmt.Sprint("a", i), ledger.Settings{})
+		c.openAccount(fmt.Sprint("a", i), ledger.Settings{})
 		want[fmt.Sprint("a", i)] = 0
 	}
 	var group sync.WaitGroup
@@ -49,8 +49,8 @@ func TestSharedEtcd(t *testing.T) {
 						t.Error(err)
 					}
 				}
-				q := keyed(move("cash", fmt.Sprint("a", (i+k)%clients), int64(k+1)), i, ".", k)
-				if err := insist(t.Context(), nodes, i+k, q); err != nil {
+				q := withKey(moveRequest("cash", fmt.Sprint("a", (i+k)%clients), int64(k+1)), i, ".", k)
+				if err := retryOnEachNode(t.Context(), nodes, i+k, q); err != nil {
 					t.Errorf("client %d, request %d: %v", i, k, err)
 					return
 				}
@@ -79,15 +79,15 @@ func TestSharedEtcd(t *testing.T) {
 	}
 }
 
-// insist sends a request to every process in turn until one answers.
-func insist(ctx context.Context, nodes []*client, first int, q ledger.Request) error {
+// retryOnEachNode sends a request to every process in turn until one answers.
+func retryOnEachNode(ctx context.Context, nodes []*client, first int, q ledger.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, testwait.Timeout)
 	defer cancel()
 	for i := first; ; i++ {
-		answer, err := nodes[i%len(nodes)].Do(ctx, q, time.Second)
+		response, err := nodes[i%len(nodes)].Do(ctx, q, time.Second)
 		switch {
-		case err == nil && answer.Rejection != 0:
-			return fmt.Errorf("refused: %v", answer.Rejection)
+		case err == nil && response.Rejection != 0:
+			return fmt.Errorf("refused: %v", response.Rejection)
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
@@ -96,21 +96,21 @@ func insist(ctx context.Context, nodes []*client, first int, q ledger.Request) e
 	}
 }
 
-// TestReady: a process whose log has stopped for good, as after its etcd was emptied, answers nothing, and says that it is not ready.
-func TestReady(t *testing.T) {
+// TestNotReadyAfterLogStops: a process whose log has stopped for good, as after its etcd was emptied, answers nothing, and says that it is not ready.
+func TestNotReadyAfterLogStops(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)
 	conf := config(t.TempDir(), 1)
 	conf.Store = "etcd://" + cluster.Endpoints()[0]
 	c := openBank(t, conf)
 	testwait.Eventually(t, "the node is ready", func() bool { return c.Ready(t.Context()) == nil && c.WriteFailure() == "" })
-	all := strings.NewReader(`{"key":"AA==","range_end":"AA=="}`)
-	answer, err := http.Post("http://"+cluster.Endpoints()[0]+"/v3/kv/deleterange", "application/json", all)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatal(answer, err)
+	allKeys := strings.NewReader(`{"key":"AA==","range_end":"AA=="}`)
+	response, err := http.Post("http://"+cluster.Endpoints()[0]+"/v3/kv/deleterange", "application/json", allKeys)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatal(response, err)
 	}
-	answer.Body.Close()
-	q := keyed(move("cash", "a", 5), "late")
+	response.Body.Close()
+	q := withKey(moveRequest("cash", "a", 5), "late")
 	if _, err := c.Do(t.Context(), q, 0); !errors.Is(err, sharedlog.ErrStopped) {
 		t.Errorf("a write = %v, want %v", err, sharedlog.ErrStopped)
 	}

@@ -2,16 +2,16 @@ package node
 
 import "testing"
 
-// Rest ends the loops of a node: it is then as between two rounds of them.
-func (n *Node) Rest() {
+// StopLoops ends the loops of a node: it is then as between two rounds of them.
+func (n *Node) StopLoops() {
 	n.stop()
 	n.loops.Wait()
 }
 
-// Upkeep does what the loops do, once.
-func (n *Node) Upkeep(t *testing.T) {
+// RunMaintenance does what the loops do, once.
+func (n *Node) RunMaintenance(t *testing.T) {
 	t.Helper()
-	n.Rest()
+	n.StopLoops()
 	n.expire(t.Context())
 	n.recoverTransfers(t.Context())
 }

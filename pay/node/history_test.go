@@ -54,14 +54,14 @@ func flipBytes(t *testing.T, path string) {
 	must(t, errors.Join(err, f.Close()))
 }
 
-// pay moves 1 from cash to a 100 times. The keys depend only on round. It returns the transfer IDs.
-func (c *client) pay(round int) []string {
+// payBatch moves 1 from cash to a 100 times. The keys depend only on round. It returns the transfer IDs.
+func (c *client) payBatch(round int) []string {
 	c.t.Helper()
 	var batch []ledger.Request
 	for i := range 100 {
-		m := legs("cash", "a", 1)
+		m := newMove("cash", "a", 1)
 		m.Memo = fmt.Sprint("memo ", i)
-		batch = append(batch, keyed(ledger.Request{Action: &m}, "round ", round, " item ", i))
+		batch = append(batch, withKey(ledger.Request{Action: &m}, "round ", round, " item ", i))
 	}
 	responses, errs := c.Batch(c.t.Context(), batch)
 	must(c.t, errors.Join(errs...))
@@ -75,7 +75,7 @@ func (c *client) pay(round int) []string {
 // wantPaid repeats the first round, and expects its IDs and the given balance.
 func (c *client) wantPaid(ids []string, balance string) {
 	c.t.Helper()
-	if diff := cmp.Diff(ids, c.pay(0)); diff != "" {
+	if diff := cmp.Diff(ids, c.payBatch(0)); diff != "" {
 		c.t.Errorf("retries (-first +now):\n%s", diff)
 	}
 	if got := c.balances("a")["a"]; got != balance {
@@ -106,8 +106,8 @@ func (r logRecorder) Handle(_ context.Context, record slog.Record) error {
 	return nil
 }
 
-// startAt starts a node with one shard, and returns the slot of the checkpoint that it loaded.
-func (c *client) startAt() (slot uint64) {
+// startAndGetCheckpointSlot starts a node with one shard, and returns the slot of the checkpoint that it loaded.
+func (c *client) startAndGetCheckpointSlot() (slot uint64) {
 	c.t.Helper()
 	c.config.Logger = slog.New(logRecorder{"log opened", func(attributes map[string]any) {
 		slot = attributes["checkpoint"].(uint64)
@@ -120,7 +120,7 @@ func (c *client) startAt() (slot uint64) {
 // reports the damage before then.
 func TestStartWithBadHistory(t *testing.T) {
 	other := openBank(t, config(t.TempDir(), 1))
-	other.pay(0)
+	other.payBatch(0)
 	other.stop()
 	for name, test := range map[string]struct {
 		damage   func(t *testing.T, c node.Config)
@@ -151,13 +151,13 @@ func TestStartWithBadHistory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := openBank(t, config(t.TempDir(), 1))
-			ids := c.pay(0)
+			ids := c.payBatch(0)
 			want := c.verify()
 			test.damage(t, c.config)
 			if err := node.Verify(t.Context(), c.config, io.Discard); (err == nil) != test.verifies {
 				t.Errorf("Verify = %v, want success: %t", err, test.verifies)
 			}
-			if slot := c.startAt(); slot != test.wantSlot {
+			if slot := c.startAndGetCheckpointSlot(); slot != test.wantSlot {
 				t.Errorf("started from a checkpoint at slot %d, want %d", slot, test.wantSlot)
 			}
 			c.wantPaid(ids, "100")
@@ -183,18 +183,18 @@ func wantRejected(t *testing.T, c node.Config, want error, remedy string) {
 // checkpoint. A rebuild would hide that acknowledged writes are lost.
 func TestCheckpointOfAnotherLog(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
-	ids := c.pay(0)
+	ids := c.payBatch(0)
 	c.stop()
 	log, older := filepath.Join(c.config.Dir, "shard-0"), t.TempDir()
 	replaceDir(t, older, log)
 	c.start()
-	c.pay(1)
+	c.payBatch(1)
 	c.stop()
 	remedy := "delete " + historyFile(c.config, "")
 
 	other := openBank(t, config(t.TempDir(), 1))
-	other.pay(0)
-	other.pay(1)
+	other.payBatch(0)
+	other.payBatch(1)
 	other.stop()
 	replaceDir(t, log, filepath.Join(other.config.Dir, "shard-0"))
 	wantRejected(t, c.config, sharedlog.ErrDamaged, remedy)
@@ -224,17 +224,17 @@ func TestOldSnapshotOfAnotherLog(t *testing.T) {
 // are longer than the manifest says, and there are runs that it does not list.
 func TestCrashBetweenCheckpoints(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
-	ids := c.pay(0)
+	ids := c.payBatch(0)
 	c.stop()
 	manifest, err := os.ReadFile(historyFile(c.config, "MANIFEST"))
 	must(t, err)
 	c.start()
-	c.pay(1)
+	c.payBatch(1)
 	want := c.verify()
 	must(t, os.WriteFile(historyFile(c.config, "MANIFEST"), manifest, 0o600))
 
 	must(t, node.Verify(t.Context(), c.config, io.Discard))
-	if slot := c.startAt(); slot != 3 {
+	if slot := c.startAndGetCheckpointSlot(); slot != 3 {
 		t.Errorf("started from a checkpoint at slot %d, want 3", slot)
 	}
 	c.wantPaid(ids, "200")
@@ -248,7 +248,7 @@ func TestCrashBetweenCheckpoints(t *testing.T) {
 func TestDamageWhileRunning(t *testing.T) {
 	refund := func(id string) ledger.Request {
 		transfer, _ := ledger.ParseTransfer(id)
-		return keyed(ledger.Request{Action: &ledger.Refund{Transfer: transfer}}, "refund")
+		return withKey(ledger.Request{Action: &ledger.Refund{Transfer: transfer}}, "refund")
 	}
 	read := func(c *client, id string) error {
 		_, err := c.Transfer(c.t.Context(), id)
@@ -273,7 +273,7 @@ func TestDamageWhileRunning(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := openBank(t, config(t.TempDir(), 1))
-			ids := c.pay(0)
+			ids := c.payBatch(0)
 			c.stop()
 			aborted := serve.Abortable(t.Context(), func(ctx context.Context) (err error) {
 				c.Node, err = node.Open(ctx, c.config)
@@ -285,7 +285,7 @@ func TestDamageWhileRunning(t *testing.T) {
 					t.Errorf("got %v, want damage with the outcome %v", err, test.wantOutcome)
 				}
 				_, readErr := c.Account(t.Context(), "a")
-				_, errs := c.Batch(t.Context(), []ledger.Request{keyed(move("cash", "a", 5), "late")})
+				_, errs := c.Batch(t.Context(), []ledger.Request{withKey(moveRequest("cash", "a", 5), "late")})
 				if readErr == nil || errs[0] == nil || c.Ready(t.Context()) == nil || c.End() != end {
 					t.Errorf("afterwards, a read returns %v and a write %v; ready: %v; the events end at %s",
 						readErr, errs[0], c.Ready(t.Context()), c.End())
@@ -317,14 +317,14 @@ func TestSharedCheckpoint(t *testing.T) {
 		shared <- attributes["slot"].(uint64)
 	}})
 	first := openBank(t, conf)
-	ids := first.pay(0)
+	ids := first.payBatch(0)
 	want := testwait.Receive(t, "a checkpoint is shared", shared)
-	first.pay(1)
+	first.payBatch(1)
 	first.stop()
 
 	second := &client{t: t, config: conf}
 	second.config.Dir = t.TempDir()
-	if slot := second.startAt(); slot != want {
+	if slot := second.startAndGetCheckpointSlot(); slot != want {
 		t.Errorf("started from a checkpoint at slot %d, want %d", slot, want)
 	}
 	second.wantPaid(ids, "200")
@@ -334,8 +334,8 @@ func TestSharedCheckpoint(t *testing.T) {
 // TestOfflineCommandsLeaveNoFiles runs Verify and Export with and without a temporary directory.
 func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
-	c.pay(0)
-	c.pay(1)
+	c.payBatch(0)
+	c.payBatch(1)
 	c.stop()
 	must(t, os.RemoveAll(historyDir(c.config)))
 	c.config.SaveBytes = 1
@@ -357,17 +357,17 @@ func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
 	if verifyErr == nil || node.Export(canceled, c.config, io.Discard) == nil {
 		t.Error("a canceled command succeeded")
 	}
-	left, err := os.ReadDir(temp)
+	entries, err := os.ReadDir(temp)
 	must(t, err)
-	if _, err := os.Stat(historyDir(c.config)); err == nil || len(left) > 0 {
-		t.Errorf("the commands created a history in DATA_DIR, or left %v", left)
+	if _, err := os.Stat(historyDir(c.config)); err == nil || len(entries) > 0 {
+		t.Errorf("the commands created a history in DATA_DIR, or left %v", entries)
 	}
 }
 
 // TestCounter counts an intact and a damaged log, and expects no temporary files afterwards.
 func TestCounter(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
-	c.pay(0)
+	c.payBatch(0)
 	c.stop()
 	log, _, err := filelog.Open(filepath.Join(c.config.Dir, "shard-0"), filelog.Options{})
 	must(t, err)

@@ -20,10 +20,10 @@ func TestIdleRate(t *testing.T) {
 
 		conf = config(t.TempDir(), 1)
 		conf.Store = etcd.Store
-		reader := open(t, conf)
+		reader := openNode(t, conf)
 		defer reader.stop()
 		time.Sleep(10*time.Second + time.Millisecond)
-		writer.do(move("cash", "a", 1))
+		writer.do(moveRequest("cash", "a", 1))
 		time.Sleep(500 * time.Millisecond)
 		if got, want := reader.End(), writer.End(); got != want {
 			t.Errorf("500 ms after a transfer, the other process is at event %s, want %s", got, want)

@@ -22,8 +22,8 @@ import (
 	"dongne/pay/node"
 )
 
-// began puts requests into the log of a shard and leaves them, as a process does that dies then.
-func began(t *testing.T, c node.Config, shard int, requests ...ledger.Request) {
+// appendToLog puts requests into the log of a shard and leaves them, as a process does that dies then.
+func appendToLog(t *testing.T, c node.Config, shard int, requests ...ledger.Request) {
 	t.Helper()
 	s, err := store.Open(c.Store, c.Dir, "pay")
 	must(t, err)
@@ -39,8 +39,8 @@ func began(t *testing.T, c node.Config, shard int, requests ...ledger.Request) {
 	must(t, log.Close())
 }
 
-// until waits for an event of a type.
-func (c *client) until(typ string) {
+// awaitEvent waits for an event of a type.
+func (c *client) awaitEvent(typ string) {
 	t := c.t
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
@@ -59,58 +59,58 @@ func (c *client) until(typ string) {
 	}
 }
 
-// TestRecovery: whoever began a transfer between shards died; the next process ends it, and its key is answered as if
+// TestRecoveryCompletesAbandonedTransfer: whoever began a transfer between shards died; the next process ends it, and its key is answered as if
 // nothing had happened.
-func TestRecovery(t *testing.T) {
+func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 	for _, step := range []string{"began", "prepared", "decided"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(step)
 			conf := config(t.TempDir(), 2)
-			q, id := left(t, conf)
+			q, id := abandonTransfer(t, conf)
 			from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
 			if step != "began" {
-				began(t, conf, ledger.ShardOf(to, 2), ledger.Request{Privileged: true, By: "bank",
+				appendToLog(t, conf, ledger.ShardOf(to, 2), ledger.Request{Privileged: true, By: "bank",
 					Action: &ledger.Prepare{Transfer: id, Currency: krw,
 						Legs: []ledger.Leg{{Account: to, Amount: 70}}}})
 			}
 			if step == "decided" {
-				began(t, conf, ledger.ShardOf(from, 2),
+				appendToLog(t, conf, ledger.ShardOf(from, 2),
 					ledger.Request{Action: &ledger.Decide{Transfer: id, Commit: true}})
 			}
 			conf.Now = func() time.Time { return time.Now().Add(time.Minute) }
-			c := open(t, conf)
+			c := openNode(t, conf)
 			c.keys = 100
-			c.until("dongne.pay.portion.finished")
+			c.awaitEvent("dongne.pay.portion.finished")
 			if got := c.balances(from, to); got[from] != "70" || got[to] != "70" {
 				t.Errorf("balances %v, want 70 both", got)
 			}
-			if answer := c.do(q); !answer.Replayed || answer.Transfer.ID != "tr_"+id.String() || answer.Transfer.Status != "posted" {
-				t.Errorf("the key is answered with %+v", answer)
+			if response := c.do(q); !response.Replayed || response.Transfer.ID != "tr_"+id.String() || response.Transfer.Status != "posted" {
+				t.Errorf("the key is answered with %+v", response)
 			}
 			c.verify()
 		})
 	}
 }
 
-// left opens two accounts of different shards, and begins a transfer between them that nobody goes on with.
-func left(t *testing.T, conf node.Config) (ledger.Request, ledger.ID) {
+// abandonTransfer opens two accounts of different shards, and begins a transfer between them that nobody goes on with.
+func abandonTransfer(t *testing.T, conf node.Config) (ledger.Request, ledger.ID) {
 	t.Helper()
-	c := open(t, conf)
+	c := openNode(t, conf)
 	const from = "cash"
 	to := "a"
 	for ledger.ShardOf(from, 2) == ledger.ShardOf(to, 2) {
 		to += "a"
 	}
-	c.open(from, ledger.Settings{Asset: true})
-	c.open(to, ledger.Settings{})
+	c.openAccount(from, ledger.Settings{Asset: true})
+	c.openAccount(to, ledger.Settings{})
 	c.stop()
-	q := keyed(move(from, to, 70), "left")
-	began(t, conf, ledger.ShardOf(from, 2), q)
-	return q, openRecord(t, conf)
+	q := withKey(moveRequest(from, to, 70), "left")
+	appendToLog(t, conf, ledger.ShardOf(from, 2), q)
+	return q, firstSettlingTransfer(t, conf)
 }
 
-// openRecord returns the id of the first transfer that the logs have between shards.
-func openRecord(t *testing.T, c node.Config) ledger.ID {
+// firstSettlingTransfer returns the id of the first transfer that the logs have between shards.
+func firstSettlingTransfer(t *testing.T, c node.Config) ledger.ID {
 	t.Helper()
 	var journal bytes.Buffer
 	must(t, node.Export(t.Context(), c, &journal))
@@ -125,27 +125,27 @@ func openRecord(t *testing.T, c node.Config) ledger.ID {
 	return ledger.ID{}
 }
 
-// TestCancel: a transfer that is between shards can be voided until the other shard has prepared it.
-func TestCancel(t *testing.T) {
+// TestVoidCancelsUnpreparedTransfer: a transfer that is between shards can be voided until the other shard has prepared it.
+func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	conf := config(t.TempDir(), 2)
-	q, id := left(t, conf)
+	q, id := abandonTransfer(t, conf)
 	from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
 	conf.Now = func() time.Time { return time.Now().Add(-time.Hour) } // nothing is old enough for recovery
-	c := open(t, conf)
+	c := openNode(t, conf)
 	c.keys = 100
 	for i, key := range []string{"void", "void", "another"} {
 		void := ledger.Request{Key: ledger.NewKey("bank", key), Action: &ledger.Void{Transfer: id}}
-		if answer := c.do(void); answer.Rejection != 0 || answer.Transfer.Status != "failed" || answer.Replayed != (i == 1) {
-			t.Errorf("void %d: %+v", i, answer)
+		if response := c.do(void); response.Rejection != 0 || response.Transfer.Status != "failed" || response.Replayed != (i == 1) {
+			t.Errorf("void %d: %+v", i, response)
 		}
 	}
-	reused := move(from, to, 1)
+	reused := moveRequest(from, to, 1)
 	reused.Key = ledger.NewKey("bank", "void")
-	if answer := c.do(reused); answer.Rejection != ledger.KeyReused {
-		t.Errorf("another request under the key of the void: %+v", answer)
+	if response := c.do(reused); response.Rejection != ledger.KeyReused {
+		t.Errorf("another request under the key of the void: %+v", response)
 	}
-	if answer := c.do(q); answer.Rejection != ledger.Cancelled || !answer.Replayed {
-		t.Errorf("the key is answered with %+v, want cancelled", answer)
+	if response := c.do(q); response.Rejection != ledger.Cancelled || !response.Replayed {
+		t.Errorf("the key is answered with %+v, want cancelled", response)
 	}
 	if got := c.balances(from, to); got[from] != "0" || got[to] != "0" {
 		t.Errorf("balances %v, want none", got)
@@ -159,16 +159,16 @@ func TestExpiry(t *testing.T) { synctest.Test(t, testExpiry) }
 func testExpiry(t *testing.T) {
 	conf, ahead := configAhead(t)
 	c := openBank(t, conf)
-	c.do(move("cash", "a", 100))
-	c.do(ledger.Request{Action: &ledger.Hold{Move: legs("a", "cash", 60),
+	c.do(moveRequest("cash", "a", 100))
+	c.do(ledger.Request{Action: &ledger.Hold{Move: newMove("a", "cash", 60),
 		Expires: conf.Now().Add(10 * time.Minute).UnixNano()}})
 	ahead.Store(int64(30 * time.Minute))
-	c.until("dongne.pay.transfer.expired")
-	kept := c.do(ledger.Request{Action: &ledger.Claimable{
+	c.awaitEvent("dongne.pay.transfer.expired")
+	claimable := c.do(ledger.Request{Action: &ledger.Claimable{
 		Move: ledger.Move{Currency: krw, Legs: []ledger.Leg{{Account: "a", Amount: -90}}}, Expires: conf.Now().Add(10 * time.Minute).UnixNano(), Recipient: "bob"}})
 	ahead.Store(int64(time.Hour))
 	testwait.Eventually(t, "the claimable transfer has expired", func() bool {
-		got, err := c.Transfer(t.Context(), kept.Transfer.ID)
+		got, err := c.Transfer(t.Context(), claimable.Transfer.ID)
 		must(t, err)
 		return got.Status == "expired"
 	})
@@ -183,52 +183,52 @@ func TestExpiryDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := openBank(t, config(t.TempDir(), 1))
 		defer c.stop()
-		c.do(move("cash", "a", 100))
-		for _, life := range []time.Duration{1100 * time.Millisecond, 17300 * time.Millisecond} {
+		c.do(moveRequest("cash", "a", 100))
+		for _, lifetime := range []time.Duration{1100 * time.Millisecond, 17300 * time.Millisecond} {
 			time.Sleep(time.Minute)
-			deadline := time.Now().Add(life)
-			hold := &ledger.Hold{Move: legs("a", "cash", 60), Expires: deadline.UnixNano()}
+			deadline := time.Now().Add(lifetime)
+			hold := &ledger.Hold{Move: newMove("a", "cash", 60), Expires: deadline.UnixNano()}
 			id := c.do(ledger.Request{Action: hold}).Transfer.ID
-			time.Sleep(life + 250*time.Millisecond)
+			time.Sleep(lifetime + 250*time.Millisecond)
 			synctest.Wait()
 			got, err := c.Transfer(t.Context(), id)
 			must(t, err)
 			if got.Status != "expired" {
-				t.Errorf("250 ms after its deadline, a hold for %v is %s, want expired", life, got.Status)
+				t.Errorf("250 ms after its deadline, a hold for %v is %s, want expired", lifetime, got.Status)
 			}
 		}
 	})
 }
 
-// TestClockOnceAhead: a ledger was open once with a clock that was years ahead. That ends no hold, and once the clock is right, so is
+// TestRecoversFromClockFarAhead: a ledger was open once with a clock that was years ahead. That ends no hold, and once the clock is right, so is
 // everything that is written from then on.
-func TestClockOnceAhead(t *testing.T) {
+func TestRecoversFromClockFarAhead(t *testing.T) {
 	conf, ahead := configAhead(t)
 	c := openBank(t, conf)
-	c.do(move("cash", "a", 100))
-	hold := ledger.Request{Action: &ledger.Hold{Move: legs("a", "cash", 10)}}
+	c.do(moveRequest("cash", "a", 100))
+	hold := ledger.Request{Action: &ledger.Hold{Move: newMove("a", "cash", 10)}}
 	before := c.do(hold).Transfer
 	c.stop()
 
 	ahead.Store(int64(10 * 365 * 24 * time.Hour))
 	c.start()
-	meanwhile := c.do(hold).Transfer
-	c.Upkeep(t)
+	during := c.do(hold).Transfer
+	c.RunMaintenance(t)
 	c.stop()
 
 	ahead.Store(0)
 	for range 2 { // the second start has the correction in its checkpoint
 		c.start()
-		c.Upkeep(t)
-		began := time.Now()
-		made, err := time.Parse(time.RFC3339Nano, c.do(move("cash", "a", 1)).Transfer.CreatedAt)
-		if err != nil || made.Before(began) || made.After(time.Now()) {
-			t.Errorf("a transfer between %v and %v is of %v, %v", began, time.Now(), made, err)
+		c.RunMaintenance(t)
+		start := time.Now()
+		created, err := time.Parse(time.RFC3339Nano, c.do(moveRequest("cash", "a", 1)).Transfer.CreatedAt)
+		if err != nil || created.Before(start) || created.After(time.Now()) {
+			t.Errorf("a transfer between %v and %v is of %v, %v", start, time.Now(), created, err)
 		}
-		for _, held := range []*ledger.Transfer{before, meanwhile} {
+		for _, held := range []*ledger.Transfer{before, during} {
 			id, _ := ledger.ParseTransfer(held.ID)
-			if answer := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 1}}); answer.Rejection != 0 {
-				t.Errorf("a capture of the hold of %s: %v", held.CreatedAt, answer.Rejection)
+			if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 1}}); response.Rejection != 0 {
+				t.Errorf("a capture of the hold of %s: %v", held.CreatedAt, response.Rejection)
 			}
 		}
 		c.stop()
@@ -249,50 +249,50 @@ func testClockSetBack(t *testing.T) {
 	conf, ahead := configAhead(t)
 	ahead.Store(int64(50 * time.Second))
 	c := openBank(t, conf)
-	c.do(move("cash", "a", 100))
+	c.do(moveRequest("cash", "a", 100))
 	ahead.Store(0)
-	hold := &ledger.Hold{Move: legs("a", "cash", 60), Expires: time.Now().Add(time.Second).UnixNano()}
-	if answer := c.do(ledger.Request{Action: hold}); answer.Rejection != ledger.HoldExpired {
-		t.Errorf("a hold until before the log's time: %+v", answer)
+	hold := &ledger.Hold{Move: newMove("a", "cash", 60), Expires: time.Now().Add(time.Second).UnixNano()}
+	if response := c.do(ledger.Request{Action: hold}); response.Rejection != ledger.HoldExpired {
+		t.Errorf("a hold until before the log's time: %+v", response)
 	}
-	last, err := time.Parse(time.RFC3339Nano, c.do(move("cash", "a", 1)).Transfer.CreatedAt)
+	last, err := time.Parse(time.RFC3339Nano, c.do(moveRequest("cash", "a", 1)).Transfer.CreatedAt)
 	must(t, err)
 	hold.Expires = last.UnixNano() + 2 // each slot is a nanosecond later
-	if answer := c.do(ledger.Request{Action: hold}); answer.Transfer == nil {
-		t.Errorf("a hold until after the log's time: %+v", answer)
+	if response := c.do(ledger.Request{Action: hold}); response.Transfer == nil {
+		t.Errorf("a hold until after the log's time: %+v", response)
 	}
-	c.do(move("cash", "a", 1))
-	c.until("dongne.pay.transfer.expired")
+	c.do(moveRequest("cash", "a", 1))
+	c.awaitEvent("dongne.pay.transfer.expired")
 	c.stop()
 }
 
-// TestRefusedByAWrongClock: a hold that a clock which was ahead took for over stays refused, whoever is asked again, and another one is taken.
-func TestRefusedByAWrongClock(t *testing.T) {
+// TestRejectionByWrongClockIsFinal: a hold that a clock which was ahead took for over stays refused, whoever is asked again, and another one is taken.
+func TestRejectionByWrongClockIsFinal(t *testing.T) {
 	conf, ahead := configAhead(t)
 	c := openBank(t, conf)
-	c.do(move("cash", "a", 100))
+	c.do(moveRequest("cash", "a", 100))
 	hold := func(key byte) ledger.Request {
 		return ledger.Request{Key: ledger.Key{key},
-			Action: &ledger.Hold{Move: legs("a", "cash", 60),
+			Action: &ledger.Hold{Move: newMove("a", "cash", 60),
 				Expires: time.Now().Add(time.Hour).UnixNano()}}
 	}
 	first, second := hold(1), hold(2)
 	ahead.Store(int64(9 * time.Hour))
-	if answer := c.do(first); answer.Rejection != ledger.HoldExpired {
-		t.Errorf("nine hours ahead: %+v", answer)
+	if response := c.do(first); response.Rejection != ledger.HoldExpired {
+		t.Errorf("nine hours ahead: %+v", response)
 	}
 	ahead.Store(0)
-	if answer := c.do(first); answer.Rejection != ledger.HoldExpired || !answer.Replayed {
-		t.Errorf("the same again, with the right time: %+v", answer)
+	if response := c.do(first); response.Rejection != ledger.HoldExpired || !response.Replayed {
+		t.Errorf("the same again, with the right time: %+v", response)
 	}
-	if answer := c.do(second); answer.Transfer == nil {
-		t.Errorf("another one, with the right time: %+v", answer)
+	if response := c.do(second); response.Transfer == nil {
+		t.Errorf("another one, with the right time: %+v", response)
 	}
 	c.stop()
 }
 
-// TestNoLedger: there is nothing to verify where nothing is, and nothing is made there.
-func TestNoLedger(t *testing.T) {
+// TestVerifyWithoutLedger: there is nothing to verify where nothing is, and nothing is made there.
+func TestVerifyWithoutLedger(t *testing.T) {
 	conf := config(filepath.Join(t.TempDir(), "elsewhere"), 1)
 	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
 		t.Errorf("Verify without a ledger: %v", err)
@@ -304,14 +304,14 @@ func TestNoLedger(t *testing.T) {
 	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
 		t.Errorf("Verify in an empty folder: %v", err)
 	}
-	if left, _ := os.ReadDir(conf.Dir); len(left) > 0 {
-		t.Errorf("Verify left %v", left)
+	if entries, _ := os.ReadDir(conf.Dir); len(entries) > 0 {
+		t.Errorf("Verify left %v", entries)
 	}
 }
 
-// TestCursorBeyond: a cursor of another history is refused where no other process can have seen more.
-func TestCursorBeyond(t *testing.T) {
-	c := open(t, config(t.TempDir(), 2))
+// TestInvalidCursorsAreRejected: a cursor of another history is refused where no other process can have seen more.
+func TestInvalidCursorsAreRejected(t *testing.T) {
+	c := openNode(t, config(t.TempDir(), 2))
 	for _, cursor := range []string{"7.0", "0.1", "1", "x.0", "0.0.0"} {
 		if _, _, err := c.Events(cursor, 1); !errors.Is(err, node.ErrInvalidCursor) {
 			t.Errorf("Events(%q): %v", cursor, err)
@@ -320,20 +320,20 @@ func TestCursorBeyond(t *testing.T) {
 	c.stop()
 }
 
-// TestCopiedApart: a shard that is older than the others does not belong to them, and Verify says so. What was paid to it would be missing.
-func TestCopiedApart(t *testing.T) {
+// TestVerifyDetectsOutdatedShard: a shard that is older than the others does not belong to them, and Verify says so. What was paid to it would be missing.
+func TestVerifyDetectsOutdatedShard(t *testing.T) {
 	conf, old := config(t.TempDir(), 3), t.TempDir()
 	accounts := strings.Fields("a b c d e f g h") // some in each shard
-	c := open(t, conf)
-	c.open("cash", ledger.Settings{Asset: true})
+	c := openNode(t, conf)
+	c.openAccount("cash", ledger.Settings{Asset: true})
 	for _, id := range accounts {
-		c.open(id, ledger.Settings{})
+		c.openAccount(id, ledger.Settings{})
 	}
 	c.stop()
 	must(t, os.CopyFS(old, os.DirFS(conf.Dir)))
 	c.start()
 	for _, id := range accounts {
-		c.do(move("cash", id, 1))
+		c.do(moveRequest("cash", id, 1))
 	}
 	c.verify()
 	for shard := range 3 {

@@ -32,7 +32,7 @@ type client struct {
 	keys   int // how many it has made up
 }
 
-func open(t testing.TB, config node.Config) *client {
+func openNode(t testing.TB, config node.Config) *client {
 	t.Helper()
 	c := &client{t: t, config: config}
 	c.start()
@@ -42,9 +42,9 @@ func open(t testing.TB, config node.Config) *client {
 // openBank is open, followed by opening an asset account "cash" and an empty account "a".
 func openBank(t testing.TB, config node.Config) *client {
 	t.Helper()
-	c := open(t, config)
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
+	c := openNode(t, config)
+	c.openAccount("cash", ledger.Settings{Asset: true})
+	c.openAccount("a", ledger.Settings{})
 	return c
 }
 
@@ -69,8 +69,8 @@ func (c *client) verify() string {
 	return report.String()
 }
 
-// keyed returns q as a request of the bank with the given key.
-func keyed(q ledger.Request, key ...any) ledger.Request {
+// withKey returns q as a request of the bank with the given key.
+func withKey(q ledger.Request, key ...any) ledger.Request {
 	q.Key, q.By, q.Privileged = ledger.NewKey("bank", fmt.Sprint(key...)), "bank", true
 	return q
 }
@@ -84,26 +84,26 @@ func (c *client) do(q ledger.Request) node.Response {
 		q.Key = ledger.NewKey("bank", fmt.Sprint(c.keys))
 	}
 	q.By, q.Privileged = "bank", true
-	answer, err := c.Do(c.t.Context(), q, 0)
+	response, err := c.Do(c.t.Context(), q, 0)
 	if err != nil {
 		c.t.Fatalf("%+v: %v", q, err)
 	}
-	return answer
+	return response
 }
 
-func (c *client) open(id string, settings ledger.Settings) {
+func (c *client) openAccount(id string, settings ledger.Settings) {
 	c.t.Helper()
-	if answer := c.do(ledger.Request{Action: &ledger.OpenAccount{Account: id, Currency: krw, Settings: settings}}); answer.Rejection != 0 {
-		c.t.Fatalf("open %q: %v", id, answer.Rejection)
+	if response := c.do(ledger.Request{Action: &ledger.OpenAccount{Account: id, Currency: krw, Settings: settings}}); response.Rejection != 0 {
+		c.t.Fatalf("open %q: %v", id, response.Rejection)
 	}
 }
 
-func legs(from, to string, amount int64) ledger.Move {
+func newMove(from, to string, amount int64) ledger.Move {
 	return ledger.Move{Currency: krw, Legs: []ledger.Leg{{Account: from, Amount: -amount}, {Account: to, Amount: amount}}}
 }
 
-func move(from, to string, amount int64) ledger.Request {
-	m := legs(from, to, amount)
+func moveRequest(from, to string, amount int64) ledger.Request {
+	m := newMove(from, to, amount)
 	return ledger.Request{Action: &m}
 }
 
@@ -118,33 +118,33 @@ func (c *client) balances(accounts ...string) map[string]string {
 	return balances
 }
 
-// TestBetweenShards moves money among accounts of three shards by all kinds of requests, and looks at every end of it.
-func TestBetweenShards(t *testing.T) {
-	c := open(t, config(t.TempDir(), 3))
+// TestRequestsAcrossShards moves money among accounts of three shards by all kinds of requests, and looks at every end of it.
+func TestRequestsAcrossShards(t *testing.T) {
+	c := openNode(t, config(t.TempDir(), 3))
 	accounts := []string{"cash", "a", "b", "c", "d", "e", "f"}
 	homes := map[int]bool{}
 	for _, id := range accounts {
-		c.open(id, ledger.Settings{Asset: id == "cash"})
+		c.openAccount(id, ledger.Settings{Asset: id == "cash"})
 		homes[ledger.ShardOf(id, 3)] = true
 	}
 	if len(homes) != 3 {
 		t.Fatalf("the accounts are of shards %v, want all three", homes)
 	}
 	for _, id := range accounts[1:] {
-		if answer := c.do(move("cash", id, 1000)); answer.Rejection != 0 || answer.Transfer.Status != "posted" {
-			t.Fatalf("%+v", answer)
+		if response := c.do(moveRequest("cash", id, 1000)); response.Rejection != 0 || response.Transfer.Status != "posted" {
+			t.Fatalf("%+v", response)
 		}
 	}
 	split := ledger.Request{Action: &ledger.Move{Currency: krw,
 		Legs: []ledger.Leg{{Account: "a", Amount: -100}, {Account: "b", Amount: -50},
 			{Account: "c", Amount: 90}, {Account: "d", Amount: 60}}}}
-	if answer := c.do(split); answer.Rejection != 0 {
-		t.Fatalf("split: %+v", answer)
+	if response := c.do(split); response.Rejection != 0 {
+		t.Fatalf("split: %+v", response)
 	}
 	for _, payer := range accounts[1:] { // wherever the payer is, too much is refused, and stays refused
-		q := move(payer, "f", 5000)
+		q := moveRequest(payer, "f", 5000)
 		if payer == "f" {
-			q = move("f", "a", 5000)
+			q = moveRequest("f", "a", 5000)
 		}
 		q.Key = ledger.NewKey("bank", "too much of "+payer)
 		first, again := c.do(q), c.do(q)
@@ -156,17 +156,17 @@ func TestBetweenShards(t *testing.T) {
 		}
 	}
 	for _, payee := range accounts[2:] {
-		hold := ledger.Request{Action: &ledger.Hold{Move: legs("a", payee, 30)}}
+		hold := ledger.Request{Action: &ledger.Hold{Move: newMove("a", payee, 30)}}
 		id, _ := ledger.ParseTransfer(c.do(hold).Transfer.ID)
 		split := &ledger.Capture{Transfer: id, Amount: 20, Legs: []ledger.Leg{{Account: payee, Amount: 15}, {Account: "nobody", Amount: 5}}}
-		if answer := c.do(ledger.Request{Action: split}); answer.Rejection != ledger.AccountUnknown {
-			t.Errorf("capture for nobody: %+v", answer)
+		if response := c.do(ledger.Request{Action: split}); response.Rejection != ledger.AccountUnknown {
+			t.Errorf("capture for nobody: %+v", response)
 		}
-		if answer := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 20, Final: true}}); answer.Rejection != 0 {
-			t.Errorf("capture: %+v", answer)
+		if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 20, Final: true}}); response.Rejection != 0 {
+			t.Errorf("capture: %+v", response)
 		}
-		if answer := c.do(ledger.Request{Action: &ledger.Refund{Transfer: id, Amount: 5}}); answer.Rejection != 0 {
-			t.Errorf("refund: %+v", answer)
+		if response := c.do(ledger.Request{Action: &ledger.Refund{Transfer: id, Amount: 5}}); response.Rejection != 0 {
+			t.Errorf("refund: %+v", response)
 		}
 		got, err := c.Transfer(t.Context(), "tr_"+id.String())
 		if err != nil || got.Status != "captured" || got.Captured.Amount != "20" || got.Voided.Amount != "10" || got.Refunded.Amount != "5" || got.Remaining.Amount != "0" {
@@ -182,21 +182,21 @@ func TestBetweenShards(t *testing.T) {
 	}
 }
 
-// TestSameKeyAtOnce: of many requests under one key at once, one has the effect, and all that are answered hear the same.
-func TestSameKeyAtOnce(t *testing.T) {
+// TestConcurrentRequestsWithSameKey: of many requests under one key at once, one has the effect, and all that are answered hear the same.
+func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	for _, shards := range []int{1, 4} {
 		c := openBank(t, config(t.TempDir(), shards))
-		q := keyed(move("cash", "a", 10), "once")
+		q := withKey(moveRequest("cash", "a", 10), "once")
 		ids := make([]string, 32)
 		var group sync.WaitGroup
 		for i := range ids {
 			group.Go(func() {
-				answer, err := c.Do(t.Context(), q, testwait.Timeout)
-				if err != nil || answer.Rejection != 0 {
-					t.Errorf("%+v, %v", answer, err)
+				response, err := c.Do(t.Context(), q, testwait.Timeout)
+				if err != nil || response.Rejection != 0 {
+					t.Errorf("%+v, %v", response, err)
 					return
 				}
-				ids[i] = answer.Transfer.ID
+				ids[i] = response.Transfer.ID
 			})
 		}
 		group.Wait()
@@ -205,15 +205,15 @@ func TestSameKeyAtOnce(t *testing.T) {
 				t.Errorf("transfers %s and %s under one key", id, ids[0])
 			}
 		}
-		other := move("cash", "a", 11)
+		other := moveRequest("cash", "a", 11)
 		other.Key = q.Key
-		if answer := c.do(other); answer.Rejection != ledger.KeyReused {
-			t.Errorf("another request under the key: %+v", answer)
+		if response := c.do(other); response.Rejection != ledger.KeyReused {
+			t.Errorf("another request under the key: %+v", response)
 		}
-		other = move("a", "cash", 10)
+		other = moveRequest("a", "cash", 10)
 		other.Key = q.Key
-		if answer := c.do(other); answer.Rejection != ledger.KeyReused {
-			t.Errorf("the way back under the key: %+v", answer)
+		if response := c.do(other); response.Rejection != ledger.KeyReused {
+			t.Errorf("the way back under the key: %+v", response)
 		}
 		if got := c.balances("a"); got["a"] != "10" {
 			t.Errorf("a has %s, want 10", got["a"])
@@ -222,20 +222,20 @@ func TestSameKeyAtOnce(t *testing.T) {
 	}
 }
 
-// TestFailedCountsNot: what another shard refuses does not count towards the payer's limit of the day.
-func TestFailedCountsNot(t *testing.T) {
-	c := open(t, config(t.TempDir(), 8))
+// TestRejectedTransferDoesNotUseDailyLimit: what another shard refuses does not count towards the payer's limit of the day.
+func TestRejectedTransferDoesNotUseDailyLimit(t *testing.T) {
+	c := openNode(t, config(t.TempDir(), 8))
 	defer c.stop()
-	c.open("cash", ledger.Settings{Asset: true, PerDay: 100})
+	c.openAccount("cash", ledger.Settings{Asset: true, PerDay: 100})
 	for i := range 9 { // at least one is of another shard
-		if answer := c.do(move("cash", fmt.Sprint("ghost", i), 100)); answer.Rejection != ledger.AccountUnknown {
-			t.Errorf("paying nobody: %+v", answer)
+		if response := c.do(moveRequest("cash", fmt.Sprint("ghost", i), 100)); response.Rejection != ledger.AccountUnknown {
+			t.Errorf("paying nobody: %+v", response)
 		}
 	}
-	c.open("a", ledger.Settings{})
+	c.openAccount("a", ledger.Settings{})
 	for _, want := range []ledger.Code{0, ledger.LimitExceeded} {
-		if answer := c.do(move("cash", "a", 100)); answer.Rejection != want {
-			t.Errorf("%v, want %v", answer.Rejection, want)
+		if response := c.do(moveRequest("cash", "a", 100)); response.Rejection != want {
+			t.Errorf("%v, want %v", response.Rejection, want)
 		}
 	}
 }

@@ -34,11 +34,11 @@ func testRestarts(t *testing.T, shards int, random *rand.Rand) {
 	start := func(saveBytes int) *client {
 		conf := config(t.TempDir(), shards)
 		conf.SaveBytes = saveBytes
-		c := open(t, conf)
-		c.Rest()
-		c.open("cash", ledger.Settings{Asset: true, Overdraft: true})
+		c := openNode(t, conf)
+		c.StopLoops()
+		c.openAccount("cash", ledger.Settings{Asset: true, Overdraft: true})
 		for _, id := range generatedAccounts[1:] {
-			c.open(id, ledger.Settings{Offset: 540, PerDay: 5000})
+			c.openAccount(id, ledger.Settings{Offset: 540, PerDay: 5000})
 		}
 		return c
 	}
@@ -52,11 +52,11 @@ func testRestarts(t *testing.T, shards int, random *rand.Rand) {
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Fatalf("responses (-memory +saved):\n%s", diff)
 			}
-			g.note(want)
+			g.recordResponses(want)
 		}
 		time.Sleep(10 * time.Minute)
-		memory.Upkeep(t)
-		saved.Upkeep(t)
+		memory.RunMaintenance(t)
+		saved.RunMaintenance(t)
 		saved.stop()
 		switch round {
 		case 1:
@@ -67,7 +67,7 @@ func testRestarts(t *testing.T, shards int, random *rand.Rand) {
 			must(t, os.RemoveAll(historyDir(saved.config)))
 		}
 		saved.start()
-		saved.Rest()
+		saved.StopLoops()
 		if diff := cmp.Diff(observe(memory, g), observe(saved, g)); diff != "" {
 			t.Fatalf("round %d (-memory +saved):\n%s", round, diff)
 		}
@@ -163,7 +163,7 @@ func (g *generator) requests() []ledger.Request {
 		requests = []ledger.Request{{Action: g.followUp()}}
 	}
 	for i := range requests {
-		requests[i] = keyed(requests[i], len(g.sent), " item ", i)
+		requests[i] = withKey(requests[i], len(g.sent), " item ", i)
 	}
 	g.sent = append(g.sent, requests)
 	return requests
@@ -173,7 +173,7 @@ func (g *generator) payee() string { return choose(g, "a", "a", "b", "c", "d", "
 
 // payment returns a transfer, a hold or a claimable.
 func (g *generator) payment() ledger.Action {
-	m := legs(choose(g, "cash", "cash", "cash", "a", "b"), g.payee(), 2+g.random.Int64N(60))
+	m := newMove(choose(g, "cash", "cash", "cash", "a", "b"), g.payee(), 2+g.random.Int64N(60))
 	m.Memo = choose(g, "", "자전거")
 	m.Reference = choose(g, "", "order 1", "order 2")
 	expires := choose(g, 0, time.Now().Add(15*time.Minute).UnixNano())
@@ -199,8 +199,8 @@ func (g *generator) followUp() ledger.Action {
 		&ledger.Void{Transfer: id})
 }
 
-// note remembers the transfers that were created.
-func (g *generator) note(responses []node.Response) {
+// recordResponses remembers the transfers that were created.
+func (g *generator) recordResponses(responses []node.Response) {
 	for _, response := range responses {
 		if response.Transfer != nil && response.Transfer.Parent == "" && !response.Replayed {
 			id, _ := ledger.ParseTransfer(response.Transfer.ID)

@@ -15,9 +15,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestAnsweredByAnother: a process dies after it decided a transfer between shards. Another one, which has read of the
+// TestRetryOnAnotherNodeWaitsForPayee: a process dies after it decided a transfer between shards. Another one, which has read of the
 // decision and not yet of what went before in the other shard, answers the retry only when the payee has the money.
-func TestAnsweredByAnother(t *testing.T) {
+func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)
 	start := func(seed uint64) *Node {
@@ -44,12 +44,12 @@ func TestAnsweredByAnother(t *testing.T) {
 		}
 	}
 	b := start(2)
-	a.Rest()
-	b.Rest()
+	a.StopLoops()
+	b.StopLoops()
 	q := ledger.Request{By: "x", Privileged: true, Key: ledger.NewKey("x", "pay"),
 		Action: &ledger.Move{Currency: krw,
 			Legs: []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}}}
-	a.allButFinish(t, &q)
+	a.transferWithoutFinish(t, &q)
 	if _, err := b.Account(t.Context(), accounts[0]); err != nil { // so that b reads of the decision
 		t.Fatal(err)
 	}
@@ -64,17 +64,17 @@ func TestAnsweredByAnother(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.config.Timeout = time.Minute
-	answer, err := b.Do(t.Context(), q, 0)
-	if err != nil || answer.Rejection != 0 || !answer.Replayed {
-		t.Errorf("the retry is answered with %+v, %v", answer, err)
+	response, err := b.Do(t.Context(), q, 0)
+	if err != nil || response.Rejection != 0 || !response.Replayed {
+		t.Errorf("the retry is answered with %+v, %v", response, err)
 	}
 	if payee, err := b.Account(t.Context(), accounts[1]); err != nil || payee.Posted.Amount != "5" {
 		t.Errorf("after the answer the payee has %s, %v; want 5", payee.Posted.Amount, err)
 	}
 }
 
-// allButFinish takes all steps of a transfer between shards but the last.
-func (n *Node) allButFinish(t *testing.T, q *ledger.Request) {
+// transferWithoutFinish takes all steps of a transfer between shards but the last.
+func (n *Node) transferWithoutFinish(t *testing.T, q *ledger.Request) {
 	t.Helper()
 	home := n.homeShard(q)
 	if _, err := n.reserveKey(t.Context(), home, q); err != nil {
@@ -104,7 +104,7 @@ func TestPayeesNeedOneRead(t *testing.T) {
 		Logger: slog.New(slog.DiscardHandler), Timeout: time.Minute})
 	testcheck.NoError(t, err)
 	defer n.Close()
-	n.Rest()
+	n.StopLoops()
 	krw := ledger.Currency{'K', 'R', 'W'}
 	var accounts [2]string
 	for _, id := range []string{"p", "q", "r", "s", "t", "u"} {

@@ -18,14 +18,14 @@ var startTransfers = flag.Int("transfers", 100_000, "how many BenchmarkStart wri
 // BenchmarkStart opens a large ledger from its checkpoint, and reports the CPU time and memory.
 func BenchmarkStart(b *testing.B) {
 	const accounts, items = 1000, 1000
-	c := open(b, config(b.TempDir(), 1))
+	c := openNode(b, config(b.TempDir(), 1))
 	for i := range accounts {
-		c.open(fmt.Sprint("a", i), ledger.Settings{Overdraft: true})
+		c.openAccount(fmt.Sprint("a", i), ledger.Settings{Overdraft: true})
 	}
 	for done := 0; done < *startTransfers; done += items {
 		batch := make([]ledger.Request, items)
 		for i := range batch {
-			batch[i] = keyed(move(fmt.Sprint("a", i), fmt.Sprint("a", (i+1)%accounts), 1), "move", done+i)
+			batch[i] = withKey(moveRequest(fmt.Sprint("a", i), fmt.Sprint("a", (i+1)%accounts), 1), "move", done+i)
 		}
 		if _, errs := c.Batch(b.Context(), batch); errs[0] != nil {
 			b.Fatal(errs[0])
@@ -44,7 +44,7 @@ func BenchmarkStart(b *testing.B) {
 		c.start()
 		b.StopTimer()
 		b.ReportMetric((testsize.CPUTime(b) - before).Seconds(), "cpu-s")
-		b.ReportMetric(peak(b), "peak-MiB")
+		b.ReportMetric(peakMemoryMiB(b), "peak-MiB")
 		runtime.GC()
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
@@ -54,8 +54,8 @@ func BenchmarkStart(b *testing.B) {
 	}
 }
 
-// peak is the most memory that this process has held.
-func peak(b *testing.B) float64 {
+// peakMemoryMiB is the most memory that this process has held.
+func peakMemoryMiB(b *testing.B) float64 {
 	text, err := os.ReadFile("/proc/self/status")
 	must(b, err)
 	_, after, _ := strings.Cut(string(text), "VmHWM:")

@@ -19,7 +19,7 @@ func openWithHold(t *testing.T) *Node {
 	n, err := Open(t.Context(), Config{Store: "file", Dir: t.TempDir(), Shards: 1, Now: time.Now,
 		Rand: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler)})
 	testcheck.NoError(t, err)
-	n.Rest()
+	n.StopLoops()
 	krw := ledger.Currency{'K', 'R', 'W'}
 	legs := []ledger.Leg{{Account: "a", Amount: -5}, {Account: "b", Amount: 5}}
 	for _, action := range []ledger.Action{

@@ -53,9 +53,9 @@ func TestAdmissionTimeout(t *testing.T) {
 		testcheck.NoError(t, err)
 		id, _ := ledger.ParseTransfer(response.Transfer.ID)
 
-		began := time.Now()
+		start := time.Now()
 		_, err = n.Do(t.Context(), ledger.Request{By: "x", Action: &ledger.Void{Transfer: id}}, 0)
-		took := time.Since(began)
+		took := time.Since(start)
 		timedOut := errors.Is(err, context.DeadlineExceeded) && sharedlog.OutcomeOf(err) == sharedlog.NotApplied
 		if !timedOut || took != defaultTimeout {
 			t.Errorf("Do = %v after %v, want a timeout after %v with nothing applied", err, took, defaultTimeout)

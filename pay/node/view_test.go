@@ -8,8 +8,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestScanStops: a page looks through no more events than it takes to fill it.
-func TestScanStops(t *testing.T) {
+// TestScanEventsStopsWhenPageIsFull: a page looks through no more events than it takes to fill it.
+func TestScanEventsStopsWhenPageIsFull(t *testing.T) {
 	s := ledger.NewState(0, 1)
 	for i := range 20 {
 		open := ledger.Request{By: []string{"ana", "bo"}[i%2],

@@ -14,9 +14,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestEtcdGone: without a majority, writes end in bounded time with an unknown outcome, fresh reads with an error, and
+// TestEtcdWithoutQuorum: without a majority, writes end in bounded time with an unknown outcome, fresh reads with an error, and
 // what was unknown is answered when the majority is back.
-func TestEtcdGone(t *testing.T) {
+func TestEtcdWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 3)
 	conf := config(t.TempDir(), 1)
@@ -26,11 +26,11 @@ func TestEtcdGone(t *testing.T) {
 	c.config.Timeout = time.Second
 	c.config.PollInterval = time.Hour // behind a read that polls the log, a write would not even begin
 	c.start()
-	c.Rest()
+	c.StopLoops()
 	for _, i := range []int{1, 2} {
 		must(t, cluster.Pause(i))
 	}
-	q := keyed(move("cash", "a", 5), "in doubt")
+	q := withKey(moveRequest("cash", "a", 5), "in doubt")
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	_, err := c.Do(ctx, q, 0)
@@ -49,12 +49,12 @@ func TestEtcdGone(t *testing.T) {
 	for _, i := range []int{1, 2} {
 		must(t, cluster.Resume(i))
 	}
-	if err := insist(t.Context(), []*client{c}, 0, q); err != nil {
+	if err := retryOnEachNode(t.Context(), []*client{c}, 0, q); err != nil {
 		t.Error(err)
 	}
 	c.stop()
 	var sharedErr *sharedlog.Error
-	_, err = c.Do(t.Context(), move("cash", "a", 1), 0)
+	_, err = c.Do(t.Context(), moveRequest("cash", "a", 1), 0)
 	if !errors.As(err, &sharedErr) || sharedErr.Outcome != sharedlog.NotApplied {
 		t.Errorf("after Close: %v", err)
 	}

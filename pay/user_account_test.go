@@ -7,26 +7,26 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestPerson: money reaches a user by name, in an account that nobody else can open.
-func TestPerson(t *testing.T) {
+// TestPayUserByName: money reaches a user by name, in an account that nobody else can open.
+func TestPayUserByName(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
-		p := startGuarded(t, "SHARDS", shards)
+		p := startWithAuth(t, "SHARDS", shards)
 		minji, junho, eve, bank := p.as("minji"), p.as("junho"), p.as("eve"), p.as("bank", "pay:write")
 		p.fund(junho, "junho", 1000)
-		pays := object{"from": "junho", "to_user": "minji", "amount": won(100)}
-		for _, a := range []*servetest.Reply{junho.Get("/users/minji"), junho.Post("/transfers", pays)} {
+		payment := object{"from": "junho", "to_user": "minji", "amount": won(100)}
+		for _, a := range []*servetest.Reply{junho.Get("/users/minji"), junho.Post("/transfers", payment)} {
 			if a.WantProblem(404, "account-unknown"); !strings.Contains(problemOf(a).Detail, "recipient") {
 				t.Errorf("%v: want advice", a)
 			}
 		}
-		mine := object{"user": "minji", "currency": "KRW"}
-		eve.Post("/accounts", mine).WantProblem(403, "forbidden")
+		minjiAccount := object{"user": "minji", "currency": "KRW"}
+		eve.Post("/accounts", minjiAccount).WantProblem(403, "forbidden")
 		eve.Post("/accounts", object{"id": "acct_minji:KRW", "currency": "KRW"}).WantProblem(400, "request-invalid")
-		opened := servetest.Decode[accountJSON](minji.Post("/accounts", mine).Want(201))
+		opened := servetest.Decode[accountJSON](minji.Post("/accounts", minjiAccount).Want(201))
 		if opened.Owner != "minji" || opened.ID != "acct_minji:KRW" {
 			t.Errorf("opened %+v", opened)
 		}
-		bank.Post("/accounts", mine).WantProblem(409, "account-exists")
+		bank.Post("/accounts", minjiAccount).WantProblem(409, "account-exists")
 		bank.Post("/accounts", object{"user": "minji", "currency": "USD"}).Want(201)
 		longest := strings.Repeat("n", 64)
 		bank.Post("/accounts", object{"user": longest, "currency": "KRW"}).Want(201)
@@ -38,14 +38,14 @@ func TestPerson(t *testing.T) {
 				t.Errorf("%s\nwant %s", got, want)
 			}
 		}
-		if paid := junho.transfer(pays); paid.Legs[1].Account != "acct_minji:KRW" {
+		if paid := junho.transfer(payment); paid.Legs[1].Account != "acct_minji:KRW" {
 			t.Errorf("paid %+v", paid)
 		}
 		hold := junho.transfer(object{"from": "junho", "to_user": "minji", "amount": won(50), "escrow": true}).ID
 		junho.Post("/transfers/"+hold+"/capture", object{}).Want(201)
 		junho.transfer(object{"from": "junho", "to_user": longest, "amount": won(1)})
 		minji.wantBalances("acct_minji:KRW", "150 0 150")
-		minji.transfer(move("acct_minji:KRW", "junho", 150))
+		minji.transfer(transferBody("acct_minji:KRW", "junho", 150))
 		minji.Patch("/accounts/acct_minji:KRW", `{"closed":true}`).Want(200)
 		if got := eve.Get("/users/minji").Want(200); strings.Contains(got.Body, "KRW") {
 			t.Errorf("a closed account is shown: %s", got.Body)

@@ -11,10 +11,10 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestUnstorableText: a text with U+0000, as old ledgers may have one, does not hold up the events behind it at a webhook that
+// TestNULInMemoDoesNotBlockWebhook: a text with U+0000, as old ledgers may have one, does not hold up the events behind it at a webhook that
 // keeps them in PostgreSQL.
-func TestUnstorableText(t *testing.T) {
-	heard := make(chan string, 10)
+func TestNULInMemoDoesNotBlockWebhook(t *testing.T) {
+	deliveries := make(chan string, 10)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var e struct {
 			Data struct{ Memo, Reference string }
@@ -22,9 +22,9 @@ func TestUnstorableText(t *testing.T) {
 		err := json.NewDecoder(r.Body).Decode(&e)
 		if text := e.Data.Memo + " " + e.Data.Reference; err != nil || strings.Contains(text, "\x00") {
 			w.WriteHeader(http.StatusInternalServerError) // unsupported Unicode escape sequence
-			heard <- "refused"
+			deliveries <- "refused"
 		} else {
-			heard <- text
+			deliveries <- text
 		}
 	}))
 	defer receiver.Close()
@@ -35,14 +35,14 @@ func TestUnstorableText(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, memo := range []string{"for\x00you", `\u0000`, "behind"} {
-		m := legs("cash", "a", 1)
+		m := newMove("cash", "a", 1)
 		m.Memo, m.Reference = memo, "r"+memo
-		if made := c.do(ledger.Request{Action: &m}).Transfer; made.Memo != memo || made.Reference != "r"+memo {
-			t.Errorf("the answer to %q has %q and %q", memo, made.Memo, made.Reference)
+		if created := c.do(ledger.Request{Action: &m}).Transfer; created.Memo != memo || created.Reference != "r"+memo {
+			t.Errorf("the answer to %q has %q and %q", memo, created.Memo, created.Reference)
 		}
 	}
 	for _, want := range []string{"for\uFFFDyou rfor\uFFFDyou", `\u0000 r\u0000`, "behind rbehind"} {
-		if got := testwait.Receive(t, "a delivery", heard); got != want {
+		if got := testwait.Receive(t, "a delivery", deliveries); got != want {
 			t.Fatalf("the webhook got %q, want %q", got, want)
 		}
 	}

@@ -21,18 +21,18 @@ func TestEtcdWithUsers(t *testing.T) {
 		"STORE_CA=" + files.CA, "STORE_CERT=" + files.ClientCert, "STORE_KEY=" + files.ClientKey,
 	}}
 	p.Start(t)
-	var told string
+	var output string
 	for _, path := range []string{"/ready", "/metrics", "/health/process"} {
-		told += p.Client(t).Get(path).Body
+		output += p.Client(t).Get(path).Body
 	}
 	p.End(t)
-	if !strings.Contains(told, `"etcds://…@`+cluster.Endpoints()[0]) ||
-		!strings.Contains(told, "history_checkpoint_failing 0") ||
-		!strings.Contains(told, `shared_log_slots{log="shard-0"}`) {
-		t.Errorf("the store's address or the log metrics are missing:\n%s", told)
+	if !strings.Contains(output, `"etcds://…@`+cluster.Endpoints()[0]) ||
+		!strings.Contains(output, "history_checkpoint_failing 0") ||
+		!strings.Contains(output, `shared_log_slots{log="shard-0"}`) {
+		t.Errorf("the store's address or the log metrics are missing:\n%s", output)
 	}
-	told += p.Stdout() + p.Stderr()
-	if strings.Contains(strings.ToLower(told), "hush") {
-		t.Errorf("the password is in\n%s", told)
+	output += p.Stdout() + p.Stderr()
+	if strings.Contains(strings.ToLower(output), "hush") {
+		t.Errorf("the password is in\n%s", output)
 	}
 }

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/serve/servetest"
+	"dongne/pay/ledger"
+)
+
+// TestRejectionDetails: a refusal names what is wrong, also where the request left out what it could.
+func TestRejectionDetails(t *testing.T) {
+	_, ana := startFunded(t)
+	ana.openAccount("shut", 0)
+	ana.openAccount("dan", 0)
+	paid := ana.transfer(transferBody("ana", "bo", 100)).ID
+	ana.transfer(transferBody("bo", "ana", 60))
+	toShut := ana.transfer(transferBody("ana", "shut", 10)).ID
+	ana.transfer(transferBody("shut", "ana", 10))
+	ana.Patch("/accounts/shut", `{"closed":true}`).Want(200)
+	hold := ana.transfer(transferBody("ana", "dan", 10, "hold", true)).ID
+	capture := servetest.Decode[transferJSON](ana.Post("/transfers/"+hold+"/capture", object{}).Want(201)).ID
+	twoPayers := ana.transfer(legsBody("ana", -5, "bo", -5, "dan", 10)).ID
+	for _, test := range []struct {
+		path       string
+		body       any
+		status     int
+		code       string
+		wantDetail string
+	}{
+		{"/transfers/" + paid + "/refund", object{}, 409, "insufficient-funds",
+			"an account of " + paid + " has insufficient"},
+		{"/transfers/" + toShut + "/refund", object{}, 409, "account-closed", "an account of " + toShut + " is closed"},
+		{"/transfers/" + capture + "/refund", object{}, 409, "not-pending", "parent"},
+		{"/transfers/" + twoPayers + "/refund", object{"amount": won(5)}, 400, "legs-invalid",
+			"only be refunded in full"},
+		{"/webhooks", object{"url": "http://127.0.0.1:1/", "types": []string{"dongne.pay.transfer.*", "transfer.posted"}}, 400, "request-invalid", `"types[1]": matches no event`},
+		{"/accounts", object{"id": "민지", "currency": "KRW"}, 400, "request-invalid", `contains '민'`},
+		{"/accounts", object{"id": strings.Repeat("가", 30), "currency": "KRW"}, 400, "request-invalid", `contains '가'`},
+		{"/accounts", object{"id": strings.Repeat("a", 65), "currency": "KRW"}, 400, "request-invalid", "65 characters"},
+		{"/transfers", legsBody("ana", 0, "bo", 1), 400, "legs-invalid", "less than 0"},
+	} {
+		a := ana.Post(test.path, test.body).WantProblem(test.status, test.code)
+		if !strings.Contains(problemOf(a).Detail, test.wantDetail) {
+			t.Errorf("POST %s %v: %q, want something about %q", test.path, test.body, problemOf(a).Detail, test.wantDetail)
+		}
+	}
+}
+
+// TestRejectionDetailsAcrossShards: a refusal by another shard names the leg that it is about, and nothing is held for an account that is nowhere.
+func TestRejectionDetailsAcrossShards(t *testing.T) {
+	p := start(t, "SHARDS", "2")
+	ana := p.as("ana")
+	ana.openAccount("ana", 1000)
+	var remote []string // accounts of the other shard
+	for i := 0; len(remote) < 3; i++ {
+		if id := fmt.Sprint("a", i); ledger.ShardOf(id, 2) != ledger.ShardOf("ana", 2) {
+			remote = append(remote, id)
+		}
+	}
+	ana.openAccount(remote[0], 0)
+	ana.openAccount(remote[1], 0)
+	unopened := remote[2]
+	hold := ana.transfer(transferBody("ana", remote[0], 100, "hold", true)).ID
+	legs := []object{{"account": remote[0], "amount": won(1)}, {"account": unopened, "amount": won(1)}, {"account": remote[1], "amount": won(1)}}
+	rejected := ana.Post("/transfers/"+hold+"/capture", object{"legs": legs}).WantProblem(404, "account-unknown")
+	if !strings.Contains(rejected.Body, unopened) {
+		t.Errorf("the refusal is not about %s: %s", unopened, rejected.Body)
+	}
+	unknownPayee := transferBody("ana", unopened, 5, "hold", true)
+	if a := ana.Post("/transfers", unknownPayee).WantProblem(404, "account-unknown"); !strings.Contains(a.Body, unopened) {
+		t.Errorf("the refusal is not about %s: %s", unopened, a.Body)
+	}
+	results := ana.batch([]object{unknownPayee, transferBody("ana", remote[0], 5, "hold", true)})
+	if got, want := batchSummary(results), "404 account-unknown, 201"; got != want {
+		t.Errorf("batch = %s, want %s", got, want)
+	}
+	ana.wantBalances("ana", "1000 105 895")
+}
+
+// TestMemoLimitCountsCharacters: a memo has as many characters as the contract says, in any script, also between shards.
+func TestMemoLimitCountsCharacters(t *testing.T) {
+	p := start(t, "SHARDS", "4")
+	ana := p.as("ana")
+	ana.openAccount("ana", 1000)
+	memo, reference := strings.Repeat("가", 256), strings.Repeat("나", 64)
+	for i := range 4 {
+		to := fmt.Sprint("a", i)
+		ana.openAccount(to, 0)
+		created := ana.transfer(transferBody("ana", to, 1, "memo", memo, "reference", reference))
+		if created.Memo != memo || created.Reference != reference {
+			t.Errorf("%+v", created)
+		}
+		lines := get[statementJSON](ana, "/accounts/"+to+"/entries").Items
+		if len(lines) != 1 || lines[0].Memo != memo {
+			t.Errorf("the statement of %s has %+v", to, lines)
+		}
+	}
+	if got := get[pageOf[transferJSON]](ana, "/transfers?reference="+reference).Items; len(got) != 4 {
+		t.Errorf("%d transfers are found, want 4", len(got))
+	}
+}
+
+// TestQueryParameters: what a URL asks is answered or refused, never something else.
+func TestQueryParameters(t *testing.T) {
+	p := start(t)
+	ana := p.as("ana")
+	ana.openAccount("ana", 1000)
+	ana.Get("/events?cursor=3").WantProblem(400, "query-invalid") // it is after
+	ana.Get("/accounts?user=ana").WantProblem(400, "query-invalid")
+	ana.Get("/accounts/ana/entries?since=2020-01-01T00:00:00Z").WantProblem(400, "query-invalid")
+	if page := get[statementJSON](ana, "/accounts/ana/entries?to=1970-01-01T00:00:00Z"); len(page.Items) != 0 {
+		t.Errorf("entries before 1970: %v", page.Items)
+	}
+	tomorrow := time.Now().Add(24 * time.Hour).In(time.FixedZone("", 9*3600)).Format(time.RFC3339) // with a + that nobody escapes
+	if page := get[statementJSON](ana, "/accounts/ana/entries?to="+tomorrow); len(page.Items) != 1 {
+		t.Errorf("entries until %s: %v", tomorrow, page.Items)
+	}
+}
