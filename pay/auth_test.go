@@ -17,7 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// serviceWithAuth is a service that takes tokens.
+// A serviceWithAuth is a testService that requires tokens, and the fake auth service that issues
+// them.
 type serviceWithAuth struct {
 	*testService
 	auth *servetest.Auth
@@ -31,12 +32,12 @@ func startWithAuth(t *testing.T, env ...string) *serviceWithAuth {
 	return &serviceWithAuth{p, auth}
 }
 
-// as is a user with a token.
+// as returns a client that sends a token for the user with the given scopes.
 func (g *serviceWithAuth) as(user string, scopes ...string) userClient {
 	return userClient{g.client.Bearer(g.auth.Token(user, scopes...)), user}
 }
 
-// fund opens an account of a user with so much in it.
+// fund opens an account for owner and pays amount into it.
 func (g *serviceWithAuth) fund(owner userClient, id string, amount int) {
 	g.t.Helper()
 	owner.Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
@@ -49,7 +50,8 @@ func (g *serviceWithAuth) fund(owner userClient, id string, amount int) {
 	}
 }
 
-// TestAllWritesCheckRevocations: whatever changes something is refused while it is not known which tokens were revoked.
+// TestAllWritesCheckRevocations checks that every route that writes is rejected while the list of
+// revoked tokens is unavailable.
 func TestAllWritesCheckRevocations(t *testing.T) {
 	s := service(nil, api.Options{})
 	var writes []string
@@ -75,8 +77,9 @@ func TestWriteScopeIncludesReading(t *testing.T) {
 	}
 }
 
-// TestAuthorization: a user moves what he owns, and a token with pay:write what anybody owns. What is not a user's business is
-// not there for him, and no refusal tells him what stands in it.
+// TestAuthorization checks that users can move only their own money, while a token with pay:write
+// can move anyone's. Other users' accounts and transfers appear not to exist, and errors reveal
+// nothing about them.
 func TestAuthorization(t *testing.T) {
 	p := startWithAuth(t)
 	ana, bo, eve, bank, auditor := p.as("ana"), p.as("bo"), p.as("eve"), p.as("bank", "pay:write"), p.as("audit", "pay:read")
@@ -86,7 +89,8 @@ func TestAuthorization(t *testing.T) {
 	hold := ana.transfer(transferBody("ana", "bo", 100, "hold", true)).ID
 	claimable := ana.transfer(claimableBody("ana", "bo", 50)).ID
 	paid := ana.transfer(transferBody("ana", "bo", 40)).ID
-	for _, version := range []string{`"v1"`, `"v2"`, `"v3"`, `"v4"`, `"v5"`} { // which would tell how often ana's account has changed
+	// A 412 would reveal how often ana's account has changed.
+	for _, version := range []string{`"v1"`, `"v2"`, `"v3"`, `"v4"`, `"v5"`} {
 		eve.Post("/transfers", transferBody("ana", "eve", 1), "If-Match", version).WantProblem(403, "forbidden")
 	}
 	const maxAmount = "4611686018427387903"
@@ -109,13 +113,15 @@ func TestAuthorization(t *testing.T) {
 		{eve, "POST", "/transfers", transferBody("ana", "eve", 1, "hold", true), 403, "forbidden"},
 		{eve, "POST", "/transfers", claimableBody("ana", "eve", 1), 403, "forbidden"},
 		{eve, "POST", "/transfers", legsBody("eve", 2, "ana", -2), 403, "forbidden"},
-		{eve, "POST", "/transfers", probe(maxAmount), 409, "insufficient-funds"}, // and not what ana has
+		// balance-overflow would reveal that ana has money.
+		{eve, "POST", "/transfers", probe(maxAmount), 409, "insufficient-funds"},
 		{eve, "PATCH", "/accounts/ana", `{"closed":true}`, 404, "account-unknown"},
 		{eve, "PATCH", "/accounts/nobody", `{"closed":true}`, 404, "account-unknown"},
 		{ana, "PATCH", "/accounts/ana", `{"overdraft":true}`, 403, "forbidden"},
 		{ana, "PATCH", "/accounts/ana", `{"limits":{"per_day":1}}`, 403, "forbidden"},
 		{ana, "PATCH", "/accounts/ana", `{"closed":true}`, 409, "account-not-empty"},
-		{ana, "POST", "/transfers/" + hold + "/capture", object{}, 403, "forbidden"}, // it is bo's to take
+		// Only the payee, bo, may capture.
+		{ana, "POST", "/transfers/" + hold + "/capture", object{}, 403, "forbidden"},
 		{ana, "POST", "/transfers/" + hold + "/void", object{}, 403, "forbidden"},
 		{eve, "POST", "/transfers/" + hold + "/capture", object{}, 404, "transfer-unknown"},
 		{eve, "POST", "/transfers/" + hold + "/void", object{}, 404, "transfer-unknown"},
@@ -159,15 +165,15 @@ func TestAuthorization(t *testing.T) {
 	}
 	bank.wantBalances("ana", "910 100 810", "bo", "140 0 140", "eve", "10 0 10")
 
-	// What they may.
+	// These requests are allowed.
 	for _, caller := range []userClient{ana, bo, bank, auditor} {
 		caller.Get("/transfers/" + hold).Want(200)
-		caller.Get("/transfers/" + claimable).Want(200) // bo, since it is kept for him
+		caller.Get("/transfers/" + claimable).Want(200) // bo may read it because bo is the recipient
 	}
 	auditor.Get("/accounts/ana/entries").Want(200)
 	bo.Post("/transfers/"+hold+"/capture", object{"amount": won(30)}).Want(201)
 	void := servetest.Decode[transferJSON](bo.Post("/transfers/"+hold+"/void", object{}).Want(201)).ID
-	ana.Get("/transfers/" + void).Want(200) // as it is about her hold, though no leg is hers
+	ana.Get("/transfers/" + void).Want(200) // The void has no leg for ana, but it belongs to ana's hold.
 	eve.Get("/transfers/"+void).WantProblem(404, "transfer-unknown")
 	bo.Post("/transfers/"+paid+"/refund", object{"amount": won(5)}).Want(201)
 	bank.Post("/transfers/"+paid+"/refund", object{}).Want(201)
@@ -179,10 +185,9 @@ func TestAuthorization(t *testing.T) {
 	}).Want(201)
 	bank.wantBalances("ana", "919 0 919", "bo", "180 0 180", "eve", "11 0 11")
 	eve.transfer(transferBody("eve", "ana", 11))
-	eve.Patch("/accounts/eve", `{"closed":true}`).Want(200) // its owner may, when it is empty
+	eve.Patch("/accounts/eve", `{"closed":true}`).Want(200) // The owner may close an empty account.
 }
 
-// TestBatchItemsAreAuthorizedSeparately: each item is judged as if it came alone.
 func TestBatchItemsAreAuthorizedSeparately(t *testing.T) {
 	p := startWithAuth(t)
 	ana, bo := p.as("ana"), p.as("bo")
@@ -201,7 +206,8 @@ func TestBatchItemsAreAuthorizedSeparately(t *testing.T) {
 	}
 }
 
-// TestPayeeCapturesHoldAcrossShards: who is to receive a hold takes it, also when his account is of another shard than the payer's.
+// TestPayeeCapturesHoldAcrossShards checks that only the payee can capture or void a hold, even if
+// the two accounts are in different shards.
 func TestPayeeCapturesHoldAcrossShards(t *testing.T) {
 	p := startWithAuth(t, "SHARDS", "3")
 	ana, bo, eve := p.as("ana"), p.as("bo"), p.as("eve")
@@ -223,7 +229,8 @@ func TestPayeeCapturesHoldAcrossShards(t *testing.T) {
 	}
 }
 
-// TestListAccountsReturnsOwnAccounts: the list of accounts has the caller's own, page by page; with pay:read everybody's.
+// TestListAccountsReturnsOwnAccounts pages through the caller's accounts. With pay:read, the list
+// contains all accounts.
 func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 	p := startWithAuth(t, "SHARDS", "3")
 	want := map[string][]string{}
@@ -263,7 +270,8 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 	}
 }
 
-// isVisibleTo says by the rule alone whether an event is a user's business.
+// isVisibleTo is the reference implementation of the rule for which events a user may see. owner
+// maps accounts to users, and visibleSubjects contains the subjects of the user's earlier events.
 func isVisibleTo(e map[string]any, user string, owner map[string]string, visibleSubjects map[string]bool) bool {
 	data := e["data"].(map[string]any)
 	legs, isTransfer := data["legs"].([]any)
@@ -276,8 +284,8 @@ func isVisibleTo(e map[string]any, user string, owner map[string]string, visible
 	return slices.ContainsFunc(legs, func(leg any) bool { return owner[fmt.Sprint(leg.(map[string]any)["account"])] == user })
 }
 
-// TestUserSeesOnlyOwnEvents: whatever happens, a user's events are those of the whole outbox that are his business, in its order,
-// however they are asked for.
+// TestUserSeesOnlyOwnEvents generates random traffic. Both pages and streams must return exactly
+// the events that are visible to the user, in the order of the outbox.
 func TestUserSeesOnlyOwnEvents(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
 		t.Run(shards, func(t *testing.T) {
@@ -321,7 +329,8 @@ func TestUserSeesOnlyOwnEvents(t *testing.T) {
 	}
 }
 
-// checkStream compares a stream from the beginning with what is wanted, and one that resumes in its middle.
+// checkStream checks that s delivers the wanted event IDs, and that a second stream can resume in
+// the middle.
 func checkStream(t *testing.T, caller userClient, s eventStream, want []string) {
 	t.Helper()
 	for i, id := range want {
@@ -339,7 +348,7 @@ func checkStream(t *testing.T, caller userClient, s eventStream, want []string) 
 	}
 }
 
-// sendRandomTraffic moves money to and fro, in every way that there is.
+// sendRandomTraffic sends random transfers, holds, claimables, captures, voids, refunds and claims.
 func sendRandomTraffic(p *serviceWithAuth, rng *rand.Rand, accounts, users []string) {
 	bank := p.as("bank", "pay:write")
 	var transferIDs []string
@@ -366,13 +375,15 @@ func sendRandomTraffic(p *serviceWithAuth, rng *rand.Rand, accounts, users []str
 		if rng.IntN(2) == 0 {
 			caller = p.as(users[rng.IntN(len(users))])
 		}
-		if a := caller.Post(path, body); a.Status == 201 && path == "/transfers" { // a refusal makes no event
+		// A rejected request creates no event.
+		if a := caller.Post(path, body); a.Status == 201 && path == "/transfers" {
 			transferIDs = append(transferIDs, servetest.Decode[transferJSON](a).ID)
 		}
 	}
 }
 
-// drainEvents reads page after page until they stand still, and says where.
+// drainEvents reads pages of events until the cursor stops advancing, and returns the events and
+// the last cursor.
 func drainEvents(caller userClient, limit int) (events []map[string]any, end string) {
 	caller.T.Helper()
 	for after := ""; ; {
@@ -392,7 +403,8 @@ func eventIDs(events []map[string]any) (all []string) {
 	return all
 }
 
-// TestEventsSkipManyEventsOfOtherUsers: where much happens that is none of a user's business, pages are empty and move on, and a stream comes through.
+// TestEventsSkipManyEventsOfOtherUsers puts 2,700 of ana's events before eve's first one. Pages for
+// eve are empty but advance the cursor, and a stream reaches eve's event.
 func TestEventsSkipManyEventsOfOtherUsers(t *testing.T) {
 	p := startWithAuth(t)
 	ana, eve := p.as("ana"), p.as("eve")
@@ -428,7 +440,8 @@ func TestEventsSkipManyEventsOfOtherUsers(t *testing.T) {
 	}
 }
 
-// TestStreamClosesWhenSessionIsRevoked: it ends with a last event; with a new token the client resumes behind what it has seen.
+// TestStreamClosesWhenSessionIsRevoked expects a final bye event. With a valid token, a client can
+// resume after the last event that it received.
 func TestStreamClosesWhenSessionIsRevoked(t *testing.T) {
 	p := startWithAuth(t)
 	ana := p.as("ana")
@@ -447,7 +460,8 @@ func TestStreamClosesWhenSessionIsRevoked(t *testing.T) {
 	}
 }
 
-// TestLimitedKeyNeedsPayScopes: a limited key moves money only with pay:write, and reads only with a scope of pay.
+// TestLimitedKeyNeedsPayScopes checks that a limited key needs pay:write to move money, and one of
+// pay's scopes to read.
 func TestLimitedKeyNeedsPayScopes(t *testing.T) {
 	p := startWithAuth(t)
 	p.fund(p.as("ana"), "ana", 1000)

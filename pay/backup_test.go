@@ -15,13 +15,15 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestBackupUnderLoad backs up a ledger of four shards while some 1,000 writes a second go on, again and again. Restored, the books of each are exact, and
-// what was answered before the backup began is in them: sent again, it has the same answer.
+// TestBackupUnderLoad repeatedly backs up a ledger with four shards during about 1,000 writes per
+// second. Each restored backup must have exact balances, and must replay the responses to requests
+// that were acknowledged before the backup started.
 func TestBackupUnderLoad(t *testing.T) {
 	v := startProcess(t, 4)
 	var acknowledged atomic.Int64
 	var group sync.WaitGroup
-	stop, newest := make(chan struct{}), make([]atomic.Pointer[exchange], 64) // of each teller
+	// Each client's latest acknowledged request.
+	stop, newest := make(chan struct{}), make([]atomic.Pointer[exchange], 64)
 	for i := range newest {
 		group.Go(func() {
 			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}
@@ -64,13 +66,14 @@ func TestBackupUnderLoad(t *testing.T) {
 	}
 }
 
-// ledgerBackup is a backup, and answers of before it began.
+// A ledgerBackup is a backup file, and some requests that were acknowledged before the backup
+// started.
 type ledgerBackup struct {
 	file, hash   string
 	acknowledged []exchange
 }
 
-// checkBackup restores a backup, and looks at what comes out.
+// checkBackup restores a backup, verifies it, and retries its acknowledged requests.
 func (v *payProcess) checkBackup(b ledgerBackup) {
 	v.t.Helper()
 	v.MustRun(v.t, "restore", "-expect", b.hash, b.file)

@@ -7,8 +7,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestDailyLimitUsesAccountsUTCOffset: an account's limit of a day is that of its own day, which is where the service was when it was opened, or what was asked for,
-// and the same request is known again by a process elsewhere.
+// TestDailyLimitUsesAccountsUTCOffset checks that an account's day follows its UTC offset, which
+// defaults to the server's time zone when the account is opened. A process in another time zone
+// must still recognize a retry of that request.
 func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	p := start(t)
 	now := time.Date(2100, 1, 1, 14, 30, 0, 0, time.UTC) // 23:30 in Seoul
@@ -40,7 +41,8 @@ func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	if a.UTCOffset != "-05:00" {
 		t.Errorf("moved to %q", a.UTCOffset)
 	}
-	ana.Post("/transfers", transferBody("seoul", "old", 1)).WantProblem(409, "limit-exceeded") // a move is no new day
+	// Changing the offset does not reset the day's spending.
+	ana.Post("/transfers", transferBody("seoul", "old", 1)).WantProblem(409, "limit-exceeded")
 	for _, bad := range []string{"+15:00", "-12:30", "09:00", "Asia/Seoul", "+9"} {
 		ana.Patch("/accounts/seoul", object{"utc_offset": bad}).WantProblem(400, "json-value")
 	}

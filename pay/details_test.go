@@ -10,7 +10,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestRejectionDetails: a refusal names what is wrong, also where the request left out what it could.
+// TestRejectionDetails checks that a problem's detail names the cause, even if the request omitted
+// the accounts or the amount.
 func TestRejectionDetails(t *testing.T) {
 	_, ana := startFunded(t)
 	ana.openAccount("shut", 0)
@@ -49,12 +50,13 @@ func TestRejectionDetails(t *testing.T) {
 	}
 }
 
-// TestRejectionDetailsAcrossShards: a refusal by another shard names the leg that it is about, and nothing is held for an account that is nowhere.
+// TestRejectionDetailsAcrossShards checks that a rejection from another shard names the right
+// account, and that no funds are held for a payee that does not exist.
 func TestRejectionDetailsAcrossShards(t *testing.T) {
 	p := start(t, "SHARDS", "2")
 	ana := p.as("ana")
 	ana.openAccount("ana", 1000)
-	var remote []string // accounts of the other shard
+	var remote []string // account IDs in the other shard
 	for i := 0; len(remote) < 3; i++ {
 		if id := fmt.Sprint("a", i); ledger.ShardOf(id, 2) != ledger.ShardOf("ana", 2) {
 			remote = append(remote, id)
@@ -80,7 +82,8 @@ func TestRejectionDetailsAcrossShards(t *testing.T) {
 	ana.wantBalances("ana", "1000 105 895")
 }
 
-// TestMemoLimitCountsCharacters: a memo has as many characters as the contract says, in any script, also between shards.
+// TestMemoLimitCountsCharacters sends the longest memo and reference that the OpenAPI spec allows,
+// in multibyte characters, within a shard and across shards.
 func TestMemoLimitCountsCharacters(t *testing.T) {
 	p := start(t, "SHARDS", "4")
 	ana := p.as("ana")
@@ -103,18 +106,20 @@ func TestMemoLimitCountsCharacters(t *testing.T) {
 	}
 }
 
-// TestQueryParameters: what a URL asks is answered or refused, never something else.
+// TestQueryParameters checks that unknown parameters are rejected instead of ignored, and that
+// unusual times are read correctly.
 func TestQueryParameters(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
 	ana.openAccount("ana", 1000)
-	ana.Get("/events?cursor=3").WantProblem(400, "query-invalid") // it is after
+	ana.Get("/events?cursor=3").WantProblem(400, "query-invalid") // The parameter is called after.
 	ana.Get("/accounts?user=ana").WantProblem(400, "query-invalid")
 	ana.Get("/accounts/ana/entries?since=2020-01-01T00:00:00Z").WantProblem(400, "query-invalid")
 	if page := get[statementJSON](ana, "/accounts/ana/entries?to=1970-01-01T00:00:00Z"); len(page.Items) != 0 {
 		t.Errorf("entries before 1970: %v", page.Items)
 	}
-	tomorrow := time.Now().Add(24 * time.Hour).In(time.FixedZone("", 9*3600)).Format(time.RFC3339) // with a + that nobody escapes
+	// Contains a +, which clients often fail to escape.
+	tomorrow := time.Now().Add(24 * time.Hour).In(time.FixedZone("", 9*3600)).Format(time.RFC3339)
 	if page := get[statementJSON](ana, "/accounts/ana/entries?to="+tomorrow); len(page.Items) != 1 {
 		t.Errorf("entries until %s: %v", tomorrow, page.Items)
 	}

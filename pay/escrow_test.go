@@ -6,8 +6,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestEscrow: who pays an escrow releases it to its receiver, and has no other say in it; the receiver can give it back, and refund what he
-// got, and neither needs a scope.
+// TestEscrow checks that the payer can only release an escrow to its payee in full. The payee can
+// void it, or refund it after the capture. Neither needs a scope.
 func TestEscrow(t *testing.T) {
 	for _, shards := range []string{"1", "2", "5"} {
 		p := startWithAuth(t, "SHARDS", shards)
@@ -43,11 +43,11 @@ func TestEscrow(t *testing.T) {
 
 		bo.Post(buy()+"/void", object{}).Want(201)
 		bank.wantBalances("ana", "940 0 940")
-		item = buy() // who may move everything decides a quarrel
+		item = buy() // An operator settles a dispute.
 		bank.Post(item+"/capture", object{"amount": won(30), "final": true}).Want(201)
 		bank.wantBalances("ana", "910 0 910", "bo", "90 0 90")
 
-		item = buy() // the payer can capture what an operator has left, but only all of it
+		item = buy() // The payer can capture the amount that an operator has left, but only all of it.
 		bank.Post(item+"/capture", object{"amount": won(30)}).Want(201)
 		ana.Post(item+"/capture", object{"amount": won(30)}).WantProblem(403, "forbidden")
 		ana.Post(item+"/capture", object{"amount": won(70)}).Want(201)

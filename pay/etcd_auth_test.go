@@ -11,7 +11,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// TestEtcdWithUsers: pay runs on an etcd with users and TLS, and tells nobody its password.
+// TestEtcdWithUsers runs pay on an etcd that requires a password and TLS, and checks that pay never
+// reveals the password.
 func TestEtcdWithUsers(t *testing.T) {
 	files := etcdtest.NewCertificates(t)
 	cluster := etcdtest.StartWith(t, etcd.Config{TLS: files.Servers(t)})

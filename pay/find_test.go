@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// findMemos reads all pages of a list of transfers, and tells their memos.
+// findMemos reads all pages of a transfer search, and returns the memos separated by spaces.
 func (a userClient) findMemos(query string, limit int) (memos string) {
 	a.T.Helper()
 	for _, t := range list[transferJSON](a, fmt.Sprintf("/transfers?limit=%d&%s", limit, query)) {
@@ -24,7 +24,8 @@ func (a userClient) findMemos(query string, limit int) (memos string) {
 	return strings.Join(strings.Fields(memos), " ")
 }
 
-// TestFindTransfers: transfers are found by what people know of them, newest first, page by page, and by nobody whose business they are not.
+// TestFindTransfers checks each filter, the order (newest first) and pagination. Users must find
+// only the transfers that they may see.
 func TestFindTransfers(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		p := startWithAuth(t, "SHARDS", shards)
@@ -81,7 +82,7 @@ func TestFindTransfers(t *testing.T) {
 			t.Errorf("a share of a capture is not found: %+v", got)
 		}
 		first := get[pageOf[transferJSON]](ana, "/transfers?limit=2")
-		ana.transfer(transferBody("ana", "bo", 10, "memo", "g")) // meanwhile
+		ana.transfer(transferBody("ana", "bo", 10, "memo", "g")) // This arrives between the two pages.
 		got = get[pageOf[transferJSON]](ana, "/transfers?limit=2&cursor="+first.Next).Items
 		if got[0].Memo != "d" || got[1].Memo != "c" {
 			t.Errorf("the second page moved when more was transferred: %+v", got)
@@ -160,7 +161,8 @@ func TestCaribbeanGuilder(t *testing.T) {
 	}
 }
 
-// TestStatementLines: the newest entry first, who is on the other side, and what was written to it.
+// TestStatementLines checks the counterparties, memos and references of entries, in JSON and in
+// CSV.
 func TestStatementLines(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		_, ana := startFunded(t, "SHARDS", shards)
@@ -221,7 +223,6 @@ func TestStatementLines(t *testing.T) {
 	}
 }
 
-// TestTrialBalanceSumsToZeroAtAnyTime: of any moment they add up to nothing.
 func TestTrialBalanceSumsToZeroAtAnyTime(t *testing.T) {
 	p := start(t, "SHARDS", "3")
 	ana := p.as("ana")

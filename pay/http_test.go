@@ -13,7 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// withoutTraceID is a body without what tells one request from its repetition.
+// withoutTraceID returns a response's body without the trace ID, which differs between a request
+// and its retry.
 func withoutTraceID(a *servetest.Reply) string {
 	if a.Status < 400 {
 		return a.Body
@@ -21,7 +22,8 @@ func withoutTraceID(a *servetest.Reply) string {
 	return strings.Replace(a.Body, problemOf(a).TraceID, "", 1)
 }
 
-// TestRetriesAreReplayed: every kind of change, sent again, has the same answer, is said to be replayed, and changes nothing more.
+// TestRetriesAreReplayed retries every kind of write with an equivalent body. The retry must get
+// the same response, be marked as replayed, and have no effect.
 func TestRetriesAreReplayed(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
@@ -78,13 +80,14 @@ func TestRetriesAreReplayed(t *testing.T) {
 	}
 }
 
-// TestReplayAfterRestart: the answers survive the process.
+// TestReplayAfterRestart checks that stored results survive a restart.
 func TestReplayAfterRestart(t *testing.T) {
 	p, ana := startFunded(t)
 	paid := ana.Post("/transfers", transferBody("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
 	rejected := ana.Post("/transfers", transferBody("ana", "bo", 4000), "Idempotency-Key", "refused").
 		WantProblem(409, "insufficient-funds")
-	ana.transfer(transferBody("bank", "ana", 4000)) // a refusal is final all the same
+	// The rejection is final, although the funds are now available.
+	ana.transfer(transferBody("bank", "ana", 4000))
 	p.restart(time.Now)
 	again := ana.Post("/transfers", transferBody("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
 	if again.Body != paid.Body {
@@ -98,12 +101,14 @@ func TestReplayAfterRestart(t *testing.T) {
 	ana.wantBalances("ana", "4600 0 4600", "bo", "400 0 400")
 }
 
-// TestConcurrentRequestsWithSameKey: while a request is under way another with its key gets 409, or waits for its answer.
+// TestConcurrentRequestsWithSameKey checks that while a request is in flight, another one with the
+// same key gets a 409, or waits for the response if it has ?wait.
 func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	p, ana := startFunded(t)
 	var stalled atomic.Bool
 	release := make(chan struct{})
-	p.restart(func() time.Time { // which the log asks before it writes
+	// The log reads the clock before it writes, so this clock can stall a write.
+	p.restart(func() time.Time {
 		if stalled.Load() {
 			select {
 			case <-release:
@@ -122,7 +127,7 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 		}
 		replies <- reply
 	}
-	for range cap(replies) { // one of them is the first
+	for range cap(replies) { // One of them stalls, and the others conflict with it.
 		go send("/transfers")
 	}
 	for range cap(replies) - 1 {
@@ -153,7 +158,8 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	ana.wantBalances("bo", "100 0 100")
 }
 
-// TestBalancesAfterEachKindOfTransfer: transfers, holds, captures with a split, voids, refunds and claims move what they say, and nothing else.
+// TestBalancesAfterEachKindOfTransfer covers transfers, holds, split captures, voids, refunds and
+// claims.
 func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
@@ -208,7 +214,8 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	ana.wantBalances("ana", "8950 0 8950", "chae", "50 0 50", "bank", "10000 0 10000")
 }
 
-// TestRejections: every refusal that accounts and transfers can have, each with its status and without an effect.
+// TestRejections triggers each rejection of accounts and transfers, and checks its status and that
+// it has no effect.
 func TestRejections(t *testing.T) {
 	clock, elapsed := time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC), atomic.Int64{}
 	p := start(t)
@@ -242,7 +249,8 @@ func TestRejections(t *testing.T) {
 		{"POST", "/transfers", transferBody("ana", "@claims.KRW.0", 1), 404, "account-unknown"},
 		{"POST", "/transfers", transferBody("ana", "shut", 1), 409, "account-closed"},
 		{"POST", "/transfers", transferBody("ana", "dollars", 1), 400, "currency-mismatch"},
-		{"POST", "/transfers", transferBody("ana", "bo", 981), 409, "insufficient-funds"}, // as 10 of 990 are held
+		// 10 of the 990 are held.
+		{"POST", "/transfers", transferBody("ana", "bo", 981), 409, "insufficient-funds"},
 		{"POST", "/transfers", transferBody("ana", "full", 1), 409, "balance-overflow"},
 		{"POST", "/transfers", transferBody("capped", "bo", 101), 409, "limit-exceeded"},
 		{"POST", "/transfers", transferBody("capped", "bo", 51), 409, "limit-exceeded"},
@@ -284,7 +292,8 @@ func TestRejections(t *testing.T) {
 	}
 }
 
-// TestMalformedRequestsAreRejected: what is malformed is refused with the path of its field, and leaves its key free.
+// TestMalformedRequestsAreRejected checks that the error names the invalid field, and that the
+// idempotency key stays unused.
 func TestMalformedRequestsAreRejected(t *testing.T) {
 	_, ana := startFunded(t)
 	amount := func(text string) string {
@@ -369,8 +378,9 @@ func TestMalformedRequestsAreRejected(t *testing.T) {
 	ana.wantBalances("ana", "999 0 999", "bo", "1 0 1")
 }
 
-// TestExpiryInThePastIsRejected: a hold, or what is kept for somebody, that is over when it is made is refused, also within a batch, whose
-// others are done; one that was made in time is answered as it was, however late its request comes again.
+// TestExpiryInThePastIsRejected checks that a hold or claimable that has already expired is
+// rejected, without affecting the independent items of its batch. A retry of a hold that was
+// created in time gets the original response, even after the hold has expired.
 func TestExpiryInThePastIsRejected(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
 		p, ana := startFunded(t, "SHARDS", shards)
@@ -405,7 +415,8 @@ func TestExpiryInThePastIsRejected(t *testing.T) {
 	}
 }
 
-// TestRequestHeaders: what the headers must and must not be.
+// TestRequestHeaders checks the errors for invalid headers, methods and queries, and then sends
+// valid If-Match headers.
 func TestRequestHeaders(t *testing.T) {
 	p, ana := startFunded(t)
 	body := transferBody("ana", "bo", 1)
@@ -462,7 +473,8 @@ func TestRequestHeaders(t *testing.T) {
 	ana.Post("/transfers", body, "If-Match", fmt.Sprintf(`"v%d"`, v)).WantProblem(412, "precondition-failed")
 }
 
-// TestEntityTags: an account's tag changes with it, and spares sending it again.
+// TestEntityTags checks that an account's ETag changes with the account, and works with
+// If-None-Match and If-Match.
 func TestEntityTags(t *testing.T) {
 	_, ana := startFunded(t)
 	first := ana.Get("/accounts/ana").Want(200).Header.Get("ETag")

@@ -22,21 +22,21 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// exchange is a request, and the answer that it got, if any.
+// An exchange is a request and its response, if one has arrived.
 type exchange struct {
 	key, path, body string
-	status          int // 0: no definite answer
+	status          int // 0 until there is a definite response
 	response        string
 }
 
-// payProcess is a pay process that is killed and started again.
+// A payProcess is a running pay binary, which tests kill and restart.
 type payProcess struct {
 	servetest.Process
 	t    *testing.T
-	bank userClient // of the latest start
+	bank userClient // a client for the most recently started process
 }
 
-// startProcess starts a process on an empty ledger and opens the tellers' accounts.
+// startProcess starts a process on an empty ledger and opens loadAccounts.
 func startProcess(t *testing.T, shards int) *payProcess {
 	t.Helper()
 	return startProcessWithEnv(t, []string{"DATA_DIR=" + t.TempDir(), fmt.Sprint("SHARDS=", shards)})
@@ -64,8 +64,8 @@ func (v *payProcess) start() {
 	v.bank = userClient{v.Client(v.t).As("bank"), "bank"}
 }
 
-// send sends a request once and reports whether it got a definite answer, which must be the same
-// as any earlier one.
+// send sends a request once and reports whether it got a definite response. That response must
+// equal any earlier one.
 func (v *payProcess) send(a *exchange) bool {
 	reply, err := v.bank.Try("POST", a.path, a.body, "Idempotency-Key", a.key)
 	if err != nil || reply.Status >= 500 {
@@ -80,9 +80,9 @@ func (v *payProcess) send(a *exchange) bool {
 	return true
 }
 
-// normalizeResponse is a body without what differs from one request to the next.
+// normalizeResponse removes the parts of a body that differ between a request and its retry.
 func normalizeResponse(body string) string {
-	body = strings.ReplaceAll(body, `"replayed":true`, `"replayed":false`) // of a batch's items
+	body = strings.ReplaceAll(body, `"replayed":true`, `"replayed":false`) // in the items of a batch
 	var fields map[string]json.RawMessage
 	if json.Unmarshal([]byte(body), &fields) != nil {
 		return body
@@ -95,12 +95,13 @@ func normalizeResponse(body string) string {
 	return string(text)
 }
 
-// requestGenerator makes a client's requests: transfers and holds, then what can be done with its own.
+// A requestGenerator creates one client's random requests: transfers and holds, and captures, voids
+// and refunds of them.
 type requestGenerator struct {
 	name        string
 	rng         *rand.Rand
 	count       int
-	transferIDs []string // ids of its transfers and holds
+	transferIDs []string // the transfers and holds that this client has created
 }
 
 var loadAccounts = []string{"cash", "a", "b", "c", "d"}
@@ -130,6 +131,7 @@ func (m *requestGenerator) next() *exchange {
 	return a
 }
 
+// recordResponse remembers the transfer or hold that a request created.
 func (m *requestGenerator) recordResponse(a *exchange) {
 	var t ledger.Transfer
 	if a.status == http.StatusCreated && json.Unmarshal([]byte(a.response), &t) == nil && t.Parent == "" {
@@ -137,9 +139,9 @@ func (m *requestGenerator) recordResponse(a *exchange) {
 	}
 }
 
-// TestKilled kills a process under load. After each restart, every request is sent again: a
-// request that was answered gets the same answer, any other has one effect or none, and the
-// balances are exact.
+// TestKilled kills a process under load, and repeats every request after the restart. A request
+// that had a response must get the same one, any other must take effect at most once, and the
+// balances must be exact.
 func TestKilled(t *testing.T) {
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint("shards=", shards), func(t *testing.T) {
@@ -188,7 +190,8 @@ func (v *payProcess) verify() {
 	}
 }
 
-// loadUntilKilled lets the tellers ask until the process is killed, after a time, and returns what each asked.
+// loadUntilKilled sends requests from all generators concurrently, kills the process after
+// duration, and returns each generator's requests.
 func (v *payProcess) loadUntilKilled(generators []*requestGenerator, duration time.Duration) [][]*exchange {
 	sent := make([][]*exchange, len(generators))
 	var group sync.WaitGroup
@@ -209,7 +212,7 @@ func (v *payProcess) loadUntilKilled(generators []*requestGenerator, duration ti
 	return sent
 }
 
-// addToBalances adds what an answer says was moved.
+// addToBalances adds the legs of the transfers in a response to balances.
 func addToBalances(t *testing.T, balances map[string]int64, response string) {
 	var batch struct {
 		Items []struct{ Transfer *ledger.Transfer }
@@ -236,7 +239,7 @@ func addLegs(t *testing.T, balances map[string]int64, transfer *ledger.Transfer)
 			t.Error(err)
 		}
 		if leg.Account == "cash" {
-			amount = -amount // an asset
+			amount = -amount // A credit decreases an asset account.
 		}
 		balances[leg.Account] += amount
 	}
@@ -244,7 +247,8 @@ func addLegs(t *testing.T, balances map[string]int64, transfer *ledger.Transfer)
 
 var unsettled = regexp.MustCompile(`(?m)^pay_(settling|unfinished)\{.*\} [1-9]`)
 
-// settledBalances waits until no transfer is between shards, and returns the posted balances.
+// settledBalances waits until all cross-shard transfers have settled, and returns the posted
+// balances.
 func (v *payProcess) settledBalances() map[string]int64 {
 	v.t.Helper()
 	testwait.Eventually(v.t, "no transfer is between shards", func() bool {

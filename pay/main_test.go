@@ -32,7 +32,7 @@ func TestContract(t *testing.T) {
 
 var must = testcheck.NoError
 
-// testService is the service in this process, on a real log. Its clients stay valid across a restart.
+// A testService runs pay in this process, on a real log. Its clients stay valid across a restart.
 type testService struct {
 	t      *testing.T
 	env    map[string]string
@@ -132,7 +132,8 @@ func commandOutput(t *testing.T, command func(context.Context, node.Config, io.W
 	return out.String()
 }
 
-// userClient is a user's client. Each POST gets a new idempotency key unless the test sets one.
+// A userClient sends requests as one user. Each POST gets a new idempotency key unless the test
+// sets one.
 type userClient struct {
 	servetest.Client
 	user string
@@ -290,7 +291,7 @@ func (a userClient) wantBalances(want ...string) {
 	}
 }
 
-// eventStream is an open stream of events.
+// An eventStream is an open stream of events.
 type eventStream struct {
 	*servetest.Stream
 	t testing.TB

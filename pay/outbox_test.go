@@ -21,7 +21,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// batchSummary are what came of the items of a batch, in short.
+// batchSummary formats the status and problem code of each item of a batch. A replayed item ends
+// with "again".
 func batchSummary(items []batchJSON) string {
 	var all []string
 	for _, r := range items {
@@ -48,7 +49,8 @@ func (a userClient) batch(items []object, headers ...string) []batchJSON {
 	return results
 }
 
-// TestBatch: each item has its own key and result; those that are linked are done all or none.
+// TestBatch checks that each item has its own key and result, and that linked items succeed or fail
+// together.
 func TestBatch(t *testing.T) {
 	_, ana := startFunded(t)
 	items := []object{
@@ -83,7 +85,7 @@ func TestBatch(t *testing.T) {
 	}
 	ana.wantBalances("ana", "988 40 948", "bo", "7 0 7")
 
-	// Its keys are those of single requests, too.
+	// The key of an item also works for a single request.
 	single := ana.Post("/transfers", items[0], "Idempotency-Key", "b/0").Want(201)
 	if !isReplay(single) || servetest.Decode[transferJSON](single).ID != results[0].Transfer.ID {
 		t.Errorf("the item alone: %v %s", single.Header, single.Body)
@@ -100,12 +102,13 @@ func TestBatch(t *testing.T) {
 	ana.wantBalances("bo", "1007 0 1007")
 }
 
-// TestEarlyRejectionFailsLinkedItems: what is refused before the log sees it refuses what it is linked with, too, for good.
+// TestEarlyRejectionFailsLinkedItems checks that an item that is rejected before it reaches the log
+// also fails the items linked to it, and that those rejections are final.
 func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	p := start(t, "SHARDS", "4")
 	ana := p.as("ana")
 	ana.openAccount("ana", 1000)
-	local, remote, unopened := "", "", "" // of the shard of ana, and of another
+	local, remote, unopened := "", "", "" // local is in ana's shard, and the other two are not.
 	for i := 0; local == "" || remote == "" || unopened == ""; i++ {
 		if id := fmt.Sprint("a", i); ledger.ShardOf(id, 4) == ledger.ShardOf("ana", 4) {
 			local = id
@@ -118,7 +121,7 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	ana.openAccount(local, 0)
 	ana.openAccount(remote, 100)
 	linked := transferBody("ana", local, 5, "linked", true)
-	for i := range 8 { // keys that each of the shards remembers
+	for i := range 8 { // Use enough keys that each shard stores some of them.
 		used := fmt.Sprint("used", i)
 		ana.transfer(transferBody("ana", local, 1), "Idempotency-Key", used)
 		for name, c := range map[string]struct {
@@ -135,7 +138,8 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 				if got := strings.ReplaceAll(batchSummary(results), " again", ""); got != c.want || results[0].Replayed != (attempt == 1) || results[1].Replayed != (attempt == 1) || results[0].Problem.Retryable {
 					t.Fatalf("%s, again %d: %s, replayed %v and %v, want %s", key, attempt, got, results[0].Replayed, results[1].Replayed, c.want)
 				}
-				if last := results[2].Problem; name != "reused" { // its key names it, too, when it comes alone
+				// A single request with the item's key gets the same rejection.
+				if last := results[2].Problem; name != "reused" {
 					ana.Post("/transfers", c.last, "Idempotency-Key", key+"/2").
 						WantProblem(results[2].Status, last.Code)
 				}
@@ -143,14 +147,15 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 		}
 	}
 	ana.wantBalances("ana", "992 0 992", local, "8 0 8", remote, "100 0 100")
-	ana.openAccount(unopened, 0) // changes nothing of what was decided
+	ana.openAccount(unopened, 0) // Opening the account does not change the stored results.
 	if got, want := batchSummary(ana.batch([]object{linked, linked, transferBody("ana", unopened, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
 		"409 linked-failed again, 409 linked-failed again, 404 account-unknown again"; got != want {
 		t.Errorf("once the account is there: %s, want %s", got, want)
 	}
 }
 
-// TestShardsActAsOneLedger: accounts of several logs are one ledger, but for links.
+// TestShardsActAsOneLedger checks that accounts in different shards work together, except in linked
+// batches.
 func TestShardsActAsOneLedger(t *testing.T) {
 	p := start(t, "SHARDS", "3")
 	ana := p.as("ana")
@@ -190,7 +195,8 @@ func TestShardsActAsOneLedger(t *testing.T) {
 	}
 }
 
-// TestStatement: pages re-add, number by number, and times choose among them.
+// TestStatement checks that entries are numbered, that the balances of each page add up, and that
+// from and to select entries by time.
 func TestStatement(t *testing.T) {
 	_, ana := startFunded(t)
 	for i := range 5 {
@@ -235,7 +241,8 @@ func TestStatement(t *testing.T) {
 	}
 }
 
-// TestCursorAfterRestoredBackupIsRejected: a position from behind a backup that was restored is none of the new events, though these have the old ones' numbers.
+// TestCursorAfterRestoredBackupIsRejected checks that a cursor that was issued after a backup is
+// invalid once the backup is restored, even when new events reuse its number.
 func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	p, ana := startFunded(t)
 	before := get[pageOf[eventJSON]](ana, "/events").Next
@@ -255,7 +262,7 @@ func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	if e := ana.stream("", "Last-Event-ID", after).Next(); e.Name != "reset" {
 		t.Errorf("a stream from %s begins with %+v, want a reset", after, e)
 	}
-	number, _, _ := strings.Cut(before, "~") // as cursors were once
+	number, _, _ := strings.Cut(before, "~") // Older releases issued cursors without the suffix.
 	for _, cursor := range []string{before, number} {
 		if page := get[pageOf[eventJSON]](ana, "/events?after="+cursor); len(page.Items) != 2 {
 			t.Errorf("behind %s, from before the backup, are %d events, want 2", cursor, len(page.Items))
@@ -263,7 +270,8 @@ func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	}
 }
 
-// TestEventPagesAndStream: the outbox has what was done in its order, page by page, and the stream goes on where a client left it.
+// TestEventPagesAndStream checks that pages and the stream return the same events in order, and
+// that a client can resume the stream.
 func TestEventPagesAndStream(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
@@ -336,7 +344,7 @@ func TestEventPagesAndStream(t *testing.T) {
 	resetStream.wantBye()
 }
 
-// TestWebhooks: a registered URL hears of what is done from then on.
+// TestWebhooks checks that a registered URL receives the events that occur afterward.
 func TestWebhooks(t *testing.T) {
 	deliveries := make(chan eventJSON, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -389,7 +397,8 @@ func TestWebhooks(t *testing.T) {
 	ana.Post("/webhooks", body).WantProblem(400, "request-invalid")
 }
 
-// TestWebhookSkipAndResend: another user than the one who registered a webhook finds the event that it does not take, skips it, and has events sent again.
+// TestWebhookSkipAndResend registers a webhook that rejects one event. Another user skips that
+// event, resends it and lists the attempts.
 func TestWebhookSkipAndResend(t *testing.T) {
 	deliveries := make(chan string, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -449,7 +458,7 @@ func TestWebhookSkipAndResend(t *testing.T) {
 	bo.Get("/webhooks/x/attempts").WantProblem(404, "webhook-unknown")
 }
 
-// TestOfflineCommands: verify and export read what a service wrote.
+// TestOfflineCommands checks that verify and export read the logs that a service wrote.
 func TestOfflineCommands(t *testing.T) {
 	p, ana := startFunded(t)
 	ana.transfer(transferBody("ana", "bo", 5))

@@ -35,7 +35,7 @@ func TestPostgresDump(t *testing.T) {
 		group.Wait()
 	}
 	defer stop()
-	newest := make([]atomic.Pointer[exchange], 8) // of each teller
+	newest := make([]atomic.Pointer[exchange], 8) // each client's latest acknowledged request
 	for i := range newest {
 		group.Go(func() {
 			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}

@@ -16,7 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// wantVerifyReport is what the version that wrote the stored ledger said of it, without the state hashes.
+// wantVerifyReport is the output of verify in the version that wrote the stored ledger, without the
+// state hashes.
 const wantVerifyReport = `shard 0: 21 slots, 2 accounts, 5 records, 4 postings, 484 keys
 shard 1: 29 slots, 6 accounts, 1024 records, 2025 postings, 1023 keys
 valid
@@ -56,7 +57,8 @@ func TestStored(t *testing.T) {
 	if diff := cmp.Diff(wantVerifyReport, withoutHashes(commandOutput(t, node.Verify, env))); diff != "" {
 		t.Errorf("verify mismatch (-want +got):\n%s", diff)
 	}
-	p := start(t, "DATA_DIR", dir, "SHARDS", "2", "WEBHOOKS_PRIVATE", "false") // nothing is sent to the URL that stands there
+	// WEBHOOKS_PRIVATE=false prevents deliveries to the stored webhook's URL.
+	p := start(t, "DATA_DIR", dir, "SHARDS", "2", "WEBHOOKS_PRIVATE", "false")
 	text, err := os.ReadFile(filepath.Join(dir, "answers.jsonl"))
 	must(t, err)
 	for line := range strings.Lines(string(text)) {
@@ -74,14 +76,17 @@ func TestStored(t *testing.T) {
 		want := &servetest.Reply{T: t, Status: q.Status, Body: q.Answer}
 		switch {
 		case strings.HasPrefix(q.Path, "/events"):
-			want.Body = strings.ReplaceAll(want.Body, `\u0000`, "\uFFFD")                                  // as webhooks get them now
-			got.Body = regexp.MustCompile(`("next":"[^"~]*)~[0-9a-f]+"`).ReplaceAllString(got.Body, `$1"`) // which says more now
+			// Events now replace NUL with U+FFFD.
+			want.Body = strings.ReplaceAll(want.Body, `\u0000`, "\uFFFD")
+			// Cursors now have a suffix.
+			got.Body = regexp.MustCompile(`("next":"[^"~]*)~[0-9a-f]+"`).ReplaceAllString(got.Body, `$1"`)
 			want.Body, got.Body = withoutChildReferences(want.Body), withoutChildReferences(got.Body)
 		case strings.Contains(q.Path, "/entries"):
 			got.Body = regexp.MustCompile(`,"(counterparties|recipient|range)":("[^"]*"|\[[^\]]*\]|{[^}]*})`).
-				ReplaceAllString(got.Body, "") // which are new
+				ReplaceAllString(got.Body, "") // These fields are new.
 			got.Body = regexp.MustCompile(`("kind":"(?:capture|refund)"[^}]*),"reference":"order-7"`).
-				ReplaceAllString(got.Body, "$1") // their parent's
+				// Captures and refunds now inherit their parent's reference.
+				ReplaceAllString(got.Body, "$1")
 			got.Body = strings.Replace(got.Body, `"next":"0`, `"next":"`, 1) // a cursor now marks its order
 		case q.Path == "/transfers:batch":
 			want.Body = strings.ReplaceAll(want.Body, `"replayed":false`, `"replayed":true`)

@@ -7,7 +7,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestPayUserByName: money reaches a user by name, in an account that nobody else can open.
+// TestPayUserByName pays a user's own account, which only that user or an operator can open.
 func TestPayUserByName(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		p := startWithAuth(t, "SHARDS", shards)

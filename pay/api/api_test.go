@@ -26,7 +26,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestAmountAcceptsOnlyCanonicalIntegers: an amount is read if it is a decimal integer in range, in one spelling alone, and then is that number.
+// TestAmountAcceptsOnlyCanonicalIntegers checks that an amount is accepted only if it is a decimal
+// integer within range, in canonical form, and that its value is then correct.
 func TestAmountAcceptsOnlyCanonicalIntegers(t *testing.T) {
 	canonical := regexp.MustCompile(`^("(0|-?[1-9][0-9]*)"|0|-?[1-9][0-9]*)$`)
 	maxAmount := big.NewInt(ledger.MaxAmount)
@@ -37,7 +38,7 @@ func TestAmountAcceptsOnlyCanonicalIntegers(t *testing.T) {
 			rapid.Map(rapid.Int64Range(-3, 3), func(n int64) string { return new(big.Int).Add(maxAmount, big.NewInt(n)).String() }),
 		).Draw(t, "text")
 		if !json.Valid([]byte(text)) {
-			return // no type of ours sees it
+			return // encoding/json rejects it before calling UnmarshalJSON
 		}
 		n, isInteger := new(big.Int).SetString(strings.Trim(text, `"`), 10)
 		valid := canonical.MatchString(text) && isInteger && n.CmpAbs(maxAmount) <= 0
@@ -51,7 +52,7 @@ func TestAmountAcceptsOnlyCanonicalIntegers(t *testing.T) {
 	})
 }
 
-// failure is what a client learns of an error.
+// A failure holds the fields of the problem that a client receives.
 type failure struct {
 	Status    int
 	Code      string
@@ -59,6 +60,7 @@ type failure struct {
 	Retryable bool
 }
 
+// failureOf returns the problem that a client receives when a write handler returns err.
 func failureOf(t *testing.T, err error) failure {
 	t.Helper()
 	env := serve.Env(nil, func(string) string { return "" })
@@ -86,7 +88,8 @@ func failureOf(t *testing.T, err error) failure {
 	return f
 }
 
-// TestErrorsMapToOutcomes: every failure says of its effect what it proves, and no more.
+// TestErrorsMapToOutcomes checks that a problem reports a write as applied or not applied only if
+// the error proves it.
 func TestErrorsMapToOutcomes(t *testing.T) {
 	failed := func(outcome sharedlog.Outcome, err error) error {
 		return fmt.Errorf("secret: %w", &sharedlog.Error{Outcome: outcome, Err: err})
@@ -121,7 +124,7 @@ func TestErrorsMapToOutcomes(t *testing.T) {
 	}
 }
 
-// TestRejectionStatuses: every refusal of the ledger has its status.
+// TestRejectionStatuses checks the HTTP status of every ledger rejection.
 func TestRejectionStatuses(t *testing.T) {
 	want := map[string]int{
 		"account-unknown": 404, "transfer-unknown": 404,
@@ -140,7 +143,7 @@ func TestRejectionStatuses(t *testing.T) {
 	}
 }
 
-// TestBatchResults: a batch of which no item got an answer is answered as a whole.
+// TestBatchResults checks that the entire batch fails only if none of its items has a result.
 func TestBatchResults(t *testing.T) {
 	keys := []string{"a", "b"}
 	unknown := &sharedlog.Error{Outcome: sharedlog.Unknown, Err: errors.New("cut")}
@@ -159,7 +162,7 @@ func TestBatchResults(t *testing.T) {
 	}
 }
 
-// emptySource is a source with nothing in it.
+// emptySource is an event source without events.
 type emptySource struct{}
 
 func (emptySource) Events(after string, _ int) ([]outbox.Event, string, error) {
@@ -168,7 +171,7 @@ func (emptySource) Events(after string, _ int) ([]outbox.Event, string, error) {
 func (emptySource) End() string                              { return "7" }
 func (emptySource) Wait(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }
 
-// TestIdleStreamSendsHeartbeats: a stream without events says every 15 s that it is there.
+// TestIdleStreamSendsHeartbeats expects a comment every 15 seconds.
 func TestIdleStreamSendsHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 46*time.Second)

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// busySource is a source in which something happens every 0.7 s. Of these events only every so-manieth is the reader's business;
-// Events skips at most 10 of the others at a time.
+// A busySource has a new event every eventInterval. The reader may see only those whose number is a
+// multiple of visibleEvery. Each call of Events scans at most 10 events.
 type busySource struct {
 	start        time.Time
 	visibleEvery int
@@ -56,8 +56,8 @@ func (b *busySource) Wait(ctx context.Context, after string) error {
 	}
 }
 
-// TestStreamAdvancesPastInvisibleEvents: the stream neither spins nor is silent while nothing happens that is the reader's business, and
-// tells where it stands.
+// TestStreamAdvancesPastInvisibleEvents checks that a stream reports its position regularly while
+// other users' events occur, and that it does not busy-loop.
 func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 	for name, test := range map[string]struct {
 		visibleEvery int

@@ -8,8 +8,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// BenchmarkTransfer is durable transfers by so many callers at once, without HTTP: between accounts at random, and all from
-// one account.
+// BenchmarkTransfer measures durable transfers from concurrent callers, without HTTP. If hot is
+// set, one account pays all of them.
 func BenchmarkTransfer(b *testing.B) {
 	for _, hot := range []bool{false, true} {
 		for _, callers := range []int{1, 16, 64} {
@@ -26,7 +26,7 @@ func benchTransfer(b *testing.B, hot bool, callers int) {
 		c.openAccount(fmt.Sprint("a", i), ledger.Settings{Overdraft: true})
 	}
 	var count atomic.Int64
-	b.SetParallelism(callers / 2) // of two cores
+	b.SetParallelism(callers / 2) // assumes two CPU cores
 	if callers == 1 {
 		b.SetParallelism(1)
 	}

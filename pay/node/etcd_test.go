@@ -20,8 +20,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestSharedEtcd: three processes on one etcd, whose first server is killed on the way. Clients send every request to one
-// process after the other, under its key, until it is answered: each has one effect, and all processes tell the same.
+// TestSharedEtcd runs three nodes on one etcd cluster, and kills an etcd server during the load.
+// Clients retry each request on the next node until it succeeds. Each request must take effect
+// once, and all nodes must agree.
 func TestSharedEtcd(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 3)
@@ -79,7 +80,7 @@ func TestSharedEtcd(t *testing.T) {
 	}
 }
 
-// retryOnEachNode sends a request to every process in turn until one answers.
+// retryOnEachNode sends a request to each node in turn until one returns a result.
 func retryOnEachNode(ctx context.Context, nodes []*client, first int, q ledger.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, testwait.Timeout)
 	defer cancel()
@@ -96,7 +97,8 @@ func retryOnEachNode(ctx context.Context, nodes []*client, first int, q ledger.R
 	}
 }
 
-// TestNotReadyAfterLogStops: a process whose log has stopped for good, as after its etcd was emptied, answers nothing, and says that it is not ready.
+// TestNotReadyAfterLogStops deletes all keys in etcd, which stops the log permanently. Reads,
+// writes and the readiness check must then fail.
 func TestNotReadyAfterLogStops(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)

@@ -2,13 +2,13 @@ package node
 
 import "testing"
 
-// StopLoops ends the loops of a node: it is then as between two rounds of them.
+// StopLoops stops the node's background loops, so that the test controls when maintenance runs.
 func (n *Node) StopLoops() {
 	n.stop()
 	n.loops.Wait()
 }
 
-// RunMaintenance does what the loops do, once.
+// RunMaintenance stops the background loops and runs expiry and recovery once.
 func (n *Node) RunMaintenance(t *testing.T) {
 	t.Helper()
 	n.StopLoops()

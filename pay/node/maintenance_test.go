@@ -22,7 +22,8 @@ import (
 	"dongne/pay/node"
 )
 
-// appendToLog puts requests into the log of a shard and leaves them, as a process does that dies then.
+// appendToLog writes requests directly to a shard's log, like a process that crashes before it
+// takes the next step.
 func appendToLog(t *testing.T, c node.Config, shard int, requests ...ledger.Request) {
 	t.Helper()
 	s, err := store.Open(c.Store, c.Dir, "pay")
@@ -39,7 +40,7 @@ func appendToLog(t *testing.T, c node.Config, shard int, requests ...ledger.Requ
 	must(t, log.Close())
 }
 
-// awaitEvent waits for an event of a type.
+// awaitEvent waits for an event of the given type.
 func (c *client) awaitEvent(typ string) {
 	t := c.t
 	t.Helper()
@@ -59,8 +60,8 @@ func (c *client) awaitEvent(typ string) {
 	}
 }
 
-// TestRecoveryCompletesAbandonedTransfer: whoever began a transfer between shards died; the next process ends it, and its key is answered as if
-// nothing had happened.
+// TestRecoveryCompletesAbandonedTransfer simulates a crash after each step of a cross-shard
+// transfer. The next process must complete it, and a retry must get the normal response.
 func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 	for _, step := range []string{"began", "prepared", "decided"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -92,7 +93,8 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 	}
 }
 
-// abandonTransfer opens two accounts of different shards, and begins a transfer between them that nobody goes on with.
+// abandonTransfer opens two accounts in different shards, and writes only the first step of a
+// transfer between them.
 func abandonTransfer(t *testing.T, conf node.Config) (ledger.Request, ledger.ID) {
 	t.Helper()
 	c := openNode(t, conf)
@@ -109,7 +111,7 @@ func abandonTransfer(t *testing.T, conf node.Config) (ledger.Request, ledger.ID)
 	return q, firstSettlingTransfer(t, conf)
 }
 
-// firstSettlingTransfer returns the id of the first transfer that the logs have between shards.
+// firstSettlingTransfer returns the ID of the first cross-shard transfer in the logs.
 func firstSettlingTransfer(t *testing.T, c node.Config) ledger.ID {
 	t.Helper()
 	var journal bytes.Buffer
@@ -125,7 +127,8 @@ func firstSettlingTransfer(t *testing.T, c node.Config) ledger.ID {
 	return ledger.ID{}
 }
 
-// TestVoidCancelsUnpreparedTransfer: a transfer that is between shards can be voided until the other shard has prepared it.
+// TestVoidCancelsUnpreparedTransfer checks that a cross-shard transfer can be voided until the
+// other shard has prepared it.
 func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	conf := config(t.TempDir(), 2)
 	q, id := abandonTransfer(t, conf)
@@ -153,7 +156,7 @@ func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	c.stop()
 }
 
-// TestExpiry: holds and claimables end when their time has come, without anybody asking.
+// TestExpiry checks that holds and claimables expire in the background.
 func TestExpiry(t *testing.T) { synctest.Test(t, testExpiry) }
 
 func testExpiry(t *testing.T) {
@@ -200,8 +203,8 @@ func TestExpiryDelay(t *testing.T) {
 	})
 }
 
-// TestRecoversFromClockFarAhead: a ledger was open once with a clock that was years ahead. That ends no hold, and once the clock is right, so is
-// everything that is written from then on.
+// TestRecoversFromClockFarAhead runs a node once with a clock that is ten years ahead. No hold may
+// expire because of that, and once the clock is corrected, new records must have correct times.
 func TestRecoversFromClockFarAhead(t *testing.T) {
 	conf, ahead := configAhead(t)
 	c := openBank(t, conf)
@@ -241,8 +244,8 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 	c.verify()
 }
 
-// TestClockSetBack: where the log is a little ahead of the clock, a hold that is over by the log's time is refused, and one ends when it can
-// no longer be captured.
+// TestClockSetBack covers a log whose time is slightly ahead of the clock. The log's time decides
+// both whether a new hold is rejected as expired and when a hold is released.
 func TestClockSetBack(t *testing.T) { synctest.Test(t, testClockSetBack) }
 
 func testClockSetBack(t *testing.T) {
@@ -266,7 +269,8 @@ func testClockSetBack(t *testing.T) {
 	c.stop()
 }
 
-// TestRejectionByWrongClockIsFinal: a hold that a clock which was ahead took for over stays refused, whoever is asked again, and another one is taken.
+// TestRejectionByWrongClockIsFinal checks that a hold that was rejected as expired while the clock
+// was ahead stays rejected, and that a new hold succeeds.
 func TestRejectionByWrongClockIsFinal(t *testing.T) {
 	conf, ahead := configAhead(t)
 	c := openBank(t, conf)
@@ -291,7 +295,8 @@ func TestRejectionByWrongClockIsFinal(t *testing.T) {
 	c.stop()
 }
 
-// TestVerifyWithoutLedger: there is nothing to verify where nothing is, and nothing is made there.
+// TestVerifyWithoutLedger checks that Verify fails, and creates no files, if the directory is
+// missing or empty.
 func TestVerifyWithoutLedger(t *testing.T) {
 	conf := config(filepath.Join(t.TempDir(), "elsewhere"), 1)
 	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
@@ -300,7 +305,7 @@ func TestVerifyWithoutLedger(t *testing.T) {
 	if _, err := os.Stat(conf.Dir); err == nil {
 		t.Error("Verify made a folder")
 	}
-	conf.Dir = t.TempDir() // which is another's
+	conf.Dir = t.TempDir()
 	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
 		t.Errorf("Verify in an empty folder: %v", err)
 	}
@@ -309,7 +314,8 @@ func TestVerifyWithoutLedger(t *testing.T) {
 	}
 }
 
-// TestInvalidCursorsAreRejected: a cursor of another history is refused where no other process can have seen more.
+// TestInvalidCursorsAreRejected includes cursors past the end. With a file store, no other process
+// can have seen more events.
 func TestInvalidCursorsAreRejected(t *testing.T) {
 	c := openNode(t, config(t.TempDir(), 2))
 	for _, cursor := range []string{"7.0", "0.1", "1", "x.0", "0.0.0"} {
@@ -320,7 +326,8 @@ func TestInvalidCursorsAreRejected(t *testing.T) {
 	c.stop()
 }
 
-// TestVerifyDetectsOutdatedShard: a shard that is older than the others does not belong to them, and Verify says so. What was paid to it would be missing.
+// TestVerifyDetectsOutdatedShard replaces one shard with an older copy, which lacks the money that
+// the other shards paid to it.
 func TestVerifyDetectsOutdatedShard(t *testing.T) {
 	conf, old := config(t.TempDir(), 3), t.TempDir()
 	accounts := strings.Fields("a b c d e f g h") // some in each shard

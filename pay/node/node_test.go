@@ -29,7 +29,7 @@ type client struct {
 	*node.Node
 	t      testing.TB
 	config node.Config
-	keys   int // how many it has made up
+	keys   int // the number of idempotency keys generated so far
 }
 
 func openNode(t testing.TB, config node.Config) *client {
@@ -39,7 +39,7 @@ func openNode(t testing.TB, config node.Config) *client {
 	return c
 }
 
-// openBank is open, followed by opening an asset account "cash" and an empty account "a".
+// openBank is openNode, followed by opening an asset account "cash" and an empty account "a".
 func openBank(t testing.TB, config node.Config) *client {
 	t.Helper()
 	c := openNode(t, config)
@@ -77,6 +77,8 @@ func withKey(q ledger.Request, key ...any) ledger.Request {
 
 var must = testcheck.NoError
 
+// do sends q as the bank, with a new key unless q has one. It fails the test on an error, but not
+// on a rejection.
 func (c *client) do(q ledger.Request) node.Response {
 	c.t.Helper()
 	if q.Key == (ledger.Key{}) {
@@ -118,7 +120,8 @@ func (c *client) balances(accounts ...string) map[string]string {
 	return balances
 }
 
-// TestRequestsAcrossShards moves money among accounts of three shards by all kinds of requests, and looks at every end of it.
+// TestRequestsAcrossShards sends transfers, holds, captures and refunds between accounts in three
+// shards, and checks all balances.
 func TestRequestsAcrossShards(t *testing.T) {
 	c := openNode(t, config(t.TempDir(), 3))
 	accounts := []string{"cash", "a", "b", "c", "d", "e", "f"}
@@ -141,7 +144,7 @@ func TestRequestsAcrossShards(t *testing.T) {
 	if response := c.do(split); response.Rejection != 0 {
 		t.Fatalf("split: %+v", response)
 	}
-	for _, payer := range accounts[1:] { // wherever the payer is, too much is refused, and stays refused
+	for _, payer := range accounts[1:] { // In any shard, an overdraft is rejected, and so is its retry.
 		q := moveRequest(payer, "f", 5000)
 		if payer == "f" {
 			q = moveRequest("f", "a", 5000)
@@ -182,7 +185,8 @@ func TestRequestsAcrossShards(t *testing.T) {
 	}
 }
 
-// TestConcurrentRequestsWithSameKey: of many requests under one key at once, one has the effect, and all that are answered hear the same.
+// TestConcurrentRequestsWithSameKey checks that only one of them takes effect, and that all get the
+// same transfer.
 func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	for _, shards := range []int{1, 4} {
 		c := openBank(t, config(t.TempDir(), shards))
@@ -222,12 +226,12 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	}
 }
 
-// TestRejectedTransferDoesNotUseDailyLimit: what another shard refuses does not count towards the payer's limit of the day.
+// TestRejectedTransferDoesNotUseDailyLimit includes transfers that another shard rejects.
 func TestRejectedTransferDoesNotUseDailyLimit(t *testing.T) {
 	c := openNode(t, config(t.TempDir(), 8))
 	defer c.stop()
 	c.openAccount("cash", ledger.Settings{Asset: true, PerDay: 100})
-	for i := range 9 { // at least one is of another shard
+	for i := range 9 { // At least one payee is in another shard.
 		if response := c.do(moveRequest("cash", fmt.Sprint("ghost", i), 100)); response.Rejection != ledger.AccountUnknown {
 			t.Errorf("paying nobody: %+v", response)
 		}

@@ -14,8 +14,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestEtcdWithoutQuorum: without a majority, writes end in bounded time with an unknown outcome, fresh reads with an error, and
-// what was unknown is answered when the majority is back.
+// TestEtcdWithoutQuorum checks that writes time out with an unknown outcome and that fresh reads
+// fail. Once the quorum is back, a retry of the write succeeds.
 func TestEtcdWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 3)
@@ -24,7 +24,7 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	c := openBank(t, conf)
 	c.stop()
 	c.config.Timeout = time.Second
-	c.config.PollInterval = time.Hour // behind a read that polls the log, a write would not even begin
+	c.config.PollInterval = time.Hour // A write would queue behind a poll of the log, and never start.
 	c.start()
 	c.StopLoops()
 	for _, i := range []int{1, 2} {
@@ -34,7 +34,8 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	_, err := c.Do(ctx, q, 0)
-	for sharedlog.OutcomeOf(err) == sharedlog.NotApplied && ctx.Err() == nil { // it did not get its turn in time
+	// The write timed out before it was sent.
+	for sharedlog.OutcomeOf(err) == sharedlog.NotApplied && ctx.Err() == nil {
 		_, err = c.Do(ctx, q, 0)
 	}
 	if ctx.Err() != nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown || err == nil {

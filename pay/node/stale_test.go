@@ -15,8 +15,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestRetryOnAnotherNodeWaitsForPayee: a process dies after it decided a transfer between shards. Another one, which has read of the
-// decision and not yet of what went before in the other shard, answers the retry only when the payee has the money.
+// TestRetryOnAnotherNodeWaitsForPayee simulates a node that crashes after it decides a cross-shard
+// transfer. A second node has read the decision, but not the prepare in the other shard. It must
+// not acknowledge a retry until the payee has the money.
 func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)
@@ -50,7 +51,7 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 		Action: &ledger.Move{Currency: krw,
 			Legs: []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}}}
 	a.transferWithoutFinish(t, &q)
-	if _, err := b.Account(t.Context(), accounts[0]); err != nil { // so that b reads of the decision
+	if _, err := b.Account(t.Context(), accounts[0]); err != nil { // This makes b read the decision.
 		t.Fatal(err)
 	}
 	if err := cluster.Pause(0); err != nil {
@@ -73,7 +74,7 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	}
 }
 
-// transferWithoutFinish takes all steps of a transfer between shards but the last.
+// transferWithoutFinish runs all steps of a cross-shard transfer except the last one.
 func (n *Node) transferWithoutFinish(t *testing.T, q *ledger.Request) {
 	t.Helper()
 	home := n.homeShard(q)

@@ -36,7 +36,8 @@ func BenchmarkStart(b *testing.B) {
 		b.StopTimer()
 		c.Node = nil
 		debug.FreeOSMemory()
-		if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil { // VmHWM begins anew, see proc(5)
+		// This resets VmHWM; see proc(5).
+		if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil {
 			b.Fatal(err)
 		}
 		before := testsize.CPUTime(b)
@@ -54,7 +55,7 @@ func BenchmarkStart(b *testing.B) {
 	}
 }
 
-// peakMemoryMiB is the most memory that this process has held.
+// peakMemoryMiB returns this process's peak resident memory.
 func peakMemoryMiB(b *testing.B) float64 {
 	text, err := os.ReadFile("/proc/self/status")
 	must(b, err)

@@ -27,7 +27,8 @@ func (e slowEngine) Create(ctx context.Context, slot uint64, data []byte) (share
 // then one of the payee's. The two reads share one timeout.
 func TestAdmissionTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shared, err := store.Open("etcd://unused.invalid:2379", "", "pay") // only asked whether it is shared
+		// The node only checks whether the store is shared.
+		shared, err := store.Open("etcd://unused.invalid:2379", "", "pay")
 		testcheck.NoError(t, err)
 		n := &Node{config: Config{Timeout: defaultTimeout}, store: shared}
 		for i := range 2 {

@@ -8,7 +8,6 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestScanEventsStopsWhenPageIsFull: a page looks through no more events than it takes to fill it.
 func TestScanEventsStopsWhenPageIsFull(t *testing.T) {
 	s := ledger.NewState(0, 1)
 	for i := range 20 {
@@ -16,7 +15,7 @@ func TestScanEventsStopsWhenPageIsFull(t *testing.T) {
 			Action: &ledger.OpenAccount{Account: fmt.Sprint("a", i), Currency: ledger.Currency{'K', 'R', 'W'}}}
 		s.Apply(sharedlog.Position{Slot: uint64(i + 1), Time: int64(i + 1)}, []ledger.Request{open})
 	}
-	for limit, want := range []int{0, 2, 4, 6} { // every second one is bo's
+	for limit, want := range []int{0, 2, 4, 6} { // Every second event belongs to bo.
 		if got := len(scanEvents(s, 0, "bo", limit)); got != want {
 			t.Errorf("a page of %d looked through %d events, want %d", limit, got, want)
 		}

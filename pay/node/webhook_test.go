@@ -11,8 +11,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestNULInMemoDoesNotBlockWebhook: a text with U+0000, as old ledgers may have one, does not hold up the events behind it at a webhook that
-// keeps them in PostgreSQL.
+// TestNULInMemoDoesNotBlockWebhook covers memos with U+0000, which old ledgers may contain. A
+// receiver that stores events in PostgreSQL would reject such an event, and so block all later
+// ones.
 func TestNULInMemoDoesNotBlockWebhook(t *testing.T) {
 	deliveries := make(chan string, 10)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -21,7 +22,8 @@ func TestNULInMemoDoesNotBlockWebhook(t *testing.T) {
 		}
 		err := json.NewDecoder(r.Body).Decode(&e)
 		if text := e.Data.Memo + " " + e.Data.Reference; err != nil || strings.Contains(text, "\x00") {
-			w.WriteHeader(http.StatusInternalServerError) // unsupported Unicode escape sequence
+			// PostgreSQL reports "unsupported Unicode escape sequence".
+			w.WriteHeader(http.StatusInternalServerError)
 			deliveries <- "refused"
 		} else {
 			deliveries <- text
