@@ -62,7 +62,7 @@ func TestAllWritesCheckRevocations(t *testing.T) {
 	}
 	slices.Sort(writes)
 	if diff := cmp.Diff(writes, slices.Sorted(slices.Values(s.RevocationCheckedRoutes))); diff != "" {
-		t.Errorf("strict routes mismatch (-changes +strict):\n%s", diff)
+		t.Errorf("routes mismatch (-writes +RevocationCheckedRoutes):\n%s", diff)
 	}
 }
 
@@ -202,7 +202,7 @@ func TestBatchItemsAreAuthorizedSeparately(t *testing.T) {
 		t.Errorf("a user's batch = %s, want %s", got, want)
 	}
 	if got := batchSummary(p.as("bank", "pay:write").batch(items)); got != "201, 201, 201, 201" {
-		t.Errorf("the same with pay:write = %s", got)
+		t.Errorf("the same batch with pay:write = %s, want 201 for all items", got)
 	}
 }
 
@@ -259,14 +259,14 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 			{p.as("audit", "pay:read"), "", all}, {p.as("bank", "pay:write"), "&owner=ana", want["ana"]},
 		} {
 			if diff := cmp.Diff(test.want, accounts(test.caller, test.query, limit)); diff != "" {
-				t.Errorf("accounts of %s%s by %d mismatch (-want +got):\n%s", test.caller.user, test.query, limit, diff)
+				t.Errorf("accounts for %s%s with limit %d mismatch (-want +got):\n%s", test.caller.user, test.query, limit, diff)
 			}
 		}
 	}
 	p.restart(time.Now)
 	p.client.AwaitReady()
 	if diff := cmp.Diff(want["ana"], accounts(p.as("ana"), "", 7)); diff != "" {
-		t.Errorf("after a restart (-want +got):\n%s", diff)
+		t.Errorf("accounts of ana after a restart (-want +got):\n%s", diff)
 	}
 }
 
@@ -312,13 +312,13 @@ func TestUserSeesOnlyOwnEvents(t *testing.T) {
 						visibleSubjects[fmt.Sprint(e["subject"])] = true
 					}
 				}
-				if user == "eve" != (len(want) == 0) || len(want) == len(allEvents) {
-					t.Fatalf("%s has %d events of %d: this tests nothing", user, len(want), len(allEvents))
+				if wantNone := user == "eve"; wantNone != (len(want) == 0) || len(want) == len(allEvents) {
+					t.Fatalf("%s may see %d of %d events, so the random traffic tests nothing", user, len(want), len(allEvents))
 				}
 				for _, limit := range []int{1, 7, 500} {
 					got, last := drainEvents(p.as(user), limit)
 					if diff := cmp.Diff(want, eventIDs(got)); diff != "" || last != end {
-						t.Errorf("events of %s by %d end at %s, want %s, mismatch (-want +got):\n%s", user, limit, last, end, diff)
+						t.Errorf("events for %s with limit %d end at %s, want %s; mismatch (-want +got):\n%s", user, limit, last, end, diff)
 					}
 				}
 				if s, ok := streams[user]; ok {
@@ -341,7 +341,7 @@ func checkStream(t *testing.T, caller userClient, s eventStream, want []string) 
 		if i == len(want)/2 && i+1 < len(want) {
 			resumed := caller.stream("", "Last-Event-ID", position)
 			if e, _ := resumed.nextEvent(); e.ID != want[i+1] {
-				t.Errorf("%s's stream behind %s goes on with %s, want %s", caller.user, position, e.ID, want[i+1])
+				t.Errorf("%s's stream resumes after %s with %s, want %s", caller.user, position, e.ID, want[i+1])
 			}
 			resumed.Close()
 		}
@@ -367,7 +367,8 @@ func sendRandomTraffic(p *serviceWithAuth, rng *rand.Rand, accounts, users []str
 			body = legsBody(from, -5, to, 3, "vault", 2)
 		case kind > 4 && len(transferIDs) > 0:
 			path += "/" + transferIDs[rng.IntN(len(transferIDs))] + []string{"/capture", "/void", "/refund", "/claim"}[rng.IntN(4)]
-			if body = (object{}); strings.HasSuffix(path, "claim") {
+			body = object{}
+			if strings.HasSuffix(path, "claim") {
 				body["account"] = to
 			}
 		}
@@ -423,20 +424,20 @@ func TestEventsSkipManyEventsOfOtherUsers(t *testing.T) {
 		pages++
 		if len(page.Items) > 0 {
 			if page.Items[0].Subject != "eve" {
-				t.Errorf("eve is told of %+v", page.Items[0])
+				t.Errorf("eve received %+v, want an event about eve's account", page.Items[0])
 			}
 			break
 		}
 		if page.Next == after || pages > 20 {
-			t.Fatalf("page %d is empty and stands at %q", pages, page.Next)
+			t.Fatalf("page %d is empty with the cursor %q, want the cursor to advance to eve's event", pages, page.Next)
 		}
 		after = page.Next
 	}
 	if pages < 3 {
-		t.Errorf("found after %d pages: this tests nothing", pages)
+		t.Errorf("the event is on page %d, want at least two empty pages before it", pages)
 	}
 	if e, _ := eve.stream("?after=0").nextEvent(); e.Subject != "eve" {
-		t.Errorf("eve's stream begins with %+v", e)
+		t.Errorf("eve's stream starts with %+v, want an event about eve's account", e)
 	}
 }
 
@@ -456,7 +457,7 @@ func TestStreamClosesWhenSessionIsRevoked(t *testing.T) {
 	resumed := p.as("bank", "pay:write").stream("", "Last-Event-ID", position)
 	e, _ := resumed.nextEvent()
 	if text, err := json.Marshal(e.Data); err != nil || !strings.Contains(string(text), "vault") {
-		t.Errorf("behind %s comes %s, %v", position, text, err)
+		t.Errorf("the event after %s is %s, %v; want the opening of the vault account", position, text, err)
 	}
 }
 

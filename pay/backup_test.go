@@ -30,7 +30,7 @@ func TestBackupUnderLoad(t *testing.T) {
 			for {
 				a := generator.next()
 				if !v.send(a) {
-					t.Errorf("%s %s was not answered", a.path, a.body)
+					t.Errorf("%s %s got no definite response", a.path, a.body)
 					return
 				}
 				generator.recordResponse(a)
@@ -47,7 +47,7 @@ func TestBackupUnderLoad(t *testing.T) {
 	backups := make([]ledgerBackup, testsize.Fewer(10))
 	for n := range backups {
 		goal := acknowledged.Load() + 500
-		testwait.Eventually(t, "more requests are answered", func() bool { return acknowledged.Load() >= goal })
+		testwait.Eventually(t, "more requests are acknowledged", func() bool { return acknowledged.Load() >= goal })
 		b := &backups[n]
 		for i := range newest {
 			if a := newest[i].Load(); a != nil {
@@ -82,10 +82,10 @@ func (v *payProcess) checkBackup(b ledgerBackup) {
 	defer v.Kill()
 	for i := range b.acknowledged {
 		if !v.send(&b.acknowledged[i]) {
-			v.t.Errorf("%s is not answered by what was restored", b.acknowledged[i].path)
+			v.t.Errorf("%s got no definite response from the restored ledger", b.acknowledged[i].path)
 		}
 	}
 	if sums := v.settledBalances(); sums["cash"] != sums["a"]+sums["b"]+sums["c"]+sums["d"] {
-		v.t.Errorf("money is missing: %v", sums)
+		v.t.Errorf("the balances are %v, want cash to equal the sum of the others", sums)
 	}
 }

@@ -22,7 +22,7 @@ func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 		"Idempotency-Key", "k").Want(201)
 	ana.Post("/accounts", object{"id": "utc", "currency": "KRW", "limits": limits, "utc_offset": "+00:00"}).Want(201)
 	if offset := servetest.Decode[accountJSON](first).UTCOffset; offset != "+09:00" {
-		t.Errorf("it is open at %q", offset)
+		t.Errorf("the account's UTC offset is %q, want +09:00", offset)
 	}
 	for _, id := range []string{"seoul", "utc"} {
 		ana.transfer(transferBody("bank", id, 100))
@@ -33,13 +33,13 @@ func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	again := ana.Post("/accounts", object{"id": "seoul", "currency": "KRW", "limits": limits},
 		"Idempotency-Key", "k").Want(201)
 	if again.Body != first.Body {
-		t.Errorf("opened again: %s, want %s", again.Body, first.Body)
+		t.Errorf("the retry returned %s, want %s", again.Body, first.Body)
 	}
 	ana.Post("/transfers", transferBody("utc", "old", 1)).WantProblem(409, "limit-exceeded")
 	ana.transfer(transferBody("seoul", "old", 10))
 	a := servetest.Decode[accountJSON](ana.Patch("/accounts/seoul", `{"utc_offset":"-05:00"}`).Want(200))
 	if a.UTCOffset != "-05:00" {
-		t.Errorf("moved to %q", a.UTCOffset)
+		t.Errorf("the UTC offset after PATCH is %q, want -05:00", a.UTCOffset)
 	}
 	// Changing the offset does not reset the day's spending.
 	ana.Post("/transfers", transferBody("seoul", "old", 1)).WantProblem(409, "limit-exceeded")

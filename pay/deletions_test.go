@@ -29,7 +29,7 @@ func TestDeletedUser(t *testing.T) {
 		p.auth.SetStatus("dan", "deleted")
 		testwait.Eventually(t, "the escrow is voided", func() bool { return status(incoming) == "voided" })
 		if !isClosed(wallet) {
-			t.Error("the wallet is open")
+			t.Error("the deleted user's wallet is open, want it closed")
 		}
 		operator.wantBalances(wallet, "6900 500 6400", "bea", "3000 0 3000")
 		bea.Post("/transfers", transferBody("bea", wallet, 1)).WantProblem(409, "account-closed")
@@ -46,7 +46,7 @@ func TestDeletedUser(t *testing.T) {
 
 		p.stop()
 		if out := commandOutput(t, node.Verify, p.env); !strings.HasSuffix(out, "valid\n") {
-			t.Errorf("verify wrote %s", out)
+			t.Errorf("verify did not report a valid ledger: %s", out)
 		}
 		p.open()
 		p.client.AwaitReady()
@@ -65,11 +65,11 @@ func TestDeletedUser(t *testing.T) {
 		})
 		for _, id := range []string{wallet, "fees", "acct_disabled:KRW", "acct_unknown:KRW"} {
 			if isClosed(id) {
-				t.Errorf("%s is closed", id)
+				t.Errorf("%s is closed, want it open", id)
 			}
 		}
 		if got := status(later); got != "held" {
-			t.Errorf("a hold for the reopened wallet is %s", got)
+			t.Errorf("a hold for the reopened wallet is %s, want held", got)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestRejectionDetails(t *testing.T) {
 	} {
 		a := ana.Post(test.path, test.body).WantProblem(test.status, test.code)
 		if !strings.Contains(problemOf(a).Detail, test.wantDetail) {
-			t.Errorf("POST %s %v: %q, want something about %q", test.path, test.body, problemOf(a).Detail, test.wantDetail)
+			t.Errorf("POST %s %v: the detail is %q, want it to contain %q", test.path, test.body, problemOf(a).Detail, test.wantDetail)
 		}
 	}
 }
@@ -69,11 +69,11 @@ func TestRejectionDetailsAcrossShards(t *testing.T) {
 	legs := []object{{"account": remote[0], "amount": won(1)}, {"account": unopened, "amount": won(1)}, {"account": remote[1], "amount": won(1)}}
 	rejected := ana.Post("/transfers/"+hold+"/capture", object{"legs": legs}).WantProblem(404, "account-unknown")
 	if !strings.Contains(rejected.Body, unopened) {
-		t.Errorf("the refusal is not about %s: %s", unopened, rejected.Body)
+		t.Errorf("the problem does not name %s: %s", unopened, rejected.Body)
 	}
 	unknownPayee := transferBody("ana", unopened, 5, "hold", true)
 	if a := ana.Post("/transfers", unknownPayee).WantProblem(404, "account-unknown"); !strings.Contains(a.Body, unopened) {
-		t.Errorf("the refusal is not about %s: %s", unopened, a.Body)
+		t.Errorf("the problem does not name %s: %s", unopened, a.Body)
 	}
 	results := ana.batch([]object{unknownPayee, transferBody("ana", remote[0], 5, "hold", true)})
 	if got, want := batchSummary(results), "404 account-unknown, 201"; got != want {
@@ -94,11 +94,11 @@ func TestMemoLimitCountsCharacters(t *testing.T) {
 		ana.openAccount(to, 0)
 		created := ana.transfer(transferBody("ana", to, 1, "memo", memo, "reference", reference))
 		if created.Memo != memo || created.Reference != reference {
-			t.Errorf("%+v", created)
+			t.Errorf("the transfer is %+v, want the complete memo and reference", created)
 		}
 		lines := get[statementJSON](ana, "/accounts/"+to+"/entries").Items
 		if len(lines) != 1 || lines[0].Memo != memo {
-			t.Errorf("the statement of %s has %+v", to, lines)
+			t.Errorf("the statement of %s has %+v, want one entry with the complete memo", to, lines)
 		}
 	}
 	if got := get[pageOf[transferJSON]](ana, "/transfers?reference="+reference).Items; len(got) != 4 {
@@ -116,11 +116,11 @@ func TestQueryParameters(t *testing.T) {
 	ana.Get("/accounts?user=ana").WantProblem(400, "query-invalid")
 	ana.Get("/accounts/ana/entries?since=2020-01-01T00:00:00Z").WantProblem(400, "query-invalid")
 	if page := get[statementJSON](ana, "/accounts/ana/entries?to=1970-01-01T00:00:00Z"); len(page.Items) != 0 {
-		t.Errorf("entries before 1970: %v", page.Items)
+		t.Errorf("the entries before 1970 are %v, want none", page.Items)
 	}
 	// Contains a +, which clients often fail to escape.
 	tomorrow := time.Now().Add(24 * time.Hour).In(time.FixedZone("", 9*3600)).Format(time.RFC3339)
 	if page := get[statementJSON](ana, "/accounts/ana/entries?to="+tomorrow); len(page.Items) != 1 {
-		t.Errorf("entries until %s: %v", tomorrow, page.Items)
+		t.Errorf("the entries before %s are %v, want one", tomorrow, page.Items)
 	}
 }

@@ -18,7 +18,7 @@ func TestEscrow(t *testing.T) {
 		buy := func() string {
 			escrow := ana.transfer(transferBody("ana", "bo", 100, "escrow", true, "memo", "자전거", "reference", "item-7"))
 			if escrow.Kind != "hold" || escrow.Status != "held" || !escrow.Escrow {
-				t.Errorf("an escrow is %+v", escrow)
+				t.Errorf("the new escrow is %+v, want a held hold with escrow set", escrow)
 			}
 			return "/transfers/" + escrow.ID
 		}
@@ -37,7 +37,7 @@ func TestEscrow(t *testing.T) {
 		refund := servetest.Decode[transferJSON](
 			bo.Post(item+"/refund", object{"amount": won(40), "memo": "흠집", "reference": "r-1"}).Want(201))
 		if refund.Memo != "흠집" || refund.Reference != "r-1" {
-			t.Errorf("the refund is %+v", refund)
+			t.Errorf("the refund is %+v, want the request's memo and reference", refund)
 		}
 		bank.wantBalances("ana", "940 0 940", "bo", "60 0 60")
 

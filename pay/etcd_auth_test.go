@@ -34,6 +34,6 @@ func TestEtcdWithUsers(t *testing.T) {
 	}
 	output += p.Stdout() + p.Stderr()
 	if strings.Contains(strings.ToLower(output), "hush") {
-		t.Errorf("the password is in\n%s", output)
+		t.Errorf("the process revealed its password:\n%s", output)
 	}
 }

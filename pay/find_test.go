@@ -70,22 +70,22 @@ func TestFindTransfers(t *testing.T) {
 				{ana, "to=2100-01-01T00:00:00Z&status=posted", "f b a"},
 			} {
 				if got := c.caller.findMemos(c.query, limit); got != c.want {
-					t.Errorf("%s shards, %s asks for %q by %d: %q, want %q", shards, c.caller.user, c.query, limit, got, c.want)
+					t.Errorf("%s shards: the memos that %s finds for %q with limit %d are %q, want %q", shards, c.caller.user, c.query, limit, got, c.want)
 				}
 			}
 		}
 		if page := get[pageOf[transferJSON]](eve, "/transfers?account=eve&limit=1&cursor="+held); len(page.Items) != 1 {
-			t.Errorf("behind a hold eve finds %+v", page)
+			t.Errorf("eve's page after the hold is %+v, want one transfer", page)
 		}
 		got := get[pageOf[transferJSON]](eve, "/transfers?account=eve").Items
 		if len(got) != 4 || got[0].Kind != "capture" || got[0].Parent != held {
-			t.Errorf("a share of a capture is not found: %+v", got)
+			t.Errorf("eve's transfers are %+v, want 4, starting with the capture that paid eve a share", got)
 		}
 		first := get[pageOf[transferJSON]](ana, "/transfers?limit=2")
 		ana.transfer(transferBody("ana", "bo", 10, "memo", "g")) // This arrives between the two pages.
 		got = get[pageOf[transferJSON]](ana, "/transfers?limit=2&cursor="+first.Next).Items
 		if got[0].Memo != "d" || got[1].Memo != "c" {
-			t.Errorf("the second page moved when more was transferred: %+v", got)
+			t.Errorf("the second page after a new transfer is %+v, want the memos d and c", got)
 		}
 		eve.Get("/transfers?account=ana").WantProblem(404, "account-unknown")
 		eve.Get("/transfers?status=gone").WantProblem(400, "query-invalid")
@@ -185,7 +185,7 @@ func TestStatementLines(t *testing.T) {
 		if shards == "1" {
 			if diff := cmp.Diff([]line{{"claimable", "-5", "=1+1", "", "chae"}, {"refund", "30", "자전거", "b-1", "bo"}, {"capture", "-100", "자전거", "b-1", "bo"},
 				{"transfer", "1000", "", "", "bank"}}, lines("ana")); diff != "" {
-				t.Errorf("ana (-want +got):\n%s", diff)
+				t.Errorf("entries of ana (-want +got):\n%s", diff)
 			}
 		}
 		for i, l := range lines("bo") {
@@ -194,31 +194,31 @@ func TestStatementLines(t *testing.T) {
 			}
 		}
 		if l := lines("chae"); len(l) != 1 || l[0].Counterparty != "ana" || l[0].Memo != "=1+1" {
-			t.Errorf("chae: %+v", l)
+			t.Errorf("the entries of chae are %+v, want one from ana with the memo =1+1", l)
 		}
 
 		statement := ana.Get("/accounts/ana/entries?from=2020-01-01T00:00:00%2B09:00", "Accept", "text/csv").Want(200)
 		rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(statement.Body, "\uFEFF"))).ReadAll()
 		if err != nil || !strings.HasPrefix(statement.Body, "\uFEFFtime,") || len(rows) != 7 {
-			t.Fatalf("%v, %d rows:\n%s", err, len(rows), statement.Body)
+			t.Fatalf("reading the CSV statement: %v, %d rows; want a byte order mark and 7 rows:\n%s", err, len(rows), statement.Body)
 		}
 		if got, want := strings.Join(rows[1], "|"), "2019-12-31 15:00:00|||opening||0|KRW|||"; got != want {
-			t.Errorf("opening %s, want %s", got, want)
+			t.Errorf("the opening row is %s, want %s", got, want)
 		}
 		if got, want := strings.Join(rows[5][4:], "|"), "-5|925|KRW|chae|'=1+1|"; got != want {
-			t.Errorf("claimable %s, want %s", got, want)
+			t.Errorf("the claimable's row is %s, want %s", got, want)
 		}
 		if got, want := strings.Join(rows[6][3:], "|"), "closing||925|KRW|||"; got != want {
-			t.Errorf("closing %s, want %s", got, want)
+			t.Errorf("the closing row is %s, want %s", got, want)
 		}
 		if table := ana.Get("/accounts/bo/entries?format=csv").Want(200).Body; !strings.Contains(table, ",capture,100,100,KRW,ana,") ||
 			!strings.Contains(table, ",refund,-30,70,KRW,ana,") {
-			t.Errorf("with %s shards the table of bo is\n%s", shards, table)
+			t.Errorf("%s shards: bo's CSV statement lacks the capture or the refund:\n%s", shards, table)
 		}
 		ana.Get("/accounts/ana/entries?format=csv&limit=5").WantProblem(400, "query-invalid")
 		got := ana.Get("/accounts/ana/entries?format=csv&order=newest").Want(200)
 		if !strings.Contains(strings.Split(got.Body, "\r\n")[1], "closing,,925") {
-			t.Errorf("newest first:\n%s", got.Body)
+			t.Errorf("the newest-first CSV statement does not start with the closing balance:\n%s", got.Body)
 		}
 	}
 }
@@ -242,7 +242,7 @@ func TestTrialBalanceSumsToZeroAtAnyTime(t *testing.T) {
 			if line.Kind != "transit" {
 				got = append(got, line.Kind+" "+line.Balance)
 			} else if line.Balance != "0" {
-				t.Errorf("%q: %+v", query, line)
+				t.Errorf("GET /balances with %q has %+v, want nothing in transit", query, line)
 			}
 		}
 		if strings.Join(got, ", ") != want {

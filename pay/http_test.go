@@ -65,17 +65,17 @@ func TestRetriesAreReplayed(t *testing.T) {
 			t.Errorf("%s %s: replay mismatch (-first +again):\n%s", test.path, test.body, diff)
 		}
 		if isReplay(first) || !isReplay(again) {
-			t.Errorf("%s %s: Idempotency-Replayed %q, then %q", test.path, test.body,
+			t.Errorf("%s %s: Idempotency-Replayed is %q and then %q, want it set only on the retry", test.path, test.body,
 				first.Header.Get("Idempotency-Replayed"), again.Header.Get("Idempotency-Replayed"))
 		}
 		if after := ana.Get("/events?limit=500").Want(200).Body; after != before {
-			t.Errorf("%s %s: the replay made events", test.path, test.body)
+			t.Errorf("%s %s: the retry created events, want none", test.path, test.body)
 		}
 		ana.Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).WantProblem(422, "idempotency-key-reused")
 		// Each user has their own idempotency keys.
 		bo := p.as("bo").Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).Want(201)
 		if isReplay(bo) {
-			t.Error("another user's key is replayed")
+			t.Error("another user's request with the same key was replayed")
 		}
 	}
 }
@@ -91,12 +91,12 @@ func TestReplayAfterRestart(t *testing.T) {
 	p.restart(time.Now)
 	again := ana.Post("/transfers", transferBody("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
 	if again.Body != paid.Body {
-		t.Errorf("after a restart the answer is %s, want %s", again.Body, paid.Body)
+		t.Errorf("the retry after a restart returned %s, want %s", again.Body, paid.Body)
 	}
 	again = ana.Post("/transfers", transferBody("ana", "bo", 4000), "Idempotency-Key", "refused").
 		WantProblem(409, "insufficient-funds")
 	if diff := cmp.Diff(withoutTraceID(rejected), withoutTraceID(again)); diff != "" {
-		t.Errorf("refusal after a restart mismatch (-first +again):\n%s", diff)
+		t.Errorf("rejection after a restart mismatch (-first +again):\n%s", diff)
 	}
 	ana.wantBalances("ana", "4600 0 4600", "bo", "400 0 400")
 }
@@ -134,7 +134,7 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 		conflict := (<-replies).WantProblem(409, "idempotency-key-in-flight")
 		if conflict.Header.Get("Retry-After") == "" || !problemOf(conflict).Retryable ||
 			problemOf(conflict).Outcome != "unknown" {
-			t.Errorf("in flight: %v %s", conflict.Header, conflict.Body)
+			t.Errorf("the response is %v %s, want Retry-After and a retryable problem with an unknown outcome", conflict.Header, conflict.Body)
 		}
 	}
 	ana.Post("/transfers?wait=1ms", body, "Idempotency-Key", "k").WantProblem(409, "idempotency-key-in-flight")
@@ -153,7 +153,7 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 		}
 	}
 	if bodies[0] != bodies[1] || bodies[0] != bodies[2] || replays != 2 {
-		t.Errorf("%d of these are replayed, want 2, all the same:\n%s", replays, strings.Join(bodies, ""))
+		t.Errorf("%d of these responses are replays, want 2, and three equal bodies:\n%s", replays, strings.Join(bodies, ""))
 	}
 	ana.wantBalances("bo", "100 0 100")
 }
@@ -170,20 +170,20 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 
 	hold := ana.transfer(transferBody("ana", "bo", "3000", "hold", true, "memo", "<b>&", "reference", "r-1"))
 	if hold.Kind != "hold" || hold.Status != "held" || hold.ExpiresAt == "" || hold.Memo != "<b>&" || hold.Reference != "r-1" || hold.By != "ana" {
-		t.Errorf("hold = %+v", hold)
+		t.Errorf("hold = %+v, want a held hold by ana with an expiry and the request's memo and reference", hold)
 	}
 	ana.wantBalances("ana", "10000 3000 7000")
 	path := "/transfers/" + hold.ID
 	capture := servetest.Decode[transferJSON](ana.Post(path+"/capture", legsBody("bo", 900, "fee", 100)).Want(201))
 	if capture.Parent != hold.ID || capture.Amount.Amount != "1000" || len(capture.Legs) != 3 {
-		t.Errorf("capture = %+v", capture)
+		t.Errorf("capture = %+v, want a child of the hold for 1000 with three legs", capture)
 	}
 	ana.wantBalances("ana", "9000 2000 7000", "bo", "900 0 900", "fee", "100 0 100")
 	ana.Post(path+"/capture", object{"amount": won(2001)}).WantProblem(409, "amount-exceeds")
 	ana.Post(path+"/capture", object{"amount": won(500), "final": true}).Want(201)
 	current := get[transferJSON](ana, path)
 	if current.Status != "captured" || current.Captured.Amount != "1500" || current.Voided.Amount != "1500" || current.Remaining.Amount != "0" || current.Refunded.Amount != "0" {
-		t.Errorf("hold is now %+v", current)
+		t.Errorf("after the final capture, the hold is %+v, want 1500 captured and 1500 voided", current)
 	}
 	ana.Post(path+"/void", object{}).WantProblem(409, "not-pending")
 	ana.Post(path+"/refund", object{"amount": won(10)}).WantProblem(409, "refund-legs-needed")
@@ -198,7 +198,7 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 
 	claimable := ana.transfer(claimableBody("ana", "chae", 50))
 	if claimable.Kind != "claimable" || claimable.Status != "claimable" || claimable.Recipient != "chae" {
-		t.Errorf("claimable = %+v", claimable)
+		t.Errorf("claimable = %+v, want an open claimable for chae", claimable)
 	}
 	chae := p.as("chae")
 	chae.openAccount("chae", 0)
@@ -276,11 +276,11 @@ func TestRejections(t *testing.T) {
 		a := ana.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
 		if test.method != "GET" &&
 			(problemOf(a).Outcome != "not_applied" || problemOf(a).Detail == "" || problemOf(a).Retryable) {
-			t.Errorf("%s %s %v: %s", test.method, test.path, test.body, a.Body)
+			t.Errorf("%s %s %v = %s, want a detail, the outcome not_applied and retryable false", test.method, test.path, test.body, a.Body)
 		}
 	}
 	if after := ana.Get("/events?limit=500").Body; after != before {
-		t.Errorf("refusals made events: %s", after)
+		t.Errorf("the rejected requests created events: %s", after)
 	}
 
 	expiring := ana.transfer(transferBody("ana", "bo", 10, "hold", true, "expires_at", clock.Add(time.Minute))).ID
@@ -288,7 +288,7 @@ func TestRejections(t *testing.T) {
 	late := ana.Post("/transfers/"+expiring+"/capture", object{})
 	// The code is not-pending if the hold was already released.
 	if code := problemOf(late).Code; late.Status != 409 || code != "hold-expired" && code != "not-pending" {
-		t.Errorf("a capture of a hold that is over: %d %s", late.Status, late.Body)
+		t.Errorf("capturing an expired hold = %d %s, want 409 hold-expired or not-pending", late.Status, late.Body)
 	}
 }
 
@@ -393,7 +393,7 @@ func TestExpiryInThePastIsRejected(t *testing.T) {
 		for range 2 {
 			a := ana.Post("/transfers", hold(past), "Idempotency-Key", "past").WantProblem(409, "hold-expired")
 			if problemOf(a).Detail != "expires_at is in the past" {
-				t.Errorf("a hold until before now: %s", a.Body)
+				t.Errorf("a hold that expires in the past = %s, want the detail to name expires_at", a.Body)
 			}
 		}
 		ana.Post("/transfers", claimableBody("ana", "chae", 1, "expires_at", past)).WantProblem(409, "hold-expired")
@@ -408,7 +408,7 @@ func TestExpiryInThePastIsRejected(t *testing.T) {
 		ana.wantBalances("ana", "1000 300 700")
 		ahead.Store(int64(2 * time.Hour))
 		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201); again.Body != created.Body {
-			t.Errorf("again, when it is over: %s, want %s", again.Body, created.Body)
+			t.Errorf("the retry after the expiry returned %s, want %s", again.Body, created.Body)
 		}
 		ana.Post("/transfers", hold(soon)).WantProblem(409, "hold-expired")
 		p.stop()
@@ -481,7 +481,7 @@ func TestEntityTags(t *testing.T) {
 	for _, header := range []string{first, "W/" + first, `"x", ` + first, "*"} {
 		a := ana.Get("/accounts/ana", "If-None-Match", header).Want(304)
 		if a.Header.Get("ETag") != first || a.Body != "" {
-			t.Errorf("If-None-Match %s: %v %q", header, a.Header, a.Body)
+			t.Errorf("If-None-Match %s: the response is %v %q, want the same ETag and no body", header, a.Header, a.Body)
 		}
 	}
 	ana.transfer(transferBody("ana", "bo", 1, "hold", true))
@@ -489,10 +489,10 @@ func TestEntityTags(t *testing.T) {
 	changed := ana.Patch("/accounts/ana", `{"limits":{"per_day":5}}`,
 		"If-Match", second, "Idempotency-Key", "p").Want(200)
 	if third := changed.Header.Get("ETag"); third == second || third == first || first == second {
-		t.Errorf("tags %s, %s, %s: want three", first, second, third)
+		t.Errorf("the ETags are %s, %s and %s, want three different ones", first, second, third)
 	}
 	if v := servetest.Decode[accountJSON](changed); v.Limits["per_day"] != "5" {
-		t.Errorf("changed = %+v", v)
+		t.Errorf("the account after PATCH is %+v, want a daily limit of 5", v)
 	}
 	again := ana.Patch("/accounts/ana", `{"limits":{"per_day":"5"}}`,
 		"If-Match", second, "Idempotency-Key", "p").Want(200)
@@ -502,6 +502,6 @@ func TestEntityTags(t *testing.T) {
 	ana.Patch("/accounts/ana", `{"overdraft":true}`, "If-Match", second).WantProblem(412, "precondition-failed")
 	unlimited := servetest.Decode[accountJSON](ana.Patch("/accounts/ana", `{"limits":{"per_day":null}}`).Want(200))
 	if len(unlimited.Limits) != 0 {
-		t.Errorf("limits after null: %v", unlimited.Limits)
+		t.Errorf("the limits after setting null are %v, want none", unlimited.Limits)
 	}
 }

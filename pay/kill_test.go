@@ -73,7 +73,7 @@ func (v *payProcess) send(a *exchange) bool {
 	}
 	text := normalizeResponse(reply.Body)
 	if a.status != 0 && (a.status != reply.Status || a.response != text) {
-		v.t.Errorf("%s %s was answered\n%d %s\nand again\n%d %s",
+		v.t.Errorf("%s %s returned\n%d %s\nbut its retry returned\n%d %s",
 			a.path, a.body, a.status, a.response, reply.Status, text)
 	}
 	a.status, a.response = reply.Status, text
@@ -169,14 +169,14 @@ func testKilled(t *testing.T, shards int) {
 		for i, list := range sent {
 			for _, a := range list {
 				if !v.send(a) {
-					t.Fatalf("%s %s is not answered after a start", a.path, a.body)
+					t.Fatalf("%s %s got no definite response after the restart", a.path, a.body)
 				}
 				addToBalances(t, balances, a.response)
 				generators[i].recordResponse(a)
 			}
 		}
 		if diff := cmp.Diff(balances, v.settledBalances()); diff != "" {
-			t.Fatalf("balances after a kill (-answers +accounts)\n%s", diff)
+			t.Fatalf("balances after a kill (-from responses +from accounts)\n%s", diff)
 		}
 	}
 	v.Kill()
@@ -186,7 +186,7 @@ func testKilled(t *testing.T, shards int) {
 func (v *payProcess) verify() {
 	v.t.Helper()
 	if out := v.MustRun(v.t, "verify"); !strings.HasSuffix(out, "\nvalid\n") {
-		v.t.Errorf("verify wrote\n%s", out)
+		v.t.Errorf("verify did not report a valid ledger:\n%s", out)
 	}
 }
 
@@ -251,7 +251,7 @@ var unsettled = regexp.MustCompile(`(?m)^pay_(settling|unfinished)\{.*\} [1-9]`)
 // balances.
 func (v *payProcess) settledBalances() map[string]int64 {
 	v.t.Helper()
-	testwait.Eventually(v.t, "no transfer is between shards", func() bool {
+	testwait.Eventually(v.t, "all cross-shard transfers have settled", func() bool {
 		return !unsettled.MatchString(v.bank.Get("/metrics").Want(200).Body)
 	})
 	got := map[string]int64{}

@@ -301,7 +301,7 @@ func (a userClient) stream(query string, headers ...string) eventStream {
 	a.T.Helper()
 	s := a.Stream("/events"+query, headers...)
 	if got := s.Header.Get("Cache-Control"); got != "no-store, no-transform" {
-		a.T.Errorf("GET /events: Cache-Control %q", got)
+		a.T.Errorf("GET /events: Cache-Control = %q, want no-store, no-transform", got)
 	}
 	return eventStream{s, a.T}
 }
@@ -314,7 +314,7 @@ func (f eventStream) nextEvent() (v eventJSON, id string) {
 		e = f.Next()
 	}
 	if err := json.Unmarshal([]byte(e.Data), &v); err != nil || e.Name != "" {
-		f.t.Fatalf("event %+v: %v", e, err)
+		f.t.Fatalf("decoding event %+v: %v, want an unnamed event with JSON data", e, err)
 	}
 	return v, e.ID
 }

@@ -69,7 +69,7 @@ func TestBatch(t *testing.T) {
 		t.Errorf("batch = %s\n  want %s", got, want)
 	}
 	if results[0].Key != "b/0" || results[5].Key != "mine" || results[7].Transfer.Status != "held" || results[1].Problem.Outcome != "not_applied" {
-		t.Errorf("results: %+v", results)
+		t.Errorf("results = %+v, want the keys b/0 (item 0) and mine (5), the outcome not_applied (1) and a hold (7)", results)
 	}
 	ana.wantBalances("ana", "988 40 948", "bo", "7 0 7")
 
@@ -88,7 +88,7 @@ func TestBatch(t *testing.T) {
 	// The key of an item also works for a single request.
 	single := ana.Post("/transfers", items[0], "Idempotency-Key", "b/0").Want(201)
 	if !isReplay(single) || servetest.Decode[transferJSON](single).ID != results[0].Transfer.ID {
-		t.Errorf("the item alone: %v %s", single.Header, single.Body)
+		t.Errorf("item 0 as a single request returned %v %s, want a replay", single.Header, single.Body)
 	}
 	ana.Post("/transfers", items[1], "Idempotency-Key", "b/1").WantProblem(409, "insufficient-funds")
 
@@ -97,7 +97,7 @@ func TestBatch(t *testing.T) {
 		largest[i] = transferBody("bank", "bo", 1)
 	}
 	if got := ana.batch(largest); len(got) != len(largest) || strings.Count(batchSummary(got), "201") != len(largest) {
-		t.Errorf("a batch of %d: %s", len(largest), batchSummary(got))
+		t.Errorf("a batch of %d = %s, want 201 for all items", len(largest), batchSummary(got))
 	}
 	ana.wantBalances("bo", "1007 0 1007")
 }
@@ -135,8 +135,10 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 			key := fmt.Sprint(name, i)
 			for attempt := range 2 {
 				results := ana.batch([]object{linked, linked, c.last}, "Idempotency-Key", key)
-				if got := strings.ReplaceAll(batchSummary(results), " again", ""); got != c.want || results[0].Replayed != (attempt == 1) || results[1].Replayed != (attempt == 1) || results[0].Problem.Retryable {
-					t.Fatalf("%s, again %d: %s, replayed %v and %v, want %s", key, attempt, got, results[0].Replayed, results[1].Replayed, c.want)
+				got := strings.ReplaceAll(batchSummary(results), " again", "")
+				isRetry := attempt == 1
+				if got != c.want || results[0].Replayed != isRetry || results[1].Replayed != isRetry || results[0].Problem.Retryable {
+					t.Fatalf("%s, attempt %d: %s, replayed %v and %v; want %s, replayed only on the retry", key, attempt, got, results[0].Replayed, results[1].Replayed, c.want)
 				}
 				// A single request with the item's key gets the same rejection.
 				if last := results[2].Problem; name != "reused" {
@@ -150,7 +152,7 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	ana.openAccount(unopened, 0) // Opening the account does not change the stored results.
 	if got, want := batchSummary(ana.batch([]object{linked, linked, transferBody("ana", unopened, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
 		"409 linked-failed again, 409 linked-failed again, 404 account-unknown again"; got != want {
-		t.Errorf("once the account is there: %s, want %s", got, want)
+		t.Errorf("the retry after opening the account = %s, want %s", got, want)
 	}
 }
 
@@ -175,10 +177,10 @@ func TestShardsActAsOneLedger(t *testing.T) {
 	paid := ana.Post("/transfers", transferBody("ana", remote, 300), "Idempotency-Key", "k").Want(201)
 	again := ana.Post("/transfers", transferBody("ana", remote, 300), "Idempotency-Key", "k").Want(201)
 	if paid.Body != again.Body || !isReplay(again) {
-		t.Errorf("replay of a transfer between shards:\n%s%s", paid.Body, again.Body)
+		t.Errorf("the retry of a cross-shard transfer is not a replay of the first response:\n%s%s", paid.Body, again.Body)
 	}
 	if current := get[transferJSON](ana, "/transfers/"+servetest.Decode[transferJSON](paid).ID); current.Status != "posted" {
-		t.Errorf("the transfer is %+v", current)
+		t.Errorf("the transfer is %+v, want it posted", current)
 	}
 	ana.Post("/transfers", transferBody("ana", remote, 701)).WantProblem(409, "insufficient-funds")
 	results := ana.batch([]object{
@@ -204,7 +206,7 @@ func TestStatement(t *testing.T) {
 	}
 	full := get[statementJSON](ana, "/accounts/ana/entries")
 	if full.Opening != "0" || full.Closing != "985" || full.Currency != "KRW" || full.AsOf == "" || len(full.Items) != 6 || full.Next != "" {
-		t.Fatalf("statement = %+v", full)
+		t.Fatalf("statement = %+v, want one page of 6 entries that goes from 0 to 985 KRW", full)
 	}
 	var pages []entryJSON
 	opening := "0"
@@ -216,14 +218,17 @@ func TestStatement(t *testing.T) {
 		sum, _ := strconv.Atoi(page.Opening)
 		for _, e := range page.Items {
 			n, _ := strconv.Atoi(e.Amount)
-			if sum += n; e.Balance != strconv.Itoa(sum) {
-				t.Errorf("entry %+v after %d", e, sum-n)
+			sum += n
+			if e.Balance != strconv.Itoa(sum) {
+				t.Errorf("the entry is %+v, want the balance %d", e, sum)
 			}
 		}
 		if page.Closing != strconv.Itoa(sum) {
 			t.Errorf("closing %s, want %d", page.Closing, sum)
 		}
-		opening, pages, next = page.Closing, append(pages, page.Items...), page.Next
+		opening = page.Closing
+		pages = append(pages, page.Items...)
+		next = page.Next
 	}
 	for i, e := range pages {
 		if e.Entry != i+1 {
@@ -237,7 +242,7 @@ func TestStatement(t *testing.T) {
 	before := get[statementJSON](ana, "/accounts/ana/entries?to="+third)
 	since := get[statementJSON](ana, "/accounts/ana/entries?from="+third)
 	if len(before.Items) != 2 || len(since.Items) != 4 || before.Closing != since.Opening || since.Closing != full.Closing {
-		t.Errorf("before %+v\nsince %+v", before, since)
+		t.Errorf("want 2 entries before the third and 4 since, with matching balances:\nbefore %+v\nsince %+v", before, since)
 	}
 }
 
@@ -265,7 +270,7 @@ func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	number, _, _ := strings.Cut(before, "~") // Older releases issued cursors without the suffix.
 	for _, cursor := range []string{before, number} {
 		if page := get[pageOf[eventJSON]](ana, "/events?after="+cursor); len(page.Items) != 2 {
-			t.Errorf("behind %s, from before the backup, are %d events, want 2", cursor, len(page.Items))
+			t.Errorf("there are %d events after the pre-backup cursor %s, want 2", len(page.Items), cursor)
 		}
 	}
 }
@@ -277,7 +282,7 @@ func TestEventPagesAndStream(t *testing.T) {
 	ana := p.as("ana")
 	live := ana.stream("")
 	if e := live.Next(); e.ID == "" || e.Data != "" {
-		t.Errorf("the stream begins with %+v, want where it stands", e)
+		t.Errorf("the stream starts with %+v, want its position without data", e)
 	}
 	ana.openAccount("ana", 1000)
 	ana.openAccount("bo", 0)
@@ -289,7 +294,7 @@ func TestEventPagesAndStream(t *testing.T) {
 	for {
 		page := get[pageOf[eventJSON]](ana, "/events?limit=2&after="+after)
 		if page.Next == "" {
-			t.Fatal("a page of events without next")
+			t.Fatal("a page of events has no next cursor")
 		}
 		after = page.Next
 		if len(page.Items) == 0 {
@@ -309,7 +314,7 @@ func TestEventPagesAndStream(t *testing.T) {
 			t.Errorf("streamed event %d mismatch (-page +stream):\n%s", i, diff)
 		}
 		if got.Sequence != strconv.Itoa(i+1) || got.Source != "/pay/shards/0" || got.ID != "0-"+got.Sequence {
-			t.Errorf("event %d = %+v", i, got)
+			t.Errorf("event %d = %+v, want consecutive numbers from shard 0", i, got)
 		}
 		if i == 1 {
 			position = id
@@ -328,17 +333,17 @@ func TestEventPagesAndStream(t *testing.T) {
 		ana.stream("?after=" + position),
 	} {
 		if got, _ := s.nextEvent(); got.ID != all[2].ID {
-			t.Errorf("resumed behind %s with %s, want %s", position, got.ID, all[2].ID)
+			t.Errorf("the stream resumed after %s with %s, want %s", position, got.ID, all[2].ID)
 		}
 		s.Close()
 	}
 	resetStream := ana.stream("", "Last-Event-ID", "nonsense")
 	if e := resetStream.Next(); e.Name != "reset" || e.ID != after {
-		t.Errorf("at an unknown position comes %+v, want reset and the end %s", e, after)
+		t.Errorf("a stream from an unknown position starts with %+v, want a reset to the end, %s", e, after)
 	}
 	ana.transfer(transferBody("ana", "bo", 2))
 	if got, _ := resetStream.nextEvent(); got.Sequence != "6" {
-		t.Errorf("after the reset comes %+v", got)
+		t.Errorf("the event after the reset is %+v, want number 6", got)
 	}
 	p.stop()
 	resetStream.wantBye()
@@ -351,7 +356,7 @@ func TestWebhooks(t *testing.T) {
 		var e eventJSON
 		err := json.NewDecoder(r.Body).Decode(&e)
 		if err != nil || r.Header.Get("webhook-id") != e.ID || r.Header.Get("webhook-signature") == "" {
-			t.Errorf("delivery %+v %v: %v", e, r.Header, err)
+			t.Errorf("received %+v with the headers %v, error %v; want a matching webhook-id and a signature", e, r.Header, err)
 		}
 		deliveries <- e
 	}))
@@ -364,30 +369,30 @@ func TestWebhooks(t *testing.T) {
 	created := ana.Post("/webhooks", body, "Idempotency-Key", "w").Want(201)
 	first := servetest.Decode[hook](created)
 	if first.Status != "enabled" || first.URL != receiver.URL || !strings.HasPrefix(first.Secret, "whsec_") {
-		t.Errorf("webhook = %s", created.Body)
+		t.Errorf("webhook = %s, want it enabled, with the URL and a secret", created.Body)
 	}
 	again := ana.Post("/webhooks", body, "Idempotency-Key", "w").Want(201)
 	if again.Body != created.Body || !isReplay(again) {
-		t.Errorf("again: %s", again.Body)
+		t.Errorf("the retry returned %s, want a replay", again.Body)
 	}
 	ana.Post("/webhooks", object{"url": receiver.URL}, "Idempotency-Key", "w").
 		WantProblem(422, "idempotency-key-reused")
 	ana.openAccount("bo", 0)
 	id := ana.transfer(transferBody("ana", "bo", 5)).ID
 	if e := testwait.Receive(t, "a delivery", deliveries); e.Subject != id || e.Type != "dongne.pay.transfer.posted" {
-		t.Errorf("heard of %+v, want the transfer %s", e, id)
+		t.Errorf("the webhook received %+v, want the transfer %s", e, id)
 	}
 	path := "/webhooks/" + first.ID
 	rotated := servetest.Decode[hook](ana.Post(path+"/rotate", nil).Want(200))
 	if rotated.Secret == first.Secret || rotated.Secret == "" {
-		t.Errorf("rotated = %+v", rotated)
+		t.Errorf("the webhook after rotation is %+v, want a new secret", rotated)
 	}
 	ana.Post(path+"/enable", nil).Want(204)
 	if list := get[pageOf[hook]](ana, "/webhooks").Items; len(list) != 1 || list[0].Secret != "" {
-		t.Errorf("webhooks = %+v", list)
+		t.Errorf("webhooks = %+v, want one, without its secret", list)
 	}
 	if list := get[pageOf[hook]](bo, "/webhooks").Items; len(list) != 1 {
-		t.Errorf("the webhooks, as another user sees them: %+v", list)
+		t.Errorf("another user's list of webhooks is %+v, want one", list)
 	}
 	bo.Delete(path).Want(204)
 	ana.Delete(path).WantProblem(404, "webhook-unknown")
@@ -412,7 +417,7 @@ func TestWebhookSkipAndResend(t *testing.T) {
 	wantDelivery := func(want string) {
 		t.Helper()
 		if id := testwait.Receive(t, "a delivery", deliveries); id != want {
-			t.Errorf("heard of %s, want %s", id, want)
+			t.Errorf("the webhook received %s, want %s", id, want)
 		}
 	}
 	p := start(t)
@@ -442,14 +447,14 @@ func TestWebhookSkipAndResend(t *testing.T) {
 	})
 	got := servetest.Decode[attempt](bo.Post(path+"/resend", failing).Want(200))
 	if got != (attempt{"0-2", 422, "responded with status 422"}) {
-		t.Errorf("sent again: %+v", got)
+		t.Errorf("resend = %+v, want an attempt of 0-2 with status 422", got)
 	}
 	wantDelivery("0-2")
 	test := servetest.Decode[attempt](bo.Post(path+"/test", nil).Want(200))
 	wantDelivery(test.Event)
 	list := get[pageOf[attempt]](bo, path+"/attempts").Items
 	if len(list) != 5 || list[0] != test || list[4].Event != "0-1" {
-		t.Errorf("attempts = %+v", list)
+		t.Errorf("attempts = %+v, want 5, from the test event back to 0-1", list)
 	}
 	bo.Post(path+"/skip", failing).WantProblem(409, "event-not-failing")
 	for _, id := range []string{"", "0-0", "0-99", "1-1", "00-1", "-1-1", "0.1", "0-1-1", "x"} {
@@ -465,11 +470,11 @@ func TestOfflineCommands(t *testing.T) {
 	events := get[pageOf[json.RawMessage]](ana, "/events?limit=500").Items
 	page := ana.Get("/").Want(200)
 	if !strings.Contains(page.Header.Get("Content-Security-Policy"), "default-src 'none'") {
-		t.Errorf("policy of the page: %v", page.Header)
+		t.Errorf("the page's headers are %v, want a Content-Security-Policy with default-src 'none'", page.Header)
 	}
 	p.stop()
 	if out := commandOutput(t, node.Verify, p.env); !strings.HasSuffix(out, "\nvalid\n") {
-		t.Errorf("verify wrote\n%s", out)
+		t.Errorf("verify did not report a valid ledger:\n%s", out)
 	}
 	var want []string
 	for _, e := range events {
@@ -480,12 +485,12 @@ func TestOfflineCommands(t *testing.T) {
 	}
 	for _, args := range [][]string{nil, {"serve"}, {"verify", "now"}} {
 		if _, handled := runOfflineCommand(args); handled {
-			t.Errorf("runOfflineCommand(%q) is taken for a command", args)
+			t.Errorf("runOfflineCommand(%q) handled the arguments, want them ignored", args)
 		}
 	}
 	t.Setenv("SHARDS", "x")
 	if code, handled := runOfflineCommand([]string{"verify"}); !handled || code != 1 {
-		t.Errorf("verify with a bad variable = %d, %v", code, handled)
+		t.Errorf("verify with an invalid SHARDS = %d, %v, want 1, true", code, handled)
 	}
 }
 
@@ -507,6 +512,6 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 	p.stop()
 	p.env["SHARDS"] = "3"
 	if err := run(t.Context(), getenv(p.env), io.Discard); err == nil || !strings.Contains(err.Error(), "SHARDS") {
-		t.Errorf("another number of shards: %v", err)
+		t.Errorf("run with a different number of shards = %v, want an error that names SHARDS", err)
 	}
 }

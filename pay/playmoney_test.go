@@ -46,7 +46,7 @@ func TestPlayMoney(t *testing.T) {
 
 		p.stop()
 		if out := commandOutput(t, node.Verify, p.env); !strings.HasSuffix(out, "valid\n") {
-			t.Errorf("verify wrote %s", out)
+			t.Errorf("verify did not report a valid ledger: %s", out)
 		}
 	}
 }

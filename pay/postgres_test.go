@@ -73,13 +73,14 @@ func TestPostgresDump(t *testing.T) {
 		return strings.Contains(v.Client(t).Get("/ready").Body, "stopped")
 	})
 	v.Kill()
-	if output += v.Stdout() + v.Stderr(); strings.Contains(output, server.Password) {
-		t.Errorf("the password is in\n%s", output)
+	output += v.Stdout() + v.Stderr()
+	if strings.Contains(output, server.Password) {
+		t.Errorf("the process revealed its password:\n%s", output)
 	}
 
 	restarted := servetest.Process{Binary: v.Binary, Env: v.Env}
 	if result := restarted.Run(t); !strings.Contains(result.Stderr, "the store has lost writes") {
-		t.Errorf("a restart after the loss: %+v", result)
+		t.Errorf("a restart after the restore = %+v, want an error about lost writes", result)
 	}
 
 	v.Env = env()
@@ -95,6 +96,6 @@ func TestPostgresDump(t *testing.T) {
 	wrong := servetest.Process{Binary: v.Binary,
 		Env: []string{"DATA_DIR=" + t.TempDir(), "STORE=" + server.URL() + "?password=wrong"}}
 	if result := wrong.Run(t); !strings.Contains(result.Stderr, `password authentication failed for user "dongne"`) {
-		t.Errorf("with a wrong password: %+v", result)
+		t.Errorf("a start with a wrong password = %+v, want an authentication error", result)
 	}
 }

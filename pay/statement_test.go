@@ -49,7 +49,7 @@ func TestDatesInQueries(t *testing.T) {
 		"/transfers?from=2100-12-01":                        false,
 	} {
 		if got := ana.Get(path).Want(200).Body; strings.Contains(got, `"amount":"777"`) != want {
-			t.Errorf("%s: want the transfer: %v, got %s", path, want, got)
+			t.Errorf("GET %s: want the transfer included = %v, got %s", path, want, got)
 		}
 	}
 	for _, date := range []string{"2026-02-30", "2026-12", "1969-12-31", "2026-12-01T00:00:00"} {

@@ -97,7 +97,7 @@ func TestStored(t *testing.T) {
 				q.Method, q.Path, q.Key, got.Status, q.Status, diff)
 		}
 		if isReplay(got) != (q.Key != "") {
-			t.Errorf("%s %s under %q: replayed %v", q.Method, q.Path, q.Key, isReplay(got))
+			t.Errorf("%s %s with the key %q: replayed = %v, want true exactly if there is a key", q.Method, q.Path, q.Key, isReplay(got))
 		}
 	}
 	ana := p.as("ana")

@@ -15,8 +15,9 @@ func TestPayUserByName(t *testing.T) {
 		p.fund(junho, "junho", 1000)
 		payment := object{"from": "junho", "to_user": "minji", "amount": won(100)}
 		for _, a := range []*servetest.Reply{junho.Get("/users/minji"), junho.Post("/transfers", payment)} {
-			if a.WantProblem(404, "account-unknown"); !strings.Contains(problemOf(a).Detail, "recipient") {
-				t.Errorf("%v: want advice", a)
+			a.WantProblem(404, "account-unknown")
+			if !strings.Contains(problemOf(a).Detail, "recipient") {
+				t.Errorf("%v: want a detail that suggests the recipient field", a)
 			}
 		}
 		minjiAccount := object{"user": "minji", "currency": "KRW"}
@@ -24,7 +25,7 @@ func TestPayUserByName(t *testing.T) {
 		eve.Post("/accounts", object{"id": "acct_minji:KRW", "currency": "KRW"}).WantProblem(400, "request-invalid")
 		opened := servetest.Decode[accountJSON](minji.Post("/accounts", minjiAccount).Want(201))
 		if opened.Owner != "minji" || opened.ID != "acct_minji:KRW" {
-			t.Errorf("opened %+v", opened)
+			t.Errorf("the new account is %+v, want acct_minji:KRW, owned by minji", opened)
 		}
 		bank.Post("/accounts", minjiAccount).WantProblem(409, "account-exists")
 		bank.Post("/accounts", object{"user": "minji", "currency": "USD"}).Want(201)
@@ -35,11 +36,11 @@ func TestPayUserByName(t *testing.T) {
 			longest: `{"user":"` + longest + `","name":"` + longest + `","accounts":[{"id":"acct_` + longest + `:KRW","currency":"KRW"}]}`,
 		} {
 			if got := strings.TrimSpace(eve.Get("/users/" + path).Want(200).Body); shards == "1" && got != want {
-				t.Errorf("%s\nwant %s", got, want)
+				t.Errorf("GET /users/{user} = %s\nwant %s", got, want)
 			}
 		}
 		if paid := junho.transfer(payment); paid.Legs[1].Account != "acct_minji:KRW" {
-			t.Errorf("paid %+v", paid)
+			t.Errorf("the transfer is %+v, want it paid to acct_minji:KRW", paid)
 		}
 		hold := junho.transfer(object{"from": "junho", "to_user": "minji", "amount": won(50), "escrow": true}).ID
 		junho.Post("/transfers/"+hold+"/capture", object{}).Want(201)
@@ -48,7 +49,7 @@ func TestPayUserByName(t *testing.T) {
 		minji.transfer(transferBody("acct_minji:KRW", "junho", 150))
 		minji.Patch("/accounts/acct_minji:KRW", `{"closed":true}`).Want(200)
 		if got := eve.Get("/users/minji").Want(200); strings.Contains(got.Body, "KRW") {
-			t.Errorf("a closed account is shown: %s", got.Body)
+			t.Errorf("GET /users/minji lists the closed account: %s", got.Body)
 		}
 		junho.Post("/transfers", object{"from": "junho", "to_user": "minji", "to": "eve", "amount": won(1)}).
 			WantProblem(400, "request-invalid")

@@ -44,10 +44,10 @@ func TestAmountAcceptsOnlyCanonicalIntegers(t *testing.T) {
 		valid := canonical.MatchString(text) && isInteger && n.CmpAbs(maxAmount) <= 0
 		var got amount
 		if err := json.Unmarshal([]byte(text), &got); (err == nil) != valid {
-			t.Fatalf("amount %s: %v, want accepted %v", text, err, valid)
+			t.Fatalf("Unmarshal(%s) = %v, want accepted = %v", text, err, valid)
 		}
 		if valid && big.NewInt(int64(got)).Cmp(n) != 0 {
-			t.Fatalf("amount %s is read as %d", text, got)
+			t.Fatalf("Unmarshal(%s) decoded a different number, %d", text, got)
 		}
 	})
 }
@@ -80,10 +80,10 @@ func failureOf(t *testing.T, err error) failure {
 		t.Fatalf("%s: %v", w.Body, err)
 	}
 	if strings.Contains(w.Body.String(), "secret") {
-		t.Errorf("%v: the client reads %s", err, w.Body)
+		t.Errorf("%v: the response reveals the internal error: %s", err, w.Body)
 	}
 	if f.Retryable != (w.Header().Get("Retry-After") != "") {
-		t.Errorf("%v: retryable %v, Retry-After %q", err, f.Retryable, w.Header().Get("Retry-After"))
+		t.Errorf("%v: retryable = %v but Retry-After = %q, want both or neither", err, f.Retryable, w.Header().Get("Retry-After"))
 	}
 	return f
 }
@@ -149,16 +149,16 @@ func TestBatchResults(t *testing.T) {
 	unknown := &sharedlog.Error{Outcome: sharedlog.Unknown, Err: errors.New("cut")}
 	_, _, err := batchResults(keys, make([]node.Response, 2), []error{unknown, node.ErrInFlight})
 	if f := failureOf(t, err); f.Code != "outcome-unknown" {
-		t.Errorf("no item was answered: %+v", f)
+		t.Errorf("a batch without any result fails with %+v, want outcome-unknown", f)
 	}
 	created := node.Response{Transfer: &ledger.Transfer{ID: "tr_1"}, Replayed: true}
 	results, replayed, err := batchResults(keys, []node.Response{created, {}}, []error{nil, unknown})
 	if err != nil || replayed || results[0].Status != 201 || results[1].Status != 503 || results[1].Problem.Outcome != "unknown" || results[1].Transfer != nil {
-		t.Errorf("one item was answered: %+v, %v, %v", results, replayed, err)
+		t.Errorf("batchResults with one result = %+v, %v, %v; want the statuses 201 and 503", results, replayed, err)
 	}
 	rejected := node.Response{Rejection: ledger.NotPending, Replayed: true}
 	if _, replayed, _ = batchResults(keys, []node.Response{created, rejected}, make([]error, 2)); !replayed {
-		t.Error("two replays are not a replay")
+		t.Error("batchResults of two replays: replayed = false, want true")
 	}
 }
 
@@ -182,7 +182,7 @@ func TestIdleStreamSendsHeartbeats(t *testing.T) {
 			t.Fatal(err)
 		}
 		if want := "retry: 1200\n\nid: 7\n\n:\n\n:\n\n:\n\n"; w.Body.String() != want || !w.Flushed {
-			t.Errorf("after 46 s of silence: %q, want %q", w.Body, want)
+			t.Errorf("after 46 idle seconds the stream is %q, want %q", w.Body, want)
 		}
 	})
 }
@@ -193,7 +193,7 @@ func TestWantsStream(t *testing.T) {
 		"application/json, text/event-stream": true, "text/event-streams": false,
 	} {
 		if got := wantsStream(http.Header{"Accept": {accept}}); got != want {
-			t.Errorf("wantsStream(%q) = %v", accept, got)
+			t.Errorf("wantsStream(%q) = %v, want %v", accept, got, want)
 		}
 	}
 }

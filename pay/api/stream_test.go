@@ -34,7 +34,8 @@ func (b *busySource) Events(after string, limit int) (events []outbox.Event, nex
 		return nil, "", err
 	}
 	for scanned := 0; scanned < 10 && position < b.lastEvent() && len(events) < limit; scanned++ {
-		if position++; position%b.visibleEvery == 0 {
+		position++
+		if position%b.visibleEvery == 0 {
 			events = append(events, outbox.Event{Body: []byte(strconv.Itoa(position))})
 		}
 	}
@@ -64,9 +65,9 @@ func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 		from         string
 		want         string
 	}{
-		"nothing of his": {1000, "0", "id: 21\n\nid: 42\n\nid: 64\n\nid: 85\n\n"},
-		"some":           {40, "0", "id: 21\n\nid: 40\ndata: 40\n\nid: 61\n\nid: 80\ndata: 80\n\n"},
-		"nothing at all": {1, "1000", ":\n\n:\n\n:\n\n:\n\n"},
+		"no visible events":          {1000, "0", "id: 21\n\nid: 42\n\nid: 64\n\nid: 85\n\n"},
+		"some visible events":        {40, "0", "id: 21\n\nid: 40\ndata: 40\n\nid: 61\n\nid: 80\ndata: 80\n\n"},
+		"no events after the cursor": {1, "1000", ":\n\n:\n\n:\n\n:\n\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -80,7 +81,7 @@ func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 					t.Errorf("stream mismatch (-want +got):\n%s", diff)
 				}
 				if source.calls > 3*87 {
-					t.Errorf("the source was asked %d times in 61 s, in which 87 things happened", source.calls)
+					t.Errorf("Events was called %d times for 87 events, want at most 3 calls per event", source.calls)
 				}
 			})
 		})

@@ -40,7 +40,7 @@ func benchTransfer(b *testing.B, hot bool, callers int) {
 			}
 			q = withKey(q, "move", i)
 			if response, err := c.Do(b.Context(), q, 0); err != nil || response.Rejection != 0 {
-				b.Errorf("%+v, %v", response, err)
+				b.Errorf("Do = %+v, %v, want success", response, err)
 				return
 			}
 		}

@@ -88,7 +88,7 @@ func retryOnEachNode(ctx context.Context, nodes []*client, first int, q ledger.R
 		response, err := nodes[i%len(nodes)].Do(ctx, q, time.Second)
 		switch {
 		case err == nil && response.Rejection != 0:
-			return fmt.Errorf("refused: %v", response.Rejection)
+			return fmt.Errorf("rejected: %v", response.Rejection)
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
@@ -109,7 +109,7 @@ func TestNotReadyAfterLogStops(t *testing.T) {
 	allKeys := strings.NewReader(`{"key":"AA==","range_end":"AA=="}`)
 	response, err := http.Post("http://"+cluster.Endpoints()[0]+"/v3/kv/deleterange", "application/json", allKeys)
 	if err != nil || response.StatusCode != http.StatusOK {
-		t.Fatal(response, err)
+		t.Fatalf("deleting all keys = %v, %v, want 200", response, err)
 	}
 	response.Body.Close()
 	q := withKey(moveRequest("cash", "a", 5), "late")
@@ -121,9 +121,9 @@ func TestNotReadyAfterLogStops(t *testing.T) {
 	}
 	problem, ok := errors.AsType[*serve.Error](c.Ready(t.Context()))
 	if !ok || problem.Code() != "log-stopped" || c.WriteFailure() == "" {
-		t.Errorf("ready = %v, lost %q", problem, c.WriteFailure())
+		t.Errorf("Ready = %v and WriteFailure = %q, want log-stopped and a message", problem, c.WriteFailure())
 	}
 	if err := c.Close(); !errors.Is(err, sharedlog.ErrStopped) {
-		t.Errorf("Close = %v", err)
+		t.Errorf("Close = %v, want ErrStopped", err)
 	}
 }

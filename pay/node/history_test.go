@@ -174,7 +174,7 @@ func wantRejected(t *testing.T, c node.Config, want error, remedy string) {
 	_, openErr := node.Open(t.Context(), c)
 	for _, err := range []error{openErr, node.Verify(t.Context(), c, io.Discard)} {
 		if !errors.Is(err, want) || !strings.Contains(err.Error(), remedy) {
-			t.Errorf("got %v, want %q and %q", err, want, remedy)
+			t.Errorf("Open or Verify = %v, want %q with the remedy %q", err, want, remedy)
 		}
 	}
 }
@@ -282,12 +282,12 @@ func TestDamageWhileRunning(t *testing.T) {
 				test.damage(t, historyFile(c.config, test.file))
 				err = test.request(c, ids[0])
 				if !errors.Is(err, history.ErrDamaged) || sharedlog.OutcomeOf(err) != test.wantOutcome {
-					t.Errorf("got %v, want damage with the outcome %v", err, test.wantOutcome)
+					t.Errorf("the request returned %v, want ErrDamaged with the outcome %v", err, test.wantOutcome)
 				}
 				_, readErr := c.Account(t.Context(), "a")
 				_, errs := c.Batch(t.Context(), []ledger.Request{withKey(moveRequest("cash", "a", 5), "late")})
 				if readErr == nil || errs[0] == nil || c.Ready(t.Context()) == nil || c.End() != end {
-					t.Errorf("afterwards, a read returns %v and a write %v; ready: %v; the events end at %s",
+					t.Errorf("after the damage: read = %v, write = %v, Ready = %v, End = %s; want three errors and no new events",
 						readErr, errs[0], c.Ready(t.Context()), c.End())
 				}
 				if _, err := c.Find("0-1"); !errors.Is(err, history.ErrDamaged) {
@@ -390,7 +390,7 @@ func TestCounter(t *testing.T) {
 		return counter.Summary()
 	}
 	if got, err := count(1, 2, 3); err != nil || got != "2 accounts, 100 transfers" {
-		t.Errorf("the summary is %q, %v", got, err)
+		t.Errorf("Summary = %q, %v, want 2 accounts, 100 transfers", got, err)
 	}
 	if _, err := count(1, 3); !errors.Is(err, sharedlog.ErrDamaged) {
 		t.Errorf("without slot 2: %v, want ErrDamaged", err)

@@ -34,7 +34,7 @@ func appendToLog(t *testing.T, c node.Config, shard int, requests ...ledger.Requ
 	must(t, err)
 	for _, q := range requests {
 		if results, err := log.Propose(t.Context(), ledger.NewCall(q)); err != nil || results[0].Rejection != 0 {
-			t.Fatalf("%+v: %+v, %v", q, results, err)
+			t.Fatalf("Propose(%+v) = %+v, %v, want success", q, results, err)
 		}
 	}
 	must(t, log.Close())
@@ -54,7 +54,8 @@ func (c *client) awaitEvent(typ string) {
 				return
 			}
 		}
-		if cursor = next; c.Wait(ctx, cursor) != nil {
+		cursor = next
+		if c.Wait(ctx, cursor) != nil {
 			t.Fatalf("no event %s within %v", typ, testwait.Timeout)
 		}
 	}
@@ -63,13 +64,13 @@ func (c *client) awaitEvent(typ string) {
 // TestRecoveryCompletesAbandonedTransfer simulates a crash after each step of a cross-shard
 // transfer. The next process must complete it, and a retry must get the normal response.
 func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
-	for _, step := range []string{"began", "prepared", "decided"} {
+	for _, step := range []string{"started", "prepared", "decided"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(step)
 			conf := config(t.TempDir(), 2)
 			q, id := abandonTransfer(t, conf)
 			from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
-			if step != "began" {
+			if step != "started" {
 				appendToLog(t, conf, ledger.ShardOf(to, 2), ledger.Request{Privileged: true, By: "bank",
 					Action: &ledger.Prepare{Transfer: id, Currency: krw,
 						Legs: []ledger.Leg{{Account: to, Amount: 70}}}})
@@ -86,7 +87,7 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 				t.Errorf("balances %v, want 70 both", got)
 			}
 			if response := c.do(q); !response.Replayed || response.Transfer.ID != "tr_"+id.String() || response.Transfer.Status != "posted" {
-				t.Errorf("the key is answered with %+v", response)
+				t.Errorf("the retry returned %+v, want a replay of the posted transfer", response)
 			}
 			c.verify()
 		})
@@ -139,16 +140,16 @@ func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	for i, key := range []string{"void", "void", "another"} {
 		void := ledger.Request{Key: ledger.NewKey("bank", key), Action: &ledger.Void{Transfer: id}}
 		if response := c.do(void); response.Rejection != 0 || response.Transfer.Status != "failed" || response.Replayed != (i == 1) {
-			t.Errorf("void %d: %+v", i, response)
+			t.Errorf("void %d = %+v, want a failed transfer, replayed only for void 1", i, response)
 		}
 	}
 	reused := moveRequest(from, to, 1)
 	reused.Key = ledger.NewKey("bank", "void")
 	if response := c.do(reused); response.Rejection != ledger.KeyReused {
-		t.Errorf("another request under the key of the void: %+v", response)
+		t.Errorf("another request with the void's key = %+v, want KeyReused", response)
 	}
 	if response := c.do(q); response.Rejection != ledger.Cancelled || !response.Replayed {
-		t.Errorf("the key is answered with %+v, want cancelled", response)
+		t.Errorf("the transfer's retry returned %+v, want a replay of Cancelled", response)
 	}
 	if got := c.balances(from, to); got[from] != "0" || got[to] != "0" {
 		t.Errorf("balances %v, want none", got)
@@ -176,7 +177,7 @@ func testExpiry(t *testing.T) {
 		return got.Status == "expired"
 	})
 	if a, err := c.Account(t.Context(), "a"); err != nil || a.Posted.Amount != "100" || a.Held.Amount != "0" {
-		t.Errorf("a = %+v, %v", a, err)
+		t.Errorf("Account(a) = %+v, %v, want 100 posted and nothing held", a, err)
 	}
 	c.stop()
 }
@@ -226,12 +227,12 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 		start := time.Now()
 		created, err := time.Parse(time.RFC3339Nano, c.do(moveRequest("cash", "a", 1)).Transfer.CreatedAt)
 		if err != nil || created.Before(start) || created.After(time.Now()) {
-			t.Errorf("a transfer between %v and %v is of %v, %v", start, time.Now(), created, err)
+			t.Errorf("a transfer made between %v and %v has the time %v, %v", start, time.Now(), created, err)
 		}
 		for _, held := range []*ledger.Transfer{before, during} {
 			id, _ := ledger.ParseTransfer(held.ID)
 			if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 1}}); response.Rejection != 0 {
-				t.Errorf("a capture of the hold of %s: %v", held.CreatedAt, response.Rejection)
+				t.Errorf("capturing the hold from %s was rejected with %v, want success", held.CreatedAt, response.Rejection)
 			}
 		}
 		c.stop()
@@ -256,13 +257,13 @@ func testClockSetBack(t *testing.T) {
 	ahead.Store(0)
 	hold := &ledger.Hold{Move: newMove("a", "cash", 60), Expires: time.Now().Add(time.Second).UnixNano()}
 	if response := c.do(ledger.Request{Action: hold}); response.Rejection != ledger.HoldExpired {
-		t.Errorf("a hold until before the log's time: %+v", response)
+		t.Errorf("a hold that expires before the log's time = %+v, want HoldExpired", response)
 	}
 	last, err := time.Parse(time.RFC3339Nano, c.do(moveRequest("cash", "a", 1)).Transfer.CreatedAt)
 	must(t, err)
 	hold.Expires = last.UnixNano() + 2 // each slot is a nanosecond later
 	if response := c.do(ledger.Request{Action: hold}); response.Transfer == nil {
-		t.Errorf("a hold until after the log's time: %+v", response)
+		t.Errorf("a hold that expires after the log's time = %+v, want success", response)
 	}
 	c.do(moveRequest("cash", "a", 1))
 	c.awaitEvent("dongne.pay.transfer.expired")
@@ -283,14 +284,14 @@ func TestRejectionByWrongClockIsFinal(t *testing.T) {
 	first, second := hold(1), hold(2)
 	ahead.Store(int64(9 * time.Hour))
 	if response := c.do(first); response.Rejection != ledger.HoldExpired {
-		t.Errorf("nine hours ahead: %+v", response)
+		t.Errorf("a hold while the clock is nine hours ahead = %+v, want HoldExpired", response)
 	}
 	ahead.Store(0)
 	if response := c.do(first); response.Rejection != ledger.HoldExpired || !response.Replayed {
-		t.Errorf("the same again, with the right time: %+v", response)
+		t.Errorf("its retry with the correct time = %+v, want a replay of HoldExpired", response)
 	}
 	if response := c.do(second); response.Transfer == nil {
-		t.Errorf("another one, with the right time: %+v", response)
+		t.Errorf("a new hold with the correct time = %+v, want success", response)
 	}
 	c.stop()
 }
@@ -300,17 +301,17 @@ func TestRejectionByWrongClockIsFinal(t *testing.T) {
 func TestVerifyWithoutLedger(t *testing.T) {
 	conf := config(filepath.Join(t.TempDir(), "elsewhere"), 1)
 	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
-		t.Errorf("Verify without a ledger: %v", err)
+		t.Errorf("Verify of a missing directory = %v, want a no ledger error", err)
 	}
 	if _, err := os.Stat(conf.Dir); err == nil {
-		t.Error("Verify made a folder")
+		t.Error("Verify created the data directory")
 	}
 	conf.Dir = t.TempDir()
 	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
-		t.Errorf("Verify in an empty folder: %v", err)
+		t.Errorf("Verify of an empty directory = %v, want a no ledger error", err)
 	}
 	if entries, _ := os.ReadDir(conf.Dir); len(entries) > 0 {
-		t.Errorf("Verify left %v", entries)
+		t.Errorf("Verify created %v, want no files", entries)
 	}
 }
 
@@ -320,7 +321,7 @@ func TestInvalidCursorsAreRejected(t *testing.T) {
 	c := openNode(t, config(t.TempDir(), 2))
 	for _, cursor := range []string{"7.0", "0.1", "1", "x.0", "0.0.0"} {
 		if _, _, err := c.Events(cursor, 1); !errors.Is(err, node.ErrInvalidCursor) {
-			t.Errorf("Events(%q): %v", cursor, err)
+			t.Errorf("Events(%q) = %v, want ErrInvalidCursor", cursor, err)
 		}
 	}
 	c.stop()
@@ -351,7 +352,7 @@ func TestVerifyDetectsOutdatedShard(t *testing.T) {
 		must(t, os.RemoveAll(historyDir(mixed))) // its checkpoint would reveal the older log first
 		must(t, os.CopyFS(filepath.Join(mixed.Dir, name), os.DirFS(filepath.Join(old, name))))
 		if err := node.Verify(t.Context(), mixed, io.Discard); err == nil || !strings.Contains(err.Error(), "copied at different times") {
-			t.Errorf("with an older %s: %v", name, err)
+			t.Errorf("Verify with an older %s = %v, want an error about copies from different times", name, err)
 		}
 	}
 }

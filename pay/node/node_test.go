@@ -88,7 +88,7 @@ func (c *client) do(q ledger.Request) node.Response {
 	q.By, q.Privileged = "bank", true
 	response, err := c.Do(c.t.Context(), q, 0)
 	if err != nil {
-		c.t.Fatalf("%+v: %v", q, err)
+		c.t.Fatalf("Do(%+v): %v", q, err)
 	}
 	return response
 }
@@ -131,18 +131,18 @@ func TestRequestsAcrossShards(t *testing.T) {
 		homes[ledger.ShardOf(id, 3)] = true
 	}
 	if len(homes) != 3 {
-		t.Fatalf("the accounts are of shards %v, want all three", homes)
+		t.Fatalf("the accounts are in the shards %v, want all three", homes)
 	}
 	for _, id := range accounts[1:] {
 		if response := c.do(moveRequest("cash", id, 1000)); response.Rejection != 0 || response.Transfer.Status != "posted" {
-			t.Fatalf("%+v", response)
+			t.Fatalf("funding an account = %+v, want a posted transfer", response)
 		}
 	}
 	split := ledger.Request{Action: &ledger.Move{Currency: krw,
 		Legs: []ledger.Leg{{Account: "a", Amount: -100}, {Account: "b", Amount: -50},
 			{Account: "c", Amount: 90}, {Account: "d", Amount: 60}}}}
 	if response := c.do(split); response.Rejection != 0 {
-		t.Fatalf("split: %+v", response)
+		t.Fatalf("a transfer with four legs = %+v, want success", response)
 	}
 	for _, payer := range accounts[1:] { // In any shard, an overdraft is rejected, and so is its retry.
 		q := moveRequest(payer, "f", 5000)
@@ -152,10 +152,11 @@ func TestRequestsAcrossShards(t *testing.T) {
 		q.Key = ledger.NewKey("bank", "too much of "+payer)
 		first, again := c.do(q), c.do(q)
 		if first.Rejection != ledger.InsufficientFunds || !strings.Contains(first.Detail, payer) {
-			t.Errorf("%s pays too much: %+v", payer, first)
+			t.Errorf("overdrawing %s = %+v, want InsufficientFunds with the account's ID", payer, first)
 		}
-		if first.Replayed = true; cmp.Diff(first, again) != "" {
-			t.Errorf("replay differs: %+v, %+v", first, again)
+		first.Replayed = true
+		if cmp.Diff(first, again) != "" {
+			t.Errorf("the response is %+v, but its replay is %+v", first, again)
 		}
 	}
 	for _, payee := range accounts[2:] {
@@ -163,17 +164,17 @@ func TestRequestsAcrossShards(t *testing.T) {
 		id, _ := ledger.ParseTransfer(c.do(hold).Transfer.ID)
 		split := &ledger.Capture{Transfer: id, Amount: 20, Legs: []ledger.Leg{{Account: payee, Amount: 15}, {Account: "nobody", Amount: 5}}}
 		if response := c.do(ledger.Request{Action: split}); response.Rejection != ledger.AccountUnknown {
-			t.Errorf("capture for nobody: %+v", response)
+			t.Errorf("a capture to an unknown account = %+v, want AccountUnknown", response)
 		}
 		if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 20, Final: true}}); response.Rejection != 0 {
-			t.Errorf("capture: %+v", response)
+			t.Errorf("capture = %+v, want success", response)
 		}
 		if response := c.do(ledger.Request{Action: &ledger.Refund{Transfer: id, Amount: 5}}); response.Rejection != 0 {
-			t.Errorf("refund: %+v", response)
+			t.Errorf("refund = %+v, want success", response)
 		}
 		got, err := c.Transfer(t.Context(), "tr_"+id.String())
 		if err != nil || got.Status != "captured" || got.Captured.Amount != "20" || got.Voided.Amount != "10" || got.Refunded.Amount != "5" || got.Remaining.Amount != "0" {
-			t.Errorf("hold of %s: %+v, %v", payee, got, err)
+			t.Errorf("the hold for %s is %+v, %v; want 20 captured, 10 voided and 5 refunded", payee, got, err)
 		}
 	}
 	want := map[string]string{"cash": "6000", "a": "825", "b": "965", "c": "1105", "d": "1075", "e": "1015", "f": "1015"}
@@ -181,7 +182,7 @@ func TestRequestsAcrossShards(t *testing.T) {
 		t.Errorf("balances (-want +got)\n%s", diff)
 	}
 	if report := c.verify(); !strings.HasSuffix(report, "\nvalid\n") {
-		t.Errorf("Verify wrote\n%s", report)
+		t.Errorf("Verify did not report a valid ledger:\n%s", report)
 	}
 }
 
@@ -197,7 +198,7 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 			group.Go(func() {
 				response, err := c.Do(t.Context(), q, testwait.Timeout)
 				if err != nil || response.Rejection != 0 {
-					t.Errorf("%+v, %v", response, err)
+					t.Errorf("Do = %+v, %v, want success", response, err)
 					return
 				}
 				ids[i] = response.Transfer.ID
@@ -206,18 +207,18 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 		group.Wait()
 		for _, id := range ids {
 			if id != ids[0] {
-				t.Errorf("transfers %s and %s under one key", id, ids[0])
+				t.Errorf("one key created the transfers %s and %s", id, ids[0])
 			}
 		}
 		other := moveRequest("cash", "a", 11)
 		other.Key = q.Key
 		if response := c.do(other); response.Rejection != ledger.KeyReused {
-			t.Errorf("another request under the key: %+v", response)
+			t.Errorf("another amount with the same key = %+v, want KeyReused", response)
 		}
 		other = moveRequest("a", "cash", 10)
 		other.Key = q.Key
 		if response := c.do(other); response.Rejection != ledger.KeyReused {
-			t.Errorf("the way back under the key: %+v", response)
+			t.Errorf("the reverse transfer with the same key = %+v, want KeyReused", response)
 		}
 		if got := c.balances("a"); got["a"] != "10" {
 			t.Errorf("a has %s, want 10", got["a"])
@@ -233,13 +234,13 @@ func TestRejectedTransferDoesNotUseDailyLimit(t *testing.T) {
 	c.openAccount("cash", ledger.Settings{Asset: true, PerDay: 100})
 	for i := range 9 { // At least one payee is in another shard.
 		if response := c.do(moveRequest("cash", fmt.Sprint("ghost", i), 100)); response.Rejection != ledger.AccountUnknown {
-			t.Errorf("paying nobody: %+v", response)
+			t.Errorf("paying an unknown account = %+v, want AccountUnknown", response)
 		}
 	}
 	c.openAccount("a", ledger.Settings{})
 	for _, want := range []ledger.Code{0, ledger.LimitExceeded} {
 		if response := c.do(moveRequest("cash", "a", 100)); response.Rejection != want {
-			t.Errorf("%v, want %v", response.Rejection, want)
+			t.Errorf("paying 100: the rejection is %v, want %v", response.Rejection, want)
 		}
 	}
 }

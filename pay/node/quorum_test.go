@@ -45,7 +45,7 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 		t.Errorf("a fresh read = %v, want an error", err)
 	}
 	if _, _, err := c.Events("", 10); err != nil {
-		t.Errorf("events of what is known: %v", err)
+		t.Errorf("Events = %v, want it to succeed from the local state", err)
 	}
 	for _, i := range []int{1, 2} {
 		must(t, cluster.Resume(i))
@@ -57,7 +57,7 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	var sharedErr *sharedlog.Error
 	_, err = c.Do(t.Context(), moveRequest("cash", "a", 1), 0)
 	if !errors.As(err, &sharedErr) || sharedErr.Outcome != sharedlog.NotApplied {
-		t.Errorf("after Close: %v", err)
+		t.Errorf("Do after Close = %v, want the outcome NotApplied", err)
 	}
 	c.config.Timeout = testwait.Timeout
 	c.start()

@@ -59,7 +59,7 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	}
 	b.config.Timeout = 100 * time.Millisecond
 	if _, err := b.Do(t.Context(), q, 0); err == nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown {
-		t.Errorf("while etcd is away the retry ends with %v, want an unknown outcome", err)
+		t.Errorf("while etcd is paused, the retry returned %v, want an unknown outcome", err)
 	}
 	if err := cluster.Resume(0); err != nil {
 		t.Fatal(err)
@@ -67,10 +67,10 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	b.config.Timeout = time.Minute
 	response, err := b.Do(t.Context(), q, 0)
 	if err != nil || response.Rejection != 0 || !response.Replayed {
-		t.Errorf("the retry is answered with %+v, %v", response, err)
+		t.Errorf("the retry returned %+v, %v, want a successful replay", response, err)
 	}
 	if payee, err := b.Account(t.Context(), accounts[1]); err != nil || payee.Posted.Amount != "5" {
-		t.Errorf("after the answer the payee has %s, %v; want 5", payee.Posted.Amount, err)
+		t.Errorf("after the retry, the payee has %s, %v; want 5", payee.Posted.Amount, err)
 	}
 }
 
@@ -83,12 +83,12 @@ func (n *Node) transferWithoutFinish(t *testing.T, q *ledger.Request) {
 	}
 	result, err := home.proposeOne(t.Context(), *q)
 	if err != nil || !result.Settling {
-		t.Fatalf("%+v, %v", result, err)
+		t.Fatalf("proposing the transfer = %+v, %v, want it to be settling", result, err)
 	}
 	var settlement ledger.Settlement
 	home.read(func(s *ledger.State) { settlement, _ = s.Settlement(result.Record) })
 	if prepared, err := n.shards[settlement.Shards[0]].proposeOne(t.Context(), settlement.PrepareRequest(0, false)); err != nil || prepared.Rejection != 0 {
-		t.Fatalf("%+v, %v", prepared, err)
+		t.Fatalf("proposing the prepare = %+v, %v, want success", prepared, err)
 	}
 	if _, err := home.proposeOne(t.Context(), ledger.Request{Action: &ledger.Decide{Transfer: settlement.Transfer, Commit: true}}); err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"dongne/pay/ledger"
 )
 
-var startTransfers = flag.Int("transfers", 100_000, "how many BenchmarkStart writes")
+var startTransfers = flag.Int("transfers", 100_000, "number of transfers that BenchmarkStart writes")
 
 // BenchmarkStart opens a large ledger from its checkpoint, and reports the CPU time and memory.
 func BenchmarkStart(b *testing.B) {

@@ -17,7 +17,7 @@ func TestScanEventsStopsWhenPageIsFull(t *testing.T) {
 	}
 	for limit, want := range []int{0, 2, 4, 6} { // Every second event belongs to bo.
 		if got := len(scanEvents(s, 0, "bo", limit)); got != want {
-			t.Errorf("a page of %d looked through %d events, want %d", limit, got, want)
+			t.Errorf("scanEvents with limit %d scanned %d events, want %d", limit, got, want)
 		}
 	}
 }

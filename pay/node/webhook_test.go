@@ -24,7 +24,7 @@ func TestNULInMemoDoesNotBlockWebhook(t *testing.T) {
 		if text := e.Data.Memo + " " + e.Data.Reference; err != nil || strings.Contains(text, "\x00") {
 			// PostgreSQL reports "unsupported Unicode escape sequence".
 			w.WriteHeader(http.StatusInternalServerError)
-			deliveries <- "refused"
+			deliveries <- "rejected"
 		} else {
 			deliveries <- text
 		}
@@ -36,14 +36,14 @@ func TestNULInMemoDoesNotBlockWebhook(t *testing.T) {
 	if _, _, err := c.Webhooks().Create(t.Context(), "bank", "w", receiver.URL, nil); err != nil {
 		t.Fatal(err)
 	}
-	for _, memo := range []string{"for\x00you", `\u0000`, "behind"} {
+	for _, memo := range []string{"for\x00you", `\u0000`, "later"} {
 		m := newMove("cash", "a", 1)
 		m.Memo, m.Reference = memo, "r"+memo
 		if created := c.do(ledger.Request{Action: &m}).Transfer; created.Memo != memo || created.Reference != "r"+memo {
-			t.Errorf("the answer to %q has %q and %q", memo, created.Memo, created.Reference)
+			t.Errorf("the response for %q has the memo %q and the reference %q, want them unchanged", memo, created.Memo, created.Reference)
 		}
 	}
-	for _, want := range []string{"for\uFFFDyou rfor\uFFFDyou", `\u0000 r\u0000`, "behind rbehind"} {
+	for _, want := range []string{"for\uFFFDyou rfor\uFFFDyou", `\u0000 r\u0000`, "later rlater"} {
 		if got := testwait.Receive(t, "a delivery", deliveries); got != want {
 			t.Fatalf("the webhook got %q, want %q", got, want)
 		}
